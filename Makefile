@@ -24,6 +24,10 @@ patches: ## write the patch queues from edited trees in build/upstream
 	@$(TOOL) capture op-geth sessions.patch
 	@$(TOOL) capture optimism queue.patch
 
+.PHONY: tidy
+tidy: ## go mod tidy, with op-geth in go-ethereum's place
+	@ops/scripts/tidy.sh
+
 .PHONY: contracts
 contracts: ## compile upstream's contracts and ours to build/contracts
 	@GOWORK=off $(GO) run ./packages/contracts-bedrock/cmd/build -out build/contracts

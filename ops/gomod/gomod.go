@@ -28,7 +28,21 @@ func Read(root string) (*Pins, error) {
 	if err != nil {
 		return nil, err
 	}
-	return parse(mod, sum)
+	pins, err := parse(mod, sum)
+	if err != nil {
+		return nil, err
+	}
+	// The main module cannot have the replacement by op-geth: see its go.mod.
+	path := filepath.Join(root, "op-geth-patches", "go.mod")
+	if mod, err = os.ReadFile(path); err != nil {
+		return nil, err
+	}
+	fork, err := modfile.Parse(path, mod, nil)
+	if err != nil {
+		return nil, err
+	}
+	pins.mod.Replace = fork.Replace
+	return pins, nil
 }
 
 func parse(mod, sum []byte) (*Pins, error) {
@@ -49,7 +63,7 @@ func (p *Pins) Module(path string) (v module.Version, hash string, err error) {
 			return v, f[2], nil
 		}
 	}
-	return v, "", fmt.Errorf("go.sum has no hash of %s: run `GOWORK=off go mod tidy`", v)
+	return v, "", fmt.Errorf("go.sum has no hash of %s: run `make tidy`", v)
 }
 
 func (p *Pins) version(path string) (module.Version, error) {

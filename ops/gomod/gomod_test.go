@@ -43,3 +43,11 @@ func TestMissing(t *testing.T) {
 	_, err = parse([]byte("sideways"), nil)
 	require.ErrorContains(t, err, "go.mod")
 }
+
+func TestEngineIsOpGeth(t *testing.T) {
+	p, err := Read("../..")
+	require.NoError(t, err)
+	v, _, err := p.Module("github.com/ethereum/go-ethereum")
+	require.NoError(t, err)
+	require.Equal(t, "github.com/ethereum-optimism/op-geth", v.Path)
+}

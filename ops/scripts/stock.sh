@@ -6,7 +6,8 @@ out=$PWD/build/stock
 mkdir -p "$out"
 go=${GO:-go}
 list() { GOWORK=off "$go" list -m -f "{{.$1}}" "$2"; }
-optimism=github.com/ethereum-optimism/optimism geth=github.com/ethereum/go-ethereum
+optimism=github.com/ethereum-optimism/optimism
+fork=$(grep '^replace ' op-geth-patches/go.mod)
 if [ "${1:-}" != op-geth ]; then
   version=$(list Version $optimism)
   # The module lacks an archive that upstream's own build fetches: ours is generated (ops/upstream).
@@ -17,13 +18,13 @@ if [ "${1:-}" != op-geth ]; then
     cp build/upstream/optimism/op-core/superchain/superchain-configs.zip* "$out/optimism/op-core/superchain/"
     echo "$version" >"$out/version"
   fi
-  printf 'go 1.26.0\nuse ../..\nreplace %s => ./optimism\n' $optimism >"$out/go.work"
+  printf 'go 1.26.0\nuse ../..\nreplace %s => ./optimism\n%s\n' $optimism "$fork" >"$out/go.work"
   echo "stock: op-node $version"
   GOWORK=$out/go.work "$go" build -o "$out/op-node" $optimism/op-node/cmd
 fi
 [ "${1:-}" != op-node ] || exit 0
 # op-geth stops short of Karst and Lagoon, which chains of this version of op-node have: it gets those rules, and nothing else of ours.
-echo "stock: op-geth $(list Replace.Version $geth) with the rules of Karst and Lagoon"
+echo "stock: op-geth ${fork##* } with the rules of Karst and Lagoon"
 GOWORK=off "$go" run ./ops/upstream verifier "$out/op-geth-tree"
 (cd "$out/op-geth-tree" && GOWORK=off "$go" build -o "$out/op-geth" ./cmd/geth)
-[ "${1:-}" = op-geth ] || printf '{"optimism":"%s","opGeth":"%s"}\n' "$version" "$(list Replace.Version $geth)" >"$out/versions.json"
+[ "${1:-}" = op-geth ] || printf '{"optimism":"%s","opGeth":"%s"}\n' "$version" "${fork##* }" >"$out/versions.json"

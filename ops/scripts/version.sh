@@ -45,7 +45,7 @@ case ${1:-} in
 ldflags)
   ours=github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/version
   geth=github.com/ethereum/go-ethereum
-  upstream=$(sed -n 's|.*ethereum-optimism/op-geth \(v[0-9.]*\).*|\1|p' go.mod | head -1)
+  upstream=$(sed -n 's|.*ethereum-optimism/op-geth \(v[0-9.]*\).*|\1|p' op-geth-patches/go.mod | head -1)
   echo "-X $ours.version=$version -X $ours.commit=$commit" \
     "-X $geth/version.gitTag=$upstream -X $geth/internal/version.gitCommit=$commit -X $geth/internal/version.sequencer=${version#v}"
   ;;
