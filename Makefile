@@ -7,7 +7,7 @@ GO ?= go
 TOOL := GOWORK=off $(GO) run ./ops/upstream
 GETH_TREE := build/upstream/op-geth
 # Our packages: the race detector is on for them.
-CORE := ./op-shared-sequencer/...
+CORE := ./op-shared-sequencer/... ./client/...
 # The version of all programs.
 LDFLAGS = $(shell ops/scripts/version.sh ldflags)
 
@@ -248,7 +248,7 @@ bench-session: upstream contracts ## small benchmarks of sessions against stock,
 .PHONY: fuzz
 fuzz: upstream ## a short run of each fuzz target (FUZZTIME=10s), and property tests with new seeds
 	@ops/scripts/fuzz.sh $(or $(FUZZTIME),10s)
-	$(GO) test -count 1 $$(grep -rl testflags/sameseed --include='*_test.go' op-* ops | xargs dirname | sort -u | sed 's|^|./|') -args -rapid.seed=0 -rapid.checks=1000
+	$(GO) test -count 1 $$(grep -rl testflags/sameseed --include='*_test.go' client op-* ops | xargs dirname | sort -u | sed 's|^|./|') -args -rapid.seed=0 -rapid.checks=1000
 
 .PHONY: fuzz-smoke
 fuzz-smoke: upstream ## a few inputs to each fuzz target, every decoder's among them

@@ -148,9 +148,9 @@ func TestChanges(t *testing.T) {
 		require.NotEmpty(t, coded.Message)
 	}
 	for _, bad := range []any{"0x", "0xc0", hexutil.Bytes(make([]byte, 1000))} {
-		require.Equal(t, CodeInvalidChange, ErrorCode(fromRPC("submitChange", e.raw.CallContext(ctx, nil, "sharedseq_submitChange", bad))))
+		require.Equal(t, CodeInvalidChange, ErrorCode(e.call(ctx, nil, "submitChange", bad)))
 	}
-	require.Equal(t, CodeInvalidParams, ErrorCode(fromRPC("submitChange", e.raw.CallContext(ctx, nil, "sharedseq_submitChange", "tx"))))
+	require.Equal(t, CodeInvalidParams, ErrorCode(e.call(ctx, nil, "submitChange", "tx")))
 }
 
 func TestEvidence(t *testing.T) {

@@ -1,4 +1,5 @@
-// Package rpc serves the sharedseq_* namespace and has a client for it.
+// Package rpc serves the sharedseq_* namespace and has a client for it in the node's types. Programs outside
+// of this repository use package client, which needs neither op-geth nor optimism.
 //
 // Quantities and data are encoded as in the Ethereum JSON-RPC API: 0x-prefixed hex,
 // quantities without leading zeros. Slots are L2 timestamps, in seconds.
@@ -20,9 +21,6 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
-
-// Namespace is the prefix of the methods.
-const Namespace = "sharedseq"
 
 // Pool has the bundles. bundlepool.Pool implements it.
 type Pool interface {
@@ -277,9 +275,6 @@ func (m *methods) Status(ctx context.Context) (*Status, error) {
 	}
 	return s, nil
 }
-
-// MaxTurns is how many turns sharedseq_leaderSchedule lists at most.
-const MaxTurns = 256
 
 // LeaderSchedule is sharedseq_leaderSchedule: who proposes the next subblocks, from the one on that the
 // operators vote on now. Later turns may change, when operators come, go, or do not deliver.

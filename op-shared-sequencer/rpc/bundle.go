@@ -1,11 +1,7 @@
 package rpc
 
 import (
-	"cmp"
-	"errors"
-	"fmt"
 	"math"
-	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -14,6 +10,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -21,12 +18,12 @@ import (
 
 // Transaction is an item with a signed transaction.
 func Transaction(chain sequence.ChainID, raw []byte) ItemArgs {
-	return ItemArgs{ChainID: (*hexutil.Uint64)(&chain), Tx: raw}
+	return client.Transaction(uint64(chain), raw)
 }
 
 // RelayStep is an item that executes, on a chain, the messages that the bundle has sent there so far.
 func RelayStep(chain sequence.ChainID) ItemArgs {
-	return ItemArgs{ChainID: (*hexutil.Uint64)(&chain), Relay: true}
+	return client.RelayStep(uint64(chain))
 }
 
 // bundle makes the bundle that the arguments describe now.
@@ -43,21 +40,16 @@ func (a *API) bundle(args *BundleArgs) (*sequence.Bundle, error) {
 
 // bundle makes the bundle that the arguments describe when they arrive in a slot.
 func (a *BundleArgs) bundle(now sequence.Slot, cfg *Config) (*sequence.Bundle, error) {
-	b := &sequence.Bundle{Items: make([]sequence.BundleItem, len(a.Items))}
-	for i, it := range a.Items {
-		switch {
-		case it.ChainID == nil:
-			return nil, invalidParams("item %d has no chainId", i)
-		case it.Relay && len(it.Tx) > 0:
-			return nil, invalidParams("item %d has both tx and relay, expected one of them", i)
-		case !it.Relay && len(it.Tx) == 0:
-			return nil, invalidParams("item %d has neither tx nor relay, expected one of them", i)
-		}
-		b.Items[i] = sequence.BundleItem{Chain: sequence.ChainID(*it.ChainID), Transaction: it.Tx, MayRevert: it.MayRevert}
-	}
-	var err error
-	if b.Terms, err = a.terms(); err != nil {
+	// The client's encoding is the only way from arguments to a bundle, so that senders sign what operators hash.
+	undated := toClient(a)
+	undated.ExpirySlot, undated.MaxSlots = new(hexutil.Uint64), nil
+	encoded, err := undated.Encode()
+	if err != nil {
 		return nil, invalidParams("%v", err)
+	}
+	b, err := sequence.DecodeBundle(encoded)
+	if err != nil {
+		return nil, toRPC(err)
 	}
 	slots := cfg.DefaultSlots
 	switch {
@@ -77,90 +69,6 @@ func (a *BundleArgs) bundle(now sequence.Slot, cfg *Config) (*sequence.Bundle, e
 	}
 	b.Expiry = now + sequence.Slot((slots-1)*cfg.SlotSeconds)
 	return b, nil
-}
-
-// terms returns what the arguments require besides the items, nil if that is nothing.
-func (a *BundleArgs) terms() (*sequence.Terms, error) {
-	if len(a.ReplacementSignature) > 0 && a.ReplacementID == nil {
-		return nil, errors.New("replacementSignature without replacementId")
-	}
-	if a.FirstSlot == nil && a.ReplacementID == nil && len(a.Conditions) == 0 && a.Rebate == nil && a.Follows == nil {
-		return nil, nil
-	}
-	t := &sequence.Terms{}
-	if a.Rebate != nil {
-		t.Rebate = uint64(*a.Rebate)
-	}
-	if a.Follows != nil {
-		if t.Follows = *a.Follows; t.Follows == (common.Hash{}) {
-			return nil, errors.New("follows is zero, expected the hash of a transaction")
-		}
-	}
-	if a.FirstSlot != nil {
-		t.First = sequence.Slot(*a.FirstSlot)
-	}
-	if a.ReplacementID != nil {
-		if t.ReplacementID = *a.ReplacementID; t.ReplacementID == (common.Hash{}) {
-			return nil, errors.New("replacementId is zero")
-		}
-		t.Signature = a.ReplacementSignature
-	}
-	for i := range a.Conditions {
-		c, err := a.Conditions[i].condition()
-		if err != nil {
-			return nil, fmt.Errorf("condition %d: %w", i, err)
-		}
-		t.Conditions = append(t.Conditions, c)
-	}
-	slices.SortStableFunc(t.Conditions, func(x, y sequence.Condition) int { return cmp.Compare(x.Chain, y.Chain) })
-	for i := 1; i < len(t.Conditions); i++ {
-		if id := t.Conditions[i].Chain; id == t.Conditions[i-1].Chain {
-			return nil, fmt.Errorf("two conditions are for chain %s: expected one with all requirements", id)
-		}
-	}
-	if t.First == 0 && t.ReplacementID == (common.Hash{}) && len(t.Conditions) == 0 && t.Rebate == 0 && t.Follows == (common.Hash{}) {
-		return nil, nil // firstSlot 0 requires nothing
-	}
-	return t, nil
-}
-
-func (a *ConditionArgs) condition() (c sequence.Condition, err error) {
-	if a.ChainID == nil {
-		return c, errors.New("no chainId")
-	}
-	c.Chain = sequence.ChainID(*a.ChainID)
-	for _, b := range []struct {
-		name string
-		from *hexutil.Uint64
-		to   *uint64
-		max  bool
-	}{
-		{"blockNumberMin", a.BlockNumberMin, &c.NumberMin, false}, {"blockNumberMax", a.BlockNumberMax, &c.NumberMax, true},
-		{"timestampMin", a.TimestampMin, &c.TimeMin, false}, {"timestampMax", a.TimestampMax, &c.TimeMax, true},
-	} {
-		if b.from == nil {
-			continue
-		}
-		if *b.to = uint64(*b.from); b.max && *b.to == 0 {
-			return c, fmt.Errorf("%s is 0, which no block can have", b.name)
-		}
-	}
-	for addr, known := range a.KnownAccounts {
-		account := sequence.KnownAccount{Address: addr}
-		if known.StorageRoot != nil {
-			// In a condition, zero means that any root will do.
-			if account.StorageRoot = *known.StorageRoot; account.StorageRoot == (common.Hash{}) {
-				return c, fmt.Errorf("knownAccounts: the storage root of %s is zero, which no account has: expected %s for one without storage", addr, types.EmptyRootHash)
-			}
-		}
-		for key, value := range known.StorageSlots {
-			account.Slots = append(account.Slots, sequence.KnownSlot{Key: key, Value: value})
-		}
-		slices.SortFunc(account.Slots, func(x, y sequence.KnownSlot) int { return x.Key.Cmp(y.Key) })
-		c.Accounts = append(c.Accounts, account)
-	}
-	slices.SortFunc(c.Accounts, func(x, y sequence.KnownAccount) int { return x.Address.Cmp(y.Address) })
-	return c, nil
 }
 
 func newCondition(c *sequence.Condition) ConditionArgs {

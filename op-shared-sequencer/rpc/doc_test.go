@@ -162,7 +162,7 @@ func fields(typ reflect.Type, seen map[reflect.Type]bool) []string {
 		return nil
 	case typ.Kind() == reflect.Pointer, typ.Kind() == reflect.Slice, typ.Kind() == reflect.Array:
 		return fields(typ.Elem(), seen)
-	case typ.Kind() != reflect.Struct, typ.PkgPath() != reflect.TypeFor[methods]().PkgPath():
+	case typ.Kind() != reflect.Struct, !strings.Contains(typ.PkgPath(), "op-shared-sequencer"):
 		return nil
 	}
 	seen[typ] = true
@@ -177,7 +177,7 @@ func fields(typ reflect.Type, seen map[reflect.Type]bool) []string {
 }
 
 func TestReferenceErrors(t *testing.T) {
-	text, err := os.ReadFile("errors.go")
+	text, err := os.ReadFile("../../client/errors.go")
 	require.NoError(t, err)
 	codes := regexp.MustCompile(`(?m)^\s+Code\w+\s+=\s+(-\d+)`).FindAllStringSubmatch(string(text), -1)
 	require.Len(t, codes, len(regexp.MustCompile(`(?m)^\s+Code\w+\s`).FindAllString(string(text), -1)), "every constant is a code")

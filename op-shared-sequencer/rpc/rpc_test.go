@@ -133,7 +133,7 @@ func TestSendAndStatus(t *testing.T) {
 	require.Equal(t, sent.BundleHash, entries[0].Hash)
 	b := entries[0].Bundle
 	require.Equal(t, []sequence.BundleItem{
-		{Chain: chainA, Transaction: in.Items[0].Tx}, {Chain: chainB}, {Chain: chainB, Transaction: in.Items[2].Tx},
+		{Chain: chainA, Transaction: in.Items[0].Tx}, {Chain: chainB, Transaction: []byte{}}, {Chain: chainB, Transaction: in.Items[2].Tx},
 	}, b.Items)
 
 	s, err := e.client.BundleStatus(ctx, sent.BundleHash)
@@ -255,8 +255,8 @@ func TestConditionsAreNotDropped(t *testing.T) {
 	send := func(t *testing.T, conditions string) (*sequence.Bundle, error) {
 		e := newEnv(t)
 		var sent SendResult
-		err := fromRPC("sendBundle", e.raw.CallContext(t.Context(), &sent, "sharedseq_sendBundle",
-			json.RawMessage(fmt.Sprintf(`{"items":[{"chainId":901,"tx":"%s"}],"conditions":%s}`, tx, conditions))))
+		err := e.call(t.Context(), &sent, "sendBundle",
+			json.RawMessage(fmt.Sprintf(`{"items":[{"chainId":901,"tx":"%s"}],"conditions":%s}`, tx, conditions)))
 		if err != nil {
 			return nil, err
 		}
@@ -291,7 +291,7 @@ func TestConditionsAreNotDropped(t *testing.T) {
 		"knownAccounts":{"`+b+`":{"`+one+`":"`+zero+`"},"`+strings.ToLower(a)+`":"`+types.EmptyRootHash.Hex()+`"}}]`)
 	require.NoError(t, err)
 	require.Equal(t, []sequence.Condition{{Chain: chainA, NumberMin: 1, NumberMax: 2, TimeMin: 3, TimeMax: 4, Accounts: []sequence.KnownAccount{
-		{Address: common.HexToAddress(a), StorageRoot: types.EmptyRootHash}, {Address: common.HexToAddress(b), Slots: []sequence.KnownSlot{{Key: common.Hash{31: 1}}}},
+		{Address: common.HexToAddress(a), StorageRoot: types.EmptyRootHash, Slots: []sequence.KnownSlot{}}, {Address: common.HexToAddress(b), Slots: []sequence.KnownSlot{{Key: common.Hash{31: 1}}}},
 	}}}, got.Terms.Conditions)
 	for _, none := range []string{`null`, `[]`} {
 		got, err := send(t, none)
@@ -472,7 +472,7 @@ func TestRefused(t *testing.T) {
 				methods = methods[:1]
 			}
 			for _, method := range methods {
-				err = fromRPC(method, e.raw.CallContext(context.Background(), nil, "sharedseq_"+method, params...))
+				err = e.call(context.Background(), nil, method, params...)
 				require.ErrorContains(t, err, c.says)
 				require.NotContains(t, err.Error(), "\n")
 				require.Equal(t, c.code, ErrorCode(err))
@@ -545,7 +545,7 @@ func TestWaitForLongBlock(t *testing.T) {
 			return time.Since(start)
 		}
 		require.Equal(t, 12*time.Second, waits(now))
-		require.Equal(t, latestPatience, waits(now+12))
+		require.Equal(t, 5*time.Second, waits(now+12))
 	})
 }
 

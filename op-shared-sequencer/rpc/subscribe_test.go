@@ -257,7 +257,7 @@ func TestTooManyRequests(t *testing.T) {
 	require.Equal(t, &Error{Code: CodeRate, Message: "too many requests of 192.0.2.1/32: it may make 1 a second, and 20 at once: slow down", Data: &ErrorData{Kind: "rate", Code: codeRateBefore}}, got)
 
 	// WaitBundle goes on after such a response.
-	client.poll = time.Millisecond
+	client = NewClient(client.rpc, time.Millisecond)
 	ctx, cancel := context.WithCancel(t.Context())
 	waited := make(chan error)
 	go func() {
@@ -272,9 +272,4 @@ func TestTooManyRequests(t *testing.T) {
 	clock.Store(1000)
 	require.Equal(t, CodeUnknownBundle, ErrorCode(<-waited))
 	cancel()
-
-	// The responses of a proxy and of an earlier version.
-	require.Equal(t, CodeRate, ErrorCode(fromRPC("status", gethrpc.HTTPError{StatusCode: 429, Body: []byte("<html>")})))
-	require.Equal(t, CodeRate, ErrorCode(fromRPC("status", &Error{Code: codeRateBefore, Message: "slow down"})))
-	require.Zero(t, ErrorCode(fromRPC("status", gethrpc.HTTPError{StatusCode: 502})))
 }

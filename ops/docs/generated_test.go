@@ -46,9 +46,9 @@ func cell(text string) string {
 	return strings.ReplaceAll(strings.Join(strings.Fields(text), " "), "|", `\|`)
 }
 
-// errorTable has the constants Code… of package rpc, with their comments.
+// errorTable has the constants Code… of package client, with their comments.
 func errorTable(t *testing.T) string {
-	files, err := filepath.Glob(filepath.Join(root, "op-shared-sequencer", "rpc", "*.go"))
+	files, err := filepath.Glob(filepath.Join(root, "client", "*.go"))
 	require.NoError(t, err)
 	var rows []string
 	for _, file := range files {

@@ -5,7 +5,7 @@
 #   check.sh [base]    changes since a commit (default: HEAD), and files that are not committed
 set -euo pipefail
 go=${GO:-go}
-ours=(./op-node/... ./op-shared-sequencer/... ./op-e2e/... ./ops/... ./packages/...)
+ours=(./client/... ./op-node/... ./op-shared-sequencer/... ./op-e2e/... ./ops/... ./packages/...)
 # They simulate, measure, or run a devnet: `make test` has them.
 slow='/op-e2e/(system|devnet|genesis|bench|conductor|failover|messagecheck)$|/op-node/mends$|/rotation/cometbft$|/sim$'
 

@@ -19,7 +19,7 @@ fi
 if [ $# -gt 0 ]; then
   exec "$tool" run "$@"
 fi
-"$tool" run ./op-node/... ./op-shared-sequencer/... ./op-e2e/... ./ops/... ./packages/...
+"$tool" run ./client/... ./op-node/... ./op-shared-sequencer/... ./op-e2e/... ./ops/... ./packages/...
 for module in op-e2e/bench/page op-e2e/flashblocks; do
   (cd "$module" && GOWORK=off "$tool" run)
 done

@@ -178,7 +178,7 @@ func TestErrorCodes(t *testing.T) {
 		ChangeFaults []string       `json:"changeFaults"`
 	}{Codes: map[string]int{}}
 	errors := values(t, "rpc", "errors.go")
-	for name, value := range errors {
+	for name, value := range values(t, "../client", "errors.go") {
 		if code, ok := value.(*ast.UnaryExpr); ok && strings.HasPrefix(name, "Code") {
 			lit, ok := code.X.(*ast.BasicLit)
 			require.True(t, ok && code.Op == token.SUB, name)

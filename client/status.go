@@ -1,0 +1,109 @@
+package client
+
+import (
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+)
+
+// Status is the result of sharedseq_status.
+type Status struct {
+	Slot           hexutil.Uint64 `json:"slot"`   // under construction, or the next one
+	Leader         bool           `json:"leader"` // whether this operator leads the slot
+	PendingBundles hexutil.Uint64 `json:"pendingBundles"`
+	Bundles        BundleCounts   `json:"bundles"`
+	Chains         []ChainStatus  `json:"chains"` // ascending by chain
+	// Troubles says what is wrong with the disk, L1, or a second client. Absent if nothing is.
+	Troubles []Trouble `json:"troubles,omitempty"`
+	// Failsafe says whether executing messages are stopped at this operator.
+	Failsafe bool `json:"failsafe"`
+	// Agreement says how this operator takes part. Absent if it sequences alone.
+	Agreement *AgreementStatus `json:"agreement,omitempty"`
+}
+
+// ChainStatus is the status of a chain.
+type ChainStatus struct {
+	ChainID hexutil.Uint64 `json:"chainId"`
+	Ready   bool           `json:"ready"`
+	Reason  string         `json:"reason,omitempty"` // why it is not ready
+	Head    Block          `json:"head"`
+	// LastSlot is the last slot the chain took part in.
+	LastSlot hexutil.Uint64 `json:"lastSlot"`
+	// Warnings says what is wrong with a chain that is sequenced nevertheless, such as a gossip key that
+	// replicas refuse. Each begins with the chain.
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+// Block names a block.
+type Block struct {
+	Hash      common.Hash    `json:"hash"`
+	Number    hexutil.Uint64 `json:"number"`
+	Timestamp hexutil.Uint64 `json:"timestamp"`
+}
+
+// Trouble says what does not work, and since when.
+type Trouble struct {
+	Kind   string         `json:"kind"`   // disk, l1 or second_client
+	What   string         `json:"what"`   // what cannot be written, which L1, or the chain of the client
+	Reason string         `json:"reason"` // the newest error
+	Since  hexutil.Uint64 `json:"since"`  // Unix seconds
+	Times  hexutil.Uint64 `json:"times"`  // how often it has failed since
+}
+
+// BundleCounts says how many bundles of each state this operator knows.
+type BundleCounts struct {
+	Pending      hexutil.Uint64 `json:"pending"`
+	PendingBytes hexutil.Uint64 `json:"pendingBytes"`
+	Executed     hexutil.Uint64 `json:"executed"` // and not safe yet
+	Undone       hexutil.Uint64 `json:"undone"`
+	Ended        hexutil.Uint64 `json:"ended"` // safe, failed and expired ones that the pool still remembers
+}
+
+// AgreementStatus says how an operator takes part in the agreement with the others.
+type AgreementStatus struct {
+	NodeID   string         `json:"nodeId"`   // peers name the node nodeId@host:port
+	Operator common.Address `json:"operator"` // zero: it follows and never leads
+	Power    hexutil.Uint64 `json:"power"`    // of this operator, in the set now
+	Height   hexutil.Uint64 `json:"height"`   // of the newest subblock that was agreed on
+	Durable  hexutil.Uint64 `json:"durable"`  // of the last subblock of the newest slot in the ledger
+	// Running says that the agreement has not ended at this operator. Syncing says that the operator
+	// fetches what the others have agreed on, and does not vote.
+	Running bool           `json:"running"`
+	Syncing bool           `json:"syncing"`
+	Peers   hexutil.Uint64 `json:"peers"` // how many are connected
+	// Connected has the node IDs of the connected peers.
+	Connected []string `json:"connected"`
+	// LastLeader has made the subblock at the height before Height. It was agreed on in round LastRound:
+	// that many turns before had passed. Both are zero until this process has seen two heights.
+	LastLeader common.Address `json:"lastLeader"`
+	LastRound  hexutil.Uint64 `json:"lastRound"`
+	// Removed says that the operator was in the set and is not any more. Its node follows.
+	Removed bool `json:"removed"`
+	// Quorum is nil if the operator has an earlier version.
+	Quorum *Quorum `json:"quorum,omitempty"`
+}
+
+// Quorum says who takes part in the agreement, as far as the operator knows that answers. In a partition
+// it is true of that operator's side.
+type Quorum struct {
+	// Lost says that nothing can be agreed on until some missing operators are back.
+	Lost   bool           `json:"lost"`
+	Voting hexutil.Uint64 `json:"voting"` // power that takes part; more than two thirds are needed
+	Power  hexutil.Uint64 `json:"power"`  // of all voters
+	// Missing lists who does not take part, also while the others go on.
+	Missing []MissingOperator `json:"missing"`
+	// Round is how many turns at the present height have ended without an agreement.
+	Round hexutil.Uint64 `json:"round"`
+	// AgreedAt is when the newest height was agreed on, in Unix seconds. Absent at genesis.
+	AgreedAt *hexutil.Uint64 `json:"agreedAt,omitempty"`
+}
+
+// MissingOperator is an operator that does not take part.
+type MissingOperator struct {
+	Name    string         `json:"name"`
+	Address common.Address `json:"address"`
+	Power   hexutil.Uint64 `json:"power"`
+	// Since is when its last sign of life came, in Unix seconds. Absent if none is known.
+	Since *hexutil.Uint64 `json:"since,omitempty"`
+	// Connected says that its node is connected and does not vote.
+	Connected bool `json:"connected"`
+}
