@@ -4,12 +4,12 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	snflags "github.com/ethereum-optimism/optimism/op-supernode/flags"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input/numberflag"
 )
 
 // ChainIDs finds the chains in the arguments, before the flags that depend on them can be made; if
@@ -47,18 +47,9 @@ func ChainIDs(args []string, getenv func(string) string) ([]uint64, []string, er
 	}
 	out := slices.Clone(args[:min(1, len(args))])
 	if len(ids) > 0 {
-		out = append(out, name+"="+decimal(ids))
+		out = append(out, name+"="+numberflag.Decimal(ids))
 	}
 	return ids, append(out, rest...), nil
-}
-
-// decimal is a list of numbers as upstream's flags read it.
-func decimal(numbers []uint64) string {
-	out := make([]string, len(numbers))
-	for i, n := range numbers {
-		out[i] = strconv.FormatUint(n, 10)
-	}
-	return strings.Join(out, ",")
 }
 
 // hexPrefix begins a flag of a chain whose ID is written in hex.

@@ -16,6 +16,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/second"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input/numberflag"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequencer"
@@ -424,7 +425,7 @@ func All(chains []uint64) []cli.Flag {
 			s.Value = loopback
 		}
 	}
-	return Numbers(all)
+	return numberflag.Wrap(all)
 }
 
 // UnknownEnv names the variables of an environment that look like the shared

@@ -3,21 +3,8 @@
 package main
 
 import (
-	"context"
-	"os"
-	"time"
-
-	"github.com/ethereum-optimism/optimism/op-service/ctxinterrupt"
-
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/commands"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/version"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 )
 
-func main() {
-	ctx := ctxinterrupt.WithSignalWaiterMain(context.Background())
-	ctx = ctxinterrupt.WithCancelOnInterrupt(ctx)
-	os.Exit(commands.Run(ctx, os.Args, commands.Env{
-		In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Getenv: os.Getenv, Now: time.Now,
-		Version: version.String(),
-	}))
-}
+func main() { program.Main(commands.Run) }

@@ -22,8 +22,8 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input/numberflag"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/version"
 )
 
@@ -67,7 +67,7 @@ func newApp(out io.Writer) *cli.App {
 	app.Commands = append(app.Commands, trialCommands...)
 	app.Commands = append(app.Commands, judgeCommand, latencyCommand, benchCommand, composeCommand, l1Command)
 	for _, c := range slices.Concat(app.Commands, composeCommand.Subcommands) {
-		c.HideHelpCommand, c.OnUsageError, c.Flags = true, usage, flags.Numbers(c.Flags)
+		c.HideHelpCommand, c.OnUsageError, c.Flags = true, usage, numberflag.Wrap(c.Flags)
 	}
 	return app
 }

@@ -76,7 +76,7 @@ func (a *app) audit(c *cli.Context) error {
 		last, _, _ := led.Last()
 		return fmt.Errorf("no slot from %d to %d is in the ledger, whose last one is %d", cfg.From, cfg.To, last)
 	}
-	if err := a.print(c, report, report.Write); err != nil {
+	if err := a.Print(c, report, report.Write); err != nil {
 		return err
 	}
 	if !report.OK {

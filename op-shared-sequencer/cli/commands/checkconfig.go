@@ -46,7 +46,7 @@ func (a *app) checkConfig(c *cli.Context) error {
 	})
 	mistakes := slices.ContainsFunc(found, func(f preflight.Finding) bool { return !f.Warning && !f.Fine })
 	wrong := slices.DeleteFunc(append([]preflight.Finding{}, found...), func(f preflight.Finding) bool { return f.Fine })
-	if err := a.print(c, wrong, func(w io.Writer) error { // scripts take an empty list for a good configuration
+	if err := a.Print(c, wrong, func(w io.Writer) error { // scripts take an empty list for a good configuration
 		for _, f := range found {
 			kind := "error"
 			switch {

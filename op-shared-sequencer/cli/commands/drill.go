@@ -12,9 +12,11 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/exercise"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/remote"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
 
 var (
@@ -31,7 +33,7 @@ func (a *app) drillCommand() *cli.Command {
 	return &cli.Command{
 		Name: "drill", Usage: "watch a running set, stop and start a part of it with your own commands, and report gaps, turns, votes and recovery",
 		Description: "Without --stop-cmd it only watches. Exit code 0 if all was well at the end, 4 if something was wrong then, 1 if the set did not recover or a command failed.",
-		Flags:       flagSet(rpcFlag, nodeRPCFlag, timeoutFlag, maxLagFlag, maxSafeFlag, jsonFlag, slotsFlag, stopFlag, startFlag, downFlag, recoveryFlag, pollFlag, reportFlag),
+		Flags:       flagSet(rpcFlag, nodeRPCFlag, timeoutFlag, remote.MaxLagFlag, remote.MaxSafeFlag, jsonFlag, slotsFlag, stopFlag, startFlag, downFlag, recoveryFlag, pollFlag, reportFlag),
 		Action:      a.drill,
 	}
 }
@@ -40,14 +42,14 @@ func (a *app) drill(c *cli.Context) error {
 	if err := checkDrillFlags(c); err != nil {
 		return err
 	}
-	client, err := dial(c.Context, c)
+	operator, err := program.Dial(c.Context, c, client.Dial)
 	if err != nil {
 		return err
 	}
-	defer client.Close()
-	r, err := exercise.Run(c.Context, a.drillConfig(c, client))
+	defer operator.Close()
+	r, err := exercise.Run(c.Context, a.drillConfig(c, operator))
 	if !c.Bool(jsonFlag.Name) {
-		a.terminal.progress("")
+		a.terminal.Progress("")
 	}
 	if r.Slots == 0 && err != nil && r.Fault == nil {
 		return callError(err)
@@ -55,7 +57,7 @@ func (a *app) drill(c *cli.Context) error {
 	if path := c.Path(reportFlag.Name); path != "" {
 		err = errors.Join(err, saveReport(path, r))
 	}
-	err = errors.Join(err, a.print(c, r, r.Write))
+	err = errors.Join(err, a.Print(c, r, r.Write))
 	if err == nil && !r.Healthy {
 		return exitWith(ExitDegraded)
 	}
@@ -78,13 +80,13 @@ func checkDrillFlags(c *cli.Context) error {
 	return nil
 }
 
-func (a *app) drillConfig(c *cli.Context, client *rpc.Client) exercise.Config {
+func (a *app) drillConfig(c *cli.Context, operator *client.Client) exercise.Config {
 	cfg := exercise.Config{
 		Slots: c.Int(slotsFlag.Name), Down: c.Duration(downFlag.Name), Recovery: c.Duration(recoveryFlag.Name), Poll: c.Duration(pollFlag.Name),
-		Take: a.taker(c, client), Now: a.Now, Sleep: clock.SystemClock.SleepCtx,
+		Take: remote.Taker(c, operator, a.Now), Now: a.Now, Sleep: clock.SystemClock.SleepCtx,
 	}
 	if !c.Bool(jsonFlag.Name) {
-		cfg.Progress = a.terminal.progress
+		cfg.Progress = a.terminal.Progress
 	}
 	if stop, start := c.String(stopFlag.Name), c.String(startFlag.Name); stop != "" {
 		cfg.Stop = func(ctx context.Context) error { return a.shell(ctx, stop) }

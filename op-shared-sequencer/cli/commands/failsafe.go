@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
@@ -75,7 +76,7 @@ func (a *app) setFailsafe(c *cli.Context, on bool) error {
 	defer cancel()
 	admin, err := rpc.DialAdmin(ctx, c.String(adminRPCFlag.Name), secret)
 	if err != nil {
-		return &exitError{ExitUnreachable, fmt.Errorf("--%s: %w", adminRPCFlag.Name, err)}
+		return program.Exit(ExitUnreachable, fmt.Errorf("--%s: %w", adminRPCFlag.Name, err))
 	}
 	defer admin.Close()
 	enabled, err := admin.SetFailsafe(ctx, on)
@@ -91,7 +92,7 @@ func (a *app) setFailsafe(c *cli.Context, on bool) error {
 }
 
 func (a *app) printFailsafe(c *cli.Context, on bool) error {
-	return a.print(c, failsafe{on}, func(w io.Writer) error {
+	return a.Print(c, failsafe{on}, func(w io.Writer) error {
 		text := "the failsafe is off: messages are executed"
 		if on {
 			text = "the failsafe is on: this operator's blocks execute no messages, until it is switched off or op-node restarts. Other operators have their own"

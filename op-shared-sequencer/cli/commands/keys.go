@@ -177,7 +177,7 @@ func (a *app) showKeys(c *cli.Context) error {
 		}
 	}
 	public := newPublicKeys(paths, address, keys)
-	return a.print(c, public, public.write)
+	return a.Print(c, public, public.write)
 }
 
 // open reads the operator's key, and checks that the password opens the consensus key too.

@@ -14,6 +14,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/urfave/cli/v2"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
@@ -53,14 +54,14 @@ func (a *app) listOperators(c *cli.Context) error {
 		if err != nil {
 			return callError(err)
 		}
-		return a.printJSON(set)
+		return a.PrintJSON(set)
 	})
 }
 
 func (a *app) proposeChange(c *cli.Context) error {
 	change, err := parseChange(c.Args().Slice())
 	if err != nil {
-		return &exitError{ExitUsage, err}
+		return program.Exit(ExitUsage, err)
 	}
 	expiry := c.Duration(expiryFlag.Name)
 	if expiry <= 0 {

@@ -309,7 +309,7 @@ func watching(t *testing.T, enough func(string) bool, fancy bool, args ...string
 		return out.text.String()
 	}
 	a := newApp(env)
-	a.terminal.fancy = true
+	a.terminal.Fancy = true
 	require.NoError(t, a.commandLine().RunContext(ctx, append([]string{"op-shared-sequencer", "status", "--watch", "--interval", "1ms"}, args...)))
 	return out.text.String()
 }

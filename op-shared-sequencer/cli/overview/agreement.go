@@ -8,7 +8,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 )
 
 // Agreement is the state of the operators' agreement, and of this operator's part in it.
@@ -73,7 +73,7 @@ type Operator struct {
 // votes that come late.
 const recent = 5
 
-func (o *Overview) addAgreement(st *rpc.AgreementStatus, set *rpc.Operators, evidence *rpc.Evidence, names map[common.Address]string) {
+func (o *Overview) addAgreement(st *client.AgreementStatus, set *client.Operators, evidence *client.Evidence, names map[common.Address]string) {
 	a := &Agreement{
 		Set: set.Set, Operator: st.Operator, NodeID: st.NodeID, Height: uint64(st.Height), Durable: uint64(st.Durable),
 		Running: st.Running, Syncing: st.Syncing, Removed: st.Removed, Connected: append([]string{}, st.Connected...), Counted: uint64(set.Counted),
@@ -100,7 +100,7 @@ func (o *Overview) addAgreement(st *rpc.AgreementStatus, set *rpc.Operators, evi
 }
 
 // NewQuorum converts the RPC's quorum. It returns nil if the RPC has an earlier version without one.
-func NewQuorum(q *rpc.Quorum) *Quorum {
+func NewQuorum(q *client.Quorum) *Quorum {
 	if q == nil {
 		return nil
 	}

@@ -7,11 +7,14 @@ import (
 	"time"
 
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
-
-	"github.com/ethereum-optimism/optimism/op-service/client"
-	"github.com/ethereum-optimism/optimism/op-service/eth"
-	"github.com/ethereum-optimism/optimism/op-service/sources"
 )
+
+// SyncStatus is what an overview needs of upstream's eth.SyncStatus, whose package builds only with op-geth.
+type SyncStatus struct {
+	LocalSafeL2 Block `json:"local_safe_l2"`
+	SafeL2      Block `json:"safe_l2"`
+	FinalizedL2 Block `json:"finalized_l2"`
+}
 
 // RPC is a client of op-node, which serves each chain under /<chainID>.
 type RPC struct {
@@ -25,7 +28,7 @@ func NewRPC(url string, timeout time.Duration) *RPC {
 }
 
 // SyncStatus calls optimism_syncStatus of a chain.
-func (r *RPC) SyncStatus(ctx context.Context, chain uint64) (*eth.SyncStatus, error) {
+func (r *RPC) SyncStatus(ctx context.Context, chain uint64) (*SyncStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, r.timeout)
 	defer cancel()
 	url := fmt.Sprintf("%s/%d", r.url, chain)
@@ -34,8 +37,8 @@ func (r *RPC) SyncStatus(ctx context.Context, chain uint64) (*eth.SyncStatus, er
 		return nil, fmt.Errorf("%s: %w", url, err)
 	}
 	defer c.Close()
-	s, err := sources.NewRollupClient(client.NewBaseRPCClient(c)).SyncStatus(ctx)
-	if err != nil {
+	s := new(SyncStatus)
+	if err := c.CallContext(ctx, s, "optimism_syncStatus"); err != nil {
 		return nil, fmt.Errorf("optimism_syncStatus at %s: %w", url, err)
 	}
 	return s, nil

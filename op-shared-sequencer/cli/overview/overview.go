@@ -12,23 +12,21 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/ethereum-optimism/optimism/op-service/eth"
-
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 )
 
-// Sequencer is an operator's sharedseq RPC. rpc.Client is one.
+// Sequencer is an operator's sharedseq RPC. client.Client is one.
 type Sequencer interface {
-	Status(context.Context) (*rpc.Status, error)
-	LeaderSchedule(ctx context.Context, n uint64) ([]rpc.Turn, error)
-	// Operators and Evidence fail with rpc.CodeUnavailable if the operator is alone.
-	Operators(context.Context) (*rpc.Operators, error)
-	Evidence(context.Context) (*rpc.Evidence, error)
+	Status(context.Context) (*client.Status, error)
+	LeaderSchedule(ctx context.Context, n uint64) ([]client.Turn, error)
+	// Operators and Evidence fail with client.CodeUnavailable if the operator is alone.
+	Operators(context.Context) (*client.Operators, error)
+	Evidence(context.Context) (*client.Evidence, error)
 }
 
 // Node is an operator's op-node.
 type Node interface {
-	SyncStatus(ctx context.Context, chain uint64) (*eth.SyncStatus, error)
+	SyncStatus(ctx context.Context, chain uint64) (*SyncStatus, error)
 }
 
 // Overview is the state of a shared sequencer, as one operator sees it. It is the output of status --json,
@@ -122,10 +120,10 @@ type Taker struct {
 // among the problems.
 func (t *Taker) Take(ctx context.Context) (*Overview, error) {
 	var (
-		status   *rpc.Status
-		turns    []rpc.Turn
-		set      *rpc.Operators
-		evidence *rpc.Evidence
+		status   *client.Status
+		turns    []client.Turn
+		set      *client.Operators
+		evidence *client.Evidence
 	)
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() (err error) { status, err = t.Sequencer.Status(gctx); return err })
@@ -165,14 +163,14 @@ func (t *Taker) Take(ctx context.Context) (*Overview, error) {
 
 // unlessAlone drops the error of an operator that is alone.
 func unlessAlone(err error) error {
-	if rpc.ErrorCode(err) == rpc.CodeUnavailable {
+	if client.ErrorCode(err) == client.CodeUnavailable {
 		return nil
 	}
 	return err
 }
 
 // Names returns the operators' names. The set is nil if the operator is alone.
-func Names(set *rpc.Operators) map[common.Address]string {
+func Names(set *client.Operators) map[common.Address]string {
 	names := map[common.Address]string{}
 	if set != nil {
 		for _, o := range set.Operators {
@@ -183,7 +181,7 @@ func Names(set *rpc.Operators) map[common.Address]string {
 }
 
 // NewTurn converts a turn of the RPC's leader schedule.
-func NewTurn(t rpc.Turn, names map[common.Address]string) Turn {
+func NewTurn(t client.Turn, names map[common.Address]string) Turn {
 	out := Turn{Height: uint64(t.Height), Leader: t.Leader, Name: names[t.Leader]}
 	if t.Expected != nil {
 		at := time.UnixMilli(int64(*t.Expected)).UTC()
@@ -192,7 +190,7 @@ func NewTurn(t rpc.Turn, names map[common.Address]string) Turn {
 	return out
 }
 
-func (t *Taker) chain(ctx context.Context, now time.Time, c rpc.ChainStatus) Chain {
+func (t *Taker) chain(ctx context.Context, now time.Time, c client.ChainStatus) Chain {
 	out := Chain{
 		ChainID: uint64(c.ChainID), Ready: c.Ready, Reason: c.Reason, Warnings: c.Warnings, LastSlot: uint64(c.LastSlot),
 		Unsafe:     Block{uint64(c.Head.Number), c.Head.Hash, uint64(c.Head.Timestamp)},
@@ -213,9 +211,9 @@ func (t *Taker) chain(ctx context.Context, now time.Time, c rpc.ChainStatus) Cha
 func lag(now time.Time, timestamp hexutil.Uint64) int64 { return max(0, now.Unix()-int64(timestamp)) }
 
 // block returns nil for the zero reference, which op-node reports just after its start.
-func block(r eth.L2BlockRef) *Block {
+func block(r Block) *Block {
 	if r.Hash == (common.Hash{}) {
 		return nil
 	}
-	return &Block{r.Number, r.Hash, r.Time}
+	return &r
 }

@@ -1,4 +1,4 @@
-package flags
+package numberflag
 
 import (
 	"io"
@@ -13,7 +13,7 @@ func TestNumbers(t *testing.T) {
 	read := func(args ...string) (got [4]int64, err error) {
 		app := cli.NewApp()
 		app.Writer, app.ErrWriter, app.ExitErrHandler = io.Discard, io.Discard, func(*cli.Context, error) {}
-		app.Flags = Numbers([]cli.Flag{
+		app.Flags = Wrap([]cli.Flag{
 			&cli.IntFlag{Name: "a", Value: 3}, &cli.Uint64Flag{Name: "b", EnvVars: []string{"TEST_NUMBERS_B"}},
 			&cli.Int64Flag{Name: "c", Value: -1}, &cli.UintFlag{Name: "d"}, &cli.StringFlag{Name: "e"},
 		})

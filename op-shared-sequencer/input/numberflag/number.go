@@ -1,17 +1,20 @@
-package flags
+// Package numberflag has the flags of a command line take numbers as people write them.
+package numberflag
 
 import (
 	"flag"
 	"fmt"
 	"os"
+	"strconv"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 )
 
-// Numbers has the flags of numbers take them as input.ParseNumber does, also from the environment.
-func Numbers(all []cli.Flag) []cli.Flag {
+// Wrap has the flags of numbers take them as input.ParseNumber does, also from the environment.
+func Wrap(all []cli.Flag) []cli.Flag {
 	out := make([]cli.Flag, len(all))
 	for i, f := range all {
 		out[i] = f
@@ -52,7 +55,7 @@ func (f *number) Apply(set *flag.FlagSet) error {
 		return err
 	}
 	if _, list := f.shown.(cli.DocGenerationSliceFlag); list {
-		return nil // the library knows the values of lists by their type; ChainIDs makes those of --chains plain
+		return nil // the library knows the values of lists by their type; op-node's ChainIDs makes those of --chains plain
 	}
 	for _, name := range f.Names() {
 		at := set.Lookup(name)
@@ -71,5 +74,14 @@ func plain(text string) string {
 	if err != nil {
 		return text
 	}
-	return decimal(numbers)
+	return Decimal(numbers)
+}
+
+// Decimal is a list of numbers as upstream's flags read it.
+func Decimal(numbers []uint64) string {
+	out := make([]string, len(numbers))
+	for i, n := range numbers {
+		out[i] = strconv.FormatUint(n, 10)
+	}
+	return strings.Join(out, ",")
 }

@@ -1,4 +1,4 @@
-package commands
+package remote
 
 import (
 	"context"
@@ -11,18 +11,18 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/urfave/cli/v2"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
 
 // maxBundleFile is more than an operator accepts, in bytes.
 const maxBundleFile = 8 << 20
 
 var (
-	waitFlag     = &cli.BoolFlag{Name: "wait", Usage: "Wait until the bundle is executed, or has ended otherwise. The exit code says which.", EnvVars: envVars("wait")}
-	safeFlag     = &cli.BoolFlag{Name: "safe", Usage: "With --wait: wait until the bundle is safe, which means derived from L1 and verified on all its chains.", EnvVars: envVars("safe")}
-	waitTimeFlag = &cli.DurationFlag{Name: "wait-timeout", Usage: "How long --wait waits.", Value: 2 * time.Minute, EnvVars: envVars("wait-timeout")}
+	waitFlag     = &cli.BoolFlag{Name: "wait", Usage: "Wait until the bundle is executed, or has ended otherwise. The exit code says which.", EnvVars: program.EnvVars("wait")}
+	safeFlag     = &cli.BoolFlag{Name: "safe", Usage: "With --wait: wait until the bundle is safe, which means derived from L1 and verified on all its chains.", EnvVars: program.EnvVars("safe")}
+	waitTimeFlag = &cli.DurationFlag{Name: "wait-timeout", Usage: "How long --wait waits.", Value: 2 * time.Minute, EnvVars: program.EnvVars("wait-timeout")}
 )
 
 func (a *app) bundleCommand() *cli.Command {
@@ -31,37 +31,37 @@ func (a *app) bundleCommand() *cli.Command {
 		Subcommands: []*cli.Command{
 			{Name: "send", Usage: "send a bundle from a file or from standard input, as JSON of the shape that sharedseq_sendBundle takes", ArgsUsage: "[<file>|-]",
 				Description: "Exit code 0 if the bundle was accepted, or with --wait executed; 1 if it was refused or failed, 5 if it expired, 6 if it was undone, 7 if it has not ended after --wait-timeout, 8 if it was cancelled or replaced.",
-				Flags:       flagSet(rpcFlag, timeoutFlag, jsonFlag, waitFlag, safeFlag, waitTimeFlag), Action: a.sendBundle},
+				Flags:       program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag, waitFlag, safeFlag, waitTimeFlag), Action: a.sendBundle},
 			{Name: "simulate", Usage: "run a bundle on the present blocks, without any effect", ArgsUsage: "[<file>|-]",
-				Flags: flagSet(rpcFlag, timeoutFlag, jsonFlag), Action: a.simulateBundle},
+				Flags: program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag), Action: a.simulateBundle},
 			{Name: "status", Usage: "show what became of a bundle", ArgsUsage: "<bundle hash>",
 				Description: "Exit code 0 if the bundle is executed or safe, 1 if it failed or is not known, 5 if it expired, 6 if it was undone, 7 if it is pending, 8 if it was cancelled or replaced.",
-				Flags:       flagSet(rpcFlag, timeoutFlag, jsonFlag), Action: a.bundleStatus},
+				Flags:       program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag), Action: a.bundleStatus},
 		},
 	}
 }
 
 // readBundle reads the file that the arguments name, or standard input.
-func (a *app) readBundle(c *cli.Context) (rpc.BundleArgs, error) {
-	var args rpc.BundleArgs
+func (a *app) readBundle(c *cli.Context) (client.BundleArgs, error) {
+	var args client.BundleArgs
 	if c.NArg() > 1 {
-		return args, usageError("%d arguments: expected one file, or - for standard input; flags come before it", c.NArg())
+		return args, program.UsageError("%d arguments: expected one file, or - for standard input; flags come before it", c.NArg())
 	}
 	in, name := a.In, "standard input"
 	if path := c.Args().First(); path != "" && path != "-" {
 		f, err := os.Open(path)
 		if err != nil {
-			return args, usageError("%w", err)
+			return args, program.UsageError("%w", err)
 		}
 		defer f.Close()
 		in, name = f, path
 	}
 	data, err := input.Read(in, maxBundleFile)
 	if err != nil {
-		return args, usageError("%s: %w", name, err)
+		return args, program.UsageError("%s: %w", name, err)
 	}
 	if err := args.UnmarshalJSON(data); err != nil {
-		return args, usageError("%s: not a bundle: %w: expected {\"items\":[{\"chainId\":\"0x385\",\"tx\":\"0x…\"},{\"chainId\":\"0x386\",\"relay\":true}]}", name, err)
+		return args, program.UsageError("%s: not a bundle: %w: expected {\"items\":[{\"chainId\":\"0x385\",\"tx\":\"0x…\"},{\"chainId\":\"0x386\",\"relay\":true}]}", name, err)
 	}
 	return args, nil
 }
@@ -73,12 +73,12 @@ func (a *app) sendBundle(c *cli.Context) error {
 	}
 	wait := c.Bool(waitFlag.Name)
 	if c.Bool(safeFlag.Name) && !wait {
-		return usageError("--%s: only with --%s", safeFlag.Name, waitFlag.Name)
+		return program.UsageError("--%s: only with --%s", safeFlag.Name, waitFlag.Name)
 	}
-	var sent *rpc.SendResult
-	if err := withClient(c, func(ctx context.Context, client *rpc.Client) error {
-		sent, err = client.SendBundle(ctx, args)
-		return callError(err)
+	var sent *client.SendResult
+	if err := program.WithClient(c, client.Dial, func(ctx context.Context, operator *client.Client) error {
+		sent, err = operator.SendBundle(ctx, args)
+		return program.CallError(err)
 	}); err != nil {
 		return err
 	}
@@ -87,9 +87,9 @@ func (a *app) sendBundle(c *cli.Context) error {
 		return err
 	}
 	if !wait {
-		return a.print(c, sent, write)
+		return a.Print(c, sent, write)
 	}
-	if !c.Bool(jsonFlag.Name) { // standard output is for the bundle's fate
+	if !c.Bool(program.JSONFlag.Name) { // standard output is for the bundle's fate
 		_ = write(a.Err)
 	}
 	return a.waitForBundle(c, sent.BundleHash)
@@ -98,21 +98,21 @@ func (a *app) sendBundle(c *cli.Context) error {
 func (a *app) waitForBundle(c *cli.Context, hash common.Hash) error {
 	ctx, cancel := context.WithTimeout(c.Context, c.Duration(waitTimeFlag.Name))
 	defer cancel()
-	client, err := dial(ctx, c)
+	operator, err := program.Dial(ctx, c, client.Dial)
 	if err != nil {
 		return err
 	}
-	defer client.Close()
-	wait := client.WaitBundle
+	defer operator.Close()
+	wait := operator.WaitBundle
 	if c.Bool(safeFlag.Name) {
-		wait = client.WaitBundleFinal
+		wait = operator.WaitBundleFinal
 	}
 	status, err := wait(ctx, hash)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return &exitError{ExitPending, fmt.Errorf("%w: ask again with bundle status %s", err, hash)}
+		return program.Exit(program.ExitPending, fmt.Errorf("%w: ask again with bundle status %s", err, hash))
 	}
 	if err != nil {
-		return callError(err)
+		return program.CallError(err)
 	}
 	return a.printBundle(c, status)
 }
@@ -120,20 +120,20 @@ func (a *app) waitForBundle(c *cli.Context, hash common.Hash) error {
 func (a *app) bundleStatus(c *cli.Context) error {
 	var hash common.Hash
 	if c.NArg() != 1 || hash.UnmarshalText([]byte(c.Args().First())) != nil {
-		return usageError("which bundle: expected its hash, 0x and 64 hex digits")
+		return program.UsageError("which bundle: expected its hash, 0x and 64 hex digits")
 	}
-	return withClient(c, func(ctx context.Context, client *rpc.Client) error {
-		status, err := client.BundleStatus(ctx, hash)
+	return program.WithClient(c, client.Dial, func(ctx context.Context, operator *client.Client) error {
+		status, err := operator.BundleStatus(ctx, hash)
 		if err != nil {
-			return callError(err)
+			return program.CallError(err)
 		}
 		return a.printBundle(c, status)
 	})
 }
 
 // printBundle prints a bundle's status. The exit code depends on its state.
-func (a *app) printBundle(c *cli.Context, status *rpc.BundleStatus) error {
-	err := a.print(c, status, func(w io.Writer) error {
+func (a *app) printBundle(c *cli.Context, status *client.BundleStatus) error {
+	err := a.Print(c, status, func(w io.Writer) error {
 		fmt.Fprintf(w, "%s %s", status.BundleHash, status.State)
 		if status.Slot != nil {
 			fmt.Fprintf(w, " in slot %d", uint64(*status.Slot))
@@ -141,26 +141,26 @@ func (a *app) printBundle(c *cli.Context, status *rpc.BundleStatus) error {
 		fmt.Fprintln(w)
 		return writeItems(w, status.Items, status.Failure)
 	})
-	if code := bundleExitCode(status.State); err == nil && code != ExitOK {
-		return exitWith(code)
+	if code := bundleExitCode(status.State); err == nil && code != program.ExitOK {
+		return program.ExitWith(code)
 	}
 	return err
 }
 
-func bundleExitCode(s bundlepool.State) int {
+func bundleExitCode(s client.State) int {
 	switch s {
-	case bundlepool.Executed, bundlepool.Safe:
-		return ExitOK
-	case bundlepool.Expired:
-		return ExitExpired
-	case bundlepool.Undone:
-		return ExitUndone
-	case bundlepool.Pending:
-		return ExitPending
-	case bundlepool.Cancelled, bundlepool.Replaced:
-		return ExitCancelled
+	case client.Executed, client.Safe:
+		return program.ExitOK
+	case client.Expired:
+		return program.ExitExpired
+	case client.Undone:
+		return program.ExitUndone
+	case client.Pending:
+		return program.ExitPending
+	case client.Cancelled, client.Replaced:
+		return program.ExitCancelled
 	default:
-		return ExitFailed
+		return program.ExitFailed
 	}
 }
 
@@ -169,12 +169,12 @@ func (a *app) simulateBundle(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return withClient(c, func(ctx context.Context, client *rpc.Client) error {
-		sim, err := client.SimulateBundle(ctx, args)
+	return program.WithClient(c, client.Dial, func(ctx context.Context, operator *client.Client) error {
+		sim, err := operator.SimulateBundle(ctx, args)
 		if err != nil {
-			return callError(err)
+			return program.CallError(err)
 		}
-		err = a.print(c, sim, func(w io.Writer) error {
+		err = a.Print(c, sim, func(w io.Writer) error {
 			result := "would fail"
 			if sim.Success {
 				result = "would be executed"
@@ -183,14 +183,14 @@ func (a *app) simulateBundle(c *cli.Context) error {
 			return writeItems(w, sim.Items, sim.Failure)
 		})
 		if err == nil && !sim.Success {
-			return exitWith(ExitFailed)
+			return program.ExitWith(program.ExitFailed)
 		}
 		return err
 	})
 }
 
 // writeItems writes the results of a bundle's transactions, and why the bundle failed if it did.
-func writeItems(w io.Writer, items []rpc.Item, failure *rpc.Failure) error {
+func writeItems(w io.Writer, items []client.Item, failure *client.Failure) error {
 	for _, it := range items {
 		result := "succeeded"
 		if it.Status != 1 {

@@ -1,4 +1,4 @@
-package commands
+package remote
 
 import (
 	"context"
@@ -8,43 +8,44 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/overview"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 )
 
-var countFlag = &cli.Uint64Flag{Name: "count", Usage: "How many turns are shown.", Value: 10, EnvVars: envVars("count")}
+var countFlag = &cli.Uint64Flag{Name: "count", Usage: "How many turns are shown.", Value: 10, EnvVars: program.EnvVars("count")}
 
 func (a *app) leadersCommand() *cli.Command {
 	return &cli.Command{
 		Name: "leaders", Usage: "show who makes the next subblocks, and when",
-		Flags: flagSet(rpcFlag, timeoutFlag, jsonFlag, countFlag), Action: a.leaders,
+		Flags: program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag, countFlag), Action: a.leaders,
 	}
 }
 
 func (a *app) leaders(c *cli.Context) error {
-	if err := onlyFlags(c); err != nil {
+	if err := program.OnlyFlags(c); err != nil {
 		return err
 	}
 	n, err := turnCount(c, countFlag)
 	if err != nil {
 		return err
 	}
-	return withClient(c, func(ctx context.Context, client *rpc.Client) error {
-		schedule, err := client.LeaderSchedule(ctx, n)
+	return program.WithClient(c, client.Dial, func(ctx context.Context, operator *client.Client) error {
+		schedule, err := operator.LeaderSchedule(ctx, n)
 		if err != nil {
-			return callError(err)
+			return program.CallError(err)
 		}
-		set, err := client.Operators(ctx)
-		alone := rpc.ErrorCode(err) == rpc.CodeUnavailable
+		set, err := operator.Operators(ctx)
+		alone := client.ErrorCode(err) == client.CodeUnavailable
 		if err != nil && !alone {
-			return callError(err)
+			return program.CallError(err)
 		}
 		names := overview.Names(set)
 		turns := []overview.Turn{}
 		for _, turn := range schedule {
 			turns = append(turns, overview.NewTurn(turn, names))
 		}
-		return a.print(c, turns, func(w io.Writer) error {
+		return a.Print(c, turns, func(w io.Writer) error {
 			if alone {
 				_, err := fmt.Fprintln(w, "this operator is alone and leads every slot")
 				return err

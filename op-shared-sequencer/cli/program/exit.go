@@ -1,10 +1,10 @@
-package commands
+package program
 
 import (
 	"fmt"
 	"strings"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 )
 
 // Exit codes. Scripts depend on them, so they never change.
@@ -47,24 +47,27 @@ func (e *exitError) Error() string {
 
 func (e *exitError) Unwrap() error { return e.err }
 
-// exitWith ends the process with a code, after output that says why.
-func exitWith(code int) error { return &exitError{code: code} }
+// Exit gives an error its exit code.
+func Exit(code int, err error) error { return &exitError{code, err} }
 
-// usageError reports a mistake in the arguments.
-func usageError(format string, args ...any) error {
+// ExitWith ends the process with a code, after output that says why.
+func ExitWith(code int) error { return &exitError{code: code} }
+
+// UsageError reports a mistake in the arguments.
+func UsageError(format string, args ...any) error {
 	return &exitError{ExitUsage, fmt.Errorf(format, args...)}
 }
 
-// callError gives the error of an RPC call its exit code. If the operator answered with an error, the
+// CallError gives the error of an RPC call its exit code. If the operator answered with an error, the
 // command failed. All other errors mean that the operator could not be asked.
-func callError(err error) error {
-	if err == nil || rpc.ErrorCode(err) != 0 {
+func CallError(err error) error {
+	if err == nil || client.ErrorCode(err) != 0 {
 		return err
 	}
 	return &exitError{ExitUnreachable, err}
 }
 
-// oneLine joins the lines of an error.
-func oneLine(err error) string {
+// OneLine joins the lines of an error.
+func OneLine(err error) string {
 	return strings.Join(strings.FieldsFunc(err.Error(), func(r rune) bool { return r == '\n' }), "; ")
 }
