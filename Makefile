@@ -81,7 +81,7 @@ check: upstream contracts ## before a commit: build, vet, lint what changed, qui
 	@ops/scripts/check.sh $(BASE)
 
 .PHONY: test
-test: test-upstream test-contracts test-alerts test-unit fuzz-smoke sim test-op-geth test-sdk test-system test-mixed test-statuspage test-compose ## run all tests
+test: test-upstream test-contracts test-alerts test-unit fuzz-smoke sim test-op-geth test-sdk test-system test-mixed test-statuspage test-clients test-compose ## run all tests
 
 .PHONY: test-upstream
 test-upstream: upstream
@@ -116,6 +116,10 @@ test-op-geth: upstream ## our tests of the patched op-geth, and upstream's of tr
 .PHONY: test-sdk
 test-sdk: contracts bin/devnet ## tests of the TypeScript SDK, with a real devnet
 	@ops/scripts/sdk.sh
+
+.PHONY: test-clients
+test-clients: contracts bin/devnet ## Go and TypeScript programs outside of the checkout, also of the release before, install and send bundles
+	@ops/clients/test.sh
 
 .PHONY: test-system
 test-system: upstream contracts ## system tests: real L1, engines, contracts and op-supernode verification
