@@ -1,0 +1,141 @@
+package keygen
+
+import (
+	"crypto/ecdsa"
+	"fmt"
+
+	"github.com/drand/kyber"
+	"github.com/drand/kyber/share"
+	"github.com/drand/kyber/share/dkg"
+	"github.com/drand/kyber/sign/schnorr"
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/crypto"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/threshold"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/threshold/p256"
+)
+
+// Operator is a member's side of runs. It has no state.
+type Operator struct {
+	Address common.Address
+	key     *ecdsa.PrivateKey
+}
+
+// NewOperator makes the operator that has a key.
+func NewOperator(key *ecdsa.PrivateKey) *Operator {
+	return &Operator{crypto.PubkeyToAddress(key.PublicKey), key}
+}
+
+// secrets returns a suite whose randomness is this operator's for one purpose, run and part.
+func (o *Operator) secrets(purpose string, run common.Hash, part uint8, context []byte) suite {
+	return newSuite([]byte("op-shared-sequencer/keygen/1/"+purpose+"/"), crypto.FromECDSA(o.key), run[:], []byte{part}, context)
+}
+
+// wrap encrypts a part of a key for this operator, or decrypts it.
+func (o *Operator) wrap(run common.Hash, part uint8, commitments, data []byte) []byte {
+	out := make([]byte, len(data))
+	o.secrets("wrap", run, part, commitments).random.XORKeyStream(out, data)
+	return out
+}
+
+// Parts returns the parts of a key that this operator has.
+func (o *Operator) Parts(k *Key) (parts []threshold.Part) {
+	place := k.Place(o.Address)
+	if h := k.holder(place); h != nil {
+		for i, index := range k.partsOf(place) {
+			if secret, err := p256.ParseScalar(o.wrap(k.ID, index, k.Commitments, h.Parts[i])); err == nil {
+				parts = append(parts, threshold.Part{Index: index, Secret: secret})
+			}
+		}
+	}
+	return parts
+}
+
+// Ask returns the message that asks for this operator's parts of a key, nil if it lacks none.
+func (o *Operator) Ask(k *Key) ([]byte, error) {
+	place := k.Place(o.Address)
+	if !k.Expects(place, Ask) {
+		return nil, nil
+	}
+	return o.sign(Message{Run: k.ID, Phase: Ask, From: uint8(place), Parts: make([][]byte, len(k.partsOf(place)))})
+}
+
+// Say returns this operator's message for the run's phase, nil if none is expected. After an error it sits the run out.
+func (o *Operator) Say(r *Run) ([]byte, error) {
+	place := r.Place(o.Address)
+	if !r.Expects(place, r.Phase) {
+		return nil, nil
+	}
+	m, nodes := Message{Run: r.ID, Phase: r.Phase, From: uint8(place)}, r.nodes()
+	for _, part := range r.partsOf(place) {
+		said, key, err := o.play(r, nodes, part)
+		if err != nil {
+			return nil, fmt.Errorf("phase %q, part %d: %w", r.Phase, part, err)
+		}
+		m.Parts, m.Key = append(m.Parts, said), key
+	}
+	return o.sign(m)
+}
+
+func (o *Operator) sign(m Message) (_ []byte, err error) {
+	if m.Signature, err = crypto.Sign(m.digest(), o.key); err != nil {
+		return nil, err
+	}
+	return encode(&m), nil
+}
+
+// play takes a part through the run from its beginning, and returns what it says in the present phase.
+func (o *Operator) play(r *Run, nodes []dkg.Node, part uint8) (said, key []byte, err error) {
+	joining := o.secrets("join", r.ID, part, nil)
+	own := joining.Scalar().Pick(nil)
+	if r.Phase == Join {
+		proof, err := schnorr.Sign(joining, own, r.joinText(uint32(part)))
+		return append(p256.Base(scalarOf(own)).Bytes(), proof...), nil, err
+	}
+	cfg := o.config(r, nodes, part, own)
+	g, err := dkg.NewDistKeyHandler(cfg)
+	if err != nil {
+		return nil, nil, err
+	}
+	if r.Before == nil || cfg.Share != nil {
+		deal, err := g.Deals()
+		if err != nil {
+			return nil, nil, err
+		}
+		said = r.writeDeal(deal)
+	}
+	if r.Phase == Deal {
+		return said, nil, nil
+	}
+	complaints, err := g.ProcessDeals(r.deals(nodes))
+	if err != nil || r.Phase == Complain {
+		return writeComplaints(complaints), nil, err
+	}
+	result, justification, err := g.ProcessResponses(r.complaints(nodes))
+	if err != nil || r.Phase == Justify {
+		return writeJustification(justification), nil, err
+	}
+	if result == nil {
+		if result, err = g.ProcessJustifications(r.justifications(nodes)); err != nil {
+			return nil, nil, err
+		}
+	}
+	key = writePoints(result.Key.Commits)
+	return o.wrap(r.ID, part, key, scalarOf(result.Key.Share.V).Bytes()), key, nil
+}
+
+func (o *Operator) config(r *Run, nodes []dkg.Node, part uint8, own kyber.Scalar) *dkg.Config {
+	s := o.secrets("deal", r.ID, part, encode(r.in(Join)))
+	// kyber's signatures are not sent: a message has the operator's.
+	cfg := &dkg.Config{Suite: s, Longterm: own, NewNodes: nodes, Threshold: int(r.Threshold), Nonce: r.ID[:], Auth: schnorr.NewScheme(s)}
+	if r.Before == nil {
+		return cfg
+	}
+	cfg.OldNodes, cfg.OldThreshold, cfg.PublicCoeffs = r.dealers(nodes), cfg.Threshold, readPoints(r.Before.Commitments)
+	for _, p := range o.Parts(r.Before) {
+		if p.Index == part {
+			cfg.Share = &dkg.DistKeyShare{Commits: cfg.PublicCoeffs, Share: &share.PriShare{I: int(part), V: &scalar{v: p.Secret}}}
+		}
+	}
+	return cfg
+}
