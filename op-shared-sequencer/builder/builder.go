@@ -144,6 +144,8 @@ type Task struct {
 	// Ahead are bundles that are in the blocks already, and are not tried: they may still wait in the pool, because
 	// they are not agreed on yet.
 	Ahead []common.Hash
+	// Cost is that of the conditions which the subblock has already.
+	Cost int
 	// Skip are transactions and bundles to leave out for now.
 	Skip []common.Hash
 	// Surviving returns the transactions of a pending bundle that are in agreed blocks already. There are some if the
@@ -227,7 +229,7 @@ type run struct {
 // blame.
 func (b *Builder) Build(ctx context.Context, task Task) (*Order, error) {
 	r := &run{
-		Builder: b, Task: task, blocks: map[sequence.ChainID]*Block{},
+		Builder: b, Task: task, cost: task.Cost, blocks: map[sequence.ChainID]*Block{},
 		inBlocks: map[common.Hash]bool{}, tried: map[common.Hash]bool{}, names: map[bundlepool.Name]bool{},
 		sought: map[followed]time.Time{}, found: map[followed]engine.Found{},
 	}

@@ -1,6 +1,7 @@
 package builder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,9 +31,13 @@ type Attempt struct {
 	Leading *engine.Found
 	// Fair says that a bundle has enough time. If it runs out of time, the bundle is to blame.
 	Fair bool
+	// Obliged says that the operator has not chosen the bundle: its own limits for blocks do not apply.
+	Obliged bool
 
 	// Results is set by Run: the results of the steps that it returned.
 	Results [][]engine.TxResult
+	// Refusal is set by Run if the engine could not include a transaction, or the executor refused its message.
+	Refusal error
 	// Metrics receives the messages that are refused, and the relayer's balance. May be nil.
 	Metrics Metrics
 }
@@ -67,7 +72,7 @@ func (at *Attempt) Run(ctx context.Context, b *sequence.Bundle, kept []Kept) (*b
 	if at.Refunds == nil {
 		at.Refunds = refund.Off{}
 	}
-	at.Results = nil
+	at.Results, at.Refusal = nil, nil
 	if len(kept) == 0 {
 		var err error
 		if a.rebate, err = at.Refunds.Rebate(b.Terms); err != nil { // before the engines have any work with it
@@ -181,6 +186,9 @@ func (f *failure) outcome(slot sequence.Slot, items []bundlepool.ItemResult) *bu
 	return o
 }
 
+// ErrNoRelayer is why relay steps fail at an operator without a relayer.
+var ErrNoRelayer = errors.New("this operator has no relayer key: send the relay as a signed transaction")
+
 // maxRelays is how many messages the relay steps of a bundle may execute. The operator's relayer pays for
 // their gas.
 const maxRelays = 16
@@ -220,7 +228,7 @@ func (a *attempt) item(ctx context.Context, index int, it *sequence.BundleItem) 
 		return &failure{Failure: bundlepool.Failure{Item: index, Chain: it.Chain, Reason: fmt.Sprintf(format, args...)}}
 	}
 	if a.Relayer == nil {
-		return fail("this operator has no relayer key: send the relay as a signed transaction")
+		return fail("%v", ErrNoRelayer)
 	}
 	waiting := relay.Pending(it.Chain, a.logs)
 	if len(waiting)+kept == 0 {
@@ -284,6 +292,7 @@ func (a *attempt) transaction(ctx context.Context, index int, it *sequence.Bundl
 		return &failure{bundlepool.Failure{Item: index, Chain: id, TxHash: r.Hash, Reason: reason, ReturnData: r.ReturnData}, retry}
 	}
 	if r.Err != nil {
+		a.Refusal = r.Err
 		why := fmt.Sprintf("cannot be included: %v", r.Err)
 		if index == leading {
 			why = fmt.Sprintf("transaction %s, which it follows, %s", r.Hash, why)
@@ -310,6 +319,7 @@ func (a *attempt) transaction(ctx context.Context, index int, it *sequence.Bundl
 			if a.Metrics != nil {
 				a.Metrics.MessageRefused(PlaceBundle, id, bad.Rule)
 			}
+			a.Refusal = err
 			return fail(err.Error(), errors.Is(err, executor.RuleHistory))
 		}
 		return fmt.Errorf("checking messages of chain %s: %w", id, err)
@@ -327,7 +337,14 @@ func (a *attempt) include(ctx context.Context, index int, s engine.Session, raw 
 	if index == 0 && a.rebate > 0 {
 		return s.Refund(ctx, raw, a.rebate, false)
 	}
-	return s.Include(ctx, raw)
+	if !a.Obliged {
+		return s.Include(ctx, raw)
+	}
+	res, err := s.Execute(ctx, [][]byte{raw}, false)
+	if err != nil || len(res) != 1 {
+		return engine.TxResult{}, cmp.Or(err, fmt.Errorf("the engine gave %d results for one transaction", len(res)))
+	}
+	return res[0], nil
 }
 
 // Checked returns the included transactions in the form that the executor checks.

@@ -87,6 +87,15 @@ func (p *Pool) Check(b *sequence.Bundle) (*Entry, error) {
 	return p.decode(b, size, true)
 }
 
+// Valid checks what makes a bundle invalid at every operator, whatever its chains and limits are. Error: *InvalidError.
+func Valid(b *sequence.Bundle) (*Entry, error) {
+	p := Pool{chains: map[sequence.ChainID]*rules{}}
+	for _, c := range b.Chains() {
+		p.chains[c] = newRules(c)
+	}
+	return p.decode(b, len(b.Encode()), false)
+}
+
 func (p *Pool) checkExpiry(b *sequence.Bundle) error {
 	switch {
 	case b.Expiry < p.slot:

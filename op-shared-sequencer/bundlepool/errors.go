@@ -49,6 +49,9 @@ var (
 	ErrNonceUsed    = errors.New("nonce is used already")
 	ErrFollows      = errors.New("cannot follow")
 	ErrSandwich     = errors.New("stands before a public transaction")
+	ErrEnvelope     = errors.New("invalid envelope")
+	ErrEpoch        = errors.New("wrong key")
+	ErrUnfunded     = errors.New("sender without funds")
 )
 
 // InvalidError says why a bundle is refused and what was expected, in one line. The
@@ -100,6 +103,9 @@ var reasons = []struct {
 	{ErrNonceUsed, "nonce-used"},
 	{ErrFollows, "follows"},
 	{ErrSandwich, "sandwich"},
+	{ErrEnvelope, "envelope"},
+	{ErrEpoch, "epoch"},
+	{ErrUnfunded, "unfunded"},
 	{ErrCancelled, "cancelled"},
 	{ErrUnderpriced, "underpriced"},
 }

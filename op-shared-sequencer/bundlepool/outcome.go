@@ -132,7 +132,7 @@ func (p *Pool) recordFailure(r *record, o Outcome) error {
 	}
 	p.version++
 	r.attempts++
-	r.failure = o.Result.Failed.clone()
+	r.failure = o.Result.Failed.Shortened()
 	if o.Kind == Retry {
 		r.putOff++
 		if r.failure.Timeout {
@@ -204,8 +204,8 @@ const (
 	maxReturnDataBytes = 1024
 )
 
-// clone cuts off what is too long to be kept. The failure may be nil.
-func (f *Failure) clone() *Failure {
+// Shortened returns a copy without what is too long to be kept. The failure may be nil.
+func (f *Failure) Shortened() *Failure {
 	if f == nil {
 		return nil
 	}

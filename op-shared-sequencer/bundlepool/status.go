@@ -47,6 +47,18 @@ type Status struct {
 	Latest bool
 	// ReplacedBy is the bundle that took its place, in state replaced.
 	ReplacedBy common.Hash
+	// Encrypted is nil unless it was sent in an envelope. Package lane sets it.
+	Encrypted *Encrypted
+}
+
+// Encrypted is the way of an encrypted bundle so far.
+type Encrypted struct {
+	Epoch  uint64
+	Listed sequence.Position // the subblock that has fixed its place
+	Shared sequence.Position // the one whose votes had the first shares
+	Opened sequence.Position // the one that has decrypted it
+	// Overtaken: it had to wait when operators could read it, and something else ran on its chains meanwhile.
+	Overtaken bool
 }
 
 // Status says what became of a bundle. Error: ErrUnknownBundle.
@@ -59,7 +71,7 @@ func (p *Pool) Status(hash common.Hash) (Status, error) {
 	}
 	return Status{
 		Hash: hash, State: r.state, Expiry: r.entry.Bundle.Expiry, Attempts: r.attempts, Undone: r.undone,
-		Slot: r.slot, Items: slices.Clone(r.items), Failure: r.failure.clone(), ReplacedBy: r.replacedBy,
+		Slot: r.slot, Items: slices.Clone(r.items), Failure: r.failure.Shortened(), ReplacedBy: r.replacedBy,
 		Latest: p.isLatest(r),
 	}, nil
 }

@@ -103,6 +103,17 @@ func (l *Ledger) Following(chain sequence.ChainID, parent common.Hash) (*Record,
 // Agreement is what the newest slot was committed with; nil if there is none.
 // Errors: ErrCorrupt.
 func (l *Ledger) Agreement() ([]byte, error) {
+	r, err := l.newest()
+	return r.Agreement, err
+}
+
+// Lane is that of the newest record, nil if there is none.
+func (l *Ledger) Lane() ([]byte, error) {
+	r, err := l.newest()
+	return r.Lane, err
+}
+
+func (l *Ledger) newest() (Record, error) {
 	l.files.RLock()
 	defer l.files.RUnlock()
 	e := l.find(func(s *state) *entry {
@@ -112,13 +123,13 @@ func (l *Ledger) Agreement() ([]byte, error) {
 		return s.entries[len(s.entries)-1]
 	})
 	if e == nil {
-		return nil, nil
+		return Record{}, nil
 	}
 	r, err := l.readRecord(e)
 	if err != nil {
-		return nil, err
+		return Record{}, err
 	}
-	return r.Agreement, nil
+	return *r, nil
 }
 
 // Slots yields the retained records in the order they were agreed, beginning with the

@@ -27,6 +27,8 @@ type Record struct {
 	Payloads map[sequence.ChainID]*eth.ExecutionPayloadEnvelope
 	// Agreement covers the subblocks: the rotation's votes, opaque here, empty if there are none.
 	Agreement []byte
+	// Lane is the state of encrypted bundles after the slot, opaque here; empty until a set starts them.
+	Lane []byte
 }
 
 // Slot of the record, which must have subblocks.
@@ -173,7 +175,7 @@ func decodeMadePayload(body []byte) (*eth.ExecutionPayloadEnvelope, error) {
 }
 
 // slotIndex is in front of a slot record's content, so that opening a log need not
-// decode the rest: size [4] ‖ RLP of slotIndex ‖ subblocks ‖ payloads ‖ agreement.
+// decode the rest: size [4] ‖ RLP of slotIndex ‖ subblocks ‖ payloads ‖ agreement ‖ lane.
 type slotIndex struct {
 	Slot      sequence.Slot
 	Parent    common.Hash // of the first subblock
@@ -182,6 +184,7 @@ type slotIndex struct {
 	Openings  []openingIndex
 	Payloads  []payloadIndex
 	Agreement uint64 // size in bytes
+	Lane      uint64 `rlp:"optional"` // size in bytes
 }
 
 // openingIndex says which block a chain has in the slot, and on what, whether this operator
@@ -212,7 +215,7 @@ func encodeBody(kind byte, content any) []byte {
 func encodeRecord(r *Record) ([]byte, *slotIndex, error) {
 	last := r.Subblocks[len(r.Subblocks)-1]
 	idx := &slotIndex{
-		Slot: r.Slot(), Parent: r.Subblocks[0].Parent, Last: last.Hash(), Agreement: uint64(len(r.Agreement)),
+		Slot: r.Slot(), Parent: r.Subblocks[0].Parent, Last: last.Hash(), Agreement: uint64(len(r.Agreement)), Lane: uint64(len(r.Lane)),
 	}
 	for _, o := range r.Subblocks[0].Openings {
 		idx.Openings = append(idx.Openings, openingIndex{o.Chain, o.ParentHash, o.ParentNumber + 1})
@@ -240,12 +243,12 @@ func encodeRecord(r *Record) ([]byte, *slotIndex, error) {
 	if err != nil { // every field has an RLP form
 		panic(err)
 	}
-	body := make([]byte, 0, 1+4+len(enc)+content.Len()+len(r.Agreement))
+	body := make([]byte, 0, 1+4+len(enc)+content.Len()+len(r.Agreement)+len(r.Lane))
 	body = append(body, kindSlot)
 	body = binary.LittleEndian.AppendUint32(body, uint32(len(enc)))
 	body = append(body, enc...)
 	body = append(body, content.Bytes()...)
-	return append(body, r.Agreement...), idx, nil
+	return append(append(body, r.Agreement...), r.Lane...), idx, nil
 }
 
 // decodeIndex reads the index of a slot record's body and returns the content after it.
@@ -275,7 +278,7 @@ func decodeIndex(body []byte) (*slotIndex, []byte, error) {
 	for _, p := range idx.Payloads {
 		ok = take(p.Size) && ok
 	}
-	if ok = take(idx.Agreement) && ok; !ok || left != 0 {
+	if ok = take(idx.Agreement) && take(idx.Lane) && ok; !ok || left != 0 {
 		return nil, nil, fmt.Errorf("slot %d: the sizes in the index do not add up to the record's", idx.Slot)
 	}
 	if !slices.IsSortedFunc(idx.Payloads, func(a, b payloadIndex) int { return cmp.Compare(a.Chain, b.Chain) }) {
@@ -312,6 +315,9 @@ func decodeRecord(body []byte) (*Record, error) {
 	}
 	if idx.Agreement > 0 {
 		r.Agreement = bytes.Clone(next(idx.Agreement))
+	}
+	if idx.Lane > 0 {
+		r.Lane = bytes.Clone(next(idx.Lane))
 	}
 	if err := r.Check(); err != nil {
 		return nil, err

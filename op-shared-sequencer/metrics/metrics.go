@@ -20,6 +20,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/second"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -64,6 +65,7 @@ type Metrics struct {
 	passedOver, bundlesRefused, bundleEnds *prometheus.CounterVec
 	relayer                                *prometheus.GaugeVec
 	synced                                 prometheus.Histogram
+	envelopes                              *prometheus.CounterVec
 	syncFailed, saveFailed, notShared      prometheus.Counter
 	ingress, httpRefused                   *prometheus.CounterVec
 	subscribers                            prometheus.Gauge
@@ -133,6 +135,7 @@ func New(ids []sequence.ChainID) *Metrics {
 		tidyFailed:       counters("ledger_tidy_failures_total", "Times that the ledger could not be pruned, or could not store which blocks are final.", chainLabel),
 		poolBehind:       counters("pool_behind_total", "Blocks without transactions from the pool, because the engine's pool was behind.", chainLabel),
 		passedOver:       counters("bundles_passed_over_total", "Bundles that were not tried in a slot they waited for, once for each slot.", reasonLabel),
+		envelopes:        counters("encrypted_bundles_total", "What happened to encrypted bundles: listed, opened, and in the end ran, failed, declined, rubbish or expired.", "event"),
 		bundlesRefused:   counters("bundles_refused_total", "Bundles that were not taken in. The reasons are the kinds of sharedseq_sendBundle's errors, and pool-full, sender-limit, cancelled and underpriced.", reasonLabel),
 		bundleEnds:       counters("bundle_transitions_total", "Times that bundles reached a state.", "state"),
 		relayer: f.NewGaugeVec(prometheus.GaugeOpts{Namespace: Namespace, Name: "relayer_balance_ether",
@@ -362,6 +365,9 @@ func (m *Metrics) LedgerSynced(took time.Duration, err error) {
 
 // BundlesNotSaved reports that the waiting bundles could not be saved.
 func (m *Metrics) BundlesNotSaved() { m.saveFailed.Inc() }
+
+// Envelope reports what happened to an encrypted bundle.
+func (m *Metrics) Envelope(k lane.EventKind) { m.envelopes.WithLabelValues(string(k)).Inc() }
 
 // BundleNotShared reports that a bundle could not be sent to the other operators.
 func (m *Metrics) BundleNotShared() { m.notShared.Inc() }

@@ -114,7 +114,7 @@ type Relayer struct {
 	cfg  Config
 	addr common.Address
 	// sign has the key in its closure. So the key cannot be printed with the Relayer.
-	sign func(dest sequence.ChainID, tx types.TxData) (*types.Transaction, error)
+	sign func(dest sequence.ChainID, tx *types.DynamicFeeTx) (*types.Transaction, error)
 }
 
 // New makes a relayer. Fields of cfg that are zero have the values of DefaultConfig.
@@ -133,7 +133,7 @@ func New(key *ecdsa.PrivateKey, cfg Config) (*Relayer, error) {
 	}
 	return &Relayer{
 		cfg: cfg, addr: crypto.PubkeyToAddress(key.PublicKey),
-		sign: func(dest sequence.ChainID, tx types.TxData) (*types.Transaction, error) {
+		sign: func(dest sequence.ChainID, tx *types.DynamicFeeTx) (*types.Transaction, error) {
 			return types.SignNewTx(key, types.LatestSignerForChainID(dest.ID().ToBig()), tx)
 		},
 	}, nil

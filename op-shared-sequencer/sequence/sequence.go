@@ -1,6 +1,5 @@
 // Package sequence has the types that operators agree on: slots, their subblocks, the steps in them,
-// bundles and seals, with their encoding and hashes. It does no I/O and imports nothing else of this
-// project.
+// bundles and seals, with their encoding and hashes. It does no I/O.
 package sequence
 
 import (
@@ -46,6 +45,8 @@ type Subblock struct {
 	// chain. An operator that has other results rejects the subblock.
 	Results []Result
 	Seals   []Seal // ascending by chain; one for each opened chain, only in the last subblock
+	// Lane is nil if the subblock has nothing about encrypted bundles.
+	Lane *Lane `rlp:"optional"`
 }
 
 // Last says whether the subblock seals its slot.

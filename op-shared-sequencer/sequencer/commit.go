@@ -8,6 +8,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -100,6 +101,9 @@ func (s *Sequencer) Agreed() []byte {
 // Commit takes an agreed subblock.
 func (s *Sequencer) Commit(ctx context.Context, sub *sequence.Subblock, agreement []byte) error {
 	hash, began := s.hashOf(sub), s.clock.Now()
+	if err := s.commitLane(sub, hash); err != nil {
+		return fmt.Errorf("committing subblock %d of slot %d: %w", sub.Index, sub.Slot, err)
+	}
 	s.mu.Lock()
 	c, d := s.candidate, s.draft
 	var replaced *slots.Slot // that the subblock takes the place of
@@ -142,6 +146,23 @@ func (s *Sequencer) Commit(ctx context.Context, sub *sequence.Subblock, agreemen
 	return nil
 }
 
+// commitLane gives an agreed subblock to the lane.
+func (s *Sequencer) commitLane(sub *sequence.Subblock, hash common.Hash) error {
+	var why lane.Failures
+	s.mu.Lock()
+	if c := s.candidate; c != nil && c.Hash == hash {
+		why = c.Failures
+	}
+	s.mu.Unlock()
+	if err := s.lane.Commit(sub, hash, why); err != nil {
+		return err
+	}
+	if sub.Lane != nil {
+		s.run(func() { s.lane.Vote() }) // its shares are ready then, when the next vote needs them
+	}
+	return nil
+}
+
 // unverified makes a candidate of a subblock that was agreed without this operator, or against
 // its vote.
 func (s *Sequencer) unverified(sub *sequence.Subblock, hash common.Hash) (*slots.Candidate, error) {
@@ -178,6 +199,7 @@ func (s *Sequencer) lost(sl *slots.Slot, err error) {
 	s.mu.Lock()
 	s.lastCommitted = sl.Base()
 	s.mu.Unlock()
+	s.lane.Lost(sl.Base())
 	if s.observer != nil {
 		s.observer.SlotFailed(sl.Time, err)
 	}
@@ -191,6 +213,7 @@ const (
 
 // finished reports a slot that is durable and delivered.
 func (s *Sequencer) finished(sl *slots.Slot) {
+	s.lane.Stored()
 	if n := sl.Height(); n%finalEvery == 0 {
 		prune := n%pruneEvery == 0
 		s.run(func() { // the next slot does not wait for it

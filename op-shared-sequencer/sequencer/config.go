@@ -14,6 +14,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/plan"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
@@ -107,6 +108,7 @@ type Ledger interface {
 	Last() (slot sequence.Slot, subblock common.Hash, ok bool)
 	Slots(from sequence.Slot) iter.Seq2[*ledger.Record, error]
 	Agreement() ([]byte, error)
+	Lane() ([]byte, error)
 }
 
 // Bundles is the pool of waiting bundles; *bundlepool.Pool in production.
@@ -132,6 +134,10 @@ type Deps struct {
 	Listener slots.Listener // may be nil
 	Balances bool           // the listener needs those that subblocks change
 	Metrics  Metrics        // may be nil
+	// Lane has the encrypted bundles. nil: this operator takes none.
+	Lane *lane.Lane
+	// LaneRelayer signs their relays, with envelope.RelayGas. May be nil.
+	LaneRelayer builder.Relayer
 	// SaveBundles makes the bundle pool durable. May be nil.
 	SaveBundles func() error
 	// Troubles notes when the disk does not take what is written, or L1 does not answer. nil: nobody asks.

@@ -9,8 +9,8 @@
 // first.
 //
 // While the operators vote on the candidate, and until the next cut, an operator that will lead already builds the
-// subblock after it, unless the candidate seals its slot. That is the draft. It becomes the candidate when Propose
-// asks for it.
+// subblock after it, unless the candidate seals its slot or encrypted bundles wait for the votes. That is the draft. It
+// becomes the candidate when Propose asks for it.
 //
 //	                Lead            Propose                Commit
 //	lastCommitted ───────▶ draft ───────────▶ candidate ───────────▶ lastCommitted

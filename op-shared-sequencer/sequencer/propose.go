@@ -123,6 +123,9 @@ func (s *Sequencer) newDraft() (*draft, context.Context) {
 		if base = c.Hash; c.Subblock.Last() {
 			return nil, nil // the pools follow a block only when it is agreed
 		}
+		if !s.lane.Idle(c.Subblock) {
+			return nil, nil
+		}
 	}
 	if d := s.draft; d != nil {
 		select {
@@ -178,7 +181,7 @@ func (s *Sequencer) Propose(ctx context.Context, ready []sequence.ChainID) (*seq
 	s.mu.Lock()
 	d, last := s.draft, s.lastCommitted
 	s.mu.Unlock()
-	if d != nil && d.base == last {
+	if d != nil && d.base == last && !s.lane.Outdated() {
 		c, err := s.finishDraft(ctx, d)
 		if err == nil {
 			return c.Subblock, nil

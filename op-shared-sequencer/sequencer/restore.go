@@ -38,3 +38,11 @@ func (s *Sequencer) isValid(r *ledger.Record) bool {
 	}
 	return true
 }
+
+func (s *Sequencer) restoreLane() error {
+	stored, err := s.ledger.Lane()
+	if err != nil {
+		return err
+	}
+	return s.lane.Restore(stored, s.lastCommitted)
+}

@@ -22,6 +22,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/dryrun"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/l1"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/plan"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
@@ -38,6 +39,7 @@ type Sequencer struct {
 	clock       clock.Clock
 	ledger      Ledger
 	bundles     Bundles
+	lane        *lane.Lane
 	observer    slots.Observer
 	metrics     Metrics
 	fatal       func(error)
@@ -86,7 +88,7 @@ func New(cfg Config, d Deps) (*Sequencer, error) {
 	}
 	d.complete()
 	s := &Sequencer{
-		cfg: cfg, log: d.Log, clock: d.Clock, ledger: notedLedger{d.Ledger, d.Troubles}, bundles: d.Bundles,
+		cfg: cfg, log: d.Log, clock: d.Clock, ledger: notedLedger{d.Ledger, d.Troubles}, bundles: d.Bundles, lane: d.Lane,
 		observer: d.Observer, metrics: d.Metrics, fatal: d.Fatal, troubles: d.Troubles,
 		run: d.Go, reconcilers: !d.NoReconcilers, recheck: chains.Recheck,
 	}
@@ -102,6 +104,8 @@ func New(cfg Config, d Deps) (*Sequencer, error) {
 		Listener: d.Listener, Balances: d.Balances, DryRuns: dryrun.NewRunner(d.Executor, d.Relayer, d.Refunds), Tamper: d.Tamper,
 		Refunds:        &refund.Leading{Policy: d.Refunds, Now: d.Clock.Now},
 		Doubts:         doubt.New(d.Clock.Now),
+		Lane:           d.Lane,
+		LaneRelayer:    d.LaneRelayer,
 		Followers:      cfg.Followers,
 		HistoryWritten: func(err error) error { return d.Troubles.Written("messages", err) },
 	}
@@ -133,6 +137,9 @@ func (d *Deps) complete() {
 	if d.Fatal == nil {
 		d.Fatal = func(error) {}
 	}
+	if d.Lane == nil {
+		d.Lane = lane.New(lane.Config{Log: d.Log})
+	}
 	if d.Refunds == nil {
 		d.Refunds = refund.Off{}
 	}
@@ -158,6 +165,9 @@ func (s *Sequencer) Start(ctx context.Context, r rotation.Rotation) error {
 	s.rotation = r
 	if _, last, ok := s.ledger.Last(); ok {
 		s.lastCommitted = last
+	}
+	if err := s.restoreLane(); err != nil {
+		return fmt.Errorf("reading the newest slot of the ledger: %w", err)
 	}
 	if err := s.restoreBundles(); err != nil {
 		return fmt.Errorf("reading agreed bundles from the ledger: %w", err)

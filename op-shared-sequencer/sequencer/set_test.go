@@ -97,6 +97,10 @@ func (s *set) verify(sub *sequence.Subblock, but ...int) {
 func (s *set) commit(sub *sequence.Subblock) {
 	s.t.Helper()
 	for i, w := range s.ops {
+		wanted, vote := w.lane.Vote()
+		for _, other := range s.ops {
+			other.lane.Heard(addresses[w.operator], wanted, vote)
+		}
 		require.NoError(s.t, w.seq.Commit(bg, sub, fmt.Appendf(nil, "agreement on %s", sub.Hash())), "operator %d", i)
 	}
 }

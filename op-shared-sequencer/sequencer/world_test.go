@@ -31,8 +31,11 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor/history"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/keygen"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
@@ -83,6 +86,9 @@ type world struct {
 	pool    *bundlepool.Pool
 	exec    *executor.Executor
 	seq     *Sequencer
+	lane    *lane.Lane
+
+	operator, operators int // for encrypted bundles, which are off without operators
 
 	rotation func(m rotation.Machine) (rotation.Rotation, error) // nil: solo
 	balances bool                                                // the listener receives them
@@ -215,7 +221,16 @@ func (w *world) startSequencer() {
 	require.NoError(w.t, w.pool.Load(filepath.Join(w.dir, "bundles")))
 	relayer, err := relay.New(accounts[9], relay.Config{Gas: 100_000})
 	require.NoError(w.t, err)
+	laneRelayer, err := relay.New(accounts[9], relay.Config{Gas: envelope.RelayGas})
+	require.NoError(w.t, err)
+	w.lane = lane.New(lane.Config{Key: accounts[w.operator], Enabled: w.operators > 0, Chains: []chainID{chainA, chainB}, Bundles: w.pool, Log: logger})
+	var members []keygen.Member
+	for _, a := range addresses[:w.operators] {
+		members = append(members, keygen.Member{Address: a, Power: 1})
+	}
+	w.lane.SetOperators(members)
 	w.seq, err = New(w.cfg, Deps{
+		Lane: w.lane, LaneRelayer: laneRelayer,
 		Log: logger, Clock: clock.SystemClock, Chains: configs, Executor: w.exec, History: w.history, Ledger: w.ledger,
 		Bundles: w.pool, Relayer: relayer, Observer: w, Listener: w, Balances: w.balances, Metrics: w.metrics, SaveBundles: w.saveBundles, L1: "l1.example:8545",
 		Fatal: func(err error) { w.set(func() { w.fatal = append(w.fatal, err) }) },
@@ -349,7 +364,7 @@ func (w *world) bundle(expiry sequence.Slot, items ...sequence.BundleItem) commo
 
 func (w *world) status(h common.Hash) bundlepool.Status {
 	w.t.Helper()
-	st, err := w.pool.Status(h)
+	st, err := w.lane.Status(h)
 	require.NoError(w.t, err)
 	return st
 }

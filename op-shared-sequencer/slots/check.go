@@ -120,9 +120,16 @@ func (r *checking) absences(sl *Slot) error {
 }
 
 // order runs the steps.
-func (r *checking) order(ctx context.Context, c *Candidate) (err error) {
+func (r *checking) order(ctx context.Context, c *Candidate) error {
 	r.watch = c.slot.watch(r.sub.Index)
-	c.results, err = c.slot.execute(ctx, r.sub)
+	front, err := c.checkFront(ctx)
+	if err != nil {
+		return err
+	}
+	rest := *r.sub
+	rest.Steps = rest.Steps[len(front.steps):]
+	c.results, err = c.slot.execute(ctx, &rest)
+	c.results = slices.Insert(c.results, 0, front.results...)
 	return err
 }
 

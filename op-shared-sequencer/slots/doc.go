@@ -5,6 +5,7 @@
 // The leader orders, the others check; a slot is stored and delivered with its last subblock:
 //
 //	open     the chains are leased, and their sessions opened or brought to what is agreed   lease.go, open.go
+//	front    all run the bundles that were encrypted, and whose turn has come                 decrypted.go
 //	order    the leader puts transactions into the blocks                                     lead.go
 //	check    the others run them in the leader's order, and check what can be checked         check.go
 //	seal     the results are stated or compared; the last subblock seals the blocks           seal.go

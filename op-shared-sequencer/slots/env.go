@@ -16,6 +16,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/doubt"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/dryrun"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/plan"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
@@ -103,6 +104,9 @@ type Env struct {
 	DryRuns     *dryrun.Runner
 	Refunds     *refund.Leading
 	Doubts      *doubt.List
+	Lane        *lane.Lane
+	// LaneRelayer signs the relays of decrypted bundles. May be nil.
+	LaneRelayer builder.Relayer
 	// Followers says that bundles may follow a transaction by its hash.
 	Followers bool
 	// HistoryWritten notes whether messages could be written, and returns the error.

@@ -116,14 +116,19 @@ func (l *leading) order(ctx context.Context, c *Candidate) error {
 		}
 		return sl.contents(&sequence.Subblock{Openings: sub.Openings})
 	}
+	front, err := c.leadFront(ctx)
+	if err != nil {
+		return fmt.Errorf("running the decrypted bundles of slot %d: %w", sl.Time, err)
+	}
+	blocks := slices.DeleteFunc(sl.openBlocks(), func(b *builder.Block) bool { return slices.Contains(front.closed, b.Chain) })
 	order, err := sl.env.Builder.Build(ctx, builder.Task{
-		Slot: sl.Time, Blocks: sl.openBlocks(), Check: sl.logs, Times: sl.times(sub.Index), Ahead: ahead, Skip: sl.env.Doubts.Skip(), Surviving: sl.survivingItems,
-		Contents: contents,
+		Slot: sl.Time, Blocks: blocks, Check: sl.logs, Times: sl.times(sub.Index), Skip: sl.env.Doubts.Skip(), Surviving: sl.survivingItems,
+		Ahead: append(ahead, front.bundles...), Cost: front.cost, Contents: contents,
 	})
 	if err != nil {
 		return fmt.Errorf("building slot %d: %w", sl.Time, err)
 	}
-	c.order, c.results, sub.Steps = order, order.Results, order.Steps
+	c.order, c.results, sub.Steps = order, append(front.results, order.Results...), append(front.steps, order.Steps...)
 	return nil
 }
 
@@ -161,6 +166,7 @@ func (l *leading) seal(ctx context.Context, c *Candidate) error {
 	} else {
 		watch.lap(StageCut, &sl.report.Cut)
 	}
+	sl.env.Lane.Complete(sub)
 	c.Hash = sub.Hash()
 	return sub.Check()
 }

@@ -98,7 +98,7 @@ func (sl *Slot) finishBlock(ctx context.Context, b *block) error {
 // store writes the slot to the ledger, with the blocks that are there.
 func (c *Candidate) store(ctx context.Context, agreement []byte) error {
 	sl := c.slot
-	record := &ledger.Record{Subblocks: sl.agreed, Payloads: map[sequence.ChainID]*eth.ExecutionPayloadEnvelope{}, Agreement: agreement}
+	record := &ledger.Record{Subblocks: sl.agreed, Payloads: map[sequence.ChainID]*eth.ExecutionPayloadEnvelope{}, Agreement: agreement, Lane: sl.env.Lane.State().Encode()}
 	for _, b := range sl.blocks {
 		if b.envelope == nil {
 			continue
@@ -165,17 +165,7 @@ func (c *Candidate) recordOutcomes() {
 	sl := c.slot
 	sl.report.Subblocks++
 	if c.order == nil {
-		executed := 0
-		for range c.Subblock.Bundles() {
-			executed++
-		}
-		if executed > 0 {
-			sl.mu.Lock()
-			ran := maps.Clone(sl.ran) // this operator may be at work on the slot's next subblock
-			sl.mu.Unlock()
-			sl.env.Bundles.Agreed(sl.agreed, ran)
-			sl.report.Executed += executed
-		}
+		sl.learnBundles(c.Subblock.Steps)
 		return
 	}
 	sl.report.Led++
@@ -187,6 +177,22 @@ func (c *Candidate) recordOutcomes() {
 			sl.env.Log.Warn("Outcome of a bundle was not taken", "bundle", t.Hash, "slot", sl.Time, "err", err)
 		}
 		sl.report.count(t.Outcome)
+	}
+	sl.learnBundles(c.Subblock.Steps[:c.Subblock.Decrypted()])
+}
+
+// learnBundles has the pool read from agreed steps the bundles that this operator has not taken from it.
+func (sl *Slot) learnBundles(steps []sequence.Step) {
+	executed := 0
+	for range (&sequence.Subblock{Steps: steps}).Bundles() {
+		executed++
+	}
+	if executed > 0 {
+		sl.mu.Lock()
+		ran := maps.Clone(sl.ran) // this operator may be at work on the slot's next subblock
+		sl.mu.Unlock()
+		sl.env.Bundles.Agreed(sl.agreed, ran)
+		sl.report.Executed += executed
 	}
 }
 

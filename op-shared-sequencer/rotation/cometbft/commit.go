@@ -123,7 +123,9 @@ func (a *app) Commit(context.Context, *abci.RequestCommit) (*abci.ResponseCommit
 	a.applyChanges(b)
 	var ready []sequence.ChainID
 	if !a.cfg.NoReadiness {
-		ready = quorumReady(storedVotes(a.stores.blocks.LoadBlockExtendedCommit(int64(s.height)), s.last))
+		votes := storedVotes(a.stores.blocks.LoadBlockExtendedCommit(int64(s.height)), s.last)
+		ready = quorumReady(votes)
+		a.hear(s, votes)
 	}
 	a.ready.Store(&ready)
 	a.pace(s, b.began)
@@ -151,6 +153,7 @@ func (a *app) applyChanges(b *block) {
 			a.member.Store(true)
 		}
 	}
+	a.setOperators(set)
 	if chains {
 		a.setChains(set)
 	}

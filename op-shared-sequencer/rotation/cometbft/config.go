@@ -18,6 +18,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 )
@@ -57,6 +58,10 @@ type Config struct {
 	OnBundle func(data []byte) error
 	// OnCancel receives the cancellations of bundles that peers send, as OnBundle does.
 	OnCancel func(data []byte) error
+	// OnEnvelope receives the encrypted bundles that peers send, as OnBundle does.
+	OnEnvelope func(data []byte) error
+	// Lane is the machine's. Optional for a set without encrypted bundles.
+	Lane Lane
 	// Bundles returns the bundles for a peer that connects. Optional.
 	Bundles func() [][]byte
 	// OnRejected receives the proposals that this operator does not vote for, with one of the
@@ -133,6 +138,9 @@ func setDefault[T comparable](v *T, d T) {
 func (c *Config) setDefaults() {
 	setDefault[clock.Clock](&c.Clock, clock.SystemClock)
 	setDefault[Metrics](&c.Metrics, NoMetrics{})
+	if c.Lane == nil {
+		c.Lane = lane.New(lane.Config{Log: c.Log})
+	}
 	setDefault(&c.Timeouts.Propose, 250*time.Millisecond)
 	setDefault(&c.Timeouts.Vote, 50*time.Millisecond)
 	setDefault(&c.Timeouts.Short, 20*time.Millisecond)

@@ -42,7 +42,8 @@ const (
 	// it belongs to. The node repeats it, and its peers do not pass it on.
 	kindGreeting = byte(2)
 	kindCancel   = byte(3)
-	lastKind     = kindCancel
+	kindEnvelope = byte(4)
+	lastKind     = kindEnvelope
 	// knownPeers is for how many peers the used part of their limits is remembered, also while they
 	// are disconnected. So a new connection does not reset the limits.
 	knownPeers = 256

@@ -51,6 +51,7 @@ func (a *app) propose(req *abci.RequestPrepareProposal) ([][]byte, error) {
 	if height != s.height+1 {
 		return nil, fmt.Errorf("height %d is agreed on", s.height)
 	}
+	a.enterRound(s)
 	ctx, cancel := context.WithTimeout(a.turnCtx, a.proposeLimit(s))
 	defer cancel()
 
@@ -189,6 +190,7 @@ func (a *app) check(s *state, req *abci.RequestProcessProposal) *rejection {
 			return &rejection{RejectChange, err}
 		}
 	}
+	a.enterRound(s)
 	defer a.calls.enter("Verify")()
 	if err := a.machine.Verify(a.turnCtx, signed.Subblock); err != nil {
 		return &rejection{RejectVerify, err}

@@ -2,6 +2,7 @@ package cometbft
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -54,7 +55,7 @@ func decodeReady(data []byte) ([]sequence.ChainID, error) {
 // vote is an operator's power, and the chains that it is ready for by its vote.
 type vote struct {
 	power int64
-	ready []byte // as encodeReady made it; empty if the operator did not vote for the block
+	ready []byte // its extension; empty if the operator did not vote for the block
 }
 
 // quorumReady returns the chains that operators with more than two thirds of the power are ready for,
@@ -68,12 +69,12 @@ func quorumReady(votes []vote) []sequence.ChainID {
 		if len(v.ready) == 0 {
 			continue
 		}
-		chains, err := decodeReady(v.ready)
+		e, err := decodeExtension(v.ready)
 		if err != nil {
 			continue // cannot happen: VerifyVoteExtension has checked it
 		}
 		known = true
-		for _, c := range chains {
+		for _, c := range e.ready {
 			power[c] += v.power
 		}
 	}
@@ -126,11 +127,17 @@ func (a *app) quorumReady() []sequence.ChainID {
 }
 
 func (a *app) ExtendVote(context.Context, *abci.RequestExtendVote) (*abci.ResponseExtendVote, error) {
-	return &abci.ResponseExtendVote{VoteExtension: encodeReady(a.machine.Ready())}, nil
+	e := extension{ready: a.machine.Ready()}
+	e.wanted, e.lane = a.cfg.Lane.Vote()
+	return &abci.ResponseExtendVote{VoteExtension: e.encode()}, nil
 }
 
 func (a *app) VerifyVoteExtension(_ context.Context, req *abci.RequestVerifyVoteExtension) (*abci.ResponseVerifyVoteExtension, error) {
-	if _, err := decodeReady(req.VoteExtension); err != nil {
+	e, err := decodeExtension(req.VoteExtension)
+	if err == nil && len(e.lane) > 0 && a.cfg.Lane.State() == nil { // as versions without the lane judge it
+		err = errors.New("it has something for encrypted bundles, which have not started")
+	}
+	if err != nil {
 		a.cfg.Metrics.VoteRefused()
 		a.log.Warn("Vote with bad readiness is refused", "height", req.Height, "operator", a.current().operator(voter(req.ValidatorAddress)), "err", err)
 		return &abci.ResponseVerifyVoteExtension{Status: abci.ResponseVerifyVoteExtension_REJECT}, nil

@@ -7,7 +7,7 @@
 //	app.go        CometBFT's application: proposal.go, then commit.go for what is agreed on
 //	state.go      what follows from the agreed blocks: the set, the voters, their turns (turns.go)
 //	pace.go       when heights and rounds begin and end
-//	ready.go      which chains the operators can build on, in their votes
+//	ready.go      which chains the operators can build on, in their votes; lane.go: shares of encrypted bundles
 //	gossip.go     bundles and changes between operators; presence.go: who is connected
 //	quorum.go     who takes part, for the status; tally.go: who did what
 //	audit.go      checks a ledger's agreement from its votes and their proofs (proof.go)
@@ -91,6 +91,7 @@ func New(cfg Config, m rotation.Machine) (*Rotation, error) {
 	}
 	r.app.tallies.restore(r.stores, s.now)
 	r.app.setChains(s.set)
+	r.app.setOperators(s.set)
 	return r, nil
 }
 
@@ -350,11 +351,8 @@ func (r *Rotation) phase() phase {
 
 // handle handles a message that a peer sent.
 func (r *Rotation) handle(kind byte, data []byte) error {
-	if kind == kindBundle || kind == kindCancel {
-		take := r.cfg.OnBundle
-		if kind == kindCancel {
-			take = r.cfg.OnCancel
-		}
+	if kind != kindChange {
+		take := [...]func([]byte) error{kindBundle: r.cfg.OnBundle, kindCancel: r.cfg.OnCancel, kindEnvelope: r.cfg.OnEnvelope}[kind]
 		if take == nil {
 			return fmt.Errorf("%w: bundles are not taken here", ErrNotNow)
 		}
@@ -381,6 +379,9 @@ func (r *Rotation) welcome() [][]byte {
 	}
 	for _, c := range r.app.changes.all() {
 		msgs = append(msgs, append([]byte{kindChange}, c...))
+	}
+	for _, e := range r.cfg.Lane.Waiting() {
+		msgs = append(msgs, append([]byte{kindEnvelope}, e...))
 	}
 	if r.cfg.Bundles != nil {
 		for _, b := range r.cfg.Bundles() {

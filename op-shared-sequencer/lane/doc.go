@@ -1,0 +1,27 @@
+// Package lane puts encrypted bundles in order before anybody can read them.
+//
+//	height h     the subblock lists an envelope. Once it is agreed on, the bundle's place is fixed
+//	height h+1   the votes carry shares of it. Not those for h: a vote fixes nothing, and a share cannot be taken back
+//	height h+2   the subblock has enough shares to open it, and begins with its bundle, or shows that it fails
+//
+// # What is agreed
+//
+// State follows from the agreed subblocks and the set of operators alone. The ledger has it with each slot.
+//
+//	state.go    the state and its encoding
+//	step.go     what a subblock does to it, and what makes a subblock invalid
+//	keys.go     when keys are made (package keygen), and when they end
+//	reader.go   envelopes, and what must be in them
+//
+// # What one operator knows
+//
+// Lane has the state, and what this operator has received.
+//
+//	lane.go     commits
+//	votes.go    what votes carry
+//	turn.go     what a leader proposes, and what the others refuse by their own knowledge
+//	admit.go    envelopes that wait to be listed, and their senders' limits
+//	status.go   what senders are told
+//
+// Running the bundles is left to package slots. This package does no I/O and reads no clock.
+package lane

@@ -1,0 +1,128 @@
+package lane
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/rlp"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/keygen"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// Limits that are part of the rules: operators with other ones disagree. Times are in seconds.
+const (
+	// What the subblocks of a slot may list together.
+	MaxSlotEnvelopes = 128
+	MaxSlotBytes     = 512 << 10
+	MaxSlotGas       = 30_000_000
+	MaxSlotPerSender = 4
+	// MaxQueue envelopes have a place at a time. Their conditions fit into one subblock.
+	MaxQueue = 3 * MaxSlotEnvelopes
+	// MaxWait is how long an envelope keeps its place.
+	MaxWait = 30
+	// Grace is how long envelopes for a key are still listed after the next key is made.
+	Grace = 60
+)
+
+// State is the lane after a subblock. It is never changed; Next makes the next one. nil: the lane has not started.
+type State struct {
+	Set     common.Hash
+	Height  uint64        // subblocks since the lane started
+	Now     sequence.Slot // the highest slot so far: chains that catch up, or go back, do not turn it back
+	Members []keygen.Member
+	Keys    []Key       // oldest first
+	Run     *keygen.Run `rlp:"nil"`
+	Rest    uint64      // the height before which no member can ask for a run
+	Queue   []Entry     // in the order of their places
+
+	listed []*envelope.Envelope // in the open slot
+}
+
+// Entry is an envelope with a place.
+type Entry struct {
+	ID       common.Hash
+	Envelope *envelope.Envelope
+	Key      common.Hash   // the run that has made the parts for its shares
+	Height   uint64        // that has listed it
+	Until    sequence.Slot // when it loses its place
+	Way      bundlepool.Encrypted
+	Message  []byte // empty until it is opened
+
+	// settled: it has a final verdict in the open slot. It stays until that is sealed, and keeps its place if not.
+	settled bool
+}
+
+func (e *Entry) open() bool { return len(e.Message) > 0 }
+
+// on says whether the entry's bundle is on a chain.
+func (e *Entry) on(chain sequence.ChainID) bool {
+	return slices.Contains(e.Envelope.Chains, uint64(chain))
+}
+
+// touchedBy says whether one of the steps is on a chain of the entry.
+func (e *Entry) touchedBy(steps []sequence.Step) bool {
+	return slices.ContainsFunc(steps, func(st sequence.Step) bool { return e.on(st.Chain) })
+}
+
+func (s *State) has(id common.Hash) bool {
+	return slices.ContainsFunc(s.Queue, func(e Entry) bool { return e.ID == id })
+}
+
+const stateVersion = 1
+
+// Encode returns a state at the end of a slot as the ledger has it: a version byte and RLP. Nothing for nil.
+func (s *State) Encode() []byte {
+	if s == nil {
+		return nil
+	}
+	return append([]byte{stateVersion}, encode(s)...)
+}
+
+// DecodeState reads what Encode wrote.
+func DecodeState(data []byte) (*State, error) {
+	if len(data) == 0 {
+		return nil, nil
+	}
+	if data[0] != stateVersion {
+		return nil, fmt.Errorf("the state of encrypted bundles has version %d, this program reads %d: run the release that wrote it", data[0], stateVersion)
+	}
+	s := new(State)
+	err := rlp.DecodeBytes(data[1:], s)
+	if err == nil {
+		err = s.check()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the state of encrypted bundles: %w", err)
+	}
+	return s, nil
+}
+
+// check says whether the parts of a state fit together. An audit reads states that others wrote.
+func (s *State) check() error {
+	for i := range s.Keys {
+		if err := s.Keys[i].Check(); err != nil {
+			return err
+		}
+	}
+	for i := range s.Queue {
+		if e := &s.Queue[i]; s.keyOf(e) == nil || e.ID != e.Envelope.ID() {
+			return fmt.Errorf("envelope %s has no key, or another ID", e.ID)
+		}
+	}
+	if s.Run == nil {
+		return nil
+	}
+	return s.Run.Check()
+}
+
+func encode(v any) []byte {
+	enc, err := rlp.EncodeToBytes(v)
+	if err != nil { // every field has an RLP form
+		panic(err)
+	}
+	return enc
+}

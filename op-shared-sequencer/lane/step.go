@@ -1,0 +1,232 @@
+package lane
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/ethereum/go-ethereum/common"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/keygen"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/threshold"
+)
+
+// ErrRefused wraps every reason why a subblock breaks the rules of the lane.
+var ErrRefused = errors.New("against the order of encrypted bundles")
+
+// Step is what a subblock does to the lane.
+type Step struct {
+	*State              // after it
+	Due    []*Decrypted // the bundles that its verdicts are about
+	Events []Event
+	Made   *Key  // a key that is new, or shared anew
+	NoKey  error // why none could be made
+
+	sub    *sequence.Subblock
+	reader *Reader
+}
+
+// Event is something that happened to an envelope.
+type Event struct {
+	Entry
+	Kind   EventKind
+	Reason string // with Rubbish
+	// With Opened: what has opened it.
+	Shares []threshold.Share
+	Under  *Key
+}
+
+// EventKind is one of the constants below.
+type EventKind string
+
+const (
+	Listed   EventKind = "listed"
+	Opened   EventKind = "opened"
+	Ran      EventKind = "ran"
+	Failed   EventKind = "failed"
+	Declined EventKind = "declined"
+	Rubbish  EventKind = "rubbish" // it does not open, or has no valid bundle
+	Expired  EventKind = "expired"
+)
+
+// Ends says whether nothing more happens to the envelope, unless its slot is given up.
+func (k EventKind) Ends() bool { return k != Listed && k != Opened }
+
+// Next applies the next subblock to a state. members are the operators at its height; none: the same as before. It
+// checks everything but whether the verdicts are true. Error: ErrRefused.
+func (s *State) Next(r *Reader, set common.Hash, members []keygen.Member, sub *sequence.Subblock) (*Step, error) {
+	if s == nil && sub.Lane == nil {
+		return &Step{}, nil
+	}
+	st := cmp.Or(s, &State{Set: set}).begin(r, sub)
+	if err := st.apply(cmp.Or(sub.Lane, &sequence.Lane{}), members); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrRefused, err)
+	}
+	return st, nil
+}
+
+func (st *Step) apply(l *sequence.Lane, members []keygen.Member) error {
+	if err := st.open(l.Opened); err != nil {
+		return err
+	}
+	if err := st.settle(l.Verdicts); err != nil {
+		return err
+	}
+	for i, data := range l.Listed {
+		e, err := envelope.Decode(data)
+		if err == nil {
+			err = st.list(e.ID(), e)
+		}
+		if err != nil {
+			return fmt.Errorf("envelope %d cannot be listed: %w", i, err)
+		}
+	}
+	if st.sub.Last() {
+		st.Queue, st.listed = slices.DeleteFunc(st.Queue, func(e Entry) bool { return e.settled }), nil
+	}
+	return st.makeKeys(l.Keygen, members)
+}
+
+// begin does what follows from a subblock's position alone.
+func (s *State) begin(r *Reader, sub *sequence.Subblock) *Step {
+	st := &Step{State: new(*s), sub: sub, reader: r}
+	st.Height, st.Now = s.Height+1, max(s.Now, sub.Slot)
+	st.Keys, st.Queue, st.listed = slices.Clone(s.Keys), nil, slices.Clip(s.listed)
+	if sub.Index == 0 {
+		st.listed = nil
+	}
+	for _, e := range s.Queue {
+		e.settled = e.settled && sub.Index > 0 // else its slot was given up
+		if e.Height+1 == st.Height {
+			e.Way.Shared = sub.Position()
+		}
+		if e.Until < st.Now {
+			st.Events = append(st.Events, Event{Entry: e, Kind: Expired})
+		} else {
+			st.Queue = append(st.Queue, e)
+		}
+	}
+	return st
+}
+
+// ripe says whether votes before this subblock may have carried an entry's shares.
+func (st *Step) ripe(e *Entry) bool { return e.Height+2 <= st.Height }
+
+// open decrypts envelopes, and finds the bundles that are due.
+func (st *Step) open(opened []sequence.Opened) error {
+	queue := st.Queue[:0]
+	for _, e := range st.Queue {
+		var rubbish error
+		if len(opened) > 0 && opened[0].Envelope == e.ID && st.ripe(&e) && !e.open() {
+			key, shares := st.keyOf(&e), opened[0].Shares
+			if e.Message, rubbish = st.reader.combine(&e, key, shares); rubbish != nil && !errors.Is(rubbish, threshold.ErrNoMessage) {
+				return fmt.Errorf("bundle %s is decrypted wrongly: %w", e.Envelope.Bundle, rubbish)
+			}
+			e.Way.Opened, opened = st.sub.Position(), opened[1:]
+			st.Events = append(st.Events, Event{Entry: e, Kind: Opened, Shares: shares, Under: key})
+		}
+		if e.open() && !e.settled {
+			var d *Decrypted
+			if d, rubbish = st.reader.bundle(&e); rubbish == nil {
+				st.Due = append(st.Due, d)
+			}
+		}
+		if rubbish != nil {
+			st.Events = append(st.Events, Event{Entry: e, Kind: Rubbish, Reason: rubbish.Error()})
+		} else {
+			queue = append(queue, e)
+		}
+	}
+	if st.Queue = queue; len(opened) > 0 {
+		return fmt.Errorf("envelope %s is opened out of its turn", opened[0].Envelope)
+	}
+	return nil
+}
+
+var endings = map[sequence.VerdictKind]EventKind{sequence.Ran: Ran, sequence.Failed: Failed, sequence.Declined: Declined}
+
+// settle compares the verdicts with the steps.
+func (st *Step) settle(verdicts []sequence.Verdict) error {
+	if len(verdicts) != len(st.Due) {
+		return fmt.Errorf("%d verdicts for %d decrypted bundles", len(verdicts), len(st.Due))
+	}
+	after := st.sub.Steps // the entry's place
+	for i := range st.Queue {
+		e := &st.Queue[i]
+		if e.settled || !st.ripe(e) {
+			continue
+		}
+		kind := sequence.NoBlocks // one without shares waits in the same way
+		if e.open() {
+			kind, verdicts = verdicts[0].Kind, verdicts[1:]
+		}
+		switch hash := e.Envelope.Bundle; kind {
+		case sequence.Ran:
+			if len(after) == 0 || after[0].Bundle != hash || sequence.BundleOf(sequence.FirstBundle(after)).Hash() != hash {
+				return fmt.Errorf("something else is in the place of bundle %s, at step %d", hash, len(st.sub.Steps)-len(after))
+			}
+			after = after[len(sequence.FirstBundle(after)):]
+		case sequence.NoRoom:
+			if e.touchedBy(after) {
+				return fmt.Errorf("bundle %s waits for room, and something runs before it", hash)
+			}
+		case sequence.NoBlocks:
+			e.Way.Overtaken = e.Way.Overtaken || e.touchedBy(after)
+		case sequence.Failed, sequence.Declined:
+		default:
+			return fmt.Errorf("bundle %s has the unknown verdict %d", hash, uint8(kind))
+		}
+		if ending, ok := endings[kind]; ok {
+			e.settled = true
+			st.Events = append(st.Events, Event{Entry: *e, Kind: ending})
+		}
+	}
+	return nil
+}
+
+// list gives an envelope the next place. After an error nothing has changed.
+func (st *Step) list(id common.Hash, e *envelope.Envelope) error {
+	if err := st.hasRoom(e); err != nil {
+		return err
+	}
+	switch {
+	case sequence.Slot(e.Expiry) < st.Now:
+		return errors.New("it has expired")
+	case st.has(id):
+		return errors.New("it has a place already")
+	case slices.ContainsFunc(e.Chains, func(c uint64) bool { return st.sub.Result(sequence.ChainID(c)).Chain == 0 }):
+		return errors.New("one of its chains has no block in the slot")
+	}
+	key, err := st.keyFor(e)
+	if err != nil {
+		return err
+	}
+	if err := st.reader.check(id, e, key); err != nil {
+		return err
+	}
+	entry := Entry{
+		ID: id, Envelope: e, Key: key.ID, Height: st.Height, Until: min(sequence.Slot(e.Expiry), st.Now+MaxWait),
+		Way: bundlepool.Encrypted{Epoch: e.Epoch, Listed: st.sub.Position()},
+	}
+	st.Queue, st.listed = append(st.Queue, entry), append(st.listed, e)
+	st.Events = append(st.Events, Event{Entry: entry, Kind: Listed})
+	return nil
+}
+
+func (st *Step) hasRoom(e *envelope.Envelope) error {
+	size, gas, own := len(e.Ciphertext), e.Gas, 1
+	for _, other := range st.listed {
+		size, gas = size+len(other.Ciphertext), gas+other.Gas
+		if other.Sender == e.Sender {
+			own++
+		}
+	}
+	if len(st.Queue) >= MaxQueue || len(st.listed) >= MaxSlotEnvelopes || size > MaxSlotBytes || gas > MaxSlotGas || own > MaxSlotPerSender {
+		return errors.New("it is over the limits of a slot")
+	}
+	return nil
+}

@@ -1,0 +1,163 @@
+package lane
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/keygen"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// turn is what this operator knows of the height that is being agreed on.
+type turn struct {
+	round int
+	// exposed: a block of an earlier round may have had votes, and so shares may be out. Then a new block has nothing on the
+	// chains of envelopes that are still closed: its leader may have read them.
+	exposed bool
+	plans   int           // how often this operator has begun a subblock
+	slot    sequence.Slot // of the last of them
+	opened  int           // envelopes in it
+}
+
+// Round says in which round the next subblock is proposed or checked. empty says whether more than two thirds of the
+// power gave their first vote in an earlier round for no block.
+func (l *Lane) Round(round int, empty func(round int) bool) {
+	exposed := false
+	for r := 0; r < round && !exposed; r++ {
+		exposed = !empty(r)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.turn.round, l.turn.exposed = round, exposed
+}
+
+// lenient says that as many rounds have failed as there are operators. From then on an operator refuses nothing by what
+// only it knows: each leader may have signed its one subblock, and the height would never end.
+func (l *Lane) lenient() bool { return l.turn.round >= len(l.members) || len(l.members) == 1 }
+
+// maxPlans is how often a leader tries a height's decrypted bundles before it takes them for the cause of its failures.
+const maxPlans = 3
+
+// Work is what has to be done at the beginning of a subblock.
+type Work struct {
+	Due []*Decrypted
+	// Closed are chains on which the leader runs nothing else.
+	Closed []sequence.ChainID
+	// Decline: the leader declines all that is due; another operator lets it do so.
+	Decline bool
+}
+
+// Plan opens, in a leader's subblock, all that this operator can open. The subblock has its position and parent.
+func (l *Lane) Plan(sub *sequence.Subblock) (Work, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.state == nil || l.last != sub.Parent { // see Idle
+		return Work{}, nil
+	}
+	st := l.state.begin(l.reader, sub)
+	opened := l.openable(st)
+	if err := st.open(opened); err != nil {
+		return Work{}, err
+	}
+	if len(opened)+len(st.Due) > 0 {
+		sub.Lane = &sequence.Lane{Opened: opened}
+	}
+	l.turn.plans, l.turn.slot, l.turn.opened = l.turn.plans+1, sub.Slot, len(opened)
+	return Work{Due: st.Due, Closed: l.closed(st), Decline: l.lenient() && l.turn.plans > maxPlans}, nil
+}
+
+// closed returns the chains of the envelopes that a leader may have read and does not open.
+func (l *Lane) closed(st *Step) (chains []sequence.ChainID) {
+	for i := range st.Queue {
+		if e := &st.Queue[i]; l.turn.exposed && !e.open() && e.Height < st.Height {
+			for _, c := range e.Envelope.Chains {
+				chains = append(chains, sequence.ChainID(c))
+			}
+		}
+	}
+	slices.Sort(chains)
+	return slices.Compact(chains)
+}
+
+// Idle says whether a leader can begin the subblock after one that is not agreed on yet. If not, it needs the votes first.
+func (l *Lane) Idle(candidate *sequence.Subblock) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.state == nil {
+		return candidate.Lane == nil
+	}
+	return candidate.Lane == nil && l.state.Run == nil && len(l.state.Queue)+len(l.waiting) == 0
+}
+
+// Outdated says whether the others would refuse the subblock that was planned last, because of later votes or rounds.
+func (l *Lane) Outdated() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.turn.plans == 0 {
+		return false
+	}
+	st := l.state.begin(l.reader, &sequence.Subblock{Slot: l.turn.slot})
+	return len(l.closed(st)) > 0 || len(l.openable(st)) > l.turn.opened
+}
+
+// Complete adds to a leader's subblock, when it has its results, the envelopes and messages that wait. Or it starts the lane.
+func (l *Lane) Complete(sub *sequence.Subblock) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.last != sub.Parent {
+		return
+	}
+	if l.state == nil {
+		if l.cfg.Enabled && l.unanimous > 1 { // by now the others have heard it too
+			sub.Lane = &sequence.Lane{}
+		}
+		return
+	}
+	st, section := l.state.begin(l.reader, sub), cmp.Or(sub.Lane, &sequence.Lane{})
+	for _, e := range l.waiting {
+		if l.pause(e.Envelope.Sender) == 0 && st.list(e.ID, e.Envelope) == nil {
+			section.Listed = append(section.Listed, e.Envelope.Encode())
+		}
+	}
+	var said []keygen.Message
+	for _, member := range l.members {
+		var data []byte
+		if v := l.votes[member.Address]; v != nil {
+			data = v.keygen
+		} else if l.isSelf(member.Address) {
+			data = l.ownMessage(l.state)
+		}
+		if m, err := st.readMessage(data, said); err == nil {
+			said, section.Keygen = append(said, m), append(section.Keygen, data)
+		}
+	}
+	if len(section.Listed)+len(section.Keygen) > 0 {
+		sub.Lane = section
+	}
+}
+
+// Check checks another leader's subblock, but for whether its verdicts are true. Error: ErrRefused.
+func (l *Lane) Check(sub *sequence.Subblock) (Work, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	st, err := l.state.Next(l.reader, l.cfg.Set, l.members, sub)
+	switch {
+	case err != nil || st.State == nil:
+		return Work{}, err
+	case l.state == nil && (!l.cfg.Enabled || !l.lenient() && len(l.unwilling()) > 0):
+		return Work{}, fmt.Errorf("%w: it starts them, and %v have not asked for that", ErrRefused, l.unwilling())
+	case l.lenient():
+		return Work{Due: st.Due, Decline: true}, nil
+	}
+	if left := l.openable(st); len(left) > 0 {
+		return Work{}, fmt.Errorf("%w: envelope %s is left out, and the votes have enough shares of it", ErrRefused, left[0].Envelope)
+	}
+	closed := l.closed(st)
+	for _, step := range sub.Steps[sub.Decrypted():] {
+		if slices.Contains(closed, step.Chain) {
+			return Work{}, fmt.Errorf("%w: it runs something on chain %s before bundles that votes of an earlier round may have opened", ErrRefused, step.Chain)
+		}
+	}
+	return Work{Due: st.Due}, nil
+}

@@ -1,0 +1,100 @@
+package cometbft
+
+import (
+	"fmt"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/rlp"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/keygen"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// Lane is what the rotation does for encrypted bundles; *lane.Lane in production, which explains the methods.
+type Lane interface {
+	SetOperators(members []keygen.Member)
+	Vote() (wanted bool, data []byte)
+	Heard(operator common.Address, wanted bool, data []byte)
+	Round(round int, empty func(round int) bool)
+	Waiting() [][]byte
+	State() *lane.State
+}
+
+// laneWanted is among the ready chains of an operator that wants the lane to start. No chain has this ID, so versions that
+// do not know the lane accept the vote.
+const laneWanted sequence.ChainID = 0
+
+// extension is what a vote carries: the ready chains in RLP, and after them what is for the lane.
+type extension struct {
+	ready  []sequence.ChainID
+	wanted bool
+	lane   []byte
+}
+
+func (e extension) encode() []byte {
+	if e.wanted {
+		e.ready = append([]sequence.ChainID{laneWanted}, e.ready...)
+	}
+	return append(encodeReady(e.ready), e.lane...)
+}
+
+func decodeExtension(data []byte) (e extension, err error) {
+	if _, e.lane, err = rlp.SplitList(data); err != nil {
+		return e, fmt.Errorf("ready chains: %w", err)
+	}
+	if len(e.lane) > lane.MaxVoteBytes {
+		return e, fmt.Errorf("%d bytes for encrypted bundles, at most %d", len(e.lane), lane.MaxVoteBytes)
+	}
+	e.ready, err = decodeReady(data[:len(data)-len(e.lane)])
+	if e.wanted = len(e.ready) > 0 && e.ready[0] == laneWanted; e.wanted {
+		e.ready = e.ready[1:]
+	}
+	return e, err
+}
+
+func (a *app) setOperators(set *operators.Set) {
+	var members []keygen.Member
+	for _, o := range set.Operators() {
+		members = append(members, keygen.Member{Address: o.Address, Power: o.Power})
+	}
+	a.cfg.Lane.SetOperators(members)
+}
+
+// hear gives the lane the votes for the newest block, in the order of its voters.
+func (a *app) hear(s *state, votes []vote) {
+	for i, v := range votes {
+		if e, err := decodeExtension(v.ready); err == nil {
+			a.cfg.Lane.Heard(s.operator(voter(s.last.Validators[i].Address)), e.wanted, e.lane)
+		}
+	}
+}
+
+// enterRound tells the lane the round in which CometBFT asks for a proposal or about one, and the votes that came after the
+// commit. As in vouched, this goroutine has the lock of CometBFT's state.
+func (a *app) enterRound(s *state) {
+	cs := a.consensus.Load()
+	if cs == nil || uint64(cs.Height) != s.height+1 {
+		return
+	}
+	a.cfg.Lane.Round(int(cs.Round), func(round int) bool {
+		id, ok := cs.Votes.Prevotes(int32(round)).TwoThirdsMajority()
+		return ok && id.IsZero()
+	})
+	if s.last == nil || cs.LastCommit.Size() != s.last.Size() {
+		return
+	}
+	votes := make([]vote, s.last.Size())
+	for i := range votes {
+		if v := cs.LastCommit.GetByIndex(int32(i)); v != nil {
+			votes[i].ready = v.Extension
+		}
+	}
+	a.hear(s, votes)
+}
+
+// BroadcastEnvelope sends an encrypted bundle to the other operators. The lane must have started.
+func (r *Rotation) BroadcastEnvelope(envelope []byte) error {
+	return r.gossip.broadcast(kindEnvelope, envelope)
+}

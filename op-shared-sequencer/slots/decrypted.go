@@ -1,0 +1,206 @@
+package slots
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// front runs the decrypted bundles with which a subblock begins. The leader and the others make the same attempts, one
+// after the other. Nothing in an attempt depends on time or on an operator's settings, so they come to the same verdicts.
+type front struct {
+	*Candidate
+	doubted []common.Hash
+	closed  []sequence.ChainID // on which a bundle waits for room
+	steps   []sequence.Step
+	results [][]engine.TxResult
+	bundles []common.Hash // that ran
+	cost    int           // of their conditions
+}
+
+func (c *Candidate) front(work lane.Work) *front {
+	f := &front{Candidate: c}
+	if len(work.Due) > 0 {
+		f.doubted, c.Failures = c.slot.env.Doubts.Skip(), lane.Failures{}
+	}
+	return f
+}
+
+// leadFront runs the bundles that are due, and writes the verdicts into the subblock.
+func (c *Candidate) leadFront(ctx context.Context) (*front, error) {
+	work, err := c.slot.env.Lane.Plan(c.Subblock)
+	if err != nil {
+		return nil, err
+	}
+	f := c.front(work)
+	for _, d := range work.Due {
+		v := sequence.Verdict{Kind: sequence.Declined}
+		if !work.Decline {
+			if v, err = f.try(ctx, d, c.slot.env.LaneRelayer, f.objection(d)); err != nil {
+				return nil, err
+			}
+		}
+		c.Subblock.Lane.Verdicts = append(c.Subblock.Lane.Verdicts, v)
+	}
+	f.closed = append(f.closed, work.Closed...)
+	return f, nil
+}
+
+// checkFront runs the bundles that are due, and compares with the subblock's verdicts and steps.
+func (c *Candidate) checkFront(ctx context.Context) (*front, error) {
+	sub := c.Subblock
+	work, err := c.slot.env.Lane.Check(sub)
+	if err != nil {
+		return nil, err
+	}
+	f := c.front(work)
+	for i, d := range work.Due {
+		if stated := sub.Lane.Verdicts[i]; stated.Kind != sequence.Declined {
+			err = f.repeat(ctx, d, stated)
+		} else if !work.Decline {
+			err = f.mayDecline(ctx, d)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return f, nil
+}
+
+// repeat makes the leader's attempt at a bundle.
+func (f *front) repeat(ctx context.Context, d *lane.Decrypted, stated sequence.Verdict) error {
+	before, relays := len(f.steps), stated.Relays
+	var steps []sequence.Step
+	if stated.Kind == sequence.Ran { // the lane has checked that they are there
+		steps, relays = sequence.FirstBundle(f.Subblock.Steps[before:]), nil
+	}
+	for _, st := range steps {
+		if st.Relay {
+			relays = append(relays, st.Transactions...)
+		}
+	}
+	own, err := f.try(ctx, d, relay.Given(relays, relay.Config{Gas: envelope.RelayGas}), "")
+	switch {
+	case err != nil:
+		return err
+	case own.Kind == sequence.Declined:
+		return fmt.Errorf("%w: the leader's attempt at decrypted bundle %s: %s", ErrNotReady, d.Hash, f.Failures[d.Envelope].Reason)
+	case own.Kind != stated.Kind:
+		return fmt.Errorf("%w: bundle %s has the verdict %q, execution gives %q", lane.ErrRefused, d.Hash, stated.Kind, own.Kind)
+	case !bytes.Equal((&sequence.Subblock{Steps: steps}).Encode(), (&sequence.Subblock{Steps: f.steps[before:]}).Encode()):
+		return fmt.Errorf("%w: bundle %s has other steps than its execution gives", lane.ErrRefused, d.Hash)
+	}
+	return nil
+}
+
+// mayDecline says whether a bundle would end if this operator led.
+func (f *front) mayDecline(ctx context.Context, d *lane.Decrypted) error {
+	own, err := f.try(ctx, d, f.slot.env.LaneRelayer, f.objection(d))
+	if err == nil && own.Kind != sequence.Declined && own.Kind != sequence.Failed {
+		err = fmt.Errorf("%w: bundle %s is declined, and this operator can run it", lane.ErrRefused, d.Hash)
+	}
+	return err
+}
+
+// objection says why this operator would not lead with a bundle, "" if it would.
+func (f *front) objection(d *lane.Decrypted) string {
+	switch env := f.slot.env; {
+	case d.Executes() && env.Builder.Failsafe():
+		return "it executes messages, and the failsafe is on"
+	case slices.Contains(f.doubted, d.Hash) || slices.ContainsFunc(d.Bundle.Chains(), env.Doubts.Bare):
+		return "subblocks with it were not agreed on"
+	}
+	return ""
+}
+
+// try comes to the verdict on a bundle. After an error the blocks cannot be completed.
+func (f *front) try(ctx context.Context, d *lane.Decrypted, relayer builder.Relayer, objection string) (v sequence.Verdict, err error) {
+	chains, blocks := d.Bundle.Chains(), map[sequence.ChainID]*builder.Block{}
+	for _, id := range chains {
+		b := f.slot.block(id)
+		if b == nil || b.opening.NoTxPool || b.opening.L1Origin != f.slot.block(chains[0]).opening.L1Origin {
+			return sequence.Verdict{Kind: sequence.NoBlocks}, nil
+		}
+		if b.err != nil {
+			objection = fmt.Sprintf("chain %s cannot be built on", id)
+		}
+		blocks[id] = &builder.Block{Chain: id, Session: b.session}
+	}
+	switch {
+	case slices.ContainsFunc(chains, func(id sequence.ChainID) bool { return slices.Contains(f.closed, id) }):
+		v.Kind = sequence.NoRoom
+	case objection != "":
+		v.Kind, f.Failures[d.Envelope] = sequence.Declined, &bundlepool.Failure{Item: -1, Reason: objection}
+	default:
+		v, err = f.attempt(ctx, d, blocks, &meteredRelayer{of: relayer, limit: d.Relays})
+	}
+	if v.Kind == sequence.NoRoom {
+		f.closed = append(f.closed, chains...)
+	}
+	return v, err
+}
+
+func (f *front) attempt(ctx context.Context, d *lane.Decrypted, blocks map[sequence.ChainID]*builder.Block, relayer *meteredRelayer) (sequence.Verdict, error) {
+	at := builder.Attempt{Slot: f.slot.Time, Blocks: blocks, Check: f.slot.logs, Relayer: relayer, Obliged: true}
+	outcome, steps, err := at.Run(ctx, d.Bundle, nil)
+	if err != nil {
+		return sequence.Verdict{}, err
+	}
+	if outcome.Kind == bundlepool.Execute {
+		f.steps, f.results = append(f.steps, steps...), append(f.results, at.Results...)
+		f.bundles, f.cost = append(f.bundles, d.Hash), f.cost+d.Bundle.Terms.Cost()
+		f.slot.record(slices.Concat(at.Results...))
+		return sequence.Verdict{Kind: sequence.Ran}, nil
+	}
+	failed := outcome.Result.Failed
+	f.Failures[d.Envelope] = failed
+	_, message := errors.AsType[*executor.MessageError](at.Refusal)
+	switch {
+	case engine.BlockFull(at.Refusal) && (f.Subblock.Index > 0 || len(f.steps) > 0): // else it fits no block
+		return sequence.Verdict{Kind: sequence.NoRoom, Relays: relayer.made}, nil
+	case relayer.broken, errors.Is(at.Refusal, executor.RuleHistory), at.Refusal != nil && !message && d.Bundle.Items[failed.Item].Relay():
+		return sequence.Verdict{Kind: sequence.Declined}, nil // with another operator's relayer or history it may run
+	}
+	return sequence.Verdict{Kind: sequence.Failed, Relays: relayer.made}, nil
+}
+
+// meteredRelayer makes as many relays as an envelope has gas for, and keeps them.
+type meteredRelayer struct {
+	of     builder.Relayer // may be nil
+	limit  int
+	made   [][]byte
+	broken bool // it has failed, and the bundle is not to blame
+}
+
+func (m *meteredRelayer) Address() common.Address {
+	if m.of == nil {
+		return common.Address{}
+	}
+	return m.of.Address()
+}
+
+func (m *meteredRelayer) Transaction(dest sequence.ChainID, header engine.Header, nonce uint64, src sequence.ChainID, slot sequence.Slot, log *types.Log) ([]byte, error) {
+	if len(m.made) == m.limit {
+		return nil, fmt.Errorf("its envelope has gas for %d relayed messages: add %d for each further one", m.limit, envelope.RelayGas)
+	}
+	if m.broken = m.of == nil; m.broken {
+		return nil, builder.ErrNoRelayer
+	}
+	tx, err := m.of.Transaction(dest, header, nonce, src, slot, log)
+	m.made, m.broken = append(m.made, tx), err != nil
+	return tx, err
+}
