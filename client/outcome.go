@@ -51,6 +51,8 @@ type BundleStatus struct {
 	Failure *Failure `json:"failure,omitempty"`
 	// ReplacedBy is the bundle that replaced this one, in state replaced.
 	ReplacedBy *common.Hash `json:"replacedBy,omitempty"`
+	// Encrypted is absent unless the bundle was sent in an envelope.
+	Encrypted *Encrypted `json:"encrypted,omitempty"`
 }
 
 // Simulation is the result of sharedseq_simulateBundle.

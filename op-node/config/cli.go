@@ -157,6 +157,7 @@ func (s *SharedSequencer) readValues(ctx *cli.Context) {
 		Order:       engine.Order(ctx.String(flags.Order.Name)),
 		Refunds:     ctx.String(flags.Refunds.Name),
 		BundleOrder: builder.BundleOrder(ctx.String(flags.BundleOrder.Name)),
+		Encrypted:   ctx.Bool(flags.BundleEncrypted.Name),
 		Followers:   ctx.Bool(flags.BundleFollowers.Name),
 		Arrivals:    ctx.Path(flags.Arrivals.Name),
 		Rotation:    Rotation(ctx.String(flags.Rotation.Name)),

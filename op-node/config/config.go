@@ -108,6 +108,8 @@ type SharedSequencer struct {
 	BundleOrder builder.BundleOrder
 	// Followers: the operators of the set know bundles that follow a transaction by its hash.
 	Followers bool
+	// Encrypted: this operator wants the set to take encrypted bundles.
+	Encrypted bool
 	// Refunds is the name of the policy by which gas is given back.
 	Refunds string
 	// Arrivals is the file in which the arrival times of bundles are recorded; none if empty.

@@ -268,6 +268,12 @@ var (
 		EnvVars:  env("BUNDLES_FOLLOWERS"),
 		Category: Category,
 	}
+	BundleEncrypted = &cli.BoolFlag{
+		Name:     "shared-sequencer.bundles.encrypted",
+		Usage:    "Take encrypted bundles, which get their place before any operator can read them. A set starts them when all its operators have this flag. From then on, versions without it can neither follow the set nor read its ledger.",
+		EnvVars:  env("BUNDLES_ENCRYPTED"),
+		Category: Category,
+	}
 	Refunds = &cli.StringFlag{
 		Name:     "shared-sequencer.refunds",
 		Usage:    "Which transactions get gas back, from Lagoon on: none (off), or the public transaction that a bundle follows, out of the bundle's priority fees (backrun-rebate). All operators of a set need the same value: each refuses blocks with refunds that its own does not give.",
@@ -398,7 +404,7 @@ var SharedSequencer = []cli.Flag{
 	RelayPolicy, RelayAllow, RelayGas, RelaySlotGas, RelaySenderGas,
 	ChainGrace, FillLead, SealLead, Subblocks, Order, Refunds, Arrivals,
 	Rotation, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ConsensusListen, ConsensusPeers, TimeoutPropose, TimeoutVote,
-	BundleOrder, BundleFollowers, BundleMaxItems, BundleMaxBytes, BundleMaxPending, BundleMaxPerSender,
+	BundleOrder, BundleFollowers, BundleEncrypted, BundleMaxItems, BundleMaxBytes, BundleMaxPending, BundleMaxPerSender,
 	TracingEndpoint, TracingSampleRatio,
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
@@ -28,7 +29,7 @@ import (
 const messageOverhead = 1 << 10
 
 // makeRotation makes the rotation that the configuration names.
-func (sh *shared) makeRotation(m rotation.Machine) (rotation.Rotation, error) {
+func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane) (rotation.Rotation, error) {
 	if sh.cfg.Rotation == config.Solo {
 		return solo.New(m, clock.SystemClock, sh.log), nil
 	}
@@ -37,10 +38,11 @@ func (sh *shared) makeRotation(m rotation.Machine) (rotation.Rotation, error) {
 	cfg := cometbft.Config{
 		Dir: config.ConsensusDir(sh.cfg.DataDir), Genesis: a.Operators, OperatorKey: a.OperatorKey, Password: a.Password, Listen: a.Listen, Peers: a.Peers,
 		OnBundle: bundles.take, OnCancel: bundles.cancel, Bundles: func() [][]byte { return waiting(sh.pool) },
+		OnEnvelope: sh.takeEnvelope, Lane: l,
 		Fatal: sh.fatal, Retain: needed.height, Log: sh.log, Metrics: sh.metrics.Rotation(),
 		Timeouts: cometbft.Timeouts{Propose: a.TimeoutPropose, Vote: a.TimeoutVote},
 		// Every bundle that one operator accepts has to fit into a message to the others.
-		Gossip: cometbft.GossipLimits{Bytes: sh.cfg.Bundles.MaxBytes + messageOverhead},
+		Gossip: cometbft.GossipLimits{Bytes: max(sh.cfg.Bundles.MaxBytes, envelope.MaxEncoded) + messageOverhead},
 	}
 	if sh.page != nil {
 		cfg.OnRejected = sh.page.Rejected

@@ -26,6 +26,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequencer"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
@@ -51,6 +52,8 @@ type Options struct {
 	// Machine wraps the machine that the rotation drives, for tests of operators that lie.
 	// May be nil.
 	Machine func(m rotation.Machine) rotation.Machine
+	// Lane wraps the lane of encrypted bundles in the same way. May be nil.
+	Lane func(l cometbft.Lane) cometbft.Lane
 	// Tamper is for tests: see sequencer.Deps.
 	Tamper func(ctx context.Context, slot sequence.Slot, blocks []*builder.Block)
 }

@@ -30,8 +30,10 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/dryrun"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor/history"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/metrics"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
@@ -62,6 +64,7 @@ type shared struct {
 	ledger   *ledger.Ledger
 	pool     *bundlepool.Pool
 	poolFile string
+	lane     *lane.Lane
 	metrics  *metrics.Metrics
 	tracer   *tracing.Tracer
 	troubles *trouble.Book
@@ -130,7 +133,7 @@ func (sh *shared) open(ctx context.Context, cfg *config.Config, opts *Options) e
 	sh.closers = append(sh.closers, func() error { return sh.tracer.Close(context.Background()) }) // if Stop is not called
 	sh.subblockInterval = time.Duration(shortest) * time.Second / time.Duration(sh.cfg.Subblocks)
 	sh.rpcConfig = rpc.DefaultConfig()
-	sh.rpcConfig.SlotSeconds = shortest
+	sh.rpcConfig.SlotSeconds, sh.rpcConfig.Lane = shortest, sharingLane{sh.lane, sh}
 	if sh.rpcConfig.Refunds, err = refund.Parse(sh.cfg.Refunds); err != nil {
 		return err
 	}
@@ -208,28 +211,31 @@ func (sh *shared) openPool(engines map[sequence.ChainID]engine.Engine) (err erro
 		}
 	}
 	sh.pool = bundlepool.New(limits, sh.log)
-	sh.feed.Watch(sh.pool)
+	if err := sh.openLane(limits.Known); err != nil {
+		return err
+	}
+	sh.feed.Watch(sh.lane)
 	sh.poolFile = filepath.Join(sh.cfg.DataDir, "bundles")
 	return sh.pool.Load(sh.poolFile)
 }
 
-// makeRelayer makes what signs relay steps; nil if they are to fail.
-func (sh *shared) makeRelayer() (builder.Relayer, error) {
+// makeRelayers makes what signs relay steps, of plain bundles and of encrypted ones; nil if they are to fail.
+func (sh *shared) makeRelayers() (plain, encrypted builder.Relayer, err error) {
 	if sh.cfg.RelayerKey == nil || sh.cfg.Relays.Mode == relay.Off {
-		return nil, nil
+		return nil, nil, nil
 	}
-	r, err := relay.New(sh.cfg.RelayerKey, relay.Config{Gas: sh.cfg.RelayGas})
-	if err != nil {
-		return nil, err
+	if plain, err = relay.New(sh.cfg.RelayerKey, relay.Config{Gas: sh.cfg.RelayGas}); err != nil {
+		return nil, nil, err
 	}
-	sh.log.Info("Relaying messages", "relayer", r.Address(), "policy", sh.cfg.Relays.Mode)
-	return r, nil
+	sh.log.Info("Relaying messages", "relayer", plain.Address(), "policy", sh.cfg.Relays.Mode)
+	encrypted, err = relay.New(sh.cfg.RelayerKey, relay.Config{Gas: envelope.RelayGas})
+	return plain, encrypted, err
 }
 
 // makeCore makes the sequencer of the other parts.
 func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequence.ChainID]engine.Engine) error {
 	c := sh.cfg
-	relayer, err := sh.makeRelayer()
+	relayer, laneRelayer, err := sh.makeRelayers()
 	if err != nil {
 		return err
 	}
@@ -248,6 +254,7 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 	sh.core, err = sequencer.New(times, sequencer.Deps{
 		Log: sh.log, Clock: clock.SystemClock, Chains: configs, Executor: sh.executor, History: sh.history, Ledger: sh.ledger,
 		Bundles: sh.pool, Relayer: relayer, Relays: c.Relays, Refunds: sh.rpcConfig.Refunds, Tamper: opts.Tamper,
+		Lane: sh.lane, LaneRelayer: laneRelayer,
 		SaveBundles: sh.saveBundles, Troubles: sh.troubles, L1: hostOf(cfg.Host.L1NodeAddr),
 		Fatal:    sh.fatal,
 		Observer: watching, Listener: listener, Balances: c.Streams.ListenAddr != "",
@@ -260,7 +267,11 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 	if opts.Machine != nil {
 		machine = opts.Machine(machine)
 	}
-	sh.rotation, err = sh.makeRotation(machine)
+	var encrypted cometbft.Lane = sh.lane
+	if opts.Lane != nil {
+		encrypted = opts.Lane(encrypted)
+	}
+	sh.rotation, err = sh.makeRotation(machine, encrypted)
 	return err
 }
 

@@ -13,6 +13,7 @@ type (
 	BundleCounts    = client.BundleCounts
 	CancelArgs      = client.CancelArgs
 	ChainStatus     = client.ChainStatus
+	Encrypted       = client.Encrypted
 	Error           = client.Error
 	ErrorData       = client.ErrorData
 	Failure         = client.Failure

@@ -17,6 +17,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -88,6 +89,8 @@ type Config struct {
 	Chains []sequence.ChainID
 	// Refunds is the policy by which gas is given back. nil: none is.
 	Refunds refund.Policy
+	// Lane has the encrypted bundles. nil: none are taken.
+	Lane Lane
 }
 
 // DefaultConfig is for chains with 1 s blocks.
@@ -127,6 +130,9 @@ func NewAPI(cfg Config, pool Pool, simulator Simulator, status StatusSource, agr
 	}
 	if cfg.Refunds == nil {
 		cfg.Refunds = refund.Off{}
+	}
+	if cfg.Lane == nil {
+		cfg.Lane = lane.New(lane.Config{Bundles: pool})
 	}
 	if cfg.SimulationTime == 0 {
 		cfg.SimulationTime = def.SimulationTime
@@ -186,7 +192,7 @@ func (m *methods) CancelBundle(ctx context.Context, args CancelArgs) (*BundleSta
 		return nil, err
 	}
 	if err := m.api.pool.Cancel(args.BundleHash, args.Signature); err != nil {
-		return nil, toRPC(err)
+		return nil, toRPC(m.unread(args.BundleHash, err))
 	}
 	return m.statusOf(args.BundleHash)
 }
@@ -202,7 +208,7 @@ func (m *methods) GetBundle(ctx context.Context, param hashParam) (*Bundle, erro
 	hash := common.Hash(param)
 	e, ok := m.api.pool.Get(hash)
 	if !ok {
-		return nil, toRPC(fmt.Errorf("%w %s", bundlepool.ErrUnknownBundle, hash))
+		return nil, toRPC(m.unread(hash, fmt.Errorf("%w %s", bundlepool.ErrUnknownBundle, hash)))
 	}
 	return newBundle(e), nil
 }
@@ -219,7 +225,7 @@ func (m *methods) BundleStatus(ctx context.Context, hash hashParam) (*BundleStat
 }
 
 func (m *methods) statusOf(hash common.Hash) (*BundleStatus, error) {
-	s, err := m.api.pool.Status(hash)
+	s, err := m.api.cfg.Lane.Status(hash)
 	if err != nil {
 		return nil, toRPC(err)
 	}

@@ -121,7 +121,7 @@ func newBundle(e *bundlepool.Entry) *Bundle {
 func newBundleStatus(s *bundlepool.Status) *BundleStatus {
 	out := &BundleStatus{
 		BundleHash: s.Hash, State: s.State, ExpirySlot: hexutil.Uint64(s.Expiry), Attempts: hexutil.Uint64(s.Attempts),
-		Undone: hexutil.Uint64(s.Undone), Items: newItems(s.Items), Failure: newFailure(s.Failure),
+		Undone: hexutil.Uint64(s.Undone), Items: newItems(s.Items), Failure: newFailure(s.Failure), Encrypted: newEncrypted(s.Encrypted),
 	}
 	if s.ReplacedBy != (common.Hash{}) {
 		out.ReplacedBy = &s.ReplacedBy

@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"context"
+	"crypto/ecdsa"
 	"encoding/json"
 	"fmt"
 	"time"
@@ -40,6 +41,11 @@ func NewClient(c *gethrpc.Client, poll time.Duration) *Client {
 // SendBundle sends a bundle.
 func (c *Client) SendBundle(ctx context.Context, args BundleArgs) (*SendResult, error) {
 	return client.Call[SendResult](ctx, c.base, "sendBundle", args)
+}
+
+// Encrypt is [client.EncryptionKey.Encrypt].
+func Encrypt(key *client.EncryptionKey, args BundleArgs, sender *ecdsa.PrivateKey, minGas uint64) ([]byte, error) {
+	return key.Encrypt(toClient(&args), sender, minGas)
 }
 
 // CancelBundle cancels a bundle. CancelArgs describes the signature.

@@ -189,7 +189,7 @@ func TestReferenceErrors(t *testing.T) {
 		bundlepool.ErrEmpty, bundlepool.ErrTooManyItems, bundlepool.ErrTooLarge, bundlepool.ErrExpired, bundlepool.ErrTooFarAhead,
 		bundlepool.ErrUnknownChain, bundlepool.ErrMalformed, bundlepool.ErrTxType, bundlepool.ErrWrongChain, bundlepool.ErrSignature,
 		bundlepool.ErrDuplicate, bundlepool.ErrNonceOrder, bundlepool.ErrGas, bundlepool.ErrRelay, bundlepool.ErrInvalidTx, bundlepool.ErrTerms,
-		bundlepool.ErrNonceUsed,
+		bundlepool.ErrNonceUsed, bundlepool.ErrEnvelope, bundlepool.ErrEpoch, bundlepool.ErrUnfunded,
 	} {
 		require.Contains(t, page(t), "`"+toRPC(&bundlepool.InvalidError{Kind: err}).Data.Kind+"`", "%v", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 )
 
@@ -26,6 +27,7 @@ var poolCodes = []struct {
 	{bundlepool.ErrUnderpriced, CodeUnderpriced},
 	{bundlepool.ErrNotSender, CodeNotSender},
 	{bundlepool.ErrNotPending, CodeNotPending},
+	{lane.ErrOff, CodeUnavailable},
 	{ErrUnavailable, CodeUnavailable},
 	{context.Canceled, CodeUnavailable},
 }

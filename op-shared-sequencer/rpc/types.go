@@ -63,6 +63,7 @@ type BundleStatus struct {
 	Latest     *bool            `json:"latest,omitempty"`
 	Failure    *Failure         `json:"failure,omitempty"`
 	ReplacedBy *common.Hash     `json:"replacedBy,omitempty"`
+	Encrypted  *Encrypted       `json:"encrypted,omitempty"`
 }
 
 // Simulation is [client.Simulation] in the node's types.

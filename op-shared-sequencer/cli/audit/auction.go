@@ -57,7 +57,7 @@ func (a *auditor) auctions(r *ledger.Record, at func(subblock int) location) {
 			continue // subblock reports it
 		}
 		lowest := map[sequence.Place]*payment{}
-		for j := 0; j < len(sub.Steps); {
+		for j := sub.Decrypted(); j < len(sub.Steps); { // encrypted bundles have had their places before
 			run := sequence.FirstBundle(sub.Steps[j:])
 			place := places[j]
 			j += len(run)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -49,6 +50,7 @@ const Lookback = 64
 // Run audits the records of a ledger. It returns an error if it cannot read all of them.
 func Run(ctx context.Context, records iter.Seq2[*ledger.Record, error], cfg Config) (*Report, error) {
 	a := &auditor{cfg: cfg, report: newReport(cfg), leaders: map[common.Address]*Leader{}, heads: map[sequence.ChainID]common.Hash{}}
+	a.lane = laneAudit{reader: lane.NewReader(), open: map[common.Hash]*Envelope{}}
 	for r, err := range records {
 		if err != nil {
 			return nil, err
@@ -67,6 +69,7 @@ func Run(ctx context.Context, records iter.Seq2[*ledger.Record, error], cfg Conf
 type auditor struct {
 	cfg     Config
 	report  *Report
+	lane    laneAudit
 	leaders map[common.Address]*Leader
 	heads   map[sequence.ChainID]common.Hash // the last block of each chain that the audit has seen
 
@@ -93,6 +96,7 @@ func (a *auditor) slot(r *ledger.Record) error {
 	defer func() {
 		last := len(r.Subblocks) - 1
 		a.lastSubblock, a.lastHeight = r.Subblocks[last].Hash(), heights[last].Height
+		a.lane.stored = r.Lane
 	}()
 	if r.Slot() < a.cfg.From || (a.cfg.To != 0 && r.Slot() > a.cfg.To) {
 		for _, o := range r.Subblocks[0].Openings {
@@ -112,7 +116,7 @@ func (a *auditor) slot(r *ledger.Record) error {
 	for i := range r.Subblocks[0].Openings {
 		a.block(r, &r.Subblocks[0].Openings[i], at)
 	}
-	return nil
+	return a.encrypted(r, at)
 }
 
 // parent compares the parent of a slot's first subblock with the last one before it.

@@ -26,6 +26,7 @@ const (
 	KindBlock        = "block"        // a block has another hash than its content, its seal or its opening
 	KindTransactions = "transactions" // a block has other transactions than the subblocks
 	KindRefund       = "refund"       // gas was given back that no bundle promises, or too much
+	KindEncrypted    = "encrypted"    // encrypted bundles are not decrypted rightly, or not in their order
 	KindResult       = "result"       // a block has another result than the one that was agreed on
 )
 
@@ -53,6 +54,8 @@ type Report struct {
 	// Outbid are the first maxListed of OutbidCount. They are only looked for if bundles are auctioned.
 	Outbid      []Outbid `json:"outbid"`
 	OutbidCount uint64   `json:"outbidCount"`
+
+	Encrypted Encrypted `json:"encrypted"`
 
 	Unproven []Unproven `json:"unproven"` // subblocks whose votes or leader could not be checked, by reason
 	Missing  uint64     `json:"missing"`  // blocks that are not in the ledger; their hash, result and tips were not checked
@@ -134,6 +137,7 @@ type Unproven struct {
 
 func newReport(cfg Config) *Report {
 	r := &Report{Violations: []Violation{}, Leaders: []*Leader{}, Patterns: []Found{}, Refunds: []Refund{}, Outbid: []Outbid{}, Unproven: []Unproven{}, ToleranceMs: cfg.Tolerance.Milliseconds()}
+	r.Encrypted.Bundles = []*Envelope{}
 	if cfg.Rule != nil {
 		r.Order = cfg.Rule.Name()
 	}
@@ -185,6 +189,7 @@ func (r *Report) Write(w io.Writer) error {
 	r.writePatterns(&b)
 	r.writeRefunds(&b)
 	r.writeOutbid(&b)
+	r.writeEncrypted(&b)
 	_, err := io.WriteString(w, b.String())
 	return err
 }
@@ -221,6 +226,7 @@ func (r *Report) writeGaps(b *strings.Builder) {
 	}{
 		{r.Missing, "blocks are not in this ledger: their hash, results and tips were not checked"},
 		{r.GivenUp, "times subblocks are missing between two slots: they were given up"},
+		{r.Encrypted.Unchecked, "slots follow a gap: their order of encrypted bundles was not checked"},
 		{r.Rebased, "times a chain went back, or has blocks that derivation made"},
 	} {
 		if gap.count > 0 {

@@ -31,7 +31,7 @@ func (a *app) bundleCommand() *cli.Command {
 		Subcommands: []*cli.Command{
 			{Name: "send", Usage: "send a bundle from a file or from standard input, as JSON of the shape that sharedseq_sendBundle takes", ArgsUsage: "[<file>|-]",
 				Description: "Exit code 0 if the bundle was accepted, or with --wait executed; 1 if it was refused or failed, 5 if it expired, 6 if it was undone, 7 if it has not ended after --wait-timeout, 8 if it was cancelled or replaced.",
-				Flags:       program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag, waitFlag, safeFlag, waitTimeFlag), Action: a.sendBundle},
+				Flags:       program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag, waitFlag, safeFlag, waitTimeFlag, encryptedFlag, senderKeyFlag, senderPasswordFlag, compareFlag, gasFlag), Action: a.sendBundle},
 			{Name: "simulate", Usage: "run a bundle on the present blocks, without any effect", ArgsUsage: "[<file>|-]",
 				Flags: program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag), Action: a.simulateBundle},
 			{Name: "status", Usage: "show what became of a bundle", ArgsUsage: "<bundle hash>",
@@ -75,8 +75,16 @@ func (a *app) sendBundle(c *cli.Context) error {
 	if c.Bool(safeFlag.Name) && !wait {
 		return program.UsageError("--%s: only with --%s", safeFlag.Name, waitFlag.Name)
 	}
+	from, err := sender(c)
+	if err != nil {
+		return err
+	}
 	var sent *client.SendResult
 	if err := program.WithClient(c, client.Dial, func(ctx context.Context, operator *client.Client) error {
+		if from != nil {
+			sent, err = a.sendEncrypted(ctx, c, operator, args, from)
+			return err
+		}
 		sent, err = operator.SendBundle(ctx, args)
 		return program.CallError(err)
 	}); err != nil {
@@ -139,6 +147,7 @@ func (a *app) printBundle(c *cli.Context, status *client.BundleStatus) error {
 			fmt.Fprintf(w, " in slot %d", uint64(*status.Slot))
 		}
 		fmt.Fprintln(w)
+		writeEncrypted(w, status.Encrypted)
 		return writeItems(w, status.Items, status.Failure)
 	})
 	if code := bundleExitCode(status.State); err == nil && code != program.ExitOK {

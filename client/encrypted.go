@@ -1,0 +1,165 @@
+package client
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/ecdsa"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/crypto"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
+)
+
+// EncryptionKey is the result of sharedseq_encryptionKey.
+//
+// An operator that lies can give out a key of its own, and read what is sent to it. Ask another one too, and Compare.
+type EncryptionKey struct {
+	Set       common.Hash    `json:"set"` // the ID of the set of operators; zero for one that is alone
+	Epoch     hexutil.Uint64 `json:"epoch"`
+	PublicKey hexutil.Bytes  `json:"publicKey"` // a compressed point of P-256
+	// It takes Threshold of the key's Parts to read a bundle. Holders have their parts.
+	Threshold hexutil.Uint64 `json:"threshold"`
+	Parts     hexutil.Uint64 `json:"parts"`
+	Holders   []KeyHolder    `json:"holders"`
+	// Solo says that one operator has the threshold. Encryption hides nothing from it.
+	Solo bool `json:"solo"`
+	// GraceSeconds is how long the key is still accepted after the next one is made.
+	GraceSeconds hexutil.Uint64 `json:"graceSeconds"`
+	// Slot is under construction, and the next one comes SlotSeconds later.
+	Slot        hexutil.Uint64 `json:"slot"`
+	SlotSeconds hexutil.Uint64 `json:"slotSeconds"`
+}
+
+// KeyHolder is an operator with its number of a key's parts.
+type KeyHolder struct {
+	Address common.Address `json:"address"`
+	Parts   hexutil.Uint64 `json:"parts"`
+}
+
+// Encrypted is the way of an encrypted bundle so far. A subblock is absent until it is agreed on.
+type Encrypted struct {
+	Epoch  hexutil.Uint64 `json:"epoch"`
+	Listed *Position      `json:"listed,omitempty"` // has fixed its place
+	Shared *Position      `json:"shared,omitempty"` // from the votes for it on, operators could read the bundle
+	Opened *Position      `json:"opened,omitempty"` // has decrypted it
+	// Overtaken says that it had to wait when operators could read it, and something else ran on its chains meanwhile.
+	Overtaken bool `json:"overtaken"`
+}
+
+// Position names a subblock.
+type Position struct {
+	Slot  hexutil.Uint64 `json:"slot"`
+	Index hexutil.Uint64 `json:"index"`
+}
+
+func (p *Position) String() string {
+	return fmt.Sprintf("subblock %d of slot %d", uint64(p.Index), uint64(p.Slot))
+}
+
+// EncryptionKey returns the key that bundles are encrypted to.
+func (c *Client) EncryptionKey(ctx context.Context) (*EncryptionKey, error) {
+	return Call[EncryptionKey](ctx, c, "encryptionKey")
+}
+
+// SendEncryptedBundle sends what Encrypt has made. The bundle then has a status as any other.
+func (c *Client) SendEncryptedBundle(ctx context.Context, envelope []byte) (*SendResult, error) {
+	return Call[SendResult](ctx, c, "sendEncryptedBundle", hexutil.Bytes(envelope))
+}
+
+// Compare says whether another operator has given out the same key.
+func (k *EncryptionKey) Compare(other *EncryptionKey) error {
+	if k.Set != other.Set || k.Epoch != other.Epoch || !bytes.Equal(k.PublicKey, other.PublicKey) {
+		return fmt.Errorf("the operators have different keys, %s of epoch %d and %s of epoch %d: try again in a moment; if it stays so, they are of different sets, or one lies",
+			k.PublicKey, uint64(k.Epoch), other.PublicKey, uint64(other.Epoch))
+	}
+	return nil
+}
+
+// How many slots an encrypted bundle may wait: by default, and at least. It runs two subblocks after the one that lists it.
+const (
+	defaultEncryptedSlots = 25
+	minEncryptedSlots     = 4
+)
+
+// Encrypt puts a bundle into an envelope, which a sender signs who owns some ether. Without ExpirySlot its slots count from
+// the key's Slot, so the key should be fresh. The envelope has gas for the transactions and for one message of each relay step,
+// or minGas if that is more.
+func (k *EncryptionKey) Encrypt(args BundleArgs, sender *ecdsa.PrivateKey, minGas uint64) ([]byte, error) {
+	if err := args.checkEncryptable(); err != nil {
+		return nil, err
+	}
+	if args.ExpirySlot == nil {
+		slots := *cmp.Or(args.MaxSlots, new(hexutil.Uint64(defaultEncryptedSlots)))
+		if slots < minEncryptedSlots {
+			return nil, fmt.Errorf("maxSlots is %d: an encrypted bundle needs at least %d", uint64(slots), minEncryptedSlots)
+		}
+		args.ExpirySlot, args.MaxSlots = new(k.Slot+min(slots-1, 1<<32)*k.SlotSeconds), nil
+	}
+	encoded, err := args.Encode()
+	if err != nil {
+		return nil, err
+	}
+	h := envelope.Header{Set: k.Set, Epoch: uint64(k.Epoch), Bundle: crypto.Keccak256Hash(bundleDomain, encoded), Expiry: uint64(*args.ExpirySlot)}
+	for i, it := range args.Items {
+		gas, err := it.gas()
+		if err != nil {
+			return nil, fmt.Errorf("item %d: %w", i, err)
+		}
+		if h.Gas += min(gas, 1<<48); !slices.Contains(h.Chains, uint64(*it.ChainID)) {
+			h.Chains = append(h.Chains, uint64(*it.ChainID))
+		}
+	}
+	h.Gas = max(h.Gas, minGas)
+	e, err := envelope.Seal(rand.Reader, k.PublicKey, h, encoded, sender)
+	if err != nil {
+		return nil, err
+	}
+	return e.Encode(), nil
+}
+
+// checkEncryptable refuses what operators could only refuse after decrypting it, which would cost its sender a pause.
+func (a *BundleArgs) checkEncryptable() error {
+	cost := 0
+	for _, c := range a.Conditions {
+		cost++
+		for _, bound := range []*hexutil.Uint64{c.BlockNumberMin, c.BlockNumberMax, c.TimestampMin, c.TimestampMax} {
+			if bound != nil && *bound != 0 {
+				cost++
+			}
+		}
+		for _, account := range c.KnownAccounts {
+			cost += 1 + len(account.StorageSlots)
+		}
+	}
+	switch {
+	case len(a.Items) == 0 || len(a.Items) > envelope.MaxItems:
+		return fmt.Errorf("the bundle has %d items, expected 1 to %d", len(a.Items), envelope.MaxItems)
+	case a.FirstSlot != nil || a.ReplacementID != nil || a.Rebate != nil || a.Follows != nil:
+		return errors.New("an encrypted bundle gets its place unread: expected no firstSlot, replacementId, rebate or follows")
+	case cost > envelope.MaxConditionCost:
+		return fmt.Errorf("the conditions cost %d, an encrypted bundle may have %d (each one, bound, account and slot is 1)", cost, envelope.MaxConditionCost)
+	}
+	return nil
+}
+
+func (it *ItemArgs) gas() (uint64, error) {
+	if it.Relay {
+		return envelope.RelayGas, nil
+	}
+	tx := new(types.Transaction)
+	if err := tx.UnmarshalBinary(it.Tx); err != nil {
+		return 0, fmt.Errorf("expected a signed EIP-2718 transaction: %w", err)
+	}
+	if id := tx.ChainId(); !id.IsUint64() || id.Uint64() != uint64(*it.ChainID) {
+		return 0, fmt.Errorf("the transaction is signed for chain %s, expected %d", id, uint64(*it.ChainID))
+	}
+	return tx.Gas(), nil
+}

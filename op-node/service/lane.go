@@ -1,0 +1,86 @@
+package service
+
+import (
+	"crypto/ecdsa"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+
+	"github.com/ethereum/go-ethereum/crypto"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/keygen"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
+)
+
+// openLane makes the lane of encrypted bundles. It is there also while they are off: the set may have started them.
+func (sh *shared) openLane(known func([]bundlepool.Sent) []bundlepool.Known) (err error) {
+	cfg := lane.Config{
+		Enabled: sh.cfg.Encrypted, Chains: sh.cfg.Chains, Bundles: sh.pool, Known: known, Watcher: sh.feed, Count: sh.metrics.Envelope, Log: sh.log,
+	}
+	alone := sh.cfg.Rotation == config.Solo
+	if !alone {
+		cfg.Set, cfg.Key = sh.cfg.Agreement.Operators.ID(), sh.cfg.Agreement.OperatorKey
+	} else if cfg.Key, err = soloKey(filepath.Join(sh.cfg.DataDir, "encryption.key"), cfg.Enabled); err != nil {
+		return fmt.Errorf("the key for encrypted bundles (delete its file to get a new one): %w", err)
+	}
+	sh.lane = lane.New(cfg)
+	if alone && cfg.Key != nil {
+		sh.lane.SetOperators([]keygen.Member{{Address: crypto.PubkeyToAddress(cfg.Key.PublicKey), Power: 1}})
+	}
+	return nil
+}
+
+// soloKey returns what an operator that is alone has in place of an operator key, nil if there is none and none is needed.
+func soloKey(path string, needed bool) (*ecdsa.PrivateKey, error) {
+	key, err := keyfile.Read(path, "")
+	switch {
+	case !errors.Is(err, fs.ErrNotExist):
+		return key, err
+	case !needed:
+		return nil, nil
+	}
+	if key, err = crypto.GenerateKey(); err != nil {
+		return nil, err
+	}
+	data, err := keyfile.Encode(key, "", keyfile.Standard)
+	if err != nil {
+		return nil, err
+	}
+	return key, keyfile.Replace(path, data)
+}
+
+// takeEnvelope accepts an encrypted bundle from another operator. Its errors are those of the rotation.
+func (sh *shared) takeEnvelope(data []byte) error {
+	switch _, err := sh.lane.Add(data); {
+	case err == nil || errors.Is(err, bundlepool.ErrEnvelope):
+		return err
+	case errors.Is(err, lane.ErrKnown):
+		return cometbft.ErrKnown
+	default:
+		return fmt.Errorf("%w: %w", cometbft.ErrNotNow, err)
+	}
+}
+
+// sharingLane sends each envelope that it accepts to the other operators.
+type sharingLane struct {
+	*lane.Lane
+	sh *shared
+}
+
+func (l sharingLane) Add(data []byte) (*envelope.Header, error) {
+	h, err := l.Lane.Add(data)
+	if err != nil || l.sh.comet == nil {
+		return h, err
+	}
+	if err := l.sh.comet.BroadcastEnvelope(data); err != nil { // this operator still lists it in its turn
+		l.sh.metrics.BundleNotShared()
+		l.sh.log.Warn("Encrypted bundle is not passed on to the other operators", "bundle", h.Bundle, "err", err)
+	}
+	return h, nil
+}
