@@ -260,7 +260,7 @@ func (l *layout) nodeArgs(number int) []string {
 		"--disable-p2p",
 		"--rpc.addr=0.0.0.0", fmt.Sprintf("--rpc.port=%d", rpcPort), "--rpc.enable-admin",
 		"--metrics.enabled", "--metrics.addr=0.0.0.0", fmt.Sprintf("--metrics.port=%d", metricsPort),
-		"--shared-sequencer.enabled", "--shared-sequencer.refunds=backrun-rebate", "--shared-sequencer.relayer-key-file=/config/relayer.key",
+		"--shared-sequencer.enabled", "--shared-sequencer.refunds=backrun-rebate", "--shared-sequencer.bundles.encrypted", "--shared-sequencer.relayer-key-file=/config/relayer.key",
 		"--shared-sequencer.rpc.addr=0.0.0.0", fmt.Sprintf("--shared-sequencer.rpc.port=%d", sequencerRPC),
 	}
 	for _, id := range l.ChainIDs {

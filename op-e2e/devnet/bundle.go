@@ -29,10 +29,11 @@ type BundleTarget interface {
 
 // Bundle is a bundle being put together. Nonces are filled in when it is signed.
 type Bundle struct {
-	to    BundleTarget
-	items []bundleItem
-	slots uint64
-	after *common.Hash // a public transaction
+	to     BundleTarget
+	items  []bundleItem
+	slots  uint64
+	after  *common.Hash // a public transaction
+	sender *Account     // of its envelope; nil: it is not encrypted
 }
 
 type bundleItem struct {
@@ -123,7 +124,12 @@ func (b *Bundle) Send(ctx context.Context) (common.Hash, error) {
 	if err != nil {
 		return common.Hash{}, err
 	}
-	res, err := c.SendBundle(ctx, args)
+	var res *rpc.SendResult
+	if b.sender != nil {
+		res, err = SendEncrypted(ctx, c, args, *b.sender)
+	} else {
+		res, err = c.SendBundle(ctx, args)
+	}
 	if err != nil {
 		return common.Hash{}, err
 	}

@@ -86,6 +86,9 @@ type Config struct {
 	// op-node's default.
 	Relays relay.Mode
 
+	// Encrypted has the operators make a key, and take encrypted bundles.
+	Encrypted bool
+
 	// StatusPage has every operator serve its status page.
 	StatusPage bool
 	// Streams has every operator serve the Subblocks streams.

@@ -169,6 +169,7 @@ func (o *localOperator) sharedConfig(s *config.SharedSequencer) (err error) {
 		s.Status = config.RPC{ListenAddr: "127.0.0.1", ListenPort: p.Status}
 	}
 	s.Relays.Mode, s.Refunds, s.Followers = cmp.Or(p.Relays, s.Relays.Mode), refund.NameBackrun, true
+	s.Encrypted = p.Encrypted
 	if p.Streams {
 		s.Streams = config.RPC{ListenAddr: "127.0.0.1", ListenPort: p.Subblocks}
 	}

@@ -57,6 +57,7 @@ type operatorPlan struct {
 	RPC         int                 `json:"sharedSequencerPort"`
 	StatusPage  bool                `json:"statusPage"`
 	Status      int                 `json:"statusPort"`
+	Encrypted   bool                `json:"encrypted,omitempty"`
 	Relays      relay.Mode          `json:"relays,omitempty"`
 	Streams     bool                `json:"streams"`
 	Subblocks   int                 `json:"streamsPort"`
@@ -124,7 +125,7 @@ func (d *Devnet) plans() ([]*operatorPlan, error) {
 			p.Dir = filepath.Join(d.dir, operatorsDir, strconv.Itoa(i))
 		}
 		p.Node, p.RPC, p.Status, p.Engine = d.cfg.Ports.of(i)
-		p.StatusPage, p.Streams, p.Relays = d.cfg.StatusPage, d.cfg.Streams, d.cfg.Relays
+		p.StatusPage, p.Streams, p.Relays, p.Encrypted = d.cfg.StatusPage, d.cfg.Streams, d.cfg.Relays, d.cfg.Encrypted
 		p.Metrics = d.cfg.Ports.metrics(i)
 		plans[i] = p
 	}

@@ -66,6 +66,7 @@ type Report struct {
 	Seconds      int    `json:"seconds"`
 	Bundles      Spread `json:"bundles"`      // from sharedseq_sendBundle
 	Transactions Spread `json:"transactions"` // from eth_sendRawTransaction
+	Encrypted    Spread `json:"encrypted"`    // from asking for the key; no samples without Config.Devnet.Encrypted
 	// Apart is the time between two subblocks, and Behind when a slot's last one is agreed on,
 	// after its timestamp, both as the first operator's subscribers see it.
 	Apart  Spread `json:"subblocksApart"`
@@ -80,11 +81,13 @@ type Report struct {
 func (r *Report) Print(w io.Writer) error {
 	_, err := fmt.Fprintf(w, "%d operators, %d chains, %d subblocks in %d s, %d transfers a second on each chain, %d s\n"+
 		"bundles       %4d   p50 %6.1f ms   p99 %6.1f ms   max %6.1f ms   %d not executed\n"+
+		"encrypted     %4d   p50 %6.1f ms   p99 %6.1f ms   max %6.1f ms\n"+
 		"transactions  %4d   p50 %6.1f ms   p99 %6.1f ms   max %6.1f ms\n"+
 		"subblocks     %4d   p50 %6.1f ms   p99 %6.1f ms   max %6.1f ms   apart\n"+
 		"slots         %4d   p50 %6.1f ms   p99 %6.1f ms   max %6.1f ms   from their timestamp to their last subblock\n",
 		r.Operators, r.Chains, r.Subblocks, r.SlotSeconds, r.Load, r.Seconds,
 		r.Bundles.Samples, r.Bundles.P50, r.Bundles.P99, r.Bundles.Max, r.Failed,
+		r.Encrypted.Samples, r.Encrypted.P50, r.Encrypted.P99, r.Encrypted.Max,
 		r.Transactions.Samples, r.Transactions.P50, r.Transactions.P99, r.Transactions.Max,
 		r.Apart.Samples, r.Apart.P50, r.Apart.P99, r.Apart.Max, r.Behind.Samples, r.Behind.P50, r.Behind.P99, r.Behind.Max)
 	return err
@@ -122,6 +125,11 @@ func Run(ctx context.Context, cfg Config) (_ *Report, err error) {
 			return nil, err
 		}
 		m.at = append(m.at, at)
+		if cfg.Devnet.Encrypted {
+			if _, err := devnet.AwaitKey(start, at.shared); err != nil {
+				return nil, err
+			}
+		}
 	}
 	fmt.Fprintln(cfg.Out, "measuring for", cfg.Duration)
 	if err := m.run(ctx); err != nil {
@@ -130,7 +138,7 @@ func Run(ctx context.Context, cfg Config) (_ *Report, err error) {
 	rep := &Report{
 		Operators: cfg.Devnet.Operators, Chains: len(d.Chains()), Subblocks: cfg.Devnet.Subblocks, SlotSeconds: cfg.Devnet.L2BlockTime, Load: cfg.Rate,
 		Seconds: int(cfg.Duration.Seconds()), Bundles: spread(m.bundles), Transactions: spread(m.transactions), Failed: m.failed,
-		CPUs: runtime.NumCPU(), Go: runtime.Version(),
+		Encrypted: spread(m.encrypted), CPUs: runtime.NumCPU(), Go: runtime.Version(),
 	}
 	head, err := d.Head(ctx, d.Chains()[0])
 	if err != nil {
@@ -154,9 +162,9 @@ type measurement struct {
 	d   *devnet.Devnet
 	at  []*place
 
-	mu                    sync.Mutex
-	bundles, transactions []time.Duration
-	failed                int
+	mu                               sync.Mutex
+	bundles, encrypted, transactions []time.Duration
+	failed                           int
 }
 
 // place is an operator as its users see it.
@@ -261,8 +269,11 @@ func (m *measurement) run(ctx context.Context) error {
 		}
 		rng := rand.New(rand.NewPCG(m.cfg.Seed, uint64(i)))
 		once := m.transaction
-		if i%2 == 0 {
-			once = m.bundle
+		if encrypted := false; i%2 == 0 {
+			once = func(ctx context.Context, at *place, user devnet.Account, nonces map[uint64]uint64) error {
+				encrypted = m.cfg.Devnet.Encrypted && !encrypted // in turn, so that both kinds meet the same load
+				return m.bundle(ctx, at, user, nonces, encrypted)
+			}
 		}
 		// An operator may tell of what another one does not know yet: nonces are counted here.
 		nonces := map[uint64]uint64{}
@@ -328,7 +339,7 @@ func (m *measurement) transaction(ctx context.Context, at *place, user devnet.Ac
 }
 
 // bundle sends a transfer on each chain, as one.
-func (m *measurement) bundle(ctx context.Context, at *place, user devnet.Account, nonces map[uint64]uint64) error {
+func (m *measurement) bundle(ctx context.Context, at *place, user devnet.Account, nonces map[uint64]uint64, encrypted bool) (err error) {
 	var args rpc.BundleArgs
 	var last common.Hash
 	for _, chain := range m.d.Chains() {
@@ -343,7 +354,14 @@ func (m *measurement) bundle(ctx context.Context, at *place, user devnet.Account
 		args.Items, last = append(args.Items, rpc.Transaction(sequence.ChainID(chain), raw)), tx.Hash()
 	}
 	seen, from := at.expect(last), time.Now()
-	sent, err := at.shared.SendBundle(ctx, args)
+	var sent *rpc.SendResult
+	times := &m.bundles
+	if encrypted {
+		times = &m.encrypted
+		sent, err = devnet.SendEncrypted(ctx, at.shared, args, user)
+	} else {
+		sent, err = at.shared.SendBundle(ctx, args)
+	}
 	if err != nil {
 		return err
 	}
@@ -359,7 +377,7 @@ func (m *measurement) bundle(ctx context.Context, at *place, user devnet.Account
 		m.cfg.Log.Warn("Bundle was not executed", "bundle", sent.BundleHash, "status", st, "err", err)
 		return nil
 	}
-	m.bundles = append(m.bundles, took)
+	*times = append(*times, took)
 	for chain := range nonces {
 		nonces[chain]++
 	}

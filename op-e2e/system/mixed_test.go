@@ -22,6 +22,7 @@ func TestMixedVersions(t *testing.T) {
 	old := []bool{false, false, true, true}
 	s := start(t, func(c *devnet.Config) {
 		c.Operators, c.Separate, c.Command = len(old), true, []string{current, "operator"}
+		c.Encrypted = true // they start when all operators know them
 		c.OperatorCommand = func(i int) []string {
 			if old[i] {
 				return []string{previous, "operator"}
@@ -48,6 +49,8 @@ func TestMixedVersions(t *testing.T) {
 	}
 	b, _ := s.bridge(s.user(7), chainA, chainB)
 	s.executes(b)
+	b, _ = s.bridge(s.user(8), chainA, chainB)
+	s.executes(b.Encrypted(s.user(8)))
 }
 
 // led says whether the operator led the subblock that was agreed on last.

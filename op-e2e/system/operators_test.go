@@ -312,14 +312,14 @@ func (s *scenario) agreedHeight(operator int) uint64 {
 	return uint64(set.Height)
 }
 
-// approve has three of the four operators approve a change, and waits until it is in force.
-func (s *scenario) approve(kind operators.Kind, chain uint64, done func(chains []hexutil.Uint64) bool) {
+// submit has three of the four operators approve a change.
+func (s *scenario) submit(change operators.Change) {
 	s.t.Helper()
 	client, err := s.Sequencer(s.ctx)
 	require.NoError(s.t, err)
 	set, err := client.Operators(s.ctx)
 	require.NoError(s.t, err)
-	change := operators.Change{Kind: kind, Chain: sequence.ChainID(chain), Nonce: uint64(set.Height), Expiry: sequence.Slot(s.slotNow() + 600)}
+	change.Nonce, change.Expiry = uint64(set.Height), sequence.Slot(s.slotNow()+600)
 	for i := range 3 {
 		key, err := s.Keys().Operator(i)
 		require.NoError(s.t, err)
@@ -328,8 +328,15 @@ func (s *scenario) approve(kind operators.Kind, chain uint64, done func(chains [
 		_, err = client.SubmitChange(s.ctx, signed)
 		require.NoError(s.t, err)
 	}
+}
+
+// approve submits a change of the chains, and waits until it is in force.
+func (s *scenario) approve(kind operators.Kind, chain uint64, done func(chains []hexutil.Uint64) bool) {
+	s.t.Helper()
+	change := operators.Change{Kind: kind, Chain: sequence.ChainID(chain)}
+	s.submit(change)
 	s.until(change.String(), func(ctx context.Context) (bool, error) {
-		set, err := client.Operators(ctx)
+		set, err := s.sequencer().Operators(ctx)
 		return err == nil && done(set.Chains), nil
 	})
 }

@@ -42,6 +42,8 @@ type report struct {
 	Reverted *revertedReport `json:"reverted,omitempty"`
 	// Arbitrage: what the bundle of that name, which is among Bundles, brought.
 	Arbitrage *arbitrageReport `json:"arbitrage,omitempty"`
+	// Encrypted: when the encrypted arbitrage had its place, and when it could be read.
+	Encrypted *rpc.Encrypted `json:"encrypted,omitempty"`
 	// Relay: a message of a plain transaction, which the sequencer executed.
 	Relay *relayReport `json:"relay,omitempty"`
 	// Refund: gas that the user of one rollup got back from a bundle that profits on the other.
@@ -114,7 +116,7 @@ func demo(c *cli.Context) error {
 	}
 	defer logFile.Close()
 	cfg.Chains = []uint64{chainA, chainB}
-	cfg.Relays = relay.All
+	cfg.Relays, cfg.Encrypted = relay.All, true
 	s := &show{out: c.App.Writer, begin: begin, rep: report{Bundles: []bundleReport{}, Timings: map[string]int64{}, Failures: []string{}}}
 	s.rate, s.blockTime = defaultLoad, cfg.L2BlockTime
 	if c.IsSet(loadFlag.Name) {
@@ -157,6 +159,7 @@ type show struct {
 	shy       devnet.Account // 1: its bundle reverts
 	trader    devnet.Account // 2: buys on one rollup and sells on the other
 	maker     devnet.Account // 3: gives both rollups something to trade
+	market    *devnet.Market
 }
 
 func (s *show) say(format string, args ...any) {
@@ -207,7 +210,9 @@ func (s *show) all(ctx context.Context) error {
 	bridged := step("eth bundle", s.ethBundle)
 	step("token bundle", s.tokenBundle)
 	step("reverting bundle", s.revertingBundle)
-	step("arbitrage", s.arbitrage)
+	if step("arbitrage", s.arbitrage) {
+		step("encrypted arbitrage", s.encrypted)
+	}
 	step("gas refund", s.refund)
 	step("privacy", s.privacy)
 	step("relay", s.relay)
@@ -506,6 +511,7 @@ func (s *show) arbitrage(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	s.market = market
 	funded, err := s.d.NewBundle().Tx(s.maker, devnet.MintToken(chainA, 0, market.Quote, s.trader.Address, ether(100))).Run(ctx)
 	if err != nil {
 		return err

@@ -45,6 +45,7 @@ var (
 	noBatcherFlag   = &cli.BoolFlag{Name: "no-batcher", EnvVars: env("NO_BATCHER"), Usage: "Run no op-batchers, and print how to start yours."}
 	p2pFlag         = &cli.BoolFlag{Name: "p2p", EnvVars: env("P2P"), Usage: "Gossip unsafe blocks to peers."}
 	streamsFlag     = &cli.BoolFlag{Name: "streams", EnvVars: env("STREAMS"), Usage: "Serve the Subblocks (formerly Flashblocks) streams."}
+	encryptedFlag   = &cli.BoolFlag{Name: "encrypted", EnvVars: env("ENCRYPTED"), Value: true, Usage: "Take encrypted bundles."}
 	relaysFlag      = &cli.StringFlag{Name: "relays", EnvVars: env("RELAYS"), Value: string(relay.Bundles), Usage: "Which messages operators relay in their slot: off, bundles, or all (also those of plain transactions)."}
 	loadFlag        = &cli.IntFlag{Name: "load", EnvVars: env("LOAD"), Usage: "Plain transfers per second sent to each rollup."}
 	logFileFlag     = &cli.StringFlag{Name: "log.file", EnvVars: env("LOG_FILE"), Usage: "File for the log of all services. Default: devnet.log in the data directory."}
@@ -81,7 +82,7 @@ func commonWithout(left ...cli.Flag) []cli.Flag {
 }
 
 var upFlags = slices.Concat(commonFlags, []cli.Flag{
-	chainsFlag, karstInFlag, lagoonInFlag, noBatcherFlag, p2pFlag, streamsFlag, relaysFlag, loadFlag, forFlag, l1PortFlag, beaconPortFlag, l2PortFlag, nodePortFlag, sequencerPortFlag, statusPortFlag, metricsPortFlag, freePortsFlag, bundlesFlag,
+	chainsFlag, karstInFlag, lagoonInFlag, noBatcherFlag, p2pFlag, streamsFlag, encryptedFlag, relaysFlag, loadFlag, forFlag, l1PortFlag, beaconPortFlag, l2PortFlag, nodePortFlag, sequencerPortFlag, statusPortFlag, metricsPortFlag, freePortsFlag, bundlesFlag,
 })
 
 var indexFlag = &cli.IntFlag{Name: "index", Usage: "Which operator, from 0."}

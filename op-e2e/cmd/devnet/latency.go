@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -18,7 +19,7 @@ var (
 
 var latencyFlags = slices.Concat(
 	commonWithout(operatorsFlag, separateFlag),
-	[]cli.Flag{chainsFlag, latencyOperatorsFlag, latencyMinutesFlag, seedFlag, loadFlag, latencyReportFlag},
+	[]cli.Flag{chainsFlag, latencyOperatorsFlag, latencyMinutesFlag, seedFlag, encryptedFlag, loadFlag, latencyReportFlag},
 )
 
 var latencyCommand = &cli.Command{
@@ -40,7 +41,8 @@ func measureLatency(c *cli.Context) error {
 	}
 	defer logFile.Close()
 	cfg := latency.DefaultConfig(c.App.Writer, dc.Log)
-	dc.Chains, dc.NoProposer, dc.Subblocks = chains, true, cfg.Devnet.Subblocks
+	dc.Chains, dc.NoProposer, dc.Subblocks = chains, true, cmp.Or(dc.Subblocks, cfg.Devnet.Subblocks)
+	dc.Encrypted = c.Bool(encryptedFlag.Name)
 	cfg.Devnet, cfg.Duration, cfg.Seed = dc, duration, c.Uint64(seedFlag.Name)
 	if c.IsSet(loadFlag.Name) {
 		cfg.Rate = c.Int(loadFlag.Name)

@@ -1,0 +1,251 @@
+package system
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/audit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/commands"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// TestEncrypted has four operators with encrypted bundles: one of them tries to front-run, all restart with a bundle on its
+// way, and the key follows a change of power.
+func TestEncrypted(t *testing.T) {
+	plot := new(plot)
+	s := start(t, func(c *devnet.Config) {
+		c.Operators, c.Encrypted, c.NoProposer = 4, true, true
+		c.OperatorOptions = func(i int, o *service.Options) {
+			o.Machine = func(m rotation.Machine) rotation.Machine { return &plottingMachine{m, plot, i == liar} }
+			if i == liar {
+				o.Lane = func(l cometbft.Lane) cometbft.Lane { return &plottingLane{l, plot} }
+			}
+		}
+	})
+	s.awaitKey(1)
+	t.Run("command line", func(t *testing.T) { encryptedByHand(s.in(t)) })
+	t.Run("fails", func(t *testing.T) { encryptedFails(s.in(t)) })
+	t.Run("front-running", func(t *testing.T) { frontRunning(s.in(t), plot) })
+	t.Run("new key", func(t *testing.T) { newKey(s.in(t)) })
+	t.Run("restart", func(t *testing.T) { restartsWithEnvelope(s.in(t)) })
+	t.Run("audit", func(t *testing.T) { encryptedAudited(s.in(t)) })
+}
+
+func (s *scenario) sequencer() *rpc.Client {
+	c, err := s.Sequencer(s.ctx)
+	require.NoError(s.t, err)
+	return c
+}
+
+// awaitKey waits until all operators have their parts of a key, of an epoch or a later one.
+func (s *scenario) awaitKey(epoch hexutil.Uint64) (key *client.EncryptionKey) {
+	s.until("the key", func(ctx context.Context) (_ bool, err error) {
+		key, err = s.sequencer().EncryptionKey(ctx)
+		return err == nil && key.Epoch >= epoch && len(key.Holders) == len(s.Operators()), nil
+	})
+	require.NoError(s.t, s.AwaitSlots(s.ctx, 2))
+	return key
+}
+
+// first checks that a bundle was encrypted, and has the first transaction of a user in its block of chain A.
+func (s *scenario) first(st *rpc.BundleStatus) {
+	s.t.Helper()
+	s.whole(st)
+	require.False(s.t, st.Encrypted.Overtaken)
+	require.Less(s.t, st.Encrypted.Listed.Slot, st.Encrypted.Shared.Slot)
+	eth, err := s.Eth(chainA)
+	require.NoError(s.t, err)
+	receipt, err := eth.TransactionReceipt(s.ctx, st.Items[0].TxHash)
+	require.NoError(s.t, err)
+	require.EqualValues(s.t, 1, receipt.TransactionIndex)
+}
+
+func encryptedByHand(s *scenario) {
+	b, _ := s.bridge(s.user(0), chainA, chainB)
+	args, _, err := b.Sign(s.ctx)
+	require.NoError(s.t, err)
+	bundle, err := json.Marshal(args)
+	require.NoError(s.t, err)
+	send := func(sender devnet.Account) []string {
+		file := filepath.Join(s.t.TempDir(), "sender.key")
+		require.NoError(s.t, crypto.SaveECDSA(file, sender.Key))
+		return []string{"bundle", "send", "--encrypted", "--wait", "--sender-key-file", file, "--rpc", s.SharedSequencerURL(), "--compare-key", s.Operator(1).SharedSequencerURL()}
+	}
+	_, code := s.cli(string(bundle), send(s.fresh())...)
+	require.Equal(s.t, commands.ExitFailed, code, "its sender owns nothing")
+	var st rpc.BundleStatus
+	require.Equal(s.t, commands.ExitOK, s.cliJSON(&st, string(bundle), send(s.user(1))...))
+	s.first(&st)
+}
+
+func encryptedFails(s *scenario) {
+	b, fresh := s.spoilt(s.user(2), chainA, chainB)
+	st := s.run(b.Encrypted(s.user(2)))
+	require.Equal(s.t, bundlepool.Failed, st.State)
+	require.Regexp(s.t, "reverted|has not checked", st.Failure.Reason)
+	balance, err := s.Balance(s.ctx, chainB, fresh.Address)
+	require.NoError(s.t, err)
+	require.Zero(s.t, balance.Sign())
+}
+
+// plot is what the liar tries.
+type plot struct {
+	// deaf: it gives no shares, and acts as if it had none. Its subblocks are right in all else, and have other transactions.
+	deaf atomic.Bool
+	// ahead is put before decrypted bundles.
+	ahead    atomic.Pointer[sequence.Bundle]
+	refusals sync.Map // the errors of the others
+}
+
+func (p *plot) refused(reason string) (found bool) {
+	for text := range p.refusals.Range {
+		found = found || strings.Contains(text.(string), reason)
+	}
+	return found
+}
+
+type plottingLane struct {
+	cometbft.Lane
+	plot *plot
+}
+
+func (l *plottingLane) Heard(operator common.Address, wanted bool, data []byte) {
+	if !l.plot.deaf.Load() {
+		l.Lane.Heard(operator, wanted, data)
+	}
+}
+
+func (l *plottingLane) Vote() (bool, []byte) {
+	if l.plot.deaf.Load() {
+		return false, nil
+	}
+	return l.Lane.Vote()
+}
+
+type plottingMachine struct {
+	rotation.Machine
+	plot *plot
+	lies bool
+}
+
+func (m *plottingMachine) Propose(ctx context.Context, ready []sequence.ChainID) (*sequence.Subblock, error) {
+	sub, err := m.Machine.Propose(ctx, ready)
+	b := m.plot.ahead.Load()
+	if err != nil || !m.lies || b == nil || sub.Decrypted() == 0 {
+		return sub, err
+	}
+	lie := *sub
+	lie.Steps = append([]sequence.Step{{Chain: chainA, Bundle: b.Hash(), Expiry: b.Expiry, Transactions: [][]byte{b.Items[0].Transaction}}}, sub.Steps...)
+	return &lie, nil
+}
+
+func (m *plottingMachine) Verify(ctx context.Context, sub *sequence.Subblock) error {
+	err := m.Machine.Verify(ctx, sub)
+	if !m.lies && errors.Is(err, lane.ErrRefused) {
+		m.plot.refusals.Store(err.Error(), true)
+	}
+	return err
+}
+
+// frontRunning sends bundles until the liar has had to open one. It is refused, and the next leader runs the bundle first.
+func frontRunning(s *scenario, p *plot) {
+	load, err := s.StartLoad(10)
+	require.NoError(s.t, err)
+	defer load.Stop()
+	until := func(refusal string) {
+		for !p.refused(refusal) {
+			s.until("the liar to lead in two heights", func(ctx context.Context) (bool, error) {
+				turns, err := s.sequencer().LeaderSchedule(ctx, 3)
+				return err == nil && turns[2].Leader == s.Operator(liar).Address(), err
+			})
+			b, _ := s.bridge(s.user(3), chainA, chainB)
+			s.first(s.run(b.Encrypted(s.user(3))))
+		}
+	}
+	args, hashes, err := s.NewBundle().Tx(s.user(9), devnet.Transfer(chainA, 0, common.Address{1}, common.Big1)).Sign(s.ctx)
+	require.NoError(s.t, err)
+	p.ahead.Store(&sequence.Bundle{Expiry: sequence.Slot(s.slotNow() + 500), Items: []sequence.BundleItem{{Chain: chainA, Transaction: args.Items[0].Tx}}})
+	until("something else is in the place")
+	p.ahead.Store(nil)
+	require.False(s.t, s.included(chainA, hashes[0]))
+
+	p.deaf.Store(true)
+	until("is left out")
+	p.deaf.Store(false)
+	s.sameChains()
+}
+
+// newKey: other powers make another key. The old one serves for its grace.
+func newKey(s *scenario) {
+	old := s.awaitKey(1)
+	s.submit(operators.Change{Kind: operators.SetPower, Operator: operators.Operator{Address: s.Operator(0).Address(), Power: 2}})
+	key := s.awaitKey(old.Epoch + 1)
+	require.Error(s.t, key.Compare(old))
+	require.Equal(s.t, []hexutil.Uint64{2, 4, 3, 5}, []hexutil.Uint64{old.Threshold, old.Parts, key.Threshold, key.Parts})
+
+	b, _ := s.bridge(s.user(4), chainA, chainB)
+	args, _, err := b.MaxSlots(300).Sign(s.ctx)
+	require.NoError(s.t, err)
+	sealed, err := rpc.Encrypt(old, args, s.user(4).Key, 0)
+	require.NoError(s.t, err)
+	sent, err := s.sequencer().SendEncryptedBundle(s.ctx, sealed)
+	require.NoError(s.t, err)
+	st, err := s.AwaitBundle(s.ctx, sent.BundleHash)
+	require.NoError(s.t, err)
+	s.first(st)
+}
+
+func restartsWithEnvelope(s *scenario) {
+	b, _ := s.bridge(s.user(5), chainA, chainB)
+	hash, err := b.Encrypted(s.user(5)).Send(s.ctx)
+	require.NoError(s.t, err)
+	s.until("it to be listed", func(ctx context.Context) (bool, error) {
+		st, err := s.sequencer().BundleStatus(ctx, hash)
+		return err == nil && st.Encrypted.Listed != nil, err
+	})
+	for _, o := range s.Operators() {
+		require.NoError(s.t, o.StopNode(s.ctx))
+	}
+	for _, o := range s.Operators() {
+		require.NoError(s.t, o.StartNode(s.ctx))
+	}
+	st, err := s.AwaitBundle(s.ctx, hash)
+	require.NoError(s.t, err)
+	s.whole(st)
+}
+
+func encryptedAudited(s *scenario) {
+	var r audit.Report
+	o := s.Operator(0)
+	require.Equal(s.t, commands.ExitOK, s.cliJSON(&r, "", "audit", "--data-dir", o.SequencerDir(), "--operators", o.OperatorsFile()), "%+v", r.Violations)
+	require.Zero(s.t, r.Encrypted.Unchecked)
+	require.Zero(s.t, r.Encrypted.Overtaken)
+	results := map[lane.EventKind]int{}
+	for _, e := range r.Encrypted.Bundles {
+		results[e.Result]++
+		require.GreaterOrEqual(s.t, len(e.SharedBy), 2)
+	}
+	require.Equal(s.t, map[lane.EventKind]int{lane.Failed: 1, lane.Ran: len(r.Encrypted.Bundles) - 1}, results)
+	text, _ := s.cli("", "audit", "--data-dir", o.SequencerDir())
+	require.Contains(s.t, text, "of which 0 were overtaken")
+}
