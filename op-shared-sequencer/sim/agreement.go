@@ -82,6 +82,7 @@ func (c *consensus) next(votes []*vote) {
 	for _, v := range votes {
 		c.noteReady(v)
 	}
+	c.o.hear(votes...)
 	c.ready = quorumReady(c.precommits, c.n())
 	later := c.later
 	c.later = nil
@@ -261,6 +262,10 @@ func (c *consensus) say(m voting.Message) logged {
 		v := &vote{from: c.o.index, height: c.height, round: m.Round, kind: m.Kind, id: m.Block}
 		if v.kind == precommit && v.id != (common.Hash{}) {
 			v.ready = c.o.seq.Ready()
+			v.wanted, v.lane = c.o.lane.Vote()
+			if c.o.s.checkShares(c.o, v); c.o.lies != nil {
+				v.lane = c.o.lies.laneVote(v.lane)
+			}
 		}
 		c.addVote(v)
 		if c.o.lies == nil || !c.o.lies.vote(c, v) {
@@ -277,6 +282,7 @@ func (c *consensus) say(m voting.Message) logged {
 // view.
 func (c *consensus) subblock() (*value, error) {
 	ctx := context.Background()
+	c.enterRound()
 	if p := c.o.proposed; p != nil && p.height == c.height && c.o.seq.Verify(ctx, c.o.decode(p)) == nil {
 		return p, nil
 	}
@@ -311,6 +317,7 @@ func (c *consensus) verify(v *value) bool {
 		return false
 	}
 	c.o.clock.ahead += c.o.s.between(1, 12)
+	c.enterRound()
 	err := c.o.seq.Verify(context.Background(), sub)
 	if err != nil {
 		c.o.s.count.reject(err)
@@ -324,7 +331,10 @@ func (c *consensus) verify(v *value) bool {
 }
 
 // know remembers a value, also after a crash.
-func (c *consensus) know(v *value) { c.values[v.id], c.o.disk.values[v.id] = v, v }
+func (c *consensus) know(v *value) {
+	c.values[v.id], c.o.disk.values[v.id] = v, v
+	c.o.s.lane.made[v.id] = cmp.Or(c.o.s.lane.made[v.id], c.o.s.order)
+}
 
 func (c *consensus) addProposal(p *proposal) {
 	if p.from != c.proposer(p.height, p.round) {

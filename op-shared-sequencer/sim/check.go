@@ -96,6 +96,7 @@ func (s *sim) checkDecision(o *operator, d *decision) {
 	if sub == nil {
 		s.fail("height %d: garbage was decided", d.height)
 	}
+	s.checkLane(o, d, sub)
 	if sub.Index == 0 {
 		s.checkAbandoned(d.height)
 		s.checkOpenings(d.height, sub)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
 )
 
@@ -37,6 +38,7 @@ var refusals = []struct {
 }{
 	{"out of place", slots.ErrOutOfPlace}, {"too early", slots.ErrTooEarly}, {"omission", slots.ErrOmission},
 	{"attributes", slots.ErrAttributes}, {"not ready", slots.ErrNotReady}, {"bundle", slots.ErrBundle}, {"place", slots.ErrPlace}, {"result", slots.ErrResult},
+	{"encrypted", lane.ErrRefused},
 }
 
 // reject counts a refusal.

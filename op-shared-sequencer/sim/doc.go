@@ -1,5 +1,5 @@
 // Package sim runs a set of operators in one thread, on a clock of its own, from a seed. Sequencer, executor,
-// builder, bundle pool, relayer and ledger are those of production. Engines, drivers, L1 and the agreement are
+// builder, bundle pool, lane, relayer and ledger are those of production. Engines, drivers, L1 and the agreement are
 // simulated, over a network that loses and delays messages and splits. Operators crash and lie. Everything that may go
 // wrong goes wrong at random, and what must hold is checked all the time (check.go) and at the end (end.go). The same
 // seed gives the same run, event by event.
@@ -19,6 +19,8 @@
 //   - Machine.Verify judges a proposal, unless it is vouched for (rotation.Vouched);
 //   - a decision is on the disk before Machine.Commit receives it;
 //   - after a restart, what was decided after Machine.Agreed is committed again.
+//
+// One seed in four has encrypted bundles (lane.go, lanecheck.go).
 //
 // The ledger is the real one on ledger.Memory, which loses what was not synced. Message history is in memory, with the
 // contract of executor/history: that package's database allocates files that are too large for thousands of runs.

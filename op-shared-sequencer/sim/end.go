@@ -28,6 +28,7 @@ func (s *sim) checkEnd() {
 	}
 	s.checkMessages(honest[0])
 	s.checkBundles(honest[0])
+	s.checkLaneStates()
 }
 
 // checkHeads: a chain is up to date at all operators, nobody has another block than the others, and no slot was skipped.

@@ -25,6 +25,7 @@ type plan struct {
 	calm       time.Duration // how long they have to be well again
 	faults     faults
 	changes    []change
+	lane       lanePlan
 }
 
 // faults is what goes wrong in a run.

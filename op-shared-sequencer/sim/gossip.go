@@ -21,6 +21,9 @@ func (c *consensus) on(m any) {
 	case *vote:
 		if x.kind == precommit && x.id != (common.Hash{}) {
 			c.noteReady(x)
+			if x.height+1 == c.height {
+				c.o.hear(x)
+			}
 			c.ready = quorumReady(c.precommits, c.n())
 		}
 		if c.place(x.height, m) && c.addVote(x) {

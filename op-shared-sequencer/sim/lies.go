@@ -204,7 +204,11 @@ func (l *liar) propose(c *consensus, p *proposal) (lied bool, own *proposal) {
 		s.count["lie: "+name]++
 		s.trace(l.o, "height %d round %d: lies: %s", c.height, c.round(), name)
 	}
-	switch l.rng.Intn(8) {
+	kind, among := l.rng.Intn(8), l.tricks
+	if l.opens(p.value) {
+		kind, among = -1, laneTricks
+	}
+	switch kind {
 	case 0:
 		say("silence")
 		return true, nil
@@ -216,7 +220,7 @@ func (l *liar) propose(c *consensus, p *proposal) (lied bool, own *proposal) {
 	case 2:
 		return l.proposeTwo(p, say)
 	}
-	t := l.tricks[l.rng.Intn(len(l.tricks))]
+	t := among[l.rng.Intn(len(among))]
 	v := l.lie(p.value, t.name)
 	if v == nil {
 		return false, nil
@@ -254,7 +258,8 @@ func (l *liar) proposeTwo(p *proposal, say func(name string)) (lied bool, own *p
 
 // lie makes another value from one with a trick. It is nil if the trick does not apply.
 func (l *liar) lie(v *value, name string) *value {
-	t := tricks[slices.IndexFunc(tricks, func(t trick) bool { return t.name == name })]
+	all := slices.Concat(tricks, laneTricks)
+	t := all[slices.IndexFunc(all, func(t trick) bool { return t.name == name })]
 	sub := l.o.decode(v)
 	if sub == nil || !t.do(l, sub) {
 		return nil

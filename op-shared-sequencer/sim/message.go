@@ -46,7 +46,9 @@ type (
 		round  int
 		kind   voteKind
 		id     common.Hash        // zero: for nothing
-		ready  []sequence.ChainID // with a precommit: its vote extension
+		ready  []sequence.ChainID // with a precommit: its vote extension, as are the next two
+		wanted bool
+		lane   []byte
 	}
 	status struct {
 		from   int

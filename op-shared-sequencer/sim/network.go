@@ -33,7 +33,7 @@ func (e *eclipse) hides(now time.Duration, from, to int, m any) bool {
 func (o *operator) send(to int, m any) {
 	s := o.s
 	n := &s.net
-	if s.rng.Intn(100) < n.loss {
+	if s.rng.Intn(100) < n.loss || s.leaks(to, m) {
 		s.count["messages lost"]++
 		return
 	}

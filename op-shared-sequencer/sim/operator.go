@@ -14,7 +14,9 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
@@ -44,6 +46,7 @@ type operator struct {
 	busy     time.Duration // when its last call ends
 	seq      *sequencer.Sequencer
 	pool     *bundlepool.Pool
+	lane     *lane.Lane
 	log      *ledger.Ledger
 	view     *l1View
 	drivers  map[sequence.ChainID]*driver
@@ -155,13 +158,19 @@ func (o *operator) boot() {
 	fail("executor", err)
 	relayer, err := relay.New(accounts()[o.index].key, relay.Config{Gas: 100_000})
 	fail("relayer", err)
+	laneRelayer, err := relay.New(accounts()[o.index].key, relay.Config{Gas: envelope.RelayGas})
+	fail("relayer", err)
+	o.lane = lane.New(lane.Config{
+		Key: accounts()[o.index].key, Enabled: s.plan.lane.on, Chains: s.ids, Bundles: o.pool, Log: s.logOf(o),
+		Count: func(k lane.EventKind) { s.count["envelopes "+string(k)]++ },
+	})
 	configs := map[sequence.ChainID]chains.Config{}
 	for _, id := range s.ids {
 		configs[id] = chains.Config{Engine: o.engines[id], Rollup: s.rollups[id]}
 	}
 	o.seq, err = sequencer.New(s.core, sequencer.Deps{
 		Log: s.logOf(o), Clock: o.clock, Chains: configs, Executor: exec, History: o.history, Ledger: dyingLedger{o.log, o},
-		Bundles: o.pool, Relayer: relayer, Refunds: refund.Backrun{}, SaveBundles: o.save,
+		Bundles: o.pool, Relayer: relayer, Refunds: refund.Backrun{}, SaveBundles: o.save, Lane: o.lane, LaneRelayer: laneRelayer,
 		Fatal: func(err error) { s.fail("operator %d: fatal: %v", o.index, err) },
 		Go:    func(f func()) { f() }, NoReconcilers: true,
 	})
@@ -217,6 +226,9 @@ func (o *operator) replay() {
 		o.s.count["heights replayed"]++
 		o.commit(o.disk.decided[at])
 	}
+	if at > 0 {
+		o.hear(o.disk.decided[at-1].votes...)
+	}
 }
 
 // commit gives a decided subblock to the core.
@@ -233,8 +245,9 @@ func (o *operator) commit(d *decision) {
 	}
 }
 
-// setChains gives the core the chains that take part after a height.
+// setChains gives the core the chains and operators that take part after a height.
 func (o *operator) setChains(height uint64) {
+	o.lane.SetOperators(o.s.keyMembers(height))
 	if err := o.seq.SetChains(o.s.membersAt(height)); err != nil {
 		o.s.fail("operator %d: %v", o.index, err)
 	}

@@ -78,6 +78,7 @@ type sim struct {
 	net            network
 	traffic        traffic
 	check          checker
+	lane           laneChecker
 	refs           map[common.Hash]eth.L2BlockRef
 	// vouched is rotation.Vouched, unless a test shows what happens without it.
 	vouched func(block common.Hash, round int, votedFor func(round int) (common.Hash, bool)) bool
@@ -88,6 +89,8 @@ func newSim(seed int64, trace io.Writer) *sim {
 	s.count, s.refs, s.vouched = newCounts(), map[common.Hash]eth.L2BlockRef{}, rotation.Vouched
 	s.plan = s.draw()
 	p := &s.plan
+	s.drawLane(p)
+	s.lane.made = map[common.Hash]uint64{}
 	s.core = sequencer.DefaultConfig()
 	s.core.Subblocks, s.core.Patience, s.core.Grace = p.subblocks, 0, 1500*time.Millisecond
 	s.l1 = newL1(p.l1Interval)

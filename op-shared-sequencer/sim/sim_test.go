@@ -49,6 +49,9 @@ func TestSim(t *testing.T) {
 		"lie: invalid message", "lie: half bundle", "lie: omission", "lie: missing steps", "lie: other slot", "lie: out of place", "lie: prevote", "lie: precommit",
 		"refused: attributes", "refused: bundle", "refused: garbage", "refused: message", "refused: not ready", "refused: omission",
 		"refused: out of place", "refused: result", "refused: too early",
+		"keys: first", "keys: new epoch", "keys: shared anew", "envelopes ran", "envelopes failed", "envelopes rubbish", "subblocks made after shares were out",
+		"lie: withheld shares", "lie: forged shares", "lie: front-running", "lie: envelope left out", "lie: wrong decryption", "lie: wrong verdict",
+		"lie: reordered envelopes", "refused: encrypted",
 		"bundles executed", "messages executed", "slots", "blocks delivered",
 	} {
 		require.NotZero(t, total[what], "%s: not once", what)

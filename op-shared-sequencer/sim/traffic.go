@@ -23,9 +23,10 @@ type traffic struct {
 
 // sentBundle is a bundle and where its own transactions belong.
 type sentBundle struct {
-	bundle *sequence.Bundle
-	hash   common.Hash
-	txs    []sentTx
+	bundle   *sequence.Bundle
+	hash     common.Hash
+	txs      []sentTx
+	envelope []byte // nil: it is sent as it is
 }
 
 type sentTx struct {
@@ -107,11 +108,16 @@ func (t *traffic) bundle() {
 	at := s.ops[s.rng.Intn(len(s.ops))]
 	if at.up {
 		s.schedule(s.now, at, func() {
+			t.encrypt(at, sent, user)
 			at.take(sent)
 			at.broadcast(sent)
 		})
 	}
-	s.schedule(s.now+s.between(200, 1500), nil, t.bundle)
+	pause := s.between(200, 1500)
+	if s.lane.key != nil { // so that subblocks have several envelopes
+		pause /= 3
+	}
+	s.schedule(s.now+pause, nil, t.bundle)
 }
 
 // rebateGas is the gas that the first transaction of some bundles gets back.
@@ -129,7 +135,13 @@ func paying(user int, id sequence.ChainID, nonce uint64) []byte {
 }
 
 func (o *operator) take(b *sentBundle) {
-	if _, err := o.pool.Add(b.bundle); err != nil {
+	var err error
+	if b.envelope != nil {
+		_, err = o.lane.Add(b.envelope)
+	} else {
+		_, err = o.pool.Add(b.bundle)
+	}
+	if err != nil {
 		o.s.trace(o, "does not take bundle %s: %v", b.hash, err)
 	}
 }
