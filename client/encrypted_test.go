@@ -1,0 +1,55 @@
+package client
+
+import (
+	"math/big"
+	"slices"
+	"testing"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/threshold/p256"
+)
+
+func TestEncrypt(t *testing.T) {
+	sender := crypto.ToECDSAUnsafe(crypto.Keccak256(nil))
+	key := &EncryptionKey{Set: common.Hash{1}, Epoch: 3, PublicKey: p256.Base(p256.Int(7)).Bytes(), Slot: 1000, SlotSeconds: 2}
+	tx, err := types.MustSignNewTx(sender, types.LatestSignerForChainID(big.NewInt(902)), &types.DynamicFeeTx{Gas: 150_000}).MarshalBinary()
+	require.NoError(t, err)
+	items := []ItemArgs{Transaction(902, tx), RelayStep(901)}
+	hash, err := (&BundleArgs{Items: items, ExpirySlot: new(hexutil.Uint64(1048))}).Hash()
+	require.NoError(t, err)
+	for least, gas := range map[uint64]uint64{0: 1_200_000, 3_000_000: 3_000_000} {
+		data, err := key.Encrypt(BundleArgs{Items: items}, sender, least)
+		require.NoError(t, err)
+		require.NotContains(t, string(data), string(tx))
+		e, err := envelope.Decode(data)
+		require.NoError(t, err)
+		require.Equal(t, envelope.Header{
+			Set: key.Set, Epoch: 3, Sender: crypto.PubkeyToAddress(sender.PublicKey), Bundle: hash, Chains: []uint64{901, 902}, Gas: gas, Expiry: 1048,
+		}, e.Header)
+	}
+	for why, args := range map[string]BundleArgs{
+		"0 items":              {},
+		"needs at least 4":     {Items: items, MaxSlots: new(hexutil.Uint64(3))},
+		"no firstSlot":         {Items: items, Follows: &hash},
+		"conditions cost 11":   {Items: items, Conditions: make([]ConditionArgs, 11)},
+		"signed for chain 902": {Items: []ItemArgs{Transaction(901, tx)}},
+		"expected a signed":    {Items: []ItemArgs{Transaction(901, tx[:9])}},
+		"has no chainId":       {Items: []ItemArgs{{Tx: tx}}},
+		"lower the gas limits": {Items: slices.Repeat(items, 8)},
+	} {
+		_, err := key.Encrypt(args, sender, 0)
+		require.ErrorContains(t, err, why)
+	}
+
+	other := *key
+	other.Slot++
+	require.NoError(t, key.Compare(&other))
+	other.PublicKey = p256.Base(p256.Int(8)).Bytes()
+	require.ErrorContains(t, key.Compare(&other), "different keys")
+}
