@@ -77,6 +77,7 @@ func play(t require.TestingT, r *Run, ops []*Operator, say func(m *Message) bool
 				break
 			}
 			data, _ := o.Say(r)
+			require.LessOrEqual(t, len(data), r.MessageBytes())
 			m, err := r.Read(r.ID, r.Expects, data)
 			if err != nil || !say(&m) {
 				continue
@@ -152,6 +153,24 @@ func TestLiar(t *testing.T) {
 		require.Equal(t, r.Before != nil, bytes.HasPrefix(key.Commitments, before.Commitments[:p256.PointSize]))
 		require.NotEqual(t, before.Commitments, key.Commitments)
 	})
+}
+
+// The last of two dealers adds D·(1 - x) to its commitments, so that the key becomes 42. The other's value, at x = 1, still fits.
+func TestLastDealerCannotChooseTheKey(t *testing.T) {
+	c, ops := committee(t, 1, 1)
+	d, confirmed := p256.Base(p256.Int(42)), false
+	play(t, &Run{Committee: c}, ops, func(m *Message) bool {
+		if m.Phase == Deal {
+			public := m.Parts[0][proofSize:][:2*p256.PointSize]
+			own := readPoints(public)
+			if d = d.Sub(pointOf(own[0])); m.From == 1 {
+				copy(public, slices.Concat(pointOf(own[0]).Add(d).Bytes(), pointOf(own[1]).Sub(d).Bytes()))
+			}
+		}
+		confirmed = confirmed || m.Phase == Confirm && m.From == 0
+		return true
+	})
+	require.False(t, confirmed)
 }
 
 func FuzzRead(f *testing.F) {

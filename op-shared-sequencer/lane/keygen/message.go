@@ -23,8 +23,9 @@ type Message struct {
 }
 
 const (
-	joinSize = 2*p256.PointSize + p256.ScalarSize    // a key and a Schnorr signature
-	dealSize = p256.PointSize + p256.ScalarSize + 16 // a value under kyber's ECIES
+	proofSize = p256.PointSize + p256.ScalarSize // a Schnorr signature
+	joinSize  = p256.PointSize + proofSize
+	dealSize  = p256.PointSize + p256.ScalarSize + 16 // a value under kyber's ECIES
 	// MaxMessageBytes is above the length of every message.
 	MaxMessageBytes = MaxParts * MaxParts * 128
 )
@@ -33,6 +34,14 @@ func (m Message) digest() []byte {
 	m.Signature = nil
 	return crypto.Keccak256([]byte("op-shared-sequencer/keygen/1"), encode(&m))
 }
+
+// dealBytes is the length of a part's deal, the longest thing said about one.
+func (c *Committee) dealBytes() int {
+	return proofSize + int(c.Threshold)*p256.PointSize + len(c.Owners)*dealSize
+}
+
+// MessageBytes is above the length of every member's message.
+func (c *Committee) MessageBytes() int { return 256 + (len(c.Owners)+1)*(c.dealBytes()+3) }
 
 // Read decodes a message of a run, and checks its size and signature. expected says whether it is the time for it. What
 // it says is left to the operators, to whom nonsense is the same as silence.
@@ -45,7 +54,7 @@ func (c *Committee) Read(run common.Hash, expected func(member int, p Phase) boo
 		return m, fmt.Errorf("the message %q of %s is not expected now", m.Phase, from)
 	}
 	keySize := int(c.Threshold) * p256.PointSize
-	limit := keySize + len(c.Owners)*dealSize
+	limit := c.dealBytes()
 	if m.Phase == Confirm { // it is kept for as long as the key
 		limit = p256.ScalarSize
 	}

@@ -89,7 +89,7 @@ func (o *Operator) play(r *Run, nodes []dkg.Node, part uint8) (said, key []byte,
 	joining := o.secrets("join", r.ID, part, nil)
 	own := joining.Scalar().Pick(nil)
 	if r.Phase == Join {
-		proof, err := schnorr.Sign(joining, own, r.joinText(uint32(part)))
+		proof, err := schnorr.Sign(joining, own, r.proofText(Join, uint32(part)))
 		return append(p256.Base(scalarOf(own)).Bytes(), proof...), nil, err
 	}
 	cfg := o.config(r, nodes, part, own)
@@ -98,11 +98,9 @@ func (o *Operator) play(r *Run, nodes []dkg.Node, part uint8) (said, key []byte,
 		return nil, nil, err
 	}
 	if r.Before == nil || cfg.Share != nil {
-		deal, err := g.Deals()
-		if err != nil {
+		if said, err = o.deal(r, g, cfg, part); err != nil {
 			return nil, nil, err
 		}
-		said = r.writeDeal(deal)
 	}
 	if r.Phase == Deal {
 		return said, nil, nil
@@ -124,8 +122,25 @@ func (o *Operator) play(r *Run, nodes []dkg.Node, part uint8) (said, key []byte,
 	return o.wrap(r.ID, part, key, scalarOf(result.Key.Share.V).Bytes()), key, nil
 }
 
+func (o *Operator) dealing(r *Run, part uint8) suite {
+	return o.secrets("deal", r.ID, part, encode(r.in(Join)))
+}
+
+func (o *Operator) deal(r *Run, g *dkg.DistKeyGenerator, cfg *dkg.Config, part uint8) ([]byte, error) {
+	deal, err := g.Deals()
+	if err != nil {
+		return nil, err
+	}
+	secret := o.dealing(r, part).Scalar().Pick(nil) // kyber does not give it out. It is the first thing that it draws
+	if cfg.Share != nil {
+		secret = cfg.Share.Share.V
+	}
+	proof, err := schnorr.Sign(o.secrets("proof", r.ID, part, scalarOf(secret).Bytes()), secret, r.proofText(Deal, uint32(part)))
+	return r.writeDeal(deal, proof), err
+}
+
 func (o *Operator) config(r *Run, nodes []dkg.Node, part uint8, own kyber.Scalar) *dkg.Config {
-	s := o.secrets("deal", r.ID, part, encode(r.in(Join)))
+	s := o.dealing(r, part)
 	// kyber's signatures are not sent: a message has the operator's.
 	cfg := &dkg.Config{Suite: s, Longterm: own, NewNodes: nodes, Threshold: int(r.Threshold), Nonce: r.ID[:], Auth: schnorr.NewScheme(s)}
 	if r.Before == nil {

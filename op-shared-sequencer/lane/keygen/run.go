@@ -1,6 +1,6 @@
 // Package keygen makes a threshold key without anybody having it, and shares it anew. The protocol is Pedersen's, as
-// drand runs it (github.com/drand/kyber/share/dkg). Agreed subblocks are the broadcast channel that it needs. The
-// package does no I/O.
+// drand runs it (github.com/drand/kyber/share/dkg). Dealers also prove that they know their secrets.
+// Agreed subblocks are the broadcast channel that it needs. The package does no I/O.
 //
 // A Run is what has been agreed on of one attempt, and is the same everywhere. An Operator works out from it what to say
 // next. Its secrets follow from its operator key and the run, and its parts of the key come back in its last message,

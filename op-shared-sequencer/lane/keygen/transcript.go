@@ -29,8 +29,11 @@ func (r *Run) about(p Phase) iter.Seq2[uint32, []byte] {
 	}
 }
 
-// joinText is what a part's key signs. Without that proof a member could join with another's key, and take its place.
-func (r *Run) joinText(part uint32) []byte { return append(r.ID.Bytes(), byte(part)) }
+// proofText is what a part signs to prove that it knows a secret. Without such proofs a member could join with another's key,
+// and take its place. Or it could deal last, with a commitment that cancels the others', and so choose the set's key.
+func (r *Run) proofText(p Phase, part uint32) []byte {
+	return append(r.ID.Bytes(), byte(p), byte(part))
+}
 
 // nodes returns the parts that have joined, each with another key.
 func (r *Run) nodes() (nodes []dkg.Node) {
@@ -40,7 +43,7 @@ func (r *Run) nodes() (nodes []dkg.Node) {
 			continue
 		}
 		key, raw := new(point), b[:p256.PointSize]
-		if !seen[string(raw)] && key.UnmarshalBinary(raw) == nil && schnorr.Verify(suite{}, key, r.joinText(part), b[p256.PointSize:]) == nil {
+		if !seen[string(raw)] && key.UnmarshalBinary(raw) == nil && schnorr.Verify(suite{}, key, r.proofText(Join, part), b[p256.PointSize:]) == nil {
 			seen[string(raw)] = true
 			nodes = append(nodes, dkg.Node{Index: part, Public: key})
 		}
@@ -76,13 +79,13 @@ func readPoints(data []byte) (out []kyber.Point) {
 	return out
 }
 
-// writeDeal returns the commitments, and a place for each part's value.
-func (r *Run) writeDeal(b *dkg.DealBundle) []byte {
+// writeDeal returns the proof of the first commitment, the commitments, and a place for each part's value.
+func (r *Run) writeDeal(b *dkg.DealBundle, proof []byte) []byte {
 	values := make([]byte, len(r.Owners)*dealSize)
 	for _, d := range b.Deals {
 		copy(values[d.ShareIndex*dealSize:], d.EncryptedShare)
 	}
-	return append(writePoints(b.Public), values...)
+	return slices.Concat(proof, writePoints(b.Public), values)
 }
 
 // deals has a bundle for each dealer. One without commitments has kyber put the dealer out.
@@ -90,8 +93,11 @@ func (r *Run) deals(nodes []dkg.Node) (out []*dkg.DealBundle) {
 	said, keySize := maps.Collect(r.about(Deal)), int(r.Threshold)*p256.PointSize
 	for _, dealer := range r.dealers(nodes) {
 		bundle := &dkg.DealBundle{DealerIndex: dealer.Index, SessionID: r.ID[:]}
-		if b := said[dealer.Index]; len(b) == keySize+len(r.Owners)*dealSize {
-			bundle.Public = readPoints(b[:keySize])
+		if b := said[dealer.Index]; len(b) == r.dealBytes() {
+			proof, b := b[:proofSize], b[proofSize:]
+			if public := readPoints(b[:keySize]); public != nil && schnorr.Verify(suite{}, public[0], r.proofText(Deal, dealer.Index), proof) == nil {
+				bundle.Public = public
+			}
 			for _, n := range nodes {
 				bundle.Deals = append(bundle.Deals, dkg.Deal{ShareIndex: n.Index, EncryptedShare: b[keySize:][n.Index*dealSize:][:dealSize]})
 			}
