@@ -129,6 +129,9 @@ func (k *EncryptionKey) Encrypt(args BundleArgs, sender *ecdsa.PrivateKey, minGa
 func (a *BundleArgs) checkEncryptable() error {
 	cost := 0
 	for _, c := range a.Conditions {
+		if c.ChainID != nil && !slices.ContainsFunc(a.Items, func(it ItemArgs) bool { return it.ChainID != nil && *it.ChainID == *c.ChainID }) {
+			return fmt.Errorf("a condition is about chain %d, which the bundle does not touch", uint64(*c.ChainID))
+		}
 		cost++
 		for _, bound := range []*hexutil.Uint64{c.BlockNumberMin, c.BlockNumberMax, c.TimestampMin, c.TimestampMax} {
 			if bound != nil && *bound != 0 {
@@ -160,6 +163,9 @@ func (it *ItemArgs) gas() (uint64, error) {
 	}
 	if id := tx.ChainId(); !id.IsUint64() || id.Uint64() != uint64(*it.ChainID) {
 		return 0, fmt.Errorf("the transaction is signed for chain %s, expected %d", id, uint64(*it.ChainID))
+	}
+	if _, r, _ := tx.RawSignatureValues(); r == nil || r.Sign() == 0 {
+		return 0, errors.New("the transaction is not signed")
 	}
 	return tx.Gas(), nil
 }

@@ -33,7 +33,10 @@ func TestEncrypt(t *testing.T) {
 			Set: key.Set, Epoch: 3, Sender: crypto.PubkeyToAddress(sender.PublicKey), Bundle: hash, Chains: []uint64{901, 902}, Gas: gas, Expiry: 1048,
 		}, e.Header)
 	}
+	unsigned, _ := types.NewTx(&types.DynamicFeeTx{ChainID: big.NewInt(901)}).MarshalBinary()
 	for why, args := range map[string]BundleArgs{
+		"is not signed":        {Items: []ItemArgs{Transaction(901, unsigned)}},
+		"does not touch":       {Items: items, Conditions: []ConditionArgs{{ChainID: new(hexutil.Uint64(1))}}},
 		"0 items":              {},
 		"needs at least 4":     {Items: items, MaxSlots: new(hexutil.Uint64(3))},
 		"no firstSlot":         {Items: items, Follows: &hash},

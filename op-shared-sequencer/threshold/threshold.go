@@ -17,6 +17,12 @@
 // Unlike in the paper, r comes from the seed. So a ciphertext has one message at most, and who has found the seed sees
 // that it is the right one. Proofs of shares then need checking only when a ciphertext does not open.
 //
+// The share of part i, with the secret x, is:
+//
+//	n = Hs("nonce", x, U)    e = Hs("share", U, x·G, n·G, x·U, n·U)    f = n + x·e
+//	share = i ‖ x·U ‖ e ‖ f
+//
+// Points are compressed (33 bytes), scalars have 32 big-endian bytes, and i has one.
 // H is SHAKE256 over its arguments, each after its length in four big-endian bytes. The first one has the prefix
 // "op-shared-sequencer/threshold/1/". Hs is 48 bytes of H modulo the order. G2 is 0x02 ‖ H("generator", n) for the first
 // byte n that gives a point.
