@@ -36,6 +36,8 @@ const (
 	MaxGas  = 8_000_000
 	// RelayGas is what each message counts, and may use, that a relay step of the bundle executes.
 	RelayGas = 1_000_000
+	// MaxRelayBytes bounds the data of these messages together.
+	MaxRelayBytes = 16 << 10
 	// MaxConditionCost bounds the cost of the bundle's conditions.
 	MaxConditionCost = 10
 )

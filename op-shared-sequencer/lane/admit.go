@@ -128,8 +128,8 @@ func (l *Lane) examine(s *State, entry *Entry) error {
 	if st, err := l.cfg.Bundles.Status(e.Bundle); err == nil && inBlocks(st.State) {
 		return ErrKnown
 	}
-	if expiry := sequence.Slot(e.Expiry); expiry <= s.Now {
-		return invalid(bundlepool.ErrExpired, "its last slot is %d, expected one after %d", expiry, s.Now)
+	if expiry := sequence.Slot(e.Expiry); expiry < s.earliest() {
+		return invalid(bundlepool.ErrExpired, "its last slot is %d, expected %d or later: it needs two more after it is listed", expiry, s.earliest())
 	} else if expiry > s.Now+MaxAhead {
 		return invalid(bundlepool.ErrTooFarAhead, "its last slot is %d, expected at most %d", expiry, s.Now+MaxAhead)
 	}

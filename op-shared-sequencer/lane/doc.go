@@ -20,7 +20,7 @@
 //	lane.go     commits
 //	votes.go    what votes carry
 //	turn.go     what a leader proposes, and what the others refuse by their own knowledge
-//	admit.go    envelopes that wait to be listed, and their senders' limits
+//	admit.go    envelopes that wait to be listed, and their senders' limits; waste.go: when none are listed
 //	status.go   what senders are told
 //
 // Running the bundles is left to package slots. This package does no I/O and reads no clock.

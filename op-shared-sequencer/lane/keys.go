@@ -17,15 +17,20 @@ import (
 // Key is a key of the set.
 type Key struct {
 	keygen.Key
-	Epoch uint64        // from 1. A key that is shared anew keeps its epoch
-	Until sequence.Slot // the end of its grace; 0 for the newest key
+	Height uint64        // that has made it
+	Epoch  uint64        // from 1. A key that is shared anew keeps its epoch
+	Until  sequence.Slot // the end of its grace; 0 for the newest key
 }
 
 // Public returns what senders encrypt to.
 func (k *Key) Public() []byte { return k.Commitments[:p256.PointSize] }
 
-// restHeights is the pause between two runs that members ask for. It bounds the work that one of them can cause.
-const restHeights = 10
+// A member can ask for its parts restHeights after a key is made, and twice as late each time that it has asked, up to maxAsked
+// times. That bounds the work that it can cause.
+const (
+	restHeights = 10
+	maxAsked    = 12
+)
 
 // Newest returns the key that senders are given, nil if there is none yet.
 func (s *State) Newest() *Key {
@@ -57,8 +62,10 @@ func (s *State) readMessage(data []byte, before []keygen.Message) (m keygen.Mess
 	switch k := s.Newest(); {
 	case s.Run != nil:
 		m, err = s.Run.Read(s.Run.ID, s.Run.Expects, data)
-	case k != nil && s.Height >= s.Rest:
-		m, err = k.Read(k.ID, k.Expects, data)
+	case k != nil && slices.Equal(k.Members, s.Members):
+		m, err = k.Read(k.ID, func(member int, p keygen.Phase) bool {
+			return k.Expects(member, p) && s.Height >= k.Height+restHeights<<s.Asked[member]
+		}, data)
 	default:
 		return m, errors.New("no message about a key is expected now")
 	}
@@ -83,7 +90,7 @@ func (st *Step) makeKeys(messages [][]byte, members []keygen.Member) error {
 	}
 	switch run := st.Run; {
 	case len(members) > 0 && !slices.Equal(members, st.Members):
-		st.Members, st.Run = members, nil
+		st.Members, st.Asked, st.Run = members, make([]uint8, len(members)), nil
 		var c keygen.Committee
 		if c, st.NoKey = keygen.Apportion(members); st.NoKey == nil {
 			st.beginRun(c, nil)
@@ -98,7 +105,11 @@ func (st *Step) makeKeys(messages [][]byte, members []keygen.Member) error {
 			st.NoKey = fmt.Errorf("too few operators took part in the phase %q: it is tried again", run.Phase)
 			st.beginRun(run.Committee, nil)
 		}
-	case len(said) > 0 && st.Newest().Until == 0:
+	case len(said) > 0:
+		st.Asked = slices.Clone(st.Asked)
+		for _, m := range said {
+			st.Asked[m.From] = min(st.Asked[m.From]+1, maxAsked)
+		}
 		st.beginRun(st.Newest().Committee, new(st.Newest().Key))
 	}
 	newest := st.Newest()
@@ -113,7 +124,7 @@ func (st *Step) beginRun(c keygen.Committee, before *keygen.Key) {
 }
 
 func (st *Step) install(made *keygen.Key) {
-	key := Key{Key: *made, Epoch: 1}
+	key := Key{Key: *made, Height: st.Height, Epoch: 1}
 	if old := st.Newest(); old != nil && bytes.Equal(old.Public(), key.Public()) {
 		key.Epoch = old.Epoch
 		st.retire(st.Now)
@@ -121,7 +132,7 @@ func (st *Step) install(made *keygen.Key) {
 		key.Epoch = old.Epoch + 1
 		st.retire(st.Now + Grace)
 	}
-	st.Keys, st.Rest, st.Made = append(st.Keys, key), st.Height+restHeights, &key
+	st.Keys, st.Made = append(st.Keys, key), &key
 }
 
 func (st *Step) retire(at sequence.Slot) {

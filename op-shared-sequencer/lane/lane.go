@@ -3,6 +3,7 @@ package lane
 import (
 	"crypto/ecdsa"
 	"sync"
+	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/log"
@@ -55,7 +56,8 @@ type Lane struct {
 	forgers   map[common.Address]bool
 	unanimous int // for how many heights all operators have wanted the lane
 
-	waiting   []Entry // to be listed, by arrival
+	waiting   []Entry       // to be listed, by arrival
+	waste     time.Duration // see Wasted
 	penalties *lru.Cache[common.Address, penalty]
 	done      *lru.Cache[common.Hash, struct{}] // envelopes that have ended
 	endings   *lru.Cache[common.Hash, ending]   // by bundle
@@ -63,6 +65,9 @@ type Lane struct {
 
 // remembered is of how many envelopes and senders an operator knows what became of them.
 const remembered = 1 << 16
+
+// startPause is for how many heights an operator does not try again to start the lane.
+const startPause = 20
 
 // New makes a lane that has not started.
 func New(cfg Config) *Lane {
@@ -120,10 +125,14 @@ func (l *Lane) Commit(sub *sequence.Subblock, hash common.Hash, why Failures) er
 	if l.state == nil && st.State != nil {
 		l.cfg.Log.Warn("The set takes encrypted bundles from now on: versions without them cannot follow", "slot", sub.Slot)
 	}
+	if l.turn.starts { // unless it was agreed on, an operator tells each of the others something else
+		l.unanimous = -startPause
+	}
+	l.forgive(st)
 	l.state, l.last, l.turn = st.State, hash, turn{}
 	if l.state == nil {
 		if l.unanimous++; len(l.unwilling()) > 0 {
-			l.unanimous = 0
+			l.unanimous = min(l.unanimous, 0)
 		}
 		return nil
 	}

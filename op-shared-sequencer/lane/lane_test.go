@@ -131,6 +131,16 @@ func TestLeaderIsRefused(t *testing.T) {
 			require.NoError(t, e.Sign(key("thief")))
 			l.Listed = [][]byte{e.Encode()}
 		},
+		"expires before it can run": func(sub *sequence.Subblock, l *sequence.Lane) {
+			b := s.bundle()
+			b.Expiry = sub.Slot + 1
+			l.Listed = [][]byte{lanetest.Seal(s.state(), b, key("one"))}
+		},
+		"envelope 1 cannot be listed: it is over": func(_ *sequence.Subblock, l *sequence.Lane) {
+			h := lanetest.Header(s.state(), s.bundle())
+			h.Gas = envelope.MaxGas
+			l.Listed = [][]byte{lanetest.SealAs(s.state(), h, nil, key("one")), lanetest.Seal(s.state(), s.bundle(), key("one"))}
+		},
 		"limits of a slot": func(_ *sequence.Subblock, l *sequence.Lane) {
 			for range lane.MaxSlotPerSender + 1 {
 				l.Listed = append(l.Listed, lanetest.Seal(s.state(), s.bundle(), key("one")))
@@ -315,6 +325,33 @@ func TestKeyFollowsTheSet(t *testing.T) {
 	_, err := s.lanes[0].Add(lanetest.Seal(old, s.bundle(), key("one")))
 	require.ErrorIs(t, err, bundlepool.ErrEpoch)
 	require.Len(t, s.state().Keys, 1)
+}
+
+func TestOperatorThatChangesItsMindCostsFewTurns(t *testing.T) {
+	s, starts := newSet(t, 4), 0
+	for range 20 {
+		s.commit(s.empty())
+		s.lanes[1].Heard(s.members[3].Address, false, nil)
+		require.Nil(t, s.propose(1).Lane)
+		s.lanes[1].Heard(s.members[3].Address, true, nil)
+		if s.propose(0).Lane != nil {
+			starts++
+		}
+	}
+	require.Equal(t, 1, starts)
+}
+
+func TestOperatorThatOnlyAsksWaitsLonger(t *testing.T) {
+	s, keys := newSet(t, 4), map[common.Hash]bool{}
+	s.says = func(i int, vote []byte) []byte {
+		return map[bool][]byte{true: vote}[i != 3 || s.state() == nil || s.state().Run == nil]
+	}
+	for range 250 {
+		if s.run(1); s.state().Newest() != nil {
+			keys[s.state().Newest().ID] = true
+		}
+	}
+	require.Len(t, keys, 5, "the first, and after 10, 20, 40 and 80 heights")
 }
 
 // No stored state, vote or subblock makes an operator panic.

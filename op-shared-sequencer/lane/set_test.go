@@ -103,6 +103,7 @@ func (s *set) commit(sub *sequence.Subblock) {
 	hash := sub.Hash()
 	for i, l := range s.lanes {
 		wanted, data := l.Vote()
+		require.LessOrEqual(s.t, len(data), l.VoteBytes())
 		if s.says != nil {
 			data = s.says(i, data)
 		}

@@ -1,6 +1,7 @@
 package lane
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -19,7 +20,7 @@ const (
 	MaxSlotEnvelopes = 128
 	MaxSlotBytes     = 512 << 10
 	MaxSlotGas       = 30_000_000
-	MaxSlotPerSender = 4
+	MaxSlotPerSender = 4 // with envelope.MaxGas together
 	// MaxQueue envelopes have a place at a time. Their conditions fit into one subblock.
 	MaxQueue = 3 * MaxSlotEnvelopes
 	// MaxWait is how long an envelope keeps its place.
@@ -33,10 +34,11 @@ type State struct {
 	Set     common.Hash
 	Height  uint64        // subblocks since the lane started
 	Now     sequence.Slot // the highest slot so far: chains that catch up, or go back, do not turn it back
+	Pace    sequence.Slot // by how much it has risen the last time
 	Members []keygen.Member
 	Keys    []Key       // oldest first
 	Run     *keygen.Run `rlp:"nil"`
-	Rest    uint64      // the height before which no member can ask for a run
+	Asked   []uint8     // how often each member has asked for a key to be shared anew
 	Queue   []Entry     // in the order of their places
 
 	listed []*envelope.Envelope // in the open slot
@@ -71,6 +73,9 @@ func (e *Entry) touchedBy(steps []sequence.Step) bool {
 func (s *State) has(id common.Hash) bool {
 	return slices.ContainsFunc(s.Queue, func(e Entry) bool { return e.ID == id })
 }
+
+// earliest is the slot that an envelope has to reach to be listed now. One that expired before would be read, and not run.
+func (s *State) earliest() sequence.Slot { return s.Now + 2*s.Pace }
 
 const stateVersion = 1
 
@@ -112,6 +117,9 @@ func (s *State) check() error {
 		if e := &s.Queue[i]; s.keyOf(e) == nil || e.ID != e.Envelope.ID() {
 			return fmt.Errorf("envelope %s has no key, or another ID", e.ID)
 		}
+	}
+	if len(s.Asked) != len(s.Members) {
+		return errors.New("its operators do not fit together")
 	}
 	if s.Run == nil {
 		return nil

@@ -30,7 +30,7 @@ func (l *Lane) record(e Event, why *bundlepool.Failure) {
 		return
 	}
 	// A leader can list an envelope again. That is not its sender's fault.
-	if again, _ := l.done.ContainsOrAdd(e.ID, struct{}{}); !again && e.Kind != Expired {
+	if again, _ := l.done.ContainsOrAdd(e.ID, struct{}{}); !again && e.Kind != Expired && e.Kind != Declined {
 		l.judge(e.Envelope.Sender, e.Kind == Ran)
 	}
 	// Anybody can put a bundle's hash on an envelope.

@@ -62,7 +62,7 @@ func (s *State) Next(r *Reader, set common.Hash, members []keygen.Member, sub *s
 	if s == nil && sub.Lane == nil {
 		return &Step{}, nil
 	}
-	st := cmp.Or(s, &State{Set: set}).begin(r, sub)
+	st := cmp.Or(s, &State{Set: set, Now: sub.Slot, Pace: 1}).begin(r, sub)
 	if err := st.apply(cmp.Or(sub.Lane, &sequence.Lane{}), members); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
@@ -94,7 +94,9 @@ func (st *Step) apply(l *sequence.Lane, members []keygen.Member) error {
 // begin does what follows from a subblock's position alone.
 func (s *State) begin(r *Reader, sub *sequence.Subblock) *Step {
 	st := &Step{State: new(*s), sub: sub, reader: r}
-	st.Height, st.Now = s.Height+1, max(s.Now, sub.Slot)
+	if st.Height++; sub.Slot > s.Now {
+		st.Now, st.Pace = sub.Slot, sub.Slot-s.Now
+	}
 	st.Keys, st.Queue, st.listed = slices.Clone(s.Keys), nil, slices.Clip(s.listed)
 	if sub.Index == 0 {
 		st.listed = nil
@@ -194,8 +196,8 @@ func (st *Step) list(id common.Hash, e *envelope.Envelope) error {
 		return err
 	}
 	switch {
-	case sequence.Slot(e.Expiry) < st.Now:
-		return errors.New("it has expired")
+	case sequence.Slot(e.Expiry) < st.earliest():
+		return errors.New("it expires before it can run")
 	case st.has(id):
 		return errors.New("it has a place already")
 	case slices.ContainsFunc(e.Chains, func(c uint64) bool { return st.sub.Result(sequence.ChainID(c)).Chain == 0 }):
@@ -218,14 +220,14 @@ func (st *Step) list(id common.Hash, e *envelope.Envelope) error {
 }
 
 func (st *Step) hasRoom(e *envelope.Envelope) error {
-	size, gas, own := len(e.Ciphertext), e.Gas, 1
+	size, gas, own, ownGas := len(e.Ciphertext), e.Gas, 1, e.Gas
 	for _, other := range st.listed {
 		size, gas = size+len(other.Ciphertext), gas+other.Gas
 		if other.Sender == e.Sender {
-			own++
+			own, ownGas = own+1, ownGas+other.Gas
 		}
 	}
-	if len(st.Queue) >= MaxQueue || len(st.listed) >= MaxSlotEnvelopes || size > MaxSlotBytes || gas > MaxSlotGas || own > MaxSlotPerSender {
+	if len(st.Queue) >= MaxQueue || len(st.listed) >= MaxSlotEnvelopes || size > MaxSlotBytes || gas > MaxSlotGas || own > MaxSlotPerSender || ownGas > envelope.MaxGas {
 		return errors.New("it is over the limits of a slot")
 	}
 	return nil

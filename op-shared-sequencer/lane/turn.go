@@ -15,6 +15,7 @@ type turn struct {
 	// exposed: a block of an earlier round may have had votes, and so shares may be out. Then a new block has nothing on the
 	// chains of envelopes that are still closed: its leader may have read them.
 	exposed bool
+	starts  bool          // this operator has made a subblock that starts the lane
 	plans   int           // how often this operator has begun a subblock
 	slot    sequence.Slot // of the last of them
 	opened  int           // envelopes in it
@@ -37,7 +38,7 @@ func (l *Lane) Round(round int, empty func(round int) bool) {
 func (l *Lane) lenient() bool { return l.turn.round >= len(l.members) || len(l.members) == 1 }
 
 // maxPlans is how often a leader tries a height's decrypted bundles before it takes them for the cause of its failures.
-const maxPlans = 3
+const maxPlans = 2
 
 // Work is what has to be done at the beginning of a subblock.
 type Work struct {
@@ -109,14 +110,14 @@ func (l *Lane) Complete(sub *sequence.Subblock) {
 		return
 	}
 	if l.state == nil {
-		if l.cfg.Enabled && l.unanimous > 1 { // by now the others have heard it too
-			sub.Lane = &sequence.Lane{}
+		if l.cfg.Enabled && l.unanimous > 1 && len(l.unwilling()) == 0 { // by now the others have heard it too
+			sub.Lane, l.turn.starts = &sequence.Lane{}, true
 		}
 		return
 	}
 	st, section := l.state.begin(l.reader, sub), cmp.Or(sub.Lane, &sequence.Lane{})
 	for _, e := range l.waiting {
-		if l.pause(e.Envelope.Sender) == 0 && st.list(e.ID, e.Envelope) == nil {
+		if l.waste <= wasteToPause && l.pause(e.Envelope.Sender) == 0 && st.list(e.ID, e.Envelope) == nil {
 			section.Listed = append(section.Listed, e.Envelope.Encode())
 		}
 	}
@@ -149,6 +150,8 @@ func (l *Lane) Check(sub *sequence.Subblock) (Work, error) {
 		return Work{}, fmt.Errorf("%w: it starts them, and %v have not asked for that", ErrRefused, l.unwilling())
 	case l.lenient():
 		return Work{Due: st.Due, Decline: true}, nil
+	case l.waste > wasteToRefuse && sub.Lane != nil && len(sub.Lane.Listed) > 0:
+		return Work{}, fmt.Errorf("%w: it lists envelopes, while those before have wasted %v", ErrRefused, l.waste)
 	}
 	if left := l.openable(st); len(left) > 0 {
 		return Work{}, fmt.Errorf("%w: envelope %s is left out, and the votes have enough shares of it", ErrRefused, left[0].Envelope)

@@ -13,8 +13,8 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/threshold"
 )
 
-// MaxVoteBytes bounds what a vote carries for the lane. CometBFT's messages have 1 MiB at most.
-const MaxVoteBytes = keygen.MaxMessageBytes + 256<<10
+// maxVoteBytes bounds what a vote carries for the lane. CometBFT's messages have 1 MiB at most.
+const maxVoteBytes = keygen.MaxMessageBytes + 256<<10
 
 // Vote is what an operator says with its vote, in RLP. It repeats it until a subblock has made that needless.
 type Vote struct {
@@ -45,7 +45,7 @@ func (l *Lane) Vote() (wanted bool, data []byte) {
 	for i := range s.Queue {
 		if e := &s.Queue[i]; !e.open() {
 			shares := l.ownShares(e, s.keyOf(e))
-			if size += (1 + len(shares)) * (threshold.ShareSize + 2); size <= MaxVoteBytes && len(shares) > 0 {
+			if size += sharesBytes(len(shares)); size <= maxVoteBytes && len(shares) > 0 {
 				v.Shares = append(v.Shares, sequence.Opened{Envelope: e.ID, Shares: shares})
 			}
 		}
@@ -55,6 +55,24 @@ func (l *Lane) Vote() (wanted bool, data []byte) {
 	}
 	return false, encode(&v)
 }
+
+// VoteBytes is above the length of what any honest vote for the next subblock carries. Operators store votes.
+func (l *Lane) VoteBytes() (size int) {
+	s := l.State()
+	if s == nil {
+		return 0
+	}
+	if size = 512; s.Run != nil { // without a run, a member may ask for one
+		size += s.Run.MessageBytes()
+	}
+	for i := range s.Queue {
+		size += sharesBytes(int(s.keyOf(&s.Queue[i]).Threshold))
+	}
+	return min(size, maxVoteBytes)
+}
+
+// sharesBytes is above the length of some shares of an envelope in a vote.
+func sharesBytes(shares int) int { return (1 + shares) * (threshold.ShareSize + 2) }
 
 // ownMessage returns what this operator has to say about a key, nil if nothing.
 func (l *Lane) ownMessage(s *State) (message []byte) {
@@ -102,7 +120,7 @@ func (l *Lane) Heard(operator common.Address, wanted bool, data []byte) {
 	}
 	h := &heard{wanted: wanted, data: data, shares: map[common.Hash][]threshold.Share{}}
 	var v Vote
-	if len(data) <= MaxVoteBytes && rlp.DecodeBytes(data, &v) == nil {
+	if len(data) <= maxVoteBytes && rlp.DecodeBytes(data, &v) == nil {
 		h.keygen = v.Keygen
 		for _, s := range v.Shares {
 			h.shares[s.Envelope] = s.Shares

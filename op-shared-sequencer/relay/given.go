@@ -21,7 +21,9 @@ func Given(txs [][]byte, cfg Config) *Relayer {
 			return nil, errors.New("the leader has no transaction for it")
 		}
 		txs, want.Nonce = txs[1:], tx.Nonce()
-		if signer := types.LatestSignerForChainID(dest.ID().ToBig()); signer.Hash(tx) != signer.Hash(types.NewTx(want)) {
+		// The signature too: an engine would take a huge one for a full block.
+		signer := types.LatestSignerForChainID(dest.ID().ToBig())
+		if _, err := types.Sender(signer, tx); err != nil || signer.Hash(tx) != signer.Hash(types.NewTx(want)) {
 			return nil, fmt.Errorf("the leader's transaction %s is not the one for it", tx.Hash())
 		}
 		return tx, nil

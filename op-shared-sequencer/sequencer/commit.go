@@ -157,7 +157,7 @@ func (s *Sequencer) commitLane(sub *sequence.Subblock, hash common.Hash) error {
 	if err := s.lane.Commit(sub, hash, why); err != nil {
 		return err
 	}
-	if sub.Lane != nil {
+	if after := s.lane.State(); sub.Lane != nil || after != nil && after.Run != nil {
 		s.run(func() { s.lane.Vote() }) // its shares are ready then, when the next vote needs them
 	}
 	return nil

@@ -84,6 +84,15 @@ func TestDecryptedBundlesRunFirst(t *testing.T) {
 				lie.Steps[1].Transactions = [][]byte{sub.Steps[1].Transactions[0], own}
 				require.ErrorContains(t, s.ops[1].seq.Verify(bg, lie), "other steps")
 
+				lie = clone(t, sub)
+				lie.Lane.Verdicts[0].Relays = append(lie.Lane.Verdicts[0].Relays, own)
+				require.ErrorContains(t, s.ops[1].seq.Verify(bg, lie), "execution needs 1")
+				tx := new(types.Transaction)
+				require.NoError(t, tx.UnmarshalBinary(lie.Lane.Verdicts[0].Relays[0]))
+				tx, _ = tx.WithSignature(types.LatestSignerForChainID(tx.ChainId()), make([]byte, 65))
+				lie.Lane.Verdicts[0].Relays[0], _ = tx.MarshalBinary()
+				require.ErrorContains(t, s.ops[1].seq.Verify(bg, lie), "is not the one for it")
+
 				s.agree(sub)
 				s.slot(1)
 				s.same()
@@ -145,6 +154,30 @@ func TestDecryptedBundleThatTakesTooLong(t *testing.T) {
 		}
 		s.agree(sub)
 		require.Equal(t, bundlepool.Failed, w.status(hash).State)
+	})
+}
+
+// Bundles that take long and fail cost their senders nothing. They pause the lane.
+func TestWastedTimePausesTheLane(t *testing.T) {
+	withKey(t, 1, func(t *testing.T, s *set) {
+		w := s.ops[1]
+		s.ops[0].encryptedBridge(0, enginefake.Revert("no"))
+		s.ripen()
+		w.a().engine.SetHook(func(_ context.Context, call string) error {
+			if call == "execute" {
+				time.Sleep(1200 * time.Millisecond)
+			}
+			return nil
+		})
+		s.slot(0)
+		w.a().engine.SetHook(nil)
+		s.ops[0].encryptedBridge(1)
+		require.ErrorContains(t, w.seq.Verify(bg, s.propose(0)), "have wasted")
+		w.encryptedBridge(1)
+		for range 13 {
+			require.Nil(t, s.slot(1)[0].Lane)
+		}
+		require.Len(t, s.slot(1)[0].Lane.Listed, 1)
 	})
 }
 

@@ -33,6 +33,9 @@ type listing struct {
 
 // checkShares: an operator gives shares only of envelopes whose place is decided.
 func (s *sim) checkShares(o *operator, v *vote) {
+	if len(v.lane) > o.lane.VoteBytes() {
+		s.fail("operator %d: a vote with %d bytes for the lane would be refused", o.index, len(v.lane))
+	}
 	var said lane.Vote
 	if rlp.DecodeBytes(v.lane, &said) != nil {
 		return

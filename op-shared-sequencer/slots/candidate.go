@@ -31,10 +31,11 @@ type Candidate struct {
 	points map[*block]engine.Savepoint
 	logs   executor.Mark
 
-	results [][]engine.TxResult // of each step's transactions; nil if this operator has not run it
-	ran     []ran               // the blocks that were run, ascending by chain
-	ranAt   time.Time           // when it was done: the operators vote from here on
-	agreed  rotation.Agreed     // once committed
+	results   [][]engine.TxResult // of each step's transactions; nil if this operator has not run it
+	ran       []ran               // the blocks that were run, ascending by chain
+	ranAt     time.Time           // when it was done: the operators vote from here on
+	frontTime time.Duration       // that the decrypted bundles in its steps took
+	agreed    rotation.Agreed     // once committed
 }
 
 // ran is a block as it was when a candidate was done: later, others work on it.
@@ -86,6 +87,7 @@ const undoTime = 2 * time.Second
 
 // Undo takes the candidate back.
 func (c *Candidate) Undo() {
+	c.slot.env.Lane.Wasted(c.frontTime)
 	if c.order != nil {
 		c.slot.env.Window.Lost()
 	}

@@ -71,6 +71,8 @@ func (c *Candidate) checkFront(ctx context.Context) (*front, error) {
 	for i, d := range work.Due {
 		if stated := sub.Lane.Verdicts[i]; stated.Kind != sequence.Declined {
 			err = f.repeat(ctx, d, stated)
+		} else if len(stated.Relays) > 0 {
+			err = fmt.Errorf("%w: bundle %s is declined, and has relays", lane.ErrRefused, d.Hash)
 		} else if !work.Decline {
 			err = f.mayDecline(ctx, d)
 		}
@@ -101,6 +103,8 @@ func (f *front) repeat(ctx context.Context, d *lane.Decrypted, stated sequence.V
 		return fmt.Errorf("%w: the leader's attempt at decrypted bundle %s: %s", ErrNotReady, d.Hash, f.Failures[d.Envelope].Reason)
 	case own.Kind != stated.Kind:
 		return fmt.Errorf("%w: bundle %s has the verdict %q, execution gives %q", lane.ErrRefused, d.Hash, stated.Kind, own.Kind)
+	case len(own.Relays) != len(stated.Relays):
+		return fmt.Errorf("%w: the verdict on bundle %s has %d relays, execution needs %d", lane.ErrRefused, d.Hash, len(stated.Relays), len(own.Relays))
 	case !bytes.Equal((&sequence.Subblock{Steps: steps}).Encode(), (&sequence.Subblock{Steps: f.steps[before:]}).Encode()):
 		return fmt.Errorf("%w: bundle %s has other steps than its execution gives", lane.ErrRefused, d.Hash)
 	}
@@ -156,7 +160,13 @@ func (f *front) try(ctx context.Context, d *lane.Decrypted, relayer builder.Rela
 
 func (f *front) attempt(ctx context.Context, d *lane.Decrypted, blocks map[sequence.ChainID]*builder.Block, relayer *meteredRelayer) (sequence.Verdict, error) {
 	at := builder.Attempt{Slot: f.slot.Time, Blocks: blocks, Check: f.slot.logs, Relayer: relayer, Obliged: true}
+	began := f.slot.env.Clock.Now()
 	outcome, steps, err := at.Run(ctx, d.Bundle, nil)
+	if took := f.slot.env.Clock.Since(began); len(steps) > 0 {
+		f.frontTime += took
+	} else {
+		f.slot.env.Lane.Wasted(took)
+	}
 	if err != nil {
 		return sequence.Verdict{}, err
 	}
@@ -170,8 +180,9 @@ func (f *front) attempt(ctx context.Context, d *lane.Decrypted, blocks map[seque
 	f.Failures[d.Envelope] = failed
 	_, message := errors.AsType[*executor.MessageError](at.Refusal)
 	switch {
-	case engine.BlockFull(at.Refusal) && (f.Subblock.Index > 0 || len(f.steps) > 0): // else it fits no block
+	case engine.BlockFull(at.Refusal) && f.Subblock.Index > 0: // a bundle that waited from the first on would close whole slots
 		return sequence.Verdict{Kind: sequence.NoRoom, Relays: relayer.made}, nil
+	case engine.BlockFull(at.Refusal):
 	case relayer.broken, errors.Is(at.Refusal, executor.RuleHistory), at.Refusal != nil && !message && d.Bundle.Items[failed.Item].Relay():
 		return sequence.Verdict{Kind: sequence.Declined}, nil // with another operator's relayer or history it may run
 	}
@@ -182,6 +193,7 @@ func (f *front) attempt(ctx context.Context, d *lane.Decrypted, blocks map[seque
 type meteredRelayer struct {
 	of     builder.Relayer // may be nil
 	limit  int
+	bytes  int // of the messages so far
 	made   [][]byte
 	broken bool // it has failed, and the bundle is not to blame
 }
@@ -193,14 +205,17 @@ func (m *meteredRelayer) Address() common.Address {
 	return m.of.Address()
 }
 
-func (m *meteredRelayer) Transaction(dest sequence.ChainID, header engine.Header, nonce uint64, src sequence.ChainID, slot sequence.Slot, log *types.Log) ([]byte, error) {
+func (m *meteredRelayer) Transaction(dest sequence.ChainID, header engine.Header, nonce uint64, src sequence.ChainID, slot sequence.Slot, sent *types.Log) ([]byte, error) {
 	if len(m.made) == m.limit {
 		return nil, fmt.Errorf("its envelope has gas for %d relayed messages: add %d for each further one", m.limit, envelope.RelayGas)
+	}
+	if m.bytes += len(sent.Data); m.bytes > envelope.MaxRelayBytes {
+		return nil, fmt.Errorf("its relayed messages have more than %d bytes", envelope.MaxRelayBytes)
 	}
 	if m.broken = m.of == nil; m.broken {
 		return nil, builder.ErrNoRelayer
 	}
-	tx, err := m.of.Transaction(dest, header, nonce, src, slot, log)
+	tx, err := m.of.Transaction(dest, header, nonce, src, slot, sent)
 	m.made, m.broken = append(m.made, tx), err != nil
 	return tx, err
 }

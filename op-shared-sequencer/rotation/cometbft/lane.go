@@ -6,7 +6,6 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/rlp"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/keygen"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -19,7 +18,7 @@ type Lane interface {
 	Heard(operator common.Address, wanted bool, data []byte)
 	Round(round int, empty func(round int) bool)
 	Waiting() [][]byte
-	State() *lane.State
+	VoteBytes() int
 }
 
 // laneWanted is among the ready chains of an operator that wants the lane to start. No chain has this ID, so versions that
@@ -43,9 +42,6 @@ func (e extension) encode() []byte {
 func decodeExtension(data []byte) (e extension, err error) {
 	if _, e.lane, err = rlp.SplitList(data); err != nil {
 		return e, fmt.Errorf("ready chains: %w", err)
-	}
-	if len(e.lane) > lane.MaxVoteBytes {
-		return e, fmt.Errorf("%d bytes for encrypted bundles, at most %d", len(e.lane), lane.MaxVoteBytes)
 	}
 	e.ready, err = decodeReady(data[:len(data)-len(e.lane)])
 	if e.wanted = len(e.ready) > 0 && e.ready[0] == laneWanted; e.wanted {
@@ -71,19 +67,19 @@ func (a *app) hear(s *state, votes []vote) {
 	}
 }
 
-// enterRound tells the lane the round in which CometBFT asks for a proposal or about one, and the votes that came after the
-// commit. As in vouched, this goroutine has the lock of CometBFT's state.
-func (a *app) enterRound(s *state) {
+// enterRound returns, and tells the lane, the round in which CometBFT asks for a proposal or about one. The lane also gets the votes
+// that came after the commit. As in vouched, this goroutine has the lock of CometBFT's state.
+func (a *app) enterRound(s *state) int32 {
 	cs := a.consensus.Load()
 	if cs == nil || uint64(cs.Height) != s.height+1 {
-		return
+		return 0
 	}
 	a.cfg.Lane.Round(int(cs.Round), func(round int) bool {
 		id, ok := cs.Votes.Prevotes(int32(round)).TwoThirdsMajority()
 		return ok && id.IsZero()
 	})
 	if s.last == nil || cs.LastCommit.Size() != s.last.Size() {
-		return
+		return cs.Round
 	}
 	votes := make([]vote, s.last.Size())
 	for i := range votes {
@@ -92,6 +88,7 @@ func (a *app) enterRound(s *state) {
 		}
 	}
 	a.hear(s, votes)
+	return cs.Round
 }
 
 // BroadcastEnvelope sends an encrypted bundle to the other operators. The lane must have started.

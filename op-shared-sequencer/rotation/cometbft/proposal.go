@@ -51,8 +51,8 @@ func (a *app) propose(req *abci.RequestPrepareProposal) ([][]byte, error) {
 	if height != s.height+1 {
 		return nil, fmt.Errorf("height %d is agreed on", s.height)
 	}
-	a.enterRound(s)
-	ctx, cancel := context.WithTimeout(a.turnCtx, a.proposeLimit(s))
+	round := a.enterRound(s)
+	ctx, cancel := context.WithTimeout(a.turnCtx, a.proposeLimit(s, round))
 	defer cancel()
 
 	signed, err := a.subblock(ctx, height, quorumReady(proposersVotes(req.LocalLastCommit)))
@@ -78,11 +78,9 @@ func (a *app) propose(req *abci.RequestPrepareProposal) ([][]byte, error) {
 
 // proposeLimit returns how long this operator may take to propose. The way to the others needs a part of the
 // time that they wait.
-func (a *app) proposeLimit(s *state) time.Duration {
-	// CometBFT does not say which round it is. The others wait less in the first round if this
-	// operator's turns are shortened.
-	limit := a.cfg.Timeouts.Propose
-	if again := a.proposed != nil && a.proposed.Height == s.height+1; !again && proposer(s.now) == a.self && s.turns[a.self].Short {
+func (a *app) proposeLimit(s *state, round int32) time.Duration {
+	limit := extended(a.cfg.Timeouts.Propose, round)
+	if round == 0 && s.turns[a.self].Short {
 		limit = a.cfg.Timeouts.Short
 	}
 	if limit > a.cfg.Timeouts.Margin {

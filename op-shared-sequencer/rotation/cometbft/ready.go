@@ -2,7 +2,6 @@ package cometbft
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -134,8 +133,8 @@ func (a *app) ExtendVote(context.Context, *abci.RequestExtendVote) (*abci.Respon
 
 func (a *app) VerifyVoteExtension(_ context.Context, req *abci.RequestVerifyVoteExtension) (*abci.ResponseVerifyVoteExtension, error) {
 	e, err := decodeExtension(req.VoteExtension)
-	if err == nil && len(e.lane) > 0 && a.cfg.Lane.State() == nil { // as versions without the lane judge it
-		err = errors.New("it has something for encrypted bundles, which have not started")
+	if limit := a.cfg.Lane.VoteBytes(); err == nil && len(e.lane) > limit {
+		err = fmt.Errorf("%d bytes for encrypted bundles, at most %d now", len(e.lane), limit)
 	}
 	if err != nil {
 		a.cfg.Metrics.VoteRefused()
