@@ -86,9 +86,20 @@ func (p *Page) setLasting(on bool, f fault, subject string) {
 }
 
 var (
-	urls      = regexp.MustCompile(`[a-zA-Z][a-zA-Z0-9+.-]*://[^\s"']+`)
-	addresses = regexp.MustCompile(`\b\d{1,3}(\.\d{1,3}){3}:\d+\b|\[[0-9a-fA-F:]+\]:\d+`)
+	urls        = regexp.MustCompile(`[a-zA-Z][a-zA-Z0-9+.-]*://[^\s"']+`)
+	addresses   = regexp.MustCompile(`\b\d{1,3}(\.\d{1,3}){3}:\d+\b|\[[0-9a-fA-F:]+\]:\d+`)
+	identifiers = regexp.MustCompile(`(0x)?[0-9a-fA-F]{40,}`)
+	aboutBundle = regexp.MustCompile(`(?i)bundle|envelope`)
 )
+
+// publicFailure says why a subblock was not made or not accepted. Its bundles and transactions are still secret, and errors
+// quote their hashes, their senders, and what they reverted with.
+func publicFailure(err error) string {
+	if aboutBundle.MatchString(err.Error()) {
+		return "the reason is about a bundle, so only this operator's log has it"
+	}
+	return public(identifiers.ReplaceAllString(err.Error(), "0x…"))
+}
 
 // maxText bounds a reason, in bytes.
 const maxText = 400

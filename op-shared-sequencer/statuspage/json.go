@@ -52,6 +52,7 @@ type subblock struct {
 	Messages []message `json:"messages,omitempty"`
 	Unread   bool      `json:"unread,omitempty"`
 	Bundles  []tried   `json:"bundles,omitempty"`
+	Failed   int       `json:"failed,omitempty"` // bundles
 }
 
 // message stands for all messages from a slot of one chain to another chain: an arc on the page.
@@ -62,10 +63,10 @@ type message struct {
 	Count    int    `json:"n"`
 }
 
-// tried is a bundle that a leader tried to execute.
+// tried is a bundle that a leader has executed, so it is public.
 type tried struct {
 	Hash   common.Hash `json:"hash"`
-	Fate   string      `json:"fate"` // executed, failed, postponed
+	Fate   string      `json:"fate"` // executed, or what became of it afterwards
 	Reason string      `json:"reason,omitempty"`
 	Chains []string    `json:"chains"`
 }

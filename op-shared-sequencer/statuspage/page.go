@@ -247,7 +247,7 @@ func (p *Page) SlotSealed(r slots.Report) { p.tell(func() { p.sealed(&r) }) }
 // SlotFailed implements slots.Observer.
 func (p *Page) SlotFailed(s sequence.Slot, err error) {
 	p.tell(func() {
-		p.reportFault(fault{Kind: "failed", Level: warn, Slot: uint64(s), Text: "A turn of this operator ended without a subblock, it is tried again: " + public(err.Error())}, "")
+		p.reportFault(fault{Kind: "failed", Level: warn, Slot: uint64(s), Text: "A turn of this operator ended without a subblock, it is tried again: " + publicFailure(err)}, "")
 	})
 }
 
@@ -255,7 +255,7 @@ func (p *Page) SlotFailed(s sequence.Slot, err error) {
 func (p *Page) Rejected(t rotation.Turn, reason string, err error) {
 	text := ""
 	if err != nil {
-		text = public(err.Error())
+		text = publicFailure(err)
 	}
 	p.tell(func() {
 		f := fault{Kind: "refused", Level: bad, Height: t.Height, Operator: &t.Leader, Text: "Refused the subblock of " + p.name(t.Leader) + " (" + reason + "): " + text}

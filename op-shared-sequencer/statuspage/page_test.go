@@ -170,6 +170,7 @@ func TestSlot(t *testing.T) {
 
 	first := subblockOf(100, chainA, chainB)
 	first.Seals = nil
+	first.Steps[0].Bundle, first.Steps[1].Bundle = common.Hash{1}, common.Hash{1}
 	c := committed(4, first)
 	c.Results = [][]engine.TxResult{{{Logs: []*types.Log{{Address: common.HexToAddress("0x1234")}}}}, {{Logs: []*types.Log{
 		executing(t, chainA, 100), executing(t, chainA, 100), executing(t, chainA, 98),
@@ -187,11 +188,8 @@ func TestSlot(t *testing.T) {
 	require.False(t, s.Sealed)
 	require.Equal(t, []message{{From: "901", FromSlot: 100, To: "902", Count: 2}, {From: "901", FromSlot: 98, To: "902", Count: 1}}, s.Subblocks[0].Messages)
 	require.Equal(t, map[string]int{"901": 1, "902": 1}, s.Subblocks[0].Txs)
-	require.Equal(t, []tried{
-		{Hash: common.Hash{1}, Fate: "executed", Chains: []string{"901", "902"}},
-		{Hash: common.Hash{2}, Fate: "failed", Reason: "reverted: no", Chains: []string{"902"}},
-		{Hash: common.Hash{3}, Fate: "postponed", Reason: "no room", Chains: []string{"902"}},
-	}, s.Subblocks[0].Bundles)
+	require.Equal(t, []tried{{Hash: common.Hash{1}, Fate: "executed", Chains: []string{"901", "902"}}}, s.Subblocks[0].Bundles)
+	require.Len(t, v.Bundles, 1, "bundles that failed or wait are secret")
 	require.Equal(t, [2]int{1, 1}, [2]int{s.Executed, s.Failed})
 	require.Equal(t, []string{"round"}, kinds(v))
 	require.Contains(t, v.Faults[0].Text, "operator-2 had the turn")
@@ -394,6 +392,23 @@ func TestPublic(t *testing.T) {
 		strings.Repeat("é", 300):               strings.Repeat("é", 200) + "…",
 	} {
 		require.Equal(t, want, public(in))
+	}
+}
+
+func TestFaultsKeepSecrets(t *testing.T) {
+	hash := common.Hash{0xab}
+	for text, want := range map[string]string{
+		fmt.Sprintf("the leader's attempt at decrypted bundle %s: reverted: price", hash): "only this operator's log has it",
+		fmt.Sprintf("envelope %s is opened out of its turn", hash):                        "only this operator's log has it",
+		fmt.Sprintf("transaction %x of %s: nonce too low", hash, one):                     "transaction 0x… of 0x…: nonce too low",
+	} {
+		p := startPage(t, Config{}, &fakeSource{})
+		p.Rejected(rotation.Turn{Leader: two}, "verify", errors.New(text))
+		p.SlotFailed(9, errors.New(text))
+		for _, f := range eventually(t, p, func(v view) bool { return len(v.Faults) == 2 }).Faults {
+			require.Contains(t, f.Text, want)
+			require.NotRegexp(t, "ab00|price", f.Text)
+		}
 	}
 }
 

@@ -59,7 +59,7 @@ func (p *Page) committed(c *slots.Committed) {
 		n.Txs[st.Chain.String()] += len(st.Transactions)
 	}
 	n.Messages = executed(c)
-	n.Bundles = bundlesOf(c)
+	n.Bundles, n.Failed = bundlesOf(sub), failed(c)
 	if sub.Index == 0 {
 		p.openSlot(s, n)
 	}
@@ -73,13 +73,8 @@ func (p *Page) committed(c *slots.Committed) {
 		s.Blocks[seal.Chain.String()] = b
 	}
 	s.Sealed = s.Sealed || sub.Last()
+	s.Executed, s.Failed = s.Executed+len(n.Bundles), s.Failed+n.Failed
 	for _, b := range n.Bundles {
-		switch b.Fate {
-		case "executed":
-			s.Executed++
-		case "failed":
-			s.Failed++
-		}
 		p.recordBundle(b, s.Slot)
 	}
 	p.changedSlot(s)
@@ -95,14 +90,7 @@ func (p *Page) openSlot(s *slot, n *subblock) {
 			kept = append(kept, old)
 			continue
 		}
-		for _, b := range old.Bundles {
-			switch b.Fate {
-			case "executed":
-				s.Executed--
-			case "failed":
-				s.Failed--
-			}
-		}
+		s.Executed, s.Failed = s.Executed-len(old.Bundles), s.Failed-old.Failed
 	}
 	if len(kept) < len(s.Subblocks) {
 		s.Again++
@@ -182,38 +170,27 @@ func executed(c *slots.Committed) []message {
 	return order
 }
 
-// bundlesOf returns the bundles of a subblock. If this operator led it, those that failed are among them.
-func bundlesOf(c *slots.Committed) []tried {
+// bundlesOf returns the bundles that a subblock executed. The page names no others: who has the hash of one can read it.
+func bundlesOf(sub *sequence.Subblock) []tried {
 	var out []tried
-	if c.Led {
-		for _, t := range c.Tried {
-			b := tried{Hash: t.Hash, Fate: "executed"}
-			chains := map[sequence.ChainID]bool{}
-			for _, it := range t.Outcome.Result.Items {
-				chains[it.Chain] = true
-			}
-			if f := t.Outcome.Result.Failed; f != nil {
-				b.Fate, b.Reason = "failed", public(f.Reason)
-				if t.Outcome.Kind == bundlepool.Retry {
-					b.Fate = "postponed"
-				}
-				if f.Chain != 0 {
-					chains[f.Chain] = true
-				}
-			}
-			b.Chains = names(chains)
-			out = append(out, b)
+	for run := range sub.Bundles() {
+		chains := map[sequence.ChainID]bool{}
+		for _, st := range run {
+			chains[st.Chain] = true
 		}
-	} else {
-		for run := range c.Subblock.Bundles() {
-			chains := map[sequence.ChainID]bool{}
-			for _, st := range run {
-				chains[st.Chain] = true
-			}
-			out = append(out, tried{Hash: run[0].Bundle, Fate: "executed", Chains: names(chains)})
-		}
+		out = append(out, tried{Hash: run[0].Bundle, Fate: "executed", Chains: names(chains)})
 	}
 	return out[:min(len(out), maxTried)]
+}
+
+// failed counts the bundles that failed in a turn of this operator.
+func failed(c *slots.Committed) (n int) {
+	for _, t := range c.Tried {
+		if t.Outcome.Result.Failed != nil && t.Outcome.Kind != bundlepool.Retry {
+			n++
+		}
+	}
+	return n
 }
 
 func names(chains map[sequence.ChainID]bool) []string {

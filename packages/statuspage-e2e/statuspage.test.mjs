@@ -131,8 +131,8 @@ test("a message is an arc to the chain that executed it", async () => {
 test("bundles have a fate", async () => {
   await page.waitForSelector("#bundles tr:has(.good)");
   assert.match((await texts("#bundles tr:has(.good)"))[0], /901, 902.*(executed|safe on L1)/);
-  await page.waitForSelector("#bundles tr:has(.fail)");
-  assert.match((await texts("#bundles tr:has(.fail)"))[0], /failed.*reverted/);
+  await page.waitForSelector('#grid tr[data-row="bundles"] .fail');
+  assert.deepEqual(await texts("#bundles tr:has(.fail)"), [], "those that failed are only counted");
 });
 
 test("the keyboard does all", async () => {
