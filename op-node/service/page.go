@@ -4,11 +4,13 @@ import (
 	"context"
 	"net"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/statuspage"
 )
@@ -57,8 +59,20 @@ func (s pageSource) Bundle(hash common.Hash) (bundlepool.Status, error) {
 	return s.sh.pool.Status(hash)
 }
 
+func (s pageSource) encryption() statuspage.Encryption {
+	k, _, err := s.sh.lane.Key()
+	if err != nil {
+		return statuspage.Encryption{Off: strings.TrimPrefix(err.Error(), lane.ErrOff.Error()+": ")}
+	}
+	out := statuspage.Encryption{Epoch: k.Epoch, Threshold: int(k.Threshold)}
+	for _, h := range k.Holders {
+		out.Parts = append(out.Parts, len(h.Parts))
+	}
+	return out
+}
+
 func (s pageSource) Status() statuspage.Status {
-	out := statuspage.Status{Chains: s.sh.core.Status(), Pending: s.sh.pool.Stats().Pending, Troubles: s.sh.troubles.Now()}
+	out := statuspage.Status{Chains: s.sh.core.Status(), Pending: s.sh.pool.Stats().Pending, Troubles: s.sh.troubles.Now(), Encryption: s.encryption()}
 	r := s.sh.comet
 	if r == nil {
 		return out

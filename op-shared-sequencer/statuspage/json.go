@@ -53,6 +53,7 @@ type subblock struct {
 	Unread   bool      `json:"unread,omitempty"`
 	Bundles  []tried   `json:"bundles,omitempty"`
 	Failed   int       `json:"failed,omitempty"` // bundles
+	Listed   int       `json:"listed,omitempty"` // envelopes
 }
 
 // message stands for all messages from a slot of one chain to another chain: an arc on the page.
@@ -69,6 +70,8 @@ type tried struct {
 	Fate   string      `json:"fate"` // executed, or what became of it afterwards
 	Reason string      `json:"reason,omitempty"`
 	Chains []string    `json:"chains"`
+	// Encrypted says that it got its place unread.
+	Encrypted bool `json:"encrypted,omitempty"`
 }
 
 // bundle is one of the newest bundles.
@@ -81,11 +84,19 @@ type bundle struct {
 }
 
 type status struct {
-	Chains    []chain    `json:"chains"`
-	Pending   int        `json:"pending"`
-	Agreement *agreement `json:"agreement,omitempty"`
+	Chains     []chain    `json:"chains"`
+	Pending    int        `json:"pending"`
+	Agreement  *agreement `json:"agreement,omitempty"`
+	Encryption encryption `json:"encryption"`
 
 	version uint64
+}
+
+type encryption struct {
+	Off     string `json:"off,omitempty"` // why no encrypted bundles are taken
+	Epoch   uint64 `json:"epoch"`
+	Holders int    `json:"holders"` // operators with parts of the key
+	Readers int    `json:"readers"` // the fewest of them that can decrypt
 }
 
 type chain struct {

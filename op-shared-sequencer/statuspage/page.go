@@ -47,7 +47,16 @@ type Status struct {
 	// Troubles are with the disk, L1 and second clients.
 	Troubles []trouble.Trouble
 	// Agreement is nil if the operator sequences alone.
-	Agreement *Agreement
+	Agreement  *Agreement
+	Encryption Encryption
+}
+
+// Encryption is the key for encrypted bundles, or why there is none.
+type Encryption struct {
+	Off       string // why none are taken, "" if they are
+	Epoch     uint64
+	Threshold int   // parts that it takes to decrypt
+	Parts     []int // how many each holder has
 }
 
 // Agreement is the status of the agreement, as far as this operator knows.

@@ -220,6 +220,36 @@ func TestSlot(t *testing.T) {
 	})
 }
 
+func TestEncryption(t *testing.T) {
+	for want, in := range map[encryption]Encryption{
+		{Off: "the key is being made"}:     {Off: "the key is being made"},
+		{Epoch: 1, Holders: 4, Readers: 2}: {Epoch: 1, Threshold: 2, Parts: []int{1, 1, 1, 1}},
+		{Epoch: 2, Holders: 4, Readers: 2}: {Epoch: 2, Threshold: 5, Parts: []int{1, 3, 1, 2}},
+		{Epoch: 3, Holders: 2, Readers: 1}: {Epoch: 3, Threshold: 3, Parts: []int{1, 5}},
+	} {
+		p := startPage(t, Config{}, &fakeSource{status: Status{Encryption: in}})
+		require.Equal(t, want, eventually(t, p, func(v view) bool { return v.Status != nil }).Status.Encryption)
+	}
+}
+
+// Envelopes are counted, and decrypted bundles are marked, whoever led.
+func TestEncryptedBundles(t *testing.T) {
+	sub := subblockOf(100, chainA, chainB, 903)
+	sub.Steps[0].Bundle, sub.Steps[1].Bundle, sub.Steps[2].Bundle = common.Hash{1}, common.Hash{1}, common.Hash{2}
+	sub.Lane = &sequence.Lane{Listed: [][]byte{{1}, {2}, {3}}, Verdicts: []sequence.Verdict{{Kind: sequence.Failed}, {Kind: sequence.Ran}}}
+	for _, led := range []bool{false, true} {
+		p, c := startPage(t, Config{}, &fakeSource{}), committed(1, sub)
+		c.Led = led
+		p.SubblockCommitted(c)
+		got := eventually(t, p, func(v view) bool { return len(v.Slots) == 1 }).Slots[0].Subblocks[0]
+		require.Equal(t, 3, got.Listed)
+		require.Equal(t, []tried{
+			{Hash: common.Hash{1}, Fate: "executed", Chains: []string{"901", "902"}, Encrypted: true},
+			{Hash: common.Hash{2}, Fate: "executed", Chains: []string{"903"}},
+		}, got.Bundles)
+	}
+}
+
 // executing is the log of a transaction that executes a message of a chain's slot.
 func executing(t *testing.T, from sequence.ChainID, at sequence.Slot) *types.Log {
 	t.Helper()

@@ -60,6 +60,9 @@ func (p *Page) committed(c *slots.Committed) {
 	}
 	n.Messages = executed(c)
 	n.Bundles, n.Failed = bundlesOf(sub), failed(c)
+	if sub.Lane != nil {
+		n.Listed = len(sub.Lane.Listed)
+	}
 	if sub.Index == 0 {
 		p.openSlot(s, n)
 	}
@@ -173,12 +176,14 @@ func executed(c *slots.Committed) []message {
 // bundlesOf returns the bundles that a subblock executed. The page names no others: who has the hash of one can read it.
 func bundlesOf(sub *sequence.Subblock) []tried {
 	var out []tried
+	decrypted := sub.Decrypted()
 	for run := range sub.Bundles() {
 		chains := map[sequence.ChainID]bool{}
 		for _, st := range run {
 			chains[st.Chain] = true
 		}
-		out = append(out, tried{Hash: run[0].Bundle, Fate: "executed", Chains: names(chains)})
+		out = append(out, tried{Hash: run[0].Bundle, Fate: "executed", Chains: names(chains), Encrypted: decrypted > 0})
+		decrypted -= len(run)
 	}
 	return out[:min(len(out), maxTried)]
 }

@@ -3,6 +3,7 @@ package statuspage
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -57,7 +58,7 @@ func (p *Page) poll() {
 // updateStatus updates the sequencer's status. The caller holds mu.
 func (p *Page) updateStatus(in Status) {
 	p.updateTroubles(in.Troubles)
-	out := &status{Pending: in.Pending, Chains: []chain{}}
+	out := &status{Pending: in.Pending, Chains: []chain{}, Encryption: newEncryption(in.Encryption)}
 	for _, c := range in.Chains {
 		out.Chains = append(out.Chains, chain{ID: c.Chain.String(), Reason: public(c.Reason.String())})
 		if p.unreadyPolls[c.Chain]++; c.Reason.Ready() {
@@ -78,6 +79,19 @@ func (p *Page) updateStatus(in Status) {
 	}
 	p.status = out
 	p.status.version = p.touch()
+}
+
+// newEncryption counts operators instead of parts. Those with the most come first: that is the worst case for a sender.
+func newEncryption(in Encryption) encryption {
+	out := encryption{Off: public(in.Off), Epoch: in.Epoch, Holders: len(in.Parts)}
+	missing := in.Threshold
+	for _, parts := range slices.Backward(slices.Sorted(slices.Values(in.Parts))) {
+		if missing > 0 {
+			out.Readers++
+			missing -= parts
+		}
+	}
+	return out
 }
 
 // updateTroubles has an open fault for each trouble.

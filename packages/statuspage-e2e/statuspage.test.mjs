@@ -128,6 +128,11 @@ test("a message is an arc to the chain that executed it", async () => {
   assert.match(found, /messages? from chain 901/);
 });
 
+test("it says who can read encrypted bundles", async () => {
+  await page.waitForSelector('#encryption:has-text("are taken")');
+  assert.match((await texts("#encryption"))[0], operators === 1 ? /hides nothing/ : /It takes \d+ of \d+ operators/);
+});
+
 test("bundles have a fate", async () => {
   await page.waitForSelector("#bundles tr:has(.good)");
   assert.match((await texts("#bundles tr:has(.good)"))[0], /901, 902.*(executed|safe on L1)/);

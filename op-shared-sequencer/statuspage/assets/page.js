@@ -94,6 +94,7 @@ function chains() {
 const sorted = () => [...S.slots.values()].sort((a, b) => a.slot - b.slot);
 const of = (s, id) => s.subblocks.filter((b) => id in b.txs);
 const arriving = (s, id) => s.subblocks.flatMap((b) => (b.messages ?? []).filter((m) => m.to === id));
+const listed = (s) => sum(s.subblocks.map((b) => b.listed ?? 0));
 const rounds = (s) => Math.max(0, ...s.subblocks.map((b) => b.round ?? 0));
 
 // verdict says in one line how things stand.
@@ -290,7 +291,7 @@ function content(key, s, before) {
   if (key === "late") return [s.late === undefined ? h("span", { class: "none" }, "–") : h("span", { class: s.late > 0 ? "fail" : "" }, lateness(s.late))];
   if (key === "bundles") {
     const chip = (n, cls, sign, what) => n > 0 && h("span", { class: `chip ${cls}` }, h("span", { "aria-hidden": "true" }, `${sign} ${n}`), hidden(`${n} ${what}`));
-    const list = [chip(s.executed, "good", "✓", "executed"), chip(s.failed, "fail", "✕", "failed")].filter(Boolean);
+    const list = [chip(s.executed, "good", "✓", "executed"), chip(s.failed, "fail", "✕", "failed"), chip(listed(s), "none", "✉\uFE0E", "encrypted and listed")].filter(Boolean);
     return list.length ? list : [h("span", { class: "none" }, "–")];
   }
   return chainCell(key, s, before);
@@ -487,6 +488,7 @@ function drawDetail() {
   else parts.push(h("p", { class: "none" }, s.subblocks.some((b) => b.unread) ? "Not known here: this operator had not run the subblock when it was agreed on." : "None."));
   const tried = s.subblocks.flatMap((b) => b.bundles ?? []);
   if (tried.length) parts.push(h("h3", {}, "Bundles"), bundleTable(tried.map((b) => ({ ...b, fate: S.bundles.get(b.hash)?.slot === s.slot ? S.bundles.get(b.hash).fate : b.fate })), false));
+  if (listed(s)) parts.push(h("h3", {}, "Envelopes listed"), h("p", {}, `${plural(listed(s), "encrypted bundle")} got a place in the order.`));
   if (s.costs) {
     const used = COSTS.filter(([k]) => s.costs[k] > 0), top = Math.max(1, ...used.map(([k]) => s.costs[k]));
     parts.push(h("h3", {}, "What it took here"), h("div", { class: "costs" }, ...used.flatMap(([k, name]) => [h("span", {}, name), h("span", {}, h("i", { style: { width: `${(100 * s.costs[k]) / top}%` } })), h("span", {}, span(s.costs[k]))])));
@@ -495,7 +497,15 @@ function drawDetail() {
 }
 
 function bundleTable(list, slots) {
-  return h("div", { class: "wrap" }, h("table", { class: "list" }, cols("Bundle", ...(slots ? ["Slot"] : []), "Chains", "Fate"), h("tbody", {}, ...list.map((b) => h("tr", {}, h("td", { class: "mono", title: b.hash }, short(b.hash)), slots && h("td", {}, clock(b.slot)), h("td", {}, b.chains.join(", ")), h("td", {}, fate(b.fate), b.reason && !["executed", "safe"].includes(b.fate) ? h("span", { class: "none" }, b.reason) : ""))))));
+  return h("div", { class: "wrap" }, h("table", { class: "list" }, cols("Bundle", ...(slots ? ["Slot"] : []), "Chains", "Fate"), h("tbody", {}, ...list.map((b) => h("tr", {}, h("td", { class: "mono", title: b.hash }, short(b.hash), b.encrypted && h("span", { class: "none" }, " encrypted")), slots && h("td", {}, clock(b.slot)), h("td", {}, b.chains.join(", ")), h("td", {}, fate(b.fate), b.reason && !["executed", "safe"].includes(b.fate) ? h("span", { class: "none" }, b.reason) : ""))))));
+}
+
+// secrecy says whether encrypted bundles are taken, and from whom they are not hidden.
+function secrecy({ off, epoch, holders, readers }) {
+  if (off) return `Encrypted bundles are not taken: ${off}.`;
+  const taken = `Encrypted bundles are taken (epoch ${epoch}).`;
+  if (readers === 1) return `${taken} One operator can decrypt alone: encryption hides nothing from it.`;
+  return `${taken} It takes ${readers} of ${holders} operators to read one. Together they can do so before it has its place, and nobody would see it.`;
 }
 
 const drawn = {};
@@ -517,6 +527,7 @@ function drawLists() {
   )) : [h("p", { class: "none" }, "None.")]);
   const bundles = [...S.bundles.values()].reverse();
   $("bundles-count").textContent = S.status?.pending ? `${S.status.pending} waiting` : "";
+  if (S.status) once("encryption", JSON.stringify(S.status.encryption), () => [secrecy(S.status.encryption)]);
   once("bundles", JSON.stringify(bundles), () => bundles.length ? [bundleTable(bundles, true)] : [h("p", { class: "none" }, "None yet.")]);
 }
 
