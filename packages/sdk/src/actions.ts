@@ -10,6 +10,7 @@ import {
   request,
   toRpcBundle,
 } from './rpc.js'
+import { markShown } from './shown.js'
 import type {
   Bundle,
   BundleStatus,
@@ -39,6 +40,7 @@ export type SendBundleReturnType = {
  */
 export async function sendBundle(client: Client, bundle: Bundle): Promise<SendBundleReturnType> {
   const args = [toRpcBundle(bundle)] satisfies [unknown]
+  markShown(bundle)
   const { retryCount = 3, retryDelay = 150 } = client.transport
   const { bundleHash, expirySlot } =
     bundle.expirySlot !== undefined
@@ -59,7 +61,9 @@ export async function sendBundle(client: Client, bundle: Bundle): Promise<SendBu
  * Errors: `InvalidBundleError`, `BundleExpiryError`, `SimulationBusyError`, `SequencerUnavailableError`.
  */
 export async function simulateBundle(client: Client, bundle: Bundle): Promise<Simulation> {
-  return fromRpcSimulation(await request(client, 'sharedseq_simulateBundle', [toRpcBundle(bundle)]))
+  const wire = toRpcBundle(bundle)
+  markShown(bundle)
+  return fromRpcSimulation(await request(client, 'sharedseq_simulateBundle', [wire]))
 }
 
 /** The text whose EIP-191 signature by a sender of the bundle cancels it. */

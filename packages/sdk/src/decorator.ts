@@ -1,4 +1,4 @@
-import type { Account, Chain, Client, Transport } from 'viem'
+import type { Account, Chain, Client, Hash, Transport } from 'viem'
 import {
   type BundleParameters,
   type CancelBundleParameters,
@@ -15,8 +15,19 @@ import {
   type WaitForBundleParameters,
   waitForBundle,
 } from './actions.js'
+import {
+  type EncryptBundleParameters,
+  type EncryptedBundle,
+  encryptBundle,
+  type GetEncryptionKeyParameters,
+  getEncryptionKey,
+  type SendEncryptedBundleParameters,
+  type SendEncryptedTransactionParameters,
+  sendEncryptedBundle,
+  sendEncryptedTransaction,
+} from './encrypted.js'
 import { type SignBundleParameters, type SignBundleReturnType, signBundle } from './sign.js'
-import type { Bundle, BundleStatus, Operators, SharedSequencerStatus, Simulation, StoredBundle, Turn } from './types.js'
+import type { Bundle, BundleStatus, EncryptionKey, Operators, SharedSequencerStatus, Simulation, StoredBundle, Turn } from './types.js'
 import {
   type Unwatch,
   type WatchBundlesParameters,
@@ -35,6 +46,14 @@ export type PublicActionsSharedSequencer = {
   simulateBundle: (bundle: Bundle) => Promise<Simulation>
   /** {@inheritDoc signBundle} */
   signBundle: (parameters: SignBundleParameters) => Promise<SignBundleReturnType>
+  /** {@inheritDoc getEncryptionKey} */
+  getEncryptionKey: (parameters?: GetEncryptionKeyParameters) => Promise<EncryptionKey>
+  /** {@inheritDoc encryptBundle} */
+  encryptBundle: (parameters: EncryptBundleParameters) => Promise<EncryptedBundle>
+  /** {@inheritDoc sendEncryptedBundle} */
+  sendEncryptedBundle: (parameters: SendEncryptedBundleParameters) => Promise<EncryptedBundle>
+  /** {@inheritDoc sendEncryptedTransaction} */
+  sendEncryptedTransaction: (parameters: SendEncryptedTransactionParameters) => Promise<EncryptedBundle & { hash: Hash }>
   /** {@inheritDoc cancelBundle} */
   cancelBundle: (parameters: CancelBundleParameters) => Promise<BundleStatus>
   /** {@inheritDoc getBundle} */
@@ -80,6 +99,10 @@ export function publicActionsSharedSequencer() {
       sendBundle: (bundle) => sendBundle(c, bundle),
       simulateBundle: (bundle) => simulateBundle(c, bundle),
       signBundle: (parameters) => signBundle(c, parameters),
+      getEncryptionKey: (parameters) => getEncryptionKey(c, parameters),
+      encryptBundle,
+      sendEncryptedBundle: (parameters) => sendEncryptedBundle(c, parameters),
+      sendEncryptedTransaction: (parameters) => sendEncryptedTransaction(c, parameters),
       cancelBundle: (parameters) => cancelBundle(c, parameters),
       getBundle: (parameters) => getBundle(c, parameters),
       getBundleStatus: (parameters) => getBundleStatus(c, parameters),

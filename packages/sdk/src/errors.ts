@@ -22,6 +22,9 @@ export const bundleFaults = [
   'nonce-used',
   'follows',
   'sandwich',
+  'envelope',
+  'epoch',
+  'unfunded',
 ] as const
 export type BundleFault = (typeof bundleFaults)[number]
 
@@ -111,7 +114,7 @@ export class BundlePoolFullError extends SharedSequencerRpcError {
   }
 }
 
-/** -38103: too many pending bundles of one sender; send it again later. */
+/** -38103: too many pending bundles of one sender, or its encrypted ones did not run; send it again later. */
 export class SenderLimitError extends SharedSequencerRpcError {
   static readonly code = -38103
   override name = 'SenderLimitError'
@@ -299,6 +302,11 @@ export class BundleSimulationError extends BaseError {
 /** A bundle that is not sent, as it cannot be right. */
 export class BundleFormError extends BaseError {
   override name = 'BundleFormError'
+}
+
+/** A key that nothing is encrypted to: it is malformed, or operators disagree about it. */
+export class EncryptionKeyError extends BaseError {
+  override name = 'EncryptionKeyError'
 }
 
 /** Subscriptions need a client with viem's `webSocket` transport. */

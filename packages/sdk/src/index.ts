@@ -2,6 +2,8 @@ export * from './actions.js'
 export { replacementMessage, signReplacement } from './replacement.js'
 export { type BundleBuilder, bundle, type ChainOrId } from './bundle.js'
 export { type PublicActionsSharedSequencer, publicActionsSharedSequencer } from './decorator.js'
+export * from './encrypted.js'
+export type { EnvelopeSender } from './envelope.js'
 export {
   BundleCancelledError,
   type BundleFault,
@@ -17,6 +19,7 @@ export {
   bundleFaults,
   type ChangeFault,
   changeFaults,
+  EncryptionKeyError,
   errorClasses,
   InternalNodeError,
   InvalidBundleError,

@@ -21,6 +21,8 @@ import type {
   BundleItem,
   BundleState,
   BundleStatus,
+  EncryptedStatus,
+  EncryptionKey,
   ExecutedItem,
   MessageIdentifier,
   Operators,
@@ -88,6 +90,21 @@ export type RpcBundleStatus = {
   latest?: boolean
   failure?: RpcFailure
   replacedBy?: Hash
+  encrypted?: RpcEncrypted
+}
+export type RpcPosition = { slot: Hex; index: Hex }
+export type RpcEncrypted = { epoch: Hex; listed?: RpcPosition; shared?: RpcPosition; opened?: RpcPosition; overtaken: boolean }
+export type RpcEncryptionKey = {
+  set: Hash
+  epoch: Hex
+  publicKey: Hex
+  threshold: Hex
+  parts: Hex
+  holders: { address: Address; parts: Hex }[]
+  solo: boolean
+  graceSeconds: Hex
+  slot: Hex
+  slotSeconds: Hex
 }
 export type RpcSimulation = { success: boolean; slot: Hex; items: RpcItem[]; failure?: RpcFailure }
 export type RpcStoredBundle = {
@@ -201,6 +218,8 @@ export type SharedSequencerRpcSchema = [
   { Method: 'sharedseq_leaderSchedule'; Parameters: [Hex]; ReturnType: RpcTurn[] },
   { Method: 'sharedseq_operators'; Parameters: []; ReturnType: RpcOperators },
   { Method: 'sharedseq_status'; Parameters: []; ReturnType: RpcStatus },
+  { Method: 'sharedseq_encryptionKey'; Parameters: []; ReturnType: RpcEncryptionKey },
+  { Method: 'sharedseq_sendEncryptedBundle'; Parameters: [Hex]; ReturnType: { bundleHash: Hash; expirySlot: Hex } },
 ]
 
 type Method = SharedSequencerRpcSchema[number]['Method']
@@ -402,19 +421,42 @@ export function fromRpcBundleStatus(s: RpcBundleStatus): BundleStatus {
     latest: s.latest,
     failure: fromRpcFailure(s.failure),
     replacedBy: s.replacedBy,
+    ...(s.encrypted && { encrypted: fromRpcEncrypted(s.encrypted) }),
+  }
+}
+
+function fromRpcEncrypted(e: RpcEncrypted): EncryptedStatus {
+  const at = (p: RpcPosition | undefined) => p && { slot: BigInt(p.slot), index: Number(p.index) }
+  return { epoch: BigInt(e.epoch), listed: at(e.listed), shared: at(e.shared), opened: at(e.opened), overtaken: e.overtaken }
+}
+
+export function fromRpcEncryptionKey(k: RpcEncryptionKey): EncryptionKey {
+  return {
+    set: k.set,
+    epoch: BigInt(k.epoch),
+    publicKey: k.publicKey,
+    threshold: Number(k.threshold),
+    parts: Number(k.parts),
+    holders: k.holders.map((h) => ({ address: h.address, parts: Number(h.parts) })),
+    solo: k.solo,
+    graceSeconds: Number(k.graceSeconds),
+    slot: BigInt(k.slot),
+    slotSeconds: Number(k.slotSeconds),
   }
 }
 
 export function fromRpcStoredBundle(b: RpcStoredBundle): StoredBundle {
+  return { bundleHash: b.bundleHash, ...fromRpcBundle(b), expirySlot: BigInt(b.expirySlot), bid: BigInt(b.bid) }
+}
+
+export function fromRpcBundle(b: RpcBundle): Omit<StoredBundle, 'bundleHash' | 'expirySlot' | 'bid'> {
   return {
-    bundleHash: b.bundleHash,
     items: b.items.map(({ chainId, tx, relay, mayRevert }): BundleItem =>
       relay || tx === undefined
         ? { chainId: Number(chainId), relay: true }
         : { chainId: Number(chainId), transaction: tx, mayRevert: mayRevert ?? false },
     ),
     firstSlot: bigint(b.firstSlot),
-    expirySlot: BigInt(b.expirySlot),
     replacementId: b.replacementId,
     replacementSignature: b.replacementSignature,
     conditions: b.conditions?.map((c) => ({
@@ -427,7 +469,6 @@ export function fromRpcStoredBundle(b: RpcStoredBundle): StoredBundle {
     })),
     rebate: bigint(b.rebate),
     follows: b.follows,
-    bid: BigInt(b.bid),
   }
 }
 

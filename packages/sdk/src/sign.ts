@@ -17,7 +17,7 @@ import { estimateMaxPriorityFeePerGas, getBlock, getTransactionCount } from 'vie
 import { simulateBundle } from './actions.js'
 import { chainIdOf, defaultSlots } from './bundle.js'
 import { BundleFormError, BundleSimulationError } from './errors.js'
-import { wholeNumber } from './input.js'
+import { onlyKnown, wholeNumber } from './input.js'
 import { type Payer, payerOf, signRebate } from './rebate.js'
 import type { Bundle, BundleItem, BundleOptions, RelayItem, Simulation, TransactionItem } from './types.js'
 
@@ -91,6 +91,8 @@ type Prepared = Fees & { item: UnsignedItem; nonce: number }
  * The account must be able to pay for `simulationGas`: if it is about to be funded by the
  * bundle itself, give the item a `gas` of its own.
  *
+ * The operator reads what it simulates: for encrypted bundles, give the unsigned items to `encryptBundle` instead.
+ *
  * Errors: `BundleSimulationError` if the bundle would fail, and those of `simulateBundle`.
  *
  * @example
@@ -113,25 +115,7 @@ export async function signBundle(client: Client, parameters: SignBundleParameter
   let prepared = await prepareAll()
   const sign = async (gasOf: (i: number) => bigint): Promise<Bundle> => ({
     ...options,
-    items: await Promise.all(
-      prepared.map(async (p, i): Promise<BundleItem> => {
-        if (!('item' in p)) return p
-        const { account, chainId, to, value, data, accessList, mayRevert } = p.item
-        const transaction = await account.signTransaction({
-          type: 'eip1559',
-          chainId,
-          nonce: p.nonce,
-          gas: gasOf(i),
-          maxFeePerGas: p.maxFeePerGas,
-          maxPriorityFeePerGas: p.maxPriorityFeePerGas,
-          to,
-          value,
-          data,
-          accessList,
-        })
-        return { chainId, transaction, mayRevert }
-      }),
-    ),
+    items: await signAll(prepared, gasOf),
   })
   const known = prepared.map((p) => ('item' in p ? p.item.gas : 0n))
   let signed = await sign((i) => known[i] ?? simulationGas)
@@ -162,11 +146,61 @@ export async function signBundle(client: Client, parameters: SignBundleParameter
     simulation = await simulateBundle(client, payer ? signed : unnamed())
     if (!simulation.success) throw new BundleSimulationError(simulation)
   } else if (payer) signed = await signRebate(client, signed, payer, chains)
-  return {
-    bundle: signed,
-    hashes: signed.items.map((it) => (it.transaction === undefined ? undefined : keccak256(it.transaction))),
-    simulation,
-  }
+  return { bundle: signed, hashes: hashesOf(signed), simulation }
+}
+
+export function hashesOf({ items }: Bundle): (Hash | undefined)[] {
+  return items.map((it) => (it.transaction === undefined ? undefined : keccak256(it.transaction)))
+}
+
+const unsignedOptions: (keyof UnsignedItem)[] = [
+  'chainId',
+  'account',
+  'to',
+  'value',
+  'data',
+  'accessList',
+  'nonce',
+  'gas',
+  'maxFeePerGas',
+  'maxPriorityFeePerGas',
+  'mayRevert',
+]
+
+/** Signs as {@link signBundle} does, without an operator that could be shown anything. */
+export async function signUnseen({ items: given, chains, maxSlots }: SignBundleParameters): Promise<BundleItem[]> {
+  const items = given.map((item) => ({ ...item, chainId: chainIdOf(item.chainId) }))
+  if (items.every((item): item is BundleItem => !('account' in item))) return items
+  const gas = items.map((item, i) => {
+    if (item.relay || item.transaction !== undefined) return 0n
+    onlyKnown(`Item ${i}`, item, unsignedOptions)
+    const limit = wholeNumber(item.gas)
+    if (!limit) throw new BundleFormError(`Item ${i} has no gas: give its limit, as estimating it would show it to an operator.`)
+    return limit
+  })
+  return signAll(await prepare(items, await clientsById(chains), Number(maxSlots ?? defaultSlots)), (i) => gas[i]!)
+}
+
+function signAll(prepared: (Prepared | BundleItem)[], gasOf: (i: number) => bigint): Promise<BundleItem[]> {
+  return Promise.all(
+    prepared.map(async (p, i): Promise<BundleItem> => {
+      if (!('item' in p)) return p
+      const { account, chainId, to, value, data, accessList, mayRevert } = p.item
+      const transaction = await account.signTransaction({
+        type: 'eip1559',
+        chainId,
+        nonce: p.nonce,
+        gas: gasOf(i),
+        maxFeePerGas: p.maxFeePerGas,
+        maxPriorityFeePerGas: p.maxPriorityFeePerGas,
+        to,
+        value,
+        data,
+        accessList,
+      })
+      return { chainId, transaction, mayRevert }
+    }),
+  )
 }
 
 /** Tells items whose priority fee can be raised, so that the payer pays for the rebate with it. */

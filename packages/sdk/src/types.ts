@@ -156,6 +156,45 @@ export type BundleStatus = {
   failure?: BundleFailure | undefined
   /** In state `replaced`: the bundle that took its place. */
   replacedBy?: Hash | undefined
+  /** Only if it came in an envelope. */
+  encrypted?: EncryptedStatus | undefined
+}
+
+/** Names a subblock. */
+export type SubblockPosition = { slot: bigint; index: number }
+
+/** The way of an encrypted bundle so far. A subblock is absent until it is agreed on. */
+export type EncryptedStatus = {
+  /** Of the key. */
+  epoch: bigint
+  /** Has fixed its place. */
+  listed?: SubblockPosition | undefined
+  /** From the votes for this one on, operators could read it. */
+  shared?: SubblockPosition | undefined
+  /** Has decrypted it. */
+  opened?: SubblockPosition | undefined
+  /** It had to wait when operators could read it, and something else ran on its chains meanwhile. */
+  overtaken: boolean
+}
+
+/** The key that bundles are encrypted to. */
+export type EncryptionKey = {
+  /** ID of the set of operators; zero for one that is alone. */
+  set: Hash
+  epoch: bigint
+  /** A compressed point of P-256. */
+  publicKey: Hex
+  /** How many of the key's `parts` it takes to read a bundle. */
+  threshold: number
+  parts: number
+  holders: { address: Address; parts: number }[]
+  /** One operator has the threshold: encryption hides nothing from it. */
+  solo: boolean
+  /** How long the key is still accepted after the next one is made. */
+  graceSeconds: number
+  /** Was under construction when the key was asked for. The next one comes `slotSeconds` later. */
+  slot: bigint
+  slotSeconds: number
 }
 
 /** Names a log on a chain, as the OP Stack's interop specification does. */

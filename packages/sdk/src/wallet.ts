@@ -3,6 +3,7 @@ import { bytesToHex, type Client, createClient, type Hash, http } from 'viem'
 import { type BundleBuilder, bundle, type ChainOrId, chainIdOf } from './bundle.js'
 import { BundleFormError } from './errors.js'
 import { request } from './rpc.js'
+import { markShown } from './shown.js'
 
 export type CreateWalletSessionParameters = {
   /** Address of an operator's `sharedseq` RPC, as the user's browser reaches it. */
@@ -65,6 +66,7 @@ export async function createWalletSession(parameters: CreateWalletSessionParamet
     let out = bundle()
     for (const { chainId, tx } of await request(first, 'session_items', []))
       out = tx ? out.transaction(chainId, tx) : out.relay(chainId)
+    markShown(out)
     return out
   }
   return {

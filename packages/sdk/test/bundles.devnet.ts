@@ -507,6 +507,53 @@ describe('a devnet with two rollups', { timeout: 20 * 60_000 }, () => {
     }
   })
 
+  const encryptionKey = () =>
+    until(() => client().getEncryptionKey().catch((error) => void assert.ok(error instanceof SequencerUnavailableError, error)))
+
+  test('an encrypted bundle runs on both rollups', async () => {
+    const { epoch, solo, slot } = await encryptionKey()
+    assert.ok(solo)
+    const [account, fresh] = [user(9), privateKeyToAccount(generatePrivateKey())]
+    const { bundleHash, hashes } = await client().sendEncryptedBundle({
+      account,
+      chains: rollups(),
+      bundle: {
+        items: [
+          { chainId: B, account, gas: 300_000n, value: parseEther('1'), ...sendETH(fresh.address, A) },
+          { chainId: A, relay: true },
+          { chainId: A, account: fresh, gas: 21_000n, to: account.address, value: 1n, mayRevert: true },
+        ],
+        conditions: [
+          { chainId: B, timestampMin: slot },
+          { chainId: A, knownAccounts: { [account.address]: { [zeroHash]: zeroHash } } },
+        ],
+      },
+    })
+    const status = await client().waitForBundle({ bundleHash, throwOnFailure: true })
+    assert.equal(status.encrypted?.epoch, epoch)
+    assert.ok(status.encrypted.listed && status.encrypted.shared)
+    assert.equal(status.encrypted.opened?.slot, status.slot)
+    assert.equal((await receiptOf(A, hashes[2]!)).status, 'success')
+  })
+
+  test('an encrypted transaction runs, is refused, or fails', async () => {
+    const key = await encryptionKey()
+    const one = { chains: rollups(), chainId: A, account: user(9), to: zeroAddress, gas: 21_000n }
+    const sent = await client().sendEncryptedTransaction(one)
+    await client().waitForBundle({ bundleHash: sent.bundleHash, throwOnFailure: true })
+    assert.equal((await receiptOf(A, sent.hash)).status, 'success')
+
+    const account = privateKeyToAccount(generatePrivateKey())
+    await assert.rejects(client().sendEncryptedTransaction({ ...one, account }), { kind: 'unfunded' })
+    const stale = await client().encryptBundle({ key: { ...key, epoch: 99n }, account: one.account, bundle: { items: sent.bundle.items, maxSlots: 99 } })
+    await assert.rejects(client().sendEncryptedBundle(stale), { kind: 'epoch' })
+    await assert.rejects(client().sendEncryptedBundle({ ...stale, envelope: '0xc0' }), { kind: 'envelope' })
+
+    const failed = await client().waitForBundle(await client().sendEncryptedTransaction({ ...one, nonce: 999 }))
+    assert.equal(failed.state, 'failed')
+    assert.match(failed.failure!.reason, /nonce/)
+  })
+
   test('browser wallets make a bundle: each answer is as if the transactions before had run', async () => {
     const [alice, fresh] = [user(7), privateKeyToAccount(generatePrivateKey())]
     const session = await createWalletSession({ url: devnet.endpoints.sharedSequencer, chains: [A, B] })

@@ -1,0 +1,49 @@
+// The canonical encoding of a bundle, as in client/encoding.go.
+import { concat, type Hash, type Hex, keccak256, numberToHex, stringToHex, toRlp, zeroHash } from 'viem'
+import type { Bundle, BundleConditions, BundleItem } from './types.js'
+
+type Rlp = Hex | readonly Rlp[]
+
+const domain = keccak256(stringToHex('op-shared-sequencer/bundle/1'))
+
+/** The RLP of a bundle, without its `replacementSignature`. */
+export function encodeBundle(bundle: Bundle, expirySlot: bigint): Hex {
+  const { firstSlot, replacementId } = bundle
+  const conditions = [...(bundle.conditions ?? [])].sort((a, b) => a.chainId - b.chainId).map(rlpCondition)
+  // Fields that are left out at the end.
+  const rebate = bundle.rebate || bundle.follows ? [integer(bundle.rebate ?? 0n)] : []
+  const follows = bundle.follows ? [bundle.follows] : []
+  const terms: Rlp[] =
+    firstSlot || replacementId || conditions.length > 0 || rebate.length > 0
+      ? [[integer(firstSlot ?? 0n), replacementId ?? zeroHash, '0x', conditions, ...rebate, ...follows]]
+      : []
+  return toRlp([bundle.items.map(rlpItem), integer(expirySlot), ...terms])
+}
+
+export function hashBundle(encoded: Hex): Hash {
+  return keccak256(concat([domain, encoded]))
+}
+
+export function integer(value: number | bigint): Hex {
+  return BigInt(value) === 0n ? '0x' : numberToHex(BigInt(value))
+}
+
+function rlpItem(item: BundleItem): Rlp {
+  const fields: Rlp[] = [integer(item.chainId), item.transaction ?? '0x']
+  return item.mayRevert ? [...fields, '0x01'] : fields
+}
+
+function rlpCondition(c: BundleConditions): Rlp {
+  const accounts = sorted(c.knownAccounts ?? {}).map(([address, known]): Rlp =>
+    typeof known === 'string'
+      ? [address, known, []]
+      : [address, zeroHash, sorted(known).map(([key, value]): Rlp => [key, value])],
+  )
+  const bounds = [c.blockNumberMin, c.blockNumberMax, c.timestampMin, c.timestampMax].map((b) => integer(b ?? 0n))
+  return [integer(c.chainId), ...bounds, accounts]
+}
+
+function sorted<V>(record: Readonly<Record<Hex, V>>): [Hex, V][] {
+  const entries = Object.entries(record) as [Hex, V][]
+  return entries.map(([key, v]): [Hex, V] => [key.toLowerCase() as Hex, v]).sort(([a], [b]) => (a < b ? -1 : 1))
+}
