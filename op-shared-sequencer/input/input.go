@@ -16,7 +16,7 @@ import (
 // ParseNumber reads a whole number, such as a chain ID: 901 or 0x385, also in quotes, which
 // files of environment variables keep. Leading zeros do not make it octal.
 func ParseNumber(s string) (uint64, error) {
-	text, base := unquote(s), 10
+	text, base := Unquote(s), 10
 	if hex, ok := cutHex(text); ok {
 		text, base = hex, 16
 	}
@@ -33,7 +33,7 @@ func ParseNumber(s string) (uint64, error) {
 // ParseNumbers reads numbers that are separated by commas. An extra comma is ignored.
 func ParseNumbers(s string) ([]uint64, error) {
 	var out []uint64
-	for part := range strings.SplitSeq(unquote(s), ",") {
+	for part := range strings.SplitSeq(Unquote(s), ",") {
 		if strings.TrimSpace(part) == "" {
 			continue
 		}
@@ -70,7 +70,7 @@ func (n *Number) UnmarshalJSON(data []byte) error {
 // ParseAddress reads an account's address. One in mixed case has a checksum (EIP-55), which has
 // to be right.
 func ParseAddress(s string) (common.Address, error) {
-	text := unquote(s)
+	text := Unquote(s)
 	if !common.IsHexAddress(text) {
 		return common.Address{}, fmt.Errorf("address %.80q: expected 0x and 40 hex digits", s)
 	}
@@ -94,9 +94,9 @@ func (a *Address) UnmarshalText(text []byte) error {
 	return err
 }
 
-// unquote removes what may surround a copied value: spaces, a byte-order mark, a pair of
+// Unquote removes what may surround a copied value: spaces, a byte-order mark, a pair of
 // quotes. Quotes that belong to a list's first and last value are no pair.
-func unquote(s string) string {
+func Unquote(s string) string {
 	s = strings.TrimSpace(strings.TrimPrefix(strings.TrimSpace(s), mark))
 	if len(s) >= 2 && (s[0] == '"' || s[0] == '\'') && strings.IndexByte(s[1:], s[0]) == len(s)-2 {
 		s = strings.TrimSpace(s[1 : len(s)-1])

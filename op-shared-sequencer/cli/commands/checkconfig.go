@@ -12,20 +12,22 @@ import (
 	"github.com/prometheus/procfs"
 	"github.com/urfave/cli/v2"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/envfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/preflight"
 )
 
 var (
-	onlineFlag = &cli.BoolFlag{Name: "online", Usage: "Also ask L1 and the engines whether they are of the right chains, and what works with each engine.", EnvVars: envVars("online")}
-	portsFlag  = &cli.BoolFlag{Name: "ports", Usage: "Also check that the ports are free. Switch it off if op-node runs.", Value: true, EnvVars: envVars("ports")}
-	pidFlag    = &cli.IntFlag{Name: "pid", Usage: "Check the flags and the environment of this process, an op-node that runs. In its container it is 1. Ports are not checked."}
+	onlineFlag  = &cli.BoolFlag{Name: "online", Usage: "Also ask L1 and the engines whether they are of the right chains, and what works with each engine.", EnvVars: envVars("online")}
+	portsFlag   = &cli.BoolFlag{Name: "ports", Usage: "Also check that the ports are free. Switch it off if op-node runs.", Value: true, EnvVars: envVars("ports")}
+	envFileFlag = &cli.PathFlag{Name: "env-file", Usage: "File with op-node's environment, as its systemd unit reads it.", TakesFile: true}
+	pidFlag     = &cli.IntFlag{Name: "pid", Usage: "Check the flags and the environment of this process, an op-node that runs. In its container it is 1. Ports are not checked."}
 )
 
 func (a *app) checkConfigCommand() *cli.Command {
 	return &cli.Command{
 		Name: "check-config", Usage: "find mistakes in op-node's flags and environment, without starting it", ArgsUsage: "-- <op-node's flags>",
 		Description: "It prints a line for each mistake, and for each warning. It writes nothing to the disk. Exit code 1 if there are mistakes.",
-		Flags:       flagSet(onlineFlag, portsFlag, pidFlag, timeoutFlag, jsonFlag), Action: a.checkConfig,
+		Flags:       flagSet(onlineFlag, portsFlag, envFileFlag, pidFlag, timeoutFlag, jsonFlag), Action: a.checkConfig,
 	}
 }
 
@@ -41,8 +43,15 @@ func (a *app) checkConfig(c *cli.Context) error {
 		}
 		ports = false
 	}
+	getenv := a.Getenv
+	if c.IsSet(envFileFlag.Name) {
+		if err := loadEnv(c.Path(envFileFlag.Name)); err != nil {
+			return fmt.Errorf("--%s: %w", envFileFlag.Name, err)
+		}
+		getenv = os.Getenv
+	}
 	found := preflight.Check(c.Context, args, preflight.Options{
-		Online: c.Bool(onlineFlag.Name), Ports: ports, Timeout: c.Duration(timeoutFlag.Name), Getenv: a.Getenv,
+		Online: c.Bool(onlineFlag.Name), Ports: ports, Timeout: c.Duration(timeoutFlag.Name), Getenv: getenv,
 	})
 	mistakes := slices.ContainsFunc(found, func(f preflight.Finding) bool { return !f.Warning && !f.Fine })
 	wrong := slices.DeleteFunc(append([]preflight.Finding{}, found...), func(f preflight.Finding) bool { return f.Fine })
@@ -68,6 +77,15 @@ func (a *app) checkConfig(c *cli.Context) error {
 		return exitWith(ExitFailed)
 	}
 	return nil
+}
+
+// loadEnv puts a file's variables into the environment, where op-node's flags look for them.
+func loadEnv(path string) error {
+	variables, err := envfile.Read(path)
+	for name, value := range variables {
+		err = errors.Join(err, os.Setenv(name, value))
+	}
+	return err
 }
 
 // adopt takes over the environment and the working directory of a running op-node. It returns the flags

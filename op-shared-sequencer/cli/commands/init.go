@@ -1,0 +1,97 @@
+package commands
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/setup"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
+)
+
+func (a *app) initCommand() *cli.Command {
+	return &cli.Command{
+		Name: "init", Usage: "set up an operator: write its settings, keys and units, and say what to do next",
+		Description: "On a terminal it asks, unless --l1, --l1-beacon and --from are given. It starts nothing, and connects to nothing.",
+		Action:      a.initOperator,
+		Flags: flagSet(
+			&cli.StringFlag{Name: "l1", Usage: "URL of L1's RPC.", EnvVars: envVars("l1")},
+			&cli.StringFlag{Name: "l1-beacon", Aliases: []string{"l1.beacon"}, Usage: "URL of L1's beacon API.", EnvVars: envVars("l1-beacon")},
+			&cli.PathFlag{Name: "from", Usage: "Directory with the chains' files, which are copied: rollup-<chain>.json, l2-genesis-<chain>.json, p2p-<chain>.key, depset.json, l1-genesis.json, relayer.key."},
+			&cli.StringSliceFlag{Name: "chains", Usage: "IDs of the chains, in the order in which they get ports. Default: all that have a rollup config in --from."},
+			&cli.StringSliceFlag{Name: "engine", Usage: "Engine API of a client that runs already, as <chain>=<URL>. Other chains get an op-geth."},
+			&cli.StringSliceFlag{Name: "engine-jwt-secret", Usage: "JWT secret of such a client, as <chain>=<file>."},
+			&cli.StringSliceFlag{Name: "engine-public", Usage: "Public RPC of such a client, as <chain>=<URL>, if it is not this project's op-geth."},
+			&cli.StringFlag{Name: "host", Usage: "Name or IP address at which other operators reach this one. Without it, the operator sequences alone."},
+			&cli.PathFlag{Name: "operators", Usage: "Genesis file of the set. Without it, --host only makes keys, and card.json for the others.", TakesFile: true},
+			&cli.StringSliceFlag{Name: "peer", Usage: "Another operator's card.json (repeatable).", TakesFile: true},
+			&cli.PathFlag{Name: passwordFlag.Name, Usage: "With --host: file whose first line is the password of the keys. Default: a random one.", TakesFile: true},
+			&cli.PathFlag{Name: "dir", Usage: "For an operator without systemd: directory for the settings, instead of /etc/op-shared-sequencer."},
+			&cli.PathFlag{Name: "state-dir", Usage: "Directory for the data of op-node and op-geths. Default: /var/lib/op-shared-sequencer, or data in --dir."},
+			&cli.BoolFlag{Name: "force", Usage: "Replace settings that differ, and keep copies of them."},
+			lightFlag,
+		),
+	}
+}
+
+func (a *app) initOperator(c *cli.Context) error {
+	if err := onlyFlags(c); err != nil {
+		return err
+	}
+	layout, err := setup.NewLayout(c.Path("dir"), c.Path("state-dir"))
+	if err != nil {
+		return err
+	}
+	plan, err := setup.Answers{
+		L1: c.String("l1"), Beacon: c.String("l1-beacon"), From: c.Path("from"), Chains: strings.Join(c.StringSlice("chains"), ","),
+		Engines: c.StringSlice("engine"), JWTs: c.StringSlice("engine-jwt-secret"), Public: c.StringSlice("engine-public"),
+		Host: c.String("host"), Operators: c.Path("operators"), Peers: c.StringSlice("peer"), Ask: a.asker(c.Context),
+	}.Plan()
+	if err != nil {
+		return usageError("%w", err)
+	}
+	plan.Layout, plan.Force = layout, c.Bool("force")
+	if plan.Set != nil {
+		plan.Set.Cost = keyfile.Standard
+		if c.Bool(lightFlag.Name) {
+			plan.Set.Cost = keyfile.Light
+		}
+	}
+	if file := c.Path(passwordFlag.Name); file != "" {
+		if plan.Set == nil {
+			return usageError("--%s: an operator that is alone has no keys to protect: expected --host too", passwordFlag.Name)
+		}
+		if plan.Set.Password, err = readPassword(file); err != nil {
+			return err
+		}
+	}
+	return setup.Run(c.Context, plan, a.Out)
+}
+
+// asker asks for lines on the terminal. It is nil if there is none.
+func (a *app) asker(ctx context.Context) func(string) (string, error) {
+	if !program.IsTerminal(a.In) {
+		return nil
+	}
+	in := bufio.NewReader(a.In)
+	return func(prompt string) (string, error) {
+		fmt.Fprint(a.Err, prompt)
+		var line string
+		read := make(chan error, 1)
+		go func() { // Ctrl-C ends the context, and no read
+			var err error
+			line, err = in.ReadString('\n')
+			read <- err
+		}()
+		select {
+		case err := <-read:
+			return line, err
+		case <-ctx.Done():
+			return "", ctx.Err()
+		}
+	}
+}

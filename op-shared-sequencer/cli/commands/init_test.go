@@ -1,0 +1,124 @@
+package commands
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/ethereum/go-ethereum/p2p/enode"
+	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/envfile"
+)
+
+const oddL1 = "http://127.0.0.1:1/it's?key=$HOME&b=`c`"
+
+// initIn sets up two chains of the superchain registry, which need no files. make test-install starts chains that have some.
+func initIn(t *testing.T, dir string, more ...string) result {
+	t.Helper()
+	return run(t, append([]string{"init", "--dir", dir, "--l1", oddL1, "--l1-beacon", "http://127.0.0.1:2", "--from", t.TempDir(), "--chains", "10, 0x82", "--lightkdf"}, more...)...)
+}
+
+func content(t *testing.T, dir, name string) string {
+	t.Helper()
+	data, err := os.ReadFile(filepath.Join(dir, name))
+	require.NoError(t, err)
+	return string(data)
+}
+
+// accepted returns op-node's settings, in which check-config finds nothing.
+func accepted(t *testing.T, dir string) map[string]string {
+	path := filepath.Join(dir, "op-node.env")
+	env, err := envfile.Read(path)
+	require.NoError(t, err)
+	t.Run("check-config", func(t *testing.T) {
+		for name := range env {
+			t.Setenv(name, "") // takes back what the command sets
+		}
+		require.JSONEq(t, "[]", run(t, "check-config", "--json", "--ports=false", "--env-file", path).ok(t))
+	})
+	return env
+}
+
+func TestInitAlone(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "my operator")
+	client := []string{"--engine", "130=http://127.0.0.1:3", "--engine-public", "130=ws://127.0.0.1:4", "--engine-jwt-secret", "130=" + write(t, "\ufeff0x"+strings.Repeat("11", 32)+"\r\n")}
+	require.Contains(t, initIn(t, dir, client...).ok(t), "gossip is off")
+	env := accepted(t, dir)
+	require.Equal(t, oddL1, env["OP_SUPERNODE_L1_ETH_RPC"])
+	require.Equal(t, "130=ws://127.0.0.1:4", env["OP_NODE_SHARED_SEQUENCER_ENGINES_PUBLIC"])
+	require.Contains(t, content(t, dir, "op-geth-10.env"), "GETH_OP_NETWORK=op-mainnet\n")
+	require.NoFileExists(t, filepath.Join(dir, "op-geth-130.env"))
+
+	settings, relayer := content(t, dir, "op-node.env"), content(t, dir, "genesis/relayer.key")
+	initIn(t, dir, client...).ok(t)
+	initIn(t, dir).fails(t, ExitFailed, "op-node.env: --force")
+	require.NoFileExists(t, filepath.Join(dir, "op-geth-130.env"))
+	initIn(t, dir, "--force").ok(t)
+	accepted(t, dir)
+	require.Equal(t, settings, content(t, dir, "op-node.env.old"))
+	require.Equal(t, relayer, content(t, dir, "genesis/relayer.key"))
+}
+
+func TestInitSet(t *testing.T) {
+	dirs, hosts := []string{t.TempDir(), t.TempDir()}, []string{"localhost", "[::1]"}
+	set := filepath.Join(t.TempDir(), "operators.json")
+	genesis, second := []string{"genesis", "--out", set, "--set", "ours", "--chains", "10,130"}, []string{"--operators", set}
+	var cards [2]struct {
+		Address, ConsensusKey, Peer string
+		Enodes                      map[int]string
+	}
+	for i, dir := range dirs {
+		initIn(t, dir, "--host", hosts[i]).ok(t)
+		require.NoFileExists(t, filepath.Join(dir, "op-node.env"), "nothing can start before there is a set")
+		require.NoError(t, json.Unmarshal([]byte(content(t, dir, "card.json")), &cards[i]))
+		genesis = append(genesis, "--operator", fmt.Sprintf("o%d=%s,%s,1", i, cards[i].Address, cards[i].ConsensusKey))
+		second = append(second, "--peer", filepath.Join(dir, "card.json"))
+	}
+	run(t, genesis...).ok(t)
+	for i, dir := range dirs {
+		initIn(t, dir, append(second, "--host", hosts[i])...).ok(t)
+		require.Equal(t, cards[1-i].Peer, accepted(t, dir)["OP_NODE_SHARED_SEQUENCER_CONSENSUS_PEERS"])
+		require.Contains(t, content(t, dir, "op-geth-130.toml"), cards[1-i].Enodes[130])
+		key, err := crypto.LoadECDSA(filepath.Join(dir, "op-geth-130.nodekey"))
+		require.NoError(t, err)
+		require.Equal(t, enode.PubkeyToIDV4(&key.PublicKey), enode.MustParseV4(cards[i].Enodes[130]).ID())
+	}
+	initIn(t, dirs[0]).fails(t, ExitFailed, "by sequencing alone")
+	initIn(t, dirs[0], "--host", hosts[0], "--password-file", write(t, "other")).fails(t, ExitFailed, "another password")
+	for card, want := range map[string]string{
+		content(t, dirs[1], "card.json"): "second card", `{"peer":"a\nB=c"}`: "is not <node ID>", content(t, "", set): "expected the card.json",
+	} {
+		initIn(t, dirs[0], append(second, "--host", hosts[0], "--peer", write(t, card))...).fails(t, ExitFailed, want)
+	}
+}
+
+func TestInitMistakes(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "operator")
+	run(t, "init", "--dir", dir).fails(t, ExitUsage, "--l1: expected a URL")
+	for flag, want := range map[string]string{
+		"--l1=localhost:8545": "begins with http://", "--chains=10": "named twice", "--from=nowhere": "no such file",
+		"--engine=http://127.0.0.1:3": "<chain>=<value>", "--engine=7=http://127.0.0.1:3": "not one of --chains",
+		"--engine=10=http://127.0.0.1:3": "chain 10: --engine-jwt-secret: missing", "--engine-public=10=ws://127.0.0.1:3": "--engine too",
+		"--host=localhost:26656": "without a port", "--host=0.0.0.0": "others can reach", "--operators=x": "--host too", "--peer=x": "--operators too",
+	} {
+		initIn(t, dir, flag).fails(t, ExitUsage, want)
+	}
+	initIn(t, dir, "--chains=901").fails(t, ExitFailed, "rollup-901.json is missing")
+	for _, c := range []struct{ file, content, want string }{
+		{"p2p-10.key", strings.Repeat("11", 32), "p2p-130.key is missing"},
+		{"relayer.key", "0x12", "relayer.key: not a private key"},
+		{"l2-genesis-10.json", `{"config":{"chainId":130}}`, "has config.chainId 130"},
+		{"depset.json", "\xff\xfe{\x00", "UTF-16"},
+		{"rollup-10.json", "{", "op-node would refuse"},
+	} {
+		from := t.TempDir()
+		require.NoError(t, os.WriteFile(filepath.Join(from, c.file), []byte(c.content), 0o600))
+		initIn(t, dir, "--from", from).fails(t, ExitFailed, c.want)
+	}
+	require.NoDirExists(t, dir)
+}

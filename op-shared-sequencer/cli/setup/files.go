@@ -1,0 +1,154 @@
+package setup
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/durable"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
+)
+
+// maxFile is above the size of a chain's genesis, in bytes.
+const maxFile = 1 << 30
+
+type file struct {
+	data   []byte
+	secret bool   // only the operator's user may read it
+	from   string // what it is a copy of
+}
+
+// files are by their names in Layout.Config.
+type files map[string]file
+
+func (f files) has(name string) bool {
+	_, ok := f[name]
+	return ok
+}
+
+func (f files) copy(name, from string, secret bool) error {
+	data, err := input.File(from, maxFile)
+	if err == nil {
+		f[name] = file{data, secret, from}
+	}
+	return err
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}
+
+// write writes settings and units, or none of them if one is in the way.
+func (r *run) write(out io.Writer) error {
+	all := r.unitFiles()
+	for name, f := range r.files {
+		all[r.config(name)] = f
+	}
+	paths := slices.Sorted(maps.Keys(all))
+	var differ []string
+	for _, path := range paths {
+		old, err := input.File(path, maxFile)
+		switch {
+		case errors.Is(err, fs.ErrNotExist):
+		case err != nil:
+			return err
+		case !bytes.Equal(old, all[path].data):
+			differ = append(differ, path)
+		}
+	}
+	if len(differ) > 0 && !r.Force {
+		return fmt.Errorf("no settings are written, as these would change: %s: --force replaces them, and keeps copies", strings.Join(differ, ", "))
+	}
+	if err := r.makeData(r.nodeDir()); err != nil {
+		return err
+	}
+	for _, c := range r.ownEngines() {
+		if err := r.makeData(r.gethDir(c)); err != nil {
+			return err
+		}
+	}
+	for _, path := range differ {
+		kept := path + ".old"
+		for n := 2; exists(kept); n++ {
+			kept = fmt.Sprintf("%s.old%d", path, n)
+		}
+		if err := os.Link(path, kept); err != nil {
+			return err
+		}
+		fmt.Fprintln(out, "kept ", kept)
+	}
+	for _, path := range paths {
+		if err := r.put(path, all[path]); err != nil {
+			return err
+		}
+		fmt.Fprintln(out, "wrote", path)
+	}
+	return nil
+}
+
+func (l Layout) put(path string, f file) error {
+	if err := makeDir(filepath.Dir(path)); err != nil {
+		return err
+	}
+	if err := durable.Replace(durable.OS{}, path, f.data); err != nil {
+		return err
+	}
+	if f.secret {
+		return l.give(path)
+	}
+	return os.Chmod(path, 0o644)
+}
+
+// makeDir makes directories that the units' user can enter, whatever root's umask is.
+func makeDir(path string) error {
+	if exists(path) {
+		return nil
+	}
+	if err := makeDir(filepath.Dir(path)); err != nil {
+		return err
+	}
+	if err := os.Mkdir(path, 0o755); err != nil {
+		return err
+	}
+	return os.Chmod(path, 0o755)
+}
+
+// makeData makes a program's directory. State itself keeps its owner: it may be a disk that others use too.
+func (l Layout) makeData(path string) error {
+	if err := makeDir(l.State); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(path, 0o700); err != nil {
+		return err
+	}
+	return l.give(path)
+}
+
+// give gives a file, or a directory with all in it, to the units' user. No link in it leads root elsewhere.
+func (l Layout) give(path string) error {
+	if l.units == "" {
+		return nil
+	}
+	root, err := os.OpenRoot(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	return fs.WalkDir(root.FS(), filepath.Base(path), func(name string, _ fs.DirEntry, err error) error {
+		if err == nil {
+			err = root.Lchown(name, l.uid, l.gid)
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a program that runs has removed it
+			return fmt.Errorf("giving %s to %s: %w", path, serviceUser, err)
+		}
+		return nil
+	})
+}

@@ -1,0 +1,113 @@
+package setup
+
+import (
+	"cmp"
+	"crypto/ecdsa"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/crypto"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
+)
+
+// addSecret adds 32 bytes in hex, unless they were given: those of an earlier run, or new ones.
+func (r *run) addSecret(name string) error {
+	if r.files.has(name) {
+		return nil
+	}
+	if err := r.files.copy(name, r.config(name), true); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	data, err := newKey("", keyfile.Cost{})
+	r.files[name] = file{data: data, secret: true}
+	return err
+}
+
+func newKey(password keyfile.Password, cost keyfile.Cost) ([]byte, error) {
+	key, err := crypto.GenerateKey()
+	if err != nil {
+		return nil, err
+	}
+	return keyfile.Encode(key, password, cost)
+}
+
+// addKey is addSecret for a private key.
+func (r *run) addKey(name string) (*ecdsa.PrivateKey, error) {
+	if err := r.addSecret(name); err != nil {
+		return nil, err
+	}
+	key, err := keyfile.Parse(string(r.files[name].data))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", r.files[name].from, err)
+	}
+	return key, nil
+}
+
+// addSecrets adds those that every operator needs.
+func (r *run) addSecrets() error {
+	relayer, err := r.addKey(relayerFile)
+	if err != nil {
+		return err
+	}
+	r.note("%s pays for relay steps, and needs ETH on every chain", crypto.PubkeyToAddress(relayer.PublicKey))
+	return r.addSecret(jwtFile)
+}
+
+// password is that of the operator's keys. It is on the disk before a key is made with it.
+func (r *run) password() (keyfile.Password, error) {
+	path := r.config(passwordFile)
+	stored, err := keyfile.ReadPassword(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", err
+	}
+	password := cmp.Or(r.Set.Password, stored, keyfile.Password(rand.Text()))
+	if stored != "" && stored != password {
+		return "", fmt.Errorf("--password-file: %s has another password: to change it, run keys protect, and write the new one there", path)
+	}
+	if exists(r.operatorKey()) {
+		if _, err := keyfile.Read(r.operatorKey(), password); err != nil {
+			return "", fmt.Errorf("%w: expected its password in --password-file", err)
+		}
+	}
+	r.files[passwordFile] = file{data: []byte(password + "\n"), secret: true}
+	return password, r.put(path, r.files[passwordFile])
+}
+
+// operatorKeys makes the keys that sign and vote, unless they are there.
+func (r *run) operatorKeys() (address common.Address, keys cometbft.Keys, err error) {
+	if err := r.makeData(r.nodeDir()); err != nil {
+		return address, keys, err
+	}
+	password, err := r.password()
+	if err == nil && !exists(r.operatorKey()) {
+		err = r.createKeys(password)
+	}
+	if err == nil {
+		address, err = keyfile.Address(r.operatorKey())
+	}
+	if err == nil {
+		keys, err = cometbft.ReadKeys(r.consensusDir())
+	}
+	return address, keys, err
+}
+
+func (r *run) createKeys(password keyfile.Password) error {
+	data, err := newKey(password, r.Set.Cost)
+	if err != nil {
+		return err
+	}
+	if _, err := cometbft.CreateKeys(r.consensusDir(), cometbft.Protection{Password: password, Cost: r.Set.Cost}); errors.Is(err, fs.ErrExist) {
+		return fmt.Errorf("%s is missing beside a consensus key: put it back, or use another --state-dir", r.operatorKey())
+	} else if err != nil {
+		return err
+	}
+	if err := keyfile.Create(r.operatorKey(), data); err != nil {
+		return err
+	}
+	return r.give(r.nodeDir())
+}

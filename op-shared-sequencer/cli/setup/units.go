@@ -1,0 +1,28 @@
+package setup
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+)
+
+var unitEscape = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `%`, `%%`)
+
+// unitFiles add this operator's chains and disk to the installed units, which an upgrade can then still replace. They are by
+// their paths.
+func (r *run) unitFiles() map[string]file {
+	out := map[string]file{}
+	if r.units == "" {
+		return out
+	}
+	var wants strings.Builder
+	for _, c := range r.ownEngines() {
+		wants.WriteString(c.name("Wants=op-geth@%d.service\n"))
+	}
+	for unit, more := range map[string]string{"op-node": wants.String(), "op-geth@": ""} {
+		out[filepath.Join(r.units, unit+".service.d", "init.conf")] = file{data: fmt.Appendf(nil,
+			"# Made by op-shared-sequencer init.\n[Unit]\n%sRequiresMountsFor=\"%s\"\n\n[Service]\nReadWritePaths=\"%[2]s\"\n",
+			more, unitEscape.Replace(r.State))}
+	}
+	return out
+}
