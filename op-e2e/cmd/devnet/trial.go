@@ -19,6 +19,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/envfile"
 )
 
 // What an operator's own op-node and op-geths are tried with, beside `devnet l1`.
@@ -67,7 +68,15 @@ func writeGenesis(c *cli.Context) error {
 	if err := made.Write(out); err != nil {
 		return err
 	}
-	return writeKeys(out, chains)
+	if err := writeKeys(out, chains); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(c.App.Writer, `%s has the chains' files, their gossip keys and a relayer's key. Everybody knows these keys.
+The chains exist only on this L1. Start it, and set up an operator:
+  devnet l1 --genesis %[1]s/%s --datadir l1 >l1.log &
+  op-shared-sequencer init --from %[1]s --l1 http://127.0.0.1:%[3]d --l1-beacon http://127.0.0.1:%d
+`, envfile.Quote(filepath.Clean(out)), genesis.L1File, l1HTTPFlag.Value, l1BeaconFlag.Value)
+	return err
 }
 
 // writeKeys writes those that op-node needs: of the account that pays relays, and of each chain's gossip. Everybody knows them.

@@ -54,6 +54,9 @@ func up(c *cli.Context) error {
 	out := c.App.Writer
 	fmt.Fprintln(out, "starting L1, op-geth, op-node, batchers and proposer; data in "+cfg.Dir)
 	return run(c.Context, cfg, func(ctx context.Context, d *devnet.Devnet) error {
+		if err := writeKeys(d.GenesisDir(), d.Chains()); err != nil {
+			return err
+		}
 		if err := printEndpoints(out, d, logFile.Name(), cfg.NoBatcher); err != nil {
 			return err
 		}
@@ -170,6 +173,7 @@ func printEndpoints(w io.Writer, d *devnet.Devnet, logFile string, noBatcher boo
 	}
 	row("L1 beacon API", e.L1Beacon)
 	row("ERC-7802 token, open mint", e.TestToken.Hex())
+	row("chains' files, gossip keys", d.GenesisDir())
 	fmt.Fprintln(w, "\nfunded keys, on L1 and every rollup; everybody knows them")
 	account := func(key *ecdsa.PrivateKey, note string) {
 		fmt.Fprintf(w, "  %s  %x%s\n", crypto.PubkeyToAddress(key.PublicKey), crypto.FromECDSA(key), note)
