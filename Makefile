@@ -49,7 +49,7 @@ bin/op-shared-sequencer: upstream
 PREFIX ?= /usr/local
 
 .PHONY: install
-install: build ## install the programs in PREFIX=/usr/local, as root also systemd units and settings
+install: build ## install the programs in PREFIX=/usr/local, as root also systemd units
 	@ops/install/licences.sh build/licences
 	@PROGRAMS=$(CURDIR)/bin LICENCES=$(CURDIR)/build/licences ops/install/install.sh $(abspath $(PREFIX))
 
@@ -62,7 +62,7 @@ dist-check: upstream contracts ## make it twice, the second time in another fold
 	@ops/install/check.sh $(ARCH)
 
 .PHONY: test-install
-test-install: upstream contracts ## install, upgrade and remove the package on plain Debian, in a chroot; skipped where none can be made (PREVIOUS=HEAD~1)
+test-install: upstream contracts ## install, upgrade and remove the package on plain Debian, with systemd; skipped where no chroot can be made (PREVIOUS=HEAD~1)
 	@ops/install/test.sh
 
 # How many operators agree on the slots of a devnet; 1 sequences alone.

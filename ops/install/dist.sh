@@ -11,7 +11,8 @@ command -v dpkg-deb >/dev/null || { echo "dist: dpkg-deb is not in PATH: install
 read -r version _ epoch <<<"$(ops/scripts/version.sh)"
 debian=$(ops/scripts/version.sh debian)
 flags="-s -w $(ops/scripts/version.sh ldflags)"
-export CGO_ENABLED=0 GOOS=linux GOFLAGS="-trimpath -buildvcs=false" SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$epoch}
+. ops/install/goenv.sh
+export GOOS=linux SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$epoch}
 work=$PWD/build/dist.work out=$PWD/build/dist
 rm -rf "$work" "$out"
 mkdir -p "$work" "$out"
@@ -43,7 +44,6 @@ for arch in "$@"; do
   DESTDIR=$root "$tree/install.sh" /usr
   mkdir "$root/DEBIAN"
   cp ops/install/debian/{postinst,prerm,postrm} "$root/DEBIAN/"
-  (cd "$root" && find etc -type f | LC_ALL=C sort | sed 's|^|/|') >"$root/DEBIAN/conffiles"
   size=$(find "$root/usr" -type f -printf '%s\n' | awk '{ sum += $1 } END { print int(sum / 1024) }')
   sed -e "s/@VERSION@/$debian/" -e "s/@ARCH@/$arch/" -e "s/@SIZE@/$size/" \
     ops/install/debian/control >"$root/DEBIAN/control"

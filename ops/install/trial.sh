@@ -1,99 +1,112 @@
 #!/bin/bash
-# Runs on a Debian that has nothing but /root/new.deb, and /root/old.deb of the version before: a set of two chains with the
-# command lines of the units, through an upgrade and back. See test.sh.
+# Runs on a Debian that has nothing but /root/new.deb, and perhaps /root/old.deb of the version before, and does what
+# docs/operations.md says: an operator's first hour, an upgrade, the way back, and the removal. See test.sh.
 set -Eeuo pipefail
-units=/usr/lib/systemd/system
 etc=/etc/op-shared-sequencer
 logs=/var/log/trial
 mkdir -p $logs
-declare -A pids
+cd /root
 say() { echo "install: $*"; }
+systemd() { [ -d /run/systemd/system ]; }
+explain() {
+  ! systemd || for unit in op-node op-geth@901 op-geth@902; do journalctl -o cat -u $unit >$logs/$unit; done
+  tail -n 12 $logs/* | cut -c1-300
+}
 trap 'say "FAILED: line $LINENO: $BASH_COMMAND" >&2' ERR
-trap 'status=$?; [ $status = 0 ] || tail -n 5 $logs/* | cut -c1-300 >&2; exit $status' EXIT
+trap '[ -e passed ] || explain >&2' EXIT
 
-# setting <unit> <instance> <name>: what a unit says
-setting() { sed -n "s/%i/$2/g; s/^$3=//p" "$units/$1"; }
+start() { systemctl start op-node; } # which wants its op-geths
+stop() { systemctl stop op-node 'op-geth@*'; }
+systemd || . ./nosystemd.sh
 
-# command <unit> <instance> <name>: runs one of its command lines, with its user, directory and environment
-command_of() {
-  local line environment file
-  line=$(setting "$1" "$2" "$3")
-  [ -n "$line" ] || return 0
-  mapfile -t environment < <(
-    setting "$1" "$2" Environment | tr ' ' '\n'
-    file=$(setting "$1" "$2" EnvironmentFile)
-    grep -E '^[A-Z]' "${file#-}"
-  )
-  cd "$(setting "$1" "$2" WorkingDirectory)"
-  # shellcheck disable=SC2086 # the line has words
-  exec setpriv --reuid="$(setting "$1" "$2" User)" --regid="$(setting "$1" "$2" Group)" --init-groups --no-new-privs --bounding-set=-all \
-    env -i PATH=/usr/bin:/bin "${environment[@]}" $line
-}
-start() {
-  (command_of "$1" "$2" ExecStartPre) >>"$logs/$1$2" 2>&1
-  (command_of "$1" "$2" ExecStart) >>"$logs/$1$2" 2>&1 &
-  pids[$1$2]=$!
-}
-stop() {
-  kill "${pids[$1$2]}"
-  wait "${pids[$1$2]}" || { say "$1 $2 ended with exit code $?"; return 1; }
-}
-start_all() {
-  start op-geth@.service 901
-  start op-geth@.service 902
-  start op-node.service ''
-  for _ in $(seq 90); do
-    ! op-shared-sequencer status --node-rpc http://127.0.0.1:7545 >$logs/status 2>&1 || return 0
-    kill -0 "${pids[@]}" # all run
-    sleep 1
+await() {
+  local until=$((SECONDS + 120))
+  until "$@" >$logs/awaited 2>&1; do
+    [ $SECONDS -lt $until ] || { say "waited in vain for: $*"; return 1; }
+    sleep 0.5
   done
-  say "the set does not become ready"
-  return 1
 }
-stop_all() {
-  stop op-node.service ''
-  stop op-geth@.service 902
-  stop op-geth@.service 901
+# There is no batcher, so that nothing becomes safe.
+ready() { await op-shared-sequencer status --node-rpc http://127.0.0.1:7545 --max-safe-lag 1h; }
+# works <what to say>: the installed version runs, and executes a bundle over both chains
+works() {
+  ready
+  if systemd; then
+    for unit in op-node op-geth@901 op-geth@902; do
+      [ "/proc/$(systemctl show --value -p MainPID $unit)/exe" -ef "/usr/bin/${unit%@*}" ]
+    done
+  fi
+  op-shared-sequencer check-config --online --ports=false --env-file $etc/op-node.env >$logs/check-config
+  devnet bundle --rpc 901=http://127.0.0.1:9545,902=http://127.0.0.1:9546 >bundle.json
+  op-shared-sequencer bundle send --wait <bundle.json >$logs/sent 2>&1
+  say "$(op-node --version): $1"
 }
-# Over both chains, with the installed command line.
-bundle() {
-  devnet bundle --rpc 901=http://127.0.0.1:9545,902=http://127.0.0.1:9546 >$logs/bundle
-  op-shared-sequencer bundle send --wait <$logs/bundle >$logs/sent 2>&1
-}
-block() { op-geth attach --exec "eth.getBlock($1).hash" http://127.0.0.1:9545; }
-install_package() { dpkg -i "$1" >>$logs/dpkg 2>&1; }
+# block <number or hash> <member>
+block() { op-geth attach --exec "eth.getBlock($1).$2" http://127.0.0.1:9545; }
+canonical() { [[ $1 == '"0x'* && $(block "$(block "$1" number)" hash) == "$1" ]]; }
+package() { dpkg "$@" >>$logs/dpkg 2>&1; }
 
-for tool in go node git; do ! command -v $tool >/dev/null || { say "there is $tool here"; exit 1; }; done
-old=/root/old.deb
-[ -e $old ] || old=/root/new.deb
-install_package $old
-systemd-analyze verify $units/op-node.service $units/op-geth@.service
-first=$(op-node --version)
-devnet genesis --out $etc/genesis
-chown -R op-sequencer: $etc/genesis
-devnet l1 --genesis $etc/genesis/l1-genesis.json --datadir /var/lib/l1 >$logs/l1 2>&1 &
-start_all
-bundle
-say "$first: two chains run, and a bundle over both is executed"
-known=$(block 5)
-echo '# changed by the operator' >>$etc/op-node.env
+# first_hour <package> [flags of init]
+first_hour() {
+  package -i "$1"
+  devnet genesis --out chains >$logs/genesis
+  devnet l1 --genesis chains/l1-genesis.json --datadir l1 >$logs/l1 2>&1 &
+  l1=$!
+  await grep -q 'L1 runs' $logs/l1
+  (umask 077 && op-shared-sequencer init --from chains --l1 http://127.0.0.1:8545 --l1-beacon http://127.0.0.1:5052 "${@:2}") >$logs/init
+  systemd-analyze verify --man=no op-node.service op-geth@901.service >$logs/verify 2>&1
+  [ ! -s $logs/verify ] # it only warns of what it cannot read
+  if systemd; then grep '^  systemctl ' $logs/init | sh -e 2>$logs/systemctl; else start; fi
+  works "two chains run, and a bundle over both is executed"
+  echo '# changed by the operator' >>$etc/op-node.env
+}
 
-if [ $old != /root/new.deb ]; then
-  for package in new old; do
-    stop_all
-    install_package /root/$package.deb
-    start_all
-    [ "$(block 5)" = "$known" ] || { say "block 5 of chain 901 was $known and is $(block 5)"; exit 1; }
-    bundle
-    say "$(op-node --version): the same chains go on"
-  done
+# remove <directory of the data>
+remove() {
+  systemd || stop
+  package -r op-shared-sequencer
+  kill $l1 && wait $l1
+  [[ ! -e /usr/bin/op-node && -z $(ss -Hltn) ]]
+  grep -q 'changed by the operator' $etc/op-node.env
+  package -P op-shared-sequencer
+  [[ ! -e $etc/op-node.env && -z $(find /etc/systemd/system -name 'op-*') ]]
+  [[ -e $etc/genesis/relayer.key && -d $1/geth-901/geth/chaindata && -d $1/node/shared-sequencer/ledger ]]
+  say "removed: settings stayed until the purge, keys and chains stay"
+  rm -rf $etc "$1" chains l1 $logs/l1
+}
+
+say "on Debian $(cat /etc/debian_version)"
+[ -z "$(type -p go node git || true)" ]
+data='/srv/100% "my" chains'
+first_hour new.deb --state-dir "$data"
+# Only gossip is open to others.
+[ "$(ss -Hltun | awk '$5 !~ /^127\./ { sub(/.*:/, "", $5); print $5 }' | sort | xargs)" = "9222 9223" ]
+if systemd; then
+  systemctl kill --kill-whom=main --signal=KILL op-node
+  await sh -c 'systemctl show -p NRestarts op-node | grep -v =0'
+  works "systemd has started it again after a crash"
 fi
-grep -q 'changed by the operator' $etc/op-node.env
-stop_all
-dpkg -r op-shared-sequencer >>$logs/dpkg 2>&1
-! command -v op-node >/dev/null
-grep -q 'changed by the operator' $etc/op-node.env
-[ -d /var/lib/op-shared-sequencer/geth-901/geth/chaindata ]
-dpkg -P op-shared-sequencer >>$logs/dpkg 2>&1
-[ ! -e $etc/op-node.env ] && [ -d /var/lib/op-shared-sequencer/node ]
-say "removed: settings stayed until the purge, chains stay"
+remove "$data"
+
+if [ -e old.deb ]; then
+  data=/var/lib/op-shared-sequencer
+  first_hour old.deb
+  head=$(block '"latest"' hash)
+  dpkg-deb -x new.deb new
+  new/usr/bin/op-shared-sequencer check-config --ports=false --env-file $etc/op-node.env >$logs/check-config
+  systemd || stop
+  package -i new.deb
+  systemd || start
+  works "upgraded"
+  canonical "$head"
+
+  head=$(block '"latest"' hash)
+  stop
+  mv $data/node/shared-sequencer/bundles{,.newer}
+  package -i old.deb
+  start
+  works "gone back"
+  canonical "$head"
+  remove $data
+fi
+touch passed

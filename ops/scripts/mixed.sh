@@ -12,7 +12,7 @@ if [ "$(cat "$dir/commit" 2>/dev/null)" != "$commit" ]; then
   rm -rf "$dir"
   mkdir -p "$dir/src"
   git archive "$commit" | tar -x -C "$dir/src"
-  (cd "$dir/src" && make bin/devnet)
+  (. ops/install/goenv.sh && cd "$dir/src" && make bin/devnet)
   mv "$dir/src/bin/devnet" "$dir/devnet"
   rm -rf "$dir/src"
   echo "$commit" >"$dir/commit"
