@@ -12,7 +12,7 @@ import (
 )
 
 // TestMixedVersions has operators of the previous commit and of this one in one set: they
-// agree on the same blocks, and one after the other is upgraded while slots go on. It runs
+// agree on the same blocks, and one after the other is upgraded while slots go on. One goes back in between. It runs
 // programs that `make test-mixed` builds.
 func TestMixedVersions(t *testing.T) {
 	previous, current := os.Getenv("DEVNET_PREVIOUS"), filepath.Join(root(), "bin", "devnet")
@@ -34,18 +34,20 @@ func TestMixedVersions(t *testing.T) {
 	require.NoError(t, err)
 	defer load.Stop()
 	agree(s.in(t))
-	for i := range old {
-		if !old[i] {
-			continue
-		}
+	exchange := func(i int) {
 		first := s.head(chainA)
 		require.NoError(t, s.Operator(i).Stop(s.ctx))
-		old[i] = false
+		if old[i] = !old[i]; old[i] { // as docs/operations.md says: the older version may not read this file
+			require.NoError(t, os.Remove(filepath.Join(s.Operator(i).SequencerDir(), "bundles")))
+		}
 		require.NoError(t, s.Operator(i).Start(s.ctx))
 		s.sameChains()
-		s.until("the upgraded operator to lead", func(ctx context.Context) (bool, error) { return s.led(ctx, i) })
+		s.until("the operator to lead with its other version", func(ctx context.Context) (bool, error) { return s.led(ctx, i) })
 		require.NoError(t, s.AwaitOnTime(s.ctx))
 		s.lockstep(first, s.head(chainA)-1)
+	}
+	for _, i := range []int{2, 2, 2, 3} { // back, before the set uses what is new
+		exchange(i)
 	}
 	b, _ := s.bridge(s.user(7), chainA, chainB)
 	s.executes(b)
