@@ -82,6 +82,9 @@ first_hour new.deb --state-dir "$data"
 # Only gossip is open to others.
 [ "$(ss -Hltun | awk '$5 !~ /^127\./ { sub(/.*:/, "", $5); print $5 }' | sort | xargs)" = "9222 9223" ]
 if systemd; then
+  # The programs only warn of a setting that they do not know.
+  journalctl -o cat -u op-node -u 'op-geth@*' >journal
+  if grep -iE 'unknown (config )?env' journal; then false; fi
   systemctl kill --kill-whom=main --signal=KILL op-node
   await sh -c 'systemctl show -p NRestarts op-node | grep -v =0'
   works "systemd has started it again after a crash"

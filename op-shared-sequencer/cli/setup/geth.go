@@ -45,7 +45,7 @@ func (r *run) gethSettings(i int, c Chain) (s settings) {
 	s.set("authrpc.jwtsecret", r.config(jwtFile))
 	s.set("rollup.interoprpc", local(flags.RPCPort.Value))
 	s.set("rollup.interopmempoolfiltering", true)
-	s.set("rollup.disabletxpoolgossip", r.Set == nil)
+	s.set("rollup.txpool.disable-gossip", r.Set == nil)
 	s.set("nodiscover", true)
 	s.set("nat", "none")
 	if r.Set == nil {
