@@ -26,6 +26,7 @@ await() {
     sleep 0.5
   done
 }
+bundle() { devnet bundle --rpc 901=http://127.0.0.1:9545,902=http://127.0.0.1:9546; }
 # There is no batcher, so that nothing becomes safe.
 ready() { await op-shared-sequencer status --node-rpc http://127.0.0.1:7545 --max-safe-lag 1h; }
 # works <what to say>: the installed version runs, and executes a bundle over both chains
@@ -37,8 +38,7 @@ works() {
     done
   fi
   op-shared-sequencer check-config --online --ports=false --env-file $etc/op-node.env >$logs/check-config
-  devnet bundle --rpc 901=http://127.0.0.1:9545,902=http://127.0.0.1:9546 >bundle.json
-  op-shared-sequencer bundle send --wait <bundle.json >$logs/sent 2>&1
+  bundle | op-shared-sequencer bundle send --wait >$logs/sent 2>&1
   say "$(op-node --version): $1"
 }
 # block <number or hash> <member>
@@ -97,10 +97,13 @@ if [ -e old.deb ]; then
   head=$(block '"latest"' hash)
   dpkg-deb -x new.deb new
   new/usr/bin/op-shared-sequencer check-config --ports=false --env-file $etc/op-node.env >$logs/check-config
+  later=$(printf '"firstSlot":"0x%x","maxSlots":"0xc8"' $(($(date +%s) + 15)))
+  waiting=$(bundle | sed "s/\"maxSlots\":[^,}]*/$later/" | op-shared-sequencer bundle send | cut -d' ' -f1)
   systemd || stop
   package -i new.deb
   systemd || start
-  works "upgraded"
+  await op-shared-sequencer bundle status "$waiting"
+  works "upgraded, with a bundle that waited"
   canonical "$head"
 
   head=$(block '"latest"' hash)
