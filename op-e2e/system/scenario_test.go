@@ -14,6 +14,7 @@
 //	an L1 reorg takes all chains back together                    TestL1Reorg
 //	a bad block is replaced, lockstep resumes                     TestInvalidatedBlock
 //	a restart goes on where it was                                TestRestart
+//	data of an earlier version opens whole, and its set goes on   TestStored
 //	SIGKILL at any moment loses nothing that was announced        TestKill
 //	an engine's restart does not stop the slots                   TestEngineRestart
 //	an engine that hangs holds up its own chain alone             TestEngineHangs, TestEnginesOfTwoOperatorsHang

@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# Has an earlier commit store the data of a set, for TestStored in op-e2e/system. Needs the result of make contracts.
+#
+#   stored.sh <commit or tag>
+set -euo pipefail
+name=${1:?stored.sh: expected a commit or a tag}
+out=$PWD/op-e2e/system/testdata/stored
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+mkdir "$work/src"
+git archive "$name" | tar -x -C "$work/src"
+cp -r "$out/maker" "$work/src/op-e2e/cmd/"
+. ops/install/goenv.sh
+(cd "$work/src" && make upstream && "${GO:-go}" build -o "$work/maker" ./op-e2e/cmd/maker)
+"$work/maker" "$PWD/build/contracts/forge-artifacts" "$work/data"
+cp -r --sparse=always "$work/data" "$work/sparse" # databases reserve a gigabyte of zeros
+# Without what belongs to this machine or this run.
+tar -C "$work/sparse" --sort=name --owner=0 --group=0 --numeric-owner --sparse \
+  --exclude={nodekey,jwtsecret,'jwt.*',endpoints.json,plan.json,addrbook.json,LOG,nodes} -c . | xz -9e >"$out/$name.tar.xz"
+ls -l "$out/$name.tar.xz"
