@@ -20,7 +20,7 @@ if [ ! -e "$base" ]; then
   [ -n "$mirror" ] || skip "/etc/apt names no mirror of Debian"
   echo "install: making a plain Debian from $mirror"
   rm -rf "$work/base"
-  timeout 400 debootstrap --variant=minbase --include=systemd,dbus,iproute2 bookworm "$work/base" "$mirror" >"$work/debootstrap.log" 2>&1 ||
+  timeout 400 unshare --mount debootstrap --variant=minbase --include=systemd,dbus,iproute2 bookworm "$work/base" "$mirror" >"$work/debootstrap.log" 2>&1 ||
     skip "debootstrap failed: $(tail -1 "$work/debootstrap.log")"
   rm -rf "$work/base/var/cache/apt/archives" "$work/base/var/lib/apt/lists"
   tar -C "$work/base" -cf "$base.tmp" . && mv "$base.tmp" "$base"
