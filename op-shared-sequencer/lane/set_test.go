@@ -4,6 +4,7 @@ import (
 	"crypto/ecdsa"
 	"fmt"
 	"math/big"
+	"slices"
 	"testing"
 	"time"
 
@@ -33,6 +34,7 @@ type set struct {
 	last    *sequence.Subblock
 	says    func(operator int, vote []byte) []byte // nil: the truth
 	sent    int
+	leader  int
 }
 
 func newSet(t require.TestingT, n int, change ...func(i int, c *lane.Config)) *set {
@@ -115,11 +117,11 @@ func (s *set) commit(sub *sequence.Subblock) {
 	s.last = sub
 }
 
-// run has the first operator lead some heights.
+// run has the leader lead some heights.
 func (s *set) run(heights int) {
 	for range heights {
-		sub := s.propose(0)
-		for _, l := range s.lanes[1:] {
+		sub := s.propose(s.leader)
+		for _, l := range slices.Concat(s.lanes[:s.leader], s.lanes[s.leader+1:]) {
 			_, err := l.Check(sub)
 			require.NoError(s.t, err)
 		}
@@ -200,6 +202,7 @@ func BenchmarkSlot(b *testing.B) {
 					s.add(data)
 				}
 				s.run(3)
+				s.leader = (s.leader + 1) % n // which shares are combined makes a difference
 				require.Len(b, s.last.Steps, 100)
 			}
 			own := b.Elapsed().Seconds() / float64(n)

@@ -3,6 +3,7 @@ package threshold
 import (
 	"errors"
 	"fmt"
+	"math/big"
 	"slices"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/threshold/p256"
@@ -49,7 +50,7 @@ func (k *Key) Has(p Part) bool { return k.publicPart(p.Index).Equal(p256.Base(p.
 
 func (k *Key) publicPart(index uint8) (sum p256.Point) {
 	for _, c := range slices.Backward(k.commitments) {
-		sum = sum.MulVarTime(uint64(index) + 1).Add(c)
+		sum = sum.MulVarTime(big.NewInt(int64(index) + 1)).Add(c)
 	}
 	return sum
 }

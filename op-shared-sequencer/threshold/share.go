@@ -3,6 +3,7 @@ package threshold
 import (
 	"errors"
 	"fmt"
+	"math/big"
 	"slices"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/threshold/p256"
@@ -30,14 +31,14 @@ var (
 // Share makes the share of a part, the same each time.
 func (c *Ciphertext) Share(p Part) Share {
 	u := c.u.Bytes()
-	cl := claim{"share", [][]byte{u}, p256.Base(p.Secret), c.u, c.u.Mul(p.Secret)}
+	cl := claim{"share", [][]byte{u}, p256.Base(p.Secret), c.u.Mul, c.u.Mul(p.Secret)}
 	return Share(slices.Concat([]byte{p.Index}, cl.second.Bytes(), cl.prove(p.Secret, hashToScalar("nonce", p.Secret.Bytes(), u))))
 }
 
 // CheckShare says whether a share was made for this ciphertext, with the part that it names.
 func (c *Ciphertext) CheckShare(s Share) bool {
 	p, err := s.point()
-	cl := claim{"share", [][]byte{c.u.Bytes()}, c.key.publicPart(s.Index()), c.u, p}
+	cl := claim{"share", [][]byte{c.u.Bytes()}, c.key.publicPart(s.Index()), c.u.Mul, p}
 	return err == nil && cl.proven(s[1+p256.PointSize:])
 }
 
@@ -48,16 +49,16 @@ func (c *Ciphertext) Combine(shares []Share) ([]byte, error) {
 	if len(shares) != c.key.Threshold() {
 		return nil, fmt.Errorf("%w: %d, expected %d", ErrShares, len(shares), c.key.Threshold())
 	}
-	var sum p256.Point
-	var seen [256]bool
-	for i, s := range shares {
+	values := map[int64]p256.Point{}
+	for _, s := range shares {
 		p, err := s.point()
-		if err != nil || seen[s.Index()] {
+		x := int64(s.Index()) + 1
+		if _, seen := values[x]; err != nil || seen {
 			return nil, fmt.Errorf("%w: that of part %d is no point, or comes twice", ErrShares, s.Index())
 		}
-		seen[s.Index()] = true
-		sum = sum.Add(p.Mul(lagrange(shares, i)))
+		values[x] = p
 	}
+	sum := atZero(values)
 	seed := masked(c.data[:seedSize], "mask", sum.Bytes())
 	// Without the second comparison, a sender could forge shares that open what the right ones do not.
 	if r := hashToScalar("r", c.key.public, c.label, seed); p256.Base(r).Equal(c.u) && c.key.Public().Mul(r).Equal(sum) {
@@ -71,14 +72,26 @@ func (c *Ciphertext) Combine(shares []Share) ([]byte, error) {
 	return nil, ErrNoMessage
 }
 
-// lagrange returns the factor of a share in the polynomial's value at 0.
-func lagrange(shares []Share, of int) p256.Scalar {
-	x := func(i int) p256.Scalar { return p256.Int(uint64(shares[i].Index()) + 1) }
-	above, below := p256.Int(1), p256.Int(1)
-	for i := range shares {
-		if i != of {
-			above, below = above.Mul(x(i)), below.Mul(x(i).Sub(x(of)))
+// atZero interpolates a polynomial from its values. Over their common denominator Lagrange's factors are small numbers, so it
+// takes one full multiplication at most.
+func atZero(values map[int64]p256.Point) (sum p256.Point) {
+	factors, denominator := map[int64]*big.Rat{}, big.NewInt(1)
+	for x := range values {
+		above, below := big.NewInt(1), big.NewInt(1)
+		for other := range values {
+			if other != x {
+				above.Mul(above, big.NewInt(other))
+				below.Mul(below, big.NewInt(other-x))
+			}
 		}
+		factors[x] = new(big.Rat).SetFrac(above, below)
+		denominator.Mul(denominator, new(big.Rat).SetFrac(denominator, factors[x].Denom()).Denom()) // the least common multiple
 	}
-	return above.Mul(below.InverseVarTime())
+	for x, f := range factors {
+		sum = sum.Add(values[x].MulVarTime(f.Mul(f, new(big.Rat).SetInt(denominator)).Num()))
+	}
+	if denominator.BitLen() == 1 {
+		return sum
+	}
+	return sum.Mul(p256.Reduce(denominator.Bytes()).InverseVarTime())
 }

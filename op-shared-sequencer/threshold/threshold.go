@@ -37,6 +37,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/threshold/p256"
 )
@@ -78,6 +79,8 @@ var generator2 = func() p256.Point {
 	}
 }()
 
+var table2 = sync.OnceValue(func() *p256.Table { return p256.NewTable(generator2) })
+
 // Encrypt encrypts a message to a public key. It reads 32 random bytes.
 func Encrypt(random io.Reader, key p256.Point, label, message []byte) ([]byte, error) {
 	seed := make([]byte, seedSize)
@@ -90,7 +93,7 @@ func Encrypt(random io.Reader, key p256.Point, label, message []byte) ([]byte, e
 func encrypt(r p256.Scalar, seed []byte, key p256.Point, label, message []byte) []byte {
 	k := key.Bytes()
 	data := append(masked(seed, "mask", key.Mul(r).Bytes()), masked(message, "stream", seed)...)
-	c := claim{"ciphertext", [][]byte{k, label, data}, p256.Base(r), generator2, generator2.Mul(r)}
+	c := claim{"ciphertext", [][]byte{k, label, data}, p256.Base(r), generator2.Mul, generator2.Mul(r)}
 	return slices.Concat(c.first.Bytes(), c.second.Bytes(), c.prove(r, hashToScalar("s", k, label, seed, message)), data)
 }
 
@@ -113,7 +116,7 @@ func (k *Key) Check(label, ciphertext []byte) (*Ciphertext, error) {
 	}
 	rest := ciphertext[2*p256.PointSize:]
 	proof, data := rest[:proofSize], rest[proofSize:]
-	if c := (claim{"ciphertext", [][]byte{k.public, label, data}, u, generator2, u2}); !c.proven(proof) {
+	if c := (claim{"ciphertext", [][]byte{k.public, label, data}, u, table2().MulVarTime, u2}); !c.proven(proof) {
 		return nil, fmt.Errorf("%w: it was made for another key or label, or changed", ErrCiphertext)
 	}
 	return &Ciphertext{key: k, label: label, data: data, u: u}, nil

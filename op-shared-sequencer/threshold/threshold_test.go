@@ -78,6 +78,14 @@ func TestThresholdOpensAndFewerDoNot(t *testing.T) {
 	})
 }
 
+func TestLargestThreshold(t *testing.T) {
+	key, parts := deal(t, 1, 43, 64)
+	_, c := sealed(t, key, []byte("buy"))
+	got, err := c.Combine(sharesOf(c, slices.DeleteFunc(parts, func(p Part) bool { return p.Index%3 == 1 })))
+	require.NoError(t, err)
+	require.Equal(t, "buy", string(got))
+}
+
 func TestEveryChangeIsNoticed(t *testing.T) {
 	key, parts := deal(t, 1, 2, 4)
 	data, c := sealed(t, key, []byte("buy"))
@@ -108,7 +116,7 @@ func TestRubbishStaysRubbish(t *testing.T) {
 	key, parts := deal(t, 1, 1, 1)
 	seed, wrong := make([]byte, seedSize), p256.Base(p256.Int(5))
 	r, data := hashToScalar("r", key.public, label, seed), masked(seed, "mask", wrong.Bytes())
-	cl := claim{"ciphertext", [][]byte{key.public, label, data}, p256.Base(r), generator2, generator2.Mul(r)}
+	cl := claim{"ciphertext", [][]byte{key.public, label, data}, p256.Base(r), generator2.Mul, generator2.Mul(r)}
 	for _, raw := range [][]byte{
 		slices.Concat(cl.first.Bytes(), cl.second.Bytes(), cl.prove(r, p256.Int(9)), data), encrypt(p256.Int(7), seed, key.Public(), label, nil),
 	} {

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"hash"
 	"io"
+	"math/big"
 
 	"github.com/drand/kyber"
 	"github.com/drand/kyber/share/dkg"
@@ -34,7 +35,7 @@ func (s suite) RandomStream() cipher.Stream { return s.random }
 
 type scalar struct {
 	v      p256.Scalar
-	index  uint64 // v, if it is the public place of a part; else 0
+	index  int64 // v, if it is the public place of a part; else 0
 	random cipher.Stream
 }
 
@@ -67,7 +68,7 @@ func (s *scalar) UnmarshalFrom(r io.Reader) (int, error) { return read(r, s) }
 func (s *scalar) Inv(a kyber.Scalar) kyber.Scalar { return s.set(scalarOf(a).InverseVarTime()) }
 
 func (s *scalar) SetInt64(n int64) kyber.Scalar {
-	s.v, s.index = p256.Int(uint64(n)), uint64(n)
+	s.v, s.index = p256.Int(uint64(n)), n
 	return s
 }
 
@@ -112,7 +113,7 @@ func (p *point) Mul(s kyber.Scalar, q kyber.Point) kyber.Point {
 		return p.set(p256.Base(scalarOf(s)))
 	}
 	if index := s.(*scalar).index; index != 0 {
-		return p.set(pointOf(q).MulVarTime(index))
+		return p.set(pointOf(q).MulVarTime(big.NewInt(index)))
 	}
 	return p.set(pointOf(q).Mul(scalarOf(s)))
 }

@@ -8,7 +8,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"math/big"
-	"math/bits"
 	"slices"
 
 	"filippo.io/bigmod"
@@ -120,13 +119,42 @@ func (p Point) Mul(s Scalar) Point {
 	return Point{must(nistec.NewP256Point().ScalarMult(p.value(), s.b[:]))}
 }
 
-// MulVarTime multiplies with a small public number, which is much faster than Mul.
-func (p Point) MulVarTime(n uint64) Point {
+// MulVarTime multiplies with a public number. For a small one it is much faster than Mul.
+func (p Point) MulVarTime(n *big.Int) Point {
+	if n.Sign() < 0 {
+		return Point{}.Sub(p).MulVarTime(new(big.Int).Neg(n))
+	}
 	sum := nistec.NewP256Point()
-	for i := bits.Len64(n) - 1; i >= 0; i-- {
-		if sum.Double(sum); n>>i&1 == 1 {
+	for i := n.BitLen() - 1; i >= 0; i-- {
+		if sum.Double(sum); n.Bit(i) == 1 {
 			sum.Add(sum, p.value())
 		}
+	}
+	return Point{sum}
+}
+
+// Table has a point's multiples for each byte of a scalar. It takes 768 KiB.
+type Table [ScalarSize][256]nistec.P256Point
+
+// NewTable makes the table of a point that is multiplied often.
+func NewTable(p Point) *Table {
+	t := new(Table)
+	for i := ScalarSize - 1; i >= 0; i-- {
+		sum := nistec.NewP256Point()
+		for digit := range t[i] {
+			t[i][digit].Set(sum)
+			sum.Add(sum, p.value())
+		}
+		p = Point{sum}
+	}
+	return t
+}
+
+// MulVarTime multiplies the table's point with a public scalar.
+func (t *Table) MulVarTime(s Scalar) Point {
+	sum := nistec.NewP256Point()
+	for i, digit := range s.b {
+		sum.Add(sum, &t[i][digit])
 	}
 	return Point{sum}
 }

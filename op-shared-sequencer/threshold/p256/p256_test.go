@@ -15,7 +15,7 @@ import (
 
 // The arithmetic is that of math/big and crypto/ecdh.
 func TestAgainstStandardLibrary(t *testing.T) {
-	n := elliptic.P256().Params().N
+	n, table := elliptic.P256().Params().N, NewTable(Base(Int(7)))
 	rapid.Check(t, func(t *rapid.T) {
 		draw := func() (Scalar, *big.Int) {
 			b := rapid.SliceOfN(rapid.Byte(), 30, 70).Draw(t, "number")
@@ -34,7 +34,9 @@ func TestAgainstStandardLibrary(t *testing.T) {
 			require.Equal(t, key.PublicKey().Bytes()[1:PointSize], Base(a).Mul(b).Bytes()[1:])
 		}
 		small := rapid.Uint64().Draw(t, "small")
-		require.True(t, Base(a).MulVarTime(small).Equal(Base(a.Mul(Int(small)))))
+		require.True(t, Base(a).MulVarTime(new(big.Int).SetUint64(small)).Equal(Base(a.Mul(Int(small)))))
+		require.True(t, Base(a).MulVarTime(new(big.Int).Sub(x, y)).Equal(Base(a.Mul(a.Sub(b)))))
+		require.True(t, table.MulVarTime(a).Equal(Base(a.Mul(Int(7)))))
 		require.True(t, Base(a).Sub(Base(b)).Equal(Base(a.Sub(b))))
 		require.Equal(t, a.Equal(b), Base(a).Equal(Base(b)))
 	})
