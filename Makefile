@@ -219,6 +219,11 @@ bench-agreement: upstream ## commit latency of four operators 25 ms apart: build
 bench-latency: contracts bin/devnet ## what users of four operators wait for, from sending to agreement: build/reports/userlatency.json
 	bin/devnet latency $(ARGS)
 
+.PHONY: bench-encrypted
+bench-encrypted: upstream ## an operator's processor time for 100 encrypted bundles, and for a key
+	$(GO) test -run '^$$' -bench . -benchtime 10x -count 3 -cpu 1 ./op-shared-sequencer/lane
+	$(GO) test -run '^$$' -bench . -benchtime 1x -cpu 1 ./op-shared-sequencer/lane/keygen
+
 .PHONY: bench-executor
 bench-executor: upstream ## messages verified per second over ten million logs: build/reports/executor.json
 	@mkdir -p build/reports
