@@ -261,7 +261,7 @@ fuzz: upstream ## a short run of each fuzz target (FUZZTIME=10s), and property t
 
 .PHONY: fuzz-smoke
 fuzz-smoke: upstream ## a few inputs to each fuzz target, every decoder's among them
-	@ops/scripts/fuzz.sh 300x
+	@ops/scripts/fuzz.sh 300x unguided
 
 .PHONY: lint
 lint: upstream ## check all code: golangci-lint with .golangci.yaml, gofmt, go vet, tsc

@@ -1,10 +1,22 @@
 #!/usr/bin/env bash
-# Runs every fuzz target of our packages for the given time each.
+# Runs every fuzz target of our packages for the given time each, or with so many inputs: 300x.
+#
+#   fuzz.sh <time> [unguided]
+#
+# Coverage guides the fuzzer, and for that all dependencies are compiled again. A few inputs gain nothing from it.
 set -euo pipefail
 time=${1:-10s}
-grep -rlE '^func Fuzz[A-Z]' --include='*_test.go' client op-shared-sequencer op-node/config ops | while read -r file; do
-  grep -oE '^func Fuzz[A-Za-z0-9]+' "$file" | awk '{print $2}' | while read -r target; do
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+grep -rlE '^func Fuzz[A-Z]' --include='*_test.go' client op-shared-sequencer op-node/config ops | xargs dirname | sort -u | while read -r dir; do
+  run=(go test)
+  if [ "${2:-}" = unguided ]; then
+    go test -c -vet=off -o "$work/test" "./$dir"
+    run=("$work/test" -test.fuzzcachedir "$work/cache")
+  fi
+  grep -hoE '^func Fuzz[A-Za-z0-9]+' "$dir"/*_test.go | while read -r _ target; do
+    echo "fuzz: $dir $target"
     # Minimising an input takes longer than a short run has.
-    go test "./$(dirname "$file")" -run '^$' -fuzz "^$target\$" -fuzztime "$time" -fuzzminimizetime 1x
+    (cd "$dir" && "${run[@]}" -test.run '^$' -test.fuzz "^$target\$" -test.fuzztime "$time" -test.fuzzminimizetime 1x)
   done
 done
