@@ -29,7 +29,7 @@ func TestJoin(t *testing.T) {
 	const members = 4
 	joined := []*recording{{proposed: map[common.Hash]bool{}}, {proposed: map[common.Hash]bool{}}}
 	s := start(t, func(c *devnet.Config) {
-		c.Operators, c.Joiners = members, len(joined)
+		c.Operators, c.Joiners, c.Encrypted = members, len(joined), true
 		c.OperatorOptions = func(i int, o *service.Options) {
 			if i >= members {
 				o.Machine = func(m rotation.Machine) rotation.Machine {
@@ -46,6 +46,12 @@ func TestJoin(t *testing.T) {
 
 	t.Run("from genesis", func(t *testing.T) { joinsFromGenesis(s.in(t), s.Joiner(0), joined[0]) })
 	t.Run("from a snapshot", func(t *testing.T) { joinsFromSnapshot(s.in(t), s.Joiner(1), joined[1]) })
+	s.until("all six to have their parts of a key", func(ctx context.Context) (bool, error) {
+		key, err := s.sequencer().EncryptionKey(ctx)
+		return err == nil && len(key.Holders) == members+len(joined), err
+	})
+	b, _ := s.bridge(s.user(5), chainA, chainB)
+	s.executes(b.Encrypted(s.user(5)))
 }
 
 // recording notes what an operator led, and what it was given.
