@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
@@ -78,7 +77,7 @@ type cluster struct {
 	replaced map[uint64]struct{} // numbers of blocks that were announced with two hashes
 }
 
-func newCluster(ctx context.Context, cfg Config, dir string, rng *rand.Rand) (_ *cluster, err error) {
+func newCluster(ctx context.Context, cfg Config, dir string) (_ *cluster, err error) {
 	c := &cluster{
 		cfg: cfg, dir: dir, log: cfg.Log, changed: make(chan struct{}),
 		hashes: map[uint64]common.Hash{}, replaced: map[uint64]struct{}{},
@@ -112,7 +111,7 @@ func newCluster(ctx context.Context, cfg Config, dir string, rng *rand.Rand) (_ 
 	}); err != nil {
 		return nil, err
 	}
-	configs, err := unitConfigs(rng)
+	configs, err := unitConfigs()
 	if err != nil {
 		return nil, err
 	}
@@ -130,9 +129,9 @@ func newCluster(ctx context.Context, cfg Config, dir string, rng *rand.Rand) (_ 
 }
 
 // unitConfigs names the operators and gives each its ports and its peers.
-func unitConfigs(rng *rand.Rand) ([]unitConfig, error) {
+func unitConfigs() ([]unitConfig, error) {
 	const each = 4
-	ports, err := freePorts(rng, each*operators)
+	ports, err := devnet.FreePorts(each * operators)
 	if err != nil {
 		return nil, err
 	}
@@ -154,31 +153,6 @@ func unitConfigs(rng *rand.Rand) ([]unitConfig, error) {
 		configs[i].GethPeers = slices.Delete(slices.Clone(enodes), i, i+1)
 	}
 	return configs, nil
-}
-
-// freePorts are ports nothing listens on. They are below those that the kernel gives to
-// outgoing connections: an operator comes back to its ports after its death.
-func freePorts(rng *rand.Rand, n int) ([]int, error) {
-	const lowest, count = 20_000, 12_000
-	var ports []int
-	for range 100 * n {
-		if len(ports) == n {
-			return ports, nil
-		}
-		port := lowest + rng.IntN(count)
-		if slices.Contains(ports, port) {
-			continue
-		}
-		l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
-		if err != nil {
-			continue
-		}
-		if err := l.Close(); err != nil {
-			return nil, err
-		}
-		ports = append(ports, port)
-	}
-	return nil, fmt.Errorf("%d free ports from %d to %d were not found", n, lowest, lowest+count-1)
 }
 
 func newUnit(ctx context.Context, cfg unitConfig) (*unit, error) {

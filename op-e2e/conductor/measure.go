@@ -132,7 +132,7 @@ func Measure(ctx context.Context, cfg Config) (_ Result, err error) {
 		defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	}
 	rng := rand.New(rand.NewPCG(cfg.Seed, 0))
-	c, err := newCluster(ctx, cfg, dir, rng)
+	c, err := newCluster(ctx, cfg, dir)
 	if err != nil {
 		return Result{}, fmt.Errorf("op-conductor measurement: %w", err)
 	}

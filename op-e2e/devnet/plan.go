@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
@@ -19,6 +18,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/ioutil"
 	"github.com/ethereum-optimism/optimism/op-service/jsonutil"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/freeport"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
@@ -257,38 +257,16 @@ func readPlan(root string, index int) (*operatorPlan, error) {
 	return p, nil
 }
 
-// ports gives out free ports. They are below those the kernel gives to connections and
-// to listeners that do not care, so that nothing takes them before they are used.
-type ports struct {
-	at  int
-	err error
-}
+// ports hands out ports, and keeps the first error.
+type ports struct{ err error }
 
-const (
-	firstPort = 20_000
-	lastPort  = 31_999
-)
-
-// newPorts begins somewhere else each time: several devnets may be started at once.
-func newPorts() *ports { return &ports{at: firstPort + rand.IntN(lastPort-firstPort)} }
+func newPorts() *ports { return new(ports) }
 
 // next is the given port, or a free one if that is 0.
-func (p *ports) next(given int) int {
-	if given != 0 {
+func (p *ports) next(given int) (port int) {
+	if given != 0 || p.err != nil {
 		return given
 	}
-	for range lastPort - firstPort {
-		if p.at++; p.at > lastPort {
-			p.at = firstPort
-		}
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", p.at))
-		if err != nil {
-			continue
-		}
-		if err := l.Close(); err == nil {
-			return p.at
-		}
-	}
-	p.err = fmt.Errorf("no free port between %d and %d", firstPort, lastPort)
-	return 0
+	port, p.err = freeport.Reserve()
+	return port
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"crypto/ecdsa"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"os"
 	"slices"
 	"testing"
@@ -16,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/freeport"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
@@ -122,22 +121,14 @@ func newCluster(t *testing.T, n, members int, options ...func(*cluster)) *cluste
 	return c
 }
 
-// freeAddresses returns addresses with ports below those that the kernel gives to connections. The
-// first operators of a cluster make many connections before the last one listens.
+// freeAddresses returns addresses that stay free until operators listen on them.
 func freeAddresses(t *testing.T, n int) (out []string) {
-	for range 100 * n {
-		if len(out) == n {
-			return out
-		}
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", 20_000+rand.IntN(12_000)))
-		if err != nil {
-			continue
-		}
-		defer l.Close() // after the loop, so that no two addresses are the same
-		out = append(out, l.Addr().String())
+	for range n {
+		port, err := freeport.Reserve()
+		require.NoError(t, err)
+		out = append(out, fmt.Sprintf("127.0.0.1:%d", port))
 	}
-	t.Fatal("no free ports from 20000 to 31999")
-	return nil
+	return out
 }
 
 // start opens and starts an operator's rotation.
