@@ -19,6 +19,8 @@ import (
 	"github.com/ethereum/go-ethereum/node"
 	"github.com/naoina/toml"
 	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
 )
 
 // Settings are all that flags of op-geth set.
@@ -27,29 +29,10 @@ type Settings struct {
 	Node node.Config
 }
 
-// root is the repository. Tests run in their package's directory, at most two below op-e2e.
-func root(t testing.TB) string {
-	t.Helper()
-	at, err := filepath.Abs(".")
-	require.NoError(t, err)
-	for ; at != filepath.Dir(at); at = filepath.Dir(at) {
-		if _, err := os.Stat(filepath.Join(at, "go.work")); err == nil {
-			return at
-		}
-	}
-	require.Fail(t, "there is no repository around the test")
-	return ""
-}
-
-// Geth builds the patched op-geth; Go's build cache makes it quick the next time.
+// Geth builds the patched op-geth.
 func Geth(t testing.TB) string {
 	t.Helper()
-	bin := filepath.Join(t.TempDir(), "op-geth")
-	cmd := exec.Command("go", "build", "-o", bin, "./cmd/geth")
-	cmd.Dir, cmd.Env = filepath.Join(root(t), "build", "upstream", "op-geth"), append(os.Environ(), "GOWORK=off")
-	out, err := cmd.CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	return bin
+	return systemtest.Program(t, "op-geth")
 }
 
 // Read has op-geth say what it makes of its arguments.
@@ -75,7 +58,7 @@ var (
 // Args are those of the first op-geth that the manual starts.
 func Args(t testing.TB) []string {
 	t.Helper()
-	data, err := os.ReadFile(filepath.Join(root(t), "op-node", "README.md"))
+	data, err := os.ReadFile(filepath.Join(systemtest.Root(t), "op-node", "README.md"))
 	require.NoError(t, err)
 	m := start.FindSubmatch(data)
 	require.NotNil(t, m, "op-node/README.md starts op-geth")

@@ -3,7 +3,6 @@ package system
 import (
 	"context"
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"sync/atomic"
@@ -73,6 +72,7 @@ type adoption struct {
 	*scenario // L1 and the genesis alone: what asks an operator does not work
 	log       log.Logger
 	fail      context.CancelCauseFunc
+	programs  map[string]string // paths by name
 	clients   map[uint64]*devnet.Geth
 	eth       map[uint64]*ethclient.Client
 	rollup    map[uint64]string // RPC of the op-node that sequences a chain now
@@ -85,12 +85,9 @@ type adoption struct {
 var _ devnet.BundleTarget = (*adoption)(nil)
 
 func newAdoption(t *testing.T) *adoption {
-	command(t, root(), filepath.Join("ops", "scripts", "stock.sh"), "op-node")
-	for name, pkg := range map[string]string{"op-node": "./op-node/cmd", "op-batcher": "github.com/ethereum-optimism/optimism/op-batcher/cmd"} {
-		build := exec.Command("go", "build", "-o", program(name), pkg)
-		build.Dir = root()
-		out, err := build.CombinedOutput()
-		require.NoError(t, err, "%s", out)
+	programs := map[string]string{}
+	for _, name := range []string{"op-node", "stock-op-node", "op-batcher"} {
+		programs[name] = systemtest.Program(t, name)
 	}
 	binary := verifierGeth(t)
 	ctx, fail := context.WithCancelCause(systemtest.Context(t))
@@ -100,7 +97,7 @@ func newAdoption(t *testing.T) *adoption {
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, d.Stop(context.WithoutCancel(ctx))) })
 	a := &adoption{
-		scenario: &scenario{t: t, ctx: ctx, Devnet: d}, log: cfg.Log, fail: fail,
+		scenario: &scenario{t: t, ctx: ctx, Devnet: d}, log: cfg.Log, fail: fail, programs: programs,
 		clients: map[uint64]*devnet.Geth{}, eth: map[uint64]*ethclient.Client{}, rollup: map[uint64]string{},
 		nodePort: freePort(t), sharedPort: freePort(t),
 	}
@@ -117,14 +114,13 @@ func newAdoption(t *testing.T) *adoption {
 	return a
 }
 
-func program(name string) string { return filepath.Join(root(), "build", "system", name) }
-func localURL(port int) string   { return fmt.Sprintf("http://127.0.0.1:%d", port) }
+func localURL(port int) string { return fmt.Sprintf("http://127.0.0.1:%d", port) }
 
 // run starts a program. The test fails if it ends before it is stopped.
-func (a *adoption) run(bin string, args ...string) (stop func()) {
+func (a *adoption) run(name string, args ...string) (stop func()) {
 	a.t.Helper()
-	name, last := filepath.Base(bin), ""
-	p, err := devnet.StartChild(name, bin, args, func(line string) {
+	last := ""
+	p, err := devnet.StartChild(name, a.programs[name], args, func(line string) {
 		a.log.Debug("Output", "program", name, "line", line)
 		last = line
 	})
@@ -157,7 +153,7 @@ func (a *adoption) startStockNodes() (stop func()) {
 	for id, g := range a.clients {
 		port := freePort(a.t)
 		a.rollup[id] = localURL(port)
-		stops = append(stops, a.run(filepath.Join(root(), "build", "stock", "op-node"), append(a.commonArgs(port),
+		stops = append(stops, a.run("stock-op-node", append(a.commonArgs(port),
 			"--l2", g.Auth(), "--l2.jwt-secret", g.JWTPath(), "--rollup.config", a.genesisFile(genesis.RollupFile(id)),
 			"--rollup.l1-chain-config", a.genesisFile(genesis.L1File), "--interop.dependency-set", a.genesisFile(genesis.DepSetFile),
 			"--l1.epoch-poll-interval=2s", "--sequencer.l1-confs=2", "--sequencer.enabled", "--p2p.disable", "--metrics.enabled=false")...))
@@ -195,7 +191,7 @@ func (a *adoption) startOwnNode(args []string) (stop func()) {
 	for _, id := range a.Chains() {
 		a.rollup[id] = fmt.Sprintf("%s/%d", a.node, id)
 	}
-	return a.run(program("op-node"), args...)
+	return a.run("op-node", args...)
 }
 
 // restartBatchers gives each chain's op-batcher the address of the op-node that sequences the chain now.
@@ -207,7 +203,7 @@ func (a *adoption) restartBatchers() {
 		a.ask(id, nil, "optimism_syncStatus") // op-batcher ends if op-node does not answer yet
 		key, err := a.Keys().Batcher(id)
 		require.NoError(a.t, err)
-		a.batchers = append(a.batchers, a.run(program("op-batcher"),
+		a.batchers = append(a.batchers, a.run("op-batcher",
 			"--l1-eth-rpc", a.L1().HTTP(), "--l2-eth-rpc", g.HTTP(), "--rollup-rpc", a.rollup[id], "--private-key", hexutil.Encode(crypto.FromECDSA(key)),
 			"--rpc.addr=127.0.0.1", "--rpc.port=0", "--max-channel-duration=1", "--sub-safety-margin=4", "--poll-interval=500ms",
 			"--num-confirmations=1", "--txmgr.receipt-query-interval=200ms"))

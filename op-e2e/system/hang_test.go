@@ -2,7 +2,6 @@ package system
 
 import (
 	"context"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -12,13 +11,13 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/faultnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
 
 // processes gives engines of their own processes.
 func processes(t *testing.T) func(*devnet.Config) {
-	geth := filepath.Join(root(), "build", "system", "op-geth")
-	command(t, filepath.Join(root(), "build", "upstream", "op-geth"), "go", "build", "-o", geth, "./cmd/geth")
+	geth := systemtest.Program(t, "op-geth")
 	return func(c *devnet.Config) { c.Engines, c.Geth = devnet.Process, geth }
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"sync"
 	"syscall"
@@ -122,13 +121,9 @@ type mortal struct {
 
 func newMortal(t *testing.T) *mortal {
 	m := &mortal{
-		t: t, ctx: systemtest.Context(t), bin: filepath.Join(systemtest.Dir(t), "devnet"), dir: filepath.Join(t.TempDir(), "devnet"),
+		t: t, bin: systemtest.Program(t, "devnet"), ctx: systemtest.Context(t), dir: filepath.Join(t.TempDir(), "devnet"),
 		log: systemtest.LogFile(t), seen: &announced{heads: map[uint64]map[uint64]common.Hash{chainA: {}, chainB: {}}},
 	}
-	build := exec.Command("go", "build", "-o", m.bin, "./op-e2e/cmd/devnet")
-	build.Dir = root()
-	out, err := build.CombinedOutput()
-	require.NoError(t, err, string(out))
 	_ = os.Remove(m.log) // the devnet adds to it
 	return m
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -20,6 +19,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
@@ -406,12 +406,8 @@ func independentVerifier(s *scenario) {
 }
 
 // verifierGeth builds an op-geth with only the rules of upgrades, which every op-geth of these
-// chains needs, in build/verifier. Go's build cache makes it quick the next time.
+// chains needs.
 func verifierGeth(t *testing.T) string {
 	t.Helper()
-	tree := filepath.Join(root(), "build", "verifier", "op-geth")
-	bin := filepath.Join(root(), "build", "verifier", "geth")
-	command(t, root(), "go", "run", "./ops/upstream", "verifier", tree)
-	command(t, tree, "go", "build", "-o", bin, "./cmd/geth")
-	return bin
+	return systemtest.Program(t, "stock-op-geth")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -54,7 +55,8 @@ func TestStored(t *testing.T) {
 		run := func(name string, test func(*stored, *testing.T)) {
 			t.Run(strings.TrimSuffix(filepath.Base(archive), ".tar.xz")+"/"+name, func(t *testing.T) {
 				old := &stored{dir: t.TempDir()}
-				command(t, ".", "tar", "-xf", archive, "-C", old.dir)
+				out, err := exec.Command("tar", "-xf", archive, "-C", old.dir).CombinedOutput()
+				require.NoError(t, err, "%s", out)
 				answers, err := os.ReadFile(filepath.Join(old.dir, "answers.json"))
 				require.NoError(t, err)
 				require.NoError(t, json.Unmarshal(answers, old))

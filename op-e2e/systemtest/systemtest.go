@@ -54,10 +54,23 @@ func Level(own slog.Level) slog.Level {
 	return own
 }
 
-// Dir is build/system of the repository, for what outlives a test. It works for packages in op-e2e/*.
-func Dir(t *testing.T) string {
-	dir, err := filepath.Abs(filepath.Join("..", "..", "build", "system"))
+// Root is the repository.
+func Root(t testing.TB) string {
+	t.Helper()
+	at, err := filepath.Abs(".")
 	require.NoError(t, err)
+	for ; at != filepath.Dir(at); at = filepath.Dir(at) {
+		if _, err := os.Stat(filepath.Join(at, "go.work")); err == nil {
+			return at
+		}
+	}
+	require.Fail(t, "there is no repository around the test")
+	return ""
+}
+
+// Dir is build/system of the repository, for what outlives a test.
+func Dir(t *testing.T) string {
+	dir := filepath.Join(Root(t), "build", "system")
 	require.NoError(t, os.MkdirAll(dir, 0o755))
 	return dir
 }
