@@ -7,11 +7,8 @@ name=${1:?stored.sh: expected a commit or a tag}
 out=$PWD/op-e2e/system/testdata/stored
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-mkdir "$work/src"
-git archive "$name" | tar -x -C "$work/src"
-cp -r "$out/maker" "$work/src/op-e2e/cmd/"
-. ops/install/goenv.sh
-(cd "$work/src" && make upstream && "${GO:-go}" build -o "$work/maker" ./op-e2e/cmd/maker)
+tree=$(ops/scripts/release.sh tree "$name")
+"${GO:-go}" -C "$tree" build -trimpath -o "$work/maker" "$out/maker/main.go"
 "$work/maker" "$PWD/build/contracts/forge-artifacts" "$work/data"
 cp -r --sparse=always "$work/data" "$work/sparse" # databases reserve a gigabyte of zeros
 # Without what belongs to this machine or this run.
