@@ -16,13 +16,14 @@ help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 22
 
 .PHONY: upstream
-upstream: ## make build/upstream: op-geth and optimism with our patch queues
+upstream: ## make build/upstream: op-geth, optimism and CometBFT with our patch queues
 	@$(TOOL) apply
 
 .PHONY: patches
 patches: ## write the patch queues from edited trees in build/upstream
 	@$(TOOL) capture op-geth sessions.patch
 	@$(TOOL) capture optimism queue.patch
+	@$(TOOL) capture cometbft queue.patch
 
 .PHONY: tidy
 tidy: ## go mod tidy, with op-geth in go-ethereum's place

@@ -234,7 +234,7 @@ func TestMake(t *testing.T) {
 }
 
 // upstream has the patched trees: tables of the patch queues name their files.
-var upstream = []string{"build/upstream/op-geth", "build/upstream/optimism"}
+var upstream = []string{"build/upstream/op-geth", "build/upstream/optimism", "build/upstream/cometbft"}
 
 func TestFiles(t *testing.T) {
 	tree := tree(t)

@@ -27,6 +27,6 @@ done
 # Our files in upstream's packages: golangci-lint would find hundreds of things beside them.
 packages() { git -C "$1" ls-files '*.go' | xargs -n1 dirname | sort -u | sed "s|^|$2/|"; }
 (cd build/upstream/op-geth && GOWORK=off go vet $(packages ../../../op-geth-patches .))
-go vet $(packages op-node/patches github.com/ethereum-optimism/optimism)
+go vet $(packages op-node/patches github.com/ethereum-optimism/optimism) $(packages cometbft-patches github.com/cometbft/cometbft)
 
 ops/scripts/sdk.sh build:test

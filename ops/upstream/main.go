@@ -1,4 +1,4 @@
-// Command upstream makes the patched copies of the two upstream modules in
+// Command upstream makes the patched copies of the upstream modules in
 // build/upstream, and writes the patch queues back from edited copies.
 //
 //	upstream [-repo DIR] apply [NAME]
@@ -19,7 +19,7 @@ import (
 
 const usage = `usage: upstream [-repo DIR] COMMAND
 
-  apply [NAME]        make build/upstream/{op-geth,optimism}, or one of them, from the pinned modules and the queues
+  apply [NAME]        make build/upstream/{op-geth,optimism,cometbft}, or one of them, from the pinned modules and the queues
   verifier DIR        make an op-geth in DIR with only the rules of its queue
   capture NAME PATCH  write NAME's queue from the edited build/upstream/NAME; new insertions go to PATCH
 `
@@ -110,5 +110,5 @@ func queueByName(name string) *Queue {
 }
 
 func unknownQueue(name string) error {
-	return fmt.Errorf("no queue %q: there are op-geth and optimism", name)
+	return fmt.Errorf("no queue %q: there are op-geth, optimism and cometbft", name)
 }

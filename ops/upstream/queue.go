@@ -40,6 +40,11 @@ var queues = []Queue{
 		Leave:    []string{"docs", "rust", ".github", ".circleci"},
 		Generate: superchainConfigs,
 	},
+	{
+		Name: "cometbft", Module: "github.com/cometbft/cometbft", Dir: "cometbft-patches",
+		Patches: []string{"queue.patch"},
+		Leave:   []string{"docs", ".github"},
+	},
 }
 
 // notAdded are the files of a queue directory that are about the queue.

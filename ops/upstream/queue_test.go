@@ -260,6 +260,6 @@ func TestUsage(t *testing.T) {
 	for _, args := range [][]string{{}, {"frobnicate"}, {"verifier"}, {"capture", "optimism"}, {"apply", "op-geth", "optimism"}} {
 		require.Error(t, run(t.TempDir(), args), "%v", args)
 	}
-	require.EqualError(t, run(t.TempDir(), []string{"apply", "geth"}), `no queue "geth": there are op-geth and optimism`)
-	require.EqualError(t, run(t.TempDir(), []string{"capture", "geth", "x"}), `no queue "geth": there are op-geth and optimism`)
+	require.EqualError(t, run(t.TempDir(), []string{"apply", "geth"}), `no queue "geth": there are op-geth, optimism and cometbft`)
+	require.EqualError(t, run(t.TempDir(), []string{"capture", "geth", "x"}), `no queue "geth": there are op-geth, optimism and cometbft`)
 }
