@@ -1,0 +1,29 @@
+package operators
+
+import (
+	"testing"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/rlp"
+	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/vectors"
+)
+
+func TestSpecContract(t *testing.T) {
+	c := deployEvidence(t)
+	var reverts []string
+	for _, v := range vectors.Load(t, "signatures.json") {
+		if v.Type != "Evidence" {
+			continue
+		}
+		e := new(Evidence)
+		require.NoError(t, rlp.DecodeBytes(v.Encoding, e))
+		signer, revert, err := c.equivocator(common.Hash(v.Given["set"]), e, bytesOf(e.Signatures))
+		require.NoError(t, err)
+		require.Equal(t, common.BytesToAddress(v.Derived["signer"]), signer, v.Name)
+		require.Equal(t, v.Breaks == "", revert == "", v.Name)
+		reverts = append(reverts, revert)
+	}
+	require.Subset(t, reverts, []string{"", "SameSubblock", "TwoSigners", "MalformedSignature"})
+}

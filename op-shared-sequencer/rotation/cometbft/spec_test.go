@@ -1,0 +1,100 @@
+package cometbft
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	abci "github.com/cometbft/cometbft/abci/types"
+	"github.com/cometbft/cometbft/types"
+	"github.com/ethereum/go-ethereum/accounts"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/vectors"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+func TestSpecConsensus(t *testing.T) {
+	set, err := operators.DecodeSet(vectors.First(t, "set.json", "Set").Encoding)
+	require.NoError(t, err)
+	g := &operators.Genesis{Set: "vectors", Time: time.Unix(1_800_000_000, 1), Operators: set.Operators(), Chains: set.Chains()}
+	require.Equal(t, set.ID(), g.ID())
+	vectors.Require(t, "consensus.json", slices.Concat(extensionVectors(t), gossipVectors(t, g), agreementVectors(t, g)))
+}
+
+func extensionVectors(t *testing.T) (made []vectors.Vector) {
+	add := func(name, breaks string, data []byte) {
+		v := vectors.Vector{Type: "vote extension", Name: name, Encoding: data, Breaks: breaks}
+		e, err := decodeExtension(data)
+		require.Equal(t, breaks == "", err == nil, "%s: %v", name, err)
+		if err == nil {
+			v.Derived = vectors.Values{"chains": encodeReady(e.ready), "lane": e.lane}
+		}
+		made = append(made, v)
+	}
+	ready := []sequence.ChainID{901, 902}
+	add("no chain is ready", "", extension{}.encode())
+	add("asks for the lane", "", extension{ready: ready, wanted: true}.encode())
+	add("with shares", "", extension{ready: ready, lane: vectors.First(t, "lane.json", "LaneVote").Encoding}.encode())
+	add("chain twice", "R", hexutil.MustDecode("0xc20101"))
+	add("empty", "E", nil)
+	return made
+}
+
+func gossipVectors(t *testing.T, g *operators.Genesis) (made []vectors.Vector) {
+	require.Equal(t, byte(0x70), gossipChannel)
+	const node = "0123456789abcdef0123456789abcdef01234567"
+	add := func(name string, kind byte, content []byte, derived vectors.Values) {
+		made = append(made, vectors.Vector{
+			Type: "gossip", Name: name, Encoding: append([]byte{kind}, content...), Derived: derived,
+			Given: vectors.Values{"set": g.ID().Bytes(), "node": []byte(node)},
+		})
+	}
+	sign := func(name string, digest []byte) ([]byte, vectors.Values) {
+		key := crypto.ToECDSAUnsafe(crypto.Keccak256([]byte(name)))
+		signature, err := crypto.Sign(digest, key)
+		require.NoError(t, err)
+		return signature, vectors.Values{"signer": crypto.PubkeyToAddress(key.PublicKey).Bytes()}
+	}
+	bundle := vectors.First(t, "bundles.json", "Bundle")
+	add("bundle", kindBundle, bundle.Encoding, bundle.Derived)
+	change := vectors.First(t, "set.json", "SignedChange")
+	add("approval", kindChange, change.Encoding, change.Derived)
+	signature, signer := sign("alice", greetingDigest(g.ID(), node).Bytes())
+	add("greeting", kindGreeting, signature, signer)
+	signature, signer = sign("sender", accounts.TextHash(bundle.Derived["cancelText"]))
+	add("cancellation", kindCancel, slices.Concat(bundle.Derived["hash"], signature), signer)
+	envelope := vectors.First(t, "lane.json", "Envelope")
+	add("envelope", kindEnvelope, envelope.Encoding, envelope.Derived)
+	return made
+}
+
+// The commits have no votes: those are CometBFT's to specify.
+func agreementVectors(t *testing.T, g *operators.Genesis) []vectors.Vector {
+	var (
+		votes  [][]byte
+		signed *operators.SignedSubblock
+		err    error
+	)
+	s := genesisState(g)
+	for _, v := range vectors.Load(t, "signatures.json")[:2] {
+		signed, err = operators.DecodeSignedSubblock(v.Encoding, operators.DefaultLimits)
+		require.NoError(t, err)
+		out, err := s.advance(signed.Subblock, signed.Hash(), nil, proposer(s.now), abci.CommitInfo{}, Timeouts{})
+		require.NoError(t, err)
+		p := proof{header: &types.Header{ChainID: g.Set, Height: int64(signed.Height), AppHash: s.hash[:]}, signature: signed.Signature}
+		proven, err := p.appendTo(nil)
+		require.NoError(t, err)
+		votes = append(votes, proven)
+		s = out.state
+	}
+	data, err := s.encode(votes)
+	require.NoError(t, err)
+	return []vectors.Vector{{
+		Type: "Agreement", Name: "two heights, without their votes", Encoding: data,
+		Given: vectors.Values{"subblock": signed.Hash().Bytes()}, Derived: vectors.Values{"appHash": s.hash[:]},
+	}}
+}

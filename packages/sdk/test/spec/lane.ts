@@ -1,0 +1,106 @@
+// spec/lane.md.
+import assert from 'node:assert/strict'
+import { createHash } from 'node:crypto'
+import { Field } from '@noble/curves/abstract/modular'
+import { p256 } from '@noble/curves/p256'
+import { concat, type Hex, hexToBytes, size, slice, toHex, toRlp } from 'viem'
+import { ascending, type Derive, keccak, personal, signer, sum, tag, type Values } from './notation.js'
+import { decode, encode, must, Reader, write } from './schema.js'
+
+type Envelope = { Header: { Sender: Hex; Chains: bigint[]; Gas: bigint }; Ciphertext: Hex; Signature: Hex }
+
+export const envelope: Derive = (encoding) => {
+  const { Header: h, Ciphertext, Signature } = decode<Envelope>('Envelope', encoding)
+  const length = size(Ciphertext) - (2 * 33 + 3 * 32)
+  const id = keccak(encode('Header', h), Ciphertext)
+  must('L', length >= 512 && length <= 32_768 && Number.isInteger(Math.log2(length)))
+  must('L', h.Chains.length >= 1 && h.Chains.length <= 32 && ascending(h.Chains))
+  must('L', h.Gas > 0n && h.Gas <= 8_000_000n && h.Gas % 100_000n === 0n)
+  must('L', signer('strict', personal(`Encrypted bundle ${id}`), Signature) === h.Sender)
+  return { id }
+}
+
+const { BASE: G, ZERO } = p256.ProjectivePoint
+type Point = typeof G
+const scalars = Field(p256.CURVE.n)
+const point = (data: Hex) => p256.ProjectivePoint.fromHex(data.slice(2))
+
+function H(outputLength: number, purpose: string, ...parts: (Hex | Point)[]): Hex {
+  const all = [concat([tag('threshold'), toHex(`/${purpose}`)]), ...parts.map((p) => (typeof p === 'string' ? p : toHex(p.toRawBytes(true))))]
+  const input = concat(all.flatMap((p) => [toHex(size(p), { size: 4 }), p]))
+  return toHex(createHash('shake256', { outputLength }).update(hexToBytes(input)).digest())
+}
+
+const Hs = (purpose: string, ...parts: (Hex | Point)[]) => scalars.create(BigInt(H(48, purpose, ...parts)))
+
+const unmask = (data: Hex, purpose: string, secret: Hex | Point) => toHex(BigInt(data) ^ BigInt(H(size(data), purpose, secret)), { size: size(data) })
+
+function secondGenerator(n = 0): Point {
+  try {
+    return point(concat(['0x02', H(32, 'generator', toHex(n, { size: 1 }))]))
+  } catch {
+    return secondGenerator(n + 1)
+  }
+}
+
+/** Verifies that first = x·G and second = x·base. */
+function verify(proof: Hex, purpose: string, context: (Hex | Point)[], first: Point, base: Point, second: Point): void {
+  const e = BigInt(slice(proof, 0, 32))
+  const f = BigInt(slice(proof, 32))
+  assert.equal(Hs(purpose, ...context, first, G.multiply(f).subtract(first.multiply(e)), second, base.multiply(f).subtract(second.multiply(e))), e)
+}
+
+/** Decrypts the first envelope that a lane section opens. */
+export const lane: Derive = (encoding, given) => {
+  const { Shares } = decode<{ Opened: { Shares: Hex[] }[] }>('Lane', encoding).Opened[0]!
+  const { Header, Ciphertext } = decode<Envelope>('Envelope', given.envelope!)
+  const commitments = Shares.map((_, i) => point(slice(given.commitments!, 33 * i, 33 * (i + 1))))
+  const K = commitments[0]!
+  const L = encode('Header', Header)
+  const c = new Reader(Ciphertext)
+  const U = point(c.take(33))
+  const U2 = point(c.take(33))
+  verify(c.take(64), 'ciphertext', [K, L, c.rest], U, secondGenerator(), U2)
+
+  const places = Shares.map((share) => BigInt(slice(share, 0, 1)) + 1n)
+  let rK = ZERO
+  for (const [i, x] of places.entries()) {
+    const xU = point(slice(Shares[i]!, 1, 34))
+    verify(slice(Shares[i]!, 34), 'share', [U], commitments.reduceRight((value, next) => value.multiply(x).add(next)), U, xU)
+    rK = rK.add(xU.multiply(places.reduce((l, other) => (other === x ? l : scalars.div(l * other, scalars.sub(other, x))), 1n)))
+  }
+  const seed = unmask(c.take(32), 'mask', rK)
+  const r = Hs('r', K, L, seed)
+  assert(G.multiply(r).equals(U) && K.multiply(r).equals(rK))
+  return { plaintext: unmask(c.rest, 'stream', seed) }
+}
+
+export const laneState: Derive = (encoding, given): Values => {
+  const s = decode<{ Set: Hex; Height: bigint; Run: { Committee: object } | null }>('LaneState', encoding)
+  return s.Run ? { run: keccak(toRlp([s.Set, write('u64', s.Height), given.parent!, write('Committee', s.Run.Committee)])) } : {}
+}
+
+export const keygenMessage: Derive = (encoding) => {
+  const m = decode<{ Signature: Hex }>('KeygenMessage', encoding)
+  return { signer: signer('raw', keccak(tag('keygen'), encode('KeygenMessage', { ...m, Signature: '0x' })), m.Signature) }
+}
+
+const gcd = (a: number, b: number): number => (b === 0 ? a : gcd(b, a % b))
+
+/** Apportions a key to the members, by brute force: the vectors' committees are small. */
+export const committee: Derive = (encoding) => {
+  const powers = decode<{ Members: { Power: bigint }[] }>('Committee', encoding).Members.map((m) => Number(m.Power))
+  const P = sum(powers)
+  for (let n = Math.min(P / powers.reduce(gcd), Math.max(powers.length, 16)); n <= 64; n++) {
+    const parts = powers.map((power) => Math.floor((power * n) / P))
+    const byRemainder = [...powers.keys()].sort((a, b) => ((powers[b]! * n) % P) - ((powers[a]! * n) % P))
+    for (const i of byRemainder.slice(0, n - sum(parts))) parts[i]!++
+    const m = (p: number, i = 0): number =>
+      i === powers.length ? 0 : Math.max(m(p, i + 1), powers[i]! <= p ? parts[i]! + m(p - powers[i]!, i + 1) : 0)
+    const f = m((P - 1) / 3)
+    const t = m(P / 3) + 1
+    const owners = Uint8Array.from(parts.flatMap((count, i) => Array<number>(count).fill(i)))
+    if (t <= n - f) return { owners: toHex(owners), threshold: toHex(Math.max(t, n - 2 * f), { size: 1 }) }
+  }
+  return assert.fail('no committee exists')
+}

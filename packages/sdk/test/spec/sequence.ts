@@ -1,0 +1,77 @@
+// spec/sequence.md.
+import { type Hex, size, stringToHex } from 'viem'
+import { ascending, type Derive, domain, keccak, personal, signer, sum } from './notation.js'
+import { decode, encode, isZero, must } from './schema.js'
+
+type OnChain = { Chain: bigint }
+type Account = { Address: Hex; StorageRoot: Hex; Slots: { Key: Hex; Value: Hex }[] }
+type Condition = OnChain & Record<'NumberMin' | 'NumberMax' | 'TimeMin' | 'TimeMax', bigint> & { Accounts: Account[] }
+type Terms = { First: bigint; ReplacementID: Hex; Signature: Hex; Conditions: Condition[]; Rebate?: bigint; Follows?: Hex }
+type Item = OnChain & { Transaction: Hex; MayRevert?: boolean }
+export type Bundle = { Items: Item[]; Expiry: bigint; Terms?: Terms }
+type Step = OnChain & { Bundle: Hex; Relay: boolean; Expiry: bigint; Transactions: Hex[]; MayRevert?: boolean; Terms?: Terms }
+type Run = [Step, ...Step[]]
+type Opening = OnChain & { ParentHash: Hex; L1Origin: { Hash: Hex }; EIP1559Params: Hex; MinBaseFee: bigint[] }
+export type Subblock = { Index: bigint; Parent: Hex; Openings: Opening[]; Steps: Step[]; Results: OnChain[]; Seals: OnChain[] }
+
+const bundleHash = (b: Bundle) => keccak(domain('bundle'), encode('Bundle', b))
+export const subblockHash = (s: Subblock) => keccak(domain('subblock'), encode('Subblock', s))
+export const cancelText = (hash: Hex) => `Cancel bundle ${hash}`
+const chains = (list: OnChain[]) => list.map((element) => element.Chain)
+
+export const bundle: Derive = (encoding) => {
+  const b = decode<Bundle>('Bundle', encoding)
+  const derived = { hash: bundleHash(b), cancelText: stringToHex(cancelText(bundleHash(b))) }
+  if (!b.Terms || b.Terms.Signature === '0x') return derived
+  const unsigned = bundleHash({ ...b, Terms: { ...b.Terms, Signature: '0x' } })
+  return { ...derived, owner: signer('wallet', personal(`Replacement ${b.Terms.ReplacementID} is bundle ${unsigned}`), b.Terms.Signature) }
+}
+
+function cost(terms: Terms | undefined): number {
+  const bounds = (c: Condition) => [c.NumberMin, c.NumberMax, c.TimeMin, c.TimeMax].filter(Boolean).length
+  return sum((terms?.Conditions ?? []).map((c) => 1 + bounds(c) + sum(c.Accounts.map((a) => 1 + a.Slots.length))))
+}
+
+function runs(steps: Step[]): Run[] {
+  const out: Run[] = []
+  for (const [i, step] of steps.entries())
+    if (step.Bundle === steps[i - 1]?.Bundle) out.at(-1)!.push(step)
+    else out.push([step])
+  return out.filter(([first]) => !isZero(first.Bundle))
+}
+
+function led([first, next]: Run): boolean {
+  return !!next && !first.Relay && first.Transactions.length === 1 && keccak(...first.Transactions) === first.Terms?.Follows
+}
+
+function reconstruct(run: Run): Bundle {
+  const Items = run.slice(led(run) ? 1 : 0).flatMap(({ Chain, Relay, MayRevert, Transactions }, i, own): Item[] => {
+    if (!Relay) return Transactions.map((Transaction) => ({ Chain, Transaction, MayRevert }))
+    return own[i - 1]?.Relay && own[i - 1]?.Chain === Chain ? [] : [{ Chain, Transaction: '0x' }]
+  })
+  return { Items, Expiry: run[0].Expiry, Terms: run[0].Terms }
+}
+
+export function wellFormed(s: Subblock): void {
+  const open = chains(s.Results)
+  must('S1', (s.Index === 0n) === s.Openings.length > 0)
+  must('S2', ascending(open) && [s.Openings, s.Seals].every((list) => list.length === 0 || chains(list).join() === open.join()))
+  must('S3', s.Openings.every((o) => [0, 8].includes(size(o.EIP1559Params)) && o.MinBaseFee.length <= 1))
+  for (const step of s.Steps) {
+    must('S4', step.Transactions.length > 0 && open.includes(step.Chain))
+    must('S5', !isZero(step.Bundle) || [step.Relay, step.Expiry, step.MayRevert, step.Terms].every(isZero))
+  }
+  for (const run of runs(s.Steps)) {
+    const [{ Expiry, Terms, MayRevert, Chain }, next] = run
+    must('S6', run.every((step, i) => step.Expiry === Expiry && (i === 0 || !step.Terms) && !(step.Relay && step.MayRevert)))
+    must('S7', !Terms || (cost(Terms) <= 1000 && !(Terms.Rebate && Terms.Follows) && ascending(chains(Terms.Conditions))))
+    must('S9', !led(run) || (MayRevert && Chain === next?.Chain))
+  }
+  must('S8', sum(s.Steps.map((step) => cost(step.Terms))) <= 4000)
+}
+
+export const subblock: Derive = (encoding) => {
+  const s = decode<Subblock>('Subblock', encoding)
+  wellFormed(s)
+  return { hash: subblockHash(s), ...Object.fromEntries(runs(s.Steps).map((run, i) => [`run ${i}`, bundleHash(reconstruct(run))])) }
+}
