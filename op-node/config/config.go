@@ -4,7 +4,6 @@ package config
 
 import (
 	"crypto/ecdsa"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
@@ -14,7 +13,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/depset"
@@ -170,6 +168,8 @@ type Agreement struct {
 	Listen string
 	// Peers are the other operators, as <node ID>@<host>:<port>.
 	Peers []string
+	// PeersFile names more of them, and may change at run time. Optional.
+	PeersFile string
 	// TimeoutPropose is how long the operators wait for a leader's subblock. TimeoutVote is how long
 	// they wait for missing votes after two thirds have voted and differ.
 	TimeoutPropose, TimeoutVote time.Duration
@@ -386,6 +386,7 @@ func (s *SharedSequencer) checkAgreement() error {
 			{flags.Operators.Name, a.Operators != nil},
 			{flags.OperatorKeyFile.Name, a.OperatorKey != nil},
 			{flags.ConsensusPeers.Name, len(a.Peers) > 0},
+			{flags.ConsensusPeersFile.Name, a.PeersFile != ""},
 		} {
 			if f.set {
 				return fmt.Errorf("%s: the rotation %s has one operator and no use for it: expected it only with %s %s", f.name, Solo, flags.Rotation.Name, CometBFT)
@@ -405,19 +406,8 @@ func (s *SharedSequencer) checkAgreement() error {
 	if err := checkAddress(a.Listen, true); err != nil {
 		return fmt.Errorf("%s: %q: %w", flags.ConsensusListen.Name, a.Listen, err)
 	}
-	seen := map[string]bool{}
-	for _, p := range a.Peers {
-		id, addr, ok := strings.Cut(p, "@")
-		if raw, err := hex.DecodeString(id); !ok || err != nil || len(raw) != nodeIDBytes || strings.ToLower(id) != id {
-			return fmt.Errorf("%s: %q: expected <node ID>@<host>:<port>, with a node ID of %d hex digits in lower case", flags.ConsensusPeers.Name, p, 2*nodeIDBytes)
-		}
-		if err := checkAddress(addr, false); err != nil {
-			return fmt.Errorf("%s: %q: %w", flags.ConsensusPeers.Name, p, err)
-		}
-		if seen[id] {
-			return fmt.Errorf("%s: node %s is named twice", flags.ConsensusPeers.Name, id)
-		}
-		seen[id] = true
+	if _, err := a.AllPeers(); err != nil {
+		return err
 	}
 	for _, t := range []struct {
 		name  string
@@ -429,9 +419,6 @@ func (s *SharedSequencer) checkAgreement() error {
 	}
 	return nil
 }
-
-// nodeIDBytes is the length of CometBFT's node IDs.
-const nodeIDBytes = 20
 
 // checkAddress checks a host:port. An address to listen on may have an empty host and the port 0.
 func checkAddress(s string, listen bool) error {

@@ -334,6 +334,12 @@ var (
 		EnvVars:  env("CONSENSUS_PEERS"),
 		Category: Category,
 	}
+	ConsensusPeersFile = &cli.PathFlag{
+		Name:     "shared-sequencer.consensus.peers-file",
+		Usage:    "File with peers in addition to consensus.peers, one on each line. Changes apply within seconds, without a restart.",
+		EnvVars:  env("CONSENSUS_PEERS_FILE"),
+		Category: Category,
+	}
 	TimeoutPropose = &cli.DurationFlag{
 		Name:     "shared-sequencer.consensus.timeout-propose",
 		Usage:    "How long operators wait for a leader's subblock that is due, before the next leader's turn. The same at every operator.",
@@ -403,7 +409,7 @@ var SharedSequencer = []cli.Flag{
 	Enabled, Chains, DataDir, RPCAddr, RPCPort, RPCRate, AdminAddr, AdminPort, AdminJWT, StatusAddr, StatusPort, SubblocksAddr, SubblocksPort, Wallets, Engines, EngineJWTs, EnginesPublic, SecondEngines, SecondEngineJWTs, SecondClient, LagoonBundle, GossipKeyFile, RelayerKey, RelayerKeyFile,
 	RelayPolicy, RelayAllow, RelayGas, RelaySlotGas, RelaySenderGas,
 	ChainGrace, FillLead, SealLead, Subblocks, Order, Refunds, Arrivals,
-	Rotation, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ConsensusListen, ConsensusPeers, TimeoutPropose, TimeoutVote,
+	Rotation, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
 	BundleOrder, BundleFollowers, BundleEncrypted, BundleMaxItems, BundleMaxBytes, BundleMaxPending, BundleMaxPerSender,
 	TracingEndpoint, TracingSampleRatio,
 }

@@ -35,8 +35,12 @@ func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane) (rotation.Ro
 	}
 	a, bundles := &sh.cfg.Agreement, gossiped{sh.pool, sh.cfg.Bundles.MaxBytes, sh.rpcConfig.Refunds}
 	needed := &retention{log: sh.log, safe: sh.core.SafeSlot, slots: sh.ledger.Slots, heightOf: heightOf}
+	peers, err := a.AllPeers()
+	if err != nil {
+		return nil, err
+	}
 	cfg := cometbft.Config{
-		Dir: config.ConsensusDir(sh.cfg.DataDir), Genesis: a.Operators, OperatorKey: a.OperatorKey, Password: a.Password, Listen: a.Listen, Peers: a.Peers,
+		Dir: config.ConsensusDir(sh.cfg.DataDir), Genesis: a.Operators, OperatorKey: a.OperatorKey, Password: a.Password, Listen: a.Listen, Peers: peers,
 		OnBundle: bundles.take, OnCancel: bundles.cancel, Bundles: func() [][]byte { return waiting(sh.pool) },
 		OnEnvelope: sh.takeEnvelope, Lane: l,
 		Fatal: sh.fatal, Retain: needed.height, Log: sh.log, Metrics: sh.metrics.Rotation(),
@@ -52,6 +56,9 @@ func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane) (rotation.Ro
 		return nil, err
 	}
 	sh.comet = r
+	if a.PeersFile != "" {
+		sh.peers = &peersWatch{log: sh.log, read: a.AllPeers, apply: r.SetPeers, inForce: peers, lastRead: peers}
+	}
 	if a.OperatorKey == nil {
 		sh.log.Info("Without an operator key this node follows and never leads")
 		return r, nil

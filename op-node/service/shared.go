@@ -73,6 +73,7 @@ type shared struct {
 
 	rotation         rotation.Rotation
 	comet            *cometbft.Rotation // the rotation, nil if the operator is alone
+	peers            *peersWatch        // nil without a peers file
 	operator         common.Address     // of this operator's key, zero if there is none
 	subblockInterval time.Duration
 
@@ -358,6 +359,9 @@ func (sh *shared) Start(ctx context.Context) error {
 	sh.background.Go(sh.cleanPool)
 	sh.background.Go(func() { sh.gossip.run(sh.running, sh.l1) })
 	sh.background.Go(func() { sh.ahead.run(sh.running, sh.pool) })
+	if sh.peers != nil {
+		sh.background.Go(func() { sh.peers.run(sh.running, clock.SystemClock) })
+	}
 	return sh.core.Start(ctx, sh.rotation)
 }
 

@@ -118,7 +118,7 @@ func TestState(t *testing.T) {
 		Ledger:  func() ledger.Stats { return ledger.Stats{Bytes: 9, Broken: true} },
 		History: fakeHistory{}, Failsafe: func() bool { return failsafe }, FillLead: func() time.Duration { return 300 * time.Millisecond },
 		Agreement: func() cometbft.Status {
-			return cometbft.Status{Running: true, Operators: set, Removed: true, Quorum: cometbft.Quorum{Lost: true, Voting: 2, Missing: []cometbft.Missing{{Name: "bob"}}}}
+			return cometbft.Status{Running: true, Configured: 4, Operators: set, Removed: true, Quorum: cometbft.Quorum{Lost: true, Voting: 2, Missing: []cometbft.Missing{{Name: "bob"}}}}
 		},
 		Evidence: func() operators.EvidenceList {
 			return operators.EvidenceList{Votes: make([]operators.VoteEvidence, 2)}
@@ -133,7 +133,7 @@ func TestState(t *testing.T) {
 		"fill_lead_seconds{}": 0.3, "ledger_bytes{}": 9, "ledger_broken{}": 1, "failsafe_enabled{}": 1, "history_behind_blocks{901}": 2, "history_complete{901}": 1, "history_complete{902}": 0,
 		"history_backfill_block{901}": 5, "history_bytes{901}": 12, "operator_missed_turns{alice}": 2, "operator_shortened{alice}": 1, "evidence{votes}": 2,
 		"operator_votes{alice}": 1, "operator_votes{bob}": 0, "rotation_quorum_lost{}": 1, "rotation_voting_power{}": 2, "rotation_removed{}": 1,
-		"data_dir_free_bytes{}": 1, "start_time_seconds{}": 50, "last_failure_timestamp_seconds{}": 40, "rotation_peers_configured{}": 3, "trouble{l1,l1.example}": 1,
+		"data_dir_free_bytes{}": 1, "start_time_seconds{}": 50, "last_failure_timestamp_seconds{}": 40, "rotation_peers_configured{}": 4, "trouble{l1,l1.example}": 1,
 	} {
 		require.Contains(t, v, name)
 		require.Equal(t, want, v[name], name)

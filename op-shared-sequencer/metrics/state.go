@@ -50,7 +50,7 @@ type Fixed struct {
 	Slot            time.Duration
 	SealLead        time.Duration
 	Subblocks       int
-	Peers           int // in the configuration
+	Peers           int // in the configuration, until Sources.Agreement is read
 }
 
 // state has the gauges that are set at each scrape.
@@ -194,6 +194,7 @@ func (s *state) readLedger(l ledger.Stats) {
 }
 
 func (s *state) readAgreement(st cometbft.Status, e operators.EvidenceList) {
+	s.peersNamed.Set(float64(st.Configured))
 	s.running.Set(number(st.Running))
 	s.syncing.Set(number(st.Syncing))
 	s.durable.Set(float64(st.Durable))

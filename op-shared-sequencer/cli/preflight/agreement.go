@@ -47,8 +47,9 @@ func (c *checker) set(file string, s *config.SharedSequencer) {
 			c.warn("--%s: chain %s is not in %s: it makes no blocks until the set takes it in", flags.Chains.Name, id, file)
 		}
 	}
-	if peers, others := len(s.Agreement.Peers), len(genesis.Operators)-1; peers < others {
-		c.warn("--%s: %d peers, %d other operators: expected all of them", flags.ConsensusPeers.Name, peers, others)
+	peers, err := s.Agreement.AllPeers() // its error is among those of the configuration
+	if others := len(genesis.Operators) - 1; err == nil && len(peers) < others {
+		c.warn("--%s: %d peers, %d other operators: expected all of them", flags.ConsensusPeers.Name, len(peers), others)
 	}
 }
 

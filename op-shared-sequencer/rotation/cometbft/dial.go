@@ -3,6 +3,7 @@ package cometbft
 import (
 	"context"
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 
@@ -23,19 +24,25 @@ const (
 
 // peerList has the nodes that this one connects to, and that may connect to it.
 type peerList struct {
-	mu    sync.Mutex
-	addr  map[p2p.ID]string
-	added chan p2p.ID // for dialAll
+	self p2p.ID
+
+	mu   sync.Mutex
+	addr map[p2p.ID]string
 }
 
-func newPeerList(peers []string) (*peerList, error) {
-	l := &peerList{addr: map[p2p.ID]string{}, added: make(chan p2p.ID, maxPeers)}
+// set replaces the list. It skips this node, so that all operators can use the same list.
+func (l *peerList) set(peers []string) error {
+	next := &peerList{addr: map[p2p.ID]string{}}
 	for _, p := range peers {
-		if err := l.add(p); err != nil {
-			return nil, err
+		if err := next.add(p); err != nil {
+			return err
 		}
 	}
-	return l, nil
+	delete(next.addr, l.self)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.addr = next.addr
+	return nil
 }
 
 func (l *peerList) add(peer string) error {
@@ -48,21 +55,14 @@ func (l *peerList) add(peer string) error {
 	if _, ok := l.addr[id]; ok {
 		return fmt.Errorf("consensus: peer %s is there already", id)
 	}
-	select {
-	case l.added <- id:
-	default:
+	if len(l.addr) == maxPeers {
 		return fmt.Errorf("consensus: peer %s is one too many, at most %d", id, maxPeers)
 	}
 	l.addr[id] = addr
 	return nil
 }
 
-func (l *peerList) has(id string) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	_, ok := l.addr[p2p.ID(id)]
-	return ok
-}
+func (l *peerList) has(id string) bool { return l.get(p2p.ID(id)) != "" }
 
 func (l *peerList) get(id p2p.ID) string {
 	l.mu.Lock()
@@ -70,16 +70,41 @@ func (l *peerList) get(id p2p.ID) string {
 	return l.addr[id]
 }
 
-// dialAll keeps a connection to each peer of the list, until ctx ends.
+func (l *peerList) all() map[p2p.ID]string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return maps.Clone(l.addr)
+}
+
+// SetPeers replaces Config.Peers while the node runs. Nodes that are no longer named are disconnected, unless
+// the node is Public. Connections to the others stay. After an error nothing has changed.
+func (r *Rotation) SetPeers(peers []string) error { return r.app.peers.set(peers) }
+
+// dialAll keeps the connections in line with the list of peers, until ctx ends. It polls, which also
+// catches a node that was removed in the middle of its handshake.
 func (r *Rotation) dialAll(ctx context.Context, sw p2p.Switcher) {
 	var all sync.WaitGroup
 	defer all.Wait()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case id := <-r.app.peers.added:
-			all.Go(func() { r.dial(ctx, sw, id) })
+	dialers := map[p2p.ID]context.CancelFunc{}
+	for wait := time.Duration(0); r.cfg.Clock.SleepCtx(ctx, wait) == nil; wait = dialEvery {
+		listed := r.app.peers.all()
+		for id := range listed {
+			if dialers[id] == nil {
+				dialCtx, stop := context.WithCancel(ctx)
+				dialers[id] = stop
+				all.Go(func() { r.dial(dialCtx, sw, id) })
+			}
+		}
+		for id, stop := range dialers {
+			if listed[id] == "" {
+				stop()
+				delete(dialers, id)
+			}
+		}
+		for _, p := range sw.Peers().Copy() {
+			if !r.cfg.Public && !r.app.peers.has(string(p.ID())) {
+				sw.StopPeerGracefully(p)
+			}
 		}
 	}
 }

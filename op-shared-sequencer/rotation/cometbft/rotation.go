@@ -133,7 +133,8 @@ func (r *Rotation) newApp(m rotation.Machine, s *state) *app {
 // open opens the files in the directory, and checks them. After an error, close closes what is open.
 func (r *Rotation) open(s *state) (err error) {
 	a := r.app
-	if a.peers, err = newPeerList(r.cfg.Peers); err != nil {
+	a.peers = &peerList{self: r.nodeKey.ID()}
+	if err := a.peers.set(r.cfg.Peers); err != nil {
 		return err
 	}
 	if r.gossip, err = newGossip(&r.cfg, r.handle, r.welcome); err != nil {

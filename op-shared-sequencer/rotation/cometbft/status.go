@@ -28,6 +28,8 @@ type Status struct {
 	// Removed says that this node's operator was in the set and is not any more.
 	Removed bool   `json:"removed"`
 	Quorum  Quorum `json:"quorum"`
+	// Configured is how many peers the node has been given.
+	Configured int `json:"configured"`
 }
 
 // PeerStatus is a connected node.
@@ -50,7 +52,7 @@ func (r *Rotation) Status() Status {
 	s, phase := r.app.current(), r.phase()
 	st := Status{
 		NodeID: string(r.nodeKey.ID()), Height: s.height, Durable: r.app.durable.Load(), Syncing: phase != voting, PendingChanges: len(s.set.Pending()),
-		Quorum: r.quorum(s, phase),
+		Quorum: r.quorum(s, phase), Configured: len(r.app.peers.all()),
 	}
 	if r.cfg.OperatorKey != nil {
 		st.Operator = crypto.PubkeyToAddress(r.cfg.OperatorKey.PublicKey)
