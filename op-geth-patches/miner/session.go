@@ -114,6 +114,8 @@ type FillOptions struct {
 	// Reject is like Skip, and the pool drops the transaction when it is next reset.
 	Reject func(*types.Transaction) bool
 	Order  Order // nil: Priority
+	// MaxBytes bounds the encoded transactions together. The fill ends at the first that does not fit.
+	MaxBytes uint64
 }
 
 // AnyOf is a condition for FillOptions that is true for the transactions with these hashes. It is
@@ -616,7 +618,7 @@ func (s *Session) awaitPool(signal *atomic.Int32, maxTime time.Duration) error {
 	}
 }
 
-// fill does what fillTransactions does, with a gas budget, without blob transactions, and
+// fill does what fillTransactions does, with a budget of gas and bytes, without blob transactions, and
 // without those that o excludes.
 func (s *Session) fill(ctx context.Context, signal *atomic.Int32, o FillOptions) error {
 	env := s.env
@@ -659,6 +661,12 @@ func (s *Session) fill(ctx context.Context, signal *atomic.Int32, o FillOptions)
 		env.gasPool.ReturnGas(reserve, 0) // cannot overflow: it was just taken out
 		env.header.GasUsed = env.gasPool.Used()
 	}()
+	// Likewise the bytes: the block counts as that much fuller.
+	const maxSize = params.MaxBlockSize - maxBlockSizeBufferZone - 1
+	if room := maxSize - min(env.size, maxSize); o.MaxBytes != 0 && o.MaxBytes < room {
+		env.size += room - o.MaxBytes
+		defer func() { env.size -= room - o.MaxBytes }()
+	}
 	for _, pending := range o.Order.groups(normal, prio) {
 		if len(pending) == 0 {
 			continue

@@ -241,6 +241,9 @@ type FillOptions struct {
 	Interop bool
 	Reject  []common.Hash // as Skip, and the pool drops them when it next looks at them
 	Order   Order         // empty: Priority
+	// MaxBytes bounds the encoded transactions together; 0: no bound. It saves work, and the caller must not
+	// rely on it: an op-geth of an earlier release ignores it.
+	MaxBytes uint64
 }
 
 // Order is a rule for what a fill takes from the pool first. Under any rule one sender's

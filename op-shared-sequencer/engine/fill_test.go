@@ -38,6 +38,23 @@ func TestFill(t *testing.T) {
 			require.Empty(t, res)
 			require.NoError(t, closed.Discard(ctx))
 		})
+		r.step("bytes for one transfer", func(t *testing.T) {
+			s, first := r.open(), r.chain.Transfer(0, 0, to(1))
+			opts := engine.FillOptions{MaxBytes: uint64(len(first) - 1), MaxTime: 10 * time.Second, Skip: skip}
+			res, _, err := s.Fill(ctx, opts)
+			require.NoError(t, err)
+			require.Empty(t, res)
+			opts.MaxBytes++
+			res, _, err = s.Fill(ctx, opts)
+			require.NoError(t, err)
+			require.Len(t, res, 1)
+			require.Equal(t, first, res[0].Raw)
+			opts.MaxBytes = 0
+			res, _, err = s.Fill(ctx, opts)
+			require.NoError(t, err)
+			require.NotEmpty(t, res, "the bound ends with its call")
+			require.NoError(t, s.Discard(ctx))
+		})
 		s := r.open()
 		r.step("gas for one transfer", func(t *testing.T) {
 			res, _, err := s.Fill(ctx, engine.FillOptions{MaxGas: params.TxGas, MaxTime: 10 * time.Second, Skip: skip})

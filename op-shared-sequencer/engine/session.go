@@ -188,7 +188,10 @@ func (s *clientSession) chunkLen(txs [][]byte) int {
 
 func (s *clientSession) Fill(ctx context.Context, opts FillOptions) ([]TxResult, *Savepoint, error) {
 	const method = "engine_sessionFill"
-	args := wireFill{MaxGas: hexutil.Uint64(opts.MaxGas), Skip: opts.Skip, Interop: opts.Interop, Reject: opts.Reject, Order: opts.Order}
+	args := wireFill{
+		MaxGas: hexutil.Uint64(opts.MaxGas), MaxBytes: hexutil.Uint64(opts.MaxBytes),
+		Skip: opts.Skip, Interop: opts.Interop, Reject: opts.Reject, Order: opts.Order,
+	}
 	if opts.MaxTime > 0 { // rounded up: 0 means no bound
 		args.MaxMs = hexutil.Uint64((opts.MaxTime + time.Millisecond - 1) / time.Millisecond)
 	}

@@ -54,12 +54,13 @@ type (
 	}
 
 	wireFill struct {
-		MaxGas  hexutil.Uint64 `json:"maxGas"`
-		MaxMs   hexutil.Uint64 `json:"maxMs"`
-		Skip    []common.Hash  `json:"skip"`
-		Interop bool           `json:"interop"`
-		Reject  []common.Hash  `json:"reject"`
-		Order   Order          `json:"order"`
+		MaxGas   hexutil.Uint64 `json:"maxGas"`
+		MaxBytes hexutil.Uint64 `json:"maxBytes,omitempty"`
+		MaxMs    hexutil.Uint64 `json:"maxMs"`
+		Skip     []common.Hash  `json:"skip"`
+		Interop  bool           `json:"interop"`
+		Reject   []common.Hash  `json:"reject"`
+		Order    Order          `json:"order"`
 	}
 
 	wireFilled struct {

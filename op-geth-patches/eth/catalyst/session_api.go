@@ -210,6 +210,8 @@ type SessionFillArgs struct {
 	Interop bool          `json:"interop"`
 	Reject  []common.Hash `json:"reject"` // like skip, and the pool drops them
 	Order   string        `json:"order"`  // priority or fcfs; empty: priority
+	// MaxBytes bounds the encoded transactions together.
+	MaxBytes hexutil.Uint64 `json:"maxBytes"`
 }
 
 // SessionCommitment answers sessionCommitment.
@@ -532,11 +534,12 @@ func (api *SessionAPI) SessionFill(ctx context.Context, id SessionID, args Sessi
 		return nil, err
 	}
 	opts := miner.FillOptions{
-		MaxGas:  uint64(args.MaxGas),
-		MaxTime: time.Duration(min(uint64(args.MaxMs), uint64(api.cfg.MaxAge/time.Millisecond))) * time.Millisecond,
-		Interop: args.Interop,
-		Skip:    miner.AnyOf(args.Skip),
-		Reject:  miner.AnyOf(args.Reject),
+		MaxGas:   uint64(args.MaxGas),
+		MaxBytes: uint64(args.MaxBytes),
+		MaxTime:  time.Duration(min(uint64(args.MaxMs), uint64(api.cfg.MaxAge/time.Millisecond))) * time.Millisecond,
+		Interop:  args.Interop,
+		Skip:     miner.AnyOf(args.Skip),
+		Reject:   miner.AnyOf(args.Reject),
 	}
 	if opts.Order, err = miner.ParseOrder(args.Order); err != nil {
 		return nil, &SessionError{CodeUnknownOrder, err}

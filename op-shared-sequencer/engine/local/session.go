@@ -168,7 +168,8 @@ func (s *Session) Fill(ctx context.Context, opts engine.FillOptions) ([]engine.T
 		return nil, nil, s.wrap(what, err)
 	}
 	results, savepoint, err := s.Miner.Fill(ctx, miner.FillOptions{
-		Order: order, MaxGas: opts.MaxGas, MaxTime: opts.MaxTime, Interop: opts.Interop, Skip: miner.AnyOf(opts.Skip), Reject: miner.AnyOf(opts.Reject),
+		Order: order, MaxGas: opts.MaxGas, MaxBytes: opts.MaxBytes, MaxTime: opts.MaxTime,
+		Interop: opts.Interop, Skip: miner.AnyOf(opts.Skip), Reject: miner.AnyOf(opts.Reject),
 	})
 	if errors.Is(err, miner.ErrPoolBehind) {
 		return nil, nil, s.wrap(what, err)
