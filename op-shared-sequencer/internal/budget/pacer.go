@@ -1,0 +1,95 @@
+package budget
+
+import (
+	"maps"
+	"sync"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// Pacer finds the size at which a leader aims. A leader signs once for a height and view, so it cannot try a smaller
+// subblock after one that took too long to send and verify. The target therefore starts low, and grows only when the
+// set has shown that it keeps up. Safe for concurrent use.
+type Pacer struct {
+	Limits
+	floor int
+
+	mu     sync.Mutex
+	target int                      // bytes of steps
+	last   map[sequence.ChainID]int // bytes of each chain's transactions in the newest agreed subblock
+	// Of the height that is being agreed on:
+	bare     bool
+	overruns int
+}
+
+// NewPacer makes the pacer of an operator with so many chains.
+func NewPacer(l Limits, chains int) *Pacer {
+	floor := min(max(chains, 4)*l.chainFloor(), l.Subblock.Bytes)
+	return &Pacer{Limits: l, floor: floor, target: floor, last: map[sequence.ChainID]int{}}
+}
+
+// Agreed notes the round in which a subblock was agreed on, whoever led. One far below the target says nothing about it.
+func (p *Pacer) Agreed(sub *sequence.Subblock, size Size, round int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.bare = false
+	p.overruns = 0
+	clear(p.last)
+	for i := range sub.Steps {
+		for _, tx := range sub.Steps[i].Transactions {
+			p.last[sub.Steps[i].Chain] += len(tx)
+		}
+	}
+	switch used := min(size.Bytes, p.target); {
+	case round == 0:
+		p.target = min(max(p.target, used+used/2), p.Subblock.Bytes)
+	case used > p.target/2:
+		p.target = max(used-used/4, p.floor)
+	}
+}
+
+// maxOverruns is how many turns of one height may run out before the leader takes the transactions for the cause.
+const maxOverruns = 3
+
+// Overran notes that this operator's turn ended before its subblock was done.
+func (p *Pacer) Overran() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.target = max(p.target/2, p.floor)
+	p.overruns++
+	p.bare = p.bare || p.overruns >= maxOverruns
+}
+
+// Refused notes that this operator has refused the content of a subblock. If the height comes to its turn nevertheless,
+// operators disagree on what is valid, and it spends its one signature on a subblock that all of them accept.
+func (p *Pacer) Refused() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.bare = true
+}
+
+// Bare says whether this operator's subblock for the present height is to have only what the rules force into it.
+func (p *Pacer) Bare() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.bare
+}
+
+// Budget begins the budget of a subblock over so many chains, after earlier bytes in its slot. The subblock has all
+// that is forced into it: deposits and decrypted bundles.
+func (p *Pacer) Budget(sub *sequence.Subblock, chains, earlier int) *Budget {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	b := &Budget{
+		room: p.Room(earlier).minus(Of(sub)), chains: max(chains, 1), turn: uint64(sub.Slot) + sub.Index,
+		leastFill: 2 * p.chainFloor(), last: maps.Clone(p.last), load: map[sequence.ChainID]int{},
+	}
+	b.target = min(p.target, b.room.Bytes)
+	for i := range sub.Openings {
+		b.load[sub.Openings[i].Chain] += Of(&sub.Openings[i]).Bytes
+	}
+	for i := range sub.Steps {
+		b.load[sub.Steps[i].Chain] += Of(&sub.Steps[i]).Bytes
+	}
+	return b
+}
