@@ -67,6 +67,8 @@ type signedView struct {
 	Signed []byte // SignedSubblock.Encode; empty if it is no longer kept
 }
 
+func (v signedView) oversized() bool { return len(v.Signed) > DefaultLimits.Bytes }
+
 // OpenSigner opens the sign state at path, and creates it if there is none; see Fresh. A
 // damaged one is an error (ErrSignState), and so is another process that has it open.
 // The caller closes the signer.
@@ -125,6 +127,14 @@ func openSigner(fs files, path string, key *ecdsa.PrivateKey, setID common.Hash)
 	if err := fs.SyncDir(filepath.Dir(path)); err != nil {
 		return nil, fmt.Errorf("%w: sync the directory of %s: %w", ErrSignState, path, err)
 	}
+	// Earlier releases signed before they checked the size. They never sent what was too large, so nobody else has that
+	// signature, and another subblock can take its place.
+	for _, v := range state.Views {
+		if v.oversized() {
+			delete(kept, v.View)
+		}
+	}
+	state.Views = slices.DeleteFunc(state.Views, signedView.oversized)
 	s.state, s.kept = *state, kept
 	return s, nil
 }
@@ -186,8 +196,8 @@ func (s *Signer) Height() uint64 {
 
 // Sign signs a subblock for a height. If one was signed for this height and the
 // subblock's view before, that one is returned, also if it is another: it must not be
-// changed by the caller. Errors: ErrStale, ErrForgotten, or that the state cannot be
-// written, in which case nothing has been signed as far as anybody else can know.
+// changed by the caller. Errors: ErrStale, ErrForgotten, ErrMalformed above DefaultLimits, or that the
+// state cannot be written. After an error nothing has been signed as far as anybody else can know.
 func (s *Signer) Sign(height uint64, sub *sequence.Subblock) (*SignedSubblock, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -229,7 +239,7 @@ func (s *Signer) Sign(height uint64, sub *sequence.Subblock) (*SignedSubblock, e
 	}
 	// What is handed out and kept is the encoding read back: the caller may go on to change its subblock.
 	enc := signed.Encode()
-	if signed, err = DecodeSignedSubblock(enc, Limits{Bytes: len(enc), Items: len(enc)}); err != nil {
+	if signed, err = DecodeSignedSubblock(enc, DefaultLimits); err != nil {
 		return fail(err)
 	}
 	next.Views = append(next.Views, signedView{view, enc})

@@ -357,3 +357,27 @@ func BenchmarkSign(b *testing.B) {
 		}
 	}
 }
+
+// The release dfa1902 signed subblocks that it then found too large to send, and had no signature left for the height.
+func TestOversizedSubblock(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "signer")
+	huge := testSubblock(1, 1)
+	huge.Openings[0].Deposits = [][]byte{make([]byte, DefaultLimits.Bytes)}
+	state := signState{SetID: testSetID, Address: testAddress(0), Height: 5}
+	for _, sub := range []*sequence.Subblock{huge, testSubblock(2, 1)} {
+		signed, err := SignSubblock(testSetID, 5, sub, testKey(0))
+		require.NoError(t, err)
+		state.Views = append(state.Views, signedView{View(sub), signed.Encode()})
+	}
+	require.NoError(t, os.WriteFile(path, seal(signerMagic, mustEncode(&state)), 0o600))
+
+	s := openTestSigner(t, path)
+	_, err := s.Sign(5, huge)
+	require.ErrorIs(t, err, ErrMalformed)
+	signed, err := s.Sign(5, testSubblock(1, 2))
+	require.NoError(t, err)
+	require.Equal(t, testSubblock(1, 2).Hash(), signed.Hash())
+	signed, err = s.Sign(5, testSubblock(2, 2))
+	require.NoError(t, err)
+	require.Equal(t, testSubblock(2, 1).Hash(), signed.Hash(), "what may have been sent stands")
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/rlp"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -32,8 +33,8 @@ type Limits struct {
 	Items int
 }
 
-// DefaultLimits allow what a slot of a few chains can hold.
-var DefaultLimits = Limits{Bytes: 16 << 20, Items: 1 << 19}
+// DefaultLimits are the protocol's.
+var DefaultLimits = Limits(budget.Protocol.Subblock)
 
 // View says what a subblock's leader could see of the chains' heads and of L1:
 // keccak256 over (uint256 chain, bytes32 parent hash, bytes32 L1 origin hash) of each
