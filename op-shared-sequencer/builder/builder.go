@@ -20,6 +20,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -127,6 +128,7 @@ const (
 	PassedFailsafe   = "failsafe"   // it executes messages
 	PassedChains     = "chains"     // one of its chains has no block in the slot, or one with another L1 origin
 	PassedTime       = "time"       // there was no time left
+	PassedSize       = "size"       // the subblock had no room left for its chains
 	PassedUnreadable = "unreadable" // its transactions in earlier blocks could not be read
 	PassedDoubt      = "doubt"      // slots with it were not agreed on
 	PassedFollows    = "follows"    // the transaction that it follows has not come
@@ -153,6 +155,8 @@ type Task struct {
 	Surviving func(ctx context.Context, bundle common.Hash) ([]Kept, error)
 	// Contents returns what the blocks have from earlier subblocks. nil: nothing.
 	Contents func() *sequence.Contents
+	// Budget is how much may be added, as Times is for how long. nil: that of an operator's first subblock.
+	Budget *budget.Budget
 }
 
 // Times says when the parts of a slot are built.
@@ -184,11 +188,6 @@ type Filled struct {
 	Start, End time.Time
 }
 
-// add adds steps at the end, with the results of each.
-func (o *Order) add(results [][]engine.TxResult, steps ...sequence.Step) {
-	o.Steps, o.Results = append(o.Steps, steps...), append(o.Results, results...)
-}
-
 // Executed says whether a bundle was executed.
 func (o *Order) Executed() bool {
 	return slices.ContainsFunc(o.Bundles, func(t Tried) bool { return t.Outcome.Kind == bundlepool.Execute })
@@ -218,10 +217,12 @@ type run struct {
 	found    map[followed]engine.Found
 	contents *sequence.Contents
 	counted  int
-	// passed counts the bundles that were not tried, by the reason.
-	passed struct{ chains, failsafe, late, unreadable, doubt, follows int }
-	order  Order
+	passed   passed
+	order    Order
 }
+
+// passed counts the bundles that were not tried, by the reason.
+type passed struct{ chains, failsafe, late, size, unreadable, doubt, follows int }
 
 // Build puts transactions into the open blocks until the cut, and returns their order. Bundles run as they
 // arrive. At the fill time, all blocks take plain transactions in parallel, so that no chain's plain traffic
@@ -238,6 +239,9 @@ func (b *Builder) Build(ctx context.Context, task Task) (*Order, error) {
 			r.blocks[bl.Chain] = bl
 			r.list = append(r.list, bl)
 		}
+	}
+	if r.Budget == nil {
+		r.Budget = budget.NewPacer(budget.Protocol, len(r.list)).Budget(&sequence.Subblock{Slot: r.Slot}, len(r.list), 0)
 	}
 	for _, hash := range task.Ahead {
 		r.inBlocks[hash] = true
@@ -260,11 +264,18 @@ func (b *Builder) Build(ctx context.Context, task Task) (*Order, error) {
 	}
 	for reason, n := range map[string]int{
 		PassedChains: r.passed.chains, PassedFailsafe: r.passed.failsafe, PassedTime: r.passed.late, PassedUnreadable: r.passed.unreadable,
-		PassedDoubt: r.passed.doubt, PassedFollows: r.passed.follows,
+		PassedDoubt: r.passed.doubt, PassedFollows: r.passed.follows, PassedSize: r.passed.size,
 	} {
 		if n > 0 {
 			b.Metrics.BundlesPassedOver(reason, n)
 		}
 	}
 	return &r.order, ctx.Err()
+}
+
+// add adds steps at the end of the order, with the results of each.
+func (r *run) add(results [][]engine.TxResult, steps ...sequence.Step) {
+	r.order.Steps = append(r.order.Steps, steps...)
+	r.order.Results = append(r.order.Results, results...)
+	r.Budget.Spend(steps...)
 }

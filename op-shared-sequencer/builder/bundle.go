@@ -12,6 +12,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -40,6 +41,8 @@ type Attempt struct {
 	Refusal error
 	// Metrics receives the messages that are refused, and the relayer's balance. May be nil.
 	Metrics Metrics
+
+	budget *budget.Budget // into which the steps have to fit; may be nil
 }
 
 // Kept is a transaction of a bundle that is in an agreed block already, because the bundle was executed
@@ -97,11 +100,10 @@ func (at *Attempt) Run(ctx context.Context, b *sequence.Bundle, kept []Kept) (*b
 		err = a.settle(b)
 	}
 	if err == nil {
-		steps, err := a.finish(ctx, b, points)
-		if err != nil {
-			return nil, nil, err
-		}
-		return &bundlepool.Outcome{Kind: bundlepool.Execute, Result: bundlepool.BundleResult{Slot: at.Slot, Items: a.items}}, steps, nil
+		err = a.finish(ctx, b, points)
+	}
+	if err == nil {
+		return &bundlepool.Outcome{Kind: bundlepool.Execute, Result: bundlepool.BundleResult{Slot: at.Slot, Items: a.items}}, a.steps, nil
 	}
 	failed, ok := errors.AsType[*failure](err)
 	if !ok {
@@ -133,13 +135,8 @@ func (a *attempt) settle(b *sequence.Bundle) error {
 	return err
 }
 
-// finish ends a bundle that was executed, and returns its steps.
-func (a *attempt) finish(ctx context.Context, b *sequence.Bundle, points []point) ([]sequence.Step, error) {
-	for _, p := range points {
-		if err := p.block.Session.Release(ctx, p.savepoint); err != nil {
-			return nil, &ChainError{p.block.Chain, fmt.Errorf("releasing a savepoint: %w", err)}
-		}
-	}
+// finish keeps a bundle that was executed, if its steps fit. Only now is the size of its relays known.
+func (a *attempt) finish(ctx context.Context, b *sequence.Bundle, points []point) error {
 	hash := b.Hash()
 	for i := range a.steps {
 		a.steps[i].Bundle, a.steps[i].Expiry = hash, b.Expiry
@@ -147,8 +144,16 @@ func (a *attempt) finish(ctx context.Context, b *sequence.Bundle, points []point
 	if len(a.steps) > 0 && len(a.kept) == 0 { // otherwise an earlier block has the first step, with the terms
 		a.steps[0].Terms = b.Terms
 	}
+	if a.budget != nil && !a.budget.Fits(a.steps...) {
+		return &failure{bundlepool.Failure{Item: -1, Reason: "the subblock had no room left for the bundle"}, true}
+	}
+	for _, p := range points {
+		if err := p.block.Session.Release(ctx, p.savepoint); err != nil {
+			return &ChainError{p.block.Chain, fmt.Errorf("releasing a savepoint: %w", err)}
+		}
+	}
 	a.Results = a.results
-	return a.steps, nil
+	return nil
 }
 
 // point is a savepoint on one of a bundle's chains.

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/ethereum-optimism/optimism/op-core/interop"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -23,77 +25,132 @@ func (r *run) fill(ctx context.Context) error {
 	r.order.FillBegan = start
 	r.order.Fills = make([]Filled, len(r.list))
 	defer func() { r.order.Fill += r.Clock.Since(start) }()
-	budget := max(r.Times.Cut.Sub(start)-r.Times.Rest, r.Times.MinFill)
-	filled := make([]*filled, len(r.list))
-	if err := r.each(func(i int, b *Block) (err error) {
-		filled[i], err = r.fillBlock(ctx, b, engine.FillOptions{MaxTime: budget, Skip: append(r.Bundles.Reserved(b.Chain, r.Slot), r.Skip...), Interop: !r.Failsafe(), Order: r.Fills})
+	maxTime := max(r.Times.Cut.Sub(start)-r.Times.Rest, r.Times.MinFill)
+	fills := make([]filled, len(r.list))
+	steps := make([]sequence.Step, len(r.list))
+	if err := r.each(func(i int, b *Block) error {
+		fills[i] = filled{Block: b, opts: engine.FillOptions{
+			MaxTime: maxTime, MaxBytes: r.Budget.FillBytes(b.Chain), Order: r.Fills,
+			Skip: append(r.Bundles.Reserved(b.Chain, r.Slot), r.Skip...), Interop: !r.Failsafe(),
+		}}
+		err := r.fillBlock(ctx, &fills[i])
+		steps[i] = fills[i].step()
 		r.order.Fills[i] = Filled{b.Chain, start, r.Clock.Now()}
 		return err
 	}); err != nil {
 		return err
 	}
-	for i, b := range r.list {
-		if err := r.applyFill(ctx, b, filled[i]); err != nil {
+	for i, part := range r.Budget.Share(steps) {
+		fills[i].part = part
+	}
+	if err := r.each(func(i int, _ *Block) error { return fills[i].trim(ctx) }); err != nil {
+		return err
+	}
+	for i := range fills {
+		if err := r.applyFill(ctx, &fills[i]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// filled is the result of a block's fill.
+// filled is a block's fill.
 type filled struct {
+	*Block
 	opts  engine.FillOptions
-	point *engine.Savepoint // before the fill; nil if no transaction executes messages
+	point engine.Savepoint // before the fill. It ends with the session: a release would cost another call
 	txs   []engine.TxResult
+	part  budget.Size // of the subblock
 }
 
-func (r *run) fillBlock(ctx context.Context, b *Block, opts engine.FillOptions) (*filled, error) {
-	res, before, err := b.Session.Fill(ctx, opts)
-	if errors.Is(err, engine.ErrPoolBehind) { // a block without plain transactions is better than none
-		r.Metrics.PoolBehind(b.Chain)
-	} else if err != nil {
-		return nil, fmt.Errorf("filling from the pool: %w", err)
+func (f *filled) step() sequence.Step {
+	step := sequence.Step{Chain: f.Chain}
+	for i := range f.txs {
+		step.Transactions = append(step.Transactions, f.txs[i].Raw)
 	}
-	return &filled{opts, before, res}, nil
+	return step
+}
+
+func (f *filled) mark(ctx context.Context) (err error) {
+	if f.point, err = f.Session.Savepoint(ctx); err != nil {
+		return fmt.Errorf("taking a savepoint: %w", err)
+	}
+	return nil
+}
+
+func (f *filled) undo(ctx context.Context) error {
+	if err := f.Session.Rollback(ctx, f.point); err != nil {
+		return fmt.Errorf("rolling a fill back: %w", err)
+	}
+	return nil
+}
+
+func (r *run) fillBlock(ctx context.Context, f *filled) error {
+	if err := f.mark(ctx); err != nil {
+		return err
+	}
+	res, _, err := f.Session.Fill(ctx, f.opts)
+	if errors.Is(err, engine.ErrPoolBehind) { // a block without plain transactions is better than none
+		r.Metrics.PoolBehind(f.Chain)
+	} else if err != nil {
+		return fmt.Errorf("filling from the pool: %w", err)
+	}
+	f.txs = slices.DeleteFunc(res, func(tx engine.TxResult) bool { return !tx.Included() })
+	return nil
+}
+
+// trim shortens the fill to its part. The other transactions stay in the pool.
+func (f *filled) trim(ctx context.Context) (err error) {
+	keep := budget.Prefix(f.step().Transactions, f.part)
+	if len(keep) == len(f.txs) {
+		return nil
+	}
+	if err := f.undo(ctx); err != nil {
+		return err
+	}
+	if err := f.mark(ctx); err != nil {
+		return err
+	}
+	if f.txs, err = f.Session.Execute(ctx, keep, false); err != nil {
+		return fmt.Errorf("shortening a fill: %w", err)
+	}
+	if engine.Failed(f.txs) {
+		f.txs = f.txs[:len(f.txs)-1]
+	}
+	return nil
 }
 
 // applyFill checks the messages of a fill and adds it to the order. The pool has checked the messages when it
 // accepted the transactions. A message may have become invalid since: it has expired, or a reorg took it back.
 // Then the whole fill is rolled back and repeated without the transaction. If that happens again, the next
 // fill has no transactions that execute messages.
-func (r *run) applyFill(ctx context.Context, b *Block, f *filled) error {
+func (r *run) applyFill(ctx context.Context, f *filled) error {
+	b := f.Block
 	for try := 0; ; try++ {
 		txs, err := Checked(f.txs)
 		if err != nil {
 			return &ChainError{b.Chain, err}
 		}
 		if err = r.Check.Apply(b.Chain, txs); err == nil {
-			r.addFill(b.Chain, f.txs)
+			if len(f.txs) > 0 {
+				r.add([][]engine.TxResult{f.txs}, f.step())
+			}
 			r.recordSent(b.Chain, f.txs)
-			if f.point == nil {
-				return nil
-			}
-			if err := b.Session.Release(ctx, *f.point); err != nil {
-				return &ChainError{b.Chain, fmt.Errorf("releasing a savepoint: %w", err)}
-			}
 			return nil
 		}
 		bad, ok := errors.AsType[*executor.MessageError](err)
 		if !ok {
 			return fmt.Errorf("checking messages of chain %s: %w", b.Chain, err)
 		}
-		if f.point == nil { // a fault of the engine
-			return &ChainError{b.Chain, fmt.Errorf("a fill has to be taken back and has no savepoint: %w", err)}
-		}
 		r.Metrics.MessageRefused(PlaceFill, b.Chain, bad.Rule)
 		r.Log.Warn("A pool transaction executes an invalid message, it is left out", "chain", b.Chain, "slot", r.Slot, "tx", bad.Tx, "err", err)
-		if err := b.Session.Rollback(ctx, *f.point); err != nil {
-			return &ChainError{b.Chain, fmt.Errorf("rolling a fill back: %w", err)}
+		if err := f.undo(ctx); err != nil {
+			return &ChainError{b.Chain, err}
 		}
 		if try == maxRefills {
 			return nil // the block has no plain transactions
 		}
-		opts := f.opts
+		opts := &f.opts
 		opts.MaxTime = max(r.Times.Cut.Sub(r.Clock.Now())/2, r.Times.MinFill)
 		opts.Interop = opts.Interop && try == 0 && bad.Rule != executor.RuleHistory
 		if bad.Rule == executor.RuleHistory || bad.Rule == executor.RuleOrder || errors.Is(bad, interop.ErrFuture) {
@@ -101,23 +158,12 @@ func (r *run) applyFill(ctx context.Context, b *Block, f *filled) error {
 		} else {
 			opts.Reject = append(opts.Reject, bad.Tx)
 		}
-		if f, err = r.fillBlock(ctx, b, opts); err != nil {
+		if err := r.fillBlock(ctx, f); err != nil {
 			return &ChainError{b.Chain, err}
 		}
-	}
-}
-
-// addFill adds the transactions of a fill to the order.
-func (r *run) addFill(chain sequence.ChainID, filled []engine.TxResult) {
-	step := sequence.Step{Chain: chain}
-	var results []engine.TxResult
-	for i := range filled {
-		if filled[i].Included() {
-			step.Transactions, results = append(step.Transactions, filled[i].Raw), append(results, filled[i])
+		if err := f.trim(ctx); err != nil {
+			return &ChainError{b.Chain, err}
 		}
-	}
-	if len(step.Transactions) > 0 {
-		r.order.add([][]engine.TxResult{results}, step)
 	}
 }
 

@@ -59,7 +59,7 @@ func (r *run) runPending(ctx context.Context, until time.Time) error {
 			return err
 		}
 	}
-	r.passed.chains, r.passed.failsafe, r.passed.late, r.passed.doubt, r.passed.follows = 0, 0, 0, 0, 0 // only the last call counts
+	r.passed = passed{unreadable: r.passed.unreadable} // for the others, only the last call counts
 	for i, e := range pending {
 		if r.passes(e) {
 			continue
@@ -90,6 +90,8 @@ func (r *run) passes(e *bundlepool.Entry) bool {
 		r.passed.late++
 	case !r.open(e.Bundle):
 		r.passed.chains++
+	case !r.Budget.Admits(e.Bundle.Chains()):
+		r.passed.size++
 	case r.Failsafe() && e.Executes():
 		r.passed.failsafe++
 	case slices.Contains(r.Skip, e.Hash):
@@ -110,7 +112,7 @@ func (r *run) runBundle(ctx context.Context, e *bundlepool.Entry, until time.Tim
 	at := Attempt{
 		Slot: r.Slot, Blocks: r.blocks, Check: r.Check, Relayer: r.Relayer, Refunds: r.Refunds,
 		OutOfTime: func() bool { return r.Clock.Now().After(now.Add(share)) }, Fair: share >= fairShare, Metrics: r.Metrics,
-		Leading: r.leading(e.Bundle),
+		Leading: r.leading(e.Bundle), budget: r.Budget,
 	}
 	kept, err := r.Surviving(ctx, e.Hash)
 	if err != nil {
@@ -130,7 +132,7 @@ func (r *run) runBundle(ctx context.Context, e *bundlepool.Entry, until time.Tim
 		}
 	}
 	r.order.Bundles = append(r.order.Bundles, Tried{e.Hash, outcome})
-	r.order.add(at.Results, steps...)
+	r.add(at.Results, steps...)
 	return nil
 }
 

@@ -20,7 +20,7 @@ type Relayed struct {
 	Reverted int // the relay reverted, and is not in the block
 	Refused  int // by the policy
 	Budget   int // the slot's gas for relays, or the sender's, was used up
-	Late     int // there was no time left in the slot, or no gas in the block
+	Late     int // there was no time left in the slot, no gas in the block, or no room in the subblock
 	Unfunded int // the relayer could not pay for it
 }
 
@@ -118,6 +118,11 @@ func (r *run) relayOne(ctx context.Context, to *Block, m relay.Log, budget uint6
 		r.order.Relayed.Budget++
 		return 0, nil
 	}
+	step := sequence.Step{Chain: to.Chain, Transactions: [][]byte{raw}}
+	if !r.Budget.Fits(step) {
+		r.order.Relayed.Late++
+		return 0, nil
+	}
 	mark := r.Check.Mark()
 	point, err := to.Session.Savepoint(ctx)
 	if err != nil {
@@ -139,7 +144,7 @@ func (r *run) relayOne(ctx context.Context, to *Block, m relay.Log, budget uint6
 				return fail(err)
 			}
 			r.order.Relayed.Executed++
-			r.order.add([][]engine.TxResult{res}, sequence.Step{Chain: to.Chain, Transactions: [][]byte{raw}})
+			r.add([][]engine.TxResult{res}, step)
 			r.recordSent(to.Chain, res)
 			return included.GasUsed, nil
 		}

@@ -64,7 +64,7 @@ func TestCallsPerSlot(t *testing.T) {
 		busy := perSlot()
 		// setHead is op-node's own, as in stock; its import is answered for it, as insert has stored the
 		// block. A fill with transactions that execute messages has a release more.
-		require.Equal(t, map[string]int{"open": 1, "fill": 1, "seal": 1, "insert": 1, "setHead": 1}, idle)
+		require.Equal(t, map[string]int{"open": 1, "savepoint": 1, "fill": 1, "seal": 1, "insert": 1, "setHead": 1}, idle)
 		require.Equal(t, idle, busy, "transactions cost no calls of their own")
 	})
 }
