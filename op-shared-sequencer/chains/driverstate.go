@@ -109,6 +109,8 @@ func (s *driverState) paused(now time.Time) Reason {
 // blocked says why no block may be built on head. denied is the
 // highest block number that was invalidated, if any was.
 func (s *driverState) blocked(head eth.L2BlockRef, denied *uint64) Reason {
+	// Not the cross-safe head alone: any chain's batcher holds that back for all of them.
+	safe := max(s.localSafe.Number, s.safe.Number)
 	switch {
 	case denied != nil && s.localSafe.Number < *denied:
 		// Derivation replaces the denied block by one with deposits only. Whatever is
@@ -116,8 +118,8 @@ func (s *driverState) blocked(head eth.L2BlockRef, denied *uint64) Reason {
 		return Because(Invalidated, "derivation has yet to replace block %d, which was invalidated", *denied)
 	case head == (eth.L2BlockRef{}):
 		return Reason{Cause: NoHead}
-	case s.maxSafeLag > 0 && s.safe.Number+s.maxSafeLag <= head.Number:
-		return Because(SafeLag, "its safe head %d is %d blocks behind, the limit is %d", s.safe.Number, head.Number-s.safe.Number, s.maxSafeLag)
+	case s.maxSafeLag > 0 && safe+s.maxSafeLag <= head.Number:
+		return Because(SafeLag, "its safe head %d is %d blocks behind, the limit is %d", safe, head.Number-safe, s.maxSafeLag)
 	}
 	return Reason{}
 }
