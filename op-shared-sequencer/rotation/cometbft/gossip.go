@@ -107,7 +107,8 @@ func newGossip(cfg *Config, handle func(byte, []byte) error, welcome func() [][]
 func (g *gossip) GetChannels() []*p2p.ChannelDescriptor {
 	return []*p2p.ChannelDescriptor{{
 		ID: gossipChannel, Priority: 3, SendQueueCapacity: 1024,
-		RecvMessageCapacity: g.limits.Bytes + 16, MessageType: &types.BytesValue{},
+		// A longer message ends the connection, votes included. So it is the most that any peer can be configured to send.
+		RecvMessageCapacity: int(g.limits.BytesPerSec) + 16, MessageType: &types.BytesValue{},
 	}}
 }
 
@@ -138,7 +139,7 @@ func (g *gossip) Receive(e p2p.Envelope) {
 		return
 	}
 	l, now := g.limitsOf(e.Src.ID()), g.clock.Now()
-	if !l.messages.AllowN(now, 1) || !l.bytes.AllowN(now, len(v.Value)) {
+	if !l.messages.AllowN(now, 1) || !l.bytes.AllowN(now, len(v.Value)) || len(v.Value) > g.limits.Bytes {
 		g.metrics.Gossip(GossipLimited)
 		return
 	}

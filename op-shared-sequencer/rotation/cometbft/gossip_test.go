@@ -150,7 +150,9 @@ func TestGossipLimits(t *testing.T) {
 		w.receive(w.a, "\x00"+string(make([]byte, 90))+fmt.Sprint(i))
 	}
 	require.Equal(t, 19+3, w.seen.heard(GossipLimited), "bytes are limited")
-	require.Equal(t, 100+16, w.GetChannels()[0].RecvMessageCapacity, "the connection refuses longer messages")
+	w.receive(w.b, string(make([]byte, 101)))
+	require.Equal(t, 19+4, w.seen.heard(GossipLimited), "a peer that takes larger bundles")
+	require.Equal(t, 200+16, w.GetChannels()[0].RecvMessageCapacity, "stays connected")
 	w.run()
 	w.eventually(func() bool { return len(handled) == 11+1+2 })
 }
