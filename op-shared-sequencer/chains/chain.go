@@ -109,6 +109,7 @@ type Chain struct {
 	trouble    engineTrouble
 	failures   int           // slots that failed because of the chain, since it was last in one that did not
 	retryAfter time.Time     // when it is tried again after a failure
+	backoff    time.Duration // the last one of Postpone
 	rest       time.Duration // the last one because its client differed about an empty block
 }
 
@@ -149,11 +150,34 @@ func (c *Chain) Failed() {
 	c.retryAfter = c.env.Clock.Now().Add(probationDelay)
 }
 
+// Isolate puts the chain on probation at once, and has no other chain wait for it.
+func (c *Chain) Isolate() {
+	c.LeftOut.Store(true)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.failures = max(c.failures, 2)
+}
+
+// maxBackoff is the longest time between two attempts at a chain on probation. Each costs the other chains a round.
+const maxBackoff = 16 * time.Second
+
+// Postpone has a chain on probation rest, twice as long as the last time, and returns for how long.
+func (c *Chain) Postpone() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.backoff = min(max(2*c.backoff, probationDelay), maxBackoff)
+	c.retryAfter = c.env.Clock.Now().Add(c.backoff)
+	return c.backoff
+}
+
 // Succeeded notes that the chain was in a slot that did not fail.
 func (c *Chain) Succeeded() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.failures, c.rest = 0, 0
+	c.failures = 0
+	c.rest = 0
+	c.backoff = 0
+	c.retryAfter = time.Time{}
 }
 
 // OnProbation says whether the last slots the chain was in failed because of it; one

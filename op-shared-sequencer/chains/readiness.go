@@ -47,7 +47,7 @@ var texts = map[Cause]string{
 	BackingOff:   "it is backing off",
 	NoHead:       "its head is not known yet",
 	FewOperators: "too few operators can build on it",
-	FailedSlots:  "the last slots it was in failed because of it, it is tried alone",
+	FailedSlots:  "the last slots it was in failed or were not agreed on, it is tried alone",
 	CatchingUp:   "what is kept of it here is brought in line with its head",
 }
 

@@ -3,6 +3,7 @@
 package plan
 
 import (
+	"slices"
 	"time"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -63,11 +64,14 @@ func (c *Config) Next(now time.Time, ready []Chain, waiting bool) Slot {
 	if !waiting {
 		next = c.groupByTimestamp(now, ready, sound)
 	}
-	if len(next.Chains) > 0 {
-		return next
-	}
 	for _, i := range probation {
 		if ready[i].Resting || now.Before(time.Unix(int64(ready[i].Head), 0)) {
+			continue
+		}
+		// The others may be able to begin at any time. So one that has fallen behind goes first until they are due.
+		ahead := func(o int) bool { return ready[o].Head > ready[i].Head }
+		due := func(o int) bool { return c.isTime(now, ready[o].Next()) }
+		if len(next.Chains) > 0 && (!slices.ContainsFunc(next.Chains, ahead) || slices.ContainsFunc(sound, due)) {
 			continue
 		}
 		alone := Slot{Chains: []int{i}, Newest: ready[i].Next()}
@@ -76,6 +80,9 @@ func (c *Config) Next(now time.Time, ready []Chain, waiting bool) Slot {
 			if needed := c.fillTime(ready[o].Next()); !waiting && (alone.Until.IsZero() || needed.Before(alone.Until)) {
 				alone.Until = needed
 			}
+		}
+		if !alone.Until.IsZero() && !alone.Until.After(now) { // they are overdue anyway
+			alone.Until = now.Add(ready[i].interval())
 		}
 		return alone
 	}
@@ -140,6 +147,10 @@ func (c *Config) Early() time.Duration {
 
 // Due is when the first subblock of the next slot is to be proposed.
 func (c *Config) Due(now time.Time, ready []Chain) time.Time {
+	// Each operator retries chains on probation at its own times, and all have to begin a height together.
+	if sound := slices.DeleteFunc(slices.Clone(ready), func(m Chain) bool { return m.Probation }); len(sound) > 0 {
+		ready = sound
+	}
 	if next := c.Next(now, ready, false); len(next.Chains) > 0 {
 		m := &ready[next.Chains[0]]
 		return c.Cut(m.Next(), m.interval(), 0)

@@ -38,6 +38,13 @@ type Witness interface {
 	Witness(a Agreed)
 }
 
+// Retrier is a Machine that learns when its operator's turn comes again at a height.
+type Retrier interface {
+	// Retry reports that this operator's subblock was not agreed on. It returns whether to propose that one again, if it is
+	// still valid. Otherwise the rotation calls Propose, which may open other chains.
+	Retry(sub *sequence.Subblock) bool
+}
+
 // Rotation drives a Machine until it is stopped.
 type Rotation interface {
 	// Start begins to drive the machine. It returns at once.

@@ -35,14 +35,16 @@ type attendance struct {
 	lastWaitReason string    // as last logged
 
 	mu              sync.Mutex
-	lastCommittedAt time.Time          // when the last subblock was committed: how long this one takes
-	quorum          []sequence.ChainID // that enough operators said they can build on, with the votes for it; nil if not known
+	lastCommittedAt time.Time                 // when the last subblock was committed: how long this one takes
+	quorum          []sequence.ChainID        // that enough operators said they can build on, with the votes for it; nil if not known
+	refused         map[sequence.ChainID]bool // see wasRefused
 }
 
 var _ slots.Attendance = (*attendance)(nil)
 
 func newAttendance(all []*chains.Chain, grace time.Duration, clk clock.Clock, l log.Logger, led Ledger, m Metrics) *attendance {
 	a := &attendance{chains: all, byID: map[sequence.ChainID]*chains.Chain{}, grace: grace, clock: clk, log: l, ledger: led, metrics: m}
+	a.refused = map[sequence.ChainID]bool{}
 	slices.SortFunc(all, func(a, b *chains.Chain) int { return cmp.Compare(a.ID, b.ID) })
 	for _, c := range all {
 		a.byID[c.ID] = c
@@ -86,7 +88,20 @@ func (a *attendance) l1Source() sequencing.L1Blocks {
 // absence is a chain that cannot be built on, or not with others, and why.
 type absence struct {
 	*chains.Chain
-	why chains.Reason
+	why  chains.Reason
+	next sequence.Slot // of its next block
+}
+
+// awaited says whether the ready chains wait for this one. They do not if a setting holds it back, or if it loses
+// its quorum again while it catches up: that can go on for hours.
+func (c absence) awaited(ready []chains.Position) bool {
+	switch c.why.Cause {
+	case chains.SwitchedOff, chains.SafeLag:
+		return false
+	case chains.FewOperators:
+		return !c.LeftOut.Load() && !slots.CatchesUp(c.next, ready)
+	}
+	return !c.LeftOut.Load()
 }
 
 // readyChains looks at all chains of the set: those that can be built on, and why the others
@@ -105,7 +120,7 @@ func (a *attendance) readyChains(quorum []sequence.ChainID) (ready []chains.Posi
 			c.NeedsHelp()
 		}
 		if !why.Ready() {
-			absent = append(absent, absence{c, why})
+			absent = append(absent, absence{c, why, at.Next()})
 		}
 	}
 	return ready, absent
@@ -150,7 +165,7 @@ func (a *attendance) awaitChains(quorum []sequence.ChainID) (ready []chains.Posi
 	for _, c := range absent {
 		reasons = append(reasons, fmt.Sprintf("%s: %s", c.ID, c.why))
 	}
-	absent = slices.DeleteFunc(absent, func(c absence) bool { return c.why.Cause == chains.SwitchedOff || c.LeftOut.Load() })
+	absent = slices.DeleteFunc(absent, func(c absence) bool { return !c.awaited(ready) })
 	if len(absent) == 0 || len(ready) == 0 {
 		a.waitingSince = a.clock.Now() // nobody waits
 	}
@@ -184,6 +199,11 @@ func (a *attendance) GraceOver(c *chains.Chain) bool {
 	if d := c.Driver(); d != nil && !d.Active() {
 		return true // by an operator's will
 	}
+	return a.stalled()
+}
+
+// stalled says whether nothing was agreed on for the grace time.
+func (a *attendance) stalled() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.clock.Now().Sub(a.lastCommittedAt) >= a.grace

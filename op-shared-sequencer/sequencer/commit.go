@@ -61,7 +61,8 @@ func (s *Sequencer) check(ctx context.Context, sub *sequence.Subblock, hash comm
 	if sub.Parent != last {
 		return nil, fmt.Errorf("%w: it follows %s, agreed is %s", slots.ErrOutOfPlace, sub.Parent, last)
 	}
-	if last := uint64(s.cfg.Subblocks - 1); sub.Index > last || (sub.Index == last && !sub.Last()) {
+	// A seal is taken at any index: operators with a higher setting may have agreed on more subblocks.
+	if last := uint64(s.cfg.Subblocks - 1); sub.Index >= last && !sub.Last() {
 		return nil, fmt.Errorf("%w: a slot has at most %d subblocks and the last one seals it: operators need the same --shared-sequencer.subblocks-per-slot", slots.ErrOutOfPlace, s.cfg.Subblocks)
 	}
 	if sub.Index > 0 {
@@ -104,6 +105,11 @@ func (s *Sequencer) Commit(ctx context.Context, sub *sequence.Subblock, agreemen
 	if err := s.commitLane(sub, hash); err != nil {
 		return fmt.Errorf("committing subblock %d of slot %d: %w", sub.Index, sub.Slot, err)
 	}
+	s.mu.Lock()
+	own := s.own
+	s.own = nil
+	s.mu.Unlock()
+	s.attendance.decided(sub, own)
 	s.mu.Lock()
 	c, d := s.candidate, s.draft
 	var replaced *slots.Slot // that the subblock takes the place of

@@ -14,6 +14,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/plan"
@@ -152,6 +153,8 @@ type Deps struct {
 	// NoReconcilers: the chains are not looked after in the background; Reconcile does that. Drafts
 	// then do not wait for chains to become ready.
 	NoReconcilers bool
+	// Limits of subblocks. Zero: the protocol's. A simulation has smaller ones.
+	Limits budget.Limits
 	// Tamper, if set, changes a slot's blocks behind the executor's back. Tests use it
 	// to see what the rest of the system does about a bad block.
 	Tamper func(ctx context.Context, slot sequence.Slot, blocks []*builder.Block)

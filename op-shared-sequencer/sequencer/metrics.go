@@ -9,6 +9,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -76,7 +77,7 @@ func RefusalReason(err error) string {
 	return named(err, []word{
 		{engine.ErrDiffers, "differs"}, {slots.ErrNotReady, "not_ready"}, {executor.RuleHistory, "history"}, {slots.ErrOutOfPlace, "out_of_place"}, {slots.ErrTooEarly, "too_early"},
 		{slots.ErrOmission, "omission"}, {slots.ErrAttributes, "attributes"}, {slots.ErrBundle, "bundle"}, {slots.ErrFollows, "follows"}, {slots.ErrPlace, "place"}, {slots.ErrRefund, "refund"},
-		{lane.ErrRefused, "encrypted"}, {slots.ErrResult, "result"}, {slots.ErrTransaction, "transaction"}, {context.Canceled, "stopping"},
+		{lane.ErrRefused, "encrypted"}, {slots.ErrResult, "result"}, {slots.ErrTransaction, "transaction"}, {budget.ErrExceeded, "size"}, {context.Canceled, "stopping"},
 	})
 }
 
@@ -90,7 +91,7 @@ func FailureReason(err error) string {
 	}
 	return named(err, []word{
 		{engine.ErrDiffers, "differs"}, {chains.ErrAborted, "aborted"}, {errOvertaken, "overtaken"}, {context.DeadlineExceeded, "time"}, {context.Canceled, "aborted"},
-		{engine.ErrInvalidAttributes, "attributes"}, {ledger.ErrBroken, "ledger"}, {slots.ErrTransaction, "transaction"},
+		{engine.ErrInvalidAttributes, "attributes"}, {budget.ErrExceeded, "size"}, {ledger.ErrBroken, "ledger"}, {slots.ErrTransaction, "transaction"},
 	})
 }
 

@@ -24,15 +24,15 @@ var errOvertaken = fmt.Errorf("%w: another subblock was verified or committed me
 
 // planSlot plans the next slot of the chains that are ready.
 func (s *Sequencer) planSlot(ready []chains.Position, wait bool) plan.Slot {
-	return s.slots.Plan.Next(s.clock.Now(), planned(ready), wait)
+	return s.slots.Plan.Next(s.clock.Now(), s.planned(ready), wait)
 }
 
 // planned are chains as planning looks at them.
-func planned(ready []chains.Position) []plan.Chain {
+func (s *Sequencer) planned(ready []chains.Position) []plan.Chain {
 	out := make([]plan.Chain, len(ready))
 	for i := range ready {
 		p := &ready[i]
-		out[i] = plan.Chain{Head: p.Head.Time, BlockTime: p.Rollup.BlockTime, Probation: p.OnProbation(), Resting: p.Resting()}
+		out[i] = plan.Chain{Head: p.Head.Time, BlockTime: p.Rollup.BlockTime, Probation: p.OnProbation(), Resting: p.Resting() || s.attendance.wasRefused(p.ID)}
 	}
 	return out
 }
@@ -66,7 +66,7 @@ func (s *Sequencer) Due(ready []sequence.ChainID) time.Time {
 		return due
 	}
 	at, _ := s.attendance.readyChains(ready)
-	return s.slots.Plan.Due(s.clock.Now(), planned(at))
+	return s.slots.Plan.Due(s.clock.Now(), s.planned(at))
 }
 
 // nextOfSlot is when the next subblock of the slot under construction is complete; false if there is no such slot.
@@ -231,6 +231,7 @@ func (s *Sequencer) finishDraft(ctx context.Context, d *draft) (*slots.Candidate
 // subblock was built: it would be built in the same sessions.
 func (s *Sequencer) proposed(c *slots.Candidate) {
 	s.candidate = c
+	s.own = c.Subblock
 	if c.Subblock.Index == 0 {
 		s.advance = common.Hash{}
 		if c.Advances() {

@@ -21,6 +21,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/doubt"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/dryrun"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/l1"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/plan"
@@ -60,12 +61,13 @@ type Sequencer struct {
 
 	mu            sync.Mutex
 	lastCommitted common.Hash
-	current       *slots.Slot      // of which some subblocks are committed, but not the last
-	candidate     *slots.Candidate // the subblock that was run on top of it
-	draft         *draft           // of this operator's next subblock
-	locking       bool             // a call waits for buildMu, and no draft begins
-	agreed        rotation.Agreed  // how the subblock was agreed on that is being committed
-	advance       common.Hash      // the last opening proposed here, if it has new L1 origins and is not agreed on
+	current       *slots.Slot        // of which some subblocks are committed, but not the last
+	candidate     *slots.Candidate   // the subblock that was run on top of it
+	draft         *draft             // of this operator's next subblock
+	locking       bool               // a call waits for buildMu, and no draft begins
+	agreed        rotation.Agreed    // how the subblock was agreed on that is being committed
+	own           *sequence.Subblock // the newest that was proposed here at the present height
+	advance       common.Hash        // the last opening proposed here, if it has new L1 origins and is not agreed on
 }
 
 var (
@@ -103,6 +105,7 @@ func New(cfg Config, d Deps) (*Sequencer, error) {
 		Executor: d.Executor, Bundles: d.Bundles, SaveBundles: d.SaveBundles, Ledger: s.ledger, Metrics: d.Metrics,
 		Listener: d.Listener, Balances: d.Balances, DryRuns: dryrun.NewRunner(d.Executor, d.Relayer, d.Refunds), Tamper: d.Tamper,
 		Refunds:        &refund.Leading{Policy: d.Refunds, Now: d.Clock.Now},
+		Pacer:          budget.NewPacer(cmp.Or(d.Limits, budget.Protocol), len(d.Chains)),
 		Doubts:         doubt.New(d.Clock.Now),
 		Lane:           d.Lane,
 		LaneRelayer:    d.LaneRelayer,

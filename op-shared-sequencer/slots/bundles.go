@@ -30,8 +30,9 @@ func checkRelay(st *sequence.Step, results []engine.TxResult, logs []relay.Log, 
 	return nil
 }
 
-// checkFollowed: the transactions that bundles follow are before them, in the same blocks.
-func (sl *Slot) checkFollowed(sub *sequence.Subblock) error {
+// checkFollowed: the transactions that bundles follow are before them, in the same blocks. contents returns what the
+// blocks have before the steps.
+func (sl *Slot) checkFollowed(sub *sequence.Subblock, contents func() *sequence.Contents) error {
 	var before *sequence.Contents // of the blocks; made for the first bundle that needs it
 	seen := 0                     // how many steps are in it
 	for i := 0; i < len(sub.Steps); {
@@ -43,7 +44,7 @@ func (sl *Slot) checkFollowed(sub *sequence.Subblock) error {
 		}
 		if hash != (common.Hash{}) && !led {
 			if before == nil {
-				before = sl.contents(&sequence.Subblock{Openings: sub.Openings})
+				before = contents()
 			}
 			before.Run(sub.Steps[seen:i]...)
 			seen = i
@@ -58,8 +59,11 @@ func (sl *Slot) checkFollowed(sub *sequence.Subblock) error {
 
 // contents are the transactions that the slot's blocks have by what is agreed and by other subblocks.
 func (sl *Slot) contents(more ...*sequence.Subblock) *sequence.Contents {
+	sl.mu.Lock() // a draft is built while the subblock before it is committed
+	subs := slices.Concat(sl.agreed, more)
+	sl.mu.Unlock()
 	c := new(sequence.Contents)
-	for _, sub := range slices.Concat(sl.agreed, more) {
+	for _, sub := range subs {
 		c.Open(sub.Openings...)
 		c.Run(sub.Steps...)
 	}

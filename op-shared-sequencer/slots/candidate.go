@@ -13,6 +13,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -25,6 +26,7 @@ type Candidate struct {
 	Failures lane.Failures // of its decrypted bundles
 
 	slot  *Slot
+	size  budget.Size
 	order *builder.Order // of this operator's own, else nil
 	// Where the slot was before; of a later subblock, and only of chains that were worked on.
 	marked bool
@@ -124,7 +126,10 @@ func (c *Candidate) Undo() {
 func (c *Candidate) Commit(how rotation.Agreed, at time.Time) {
 	sl := c.slot
 	c.agreed = how
+	sl.mu.Lock() // for contents
 	sl.agreed = append(sl.agreed, c.Subblock)
+	sl.mu.Unlock()
+	sl.env.Pacer.Agreed(c.Subblock, c.size, how.Round)
 	sl.env.Doubts.Agreed(c.Subblock, c.order != nil)
 	if how.Height != 0 {
 		sl.report.Turns = append(sl.report.Turns, how.Turn)
@@ -161,5 +166,7 @@ func Unverified(env *Env, current *Slot, sub *sequence.Subblock, hash common.Has
 		current.begin()
 		env.Bundles.Advance(max(current.Time, newest(env.Attendance.Ready())))
 	}
-	return &Candidate{Subblock: sub, Hash: hash, slot: current}
+	c := &Candidate{Subblock: sub, Hash: hash, slot: current}
+	c.measure()
+	return c
 }

@@ -31,13 +31,17 @@ func Check(ctx context.Context, env *Env, current *Slot, sub *sequence.Subblock,
 	}
 	leased, release := sl.lease(ctx)
 	defer release()
-	c, err := sl.make(leased, &checking{sub: sub}, sub, false)
+	by := &checking{sub: sub}
+	c, err := sl.make(leased, by, sub, false)
 	if err == nil {
 		c.Hash = hash
 		return c, nil
 	}
 	if leased.Err() != nil && ctx.Err() == nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotReady, chains.ErrAborted)
+	}
+	if by.watch != nil || sub.Index > 0 && sl.lacksChain() { // not for its openings: other openings are another view
+		env.Pacer.Refused()
 	}
 	if errors.Is(err, engine.ErrDiffers) {
 		return nil, fmt.Errorf("%w: %w", ErrNotReady, err)
@@ -81,9 +85,10 @@ func (*checking) openings(ctx context.Context, sl *Slot) error {
 		}
 	}
 	ready := sl.env.Attendance.Ready()
+	behind := CatchesUp(sl.Time, ready) // such chains may have to be tried one by one
 	for i := range ready {
 		m := &ready[i]
-		if m.Next() == sl.Time && !sl.Has(m.ID) && !m.OnProbation() && !sl.env.Attendance.GraceOver(m.Chain) {
+		if !behind && m.Next() == sl.Time && !sl.Has(m.ID) && !m.OnProbation() && !sl.env.Attendance.GraceOver(m.Chain) {
 			return fmt.Errorf("%w: chain %s is ready to be built on at %s", ErrOmission, m.ID, m.Head)
 		}
 	}
@@ -99,6 +104,11 @@ func (*checking) openings(ctx context.Context, sl *Slot) error {
 	}
 	sl.env.Bundles.Advance(max(sl.Time, newest(sl.env.Attendance.Ready())))
 	return nil
+}
+
+// CatchesUp says whether a slot is of chains that are behind: another chain has passed it.
+func CatchesUp(slot sequence.Slot, ready []chains.Position) bool {
+	return slices.ContainsFunc(ready, func(p chains.Position) bool { return p.Head.Time >= uint64(slot) })
 }
 
 // newest is the slot that the chain furthest ahead builds next.
@@ -122,6 +132,9 @@ func (r *checking) absences(sl *Slot) error {
 // order runs the steps.
 func (r *checking) order(ctx context.Context, c *Candidate) error {
 	r.watch = c.slot.watch(r.sub.Index)
+	if err := c.checkSize(); err != nil {
+		return err
+	}
 	front, err := c.checkFront(ctx)
 	if err != nil {
 		return err
@@ -139,10 +152,7 @@ func (r *checking) seal(ctx context.Context, c *Candidate) error {
 		return err
 	}
 	r.watch.lap(StageVerify, &c.slot.report.Verify)
-	if _, err := r.sub.Places(); err != nil {
-		return fmt.Errorf("%w: %w", ErrPlace, err)
-	}
-	return nil
+	return c.checkPlaces()
 }
 
 // checkOpening compares an opening with what this operator would open the block with.

@@ -16,6 +16,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/doubt"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/dryrun"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/plan"
@@ -85,6 +86,7 @@ type Env struct {
 
 	Plan   plan.Config
 	Window *plan.FillWindow
+	Pacer  *budget.Pacer
 	// MinFill is how long a fill may take at least, also when the slot is late.
 	MinFill time.Duration
 	// Patience is how long a chain that is about to be ready is waited for.

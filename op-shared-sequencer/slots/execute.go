@@ -28,6 +28,24 @@ import (
 // order over all chains is whether the messages are valid: that is checked afterwards, in
 // that order.
 func (sl *Slot) execute(ctx context.Context, sub *sequence.Subblock) ([][]engine.TxResult, error) {
+	whole, err := sl.checkBundles(ctx, sub, func() *sequence.Contents { return sl.contents(&sequence.Subblock{Openings: sub.Openings}) })
+	if err != nil {
+		return nil, err
+	}
+	results, txs, err := sl.runSteps(ctx, sub)
+	if err != nil {
+		return nil, err
+	}
+	for i := range sub.Steps {
+		if err := sl.logs.Apply(sub.Steps[i].Chain, txs[i]); err != nil {
+			return nil, err
+		}
+	}
+	return results, sl.checkOutcomes(sub.Steps, results, whole)
+}
+
+// checkBundles checks what can be said of the steps without running them. It returns which bundles run whole.
+func (sl *Slot) checkBundles(ctx context.Context, sub *sequence.Subblock, contents func() *sequence.Contents) (map[common.Hash]bool, error) {
 	if err := sl.mayRun(sub); err != nil {
 		return nil, err
 	}
@@ -41,17 +59,7 @@ func (sl *Slot) execute(ctx context.Context, sub *sequence.Subblock) ([][]engine
 			return nil, err
 		}
 	}
-	if err := sl.checkFollowed(sub); err != nil {
-		return nil, err
-	}
-	results, txs, err := sl.runSteps(ctx, sub)
-	if err != nil {
-		return nil, err
-	}
-	if err := sl.checkSteps(sub.Steps, results, txs, whole); err != nil {
-		return nil, err
-	}
-	return results, sl.checkRebates(sub.Steps, results)
+	return whole, sl.checkFollowed(sub, contents)
 }
 
 // checkRebates says whether the bundles have paid for their rebates.
@@ -120,13 +128,10 @@ func (sl *Slot) runSteps(ctx context.Context, sub *sequence.Subblock) ([][]engin
 	return results, txs, err
 }
 
-// checkSteps checks, in the global order, the messages that the steps execute, and the bundles.
-func (sl *Slot) checkSteps(steps []sequence.Step, results [][]engine.TxResult, txs [][]executor.Tx, whole map[common.Hash]bool) error {
+// checkOutcomes checks what came of the bundles' steps.
+func (sl *Slot) checkOutcomes(steps []sequence.Step, results [][]engine.TxResult, whole map[common.Hash]bool) error {
 	var logs []relay.Log // of the bundle so far
 	for i, st := range steps {
-		if err := sl.logs.Apply(st.Chain, txs[i]); err != nil {
-			return err
-		}
 		if i == 0 || steps[i-1].Bundle != st.Bundle {
 			logs = nil
 		}
@@ -154,7 +159,7 @@ func (sl *Slot) checkSteps(steps []sequence.Step, results [][]engine.TxResult, t
 		}
 		sl.record(results[i])
 	}
-	return nil
+	return sl.checkRebates(steps, results)
 }
 
 // checkConditions checks conditions of a bundle on the block as it is now.

@@ -50,7 +50,7 @@ func TestCheckFollowed(t *testing.T) {
 				sl.agreed = append(sl.agreed, sub)
 				continue
 			}
-			if err := sl.checkFollowed(sub); bad {
+			if err := sl.checkFollowed(sub, func() *sequence.Contents { return sl.contents(&sequence.Subblock{Openings: sub.Openings}) }); bad {
 				require.ErrorIs(t, err, ErrFollows)
 			} else {
 				require.NoError(t, err)

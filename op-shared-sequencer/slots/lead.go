@@ -1,6 +1,7 @@
 package slots
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -42,6 +43,10 @@ func (sl *Slot) Lead(ctx context.Context, from Lead) (*Candidate, error) {
 	}
 	c, err := sl.make(ctx, &leading{from}, sub, from.OnCandidate)
 	if err != nil {
+		late := sl.env.Clock.Now().After(sl.times(sub.Index).Cut)
+		if late && !from.Bounded && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			sl.env.Pacer.Overran()
+		}
 		return nil, sl.blame(ctx, err, from.Bounded)
 	}
 	return c, nil
@@ -74,7 +79,10 @@ func (l *leading) openings(ctx context.Context, sl *Slot) error {
 			b.Driver.BackOff()
 		}
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return sl.fitOpenings()
 }
 
 // absences: a chain that too few operators can build on is left out when that is due; until then, the leader passes.
@@ -91,7 +99,21 @@ func (l *leading) absences(sl *Slot) error {
 			return fmt.Errorf("%w: chain %s: %w", rotation.ErrPass, b.ID, b.err)
 		}
 	}
+	if l.bare(sl) && sl.lacksChain() {
+		// Other operators may lack other chains. All of them can vote for a subblock that leaves every block as it is.
+		for _, b := range sl.blocks {
+			b.err = cmp.Or(b.err, errFewOperators)
+		}
+	}
 	return nil
+}
+
+// bare says whether the subblock is to have only what the rules force into it. A draft on a candidate is for the next height.
+func (l *leading) bare(sl *Slot) bool { return !l.OnCandidate && sl.env.Pacer.Bare() }
+
+// lacksChain says whether one of the blocks cannot be worked on here.
+func (sl *Slot) lacksChain() bool {
+	return slices.ContainsFunc(sl.blocks, func(b *block) bool { return b.err != nil })
 }
 
 var errFewOperators = errors.New(chains.Reason{Cause: chains.FewOperators}.String())
@@ -110,26 +132,30 @@ func (l *leading) order(ctx context.Context, c *Candidate) error {
 			sub.Openings = append(sub.Openings, b.opening)
 		}
 	}
-	contents := func() *sequence.Contents {
-		if l.Before != nil {
-			return sl.contents(l.Before)
-		}
-		return sl.contents(&sequence.Subblock{Openings: sub.Openings})
-	}
 	front, err := c.leadFront(ctx)
 	if err != nil {
 		return fmt.Errorf("running the decrypted bundles of slot %d: %w", sl.Time, err)
 	}
-	blocks := slices.DeleteFunc(sl.openBlocks(), func(b *builder.Block) bool { return slices.Contains(front.closed, b.Chain) })
+	sub.Steps = front.steps
+	bare := l.bare(sl)
+	blocks := slices.DeleteFunc(sl.openBlocks(), func(b *builder.Block) bool { return bare || slices.Contains(front.closed, b.Chain) })
 	order, err := sl.env.Builder.Build(ctx, builder.Task{
 		Slot: sl.Time, Blocks: blocks, Check: sl.logs, Times: sl.times(sub.Index), Skip: sl.env.Doubts.Skip(), Surviving: sl.survivingItems,
-		Ahead: append(ahead, front.bundles...), Cost: front.cost, Contents: contents,
+		Ahead: append(ahead, front.bundles...), Cost: front.cost, Contents: l.contents(c),
+		Budget: sl.env.Pacer.Budget(sub, len(blocks), c.earlier()),
 	})
 	if err != nil {
 		return fmt.Errorf("building slot %d: %w", sl.Time, err)
 	}
 	c.order, c.results, sub.Steps = order, append(front.results, order.Results...), append(front.steps, order.Steps...)
 	return nil
+}
+
+// contents returns a function for what the blocks have before the candidate's steps.
+func (l *leading) contents(c *Candidate) func() *sequence.Contents {
+	return func() *sequence.Contents {
+		return c.slot.contents(cmp.Or(l.Before, &sequence.Subblock{Openings: c.Subblock.Openings}))
+	}
 }
 
 // openBlocks are the blocks that can be worked on, as the builder has them.
@@ -167,8 +193,15 @@ func (l *leading) seal(ctx context.Context, c *Candidate) error {
 		watch.lap(StageCut, &sl.report.Cut)
 	}
 	sl.env.Lane.Complete(sub)
+	if err := l.admit(ctx, c); err != nil {
+		if ctx.Err() == nil && !l.OnCandidate {
+			sl.env.Pacer.Refused()
+		}
+		sl.env.Doubts.Lost(sub)
+		return fmt.Errorf("operators would refuse subblock %d of slot %d: %w", sub.Index, sl.Time, err)
+	}
 	c.Hash = sub.Hash()
-	return sub.Check()
+	return nil
 }
 
 // prepare makes the block's attributes and its opening.

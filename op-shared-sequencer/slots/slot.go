@@ -37,6 +37,7 @@ type Slot struct {
 	mu    sync.Mutex // guards what follows, and logs while blocks are brought to what is agreed
 	ran   map[common.Hash]bundlepool.Ran
 	spans []Span
+	sizes []int // of the agreed subblocks and the candidates, in bytes, by index
 }
 
 // block is one chain's block in a slot.
