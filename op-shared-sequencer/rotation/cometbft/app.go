@@ -13,6 +13,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/log"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/readiness"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -51,7 +52,7 @@ type app struct {
 	rounds    rounds
 	member    atomic.Bool                        // this node's operator is in the set, or was
 	durable   atomic.Uint64                      // the height that the newest slot in the ledger ends with
-	ready     atomic.Pointer[[]sequence.ChainID] // by the votes for the newest block
+	ready     atomic.Pointer[[]sequence.ChainID] // by each operator's newest vote
 	mu        sync.RWMutex
 	state     *state // after the newest committed height; replaced, never changed
 
@@ -59,7 +60,8 @@ type app struct {
 	block     *block                    // between FinalizeBlock and Commit
 	slotVotes [][]byte                  // for the heights of the slot that is not complete yet
 	proposed  *operators.SignedSubblock // newest subblock of this operator
-	decoded   decoded                   // newest subblock: CometBFT gives the same one several times
+	readiness readiness.Tally[voter]
+	decoded   decoded // newest subblock: CometBFT gives the same one several times
 }
 
 // phase says why CometBFT calls the app.

@@ -121,13 +121,9 @@ func (a *app) Commit(context.Context, *abci.RequestCommit) (*abci.ResponseCommit
 	a.mu.Unlock()
 	a.changes.committed(s.set, s.set.Slot(), b.changes)
 	a.applyChanges(b)
-	var ready []sequence.ChainID
 	if !a.cfg.NoReadiness {
-		votes := storedVotes(a.stores.blocks.LoadBlockExtendedCommit(int64(s.height)), s.last)
-		ready = quorumReady(votes)
-		a.hear(s, votes)
+		a.hear(s, storedExtensions(a.stores.blocks.LoadBlockExtendedCommit(int64(s.height)), s.last))
 	}
-	a.ready.Store(&ready)
 	a.pace(s, b.began)
 	a.cfg.Metrics.Committed(s.height, seen.Round, a.cfg.Clock.Since(b.began))
 	a.cfg.Metrics.Shortened(s.shortened())

@@ -58,16 +58,7 @@ func (a *app) setOperators(set *operators.Set) {
 	a.cfg.Lane.SetOperators(members)
 }
 
-// hear gives the lane the votes for the newest block, in the order of its voters.
-func (a *app) hear(s *state, votes []vote) {
-	for i, v := range votes {
-		if e, err := decodeExtension(v.ready); err == nil {
-			a.cfg.Lane.Heard(s.operator(voter(s.last.Validators[i].Address)), e.wanted, e.lane)
-		}
-	}
-}
-
-// enterRound returns, and tells the lane, the round in which CometBFT asks for a proposal or about one. The lane also gets the votes
+// enterRound returns, and tells the lane, the round in which CometBFT asks for a proposal or about one. It also takes in the votes
 // that came after the commit. As in vouched, this goroutine has the lock of CometBFT's state.
 func (a *app) enterRound(s *state) int32 {
 	cs := a.consensus.Load()
@@ -81,13 +72,13 @@ func (a *app) enterRound(s *state) int32 {
 	if s.last == nil || cs.LastCommit.Size() != s.last.Size() {
 		return cs.Round
 	}
-	votes := make([]vote, s.last.Size())
-	for i := range votes {
+	extensions := make([][]byte, s.last.Size())
+	for i := range extensions {
 		if v := cs.LastCommit.GetByIndex(int32(i)); v != nil {
-			votes[i].ready = v.Extension
+			extensions[i] = v.Extension
 		}
 	}
-	a.hear(s, votes)
+	a.hear(s, extensions)
 	return cs.Round
 }
 

@@ -55,7 +55,7 @@ func (a *app) propose(req *abci.RequestPrepareProposal) ([][]byte, error) {
 	ctx, cancel := context.WithTimeout(a.turnCtx, a.proposeLimit(s, round))
 	defer cancel()
 
-	signed, err := a.subblock(ctx, height, quorumReady(proposersVotes(req.LocalLastCommit)))
+	signed, err := a.subblock(ctx, height, a.quorumReady())
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +93,7 @@ func (a *app) proposeLimit(s *state, round int32) time.Duration {
 // before, if that is still valid, or else a new one.
 func (a *app) subblock(ctx context.Context, height uint64, ready []sequence.ChainID) (*operators.SignedSubblock, error) {
 	defer a.calls.enter("Propose")()
-	if p := a.proposed; p != nil && p.Height == height && a.machine.Verify(ctx, p.Subblock) == nil {
+	if p := a.proposed; p != nil && p.Height == height && a.repeats(p.Subblock) && a.machine.Verify(ctx, p.Subblock) == nil {
 		return p, nil
 	}
 	sub, err := a.machine.Propose(ctx, ready)
@@ -112,6 +112,12 @@ func (a *app) subblock(ctx context.Context, height uint64, ready []sequence.Chai
 		}
 	}
 	return signed, nil
+}
+
+// repeats says whether the machine stays with a subblock that was not agreed on.
+func (a *app) repeats(sub *sequence.Subblock) bool {
+	r, ok := a.machine.(rotation.Retrier)
+	return !ok || r.Retry(sub)
 }
 
 // ProcessProposal says whether this operator votes for a proposal.

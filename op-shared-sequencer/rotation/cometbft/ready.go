@@ -3,14 +3,13 @@ package cometbft
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	abci "github.com/cometbft/cometbft/abci/types"
-	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 	"github.com/ethereum/go-ethereum/rlp"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/readiness"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -51,73 +50,38 @@ func decodeReady(data []byte) ([]sequence.ChainID, error) {
 	return chains, nil
 }
 
-// vote is an operator's power, and the chains that it is ready for by its vote.
-type vote struct {
-	power int64
-	ready []byte // its extension; empty if the operator did not vote for the block
-}
-
-// quorumReady returns the chains that operators with more than two thirds of the power are ready for,
-// ascending. nil if no vote has them.
-func quorumReady(votes []vote) []sequence.ChainID {
-	var total int64
-	power := map[sequence.ChainID]int64{}
-	known := false
-	for _, v := range votes {
-		total += v.power
-		if len(v.ready) == 0 {
-			continue
-		}
-		e, err := decodeExtension(v.ready)
-		if err != nil {
-			continue // cannot happen: VerifyVoteExtension has checked it
-		}
-		known = true
-		for _, c := range e.ready {
-			power[c] += v.power
-		}
-	}
-	if !known {
-		return nil
-	}
-	ready := []sequence.ChainID{}
-	for _, c := range slices.Sorted(maps.Keys(power)) {
-		if power[c] > total*2/3 { // the total is at most 2^60
-			ready = append(ready, c)
-		}
-	}
-	return ready
-}
-
-// proposersVotes returns the votes for the last block that a proposer has.
-func proposersVotes(commit abci.ExtendedCommitInfo) []vote {
-	votes := make([]vote, len(commit.Votes))
-	for i, v := range commit.Votes {
-		votes[i].power = v.Validator.Power
-		if v.BlockIdFlag == cmtproto.BlockIDFlagCommit {
-			votes[i].ready = v.VoteExtension
-		}
-	}
-	return votes
-}
-
-// storedVotes returns the votes with which this node saw a block agreed on, nil if they are not
-// stored.
-func storedVotes(commit *types.ExtendedCommit, vals *types.ValidatorSet) []vote {
+// storedExtensions returns the extensions of the votes with which this node saw a block agreed on, in the order of
+// its voters; nil if they are not stored.
+func storedExtensions(commit *types.ExtendedCommit, vals *types.ValidatorSet) [][]byte {
 	if commit == nil || len(commit.ExtendedSignatures) != vals.Size() {
 		return nil
 	}
-	votes := make([]vote, vals.Size())
+	extensions := make([][]byte, vals.Size())
 	for i, sig := range commit.ExtendedSignatures {
-		votes[i].power = vals.Validators[i].VotingPower
 		if sig.BlockIDFlag == types.BlockIDFlagCommit {
-			votes[i].ready = sig.Extension
+			extensions[i] = sig.Extension
 		}
 	}
-	return votes
+	return extensions
 }
 
-// quorumReady returns the chains that a quorum is ready for, by the votes for the newest block.
+// hear takes in the extensions of the votes for the newest block, in the order of its voters. A missing one is empty.
+func (a *app) hear(s *state, extensions [][]byte) {
+	for i, data := range extensions {
+		if e, err := decodeExtension(data); err == nil {
+			from := voter(s.last.Validators[i].Address)
+			a.readiness.Heard(from, s.height, e.ready)
+			a.cfg.Lane.Heard(s.operator(from), e.wanted, e.lane)
+		}
+	}
+	voters := make([]readiness.Voter[voter], s.now.Size())
+	for i, v := range s.now.Validators {
+		voters[i] = readiness.Voter[voter]{ID: voter(v.Address), Power: v.VotingPower, Gone: a.gone(s, voter(v.Address))}
+	}
+	a.ready.Store(new(a.readiness.Quorum(s.height, voters)))
+}
+
+// quorumReady returns the chains that a quorum is ready for, by each operator's newest vote.
 func (a *app) quorumReady() []sequence.ChainID {
 	if r := a.ready.Load(); r != nil {
 		return *r

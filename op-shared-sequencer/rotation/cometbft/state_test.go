@@ -284,24 +284,6 @@ func FuzzDecodeReady(f *testing.F) {
 	})
 }
 
-func TestQuorumReady(t *testing.T) {
-	r := func(chains ...sequence.ChainID) []byte { return encodeReady(chains) }
-	for _, tt := range []struct {
-		name  string
-		votes []vote
-		want  []sequence.ChainID
-	}{
-		{"no votes", nil, nil},
-		{"no readiness", []vote{{10, nil}, {10, nil}}, nil},
-		{"all", []vote{{10, r(1, 2)}, {10, r(1, 2)}, {10, r(2, 1)}}, []sequence.ChainID{1, 2}},
-		{"exactly two thirds are not enough", []vote{{10, r(1)}, {10, r(1)}, {10, r()}}, []sequence.ChainID{}},
-		{"three of four", []vote{{10, r(1, 2)}, {10, r(1)}, {10, r(1, 2)}, {10, nil}}, []sequence.ChainID{1}},
-		{"power counts", []vote{{30, r(1)}, {1, r(2)}, {1, r(2)}}, []sequence.ChainID{1}},
-	} {
-		require.Equal(t, tt.want, quorumReady(tt.votes), tt.name)
-	}
-}
-
 // Later rounds are longer, up to eleven times the first. CometBFT reads the timeouts as it enters a step.
 func TestRounds(t *testing.T) {
 	g := testGenesis(4)
