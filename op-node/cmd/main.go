@@ -56,7 +56,7 @@ func newApp(chains []uint64, start func(*cli.Context, *config.Config, log.Logger
 	app.Version = version.String()
 	app.Commands = []*cli.Command{movedCommand(), docCommand(), healthcheckCommand()}
 	app.HideHelpCommand = true
-	app.Flags = cliapp.ProtectFlags(flags.All(chains))
+	app.Flags = flags.ForApp(chains)
 	// The help text has a thousand lines, so a mistake in the arguments does not print it.
 	app.OnUsageError = func(_ *cli.Context, err error, _ bool) error {
 		return fmt.Errorf("%w (see op-node --help)", err)
