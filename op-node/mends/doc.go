@@ -12,6 +12,7 @@
 //     L1 has not finalized each time (mended: VerifiedDB remembers the search).
 //   - DenyList.MaxDeniedHeight, which each slot calls, waits while the list is synced to
 //     disk (mended: DenyList remembers the height).
+//   - After a restart the finalized head is genesis, and the safe head the finalized one (mended).
 //   - BatchStage skips a span batch if the engine does not answer during its check (mended).
 //   - Span batches are accepted that Lagoon's rules refuse (mended).
 //   - Answers over WebSocket have a limit that receipts of a block can exceed (mended).

@@ -1,11 +1,15 @@
 package chain_container
 
-import "github.com/ethereum-optimism/optimism/op-supernode/supernode/activity"
+import (
+	"github.com/ethereum-optimism/optimism/op-service/eth"
+	"github.com/ethereum-optimism/optimism/op-supernode/supernode/activity"
+)
 
 // l1Follower is a verifier that compares its results with L1 after the reset of a driver.
 type l1Follower interface {
 	DriverReset()
 	ComparedWithL1() bool
+	L1Inclusion(timestamp uint64) (eth.BlockID, error)
 }
 
 // DriverReset is called by the driver's engine controller at the beginning of a reset.

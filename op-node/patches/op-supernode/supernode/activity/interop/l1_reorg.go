@@ -39,6 +39,12 @@ func (i *Interop) ComparedWithL1() bool {
 	return i.l1.compared.Load() == i.l1.resets.Load()
 }
 
+// L1Inclusion returns the L1 block without which the result of a timestamp is void.
+func (i *Interop) L1Inclusion(timestamp uint64) (eth.BlockID, error) {
+	result, err := i.verifiedDB.Get(timestamp)
+	return result.L1Inclusion, err
+}
+
 // followL1 takes back the results whose L1 block is gone, and says whether there were any. Called between
 // transitions.
 func (i *Interop) followL1() (bool, error) {
