@@ -6,8 +6,8 @@ SHELL := bash
 GO ?= go
 TOOL := GOWORK=off $(GO) run ./ops/upstream
 GETH_TREE := build/upstream/op-geth
-# Our packages: the race detector is on for them.
-CORE := ./op-shared-sequencer/... ./client/...
+# Without paths in what is compiled, Go's cache also serves the trees of releases and of stock programs.
+export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 # The version of all programs.
 LDFLAGS = $(shell ops/scripts/version.sh ldflags)
 
@@ -62,10 +62,6 @@ dist: upstream contracts ## make build/dist: archives and Debian packages for am
 dist-check: upstream contracts ## make it twice, the second time in another folder, and compare (ARCH=amd64)
 	@ops/install/check.sh $(ARCH)
 
-.PHONY: test-install
-test-install: upstream contracts ## install, upgrade and remove the package on plain Debian, with systemd; skipped where no chroot can be made (PREVIOUS=HEAD~1)
-	@ops/install/test.sh
-
 # How many operators agree on the slots of a devnet; 1 sequences alone.
 OPERATORS ?= 1
 
@@ -81,59 +77,38 @@ demo: contracts bin/devnet $(if $(findstring stock,$(ARGS)),stock-geth) ## show 
 check: upstream contracts ## before a commit: build, vet, lint what changed, quick tests (BASE=HEAD)
 	@ops/scripts/check.sh $(BASE)
 
-.PHONY: test
-test: test-upstream test-contracts test-alerts test-unit fuzz-smoke sim test-op-geth test-sdk test-system test-mixed test-statuspage test-clients test-compose ## run all tests
+# The stages are in ops/testrun/stages.go.
+.PHONY: test bin/testrun
+test: bin/testrun ## run all tests and linters, with logs in build/test (ONLY="sdk system/TestKill"; ARGS=-list names the stages)
+	@bin/testrun $(ARGS) $(ONLY)
+bin/testrun: upstream
+	@$(GO) build -o $@ ./ops/testrun
 
-.PHONY: test-upstream
+STAGES := $(addprefix test-,contracts unit alerts op-geth sdk clients system statuspage compose install)
+.PHONY: $(STAGES) test-mixed test-upstream fuzz-smoke
+$(STAGES): test-%: bin/testrun
+	@bin/testrun $(ARGS) $*
+test-contracts: ## forge tests of our contracts
+test-unit: ## unit tests, ours with the race detector
+test-alerts: ## test the alerts with promtool
+test-op-geth: ## our tests of the patched op-geth, and upstream's of tries and pathdb
+test-sdk: ## tests of the TypeScript SDK, with a real devnet
+test-clients: ## Go and TypeScript programs outside of the checkout, also of earlier releases, install and send bundles
+test-system: ## system tests: real L1, engines, contracts and op-supernode verification
+test-statuspage: ## the status page in Chromium, on a devnet of four operators (UPDATE_SCREENSHOT=1 writes docs/images)
+test-compose: ## a devnet in containers, up, checked and down
+test-install: ## install, upgrade from the last release (or PREVIOUS=<commit>) and remove the package on plain Debian
+test-mixed: bin/testrun ## operators of the last release (or PREVIOUS=<commit>) and of this commit in one set
+	@bin/testrun $(ARGS) system/TestMixedVersions
+fuzz-smoke: bin/testrun ## a few inputs to each fuzz target, every decoder's among them
+	@bin/testrun $(ARGS) fuzz
 test-upstream: upstream
 	$(GO) test ./ops/...
-
-.PHONY: test-contracts
-test-contracts: ## forge tests of our contracts
-	@GOWORK=off $(GO) run ./packages/contracts-bedrock/cmd/build -out build/contracts -test
-
-.PHONY: test-unit
-test-unit: upstream contracts ## unit tests, ours with the race detector
-	$(GO) test -race $(CORE)
-	$(GO) test -race -run Verified ./op-node/mends
-	$(GO) test -run AMillion ./op-shared-sequencer/executor
-	$(GO) test ./op-node/... ./packages/... ./op-e2e/genesis/... ./op-e2e/devnet/... ./op-e2e/compose/... ./op-e2e/cmd/... ./op-e2e/bench/... ./op-e2e/scaling/...
-	cd op-e2e/bench/page && GOWORK=off $(GO) test ./...
-
-.PHONY: test-alerts
-test-alerts: ## test the alerts with promtool
-	@ops/scripts/alerts.sh
 
 .PHONY: docs
 docs: upstream ## write the tables of docs/*.md that come from the code
 	$(GO) test -count 1 -run TestGenerated ./ops/docs -args -update
 	$(GO) test -count 1 -run TestDocument ./op-node/flags -args -update
-
-.PHONY: test-op-geth
-test-op-geth: upstream ## our tests of the patched op-geth, and upstream's of tries and pathdb
-	cd $(GETH_TREE) && GOWORK=off $(GO) test -race -run '^(TestSession|TestPublish|TestSavepoint|TestInsertSealed|TestKarst|TestLagoon|TestReaddedLayer|TestNodeFilter|TestStrictConditional|FuzzSavepoint|FuzzLagoon)' ./core/state ./core/types ./core/vm ./eth/catalyst ./triedb/pathdb ./eth/downloader ./internal/sequencerapi
-	cd $(GETH_TREE) && GOWORK=off $(GO) test ./trie/... ./triedb/pathdb
-
-.PHONY: test-sdk
-test-sdk: contracts bin/devnet ## tests of the TypeScript SDK, with a real devnet
-	@ops/scripts/sdk.sh
-
-.PHONY: test-clients
-test-clients: contracts bin/devnet ## Go and TypeScript programs outside of the checkout, also of the release before, install and send bundles
-	@ops/clients/test.sh
-
-.PHONY: test-system
-test-system: upstream contracts ## system tests: real L1, engines, contracts and op-supernode verification
-	$(GO) test -timeout 60m -p 1 ./op-e2e/system/... ./op-e2e/faultnet/... ./op-e2e/failover/... ./op-e2e/conductor/... ./op-e2e/messagecheck/...
-
-.PHONY: test-mixed
-test-mixed: contracts bin/devnet ## operators of the previous commit and of this one in one set (PREVIOUS=HEAD~1)
-	@ops/scripts/mixed.sh
-
-# UPDATE_SCREENSHOT=1 writes docs/images anew.
-.PHONY: test-statuspage
-test-statuspage: contracts bin/devnet ## the status page in a browser, on a devnet of four operators (skipped without Chromium)
-	@ops/scripts/statuspage.sh
 
 # A devnet in containers. CHAINS and OPERATORS are how many; four operators go on without any
 # one of them, three only without the third.
@@ -191,10 +166,6 @@ devnet-stop: bin/devnet ## stop its containers; devnet-up goes on with them
 .PHONY: devnet-down
 devnet-down: bin/devnet ## remove its containers, volumes and files
 	@$(COMPOSE) down
-
-.PHONY: test-compose
-test-compose: upstream contracts bin/devnet ## a devnet in containers, up, checked and down; skipped where no docker daemon is
-	@ops/scripts/docker.sh --optional ops/docker/smoke.sh
 
 # Seeds of the simulation, 0 to SEEDS-1. SEED=n replays one and prints what happened.
 SEEDS ?= 2000
@@ -260,13 +231,10 @@ fuzz: upstream ## a short run of each fuzz target (FUZZTIME=10s), and property t
 	@ops/scripts/fuzz.sh $(or $(FUZZTIME),10s)
 	$(GO) test -count 1 $$(grep -rl testflags/sameseed --include='*_test.go' client op-* ops | xargs dirname | sort -u | sed 's|^|./|') -args -rapid.seed=0 -rapid.checks=1000
 
-.PHONY: fuzz-smoke
-fuzz-smoke: upstream ## a few inputs to each fuzz target, every decoder's among them
-	@ops/scripts/fuzz.sh 300x unguided
-
 .PHONY: lint
 lint: upstream ## check all code: golangci-lint with .golangci.yaml, gofmt, go vet, tsc
 	@ops/scripts/lint.sh
+	@ops/scripts/sdk.sh build:test
 
 .PHONY: clean
 clean: ## remove what was built

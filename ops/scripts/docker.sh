@@ -17,7 +17,7 @@ fi
 
 missing() {
   if [ -n "$optional" ]; then
-    echo "skipped: no docker daemon: $1"
+    echo "SKIPPED: no docker daemon: $1"
     exit 0
   fi
   echo "no docker daemon: $1" >&2

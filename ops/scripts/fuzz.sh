@@ -8,10 +8,10 @@ set -euo pipefail
 time=${1:-10s}
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-grep -rlE '^func Fuzz[A-Z]' --include='*_test.go' client op-shared-sequencer op-node/config ops | xargs dirname | sort -u | while read -r dir; do
+grep -rlE '^func Fuzz[A-Z]' --include='*_test.go' --exclude-dir={build,node_modules,testdata,'*patches'} . | xargs dirname | sort -u | while read -r dir; do
   run=(go test)
   if [ "${2:-}" = unguided ]; then
-    go test -c -vet=off -o "$work/test" "./$dir"
+    go test -c -vet=off -ldflags=-w -o "$work/test" "$dir"
     run=("$work/test" -test.fuzzcachedir "$work/cache")
   fi
   grep -hoE '^func Fuzz[A-Za-z0-9]+' "$dir"/*_test.go | while read -r _ target; do

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The browser test of the status page. Its npm packages are installed once for each lock file;
-# the browser is the system's, or Debian's where it can be installed.
+# the browser is the system's.
 set -euo pipefail
 kit=packages/statuspage-e2e
 work=build/statuspage-e2e
@@ -14,15 +14,8 @@ find_browser() {
 }
 
 if ! browser=$(find_browser); then
-  if [ "$(id -u)" = 0 ] && grep -q '^ID=debian' /etc/os-release 2>/dev/null; then
-    echo "statuspage: installing Debian's chromium, once"
-    export DEBIAN_FRONTEND=noninteractive
-    apt-get -q update && apt-get -q -o DPkg::Lock::Timeout=300 install -y --no-install-recommends chromium || true
-  fi
-  if ! browser=$(find_browser); then
-    echo "statuspage: SKIPPED: there is no Chromium. Install it (Debian: apt-get install chromium), or set CHROMIUM to its path."
-    exit 0
-  fi
+  echo "statuspage: SKIPPED: there is no Chromium. Install it (Debian: apt-get install chromium), or set CHROMIUM to its path."
+  exit 0
 fi
 
 mkdir -p "$work"

@@ -23,7 +23,7 @@ import (
 // patience is many times what Prometheus takes to start, to scrape and to evaluate.
 const patience = 2 * time.Minute
 
-// binary is that in PATH, or what ops/scripts/alerts.sh has unpacked to bin/.
+// binary is that in PATH, or what ops/scripts/tools.sh has unpacked to bin/.
 func binary(t testing.TB) string {
 	t.Helper()
 	if path, err := exec.LookPath("prometheus"); err == nil {

@@ -1,0 +1,69 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"syscall"
+	"time"
+)
+
+// patience ends a timed stage that hangs. It is longer than the timeout of Go's tests, which says where they hang.
+const patience = 25 * time.Minute
+
+type result struct {
+	stage     string
+	err       error
+	log       string // path; empty if it did not run
+	took, cpu time.Duration
+	findings
+}
+
+// execute runs a stage, with its log below dir.
+func execute(ctx context.Context, s stage, dir string) result {
+	path := filepath.Join(dir, s.name+".log")
+	if err := errors.Join(ctx.Err(), os.MkdirAll(filepath.Dir(path), 0o755)); err != nil {
+		return result{stage: s.name, err: err}
+	}
+	log, err := os.Create(path)
+	if err != nil {
+		return result{stage: s.name, err: err}
+	}
+	defer log.Close()
+
+	env := os.Environ()
+	if s.lane == timed {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, patience, fmt.Errorf("stopped after %s", patience))
+		defer cancel()
+	} else { // compilers and linters spend much of their time on garbage
+		env = append([]string{"GOGC=400", "GOMEMLIMIT=5GiB"}, env...)
+	}
+	out := newOutput(log)
+	cmd := exec.CommandContext(ctx, "nice", "-n", strconv.Itoa(int(s.lane)), "bash", "-euo", "pipefail", "-c", s.command)
+	cmd.Env = env
+	cmd.Stdout = out
+	cmd.Stderr = out
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
+	cmd.WaitDelay = time.Minute // for scripts to remove their containers
+
+	began := time.Now()
+	if err := cmd.Start(); err != nil {
+		return result{stage: s.name, err: err}
+	}
+	err = cmd.Wait()
+	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // what it has left running, if anything
+	if ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	err = errors.Join(err, out.flush())
+	return result{
+		stage: s.name, err: err, log: path, findings: out.findings,
+		took: time.Since(began), cpu: cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(),
+	}
+}

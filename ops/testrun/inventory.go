@@ -1,0 +1,100 @@
+package main
+
+import (
+	"bytes"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/mod/modfile"
+)
+
+// patched are the upstream modules in which the files of our patch queues compile, by the queue's directory.
+var patched = map[string]string{
+	"cometbft-patches": "github.com/cometbft/cometbft",
+	"op-geth-patches":  geth,
+	"op-node/patches":  "github.com/ethereum-optimism/optimism",
+}
+
+const geth = "github.com/ethereum/go-ethereum"
+
+// test is a test function or a fuzz target in the sources.
+type test struct {
+	name   string
+	pkg    string // import path
+	dir    string
+	module string // directory of its go.mod
+
+	raceAware   bool // it reads raceDetector, to do less under it
+	usesRelease bool // its file reads DEVNET_PREVIOUS
+}
+
+func (t test) in(dir string) bool { return within(t.dir, dir) }
+
+func within(name, parent string) bool { return name == parent || strings.HasPrefix(name, parent+"/") }
+
+var testName = regexp.MustCompile(`^(Test|Fuzz)($|[^a-z])`)
+
+// findTests reads the sources rather than ask Go, so that no build tag and no module hides a test.
+func findTests(repo fs.FS) ([]test, error) {
+	var all []test
+	err := fs.WalkDir(repo, ".", func(file string, d fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case d.IsDir() && (file == "build" || slices.Contains([]string{".git", "node_modules", "testdata"}, d.Name())):
+			return fs.SkipDir
+		case !strings.HasSuffix(file, "_test.go"):
+			return nil
+		}
+		found, err := testsOf(repo, file)
+		all = append(all, found...)
+		return err
+	})
+	return all, err
+}
+
+func testsOf(repo fs.FS, file string) ([]test, error) {
+	source, err := fs.ReadFile(repo, file)
+	if err != nil {
+		return nil, err
+	}
+	parsed, err := parser.ParseFile(token.NewFileSet(), file, source, parser.SkipObjectResolution)
+	if err != nil {
+		return nil, err
+	}
+	t := test{dir: path.Dir(file), usesRelease: bytes.Contains(source, []byte("DEVNET_PREVIOUS"))}
+	t.module, t.pkg, err = locate(repo, t.dir)
+	if err != nil {
+		return nil, err
+	}
+	var found []test
+	for _, decl := range parsed.Decls {
+		f, ok := decl.(*ast.FuncDecl)
+		if !ok || f.Recv != nil || !testName.MatchString(f.Name.Name) || f.Name.Name == "TestMain" {
+			continue
+		}
+		t.name = f.Name.Name
+		t.raceAware = bytes.Contains(source[f.Pos()-parsed.FileStart:f.End()-parsed.FileStart], []byte("raceDetector"))
+		found = append(found, t)
+	}
+	return found, nil
+}
+
+// locate returns the directory of a package's module, and its import path.
+func locate(repo fs.FS, dir string) (module, pkg string, err error) {
+	if upstream, ok := patched[dir]; ok {
+		return dir, upstream, nil
+	}
+	mod, err := fs.ReadFile(repo, path.Join(dir, "go.mod"))
+	if err == nil || dir == "." {
+		return dir, modfile.ModulePath(mod), err
+	}
+	module, pkg, err = locate(repo, path.Dir(dir))
+	return module, path.Join(pkg, path.Base(dir)), err
+}

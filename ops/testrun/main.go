@@ -1,0 +1,66 @@
+// Command testrun runs the stages of `make test` side by side, and reports their times, what was skipped and what failed.
+//
+//	testrun [-strict] [-jobs N] [-list] [STAGE…]
+//
+// A name selects a stage (system/TestKill) or a group (system), and the stages that it needs. The default is all.
+// It runs in the repository's root, and writes each stage's output to build/test.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"runtime"
+	"syscall"
+	"time"
+)
+
+func main() {
+	if err := run(); err != nil {
+		fmt.Fprintln(os.Stderr, "testrun:", err)
+		os.Exit(1)
+	}
+}
+
+func run() error {
+	strict := flag.Bool("strict", false, "fail if something is skipped that this machine could run")
+	jobs := flag.Int("jobs", min(runtime.GOMAXPROCS(0), 8), "how many devnets run at a time")
+	list := flag.Bool("list", false, "print the stages with their commands, and run nothing")
+	flag.Parse()
+	if *jobs < 1 {
+		return fmt.Errorf("-jobs %d: expected 1 or more", *jobs)
+	}
+	tests, err := findTests(os.DirFS("."))
+	if err != nil {
+		return err
+	}
+	chosen, err := choose(stages(tests), flag.Args())
+	if err != nil {
+		return err
+	}
+	if *list {
+		for _, s := range chosen {
+			fmt.Printf("%-*s %s\n", nameWidth, s.name, s.command)
+		}
+		return nil
+	}
+
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+	began := time.Now()
+	fmt.Printf(row, "at", "stage", "took", "CPU", "")
+	results := schedule(chosen, *jobs,
+		func(s stage) result { return execute(ctx, s, "build/test") },
+		func(r result) { r.print(os.Stdout, time.Since(began)) },
+	)
+	if ctx.Err() != nil {
+		return errors.New("interrupted")
+	}
+	if flag.NArg() > 0 {
+		tests = nil // only a whole run has to reach them all
+	}
+	return summarize(os.Stdout, results, tests, *strict)
+}

@@ -1,0 +1,105 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// lane is a kind of work. Its value is the niceness of its processes: devnets mostly wait for the clock, and the other
+// lanes use the processor time that they leave.
+type lane int
+
+const (
+	timed    lane = 0  // has timeouts, or has to keep up with the clock
+	building lane = 8  // one at a time, as two would compile the same packages
+	idle     lane = 19 // nothing waits for it, and it may take any time
+)
+
+type stage struct {
+	name    string
+	command string // for bash
+	lane    lane
+	wide    bool   // it counts as two
+	needs   string // stages that have to pass first, separated by spaces
+	after   string // stages that have to end first if they run at all: they fill Go's cache
+}
+
+// choose returns the named stages and groups with all that they need, in their order. No names select all.
+func choose(all []stage, names []string) ([]stage, error) {
+	if len(names) == 0 {
+		return all, nil
+	}
+	chosen := map[string]bool{}
+	for queue := slices.Clone(names); len(queue) > 0; queue = queue[1:] {
+		found := false
+		for _, s := range all {
+			if !within(s.name, queue[0]) {
+				continue
+			}
+			found = true
+			if !chosen[s.name] {
+				chosen[s.name] = true
+				queue = append(queue, strings.Fields(s.needs)...)
+			}
+		}
+		if !found {
+			return nil, fmt.Errorf("there is no stage %q: `make test ARGS=-list` names them", queue[0])
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(s stage) bool { return !chosen[s.name] }), nil
+}
+
+// schedule runs each stage when those before it have ended and its lane has room. A failure stops only what needs that stage.
+func schedule(all []stage, jobs int, execute func(stage) result, ended func(result)) []result {
+	room := map[lane]int{timed: jobs, building: 1, idle: 2}
+	width := func(s stage) int {
+		if s.wide {
+			return min(2, jobs)
+		}
+		return 1
+	}
+	open := map[string]stage{}
+	for _, s := range all {
+		open[s.name] = s
+	}
+	isOpen := func(name string) bool { return open[name].name != "" }
+	started := map[string]bool{}
+	done := make(chan result, len(all))
+	var results []result
+	for len(open) > 0 {
+		full := map[lane]bool{} // so that narrow stages do not overtake a wide one for ever
+		for _, s := range all {
+			if started[s.name] || full[s.lane] || slices.ContainsFunc(strings.Fields(s.needs+" "+s.after), isOpen) {
+				continue
+			}
+			if room[s.lane] < width(s) {
+				full[s.lane] = true
+				continue
+			}
+			started[s.name] = true
+			room[s.lane] -= width(s)
+			if err := unmet(s, results); err != nil {
+				done <- result{stage: s.name, err: err}
+				continue
+			}
+			go func() { done <- execute(s) }()
+		}
+		r := <-done
+		s := open[r.stage]
+		delete(open, s.name)
+		room[s.lane] += width(s)
+		results = append(results, r)
+		ended(r)
+	}
+	return results
+}
+
+func unmet(s stage, results []result) error {
+	for _, r := range results {
+		if r.err != nil && slices.Contains(strings.Fields(s.needs), r.stage) {
+			return fmt.Errorf("did not run: it needs %s", r.stage)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,130 @@
+package main
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+)
+
+const (
+	goTest = "go test -json -vet=off -timeout 20m " // the stage lint vets
+	// The race detector needs cgo. Its reports need no debugging information, which takes time to compile.
+	withRace = `CGO_ENABLED=1 CGO_CFLAGS=-O1 GOFLAGS="$(go env GOFLAGS) -race -gcflags=all=-dwarf=false" `
+	raceTest = withRace + goTest
+)
+
+// suites are the Go tests by how they run. Each test is in one, and those that do less under the race detector in two.
+type suites struct {
+	race, noRace, plain, patches, modules, e2e, system []test
+}
+
+func sortTests(tests []test) (s suites) {
+	for _, t := range tests {
+		switch {
+		case patched[t.module] != "":
+			s.patches = append(s.patches, t)
+		case t.module != ".":
+			s.modules = append(s.modules, t)
+		case t.dir == "op-e2e/system":
+			s.system = append(s.system, t)
+		case t.in("op-e2e"):
+			s.e2e = append(s.e2e, t)
+		case t.in("op-node") || t.in("ops") || t.in("packages"): // upstream's op-node has races of its own
+			s.plain = append(s.plain, t)
+		default:
+			s.race = append(s.race, t)
+			if t.raceAware {
+				s.noRace = append(s.noRace, t)
+			}
+		}
+	}
+	return s
+}
+
+// stages are all that a whole run does. Of those that can start, the first one here does.
+//
+// Go compiles all dependencies anew for each set of flags and versions, which takes minutes. Keep to those that are here:
+// plain, with the race detector, and as released (ops/install/goenv.sh).
+func stages(tests []test) []stage {
+	s := sortTests(tests)
+	all := []stage{
+		{name: "build/contracts", command: "make -s contracts"},
+		{name: "tools", command: "ops/scripts/tools.sh"},
+		{name: "build/go", lane: building, command: "go list -export ./... >/dev/null"},
+		{name: "build/devnet", lane: building, needs: "build/contracts", after: "build/go", command: "make -s -o upstream bin/devnet"},
+		{name: "build/system", lane: building, command: "go test -c -vet=off -ldflags=-w -o build/test/system.test ./op-e2e/system"},
+		{name: "build/programs", lane: building, command: "ops/scripts/programs.sh"},
+		{name: "build/race", lane: building, command: withRace + "go list -export -test " + dirs(s.race) + " " + imports(s.patches) + " >/dev/null"},
+		{name: "build/release", lane: building, command: "ops/scripts/release.sh devnet >build/test/release || [ $? = 3 ]"},
+		{name: "build/packages", lane: building, needs: "build/contracts tools", command: "ops/install/test.sh prepare"},
+		{name: "build/images", lane: building, needs: "tools", command: "! command -v docker || ops/docker/images.sh binaries build/images"},
+
+		{name: "lint", lane: idle, after: "build/go", command: "ops/scripts/lint.sh"},
+		{name: "sim", lane: idle, after: "build/go", command: "make -s -o upstream sim"},
+
+		{name: "contracts", after: "build/contracts", command: "GOWORK=off go run ./packages/contracts-bedrock/cmd/build -out build/contracts -test"},
+		{name: "alerts", needs: "tools", command: "ops/scripts/alerts.sh"},
+		{name: "sdk", needs: "build/devnet", command: "ops/scripts/sdk.sh"},
+		{name: "statuspage", needs: "build/devnet tools", command: "ops/scripts/statuspage.sh"},
+		{name: "unit/plain", needs: "build/contracts tools", after: "build/go", command: goTest + "-p 1 " + dirs(s.plain)},
+	}
+	for _, dir := range distinct(s.e2e, func(t test) string { return t.dir }) {
+		e2e := stage{name: "system" + strings.TrimPrefix(dir, "op-e2e"), needs: "build/contracts tools", after: "build/go", command: goTest + "-count 1 ./" + dir}
+		if dir == "op-e2e/devnet" {
+			e2e.after = "build/programs"
+		}
+		all = append(all, e2e)
+	}
+	for _, t := range s.system {
+		all = append(all, systemStage(t))
+	}
+	for _, dir := range distinct(s.modules, func(t test) string { return t.module }) {
+		all = append(all, stage{name: "unit/" + path.Base(dir), after: "build/go", command: "cd " + dir + " && GOWORK=off " + goTest + "./..."})
+	}
+	return append(all, []stage{
+		{name: "unit/race", wide: true, needs: "build/contracts tools", after: "build/race", command: raceTest + dirs(s.race)},
+		{name: "compose", wide: true, needs: "build/devnet tools", after: "build/images", command: "ops/scripts/docker.sh --optional ops/docker/smoke.sh"},
+		{name: "install", needs: "build/packages", command: "ops/install/test.sh run"},
+		{name: "clients", needs: "build/devnet tools", after: "build/programs", command: "ops/clients/test.sh"},
+		{name: "op-geth/ours", after: "build/race", command: raceTest + "-p 1 " + only(s.patches) + imports(s.patches)},
+		{name: "op-geth/upstream", lane: idle, after: "build/go", command: goTest + "-timeout 0 " + geth + "/trie/... " + geth + "/triedb/pathdb"},
+		{name: "unit/mends", after: "build/race", command: raceTest + "-run Verified ./op-node/mends"},
+		{name: "unit/norace", after: "build/go", command: goTest + "-p 1 " + only(s.noRace) + dirs(s.noRace)},
+		{name: "fuzz", after: "build/go", command: "ops/scripts/fuzz.sh 300x unguided"},
+	}...)
+}
+
+// systemStage gives a test its own process: upstream's services have global state, and a panic ends no other test.
+func systemStage(t test) stage {
+	s := stage{
+		name: "system/" + t.name, needs: "build/system build/contracts tools", after: "build/programs",
+		command: fmt.Sprintf("cd %s && go tool test2json -p %s ../../build/test/system.test -test.v=test2json -test.timeout 20m -test.run '^%s$'", t.dir, t.pkg, t.name),
+	}
+	if t.usesRelease {
+		s.needs += " build/release build/devnet"
+		s.command = "export DEVNET_PREVIOUS=$(<build/test/release) && " + s.command
+	}
+	return s
+}
+
+func distinct(tests []test, of func(test) string) []string {
+	var out []string
+	for _, t := range tests {
+		out = append(out, of(t))
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+func dirs(tests []test) string {
+	return strings.Join(distinct(tests, func(t test) string { return "./" + t.dir }), " ")
+}
+
+func imports(tests []test) string {
+	return strings.Join(distinct(tests, func(t test) string { return t.pkg }), " ")
+}
+
+func only(tests []test) string {
+	return "-run '^(" + strings.Join(distinct(tests, func(t test) string { return t.name }), "|") + ")$' "
+}
