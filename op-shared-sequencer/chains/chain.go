@@ -95,6 +95,8 @@ type Chain struct {
 	Member atomic.Bool
 	// LeftOut: the others have waited for the chain long enough, and go on without it.
 	LeftOut atomic.Bool
+	// Apart: the set has built the chain in a slot of its own while others were due too, and not with others since.
+	Apart atomic.Bool
 
 	env     *Env
 	watched *watchedEngine
@@ -161,11 +163,16 @@ func (c *Chain) Isolate() {
 // maxBackoff is the longest time between two attempts at a chain on probation. Each costs the other chains a round.
 const maxBackoff = 16 * time.Second
 
+// NextBackoff is the pause after another attempt that operators did not agree on. last is the one before, or 0.
+func NextBackoff(last time.Duration) time.Duration {
+	return min(max(2*last, probationDelay), maxBackoff)
+}
+
 // Postpone has a chain on probation rest, twice as long as the last time, and returns for how long.
 func (c *Chain) Postpone() time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.backoff = min(max(2*c.backoff, probationDelay), maxBackoff)
+	c.backoff = NextBackoff(c.backoff)
 	c.retryAfter = c.env.Clock.Now().Add(c.backoff)
 	return c.backoff
 }

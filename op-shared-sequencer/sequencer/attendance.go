@@ -29,6 +29,7 @@ type attendance struct {
 	log     log.Logger
 	ledger  Ledger
 	metrics Metrics
+	reunion reunion
 
 	// Guarded by the sequencer's buildMu.
 	waitingSince   time.Time // that ready chains wait for one that is not

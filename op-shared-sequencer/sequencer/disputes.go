@@ -12,7 +12,7 @@ import (
 // Operators can disagree on a chain that is ready at each of them: one has it in recover mode, another has a different
 // rollup config. Votes do not say why they refuse, so a leader finds that chain by elimination. When a height has
 // outlasted the grace time, it puts the chains of its proposal on probation and proposes them one at a time. Those
-// that the set agrees on build together again; the others are retried with a back-off.
+// that the set agrees on build together again (apart.go); the others are retried with a back-off.
 //
 // Only a leader's own proposals count. Otherwise a dishonest leader could put any chain on probation.
 
@@ -20,10 +20,15 @@ var _ rotation.Retrier = (*Sequencer)(nil)
 
 // Retry implements rotation.Retrier.
 func (s *Sequencer) Retry(sub *sequence.Subblock) bool {
-	if !s.attendance.disputed(sub) {
+	a := s.attendance
+	switch {
+	case a.reunites(sub) && !a.stalled():
+		a.postponeReunion()
+	case a.disputed(sub):
+		a.isolate(sub)
+	default:
 		return true
 	}
-	s.attendance.isolate(sub)
 	return false
 }
 
@@ -66,9 +71,14 @@ func (a *attendance) decided(sub, own *sequence.Subblock) {
 		return slices.ContainsFunc(sub.Results, func(r sequence.Result) bool { return r.Chain == id })
 	}
 	opened := func(o sequence.Opening) bool { return goesOn(o.Chain) }
-	if own != nil && !slices.ContainsFunc(own.Openings, opened) && a.disputed(own) {
+	switch {
+	case own == nil:
+	case a.reunites(own) && !a.reunites(sub):
+		a.postponeReunion()
+	case !slices.ContainsFunc(own.Openings, opened) && a.disputed(own):
 		a.isolate(own)
 	}
+	a.regroup(sub)
 	a.mu.Lock()
 	refused := a.refused
 	a.refused = map[sequence.ChainID]bool{}

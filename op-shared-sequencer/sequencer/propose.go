@@ -300,7 +300,7 @@ func (s *Sequencer) awaitSlot(ctx context.Context, quorum []sequence.ChainID, as
 			for i, n := range next.Chains {
 				at[i] = ready[n]
 			}
-			return next, at, nil
+			return next, s.attendance.together(at), nil
 		}
 		select {
 		case <-asked:

@@ -84,13 +84,8 @@ func (*checking) openings(ctx context.Context, sl *Slot) error {
 			return fmt.Errorf("%w: the next block of chain %s on %s is in slot %d", ErrOutOfPlace, b.ID, b.Head, want)
 		}
 	}
-	ready := sl.env.Attendance.Ready()
-	behind := CatchesUp(sl.Time, ready) // such chains may have to be tried one by one
-	for i := range ready {
-		m := &ready[i]
-		if !behind && m.Next() == sl.Time && !sl.Has(m.ID) && !m.OnProbation() && !sl.env.Attendance.GraceOver(m.Chain) {
-			return fmt.Errorf("%w: chain %s is ready to be built on at %s", ErrOmission, m.ID, m.Head)
-		}
+	if err := sl.checkOmissions(); err != nil {
+		return err
 	}
 	if err := each(sl.blocks, func(b *block) error { return b.checkOpening(ctx, sl.Time) }); err != nil {
 		return err
@@ -103,6 +98,21 @@ func (*checking) openings(ctx context.Context, sl *Slot) error {
 		}
 	}
 	sl.env.Bundles.Advance(max(sl.Time, newest(sl.env.Attendance.Ready())))
+	return nil
+}
+
+// checkOmissions: no chain is left out that could be in the slot. Chains that are behind or apart may have to be built one by one.
+func (sl *Slot) checkOmissions() error {
+	ready := sl.env.Attendance.Ready()
+	if CatchesUp(sl.Time, ready) || !slices.ContainsFunc(sl.blocks, func(b *block) bool { return !b.Apart.Load() }) {
+		return nil
+	}
+	for i := range ready {
+		m := &ready[i]
+		if m.Next() == sl.Time && !sl.Has(m.ID) && !m.OnProbation() && !m.Apart.Load() && !sl.env.Attendance.GraceOver(m.Chain) {
+			return fmt.Errorf("%w: chain %s is ready to be built on at %s", ErrOmission, m.ID, m.Head)
+		}
+	}
 	return nil
 }
 
