@@ -14,7 +14,9 @@ import (
 
 var (
 	plain    = regexp.MustCompile(`^[\w@%+=:,./-]*$`)
-	variable = regexp.MustCompile(`^([A-Za-z_]\w*)[ \t]*=`)
+	variable = regexp.MustCompile(`^[ \t]*([A-Za-z_]\w*)[ \t]*=`)
+	comment  = regexp.MustCompile(`^\x{feff}?[ \t]*([#;][^\r\n]*)?(\r\n?|\n|$)`) // or a blank line
+	lineEnd  = regexp.MustCompile(`\r\n?|\n`)
 	escape   = strings.NewReplacer(`\`, `\\`, `"`, `\"`, `$`, `\$`, "`", "\\`")
 )
 
@@ -32,6 +34,15 @@ func Quote(value string) string {
 // Read returns the variables of a file. It refuses lines that systemd would leave out. Errors have no values, which may be
 // secrets.
 func Read(path string) (map[string]string, error) {
+	f, err := Load(path)
+	if err != nil {
+		return nil, err
+	}
+	return f.Values(), nil
+}
+
+// Load is Read for a file that is to be changed.
+func Load(path string) (*File, error) {
 	data, err := os.ReadFile(path) // input.File would hide a byte-order mark, which systemd takes for part of a name
 	if err != nil {
 		return nil, err
@@ -39,29 +50,48 @@ func Read(path string) (map[string]string, error) {
 	if _, err := input.Text(data); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	text := strings.Replace(string(data), "\ufeff#", "#", 1)
-	variables := map[string]string{}
-	for rest := text; ; {
-		if rest = strings.TrimLeft(rest, " \t\r\n"); rest == "" {
-			return variables, nil
-		}
-		line := 1 + strings.Count(text[:len(text)-len(rest)], "\n")
-		switch m := variable.FindStringSubmatch(rest); {
-		case rest[0] == '#' || rest[0] == ';':
-			_, rest, _ = strings.Cut(rest, "\n")
-		case strings.HasPrefix(rest, "\ufeff"):
-			err = errors.New("systemd leaves out a variable behind a byte-order mark: save the file without one")
-		case m == nil:
-			err = errors.New(`expected NAME=value, without "export", or a comment after #`)
-		default:
-			if variables[m[1]], rest, err = cutValue(rest[len(m[0]):]); !utf8.ValidString(variables[m[1]]) {
-				err = input.ErrEncoding
-			}
-		}
-		if err != nil {
-			return nil, fmt.Errorf("%s, line %d: %w", path, line, err)
-		}
+	f, err := Parse(string(data))
+	if err != nil {
+		return nil, fmt.Errorf("%s, %w", path, err)
 	}
+	return f, nil
+}
+
+// Parse reads the text of a file.
+func Parse(text string) (*File, error) {
+	f := new(File)
+	for rest := text; rest != ""; {
+		e, err := firstEntry(rest)
+		if err != nil {
+			before := text[:len(text)-len(rest)]
+			if strings.HasSuffix(before, "\\\r\n") {
+				err = errors.New("a backslash before CRLF does not continue a line: join the lines, or save the file with LF line endings")
+			}
+			return nil, fmt.Errorf("line %d: %w", len(lineEnd.Split(before, -1)), err)
+		}
+		f.entries = append(f.entries, e)
+		rest = rest[len(e.text):]
+	}
+	return f, nil
+}
+
+func firstEntry(text string) (entry, error) {
+	if skipped := comment.FindString(text); skipped != "" {
+		return entry{text: skipped}, nil
+	}
+	if strings.HasPrefix(text, "\ufeff") {
+		return entry{}, errors.New("systemd leaves out a variable behind a byte-order mark: save the file without one")
+	}
+	m := variable.FindStringSubmatch(text)
+	if m == nil {
+		return entry{}, errors.New(`expected NAME=value, without "export", or a comment after #`)
+	}
+	value, rest, err := cutValue(text[len(m[0]):])
+	if !utf8.ValidString(value) {
+		err = input.ErrEncoding
+	}
+	end := len(text) - len(rest) + len(lineEnd.FindString(rest))
+	return entry{name: m[1], value: value, text: text[:end]}, err
 }
 
 // cutValue reads parts in quotes, and then the rest of the line, in which quotes and # mean nothing.
@@ -84,7 +114,10 @@ func cutValue(s string) (value, rest string, err error) {
 	end := len(out) // before the spaces at the end
 	for ; s != "" && s[0] != '\n' && s[0] != '\r'; s = s[1:] {
 		space := s[0] == ' ' || s[0] == '\t'
-		if s[0] == '\\' && len(s) > 1 {
+		if s == `\` {
+			return "", "", errors.New("the file ends after a backslash")
+		}
+		if s[0] == '\\' {
 			if s = s[1:]; s[0] == '\n' || s[0] == '\r' {
 				continue
 			}
