@@ -43,16 +43,21 @@ func (a *app) checkConfig(c *cli.Context) error {
 		}
 		ports = false
 	}
-	getenv := a.Getenv
+	opts := preflight.Options{Online: c.Bool(onlineFlag.Name), Ports: ports, Timeout: c.Duration(timeoutFlag.Name), Getenv: a.Getenv}
+	var found []preflight.Finding
 	if c.IsSet(envFileFlag.Name) {
-		if err := loadEnv(c.Path(envFileFlag.Name)); err != nil {
+		path := c.Path(envFileFlag.Name)
+		file, err := loadEnv(path)
+		if err != nil {
 			return fmt.Errorf("--%s: %w", envFileFlag.Name, err)
 		}
-		getenv = os.Getenv
+		opts.Getenv = os.Getenv
+		opts.Variables = file.Names()
+		if strings.Contains(file.String(), "\r") {
+			found = append(found, preflight.Finding{Warning: true, Text: path + " has CRLF line endings, which systemd reads and a shell does not: save it with LF before you source it"})
+		}
 	}
-	found := preflight.Check(c.Context, args, preflight.Options{
-		Online: c.Bool(onlineFlag.Name), Ports: ports, Timeout: c.Duration(timeoutFlag.Name), Getenv: getenv,
-	})
+	found = append(found, preflight.Check(c.Context, args, opts)...)
 	mistakes := slices.ContainsFunc(found, func(f preflight.Finding) bool { return !f.Warning && !f.Fine })
 	wrong := slices.DeleteFunc(append([]preflight.Finding{}, found...), func(f preflight.Finding) bool { return f.Fine })
 	if err := a.Print(c, wrong, func(w io.Writer) error { // scripts take an empty list for a good configuration
@@ -80,12 +85,15 @@ func (a *app) checkConfig(c *cli.Context) error {
 }
 
 // loadEnv puts a file's variables into the environment, where op-node's flags look for them.
-func loadEnv(path string) error {
-	variables, err := envfile.Read(path)
-	for name, value := range variables {
+func loadEnv(path string) (*envfile.File, error) {
+	file, err := envfile.Load(path)
+	if err != nil {
+		return nil, err
+	}
+	for name, value := range file.Values() {
 		err = errors.Join(err, os.Setenv(name, value))
 	}
-	return err
+	return file, err
 }
 
 // adopt takes over the environment and the working directory of a running op-node. It returns the flags

@@ -69,6 +69,12 @@ func listeners(cfg *config.Config) []listener {
 		if s.Admin.ListenAddr != "" {
 			list = append(list, listener{flags.AdminPort.Name, s.Admin.ListenAddr, s.Admin.ListenPort})
 		}
+		if s.Status.ListenAddr != "" {
+			list = append(list, listener{flags.StatusPort.Name, s.Status.ListenAddr, s.Status.ListenPort})
+		}
+		if s.Streams.ListenAddr != "" {
+			list = append(list, listener{flags.SubblocksPort.Name, s.Streams.ListenAddr, s.Streams.ListenPort})
+		}
 		if host, port, err := net.SplitHostPort(s.Agreement.Listen); err == nil && s.Rotation == config.CometBFT {
 			n, _ := strconv.Atoi(port)
 			list = append(list, listener{flags.ConsensusListen.Name, host, n})

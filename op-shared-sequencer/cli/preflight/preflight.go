@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,7 +17,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	opnodeflags "github.com/ethereum-optimism/optimism/op-node/flags"
-	"github.com/ethereum-optimism/optimism/op-service/cliapp"
 	snflags "github.com/ethereum-optimism/optimism/op-supernode/flags"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
@@ -40,6 +40,8 @@ type Options struct {
 	Ports   bool                // also check that the ports are free
 	Timeout time.Duration       // of each question
 	Getenv  func(string) string // for --chains; all other flags read the environment of the process
+	// Variables are those of the environment that were set for op-node, whatever their prefix.
+	Variables []string
 }
 
 // Check reads arguments and environment as op-node does. The arguments do not begin with the program's
@@ -69,6 +71,9 @@ func (c *checker) warn(format string, args ...any)  { c.add(Finding{Warning: tru
 func (c *checker) fine(format string, args ...any)  { c.add(Finding{Fine: true}, format, args...) }
 
 func (c *checker) run(ctx context.Context, args []string) error {
+	if err := lineEndings(args); err != nil {
+		return err
+	}
 	args = append([]string{"op-node"}, args...)
 	chains, args, err := flags.ChainIDs(args, c.opts.Getenv)
 	if err != nil {
@@ -79,15 +84,13 @@ func (c *checker) run(ctx context.Context, args []string) error {
 	app.Writer, app.ErrWriter = io.Discard, io.Discard
 	app.ExitErrHandler = func(*cli.Context, error) {}
 	app.OnUsageError = func(_ *cli.Context, err error, _ bool) error { return err }
-	app.Flags = cliapp.ProtectFlags(flags.All(chains))
+	app.Flags = flags.ForApp(chains)
+	c.environment(app.Flags, chains) // first: a misspelt variable explains a missing flag
 	app.Action = func(cc *cli.Context) error { return c.read(cc, chains) }
 	return app.RunContext(ctx, args)
 }
 
 func (c *checker) read(cc *cli.Context, chains []uint64) error {
-	for _, name := range flags.UnknownEnv(os.Environ()) {
-		c.wrong("environment variable %s: not one of op-node's", name)
-	}
 	dataDir := cc.String(snflags.DataDirFlag.Name)
 	tmp, err := os.MkdirTemp("", "op-node-check")
 	if err != nil {
@@ -115,6 +118,7 @@ func (c *checker) read(cc *cli.Context, chains []uint64) error {
 		c.warn("--%s is not set: op-node will run as upstream's op-supernode", flags.Enabled.Name)
 	}
 	c.lagoon(cc, cfg)
+	c.dependencies(cfg)
 	if c.opts.Ports {
 		c.ports(cfg)
 	}
@@ -131,6 +135,21 @@ func (c *checker) lagoon(cc *cli.Context, cfg *config.Config) {
 		if at := n.Rollup.LagoonTime; at != nil && *at > now && cc.Path(flags.LagoonBundle.Name) == "" {
 			c.warn("--%s is not set: a chain can only go through Lagoon if all its nodes have the transactions of op-node v1.19.6", flags.LagoonBundle.Name)
 			return
+		}
+	}
+}
+
+// dependencies warns of a chain whose messages op-supernode cannot verify.
+func (c *checker) dependencies(cfg *config.Config) {
+	for _, n := range cfg.Nodes {
+		if n.Rollup.LagoonTime == nil || n.DependencySet == nil {
+			continue
+		}
+		for _, id := range n.DependencySet.Chains() {
+			if !slices.Contains(cfg.Host.Chains, id.ToBig().Uint64()) {
+				c.warn("--chains: chain %s of the dependency set is not in it: op-node would replace blocks that execute its messages", id)
+				return
+			}
 		}
 	}
 }

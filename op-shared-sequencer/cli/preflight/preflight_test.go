@@ -27,6 +27,9 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
+// cheap spares the time of scrypt: every check opens two keys.
+var cheap = keyfile.Cost{N: 2, P: 1}
+
 // operator has the files and flags of the only operator of a set.
 type operator struct {
 	dir, data, keyFile, genesis, password string
@@ -44,10 +47,10 @@ func newOperator(t *testing.T) *operator {
 	o.write(t, "password", "correct horse")
 	key, err := crypto.GenerateKey()
 	require.NoError(t, err)
-	data, err := keyfile.Encode(key, "correct horse", keyfile.Light)
+	data, err := keyfile.Encode(key, "correct horse", cheap)
 	require.NoError(t, err)
 	require.NoError(t, keyfile.Create(o.keyFile, data))
-	keys, err := cometbft.CreateKeys(config.ConsensusDir(filepath.Join(o.data, "shared-sequencer")), cometbft.Protection{Password: "correct horse", Cost: keyfile.Light})
+	keys, err := cometbft.CreateKeys(config.ConsensusDir(filepath.Join(o.data, "shared-sequencer")), cometbft.Protection{Password: "correct horse", Cost: cheap})
 	require.NoError(t, err)
 	o.set(t, crypto.PubkeyToAddress(key.PublicKey), keys.ConsensusKey, 10, 130)
 	o.args = []string{
@@ -114,6 +117,7 @@ func TestMistakes(t *testing.T) {
 	o := newOperator(t)
 	bad, missing := o.write(t, "bad", "not hex"), filepath.Join(o.dir, "missing")
 	set := o.write(t, "set", `{"dependencies": {"10": {}, "130": {}}}`)
+	wider := o.write(t, "wider", `{"dependencies": {"10": {}, "130": {}, "480": {}}}`)
 	open := o.write(t, "open", strings.Repeat("22", 32))
 	require.NoError(t, os.Chmod(open, 0o644))
 	stranger, err := crypto.GenerateKey()
@@ -130,27 +134,29 @@ func TestMistakes(t *testing.T) {
 		args []string
 		want []string // a part of each finding
 	}{
-		"unknown flag":       {[]string{"--shared-sequencer.enable"}, []string{"flag provided but not defined"}},
-		"stray argument":     {[]string{"10"}, []string{`"10" is not a flag`}},
-		"chains":             {[]string{"--chains=ten"}, []string{"--chains"}},
-		"jwt":                {[]string{"--vn.10.l2.jwt-secret=" + missing}, []string{"--vn.10.l2.jwt-secret: " + missing + ": no such file"}},
-		"rollup config":      {[]string{"--vn.10.network=", "--vn.10.rollup.config=" + missing}, []string{"chain 10"}},
-		"dependency set":     {[]string{"--dependency-set=" + bad}, []string{"--dependency-set"}},
-		"relayer key":        {[]string{"--shared-sequencer.relayer-key-file=" + bad}, []string{"relayer-key-file: not a private key"}},
-		"relayer readable":   {[]string{"--shared-sequencer.relayer-key-file=" + open}, []string{"warning: --shared-sequencer.relayer-key-file: others can read"}},
-		"operators":          {[]string{"--shared-sequencer.operators=" + bad}, []string{"shared-sequencer.operators: operators' genesis"}},
-		"no password":        {[]string{"--shared-sequencer.operator-password-file="}, []string{"operator-key-file", "expected --shared-sequencer.operator-password-file"}},
-		"wrong password":     {[]string{"--shared-sequencer.operator-password-file=" + bad}, []string{"wrong password", "wrong password"}},
-		"no password file":   {[]string{"--shared-sequencer.operator-password-file=" + missing}, []string{"operator-password-file", "operator-key-file", "protected"}},
-		"stranger":           {[]string{"--shared-sequencer.operator-key-file=" + strange}, []string{"is operator one's"}},
-		"no consensus key":   {[]string{"--shared-sequencer.data-dir=" + filepath.Join(o.dir, "new")}, []string{"keys make"}},
-		"follower":           {[]string{"--shared-sequencer.operator-key-file="}, []string{"warning: --shared-sequencer.operator-key-file is not set"}},
-		"chain not served":   {[]string{"--shared-sequencer.chains=10"}, []string{"chain 130 of the set"}},
-		"data dir is a file": {[]string{"--data-dir=" + bad, "--shared-sequencer.data-dir=" + filepath.Join(o.data, "shared-sequencer")}, []string{"--data-dir: " + bad + " is not a directory"}},
-		"port in use":        {[]string{"--shared-sequencer.rpc.port=" + port}, []string{"cannot listen on 127.0.0.1:" + port}},
-		"one port twice":     {[]string{"--shared-sequencer.rpc.port=18571", "--shared-sequencer.admin.addr=127.0.0.1", "--shared-sequencer.admin.port=18571", "--shared-sequencer.admin.jwt-secret=" + filepath.Join(o.dir, "jwt")}, []string{"port 18571 is --shared-sequencer.rpc.port's too"}},
-		"off":                {[]string{"--shared-sequencer.enabled=false"}, []string{"warning: --shared-sequencer.enabled is not set"}},
-		"lagoon":             {[]string{"--vn.all.override.lagoon=9999999999", "--dependency-set=" + set}, []string{"warning: --shared-sequencer.lagoon-bundle is not set"}},
+		"unknown flag":        {[]string{"--shared-sequencer.enable"}, []string{"flag provided but not defined"}},
+		"stray argument":      {[]string{"10"}, []string{`"10" is not a flag`}},
+		"chains":              {[]string{"--chains=ten"}, []string{"--chains"}},
+		"jwt":                 {[]string{"--vn.10.l2.jwt-secret=" + missing}, []string{"--vn.10.l2.jwt-secret: " + missing + ": no such file"}},
+		"rollup config":       {[]string{"--vn.10.network=", "--vn.10.rollup.config=" + missing}, []string{"chain 10"}},
+		"dependency set":      {[]string{"--dependency-set=" + bad}, []string{"--dependency-set"}},
+		"relayer key":         {[]string{"--shared-sequencer.relayer-key-file=" + bad}, []string{"relayer-key-file: not a private key"}},
+		"relayer readable":    {[]string{"--shared-sequencer.relayer-key-file=" + open}, []string{"warning: --shared-sequencer.relayer-key-file: others can read"}},
+		"operators":           {[]string{"--shared-sequencer.operators=" + bad}, []string{"shared-sequencer.operators: operators' genesis"}},
+		"no password":         {[]string{"--shared-sequencer.operator-password-file="}, []string{"operator-key-file", "expected --shared-sequencer.operator-password-file"}},
+		"wrong password":      {[]string{"--shared-sequencer.operator-password-file=" + bad}, []string{"wrong password", "wrong password"}},
+		"no password file":    {[]string{"--shared-sequencer.operator-password-file=" + missing}, []string{"operator-password-file", "operator-key-file", "protected"}},
+		"stranger":            {[]string{"--shared-sequencer.operator-key-file=" + strange}, []string{"is operator one's"}},
+		"no consensus key":    {[]string{"--shared-sequencer.data-dir=" + filepath.Join(o.dir, "new")}, []string{"keys make"}},
+		"follower":            {[]string{"--shared-sequencer.operator-key-file="}, []string{"warning: --shared-sequencer.operator-key-file is not set"}},
+		"chain not served":    {[]string{"--shared-sequencer.chains=10"}, []string{"chain 130 of the set"}},
+		"data dir is a file":  {[]string{"--data-dir=" + bad, "--shared-sequencer.data-dir=" + filepath.Join(o.data, "shared-sequencer")}, []string{"--data-dir: " + bad + " is not a directory"}},
+		"port in use":         {[]string{"--shared-sequencer.rpc.port=" + port}, []string{"cannot listen on 127.0.0.1:" + port}},
+		"one port twice":      {[]string{"--shared-sequencer.rpc.port=18571", "--shared-sequencer.admin.addr=127.0.0.1", "--shared-sequencer.admin.port=18571", "--shared-sequencer.admin.jwt-secret=" + filepath.Join(o.dir, "jwt")}, []string{"port 18571 is --shared-sequencer.rpc.port's too"}},
+		"status page":         {[]string{"--shared-sequencer.status.addr=127.0.0.1", "--shared-sequencer.status.port=" + port}, []string{"status.port: cannot listen"}},
+		"dependency left out": {[]string{"--vn.all.override.lagoon=9999999999", "--dependency-set=" + wider}, []string{"lagoon-bundle", "warning: --chains: chain 480 of the dependency set"}},
+		"off":                 {[]string{"--shared-sequencer.enabled=false"}, []string{"warning: --shared-sequencer.enabled is not set"}},
+		"lagoon":              {[]string{"--vn.all.override.lagoon=9999999999", "--dependency-set=" + set}, []string{"warning: --shared-sequencer.lagoon-bundle is not set"}},
 		"several": {[]string{"--shared-sequencer.seal-lead=0s", "--shared-sequencer.bundles.max-items=0", "--shared-sequencer.relayer-key-file=" + bad, "--vn.10.conductor.enabled"},
 			[]string{"relayer-key-file", "seal-lead", "max-items", "conductor"}},
 	} {
@@ -163,10 +169,6 @@ func TestMistakes(t *testing.T) {
 		})
 	}
 	require.Equal(t, before, files(t, o.dir), "nothing is made")
-	t.Run("environment", func(t *testing.T) {
-		t.Setenv("OP_NODE_SHARED_SEQUENCER_SEALLEAD", "1s")
-		require.Equal(t, []string{"environment variable OP_NODE_SHARED_SEQUENCER_SEALLEAD: not one of op-node's"}, o.check(t, Options{}))
-	})
 	t.Run("another consensus key", func(t *testing.T) {
 		key, err := keyfile.Read(o.keyFile, "correct horse")
 		require.NoError(t, err)
@@ -244,7 +246,7 @@ func TestGossipKeys(t *testing.T) {
 	address := crypto.PubkeyToAddress(key.PublicKey)
 	text := hex.EncodeToString(crypto.FromECDSA(key))
 	plain := o.write(t, "gossip", text)
-	data, err := keyfile.Encode(key, "correct horse", keyfile.Light)
+	data, err := keyfile.Encode(key, "correct horse", cheap)
 	require.NoError(t, err)
 	sealed := o.write(t, "sealed", string(data))
 	other := o.write(t, "other", strings.Repeat("22", 32))
