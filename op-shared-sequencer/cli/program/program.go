@@ -77,6 +77,7 @@ func prepare(list []*cli.Command, path string) {
 	for _, c := range list {
 		name := path + " " + c.Name
 		c.HideHelpCommand = true
+		addDir(c)
 		c.Flags = numberflag.Wrap(c.Flags)
 		c.OnUsageError = explainUsage(name)
 		if len(c.Subcommands) > 0 {

@@ -1,0 +1,71 @@
+package program
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"time"
+
+	gethrpc "github.com/ethereum/go-ethereum/rpc"
+	"github.com/urfave/cli/v2"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/installed"
+)
+
+var dirFlag = &cli.PathFlag{Name: "dir", Usage: "Settings of an operator on this machine, as init wrote them. Its endpoints replace the default URLs.",
+	Value: installed.SystemDir, EnvVars: EnvVars("dir")}
+
+// endpoints are by the flags that name them.
+var endpoints = map[string]installed.Endpoint{RPCFlag.Name: installed.Sequencer, NodeRPCFlag.Name: installed.Node, "admin-rpc": installed.Admin}
+
+// usualNodes are where op-node is looked for without settings: at its own default, and at init's.
+var usualNodes = []string{NodeRPCFlag.Value, installed.URL("", strconv.Itoa(installed.NodePort))}
+
+// addDir has a command that calls an operator find it by its settings.
+func addDir(command *cli.Command) {
+	var names []string
+	for _, f := range command.Flags {
+		if _, ok := endpoints[f.Names()[0]]; ok {
+			names = append(names, f.Names()[0])
+		}
+	}
+	if len(names) > 0 {
+		command.Flags = append(command.Flags, FlagSet(dirFlag)...)
+		command.Before = func(c *cli.Context) error { return findEndpoints(c, slices.DeleteFunc(slices.Clone(names), c.IsSet)) }
+	}
+}
+
+// findEndpoints gives values to flags that the caller has left out.
+func findEndpoints(c *cli.Context, missing []string) error {
+	settings, err := installed.Read(c.Path(dirFlag.Name))
+	named := c.IsSet(dirFlag.Name)
+	switch {
+	case named && err != nil:
+		return UsageError("--%s: %w: expected the directory in which init wrote an operator's settings", dirFlag.Name, err)
+	case !named && c.IsSet(RPCFlag.Name) && c.String(RPCFlag.Name) != installed.Sequencer.URL(settings):
+		return nil // another operator than this machine's
+	}
+	for _, name := range missing {
+		url := endpoints[name].URL(settings)
+		if settings == nil && name == NodeRPCFlag.Name {
+			answers := func(url string) bool { return isNode(c.Context, url, c.Duration(TimeoutFlag.Name)) }
+			url = usualNodes[max(0, slices.IndexFunc(usualNodes, answers))]
+		}
+		if err := c.Set(name, url); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// isNode tells op-node from an execution client, which has the same default port.
+func isNode(ctx context.Context, url string, timeout time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	node, err := gethrpc.DialContext(ctx, url)
+	if err != nil {
+		return false
+	}
+	defer node.Close()
+	return node.CallContext(ctx, nil, "heartbeat_check") == nil
+}
