@@ -1,6 +1,8 @@
 package commands
 
 import (
+	"strings"
+
 	"github.com/urfave/cli/v2"
 )
 
@@ -21,4 +23,15 @@ func requirePaths(c *cli.Context, flags ...*cli.PathFlag) error {
 		}
 	}
 	return nil
+}
+
+// cardArgs are the arguments of a command that takes operators' cards.
+func cardArgs(c *cli.Context) ([]string, error) {
+	for _, arg := range c.Args().Slice() {
+		if strings.HasPrefix(arg, "-") {
+			name, _, _ := strings.Cut(arg, "=") // its value may be secret
+			return nil, usageError("%q is not a flag, and %s follows it: expected all flags first, then the cards", c.Args().First(), name)
+		}
+	}
+	return c.Args().Slice(), nil
 }

@@ -1,13 +1,17 @@
 package commands
 
 import (
+	"cmp"
 	"fmt"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/card"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -16,7 +20,7 @@ import (
 var (
 	outFlag     = &cli.PathFlag{Name: "out", Usage: "Genesis file to write.", Value: "operators.json", EnvVars: envVars("out")}
 	setFlag     = &cli.StringFlag{Name: "set", Usage: "Name of the set.", EnvVars: envVars("set")}
-	entryFlag   = &cli.StringSliceFlag{Name: "operator", Usage: "An operator, as <name>=<address>,<consensus key>,<power> (repeatable). keys show prints the address and the consensus key.", EnvVars: envVars("operator")}
+	entryFlag   = &cli.StringSliceFlag{Name: "operator", Usage: "An operator without a card, as <name>=<address>,<consensus key>,<power> (repeatable). keys show prints the address and the consensus key.", EnvVars: envVars("operator")}
 	entryChains = &cli.StringSliceFlag{Name: "chains", Usage: "IDs of the chains that the set sequences (repeatable or comma-separated).", EnvVars: envVars("chains")}
 	timeFlag    = &cli.TimestampFlag{Name: "time", Layout: time.RFC3339, Usage: "When the set begins to agree, as 2006-01-02T15:04:05Z. Default: now.", EnvVars: envVars("time")}
 )
@@ -24,17 +28,32 @@ var (
 func (a *app) genesisCommand() *cli.Command {
 	return &cli.Command{
 		Name: "genesis", Usage: "write the genesis file of a set, with its operators and chains. All operators use the same file",
-		Flags: flagSet(outFlag, setFlag, entryFlag, entryChains, timeFlag), Action: a.makeGenesis,
+		ArgsUsage:   "[<name>=]<card>[,<power>]...",
+		Description: "Each argument is a card that init wrote. The name is that of the file (alice.json) or of its directory (alice/card.json), and the power is 1, unless they are given.",
+		Flags:       flagSet(outFlag, setFlag, entryFlag, entryChains, timeFlag), Action: a.makeGenesis,
 	}
 }
 
 func (a *app) makeGenesis(c *cli.Context) error {
-	if err := onlyFlags(c); err != nil {
+	cards, err := cardArgs(c)
+	if err != nil {
 		return err
 	}
 	g := &operators.Genesis{Set: c.String(setFlag.Name), Time: a.Now().UTC().Truncate(time.Second)}
 	if t := c.Timestamp(timeFlag.Name); t != nil {
 		g.Time = t.UTC()
+	}
+	byEndpoint := map[string]string{}
+	for _, arg := range cards {
+		o, at, err := operatorOfCard(arg)
+		if err != nil {
+			return usageError("%w", err)
+		}
+		if other, ok := byEndpoint[at]; ok {
+			return usageError("%s and %s both listen at %s: expected one card for each operator, and init --port-offset for those on one machine", other, arg, at)
+		}
+		byEndpoint[at] = arg
+		g.Operators = append(g.Operators, *o)
 	}
 	// The library splits values at commas, so an operator has three of them.
 	for parts := range slices.Chunk(c.StringSlice(entryFlag.Name), 3) {
@@ -59,7 +78,34 @@ func (a *app) makeGenesis(c *cli.Context) error {
 		return err
 	}
 	fmt.Fprintf(a.Out, "%s: set %s (%s) of %d operators, the same file for all of them\n", out, g.Set, g.ID(), len(g.Operators))
+	for _, o := range g.Operators {
+		fmt.Fprintf(a.Out, "  %s  power %d  %s\n", o.Address, o.Power, o.Name)
+	}
 	return nil
+}
+
+var cardArg = regexp.MustCompile(`(?s)^(?:([^=/]+)=)?(.*?)(?:,([^,/.]*))?$`)
+
+// operatorOfCard reads [<name>=]<card>[,<power>]. It also returns where the operator listens.
+func operatorOfCard(arg string) (*operators.Operator, string, error) {
+	m := cardArg.FindStringSubmatch(arg)
+	path, err := filepath.Abs(m[2])
+	if err != nil {
+		return nil, "", err
+	}
+	c, err := card.Read(path)
+	if err != nil {
+		return nil, "", err
+	}
+	name := strings.TrimSuffix(filepath.Base(path), filepath.Ext(path))
+	if filepath.Base(path) == card.File {
+		name = filepath.Base(filepath.Dir(path))
+	}
+	o, err := newOperator(cmp.Or(m[1], name), c.Address.Hex(), c.ConsensusKey.String(), cmp.Or(m[3], "1"))
+	if err != nil {
+		return nil, "", fmt.Errorf("%s: %w (the full form is <name>=<card>,<power>)", arg, err)
+	}
+	return o, c.Endpoint(), nil
 }
 
 // parseOperator reads <name>=<address>, <consensus key> and <power>.

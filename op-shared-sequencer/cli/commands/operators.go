@@ -29,7 +29,7 @@ var (
 )
 
 // changes describes the arguments of operators propose.
-const changes = "add <name> <address> <consensus key> <power>, remove <address>, power <address> <power>, join <chain> or leave <chain>"
+const changes = "add <card file>, add <name> <address> <consensus key> <power>, remove <address>, power <address> <power>, join <chain> or leave <chain>"
 
 func (a *app) operatorsCommand() *cli.Command {
 	return &cli.Command{
@@ -96,6 +96,13 @@ func parseChange(args []string) (*operators.Change, error) {
 	}
 	if len(args) == 0 {
 		return nil, expected
+	}
+	if len(args) == 2 && args[0] == "add" {
+		o, _, err := operatorOfCard(args[1])
+		if err != nil {
+			return nil, fmt.Errorf("%w; %w", err, expected)
+		}
+		return &operators.Change{Kind: operators.AddOperator, Operator: *o}, nil
 	}
 	k, ok := kinds[args[0]]
 	if args = args[1:]; !ok || len(args) != k.args {

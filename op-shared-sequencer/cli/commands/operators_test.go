@@ -154,7 +154,7 @@ func TestOperatorsMistakes(t *testing.T) {
 		"operators":                                                             {ExitUsage, "no command: expected one of list, propose, approve"},
 		"operators sideways":                                                    {ExitUsage, `"sideways" is not a command`},
 		"genesis --out " + out:                                                  {ExitFailed, "set name"},
-		"genesis now":                                                           {ExitUsage, `"now" is not a flag`},
+		"genesis now":                                                           {ExitUsage, "now: no such file"},
 		"genesis --set a --time x":                                              {ExitUsage, "parse"},
 		"genesis --set a --operator b --out x":                                  {ExitUsage, "expected <name>=<address>,<consensus key>,<power>"},
 		"genesis --set a --operator b=c,d,e":                                    {ExitUsage, `address "c"`},
