@@ -49,3 +49,16 @@ func TestCheckConfigOfProcess(t *testing.T) {
 	run(t, "check-config", "--pid", strconv.Itoa(os.Getpid())).fails(t, ExitFailed, "expected op-node")
 	run(t, "check-config", "--pid", "-1").fails(t, ExitFailed, "process -1")
 }
+
+func TestCheckConfigOfFile(t *testing.T) {
+	dir := t.TempDir()
+	initIn(t, dir).ok(t)
+	for name := range accepted(t, dir) {
+		t.Setenv(name, "") // takes back what the command sets
+	}
+	t.Setenv("LOG_LEVEL", "")
+	path := save(t, dir, "windows.env", strings.ReplaceAll(content(t, dir, "op-node.env")+"LOG_LEVEL=debug\n", "\n", "\r\n"))
+	out := run(t, "check-config", "--ports=false", "--env-file", path).ok(t)
+	require.Contains(t, out, "windows.env has CRLF line endings")
+	require.Contains(t, out, "LOG_LEVEL: not one of op-node's: did you mean OP_SUPERNODE_LOG_LEVEL?")
+}

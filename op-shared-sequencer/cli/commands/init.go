@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -16,31 +17,45 @@ import (
 func (a *app) initCommand() *cli.Command {
 	return &cli.Command{
 		Name: "init", Usage: "set up an operator: write its settings, keys and units, and say what to do next",
-		Description: "On a terminal it asks, unless --l1, --l1-beacon and --from are given. It starts nothing, and connects to nothing.",
-		Action:      a.initOperator,
+		ArgsUsage: "[<card>...]",
+		Description: "Unless --l1, --l1-beacon and --from are all given, it takes missing flags from its last run, or asks on a terminal. " +
+			"It starts nothing, and connects only to L1's beacon API.",
+		Action: a.initOperator,
 		Flags: flagSet(
 			&cli.StringFlag{Name: "l1", Usage: "URL of L1's RPC.", EnvVars: envVars("l1")},
 			&cli.StringFlag{Name: "l1-beacon", Aliases: []string{"l1.beacon"}, Usage: "URL of L1's beacon API.", EnvVars: envVars("l1-beacon")},
+			&cli.Uint64Flag{Name: "l1-block-time", Usage: "Seconds between L1's blocks, which set how often op-node polls L1.", DefaultText: "ask the beacon API"},
 			&cli.PathFlag{Name: "from", Usage: "Directory with the chains' files, which are copied: rollup-<chain>.json, l2-genesis-<chain>.json, p2p-<chain>.key, depset.json, l1-genesis.json, relayer.key."},
 			&cli.StringSliceFlag{Name: "chains", Usage: "IDs of the chains, in the order in which they get ports. Default: all that have a rollup config in --from."},
 			&cli.StringSliceFlag{Name: "engine", Usage: "Engine API of a client that runs already, as <chain>=<URL>. Other chains get an op-geth."},
 			&cli.StringSliceFlag{Name: "engine-jwt-secret", Usage: "JWT secret of such a client, as <chain>=<file>."},
 			&cli.StringSliceFlag{Name: "engine-public", Usage: "Public RPC of such a client, as <chain>=<URL>, if it is not this project's op-geth."},
+			&cli.Uint64Flag{Name: "port-offset", Usage: "Added to every default port. Use 100, 200, … for further operators on one machine."},
+			&cli.StringSliceFlag{Name: "listen", Usage: "Moves or enables a listener, as <name>=<IP address>:<port>, or with one of the two. Names: " + strings.Join(setup.ListenerNames(), ", ") + "."},
+			&cli.BoolFlag{Name: "encrypted-bundles", Usage: "Accept encrypted bundles. A set starts them when all its operators do."},
 			&cli.StringFlag{Name: "host", Usage: "Name or IP address at which other operators reach this one. Without it, the operator sequences alone."},
 			&cli.PathFlag{Name: "operators", Usage: "Genesis file of the set. Without it, --host only makes keys, and card.json for the others.", TakesFile: true},
-			&cli.StringSliceFlag{Name: "peer", Usage: "Another operator's card.json (repeatable).", TakesFile: true},
+			&cli.StringSliceFlag{Name: "peer", Usage: "Another operator's card.json (repeatable). Cards can also be arguments.", TakesFile: true},
 			&cli.PathFlag{Name: passwordFlag.Name, Usage: "With --host: file whose first line is the password of the keys. Default: a random one.", TakesFile: true},
-			&cli.PathFlag{Name: "dir", Usage: "For an operator without systemd: directory for the settings, instead of /etc/op-shared-sequencer."},
+			&cli.PathFlag{Name: "dir", Usage: "For an operator without systemd: directory for the settings, instead of /etc/op-shared-sequencer.", EnvVars: envVars("dir")},
 			&cli.PathFlag{Name: "state-dir", Usage: "Directory for the data of op-node and op-geths. Default: /var/lib/op-shared-sequencer, or data in --dir."},
-			&cli.BoolFlag{Name: "force", Usage: "Replace settings that differ, and keep copies of them."},
+			&cli.BoolFlag{Name: "force", Usage: "Change existing settings. Your edits and rotated keys stay, and so do copies of the old files."},
 			lightFlag,
 		),
 	}
 }
 
 func (a *app) initOperator(c *cli.Context) error {
-	if err := onlyFlags(c); err != nil {
+	cards, err := cardArgs(c)
+	if err != nil {
 		return err
+	}
+	amend, err := recallFlags(c)
+	if err != nil {
+		return err
+	}
+	if len(cards) > 0 && !c.IsSet("operators") {
+		return usageError("%q is not a flag: expected only flags, or --operators before cards", cards[0])
 	}
 	layout, err := setup.NewLayout(c.Path("dir"), c.Path("state-dir"))
 	if err != nil {
@@ -49,12 +64,18 @@ func (a *app) initOperator(c *cli.Context) error {
 	plan, err := setup.Answers{
 		L1: c.String("l1"), Beacon: c.String("l1-beacon"), From: c.Path("from"), Chains: strings.Join(c.StringSlice("chains"), ","),
 		Engines: c.StringSlice("engine"), JWTs: c.StringSlice("engine-jwt-secret"), Public: c.StringSlice("engine-public"),
-		Host: c.String("host"), Operators: c.Path("operators"), Peers: c.StringSlice("peer"), Ask: a.asker(c.Context),
+		Host: c.String("host"), Operators: c.Path("operators"), Peers: append(c.StringSlice("peer"), cards...), Ask: a.asker(c.Context),
 	}.Plan()
 	if err != nil {
 		return usageError("%w", err)
 	}
-	plan.Layout, plan.Force = layout, c.Bool("force")
+	plan.Layout = layout
+	plan.Force = c.Bool("force")
+	plan.Amend = amend
+	plan.PortOffset = c.Uint64("port-offset")
+	plan.Listen = c.StringSlice("listen")
+	plan.L1BlockTime = c.Uint64("l1-block-time")
+	plan.Encrypted = c.Bool("encrypted-bundles")
 	if plan.Set != nil {
 		plan.Set.Cost = keyfile.Standard
 		if c.Bool(lightFlag.Name) {
@@ -70,6 +91,41 @@ func (a *app) initOperator(c *cli.Context) error {
 		}
 	}
 	return setup.Run(c.Context, plan, a.Out)
+}
+
+// keyedFlags have values of the form <key>=<value>, which are recalled one by one.
+var keyedFlags = []string{"listen", "engine", "engine-jwt-secret", "engine-public"}
+
+// recallFlags completes a command line with the flags of the last run, and says whether it did. A complete one means
+// the same on every machine, as scripts expect.
+func recallFlags(c *cli.Context) (bool, error) {
+	if c.IsSet("l1") && c.IsSet("l1-beacon") && c.IsSet("from") {
+		return false, nil
+	}
+	layout, err := setup.NewLayout(c.Path("dir"), "")
+	if err != nil {
+		return false, err
+	}
+	last, err := layout.LastFlags()
+	if err != nil {
+		return false, err
+	}
+	key := func(value string) string { return strings.Split(value, "=")[0] }
+	for name, values := range last {
+		if slices.Contains(keyedFlags, name) {
+			for _, given := range c.StringSlice(name) {
+				values = slices.DeleteFunc(values, func(v string) bool { return key(v) == key(given) })
+			}
+		} else if c.IsSet(name) {
+			continue
+		}
+		for _, v := range values {
+			if err := c.Set(name, v); err != nil {
+				return false, fmt.Errorf("--%s of the last run: %w: give all flags again", name, err)
+			}
+		}
+	}
+	return len(last) > 0, nil
 }
 
 // asker asks for lines on the terminal. It is nil if there is none.

@@ -3,9 +3,12 @@ package commands
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/ethereum/go-ethereum/crypto"
@@ -20,7 +23,7 @@ const oddL1 = "http://127.0.0.1:1/it's?key=$HOME&b=`c`"
 // initIn sets up two chains of the superchain registry, which need no files. make test-install starts chains that have some.
 func initIn(t *testing.T, dir string, more ...string) result {
 	t.Helper()
-	return run(t, append([]string{"init", "--dir", dir, "--l1", oddL1, "--l1-beacon", "http://127.0.0.1:2", "--from", t.TempDir(), "--chains", "10, 0x82", "--lightkdf"}, more...)...)
+	return run(t, append([]string{"init", "--dir", dir, "--l1", oddL1, "--l1-beacon", "http://127.0.0.1:2", "--l1-block-time", "12", "--from", t.TempDir(), "--chains", "10, 0x82", "--lightkdf"}, more...)...)
 }
 
 func content(t *testing.T, dir, name string) string {
@@ -82,7 +85,9 @@ func TestInitSet(t *testing.T) {
 	run(t, genesis...).ok(t)
 	for i, dir := range dirs {
 		initIn(t, dir, append(second, "--host", hosts[i])...).ok(t)
-		require.Equal(t, cards[1-i].Peer, accepted(t, dir)["OP_NODE_SHARED_SEQUENCER_CONSENSUS_PEERS"])
+		peers := content(t, "", accepted(t, dir)["OP_NODE_SHARED_SEQUENCER_CONSENSUS_PEERS_FILE"])
+		require.Contains(t, peers, cards[1-i].Peer)
+		require.NotContains(t, peers, cards[i].Peer)
 		require.Contains(t, content(t, dir, "op-geth-130.toml"), cards[1-i].Enodes[130])
 		key, err := crypto.LoadECDSA(filepath.Join(dir, "op-geth-130.nodekey"))
 		require.NoError(t, err)
@@ -108,6 +113,14 @@ func TestInitMistakes(t *testing.T) {
 	} {
 		initIn(t, dir, flag).fails(t, ExitUsage, want)
 	}
+	for flag, want := range map[string]string{
+		"--listen=http=1": "expected one of admin-rpc,", "--listen=rpc=me.example": "<IP address>", "--listen=rpc=65536": "1 to 65535", "--listen=rpc=:0": "1 to 65535",
+		"--listen=rpc=9546": "geth-http and rpc would both get port 9546", "--listen=gossip=65535": "gossip would get port 65536",
+		"--port-offset=35232": "geth-p2p would get port 65536", "--port-offset=0xffffffffffffffff": "ports end", "--l1-block-time=12000": "expected seconds",
+	} {
+		initIn(t, dir, flag).fails(t, ExitFailed, want)
+	}
+	initIn(t, dir, "bob.json", "--force").fails(t, ExitUsage, "all flags first")
 	initIn(t, dir, "--chains=901").fails(t, ExitFailed, "rollup-901.json is missing")
 	for _, c := range []struct{ file, content, want string }{
 		{"p2p-10.key", strings.Repeat("11", 32), "p2p-130.key is missing"},
@@ -121,4 +134,61 @@ func TestInitMistakes(t *testing.T) {
 		initIn(t, dir, "--from", from).fails(t, ExitFailed, c.want)
 	}
 	require.NoDirExists(t, dir)
+}
+
+func TestInitPortsAndAddresses(t *testing.T) {
+	dir := t.TempDir()
+	out := initIn(t, dir, "--from", gossipKeys(t, "11"), "--host", "carol.example", "--port-offset", "100", "--encrypted-bundles",
+		"--listen", "node-rpc=0.0.0.0,rpc=[::1]:4000,consensus=:4001,admin-rpc,gossip=127.0.0.2,geth-p2p=127.0.0.3,geth-auth=4100,status=1").ok(t)
+	require.Contains(t, out, "warning: node-rpc listens on 0.0.0.0")
+	run(t, "init", "--dir", dir, "--listen", "status=4002", "--operators", released("operators.json"), released("bob.json")).ok(t)
+	for name, want := range map[string][]string{
+		"card.json": {`carol.example:4001"`, `carol.example:30403"`, `carol.example:30404"`},
+		"op-node.env": {
+			"SUPERNODE_RPC_ADDR=0.0.0.0", "SUPERNODE_RPC_PORT=7645", "METRICS_PORT=7400", "SEQUENCER_RPC_ADDR=::1", "SEQUENCER_RPC_PORT=4000",
+			"ADMIN_ADDR=127.0.0.1", "ADMIN_PORT=8671", "STATUS_PORT=4002", "CONSENSUS_LISTEN=0.0.0.0:4001", "BUNDLES_ENCRYPTED=true",
+			"130_P2P_LISTEN_IP=127.0.0.2", "130_P2P_LISTEN_TCP_PORT=9323", "130_L2_ENGINE_RPC=http://127.0.0.1:4101",
+		},
+		"op-geth-130.env":    {"HTTP_PORT=9646", "AUTHRPC_PORT=4101", "INTEROPRPC='http://[::1]:4000'", "GETH_PORT=\n"},
+		"op-geth-130.toml":   {`ListenAddr = "127.0.0.3:30404"`},
+		"op-batcher-130.env": {"L2_ETH_RPC=http://127.0.0.1:9646", "ROLLUP_RPC=http://127.0.0.1:7645/130"},
+		"endpoints.env":      {"=7645", "=4000", "=8671"},
+	} {
+		for _, part := range want {
+			require.Contains(t, content(t, dir, name), part)
+		}
+	}
+}
+
+func TestInitFitsThePollToL1(t *testing.T) {
+	var down atomic.Bool
+	beacon := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if down.Load() || r.URL.Path != "/key/eth/v1/config/spec" {
+			http.NotFound(w, r)
+			return
+		}
+		fmt.Fprint(w, `{"data":{"SECONDS_PER_SLOT":"2"}}`)
+	}))
+	defer beacon.Close()
+	dir := t.TempDir()
+	polls := func() []string {
+		env := accepted(t, dir)
+		return []string{env["OP_SUPERNODE_L1_HTTP_POLL_INTERVAL"], env["OP_SUPERNODE_VN_ALL_L1_EPOCH_POLL_INTERVAL"]}
+	}
+	initIn(t, dir, "--l1-beacon", beacon.URL+"/key", "--l1-block-time=0").ok(t)
+	require.Equal(t, []string{"500ms", "16s"}, polls())
+	down.Store(true)
+	out := run(t, "init", "--dir", dir).ok(t)
+	require.Contains(t, out, "so 2 s are assumed")
+	require.NotContains(t, out, "/key")
+	run(t, "init", "--dir", dir, "--force", "--l1-block-time=12").ok(t)
+	require.Equal(t, []string{"3s", "1m36s"}, polls())
+}
+
+func TestStatusFindsThePortsOfInit(t *testing.T) {
+	dir := t.TempDir()
+	run(t, "status", "--dir", dir).fails(t, ExitUsage, "op-node.env: no such file")
+	initIn(t, dir, "--listen", strings.ReplaceAll("rpc="+good().serve(t)+",node-rpc="+nodes(t), "http://", "")).ok(t)
+	require.Regexp(t, `115 +110 +90`, run(t, "status", "--dir", dir).ok(t), "safe and finalized heads come from op-node's RPC")
+	require.Contains(t, run(t, "leaders", "--dir", dir).ok(t), "alice")
 }

@@ -73,7 +73,12 @@ func (r *run) readChains() error {
 		names = append(names, c.name(genesisFile))
 	}
 	for _, name := range names {
-		if err := r.files.copy(name, r.given(name), filepath.Ext(name) == ".key"); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		secret := filepath.Ext(name) == ".key"
+		from := r.given(name)
+		if !exists(from) && (secret || r.Amend) {
+			from = r.config(name)
+		}
+		if err := r.addCopy(name, from, secret); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return fmt.Errorf("--from: %w", err)
 		}
 	}
@@ -103,7 +108,7 @@ func (r *run) readChain(c Chain) error {
 		if _, err := keyfile.ReadJWTSecret(c.JWT); err != nil {
 			return fmt.Errorf("--engine-jwt-secret: %w", err)
 		}
-		return r.files.copy(c.name(clientJWTFile), c.JWT, true)
+		return r.addCopy(c.name(clientJWTFile), c.JWT, true)
 	case r.files.has(genesis):
 		var g struct{ Config struct{ ChainID uint64 } }
 		if err := json.Unmarshal(r.files[genesis].data, &g); err != nil {

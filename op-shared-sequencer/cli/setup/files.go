@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/installed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/durable"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 )
@@ -21,8 +22,9 @@ const maxFile = 1 << 30
 
 type file struct {
 	data   []byte
-	secret bool   // only the operator's user may read it
-	from   string // what it is a copy of
+	secret bool              // only the operator's user may read it
+	from   string            // what it is a copy of
+	env    map[string]string // its variables, if it has such
 }
 
 // files are by their names in Layout.Config.
@@ -36,7 +38,7 @@ func (f files) has(name string) bool {
 func (f files) copy(name, from string, secret bool) error {
 	data, err := input.File(from, maxFile)
 	if err == nil {
-		f[name] = file{data, secret, from}
+		f[name] = file{data: data, secret: secret, from: from}
 	}
 	return err
 }
@@ -54,18 +56,21 @@ func (r *run) write(out io.Writer) error {
 	}
 	paths := slices.Sorted(maps.Keys(all))
 	var differ []string
+	same := map[string]bool{}
 	for _, path := range paths {
 		old, err := input.File(path, maxFile)
 		switch {
 		case errors.Is(err, fs.ErrNotExist):
 		case err != nil:
 			return err
-		case !bytes.Equal(old, all[path].data):
+		case bytes.Equal(old, all[path].data):
+			same[path] = true
+		case path != r.config(installed.PublicFile) && !strings.HasSuffix(path, unmerged): // no program depends on these
 			differ = append(differ, path)
 		}
 	}
 	if len(differ) > 0 && !r.Force {
-		return fmt.Errorf("no settings are written, as these would change: %s: --force replaces them, and keeps copies", strings.Join(differ, ", "))
+		return fmt.Errorf("no settings are written, as these would change: %s: --force changes them, and keeps your edits", strings.Join(differ, ", "))
 	}
 	if err := r.makeData(r.nodeDir()); err != nil {
 		return err
@@ -89,7 +94,9 @@ func (r *run) write(out io.Writer) error {
 		if err := r.put(path, all[path]); err != nil {
 			return err
 		}
-		fmt.Fprintln(out, "wrote", path)
+		if !same[path] {
+			fmt.Fprintln(out, "wrote", path)
+		}
 	}
 	return nil
 }
@@ -98,6 +105,9 @@ func (l Layout) put(path string, f file) error {
 	if err := makeDir(filepath.Dir(path)); err != nil {
 		return err
 	}
+	if isLinkTo(path, f.data) {
+		return nil
+	}
 	if err := durable.Replace(durable.OS{}, path, f.data); err != nil {
 		return err
 	}
@@ -105,6 +115,15 @@ func (l Layout) put(path string, f file) error {
 		return l.give(path)
 	}
 	return os.Chmod(path, 0o644)
+}
+
+// isLinkTo recognises a file that the operator keeps elsewhere, such as a key from a secret store.
+func isLinkTo(path string, data []byte) bool {
+	if _, err := os.Readlink(path); err != nil {
+		return false
+	}
+	linked, err := input.File(path, maxFile)
+	return err == nil && bytes.Equal(linked, data)
 }
 
 // makeDir makes directories that the units' user can enter, whatever root's umask is.

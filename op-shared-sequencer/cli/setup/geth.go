@@ -1,30 +1,50 @@
 package setup
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
+	opservice "github.com/ethereum-optimism/optimism/op-service"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/installed"
 )
 
+func gethVariable(flag string) string { return opservice.FlagNameToEnvVarName(flag, "GETH") }
+
 // addEngines adds the settings of each op-geth.
-func (r *run) addEngines() {
-	underscores := strings.NewReplacer(".", "_", "-", "_")
-	variable := func(flag string) string { return "GETH_" + strings.ToUpper(underscores.Replace(flag)) }
+func (r *run) addEngines() error {
 	for i, c := range r.ownEngines() {
-		r.files[c.name(gethFile)] = file{data: r.gethSettings(i, c).env("op-geth --help", variable)}
-		if r.Set == nil {
-			continue
+		err := r.addEnv(c.name(gethFile), r.gethSettings(i, c).named(gethVariable).env("op-geth --help"), false)
+		if err == nil && r.Set != nil {
+			err = r.addText(c.name(gethPeersFile), r.gethNetwork(i, c), mergeLines)
 		}
-		var peers []string
-		for _, p := range r.peers {
-			if e := p.Enodes[c.ID]; e != "" {
-				peers = append(peers, strconv.Quote(e))
-			}
+		if err != nil {
+			return err
 		}
-		r.files[c.name(gethPeersFile)] = file{data: fmt.Appendf(nil, "[Node.P2P]\nStaticNodes = [%s]\nTrustedNodes = [%[1]s]\n", strings.Join(peers, ", "))}
 	}
+	return nil
+}
+
+// gethNetwork has the settings for which op-geth has no flags.
+func (r *run) gethNetwork(i int, c Chain) string {
+	var peers []string
+	for _, p := range r.peers {
+		if e := p.Enodes[c.ID]; e != "" {
+			peers = append(peers, strconv.Quote(e))
+		}
+	}
+	text := "[Node.P2P]\n"
+	if pool := r.at[gethPool].of(i); pool.ip != everywhere {
+		text += fmt.Sprintf("ListenAddr = %q\n", pool)
+	}
+	return text + fmt.Sprintf("StaticNodes = [%s]\nTrustedNodes = [%[1]s]\n", strings.Join(peers, ", "))
+}
+
+// poolPort is where the other operators' op-geths connect, after this one's edits.
+func (r *run) poolPort(i int, c Chain) string {
+	return cmp.Or(r.files[c.name(gethFile)].env[gethVariable("port")], strconv.Itoa(r.at[gethPool].of(i).port))
 }
 
 // gethSettings are op-geth's flags, as op-node/README.md explains them.
@@ -38,12 +58,11 @@ func (r *run) gethSettings(i int, c Chain) (s settings) {
 	s.set("syncmode", "full") // and no state.scheme: a new directory gets path, a copied one keeps its own
 	s.set("ipcdisable", true)
 	s.set("http", true)
-	s.set("http.port", httpPort(i))
+	s.listen(r.at[gethHTTP].of(i), listener{ip: loopback}, "http.addr", "http.port")
 	s.set("http.api", "eth,net,web3,txpool,miner")
-	s.set("authrpc.addr", "127.0.0.1")
-	s.set("authrpc.port", authPort(i))
+	s.listen(r.at[gethAuth].of(i), listener{}, "authrpc.addr", "authrpc.port")
 	s.set("authrpc.jwtsecret", r.config(jwtFile))
-	s.set("rollup.interoprpc", local(flags.RPCPort.Value))
+	s.set("rollup.interoprpc", installed.Sequencer.URL(r.files[nodeFile].env))
 	s.set("rollup.interopmempoolfiltering", true)
 	s.set("rollup.txpool.disable-gossip", r.Set == nil)
 	s.set("nodiscover", true)
@@ -53,7 +72,11 @@ func (r *run) gethSettings(i int, c Chain) (s settings) {
 		return s
 	}
 	s.set("maxpeers", 3*(len(r.peers)+1)) // op-geth dials a third of them
-	s.set("port", poolPort(i))
+	if pool := r.at[gethPool].of(i); pool.ip == everywhere {
+		s.set("port", pool.port)
+	} else {
+		s.set("port", "") // any value, the unit's too, would replace ListenAddr
+	}
 	s.set("nodekey", r.config(c.name(gethKeyFile)))
 	s.set("config", r.config(c.name(gethPeersFile)))
 	return s

@@ -7,10 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path/filepath"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 )
@@ -54,7 +57,14 @@ func (r *run) addSecrets() error {
 	if err != nil {
 		return err
 	}
-	r.note("%s pays for relay steps, and needs ETH on every chain", crypto.PubkeyToAddress(relayer.PublicKey))
+	if r.nodeValue(flags.RelayerKeyFile.Name) == r.config(relayerFile) {
+		r.note("%s pays for relay steps, and needs ETH on every chain", crypto.PubkeyToAddress(relayer.PublicKey))
+	}
+	if r.at[adminRPC].ip != "" {
+		if err := r.addSecret(adminJWTFile); err != nil {
+			return err
+		}
+	}
 	return r.addSecret(jwtFile)
 }
 
@@ -78,25 +88,44 @@ func (r *run) password() (keyfile.Password, error) {
 	return password, r.put(path, r.files[passwordFile])
 }
 
-// operatorKeys makes the keys that sign and vote, unless they are there.
+// keyPlaces say where the keys that sign and vote are.
+type keyPlaces struct{ dir, operatorKey, password string }
+
+// keysInUse are init's, unless the operator has pointed op-node to others.
+func (r *run) keysInUse() keyPlaces {
+	node := cmp.Or(r.nodeValue("data-dir"), r.nodeDir())
+	return keyPlaces{
+		dir:         cmp.Or(r.nodeValue(flags.DataDir.Name), filepath.Join(node, filepath.Base(r.sequencerDir()))),
+		operatorKey: cmp.Or(r.nodeValue(flags.OperatorKeyFile.Name), r.operatorKey()),
+		password:    r.nodeValue(flags.OperatorPasswordFile.Name),
+	}
+}
+
+// operatorKeys reads the keys that sign and vote. It makes them only in its own places: the units' user owns op-node's
+// settings, and must not choose where root writes.
 func (r *run) operatorKeys() (address common.Address, keys cometbft.Keys, err error) {
-	if err := r.makeData(r.nodeDir()); err != nil {
-		return address, keys, err
-	}
-	password, err := r.password()
-	if err == nil && !exists(r.operatorKey()) {
-		err = r.createKeys(password)
+	used := r.keysInUse()
+	if used == (keyPlaces{r.sequencerDir(), r.operatorKey(), r.config(passwordFile)}) {
+		err = r.createKeys()
 	}
 	if err == nil {
-		address, err = keyfile.Address(r.operatorKey())
+		address, err = keyfile.Address(used.operatorKey)
 	}
 	if err == nil {
-		keys, err = cometbft.ReadKeys(r.consensusDir())
+		keys, err = cometbft.ReadKeys(config.ConsensusDir(used.dir))
 	}
 	return address, keys, err
 }
 
-func (r *run) createKeys(password keyfile.Password) error {
+// createKeys leaves those that are there.
+func (r *run) createKeys() error {
+	if err := r.makeData(r.nodeDir()); err != nil {
+		return err
+	}
+	password, err := r.password()
+	if err != nil || exists(r.operatorKey()) {
+		return err
+	}
 	data, err := newKey(password, r.Set.Cost)
 	if err != nil {
 		return err

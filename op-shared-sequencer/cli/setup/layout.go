@@ -13,27 +13,31 @@ import (
 	"unicode/utf8"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/installed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/snapshot"
 )
 
 // What the units in ops/install/files expect.
 const (
 	serviceUser  = "op-sequencer"
-	systemConfig = "/etc/op-shared-sequencer"
+	systemConfig = installed.SystemDir
 	systemState  = "/var/lib/op-shared-sequencer"
 	systemUnits  = "/etc/systemd/system"
 )
 
 // Names in Layout.Config. Those with %d are there for each chain.
 const (
-	nodeFile      = "op-node.env"
+	nodeFile      = installed.NodeFile
 	gethFile      = "op-geth-%d.env"
 	gethPeersFile = "op-geth-%d.toml"
 	gethKeyFile   = "op-geth-%d.nodekey"
 	jwtFile       = "jwt.hex"
 	clientJWTFile = "jwt-%d.hex"
 	passwordFile  = "operator.password"
-	cardFile      = "card.json"
+	adminJWTFile  = "admin.jwt"
+	batcherFile   = "op-batcher-%d.env"
+	peersFile     = "peers"
+	recordFile    = "init.json"
 	setFile       = "operators.json"
 	l1File        = "genesis/l1-genesis.json"
 	depSetFile    = "genesis/depset.json"
@@ -42,6 +46,9 @@ const (
 	genesisFile   = "genesis/l2-genesis-%d.json"
 	gossipFile    = "genesis/p2p-%d.key"
 )
+
+// unmerged ends the name of init's own version of a file in which an edit stands against the flags.
+const unmerged = ".new"
 
 // Layout says where an operator's files are. Its paths are absolute.
 type Layout struct {
@@ -106,14 +113,3 @@ func (l Layout) consensusDir() string      { return config.ConsensusDir(l.sequen
 func (l Layout) operatorKey() string {
 	return filepath.Join(l.sequencerDir(), snapshot.OperatorKeyFile)
 }
-
-// Ports. Those of a chain go by its place in the plan, so that they stay when a chain is added.
-const (
-	nodePort      = 7545
-	consensusPort = 26656
-)
-
-func httpPort(i int) int   { return 9545 + i/6*12 + i%6 } // six of these, then six of authPort
-func authPort(i int) int   { return httpPort(i) + 6 }
-func gossipPort(i int) int { return 9222 + i }
-func poolPort(i int) int   { return 30303 + i }

@@ -5,73 +5,79 @@ import (
 	"io"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/envfile"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/card"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/installed"
 )
 
 // explainExchange says how operators that have their keys become a set.
 func (r *run) explainExchange(w io.Writer) {
-	fmt.Fprintf(w, `The keys are in %s, their password is in %s.
-
+	keys := r.keysInUse()
+	fmt.Fprintf(w, "The keys are in %s, their password is in %s.\n", keys.dir, keys.password)
+	r.printNotes(w)
+	fmt.Fprintf(w, `
 Next:
-1. Send %s to the other operators. It has no secrets.
-2. For a new set, one of you writes its genesis, with an --operator for each card:
-     op-shared-sequencer genesis --set NAME --chains %s --operator NAME=%s,%s,1 --operator …
-   A set that runs gives you its operators.json.
-3. Run init again as now, and add: --operators operators.json --peer CARD --peer …
-`, r.sequencerDir(), r.config(passwordFile), r.config(cardFile), r.chainList(), r.card.Address, r.card.ConsensusKey)
+1. Send %s to the other operators. It has no secrets. Save all cards as cards/<operator's name>.json.
+2. A running set gives you its operators.json. For a new set, one of you writes it and sends it to the others:
+     op-shared-sequencer genesis --set NAME --chains %s cards/*.json
+3. Write the settings. init remembers the other flags:
+     op-shared-sequencer init%s --operators operators.json cards/*.json
+`, r.config(card.File), r.chainList(), r.dirFlag())
 }
 
 // explainStart says what listens where, and gives the commands that start the operator.
 func (r *run) explainStart(w io.Writer) {
-	fmt.Fprintln(w)
-	for i, c := range r.Chains {
-		fmt.Fprintf(w, "chain %d: op-node at %s/%[1]d", c.ID, local(nodePort))
+	fmt.Fprintln(w, "\nsharedseq RPC at", installed.Sequencer.URL(r.files[nodeFile].env))
+	for _, c := range r.Chains {
+		fmt.Fprintf(w, "chain %d: op-node at %s", c.ID, r.rollupRPC(c))
 		if c.Engine == "" {
-			fmt.Fprintf(w, ", op-geth at %s", local(httpPort(i)))
+			fmt.Fprintf(w, ", op-geth at %s", r.publicRPC(c))
 		}
-		if r.gossips() {
-			fmt.Fprintf(w, ", port %d for replicas", gossipPort(i))
+		if port := r.nodeValue(c.name("vn.%d.p2p.listen.tcp")); port != "" {
+			fmt.Fprintf(w, ", port %s for replicas", port)
 		}
 		fmt.Fprintln(w)
 	}
 	if r.Set != nil {
-		fmt.Fprintf(w, "open only to the other operators: port %d", consensusPort)
-		for i := range r.ownEngines() {
-			fmt.Fprintf(w, ", %d", poolPort(i))
+		fmt.Fprintf(w, "open only to the other operators: port %s", r.consensusPort())
+		for i, c := range r.ownEngines() {
+			fmt.Fprintf(w, ", %s", r.poolPort(i, c))
 		}
 		fmt.Fprintln(w)
 	}
-	for _, n := range r.notes {
-		fmt.Fprintln(w, "note:", n)
-	}
+	r.printNotes(w)
 	fmt.Fprintln(w, "\nNext, if no other sequencer runs these chains (else follow docs/adopting.md):")
 	for _, line := range r.startCommands() {
 		fmt.Fprintln(w, "  "+line)
 	}
 	fmt.Fprintf(w, `Some seconds later these say whether all is well:
   op-shared-sequencer check-config --online --ports=false --env-file %s
-  op-shared-sequencer status --node-rpc %s
-Blocks become safe when an op-batcher runs for each chain.
-`, envfile.Quote(r.config(nodeFile)), local(nodePort))
+  op-shared-sequencer status%s
+Blocks become safe when one op-batcher runs for each chain. Its endpoints are in op-batcher-<chain>.env. In a trial:
+  devnet batcher%[2]s >batcher.log &
+`, envfile.Quote(r.config(nodeFile)), r.dirFlag())
 }
 
-func (r *run) startCommands() (lines []string) {
-	if r.units != "" {
-		restart := "systemctl restart op-node"
-		for _, c := range r.ownEngines() {
-			restart += c.name(" op-geth@%d")
-		}
-		return []string{"systemctl daemon-reload", "systemctl enable op-node", restart}
+func (r *run) printNotes(w io.Writer) {
+	for _, n := range r.notes {
+		fmt.Fprintln(w, n)
 	}
-	with := func(settings, command, dir string) {
-		lines = append(lines, fmt.Sprintf("(set -a && . %s && %s) >>%s 2>&1 &", envfile.Quote(r.config(settings)), command, envfile.Quote(dir+".log")))
+}
+
+// dirFlag leads other commands to this operator.
+func (l Layout) dirFlag() string {
+	if l.units != "" {
+		return ""
 	}
+	return " --dir " + envfile.Quote(l.Config)
+}
+
+func (r *run) startCommands() []string {
+	if r.units == "" {
+		return []string{"op-shared-sequencer run" + r.dirFlag() + " &"}
+	}
+	restart := "systemctl restart op-node"
 	for _, c := range r.ownEngines() {
-		command := "exec op-geth"
-		if name := c.name(genesisFile); r.files.has(name) {
-			command = "op-geth init " + envfile.Quote(r.config(name)) + " && " + command
-		}
-		with(c.name(gethFile), command, r.gethDir(c))
+		restart += c.name(" op-geth@%d")
 	}
-	with(nodeFile, "exec op-node", r.nodeDir())
-	return lines
+	return []string{"systemctl daemon-reload", "systemctl enable op-node", restart}
 }

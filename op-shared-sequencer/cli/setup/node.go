@@ -8,6 +8,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/envfile"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/installed"
 )
 
 type setting struct{ flag, value string }
@@ -22,13 +23,21 @@ func (s *settings) list(flag string, values []string) {
 	}
 }
 
-// env writes them as environment variables. help is the command that explains them.
-func (s settings) env(help string, variable func(flag string) string) []byte {
-	out := fmt.Appendf(nil, "# Made by op-shared-sequencer init, and yours to change. Each flag of `%s` is a variable.\n", help)
+// named gives them the names of their environment variables.
+func (s settings) named(variable func(flag string) string) (out settings) {
 	for _, x := range s {
-		out = fmt.Appendf(out, "%s=%s\n", variable(x.flag), envfile.Quote(x.value))
+		out.set(variable(x.flag), x.value)
 	}
 	return out
+}
+
+// env writes variables. help is the command that explains them.
+func (s settings) env(help string) string {
+	var f envfile.File
+	for _, x := range s {
+		f.Set(x.flag, x.value)
+	}
+	return fmt.Sprintf("# Made by op-shared-sequencer init, and yours to change. Each flag of `%s` is a variable.\n%s", help, &f)
 }
 
 func (p *Plan) chainList() string {
@@ -39,18 +48,30 @@ func (p *Plan) chainList() string {
 	return strings.Join(ids, ",")
 }
 
-func (r *run) nodeEnv() []byte {
+func nodeFlags(chains []Chain) map[string]cli.DocGenerationFlag {
 	var ids []uint64
-	for _, c := range r.Chains {
+	for _, c := range chains {
 		ids = append(ids, c.ID)
 	}
-	byName := map[string]cli.Flag{}
+	byName := map[string]cli.DocGenerationFlag{}
 	for _, f := range flags.All(ids) {
-		byName[f.Names()[0]] = f
+		byName[f.Names()[0]] = f.(cli.DocGenerationFlag)
 	}
-	return r.nodeSettings().env("op-node --chains "+r.chainList()+" --help", func(flag string) string {
-		return byName[flag].(interface{ GetEnvVars() []string }).GetEnvVars()[0]
-	})
+	return byName
+}
+
+func (r *run) nodeVariable(flag string) string { return r.nodeFlags[flag].GetEnvVars()[0] }
+
+// nodeValue is that of a flag after the operator's edits.
+func (r *run) nodeValue(flag string) string { return r.files[nodeFile].env[r.nodeVariable(flag)] }
+
+func (r *run) addNode() error {
+	text := r.nodeSettings().named(r.nodeVariable).env("op-node --chains " + r.chainList() + " --help")
+	if err := r.addEnv(nodeFile, text, true); err != nil {
+		return err
+	}
+	r.files[installed.PublicFile] = file{data: installed.Public(r.files[nodeFile].env)}
+	return nil
 }
 
 // nodeSettings are op-node's flags, as op-node/README.md explains them.
@@ -59,19 +80,23 @@ func (r *run) nodeSettings() (s settings) {
 	s.set("data-dir", r.nodeDir())
 	s.set("l1", r.L1)
 	s.set("l1.beacon", r.Beacon)
+	r.pollSettings(&s)
 	if r.files.has(l1File) {
 		s.set("vn.all.rollup.l1-chain-config", r.config(l1File))
 	}
 	if r.files.has(depSetFile) {
 		s.set("dependency-set", r.config(depSetFile))
 	}
-	s.set("rpc.port", nodePort)
+	r.listenSettings(&s)
 	s.set("rpc.enable-admin", true)
 	s.set("metrics.enabled", true)
 	r.chainSettings(&s)
 	r.gossipSettings(&s)
 	s.set(flags.Enabled.Name, true)
 	s.set(flags.RelayerKeyFile.Name, r.config(relayerFile))
+	if r.Encrypted {
+		s.set(flags.BundleEncrypted.Name, true)
+	}
 	if r.Set == nil {
 		return s
 	}
@@ -79,13 +104,21 @@ func (r *run) nodeSettings() (s settings) {
 	s.set(flags.Operators.Name, r.config(setFile))
 	s.set(flags.OperatorKeyFile.Name, r.operatorKey())
 	s.set(flags.OperatorPasswordFile.Name, r.config(passwordFile))
-	s.set(flags.ConsensusListen.Name, fmt.Sprintf("0.0.0.0:%d", consensusPort))
-	var peers []string
-	for _, p := range r.peers {
-		peers = append(peers, p.Peer)
-	}
-	s.list(flags.ConsensusPeers.Name, peers)
+	s.set(flags.ConsensusListen.Name, r.at[consensus])
+	s.set(flags.ConsensusPeersFile.Name, r.config(peersFile))
 	return s
+}
+
+func (r *run) listenSettings(s *settings) {
+	s.listen(r.at[nodeRPC], listener{ip: loopback}, "rpc.addr", "rpc.port")
+	s.listen(r.at[metrics], defaultListeners[metrics], "metrics.addr", "metrics.port")
+	s.listen(r.at[sequencerRPC], defaultListeners[sequencerRPC], flags.RPCAddr.Name, flags.RPCPort.Name)
+	s.listen(r.at[statusPage], defaultListeners[statusPage], flags.StatusAddr.Name, flags.StatusPort.Name)
+	s.listen(r.at[subblocks], defaultListeners[subblocks], flags.SubblocksAddr.Name, flags.SubblocksPort.Name)
+	s.listen(r.at[adminRPC], defaultListeners[adminRPC], flags.AdminAddr.Name, flags.AdminPort.Name)
+	if r.at[adminRPC].ip != "" {
+		s.set(flags.AdminJWT.Name, r.config(adminJWTFile))
+	}
 }
 
 func (r *run) chainSettings(s *settings) {
@@ -98,7 +131,8 @@ func (r *run) chainSettings(s *settings) {
 		}
 		engine, jwt := c.Engine, c.name(clientJWTFile)
 		if engine == "" {
-			engine, jwt = local(authPort(i)), jwtFile
+			engine = r.at[gethAuth].of(i).url()
+			jwt = jwtFile
 		}
 		s.set(c.name("vn.%d.l2"), engine)
 		s.set(c.name("vn.%d.l2.jwt-secret"), r.config(jwt))
@@ -120,10 +154,8 @@ func (r *run) gossipSettings(s *settings) {
 	s.set("vn.all.p2p.bootnodes", "")
 	var keys []string
 	for i, c := range r.Chains {
-		s.set(c.name("vn.%d.p2p.listen.tcp"), gossipPort(i))
+		s.listen(r.at[gossip].of(i), listener{ip: everywhere}, c.name("vn.%d.p2p.listen.ip"), c.name("vn.%d.p2p.listen.tcp"))
 		keys = append(keys, c.name("%d=")+r.config(c.name(gossipFile)))
 	}
 	s.list(flags.GossipKeyFile.Name, keys)
 }
-
-func local(port int) string { return fmt.Sprintf("http://127.0.0.1:%d", port) }

@@ -2,14 +2,16 @@
 package setup
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"os"
-	"strings"
+	"maps"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/preflight"
+	"github.com/urfave/cli/v2"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/card"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 )
@@ -21,7 +23,13 @@ type Plan struct {
 	From       string  // directory with the chains' files
 	Chains     []Chain // their order gives them their ports
 	Set        *Set    // nil: the operator is alone
-	Force      bool    // replace settings that differ
+	Force      bool    // change existing settings; the operator's edits stay
+	Amend      bool    // files and cards that are not given are those of the last run
+
+	PortOffset  uint64   // added to the default ports
+	Listen      []string // each <name>=<IP address>:<port>, or with one of the two
+	L1BlockTime uint64   // seconds; 0: ask the beacon API
+	Encrypted   bool     // accept encrypted bundles
 }
 
 // Set is what an operator among several needs.
@@ -33,88 +41,94 @@ type Set struct {
 	Cost     keyfile.Cost
 }
 
+// exchanging says that only keys and the card can be made, as there is no set yet.
+func (p *Plan) exchanging() bool { return p.Set != nil && p.Set.Genesis == "" }
+
 // run is a plan while it is carried out.
 type run struct {
 	Plan
-	files files    // for Config
-	notes []string // what the operator has to know
-	card  *card    // nil if it is alone
-	peers []*card
+	last, next record
+	at         map[string]listener
+	nodeFlags  map[string]cli.DocGenerationFlag // by name
+	files      files                            // for Config
+	notes      []string                         // what the operator has to know
+	card       *card.Card                       // nil if it is alone
+	peers      []*card.Card
 }
 
-// Run carries out a plan, and says what to do next. It writes settings only if op-node accepts them, and never replaces an
-// operator's keys.
+// Run carries out a plan, and says what to do next. It writes settings only if op-node accepts them, and keeps the
+// operator's keys and edits.
 func Run(ctx context.Context, p Plan, out io.Writer) error {
-	r := &run{Plan: p, files: files{}}
-	if err := r.readChains(); err != nil {
+	r, err := newRun(ctx, p)
+	if err != nil {
 		return err
 	}
-	if p.Set == nil && !p.Force && exists(cometbft.VoteKeyPath(p.consensusDir())) {
-		return fmt.Errorf("%s has the keys of an operator among several, who would leave their chains by sequencing alone: expected --host, or --force", p.sequencerDir())
+	if err := inOrder(r.readChains, r.readSet, r.addNode, r.addRole); err != nil {
+		return err
 	}
-	if p.Set != nil {
-		if err := r.makeCard(); err != nil {
+	if p.exchanging() {
+		if err := cmp.Or(r.writeCard(), r.writeRecord(r.last)); err != nil {
 			return err
 		}
-		if p.Set.Genesis == "" {
-			r.explainExchange(out)
-			return nil
-		}
-		if err := r.readSet(); err != nil {
-			return err
-		}
+		r.explainExchange(out)
+		return nil
 	}
-	if err := r.addSecrets(); err != nil {
+	check := func() error { return r.check(ctx) }
+	write := func() error { return r.write(out) }
+	if err := inOrder(r.addSecrets, r.addBatchers, check, write, r.writeCard); err != nil {
 		return err
 	}
-	if err := r.check(ctx); err != nil {
-		return err
-	}
-	r.files[nodeFile] = file{data: r.nodeEnv(), secret: true} // L1's URL often has a key
-	r.addEngines()
-	if err := r.write(out); err != nil {
+	r.next.Peers = r.peers
+	if err := r.writeRecord(r.next); err != nil {
 		return err
 	}
 	r.explainStart(out)
 	return nil
 }
 
-// check does what check-config does, with the files in a temporary directory.
-func (r *run) check(ctx context.Context) error {
-	tmp, err := os.MkdirTemp("", "op-shared-sequencer-init")
-	if err != nil {
-		return err
+func newRun(ctx context.Context, p Plan) (*run, error) {
+	if p.L1BlockTime > maxL1BlockTime {
+		return nil, fmt.Errorf("--l1-block-time: %d: expected seconds, at most %d", p.L1BlockTime, maxL1BlockTime)
 	}
-	defer os.RemoveAll(tmp)
-	trial := *r
-	trial.Layout = Layout{Config: tmp, State: r.State}
-	var names []string
-	for name, f := range r.files {
-		if err := trial.put(trial.config(name), f); err != nil {
+	at, err := p.listeners()
+	if err != nil {
+		return nil, err
+	}
+	last, err := p.readRecord()
+	if err != nil {
+		return nil, err
+	}
+	r := &run{Plan: p, last: last, at: at, nodeFlags: nodeFlags(p.Chains), files: files{}}
+	r.next = record{L1BlockTime: r.l1BlockTime(ctx), Files: map[string]string{}}
+	maps.Copy(r.next.Files, last.Files)
+	r.warnOfOpenPorts()
+	return r, nil
+}
+
+// addRole adds what differs between an operator of a set and one that is alone.
+func (r *run) addRole() error {
+	if r.Set != nil {
+		return r.addMember()
+	}
+	if dir := r.keysInUse().dir; !r.Force && exists(cometbft.VoteKeyPath(config.ConsensusDir(dir))) {
+		return fmt.Errorf("%s has the keys of an operator among several, who would leave their chains by sequencing alone: expected --host, or --force", dir)
+	}
+	return r.addEngines()
+}
+
+func inOrder(steps ...func() error) error {
+	for _, step := range steps {
+		if err := step(); err != nil {
 			return err
 		}
-		if f.from != "" {
-			names = append(names, trial.config(name), f.from)
-		}
-	}
-	var args, mistakes []string
-	for _, s := range trial.nodeSettings() {
-		args = append(args, "--"+s.flag+"="+s.value)
-	}
-	asGiven := strings.NewReplacer(append(names, tmp, r.Config)...)
-	for _, f := range preflight.Check(ctx, args, preflight.Options{Getenv: os.Getenv}) {
-		if f.Warning {
-			r.note("%s", asGiven.Replace(f.Text))
-		} else {
-			mistakes = append(mistakes, asGiven.Replace(f.Text))
-		}
-	}
-	if len(mistakes) > 0 {
-		return errors.New("no settings are written, as op-node would refuse them: " + strings.Join(mistakes, "; "))
 	}
 	return nil
 }
 
 func (r *run) note(format string, args ...any) {
-	r.notes = append(r.notes, fmt.Sprintf(format, args...))
+	r.notes = append(r.notes, "note: "+fmt.Sprintf(format, args...))
+}
+
+func (r *run) warn(format string, args ...any) {
+	r.notes = append(r.notes, "warning: "+fmt.Sprintf(format, args...))
 }

@@ -1,0 +1,28 @@
+package commands
+
+import (
+	"github.com/urfave/cli/v2"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/setup"
+)
+
+var runDirFlag = &cli.PathFlag{Name: "dir", Usage: "Directory that init --dir wrote.", EnvVars: envVars("dir")}
+
+func (a *app) runCommand() *cli.Command {
+	return &cli.Command{
+		Name: "run", Usage: "run an operator without systemd: its op-geths and its op-node, until it is interrupted",
+		Description: "If one of the programs ends, it stops the others. Exit code 1 then.",
+		Flags:       flagSet(runDirFlag), Action: a.runOperator,
+	}
+}
+
+func (a *app) runOperator(c *cli.Context) error {
+	if err := requirePaths(c, runDirFlag); err != nil {
+		return err
+	}
+	layout, err := setup.NewLayout(c.Path(runDirFlag.Name), "")
+	if err != nil {
+		return err
+	}
+	return layout.Start(c.Context, a.Out)
+}

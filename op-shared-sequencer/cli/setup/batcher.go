@@ -1,0 +1,41 @@
+package setup
+
+import (
+	"fmt"
+
+	opservice "github.com/ethereum-optimism/optimism/op-service"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/installed"
+)
+
+// addBatchers adds the endpoints that a stock op-batcher needs, for each chain whose public RPC is known. Its key is not
+// the operator's business.
+func (r *run) addBatchers() error {
+	variable := func(flag string) string { return opservice.FlagNameToEnvVarName(flag, "OP_BATCHER") }
+	for _, c := range r.Chains {
+		if r.publicRPC(c) == "" {
+			continue
+		}
+		var s settings
+		s.set("l1-eth-rpc", r.nodeValue("l1"))
+		s.set("l2-eth-rpc", r.publicRPC(c))
+		s.set("rollup-rpc", r.rollupRPC(c))
+		s.set("rpc.addr", loopback)
+		s.set("rpc.port", 0) // its default is the same for all chains, and L1's
+		if err := r.addEnv(c.name(batcherFile), s.named(variable).env("op-batcher --help"), true); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *run) rollupRPC(c Chain) string {
+	return fmt.Sprintf("%s/%d", installed.Node.URL(r.files[nodeFile].env), c.ID)
+}
+
+func (r *run) publicRPC(c Chain) string {
+	if c.Engine != "" {
+		return c.Public
+	}
+	return installed.Geth.URL(r.files[c.name(gethFile)].env)
+}
