@@ -57,36 +57,56 @@ func (d *Devnet) BatcherArgs(chain uint64, key *ecdsa.PrivateKey) []string {
 	}
 }
 
-// startBatcher runs a stock op-batcher for a chain, tuned to bring blocks to L1 within a few seconds.
 func (d *Devnet) startBatcher(ctx context.Context, chain uint64) (*batcher.BatcherService, error) {
-	stock, err := defaultBatcher()
-	if err != nil {
-		return nil, err
-	}
 	key, err := d.keys.Batcher(chain)
 	if err != nil {
 		return nil, err
 	}
+	return StartBatcher(ctx, BatcherConfig{
+		Chain: chain, Key: key, L1: d.l1.HTTP(), Blobs: d.cfg.Blobs, Log: d.log, Ended: d.fail,
+		Engines: d.urls(func(o *Operator) string { return o.EngineRPC(chain) }),
+		Nodes:   d.urls(func(o *Operator) string { return o.NodeRPC(chain) }),
+	})
+}
+
+// BatcherConfig says whose blocks a batcher posts.
+type BatcherConfig struct {
+	Chain          uint64
+	Key            *ecdsa.PrivateKey
+	L1             string
+	Engines, Nodes []string // the chain's RPCs at each operator, in the same order
+	Blobs          bool
+	Log            log.Logger
+	Ended          func(error) // called if it stops by itself
+}
+
+// StartBatcher runs a stock op-batcher for a chain, tuned to bring blocks to L1 within a few seconds.
+func StartBatcher(ctx context.Context, c BatcherConfig) (*batcher.BatcherService, error) {
+	stock, err := defaultBatcher()
+	if err != nil {
+		return nil, err
+	}
+	chain := c.Chain
 	cfg := *stock
-	cfg.L1EthRpc = d.l1.HTTP()
-	cfg.L2EthRpc = d.urls(func(o *Operator) string { return o.EngineRPC(chain) })
-	cfg.RollupRpc = d.urls(func(o *Operator) string { return o.NodeRPC(chain) })
+	cfg.L1EthRpc = c.L1
+	cfg.L2EthRpc = c.Engines
+	cfg.RollupRpc = c.Nodes
 	cfg.MaxPendingTransactions = 7
 	cfg.MaxChannelDuration = 1 // a channel per L1 block
 	cfg.SubSafetyMargin = 4
 	cfg.PollInterval = 500 * time.Millisecond
-	cfg.TxMgrConfig = setuputils.NewTxMgrConfig(endpoint.URL(d.l1.HTTP()), key)
+	cfg.TxMgrConfig = setuputils.NewTxMgrConfig(endpoint.URL(c.L1), c.Key)
 	cfg.BatchType, cfg.MaxBlocksPerSpanBatch = derive.SpanBatchType, 10
 	cfg.CompressionAlgo = derive.Brotli
 	cfg.RPC = oprpc.CLIConfig{ListenAddr: "127.0.0.1", EnableAdmin: true}
-	if len(d.ops) > 1 {
+	if len(c.Nodes) > 1 {
 		cfg.ActiveSequencerCheckDuration = activeCheck
 	}
-	if d.cfg.Blobs {
+	if c.Blobs {
 		cfg.DataAvailabilityType = batcherflags.BlobsType
 	}
-	ended := func(err error) { d.fail(fmt.Errorf("op-batcher of chain %d: %w", chain, err)) }
-	b, err := batcher.BatcherServiceFromCLIConfig(ctx, ended, "devnet", &cfg, d.log.New("service", "op-batcher", "chain", chain))
+	ended := func(err error) { c.Ended(fmt.Errorf("op-batcher of chain %d: %w", chain, err)) }
+	b, err := batcher.BatcherServiceFromCLIConfig(ctx, ended, "devnet", &cfg, c.Log.New("service", "op-batcher", "chain", chain))
 	if err != nil {
 		return nil, fmt.Errorf("op-batcher of chain %d: %w", chain, err)
 	}

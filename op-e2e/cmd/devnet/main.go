@@ -6,7 +6,7 @@
 //	devnet judge sends valid and invalid messages, and compares with op-supernode
 //	devnet compose brings one up in containers, checks and changes it
 //	devnet l1    runs its L1 alone
-//	devnet genesis, devnet bundle  make what an operator's own programs are tried with
+//	devnet genesis, batcher, bundle  are what an operator's own programs are tried with
 package main
 
 import (
@@ -39,7 +39,7 @@ func main() {
 }
 
 // commands are those for people.
-const commands = "up, demo, drill, judge, latency, bench, compose, l1, genesis or bundle"
+const commands = "up, demo, drill, judge, latency, bench, compose, l1, genesis, batcher or bundle"
 
 func newApp(out io.Writer) *cli.App {
 	app := cli.NewApp()

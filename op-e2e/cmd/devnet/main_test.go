@@ -20,7 +20,7 @@ func TestBadArguments(t *testing.T) {
 	file := filepath.Join(dir, "file")
 	require.NoError(t, os.WriteFile(file, nil, 0o644))
 	for args, want := range map[string]string{
-		"":                                     "expected up, demo, drill, judge, latency, bench, compose, l1, genesis or bundle",
+		"":                                     "expected up, demo, drill, judge, latency, bench, compose, l1, genesis, batcher or bundle",
 		"sideways":                             `"sideways" is not a command`,
 		"up now":                               `"now" is not a flag`,
 		"demo now":                             `"now" is not a flag`,
@@ -57,6 +57,7 @@ func TestBadArguments(t *testing.T) {
 		"genesis":                              "--out: missing",
 		"genesis --out=" + dir + " --chains=":  "--chains: there is none",
 		"genesis now":                          `"now" is not a flag`,
+		"batcher --dir=" + dir:                 "has no op-batcher-<chain>.env",
 		"bundle":                               "--rpc: missing",
 		"bundle --rpc=901":                     `--rpc: "901": expected <chain>=<URL>`,
 		"operator":                             "--datadir: missing",

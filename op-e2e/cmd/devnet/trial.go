@@ -33,6 +33,10 @@ var (
 			Flags: []cli.Flag{genesisOutFlag, chainsFlag, l2BlockTimeFlag, artifactsFlag}, Action: writeGenesis,
 		},
 		{
+			Name: "batcher", Usage: "run stock op-batcher for the chains of devnet genesis, until it is interrupted",
+			Flags: []cli.Flag{operatorDirsFlag, logLevelFlag}, Action: runBatchers,
+		},
+		{
 			Name: "bundle", Usage: "print a signed bundle over the chains, for op-shared-sequencer bundle send",
 			Flags: []cli.Flag{chainRPCFlag}, Action: printBundle,
 		},
