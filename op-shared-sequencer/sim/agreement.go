@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/readiness"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sim/voting"
@@ -17,13 +18,13 @@ import (
 // consensus is an operator's part in the agreement on one height. Package voting decides how it votes. This does what
 // CometBFT's reactor, its log and its key do, and rotation/cometbft.
 type consensus struct {
-	o          *operator
-	height     uint64
-	rules      *voting.Voter
-	due        time.Duration // from its begin until its first round
-	began      time.Duration
-	ready      []sequence.ChainID // that a quorum can build on
-	precommits map[int]*vote      // each operator's newest precommit, which says on what it can build
+	o         *operator
+	height    uint64
+	rules     *voting.Voter
+	due       time.Duration // from its begin until its first round
+	began     time.Duration
+	ready     []sequence.ChainID // that a quorum can build on
+	readiness readiness.Tally[int]
 
 	// What has come of the height. Later rounds and other operators may need it.
 	proposals map[int]*proposal
@@ -41,7 +42,7 @@ func compareVotes(a, b voteAt) int {
 	return cmp.Or(cmp.Compare(a.round, b.round), cmp.Compare(a.kind, b.kind))
 }
 
-func newConsensus(o *operator) *consensus { return &consensus{o: o, precommits: map[int]*vote{}} }
+func newConsensus(o *operator) *consensus { return &consensus{o: o} }
 
 func (c *consensus) n() int                       { return len(c.o.s.ops) }
 func (c *consensus) round() int                   { return c.rules.Round }
@@ -79,11 +80,8 @@ const (
 
 // next begins the height after one that was committed. Its first round begins when its subblock is due.
 func (c *consensus) next(votes []*vote) {
-	for _, v := range votes {
-		c.noteReady(v)
-	}
+	c.noteReady(c.height, votes...)
 	c.o.hear(votes...)
-	c.ready = quorumReady(c.precommits, c.n())
 	later := c.later
 	c.later = nil
 	c.enter(c.height + 1)
@@ -108,30 +106,16 @@ func (c *consensus) lead() {
 	c.o.clock.ahead = before
 }
 
-// noteReady notes on which chains an operator can build, as its precommit says. Precommits that come after the decision
-// count too: without them, one liar in the quorum could keep a chain out.
-func (c *consensus) noteReady(v *vote) {
-	if was := c.precommits[v.from]; was == nil || v.height > was.height || (v.height == was.height && v.round >= was.round) {
-		c.precommits[v.from] = v
-	}
-}
-
-// quorumReady are the chains that more than two thirds of the operators can build on.
-func quorumReady(votes map[int]*vote, n int) []sequence.ChainID {
-	count := map[sequence.ChainID]int{}
+// noteReady notes on which chains operators can build, by their precommits for the newest decision.
+func (c *consensus) noteReady(height uint64, votes ...*vote) {
 	for _, v := range votes {
-		for _, id := range v.ready {
-			count[id]++
-		}
+		c.readiness.Heard(v.from, height, v.ready)
 	}
-	out := []sequence.ChainID{}
-	for id, k := range count {
-		if 3*k > 2*n {
-			out = append(out, id)
-		}
+	voters := make([]readiness.Voter[int], c.n())
+	for i, o := range c.o.s.ops {
+		voters[i] = readiness.Voter[int]{ID: i, Power: 1, Gone: !o.up || c.o.s.without.lateVotes}
 	}
-	slices.Sort(out)
-	return out
+	c.ready = c.readiness.Quorum(height, voters)
 }
 
 // Wait implements voting.Operator, as do the next ones.
@@ -283,7 +267,7 @@ func (c *consensus) say(m voting.Message) logged {
 func (c *consensus) subblock() (*value, error) {
 	ctx := context.Background()
 	c.enterRound()
-	if p := c.o.proposed; p != nil && p.height == c.height && c.o.seq.Verify(ctx, c.o.decode(p)) == nil {
+	if p := c.o.proposed; p != nil && p.height == c.height && c.repeats(p) && c.o.seq.Verify(ctx, c.o.decode(p)) == nil {
 		return p, nil
 	}
 	sub, err := c.o.seq.Propose(ctx, c.ready)
@@ -306,13 +290,17 @@ func (c *consensus) subblock() (*value, error) {
 	return v, nil
 }
 
+func (c *consensus) repeats(v *value) bool {
+	return c.o.s.without.isolation || c.o.seq.Retry(c.o.decode(v))
+}
+
 // verify asks the core about a proposed value.
 func (c *consensus) verify(v *value) bool {
 	if v.height != c.height || len(v.raw) == 0 {
 		return false
 	}
 	sub := c.o.decode(v)
-	if sub == nil {
+	if sub == nil || !budget.Of(sub).Within(c.o.s.plan.sizes.limits.Subblock) {
 		c.o.s.count["refused: garbage"]++
 		return false
 	}

@@ -106,6 +106,7 @@ func (s *sim) checkDecision(o *operator, d *decision) {
 		s.fail("height %d: subblock %d of slot %d does not follow what was decided before", d.height, sub.Index, sub.Slot)
 	}
 	k.open.subs = append(k.open.subs, sub)
+	s.checkSizes()
 	if sub.Last() {
 		s.sealed(d.height, sub.Slot)
 	}

@@ -20,7 +20,8 @@
 //   - a decision is on the disk before Machine.Commit receives it;
 //   - after a restart, what was decided after Machine.Agreed is committed again.
 //
-// One seed in four has encrypted bundles (lane.go, lanecheck.go).
+// About one seed in four has encrypted bundles (lane.go, lanecheck.go). Others have loads past the limits of a subblock
+// (sizes.go), or operators whose settings differ for long (settings.go).
 //
 // The ledger is the real one on ledger.Memory, which loses what was not synced. Message history is in memory, with the
 // contract of executor/history: that package's database allocates files that are too large for thousands of runs.

@@ -58,7 +58,7 @@ func (o *operator) startDriver(id sequence.ChainID) {
 	d.origins = sequencing.NewL1OriginSelector(ctx, o.s.log, d.rollup, o.view)
 	d.node = o.seq.Attach(id, chains.Parts{
 		Ctx: ctx, Rollup: d.rollup,
-		Attributes: derive.NewFetchingAttributesBuilder(d.rollup, params.SepoliaChainConfig, o.s.deps, o.view, d),
+		Attributes: attributes{derive.NewFetchingAttributesBuilder(d.rollup, params.SepoliaChainConfig, o.s.deps, o.view, d), d},
 		Origins:    d.origins, L1: o.view, Listener: listener{}, Gossip: noGossip{}, Metrics: metrics.NoopMetrics, Controller: d,
 	})
 	d.node.(interface{ AttachEmitter(event.Emitter) }).AttachEmitter(d)
@@ -134,7 +134,7 @@ func (d *driver) reset() {
 	d.resetting = false
 	d.head, d.safe = head, safe
 	d.o.s.trace(d.o, "chain %s was reset to %s", d.id, head)
-	d.on(opengine.EngineResetConfirmedEvent{LocalUnsafe: head, LocalSafe: safe, CrossSafe: safe, Finalized: d.genesis()})
+	d.on(opengine.EngineResetConfirmedEvent{LocalUnsafe: head, LocalSafe: safe, CrossSafe: d.crossSafe(), Finalized: d.genesis()})
 	d.forkchoice()
 }
 
@@ -166,7 +166,18 @@ func (d *driver) findHeads() (head, safe eth.L2BlockRef, err error) {
 }
 
 func (d *driver) isSafe(ref eth.L2BlockRef) bool {
+	if away := d.o.s.batcherAway(); away == d.id || away != 0 && d.o.s.without.localSafe {
+		return false
+	}
 	return ref.L1Origin.Number+safeDistance <= d.o.view.head()
+}
+
+// crossSafe needs the batches of all chains. A batcher goes away before any block is safe.
+func (d *driver) crossSafe() eth.L2BlockRef {
+	if d.o.s.batcherAway() != 0 {
+		return d.genesis()
+	}
+	return d.safe
 }
 
 // derive is what derivation does now and then: it finds L1 reorgs, and new safe blocks.
@@ -208,7 +219,7 @@ func (d *driver) derive() {
 }
 
 func (d *driver) forkchoice() {
-	d.Emit(context.Background(), opengine.ForkchoiceUpdateEvent{UnsafeL2Head: d.head, SafeL2Head: d.safe, FinalizedL2Head: d.genesis()})
+	d.Emit(context.Background(), opengine.ForkchoiceUpdateEvent{UnsafeL2Head: d.head, SafeL2Head: d.crossSafe(), FinalizedL2Head: d.genesis()})
 }
 
 func (d *driver) genesis() eth.L2BlockRef {

@@ -26,6 +26,8 @@ type plan struct {
 	faults     faults
 	changes    []change
 	lane       lanePlan
+	sizes      sizes
+	discord    discord
 }
 
 // faults is what goes wrong in a run.
@@ -213,7 +215,7 @@ func (s *sim) outage() {
 		o.engines[id].SetDown(true)
 	}
 	d := s.between(3000, 9000)
-	if f := s.plan.faults; f == (faults{outage: true, allAtOne: f.allAtOne}) {
+	if f := s.plan.faults; f == (faults{outage: true, allAtOne: f.allAtOne}) && s.plan.discord.until == 0 && s.plan.sizes.last == nil {
 		s.schedule(s.now+d, nil, func() { s.checkOthers(id, d) })
 	}
 	s.schedule(s.now+d, nil, func() {

@@ -20,11 +20,12 @@ func (c *consensus) on(m any) {
 		}
 	case *vote:
 		if x.kind == precommit && x.id != (common.Hash{}) {
-			c.noteReady(x)
 			if x.height+1 == c.height {
 				c.o.hear(x)
+				if !c.o.s.without.lateVotes {
+					c.noteReady(x.height, x)
+				}
 			}
-			c.ready = quorumReady(c.precommits, c.n())
 		}
 		if c.place(x.height, m) && c.addVote(x) {
 			c.take(voting.Vote{From: x.from, Round: x.round, Kind: x.kind, Block: x.id}, x)

@@ -45,6 +45,9 @@ func (o *operator) send(to int, m any) {
 	target := s.ops[to]
 	for range copies {
 		delay := s.between(2, 40)
+		if p, ok := m.(*proposal); ok {
+			delay += time.Duration(len(p.value.raw)) * s.plan.sizes.perByte
+		}
 		if s.rng.Intn(100) < n.slow {
 			s.count["messages delayed"]++
 			delay += s.between(50, 2000)

@@ -13,8 +13,8 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// wrongOpening says why derivation would not make a block with an opening, or make another one. The simulated L1 sends
-// no deposits and changes no config, and is never so late that blocks have to do without transactions.
+// wrongOpening says why derivation would not make a block with an opening, or make another one. The simulated L1
+// changes no config, and is never so late that blocks have to do without transactions.
 func (s *sim) wrongOpening(o *sequence.Opening, slot sequence.Slot) string {
 	cfg := s.rollups[o.Chain]
 	origin := s.l1.byHash[o.L1Origin.Hash]
@@ -23,12 +23,12 @@ func (s *sim) wrongOpening(o *sequence.Opening, slot sequence.Slot) string {
 		return "there is no such L1 origin"
 	case uint64(slot) < origin.InfoTime:
 		return "its L1 origin is younger"
-	case o.GasLimit != cfg.Genesis.SystemConfig.GasLimit, o.FeeRecipient != predeploys.SequencerFeeVaultAddr, o.NoTxPool,
+	case o.GasLimit != cfg.Genesis.SystemConfig.GasLimit, o.FeeRecipient != predeploys.SequencerFeeVaultAddr, o.NoTxPool && s.quorumWith(o.Chain, recovering) == nil,
 		o.PrevRandao != origin.InfoMixDigest, o.ParentBeaconRoot != *origin.InfoParentBeaconRoot,
 		!bytes.Equal(o.EIP1559Params, cfg.Genesis.SystemConfig.EIP1559Params[:]), len(o.MinBaseFee) != 1 || o.MinBaseFee[0] != 0:
 		return "its attributes are wrong"
-	case len(o.Deposits) != 1:
-		return fmt.Sprintf("%d deposits", len(o.Deposits))
+	case len(o.Deposits) == 0:
+		return "it has no L1 info"
 	}
 	var tx types.Transaction
 	if err := tx.UnmarshalBinary(o.Deposits[0]); err != nil {
@@ -40,6 +40,9 @@ func (s *sim) wrongOpening(o *sequence.Opening, slot sequence.Slot) string {
 	}
 	if info.Number != origin.InfoNum || info.BlockHash != origin.InfoHash || info.Time != origin.InfoTime {
 		return "its L1 info is of another block"
+	}
+	if len(o.Deposits) != 1+len(s.userDeposits(o.Chain, o.L1Origin, info.SequenceNumber == 0)) {
+		return fmt.Sprintf("%d deposits", len(o.Deposits))
 	}
 	return s.wrongParent(o, slot, origin, info.SequenceNumber)
 }

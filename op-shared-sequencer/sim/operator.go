@@ -16,9 +16,9 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -32,6 +32,8 @@ type operator struct {
 	clock *opClock
 	rng   *rand.Rand // of its own lies
 	lies  *liar      // nil: an honest one
+
+	settings settings
 
 	// What outlives a crash of the process.
 	engines map[sequence.ChainID]*enginefake.Engine
@@ -156,6 +158,7 @@ func (o *operator) boot() {
 	}
 	exec, err := executor.New(executor.Config{DependencySet: s.deps, Chains: s.executorChains, History: o.history})
 	fail("executor", err)
+	exec.SetFailsafe(o.settings.failsafe)
 	relayer, err := relay.New(accounts()[o.index].key, relay.Config{Gas: 100_000})
 	fail("relayer", err)
 	laneRelayer, err := relay.New(accounts()[o.index].key, relay.Config{Gas: envelope.RelayGas})
@@ -168,11 +171,15 @@ func (o *operator) boot() {
 	for _, id := range s.ids {
 		configs[id] = chains.Config{Engine: o.engines[id], Rollup: s.rollups[id]}
 	}
-	o.seq, err = sequencer.New(s.core, sequencer.Deps{
+	limits := s.plan.sizes.limits
+	if s.without.budget {
+		limits = budget.Protocol
+	}
+	o.seq, err = sequencer.New(o.settings.core, sequencer.Deps{
 		Log: s.logOf(o), Clock: o.clock, Chains: configs, Executor: exec, History: o.history, Ledger: dyingLedger{o.log, o},
-		Bundles: o.pool, Relayer: relayer, Refunds: refund.Backrun{}, SaveBundles: o.save, Lane: o.lane, LaneRelayer: laneRelayer,
+		Bundles: o.pool, Relayer: relayer, Refunds: o.settings.refunds, SaveBundles: o.save, Lane: o.lane, LaneRelayer: laneRelayer,
 		Fatal: func(err error) { s.fail("operator %d: fatal: %v", o.index, err) },
-		Go:    func(f func()) { f() }, NoReconcilers: true,
+		Go:    func(f func()) { f() }, NoReconcilers: true, Limits: limits,
 	})
 	fail("sequencer", err)
 	fail("start", o.seq.Start(context.Background(), idle{}))
@@ -186,6 +193,9 @@ func (o *operator) boot() {
 	o.every(s.between(200, 260), o.c.beat)
 	for _, id := range s.ids {
 		o.every(s.between(300, 900), o.drivers[id].derive)
+		if s.plan.discord.until > 0 {
+			o.every(s.between(100, 300), o.drivers[id].applyCondition)
+		}
 	}
 }
 

@@ -23,7 +23,9 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequencer"
@@ -82,14 +84,35 @@ type sim struct {
 	refs           map[common.Hash]eth.L2BlockRef
 	// vouched is rotation.Vouched, unless a test shows what happens without it.
 	vouched func(block common.Hash, round int, votedFor func(round int) (common.Hash, bool)) bool
+	without safeguards
 }
+
+// safeguards are those that a test takes out, to show that the simulation notices.
+type safeguards struct {
+	budget    bool // leaders know the limits of a subblock
+	isolation bool // leaders find the chain that operators dispute
+	localSafe bool // max-safe-lag goes by the chain's own batches
+	lateVotes bool // readiness goes by more than the votes of one commit
+}
+
+// Of so many seeds in a row, one has loads past the limits (sizes.go), and one has operators that differ (settings.go).
+const (
+	families    = 14
+	sizesSeed   = 3
+	discordSeed = 10
+)
 
 func newSim(seed int64, trace io.Writer) *sim {
 	s := &sim{seed: seed, rng: rand.New(rand.NewSource(seed ^ 0x5DEECE66D*(seed+11))), out: trace, log: log.NewLogger(log.DiscardHandler())}
 	s.count, s.refs, s.vouched = newCounts(), map[common.Hash]eth.L2BlockRef{}, rotation.Vouched
 	s.plan = s.draw()
 	p := &s.plan
-	s.drawLane(p)
+	family := seed % families
+	if family != sizesSeed && family != discordSeed {
+		s.drawLane(p)
+	} else if s.chance(40) {
+		p.faults = faults{}
+	}
 	s.lane.made = map[common.Hash]uint64{}
 	s.core = sequencer.DefaultConfig()
 	s.core.Subblocks, s.core.Patience, s.core.Grace = p.subblocks, 0, 1500*time.Millisecond
@@ -98,6 +121,7 @@ func newSim(seed int64, trace io.Writer) *sim {
 		o := &operator{s: s, index: i, rng: rand.New(rand.NewSource(s.rng.Int63())), engines: map[sequence.ChainID]*enginefake.Engine{}, ledger: ledger.NewMemory()}
 		o.clock = &opClock{s: s, skew: p.faults.skew(s)}
 		o.view = &l1View{s: s, lag: s.between(0, 200)}
+		o.settings = settings{core: s.core, refunds: refund.Backrun{}, chains: map[sequence.ChainID]condition{}}
 		s.ops = append(s.ops, o)
 	}
 	s.addChains()
@@ -106,6 +130,13 @@ func newSim(seed int64, trace io.Writer) *sim {
 	}
 	s.check.init(s.ids)
 	s.traffic.init(s)
+	p.sizes.limits = budget.Protocol
+	switch family {
+	case sizesSeed:
+		s.drawSizes()
+	case discordSeed:
+		s.drawDiscord()
+	}
 	return s
 }
 

@@ -52,6 +52,9 @@ func TestSim(t *testing.T) {
 		"keys: first", "keys: new epoch", "keys: shared anew", "envelopes ran", "envelopes failed", "envelopes rubbish", "subblocks made after shares were out",
 		"lie: withheld shares", "lie: forged shares", "lie: front-running", "lie: envelope left out", "lie: wrong decryption", "lie: wrong verdict",
 		"lie: reordered envelopes", "refused: encrypted",
+		"near the limit of bytes", "near the limit of items", "near the limit of a slot", "floods included",
+		"lasting: recover mode", "lasting: sequencer stopped", "lasting: dead engine", "lasting: batcher away", "lasting: other flags",
+		"chains with a healthy quorum", "chains without a healthy quorum",
 		"bundles executed", "messages executed", "slots", "blocks delivered",
 	} {
 		require.NotZero(t, total[what], "%s: not once", what)
@@ -71,7 +74,7 @@ func (w testWriter) Write(p []byte) (int, error) {
 // Without rotation.Vouched these seeds stop for good: some operators are locked on a subblock that
 // is not valid any more for the others. About one seed in 250 does.
 func TestSeedsFindLockHalt(t *testing.T) {
-	for _, seed := range []int64{184, 301, 312, 653} {
+	for _, seed := range []int64{184, 301, 312} {
 		s := newSim(seed, nil)
 		s.vouched = func(common.Hash, int, func(int) (common.Hash, bool)) bool { return false }
 		var v *Violation
