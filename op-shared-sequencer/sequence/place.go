@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/params"
 )
@@ -29,25 +28,23 @@ func (p Place) String() string { return [...]string{"bundle", "fill", "relay", "
 // Places returns the place of each step. It fails if the steps are not in the order of places. It
 // does not check the order of bundles: only the leader knows when they came.
 func (s *Subblock) Places() ([]Place, error) {
-	places := make([]Place, len(s.Steps))
+	places := make([]Place, 0, len(s.Steps))
 	at, filled := BeforeFills, ChainID(0)
-	for i := range s.Steps {
-		st := &s.Steps[i]
+	for w := range Works(s.Steps) {
+		st := &w.Steps[0]
+		next, ok := w.Kind.PlaceFrom(at)
 		switch {
-		case st.Bundle != (common.Hash{}):
-			if at != BeforeFills {
-				at = AfterFills
-			}
-		case at == AfterFills:
-			return nil, fmt.Errorf("step %d has plain transactions of chain %s behind a bundle that came after the fills", i, st.Chain)
-		case at < PlainRelay && st.Chain > filled: // no chain has ID 0
-			at, filled = Fill, st.Chain
-		case len(st.Transactions) != 1 || !executesMessage(st.Transactions[0]):
-			return nil, fmt.Errorf("step %d has plain transactions of chain %s behind the fill of chain %s: expected one transaction that executes a message", i, st.Chain, filled)
-		default:
-			at = PlainRelay
+		case !ok:
+			return nil, fmt.Errorf("step %d has plain transactions of chain %s behind a bundle that came after the fills", w.First, st.Chain)
+		case w.Kind == FillStep:
+			filled = st.Chain
+		case w.Kind == RelayStep && (len(st.Transactions) != 1 || !executesMessage(st.Transactions[0])):
+			return nil, fmt.Errorf("step %d has plain transactions of chain %s behind the fill of chain %s: expected one transaction that executes a message", w.First, st.Chain, filled)
 		}
-		places[i] = at
+		at = next
+		for range w.Steps {
+			places = append(places, at)
+		}
 	}
 	return places, nil
 }

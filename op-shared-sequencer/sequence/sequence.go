@@ -85,7 +85,9 @@ type Step struct {
 	// MayRevert says that the transactions are of bundle items that may revert.
 	MayRevert bool `rlp:"optional"`
 	// Terms are the bundle's. Only its first step has them.
-	Terms *Terms `rlp:"optional"`
+	Terms *Terms `rlp:"nil,optional"`
+	// Kind is stated from protocol version 2 on. Works has the kind in every version.
+	Kind StepKind `rlp:"optional"`
 }
 
 // Rebate is what the sender of the step's first transaction gets back at most, in wei: see Terms.
@@ -169,6 +171,9 @@ func (s *Subblock) Check() error {
 		if len(st.Transactions) == 0 {
 			return fail("step %d has no transactions", i)
 		}
+		if err := st.checkKind(); err != nil {
+			return fail("step %d: %v", i, err)
+		}
 		if st.Bundle == (common.Hash{}) && (st.Relay || st.Expiry != 0 || st.MayRevert || st.Terms != nil) {
 			return fail("step %d belongs to no bundle, and has fields that only a bundle's steps have", i)
 		}
@@ -209,12 +214,10 @@ func (s *Subblock) checkBundles() error {
 // Bundles yields the steps of each bundle, in order.
 func (s *Subblock) Bundles() iter.Seq[[]Step] {
 	return func(yield func([]Step) bool) {
-		for rest := s.Steps; len(rest) > 0; {
-			run := FirstBundle(rest)
-			if run[0].Bundle != (common.Hash{}) && !yield(run) {
+		for w := range Works(s.Steps) {
+			if w.Kind == BundleStep && !yield(w.Steps) {
 				return
 			}
-			rest = rest[len(run):]
 		}
 	}
 }
