@@ -1,6 +1,6 @@
-// Package builder is the leader's part of a slot: it puts plain transactions, bundles and relays into the
-// open blocks of all chains, in one global order. Plain transactions come from the engines' own pools,
-// bundles from the bundle pool.
+// Package builder has the kinds of work in a slot: fills from the engines' pools, relays and bundles. For each kind it
+// has how a leader puts it into the open blocks ([Builder]), how operators check it ([Review]), and who learns its outcome
+// ([Agreed]). kinds.go lists them.
 package builder
 
 import (
@@ -157,6 +157,8 @@ type Task struct {
 	Contents func() *sequence.Contents
 	// Budget is how much may be added, as Times is for how long. nil: that of an operator's first subblock.
 	Budget *budget.Budget
+	// Version is the protocol's. Zero: 1.
+	Version uint64
 }
 
 // Times says when the parts of a slot are built.
@@ -205,6 +207,7 @@ type run struct {
 	Task
 	blocks map[sequence.ChainID]*Block // those that take user transactions
 	list   []*Block                    // the same, ascending by chain
+	kind   sequence.StepKind           // that is being built
 
 	inBlocks map[common.Hash]bool     // bundles that are in the blocks already
 	tried    map[common.Hash]bool     // bundles
@@ -249,18 +252,16 @@ func (b *Builder) Build(ctx context.Context, task Task) (*Order, error) {
 			r.recordExecuted(e)
 		}
 	}
-	r.gather(ctx)
-	if err := r.runBundlesUntil(ctx, task.Times.Fill); err != nil {
-		return nil, err
-	}
-	if err := r.fill(ctx); err != nil {
-		return nil, err
-	}
-	if err := r.relayMessages(ctx); err != nil {
-		return nil, err
-	}
-	if err := r.runBundlesUntil(ctx, task.Times.Cut); err != nil {
-		return nil, err
+	for place := sequence.BeforeFills; place <= sequence.AfterFills; place++ {
+		for k, work := range slices.Backward(kinds[:]) { // bundles wait out their place's time, so newer kinds go first
+			r.kind = sequence.StepKind(k)
+			if at, ok := r.kind.PlaceFrom(place); !ok || at != place {
+				continue
+			}
+			if err := work.build(ctx, r, place); err != nil {
+				return nil, err
+			}
+		}
 	}
 	for reason, n := range map[string]int{
 		PassedChains: r.passed.chains, PassedFailsafe: r.passed.failsafe, PassedTime: r.passed.late, PassedUnreadable: r.passed.unreadable,
@@ -275,6 +276,7 @@ func (b *Builder) Build(ctx context.Context, task Task) (*Order, error) {
 
 // add adds steps at the end of the order, with the results of each.
 func (r *run) add(results [][]engine.TxResult, steps ...sequence.Step) {
+	sequence.SetKind(steps, r.kind, r.Version)
 	r.order.Steps = append(r.order.Steps, steps...)
 	r.order.Results = append(r.order.Results, results...)
 	r.Budget.Spend(steps...)

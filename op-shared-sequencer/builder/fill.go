@@ -19,35 +19,38 @@ import (
 // message.
 const maxRefills = 3
 
-// fill has all engines add transactions from their pools, in parallel.
-func (r *run) fill(ctx context.Context) error {
+// fills is the kind sequence.FillStep.
+type fills struct{ plain }
+
+// build has all engines add transactions from their pools, in parallel.
+func (fills) build(ctx context.Context, r *run, _ sequence.Place) error {
 	start := r.Clock.Now()
 	r.order.FillBegan = start
 	r.order.Fills = make([]Filled, len(r.list))
 	defer func() { r.order.Fill += r.Clock.Since(start) }()
 	maxTime := max(r.Times.Cut.Sub(start)-r.Times.Rest, r.Times.MinFill)
-	fills := make([]filled, len(r.list))
+	all := make([]filled, len(r.list))
 	steps := make([]sequence.Step, len(r.list))
 	if err := r.each(func(i int, b *Block) error {
-		fills[i] = filled{Block: b, opts: engine.FillOptions{
+		all[i] = filled{Block: b, opts: engine.FillOptions{
 			MaxTime: maxTime, MaxBytes: r.Budget.FillBytes(b.Chain), Order: r.Fills,
 			Skip: append(r.Bundles.Reserved(b.Chain, r.Slot), r.Skip...), Interop: !r.Failsafe(),
 		}}
-		err := r.fillBlock(ctx, &fills[i])
-		steps[i] = fills[i].step()
+		err := r.fillBlock(ctx, &all[i])
+		steps[i] = all[i].step()
 		r.order.Fills[i] = Filled{b.Chain, start, r.Clock.Now()}
 		return err
 	}); err != nil {
 		return err
 	}
 	for i, part := range r.Budget.Share(steps) {
-		fills[i].part = part
+		all[i].part = part
 	}
-	if err := r.each(func(i int, _ *Block) error { return fills[i].trim(ctx) }); err != nil {
+	if err := r.each(func(i int, _ *Block) error { return all[i].trim(ctx) }); err != nil {
 		return err
 	}
-	for i := range fills {
-		if err := r.applyFill(ctx, &fills[i]); err != nil {
+	for i := range all {
+		if err := r.applyFill(ctx, &all[i]); err != nil {
 			return err
 		}
 	}

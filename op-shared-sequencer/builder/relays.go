@@ -48,11 +48,14 @@ func (b *Builder) spendingIn(slot sequence.Slot) *spending {
 	return b.spent
 }
 
-// relayMessages executes the messages that plain transactions have sent to other chains of the slot, in the
+// relays is the kind sequence.RelayStep.
+type relays struct{ plain }
+
+// build executes the messages that plain transactions have sent to other chains of the slot, in the
 // order in which they were sent. Relays may send further messages, which are relayed, too. A relay that fails
 // leaves no trace. Relays come after the plain transactions of all chains, so no chain waits for another
 // one's messages.
-func (r *run) relayMessages(ctx context.Context) error {
+func (relays) build(ctx context.Context, r *run, _ sequence.Place) error {
 	if r.Relayer == nil || !r.Relays.Plain() || r.Failsafe() {
 		return nil
 	}

@@ -43,17 +43,18 @@ func TestOperatorsLackDifferentChains(t *testing.T) {
 
 // The ledger could not store a slot of any size, and a commit that fails ends the process.
 func TestSlotTooLarge(t *testing.T) {
-	inSet(t, 2, 2, func(t *testing.T, s *set) {
+	inSet(t, 3, 2, func(t *testing.T, s *set) {
 		s.slot(0)
 		first := s.propose(0)
-		s.agree(first)
+		require.NoError(t, s.ops[0].seq.Commit(bg, first, nil))
 		s.ops[0].a().sendPlain(5)
 		second := s.propose(0)
-		follower := s.ops[1].seq
-		follower.slots.Pacer.SlotBytes = len(first.Encode()) + len(second.Encode()) - 1
-		require.ErrorIs(t, follower.Verify(bg, second), budget.ErrExceeded)
-		follower.slots.Pacer.SlotBytes++
-		s.agree(second)
+		for short, want := range []error{nil, budget.ErrExceeded} {
+			follower := s.ops[1+short].seq
+			follower.limits.SlotBytes = len(first.Encode()) + len(second.Encode()) - short
+			require.NoError(t, follower.Commit(bg, first, nil))
+			require.ErrorIs(t, follower.Verify(bg, second), want)
+		}
 	})
 }
 
@@ -61,7 +62,7 @@ func TestSlotTooLarge(t *testing.T) {
 func TestLeaderChecksItsSubblock(t *testing.T) {
 	inSet(t, 2, 1, func(t *testing.T, s *set) {
 		w := s.ops[0]
-		w.seq.slots.Pacer.Subblock.Items = budget.Of(s.slot(0)[0]).Items + 10
+		w.seq.limits.Subblock.Items = budget.Of(s.slot(0)[0]).Items + 10
 		w.a().sendPlain(20)
 		w.b().sendPlain(20)
 		w.run(time.Until(w.seq.Due(nil)))

@@ -24,7 +24,7 @@ var errOvertaken = fmt.Errorf("%w: another subblock was verified or committed me
 
 // planSlot plans the next slot of the chains that are ready.
 func (s *Sequencer) planSlot(ready []chains.Position, wait bool) plan.Slot {
-	return s.slots.Plan.Next(s.clock.Now(), s.planned(ready), wait)
+	return s.plan().Next(s.clock.Now(), s.planned(ready), wait)
 }
 
 // planned are chains as planning looks at them.
@@ -66,7 +66,7 @@ func (s *Sequencer) Due(ready []sequence.ChainID) time.Time {
 		return due
 	}
 	at, _ := s.attendance.readyChains(ready)
-	return s.slots.Plan.Due(s.clock.Now(), s.planned(at))
+	return s.plan().Due(s.clock.Now(), s.planned(at))
 }
 
 // nextOfSlot is when the next subblock of the slot under construction is complete; false if there is no such slot.

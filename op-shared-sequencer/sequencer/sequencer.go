@@ -36,6 +36,7 @@ import (
 // of rotation.Machine, which say so themselves.
 type Sequencer struct {
 	cfg         Config
+	limits      budget.Limits
 	log         log.Logger
 	clock       clock.Clock
 	ledger      Ledger
@@ -92,7 +93,7 @@ func New(cfg Config, d Deps) (*Sequencer, error) {
 	s := &Sequencer{
 		cfg: cfg, log: d.Log, clock: d.Clock, ledger: notedLedger{d.Ledger, d.Troubles}, bundles: d.Bundles, lane: d.Lane,
 		observer: d.Observer, metrics: d.Metrics, fatal: d.Fatal, troubles: d.Troubles,
-		run: d.Go, reconcilers: !d.NoReconcilers, recheck: chains.Recheck,
+		run: d.Go, reconcilers: !d.NoReconcilers, recheck: chains.Recheck, limits: cmp.Or(d.Limits, budget.Protocol),
 	}
 	if s.run == nil {
 		s.run = func(f func()) { s.background.Go(f) }
@@ -105,7 +106,8 @@ func New(cfg Config, d Deps) (*Sequencer, error) {
 		Executor: d.Executor, Bundles: d.Bundles, SaveBundles: d.SaveBundles, Ledger: s.ledger, Metrics: d.Metrics,
 		Listener: d.Listener, Balances: d.Balances, DryRuns: dryrun.NewRunner(d.Executor, d.Relayer, d.Refunds), Tamper: d.Tamper,
 		Refunds:        &refund.Leading{Policy: d.Refunds, Now: d.Clock.Now},
-		Pacer:          budget.NewPacer(cmp.Or(d.Limits, budget.Protocol), len(d.Chains)),
+		Pacer:          budget.NewPacer(s.limits, len(d.Chains)),
+		Rules:          s.rules,
 		Doubts:         doubt.New(d.Clock.Now),
 		Lane:           d.Lane,
 		LaneRelayer:    d.LaneRelayer,

@@ -29,11 +29,15 @@ func (c *Candidate) earlier() (bytes int) {
 
 func (c *Candidate) checkSize() error {
 	c.measure()
-	return c.slot.env.Pacer.Check(c.Subblock, c.size, c.earlier())
+	return c.slot.rules.Limits.Check(c.Subblock, c.size, c.earlier())
 }
 
 func (c *Candidate) checkPlaces() error {
-	if _, err := c.Subblock.Places(); err != nil {
+	_, err := c.Subblock.Places()
+	if err == nil {
+		err = c.Subblock.CheckKinds(c.slot.rules.Version)
+	}
+	if err != nil {
 		return fmt.Errorf("%w: %w", ErrPlace, err)
 	}
 	return nil
@@ -55,11 +59,11 @@ func (l *leading) admit(ctx context.Context, c *Candidate) error {
 	}
 	rest := *sub
 	rest.Steps = c.order.Steps
-	whole, err := sl.checkBundles(ctx, &rest, l.contents(c))
+	review, err := sl.review(ctx, &rest, l.contents(c))
 	if err != nil {
 		return err
 	}
-	return sl.checkOutcomes(rest.Steps, c.order.Results, whole)
+	return review.After(c.order.Results)
 }
 
 // fitOpenings fails if the blocks' deposits do not fit into one subblock. The chains with the most then build alone.
@@ -69,7 +73,7 @@ func (sl *Slot) fitOpenings() error {
 		sizes[b] = budget.Of(&b.opening)
 	}
 	bySize := slices.SortedStableFunc(slices.Values(sl.blocks), func(x, y *block) int { return sizes[x].Bytes - sizes[y].Bytes })
-	room := sl.env.Pacer.Room(0)
+	room := sl.rules.Limits.Room(0)
 	var total budget.Size
 	var err error
 	for _, b := range bySize {

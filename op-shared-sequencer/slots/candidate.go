@@ -139,7 +139,7 @@ func (c *Candidate) Commit(how rotation.Agreed, at time.Time) {
 		sl.addSpan(Span{StageAgree, 0, c.Subblock.Index, c.ranAt, at})
 	}
 	if c.order != nil {
-		sl.env.Window.Filled(c.order.Fill, sl.env.Plan.LongestFill(sl.interval()))
+		sl.env.Window.Filled(c.order.Fill, sl.plan.LongestFill(sl.interval()))
 		sl.reportOrder(c.Subblock.Index, c.order)
 	}
 	sl.env.DryRuns.Agreed(c.Subblock)

@@ -60,7 +60,7 @@ func (sl *Slot) mayOpen(sub *sequence.Subblock) error {
 			return fmt.Errorf("%w: chain %s does not take part in the set", ErrOutOfPlace, o.Chain)
 		}
 	}
-	if ahead := time.Unix(int64(sl.Time), 0).Sub(sl.env.Clock.Now()); ahead > sl.interval()+sl.env.MaxSkew+sl.env.Plan.Early() {
+	if ahead := time.Unix(int64(sl.Time), 0).Sub(sl.env.Clock.Now()); ahead > sl.interval()+sl.env.MaxSkew+sl.plan.Early() {
 		return fmt.Errorf("%w: it is %v ahead of this operator's clock", ErrTooEarly, ahead)
 	}
 	return nil

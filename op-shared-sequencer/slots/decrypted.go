@@ -171,6 +171,7 @@ func (f *front) attempt(ctx context.Context, d *lane.Decrypted, blocks map[seque
 		return sequence.Verdict{}, err
 	}
 	if outcome.Kind == bundlepool.Execute {
+		sequence.SetKind(steps, sequence.BundleStep, f.slot.rules.Version)
 		f.steps, f.results = append(f.steps, steps...), append(f.results, at.Results...)
 		f.bundles, f.cost = append(f.bundles, d.Hash), f.cost+d.Bundle.Terms.Cost()
 		f.slot.record(slices.Concat(at.Results...))

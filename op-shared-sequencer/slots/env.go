@@ -43,10 +43,7 @@ type Bundles interface {
 	Advance(slot sequence.Slot)
 	Get(hash common.Hash) (*bundlepool.Entry, bool)
 	Status(hash common.Hash) (bundlepool.Status, error)
-	// Agreed tells which bundles were executed in a slot by others.
-	Agreed(subblocks []*sequence.Subblock, ran map[common.Hash]bundlepool.Ran) []common.Hash
-	// Done tells what became of a bundle that this operator executed, or tried to.
-	Done(hash common.Hash, o bundlepool.Outcome) error
+	builder.Outcomes
 	Replaced(chain sequence.ChainID, from uint64) (again, undone []common.Hash)
 	Settled(chain sequence.ChainID, number uint64)
 	Latest(chain sequence.ChainID, number uint64)
@@ -83,6 +80,9 @@ type Env struct {
 	Clock clock.Clock
 	Log   log.Logger
 	Go    func(f func()) // runs f in the background
+
+	// Rules returns those of the next slot. nil: version 1, with Plan.Subblocks, Followers and Refunds.
+	Rules func() Rules
 
 	Plan   plan.Config
 	Window *plan.FillWindow

@@ -22,14 +22,14 @@ var (
 	// ErrAttributes: an opening is not what this operator's own view of L1 gives.
 	ErrAttributes = errors.New("wrong attributes")
 	// ErrNotReady: this operator cannot run the subblock now; it says nothing about the leader.
-	ErrNotReady = errors.New("this operator cannot run it")
+	ErrNotReady = builder.ErrNotReady
 	// ErrBundle: the steps of a bundle are not the whole bundle, or one of them failed.
-	ErrBundle = errors.New("bundle is not whole")
+	ErrBundle = builder.ErrBundle
 	// ErrFollows: a bundle follows a transaction that is not before it in its block, or follows one although this operator
 	// does not take such bundles.
-	ErrFollows = errors.New("bundle without the transaction that it follows")
+	ErrFollows = builder.ErrFollows
 	// ErrRefund: a bundle has a rebate that this operator's policy does not give.
-	ErrRefund = errors.New("gas refund against the policy")
+	ErrRefund = builder.ErrRefund
 	// ErrPlace: a step is where the rule for the place of cross-chain work has none for it.
 	ErrPlace = errors.New("step is out of its place")
 	// ErrResult: execution has another result than the subblock states.

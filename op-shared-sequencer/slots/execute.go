@@ -2,19 +2,14 @@ package slots
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"math/big"
 	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -28,11 +23,11 @@ import (
 // order over all chains is whether the messages are valid: that is checked afterwards, in
 // that order.
 func (sl *Slot) execute(ctx context.Context, sub *sequence.Subblock) ([][]engine.TxResult, error) {
-	whole, err := sl.checkBundles(ctx, sub, func() *sequence.Contents { return sl.contents(&sequence.Subblock{Openings: sub.Openings}) })
+	review, err := sl.review(ctx, sub, func() *sequence.Contents { return sl.contents(&sequence.Subblock{Openings: sub.Openings}) })
 	if err != nil {
 		return nil, err
 	}
-	results, txs, err := sl.runSteps(ctx, sub)
+	results, txs, err := sl.runSteps(ctx, sub, review)
 	if err != nil {
 		return nil, err
 	}
@@ -40,41 +35,26 @@ func (sl *Slot) execute(ctx context.Context, sub *sequence.Subblock) ([][]engine
 		if err := sl.logs.Apply(sub.Steps[i].Chain, txs[i]); err != nil {
 			return nil, err
 		}
+		if sub.Steps[i].Bundle != (common.Hash{}) {
+			sl.record(results[i])
+		}
 	}
-	return results, sl.checkOutcomes(sub.Steps, results, whole)
+	return results, review.After(results)
 }
 
-// checkBundles checks what can be said of the steps without running them. It returns which bundles run whole.
-func (sl *Slot) checkBundles(ctx context.Context, sub *sequence.Subblock, contents func() *sequence.Contents) (map[common.Hash]bool, error) {
+// review begins to check steps by the rules of their kinds. contents returns what the blocks have before them.
+func (sl *Slot) review(ctx context.Context, sub *sequence.Subblock, contents func() *sequence.Contents) (*builder.Review, error) {
 	if err := sl.mayRun(sub); err != nil {
 		return nil, err
 	}
-	whole := map[common.Hash]bool{}
-	for run := range sub.Bundles() {
-		if _, err := sl.env.Refunds.Policy.Rebate(run[0].Terms); err != nil {
-			return nil, fmt.Errorf("%w: bundle %s: %w", ErrRefund, run[0].Bundle, err)
-		}
-		var err error
-		if whole[run[0].Bundle], err = sl.checkWhole(ctx, run); err != nil {
-			return nil, err
-		}
+	v := &builder.Review{
+		Slot: sl.Time, Steps: sub.Steps, Blocks: map[sequence.ChainID]*builder.Block{}, Contents: contents,
+		Surviving: sl.survivingItems, Bundle: sl.env.Bundles.Get, Refunds: sl.rules.Refunds, Followers: sl.rules.Followers,
 	}
-	return whole, sl.checkFollowed(sub, contents)
-}
-
-// checkRebates says whether the bundles have paid for their rebates.
-func (sl *Slot) checkRebates(steps []sequence.Step, results [][]engine.TxResult) error {
-	for i := range steps {
-		if steps[i].Rebate() == 0 {
-			continue
-		}
-		run := sequence.FirstBundle(steps[i:])
-		err := refund.Settle(sl.env.Refunds, sequence.BundleOf(run), run, results[i:i+len(run)], func(id sequence.ChainID) *big.Int { return sl.block(id).session.Header().BaseFee })
-		if err != nil {
-			return fmt.Errorf("%w: bundle %s: %w", ErrRefund, steps[i].Bundle, err)
-		}
+	for _, b := range sl.openBlocks() {
+		v.Blocks[b.Chain] = b
 	}
-	return nil
+	return v, v.Admit(ctx)
 }
 
 // mayRun says whether the blocks take the steps.
@@ -95,8 +75,7 @@ func (sl *Slot) mayRun(sub *sequence.Subblock) error {
 }
 
 // runSteps runs the steps in the sessions.
-func (sl *Slot) runSteps(ctx context.Context, sub *sequence.Subblock) ([][]engine.TxResult, [][]executor.Tx, error) {
-	conditions := conditionsOf(sub)
+func (sl *Slot) runSteps(ctx context.Context, sub *sequence.Subblock, review *builder.Review) ([][]engine.TxResult, [][]executor.Tx, error) {
 	results, txs := make([][]engine.TxResult, len(sub.Steps)), make([][]executor.Tx, len(sub.Steps))
 	var touched []*block
 	for _, b := range sl.blocks {
@@ -111,7 +90,7 @@ func (sl *Slot) runSteps(ctx context.Context, sub *sequence.Subblock) ([][]engin
 				if st.Chain != b.ID {
 					continue
 				}
-				if err := b.checkConditions(ctx, st.Bundle, conditions[i]); err != nil {
+				if err := review.Before(ctx, i); err != nil {
 					return err
 				}
 				if results[i], err = b.execute(ctx, st); err != nil {
@@ -126,50 +105,4 @@ func (sl *Slot) runSteps(ctx context.Context, sub *sequence.Subblock) ([][]engin
 		})
 	})
 	return results, txs, err
-}
-
-// checkOutcomes checks what came of the bundles' steps.
-func (sl *Slot) checkOutcomes(steps []sequence.Step, results [][]engine.TxResult, whole map[common.Hash]bool) error {
-	var logs []relay.Log // of the bundle so far
-	for i, st := range steps {
-		if i == 0 || steps[i-1].Bundle != st.Bundle {
-			logs = nil
-		}
-		if st.Bundle == (common.Hash{}) {
-			continue
-		}
-		if _, led := sequence.Own(sequence.FirstBundle(steps[i:])); led {
-			continue // whatever came of it, and its messages are not the bundle's
-		}
-		for _, r := range results[i] {
-			for _, l := range r.Logs {
-				logs = append(logs, relay.Log{Chain: st.Chain, Slot: sl.Time, Log: l})
-			}
-		}
-		if st.Relay {
-			more := i+1 < len(steps) && steps[i+1].Bundle == st.Bundle && steps[i+1].Relay && steps[i+1].Chain == st.Chain
-			if err := checkRelay(&st, results[i], logs, whole[st.Bundle] && !more); err != nil {
-				return err
-			}
-		}
-		for _, r := range results[i] {
-			if r.Status != types.ReceiptStatusSuccessful && !st.MayRevert {
-				return fmt.Errorf("%w: transaction %s of bundle %s failed on chain %s", ErrBundle, r.Hash, st.Bundle, st.Chain)
-			}
-		}
-		sl.record(results[i])
-	}
-	return sl.checkRebates(steps, results)
-}
-
-// checkConditions checks conditions of a bundle on the block as it is now.
-func (b *block) checkConditions(ctx context.Context, bundle common.Hash, conditions []*sequence.Condition) error {
-	for _, c := range conditions {
-		if err := b.session.Check(ctx, c.Conditional()); errors.Is(err, engine.ErrCondition) {
-			return fmt.Errorf("%w: a condition of bundle %s does not hold on chain %s: %w", ErrBundle, bundle, b.ID, err)
-		} else if err != nil {
-			return &builder.ChainError{Chain: b.ID, Err: err}
-		}
-	}
-	return nil
 }

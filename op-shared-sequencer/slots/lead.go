@@ -142,7 +142,7 @@ func (l *leading) order(ctx context.Context, c *Candidate) error {
 	order, err := sl.env.Builder.Build(ctx, builder.Task{
 		Slot: sl.Time, Blocks: blocks, Check: sl.logs, Times: sl.times(sub.Index), Skip: sl.env.Doubts.Skip(), Surviving: sl.survivingItems,
 		Ahead: append(ahead, front.bundles...), Cost: front.cost, Contents: l.contents(c),
-		Budget: sl.env.Pacer.Budget(sub, len(blocks), c.earlier()),
+		Budget: sl.env.Pacer.Budget(sub, len(blocks), c.earlier()), Version: sl.rules.Version,
 	})
 	if err != nil {
 		return fmt.Errorf("building slot %d: %w", sl.Time, err)
@@ -170,8 +170,8 @@ func (sl *Slot) openBlocks() (out []*builder.Block) {
 
 // times are when a subblock is filled and cut.
 func (sl *Slot) times(index uint64) builder.Times {
-	window, longest := sl.env.Window, sl.env.Plan.LongestFill(sl.interval())
-	cut := sl.env.Plan.Cut(sl.Time, sl.interval(), index)
+	window, longest := sl.env.Window, sl.plan.LongestFill(sl.interval())
+	cut := sl.plan.Cut(sl.Time, sl.interval(), index)
 	return builder.Times{Fill: cut.Add(-min(window.Length(), longest)), Rest: min(window.Rest(), longest/3), Cut: cut, MinFill: sl.env.MinFill}
 }
 
@@ -179,7 +179,7 @@ func (sl *Slot) times(index uint64) builder.Times {
 // blocks.
 func (l *leading) seal(ctx context.Context, c *Candidate) error {
 	sl, sub := c.slot, c.Subblock
-	last := sl.env.Plan.IsLast(sl.env.Clock.Now(), sl.Time, sl.interval(), sub.Index)
+	last := sl.plan.IsLast(sl.env.Clock.Now(), sl.Time, sl.interval(), sub.Index)
 	if sl.env.Tamper != nil && last {
 		sl.env.Tamper(ctx, sl.Time, sl.openBlocks())
 	}

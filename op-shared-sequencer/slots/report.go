@@ -10,7 +10,6 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -113,17 +112,6 @@ func (c *Candidate) reportSubblock() {
 		out.Tried = c.order.Bundles
 	}
 	env.Listener.SubblockCommitted(out)
-}
-
-func (r *Report) count(o *bundlepool.Outcome) {
-	switch o.Kind {
-	case bundlepool.Execute:
-		r.Executed++
-	case bundlepool.Retry:
-		r.PutOff++
-	default:
-		r.Failed++
-	}
 }
 
 // reportOrder notes what the builder did for an agreed subblock, on the chains and on all of them.

@@ -18,6 +18,8 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/plan"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -27,6 +29,8 @@ type Slot struct {
 	Time sequence.Slot
 
 	env    *Env
+	rules  Rules
+	plan   plan.Config
 	blocks []*block             // ascending by chain
 	agreed []*sequence.Subblock // so far
 	logs   *executor.Slot       // those of what was agreed, and of the candidate
@@ -65,10 +69,19 @@ type block struct {
 	delivered atomic.Bool // it is the engine's head
 }
 
+func newSlot(env *Env, at sequence.Slot) *Slot {
+	sl := &Slot{Time: at, env: env, rules: env.rules(), plan: env.Plan, report: Report{Slot: at}}
+	sl.plan.Subblocks = sl.rules.Subblocks
+	if env.Pacer == nil {
+		env.Pacer = budget.NewPacer(sl.rules.Limits, 1)
+	}
+	env.Pacer.SetLimits(sl.rules.Limits)
+	return sl
+}
+
 // New makes the slot that chains build next, from where they are. It is not opened yet.
 func New(env *Env, at []chains.Position) *Slot {
-	sl := &Slot{env: env, Time: at[0].Next()}
-	sl.report.Slot = sl.Time
+	sl := newSlot(env, at[0].Next())
 	for _, p := range at {
 		b := &block{Position: p, resets: p.Driver.Resets()}
 		b.opening.ParentHash, b.opening.ParentNumber = p.Head.Hash, p.Head.Number
@@ -79,8 +92,7 @@ func New(env *Env, at []chains.Position) *Slot {
 
 // proposed is the slot that a subblock opens. Chains that this operator does not know are left out.
 func proposed(env *Env, sub *sequence.Subblock) *Slot {
-	sl := &Slot{env: env, Time: sub.Slot}
-	sl.report.Slot = sub.Slot
+	sl := newSlot(env, sub.Slot)
 	for _, o := range sub.Openings {
 		if c := env.Attendance.Chain(o.Chain); c != nil {
 			sl.blocks = append(sl.blocks, &block{Position: chains.Position{Chain: c}, opening: o})
@@ -119,7 +131,7 @@ func (sl *Slot) Last() *sequence.Subblock {
 func (sl *Slot) Base() common.Hash { return sl.agreed[0].Parent }
 
 // Due is when the slot's next subblock is complete.
-func (sl *Slot) Due() time.Time { return sl.env.Plan.Cut(sl.Time, sl.interval(), sl.Next()) }
+func (sl *Slot) Due() time.Time { return sl.plan.Cut(sl.Time, sl.interval(), sl.Next()) }
 
 // interval is the time between two slots of the chain with the shortest block time, 0 if this operator serves none
 // of the chains.

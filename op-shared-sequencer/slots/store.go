@@ -12,6 +12,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -160,39 +161,22 @@ func (c *Candidate) Announce() {
 	c.reportSubblock()
 }
 
-// recordOutcomes tells the bundle pool what became of the subblock's bundles.
+// recordOutcomes has the kinds of work report what became of theirs.
 func (c *Candidate) recordOutcomes() {
 	sl := c.slot
-	sl.report.Subblocks++
-	if c.order == nil {
-		sl.learnBundles(c.Subblock.Steps)
-		return
-	}
-	sl.report.Led++
-	for _, t := range c.order.Bundles {
-		err := sl.env.Bundles.Done(t.Hash, *t.Outcome)
-		if errors.Is(err, bundlepool.ErrNotPending) { // it was cancelled, or could not run any more
-			sl.env.Log.Debug("Bundle ended while it was tried", "bundle", t.Hash, "slot", sl.Time, "err", err)
-		} else if err != nil {
-			sl.env.Log.Warn("Outcome of a bundle was not taken", "bundle", t.Hash, "slot", sl.Time, "err", err)
-		}
-		sl.report.count(t.Outcome)
-	}
-	sl.learnBundles(c.Subblock.Steps[:c.Subblock.Decrypted()])
-}
-
-// learnBundles has the pool read from agreed steps the bundles that this operator has not taken from it.
-func (sl *Slot) learnBundles(steps []sequence.Step) {
-	executed := 0
-	for range (&sequence.Subblock{Steps: steps}).Bundles() {
-		executed++
-	}
-	if executed > 0 {
+	ran := func() map[common.Hash]bundlepool.Ran {
 		sl.mu.Lock()
-		ran := maps.Clone(sl.ran) // this operator may be at work on the slot's next subblock
-		sl.mu.Unlock()
-		sl.env.Bundles.Agreed(sl.agreed, ran)
-		sl.report.Executed += executed
+		defer sl.mu.Unlock()
+		return maps.Clone(sl.ran) // this operator may be at work on the slot's next subblock
+	}
+	agreed := builder.Agreed{Subblock: c.Subblock, Slot: sl.agreed, Order: c.order, Ran: ran, Bundles: sl.env.Bundles, Log: sl.env.Log}
+	counts := agreed.Report()
+	sl.report.Executed += counts.Executed
+	sl.report.Failed += counts.Failed
+	sl.report.PutOff += counts.PutOff
+	sl.report.Subblocks++
+	if c.order != nil {
+		sl.report.Led++
 	}
 }
 

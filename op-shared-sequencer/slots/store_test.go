@@ -32,7 +32,7 @@ func TestResultsWhileTheSlotGoesOn(t *testing.T) {
 		require.Len(t, ran, 1)
 	}}}
 	sl.record([]engine.TxResult{{Hash: common.Hash{1}}})
-	c := &Candidate{slot: sl, Subblock: &sequence.Subblock{Steps: []sequence.Step{{Chain: chainA, Bundle: common.Hash{3}}}}}
+	c := &Candidate{slot: sl, Subblock: &sequence.Subblock{Steps: []sequence.Step{{Chain: 901, Bundle: common.Hash{3}}}}}
 	c.recordOutcomes()
 	require.Equal(t, 1, calls)
 }

@@ -11,10 +11,11 @@ import (
 // subblock after one that took too long to send and verify. The target therefore starts low, and grows only when the
 // set has shown that it keeps up. Safe for concurrent use.
 type Pacer struct {
-	Limits
-	floor int
+	chains int
 
 	mu     sync.Mutex
+	limits Limits
+	floor  int                      // of the target
 	target int                      // bytes of steps
 	last   map[sequence.ChainID]int // bytes of each chain's transactions in the newest agreed subblock
 	// Of the height that is being agreed on:
@@ -24,8 +25,18 @@ type Pacer struct {
 
 // NewPacer makes the pacer of an operator with so many chains.
 func NewPacer(l Limits, chains int) *Pacer {
-	floor := min(max(chains, 4)*l.chainFloor(), l.Subblock.Bytes)
-	return &Pacer{Limits: l, floor: floor, target: floor, last: map[sequence.ChainID]int{}}
+	p := &Pacer{chains: chains, last: map[sequence.ChainID]int{}}
+	p.SetLimits(l)
+	return p
+}
+
+// SetLimits applies other limits from now on.
+func (p *Pacer) SetLimits(l Limits) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.limits = l
+	p.floor = min(max(p.chains, 4)*l.chainFloor(), l.Subblock.Bytes)
+	p.target = min(max(p.target, p.floor), l.Subblock.Bytes)
 }
 
 // Agreed notes the round in which a subblock was agreed on, whoever led. One far below the target says nothing about it.
@@ -42,7 +53,7 @@ func (p *Pacer) Agreed(sub *sequence.Subblock, size Size, round int) {
 	}
 	switch used := min(size.Bytes, p.target); {
 	case round == 0:
-		p.target = min(max(p.target, used+used/2), p.Subblock.Bytes)
+		p.target = min(max(p.target, used+used/2), p.limits.Subblock.Bytes)
 	case used > p.target/2:
 		p.target = max(used-used/4, p.floor)
 	}
@@ -81,8 +92,8 @@ func (p *Pacer) Budget(sub *sequence.Subblock, chains, earlier int) *Budget {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	b := &Budget{
-		room: p.Room(earlier).minus(Of(sub)), chains: max(chains, 1), turn: uint64(sub.Slot) + sub.Index,
-		leastFill: 2 * p.chainFloor(), last: maps.Clone(p.last), load: map[sequence.ChainID]int{},
+		room: p.limits.Room(earlier).minus(Of(sub)), chains: max(chains, 1), turn: uint64(sub.Slot) + sub.Index,
+		leastFill: 2 * p.limits.chainFloor(), last: maps.Clone(p.last), load: map[sequence.ChainID]int{},
 	}
 	b.target = min(p.target, b.room.Bytes)
 	for i := range sub.Openings {

@@ -1,11 +1,10 @@
-package slots
+package builder
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -19,14 +18,14 @@ func TestCompletes(t *testing.T) {
 	}
 	relay := sequence.BundleItem{Chain: chainB}
 	b := &sequence.Bundle{Items: []sequence.BundleItem{tx(chainA, 1), relay, tx(chainB, 2), tx(chainA, 3)}}
-	kept := func(items ...int) (out []builder.Kept) {
+	kept := func(items ...int) (out []Kept) {
 		for _, i := range items {
-			out = append(out, builder.Kept{ItemResult: bundlepool.ItemResult{Item: i}})
+			out = append(out, Kept{ItemResult: bundlepool.ItemResult{Item: i}})
 		}
 		return out
 	}
 	for name, test := range map[string]struct {
-		kept  []builder.Kept
+		kept  []Kept
 		items []sequence.BundleItem
 		want  bool
 	}{

@@ -1,6 +1,7 @@
-package slots
+package builder
 
 import (
+	"errors"
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -17,7 +18,7 @@ func TestCheckFollowed(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		chains := rapid.SampledFrom([]sequence.ChainID{chainA, chainB})
 		followed := []byte("followed")
-		sl := &Slot{env: &Env{Followers: true}}
+		earlier := new(sequence.Contents)
 		before := map[sequence.ChainID]bool{} // the chains that have the transaction so far
 		bad := false
 		last := rapid.IntRange(0, 3).Draw(t, "subblocks before")
@@ -46,11 +47,17 @@ func TestCheckFollowed(t *testing.T) {
 				}
 				sub.Steps = append(sub.Steps, st)
 			}
+			earlier.Open(sub.Openings...)
 			if index < last {
-				sl.agreed = append(sl.agreed, sub)
+				earlier.Run(sub.Steps...)
 				continue
 			}
-			if err := sl.checkFollowed(sub, func() *sequence.Contents { return sl.contents(&sequence.Subblock{Openings: sub.Openings}) }); bad {
+			v := &Review{Steps: sub.Steps, Followers: true, Contents: func() *sequence.Contents { return earlier }}
+			var err error
+			for w := range sequence.Works(sub.Steps) {
+				err = errors.Join(err, v.checkFollowed(w))
+			}
+			if bad {
 				require.ErrorIs(t, err, ErrFollows)
 			} else {
 				require.NoError(t, err)

@@ -1,0 +1,63 @@
+package slots
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// contents are the transactions that the slot's blocks have by what is agreed and by other subblocks.
+func (sl *Slot) contents(more ...*sequence.Subblock) *sequence.Contents {
+	sl.mu.Lock() // a draft is built while the subblock before it is committed
+	subs := slices.Concat(sl.agreed, more)
+	sl.mu.Unlock()
+	c := new(sequence.Contents)
+	for _, sub := range subs {
+		c.Open(sub.Openings...)
+		c.Run(sub.Steps...)
+	}
+	return c
+}
+
+// survivingItems are the transactions of a bundle that are in valid blocks below the slot, although others of
+// its blocks were replaced. An invalidation leaves such halves of a bundle; after an L1 reorg
+// the chains go back together, one milliseconds after the other.
+func (sl *Slot) survivingItems(ctx context.Context, hash common.Hash) ([]builder.Kept, error) {
+	st, err := sl.env.Bundles.Status(hash)
+	if err != nil || st.Undone == 0 {
+		return nil, err
+	}
+	e, ok := sl.env.Bundles.Get(hash)
+	if !ok {
+		return nil, fmt.Errorf("%w %s", bundlepool.ErrUnknownBundle, hash)
+	}
+	var kept []builder.Kept
+	for _, it := range st.Items {
+		b := sl.block(it.Chain)
+		if b == nil || it.BlockNumber > b.Head.Number {
+			continue // above what is built on, although the engine may go on to name it
+		}
+		block, err := b.BlockAt(ctx, it.BlockNumber)
+		if err != nil {
+			return nil, fmt.Errorf("block %d of chain %s: %w", it.BlockNumber, it.Chain, err)
+		}
+		receipts, err := b.Engine.Receipts(ctx, block.Hash)
+		if err != nil {
+			return nil, fmt.Errorf("receipts of block %s of chain %s: %w", block.ID(), it.Chain, err)
+		}
+		for _, r := range receipts {
+			if r.TxHash == it.TxHash && (r.Status == types.ReceiptStatusSuccessful || e.Bundle.Items[it.Item].MayRevert) {
+				it.Logs, it.Status = r.Logs, r.Status
+				kept = append(kept, builder.Kept{ItemResult: it, Slot: sequence.Slot(block.Time)})
+			}
+		}
+	}
+	return kept, nil
+}
