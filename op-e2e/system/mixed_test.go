@@ -11,17 +11,19 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 )
 
-// TestMixedVersions has operators of the previous commit and of this one in one set: they
+// TestMixedVersions has operators of the release and of this one in one set: they
 // agree on the same blocks, and one after the other is upgraded while slots go on. One goes back in between. It runs
 // programs that `make test-mixed` builds.
 func TestMixedVersions(t *testing.T) {
 	previous, current := os.Getenv("DEVNET_PREVIOUS"), filepath.Join(root(), "bin", "devnet")
 	if previous == "" {
-		t.Skip("DEVNET_PREVIOUS names no program of the previous commit: make test-mixed")
+		t.Skip("DEVNET_PREVIOUS names no program of the release: make test-mixed")
 	}
 	old := []bool{false, false, true, true}
 	s := start(t, func(c *devnet.Config) {
 		c.Operators, c.Separate, c.Command = len(old), true, []string{current, "operator"}
+		// With these, the two versions of CometBFT compute different block times.
+		c.Powers = []uint64{1, 1, 1, 1}
 		c.Encrypted = true // they start when all operators know them
 		c.OperatorCommand = func(i int) []string {
 			if old[i] {
@@ -46,9 +48,13 @@ func TestMixedVersions(t *testing.T) {
 		require.NoError(t, s.AwaitOnTime(s.ctx))
 		s.lockstep(first, s.head(chainA)-1)
 	}
-	for _, i := range []int{2, 2, 2, 3} { // back, before the set uses what is new
-		exchange(i)
+	for range 3 { // up, back before the set uses what is new, and up again
+		exchange(2)
 	}
+	// The three upgraded operators are a quorum. The last one has to accept what each of them proposes.
+	require.NoError(t, s.AwaitSlots(s.ctx, 4))
+	s.has(s.Operator(3))
+	exchange(3)
 	b, _ := s.bridge(s.user(7), chainA, chainB)
 	s.executes(b)
 	b, _ = s.bridge(s.user(8), chainA, chainB)
