@@ -11,6 +11,7 @@
 //	gossip.go     bundles and changes between operators; presence.go: who is connected
 //	quorum.go     who takes part, for the status; tally.go: who did what
 //	audit.go      checks a ledger's agreement from its votes and their proofs (proof.go)
+//	sweep.go      deletes what CometBFT's pruning leaves behind
 //	records.go    what an operator must not lose, or else it could vote or sign twice
 //
 // This package executes nothing: the machine does. The state follows from agreed blocks alone. So a
@@ -298,6 +299,7 @@ func (r *Rotation) run() {
 	all.Go(func() { r.watchdog(ctx, n) })
 	all.Go(func() { r.gossip.greet(ctx) })
 	all.Go(func() { r.readRounds(ctx) })
+	all.Go(func() { r.keepSwept(ctx) })
 	var dialers sync.WaitGroup
 	dialers.Go(func() { r.dialAll(ctx, n.Switch()) })
 	<-ctx.Done()
