@@ -16,4 +16,5 @@
 //   - BatchStage skips a span batch if the engine does not answer during its check (mended).
 //   - Span batches are accepted that Lagoon's rules refuse (mended).
 //   - Answers over WebSocket have a limit that receipts of a block can exceed (mended).
+//   - The verifier's results and logs grow for ever (mended).
 package mends

@@ -76,6 +76,7 @@ type derivedChain struct {
 	id                           eth.ChainID
 	l1                           *forkingL1
 	safe                         *atomic.Uint64
+	final                        uint64
 }
 
 func (c *derivedChain) block(ts uint64) eth.BlockID {
@@ -89,7 +90,7 @@ func (c *derivedChain) BlockTime() uint64 { return 1 }
 func (c *derivedChain) FirstSafeHeadTimestamp(context.Context) (uint64, error) { return firstSafe, nil }
 
 func (c *derivedChain) SyncStatus(context.Context) (*eth.SyncStatus, error) {
-	return &eth.SyncStatus{CurrentL1: c.l1.block(c.safe.Load() / perL1)}, nil
+	return &eth.SyncStatus{CurrentL1: c.l1.block(c.safe.Load() / perL1), FinalizedL2: eth.L2BlockRef{Time: c.final}}, nil
 }
 
 func (c *derivedChain) OptimisticAt(_ context.Context, ts uint64) (l2, l1 eth.BlockID, err error) {
@@ -115,13 +116,15 @@ func (c *derivedChain) PruneDeniedAtOrAfterTimestamp(uint64) (map[uint64][]commo
 // verifier is upstream's, with two chains.
 type verifier struct {
 	*interop.Interop
-	t       *testing.T
+	t       testing.TB
 	l1      *forkingL1
 	safe    atomic.Uint64
 	chain   *derivedChain // one of them
 	metrics *resources.SupernodeMetrics
 	dir     string
 	stop    func()
+
+	expiry, final uint64 // for the next open
 }
 
 func newVerifier(t *testing.T) *verifier {
@@ -138,10 +141,10 @@ func newVerifier(t *testing.T) *verifier {
 func (v *verifier) open() {
 	chains := map[eth.ChainID]chain_container.InteropChain{}
 	for _, id := range []uint64{901, 902} {
-		v.chain = &derivedChain{id: eth.ChainIDFromUInt64(id), l1: v.l1, safe: &v.safe}
+		v.chain = &derivedChain{id: eth.ChainIDFromUInt64(id), l1: v.l1, safe: &v.safe, final: v.final}
 		chains[v.chain.id] = v.chain
 	}
-	v.Interop = interop.New(log.NewLogger(log.DiscardHandler()), firstSafe, 0, chains, v.dir, v.l1, 0, v.metrics)
+	v.Interop = interop.New(log.NewLogger(log.DiscardHandler()), firstSafe, v.expiry, chains, v.dir, v.l1, 0, v.metrics)
 	require.NotNil(v.t, v.Interop)
 }
 
