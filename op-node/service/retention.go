@@ -1,9 +1,13 @@
 package service
 
 import (
+	"context"
 	"iter"
+	"slices"
 
 	"github.com/ethereum/go-ethereum/log"
+
+	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
@@ -70,4 +74,29 @@ func heightOf(agreement []byte) (uint64, error) {
 		return 0, err
 	}
 	return a.Height, nil
+}
+
+// departedFor is how long the ledger keeps the blocks of a chain that is no longer sequenced here, in seconds.
+// It is far beyond the sequencing window: by then a block is on L1, or void.
+const departedFor = 2 * 24 * 60 * 60
+
+type prunable interface {
+	Chains() []sequence.ChainID
+	Head(chain sequence.ChainID) (head eth.BlockID, time uint64, ok bool)
+	Prune(ctx context.Context, chain sequence.ChainID, below uint64) error
+}
+
+// pruneDeparted releases the blocks of such chains. No driver reports their safe heads, and the ledger deletes
+// only from its front, so their last blocks would hold back all later slots for ever.
+func pruneDeparted(ctx context.Context, l prunable, sequenced []sequence.ChainID, now sequence.Slot) error {
+	for _, id := range l.Chains() {
+		head, time, _ := l.Head(id)
+		if slices.Contains(sequenced, id) || time+departedFor > uint64(now) {
+			continue
+		}
+		if err := l.Prune(ctx, id, head.Number+1); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -365,13 +365,16 @@ func (sh *shared) Start(ctx context.Context) error {
 	return sh.core.Start(ctx, sh.rotation)
 }
 
-// cleanPool saves the bundle pool and drops its outdated bundles after each slot.
+// cleanPool saves the bundle pool and drops outdated bundles and blocks after each slot.
 func (sh *shared) cleanPool() {
 	for {
 		select {
 		case slot := <-sh.sealed:
 			sh.savePool()
 			sh.pool.Weed(slot)
+			if err := pruneDeparted(sh.running, sh.ledger, sh.cfg.Chains, slot); err != nil && sh.running.Err() == nil {
+				sh.log.Warn("Ledger could not be pruned", "err", err)
+			}
 		case <-sh.running.Done():
 			return
 		}
