@@ -127,6 +127,8 @@ type Config struct {
 	// For operators in processes of their own it is called once, and only times, limits and
 	// the number of subblocks are taken.
 	Sequencer func(*config.SharedSequencer)
+	// Node changes the whole configuration of every operator's op-node. May be nil. Not for processes of their own.
+	Node func(*config.Config)
 	// Options changes what the op-node is given beside its configuration, OperatorOptions
 	// what that of one operator is given. May be nil. Not for processes of their own.
 	Options         func(*service.Options)

@@ -34,8 +34,9 @@ type localOperator struct {
 	genesis *genesis.Output
 	keys    *genesis.Keys
 	log     log.Logger
-	// sequencer and options change what the op-node is given. May be nil.
+	// sequencer, configure and options change what the op-node is given. May be nil.
 	sequencer func(*config.SharedSequencer)
+	configure func(*config.Config)
 	options   func(*service.Options)
 	// fail is called when the op-node asks to be stopped.
 	fail func(error)
@@ -137,6 +138,9 @@ func (o *localOperator) startNode(ctx context.Context) error {
 	}
 	if o.sequencer != nil {
 		o.sequencer(&cfg.SharedSequencer)
+	}
+	if o.configure != nil {
+		o.configure(cfg)
 	}
 	opts := service.Options{
 		Version: "devnet", Engines: ready,

@@ -11,6 +11,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/ethclient"
 
+	"github.com/ethereum-optimism/optimism/op-node/node/tracer"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	"github.com/ethereum-optimism/optimism/op-service/sources"
 
@@ -35,6 +36,8 @@ type VerifierConfig struct {
 	Geth string
 	// P2P lets it have peers, see ConnectPeers.
 	P2P bool
+	// Tracer is told of the blocks that it accepts from gossip, by chain. Optional.
+	Tracer map[uint64]tracer.Tracer
 }
 
 // StartVerifier starts a verifier from genesis. The caller stops it before the devnet.
@@ -76,6 +79,9 @@ func (d *Devnet) StartVerifier(ctx context.Context, cfg VerifierConfig) (_ *Veri
 	nodeCfg, err := nc.config()
 	if err != nil {
 		return nil, err
+	}
+	for id, t := range cfg.Tracer {
+		nodeCfg.Nodes[eth.ChainIDFromUInt64(id)].Tracer = t
 	}
 	if v.node, err = service.New(l.New("service", "op-node"), nodeCfg, service.Options{
 		Version: "devnet", RequestStop: func(err error) { d.fail(fmt.Errorf("verifier %s asks to stop: %w", cfg.Name, err)) },

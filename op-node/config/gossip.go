@@ -8,10 +8,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"github.com/ethereum-optimism/optimism/op-node/p2p"
-	opsigner "github.com/ethereum-optimism/optimism/op-service/signer"
+	"github.com/ethereum-optimism/optimism/op-service/clock"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/gossipkey"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -36,7 +36,7 @@ func (c *Config) readGossipKeys(ctx *cli.Context) (errs []error) {
 			errs = append(errs, fmt.Errorf("--%s: chain %s: it has a key or a signer by its vn.%s.* flags too: expected one of them", name, id, id))
 			continue
 		}
-		key, err := keyfile.Read(files[id], c.SharedSequencer.Agreement.Password)
+		signer, err := gossipkey.Open(files[id], c.SharedSequencer.Agreement.Password, clock.SystemClock)
 		if errors.Is(err, keyfile.ErrProtected) {
 			err = fmt.Errorf("%w: expected --%s", err, flags.OperatorPasswordFile.Name)
 		}
@@ -44,7 +44,7 @@ func (c *Config) readGossipKeys(ctx *cli.Context) (errs []error) {
 			errs = append(errs, fmt.Errorf("--%s: chain %s: %w", name, id, err))
 			continue
 		}
-		n.P2PSigner = &p2p.PreparedSigner{Signer: opsigner.NewLocalSigner(key)}
+		n.P2PSigner = signer
 	}
 	return errs
 }

@@ -1,6 +1,6 @@
 // Package gossipkey compares the key that signs a chain's gossiped blocks with the one that replicas
 // expect. That is the unsafeBlockSigner in the chain's SystemConfig on L1. If they differ, replicas refuse
-// all gossiped blocks. Nothing else fails, so operators would not notice.
+// all gossiped blocks. Nothing else fails, so operators would not notice. Rotating changes the key when L1 does.
 package gossipkey
 
 import (
@@ -12,7 +12,6 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 
 	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
-	"github.com/ethereum-optimism/optimism/op-node/node/runcfg"
 	"github.com/ethereum-optimism/optimism/op-node/p2p"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	opsigner "github.com/ethereum-optimism/optimism/op-service/signer"
@@ -55,12 +54,14 @@ func Check(ctx context.Context, l1 L1, n *opnodeconfig.Config) (*Mismatch, error
 	if m.Key, err = signer(ctx, n.P2PSigner, m.Chain); err != nil {
 		return nil, fmt.Errorf("chain %s: the key that signs its gossiped blocks: %w", m.Chain, err)
 	}
-	value, err := l1.StorageAt(ctx, m.SystemConfig, runcfg.UnsafeBlockSignerAddressSystemConfigStorageSlot, nil)
-	if err != nil {
-		return nil, fmt.Errorf("chain %s: reading unsafeBlockSigner on L1: %w", m.Chain, err)
+	if m.Expected, err = signerOnL1(ctx, l1, m.SystemConfig); err != nil {
+		return nil, fmt.Errorf("chain %s: %w", m.Chain, err)
 	}
-	if m.Expected = common.BytesToAddress(value); m.Expected == m.Key && m.Key != (common.Address{}) {
+	if m.Expected == m.Key && m.Key != (common.Address{}) {
 		return nil, nil
+	}
+	if r, ok := n.P2PSigner.(*Rotating); ok && r.inFiles()[m.Expected] != nil {
+		return nil, nil // it switches when replicas are ready
 	}
 	return m, nil
 }

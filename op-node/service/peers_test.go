@@ -1,7 +1,7 @@
 package service
 
 import (
-	"net"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +11,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/freeport"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
@@ -68,13 +69,12 @@ func TestPeersChangeAtRunTime(t *testing.T) {
 	var node *observed
 	for range 2 {
 		cfg, engines := realConfig(t)
-		free, err := net.Listen("tcp", "127.0.0.1:0")
+		port, err := freeport.Reserve()
 		require.NoError(t, err)
-		require.NoError(t, free.Close())
 		cfg.SharedSequencer.Rotation = config.CometBFT
 		a := &cfg.SharedSequencer.Agreement
 		a.Operators = set
-		a.Listen = free.Addr().String()
+		a.Listen = fmt.Sprintf("127.0.0.1:%d", port)
 		a.PeersFile = file
 		node = observe(t, cfg, Options{Engines: engines})
 		both += node.status().Agreement.NodeID + "@" + a.Listen + "\n"

@@ -168,6 +168,7 @@ func (s *Service) start(ctx context.Context) error {
 	// If the host fails, nothing waits for it any longer.
 	defer context.AfterFunc(s.failed, func() { cancel(context.Cause(s.failed)) })()
 
+	s.rotateGossipKeys()
 	nodes := withLastingSigners(s.cfg.Nodes)
 	if s.newSequencer != nil {
 		seq, err := s.newSequencer(ctx)

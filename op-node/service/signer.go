@@ -7,7 +7,18 @@ import (
 	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
 	"github.com/ethereum-optimism/optimism/op-node/p2p"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/gossipkey"
 )
+
+// rotateGossipKeys has the keys from files follow L1 until the service stops, whichever sequencer uses them.
+func (s *Service) rotateGossipKeys() {
+	for id, n := range s.cfg.Nodes {
+		if key, ok := n.P2PSigner.(*gossipkey.Rotating); ok {
+			go key.Run(s.failed, s.cfg.Host.L1NodeAddr, n.Rollup.L1SystemConfigAddress, s.log.New("chain", id))
+		}
+	}
+}
 
 // withLastingSigners returns copies of the nodes' configurations, with signers that nodes cannot close. When a
 // block is invalidated, op-supernode stops a virtual node, and makes another one from the same configuration.
