@@ -109,7 +109,7 @@ func New(l log.Logger, cfg *config.Config, opts Options) (*Service, error) {
 	if len(cfg.LagoonBundle) > 0 {
 		nuts.LagoonNUTBundleJSON = cfg.LagoonBundle
 	}
-	s := &Service{log: trouble.Once(l), cfg: cfg, opts: opts}
+	s := &Service{log: trouble.Once(sampleRoutine(l)), cfg: cfg, opts: opts}
 	s.failed, s.fail = context.WithCancelCause(context.Background())
 	if cfg.SharedSequencer.Enabled {
 		if err := checkEngines(cfg, opts.Engines); err != nil {
