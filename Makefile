@@ -191,6 +191,11 @@ bench-agreement: upstream ## commit latency of four operators 25 ms apart: build
 bench-latency: contracts bin/devnet ## what users of four operators wait for, from sending to agreement: build/reports/userlatency.json
 	bin/devnet latency $(ARGS)
 
+.PHONY: bench-disk
+bench-disk: contracts bin/devnet ## growth of each store once pruning has begun, and of an idle operator's log
+	@ops/scripts/disk.sh stores
+	@ops/scripts/disk.sh log
+
 .PHONY: bench-encrypted
 bench-encrypted: upstream ## an operator's processor time for 100 encrypted bundles, and for a key
 	$(GO) test -run '^$$' -bench . -benchtime 10x -count 3 -cpu 1 ./op-shared-sequencer/lane
