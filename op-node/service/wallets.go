@@ -3,8 +3,6 @@ package service
 import (
 	"fmt"
 
-	gethrpc "github.com/ethereum/go-ethereum/rpc"
-
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
 
@@ -18,7 +16,7 @@ import (
 func (sh *shared) serveWallets(server *oprpc.Server, api *rpc.API) error {
 	chains := map[sequence.ChainID]wallet.Chain{}
 	for id, url := range sh.cfg.Wallets {
-		c, err := gethrpc.DialHTTP(url) // it does not connect yet
+		c, err := wallet.Dial(url)
 		if err != nil {
 			return fmt.Errorf("chain %s: its address is no URL", id) // it may contain credentials
 		}

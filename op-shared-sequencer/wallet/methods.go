@@ -4,13 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"math/big"
-	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
-	"github.com/ethereum/go-ethereum/params"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
@@ -33,8 +30,8 @@ func (s *server) read(ctx context.Context, method string, args ...any) (out json
 	if err := s.Admit(ctx, costRead); err != nil {
 		return nil, err
 	}
-	if end := slices.Index(args, any(param(nil))); end >= 0 {
-		args = args[:end]
+	for len(args) > 0 && args[len(args)-1] == param(nil) { // a null before a given param keeps its place
+		args = args[:len(args)-1]
 	}
 	err := s.ask(ctx, at(ctx).chain, &out, method, args...)
 	return out, err
@@ -76,12 +73,12 @@ func (m *ethMethods) FeeHistory(ctx context.Context, blocks, newest, percentiles
 	return m.read(ctx, "eth_feeHistory", blocks, newest, percentiles)
 }
 
-func (m *ethMethods) GetCode(ctx context.Context, address, block param) (json.RawMessage, error) {
-	return m.read(ctx, "eth_getCode", address, block)
-}
-
-func (m *ethMethods) GetStorageAt(ctx context.Context, address, slot, block param) (json.RawMessage, error) {
-	return m.read(ctx, "eth_getStorageAt", address, slot, block)
+// GetLogs has the logs of blocks: like receipts, those of the bundle appear once it has run.
+func (m *ethMethods) GetLogs(ctx context.Context, filter param) (json.RawMessage, error) {
+	if err := m.Admit(ctx, costSimulate-costRead); err != nil {
+		return nil, err
+	}
+	return m.read(ctx, "eth_getLogs", filter)
 }
 
 func (m *ethMethods) GetTransactionReceipt(ctx context.Context, hash param) (json.RawMessage, error) {
@@ -92,7 +89,7 @@ func (m *ethMethods) GetTransactionReceipt(ctx context.Context, hash param) (jso
 func (m *ethMethods) GetTransactionByHash(ctx context.Context, hash common.Hash) (json.RawMessage, error) {
 	items, _ := m.sessions.items(at(ctx).secret)
 	for _, it := range items {
-		if it.tx != nil && it.tx.Hash() == hash {
+		if it.tx != nil && it.chain == at(ctx).chain && it.tx.Hash() == hash {
 			known, err := m.read(ctx, "eth_getTransactionByHash", hash)
 			if err != nil || string(known) != "null" {
 				return known, err
@@ -131,8 +128,19 @@ func (s *server) next(ctx context.Context, account common.Address) (uint64, erro
 	next, err := s.nonce(ctx, p.chain, account, "pending")
 	items, _ := s.sessions.items(p.secret)
 	for _, it := range items {
-		if it.tx != nil && it.chain == p.chain && it.from == account {
+		if it.tx == nil || it.chain != p.chain {
+			continue
+		}
+		if it.from == account {
 			next = max(next, it.tx.Nonce()+1)
+		}
+		for _, a := range it.tx.SetCodeAuthorizations() { // a valid one uses a nonce too (EIP-7702)
+			if a.Nonce != next || !a.ChainID.IsZero() && a.ChainID.CmpUint64(uint64(p.chain)) != 0 {
+				continue
+			}
+			if authority, err := a.Authority(); err == nil && authority == account {
+				next++
+			}
 		}
 	}
 	return next, err
@@ -161,7 +169,7 @@ func (s *server) waiting(ctx context.Context) ([]item, error) {
 // GetTransactionCount counts the bundle's transactions for the tag pending only. Wallets take one whose nonce is
 // below that of latest, and which has no receipt, for dropped.
 func (m *ethMethods) GetTransactionCount(ctx context.Context, account common.Address, block param) (any, error) {
-	if block == nil || string(*block) != `"pending"` {
+	if !names(block, gethrpc.PendingBlockNumber) {
 		return m.read(ctx, "eth_getTransactionCount", account, block)
 	}
 	if err := m.Admit(ctx, costRead); err != nil {
@@ -169,91 +177,6 @@ func (m *ethMethods) GetTransactionCount(ctx context.Context, account common.Add
 	}
 	next, err := m.next(ctx, account)
 	return hexutil.Uint64(next), err
-}
-
-// recent says whether a block param means the newest state.
-func recent(block param) bool {
-	return block == nil || string(*block) == `"latest"` || string(*block) == `"pending"`
-}
-
-// GetBalance is the balance after the bundle so far.
-func (m *ethMethods) GetBalance(ctx context.Context, account common.Address, block param) (any, error) {
-	if recent(block) {
-		r, err := m.ifItRuns(ctx, map[string]any{"to": balanceAt, "input": common.BytesToHash(account[:])})
-		if err != nil {
-			return nil, err
-		}
-		if r != nil {
-			return (*hexutil.Big)(new(big.Int).SetBytes(r.ReturnData)), nil
-		}
-	}
-	return m.read(ctx, "eth_getBalance", account, block)
-}
-
-// afterBundle makes a call after the bundle so far. The result is nil if the bundle does nothing on the chain.
-func (s *server) afterBundle(ctx context.Context, call any) (*result, error) {
-	items, err := s.waiting(ctx)
-	if err != nil || len(items) == 0 {
-		return nil, err
-	}
-	return s.after(ctx, at(ctx).chain, items, call)
-}
-
-// ifItRuns is afterBundle without a result if the bundle fails: then the chain will have none of it.
-func (s *server) ifItRuns(ctx context.Context, call any) (*result, error) {
-	r, err := s.afterBundle(ctx, call)
-	if rpc.ErrorCode(err) == rpc.CodeRate {
-		return nil, err // the wallet asks again
-	}
-	return r, nil
-}
-
-// Call makes a call after the bundle so far, unless it is for a certain state.
-func (m *ethMethods) Call(ctx context.Context, args map[string]json.RawMessage, block, state, blockState param) (any, error) {
-	if recent(block) && state == nil && blockState == nil {
-		r, err := m.ifItRuns(ctx, free(args))
-		if err != nil {
-			return nil, err
-		}
-		if r != nil && r.Error != nil {
-			return nil, r.Error
-		}
-		if r != nil {
-			return r.ReturnData, nil
-		}
-	}
-	return m.read(ctx, "eth_call", args, block, state, blockState)
-}
-
-// EstimateGas estimates the gas of a transaction after the bundle so far.
-func (m *ethMethods) EstimateGas(ctx context.Context, args map[string]json.RawMessage, block, state, blockState param) (any, error) {
-	if recent(block) && state == nil && blockState == nil {
-		r, err := m.afterBundle(ctx, free(args))
-		if err != nil {
-			return nil, err
-		}
-		if r != nil && r.Error != nil {
-			return nil, r.Error
-		}
-		if r != nil {
-			// It needs more than it uses: refunds come at its end, and each call leaves a 64th of the gas behind.
-			return hexutil.Uint64(min(uint64(r.GasUsed+r.GasUsed/2), params.MaxTxGas)), nil
-		}
-	}
-	return m.read(ctx, "eth_estimateGas", args, block, state, blockState)
-}
-
-// free leaves out what a call would need the sender's money or nonce for.
-func free(args map[string]json.RawMessage) map[string]json.RawMessage {
-	out := map[string]json.RawMessage{}
-	for name, value := range args {
-		switch name {
-		case "nonce", "gasPrice", "maxFeePerGas", "maxPriorityFeePerGas":
-		default:
-			out[name] = value
-		}
-	}
-	return out
 }
 
 // SendRawTransaction puts a transaction into the bundle. It is never sent alone.

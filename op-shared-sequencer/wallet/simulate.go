@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math/big"
+	"net/http"
 	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -64,11 +65,12 @@ func (e *callError) Error() string  { return e.Message }
 func (e *callError) ErrorCode() int { return e.Code }
 func (e *callError) ErrorData() any { return e.Data }
 
-var (
-	balanceAt = common.HexToAddress("0xba1a0ce")
-	// balanceCode returns the balance of the address in its input.
-	balanceCode = hexutil.Bytes(common.FromHex("0x6000353160005260206000f3"))
-)
+// block is a block as eth_simulateV1 takes it.
+type block struct {
+	Calls  []any `json:"calls"`
+	State  param `json:"stateOverrides,omitempty"`
+	Header param `json:"blockOverrides,omitempty"`
+}
 
 // ask sends a request to a chain's public RPC. Its address may contain credentials, and so may an error of the
 // connection: only the log has that.
@@ -79,28 +81,44 @@ func (s *server) ask(ctx context.Context, chain sequence.ChainID, out any, metho
 	if _, answered := errors.AsType[gethrpc.Error](err); err == nil || answered {
 		return err
 	}
+	if _, large := errors.AsType[*http.MaxBytesError](err); large {
+		return &rpc.Error{Code: rpc.CodeInvalidParams, Message: fmt.Sprintf("the answer to %s has more than %d bytes: ask for less, such as fewer blocks", method, maxResponse)}
+	}
 	s.Log.Warn("The public RPC of a chain does not answer a wallet", "chain", chain, "method", method, "err", err)
 	return &rpc.Error{Code: rpc.CodeUnavailable, Message: fmt.Sprintf("the public RPC of chain %s does not answer %s", chain, method)}
 }
 
-// simulate runs calls on a chain's latest block.
-func (s *server) simulate(ctx context.Context, chain sequence.ChainID, calls []any) (*simulated, error) {
+// simulate runs a bundle's calls on a chain's latest block, and then those of a query, which alone may fail. It returns the
+// last block.
+func (s *server) simulate(ctx context.Context, chain sequence.ChainID, bundle []any, query block) (*simulated, error) {
 	if err := s.Admit(ctx, costSimulate); err != nil {
 		return nil, err
 	}
-	block := map[string]any{"calls": calls, "stateOverrides": map[common.Address]any{balanceAt: map[string]any{"code": balanceCode}}}
+	blocks := []block{{Calls: slices.Concat(bundle, query.Calls)}}
+	if query.State != nil || query.Header != nil { // overrides must not change what the bundle does
+		blocks = []block{{Calls: bundle}, query}
+	}
 	var out []simulated
-	if err := s.ask(ctx, chain, &out, "eth_simulateV1", map[string]any{"blockStateCalls": []any{block}}, "latest"); err != nil {
+	if err := s.ask(ctx, chain, &out, "eth_simulateV1", map[string]any{"blockStateCalls": blocks}, "latest"); err != nil {
 		return nil, err
 	}
-	if len(out) != 1 || len(out[0].Calls) != len(calls) {
-		return nil, fmt.Errorf("the public RPC of chain %s answers eth_simulateV1 without the results of all %d calls", chain, len(calls))
+	out = slices.DeleteFunc(out, func(b simulated) bool { return len(b.Calls) == 0 }) // these fill the gap to an overridden number
+	if !slices.EqualFunc(out, blocks, func(got simulated, asked block) bool { return len(got.Calls) == len(asked.Calls) }) {
+		return nil, fmt.Errorf("the public RPC of chain %s answers eth_simulateV1 without the results of all calls", chain)
 	}
-	return &out[0], nil
+	for i, r := range out[0].Calls[:len(bundle)] {
+		if r.Error != nil {
+			return nil, fmt.Errorf("transaction %d of the bundle on chain %s fails: %w", i+1, chain, r.Error)
+		}
+	}
+	return &out[len(out)-1], nil
 }
 
-// after runs what a bundle has so far on a chain, and then a call. The result is nil if the bundle has nothing there.
-func (s *server) after(ctx context.Context, chain sequence.ChainID, items []item, last any) (*result, error) {
+// callsOn returns what a bundle runs on a chain, relays included.
+func (s *server) callsOn(ctx context.Context, chain sequence.ChainID, items []item) ([]any, error) {
+	for len(items) > 0 && items[len(items)-1].chain != chain { // these cannot change it
+		items = items[:len(items)-1]
+	}
 	runs := map[sequence.ChainID][]any{}
 	for _, it := range items {
 		if it.tx != nil {
@@ -113,28 +131,7 @@ func (s *server) after(ctx context.Context, chain sequence.ChainID, items []item
 		}
 		runs[it.chain] = append(runs[it.chain], relays...)
 	}
-	if len(runs[chain]) == 0 {
-		return nil, nil
-	}
-	block, err := s.run(ctx, chain, append(runs[chain], last))
-	if err != nil {
-		return nil, err
-	}
-	return &block.Calls[len(runs[chain])], nil
-}
-
-// run simulates calls of which only the last may fail.
-func (s *server) run(ctx context.Context, chain sequence.ChainID, calls []any) (*simulated, error) {
-	block, err := s.simulate(ctx, chain, calls)
-	if err != nil {
-		return nil, err
-	}
-	for i, r := range block.Calls[:len(calls)-1] {
-		if r.Error != nil {
-			return nil, fmt.Errorf("transaction %d of the bundle on chain %s fails: %w", i+1, chain, r.Error)
-		}
-	}
-	return block, nil
+	return runs[chain], nil
 }
 
 // relays are the calls of a relay step: it executes the messages that were sent to a chain so far.
@@ -144,13 +141,13 @@ func (s *server) relays(ctx context.Context, dest sequence.ChainID, runs map[seq
 		if len(runs[chain]) == 0 {
 			continue
 		}
-		block, err := s.run(ctx, chain, runs[chain])
+		ran, err := s.simulate(ctx, chain, runs[chain], block{})
 		if err != nil {
 			return nil, err
 		}
-		for _, r := range block.Calls {
+		for _, r := range ran.Calls {
 			for _, l := range r.Logs {
-				logs = append(logs, relay.Log{Chain: chain, Slot: sequence.Slot(block.Timestamp), Log: l})
+				logs = append(logs, relay.Log{Chain: chain, Slot: sequence.Slot(ran.Timestamp), Log: l})
 			}
 		}
 	}

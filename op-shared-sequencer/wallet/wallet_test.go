@@ -34,13 +34,16 @@ var secret = common.HexToHash("0x5ec2e7")
 
 // publicRPC answers with fixed results, and remembers what it was asked.
 type publicRPC struct {
-	answers map[string]any // an error, or a result
+	answers map[string]any // an error, a result, or a function of the params
 	params  map[string][]any
 }
 
 func (p *publicRPC) CallContext(_ context.Context, out any, method string, params ...any) error {
 	p.params[method] = params
 	answer, ok := p.answers[method]
+	if f, ok := answer.(func([]any) any); ok {
+		answer = f(params)
+	}
 	if err, failed := answer.(error); failed {
 		return err
 	}
@@ -167,9 +170,7 @@ func TestAnswersAfterTheBundle(t *testing.T) {
 	w.ask(chainA, "session_open")
 	require.Equal(t, "0x64", w.ask(chainA, "eth_getBalance", w.user, "latest"))
 	require.NoError(t, w.send(chainA, w.sign(chainA, 7, 10)))
-	results := func(last map[string]any) {
-		w.chains[chainA].answers["eth_simulateV1"] = []any{map[string]any{"timestamp": "0x1", "calls": []any{map[string]any{"gasUsed": "0x5208"}, last}}}
-	}
+	results := func(last map[string]any) { w.simulates(chainA, func(block) any { return last }) }
 
 	results(map[string]any{"returnData": common.BigToHash(big.NewInt(0x2a)).Hex()})
 	require.Equal(t, "0x2a", w.ask(chainA, "eth_getBalance", w.user, "latest"))
@@ -215,9 +216,12 @@ func TestBundleThatFails(t *testing.T) {
 	w.chains[chainA].answers["eth_simulateV1"] = []any{map[string]any{"timestamp": "0x1", "calls": []any{
 		map[string]any{"error": callError{3, "execution reverted: too late", "0x"}}, map[string]any{"returnData": "0x2a"},
 	}}}
-	require.Equal(t, "0x64", w.ask(chainA, "eth_getBalance", w.user, "latest"), "none of it will run")
 	err := w.call(chainA, nil, "eth_estimateGas", map[string]any{"to": common.Address{3}})
 	require.EqualError(t, err, "transaction 1 of the bundle on chain 901 fails: execution reverted: too late")
+
+	w.ask(chainB, "session_relay")
+	w.simulates(chainA, func(block) any { return result{Error: &callError{3, "execution reverted", "0x"}} })
+	require.ErrorContains(t, w.call(chainB, nil, "eth_getBalance", w.user), "on chain 901 fails", "the message to relay was never sent")
 }
 
 func TestRefusals(t *testing.T) {
