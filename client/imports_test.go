@@ -20,4 +20,7 @@ func TestNeedsNoWorkspace(t *testing.T) {
 	require.NoError(t, err)
 	ours := regexp.MustCompile(`(?m)^github.com/op-shared-sequencer/\S+ imports github.com/ethereum-optimism/.*`)
 	require.Empty(t, ours.FindAllString(string(out), -1), "the client and sharedseq have to build without optimism")
+
+	upward := regexp.MustCompile(`(?m)^\S+/op-shared-sequencer/client imports \S+/cli/.*`)
+	require.Empty(t, upward.FindAllString(string(out), -1), "the command line builds on the client, not the other way round")
 }
