@@ -9,8 +9,9 @@ import { BundleFormError, EncryptionKeyError } from './errors.js'
 import { onlyKnown, wholeNumber } from './input.js'
 import { fromRpcEncryptionKey, request } from './rpc.js'
 import { wasShown } from './shown.js'
-import { hashesOf, signUnseen, type UnsignedItem } from './sign.js'
+import { hashesOf, signUnseen } from './sign.js'
 import type { Bundle, BundleItem, BundleOptions, EncryptionKey } from './types.js'
+import type { UnsignedItem } from './unsigned.js'
 
 export type GetEncryptionKeyParameters = {
   /** Clients of other operators, who all have to give the same key. One that gives you a key of its own can read what you send. */

@@ -4,15 +4,15 @@ import { getBlock } from 'viem/actions'
 import { getSharedSequencerStatus } from './actions.js'
 import { defaultSlots } from './bundle.js'
 import { BundleFormError } from './errors.js'
+import type { Prepared } from './prepare.js'
 import { randomReplacementId, signReplacement } from './replacement.js'
-import type { SignBundleParameters } from './sign.js'
-import type { Bundle } from './types.js'
+import type { Bundle, BundleItem, Simulation } from './types.js'
+import type { Item } from './unsigned.js'
 
 export type Payer = Pick<LocalAccount, 'address' | 'signMessage'>
 
 /** Who pays for the rebate: not the sender of the first item, who gets it. */
-export function payerOf({ payer, items }: SignBundleParameters): Payer {
-  if (payer) return payer
+export function payerOf(items: readonly Item[]): Payer {
   const accounts = items.slice(1).flatMap((item) => ('account' in item ? [item.account] : []))
   const [account] = accounts
   if (!account)
@@ -20,6 +20,33 @@ export function payerOf({ payer, items }: SignBundleParameters): Payer {
   if (accounts.some((a) => !isAddressEqual(a.address, account.address)))
     throw new BundleFormError('Several accounts sign the bundle, and one pays for the rebate: set payer to that account.')
   return account
+}
+
+/** Tells items whose priority fee can be raised, so that the payer pays for the rebate with it. */
+export function paidBy(payer: Payer): (p: Prepared | BundleItem, i: number) => p is Prepared {
+  return (p, i): p is Prepared =>
+    i > 0 &&
+    'item' in p &&
+    isAddressEqual(p.item.account.address, payer.address) &&
+    p.item.maxFeePerGas === undefined &&
+    p.item.maxPriorityFeePerGas === undefined
+}
+
+/** Raises the payer's priority fees until they pay for a rebate, and a tenth more: the bundle may use less gas when it runs. */
+export function withFeesFor(
+  rebate: bigint,
+  payer: Payer,
+  prepared: (Prepared | BundleItem)[],
+  probe: Simulation,
+): (Prepared | BundleItem)[] {
+  const paysRebate = paidBy(payer)
+  const gas = probe.items.reduce((sum, { item, gasUsed }) => (paysRebate(prepared[item]!, item) ? sum + gasUsed : sum), 0n)
+  if (gas === 0n) return prepared // all fees are given
+  const needed = (rebate * 11n) / (gas * 10n) + 1n
+  return prepared.map((p, i) => {
+    if (!paysRebate(p, i) || p.maxPriorityFeePerGas >= needed) return p
+    return { ...p, maxFeePerGas: p.maxFeePerGas + needed - p.maxPriorityFeePerGas, maxPriorityFeePerGas: needed }
+  })
 }
 
 /** Has the payer sign a bundle with a rebate. His signature covers the last slot, which the node would choose otherwise. */

@@ -1,17 +1,8 @@
-import {
-  type Client,
-  type Hash,
-  type Hex,
-  isAddressEqual,
-  keccak256,
-  type LocalAccount,
-  parseTransaction,
-  recoverTransactionAddress,
-  type TransactionSerialized,
-} from 'viem'
-import { estimateFeesPerGas, getTransactionCount, sendRawTransaction } from 'viem/actions'
-import { BundleFormError } from './errors.js'
-import { clientsById } from './sign.js'
+import { type Address, BaseError, type Client, type Hash, type Hex, isAddressEqual, keccak256, type LocalAccount, parseTransaction } from 'viem'
+import { estimateFeesPerGas, getTransactionCount, sendRawTransaction, waitForTransactionReceipt } from 'viem/actions'
+import { chainIdOf } from './bundle.js'
+import { accountKey, type Use, usesOf } from './nonces.js'
+import { clientsById } from './prepare.js'
 import type { Bundle } from './types.js'
 
 export type VoidBundleParameters = {
@@ -25,11 +16,34 @@ export type VoidBundleParameters = {
 
 export type VoidBundleReturnType = {
   chainId: number
-  /** The transaction that can never run now, once the other one is in a block. */
+  /** The transaction that can never run, or has an authorization that never can, once the other one is in a block. */
   voided: Hash
   /** The empty transaction with its nonce. */
   hash: Hash
 }[]
+
+/** A signed transaction, or an EIP-7702 authorization in it, that was not voided. */
+export type Unvoided = {
+  chainId: number
+  transactionHash: Hash
+  /** Who has signed it, and for which nonce. */
+  address: Address
+  nonce: number
+  reason: string
+}
+
+/** Something that one of the given accounts has signed can still run. All the rest was voided. */
+export class VoidBundleError extends BaseError {
+  override name = 'VoidBundleError'
+  constructor(
+    readonly voided: VoidBundleReturnType,
+    readonly remaining: Unvoided[],
+    cause: Error,
+  ) {
+    const metaMessages = remaining.map((r) => `Nonce ${r.nonce} of ${r.address} on chain ${r.chainId}: ${r.reason}`)
+    super('A part of the bundle can still run: remove the cause, and void it again.', { cause, metaMessages })
+  }
+}
 
 /** A delegated account runs code when it is called. What is not used is not paid. */
 const gas = 100_000n
@@ -41,43 +55,81 @@ const more = (wei: bigint | undefined) => ((wei ?? 0n) * 5n) / 4n + 1n
  * Makes sure that nobody runs the transactions of a bundle that was not executed: operators have seen them, and whoever
  * knows a signed transaction can send it. Each account sends an empty transaction to itself, with the same nonce.
  *
- * Wait for the receipts: until then the transactions can still run. What is in a block already is left out.
+ * Wait for the receipts: until then the transactions can still run. What is in a block already is left out. The result's
+ * `remaining` lists what other accounts have signed, and authorizations that are valid on other chains too.
+ *
+ * Error: `VoidBundleError`, after it has voided all that it can.
  *
  * @example
  * const status = await client.waitForBundle({ bundleHash })
  * if (status.state === 'failed') await voidBundle({ bundle, chains: [rollupA, rollupB], accounts: [account] })
  */
-export async function voidBundle({ bundle, chains, accounts }: VoidBundleParameters): Promise<VoidBundleReturnType> {
-  const byId = await clientsById(chains)
-  const out: VoidBundleReturnType = []
-  const used = new Map<string, number>()
-  for (const { chainId, transaction } of bundle.items) {
+export async function voidBundle({ bundle, chains, accounts }: VoidBundleParameters): Promise<VoidBundleReturnType & { remaining: Unvoided[] }> {
+  const clientOf = await clientsById(chains)
+  const voided: VoidBundleReturnType = []
+  const remaining: Unvoided[] = []
+  const newest = new Map<string, Sent>()
+  let cause: Error | undefined
+  for (const { chainId: chain, transaction } of bundle.items) {
     if (transaction === undefined) continue
-    const serializedTransaction = transaction as TransactionSerialized
-    const sender = await recoverTransactionAddress({ serializedTransaction })
-    const account = accounts.find(({ address }) => isAddressEqual(address, sender))
-    if (!account) continue
-    const client = byId.get(chainId)
-    if (!client) throw new BundleFormError(`No client for chain ${chainId}: expected one of it in chains.`)
-    const place = `${chainId} ${sender}`
-    let next = used.get(place)
-    if (next === undefined) used.set(place, (next = await getTransactionCount(client, { address: sender, blockTag: 'latest' })))
-    const signed = parseTransaction(serializedTransaction)
-    const nonce = signed.nonce ?? 0
-    if (nonce < next) continue
-    const fees = await estimateFeesPerGas(client)
-    const max = (a: bigint, b: bigint) => (a > b ? a : b)
-    const replacement = await account.signTransaction({
-      type: 'eip1559',
-      chainId,
-      nonce,
-      gas,
-      to: sender,
-      maxFeePerGas: max(fees.maxFeePerGas, more(signed.maxFeePerGas ?? signed.gasPrice)),
-      maxPriorityFeePerGas: max(fees.maxPriorityFeePerGas, more(signed.maxPriorityFeePerGas ?? signed.gasPrice)),
-    })
-    const hash = await sendRawTransaction(client, { serializedTransaction: replacement as Hex })
-    out.push({ chainId, voided: keccak256(transaction), hash })
+    const transactionHash = keccak256(transaction)
+    for (const use of await usesOf({ chainId: chainIdOf(chain), transaction })) {
+      const { chainId, address, nonce } = use
+      const remains = (reason: string) => remaining.push({ chainId, transactionHash, address, nonce, reason })
+      const account = accounts.find((a) => isAddressEqual(a.address, address))
+      if (use.authorization?.chainId === 0) remains('the authorization is valid on all other chains too')
+      try {
+        const client = clientOf(chainId)
+        if (nonce < (await getTransactionCount(client, { address, blockTag: 'latest' }))) continue
+        if (!account) throw new Error('its signer is not among the accounts')
+        const hash = await useUp(client, account, use, transaction, newest.get(accountKey(chainId, address)))
+        newest.set(accountKey(chainId, address), { nonce, hash })
+        voided.push({ chainId, voided: transactionHash, hash })
+      } catch (error) {
+        remains((error as BaseError).details ?? (error as BaseError).shortMessage ?? (error as Error).message)
+        if (account) cause ??= error as Error
+      }
+    }
   }
-  return out
+  if (cause) throw new VoidBundleError(voided, remaining, cause)
+  // Not enumerable, so that the result still compares equal to a plain list.
+  return Object.defineProperty(Object.assign(voided, { remaining }), 'remaining', { enumerable: false })
+}
+
+type Sent = { nonce: number; hash: Hash }
+
+/** Sends an empty transaction with a nonce. `before` is the account's previous one. */
+async function useUp(
+  client: Client,
+  account: VoidBundleParameters['accounts'][number],
+  { chainId, address, nonce }: Use,
+  transaction: Hex,
+  before: Sent | undefined,
+): Promise<Hash> {
+  if (before?.nonce !== nonce - 1) {
+    const next = await getTransactionCount(client, { address, blockTag: 'pending' })
+    if (next < nonce) throw new Error(`nonce ${next} has to be used first`)
+  }
+  const signed = parseTransaction(transaction)
+  const fees = await estimateFeesPerGas(client)
+  const max = (a: bigint, b: bigint) => (a > b ? a : b)
+  const serializedTransaction = await account.signTransaction({
+    type: 'eip1559',
+    chainId,
+    nonce,
+    gas,
+    to: address,
+    maxFeePerGas: max(fees.maxFeePerGas, more(signed.maxFeePerGas ?? signed.gasPrice)),
+    maxPriorityFeePerGas: max(fees.maxPriorityFeePerGas, more(signed.maxPriorityFeePerGas ?? signed.gasPrice)),
+  })
+  for (let retries = 5; ; retries--)
+    try {
+      return await sendRawTransaction(client, { serializedTransaction })
+    } catch (error) {
+      if (/already known/.test(String(error))) return keccak256(serializedTransaction)
+      // A pool holds one transaction of a delegated account at a time, and hears of a block a moment after its receipts are out.
+      if (!before || retries === 0 || !/delegated account/.test(String(error))) throw error
+      await waitForTransactionReceipt(client, { hash: before.hash, pollingInterval: 250 })
+      await new Promise((resolve) => setTimeout(resolve, 250))
+    }
 }

@@ -19,12 +19,14 @@ import {
   relayMessageCall,
   replacementMessage,
   SequencerUnavailableError,
+  type SignBundleParameters,
   type Subblock,
   superchainETHBridgeAbi,
   superchainETHBridgeAddress,
   type TransactionItem,
   UnknownBundleError,
   signReplacement,
+  VoidBundleError,
   voidBundle,
 } from '@op-shared-sequencer/sdk'
 import { BrowserProvider, JsonRpcProvider, Wallet } from 'ethers'
@@ -36,6 +38,7 @@ import {
   decodeErrorResult,
   defineChain,
   encodeFunctionData,
+  getContractAddress,
   type Hash,
   type Hex,
   http,
@@ -52,11 +55,13 @@ import {
   zeroAddress,
   zeroHash,
 } from 'viem'
+import { entryPoint07Abi, entryPoint07Address, toPackedUserOperation } from 'viem/account-abstraction'
 import { generatePrivateKey, mnemonicToAccount, privateKeyToAccount } from 'viem/accounts'
 import { optimism } from 'viem/chains'
 import { browserWallet } from './browser.js'
 import { type Devnet, startDevnet } from './devnet.js'
 import { until } from './server.js'
+import { followTutorial } from './tutorial.js'
 
 const [A, B] = [901, 902]
 /** The development keys that everybody knows. */
@@ -586,6 +591,83 @@ describe('a devnet with two rollups', { timeout: 20 * 60_000 }, () => {
     await clientOf(alice, A).sendTransaction({ to: fresh.address })
     assert.equal((await next.bundle()).items.length, 1)
   })
+
+  const run = async (items: SignBundleParameters['items']) => {
+    const signed = await client().signBundle({ chains: rollups(), items })
+    const { bundleHash } = await client().sendBundle(signed.bundle)
+    await client().waitForBundle({ bundleHash, throwOnFailure: true })
+    return signed
+  }
+  /** A new account with ether on A. */
+  const funded = async () => {
+    const account = privateKeyToAccount(generatePrivateKey())
+    await run([{ chainId: A, account: user(0), to: account.address, value: parseEther('10') }])
+    return account
+  }
+
+  test('automatic gas: 32 transfers, large contracts, a user operation', async () => {
+    const account = await funded()
+    await run(Array(32).fill({ chainId: A, account, to: zeroAddress, value: 1n }))
+    // Each deploys 24,576 bytes, the most that a contract may have, for five million gas.
+    await run(Array(5).fill({ chainId: A, account, data: '0x6160005ff3' }))
+
+    const sender = getContractAddress({ from: account.address, nonce: 37n })
+    const free = { preVerificationGas: 0n, maxFeePerGas: 0n, maxPriorityFeePerGas: 0n }
+    const op = toPackedUserOperation({ sender, nonce: 0n, callData: '0x01', callGasLimit: 2_000_000n, verificationGasLimit: 200_000n, signature: '0x', ...free })
+    const { hashes } = await run([
+      { chainId: A, account, data: '0x6360205ff35f526004601cf3' }, // an account that accepts every operation
+      { chainId: A, account, address: entryPoint07Address, abi: entryPoint07Abi, functionName: 'handleOps', args: [[op], account.address] },
+    ])
+    const { logs } = await receiptOf(A, hashes[1]!)
+    assert.equal(parseEventLogs({ abi: entryPoint07Abi, eventName: 'UserOperationEvent', logs })[0]?.args.success, true)
+  })
+
+  test('EIP-7702: accounts delegate and go on in one bundle, and authorizations are voided', async () => {
+    const account = await funded()
+    const sponsored = privateKeyToAccount(generatePrivateKey())
+    const address = `0x${'12'.repeat(20)}` as const
+    const plain = { chainId: A, account, to: zeroAddress, gas: 100_000n }
+    await run([
+      { chainId: A, account, to: sponsored.address, value: parseEther('1'), authorizationList: [{ account, address }, { account: sponsored, address }] },
+      plain,
+      { ...plain, account: sponsored },
+    ])
+    for (const delegated of [account, sponsored]) assert.equal(await rollup(A).getCode(delegated), `0xef0100${address.slice(2)}`)
+
+    // The account has no ether on B, which must not keep it from voiding the rest.
+    const items = [{ ...plain, chainId: B }, { ...plain, authorizationList: [{ account, address }] }, plain, { ...plain, account: sponsored }, { ...plain, nonce: 9 }]
+    const { bundle } = await client().signBundle({ chains: rollups(), items })
+    const error = await voidBundle({ bundle, chains: rollups(), accounts: [account] }).catch((e) => e)
+    assert.ok(error instanceof VoidBundleError)
+    assert.match(error.remaining.map((r) => r.reason).join('\n'), /^insufficient funds.*\nits signer is not among the accounts\nnonce \d has to be used first$/)
+    for (const { hash } of error.voided) await receiptOf(A, hash)
+    assert.equal(await rollup(A).getTransactionCount(account), 6)
+    const { remaining } = await voidBundle({ bundle, chains: rollups(), accounts: [] })
+    assert.deepEqual(remaining.map((r) => [r.chainId, r.nonce]), [[B, 0], [A, 2], [A, 9]])
+  })
+
+  test('browser wallets see the code and storage that the bundle makes, and then its logs', async () => {
+    const account = await funded()
+    const session = await createWalletSession({ url: devnet.endpoints.sharedSequencer, chains: [A] })
+    const seen = createPublicClient({ transport: http(session.urls[A]!) })
+    // The constructor stores 42 in slot 1 and logs; the code returns that slot.
+    const code = '6001545f5260205ff3'
+    const hash = await walletOf(account, A, session.urls[A]).sendTransaction({ data: `0x602a6001555f5fa068${code}5f5260096017f3` })
+    const address = getContractAddress({ from: account.address, nonce: 0n })
+    const word = (n: number) => toHex(n, { size: 32 })
+    assert.equal(await rollup(A).getCode({ address }), undefined)
+    assert.equal(await seen.getCode({ address }), `0x${code}`)
+    assert.equal(await seen.getCode(account), undefined)
+    assert.equal(await seen.getStorageAt({ address, slot: '0x1' }), word(42))
+    assert.equal((await seen.call({ to: address, stateOverride: [{ address, stateDiff: [{ slot: word(1), value: word(7) }] }] })).data, word(7))
+
+    const { bundleHash } = await client().sendBundle(await session.bundle())
+    await client().waitForBundle({ bundleHash, throwOnFailure: true })
+    const { blockNumber } = await receiptOf(A, hash)
+    assert.deepEqual((await seen.getLogs({ address, fromBlock: blockNumber })).map((log) => log.transactionHash), [hash])
+  })
+
+  test('the tutorial', () => followTutorial(devnet.endpoints))
 
   test('the example page', async () => {
     const { ended, transferTogether } = await import(new URL('../examples/wallet.js', import.meta.url).href)

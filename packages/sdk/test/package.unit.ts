@@ -14,6 +14,16 @@ test('a git URL installs the same package as the archive', () => {
       assert.deepEqual(root[member], archive[member], `"${member}" differs: copy it to the package.json of the repository's root`)
 })
 
+test('no module imports itself through others, not even for types', () => {
+  const done = new Set<string>()
+  const visit = (name: string, path: string[]) => {
+    assert.ok(!path.includes(name), [...path, name].join(' imports '))
+    if (!done.has(name)) for (const [, next] of read(`src/${name}.ts`).matchAll(/from '\.\/(\w+)\.js'/g)) visit(next!, [...path, name])
+    done.add(name)
+  }
+  visit('index', [])
+})
+
 test('CommonJS has all that the ES module exports', () => {
   const require = createRequire(import.meta.url)
   // Newer versions of Node would also require the ES module.

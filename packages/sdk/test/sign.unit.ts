@@ -17,6 +17,7 @@ import {
   http,
   keccak256,
   numberToHex,
+  parseAbi,
   parseTransaction,
   recoverMessageAddress,
   recoverTransactionAddress,
@@ -221,8 +222,8 @@ describe('signBundle', () => {
       failure: { item: '0x0', chainId: '0x385', reason: 'reverted: no', returnData: '0x1234' },
     }
     const good = { success: true, slot: '0x63', items: [ran(0, '0x5208')] }
-    for (const results of [[bad], [good, bad]]) {
-      simulated = [...results]
+    for (const results of [[], [good]]) {
+      simulated = [...results, ...Array(10).fill(bad)]
       await assert.rejects(client().signBundle({ chains: chains(), items: [{ chainId: 901, account: alice, to }] }), (e: Error) => {
         assert.ok(e instanceof BundleSimulationError)
         assert.match(e.shortMessage, /item 0 on chain 901: reverted: no/)
@@ -243,7 +244,7 @@ describe('signBundle', () => {
       assert.match(error.message, /^The bundle would fail: item 0 on chain 901: /)
       return error.message
     }
-    assert.match(await thrown(fails('reverted: out of gas', ran(0, '0xf4240', '0x0'))), /gas limit of 1000000/)
+    assert.match(await thrown(fails('reverted: out of gas', ran(0, '0x1000000', '0x0'))), /gas limit of 16777216/)
     assert.match(await thrown(fails('cannot be included: insufficient funds for gas * price + value')), /gas limit of 1000000/)
     assert.doesNotMatch(await thrown(fails('reverted: no', ran(0, '0x5208', '0x0'))), /gas limit/)
     assert.doesNotMatch(await thrown(fails('cannot be included: nonce too high')), /gas limit/)
@@ -257,6 +258,55 @@ describe('signBundle', () => {
     assert.equal(a.calls.filter((c) => c.method === 'eth_getTransactionCount').length, 3)
     simulated = [late]
     await assert.rejects(client().signBundle({ chains: chains(), items: [{ chainId: 901, account: alice, to, nonce: 1 }] }), BundleSimulationError)
+  })
+
+  const signOnA = async (...items: object[]) => {
+    const parameters = { chains: chains(), items: items.map((item) => ('transaction' in item ? { chainId: 901, ...item } : { chainId: 901, account: alice, gas: 99_000n, ...item })) }
+    return (await client().signBundle(parameters as SignBundleParameters)).bundle.items
+  }
+
+  test('every field is signed or refused', async () => {
+    const abi = parseAbi(['constructor(uint8)', 'function deposit() payable'])
+    const signed = await signOnA(
+      { address: to, abi, functionName: 'deposit', value: 1n },
+      { abi, bytecode: '0x60', args: [1] },
+      { to, input: '0x12', gas: undefined, gasLimit: 50_000, from: alice.address, chain: chainA, type: 'eip1559' },
+    )
+    assert.deepEqual(signed.map(transactionOf).map((t) => [t.to, t.data, t.gas]), [
+      [to, '0xd0e30db0', 99_000n],
+      [undefined, concat(['0x60', numberToHex(1, { size: 32 })]), 99_000n],
+      [to, '0x12', 50_000n],
+    ])
+    for (const [item, message] of [
+      [{ to, gasPrice: 1n }, /gasPrice, which is not known/],
+      [{ to, calldata: '0x12' }, /calldata, which is not known/],
+      [{ to, address: bob.address }, /to and address, which differ/],
+      [{ to, data: '0x12', abi, functionName: 'deposit' }, /data and functionName, which differ/],
+      [{ to, from: bob.address }, /from and account/],
+      [{ to, type: 'legacy' }, /type and the fields of eip1559/],
+      [{ to, args: [1] }, /expected abi/],
+      [{ to, bytecode: '0x60' }, /a deployment has none/],
+      [{ value: 1n }, /would create a contract/],
+      [{ abi, functionName: 'deposit' }, /would create a contract/],
+      [{ to, account: alice.address }, /expected a local account/],
+      [{ ...signed[0], value: 2n }, /value, which would not be signed/],
+    ] as const)
+      await assert.rejects(signOnA(item), { name: 'BundleFormError', message })
+  })
+
+  test('valid authorizations use nonces', async () => {
+    const nonces = async (...items: object[]) =>
+      (await signOnA(...items)).map(transactionOf).map((t) => [t.nonce ?? 0, ...(t.authorizationList ?? []).map((a) => a.nonce)])
+    const both = { to, authorizationList: [{ account: alice, address: to }, { account: bob, address: to }] }
+    const later = [{ to }, { to, account: bob }]
+    assert.deepEqual(await nonces(both, ...later), [[7, 8, 0], [9], [1]])
+    assert.deepEqual(await nonces(...(await signOnA(both)), ...later), [[7, 8, 0], [9], [1]], 'also in a signed transaction')
+
+    const by = async (account: typeof alice, chainId: number, nonce: number) => ({ to, authorizationList: [await account.signAuthorization({ address: to, chainId, nonce })] })
+    assert.deepEqual(await nonces(await by(bob, 0, 0), ...later), [[7, 0], [8], [1]])
+    assert.deepEqual(await nonces(await by(bob, 901, 5), ...later), [[7, 5], [8], [0]], 'the chain skips it')
+    await assert.rejects(nonces(await by(alice, 901, 7)), /has nonce 7, and its signer will have 8/)
+    await assert.rejects(nonces(await by(bob, 902, 0)), /not signed for chain 901/)
   })
 
   test('a chain that there is no client of', async () => {
