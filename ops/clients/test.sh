@@ -1,8 +1,6 @@
 #!/usr/bin/env bash
 # Builds Go and TypeScript programs outside of the checkout, as their authors would, and has each send a bundle to a
 # devnet. They install from a git repository with the files of this tree, committed or not.
-#
-# UPDATE=1 writes testdata/previous/api.go anew, from the release before.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 previous=c855b92 # the release before
@@ -55,10 +53,6 @@ go_previous() (
   "$go" mod edit -require $module@v0.0.0 -replace "$module=$2" \
     -replace "github.com/ethereum/go-ethereum=$upstream/op-geth" -replace "github.com/ethereum-optimism/optimism=$3"
   "$go" build -mod=mod -o "$work/bin/" .
-  if [ -n "${UPDATE:-}" ] && [ "$2" != "$root" ]; then
-    "$go" run "$root/ops/clients/api/main.go" >"$work/api.go"
-    mv "$work/api.go" "$data/previous"
-  fi
 )
 
 # Unpacking viem takes longer than all else, so the first program's packages are linked into the other folders.

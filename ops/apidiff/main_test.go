@@ -1,0 +1,38 @@
+package main
+
+import (
+	"testing"
+	"testing/fstest"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestBreaks(t *testing.T) {
+	version := func(sources map[string]string) *tree {
+		files := fstest.MapFS{}
+		for name, source := range sources {
+			files[name] = &fstest.MapFile{Data: []byte(source)}
+		}
+		parsed, err := parse(files)
+		require.NoError(t, err)
+		return parsed
+	}
+	old := version(map[string]string{
+		"a/a.go":            `package a; import "io"; type I interface{ io.Closer }; func F(io.Reader) {}; func Gone() {}; func Known() {}`,
+		"a/a_test.go":       `package a; func Helper() {}`,
+		"a/internal/b/b.go": `package b`,
+		"cmd/main.go":       `package main`,
+		"gone/gone.go":      `package gone`,
+		"other/go.mod":      `module other`,
+		"other/other.go":    `package other`,
+	})
+	now := version(map[string]string{
+		"a/a.go": `package a; import "io"; type I interface{ io.Closer; More() }; func F(io.Writer) {}; func New() {}`,
+	})
+	require.NoError(t, link(old, now))
+	found, err := breaks(old, now, "a: Known: removed\n")
+	require.NoError(t, err)
+	require.Equal(t, []string{
+		"a: F: changed from func(io.Reader) to func(io.Writer)", "a: Gone: removed", "a: I.More: added", "gone: package removed",
+	}, found)
+}

@@ -1,0 +1,12 @@
+#!/usr/bin/env bash
+# Fails if the Go API is incompatible with that of a release in ops/releases.
+set -euo pipefail
+commits=()
+while read -r commit; do
+  if git cat-file -e "$commit" 2>/dev/null; then
+    commits+=("$commit")
+  else
+    echo "SKIPPED: the Go API of $commit: there is no such commit here (a shallow clone, or none)" >&2
+  fi
+done <ops/releases
+[ ${#commits[@]} -eq 0 ] || "${GO:-go}" run ./ops/apidiff "${commits[@]}"
