@@ -15,6 +15,8 @@ import (
 	"github.com/ethereum/go-ethereum/rlp"
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
 // Slot is an L2 timestamp, in seconds since the Unix epoch. Every chain that has a block at
@@ -46,8 +48,13 @@ type Subblock struct {
 	Results []Result
 	Seals   []Seal // ascending by chain; one for each opened chain, only in the last subblock
 	// Lane is nil if the subblock has nothing about encrypted bundles.
-	Lane *Lane `rlp:"optional"`
+	Lane *Lane `rlp:"nil,optional"`
+	// Version is the protocol version whose rules the subblock follows. Version 1 does not state it.
+	Version uint64 `rlp:"optional"`
 }
+
+// Protocol returns the subblock's protocol version.
+func (s *Subblock) Protocol() uint64 { return max(s.Version, protocol.V1) }
 
 // Last says whether the subblock seals its slot.
 func (s *Subblock) Last() bool { return len(s.Seals) > 0 }
@@ -127,6 +134,9 @@ var ErrMalformed = errors.New("malformed")
 func (s *Subblock) Check() error {
 	fail := func(format string, args ...any) error {
 		return fmt.Errorf("%w subblock %d of slot %d: %s", ErrMalformed, s.Index, s.Slot, fmt.Sprintf(format, args...))
+	}
+	if s.Version == protocol.V1 || s.Version > protocol.Newest {
+		return fail("it states protocol version %d: expected none, or %d to %d", s.Version, protocol.V2, protocol.Newest)
 	}
 	if (s.Index == 0) != (len(s.Openings) > 0) {
 		return fail("%d openings: the first subblock of a slot opens its blocks, no other does", len(s.Openings))

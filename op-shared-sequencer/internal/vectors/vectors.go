@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -99,7 +100,7 @@ func fields(v reflect.Value) any {
 	case reflect.Struct:
 		out := map[string]any{}
 		for f, value := range v.Fields() {
-			if f.IsExported() && (f.Tag.Get("rlp") != "optional" || !value.IsZero()) {
+			if f.IsExported() && (!strings.Contains(f.Tag.Get("rlp"), "optional") || !value.IsZero()) {
 				out[f.Name] = fields(value)
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -183,6 +184,9 @@ func (a *app) check(s *state, req *abci.RequestProcessProposal) *rejection {
 	a.observe(signed)
 	if signed.Height != uint64(req.Height) || signed.Height != s.height+1 {
 		return reject(RejectHeight, "the subblock is signed for height %d", signed.Height)
+	}
+	if v := signed.Subblock.Protocol(); v != protocol.V1 {
+		return reject(RejectMalformed, "the subblock has protocol version %d", v)
 	}
 	set := s.set.Clone()
 	for _, tx := range req.Txs[1:] {

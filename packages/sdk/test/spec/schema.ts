@@ -70,7 +70,7 @@ export const encode = (type: string, value: unknown): Hex => toRlp(write(type, v
 export function write(type: string, value: unknown): Rlp {
   const schema = schemas.get(type)
   if (typeof schema === 'string') return write(schema, value)
-  if (type.endsWith('/none')) return value === null ? [] : write(type.slice(0, -5), value)
+  if (type.endsWith('/none')) return value ? write(type.slice(0, -5), value) : []
   if (Array.isArray(value)) return value.map((element) => write(type.slice(0, -1), element))
   if (!schema) return typeof value === 'string' ? (value as Hex) : value ? numberToHex(BigInt(value as bigint | boolean)) : '0x'
   const fields = [...schema]

@@ -1,0 +1,163 @@
+// Package protocol defines protocol versions, the parameters that a set agrees on, and the framing that keeps messages
+// extensible. spec/versions.md is its specification. It does no I/O.
+package protocol
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ethereum/go-ethereum/common"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
+)
+
+// Versions of the protocol.
+const (
+	// V1 has no agreed parameters: each operator takes them from its flags.
+	V1 uint64 = 1
+	// V2 adds agreed parameters, frames, step kinds and one leader signature per round.
+	V2 uint64 = 2
+	// Newest is the highest version that this program speaks.
+	Newest = V2
+)
+
+// Params are the rules that all operators of a set must share.
+type Params struct {
+	Version   uint64 `json:"version"`
+	Subblocks uint64 `json:"subblocksPerSlot"`
+	// SubblockBytes and SubblockItems bound the RLP of a signed subblock, SlotBytes that of a slot's subblocks together.
+	SubblockBytes uint64 `json:"maxSubblockBytes"`
+	SubblockItems uint64 `json:"maxSubblockItems"`
+	SlotBytes     uint64 `json:"maxSlotBytes"`
+	// Followers allows bundles that backrun a transaction by its hash.
+	Followers bool `json:"followers"`
+	// Refunds names the gas refund policy.
+	Refunds string `json:"refunds"`
+	// Encrypted allows encrypted bundles.
+	Encrypted bool `json:"encrypted"`
+	// LagoonBundle is the [Fingerprint] of Lagoon's upgrade transactions, or zero if the set has not chosen them yet.
+	LagoonBundle common.Hash `json:"lagoonBundle"`
+}
+
+// Upper bounds of the parameters.
+const (
+	MaxSubblocks     = 20 // each costs a round of votes
+	MaxSubblockBytes = 16 << 20
+	MaxSubblockItems = 1 << 19
+	MaxSlotBytes     = 48 << 20
+)
+
+// Refund policies.
+const (
+	RefundsOff     = "off"
+	RefundsBackrun = "backrun-rebate"
+)
+
+// ErrNewer says that something belongs to a version that this program does not speak.
+var ErrNewer = errors.New("upgrade this program")
+
+// Default returns the parameters of a new set.
+func Default() Params {
+	return Params{
+		Version:       Newest,
+		Subblocks:     1,
+		SubblockBytes: MaxSubblockBytes,
+		SubblockItems: MaxSubblockItems,
+		SlotBytes:     MaxSlotBytes,
+		Followers:     true,
+		Refunds:       RefundsOff,
+	}
+}
+
+// Agreed says whether the parameters take the place of an operator's flags.
+func (p Params) Agreed() bool { return p.Version >= V2 }
+
+// Check says whether a set can agree on the parameters.
+func (p Params) Check() error {
+	if p.Version > Newest {
+		return fmt.Errorf("protocol version %d is above %d: %w", p.Version, Newest, ErrNewer)
+	}
+	if !p.Agreed() {
+		return fmt.Errorf("protocol version %d has no agreed parameters: expected version %d or later", p.Version, V2)
+	}
+	for _, f := range p.fields() {
+		if n, ok := f.value.(*uint64); ok && (*n < f.least || *n > f.most) {
+			return fmt.Errorf("%s is %d: expected %d to %d", f.name, *n, f.least, f.most)
+		}
+	}
+	if p.Refunds != RefundsOff && p.Refunds != RefundsBackrun {
+		return fmt.Errorf("refunds is %.40q: expected %s or %s", p.Refunds, RefundsOff, RefundsBackrun)
+	}
+	return nil
+}
+
+// field is a parameter as people name it: by its flag, if version 1 has one.
+type field struct {
+	name        string
+	value       any
+	least, most uint64
+}
+
+// The lower bounds leave room for what the rules force into a subblock. A set that cannot seal a slot cannot
+// change its parameters back either.
+func (p *Params) fields() []field {
+	return []field{
+		{"version", &p.Version, V1, Newest},
+		{"subblocks-per-slot", &p.Subblocks, 1, MaxSubblocks},
+		{"max-subblock-bytes", &p.SubblockBytes, MaxSubblockBytes / 2, MaxSubblockBytes},
+		{"max-subblock-items", &p.SubblockItems, MaxSubblockItems / 2, MaxSubblockItems},
+		{"max-slot-bytes", &p.SlotBytes, p.SubblockBytes, MaxSlotBytes},
+		{name: "bundles.followers", value: &p.Followers},
+		{name: "refunds", value: &p.Refunds},
+		{name: "bundles.encrypted", value: &p.Encrypted},
+		{name: LagoonBundle, value: &p.LagoonBundle},
+	}
+}
+
+// With returns the parameters after assignments of the form name=value. It does not check their ranges.
+func (p Params) With(assignments ...string) (Params, error) {
+	fields := p.fields()
+	for _, a := range assignments {
+		name, text, ok := strings.Cut(strings.TrimSpace(a), "=")
+		i := slices.IndexFunc(fields, func(f field) bool { return f.name == name })
+		if !ok || i < 0 {
+			return Params{}, fmt.Errorf("%.80q: expected <name>=<value>, as in %s", a, Default())
+		}
+		if err := fields[i].parse(text); err != nil {
+			return Params{}, fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return p, nil
+}
+
+func (f field) parse(text string) (err error) {
+	switch v := f.value.(type) {
+	case *uint64:
+		*v, err = input.ParseNumber(text)
+	case *bool:
+		if *v, err = strconv.ParseBool(text); err != nil {
+			return fmt.Errorf("%.40q: expected true or false", text)
+		}
+	case *common.Hash:
+		if v.UnmarshalText([]byte(text)) != nil {
+			return fmt.Errorf("%.80q: expected 0x and 64 hex digits", text)
+		}
+	case *string:
+		*v = text
+	}
+	return err
+}
+
+// Settings lists the parameters in the form that With reads.
+func (p Params) Settings() (out Settings) {
+	for _, f := range p.fields() {
+		out = append(out, Setting{f.name, fmt.Sprint(reflect.ValueOf(f.value).Elem())})
+	}
+	return out
+}
+
+func (p Params) String() string { return p.Settings().String() }

@@ -1,0 +1,103 @@
+package protocol
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/stretchr/testify/require"
+)
+
+func TestParamsAtTheirLimits(t *testing.T) {
+	for text, refusal := range map[string]string{
+		"subblocks-per-slot=20 refunds=backrun-rebate bundles.encrypted=true":         "",
+		"max-subblock-bytes=8388608 max-slot-bytes=8388608 max-subblock-items=262144": "",
+		"version=1":                   "no agreed parameters",
+		"version=3":                   "upgrade this program",
+		"subblocks-per-slot=0":        "expected 1 to 20",
+		"subblocks-per-slot=21":       "expected 1 to 20",
+		"max-subblock-bytes=8388607":  "max-subblock-bytes is",
+		"max-subblock-bytes=16777217": "max-subblock-bytes is",
+		"max-subblock-items=262143":   "max-subblock-items is",
+		"max-subblock-items=524289":   "max-subblock-items is",
+		"max-slot-bytes=16777215":     "max-slot-bytes is",
+		"max-slot-bytes=50331649":     "max-slot-bytes is",
+		"refunds=":                    "expected off or",
+		"bundles.encrypted=yes":       "true or false",
+		"lagoon-bundle=0x12":          "64 hex digits",
+		"subblocks=2":                 "subblocks-per-slot=1",
+		"version":                     "<name>=<value>",
+	} {
+		p, err := Default().With(strings.Fields(text)...)
+		if err == nil {
+			err = p.Check()
+		}
+		if refusal != "" {
+			require.ErrorContains(t, err, refusal, text)
+			continue
+		}
+		require.NoError(t, err)
+		again, err := Params{}.With(strings.Fields(p.String())...)
+		require.NoError(t, err)
+		require.Equal(t, p, again)
+	}
+}
+
+func TestFramesAtTheirLimits(t *testing.T) {
+	full := slices.Repeat(Frames{{255, []byte{1}}}, MaxFrames)
+	got, err := DecodeFrames(full.Encode())
+	require.NoError(t, err)
+	require.Equal(t, full, got)
+	for _, bad := range [][]byte{nil, Frames{}.Encode(), Frames{{Kind: 1}}.Encode(), append(full, full[0]).Encode(), append(full.Encode(), 0)} {
+		_, err := DecodeFrames(bad)
+		require.Error(t, err, "%x", bad)
+	}
+}
+
+func FuzzOneEncoding(f *testing.F) {
+	f.Add(Frames{{0, []byte{1}}, {9, make([]byte, 60)}}.Encode())
+	f.Add((&Announcement{Newest, "v1", Default().Settings()}).Encode())
+	f.Fuzz(func(t *testing.T, data []byte) {
+		if frames, err := DecodeFrames(data); err == nil {
+			require.Equal(t, data, frames.Encode())
+		}
+		if a, err := DecodeAnnouncement(data); err == nil {
+			require.Equal(t, data, a.Encode())
+		}
+	})
+}
+
+func TestAnnouncementsArePrintable(t *testing.T) {
+	for _, a := range []Announcement{
+		{Program: "\x1b[2J"}, {Settings: Settings{{"refunds", "off\nhealthy"}}}, {Program: strings.Repeat("v", maxTextBytes+1)},
+		{Settings: make(Settings, maxAnnouncementBytes)},
+	} {
+		_, err := DecodeAnnouncement(a.Encode())
+		require.Error(t, err)
+	}
+}
+
+func TestWhichSettingsCount(t *testing.T) {
+	bundle := Setting{LagoonBundle, common.Hash{2}.Hex()}
+	own := Settings{{"refunds", "off"}, {LagoonBundle, common.Hash{1}.Hex()}, {"rollup-config.901", "a"}, {"rollup-config.902", "a"}}
+	theirs := Settings{{"refunds", "backrun-rebate"}, bundle, {"rollup-config.901", "b"}, {"of-a-later-release", "1"}}
+	require.Equal(t, theirs[:3], theirs.Differing(own.Expected(Params{})))
+	p := Default()
+	require.Equal(t, theirs[1:3], theirs.Differing(own.Expected(p)))
+	p.LagoonBundle = common.Hash{2}
+	require.Equal(t, theirs[2:3], theirs.Differing(own.Expected(p)))
+	require.Equal(t, own[1:2], own.Differing(own.Expected(p)))
+}
+
+func TestFingerprint(t *testing.T) {
+	of := func(text string) common.Hash {
+		h, err := Fingerprint(json.RawMessage(text))
+		require.NoError(t, err)
+		return h
+	}
+	require.Equal(t, of(`{"a":[{"c":1}],"b":2}`), of("{\"b\": 2,\r\n\"a\": [{\"c\": 1, \"fork\": null}], \"new\": false}"))
+	require.NotEqual(t, of(`{}`), of(`{"fork":0}`))
+	require.NotEqual(t, of(`9007199254740992`), of(`9007199254740993`))
+}
