@@ -222,6 +222,14 @@ func (c *Client) Import(ctx context.Context, payload *eth.ExecutionPayloadEnvelo
 }
 
 func (c *Client) SetHead(ctx context.Context, head, safe, finalized common.Hash) error {
+	return Forkchoice{Engine: c, Update: c.forkchoice, Labeled: c.labeled}.SetHead(ctx, head, safe, finalized)
+}
+
+func (c *Client) labeled(ctx context.Context, label eth.BlockLabel) (BlockInfo, error) {
+	return c.block(ctx, string(label)+" block", "eth_getBlockByNumber", label)
+}
+
+func (c *Client) forkchoice(ctx context.Context, head, safe, finalized common.Hash) error {
 	what := fmt.Sprintf("set head to %s", head)
 	if head == (common.Hash{}) {
 		return c.wrap(what, ErrNotFound)

@@ -66,7 +66,8 @@ type Engine interface {
 	Import(ctx context.Context, payload *eth.ExecutionPayloadEnvelope) error
 
 	// SetHead makes a stored block the head of the chain (forkchoiceUpdated without
-	// attributes). Zero hashes leave safe and finalized as they are. An ancestor of the
+	// attributes). Zero hashes leave safe and finalized as they are, and so do blocks
+	// below them, as long as they are in the chain. An ancestor of the
 	// present head is accepted and does not move it: op-geth leaves a block only for
 	// another one of the same height.
 	// Errors: ErrNotFound (head is not stored), ErrUnavailable.

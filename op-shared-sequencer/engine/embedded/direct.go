@@ -212,7 +212,15 @@ func (d *direct) importBlock(ctx context.Context, payload *eth.ExecutionPayloadE
 }
 
 func (d *direct) SetHead(ctx context.Context, head, safe, finalized common.Hash) error {
-	return d.Wrap(fmt.Sprintf("set head to %s", head), d.setHead(ctx, head, safe, finalized))
+	f := engine.Forkchoice{Engine: d, Update: d.setHead, Labeled: d.labeled}
+	return d.Wrap(fmt.Sprintf("set head to %s", head), f.SetHead(ctx, head, safe, finalized))
+}
+
+func (d *direct) labeled(ctx context.Context, label eth.BlockLabel) (engine.BlockInfo, error) {
+	if label == eth.Safe {
+		return d.header(ctx, "safe block", d.eth.BlockChain().CurrentSafeBlock)
+	}
+	return d.header(ctx, "finalized block", d.eth.BlockChain().CurrentFinalBlock)
 }
 
 func (d *direct) setHead(ctx context.Context, head, safe, finalized common.Hash) error {
