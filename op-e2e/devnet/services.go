@@ -20,6 +20,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-node/rollup/derive"
 	"github.com/ethereum-optimism/optimism/op-proposer/proposer"
 	"github.com/ethereum-optimism/optimism/op-service/cliapp"
+	"github.com/ethereum-optimism/optimism/op-service/dial"
 	"github.com/ethereum-optimism/optimism/op-service/endpoint"
 	oplog "github.com/ethereum-optimism/optimism/op-service/log"
 	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
@@ -80,6 +81,18 @@ type BatcherConfig struct {
 	Ended          func(error) // called if it stops by itself
 }
 
+// awaitActive waits for a quorum: an op-batcher with several nodes does not start unless one of them is active.
+func (c *BatcherConfig) awaitActive(ctx context.Context) error {
+	return WaitFor(ctx, fmt.Sprintf("an active sequencer of chain %d", c.Chain), func(ctx context.Context) (bool, error) {
+		nodes, err := dial.NewActiveL2RollupProvider(ctx, c.Nodes, 0, callTimeout, log.NewLogger(log.DiscardHandler()))
+		if err != nil {
+			return false, err
+		}
+		nodes.Close()
+		return true, nil
+	})
+}
+
 // StartBatcher runs a stock op-batcher for a chain, tuned to bring blocks to L1 within a few seconds.
 func StartBatcher(ctx context.Context, c BatcherConfig) (*batcher.BatcherService, error) {
 	stock, err := defaultBatcher()
@@ -100,6 +113,9 @@ func StartBatcher(ctx context.Context, c BatcherConfig) (*batcher.BatcherService
 	cfg.CompressionAlgo = derive.Brotli
 	cfg.RPC = oprpc.CLIConfig{ListenAddr: "127.0.0.1", EnableAdmin: true}
 	if len(c.Nodes) > 1 {
+		if err := c.awaitActive(ctx); err != nil {
+			return nil, err
+		}
 		cfg.ActiveSequencerCheckDuration = activeCheck
 	}
 	if c.Blobs {

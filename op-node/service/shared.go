@@ -18,7 +18,6 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/depset"
 	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
-	"github.com/ethereum-optimism/optimism/op-node/rollup/driver"
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	"github.com/ethereum-optimism/optimism/op-service/httputil"
@@ -347,10 +346,6 @@ func (o *observer) SlotSealed(r slots.Report) {
 	case o.sealed <- r.Slot:
 	default: // another slot waits already, and the next save covers this one too
 	}
-}
-
-func (sh *shared) Factory(chain sequence.ChainID) driver.SequencerFactory {
-	return sh.core.Factory(chain)
 }
 
 func (sh *shared) Metrics() prometheus.Gatherer { return sh.metrics }
