@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 
 	"github.com/ethereum/go-ethereum/log"
@@ -20,14 +19,18 @@ import (
 )
 
 // nodeConfigs reads a virtual op-node's configuration for every chain of the host. The
-// results are those of op-supernode's own command for the same arguments, with one
-// exception: chains for which sequenced returns true have their sequencer enabled, whatever
-// vn.all says.
+// results are those of op-supernode's own command for the same arguments, with two
+// exceptions: see virtualArgs, and chains for which sequenced returns true have their sequencer
+// enabled, whatever vn.all says.
 func nodeConfigs(ctx *cli.Context, host *snconfig.CLIConfig, sequenced func(id uint64) bool, l log.Logger) (out map[eth.ChainID]*opnodeconfig.Config, errs []error) {
+	for _, id := range host.Chains {
+		for _, name := range ineffective(virtualArgs(ctx, id)) {
+			l.Warn("Flag of a virtual node has no effect: the host owns what it sets", "chain", id, "flag", name)
+		}
+	}
 	files := &texts{ctx: ctx, given: map[string]string{}}
 	defer func() { errs = append(files.named(errs), join(files.close())...) }()
 	var shared depset.DependencySet
-	owned := slices.Clone(snflags.SupernodeOwnedFlags)
 	if host.DependencySetPath != "" {
 		path, err := files.path(host.DependencySetPath, true)
 		if err == nil {
@@ -41,7 +44,6 @@ func nodeConfigs(ctx *cli.Context, host *snconfig.CLIConfig, sequenced func(id u
 			if err := ctx.Set(name, host.DependencySetPath); err != nil {
 				return nil, []error{fmt.Errorf("--%s: %w", snflags.DependencySet.Name, err)}
 			}
-			owned = slices.DeleteFunc(owned, func(n string) bool { return n == opnodeflags.InteropDependencySet.Name })
 		}
 	}
 	if errs := files.readable(host.Chains); len(errs) > 0 {
@@ -49,7 +51,7 @@ func nodeConfigs(ctx *cli.Context, host *snconfig.CLIConfig, sequenced func(id u
 	}
 	out = make(map[eth.ChainID]*opnodeconfig.Config, len(host.Chains))
 	for _, id := range host.Chains {
-		args := snflags.NewVirtualCLI(ctx, id)
+		args := virtualArgs(ctx, id)
 		if ctx.Bool(snflags.DisableP2P.Name) {
 			disableP2P(args)
 		} else if err := isolateP2P(args, filepath.Join(host.DataDir, strconv.FormatUint(id, 10), "p2p")); err != nil {
@@ -61,11 +63,6 @@ func nodeConfigs(ctx *cli.Context, host *snconfig.CLIConfig, sequenced func(id u
 		args.WithStringOverride(opnodeflags.BeaconAddr.Name, host.L1BeaconAddr)
 		if name := opnodeflags.SequencerEnabledFlag.Name; sequenced(id) && !args.IsChainSet(name) {
 			args.WithBoolOverride(name, true)
-		}
-		for _, name := range owned {
-			if args.IsSet(name) {
-				l.Warn("Flag of a virtual node has no effect: the host owns what it sets", "chain", id, "flag", name)
-			}
 		}
 		cfg, err := opnode.NewConfig(args, l.New("chain_id", id))
 		if err != nil {

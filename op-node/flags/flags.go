@@ -4,7 +4,7 @@ package flags
 
 import (
 	"reflect"
-	"slices"
+	"regexp"
 	"strings"
 	"time"
 
@@ -416,7 +416,7 @@ var SharedSequencer = []cli.Flag{
 
 // listens are upstream's addresses of what administers and tells. Upstream opens them to all machines;
 // here nothing of that kind is open without being asked for.
-var listens = []string{"rpc.addr", "metrics.addr", "pprof.addr", "vn.all.pprof.addr"}
+var listens = regexp.MustCompile(`^(rpc|metrics|(vn\.\w+\.)?pprof)\.addr$`)
 
 const loopback = "127.0.0.1"
 
@@ -433,7 +433,7 @@ func All(chains []uint64) []cli.Flag {
 			r.SetBool(false)
 		}
 		all[i] = c.Interface().(cli.Flag)
-		if s, ok := all[i].(*cli.StringFlag); ok && slices.Contains(listens, s.Name) {
+		if s, ok := all[i].(*cli.StringFlag); ok && listens.MatchString(s.Name) {
 			s.Value = loopback
 		}
 	}
