@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/common/hexutil"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
@@ -71,7 +70,7 @@ type Chain struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// LastSlot is the last slot with a block of the chain.
 	LastSlot uint64 `json:"lastSlot"`
-	// LagSeconds is the age of the unsafe head.
+	// LagSeconds is the age of the unsafe head. Both are zero while the head is not known.
 	LagSeconds int64 `json:"lagSeconds"`
 	Unsafe     Block `json:"unsafe"`
 	// The safe heads are op-node's. They are absent if it does not answer, or does not have them yet.
@@ -157,7 +156,7 @@ func (t *Taker) Take(ctx context.Context) (*Overview, error) {
 	if status.Agreement != nil && set != nil {
 		o.addAgreement(status.Agreement, set, evidence, names)
 	}
-	o.judge(t.Limits, t.Node != nil)
+	o.judge(t.Limits)
 	return o, nil
 }
 
@@ -193,8 +192,10 @@ func NewTurn(t client.Turn, names map[common.Address]string) Turn {
 func (t *Taker) chain(ctx context.Context, now time.Time, c client.ChainStatus) Chain {
 	out := Chain{
 		ChainID: uint64(c.ChainID), Ready: c.Ready, Reason: c.Reason, Warnings: c.Warnings, LastSlot: uint64(c.LastSlot),
-		Unsafe:     Block{uint64(c.Head.Number), c.Head.Hash, uint64(c.Head.Timestamp)},
-		LagSeconds: lag(now, c.Head.Timestamp),
+		Unsafe: Block{uint64(c.Head.Number), c.Head.Hash, uint64(c.Head.Timestamp)},
+	}
+	if out.Unsafe != (Block{}) {
+		out.LagSeconds = int64(out.Unsafe.age(now).Seconds())
 	}
 	if t.Node == nil {
 		return out
@@ -208,11 +209,13 @@ func (t *Taker) chain(ctx context.Context, now time.Time, c client.ChainStatus) 
 	return out
 }
 
-func lag(now time.Time, timestamp hexutil.Uint64) int64 { return max(0, now.Unix()-int64(timestamp)) }
+func (b *Block) age(now time.Time) time.Duration {
+	return time.Duration(max(0, now.Unix()-int64(b.Timestamp))) * time.Second
+}
 
 // block returns nil for the zero reference, which op-node reports just after its start.
 func block(r Block) *Block {
-	if r.Hash == (common.Hash{}) {
+	if r == (Block{}) {
 		return nil
 	}
 	return &r

@@ -50,7 +50,7 @@ func (o *Overview) problem(subject any, format string, args ...any) {
 }
 
 // judge finds the problems. Causes come before their effects.
-func (o *Overview) judge(l Limits, node bool) {
+func (o *Overview) judge(l Limits) {
 	for _, t := range o.Troubles {
 		known := trouble.Trouble{Kind: trouble.Kind(t.Kind), What: t.What, Reason: t.Reason, Since: t.Since}
 		o.problem(t.Kind+t.What, "%s", known.Text())
@@ -58,7 +58,7 @@ func (o *Overview) judge(l Limits, node bool) {
 	if o.Agreement != nil {
 		o.judgeAgreement(l)
 	}
-	o.judgeChains(l, node)
+	o.judgeChains(l)
 	if o.Failsafe {
 		o.problem("", "the failsafe is on: blocks that this operator leads execute no messages until it is switched off (op-shared-sequencer failsafe off)")
 	}
@@ -68,7 +68,7 @@ func (o *Overview) judge(l Limits, node bool) {
 	o.Healthy = len(o.Problems) == 0
 }
 
-func (o *Overview) judgeChains(l Limits, node bool) {
+func (o *Overview) judgeChains(l Limits) {
 	if len(o.Chains) == 0 {
 		o.problem("", "no chain is sequenced")
 	}
@@ -84,15 +84,23 @@ func (o *Overview) judgeChains(l Limits, node bool) {
 		if behind := time.Duration(c.LagSeconds) * time.Second; l.Lag > 0 && behind > l.Lag && !lost {
 			o.problem(c.ChainID, "chain %d is %s behind", c.ChainID, behind)
 		}
-		switch {
-		case c.Error != "":
+		if c.Error != "" {
 			o.problem(c.ChainID, "chain %d: op-node does not answer: %s", c.ChainID, c.Error)
-		case node && l.SafeLag > 0 && c.CrossSafe != nil:
-			if behind := time.Duration(o.Time.Unix()-int64(c.CrossSafe.Timestamp)) * time.Second; behind > l.SafeLag {
-				o.problem(c.ChainID, "chain %d: its cross-safe head is %s behind: look at its batcher, and at L1", c.ChainID, behind)
-			}
 		}
+		o.judgeSafeHead(&c, l.SafeLag)
 	}
+}
+
+// judgeSafeHead tells the chain whose batcher has stopped from the others, whose cross-safe heads stop with it.
+func (o *Overview) judgeSafeHead(c *Chain, limit time.Duration) {
+	if limit <= 0 || c.CrossSafe == nil || c.CrossSafe.age(o.Time) <= limit || c.CrossSafe.Number >= c.Unsafe.Number {
+		return
+	}
+	advice := "check its batcher and L1, or raise --max-safe-lag if it posts less often"
+	if c.LocalSafe != nil && (c.LocalSafe.age(o.Time) <= limit || c.LocalSafe.Number >= c.Unsafe.Number) {
+		advice = "its own batches are on L1, so check the other chains of its dependency set"
+	}
+	o.problem(c.ChainID, "chain %d: its cross-safe head is %s behind: %s", c.ChainID, c.CrossSafe.age(o.Time), advice)
 }
 
 func (o *Overview) judgeAgreement(l Limits) {

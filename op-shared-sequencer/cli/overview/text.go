@@ -72,7 +72,12 @@ func (o *Overview) writeChains(b *strings.Builder) {
 	w := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "\nCHAIN\tSEQUENCED\tUNSAFE\tLAG\tLOCAL SAFE\tCROSS SAFE\tFINALIZED")
 	for _, c := range o.Chains {
-		fmt.Fprintf(w, "%d\t%s\t%d\t%s\t%s\t%s\t%s\n", c.ChainID, yes(c.Ready), c.Unsafe.Number, time.Duration(c.LagSeconds)*time.Second,
+		head := block(c.Unsafe)
+		lag := "-"
+		if head != nil {
+			lag = (time.Duration(c.LagSeconds) * time.Second).String()
+		}
+		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%s\n", c.ChainID, yes(c.Ready), number(head), lag,
 			number(c.LocalSafe), number(c.CrossSafe), number(c.Finalized))
 	}
 	_ = w.Flush()
@@ -135,7 +140,7 @@ func (o *Overview) Line() string {
 		fmt.Fprintf(&b, " next=%s", o.Next[0].Who())
 	}
 	for _, c := range o.Chains {
-		fmt.Fprintf(&b, " %d=%d/%s/%s/%s", c.ChainID, c.Unsafe.Number, number(c.LocalSafe), number(c.CrossSafe), number(c.Finalized))
+		fmt.Fprintf(&b, " %d=%s/%s/%s/%s", c.ChainID, number(block(c.Unsafe)), number(c.LocalSafe), number(c.CrossSafe), number(c.Finalized))
 	}
 	fmt.Fprintf(&b, " bundles=%d", o.Bundles.Pending)
 	for _, p := range o.Problems {
