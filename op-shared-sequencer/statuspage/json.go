@@ -19,7 +19,8 @@ type slot struct {
 	// Again is how often its blocks were taken back and it was agreed on anew.
 	Again    int              `json:"again,omitempty"`
 	Sealed   bool             `json:"sealed"`
-	Late     *int64           `json:"late,omitempty"` // from its timestamp to the hand-over
+	Late     *int64           `json:"late,omitempty"`    // from its timestamp to the hand-over
+	Overdue  bool             `json:"overdue,omitempty"` // it was late enough to be marked
 	Costs    map[string]int64 `json:"costs,omitempty"`
 	Executed int              `json:"executed"` // bundles
 	Failed   int              `json:"failed"`
@@ -84,6 +85,7 @@ type bundle struct {
 }
 
 type status struct {
+	Starting   bool       `json:"starting"`
 	Chains     []chain    `json:"chains"`
 	Pending    int        `json:"pending"`
 	Agreement  *agreement `json:"agreement,omitempty"`

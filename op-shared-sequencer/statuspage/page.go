@@ -26,6 +26,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
@@ -113,6 +114,9 @@ type Config struct {
 	Beat  time.Duration // the longest time between two messages to a client
 	Write time.Duration // how long a client may take to read a message
 
+	// Startup is how long the operator may take to start before what it lacks is a fault. Negative: no time.
+	Startup time.Duration
+
 	Clock clock.Clock
 	Log   log.Logger
 }
@@ -122,7 +126,7 @@ func DefaultConfig() Config {
 	return Config{
 		SlotSeconds: 1, Subblocks: 1, Slots: 60, Faults: 50, Bundles: 24, Queue: 512, Clients: 64,
 		Poll: time.Second, Pace: 100 * time.Millisecond, Beat: 5 * time.Second, Write: 5 * time.Second,
-		Clock: clock.SystemClock, Log: log.NewLogger(log.DiscardHandler()),
+		Startup: time.Minute, Clock: clock.SystemClock, Log: log.NewLogger(log.DiscardHandler()),
 	}
 }
 
@@ -133,6 +137,7 @@ func (c Config) withDefaults() Config {
 	c.Queue, c.Clients = cmp.Or(c.Queue, def.Queue), cmp.Or(c.Clients, def.Clients)
 	c.Poll, c.Pace = cmp.Or(c.Poll, def.Poll), cmp.Or(c.Pace, def.Pace)
 	c.Beat, c.Write = cmp.Or(c.Beat, def.Beat), cmp.Or(c.Write, def.Write)
+	c.Startup = cmp.Or(c.Startup, def.Startup)
 	if c.Clock == nil {
 		c.Clock = def.Clock
 	}
@@ -167,6 +172,8 @@ type Page struct {
 	bundles      []*bundle                // oldest first
 	status       *status                  // nil until the Source was read
 	lastCommit   time.Time                // of a subblock
+	startupEnd   time.Time                // see starting
+	onTime       bool                     // the slot that was sealed last
 	unreadyPolls map[sequence.ChainID]int // for how many polls in a row a chain was not ready
 	awayPolls    map[common.Address]int   // for how many polls in a row an operator did not take part
 	names        map[common.Address]string
@@ -184,6 +191,7 @@ func New(cfg Config, s Source) *Page {
 		unreadyPolls: map[sequence.ChainID]int{}, awayPolls: map[common.Address]int{}, names: map[common.Address]string{},
 	}
 	p.process = strconv.FormatInt(p.cfg.Clock.Now().UnixNano(), 36)
+	p.startupEnd = p.cfg.Clock.Now().Add(p.cfg.Startup)
 	p.queue = make(chan func(), p.cfg.Queue)
 	p.rootCtx, p.cancelRoot = context.WithCancel(context.Background())
 	return p
@@ -256,6 +264,9 @@ func (p *Page) SlotSealed(r slots.Report) { p.tell(func() { p.sealed(&r) }) }
 // SlotFailed implements slots.Observer.
 func (p *Page) SlotFailed(s sequence.Slot, err error) {
 	p.tell(func() {
+		if p.starting() {
+			return
+		}
 		p.reportFault(fault{Kind: "failed", Level: warn, Slot: uint64(s), Text: "A turn of this operator ended without a subblock, it is tried again: " + publicFailure(err)}, "")
 	})
 }
@@ -267,6 +278,9 @@ func (p *Page) Rejected(t rotation.Turn, reason string, err error) {
 		text = publicFailure(err)
 	}
 	p.tell(func() {
+		if p.starting() && (reason == "pass" || errors.Is(err, slots.ErrNotReady) || errors.Is(err, executor.RuleHistory)) {
+			return
+		}
 		f := fault{Kind: "refused", Level: bad, Height: t.Height, Operator: &t.Leader, Text: "Refused the subblock of " + p.name(t.Leader) + " (" + reason + "): " + text}
 		if reason == "pass" {
 			f.Kind, f.Level, f.Text = "pass", warn, p.name(t.Leader)+" passed its turn on: it could not propose"

@@ -100,6 +100,7 @@ func startPage(t *testing.T, cfg Config, s *fakeSource) *Page {
 	if cfg.Pace == 0 {
 		cfg.Pace = time.Millisecond
 	}
+	cfg.Startup = -1
 	p := New(cfg, s)
 	p.Start()
 	t.Cleanup(func() { require.NoError(t, p.Stop(context.Background())) })

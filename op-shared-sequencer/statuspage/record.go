@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 
@@ -99,6 +100,7 @@ func (p *Page) openSlot(s *slot, n *subblock) {
 		s.Again++
 		s.Sealed = len(kept) > 0
 		s.Late, s.Costs = nil, nil
+		s.Overdue = false
 		p.reportFault(fault{Kind: "again", Level: warn, Slot: s.Slot, Text: fmt.Sprintf("Slot %d is agreed on anew: its blocks were taken back", s.Slot)}, "")
 	}
 	s.Subblocks = kept
@@ -134,6 +136,9 @@ func (n *subblock) shares(other *subblock) bool {
 
 // reportMissed reports the leaders that did not deliver.
 func (p *Page) reportMissed(a rotation.Agreed, slot uint64) {
+	if p.starting() {
+		return
+	}
 	for _, o := range a.Missed {
 		p.reportFault(fault{
 			Kind: "round", Level: warn, Slot: slot, Height: a.Height, Operator: &o,
@@ -215,6 +220,9 @@ func (p *Page) recordBundle(t tried, slot uint64) {
 	}
 }
 
+// overdue is how late a slot may be handed over before the page marks it. The alert SlotsLate has the same limit.
+const overdue = time.Second
+
 // sealed adds the report of a slot. The caller holds mu.
 func (p *Page) sealed(r *slots.Report) {
 	s := p.slotAt(uint64(r.Slot))
@@ -223,6 +231,8 @@ func (p *Page) sealed(r *slots.Report) {
 	}
 	late := r.Late.Microseconds()
 	s.Sealed, s.Late = true, &late
+	p.onTime = r.Late <= overdue
+	s.Overdue = !p.onTime && !p.starting()
 	s.Costs = map[string]int64{
 		"attributes": r.Attributes.Microseconds(), "open": r.Open.Microseconds(), "fill": r.Fill.Microseconds(),
 		"bundles": r.Bundles.Microseconds(), "seal": r.Seal.Microseconds(), "verify": r.Verify.Microseconds(),

@@ -58,14 +58,15 @@ func (p *Page) poll() {
 // updateStatus updates the sequencer's status. The caller holds mu.
 func (p *Page) updateStatus(in Status) {
 	p.updateTroubles(in.Troubles)
-	out := &status{Pending: in.Pending, Chains: []chain{}, Encryption: newEncryption(in.Encryption)}
+	p.noteStarted(&in)
+	out := &status{Starting: p.starting(), Pending: in.Pending, Chains: []chain{}, Encryption: newEncryption(in.Encryption)}
 	for _, c := range in.Chains {
 		out.Chains = append(out.Chains, chain{ID: c.Chain.String(), Reason: public(c.Reason.String())})
 		if p.unreadyPolls[c.Chain]++; c.Reason.Ready() {
 			p.unreadyPolls[c.Chain] = 0
 		}
 		if n := p.unreadyPolls[c.Chain]; n == 0 || n >= lasting {
-			p.setLasting(n > 0, fault{Kind: "leftOut", Level: warn, Text: fmt.Sprintf("Chain %s cannot be built on: %s", c.Chain, public(c.Reason.String()))}, c.Chain.String())
+			p.setLasting(n > 0 && !p.starting(), fault{Kind: "leftOut", Level: warn, Text: fmt.Sprintf("Chain %s cannot be built on: %s", c.Chain, public(c.Reason.String()))}, c.Chain.String())
 		}
 	}
 	if a := in.Agreement; a != nil {
@@ -133,11 +134,11 @@ func (p *Page) updateAgreement(a *Agreement) *agreement {
 			out.Online += o.Power
 		}
 		if n := p.awayPolls[o.Address]; n == 0 || n >= lasting {
-			p.setLasting(n > 0, fault{Kind: "offline", Level: warn, Operator: &o.Address, Text: o.Name + " " + absence}, o.Address.Hex())
+			p.setLasting(n > 0 && !p.starting(), fault{Kind: "offline", Level: warn, Operator: &o.Address, Text: o.Name + " " + absence}, o.Address.Hex())
 		}
 	}
 	out.Quorum = 3*out.Online > 2*out.Power && !a.Lost
-	p.setLasting(!out.Quorum && a.Self != (common.Address{}), fault{
+	p.setLasting(!out.Quorum && !p.starting() && a.Self != (common.Address{}), fault{
 		Kind: "quorum", Level: bad,
 		Text: fmt.Sprintf("Operators with %d of %d power take part: nothing can be agreed on until more than two thirds do", out.Online, out.Power),
 	}, "")

@@ -133,6 +133,26 @@ test("it says who can read encrypted bundles", async () => {
   assert.match((await texts("#encryption"))[0], operators === 1 ? /hides nothing/ : /It takes \d+ of \d+ operators/);
 });
 
+test("start-up and a few milliseconds of delay are not red", async () => {
+  const state = await (await fetch(`${endpoints.statusPage}/api/snapshot`)).json();
+  const [slight, overdue] = state.slots = state.slots.slice(0, 2);
+  Object.assign(slight, { late: 39_000, overdue: false });
+  Object.assign(overdue, { late: 1_500_000, overdue: true });
+  state.status.starting = true;
+  state.last = state.now - 30_000;
+  const frozen = await browser.newPage();
+  frozen.setDefaultTimeout(patience);
+  await frozen.clock.setFixedTime(state.now);
+  await frozen.route("**/api/snapshot", (r) => r.fulfill({ json: state }));
+  await frozen.route("**/api/events*", (r) => r.abort());
+  await frozen.goto(endpoints.statusPage);
+  await frozen.waitForSelector('#grid :text("39 ms late")');
+  assert.deepEqual(await frozen.locator('#grid [data-row="late"] .fail').allTextContents(), ["1.5 s late"]);
+  assert.equal(await frozen.locator(".spark .over").count(), 1);
+  assert.deepEqual(await frozen.locator("#verdict.wait #verdict-head").allTextContents(), ["Starting"]);
+  await frozen.close();
+});
+
 test("bundles have a fate", async () => {
   await page.waitForSelector("#bundles tr:has(.good)");
   assert.match((await texts("#bundles tr:has(.good)"))[0], /901, 902.*(executed|safe on L1)/);

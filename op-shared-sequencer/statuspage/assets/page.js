@@ -99,11 +99,15 @@ const rounds = (s) => Math.max(0, ...s.subblocks.map((b) => b.round ?? 0));
 
 // verdict says in one line how things stand.
 function verdict() {
-  const st = S.status, a = st?.agreement, list = sorted();
-  const newest = list.at(-1);
-  const quiet = (now() - S.last) / 1000;
-  if (!st) return ["wait", "Connecting", ""];
+  if (!S.status) return ["wait", "Connecting", ""];
   if (Date.now() - heard > 12_000) return ["bad", "Connection lost", `This page shows what was known ${Math.round((Date.now() - heard) / 1000)} s ago.`];
+  const [level, head, text] = condition(S.status);
+  return S.status.starting && level !== "ok" ? ["wait", "Starting", text ? `${head} · ${text}` : head] : [level, head, text];
+}
+
+function condition(st) {
+  const a = st.agreement, newest = sorted().at(-1);
+  const quiet = (now() - S.last) / 1000;
   const stuck = S.last ? quiet > Math.max(3, 3 * S.every) : false;
   const off = operators().filter((o) => !o.online);
   if (a && !a.quorum && (stuck || !S.last)) return ["bad", "No quorum", `Without ${off.map((o) => o.name).join(", ")}, power ${a.online} of ${a.power} takes part, and ${needed(a)} is needed. No slot is agreed on, and nothing forks.`];
@@ -139,7 +143,8 @@ function drawTiles() {
   const list = sorted().filter((s) => s.subblocks.length);
   const newest = list.at(-1);
   const tile = (title, big, unit, sub, extra, wide) => h("div", { class: `tile${wide ? " wide" : ""}` }, h("h2", {}, title), extra?.before, h("div", { class: "big" }, big, unit && h("small", {}, ` ${unit}`)), extra?.after, h("div", { class: "sub" }, sub));
-  const late = list.filter((s) => s.late !== undefined).map((s) => s.late);
+  const delivered = list.filter((s) => s.late !== undefined);
+  const late = delivered.map((s) => s.late);
   const ordered = [...late].sort((a, b) => a - b);
   const median = ordered[Math.floor(ordered.length / 2)];
   const msgs = list.flatMap((s) => s.subblocks.flatMap((b) => (b.messages ?? []).map((m) => ({ ...m, same: m.fromSlot === s.slot }))));
@@ -150,7 +155,7 @@ function drawTiles() {
   const a = S.status?.agreement;
   const tiles = [
     tile("Slot", newest ? clock(newest.slot) : "–", "", height ? `height ${height.toLocaleString("en")}` : newest ? `${newest.slot}` : "none yet"),
-    tile("Handed over", median === undefined ? "–" : span(median), median === undefined ? "" : median > 0 ? "late" : "early", late.length ? `median; worst ${lateness(ordered.at(-1))}` : "no slot yet", { after: spark(late) }, true),
+    tile("Handed over", median === undefined ? "–" : span(median), median === undefined ? "" : median > 0 ? "late" : "early", late.length ? `median; worst ${lateness(ordered.at(-1))}` : "no slot yet", { after: spark(delivered) }, true),
     tile("Transactions", (txs / secs).toFixed(txs / secs < 10 ? 1 : 0), "a second", `${txs.toLocaleString("en")} in ${plural(list.length, "slot")}`),
     tile("Messages", total.toLocaleString("en"), "", total ? `${Math.round((100 * same) / total)} % in the same slot` : "between chains"),
     tile("Bundles", sum(list.map((s) => s.executed)).toLocaleString("en"), "executed", `${sum(list.map((s) => s.failed))} failed, ${S.status?.pending ?? 0} waiting`),
@@ -170,7 +175,8 @@ function power(a) {
 }
 
 // spark draws how late each slot was: bars below the line are early.
-function spark(late) {
+function spark(slots) {
+  const late = slots.map((s) => s.late);
   const W = 240, H = 48, n = Math.max(late.length, 40);
   const cap = Math.max(50_000, ...late.map((v) => Math.min(Math.abs(v), 2_000_000)));
   const s = svg("svg", { class: "spark", viewBox: `0 0 ${W} ${H}`, preserveAspectRatio: "none", role: "img", "aria-label": late.length ? `How early each of ${late.length} slots was handed over. Newest: ${lateness(late.at(-1))}` : "No slot yet" });
@@ -180,7 +186,7 @@ function spark(late) {
   late.forEach((v, i) => {
     const x = W - (late.length - i) * w;
     const size = v > 0 ? Math.max(2, (Math.min(v, cap) / (over || 1)) * zero) : Math.max(2, (-Math.max(v, -cap) / (under || 1)) * (H - zero));
-    s.append(svg("rect", { class: v > 0 ? "over" : "under-zero", x: x.toFixed(2), width: Math.max(w - 1.2, 0.8).toFixed(2), y: (v > 0 ? zero - size : zero).toFixed(2), height: size.toFixed(2) }));
+    s.append(svg("rect", { class: slots[i].overdue ? "over" : "", x: x.toFixed(2), width: Math.max(w - 1.2, 0.8).toFixed(2), y: (v > 0 ? zero - size : zero).toFixed(2), height: size.toFixed(2) }));
   });
   s.append(svg("line", { x1: 0, x2: W, y1: zero, y2: zero }));
   return s;
@@ -288,7 +294,7 @@ function content(key, s, before) {
     const r = rounds(s);
     return [h("b", {}, clock(s.slot)), r > 0 && " ", r > 0 && h("span", { class: "badge", title: `round ${r}: a leader before did not deliver` }, h("span", { "aria-hidden": "true" }, `R${r}`), hidden(`round ${r}`)), s.again && " ", s.again && h("span", { class: "badge" }, "again")].filter(Boolean);
   }
-  if (key === "late") return [s.late === undefined ? h("span", { class: "none" }, "–") : h("span", { class: s.late > 0 ? "fail" : "" }, lateness(s.late))];
+  if (key === "late") return [s.late === undefined ? h("span", { class: "none" }, "–") : h("span", { class: s.overdue ? "fail" : "" }, lateness(s.late))];
   if (key === "bundles") {
     const chip = (n, cls, sign, what) => n > 0 && h("span", { class: `chip ${cls}` }, h("span", { "aria-hidden": "true" }, `${sign} ${n}`), hidden(`${n} ${what}`));
     const list = [chip(s.executed, "good", "✓", "executed"), chip(s.failed, "fail", "✕", "failed"), chip(listed(s), "none", "✉\uFE0E", "encrypted and listed")].filter(Boolean);
