@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -61,7 +62,9 @@ func TestEveryFlagForAllChains(t *testing.T) {
 		name := f.Names()[0]
 		check := func(t *testing.T, give func(value string) []string) {
 			values, read := sample(t, f)
-			app := &cli.App{Flags: cliapp.ProtectFlags(flags.All(chains)), Action: func(ctx *cli.Context) error {
+			// Only this flag's variants: the CLI library is slow with hundreds.
+			variants := slices.DeleteFunc(flags.All(chains), func(f cli.Flag) bool { return !strings.HasSuffix(f.Names()[0], "."+name) })
+			app := &cli.App{Flags: cliapp.ProtectFlags(variants), Action: func(ctx *cli.Context) error {
 				for i, chain := range chains {
 					args := virtualArgs(ctx, chain)
 					require.True(t, args.IsSet(name))
