@@ -62,14 +62,18 @@ func (p *Position) awaitDerivation(ctx context.Context, logged eth.BlockID) erro
 		return nil
 	}
 	env, err := p.env.Ledger.Payload(p.ID, logged.Hash)
-	if errors.Is(err, ledger.ErrNotFound) {
-		return nil // a rewind named this head, the block itself was never agreed here
-	}
-	if err != nil {
+	switch {
+	case errors.Is(err, ledger.ErrNotFound):
+		// With a time, the head is an agreed block that is safe: it was pruned, or a snapshot begins with it.
+		if _, time, _ := p.env.Ledger.Head(p.ID); time == 0 {
+			return nil // a rewind named this head, the block itself was never agreed here
+		}
+	case err != nil:
 		return fmt.Errorf("its agreed block %s cannot be read: %w", logged, err)
-	}
-	if valid, err := p.isValid(ctx, env); err != nil || !valid {
-		return err
+	default:
+		if valid, err := p.isValid(ctx, env); err != nil || !valid {
+			return err
+		}
 	}
 	return p.orLost(ctx, fmt.Errorf("derivation has to make blocks again that neither its engine nor the ledger has: it is at %s, agreed is %s", p.Head, logged))
 }

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"sort"
 
 	"github.com/ethereum/go-ethereum/common"
 
@@ -137,8 +138,13 @@ func (l *Ledger) newest() (Record, error) {
 // appended meanwhile are seen, records pruned meanwhile are left out. It ends after the
 // first error.
 func (l *Ledger) Slots(from sequence.Slot) iter.Seq2[*Record, error] {
+	return l.records(nil, from)
+}
+
+// records yields the records after an entry, or, without one, from a slot on.
+func (l *Ledger) records(before *entry, from sequence.Slot) iter.Seq2[*Record, error] {
 	return func(yield func(*Record, error) bool) {
-		var after *entry
+		after := before
 		for {
 			r, e, err := l.nextRecord(after, from)
 			if e == nil || !yield(r, err) || err != nil {
@@ -171,13 +177,16 @@ func (l *Ledger) nextRecord(after *entry, from sequence.Slot) (*Record, *entry, 
 	l.files.RLock()
 	defer l.files.RUnlock()
 	e := l.find(func(s *state) *entry {
-		i := slices.IndexFunc(s.entries, func(e *entry) bool {
-			if after == nil {
-				return e.slot >= from
-			}
-			return e.seg.first > after.seg.first || (e.seg == after.seg && e.off > after.off)
-		})
-		if i < 0 {
+		var i int
+		if after == nil {
+			i = slices.IndexFunc(s.entries, func(e *entry) bool { return e.slot >= from })
+		} else {
+			i = sort.Search(len(s.entries), func(i int) bool {
+				e := s.entries[i]
+				return e.seg.first > after.seg.first || (e.seg == after.seg && e.off > after.off)
+			})
+		}
+		if i < 0 || i == len(s.entries) {
 			return nil
 		}
 		return s.entries[i]

@@ -30,6 +30,9 @@ type entry struct {
 	last     common.Hash
 	blocks   []block
 	openings []opening
+	// Where the agreement is in the segment.
+	agreementOff  int64
+	agreementSize uint64
 }
 
 // chainParent is what a chain's block builds on.
@@ -154,7 +157,8 @@ func (c *chain) onPath(id eth.BlockID) bool {
 
 // addSlot enters a record that is in the log.
 func (s *state) addSlot(idx *slotIndex, frame frameAt) {
-	e := &entry{frameAt: frame, slot: idx.Slot, last: idx.Last}
+	e := &entry{frameAt: frame, slot: idx.Slot, last: idx.Last, agreementSize: idx.Agreement}
+	e.agreementOff = frame.off + frameHeader + int64(frame.size) - int64(idx.Agreement+idx.Lane)
 	for _, o := range idx.Openings {
 		at := chainParent{o.Chain, o.Parent}
 		e.openings = append(e.openings, opening{chainParent: at, number: o.Number})
