@@ -54,6 +54,8 @@ type Options struct {
 	Machine func(m rotation.Machine) rotation.Machine
 	// Lane wraps the lane of encrypted bundles in the same way. May be nil.
 	Lane func(l cometbft.Lane) cometbft.Lane
+	// KeepHeights is for tests: see cometbft.Config.
+	KeepHeights uint64
 	// Tamper is for tests: see sequencer.Deps.
 	Tamper func(ctx context.Context, slot sequence.Slot, blocks []*builder.Block)
 }

@@ -21,7 +21,12 @@ const (
 	L1   Kind = "l1"   // L1 does not answer
 	// SecondClient: the second client of a chain does not judge its blocks, or calls one invalid.
 	SecondClient Kind = "second_client"
+	// Behind: this operator cannot catch up without a snapshot.
+	Behind Kind = "behind"
 )
+
+// BehindAdvice is the reason of a trouble of the kind Behind.
+const BehindAdvice = "its peers have pruned the heights that it needs. Stop op-node, run `op-shared-sequencer snapshot fetch`, and start op-node"
 
 // Trouble is what is wrong at the moment.
 type Trouble struct {
@@ -39,6 +44,9 @@ func (t *Trouble) Text() string {
 	since := t.Since.UTC().Format("2006-01-02 15:04:05 UTC")
 	if t.Kind == SecondClient {
 		return fmt.Sprintf("the second client of chain %s %s since %s", t.What, t.Reason, since)
+	}
+	if t.Kind == Behind {
+		return "this operator is too far behind: " + t.Reason
 	}
 	if t.Kind == L1 {
 		where := ""
@@ -94,6 +102,15 @@ func (b *Book) Judged(chain, why string) {
 		b.end(at)
 	} else {
 		b.note(at, why)
+	}
+}
+
+// FellBehind records whether this operator needs a snapshot.
+func (b *Book) FellBehind(behind bool) {
+	if behind {
+		b.note(place{kind: Behind}, BehindAdvice)
+	} else {
+		b.end(place{kind: Behind})
 	}
 }
 

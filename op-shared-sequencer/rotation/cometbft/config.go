@@ -19,8 +19,10 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // Operators with other values than these disagree.
@@ -72,6 +74,12 @@ type Config struct {
 	// Retain returns the lowest height that others still need; 0: all heights are needed. nil: nobody
 	// else needs any.
 	Retain func() uint64
+	// Ledger is the machine's, from which peers fetch snapshots. Optional.
+	Ledger *ledger.Ledger
+	// SafeSlot returns the slot up to which all chains are safe on L1, where snapshots begin. Optional.
+	SafeSlot func() (sequence.Slot, bool)
+	// OnBehind receives whether the peers have pruned heights that this node needs, when that changes. Optional.
+	OnBehind func(behind bool)
 
 	Log     log.Logger
 	Clock   clock.Clock // optional
@@ -138,6 +146,9 @@ func setDefault[T comparable](v *T, d T) {
 func (c *Config) setDefaults() {
 	setDefault[clock.Clock](&c.Clock, clock.SystemClock)
 	setDefault[Metrics](&c.Metrics, NoMetrics{})
+	if c.SafeSlot == nil {
+		c.SafeSlot = func() (sequence.Slot, bool) { return 0, false }
+	}
 	if c.Lane == nil {
 		c.Lane = lane.New(lane.Config{Log: c.Log})
 	}
@@ -246,14 +257,19 @@ func (c *Config) cometConfig() *cmtcfg.Config {
 	return conf
 }
 
-// genesisDoc returns the set's genesis in CometBFT's form.
-func genesisDoc(g *operators.Genesis, readiness bool) (*types.GenesisDoc, error) {
+// consensusParams never change while a set runs.
+func consensusParams(readiness bool) *types.ConsensusParams {
 	params := types.DefaultConsensusParams()
 	params.Block.MaxBytes = maxBlockBytes
 	if readiness {
 		params.ABCI.VoteExtensionsEnableHeight = 1
 	}
-	doc := &types.GenesisDoc{ChainID: g.Set, GenesisTime: g.Time, ConsensusParams: params, InitialHeight: 1}
+	return params
+}
+
+// genesisDoc returns the set's genesis in CometBFT's form.
+func genesisDoc(g *operators.Genesis, readiness bool) (*types.GenesisDoc, error) {
+	doc := &types.GenesisDoc{ChainID: g.Set, GenesisTime: g.Time, ConsensusParams: consensusParams(readiness), InitialHeight: 1}
 	for _, o := range operators.NewSet(g).Operators() {
 		key := ed25519.PubKey(o.ConsensusKey[:])
 		doc.Validators = append(doc.Validators, types.GenesisValidator{Address: key.Address(), PubKey: key, Power: int64(o.Power), Name: o.Name})

@@ -12,6 +12,8 @@
 //	quorum.go     who takes part, for the status; tally.go: who did what
 //	audit.go      checks a ledger's agreement from its votes and their proofs (proof.go)
 //	sweep.go      deletes what CometBFT's pruning leaves behind
+//	serve.go      snapshots for peers, which fetch.go gets: slots (page.go) and CometBFT's state (checkpoint.go)
+//	behind.go     notices that this node needs a snapshot
 //	records.go    what an operator must not lose, or else it could vote or sign twice
 //
 // This package executes nothing: the machine does. The state follows from agreed blocks alone. So a
@@ -39,6 +41,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft/internal/attest"
 )
 
 // Rotation has a machine commit what the set agrees on. All methods are safe for concurrent use.
@@ -53,6 +56,8 @@ type Rotation struct {
 	stores  *stores
 	// greeting says to peers which operator this node belongs to; nil for a follower.
 	greeting []byte
+	// snapshots answers peers that fetch one.
+	snapshots *attest.Server
 
 	turnCtx     context.Context
 	stopTurns   context.CancelFunc
@@ -150,6 +155,7 @@ func (r *Rotation) open(s *state) (err error) {
 		return err
 	}
 	a.stores = r.stores
+	r.snapshots = attest.NewServer(a.setID, r.cfg.OperatorKey, r.answer, r.cfg.Clock, r.cfg.Log)
 	if err := r.checkBlocks(s.height); err != nil {
 		return err
 	}
@@ -171,8 +177,7 @@ func (r *Rotation) checkBlocks(agreed uint64) error {
 			"Restore them, or give this node the ledger that belongs to them", agreed, r.cfg.Dir, height)
 	case base > agreed+1:
 		return fmt.Errorf("consensus: the ledger ends with height %d, the blocks in %s begin with %d: "+
-			"the ones between are needed. Restore the ledger that belongs to them, or go on from a snapshot of another operator "+
-			"(docs/operations.md, \"A corrupt ledger\")", agreed, r.cfg.Dir, base)
+			"the ones between are needed. Restore the ledger that belongs to them, or run `op-shared-sequencer snapshot fetch`", agreed, r.cfg.Dir, base)
 	}
 	return nil
 }
@@ -296,6 +301,8 @@ func (r *Rotation) run() {
 	r.app.rounds.progress()
 	var all sync.WaitGroup
 	all.Go(func() { r.gossip.run(ctx) })
+	all.Go(func() { r.snapshots.Run(ctx) })
+	all.Go(func() { r.watchBehind(ctx) })
 	all.Go(func() { r.watchdog(ctx, n) })
 	all.Go(func() { r.gossip.greet(ctx) })
 	all.Go(func() { r.readRounds(ctx) })
@@ -326,7 +333,7 @@ func (r *Rotation) newNode() (n *node.Node, err error) {
 		func() (*types.GenesisDoc, error) { return r.genesis, nil },
 		r.stores.provide, node.DefaultMetricsProvider(r.comet.Instrumentation),
 		&logger{to: r.cfg.Log, failed: func(reason string) { r.fail(fmt.Errorf("consensus has ended: %s", reason)) }, step: r.app.enterStep},
-		node.CustomReactors(map[string]p2p.Reactor{gossipName: r.gossip}))
+		node.CustomReactors(map[string]p2p.Reactor{gossipName: r.gossip, attest.ReactorName: r.snapshots}))
 	if err != nil {
 		return nil, fmt.Errorf("consensus data in %s: %w", r.cfg.Dir, err)
 	}
