@@ -18,6 +18,7 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/durable"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 )
 
@@ -103,7 +104,7 @@ func checkNew(dataDir string) error {
 	for _, e := range entries {
 		switch name := e.Name(); {
 		case name == OperatorKeyFile && e.Type().IsRegular():
-		case name == unpackDir && e.IsDir():
+		case (name == unpackDir || name == durable.SwapDir) && e.IsDir():
 		case name == config.ConsensusDir("") && e.IsDir():
 			if err := cometbft.CheckUnused(filepath.Join(dataDir, name)); err != nil {
 				return fmt.Errorf("%w: %w", ErrNotEmpty, err)

@@ -1,5 +1,5 @@
-// Package snapshot copies data from an operator to a new one, in a file: what was agreed on, its blocks, and
-// their messages. A snapshot never contains keys, or a record of what they signed.
+// Package snapshot copies what was agreed on to a new or returning operator: from running peers (Fetch), or in a
+// file (Create, CreateLive, Restore). A snapshot never contains keys, or a record of what they signed.
 package snapshot
 
 import (
@@ -125,19 +125,24 @@ func positionOf(dir string, l log.Logger) (*ledger.Ledger, *Position, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	fail := func(err error) (*ledger.Ledger, *Position, error) {
+	p, err := lastPosition(led)
+	if err != nil {
 		return nil, nil, errors.Join(fmt.Errorf("ledger %s: %w", dir, err), led.Close())
 	}
+	return led, p, nil
+}
+
+func lastPosition(led *ledger.Ledger) (*Position, error) {
 	agreement, err := led.Agreement()
 	if err != nil {
-		return fail(err)
+		return nil, err
 	}
 	if len(agreement) == 0 {
-		return fail(errors.New("no operators have agreed on its newest slot: there is nothing to give to another one"))
+		return nil, errors.New("no operators have agreed on its newest slot: there is nothing to give to another one")
 	}
 	a, err := cometbft.DecodeAgreement(agreement)
 	if err != nil {
-		return fail(err)
+		return nil, err
 	}
 	p := &Position{Set: a.Set.ID(), Height: a.Height, AppHash: a.AppHash}
 	p.Slot, _, _ = led.Last()
@@ -149,7 +154,7 @@ func positionOf(dir string, l log.Logger) (*ledger.Ledger, *Position, error) {
 		head, _, _ = led.Head(id)
 		p.Chains = append(p.Chains, Head{Chain: id, Number: head.Number, Hash: head.Hash})
 	}
-	return led, p, nil
+	return p, nil
 }
 
 // Create writes a snapshot of a stopped operator's data. It returns ErrRunning if the operator runs.
@@ -168,12 +173,11 @@ func Create(ctx context.Context, dataDir string, w io.Writer, l log.Logger) (_ *
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, messages.Close()) }()
-	files, total, err := list(dataDir)
+	files, err := list(dataDir, append(sharedDirs(), ledgerDir, messagesDir))
 	if err != nil {
 		return nil, err
 	}
-	m := manifest{Version: version, Position: *position, Files: len(files), Bytes: total}
-	return position, pack(ctx, w, dataDir, m, files)
+	return position, pack(ctx, w, position, files)
 }
 
 // checkDataDir fails if a directory is missing. Without this check the ledger would create its own.
@@ -205,7 +209,11 @@ func lockMessages(dataDir string) (*flock.Flock, error) {
 }
 
 // pack writes the manifest and the files.
-func pack(ctx context.Context, w io.Writer, dataDir string, m manifest, files []file) error {
+func pack(ctx context.Context, w io.Writer, position *Position, files []file) error {
+	m := manifest{Version: version, Position: *position, Files: len(files)}
+	for _, f := range files {
+		m.Bytes += f.size
+	}
 	z, err := gzip.NewWriterLevel(w, gzip.BestSpeed)
 	if err != nil {
 		return err
@@ -225,7 +233,7 @@ func pack(ctx context.Context, w io.Writer, dataDir string, m manifest, files []
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if err := packFile(t, dataDir, f); err != nil {
+		if err := packFile(t, f); err != nil {
 			return fmt.Errorf("pack %s: %w", f.name, err)
 		}
 	}
@@ -236,6 +244,7 @@ func pack(ctx context.Context, w io.Writer, dataDir string, m manifest, files []
 type file struct {
 	name string // its path in the data directory, with slashes
 	size int64
+	open func() (io.ReadCloser, error)
 }
 
 // header has no owner and no time, so that equal data make equal snapshots.
@@ -243,9 +252,9 @@ func header(name string, size int64) *tar.Header {
 	return &tar.Header{Typeflag: tar.TypeReg, Name: name, Size: size, Mode: 0o600}
 }
 
-// list returns the files that a snapshot of a data directory contains, and their size in all.
-func list(dataDir string) (files []file, total int64, err error) {
-	for _, top := range append(sharedDirs(), ledgerDir, messagesDir) {
+// list returns the files that a snapshot contains of some directories in a data directory.
+func list(dataDir string, dirs []string) (files []file, _ error) {
+	for _, top := range dirs {
 		err := filepath.WalkDir(filepath.Join(dataDir, filepath.FromSlash(top)), func(at string, d fs.DirEntry, err error) error {
 			if errors.Is(err, fs.ErrNotExist) && top == messagesDir {
 				return nil
@@ -268,18 +277,18 @@ func list(dataDir string) (files []file, total int64, err error) {
 			if !info.Mode().IsRegular() {
 				return fmt.Errorf("%s is not a regular file", at)
 			}
-			files, total = append(files, file{name, info.Size()}), total+info.Size()
+			files = append(files, file{name, info.Size(), func() (io.ReadCloser, error) { return os.Open(at) }})
 			return nil
 		})
 		if err != nil {
-			return nil, 0, err
+			return nil, err
 		}
 	}
-	return files, total, nil
+	return files, nil
 }
 
-func packFile(t *tar.Writer, dataDir string, f file) error {
-	in, err := os.Open(filepath.Join(dataDir, filepath.FromSlash(f.name)))
+func packFile(t *tar.Writer, f file) error {
+	in, err := f.open()
 	if err != nil {
 		return err
 	}

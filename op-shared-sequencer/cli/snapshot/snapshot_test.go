@@ -38,6 +38,7 @@ func TestMain(m *testing.M) {
 	const autofile = "github.com/cometbft/cometbft/libs/autofile."
 	goleak.VerifyTestMain(m, // as in rotation/cometbft
 		goleak.IgnoreTopFunction(autofile+"OpenAutoFile.func1"), goleak.IgnoreTopFunction(autofile+"(*AutoFile).closeFileRoutine"),
+		goleak.IgnoreAnyFunction("github.com/cometbft/cometbft/blocksync.(*BlockPool).makeRequestersRoutine"),
 		goleak.IgnoreTopFunction("github.com/syndtr/goleveldb/leveldb.(*DB).mpoolDrain"))
 }
 
