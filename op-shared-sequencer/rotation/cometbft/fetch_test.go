@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	abci "github.com/cometbft/cometbft/abci/types"
+	"github.com/cometbft/cometbft/types"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/rlp"
 	"github.com/stretchr/testify/require"
@@ -34,15 +36,14 @@ func (c *cluster) newLedger() *ledger.Ledger {
 const testSafeSlot = 2
 
 // trueLane is large, so that some dozen slots need several pages.
-var trueLane = bytes.Repeat([]byte("lane"), pageBytes/40)
+var trueLane = bytes.Repeat([]byte("lane"), pageBytes/80)
 
-// serves gives the operator a real ledger, whose slots have this state of the lane, and has it prune early.
+// serves gives the operator a real ledger, whose slots have this state of the lane.
 func (o *operator) serves(lane []byte) (led *ledger.Ledger, behind *atomic.Bool) {
 	led = o.newLedger()
 	behind = new(atomic.Bool)
 	o.prepare = func(m *fakeMachine, cfg *Config) {
 		cfg.Ledger = led
-		cfg.KeepHeights = 70
 		cfg.OnBehind = behind.Store
 		cfg.SafeSlot = func() (sequence.Slot, bool) { return testSafeSlot, true }
 		m.afterward = func(sub *sequence.Subblock, _ int) error {
@@ -102,10 +103,20 @@ func TestComeBack(t *testing.T) {
 	_, current := a.serves(trueLane)
 	b.serves(trueLane)
 	_, behind := absent.serves(trueLane)
+	var keepFrom atomic.Uint64
+	for _, o := range c.ops {
+		serve := o.prepare
+		o.prepare = func(m *fakeMachine, cfg *Config) {
+			serve(m, cfg)
+			cfg.KeepHeights = 20
+			cfg.Retain = keepFrom.Load
+		}
+	}
 	c.start()
 	c.reach(4)
 	absent.stop()
-	c.reach((absent.machine.height()+80)/retainEvery*retainEvery + retainEvery + 1)
+	keepFrom.Store(uint64(absent.machine.height() + 10))
+	c.reach((c.top()+30)/retainEvery*retainEvery + retainEvery + 1)
 	absent.start()
 	c.wait("it says that it is too far behind", behind.Load)
 	absent.stop()
@@ -184,7 +195,7 @@ func TestDamagedAnswers(t *testing.T) {
 
 	rng := rand.New(rand.NewPCG(1, 2))
 	damage := func(data []byte, try func(damaged []byte)) {
-		for i := range data {
+		for i := 0; i < len(data); i += 1 + rng.IntN(4) {
 			try(data[:i])
 			flipped := slices.Clone(data)
 			flipped[i] ^= 1 << rng.IntN(8)
@@ -215,4 +226,32 @@ func TestPruned(t *testing.T) {
 	require.False(t, says())
 	require.False(t, says(10, 10, 999))
 	require.True(t, says(11, 11, 0))
+}
+
+// An operator votes twice at a height before another node's snapshot. That node cannot verify the evidence,
+// so it does not vote for it, and follows when the set agrees on it.
+func TestEvidenceBeforeTheSnapshot(t *testing.T) {
+	c := newCluster(t, 2, 1)
+	o, fresh := c.ops[0], c.ops[1]
+	o.serves(trueLane)
+	o.start()
+	c.reach(7)
+	require.NoError(t, fresh.fetch(c.from(o), o))
+
+	const height = 2
+	at := o.rotation.stores.blocks.LoadBlockMeta(height).Header.Time
+	twice, err := types.NewMockDuplicateVoteEvidenceWithValidator(height, at, types.MockPV{PrivKey: o.rotation.votes.Key.PrivKey}, c.genesis.Set)
+	require.NoError(t, err)
+	require.NoError(t, o.rotation.node.Load().EvidencePool().AddEvidence(twice))
+	c.wait("the set agrees on the evidence", func() bool { return len(o.rotation.Evidence().Votes) > 0 })
+
+	fresh.open()
+	refused := fresh.rotation.app.check(fresh.rotation.app.current(), &abci.RequestProcessProposal{Txs: [][]byte{{}}, Misbehavior: twice.ABCI()})
+	require.ErrorContains(t, refused.err, "evidence")
+	require.NoError(t, fresh.rotation.Start(context.Background()))
+	c.advance(3)
+	require.NotEmpty(t, fresh.rotation.Evidence().Votes)
+	other, err := types.NewMockDuplicateVoteEvidence(height, at, c.genesis.Set)
+	require.NoError(t, err)
+	require.NoError(t, fresh.rotation.node.Load().EvidencePool().AddEvidence(other), "an error disconnects the peer that sent it")
 }

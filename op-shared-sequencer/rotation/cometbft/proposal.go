@@ -171,6 +171,12 @@ func (a *app) check(s *state, req *abci.RequestProcessProposal) *rejection {
 	if len(req.Txs) == 0 {
 		return reject(RejectPass, "the leader passes")
 	}
+	// CometBFT lets evidence pass whose header it lacks (cometbft-patches), so that this node can follow.
+	for _, m := range req.Misbehavior {
+		if a.stores.blocks.LoadBlockMeta(m.Height) == nil {
+			return reject(RejectVerify, "its evidence is of height %d, which this operator does not have", m.Height)
+		}
+	}
 	if len(req.Txs) > 1+maxBlockChanges {
 		return reject(RejectMalformed, "%d changes, at most %d", len(req.Txs)-1, maxBlockChanges)
 	}
