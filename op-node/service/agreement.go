@@ -29,7 +29,7 @@ import (
 const messageOverhead = 1 << 10
 
 // makeRotation makes the rotation that the configuration names.
-func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane, keepHeights uint64) (rotation.Rotation, error) {
+func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane, adjust func(*cometbft.Config)) (rotation.Rotation, error) {
 	if sh.cfg.Rotation == config.Solo {
 		return solo.New(m, clock.SystemClock, sh.log), nil
 	}
@@ -43,7 +43,7 @@ func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane, keepHeights 
 		Dir: config.ConsensusDir(sh.cfg.DataDir), Genesis: a.Operators, OperatorKey: a.OperatorKey, Password: a.Password, Listen: a.Listen, Peers: peers,
 		OnBundle: bundles.take, OnCancel: bundles.cancel, Bundles: func() [][]byte { return waiting(sh.pool) },
 		OnEnvelope: sh.takeEnvelope, Lane: l,
-		Ledger: sh.ledger, SafeSlot: sh.core.SafeSlot, OnBehind: sh.troubles.FellBehind, KeepHeights: keepHeights,
+		Ledger: sh.ledger, SafeSlot: sh.core.SafeSlot, OnBehind: sh.troubles.FellBehind,
 		Fatal: sh.fatal, Retain: needed.height, Log: sh.log, Metrics: sh.metrics.Rotation(),
 		Timeouts: cometbft.Timeouts{Propose: a.TimeoutPropose, Vote: a.TimeoutVote},
 		// Every bundle that one operator accepts has to fit into a message to the others.
@@ -51,6 +51,9 @@ func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane, keepHeights 
 	}
 	if sh.page != nil {
 		cfg.OnRejected = sh.page.Rejected
+	}
+	if adjust != nil {
+		adjust(&cfg)
 	}
 	r, err := cometbft.New(cfg, m)
 	if err != nil {

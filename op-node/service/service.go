@@ -54,8 +54,8 @@ type Options struct {
 	Machine func(m rotation.Machine) rotation.Machine
 	// Lane wraps the lane of encrypted bundles in the same way. May be nil.
 	Lane func(l cometbft.Lane) cometbft.Lane
-	// KeepHeights is for tests: see cometbft.Config.
-	KeepHeights uint64
+	// Consensus changes the configuration of the rotation cometbft, for tests. May be nil.
+	Consensus func(cfg *cometbft.Config)
 	// Tamper is for tests: see sequencer.Deps.
 	Tamper func(ctx context.Context, slot sequence.Slot, blocks []*builder.Block)
 }

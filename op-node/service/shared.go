@@ -271,7 +271,7 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 	if opts.Lane != nil {
 		encrypted = opts.Lane(encrypted)
 	}
-	sh.rotation, err = sh.makeRotation(machine, encrypted, opts.KeepHeights)
+	sh.rotation, err = sh.makeRotation(machine, encrypted, opts.Consensus)
 	return err
 }
 

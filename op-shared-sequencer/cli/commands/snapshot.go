@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	snapshotFromFlag = &cli.PathFlag{Name: "data-dir", Usage: "--shared-sequencer.data-dir of an operator that is stopped."}
+	snapshotFromFlag = &cli.PathFlag{Name: "data-dir", Usage: "--shared-sequencer.data-dir of an operator, which may run."}
 	snapshotOutFlag  = &cli.PathFlag{Name: "out", Usage: "File to write."}
 	snapshotInFlag   = &cli.PathFlag{Name: "in", Usage: "Snapshot of another operator.", TakesFile: true}
 	snapshotToFlag   = &cli.PathFlag{Name: "data-dir", Usage: "The new operator's --shared-sequencer.data-dir. It may contain keys of `keys make`, and nothing else."}
@@ -24,11 +24,12 @@ var (
 
 func (a *app) snapshotCommand() *cli.Command {
 	return &cli.Command{
-		Name: "snapshot", Usage: "copy what was agreed on to a new operator: blocks and states of the agreement, ledger and messages, never keys",
+		Name: "snapshot", Usage: "copy what was agreed on to a new or returning operator, never keys",
 		Subcommands: []*cli.Command{
-			{Name: "create", Usage: "write a snapshot of an operator that is stopped",
+			a.fetchCommand(),
+			{Name: "create", Usage: "write a snapshot of an operator to a file",
 				Flags: flagSet(snapshotFromFlag, snapshotOutFlag), Action: a.createSnapshot},
-			{Name: "restore", Usage: "begin a new operator with a snapshot",
+			{Name: "restore", Usage: "begin a new operator with the file of a snapshot",
 				Flags: flagSet(snapshotInFlag, snapshotToFlag, maxBytesFlag), Action: a.restoreSnapshot},
 		},
 	}
@@ -62,7 +63,11 @@ func writeSnapshot(ctx context.Context, dataDir, out string, logs io.Writer) (_ 
 			err = errors.Join(err, os.Remove(part))
 		}
 	}()
-	position, err := snapshot.Create(ctx, dataDir, f, oplog.NewLogger(logs, oplog.DefaultCLIConfig()))
+	l := oplog.NewLogger(logs, oplog.DefaultCLIConfig())
+	position, err := snapshot.Create(ctx, dataDir, f, l)
+	if errors.Is(err, snapshot.ErrRunning) {
+		position, err = snapshot.CreateLive(ctx, dataDir, f, l)
+	}
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return nil, err
 	}

@@ -28,6 +28,10 @@ func TestSnapshotMistakes(t *testing.T) {
 		"restore --data-dir a --in " + dir + "/y":          "--in: open",
 		"restore --data-dir " + dir + " --in " + there:     "not a new operator's",
 		"restore --data-dir " + dir + "/new --in " + there: "bad snapshot",
+		"fetch --dir " + dir:                               "or --data-dir, --operators and --peers",
+		"fetch --trust 0x12":                               "--trust: hex string has length 2",
+		"fetch --data-dir a --operators b --peers c":       "expected <node ID>@<host>:<port>",
+		"fetch --data-dir a --operators b --peers ,":       "--peers names no peers",
 		"restore --max-bytes x":                            "invalid value",
 	} {
 		t.Run(args, func(t *testing.T) {
@@ -43,4 +47,17 @@ func TestSnapshotMistakes(t *testing.T) {
 		names = append(names, e.Name())
 	}
 	require.Equal(t, []string{"new", "there"}, names, "no part of a snapshot is left")
+}
+
+func TestFetchReadsSettings(t *testing.T) {
+	dir := t.TempDir()
+	env := "OP_SUPERNODE_DATA_DIR=/node\r\nOP_NODE_SHARED_SEQUENCER_OPERATORS=/set\r\nOP_NODE_SHARED_SEQUENCER_CONSENSUS_PEERS_FILE='/peers'\r\n"
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "op-node.env"), []byte(env), 0o600))
+	for given, want := range map[fetcher]fetcher{
+		{}:                             {dataDir: "/node/shared-sequencer", operators: "/set", peersFile: "/peers"},
+		{dataDir: "other", peers: "p"}: {dataDir: "other", operators: "/set", peers: "p"},
+	} {
+		require.NoError(t, given.complete(dir))
+		require.Equal(t, want, given)
+	}
 }
