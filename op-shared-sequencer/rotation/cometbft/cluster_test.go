@@ -35,6 +35,7 @@ import (
 //	a call or a consensus that hangs or ends is reported           TestWatchdogHungCall, TestWatchdogConsensusFailure
 //	two thirds change the set while it runs                        TestChanges, TestRemoved
 //	a node joins from genesis or from another's data               TestJoin
+//	a node comes back by a snapshot that enough power attests      TestComeBack, TestFetchAfterChanges
 //	bundles and cancellations reach all operators once             TestBundles
 //	a ledger proves by itself who agreed on what                   TestAudit
 //	the simulation's rules for votes are the library's             TestSimulationVotesAsLibrary
