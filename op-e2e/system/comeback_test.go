@@ -25,6 +25,7 @@ func TestComeBack(t *testing.T) {
 	var peers [4][]string
 	s := start(t, func(c *devnet.Config) {
 		c.Operators = 4
+		c.L2BlockTime = 2
 		c.Subblocks = 4
 		c.Encrypted = true
 		c.NoProposer = true

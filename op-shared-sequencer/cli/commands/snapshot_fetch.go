@@ -63,16 +63,26 @@ func (a *app) fetchSnapshot(c *cli.Context) error {
 		return err
 	}
 	position, err := snapshot.Fetch(c.Context, node.dataDir, cfg)
-	switch {
-	case errors.Is(err, cometbft.ErrUntrusted):
-		return fmt.Errorf("%w\nCompare these operators with `operators list` at a node that you trust. If they are the same, add --%s with their hash", err, fetchTrustFlag.Name)
-	case errors.Is(err, cometbft.ErrTooLarge):
-		return fmt.Errorf("%w: raise --%s", err, maxBytesFlag.Name)
-	case err != nil:
-		return err
+	if err != nil {
+		return a.explainFetch(err)
 	}
 	printPosition(a.Out, position)
 	return nil
+}
+
+// explainFetch prints what the peers have answered, and returns the error in one line.
+func (a *app) explainFetch(err error) error {
+	line, answers, ok := strings.Cut(err.Error(), "\n")
+	if ok {
+		fmt.Fprintln(a.Err, answers)
+	}
+	switch {
+	case errors.Is(err, cometbft.ErrUntrusted):
+		line += ". Compare the operators above with `operators list` at a node that you trust. If they are the same, pass their hash as --" + fetchTrustFlag.Name
+	case errors.Is(err, cometbft.ErrTooLarge):
+		line += ": raise --" + maxBytesFlag.Name
+	}
+	return errors.New(line)
 }
 
 // fetcher has the settings of op-node that a fetch needs.

@@ -90,18 +90,23 @@ func Fetch(ctx context.Context, cfg FetchConfig, dir string, own []byte, led *le
 }
 
 func (c *FetchConfig) newClient(dir string) (*attest.Client, error) {
-	for _, p := range c.Peers {
-		if _, _, err := splitPeer(p); err != nil {
-			return nil, err
-		}
-	}
 	key := new(p2p.NodeKey)
 	if err := readJSON(filepath.Join(dir, nodeKeyFile), key); err != nil {
 		return nil, fmt.Errorf("consensus keys in %s: %w", dir, err)
 	}
+	var others []string // a peers file may name this node
+	for _, p := range c.Peers {
+		id, _, err := splitPeer(p)
+		if err != nil {
+			return nil, err
+		}
+		if id != key.ID() {
+			others = append(others, p)
+		}
+	}
 	node := Config{Genesis: c.Genesis}
 	return attest.NewClient(attest.Config{
-		Set: c.Genesis.ID(), Network: c.Genesis.Set, P2P: node.cometConfig().P2P, NodeKey: key, Peers: c.Peers,
+		Set: c.Genesis.ID(), Network: c.Genesis.Set, P2P: node.cometConfig().P2P, NodeKey: key, Peers: others,
 		Patience: cmp.Or(c.Patience, DefaultPatience), Clock: c.Clock,
 	})
 }
@@ -133,7 +138,7 @@ func (f *fetch) slots(ctx context.Context, offer *attest.Offer) error {
 				return err
 			}
 			f.next = endHeight(r.Agreement) + 1
-			if int64(f.ledger.Stats().Bytes) > f.cfg.MaxBytes {
+			if f.ledger.Stats().Bytes > f.cfg.MaxBytes {
 				return fmt.Errorf("%w: more than %d bytes at height %d of %d", ErrTooLarge, f.cfg.MaxBytes, f.next-1, offer.Newest)
 			}
 		}
