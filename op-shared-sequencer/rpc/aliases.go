@@ -4,6 +4,8 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 )
 
+//go:generate go run ./internal/gentypes
+
 // Types that the server shares with package client.
 //
 //nolint:revive // they are explained there
