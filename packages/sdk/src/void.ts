@@ -102,7 +102,7 @@ type Sent = { nonce: number; hash: Hash }
 async function useUp(
   client: Client,
   account: VoidBundleParameters['accounts'][number],
-  { chainId, address, nonce }: Use,
+  { chainId, address, nonce, authorization }: Use,
   transaction: Hex,
   before: Sent | undefined,
 ): Promise<Hash> {
@@ -110,7 +110,8 @@ async function useUp(
     const next = await getTransactionCount(client, { address, blockTag: 'pending' })
     if (next < nonce) throw new Error(`nonce ${next} has to be used first`)
   }
-  const signed = parseTransaction(transaction)
+  // The fees around an authorization may be a stranger's choice, and there is nothing to outbid.
+  const signed = authorization ? undefined : parseTransaction(transaction)
   const fees = await estimateFeesPerGas(client)
   const max = (a: bigint, b: bigint) => (a > b ? a : b)
   const serializedTransaction = await account.signTransaction({
@@ -119,8 +120,8 @@ async function useUp(
     nonce,
     gas,
     to: address,
-    maxFeePerGas: max(fees.maxFeePerGas, more(signed.maxFeePerGas ?? signed.gasPrice)),
-    maxPriorityFeePerGas: max(fees.maxPriorityFeePerGas, more(signed.maxPriorityFeePerGas ?? signed.gasPrice)),
+    maxFeePerGas: max(fees.maxFeePerGas, more(signed?.maxFeePerGas ?? signed?.gasPrice)),
+    maxPriorityFeePerGas: max(fees.maxPriorityFeePerGas, more(signed?.maxPriorityFeePerGas ?? signed?.gasPrice)),
   })
   for (let retries = 5; ; retries--)
     try {
