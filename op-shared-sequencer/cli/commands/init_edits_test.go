@@ -119,7 +119,7 @@ func TestInitOverTheRelease(t *testing.T) {
 	save(t, dir, "operator.password", "unused")
 	keys := fields(t, run(t, "keys", "make", "--plain", "--data-dir", filepath.Join(dir, "data/node2/shared-sequencer")).ok(t))
 
-	initIn(t, dir, "--from", gossipKeys(t, "11"), "--force", "--chains=480", "--listen=geth-auth=4100", "--host=carol.example",
+	out := initIn(t, dir, "--from", gossipKeys(t, "11"), "--force", "--chains=480", "--listen=geth-auth=4100", "--host=carol.example",
 		"--operators", released("operators.json"), released("alice.json"), released("bob.json")).ok(t)
 	for name, want := range map[string][]string{
 		"op-node.env":        {"CHAINS=10,130,480", "ETH_RPC=\"http://127.0.0.1:1", "RPC_PORT=7000", "10_L2_ENGINE_RPC=http://127.0.0.1:4100", "p2p-480.key", "PEERS=" + shadow + "\n"},
@@ -132,10 +132,13 @@ func TestInitOverTheRelease(t *testing.T) {
 			require.Contains(t, content(t, dir, name), part)
 		}
 	}
+	require.Contains(t, out, "also admits "+shadow)
 	require.NoDirExists(t, filepath.Join(dir, "data/node/shared-sequencer"), "no keys are made in the old place")
 
 	edit(t, dir, "peers", "runs.\n", "runs.\n"+strings.Repeat("b", 40)+"@erin.example:26656\n")
 	require.NotContains(t, run(t, "init", "--dir", dir).ok(t), "wrote", "it remembers the cards")
 	run(t, "init", "--dir", dir, "--force", released("bob.json")).ok(t)
 	require.Regexp(t, `^#.*\n.*erin.*\n.*bob.*\n$`, content(t, dir, "peers"))
+	edit(t, dir, "peers", "bob.example:26656", "bob.example:26656 # Bob")
+	require.Regexp(t, `keeps your \w+@bob`, run(t, "init", "--dir", dir, "--force", released("alice.json")).ok(t))
 }

@@ -161,8 +161,12 @@ func TestInitPortsAndAddresses(t *testing.T) {
 }
 
 func TestInitFitsThePollToL1(t *testing.T) {
-	var down atomic.Bool
+	var started, down atomic.Bool
 	beacon := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !started.Swap(true) {
+			http.Error(w, "starting", http.StatusServiceUnavailable)
+			return
+		}
 		if down.Load() || r.URL.Path != "/key/eth/v1/config/spec" {
 			http.NotFound(w, r)
 			return

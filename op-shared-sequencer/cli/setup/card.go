@@ -92,6 +92,9 @@ func (r *run) addPeers() error {
 			}
 		}
 	}
+	if more := r.nodeValue(flags.ConsensusPeers.Name); more != "" {
+		r.warn("%s also admits %s: remove those that have left", r.config(nodeFile), more)
+	}
 	if g, err := operators.DecodeGenesis(r.files[setFile].data); err == nil { // else the check says why
 		r.note("set %s has the ID %s, which must be the same at every operator", g.Set, g.ID())
 	}

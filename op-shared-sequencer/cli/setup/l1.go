@@ -3,8 +3,10 @@ package setup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"time"
 
+	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/log"
 
 	"github.com/ethereum-optimism/optimism/op-service/client"
@@ -19,6 +21,7 @@ const (
 	// a slot of Ethereum, and takes the gaps that it then sees on a faster L1 for possible reorgs.
 	polls         = 4
 	beaconTimeout = 5 * time.Second
+	beaconRetry   = 250 * time.Millisecond
 )
 
 // l1BlockTime is in seconds. L1 need not run yet.
@@ -26,16 +29,31 @@ func (r *run) l1BlockTime(ctx context.Context) uint64 {
 	if r.L1BlockTime != 0 {
 		return r.L1BlockTime
 	}
-	ctx, cancel := context.WithTimeout(ctx, beaconTimeout)
-	defer cancel()
-	spec, err := sources.NewBeaconHTTPClient(client.NewBasicHTTPClient(r.Beacon, log.NewLogger(log.DiscardHandler()))).ConfigSpec(ctx)
-	if seconds := uint64(spec.Data.SecondsPerSlot); err == nil && seconds > 0 && seconds <= maxL1BlockTime {
+	if seconds := askBeacon(ctx, r.Beacon); seconds > 0 && seconds <= maxL1BlockTime {
 		return seconds
 	}
 	seconds := cmp.Or(r.last.L1BlockTime, ethereumBlockTime)
-	// The error has the URL, which may have an API key.
 	r.warn("--l1-beacon gave no block time at /eth/v1/config/spec, so %d s are assumed: check the URL, or give --l1-block-time", seconds)
 	return seconds
+}
+
+// askBeacon waits for an L1 that was started a moment ago, as in a trial. It returns 0 in place of errors, which have
+// the URL, and with it perhaps an API key.
+func askBeacon(ctx context.Context, url string) uint64 {
+	ctx, cancel := context.WithTimeout(ctx, beaconTimeout)
+	defer cancel()
+	beacon := sources.NewBeaconHTTPClient(client.NewBasicHTTPClient(url, log.NewLogger(log.DiscardHandler())))
+	for {
+		spec, err := beacon.ConfigSpec(ctx)
+		if err == nil || errors.Is(err, ethereum.NotFound) {
+			return uint64(spec.Data.SecondsPerSlot)
+		}
+		select {
+		case <-ctx.Done():
+			return 0
+		case <-time.After(beaconRetry):
+		}
+	}
 }
 
 func (r *run) pollSettings(s *settings) {

@@ -21,11 +21,11 @@ func pick[T comparable](base, edited, fresh T) (T, bool) {
 	return edited, fresh == base || fresh == edited
 }
 
-// mergeItems merges lists whose items are told apart by what comes before "=". An item without one is only added or
-// removed.
+// mergeItems merges lists whose items are told apart by what comes before "=", or before a comment.
 func mergeItems(base, edited, fresh []string) (merged, conflicts []string) {
 	keyOf := func(item string) string {
 		key, _, _ := strings.Cut(item, "=")
+		key, _, _ = strings.Cut(key, " #")
 		return strings.TrimSpace(key)
 	}
 	merged = slices.Clone(edited)

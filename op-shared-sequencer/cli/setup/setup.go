@@ -102,7 +102,7 @@ func newRun(ctx context.Context, p Plan) (*run, error) {
 	r.next = record{L1BlockTime: r.l1BlockTime(ctx), Files: map[string]string{}}
 	maps.Copy(r.next.Files, last.Files)
 	r.warnOfOpenPorts()
-	return r, nil
+	return r, ctx.Err() // Ctrl-C while L1 was awaited
 }
 
 // addRole adds what differs between an operator of a set and one that is alone.
