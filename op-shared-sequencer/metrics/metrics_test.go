@@ -20,6 +20,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/contradiction"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor/history"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
@@ -108,6 +109,9 @@ func TestState(t *testing.T) {
 	failsafe := true
 	m.SetFixed(Fixed{Version: "v1", Rotation: "cometbft", Start: time.Unix(50, 0), LastFailure: time.Unix(40, 0), Slot: time.Second, Peers: 3})
 	m.Watch(&Sources{
+		Contradictions: func(sequence.ChainID) (contradiction.Summary, bool) {
+			return contradiction.Summary{Blocks: 7, Split: make([]common.Hash, 2)}, true
+		},
 		Chains: func() []chains.Status {
 			return []chains.Status{
 				{Chain: 901, Member: true, Unsafe: eth.L2BlockRef{Number: 10, Time: 100}},
@@ -129,6 +133,7 @@ func TestState(t *testing.T) {
 	v := values(t, m)
 	for name, want := range map[string]float64{
 		"chain_ready{901}": 1, "chain_ready{902}": 0, "chain_left_out{902}": 1, "chain_hindrance{902,engine}": 1, "chain_hindrance{901,engine}": 0,
+		"chain_contradicted_blocks{901}": 7, "chain_split_bundles{901}": 2,
 		"chain_block_number{901,unsafe}": 10, "chain_block_timestamp_seconds{901,unsafe}": 100, "bundlepool_bundles{pending}": 4, "bundlepool_pending_limit{}": 5,
 		"fill_lead_seconds{}": 0.3, "ledger_bytes{}": 9, "ledger_broken{}": 1, "failsafe_enabled{}": 1, "history_behind_blocks{901}": 2, "history_complete{901}": 1, "history_complete{902}": 0,
 		"history_backfill_block{901}": 5, "history_bytes{901}": 12, "operator_missed_turns{alice}": 2, "operator_shortened{alice}": 1, "evidence{votes}": 2,

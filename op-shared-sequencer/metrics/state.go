@@ -10,6 +10,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/contradiction"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor/history"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
@@ -31,6 +32,8 @@ type Sources struct {
 	// Agreement and Evidence are nil if the operator sequences alone.
 	Agreement func() cometbft.Status
 	Evidence  func() operators.EvidenceList
+	// Contradictions sums up what L1 has lately replaced of a chain. May be nil.
+	Contradictions func(sequence.ChainID) (contradiction.Summary, bool)
 	// Disk returns the room in the file system of the ledger, false if it is not known. May be nil.
 	Disk func() (free, size uint64, ok bool)
 }
@@ -58,6 +61,7 @@ type state struct {
 	info                                                     *prometheus.GaugeVec
 	start, failure, slot, fillLead, sealLead, subblocks      prometheus.Gauge
 	ready, leftOut, member, hindrance, number, timestamp     *prometheus.GaugeVec
+	contradicted, split                                      *prometheus.GaugeVec
 	poolBundles                                              *prometheus.GaugeVec
 	poolBytes, poolLimit, poolLimitBytes                     prometheus.Gauge
 	ledgerBytes, ledgerSegments, ledgerSlots, ledgerOldest   prometheus.Gauge
@@ -91,6 +95,9 @@ func newState(f opmetrics.Factory) *state {
 		hindrance: gauges("chain_hindrance", "1 for the reason why the chain cannot be built on.", chainLabel, reasonLabel),
 		number:    gauges("chain_block_number", "Numbers of the chain's heads, as its driver last reported them: unsafe, local_safe, safe (cross-safe), finalized.", chainLabel, "level"),
 		timestamp: gauges("chain_block_timestamp_seconds", "Timestamps of the chain's heads: unsafe, local_safe, safe (cross-safe), finalized. The time since then is the chain's lag.", chainLabel, "level"),
+
+		contradicted: gauges("chain_contradicted_blocks", "Agreed blocks that L1 has replaced without a reorg, until an hour after the last: the batcher key posted others, or the sequencing window expired.", chainLabel),
+		split:        gauges("chain_split_bundles", "Cross-chain bundles in contradicted blocks that have kept their block on another chain.", chainLabel),
 
 		poolBundles:    gauges("bundlepool_bundles", "Bundles in the pool, by state. finished: failed, expired and safe ones that are remembered.", "state"),
 		poolBytes:      gauge("bundlepool_pending_bytes", "Bytes of the pending bundles."),
@@ -155,6 +162,11 @@ func (s *state) read(src *Sources) {
 	for _, c := range src.Chains() {
 		s.readChain(&c)
 		s.readHistory(&c, src.History)
+		if src.Contradictions != nil {
+			recent, _ := src.Contradictions(c.Chain)
+			s.contradicted.WithLabelValues(c.Chain.String()).Set(float64(recent.Blocks))
+			s.split.WithLabelValues(c.Chain.String()).Set(float64(len(recent.Split)))
+		}
 	}
 	s.readPool(src.Bundles())
 	s.readLedger(src.Ledger())

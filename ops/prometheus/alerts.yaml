@@ -68,6 +68,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: {{ $value | humanize }} agreed blocks of chain {{ $labels.chain_id }} were taken back"
           runbook_url: docs/runbook.md#blockstakenback
+      - alert: L1Contradicts
+        expr: op_shared_sequencer_chain_split_bundles and op_shared_sequencer_chain_contradicted_blocks > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: L1 contradicts agreed blocks of chain {{ $labels.chain_id }}, and has split {{ $value }} bundles: status and audit name them"
+          runbook_url: docs/runbook.md#l1contradicts
 
   - name: agreement
     rules:

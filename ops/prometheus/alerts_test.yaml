@@ -128,6 +128,20 @@ tests:
             exp_annotations:
               summary: 'a:7300: 4 agreed blocks of chain 901 were taken back'
               runbook_url: docs/runbook.md#blockstakenback
+  - name: L1Contradicts
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_chain_contradicted_blocks{instance="a:7300", job="op-node", chain_id="901"}', values: '0x40 7x40'}
+      - {series: 'op_shared_sequencer_chain_split_bundles{instance="a:7300", job="op-node", chain_id="901"}', values: '0x40 2x40'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: L1Contradicts, exp_alerts: []}
+      - eval_time: 11m
+        alertname: L1Contradicts
+        exp_alerts:
+          - exp_labels: {severity: "critical", instance: "a:7300", job: "op-node", chain_id: "901"}
+            exp_annotations:
+              summary: 'a:7300: L1 contradicts agreed blocks of chain 901, and has split 2 bundles: status and audit name them'
+              runbook_url: docs/runbook.md#l1contradicts
   - name: QuorumLost
     interval: 15s
     input_series:

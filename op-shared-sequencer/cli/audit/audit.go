@@ -13,6 +13,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/contradiction"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
@@ -39,6 +40,8 @@ type Config struct {
 	// Tolerance is how close two arrivals may be before another operator may have seen them in
 	// the other order.
 	Tolerance time.Duration
+	// Contradictions are the agreed blocks that the operator saw L1 replace.
+	Contradictions []contradiction.Contradiction
 	// Payload finds a block that is not in its slot's record. It returns false if there is none.
 	Payload func(chain sequence.ChainID, hash common.Hash) (*eth.ExecutionPayloadEnvelope, bool)
 }

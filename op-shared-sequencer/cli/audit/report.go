@@ -10,6 +10,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/contradiction"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -32,12 +33,15 @@ const (
 
 // Report is the result of an audit. In JSON its quantities are numbers.
 type Report struct {
-	OK         bool        `json:"ok"`         // there are no violations
+	OK         bool        `json:"ok"`         // there are no violations and no contradictions
 	Violations []Violation `json:"violations"` // the first maxListed
 	// ViolationCount, PatternCount and RefundCount are how many there are in all.
 	ViolationCount uint64 `json:"violationCount"`
 	PatternCount   uint64 `json:"patternCount"`
 	RefundCount    uint64 `json:"refundCount"`
+
+	// Contradictions are agreed blocks that L1 has replaced. No leader is responsible for them.
+	Contradictions []contradiction.Contradiction `json:"contradictions"`
 
 	From         sequence.Slot `json:"from"` // first slot that was audited; 0: none
 	To           sequence.Slot `json:"to"`   // last one
@@ -137,6 +141,7 @@ type Unproven struct {
 
 func newReport(cfg Config) *Report {
 	r := &Report{Violations: []Violation{}, Leaders: []*Leader{}, Patterns: []Found{}, Refunds: []Refund{}, Outbid: []Outbid{}, Unproven: []Unproven{}, ToleranceMs: cfg.Tolerance.Milliseconds()}
+	r.Contradictions = cfg.audited()
 	r.Encrypted.Bundles = []*Envelope{}
 	if cfg.Rule != nil {
 		r.Order = cfg.Rule.Name()
@@ -172,7 +177,7 @@ func (r *Report) finish(leaders map[common.Address]*Leader) {
 	slices.SortFunc(r.Leaders, func(a, b *Leader) int {
 		return cmp.Or(cmp.Compare(b.Subblocks, a.Subblocks), a.Leader.Cmp(b.Leader))
 	})
-	r.OK = r.ViolationCount == 0
+	r.OK = r.ViolationCount == 0 && len(r.Contradictions) == 0
 }
 
 // shown is how many violations and patterns are written for people.
@@ -183,6 +188,7 @@ func (r *Report) Write(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "slots %d to %d: %d slots, %d subblocks, %d transactions\n", r.From, r.To, r.Slots, r.Subblocks, r.Transactions)
 	r.writeViolations(&b)
+	r.writeContradictions(&b)
 	r.writeGaps(&b)
 	fmt.Fprintln(&b)
 	r.writeLeaders(&b)

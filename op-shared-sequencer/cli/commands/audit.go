@@ -15,6 +15,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/audit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/contradiction"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
@@ -24,7 +25,7 @@ import (
 )
 
 var (
-	auditDirFlag   = &cli.PathFlag{Name: "data-dir", Usage: "--shared-sequencer.data-dir of an operator, or a copy of it. The operator may run. Only the ledger in the directory is read.", EnvVars: envVars("data-dir")}
+	auditDirFlag   = &cli.PathFlag{Name: "data-dir", Usage: "--shared-sequencer.data-dir of an operator, or a copy of it. The operator may run. Only its directories ledger and contradictions are read.", EnvVars: envVars("data-dir")}
 	auditSetFlag   = &cli.PathFlag{Name: "operators", Usage: "Genesis file of the set. Without it the audit takes the set from the ledger.", TakesFile: true, EnvVars: envVars("operators")}
 	fromFlag       = &cli.Uint64Flag{Name: "from", Usage: "First slot, in Unix seconds. 0: the ledger's first.", EnvVars: envVars("from")}
 	toFlag         = &cli.Uint64Flag{Name: "to", Usage: "Last slot, in Unix seconds. 0: the ledger's last.", EnvVars: envVars("to")}
@@ -64,6 +65,10 @@ func (a *app) audit(c *cli.Context) error {
 		return err
 	}
 	defer led.Close()
+	cfg.Contradictions, err = contradiction.Read(dir)
+	if err != nil {
+		return err
+	}
 	cfg.Payload = func(chain sequence.ChainID, hash common.Hash) (*eth.ExecutionPayloadEnvelope, bool) {
 		payload, err := led.Payload(chain, hash)
 		return payload, err == nil
