@@ -115,6 +115,8 @@ type SharedSequencer struct {
 	Bundles  Bundles
 	// Rotation determines the leaders.
 	Rotation Rotation
+	// LeaveSet allows the rotation Solo on the data of a set.
+	LeaveSet bool
 	// Agreement is the configuration of the rotation CometBFT.
 	Agreement Agreement
 	// Tracing is where traces of slots are sent. Without an endpoint there are none.

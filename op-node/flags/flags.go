@@ -287,6 +287,12 @@ var (
 		EnvVars:  env("ARRIVALS"),
 		Category: Category,
 	}
+	LeaveSet = &cli.BoolFlag{
+		Name:     "shared-sequencer.leave-set",
+		Usage:    "Allow the rotation solo to start on the data of a set. Needed once, after all other operators have stopped for good: otherwise this operator forks the chains.",
+		EnvVars:  env("LEAVE_SET"),
+		Category: Category,
+	}
 	Rotation = &cli.StringFlag{
 		Name:     "shared-sequencer.rotation",
 		Usage:    "solo (this operator alone) or cometbft (operators take turns and agree on every subblock).",
@@ -409,7 +415,7 @@ var SharedSequencer = []cli.Flag{
 	Enabled, Chains, DataDir, RPCAddr, RPCPort, RPCRate, AdminAddr, AdminPort, AdminJWT, StatusAddr, StatusPort, SubblocksAddr, SubblocksPort, Wallets, Engines, EngineJWTs, EnginesPublic, SecondEngines, SecondEngineJWTs, SecondClient, LagoonBundle, GossipKeyFile, RelayerKey, RelayerKeyFile,
 	RelayPolicy, RelayAllow, RelayGas, RelaySlotGas, RelaySenderGas,
 	ChainGrace, FillLead, SealLead, Subblocks, Order, Refunds, Arrivals,
-	Rotation, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
+	Rotation, LeaveSet, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
 	BundleOrder, BundleFollowers, BundleEncrypted, BundleMaxItems, BundleMaxBytes, BundleMaxPending, BundleMaxPerSender,
 	TracingEndpoint, TracingSampleRatio,
 }

@@ -40,7 +40,8 @@ func (sh *shared) watch(opts *Options, slot time.Duration) {
 	})
 	s := &metrics.Sources{
 		Chains: sh.core.Status, Bundles: sh.pool.Stats, Ledger: sh.ledger.Stats, History: sh.history, Failsafe: sh.executor.Failsafe, FillLead: sh.core.FillLead, Troubles: sh.troubles.Now,
-		Disk: func() (free, size uint64, ok bool) { return diskSpace(c.DataDir) },
+		Contradictions: sh.journal.Recent,
+		Disk:           func() (free, size uint64, ok bool) { return diskSpace(c.DataDir) },
 	}
 	if sh.comet != nil {
 		s.Agreement, s.Evidence = sh.comet.Status, sh.comet.Evidence

@@ -178,6 +178,7 @@ func (s *Service) start(ctx context.Context) error {
 			return fmt.Errorf("setting up the shared sequencer: %w", err)
 		}
 		s.set(func() { s.sequencer = seq })
+		nodes = withAgreedBlocksOnly(nodes, &s.cfg.SharedSequencer, s.log)
 		nodes = withFactories(nodes, s.cfg.SharedSequencer.Chains, seq.Factory)
 		// Before the virtual nodes: they must find the engines at the ledger's heads.
 		if err := seq.Start(ctx); err != nil {

@@ -27,6 +27,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/contradiction"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/dryrun"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
@@ -61,6 +62,7 @@ type shared struct {
 	executor *executor.Executor
 	history  *history.History
 	ledger   *ledger.Ledger
+	journal  *contradiction.Journal
 	pool     *bundlepool.Pool
 	poolFile string
 	lane     *lane.Lane
@@ -169,6 +171,13 @@ func (sh *shared) openRecords(cfg *config.Config) (err error) {
 		return err
 	}
 	sh.closers = append(sh.closers, sh.ledger.Close)
+	if err := sh.checkSolo(); err != nil {
+		return err
+	}
+	sh.journal, err = contradiction.Open(c.DataDir, sh.ledger.Slots, clock.SystemClock.Now)
+	if err != nil {
+		return err
+	}
 	var rules []executor.ChainConfig
 	for _, id := range c.Chains {
 		r := &cfg.Nodes[id.ID()].Rollup
@@ -241,7 +250,7 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 	}
 	configs := map[sequence.ChainID]chains.Config{}
 	for _, id := range c.Chains {
-		configs[id] = chains.Config{Engine: engines[id], Rollup: &cfg.Nodes[id.ID()].Rollup}
+		configs[id] = chains.Config{Engine: engines[id], Rollup: &cfg.Nodes[id.ID()].Rollup, AgreedOnly: c.Rotation != config.Solo, Contradictions: sh.journal}
 	}
 	times := sequencer.DefaultConfig()
 	times.FillLead, times.SealLead, times.Grace, times.Subblocks = c.FillLead, c.SealLead, c.ChainGrace, c.Subblocks
@@ -506,6 +515,9 @@ func (s statusSource) Status(context.Context) (*rpc.Status, error) {
 		}
 		if wrong := s.sh.gossip.of(c.Chain); wrong != "" {
 			st.Warnings = append(st.Warnings, wrong)
+		}
+		if recent, ok := s.sh.journal.Recent(c.Chain); ok {
+			st.Warnings = append(st.Warnings, recent.String())
 		}
 		out.Chains = append(out.Chains, st)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -65,6 +66,48 @@ func (p *Pool) Replaced(chain sequence.ChainID, number uint64) (again, undone []
 			}
 		}
 	}
+	return p.undo(hit, chain, number)
+}
+
+// Unsettled lists the chain's blocks that have bundles and are neither settled nor replaced, ascending.
+func (p *Pool) Unsettled(chain sequence.ChainID) []uint64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var out []uint64
+	for _, r := range p.active {
+		for _, it := range r.items {
+			if it.Chain == chain && it.BlockNumber > p.settled[chain] && !slices.Contains(r.replacedOn, chain) {
+				out = append(out, it.BlockNumber)
+			}
+		}
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+// Confirm takes the status of each transaction in the chain's canonical block of a number. A bundle that was executed at
+// that number and is not in this block was executed on another branch: it is undone as by Replaced.
+func (p *Pool) Confirm(chain sequence.ChainID, number uint64, statuses map[common.Hash]uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var hit []*record
+	for _, r := range p.active {
+		missing := func(it ItemResult) bool {
+			if it.Chain != chain || it.BlockNumber != number {
+				return false
+			}
+			status, ok := statuses[it.TxHash]
+			return !ok || (status != types.ReceiptStatusSuccessful && !r.entry.Bundle.Items[it.Item].MayRevert)
+		}
+		if slices.ContainsFunc(r.items, missing) && r.loseBlocks(chain, number) {
+			hit = append(hit, r)
+		}
+	}
+	p.undo(hit, chain, number)
+}
+
+// undo takes back the executions of bundles that have lost a block of the chain.
+func (p *Pool) undo(hit []*record, chain sequence.ChainID, number uint64) (again, undone []common.Hash) {
 	slices.SortFunc(hit, func(a, b *record) int { return cmp.Compare(a.entry.Arrival, b.entry.Arrival) })
 	for _, r := range hit {
 		p.version++

@@ -13,6 +13,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/contradiction"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/l1"
@@ -24,6 +25,11 @@ import (
 type Config struct {
 	Engine engine.Engine
 	Rollup *rollup.Config
+	// AgreedOnly is for a set of several operators, who share the gossip key: while the chain is a member, it takes no
+	// unsafe block that they have not agreed on.
+	AgreedOnly bool
+	// Contradictions records agreed blocks that L1 replaces. May be nil.
+	Contradictions *contradiction.Journal
 }
 
 // Ledger is the synced log of agreed slots, as far as chains use it.
@@ -104,10 +110,17 @@ type Chain struct {
 	probing atomic.Bool   // the engine is asked whether it is there
 	syncing atomic.Bool   // the message history is being synced
 
+	agreedOnly     bool
+	contradictions *contradiction.Journal
+	missed         atomic.Uint64 // the newest agreed block that was not delivered with its slot, until dropUnagreed has looked
+	fork           fork          // as last found, which saves the next search; used under a lease
+	confirmed      confirmation  // used by Confirm only
+
 	mu         sync.Mutex
-	driver     *Driver // nil while no virtual node runs
-	lease      *Lease  // nil: nobody works on the chain
-	unsettled  string  // what the reconciler could not bring in line
+	driver     *Driver        // nil while no virtual node runs
+	lease      *Lease         // nil: nobody works on the chain
+	unsettled  string         // what the reconciler could not bring in line
+	derived    []derivedBlock // to be compared with agreed ones
 	trouble    engineTrouble
 	failures   int           // slots that failed because of the chain, since it was last in one that did not
 	retryAfter time.Time     // when it is tried again after a failure
@@ -117,7 +130,7 @@ type Chain struct {
 
 // New makes a chain, which takes part in the set.
 func New(id sequence.ChainID, cfg Config, env *Env) *Chain {
-	c := &Chain{ID: id, Rollup: cfg.Rollup, env: env, woken: make(chan struct{}, 1)}
+	c := &Chain{ID: id, Rollup: cfg.Rollup, env: env, woken: make(chan struct{}, 1), agreedOnly: cfg.AgreedOnly, contradictions: cfg.Contradictions}
 	c.watched = newWatchedEngine(cfg.Engine, env.Clock, cfg.Rollup.BlockTime, c.probe)
 	c.Engine = c.watched
 	c.Member.Store(true)

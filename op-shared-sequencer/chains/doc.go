@@ -6,6 +6,9 @@
 // L1 reorg, an invalidation, or a slot that this operator could not follow. No chain waits for another
 // one's engine.
 //
+// In a set, only the agreement and L1 give a chain blocks (unagreed.go). Where the two differ L1 wins, and that is
+// reported (contradicted.go).
+//
 // Whoever gives the engine or the driver blocks has a lease of the chain: a slot under construction, or
 // the reconciler. A lease has an interrupt, which the driver calls when it is stopped or reset. Readiness
 // follows from an observation of the chain, in one pure function (observation.reason), and is read without

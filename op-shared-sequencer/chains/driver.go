@@ -48,6 +48,8 @@ type Parts struct {
 
 	configs *systemConfigs // nil: the attributes builder keeps no cache of ours
 	stored  *storedBlock   // nil: the driver sends its engine every block
+	// rewind is EngineController.RewindUnsafe; nil: the driver is not upstream's.
+	rewind func(head, ancestor eth.L2BlockRef) (bool, error)
 }
 
 // storedBlock is the block that a chain's engine has stored and its driver is being given.
@@ -99,11 +101,12 @@ func (c *Chain) PartsOf(p *driver.SequencerParts) Parts {
 	receipts := l1.NewReceipts(p.Ctx, p.L1Receipts, c.env.L1, p.RollupCfg.BlockTime)
 	p.Engine.AnswerStored(stored.is)
 	p.Engine.RememberCanonical(c.env.Clock.Now)
+	p.Engine.RefuseUnsafePayloads(c.guarded)
 	return Parts{
 		Ctx: p.Ctx, Rollup: p.RollupCfg,
 		Attributes: derive.NewFetchingAttributesBuilder(p.RollupCfg, p.L1ChainConfig, p.DepSet, receipts, configs),
 		Origins:    p.L1OriginSelector, L1: p.L1, Listener: p.Listener, Gossip: p.Gossip, Metrics: p.Metrics,
-		Controller: p.Engine, Authority: p.SuperAuthority, configs: configs, stored: stored,
+		Controller: p.Engine, Authority: p.SuperAuthority, configs: configs, stored: stored, rewind: p.Engine.RewindUnsafe,
 	}
 }
 
@@ -123,7 +126,9 @@ func (d *Driver) OnEvent(_ context.Context, ev event.Event) bool {
 	if d.state.building() != before {
 		d.chain.wake()
 	}
-	switch ev.(type) {
+	switch ev := ev.(type) {
+	case opengine.PayloadSuccessEvent: // only derivation's own blocks
+		d.chain.derivationBuilt(ev)
 	case rollup.ResetEvent:
 		d.L1.Forget()
 		d.parts.Metrics.RecordSequencerReset()

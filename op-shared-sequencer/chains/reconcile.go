@@ -46,6 +46,7 @@ func (c *Chain) Reconcile(ctx context.Context) (settled bool) {
 	if d == nil {
 		return true
 	}
+	c.compareDerived(ctx, d)
 	o := c.observe(d)
 	if !o.reason().Ready() {
 		c.mendEngine()
@@ -74,7 +75,7 @@ func (c *Chain) NeedsHelp() {
 // needsReconciling says whether something is to be brought in line before the chain can be
 // built on.
 func (c *Chain) needsReconciling(head eth.L2BlockRef) bool {
-	if c.isUnproven() {
+	if c.isUnproven() || c.missed.Load() != 0 {
 		return true
 	}
 	logged, _, ok := c.env.Ledger.Head(c.ID)
@@ -130,6 +131,9 @@ func (p *Position) redeliver(ctx context.Context) error {
 	for done := 0; ; done++ {
 		logged, _, ok := p.env.Ledger.Head(p.ID)
 		logged, err := p.noteDerived(ctx, logged)
+		if err == nil && !p.env.Ledger.Builds(p.ID, p.Head.Hash) {
+			err = p.dropUnagreed(ctx, logged)
+		}
 		if err != nil {
 			return err
 		}

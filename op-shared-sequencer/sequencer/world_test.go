@@ -29,6 +29,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/contradiction"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
@@ -82,6 +83,7 @@ type world struct {
 
 	// Of the process; anew after a restart.
 	ledger  *checkedLedger
+	journal *contradiction.Journal
 	history *history.History
 	pool    *bundlepool.Pool
 	exec    *executor.Executor
@@ -202,13 +204,15 @@ func (w *world) startSequencer() {
 	log, err := ledger.Open(filepath.Join(w.dir, "ledger"), logger)
 	require.NoError(w.t, err)
 	w.ledger = &checkedLedger{Ledger: log, w: w}
+	w.journal, err = contradiction.Open(w.dir, log.Slots, time.Now)
+	require.NoError(w.t, err)
 	hcfg := history.Config{Dir: filepath.Join(w.dir, "messages"), MessageExpiry: w.deps.MessageExpiryWindow(), Log: logger}
 	configs := map[chainID]chains.Config{}
 	for _, c := range w.chains {
 		hcfg.Chains = append(hcfg.Chains, executor.ChainConfig{
 			ID: c.id, BlockTime: c.rollup.BlockTime, InteropTime: c.rollup.LagoonTime, Genesis: c.rollup.Genesis.L2, GenesisTime: w.genesis,
 		})
-		configs[c.id] = chains.Config{Engine: c.engine, Rollup: c.rollup}
+		configs[c.id] = chains.Config{Engine: c.engine, Rollup: c.rollup, AgreedOnly: w.rotation != nil, Contradictions: w.journal}
 		if w.engineOf != nil {
 			configs[c.id] = chains.Config{Engine: w.engineOf(c), Rollup: c.rollup}
 		}

@@ -130,18 +130,18 @@ func (sl *Slot) showDelivered() {
 		next.Blocks[b.ID] = dryrun.Block{Chain: b.Chain, Parent: b.ref.ID(), Attributes: &attrs}
 	}
 	sl.env.DryRuns.Delivered(next)
-	for _, b := range sl.blocks { // after it: whoever is told may simulate
-		if b.delivered.Load() {
-			sl.env.Bundles.Latest(b.ID, b.ref.Number)
-		}
-	}
 }
 
-// settleBundles tells the bundle pool which of the chains' blocks are safe.
-func (sl *Slot) settleBundles() {
+// settleBundles tells the bundle pool which blocks the engines have, and which are safe. It comes after showDelivered:
+// whoever is told may simulate.
+func (sl *Slot) settleBundles(ctx context.Context) {
 	for _, b := range sl.blocks {
-		if b.Driver != nil {
-			sl.env.Bundles.Settled(b.ID, b.Driver.Safe().Number)
+		if !b.delivered.Load() {
+			b.Missed(sl.agreed)
+			continue
 		}
+		latest, safe := b.Confirm(ctx, b.envelope.ExecutionPayload)
+		sl.env.Bundles.Latest(b.ID, latest)
+		sl.env.Bundles.Settled(b.ID, safe)
 	}
 }

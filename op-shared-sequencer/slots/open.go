@@ -47,7 +47,6 @@ func (sl *Slot) openSessions(ctx context.Context) error {
 	}
 	opened := dryrun.State{Slot: sl.Time, Blocks: map[sequence.ChainID]dryrun.Block{}}
 	for _, b := range sl.blocks { // the engines are where the slot begins
-		sl.env.Bundles.Latest(b.ID, b.opening.ParentNumber)
 		opened.Blocks[b.ID] = dryrun.Block{Chain: b.Chain, Parent: b.opening.Parent(), Attributes: b.attrs}
 	}
 	sl.env.DryRuns.Opened(opened)

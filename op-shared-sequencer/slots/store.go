@@ -53,7 +53,7 @@ func (c *Candidate) Finish(ctx context.Context, agreement []byte) error {
 	sl.index(ctx)
 	releaseHistories()
 	sl.showDelivered()
-	sl.settleBundles()
+	sl.settleBundles(ctx)
 	watch.lap(StageIndex, &sl.report.Index)
 	return nil
 }

@@ -1,0 +1,179 @@
+package system
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/ethereum/go-ethereum/log"
+	gethrpc "github.com/ethereum/go-ethereum/rpc"
+	"github.com/stretchr/testify/require"
+	"github.com/urfave/cli/v2"
+
+	"github.com/ethereum-optimism/optimism/op-batcher/batcher"
+	batcherflags "github.com/ethereum-optimism/optimism/op-batcher/flags"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
+	"github.com/ethereum-optimism/optimism/op-service/sources"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/audit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/commands"
+)
+
+// TestOverride has one of four operators restart alone on its data, with the keys of a chain. The gossip key and the
+// admin RPC get none of its blocks into another operator. The batcher key does, and all others report it.
+func TestOverride(t *testing.T) {
+	var alone, leave bool // how the next op-node starts
+	s := start(t, func(c *devnet.Config) {
+		c.Operators = 4
+		c.P2P = true
+		c.NoBatcher = true
+		c.NoProposer = true
+		c.Sequencer = func(seq *config.SharedSequencer) {
+			if alone {
+				seq.Rotation = config.Solo
+				seq.Agreement = config.Agreement{}
+				seq.LeaveSet = leave
+			}
+		}
+	})
+	honest, rogue := s.Operators()[:3], s.Operator(3)
+
+	// While the set is halted, the rogue's blocks fit on the agreed head, and nothing competes with them.
+	for _, o := range honest[1:] {
+		require.NoError(t, o.StopNode(s.ctx))
+	}
+	s.until("the set to halt", func(ctx context.Context) (bool, error) {
+		st, err := s.sequencer().Status(ctx)
+		return err == nil && st.Agreement.Quorum.Lost && s.headsAt(rogue).UnsafeL2 == s.headsAt(honest[0]).UnsafeL2, err
+	})
+	require.NoError(t, rogue.StopNode(s.ctx))
+	alone = true
+	require.ErrorContains(t, rogue.StartNode(s.ctx), "--shared-sequencer.leave-set")
+	leave = true
+	require.NoError(t, rogue.StartNode(s.ctx))
+	alone = false
+	last := s.offersBlocks(rogue, honest[0])
+
+	for _, o := range honest[1:] {
+		require.NoError(t, o.StartNode(s.ctx))
+	}
+	require.NoError(t, s.AwaitBlock(s.ctx, chainB, last.Number))
+	require.NotEqual(t, last.Hash, s.block(chainB, last.Number).Hash)
+	b, _ := s.bridge(s.user(3), chainA, chainB)
+	split := s.run(b)
+	s.whole(split)
+
+	s.batchesFrom(rogue)
+	for _, o := range honest {
+		s.until(fmt.Sprintf("operator %d to follow L1", o.Index()), func(context.Context) (bool, error) {
+			return s.headsAt(o).LocalSafeL2 == last, nil
+		})
+		s.reportsSplit(o, split.BundleHash)
+	}
+	s.until("the set to complete the bundle on L1's blocks", func(ctx context.Context) (bool, error) {
+		st, err := s.sequencer().BundleStatus(ctx, split.BundleHash)
+		return err == nil && st.Undone > 0 && slices.Contains(executedStates, st.State) && s.included(chainB, st.Items[len(st.Items)-1].TxHash), err
+	})
+}
+
+// headsAt are an operator's heads of chain B.
+func (s *scenario) headsAt(o *devnet.Operator) *eth.SyncStatus {
+	s.t.Helper()
+	st, err := o.Rollup(chainB).SyncStatus(s.ctx)
+	require.NoError(s.t, err)
+	return st
+}
+
+// offersBlocks has the rogue send its blocks of chain B to an operator by gossip and by admin_postUnsafePayload, and
+// returns the last. A replica whose only peer is that operator shows that they arrive, and that they are valid.
+func (s *scenario) offersBlocks(rogue, target *devnet.Operator) eth.L2BlockRef {
+	agreed := s.headsAt(target).UnsafeL2
+	replica, err := s.StartVerifier(s.ctx, devnet.VerifierConfig{Name: "replica", P2P: true})
+	require.NoError(s.t, err)
+	defer func() { require.NoError(s.t, replica.Stop(s.ctx)) }()
+	quiet := log.NewLogger(log.DiscardHandler())
+	require.NoError(s.t, devnet.ConnectPeers(s.ctx, target, rogue, []uint64{chainB}, quiet))
+	require.NoError(s.t, devnet.ConnectPeers(s.ctx, target, replica, []uint64{chainB}, quiet))
+
+	// Without a transaction of its own, the set might build the same blocks.
+	args, _, err := s.NewBundle().MaxSlots(maxWait).Tx(s.user(2), devnet.Transfer(chainB, 0, common.Address{1}, ether(1))).Sign(s.ctx)
+	require.NoError(s.t, err)
+	client, err := rogue.Sequencer(s.ctx)
+	require.NoError(s.t, err)
+	sent, err := client.SendBundle(s.ctx, args)
+	require.NoError(s.t, err)
+	own, err := client.WaitBundle(s.ctx, sent.BundleHash)
+	require.NoError(s.t, err)
+	require.NoError(s.t, devnet.CheckExecuted(own))
+
+	posted := uint64(0)
+	s.until("the replica to get a block by gossip alone", func(ctx context.Context) (bool, error) {
+		for ; posted+2 < s.headsAt(rogue).UnsafeL2.Number; posted++ {
+			s.postBlock(rogue, posted+1, target.NodeRPC(chainB), replica.NodeRPC(chainB))
+		}
+		st, err := replica.SyncStatus(ctx, chainB)
+		return err == nil && st.UnsafeL2.Number > posted && posted >= uint64(own.Items[0].BlockNumber), err
+	})
+	require.Equal(s.t, agreed, s.headsAt(target).UnsafeL2, "the operator has taken blocks that the set has not agreed on")
+
+	hash, err := rogue.Rollup(chainB).StopSequencer(s.ctx)
+	require.NoError(s.t, err)
+	s.until("the rogue's last block", func(context.Context) (bool, error) { return s.headsAt(rogue).UnsafeL2.Hash == hash, nil })
+	return s.headsAt(rogue).UnsafeL2
+}
+
+// postBlock gives an operator's block of chain B to op-nodes by their admin RPC.
+func (s *scenario) postBlock(of *devnet.Operator, number uint64, nodes ...string) {
+	engine, err := of.Eth(chainB)
+	require.NoError(s.t, err)
+	var block sources.RPCBlock
+	require.NoError(s.t, engine.Client().CallContext(s.ctx, &block, "eth_getBlockByNumber", hexutil.Uint64(number), true))
+	env, err := block.ExecutionPayloadEnvelope(true)
+	require.NoError(s.t, err)
+	for _, url := range nodes {
+		node, err := gethrpc.DialContext(s.ctx, url)
+		require.NoError(s.t, err)
+		require.NoError(s.t, node.CallContext(s.ctx, nil, "admin_postUnsafePayload", env))
+		node.Close()
+	}
+}
+
+// batchesFrom runs chain B's op-batcher on one operator's blocks until the test ends.
+func (s *scenario) batchesFrom(o *devnet.Operator) {
+	key, err := s.Keys().Batcher(chainB)
+	require.NoError(s.t, err)
+	app := cli.NewApp()
+	app.Flags = batcherflags.Flags
+	app.Action = func(c *cli.Context) error {
+		b, err := batcher.BatcherServiceFromCLIConfig(s.ctx, func(error) {}, "test", batcher.NewConfig(c), log.NewLogger(log.DiscardHandler()))
+		if err != nil {
+			return err
+		}
+		s.t.Cleanup(func() { _ = b.Kill() })
+		return b.Start(s.ctx)
+	}
+	require.NoError(s.t, app.Run([]string{
+		"op-batcher", "--l1-eth-rpc", s.L1().HTTP(), "--l2-eth-rpc", o.EngineRPC(chainB), "--rollup-rpc", o.NodeRPC(chainB),
+		"--private-key", hexutil.Encode(crypto.FromECDSA(key)), "--rpc.addr=127.0.0.1", "--rpc.port=0",
+		"--max-channel-duration=1", "--poll-interval=500ms", "--num-confirmations=1", "--txmgr.receipt-query-interval=200ms",
+	}))
+}
+
+// reportsSplit checks that status and audit of an operator name a split bundle.
+func (s *scenario) reportsSplit(o *devnet.Operator, bundle common.Hash) {
+	s.until("status to name the split bundle", func(context.Context) (bool, error) {
+		out, code := s.cli("", "status", "--rpc", o.SharedSequencerURL(), "--node-rpc", o.NodeURL())
+		return code != commands.ExitOK && strings.Contains(out, "chain 902: L1 contradicts") && strings.Contains(out, bundle.Hex()), nil
+	})
+	var r audit.Report
+	require.Equal(s.t, commands.ExitDegraded, s.cliJSON(&r, "", "audit", "--data-dir", o.SequencerDir()))
+	require.Empty(s.t, r.Violations, "no leader is to blame")
+	require.Equal(s.t, bundle, r.Contradictions[0].Split[0].Hash)
+}
