@@ -1,0 +1,51 @@
+package docs
+
+import (
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Whatever the threat model says that a party cannot do is a row of a table, with tests that exist.
+func TestEveryCannotIsTried(t *testing.T) {
+	const header = "| cannot | tried by |"
+	var (
+		definition = regexp.MustCompile(`(?m)^func (Test\w+)\(`)
+		reference  = regexp.MustCompile("`(\\w+\\.Test\\w+)`")
+		denial     = regexp.MustCompile(`(?i)\b(cannot|can't|can not|can never|unable to|impossible)\b`)
+	)
+	read := func(file string) string {
+		text, err := os.ReadFile(filepath.Join(root, file))
+		require.NoError(t, err)
+		return string(text)
+	}
+	defined := map[string]bool{}
+	for _, f := range tree(t) {
+		if strings.HasSuffix(f, "_test.go") {
+			for _, m := range definition.FindAllStringSubmatch(read(f), -1) {
+				defined[path.Base(path.Dir(f))+"."+m[1]] = true
+			}
+		}
+	}
+	claims, inTable := 0, false
+	for i, line := range strings.Split(read("docs/threat-model.md"), "\n") {
+		tests := reference.FindAllStringSubmatch(line, -1)
+		for _, m := range tests {
+			assert(t, defined[m[1]], "threat-model.md:%d: there is no %s", i+1, m[1])
+		}
+		inTable = line == header || (inTable && strings.HasPrefix(line, "|"))
+		switch {
+		case !inTable:
+			assert(t, !denial.MatchString(line), "threat-model.md:%d: a claim without a test: move it into a table %q", i+1, header)
+		case line != header && !strings.HasPrefix(line, "|--"):
+			claims++
+			assert(t, len(tests) > 0, "threat-model.md:%d: name a test that tries this, as `package.TestName`", i+1)
+		}
+	}
+	require.Greater(t, claims, 20)
+}
