@@ -61,7 +61,9 @@ func TestOverride(t *testing.T) {
 	alone = false
 	last := s.offersBlocks(rogue, honest[0])
 
-	for _, o := range honest[1:] {
+	// A restart ends the peering. Otherwise the rogue, whose gossip is open, would follow the set again.
+	require.NoError(t, honest[0].StopNode(s.ctx))
+	for _, o := range honest {
 		require.NoError(t, o.StartNode(s.ctx))
 	}
 	require.NoError(t, s.AwaitBlock(s.ctx, chainB, last.Number))
