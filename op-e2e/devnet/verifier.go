@@ -36,8 +36,9 @@ type VerifierConfig struct {
 	Geth string
 	// P2P lets it have peers, see ConnectPeers.
 	P2P bool
-	// Tracer is told of the blocks that it accepts from gossip, by chain. Optional.
-	Tracer map[uint64]tracer.Tracer
+	// Tracer is told of the blocks that it accepts from gossip on the chain Traced. Optional.
+	Tracer tracer.Tracer
+	Traced uint64
 }
 
 // StartVerifier starts a verifier from genesis. The caller stops it before the devnet.
@@ -80,8 +81,8 @@ func (d *Devnet) StartVerifier(ctx context.Context, cfg VerifierConfig) (_ *Veri
 	if err != nil {
 		return nil, err
 	}
-	for id, t := range cfg.Tracer {
-		nodeCfg.Nodes[eth.ChainIDFromUInt64(id)].Tracer = t
+	if cfg.Tracer != nil {
+		nodeCfg.Nodes[eth.ChainIDFromUInt64(cfg.Traced)].Tracer = cfg.Tracer
 	}
 	if v.node, err = service.New(l.New("service", "op-node"), nodeCfg, service.Options{
 		Version: "devnet", RequestStop: func(err error) { d.fail(fmt.Errorf("verifier %s asks to stop: %w", cfg.Name, err)) },

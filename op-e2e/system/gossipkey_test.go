@@ -13,7 +13,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ethereum-optimism/optimism/op-node/node/tracer"
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
@@ -90,7 +89,7 @@ func (g *gossipListener) receives(s *scenario) {
 // listener starts a replica that reads the signer from L1 only once.
 func (s *scenario) listener(name string) *gossipListener {
 	g := new(gossipListener)
-	v, err := s.StartVerifier(s.ctx, devnet.VerifierConfig{Name: name, P2P: true, Tracer: map[uint64]tracer.Tracer{chainA: g}})
+	v, err := s.StartVerifier(s.ctx, devnet.VerifierConfig{Name: name, P2P: true, Tracer: g, Traced: chainA})
 	require.NoError(s.t, err)
 	s.t.Cleanup(func() { require.NoError(s.t, v.Stop(context.WithoutCancel(s.ctx))) })
 	require.NoError(s.t, devnet.ConnectPeers(s.ctx, s, v, []uint64{chainA}, logger(s.t)))
