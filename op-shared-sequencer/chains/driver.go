@@ -48,8 +48,8 @@ type Parts struct {
 
 	configs *systemConfigs // nil: the attributes builder keeps no cache of ours
 	stored  *storedBlock   // nil: the driver sends its engine every block
-	// rewind is EngineController.RewindUnsafe; nil: the driver is not upstream's.
-	rewind func(head, ancestor eth.L2BlockRef) (bool, error)
+	// upstream is the Controller; nil: the driver is not upstream's.
+	upstream *opengine.EngineController
 }
 
 // storedBlock is the block that a chain's engine has stored and its driver is being given.
@@ -106,7 +106,7 @@ func (c *Chain) PartsOf(p *driver.SequencerParts) Parts {
 		Ctx: p.Ctx, Rollup: p.RollupCfg,
 		Attributes: derive.NewFetchingAttributesBuilder(p.RollupCfg, p.L1ChainConfig, p.DepSet, receipts, configs),
 		Origins:    p.L1OriginSelector, L1: p.L1, Listener: p.Listener, Gossip: p.Gossip, Metrics: p.Metrics,
-		Controller: p.Engine, Authority: p.SuperAuthority, configs: configs, stored: stored, rewind: p.Engine.RewindUnsafe,
+		Controller: p.Engine, Authority: p.SuperAuthority, configs: configs, stored: stored, upstream: p.Engine,
 	}
 }
 

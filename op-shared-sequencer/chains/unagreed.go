@@ -34,7 +34,7 @@ type fork struct {
 // this operator has yet to hear of, or the last ones of the sequencer that the set takes over from.
 func (p *Position) dropUnagreed(ctx context.Context, logged eth.BlockID) error {
 	missed := p.missed.Load()
-	if p.guarded() && p.Driver.parts.rewind != nil && (missed != 0 || logged.Hash != p.Head.Hash) {
+	if p.guarded() && p.Driver.parts.upstream != nil && (missed != 0 || logged.Hash != p.Head.Hash) {
 		parent, err := p.findFork(ctx, cmp.Or(missed, logged.Number+1))
 		if err == nil && parent != (eth.BlockID{}) {
 			err = p.backTo(ctx, parent)
@@ -88,7 +88,7 @@ func (p *Position) backTo(ctx context.Context, ancestor eth.BlockID) error {
 	if err != nil {
 		return err
 	}
-	if moved, err := p.Driver.parts.rewind(p.Head, ref); !moved || err != nil {
+	if moved, err := p.Driver.parts.upstream.RewindUnsafe(p.Head, ref); !moved || err != nil {
 		return err
 	}
 	p.env.Log.Warn("Dropping blocks that the set has not agreed on", "chain", p.ID, "blocks", blocks, "head", p.Head, "kept", ref)
