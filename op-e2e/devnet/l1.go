@@ -157,6 +157,15 @@ func (l *L1) Resume() error { return l.pos.Start() }
 // Reorg replaces the newest depth blocks by depth+extra empty ones; their transactions
 // go back to the pool. It returns the head before and after.
 func (l *L1) Reorg(ctx context.Context, depth, extra uint64) (from, to *types.Header, err error) {
+	return l.reorg(ctx, func(uint64) uint64 { return depth }, extra)
+}
+
+// ReorgAfter is Reorg of all blocks after one, however many L1 has made meanwhile.
+func (l *L1) ReorgAfter(ctx context.Context, keep, extra uint64) (from, to *types.Header, err error) {
+	return l.reorg(ctx, func(head uint64) uint64 { return head - min(keep, head) }, extra)
+}
+
+func (l *L1) reorg(ctx context.Context, depthAt func(head uint64) uint64, extra uint64) (from, to *types.Header, err error) {
 	if err := l.pos.Stop(); err != nil { // returns when no block is under way
 		return nil, nil, fmt.Errorf("pause L1: %w", err)
 	}
@@ -165,6 +174,7 @@ func (l *L1) Reorg(ctx context.Context, depth, extra uint64) (from, to *types.He
 	bc := l.geth.Backend.BlockChain()
 	from = bc.CurrentBlock()
 	head, final := from.Number.Uint64(), bc.CurrentFinalBlock()
+	depth := depthAt(head)
 	if depth > head || (final != nil && head-depth < final.Number.Uint64()) {
 		return nil, nil, fmt.Errorf("L1 reorg of %d blocks from head %d would pass the finalized block", depth, head)
 	}

@@ -165,15 +165,17 @@ func l1Reorg(s *scenario) {
 	require.NoError(t, err)
 	require.Contains(t, executedStates, st.State)
 	// The head must build on an L1 block that will be replaced.
+	var keep uint64
 	s.until("the L1 origins to be young", func(context.Context) (bool, error) {
-		return s.block(chainA, s.head(chainA)).Origin.Number+depth > s.L1().Head().Number.Uint64(), nil
+		keep = s.L1().Head().Number.Uint64() - depth
+		return s.block(chainA, min(s.head(chainA), s.head(chainB))).Origin.Number > keep, nil
 	})
 
 	before := map[uint64][]common.Hash{chainA: s.hashes(chainA), chainB: s.hashes(chainB)}
 	safe := s.watchSafe()
-	from, to, err := s.L1().Reorg(s.ctx, depth, 1)
+	from, to, err := s.L1().ReorgAfter(s.ctx, keep, 1)
 	require.NoError(t, err)
-	t.Logf("L1 went from block %d to %d over %d", from.Number, to.Number, from.Number.Uint64()-depth)
+	t.Logf("L1 went from block %d to %d over %d", from.Number, to.Number, keep)
 
 	first := map[uint64]uint64{}
 	for id, old := range before {
