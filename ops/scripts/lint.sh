@@ -1,10 +1,15 @@
 #!/usr/bin/env bash
-# Checks all Go code with golangci-lint in a fixed version, built with this machine's Go and kept in bin/.
+# Checks all Go code with golangci-lint in a fixed version, which is kept in bin/.
 #
 #   lint.sh [package…]    with packages: only those
 set -euo pipefail
-version=v2.15.0
+version=v2.12.2
 tool=$PWD/bin/golangci-lint-$version
+# conda-forge's build saves minutes of compiling.
+if [ ! -x "$tool" ] && command -v micromamba >/dev/null && micromamba create -qy -p "$PWD/build/lint" -c conda-forge "golangci-lint==${version#v}"; then
+  mkdir -p bin
+  cp build/lint/bin/golangci-lint "$tool"
+fi
 if [ ! -x "$tool" ]; then
   echo "lint: building golangci-lint $version" >&2
   GOWORK=off GOBIN="$PWD/bin" go install -ldflags=-w "github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$version"

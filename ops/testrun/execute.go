@@ -35,17 +35,13 @@ func execute(ctx context.Context, s stage, dir string) result {
 	}
 	defer log.Close()
 
-	env := os.Environ()
 	if s.lane == timed {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, patience, fmt.Errorf("stopped after %s", patience))
 		defer cancel()
-	} else { // compilers and linters spend much of their time on garbage
-		env = append([]string{"GOGC=400", "GOMEMLIMIT=5GiB"}, env...)
 	}
 	out := newOutput(log)
 	cmd := exec.CommandContext(ctx, "nice", "-n", strconv.Itoa(int(s.lane)), "bash", "-euo", "pipefail", "-c", s.command)
-	cmd.Env = env
 	cmd.Stdout = out
 	cmd.Stderr = out
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

@@ -60,7 +60,7 @@ func stages(tests []test) []stage {
 		{name: "build/packages", lane: building, needs: "build/contracts tools", command: "ops/install/test.sh prepare"},
 		{name: "build/images", lane: building, needs: "tools", command: "! command -v docker || ops/docker/images.sh binaries build/images"},
 
-		{name: "lint", lane: idle, after: "build/go", command: "ops/scripts/lint.sh"},
+		{name: "lint", lane: idle, after: "build/go", command: "GOGC=300 GOMEMLIMIT=6GiB ops/scripts/lint.sh"},
 		{name: "sim", lane: idle, after: "build/go", command: "make -s -o upstream sim"},
 
 		{name: "contracts", after: "build/contracts", command: "GOWORK=off go run ./packages/contracts-bedrock/cmd/build -out build/contracts -test"},
