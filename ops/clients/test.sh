@@ -3,8 +3,8 @@
 # devnet. They install from a git repository with the files of this tree, committed or not.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-previous=c855b92 # the release before
-version=v0.99.0  # the tag in the test's repository
+previous=$(head -n 1 ops/releases) # the oldest clients that have to work
+version=v0.99.0 # the tag in the test's repository
 root=$PWD data=$PWD/ops/clients/testdata upstream=$(cd build/upstream && pwd -P)
 go=${GO:-go} module=github.com/op-shared-sequencer/op-shared-sequencer
 # Writing and deleting the many small files can take minutes on a disk: use memory, if 8 GiB are free and programs may run.
@@ -32,7 +32,7 @@ go_from_git() (
   step "go get and go install from a git URL"
   # The made-up version stays out of the machine's module cache. With -trimpath, what was compiled counts nevertheless.
   GOPROXY=file://$("$go" env GOMODCACHE)/cache/download,$("$go" env GOPROXY)
-  export GOPROXY GOMODCACHE=$work/modules GOFLAGS='-modcacherw -trimpath' GOBIN=$work/bin CGO_ENABLED=0
+  export GOPROXY GOMODCACHE=$work/modules GOFLAGS="${GOFLAGS:-} -modcacherw -trimpath" GOBIN=$work/bin CGO_ENABLED=0
   export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=url.file://$work/repository.insteadOf GIT_CONFIG_VALUE_0=https://$module
   cp -r client/example "$work/example"
   cd "$work/example"
@@ -125,7 +125,7 @@ make_repository
 if git cat-file -e $previous 2>/dev/null; then
   git archive --prefix previous/ $previous | tar -x -C "$work"
 else
-  step "SKIPPED: the libraries of the release before: there is no commit $previous here (a shallow clone, or none)"
+  step "SKIPPED: the release $previous is not in this clone: git fetch --unshallow"
 fi
 
 build_go >"$work/go.log" 2>&1 &

@@ -15,7 +15,9 @@ read -r version commit epoch <<<"$(ops/scripts/version.sh)"
 epoch=${SOURCE_DATE_EPOCH:-$epoch}
 date=$(date -u -d "@$epoch" +%Y%m%d)
 ours=$(ops/scripts/version.sh ldflags)
-export CGO_ENABLED=0 GOOS=linux GOFLAGS="-trimpath -buildvcs=false ${GOFLAGS:-}" SOURCE_DATE_EPOCH=$epoch
+flags=${GOFLAGS:-}
+. ops/install/goenv.sh
+export GOOS=linux GOFLAGS="$GOFLAGS $flags" SOURCE_DATE_EPOCH=$epoch
 
 # link <output> <ldflags> <package>
 link() { "$go" build -ldflags "-s -w $2" -o "$1" "$3"; }

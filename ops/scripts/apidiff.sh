@@ -6,7 +6,7 @@ while read -r commit; do
   if git cat-file -e "$commit" 2>/dev/null; then
     commits+=("$commit")
   else
-    echo "SKIPPED: the Go API of $commit: there is no such commit here (a shallow clone, or none)" >&2
+    echo "SKIPPED: the release $commit is not in this clone: git fetch --unshallow" >&2
   fi
 done <ops/releases
 [ ${#commits[@]} -eq 0 ] || "${GO:-go}" run ./ops/apidiff "${commits[@]}"

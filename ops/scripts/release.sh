@@ -20,6 +20,7 @@ if [ ! -d "$tree" ]; then
   new=$(mktemp -d "$tree.XXXXXX")
   trap 'rm -rf "$new"' EXIT
   git archive "$commit" | tar -x -C "$new"
+  install -D ops/install/goenv.sh "$new/ops/install/goenv.sh" # the same flags, to share Go's cache
   make -s -C "$new" upstream >&2
   [ -d "$tree" ] || mv "$new" "$tree" # unless another stage was quicker
 fi

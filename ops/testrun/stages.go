@@ -45,7 +45,7 @@ func sortTests(tests []test) (s suites) {
 // stages are all that a whole run does. Of those that can start, the first one here does.
 //
 // Go compiles all dependencies anew for each set of flags and versions, which takes minutes. Keep to those that are here:
-// plain, with the race detector, and as released (ops/install/goenv.sh).
+// plain, with the race detector, and as released (ops/install/goenv.sh). In CI, plain is as released.
 func stages(tests []test) []stage {
 	s := sortTests(tests)
 	all := []stage{
@@ -61,6 +61,7 @@ func stages(tests []test) []stage {
 		{name: "build/images", lane: building, needs: "tools", command: "! command -v docker || ops/docker/images.sh binaries build/images"},
 
 		{name: "lint", lane: idle, after: "build/go", command: "GOGC=300 GOMEMLIMIT=6GiB ops/scripts/lint.sh"},
+		{name: "apidiff", lane: idle, after: "build/go", command: "ops/scripts/apidiff.sh"},
 		{name: "sim", lane: idle, after: "build/go", command: "make -s -o upstream sim"},
 
 		{name: "contracts", after: "build/contracts", command: "GOWORK=off go run ./packages/contracts-bedrock/cmd/build -out build/contracts -test"},
