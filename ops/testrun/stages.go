@@ -85,7 +85,6 @@ func stages(tests []test) []stage {
 	}
 	return append(all, []stage{
 		{name: "unit/race", wide: true, needs: "build/contracts tools", after: "build/race", command: raceTest + dirs(s.race)},
-		{name: "compose", wide: true, needs: "build/devnet tools", after: "build/images", command: "ops/scripts/docker.sh --optional ops/docker/smoke.sh"},
 		{name: "install", needs: "build/packages", command: "ops/install/test.sh run"},
 		{name: "clients", needs: "build/devnet tools", after: "build/programs", command: "ops/clients/test.sh"},
 		{name: "op-geth/ours", after: "build/race", command: raceTest + "-p 1 " + only(s.patches) + imports(s.patches)},
@@ -93,6 +92,11 @@ func stages(tests []test) []stage {
 		{name: "unit/mends", after: "build/race", command: raceTest + "-run Verified ./op-node/mends"},
 		{name: "unit/norace", after: "build/go", command: goTest + "-p 1 " + only(s.noRace) + dirs(s.noRace)},
 		{name: "fuzz", after: "build/go", command: "ops/scripts/fuzz.sh 300x unguided"},
+		// Containers have their own cgroup, to which the niceness of other lanes gives no precedence.
+		{
+			name: "compose", wide: true, needs: "build/devnet tools", after: "build/images lint sim op-geth/upstream",
+			command: "ops/scripts/docker.sh --optional ops/docker/smoke.sh",
+		},
 	}...)
 }
 
