@@ -31,7 +31,7 @@ func listenTable(t *testing.T) (rows []listenRow) {
 	name := regexp.MustCompile("`--([^`]+)`")
 	for line := range strings.Lines(section) {
 		cells := strings.Split(line, "|")
-		if len(cells) != 6 || !name.MatchString(cells[3]) {
+		if len(cells) < 6 || !name.MatchString(cells[3]) {
 			continue
 		}
 		r := listenRow{program: strings.TrimSpace(cells[1]), fallback: strings.TrimSpace(cells[4])}
