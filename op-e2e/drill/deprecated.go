@@ -9,6 +9,8 @@ import (
 )
 
 // Forwarded types.
+//
+//nolint:revive // they are explained where they are defined
 type (
 	Bundles      = failover.Bundles
 	Calm         = failover.Calm

@@ -110,7 +110,7 @@ func (s *scenario) sendBundles(good, bad []devnet.Account, until uint64) <-chan 
 	ctx, cancel := context.WithCancel(s.ctx)
 	s.t.Cleanup(func() { // a test that fails must not send bundles into the next one
 		cancel()
-		for range results {
+		for range results { //nolint:revive // it waits for the senders
 		}
 	})
 	var senders sync.WaitGroup

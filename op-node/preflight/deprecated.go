@@ -8,6 +8,8 @@ import (
 )
 
 // Forwarded types.
+//
+//nolint:revive // they are explained where they are defined
 type (
 	Finding = preflight.Finding
 	Options = preflight.Options

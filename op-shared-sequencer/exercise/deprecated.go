@@ -8,6 +8,8 @@ import (
 )
 
 // Forwarded types.
+//
+//nolint:revive // they are explained where they are defined
 type (
 	Chain    = exercise.Chain
 	Config   = exercise.Config

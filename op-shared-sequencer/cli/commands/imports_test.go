@@ -2,6 +2,7 @@ package commands
 
 import (
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -18,9 +19,10 @@ func TestOnlyTheCommandLineImportsOpNode(t *testing.T) {
 	require.NoError(t, err)
 	packages := strings.Split(strings.TrimSpace(string(out)), "\n")
 	require.Greater(t, len(packages), 10)
+	forwarders := []string{"audit", "commands", "exercise", "overview"} // earlier import paths of the command line
 	for _, line := range packages {
 		name, imports, _ := strings.Cut(line, " ")
-		if strings.HasPrefix(name, cli) {
+		if strings.HasPrefix(name, cli) || slices.Contains(forwarders, strings.TrimPrefix(name, ours)) {
 			continue
 		}
 		for path := range strings.FieldsSeq(imports) {
