@@ -1,6 +1,7 @@
 package operators
 
 import (
+	"bytes"
 	"crypto/ecdsa"
 	"fmt"
 
@@ -20,10 +21,12 @@ const (
 	SetPower                       // gives the operator with Operator.Address Operator.Power
 	JoinChain                      // Chain takes part
 	LeaveChain                     // Chain no longer does
+	Amend                          // replaces the protocol's parameters
 )
 
 var kindNames = map[Kind]string{
 	AddOperator: "addOperator", RemoveOperator: "removeOperator", SetPower: "setPower", JoinChain: "joinChain", LeaveChain: "leaveChain",
+	Amend: "amend",
 }
 
 func (k Kind) String() string {
@@ -62,14 +65,25 @@ type Change struct {
 	Nonce uint64 `json:"nonce"`
 	// Expiry is the last slot at whose boundary the change can come in force. An approval
 	// counts until then.
-	Expiry sequence.Slot `json:"expiry"`
+	Expiry    sequence.Slot `json:"expiry"`
+	Amendment Amendment     `json:"amendment,omitzero" rlp:"optional"`
 }
 
 // Check says whether the change is well formed: everything that does not need the set.
 func (c *Change) Check() error {
 	o := c.Operator
 	fail := func(why string) error { return fmt.Errorf("%w change (%s): %s", ErrMalformed, c.Kind, why) }
+	if c.Kind != Amend && c.Amendment != (Amendment{}) {
+		return fail("it has no parameters")
+	}
 	switch c.Kind {
+	case Amend:
+		if o != (Operator{}) || c.Amendment.Revision == 0 {
+			return fail("it has a revision above 0, and no operator")
+		}
+		if err := c.Amendment.Params.Check(); err != nil {
+			return fmt.Errorf("%w change (%s): %w", ErrMalformed, c.Kind, err)
+		}
 	case AddOperator:
 		if err := o.Check(); err != nil {
 			return err
@@ -119,6 +133,11 @@ func (c *Change) String() string {
 		return fmt.Sprintf("chain %s joins", c.Chain)
 	case LeaveChain:
 		return fmt.Sprintf("chain %s leaves", c.Chain)
+	case Amend:
+		if c.Amendment.Force {
+			return "force the parameters " + c.Amendment.Params.String()
+		}
+		return "set the parameters " + c.Amendment.Params.String()
 	}
 	return c.Kind.String()
 }
@@ -164,7 +183,7 @@ func DecodeSignedChange(data []byte) (*SignedChange, error) {
 		return nil, fmt.Errorf("%w change: %d bytes, at most %d", ErrMalformed, len(data), maxSignedChangeBytes)
 	}
 	c := new(SignedChange)
-	if rlp.DecodeBytes(data, c) != nil { // its error names types of this program
+	if rlp.DecodeBytes(data, c) != nil || !bytes.Equal(c.Encode(), data) { // rlp's error names types of this program
 		return nil, fmt.Errorf("%w change: expected the RLP of a signed approval, as op-shared-sequencer operators makes it", ErrMalformed)
 	}
 	if err := c.Change.Check(); err != nil {

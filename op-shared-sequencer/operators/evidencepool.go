@@ -152,7 +152,7 @@ func (p *EvidencePool) Observe(s *SignedSubblock) (*Evidence, error) {
 	if err != nil {
 		return nil, err
 	}
-	at := place{s.Height, View(s.Subblock)}
+	at := place{s.Height, s.View()}
 	now := signedHash{s.Hash(), s.Signature}
 
 	p.mu.Lock()

@@ -130,7 +130,7 @@ func FuzzDecodeGenesis(f *testing.F) {
 func FuzzDecodeSignState(f *testing.F) {
 	signed, err := SignSubblock(testSetID, 3, testSubblock(1, 1), testKey(0))
 	require.NoError(f, err)
-	body := mustEncode(&signState{testSetID, testAddress(0), 3, []signedView{{View: [32]byte{1}}, {View(signed.Subblock), signed.Encode()}}})
+	body := mustEncode(&signState{testSetID, testAddress(0), 3, []signedView{{View: [32]byte{1}}, {View(signed.Subblock), signed.Encode()}}, 0})
 	f.Add(body)
 	f.Add(mustEncode(&signState{SetID: testSetID, Address: testAddress(0)}))
 	f.Fuzz(func(t *testing.T, body []byte) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/durable"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -25,6 +26,8 @@ type Genesis struct {
 	Time      time.Time          `json:"time"` // when the set begins to agree; UTC
 	Operators []Operator         `json:"operators"`
 	Chains    []sequence.ChainID `json:"chains"`
+	// Params are zero for a set that begins at protocol version 1.
+	Params protocol.Params `json:"parameters,omitzero"`
 }
 
 // LoadGenesis reads and checks a genesis file.
@@ -56,7 +59,8 @@ func DecodeGenesis(data []byte) (*Genesis, error) {
 			ConsensusKey ConsensusKey  `json:"consensusKey"`
 			Power        input.Number  `json:"power"`
 		} `json:"operators"`
-		Chains []input.Number `json:"chains"`
+		Chains []input.Number  `json:"chains"`
+		Params protocol.Params `json:"parameters"`
 	}
 	text, err := input.Text(data)
 	if err == nil {
@@ -65,7 +69,7 @@ func DecodeGenesis(data []byte) (*Genesis, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w genesis: %w", ErrMalformed, err)
 	}
-	g := &Genesis{Set: file.Set, Time: file.Time}
+	g := &Genesis{Set: file.Set, Time: file.Time, Params: file.Params}
 	for _, o := range file.Operators {
 		g.Operators = append(g.Operators, Operator{o.Name, common.Address(o.Address), o.ConsensusKey, uint64(o.Power)})
 	}
@@ -102,6 +106,11 @@ func (g *Genesis) Check() error {
 	if err := checkOperators(g.Operators); err != nil {
 		return err
 	}
+	if g.Params != (protocol.Params{}) {
+		if err := g.Params.Check(); err != nil {
+			return fmt.Errorf("%w genesis: parameters: %w", ErrMalformed, err)
+		}
+	}
 	return checkChains(sortedChains(g.Chains))
 }
 
@@ -115,7 +124,8 @@ func (g *Genesis) ID() common.Hash {
 		Time      uint64
 		Operators []Operator
 		Chains    []sequence.ChainID
-	}{g.Set, uint64(g.Time.UnixNano()), sortedOperators(g.Operators), sortedChains(g.Chains)})
+		Params    protocol.Params `rlp:"optional"`
+	}{g.Set, uint64(g.Time.UnixNano()), sortedOperators(g.Operators), sortedChains(g.Chains), g.Params})
 	if err != nil { // every field has an RLP form
 		panic(err)
 	}

@@ -1,6 +1,7 @@
 package operators
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/rlp"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -35,6 +37,8 @@ type Set struct {
 	chains    []sequence.ChainID // ascending
 	pending   []pending          // in the order they were proposed in
 	ended     []ended            // in the order they came in force in
+	params    protocol.Params    // zero at version 1
+	revision  uint64
 }
 
 type pending struct {
@@ -60,7 +64,7 @@ type Proposal struct {
 
 // NewSet is the set as it begins. The genesis must have been checked.
 func NewSet(g *Genesis) *Set {
-	return &Set{id: g.ID(), operators: sortedOperators(g.Operators), chains: sortedChains(g.Chains)}
+	return &Set{id: g.ID(), operators: sortedOperators(g.Operators), chains: sortedChains(g.Chains), params: g.Params}
 }
 
 // ID of the set: its genesis'.
@@ -103,9 +107,11 @@ func (s *Set) TotalPower() uint64 {
 	return total
 }
 
+func (s *Set) quorum() uint64 { return s.TotalPower()*2/3 + 1 }
+
 // Pending changes, in the order they were proposed in.
 func (s *Set) Pending() []Proposal {
-	needed := s.TotalPower()*2/3 + 1
+	needed := s.quorum()
 	out := make([]Proposal, len(s.pending))
 	for i, p := range s.pending {
 		out[i] = Proposal{
@@ -120,7 +126,7 @@ func (s *Set) Pending() []Proposal {
 func (s *Set) Clone() *Set {
 	c := &Set{
 		id: s.id, slot: s.slot, operators: slices.Clone(s.operators), chains: slices.Clone(s.chains),
-		pending: slices.Clone(s.pending), ended: slices.Clone(s.ended),
+		pending: slices.Clone(s.pending), ended: slices.Clone(s.ended), params: s.params, revision: s.revision,
 	}
 	for i := range c.pending {
 		c.pending[i].Approvals = slices.Clone(c.pending[i].Approvals)
@@ -128,7 +134,7 @@ func (s *Set) Clone() *Set {
 	return c
 }
 
-// Check says whether Apply would take an approval that is agreed on in a slot.
+// Check says whether Apply, or Ratify for an amendment, would take an approval that is agreed on in a slot.
 func (s *Set) Check(c *SignedChange, slot sequence.Slot) error {
 	_, _, err := s.check(c, slot)
 	return err
@@ -137,6 +143,9 @@ func (s *Set) Check(c *SignedChange, slot sequence.Slot) error {
 // Apply takes an operator's approval of a change, in the slot it was agreed on in. On an
 // error, which is the same at every operator, nothing has changed.
 func (s *Set) Apply(c *SignedChange, slot sequence.Slot) error {
+	if c.Change.Kind == Amend {
+		return fmt.Errorf("%w: an amendment comes with all its approvals at once", ErrNotApplicable)
+	}
 	at, signer, err := s.check(c, slot)
 	if err != nil {
 		return err
@@ -159,9 +168,8 @@ func (s *Set) check(c *SignedChange, slot sequence.Slot) (int, common.Address, e
 	if err := c.Change.Check(); err != nil {
 		return fail(err)
 	}
-	now := max(slot, s.slot)
-	if c.Change.Expiry < now || c.Change.Expiry-now > MaxExpiryAhead {
-		return fail(fmt.Errorf("%w: its expiry is %d, it must be between %d and %d", ErrExpiry, c.Change.Expiry, now, now+MaxExpiryAhead))
+	if err := s.checkExpiry(&c.Change, slot); err != nil {
+		return fail(err)
 	}
 	signer, err := c.Signer(s.id)
 	if err != nil {
@@ -169,6 +177,12 @@ func (s *Set) check(c *SignedChange, slot sequence.Slot) (int, common.Address, e
 	}
 	if _, ok := s.indexOf(signer); !ok {
 		return fail(fmt.Errorf("%w: by %s (or it was signed for another set than %s)", ErrNotOperator, signer, s.id))
+	}
+	if c.Change.Kind == Amend {
+		if err := s.CanAmend(&c.Change, slot); err != nil {
+			return fail(err)
+		}
+		return 0, signer, nil
 	}
 	id := c.Change.ID()
 	for _, e := range s.ended {
@@ -200,6 +214,14 @@ func (s *Set) check(c *SignedChange, slot sequence.Slot) (int, common.Address, e
 			ErrLimit, len(s.pending), proposed, signer, MaxPending, MaxPendingPerOperator))
 	}
 	return len(s.pending), signer, nil
+}
+
+func (s *Set) checkExpiry(c *Change, slot sequence.Slot) error {
+	now := max(slot, s.slot)
+	if c.Expiry < now || c.Expiry-now > MaxExpiryAhead {
+		return fmt.Errorf("%w: its expiry is %d, it must be between %d and %d", ErrExpiry, c.Expiry, now, now+MaxExpiryAhead)
+	}
+	return nil
 }
 
 // Boundary is called when a slot has been sealed. It puts the changes in force that more
@@ -388,11 +410,13 @@ type setBody struct {
 	Chains    []sequence.ChainID
 	Pending   []pending
 	Ended     []ended
+	Params    protocol.Params `rlp:"optional"`
+	Revision  uint64          `rlp:"optional"`
 }
 
 // Encode is the canonical encoding: RLP.
 func (s *Set) Encode() []byte {
-	return mustEncode(&setBody{s.id, s.slot, s.operators, s.chains, s.pending, s.ended})
+	return mustEncode(&setBody{s.id, s.slot, s.operators, s.chains, s.pending, s.ended, s.params, s.revision})
 }
 
 var setDomain = crypto.Keccak256Hash([]byte("op-shared-sequencer/set/1"))
@@ -409,7 +433,10 @@ func DecodeSet(data []byte) (*Set, error) {
 	if err := rlp.DecodeBytes(data, &b); err != nil {
 		return nil, fmt.Errorf("%w set: %w", ErrMalformed, err)
 	}
-	s := &Set{b.ID, b.Slot, b.Operators, b.Chains, b.Pending, b.Ended}
+	s := &Set{b.ID, b.Slot, b.Operators, b.Chains, b.Pending, b.Ended, b.Params, b.Revision}
+	if !bytes.Equal(s.Encode(), data) {
+		return nil, fmt.Errorf("%w set: not the canonical encoding", ErrMalformed)
+	}
 	return s, s.wellFormed()
 }
 
@@ -425,6 +452,11 @@ func (s *Set) wellFormed() error {
 	}
 	if err := checkChains(s.chains); err != nil {
 		return err
+	}
+	if s.params != (protocol.Params{}) || s.revision > 0 {
+		if err := s.params.Check(); err != nil {
+			return fmt.Errorf("%w set: %w", ErrMalformed, err)
+		}
 	}
 	if len(s.pending) > MaxPending || len(s.ended) > MaxEnded {
 		return fail("%d changes wait and %d are remembered, at most %d and %d can be", len(s.pending), len(s.ended), MaxPending, MaxEnded)
@@ -442,8 +474,8 @@ func (s *Set) wellFormed() error {
 			return err
 		}
 		id := p.Change.ID()
-		if seen[id] || p.Change.Expiry < s.slot {
-			return fail("change %s that waits is there twice, in force already, or expired", id)
+		if seen[id] || p.Change.Expiry < s.slot || p.Change.Kind == Amend {
+			return fail("change %s that waits is there twice, in force already, expired, or an amendment", id)
 		}
 		seen[id] = true
 		if len(p.Approvals) == 0 {

@@ -15,11 +15,12 @@ import (
 	"github.com/gofrs/flock"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/durable"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 var (
-	// ErrStale: a newer height was signed already.
+	// ErrStale: a newer height, or this or a later round, was signed already.
 	ErrStale = errors.New("a newer height was signed already")
 	// ErrForgotten: a subblock was signed for this height and view, and is no longer kept.
 	// The leader has to pass.
@@ -60,6 +61,8 @@ type signState struct {
 	Address common.Address
 	Height  uint64       // the newest that was signed; nothing below is signed
 	Views   []signedView // of that height, oldest first
+	// Rounds takes the place of Views from protocol version 2 on: no round of that height below it is signed.
+	Rounds uint64 `rlp:"optional"`
 }
 
 type signedView struct {
@@ -194,7 +197,7 @@ func (s *Signer) Height() uint64 {
 	return s.state.Height
 }
 
-// Sign signs a subblock for a height. If one was signed for this height and the
+// Sign signs a subblock of protocol version 1 for a height. If one was signed for this height and the
 // subblock's view before, that one is returned, also if it is another: it must not be
 // changed by the caller. Errors: ErrStale, ErrForgotten, ErrMalformed above DefaultLimits, or that the
 // state cannot be written. After an error nothing has been signed as far as anybody else can know.
@@ -204,17 +207,8 @@ func (s *Signer) Sign(height uint64, sub *sequence.Subblock) (*SignedSubblock, e
 	fail := func(err error) (*SignedSubblock, error) {
 		return nil, fmt.Errorf("sign subblock %d of slot %d at height %d: %w", sub.Index, sub.Slot, height, err)
 	}
-	if s.broken != nil {
-		return fail(s.broken)
-	}
-	if err := sub.Check(); err != nil {
+	if err := s.maySign(height, sub, false); err != nil {
 		return fail(err)
-	}
-	if height == 0 {
-		return fail(errors.New("heights begin at 1"))
-	}
-	if height < s.state.Height {
-		return fail(fmt.Errorf("%w: height %d", ErrStale, s.state.Height))
 	}
 	view := View(sub)
 	next := signState{SetID: s.state.SetID, Address: s.state.Address, Height: height}
@@ -233,13 +227,8 @@ func (s *Signer) Sign(height uint64, sub *sequence.Subblock) (*SignedSubblock, e
 			}
 		}
 	}
-	signed, err := SignSubblock(s.setID, height, sub, s.key)
+	signed, enc, err := s.sign(height, 0, sub)
 	if err != nil {
-		return fail(err)
-	}
-	// What is handed out and kept is the encoding read back: the caller may go on to change its subblock.
-	enc := signed.Encode()
-	if signed, err = DecodeSignedSubblock(enc, DefaultLimits); err != nil {
 		return fail(err)
 	}
 	next.Views = append(next.Views, signedView{view, enc})
@@ -249,6 +238,57 @@ func (s *Signer) Sign(height uint64, sub *sequence.Subblock) (*SignedSubblock, e
 	}
 	s.state, s.kept = next, kept
 	return signed, nil
+}
+
+// SignRound signs a subblock of protocol version 2 or later, for a height and round above all that were signed before.
+// Errors: as Sign, without ErrForgotten.
+func (s *Signer) SignRound(height uint64, round uint32, sub *sequence.Subblock) (*SignedSubblock, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	fail := func(err error) (*SignedSubblock, error) {
+		return nil, fmt.Errorf("sign subblock %d of slot %d at height %d in round %d: %w", sub.Index, sub.Slot, height, round, err)
+	}
+	if err := s.maySign(height, sub, true); err != nil {
+		return fail(err)
+	}
+	if height == s.state.Height && uint64(round) < s.state.Rounds {
+		return fail(fmt.Errorf("%w: round %d", ErrStale, s.state.Rounds-1))
+	}
+	signed, _, err := s.sign(height, uint64(round), sub)
+	if err != nil {
+		return fail(err)
+	}
+	next := signState{SetID: s.state.SetID, Address: s.state.Address, Height: height, Rounds: uint64(round) + 1}
+	if err := s.save(&next); err != nil {
+		return fail(err)
+	}
+	s.state = next
+	clear(s.kept)
+	return signed, nil
+}
+
+func (s *Signer) maySign(height uint64, sub *sequence.Subblock, byRound bool) error {
+	switch {
+	case s.broken != nil:
+		return s.broken
+	case height == 0:
+		return errors.New("heights begin at 1")
+	case height < s.state.Height:
+		return fmt.Errorf("%w: height %d", ErrStale, s.state.Height)
+	case byRound != (sub.Protocol() >= protocol.V2):
+		return fmt.Errorf("it has protocol version %d, which is not that of the height", sub.Protocol())
+	}
+	return sub.Check()
+}
+
+// sign returns the encoding read back, so the caller may go on to change its subblock.
+func (s *Signer) sign(height, round uint64, sub *sequence.Subblock) (signed *SignedSubblock, enc []byte, err error) {
+	if signed, err = SignRound(s.setID, height, round, sub, s.key); err != nil {
+		return nil, nil, err
+	}
+	enc = signed.Encode()
+	signed, err = DecodeSignedSubblock(enc, DefaultLimits)
+	return signed, enc, err
 }
 
 // viewsBefore is what the state keeps of this height's views when another one is signed for.

@@ -12,6 +12,7 @@ import (
 	"github.com/ethereum/go-ethereum/rlp"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -20,6 +21,11 @@ type SignedSubblock struct {
 	Height    uint64 // place in the agreement history, from 1
 	Subblock  *sequence.Subblock
 	Signature Signature
+	// Round is the one that the leader signed for, from protocol version 2 on. It is outside of the subblock, which may be
+	// built before its round is known.
+	Round uint64 `rlp:"optional"`
+	// Ratification comes into force after a subblock that seals its slot. The leader's signature does not cover it.
+	Ratification *Ratification `rlp:"nil,optional"`
 
 	hash common.Hash // the subblock's; zero if it was not worked out yet
 }
@@ -38,8 +44,8 @@ var DefaultLimits = Limits(budget.Protocol.Subblock)
 
 // View says what a subblock's leader could see of the chains' heads and of L1:
 // keccak256 over (uint256 chain, bytes32 parent hash, bytes32 L1 origin hash) of each
-// opening, in order. It is zero for a subblock that does not begin a slot. A leader signs
-// one subblock for a height and view.
+// opening, in order. It is zero for a subblock that does not begin a slot. In protocol version 1, a
+// leader signs one subblock for a height and this view.
 func View(sub *sequence.Subblock) common.Hash {
 	if sub.Index != 0 {
 		return common.Hash{}
@@ -56,15 +62,32 @@ func View(sub *sequence.Subblock) common.Hash {
 	return crypto.Keccak256Hash(buf)
 }
 
+var roundDomain = crypto.Keccak256Hash([]byte("op-shared-sequencer/round/1"))
+
+// View is what, with the height, a leader signs only one subblock for. From protocol version 2 on it stands for the round.
+func (s *SignedSubblock) View() common.Hash {
+	if s.Subblock.Protocol() < protocol.V2 {
+		return View(s.Subblock)
+	}
+	var round common.Hash
+	binary.BigEndian.PutUint64(round[24:], s.Round)
+	return crypto.Keccak256Hash(roundDomain[:], round[:])
+}
+
 // SignSubblock signs without any memory of what was signed before: for tests, and for
 // leaders that lie. Leaders use a Signer.
 func SignSubblock(setID common.Hash, height uint64, sub *sequence.Subblock, key *ecdsa.PrivateKey) (*SignedSubblock, error) {
-	hash := sub.Hash()
-	sig, err := sign(SubblockDigest(setID, height, View(sub), hash), key)
-	if err != nil {
+	return SignRound(setID, height, 0, sub, key)
+}
+
+// SignRound is SignSubblock for a round. Subblocks of protocol version 1 have round 0.
+func SignRound(setID common.Hash, height, round uint64, sub *sequence.Subblock, key *ecdsa.PrivateKey) (*SignedSubblock, error) {
+	s := &SignedSubblock{Height: height, Subblock: sub, Round: round, hash: sub.Hash()}
+	var err error
+	if s.Signature, err = sign(s.Digest(setID), key); err != nil {
 		return nil, fmt.Errorf("sign subblock %d of slot %d at height %d: %w", sub.Index, sub.Slot, height, err)
 	}
-	return &SignedSubblock{Height: height, Subblock: sub, Signature: sig, hash: hash}, nil
+	return s, nil
 }
 
 // Hash is the subblock's. It was worked out once: that takes longer than all else here.
@@ -77,7 +100,7 @@ func (s *SignedSubblock) Hash() common.Hash {
 
 // Digest is what the leader signed.
 func (s *SignedSubblock) Digest(setID common.Hash) common.Hash {
-	return SubblockDigest(setID, s.Height, View(s.Subblock), s.Hash())
+	return SubblockDigest(setID, s.Height, s.View(), s.Hash())
 }
 
 // Leader recovers who signed. Whether it was its turn is the rotation's to say.
@@ -113,12 +136,22 @@ func DecodeSignedSubblock(data []byte, limits Limits) (*SignedSubblock, error) {
 	if err := s.Subblock.Check(); err != nil {
 		return fail(err)
 	}
+	if s.Round != 0 && s.Subblock.Protocol() < protocol.V2 {
+		return fail(errors.New("protocol version 1 states no round"))
+	}
+	if s.Ratification != nil {
+		if !s.Subblock.Last() {
+			return fail(errors.New("it has a ratification, and does not seal its slot"))
+		}
+		if err := s.Ratification.Check(); err != nil {
+			return fail(err)
+		}
+	}
 	// What is optional could be spelt out: one subblock has one encoding.
-	enc := s.Subblock.Encode()
-	if !bytes.Equal(enc, second(data)) {
+	if !bytes.Equal(s.Encode(), data) {
 		return fail(errors.New("not the canonical encoding"))
 	}
-	s.hash = sequence.HashSubblock(enc)
+	s.hash = sequence.HashSubblock(second(data))
 	return s, s.Signature.Check()
 }
 

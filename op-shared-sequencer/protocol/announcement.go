@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -16,6 +18,7 @@ type Announcement struct {
 	Newest   uint64 // the highest protocol version that it speaks
 	Program  string // its release
 	Settings Settings
+	InForce  Settings // the agreed parameters, see [Params.InForce]
 }
 
 // Setting is a piece of configuration that should be equal at all operators.
@@ -36,8 +39,19 @@ const (
 	maxTextBytes         = 128
 )
 
-// Encode returns the RLP form.
-func (a *Announcement) Encode() []byte { return encode(a) }
+// Encode returns the RLP form. It shortens the name of the program to what peers accept.
+func (a Announcement) Encode() []byte {
+	a.Program = strings.Map(func(r rune) rune {
+		if unprintable(r) {
+			return '?'
+		}
+		return r
+	}, a.Program)
+	a.Program = a.Program[:min(len(a.Program), maxTextBytes)]
+	return encode(&a)
+}
+
+func unprintable(r rune) bool { return r < ' ' || r > '~' }
 
 // DecodeAnnouncement reads what Encode wrote. Its texts are safe to print on a terminal.
 func DecodeAnnouncement(data []byte) (*Announcement, error) {
@@ -49,11 +63,11 @@ func DecodeAnnouncement(data []byte) (*Announcement, error) {
 		return nil, fmt.Errorf("announcement: %w", err)
 	}
 	texts := []string{a.Program}
-	for _, s := range a.Settings {
+	for _, s := range slices.Concat(a.Settings, a.InForce) {
 		texts = append(texts, s.Name, s.Value)
 	}
 	for _, text := range texts {
-		if len(text) > maxTextBytes || strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r > '~' }) {
+		if len(text) > maxTextBytes || strings.ContainsFunc(text, unprintable) {
 			return nil, fmt.Errorf("announcement: %.40q: expected at most %d printable ASCII characters", text, maxTextBytes)
 		}
 	}
@@ -70,6 +84,23 @@ func (s Settings) Get(name string) (value string, ok bool) {
 	return "", false
 }
 
+// Map returns the values by name.
+func (s Settings) Map() map[string]string {
+	values := make(map[string]string, len(s))
+	for _, setting := range s {
+		values[setting.Name] = setting.Value
+	}
+	return values
+}
+
+// SettingsOf is the inverse of Map. The settings are ascending by name.
+func SettingsOf(values map[string]string) (out Settings) {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		out = append(out, Setting{name, values[name]})
+	}
+	return out
+}
+
 // Differing returns those of the settings that have another value in want.
 func (s Settings) Differing(want Settings) (out Settings) {
 	for _, w := range want {
@@ -81,16 +112,12 @@ func (s Settings) Differing(want Settings) (out Settings) {
 }
 
 // Expected returns what an operator with these settings expects of every operator, itself included. Flags do not
-// matter once agreed parameters have replaced them.
-func (s Settings) Expected(p Params) (out Settings) {
-	if !p.Agreed() {
-		return s
-	}
-	params := p.Settings()
+// matter once parameters in force have replaced them.
+func (s Settings) Expected(inForce Settings) (out Settings) {
 	for _, own := range s {
-		agreed, replaced := params.Get(own.Name)
+		agreed, replaced := inForce.Get(own.Name)
 		switch {
-		case own.Name == LagoonBundle && p.LagoonBundle != common.Hash{}:
+		case own.Name == LagoonBundle && replaced && agreed != common.Hash{}.Hex():
 			out = append(out, Setting{own.Name, agreed})
 		case own.Name == LagoonBundle || !replaced:
 			out = append(out, own)

@@ -134,6 +134,16 @@ func (p Params) With(assignments ...string) (Params, error) {
 	return p, nil
 }
 
+// ParamsOf reads parameters by name, as the RPC lists them.
+func ParamsOf(values map[string]string) (p Params, err error) {
+	for _, s := range SettingsOf(values) {
+		if p, err = p.With(s.Name + "=" + s.Value); err != nil {
+			return p, fmt.Errorf("a parameter of a later release: %w: %w", ErrNewer, err)
+		}
+	}
+	return p, nil
+}
+
 func (f field) parse(text string) (err error) {
 	switch v := f.value.(type) {
 	case *uint64:
@@ -158,6 +168,14 @@ func (p Params) Settings() (out Settings) {
 		out = append(out, Setting{f.name, fmt.Sprint(reflect.ValueOf(f.value).Elem())})
 	}
 	return out
+}
+
+// InForce lists the parameters of a set that has agreed on them, and nothing at version 1.
+func (p Params) InForce() Settings {
+	if !p.Agreed() {
+		return nil
+	}
+	return p.Settings()
 }
 
 func (p Params) String() string { return p.Settings().String() }

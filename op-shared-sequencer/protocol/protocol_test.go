@@ -58,7 +58,7 @@ func TestFramesAtTheirLimits(t *testing.T) {
 
 func FuzzOneEncoding(f *testing.F) {
 	f.Add(Frames{{0, []byte{1}}, {9, make([]byte, 60)}}.Encode())
-	f.Add((&Announcement{Newest, "v1", Default().Settings()}).Encode())
+	f.Add((&Announcement{Newest, "v1", Default().Settings(), Default().InForce()}).Encode())
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if frames, err := DecodeFrames(data); err == nil {
 			require.Equal(t, data, frames.Encode())
@@ -72,23 +72,26 @@ func FuzzOneEncoding(f *testing.F) {
 func TestAnnouncementsArePrintable(t *testing.T) {
 	for _, a := range []Announcement{
 		{Program: "\x1b[2J"}, {Settings: Settings{{"refunds", "off\nhealthy"}}}, {Program: strings.Repeat("v", maxTextBytes+1)},
-		{Settings: make(Settings, maxAnnouncementBytes)},
+		{Settings: make(Settings, maxAnnouncementBytes)}, {InForce: Settings{{"\a", ""}}},
 	} {
-		_, err := DecodeAnnouncement(a.Encode())
+		_, err := DecodeAnnouncement(encode(&a))
 		require.Error(t, err)
 	}
+	own, err := DecodeAnnouncement(Announcement{Program: "v1-größe" + strings.Repeat("e", maxTextBytes)}.Encode())
+	require.NoError(t, err)
+	require.Equal(t, "v1-gr??e", own.Program[:8])
 }
 
 func TestWhichSettingsCount(t *testing.T) {
 	bundle := Setting{LagoonBundle, common.Hash{2}.Hex()}
 	own := Settings{{"refunds", "off"}, {LagoonBundle, common.Hash{1}.Hex()}, {"rollup-config.901", "a"}, {"rollup-config.902", "a"}}
 	theirs := Settings{{"refunds", "backrun-rebate"}, bundle, {"rollup-config.901", "b"}, {"of-a-later-release", "1"}}
-	require.Equal(t, theirs[:3], theirs.Differing(own.Expected(Params{})))
+	require.Equal(t, theirs[:3], theirs.Differing(own.Expected(Params{}.InForce())))
 	p := Default()
-	require.Equal(t, theirs[1:3], theirs.Differing(own.Expected(p)))
+	require.Equal(t, theirs[1:3], theirs.Differing(own.Expected(p.InForce())))
 	p.LagoonBundle = common.Hash{2}
-	require.Equal(t, theirs[2:3], theirs.Differing(own.Expected(p)))
-	require.Equal(t, own[1:2], own.Differing(own.Expected(p)))
+	require.Equal(t, theirs[2:3], theirs.Differing(own.Expected(p.InForce())))
+	require.Equal(t, own[1:2], own.Differing(own.Expected(p.InForce())))
 }
 
 func TestFingerprint(t *testing.T) {
