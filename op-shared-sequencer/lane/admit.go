@@ -47,7 +47,9 @@ func (l *Lane) Key() (*Key, *State, error) {
 	k := l.state.Newest()
 	var why string
 	switch {
-	case !l.cfg.Enabled:
+	case l.switchedOff():
+		why = "the set's parameter bundles.encrypted is false"
+	case !l.enabled():
 		why = "this operator runs without --shared-sequencer.bundles.encrypted"
 	case l.state == nil && len(l.unwilling()) > 0:
 		why = fmt.Sprintf("they start when all operators run with --shared-sequencer.bundles.encrypted, and %v do not yet", l.unwilling())

@@ -11,6 +11,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/keygen"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/threshold"
 )
@@ -21,7 +22,7 @@ type Config struct {
 	// Key is the operator key. nil: this node has no parts of keys.
 	Key *ecdsa.PrivateKey
 	// Enabled says that this operator wants the lane to start, and takes envelopes. Once the lane has started, every operator
-	// keeps its rules and gives shares.
+	// keeps its rules and gives shares. From protocol version 2 on, the agreed parameter takes its place.
 	Enabled bool
 	Chains  []sequence.ChainID
 	// Bundles has the bundles that were executed.
@@ -50,10 +51,12 @@ type Lane struct {
 	last    common.Hash // the subblock that state is after
 	stored  *State      // before the slot of that subblock
 	members []keygen.Member
+	params  protocol.Params // zero at protocol version 1
 	turn    turn
 
 	votes     map[common.Address]*heard // the newest of each other operator
 	forgers   map[common.Address]bool
+	commits   int // since the start
 	unanimous int // for how many heights all operators have wanted the lane
 
 	waiting   []Entry       // to be listed, by arrival
@@ -104,6 +107,21 @@ func (l *Lane) SetOperators(members []keygen.Member) {
 	l.members = members
 }
 
+// SetParams applies agreed parameters from the next subblock on.
+func (l *Lane) SetParams(p protocol.Params) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.params = p
+}
+
+// enabled says whether envelopes are to be taken. The caller holds mu.
+func (l *Lane) enabled() bool {
+	if l.params.Agreed() {
+		return l.params.Encrypted
+	}
+	return l.cfg.Enabled
+}
+
 // State returns what is agreed, nil if the lane has not started.
 func (l *Lane) State() *State {
 	l.mu.Lock()
@@ -128,6 +146,7 @@ func (l *Lane) Commit(sub *sequence.Subblock, hash common.Hash, why Failures) er
 	if l.turn.starts { // unless it was agreed on, an operator tells each of the others something else
 		l.unanimous = -startPause
 	}
+	l.commits++
 	l.forgive(st)
 	l.state, l.last, l.turn = st.State, hash, turn{}
 	if l.state == nil {

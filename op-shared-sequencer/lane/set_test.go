@@ -35,6 +35,7 @@ type set struct {
 	says    func(operator int, vote []byte) []byte // nil: the truth
 	sent    int
 	leader  int
+	version uint64
 }
 
 func newSet(t require.TestingT, n int, change ...func(i int, c *lane.Config)) *set {
@@ -83,7 +84,7 @@ func (s *set) state() *lane.State { return s.lanes[0].State() }
 
 // empty is the next subblock, with nothing in it.
 func (s *set) empty() *sequence.Subblock {
-	return &sequence.Subblock{Slot: s.last.Slot + 1, Parent: s.last.Hash(), Results: []sequence.Result{{Chain: 901}, {Chain: 902}}, Seals: make([]sequence.Seal, 2)}
+	return &sequence.Subblock{Slot: s.last.Slot + 1, Parent: s.last.Hash(), Results: []sequence.Result{{Chain: 901}, {Chain: 902}}, Seals: make([]sequence.Seal, 2), Version: s.version}
 }
 
 func (s *set) propose(leader int) *sequence.Subblock {

@@ -3,6 +3,7 @@ package lane
 import (
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -40,6 +41,8 @@ type State struct {
 	Run     *keygen.Run `rlp:"nil"`
 	Asked   []uint8     // how often each member has asked for a key to be shared anew
 	Queue   []Entry     // in the order of their places
+	// WastedGas is what envelopes that did not run have declared lately. It is 0 in protocol version 1.
+	WastedGas uint64 `rlp:"optional"`
 
 	listed []*envelope.Envelope // in the open slot
 }
@@ -56,6 +59,40 @@ type Entry struct {
 
 	// settled: it has a final verdict in the open slot. It stays until that is sealed, and keeps its place if not.
 	settled bool
+}
+
+// storedEntry is an entry as the ledger has it. Entry.Way is a part of a bundle's status, and may get new fields.
+type storedEntry struct {
+	ID       common.Hash
+	Envelope *envelope.Envelope
+	Key      common.Hash
+	Height   uint64
+	Until    sequence.Slot
+	Way      storedWay
+	Message  []byte
+}
+
+type storedWay struct {
+	Epoch                  uint64
+	Listed, Shared, Opened sequence.Position
+	Overtaken              bool
+}
+
+// EncodeRLP implements rlp.Encoder.
+func (e Entry) EncodeRLP(w io.Writer) error {
+	way := storedWay{e.Way.Epoch, e.Way.Listed, e.Way.Shared, e.Way.Opened, e.Way.Overtaken}
+	return rlp.Encode(w, &storedEntry{e.ID, e.Envelope, e.Key, e.Height, e.Until, way, e.Message})
+}
+
+// DecodeRLP implements rlp.Decoder.
+func (e *Entry) DecodeRLP(s *rlp.Stream) error {
+	var in storedEntry
+	if err := s.Decode(&in); err != nil {
+		return err
+	}
+	way := bundlepool.Encrypted{Epoch: in.Way.Epoch, Listed: in.Way.Listed, Shared: in.Way.Shared, Opened: in.Way.Opened, Overtaken: in.Way.Overtaken}
+	*e = Entry{ID: in.ID, Envelope: in.Envelope, Key: in.Key, Height: in.Height, Until: in.Until, Way: way, Message: in.Message}
+	return nil
 }
 
 func (e *Entry) open() bool { return len(e.Message) > 0 }

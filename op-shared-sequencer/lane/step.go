@@ -85,6 +85,7 @@ func (st *Step) apply(l *sequence.Lane, members []keygen.Member) error {
 			return fmt.Errorf("envelope %d cannot be listed: %w", i, err)
 		}
 	}
+	st.chargeWaste() // after listing, which goes by the waste before the subblock
 	if st.sub.Last() {
 		st.Queue, st.listed = slices.DeleteFunc(st.Queue, func(e Entry) bool { return e.settled }), nil
 	}
@@ -96,6 +97,7 @@ func (s *State) begin(r *Reader, sub *sequence.Subblock) *Step {
 	st := &Step{State: new(*s), sub: sub, reader: r}
 	if st.Height++; sub.Slot > s.Now {
 		st.Now, st.Pace = sub.Slot, sub.Slot-s.Now
+		st.WastedGas -= min(st.WastedGas, uint64(st.Pace)*ForgivenGas)
 	}
 	st.Keys, st.Queue, st.listed = slices.Clone(s.Keys), nil, slices.Clip(s.listed)
 	if sub.Index == 0 {
@@ -196,6 +198,8 @@ func (st *Step) list(id common.Hash, e *envelope.Envelope) error {
 		return err
 	}
 	switch {
+	case st.WastedGas > MaxWastedGas:
+		return fmt.Errorf("envelopes that did not run have declared %d gas lately, at most %d may", st.WastedGas, MaxWastedGas)
 	case sequence.Slot(e.Expiry) < st.earliest():
 		return errors.New("it expires before it can run")
 	case st.has(id):

@@ -37,6 +37,9 @@ func (l *Lane) Round(round int, empty func(round int) bool) {
 // only it knows: each leader may have signed its one subblock, and the height would never end.
 func (l *Lane) lenient() bool { return l.turn.round >= len(l.members) || len(l.members) == 1 }
 
+// switchedOff says that the set has agreed to list no envelopes. Those that have a place still run.
+func (l *Lane) switchedOff() bool { return l.params.Agreed() && !l.params.Encrypted }
+
 // maxPlans is how often a leader tries a height's decrypted bundles before it takes them for the cause of its failures.
 const maxPlans = 2
 
@@ -110,14 +113,15 @@ func (l *Lane) Complete(sub *sequence.Subblock) {
 		return
 	}
 	if l.state == nil {
-		if l.cfg.Enabled && l.unanimous > 1 && len(l.unwilling()) == 0 { // by now the others have heard it too
+		unanimous := l.unanimous > 1 && len(l.unwilling()) == 0 // by now the others have heard it too
+		if l.enabled() && (l.params.Agreed() || unanimous) {
 			sub.Lane, l.turn.starts = &sequence.Lane{}, true
 		}
 		return
 	}
 	st, section := l.state.begin(l.reader, sub), cmp.Or(sub.Lane, &sequence.Lane{})
 	for _, e := range l.waiting {
-		if l.waste <= wasteToPause && l.pause(e.Envelope.Sender) == 0 && st.list(e.ID, e.Envelope) == nil {
+		if !l.switchedOff() && l.waste <= wasteToPause && l.pause(e.Envelope.Sender) == 0 && st.list(e.ID, e.Envelope) == nil {
 			section.Listed = append(section.Listed, e.Envelope.Encode())
 		}
 	}
@@ -146,11 +150,13 @@ func (l *Lane) Check(sub *sequence.Subblock) (Work, error) {
 	switch {
 	case err != nil || st.State == nil:
 		return Work{}, err
-	case l.state == nil && (!l.cfg.Enabled || !l.lenient() && len(l.unwilling()) > 0):
+	case l.switchedOff() && (l.state == nil || sub.Lane != nil && len(sub.Lane.Listed) > 0):
+		return Work{}, fmt.Errorf("%w: the parameter bundles.encrypted is false", ErrRefused)
+	case l.state == nil && (!l.enabled() || !l.lenient() && len(l.unwilling()) > 0):
 		return Work{}, fmt.Errorf("%w: it starts them, and %v have not asked for that", ErrRefused, l.unwilling())
 	case l.lenient():
 		return Work{Due: st.Due, Decline: true}, nil
-	case l.waste > wasteToRefuse && sub.Lane != nil && len(sub.Lane.Listed) > 0:
+	case !l.params.Agreed() && l.waste > wasteToRefuse && sub.Lane != nil && len(sub.Lane.Listed) > 0:
 		return Work{}, fmt.Errorf("%w: it lists envelopes, while those before have wasted %v", ErrRefused, l.waste)
 	}
 	if left := l.openable(st); len(left) > 0 {

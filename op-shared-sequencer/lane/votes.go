@@ -24,6 +24,7 @@ type Vote struct {
 
 // heard is another operator's newest vote.
 type heard struct {
+	at     int // Lane.commits
 	wanted bool
 	data   []byte
 	keygen []byte
@@ -115,10 +116,14 @@ func (l *Lane) ownShares(e *Entry, k *Key) []threshold.Share {
 func (l *Lane) Heard(operator common.Address, wanted bool, data []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if was := l.votes[operator]; l.isSelf(operator) || was != nil && was.wanted == wanted && bytes.Equal(was.data, data) {
+	if l.isSelf(operator) {
 		return
 	}
-	h := &heard{wanted: wanted, data: data, shares: map[common.Hash][]threshold.Share{}}
+	if was := l.votes[operator]; was != nil && was.wanted == wanted && bytes.Equal(was.data, data) {
+		was.at = l.commits
+		return
+	}
+	h := &heard{at: l.commits, wanted: wanted, data: data, shares: map[common.Hash][]threshold.Share{}}
 	var v Vote
 	if len(data) <= maxVoteBytes && rlp.DecodeBytes(data, &v) == nil {
 		h.keygen = v.Keygen
@@ -133,12 +138,19 @@ func (l *Lane) isSelf(operator common.Address) bool {
 	return l.operator != nil && l.operator.Address == operator
 }
 
-// unwilling lists the operators that have not said that they want the lane.
+// consentHeights is for how many heights a vote says that its operator wants the lane. One that has stopped voting may
+// come back with a program that could not follow it.
+const consentHeights = 10
+
+// unwilling lists the operators that the start of the lane waits for. Only protocol version 1 asks them.
 func (l *Lane) unwilling() (out []common.Address) {
+	if l.params.Agreed() {
+		return nil
+	}
 	for _, m := range l.members {
 		wanted := l.isSelf(m.Address) && l.cfg.Enabled
 		if v := l.votes[m.Address]; v != nil {
-			wanted = v.wanted
+			wanted = v.wanted && l.commits-v.at <= consentHeights
 		}
 		if !wanted {
 			out = append(out, m.Address)
