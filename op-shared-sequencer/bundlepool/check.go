@@ -81,7 +81,7 @@ func (p *Pool) Check(b *sequence.Bundle) (*Entry, error) {
 	if err := checkEngineCost(b.Terms); err != nil {
 		return nil, err
 	}
-	if hash := b.Terms.Followed(); hash != (common.Hash{}) && !p.cfg.Followers {
+	if hash := b.Terms.Followed(); hash != (common.Hash{}) && !p.followers.Load() {
 		return nil, invalid(ErrFollows, "this operator takes no bundle that follows a transaction by its hash, such as %s: put the transaction in as its first item", hash)
 	}
 	return p.decode(b, size, true)

@@ -19,7 +19,7 @@ func (p *Pool) Pending(slot sequence.Slot) []*Entry {
 	defer p.mu.Unlock()
 	candidates := make([]*record, 0, len(p.waiting.byArrival))
 	for _, r := range p.waiting.byArrival {
-		known := p.cfg.Followers || r.entry.Bundle.Terms.Followed() == common.Hash{} // it may have waited since before a restart
+		known := p.followers.Load() || r.entry.Bundle.Terms.Followed() == common.Hash{} // it may have waited since before a restart
 		if known && r.entry.Bundle.First() <= slot && p.lastSlot(r) >= slot {
 			candidates = append(candidates, r)
 		}

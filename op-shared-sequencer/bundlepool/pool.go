@@ -3,6 +3,7 @@ package bundlepool
 import (
 	"math"
 	"sync"
+	"sync/atomic"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/log"
@@ -12,9 +13,10 @@ import (
 
 // Pool holds bundles. Its methods may be called concurrently.
 type Pool struct {
-	cfg    Config
-	log    log.Logger
-	chains map[sequence.ChainID]*rules
+	cfg       Config
+	log       log.Logger
+	chains    map[sequence.ChainID]*rules
+	followers atomic.Bool
 
 	saveMu       sync.Mutex // held over a Save, and taken before mu
 	savedVersion uint64     // version that is on the disk
@@ -69,8 +71,12 @@ func New(cfg Config, logger log.Logger) *Pool {
 	for _, c := range cfg.Chains {
 		p.chains[c] = newRules(c)
 	}
+	p.SetFollowers(cfg.Followers)
 	return p
 }
+
+// SetFollowers replaces Config.Followers.
+func (p *Pool) SetFollowers(allowed bool) { p.followers.Store(allowed) }
 
 // find returns what is known of a bundle, nil if nothing is.
 func (p *Pool) find(hash common.Hash) *record {

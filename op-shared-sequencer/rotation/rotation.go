@@ -41,7 +41,7 @@ type Witness interface {
 // Retrier is a Machine that learns when its operator's turn comes again at a height.
 type Retrier interface {
 	// Retry reports that this operator's subblock was not agreed on. It returns whether to propose that one again, if it is
-	// still valid. Otherwise the rotation calls Propose, which may open other chains.
+	// still valid. Otherwise, and always from protocol version 2 on, the rotation calls Propose, which may open other chains.
 	Retry(sub *sequence.Subblock) bool
 }
 

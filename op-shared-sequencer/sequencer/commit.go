@@ -62,8 +62,8 @@ func (s *Sequencer) check(ctx context.Context, sub *sequence.Subblock, hash comm
 		return nil, fmt.Errorf("%w: it follows %s, agreed is %s", slots.ErrOutOfPlace, sub.Parent, last)
 	}
 	// A seal is taken at any index: operators with a higher setting may have agreed on more subblocks.
-	if last := uint64(s.cfg.Subblocks - 1); sub.Index >= last && !sub.Last() {
-		return nil, fmt.Errorf("%w: a slot has at most %d subblocks and the last one seals it: operators need the same --shared-sequencer.subblocks-per-slot", slots.ErrOutOfPlace, s.cfg.Subblocks)
+	if most := s.Rules().Subblocks; sub.Index >= uint64(most-1) && !sub.Last() {
+		return nil, fmt.Errorf("%w: a slot has at most %d subblocks and the last one seals it: operators need the same subblocks-per-slot", slots.ErrOutOfPlace, most)
 	}
 	if sub.Index > 0 {
 		if err := continues(current, sub); err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/plan"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -67,9 +68,6 @@ func DefaultConfig() Config {
 	}
 }
 
-// maxSubblocks bounds the subblocks of a slot: each costs a round of votes.
-const maxSubblocks = 20
-
 // Check says what is wrong with the configuration.
 func (c *Config) Check() error {
 	switch {
@@ -79,8 +77,8 @@ func (c *Config) Check() error {
 		return fmt.Errorf("least fill time %v must be positive", c.MinFill)
 	case c.Grace < 0:
 		return fmt.Errorf("grace time %v must not be negative", c.Grace)
-	case c.Subblocks < 1 || c.Subblocks > maxSubblocks:
-		return fmt.Errorf("%d subblocks per slot: there must be 1 to %d", c.Subblocks, maxSubblocks)
+	case c.Subblocks < 1 || c.Subblocks > protocol.MaxSubblocks:
+		return fmt.Errorf("%d subblocks per slot: there must be 1 to %d", c.Subblocks, protocol.MaxSubblocks)
 	case c.Patience < 0 || c.MaxSkew < 0:
 		return fmt.Errorf("patience %v and clock skew %v must not be negative", c.Patience, c.MaxSkew)
 	case c.Order != "" && c.Order.Check() != nil:

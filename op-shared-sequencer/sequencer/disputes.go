@@ -26,6 +26,8 @@ func (s *Sequencer) Retry(sub *sequence.Subblock) bool {
 		a.postponeReunion()
 	case a.disputed(sub):
 		a.isolate(sub)
+	case s.Rules().Agreed(): // a whole cycle of leaders has failed, and this one may sign again
+		s.slots.Pacer.Refused()
 	default:
 		return true
 	}

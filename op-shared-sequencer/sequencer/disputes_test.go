@@ -51,7 +51,7 @@ func TestSlotTooLarge(t *testing.T) {
 		second := s.propose(0)
 		for short, want := range []error{nil, budget.ErrExceeded} {
 			follower := s.ops[1+short].seq
-			follower.limits.SlotBytes = len(first.Encode()) + len(second.Encode()) - short
+			follower.next.Load().Limits.SlotBytes = len(first.Encode()) + len(second.Encode()) - short
 			require.NoError(t, follower.Commit(bg, first, nil))
 			require.ErrorIs(t, follower.Verify(bg, second), want)
 		}
@@ -62,7 +62,7 @@ func TestSlotTooLarge(t *testing.T) {
 func TestLeaderChecksItsSubblock(t *testing.T) {
 	inSet(t, 2, 1, func(t *testing.T, s *set) {
 		w := s.ops[0]
-		w.seq.limits.Subblock.Items = budget.Of(s.slot(0)[0]).Items + 10
+		w.seq.next.Load().Limits.Subblock.Items = budget.Of(s.slot(0)[0]).Items + 10
 		w.a().sendPlain(20)
 		w.b().sendPlain(20)
 		w.run(time.Until(w.seq.Due(nil)))

@@ -31,9 +31,9 @@ func TestFollowers(t *testing.T) {
 		require.NoError(t, err)
 
 		sub := s.propose(0)
-		other.seq.slots.Followers = false
+		other.seq.next.Load().Followers = false
 		require.ErrorIs(t, other.seq.Verify(bg, sub), slots.ErrFollows, "as earlier versions")
-		other.seq.slots.Followers = true
+		other.seq.next.Load().Followers = true
 		own, led := sequence.Own(sequence.FirstBundle(sub.Steps))
 		require.True(t, led)
 		require.Equal(t, public, sub.Steps[0].Transactions[0])

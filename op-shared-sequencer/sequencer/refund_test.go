@@ -46,14 +46,14 @@ func (generous) Settle(uint64, *big.Int) error { return nil }
 func TestRefunds(t *testing.T) {
 	inSets(t, 2, []int{1, 3}, func(t *testing.T, s *set) {
 		for _, w := range s.ops {
-			w.seq.slots.Refunds.Policy = refund.Backrun{}
+			w.seq.next.Load().Refunds = refund.Backrun{}
 		}
 		leader, other := s.ops[0], s.ops[1]
 		hash, public := leader.rebateBundle()
 		sub := s.propose(0)
-		other.seq.slots.Refunds.Policy = refund.Off{}
+		other.seq.next.Load().Refunds = refund.Off{}
 		require.ErrorIs(t, other.seq.Verify(bg, sub), slots.ErrRefund)
-		other.seq.slots.Refunds.Policy = refund.Backrun{}
+		other.seq.next.Load().Refunds = refund.Backrun{}
 		s.agree(sub)
 		for !sub.Last() {
 			sub = s.propose(0)
@@ -75,7 +75,7 @@ func TestRefunds(t *testing.T) {
 func TestRefundsRefused(t *testing.T) {
 	inSet(t, 2, 1, func(t *testing.T, s *set) {
 		leader, other := s.ops[0], s.ops[1]
-		leader.seq.slots.Refunds.Policy, other.seq.slots.Refunds.Policy = generous{}, refund.Backrun{}
+		leader.seq.next.Load().Refunds, other.seq.next.Load().Refunds = generous{}, refund.Backrun{}
 		hash, public := leader.rebateBundle()
 		cheap := enginefake.Sign(accounts[4], chainB, &types.DynamicFeeTx{GasTipCap: big.NewInt(1000), GasFeeCap: big.NewInt(enginefake.BaseFee + 1)})
 		unpaid := leader.addRebate(public, cheap) // its tip is lower than it looks
@@ -100,7 +100,7 @@ func TestRefundsRefused(t *testing.T) {
 func TestRefundsInDraft(t *testing.T) {
 	inSet(t, 2, 4, func(t *testing.T, s *set) {
 		w := s.ops[1]
-		w.seq.slots.Refunds.Policy = refund.Backrun{}
+		w.seq.next.Load().Refunds = refund.Backrun{}
 		sub := s.propose(0)
 		hash, _ := w.rebateBundle()
 		w.seq.Lead(nil)

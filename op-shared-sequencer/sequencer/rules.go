@@ -1,18 +1,50 @@
 package sequencer
 
 import (
+	"math/big"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/plan"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
 )
 
-// rules are those of the next slot. Any goroutine may ask, also one that holds mu.
-func (s *Sequencer) rules() slots.Rules {
-	return slots.Rules{Version: 1, Subblocks: s.cfg.Subblocks, Limits: s.limits, Followers: s.slots.Followers, Refunds: s.slots.Refunds.Policy}
+// SetParams has agreed parameters take the place of Config.Subblocks, Config.Followers, Deps.Refunds and Deps.Limits. It
+// is called before Start, or after the Commit that seals a slot and before the rotation's next call. Until then the
+// sequencer follows protocol version 1.
+func (s *Sequencer) SetParams(p protocol.Params) error {
+	policy, err := refund.Parse(p.Refunds)
+	if err != nil {
+		return err
+	}
+	s.next.Store(&slots.Rules{Version: p.Version, Subblocks: int(p.Subblocks), Limits: budget.Agreed(p), Followers: p.Followers, Refunds: policy})
+	s.lane.SetParams(p)
+	s.lockBuild() // ends a draft that has begun with the old rules
+	defer s.buildMu.Unlock()
+	return nil
+}
+
+// Rules returns those of the next slot, which are also those of the slot under construction. Any goroutine may ask.
+func (s *Sequencer) Rules() slots.Rules { return *s.next.Load() }
+
+// Refunds returns a policy that is always the one in force.
+func (s *Sequencer) Refunds() refund.Policy { return refundsInForce{s} }
+
+type refundsInForce struct{ s *Sequencer }
+
+func (r refundsInForce) Rebate(t *sequence.Terms) (uint64, error) {
+	return r.s.Rules().Refunds.Rebate(t)
+}
+
+func (r refundsInForce) Settle(rebate uint64, paid *big.Int) error {
+	return r.s.Rules().Refunds.Settle(rebate, paid)
 }
 
 // plan has the times of the next slot.
 func (s *Sequencer) plan() *plan.Config {
 	c := s.slots.Plan
-	c.Subblocks = s.rules().Subblocks
+	c.Subblocks = s.Rules().Subblocks
 	return &c
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -25,6 +26,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/l1"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/plan"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -36,7 +38,7 @@ import (
 // of rotation.Machine, which say so themselves.
 type Sequencer struct {
 	cfg         Config
-	limits      budget.Limits
+	next        atomic.Pointer[slots.Rules]
 	log         log.Logger
 	clock       clock.Clock
 	ledger      Ledger
@@ -93,8 +95,9 @@ func New(cfg Config, d Deps) (*Sequencer, error) {
 	s := &Sequencer{
 		cfg: cfg, log: d.Log, clock: d.Clock, ledger: notedLedger{d.Ledger, d.Troubles}, bundles: d.Bundles, lane: d.Lane,
 		observer: d.Observer, metrics: d.Metrics, fatal: d.Fatal, troubles: d.Troubles,
-		run: d.Go, reconcilers: !d.NoReconcilers, recheck: chains.Recheck, limits: cmp.Or(d.Limits, budget.Protocol),
+		run: d.Go, reconcilers: !d.NoReconcilers, recheck: chains.Recheck,
 	}
+	s.next.Store(&slots.Rules{Version: protocol.V1, Subblocks: cfg.Subblocks, Limits: cmp.Or(d.Limits, budget.Protocol), Followers: cfg.Followers, Refunds: d.Refunds})
 	if s.run == nil {
 		s.run = func(f func()) { s.background.Go(f) }
 	}
@@ -104,14 +107,13 @@ func New(cfg Config, d Deps) (*Sequencer, error) {
 		Ctx: s.rootCtx, Clock: d.Clock, Log: d.Log, Go: s.run,
 		Plan: cfg.plan(), Window: plan.NewFillWindow(cfg.FillLead - cfg.SealLead), MinFill: cfg.MinFill, Patience: cfg.Patience, MaxSkew: cfg.MaxSkew,
 		Executor: d.Executor, Bundles: d.Bundles, SaveBundles: d.SaveBundles, Ledger: s.ledger, Metrics: d.Metrics,
-		Listener: d.Listener, Balances: d.Balances, DryRuns: dryrun.NewRunner(d.Executor, d.Relayer, d.Refunds), Tamper: d.Tamper,
-		Refunds:        &refund.Leading{Policy: d.Refunds, Now: d.Clock.Now},
-		Pacer:          budget.NewPacer(s.limits, len(d.Chains)),
-		Rules:          s.rules,
+		Listener: d.Listener, Balances: d.Balances, DryRuns: dryrun.NewRunner(d.Executor, d.Relayer, s.Refunds()), Tamper: d.Tamper,
+		Refunds:        &refund.Leading{Policy: s.Refunds(), Now: d.Clock.Now},
+		Pacer:          budget.NewPacer(s.Rules().Limits, len(d.Chains)),
+		Rules:          s.Rules,
 		Doubts:         doubt.New(d.Clock.Now),
 		Lane:           d.Lane,
 		LaneRelayer:    d.LaneRelayer,
-		Followers:      cfg.Followers,
 		HistoryWritten: func(err error) error { return d.Troubles.Written("messages", err) },
 	}
 	s.slots.Builder = builder.New(builder.Config{

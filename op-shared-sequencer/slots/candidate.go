@@ -77,7 +77,7 @@ func (c *Candidate) done() {
 func (c *Candidate) Lost() {
 	if c.order != nil {
 		c.slot.env.Doubts.Lost(c.Subblock)
-		if slices.ContainsFunc(c.order.Steps, func(st sequence.Step) bool { return st.Rebate() > 0 }) {
+		if !c.slot.rules.Agreed() && slices.ContainsFunc(c.order.Steps, func(st sequence.Step) bool { return st.Rebate() > 0 }) {
 			c.slot.env.Refunds.Refused()
 		}
 	}

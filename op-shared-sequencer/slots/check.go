@@ -29,6 +29,9 @@ func Check(ctx context.Context, env *Env, current *Slot, sub *sequence.Subblock,
 			return nil, err
 		}
 	}
+	if sub.Protocol() != sl.rules.Version {
+		return nil, fmt.Errorf("%w: it has protocol version %d, its slot %d", ErrOutOfPlace, sub.Protocol(), sl.rules.Version)
+	}
 	leased, release := sl.lease(ctx)
 	defer release()
 	by := &checking{sub: sub}
@@ -40,7 +43,8 @@ func Check(ctx context.Context, env *Env, current *Slot, sub *sequence.Subblock,
 	if leased.Err() != nil && ctx.Err() == nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotReady, chains.ErrAborted)
 	}
-	if by.watch != nil || sub.Index > 0 && sl.lacksChain() { // not for its openings: other openings are another view
+	// In protocol version 1 this operator has one signature left for the view. Other openings are another view.
+	if !sl.rules.Agreed() && (by.watch != nil || sub.Index > 0 && sl.lacksChain()) {
 		env.Pacer.Refused()
 	}
 	if errors.Is(err, engine.ErrDiffers) {

@@ -37,7 +37,7 @@ type Lead struct {
 func (sl *Slot) Lead(ctx context.Context, from Lead) (*Candidate, error) {
 	ctx, release := sl.lease(ctx)
 	defer release()
-	sub := &sequence.Subblock{Slot: sl.Time, Parent: from.Base}
+	sub := &sequence.Subblock{Slot: sl.Time, Parent: from.Base, Version: sl.rules.stated()}
 	if from.Before != nil {
 		sub.Index = from.Before.Index + 1
 	}

@@ -2,6 +2,7 @@ package slots
 
 import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 )
 
@@ -15,10 +16,22 @@ type Rules struct {
 	Refunds   refund.Policy
 }
 
+// Agreed says whether all operators are known to have these rules. In protocol version 1 each takes them from its flags,
+// and a leader cannot replace a subblock that the others refuse.
+func (r Rules) Agreed() bool { return r.Version >= protocol.V2 }
+
+// stated is the version as a subblock states it.
+func (r Rules) stated() uint64 {
+	if !r.Agreed() {
+		return 0
+	}
+	return r.Version
+}
+
 // rules are those of the next slot.
 func (e *Env) rules() Rules {
 	if e.Rules != nil {
 		return e.Rules()
 	}
-	return Rules{Version: 1, Subblocks: e.Plan.Subblocks, Limits: budget.Protocol, Followers: e.Followers, Refunds: e.Refunds.Policy}
+	return Rules{Version: protocol.V1, Subblocks: e.Plan.Subblocks, Limits: budget.Protocol, Followers: e.Followers, Refunds: e.Refunds.Policy}
 }

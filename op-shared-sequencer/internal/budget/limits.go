@@ -10,6 +10,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/rlp"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -55,8 +56,13 @@ type Limits struct {
 	SlotBytes int
 }
 
-// Protocol has the limits of every real set. Tests use smaller ones.
-var Protocol = Limits{Subblock: Size{Bytes: 16 << 20, Items: 1 << 19}, SlotBytes: 48 << 20}
+// Protocol has the limits of protocol version 1, which no set can exceed.
+var Protocol = Agreed(protocol.Default())
+
+// Agreed returns the limits that parameters state.
+func Agreed(p protocol.Params) Limits {
+	return Limits{Subblock: Size{Bytes: int(p.SubblockBytes), Items: int(p.SubblockItems)}, SlotBytes: int(p.SlotBytes)}
+}
 
 // ErrExceeded says that a subblock or its slot is larger than the limits allow.
 var ErrExceeded = errors.New("too large")

@@ -7,8 +7,8 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// Pacer finds the size at which a leader aims. A leader signs once for a height and view, so it cannot try a smaller
-// subblock after one that took too long to send and verify. The target therefore starts low, and grows only when the
+// Pacer finds the size at which a leader aims. A subblock that takes too long to send and verify costs a round, and
+// in protocol version 1 its leader cannot try a smaller one. The target therefore starts low, and grows only when the
 // set has shown that it keeps up. Safe for concurrent use.
 type Pacer struct {
 	chains int
@@ -71,8 +71,8 @@ func (p *Pacer) Overran() {
 	p.bare = p.bare || p.overruns >= maxOverruns
 }
 
-// Refused notes that this operator has refused the content of a subblock. If the height comes to its turn nevertheless,
-// operators disagree on what is valid, and it spends its one signature on a subblock that all of them accept.
+// Refused notes that operators may disagree on what is valid at this height. In its next turn, this one proposes a
+// subblock that all of them accept.
 func (p *Pacer) Refused() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
