@@ -26,20 +26,22 @@ import (
 type app struct {
 	abci.BaseApplication
 
-	cfg      *Config
-	comet    *cmtcfg.Config // pace and enterStep set its timeouts
-	machine  rotation.Machine
-	signer   *operators.Signer // nil for a follower
-	self     voter             // of this node's consensus key
-	setID    common.Hash
-	evidence *operators.EvidencePool
-	stores   *stores
-	changes  *changePool
-	peers    *peerList
-	presence *presence
-	log      log.Logger
-	fatal    func(error)
-	phase    func() phase
+	cfg           *Config
+	comet         *cmtcfg.Config // pace and enterStep set its timeouts
+	machine       rotation.Machine
+	signer        *operators.Signer // nil for a follower
+	self          voter             // of this node's consensus key
+	setID         common.Hash
+	evidence      *operators.EvidencePool
+	stores        *stores
+	changes       *changePool
+	amendments    *amendmentPool
+	peers         *peerList
+	presence      *presence
+	log           log.Logger
+	fatal         func(error)
+	phase         func() phase
+	announcements func() announcements
 
 	turnCtx   context.Context // of Propose and Verify: ends when the rotation is stopped
 	commitCtx context.Context // of Commit: ends when Stop does not wait any longer

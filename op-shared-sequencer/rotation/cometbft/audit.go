@@ -173,7 +173,7 @@ func (h *Height) check(s *state, g *operators.Genesis, sub *sequence.Subblock, c
 		}
 		return nil, nil
 	}
-	signed := &operators.SignedSubblock{Height: h.Height, Subblock: sub, Signature: p.signature}
+	signed := &operators.SignedSubblock{Height: h.Height, Subblock: sub, Signature: p.signature, Round: p.round, Ratification: p.ratification}
 	txs := types.Txs{signed.Encode()}
 	var changes []*operators.SignedChange
 	for _, raw := range p.changes {
@@ -184,7 +184,7 @@ func (h *Height) check(s *state, g *operators.Genesis, sub *sequence.Subblock, c
 	}
 	h.checkVotes(s, g, commit, p.header, txs)
 	h.checkLeader(s, signed, voter(p.header.ProposerAddress), commit.Round)
-	out, err := s.advance(sub, signed.Hash(), changes, voter(p.header.ProposerAddress), abci.CommitInfo{}, Timeouts{})
+	out, err := s.advance(signed, changes, voter(p.header.ProposerAddress), abci.CommitInfo{}, Timeouts{})
 	if err != nil {
 		return nil, err
 	}
@@ -229,6 +229,9 @@ func (h *Height) checkLeader(s *state, signed *operators.SignedSubblock, propose
 		h.wrong("leader's signature: %w", err)
 	case !s.leads(proposed, leader):
 		h.wrong("the subblock is signed by %s, who did not propose it", leader)
+	}
+	if signed.Round > uint64(round) {
+		h.wrong("the subblock is signed for round %d, and was agreed on in round %d", signed.Round, round)
 	}
 	if s.hash != (common.Hash{}) && !s.hadTurn(proposed, round) {
 		h.wrong("it was not the turn of %s in any of the %d rounds", leader, round+1)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/freeport"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
@@ -34,6 +35,7 @@ import (
 //	without the records of its votes an operator does not start    TestLostVotes, TestWrongData
 //	a call or a consensus that hangs or ends is reported           TestWatchdogHungCall, TestWatchdogConsensusFailure
 //	two thirds change the set while it runs                        TestChanges, TestRemoved
+//	a new version waits for all; a refused leader builds anew      TestAmendments, TestRefusedLeadersBuildAnew
 //	a node joins from genesis or from another's data               TestJoin
 //	a node comes back by a snapshot that enough power attests      TestComeBack, TestFetchAfterChanges
 //	bundles and cancellations reach all operators once             TestBundles
@@ -153,6 +155,8 @@ func (o *operator) tryOpen() error {
 		Dir: o.dir, Genesis: o.genesis, OperatorKey: o.key, Listen: o.addr, Peers: o.peers,
 		Fatal: func(err error) { fatal <- err }, Log: testflags.Log(o.t).With("node", o.name),
 	}
+	machine := o.machine
+	cfg.OnParams = func(p protocol.Params) { machine.params.Store(&p) }
 	if o.prepare != nil {
 		o.prepare(o.machine, &cfg)
 	}

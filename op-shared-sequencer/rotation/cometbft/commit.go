@@ -13,6 +13,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -37,16 +38,18 @@ func (a *app) FinalizeBlock(_ context.Context, req *abci.RequestFinalizeBlock) (
 	}
 	signed, leader, err := a.decode(req.Txs[0])
 	if err != nil {
-		return nil, fmt.Errorf("height %d: two thirds agreed on a bad subblock: %w", req.Height, err)
+		return nil, fmt.Errorf("height %d: two thirds agreed on a subblock that this program cannot read, perhaps of a protocol version above %d. "+
+			"Upgrade it: %w", req.Height, protocol.Newest, err)
 	}
 	// A leader can propose one subblock here and another one to the others. Then ProcessProposal
 	// has not seen the subblock that is agreed on.
 	if s.leads(voter(req.ProposerAddress), leader) {
 		a.observe(signed)
 	}
-	b.sub, b.leader, b.proof.signature = signed.Subblock, leader, signed.Signature
+	b.sub, b.leader = signed.Subblock, leader
+	b.proof = proof{signature: signed.Signature, round: signed.Round, ratification: signed.Ratification}
 	results := append([]*abci.ExecTxResult{{}}, b.readChanges(req.Txs[1:])...)
-	b.outcome, err = s.advance(b.sub, signed.Hash(), b.changes, voter(req.ProposerAddress), req.DecidedLastCommit, a.cfg.Timeouts)
+	b.outcome, err = s.advance(signed, b.changes, voter(req.ProposerAddress), req.DecidedLastCommit, a.cfg.Timeouts)
 	if err != nil {
 		return nil, err
 	}
@@ -58,6 +61,10 @@ func (a *app) FinalizeBlock(_ context.Context, req *abci.RequestFinalizeBlock) (
 			a.cfg.Metrics.ChangeWithoutEffect()
 			a.log.Warn("Agreed change has no effect", "height", req.Height, "change", &b.changes[i].Change, "err", err)
 		}
+	}
+	if b.unratified != nil {
+		a.cfg.Metrics.ChangeWithoutEffect()
+		a.log.Warn("Agreed change has no effect", "height", req.Height, "change", &signed.Ratification.Change, "err", b.unratified)
 	}
 	a.recordDoubleVotes(s, req.Misbehavior)
 	a.block = b
@@ -121,6 +128,11 @@ func (a *app) Commit(context.Context, *abci.RequestCommit) (*abci.ResponseCommit
 	a.mu.Unlock()
 	a.changes.committed(s.set, s.set.Slot(), b.changes)
 	a.applyChanges(b)
+	if r := b.proof.ratification; r != nil && b.unratified == nil {
+		a.log.Warn("Change is in force", "height", s.height, "slot", b.sub.Slot, "change", &r.Change)
+		a.cfg.OnParams(s.set.Params())
+	}
+	a.amendments.prune(s.set)
 	if !a.cfg.NoReadiness {
 		a.hear(s, storedExtensions(a.stores.blocks.LoadBlockExtendedCommit(int64(s.height)), s.last))
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -80,6 +81,12 @@ type Config struct {
 	SafeSlot func() (sequence.Slot, bool)
 	// OnBehind receives whether the peers have pruned heights that this node needs, when that changes. Optional.
 	OnBehind func(behind bool)
+	// OnParams receives the agreed parameters, which the machine has to follow: in New, and between two slots when they
+	// change. It is not called while the set is at protocol version 1.
+	OnParams func(protocol.Params)
+	// Program and Settings are announced to the peers. Optional.
+	Program  string
+	Settings protocol.Settings
 
 	Log     log.Logger
 	Clock   clock.Clock // optional
@@ -148,6 +155,9 @@ func (c *Config) setDefaults() {
 	setDefault[Metrics](&c.Metrics, NoMetrics{})
 	if c.SafeSlot == nil {
 		c.SafeSlot = func() (sequence.Slot, bool) { return 0, false }
+	}
+	if c.OnParams == nil {
+		c.OnParams = func(protocol.Params) {}
 	}
 	if c.Lane == nil {
 		c.Lane = lane.New(lane.Config{Log: c.Log})

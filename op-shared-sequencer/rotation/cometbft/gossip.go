@@ -19,6 +19,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
 // Errors of Config.OnBundle for bundles that it does not take. All other errors count as a fault of
@@ -33,9 +34,12 @@ var (
 )
 
 const (
-	gossipName    = "SHAREDSEQ"
+	gossipName = "SHAREDSEQ"
+	// On both channels a message is a protobuf BytesValue. On that of protocol version 1, it has a byte for the kind and
+	// then the content. On the other it has frames. A peer that does not have the second channel gets nothing on it.
 	gossipChannel = byte(0x70)
-	// A message is a protobuf BytesValue: a byte for the kind, and the content.
+	framedChannel = byte(0x71)
+
 	kindBundle = byte(0)
 	kindChange = byte(1)
 	// kindGreeting is the first message of an operator's node: a signature that says which operator
@@ -43,7 +47,12 @@ const (
 	kindGreeting = byte(2)
 	kindCancel   = byte(3)
 	kindEnvelope = byte(4)
-	lastKind     = kindEnvelope
+	lastUnframed = kindEnvelope
+	// kindAnnouncement follows each greeting, and is not passed on either.
+	kindAnnouncement = byte(5)
+	kindAmendment    = byte(6)
+	lastKind         = kindAmendment
+
 	// knownPeers is for how many peers the used part of their limits is remembered, also while they
 	// are disconnected. So a new connection does not reset the limits.
 	knownPeers = 256
@@ -66,7 +75,10 @@ type gossip struct {
 	greetedAgain func(id p2p.ID) bool                     // any greeting; true if the first one was accepted before
 	left         func(id p2p.ID)                          // the connection has ended
 	// greeting is sent to all peers again and again; nil: nothing is sent.
-	greeting []byte
+	greeting     []byte
+	announcement func() []byte
+	// framed says whether the set has left protocol version 1. Peers leave it at other moments, so both channels are read.
+	framed func() bool
 
 	sw        atomic.Pointer[p2p.Switcher]
 	received  chan inbound
@@ -89,6 +101,7 @@ type peerLimits struct{ messages, bytes, faults *rate.Limiter }
 func newGossip(cfg *Config, handle func(byte, []byte) error, welcome func() [][]byte) (*gossip, error) {
 	g := &gossip{
 		greeted: func(p2p.Peer, []byte) error { return nil }, greetedAgain: func(p2p.ID) bool { return false }, left: func(p2p.ID) {},
+		framed: func() bool { return false }, announcement: protocol.Announcement{Newest: protocol.Newest}.Encode,
 		limits: cfg.Gossip, clock: cfg.Clock, log: cfg.Log, metrics: cfg.Metrics, handle: handle, welcome: welcome,
 		received: make(chan inbound, cfg.Gossip.Queue), connected: make(chan p2p.Peer, 2*operators.MaxOperators),
 	}
@@ -104,12 +117,15 @@ func newGossip(cfg *Config, handle func(byte, []byte) error, welcome func() [][]
 }
 
 // GetChannels implements p2p.Reactor. A message over RecvMessageCapacity ends the connection.
-func (g *gossip) GetChannels() []*p2p.ChannelDescriptor {
-	return []*p2p.ChannelDescriptor{{
-		ID: gossipChannel, Priority: 3, SendQueueCapacity: 1024,
-		// A longer message ends the connection, votes included. So it is the most that any peer can be configured to send.
-		RecvMessageCapacity: int(g.limits.BytesPerSec) + 16, MessageType: &types.BytesValue{},
-	}}
+func (g *gossip) GetChannels() (channels []*p2p.ChannelDescriptor) {
+	for _, id := range []byte{gossipChannel, framedChannel} {
+		channels = append(channels, &p2p.ChannelDescriptor{
+			ID: id, Priority: 3, SendQueueCapacity: 1024,
+			// A longer message ends the connection, votes included. So it is the most that any peer can be configured to send.
+			RecvMessageCapacity: int(g.limits.BytesPerSec) + 32, MessageType: &types.BytesValue{},
+		})
+	}
+	return channels
 }
 
 // SetSwitch implements p2p.Reactor.
@@ -129,27 +145,63 @@ func (g *gossip) RemovePeer(p p2p.Peer, _ any) { g.left(p.ID()) }
 // Receive implements p2p.Reactor. Its goroutine also reads the peer's votes, so it only checks the
 // limits and fills the queue.
 func (g *gossip) Receive(e p2p.Envelope) {
+	msgs, err := unpack(e)
+	if err != nil {
+		g.disconnect(e.Src, err)
+	}
+	for _, msg := range msgs {
+		g.receive(e.Src, msg)
+	}
+}
+
+// unpack returns the messages of known kinds in an envelope, each as its kind and then its content.
+func unpack(e p2p.Envelope) (msgs [][]byte, err error) {
 	v, ok := e.Message.(*types.BytesValue)
-	if !ok || len(v.Value) < 2 || v.Value[0] > lastKind {
-		g.disconnect(e.Src, errors.New("its message is not of the shared sequencer"))
-		return
+	switch {
+	case ok && e.ChannelID == framedChannel:
+		frames, err := protocol.DecodeFrames(v.Value)
+		for _, f := range frames {
+			if f.Kind <= lastKind {
+				msgs = append(msgs, append([]byte{f.Kind}, f.Data...))
+			}
+		}
+		return msgs, err
+	case !ok || len(v.Value) < 2 || v.Value[0] > lastUnframed:
+		return nil, errors.New("its message is not of the shared sequencer")
 	}
+	return [][]byte{v.Value}, nil
+}
+
+func (g *gossip) pack(msg []byte) p2p.Envelope {
+	if msg[0] <= lastUnframed && !g.framed() {
+		return p2p.Envelope{ChannelID: gossipChannel, Message: &types.BytesValue{Value: msg}}
+	}
+	return p2p.Envelope{ChannelID: framedChannel, Message: &types.BytesValue{Value: protocol.Frames{{Kind: msg[0], Data: msg[1:]}}.Encode()}}
+}
+
+func (g *gossip) receive(from p2p.Peer, msg []byte) {
 	// A sign of life counts at once, whatever the limits and the queue are.
-	if v.Value[0] == kindGreeting && g.greetedAgain(e.Src.ID()) {
+	if msg[0] == kindGreeting && g.greetedAgain(from.ID()) {
 		return
 	}
-	l, now := g.limitsOf(e.Src.ID()), g.clock.Now()
-	if !l.messages.AllowN(now, 1) || !l.bytes.AllowN(now, len(v.Value)) || len(v.Value) > g.limits.Bytes {
+	l, now := g.limitsOf(from.ID()), g.clock.Now()
+	if !l.messages.AllowN(now, 1) || !l.bytes.AllowN(now, len(msg)) || len(msg) > g.limits.Bytes {
 		g.metrics.Gossip(GossipLimited)
 		return
 	}
-	hash := crypto.Keccak256Hash(v.Value)
-	if v.Value[0] != kindGreeting && g.seen.Contains(hash) {
+	if msg[0] == kindAnnouncement {
+		if err := keepAnnouncement(from, msg[1:]); err != nil {
+			g.disconnect(from, err)
+		}
+		return
+	}
+	hash := crypto.Keccak256Hash(msg)
+	if msg[0] != kindGreeting && g.seen.Contains(hash) {
 		g.metrics.Gossip(GossipKnown)
 		return
 	}
 	select {
-	case g.received <- inbound{e.Src, hash, v.Value}:
+	case g.received <- inbound{from, hash, msg}:
 	default:
 		g.metrics.Gossip(GossipQueueFull)
 	}
@@ -178,8 +230,9 @@ func (g *gossip) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case p := <-g.connected:
+			g.send(p, g.announce())
 			for _, msg := range g.welcome() {
-				g.send(p, msg)
+				g.send(p, g.pack(msg))
 			}
 		case m := <-g.received:
 			g.process(m)
@@ -199,9 +252,14 @@ func (g *gossip) greet(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-ticker.Ch():
-			g.flood(g.greeting, "")
+			g.flood(g.pack(g.greeting), "")
+			g.flood(g.announce(), "")
 		}
 	}
+}
+
+func (g *gossip) announce() p2p.Envelope {
+	return g.pack(append([]byte{kindAnnouncement}, g.announcement()...))
 }
 
 // process handles a message, and passes it on if it is new and valid.
@@ -221,7 +279,7 @@ func (g *gossip) process(m inbound) {
 	case err == nil:
 		g.metrics.Gossip(GossipTaken)
 		if !greeting {
-			g.flood(m.msg, m.peer.ID())
+			g.flood(g.pack(m.msg), m.peer.ID())
 		}
 	case errors.Is(err, ErrKnown):
 		g.metrics.Gossip(GossipKnown)
@@ -247,27 +305,32 @@ func (g *gossip) broadcast(kind byte, data []byte) error {
 	}
 	msg := append([]byte{kind}, data...)
 	g.seen.Add(crypto.Keccak256Hash(msg), struct{}{})
-	g.flood(msg, "")
+	g.flood(g.pack(msg), "")
 	return nil
 }
 
 // flood sends a message to all peers except one.
-func (g *gossip) flood(msg []byte, except p2p.ID) {
+func (g *gossip) flood(e p2p.Envelope, except p2p.ID) {
 	sw := g.sw.Load()
 	if sw == nil { // not started
 		return
 	}
 	for _, p := range (*sw).Peers().Copy() {
 		if p.ID() != except {
-			g.send(p, msg)
+			g.send(p, e)
 		}
 	}
 }
 
-func (g *gossip) send(p p2p.Peer, msg []byte) {
-	if !p.TrySend(p2p.Envelope{ChannelID: gossipChannel, Message: &types.BytesValue{Value: msg}}) {
+func (g *gossip) send(p p2p.Peer, e p2p.Envelope) {
+	if !p.TrySend(e) && hasChannel(p, e.ChannelID) {
 		g.metrics.Gossip(GossipUnsent)
 	}
+}
+
+func hasChannel(p p2p.Peer, channel byte) bool {
+	info, ok := p.NodeInfo().(p2p.DefaultNodeInfo)
+	return ok && info.HasChannel(channel)
 }
 
 func (g *gossip) disconnect(p p2p.Peer, reason error) {

@@ -31,9 +31,16 @@ type gossipPeer struct {
 
 func (p *gossipPeer) ID() p2p.ID { return p.id }
 
+func (p *gossipPeer) NodeInfo() p2p.NodeInfo {
+	return p2p.DefaultNodeInfo{Channels: []byte{gossipChannel}}
+}
+
 func (p *gossipPeer) TrySend(e p2p.Envelope) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if e.ChannelID != gossipChannel { // as a peer of the release
+		return false
+	}
 	if !p.full {
 		p.sent = append(p.sent, string(e.Message.(*types.BytesValue).Value))
 	}
@@ -152,7 +159,7 @@ func TestGossipLimits(t *testing.T) {
 	require.Equal(t, 19+3, w.seen.heard(GossipLimited), "bytes are limited")
 	w.receive(w.b, string(make([]byte, 101)))
 	require.Equal(t, 19+4, w.seen.heard(GossipLimited), "a peer that takes larger bundles")
-	require.Equal(t, 200+16, w.GetChannels()[0].RecvMessageCapacity, "stays connected")
+	require.Equal(t, 200+32, w.GetChannels()[0].RecvMessageCapacity, "stays connected")
 	w.run()
 	w.eventually(func() bool { return len(handled) == 11+1+2 })
 }

@@ -1,14 +1,10 @@
 package cometbft
 
 import (
-	"fmt"
-
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/rlp"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/keygen"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // Lane is what the rotation does for encrypted bundles; *lane.Lane in production, which explains the methods.
@@ -19,35 +15,6 @@ type Lane interface {
 	Round(round int, empty func(round int) bool)
 	Waiting() [][]byte
 	VoteBytes() int
-}
-
-// laneWanted is among the ready chains of an operator that wants the lane to start. No chain has this ID, so versions that
-// do not know the lane accept the vote.
-const laneWanted sequence.ChainID = 0
-
-// extension is what a vote carries: the ready chains in RLP, and after them what is for the lane.
-type extension struct {
-	ready  []sequence.ChainID
-	wanted bool
-	lane   []byte
-}
-
-func (e extension) encode() []byte {
-	if e.wanted {
-		e.ready = append([]sequence.ChainID{laneWanted}, e.ready...)
-	}
-	return append(encodeReady(e.ready), e.lane...)
-}
-
-func decodeExtension(data []byte) (e extension, err error) {
-	if _, e.lane, err = rlp.SplitList(data); err != nil {
-		return e, fmt.Errorf("ready chains: %w", err)
-	}
-	e.ready, err = decodeReady(data[:len(data)-len(e.lane)])
-	if e.wanted = len(e.ready) > 0 && e.ready[0] == laneWanted; e.wanted {
-		e.ready = e.ready[1:]
-	}
-	return e, err
 }
 
 func (a *app) setOperators(set *operators.Set) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -69,7 +70,8 @@ type fakeMachine struct {
 	content []byte // of a subblock's transaction
 	pace    *pacer
 	ledger  *memLedger
-	busy    atomic.Bool // in Propose, Verify or Commit
+	busy    atomic.Bool                     // in Propose, Verify or Commit
+	params  atomic.Pointer[protocol.Params] // nil at version 1
 
 	mu      sync.Mutex
 	order   []*sequence.Subblock // all that were committed, from the ledger's first
@@ -154,6 +156,9 @@ func (m *fakeMachine) make(salt byte) *sequence.Subblock {
 		Slot: slot, Index: index, Parent: parent,
 		Steps:   []sequence.Step{{Chain: 901, Transactions: [][]byte{tx}}},
 		Results: []sequence.Result{{Chain: 901}},
+	}
+	if p := m.params.Load(); p != nil {
+		s.Version = p.Version
 	}
 	if index == 0 {
 		s.Openings = []sequence.Opening{{Chain: 901, ParentNumber: uint64(slot)}}

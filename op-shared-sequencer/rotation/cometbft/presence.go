@@ -88,6 +88,14 @@ func (p *presence) greetedAgain(id p2p.ID) bool {
 	return known
 }
 
+// operatorOf returns the operator of a connected node.
+func (p *presence) operatorOf(id p2p.ID) (operator common.Address, known bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	operator, known = p.operators[id]
+	return operator, known
+}
+
 // left records that a node's connection has ended.
 func (p *presence) left(id p2p.ID) {
 	p.mu.Lock()

@@ -5,6 +5,7 @@ import (
 
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
+	"github.com/ethereum/go-ethereum/rlp"
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
@@ -13,17 +14,21 @@ import (
 // proof connects a height's votes with its subblock. To everyone who has the operators' keys, votes
 // with their proof show that this subblock was agreed on, and who led the height.
 type proof struct {
-	header    *types.Header
-	signature operators.Signature // the leader's, of the subblock
-	changes   [][]byte            // of the set, in the same block
+	header       *types.Header
+	signature    operators.Signature // the leader's, of the subblock
+	round        uint64              // that the leader signed for
+	ratification *operators.Ratification
+	changes      [][]byte // of the set, in the same block
 }
 
 // In the ledger, a proof follows the votes as further fields of their protobuf message. Versions that
 // do not know these fields skip them.
 const (
-	fieldHeader    protowire.Number = 101 // CometBFT's header, protobuf
-	fieldSignature protowire.Number = 102
-	fieldChange    protowire.Number = 103 // repeated
+	fieldHeader       protowire.Number = 101 // CometBFT's header, protobuf
+	fieldSignature    protowire.Number = 102
+	fieldChange       protowire.Number = 103 // repeated
+	fieldRound        protowire.Number = 104 // RLP, unless it is 0
+	fieldRatification protowire.Number = 105 // RLP
 )
 
 func (p *proof) appendTo(votes []byte) ([]byte, error) {
@@ -38,6 +43,16 @@ func (p *proof) appendTo(votes []byte) ([]byte, error) {
 	field(fieldSignature, p.signature[:])
 	for _, c := range p.changes {
 		field(fieldChange, c)
+	}
+	if p.round != 0 {
+		field(fieldRound, rlp.AppendUint64(nil, p.round))
+	}
+	if p.ratification != nil {
+		enc, err := rlp.EncodeToBytes(p.ratification)
+		if err != nil {
+			return nil, err
+		}
+		field(fieldRatification, enc)
 	}
 	return votes, nil
 }
@@ -64,7 +79,7 @@ func parseVotes(data []byte) (*types.Commit, *proof, error) {
 		}
 		value := data[:size]
 		data = data[size:]
-		if n < fieldHeader || n > fieldChange {
+		if n < fieldHeader || n > fieldRatification {
 			continue
 		}
 		if kind != protowire.BytesType {
@@ -100,6 +115,11 @@ func (p *proof) setField(n protowire.Number, value []byte) error {
 		p.signature = operators.Signature(value)
 	case fieldChange:
 		p.changes = append(p.changes, value)
+	case fieldRound:
+		return rlp.DecodeBytes(value, &p.round)
+	case fieldRatification:
+		p.ratification = new(operators.Ratification)
+		return rlp.DecodeBytes(value, p.ratification)
 	}
 	return nil
 }

@@ -56,16 +56,21 @@ func (a *app) propose(req *abci.RequestPrepareProposal) ([][]byte, error) {
 	ctx, cancel := context.WithTimeout(a.turnCtx, a.proposeLimit(s, round))
 	defer cancel()
 
-	signed, err := a.subblock(ctx, height, a.quorumReady())
+	signed, err := a.subblock(ctx, s, round)
 	if err != nil {
 		return nil, err
+	}
+	a.proposed = signed
+	if signed.Subblock.Last() {
+		signed = new(*signed) // the signer may keep its own
+		signed.Ratification = a.amendments.ratify(s.set, signed.Subblock.Slot, a.announcements)
 	}
 	enc := signed.Encode()
 	size := int64(len(enc)) + 8 // CometBFT counts the length's bytes, too
 	if len(enc) > maxSubblockBytes || size > req.MaxTxBytes {
 		return nil, fmt.Errorf("the subblock has %d bytes, at most %d can be proposed", len(enc), min(maxSubblockBytes, req.MaxTxBytes-8))
 	}
-	a.proposed, a.decoded = signed, decoded{enc, signed, a.signer.Address()}
+	a.decoded = decoded{enc, signed, a.signer.Address()}
 	txs := [][]byte{enc}
 	for _, c := range a.changes.valid(s.set, signed.Subblock.Slot, maxBlockChanges) {
 		enc := c.Encode()
@@ -90,16 +95,20 @@ func (a *app) proposeLimit(s *state, round int32) time.Duration {
 	return limit
 }
 
-// subblock returns what this operator proposes: the subblock it has proposed at this height
-// before, if that is still valid, or else a new one.
-func (a *app) subblock(ctx context.Context, height uint64, ready []sequence.ChainID) (*operators.SignedSubblock, error) {
+// subblock returns a new subblock, signed for the round. Protocol version 1 allows one signature for a height and view,
+// so there it returns the one that this operator has proposed at this height before, if that is still valid.
+func (a *app) subblock(ctx context.Context, s *state, round int32) (*operators.SignedSubblock, error) {
 	defer a.calls.enter("Propose")()
-	if p := a.proposed; p != nil && p.Height == height && a.repeats(p.Subblock) && a.machine.Verify(ctx, p.Subblock) == nil {
+	height, byRound := s.height+1, s.nextVersion() >= protocol.V2
+	if p := a.proposed; p != nil && p.Height == height && a.repeats(p.Subblock) && !byRound && a.machine.Verify(ctx, p.Subblock) == nil {
 		return p, nil
 	}
-	sub, err := a.machine.Propose(ctx, ready)
+	sub, err := a.machine.Propose(ctx, a.quorumReady())
 	if err != nil {
 		return nil, err
+	}
+	if byRound {
+		return a.signer.SignRound(height, uint32(round), sub)
 	}
 	signed, err := a.signer.Sign(height, sub)
 	if err != nil {
@@ -115,7 +124,7 @@ func (a *app) subblock(ctx context.Context, height uint64, ready []sequence.Chai
 	return signed, nil
 }
 
-// repeats says whether the machine stays with a subblock that was not agreed on.
+// repeats tells the machine that its subblock was not agreed on, and says whether it stays with it.
 func (a *app) repeats(sub *sequence.Subblock) bool {
 	r, ok := a.machine.(rotation.Retrier)
 	return !ok || r.Retry(sub)
@@ -191,8 +200,12 @@ func (a *app) check(s *state, req *abci.RequestProcessProposal) *rejection {
 	if signed.Height != uint64(req.Height) || signed.Height != s.height+1 {
 		return reject(RejectHeight, "the subblock is signed for height %d", signed.Height)
 	}
-	if v := signed.Subblock.Protocol(); v != protocol.V1 {
-		return reject(RejectMalformed, "the subblock has protocol version %d", v)
+	if v := signed.Subblock.Protocol(); v != s.nextVersion() {
+		return reject(RejectMalformed, "the subblock has protocol version %d, the set is at %d", v, s.nextVersion())
+	}
+	// Otherwise a leader could sign two subblocks in one turn, and leave no evidence.
+	if round := a.enterRound(s); s.nextVersion() >= protocol.V2 && signed.Round != uint64(round) {
+		return reject(RejectHeight, "the subblock is signed for round %d, this is round %d", signed.Round, round)
 	}
 	set := s.set.Clone()
 	for _, tx := range req.Txs[1:] {
@@ -204,7 +217,11 @@ func (a *app) check(s *state, req *abci.RequestProcessProposal) *rejection {
 			return &rejection{RejectChange, err}
 		}
 	}
-	a.enterRound(s)
+	if signed.Ratification != nil {
+		if err := set.Ratify(signed.Ratification, signed.Subblock.Slot); err != nil {
+			return &rejection{RejectChange, err}
+		}
+	}
 	defer a.calls.enter("Verify")()
 	if err := a.machine.Verify(a.turnCtx, signed.Subblock); err != nil {
 		return &rejection{RejectVerify, err}

@@ -7,7 +7,8 @@
 //	app.go        CometBFT's application: proposal.go, then commit.go for what is agreed on
 //	state.go      what follows from the agreed blocks: the set, the voters, their turns (turns.go)
 //	pace.go       when heights and rounds begin and end
-//	ready.go      which chains the operators can build on, in their votes; lane.go: shares of encrypted bundles
+//	extension.go  what votes carry: the chains that operators can build on (ready.go), shares (lane.go)
+//	amendments.go approvals of new parameters; announce.go: the versions and settings of peers
 //	gossip.go     bundles and changes between operators; presence.go: who is connected
 //	quorum.go     who takes part, for the status; tally.go: who did what
 //	audit.go      checks a ledger's agreement from its votes and their proofs (proof.go)
@@ -40,6 +41,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft/internal/attest"
 )
@@ -98,6 +100,9 @@ func New(cfg Config, m rotation.Machine) (*Rotation, error) {
 	r.app.tallies.restore(r.stores, s.now)
 	r.app.setChains(s.set)
 	r.app.setOperators(s.set)
+	if p := s.set.Params(); p.Agreed() {
+		cfg.OnParams(p)
+	}
 	return r, nil
 }
 
@@ -125,7 +130,7 @@ func (r *Rotation) newApp(m rotation.Machine, s *state) *app {
 	a := &app{
 		cfg: &r.cfg, comet: r.comet, machine: m, setID: r.cfg.Genesis.ID(), self: voter(r.votes.Key.Address), log: r.cfg.Log,
 		fatal: r.fail, phase: r.phase, turnCtx: turnCtx, commitCtx: commitCtx, calls: callTimer{clock: r.cfg.Clock},
-		state: s, changes: newChangePool(s.set),
+		state: s, changes: newChangePool(s.set), amendments: new(amendmentPool), announcements: r.announcements,
 	}
 	a.durable.Store(s.height)
 	a.rounds.clock = r.cfg.Clock
@@ -147,6 +152,8 @@ func (r *Rotation) open(s *state) (err error) {
 		return err
 	}
 	r.gossip.greeted = func(p p2p.Peer, signature []byte) error { return a.presence.greeted(p, signature, a.current().set) }
+	r.gossip.framed = func() bool { return a.current().nextVersion() >= protocol.V2 }
+	r.gossip.announcement = func() []byte { return r.announcement().Encode() }
 	r.gossip.greetedAgain, r.gossip.left = a.presence.greetedAgain, a.presence.left
 	if a.evidence, err = operators.NewEvidencePool(r.cfg.path(evidenceFile), a.setID, operators.EvidenceLimits{}); err != nil {
 		return err
@@ -361,7 +368,7 @@ func (r *Rotation) phase() phase {
 
 // handle handles a message that a peer sent.
 func (r *Rotation) handle(kind byte, data []byte) error {
-	if kind != kindChange {
+	if kind != kindChange && kind != kindAmendment {
 		take := [...]func([]byte) error{kindBundle: r.cfg.OnBundle, kindCancel: r.cfg.OnCancel, kindEnvelope: r.cfg.OnEnvelope}[kind]
 		if take == nil {
 			return fmt.Errorf("%w: bundles are not taken here", ErrNotNow)
@@ -369,16 +376,36 @@ func (r *Rotation) handle(kind byte, data []byte) error {
 		return take(data)
 	}
 	c, err := operators.DecodeSignedChange(data)
-	if err != nil {
+	switch {
+	case err != nil && kind == kindAmendment: // it may have the parameters of a later version
+		return fmt.Errorf("%w: %w", ErrNotNow, err)
+	case err != nil:
 		return fmt.Errorf("%w: %w", ErrGarbage, err)
+	case kindOf(c) != kind: // older programs would disconnect this node for passing it on
+		return fmt.Errorf("%w: a change of the kind %s in a message of kind %d", ErrGarbage, c.Change.Kind, kind)
 	}
-	err = r.app.changes.add(c)
+	err = r.addChange(c)
 	for _, faultless := range []error{operators.ErrDuplicate, operators.ErrEnded, operators.ErrExpiry, operators.ErrNotApplicable, operators.ErrLimit} {
 		if errors.Is(err, faultless) {
 			return fmt.Errorf("%w: %w", ErrNotNow, err)
 		}
 	}
 	return err
+}
+
+// kindOf returns the kind of message that carries an approval.
+func kindOf(c *operators.SignedChange) byte {
+	if c.Change.Kind == operators.Amend {
+		return kindAmendment
+	}
+	return kindChange
+}
+
+func (r *Rotation) addChange(c *operators.SignedChange) error {
+	if c.Change.Kind == operators.Amend {
+		return r.app.amendments.add(r.app.current().set, c)
+	}
+	return r.app.changes.add(c)
 }
 
 // welcome returns the messages for a peer that connects: it may have missed some.
@@ -389,6 +416,9 @@ func (r *Rotation) welcome() [][]byte {
 	}
 	for _, c := range r.app.changes.all() {
 		msgs = append(msgs, append([]byte{kindChange}, c...))
+	}
+	for _, c := range r.app.amendments.all() {
+		msgs = append(msgs, append([]byte{kindAmendment}, c.Encode()...))
 	}
 	for _, e := range r.cfg.Lane.Waiting() {
 		msgs = append(msgs, append([]byte{kindEnvelope}, e...))
@@ -410,12 +440,12 @@ func (r *Rotation) BroadcastCancel(cancel []byte) error {
 }
 
 // SubmitChange sends an operator's approval of a change to all operators. They agree on it in one of
-// the next subblocks; Operators then shows it. Errors: those of operators.Set, and ErrKnown.
+// the next subblocks; Operators then shows it. Protocol shows approvals of amendments. Errors: those of operators.Set, and ErrKnown.
 func (r *Rotation) SubmitChange(c *operators.SignedChange) error {
-	if err := r.app.changes.add(c); err != nil {
+	if err := r.addChange(c); err != nil {
 		return err
 	}
-	return r.gossip.broadcast(kindChange, c.Encode())
+	return r.gossip.broadcast(kindOf(c), c.Encode())
 }
 
 // AddPeer connects to a node, given as nodeID@host:port, and lets it connect. This is lost when the

@@ -4,18 +4,20 @@ import (
 	"fmt"
 
 	"github.com/cometbft/cometbft/store"
+	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/rlp"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft/internal/attest"
 )
 
-// Kinds of questions about snapshots.
+// Kinds of questions that peers ask.
 const (
-	askBase  uint8 = iota // the lowest height that the peer keeps for others
-	askOffer              // an attest.Offer
-	askPage               // the first page of the slots that end with the heights From to To
-	askBlock              // CometBFT's block of the height From
+	askBase         uint8 = iota // the lowest height that the peer keeps for others
+	askOffer                     // an attest.Offer
+	askPage                      // the first page of the slots that end with the heights From to To
+	askBlock                     // CometBFT's block of the height From
+	askAnnouncement              // a protocol.Announcement
 )
 
 // answer is the attest.Source of a running node. It takes no lock that the consensus waits for.
@@ -25,6 +27,9 @@ func (r *Rotation) answer(q attest.Question) (attest.Digest, []byte, error) {
 	case q.Kind == askBase:
 		content, err := rlp.EncodeToBytes(uint64(store.LoadBlockStoreState(blocks).Base))
 		return attest.Digest{}, content, err
+	case q.Kind == askAnnouncement:
+		content := r.announcement().Encode()
+		return attest.Digest{Hash: crypto.Keccak256Hash(content), Limit: uint64(len(content))}, content, nil
 	case q.Kind == askBlock:
 		return loadBlock(blocks, q.From)
 	case q.Kind == askOffer && r.cfg.Ledger != nil:

@@ -14,6 +14,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/vectors"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -25,10 +26,30 @@ func TestSpecConsensus(t *testing.T) {
 	vectors.Require(t, "consensus.json", slices.Concat(extensionVectors(t), gossipVectors(t, g), agreementVectors(t, g)))
 }
 
+func TestSpecFramedVotes(t *testing.T) {
+	var made []vectors.Vector
+	add := func(name, breaks string, data []byte) {
+		v := vectors.Vector{Type: "framed vote extension", Name: name, Encoding: data, Breaks: breaks}
+		e, err := decodeExtension(data, protocol.V2)
+		require.Equal(t, breaks == "", err == nil, "%s: %v", name, err)
+		if err == nil {
+			v.Derived = vectors.Values{"chains": encodeReady(e.ready), "lane": e.lane}
+		}
+		made = append(made, v)
+	}
+	ready := protocol.Frame{Kind: frameReady, Data: encodeReady([]sequence.ChainID{901, 902})}
+	add("no chain is ready", "", extension{}.encode(protocol.V2))
+	add("with shares", "", extension{ready: []sequence.ChainID{901}, lane: vectors.First(t, "lane.json", "LaneVote").Encoding}.encode(protocol.V2))
+	add("with an unknown kind", "", protocol.Frames{{Kind: 9, Data: []byte("later")}, ready}.Encode())
+	add("with too much of it", "X", protocol.Frames{{Kind: 9, Data: make([]byte, maxFramingBytes)}, ready}.Encode())
+	add("without ready chains", "X", protocol.Frames{{Kind: frameLane, Data: []byte{1}}}.Encode())
+	vectors.Require(t, "votes2.json", made)
+}
+
 func extensionVectors(t *testing.T) (made []vectors.Vector) {
 	add := func(name, breaks string, data []byte) {
 		v := vectors.Vector{Type: "vote extension", Name: name, Encoding: data, Breaks: breaks}
-		e, err := decodeExtension(data)
+		e, err := decodeExtension(data, protocol.V1)
 		require.Equal(t, breaks == "", err == nil, "%s: %v", name, err)
 		if err == nil {
 			v.Derived = vectors.Values{"chains": encodeReady(e.ready), "lane": e.lane}
@@ -36,9 +57,9 @@ func extensionVectors(t *testing.T) (made []vectors.Vector) {
 		made = append(made, v)
 	}
 	ready := []sequence.ChainID{901, 902}
-	add("no chain is ready", "", extension{}.encode())
-	add("asks for the lane", "", extension{ready: ready, wanted: true}.encode())
-	add("with shares", "", extension{ready: ready, lane: vectors.First(t, "lane.json", "LaneVote").Encoding}.encode())
+	add("no chain is ready", "", extension{}.encode(protocol.V1))
+	add("asks for the lane", "", extension{ready: ready, wanted: true}.encode(protocol.V1))
+	add("with shares", "", extension{ready: ready, lane: vectors.First(t, "lane.json", "LaneVote").Encoding}.encode(protocol.V1))
 	add("chain twice", "R", hexutil.MustDecode("0xc20101"))
 	add("empty", "E", nil)
 	return made
@@ -83,7 +104,7 @@ func agreementVectors(t *testing.T, g *operators.Genesis) []vectors.Vector {
 	for _, v := range vectors.Load(t, "signatures.json")[:2] {
 		signed, err = operators.DecodeSignedSubblock(v.Encoding, operators.DefaultLimits)
 		require.NoError(t, err)
-		out, err := s.advance(signed.Subblock, signed.Hash(), nil, proposer(s.now), abci.CommitInfo{}, Timeouts{})
+		out, err := s.advance(signed, nil, proposer(s.now), abci.CommitInfo{}, Timeouts{})
 		require.NoError(t, err)
 		p := proof{header: &types.Header{ChainID: g.Set, Height: int64(signed.Height), AppHash: s.hash[:]}, signature: signed.Signature}
 		proven, err := p.appendTo(nil)

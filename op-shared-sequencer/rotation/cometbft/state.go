@@ -16,7 +16,7 @@ import (
 	"github.com/ethereum/go-ethereum/rlp"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
 // voter is the address of a consensus key. CometBFT names voters by it. It is not an operator's
@@ -31,6 +31,8 @@ type state struct {
 	height uint64      // newest height that was agreed on; 0 at genesis
 	hash   common.Hash // CometBFT's app hash
 	set    *operators.Set
+	// version is the protocol version of height. The set has that of the next one.
+	version uint64
 	// The voters at height, at the next height and at the one after that, with CometBFT's
 	// proposer priorities for round 0. When a change of the set comes in force at a height, the
 	// voters change two heights later.
@@ -61,6 +63,9 @@ func genesisState(g *operators.Genesis) *state {
 	return s
 }
 
+// nextVersion returns the protocol version of the height that is being agreed on.
+func (s *state) nextVersion() uint64 { return s.set.Params().Version }
+
 func appHash(sub common.Hash, set *operators.Set) common.Hash {
 	root := set.Root()
 	return crypto.Keccak256Hash(sub[:], root[:])
@@ -76,18 +81,20 @@ func precomputed(v *types.ValidatorSet) *types.ValidatorSet {
 
 // outcome is the result of a height.
 type outcome struct {
-	state   *state
-	updates []abci.ValidatorUpdate
-	inForce []operators.Change
-	refused []error // for each change of the block why it has no effect, nil if it has
-	missed  []voter // who missed a turn at the height before
+	state      *state
+	updates    []abci.ValidatorUpdate
+	inForce    []operators.Change
+	refused    []error // for each change of the block why it has no effect, nil if it has
+	unratified error   // why the block's ratification has no effect
+	missed     []voter // who missed a turn at the height before
 }
 
 // advance returns the state after the next height. All arguments but the rules come from the agreed
 // block: its subblock, its changes, who made it, and the votes for the block before it.
-func (s *state) advance(sub *sequence.Subblock, hash common.Hash, changes []*operators.SignedChange, creator voter, commit abci.CommitInfo, rules Timeouts) (*outcome, error) {
+func (s *state) advance(signed *operators.SignedSubblock, changes []*operators.SignedChange, creator voter, commit abci.CommitInfo, rules Timeouts) (*outcome, error) {
+	sub := signed.Subblock
 	n := &state{
-		height: s.height + 1, set: s.set.Clone(), last: s.now, now: s.next, creator: creator,
+		height: s.height + 1, version: s.nextVersion(), set: s.set.Clone(), last: s.now, now: s.next, creator: creator,
 		turns: maps.Clone(s.turns), leaving: slices.Clone(s.leaving),
 	}
 	out := &outcome{state: n, refused: make([]error, len(changes))}
@@ -98,9 +105,12 @@ func (s *state) advance(sub *sequence.Subblock, hash common.Hash, changes []*ope
 		out.refused[i] = n.set.Apply(c, sub.Slot)
 	}
 	if sub.Last() {
+		if signed.Ratification != nil {
+			out.unratified = n.set.Ratify(signed.Ratification, sub.Slot)
+		}
 		out.inForce = n.set.Boundary(sub.Slot)
 	}
-	n.hash = appHash(hash, n.set)
+	n.hash = appHash(signed.Hash(), n.set)
 
 	next := s.next.Copy()
 	if len(out.inForce) > 0 {
@@ -214,6 +224,7 @@ type agreementBody struct {
 	Creator         voter
 	Turns           []turnBody
 	Leaving         []leaving
+	Protocol        uint64 `rlp:"optional"` // the version of Height, unless it is 1
 }
 
 type turnBody struct {
@@ -253,6 +264,9 @@ func (s *state) encode(votes [][]byte) ([]byte, error) {
 		Version: agreementVersion, Height: s.height, Hash: s.hash, Set: s.set.Encode(), Votes: votes,
 		Creator: s.creator, Leaving: s.leaving,
 	}
+	if s.version > protocol.V1 {
+		b.Protocol = s.version
+	}
 	for _, v := range slices.SortedFunc(maps.Keys(s.turns), func(a, b voter) int { return bytes.Compare(a[:], b[:]) }) {
 		b.Turns = append(b.Turns, turnBody{v, s.turns[v]})
 	}
@@ -289,7 +303,7 @@ func decodeAgreement(data []byte) (*state, [][]byte, error) {
 	if err != nil {
 		return fail(err)
 	}
-	s := &state{height: b.Height, hash: b.Hash, set: set, creator: b.Creator, turns: map[voter]turn{}, leaving: b.Leaving}
+	s := &state{height: b.Height, version: max(b.Protocol, protocol.V1), hash: b.Hash, set: set, creator: b.Creator, turns: map[voter]turn{}, leaving: b.Leaving}
 	for _, t := range b.Turns {
 		s.turns[t.Voter] = t.Turn
 	}

@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -132,7 +133,7 @@ func (c *Client) connect(p *peer) (p2p.Peer, error) {
 		err = c.sw.DialPeerWithAddress(addr)
 	}
 	if rejected, ok := errors.AsType[p2p.ErrRejected](err); ok && rejected.IsIncompatible() {
-		return nil, fmt.Errorf("it is of another set, or its version serves no snapshots: %w", err)
+		return nil, fmt.Errorf("it is of another set, or runs an earlier release: %w", err)
 	}
 	if err != nil {
 		return nil, err
@@ -204,4 +205,31 @@ func (c *Client) askAll(ctx context.Context, q Question, full bool) <-chan reply
 		go func() { replies <- c.ask(ctx, p, q, full) }()
 	}
 	return replies
+}
+
+// Said is what one peer has answered, or why it has not.
+type Said struct {
+	Peer    string
+	Signer  common.Address
+	Content []byte
+	Err     error
+}
+
+// AskEach asks every peer a question to which each has its own answer. The digest is the hash of the content.
+func (c *Client) AskEach(ctx context.Context, q Question) []Said {
+	replies := c.askAll(ctx, q, true)
+	said := make([]Said, len(c.peers))
+	for range c.peers {
+		r := <-replies
+		s := Said{Peer: r.peer.address, Signer: r.signer, Err: r.err}
+		switch {
+		case r.err != nil:
+		case crypto.Keccak256Hash(r.Content) != r.Digest.Hash:
+			s.Err = errors.New("its answer is not the one that it has signed")
+		default:
+			s.Content = r.Content
+		}
+		said[slices.Index(c.peers, r.peer)] = s
+	}
+	return said
 }
