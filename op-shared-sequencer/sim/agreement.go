@@ -261,13 +261,14 @@ func (c *consensus) say(m voting.Message) logged {
 	return logged{m, nil}
 }
 
-// subblock is what this operator proposes, as app.subblock of rotation/cometbft does it. It is what the operator
-// proposed at this height before, if that is still valid, or else a new one. At most one is signed for a height and
-// view.
+// subblock is what this operator proposes, as app.subblock of rotation/cometbft does it. It is new, and signed for the
+// round. In protocol version 1 it is what the operator proposed at this height before, if that is still valid: there at
+// most one is signed for a height and view.
 func (c *consensus) subblock() (*value, error) {
 	ctx := context.Background()
 	c.enterRound()
-	if p := c.o.proposed; p != nil && p.height == c.height && c.repeats(p) && c.o.seq.Verify(ctx, c.o.decode(p)) == nil {
+	byRound := c.o.seq.Rules().Agreed()
+	if p := c.o.proposed; p != nil && p.height == c.height && c.repeats(p) && !byRound && c.o.seq.Verify(ctx, c.o.decode(p)) == nil {
 		return p, nil
 	}
 	sub, err := c.o.seq.Propose(ctx, c.ready)
@@ -276,8 +277,17 @@ func (c *consensus) subblock() (*value, error) {
 	}
 	c.o.clock.ahead = max(c.o.clock.ahead, c.o.drafted-c.o.s.now)
 	v := newValue(c.o.index, c.height, sub.Encode())
-	view := operators.View(sub)
-	if was := c.o.disk.signed[view]; was == nil {
+	view := (&operators.SignedSubblock{Subblock: sub, Round: uint64(c.round())}).View()
+	if byRound {
+		if c.round() < c.o.disk.rounds {
+			return nil, operators.ErrStale
+		}
+		c.o.disk.rounds = c.round() + 1
+		v = v.signedFor(c.round())
+		if p := c.o.proposed; p != nil && p.height == c.height {
+			c.o.s.count["built anew in a later turn"]++
+		}
+	} else if was := c.o.disk.signed[view]; was == nil {
 		c.o.disk.signed[view] = v
 	} else if was.id != v.id {
 		if err := c.o.seq.Verify(ctx, c.o.decode(was)); err != nil {
@@ -302,6 +312,10 @@ func (c *consensus) verify(v *value) bool {
 	sub := c.o.decode(v)
 	if sub == nil || !budget.Of(sub).Within(c.o.s.plan.sizes.limits.Subblock) {
 		c.o.s.count["refused: garbage"]++
+		return false
+	}
+	if c.o.seq.Rules().Agreed() && v.round != c.round() {
+		c.o.s.count["refused: other round"]++
 		return false
 	}
 	c.o.clock.ahead += c.o.s.between(1, 12)

@@ -18,6 +18,7 @@ type disk struct {
 	values map[common.Hash]*value
 	last   lastSigned
 	signed map[common.Hash]*value // by view
+	rounds int                    // from protocol version 2 on: none below is signed
 }
 
 // logged is a message in the log. For a vote, it also has the message as it came.

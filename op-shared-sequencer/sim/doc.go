@@ -21,7 +21,8 @@
 //   - after a restart, what was decided after Machine.Agreed is committed again.
 //
 // About one seed in four has encrypted bundles (lane.go, lanecheck.go). Others have loads past the limits of a subblock
-// (sizes.go), or operators whose settings differ for long (settings.go).
+// (sizes.go), or operators whose settings differ for long (settings.go). Sets are at protocol version 1, at the newest, or
+// change over (versions.go).
 //
 // The ledger is the real one on ledger.Memory, which loses what was not synced. Message history is in memory, with the
 // contract of executor/history: that package's database allocates files that are too large for thousands of runs.

@@ -28,6 +28,7 @@ type plan struct {
 	lane       lanePlan
 	sizes      sizes
 	discord    discord
+	amendment  amendment
 }
 
 // faults is what goes wrong in a run.

@@ -22,6 +22,7 @@ func TestSeedsFindHalts(t *testing.T) {
 			for seed := tt.first; seed < 2000; seed += families {
 				s := newSim(seed, nil)
 				s.without = tt.without
+				s.plan.amendment = never
 				if err := s.run(); err != nil && isLate(err) {
 					t.Log(err)
 					_, err = Run(seed, nil)

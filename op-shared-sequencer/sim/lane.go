@@ -132,6 +132,7 @@ func frontRun(l *liar, sub *sequence.Subblock) {
 	id, user := sub.Results[l.rng.Intn(len(sub.Results))].Chain, lastSender-l.rng.Intn(5)
 	b := &sequence.Bundle{Expiry: sub.Slot, Items: []sequence.BundleItem{{Chain: id, Transaction: transaction(user, id, l.o.nonce(id, user, sub))}}}
 	sub.Steps = slices.Insert(sub.Steps, 0, sequence.Step{Chain: id, Bundle: b.Hash(), Expiry: b.Expiry, Transactions: [][]byte{b.Items[0].Transaction}})
+	sequence.SetKind(sub.Steps[:1], sequence.BundleStep, sub.Protocol())
 }
 
 // opens says whether a value opens envelopes.

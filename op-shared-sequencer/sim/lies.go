@@ -267,7 +267,7 @@ func (l *liar) lie(v *value, name string) *value {
 	if t.again && l.rng.Intn(10) > 0 && !l.o.execute(sub) {
 		return nil
 	}
-	return newValue(v.leader, v.height, sub.Encode())
+	return newValue(v.leader, v.height, sub.Encode()).signedFor(v.round)
 }
 
 // execute runs a subblock, and puts its results and seals into it.

@@ -17,11 +17,23 @@ type value struct {
 	id     common.Hash
 	leader int
 	height uint64
+	round  int // that it is signed for, from protocol version 2 on
 	raw    []byte
 }
 
 func newValue(leader int, height uint64, raw []byte) *value {
 	return &value{id: crypto.Keccak256Hash(binary.BigEndian.AppendUint64([]byte{byte(leader)}, height), raw), leader: leader, height: height, raw: raw}
+}
+
+// signedFor returns the value with a signature for a round.
+func (v *value) signedFor(round int) *value {
+	if round == 0 {
+		return v
+	}
+	signed := *v
+	signed.round = round
+	signed.id = crypto.Keccak256Hash(binary.BigEndian.AppendUint64(v.id.Bytes(), uint64(round)))
+	return &signed
 }
 
 type voteKind = voting.Kind

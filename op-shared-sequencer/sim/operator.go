@@ -255,8 +255,9 @@ func (o *operator) commit(d *decision) {
 	}
 }
 
-// setChains gives the core the chains and operators that take part after a height.
+// setChains gives the core the chains, operators and parameters that apply after a height.
 func (o *operator) setChains(height uint64) {
+	o.setParams(height)
 	o.lane.SetOperators(o.s.keyMembers(height))
 	if err := o.seq.SetChains(o.s.membersAt(height)); err != nil {
 		o.s.fail("operator %d: %v", o.index, err)

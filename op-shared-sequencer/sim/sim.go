@@ -113,6 +113,7 @@ func newSim(seed int64, trace io.Writer) *sim {
 	} else if s.chance(40) {
 		p.faults = faults{}
 	}
+	p.amendment = s.drawAmendment()
 	s.lane.made = map[common.Hash]uint64{}
 	s.core = sequencer.DefaultConfig()
 	s.core.Subblocks, s.core.Patience, s.core.Grace = p.subblocks, 0, 1500*time.Millisecond

@@ -18,7 +18,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
 
-var seeds = flag.Int("seeds", enough, "how many seeds TestSim runs")
+var seeds = flag.Int("seeds", 3*families, "how many seeds TestSim runs")
 
 // TestSim runs seeds, 0 to -seeds - 1. With -seed it runs only that one, and writes what happens, with all
 // that the operators log:
@@ -55,14 +55,15 @@ func TestSim(t *testing.T) {
 		"near the limit of bytes", "near the limit of items", "near the limit of a slot", "floods included",
 		"lasting: recover mode", "lasting: sequencer stopped", "lasting: dead engine", "lasting: batcher away", "lasting: other flags",
 		"chains with a healthy quorum", "chains without a healthy quorum",
+		"amendments followed", "built anew in a later turn",
 		"bundles executed", "messages executed", "slots", "blocks delivered",
 	} {
 		require.NotZero(t, total[what], "%s: not once", what)
 	}
 }
 
-// enough seeds are so many that everything happens in them.
-const enough = 120
+// enough seeds are so many that everything happens in them. `make sim` runs more; the default has each family at each version.
+const enough = 1000
 
 type testWriter struct{ t *testing.T }
 
@@ -76,6 +77,7 @@ func (w testWriter) Write(p []byte) (int, error) {
 func TestSeedsFindLockHalt(t *testing.T) {
 	for _, seed := range []int64{184, 301, 312} {
 		s := newSim(seed, nil)
+		s.plan.amendment = never
 		s.vouched = func(common.Hash, int, func(int) (common.Hash, bool)) bool { return false }
 		var v *Violation
 		require.ErrorAs(t, s.run(), &v, "seed %d", seed)

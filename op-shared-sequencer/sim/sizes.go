@@ -67,6 +67,14 @@ func (s *sim) drawSizes() {
 	}
 }
 
+// padding makes some bundles of these seeds nearly as large as a subblock has room for, and some larger.
+func (z *sizes) padding(bundle int) []enginefake.Op {
+	if z.limits == budget.Protocol {
+		return nil
+	}
+	return []enginefake.Op{enginefake.Log(strings.Repeat("x", z.limits.Subblock.Bytes*(bundle%6)/5))}
+}
+
 // checkSizes: the open slot is within the limits, with the subblock that was just decided.
 func (s *sim) checkSizes() {
 	limits, total := s.plan.sizes.limits, 0

@@ -82,7 +82,7 @@ func (t *traffic) bundle() {
 	switch s.rng.Intn(6) {
 	case 0: // on one chain
 	case 1:
-		add(second, 0)
+		add(second, 0, s.plan.sizes.padding(len(t.bundles))...)
 	case 2:
 		relayOn(second)
 		add(second, 0, enginefake.Revert("no"))
