@@ -160,6 +160,7 @@ func (s *SharedSequencer) readValues(ctx *cli.Context) {
 		Encrypted:   ctx.Bool(flags.BundleEncrypted.Name),
 		Followers:   ctx.Bool(flags.BundleFollowers.Name),
 		Arrivals:    ctx.Path(flags.Arrivals.Name),
+		SoloVersion: ctx.Uint64(flags.SoloVersion.Name),
 		LeaveSet:    ctx.Bool(flags.LeaveSet.Name),
 		Rotation:    Rotation(ctx.String(flags.Rotation.Name)),
 		Agreement: Agreement{

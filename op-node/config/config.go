@@ -26,6 +26,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/second"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -117,6 +118,8 @@ type SharedSequencer struct {
 	Rotation Rotation
 	// LeaveSet allows the rotation Solo on the data of a set.
 	LeaveSet bool
+	// SoloVersion is the protocol version of the rotation Solo. 0: that of the ledger, or the newest for an empty one.
+	SoloVersion uint64
 	// Agreement is the configuration of the rotation CometBFT.
 	Agreement Agreement
 	// Tracing is where traces of slots are sent. Without an endpoint there are none.
@@ -179,9 +182,6 @@ type Agreement struct {
 
 // ConsensusDir is the directory of the agreement's keys and data, in SharedSequencer.DataDir.
 func ConsensusDir(dataDir string) string { return filepath.Join(dataDir, "consensus") }
-
-// maxSubblocks is the limit of the sequencer. Each subblock takes a round of votes.
-const maxSubblocks = 20
 
 // Bundles are the limits of the bundle pool.
 type Bundles struct {
@@ -341,8 +341,14 @@ func (s *SharedSequencer) checkTimes() error {
 	if s.FillLead <= s.SealLead {
 		return fmt.Errorf("%s: %s: expected more than %s (%s)", flags.FillLead.Name, s.FillLead, flags.SealLead.Name, s.SealLead)
 	}
-	if s.Subblocks < 1 || s.Subblocks > maxSubblocks {
-		return fmt.Errorf("%s: %d: expected 1 to %d", flags.Subblocks.Name, s.Subblocks, maxSubblocks)
+	if s.Subblocks < 1 || s.Subblocks > protocol.MaxSubblocks {
+		return fmt.Errorf("%s: %d: expected 1 to %d", flags.Subblocks.Name, s.Subblocks, protocol.MaxSubblocks)
+	}
+	if s.SoloVersion > protocol.Newest {
+		return fmt.Errorf("%s: %d: expected %d to %d", flags.SoloVersion.Name, s.SoloVersion, protocol.V1, protocol.Newest)
+	}
+	if s.SoloVersion != 0 && s.Rotation != Solo {
+		return fmt.Errorf("%s: only for the rotation %s: a set changes its version by op-shared-sequencer operators propose params", flags.SoloVersion.Name, Solo)
 	}
 	if err := s.BundleOrder.Check(); err != nil {
 		return fmt.Errorf("%s: %w", flags.BundleOrder.Name, err)

@@ -264,19 +264,19 @@ var (
 	}
 	BundleFollowers = &cli.BoolFlag{
 		Name:     "shared-sequencer.bundles.followers",
-		Usage:    "Take bundles that follow a transaction by its hash. An operator alone always does. In a set, switch it on when every operator runs a version with this flag, as earlier ones cannot read blocks with such bundles. Until more than two thirds of the power have it, none are agreed on.",
+		Usage:    "Take bundles that follow a transaction by its hash. An operator alone always does. A set at protocol version 1 needs it at more than two thirds of the power, and no operator on a release without it. From version 2 on, the set's parameter applies.",
 		EnvVars:  env("BUNDLES_FOLLOWERS"),
 		Category: Category,
 	}
 	BundleEncrypted = &cli.BoolFlag{
 		Name:     "shared-sequencer.bundles.encrypted",
-		Usage:    "Take encrypted bundles, which get their place before any operator can read them. A set starts them when all its operators have this flag. From then on, versions without it can neither follow the set nor read its ledger.",
+		Usage:    "Take encrypted bundles, which get their place before any operator can read them. A set at protocol version 1 starts them when all its operators have this flag; releases without it can then neither follow the set nor read its ledger. From version 2 on, the set's parameter applies.",
 		EnvVars:  env("BUNDLES_ENCRYPTED"),
 		Category: Category,
 	}
 	Refunds = &cli.StringFlag{
 		Name:     "shared-sequencer.refunds",
-		Usage:    "Which transactions get gas back, from Lagoon on: none (off), or the public transaction that a bundle follows, out of the bundle's priority fees (backrun-rebate). All operators of a set need the same value: each refuses blocks with refunds that its own does not give.",
+		Usage:    "Which transactions get gas back, from Lagoon on: none (off), or the public transaction that a bundle follows, out of the bundle's priority fees (backrun-rebate). In a set at protocol version 1, all operators need the same value. From version 2 on, the set's parameter applies.",
 		EnvVars:  env("REFUNDS"),
 		Value:    refund.NameOff,
 		Category: Category,
@@ -291,6 +291,12 @@ var (
 		Name:     "shared-sequencer.leave-set",
 		Usage:    "Allow the rotation solo to start on the data of a set. Needed once, after all other operators have stopped for good: otherwise this operator forks the chains.",
 		EnvVars:  env("LEAVE_SET"),
+		Category: Category,
+	}
+	SoloVersion = &cli.Uint64Flag{
+		Name:     "shared-sequencer.protocol-version",
+		Usage:    "Protocol version of an operator that sequences alone. Needed once: without it the operator stays at the version of its ledger, and a new one starts at the newest. Earlier releases cannot read the slots of a later version.",
+		EnvVars:  env("PROTOCOL_VERSION"),
 		Category: Category,
 	}
 	Rotation = &cli.StringFlag{
@@ -362,7 +368,7 @@ var (
 	}
 	Subblocks = &cli.IntFlag{
 		Name:     "shared-sequencer.subblocks-per-slot",
-		Usage:    "In how many parts operators agree on a slot. With more parts, transactions are confirmed sooner, and a dead leader delays less. Each part costs a round of votes: about three times the one-way delay between operators, plus 30 ms. Use 1 if operators are on different continents, up to 5 if they are near each other. The same at every operator.",
+		Usage:    "In how many parts operators agree on a slot. With more parts, transactions are confirmed sooner, and a dead leader delays less. Each part costs a round of votes: about three times the one-way delay between operators, plus 30 ms. Use 1 if operators are on different continents, up to 5 if they are near each other. In a set at protocol version 1, all operators need the same value. From version 2 on, the set's parameter applies.",
 		EnvVars:  env("SUBBLOCKS_PER_SLOT"),
 		Value:    1,
 		Category: Category,
@@ -415,7 +421,7 @@ var SharedSequencer = []cli.Flag{
 	Enabled, Chains, DataDir, RPCAddr, RPCPort, RPCRate, AdminAddr, AdminPort, AdminJWT, StatusAddr, StatusPort, SubblocksAddr, SubblocksPort, Wallets, Engines, EngineJWTs, EnginesPublic, SecondEngines, SecondEngineJWTs, SecondClient, LagoonBundle, GossipKeyFile, RelayerKey, RelayerKeyFile,
 	RelayPolicy, RelayAllow, RelayGas, RelaySlotGas, RelaySenderGas,
 	ChainGrace, FillLead, SealLead, Subblocks, Order, Refunds, Arrivals,
-	Rotation, LeaveSet, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
+	Rotation, LeaveSet, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
 	BundleOrder, BundleFollowers, BundleEncrypted, BundleMaxItems, BundleMaxBytes, BundleMaxPending, BundleMaxPerSender,
 	TracingEndpoint, TracingSampleRatio,
 }

@@ -31,7 +31,7 @@ const messageOverhead = 1 << 10
 // makeRotation makes the rotation that the configuration names.
 func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane, adjust func(*cometbft.Config)) (rotation.Rotation, error) {
 	if sh.cfg.Rotation == config.Solo {
-		return solo.New(m, clock.SystemClock, sh.log), nil
+		return solo.New(m, clock.SystemClock, sh.log), sh.followSoloVersion()
 	}
 	a, bundles := &sh.cfg.Agreement, gossiped{sh.pool, sh.cfg.Bundles.MaxBytes, sh.rpcConfig.Refunds}
 	needed := &retention{log: sh.log, safe: sh.core.SafeSlot, slots: sh.ledger.Slots, heightOf: heightOf}
@@ -43,6 +43,7 @@ func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane, adjust func(
 		Dir: config.ConsensusDir(sh.cfg.DataDir), Genesis: a.Operators, OperatorKey: a.OperatorKey, Password: a.Password, Listen: a.Listen, Peers: peers,
 		OnBundle: bundles.take, OnCancel: bundles.cancel, Bundles: func() [][]byte { return waiting(sh.pool) },
 		OnEnvelope: sh.takeEnvelope, Lane: l,
+		OnParams: sh.followParams, Program: sh.version, Settings: sh.settings,
 		Ledger: sh.ledger, SafeSlot: sh.core.SafeSlot, OnBehind: sh.troubles.FellBehind,
 		Fatal: sh.fatal, Retain: needed.height, Log: sh.log, Metrics: sh.metrics.Rotation(),
 		Timeouts: cometbft.Timeouts{Propose: a.TimeoutPropose, Vote: a.TimeoutVote},
@@ -207,7 +208,7 @@ type agreement struct {
 	sh *shared
 	// nextCut is when the next subblock is proposed; later ones follow at this interval.
 	nextCut  func() time.Time
-	interval time.Duration
+	interval func() time.Duration
 	now      func() time.Time
 }
 
@@ -216,13 +217,13 @@ var _ rpc.Agreement = (*agreement)(nil)
 func (a *agreement) LeaderSchedule(n int) []rpc.Turn {
 	turns := a.sh.rotation.Schedule(n)
 	out := make([]rpc.Turn, len(turns))
-	next := a.nextCut()
+	next, interval := a.nextCut(), a.interval()
 	// When the next subblock is overdue by more than the interval, no time can be foretold.
-	known := !next.IsZero() && a.now().Sub(next) < a.interval
+	known := !next.IsZero() && a.now().Sub(next) < interval
 	for i, t := range turns {
 		out[i] = rpc.Turn{Height: hexutil.Uint64(t.Height), Leader: t.Leader}
 		if known {
-			at := hexutil.Uint64(next.Add(time.Duration(i) * a.interval).UnixMilli())
+			at := hexutil.Uint64(next.Add(time.Duration(i) * interval).UnixMilli())
 			out[i].Expected = &at
 		}
 	}

@@ -163,7 +163,7 @@ func (fixedTurns) Schedule(n int) []rotation.Turn {
 func TestLeaderScheduleTimes(t *testing.T) {
 	now := time.UnixMilli(1_000_000)
 	due := now.Add(100 * time.Millisecond)
-	a := &agreement{sh: &shared{rotation: fixedTurns{}}, nextCut: func() time.Time { return due }, interval: 200 * time.Millisecond, now: func() time.Time { return now }}
+	a := &agreement{sh: &shared{rotation: fixedTurns{}}, nextCut: func() time.Time { return due }, interval: func() time.Duration { return 200 * time.Millisecond }, now: func() time.Time { return now }}
 	turns := a.LeaderSchedule(3)
 	for i, want := range []uint64{1_000_100, 1_000_300, 1_000_500} {
 		require.EqualValues(t, want, *turns[i].Expected)

@@ -25,7 +25,7 @@ import (
 // Methods whose calls are counted by name.
 var (
 	publicMethods = slices.Concat(
-		metrics.Methods(rpc.Namespace, "sendBundle", "sendEncryptedBundle", "encryptionKey", "cancelBundle", "bundleStatus", "getBundle", "simulateBundle", "status", "leaderSchedule", "operators", "evidence", "submitChange", "subscribe", "unsubscribe"),
+		metrics.Methods(rpc.Namespace, "sendBundle", "sendEncryptedBundle", "encryptionKey", "cancelBundle", "bundleStatus", "getBundle", "simulateBundle", "status", "leaderSchedule", "operators", "protocol", "evidence", "submitChange", "subscribe", "unsubscribe"),
 		metrics.Methods("supervisor", "checkAccessList"), metrics.Methods("interop", "checkAccessList"),
 		metrics.Methods("admin", "getFailsafeEnabled"))
 	adminMethods = metrics.Methods("admin", "getFailsafeEnabled", "setFailsafeEnabled")
@@ -36,7 +36,7 @@ func (sh *shared) watch(opts *Options, slot time.Duration) {
 	c := sh.cfg
 	sh.metrics.SetFixed(metrics.Fixed{
 		Version: opts.Version, Commit: opts.Commit, Rotation: string(c.Rotation), Start: clock.SystemClock.Now(), LastFailure: sh.lastFailure(),
-		Slot: slot, SealLead: c.SealLead, Subblocks: c.Subblocks, Peers: len(c.Agreement.Peers),
+		Slot: slot, SealLead: c.SealLead, Subblocks: sh.core.Rules().Subblocks, Peers: len(c.Agreement.Peers),
 	})
 	s := &metrics.Sources{
 		Chains: sh.core.Status, Bundles: sh.pool.Stats, Ledger: sh.ledger.Stats, History: sh.history, Failsafe: sh.executor.Failsafe, FillLead: sh.core.FillLead, Troubles: sh.troubles.Now,

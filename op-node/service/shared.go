@@ -36,6 +36,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/metrics"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
@@ -72,11 +73,11 @@ type shared struct {
 	gossip   *gossipWatch
 	l1       string // address of its RPC
 
-	rotation         rotation.Rotation
-	comet            *cometbft.Rotation // the rotation, nil if the operator is alone
-	peers            *peersWatch        // nil without a peers file
-	operator         common.Address     // of this operator's key, zero if there is none
-	subblockInterval time.Duration
+	rotation rotation.Rotation
+	comet    *cometbft.Rotation // the rotation, nil if the operator is alone
+	peers    *peersWatch        // nil without a peers file
+	operator common.Address     // of this operator's key, zero if there is none
+	settings protocol.Settings  // that it announces
 
 	rpcConfig rpc.Config
 	servers   []*oprpc.Server
@@ -133,12 +134,13 @@ func (sh *shared) open(ctx context.Context, cfg *config.Config, opts *Options) e
 		return err
 	}
 	sh.closers = append(sh.closers, func() error { return sh.tracer.Close(context.Background()) }) // if Stop is not called
-	sh.subblockInterval = time.Duration(shortest) * time.Second / time.Duration(sh.cfg.Subblocks)
-	sh.rpcConfig = rpc.DefaultConfig()
-	sh.rpcConfig.SlotSeconds, sh.rpcConfig.Lane = shortest, sharingLane{sh.lane, sh}
-	if sh.rpcConfig.Refunds, err = refund.Parse(sh.cfg.Refunds); err != nil {
+	if sh.settings, err = cfg.Settings(clock.SystemClock.Now()); err != nil {
 		return err
 	}
+	sh.metrics.SetProtocol(protocol.V1, uint64(sh.cfg.Subblocks))
+	sh.rpcConfig = rpc.DefaultConfig()
+	sh.rpcConfig.SlotSeconds, sh.rpcConfig.Lane = shortest, sharingLane{sh.lane, sh}
+	sh.rpcConfig.Protocol = sh.protocolStatus
 	sh.rpcConfig.Chains, sh.rpcConfig.Rate, sh.rpcConfig.Burst = sh.cfg.Chains, sh.cfg.RPCRate, int(rpcBurst*sh.cfg.RPCRate)
 	if sh.cfg.Status.ListenAddr != "" {
 		sh.makePage(shortest)
@@ -248,6 +250,10 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 	if err != nil {
 		return err
 	}
+	refunds, err := refund.Parse(c.Refunds)
+	if err != nil {
+		return err
+	}
 	configs := map[sequence.ChainID]chains.Config{}
 	for _, id := range c.Chains {
 		configs[id] = chains.Config{Engine: engines[id], Rollup: &cfg.Nodes[id.ID()].Rollup, AgreedOnly: c.Rotation != config.Solo, Contradictions: sh.journal}
@@ -262,7 +268,7 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 	}
 	sh.core, err = sequencer.New(times, sequencer.Deps{
 		Log: sh.log, Clock: clock.SystemClock, Chains: configs, Executor: sh.executor, History: sh.history, Ledger: sh.ledger,
-		Bundles: sh.pool, Relayer: relayer, Relays: c.Relays, Refunds: sh.rpcConfig.Refunds, Tamper: opts.Tamper,
+		Bundles: sh.pool, Relayer: relayer, Relays: c.Relays, Refunds: refunds, Tamper: opts.Tamper,
 		Lane: sh.lane, LaneRelayer: laneRelayer,
 		SaveBundles: sh.saveBundles, Troubles: sh.troubles, L1: hostOf(cfg.Host.L1NodeAddr),
 		Fatal:    sh.fatal,
@@ -272,6 +278,7 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 	if err != nil {
 		return err
 	}
+	sh.rpcConfig.Refunds = sh.core.Refunds()
 	var machine rotation.Machine = sh.core
 	if opts.Machine != nil {
 		machine = opts.Machine(machine)

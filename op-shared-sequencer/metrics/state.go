@@ -58,19 +58,19 @@ type Fixed struct {
 
 // state has the gauges that are set at each scrape.
 type state struct {
-	info                                                     *prometheus.GaugeVec
-	start, failure, slot, fillLead, sealLead, subblocks      prometheus.Gauge
-	ready, leftOut, member, hindrance, number, timestamp     *prometheus.GaugeVec
-	contradicted, split                                      *prometheus.GaugeVec
-	poolBundles                                              *prometheus.GaugeVec
-	poolBytes, poolLimit, poolLimitBytes                     prometheus.Gauge
-	ledgerBytes, ledgerSegments, ledgerSlots, ledgerOldest   prometheus.Gauge
-	ledgerBroken, failsafe, diskFree, diskSize               prometheus.Gauge
-	first, newest, complete, filling, fillAt, fillTo         *prometheus.GaugeVec
-	fillFrom, bytes, behind                                  *prometheus.GaugeVec
-	opPower, opMissed, opShort, opVotes, evidence, trouble   *prometheus.GaugeVec
-	running, syncing, durable, ownPower, peersNamed, pending prometheus.Gauge
-	quorumLost, votingPower, removed                         prometheus.Gauge
+	info                                                          *prometheus.GaugeVec
+	start, failure, slot, fillLead, sealLead, subblocks, protocol prometheus.Gauge
+	ready, leftOut, member, hindrance, number, timestamp          *prometheus.GaugeVec
+	contradicted, split                                           *prometheus.GaugeVec
+	poolBundles                                                   *prometheus.GaugeVec
+	poolBytes, poolLimit, poolLimitBytes                          prometheus.Gauge
+	ledgerBytes, ledgerSegments, ledgerSlots, ledgerOldest        prometheus.Gauge
+	ledgerBroken, failsafe, diskFree, diskSize                    prometheus.Gauge
+	first, newest, complete, filling, fillAt, fillTo              *prometheus.GaugeVec
+	fillFrom, bytes, behind                                       *prometheus.GaugeVec
+	opPower, opMissed, opShort, opVotes, evidence, trouble        *prometheus.GaugeVec
+	running, syncing, durable, ownPower, peersNamed, pending      prometheus.Gauge
+	quorumLost, votingPower, removed                              prometheus.Gauge
 }
 
 func newState(f opmetrics.Factory) *state {
@@ -87,6 +87,7 @@ func newState(f opmetrics.Factory) *state {
 		slot:      gauge("slot_seconds", "The time between two slots."),
 		fillLead:  gauge("fill_lead_seconds", "How long before a slot's timestamp this operator fills its blocks: fill-lead, or more where fills take longer."),
 		sealLead:  gauge("seal_lead_seconds", "How long before a slot's timestamp its blocks are sealed."),
+		protocol:  gauge("protocol_version", "The protocol version that this operator follows."),
 		subblocks: gauge("subblocks_per_slot", "In how many parts a slot is agreed on."),
 
 		ready:     gauges("chain_ready", "1 if nothing is known that keeps the chain from being built on.", chainLabel),
@@ -155,6 +156,12 @@ func (m *Metrics) SetFixed(f Fixed) {
 	s.sealLead.Set(f.SealLead.Seconds())
 	s.subblocks.Set(float64(f.Subblocks))
 	s.peersNamed.Set(float64(f.Peers))
+}
+
+// SetProtocol sets the gauges of the rules that are followed.
+func (m *Metrics) SetProtocol(version, subblocks uint64) {
+	m.state.protocol.Set(float64(version))
+	m.state.subblocks.Set(float64(subblocks))
 }
 
 // read sets the gauges.

@@ -15,6 +15,7 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
@@ -91,6 +92,8 @@ type Config struct {
 	Refunds refund.Policy
 	// Lane has the encrypted bundles. nil: none are taken.
 	Lane Lane
+	// Protocol returns the result of sharedseq_protocol. Optional.
+	Protocol func() *client.Protocol
 }
 
 // DefaultConfig is for chains with 1 s blocks.
@@ -310,6 +313,21 @@ func (m *methods) Operators(ctx context.Context) (*Operators, error) {
 		return nil, toRPC(err)
 	}
 	return o, nil
+}
+
+// Protocol is sharedseq_protocol: the protocol's version and parameters, what the operators run, and the
+// amendments that wait for approval.
+//
+//	params: []
+//	result: Protocol
+func (m *methods) Protocol(ctx context.Context) (*client.Protocol, error) {
+	if err := m.api.Admit(ctx, costRead); err != nil {
+		return nil, err
+	}
+	if m.api.cfg.Protocol == nil {
+		return nil, toRPC(ErrUnavailable)
+	}
+	return m.api.cfg.Protocol(), nil
 }
 
 // Evidence is sharedseq_evidence: proofs that operators were dishonest, as far as this operator has

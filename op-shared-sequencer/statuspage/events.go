@@ -1,6 +1,7 @@
 package statuspage
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -43,7 +44,7 @@ func (p *Page) message(since string) (data []byte, version string, changed <-cha
 		return nil, version, p.changed
 	}
 	u := update{
-		Version: version, Full: full, Now: p.cfg.Clock.Now().UnixMilli(), SlotSeconds: p.cfg.SlotSeconds, PerSlot: p.cfg.Subblocks,
+		Version: version, Full: full, Now: p.cfg.Clock.Now().UnixMilli(), SlotSeconds: p.cfg.SlotSeconds, PerSlot: cmp.Or(p.perSlot, p.cfg.Subblocks),
 		Keep: p.cfg.Slots, Slots: []json.RawMessage{}, Faults: []fault{}, Bundles: []bundle{},
 	}
 	if !p.lastCommit.IsZero() {

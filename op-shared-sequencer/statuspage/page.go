@@ -165,6 +165,7 @@ type Page struct {
 
 	mu           sync.Mutex
 	version      uint64
+	perSlot      int           // subblocks; 0: as configured
 	changed      chan struct{} // closed at the next version, and then replaced
 	slots        []*slot       // ascending
 	faults       []*fault
@@ -306,4 +307,11 @@ func (p *Page) name(a common.Address) string {
 		return n
 	}
 	return a.Hex()[:10] + "…"
+}
+
+// SetSubblocks replaces Config.Subblocks.
+func (p *Page) SetSubblocks(perSlot int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.perSlot = perSlot
 }

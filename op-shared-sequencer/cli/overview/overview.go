@@ -48,6 +48,8 @@ type Overview struct {
 	Troubles []Trouble `json:"troubles"`
 	// Agreement is absent if the operator is alone.
 	Agreement *Agreement `json:"agreement,omitempty"`
+	// Protocol is the result of sharedseq_protocol. It is absent if the operator runs an earlier release.
+	Protocol *client.Protocol `json:"protocol,omitempty"`
 }
 
 // Turn is the turn of a leader at a height.
@@ -123,19 +125,21 @@ func (t *Taker) Take(ctx context.Context) (*Overview, error) {
 		turns    []client.Turn
 		set      *client.Operators
 		evidence *client.Evidence
+		rules    *client.Protocol
 	)
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() (err error) { status, err = t.Sequencer.Status(gctx); return err })
 	g.Go(func() (err error) { turns, err = t.Sequencer.LeaderSchedule(gctx, max(t.Turns, 1)); return err })
 	g.Go(func() (err error) { set, err = t.Sequencer.Operators(gctx); return unlessAlone(err) })
 	g.Go(func() (err error) { evidence, err = t.Sequencer.Evidence(gctx); return unlessAlone(err) })
+	g.Go(func() (err error) { rules, err = t.protocol(gctx); return err })
 	if err := g.Wait(); err != nil {
 		return nil, err
 	}
 	now := t.Now()
 	o := &Overview{
 		Time: now.UTC(), Problems: []Problem{}, Slot: uint64(status.Slot), Leads: status.Leader, Next: []Turn{},
-		Chains: make([]Chain, len(status.Chains)), Failsafe: status.Failsafe, Troubles: []Trouble{},
+		Chains: make([]Chain, len(status.Chains)), Failsafe: status.Failsafe, Troubles: []Trouble{}, Protocol: rules,
 		Bundles: Bundles{
 			Pending: uint64(status.Bundles.Pending), PendingBytes: uint64(status.Bundles.PendingBytes), Executed: uint64(status.Bundles.Executed),
 			Undone: uint64(status.Bundles.Undone), Ended: uint64(status.Bundles.Ended),

@@ -55,6 +55,9 @@ func (o *Overview) judge(l Limits) {
 		known := trouble.Trouble{Kind: trouble.Kind(t.Kind), What: t.What, Reason: t.Reason, Since: t.Since}
 		o.problem(t.Kind+t.What, "%s", known.Text())
 	}
+	if o.Protocol != nil {
+		o.judgeProtocol()
+	}
 	if o.Agreement != nil {
 		o.judgeAgreement(l)
 	}

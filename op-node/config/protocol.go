@@ -1,0 +1,75 @@
+package config
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ethereum-optimism/optimism/op-core/nuts"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
+)
+
+// flagParams are the parameters that version 1 takes from flags.
+var flagParams = []string{"subblocks-per-slot", "bundles.followers", "refunds", "bundles.encrypted"}
+
+// Params returns the parameters that the flags stand for, at a protocol version.
+func (s *SharedSequencer) Params(version uint64) protocol.Params {
+	p := protocol.Default()
+	p.Version = version
+	p.Subblocks = uint64(s.Subblocks)
+	p.Followers = s.TakesFollowers()
+	p.Refunds = cmp.Or(s.Refunds, protocol.RefundsOff)
+	p.Encrypted = s.Encrypted
+	return p
+}
+
+func (s *SharedSequencer) flagSettings() protocol.Settings {
+	return slices.DeleteFunc(s.Params(protocol.V1).Settings(), func(p protocol.Setting) bool { return !slices.Contains(flagParams, p.Name) })
+}
+
+// Overridden explains each flag that is set, and has no effect because the set has agreed on another value.
+func (s *SharedSequencer) Overridden(inForce protocol.Settings) (out []string) {
+	unset := DefaultSharedSequencer()
+	unset.Rotation = s.Rotation
+	for _, own := range s.flagSettings().Differing(unset.flagSettings()).Differing(inForce) {
+		agreed, _ := inForce.Get(own.Name)
+		out = append(out, fmt.Sprintf("--shared-sequencer.%s has no effect, as the set has agreed on %s: remove it, or run op-shared-sequencer operators propose params %[1]s=%[3]s",
+			own.Name, agreed, own.Value))
+	}
+	return out
+}
+
+// Settings returns what has to be equal at all operators of a set: flags, and hashes of files.
+func (c *Config) Settings(now time.Time) (protocol.Settings, error) {
+	settings := c.SharedSequencer.flagSettings()
+	files := map[string]any{}
+	for _, id := range c.SharedSequencer.Chains {
+		n := c.Nodes[id.ID()]
+		if n == nil {
+			continue
+		}
+		files[fmt.Sprintf("rollup-config.%s", id)] = &n.Rollup
+		if n.Rollup.LagoonTime == nil {
+			continue
+		}
+		files["dependency-set"] = n.DependencySet
+		if *n.Rollup.LagoonTime > uint64(now.Unix()) {
+			files[protocol.LagoonBundle] = json.RawMessage(nuts.LagoonNUTBundleJSON)
+			if len(c.LagoonBundle) > 0 {
+				files[protocol.LagoonBundle] = json.RawMessage(c.LagoonBundle)
+			}
+		}
+	}
+	for name, content := range files {
+		hash, err := protocol.Fingerprint(content)
+		if err != nil {
+			return nil, fmt.Errorf("hashing %s: %w", name, err)
+		}
+		settings = append(settings, protocol.Setting{Name: name, Value: hash.Hex()})
+	}
+	slices.SortFunc(settings, func(a, b protocol.Setting) int { return cmp.Compare(a.Name, b.Name) })
+	return settings, nil
+}

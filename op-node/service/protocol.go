@@ -1,0 +1,101 @@
+package service
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common/hexutil"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
+)
+
+// followParams has all parts follow parameters of protocol version 2 or later, from the next slot on.
+func (sh *shared) followParams(p protocol.Params) {
+	if err := sh.core.SetParams(p); err != nil {
+		sh.fatal(fmt.Errorf("the parameters %s: %w", p, err))
+		return
+	}
+	sh.pool.SetFollowers(p.Followers)
+	sh.metrics.SetProtocol(p.Version, p.Subblocks)
+	if sh.page != nil {
+		sh.page.SetSubblocks(int(p.Subblocks))
+	}
+	for _, flag := range sh.cfg.Overridden(p.InForce()) {
+		sh.log.Warn("Flag is ignored", "why", flag)
+	}
+}
+
+// followSoloVersion keeps an operator that is alone at the version of its ledger, unless it asks for another. So
+// installing a release never closes the way back.
+func (sh *shared) followSoloVersion() error {
+	version := protocol.Newest
+	if slot, hash, ok := sh.ledger.Last(); ok {
+		for r, err := range sh.ledger.Slots(slot) {
+			if err != nil {
+				return fmt.Errorf("reading the newest slot of the ledger: %w", err)
+			}
+			if last := r.Subblocks[len(r.Subblocks)-1]; last.Hash() == hash {
+				version = last.Protocol()
+			}
+		}
+	}
+	if p := sh.cfg.Params(cmp.Or(sh.cfg.SoloVersion, version)); p.Agreed() {
+		sh.followParams(p)
+	}
+	return nil
+}
+
+// subblockInterval is the time between two subblocks.
+func (sh *shared) subblockInterval() time.Duration {
+	return time.Duration(sh.rpcConfig.SlotSeconds) * time.Second / time.Duration(sh.core.Rules().Subblocks)
+}
+
+// protocolStatus is the answer of sharedseq_protocol.
+func (sh *shared) protocolStatus() *client.Protocol {
+	state := cometbft.Protocol{Params: sh.cfg.Params(sh.core.Rules().Version)}
+	if sh.comet != nil {
+		state = sh.comet.Protocol()
+	}
+	if !state.Params.Agreed() {
+		state.Params = sh.cfg.Params(protocol.V1)
+	}
+	return protocolOf(&state, sh.settings)
+}
+
+func protocolOf(p *cometbft.Protocol, own protocol.Settings) *client.Protocol {
+	out := &client.Protocol{
+		Version: hexutil.Uint64(p.Params.Version), Revision: hexutil.Uint64(p.Revision), Parameters: p.Params.Settings().Map(), Settings: own.Map(),
+		Operators: []client.OperatorProgram{}, Amendments: []client.Amendment{},
+	}
+	expected := own.Expected(p.Params.InForce())
+	for _, o := range p.Operators {
+		program := client.OperatorProgram{Name: o.Name, Address: o.Address, Program: o.Program, Newest: hexutil.Uint64(o.Newest), Differences: []client.Difference{}}
+		for _, s := range o.Settings.Differing(expected) {
+			want, _ := expected.Get(s.Name)
+			program.Differences = append(program.Differences, client.Difference{Setting: s.Name, Value: s.Value, Expected: want})
+		}
+		out.Operators = append(out.Operators, program)
+	}
+	for _, a := range p.Amendments {
+		c := &a.Change
+		out.Amendments = append(out.Amendments, client.Amendment{
+			ID: a.ID, Revision: hexutil.Uint64(c.Amendment.Revision), Parameters: c.Amendment.Params.Settings().Map(), Force: c.Amendment.Force,
+			Nonce: hexutil.Uint64(c.Nonce), ExpirySlot: hexutil.Uint64(c.Expiry),
+			Approvals: a.Approvals, Power: hexutil.Uint64(a.Power), Needed: hexutil.Uint64(a.Needed),
+			Unapproved: namesOf(a.Unapproved), Unready: namesOf(a.Unready),
+		})
+	}
+	return out
+}
+
+func namesOf(list []operators.Operator) []string {
+	names := make([]string, len(list))
+	for i, o := range list {
+		names[i] = o.Name
+	}
+	return names
+}

@@ -1,0 +1,79 @@
+package overview
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+)
+
+// protocol returns nil if the operator cannot tell.
+func (t *Taker) protocol(ctx context.Context) (*client.Protocol, error) {
+	s, ok := t.Sequencer.(interface {
+		Protocol(context.Context) (*client.Protocol, error)
+	})
+	if !ok {
+		return nil, nil
+	}
+	p, err := s.Protocol(ctx)
+	if client.ErrorCode(err) == client.CodeNoMethod {
+		return nil, nil
+	}
+	return p, unlessAlone(err)
+}
+
+// judgeProtocol finds settings that make operators refuse each other's subblocks. Releases that differ are no problem:
+// they do during every upgrade.
+func (o *Overview) judgeProtocol() {
+	for _, op := range o.Protocol.Operators {
+		for _, d := range op.Differences {
+			o.problem(op.Name+d.Setting, "operator %s has %s=%s, expected %s: all operators need the same, or they refuse each other's subblocks", op.Name, d.Setting, d.Value, d.Expected)
+		}
+	}
+}
+
+func writeProtocol(b *strings.Builder, p *client.Protocol) {
+	fmt.Fprintf(b, "protocol version %d, %s subblocks per slot\n", p.Version, p.Parameters["subblocks-per-slot"])
+	names := map[string][]string{}
+	for _, op := range p.Operators {
+		runs := Release(op.Program, uint64(op.Newest))
+		names[runs] = append(names[runs], op.Name)
+	}
+	if len(names) > 1 {
+		for _, runs := range slices.Sorted(maps.Keys(names)) {
+			fmt.Fprintf(b, "         %s: %s\n", runs, strings.Join(names[runs], ", "))
+		}
+	}
+	for _, a := range p.Amendments {
+		fmt.Fprintf(b, "         amendment %s (%s) has power %d of the %d needed\n", a.ID, changed(p.Parameters, a.Parameters), a.Power, a.Needed)
+		if len(a.Unapproved) > 0 {
+			fmt.Fprintf(b, "           not approved by %s\n", strings.Join(a.Unapproved, ", "))
+		}
+		if len(a.Unready) > 0 {
+			fmt.Fprintf(b, "           not upgraded, or not connected: %s\n", strings.Join(a.Unready, ", "))
+		}
+	}
+}
+
+// Release describes an operator's program, with the highest protocol version that it speaks.
+func Release(program string, newest uint64) string {
+	if program == "" {
+		program = "an unnamed release"
+	}
+	return fmt.Sprintf("%s (up to version %d)", program, newest)
+}
+
+// changed lists the parameters that an amendment changes.
+func changed(before, after map[string]string) string {
+	var list []string
+	for name, value := range after {
+		if before[name] != value {
+			list = append(list, name+"="+value)
+		}
+	}
+	slices.Sort(list)
+	return strings.Join(list, " ")
+}
