@@ -30,7 +30,7 @@ func (a *app) genesisCommand() *cli.Command {
 		Name: "genesis", Usage: "write the genesis file of a set, with its operators and chains. All operators use the same file",
 		ArgsUsage:   "[<name>=]<card>[,<power>]...",
 		Description: "Each argument is a card that init wrote. The name is that of the file (alice.json) or of its directory (alice/card.json), and the power is 1, unless they are given.",
-		Flags:       flagSet(outFlag, setFlag, entryFlag, entryChains, timeFlag), Action: a.makeGenesis,
+		Flags:       flagSet(outFlag, setFlag, entryFlag, entryChains, timeFlag, paramFlag), Action: a.makeGenesis,
 	}
 }
 
@@ -42,6 +42,9 @@ func (a *app) makeGenesis(c *cli.Context) error {
 	g := &operators.Genesis{Set: c.String(setFlag.Name), Time: a.Now().UTC().Truncate(time.Second)}
 	if t := c.Timestamp(timeFlag.Name); t != nil {
 		g.Time = t.UTC()
+	}
+	if g.Params, err = genesisParams(c.StringSlice(paramFlag.Name)); err != nil {
+		return usageError("--%s: %w", paramFlag.Name, err)
 	}
 	byEndpoint := map[string]string{}
 	for _, arg := range cards {
@@ -80,6 +83,9 @@ func (a *app) makeGenesis(c *cli.Context) error {
 	fmt.Fprintf(a.Out, "%s: set %s (%s) of %d operators, the same file for all of them\n", out, g.Set, g.ID(), len(g.Operators))
 	for _, o := range g.Operators {
 		fmt.Fprintf(a.Out, "  %s  power %d  %s\n", o.Address, o.Power, o.Name)
+	}
+	if g.Params.Agreed() {
+		fmt.Fprintf(a.Out, "Its parameters, which replace op-node's flags of the same names (--%s sets them):\n  %s\n", paramFlag.Name, g.Params)
 	}
 	return nil
 }

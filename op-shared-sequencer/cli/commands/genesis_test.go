@@ -17,7 +17,7 @@ func TestGenesisOfCards(t *testing.T) {
 	var out string
 	genesis := func(cards ...string) result {
 		out = filepath.Join(t.TempDir(), "operators.json")
-		return run(t, append([]string{"genesis", "--out", out, "--set=ours", "--chains=10,130", "--time=2026-01-02T03:04:05Z"}, cards...)...)
+		return run(t, append([]string{"genesis", "--out", out, "--set=ours", "--chains=10,130", "--time=2026-01-02T03:04:05Z", "--param=version=1"}, cards...)...)
 	}
 	dir := t.TempDir()
 	alice := released("alice.json")

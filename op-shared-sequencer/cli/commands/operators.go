@@ -17,6 +17,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -29,7 +30,7 @@ var (
 )
 
 // changes describes the arguments of operators propose.
-const changes = "add <card file>, add <name> <address> <consensus key> <power>, remove <address>, power <address> <power>, join <chain> or leave <chain>"
+const changes = "add <card file>, add <name> <address> <consensus key> <power>, remove <address>, power <address> <power>, join <chain>, leave <chain> or params <name>=<value>..."
 
 func (a *app) operatorsCommand() *cli.Command {
 	return &cli.Command{
@@ -37,8 +38,10 @@ func (a *app) operatorsCommand() *cli.Command {
 		Subcommands: []*cli.Command{
 			{Name: "list", Usage: "show the set, and the changes that wait for approval",
 				Flags: flagSet(rpcFlag, timeoutFlag), Action: a.listOperators},
+			{Name: "params", Usage: "show the protocol's version and parameters, what each operator runs, and the amendments that wait",
+				Flags: flagSet(rpcFlag, timeoutFlag), Action: a.showParams},
 			{Name: "propose", Usage: "propose a change: " + changes, ArgsUsage: "<change>",
-				Flags: flagSet(rpcFlag, timeoutFlag, keyFileFlag, passwordFlag, genesisFlag, expiryFlag, nonceFlag), Action: a.proposeChange},
+				Flags: flagSet(rpcFlag, timeoutFlag, keyFileFlag, passwordFlag, genesisFlag, expiryFlag, nonceFlag, forceVersionFlag), Action: a.proposeChange},
 			{Name: "approve", Usage: "approve a change that waits", ArgsUsage: "<ID>",
 				Flags: flagSet(rpcFlag, timeoutFlag, keyFileFlag, passwordFlag, genesisFlag), Action: a.approveChange},
 		},
@@ -79,6 +82,11 @@ func (a *app) proposeChange(c *cli.Context) error {
 		if err != nil {
 			return callError(err)
 		}
+		if change.Kind == operators.Amend {
+			if change.Amendment, err = amend(ctx, client, c.Args().Tail(), c.Bool(forceVersionFlag.Name)); err != nil {
+				return err
+			}
+		}
 		change.Expiry = sequence.Slot(status.Slot) + sequence.Slot(expiry/time.Second)
 		return a.submit(ctx, c, client, key, *change)
 	})
@@ -96,6 +104,10 @@ func parseChange(args []string) (*operators.Change, error) {
 	}
 	if len(args) == 0 {
 		return nil, expected
+	}
+	if len(args) > 1 && args[0] == "params" { // the rest of the change depends on the parameters in force
+		_, err := protocol.Default().With(args[1:]...)
+		return &operators.Change{Kind: operators.Amend}, err
 	}
 	if len(args) == 2 && args[0] == "add" {
 		o, _, err := operatorOfCard(args[1])
@@ -151,21 +163,31 @@ func (a *app) approveChange(c *cli.Context) error {
 		return err
 	}
 	return withClient(c, func(ctx context.Context, client *rpc.Client) error {
-		set, err := client.Operators(ctx)
-		if err != nil {
-			return callError(err)
+		change, err := waitingChange(ctx, client, id)
+		switch {
+		case err != nil:
+			return err
+		case change == nil:
+			return fmt.Errorf("no change %s waits: it is in force, has expired, or was never proposed", id)
+		case change.ID() != id:
+			return fmt.Errorf("the RPC says that change %s is %q, which has another ID: do not trust it", id, change)
 		}
-		for i := range set.Pending {
-			if p := &set.Pending[i]; p.ID == id {
-				change := p.Change.Governed()
-				if change.ID() != id {
-					return fmt.Errorf("the RPC says that change %s is %q, which has another ID: do not trust it", id, &change)
-				}
-				return a.submit(ctx, c, client, key, change)
-			}
-		}
-		return fmt.Errorf("no change %s waits: it is in force, has expired, or was never proposed", id)
+		return a.submit(ctx, c, client, key, *change)
 	})
+}
+
+// waitingChange returns the change with an ID as the RPC describes it, nil if none waits.
+func waitingChange(ctx context.Context, client *rpc.Client, id common.Hash) (*operators.Change, error) {
+	set, err := client.Operators(ctx)
+	if err != nil {
+		return nil, callError(err)
+	}
+	for i := range set.Pending {
+		if p := &set.Pending[i]; p.ID == id {
+			return new(p.Change.Governed()), nil
+		}
+	}
+	return waitingAmendment(ctx, client, id)
 }
 
 // submit signs a change and sends it.

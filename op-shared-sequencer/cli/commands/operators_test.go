@@ -151,7 +151,7 @@ func TestOperatorsMistakes(t *testing.T) {
 		code int
 		text string
 	}{
-		"operators":                                                             {ExitUsage, "no command: expected one of list, propose, approve"},
+		"operators":                                                             {ExitUsage, "no command: expected one of list, params, propose, approve"},
 		"operators sideways":                                                    {ExitUsage, `"sideways" is not a command`},
 		"genesis --out " + out:                                                  {ExitFailed, "set name"},
 		"genesis now":                                                           {ExitUsage, "now: no such file"},

@@ -36,7 +36,7 @@ type Finding struct {
 
 // Options say what is checked.
 type Options struct {
-	Online  bool                // also ask L1 and the engines
+	Online  bool                // also ask L1, the engines and the other operators
 	Ports   bool                // also check that the ports are free
 	Timeout time.Duration       // of each question
 	Getenv  func(string) string // for --chains; all other flags read the environment of the process
@@ -124,6 +124,9 @@ func (c *checker) read(cc *cli.Context, chains []uint64) error {
 	}
 	if c.opts.Online {
 		c.online(cc.Context, cfg)
+	}
+	if s := &cfg.SharedSequencer; s.Enabled && s.Rotation == config.CometBFT && s.Agreement.Operators != nil {
+		c.peers(cc.Context, cfg)
 	}
 	return nil
 }

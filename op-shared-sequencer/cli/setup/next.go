@@ -18,10 +18,18 @@ func (r *run) explainExchange(w io.Writer) {
 Next:
 1. Send %s to the other operators. It has no secrets. Save all cards as cards/<operator's name>.json.
 2. A running set gives you its operators.json. For a new set, one of you writes it and sends it to the others:
-     op-shared-sequencer genesis --set NAME --chains %s cards/*.json
+     op-shared-sequencer genesis --set NAME --chains %s%s cards/*.json
 3. Write the settings. init remembers the other flags:
      op-shared-sequencer init%s --operators operators.json cards/*.json
-`, r.config(card.File), r.chainList(), r.dirFlag())
+`, r.config(card.File), r.chainList(), r.paramFlags(), r.dirFlag())
+}
+
+// paramFlags are those of genesis that give a new set what this operator has asked for.
+func (r *run) paramFlags() string {
+	if r.Encrypted {
+		return " --param bundles.encrypted=true"
+	}
+	return ""
 }
 
 // explainStart says what listens where, and gives the commands that start the operator.

@@ -1,0 +1,103 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/urfave/cli/v2"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+var (
+	paramFlag        = &cli.StringSliceFlag{Name: "param", Usage: "A parameter of the protocol, as <name>=<value> (repeatable). With version=1 alone, earlier releases can run the set, and each operator's flags apply.", EnvVars: envVars("param")}
+	forceVersionFlag = &cli.BoolFlag{Name: "force-version", Usage: "Let two thirds of the power raise the protocol version. Operators that have not upgraded then stop.", EnvVars: envVars("force-version")}
+)
+
+// genesisParams returns the parameters of a new set.
+func genesisParams(assignments []string) (protocol.Params, error) {
+	p, err := protocol.Default().With(assignments...)
+	switch {
+	case err != nil:
+		return p, err
+	case p.Version == protocol.V1 && len(assignments) == 1:
+		return protocol.Params{}, nil
+	}
+	return p, p.Check()
+}
+
+func (a *app) showParams(c *cli.Context) error {
+	if err := onlyFlags(c); err != nil {
+		return err
+	}
+	return withClient(c, func(ctx context.Context, operator *rpc.Client) error {
+		p, err := askProtocol(ctx, operator)
+		if err != nil {
+			return err
+		}
+		return a.PrintJSON(p)
+	})
+}
+
+func askProtocol(ctx context.Context, operator *rpc.Client) (*client.Protocol, error) {
+	p, err := operator.Protocol(ctx)
+	if client.ErrorCode(err) == client.CodeNoMethod {
+		return nil, fmt.Errorf("this operator's op-node knows only protocol version 1: upgrade it (%w)", err)
+	}
+	if err != nil {
+		return nil, callError(err)
+	}
+	return p, nil
+}
+
+// amend returns the amendment that applies assignments to the parameters that an operator follows.
+func amend(ctx context.Context, operator *rpc.Client, assignments []string, force bool) (operators.Amendment, error) {
+	now, err := askProtocol(ctx, operator)
+	if err != nil {
+		return operators.Amendment{}, err
+	}
+	p, err := protocol.ParamsOf(now.Parameters)
+	if err == nil {
+		p, err = p.With(assignments...)
+	}
+	if err == nil && !p.Agreed() && uint64(now.Version) == protocol.V1 {
+		err = fmt.Errorf("the set is at protocol version 1, which takes its parameters from flags: add version=%d", protocol.Newest)
+	}
+	if err == nil {
+		err = p.Check()
+	}
+	if err != nil {
+		return operators.Amendment{}, usageError("params: %w", err)
+	}
+	return operators.Amendment{Revision: uint64(now.Revision) + 1, Params: p, Force: force}, nil
+}
+
+// waitingAmendment returns the amendment with an ID as the RPC describes it, nil if none waits.
+func waitingAmendment(ctx context.Context, operator *rpc.Client, id common.Hash) (*operators.Change, error) {
+	now, err := operator.Protocol(ctx)
+	if code := client.ErrorCode(err); code == client.CodeNoMethod || code == client.CodeUnavailable {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, callError(err)
+	}
+	for _, w := range now.Amendments {
+		if w.ID != id {
+			continue
+		}
+		p, err := protocol.ParamsOf(w.Parameters)
+		if err != nil {
+			return nil, fmt.Errorf("amendment %s: %w", id, err)
+		}
+		return &operators.Change{
+			Kind: operators.Amend, Nonce: uint64(w.Nonce), Expiry: sequence.Slot(w.ExpirySlot),
+			Amendment: operators.Amendment{Revision: uint64(w.Revision), Params: p, Force: w.Force},
+		}, nil
+	}
+	return nil, nil
+}

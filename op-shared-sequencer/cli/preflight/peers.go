@@ -1,0 +1,143 @@
+package preflight
+
+import (
+	"context"
+	"net"
+	"strconv"
+	"time"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/overview"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/version"
+)
+
+// peer is another operator, with what it has announced.
+type peer struct {
+	name string
+	protocol.Announcement
+}
+
+// peers compares the configuration with the set's parameters and, online, with what the other operators run. Its findings are warnings: either side may be
+// the one that is wrong.
+func (c *checker) peers(ctx context.Context, cfg *config.Config) {
+	s := &cfg.SharedSequencer
+	own, err := cfg.Settings(time.Now())
+	if err != nil {
+		c.wrong("%s", err)
+		return
+	}
+	others := c.askPeers(ctx, s)
+	inForce := s.Agreement.Operators.Params.InForce()
+	for _, p := range others {
+		if len(p.InForce) > 0 {
+			inForce = p.InForce
+		}
+	}
+	for _, flag := range s.Overridden(inForce) {
+		c.warn("%s", flag)
+	}
+	expected := own.Expected(inForce)
+	for _, d := range own.Differing(expected) {
+		agreed, _ := expected.Get(d.Name)
+		c.warn("%s is %s here, and the set has agreed on %s", d.Name, d.Value, agreed)
+	}
+	for _, p := range others {
+		c.compare(&p, expected)
+	}
+}
+
+func (c *checker) compare(p *peer, expected protocol.Settings) {
+	differing := p.Settings.Differing(expected)
+	for _, d := range differing {
+		own, _ := expected.Get(d.Name)
+		c.warn("operator %s has %s=%s, expected %s: all operators need the same, or they refuse each other's subblocks", p.name, d.Name, d.Value, own)
+	}
+	switch runs := overview.Release(p.Program, p.Newest); {
+	case p.Newest != protocol.Newest:
+		c.warn("operator %s runs %s, this is %s", p.name, runs, overview.Release(version.String(), protocol.Newest))
+	case len(differing) == 0:
+		c.fine("operator %s runs %s with the same settings", p.name, runs)
+	}
+}
+
+func (c *checker) askPeers(ctx context.Context, s *config.SharedSequencer) []peer {
+	if !c.opts.Online {
+		return nil
+	}
+	if others, runs := c.askOwnNode(ctx, s); runs {
+		return others
+	}
+	return c.survey(ctx, s)
+}
+
+// askOwnNode asks this operator's op-node, if that runs. Its peers would not accept a second connection in its name.
+func (c *checker) askOwnNode(ctx context.Context, s *config.SharedSequencer) (others []peer, runs bool) {
+	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
+	defer cancel()
+	host := s.RPC.ListenAddr
+	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
+		host = "localhost"
+	}
+	node, err := client.Dial(ctx, "http://"+net.JoinHostPort(host, strconv.Itoa(s.RPC.ListenPort)))
+	if err != nil {
+		return nil, false
+	}
+	defer node.Close()
+	status, err := node.Status(ctx)
+	if err != nil || status.Agreement == nil {
+		return nil, false
+	}
+	p, err := node.Protocol(ctx)
+	if err != nil {
+		c.warn("the settings are not compared with the other operators': the op-node that runs here is of an earlier release")
+		return nil, true
+	}
+	for _, o := range p.Operators {
+		if o.Address == status.Agreement.Operator {
+			continue
+		}
+		a := protocol.Announcement{Newest: uint64(o.Newest), Program: o.Program}
+		if uint64(p.Version) >= protocol.V2 {
+			a.InForce = protocol.SettingsOf(p.Parameters)
+		}
+		if a.Newest >= protocol.V2 { // an earlier release announces no settings
+			settings := protocol.SettingsOf(p.Settings).Expected(a.InForce).Map()
+			for _, d := range o.Differences {
+				settings[d.Setting] = d.Value
+			}
+			a.Settings = protocol.SettingsOf(settings)
+		}
+		others = append(others, peer{o.Name, a})
+	}
+	return others, true
+}
+
+// survey asks the peers themselves.
+func (c *checker) survey(ctx context.Context, s *config.SharedSequencer) (others []peer) {
+	addresses, err := s.Agreement.AllPeers()
+	if err != nil {
+		return nil // it is among the errors of the configuration
+	}
+	genesis := s.Agreement.Operators
+	answers, err := cometbft.Survey(ctx, cometbft.FetchConfig{Genesis: genesis, Peers: addresses, Patience: c.opts.Timeout}, config.ConsensusDir(s.DataDir))
+	if err != nil {
+		c.warn("the settings are not compared with the other operators': %s", err)
+	}
+	founders := operators.NewSet(genesis)
+	for _, a := range answers {
+		if a.Err != nil {
+			c.warn("the settings are not compared with peer %s: %s", a.Peer, a.Err)
+			continue
+		}
+		name := a.Operator.Hex()
+		if o, ok := founders.Operator(a.Operator); ok {
+			name = o.Name
+		}
+		others = append(others, peer{name, a.Announcement})
+	}
+	return others
+}
