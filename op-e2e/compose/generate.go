@@ -23,6 +23,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -169,6 +170,9 @@ func (m *operator) record(dir string) (operators.Operator, error) {
 // writeSet writes the genesis file of the set.
 func (l *layout) writeSet(dir string) error {
 	g := &operators.Genesis{Set: l.Project, Time: time.Now().UTC().Truncate(time.Second)}
+	g.Params = protocol.Default()
+	g.Params.Refunds = protocol.RefundsBackrun
+	g.Params.Encrypted = true
 	for _, id := range l.ChainIDs {
 		g.Chains = append(g.Chains, sequence.ChainID(id))
 	}

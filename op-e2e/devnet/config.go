@@ -81,6 +81,8 @@ type Config struct {
 	L1Dial func(operator int, addr string) string
 	// Subblocks is in how many parts a slot is agreed on. 0: op-node's default.
 	Subblocks int
+	// Protocol is the protocol version at which a new Dir begins. 0: the newest. Earlier releases need 1.
+	Protocol uint64
 
 	// Relays is which messages of plain transactions the operators relay in their slot. Empty:
 	// op-node's default.

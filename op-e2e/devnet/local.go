@@ -19,7 +19,6 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -172,8 +171,9 @@ func (o *localOperator) sharedConfig(s *config.SharedSequencer) (err error) {
 	if p.StatusPage {
 		s.Status = config.RPC{ListenAddr: "127.0.0.1", ListenPort: p.Status}
 	}
-	s.Relays.Mode, s.Refunds, s.Followers = cmp.Or(p.Relays, s.Relays.Mode), refund.NameBackrun, true
-	s.Encrypted = p.Encrypted
+	s.Relays.Mode = cmp.Or(p.Relays, s.Relays.Mode)
+	s.SoloVersion = p.Protocol
+	features(s, p.Encrypted)
 	if p.Streams {
 		s.Streams = config.RPC{ListenAddr: "127.0.0.1", ListenPort: p.Subblocks}
 	}

@@ -24,6 +24,8 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 )
@@ -57,6 +59,7 @@ type operatorPlan struct {
 	RPC         int                 `json:"sharedSequencerPort"`
 	StatusPage  bool                `json:"statusPage"`
 	Status      int                 `json:"statusPort"`
+	Protocol    uint64              `json:"protocol,omitempty"` // of an operator that is alone
 	Encrypted   bool                `json:"encrypted,omitempty"`
 	Relays      relay.Mode          `json:"relays,omitempty"`
 	Streams     bool                `json:"streams"`
@@ -106,6 +109,7 @@ func (d *Devnet) plans() ([]*operatorPlan, error) {
 	n := d.cfg.operators() + d.cfg.Joiners
 	plans := make([]*operatorPlan, n)
 	ss := config.DefaultSharedSequencer()
+	features(&ss, d.cfg.Encrypted)
 	if d.cfg.Subblocks != 0 {
 		ss.Subblocks = d.cfg.Subblocks
 	}
@@ -129,6 +133,9 @@ func (d *Devnet) plans() ([]*operatorPlan, error) {
 		p.Metrics = d.cfg.Ports.metrics(i)
 		plans[i] = p
 	}
+	if n == 1 {
+		plans[0].Protocol = d.cfg.Protocol
+	}
 	ports := newPorts()
 	if n == 1 && !d.cfg.Separate {
 		if d.cfg.IngressFilter { // the engines have to know it before anything listens there
@@ -136,12 +143,19 @@ func (d *Devnet) plans() ([]*operatorPlan, error) {
 		}
 		return plans, ports.err
 	}
-	return plans, d.connect(plans, ports)
+	return plans, d.connect(plans, ports, ss.Params(cmp.Or(d.cfg.Protocol, protocol.Newest)))
+}
+
+// features switches on what every devnet has.
+func features(s *config.SharedSequencer, encrypted bool) {
+	s.Refunds = refund.NameBackrun
+	s.Followers = true
+	s.Encrypted = encrypted
 }
 
 // connect gives operators of a set their places: ports, which have to be known before
 // anything runs, and peers.
-func (d *Devnet) connect(plans []*operatorPlan, ports *ports) error {
+func (d *Devnet) connect(plans []*operatorPlan, ports *ports, params protocol.Params) error {
 	for _, p := range plans {
 		p.EngineP2P, p.EnginePeers = map[uint64]int{}, map[uint64][]string{}
 		engine := map[uint64]int{}
@@ -165,7 +179,7 @@ func (d *Devnet) connect(plans []*operatorPlan, ports *ports) error {
 		return nil
 	}
 	file := filepath.Join(d.dir, operatorsFile)
-	ids, err := initSet(file, plans, d.cfg.powers(), d.keys)
+	ids, err := initSet(file, plans, d.cfg.powers(), params, d.keys)
 	if err != nil {
 		return err
 	}
@@ -200,9 +214,12 @@ func (p *operatorPlan) consensusDir() string {
 
 // initSet makes the operators' consensus keys and the genesis of a set of the first of
 // them, those that have power, unless they are there, and returns all node IDs.
-func initSet(file string, plans []*operatorPlan, powers []uint64, keys *genesis.Keys) ([]string, error) {
+func initSet(file string, plans []*operatorPlan, powers []uint64, params protocol.Params, keys *genesis.Keys) ([]string, error) {
 	var ids []string
 	g := &operators.Genesis{Set: "devnet", Time: time.Now().UTC().Truncate(time.Second), Chains: chainIDs(plans[0].Chains)}
+	if params.Agreed() {
+		g.Params = params
+	}
 	for i, p := range plans {
 		k, err := cometbft.InitKeys(p.consensusDir())
 		if err != nil {

@@ -2,72 +2,166 @@ package system
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
+	"github.com/ethereum/go-ethereum/common"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/audit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/commands"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
-// TestMixedVersions has operators of the release and of this one in one set: they
-// agree on the same blocks, and one after the other is upgraded while slots go on. One goes back in between. It runs
-// programs that `make test-mixed` builds.
+// TestMixedVersions upgrades four operators of the release one by one, under load. One goes back in between. Then they
+// activate the newest protocol version and change a parameter. It runs programs that `make test-mixed` builds.
 func TestMixedVersions(t *testing.T) {
 	previous, current := os.Getenv("DEVNET_PREVIOUS"), filepath.Join(root(), "bin", "devnet")
 	if previous == "" {
 		t.Skip("DEVNET_PREVIOUS names no program of the release: make test-mixed")
 	}
-	old := []bool{false, false, true, true}
+	old := []bool{true, true, true, true}
 	s := start(t, func(c *devnet.Config) {
-		c.Operators, c.Separate, c.Command = len(old), true, []string{current, "operator"}
+		c.Operators, c.Separate, c.Protocol = len(old), true, protocol.V1
 		// With these, the two versions of CometBFT compute different block times.
 		c.Powers = []uint64{1, 1, 1, 1}
-		c.Encrypted = true // they start when all operators know them
+		c.Encrypted = true
 		c.OperatorCommand = func(i int) []string {
 			if old[i] {
 				return []string{previous, "operator"}
 			}
-			return nil
+			return []string{current, "operator"}
 		}
 	})
 	load, err := s.StartLoad(10)
 	require.NoError(t, err)
 	defer load.Stop()
-	agree(s.in(t))
+	first := s.head(chainA)
 	exchange := func(i int) {
-		first := s.head(chainA)
-		require.NoError(t, s.Operator(i).Stop(s.ctx))
-		if old[i] = !old[i]; old[i] { // as docs/operations.md says: the older version may not read this file
-			require.NoError(t, os.Remove(filepath.Join(s.Operator(i).SequencerDir(), "bundles")))
-		}
-		require.NoError(t, s.Operator(i).Start(s.ctx))
-		s.sameChains()
-		s.until("the operator to lead with its other version", func(ctx context.Context) (bool, error) { return s.led(ctx, i) })
-		require.NoError(t, s.AwaitOnTime(s.ctx))
-		s.lockstep(first, s.head(chainA)-1)
+		s.whileBundlesRun(s.Operator((i+1)%len(old)), func() {
+			require.NoError(t, s.Operator(i).Stop(s.ctx))
+			old[i] = !old[i]
+			require.NoError(t, s.Operator(i).Start(s.ctx))
+			s.sameChains()
+			s.until("the operator to lead with its other version", func(ctx context.Context) (bool, error) { return s.led(ctx, i) })
+			require.NoError(t, s.AwaitOnTime(s.ctx))
+		})
 	}
-	for range 3 { // up, back before the set uses what is new, and up again
-		exchange(2)
+	for _, i := range []int{0, 1, 1, 1, 2} {
+		exchange(i)
 	}
-	// The three upgraded operators are a quorum. The last one has to accept what each of them proposes.
+
+	// The three upgraded operators are a quorum. The last one has to accept what each of them proposes, and they wait for it.
+	raise := s.proposeParams("version=2")
+	for i := 1; i < len(old); i++ {
+		s.approveAmendment(raise, i)
+	}
 	require.NoError(t, s.AwaitSlots(s.ctx, 4))
 	s.has(s.Operator(3))
+	status, _ := s.cli("", "status", "--rpc", s.SharedSequencerURL(), "--node-rpc", s.NodeURL())
+	require.Contains(t, status, "protocol version 1")
+	require.Contains(t, status, "(up to version 1): operator-3\n")
+	require.Contains(t, status, "not upgraded, or not connected: operator-3\n")
 	exchange(3)
-	b, _ := s.bridge(s.user(7), chainA, chainB)
-	s.executes(b)
-	b, _ = s.bridge(s.user(8), chainA, chainB)
-	s.executes(b.Encrypted(s.user(8)))
+	s.awaitParams("version", "2")
+
+	s.whileBundlesRun(s.Operator(0), func() {
+		more := s.proposeParams("subblocks-per-slot=3")
+		s.approveAmendment(more, 1)
+		s.approveAmendment(more, 2)
+		s.awaitParams("subblocks-per-slot", "3")
+	})
+	s.whileBundlesRun(s.Operator(3), func() {})
+	var since audit.Report
+	from := s.block(chainA, s.head(chainA)).Time
+	s.until("slots of three subblocks", func(context.Context) (bool, error) {
+		s.cliJSON(&since, "", "audit", "--data-dir", s.Operator(0).SequencerDir(), "--from", fmt.Sprint(from))
+		return since.Subblocks > 2*since.Slots, nil
+	})
+	s.sameChains()
+	s.lockstep(first, s.head(chainA)-1)
+	s.awaitCrossSafe(from)
+	for i, o := range s.Operators() {
+		var r audit.Report
+		require.Equal(t, commands.ExitOK, s.cliJSON(&r, "", "audit", "--data-dir", o.SequencerDir(), "--operators", o.OperatorsFile()), "operator %d: %+v", i, r.Violations)
+		require.Empty(t, r.Unproven, "operator %d", i)
+		require.Greater(t, uint64(r.Slots), s.head(chainA)/2, "operator %d", i)
+		require.NotEmpty(t, r.Encrypted.Bundles)
+	}
+}
+
+// whileBundlesRun sends an operator a plain and an encrypted bundle just before a change. Both have to be executed.
+func (s *scenario) whileBundlesRun(at *devnet.Operator, change func()) {
+	s.t.Helper()
+	operator, err := at.Sequencer(s.ctx)
+	require.NoError(s.t, err)
+	var hashes []common.Hash
+	for _, encrypted := range []bool{true, false} {
+		user := s.user(uint64(7 + len(hashes)))
+		b, _ := s.bridge(user, chainA, chainB)
+		args, _, err := b.Sign(s.ctx)
+		require.NoError(s.t, err)
+		var sent *client.SendResult
+		if encrypted {
+			sent, err = devnet.SendEncrypted(s.ctx, operator, args, user)
+		} else {
+			sent, err = operator.SendBundle(s.ctx, args)
+		}
+		require.NoError(s.t, err)
+		hashes = append(hashes, sent.BundleHash)
+	}
+	change()
+	for _, hash := range hashes {
+		st, err := operator.WaitBundle(s.ctx, hash)
+		require.NoError(s.t, err)
+		for _, it := range st.Items {
+			require.NoError(s.t, s.AwaitBlock(s.ctx, uint64(it.ChainID), uint64(it.BlockNumber)))
+		}
+		s.whole(st)
+	}
+}
+
+// proposeParams has the first operator propose an amendment, and returns its ID.
+func (s *scenario) proposeParams(assignments ...string) string {
+	s.t.Helper()
+	out, code := s.cli("", slices.Concat([]string{"operators", "propose", "--rpc", s.SharedSequencerURL(), "--key-file", s.keyFile(0), "params"}, assignments)...)
+	require.Zero(s.t, code)
+	id, _, _ := strings.Cut(out, "\n")
+	return id
+}
+
+func (s *scenario) approveAmendment(id string, operator int) {
+	s.t.Helper()
+	_, code := s.cli("", "operators", "approve", "--rpc", s.SharedSequencerURL(), "--key-file", s.keyFile(operator), id)
+	require.Zero(s.t, code)
+}
+
+// awaitParams waits until all operators follow a parameter.
+func (s *scenario) awaitParams(name, value string) {
+	s.t.Helper()
+	for _, o := range s.Operators() {
+		operator, err := o.Sequencer(s.ctx)
+		require.NoError(s.t, err)
+		s.until(name+" to be "+value, func(ctx context.Context) (bool, error) {
+			p, err := operator.Protocol(ctx)
+			return err == nil && p.Parameters[name] == value, err
+		})
+	}
 }
 
 // led says whether the operator led the subblock that was agreed on last.
 func (s *scenario) led(ctx context.Context, operator int) (bool, error) {
-	client, err := s.Sequencer(ctx)
+	sequencer, err := s.Sequencer(ctx)
 	if err != nil {
 		return false, err
 	}
-	st, err := client.Status(ctx)
+	st, err := sequencer.Status(ctx)
 	if err != nil || st.Agreement == nil {
 		return false, err
 	}

@@ -21,6 +21,8 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
 // A devnet that is stopped and started again goes on where it was, and so does a node
@@ -240,4 +242,21 @@ func TestEngineRestart(t *testing.T) {
 		s.awaitCrossSafe(slot)
 	}
 	s.lockstep(first, s.head(chainA)-1)
+}
+
+// An operator that sequences alone leaves its protocol version only when it is told to.
+func TestSoloVersion(t *testing.T) {
+	asked := protocol.V1
+	s := start(t, func(c *devnet.Config) {
+		c.NoBatcher, c.NoProposer = true, true
+		c.Sequencer = func(ss *config.SharedSequencer) { ss.SoloVersion = asked }
+	})
+	for i, restart := range []struct{ asked, want uint64 }{{0, protocol.V1}, {protocol.V2, protocol.V2}, {0, protocol.V2}} {
+		require.NoError(t, s.StopNode(s.ctx))
+		asked = restart.asked
+		require.NoError(t, s.StartNode(s.ctx))
+		b, _ := s.bridge(s.user(uint64(i)), chainA, chainB)
+		s.executes(b)
+		s.awaitParams("version", fmt.Sprint(restart.want))
+	}
 }
