@@ -13,7 +13,7 @@ import (
 func TestSpecContract(t *testing.T) {
 	c := deployEvidence(t)
 	var reverts []string
-	for _, v := range vectors.Load(t, "signatures.json") {
+	for _, v := range append(vectors.Load(t, "signatures.json"), vectors.Load(t, "version2.json")...) {
 		if v.Type != "Evidence" {
 			continue
 		}
