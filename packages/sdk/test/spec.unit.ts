@@ -13,6 +13,7 @@ import * as operators from './spec/operators.js'
 import { Broken, decode, isZero, specification } from './spec/schema.js'
 import * as sequence from './spec/sequence.js'
 import * as storage from './spec/storage.js'
+import * as versions from './spec/versions.js'
 
 type Vector = { type: string; name: string; encoding: Hex; value?: unknown; given?: Values; derived?: Values; breaks?: string }
 const folder = new URL('vectors/', specification)
@@ -28,6 +29,9 @@ const decoders: Record<string, Derive> = {
   SignedSubblock: operators.signedSubblock,
   Evidence: operators.evidence,
   'vote extension': consensus.voteExtension,
+  'framed vote extension': consensus.framedVoteExtension,
+  Frames: versions.frames,
+  Announcement: versions.announcement,
   gossip: consensus.gossip,
   Envelope: lane.envelope,
   Lane: lane.lane,
@@ -47,7 +51,9 @@ for (const v of vectors)
   test(`by the specification, ${v.type}: ${v.name}`, () => {
     const derive = () => decoders[v.type]!(v.encoding, v.given ?? {})
     if (v.breaks) return assert.throws(derive, new Broken(v.breaks))
-    assert.deepEqual(derive(), v.derived ?? {})
+    const derived = derive()
+    if (v.type === 'SignedSubblock' && !v.derived?.hash) delete derived.hash // The older vectors do not list it.
+    assert.deepEqual(derived, v.derived ?? {})
     const decimal = (_: string, value: unknown) => (typeof value === 'bigint' ? `${value}` : value)
     if (v.value) assert.deepEqual(JSON.parse(JSON.stringify(decode(v.type, v.encoding), decimal)), v.value)
   })

@@ -49,7 +49,8 @@ function read(type: string, item: Rlp): unknown {
     const value: Record<string, unknown> = {}
     for (const [i, field] of schema.entries()) {
       must('E', i < item.length || field.optional)
-      const element = i < item.length ? read(field.type, item[i]!) : undefined
+      const absent = i >= item.length || (field.optional && Array.isArray(schemas.get(field.type)) && item[i]!.length === 0)
+      const element = absent ? undefined : read(field.type, item[i]!)
       if (!field.optional || !isZero(element)) value[field.name] = element
     }
     return value
@@ -73,6 +74,7 @@ export function write(type: string, value: unknown): Rlp {
   if (type.endsWith('/none')) return value ? write(type.slice(0, -5), value) : []
   if (Array.isArray(value)) return value.map((element) => write(type.slice(0, -1), element))
   if (!schema) return typeof value === 'string' ? (value as Hex) : value ? numberToHex(BigInt(value as bigint | boolean)) : '0x'
+  if (!value) return []
   const fields = [...schema]
   const of = (field: Field) => (value as Record<string, unknown>)[field.name]
   while (fields.at(-1)?.optional && isZero(of(fields.at(-1)!))) fields.pop()

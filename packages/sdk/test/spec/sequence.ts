@@ -9,10 +9,10 @@ type Condition = OnChain & Record<'NumberMin' | 'NumberMax' | 'TimeMin' | 'TimeM
 type Terms = { First: bigint; ReplacementID: Hex; Signature: Hex; Conditions: Condition[]; Rebate?: bigint; Follows?: Hex }
 type Item = OnChain & { Transaction: Hex; MayRevert?: boolean }
 export type Bundle = { Items: Item[]; Expiry: bigint; Terms?: Terms }
-type Step = OnChain & { Bundle: Hex; Relay: boolean; Expiry: bigint; Transactions: Hex[]; MayRevert?: boolean; Terms?: Terms }
+type Step = OnChain & { Bundle: Hex; Relay: boolean; Expiry: bigint; Transactions: Hex[]; MayRevert?: boolean; Terms?: Terms; Kind?: bigint }
 type Run = [Step, ...Step[]]
 type Opening = OnChain & { ParentHash: Hex; L1Origin: { Hash: Hex }; EIP1559Params: Hex; MinBaseFee: bigint[] }
-export type Subblock = { Index: bigint; Parent: Hex; Openings: Opening[]; Steps: Step[]; Results: OnChain[]; Seals: OnChain[] }
+export type Subblock = { Index: bigint; Parent: Hex; Openings: Opening[]; Steps: Step[]; Results: OnChain[]; Seals: OnChain[]; Version?: bigint }
 
 const bundleHash = (b: Bundle) => keccak(domain('bundle'), encode('Bundle', b))
 export const subblockHash = (s: Subblock) => keccak(domain('subblock'), encode('Subblock', s))
@@ -60,6 +60,7 @@ export function wellFormed(s: Subblock): void {
   for (const step of s.Steps) {
     must('S4', step.Transactions.length > 0 && open.includes(step.Chain))
     must('S5', !isZero(step.Bundle) || [step.Relay, step.Expiry, step.MayRevert, step.Terms].every(isZero))
+    must('S11', !step.Kind || step.Kind === (isZero(step.Bundle) ? 1n : 2n))
   }
   for (const run of runs(s.Steps)) {
     const [{ Expiry, Terms, MayRevert, Chain }, next] = run
@@ -68,6 +69,7 @@ export function wellFormed(s: Subblock): void {
     must('S9', !led(run) || (MayRevert && Chain === next?.Chain))
   }
   must('S8', sum(s.Steps.map((step) => cost(step.Terms))) <= 4000)
+  must('S10', !s.Version || s.Version === 2n)
 }
 
 export const subblock: Derive = (encoding) => {

@@ -1,0 +1,36 @@
+// spec/versions.md.
+import { type Hex, hexToBytes, hexToString, size } from 'viem'
+import type { Derive } from './notation.js'
+import { decode, must } from './schema.js'
+
+export type Params = Record<'Version' | 'Subblocks' | 'SubblockBytes' | 'SubblockItems' | 'SlotBytes', bigint> & { Refunds: Hex }
+export type Amendment = { Revision: bigint; Params: Params; Force: boolean }
+
+export const within = (n: bigint | number, min: bigint | number, max: bigint | number) => n >= min && n <= max
+
+export function inRange(p: Params | undefined): void {
+  if (!p) return
+  must('P', p.Version === 2n && within(p.Subblocks, 1, 20) && ['off', 'backrun-rebate'].includes(hexToString(p.Refunds)))
+  must('P', within(p.SubblockBytes, 2 ** 23, 2 ** 24) && within(p.SubblockItems, 2 ** 18, 2 ** 19))
+  must('P', within(p.SlotBytes, p.SubblockBytes, 48 * 2 ** 20))
+}
+
+export function readFrames(encoding: Hex): { Kind: bigint; Data: Hex }[] {
+  const list = decode<{ Kind: bigint; Data: Hex }[]>('Frames', encoding)
+  must('F', within(list.length, 1, 64) && list.every((frame) => frame.Data !== '0x'))
+  return list
+}
+
+export const frames: Derive = (encoding) => {
+  readFrames(encoding)
+  return {}
+}
+
+const printable = (text: Hex) => size(text) <= 128 && hexToBytes(text).every((byte) => within(byte, 0x20, 0x7e))
+
+export const announcement: Derive = (encoding) => {
+  const a = decode<{ Program: Hex } & Record<'Settings' | 'InForce', { Name: Hex; Value: Hex }[]>>('Announcement', encoding)
+  const texts = [a.Program, ...[...a.Settings, ...a.InForce].flatMap((s) => [s.Name, s.Value])]
+  must('N', size(encoding) <= 32 * 1024 && texts.every(printable))
+  return {}
+}
