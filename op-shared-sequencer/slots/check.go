@@ -144,13 +144,13 @@ func (r *checking) absences(sl *Slot) error {
 }
 
 // order runs the steps.
-func (r *checking) order(ctx context.Context, c *Candidate) error {
+func (r *checking) order(ctx context.Context, c *Candidate) (err error) {
 	r.watch = c.slot.watch(r.sub.Index)
 	if err := c.checkSize(); err != nil {
 		return err
 	}
-	front, err := c.checkFront(ctx)
-	if err != nil {
+	front := c.slot.env.front(c)
+	if err := front.check(ctx); err != nil {
 		return err
 	}
 	rest := *r.sub

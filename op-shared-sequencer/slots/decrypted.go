@@ -10,8 +10,11 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 
+	"github.com/ethereum-optimism/optimism/op-service/clock"
+
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/doubt"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
@@ -24,6 +27,12 @@ import (
 // after the other. Nothing in an attempt depends on time or on an operator's settings, so they come to the same verdicts.
 type front struct {
 	*Candidate
+	lane     *lane.Lane
+	relayer  builder.Relayer // may be nil
+	doubts   *doubt.List
+	failsafe func() bool
+	clock    clock.Clock
+
 	doubted []common.Hash
 	closed  []sequence.ChainID // on which a bundle waits for room
 	steps   []sequence.Step
@@ -32,42 +41,41 @@ type front struct {
 	cost    int           // of their conditions
 }
 
-func (c *Candidate) front(work lane.Work) *front {
-	f := &front{Candidate: c}
+func (f *front) begin(work lane.Work) {
 	if len(work.Due) > 0 {
-		f.doubted, c.Failures = c.slot.env.Doubts.Skip(), lane.Failures{}
+		f.doubted = f.doubts.Skip()
+		f.Failures = lane.Failures{}
 	}
-	return f
 }
 
-// leadFront runs the bundles that are due, and writes the verdicts into the subblock.
-func (c *Candidate) leadFront(ctx context.Context) (*front, error) {
-	work, err := c.slot.env.Lane.Plan(c.Subblock)
+// lead runs the bundles that are due, and writes the verdicts into the subblock.
+func (f *front) lead(ctx context.Context) error {
+	work, err := f.lane.Plan(f.Subblock)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	f := c.front(work)
+	f.begin(work)
 	for _, d := range work.Due {
 		v := sequence.Verdict{Kind: sequence.Declined}
 		if !work.Decline {
-			if v, err = f.try(ctx, d, c.slot.env.LaneRelayer, f.objection(d)); err != nil {
-				return nil, err
+			if v, err = f.try(ctx, d, f.relayer, f.objection(d)); err != nil {
+				return err
 			}
 		}
-		c.Subblock.Lane.Verdicts = append(c.Subblock.Lane.Verdicts, v)
+		f.Subblock.Lane.Verdicts = append(f.Subblock.Lane.Verdicts, v)
 	}
 	f.closed = append(f.closed, work.Closed...)
-	return f, nil
+	return nil
 }
 
-// checkFront runs the bundles that are due, and compares with the subblock's verdicts and steps.
-func (c *Candidate) checkFront(ctx context.Context) (*front, error) {
-	sub := c.Subblock
-	work, err := c.slot.env.Lane.Check(sub)
+// check runs the bundles that are due, and compares with the subblock's verdicts and steps.
+func (f *front) check(ctx context.Context) error {
+	sub := f.Subblock
+	work, err := f.lane.Check(sub)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	f := c.front(work)
+	f.begin(work)
 	for i, d := range work.Due {
 		if stated := sub.Lane.Verdicts[i]; stated.Kind != sequence.Declined {
 			err = f.repeat(ctx, d, stated)
@@ -77,10 +85,10 @@ func (c *Candidate) checkFront(ctx context.Context) (*front, error) {
 			err = f.mayDecline(ctx, d)
 		}
 		if err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return f, nil
+	return nil
 }
 
 // repeat makes the leader's attempt at a bundle.
@@ -113,7 +121,7 @@ func (f *front) repeat(ctx context.Context, d *lane.Decrypted, stated sequence.V
 
 // mayDecline says whether a bundle would end if this operator led.
 func (f *front) mayDecline(ctx context.Context, d *lane.Decrypted) error {
-	own, err := f.try(ctx, d, f.slot.env.LaneRelayer, f.objection(d))
+	own, err := f.try(ctx, d, f.relayer, f.objection(d))
 	if err == nil && own.Kind != sequence.Declined && own.Kind != sequence.Failed {
 		err = fmt.Errorf("%w: bundle %s is declined, and this operator can run it", lane.ErrRefused, d.Hash)
 	}
@@ -122,10 +130,10 @@ func (f *front) mayDecline(ctx context.Context, d *lane.Decrypted) error {
 
 // objection says why this operator would not lead with a bundle, "" if it would.
 func (f *front) objection(d *lane.Decrypted) string {
-	switch env := f.slot.env; {
-	case d.Executes() && env.Builder.Failsafe():
+	switch {
+	case d.Executes() && f.failsafe():
 		return "it executes messages, and the failsafe is on"
-	case slices.Contains(f.doubted, d.Hash) || slices.ContainsFunc(d.Bundle.Chains(), env.Doubts.Bare):
+	case slices.Contains(f.doubted, d.Hash) || slices.ContainsFunc(d.Bundle.Chains(), f.doubts.Bare):
 		return "subblocks with it were not agreed on"
 	}
 	return ""
@@ -160,12 +168,12 @@ func (f *front) try(ctx context.Context, d *lane.Decrypted, relayer builder.Rela
 
 func (f *front) attempt(ctx context.Context, d *lane.Decrypted, blocks map[sequence.ChainID]*builder.Block, relayer *meteredRelayer) (sequence.Verdict, error) {
 	at := builder.Attempt{Slot: f.slot.Time, Blocks: blocks, Check: f.slot.logs, Relayer: relayer, Obliged: true}
-	began := f.slot.env.Clock.Now()
+	began := f.clock.Now()
 	outcome, steps, err := at.Run(ctx, d.Bundle, nil)
-	if took := f.slot.env.Clock.Since(began); len(steps) > 0 {
+	if took := f.clock.Since(began); len(steps) > 0 {
 		f.frontTime += took
 	} else {
-		f.slot.env.Lane.Wasted(took)
+		f.lane.Wasted(took)
 	}
 	if err != nil {
 		return sequence.Verdict{}, err

@@ -8,6 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ethereum/go-ethereum/log"
+
+	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
@@ -20,9 +23,22 @@ import (
 // times what it takes under load.
 const DeliveryPatience = time.Second
 
+// delivery is the stage that hands a stored slot to the chains, the message history and the bundle pool.
+type delivery struct {
+	process        context.Context // ends when the operator's process does
+	run            func(f func())  // in the background
+	clock          clock.Clock
+	executor       Executor
+	historyWritten func(error) error
+	dryRuns        *dryrun.Runner
+	bundles        Bundles
+	metrics        Metrics
+	log            log.Logger
+}
+
 // deliver gives the sealed blocks to engines and drivers, and waits for the chains that take it well. One
 // whose engine or driver hangs stays leased until it is through.
-func (sl *Slot) deliver() {
+func (d *delivery) deliver(sl *Slot) {
 	done := make(chan struct{}, len(sl.blocks))
 	wait := 0
 	for _, b := range sl.blocks {
@@ -36,22 +52,22 @@ func (sl *Slot) deliver() {
 			continue
 		}
 		wait++
-		sl.env.Go(func() {
+		d.run(func() {
 			defer func() { done <- struct{}{} }()
 			defer lease.Release()
-			err := sl.deliverBlock(b)
+			err := d.deliverBlock(sl, b)
 			if err == nil {
 				b.delivered.Store(true)
 				return
 			}
-			sl.env.Log.Warn("Sealed block could not be delivered yet", "chain", b.ID, "slot", sl.Time, "block", b.ref, "err", err)
-			sl.env.Metrics.BlockDelayed(b.ID, DelayHandOver)
+			d.log.Warn("Sealed block could not be delivered yet", "chain", b.ID, "slot", sl.Time, "block", b.ref, "err", err)
+			d.metrics.BlockDelayed(b.ID, DelayHandOver)
 			if chains.IsEngineFailure(err) {
 				b.EngineFailed(err)
 			}
 		})
 	}
-	timer := sl.env.Clock.NewTimer(DeliveryPatience)
+	timer := d.clock.NewTimer(DeliveryPatience)
 	defer timer.Stop()
 	for ; wait > 0; wait-- {
 		select {
@@ -62,16 +78,16 @@ func (sl *Slot) deliver() {
 		select {
 		case <-done:
 		case <-timer.Ch():
-			sl.env.Log.Warn("Chains take long to take their block, going on", "slot", sl.Time, "chains", wait)
+			d.log.Warn("Chains take long to take their block, going on", "slot", sl.Time, "chains", wait)
 			return
 		}
 	}
 }
 
 // deliverBlock stores a sealed block, makes it its chain's unsafe head and gossips it.
-func (sl *Slot) deliverBlock(b *block) error {
+func (d *delivery) deliverBlock(sl *Slot, b *block) error {
 	last := sl.Next() - 1
-	err := sl.timed(StageInsert, b, last, func() error { return b.Engine.Insert(sl.env.Ctx, b.ref.Hash) })
+	err := sl.timed(StageInsert, b, last, func() error { return b.Engine.Insert(d.process, b.ref.Hash) })
 	// A supernode that rewinds a chain stops its node without waiting: what is delivered
 	// after that would put the rewound blocks back.
 	if !b.Driver.MayDeliver(b.resets) {
@@ -99,22 +115,22 @@ func (sl *Slot) holdHistories() (release func()) {
 }
 
 // index adds the slot's messages to the history, of the chains that have their block.
-func (sl *Slot) index(ctx context.Context) {
+func (d *delivery) index(ctx context.Context, sl *Slot) {
 	sealed := map[sequence.ChainID]eth.BlockRef{}
 	for _, b := range sl.blocks {
 		if b.envelope != nil {
 			sealed[b.ID] = b.ref.BlockRef()
 		}
 	}
-	if err := sl.env.HistoryWritten(sl.env.Executor.Commit(context.WithoutCancel(ctx), sl.logs, sealed)); err != nil {
+	if err := d.historyWritten(d.executor.Commit(context.WithoutCancel(ctx), sl.logs, sealed)); err != nil {
 		// The reconcilers find the history behind and have it synced from the engine.
-		sl.env.Log.Debug("Messages of the slot could not be added to the history yet", "slot", sl.Time, "err", err)
+		d.log.Debug("Messages of the slot could not be added to the history yet", "slot", sl.Time, "err", err)
 	}
 }
 
 // showDelivered notes that the engines have the slot's blocks: what comes next starts from them. The next slot
 // is opened up to a second later.
-func (sl *Slot) showDelivered() {
+func (d *delivery) showDelivered(sl *Slot) {
 	next := dryrun.State{Blocks: map[sequence.ChainID]dryrun.Block{}}
 	for _, b := range sl.blocks {
 		if !b.delivered.Load() || b.attrs == nil {
@@ -129,19 +145,19 @@ func (sl *Slot) showDelivered() {
 		attrs.Transactions = slices.Clip(attrs.Transactions[:min(1, len(attrs.Transactions))]) // what L1 says, and no deposit twice
 		next.Blocks[b.ID] = dryrun.Block{Chain: b.Chain, Parent: b.ref.ID(), Attributes: &attrs}
 	}
-	sl.env.DryRuns.Delivered(next)
+	d.dryRuns.Delivered(next)
 }
 
 // settleBundles tells the bundle pool which blocks the engines have, and which are safe. It comes after showDelivered:
 // whoever is told may simulate.
-func (sl *Slot) settleBundles(ctx context.Context) {
+func (d *delivery) settleBundles(ctx context.Context, sl *Slot) {
 	for _, b := range sl.blocks {
 		if !b.delivered.Load() {
 			b.Missed(sl.agreed)
 			continue
 		}
 		latest, safe := b.Confirm(ctx, b.envelope.ExecutionPayload)
-		sl.env.Bundles.Latest(b.ID, latest)
-		sl.env.Bundles.Settled(b.ID, safe)
+		d.bundles.Latest(b.ID, latest)
+		d.bundles.Settled(b.ID, safe)
 	}
 }

@@ -74,7 +74,8 @@ type Attendance interface {
 	Stored(sl *Slot)
 }
 
-// Env is what all slots of an operator are made with.
+// Env is what all slots of an operator are made with. It hands each stage what that uses: see its methods, builder.Task
+// and builder.Review.
 type Env struct {
 	Ctx   context.Context // ends when the operator's process does
 	Clock clock.Clock
@@ -115,4 +116,19 @@ type Env struct {
 	HistoryWritten func(error) error
 	// Tamper, if set, changes a slot's blocks after the executor has checked them. Tests use it.
 	Tamper func(ctx context.Context, slot sequence.Slot, blocks []*builder.Block)
+}
+
+func (e *Env) front(c *Candidate) *front {
+	return &front{Candidate: c, lane: e.Lane, relayer: e.LaneRelayer, doubts: e.Doubts, failsafe: func() bool { return e.Builder.Failsafe() }, clock: e.Clock}
+}
+
+func (e *Env) storage() *storage {
+	return &storage{ledger: e.Ledger, lane: e.Lane, saveBundles: e.SaveBundles, metrics: e.Metrics, log: e.Log}
+}
+
+func (e *Env) delivery() *delivery {
+	return &delivery{
+		process: e.Ctx, run: e.Go, clock: e.Clock, executor: e.Executor, historyWritten: e.HistoryWritten,
+		dryRuns: e.DryRuns, bundles: e.Bundles, metrics: e.Metrics, log: e.Log,
+	}
 }

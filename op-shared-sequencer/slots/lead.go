@@ -132,8 +132,8 @@ func (l *leading) order(ctx context.Context, c *Candidate) error {
 			sub.Openings = append(sub.Openings, b.opening)
 		}
 	}
-	front, err := c.leadFront(ctx)
-	if err != nil {
+	front := sl.env.front(c)
+	if err := front.lead(ctx); err != nil {
 		return fmt.Errorf("running the decrypted bundles of slot %d: %w", sl.Time, err)
 	}
 	sub.Steps = front.steps

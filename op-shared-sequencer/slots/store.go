@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/log"
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -34,7 +36,7 @@ func (c *Candidate) Finish(ctx context.Context, agreement []byte) error {
 	} else {
 		watch.restart()
 	}
-	if err := c.store(ctx, agreement); err != nil {
+	if err := sl.env.storage().store(ctx, c, agreement); err != nil {
 		if len(sl.agreed) > 1 {
 			sl.giveUpBundles()
 		}
@@ -47,13 +49,14 @@ func (c *Candidate) Finish(ctx context.Context, agreement []byte) error {
 
 	// From here on the slot is durable. A chain that fails does not hold back the others:
 	// its reconciler gives it its block later.
+	d := sl.env.delivery()
 	releaseHistories := sl.holdHistories()
-	sl.deliver()
+	d.deliver(sl)
 	watch.lap(StageHandOver, &sl.report.HandOver)
-	sl.index(ctx)
+	d.index(ctx, sl)
 	releaseHistories()
-	sl.showDelivered()
-	sl.settleBundles(ctx)
+	d.showDelivered(sl)
+	d.settleBundles(ctx, sl)
 	watch.lap(StageIndex, &sl.report.Index)
 	return nil
 }
@@ -96,17 +99,26 @@ func (sl *Slot) finishBlock(ctx context.Context, b *block) error {
 	return err
 }
 
+// storage is the stage that makes an agreed slot durable.
+type storage struct {
+	ledger      Ledger
+	lane        *lane.Lane
+	saveBundles func() error
+	metrics     Metrics
+	log         log.Logger
+}
+
 // store writes the slot to the ledger, with the blocks that are there.
-func (c *Candidate) store(ctx context.Context, agreement []byte) error {
+func (s *storage) store(ctx context.Context, c *Candidate, agreement []byte) error {
 	sl := c.slot
-	record := &ledger.Record{Subblocks: sl.agreed, Payloads: map[sequence.ChainID]*eth.ExecutionPayloadEnvelope{}, Agreement: agreement, Lane: sl.env.Lane.State().Encode()}
+	record := &ledger.Record{Subblocks: sl.agreed, Payloads: map[sequence.ChainID]*eth.ExecutionPayloadEnvelope{}, Agreement: agreement, Lane: s.lane.State().Encode()}
 	for _, b := range sl.blocks {
 		if b.envelope == nil {
 			continue
 		}
-		if err := sl.rewindLedger(ctx, b); err != nil {
-			sl.env.Log.Warn("Agreed block is made again later", "chain", b.ID, "slot", sl.Time, "why", err)
-			sl.env.Metrics.BlockDelayed(b.ID, DelayLedger)
+		if err := s.rewindLedger(ctx, b); err != nil {
+			s.log.Warn("Agreed block is made again later", "chain", b.ID, "slot", sl.Time, "why", err)
+			s.metrics.BlockDelayed(b.ID, DelayLedger)
 			b.drop()
 		} else {
 			record.Payloads[b.ID] = b.envelope
@@ -114,11 +126,11 @@ func (c *Candidate) store(ctx context.Context, agreement []byte) error {
 	}
 	// A bundle that came in during this slot is known on disk before it is agreed.
 	if sl.report.Executed > 0 || slices.ContainsFunc(c.Subblock.Steps, func(st sequence.Step) bool { return st.Bundle != (common.Hash{}) }) {
-		if err := sl.env.SaveBundles(); err != nil {
+		if err := s.saveBundles(); err != nil {
 			return fmt.Errorf("saving the bundles of slot %d: %w", sl.Time, err)
 		}
 	}
-	if err := sl.env.Ledger.Append(context.WithoutCancel(ctx), record); err != nil {
+	if err := s.ledger.Append(context.WithoutCancel(ctx), record); err != nil {
 		return fmt.Errorf("writing slot %d to the ledger: %w", sl.Time, err)
 	}
 	return nil
@@ -127,8 +139,8 @@ func (c *Candidate) store(ctx context.Context, agreement []byte) error {
 // rewindLedger brings the ledger to the block that a sealed one builds on. When L1 took blocks
 // back and the operators have agreed on others, the ledger has the old ones until the
 // chain's reconciler comes by.
-func (sl *Slot) rewindLedger(ctx context.Context, b *block) error {
-	logged, _, ok := sl.env.Ledger.Head(b.ID)
+func (s *storage) rewindLedger(ctx context.Context, b *block) error {
+	logged, _, ok := s.ledger.Head(b.ID)
 	if !ok || logged == b.opening.Parent() {
 		return nil
 	}
