@@ -17,10 +17,11 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/faultnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
 
-// TestSafeHeads: safe and finalized heads rise while the batchers' operator is cut off, and never go back when
-// op-node restarts.
+// TestSafeHeads: safe and finalized heads rise while the batchers' operator is cut off or the set has no quorum,
+// and never go back when op-node restarts.
 func TestSafeHeads(t *testing.T) {
 	net := faultnet.New()
 	s := start(t, func(c *devnet.Config) {
@@ -33,6 +34,7 @@ func TestSafeHeads(t *testing.T) {
 	t.Cleanup(net.Close)
 	require.NoError(t, net.Err())
 	t.Run("batchers leave an operator without a quorum", func(t *testing.T) { batchersMoveOn(s.in(t), net) })
+	t.Run("agreed blocks reach L1 while the set has no quorum", func(t *testing.T) { batchersDrain(s.in(t), net) })
 	t.Run("restarts on our engine", func(t *testing.T) { headsOnlyRise(s.in(t), s.Operator(3)) })
 	t.Run("restarts on a stock engine", func(t *testing.T) { headsOnlyRise(s.in(t), s.Operator(2)) })
 }
@@ -62,6 +64,24 @@ func batchersMoveOn(s *scenario, net *faultnet.Network) {
 	stuck := s.head(chainA)
 	s.awaitSyncStatus(s.Operator(1), "later blocks to be safe", func(st *eth.SyncStatus) bool { return st.SafeL2.Number > stuck })
 	net.Set(0, false)
+	s.awaitActive(first, true)
+}
+
+func batchersDrain(s *scenario, net *faultnet.Network) {
+	first := s.Operator(0)
+	require.NoError(s.t, s.StopBatchers())  // or they might post everything before the loss is noticed
+	unseen := uint64(time.Now().Unix()) + 2 // by time: this operator may still be catching up on posted blocks
+	s.awaitSyncStatus(first, "a block that no batcher has seen", func(st *eth.SyncStatus) bool { return st.UnsafeL2.Time >= unseen })
+	net.Set(2, true)
+	net.Set(3, true)
+	for i := range s.Operators() {
+		s.awaitStatus("the quorum to be lost", i, func(st *rpc.Status) bool { return st.Agreement.Quorum.Lost })
+	}
+	require.NoError(s.t, s.StartBatchers(s.ctx))
+	s.awaitSyncStatus(first, "all blocks to be on L1", func(st *eth.SyncStatus) bool { return st.LocalSafeL2 == st.UnsafeL2 })
+	s.awaitActive(first, false)
+	net.Set(2, false)
+	net.Set(3, false)
 	s.awaitActive(first, true)
 }
 

@@ -1,6 +1,8 @@
 package service
 
 import (
+	"time"
+
 	"github.com/ethereum-optimism/optimism/op-node/rollup/driver"
 	"github.com/ethereum-optimism/optimism/op-node/rollup/sequencing"
 
@@ -9,8 +11,13 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// activeLag is how many blocks an active operator's head may be behind the agreed one.
-const activeLag = 10
+const (
+	// activeLag is how many blocks an active operator's head may be behind the agreed one.
+	activeLag = 10
+	// Without a quorum, a node is inactive for the last drainPause seconds of every drainCycle. The pause spans two of
+	// op-batcher's default polls.
+	drainCycle, drainPause = 60, 15
+)
 
 // setSequencer is a chain's sequencer at a node of a set. Upstream calls Active only for admin_sequencerActive, by
 // which batchers and proposers choose among their nodes: they have to leave one that the set goes on without.
@@ -35,17 +42,24 @@ func (s setSequencer) Active() bool {
 	agreed, _, _ := s.sh.ledger.Head(s.chain)
 	for _, c := range s.sh.core.Status() {
 		if c.Chain == s.chain {
-			return s.Driver.Active() && keepsUp(&agreement, &c, agreed.Number)
+			return s.Driver.Active() && servesBatchers(&agreement, &c, agreed.Number, time.Now())
 		}
 	}
 	return false
 }
 
-// keepsUp says whether this node has a chain's agreed blocks, and will get the next ones. Whether the chain can be
-// built on does not count: one that has reached max-safe-lag needs its batcher to go on.
-func keepsUp(a *cometbft.Status, c *chains.Status, agreed uint64) bool {
-	if !a.Running || a.Syncing || a.Quorum.Lost {
+// servesBatchers says whether this node has a chain's agreed blocks, and will get the next ones or has some left to post.
+// Whether the chain can be built on does not count: one that has reached max-safe-lag needs its batcher to go on.
+func servesBatchers(a *cometbft.Status, c *chains.Status, agreed uint64, now time.Time) bool {
+	if !a.Running || c.Reason.Cause == chains.EngineFault || c.Head.Number+activeLag < agreed {
 		return false
 	}
-	return c.Reason.Cause != chains.EngineFault && c.Head.Number+activeLag >= agreed
+	if !a.Quorum.Lost {
+		return !a.Syncing
+	}
+	// The node cannot tell whether it is cut off or the whole set has halted. In a halt, batchers need an active node to
+	// post the last blocks. If it is cut off, the pause sends them on: they might wait hours for their channel to close,
+	// or for ever if the node has lost L1 too.
+	paused := (now.Unix()-a.Quorum.AgreedAt.Unix())%drainCycle >= drainCycle-drainPause
+	return c.LocalSafe.Number < c.Head.Number && !paused
 }
