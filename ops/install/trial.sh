@@ -27,8 +27,7 @@ await() {
   done
 }
 bundle() { devnet bundle --rpc 901=http://127.0.0.1:9545,902=http://127.0.0.1:9546; }
-# There is no batcher, so that nothing becomes safe.
-ready() { await op-shared-sequencer status --node-rpc http://127.0.0.1:7545 --max-safe-lag 1h; }
+ready() { await op-shared-sequencer status "${status_flags[@]}"; }
 # works <what to say>: the installed version runs, and executes a bundle over both chains
 works() {
   ready
@@ -78,9 +77,14 @@ remove() {
 say "on Debian $(cat /etc/debian_version)"
 [ -z "$(type -p go node git || true)" ]
 data='/srv/100% "my" chains'
+status_flags=()
 first_hour new.deb --state-dir "$data"
 # Only gossip is open to others.
 [ "$(ss -Hltun | awk '$5 !~ /^127\./ { sub(/.*:/, "", $5); print $5 }' | sort | xargs)" = "9222 9223" ]
+devnet batcher >$logs/batcher 2>&1 &
+batcher=$!
+bundle | timeout 120 op-shared-sequencer bundle send --wait --safe >$logs/sent 2>&1
+say "with a batcher, a bundle is safe"
 if systemd; then
   # The programs only warn of a setting that they do not know.
   journalctl -o cat -u op-node -u 'op-geth@*' >journal
@@ -89,10 +93,14 @@ if systemd; then
   await sh -c 'systemctl show -p NRestarts op-node | grep -v =0'
   works "systemd has started it again after a crash"
 fi
+kill $batcher
+wait $batcher
 remove "$data"
 
 if [ -e old.deb ]; then
   data=/var/lib/op-shared-sequencer
+  # The release's status does not find the ports, and its devnet has no batcher.
+  status_flags=(--node-rpc http://127.0.0.1:7545 --max-safe-lag 1h)
   first_hour old.deb
   head=$(block '"latest"' hash)
   dpkg-deb -x new.deb new
