@@ -56,6 +56,7 @@ func (r *run) gethSettings(i int, c Chain) (s settings) {
 		s.set("networkid", c.ID)
 	}
 	s.set("syncmode", "full") // and no state.scheme: a new directory gets path, a copied one keeps its own
+	s.set("verbosity", 2)     // warnings and errors: at info, op-geth logs every block
 	s.set("ipcdisable", true)
 	s.set("http", true)
 	s.listen(r.at[gethHTTP].of(i), listener{ip: loopback}, "http.addr", "http.port")
