@@ -275,7 +275,7 @@ func (s *Sequencer) build(ctx context.Context, base common.Hash, ready []sequenc
 func (s *Sequencer) leadFrom(base common.Hash) (*slots.Slot, slots.Lead, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	from := slots.Lead{Base: base, KeepOrigins: s.advance != (common.Hash{})}
+	from := slots.Lead{Base: base, KeepOrigins: s.advance != (common.Hash{}), Seal: s.sealAtOnce.Load()}
 	switch c := s.candidate; {
 	case c != nil && c.Hash == base:
 		from.Before, from.OnCandidate = c.Subblock, true

@@ -26,6 +26,10 @@ func (s *Sequencer) SetParams(p protocol.Params) error {
 	return nil
 }
 
+// SealAtOnce says whether this operator seals the slot with its next subblock, because something waits for the end of a slot
+// that it leads. Otherwise another operator may seal them all.
+func (s *Sequencer) SealAtOnce(seal bool) { s.sealAtOnce.Store(seal) }
+
 // Rules returns those of the next slot, which are also those of the slot under construction. Any goroutine may ask.
 func (s *Sequencer) Rules() slots.Rules { return *s.next.Load() }
 

@@ -39,6 +39,7 @@ import (
 type Sequencer struct {
 	cfg         Config
 	next        atomic.Pointer[slots.Rules]
+	sealAtOnce  atomic.Bool
 	log         log.Logger
 	clock       clock.Clock
 	ledger      Ledger

@@ -31,6 +31,8 @@ type Lead struct {
 	KeepOrigins bool
 	// Bounded: the time is limited to what other chains leave.
 	Bounded bool
+	// Seal: the subblock is the slot's last, whatever its index.
+	Seal bool
 }
 
 // Lead makes the slot's next subblock as its leader.
@@ -179,7 +181,7 @@ func (sl *Slot) times(index uint64) builder.Times {
 // blocks.
 func (l *leading) seal(ctx context.Context, c *Candidate) error {
 	sl, sub := c.slot, c.Subblock
-	last := sl.plan.IsLast(sl.env.Clock.Now(), sl.Time, sl.interval(), sub.Index)
+	last := l.Seal || sl.plan.IsLast(sl.env.Clock.Now(), sl.Time, sl.interval(), sub.Index)
 	if sl.env.Tamper != nil && last {
 		sl.env.Tamper(ctx, sl.Time, sl.openBlocks())
 	}

@@ -76,6 +76,14 @@ func (p *amendmentPool) all() []waitingChange {
 	return slices.Clone(p.waiting)
 }
 
+// messages returns the approvals as gossip.
+func (p *amendmentPool) messages() (msgs [][]byte) {
+	for _, w := range p.all() {
+		msgs = append(msgs, append([]byte{kindAmendment}, w.Encode()...))
+	}
+	return msgs
+}
+
 // list returns the amendments that can come into force at the end of a slot, oldest first.
 func (p *amendmentPool) list(set *operators.Set, slot sequence.Slot, heard func() announcements) (out []Amendment) {
 	approvals := map[operators.Change]map[common.Address]operators.Signature{}

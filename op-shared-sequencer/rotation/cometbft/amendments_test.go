@@ -97,8 +97,11 @@ func TestAmendments(t *testing.T) {
 		require.NoError(t, first.rotation.SubmitChange(o.approval(refunds)))
 	}
 	c.awaitRevision(2)
+	back := c.amendment(3)
+	require.NoError(t, first.rotation.SubmitChange(first.approval(back)))
 	last.start()
 	c.awaitRevision(2)
+	c.wait("the approval that came too early for it", func() bool { return len(last.rotation.Protocol().Amendments) == 1 })
 	c.advance(2 * int(c.perSlot))
 	require.Equal(t, &refunds.Amendment.Params, last.machine.params.Load())
 	c.same()
@@ -106,6 +109,35 @@ func TestAmendments(t *testing.T) {
 	at := slices.IndexFunc(order, func(s *sequence.Subblock) bool { return s.Version == protocol.V2 })
 	require.Zero(t, order[at].Index, "it begins with a slot")
 	require.False(t, slices.ContainsFunc(order[at:], func(s *sequence.Subblock) bool { return s.Version != protocol.V2 }))
+}
+
+// With as many subblocks as operators, one of them can seal every slot.
+func TestOneOperatorCannotWithholdAnAmendment(t *testing.T) {
+	c := newCluster(t, 4, 4, atVersion2)
+	c.perSlot = 100
+	for _, o := range c.ops[:3] {
+		o.prepare = func(m *fakeMachine, cfg *Config) { cfg.OnRatifiable = m.sealAtOnce.Store }
+	}
+	c.ops[3].prepare = func(m *fakeMachine, cfg *Config) {
+		m.sealAtOnce.Store(true)
+		cfg.intercept = func(_ uint64, txs [][]byte) [][]byte {
+			if len(txs) == 0 {
+				return nil
+			}
+			s, _ := operators.DecodeSignedSubblock(txs[0], operators.DefaultLimits)
+			s.Ratification = nil
+			return [][]byte{s.Encode()}
+		}
+	}
+	c.start()
+	c.advance(4)
+	change := c.amendment(1, "subblocks-per-slot=2")
+	for _, o := range c.ops[:3] {
+		require.NoError(t, o.rotation.SubmitChange(o.approval(change)))
+	}
+	c.awaitRevision(1)
+	c.advance(1)
+	require.False(t, c.ops[0].machine.sealAtOnce.Load())
 }
 
 // In version 1 the set halts for good when every leader has signed something that the others refuse.

@@ -133,6 +133,7 @@ func (a *app) Commit(context.Context, *abci.RequestCommit) (*abci.ResponseCommit
 		a.cfg.OnParams(s.set.Params())
 	}
 	a.amendments.prune(s.set)
+	a.cfg.OnRatifiable(a.amendments.ratify(s.set, s.set.Slot(), a.announcements) != nil)
 	if !a.cfg.NoReadiness {
 		a.hear(s, storedExtensions(a.stores.blocks.LoadBlockExtendedCommit(int64(s.height)), s.last))
 	}

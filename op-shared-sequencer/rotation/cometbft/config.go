@@ -84,6 +84,9 @@ type Config struct {
 	// OnParams receives the agreed parameters, which the machine has to follow: in New, and between two slots when they
 	// change. It is not called while the set is at protocol version 1.
 	OnParams func(protocol.Params)
+	// OnRatifiable receives after each height whether an amendment has its approvals. The machine then has to seal the slot in
+	// its next turn, since only that subblock can carry them. Optional.
+	OnRatifiable func(due bool)
 	// Program and Settings are announced to the peers. Optional.
 	Program  string
 	Settings protocol.Settings
@@ -158,6 +161,9 @@ func (c *Config) setDefaults() {
 	}
 	if c.OnParams == nil {
 		c.OnParams = func(protocol.Params) {}
+	}
+	if c.OnRatifiable == nil {
+		c.OnRatifiable = func(bool) {}
 	}
 	if c.Lane == nil {
 		c.Lane = lane.New(lane.Config{Log: c.Log})
@@ -262,7 +268,8 @@ func (c *Config) cometConfig() *cmtcfg.Config {
 	k.TimeoutCommit = 0 // app.pace sets it at each commit
 	k.SkipTimeoutCommit = false
 	k.PeerGossipSleepDuration = 2 * time.Millisecond
-	k.PeerQueryMaj23SleepDuration = 500 * time.Millisecond
+	// This query brings the votes that vouch for a locked block when one voter has voted twice. It has to come within a turn.
+	k.PeerQueryMaj23SleepDuration = 100 * time.Millisecond
 	k.CreateEmptyBlocks = true
 	return conf
 }

@@ -77,6 +77,8 @@ type gossip struct {
 	// greeting is sent to all peers again and again; nil: nothing is sent.
 	greeting     []byte
 	announcement func() []byte
+	// repeated returns what follows each greeting: a peer that was behind could not take it the first time.
+	repeated func() [][]byte
 	// framed says whether the set has left protocol version 1. Peers leave it at other moments, so both channels are read.
 	framed func() bool
 
@@ -101,7 +103,7 @@ type peerLimits struct{ messages, bytes, faults *rate.Limiter }
 func newGossip(cfg *Config, handle func(byte, []byte) error, welcome func() [][]byte) (*gossip, error) {
 	g := &gossip{
 		greeted: func(p2p.Peer, []byte) error { return nil }, greetedAgain: func(p2p.ID) bool { return false }, left: func(p2p.ID) {},
-		framed: func() bool { return false }, announcement: protocol.Announcement{Newest: protocol.Newest}.Encode,
+		framed: func() bool { return false }, repeated: func() [][]byte { return nil }, announcement: protocol.Announcement{Newest: protocol.Newest}.Encode,
 		limits: cfg.Gossip, clock: cfg.Clock, log: cfg.Log, metrics: cfg.Metrics, handle: handle, welcome: welcome,
 		received: make(chan inbound, cfg.Gossip.Queue), connected: make(chan p2p.Peer, 2*operators.MaxOperators),
 	}
@@ -254,6 +256,9 @@ func (g *gossip) greet(ctx context.Context) {
 		case <-ticker.Ch():
 			g.flood(g.pack(g.greeting), "")
 			g.flood(g.announce(), "")
+			for _, msg := range g.repeated() {
+				g.flood(g.pack(msg), "")
+			}
 		}
 	}
 }

@@ -64,14 +64,15 @@ func (l *memLedger) copy() *memLedger {
 // fakeMachine makes subblocks of random bytes, perSlot to a slot. It follows the contract of
 // rotation.Machine, and records when the rotation does not.
 type fakeMachine struct {
-	name    string
-	leader  common.Address
-	perSlot uint64
-	content []byte // of a subblock's transaction
-	pace    *pacer
-	ledger  *memLedger
-	busy    atomic.Bool                     // in Propose, Verify or Commit
-	params  atomic.Pointer[protocol.Params] // nil at version 1
+	name       string
+	leader     common.Address
+	perSlot    uint64
+	content    []byte // of a subblock's transaction
+	pace       *pacer
+	ledger     *memLedger
+	busy       atomic.Bool                     // in Propose, Verify or Commit
+	params     atomic.Pointer[protocol.Params] // nil at version 1
+	sealAtOnce atomic.Bool
 
 	mu      sync.Mutex
 	order   []*sequence.Subblock // all that were committed, from the ledger's first
@@ -163,7 +164,7 @@ func (m *fakeMachine) make(salt byte) *sequence.Subblock {
 	if index == 0 {
 		s.Openings = []sequence.Opening{{Chain: 901, ParentNumber: uint64(slot)}}
 	}
-	if index+1 == m.perSlot {
+	if index+1 == m.perSlot || m.sealAtOnce.Load() {
 		s.Seals = []sequence.Seal{{Chain: 901, BlockHash: common.Hash{byte(slot)}, Number: uint64(slot)}}
 	}
 	return s

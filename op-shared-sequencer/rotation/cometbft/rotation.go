@@ -154,6 +154,7 @@ func (r *Rotation) open(s *state) (err error) {
 	r.gossip.greeted = func(p p2p.Peer, signature []byte) error { return a.presence.greeted(p, signature, a.current().set) }
 	r.gossip.framed = func() bool { return a.current().nextVersion() >= protocol.V2 }
 	r.gossip.announcement = func() []byte { return r.announcement().Encode() }
+	r.gossip.repeated = a.amendments.messages
 	r.gossip.greetedAgain, r.gossip.left = a.presence.greetedAgain, a.presence.left
 	if a.evidence, err = operators.NewEvidencePool(r.cfg.path(evidenceFile), a.setID, operators.EvidenceLimits{}); err != nil {
 		return err
@@ -417,9 +418,7 @@ func (r *Rotation) welcome() [][]byte {
 	for _, c := range r.app.changes.all() {
 		msgs = append(msgs, append([]byte{kindChange}, c...))
 	}
-	for _, c := range r.app.amendments.all() {
-		msgs = append(msgs, append([]byte{kindAmendment}, c.Encode()...))
-	}
+	msgs = append(msgs, r.app.amendments.messages()...)
 	for _, e := range r.cfg.Lane.Waiting() {
 		msgs = append(msgs, append([]byte{kindEnvelope}, e...))
 	}
