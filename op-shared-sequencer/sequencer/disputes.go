@@ -20,16 +20,17 @@ var _ rotation.Retrier = (*Sequencer)(nil)
 
 // Retry implements rotation.Retrier.
 func (s *Sequencer) Retry(sub *sequence.Subblock) bool {
-	a := s.attendance
+	a, anew := s.attendance, s.Rules().Agreed()
+	if anew { // a whole cycle of leaders has failed
+		s.slots.Pacer.Refused()
+	}
 	switch {
 	case a.reunites(sub) && !a.stalled():
 		a.postponeReunion()
 	case a.disputed(sub):
 		a.isolate(sub)
-	case s.Rules().Agreed(): // a whole cycle of leaders has failed, and this one may sign again
-		s.slots.Pacer.Refused()
 	default:
-		return true
+		return !anew
 	}
 	return false
 }

@@ -40,6 +40,9 @@ func TestParamsApplyFromTheNextSlot(t *testing.T) {
 
 		s.setParams("subblocks-per-slot=2")
 		require.Len(t, s.slot(0), 2)
+		s.ops[0].seq.SealAtOnce(true)
+		require.Len(t, s.slot(0), 1)
+		require.Len(t, s.slot(1), 2)
 		s.same()
 	})
 }
@@ -57,9 +60,8 @@ func TestALieCostsNoOtherTurn(t *testing.T) {
 		own := s.propose(1)
 		require.NotEmpty(t, own.Steps)
 
+		honest.run(honest.cfg.Grace)
 		require.False(t, honest.seq.Retry(own))
-		bare, err := honest.seq.Propose(bg, nil)
-		require.NoError(t, err)
-		require.Empty(t, bare.Steps, "after a whole cycle of leaders has failed")
+		require.True(t, honest.seq.slots.Pacer.Bare(), "after a whole cycle of leaders has failed, also while it looks for a disputed chain")
 	})
 }
