@@ -30,20 +30,19 @@ func (c *checker) peers(ctx context.Context, cfg *config.Config) {
 		c.wrong("%s", err)
 		return
 	}
-	others := c.askPeers(ctx, s)
-	inForce := s.Agreement.Operators.Params.InForce()
-	for _, p := range others {
-		if len(p.InForce) > 0 {
-			inForce = p.InForce
-		}
+	others, inForce := c.askPeers(ctx, s)
+	var caveat string
+	if len(inForce) == 0 {
+		inForce = s.Agreement.Operators.Params.InForce()
+		caveat = " (by the genesis file, which does not show amendments)"
 	}
 	for _, flag := range s.Overridden(inForce) {
-		c.warn("%s", flag)
+		c.warn("%s%s", flag, caveat)
 	}
 	expected := own.Expected(inForce)
 	for _, d := range own.Differing(expected) {
 		agreed, _ := expected.Get(d.Name)
-		c.warn("%s is %s here, and the set has agreed on %s", d.Name, d.Value, agreed)
+		c.warn("%s is %s here, and the set has agreed on %s%s", d.Name, d.Value, agreed, caveat)
 	}
 	for _, p := range others {
 		c.compare(&p, expected)
@@ -64,18 +63,28 @@ func (c *checker) compare(p *peer, expected protocol.Settings) {
 	}
 }
 
-func (c *checker) askPeers(ctx context.Context, s *config.SharedSequencer) []peer {
+// askPeers returns the other operators, and the parameters in force if they can be told.
+func (c *checker) askPeers(ctx context.Context, s *config.SharedSequencer) ([]peer, protocol.Settings) {
 	if !c.opts.Online {
-		return nil
+		return nil, nil
 	}
-	if others, runs := c.askOwnNode(ctx, s); runs {
-		return others
+	if others, inForce, runs := c.askOwnNode(ctx, s); runs {
+		return others, inForce
 	}
-	return c.survey(ctx, s)
+	others := c.survey(ctx, s)
+	said := map[string]int{}
+	for _, p := range others {
+		text := p.InForce.String()
+		said[text]++
+		if 2*said[text] > len(others) {
+			return others, p.InForce
+		}
+	}
+	return others, nil
 }
 
 // askOwnNode asks this operator's op-node, if that runs. Its peers would not accept a second connection in its name.
-func (c *checker) askOwnNode(ctx context.Context, s *config.SharedSequencer) (others []peer, runs bool) {
+func (c *checker) askOwnNode(ctx context.Context, s *config.SharedSequencer) (others []peer, inForce protocol.Settings, runs bool) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
 	host := s.RPC.ListenAddr
@@ -84,28 +93,28 @@ func (c *checker) askOwnNode(ctx context.Context, s *config.SharedSequencer) (ot
 	}
 	node, err := client.Dial(ctx, "http://"+net.JoinHostPort(host, strconv.Itoa(s.RPC.ListenPort)))
 	if err != nil {
-		return nil, false
+		return nil, nil, false
 	}
 	defer node.Close()
 	status, err := node.Status(ctx)
 	if err != nil || status.Agreement == nil {
-		return nil, false
+		return nil, nil, false
 	}
 	p, err := node.Protocol(ctx)
 	if err != nil {
 		c.warn("the settings are not compared with the other operators': the op-node that runs here is of an earlier release")
-		return nil, true
+		return nil, nil, true
+	}
+	if uint64(p.Version) >= protocol.V2 {
+		inForce = protocol.SettingsOf(p.Parameters)
 	}
 	for _, o := range p.Operators {
 		if o.Address == status.Agreement.Operator {
 			continue
 		}
 		a := protocol.Announcement{Newest: uint64(o.Newest), Program: o.Program}
-		if uint64(p.Version) >= protocol.V2 {
-			a.InForce = protocol.SettingsOf(p.Parameters)
-		}
 		if a.Newest >= protocol.V2 { // an earlier release announces no settings
-			settings := protocol.SettingsOf(p.Settings).Expected(a.InForce).Map()
+			settings := protocol.SettingsOf(p.Settings).Expected(inForce).Map()
 			for _, d := range o.Differences {
 				settings[d.Setting] = d.Value
 			}
@@ -113,7 +122,7 @@ func (c *checker) askOwnNode(ctx context.Context, s *config.SharedSequencer) (ot
 		}
 		others = append(others, peer{o.Name, a})
 	}
-	return others, true
+	return others, inForce, true
 }
 
 // survey asks the peers themselves.

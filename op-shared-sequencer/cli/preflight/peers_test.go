@@ -35,7 +35,7 @@ func (idleMachine) Lead([]sequence.ChainID)            {}
 
 // aboutPeers returns the findings about other operators and the set's parameters.
 func (o *operator) aboutPeers(t *testing.T, online bool, args ...string) (texts []string) {
-	for _, f := range Check(t.Context(), slices.Concat(o.args, args), Options{Online: online, Timeout: 10 * time.Second, Getenv: func(string) string { return "" }}) {
+	for _, f := range Check(t.Context(), slices.Concat(o.args, args), Options{Online: online, Timeout: 3 * time.Second, Getenv: func(string) string { return "" }}) {
 		if strings.HasPrefix(f.Text, "operator ") || strings.Contains(f.Text, "agreed on") || strings.Contains(f.Text, "not compared") {
 			texts = append(texts, f.Text)
 		}
@@ -44,6 +44,7 @@ func (o *operator) aboutPeers(t *testing.T, online bool, args ...string) (texts 
 }
 
 func TestPeersThatDifferAreNamed(t *testing.T) {
+	t.Parallel() // it waits for engines that are not there
 	o, dir := newOperator(t), t.TempDir()
 	g, err := operators.LoadGenesis(o.genesis)
 	require.NoError(t, err)
@@ -95,6 +96,7 @@ func (runningNode) Protocol() *client.Protocol {
 }
 
 func TestPeersAreComparedThroughTheRunningNode(t *testing.T) {
+	t.Parallel() // it waits for engines that are not there
 	server := gethrpc.NewServer()
 	require.NoError(t, server.RegisterName(client.Namespace, runningNode{}))
 	node := httptest.NewServer(server)
