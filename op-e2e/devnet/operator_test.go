@@ -26,6 +26,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
 func TestMain(m *testing.M) {
@@ -58,7 +59,7 @@ func TestPlans(t *testing.T) {
 			})
 		}
 		plans[2].RPC = 12345
-		require.NoError(t, d.connect(plans, newPorts()))
+		require.NoError(t, d.connect(plans, newPorts(), protocol.Default()))
 		return plans
 	}
 	first, again := layout(), layout()
