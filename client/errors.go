@@ -13,7 +13,6 @@ import (
 // Error codes of the namespace. They do not change.
 const (
 	CodeInvalidParams = -32602 // the request is not of the documented form
-	CodeNoMethod      = -32601 // the operator runs a release without this method
 	CodeInternal      = -32603 // a fault of the operator's node
 	CodeInvalidBundle = -38100 // the bundle can never be executed as it is; the error's data names the fault
 	CodeExpired       = -38101 // its last slot has passed, or is too far ahead; the error's data says which

@@ -53,7 +53,13 @@ type Amendment struct {
 	Unready    []string `json:"unready"`
 }
 
-// Protocol returns the protocol's version and parameters, and what the operators run.
+// Protocol returns the protocol's version and parameters, and what the operators run. See also TooOld.
 func (c *Client) Protocol(ctx context.Context) (*Protocol, error) {
 	return Call[Protocol](ctx, c, "protocol")
+}
+
+// TooOld says whether a call has failed because the operator runs a release without that method.
+func TooOld(err error) bool {
+	const methodNotFound = -32601 // of JSON-RPC
+	return ErrorCode(err) == methodNotFound
 }

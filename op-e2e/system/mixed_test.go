@@ -43,6 +43,8 @@ func TestMixedVersions(t *testing.T) {
 	require.NoError(t, err)
 	defer load.Stop()
 	first := s.head(chainA)
+	status, _ := s.cli("", "status", "--rpc", s.SharedSequencerURL(), "--node-rpc", s.NodeURL())
+	require.Contains(t, status, "operator-3", "today's command reads an operator of the release")
 	exchange := func(i int) {
 		s.whileBundlesRun(s.Operator((i+1)%len(old)), func() {
 			require.NoError(t, s.Operator(i).Stop(s.ctx))
@@ -64,7 +66,7 @@ func TestMixedVersions(t *testing.T) {
 	}
 	require.NoError(t, s.AwaitSlots(s.ctx, 4))
 	s.has(s.Operator(3))
-	status, _ := s.cli("", "status", "--rpc", s.SharedSequencerURL(), "--node-rpc", s.NodeURL())
+	status, _ = s.cli("", "status", "--rpc", s.SharedSequencerURL(), "--node-rpc", s.NodeURL())
 	require.Contains(t, status, "protocol version 1")
 	require.Contains(t, status, "(up to version 1): operator-3\n")
 	require.Contains(t, status, "not upgraded, or not connected: operator-3\n")

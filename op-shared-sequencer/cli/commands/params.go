@@ -46,7 +46,7 @@ func (a *app) showParams(c *cli.Context) error {
 
 func askProtocol(ctx context.Context, operator *rpc.Client) (*client.Protocol, error) {
 	p, err := operator.Protocol(ctx)
-	if client.ErrorCode(err) == client.CodeNoMethod {
+	if client.TooOld(err) {
 		return nil, fmt.Errorf("this operator's op-node knows only protocol version 1: upgrade it (%w)", err)
 	}
 	if err != nil {
@@ -80,7 +80,7 @@ func amend(ctx context.Context, operator *rpc.Client, assignments []string, forc
 // waitingAmendment returns the amendment with an ID as the RPC describes it, nil if none waits.
 func waitingAmendment(ctx context.Context, operator *rpc.Client, id common.Hash) (*operators.Change, error) {
 	now, err := operator.Protocol(ctx)
-	if code := client.ErrorCode(err); code == client.CodeNoMethod || code == client.CodeUnavailable {
+	if client.TooOld(err) || client.ErrorCode(err) == client.CodeUnavailable {
 		return nil, nil
 	}
 	if err != nil {

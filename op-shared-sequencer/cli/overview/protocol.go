@@ -19,7 +19,7 @@ func (t *Taker) protocol(ctx context.Context) (*client.Protocol, error) {
 		return nil, nil
 	}
 	p, err := s.Protocol(ctx)
-	if client.ErrorCode(err) == client.CodeNoMethod {
+	if client.TooOld(err) {
 		return nil, nil
 	}
 	return p, unlessAlone(err)
