@@ -56,8 +56,7 @@ func Inspect(ctx *cli.Context, l log.Logger) (*Config, []error) {
 		errs = append(errs, seq.read(ctx, c.Host)...)
 	}
 	sequenced := func(id uint64) bool { return slices.Contains(seq.Chains, sequence.ChainID(id)) }
-	nodes, more := nodeConfigs(ctx, c.Host, sequenced, l)
-	c.Nodes = nodes
+	more := c.readNodes(ctx, sequenced, l)
 	errs = append(errs, more...)
 	errs = append(errs, c.readGossipKeys(ctx)...)
 	errs = append(errs, c.readLagoonBundle(ctx)...)
@@ -70,7 +69,7 @@ func Inspect(ctx *cli.Context, l log.Logger) (*Config, []error) {
 			}
 		}
 	}
-	return c, distinct(errs)
+	return c, distinct(append(errs, join(c.checkLagoon())...))
 }
 
 func (c *Config) readLagoonBundle(ctx *cli.Context) (errs flagErrors) {

@@ -20,6 +20,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	snconfig "github.com/ethereum-optimism/optimism/op-supernode/config"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/upgrades"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -42,6 +43,8 @@ type Config struct {
 	Nodes map[eth.ChainID]*opnodeconfig.Config
 	// LagoonBundle replaces upstream's file with the transactions of Lagoon's first block, unless it is empty.
 	LagoonBundle []byte
+	// Risks are what Inspect has found of settings with which op-node starts, and may leave a chain.
+	Risks []upgrades.Risk
 	// SharedSequencer is the shared sequencer's own part. Unless it is enabled,
 	// op-node is upstream's op-supernode.
 	SharedSequencer SharedSequencer

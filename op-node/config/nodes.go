@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"time"
 
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/urfave/cli/v2"
@@ -14,15 +15,17 @@ import (
 	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
 	opnodeflags "github.com/ethereum-optimism/optimism/op-node/flags"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
-	snconfig "github.com/ethereum-optimism/optimism/op-supernode/config"
 	snflags "github.com/ethereum-optimism/optimism/op-supernode/flags"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 )
 
-// nodeConfigs reads a virtual op-node's configuration for every chain of the host. The
-// results are those of op-supernode's own command for the same arguments, with two
-// exceptions: see virtualArgs, and chains for which sequenced returns true have their sequencer
-// enabled, whatever vn.all says.
-func nodeConfigs(ctx *cli.Context, host *snconfig.CLIConfig, sequenced func(id uint64) bool, l log.Logger) (out map[eth.ChainID]*opnodeconfig.Config, errs []error) {
+// readNodes reads a virtual op-node's configuration for every chain of the host. The
+// results are those of op-supernode's own command for the same arguments, with these
+// exceptions: see virtualArgs, withRegistry and takeL1Config, and chains for which sequenced returns true
+// have their sequencer enabled, whatever vn.all says.
+func (c *Config) readNodes(ctx *cli.Context, sequenced func(id uint64) bool, l log.Logger) (errs []error) {
+	host := c.Host
 	for _, id := range host.Chains {
 		for _, name := range ineffective(virtualArgs(ctx, id)) {
 			l.Warn("Flag of a virtual node has no effect: the host owns what it sets", "chain", id, "flag", name)
@@ -37,19 +40,19 @@ func nodeConfigs(ctx *cli.Context, host *snconfig.CLIConfig, sequenced func(id u
 			shared, err = (&depset.JSONDependencySetLoader{Path: path}).LoadDependencySet()
 		}
 		if err != nil {
-			return nil, []error{fmt.Errorf("--%s: %w", snflags.DependencySet.Name, err)}
+			return []error{fmt.Errorf("--%s: %w", snflags.DependencySet.Name, err)}
 		}
 		// A node's own configuration is checked before the shared set replaces its own.
 		if name := snflags.VNFlagGlobalPrefix + opnodeflags.InteropDependencySet.Name; !ctx.IsSet(name) {
 			if err := ctx.Set(name, host.DependencySetPath); err != nil {
-				return nil, []error{fmt.Errorf("--%s: %w", snflags.DependencySet.Name, err)}
+				return []error{fmt.Errorf("--%s: %w", snflags.DependencySet.Name, err)}
 			}
 		}
 	}
 	if errs := files.readable(host.Chains); len(errs) > 0 {
-		return nil, errs
+		return errs
 	}
-	out = make(map[eth.ChainID]*opnodeconfig.Config, len(host.Chains))
+	c.Nodes = make(map[eth.ChainID]*opnodeconfig.Config, len(host.Chains))
 	for _, id := range host.Chains {
 		args := virtualArgs(ctx, id)
 		if ctx.Bool(snflags.DisableP2P.Name) {
@@ -64,17 +67,46 @@ func nodeConfigs(ctx *cli.Context, host *snconfig.CLIConfig, sequenced func(id u
 		if name := opnodeflags.SequencerEnabledFlag.Name; sequenced(id) && !args.IsChainSet(name) {
 			args.WithBoolOverride(name, true)
 		}
-		cfg, err := opnode.NewConfig(args, l.New("chain_id", id))
+		chain, err := listed(ctx.Path(flags.Registry.Name), id)
 		if err != nil {
+			return append(errs, err)
+		}
+		r := &review{id: id, args: args, listed: chain, now: time.Now()}
+		if err := r.read(files, shared, l.New("chain_id", id)); err != nil {
 			errs = append(errs, fmt.Errorf("chain %d: %w", id, err))
 			continue
 		}
-		if shared != nil {
-			cfg.DependencySet = shared
+		r.registry()
+		if ctx.Path(flags.Registry.Name) != "" {
+			r.checkout()
 		}
-		out[eth.ChainIDFromUInt64(id)] = cfg
+		r.lagoon(host.Chains, ctx.Path(flags.LagoonBundle.Name) != "")
+		c.Nodes[eth.ChainIDFromUInt64(id)] = r.node
+		c.Risks = append(c.Risks, r.risks...)
 	}
-	return out, errs
+	return errs
+}
+
+// read makes the node's configuration. shared replaces its dependency set, unless it is nil.
+func (r *review) read(files *texts, shared depset.DependencySet, l log.Logger) error {
+	args, err := files.withRegistry(r.args, r.id, r.listed)
+	if err != nil {
+		return err
+	}
+	if r.node, err = opnode.NewConfig(args, l); err != nil {
+		return err
+	}
+	if r.listed != nil && r.listed.Rollup.Genesis.L2 != r.node.Rollup.Genesis.L2 { // another chain with that ID
+		r.listed = nil
+		if r.node.DependencySet, err = opnode.NewDependencySetFromCLI(r.args, eth.ChainIDFromUInt64(r.id)); err != nil {
+			return err
+		}
+	}
+	if shared != nil {
+		r.node.DependencySet = shared
+	}
+	r.takeL1Config(l)
+	return r.rollupFile()
 }
 
 // disableP2P disables the networking of a virtual node, whatever its flags say.

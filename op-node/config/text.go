@@ -84,16 +84,21 @@ func (t *texts) path(path string, dependencies bool) (string, error) {
 	if !changed {
 		return path, nil
 	}
+	return t.write(path, text)
+}
+
+// write makes a file that stays until close. Errors about it will name the original.
+func (t *texts) write(original string, text []byte) (path string, err error) {
 	if t.dir == "" {
 		if t.dir, err = os.MkdirTemp("", "op-node-"); err != nil {
 			return "", err
 		}
 	}
-	f, err := os.CreateTemp(t.dir, "*-"+filepath.Base(path)) // only its owner can read it
+	f, err := os.CreateTemp(t.dir, "*-"+filepath.Base(original)) // only its owner can read it
 	if err != nil {
 		return "", err
 	}
-	t.copies = append(t.copies, f.Name(), path)
+	t.copies = append(t.copies, f.Name(), original)
 	_, err = f.Write(text)
 	return f.Name(), errors.Join(err, f.Close())
 }

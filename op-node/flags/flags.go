@@ -12,6 +12,7 @@ import (
 
 	opservice "github.com/ethereum-optimism/optimism/op-service"
 	snflags "github.com/ethereum-optimism/optimism/op-supernode/flags"
+	_ "github.com/ethereum-optimism/optimism/op-supernode/supernode/activity/interop" // registers interop.*, also for check-config and init
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
@@ -166,6 +167,13 @@ var (
 		EnvVars:  env("SECOND_CLIENT"),
 		Value:    string(second.Warn),
 		Category: Category,
+	}
+	Registry = &cli.PathFlag{
+		Name:        "shared-sequencer.registry",
+		Usage:       "Checkout of ethereum-optimism/superchain-registry, read at the start. It gives the rollup configs of vn.<chainID>.network, and dependency sets. The same at every operator. Also used if the shared sequencer is not enabled.",
+		EnvVars:     env("REGISTRY"),
+		DefaultText: "the registry of this release",
+		Category:    Category,
 	}
 	LagoonBundle = &cli.PathFlag{
 		Name:        "shared-sequencer.lagoon-bundle",
@@ -418,7 +426,7 @@ var (
 
 // SharedSequencer are the flags of the shared sequencer.
 var SharedSequencer = []cli.Flag{
-	Enabled, Chains, DataDir, RPCAddr, RPCPort, RPCRate, AdminAddr, AdminPort, AdminJWT, StatusAddr, StatusPort, SubblocksAddr, SubblocksPort, Wallets, Engines, EngineJWTs, EnginesPublic, SecondEngines, SecondEngineJWTs, SecondClient, LagoonBundle, GossipKeyFile, RelayerKey, RelayerKeyFile,
+	Enabled, Chains, DataDir, RPCAddr, RPCPort, RPCRate, AdminAddr, AdminPort, AdminJWT, StatusAddr, StatusPort, SubblocksAddr, SubblocksPort, Wallets, Engines, EngineJWTs, EnginesPublic, SecondEngines, SecondEngineJWTs, SecondClient, Registry, LagoonBundle, GossipKeyFile, RelayerKey, RelayerKeyFile,
 	RelayPolicy, RelayAllow, RelayGas, RelaySlotGas, RelaySenderGas,
 	ChainGrace, FillLead, SealLead, Subblocks, Order, Refunds, Arrivals,
 	Rotation, LeaveSet, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,

@@ -71,6 +71,7 @@ type shared struct {
 	tracer   *tracing.Tracer
 	troubles *trouble.Book
 	gossip   *gossipWatch
+	upgrades *upgradeWatch
 	l1       string // address of its RPC
 
 	rotation rotation.Rotation
@@ -124,6 +125,7 @@ func (sh *shared) open(ctx context.Context, cfg *config.Config, opts *Options) e
 	}
 	shortest := shortestBlockTime(cfg)
 	sh.gossip, sh.l1 = newGossipWatch(cfg, sh.log), cfg.Host.L1NodeAddr
+	sh.upgrades = newUpgradeWatch(cfg, sh.troubles, sh.log)
 	if err := sh.openRecords(cfg); err != nil {
 		return err
 	}
@@ -369,6 +371,7 @@ func (sh *shared) Metrics() prometheus.Gatherer { return sh.metrics }
 func (sh *shared) Start(ctx context.Context) error {
 	sh.background.Go(sh.cleanPool)
 	sh.background.Go(func() { sh.gossip.run(sh.running, sh.l1) })
+	sh.background.Go(func() { sh.upgrades.run(sh.running) })
 	sh.background.Go(func() { sh.ahead.run(sh.running, sh.pool) })
 	if sh.peers != nil {
 		sh.background.Go(func() { sh.peers.run(sh.running, clock.SystemClock) })

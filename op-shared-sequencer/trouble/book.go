@@ -23,6 +23,8 @@ const (
 	SecondClient Kind = "second_client"
 	// Behind: this operator cannot catch up without a snapshot.
 	Behind Kind = "behind"
+	// Upgrade: this operator would leave a chain at an upgrade of the chain or of L1.
+	Upgrade Kind = "upgrade"
 )
 
 // BehindAdvice is the reason of a trouble of the kind Behind.
@@ -47,6 +49,9 @@ func (t *Trouble) Text() string {
 	}
 	if t.Kind == Behind {
 		return "this operator is too far behind: " + t.Reason
+	}
+	if t.Kind == Upgrade {
+		return t.Reason
 	}
 	if t.Kind == L1 {
 		where := ""
@@ -111,6 +116,15 @@ func (b *Book) FellBehind(behind bool) {
 		b.note(place{kind: Behind}, BehindAdvice)
 	} else {
 		b.end(place{kind: Behind})
+	}
+}
+
+// Foresaw records what a source says of upgrades that this operator is not ready for, as a sentence. Empty: nothing.
+func (b *Book) Foresaw(source, text string) {
+	if at := (place{Upgrade, source}); text == "" {
+		b.end(at)
+	} else {
+		b.note(at, text)
 	}
 }
 

@@ -257,6 +257,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: two clients execute a block of chain {{ $labels.chain_id }} in different ways"
           runbook_url: docs/runbook.md#clientsdiffer
+      - alert: UnknownUpgrade
+        expr: op_shared_sequencer_trouble{kind="upgrade"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: it would leave a chain at an upgrade ({{ $labels.what }})"
+          runbook_url: docs/runbook.md#unknownupgrade
       - alert: SecondClient
         expr: op_shared_sequencer_trouble{kind="second_client"} == 1
         for: 5m

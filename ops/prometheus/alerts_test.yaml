@@ -496,6 +496,19 @@ tests:
             exp_annotations:
               summary: 'a:7300: two clients execute a block of chain 901 in different ways'
               runbook_url: docs/runbook.md#clientsdiffer
+  - name: UnknownUpgrade
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_trouble{instance="a:7300", job="op-node", kind="upgrade", what="client of 901"}', values: '_x40 1x40'}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: UnknownUpgrade, exp_alerts: []}
+      - eval_time: 16m
+        alertname: UnknownUpgrade
+        exp_alerts:
+          - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", kind: "upgrade", what: "client of 901"}
+            exp_annotations:
+              summary: 'a:7300: it would leave a chain at an upgrade (client of 901)'
+              runbook_url: docs/runbook.md#unknownupgrade
   - name: SecondClient
     interval: 15s
     input_series:

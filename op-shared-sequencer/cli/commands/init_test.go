@@ -33,7 +33,7 @@ func content(t *testing.T, dir, name string) string {
 	return string(data)
 }
 
-// accepted returns op-node's settings, in which check-config finds nothing.
+// accepted returns op-node's settings, in which check-config finds nothing once it has Lagoon's transactions.
 func accepted(t *testing.T, dir string) map[string]string {
 	path := filepath.Join(dir, "op-node.env")
 	env, err := envfile.Read(path)
@@ -42,7 +42,8 @@ func accepted(t *testing.T, dir string) map[string]string {
 		for name := range env {
 			t.Setenv(name, "") // takes back what the command sets
 		}
-		require.JSONEq(t, "[]", run(t, "check-config", "--json", "--ports=false", "--env-file", path).ok(t))
+		bundle := write(t, lagoonBundle)
+		require.JSONEq(t, "[]", run(t, "check-config", "--json", "--ports=false", "--env-file", path, "--", "--shared-sequencer.lagoon-bundle", bundle).ok(t))
 	})
 	return env
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
 	snflags "github.com/ethereum-optimism/optimism/op-supernode/flags"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/upgrades"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/gossipkey"
@@ -93,13 +95,14 @@ func listeners(cfg *config.Config) []listener {
 }
 
 // online checks that L1 and the engines answer and are of the right chains, and what works with each engine. It also
-// compares the keys of gossiped blocks with L1.
+// compares the keys of gossiped blocks with L1, and upgrades with all who know of them.
 func (c *checker) online(ctx context.Context, cfg *config.Config) {
 	l1, err := c.chainID(ctx, cfg.Host.L1NodeAddr)
 	if err != nil {
 		c.wrong("--%s: %s", snflags.L1NodeAddr.Name, err)
 	} else {
 		c.gossip(ctx, cfg)
+		c.l1Upgrades(ctx, cfg, l1)
 	}
 	for _, id := range cfg.Host.Chains {
 		chain := sequence.ChainID(id)
@@ -111,8 +114,15 @@ func (c *checker) online(ctx context.Context, cfg *config.Config) {
 			c.wrong("--%s: it is chain %d, and chain %d's L1 is chain %v", snflags.L1NodeAddr.Name, l1, id, want)
 		}
 		if at, ok := cfg.SharedSequencer.Engines[chain]; ok {
+			before := len(c.found)
 			c.client(ctx, &n.Rollup, at, cfg.SharedSequencer.Streams.ListenAddr != "")
+			if slices.ContainsFunc(c.found[before:], func(f Finding) bool { return f.Fine }) { // it answers
+				c.clientUpgrades(ctx, cfg, chain)
+			}
 		}
+	}
+	for i, address := range c.opts.Replaces {
+		c.replaced(ctx, cfg, i+1, upgrades.Endpoint{URL: address})
 	}
 }
 

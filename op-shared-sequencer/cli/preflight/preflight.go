@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -32,6 +31,8 @@ type Finding struct {
 	Chain      uint64           `json:"chain,omitempty"`
 	Capability stock.Capability `json:"capability,omitempty"`
 	Fine       bool             `json:"-"` // no mistake: it says what works
+	// Starts is set if op-node starts in spite of the mistake, and would leave a chain.
+	Starts bool `json:"-"`
 }
 
 // Options say what is checked.
@@ -42,6 +43,8 @@ type Options struct {
 	Getenv  func(string) string // for --chains; all other flags read the environment of the process
 	// Variables are those of the environment that were set for op-node, whatever their prefix.
 	Variables []string
+	// Replaces has the RPCs of the op-nodes that the chains have now. Online compares their settings with ours.
+	Replaces []string
 }
 
 // Check reads arguments and environment as op-node does. The arguments do not begin with the program's
@@ -117,8 +120,7 @@ func (c *checker) read(cc *cli.Context, chains []uint64) error {
 	} else {
 		c.warn("--%s is not set: op-node will run as upstream's op-supernode", flags.Enabled.Name)
 	}
-	c.lagoon(cc, cfg)
-	c.dependencies(cfg)
+	c.risks(cfg.Risks...)
 	if c.opts.Ports {
 		c.ports(cfg)
 	}
@@ -129,32 +131,6 @@ func (c *checker) read(cc *cli.Context, chains []uint64) error {
 		c.peers(cc.Context, cfg)
 	}
 	return nil
-}
-
-// lagoon warns before an upgrade that may part the operator from the chain's other nodes.
-func (c *checker) lagoon(cc *cli.Context, cfg *config.Config) {
-	now := uint64(time.Now().Unix())
-	for _, n := range cfg.Nodes {
-		if at := n.Rollup.LagoonTime; at != nil && *at > now && cc.Path(flags.LagoonBundle.Name) == "" {
-			c.warn("--%s is not set: a chain can only go through Lagoon if all its nodes have the transactions of op-node v1.19.6", flags.LagoonBundle.Name)
-			return
-		}
-	}
-}
-
-// dependencies warns of a chain whose messages op-supernode cannot verify.
-func (c *checker) dependencies(cfg *config.Config) {
-	for _, n := range cfg.Nodes {
-		if n.Rollup.LagoonTime == nil || n.DependencySet == nil {
-			continue
-		}
-		for _, id := range n.DependencySet.Chains() {
-			if !slices.Contains(cfg.Host.Chains, id.ToBig().Uint64()) {
-				c.warn("--chains: chain %s of the dependency set is not in it: op-node would replace blocks that execute its messages", id)
-				return
-			}
-		}
-	}
 }
 
 // redirectFiles points op-node's flags to a temporary directory, because op-node creates its data directory

@@ -30,6 +30,8 @@ import (
 // cheap spares the time of scrypt: every check opens two keys.
 var cheap = keyfile.Cost{N: 2, P: 1}
 
+const lagoonBundle = `{"metadata": {"version": "1.0.0"}, "transactions": [{"intent": "Test", "data": "0x01", "gasLimit": 7}]}`
+
 // operator has the files and flags of the only operator of a set.
 type operator struct {
 	dir, data, keyFile, genesis, password string
@@ -60,6 +62,7 @@ func newOperator(t *testing.T) *operator {
 		"--shared-sequencer.enabled", "--shared-sequencer.rpc.port=0", "--shared-sequencer.rotation=cometbft",
 		"--shared-sequencer.operators=" + o.genesis, "--shared-sequencer.operator-key-file=" + o.keyFile,
 		"--shared-sequencer.operator-password-file=" + o.password, "--shared-sequencer.consensus.listen=127.0.0.1:0",
+		"--shared-sequencer.lagoon-bundle=" + o.write(t, "lagoon", lagoonBundle),
 	}
 	return o
 }
@@ -154,9 +157,9 @@ func TestMistakes(t *testing.T) {
 		"port in use":         {[]string{"--shared-sequencer.rpc.port=" + port}, []string{"cannot listen on 127.0.0.1:" + port}},
 		"one port twice":      {[]string{"--shared-sequencer.rpc.port=18571", "--shared-sequencer.admin.addr=127.0.0.1", "--shared-sequencer.admin.port=18571", "--shared-sequencer.admin.jwt-secret=" + filepath.Join(o.dir, "jwt")}, []string{"port 18571 is --shared-sequencer.rpc.port's too"}},
 		"status page":         {[]string{"--shared-sequencer.status.addr=127.0.0.1", "--shared-sequencer.status.port=" + port}, []string{"status.port: cannot listen"}},
-		"dependency left out": {[]string{"--vn.all.override.lagoon=9999999999", "--dependency-set=" + wider}, []string{"lagoon-bundle", "warning: --chains: chain 480 of the dependency set"}},
+		"dependency left out": {[]string{"--dependency-set=" + wider}, []string{"in the Superchain registry", "chain 480 of its dependency set", "in the Superchain registry", "chain 480 of its dependency set"}},
 		"off":                 {[]string{"--shared-sequencer.enabled=false"}, []string{"warning: --shared-sequencer.enabled is not set"}},
-		"lagoon":              {[]string{"--vn.all.override.lagoon=9999999999", "--dependency-set=" + set}, []string{"warning: --shared-sequencer.lagoon-bundle is not set"}},
+		"lagoon":              {[]string{"--vn.all.override.lagoon=9999999999", "--dependency-set=" + set}, []string{"warning: chain 10: lagoon_time is 9999999999", "warning: chain 130: lagoon_time"}},
 		"several": {[]string{"--shared-sequencer.seal-lead=0s", "--shared-sequencer.bundles.max-items=0", "--shared-sequencer.relayer-key-file=" + bad, "--vn.10.conductor.enabled"},
 			[]string{"relayer-key-file", "seal-lead", "max-items", "conductor"}},
 	} {
@@ -196,7 +199,8 @@ func TestOnline(t *testing.T) {
 	require.Contains(t, got[1], "chain 5")
 	require.Contains(t, got[2], "chain 130")
 	got = o.check(t, Options{Online: true}, "--l1="+server.URL)
-	require.Contains(t, got[0], "--l1: it is chain 5, and chain 10's L1 is chain 1")
+	require.Contains(t, got[0], "ok: L1 does not tell its upgrades")
+	require.Contains(t, got[1], "--l1: it is chain 5, and chain 10's L1 is chain 1")
 }
 
 // A client without sessions is used by its public RPC.
@@ -204,6 +208,7 @@ func TestOnlineStockClient(t *testing.T) {
 	o := newOperator(t)
 	auth, public := enginetest.OpReth()
 	auth["eth_chainId"], public["eth_chainId"] = `"0xa"`, `"0xa"`
+	public["eth_config"] = `{"current": {"activationTime": 1783526401}, "next": {"activationTime": 1799683201}}`
 	authServer, publicServer := httptest.NewServer(auth), httptest.NewServer(public)
 	defer authServer.Close()
 	defer publicServer.Close()
@@ -230,6 +235,10 @@ func TestOnlineStockClient(t *testing.T) {
 		require.Contains(t, got[i+1], want)
 	}
 	require.Len(t, about(given, "--shared-sequencer.subblocks.addr=127.0.0.1"), 3, "the client can read the stream")
+
+	public["eth_config"] = `{"current": {"activationTime": 1783526401}}`
+	got = about(given)
+	require.Contains(t, got[len(got)-1], "chain 10: op-node has lagoon at 1799683201")
 
 	delete(public, "txpool_content")
 	got = about(given)

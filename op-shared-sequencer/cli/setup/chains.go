@@ -65,7 +65,7 @@ func (p *Plan) given(name string) string { return filepath.Join(p.From, filepath
 
 // readChains takes the chains' files, and says which are missing.
 func (r *run) readChains() error {
-	names := []string{l1File, depSetFile, relayerFile}
+	names := []string{l1File, depSetFile, lagoonFile, relayerFile}
 	for _, c := range r.Chains {
 		names = append(names, c.name(rollupFile), c.name(gossipFile))
 	}

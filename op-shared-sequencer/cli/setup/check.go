@@ -42,6 +42,8 @@ func (r *run) check(ctx context.Context) error {
 	for _, f := range preflight.Check(ctx, args, preflight.Options{Getenv: os.Getenv}) {
 		if f.Warning {
 			r.note("%s", asGiven.Replace(f.Text))
+		} else if f.Starts {
+			r.warn("%s", asGiven.Replace(f.Text))
 		} else {
 			mistakes = append(mistakes, asGiven.Replace(f.Text))
 		}

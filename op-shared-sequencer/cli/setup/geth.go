@@ -16,7 +16,7 @@ func gethVariable(flag string) string { return opservice.FlagNameToEnvVarName(fl
 // addEngines adds the settings of each op-geth.
 func (r *run) addEngines() error {
 	for i, c := range r.ownEngines() {
-		err := r.addEnv(c.name(gethFile), r.gethSettings(i, c).named(gethVariable).env("op-geth --help"), false)
+		err := r.addEnv(c.name(gethFile), append(r.gethSettings(i, c), r.gethForks(c)...).named(gethVariable).env("op-geth --help"), false)
 		if err == nil && r.Set != nil {
 			err = r.addText(c.name(gethPeersFile), r.gethNetwork(i, c), mergeLines)
 		}

@@ -87,6 +87,9 @@ func (r *run) nodeSettings() (s settings) {
 	if r.files.has(depSetFile) {
 		s.set("dependency-set", r.config(depSetFile))
 	}
+	if r.files.has(lagoonFile) {
+		s.set(flags.LagoonBundle.Name, r.config(lagoonFile))
+	}
 	r.listenSettings(&s)
 	s.set("rpc.enable-admin", true)
 	s.set("metrics.enabled", true)

@@ -1,0 +1,172 @@
+package config
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/ethereum/go-ethereum/log"
+
+	opnode "github.com/ethereum-optimism/optimism/op-node"
+	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
+	opnodeflags "github.com/ethereum-optimism/optimism/op-node/flags"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
+	opflags "github.com/ethereum-optimism/optimism/op-service/flags"
+	snflags "github.com/ethereum-optimism/optimism/op-supernode/flags"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/registry"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/upgrades"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// review finds the settings with which one chain's node starts, and may leave its chain.
+type review struct {
+	id     uint64
+	args   *snflags.VirtualCLI
+	node   *opnodeconfig.Config
+	listed *registry.Chain // nil if the registry does not have the chain
+	now    time.Time
+	risks  []upgrades.Risk
+}
+
+func (r *review) add(level upgrades.Level, format string, args ...any) {
+	r.risks = append(r.risks, upgrades.Riskf(level, r.id, format, args...))
+}
+
+// takeL1Config uses the operator's config also for an L1 that upstream knows, and for which it ignores the file. A
+// file that is broken or older than upstream's config stays without effect.
+func (r *review) takeL1Config(l log.Logger) {
+	name := opnodeflags.L1ChainConfig.Name
+	builtIn := eth.L1ChainConfigByChainID(eth.ChainIDFromBig(r.node.Rollup.L1ChainID))
+	if builtIn == nil || r.args.String(name) == "" {
+		return
+	}
+	given, err := opnode.NewL1ChainConfigFromCLI(l, r.args)
+	switch {
+	case err != nil:
+		r.add(upgrades.Possible, "its %s is ignored: %s", name, err)
+	case given.ChainID == nil || given.ChainID.Cmp(builtIn.ChainID) != 0:
+		r.add(upgrades.Possible, "its %s is ignored: it is of chain %v, and L1 is chain %v", name, given.ChainID, builtIn.ChainID)
+	case !upgrades.Covers(given, builtIn):
+		r.add(upgrades.Possible, "its %s is ignored: it lacks forks or blob schedules that this release knows of L1: expected a newer one", name)
+	default:
+		r.node.L1ChainConfig = given
+	}
+}
+
+// rollupFile finds upgrades in the operator's rollup config that upstream skips without a word.
+func (r *review) rollupFile() error {
+	path := r.args.String(opflags.RollupConfigFlagName)
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+		return nil //nolint:nilerr // there is no file, or a pipe that upstream has emptied
+	}
+	text, err := input.File(path, maxTextFile)
+	if err != nil {
+		return err
+	}
+	_, unknown, err := upgrades.Parse(text)
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	if upgrades.TakeInterop(unknown) != nil && r.node.Rollup.LagoonTime == nil {
+		r.add(upgrades.Certain, "its rollup config has interop_time, which op-node ignores: rename it to lagoon_time")
+	}
+	r.risks = append(r.risks, upgrades.Unknown(r.id, "its rollup config", unknown, r.now)...)
+	return nil
+}
+
+// registry compares with the registry. What the operator adds to that may be news, and another value may be meant.
+func (r *review) registry() {
+	if r.listed == nil {
+		return
+	}
+	r.risks = append(r.risks, upgrades.Unknown(r.id, "the Superchain registry", r.listed.Unknown, r.now)...)
+	const text = "%s is %s, and %s in the Superchain registry: correct it, or give a newer --%s"
+	for _, d := range upgrades.Compare(&r.node.Rollup, r.listed.Rollup) {
+		if d.Ours == upgrades.Unset {
+			r.add(upgrades.Certain, text, d.Setting, d.Ours, d.Theirs, flags.Registry.Name)
+		} else if d.Theirs != upgrades.Unset {
+			r.add(upgrades.Possible, text, d.Setting, d.Ours, d.Theirs, flags.Registry.Name)
+		}
+	}
+	if r.listed.Rollup.LagoonTime != nil {
+		for _, d := range upgrades.CompareSets(r.node.DependencySet, r.listed.Set) {
+			r.add(upgrades.Certain, text, d.Setting, d.Ours, d.Theirs, flags.Registry.Name)
+		}
+	}
+}
+
+// checkout finds what the operator's registry lacks of this release's. An upgrade may have been called off.
+func (r *review) checkout() {
+	own, err := registry.Find("", r.id)
+	if err != nil || r.listed == nil {
+		return
+	}
+	for _, d := range upgrades.Compare(&r.node.Rollup, own.Rollup) {
+		if d.Ours == upgrades.Unset {
+			r.add(upgrades.Possible, "--%s lacks %s, which is %s in this release: check that it is up to date", flags.Registry.Name, d.Setting, d.Theirs)
+		}
+	}
+}
+
+// lagoon finds what Lagoon needs beyond its time.
+func (r *review) lagoon(hosted []uint64, hasBundle bool) {
+	at := r.node.Rollup.LagoonTime
+	if at == nil {
+		return
+	}
+	level := upgrades.Possible
+	if r.listed != nil {
+		level = upgrades.Certain // the registry's chains run newer op-nodes, and execute each other's messages
+	}
+	if !hasBundle && *at > r.node.Rollup.Genesis.L2Time && (r.listed != nil || *at > uint64(r.now.Unix())) {
+		r.add(level, "--%s is not set: op-node would make Lagoon's first block, at %s, with the transactions of v1.19.6, which upstream has changed since: "+
+			"give it the file of the chain's other nodes", flags.LagoonBundle.Name, upgrades.When(*at))
+	}
+	if r.node.DependencySet == nil {
+		return
+	}
+	for _, id := range r.node.DependencySet.Chains() {
+		if !slices.Contains(hosted, id.ToBig().Uint64()) {
+			r.add(level, "chain %s of its dependency set is not in --chains: op-node would replace blocks that execute its messages", id)
+		}
+	}
+}
+
+// Scheduler returns where a chain's execution client answers eth_config, false if the configuration has no client.
+// op-reth has the method only at its public RPC.
+func (s *SharedSequencer) Scheduler(id sequence.ChainID) (upgrades.Endpoint, bool) {
+	e, ok := s.Engines[id]
+	if e.Public != "" {
+		return upgrades.Endpoint{URL: e.Public}, ok
+	}
+	return upgrades.Endpoint{URL: e.URL, JWT: (*[32]byte)(&e.JWT)}, ok
+}
+
+// checkLagoon refuses what op-supernode would at its start: it verifies all chains' messages from one time on.
+func (c *Config) checkLagoon() error {
+	if c.Host.InteropActivationTimestamp != nil {
+		return nil
+	}
+	var first uint64
+	var want string
+	for _, id := range c.Host.Chains {
+		n := c.Nodes[eth.ChainIDFromUInt64(id)]
+		if n == nil {
+			continue
+		}
+		at := upgrades.Unset
+		if n.Rollup.LagoonTime != nil {
+			at = upgrades.When(*n.Rollup.LagoonTime)
+		}
+		if want == "" {
+			first, want = id, at
+		} else if at != want {
+			return fmt.Errorf("--chains: Lagoon's time is %s on chain %d, and %s on chain %d: expected one time for all chains of an op-node", want, first, at, id)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,91 @@
+package service
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/ethereum/go-ethereum/log"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/upgrades"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
+)
+
+const (
+	upgradesEvery   = time.Minute // a client that was restarted with another schedule is noticed soon
+	upgradesTimeout = 10 * time.Second
+)
+
+// upgradeWatch announces upgrades at which the operator would leave a chain. L1 and the execution clients
+// learn of them through their own releases.
+type upgradeWatch struct {
+	cfg      *config.Config
+	troubles *trouble.Book
+	log      log.Logger
+	said     map[string]string // by source
+}
+
+func newUpgradeWatch(cfg *config.Config, troubles *trouble.Book, l log.Logger) *upgradeWatch {
+	w := &upgradeWatch{cfg: cfg, troubles: troubles, log: l, said: map[string]string{}}
+	w.troubles.Foresaw("settings", grave(cfg.Risks)) // New has logged them
+	return w
+}
+
+// run compares until ctx ends.
+func (w *upgradeWatch) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		w.compare(ctx, time.Now())
+		select {
+		case <-ctx.Done():
+		case <-time.After(upgradesEvery):
+		}
+	}
+}
+
+// compare asks each client. While one does not answer, its last answer counts.
+func (w *upgradeWatch) compare(ctx context.Context, now time.Time) {
+	s := &w.cfg.SharedSequencer
+	l1 := w.ask(ctx, upgrades.Endpoint{URL: w.cfg.Host.L1NodeAddr})
+	for _, id := range s.Chains {
+		n := w.cfg.Nodes[id.ID()]
+		if l1 != nil {
+			w.announce("l1 of "+id.String(), l1.OfL1(id, n.L1ChainConfig, now))
+		}
+		if at, ok := s.Scheduler(id); ok {
+			if client := w.ask(ctx, at); client != nil {
+				w.announce("client of "+id.String(), client.OfClient(&n.Rollup, now))
+			}
+		}
+	}
+}
+
+func (w *upgradeWatch) ask(ctx context.Context, at upgrades.Endpoint) *upgrades.Schedule {
+	ctx, cancel := context.WithTimeout(ctx, upgradesTimeout)
+	defer cancel()
+	s, err := at.Schedule(ctx)
+	if err != nil {
+		w.log.Debug("A client does not tell its upgrades", "host", hostOf(at.URL), "err", err)
+	}
+	return s
+}
+
+// grave joins the risks that the operator cannot have meant.
+func grave(risks []upgrades.Risk) string {
+	var texts []string
+	for _, r := range risks {
+		if r.Level > upgrades.Possible {
+			texts = append(texts, r.Text)
+		}
+	}
+	return strings.Join(texts, "; ")
+}
+
+func (w *upgradeWatch) announce(source string, risks []upgrades.Risk) {
+	text := grave(risks)
+	if text != "" && text != w.said[source] {
+		w.log.Warn("This operator would leave a chain at an upgrade", "reason", text)
+	}
+	w.said[source] = text
+	w.troubles.Foresaw(source, text)
+}

@@ -1,0 +1,57 @@
+package service
+
+import (
+	"fmt"
+	"math/big"
+	"net/http"
+	"net/http/httptest"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ethereum/go-ethereum/log"
+	"github.com/ethereum/go-ethereum/params"
+	"github.com/stretchr/testify/require"
+
+	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
+	"github.com/ethereum-optimism/optimism/op-node/rollup"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
+	snconfig "github.com/ethereum-optimism/optimism/op-supernode/config"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/upgrades"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
+)
+
+// An unknown upgrade is a trouble from when a client tells of it until that client takes it back.
+func TestUpgradesAreAnnounced(t *testing.T) {
+	t.Parallel()
+	var next atomic.Value
+	clients := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"jsonrpc":"2.0","id":1,"result":{"current":{"activationTime":0},"next":%s}}`, next.Load())
+	}))
+	defer clients.Close()
+	book := trouble.NewBook(func() time.Time { return time.Unix(1, 0) })
+	w := newUpgradeWatch(&config.Config{
+		Host:            &snconfig.CLIConfig{L1NodeAddr: clients.URL},
+		Nodes:           map[eth.ChainID]*opnodeconfig.Config{eth.ChainIDFromUInt64(901): {Rollup: rollup.Config{L2ChainID: big.NewInt(901)}, L1ChainConfig: params.MainnetChainConfig}},
+		SharedSequencer: config.SharedSequencer{Chains: []sequence.ChainID{901}, Engines: map[sequence.ChainID]config.Engine{901: {URL: clients.URL}}},
+		Risks:           []upgrades.Risk{{Level: upgrades.Possible, Text: "meant"}, {Level: upgrades.Ahead, Text: "in a file"}},
+	}, book, log.NewLogger(log.DiscardHandler()))
+	after := func(answer string) (texts []string) {
+		next.Store(answer)
+		w.compare(t.Context(), time.Unix(1, 0))
+		for _, found := range book.Now() {
+			texts = append(texts, found.Text())
+		}
+		return texts
+	}
+	require.Equal(t, []string{"in a file"}, after("null"))
+	got := after(`{"activationTime":1900000000}`)
+	require.Len(t, got, 3)
+	require.Contains(t, got[0], "chain 901: its execution client has an upgrade at 1900000000 (2030-03-17 17:46:40 UTC)")
+	require.Contains(t, got[1], "chain 901: L1 has an upgrade at 1900000000")
+	require.Equal(t, got, after("broken"))
+	require.Equal(t, []string{"in a file"}, after("null"))
+}

@@ -1,0 +1,88 @@
+package preflight
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"time"
+
+	"github.com/ethereum-optimism/optimism/op-core/interop/depset"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/upgrades"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+func (c *checker) risks(risks ...upgrades.Risk) {
+	for _, r := range risks {
+		c.add(Finding{Warning: r.Level < upgrades.Certain, Starts: true}, "%s", r.Text)
+	}
+}
+
+// schedule asks a client that is known to answer for its forks. It returns nil if the client does not tell them.
+func (c *checker) schedule(ctx context.Context, who string, at upgrades.Endpoint) *upgrades.Schedule {
+	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
+	defer cancel()
+	s, err := at.Schedule(ctx)
+	if err != nil {
+		c.fine("%s does not tell its upgrades (%s): follow their announcements yourself", who, err)
+	}
+	return s
+}
+
+func (c *checker) l1Upgrades(ctx context.Context, cfg *config.Config, l1 uint64) {
+	s := c.schedule(ctx, "L1", upgrades.Endpoint{URL: cfg.Host.L1NodeAddr})
+	for _, id := range cfg.Host.Chains {
+		if n := cfg.Nodes[eth.ChainIDFromUInt64(id)]; s != nil && n != nil && n.Rollup.L1ChainID.Uint64() == l1 {
+			c.risks(s.OfL1(id, n.L1ChainConfig, time.Now())...)
+		}
+	}
+}
+
+func (c *checker) clientUpgrades(ctx context.Context, cfg *config.Config, id sequence.ChainID) {
+	at, _ := cfg.SharedSequencer.Scheduler(id)
+	if s := c.schedule(ctx, "the client of chain "+id.String(), at); s != nil {
+		c.risks(s.OfClient(&cfg.Nodes[id.ID()].Rollup, time.Now())...)
+	}
+}
+
+// replaced compares with the op-node that a chain has now. n is its place in the list, as a URL may contain credentials.
+func (c *checker) replaced(ctx context.Context, cfg *config.Config, n int, old upgrades.Endpoint) {
+	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
+	defer cancel()
+	var answer json.RawMessage
+	if err := old.Call(ctx, &answer, "optimism_rollupConfig"); err != nil {
+		c.wrong("--replaces: URL %d: %s: expected an op-node's RPC, with /<chain ID> at an op-supernode", n, err)
+		return
+	}
+	theirs, unknown, err := upgrades.Parse(answer)
+	if err != nil || theirs.L2ChainID == nil {
+		c.wrong("--replaces: URL %d: the answer to optimism_rollupConfig is no rollup config", n)
+		return
+	}
+	id := theirs.L2ChainID
+	ours := cfg.Nodes[eth.ChainIDFromBig(id)]
+	if ours == nil {
+		c.wrong("--replaces: URL %d: it is an op-node of chain %s, for which there are no valid settings", n, id)
+		return
+	}
+	before := len(c.found)
+	theirs.LagoonTime = cmp.Or(theirs.LagoonTime, upgrades.TakeInterop(unknown))
+	differences := upgrades.Compare(&ours.Rollup, theirs)
+	if theirs.LagoonTime != nil {
+		var set *depset.StaticConfigDependencySet
+		if err := old.Call(ctx, &set, "optimism_dependencySet"); err != nil || set == nil {
+			c.warn("chain %s: the old op-node does not tell its dependency set (optimism_dependencySet): compare it with --dependency-set yourself", id)
+		} else {
+			differences = append(differences, upgrades.CompareSets(ours.DependencySet, set)...)
+		}
+	}
+	for _, d := range differences {
+		c.risks(upgrades.Riskf(upgrades.Certain, id, "%s is %s, and %s at the old op-node: expected the same", d.Setting, d.Ours, d.Theirs))
+	}
+	c.risks(upgrades.Unknown(id, "the old op-node", unknown, time.Now())...)
+	if len(c.found) == before {
+		c.fine("chain %s: the old op-node has the same settings", id)
+	}
+}

@@ -1,0 +1,80 @@
+package setup
+
+import (
+	"cmp"
+	"encoding/json"
+
+	"github.com/ethereum-optimism/optimism/op-core/forks"
+	"github.com/ethereum-optimism/optimism/op-node/rollup"
+	embedded "github.com/ethereum-optimism/optimism/op-node/superchain"
+	opflags "github.com/ethereum-optimism/optimism/op-service/flags"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/registry"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/upgrades"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
+)
+
+// lagoonFile has the transactions of Lagoon's first block, under upstream's name.
+const lagoonFile = "genesis/lagoon_nut_bundle.json"
+
+// gethForks gives op-geth those of op-node's fork times that it would not have by itself.
+func (r *run) gethForks(c Chain) (s settings) {
+	node := r.nodeRollup(c)
+	if node == nil {
+		return nil
+	}
+	own := r.gethTimes(c)
+	for _, fork := range forks.From(forks.Canyon) {
+		at, has := node.ActivationTime(fork), own[fork]
+		if at == nil || fork == forks.Delta { // Delta changes only batches
+			continue
+		}
+		if has == nil || max(*has, node.Genesis.L2Time) != max(*at, node.Genesis.L2Time) {
+			s.set(upgrades.GethFlag(fork), *at)
+		}
+	}
+	return s
+}
+
+// nodeRollup is the rollup config that op-node will have, with the operator's edits. It is nil if op-node would
+// refuse the settings, which check reports.
+func (r *run) nodeRollup(c Chain) *rollup.Config {
+	config := new(rollup.Config)
+	if name := c.name(rollupFile); r.files.has(name) {
+		if json.Unmarshal(r.files[name].data, config) != nil {
+			return nil
+		}
+	} else if listed, err := registry.Find(r.nodeValue(flags.Registry.Name), c.ID); err == nil {
+		config = listed.Rollup
+	} else {
+		return nil
+	}
+	for _, fork := range opflags.OverridableForks {
+		name := opflags.OverrideName(fork)
+		if at, err := input.ParseNumber(cmp.Or(r.nodeValue(c.name("vn.%d.")+name), r.nodeValue("vn.all."+name))); err == nil {
+			config.SetActivationTime(fork, &at)
+		}
+	}
+	return config
+}
+
+// gethTimes are the forks that op-geth has without flags. Its registry, which is upstream's uncorrected one, wins over
+// a genesis file. Of a copied data directory nothing is known.
+func (r *run) gethTimes(c Chain) map[forks.Name]*uint64 {
+	times := map[forks.Name]*uint64{}
+	listed, err := embedded.LoadOPStackRollupConfig(c.ID)
+	var genesis struct{ Config map[string]json.RawMessage }
+	if err != nil && json.Unmarshal(r.files[c.name(genesisFile)].data, &genesis) != nil {
+		return nil
+	}
+	for _, fork := range forks.From(forks.Canyon) {
+		var at *uint64
+		if listed != nil {
+			times[fork] = listed.ActivationTime(fork)
+		} else if json.Unmarshal(genesis.Config[string(fork)+"Time"], &at) == nil {
+			times[fork] = at
+		}
+	}
+	return times
+}
