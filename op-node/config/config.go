@@ -97,6 +97,8 @@ type SharedSequencer struct {
 	// Relays says which messages are relayed, RelayGas how much gas each may use.
 	Relays   relay.Policy
 	RelayGas uint64
+	// LaterMessagesOnly: blocks that this operator leads execute no message of their own timestamp.
+	LaterMessagesOnly bool
 	// ChainGrace is how long the other chains wait for one that is not ready.
 	ChainGrace time.Duration
 	// FillLead is the time before a slot's timestamp at which its blocks are filled from
@@ -289,6 +291,9 @@ func (s *SharedSequencer) checkListen() error {
 func (s *SharedSequencer) checkRelays() error {
 	if err := s.Relays.Check(); err != nil {
 		return fmt.Errorf("%s: %w", flags.RelayPolicy.Name, err)
+	}
+	if s.Relays.Plain() && s.LaterMessagesOnly {
+		return fmt.Errorf("%s: %s relays messages in their own slot: expected %s or %s, as %s is false", flags.RelayPolicy.Name, s.Relays.Mode, relay.Off, relay.Bundles, flags.SameSlotMessages.Name)
 	}
 	if s.Relays.Plain() && s.RelayerKey == nil {
 		return fmt.Errorf("%s: %s: the relays need a key: expected one in %s", flags.RelayPolicy.Name, s.Relays.Mode, flags.RelayerKeyFile.Name)

@@ -81,6 +81,9 @@ func (c *Config) readNodes(ctx *cli.Context, sequenced func(id uint64) bool, l l
 			r.checkout()
 		}
 		r.lagoon(host.Chains, ctx.Path(flags.LagoonBundle.Name) != "")
+		if sequenced(id) && !ctx.IsSet(flags.SameSlotMessages.Name) {
+			r.interopFilter()
+		}
 		c.Nodes[eth.ChainIDFromUInt64(id)] = r.node
 		c.Risks = append(c.Risks, r.risks...)
 	}

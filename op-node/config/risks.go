@@ -136,6 +136,14 @@ func (r *review) lagoon(hosted []uint64, hasBundle bool) {
 	}
 }
 
+// interopFilter asks for a choice on the registry's chains, where others run upstream's filter.
+func (r *review) interopFilter() {
+	if r.listed != nil && r.node.Rollup.LagoonTime != nil {
+		r.add(upgrades.Possible, "upstream's op-interop-filter enters failsafe on a message that is executed in the slot that sent it: "+
+			"set --%s to false if any node of the dependency set uses that filter, else to true", flags.SameSlotMessages.Name)
+	}
+}
+
 // Scheduler returns where a chain's execution client answers eth_config, false if the configuration has no client.
 // op-reth has the method only at its public RPC.
 func (s *SharedSequencer) Scheduler(id sequence.ChainID) (upgrades.Endpoint, bool) {

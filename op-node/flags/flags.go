@@ -208,6 +208,13 @@ var (
 		Value:    string(relay.DefaultPolicy().Mode),
 		Category: Category,
 	}
+	SameSlotMessages = &cli.BoolFlag{
+		Name:     "shared-sequencer.same-slot-messages",
+		Usage:    "Execute messages in the slot that sends them, when this operator leads. Set it to false at every operator if any node of the dependency set uses upstream's op-interop-filter, which enters failsafe on such a message. Bundles that relay their own messages then fail, and so do encrypted bundles that execute any.",
+		EnvVars:  env("SAME_SLOT_MESSAGES"),
+		Value:    true,
+		Category: Category,
+	}
 	RelayAllow = &cli.StringSliceFlag{
 		Name:     "shared-sequencer.relay.allow",
 		Usage:    "Senders and targets of the policy allow-list.",
@@ -427,7 +434,7 @@ var (
 // SharedSequencer are the flags of the shared sequencer.
 var SharedSequencer = []cli.Flag{
 	Enabled, Chains, DataDir, RPCAddr, RPCPort, RPCRate, AdminAddr, AdminPort, AdminJWT, StatusAddr, StatusPort, SubblocksAddr, SubblocksPort, Wallets, Engines, EngineJWTs, EnginesPublic, SecondEngines, SecondEngineJWTs, SecondClient, Registry, LagoonBundle, GossipKeyFile, RelayerKey, RelayerKeyFile,
-	RelayPolicy, RelayAllow, RelayGas, RelaySlotGas, RelaySenderGas,
+	SameSlotMessages, RelayPolicy, RelayAllow, RelayGas, RelaySlotGas, RelaySenderGas,
 	ChainGrace, FillLead, SealLead, Subblocks, Order, Refunds, Arrivals,
 	Rotation, LeaveSet, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
 	BundleOrder, BundleFollowers, BundleEncrypted, BundleMaxItems, BundleMaxBytes, BundleMaxPending, BundleMaxPerSender,

@@ -113,7 +113,7 @@ func New(l log.Logger, cfg *config.Config, opts Options) (*Service, error) {
 	}
 	s := &Service{log: trouble.Once(sampleRoutine(l)), cfg: cfg, opts: opts}
 	for _, r := range cfg.Risks {
-		s.log.Warn("With these settings op-node may leave a chain", "reason", r.Text)
+		s.log.Warn("Settings may not fit the chain", "reason", r.Text)
 	}
 	s.failed, s.fail = context.WithCancelCause(context.Background())
 	if cfg.SharedSequencer.Enabled {

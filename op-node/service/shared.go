@@ -194,7 +194,11 @@ func (sh *shared) openRecords(cfg *config.Config) (err error) {
 	}
 	sh.closers = append(sh.closers, sh.history.Close)
 	sh.executor, err = executor.New(executor.Config{DependencySet: set, Chains: rules, History: sh.history})
-	return err
+	if err != nil {
+		return err
+	}
+	sh.executor.SetLaterOnly(c.LaterMessagesOnly)
+	return nil
 }
 
 // historyConfig is that of the message history, for chains with these rules.

@@ -118,7 +118,7 @@ func (r *Runner) Run(ctx context.Context, b *sequence.Bundle) (*bundlepool.Bundl
 			return nil, err
 		}
 	}
-	at := builder.Attempt{Slot: s.Slot, Blocks: blocks, Check: logs, Relayer: r.relayer, Refunds: r.refunds, Leading: leading}
+	at := builder.Attempt{Slot: s.Slot, Blocks: blocks, Check: executor.Leading{Slot: logs}, Relayer: r.relayer, Refunds: r.refunds, Leading: leading}
 	out, steps, err := at.Run(ctx, b, nil)
 	if err != nil {
 		return nil, err

@@ -98,7 +98,8 @@ type Executor struct {
 	chains  map[sequence.ChainID]*ChainConfig
 	history History
 
-	failsafe atomic.Bool
+	failsafe  atomic.Bool
+	laterOnly atomic.Bool
 }
 
 // New makes an executor.

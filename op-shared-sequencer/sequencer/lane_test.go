@@ -110,8 +110,9 @@ func TestDecryptedBundlesRunFirst(t *testing.T) {
 // A bundle that no operator would lead with ends, and holds nothing up.
 func TestDeclined(t *testing.T) {
 	for name, hinder := range map[string]func(*world){
-		"failsafe":       func(w *world) { w.exec.SetFailsafe(true) },
-		"no relayer key": func(w *world) { w.seq.slots.LaneRelayer = nil },
+		"failsafe":           func(w *world) { w.exec.SetFailsafe(true) },
+		"same-slot messages": func(w *world) { w.exec.SetLaterOnly(true) },
+		"no relayer key":     func(w *world) { w.seq.slots.LaneRelayer = nil },
 	} {
 		t.Run(name, func(t *testing.T) {
 			withKey(t, 1, func(t *testing.T, s *set) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -83,6 +84,33 @@ func TestFailsafeOfOneOperator(t *testing.T) {
 		steps := s.slot(1)[0].Steps
 		require.Len(t, steps, 1)
 		require.Equal(t, [][]byte{plain}, steps[0].Transactions, "in failsafe it takes what executes no message, and nothing else")
+		s.same()
+	})
+}
+
+// An operator can leave messages to a later slot than the one that sends them. It votes for others who do not.
+func TestLaterMessagesOnly(t *testing.T) {
+	inSet(t, 2, 1, func(t *testing.T, s *set) {
+		w := s.ops[0]
+		w.exec.SetLaterOnly(true)
+		sent := messages.Identifier{Origin: enginefake.Script, BlockNumber: w.a().head().Number + 1, Timestamp: w.a().head().Time + 1, ChainID: chainA.ID()}
+		message := messages.Message{Identifier: sent, PayloadHash: crypto.Keccak256Hash(append(enginefake.LogTopic.Bytes(), "sent"...))}
+		executing := enginefake.Tx(accounts[0], chainB, 0, enginefake.Execute(message))
+		w.a().engine.AddToPool(enginefake.Tx(accounts[0], chainA, 0, enginefake.Log("sent")))
+		w.b().engine.AddToPool(executing)
+		own, _, _ := w.crossing(1, w.now()+30)
+		steps := s.slot(0)[0].Steps
+		require.Len(t, steps, 1)
+		require.Equal(t, chainA, steps[0].Chain)
+		require.Equal(t, bundlepool.Failed, w.status(own).State)
+		require.Contains(t, w.status(own).Failure.Reason, "executes no message in the slot that sends it")
+
+		steps = s.slot(0)[0].Steps
+		require.Len(t, steps, 1)
+		require.Equal(t, [][]byte{executing}, steps[0].Transactions)
+
+		s.ops[1].crossing(2, w.now()+30)
+		require.Len(t, s.slot(1)[0].Steps, 3)
 		s.same()
 	})
 }

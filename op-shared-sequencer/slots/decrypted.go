@@ -133,6 +133,8 @@ func (f *front) objection(d *lane.Decrypted) string {
 	switch {
 	case d.Executes() && f.failsafe():
 		return "it executes messages, and the failsafe is on"
+	case d.Executes() && f.slot.logs.LaterOnly(): // others repeat the attempt, so it cannot follow the policy message by message
+		return "it executes messages, and same-slot messages are off"
 	case slices.Contains(f.doubted, d.Hash) || slices.ContainsFunc(d.Bundle.Chains(), f.doubts.Bare):
 		return "subblocks with it were not agreed on"
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/l1"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -142,7 +143,7 @@ func (l *leading) order(ctx context.Context, c *Candidate) error {
 	bare := l.bare(sl)
 	blocks := slices.DeleteFunc(sl.openBlocks(), func(b *builder.Block) bool { return bare || slices.Contains(front.closed, b.Chain) })
 	order, err := sl.env.Builder.Build(ctx, builder.Task{
-		Slot: sl.Time, Blocks: blocks, Check: sl.logs, Times: sl.times(sub.Index), Skip: sl.env.Doubts.Skip(), Surviving: sl.survivingItems,
+		Slot: sl.Time, Blocks: blocks, Check: executor.Leading{Slot: sl.logs}, Times: sl.times(sub.Index), Skip: sl.env.Doubts.Skip(), Surviving: sl.survivingItems,
 		Ahead: append(ahead, front.bundles...), Cost: front.cost, Contents: l.contents(c),
 		Budget: sl.env.Pacer.Budget(sub, len(blocks), c.earlier()), Version: sl.rules.Version,
 	})

@@ -33,7 +33,7 @@ func content(t *testing.T, dir, name string) string {
 	return string(data)
 }
 
-// accepted returns op-node's settings, in which check-config finds nothing once it has Lagoon's transactions.
+// accepted returns op-node's settings, in which check-config finds nothing once it has those for Lagoon.
 func accepted(t *testing.T, dir string) map[string]string {
 	path := filepath.Join(dir, "op-node.env")
 	env, err := envfile.Read(path)
@@ -43,7 +43,7 @@ func accepted(t *testing.T, dir string) map[string]string {
 			t.Setenv(name, "") // takes back what the command sets
 		}
 		bundle := write(t, lagoonBundle)
-		require.JSONEq(t, "[]", run(t, "check-config", "--json", "--ports=false", "--env-file", path, "--", "--shared-sequencer.lagoon-bundle", bundle).ok(t))
+		require.JSONEq(t, "[]", run(t, "check-config", "--json", "--ports=false", "--env-file", path, "--", "--shared-sequencer.lagoon-bundle", bundle, "--shared-sequencer.same-slot-messages").ok(t))
 	})
 	return env
 }

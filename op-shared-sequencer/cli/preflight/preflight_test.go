@@ -62,7 +62,7 @@ func newOperator(t *testing.T) *operator {
 		"--shared-sequencer.enabled", "--shared-sequencer.rpc.port=0", "--shared-sequencer.rotation=cometbft",
 		"--shared-sequencer.operators=" + o.genesis, "--shared-sequencer.operator-key-file=" + o.keyFile,
 		"--shared-sequencer.operator-password-file=" + o.password, "--shared-sequencer.consensus.listen=127.0.0.1:0",
-		"--shared-sequencer.lagoon-bundle=" + o.write(t, "lagoon", lagoonBundle),
+		"--shared-sequencer.lagoon-bundle=" + o.write(t, "lagoon", lagoonBundle), "--shared-sequencer.same-slot-messages",
 	}
 	return o
 }
@@ -158,6 +158,7 @@ func TestMistakes(t *testing.T) {
 		"one port twice":      {[]string{"--shared-sequencer.rpc.port=18571", "--shared-sequencer.admin.addr=127.0.0.1", "--shared-sequencer.admin.port=18571", "--shared-sequencer.admin.jwt-secret=" + filepath.Join(o.dir, "jwt")}, []string{"port 18571 is --shared-sequencer.rpc.port's too"}},
 		"status page":         {[]string{"--shared-sequencer.status.addr=127.0.0.1", "--shared-sequencer.status.port=" + port}, []string{"status.port: cannot listen"}},
 		"dependency left out": {[]string{"--dependency-set=" + wider}, []string{"in the Superchain registry", "chain 480 of its dependency set", "in the Superchain registry", "chain 480 of its dependency set"}},
+		"relays too early":    {[]string{"--shared-sequencer.same-slot-messages=false", "--shared-sequencer.relay.policy=all"}, []string{"all relays messages in their own slot"}},
 		"off":                 {[]string{"--shared-sequencer.enabled=false"}, []string{"warning: --shared-sequencer.enabled is not set"}},
 		"lagoon":              {[]string{"--vn.all.override.lagoon=9999999999", "--dependency-set=" + set}, []string{"warning: chain 10: lagoon_time is 9999999999", "warning: chain 130: lagoon_time"}},
 		"several": {[]string{"--shared-sequencer.seal-lead=0s", "--shared-sequencer.bundles.max-items=0", "--shared-sequencer.relayer-key-file=" + bad, "--vn.10.conductor.enabled"},

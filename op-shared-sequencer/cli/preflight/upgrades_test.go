@@ -47,6 +47,7 @@ func TestLeavingTheChain(t *testing.T) {
 	o.args = []string{
 		"--data-dir=" + t.TempDir(), "--disable-p2p", "--l1=http://127.0.0.1:1", "--l1.beacon=http://127.0.0.1:2", "--vn.all.l2=http://127.0.0.1:3",
 		"--vn.all.l2.jwt-secret=" + o.write(t, "jwt", strings.Repeat("11", 32)), "--shared-sequencer.enabled", "--chains=11155420",
+		"--shared-sequencer.same-slot-messages=false",
 	}
 	const op, chain = "--vn.11155420.network=op-sepolia", "chain 11155420: "
 	bundle := "--shared-sequencer.lagoon-bundle=" + o.write(t, "bundle", lagoonBundle)
@@ -70,6 +71,13 @@ func TestLeavingTheChain(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { requireBeginnings(t, tt.want, o.check(t, Options{}, tt.args...)) })
 	}
+}
+
+// The registry's chains have nodes behind upstream's filter, so their operators have to choose.
+func TestInteropFilter(t *testing.T) {
+	o := newOperator(t)
+	o.args = slices.DeleteFunc(o.args, func(a string) bool { return a == "--shared-sequencer.same-slot-messages" })
+	requireBeginnings(t, []string{"warning: chain 10: upstream's op-interop-filter", "warning: chain 130: "}, o.check(t, Options{}))
 }
 
 func TestReplaces(t *testing.T) {
