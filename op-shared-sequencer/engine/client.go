@@ -353,8 +353,8 @@ func (c *Client) Receipts(ctx context.Context, hash common.Hash) (types.Receipts
 	if err := c.rpc.CallContext(ctx, &receipts, "eth_getBlockReceipts", hash); err != nil {
 		return nil, c.wrap(what, err)
 	}
-	if receipts == nil {
-		return nil, c.wrap(what, ErrNotFound)
+	if receipts == nil || len(*receipts) == 0 {
+		return types.Receipts{}, c.wrap(what, c.whyNoReceipts(ctx, hash))
 	}
 	for i, r := range *receipts {
 		if r == nil || r.BlockHash != hash {
@@ -362,4 +362,18 @@ func (c *Client) Receipts(ctx context.Context, hash common.Hash) (types.Receipts
 		}
 	}
 	return *receipts, nil
+}
+
+// whyNoReceipts is nil only if the block has no transactions. op-reth answers [] or null for receipts that it has pruned.
+func (c *Client) whyNoReceipts(ctx context.Context, hash common.Hash) error {
+	var header *struct{ ReceiptsRoot common.Hash }
+	switch err := c.rpc.CallContext(ctx, &header, "eth_getBlockByHash", hash, false); {
+	case err != nil:
+		return err
+	case header == nil:
+		return ErrNotFound
+	case header.ReceiptsRoot != types.EmptyReceiptsHash:
+		return ErrPruned
+	}
+	return nil
 }

@@ -180,6 +180,9 @@ func classify(ctx, callCtx context.Context, method string, err error) error {
 	return fmt.Errorf("%s: %w: %w", method, ErrUnavailable, err)
 }
 
+// codePruned is how all clients answer for history that they have deleted (EIP-4444).
+const codePruned = 4444
+
 // kindOf is the error of this package for a code; nil if callers do not distinguish it.
 func kindOf(code int) error {
 	switch code {
@@ -197,6 +200,8 @@ func kindOf(code int) error {
 		return ErrCondition
 	case codeUnknownSealedBlock:
 		return ErrNotFound
+	case codePruned:
+		return ErrPruned
 	case codeTooManySessions, codeTimeout:
 		return ErrUnavailable
 	}

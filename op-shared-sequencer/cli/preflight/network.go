@@ -118,6 +118,7 @@ func (c *checker) online(ctx context.Context, cfg *config.Config) {
 			c.client(ctx, &n.Rollup, at, cfg.SharedSequencer.Streams.ListenAddr != "")
 			if slices.ContainsFunc(c.found[before:], func(f Finding) bool { return f.Fine }) { // it answers
 				c.clientUpgrades(ctx, cfg, chain)
+				c.history(ctx, n, at)
 			}
 		}
 	}

@@ -301,7 +301,7 @@ func (d *direct) Receipts(ctx context.Context, hash common.Hash) (types.Receipts
 	}
 	receipts := bc.GetReceiptsByHash(hash)
 	if receipts == nil && h.ReceiptHash != types.EmptyReceiptsHash {
-		return nil, d.Wrap(what, fmt.Errorf("%w: the block is stored without its receipts", engine.ErrNotFound))
+		return nil, d.Wrap(what, engine.ErrPruned)
 	}
 	return append(types.Receipts{}, receipts...), nil // a copy, as the list belongs to op-geth's cache
 }

@@ -1,0 +1,47 @@
+package preflight
+
+import (
+	"fmt"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/log"
+	"github.com/stretchr/testify/require"
+
+	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/registry"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
+)
+
+// A client that has pruned receipts is found before the old sequencer stops.
+func TestPrunedHistory(t *testing.T) {
+	chain, err := registry.Find("", 10)
+	require.NoError(t, err)
+	r := chain.Rollup
+	number := func(time uint64) uint64 { return r.Genesis.L2.Number + (time-r.Genesis.L2Time)/r.BlockTime }
+	check := func(headTime uint64, receipts string) []Finding {
+		auth, _ := enginetest.OpReth()
+		block := fmt.Sprintf(`{"hash":%q,"number":"%#x","timestamp":"%#x"}`, common.Hash{1}, number(headTime), headTime)
+		auth["eth_chainId"] = `"0xa"`
+		auth["eth_getBlockByNumber"], auth["eth_getBlockByHash"] = block, block
+		auth["eth_getBlockReceipts"] = receipts
+		client := httptest.NewServer(auth)
+		defer client.Close()
+		c := &checker{opts: Options{Timeout: time.Minute}, log: log.NewLogger(log.DiscardHandler())}
+		c.history(t.Context(), &opnodeconfig.Config{Rollup: *r, DependencySet: chain.Set}, config.Engine{URL: client.URL})
+		return c.found
+	}
+	const day, window = 86400, 7*86400 + 3600*12
+	lagoon := *r.LagoonTime
+	for head, oldest := range map[uint64]uint64{lagoon - day: lagoon - day - window, lagoon + day: lagoon, lagoon + 9*day: lagoon + 9*day - window} {
+		got := check(head, "[]")
+		require.Len(t, got, 1)
+		require.Equal(t, head < lagoon, got[0].Warning)
+		require.Regexp(t, fmt.Sprintf("from block %d on: .*has pruned it", number(oldest)), got[0].Text)
+	}
+	require.Empty(t, check(r.Genesis.L2Time, "[]"), "a new chain")
+}
