@@ -12,6 +12,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/registry"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/upgrades"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 )
@@ -115,6 +116,22 @@ func TestRegistryOfTheOperator(t *testing.T) {
 		_, err = read(chain)
 		require.ErrorContains(t, err, want)
 	}
+}
+
+// A checkout may be older than this release.
+func TestStaleRegistry(t *testing.T) {
+	dir := t.TempDir()
+	zora, err := registry.Find("", 999999999)
+	require.NoError(t, err)
+	genesis := zora.Rollup.Genesis.L2.Hash.Hex()
+	writeIn(t, dir, "superchain/configs/mainnet/superchain.toml", "[l1]\nchain_id = 1\n")
+	writeIn(t, dir, "superchain/configs/mainnet/old.toml", strings.NewReplacer("77001", "999999999", "0x"+strings.Repeat("02", 32), genesis).Replace(madeUpChain))
+	c, _, err := parse(t, "--chains=999999999", "--data-dir="+filepath.Join(dir, "data"), "--disable-p2p", "--l1=http://127.0.0.1:1", "--l1.beacon=http://127.0.0.1:2",
+		"--vn.all.l2=http://127.0.0.1:3", "--vn.all.l2.jwt-secret="+filepath.Join(dir, "jwt"), "--vn.all.network=old-mainnet", "--shared-sequencer.registry="+dir)
+	require.NoError(t, err)
+	risks := risksWith(c, "lacks keep_karst_upgrade_gas")
+	require.Len(t, risks, 1)
+	require.Equal(t, upgrades.Certain, risks[0].Level)
 }
 
 // Upstream ignores the config of an L1 that it knows.

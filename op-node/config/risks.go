@@ -99,15 +99,19 @@ func (r *review) registry() {
 	}
 }
 
-// checkout finds what the operator's registry lacks of this release's. An upgrade may have been called off.
+// checkout finds what the operator's registry lacks of this release's.
 func (r *review) checkout() {
 	own, err := registry.Find("", r.id)
-	if err != nil || r.listed == nil {
+	if err != nil || r.listed == nil || own.Rollup.Genesis.L2 != r.listed.Rollup.Genesis.L2 {
 		return
 	}
 	for _, d := range upgrades.Compare(&r.node.Rollup, own.Rollup) {
+		level := upgrades.Certain
+		if d.Setting == "lagoon_time" { // this release knows it only as announced, and it may have been called off
+			level = upgrades.Possible
+		}
 		if d.Ours == upgrades.Unset {
-			r.add(upgrades.Possible, "--%s lacks %s, which is %s in this release: check that it is up to date", flags.Registry.Name, d.Setting, d.Theirs)
+			r.add(level, "--%s lacks %s, which is %s in this release: check that it is up to date", flags.Registry.Name, d.Setting, d.Theirs)
 		}
 	}
 }
