@@ -21,7 +21,6 @@ import (
 	consensus "github.com/ethereum/go-ethereum/consensus/beacon"
 	"github.com/ethereum/go-ethereum/core"
 	"github.com/ethereum/go-ethereum/core/txpool"
-	"github.com/ethereum/go-ethereum/core/txpool/legacypool"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/eth/catalyst"
 	"github.com/ethereum/go-ethereum/log"
@@ -57,6 +56,7 @@ type Engine struct {
 	states *states
 	chain  *core.BlockChain
 	pool   *txpool.TxPool
+	mirror *mirror // the pool's only part
 	unread *unread
 	miner  *miner.Miner
 	stop   context.CancelFunc
@@ -129,13 +129,10 @@ func (e *Engine) start(ctx context.Context, cfg Config) (err error) {
 	if err := e.follow(ctx, head.Hash); err != nil {
 		return err
 	}
-	settings := legacypool.DefaultConfig
-	settings.NoLocals, settings.Journal = true, ""
-	settings.AccountSlots, settings.GlobalSlots, settings.AccountQueue, settings.GlobalQueue = 20_000, 40_000, 20_000, 40_000
-	if e.pool, err = txpool.New(1, e.chain, []txpool.SubPool{legacypool.New(settings, e.chain)}, nil); err != nil {
+	if err := e.openPool(); err != nil {
 		return err
 	}
-	e.miner = miner.New(backend{e}, miner.Config{GasPrice: big.NewInt(1)}, consensus.New(nil))
+	e.miner = miner.New(backend{e}, miner.Config{GasPrice: new(big.Int)}, consensus.New(nil)) // the client's pool sets the least tip
 	running, stop := context.WithCancel(context.Background())
 	e.stop = stop
 	e.done.Go(func() { e.watchPool(running) })

@@ -1,0 +1,308 @@
+package engine_test
+
+import (
+	"bytes"
+	"context"
+	"math/big"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/coder/websocket"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/ethereum/go-ethereum/params"
+	"github.com/ethereum/go-ethereum/rpc"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/stock"
+)
+
+// poolRig is a stock engine that hears of its client's pool through a proxy, which loses messages as op-reth does.
+type poolRig struct {
+	*rig
+	engine *stock.Engine
+	client *rpc.Client // without the proxy
+
+	noBodies  atomic.Bool // news with whole transactions are lost
+	noHashes  atomic.Bool
+	noContent atomic.Bool // txpool_content fails, so only news can help
+
+	sawBodies, sawHashes atomic.Bool
+}
+
+func newPoolRig(t *testing.T) *poolRig {
+	t.Parallel()
+	p := new(poolRig)
+	p.rig = newRig(t, enginetest.NewChain(901, 4), func(r *rig) engine.Engine {
+		r.node.Backend().TxPool().SetGasTip(new(big.Int)) // op-reth's default
+		return r.stockAt(r.node.AuthEndpoint(), p.proxy(t, r.node.WSEndpoint()), "")
+	})
+	p.engine = p.e.(*stock.Engine)
+	var err error
+	p.client, err = rpc.Dial(p.node.WSEndpoint())
+	require.NoError(t, err)
+	t.Cleanup(p.client.Close)
+	return p
+}
+
+func (p *poolRig) proxy(t *testing.T, client string) string {
+	toClient := func(msg []byte) []byte {
+		if p.noContent.Load() {
+			return bytes.ReplaceAll(msg, []byte("txpool_content"), []byte("txpool_nothing"))
+		}
+		return msg
+	}
+	fromClient := func(msg []byte) []byte {
+		if !bytes.Contains(msg, []byte(`"eth_subscription"`)) {
+			return msg
+		}
+		lost, saw := &p.noHashes, &p.sawHashes
+		if bytes.Contains(msg, []byte(`"nonce"`)) {
+			lost, saw = &p.noBodies, &p.sawBodies
+		}
+		saw.Store(true)
+		if lost.Load() {
+			return nil
+		}
+		return msg
+	}
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		near, err := websocket.Accept(w, req, nil)
+		if err != nil {
+			return
+		}
+		defer near.CloseNow()
+		far, _, err := websocket.Dial(req.Context(), client, nil) //nolint:bodyclose // the connection owns it
+		if err != nil {
+			return
+		}
+		defer far.CloseNow()
+		go pass(req.Context(), far, near, fromClient)
+		pass(req.Context(), near, far, toClient)
+	}))
+	t.Cleanup(s.Close)
+	return "ws" + strings.TrimPrefix(s.URL, "http")
+}
+
+// pass copies messages until a connection ends. change returns nil for those that are lost.
+func pass(ctx context.Context, from, to *websocket.Conn, change func([]byte) []byte) {
+	from.SetReadLimit(-1)
+	for {
+		kind, msg, err := from.Read(ctx)
+		if err != nil {
+			return
+		}
+		if msg = change(msg); msg != nil && to.Write(ctx, kind, msg) != nil {
+			return
+		}
+	}
+}
+
+func (p *poolRig) transfer(account int, nonce uint64, tip int64) *types.Transaction {
+	return p.chain.Tx(account, &types.DynamicFeeTx{
+		Nonce: nonce, To: new(to(1)), Gas: params.TxGas, GasTipCap: big.NewInt(tip), GasFeeCap: big.NewInt(params.GWei * (1 + tip)),
+	})
+}
+
+func (p *poolRig) raw(tx *types.Transaction) []byte {
+	raw, err := tx.MarshalBinary()
+	require.NoError(p.t, err)
+	return raw
+}
+
+func (p *poolRig) submit(tx *types.Transaction) error {
+	return p.client.CallContext(ctxFor(p.t), nil, "eth_sendRawTransaction", hexutil.Bytes(p.raw(tx)))
+}
+
+func (p *poolRig) send(txs ...*types.Transaction) {
+	p.t.Helper()
+	for _, tx := range txs {
+		require.NoError(p.t, p.submit(tx))
+	}
+}
+
+// await waits until the engine has the transactions, or no longer has them. It gives up before the engine would read the
+// whole pool without a reason.
+func (p *poolRig) await(pooled bool, txs ...*types.Transaction) {
+	p.t.Helper()
+	require.Eventually(p.t, func() bool {
+		for _, tx := range txs {
+			if p.engine.Pooled(tx.Hash()) != pooled {
+				return false
+			}
+		}
+		return true
+	}, 25*time.Second, 5*time.Millisecond)
+}
+
+// awaitNews returns when the client has begun to send news. From then on the engine has no other source.
+func (p *poolRig) awaitNews() {
+	p.t.Helper()
+	var sent []*types.Transaction
+	for !p.sawBodies.Load() || !p.sawHashes.Load() {
+		require.Less(p.t, len(sent), 16, "no news")
+		tx := p.transfer(3, uint64(len(sent)), 1)
+		p.send(tx)
+		p.await(true, tx)
+		sent = append(sent, tx)
+	}
+	p.block(sent...)
+	p.noContent.Store(true)
+}
+
+// fills checks what a fill adds to a block.
+func (p *poolRig) fills(s engine.Session, opts engine.FillOptions, want ...*types.Transaction) {
+	p.t.Helper()
+	opts.MaxTime = time.Minute
+	res, _, err := s.Fill(ctxFor(p.t), opts)
+	require.NoError(p.t, err)
+	var got, hashes []common.Hash
+	for _, r := range res {
+		got = append(got, r.Hash)
+	}
+	for _, tx := range want {
+		hashes = append(hashes, tx.Hash())
+	}
+	require.Equal(p.t, hashes, got)
+}
+
+// block makes the next block, which must take these transactions from the pool.
+func (p *poolRig) block(want ...*types.Transaction) {
+	p.t.Helper()
+	p.await(true, want...)
+	s := p.open()
+	p.fills(s, engine.FillOptions{}, want...)
+	p.seal(s)
+}
+
+// The client has the block that funds an account a moment before the engine follows it.
+func TestStockPoolSpendAfterFunding(t *testing.T) {
+	p, ctx := newPoolRig(t), ctxFor(t)
+	p.awaitNews()
+	key, err := crypto.ToECDSA(common.Hash{7}.Bytes())
+	require.NoError(t, err)
+	s := p.open()
+	p.execute(s, false, p.raw(p.chain.Tx(0, &types.DynamicFeeTx{To: new(crypto.PubkeyToAddress(key.PublicKey)), Gas: params.TxGas, Value: big.NewInt(params.Ether)})))
+	funding, err := s.Seal(ctx)
+	require.NoError(t, err)
+	hash := funding.ExecutionPayload.BlockHash
+	require.NoError(t, p.engine.Insert(ctx, hash))
+	require.NoError(t, p.engine.Client.SetHead(ctx, hash, common.Hash{}, common.Hash{}))
+
+	spend := types.MustSignNewTx(key, types.LatestSigner(p.chain.Genesis.Config), &types.DynamicFeeTx{
+		ChainID: p.chain.Rollup.L2ChainID, To: new(to(1)), Gas: params.TxGas, GasTipCap: big.NewInt(1), GasFeeCap: big.NewInt(params.GWei),
+	})
+	require.Eventually(t, func() bool { return p.submit(spend) == nil }, time.Minute, time.Millisecond, "the client's pool follows its head")
+	p.block(spend)
+}
+
+// op-reth announces only the hashes of transactions that have waited for a nonce.
+func TestStockPoolNoncesOutOfOrder(t *testing.T) {
+	p := newPoolRig(t)
+	p.awaitNews()
+	p.noBodies.Store(true)
+	first, second, third := p.transfer(0, 0, 1), p.transfer(0, 1, 1), p.transfer(0, 2, 1)
+	p.send(third, second)
+	p.block()
+	p.send(first)
+	p.block(first, second, third)
+}
+
+func TestStockPoolTips(t *testing.T) {
+	p := newPoolRig(t)
+	none, low := p.transfer(0, 0, 0), p.transfer(1, 0, 5)
+	p.send(none, low)
+	p.block(low, none)
+}
+
+func TestStockPoolLostNews(t *testing.T) {
+	p := newPoolRig(t)
+	p.awaitNews()
+	p.noContent.Store(false)
+	var burst []*types.Transaction
+	for nonce := range uint64(12) {
+		lost := nonce%4 == 1
+		p.noBodies.Store(lost)
+		p.noHashes.Store(lost)
+		burst = append(burst, p.transfer(0, nonce, 1))
+		p.send(burst[nonce])
+		if lost {
+			p.await(true, burst[nonce])
+		}
+	}
+	p.block(burst...)
+}
+
+// No client tells of evictions.
+func TestStockPoolEviction(t *testing.T) {
+	p := newPoolRig(t)
+	evicted, kept := p.transfer(0, 0, 1), p.transfer(1, 0, 10)
+	p.send(evicted, kept)
+	p.await(true, evicted, kept)
+	p.node.Backend().TxPool().SetGasTip(big.NewInt(5))
+	p.await(false, evicted)
+	p.block(kept)
+}
+
+// The client does not know what the operators have agreed on, so it accepts a replacement. That must not displace the
+// agreed transaction, nor hold back its sender.
+func TestStockPoolReplacement(t *testing.T) {
+	p := newPoolRig(t)
+	replaced, agreed, late, next := p.transfer(0, 0, 1), p.transfer(0, 0, 10), p.transfer(0, 0, 100), p.transfer(0, 1, 1)
+	p.send(replaced)
+	p.await(true, replaced)
+	p.send(agreed)
+	p.await(true, agreed)
+	s := p.open()
+	p.fills(s, engine.FillOptions{}, agreed)
+	p.result(s)
+	require.NoError(t, s.Publish(ctxFor(t), 2))
+
+	p.send(late, next)
+	p.await(true, late, next)
+	p.fills(s, engine.FillOptions{}, next)
+	require.EqualValues(t, p.raw(agreed), p.seal(s).ExecutionPayload.Transactions[1])
+	p.await(false, late)
+	p.block()
+}
+
+// The client keeps a transaction that a fill has rejected, and lists it again.
+func TestStockPoolRejected(t *testing.T) {
+	p := newPoolRig(t)
+	bad, behind := p.transfer(0, 0, 1), p.transfer(0, 1, 1)
+	p.send(bad, behind)
+	p.await(true, bad, behind)
+	s := p.open()
+	p.fills(s, engine.FillOptions{Reject: []common.Hash{bad.Hash()}})
+	p.seal(s)
+	p.noBodies.Store(true)
+	p.noHashes.Store(true)
+	other := p.transfer(1, 0, 1) // comes with the whole pool
+	p.send(other)
+	p.block(other)
+	p.noBodies.Store(false)
+	mended := p.transfer(0, 0, 10)
+	p.send(mended)
+	p.block(mended, behind)
+}
+
+// A reorg returns the transactions of the lost block.
+func TestStockPoolReorg(t *testing.T) {
+	p := newPoolRig(t)
+	p.block()
+	fork, tx := p.head(), p.transfer(0, 0, 1)
+	p.send(tx)
+	p.block(tx)
+	p.await(false, tx)
+	p.seal(p.openOn(p.e, fork))
+	p.block(tx)
+}
