@@ -157,11 +157,12 @@ func TestInclude(t *testing.T) {
 			require.ErrorContains(t, include(t, []byte{2, 0xff}).Err, "malformed transaction")
 			require.ErrorContains(t, include(t, r.chain.Transfer(0, 9, to(1))).Err, "nonce too high")
 		})
-		if r.local() {
-			t.Skip("a limit that is set at the client does not hold for a block that is built here")
+		setMaxDASize := r.node.Backend().Miner().SetMaxDASize
+		if e, ok := r.e.(interface{ SetMaxDASize(tx, block *big.Int) }); ok { // it builds the blocks itself
+			setMaxDASize = e.SetMaxDASize
 		}
 		r.step("with a limit on the size", func(t *testing.T) {
-			r.node.Backend().Miner().SetMaxDASize(big.NewInt(300), nil)
+			setMaxDASize(big.NewInt(300), nil)
 			res := include(t, large(2))
 			require.ErrorContains(t, res.Err, "at most 300")
 			require.True(t, engine.MayFitLater(res.Err), "the limit may change")
@@ -170,7 +171,7 @@ func TestInclude(t *testing.T) {
 			require.True(t, r.execute(s, false, large(3))[0].Succeeded(), "another operator's choice")
 		})
 		r.step("after the limit is removed", func(t *testing.T) {
-			r.node.Backend().Miner().SetMaxDASize(nil, nil)
+			setMaxDASize(nil, nil)
 			res := include(t, large(4))
 			require.True(t, res.Succeeded())
 		})

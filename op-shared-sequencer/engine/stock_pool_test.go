@@ -39,10 +39,15 @@ type poolRig struct {
 	sawBodies, sawHashes atomic.Bool
 }
 
+// latch is a contract that sets its slot 0 to 1.
+var latch = common.HexToAddress("0x1a7c")
+
 func newPoolRig(t *testing.T) *poolRig {
 	t.Parallel()
 	p := new(poolRig)
-	p.rig = newRig(t, enginetest.NewChain(901, 4), func(r *rig) engine.Engine {
+	chain := enginetest.NewChain(901, 4)
+	chain.Genesis.Alloc[latch] = types.Account{Nonce: 1, Balance: new(big.Int), Code: common.FromHex("0x60015f5500")}
+	p.rig = newRig(t, chain, func(r *rig) engine.Engine {
 		r.node.Backend().TxPool().SetGasTip(new(big.Int)) // op-reth's default
 		return r.stockAt(r.node.AuthEndpoint(), p.proxy(t, r.node.WSEndpoint()), "")
 	})
@@ -222,6 +227,25 @@ func TestStockPoolTips(t *testing.T) {
 	none, low := p.transfer(0, 0, 0), p.transfer(1, 0, 5)
 	p.send(none, low)
 	p.block(low, none)
+
+	low, enough := p.transfer(0, 1, 5), p.transfer(1, 1, 6)
+	require.NoError(t, p.engine.SetMinTip(big.NewInt(6)))
+	p.send(low, enough)
+	p.await(true, low)
+	p.block(enough)
+}
+
+func TestStockPoolThrottle(t *testing.T) {
+	p := newPoolRig(t)
+	txs := []*types.Transaction{p.transfer(0, 0, 1), p.transfer(0, 1, 1), p.transfer(0, 2, 1), p.transfer(0, 3, 1)}
+	p.send(txs...)
+	p.await(true, txs...)
+	p.engine.SetMaxDASize(big.NewInt(99), nil) // a transfer counts as 100 bytes
+	p.block()
+	p.engine.SetMaxDASize(big.NewInt(100), big.NewInt(150))
+	p.block(txs[0])
+	p.engine.SetMaxDASize(new(big.Int), new(big.Int))
+	p.block(txs[1:]...)
 }
 
 func TestStockPoolLostNews(t *testing.T) {

@@ -37,6 +37,7 @@ const (
 	State        Capability = "state"         // at the hash of a block
 	Pool         Capability = "pool"          // its content
 	News         Capability = "pool-news"     // it tells of new transactions
+	Conditions   Capability = "conditions"    // it accepts no transaction whose condition it keeps to itself
 	StorageRoots Capability = "storage-roots" // of the head
 
 	DataLimits Capability = "data-limits" // op-batcher's
@@ -45,7 +46,8 @@ const (
 
 // Limits are what no client can do with blocks that are made here.
 var Limits = []Lack{
-	{DataLimits, "op-batcher's limits for the data of blocks (miner_setMaxDASize) do not hold: they stay with the client, which only gets complete blocks", false},
+	{DataLimits, "limits that are set at the client's miner (miner_setMaxDASize, op-geth's --miner.gasprice) do not hold: expected op-node with --rpc.enable-admin, " +
+		"its /sequencer/<chain ID> in op-batcher's --throttle.additional-endpoints, and the least tip in the client's pool (--txpool.minimum-priority-fee, op-geth: --txpool.pricelimit)", false},
 	{Pending, "the tag pending does not show transactions before their block: expected --shared-sequencer.subblocks.addr, and a client that reads this stream (op-reth: --flashblocks-url)", false},
 }
 
@@ -157,6 +159,7 @@ func examine(ctx context.Context, auth *engine.Client, cfg Config) *examination 
 		{Batches, true, x.batches, "", "op-node cannot read its state fast enough"},
 		{State, true, x.state, "blocks, bundles, messages", "op-node cannot read its state"},
 		{Pool, true, x.pool, "its transaction pool", "op-node cannot read its transaction pool"},
+		{Conditions, true, x.conditions, "", "op-node would include transactions whose conditions have failed"},
 		{News, false, x.news, "new transactions at once", "new transactions come up to half a second later"},
 		{StorageRoots, false, x.storageRoots, "conditions on storage roots", "bundles with conditions on storage roots fail"},
 	} {

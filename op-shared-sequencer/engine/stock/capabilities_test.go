@@ -47,6 +47,13 @@ func TestExamine(t *testing.T) {
 			change: func(_, public enginetest.Answers) { delete(public, "txpool_content") },
 			needed: "op-node cannot read its transaction pool: txpool_content: Method not found: expected txpool in the client's --http.api and --ws.api",
 		},
+		"conditional transactions": {
+			change: func(_, public enginetest.Answers) {
+				public["eth_sendRawTransactionConditional"] = `{"code":-32602,"message":"Invalid params"}`
+			},
+			needed: "op-node would include transactions whose conditions have failed: the client serves eth_sendRawTransactionConditional, and does not tell the conditions: " +
+				"expected it without --rollup.enable-tx-conditional (op-reth) or --rollup.sequencertxconditionalenabled (op-geth), and these calls sent to op-node's /sequencer/<chain ID>",
+		},
 		"no state": {
 			change: func(_, public enginetest.Answers) {
 				public["eth_getBalance"] = `{"code":-32001,"message":"block not found: hash 0xe1"}`

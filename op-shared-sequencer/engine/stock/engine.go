@@ -2,8 +2,8 @@
 // client is used by its specifications alone: the JSON-RPC to read, the Engine API to make and store blocks. It makes the
 // block of the list of transactions that was run here, so two implementations judge each block.
 //
-// Limits that are set at the client (miner_setMaxDASize, which op-batcher calls, and miner_setGasLimit) do not hold for
-// these blocks: the client is only given complete lists.
+// The client's pool decides which transactions there are. The settings of its miner do not hold for these blocks, because it
+// is only given complete lists: see SetMaxDASize, SetMinTip and SendConditional.
 package stock
 
 import (

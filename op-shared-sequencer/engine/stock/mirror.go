@@ -22,11 +22,13 @@ type mirror struct {
 	signer types.Signer
 	nonces nonces
 	marks  atomic.Uint64
+	reset  chan struct{} // full after a Reset
 
 	mu       sync.RWMutex
 	head     *types.Header
 	byHash   map[common.Hash]*mirrored
 	bySender map[common.Address]map[uint64]*mirrored // by nonce
+	held     map[*mirrored]bool                      // those that the client does not have
 }
 
 // nonces are those of the chain's accounts.
@@ -42,6 +44,7 @@ type mirrored struct {
 	tx   *types.Transaction
 	from common.Address
 	mark uint64
+	held *held // nil: it is the client's
 }
 
 // retryRejected is how long a transaction that a fill has rejected stays out of blocks. Its sender cannot send it again
@@ -49,7 +52,10 @@ type mirrored struct {
 const retryRejected = 30 * time.Second
 
 func newMirror(signer types.Signer, n nonces) *mirror {
-	return &mirror{signer: signer, nonces: n, byHash: map[common.Hash]*mirrored{}, bySender: map[common.Address]map[uint64]*mirrored{}}
+	return &mirror{
+		signer: signer, nonces: n, reset: make(chan struct{}, 1),
+		byHash: map[common.Hash]*mirrored{}, bySender: map[common.Address]map[uint64]*mirrored{}, held: map[*mirrored]bool{},
+	}
 }
 
 // mark dates what the client says. Take one before asking it, and pass that to put and keepOnly with the answer: they
@@ -58,8 +64,10 @@ func (m *mirror) mark() uint64 { return m.marks.Add(1) }
 
 // wants says whether put has a use for a transaction.
 func (m *mirror) wants(hash common.Hash) bool {
-	tx := m.Get(hash)
-	return tx == nil || tx.Rejected() && time.Since(tx.Time()) > retryRejected
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	t := m.byHash[hash]
+	return t == nil || t.held != nil || t.tx.Rejected() && time.Since(t.tx.Time()) > retryRejected
 }
 
 // put adds transactions, in place of those with the same sender and nonce that have an earlier mark.
@@ -77,16 +85,12 @@ func (m *mirror) put(txs []*types.Transaction, mark uint64) {
 			if old.mark > mark {
 				continue
 			}
-			if old.tx.Hash() == t.tx.Hash() && !old.tx.Rejected() {
+			if old.tx.Hash() == t.tx.Hash() && old.held == nil && !old.tx.Rejected() {
 				t.tx = old.tx // with the time of its arrival
 			}
 			m.remove(old)
 		}
-		if m.bySender[t.from] == nil {
-			m.bySender[t.from] = map[uint64]*mirrored{}
-		}
-		m.bySender[t.from][t.tx.Nonce()] = t
-		m.byHash[t.tx.Hash()] = t
+		m.insert(t)
 	}
 }
 
@@ -95,14 +99,27 @@ func (m *mirror) keepOnly(listed map[common.Hash]bool, mark uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for hash, t := range m.byHash {
-		if !listed[hash] && t.mark < mark {
+		if !listed[hash] && t.held == nil && t.mark < mark {
 			m.remove(t)
 		}
 	}
 }
 
+// insert needs the lock, and a free nonce.
+func (m *mirror) insert(t *mirrored) {
+	if m.bySender[t.from] == nil {
+		m.bySender[t.from] = map[uint64]*mirrored{}
+	}
+	m.bySender[t.from][t.tx.Nonce()] = t
+	m.byHash[t.tx.Hash()] = t
+	if t.held != nil {
+		m.held[t] = true
+	}
+}
+
 // remove needs the lock.
 func (m *mirror) remove(t *mirrored) {
+	delete(m.held, t)
 	delete(m.byHash, t.tx.Hash())
 	delete(m.bySender[t.from], t.tx.Nonce())
 	if len(m.bySender[t.from]) == 0 {
@@ -123,6 +140,11 @@ func (m *mirror) Reset(_, head *types.Header) {
 				m.remove(t)
 			}
 		}
+	}
+	m.dropHeld()
+	select {
+	case m.reset <- struct{}{}:
+	default:
 	}
 }
 
@@ -152,10 +174,15 @@ func (m *mirror) runnable(from common.Address) (out []*types.Transaction) {
 	if !ok {
 		next = slices.Min(slices.Collect(maps.Keys(txs))) // the client has called it executable
 	}
-	for ; txs[next] != nil && !txs[next].tx.Rejected(); next++ {
+	for ; m.ready(txs[next]); next++ {
 		out = append(out, txs[next].tx)
 	}
 	return out
+}
+
+// ready says whether a fill may try a transaction, which may be nil. It needs the lock.
+func (m *mirror) ready(t *mirrored) bool {
+	return t != nil && !t.tx.Rejected() && !t.held.waits(m.head)
 }
 
 func (m *mirror) Pending(filter txpool.PendingFilter) (map[common.Address][]*txpool.LazyTransaction, int) {
@@ -228,16 +255,19 @@ func (m *mirror) Get(hash common.Hash) *types.Transaction {
 func (m *mirror) Has(hash common.Hash) bool { return m.Get(hash) != nil }
 
 func (m *mirror) Status(hash common.Hash) txpool.TxStatus {
-	if tx := m.Get(hash); tx == nil || tx.Rejected() {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	if !m.ready(m.byHash[hash]) {
 		return txpool.TxStatusUnknown
 	}
 	return txpool.TxStatusPending
 }
 
+// Stats counts the client's transactions.
 func (m *mirror) Stats() (pending, queued int) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	return len(m.byHash), 0
+	return len(m.byHash) - len(m.held), 0
 }
 
 func (m *mirror) ContentFrom(from common.Address) (pending, queued []*types.Transaction) {

@@ -36,6 +36,7 @@ func (e *Engine) openPool() (err error) {
 
 // watchPool keeps the mirror up to date, until ctx ends.
 func (e *Engine) watchPool(ctx context.Context) {
+	e.done.Go(func() { e.watchRoots(ctx) })
 	for ctx.Err() == nil {
 		err := e.followNews(ctx)
 		e.log.Trace("The client does not tell of new transactions", "err", err) // over HTTP it never does
@@ -101,7 +102,7 @@ func (e *Engine) fetchAnnounced(ctx context.Context, hashes chan common.Hash) {
 		case first := <-hashes:
 			announced := withBuffered(first, hashes)
 			sleep(ctx, bodyWait)
-			for part := range slices.Chunk(slices.DeleteFunc(announced, e.mirror.Has), maxBatch) {
+			for part := range slices.Chunk(slices.DeleteFunc(announced, func(h common.Hash) bool { return !e.mirror.wants(h) }), maxBatch) {
 				e.fetchPooled(ctx, part)
 			}
 		case <-ctx.Done():
