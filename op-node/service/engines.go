@@ -111,6 +111,7 @@ func (sh *shared) dialEngine(ctx context.Context, cfg *rollup.Config, at config.
 		return nil, err
 	}
 	sh.ahead.add(own.Chain(), own)
+	sh.builders.add(own.Chain(), own)
 	sh.log.Info("Building blocks over the state of the chain's client", "chain", own.Chain())
 	return own, nil
 }

@@ -198,6 +198,9 @@ func (s *Service) start(ctx context.Context) error {
 		host.AddMetrics(s.sequencer.Metrics())
 	}
 	s.set(func() { s.host = host })
+	if err := s.serveBuilding(host); err != nil {
+		return err
+	}
 	// The context is not cancelled: otherwise an interrupt would end the host's nodes before
 	// Stop has ended the sequencer. The host's own Stop ends them.
 	if err := host.Start(context.WithoutCancel(ctx)); err != nil {

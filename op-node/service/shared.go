@@ -95,6 +95,7 @@ type shared struct {
 	sealed     chan sequence.Slot // a slot after which the bundle pool has to be saved
 	background sync.WaitGroup     // what runs until stop
 	ahead      *ahead
+	builders   blockBuilders
 	running    context.Context
 	stop       context.CancelFunc
 }
