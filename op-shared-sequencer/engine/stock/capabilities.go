@@ -68,7 +68,7 @@ type Report struct {
 type Lack struct {
 	Capability Capability
 	Text       string // what does not work, why, and what to do about it
-	Needed     bool   // Dial refuses the client
+	Needed     bool   // check-config refuses the client, and but for Conditions so does Dial
 }
 
 // Err has all that is missing and needed.
@@ -80,6 +80,12 @@ func (r *Report) Err() error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// fatal is Err without Conditions. Earlier releases ran on such a client, and an upgrade must not stop its chain.
+func (r *Report) fatal() error {
+	rest := Report{Lacks: slices.DeleteFunc(slices.Clone(r.Lacks), func(l Lack) bool { return l.Capability == Conditions })}
+	return rest.Err()
 }
 
 // Examine tries all that an Engine would use of a client. It changes nothing there. The error is about the Engine API;
@@ -106,7 +112,7 @@ func (e *Engine) connect(ctx context.Context, cfg Config) (*rpc.Client, error) {
 	refused := false
 	for attempt := 1; ; attempt++ {
 		x := examine(ctx, e.Client, cfg)
-		err := x.Err()
+		err := x.fatal()
 		if err == nil {
 			for _, l := range x.Lacks {
 				e.log.Warn("The execution client cannot do everything", "client", x.Client, "missing", l.Text)

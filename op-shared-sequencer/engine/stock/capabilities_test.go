@@ -127,6 +127,7 @@ func TestExamine(t *testing.T) {
 			require.NoError(t, err)
 			if tt.needed != "" {
 				require.EqualError(t, r.Err(), tt.needed)
+				require.Equal(t, name == "conditional transactions", r.fatal() == nil, "op-node starts")
 				return
 			}
 			require.NoError(t, r.Err())
