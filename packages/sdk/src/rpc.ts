@@ -173,7 +173,7 @@ export type RpcStatus = {
     lastSlot: Hex
     warnings?: string[]
   }[]
-  troubles?: { kind: 'disk' | 'l1' | 'second_client'; what: string; reason: string; since: Hex; times: Hex }[]
+  troubles?: { kind: 'disk' | 'l1' | 'second_client' | 'behind' | 'upgrade'; what: string; reason: string; since: Hex; times: Hex }[]
   agreement?: {
     nodeId: string
     operator: Address
