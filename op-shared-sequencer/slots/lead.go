@@ -141,7 +141,10 @@ func (l *leading) order(ctx context.Context, c *Candidate) error {
 	}
 	sub.Steps = front.steps
 	bare := l.bare(sl)
-	blocks := slices.DeleteFunc(sl.openBlocks(), func(b *builder.Block) bool { return bare || slices.Contains(front.closed, b.Chain) })
+	blocks := slices.DeleteFunc(sl.openBlocks(), func(b *builder.Block) bool {
+		// What users sent may be why a chain is on probation. It does not expire while the chain stands still.
+		return bare || slices.Contains(front.closed, b.Chain) || sl.block(b.Chain).OnProbation()
+	})
 	order, err := sl.env.Builder.Build(ctx, builder.Task{
 		Slot: sl.Time, Blocks: blocks, Check: executor.Leading{Slot: sl.logs}, Times: sl.times(sub.Index), Skip: sl.env.Doubts.Skip(), Surviving: sl.survivingItems,
 		Ahead: append(ahead, front.bundles...), Cost: front.cost, Contents: l.contents(c),
