@@ -24,7 +24,7 @@ func (s *sim) checkEnd() {
 		}
 	}
 	for _, id := range s.ids {
-		s.checkHeads(id, honest)
+		s.checkHeads(id, honest, 2)
 	}
 	s.checkMessages(honest[0])
 	s.checkBundles(honest[0])
@@ -33,7 +33,8 @@ func (s *sim) checkEnd() {
 }
 
 // checkHeads: a chain is up to date at all operators, nobody has another block than the others, and no slot was skipped.
-func (s *sim) checkHeads(id sequence.ChainID, honest []*operator) {
+// It may be so many seconds behind.
+func (s *sim) checkHeads(id sequence.ChainID, honest []*operator, behind uint64) {
 	low, high := honest[0].drivers[id].head, honest[0].drivers[id].head
 	for _, o := range honest {
 		head := o.drivers[id].head
@@ -45,7 +46,7 @@ func (s *sim) checkHeads(id sequence.ChainID, honest []*operator) {
 		}
 	}
 	now := uint64(epoch.Unix()) + uint64(s.now.Seconds())
-	if low.Time+2+s.rollups[id].BlockTime < now {
+	if low.Time+behind+s.rollups[id].BlockTime < now {
 		s.fail("chain %s is late: an operator's head is %s at %d, it is %d; %s", id, low, low.Time, now, s.state())
 	}
 	for _, o := range honest {

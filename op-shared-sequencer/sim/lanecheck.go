@@ -69,11 +69,11 @@ func (s *sim) checkLane(o *operator, d *decision, sub *sequence.Subblock) {
 	}
 	for _, l := range k.listed {
 		l.opened = l.opened || slices.ContainsFunc(section.Opened, func(o sequence.Opened) bool { return o.Envelope == l.id })
-		if l.opened || !l.whole || l.until < k.now || d.round >= len(s.ops) {
+		if l.opened || !l.whole || l.until < k.now || d.round >= len(s.keyMembers(d.height-1)) {
 			continue
 		}
 		if d.height >= l.height+2 {
-			s.fail("height %d: envelope %s of height %d is not opened", d.height, l.id, l.height)
+			s.fail("height %d round %d: envelope %s of height %d is not opened by %s", d.height, d.round, l.id, l.height, describe(d.value))
 		}
 		if l.shared == 0 || k.made[d.value.id] <= l.shared {
 			continue

@@ -121,7 +121,8 @@ func (s *sim) quorumWith(id sequence.ChainID, c condition) []*operator {
 	return ops
 }
 
-// checkHealthyChains: a chain that a quorum runs alike is on time, whatever the matter is with the others.
+// checkHealthyChains: a chain that a quorum runs alike is on time, whatever the matter is with the others. But an
+// attempt to build it together with them again can cost a round of each leader.
 func (s *sim) checkHealthyChains() {
 	for _, id := range s.membersAt(uint64(len(s.check.decided))) {
 		quorum := append(s.quorumWith(id, usual), s.quorumWith(id, recovering)...)
@@ -130,6 +131,6 @@ func (s *sim) checkHealthyChains() {
 			continue
 		}
 		s.count["chains with a healthy quorum"]++
-		s.checkHeads(id, quorum)
+		s.checkHeads(id, quorum, 2+uint64(len(s.ops)))
 	}
 }
