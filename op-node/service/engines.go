@@ -11,6 +11,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/second"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/stock"
@@ -106,6 +107,9 @@ func (sh *shared) dialEngine(ctx context.Context, cfg *rollup.Config, at config.
 	}
 	own, err := stock.Dial(ctx, stock.Config{
 		Rollup: cfg, Auth: at.URL, JWT: at.JWT, Public: at.Public, Log: sh.log, Differences: filepath.Join(sh.cfg.DataDir, "differences"), Options: opts,
+		Differs: func(err error) {
+			sh.metrics.EngineFailed(sequence.ChainID(cfg.L2ChainID.Uint64()), chains.NameEngineFault(err))
+		},
 	})
 	if err != nil {
 		return nil, err

@@ -44,7 +44,7 @@ var (
 	// Nothing was filled, the session stays open, and the fill may be tried again.
 	ErrPoolBehind = errors.New("transaction pool is behind the parent")
 	// ErrDiffers: two implementations execute a block in different ways. One of them has a fault, so the block must not
-	// be voted for.
+	// be voted for, unless ClientDecides.
 	ErrDiffers = errors.New("clients execute the block in different ways")
 )
 

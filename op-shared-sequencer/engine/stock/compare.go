@@ -3,42 +3,65 @@ package stock
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/miner"
 	"github.com/ethereum/go-ethereum/trie"
+	"github.com/holiman/uint256"
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 )
 
-// compare says what differs between a block of the client and what was run here. Clients leave out transactions that
-// they cannot include, without an error.
-func compare(f *miner.Finished, txs []eth.Data, p *eth.ExecutionPayload) (found []string) {
-	note := func(what string, theirs, ours any) {
-		found = append(found, fmt.Sprintf("%s: %v, here %v", what, theirs, ours))
+// findings are the differences between the client and what was run here, in words.
+type findings []string
+
+// check notes a value that differs. Both have to be of one comparable type.
+func (f *findings) check(what string, theirs, ours any) {
+	if theirs != ours {
+		*f = append(*f, fmt.Sprintf("%s: %v, here %v", what, theirs, ours))
 	}
+}
+
+// compare says what differs between a block of the client and what was run here. Clients leave out transactions that
+// they cannot include, without an error. The roots of state and withdrawals are not known here: see audit.go.
+func compare(f *miner.Finished, txs []eth.Data, p *eth.ExecutionPayload) (found findings) {
 	if len(p.Transactions) != len(txs) {
-		note("transactions", len(p.Transactions), len(txs))
+		found.check("transactions", len(p.Transactions), len(txs))
 	} else {
 		for i := range txs {
 			if !bytes.Equal(txs[i], p.Transactions[i]) {
-				note("transaction", i, f.Txs[i].Hash())
+				found = append(found, fmt.Sprintf("transaction %d: another, here %s", i, f.Txs[i].Hash()))
 				break
 			}
 		}
 	}
-	if uint64(p.GasUsed) != f.Header.GasUsed {
-		note("gas used", uint64(p.GasUsed), f.Header.GasUsed)
+	h := f.Header
+	found.check("gas used", uint64(p.GasUsed), h.GasUsed)
+	found.check("receipts root", common.Hash(p.ReceiptsRoot), types.DeriveSha(f.Receipts, trie.NewStackTrie(nil)))
+	if types.Bloom(p.LogsBloom) != types.MergeBloom(f.Receipts) {
+		found = append(found, "logs bloom: another, here of the receipts")
 	}
-	if root := types.DeriveSha(f.Receipts, trie.NewStackTrie(nil)); common.Hash(p.ReceiptsRoot) != root {
-		note("receipts root", common.Hash(p.ReceiptsRoot), root)
+	if p.BlobGasUsed != nil && h.BlobGasUsed != nil {
+		found.check("DA footprint", uint64(*p.BlobGasUsed), *h.BlobGasUsed)
 	}
-	if bloom := types.MergeBloom(f.Receipts); types.Bloom(p.LogsBloom) != bloom {
-		note("logs bloom", "another", "of the receipts")
+	if p.ExcessBlobGas != nil && h.ExcessBlobGas != nil {
+		found.check("excess blob gas", uint64(*p.ExcessBlobGas), *h.ExcessBlobGas)
 	}
-	if p.BlobGasUsed != nil && f.Header.BlobGasUsed != nil && uint64(*p.BlobGasUsed) != *f.Header.BlobGasUsed {
-		note("DA footprint", uint64(*p.BlobGasUsed), *f.Header.BlobGasUsed)
-	}
+	found.check("parent", p.ParentHash, h.ParentHash)
+	found.check("number", uint64(p.BlockNumber), h.Number.Uint64())
+	found.check("timestamp", uint64(p.Timestamp), h.Time)
+	found.check("gas limit", uint64(p.GasLimit), h.GasLimit)
+	found.check("base fee", (*uint256.Int)(&p.BaseFeePerGas).Dec(), h.BaseFee.String())
+	found.check("extra data", hexutil.Encode(p.ExtraData), hexutil.Encode(h.Extra))
+	found.check("fee recipient", p.FeeRecipient, h.Coinbase)
+	found.check("randao", common.Hash(p.PrevRandao), h.MixDigest)
 	return found
+}
+
+// has says whether there is a block, with exactly these transactions.
+func has(payload *eth.ExecutionPayloadEnvelope, txs []eth.Data) bool {
+	return payload != nil && slices.EqualFunc(payload.ExecutionPayload.Transactions, txs, func(a, b eth.Data) bool { return bytes.Equal(a, b) })
 }

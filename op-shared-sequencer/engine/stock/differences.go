@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/ethereum/go-ethereum/miner"
@@ -38,7 +39,8 @@ type difference struct {
 	Attributes       *eth.PayloadAttributes `json:"attributes"` // with all transactions
 	Rollup           *rollup.Config         `json:"rollup"`
 	Receipts         types.Receipts         `json:"receipts"` // of op-node
-	// Payload and ClientReceipts are the client's. Not every client gives receipts of a block that is not in its chain.
+	// Payload and ClientReceipts are the client's, if it has made a block. Not every client gives receipts of a block that
+	// is not in its chain.
 	Payload        *eth.ExecutionPayloadEnvelope `json:"payload"`
 	ClientReceipts types.Receipts                `json:"clientReceipts,omitempty"`
 }
@@ -94,14 +96,18 @@ func (d *differences) keep(number uint64, name string, write func(path string) e
 	return d.path
 }
 
-// differs returns the error for a block that the client has made in another way, and has both sides written.
+// differs returns the error for a block that the client has made in another way, and has both sides written. payload is
+// nil if it has made none.
 func (e *Engine) differs(found []string, f *miner.Finished, attrs *eth.PayloadAttributes, payload *eth.ExecutionPayloadEnvelope) error {
-	p := payload.ExecutionPayload
-	err := fmt.Errorf("%w: block %d: %s", engine.ErrDiffers, p.BlockNumber, strings.Join(found, "; "))
-	name := fmt.Sprintf("%s-%d-%x.json", e.Chain(), p.BlockNumber, p.BlockHash[:4])
-	path := e.differences.keep(uint64(p.BlockNumber), name, func(path string) error {
+	number, hash := f.Header.Number.Uint64(), common.Hash{}
+	if payload != nil {
+		hash = payload.ExecutionPayload.BlockHash
+	}
+	err := fmt.Errorf("%w: block %d: %s", engine.ErrDiffers, number, strings.Join(found, "; "))
+	name := fmt.Sprintf("%s-%d-%x.json", e.Chain(), number, hash[:4])
+	path := e.differences.keep(number, name, func(path string) error {
 		return e.writeDifference(path, &difference{
-			Time: time.Now().UTC(), Differences: found, Parent: eth.BlockID{Hash: f.Header.ParentHash, Number: uint64(p.BlockNumber) - 1},
+			Time: time.Now().UTC(), Differences: found, Parent: eth.BlockID{Hash: f.Header.ParentHash, Number: number - 1},
 			Attributes: attrs, Rollup: e.rollup, Receipts: f.Receipts, Payload: payload,
 		})
 	})
@@ -118,8 +124,10 @@ func (e *Engine) writeDifference(path string, b *difference) error {
 	ctx, cancel := context.WithTimeout(e.differences.ctx, askTime)
 	defer cancel()
 	b.Client = nameOf(ctx, e.Client, e.public)
-	b.ClientReceipts = e.receiptsOf(ctx, b.Payload)
-	b.FirstTransaction = firstOther(b)
+	if b.Payload != nil {
+		b.ClientReceipts = e.receiptsOf(ctx, b.Payload)
+		b.FirstTransaction = firstOther(b)
+	}
 	b.Receipts = slices.Clone(b.Receipts)
 	for i, r := range b.Receipts {
 		if r.Logs == nil { // readers expect a list
@@ -128,7 +136,7 @@ func (e *Engine) writeDifference(path string, b *difference) error {
 			b.Receipts[i] = &r
 		}
 	}
-	l := e.differences.log.New("block", b.Payload.ExecutionPayload.ID(), "client", b.Client, "differences", strings.Join(b.Differences, "; "))
+	l := e.differences.log.New("block", b.Parent.Number+1, "client", b.Client, "differences", strings.Join(b.Differences, "; "))
 	if i := b.FirstTransaction; i != nil {
 		l = l.New("firstTransaction", *i)
 	}

@@ -44,6 +44,8 @@ type Config struct {
 	Log    log.Logger
 	// Differences is a directory for both sides of blocks that the client executes in another way. Empty: none.
 	Differences string
+	// Differs is told of a difference that shows only after its block was sealed: in the state. May be nil.
+	Differs func(error)
 	engine.Options
 }
 
@@ -64,6 +66,7 @@ type Engine struct {
 
 	rollup      *rollup.Config
 	differences *differences
+	unaudited   chan *sealed
 
 	headMu sync.Mutex // of the chain
 
@@ -77,7 +80,7 @@ var _ engine.Engine = (*Engine)(nil)
 // sealed is a block that the client has made of a session.
 type sealed struct {
 	payload *eth.ExecutionPayloadEnvelope
-	parent  common.Hash // state root
+	on      *layer // the state that it was run on here; nil: the client has other results
 	changed values
 }
 
@@ -101,6 +104,7 @@ func Dial(ctx context.Context, cfg Config) (*Engine, error) {
 		Client: c, log: cfg.Log.New("chain", c.Chain()), config: chainConfig(cfg.Rollup),
 		open: map[*local.Session]*eth.PayloadAttributes{}, sealed: lru.NewBasicLRU[common.Hash, *sealed](maxSealed), unread: newUnread(),
 		rollup: cfg.Rollup, differences: newDifferences(cfg.Differences, cfg.Log.New("chain", c.Chain())),
+		unaudited: make(chan *sealed, maxSealed),
 	}
 	if err := e.start(ctx, cfg); err != nil {
 		e.Close()
@@ -137,6 +141,7 @@ func (e *Engine) start(ctx context.Context, cfg Config) (err error) {
 	e.stop = stop
 	e.done.Go(func() { e.watchPool(running) })
 	e.done.Go(func() { e.watchUnread(running) })
+	e.done.Go(func() { e.watchAudits(running, cfg.Differs) })
 	return nil
 }
 
@@ -208,6 +213,7 @@ func (e *Engine) follow(ctx context.Context, hash common.Hash) error {
 	defer e.headMu.Unlock()
 	e.states.canonical(b.Root(), hash)
 	e.chain.SetRemoteHead(b)
+	e.auditLater(hash)
 	return nil
 }
 
@@ -322,46 +328,6 @@ func (e *Engine) readable(ctx context.Context, parent eth.BlockID) error {
 	return e.follow(ctx, parent.Hash)
 }
 
-// Seal has the client make the block of the session's transactions, and compares it with what was run here.
-func (e *Engine) Seal(ctx context.Context, s *local.Session) (*eth.ExecutionPayloadEnvelope, error) {
-	e.mu.Lock()
-	opened := e.open[s]
-	e.mu.Unlock()
-	if opened == nil {
-		return nil, miner.ErrSessionClosed
-	}
-	f, err := s.Miner.Finish(ctx)
-	if err != nil {
-		return nil, err
-	}
-	attrs := *opened
-	attrs.NoTxPool, attrs.Transactions = true, make([]eth.Data, len(f.Txs))
-	for i, tx := range f.Txs {
-		if attrs.Transactions[i], err = tx.MarshalBinary(); err != nil {
-			return nil, err
-		}
-	}
-	payload, err := e.Build(ctx, f.Header.ParentHash, &attrs)
-	if err != nil {
-		return nil, err
-	}
-	if found := compare(f, attrs.Transactions, payload.ExecutionPayload); len(found) > 0 {
-		return nil, e.differs(found, f, &attrs, payload)
-	}
-	changed, codes, err := changesOf(f.State)
-	if err != nil {
-		return nil, err
-	}
-	for hash, code := range codes {
-		e.states.codes.Add(hash, code)
-	}
-	parent := e.chain.GetHeaderByHash(f.Header.ParentHash)
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.sealed.Add(payload.ExecutionPayload.BlockHash, &sealed{payload, parent.Root, changed})
-	return payload, nil
-}
-
 // Insert gives a sealed block to the client, which does not store what it has built.
 func (e *Engine) Insert(ctx context.Context, hash common.Hash) error {
 	e.mu.Lock()
@@ -374,7 +340,9 @@ func (e *Engine) Insert(ctx context.Context, hash common.Hash) error {
 	if err := e.Import(ctx, b.payload); err != nil {
 		return err
 	}
-	e.states.grow(b.parent, common.Hash(b.payload.ExecutionPayload.StateRoot), b.changed)
+	if b.on != nil {
+		e.states.grow(b.on, common.Hash(b.payload.ExecutionPayload.StateRoot), b.changed)
+	}
 	return nil
 }
 

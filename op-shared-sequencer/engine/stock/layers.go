@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
@@ -32,6 +33,8 @@ type base struct {
 	mu sync.RWMutex // also of the layers above
 	values
 	maxAccounts, maxSlots int
+
+	flushed atomic.Bool // its values, and those of the layers above, may be wrong
 }
 
 // How much a base keeps: about 50 MB and 150 MB.
@@ -47,6 +50,10 @@ type layer struct {
 	parent  *layer      // nil: the base is below
 	block   common.Hash // a block with this state that the client can read; zero: none yet
 	old     bool        // the base has gone past it
+
+	// pinned: operators may have agreed on results of a session on it. That session has to give them again when it is
+	// run anew, so a flush takes effect with the next block.
+	pinned atomic.Bool
 }
 
 // maxDepth is how many layers lie on a base. An engine does not build on older blocks.
@@ -122,7 +129,7 @@ func forget[K comparable, V any](m map[K]V, most int) {
 func (l *layer) canonical(block common.Hash) bool {
 	l.base.mu.Lock()
 	defer l.base.mu.Unlock()
-	if l.lost() {
+	if l.lost() || l.base.flushed.Load() && !l.pinned.Load() {
 		return false
 	}
 	l.block = block

@@ -82,8 +82,8 @@ func (h *history) build(parent common.Hash, here bool) common.Hash {
 	maps.Copy(whole.accounts, changed.accounts)
 	maps.Copy(whole.slots, changed.slots)
 	h.store(block, whole)
-	if here {
-		h.states.grow(parent, block, changed)
+	if on := h.states.layer(parent); here && on != nil {
+		h.states.grow(on, block, changed)
 	}
 	return block
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/local"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // session is a block under construction.
@@ -38,6 +39,14 @@ type atOnce struct{}
 
 func (s *session) Publish(ctx context.Context, txs uint64) error {
 	return s.Session.Publish(context.WithValue(ctx, atOnce{}, true), txs)
+}
+
+// Result pins the state that the session runs on.
+func (s *session) Result(ctx context.Context) (sequence.Result, error) {
+	if r, ok := s.Miner.Reader().(*reader); ok {
+		r.layer.pinned.Store(true)
+	}
+	return s.Session.Result(ctx)
 }
 
 // Fill reads first what is left to read: then the block needs one call for all of them, not one for each.

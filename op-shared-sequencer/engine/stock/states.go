@@ -52,14 +52,22 @@ func (s *states) layer(root common.Hash) *layer {
 }
 
 // grow adds the state after a block that was made here on another.
-func (s *states) grow(parent, root common.Hash, changed values) {
+func (s *states) grow(parent *layer, root common.Hash, changed values) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, ok := s.layers.Get(root); ok {
-		return
+	if _, ok := s.layers.Get(root); !ok && !parent.base.flushed.Load() {
+		s.layers.Add(root, parent.next(changed))
 	}
-	if l, ok := s.layers.Get(parent); ok {
-		s.layers.Add(root, l.next(changed))
+}
+
+// flush gives up all values that are kept, as any of them may be wrong. Open sessions go on with them.
+func (s *states) flush() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, root := range s.layers.Keys() {
+		if l, ok := s.layers.Peek(root); ok {
+			l.base.flushed.Store(true)
+		}
 	}
 }
 
