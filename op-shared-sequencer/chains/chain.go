@@ -113,6 +113,7 @@ type Chain struct {
 	agreedOnly     bool
 	contradictions *contradiction.Journal
 	missed         atomic.Uint64 // the newest agreed block that was not delivered with its slot, until dropUnagreed has looked
+	overruled      atomic.Uint64 // the last block whose results in its session may be false
 	fork           fork          // as last found, which saves the next search; used under a lease
 	confirmed      confirmation  // used by Confirm only
 

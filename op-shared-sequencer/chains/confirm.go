@@ -69,7 +69,7 @@ func (p *Position) confirmBundles(ctx context.Context, block *eth.ExecutionPaylo
 	for _, n := range pool.Unsettled(p.ID) {
 		switch {
 		case n <= p.confirmed.upTo || n > head:
-		case n == head:
+		case n == head && n != p.overruled.Load():
 			statuses := make(map[common.Hash]uint64, len(block.Transactions))
 			for _, raw := range block.Transactions { // the votes have ruled out reverts that bundles do not allow
 				statuses[crypto.Keccak256Hash(raw)] = types.ReceiptStatusSuccessful

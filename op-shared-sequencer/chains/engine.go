@@ -76,6 +76,14 @@ func (c *Chain) Differs(err error, empty bool) {
 	c.env.Log.Error("Two implementations execute a block in different ways: this operator does not vote for it", "chain", c.ID, "err", err)
 }
 
+// Overruled notes that a block is sealed as the chain's client has made it, against op-node's own results.
+func (c *Chain) Overruled(number uint64, err error) {
+	c.overruled.Store(number)
+	c.env.Metrics.EngineFailed(c.ID, NameEngineFault(err))
+	c.env.Log.Error("Two implementations execute a block in different ways, and nothing can be left out of it: the client's result counts",
+		"chain", c.ID, "block", number, "err", err)
+}
+
 // engineError says what is wrong with the engine, if anything is.
 func (c *Chain) engineError() error {
 	c.mu.Lock()

@@ -1,7 +1,9 @@
 package sequencer
 
 import (
+	"bytes"
 	"context"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -129,6 +131,9 @@ func (l *checkedLedger) checkSteps(r *ledger.Record) {
 		}
 	}
 	for c, env := range r.Payloads {
+		if slices.ContainsFunc(want[c], func(raw eth.Data) bool { return bytes.Equal(raw, l.w.chain(c).refused) }) {
+			want[c] = want[c][:len(r.Subblocks[0].Opening(c).Deposits)]
+		}
 		require.Equal(t, want[c], sequence.WithoutPostExec(env.ExecutionPayload.Transactions), "slot %d chain %s", r.Slot(), c)
 	}
 	if l.w.rotation == nil { // with others, an operator may follow without a block of its own

@@ -9,6 +9,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/plan"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -186,11 +187,9 @@ func (s *Sequencer) Propose(ctx context.Context, ready []sequence.ChainID) (*seq
 		if err == nil {
 			return c.Subblock, nil
 		}
-		if !errors.Is(err, context.Canceled) && !errors.Is(err, chains.ErrAborted) && !errors.Is(err, errNotBegun) && !errors.Is(err, errOvertaken) {
+		if !s.worthAnother(err) {
 			return nil, err
 		}
-		// A chain was reset while it was built, or a subblock was in its way that is not agreed on: there may be time
-		// for another.
 	}
 	s.lockBuild()
 	defer s.buildMu.Unlock()
@@ -205,6 +204,16 @@ func (s *Sequencer) Propose(ctx context.Context, ready []sequence.ChainID) (*seq
 	defer s.mu.Unlock()
 	s.proposed(c)
 	return c.Subblock, nil
+}
+
+// worthAnother says whether a draft has failed for a reason that is gone: a chain was reset while it was built, or a
+// subblock was in its way that is not agreed on. If clients differ, the next attempt adds nothing to that chain's block;
+// otherwise each leader would lose its turn to find that out.
+func (s *Sequencer) worthAnother(err error) bool {
+	if errors.Is(err, engine.ErrDiffers) {
+		return s.Rules().Agreed()
+	}
+	return errors.Is(err, context.Canceled) || errors.Is(err, chains.ErrAborted) || errors.Is(err, errNotBegun) || errors.Is(err, errOvertaken)
 }
 
 // finishDraft asks for the draft and waits until it is done.

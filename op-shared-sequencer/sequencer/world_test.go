@@ -122,6 +122,7 @@ type testChain struct {
 	node      *driverNode
 	plain     uint64 // nonce of the next plain transaction
 	hung      bool   // its engine did: sessions that it should have discarded expire there
+	refused   []byte // a transaction that its client finds invalid
 
 	mu        sync.Mutex
 	gossip    []eth.BlockID

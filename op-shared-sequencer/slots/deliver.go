@@ -99,11 +99,14 @@ func (d *delivery) deliverBlock(sl *Slot, b *block) error {
 	return sl.timed(StageDeliver, b, last, func() error { return b.Driver.Deliver(b.envelope, b.ref, err == nil) })
 }
 
+// logsKnown says whether the slot has the logs of the sealed block. If not, the chain's reconciler reads them from the engine.
+func (b *block) logsKnown() bool { return b.envelope != nil && !b.overruled }
+
 // holdHistories keeps the reconcilers from syncing the chains' histories until the slot is indexed.
 func (sl *Slot) holdHistories() (release func()) {
 	var all []func()
 	for _, b := range sl.blocks {
-		if b.envelope != nil {
+		if b.logsKnown() {
 			all = append(all, b.HoldHistory(b.opening.ParentHash))
 		}
 	}
@@ -118,7 +121,7 @@ func (sl *Slot) holdHistories() (release func()) {
 func (d *delivery) index(ctx context.Context, sl *Slot) {
 	sealed := map[sequence.ChainID]eth.BlockRef{}
 	for _, b := range sl.blocks {
-		if b.envelope != nil {
+		if b.logsKnown() {
 			sealed[b.ID] = b.ref.BlockRef()
 		}
 	}

@@ -3,7 +3,6 @@ package slots
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 
@@ -79,7 +78,7 @@ func (sl *Slot) runSteps(ctx context.Context, sub *sequence.Subblock, review *bu
 	results, txs := make([][]engine.TxResult, len(sub.Steps)), make([][]executor.Tx, len(sub.Steps))
 	var touched []*block
 	for _, b := range sl.blocks {
-		if slices.ContainsFunc(sub.Steps, func(st sequence.Step) bool { return st.Chain == b.ID }) {
+		if hasSteps(sub, b.ID) {
 			touched = append(touched, b)
 		}
 	}

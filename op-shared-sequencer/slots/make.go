@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -85,7 +84,7 @@ func (sl *Slot) doubt(sub *sequence.Subblock, err error) {
 		return
 	}
 	b := sl.block(broken.Chain)
-	empty := !slices.ContainsFunc(sub.Steps, func(st sequence.Step) bool { return st.Chain == broken.Chain })
+	empty := !hasSteps(sub, broken.Chain)
 	if empty && sub.Index > 0 {
 		b.disputed = broken.Err
 	}

@@ -22,7 +22,7 @@ func (sl *Slot) state(ctx context.Context, sub, before *sequence.Subblock, last 
 		case b.err != nil:
 			*r = before.Result(b.ID)
 		case last:
-			if err = sl.timed(StageSeal, b, sub.Index, func() error { return b.seal(ctx) }); err == nil {
+			if err = sl.sealWith(ctx, b, sub); err == nil {
 				*r = b.sealedResult()
 			}
 		default:
@@ -44,6 +44,17 @@ func (sl *Slot) state(ctx context.Context, sub, before *sequence.Subblock, last 
 		sub.Seals = append(sub.Seals, seal)
 	}
 	return nil
+}
+
+// sealWith seals a block with a subblock that is not agreed on yet. If that adds transactions to the block, one of
+// them may be why two clients differ, and a leader has to try without them first.
+func (sl *Slot) sealWith(ctx context.Context, b *block, sub *sequence.Subblock) error {
+	final := sl.rules.Agreed() && !hasSteps(sub, b.ID)
+	return sl.timed(StageSeal, b, sub.Index, func() error { return b.seal(ctx, final) })
+}
+
+func hasSteps(sub *sequence.Subblock, chain sequence.ChainID) bool {
+	return slices.ContainsFunc(sub.Steps, func(st sequence.Step) bool { return st.Chain == chain })
 }
 
 // compare checks what the subblock states of each block, and its seals.
@@ -70,7 +81,7 @@ func (sl *Slot) compare(ctx context.Context, sub, before *sequence.Subblock) err
 			}
 			return err
 		}
-		if err := sl.timed(StageSeal, b, sub.Index, func() error { return b.seal(ctx) }); err != nil {
+		if err := sl.sealWith(ctx, b, sub); err != nil {
 			return err
 		}
 		if have := b.sealedResult(); have != want {
@@ -110,7 +121,7 @@ func (b *block) checkPlace(sub, before *sequence.Subblock, place int) (leftOut b
 	if result != before.Result(b.ID) {
 		return true, fmt.Errorf("%w: chain %s is left out and its result changes", ErrResult, b.ID)
 	}
-	if deferred && slices.ContainsFunc(sub.Steps, func(st sequence.Step) bool { return st.Chain == b.ID }) {
+	if deferred && hasSteps(sub, b.ID) {
 		return true, fmt.Errorf("%w: chain %s has steps and no seal", ErrOmission, b.ID)
 	}
 	return true, nil

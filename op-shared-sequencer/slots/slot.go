@@ -50,8 +50,8 @@ type block struct {
 	lease  *chains.Lease // of the work in progress, nil if it has none
 	err    error         // why the chain cannot be worked on then
 	resets int           // of the driver when the session was opened
-	// disputed: its client differs about what is agreed on. Nobody can take that back, so the slot ends without the block's
-	// seal, and the chain stands until its clients are mended.
+	// disputed: a client differs about what is agreed on, and may not decide. Nobody can take that back, so the slot ends
+	// without the block's seal, and the chain stands until its clients are mended.
 	disputed error
 
 	origin  eth.L1BlockRef
@@ -65,6 +65,7 @@ type block struct {
 	balances map[common.Address]*uint256.Int
 
 	envelope  *eth.ExecutionPayloadEnvelope // once sealed
+	overruled bool                          // the envelope is the client's, and the session had other results
 	ref       eth.L2BlockRef
 	delivered atomic.Bool // it is the engine's head
 }
@@ -176,8 +177,15 @@ func (b *block) execute(ctx context.Context, st *sequence.Step) ([]engine.TxResu
 	return res, nil
 }
 
-// seal ends the chain's block.
-func (b *block) seal(ctx context.Context) (err error) {
+// seal ends the chain's block. final: nothing can be left out of it, so its client decides if op-node's results differ.
+func (b *block) seal(ctx context.Context, final bool) (err error) {
+	b.overruled = false
+	if final {
+		ctx = engine.ClientDecides(ctx, func(difference error) {
+			b.overruled = true
+			b.Overruled(b.opening.ParentNumber+1, difference)
+		})
+	}
 	if b.envelope, err = b.session.Seal(ctx); err != nil {
 		return err
 	}

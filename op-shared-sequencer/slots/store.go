@@ -19,6 +19,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -31,6 +32,7 @@ func (c *Candidate) Finish(ctx context.Context, agreement []byte) error {
 	defer release()
 	watch := sl.watch(c.Subblock.Index)
 	sl.complete(ctx)
+	sl.doubtOverruled()
 	if c.ranAt.IsZero() { // it was not run before it was agreed on
 		watch.lap(StageVerify, &sl.report.Verify)
 	} else {
@@ -83,13 +85,26 @@ func (sl *Slot) complete(ctx context.Context) {
 	})
 }
 
+// doubtOverruled has leaders put off the transactions of blocks that their clients have decided. Those that a client has
+// not taken are still in the pools, and would cost the next block its transactions too.
+func (sl *Slot) doubtOverruled() {
+	for _, b := range sl.blocks {
+		if b.envelope == nil || !b.overruled {
+			continue
+		}
+		for _, sub := range sl.agreed {
+			sl.env.Doubts.Differs(b.ID, sub)
+		}
+	}
+}
+
 // finishBlock runs what is agreed of the block and seals it.
 func (sl *Slot) finishBlock(ctx context.Context, b *block) error {
 	ctx = engine.Agreed(ctx)
 	if err := sl.bring(ctx, b); err != nil {
 		return err
 	}
-	if err := b.seal(ctx); err != nil {
+	if err := b.seal(ctx, sl.Last().Protocol() >= protocol.V2); err != nil {
 		return err
 	}
 	err := b.checkSeal(sl.Last())

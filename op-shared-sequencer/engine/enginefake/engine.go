@@ -51,6 +51,7 @@ type Engine struct {
 	builds    map[eth.PayloadID]*building
 	differs   map[common.Hash]bool // transactions
 	always    bool                 // it differs about every block
+	refuses   common.Hash          // a transaction
 }
 
 var _ engine.Engine = (*Engine)(nil)
@@ -150,6 +151,13 @@ func (e *Engine) SetDiffers(txs ...common.Hash) {
 	for _, tx := range txs {
 		e.differs[tx] = true
 	}
+}
+
+// SetRefuses has the client find a transaction invalid that op-node includes.
+func (e *Engine) SetRefuses(tx common.Hash) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.refuses = tx
 }
 
 // SetDiffersAlways has the client differ from op-node about every block.

@@ -258,15 +258,38 @@ func (s *session) Seal(ctx context.Context) (*eth.ExecutionPayloadEnvelope, erro
 	}
 	defer s.e.mu.Unlock()
 	b := s.b.seal()
-	for tx := range b.txs {
-		if s.e.always || s.e.differs[tx] {
-			s.end()
-			return nil, s.e.wrap("seal", fmt.Errorf("%w: %w: transaction %s", engine.ErrSessionClosed, engine.ErrDiffers, tx))
+	s.end()
+	if difference := s.e.difference(b); difference != nil {
+		differs := engine.Deciding(ctx)
+		if differs == nil {
+			return nil, s.e.wrap("seal", fmt.Errorf("%w: %w", engine.ErrSessionClosed, difference))
+		}
+		differs(difference)
+		if b.txs[s.e.refuses] {
+			b = s.forcedOnly()
 		}
 	}
 	s.e.sealed[b.hash()] = b
-	s.end()
 	return b.env, nil
+}
+
+// difference is the error for a block about which the client differs, else nil.
+func (e *Engine) difference(b *block) error {
+	for tx := range b.txs {
+		if e.always || e.differs[tx] || tx == e.refuses {
+			return fmt.Errorf("%w: transaction %s", engine.ErrDiffers, tx)
+		}
+	}
+	return nil
+}
+
+// forcedOnly is the session's block without user transactions.
+func (s *session) forcedOnly() *block {
+	b := newBuilding(s.e.signer, s.e.txs, s.parent, s.parent.state, s.b.attrs)
+	for _, res := range s.forced {
+		b.apply(res.Raw)
+	}
+	return b.seal()
 }
 
 func (s *session) Discard(ctx context.Context) error {
