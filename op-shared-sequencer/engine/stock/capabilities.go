@@ -39,6 +39,7 @@ const (
 	News         Capability = "pool-news"     // it tells of new transactions
 	Conditions   Capability = "conditions"    // it accepts no transaction whose condition it keeps to itself
 	StorageRoots Capability = "storage-roots" // of the head
+	Rules        Capability = "rules"         // of execution, as op-node has them
 
 	DataLimits Capability = "data-limits" // op-batcher's
 	Pending    Capability = "pending"     // the tag, between blocks
@@ -100,6 +101,9 @@ func Examine(ctx context.Context, cfg Config) (*Report, error) {
 	}
 	defer auth.Close()
 	x := examine(ctx, auth, cfg)
+	if x.Err() == nil {
+		x.probeRules(ctx)
+	}
 	if x.public != nil {
 		x.public.Close()
 	}
