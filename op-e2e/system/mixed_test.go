@@ -93,7 +93,7 @@ func TestMixedVersions(t *testing.T) {
 		var r audit.Report
 		require.Equal(t, commands.ExitOK, s.cliJSON(&r, "", "audit", "--data-dir", o.SequencerDir(), "--operators", o.OperatorsFile()), "operator %d: %+v", i, r.Violations)
 		require.Empty(t, r.Unproven, "operator %d", i)
-		require.Greater(t, uint64(r.Slots), s.head(chainA)/2, "operator %d", i)
+		require.Greater(t, r.Slots, s.head(chainA)/2, "operator %d", i)
 		require.NotEmpty(t, r.Encrypted.Bundles)
 	}
 }

@@ -234,7 +234,7 @@ func TestUndoneThenFailed(t *testing.T) {
 	t.Parallel()
 	for name, end := range map[string]func(*Pool, *Entry) error{
 		"fails":   func(p *Pool, e *Entry) error { return p.Done(e.Hash, failed(Fail, "nonce too low")) },
-		"expires": func(p *Pool, _ *Entry) error { p.Advance(now + 6); return nil },
+		"expires": func(p *Pool, _ *Entry) error { p.Advance(now + 6); return nil }, //nolint:unparam // as the other
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newPool(Config{UndoneRetention: 100})

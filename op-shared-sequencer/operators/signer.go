@@ -204,11 +204,11 @@ func (s *Signer) Height() uint64 {
 func (s *Signer) Sign(height uint64, sub *sequence.Subblock) (*SignedSubblock, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	fail := func(err error) (*SignedSubblock, error) {
-		return nil, fmt.Errorf("sign subblock %d of slot %d at height %d: %w", sub.Index, sub.Slot, height, err)
+	fail := func(err error) error {
+		return fmt.Errorf("sign subblock %d of slot %d at height %d: %w", sub.Index, sub.Slot, height, err)
 	}
 	if err := s.maySign(height, sub, false); err != nil {
-		return fail(err)
+		return nil, fail(err)
 	}
 	view := View(sub)
 	next := signState{SetID: s.state.SetID, Address: s.state.Address, Height: height}
@@ -219,7 +219,7 @@ func (s *Signer) Sign(height uint64, sub *sequence.Subblock) (*SignedSubblock, e
 		}
 		var err error
 		if next.Views, err = s.viewsBefore(view); err != nil {
-			return fail(err)
+			return nil, fail(err)
 		}
 		for _, v := range next.Views {
 			if len(v.Signed) > 0 {
@@ -229,12 +229,12 @@ func (s *Signer) Sign(height uint64, sub *sequence.Subblock) (*SignedSubblock, e
 	}
 	signed, enc, err := s.sign(height, 0, sub)
 	if err != nil {
-		return fail(err)
+		return nil, fail(err)
 	}
 	next.Views = append(next.Views, signedView{view, enc})
 	kept[view] = signed
 	if err := s.save(&next); err != nil {
-		return fail(err)
+		return nil, fail(err)
 	}
 	s.state, s.kept = next, kept
 	return signed, nil
@@ -245,22 +245,22 @@ func (s *Signer) Sign(height uint64, sub *sequence.Subblock) (*SignedSubblock, e
 func (s *Signer) SignRound(height uint64, round uint32, sub *sequence.Subblock) (*SignedSubblock, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	fail := func(err error) (*SignedSubblock, error) {
-		return nil, fmt.Errorf("sign subblock %d of slot %d at height %d in round %d: %w", sub.Index, sub.Slot, height, round, err)
+	fail := func(err error) error {
+		return fmt.Errorf("sign subblock %d of slot %d at height %d in round %d: %w", sub.Index, sub.Slot, height, round, err)
 	}
 	if err := s.maySign(height, sub, true); err != nil {
-		return fail(err)
+		return nil, fail(err)
 	}
 	if height == s.state.Height && uint64(round) < s.state.Rounds {
-		return fail(fmt.Errorf("%w: round %d", ErrStale, s.state.Rounds-1))
+		return nil, fail(fmt.Errorf("%w: round %d", ErrStale, s.state.Rounds-1))
 	}
 	signed, _, err := s.sign(height, uint64(round), sub)
 	if err != nil {
-		return fail(err)
+		return nil, fail(err)
 	}
 	next := signState{SetID: s.state.SetID, Address: s.state.Address, Height: height, Rounds: uint64(round) + 1}
 	if err := s.save(&next); err != nil {
-		return fail(err)
+		return nil, fail(err)
 	}
 	s.state = next
 	clear(s.kept)

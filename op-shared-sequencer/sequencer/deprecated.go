@@ -13,6 +13,8 @@ import (
 // Names that have moved.
 //
 // Deprecated: use what they forward to.
+//
+//revive:disable:exported
 type (
 	BlockReport    = slots.BlockReport
 	Committed      = slots.Committed

@@ -416,7 +416,7 @@ func TestMissed(t *testing.T) {
 		f.SubblockCommitted(slot[0])
 	}
 	close(pool.leave)
-	for range s.Events() {
+	for range s.Events() { //nolint:revive // until the stream ends
 	}
 	require.ErrorIs(t, s.Err(), ErrMissed)
 	again := subscribe(t, f)
@@ -432,7 +432,7 @@ func TestLimits(t *testing.T) {
 	s.Close()
 	s = subscribe(t, f)
 	f.Close()
-	for range s.Events() {
+	for range s.Events() { //nolint:revive // until the stream ends
 	}
 	require.ErrorIs(t, s.Err(), ErrClosed)
 	_, err = f.Subscribe("127.0.0.1:2")

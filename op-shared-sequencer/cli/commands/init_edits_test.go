@@ -104,10 +104,10 @@ func TestInitTakesAChainsNewerFile(t *testing.T) {
 	initIn(t, dir, "--from", from).ok(t)
 	require.NoError(t, os.Chtimes(save(t, dir, "genesis/depset.json", set+" "), time.Time{}, time.Unix(1, 0)))
 	initIn(t, dir, "--from", from, "--force").ok(t)
-	require.Equal(t, set+" ", content(t, dir, "genesis/depset.json"))
+	require.Equal(t, set+" ", content(t, dir, "genesis/depset.json")) //nolint:testifylint // byte for byte
 	require.NoError(t, os.Chtimes(save(t, from, "depset.json", set+"\n"), time.Time{}, time.Now().Add(time.Hour)))
 	initIn(t, dir, "--from", from, "--force").ok(t)
-	require.Equal(t, set+"\n", content(t, dir, "genesis/depset.json"))
+	require.Equal(t, set+"\n", content(t, dir, "genesis/depset.json")) //nolint:testifylint // byte for byte
 }
 
 // The release kept no record of what it wrote. Its operator has edited the settings, and rotated all keys.

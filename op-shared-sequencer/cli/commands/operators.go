@@ -30,7 +30,7 @@ var (
 )
 
 // changes describes the arguments of operators propose.
-const changes = "add <card file>, add <name> <address> <consensus key> <power>, remove <address>, power <address> <power>, join <chain>, leave <chain> or params <name>=<value>..."
+const changes = "add <card file>, add <name> <address> <consensus key> <power>, remove <address>, power <address> <power>, join <chain>, leave <chain> or params <name>=<value> [more]"
 
 func (a *app) operatorsCommand() *cli.Command {
 	return &cli.Command{

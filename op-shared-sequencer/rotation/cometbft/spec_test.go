@@ -66,7 +66,7 @@ func extensionVectors(t *testing.T) (made []vectors.Vector) {
 }
 
 func gossipVectors(t *testing.T, g *operators.Genesis) (made []vectors.Vector) {
-	require.Equal(t, byte(0x70), gossipChannel)
+	require.Equal(t, gossipChannel, byte(0x70))
 	const node = "0123456789abcdef0123456789abcdef01234567"
 	add := func(name string, kind byte, content []byte, derived vectors.Values) {
 		made = append(made, vectors.Vector{
