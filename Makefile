@@ -64,14 +64,16 @@ dist-check: upstream contracts ## make it twice, the second time in another fold
 
 # How many operators agree on the slots of a devnet; 1 sequences alone.
 OPERATORS ?= 1
+# RETH is the path of an op-reth, which devnets and benchmarks then run. The project does not build one.
+RETH_FLAG = $(if $(RETH),--op-reth $(RETH))
 
 .PHONY: devnet
-devnet: contracts bin/devnet bin/op-geth $(if $(findstring stock,$(ARGS)),stock-geth) ## run L1 and two rollups with the shared sequencer (OPERATORS=4; ARGS="--help" for options)
-	bin/devnet up --operators $(OPERATORS) $(ARGS)
+devnet: contracts bin/devnet bin/op-geth $(if $(findstring stock,$(ARGS)),stock-geth) ## run L1 and two rollups with the shared sequencer (OPERATORS=4 RETH=<path of op-reth>; ARGS="--help" for options)
+	bin/devnet up --operators $(OPERATORS) $(RETH_FLAG) $(ARGS)
 
 .PHONY: demo
-demo: contracts bin/devnet $(if $(findstring stock,$(ARGS)),stock-geth) ## show atomic bundles over two rollups, up to safe blocks on L1 (OPERATORS=4)
-	bin/devnet demo --operators $(OPERATORS) $(ARGS)
+demo: contracts bin/devnet $(if $(findstring stock,$(ARGS)),stock-geth) ## show atomic bundles over two rollups, up to safe blocks on L1 (OPERATORS=4 RETH=<path of op-reth>)
+	bin/devnet demo --operators $(OPERATORS) $(RETH_FLAG) $(ARGS)
 
 .PHONY: check
 check: upstream contracts ## before a commit: build, vet, lint what changed, quick tests (BASE=HEAD)

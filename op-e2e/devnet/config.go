@@ -1,12 +1,13 @@
 package devnet
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"time"
@@ -22,7 +23,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 )
 
-// EngineMode says how the op-geths run.
+// EngineMode says which execution clients run, and how.
 type EngineMode string
 
 const (
@@ -32,7 +33,19 @@ const (
 	Process EngineMode = "process"
 	// Stock engines are processes without anything of this project but the rules of upgrades. op-node builds the blocks.
 	Stock EngineMode = "stock"
+	// Reth engines are processes of op-reth. op-node builds the blocks.
+	Reth EngineMode = "reth"
 )
+
+// unpatched says that the clients have no sessions.
+func (m EngineMode) unpatched() bool { return m == Stock || m == Reth }
+
+func (m EngineMode) program() clientProgram {
+	if m == Reth {
+		return opReth{}
+	}
+	return opGeth{}
+}
 
 // Config says what a devnet is made of. Start with DefaultConfig.
 type Config struct {
@@ -100,7 +113,9 @@ type Config struct {
 	// EnginesOf replaces Engines for some operators, by their index.
 	EnginesOf map[int]EngineMode
 	// Geth is the binary of engines that are processes: the patched op-geth, or a stock one.
-	Geth  string
+	Geth string
+	// Reth is the binary of op-reth, which the project does not build.
+	Reth  string
 	Ports Ports
 
 	// Blobs makes the batchers post blobs instead of calldata.
@@ -226,10 +241,6 @@ func (c *Config) Check() error {
 		return fmt.Errorf("upgrades: Karst in %v and Lagoon in %v: expected whole seconds, and Lagoon not before Karst", c.KarstIn, c.LagoonIn)
 	case c.KarstIn > 0 && c.LagoonIn < c.KarstIn+time.Duration(c.L1BlockTime)*time.Second: // no L2 block time is longer
 		return fmt.Errorf("upgrades: Karst in %v and Lagoon in %v: expected at least %d s between them, as they cannot share a block", c.KarstIn, c.LagoonIn, c.L1BlockTime)
-	case c.Engines != Embedded && c.Engines != Process && c.Engines != Stock:
-		return fmt.Errorf("engine mode %q: expected %q, %q or %q", c.Engines, Embedded, Process, Stock)
-	case c.Engines != Embedded && c.Geth == "":
-		return errors.New("no op-geth binary for engines as processes: expected its path")
 	case !c.NoProposer && c.ProposalInterval <= 0:
 		return fmt.Errorf("proposal interval %v: expected more than 0", c.ProposalInterval)
 	case c.Operators < 0 || c.Operators > maxOperators:
@@ -245,12 +256,51 @@ func (c *Config) Check() error {
 	case c.Log == nil:
 		return errors.New("no logger")
 	}
-	if c.Engines == Process {
-		if info, err := os.Stat(c.Geth); err != nil || info.IsDir() {
-			return fmt.Errorf("op-geth binary %s: no such file: `make build` makes bin/op-geth", c.Geth)
+	for _, mode := range c.engineModes() {
+		if err := c.checkEngines(mode); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// engineModes are those of all operators, those that join last.
+func (c *Config) engineModes() []EngineMode {
+	modes := make([]EngineMode, c.operators()+c.Joiners)
+	for i := range modes {
+		modes[i] = cmp.Or(c.EnginesOf[i], c.Engines)
+	}
+	return modes
+}
+
+func (c *Config) checkEngines(mode EngineMode) error {
+	source, isProcess := map[EngineMode]string{
+		Process: "`make build` makes bin/op-geth",
+		Stock:   "`make stock-geth` makes build/stock/op-geth",
+		Reth:    "expected the path of an op-reth that you have installed",
+	}[mode]
+	if mode == Embedded {
+		return nil
+	}
+	if !isProcess {
+		return fmt.Errorf("engine mode %q: expected %q, %q, %q or %q", mode, Embedded, Process, Stock, Reth)
+	}
+	name, binary := mode.program().name(), c.binary(mode)
+	if binary == "" {
+		return fmt.Errorf("no %s binary for engines as processes: expected its path", name)
+	}
+	if _, err := exec.LookPath(binary); err != nil {
+		return fmt.Errorf("%s binary %s: no such file, or not a program: %s", name, binary, source)
+	}
+	return nil
+}
+
+// binary is that of engines that are processes.
+func (c *Config) binary(mode EngineMode) string {
+	if mode == Reth {
+		return c.Reth
+	}
+	return c.Geth
 }
 
 // blockTime of a chain, in seconds.

@@ -26,7 +26,7 @@ var _ opnodeconfig.L2EndpointSetup = (*embeddedEngine)(nil)
 // smallCache is for many engines on one machine.
 var smallCache = embedded.Cache{Database: 16, State: 16, Snapshot: 16}
 
-// startEmbedded opens the same files as startGeth: a directory can change its mode.
+// startEmbedded opens the same files as op-geth: a directory can change its mode.
 func startEmbedded(cfg engineConfig) (*embeddedEngine, error) {
 	n, err := embedded.Start(cfg.embedded())
 	if err != nil {

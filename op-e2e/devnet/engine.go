@@ -3,34 +3,25 @@ package devnet
 import (
 	"context"
 	"crypto/ecdsa"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core"
-	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/ethereum/go-ethereum/p2p/enode"
 
 	"github.com/ethereum-optimism/optimism/op-service/ioutil"
 	"github.com/ethereum-optimism/optimism/op-service/jsonutil"
-
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
 )
 
-// gethDir is op-geth's data directory in that of an engine.
-const gethDir = "geth"
-
-// l2Engine is one chain's op-geth, in this process or in its own.
+// l2Engine is one chain's execution client, in this process or in its own.
 type l2Engine interface {
 	HTTP() string
 	WS() string
@@ -38,7 +29,7 @@ type l2Engine interface {
 	Stop(ctx context.Context) error
 }
 
-// engineConfig says how an op-geth is run.
+// engineConfig says how an execution client is run.
 type engineConfig struct {
 	Chain   uint64
 	Genesis *core.Genesis
@@ -59,15 +50,27 @@ type engineP2P struct {
 	Peers []*enode.Node
 }
 
-// gethConfig says how a geth of its own process is run.
-type gethConfig struct {
-	engineConfig
-	Binary string
+// clientProgram is what differs between the execution clients that run as processes.
+type clientProgram interface {
+	name() string
+	// prepare makes the files that the process needs, unless they are there.
+	prepare(ctx context.Context, g *Geth) error
+	args(g *Geth, port, authPort int) ([]string, error)
+	read(line string) clientOutput
 }
 
-// Geth is one chain's op-geth as a process of its own.
+// clientOutput is what a line of a client's output says.
+type clientOutput struct {
+	listens string // host:port of an RPC that has started
+	auth    bool   // that is the authenticated one
+	trouble bool   // the line may say why the process ends
+}
+
+// Geth is one chain's execution client, op-geth or op-reth, as a process of its own.
 type Geth struct {
-	cfg       gethConfig
+	cfg       engineConfig
+	program   clientProgram
+	binary    string
 	http      string // host:port
 	auth      string // host:port
 	mu        sync.Mutex
@@ -75,25 +78,16 @@ type Geth struct {
 	stopsSelf bool // the process is being ended by us
 }
 
-// startGeth makes the database if there is none, and runs the process until it serves RPC.
-func startGeth(ctx context.Context, cfg gethConfig) (*Geth, error) {
-	g := &Geth{cfg: cfg}
+// startClient makes the database if there is none, and runs the process until it serves RPC.
+func startClient(ctx context.Context, program clientProgram, binary string, cfg engineConfig) (*Geth, error) {
+	g := &Geth{cfg: cfg, program: program, binary: binary}
 	if err := os.MkdirAll(cfg.Dir, 0o755); err != nil {
 		return nil, err
 	}
 	if err := os.WriteFile(g.JWTPath(), []byte(hexutil.Encode(cfg.JWT[:])), 0o600); err != nil {
 		return nil, err
 	}
-	// The marker is written when init has finished: a crash in between is made good.
-	marker := filepath.Join(cfg.Dir, "initialised")
-	if _, err := os.Stat(marker); errors.Is(err, os.ErrNotExist) {
-		if err := g.init(ctx); err != nil {
-			return nil, err
-		}
-		if err := os.WriteFile(marker, nil, 0o644); err != nil {
-			return nil, err
-		}
-	} else if err != nil {
+	if err := program.prepare(ctx, g); err != nil {
 		return nil, err
 	}
 	return g, g.Start(ctx)
@@ -101,30 +95,13 @@ func startGeth(ctx context.Context, cfg gethConfig) (*Geth, error) {
 
 // JWTPath is the file of the secret of its authenticated RPC.
 func (g *Geth) JWTPath() string { return filepath.Join(g.cfg.Dir, "jwt.hex") }
-func (g *Geth) dataDir() string { return filepath.Join(g.cfg.Dir, gethDir) }
-func (g *Geth) name() string    { return fmt.Sprintf("op-geth of chain %d", g.cfg.Chain) }
 
-func (g *Geth) init(ctx context.Context) error {
-	path := filepath.Join(g.cfg.Dir, "genesis.json")
-	if err := jsonutil.WriteJSON(g.cfg.Genesis, ioutil.ToAtomicFile(path, 0o644)); err != nil {
-		return err
-	}
-	var last string
-	p, err := StartChild(g.name()+" init", g.cfg.Binary, []string{
-		"--datadir", g.dataDir(), "--state.scheme", "path", "init", path}, func(s string) { last = s })
-	if err != nil {
-		return err
-	}
-	select {
-	case <-p.Done():
-	case <-ctx.Done():
-		p.Kill()
-		return fmt.Errorf("%s init: %w", g.name(), ctx.Err())
-	}
-	if p.err != nil {
-		return fmt.Errorf("%s init: %w: %s", g.name(), p.err, last)
-	}
-	return nil
+func (g *Geth) name() string        { return fmt.Sprintf("%s of chain %d", g.program.name(), g.cfg.Chain) }
+func (g *Geth) genesisPath() string { return filepath.Join(g.cfg.Dir, "genesis.json") }
+func (g *Geth) nodeKeyPath() string { return filepath.Join(g.cfg.Dir, "nodekey") }
+
+func (g *Geth) writeGenesis() error {
+	return jsonutil.WriteJSON(g.cfg.Genesis, ioutil.ToAtomicFile(g.genesisPath(), 0o644))
 }
 
 // Start runs the process on its directory, at the same ports as before.
@@ -138,36 +115,28 @@ func (g *Geth) Start(ctx context.Context) error {
 	if g.http != "" {
 		port, authPort = portOf(g.http), portOf(g.auth)
 	}
-	args, err := g.args(port, authPort)
+	args, err := g.program.args(g, port, authPort)
 	if err != nil {
 		return err
 	}
-	l := g.cfg.Log.New("service", "op-geth", "chain", g.cfg.Chain)
+	l := g.cfg.Log.New("service", g.program.name(), "chain", g.cfg.Chain)
 	found := make(chan bool, 2) // one value per endpoint: whether it is the authenticated one
 	last := ""
 	endpoints := map[bool]string{}
 	var mu sync.Mutex
-	p, err := StartChild(g.name(), g.cfg.Binary, args, func(line string) {
-		var e struct {
-			Lvl, Msg, Endpoint string
-			Auth               bool
-		}
-		if json.Unmarshal([]byte(line), &e) != nil {
+	p, err := StartChild(g.name(), g.binary, args, func(line string) {
+		out := g.program.read(line)
+		mu.Lock()
+		defer mu.Unlock()
+		if out.trouble {
 			l.Warn("Output", "line", line)
-			mu.Lock()
 			last = line
-			mu.Unlock()
 			return
 		}
 		l.Debug("Output", "line", line)
-		if e.Msg == "HTTP server started" {
-			mu.Lock()
-			_, known := endpoints[e.Auth]
-			endpoints[e.Auth] = e.Endpoint
-			mu.Unlock()
-			if !known {
-				found <- e.Auth
-			}
+		if out.listens != "" && endpoints[out.auth] == "" {
+			endpoints[out.auth] = out.listens
+			found <- out.auth
 		}
 	})
 	if err != nil {
@@ -199,60 +168,6 @@ func (g *Geth) Start(ctx context.Context) error {
 	}()
 	return nil
 }
-
-// args are those of the process: what op-node/README.md has, and what many on one machine need.
-func (g *Geth) args(port, authPort int) ([]string, error) {
-	// As embedded ones: 64 MB each for the database, clean and dirty state, 32 MB for the snapshot.
-	cache := 224 // MB
-	if g.cfg.Small {
-		cache = 64
-	}
-	modules := strings.Join(embedded.PublicModules(), ",")
-	args := []string{
-		"--datadir", g.dataDir(), "--networkid", strconv.FormatUint(g.cfg.Chain, 10),
-		"--state.scheme", "path", "--gcmode", "full", "--syncmode", "full",
-		"--nodiscover", "--ipcdisable", "--nat", "none",
-		"--http", "--http.addr", "127.0.0.1", "--http.port", strconv.Itoa(port), "--http.api", modules, "--http.corsdomain", "*", "--http.vhosts", "*",
-		"--ws", "--ws.addr", "127.0.0.1", "--ws.port", strconv.Itoa(port), "--ws.api", modules, "--ws.origins", "*",
-		"--authrpc.addr", "127.0.0.1", "--authrpc.port", strconv.Itoa(authPort), "--authrpc.jwtsecret", g.JWTPath(),
-		"--cache", strconv.Itoa(cache), "--cache.database", "29", "--cache.trie", "29", "--cache.gc", "29", "--cache.snapshot", "15",
-		"--history.logs.disable",
-		"--txpool.nolocals", "--txpool.journal", "", "--txpool.accountslots", "20000", "--txpool.globalslots", "40000",
-		"--txpool.accountqueue", "20000", "--txpool.globalqueue", "40000",
-		"--log.format", "json", "--verbosity", "3",
-	}
-	if g.cfg.Ingress != "" {
-		args = append(args, "--rollup.interoprpc", g.cfg.Ingress, "--rollup.interopmempoolfiltering")
-	}
-	network, err := g.network()
-	return append(args, network...), err
-}
-
-// network makes the arguments for op-geth's own network, which are none of its flags for
-// static peers: those are in a file.
-func (g *Geth) network() ([]string, error) {
-	p := g.cfg.P2P
-	if p == nil {
-		return []string{"--maxpeers", "0", "--port", "0", "--rollup.disabletxpoolgossip"}, nil
-	}
-	// A list of strings is the same in TOML; none is an empty one, not null.
-	peers, err := json.Marshal(append([]*enode.Node{}, p.Peers...))
-	if err != nil {
-		return nil, err
-	}
-	key, file := filepath.Join(g.cfg.Dir, "nodekey"), filepath.Join(g.cfg.Dir, "network.toml")
-	if err := crypto.SaveECDSA(key, p.Key); err != nil {
-		return nil, err
-	}
-	text := fmt.Sprintf("[Node.P2P]\nListenAddr = \"127.0.0.1:%d\"\nStaticNodes = %s\nTrustedNodes = %s\n", p.Port, peers, peers)
-	if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
-		return nil, err
-	}
-	return []string{"--config", file, "--nodekey", key, "--maxpeers", strconv.Itoa(maxEnginePeers)}, nil
-}
-
-// maxEnginePeers is how many peers an engine takes beside those of the other operators.
-const maxEnginePeers = 25
 
 // HTTP and WS are the public RPC, Auth is the authenticated one.
 func (g *Geth) HTTP() string { return "http://" + g.http }

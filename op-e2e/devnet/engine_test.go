@@ -32,10 +32,10 @@ func TestEnginesAsDocumented(t *testing.T) {
 	}
 	manual := documented.Read(t, bin, documented.Args(t))
 
-	process, err := startGeth(ctx, gethConfig{engineConfig: cfg, Binary: bin})
+	process, err := startClient(ctx, opGeth{}, bin, cfg)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, process.Stop(ctx)) }()
-	args, err := process.args(0, 0)
+	args, err := opGeth{}.args(process, 0, 0)
 	require.NoError(t, err)
 	cfg.Dir = t.TempDir()
 	inProcess, err := startEmbedded(cfg)

@@ -86,7 +86,7 @@ func (o *localOperator) startEngine(ctx context.Context, id uint64) (l2Engine, e
 		cfg.P2P = p2p
 	}
 	if o.plan.Mode != Embedded {
-		return startGeth(ctx, gethConfig{engineConfig: cfg, Binary: o.plan.Geth})
+		return startClient(ctx, o.plan.Mode.program(), o.plan.Geth, cfg)
 	}
 	return startEmbedded(cfg)
 }
@@ -129,7 +129,7 @@ func (o *localOperator) startNode(ctx context.Context) error {
 	if p.Mode != Embedded {
 		cfg.SharedSequencer.Engines = enginesOf(nc.Engines, devnetJWT())
 	}
-	if p.Mode == Stock {
+	if p.Mode.unpatched() {
 		for id, e := range cfg.SharedSequencer.Engines {
 			e.Public = o.engines[uint64(id)].WS()
 			cfg.SharedSequencer.Engines[id] = e

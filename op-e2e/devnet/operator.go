@@ -21,7 +21,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
 
-// Operator is one operator of a devnet: an op-node, and an op-geth per chain. It runs in
+// Operator is one operator of a devnet: an op-node, and an execution client per chain. It runs in
 // this process, or in one of its own (Config.Separate). Its addresses stay the same when
 // it is stopped and started again. Safe for concurrent use.
 type Operator struct {
@@ -124,7 +124,7 @@ func (o *Operator) note() {
 	o.ports = p
 }
 
-// EngineProcess is a chain's op-geth process, nil if it is embedded or the operator is in
+// EngineProcess is a chain's execution client, nil if it is embedded or the operator is in
 // a process of its own.
 func (o *Operator) EngineProcess(chain uint64) *Geth {
 	o.life.Lock()

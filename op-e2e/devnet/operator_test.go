@@ -161,10 +161,10 @@ func TestGethGossip(t *testing.T) {
 	for i := range nodes {
 		key, err := keys.EngineNode(i, 901)
 		require.NoError(t, err)
-		g, err := startGeth(ctx, gethConfig{Binary: bin, engineConfig: engineConfig{
+		g, err := startClient(ctx, opGeth{}, bin, engineConfig{
 			Chain: 901, Genesis: chain.Genesis, Dir: t.TempDir(), JWT: devnetJWT(), Small: true, Log: log.NewLogger(log.DiscardHandler()),
 			P2P: &engineP2P{Key: key, Port: ports[i], Peers: []*enode.Node{nodes[1-i]}},
-		}})
+		})
 		require.NoError(t, err)
 		defer func() { require.NoError(t, g.Stop(ctx)) }()
 		if clients[i], err = ethclient.DialContext(ctx, g.HTTP()); err == nil {

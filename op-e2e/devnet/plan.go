@@ -50,7 +50,7 @@ type operatorPlan struct {
 	Beacon  string     `json:"beacon"`
 	Chains  []uint64   `json:"chains"`
 	Mode    EngineMode `json:"engines"`
-	Geth    string     `json:"geth,omitempty"`
+	Geth    string     `json:"geth,omitempty"` // binary of engines that are processes, op-reth's too
 	Small   bool       `json:"smallCaches"`
 	Filter  bool       `json:"ingressFilter"`
 	Archive bool       `json:"archive"`
@@ -116,10 +116,10 @@ func (d *Devnet) plans() ([]*operatorPlan, error) {
 	if d.cfg.Sequencer != nil {
 		d.cfg.Sequencer(&ss)
 	}
-	for i := range plans {
+	for i, mode := range d.cfg.engineModes() {
 		p := &operatorPlan{
 			Index: i, Root: d.dir, Dir: d.dir, L1: d.l1.HTTP(), Beacon: d.l1.Beacon(), Chains: d.chains,
-			Mode: cmp.Or(d.cfg.EnginesOf[i], d.cfg.Engines), Geth: d.cfg.Geth, Small: n > 1, ConfDepth: d.cfg.ConfDepth, L1Poll: d.cfg.L1Poll, P2P: d.cfg.P2P, Filter: d.cfg.IngressFilter, Archive: d.cfg.Archive,
+			Mode: mode, Geth: d.cfg.binary(mode), Small: n > 1, ConfDepth: d.cfg.ConfDepth, L1Poll: d.cfg.L1Poll, P2P: d.cfg.P2P, Filter: d.cfg.IngressFilter, Archive: d.cfg.Archive,
 			Tuning: tuningOf(&ss), LogLevel: cmp.Or(d.cfg.LogLevel, "info"),
 		}
 		if d.cfg.L1Dial != nil {

@@ -60,7 +60,7 @@ func (d *Devnet) StartVerifier(ctx context.Context, cfg VerifierConfig) (_ *Veri
 	for _, id := range d.chains {
 		ec := engineConfig{Chain: id, Genesis: d.genesis.L2[id], Dir: filepath.Join(dir, strconv.FormatUint(id, 10)), JWT: devnetJWT(), Log: l}
 		if cfg.Geth != "" {
-			g, err := startGeth(ctx, gethConfig{engineConfig: ec, Binary: cfg.Geth})
+			g, err := startClient(ctx, opGeth{}, cfg.Geth, ec)
 			if err != nil {
 				return nil, err
 			}

@@ -39,8 +39,9 @@ var (
 	operatorsFlag   = &cli.IntFlag{Name: "operators", EnvVars: env("OPERATORS"), Value: 1, Usage: "How many operators agree on the slots; 1 is alone."}
 	separateFlag    = &cli.BoolFlag{Name: "separate", EnvVars: env("SEPARATE"), Usage: "Run each operator in a process of its own."}
 	subblocksFlag   = &cli.IntFlag{Name: "subblocks", EnvVars: env("SUBBLOCKS"), Usage: "In how many parts a slot is agreed on. 0: op-node's default."}
-	enginesFlag     = &cli.StringFlag{Name: "engines", EnvVars: env("ENGINES"), Value: string(devnet.Embedded), Usage: "How the execution clients run: embedded, process, or stock (processes without anything of this project but the rules of upgrades)."}
+	enginesFlag     = &cli.StringFlag{Name: "engines", EnvVars: env("ENGINES"), DefaultText: "embedded; with --op-reth, reth", Usage: "The execution clients: our op-geth (embedded, or process), an op-geth with only the rules of upgrades (stock), or op-reth (reth). Operators take the entries of a list in turn: reth,embedded."}
 	gethFlag        = &cli.StringFlag{Name: "op-geth", EnvVars: env("OP_GETH"), Value: "bin/op-geth", DefaultText: "bin/op-geth, or the one beside this program; build/stock/op-geth", Usage: "The op-geth of --engines=process and stock."}
+	rethFlag        = &cli.StringFlag{Name: "op-reth", EnvVars: env("OP_RETH"), Usage: "Path of the op-reth of --engines=reth."}
 	daFlag          = &cli.StringFlag{Name: "da", EnvVars: env("DA"), Value: "calldata", Usage: "Where batches are posted: calldata or blobs."}
 	noBatcherFlag   = &cli.BoolFlag{Name: "no-batcher", EnvVars: env("NO_BATCHER"), Usage: "Run no op-batchers, and print how to start yours."}
 	p2pFlag         = &cli.BoolFlag{Name: "p2p", EnvVars: env("P2P"), Usage: "Gossip unsafe blocks to peers."}
@@ -73,7 +74,7 @@ func portFlag(name, envName string, value int, of string) *cli.IntFlag {
 }
 
 var commonFlags = []cli.Flag{
-	dataDirFlag, artifactsFlag, l1BlockTimeFlag, l2BlockTimeFlag, operatorsFlag, separateFlag, subblocksFlag, enginesFlag, gethFlag, daFlag, logFileFlag, logLevelFlag,
+	dataDirFlag, artifactsFlag, l1BlockTimeFlag, l2BlockTimeFlag, operatorsFlag, separateFlag, subblocksFlag, enginesFlag, gethFlag, rethFlag, daFlag, logFileFlag, logLevelFlag,
 }
 
 // commonWithout are the common flags but for some.
@@ -105,16 +106,12 @@ func baseConfig(c *cli.Context) (devnet.Config, *os.File, error) {
 	cfg.Dir, cfg.Artifacts = c.String(dataDirFlag.Name), c.String(artifactsFlag.Name)
 	cfg.L1BlockTime, cfg.L2BlockTime = c.Uint64(l1BlockTimeFlag.Name), c.Uint64(l2BlockTimeFlag.Name)
 	cfg.KarstIn, cfg.LagoonIn = c.Duration(karstInFlag.Name), c.Duration(lagoonInFlag.Name)
-	cfg.Engines, cfg.Geth = devnet.EngineMode(c.String(enginesFlag.Name)), c.String(gethFlag.Name)
-	if cfg.Engines == devnet.Stock && !c.IsSet(gethFlag.Name) {
-		cfg.Geth = stockGeth
-	}
-	if cfg.Engines == devnet.Process && !c.IsSet(gethFlag.Name) {
-		cfg.Geth = besideUs(cfg.Geth)
-	}
 	cfg.Operators, cfg.Separate, cfg.Subblocks = c.Int(operatorsFlag.Name), c.Bool(separateFlag.Name), c.Int(subblocksFlag.Name)
 	if cfg.Operators == 0 { // which means 1 in a Config
 		return fail(fmt.Errorf("--%s: 0: expected 1 or more", operatorsFlag.Name))
+	}
+	if err := readEngines(c, &cfg); err != nil {
+		return fail(err)
 	}
 	switch da := c.String(daFlag.Name); da {
 	case "calldata":
@@ -154,6 +151,42 @@ func baseConfig(c *cli.Context) (devnet.Config, *os.File, error) {
 	cfg.Log = log.NewLogger(log.NewTerminalHandlerWithLevel(file, level, false))
 	log.SetDefault(cfg.Log) // geth and the fake proof of stake log there
 	return cfg, file, nil
+}
+
+// readEngines gives each operator its kind of execution client.
+func readEngines(c *cli.Context, cfg *devnet.Config) error {
+	cfg.Geth = c.String(gethFlag.Name)
+	cfg.Reth = c.String(rethFlag.Name)
+	var modes []devnet.EngineMode
+	for _, name := range list(c.String(enginesFlag.Name)) {
+		modes = append(modes, devnet.EngineMode(name))
+	}
+	stock, process := slices.Contains(modes, devnet.Stock), slices.Contains(modes, devnet.Process)
+	switch {
+	case len(modes) == 0 && cfg.Reth != "":
+		cfg.Engines = devnet.Reth
+		return nil
+	case len(modes) == 0:
+		return nil
+	case len(modes) > max(1, cfg.Operators):
+		return fmt.Errorf("--%s: %d entries for %d operators: expected at most one for each", enginesFlag.Name, len(modes), cfg.Operators)
+	case slices.Contains(modes, devnet.Reth) && cfg.Reth == "":
+		return fmt.Errorf("--%s: reth: expected --%s too, the path of an op-reth", enginesFlag.Name, rethFlag.Name)
+	case stock && process:
+		return fmt.Errorf("--%s: stock and process would share one --%s: expected embedded beside stock", enginesFlag.Name, gethFlag.Name)
+	case stock && !c.IsSet(gethFlag.Name):
+		cfg.Geth = stockGeth
+	case process && !c.IsSet(gethFlag.Name):
+		cfg.Geth = besideUs(cfg.Geth)
+	}
+	cfg.Engines = modes[0]
+	if len(modes) > 1 {
+		cfg.EnginesOf = map[int]devnet.EngineMode{}
+		for i := range cfg.Operators {
+			cfg.EnginesOf[i] = modes[i%len(modes)]
+		}
+	}
+	return nil
 }
 
 // besideUs finds an installed program: the file if it is there, else the one of its name in this program's directory.

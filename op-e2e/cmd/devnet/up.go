@@ -52,7 +52,7 @@ func up(c *cli.Context) error {
 	cfg.Chains, cfg.Ports, cfg.P2P, cfg.StatusPage, cfg.NoBatcher = chains, ports, c.Bool(p2pFlag.Name), true, c.Bool(noBatcherFlag.Name)
 	cfg.Streams, cfg.Relays, cfg.Encrypted = c.Bool(streamsFlag.Name), relays, c.Bool(encryptedFlag.Name)
 	out := c.App.Writer
-	fmt.Fprintln(out, "starting L1, op-geth, op-node, batchers and proposer; data in "+cfg.Dir)
+	fmt.Fprintln(out, "starting L1, execution clients, op-node, batchers and proposer; data in "+cfg.Dir)
 	return run(c.Context, cfg, func(ctx context.Context, d *devnet.Devnet) error {
 		if err := writeKeys(d.GenesisDir(), d.Chains()); err != nil {
 			return err
