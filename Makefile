@@ -87,7 +87,7 @@ bin/testrun: upstream
 	@$(GO) build -o $@ ./ops/testrun
 
 STAGES := $(addprefix test-,contracts unit alerts op-geth sdk clients system statuspage compose install)
-.PHONY: $(STAGES) test-mixed test-upstream fuzz-smoke
+.PHONY: $(STAGES) test-mixed test-reth test-upstream fuzz-smoke
 $(STAGES): test-%: bin/testrun
 	@bin/testrun $(ARGS) $*
 test-contracts: ## forge tests of our contracts
@@ -102,6 +102,8 @@ test-compose: ## a devnet in containers, up, checked and down
 test-install: ## install, upgrade from the last release (or PREVIOUS=<commit>) and remove the package on plain Debian
 test-mixed: bin/testrun ## operators of the last release (or PREVIOUS=<commit>) and of this commit in one set
 	@bin/testrun $(ARGS) system/TestMixedVersions
+test-reth: bin/testrun ## the engines' conformance suite, and system tests of unpatched clients, on your op-reth (RETH=<path>)
+	@bin/testrun -reth "$(or $(RETH),$(error make test-reth: expected RETH=<path of an op-reth>))" $(ARGS) $(ONLY)
 fuzz-smoke: bin/testrun ## a few inputs to each fuzz target, every decoder's among them
 	@bin/testrun $(ARGS) fuzz
 test-upstream: upstream
@@ -120,6 +122,7 @@ COMPOSE = bin/devnet compose
 export DEVNET_COMPOSE_PROJECT ?= $(or $(PROJECT),sharedseq)
 export DEVNET_COMPOSE_PORT_BASE ?= $(or $(PORT_BASE),18500)
 export DEVNET_COMPOSE_TAG ?= $(or $(TAG),dev)
+export DEVNET_COMPOSE_OP_RETH_IMAGE ?= $(RETH_IMAGE)
 
 .PHONY: images
 images: upstream ## build the images op-shared-sequencer/{op-node,op-geth,op-batcher,op-proposer,devnet}:dev
@@ -134,7 +137,7 @@ devnet-check: bin/devnet
 	@$(COMPOSE) check --chains $(CHAINS) --operators $(COMPOSE_OPERATORS) $(ARGS)
 
 .PHONY: devnet-up
-devnet-up: devnet-check contracts images ## run a devnet in containers (CHAINS=2 OPERATORS=4 PORT_BASE=18500 PROJECT=sharedseq ARGS="--help")
+devnet-up: devnet-check contracts images ## run a devnet in containers (CHAINS=2 OPERATORS=4 PORT_BASE=18500 PROJECT=sharedseq RETH_IMAGE=<image> ARGS="--help")
 	@$(COMPOSE) up --chains $(CHAINS) --operators $(COMPOSE_OPERATORS) $(ARGS)
 
 .PHONY: devnet-status
@@ -222,7 +225,7 @@ stock: upstream ## build upstream's op-node and op-geth (with the rules of upgra
 
 # QUICK=1: few and short rounds, under five minutes once stock is built. ONLY names scenarios.
 .PHONY: bench
-bench: stock contracts bin/devnet ## measure beside stock: build/reports/bench.json, and build/reports/bench with a page (QUICK=1 ROUNDS=3 ONLY=stock,scale)
+bench: stock contracts bin/devnet ## measure beside stock: build/reports/bench.json, and build/reports/bench with a page (QUICK=1 ROUNDS=3 ONLY=stock,scale RETH=<path>)
 	@ops/scripts/bench.sh
 
 .PHONY: bench-page

@@ -89,9 +89,9 @@ func newAdoption(t *testing.T) *adoption {
 	for _, name := range []string{"op-node", "stock-op-node", "op-batcher"} {
 		programs[name] = systemtest.Program(t, name)
 	}
-	binary := verifierGeth(t)
-	ctx, fail := context.WithCancelCause(systemtest.Context(t))
 	cfg := devnet.DefaultConfig(logger(t))
+	cfg.Engines = unpatched(t, &cfg)
+	ctx, fail := context.WithCancelCause(systemtest.Context(t))
 	cfg.Dir, cfg.Bare = t.TempDir(), true
 	d, err := devnet.Start(ctx, cfg)
 	require.NoError(t, err)
@@ -103,7 +103,7 @@ func newAdoption(t *testing.T) *adoption {
 	}
 	a.node, a.shared = localURL(a.nodePort), localURL(a.sharedPort)
 	for _, id := range a.Chains() {
-		g, err := a.StartGeth(ctx, id, binary, filepath.Join(a.Dir(), "client", strconv.FormatUint(id, 10)))
+		g, err := a.StartClient(ctx, id, filepath.Join(a.Dir(), "client", strconv.FormatUint(id, 10)))
 		require.NoError(t, err)
 		t.Cleanup(g.Kill)
 		a.clients[id] = g

@@ -27,8 +27,7 @@ func TestSafeHeads(t *testing.T) {
 	s := start(t, func(c *devnet.Config) {
 		c.Operators = 4
 		c.ConsensusDial = net.Link
-		c.Geth = verifierGeth(t)
-		c.EnginesOf = map[int]devnet.EngineMode{2: devnet.Stock}
+		c.EnginesOf = map[int]devnet.EngineMode{2: unpatched(t, c)}
 		c.NoProposer = true
 	})
 	t.Cleanup(net.Close)

@@ -1,6 +1,10 @@
 package system
 
 import (
+	"context"
+	"fmt"
+	"os"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -8,9 +12,21 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 )
 
+// unpatched gives a devnet the client of a chain that exists: the op-reth whose path is in RETH, else an op-geth with
+// only the rules of upgrades. `make test-reth` runs the tests that call it.
+func unpatched(t *testing.T, c *devnet.Config) devnet.EngineMode {
+	t.Helper()
+	c.Reth = os.Getenv("RETH")
+	if c.Reth != "" {
+		return devnet.Reth
+	}
+	c.Geth = verifierGeth(t)
+	return devnet.Stock
+}
+
 // TestStockClients: an operator has execution clients without anything of this project but the rules of upgrades.
 func TestStockClients(t *testing.T) {
-	s := start(t, func(c *devnet.Config) { c.Engines, c.Geth = devnet.Stock, verifierGeth(t) })
+	s := start(t, func(c *devnet.Config) { c.Engines = unpatched(t, c) })
 	t.Run("lockstep", func(t *testing.T) { lockstep(s.in(t), 15, 20) })
 	t.Run("messages in the slot", func(t *testing.T) { laterPosition(s.in(t), s.user(6)) })
 	t.Run("L1 reorg", func(t *testing.T) { l1Reorg(s.in(t)) })
@@ -38,12 +54,44 @@ func TestStockClients(t *testing.T) {
 // on the same blocks.
 func TestStockClientsOfTwo(t *testing.T) {
 	s := start(t, func(c *devnet.Config) {
-		c.Operators, c.Geth, c.EnginesOf = 4, verifierGeth(t), map[int]devnet.EngineMode{0: devnet.Stock, 1: devnet.Stock}
+		mode := unpatched(t, c)
+		c.Operators = 4
+		c.EnginesOf = map[int]devnet.EngineMode{0: mode, 1: mode}
 	})
 	load, err := s.StartLoad(10)
 	require.NoError(t, err)
-	defer load.Stop()
+	stop := sync.OnceFunc(func() { load.Stop() })
+	defer stop()
 	agree(s)
 	refunded(s)
 	s.sameChains()
+	stop()
+	poolsGossip(s)
+}
+
+// poolsGossip: a transaction that one operator's client takes reaches all others. It stops the op-nodes, so that no block
+// can carry it there.
+func poolsGossip(s *scenario) {
+	require.NoError(s.t, s.StopBatchers())
+	for _, o := range s.Operators() {
+		require.NoError(s.t, o.StopNode(s.ctx))
+	}
+	for _, from := range s.Operators() {
+		c, err := from.Eth(chainA)
+		require.NoError(s.t, err)
+		sender := s.user(uint64(from.Index()))
+		nonce, err := c.PendingNonceAt(s.ctx, sender.Address)
+		require.NoError(s.t, err)
+		tx, err := sender.Sign(devnet.Tx{Chain: chainA, Nonce: nonce, To: sender.Address})
+		require.NoError(s.t, err)
+		require.NoError(s.t, c.SendTransaction(s.ctx, tx))
+		for _, to := range s.Operators() {
+			c, err := to.Eth(chainA)
+			require.NoError(s.t, err)
+			s.until(fmt.Sprintf("operator %d to have the transaction of operator %d", to.Index(), from.Index()), func(ctx context.Context) (bool, error) {
+				_, pending, err := c.TransactionByHash(ctx, tx.Hash())
+				return pending, err
+			})
+		}
+	}
 }

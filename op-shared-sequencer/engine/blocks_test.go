@@ -53,6 +53,11 @@ func TestSealAndStore(t *testing.T) {
 			require.Equal(t, genesis, r.head())
 			_, err = r.e.Block(ctx, 1)
 			require.ErrorIs(t, err, engine.ErrNotFound)
+		})
+		r.step("it is found before it is the head", func(t *testing.T) {
+			if r.process {
+				differs(t, "Blocks outside the canonical chain")
+			}
 			got, err := r.e.BlockByHash(ctx, p.BlockHash)
 			require.NoError(t, err)
 			require.Equal(t, want, got)
@@ -68,11 +73,17 @@ func TestSealAndStore(t *testing.T) {
 			require.ErrorIs(t, other.e.Insert(ctx, p.BlockHash), engine.ErrNotFound)
 			require.NoError(t, other.e.Import(ctx, payload))
 		})
+		r.step("it is stored there before it is the head", func(t *testing.T) {
+			if r.process {
+				differs(t, "Blocks outside the canonical chain")
+			}
+			requireStored(t, other.e, payload, results)
+		})
+		require.NoError(t, other.e.SetHead(ctx, p.BlockHash, common.Hash{}, common.Hash{}))
 		for name, e := range map[string]engine.Engine{"stored where it was sealed": r.e, "stored where it was executed": other.e} {
 			r.step(name, func(t *testing.T) { requireStored(t, e, payload, results) })
 		}
 		// Both engines build the same next block.
-		require.NoError(t, other.e.SetHead(ctx, p.BlockHash, common.Hash{}, common.Hash{}))
 		a, b := r.seal(r.open()), other.seal(other.open())
 		require.Equal(t, a.ExecutionPayload.BlockHash, b.ExecutionPayload.BlockHash)
 	})
@@ -154,8 +165,13 @@ func TestSetHead(t *testing.T) {
 			require.Equal(t, side, r.head().ID())
 			_, err := r.e.Block(ctx, 2)
 			require.ErrorIs(t, err, engine.ErrNotFound)
+		})
+		r.step("the first branch is still stored", func(t *testing.T) {
+			if r.process {
+				differs(t, "Blocks outside the canonical chain")
+			}
 			info, err := r.e.BlockByHash(ctx, second.Hash)
-			require.NoError(t, err, "still stored")
+			require.NoError(t, err)
 			require.Equal(t, second, info.ID())
 		})
 		r.step("back to the first branch", func(t *testing.T) {

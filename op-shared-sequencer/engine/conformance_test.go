@@ -5,6 +5,7 @@ package engine_test
 //	embedded   direct calls
 //	ws, http   Client over the authenticated port, with JWT
 //	stock      the EVM in this process, over the state that op-geth serves to everybody
+//	reth       the same over an op-reth, if the environment variable RETH has its path
 //	second     ws, with another op-geth that has to find the sealed blocks valid
 //
 // This file has what they share. The scenarios are in open_test.go, execute_test.go, fill_test.go,
@@ -13,8 +14,13 @@ package engine_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"maps"
 	"net"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -22,8 +28,10 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/log"
+	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
@@ -58,12 +66,17 @@ type rig struct {
 	node  *embedded.Node
 	e     engine.Engine
 	front func(*rig) engine.Engine
+
+	auth, public string // WebSocket URLs of the client
+	process      bool   // the client is a process, and node is closed
 }
 
-var fronts = []struct {
+type front struct {
 	name string
 	new  func(*rig) engine.Engine
-}{
+}
+
+var fronts = []front{
 	{"embedded", func(r *rig) engine.Engine { return r.node.Engine() }},
 	{"ws", func(r *rig) engine.Engine { return r.dial(r.node.AuthEndpoint()) }},
 	{"http", func(r *rig) engine.Engine { return r.dial(r.node.AuthHTTPEndpoint()) }},
@@ -77,8 +90,17 @@ func (r *rig) local() bool {
 	return ok
 }
 
+// differs skips what holds only for our op-geth. The manual's table of differences must have a row of that name.
+func differs(t *testing.T, row string) {
+	t.Helper()
+	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "engines.md"))
+	require.NoError(t, err)
+	require.True(t, strings.Contains(string(page), "\n| "+row+" |"), "docs/engines.md has no row %q", row)
+	t.Skipf("docs/engines.md has the difference: %s", row)
+}
+
 // stock uses only what every client has.
-func (r *rig) stock() engine.Engine { return r.stockAt(r.node.AuthEndpoint(), r.node.WSEndpoint(), "") }
+func (r *rig) stock() engine.Engine { return r.stockAt(r.auth, r.public, "") }
 
 func (r *rig) stockAt(auth, public, differences string) engine.Engine {
 	r.t.Helper()
@@ -158,6 +180,8 @@ func (r *rig) start() {
 	n, err := embedded.Start(r.cfg)
 	require.NoError(r.t, err)
 	r.node = n
+	r.auth = n.AuthEndpoint()
+	r.public = n.WSEndpoint()
 	r.test.Cleanup(func() { n.Close() }) // a second time after a test that stops it
 }
 
@@ -232,10 +256,46 @@ func (r *rig) addToPool(raw ...[]byte) {
 	for i, b := range raw {
 		txs[i] = enginetest.Decode(r.t, b)
 	}
-	for _, err := range r.node.Backend().TxPool().Add(txs, true) {
-		require.NoError(r.t, err)
+	r.submit(txs...)
+}
+
+// submit returns when the engine can take the transactions from the pool.
+func (r *rig) submit(txs ...*types.Transaction) {
+	r.t.Helper()
+	if !r.process {
+		require.NoError(r.t, errors.Join(r.node.Backend().TxPool().Add(txs, true)...))
+	} else {
+		for _, tx := range txs {
+			raw, err := tx.MarshalBinary()
+			require.NoError(r.t, err)
+			require.NoError(r.t, r.call(nil, "eth_sendRawTransaction", hexutil.Bytes(raw)))
+		}
 	}
 	r.awaitPool()
+}
+
+// call asks the client's public RPC.
+func (r *rig) call(result any, method string, args ...any) error {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	c, err := rpc.DialContext(ctx, r.public)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	return c.CallContext(ctx, result, method, args...)
+}
+
+// executable are the transactions of the client's pool that a block can take.
+func (r *rig) executable() (all []*types.Transaction, err error) {
+	var content struct {
+		Pending map[common.Address]map[string]*types.Transaction
+	}
+	err = r.call(&content, "txpool_content")
+	for _, txs := range content.Pending {
+		all = slices.AppendSeq(all, maps.Values(txs))
+	}
+	return all, err
 }
 
 // awaitPool waits until the engine knows what a block can take from the node's pool: a copy is a moment behind.
@@ -246,14 +306,9 @@ func (r *rig) awaitPool() {
 		return
 	}
 	require.Eventually(r.t, func() bool {
-		executable, _ := r.node.Backend().TxPool().Content() // each time: a new head takes some away
-		for _, txs := range executable {
-			if slices.ContainsFunc(txs, func(tx *types.Transaction) bool { return !e.Pooled(tx.Hash()) }) {
-				return false
-			}
-		}
-		return true
-	}, 20*time.Second, time.Millisecond)
+		txs, err := r.executable() // each time: a new head takes some away
+		return err == nil && !slices.ContainsFunc(txs, func(tx *types.Transaction) bool { return !e.Pooled(tx.Hash()) })
+	}, 20*time.Second, 5*time.Millisecond)
 }
 
 func to(i int) common.Address { return enginetest.Recipient(i) }

@@ -115,10 +115,10 @@ func TestExecuteIgnoresPoolConditions(t *testing.T) {
 		over := uint64(1) // long ago
 		tx.SetConditional(&types.TransactionConditional{TimestampMax: &over})
 		other := r.chain.Transfer(1, 0, to(1))
-		for _, err := range r.node.Backend().TxPool().Add([]*types.Transaction{tx, enginetest.Decode(t, other)}, true) {
-			require.NoError(t, err)
+		r.submit(tx, enginetest.Decode(t, other))
+		if !r.process { // no RPC takes a condition that has failed
+			require.NotNil(t, r.node.Backend().TxPool().Get(tx.Hash()).Conditional())
 		}
-		require.NotNil(t, r.node.Backend().TxPool().Get(tx.Hash()).Conditional())
 		res := r.execute(r.open(), false, raw, other)
 		require.Len(t, res, 2)
 		for i, raw := range [][]byte{raw, other} {

@@ -1,7 +1,6 @@
 package engine_test
 
 import (
-	"errors"
 	"math/big"
 	"slices"
 	"testing"
@@ -109,8 +108,7 @@ func TestFillOrder(t *testing.T) {
 		for i, tip := range []int64{1, 3, 2} { // in the order they arrive
 			tx := r.chain.Tx(i, &types.DynamicFeeTx{To: &recipient, Gas: params.TxGas, GasFeeCap: big.NewInt(params.GWei), GasTipCap: big.NewInt(tip)})
 			tx.SetTime(began.Add(time.Duration(i)))
-			require.NoError(t, errors.Join(r.node.Backend().TxPool().Add([]*types.Transaction{tx}, true)...))
-			r.awaitPool()
+			r.submit(tx)
 			arrived = append(arrived, tx.Hash())
 		}
 		byTip = []common.Hash{arrived[1], arrived[2], arrived[0]}
@@ -146,7 +144,7 @@ func TestFillWaitsForPool(t *testing.T) {
 		}
 		r.step("the session stays usable if the pool has passed its parent already", func(t *testing.T) {
 			if r.local() {
-				t.Skip("the copy of the pool goes back to the parent")
+				differs(t, "A fill on a block below the head")
 			}
 			parent, err := r.e.Block(ctxFor(t), 5)
 			require.NoError(t, err)

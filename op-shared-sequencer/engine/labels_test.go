@@ -14,11 +14,10 @@ func TestSetHeadKeepsLaterLabels(t *testing.T) {
 	t.Parallel()
 	each(t, func(t *testing.T, r *rig) {
 		ctx := ctxFor(t)
-		reader := r.dial(r.node.AuthEndpoint())
 		labels := func() (out []common.Hash) {
 			for _, label := range []string{"safe", "finalized"} {
 				var block struct{ Hash common.Hash }
-				require.NoError(t, reader.Call(ctx, &block, "eth_getBlockByNumber", label, false))
+				require.NoError(t, r.call(&block, "eth_getBlockByNumber", label, false))
 				out = append(out, block.Hash)
 			}
 			return out

@@ -104,7 +104,7 @@ func TestEngineRestart(t *testing.T) {
 	t.Parallel()
 	each(t, func(t *testing.T, r *rig) {
 		if r.local() {
-			t.Skip("its blocks outlive the client: TestStockRestart")
+			differs(t, "The client restarts mid-slot") // see TestStockRestart
 		}
 		ctx := ctxFor(t)
 		require.NoError(t, r.node.Close())
@@ -157,7 +157,7 @@ func TestEngineRestartUnnoticed(t *testing.T) {
 			t.Parallel()
 			r := newRig(t, enginetest.NewChain(901, 1), f.new)
 			if r.local() {
-				t.Skip("its blocks outlive the client: TestStockRestart")
+				differs(t, "The client restarts mid-slot") // see TestStockRestart
 			}
 			u, err := url.Parse(r.node.AuthEndpoint())
 			require.NoError(t, err)
@@ -176,6 +176,9 @@ func TestEngineRestartUnnoticed(t *testing.T) {
 func TestConcurrency(t *testing.T) {
 	t.Parallel()
 	each(t, func(t *testing.T, r *rig) {
+		if r.process {
+			differs(t, "Concurrent seals of equal blocks")
+		}
 		second := newRig(t, enginetest.NewChain(902, 20), r.front)
 		var wg sync.WaitGroup
 		hashes := make([]common.Hash, 8)

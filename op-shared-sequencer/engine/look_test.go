@@ -3,10 +3,12 @@ package engine_test
 import (
 	"math/big"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
@@ -20,13 +22,13 @@ func TestLook(t *testing.T) {
 		txs := [][]byte{r.chain.Transfer(0, 0, to(1)), r.chain.Transfer(0, 1, to(1)), r.chain.Transfer(0, 2, to(1))}
 		look := func(time uint64, nonce uint64, pooled ...bool) {
 			t.Helper()
-			state, err := r.node.Backend().BlockChain().State()
-			require.NoError(t, err)
+			var balance hexutil.Big
+			require.NoError(t, r.call(&balance, "eth_getBalance", who, "latest"))
 			var sent []engine.Sent
 			want := &engine.Looked{Time: time}
 			for i, raw := range txs {
 				sent = append(sent, engine.Sent{Hash: enginetest.Decode(t, raw).Hash(), Sender: who})
-				want.Transactions = append(want.Transactions, engine.Seen{Nonce: nonce, Balance: state.GetBalance(who).ToBig(), Pooled: pooled[i]})
+				want.Transactions = append(want.Transactions, engine.Seen{Nonce: nonce, Balance: balance.ToInt(), Pooled: pooled[i]})
 			}
 			sent, want.Transactions = append(sent, engine.Sent{Hash: common.Hash{1}, Sender: to(99)}), append(want.Transactions, engine.Seen{Balance: new(big.Int)})
 			got, err := r.e.Look(ctxFor(t), sent)
@@ -68,7 +70,10 @@ func TestLook(t *testing.T) {
 		r.execute(s, false, txs[0])
 		look(enginetest.GenesisTime, 0, true, true, true)
 		r.seal(s)
-		require.NoError(t, r.node.Backend().TxPool().Sync())
+		require.Eventually(t, func() bool {
+			left, err := r.executable()
+			return err == nil && len(left) == 2
+		}, time.Minute, 5*time.Millisecond)
 		look(enginetest.GenesisTime+1, 1, false, true, true)
 		find(engine.Found{Raw: txs[0], Block: 1}, engine.Found{Raw: txs[1]}, engine.Found{Raw: txs[2]})
 		before(9, txs[1:]...)

@@ -80,6 +80,9 @@ func TestOpenRefused(t *testing.T) {
 func TestOpenOnLostState(t *testing.T) {
 	t.Parallel()
 	each(t, func(t *testing.T, r *rig) {
+		if r.process {
+			differs(t, "Old states")
+		}
 		genesis := r.head()
 		for range 130 {
 			r.seal(r.open())

@@ -32,6 +32,7 @@ type test struct {
 
 	raceAware   bool // it reads raceDetector, to do less under it
 	usesRelease bool // its file reads DEVNET_PREVIOUS
+	usesClient  bool // its file asks for an unpatched execution client
 }
 
 func (t test) in(dir string) bool { return within(t.dir, dir) }
@@ -69,6 +70,7 @@ func testsOf(repo fs.FS, file string) ([]test, error) {
 		return nil, err
 	}
 	t := test{dir: path.Dir(file), usesRelease: bytes.Contains(source, []byte("DEVNET_PREVIOUS"))}
+	t.usesClient = bytes.Contains(source, []byte("unpatched(t"))
 	t.module, t.pkg, err = locate(repo, t.dir)
 	if err != nil {
 		return nil, err

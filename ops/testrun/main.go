@@ -1,6 +1,6 @@
 // Command testrun runs the stages of `make test` side by side, and reports their times, what was skipped and what failed.
 //
-//	testrun [-strict] [-jobs N] [-list] [STAGE…]
+//	testrun [-strict] [-jobs N] [-list] [-reth PATH] [STAGE…]
 //
 // A name selects a stage (system/TestKill) or a group (system), and the stages that it needs. The default is all.
 // It runs in the repository's root, and writes each stage's output to build/test.
@@ -12,7 +12,9 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"os/signal"
+	"path/filepath"
 	"runtime"
 	"syscall"
 	"time"
@@ -29,6 +31,7 @@ func run() error {
 	strict := flag.Bool("strict", false, "fail if something is skipped that this machine could run")
 	jobs := flag.Int("jobs", min(runtime.GOMAXPROCS(0), 8), "how many devnets run at a time")
 	list := flag.Bool("list", false, "print the stages with their commands, and run nothing")
+	reth := flag.String("reth", "", "`path` of an op-reth: run the tests of unpatched clients on it")
 	flag.Parse()
 	if *jobs < 1 {
 		return fmt.Errorf("-jobs %d: expected 1 or more", *jobs)
@@ -37,7 +40,17 @@ func run() error {
 	if err != nil {
 		return err
 	}
-	chosen, err := choose(stages(tests), flag.Args())
+	all, names := stages(tests), flag.Args()
+	if *reth != "" {
+		if err := exportReth(*reth); err != nil {
+			return fmt.Errorf("-reth: %w: expected the path of an op-reth that you have installed", err)
+		}
+		all = append(all, conformance)
+		if len(names) == 0 {
+			names = rethStages(tests)
+		}
+	}
+	chosen, err := choose(all, names)
 	if err != nil {
 		return err
 	}
@@ -59,8 +72,20 @@ func run() error {
 	if ctx.Err() != nil {
 		return errors.New("interrupted")
 	}
-	if flag.NArg() > 0 {
+	if len(names) > 0 {
 		tests = nil // only a whole run has to reach them all
 	}
 	return summarize(os.Stdout, results, tests, *strict)
+}
+
+// exportReth gives tests the absolute path, as each runs in its own directory.
+func exportReth(path string) error {
+	path, err := exec.LookPath(path)
+	if err != nil {
+		return err
+	}
+	if path, err = filepath.Abs(path); err != nil {
+		return err
+	}
+	return os.Setenv("RETH", path)
 }

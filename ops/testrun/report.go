@@ -14,8 +14,8 @@ var excused = regexp.MustCompile(strings.Join([]string{
 	`: needs -args -report FILE$`,
 	`UPDATE_SCREENSHOT is not set`,
 	`/ledger TestKillChild:`,
-	// Cases of the engines' common tests that do not apply to a stock client.
-	`/engine Test\S*/stock\S*:`,
+	// Cases of the engines' common tests that do not apply to an unpatched client.
+	`/engine Test\S*: .*docs/engines.md has the difference: `,
 	// Upstream has switched it off.
 	`go-ethereum/trie TestUpdateVariableKeys:`,
 	// Nothing that can be installed helps.

@@ -100,6 +100,20 @@ func stages(tests []test) []stage {
 	}...)
 }
 
+// rethStages are the names of the stages that take an op-reth from the environment. A whole run has them on op-geth.
+func rethStages(tests []test) []string {
+	names := []string{conformance.name}
+	for _, t := range sortTests(tests).system {
+		if t.usesClient {
+			names = append(names, systemStage(t).name)
+		}
+	}
+	return names
+}
+
+// conformance runs the engines' tests again, which add an op-reth to their clients if they are given one.
+var conformance = stage{name: "conformance", after: "build/go", command: goTest + "-count 1 ./op-shared-sequencer/engine/..."}
+
 // systemStage gives a test its own process: upstream's services have global state, and a panic ends no other test.
 func systemStage(t test) stage {
 	s := stage{

@@ -31,6 +31,8 @@ const (
 	BlockTime   = uint64(1) // seconds
 )
 
+const daFootprintScalar = 10 // gas per byte
+
 // Contracts of every chain.
 var (
 	Echo = common.HexToAddress("0xec40") // returns its input
@@ -133,6 +135,8 @@ func (c *Chain) alloc() types.GenesisAlloc {
 		types.L1BaseFeeSlot:     common.BigToHash(big.NewInt(1e9)),
 		types.L1BlobBaseFeeSlot: common.BigToHash(big.NewInt(1)),
 		types.L1FeeScalarsSlot:  common.HexToHash("0x000000000000000000000000000000000000000000000101000000000000000000"),
+		// op-reth reads the scalar here, op-geth in the deposit, which this contract does not store.
+		types.OperatorFeeParamsSlot: {19: daFootprintScalar},
 	})
 	return alloc
 }
@@ -150,7 +154,7 @@ func L1Info(sequenceNumber uint64) []byte {
 	data := make([]byte, types.JovianL1AttributesLen)
 	copy(data, types.JovianL1AttributesSelector)
 	binary.BigEndian.PutUint64(data[12:], sequenceNumber)
-	binary.BigEndian.PutUint16(data[types.JovianL1AttributesLen-2:], 10) // DA footprint gas scalar
+	binary.BigEndian.PutUint16(data[types.JovianL1AttributesLen-2:], daFootprintScalar)
 	to := types.L1BlockAddr
 	return encode(types.NewTx(&types.DepositTx{
 		SourceHash: crypto.Keccak256Hash(data),
