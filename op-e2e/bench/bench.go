@@ -15,6 +15,7 @@ import (
 	"io"
 	"math"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
@@ -31,7 +32,7 @@ import (
 
 // Config says what is measured. Start with DefaultConfig.
 type Config struct {
-	Devnet devnet.Config // what is not set by the scenarios
+	Devnet devnet.Config // what is not set by the scenarios; its Reth, if it has one, replaces stock's op-geth
 	Stock  string        // directory of stock's binaries, op-node and op-geth
 	Quick  bool          // short rounds, and fewer
 	Rounds int           // beside stock; 0: 3, or 1 if quick
@@ -87,7 +88,11 @@ func Scenarios() (out []string) {
 
 // Run measures, and adds what it found to the report.
 func Run(ctx context.Context, cfg Config, r *Report) error {
-	for _, path := range []string{cfg.stockNode(), cfg.stockGeth()} {
+	binaries := []string{cfg.stockNode()}
+	if cfg.Devnet.Reth == "" {
+		binaries = append(binaries, cfg.stockGeth())
+	}
+	for _, path := range binaries {
 		if _, err := os.Stat(path); err != nil {
 			return fmt.Errorf("stock's binary %s: %w: `make stock` makes it", path, err)
 		}
@@ -109,6 +114,14 @@ func Run(ctx context.Context, cfg Config, r *Report) error {
 	}
 	if r.Versions, err = versions(cfg.Commit, filepath.Join(cfg.Stock, "versions.json")); err != nil {
 		return err
+	}
+	if cfg.Devnet.Reth != "" {
+		r.Command += " RETH=<path>"
+		out, err := exec.CommandContext(ctx, cfg.Devnet.Reth, "-V").Output()
+		if err != nil {
+			return fmt.Errorf("version of %s: %w", cfg.Devnet.Reth, err)
+		}
+		r.Versions.OpReth = strings.TrimSpace(string(out))
 	}
 	r.When, r.Quick, r.Machine = start.UTC().Truncate(time.Second), cfg.Quick, m
 	if m.Load > float64(m.CPUs) {

@@ -42,6 +42,7 @@ type Versions struct {
 	Commit   string `json:"commit"` // ours; empty if it is not known
 	Optimism string `json:"optimism"`
 	OpGeth   string `json:"opGeth"`
+	OpReth   string `json:"opReth,omitempty"` // empty: stock has op-geth
 	CometBFT string `json:"cometbft"`
 }
 

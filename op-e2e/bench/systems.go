@@ -76,11 +76,22 @@ func chainIDs(n int) []uint64 {
 	return out
 }
 
-// startStock runs upstream's op-node and op-geth, without any of our patches: a process of each
+// useStockClient chooses the execution client of stock, and of ours on stock's engines.
+func (c *Config) useStockClient(dc *devnet.Config) {
+	if dc.Reth != "" {
+		dc.Engines = devnet.Reth
+		return
+	}
+	dc.Engines = devnet.Stock
+	dc.Geth = c.stockGeth()
+}
+
+// startStock runs upstream's op-node and execution client, without any of our patches: a process of each
 // for every chain, connected as they are anywhere, by the authenticated RPC.
 func (c *Config) startStock(ctx context.Context, chains []uint64) (_ *system, err error) {
 	dc := c.base(chains)
 	dc.Bare = true
+	c.useStockClient(&dc)
 	d, err := devnet.Start(ctx, dc)
 	if err != nil {
 		return nil, err
@@ -115,7 +126,7 @@ func (c *Config) startStock(ctx context.Context, chains []uint64) (_ *system, er
 	engines := map[uint64]*devnet.Geth{}
 	for i, chain := range chains {
 		dir := filepath.Join(d.Dir(), "stock", strconv.FormatUint(chain, 10))
-		g, err := d.StartGeth(ctx, chain, c.stockGeth(), dir)
+		g, err := d.StartClient(ctx, chain, dir)
 		if err != nil {
 			return nil, err
 		}
@@ -148,7 +159,7 @@ func (c *Config) startStock(ctx context.Context, chains []uint64) (_ *system, er
 	if err := s.connect(ctx, urls); err != nil {
 		return nil, err
 	}
-	if err := s.quiet(ctx); err != nil {
+	if err := s.quiet(ctx, dc.Engines); err != nil {
 		s.hangUp()
 		return nil, err
 	}
@@ -156,8 +167,11 @@ func (c *Config) startStock(ctx context.Context, chains []uint64) (_ *system, er
 }
 
 // quiet has engines of their own processes log no more than embedded ones do. They say where they
-// listen in a line of another level.
-func (s *system) quiet(ctx context.Context) error {
+// listen in a line of another level. op-reth is quiet from its start, and has no such method.
+func (s *system) quiet(ctx context.Context, mode devnet.EngineMode) error {
+	if mode == devnet.Reth {
+		return nil
+	}
 	for _, c := range s.clients {
 		if err := c.CallContext(ctx, nil, "debug_verbosity", 2); err != nil {
 			return err
@@ -196,7 +210,7 @@ func (c *Config) startSplit(ctx context.Context, chains []uint64) (*system, erro
 	if err != nil {
 		return nil, err
 	}
-	if err := s.quiet(ctx); err != nil {
+	if err := s.quiet(ctx, dc.Engines); err != nil {
 		return nil, errors.Join(err, s.close(context.WithoutCancel(ctx)))
 	}
 	return s, nil
@@ -205,12 +219,12 @@ func (c *Config) startSplit(ctx context.Context, chains []uint64) (*system, erro
 // startClient runs one operator, alone, with the engines that stock has.
 func (c *Config) startClient(ctx context.Context, chains []uint64) (*system, error) {
 	dc := c.oneOperator(chains)
-	dc.Engines, dc.Geth = devnet.Stock, c.stockGeth()
+	c.useStockClient(&dc)
 	s, err := startDevnet(ctx, dc, nameClient)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.quiet(ctx); err != nil {
+	if err := s.quiet(ctx, dc.Engines); err != nil {
 		return nil, errors.Join(err, s.close(context.WithoutCancel(ctx)))
 	}
 	return s, nil

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Benchmarks against stock. Environment: QUICK, ROUNDS, ONLY (scenarios, separated by commas).
+# Benchmarks against stock. Environment: QUICK, ROUNDS, ONLY (scenarios, separated by commas), RETH (path of
+# an op-reth, which replaces stock's op-geth).
 #
 #   bench.sh              measure, to build/reports/bench.json, and make a page of it beside it
 #   bench.sh page <dir>   make the page from it: <dir>/benchmarks.md, <dir>/images
@@ -24,6 +25,7 @@ mkdir -p "$parts"
 quick=() flags=() heights=60 most=10
 [ -z "${QUICK:-}" ] || { quick=(-quick) flags=(--quick) heights=6 most=4; }
 [ -z "${ROUNDS:-}" ] || flags+=(--rounds "$ROUNDS")
+[ -z "${RETH:-}" ] || flags+=(--op-reth "$RETH")
 only=${ONLY:-all}
 wants() { [ "$only" = all ] || [[ ",$only," == *",$1,"* ]]; }
 

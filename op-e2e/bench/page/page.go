@@ -115,9 +115,13 @@ func writeIntroduction(p *page, r *Report) {
 	p.text("# Benchmarks")
 	p.text("`make bench` measures the shared sequencer (*ours*) beside the OP Stack without it (*stock*), and `make bench-page` writes this page. " +
 		"`make bench QUICK=1` is shorter and rougher. Rounds take turns on one machine, with the load and L1: read the ratios.")
-	p.text("- **Ours** is one operator with its engines in op-node's process, as in devnets. **Split** has them in processes of their own, as operators do. **Client** has those of stock, without this project's patches.\n" +
-		"- **Stock** is an op-node and an op-geth for each chain, which has this project's rules of upgrades.\n" +
-		"- A cell is the median of the rounds, with the least and the most if they differ from it by more than a fifth. CPU is processor time, of sequencer and engines.")
+	client := "an op-geth for each chain, which has this project's rules of upgrades"
+	if r.Versions.OpReth != "" {
+		client = "an op-reth for each chain (" + r.Versions.OpReth + ")"
+	}
+	p.text("- **Ours** is one operator with its engines in op-node's process, as in devnets. **Split** has them in processes of their own, as operators do. **Client** has those of stock, without this project's patches.\n"+
+		"- **Stock** is an op-node and %s.\n"+
+		"- A cell is the median of the rounds, with the least and the most if they differ from it by more than a fifth. CPU is processor time, of sequencer and engines.", client)
 	m, v := r.Machine, r.Versions
 	p.text("Measured on %s with `%s` (%s, %s minutes): %s, %s, %s GB of memory, kernel %s, %s, load %s at the start. Ours is commit %s, with optimism %s, op-geth %s and CometBFT %s.",
 		r.When.UTC().Format("2006-01-02 15:04")+" UTC", r.Command, kind(r.Quick), number(r.Minutes),

@@ -39,6 +39,7 @@ type Versions struct {
 	Commit   string `json:"commit"`
 	Optimism string `json:"optimism"`
 	OpGeth   string `json:"opGeth"`
+	OpReth   string `json:"opReth,omitempty"` // empty: stock has op-geth
 	CometBFT string `json:"cometbft"`
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/bench"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/version"
 )
 
@@ -50,6 +51,9 @@ func measureAll(c *cli.Context) error {
 	}
 	cfg := bench.DefaultConfig(c.App.Writer, dc.Log)
 	dc.Dir, dc.RemoveDir = "", false
+	if !c.IsSet(enginesFlag.Name) {
+		dc.Engines = devnet.Embedded // an op-reth is for stock, and for ours on its engines
+	}
 	cfg.Devnet, cfg.Quick, cfg.Only, cfg.Commit = dc, c.Bool(benchQuickFlag.Name), only, fmt.Sprintf("%.8s", version.Commit())
 	if cfg.Rounds = c.Int(roundsFlag.Name); cfg.Rounds < 0 || cfg.Rounds > 100 {
 		return fmt.Errorf("--%s: %d: expected 0 to 100", roundsFlag.Name, cfg.Rounds)
