@@ -27,7 +27,8 @@ func (a *app) initCommand() *cli.Command {
 			&cli.Uint64Flag{Name: "l1-block-time", Usage: "Seconds between L1's blocks, which set how often op-node polls L1.", DefaultText: "ask the beacon API"},
 			&cli.PathFlag{Name: "from", Usage: "Directory with the chains' files, which are copied: rollup-<chain>.json, l2-genesis-<chain>.json, p2p-<chain>.key, depset.json, l1-genesis.json, lagoon_nut_bundle.json, relayer.key."},
 			&cli.StringSliceFlag{Name: "chains", Usage: "IDs of the chains, in the order in which they get ports. Default: all that have a rollup config in --from."},
-			&cli.StringSliceFlag{Name: "engine", Usage: "Engine API of a client that runs already, as <chain>=<URL>. Other chains get an op-geth."},
+			&cli.StringSliceFlag{Name: "engine", Usage: "Engine API of a client that runs already, as <chain>=<URL>. Other chains get an op-geth, or the --op-reth."},
+			&cli.PathFlag{Name: "op-reth", Usage: "Path of an op-reth that you have installed. Chains without --engine get it instead of op-geth, with its flags in op-reth-<chain>.sh.", TakesFile: true},
 			&cli.StringSliceFlag{Name: "engine-jwt-secret", Usage: "JWT secret of such a client, as <chain>=<file>."},
 			&cli.StringSliceFlag{Name: "engine-public", Usage: "Public RPC of such a client, as <chain>=<URL>, if it is not this project's op-geth."},
 			&cli.Uint64Flag{Name: "port-offset", Usage: "Added to every default port. Use 100, 200, … for further operators on one machine."},
@@ -72,6 +73,7 @@ func (a *app) initOperator(c *cli.Context) error {
 	plan.Layout = layout
 	plan.Force = c.Bool("force")
 	plan.Amend = amend
+	plan.Reth = c.Path("op-reth")
 	plan.PortOffset = c.Uint64("port-offset")
 	plan.Listen = c.StringSlice("listen")
 	plan.L1BlockTime = c.Uint64("l1-block-time")

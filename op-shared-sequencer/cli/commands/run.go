@@ -10,7 +10,7 @@ var runDirFlag = &cli.PathFlag{Name: "dir", Usage: "Directory that init --dir wr
 
 func (a *app) runCommand() *cli.Command {
 	return &cli.Command{
-		Name: "run", Usage: "run an operator without systemd: its op-geths and its op-node, until it is interrupted",
+		Name: "run", Usage: "run an operator without systemd: its execution clients and its op-node, until it is interrupted",
 		Description: "If one of the programs ends, it stops the others. Exit code 1 then.",
 		Flags:       flagSet(runDirFlag), Action: a.runOperator,
 	}

@@ -2,6 +2,7 @@ package setup
 
 import (
 	"fmt"
+	"slices"
 
 	opservice "github.com/ethereum-optimism/optimism/op-service"
 
@@ -36,6 +37,9 @@ func (r *run) rollupRPC(c Chain) string {
 func (r *run) publicRPC(c Chain) string {
 	if c.Engine != "" {
 		return c.Public
+	}
+	if r.Reth != "" {
+		return r.at[gethHTTP].of(slices.Index(r.Chains, c)).url()
 	}
 	return installed.Geth.URL(r.files[c.name(gethFile)].env)
 }

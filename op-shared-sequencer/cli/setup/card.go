@@ -56,9 +56,15 @@ func (r *run) addMember() error {
 	r.card.Peer = keys.NodeID + "@" + net.JoinHostPort(r.Set.Host, r.consensusPort())
 	for i, c := range r.ownEngines() {
 		name := c.name(gethKeyFile)
+		if r.Reth != "" {
+			name = c.name(rethKeyFile)
+		}
 		key, err := r.addKey(name)
 		if err != nil {
 			return err
+		}
+		if r.Reth != "" { // op-reth refuses a prefix, and a newline
+			r.files[name] = file{data: fmt.Appendf(nil, "%x", crypto.FromECDSA(key)), secret: true}
 		}
 		if err := r.put(r.config(name), r.files[name]); err != nil {
 			return err

@@ -18,7 +18,7 @@ import (
 // Chain is a rollup and its execution client.
 type Chain struct {
 	ID     uint64
-	Engine string // Engine API of a client that runs already; empty: an op-geth is set up
+	Engine string // Engine API of a client that runs already; empty: one is set up
 	JWT    string // file with that client's secret
 	Public string // that client's public RPC, if it is not this project's op-geth
 }
@@ -34,7 +34,7 @@ func (c Chain) network() string {
 	return known.Name + "-" + known.Network
 }
 
-// ownEngines are the chains that get an op-geth, with their places in the plan.
+// ownEngines are the chains that get a client, with their places in the plan.
 func (p *Plan) ownEngines() iter.Seq2[int, Chain] {
 	return func(yield func(int, Chain) bool) {
 		for i, c := range p.Chains {
@@ -117,6 +117,8 @@ func (r *run) readChain(c Chain) error {
 		if g.Config.ChainID != c.ID {
 			return fmt.Errorf("%s has config.chainId %d: expected this chain's genesis", r.given(genesis), g.Config.ChainID)
 		}
+	case c.network() == "" && r.Reth != "":
+		return fmt.Errorf("%s is missing: expected its genesis, which op-reth reads at every start", r.given(genesis))
 	case c.network() == "" && !exists(filepath.Join(r.gethDir(c), "geth", "chaindata")):
 		return fmt.Errorf("%s is missing: expected its genesis, a copy of an op-geth's data in %s, or --engine", r.given(genesis), r.gethDir(c))
 	}

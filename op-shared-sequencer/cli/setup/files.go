@@ -76,7 +76,7 @@ func (r *run) write(out io.Writer) error {
 		return err
 	}
 	for _, c := range r.ownEngines() {
-		if err := r.makeData(r.gethDir(c)); err != nil {
+		if err := r.makeData(r.clientDir(c)); err != nil {
 			return err
 		}
 	}

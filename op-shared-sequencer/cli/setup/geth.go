@@ -13,9 +13,18 @@ import (
 
 func gethVariable(flag string) string { return opservice.FlagNameToEnvVarName(flag, "GETH") }
 
-// addEngines adds the settings of each op-geth.
+// publicModules are the namespaces that op-node, op-batcher and users need of a client.
+const publicModules = "eth,net,web3,txpool,miner"
+
+// addEngines adds the settings of each client.
 func (r *run) addEngines() error {
 	for i, c := range r.ownEngines() {
+		if r.Reth != "" {
+			if err := r.addText(c.name(rethFile), r.rethScript(i, c), mergeLines); err != nil {
+				return err
+			}
+			continue
+		}
 		err := r.addEnv(c.name(gethFile), append(r.gethSettings(i, c), r.gethForks(c)...).named(gethVariable).env("op-geth --help"), false)
 		if err == nil && r.Set != nil {
 			err = r.addText(c.name(gethPeersFile), r.gethNetwork(i, c), mergeLines)
@@ -27,13 +36,21 @@ func (r *run) addEngines() error {
 	return nil
 }
 
+// enodes are the other operators' clients of a chain.
+func (r *run) enodes(c Chain) (all []string) {
+	for _, p := range r.peers {
+		if e := p.Enodes[c.ID]; e != "" {
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
 // gethNetwork has the settings for which op-geth has no flags.
 func (r *run) gethNetwork(i int, c Chain) string {
 	var peers []string
-	for _, p := range r.peers {
-		if e := p.Enodes[c.ID]; e != "" {
-			peers = append(peers, strconv.Quote(e))
-		}
+	for _, e := range r.enodes(c) {
+		peers = append(peers, strconv.Quote(e))
 	}
 	text := "[Node.P2P]\n"
 	if pool := r.at[gethPool].of(i); pool.ip != everywhere {
@@ -60,7 +77,7 @@ func (r *run) gethSettings(i int, c Chain) (s settings) {
 	s.set("ipcdisable", true)
 	s.set("http", true)
 	s.listen(r.at[gethHTTP].of(i), listener{ip: loopback}, "http.addr", "http.port")
-	s.set("http.api", "eth,net,web3,txpool,miner")
+	s.set("http.api", publicModules)
 	s.listen(r.at[gethAuth].of(i), listener{}, "authrpc.addr", "authrpc.port")
 	s.set("authrpc.jwtsecret", r.config(jwtFile))
 	s.set("rollup.interoprpc", installed.Sequencer.URL(r.files[nodeFile].env))

@@ -31,6 +31,8 @@ const (
 	gethFile      = "op-geth-%d.env"
 	gethPeersFile = "op-geth-%d.toml"
 	gethKeyFile   = "op-geth-%d.nodekey"
+	rethFile      = "op-reth-%d.sh"
+	rethKeyFile   = "op-reth-%d.nodekey"
 	jwtFile       = "jwt.hex"
 	clientJWTFile = "jwt-%d.hex"
 	passwordFile  = "operator.password"
@@ -107,6 +109,7 @@ func absolute(flag, path string) (string, error) {
 
 func (l Layout) config(name string) string { return filepath.Join(l.Config, name) }
 func (l Layout) gethDir(c Chain) string    { return filepath.Join(l.State, c.name("geth-%d")) }
+func (l Layout) rethDir(c Chain) string    { return filepath.Join(l.State, c.name("reth-%d")) }
 func (l Layout) nodeDir() string           { return filepath.Join(l.State, "node") }
 func (l Layout) sequencerDir() string      { return filepath.Join(l.nodeDir(), "shared-sequencer") }
 func (l Layout) consensusDir() string      { return config.ConsensusDir(l.sequencerDir()) }

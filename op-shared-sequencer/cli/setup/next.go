@@ -38,7 +38,7 @@ func (r *run) explainStart(w io.Writer) {
 	for _, c := range r.Chains {
 		fmt.Fprintf(w, "chain %d: op-node at %s", c.ID, r.rollupRPC(c))
 		if c.Engine == "" {
-			fmt.Fprintf(w, ", op-geth at %s", r.publicRPC(c))
+			fmt.Fprintf(w, ", %s at %s", r.clientName(), r.publicRPC(c))
 		}
 		if port := r.nodeValue(c.name("vn.%d.p2p.listen.tcp")); port != "" {
 			fmt.Fprintf(w, ", port %s for replicas", port)
@@ -84,8 +84,13 @@ func (r *run) startCommands() []string {
 		return []string{"op-shared-sequencer run" + r.dirFlag() + " &"}
 	}
 	restart := "systemctl restart op-node"
+	var own []string
 	for _, c := range r.ownEngines() {
-		restart += c.name(" op-geth@%d")
+		if r.Reth == "" {
+			restart += c.name(" op-geth@%d")
+		} else {
+			own = append(own, fmt.Sprintf("# start a unit of yours with User=%s and ExecStart=/bin/sh %s", serviceUser, r.config(c.name(rethFile))))
+		}
 	}
-	return []string{"systemctl daemon-reload", "systemctl enable op-node", restart}
+	return append(own, "systemctl daemon-reload", "systemctl enable op-node", restart)
 }

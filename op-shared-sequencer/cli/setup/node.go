@@ -132,17 +132,20 @@ func (r *run) chainSettings(s *settings) {
 		} else {
 			s.set(c.name("vn.%d.network"), c.network())
 		}
-		engine, jwt := c.Engine, c.name(clientJWTFile)
+		engine, jwt, state := c.Engine, c.name(clientJWTFile), c.Public
 		if engine == "" {
 			engine = r.at[gethAuth].of(i).url()
 			jwt = jwtFile
+			if r.Reth != "" {
+				state = "ws" + strings.TrimPrefix(r.at[gethHTTP].of(i).url(), "http")
+			}
 		}
 		s.set(c.name("vn.%d.l2"), engine)
 		s.set(c.name("vn.%d.l2.jwt-secret"), r.config(jwt))
-		if c.Public == "" {
+		if state == "" {
 			s.set(c.name("vn.%d.l2.enginekind"), "geth")
 		} else {
-			public = append(public, c.name("%d=")+c.Public)
+			public = append(public, c.name("%d=")+state)
 		}
 	}
 	s.list(flags.EnginesPublic.Name, public)

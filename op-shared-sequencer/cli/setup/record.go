@@ -96,6 +96,9 @@ func (r *run) flags() (s settings) {
 			s.set("engine-public", c.name("%d=")+c.Public)
 		}
 	}
+	if r.Reth != "" {
+		s.set("op-reth", r.Reth)
+	}
 	if r.Set != nil {
 		s.set("host", r.Set.Host)
 	}

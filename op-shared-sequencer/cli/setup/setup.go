@@ -29,6 +29,7 @@ type Plan struct {
 	PortOffset  uint64   // added to the default ports
 	Listen      []string // each <name>=<IP address>:<port>, or with one of the two
 	L1BlockTime uint64   // seconds; 0: ask the beacon API
+	Reth        string   // path of the op-reth for chains without an Engine; empty: they get an op-geth
 	Encrypted   bool     // accept encrypted bundles
 }
 
@@ -63,7 +64,7 @@ func Run(ctx context.Context, p Plan, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if err := inOrder(r.readChains, r.readSet, r.addNode, r.addRole); err != nil {
+	if err := inOrder(r.findReth, r.readChains, r.readSet, r.addNode, r.addRole); err != nil {
 		return err
 	}
 	if p.exchanging() {

@@ -8,15 +8,17 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
+	"strings"
 
 	snflags "github.com/ethereum-optimism/optimism/op-supernode/flags"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/envfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/supervise"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 )
 
-// Start runs an operator's op-geths and op-node in place of systemd, until the context or one of them ends.
+// Start runs an operator's execution clients and op-node in place of systemd, until the context or one of them ends.
 func (l Layout) Start(ctx context.Context, out io.Writer) error {
 	node, err := envfile.Read(l.config(nodeFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -29,12 +31,22 @@ func (l Layout) Start(ctx context.Context, out io.Writer) error {
 	if err != nil {
 		return fmt.Errorf("%s: %s: %w", l.config(nodeFile), snflags.ChainsFlag.EnvVars[0], err)
 	}
+	nodeDir := filepath.Clean(cmp.Or(node[snflags.DataDirFlag.EnvVars[0]], l.nodeDir()))
 	var programs []supervise.Program
 	for _, id := range ids {
 		c := Chain{ID: id}
-		// After a change to --engine, the settings of the chain's former op-geth are still there.
+		// After a change to --engine or --op-reth, the settings of the chain's former client are still there.
 		secret := node[c.name("OP_SUPERNODE_VN_%d_L2_ENGINE_AUTH")]
-		if filepath.Base(secret) == c.name(clientJWTFile) || !exists(l.config(c.name(gethFile))) {
+		if filepath.Base(secret) == c.name(clientJWTFile) {
+			continue
+		}
+		unpatched := strings.Contains(","+node[flags.EnginesPublic.EnvVars[0]], c.name(",%d="))
+		if script := l.config(c.name(rethFile)); unpatched && exists(script) {
+			log := filepath.Join(filepath.Dir(nodeDir), c.name("reth-%d.log"))
+			programs = append(programs, supervise.Program{Name: "op-reth", Script: script, Log: log})
+			continue
+		}
+		if !exists(l.config(c.name(gethFile))) {
 			continue
 		}
 		env, err := envfile.Read(l.config(c.name(gethFile)))
@@ -47,8 +59,7 @@ func (l Layout) Start(ctx context.Context, out io.Writer) error {
 		}
 		programs = append(programs, geth)
 	}
-	log := logBeside(cmp.Or(node[snflags.DataDirFlag.EnvVars[0]], l.nodeDir()))
-	return supervise.Run(ctx, append(programs, supervise.Program{Name: "op-node", Env: node, Log: log}), out)
+	return supervise.Run(ctx, append(programs, supervise.Program{Name: "op-node", Env: node, Log: logBeside(nodeDir)}), out)
 }
 
 func logBeside(dataDir string) string { return filepath.Clean(dataDir) + ".log" }

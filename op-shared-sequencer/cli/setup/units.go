@@ -17,7 +17,9 @@ func (r *run) unitFiles() map[string]file {
 	}
 	var wants strings.Builder
 	for _, c := range r.ownEngines() {
-		wants.WriteString(c.name("Wants=op-geth@%d.service\n"))
+		if r.Reth == "" {
+			wants.WriteString(c.name("Wants=op-geth@%d.service\n"))
+		}
 	}
 	for unit, more := range map[string]string{"op-node": wants.String(), "op-geth@": ""} {
 		out[filepath.Join(r.units, unit+".service.d", "init.conf")] = file{data: fmt.Appendf(nil,
