@@ -51,6 +51,7 @@ func TestConfigCheck(t *testing.T) {
 		"port base 80":                   func(c *Config) { c.PortBase = 80 },
 		"port base 65500":                func(c *Config) { c.PortBase = 65500 },
 		`project "No"`:                   func(c *Config) { c.Project = "No" },
+		"not a path":                     func(c *Config) { c.Reth = "/usr/bin/op-reth" },
 		`tag ""`:                         func(c *Config) { c.Tag = "" },
 	} {
 		c := valid()
@@ -103,6 +104,18 @@ func composedIn(t *testing.T, l *layout, dir string) *parsed {
 	out := new(parsed)
 	require.NoError(t, yaml.Unmarshal(data, out), "%s", data)
 	return out
+}
+
+func TestComposeReth(t *testing.T) {
+	l := testLayout(2, 2)
+	l.Reth = "example.org/op-reth:v2"
+	p := composed(t, l)
+	client, node := p.Services[engineService(1, 902)], p.Services[nodeService(1)]
+	require.Equal(t, l.Reth, client.Image)
+	require.Subset(t, client.Command, []string{"node", "--chain=/genesis/l2-genesis-902.json", "--ws.port=8545", "--rollup.interop-http=http://op1-node:8570"})
+	require.Regexp(t, ` --trusted-peers=enode://\w{128}@`+engineService(2, 902)+`:30303 `, strings.Join(client.Command, " "))
+	require.Contains(t, node.Command, "--shared-sequencer.engines.public=902=ws://"+engineAlias(1, 902)+":8545")
+	require.Equal(t, started, node.DependsOn[engineService(1, 902)].Condition, "its image has no health check")
 }
 
 func TestComposeFile(t *testing.T) {

@@ -44,6 +44,8 @@ type Config struct {
 	Project string
 	// Tag is that of the images.
 	Tag string
+	// Reth is an image of op-reth, such as upstream's, that all operators run. Empty: our op-geth.
+	Reth string `json:",omitempty"`
 	// Artifacts are the built contracts. Empty: those of the repository around the working
 	// directory.
 	Artifacts string
@@ -67,6 +69,8 @@ func (c *Config) Check() error {
 		return fmt.Errorf("project %q: expected lower-case letters, digits, - and _", c.Project)
 	case c.Tag == "" || strings.ContainsAny(c.Tag, " :/"):
 		return fmt.Errorf("tag %q: expected that of images, such as dev", c.Tag)
+	case strings.HasPrefix(c.Reth, "/") || strings.HasPrefix(c.Reth, ".") || strings.ContainsAny(c.Reth, " $"):
+		return fmt.Errorf("image of op-reth %q: expected the name of an image with its tag, not a path", c.Reth)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -144,6 +145,8 @@ func (l *layout) differs(cfg *Config) error {
 		return differ("PORT_BASE =", cfg.PortBase, l.PortBase)
 	case cfg.Project != l.Project:
 		return differ("PROJECT =", cfg.Project, l.Project)
+	case cfg.Reth != l.Reth:
+		return differ("RETH_IMAGE =", cmp.Or(cfg.Reth, "none"), cmp.Or(l.Reth, "none"))
 	case cfg.Blobs != l.Blobs:
 		return differ("blobs =", cfg.Blobs, l.Blobs)
 	}
@@ -241,7 +244,7 @@ func (d *Devnet) Describe() error {
 		row("  op-node: super roots; chains: /901 …", l.nodePort(m.Number))
 		row("  op-node: metrics", l.metricsPort(m.Number))
 		for i, id := range l.ChainIDs {
-			row(fmt.Sprintf("  op-geth of chain %d", id), l.enginePort(m.Number, i))
+			row(fmt.Sprintf("  client of chain %d", id), l.enginePort(m.Number, i))
 		}
 	}
 	if err := w.Flush(); err != nil {

@@ -25,13 +25,14 @@ func netEngine(number int) string { return fmt.Sprintf("op%d-engine", number) }
 
 // Ports inside the containers, the images' own.
 const (
-	rpcPort       = 8545
-	authPort      = 8551
-	beaconAPI     = 5052
-	sequencerRPC  = 8570
-	consensusPort = 26656
-	metricsPort   = 7300
-	gethMetrics   = 6060
+	rpcPort        = 8545
+	authPort       = 8551
+	beaconAPI      = 5052
+	sequencerRPC   = 8570
+	consensusPort  = 26656
+	metricsPort    = 7300
+	gethMetrics    = 6060
+	enginePeerPort = 30303
 )
 
 // Profile is the compose profile of Prometheus and Grafana, whose images are pulled.
@@ -82,6 +83,7 @@ type condition struct {
 
 const (
 	healthy   = "service_healthy"
+	started   = "service_started"
 	completed = "service_completed_successfully"
 )
 
@@ -216,6 +218,9 @@ func (l *layout) addOperator(f *file, number int) error {
 	depends := dependsSpec{l1Service: {healthy}}
 	for _, id := range l.ChainIDs {
 		depends[engineService(number, id)] = condition{healthy}
+		if l.Reth != "" { // its image has no health check; op-node waits for it
+			depends[engineService(number, id)] = condition{started}
+		}
 		if err := l.addEngine(f, number, id); err != nil {
 			return err
 		}
@@ -256,7 +261,7 @@ func (l *layout) nodeArgs(number int) []string {
 		"--l1=" + l1URL, "--l1.beacon=" + beaconURL, "--l1.http-poll-interval=500ms",
 		"--vn.all.rollup.l1-chain-config=/genesis/" + genesis.L1File,
 		"--dependency-set=/shared/" + depsetFile,
-		"--vn.all.l2.jwt-secret=/config/jwt.hex", "--vn.all.l2.enginekind=geth", "--vn.all.sequencer.l1-confs=2",
+		"--vn.all.l2.jwt-secret=/config/jwt.hex", "--vn.all.sequencer.l1-confs=2",
 		"--disable-p2p",
 		"--rpc.addr=0.0.0.0", fmt.Sprintf("--rpc.port=%d", rpcPort), "--rpc.enable-admin",
 		"--metrics.enabled", "--metrics.addr=0.0.0.0", fmt.Sprintf("--metrics.port=%d", metricsPort),
@@ -268,6 +273,7 @@ func (l *layout) nodeArgs(number int) []string {
 			fmt.Sprintf("--vn.%d.rollup.config=/genesis/%s", id, genesis.RollupFile(id)),
 			fmt.Sprintf("--vn.%d.l2=http://%s:%d", id, engineAlias(number, id), authPort))
 	}
+	args = append(args, l.clientArgs(number)...)
 	if l.alone() {
 		return args
 	}
@@ -289,7 +295,7 @@ var (
 	beaconURL = fmt.Sprintf("http://%s:%d", l1Service, beaconAPI)
 )
 
-func (l *layout) addEngine(f *file, number int, chain uint64) error {
+func (l *layout) gethArgs(number int, chain uint64) []string {
 	name, id := engineService(number, chain), strconv.FormatUint(chain, 10)
 	api := strings.Join(embedded.PublicModules(), ",")
 	args := []string{
@@ -306,8 +312,17 @@ func (l *layout) addEngine(f *file, number int, chain uint64) error {
 	if l.alone() {
 		args = append(args, "--maxpeers=0", "--rollup.disabletxpoolgossip")
 	}
+	return args
+}
+
+func (l *layout) addEngine(f *file, number int, chain uint64) error {
+	name := engineService(number, chain)
+	from, args, err := l.client(number, chain)
+	if err != nil {
+		return err
+	}
 	return f.add(name, service{
-		Image: image("op-geth"), Command: args,
+		Image: from, Command: args,
 		Networks: map[string]attachment{netRPC: {}, netP2P: {}, netEngine(number): {Aliases: []string{engineAlias(number, chain)}}},
 		Ports:    []string{local(fmt.Sprintf("OP%d_GETH_%d_PORT", number, chain), rpcPort)},
 		Volumes: []string{

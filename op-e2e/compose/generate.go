@@ -259,21 +259,35 @@ func (l *layout) writeEngine(dir string, number int, chain uint64) error {
 	if err := writeFile(filepath.Join(home, "jwt.hex"), jwt); err != nil {
 		return err
 	}
-	var peers []string
+	peers, err := l.enginePeers(number, chain)
+	if err != nil {
+		return err
+	}
+	for i, p := range peers {
+		peers[i] = strconv.Quote(p)
+	}
+	list := strings.Join(peers, ", ")
+	text := fmt.Sprintf("[Node.P2P]\nListenAddr = \":%d\"\nStaticNodes = [%s]\nTrustedNodes = [%s]\n", enginePeerPort, list, list)
+	return writeFile(filepath.Join(home, "network.toml"), []byte(text))
+}
+
+// enginePeers are the enode URLs of the other operators' clients.
+func (l *layout) enginePeers(number int, chain uint64) (peers []string, _ error) {
+	keys, err := genesis.DevKeys()
+	if err != nil {
+		return nil, err
+	}
 	for _, m := range l.Members {
 		if m.Number == number {
 			continue
 		}
 		key, err := keys.EngineNode(m.Number-1, chain)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		id := hex.EncodeToString(crypto.FromECDSAPub(&key.PublicKey)[1:])
-		peers = append(peers, fmt.Sprintf("%q", "enode://"+id+"@"+engineService(m.Number, chain)+":30303"))
+		peers = append(peers, fmt.Sprintf("enode://%x@%s:%d", crypto.FromECDSAPub(&key.PublicKey)[1:], engineService(m.Number, chain), enginePeerPort))
 	}
-	list := strings.Join(peers, ", ")
-	text := fmt.Sprintf("[Node.P2P]\nListenAddr = \":30303\"\nStaticNodes = [%s]\nTrustedNodes = [%s]\n", list, list)
-	return writeFile(filepath.Join(home, "network.toml"), []byte(text))
+	return peers, nil
 }
 
 func engineDir(chain uint64) string { return "op-geth-" + strconv.FormatUint(chain, 10) }

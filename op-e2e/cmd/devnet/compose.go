@@ -25,6 +25,7 @@ var (
 	membersFlag    = &cli.IntFlag{Name: "operators", EnvVars: composeEnv("OPERATORS"), Value: 4, Usage: "How many operators; 1 sequences alone."}
 	portBaseFlag   = &cli.IntFlag{Name: "port-base", EnvVars: composeEnv("PORT_BASE"), Value: compose.DefaultPortBase, Usage: "First of the ports that are published on 127.0.0.1."}
 	tagFlag        = &cli.StringFlag{Name: "tag", EnvVars: composeEnv("TAG"), Value: "dev", Usage: "Tag of the images."}
+	rethImageFlag  = &cli.StringFlag{Name: "op-reth-image", EnvVars: composeEnv("OP_RETH_IMAGE"), Usage: "Image of op-reth, which all operators then run instead of our op-geth."}
 	monitoringFlag = &cli.PathFlag{Name: "monitoring", EnvVars: composeEnv("MONITORING"), Value: "ops", Usage: "Directory with prometheus/ and grafana/, for the profile " + compose.Profile + "."}
 	followFlag     = &cli.BoolFlag{Name: "follow", Usage: "Go on with what is logged."}
 	tailFlag       = &cli.IntFlag{Name: "tail", Value: 100, Usage: "How many lines of each container."}
@@ -68,7 +69,7 @@ var (
 	toFlag   = &cli.PathFlag{Name: "to", Required: true}
 
 	blobsFlag    = &cli.StringFlag{Name: daFlag.Name, EnvVars: composeEnv("DA"), Value: daFlag.Value, Usage: daFlag.Usage}
-	composeFlags = []cli.Flag{composeDirFlag, projectFlag, countFlag, membersFlag, blobsFlag, portBaseFlag, tagFlag, artifactsFlag, monitoringFlag}
+	composeFlags = []cli.Flag{composeDirFlag, projectFlag, countFlag, membersFlag, blobsFlag, portBaseFlag, tagFlag, rethImageFlag, artifactsFlag, monitoringFlag}
 )
 
 func noArguments(c *cli.Context) error {
@@ -89,6 +90,7 @@ func composeConfig(c *cli.Context) (compose.Config, error) {
 	cfg := compose.Config{
 		Chains: c.Int(countFlag.Name), Operators: c.Int(membersFlag.Name), PortBase: c.Int(portBaseFlag.Name),
 		Project: c.String(projectFlag.Name), Tag: c.String(tagFlag.Name), Artifacts: c.String(artifactsFlag.Name), Monitoring: monitoring,
+		Reth: c.String(rethImageFlag.Name),
 	}
 	switch da := c.String(blobsFlag.Name); da {
 	case "calldata":
