@@ -20,7 +20,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -95,7 +94,7 @@ func differs(t *testing.T, row string) {
 	t.Helper()
 	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "engines.md"))
 	require.NoError(t, err)
-	require.True(t, strings.Contains(string(page), "\n| "+row+" |"), "docs/engines.md has no row %q", row)
+	require.Contains(t, string(page), "\n| "+row+" |", "docs/engines.md has no row %q", row)
 	t.Skipf("docs/engines.md has the difference: %s", row)
 }
 
