@@ -180,7 +180,7 @@ func TestBadPeers(t *testing.T) {
 		"answers another question": {peer(2, func(m *message, sign func()) bool { m.Question.From++; sign(); return true }), "attests"},
 		"replays a signature":      {peer(2, func(m *message, sign func()) bool { m.Nonce[0]++; sign(); m.Nonce[0]--; return true }), "attests"},
 		"relays the honest one":    {peer(0, honest), "attests"},
-		"has an older version":     {&scripted{channel: 0x70}, "its version serves no snapshots"},
+		"has an older version":     {&scripted{channel: 0x70}, "runs an earlier release"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bad := c.peer.listen(t)
