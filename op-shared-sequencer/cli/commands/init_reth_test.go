@@ -34,6 +34,7 @@ func TestInitReth(t *testing.T) {
 	require.Contains(t, initIn(t, dir, "--op-reth", printingReth(t)).ok(t), "op-reth at http://127.0.0.1:9546")
 	require.Equal(t, "10=ws://127.0.0.1:9545,130=ws://127.0.0.1:9546", accepted(t, dir)["OP_NODE_SHARED_SEQUENCER_ENGINES_PUBLIC"])
 	require.NoFileExists(t, filepath.Join(dir, "op-geth-10.env"))
+	require.Contains(t, content(t, dir, "op-batcher-10.env"), "OP_BATCHER_THROTTLE_ADDITIONAL_ENDPOINTS=http://127.0.0.1:7545/sequencer/10")
 	require.Contains(t, rethArgs(t, dir, "op-reth-10.sh"), "--chain=optimism")
 	require.Subset(t, rethArgs(t, dir, "op-reth-130.sh"), []string{
 		"node", "--chain=unichain", "--datadir=" + filepath.Join(dir, "data", "reth-130"), "--ws.port=9546", "--authrpc.port=9552", "--max-inbound-peers=0",

@@ -21,6 +21,9 @@ func (r *run) addBatchers() error {
 		s.set("l1-eth-rpc", r.nodeValue("l1"))
 		s.set("l2-eth-rpc", r.publicRPC(c))
 		s.set("rollup-rpc", r.rollupRPC(c))
+		if c.Engine != "" || r.Reth != "" { // op-node builds this client's blocks
+			s.set("throttle.additional-endpoints", fmt.Sprintf("%s/sequencer/%d", installed.Node.URL(r.files[nodeFile].env), c.ID))
+		}
 		s.set("rpc.addr", loopback)
 		s.set("rpc.port", 0) // its default is the same for all chains, and L1's
 		if err := r.addEnv(c.name(batcherFile), s.named(variable).env("op-batcher --help"), true); err != nil {
