@@ -8,22 +8,23 @@ import (
 	"net"
 	"net/http"
 	"net/http/httputil"
+	"net/netip"
 	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/freeport"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/reth"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
@@ -35,8 +36,6 @@ var testJWT = [32]byte{1}
 // startClient starts the op-reth whose path is in the environment variable RETH, or else an op-geth. Both of its
 // addresses are HTTP.
 func startClient(t *testing.T, chain *enginetest.Chain) Config {
-	// op-reth reads the scalar of the DA footprint from here, op-geth from the first deposit.
-	chain.Genesis.Alloc[types.L1BlockAddr].Storage[types.OperatorFeeParamsSlot] = common.Hash{19: 10}
 	cfg := Config{Rollup: chain.Rollup, JWT: testJWT, Log: testflags.Log(t)}
 	if path := os.Getenv("RETH"); path != "" {
 		cfg.Auth, cfg.Public = startReth(t, path, chain)
@@ -60,16 +59,16 @@ func startReth(t *testing.T, path string, chain *enginetest.Chain) (auth, public
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "genesis.json"), genesis, 0o600))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "jwt"), []byte(common.Bytes2Hex(testJWT[:])), 0o600))
-	var ports [2]string
-	for i := range ports {
+	var at [2]netip.AddrPort
+	for i := range at {
 		port, err := freeport.Reserve()
 		require.NoError(t, err)
-		ports[i] = strconv.Itoa(port)
+		at[i] = reth.Loopback(port)
 	}
-	cmd := exec.CommandContext(t.Context(), path, "node", "--chain=genesis.json", "--datadir=data", "--ipcdisable", "--log.file.max-files=0",
-		"--disable-discovery", "--nat=none", "--addr=127.0.0.1", "--port=0", "--max-outbound-peers=0", "--max-inbound-peers=0",
-		"--authrpc.addr=127.0.0.1", "--authrpc.port="+ports[0], "--authrpc.jwtsecret=jwt", "--engine.cross-block-cache-size=64",
-		"--http", "--http.addr=127.0.0.1", "--http.port="+ports[1], "--http.api=eth,web3,txpool,debug", "-vv", "--color=never")
+	node := reth.Node{
+		Chain: "genesis.json", DataDir: "data", JWTFile: "jwt", Auth: at[0], Public: at[1], Modules: []string{"eth", "web3", "txpool", "debug"},
+	}
+	cmd := exec.CommandContext(t.Context(), path, slices.Concat([]string{"node"}, node.Flags(), reth.DevFlags())...)
 	var output bytes.Buffer
 	cmd.Dir = dir
 	cmd.Stdout = &output
@@ -81,13 +80,13 @@ func startReth(t *testing.T, path string, chain *enginetest.Chain) (auth, public
 			t.Logf("op-reth:\n%s", &output)
 		}
 	})
-	for _, port := range ports {
+	for _, addr := range at {
 		require.Eventually(t, func() bool {
-			c, err := net.Dial("tcp", "127.0.0.1:"+port)
+			c, err := net.Dial("tcp", addr.String())
 			return err == nil && c.Close() == nil
 		}, time.Minute, 20*time.Millisecond, "op-reth does not listen")
 	}
-	return "http://127.0.0.1:" + ports[0], "http://127.0.0.1:" + ports[1]
+	return "http://" + at[0].String(), "http://" + at[1].String()
 }
 
 // answering is a proxy to a client. It answers the calls itself for which answer returns a JSON member. answer may
