@@ -26,17 +26,22 @@ func TestSpecConsensus(t *testing.T) {
 	vectors.Require(t, "consensus.json", slices.Concat(extensionVectors(t), gossipVectors(t, g), agreementVectors(t, g)))
 }
 
-func TestSpecFramedVotes(t *testing.T) {
-	var made []vectors.Vector
-	add := func(name, breaks string, data []byte) {
-		v := vectors.Vector{Type: "framed vote extension", Name: name, Encoding: data, Breaks: breaks}
-		e, err := decodeExtension(data, protocol.V2)
+// extensionAdder returns a function that appends the vector of a vote's extension. One that breaks a rule must not decode.
+func extensionAdder(t *testing.T, made *[]vectors.Vector, kind string, version uint64) func(name, breaks string, data []byte) {
+	return func(name, breaks string, data []byte) {
+		v := vectors.Vector{Type: kind, Name: name, Encoding: data, Breaks: breaks}
+		e, err := decodeExtension(data, version)
 		require.Equal(t, breaks == "", err == nil, "%s: %v", name, err)
 		if err == nil {
 			v.Derived = vectors.Values{"chains": encodeReady(e.ready), "lane": e.lane}
 		}
-		made = append(made, v)
+		*made = append(*made, v)
 	}
+}
+
+func TestSpecFramedVotes(t *testing.T) {
+	var made []vectors.Vector
+	add := extensionAdder(t, &made, "framed vote extension", protocol.V2)
 	ready := protocol.Frame{Kind: frameReady, Data: encodeReady([]sequence.ChainID{901, 902})}
 	add("no chain is ready", "", extension{}.encode(protocol.V2))
 	add("with shares", "", extension{ready: []sequence.ChainID{901}, lane: vectors.First(t, "lane.json", "LaneVote").Encoding}.encode(protocol.V2))
@@ -47,15 +52,7 @@ func TestSpecFramedVotes(t *testing.T) {
 }
 
 func extensionVectors(t *testing.T) (made []vectors.Vector) {
-	add := func(name, breaks string, data []byte) {
-		v := vectors.Vector{Type: "vote extension", Name: name, Encoding: data, Breaks: breaks}
-		e, err := decodeExtension(data, protocol.V1)
-		require.Equal(t, breaks == "", err == nil, "%s: %v", name, err)
-		if err == nil {
-			v.Derived = vectors.Values{"chains": encodeReady(e.ready), "lane": e.lane}
-		}
-		made = append(made, v)
-	}
+	add := extensionAdder(t, &made, "vote extension", protocol.V1)
 	ready := []sequence.ChainID{901, 902}
 	add("no chain is ready", "", extension{}.encode(protocol.V1))
 	add("asks for the lane", "", extension{ready: ready, wanted: true}.encode(protocol.V1))
