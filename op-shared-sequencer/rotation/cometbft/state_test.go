@@ -159,6 +159,24 @@ func TestTallies(t *testing.T) {
 	require.Zero(t, h.seen.get(voter{}))
 }
 
+// A turn that was still short is no miss on probation. Leaders recur with a period that can divide the votes needed,
+// so such a miss would recur, too.
+func TestTurnsComeBackInEveryPhase(t *testing.T) {
+	for n := 4; n <= 7; n++ {
+		for phase := range n {
+			h := newHistory(t, n)
+			gone := proposer(h.state.now)
+			h.down[gone] = true
+			h.until(40, func() bool { return h.state.turns[gone].Short })
+			for range phase {
+				h.next()
+			}
+			h.down[gone] = false
+			h.until(int(h.rules.Signs)+2*n, func() bool { return h.state.creator == gone })
+		}
+	}
+}
+
 // An operator whose vote is missing now and then has its full turns again soon. One that misses half of
 // the votes has not.
 func TestTurnsOfLateVoters(t *testing.T) {

@@ -76,7 +76,8 @@ func (s *state) updateTurns(before *state, commit abci.CommitInfo, rules Timeout
 			} else if t.Signed > 0 {
 				t.Signed--
 			}
-			if t.Signed >= t.Needed {
+			// Its turn at this height was still short, and a miss there is counted only with the next block.
+			if t.Signed >= t.Needed && v != proposer(s.last) {
 				t.Short, t.Signed, t.Missed = false, 0, rules.Misses-1
 			}
 		}
