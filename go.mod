@@ -4,6 +4,12 @@ module github.com/op-shared-sequencer/op-shared-sequencer
 
 go 1.26.0
 
+// Upstream's trees are copied to build while tests run. Until one has its go.mod, ./... would take its packages for ours.
+ignore (
+	./build
+	node_modules
+)
+
 require (
 	filippo.io/bigmod v0.1.0
 	filippo.io/nistec v0.0.4
