@@ -119,6 +119,10 @@ func (s *smoke) run(ctx context.Context) error {
 	}
 	for _, m := range s.d.layout.Members {
 		if err := s.step(ctx, fmt.Sprintf("bundle %d", m.Number), func(ctx context.Context) error {
+			// One that is still catching up would count the bundle's slots from the past.
+			if err := s.r.awaitVoting(ctx, m.Number, true, 0); err != nil {
+				return err
+			}
 			return s.bundle(ctx, "all operators up", m.Number)
 		}); err != nil {
 			return err
