@@ -13,8 +13,7 @@ trap 'bin/devnet compose down' EXIT
 if ! { bin/devnet compose up --chains "$chains" --operators "$operators" && bin/devnet compose smoke --report "$report"; }; then
   # What is needed to understand it, before it is removed.
   mkdir -p build/reports
-  bin/devnet compose status || true
-  bin/devnet compose logs --tail 400 >build/reports/compose.log 2>&1 || true
-  echo "compose: failed; what the containers logged is in build/reports/compose.log" >&2
+  { bin/devnet compose status; bin/devnet compose logs --tail 400; } >build/reports/compose.log 2>&1 || true
+  echo "compose: failed; the state of the containers and their logs are in build/reports/compose.log" >&2
   exit 1
 fi

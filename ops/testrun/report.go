@@ -49,6 +49,16 @@ func (r result) print(w io.Writer, at time.Duration) {
 	fmt.Fprintf(w, row, minutes(at), r.stage, minutes(r.took), minutes(r.cpu), verdict)
 }
 
+// cause names the tests that failed, or else repeats the end of the output: a CI service may show only the end of a run.
+func (r result) cause() []string {
+	if len(r.failed) > 0 {
+		return r.failed
+	}
+	const last = 6
+	lines := strings.FieldsFunc(r.excerpt(), func(c rune) bool { return c == '\n' })
+	return lines[max(0, len(lines)-last):]
+}
+
 // summarize lists what was skipped and what failed. A test of want that no stage has reached is a failure.
 func summarize(w io.Writer, results []result, want []test, strict bool) error {
 	var skipped, failed []string
@@ -59,7 +69,7 @@ func summarize(w io.Writer, results []result, want []test, strict bool) error {
 		}
 		if r.err != nil {
 			what := strings.TrimSpace(fmt.Sprintf("%s: %v  %s", r.stage, r.err, r.log))
-			failed = append(failed, strings.Join(append([]string{what}, r.failed...), "\n    "))
+			failed = append(failed, strings.Join(append([]string{what}, r.cause()...), "\n    "))
 			want = nil // it may have ended before many of its tests
 		}
 	}
