@@ -7,10 +7,6 @@ previous=$(head -n 1 ops/releases) # the oldest clients that have to work
 version=v0.99.0 # the tag in the test's repository
 root=$PWD data=$PWD/ops/clients/testdata upstream=$(cd build/upstream && pwd -P)
 go=${GO:-go} module=github.com/op-shared-sequencer/op-shared-sequencer
-# Writing and deleting the many small files can take minutes on a disk: use memory, if 8 GiB are free and programs may run.
-if [ -z "${TMPDIR:-}" ] && free=$(findmnt -bnfo AVAIL -O nonoexec /dev/shm 2>/dev/null) && [ "$free" -gt $((8 << 30)) ]; then
-  export TMPDIR=/dev/shm
-fi
 work=$(mktemp -d)
 trap 'kill $(jobs -p) 2>/dev/null || true; wait; rm -rf "$work"' EXIT
 # With only file URLs, git cannot fetch a published version by mistake.

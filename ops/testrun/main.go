@@ -61,6 +61,7 @@ func run() error {
 		return nil
 	}
 
+	defer tempInMemory()()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	began := time.Now()

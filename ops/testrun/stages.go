@@ -14,14 +14,30 @@ const (
 	raceTest = withRace + goTest
 )
 
+// sequential says whether a test computes for long in one goroutine. The race detector finds nothing there, and makes it
+// several times slower. The tests of upstream's downloader begin with such work, whichever of them runs.
+func sequential(t test) bool {
+	tests := []string{
+		"TestAgainstModel", "TestDifferential", "TestModel", "TestSaveChanges",
+		"TestSameSeedSameRun", "TestSeedsFindHalts", "TestSeedsFindLockHalt", "TestSim",
+	}
+	packages := []string{geth + "/core/state", geth + "/core/types", geth + "/core/vm", geth + "/eth/downloader"}
+	return slices.Contains(tests, t.name) || slices.Contains(packages, t.pkg)
+}
+
 // suites are the Go tests by how they run. Each test is in one, and those that do less under the race detector in two.
 type suites struct {
-	race, noRace, plain, patches, modules, e2e, system []test
+	race, noRace, sequential, plain, patches, modules, e2e, system []test
 }
 
 func sortTests(tests []test) (s suites) {
 	for _, t := range tests {
 		switch {
+		case sequential(t):
+			s.noRace = append(s.noRace, t)
+			if t.module == "." {
+				s.sequential = append(s.sequential, t)
+			}
 		case patched[t.module] != "":
 			s.patches = append(s.patches, t)
 		case t.module != ".":
@@ -60,9 +76,9 @@ func stages(tests []test) []stage {
 		{name: "build/packages", lane: building, needs: "build/contracts tools", command: "ops/install/test.sh prepare"},
 		{name: "build/images", lane: building, needs: "tools", command: "! command -v docker || ops/docker/images.sh binaries build/images"},
 
-		{name: "lint", lane: idle, after: "build/go", command: "GOGC=300 GOMEMLIMIT=6GiB ops/scripts/lint.sh"},
+		{name: "lint", lane: idle, after: "build/go", command: "GOMEMLIMIT=6GiB ops/scripts/lint.sh"},
 		{name: "apidiff", lane: idle, after: "build/go", command: "ops/scripts/apidiff.sh"},
-		{name: "sim", lane: idle, after: "build/go", command: "make -s -o upstream sim"},
+		{name: "sim", lane: idle, after: "build/go", command: "make -s -o upstream sim SEEDS=1000"},
 
 		{name: "contracts", after: "build/contracts", command: "GOWORK=off go run ./packages/contracts-bedrock/cmd/build -out build/contracts -test"},
 		{name: "alerts", needs: "tools", command: "ops/scripts/alerts.sh"},
@@ -84,13 +100,13 @@ func stages(tests []test) []stage {
 		all = append(all, stage{name: "unit/" + path.Base(dir), after: "build/go", command: "cd " + dir + " && GOWORK=off " + goTest + "./..."})
 	}
 	return append(all, []stage{
-		{name: "unit/race", wide: true, needs: "build/contracts tools", after: "build/race", command: raceTest + dirs(s.race)},
+		{name: "unit/race", wide: true, needs: "build/contracts tools", after: "build/race", command: raceTest + "-skip " + names(s.sequential) + dirs(s.race)},
 		{name: "install", needs: "build/packages", command: "ops/install/test.sh run"},
 		{name: "clients", needs: "build/devnet tools", after: "build/programs", command: "ops/clients/test.sh"},
-		{name: "op-geth/ours", after: "build/race", command: raceTest + "-p 1 " + only(s.patches) + imports(s.patches)},
+		{name: "op-geth/ours", after: "build/race", command: raceTest + "-p 1 -run " + names(s.patches) + imports(s.patches)},
 		{name: "op-geth/upstream", lane: idle, after: "build/go", command: goTest + "-timeout 0 " + geth + "/trie/... " + geth + "/triedb/pathdb"},
 		{name: "unit/mends", after: "build/race", command: raceTest + "-run Verified ./op-node/mends"},
-		{name: "unit/norace", after: "build/go", command: goTest + "-p 1 " + only(s.noRace) + dirs(s.noRace)},
+		{name: "unit/norace", after: "build/go", command: goTest + "-p 1 -run " + names(s.noRace) + imports(s.noRace)},
 		{name: "fuzz", after: "build/go", command: "ops/scripts/fuzz.sh 300x unguided"},
 		// Containers have their own cgroup, to which the niceness of other lanes gives no precedence.
 		{
@@ -144,6 +160,6 @@ func imports(tests []test) string {
 	return strings.Join(distinct(tests, func(t test) string { return t.pkg }), " ")
 }
 
-func only(tests []test) string {
-	return "-run '^(" + strings.Join(distinct(tests, func(t test) string { return t.name }), "|") + ")$' "
+func names(tests []test) string {
+	return "'^(" + strings.Join(distinct(tests, func(t test) string { return t.name }), "|") + ")$' "
 }

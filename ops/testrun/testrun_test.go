@@ -18,21 +18,22 @@ func file(text string) *fstest.MapFile { return &fstest.MapFile{Data: []byte(tex
 
 func TestNewTestsGetAStage(t *testing.T) {
 	tests, err := findTests(fstest.MapFS{
-		"go.mod":                         file("module m\r\n"),
-		"new/a_test.go":                  file("package a\nfunc TestA() {}\nfunc TestLess() { _ = raceDetector }\nfunc TestMain() {}\nfunc Testify() {}"),
-		"new/testdata/a_test.go":         file("no Go"),
-		"ops/build/a_test.go":            file("package a\nfunc TestB() {}"),
-		"op-e2e/new/a_test.go":           file("package a\nfunc TestC() {}"),
-		"op-e2e/system/a_test.go":        file("package a\nfunc TestD() {}"),
-		"op-geth-patches/core/a_test.go": file("package a\nfunc FuzzE() {}"),
-		"other/go.mod":                   file("module other"),
-		"other/a/a_test.go":              file("package a\nfunc TestF() {}"),
+		"go.mod":                            file("module m\r\n"),
+		"new/a_test.go":                     file("package a\nfunc TestA() {}\nfunc TestLess() { _ = raceDetector }\nfunc TestSim() {}\nfunc TestMain() {}\nfunc Testify() {}"),
+		"new/testdata/a_test.go":            file("no Go"),
+		"ops/build/a_test.go":               file("package a\nfunc TestB() {}"),
+		"op-e2e/new/a_test.go":              file("package a\nfunc TestC() {}"),
+		"op-e2e/system/a_test.go":           file("package a\nfunc TestD() {}"),
+		"op-geth-patches/core/a_test.go":    file("package a\nfunc FuzzE() {}"),
+		"op-geth-patches/core/vm/a_test.go": file("package a\nfunc TestG() {}"),
+		"other/go.mod":                      file("module other"),
+		"other/a/a_test.go":                 file("package a\nfunc TestF() {}"),
 	})
 	require.NoError(t, err)
-	require.Len(t, tests, 7)
+	require.Len(t, tests, 9)
 	for name, want := range map[string]string{
-		"unit/race":    raceTest + "./new",
-		"unit/norace":  "'^(TestLess)$' ./new",
+		"unit/race":    raceTest + "-skip '^(TestSim)$' ./new",
+		"unit/norace":  "'^(TestG|TestLess|TestSim)$' " + geth + "/core/vm m/new",
 		"unit/plain":   "./ops/build",
 		"unit/other":   "cd other",
 		"system/new":   "./op-e2e/new",
@@ -126,6 +127,7 @@ func TestTool(t *testing.T) {
 	without := run("without", goTest)
 	with := run("with", "TOOL=1 "+goTest)
 	broken := run("group/broken", "TOOL=broken "+goTest)
+	failing := run("failing", "seq 20; false")
 	script := run("script", "echo '  ﹣ a fault # no operators'; printf 'x: SKIPPED: no docker' >&2")
 
 	for name, c := range map[string]struct {
@@ -139,6 +141,7 @@ func TestTool(t *testing.T) {
 		"it ran elsewhere":    {results: []result{without, with}, strict: true, says: "Skipped: 1\n  without: m TestReport"},
 		"scripts":             {results: []result{script}, strict: true, fails: true, says: "a fault # no operators\n  script: no docker\n\nFailed: 2"},
 		"a test is forgotten": {results: []result{with}, tests: tests, fails: true, says: "Failed: 1\n  . TestHidden: no stage"},
+		"a script fails":      {results: []result{failing}, fails: true, says: "failing.log\n    15\n    16\n"},
 		"a failure":           {results: []result{broken}, fails: true, says: "logs/group/broken.log\n    m TestTool"},
 	} {
 		var out strings.Builder
