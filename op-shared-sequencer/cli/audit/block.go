@@ -62,6 +62,10 @@ func (a *auditor) block(r *ledger.Record, o *sequence.Opening, at func(subblock 
 	}
 	b.findPayload()
 	b.checkHeader()
+	if b.emptied() {
+		b.reportEmptied()
+		return
+	}
 	b.checkSteps()
 	b.checkContent()
 	b.reportPatterns()

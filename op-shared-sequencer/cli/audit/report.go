@@ -33,7 +33,7 @@ const (
 
 // Report is the result of an audit. In JSON its quantities are numbers.
 type Report struct {
-	OK         bool        `json:"ok"`         // there are no violations and no contradictions
+	OK         bool        `json:"ok"`         // there are no violations, contradictions or emptied blocks
 	Violations []Violation `json:"violations"` // the first maxListed
 	// ViolationCount, PatternCount and RefundCount are how many there are in all.
 	ViolationCount uint64 `json:"violationCount"`
@@ -42,6 +42,8 @@ type Report struct {
 
 	// Contradictions are agreed blocks that L1 has replaced. No leader is responsible for them.
 	Contradictions []contradiction.Contradiction `json:"contradictions"`
+	// Emptied are blocks that lack their agreed transactions. No leader is responsible for them either.
+	Emptied []Emptied `json:"emptied"`
 
 	From         sequence.Slot `json:"from"` // first slot that was audited; 0: none
 	To           sequence.Slot `json:"to"`   // last one
@@ -142,6 +144,7 @@ type Unproven struct {
 func newReport(cfg Config) *Report {
 	r := &Report{Violations: []Violation{}, Leaders: []*Leader{}, Patterns: []Found{}, Refunds: []Refund{}, Outbid: []Outbid{}, Unproven: []Unproven{}, ToleranceMs: cfg.Tolerance.Milliseconds()}
 	r.Contradictions = cfg.audited()
+	r.Emptied = []Emptied{}
 	r.Encrypted.Bundles = []*Envelope{}
 	if cfg.Rule != nil {
 		r.Order = cfg.Rule.Name()
@@ -177,7 +180,7 @@ func (r *Report) finish(leaders map[common.Address]*Leader) {
 	slices.SortFunc(r.Leaders, func(a, b *Leader) int {
 		return cmp.Or(cmp.Compare(b.Subblocks, a.Subblocks), a.Leader.Cmp(b.Leader))
 	})
-	r.OK = r.ViolationCount == 0 && len(r.Contradictions) == 0
+	r.OK = r.ViolationCount == 0 && len(r.Contradictions) == 0 && len(r.Emptied) == 0
 }
 
 // shown is how many violations and patterns are written for people.
@@ -189,6 +192,7 @@ func (r *Report) Write(w io.Writer) error {
 	fmt.Fprintf(&b, "slots %d to %d: %d slots, %d subblocks, %d transactions\n", r.From, r.To, r.Slots, r.Subblocks, r.Transactions)
 	r.writeViolations(&b)
 	r.writeContradictions(&b)
+	r.writeEmptied(&b)
 	r.writeGaps(&b)
 	fmt.Fprintln(&b)
 	r.writeLeaders(&b)
