@@ -116,6 +116,8 @@ func TestComposeReth(t *testing.T) {
 	require.Regexp(t, ` --trusted-peers=enode://\w{128}@`+engineService(2, 902)+`:30303 `, strings.Join(client.Command, " "))
 	require.Contains(t, node.Command, "--shared-sequencer.engines.public=902=ws://"+engineAlias(1, 902)+":8545")
 	require.Equal(t, started, node.DependsOn[engineService(1, 902)].Condition, "its image has no health check")
+	require.Contains(t, p.Services[batcherService(902)].Command,
+		"--throttle.additional-endpoints=http://op1-node:8545/sequencer/902,http://op2-node:8545/sequencer/902")
 }
 
 func TestComposeFile(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -356,15 +357,20 @@ func (l *layout) addPosters(f *file, g *genesis.Output) error {
 	for _, id := range l.ChainIDs {
 		engines := all(func(n int) string { return fmt.Sprintf("http://%s:%d", engineService(n, id), rpcPort) })
 		nodes := all(func(n int) string { return fmt.Sprintf("http://%s:%d/%d", nodeService(n), rpcPort, id) })
+		var throttle []string
+		if l.Reth != "" { // op-node builds its blocks
+			builders := all(func(n int) string { return fmt.Sprintf("http://%s:%d/sequencer/%d", nodeService(n), rpcPort, id) })
+			throttle = []string{"--throttle.additional-endpoints=" + builders}
+		}
 		if err := f.add(batcherService(id), service{
 			Image: image("op-batcher"),
-			Command: append([]string{
+			Command: slices.Concat([]string{
 				"--l1-eth-rpc=" + l1URL, "--l2-eth-rpc=" + engines, "--rollup-rpc=" + nodes,
 				"--data-availability-type=" + da, "--batch-type=1", "--compression-algo=brotli",
 				// A channel per L1 block: blocks are safe within seconds.
 				"--max-channel-duration=1", "--sub-safety-margin=4", "--target-num-frames=1", "--max-l1-tx-size-bytes=120000",
 				"--max-blocks-per-span-batch=10", "--poll-interval=500ms", "--max-pending-tx=7", "--active-sequencer-check-duration=2s",
-			}, txmgr...),
+			}, throttle, txmgr),
 			Environment: map[string]string{"OP_BATCHER_PRIVATE_KEY": fmt.Sprintf("${BATCHER_%d_KEY}", id)},
 			DependsOn:   depends, Networks: networks,
 		}); err != nil {

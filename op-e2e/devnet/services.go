@@ -49,13 +49,28 @@ var defaultBatcher = sync.OnceValues(func() (*batcher.CLIConfig, error) {
 // all others can keep their defaults. key is that of the chain's batcher, or nothing it posts counts.
 func (d *Devnet) BatcherArgs(chain uint64, key *ecdsa.PrivateKey) []string {
 	all := func(of func(*Operator) string) string { return strings.Join(d.urls(of), ",") }
-	return []string{
+	args := []string{
 		"--l1-eth-rpc=" + d.l1.HTTP(),
 		"--l2-eth-rpc=" + all(func(o *Operator) string { return o.EngineRPC(chain) }),
 		"--rollup-rpc=" + all(func(o *Operator) string { return o.NodeRPC(chain) }),
 		"--private-key=" + hexutil.Encode(crypto.FromECDSA(key)),
 		"--rpc.addr=127.0.0.1", "--rpc.port=0", // the default port is L1's on a devnet
 	}
+	if urls := d.builders(chain); len(urls) > 0 {
+		args = append(args, "--throttle.additional-endpoints="+strings.Join(urls, ","))
+	}
+	return args
+}
+
+// builders are the RPCs of the op-nodes that build a chain's blocks for an unpatched client.
+func (d *Devnet) builders(chain uint64) (urls []string) {
+	modes := d.cfg.engineModes()
+	for _, o := range d.Operators() {
+		if modes[o.Index()].unpatched() {
+			urls = append(urls, fmt.Sprintf("%s/sequencer/%d", o.NodeURL(), chain))
+		}
+	}
+	return urls
 }
 
 func (d *Devnet) startBatcher(ctx context.Context, chain uint64) (*batcher.BatcherService, error) {
@@ -64,7 +79,7 @@ func (d *Devnet) startBatcher(ctx context.Context, chain uint64) (*batcher.Batch
 		return nil, err
 	}
 	return StartBatcher(ctx, BatcherConfig{
-		Chain: chain, Key: key, L1: d.l1.HTTP(), Blobs: d.cfg.Blobs, Log: d.log, Ended: d.fail,
+		Chain: chain, Key: key, L1: d.l1.HTTP(), Blobs: d.cfg.Blobs, Log: d.log, Ended: d.fail, Builders: d.builders(chain),
 		Engines: d.urls(func(o *Operator) string { return o.EngineRPC(chain) }),
 		Nodes:   d.urls(func(o *Operator) string { return o.NodeRPC(chain) }),
 	})
@@ -76,6 +91,7 @@ type BatcherConfig struct {
 	Key            *ecdsa.PrivateKey
 	L1             string
 	Engines, Nodes []string // the chain's RPCs at each operator, in the same order
+	Builders       []string // where it throttles the chain, besides Engines
 	Blobs          bool
 	Log            log.Logger
 	Ended          func(error) // called if it stops by itself
@@ -104,6 +120,7 @@ func StartBatcher(ctx context.Context, c BatcherConfig) (*batcher.BatcherService
 	cfg.L1EthRpc = c.L1
 	cfg.L2EthRpc = c.Engines
 	cfg.RollupRpc = c.Nodes
+	cfg.ThrottleConfig.AdditionalEndpoints = c.Builders
 	cfg.MaxPendingTransactions = 7
 	cfg.MaxChannelDuration = 1 // a channel per L1 block
 	cfg.SubSafetyMargin = 4

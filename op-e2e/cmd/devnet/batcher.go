@@ -89,8 +89,9 @@ func readEndpoints(dir string, configs map[uint64]devnet.BatcherConfig) error {
 		found = true
 		configs[chain] = devnet.BatcherConfig{
 			Chain: chain, L1: settings["OP_BATCHER_L1_ETH_RPC"],
-			Engines: append(configs[chain].Engines, strings.Split(settings["OP_BATCHER_L2_ETH_RPC"], ",")...),
-			Nodes:   append(configs[chain].Nodes, strings.Split(settings["OP_BATCHER_ROLLUP_RPC"], ",")...),
+			Engines:  append(configs[chain].Engines, strings.Split(settings["OP_BATCHER_L2_ETH_RPC"], ",")...),
+			Nodes:    append(configs[chain].Nodes, strings.Split(settings["OP_BATCHER_ROLLUP_RPC"], ",")...),
+			Builders: append(configs[chain].Builders, strings.FieldsFunc(settings["OP_BATCHER_THROTTLE_ADDITIONAL_ENDPOINTS"], func(c rune) bool { return c == ',' })...),
 		}
 	}
 	if !found {
