@@ -40,6 +40,8 @@ type ItemArgs struct {
 	Relay   bool            `json:"relay,omitempty"`
 	// MayRevert says that the bundle goes on if this transaction reverts. It is then in the block.
 	MayRevert bool `json:"mayRevert,omitempty"`
+	// Logs are what the transaction has to emit.
+	Logs []RequiredLog `json:"logs,omitempty"`
 }
 
 // Transaction is an item with a signed transaction.

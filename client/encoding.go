@@ -30,8 +30,9 @@ type (
 		ReplacementID common.Hash
 		Signature     []byte
 		Conditions    []condition
-		Rebate        uint64      `rlp:"optional"`
-		Follows       common.Hash `rlp:"optional"`
+		Rebate        uint64        `rlp:"optional"`
+		Follows       common.Hash   `rlp:"optional"`
+		Logs          []requiredLog `rlp:"optional"`
 	}
 	condition struct {
 		Chain, NumberMin, NumberMax, TimeMin, TimeMax uint64
@@ -85,10 +86,11 @@ func (a *BundleArgs) terms() (*terms, error) {
 	if len(a.ReplacementSignature) > 0 && a.ReplacementID == nil {
 		return nil, errors.New("replacementSignature without replacementId")
 	}
-	if a.FirstSlot == nil && a.ReplacementID == nil && len(a.Conditions) == 0 && a.Rebate == nil && a.Follows == nil {
-		return nil, nil
+	logs, err := a.requiredLogs()
+	if err != nil {
+		return nil, err
 	}
-	t := &terms{}
+	t := &terms{Logs: logs}
 	if a.Rebate != nil {
 		t.Rebate = uint64(*a.Rebate)
 	}
@@ -119,8 +121,8 @@ func (a *BundleArgs) terms() (*terms, error) {
 			return nil, fmt.Errorf("two conditions are for chain %d: expected one with all requirements", id)
 		}
 	}
-	if t.First == 0 && t.ReplacementID == (common.Hash{}) && len(t.Conditions) == 0 && t.Rebate == 0 && t.Follows == (common.Hash{}) {
-		return nil, nil // firstSlot 0 requires nothing
+	if t.First == 0 && t.ReplacementID == (common.Hash{}) && len(t.Conditions) == 0 && t.Rebate == 0 && t.Follows == (common.Hash{}) && t.Logs == nil {
+		return nil, nil
 	}
 	return t, nil
 }

@@ -36,6 +36,8 @@ type EncryptionKey struct {
 	// Slot is under construction, and the next one comes SlotSeconds later.
 	Slot        hexutil.Uint64 `json:"slot"`
 	SlotSeconds hexutil.Uint64 `json:"slotSeconds"`
+	// Protocol is the set's protocol version; 0 if the operator does not say.
+	Protocol hexutil.Uint64 `json:"protocol,omitempty"`
 }
 
 // KeyHolder is an operator with its number of a key's parts.
@@ -95,6 +97,9 @@ const (
 func (k *EncryptionKey) Encrypt(args BundleArgs, sender *ecdsa.PrivateKey, minGas uint64) ([]byte, error) {
 	if err := args.checkEncryptable(); err != nil {
 		return nil, err
+	}
+	if k.Protocol < 2 && slices.ContainsFunc(args.Items, func(it ItemArgs) bool { return len(it.Logs) > 0 }) {
+		return nil, errors.New("required logs need protocol version 2, which this set has not activated")
 	}
 	if args.ExpirySlot == nil {
 		slots := *cmp.Or(args.MaxSlots, new(hexutil.Uint64(defaultEncryptedSlots)))

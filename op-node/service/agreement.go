@@ -175,7 +175,7 @@ func alwaysInvalid(err error) bool {
 	for _, may := range []error{
 		bundlepool.ErrExpired, bundlepool.ErrTooFarAhead, bundlepool.ErrUnknownChain,
 		bundlepool.ErrTooManyItems, bundlepool.ErrTooLarge, bundlepool.ErrGas, bundlepool.ErrNonceUsed,
-		bundlepool.ErrFollows, bundlepool.ErrSandwich,
+		bundlepool.ErrFollows, bundlepool.ErrSandwich, bundlepool.ErrVersion,
 	} {
 		if errors.Is(invalid.Kind, may) {
 			return false

@@ -20,6 +20,7 @@ func (sh *shared) followParams(p protocol.Params) {
 		return
 	}
 	sh.pool.SetFollowers(p.Followers)
+	sh.pool.SetProtocol(p.Version)
 	sh.metrics.SetProtocol(p.Version, p.Subblocks)
 	if sh.page != nil {
 		sh.page.SetSubblocks(int(p.Subblocks))

@@ -94,7 +94,9 @@ func (at *Attempt) Run(ctx context.Context, b *sequence.Bundle, kept []Kept) (*b
 		}
 	}
 	for i := 0; i < len(b.Items) && err == nil; i++ {
-		err = a.item(ctx, i, &b.Items[i])
+		if err = a.item(ctx, i, &b.Items[i]); err == nil {
+			err = a.emitted(b.Terms, i)
+		}
 	}
 	if err == nil {
 		err = a.settle(b)
@@ -258,6 +260,15 @@ func (a *attempt) item(ctx context.Context, index int, it *sequence.BundleItem) 
 		if err := a.transaction(ctx, index, it, raw); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// emitted checks the logs that are required of an item, which is the last one that has run.
+func (a *attempt) emitted(terms *sequence.Terms, index int) error {
+	ran := &a.items[len(a.items)-1]
+	if err := terms.CheckEmitted(index, ran.Logs); err != nil {
+		return &failure{Failure: bundlepool.Failure{Item: index, Chain: ran.Chain, TxHash: ran.TxHash, Reason: err.Error()}}
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package builder
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,13 +41,15 @@ func (bundles) admit(ctx context.Context, v *Review, w sequence.Work) (checks, e
 	if _, err := v.Refunds.Rebate(w.Steps[0].Terms); err != nil {
 		return checks{}, fmt.Errorf("%w: bundle %s: %w", ErrRefund, w.Steps[0].Bundle, err)
 	}
-	whole, err := v.checkWhole(ctx, w.Steps)
+	b, whole, err := v.checkWhole(ctx, w.Steps)
 	if err != nil {
 		return checks{}, err
 	}
 	return checks{
 		before: v.conditions(w.Steps),
-		after:  func(results [][]engine.TxResult) error { return v.checkOutcome(w.Steps, results, whole) },
+		after: func(results [][]engine.TxResult) error {
+			return cmp.Or(v.checkOutcome(w.Steps, results, whole), checkEmitted(b, w.Steps, results))
+		},
 	}, v.checkFollowed(w)
 }
 
@@ -175,6 +178,29 @@ func (v *Review) checkOutcome(steps []sequence.Step, results [][]engine.TxResult
 	return nil
 }
 
+// checkEmitted: the transactions in the steps have emitted the logs that their bundle requires.
+func checkEmitted(b *sequence.Bundle, steps []sequence.Step, results [][]engine.TxResult) error {
+	if b.Terms == nil || b.Terms.Logs == nil {
+		return nil
+	}
+	itemOf := map[string]int{}
+	for i, it := range b.Items {
+		itemOf[string(it.Transaction)] = i
+	}
+	for i, st := range steps {
+		for j, r := range results[i] {
+			item, ok := itemOf[string(st.Transactions[j])]
+			if !ok { // a relay, or the transaction that the bundle follows
+				continue
+			}
+			if err := b.Terms.CheckEmitted(item, r.Logs); err != nil {
+				return fmt.Errorf("%w: transaction %s of bundle %s on chain %s: %w", ErrBundle, r.Hash, st.Bundle, st.Chain, err)
+			}
+		}
+	}
+	return nil
+}
+
 // checkRelay: transactions of a relay step relay messages and do nothing else, and after
 // the last one of a bundle that runs whole none is left that the bundle has sent there.
 func checkRelay(st *sequence.Step, results []engine.TxResult, logs []relay.Log, all bool) error {
@@ -189,35 +215,35 @@ func checkRelay(st *sequence.Step, results []engine.TxResult, logs []relay.Log, 
 	return nil
 }
 
-// checkWhole: the steps of a bundle are the bundle as it was sent, whole and in order, in
+// checkWhole: the steps of a bundle are the bundle as it was sent, which it returns, whole and in order, in
 // blocks that L1 takes back together; whole says so. A bundle that was executed before, and lost some of its
 // blocks, is completed: what is missing in the steps is in valid blocks already, as this operator sees it.
-func (v *Review) checkWhole(ctx context.Context, steps []sequence.Step) (whole bool, err error) {
+func (v *Review) checkWhole(ctx context.Context, steps []sequence.Step) (_ *sequence.Bundle, whole bool, err error) {
 	hash, first := steps[0].Bundle, v.Blocks[steps[0].Chain]
 	for _, st := range steps {
 		if v.Blocks[st.Chain].L1Origin != first.L1Origin {
-			return false, fmt.Errorf("%w: bundle %s is on blocks with different L1 origins", ErrBundle, hash)
+			return nil, false, fmt.Errorf("%w: bundle %s is on blocks with different L1 origins", ErrBundle, hash)
 		}
 	}
 	b := sequence.BundleOf(steps)
 	if b.First() > v.Slot {
-		return false, fmt.Errorf("%w: the first slot of bundle %s is %d", ErrBundle, hash, b.First())
+		return nil, false, fmt.Errorf("%w: the first slot of bundle %s is %d", ErrBundle, hash, b.First())
 	}
 	if b.Hash() == hash && b.Expiry >= v.Slot {
-		return true, nil
+		return b, true, nil
 	}
 	e, ok := v.Bundle(hash)
 	if !ok {
-		return false, fmt.Errorf("%w: the steps are not bundle %s, or it has expired", ErrBundle, hash)
+		return nil, false, fmt.Errorf("%w: the steps are not bundle %s, or it has expired", ErrBundle, hash)
 	}
 	kept, err := v.Surviving(ctx, hash)
 	if err != nil {
-		return false, fmt.Errorf("%w: what is still valid of bundle %s cannot be read: %w", ErrNotReady, hash, err)
+		return nil, false, fmt.Errorf("%w: what is still valid of bundle %s cannot be read: %w", ErrNotReady, hash, err)
 	}
 	if !completes(e.Bundle, b, kept) {
-		return false, fmt.Errorf("%w: the steps are not bundle %s, or it has expired, and they do not complete it", ErrBundle, hash)
+		return nil, false, fmt.Errorf("%w: the steps are not bundle %s, or it has expired, and they do not complete it", ErrBundle, hash)
 	}
-	return false, nil
+	return e.Bundle, false, nil
 }
 
 // completes says whether the items of rest are, in order, all that is not in valid blocks already.

@@ -84,6 +84,9 @@ func (p *Pool) Check(b *sequence.Bundle) (*Entry, error) {
 	if hash := b.Terms.Followed(); hash != (common.Hash{}) && !p.followers.Load() {
 		return nil, invalid(ErrFollows, "this operator takes no bundle that follows a transaction by its hash, such as %s: put the transaction in as its first item", hash)
 	}
+	if v := b.Terms.Version(); v > p.protocolVersion() {
+		return nil, invalid(ErrVersion, "its required logs need protocol version %d, which this set has not activated", v)
+	}
 	return p.decode(b, size, true)
 }
 
@@ -112,7 +115,7 @@ func checkTerms(b *sequence.Bundle) error {
 	if t == nil {
 		return nil
 	}
-	if t.First == 0 && t.ReplacementID == (common.Hash{}) && len(t.Conditions) == 0 && t.Rebate == 0 && t.Follows == (common.Hash{}) {
+	if t.First == 0 && t.ReplacementID == (common.Hash{}) && len(t.Conditions) == 0 && t.Rebate == 0 && t.Follows == (common.Hash{}) && t.Logs == nil {
 		return invalid(ErrTerms, "they ask for nothing, expected no terms then")
 	}
 	if t.First > b.Expiry {
@@ -123,6 +126,11 @@ func checkTerms(b *sequence.Bundle) error {
 	}
 	if err := t.Check(); err != nil {
 		return invalid(ErrTerms, "%v", err)
+	}
+	for _, l := range t.Logs {
+		if l.Item >= uint64(len(b.Items)) || b.Items[l.Item].Relay() || b.Items[l.Item].MayRevert {
+			return invalid(ErrTerms, "it requires a log of item %d: expected that to be a transaction which has to succeed", l.Item)
+		}
 	}
 	chains := b.Chains()
 	for i := range t.Conditions {

@@ -48,6 +48,7 @@ var (
 	ErrTerms        = errors.New("terms not acceptable")
 	ErrNonceUsed    = errors.New("nonce is used already")
 	ErrFollows      = errors.New("cannot follow")
+	ErrVersion      = errors.New("needs a later protocol version")
 	ErrSandwich     = errors.New("stands before a public transaction")
 	ErrEnvelope     = errors.New("invalid envelope")
 	ErrEpoch        = errors.New("wrong key")
@@ -102,6 +103,7 @@ var reasons = []struct {
 	{ErrTerms, "terms"},
 	{ErrNonceUsed, "nonce-used"},
 	{ErrFollows, "follows"},
+	{ErrVersion, "version"},
 	{ErrSandwich, "sandwich"},
 	{ErrEnvelope, "envelope"},
 	{ErrEpoch, "epoch"},

@@ -17,6 +17,7 @@ type Pool struct {
 	log       log.Logger
 	chains    map[sequence.ChainID]*rules
 	followers atomic.Bool
+	protocol  atomic.Uint64
 
 	saveMu       sync.Mutex // held over a Save, and taken before mu
 	savedVersion uint64     // version that is on the disk
@@ -77,6 +78,11 @@ func New(cfg Config, logger log.Logger) *Pool {
 
 // SetFollowers replaces Config.Followers.
 func (p *Pool) SetFollowers(allowed bool) { p.followers.Store(allowed) }
+
+// SetProtocol says which protocol version the set has. Until then it is 1.
+func (p *Pool) SetProtocol(version uint64) { p.protocol.Store(version) }
+
+func (p *Pool) protocolVersion() uint64 { return max(p.protocol.Load(), 1) }
 
 // find returns what is known of a bundle, nil if nothing is.
 func (p *Pool) find(hash common.Hash) *record {

@@ -238,6 +238,11 @@ func TestRubbishWaitsLongerEachTime(t *testing.T) {
 			h.Bundle = b.Hash()
 			return b.Encode()
 		},
+		"need protocol version 2": func(b *sequence.Bundle, h *envelope.Header) []byte {
+			b.Terms = &sequence.Terms{Logs: make([]sequence.RequiredLog, 1)}
+			h.Bundle = b.Hash()
+			return b.Encode()
+		},
 		"above the 100000": func(b *sequence.Bundle, h *envelope.Header) []byte {
 			for range 4 {
 				b.Items = append(b.Items, s.bundle().Items...)

@@ -135,7 +135,9 @@ func (st *Step) open(opened []sequence.Opened) error {
 		}
 		if e.open() && !e.settled {
 			var d *Decrypted
-			if d, rubbish = st.reader.bundle(&e); rubbish == nil {
+			if d, rubbish = st.reader.bundle(&e); rubbish == nil && d.Bundle.Terms.Version() > st.sub.Protocol() {
+				rubbish = fmt.Errorf("its terms need protocol version %d", d.Bundle.Terms.Version())
+			} else if rubbish == nil {
 				st.Due = append(st.Due, d)
 			}
 		}

@@ -108,6 +108,21 @@ func NewBundle(b *sequence.Bundle) Bundle {
 		for i := range t.Conditions {
 			out.Conditions = append(out.Conditions, newCondition(&t.Conditions[i]))
 		}
+		for _, l := range t.Logs {
+			if l.Item < uint64(len(out.Items)) {
+				out.Items[l.Item].Logs = append(out.Items[l.Item].Logs, newRequiredLog(l))
+			}
+		}
+	}
+	return out
+}
+
+func newRequiredLog(l sequence.RequiredLog) client.RequiredLog {
+	out := client.RequiredLog{Address: &l.Address, Topics: make([]*common.Hash, len(l.Topics)), Data: l.Data}
+	for i, topic := range l.Topics {
+		if len(topic) > 0 {
+			out.Topics[i] = new(common.BytesToHash(topic))
+		}
 	}
 	return out
 }

@@ -36,6 +36,9 @@ func (m *methods) EncryptionKey(ctx context.Context) (*client.EncryptionKey, err
 	}
 	out := NewEncryptionKey(k, s)
 	out.Slot, out.SlotSeconds = hexutil.Uint64(m.api.pool.Slot()), hexutil.Uint64(m.api.cfg.SlotSeconds)
+	if m.api.cfg.Protocol != nil {
+		out.Protocol = m.api.cfg.Protocol().Version
+	}
 	return out, nil
 }
 

@@ -141,6 +141,7 @@ func TestSameHashAndTexts(t *testing.T) {
 	require.ErrorContains(t, err, "no replacementId")
 
 	in.MaxSlots, in.Items[0].Relay, in.Items[1].Tx = nil, false, nil
+	in.Items[0].MayRevert, in.Items[1].Logs = false, nil
 	key, err := crypto.GenerateKey()
 	require.NoError(t, err)
 	text, err := in.ReplacementText()

@@ -43,6 +43,8 @@ type Terms struct {
 	// Follows is the hash of a transaction that the bundle comes right behind, on the chain of its first item: see Own.
 	// Zero: none.
 	Follows common.Hash `rlp:"optional"`
+	// Logs are in the order of their items.
+	Logs []RequiredLog `rlp:"optional"`
 }
 
 // Limits of conditions, by Terms.Cost. Nobody pays gas for checking them.
@@ -85,7 +87,7 @@ func (t *Terms) Check() error {
 	case !ascending(t.Conditions, func(c Condition) ChainID { return c.Chain }):
 		return errors.New("its conditions are not ascending by chain, one for each")
 	}
-	return nil
+	return t.checkLogs()
 }
 
 // ReplacementText returns the text that the owner of a replacement ID signs, as a personal message

@@ -201,6 +201,9 @@ func (s *Subblock) checkBundles() error {
 		if err := run[0].Terms.Check(); err != nil {
 			return fmt.Errorf("bundle %s: %w", run[0].Bundle, err)
 		}
+		if v := run[0].Terms.Version(); v > s.Protocol() {
+			return fmt.Errorf("the terms of bundle %s need protocol version %d", run[0].Bundle, v)
+		}
 		if cost += run[0].Terms.Cost(); cost > MaxSubblockConditionCost {
 			return fmt.Errorf("the conditions of its bundles cost more than %d", MaxSubblockConditionCost)
 		}

@@ -2,7 +2,7 @@ import type { Chain, Hash, Hex } from 'viem'
 import { BundleFormError } from './errors.js'
 import { wholeNumber } from './input.js'
 import { randomReplacementId } from './replacement.js'
-import type { Bundle, BundleConditions, BundleItem } from './types.js'
+import type { Bundle, BundleConditions, BundleItem, TransactionItem } from './types.js'
 
 /** A chain, or its ID: a number, or one as files and environment variables have it, such as `'901'` and `'0x385'`. */
 export type ChainOrId = number | `${number}` | Hex | Pick<Chain, 'id'>
@@ -19,10 +19,12 @@ export function chainIdOf(chain: ChainOrId): number {
   return Number(id)
 }
 
+type ItemOptions = Pick<TransactionItem, 'mayRevert' | 'logs'>
+
 /** Makes bundles step by step. Builders do not change: each method returns a new one, which is a {@link Bundle}. */
 export type BundleBuilder = Bundle & {
   /** Adds a signed transaction. */
-  transaction(chain: ChainOrId, signed: Hex, options?: { mayRevert?: boolean | undefined }): BundleBuilder
+  transaction(chain: ChainOrId, signed: Hex, options?: ItemOptions): BundleBuilder
   /** Adds a step that executes on the chain the L2ToL2 messages which the items before it sent there. */
   relay(chain: ChainOrId): BundleBuilder
   /** Sets the first slot it may be executed in. */
@@ -60,8 +62,8 @@ function builder(b: Bundle): BundleBuilder {
   const { expirySlot: _, maxSlots: __, ...rest } = b
   const add = (item: BundleItem) => builder({ ...b, items: [...b.items, item] })
   const methods = {
-    transaction: (chain: ChainOrId, transaction: Hex, { mayRevert }: { mayRevert?: boolean | undefined } = {}) =>
-      add({ chainId: chainIdOf(chain), transaction, mayRevert }),
+    transaction: (chain: ChainOrId, transaction: Hex, { mayRevert, logs }: ItemOptions = {}) =>
+      add({ chainId: chainIdOf(chain), transaction, mayRevert, ...(logs && { logs }) }),
     relay: (chain: ChainOrId) => add({ chainId: chainIdOf(chain), relay: true }),
     from: (firstSlot: bigint) => builder({ ...b, firstSlot }),
     until: (expirySlot: bigint) => builder({ ...rest, expirySlot }),

@@ -1,5 +1,6 @@
 // The canonical encoding of a bundle, as in client/encoding.go.
 import { concat, type Hash, type Hex, keccak256, numberToHex, stringToHex, toRlp, zeroHash } from 'viem'
+import { requiredLogs } from './logs.js'
 import type { Bundle, BundleConditions, BundleItem } from './types.js'
 
 type Rlp = Hex | readonly Rlp[]
@@ -10,12 +11,15 @@ const domain = keccak256(stringToHex('op-shared-sequencer/bundle/1'))
 export function encodeBundle(bundle: Bundle, expirySlot: bigint): Hex {
   const { firstSlot, replacementId } = bundle
   const conditions = [...(bundle.conditions ?? [])].sort((a, b) => a.chainId - b.chainId).map(rlpCondition)
+  const logs = requiredLogs(bundle.items).flatMap((ofItem, i) =>
+    ofItem.map(({ address, topics = [], data = '0x' }): Rlp => [integer(i), address, topics.map((topic) => topic ?? '0x'), data]),
+  )
   // Fields that are left out at the end.
-  const rebate = bundle.rebate || bundle.follows ? [integer(bundle.rebate ?? 0n)] : []
-  const follows = bundle.follows ? [bundle.follows] : []
+  const stated = logs.length > 0 ? 3 : bundle.follows ? 2 : bundle.rebate ? 1 : 0
+  const optional = [integer(bundle.rebate ?? 0n), bundle.follows ?? zeroHash, logs].slice(0, stated)
   const terms: Rlp[] =
-    firstSlot || replacementId || conditions.length > 0 || rebate.length > 0
-      ? [[integer(firstSlot ?? 0n), replacementId ?? zeroHash, '0x', conditions, ...rebate, ...follows]]
+    firstSlot || replacementId || conditions.length > 0 || stated > 0
+      ? [[integer(firstSlot ?? 0n), replacementId ?? zeroHash, '0x', conditions, ...optional]]
       : []
   return toRlp([bundle.items.map(rlpItem), integer(expirySlot), ...terms])
 }

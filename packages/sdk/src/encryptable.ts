@@ -19,6 +19,8 @@ export function encryptable(given: Bundle, key: EncryptionKey): Bundle & { expir
   if (given.items.length > maxItems)
     throw new BundleFormError(`The bundle has ${given.items.length} items: expected 1 to ${maxItems}.`)
   const wire = toRpcBundle(given)
+  if ((key.protocol ?? 1) < 2 && wire.items.some((item) => item.logs))
+    throw new BundleFormError('Required logs need protocol version 2, which this set has not activated. User operations have them unless logs is [].')
   const slots = BigInt(wire.maxSlots ?? defaultSlots)
   if (slots < minSlots) throw new BundleFormError(`maxSlots is ${slots}: an encrypted bundle needs at least ${minSlots}.`)
   const { items, conditions = [] } = fromRpcBundle(wire)

@@ -22,6 +22,7 @@ export const bundleFaults = [
   'nonce-used',
   'follows',
   'sandwich',
+  'version',
   'envelope',
   'epoch',
   'unfunded',

@@ -83,12 +83,12 @@ export function signAll(prepared: (Prepared | BundleItem)[], gasOf: (i: number) 
     prepared.map(async (p, i): Promise<BundleItem> => {
       if (!('item' in p)) return p
       const { item, authorizationList, ...found } = p
-      const { account, chainId, to, value, data, accessList, mayRevert } = item
+      const { account, chainId, to, value, data, accessList, mayRevert, logs } = item
       const fields = { ...found, gas: gasOf(i), chainId, to, value, data, accessList }
       const transaction = await account.signTransaction(
         authorizationList.length > 0 ? { ...fields, type: 'eip7702', authorizationList } : { ...fields, type: 'eip1559' },
       )
-      return { chainId, transaction, mayRevert }
+      return { chainId, transaction, mayRevert, ...(logs && { logs }) }
     }),
   )
 }

@@ -13,6 +13,7 @@ import {
 } from 'viem'
 import { BundleFormError, toSharedSequencerError } from './errors.js'
 import { noneMisspelt, onlyKnown, wholeNumber } from './input.js'
+import { operationLogs, requiredLogs } from './logs.js'
 import type {
   AgreementStatus,
   Bundle,
@@ -30,6 +31,7 @@ import type {
   Quorum,
   SharedSequencerStatus,
   SimulatedItem,
+  RequiredLog,
   Simulation,
   StoredBundle,
   Subblock,
@@ -44,7 +46,7 @@ export type RpcConditions = {
   timestampMax?: Hex
   knownAccounts?: Record<Address, Hash | Record<Hash, Hash>>
 }
-export type RpcBundleItem = { chainId: Hex; tx?: Hex; relay?: boolean; mayRevert?: boolean }
+export type RpcBundleItem = { chainId: Hex; tx?: Hex; relay?: boolean; mayRevert?: boolean; logs?: readonly RequiredLog[] }
 export type RpcBundle = {
   items: RpcBundleItem[]
   firstSlot?: Hex
@@ -105,6 +107,7 @@ export type RpcEncryptionKey = {
   graceSeconds: Hex
   slot: Hex
   slotSeconds: Hex
+  protocol?: Hex
 }
 export type RpcSimulation = { success: boolean; slot: Hex; items: RpcItem[]; failure?: RpcFailure }
 export type RpcStoredBundle = {
@@ -266,7 +269,7 @@ const bundleOptions = [
   'rebate',
   'follows',
 ]
-const itemOptions = ['chainId', 'transaction', 'relay', 'mayRevert']
+const itemOptions = ['chainId', 'transaction', 'relay', 'mayRevert', 'logs']
 const conditionOptions = [
   'chainId',
   'blockNumberMin',
@@ -282,8 +285,9 @@ export function toRpcBundle(bundle: Bundle): RpcBundle {
   if (items.length === 0) throw new BundleFormError('The bundle has no items: expected at least one transaction.')
   if (expirySlot !== undefined && maxSlots !== undefined)
     throw new BundleFormError('The bundle has both expirySlot and maxSlots: expected at most one of them.')
+  const plain = items.map(toRpcItem)
   return given<RpcBundle>({
-    items: items.map(toRpcItem),
+    items: requiredLogs(items).map((logs, i) => (logs.length > 0 ? { ...plain[i]!, logs } : plain[i]!)),
     firstSlot: optional(firstSlot, 'firstSlot'),
     expirySlot: optional(expirySlot, 'expirySlot'),
     maxSlots: optional(maxSlots, 'maxSlots'),
@@ -442,6 +446,7 @@ export function fromRpcEncryptionKey(k: RpcEncryptionKey): EncryptionKey {
     graceSeconds: Number(k.graceSeconds),
     slot: BigInt(k.slot),
     slotSeconds: Number(k.slotSeconds),
+    ...(k.protocol && { protocol: Number(k.protocol) }),
   }
 }
 
@@ -451,11 +456,7 @@ export function fromRpcStoredBundle(b: RpcStoredBundle): StoredBundle {
 
 export function fromRpcBundle(b: RpcBundle): Omit<StoredBundle, 'bundleHash' | 'expirySlot' | 'bid'> {
   return {
-    items: b.items.map(({ chainId, tx, relay, mayRevert }): BundleItem =>
-      relay || tx === undefined
-        ? { chainId: Number(chainId), relay: true }
-        : { chainId: Number(chainId), transaction: tx, mayRevert: mayRevert ?? false },
-    ),
+    items: b.items.map(fromRpcBundleItem),
     firstSlot: bigint(b.firstSlot),
     replacementId: b.replacementId,
     replacementSignature: b.replacementSignature,
@@ -470,6 +471,13 @@ export function fromRpcBundle(b: RpcBundle): Omit<StoredBundle, 'bundleHash' | '
     rebate: bigint(b.rebate),
     follows: b.follows,
   }
+}
+
+function fromRpcBundleItem({ chainId, tx, relay, mayRevert = false, logs }: RpcBundleItem): BundleItem {
+  if (relay || tx === undefined) return { chainId: Number(chainId), relay: true }
+  const item = { chainId: Number(chainId), transaction: tx, mayRevert }
+  // User operations without logs must not get the default ones, which would make another bundle.
+  return logs || operationLogs(tx).length > 0 ? { ...item, logs: logs ?? [] } : item
 }
 
 export function fromRpcTurn(t: RpcTurn): Turn {

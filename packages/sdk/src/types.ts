@@ -8,7 +8,21 @@ export type TransactionItem = {
   transaction: Hex
   /** The bundle executes also if this transaction reverts. Without it, a revert fails the bundle. */
   mayRevert?: boolean | undefined
+  /**
+   * The bundle fails unless the transaction emits these. They need protocol version 2.
+   * @default For `handleOps` of an ERC-4337 EntryPoint, the success of each user operation. `[]` requires nothing.
+   */
+  logs?: readonly RequiredLog[] | undefined
   relay?: undefined
+}
+
+/** A log that a transaction has to emit. */
+export type RequiredLog = {
+  address: Address
+  /** The log's first topics. `null` matches any. */
+  topics?: readonly (Hash | null)[] | undefined
+  /** What the log's data begins with. */
+  data?: Hex | undefined
 }
 
 /** A relay step: executes on its chain the L2ToL2 messages that the items before it sent there. */
@@ -18,6 +32,7 @@ export type RelayItem = {
   relay: true
   transaction?: undefined
   mayRevert?: undefined
+  logs?: undefined
 }
 
 /** A step of a bundle: they execute in their order. */
@@ -195,6 +210,8 @@ export type EncryptionKey = {
   /** Was under construction when the key was asked for. The next one comes `slotSeconds` later. */
   slot: bigint
   slotSeconds: number
+  /** The set's protocol version, if the operator says. */
+  protocol?: number | undefined
 }
 
 /** Names a log on a chain, as the OP Stack's interop specification does. */

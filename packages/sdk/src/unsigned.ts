@@ -12,7 +12,7 @@ import {
 import { chainIdOf } from './bundle.js'
 import { BundleFormError } from './errors.js'
 import { onlyKnown, wholeNumber } from './input.js'
-import type { BundleItem } from './types.js'
+import type { BundleItem, TransactionItem } from './types.js'
 
 /** An EIP-7702 authorization that is signed with the bundle, for the item's chain and with the right nonce. */
 export type UnsignedAuthorization = {
@@ -61,6 +61,7 @@ export type UnsignedItem = {
   /** Wei per gas. @default What the chain's node suggests, or more if the bundle has a `rebate` to pay for. */
   maxPriorityFeePerGas?: bigint | undefined
   mayRevert?: boolean | undefined
+  logs?: TransactionItem['logs']
   relay?: undefined
   transaction?: undefined
 }
@@ -94,7 +95,7 @@ function nothingToSign(what: string, given: Record<string, unknown>): void {
 type Implied = { from?: Address; chain?: { id: number }; type?: string }
 
 function resolve(what: string, { from, chain, type, relay: _, ...item }: UnsignedItem & Implied): UnsignedItem {
-  onlyKnown(what, item, ['chainId', 'account', 'mayRevert', ...transactionFields])
+  onlyKnown(what, item, ['chainId', 'account', 'mayRevert', 'logs', ...transactionFields])
   if (typeof item.account?.signTransaction !== 'function')
     throw new BundleFormError(`${what} cannot be signed: expected a local account, a signed transaction, or relay.`)
   const one = <T>(forms: Record<string, T | undefined>): T | undefined => {

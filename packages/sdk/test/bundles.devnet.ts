@@ -622,6 +622,21 @@ describe('a devnet with two rollups', { timeout: 20 * 60_000 }, () => {
     assert.equal(parseEventLogs({ abi: entryPoint07Abi, eventName: 'UserOperationEvent', logs })[0]?.args.success, true)
   })
 
+  test('a user operation that fails takes the other chain with it', async () => {
+    const account = await funded()
+    const shop = privateKeyToAccount(generatePrivateKey()).address
+    // An account that accepts every operation, and reverts a call of one byte.
+    await run([{ chainId: A, account, data: '0x7136600114600c5760206000f35b60006000fd6000526012600ef3' }])
+    const sender = getContractAddress({ from: account.address, nonce: 0n })
+    const free = { preVerificationGas: 0n, maxFeePerGas: 0n, maxPriorityFeePerGas: 0n }
+    const op = toPackedUserOperation({ sender, nonce: 0n, callData: '0x01', callGasLimit: 100_000n, verificationGasLimit: 200_000n, signature: '0x', ...free })
+    const pays = { chainId: B, account: user(0), to: shop, value: 1n, gas: 21_000n }
+    const buys = { chainId: A, account, gas: 600_000n, address: entryPoint07Address, abi: entryPoint07Abi, functionName: 'handleOps', args: [[op], account.address] }
+    await assert.rejects(run([pays, buys]), /did not emit its required log 0/)
+    assert.equal(await rollup(B).getBalance({ address: shop }), 0n)
+    await run([pays, { ...buys, logs: [] }])
+  })
+
   test('EIP-7702: accounts delegate and go on in one bundle, and authorizations are voided', async () => {
     const account = await funded()
     const sponsored = privateKeyToAccount(generatePrivateKey())

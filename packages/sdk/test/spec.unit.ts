@@ -60,9 +60,11 @@ for (const v of vectors)
 
 function forSdk(encoding: Hex): Bundle & { expirySlot: bigint } {
   const { Items, Expiry, Terms } = decode<sequence.Bundle>('Bundle', encoding)
+  const logsOf = (item: number) =>
+    Terms?.Logs?.filter((l) => l.Item === BigInt(item)).map((l) => ({ address: l.Address, topics: l.Topics.map((t) => (t === '0x' ? null : t)), data: l.Data }))
   return {
-    items: Items.map(({ Chain, Transaction: transaction, MayRevert: mayRevert }) =>
-      transaction === '0x' ? { chainId: Number(Chain), relay: true } : { chainId: Number(Chain), transaction, mayRevert },
+    items: Items.map(({ Chain, Transaction: transaction, MayRevert: mayRevert }, i) =>
+      transaction === '0x' ? { chainId: Number(Chain), relay: true } : { chainId: Number(Chain), transaction, mayRevert, logs: logsOf(i) },
     ),
     expirySlot: Expiry,
     firstSlot: Terms?.First,

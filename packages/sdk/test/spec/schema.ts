@@ -24,7 +24,7 @@ for (const page of readdirSync(specification).filter((name) => name.endsWith('.m
       schemas.set(name!, alias ?? fields.map((f) => ({ name: f[1]!, optional: f[2] === '?', type: f[3]! })))
     }
 
-export const isZero = (value: unknown) => !value || (typeof value === 'string' && /^0x0*$/.test(value))
+export const isZero = (value: unknown) => !value || (Array.isArray(value) && value.length === 0) || (typeof value === 'string' && /^0x0*$/.test(value))
 
 /** Decodes a type of the specification. Optional fields that are zero are left out. */
 export function decode<T>(type: string, data: Hex): T {
@@ -73,6 +73,7 @@ export function write(type: string, value: unknown): Rlp {
   if (typeof schema === 'string') return write(schema, value)
   if (type.endsWith('/none')) return value ? write(type.slice(0, -5), value) : []
   if (Array.isArray(value)) return value.map((element) => write(type.slice(0, -1), element))
+  if (!value && /^bytes\d/.test(type)) return `0x${'00'.repeat(Number(type.slice(5)))}`
   if (!schema) return typeof value === 'string' ? (value as Hex) : value ? numberToHex(BigInt(value as bigint | boolean)) : '0x'
   if (!value) return []
   const fields = [...schema]

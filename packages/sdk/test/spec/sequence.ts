@@ -6,7 +6,8 @@ import { decode, encode, isZero, must } from './schema.js'
 type OnChain = { Chain: bigint }
 type Account = { Address: Hex; StorageRoot: Hex; Slots: { Key: Hex; Value: Hex }[] }
 type Condition = OnChain & Record<'NumberMin' | 'NumberMax' | 'TimeMin' | 'TimeMax', bigint> & { Accounts: Account[] }
-type Terms = { First: bigint; ReplacementID: Hex; Signature: Hex; Conditions: Condition[]; Rebate?: bigint; Follows?: Hex }
+type Log = { Item: bigint; Address: Hex; Topics: Hex[]; Data: Hex }
+type Terms = { First: bigint; ReplacementID: Hex; Signature: Hex; Conditions: Condition[]; Rebate?: bigint; Follows?: Hex; Logs?: Log[] }
 type Item = OnChain & { Transaction: Hex; MayRevert?: boolean }
 export type Bundle = { Items: Item[]; Expiry: bigint; Terms?: Terms }
 type Step = OnChain & { Bundle: Hex; Relay: boolean; Expiry: bigint; Transactions: Hex[]; MayRevert?: boolean; Terms?: Terms; Kind?: bigint }
@@ -66,6 +67,10 @@ export function wellFormed(s: Subblock): void {
     const [{ Expiry, Terms, MayRevert, Chain }, next] = run
     must('S6', run.every((step, i) => step.Expiry === Expiry && (i === 0 || !step.Terms) && !(step.Relay && step.MayRevert)))
     must('S7', !Terms || (cost(Terms) <= 1000 && !(Terms.Rebate && Terms.Follows) && ascending(chains(Terms.Conditions))))
+    const logs = Terms?.Logs ?? []
+    must('S7', logs.length <= 128 && logs.every((l, i) => l.Item >= (logs[i - 1]?.Item ?? 0n)))
+    must('S7', logs.every((l) => l.Topics.length <= 4 && l.Topics.every((topic) => [0, 32].includes(size(topic)))))
+    must('S10', logs.length === 0 || s.Version === 2n)
     must('S9', !led(run) || (MayRevert && Chain === next?.Chain))
   }
   must('S8', sum(s.Steps.map((step) => cost(step.Terms))) <= 4000)
