@@ -137,7 +137,7 @@ func TestSharedSequencerFlags(t *testing.T) {
 		Enabled: true, Chains: []sequence.ChainID{130}, DataDir: dir,
 		RPC:    config.RPC{ListenAddr: "0.0.0.0"},
 		Admin:  config.Admin{ListenAddr: "127.0.0.2", ListenPort: 7, JWT: eth.Bytes32([]byte(strings.Repeat("\x22", 32)))},
-		Status: config.RPC{ListenAddr: "127.0.0.3", ListenPort: 8}, Streams: config.RPC{ListenAddr: "127.0.0.4", ListenPort: 9}, RPCRate: 2.5,
+		Status: config.RPC{ListenAddr: "127.0.0.3", ListenPort: 8}, Streams: config.RPC{ListenAddr: "127.0.0.4", ListenPort: 9}, RPCRate: 2.5, MaxBatchDelay: 0.25,
 		Wallets: map[sequence.ChainID]string{130: "http://127.0.0.1:6"},
 		Engines: map[sequence.ChainID]config.Engine{
 			130: {URL: "http://user:pass@127.0.0.1:5", JWT: eth.Bytes32([]byte(strings.Repeat("\x22", 32)))},

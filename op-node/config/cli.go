@@ -176,6 +176,7 @@ func (s *SharedSequencer) readValues(ctx *cli.Context) {
 		},
 		SecondClient: second.Mode(ctx.String(flags.SecondClient.Name)),
 	}
+	s.MaxBatchDelay = ctx.Float64(flags.MaxBatchDelay.Name)
 	s.LaterMessagesOnly = !ctx.Bool(flags.SameSlotMessages.Name)
 	s.Agreement.PeersFile = ctx.Path(flags.ConsensusPeersFile.Name)
 	for _, p := range ctx.StringSlice(flags.ConsensusPeers.Name) {

@@ -99,6 +99,8 @@ type SharedSequencer struct {
 	RelayGas uint64
 	// LaterMessagesOnly: blocks that this operator leads execute no message of their own timestamp.
 	LaterMessagesOnly bool
+	// MaxBatchDelay is chains.Config.MaxBatchDelay, for every chain.
+	MaxBatchDelay float64
 	// ChainGrace is how long the other chains wait for one that is not ready.
 	ChainGrace time.Duration
 	// FillLead is the time before a slot's timestamp at which its blocks are filled from
@@ -202,7 +204,8 @@ func DefaultSharedSequencer() SharedSequencer {
 		RPC:    RPC{ListenAddr: flags.RPCAddr.Value, ListenPort: flags.RPCPort.Value},
 		Admin:  Admin{ListenPort: flags.AdminPort.Value},
 		Status: RPC{ListenPort: flags.StatusPort.Value}, Streams: RPC{ListenPort: flags.SubblocksPort.Value},
-		RPCRate: flags.RPCRate.Value,
+		RPCRate:       flags.RPCRate.Value,
+		MaxBatchDelay: flags.MaxBatchDelay.Value,
 		Relays: relay.Policy{
 			Mode: relay.Mode(flags.RelayPolicy.Value), SlotGas: flags.RelaySlotGas.Value, SenderGas: flags.RelaySenderGas.Value,
 		},
@@ -357,6 +360,9 @@ func (s *SharedSequencer) checkTimes() error {
 	}
 	if s.SoloVersion != 0 && s.Rotation != Solo {
 		return fmt.Errorf("%s: only for the rotation %s: a set changes its version by op-shared-sequencer operators propose params", flags.SoloVersion.Name, Solo)
+	}
+	if !(s.MaxBatchDelay >= 0 && s.MaxBatchDelay < 1) {
+		return fmt.Errorf("%s: %v: expected a share of the sequencing window below 1, such as 0.25, or 0 for no limit", flags.MaxBatchDelay.Name, s.MaxBatchDelay)
 	}
 	if err := s.BundleOrder.Check(); err != nil {
 		return fmt.Errorf("%s: %w", flags.BundleOrder.Name, err)

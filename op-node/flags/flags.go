@@ -215,6 +215,13 @@ var (
 		Value:    true,
 		Category: Category,
 	}
+	MaxBatchDelay = &cli.Float64Flag{
+		Name:     "shared-sequencer.max-batch-delay",
+		Usage:    "Share of the sequencing window after which a chain's batches are overdue. This operator then leads with no cross-chain bundle on that chain, and executes none of its messages that are not on L1. It must exceed the longest interval between any chain's batches. 0: no limit.",
+		EnvVars:  env("MAX_BATCH_DELAY"),
+		Value:    0.25,
+		Category: Category,
+	}
 	RelayAllow = &cli.StringSliceFlag{
 		Name:     "shared-sequencer.relay.allow",
 		Usage:    "Senders and targets of the policy allow-list.",
@@ -434,7 +441,7 @@ var (
 // SharedSequencer are the flags of the shared sequencer.
 var SharedSequencer = []cli.Flag{
 	Enabled, Chains, DataDir, RPCAddr, RPCPort, RPCRate, AdminAddr, AdminPort, AdminJWT, StatusAddr, StatusPort, SubblocksAddr, SubblocksPort, Wallets, Engines, EngineJWTs, EnginesPublic, SecondEngines, SecondEngineJWTs, SecondClient, Registry, LagoonBundle, GossipKeyFile, RelayerKey, RelayerKeyFile,
-	SameSlotMessages, RelayPolicy, RelayAllow, RelayGas, RelaySlotGas, RelaySenderGas,
+	SameSlotMessages, MaxBatchDelay, RelayPolicy, RelayAllow, RelayGas, RelaySlotGas, RelaySenderGas,
 	ChainGrace, FillLead, SealLead, Subblocks, Order, Refunds, Arrivals,
 	Rotation, LeaveSet, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
 	BundleOrder, BundleFollowers, BundleEncrypted, BundleMaxItems, BundleMaxBytes, BundleMaxPending, BundleMaxPerSender,

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"path/filepath"
 
 	"github.com/ethereum/go-ethereum/crypto"
@@ -16,6 +17,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/keygen"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // openLane makes the lane of encrypted bundles. It is there also while they are off: the set may have started them.
@@ -23,6 +25,7 @@ func (sh *shared) openLane(known func([]bundlepool.Sent) []bundlepool.Known) (er
 	cfg := lane.Config{
 		Enabled: sh.cfg.Encrypted, Chains: sh.cfg.Chains, Bundles: sh.pool, Known: known, Watcher: sh.feed, Count: sh.metrics.Envelope, Log: sh.log,
 	}
+	cfg.AtRisk = func(chain sequence.ChainID) error { return sh.core.AtRisk(chain, math.MaxUint64) }
 	alone := sh.cfg.Rotation == config.Solo
 	if !alone {
 		cfg.Set, cfg.Key = sh.cfg.Agreement.Operators.ID(), sh.cfg.Agreement.OperatorKey

@@ -263,7 +263,7 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 	}
 	configs := map[sequence.ChainID]chains.Config{}
 	for _, id := range c.Chains {
-		configs[id] = chains.Config{Engine: engines[id], Rollup: &cfg.Nodes[id.ID()].Rollup, AgreedOnly: c.Rotation != config.Solo, Contradictions: sh.journal}
+		configs[id] = chains.Config{Engine: engines[id], Rollup: &cfg.Nodes[id.ID()].Rollup, AgreedOnly: c.Rotation != config.Solo, Contradictions: sh.journal, MaxBatchDelay: c.MaxBatchDelay}
 	}
 	times := sequencer.DefaultConfig()
 	times.FillLead, times.SealLead, times.Grace, times.Subblocks = c.FillLead, c.SealLead, c.ChainGrace, c.Subblocks
@@ -285,6 +285,7 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 	if err != nil {
 		return err
 	}
+	sh.executor.SetAtRisk(sh.core.AtRisk)
 	sh.rpcConfig.Refunds = sh.core.Refunds()
 	var machine rotation.Machine = sh.core
 	if opts.Machine != nil {
@@ -530,6 +531,9 @@ func (s statusSource) Status(context.Context) (*rpc.Status, error) {
 		}
 		if wrong := s.sh.gossip.of(c.Chain); wrong != "" {
 			st.Warnings = append(st.Warnings, wrong)
+		}
+		if c.Overdue != "" {
+			st.Warnings = append(st.Warnings, c.Overdue)
 		}
 		if recent, ok := s.sh.journal.Recent(c.Chain); ok {
 			st.Warnings = append(st.Warnings, recent.String())

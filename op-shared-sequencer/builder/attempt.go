@@ -77,10 +77,8 @@ func (at *Attempt) Run(ctx context.Context, b *sequence.Bundle, kept []Kept) (*b
 	}
 	at.Results, at.Refusal = nil, nil
 	if len(kept) == 0 {
-		var err error
-		if a.rebate, err = at.Refunds.Rebate(b.Terms); err != nil { // before the engines have any work with it
-			f := &failure{bundlepool.Failure{Item: -1, Reason: err.Error()}, true}
-			return f.outcome(at.Slot, nil), nil, nil //nolint:nilerr // it is in the outcome
+		if f := a.admit(b); f != nil {
+			return f.outcome(at.Slot, nil), nil, nil
 		}
 	}
 	points, err := savepoints(ctx, b.Chains(), at.Blocks)
@@ -123,6 +121,22 @@ func (at *Attempt) Run(ctx context.Context, b *sequence.Bundle, kept []Kept) (*b
 		failed.Reason += fmt.Sprintf(" (%d transactions of the bundle remain in earlier blocks, the others were replaced)", len(kept))
 	}
 	return failed.outcome(at.Slot, a.items), nil, nil
+}
+
+// admit says why a bundle has to wait, before the engines have any work with it. It sets the rebate.
+func (a *attempt) admit(b *sequence.Bundle) *failure {
+	var err error
+	if a.rebate, err = a.Refunds.Rebate(b.Terms); err != nil {
+		return &failure{bundlepool.Failure{Item: -1, Reason: err.Error()}, true}
+	}
+	if chains := b.Chains(); len(chains) > 1 {
+		for _, id := range chains {
+			if why := a.Blocks[id].AtRisk; why != nil {
+				return &failure{bundlepool.Failure{Item: -1, Chain: id, Reason: why.Error()}, true}
+			}
+		}
+	}
+	return nil
 }
 
 // settle says whether the bundle has paid for its rebate.
@@ -336,7 +350,7 @@ func (a *attempt) transaction(ctx context.Context, index int, it *sequence.Bundl
 				a.Metrics.MessageRefused(PlaceBundle, id, bad.Rule)
 			}
 			a.Refusal = err
-			return fail(err.Error(), errors.Is(err, executor.RuleHistory))
+			return fail(err.Error(), errors.Is(err, executor.RuleHistory) || bad.Rule == executor.RuleOverdue)
 		}
 		return fmt.Errorf("checking messages of chain %s: %w", id, err)
 	}

@@ -39,6 +39,9 @@ type Block struct {
 	FeeRecipient common.Address
 	// Public has the chain's public transactions. nil: bundles can only follow what is in the block.
 	Public Public
+	// AtRisk says why the block may be lost while those of other chains stay, nil if it is not in danger. Then nothing
+	// makes them depend on it.
+	AtRisk error
 }
 
 // Checker is the executor's view of the slot under construction.

@@ -73,7 +73,7 @@ func (relays) build(ctx context.Context, r *run, _ sequence.Place) error {
 		sender := relay.Sender(m.Log)
 		budget := min(r.Relays.SlotGas-min(spent.gas, r.Relays.SlotGas), r.Relays.SenderGas-min(spent.bySender[sender], r.Relays.SenderGas))
 		switch {
-		case !r.Relays.Takes(m.Log):
+		case !r.Relays.Takes(m.Log) || from.AtRisk != nil:
 			r.order.Relayed.Refused++
 			continue
 		case budget == 0:

@@ -30,6 +30,8 @@ type Config struct {
 	AgreedOnly bool
 	// Contradictions records agreed blocks that L1 replaces. May be nil.
 	Contradictions *contradiction.Journal
+	// MaxBatchDelay is the share of the sequencing window after which the chain's batches are overdue. 0: they never are.
+	MaxBatchDelay float64
 }
 
 // Ledger is the synced log of agreed slots, as far as chains use it.
@@ -89,6 +91,8 @@ type Env struct {
 	Metrics     Metrics
 	// Replay makes a chain's block of an agreed slot from the slot's subblocks, and stores it in the engine.
 	Replay func(ctx context.Context, at Position, r *ledger.Record) (*eth.ExecutionPayloadEnvelope, error)
+
+	newestOrigin atomic.Uint64 // see sawOrigin
 }
 
 // Chain is one rollup of the set.
@@ -111,6 +115,7 @@ type Chain struct {
 	syncing atomic.Bool   // the message history is being synced
 
 	agreedOnly     bool
+	maxBatchDelay  float64
 	contradictions *contradiction.Journal
 	missed         atomic.Uint64 // the newest agreed block that was not delivered with its slot, until dropUnagreed has looked
 	overruled      atomic.Uint64 // the last block whose results in its session may be false
@@ -132,6 +137,7 @@ type Chain struct {
 // New makes a chain, which takes part in the set.
 func New(id sequence.ChainID, cfg Config, env *Env) *Chain {
 	c := &Chain{ID: id, Rollup: cfg.Rollup, env: env, woken: make(chan struct{}, 1), agreedOnly: cfg.AgreedOnly, contradictions: cfg.Contradictions}
+	c.maxBatchDelay = cfg.MaxBatchDelay
 	c.watched = newWatchedEngine(cfg.Engine, env.Clock, cfg.Rollup.BlockTime, c.probe)
 	c.Engine = c.watched
 	c.Member.Store(true)

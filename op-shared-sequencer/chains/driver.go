@@ -123,6 +123,7 @@ func (d *Driver) OnEvent(_ context.Context, ev event.Event) bool {
 	if d.state.observe(ev, d.chain.env.Clock.Now(), blockTime) {
 		d.chain.interrupt()
 	}
+	d.chain.env.sawOrigin(d.state.unsafe.L1Origin.Number)
 	if d.state.building() != before {
 		d.chain.wake()
 	}

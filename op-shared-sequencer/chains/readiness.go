@@ -190,6 +190,10 @@ type Status struct {
 	Head      eth.L2BlockRef // that the next block goes on; zero if the chain has no driver
 	// The following are those that the driver last said, zero if not known.
 	Unsafe, LocalSafe, Safe, Finalized eth.L2BlockRef
+	// WindowUsed is the share of the sequencing window that has passed for the oldest block that is not on L1.
+	WindowUsed float64
+	// Overdue explains that this is too much, "" if it is not.
+	Overdue string
 }
 
 // Status says how the chain is doing. why is why it is not built on.
@@ -199,6 +203,10 @@ func (c *Chain) Status(why Reason) Status {
 	if d := c.Driver(); d != nil {
 		at := d.snapshot()
 		out.Head, out.Unsafe, out.LocalSafe, out.Safe, out.Finalized = d.Head(), at.unsafe, at.localSafe, at.safe, at.finalized
+	}
+	out.WindowUsed = c.window().share()
+	if err := c.Overdue(); err != nil && out.Member {
+		out.Overdue = err.Error()
 	}
 	return out
 }

@@ -113,7 +113,7 @@ func (r *Runner) Run(ctx context.Context, b *sequence.Bundle) (*bundlepool.Bundl
 		if err != nil {
 			return nil, fmt.Errorf("opening a session to simulate in: %w", err)
 		}
-		blocks[id] = &builder.Block{Chain: id, Session: session}
+		blocks[id] = &builder.Block{Chain: id, Session: session, AtRisk: s.Blocks[id].Chain.Overdue()}
 		if position[id], err = s.prepare(ctx, id, session, logs, after(leading, b)); err != nil {
 			return nil, err
 		}

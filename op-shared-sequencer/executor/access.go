@@ -55,6 +55,9 @@ func (x *Executor) checkAccess(chain sequence.ChainID, in messages.ExecutingDesc
 	if in.Timeout > x.expiry-(in.Timestamp-m.Timestamp) {
 		return refuse(RuleExpiry, "%d s old, will be older than %d s before the timeout of %d s", in.Timestamp-m.Timestamp, x.expiry, in.Timeout)
 	}
+	if no := x.checkRisk(chain, m); no != nil {
+		return no
+	}
 	head, ok := x.history.Head(initiating)
 	if !ok {
 		return noHistory(initiating)

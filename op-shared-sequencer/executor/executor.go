@@ -100,6 +100,7 @@ type Executor struct {
 
 	failsafe  atomic.Bool
 	laterOnly atomic.Bool
+	atRisk    atomic.Pointer[AtRisk]
 }
 
 // New makes an executor.

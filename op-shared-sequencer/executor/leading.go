@@ -14,17 +14,24 @@ func (s *Slot) LaterOnly() bool { return s.x.laterOnly.Load() }
 type Leading struct{ *Slot }
 
 // Apply is Slot.Apply. With SetLaterOnly, it refuses a message of the slot's timestamp by RuleOrder: the
-// message is valid in a later slot.
+// message is valid in a later slot. It also follows SetAtRisk.
 func (l Leading) Apply(chain sequence.ChainID, txs []Tx) error {
-	if !l.LaterOnly() {
-		return l.Slot.Apply(chain, txs)
-	}
 	for i := range txs {
 		tx := &txs[i]
+		if len(tx.AccessList) == 0 { // Slot.Apply refuses whatever it executes
+			continue
+		}
 		tx.decode()
 		for n := range tx.logs {
-			if m := tx.logs[n].Executes; m != nil && m.Timestamp == uint64(l.slot) {
-				no := refuse(RuleOrder, "this operator executes no message in the slot that sends it: execute it in a later one")
+			m := tx.logs[n].Executes
+			if m == nil {
+				continue
+			}
+			no := l.x.checkRisk(chain, m)
+			if l.LaterOnly() && m.Timestamp == uint64(l.slot) {
+				no = refuse(RuleOrder, "this operator executes no message in the slot that sends it: execute it in a later one")
+			}
+			if no != nil {
 				return no.at(chain, l.slot, tx.Hash, uint32(tx.Logs[n].Index), m)
 			}
 		}

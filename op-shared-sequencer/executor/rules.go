@@ -54,6 +54,8 @@ const (
 	// RuleHistory is not about the message: this node lacks the history to check it. So
 	// it must neither include the message nor vote for it.
 	RuleHistory
+	// RuleOverdue is this operator's policy, and no condition of validity: see SetAtRisk.
+	RuleOverdue
 )
 
 var rules = [...]struct {
@@ -70,6 +72,7 @@ var rules = [...]struct {
 	RuleExists:               {"exact place and checksum", interop.ErrConflict},
 	RuleOrder:                {"earlier in the global order", interop.ErrFuture},
 	RuleHistory:              {"history available", interop.ErrUninitialized},
+	RuleOverdue:              {"batches on time", interop.ErrConflict},
 }
 
 func (r Rule) String() string {

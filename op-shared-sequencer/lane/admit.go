@@ -140,6 +140,9 @@ func (l *Lane) examine(s *State, entry *Entry) error {
 			return invalid(bundlepool.ErrUnknownChain, "%d, expected one of %v", c, l.cfg.Chains)
 		}
 	}
+	if err := l.atRisk(e); err != nil {
+		return fmt.Errorf("%w for these chains now: %w", ErrOff, err)
+	}
 	key, err := s.keyFor(e)
 	if err != nil {
 		return invalid(bundlepool.ErrEpoch, "%v", err)
@@ -153,6 +156,19 @@ func (l *Lane) examine(s *State, entry *Entry) error {
 	chain := sequence.ChainID(e.Chains[0])
 	if has := l.cfg.Known([]bundlepool.Sent{{Chain: chain, Sender: e.Sender}})[0].Balance; has != nil && has.Cmp(big.NewInt(MinBalance)) < 0 {
 		return invalid(bundlepool.ErrUnfunded, "%s has signed the envelope and owns %s wei on chain %s, expected at least %d", e.Sender, has, chain, int64(MinBalance))
+	}
+	return nil
+}
+
+// atRisk says why an envelope's bundle could be split. Once it is listed, leaders have to run it.
+func (l *Lane) atRisk(e *envelope.Envelope) error {
+	if l.cfg.AtRisk == nil || len(e.Chains) < 2 {
+		return nil
+	}
+	for _, c := range e.Chains {
+		if err := l.cfg.AtRisk(sequence.ChainID(c)); err != nil {
+			return err
+		}
 	}
 	return nil
 }

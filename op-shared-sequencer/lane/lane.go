@@ -31,6 +31,9 @@ type Config struct {
 	}
 	// Known asks the chains about senders, as for the bundle pool. Optional.
 	Known func([]bundlepool.Sent) []bundlepool.Known
+	// AtRisk says why a chain's next block may be lost, nil if it is not in danger. Then this operator neither takes nor
+	// lists envelopes that join it with other chains. Optional.
+	AtRisk func(sequence.ChainID) error
 	// Watcher receives the bundles whose status has changed. Optional.
 	Watcher bundlepool.Watcher
 	// Count receives what happens to envelopes in agreed subblocks. It must not block. Optional.

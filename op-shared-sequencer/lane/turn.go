@@ -121,7 +121,7 @@ func (l *Lane) Complete(sub *sequence.Subblock) {
 	}
 	st, section := l.state.begin(l.reader, sub), cmp.Or(sub.Lane, &sequence.Lane{})
 	for _, e := range l.waiting {
-		if !l.switchedOff() && l.waste <= wasteToPause && l.pause(e.Envelope.Sender) == 0 && st.list(e.ID, e.Envelope) == nil {
+		if !l.switchedOff() && l.waste <= wasteToPause && l.pause(e.Envelope.Sender) == 0 && l.atRisk(e.Envelope) == nil && st.list(e.ID, e.Envelope) == nil {
 			section.Listed = append(section.Listed, e.Envelope.Encode())
 		}
 	}

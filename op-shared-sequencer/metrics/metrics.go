@@ -286,6 +286,8 @@ func ruleLabel(r executor.Rule) string {
 		return "order"
 	case executor.RuleHistory:
 		return "history"
+	case executor.RuleOverdue:
+		return "overdue"
 	}
 	return "other"
 }

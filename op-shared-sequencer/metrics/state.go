@@ -61,7 +61,7 @@ type state struct {
 	info                                                          *prometheus.GaugeVec
 	start, failure, slot, fillLead, sealLead, subblocks, protocol prometheus.Gauge
 	ready, leftOut, member, hindrance, number, timestamp          *prometheus.GaugeVec
-	contradicted, split                                           *prometheus.GaugeVec
+	contradicted, split, windowUsed, overdue                      *prometheus.GaugeVec
 	poolBundles                                                   *prometheus.GaugeVec
 	poolBytes, poolLimit, poolLimitBytes                          prometheus.Gauge
 	ledgerBytes, ledgerSegments, ledgerSlots, ledgerOldest        prometheus.Gauge
@@ -99,6 +99,8 @@ func newState(f opmetrics.Factory) *state {
 
 		contradicted: gauges("chain_contradicted_blocks", "Agreed blocks that L1 has replaced without a reorg, until an hour after the last: the batcher key posted others, or the sequencing window expired.", chainLabel),
 		split:        gauges("chain_split_bundles", "Cross-chain bundles in contradicted blocks that have kept their block on another chain.", chainLabel),
+		windowUsed:   gauges("chain_sequencing_window_used_ratio", "Share of the sequencing window that has passed for the chain's oldest block that is not on L1. At 1 the chain loses its unsafe blocks.", chainLabel),
+		overdue:      gauges("chain_batches_overdue", "1 while that share is above max-batch-delay: this operator leads with nothing that makes another chain depend on this one.", chainLabel),
 
 		poolBundles:    gauges("bundlepool_bundles", "Bundles in the pool, by state. finished: failed, expired and safe ones that are remembered.", "state"),
 		poolBytes:      gauge("bundlepool_pending_bytes", "Bytes of the pending bundles."),
@@ -243,6 +245,8 @@ func (s *state) readChain(c *chains.Status) {
 	s.ready.WithLabelValues(chain).Set(number(c.Reason.Ready()))
 	s.leftOut.WithLabelValues(chain).Set(number(c.LeftOut))
 	s.member.WithLabelValues(chain).Set(number(c.Member))
+	s.windowUsed.WithLabelValues(chain).Set(c.WindowUsed)
+	s.overdue.WithLabelValues(chain).Set(number(c.Overdue != ""))
 	for _, cause := range chains.Causes {
 		s.hindrance.WithLabelValues(chain, string(cause)).Set(number(cause == c.Reason.Cause))
 	}

@@ -72,6 +72,8 @@ var accounts = func() []*ecdsa.PrivateKey {
 
 // world is one operator's process with its engines.
 type world struct {
+	maxBatchDelay float64
+
 	t       *testing.T
 	log     log.Logger
 	dir     string
@@ -213,7 +215,7 @@ func (w *world) startSequencer() {
 		hcfg.Chains = append(hcfg.Chains, executor.ChainConfig{
 			ID: c.id, BlockTime: c.rollup.BlockTime, InteropTime: c.rollup.LagoonTime, Genesis: c.rollup.Genesis.L2, GenesisTime: w.genesis,
 		})
-		configs[c.id] = chains.Config{Engine: c.engine, Rollup: c.rollup, AgreedOnly: w.rotation != nil, Contradictions: w.journal}
+		configs[c.id] = chains.Config{Engine: c.engine, Rollup: c.rollup, AgreedOnly: w.rotation != nil, Contradictions: w.journal, MaxBatchDelay: w.maxBatchDelay}
 		if w.engineOf != nil {
 			configs[c.id] = chains.Config{Engine: w.engineOf(c), Rollup: c.rollup}
 		}
@@ -228,7 +230,8 @@ func (w *world) startSequencer() {
 	require.NoError(w.t, err)
 	laneRelayer, err := relay.New(accounts[9], relay.Config{Gas: envelope.RelayGas})
 	require.NoError(w.t, err)
-	w.lane = lane.New(lane.Config{Key: accounts[w.operator], Enabled: w.operators > 0, Chains: []chainID{chainA, chainB}, Bundles: w.pool, Log: logger})
+	atRisk := func(id chainID) error { return w.seq.attendance.Chain(id).Overdue() }
+	w.lane = lane.New(lane.Config{Key: accounts[w.operator], Enabled: w.operators > 0, Chains: []chainID{chainA, chainB}, Bundles: w.pool, AtRisk: atRisk, Log: logger})
 	var members []keygen.Member
 	for _, a := range addresses[:w.operators] {
 		members = append(members, keygen.Member{Address: a, Power: 1})
@@ -241,6 +244,7 @@ func (w *world) startSequencer() {
 		Fatal: func(err error) { w.set(func() { w.fatal = append(w.fatal, err) }) },
 	})
 	require.NoError(w.t, err)
+	w.exec.SetAtRisk(w.seq.AtRisk)
 	w.seq.recheck = time.Hour // so that reconcilers only work when something wakes them
 	r, err := w.makeRotation(w.seq)
 	require.NoError(w.t, err)

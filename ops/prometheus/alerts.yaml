@@ -56,6 +56,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the safe head of chain {{ $labels.chain_id }} is {{ $value | humanizeDuration }} old"
           runbook_url: docs/runbook.md#safeheadlag
+      - alert: BatchesOverdue
+        expr: op_shared_sequencer_chain_sequencing_window_used_ratio and op_shared_sequencer_chain_batches_overdue == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: chain {{ $labels.chain_id }} has posted no batch for {{ $value | humanizePercentage }} of the sequencing window, and its cross-chain work has stopped"
+          runbook_url: docs/runbook.md#batchesoverdue
       - alert: BlocksDelayed
         expr: sum by (instance, chain_id, cause) (increase(op_shared_sequencer_blocks_delayed_total[10m])) > 10
         labels: {severity: warning}

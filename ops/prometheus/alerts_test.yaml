@@ -102,6 +102,20 @@ tests:
             exp_annotations:
               summary: 'a:7300: the safe head of chain 901 is 1h 10m 0s old'
               runbook_url: docs/runbook.md#safeheadlag
+  - name: BatchesOverdue
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_chain_sequencing_window_used_ratio{instance="a:7300", job="op-node", chain_id="901"}', values: '0.2x20 0.3x20'}
+      - {series: 'op_shared_sequencer_chain_batches_overdue{instance="a:7300", job="op-node", chain_id="901"}', values: '0x20 1x20'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: BatchesOverdue, exp_alerts: []}
+      - eval_time: 8m
+        alertname: BatchesOverdue
+        exp_alerts:
+          - exp_labels: {severity: "critical", instance: "a:7300", job: "op-node", chain_id: "901"}
+            exp_annotations:
+              summary: 'a:7300: chain 901 has posted no batch for 30% of the sequencing window, and its cross-chain work has stopped'
+              runbook_url: docs/runbook.md#batchesoverdue
   - name: BlocksDelayed
     interval: 15s
     input_series:

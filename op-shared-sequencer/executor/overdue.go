@@ -1,0 +1,27 @@
+package executor
+
+import (
+	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// AtRisk says why a block may be lost, nil if it is not in danger.
+type AtRisk func(chain sequence.ChainID, block uint64) error
+
+// SetAtRisk has CheckAccessList and Leading refuse messages of such blocks, by RuleOverdue. As with SetFailsafe, blocks of
+// other leaders may execute them.
+func (x *Executor) SetAtRisk(f AtRisk) { x.atRisk.Store(&f) }
+
+// checkRisk refuses a message whose loss would invalidate a block of another chain.
+func (x *Executor) checkRisk(executing sequence.ChainID, m *messages.ExecutingMessage) *refusal {
+	atRisk := x.atRisk.Load()
+	id, ok := m.ChainID.Uint64()
+	if atRisk == nil || !ok || sequence.ChainID(id) == executing {
+		return nil
+	}
+	if err := (*atRisk)(sequence.ChainID(id), m.BlockNum); err != nil {
+		return refuse(RuleOverdue, "%v", err)
+	}
+	return nil
+}
