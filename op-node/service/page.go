@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"errors"
 	"net"
 	"strconv"
 	"strings"
@@ -10,8 +11,10 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/statuspage"
 )
 
@@ -19,10 +22,10 @@ import (
 const pageTurns = 8
 
 // makePage makes the status page, which then receives the reports of the sequencer.
-func (sh *shared) makePage(slotSeconds uint64) {
+func (sh *shared) makePage(slotSeconds uint64, engines map[sequence.ChainID]engine.Engine) {
 	cfg := statuspage.DefaultConfig()
 	cfg.SlotSeconds, cfg.Subblocks, cfg.Log = slotSeconds, sh.cfg.Subblocks, sh.log
-	sh.page = statuspage.New(cfg, pageSource{sh})
+	sh.page = statuspage.New(cfg, pageSource{sh, engines})
 }
 
 // servePage opens the status page, if there is to be one.
@@ -53,7 +56,49 @@ func (sh *shared) stopPage(ctx context.Context) error {
 }
 
 // pageSource has the data of the status page.
-type pageSource struct{ sh *shared }
+type pageSource struct {
+	sh      *shared
+	engines map[sequence.ChainID]engine.Engine
+}
+
+var _ statuspage.Finder = pageSource{}
+
+// Transaction asks all chains at once, so that one that hangs hides only its own transactions.
+func (s pageSource) Transaction(ctx context.Context, hash common.Hash) (*statuspage.Place, error) {
+	type answer struct {
+		at  *statuspage.Place
+		err error
+	}
+	answers := make(chan answer, len(s.engines))
+	for _, e := range s.engines {
+		go func() {
+			at, err := placeOf(ctx, e, hash)
+			answers <- answer{at, err}
+		}()
+	}
+	var errs []error
+	for range s.engines {
+		a := <-answers
+		if a.at != nil {
+			return a.at, nil
+		}
+		errs = append(errs, a.err)
+	}
+	return nil, errors.Join(errs...)
+}
+
+// placeOf returns the block of a chain that has a transaction, nil if none has.
+func placeOf(ctx context.Context, e engine.Engine, hash common.Hash) (*statuspage.Place, error) {
+	found, err := e.Find(ctx, []common.Hash{hash})
+	if err != nil || found[0].Block == 0 {
+		return nil, err
+	}
+	block, err := e.Block(ctx, found[0].Block)
+	if err != nil && !errors.Is(err, engine.ErrNotFound) { // an agreed block is not found until it is sealed
+		return nil, err
+	}
+	return &statuspage.Place{Chain: e.Chain(), Block: found[0].Block, Slot: sequence.Slot(block.Time)}, nil
+}
 
 func (s pageSource) Bundle(hash common.Hash) (bundlepool.Status, error) {
 	return s.sh.pool.Status(hash)

@@ -146,7 +146,7 @@ func (sh *shared) open(ctx context.Context, cfg *config.Config, opts *Options) e
 	sh.rpcConfig.Protocol = sh.protocolStatus
 	sh.rpcConfig.Chains, sh.rpcConfig.Rate, sh.rpcConfig.Burst = sh.cfg.Chains, sh.cfg.RPCRate, int(rpcBurst*sh.cfg.RPCRate)
 	if sh.cfg.Status.ListenAddr != "" {
-		sh.makePage(shortest)
+		sh.makePage(shortest, engines)
 	}
 	if err := sh.makeCore(cfg, opts, engines); err != nil {
 		return err

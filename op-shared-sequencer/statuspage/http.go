@@ -66,7 +66,7 @@ func mimeOf(name string) string {
 }
 
 // Handler serves the page at /, the data that it shows at /api/snapshot as JSON, and changes of the data
-// at /api/events as server-sent events.
+// at /api/events as server-sent events. /api/find looks up a hash.
 func (p *Page) Handler() http.Handler {
 	files := assets()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -92,6 +92,9 @@ func (p *Page) Handler() http.Handler {
 			if r.Method == http.MethodGet {
 				_, _ = w.Write(data)
 			}
+			return
+		case "/api/find":
+			p.find(w, r)
 			return
 		case "/api/events":
 			p.events(w, r)

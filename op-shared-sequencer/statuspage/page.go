@@ -33,8 +33,8 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
 
-// Source has the data for which there are no events. One goroutine reads it again and again. Its methods
-// may take long.
+// Source has the data for which there are no events. One goroutine reads it again and again, and searches call
+// Bundle at the same time. Its methods may take long.
 type Source interface {
 	Status() Status
 	// Bundle returns the status of a bundle. Error: bundlepool.ErrUnknownBundle.
@@ -154,9 +154,10 @@ type Page struct {
 	source  Source
 	process string // begins the versions of this process
 
-	queue   chan func() // events; each runs with mu held
-	dropped atomic.Uint64
-	clients atomic.Int64
+	queue    chan func() // events; each runs with mu held
+	dropped  atomic.Uint64
+	clients  atomic.Int64
+	searches atomic.Int64
 
 	rootCtx    context.Context
 	cancelRoot context.CancelFunc

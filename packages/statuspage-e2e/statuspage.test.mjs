@@ -160,6 +160,22 @@ test("bundles have a fate", async () => {
   assert.deepEqual(await texts("#bundles tr:has(.fail)"), [], "those that failed are only counted");
 });
 
+test("a hash finds a bundle, and a transaction", async () => {
+  const find = async (hash, kind) => {
+    await page.fill("#hash", hash);
+    await page.press("#hash", "Enter");
+    await page.waitForSelector(`#found .note:has-text("${kind}")`);
+  };
+  await find(await page.locator("#bundles td.mono").first().getAttribute("title"), "Bundle in slot");
+  const tx = await page.locator("#found td.mono").last().getAttribute("title");
+  const row = (await texts("#found tbody tr:last-child td")).slice(1);
+  await until("its block", async () => (await ask(endpoints.chains[row[0]].rpc, "eth_getBlockByNumber", `0x${Number(row[1].replaceAll(",", "")).toString(16)}`, false))?.hash);
+  await find(tx, "Transaction in");
+  assert.deepEqual((await texts("#found tbody td")).slice(1), row);
+  await find(`0x${"12".repeat(32)}`, "No executed bundle");
+  await page.evaluate(() => document.getElementById("follow").click());
+});
+
 test("the keyboard does all", async () => {
   await page.locator("#theme").focus();
   for (let i = 0; i < 4 && !(await page.evaluate(() => document.activeElement.matches("#grid td"))); i++) await page.keyboard.press("Tab");

@@ -506,6 +506,25 @@ function bundleTable(list, slots) {
   return h("div", { class: "wrap" }, h("table", { class: "list" }, cols("Bundle", ...(slots ? ["Slot"] : []), "Chains", "Fate"), h("tbody", {}, ...list.map((b) => h("tr", {}, h("td", { class: "mono", title: b.hash }, short(b.hash), b.encrypted && h("span", { class: "none" }, " encrypted")), slots && h("td", {}, clock(b.slot)), h("td", {}, b.chains.join(", ")), h("td", {}, fate(b.fate), b.reason && !["executed", "safe"].includes(b.fate) ? h("span", { class: "none" }, b.reason) : ""))))));
 }
 
+// find returns what to show for a hash, and picks its slot if the page still has that.
+async function find(hash) {
+  const note = (...text) => h("p", { class: "note" }, ...text);
+  const r = await fetch(`api/find?hash=${encodeURIComponent(hash)}`);
+  if (!r.ok) return [note(await r.text())];
+  const f = await r.json();
+  if (!f.transactions.length) return [note("No executed bundle and no transaction in a block has this hash. For a bundle that waits or has failed, ask sharedseq_bundleStatus.")];
+  if (S.slots.has(f.slot)) pick(f.slot, Math.max(0, rowKeys().indexOf(f.transactions[0].chain)), false);
+  const rows = f.transactions.map((t) => h("tr", {}, h("td", { class: "mono", title: t.hash }, short(t.hash), t.reverted && h("span", { class: "fail" }, " reverted")), h("td", {}, t.chain), h("td", { class: "n" }, t.block.toLocaleString("en"))));
+  return [
+    note(f.fate ? "Bundle" : "Transaction", f.slot ? ` in slot ${clock(f.slot)} (${f.slot}) ` : " in a block under construction", f.fate && fate(f.fate)),
+    h("div", { class: "wrap" }, h("table", { class: "list" }, cols("Transaction", "Chain", "#Block"), h("tbody", {}, ...rows))),
+  ];
+}
+$("find").addEventListener("submit", async (e) => {
+  e.preventDefault();
+  $("found").replaceChildren(...await find($("hash").value.trim()).catch(() => [h("p", { class: "note" }, "The operator does not answer.")]));
+});
+
 // secrecy says whether encrypted bundles are taken, and from whom they are not hidden.
 function secrecy({ off, epoch, holders, readers }) {
   if (off) return `Encrypted bundles are not taken: ${off}.`;
