@@ -19,11 +19,15 @@ func TestBadArguments(t *testing.T) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "file")
 	require.NoError(t, os.WriteFile(file, nil, 0o644))
+	const someone = "0x00000000000000000000000000000000000000aa"
 	for args, want := range map[string]string{
-		"":                                      "expected up, demo, drill, judge, latency, bench, compose, l1, genesis, batcher or bundle",
+		"":                                      "expected up, fund, demo, drill, judge, latency, bench, compose, l1, genesis, batcher or bundle",
 		"sideways":                              `"sideways" is not a command`,
 		"up now":                                `"now" is not a flag`,
 		"demo now":                              `"now" is not a flag`,
+		"fund 0x12":                             "whom to fund",
+		"fund --ether=-1 " + someone:            `--ether: "-1": expected more than 0`,
+		"fund --datadir=" + dir + " " + someone: "--datadir: ",
 		"up --bad":                              "flag provided but not defined: -bad",
 		"up --l1.block-time=1":                  "at least 2 s",
 		"up --l1.block-time=x":                  `invalid value "x" for flag -l1.block-time`,

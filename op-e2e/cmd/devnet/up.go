@@ -190,6 +190,7 @@ func printEndpoints(w io.Writer, d *devnet.Devnet, logFile string, noBatcher boo
 		return err
 	}
 	account(funder, "  (of upstream's acceptance tests)")
+	fmt.Fprintf(w, "  to fund another address: devnet fund --datadir %s <address>\n", d.Dir())
 	if noBatcher {
 		fmt.Fprintln(w, "\nno batchers run: blocks get safe with yours")
 		for _, id := range d.Chains() {

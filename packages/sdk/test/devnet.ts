@@ -1,10 +1,11 @@
 // A devnet of its own for a test: bin/devnet on free ports, in a temporary directory. It agrees on five
 // subblocks a slot, so that most transactions are agreed on before a block has them.
-import { spawn } from 'node:child_process'
+import { execFile, spawn } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { promisify } from 'node:util'
 import { until } from './server.js'
 
 const repository = fileURLToPath(new URL('../../../', import.meta.url))
@@ -15,7 +16,7 @@ export type Endpoints = {
   chains: Record<number, { rpc: string; ws: string; node: string }>
 }
 
-export type Devnet = { endpoints: Endpoints; stop(): Promise<void> }
+export type Devnet = { endpoints: Endpoints; fund(address: string, ether: string): Promise<unknown>; stop(): Promise<void> }
 
 export async function startDevnet(): Promise<Devnet> {
   const binary = join(repository, 'bin', 'devnet')
@@ -44,7 +45,8 @@ export async function startDevnet(): Promise<Devnet> {
       if (ended) throw new Error(`the devnet ended while it started: ${stderr}`)
       return existsSync(file) && readFileSync(file, 'utf8')
     })
-    return { endpoints: JSON.parse(text), stop }
+    const fund = (address: string, ether: string) => promisify(execFile)(binary, ['fund', '--datadir', dir, '--ether', ether, address])
+    return { endpoints: JSON.parse(text), fund, stop }
   } catch (error) {
     await stop()
     throw error
