@@ -79,6 +79,8 @@ type Item struct {
 	// if the bundle is the first in the slot. Messages are those that the transaction would initiate there.
 	Position *hexutil.Uint64 `json:"position,omitempty"`
 	Messages []Message       `json:"messages,omitempty"`
+	// Trace has the transaction's calls, in a simulation that asked for them.
+	Trace *Frame `json:"trace,omitempty"`
 }
 
 // Message is a log as a message that another chain can execute. The executing transaction has its
@@ -111,4 +113,6 @@ type Failure struct {
 	TxHash     *common.Hash    `json:"txHash,omitempty"`
 	Reason     string          `json:"reason"`
 	ReturnData hexutil.Bytes   `json:"returnData,omitempty"` // of the transaction that reverted
+	// Items are the attempt's transactions, up to the one that failed. All were rolled back. A simulation has them itself.
+	Items []Item `json:"items,omitempty"`
 }

@@ -31,8 +31,10 @@ import (
 	"github.com/ethereum/go-ethereum/consensus/misc"
 	"github.com/ethereum/go-ethereum/core"
 	"github.com/ethereum/go-ethereum/core/state"
+	"github.com/ethereum/go-ethereum/core/tracing"
 	"github.com/ethereum/go-ethereum/core/txpool"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/core/vm"
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/ethereum/go-ethereum/trie"
 	"github.com/holiman/uint256"
@@ -78,6 +80,8 @@ type SessionResult struct {
 	Tx         *types.Transaction
 	Receipt    *types.Receipt // nil: not included
 	ReturnData []byte         // output, or revert data; only from Execute
+	Halt       string         // why the EVM ended it, such as "out of gas"; empty if it returned or reverted. Only from Execute
+	Trace      *SessionCall   // see Traced; nil if it was not included
 	Err        error          // why it was not included; nil for an included one, reverted or not
 }
 
@@ -351,11 +355,20 @@ func (s *Session) execute(ctx context.Context, tx *types.Transaction) (SessionRe
 		res.Err = fmt.Errorf("%w: %d bytes used", ErrBlockSize, s.env.size)
 	default:
 		s.output, s.vmErr = nil, nil
+		var trace callTrace
+		if ctx.Value(tracedKey{}) != nil {
+			defer func(before *tracing.Hooks) { s.env.evm.Config.Tracer = before }(s.env.evm.Config.Tracer)
+			s.env.evm.Config.Tracer = trace.hooks()
+		}
 		res.Receipt, res.Err = s.apply(ctx, tx)
+		if res.Err != nil {
+			break
+		}
 		res.ReturnData = s.output
-	}
-	if res.Err != nil {
-		res.ReturnData = nil
+		res.Trace = trace.root
+		if s.vmErr != nil && !errors.Is(s.vmErr, vm.ErrExecutionReverted) {
+			res.Halt = s.vmErr.Error()
+		}
 	}
 	return res, s.broken
 }

@@ -200,6 +200,7 @@ type failure struct {
 func (f *failure) Error() string { return f.Reason }
 
 func (f *failure) outcome(slot sequence.Slot, items []bundlepool.ItemResult) *bundlepool.Outcome {
+	f.Ran = items
 	o := &bundlepool.Outcome{Kind: bundlepool.Fail, Result: bundlepool.BundleResult{Slot: slot, Items: items, Failed: &f.Failure}}
 	if f.retry {
 		o.Kind = bundlepool.Retry
@@ -331,10 +332,10 @@ func (a *attempt) transaction(ctx context.Context, index int, it *sequence.Bundl
 	}
 	item := bundlepool.ItemResult{
 		Item: index, Chain: id, TxHash: r.Hash, BlockNumber: a.Blocks[id].Session.Header().Number,
-		Status: r.Status, GasUsed: r.GasUsed, Logs: r.Logs, ReturnData: r.ReturnData,
+		Status: r.Status, GasUsed: r.GasUsed, Logs: r.Logs, ReturnData: r.ReturnData, Trace: r.Trace,
 	}
 	if !r.Succeeded() {
-		item.RevertReason = bundlepool.RevertReason(r.ReturnData)
+		item.RevertReason = whyReverted(&r)
 		if !it.MayRevert {
 			a.items = append(a.items, item)
 			return fail("reverted: "+item.RevertReason, false)

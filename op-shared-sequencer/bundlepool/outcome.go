@@ -52,6 +52,7 @@ type ItemResult struct {
 	Logs         []*types.Log // not kept by the pool
 	ReturnData   []byte       // what it returned or reverted with; not kept by the pool
 	Position     uint64       // in its block; of a simulation only
+	Trace        []byte       // its calls, as JSON; of a simulation that asked for them only
 	RevertReason string       // readable, empty if it did not revert
 }
 
@@ -62,6 +63,8 @@ type Failure struct {
 	TxHash     common.Hash // zero if no transaction was tried
 	Reason     string      // one line; of a revert, the decoded reason
 	ReturnData []byte      // what the transaction reverted with
+	// Ran are the attempt's transactions, which were all rolled back. They are not stored.
+	Ran []ItemResult
 	// Timeout: the bundle itself took more time than there was. With Retry it counts, and
 	// at the third time since the bundle was sent or last executed it is a Fail.
 	Timeout bool
@@ -210,6 +213,7 @@ func (f *Failure) Shortened() *Failure {
 		return nil
 	}
 	c := *f
+	c.Ran = withoutData(c.Ran)
 	if len(c.Reason) > maxReasonBytes {
 		c.Reason = c.Reason[:maxReasonBytes] + "…"
 	}

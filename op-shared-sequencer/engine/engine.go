@@ -5,6 +5,7 @@ package engine
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math/big"
@@ -281,6 +282,11 @@ type TxResult struct {
 	Logs []*types.Log
 	// ReturnData is what a transaction run by Execute returned or reverted with.
 	ReturnData []byte
+	// Halt is why the EVM ended such a transaction, such as "out of gas". It is empty if the transaction returned or reverted,
+	// and with an op-geth of an earlier release.
+	Halt string
+	// Trace has its calls, in the layout of the callTracer: see Traced.
+	Trace json.RawMessage
 	// DepositNonce and DepositVersion are of a deposit's receipt, nil if it has none.
 	DepositNonce, DepositVersion *uint64
 	// GasRefund is the gas that Refund has given back, nil if it was none. GasUsed is without it.

@@ -8,10 +8,16 @@ import (
 )
 
 func (s *clientSession) Refund(ctx context.Context, tx []byte, wei uint64, agreed bool) (TxResult, error) {
+	if IsTraced(ctx) && !agreed {
+		return s.one(ctx, tx, "engine_sessionTrace", hexutil.Uint64(wei))
+	}
 	return s.one(ctx, tx, "engine_sessionRefund", hexutil.Uint64(wei), agreed)
 }
 
 func (s *clientSession) Include(ctx context.Context, tx []byte) (TxResult, error) {
+	if IsTraced(ctx) {
+		return s.one(ctx, tx, "engine_sessionTrace")
+	}
 	return s.one(ctx, tx, "engine_sessionInclude")
 }
 

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -30,6 +31,8 @@ type (
 		Logs       []*types.Log    `json:"logs"`
 		ReturnData hexutil.Bytes   `json:"returnData"`
 		Error      string          `json:"error"`
+		Halt       string          `json:"halt"`
+		Trace      json.RawMessage `json:"trace"`
 
 		DepositNonce          *hexutil.Uint64 `json:"depositNonce"`
 		DepositReceiptVersion *hexutil.Uint64 `json:"depositReceiptVersion"`
@@ -122,7 +125,7 @@ func toResults(wire []wireTx, raw [][]byte) ([]TxResult, error) {
 	}
 	out := make([]TxResult, len(wire))
 	for i, w := range wire {
-		out[i] = TxResult{Hash: w.TxHash, Raw: raw[i], GasUsed: uint64(w.GasUsed), Logs: w.Logs, ReturnData: w.ReturnData}
+		out[i] = TxResult{Hash: w.TxHash, Raw: raw[i], GasUsed: uint64(w.GasUsed), Logs: w.Logs, ReturnData: w.ReturnData, Halt: w.Halt, Trace: w.Trace}
 		out[i].DepositNonce, out[i].DepositVersion = (*uint64)(w.DepositNonce), (*uint64)(w.DepositReceiptVersion)
 		out[i].GasRefund = (*uint64)(w.OpGasRefund)
 		if w.Status != nil {

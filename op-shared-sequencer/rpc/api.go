@@ -17,6 +17,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
@@ -44,7 +45,7 @@ type Pool interface {
 // Simulator runs a bundle on the chains' present heads, without a trace.
 type Simulator interface {
 	// Simulate runs a bundle that has passed Pool.Check. If the bundle fails, the result says so, and
-	// there is no error. Simulate stops when ctx ends. Error: ErrUnavailable.
+	// there is no error. Simulate stops when ctx ends, and follows engine.Traced. Error: ErrUnavailable.
 	Simulate(ctx context.Context, b *sequence.Bundle) (*bundlepool.BundleResult, error)
 }
 
@@ -238,9 +239,9 @@ func (m *methods) statusOf(hash common.Hash) (*BundleStatus, error) {
 // SimulateBundle is sharedseq_simulateBundle: the result of executing a bundle on the chains' present
 // heads. It leaves no trace.
 //
-//	params: as sharedseq_sendBundle
+//	params: as sharedseq_sendBundle, then optionally {"trace": true}
 //	result: Simulation
-func (m *methods) SimulateBundle(ctx context.Context, args BundleArgs) (*Simulation, error) {
+func (m *methods) SimulateBundle(ctx context.Context, args BundleArgs, opts *client.SimulateOptions) (*Simulation, error) {
 	if err := m.api.Admit(ctx, costSimulate); err != nil {
 		return nil, err
 	}
@@ -260,6 +261,9 @@ func (m *methods) SimulateBundle(ctx context.Context, args BundleArgs) (*Simulat
 	}
 	ctx, cancel := context.WithTimeout(ctx, m.api.cfg.SimulationTime)
 	defer cancel()
+	if opts != nil && opts.Trace {
+		ctx = engine.Traced(ctx)
+	}
 	res, err := m.api.simulator.Simulate(ctx, b)
 	if err != nil {
 		if errors.Is(err, context.DeadlineExceeded) {
@@ -267,7 +271,11 @@ func (m *methods) SimulateBundle(ctx context.Context, args BundleArgs) (*Simulat
 		}
 		return nil, toRPC(err)
 	}
-	return newSimulation(res), nil
+	out := newSimulation(res)
+	if err := addTraces(out, res); err != nil {
+		return nil, toRPC(err)
+	}
+	return out, nil
 }
 
 // Status is sharedseq_status: the status of the sequencer.

@@ -138,6 +138,9 @@ func newBundleStatus(s *bundlepool.Status) *BundleStatus {
 		BundleHash: s.Hash, State: s.State, ExpirySlot: hexutil.Uint64(s.Expiry), Attempts: hexutil.Uint64(s.Attempts),
 		Undone: hexutil.Uint64(s.Undone), Items: newItems(s.Items), Failure: newFailure(s.Failure), Encrypted: newEncrypted(s.Encrypted),
 	}
+	if s.Failure != nil {
+		out.Failure.Items = failedItems(s.Failure.Ran)
+	}
 	if s.ReplacedBy != (common.Hash{}) {
 		out.ReplacedBy = &s.ReplacedBy
 	}
@@ -168,6 +171,17 @@ func newItems(in []bundlepool.ItemResult) []Item {
 			Status: hexutil.Uint64(it.Status), GasUsed: hexutil.Uint64(it.GasUsed), Logs: it.Logs, ReturnData: it.ReturnData,
 			RevertReason: it.RevertReason,
 		}
+	}
+	return out
+}
+
+// failedItems are newItems in the client's type, which a Failure has.
+func failedItems(in []bundlepool.ItemResult) (out []client.Item) {
+	for _, it := range newItems(in) {
+		out = append(out, client.Item{
+			Item: it.Item, ChainID: it.ChainID, TxHash: it.TxHash, BlockNumber: it.BlockNumber, Status: it.Status, GasUsed: it.GasUsed,
+			RevertReason: it.RevertReason,
+		})
 	}
 	return out
 }

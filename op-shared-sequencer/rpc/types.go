@@ -86,6 +86,7 @@ type Item struct {
 	RevertReason string          `json:"revertReason,omitempty"`
 	Position     *hexutil.Uint64 `json:"position,omitempty"`
 	Messages     []Message       `json:"messages,omitempty"`
+	Trace        *Frame          `json:"trace,omitempty"`
 }
 
 // Message is [client.Message] in the node's types.

@@ -45,6 +45,8 @@ func TestBundle(t *testing.T) {
 		require.Equal(t, uint64(st.Slot), w.b().ref(st.Items[2].BlockNumber).Time)
 		require.Equal(t, bundlepool.Failed, w.status(bad).State)
 		require.Equal(t, 1, w.status(bad).Failure.Item)
+		require.Len(t, w.status(bad).Failure.Ran, 2)
+		require.Nil(t, w.status(bad).Failure.Ran[0].Logs, "the pool keeps none")
 		require.Zero(t, w.a().includes(enginefake.Tx(accounts[1], chainA, 0, enginefake.Log("gone"))))
 
 		for _, c := range w.chains {

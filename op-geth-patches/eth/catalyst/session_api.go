@@ -152,9 +152,11 @@ type SessionTx struct {
 	ReturnData        hexutil.Bytes   `json:"returnData,omitempty"` // sessionExecute only
 	Error             string          `json:"error,omitempty"`      // why the transaction is not in the block
 	// Of deposits, as in their receipts.
-	DepositNonce          *hexutil.Uint64 `json:"depositNonce,omitempty"`
-	DepositReceiptVersion *hexutil.Uint64 `json:"depositReceiptVersion,omitempty"`
-	OpGasRefund           *hexutil.Uint64 `json:"opGasRefund,omitempty"` // sessionRefund only
+	DepositNonce          *hexutil.Uint64    `json:"depositNonce,omitempty"`
+	DepositReceiptVersion *hexutil.Uint64    `json:"depositReceiptVersion,omitempty"`
+	OpGasRefund           *hexutil.Uint64    `json:"opGasRefund,omitempty"` // sessionRefund only
+	Halt                  string             `json:"halt,omitempty"`
+	Trace                 *miner.SessionCall `json:"trace,omitempty"` // sessionTrace only
 }
 
 // SessionStatus describes the block under construction (miner.SessionStatus).
@@ -771,7 +773,7 @@ func toSessionStatus(s miner.SessionStatus) SessionStatus {
 func toSessionTxs(results []miner.SessionResult) []SessionTx {
 	out := make([]SessionTx, len(results))
 	for i, r := range results {
-		out[i] = SessionTx{TxHash: r.Tx.Hash(), Logs: []*types.Log{}, ReturnData: r.ReturnData}
+		out[i] = SessionTx{TxHash: r.Tx.Hash(), Logs: []*types.Log{}, ReturnData: r.ReturnData, Halt: r.Halt, Trace: r.Trace}
 		if r.Err != nil {
 			out[i].Error = r.Err.Error()
 		}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/overview"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -72,8 +73,13 @@ func (p pool) Status(hash common.Hash) (bundlepool.Status, error) {
 	s.Hash = hash
 	return s, nil
 }
-func (p pool) Simulate(context.Context, *sequence.Bundle) (*bundlepool.BundleResult, error) {
+func (p pool) Simulate(ctx context.Context, _ *sequence.Bundle) (*bundlepool.BundleResult, error) {
 	r := &bundlepool.BundleResult{Slot: slot, Items: []bundlepool.ItemResult{{Chain: 901, Status: 1, GasUsed: 21000}}}
+	if engine.IsTraced(ctx) {
+		r.Items[0].Trace = []byte(`{"type":"CALL","to":"0x4200000000000000000000000000000000000024","value":"0x5","gasUsed":"0x9","calls":[
+			{"type":"CALL","input":"0xa9059cbb","omitted":"0x2","calls":[{"type":"STATICCALL","input":"0x01020304","error":"out of gas"}]},
+			{"type":"CREATE","input":"0x01020304","error":"execution reverted","output":"0xd92e233d"}]}`)
+	}
 	if p.fate.State == bundlepool.Failed {
 		r.Items[0].Status, r.Items[0].RevertReason = 0, "no money"
 		r.Failed = &bundlepool.Failure{Chain: 901, Reason: "no money"}
@@ -420,6 +426,19 @@ func TestBundle(t *testing.T) {
 		r := run(t, "bundle", "simulate", "--rpc", url, file)
 		require.Equal(t, ExitFailed, r.code)
 		require.Contains(t, r.out, "reverted: no money")
+		require.NotContains(t, r.out, "CALL")
+		require.Contains(t, run(t, "bundle", "simulate", "--trace", "--rpc", url, file).out, strings.ReplaceAll(`
+  └─ CALL SuperchainETHBridge  5 wei  gas 9
+     ├─ CALL zero transfer  gas 0
+     │  ├─ STATICCALL zero 0x01020304  gas 0  out of gas
+     │  └─ 2 more calls
+     └─ CREATE zero  gas 0  reverted: ZeroAddress()
+`, "zero", common.Address{}.Hex()))
+	})
+
+	t.Run("a failure has its items", func(t *testing.T) {
+		o.become(bundlepool.Status{State: bundlepool.Failed, Failure: &bundlepool.Failure{Ran: []bundlepool.ItemResult{{Chain: 901, GasUsed: 7, RevertReason: "out of gas"}}}})
+		require.Regexp(t, `rolled back:\n  item 0  chain 901 .* gas 7  reverted: out of gas\n`, run(t, "bundle", "status", "--rpc", url, hash).out)
 	})
 
 	t.Run("mistakes", func(t *testing.T) {

@@ -33,7 +33,7 @@ func (a *app) bundleCommand() *cli.Command {
 				Description: "Exit code 0 if the bundle was accepted, or with --wait executed; 1 if it was refused or failed, 5 if it expired, 6 if it was undone, 7 if it has not ended after --wait-timeout, 8 if it was cancelled or replaced.",
 				Flags:       program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag, waitFlag, safeFlag, waitTimeFlag, encryptedFlag, senderKeyFlag, senderPasswordFlag, compareFlag, gasFlag), Action: a.sendBundle},
 			{Name: "simulate", Usage: "run a bundle on the present blocks, without any effect", ArgsUsage: "[<file>|-]",
-				Flags: program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag), Action: a.simulateBundle},
+				Flags: program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag, traceFlag), Action: a.simulateBundle},
 			{Name: "status", Usage: "show what became of a bundle", ArgsUsage: "<bundle hash>",
 				Description: "Exit code 0 if the bundle is executed or safe, 1 if it failed or is not known, 5 if it expired, 6 if it was undone, 7 if it is pending, 8 if it was cancelled or replaced.",
 				Flags:       program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag), Action: a.bundleStatus},
@@ -179,7 +179,11 @@ func (a *app) simulateBundle(c *cli.Context) error {
 		return err
 	}
 	return program.WithClient(c, client.Dial, func(ctx context.Context, operator *client.Client) error {
-		sim, err := operator.SimulateBundle(ctx, args)
+		simulate := operator.SimulateBundle
+		if c.Bool(traceFlag.Name) {
+			simulate = operator.TraceBundle
+		}
+		sim, err := simulate(ctx, args)
 		if err != nil {
 			return program.CallError(err)
 		}
@@ -200,6 +204,10 @@ func (a *app) simulateBundle(c *cli.Context) error {
 
 // writeItems writes the results of a bundle's transactions, and why the bundle failed if it did.
 func writeItems(w io.Writer, items []client.Item, failure *client.Failure) error {
+	if len(items) == 0 && failure != nil && len(failure.Items) > 0 {
+		fmt.Fprintln(w, "  rolled back:")
+		items = failure.Items
+	}
 	for _, it := range items {
 		result := "succeeded"
 		if it.Status != 1 {
@@ -207,6 +215,9 @@ func writeItems(w io.Writer, items []client.Item, failure *client.Failure) error
 		}
 		if _, err := fmt.Fprintf(w, "  item %d  chain %d  block %d  %s  gas %d  %s\n", it.Item, it.ChainID, it.BlockNumber, it.TxHash, it.GasUsed, result); err != nil {
 			return err
+		}
+		if it.Trace != nil {
+			writeCalls(w, "  ", []client.Frame{*it.Trace}, 0)
 		}
 	}
 	if failure == nil {

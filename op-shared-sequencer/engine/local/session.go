@@ -3,6 +3,7 @@ package local
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math"
@@ -47,7 +48,10 @@ func (s *Session) Header() engine.Header     { return s.header }
 func toResults(results []miner.SessionResult, raw [][]byte) []engine.TxResult {
 	out := make([]engine.TxResult, len(results))
 	for i, r := range results {
-		out[i] = engine.TxResult{Hash: r.Tx.Hash(), Raw: raw[i], ReturnData: r.ReturnData, Err: r.Err}
+		out[i] = engine.TxResult{Hash: r.Tx.Hash(), Raw: raw[i], ReturnData: r.ReturnData, Halt: r.Halt, Err: r.Err}
+		if r.Trace != nil {
+			out[i].Trace, _ = json.Marshal(r.Trace) // all its values have an encoding
+		}
 		if r.Receipt != nil {
 			out[i].Status, out[i].GasUsed, out[i].Logs = r.Receipt.Status, r.Receipt.GasUsed, r.Receipt.Logs
 			out[i].DepositNonce, out[i].DepositVersion = r.Receipt.DepositNonce, r.Receipt.DepositReceiptVersion
@@ -129,13 +133,24 @@ func (s *Session) Execute(ctx context.Context, raw [][]byte, atomic bool) ([]eng
 }
 
 func (s *Session) Include(ctx context.Context, raw []byte) (engine.TxResult, error) {
-	return s.one(ctx, "include", raw, s.Miner.Include)
+	return s.one(traced(ctx), "include", raw, s.Miner.Include)
 }
 
 func (s *Session) Refund(ctx context.Context, raw []byte, wei uint64, agreed bool) (engine.TxResult, error) {
+	if !agreed {
+		ctx = traced(ctx)
+	}
 	return s.one(ctx, "refund", raw, func(ctx context.Context, tx *types.Transaction) (miner.SessionResult, error) {
 		return s.Miner.Refund(ctx, tx, wei, agreed)
 	})
+}
+
+// traced passes engine.Traced on to the miner.
+func traced(ctx context.Context) context.Context {
+	if engine.IsTraced(ctx) {
+		return miner.Traced(ctx)
+	}
+	return ctx
 }
 
 // one runs one transaction.

@@ -16,6 +16,7 @@ import type {
   BundleStatus,
   Operators,
   SharedSequencerStatus,
+  SimulateOptions,
   Simulation,
   StoredBundle,
   Turn,
@@ -57,13 +58,14 @@ export async function sendBundle(client: Client, bundle: Bundle): Promise<SendBu
 /**
  * Runs a bundle on the newest state that is agreed on, and leaves no trace. That the bundle fails
  * is in the result. Of what waits in the pools only the senders' own earlier transactions are run before it.
+ * With `trace`, each item has its calls.
  *
  * Errors: `InvalidBundleError`, `BundleExpiryError`, `SimulationBusyError`, `SequencerUnavailableError`.
  */
-export async function simulateBundle(client: Client, bundle: Bundle): Promise<Simulation> {
+export async function simulateBundle(client: Client, bundle: Bundle, options: SimulateOptions = {}): Promise<Simulation> {
   const wire = toRpcBundle(bundle)
   markShown(bundle)
-  return fromRpcSimulation(await request(client, 'sharedseq_simulateBundle', [wire]))
+  return fromRpcSimulation(await request(client, 'sharedseq_simulateBundle', options.trace ? [wire, { trace: true }] : [wire]))
 }
 
 /** The text whose EIP-191 signature by a sender of the bundle cancels it. */

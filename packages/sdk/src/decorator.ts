@@ -27,7 +27,7 @@ import {
   sendEncryptedTransaction,
 } from './encrypted.js'
 import { type SignBundleParameters, type SignBundleReturnType, signBundle } from './sign.js'
-import type { Bundle, BundleStatus, EncryptionKey, Operators, SharedSequencerStatus, Simulation, StoredBundle, Turn } from './types.js'
+import type { Bundle, BundleStatus, EncryptionKey, Operators, SharedSequencerStatus, SimulateOptions, Simulation, StoredBundle, Turn } from './types.js'
 import {
   type Unwatch,
   type WatchBundlesParameters,
@@ -43,7 +43,7 @@ export type PublicActionsSharedSequencer = {
   /** {@inheritDoc sendBundle} */
   sendBundle: (bundle: Bundle) => Promise<SendBundleReturnType>
   /** {@inheritDoc simulateBundle} */
-  simulateBundle: (bundle: Bundle) => Promise<Simulation>
+  simulateBundle: (bundle: Bundle, options?: SimulateOptions) => Promise<Simulation>
   /** {@inheritDoc signBundle} */
   signBundle: (parameters: SignBundleParameters) => Promise<SignBundleReturnType>
   /** {@inheritDoc getEncryptionKey} */
@@ -97,7 +97,7 @@ export function publicActionsSharedSequencer() {
     const c = client as Client
     return {
       sendBundle: (bundle) => sendBundle(c, bundle),
-      simulateBundle: (bundle) => simulateBundle(c, bundle),
+      simulateBundle: (bundle, options) => simulateBundle(c, bundle, options),
       signBundle: (parameters) => signBundle(c, parameters),
       getEncryptionKey: (parameters) => getEncryptionKey(c, parameters),
       encryptBundle,

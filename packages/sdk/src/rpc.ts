@@ -22,6 +22,7 @@ import type {
   BundleItem,
   BundleState,
   BundleStatus,
+  CallFrame,
   EncryptedStatus,
   EncryptionKey,
   ExecutedItem,
@@ -60,6 +61,15 @@ export type RpcBundle = {
 }
 /** As upstream spells it. */
 export type RpcIdentifier = { origin: Address; blockNumber: Hex; logIndex: Hex; timestamp: Hex; chainID: Hex }
+export type RpcFrame = Omit<CallFrame, 'value' | 'gas' | 'gasUsed' | 'output' | 'calls' | 'truncated' | 'omitted'> & {
+  value?: Hex
+  gas: Hex
+  gasUsed: Hex
+  output?: Hex
+  calls?: RpcFrame[]
+  truncated?: boolean
+  omitted?: Hex
+}
 export type RpcItem = {
   item: Hex
   chainId: Hex
@@ -71,6 +81,7 @@ export type RpcItem = {
   returnData?: Hex
   revertReason?: string
   position?: Hex
+  trace?: RpcFrame
   messages?: {
     identifier: RpcIdentifier
     payloadHash: Hash
@@ -80,7 +91,7 @@ export type RpcItem = {
     destination?: Hex
   }[]
 }
-export type RpcFailure = { item?: Hex; chainId?: Hex; txHash?: Hash; reason: string; returnData?: Hex }
+export type RpcFailure = { item?: Hex; chainId?: Hex; txHash?: Hash; reason: string; returnData?: Hex; items?: RpcItem[] }
 export type RpcBundleStatus = {
   bundleHash: Hash
   state: BundleState
@@ -206,7 +217,7 @@ export type RpcSubblock = {
 /** The methods of the namespace, for viem's `rpcSchema`. */
 export type SharedSequencerRpcSchema = [
   { Method: 'sharedseq_sendBundle'; Parameters: [RpcBundle]; ReturnType: { bundleHash: Hash; expirySlot: Hex } },
-  { Method: 'sharedseq_simulateBundle'; Parameters: [RpcBundle]; ReturnType: RpcSimulation },
+  { Method: 'sharedseq_simulateBundle'; Parameters: [RpcBundle] | [RpcBundle, { trace: boolean }]; ReturnType: RpcSimulation },
   {
     Method: 'sharedseq_cancelBundle'
     Parameters: [{ bundleHash: Hash; signature: Hex }]
@@ -375,6 +386,7 @@ function fromRpcFailure(f: RpcFailure | undefined): BundleFailure | undefined {
     transactionHash: f.txHash,
     reason: f.reason,
     returnData: f.returnData,
+    ...(f.items && { items: f.items.map(fromRpcItem) }),
   }
 }
 
@@ -389,12 +401,26 @@ function fromRpcIdentifier(id: RpcIdentifier): MessageIdentifier {
   }
 }
 
+function fromRpcFrame(f: RpcFrame): CallFrame {
+  return {
+    ...f,
+    value: BigInt(f.value ?? 0),
+    gas: BigInt(f.gas),
+    gasUsed: BigInt(f.gasUsed),
+    output: f.output ?? '0x',
+    calls: (f.calls ?? []).map(fromRpcFrame),
+    truncated: f.truncated ?? false,
+    omitted: Number(f.omitted ?? 0),
+  }
+}
+
 function fromRpcSimulatedItem(i: RpcItem): SimulatedItem {
   return {
     ...fromRpcItem(i),
     logs: (i.logs ?? []).map((l) => formatLog(l)),
     returnData: i.returnData ?? '0x',
     position: Number(i.position ?? 0),
+    ...(i.trace && { trace: fromRpcFrame(i.trace) }),
     messages: (i.messages ?? []).map((m) => ({
       destination: number(m.destination),
       identifier: fromRpcIdentifier(m.identifier),

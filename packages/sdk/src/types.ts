@@ -145,6 +145,8 @@ export type BundleFailure = {
   reason: string
   /** What the transaction reverted with: for `decodeErrorResult`. */
   returnData?: Hex | undefined
+  /** In a status: the attempt's transactions, up to the one that failed. All were rolled back. */
+  items?: ExecutedItem[] | undefined
 }
 
 /** What became of a bundle. */
@@ -253,6 +255,35 @@ export type SimulatedItem = ExecutedItem & {
    * was simulated, as the first.
    */
   messages: SimulatedMessage[]
+  /** Its calls, with the option `trace`. */
+  trace?: CallFrame | undefined
+}
+
+export type SimulateOptions = {
+  /** Gives each item its calls. */
+  trace?: boolean | undefined
+}
+
+/** A call with the calls that it made, as of geth's `callTracer`. */
+export type CallFrame = {
+  /** The opcode, such as `CALL` or `CREATE`. */
+  type: string
+  from: Address
+  to: Address
+  value: bigint
+  /** Without the transaction's intrinsic gas, as is `gasUsed`. */
+  gas: bigint
+  gasUsed: bigint
+  input: Hex
+  output: Hex
+  /** The EVM's, such as `out of gas` or `execution reverted`. */
+  error?: string | undefined
+  revertReason?: string | undefined
+  calls: CallFrame[]
+  /** `input` or `output` is cut short. */
+  truncated: boolean
+  /** How many calls are missing below this one. */
+  omitted: number
 }
 
 /** What executing a bundle would come to. */

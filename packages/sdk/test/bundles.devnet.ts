@@ -8,6 +8,7 @@ import {
   BundleSimulationError,
   BundleUnderpricedError,
   bundle,
+  type CallFrame,
   createWalletSession,
   gasRefundOf,
   InvalidBundleError,
@@ -174,6 +175,7 @@ describe('a devnet with two rollups', { timeout: 20 * 60_000 }, () => {
     assert.equal(status.state, 'failed')
     assert.equal(status.failure?.item, 2)
     assert.equal(status.failure?.chainId, B)
+    assert.deepEqual(status.failure?.items?.map((i) => i.status), ['success', 'success', 'reverted'])
     // Two more slots, for what may still be on its way.
     for (const chain of [A, B]) {
       const seen = await rollup(chain).getBlockNumber({ cacheTime: 0 })
@@ -299,6 +301,28 @@ describe('a devnet with two rollups', { timeout: 20 * 60_000 }, () => {
     const abi = parseAbi(['error ZeroAddress()'])
     assert.equal(decodeErrorResult({ abi, data: result.failure!.returnData! }).errorName, 'ZeroAddress')
     await assert.rejects(client().signBundle({ chains: rollups(), items: [item] }), BundleSimulationError)
+  })
+
+  test('a trace has the calls on all chains, and the one that ran out of gas', async () => {
+    const traced = async (gas: bigint) => {
+      const item = { chainId: A, account: user(1), value: 1n, gas, ...sendETH(user(1).address, B) }
+      const signed = await client().signBundle({ chains: rollups(), items: [item, { chainId: B, relay: true }] })
+      return client().simulateBundle(signed.bundle, { trace: true })
+    }
+    const all = (f: CallFrame): CallFrame[] => [f, ...f.calls.flatMap(all)]
+    const whole = await traced(500_000n)
+    assert.equal(whole.items[0]?.trace?.to, superchainETHBridgeAddress)
+    assert.equal(whole.items[0]?.trace?.value, 1n)
+    assert.ok(all(whole.items[1]!.trace!).some((f) => f.to === superchainETHBridgeAddress), 'the relay calls the bridge of the other chain')
+    const short = await traced(35_000n)
+    assert.match(short.failure!.reason, /out of gas/)
+    assert.ok(all(short.items[0]!.trace!).some((f) => f.error?.includes('out of gas')))
+  })
+
+  test('devnet fund gives any address ether on all chains', async () => {
+    const address = `0x${'f0'.repeat(20)}` as const
+    await devnet.fund(address, '1.5')
+    for (const rollup of rollups()) assert.equal(await rollup.getBalance({ address }), 15n * 10n ** 17n)
   })
 
   test('errors of a real node', async () => {

@@ -1,0 +1,38 @@
+package client
+
+import (
+	"context"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+)
+
+// SimulateOptions is the optional second parameter of sharedseq_simulateBundle.
+type SimulateOptions struct {
+	// Trace gives each item its calls.
+	Trace bool `json:"trace,omitempty"`
+}
+
+// Frame is a call with the calls that it made, in the layout of geth's callTracer.
+type Frame struct {
+	Type    string         `json:"type"` // the opcode, such as CALL or CREATE
+	From    common.Address `json:"from"`
+	To      common.Address `json:"to"`
+	Value   *hexutil.Big   `json:"value,omitempty"`
+	Gas     hexutil.Uint64 `json:"gas"` // without the transaction's intrinsic gas, as is GasUsed
+	GasUsed hexutil.Uint64 `json:"gasUsed"`
+	Input   hexutil.Bytes  `json:"input"`
+	Output  hexutil.Bytes  `json:"output,omitempty"`
+	// Error is the EVM's, such as "out of gas" or "execution reverted". RevertReason is the Output of a revert, readable.
+	Error        string  `json:"error,omitempty"`
+	RevertReason string  `json:"revertReason,omitempty"`
+	Calls        []Frame `json:"calls,omitempty"`
+	// Truncated says that Input or Output is cut short. Omitted counts the calls that are missing below this one.
+	Truncated bool           `json:"truncated,omitempty"`
+	Omitted   hexutil.Uint64 `json:"omitted,omitempty"`
+}
+
+// TraceBundle is SimulateBundle with each item's Trace.
+func (c *Client) TraceBundle(ctx context.Context, args BundleArgs) (*Simulation, error) {
+	return Call[Simulation](ctx, c, "simulateBundle", args, SimulateOptions{Trace: true})
+}

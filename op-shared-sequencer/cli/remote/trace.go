@@ -1,0 +1,83 @@
+package remote
+
+import (
+	"fmt"
+	"io"
+	"math/big"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/urfave/cli/v2"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
+)
+
+var traceFlag = &cli.BoolFlag{Name: "trace", Usage: "Print each transaction's calls as a tree.", EnvVars: program.EnvVars("trace")}
+
+// predeploys are the contracts that messages pass through.
+var predeploys = map[common.Address]string{
+	common.HexToAddress("0x4200000000000000000000000000000000000022"): "CrossL2Inbox",
+	common.HexToAddress("0x4200000000000000000000000000000000000023"): "L2ToL2CrossDomainMessenger",
+	common.HexToAddress("0x4200000000000000000000000000000000000024"): "SuperchainETHBridge",
+	common.HexToAddress("0x4200000000000000000000000000000000000025"): "ETHLiquidity",
+	common.HexToAddress("0x4200000000000000000000000000000000000028"): "SuperchainTokenBridge",
+}
+
+// functions are those of the predeploys and of tokens, by selector.
+var functions = func() map[[4]byte]string {
+	const identifier = "(address,uint256,uint256,uint256,uint256)"
+	out := map[[4]byte]string{}
+	for name, params := range map[string]string{
+		"sendMessage": "uint256,address,bytes", "relayMessage": identifier + ",bytes", "validateMessage": identifier + ",bytes32",
+		"crossDomainMessageContext": "", "crossDomainMessageSender": "", "crossDomainMessageSource": "",
+		"sendETH": "address,uint256", "relayETH": "address,address,uint256", "burn": "", "mint": "uint256",
+		"sendERC20": "address,address,uint256,uint256", "relayERC20": "address,address,address,uint256",
+		"crosschainMint": "address,uint256", "crosschainBurn": "address,uint256",
+		"transfer": "address,uint256", "transferFrom": "address,address,uint256", "approve": "address,uint256", "balanceOf": "address",
+	} {
+		out[[4]byte(crypto.Keccak256([]byte(name+"("+params+")")))] = name
+	}
+	return out
+}()
+
+// writeCalls writes calls as the branches of a tree, and then how many are missing.
+func writeCalls(w io.Writer, indent string, calls []client.Frame, omitted uint64) {
+	for i := range calls {
+		branch, below := "├─ ", "│  "
+		if i == len(calls)-1 && omitted == 0 {
+			branch, below = "└─ ", "   "
+		}
+		fmt.Fprintln(w, indent+branch+describeCall(&calls[i]))
+		writeCalls(w, indent+below, calls[i].Calls, uint64(calls[i].Omitted))
+	}
+	if omitted > 0 {
+		fmt.Fprintf(w, "%s└─ %d more calls\n", indent, omitted)
+	}
+}
+
+func describeCall(f *client.Frame) string {
+	to, known := predeploys[f.To]
+	if !known {
+		to = f.To.Hex()
+	}
+	line := f.Type + " " + to
+	if len(f.Input) >= 4 && f.Type != "CREATE" && f.Type != "CREATE2" {
+		name, known := functions[[4]byte(f.Input)]
+		if !known {
+			name = f.Input[:4].String()
+		}
+		line += " " + name
+	}
+	if wei := (*big.Int)(f.Value); wei != nil && wei.Sign() > 0 && f.Type != "DELEGATECALL" {
+		line += fmt.Sprintf("  %d wei", wei)
+	}
+	line += fmt.Sprintf("  gas %d", f.GasUsed)
+	switch {
+	case f.RevertReason != "":
+		line += "  reverted: " + f.RevertReason
+	case f.Error != "":
+		line += "  " + f.Error
+	}
+	return line
+}
