@@ -19,6 +19,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 )
@@ -100,6 +101,8 @@ type Config struct {
 	// Relays is which messages of plain transactions the operators relay in their slot. Empty:
 	// op-node's default.
 	Relays relay.Mode
+	// BundleOrder is which of several bundles wins. Empty: op-node's default.
+	BundleOrder builder.BundleOrder
 
 	// Encrypted has the operators make a key, and take encrypted bundles.
 	Encrypted bool

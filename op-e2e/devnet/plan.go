@@ -21,6 +21,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/freeport"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
@@ -62,6 +63,7 @@ type operatorPlan struct {
 	Protocol    uint64              `json:"protocol,omitempty"` // of an operator that is alone
 	Encrypted   bool                `json:"encrypted,omitempty"`
 	Relays      relay.Mode          `json:"relays,omitempty"`
+	BundleOrder builder.BundleOrder `json:"bundleOrder,omitempty"`
 	Streams     bool                `json:"streams"`
 	Subblocks   int                 `json:"streamsPort"`
 	Metrics     int                 `json:"metricsPort,omitempty"` // 0: none are served
@@ -130,6 +132,7 @@ func (d *Devnet) plans() ([]*operatorPlan, error) {
 		}
 		p.Node, p.RPC, p.Status, p.Engine = d.cfg.Ports.of(i)
 		p.StatusPage, p.Streams, p.Relays, p.Encrypted = d.cfg.StatusPage, d.cfg.Streams, d.cfg.Relays, d.cfg.Encrypted
+		p.BundleOrder = d.cfg.BundleOrder
 		p.Metrics = d.cfg.Ports.metrics(i)
 		plans[i] = p
 	}

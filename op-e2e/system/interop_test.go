@@ -16,6 +16,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 )
@@ -26,9 +27,11 @@ func TestInterop(t *testing.T) {
 	admin := config.Admin{ListenAddr: "127.0.0.1", ListenPort: freePort(t), JWT: eth.Bytes32{5}}
 	s := start(t, func(c *devnet.Config) {
 		c.BlockTimes = map[uint64]uint64{chainB: 2}
+		c.BundleOrder = builder.Auction
 		c.Sequencer = func(s *config.SharedSequencer) { s.Admin = admin }
 	})
 	t.Run("block times", func(t *testing.T) { blockTimes(s.in(t)) })
+	t.Run("auction", func(t *testing.T) { auction(s.in(t)) })
 	t.Run("pool", func(t *testing.T) { executesFromPool(s.in(t)) })
 	t.Run("failsafe", func(t *testing.T) { failsafe(s.in(t), admin) })
 	now := s.slotNow()

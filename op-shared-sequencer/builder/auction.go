@@ -1,6 +1,7 @@
 package builder
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/big"
@@ -19,7 +20,7 @@ const (
 	// Arrival: each runs when it comes.
 	Arrival BundleOrder = "arrival"
 	// Auction: the bundle first that pays the sequencer most, on all its chains together: by priority fees, and by
-	// what it sends to the blocks' fee recipients. Those that came before the fills are compared with one another, and
+	// what it sends to the blocks' fee recipients. Public transactions in it do not count. Those that came before the fills are compared with one another, and
 	// then those that came later.
 	Auction BundleOrder = "auction"
 )
@@ -39,99 +40,120 @@ func (r *run) gather(ctx context.Context) {
 	}
 }
 
-// byPayment sorts bundles for an auction. Each is run on the present state and taken back, as only that shows what it pays.
-// Half the time until a moment goes into this; those that are not reached, or fail, come last, as they were.
-func (r *run) byPayment(ctx context.Context, waiting []*bundlepool.Entry, until time.Time) ([]*bundlepool.Entry, error) {
-	open := slices.DeleteFunc(slices.Clone(waiting), r.passes)
-	if len(open) < 2 {
-		return waiting, nil
+// lot is a bundle in an auction.
+type lot struct {
+	*bundlepool.Entry
+	gas    uint64              // that it declares
+	wei    *big.Int            // what it pays, or until it is priced what it pays at least
+	priced bool                // it has run to its end
+	failed *bundlepool.Outcome // of that run, nil if it succeeded
+}
+
+// maxStarved is how many auctions in a row may run out of time before a bundle is executed. Bids that were not priced may be
+// of bundles that are slow and fail, which costs nothing. So the next auction puts those bids last.
+const maxStarved = 3
+
+// auction tries the waiting bundles in the order of their payments.
+func (r *run) auction(ctx context.Context, waiting []*bundlepool.Entry, until time.Time) error {
+	waiting = slices.DeleteFunc(slices.Clone(waiting), r.passes)
+	if len(waiting) < 2 {
+		return r.runInOrder(ctx, waiting, until)
 	}
+	lots := make([]*lot, len(waiting))
+	for i, e := range waiting {
+		lots[i] = r.newLot(e)
+	}
+	if err := r.price(ctx, lots, until); err != nil {
+		return err
+	}
+	rank := func(l *lot) int {
+		switch {
+		case l.failed != nil: // it may succeed after another
+			return 2
+		case !l.priced && r.starved >= maxStarved:
+			return 1
+		}
+		return 0
+	}
+	slices.SortStableFunc(lots, func(a, b *lot) int { return cmp.Or(rank(a)-rank(b), b.wei.Cmp(a.wei)) })
+	ranked := make([]*bundlepool.Entry, len(lots))
+	for i, l := range lots {
+		ranked[i] = l.Entry
+	}
+	steps := len(r.order.Steps)
+	if err := r.runInOrder(ctx, ranked, until); err != nil {
+		return err
+	}
+	if len(r.order.Steps) > steps {
+		r.starved = 0
+	} else if r.passed.late > 0 {
+		r.starved++
+	}
+	for _, l := range lots { // else it would take the time of every auction until it expires
+		if l.failed != nil && !r.tried[l.Hash] {
+			r.tried[l.Hash] = true
+			r.order.Bundles = append(r.order.Bundles, Tried{l.Hash, l.failed})
+		}
+	}
+	return nil
+}
+
+// price runs bundles on the present state and takes them back, as only that shows what they pay. Half the time until a moment
+// goes into this. Those that declare the least gas are first, so that a slow one delays only those that may be slower.
+func (r *run) price(ctx context.Context, lots []*lot, until time.Time) error {
 	now := r.Clock.Now()
 	end := now.Add(max(until.Sub(now), r.Times.MinFill) / 2)
-	paid := map[*bundlepool.Entry]*big.Int{}
-	for _, e := range open {
+	for _, l := range slices.SortedStableFunc(slices.Values(lots), func(a, b *lot) int { return cmp.Compare(a.gas, b.gas) }) {
 		if !r.Clock.Now().Before(end) {
 			break
 		}
-		wei, err := r.payment(ctx, e, end)
-		if err != nil {
-			return nil, err
+		if err := r.priceOne(ctx, l, end); err != nil {
+			return err
 		}
-		paid[e] = wei
 	}
-	slices.SortStableFunc(open, func(a, b *bundlepool.Entry) int {
-		x, y := paid[a], paid[b]
-		switch {
-		case x == nil && y == nil:
-			return 0
-		case x == nil:
-			return 1
-		case y == nil:
-			return -1
-		}
-		return y.Cmp(x)
-	})
-	return open, nil
+	return nil
 }
 
 // most is more than anybody pays.
 var most = new(big.Int).Lsh(common.Big1, 256)
 
-// payment is what the sequencer gets from a bundle now, in wei; nil if the bundle fails.
-func (r *run) payment(ctx context.Context, e *bundlepool.Entry, end time.Time) (*big.Int, error) {
-	kept, err := r.Surviving(ctx, e.Hash)
+func (r *run) priceOne(ctx context.Context, l *lot, end time.Time) error {
+	kept, err := r.Surviving(ctx, l.Hash)
 	if err != nil {
-		return nil, nil //nolint:nilerr // the real attempt says what is wrong
+		return nil //nolint:nilerr // the real attempt says what is wrong
 	}
-	if len(kept) > 0 {
-		return most, nil // a half bundle has won before
+	if len(kept) > 0 { // a half bundle has won before
+		l.wei = most
+		l.priced = true
+		return nil
 	}
-	chains := e.Bundle.Chains()
-	points, err := savepoints(ctx, chains, r.blocks)
+	points, err := savepoints(ctx, l.Bundle.Chains(), r.blocks)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	mark := r.Check.Mark()
-	before, err := r.received(ctx, points)
-	if err != nil {
-		return nil, err
-	}
+	mark, paid, late := r.Check.Mark(), new(big.Int), false
 	at := Attempt{
-		Slot: r.Slot, Blocks: r.blocks, Check: r.Check, Relayer: r.Relayer, Refunds: r.Refunds,
-		OutOfTime: func() bool { return r.Clock.Now().After(end) }, Leading: r.leading(e.Bundle),
+		Slot: r.Slot, Blocks: r.metered(ctx, l.Entry, paid), Check: r.Check, Relayer: r.Relayer, Refunds: r.Refunds, Leading: r.leading(l.Bundle),
+		OutOfTime: func() bool {
+			late = r.Clock.Now().After(end)
+			return late
+		},
 	}
-	outcome, _, err := at.Run(ctx, e.Bundle, nil)
+	outcome, _, err := at.Run(ctx, l.Bundle, nil)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	var paid *big.Int
+	l.priced = !late
 	if outcome.Kind == bundlepool.Execute {
-		after, err := r.received(ctx, points)
-		if err != nil {
-			return nil, err
-		}
-		paid = after.Sub(after, before)
+		l.wei = paid
+	} else if !late {
+		l.wei = new(big.Int)
+		l.failed = outcome
 	}
 	for _, p := range points {
 		if err := p.block.Session.Rollback(ctx, p.savepoint); err != nil {
-			return nil, &ChainError{p.block.Chain, fmt.Errorf("rolling a bundle of an auction back: %w", err)}
+			return &ChainError{p.block.Chain, fmt.Errorf("rolling a bundle of an auction back: %w", err)}
 		}
 	}
-	return paid, r.Check.Rollback(mark)
-}
-
-// received is what the fee recipients of some blocks have, in wei.
-func (r *run) received(ctx context.Context, points []point) (*big.Int, error) {
-	sum := new(big.Int)
-	for _, p := range points {
-		if p.block.FeeRecipient == (common.Address{}) {
-			continue
-		}
-		a, err := p.block.Session.Account(ctx, p.block.FeeRecipient)
-		if err != nil {
-			return nil, &ChainError{p.block.Chain, fmt.Errorf("reading the fee recipient's balance: %w", err)}
-		}
-		sum.Add(sum, a.Balance)
-	}
-	return sum, nil
+	return r.Check.Rollback(mark)
 }

@@ -102,7 +102,8 @@ type Config struct {
 // Builder makes the order of slots.
 type Builder struct {
 	Config
-	spent *spending
+	spent   *spending
+	starved int // see maxStarved
 }
 
 // Metrics counts what is left out. Its methods must not block.

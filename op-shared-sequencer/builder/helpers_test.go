@@ -316,7 +316,12 @@ func (l *list) add(bundles ...*sequence.Bundle) *list {
 			if b.Items[i].Relay() || tx.UnmarshalBinary(b.Items[i].Transaction) != nil {
 				tx = nil
 			}
+			var sender common.Address
+			if tx != nil {
+				sender, _ = types.Sender(types.LatestSignerForChainID(tx.ChainId()), tx)
+			}
 			e.Transactions = append(e.Transactions, tx)
+			e.Senders = append(e.Senders, sender)
 		}
 		l.entries = append(l.entries, e)
 	}

@@ -53,13 +53,15 @@ func (r *run) runPending(ctx context.Context, until time.Time) error {
 	}()
 	pending := r.Bundles.Pending(r.Slot)
 	r.seek(ctx, pending)
-	if r.BundleOrder == Auction {
-		var err error
-		if pending, err = r.byPayment(ctx, pending, until); err != nil {
-			return err
-		}
-	}
 	r.passed = passed{unreadable: r.passed.unreadable} // for the others, only the last call counts
+	if r.BundleOrder == Auction {
+		return r.auction(ctx, pending, until)
+	}
+	return r.runInOrder(ctx, pending, until)
+}
+
+// runInOrder tries bundles until the time is over.
+func (r *run) runInOrder(ctx context.Context, pending []*bundlepool.Entry, until time.Time) error {
 	for i, e := range pending {
 		if r.passes(e) {
 			continue

@@ -42,6 +42,7 @@ func TestBadArguments(t *testing.T) {
 		"up --engines=reth":                     "expected --op-reth too",
 		"up --engines=embedded,stock":           "2 entries for 1 operators",
 		"up --operators=2 --engines=embedded,x": `engine mode "x"`,
+		"up --bundles.order=lottery":            `--bundles.order: "lottery": expected arrival or auction`,
 		"up --da=pigeon":                        `--da: "pigeon": expected calldata or blobs`,
 		"up --log.level=loud":                   `--log.level: "loud"`,
 		"up --log.file=" + file + "/x":          "--log.file: ",

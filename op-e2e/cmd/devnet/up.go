@@ -16,6 +16,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 )
 
@@ -44,6 +45,10 @@ func up(c *cli.Context) error {
 	if !slices.Contains([]relay.Mode{relay.Off, relay.Bundles, relay.All}, relays) {
 		return fmt.Errorf("--%s: %q: expected %s, %s or %s", relaysFlag.Name, relays, relay.Off, relay.Bundles, relay.All)
 	}
+	order := builder.BundleOrder(c.String(bundleOrderFlag.Name))
+	if err := order.Check(); err != nil {
+		return fmt.Errorf("--%s: %w", bundleOrderFlag.Name, err)
+	}
 	cfg, logFile, err := baseConfig(c)
 	if err != nil {
 		return err
@@ -51,6 +56,7 @@ func up(c *cli.Context) error {
 	defer logFile.Close()
 	cfg.Chains, cfg.Ports, cfg.P2P, cfg.StatusPage, cfg.NoBatcher = chains, ports, c.Bool(p2pFlag.Name), true, c.Bool(noBatcherFlag.Name)
 	cfg.Streams, cfg.Relays, cfg.Encrypted = c.Bool(streamsFlag.Name), relays, c.Bool(encryptedFlag.Name)
+	cfg.BundleOrder = order
 	out := c.App.Writer
 	fmt.Fprintln(out, "starting L1, execution clients, op-node, batchers and proposer; data in "+cfg.Dir)
 	return run(c.Context, cfg, func(ctx context.Context, d *devnet.Devnet) error {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math/big"
+	"slices"
 	"strings"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -96,6 +97,8 @@ func (a *auditor) compare(at location, first, second *payment) {
 // payment adds up a bundle's steps; nil if the ledger does not have all its blocks, which have the base fees.
 func (a *auditor) payment(r *ledger.Record, run []sequence.Step) *payment {
 	p := &payment{run[0].Bundle, new(big.Int), new(big.Int)}
+	payer := lastSender(run)
+	_, led := sequence.Own(run)
 	for i := range run {
 		env := a.payloadOf(r, run[i].Chain)
 		if env == nil {
@@ -111,19 +114,41 @@ func (a *auditor) payment(r *ledger.Record, run []sequence.Step) *payment {
 			if err != nil {
 				return nil
 			}
-			refunded := i == 0 && j == 0 && run[0].Rebate() > 0
-			if !refunded {
+			// A transaction of another account may be a public one, whose payment is no bid.
+			bids := senderOf(tx) == payer && (i > 0 || j > 0 || run[0].Rebate() == 0 && !led)
+			if bids {
 				p.least.Add(p.least, new(big.Int).Mul(tip, new(big.Int).SetUint64(params.TxGas)))
 			}
 			p.most.Add(p.most, new(big.Int).Mul(tip, new(big.Int).SetUint64(tx.Gas())))
 			if to := tx.To(); to != nil && *to == env.ExecutionPayload.FeeRecipient {
-				if p.most.Add(p.most, tx.Value()); !run[i].MayRevert {
+				if p.most.Add(p.most, tx.Value()); bids && !run[i].MayRevert {
 					p.least.Add(p.least, tx.Value())
 				}
 			}
 		}
 	}
 	return p
+}
+
+// lastSender is the sender of a bundle's last signed transaction.
+func lastSender(run []sequence.Step) common.Address {
+	for _, st := range slices.Backward(run) {
+		tx := new(types.Transaction)
+		if n := len(st.Transactions); n > 0 && !st.Relay && tx.UnmarshalBinary(st.Transactions[n-1]) == nil {
+			return senderOf(tx)
+		}
+	}
+	return common.Address{}
+}
+
+// senderOf is zero for an invalid signature.
+func senderOf(tx *types.Transaction) common.Address {
+	var signer types.Signer = types.HomesteadSigner{}
+	if tx.ChainId().Sign() > 0 {
+		signer = types.LatestSignerForChainID(tx.ChainId())
+	}
+	from, _ := types.Sender(signer, tx)
+	return from
 }
 
 func (r *Report) writeOutbid(b *strings.Builder) {

@@ -42,6 +42,7 @@ func TestAuctions(t *testing.T) {
 		"by as much":           {[]sequence.Step{tip(1, 10), bundle(2, chainA, pays(chainA, 2, 500_000))}, 1, nil},
 		"by one that may fail": {[]sequence.Step{tip(1, 10), mayRevert}, 1, nil},
 		"gas given back":       {[]sequence.Step{tip(1, 10), refunded}, 1, nil},
+		"a stranger's":         {[]sequence.Step{tip(1, 10), bundle(2, chainA, pays(chainA, 3, 1e9)), bundle(2, chainA, pays(chainA, 2, 0))}, 1, nil},
 		"over both chains":     {[]sequence.Step{bundle(1, chainA, pays(chainA, 1, 5)), bundle(2, chainA, pays(chainA, 2, 3)), bundle(2, chainB, pays(chainB, 2, 3))}, 1, []byte{1}},
 		"not the neighbour":    {[]sequence.Step{tip(1, 10), tip(2, 20), tip(3, 30)}, 2, []byte{1}},
 		"two auctions":         {[]sequence.Step{tip(1, 10), fill(chainA, call(chainA, 3, 0, 0)), tip(2, 1000)}, 0, nil},
