@@ -137,3 +137,14 @@ func (l *List) Skip() (out []common.Hash) {
 	}
 	return out
 }
+
+// lately is more than a turn takes, from the leader's first step to the votes.
+const lately = 3 * time.Second
+
+// Lately says whether something is left out now, or was when another leader began the subblock that is voted on.
+func (l *List) Lately(hash common.Hash) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s, ok := l.found[hash]
+	return ok && l.now().Before(s.until.Add(lately))
+}

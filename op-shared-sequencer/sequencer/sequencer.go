@@ -115,6 +115,7 @@ func New(cfg Config, d Deps) (*Sequencer, error) {
 		Doubts:         doubt.New(d.Clock.Now),
 		Lane:           d.Lane,
 		LaneRelayer:    d.LaneRelayer,
+		LaneWaits:      d.LaneWaits,
 		HistoryWritten: func(err error) error { return d.Troubles.Written("messages", err) },
 	}
 	s.slots.Builder = builder.New(builder.Config{

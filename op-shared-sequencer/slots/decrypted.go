@@ -61,6 +61,9 @@ func (f *front) lead(ctx context.Context) error {
 			if v, err = f.try(ctx, d, f.relayer, f.objection(d)); err != nil {
 				return err
 			}
+			if v.Kind == sequence.Declined && f.hindered(d) {
+				v.Kind = sequence.NoBlocks
+			}
 		}
 		f.Subblock.Lane.Verdicts = append(f.Subblock.Lane.Verdicts, v)
 	}
@@ -77,6 +80,9 @@ func (f *front) check(ctx context.Context) error {
 	}
 	f.begin(work)
 	for i, d := range work.Due {
+		if f.letsWait(d, sub.Lane.Verdicts[i], work) {
+			continue
+		}
 		if stated := sub.Lane.Verdicts[i]; stated.Kind != sequence.Declined {
 			err = f.repeat(ctx, d, stated)
 		} else if len(stated.Relays) > 0 {
