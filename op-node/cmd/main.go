@@ -63,7 +63,7 @@ func newApp(chains []uint64, start func(*cli.Context, *config.Config, log.Logger
 	}
 	app.Action = cliapp.LifecycleCmd(func(ctx *cli.Context, stop context.CancelCauseFunc) (cliapp.Lifecycle, error) {
 		l := oplog.NewLogger(oplog.AppOut(ctx), oplog.ReadCLIConfig(ctx))
-		oplog.SetGlobalLogHandler(l.Handler())
+		oplog.SetGlobalLogHandler(service.SampleLog(l).Handler())
 		opservice.ValidateEnvVars(snflags.EnvVarPrefix, app.Flags, l)
 		for _, name := range flags.UnknownEnv(os.Environ()) {
 			l.Warn("Unknown environment variable", "name", name)

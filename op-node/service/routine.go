@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
@@ -15,12 +16,14 @@ const (
 	routineBurst = 20
 	routineEvery = 3 * time.Minute
 	routineKinds = 4096
+	// failedCall begins the RPC server's warning. The method follows, which is the caller's choice.
+	failedCall = "Served "
 )
 
-// sampleRoutine returns a log whose size does not depend on the number of blocks. Upstream logs a dozen lines at
-// Info for each. Of the lines at Info with one message and chain, routineBurst pass at once, and then one in
-// routineEvery. At the level Debug all pass.
-func sampleRoutine(l log.Logger) log.Logger {
+// SampleLog returns a log whose size depends neither on the number of blocks nor on that of failed RPC calls. Upstream logs
+// a dozen lines at Info for each block, and a warning for each call. Of the lines of one kind, a few pass at once, and then
+// one in some minutes. At the level Debug all pass.
+func SampleLog(l log.Logger) log.Logger {
 	budgets := &routineBudgets{of: lru.NewBasicLRU[routineKind, *routineBudget](routineKinds)}
 	return log.NewLogger(&routineHandler{Handler: l.Handler(), budgets: budgets})
 }
@@ -47,10 +50,14 @@ func (h *routineHandler) WithGroup(name string) slog.Handler {
 }
 
 func (h *routineHandler) Handle(ctx context.Context, r slog.Record) error {
-	if r.Level != log.LevelInfo || h.Enabled(ctx, log.LevelDebug) {
+	kind := routineKind{r.Message, h.chain}
+	call := r.Level == log.LevelWarn && strings.HasPrefix(r.Message, failedCall)
+	if (r.Level != log.LevelInfo && !call) || h.Enabled(ctx, log.LevelDebug) {
 		return h.Handler.Handle(ctx, r)
 	}
-	kind := routineKind{r.Message, h.chain}
+	if call {
+		kind.message = failedCall
+	}
 	for a := range r.Attrs {
 		kind.chain = chainOr(a, kind.chain)
 	}

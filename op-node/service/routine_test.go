@@ -1,6 +1,7 @@
 package service
 
 import (
+	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
@@ -28,6 +29,7 @@ func TestRoutineLinesAreSampled(t *testing.T) {
 			}
 			say(log.LevelInfo, "block", "chain_id", 901, "number", n)
 			say(log.LevelWarn, "warning", "number", n)
+			say(log.LevelWarn, fmt.Sprint("Served method_", n))
 			if n%600 == 599 {
 				say(log.LevelInfo, "block", "chain_id", 902)
 			}
@@ -39,6 +41,7 @@ func TestRoutineLinesAreSampled(t *testing.T) {
 	require.Contains(t, text, "skipped=179")
 	require.Equal(t, 6, strings.Count(text, "chain_id=902"), "rare lines all pass")
 	require.Equal(t, seconds, strings.Count(text, "warning"))
+	require.Equal(t, routineBurst+20, strings.Count(text, "Served"))
 
 	level, ok := logmods.FindHandler[oplog.LvlSetter](s.log.Handler())
 	require.True(t, ok)

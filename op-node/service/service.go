@@ -111,7 +111,7 @@ func New(l log.Logger, cfg *config.Config, opts Options) (*Service, error) {
 	if len(cfg.LagoonBundle) > 0 {
 		nuts.LagoonNUTBundleJSON = cfg.LagoonBundle
 	}
-	s := &Service{log: trouble.Once(sampleRoutine(l)), cfg: cfg, opts: opts}
+	s := &Service{log: trouble.Once(SampleLog(l)), cfg: cfg, opts: opts}
 	for _, r := range cfg.Risks {
 		s.log.Warn("Settings may not fit the chain", "reason", r.Text)
 	}
