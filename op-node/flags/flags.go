@@ -237,7 +237,7 @@ var (
 	}
 	RelaySlotGas = &cli.Uint64Flag{
 		Name:     "shared-sequencer.relay.slot-gas",
-		Usage:    "Gas limit of the relays of plain transactions' messages in a slot, on all chains together.",
+		Usage:    "Gas limit of relays in a slot, on all chains together. What a bundle's priority fees pay for does not count.",
 		EnvVars:  env("RELAY_SLOT_GAS"),
 		Value:    relay.DefaultPolicy().SlotGas,
 		Category: Category,

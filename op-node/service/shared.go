@@ -23,6 +23,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/httputil"
 	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
@@ -81,6 +82,7 @@ type shared struct {
 	settings protocol.Settings  // that it announces
 
 	rpcConfig rpc.Config
+	credit    *credit.Book
 	servers   []*oprpc.Server
 	page      *statuspage.Page // nil: there is none
 	pageURL   string
@@ -108,7 +110,7 @@ func (s *Service) newShared(ctx context.Context) (sequencerParts, error) {
 	cfg := &s.cfg.SharedSequencer
 	sh := &shared{
 		log: s.log, cfg: cfg, version: s.opts.Version, metrics: metrics.New(cfg.Chains), troubles: trouble.NewBook(clock.SystemClock.Now),
-		sealed: make(chan sequence.Slot, 1), ahead: newAhead(),
+		sealed: make(chan sequence.Slot, 1), ahead: newAhead(), credit: credit.NewBook(clock.SystemClock.Now),
 	}
 	sh.running, sh.stop = context.WithCancel(context.Background())
 	sh.fatal = sh.keepReason(s.requestStop)
@@ -144,6 +146,7 @@ func (sh *shared) open(ctx context.Context, cfg *config.Config, opts *Options) e
 	sh.rpcConfig = rpc.DefaultConfig()
 	sh.rpcConfig.SlotSeconds, sh.rpcConfig.Lane = shortest, sharingLane{sh.lane, sh}
 	sh.rpcConfig.Protocol = sh.protocolStatus
+	sh.rpcConfig.Credit = sh.credit
 	sh.rpcConfig.Chains, sh.rpcConfig.Rate, sh.rpcConfig.Burst = sh.cfg.Chains, sh.cfg.RPCRate, int(rpcBurst*sh.cfg.RPCRate)
 	if sh.cfg.Status.ListenAddr != "" {
 		sh.makePage(shortest, engines)
@@ -218,6 +221,7 @@ func (sh *shared) openPool(engines map[sequence.ChainID]engine.Engine) (err erro
 	limits.Metrics, limits.Watcher = sh.metrics, sh.feed
 	limits.Known = newKnown(engines, clock.SystemClock.Now, sh.log).ask
 	limits.Arrived = sh.ahead.arrived
+	limits.Credit = sh.credit
 	if sh.cfg.Arrivals != "" {
 		record, err := sh.recordArrivals(sh.cfg.Arrivals)
 		if err != nil {
@@ -276,7 +280,7 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 	sh.core, err = sequencer.New(times, sequencer.Deps{
 		Log: sh.log, Clock: clock.SystemClock, Chains: configs, Executor: sh.executor, History: sh.history, Ledger: sh.ledger,
 		Bundles: sh.pool, Relayer: relayer, Relays: c.Relays, Refunds: refunds, Tamper: opts.Tamper,
-		Lane: sh.lane, LaneRelayer: laneRelayer, LaneWaits: true,
+		Lane: sh.lane, LaneRelayer: laneRelayer, LaneWaits: true, Credit: sh.credit,
 		SaveBundles: sh.saveBundles, Troubles: sh.troubles, L1: hostOf(cfg.Host.L1NodeAddr),
 		Fatal:    sh.fatal,
 		Observer: watching, Listener: listener, Balances: c.Streams.ListenAddr != "",

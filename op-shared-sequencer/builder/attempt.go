@@ -42,7 +42,9 @@ type Attempt struct {
 	// Metrics receives the messages that are refused, and the relayer's balance. May be nil.
 	Metrics Metrics
 
-	budget *budget.Budget // into which the steps have to fit; may be nil
+	budget    *budget.Budget       // into which the steps have to fit; may be nil
+	subsidize func(*attempt) error // may be nil
+	used      map[int]uint64       // gas of the last Run, by item
 }
 
 // Kept is a transaction of a bundle that is in an agreed block already, because the bundle was executed
@@ -76,6 +78,7 @@ func (at *Attempt) Run(ctx context.Context, b *sequence.Bundle, kept []Kept) (*b
 		at.Refunds = refund.Off{}
 	}
 	at.Results, at.Refusal = nil, nil
+	at.used = map[int]uint64{}
 	if len(kept) == 0 {
 		if f := a.admit(b); f != nil {
 			return f.outcome(at.Slot, nil), nil, nil
@@ -162,6 +165,11 @@ func (a *attempt) finish(ctx context.Context, b *sequence.Bundle, points []point
 	}
 	if a.budget != nil && !a.budget.Fits(a.steps...) {
 		return &failure{bundlepool.Failure{Item: -1, Reason: "the subblock had no room left for the bundle"}, true}
+	}
+	if a.subsidize != nil {
+		if err := a.subsidize(a); err != nil {
+			return err
+		}
 	}
 	for _, p := range points {
 		if err := p.block.Session.Release(ctx, p.savepoint); err != nil {
@@ -318,6 +326,7 @@ func (a *attempt) transaction(ctx context.Context, index int, it *sequence.Bundl
 	if err != nil {
 		return &ChainError{id, fmt.Errorf("executing a transaction of a bundle: %w", err)}
 	}
+	a.used[index] += r.GasUsed
 	res := []engine.TxResult{r}
 	fail := func(reason string, retry bool) error {
 		return &failure{bundlepool.Failure{Item: index, Chain: id, TxHash: r.Hash, Reason: reason, ReturnData: r.ReturnData}, retry}

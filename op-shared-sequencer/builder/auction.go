@@ -107,6 +107,9 @@ func (r *run) price(ctx context.Context, lots []*lot, until time.Time) error {
 		if !r.Clock.Now().Before(end) {
 			break
 		}
+		if !r.affords(l.Entry) {
+			continue
+		}
 		if err := r.priceOne(ctx, l, end); err != nil {
 			return err
 		}
@@ -143,6 +146,7 @@ func (r *run) priceOne(ctx context.Context, l *lot, end time.Time) error {
 	if err != nil {
 		return err
 	}
+	r.charge(l.Entry, &at, outcome)
 	l.priced = !late
 	if outcome.Kind == bundlepool.Execute {
 		l.wei = paid

@@ -17,6 +17,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
@@ -92,6 +93,8 @@ type Config struct {
 	Fills engine.Order
 	// BundleOrder is the order of bundles. Empty: Arrival.
 	BundleOrder BundleOrder
+	// Credit decides whose bundles are tried while many fail. nil: all are.
+	Credit *credit.Book
 	// Failsafe: while it returns true, nothing is included that executes messages.
 	Failsafe func() bool
 	Clock    clock.Clock
@@ -102,8 +105,9 @@ type Config struct {
 // Builder makes the order of slots.
 type Builder struct {
 	Config
-	spent   *spending
-	starved int // see maxStarved
+	spent     *spending
+	allowance credit.Allowance
+	starved   int // see maxStarved
 }
 
 // Metrics counts what is left out. Its methods must not block.
@@ -136,6 +140,8 @@ const (
 	PassedUnreadable = "unreadable" // its transactions in earlier blocks could not be read
 	PassedDoubt      = "doubt"      // slots with it were not agreed on
 	PassedFollows    = "follows"    // the transaction that it follows has not come
+	PassedCredit     = "credit"     // too many bundles have failed, and its senders' credit does not cover its gas
+	PassedRelays     = "relays"     // the budget for relays is used up, and its priority fees pay for none
 )
 
 // New makes a builder. Only one call of Build may run at a time.
@@ -229,7 +235,7 @@ type run struct {
 }
 
 // passed counts the bundles that were not tried, by the reason.
-type passed struct{ chains, failsafe, late, size, unreadable, doubt, follows int }
+type passed struct{ chains, failsafe, late, size, unreadable, doubt, follows, credit, relays int }
 
 // Build puts transactions into the open blocks until the cut, and returns their order. Bundles run as they
 // arrive. At the fill time, all blocks take plain transactions in parallel, so that no chain's plain traffic
@@ -250,6 +256,8 @@ func (b *Builder) Build(ctx context.Context, task Task) (*Order, error) {
 	if r.Budget == nil {
 		r.Budget = budget.NewPacer(budget.Protocol, len(r.list)).Budget(&sequence.Subblock{Slot: r.Slot}, len(r.list), 0)
 	}
+	now := b.Clock.Now()
+	b.allowance.Refill(now, max(task.Times.Cut.Sub(now), task.Times.MinFill))
 	for _, hash := range task.Ahead {
 		r.inBlocks[hash] = true
 		if e, ok := b.Bundles.Get(hash); ok {
@@ -269,7 +277,7 @@ func (b *Builder) Build(ctx context.Context, task Task) (*Order, error) {
 	}
 	for reason, n := range map[string]int{
 		PassedChains: r.passed.chains, PassedFailsafe: r.passed.failsafe, PassedTime: r.passed.late, PassedUnreadable: r.passed.unreadable,
-		PassedDoubt: r.passed.doubt, PassedFollows: r.passed.follows, PassedSize: r.passed.size,
+		PassedDoubt: r.passed.doubt, PassedFollows: r.passed.follows, PassedSize: r.passed.size, PassedCredit: r.passed.credit, PassedRelays: r.passed.relays,
 	} {
 		if n > 0 {
 			b.Metrics.BundlesPassedOver(reason, n)

@@ -59,6 +59,7 @@ type Outcomes interface {
 	Agreed(subblocks []*sequence.Subblock, ran map[common.Hash]bundlepool.Ran) []common.Hash
 	// Done tells what became of a bundle that this operator executed, or tried to.
 	Done(hash common.Hash, o bundlepool.Outcome) error
+	Get(hash common.Hash) (*bundlepool.Entry, bool)
 }
 
 func (bundles) report(a *Agreed, counts *Counts) {
@@ -88,6 +89,7 @@ func (bundles) report(a *Agreed, counts *Counts) {
 		a.Bundles.Agreed(a.Slot, a.Ran())
 		counts.Executed += executed
 	}
+	a.earn()
 }
 
 // checkFollowed: the transaction that a bundle follows is before it, in the same block.

@@ -6,6 +6,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/log"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
@@ -112,6 +113,8 @@ type Agreed struct {
 	// Ran returns the results of the slot's transactions, as far as this operator has them.
 	Ran     func() map[common.Hash]bundlepool.Ran
 	Bundles Outcomes
+	Results [][]engine.TxResult // of each step; nil if this operator has not run the subblock
+	Credit  *credit.Book
 	Log     log.Logger
 }
 

@@ -57,7 +57,7 @@ func (r *run) runPending(ctx context.Context, until time.Time) error {
 	if r.BundleOrder == Auction {
 		return r.auction(ctx, pending, until)
 	}
-	return r.runInOrder(ctx, pending, until)
+	return r.runInOrder(ctx, r.byCredit(pending), until)
 }
 
 // runInOrder tries bundles until the time is over.
@@ -100,6 +100,10 @@ func (r *run) passes(e *bundlepool.Entry) bool {
 		r.passed.doubt++
 	case r.waits(e.Bundle):
 		r.passed.follows++
+	case r.lacksSubsidy(e):
+		r.passed.relays++
+	case !r.affords(e):
+		r.passed.credit++
 	default:
 		return false
 	}
@@ -114,7 +118,7 @@ func (r *run) runBundle(ctx context.Context, e *bundlepool.Entry, until time.Tim
 	at := Attempt{
 		Slot: r.Slot, Blocks: r.blocks, Check: r.Check, Relayer: r.Relayer, Refunds: r.Refunds,
 		OutOfTime: func() bool { return r.Clock.Now().After(now.Add(share)) }, Fair: share >= fairShare, Metrics: r.Metrics,
-		Leading: r.leading(e.Bundle), budget: r.Budget,
+		Leading: r.leading(e.Bundle), budget: r.Budget, subsidize: func(a *attempt) error { return r.subsidize(e, a) },
 	}
 	kept, err := r.Surviving(ctx, e.Hash)
 	if err != nil {
@@ -126,6 +130,7 @@ func (r *run) runBundle(ctx context.Context, e *bundlepool.Entry, until time.Tim
 	if err != nil {
 		return err
 	}
+	r.charge(e, &at, outcome)
 	if outcome.Kind == bundlepool.Execute {
 		r.cost += e.Bundle.Terms.Cost()
 		r.recordExecuted(e)

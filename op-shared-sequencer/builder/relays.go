@@ -34,16 +34,19 @@ func (c *Relayed) Add(o Relayed) {
 	c.Unfunded += o.Unfunded
 }
 
-// spending is the gas that relays of plain messages have used in a slot, over all its subblocks.
+// spending is the gas that relays have used in a slot, over all its subblocks.
 type spending struct {
 	slot     sequence.Slot
 	gas      uint64
 	bySender map[common.Address]uint64
+	// A bundle did not fit into the slot's budget, or its sender's.
+	refusedAll bool
+	refused    map[common.Address]bool
 }
 
 func (b *Builder) spendingIn(slot sequence.Slot) *spending {
 	if b.spent == nil || b.spent.slot != slot {
-		b.spent = &spending{slot: slot, bySender: map[common.Address]uint64{}}
+		b.spent = &spending{slot: slot, bySender: map[common.Address]uint64{}, refused: map[common.Address]bool{}}
 	}
 	return b.spent
 }

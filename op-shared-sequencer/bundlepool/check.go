@@ -33,6 +33,7 @@ type Entry struct {
 	Bid *big.Int
 
 	name Name
+	risk int // when it arrived; see Pool.risk
 }
 
 // Name is what the bundle may be replaced under, false if it has none.

@@ -6,6 +6,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/params"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -13,6 +14,9 @@ import (
 // L2 timestamps. A zero limit takes the value of DefaultConfig.
 type Config struct {
 	Chains []sequence.ChainID // the interop set
+
+	// Credit decides which bundles give way in a full pool. nil: their fees do.
+	Credit *credit.Book
 
 	MaxBundles     int           // bundles pending at a time
 	MaxBytes       int           // of all pending bundles together, encoded

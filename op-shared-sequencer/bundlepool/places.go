@@ -21,8 +21,8 @@ import (
 // All other bundles are called repeats. They take no account's place, and have Config.MaxRepeats places together. One that
 // may begin earlier, or arrives later, takes the place of another; and every repeat makes room for a bundle that is none.
 //
-// When there are no more repeats, the bundle whose new transactions pay the sequencer least gives way to one that pays
-// minRaise percent more.
+// When there are no more repeats, a bundle gives way to one of lower risk, or else the one whose new transactions pay the
+// sequencer least to one that pays minRaise percent more. Fees alone would not do: a bundle that never runs can offer any.
 
 // repeatBytes is the part of Config.MaxBytes that repeats may have: one of this many.
 const repeatBytes = 8
@@ -141,6 +141,7 @@ func (p *Pool) makeRoom(e *Entry, repeated []uint64) error {
 			return fmt.Errorf("%w: %s has %d, at most %d may wait; send it again later", ErrSenderLimit, a, p.waiting.places[a], p.cfg.MaxPerSender)
 		}
 	}
+	e.risk = p.risk(e)
 	left := remaining{bundles: p.waiting.byArrival, bytes: p.waiting.bytes}
 	if len(accounts) == 0 {
 		if err := p.roomForRepeat(e, &left); err != nil {
@@ -153,9 +154,9 @@ func (p *Pool) makeRoom(e *Entry, repeated []uint64) error {
 			continue
 		}
 		least := leastWorth(left.bundles)
-		if worth := e.worth(repeated); least == nil || len(accounts) == 0 || worth.Cmp(raised(least.worth)) < 0 {
+		if least == nil || len(accounts) == 0 || cmp.Or(least.entry.risk-e.risk, e.worth(repeated).Cmp(raised(least.worth))) < 0 {
 			return fmt.Errorf("%w: %d bundles with %d bytes wait, at most %d with %d bytes may; %s", ErrPoolFull,
-				len(p.waiting.byArrival), p.waiting.bytes, p.cfg.MaxBundles, p.cfg.MaxBytes, howToGetIn(least))
+				len(p.waiting.byArrival), p.waiting.bytes, p.cfg.MaxBundles, p.cfg.MaxBytes, howToGetIn(e, least))
 		}
 		left.without(least, "it gave way to another bundle, as the pool is full: raise the priority fees, or send it again later")
 	}
@@ -187,16 +188,19 @@ func (l *remaining) without(r *record, reason string) {
 // leastWorth is the waiting bundle that gives way first, nil if none does: not those that were executed once.
 func leastWorth(waiting []*record) (least *record) {
 	for _, r := range waiting {
-		if r.undone == 0 && (least == nil || r.worth.Cmp(least.worth) <= 0) {
+		if r.undone == 0 && (least == nil || cmp.Or(least.entry.risk-r.entry.risk, r.worth.Cmp(least.worth)) <= 0) {
 			least = r
 		}
 	}
 	return least
 }
 
-func howToGetIn(least *record) string {
+func howToGetIn(e *Entry, least *record) string {
 	if least == nil {
 		return "send it again later"
+	}
+	if least.entry.risk < e.risk {
+		return "lower its gas limits, or send it again later"
 	}
 	return fmt.Sprintf("pay %s wei of priority fees or more, or send it again later", raised(least.worth))
 }

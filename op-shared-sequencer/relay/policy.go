@@ -31,9 +31,9 @@ type Policy struct {
 	Mode Mode
 	// Allowed has senders and targets of messages, in mode AllowList.
 	Allowed []common.Address
-	// SlotGas is how much gas the relays of plain transactions' messages may use in a slot, on all chains
-	// together. SenderGas is how much those of one sender may use. Relays that revert count, too: they are not
-	// in the block, but take time.
+	// SlotGas is how much gas relays may use in a slot, on all chains together. SenderGas is how much those of one
+	// sender may use. Plain relays that revert count, too: they are not in the block, but take time. Those of a bundle
+	// count as far as its priority fees do not pay for them. In mode Bundles, 0 lifts both limits.
 	SlotGas   uint64
 	SenderGas uint64
 }

@@ -16,6 +16,7 @@ import (
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
@@ -77,8 +78,10 @@ type Config struct {
 	SlotSeconds uint64
 	// DefaultSlots is how many slots a bundle may wait if its sender does not say.
 	DefaultSlots uint64
-	// MaxSimulations is how many simulations may run at a time. Further ones are refused as busy.
+	// MaxSimulations is how many simulations may run at a time. Further ones wait, and are then refused as busy.
 	MaxSimulations int
+	// Credit orders the simulations that wait. nil: arrival does.
+	Credit *credit.Book
 	// SimulationTime is how long a simulation may take.
 	SimulationTime time.Duration
 	// Rate is how many requests an IP address may make in a second, and Burst how many at once.
@@ -104,14 +107,14 @@ func DefaultConfig() Config {
 
 // API serves the sharedseq_* namespace. The Code… constants are its error codes.
 type API struct {
-	cfg       Config
-	pool      Pool
-	simulator Simulator
-	status    StatusSource
-	agreement Agreement
-	feed      Feed
-	limits    *limits
-	busy      chan struct{} // has an element for each simulation that runs
+	cfg         Config
+	pool        Pool
+	simulator   Simulator
+	status      StatusSource
+	agreement   Agreement
+	feed        Feed
+	limits      *limits
+	simulations *credit.Queue
 }
 
 // NewAPI makes the namespace.
@@ -143,7 +146,7 @@ func NewAPI(cfg Config, pool Pool, simulator Simulator, status StatusSource, agr
 	}
 	return &API{
 		cfg: cfg, pool: pool, simulator: simulator, status: status, agreement: agreement, feed: feed,
-		limits: newLimits(cfg.Rate, cfg.Burst), busy: make(chan struct{}, cfg.MaxSimulations),
+		limits: newLimits(cfg.Rate, cfg.Burst), simulations: credit.NewQueue(cfg.MaxSimulations, waitingSimulations*cfg.MaxSimulations),
 	}, nil
 }
 
@@ -249,27 +252,16 @@ func (m *methods) SimulateBundle(ctx context.Context, args BundleArgs, opts *cli
 	if err != nil {
 		return nil, err
 	}
-	// This is before the check, because that recovers signatures.
-	select {
-	case m.api.busy <- struct{}{}:
-		defer func() { <-m.api.busy }()
-	default:
-		return nil, &Error{Code: CodeBusy, Message: fmt.Sprintf("busy: %d simulations are running; try again", cap(m.api.busy))}
-	}
-	if _, err := m.api.pool.Check(b); err != nil {
+	e, err := m.api.pool.Check(b)
+	if err != nil {
 		return nil, toRPC(err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, m.api.cfg.SimulationTime)
-	defer cancel()
 	if opts != nil && opts.Trace {
 		ctx = engine.Traced(ctx)
 	}
-	res, err := m.api.simulator.Simulate(ctx, b)
+	res, err := m.api.simulate(ctx, e)
 	if err != nil {
-		if errors.Is(err, context.DeadlineExceeded) {
-			return nil, &Error{Code: CodeBusy, Message: fmt.Sprintf("simulation took longer than %s", m.api.cfg.SimulationTime)}
-		}
-		return nil, toRPC(err)
+		return nil, err
 	}
 	out := newSimulation(res)
 	if err := addTraces(out, res); err != nil {

@@ -564,12 +564,26 @@ func TestSimulationsAreBounded(t *testing.T) {
 		})
 		<-e.sim.entered
 	}
-	_, err := e.client.SimulateBundle(context.Background(), in)
-	require.Equal(t, CodeBusy, ErrorCode(err))
+	// As many more as may wait, and one: it is refused at once. All others run in the end.
+	const more = 2*waitingSimulations + 1
+	answers := make(chan error, more)
+	for range more {
+		go func() {
+			_, err := e.client.SimulateBundle(context.Background(), in)
+			answers <- err
+		}()
+	}
+	require.Equal(t, CodeBusy, ErrorCode(<-answers))
 	close(e.sim.release)
+	for range more - 1 {
+		<-e.sim.entered
+	}
+	for range more - 1 {
+		require.NoError(t, <-answers)
+	}
 	wg.Wait()
 	e.sim.entered = nil
-	_, err = e.client.SimulateBundle(context.Background(), in)
+	_, err := e.client.SimulateBundle(context.Background(), in)
 	require.NoError(t, err, "the places are free again")
 }
 

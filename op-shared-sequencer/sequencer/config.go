@@ -11,6 +11,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -153,6 +154,8 @@ type Deps struct {
 	// NoReconcilers: the chains are not looked after in the background; Reconcile does that. Drafts
 	// then do not wait for chains to become ready.
 	NoReconcilers bool
+	// Credit decides whose bundles are tried while many fail. nil: all are.
+	Credit *credit.Book
 	// Limits of subblocks. Zero: the protocol's. A simulation has smaller ones.
 	Limits budget.Limits
 	// Tamper, if set, changes a slot's blocks behind the executor's back. Tests use it

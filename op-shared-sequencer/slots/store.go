@@ -196,7 +196,10 @@ func (c *Candidate) recordOutcomes() {
 		defer sl.mu.Unlock()
 		return maps.Clone(sl.ran) // this operator may be at work on the slot's next subblock
 	}
-	agreed := builder.Agreed{Subblock: c.Subblock, Slot: sl.agreed, Order: c.order, Ran: ran, Bundles: sl.env.Bundles, Log: sl.env.Log}
+	agreed := builder.Agreed{
+		Subblock: c.Subblock, Slot: sl.agreed, Order: c.order, Ran: ran, Bundles: sl.env.Bundles, Log: sl.env.Log,
+		Results: c.results, Credit: sl.env.Builder.Credit,
+	}
 	counts := agreed.Report()
 	sl.report.Executed += counts.Executed
 	sl.report.Failed += counts.Failed

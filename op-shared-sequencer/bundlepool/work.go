@@ -1,0 +1,42 @@
+package bundlepool
+
+import (
+	"math/bits"
+
+	"github.com/ethereum/go-ethereum/common"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
+)
+
+// relayGas is what a relay step counts as before it has run.
+const relayGas = 1_000_000
+
+// Payer returns the account that answers for an item's gas: its sender, or for a relay step that of the transaction before.
+func (e *Entry) Payer(item int) common.Address {
+	for item > 0 && e.Transactions[item] == nil {
+		item--
+	}
+	return e.Senders[item]
+}
+
+// Declared returns the gas that the bundle says it may use.
+func (e *Entry) Declared() credit.Work {
+	w := credit.Work{}
+	for i, tx := range e.Transactions {
+		if tx == nil {
+			w[e.Payer(i)] += relayGas
+		} else {
+			w[e.Senders[i]] += tx.Gas()
+		}
+	}
+	return w
+}
+
+// risk is the order of magnitude of the gas that credit leaves uncovered, if the senders' waiting bundles are all like this one.
+func (p *Pool) risk(e *Entry) int {
+	w := e.Declared()
+	for account := range w {
+		w[account] *= uint64(p.waiting.places[account] + 1)
+	}
+	return bits.Len64(p.cfg.Credit.Uncovered(credit.Attempts, w))
+}

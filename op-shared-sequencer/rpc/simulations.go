@@ -1,0 +1,51 @@
+package rpc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+)
+
+// waitingSimulations is how many may wait for each that runs.
+const waitingSimulations = 16
+
+// simulate waits for a place, by the senders' credit, and runs the bundle. Waiting and running each get the SimulationTime.
+func (a *API) simulate(ctx context.Context, e *bundlepool.Entry) (*bundlepool.BundleResult, error) {
+	declared := e.Declared()
+	waiting, cancel := context.WithTimeout(ctx, a.cfg.SimulationTime)
+	defer cancel()
+	if err := a.simulations.Enter(waiting, a.cfg.Credit.Uncovered(credit.Simulations, declared)); err != nil {
+		return nil, &Error{Code: CodeBusy, Message: fmt.Sprintf("busy: %d simulations are running; try again, or with lower gas limits", a.cfg.MaxSimulations)}
+	}
+	defer a.simulations.Leave()
+	ctx, cancel = context.WithTimeout(ctx, a.cfg.SimulationTime)
+	defer cancel()
+	res, err := a.simulator.Simulate(ctx, e.Bundle)
+	if errors.Is(err, context.DeadlineExceeded) {
+		a.cfg.Credit.Spend(credit.Simulations, declared)
+		return nil, &Error{Code: CodeBusy, Message: fmt.Sprintf("simulation took longer than %s", a.cfg.SimulationTime)}
+	}
+	if err != nil {
+		return nil, toRPC(err)
+	}
+	a.cfg.Credit.Spend(credit.Simulations, used(e, res))
+	return res, nil
+}
+
+// used returns the gas of a simulation. An item that failed without a result may have used all that it could.
+func used(e *bundlepool.Entry, res *bundlepool.BundleResult) credit.Work {
+	w, last := credit.Work{}, -1
+	for _, it := range res.Items {
+		if it.Item >= 0 && it.Item < len(e.Senders) {
+			w[e.Payer(it.Item)] += it.GasUsed
+			last = it.Item
+		}
+	}
+	if f := res.Failed; f != nil && f.Item > last && f.Item < len(e.Senders) && e.Transactions[f.Item] != nil {
+		w[e.Senders[f.Item]] += e.Transactions[f.Item].Gas()
+	}
+	return w
+}
