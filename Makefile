@@ -196,6 +196,10 @@ bench-agreement: upstream ## commit latency of four operators 25 ms apart: build
 bench-latency: contracts bin/devnet ## what users of four operators wait for, from sending to agreement: build/reports/userlatency.json
 	bin/devnet latency $(ARGS)
 
+.PHONY: bench-abuse
+bench-abuse: contracts bin/devnet ## what paying users wait for beside 200 strangers who pay nothing: build/reports/abuse.json
+	bin/devnet abuse $(ARGS)
+
 .PHONY: bench-disk
 bench-disk: contracts bin/devnet ## growth of each store once pruning has begun, and of an idle operator's log
 	@ops/scripts/disk.sh stores

@@ -39,7 +39,7 @@ func main() {
 }
 
 // commands are those for people.
-const commands = "up, fund, demo, drill, judge, latency, bench, compose, l1, genesis, batcher or bundle"
+const commands = "up, fund, demo, drill, judge, latency, abuse, bench, compose, l1, genesis, batcher or bundle"
 
 func newApp(out io.Writer) *cli.App {
 	app := cli.NewApp()
@@ -66,7 +66,7 @@ func newApp(out io.Writer) *cli.App {
 	app.Commands = append(app.Commands, &cli.Command{Name: "operator", Hidden: true, Usage: "be one operator of a devnet that runs", Flags: operatorFlags, Action: operator, OnUsageError: usage})
 	app.Commands = append(app.Commands, drillCommands...)
 	app.Commands = append(app.Commands, trialCommands...)
-	app.Commands = append(app.Commands, judgeCommand, latencyCommand, benchCommand, composeCommand, l1Command)
+	app.Commands = append(app.Commands, judgeCommand, latencyCommand, abuseCommand, benchCommand, composeCommand, l1Command)
 	for _, c := range slices.Concat(app.Commands, composeCommand.Subcommands) {
 		c.HideHelpCommand, c.OnUsageError, c.Flags = true, usage, numberflag.Wrap(c.Flags)
 	}

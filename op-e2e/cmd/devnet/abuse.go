@@ -1,0 +1,41 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/abuse"
+)
+
+var (
+	abuseMinutesFlag = &cli.Float64Flag{Name: minutesFlag.Name, EnvVars: env("MINUTES"), Value: 0.5, Usage: "For how long each abuse lasts."}
+	abuseReportFlag  = reportFlagFor("ABUSE_REPORT", "abuse.json")
+)
+
+var abuseCommand = &cli.Command{
+	Name: "abuse", Usage: "measure how long paying users wait while strangers send work that costs them nothing", Action: measureAbuse,
+	Flags: slices.Concat(commonWithout(operatorsFlag), []cli.Flag{latencyOperatorsFlag, abuseMinutesFlag, abuseReportFlag}),
+}
+
+func measureAbuse(c *cli.Context) error {
+	each, err := parseMinutes(c, abuseMinutesFlag)
+	if err != nil {
+		return err
+	}
+	dc, logFile, err := baseConfig(c)
+	if err != nil {
+		return err
+	}
+	defer logFile.Close()
+	dc.NoProposer = true
+	dc.Subblocks = cmp.Or(dc.Subblocks, 5)
+	fmt.Fprintln(c.App.Writer, "log of all services: "+logFile.Name())
+	rep, err := abuse.Run(c.Context, abuse.Config{Devnet: dc, Each: each, Out: c.App.Writer})
+	if err != nil {
+		return err
+	}
+	return publish(c, c.String(abuseReportFlag.Name), rep)
+}

@@ -1,0 +1,58 @@
+package abuse
+
+import (
+	"fmt"
+	"io"
+	"text/tabwriter"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/report"
+)
+
+// Report has a row for each abuse. The first is without one.
+type Report struct {
+	Operators int   `json:"operators"`
+	Strangers int   `json:"strangers"`
+	Seconds   int   `json:"seconds"` // of each row
+	CPUs      int   `json:"cpus"`
+	Rows      []Row `json:"rows"`
+}
+
+// Row has what honest senders waited for during one abuse.
+type Row struct {
+	Abuse     string `json:"abuse"`
+	Plain     Waits  `json:"plain"`     // bundles of paying senders
+	Encrypted Waits  `json:"encrypted"` // the same in envelopes
+	Simulated Waits  `json:"simulated"`
+	Newcomer  Waits  `json:"newcomer"` // an account's first bundle
+	HeadAge   Waits  `json:"headAge"`  // up to a block time is on time
+}
+
+// Waits are in milliseconds.
+type Waits struct {
+	report.Spread
+	Samples int `json:"samples"`
+	Lost    int `json:"lost"` // refused, failed or expired
+}
+
+func (s *samples) result() Waits { return Waits{report.SpreadOf(s.waits), len(s.waits), s.lost} }
+
+func (w Waits) beside(quiet Waits) string {
+	text := fmt.Sprintf("%.0f (%.1f×)", w.P99, w.P99/quiet.P99)
+	if w.Lost > 0 {
+		text += fmt.Sprintf(", %d of %d lost", w.Lost, w.Lost+w.Samples)
+	}
+	return text
+}
+
+// Print writes the report for people.
+func (r *Report) Print(out io.Writer) error {
+	fmt.Fprintf(out, "%d operators on %d cores, %d strangers in %d s. p99 in ms, and its ratio to the first row:\n", r.Operators, r.CPUs, r.Strangers, r.Seconds)
+	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "abuse\tplain bundle\tencrypted bundle\tsimulation\tnewcomer\tage of the head")
+	for _, row := range r.Rows {
+		quiet := r.Rows[0]
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", row.Abuse, row.Plain.beside(quiet.Plain), row.Encrypted.beside(quiet.Encrypted),
+			row.Simulated.beside(quiet.Simulated), row.Newcomer.beside(quiet.Newcomer), row.HeadAge.beside(quiet.HeadAge))
+	}
+	return t.Flush()
+}

@@ -1,0 +1,101 @@
+package abuse
+
+import (
+	"context"
+	"encoding/binary"
+	"math/big"
+	"net/http"
+	"strings"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/params"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
+)
+
+// lingers is for how many seconds after an abuse its bundles are valid.
+const lingers = 3
+
+// abuse is what each stranger does once. That an operator refuses it is no error.
+type abuse struct {
+	name string
+	do   func(context.Context, stranger) error
+}
+
+var abuses = []abuse{
+	{"none", nil},
+	{"failing bundles", func(ctx context.Context, s stranger) error {
+		return s.with(ctx, s.failing(), func(args rpc.BundleArgs) { _, _ = s.operator.SendBundle(ctx, args) })
+	}},
+	{"failing envelopes", func(ctx context.Context, s stranger) error {
+		return s.with(ctx, s.failing(), func(args rpc.BundleArgs) { _, _ = devnet.SendEncrypted(ctx, s.operator, args, s.Account) })
+	}},
+	{"simulations", func(ctx context.Context, s stranger) error {
+		return s.with(ctx, s.failing(), func(args rpc.BundleArgs) { _, _ = s.operator.SimulateBundle(ctx, args) })
+	}},
+	{"bundles that never run", func(ctx context.Context, s stranger) error {
+		return s.with(ctx, s.large(), func(args rpc.BundleArgs) {
+			args.Conditions = []rpc.ConditionArgs{{ChainID: (*hexutil.Uint64)(&s.chain), BlockNumberMin: new(hexutil.Uint64(1 << 40))}}
+			_, _ = s.operator.SendBundle(ctx, args)
+		})
+	}},
+	{"batches of bad calls", badCalls},
+	{"unpaid relays", func(ctx context.Context, s stranger) error { // last, as it uses the strangers' nonces
+		send := devnet.SendETH(s.chain, 0, s.Address, s.other, common.Big1)
+		send.Tip = new(big.Int)
+		return s.with(ctx, s.d.NewBundle().Tx(s.Account, send).Relay(s.other), func(args rpc.BundleArgs) { _, _ = s.operator.SendBundle(ctx, args) })
+	}},
+}
+
+type stranger struct {
+	*bench
+	devnet.Account
+	operator *rpc.Client
+	expiry   uint64
+}
+
+func (s stranger) with(ctx context.Context, b *devnet.Bundle, send func(rpc.BundleArgs)) error {
+	args, _, err := b.Sign(ctx)
+	if err == nil {
+		args.ExpirySlot, args.MaxSlots = (*hexutil.Uint64)(&s.expiry), nil
+		send(args)
+	}
+	return err
+}
+
+// failing computes for seven million gas, in the precompile for BLAKE2, and then gives that a bad input.
+func (s stranger) failing() *devnet.Bundle {
+	const rounds, inputSize = 7_000_000, 213
+	blake2, input := common.Address{19: 9}, make([]byte, inputSize)
+	binary.BigEndian.PutUint32(input, rounds)
+	return s.d.NewBundle().
+		Tx(s.Account, devnet.Tx{Chain: s.chain, To: blake2, Data: input, Gas: rounds + 50_000}).
+		Tx(s.Account, devnet.Tx{Chain: s.chain, To: blake2, Gas: 50_000})
+}
+
+// large has half a megabyte, and offers a high fee that it will never pay.
+func (s stranger) large() *devnet.Bundle {
+	b := s.d.NewBundle()
+	for range 4 {
+		b.Tx(s.Account, devnet.Tx{Chain: s.chain, To: s.Address, Data: make([]byte, 120<<10), Gas: 1_300_000, Tip: big.NewInt(10 * params.GWei)})
+	}
+	return b
+}
+
+// badCalls sends a batch of ten thousand calls of a method that does not exist.
+func badCalls(ctx context.Context, s stranger) error {
+	const call = `{"jsonrpc":"2.0","id":1,"method":"sharedseq_nothing"}`
+	batch := "[" + strings.Repeat(call+",", 9_999) + call + "]"
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.d.SharedSequencerURL(), strings.NewReader(batch))
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Content-Type", "application/json")
+	res, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return err
+	}
+	return res.Body.Close()
+}
