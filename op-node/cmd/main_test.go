@@ -122,7 +122,7 @@ func TestSharedSequencerFlags(t *testing.T) {
 		"--shared-sequencer.admin.addr=127.0.0.2", "--shared-sequencer.admin.port=7", "--shared-sequencer.admin.jwt-secret="+jwt,
 		"--shared-sequencer.status.addr=127.0.0.3", "--shared-sequencer.status.port=8",
 		"--shared-sequencer.subblocks.addr=127.0.0.4", "--shared-sequencer.subblocks.port=9", "--shared-sequencer.rpc.rate-limit=2.5",
-		"--shared-sequencer.wallets=130=http://127.0.0.1:6",
+		"--shared-sequencer.wallets=130=http://127.0.0.1:6", "--shared-sequencer.external-messages=finalized",
 		"--shared-sequencer.engines=130=http://user:pass@127.0.0.1:5", "--shared-sequencer.engines.jwt-secret=130="+jwt,
 		"--shared-sequencer.engines.second=130=http://127.0.0.1:6", "--shared-sequencer.second-client=require",
 		"--shared-sequencer.relayer-key-file="+keyFile, "--shared-sequencer.chain-grace=2s",
@@ -134,7 +134,7 @@ func TestSharedSequencerFlags(t *testing.T) {
 		"--shared-sequencer.subblocks-per-slot=5", "--shared-sequencer.order=fcfs", "--shared-sequencer.refunds=backrun-rebate", "--shared-sequencer.bundles.followers", "--shared-sequencer.arrivals=arrivals.jsonl")...)
 	require.NoError(t, err)
 	require.Equal(t, config.SharedSequencer{
-		Enabled: true, Chains: []sequence.ChainID{130}, DataDir: dir,
+		Enabled: true, Chains: []sequence.ChainID{130}, DataDir: dir, ExternalMessages: "finalized",
 		RPC:    config.RPC{ListenAddr: "0.0.0.0"},
 		Admin:  config.Admin{ListenAddr: "127.0.0.2", ListenPort: 7, JWT: eth.Bytes32([]byte(strings.Repeat("\x22", 32)))},
 		Status: config.RPC{ListenAddr: "127.0.0.3", ListenPort: 8}, Streams: config.RPC{ListenAddr: "127.0.0.4", ListenPort: 9}, RPCRate: 2.5, MaxBatchDelay: 0.25,

@@ -101,6 +101,9 @@ type SharedSequencer struct {
 	LaterMessagesOnly bool
 	// MaxBatchDelay is chains.Config.MaxBatchDelay, for every chain.
 	MaxBatchDelay float64
+	// ExternalMessages is the safety level from which messages of chains that others sequence are executed: unsafe,
+	// safe or finalized. With off, or if empty, none are.
+	ExternalMessages string
 	// ChainGrace is how long the other chains wait for one that is not ready.
 	ChainGrace time.Duration
 	// FillLead is the time before a slot's timestamp at which its blocks are filled from
@@ -227,7 +230,8 @@ func DefaultSharedSequencer() SharedSequencer {
 			MaxItems: flags.BundleMaxItems.Value, MaxBytes: flags.BundleMaxBytes.Value,
 			MaxPending: flags.BundleMaxPending.Value, MaxPerSender: flags.BundleMaxPerSender.Value,
 		},
-		SecondClient: second.Mode(flags.SecondClient.Value),
+		SecondClient:     second.Mode(flags.SecondClient.Value),
+		ExternalMessages: flags.ExternalMessages.Value,
 	}
 }
 
@@ -237,7 +241,7 @@ func (s *SharedSequencer) Check() error { return first(s.problems()) }
 
 // problems returns the first mistake of each kind.
 func (s *SharedSequencer) problems() []error {
-	return join(s.checkChains(), s.checkListen(), s.checkRelays(), s.checkEngines(), s.checkWallets(), s.checkTimes(), s.checkAgreement(), s.checkBundles())
+	return join(s.checkChains(), s.checkListen(), s.checkRelays(), s.checkExternal(), s.checkEngines(), s.checkWallets(), s.checkTimes(), s.checkAgreement(), s.checkBundles())
 }
 
 // join returns the errors that are not nil.

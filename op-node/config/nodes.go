@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"time"
 
@@ -81,8 +82,8 @@ func (c *Config) readNodes(ctx *cli.Context, sequenced func(id uint64) bool, l l
 			r.checkout()
 		}
 		r.lagoon(host.Chains, ctx.Path(flags.LagoonBundle.Name) != "")
-		if sequenced(id) && !ctx.IsSet(flags.SameSlotMessages.Name) {
-			r.interopFilter()
+		if sequenced(id) {
+			r.messages(ctx, slices.DeleteFunc(slices.Clone(host.Chains), sequenced))
 		}
 		c.Nodes[eth.ChainIDFromUInt64(id)] = r.node
 		c.Risks = append(c.Risks, r.risks...)

@@ -45,6 +45,9 @@ func (s *SharedSequencer) Overridden(inForce protocol.Settings) (out []string) {
 // Settings returns what has to be equal at all operators of a set: flags, and hashes of files.
 func (c *Config) Settings(now time.Time) (protocol.Settings, error) {
 	settings := c.SharedSequencer.flagSettings()
+	if len(c.External()) > 0 {
+		settings = append(settings, protocol.Setting{Name: "external-messages", Value: cmp.Or(c.SharedSequencer.ExternalMessages, externalOff)})
+	}
 	files := map[string]any{}
 	for _, id := range c.SharedSequencer.Chains {
 		n := c.Nodes[id.ID()]

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/log"
+	"github.com/urfave/cli/v2"
 
 	opnode "github.com/ethereum-optimism/optimism/op-node"
 	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
@@ -140,11 +141,20 @@ func (r *review) lagoon(hosted []uint64, hasBundle bool) {
 	}
 }
 
-// interopFilter asks for a choice on the registry's chains, where others run upstream's filter.
-func (r *review) interopFilter() {
-	if r.listed != nil && r.node.Rollup.LagoonTime != nil {
+// messages asks for the choices that depend on others: on those who sequence chains of the dependency set, and on
+// the registry's chains also on replicas. Any of them may run upstream's filter.
+func (r *review) messages(ctx *cli.Context, followed []uint64) {
+	if r.node.Rollup.LagoonTime == nil || r.node.DependencySet == nil {
+		return
+	}
+	others := slices.DeleteFunc(followed, func(id uint64) bool { return !r.node.DependencySet.HasChain(eth.ChainIDFromUInt64(id)) })
+	if (r.listed != nil || len(others) > 0) && !ctx.IsSet(flags.SameSlotMessages.Name) {
 		r.add(upgrades.Possible, "upstream's op-interop-filter enters failsafe on a message that is executed in the slot that sent it: "+
 			"set --%s to false if any node of the dependency set uses that filter, else to true", flags.SameSlotMessages.Name)
+	}
+	if len(others) > 0 && !ctx.IsSet(flags.ExternalMessages.Name) {
+		r.add(upgrades.Possible, "it executes no messages of chains %v, which are in its dependency set and not sequenced here: "+
+			"set --%s to a safety level, or to off", others, flags.ExternalMessages.Name)
 	}
 }
 

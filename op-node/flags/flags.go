@@ -222,6 +222,13 @@ var (
 		Value:    0.25,
 		Category: Category,
 	}
+	ExternalMessages = &cli.StringFlag{
+		Name:     "shared-sequencer.external-messages",
+		Usage:    "Safety level from which to execute messages of the dependency set's chains that others sequence: unsafe, safe (cross-safe), finalized, or off. A reorg that removes an executed message also replaces the block that executed it. Set the same level at every operator. Needs protocol version 2.",
+		EnvVars:  env("EXTERNAL_MESSAGES"),
+		Value:    "off",
+		Category: Category,
+	}
 	RelayAllow = &cli.StringSliceFlag{
 		Name:     "shared-sequencer.relay.allow",
 		Usage:    "Senders and targets of the policy allow-list.",
@@ -441,7 +448,7 @@ var (
 // SharedSequencer are the flags of the shared sequencer.
 var SharedSequencer = []cli.Flag{
 	Enabled, Chains, DataDir, RPCAddr, RPCPort, RPCRate, AdminAddr, AdminPort, AdminJWT, StatusAddr, StatusPort, SubblocksAddr, SubblocksPort, Wallets, Engines, EngineJWTs, EnginesPublic, SecondEngines, SecondEngineJWTs, SecondClient, Registry, LagoonBundle, GossipKeyFile, RelayerKey, RelayerKeyFile,
-	SameSlotMessages, MaxBatchDelay, RelayPolicy, RelayAllow, RelayGas, RelaySlotGas, RelaySenderGas,
+	SameSlotMessages, MaxBatchDelay, ExternalMessages, RelayPolicy, RelayAllow, RelayGas, RelaySlotGas, RelaySenderGas,
 	ChainGrace, FillLead, SealLead, Subblocks, Order, Refunds, Arrivals,
 	Rotation, LeaveSet, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
 	BundleOrder, BundleFollowers, BundleEncrypted, BundleMaxItems, BundleMaxBytes, BundleMaxPending, BundleMaxPerSender,

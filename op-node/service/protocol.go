@@ -15,6 +15,7 @@ import (
 
 // followParams has all parts follow parameters of protocol version 2 or later, from the next slot on.
 func (sh *shared) followParams(p protocol.Params) {
+	sh.executor.AllowExternal(p.Agreed())
 	if err := sh.core.SetParams(p); err != nil {
 		sh.fatal(fmt.Errorf("the parameters %s: %w", p, err))
 		return

@@ -24,6 +24,7 @@ import (
 	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/external"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
@@ -74,6 +75,9 @@ type shared struct {
 	gossip   *gossipWatch
 	upgrades *upgradeWatch
 	l1       string // address of its RPC
+
+	external  []sequence.ChainID // whose messages are executed
+	followers []*external.Follower
 
 	rotation rotation.Rotation
 	comet    *cometbft.Rotation // the rotation, nil if the operator is alone
@@ -129,7 +133,10 @@ func (sh *shared) open(ctx context.Context, cfg *config.Config, opts *Options) e
 	shortest := shortestBlockTime(cfg)
 	sh.gossip, sh.l1 = newGossipWatch(cfg, sh.log), cfg.Host.L1NodeAddr
 	sh.upgrades = newUpgradeWatch(cfg, sh.troubles, sh.log)
-	if err := sh.openRecords(cfg); err != nil {
+	if err := sh.openRecords(); err != nil {
+		return err
+	}
+	if err := sh.openMessages(cfg); err != nil {
 		return err
 	}
 	if err := sh.openPool(engines); err != nil {
@@ -168,13 +175,9 @@ func shortestBlockTime(cfg *config.Config) (shortest uint64) {
 	return shortest
 }
 
-// openRecords opens the ledger and the message history, and makes the executor that checks messages with it.
-func (sh *shared) openRecords(cfg *config.Config) (err error) {
+// openRecords opens the ledger, and the record of what L1 has contradicted.
+func (sh *shared) openRecords() (err error) {
 	c := sh.cfg
-	set, err := dependencySet(cfg.Nodes, c.Chains)
-	if err != nil {
-		return err
-	}
 	if sh.ledger, err = openLedger(filepath.Join(c.DataDir, "ledger"), sh.log, ledger.WithMetrics(sh.metrics, clock.SystemClock.Now)); err != nil {
 		return err
 	}
@@ -183,34 +186,7 @@ func (sh *shared) openRecords(cfg *config.Config) (err error) {
 		return err
 	}
 	sh.journal, err = contradiction.Open(c.DataDir, sh.ledger.Slots, clock.SystemClock.Now)
-	if err != nil {
-		return err
-	}
-	var rules []executor.ChainConfig
-	for _, id := range c.Chains {
-		r := &cfg.Nodes[id.ID()].Rollup
-		rules = append(rules, executor.ChainConfig{
-			ID: id, BlockTime: r.BlockTime, InteropTime: r.LagoonTime, Genesis: r.Genesis.L2, GenesisTime: r.Genesis.L2Time,
-		})
-	}
-	if sh.history, err = history.Open(historyConfig(cfg, rules, set, sh.log)); err != nil {
-		return err
-	}
-	sh.closers = append(sh.closers, sh.history.Close)
-	sh.executor, err = executor.New(executor.Config{DependencySet: set, Chains: rules, History: sh.history})
-	if err != nil {
-		return err
-	}
-	sh.executor.SetLaterOnly(c.LaterMessagesOnly)
-	return nil
-}
-
-// historyConfig is that of the message history, for chains with these rules.
-func historyConfig(cfg *config.Config, rules []executor.ChainConfig, set depset.DependencySet, l log.Logger) history.Config {
-	c := &cfg.SharedSequencer
-	return history.Config{
-		Dir: filepath.Join(c.DataDir, "messages"), Chains: rules, MessageExpiry: set.MessageExpiryWindow(), Margin: replaceableFor(cfg.Nodes, c.Chains), Log: l,
-	}
+	return err
 }
 
 // openPool makes the bundle pool with the bundles that it had before, and the feed that reports on them.
@@ -383,6 +359,9 @@ func (sh *shared) Start(ctx context.Context) error {
 	sh.background.Go(func() { sh.gossip.run(sh.running, sh.l1) })
 	sh.background.Go(func() { sh.upgrades.run(sh.running) })
 	sh.background.Go(func() { sh.ahead.run(sh.running, sh.pool) })
+	for _, f := range sh.followers {
+		sh.background.Go(func() { f.Run(sh.running) })
+	}
 	if sh.peers != nil {
 		sh.background.Go(func() { sh.peers.run(sh.running, clock.SystemClock) })
 	}

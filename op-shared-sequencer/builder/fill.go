@@ -146,7 +146,12 @@ func (r *run) applyFill(ctx context.Context, f *filled) error {
 			return fmt.Errorf("checking messages of chain %s: %w", b.Chain, err)
 		}
 		r.Metrics.MessageRefused(PlaceFill, b.Chain, bad.Rule)
-		r.Log.Warn("A pool transaction executes an invalid message, it is left out", "chain", b.Chain, "slot", r.Slot, "tx", bad.Tx, "err", err)
+		later, postponed := errors.AsType[*executor.Postponed](err)
+		if postponed {
+			r.Log.Debug("Pool transactions wait for their messages", "chain", b.Chain, "slot", r.Slot, "txs", len(later.Txs), "err", err)
+		} else {
+			r.Log.Warn("A pool transaction executes an invalid message, it is left out", "chain", b.Chain, "slot", r.Slot, "tx", bad.Tx, "err", err)
+		}
 		if err := f.undo(ctx); err != nil {
 			return &ChainError{b.Chain, err}
 		}
@@ -155,10 +160,13 @@ func (r *run) applyFill(ctx context.Context, f *filled) error {
 		}
 		opts := &f.opts
 		opts.MaxTime = max(r.Times.Cut.Sub(r.Clock.Now())/2, r.Times.MinFill)
-		opts.Interop = opts.Interop && try == 0 && bad.Rule != executor.RuleHistory
-		if bad.Rule == executor.RuleHistory || bad.Rule == executor.RuleOrder || errors.Is(bad, interop.ErrFuture) {
+		opts.Interop = opts.Interop && try == 0 && (postponed || bad.Rule != executor.RuleHistory)
+		switch {
+		case postponed:
+			opts.Skip = append(opts.Skip, later.Txs...)
+		case bad.Rule == executor.RuleHistory || bad.Rule == executor.RuleOrder || errors.Is(bad, interop.ErrFuture):
 			opts.Skip = append(opts.Skip, bad.Tx) // it may become valid
-		} else {
+		default:
 			opts.Reject = append(opts.Reject, bad.Tx)
 		}
 		if err := r.fillBlock(ctx, f); err != nil {

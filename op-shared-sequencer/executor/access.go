@@ -19,7 +19,8 @@ import (
 // under construction, so a pool has to ask again.
 //
 // The history has only agreed blocks, and all their messages were checked. So it has the safety levels
-// local-unsafe and cross-unsafe at once, and no other.
+// local-unsafe and cross-unsafe at once, and no other. Messages of external chains must have reached
+// the operator's own level, whichever of the two is asked for.
 func (x *Executor) CheckAccessList(entries []common.Hash, level safety.Level, in messages.ExecutingDescriptor) error {
 	if x.Failsafe() {
 		return interop.ErrFailsafeEnabled
@@ -57,6 +58,9 @@ func (x *Executor) checkAccess(chain sequence.ChainID, in messages.ExecutingDesc
 	}
 	if no := x.checkRisk(chain, m); no != nil {
 		return no
+	}
+	if x.external.chains[initiating] {
+		return x.checkExternal(initiating, in.Timestamp, m)
 	}
 	head, ok := x.history.Head(initiating)
 	if !ok {

@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/lru"
 	"github.com/ethereum/go-ethereum/core/types"
 	"golang.org/x/sync/errgroup"
 
@@ -85,10 +86,11 @@ type Source interface {
 // Config of an Executor.
 type Config struct {
 	DependencySet depset.DependencySet
-	// Chains lists the chains that this node has a history of. Like op-supernode, the executor
-	// refuses messages from and to other chains of the dependency set.
-	Chains  []ChainConfig
-	History History
+	// Chains are sequenced here. External ones are not, and their messages count as far as SetView says. History
+	// has both. Like op-supernode, the executor refuses messages from and to other chains of the dependency set.
+	Chains   []ChainConfig
+	External []ChainConfig
+	History  History
 }
 
 // Executor checks messages. Its methods may be called concurrently.
@@ -101,6 +103,8 @@ type Executor struct {
 	failsafe  atomic.Bool
 	laterOnly atomic.Bool
 	atRisk    atomic.Pointer[AtRisk]
+	external  external
+	postponed *lru.Cache[common.Hash, postponed]
 }
 
 // New makes an executor.
@@ -114,8 +118,13 @@ func New(cfg Config) (*Executor, error) {
 	x := &Executor{
 		depset: cfg.DependencySet, expiry: cfg.DependencySet.MessageExpiryWindow(),
 		chains: make(map[sequence.ChainID]*ChainConfig, len(cfg.Chains)), history: cfg.History,
+		external:  external{chains: map[sequence.ChainID]bool{}, views: map[sequence.ChainID]View{}},
+		postponed: lru.NewCache[common.Hash, postponed](maxPostponed),
 	}
-	for _, c := range cfg.Chains {
+	for _, c := range cfg.External {
+		x.external.chains[c.ID] = true
+	}
+	for _, c := range slices.Concat(cfg.Chains, cfg.External) {
 		if err := c.Check(); err != nil {
 			return nil, fmt.Errorf("executor: %w", err)
 		}

@@ -51,8 +51,9 @@ const (
 	// any order within a timestamp, and refuses cycles ("Intra-block messaging: cycles").
 	// With one order over all chains there can be no cycles.
 	RuleOrder
-	// RuleHistory is not about the message: this node lacks the history to check it. So
-	// it must neither include the message nor vote for it.
+	// RuleHistory is not about the message: this node lacks the history to check it, or
+	// an external chain has not reached its safety level. So it
+	// must neither include the message nor vote for it.
 	RuleHistory
 	// RuleOverdue is this operator's policy, and no condition of validity: see SetAtRisk.
 	RuleOverdue
@@ -153,14 +154,17 @@ func (r *refusal) at(chain sequence.ChainID, slot sequence.Slot, tx common.Hash,
 // initiating chain.
 func (x *Executor) link(executing sequence.ChainID, t uint64, m *messages.ExecutingMessage) (sequence.ChainID, *refusal) {
 	to, ok := x.chains[executing]
-	if !ok || !x.depset.HasChain(executing.ID()) {
+	if !ok || x.external.chains[executing] || !x.depset.HasChain(executing.ID()) {
 		return 0, refuse(RuleDependencySet, "executing chain %s is not in the dependency set", executing)
 	}
 	id, fits := m.ChainID.Uint64()
 	initiating := sequence.ChainID(id)
 	from, ok := x.chains[initiating]
-	if !fits || !ok || !x.depset.HasChain(m.ChainID) {
+	if !fits || !x.depset.HasChain(m.ChainID) {
 		return 0, refuse(RuleDependencySet, "initiating chain %s is not in the dependency set", m.ChainID)
+	}
+	if !ok {
+		return 0, refuse(RuleDependencySet, "initiating chain %s is not sequenced here, and this operator does not execute its messages", m.ChainID)
 	}
 	if first, ok := to.firstMessageTime(); !ok || t < first {
 		return 0, refuse(RuleExecutingActivation, "executed at %d, chain %s executes messages from %s", t, executing, timeOrNever(first, ok))

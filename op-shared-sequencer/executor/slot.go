@@ -171,6 +171,14 @@ func (s *Slot) checkBeforeSlot(executing sequence.ChainID, m *messages.Executing
 	if no := tx.declares(m); no != nil {
 		return no
 	}
+	return s.find(initiating, m)
+}
+
+// find looks for a linked message in the blocks before the slot.
+func (s *Slot) find(initiating sequence.ChainID, m *messages.ExecutingMessage) *refusal {
+	if s.x.external.chains[initiating] {
+		return s.x.checkExternal(initiating, uint64(s.slot), m)
+	}
 	if s.openBlockOf(m) != nil {
 		return nil // openBlock.check finds it among the logs of the slot so far
 	}

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"math/big"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -82,6 +83,8 @@ type world struct {
 	l1      *l1Chain
 	chains  []*testChain
 	deps    depset.DependencySet
+	// external are the chains that others sequence, and whose messages this operator executes.
+	external []executor.ChainConfig
 
 	// Of the process; anew after a restart.
 	ledger  *checkedLedger
@@ -220,9 +223,11 @@ func (w *world) startSequencer() {
 			configs[c.id] = chains.Config{Engine: w.engineOf(c), Rollup: c.rollup}
 		}
 	}
+	own := hcfg.Chains
+	hcfg.Chains = slices.Concat(own, w.external)
 	w.history, err = history.Open(hcfg)
 	require.NoError(w.t, err)
-	w.exec, err = executor.New(executor.Config{DependencySet: w.deps, Chains: hcfg.Chains, History: w.history})
+	w.exec, err = executor.New(executor.Config{DependencySet: w.deps, Chains: own, External: w.external, History: w.history})
 	require.NoError(w.t, err)
 	w.pool = bundlepool.New(bundlepool.DefaultConfig(chainA, chainB), logger)
 	require.NoError(w.t, w.pool.Load(filepath.Join(w.dir, "bundles")))

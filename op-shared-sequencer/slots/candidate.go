@@ -28,6 +28,8 @@ type Candidate struct {
 	slot  *Slot
 	size  budget.Size
 	order *builder.Order // of this operator's own, else nil
+	// external has the slot's logs if the subblock is this operator's own, and executes messages of external chains.
+	external *executor.Slot
 	// Where the slot was before; of a later subblock, and only of chains that were worked on.
 	marked bool
 	points map[*block]engine.Savepoint
@@ -75,6 +77,9 @@ func (c *Candidate) done() {
 
 // Lost takes back a candidate that was proposed and not agreed on.
 func (c *Candidate) Lost() {
+	if c.external != nil {
+		c.external.ExternalLost()
+	}
 	if c.order != nil {
 		c.slot.env.Doubts.Lost(c.Subblock)
 		if !c.slot.rules.Agreed() && slices.ContainsFunc(c.order.Steps, func(st sequence.Step) bool { return st.Rebate() > 0 }) {
@@ -131,6 +136,9 @@ func (c *Candidate) Commit(how rotation.Agreed, at time.Time) {
 	sl.mu.Unlock()
 	sl.env.Pacer.Agreed(c.Subblock, c.size, how.Round)
 	sl.env.Doubts.Agreed(c.Subblock, c.order != nil)
+	if c.external != nil {
+		c.external.ExternalAgreed()
+	}
 	if how.Height != 0 {
 		sl.report.Turns = append(sl.report.Turns, how.Turn)
 	}

@@ -175,7 +175,7 @@ func (f *front) try(ctx context.Context, d *lane.Decrypted, relayer builder.Rela
 }
 
 func (f *front) attempt(ctx context.Context, d *lane.Decrypted, blocks map[sequence.ChainID]*builder.Block, relayer *meteredRelayer) (sequence.Verdict, error) {
-	at := builder.Attempt{Slot: f.slot.Time, Blocks: blocks, Check: f.slot.logs, Relayer: relayer, Obliged: true}
+	at := builder.Attempt{Slot: f.slot.Time, Blocks: blocks, Check: executor.Repeatable{Slot: f.slot.logs}, Relayer: relayer, Obliged: true}
 	began := f.clock.Now()
 	outcome, steps, err := at.Run(ctx, d.Bundle, nil)
 	if took := f.clock.Since(began); len(steps) > 0 {

@@ -145,13 +145,17 @@ func (l *leading) order(ctx context.Context, c *Candidate) error {
 		// What users sent may be why a chain is on probation. It does not expire while the chain stands still.
 		return bare || slices.Contains(front.closed, b.Chain) || sl.block(b.Chain).OnProbation()
 	})
+	check, external := executor.Leading{Slot: sl.logs}, sl.logs.External()
 	order, err := sl.env.Builder.Build(ctx, builder.Task{
-		Slot: sl.Time, Blocks: blocks, Check: executor.Leading{Slot: sl.logs}, Times: sl.times(sub.Index), Skip: sl.env.Doubts.Skip(), Surviving: sl.survivingItems,
+		Slot: sl.Time, Blocks: blocks, Check: check, Times: sl.times(sub.Index), Skip: append(sl.env.Doubts.Skip(), check.Waiting()...), Surviving: sl.survivingItems,
 		Ahead: append(ahead, front.bundles...), Cost: front.cost, Contents: l.contents(c),
 		Budget: sl.env.Pacer.Budget(sub, len(blocks), c.earlier()), Version: sl.rules.Version,
 	})
 	if err != nil {
 		return fmt.Errorf("building slot %d: %w", sl.Time, err)
+	}
+	if sl.logs.External() > external {
+		c.external = sl.logs
 	}
 	c.order, c.results, sub.Steps = order, append(front.results, order.Results...), append(front.steps, order.Steps...)
 	return nil

@@ -25,6 +25,8 @@ const (
 	Behind Kind = "behind"
 	// Upgrade: this operator would leave a chain at an upgrade of the chain or of L1.
 	Upgrade Kind = "upgrade"
+	// External: this operator cannot follow a chain that somebody else sequences, and so refuses its messages.
+	External Kind = "external"
 )
 
 // BehindAdvice is the reason of a trouble of the kind Behind.
@@ -52,6 +54,9 @@ func (t *Trouble) Text() string {
 	}
 	if t.Kind == Upgrade {
 		return t.Reason
+	}
+	if t.Kind == External {
+		return fmt.Sprintf("messages of chain %s are refused since %s: %s", t.What, since, t.Reason)
 	}
 	if t.Kind == L1 {
 		where := ""
@@ -125,6 +130,15 @@ func (b *Book) Foresaw(source, text string) {
 		b.end(at)
 	} else {
 		b.note(at, text)
+	}
+}
+
+// Followed records why an external chain cannot be followed. Empty: it can.
+func (b *Book) Followed(chain, why string) {
+	if at := (place{External, chain}); why == "" {
+		b.end(at)
+	} else {
+		b.note(at, why)
 	}
 }
 
