@@ -41,6 +41,9 @@ func populate(v reflect.Value, n *uint64) {
 	case *eth.ChainID:
 		*p = eth.ChainIDFromUInt64(*n)
 		return
+	case *client.Frame: // it contains itself, and both packages have the one type
+		*p = client.Frame{Gas: hexutil.Uint64(*n), Input: hexutil.Bytes{1}}
+		return
 	case *operators.Kind:
 		*p = operators.SetPower
 		return
