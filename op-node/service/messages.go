@@ -85,5 +85,9 @@ func historyConfig(cfg *config.Config, rules []executor.ChainConfig, set depset.
 	c := &cfg.SharedSequencer
 	return history.Config{
 		Dir: filepath.Join(c.DataDir, "messages"), Chains: rules, MessageExpiry: set.MessageExpiryWindow(), Margin: replaceableFor(cfg.Nodes, c.Chains), Log: l,
+		Readers: liveReaders,
 	}
 }
+
+// liveReaders is how many blocks a running op-node reads at a time into its history. Slots need the same client.
+const liveReaders = 4

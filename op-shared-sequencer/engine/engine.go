@@ -35,7 +35,7 @@ var (
 	// ErrNotFound: no such block, receipt or transaction.
 	ErrNotFound = errors.New("not found")
 	// ErrPruned: the engine has deleted a part of its history that was asked for. It is an ErrNotFound.
-	ErrPruned = fmt.Errorf("%w: the client has pruned it: expected blocks and receipts for at least the expiry window of messages (op-reth: not --full)", ErrNotFound)
+	ErrPruned = fmt.Errorf("%w: the client has pruned it", ErrNotFound)
 	// ErrInvalidAttributes: the attributes are not valid for this chain, or one of their
 	// transactions cannot be included.
 	ErrInvalidAttributes = errors.New("invalid payload attributes")

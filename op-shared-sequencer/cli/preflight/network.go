@@ -118,8 +118,13 @@ func (c *checker) online(ctx context.Context, cfg *config.Config) {
 			c.client(ctx, &n.Rollup, at, cfg.SharedSequencer.Streams.ListenAddr != "")
 			if slices.ContainsFunc(c.found[before:], func(f Finding) bool { return f.Fine }) { // it answers
 				c.clientUpgrades(ctx, cfg, chain)
-				c.history(ctx, n, at)
+				c.history(ctx, n, at, c.lastRead(cfg, chain))
 			}
+		}
+	}
+	for _, id := range cfg.External() {
+		if at, err := cfg.Client(id); err == nil {
+			c.history(ctx, cfg.Nodes[id.ID()], at, c.lastRead(cfg, id))
 		}
 	}
 	for i, address := range c.opts.Replaces {

@@ -62,6 +62,8 @@ type checker struct {
 	opts  Options
 	log   log.Logger
 	found []Finding
+	// dataDir is op-node's. The configuration has a temporary one.
+	dataDir string
 }
 
 func (c *checker) add(f Finding, format string, args ...any) {
@@ -95,6 +97,7 @@ func (c *checker) run(ctx context.Context, args []string) error {
 
 func (c *checker) read(cc *cli.Context, chains []uint64) error {
 	dataDir := cc.String(snflags.DataDirFlag.Name)
+	c.dataDir = dataDir
 	tmp, err := os.MkdirTemp("", "op-node-check")
 	if err != nil {
 		return err

@@ -38,7 +38,7 @@ var testJWT = [32]byte{1}
 func startClient(t *testing.T, chain *enginetest.Chain) Config {
 	cfg := Config{Rollup: chain.Rollup, JWT: testJWT, Log: testflags.Log(t)}
 	if path := os.Getenv("RETH"); path != "" {
-		cfg.Auth, cfg.Public = startReth(t, path, chain)
+		cfg.Auth, cfg.Public = startReth(t, path, chain, reth.DevFlags())
 	} else {
 		n := startGeth(t, chain)
 		cfg.Auth, cfg.Public = n.AuthHTTPEndpoint(), n.HTTPEndpoint()
@@ -53,7 +53,7 @@ func startGeth(t *testing.T, chain *enginetest.Chain) *embedded.Node {
 	return n
 }
 
-func startReth(t *testing.T, path string, chain *enginetest.Chain) (auth, public string) {
+func startReth(t *testing.T, path string, chain *enginetest.Chain, flags []string) (auth, public string) {
 	dir := t.TempDir()
 	genesis, err := json.Marshal(chain.Genesis)
 	require.NoError(t, err)
@@ -68,7 +68,7 @@ func startReth(t *testing.T, path string, chain *enginetest.Chain) (auth, public
 	node := reth.Node{
 		Chain: "genesis.json", DataDir: "data", JWTFile: "jwt", Auth: at[0], Public: at[1], Modules: []string{"eth", "web3", "txpool", "debug"},
 	}
-	cmd := exec.CommandContext(t.Context(), path, slices.Concat([]string{"node"}, node.Flags(), reth.DevFlags())...)
+	cmd := exec.CommandContext(t.Context(), path, slices.Concat([]string{"node"}, node.Flags(), flags)...)
 	var output bytes.Buffer
 	cmd.Dir = dir
 	cmd.Stdout = &output

@@ -118,6 +118,9 @@ func (e *Engine) start(ctx context.Context, cfg Config) (err error) {
 		return err
 	}
 	genesis, err := e.header(ctx, "eth_getBlockByNumber", hexutil.Uint64(0))
+	if isPruned(err) { // op-geth's chain needs a block 0, but no block that is built here reads it
+		genesis, err = &types.Header{Number: new(big.Int), Difficulty: new(big.Int)}, nil
+	}
 	if err != nil {
 		return err
 	}

@@ -2,9 +2,12 @@ package history_test
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
 	"testing"
+	"time"
 
+	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/stretchr/testify/require"
 
@@ -44,6 +47,50 @@ func BenchmarkGrowth(b *testing.B) {
 		block = after(block)
 		require.NoError(b, h.Append(b.Context(), id, block, logs))
 	}, cfg.Dir)
+}
+
+// distant is a source whose blocks have 100 logs, and that takes a time for each answer.
+type distant struct {
+	*source
+	delay time.Duration
+}
+
+func (d distant) Block(ctx context.Context, n uint64) (eth.BlockRef, error) {
+	time.Sleep(d.delay)
+	return d.source.Block(ctx, n)
+}
+
+func (d distant) Receipts(context.Context, common.Hash) (types.Receipts, error) {
+	time.Sleep(d.delay)
+	return hundredLogs(), nil
+}
+
+// BenchmarkRead compares 16 readers with one, which also waits for the disk after each block. It leaves out the
+// processor time of the client, and of decoding its answers.
+func BenchmarkRead(b *testing.B) {
+	const blocks = 1024
+	for _, delay := range []time.Duration{0, 5 * time.Millisecond} {
+		b.Run(fmt.Sprintf("answer=%s", delay), func(b *testing.B) {
+			src := distant{newSource(blocks, never), delay}
+			read := func(readers int) time.Duration {
+				cfg := config(b.TempDir(), testflags.Log(b))
+				cfg.Readers = readers
+				h, err := history.Open(cfg)
+				require.NoError(b, err)
+				defer func() { require.NoError(b, h.Close()) }()
+				began := time.Now()
+				require.NoError(b, h.Sync(b.Context(), id, src))
+				return time.Since(began)
+			}
+			var serial, parallel time.Duration
+			for b.Loop() {
+				serial += read(1)
+				parallel += read(16)
+			}
+			b.ReportMetric(float64(b.N*blocks)/parallel.Seconds(), "blocks/s")
+			b.ReportMetric(float64(serial)/float64(parallel), "times-faster")
+		})
+	}
 }
 
 func hundredLogs() types.Receipts {

@@ -6,6 +6,7 @@ import (
 	"math"
 	"os"
 	"sync"
+	"sync/atomic"
 
 	"github.com/ethereum/go-ethereum/log"
 
@@ -26,6 +27,10 @@ type chain struct {
 	dir    string
 	recent *recent
 	log    log.Logger
+	// readers is how many blocks a fill asks its source for at a time, at least 1.
+	readers int
+	// floor is the oldest block that the source has, if it is known to have pruned the one before.
+	floor atomic.Uint64
 
 	// writing must be held to change the database. It is locked before mu.
 	writing sync.Mutex
@@ -148,8 +153,11 @@ func (c *chain) contains(head eth.BlockID, q messages.ContainsQuery) error {
 	if c.db == nil {
 		return ErrClosed
 	}
-	if !c.complete() {
-		return c.incomplete("it has no block old enough")
+	if !c.filled {
+		return c.incomplete("it is empty")
+	}
+	if !c.complete() && q.BlockNum < c.first.Number && q.Timestamp < c.first.Timestamp {
+		return c.incomplete("it begins with block %d", c.first.Number)
 	}
 	if c.head.ID() != head {
 		// The reader's head is older than the newest block, or on another branch.
@@ -181,8 +189,8 @@ func (c *chain) contains(head eth.BlockID, q messages.ContainsQuery) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, interop.ErrConflict), errors.Is(err, interop.ErrFuture), errors.Is(err, interop.ErrSkipped):
-		// ErrSkipped means that the block is older than the history. The history is complete, so the
-		// message has expired.
+		// ErrSkipped means that the block is older than the history. The message has expired, or its
+		// timestamp is not that block's.
 		return fmt.Errorf("%w: block %d log %d: %w", executor.ErrNoSuchMessage, q.BlockNum, q.LogIdx, err)
 	default:
 		return fmt.Errorf("message history: chain %s: block %d: %w", c.cfg.ID, q.BlockNum, err)
@@ -193,53 +201,65 @@ func (c *chain) incomplete(format string, args ...any) error {
 	return fmt.Errorf("%w: chain %s: %s: %w", executor.ErrHistoryIncomplete, c.cfg.ID, fmt.Sprintf(format, args...), interop.ErrUninitialized)
 }
 
-// append adds a block, and removes the blocks that it replaces. The first block must be early enough for
-// a history up to headTime. The caller holds writing.
-func (c *chain) append(block eth.BlockRef, logs []executor.Log, headTime uint64) error {
+// append adds consecutive blocks, and removes the blocks that they replace. The first block of all must be early
+// enough for a history up to headTime. The caller holds writing.
+func (c *chain) append(blocks []block, headTime uint64) error {
 	if c.db == nil {
 		return ErrClosed
 	}
-	if c.filled && block.Number <= c.head.Number {
-		seal, err := c.db.FindSealedBlock(block.Number)
-		switch {
-		case errors.Is(err, interop.ErrSkipped):
-			return fmt.Errorf("%w: it begins with block %d", executor.ErrNotLinked, c.first.Number)
-		case err != nil:
+	for ; len(blocks) > 0; blocks = blocks[1:] {
+		have, err := c.makeRoom(blocks[0].BlockRef)
+		if err != nil {
 			return err
-		case seal.Hash == block.Hash:
-			return nil
 		}
-		parent := eth.BlockID{Hash: block.ParentHash, Number: block.Number - 1}
-		c.log.Info("Message history goes back", "from", c.head, "to", parent)
-		if block.Number == c.first.Number {
-			if err := c.clear(); err != nil {
-				return err
-			}
-		} else if err := c.rewind(parent); err != nil {
-			return err
+		if !have {
+			return c.store(blocks, headTime)
 		}
 	}
+	return nil
+}
+
+// makeRoom says whether the history has a block. If not, it removes the blocks that this one replaces.
+func (c *chain) makeRoom(b eth.BlockRef) (have bool, _ error) {
+	if !c.filled || b.Number > c.head.Number {
+		return false, nil
+	}
+	seal, err := c.db.FindSealedBlock(b.Number)
 	switch {
-	case !c.filled && !c.earlyEnough(block.Number, block.Time, headTime):
+	case errors.Is(err, interop.ErrSkipped):
+		return false, fmt.Errorf("%w: it begins with block %d", executor.ErrNotLinked, c.first.Number)
+	case err != nil:
+		return false, err
+	case seal.Hash == b.Hash:
+		return true, nil
+	}
+	parent := eth.BlockID{Hash: b.ParentHash, Number: b.Number - 1}
+	c.log.Info("Message history goes back", "from", c.head, "to", parent)
+	if b.Number == c.first.Number {
+		return false, c.clear()
+	}
+	return false, c.rewind(parent)
+}
+
+// store writes blocks after the head.
+func (c *chain) store(blocks []block, headTime uint64) error {
+	next, last := blocks[0].BlockRef, &blocks[len(blocks)-1]
+	switch {
+	case !c.filled && !c.earlyEnough(next.Number, next.Time, headTime) && next.Number != c.floor.Load():
 		return fmt.Errorf("%w: it is empty, and would lack older messages", executor.ErrNotLinked)
-	case c.filled && (block.Number != c.head.Number+1 || block.ParentHash != c.head.Hash):
+	case c.filled && (next.Number != c.head.Number+1 || next.ParentHash != c.head.Hash):
 		return fmt.Errorf("%w: its newest is %s", executor.ErrNotLinked, c.head)
 	}
-	if err := c.store(block, logs); err != nil {
-		// The database may have some of the block's logs already.
-		undo := c.db.Clear
-		if c.filled {
-			undo = func() error { return c.db.Rewind(c.head.ID()) }
-		}
-		return errors.Join(err, undo())
+	if err := c.db.AppendBlocks(blocks); err != nil {
+		return err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.filled {
-		c.filled, c.first = true, messages.BlockSealFromRef(block)
+		c.filled, c.first = true, messages.BlockSealFromRef(next)
 	}
-	c.head = block
-	c.recent.added(recentKey{c.cfg.ID, c.branch, block.Number}, block.Time, logs)
+	c.head = last.BlockRef
+	c.recent.added(recentKey{c.cfg.ID, c.branch, last.Number}, last.Time, last.Logs)
 	c.prune()
 	return nil
 }
@@ -265,20 +285,6 @@ func (c *chain) prune() {
 
 // pruneEvery is how many blocks are deleted at a time.
 const pruneEvery = 1024
-
-// store writes a block as upstream's verification does, log by log.
-func (c *chain) store(block eth.BlockRef, logs []executor.Log) error {
-	parent := eth.BlockID{Hash: block.ParentHash, Number: block.Number - 1}
-	if block.Number == 0 {
-		parent = eth.BlockID{}
-	}
-	for i := range logs {
-		if err := c.db.AddLog(logs[i].Hash(), parent, uint32(i), logs[i].Executes); err != nil {
-			return fmt.Errorf("log %d: %w", i, err)
-		}
-	}
-	return c.db.SealBlock(parent.Hash, block.ID(), block.Time)
-}
 
 // rewind removes every block after to. The caller holds writing.
 func (c *chain) rewind(to eth.BlockID) error {

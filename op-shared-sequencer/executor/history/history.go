@@ -35,7 +35,9 @@ type Config struct {
 	// CacheBytes bounds the logs in memory, of blocks that were added or read lately. A log counts as 32
 	// bytes, and a block itself as none. 0: DefaultCacheBytes.
 	CacheBytes uint64
-	Log        log.Logger
+	// Readers is how many blocks Sync reads at a time. With 0 or 1 it starts no goroutine.
+	Readers int
+	Log     log.Logger
 }
 
 // DefaultCacheBytes is room for two million logs.
@@ -78,6 +80,7 @@ func Open(cfg Config) (*History, error) {
 			return nil, errors.Join(fmt.Errorf("message history: chain %s is configured twice", cc.ID), h.Close())
 		}
 		c := &chain{cfg: cc, expiry: cfg.MessageExpiry, margin: cfg.Margin, dir: filepath.Join(cfg.Dir, fmt.Sprintf("chain-%s", cc.ID)), recent: cache, log: cfg.Log.New("chain", cc.ID)}
+		c.readers = max(cfg.Readers, 1)
 		if err := c.open(); err != nil {
 			c.log.Error("Message history cannot be read, begins again empty", "err", err)
 			if err := c.discard(); err != nil {
@@ -151,7 +154,7 @@ func (h *History) Complete(id sequence.ChainID) bool {
 }
 
 // Append implements executor.History. When it returns, the block is on the disk.
-func (h *History) Append(ctx context.Context, id sequence.ChainID, block eth.BlockRef, logs []executor.Log) error {
+func (h *History) Append(ctx context.Context, id sequence.ChainID, ref eth.BlockRef, logs []executor.Log) error {
 	c, err := h.chain(id)
 	if err != nil {
 		return err
@@ -161,8 +164,8 @@ func (h *History) Append(ctx context.Context, id sequence.ChainID, block eth.Blo
 	}
 	c.writing.Lock()
 	defer c.writing.Unlock()
-	if err := c.append(block, logs, block.Time); err != nil {
-		return fmt.Errorf("message history: chain %s: append block %s: %w", id, block, err)
+	if err := c.append([]block{newBlock(ref, logs)}, ref.Time); err != nil {
+		return fmt.Errorf("message history: chain %s: append block %s: %w", id, ref, err)
 	}
 	return nil
 }

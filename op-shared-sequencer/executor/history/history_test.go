@@ -349,7 +349,7 @@ func TestAppendWhileTheSourceHangs(t *testing.T) {
 }
 
 // After the expiry window was made longer, or interop scheduled earlier, the history needs blocks before its first
-// one. Messages are refused until Sync has filled it again.
+// one. Their messages are refused until Sync has filled it again.
 func TestSyncAfterAnEarlierStart(t *testing.T) {
 	t.Parallel()
 	cfg := config(t.TempDir(), testflags.Log(t))
@@ -361,7 +361,7 @@ func TestSyncAfterAnEarlierStart(t *testing.T) {
 	cfg.MessageExpiry = 20
 	h = open(t, cfg)
 	require.False(t, h.Complete(id))
-	require.ErrorIs(t, h.Contains(id, s.blocks[30].ID(), query(s.blocks[29], 0)), executor.ErrHistoryIncomplete)
+	require.ErrorIs(t, h.Contains(id, s.blocks[30].ID(), query(s.blocks[21], 0)), executor.ErrHistoryIncomplete)
 	require.NoError(t, h.Sync(context.Background(), id, s))
 	s.holds(t, h, 20, 30)
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -48,13 +47,13 @@ func encodeBlock(logs []byte, time uint64, kind byte) []byte {
 
 // added caches a new block. Its messages are likely to be executed soon. Their checksums are computed
 // here, because nobody waits for them now.
-func (r *recent) added(k recentKey, time uint64, logs []executor.Log) {
+func (r *recent) added(k recentKey, time uint64, logs []common.Hash) {
 	if len(logs) == 0 {
 		return // there is nothing to confirm
 	}
 	sums := make([]byte, 0, 32*len(logs)+tailSize)
 	for i := range logs {
-		sum := k.checksum(uint32(i), time, logs[i].Hash())
+		sum := k.checksum(uint32(i), time, logs[i])
 		sums = append(sums, sum[:]...)
 	}
 	r.blocks.Add(k, encodeBlock(sums, time, kindChecksums))

@@ -5,27 +5,26 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/ethereum/go-ethereum/core/types"
-
 	"github.com/ethereum-optimism/optimism/op-core/interop"
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-const (
-	progressEvery = 2_000 // blocks
-	// maxReorgs bounds how often Sync begins again without any progress.
-	maxReorgs = 16
-)
+// maxReorgs bounds how often Sync begins again without any progress.
+const maxReorgs = 16
 
 // Sync brings a chain's history to the head of the source. It checks the block hashes in the database,
 // and compares them with the source. It removes blocks that are damaged or not canonical. Then it adds
 // the missing blocks, from the oldest message on that can still be executed. It returns when the history
 // is complete and ends with the source's head. Appends may run meanwhile; they fail with ErrNotLinked
 // until Sync has almost reached the head. After an error, Sync may be called again, and goes on where it was.
+//
+// If the source has pruned blocks that are needed (engine.ErrPruned), the history begins with the oldest one that the
+// source has. It is then not Complete until the earlier messages have expired.
 func (h *History) Sync(ctx context.Context, id sequence.ChainID, src executor.Source) error {
 	c, err := h.chain(id)
 	if err != nil {
@@ -63,7 +62,7 @@ func (c *chain) sync(ctx context.Context, src executor.Source) error {
 		c.mu.RLock()
 		at, first, complete := c.head, c.first, c.complete()
 		c.mu.RUnlock()
-		if !complete {
+		if floor := c.floor.Load(); !complete && (floor == 0 || floor != first.Number) {
 			return fmt.Errorf("%w: its first block is at %d: block time %d s or genesis time %d are not the chain's", executor.ErrHistoryIncomplete, first.Timestamp, c.cfg.BlockTime, c.cfg.GenesisTime)
 		}
 		if now, err := src.Head(ctx); err != nil {
@@ -155,17 +154,25 @@ compare:
 				return err
 			}
 			b, err := src.Block(ctx, probe)
-			if err != nil {
+			final := errors.Is(err, engine.ErrPruned) // clients prune only what no reorg reaches
+			if err != nil && !final {
 				return fmt.Errorf("block %d: %w", probe, err)
 			}
-			if seal.Hash == b.Hash {
+			if final || seal.Hash == b.Hash {
 				shared, lo = seal, probe+1
 			} else {
 				hi = probe
 			}
 		}
+		early := c.earlyEnough(first.Number, first.Timestamp, head.Time)
+		if !early && shared != (messages.BlockSeal{}) {
+			var err error
+			if early, err = c.prunedBefore(ctx, src, first.Number); err != nil {
+				return err
+			}
+		}
 		c.writing.Lock()
-		changed, err := c.keepShared(branch, newest, shared, head)
+		changed, err := c.keepShared(branch, newest, shared, early)
 		c.writing.Unlock()
 		if !changed || err != nil {
 			return err
@@ -185,15 +192,14 @@ func (c *chain) sealAt(number uint64) (messages.BlockSeal, error) {
 
 // keepShared removes all blocks after the newest one that the source has, too: shared, or zero if there is
 // none. If blocks were removed since newest was the newest, it changes nothing and returns true: the
-// comparison has to be repeated. The caller holds writing.
-func (c *chain) keepShared(branch uint64, newest eth.BlockRef, shared messages.BlockSeal, head eth.BlockRef) (changed bool, err error) {
+// comparison has to be repeated. early says that the history needs no older blocks, or cannot get them. The caller holds writing.
+func (c *chain) keepShared(branch uint64, newest eth.BlockRef, shared messages.BlockSeal, early bool) (changed bool, err error) {
 	switch {
 	case c.db == nil:
 		return false, ErrClosed
 	case c.branch != branch:
 		return true, nil
 	}
-	early := c.earlyEnough(c.first.Number, c.first.Timestamp, head.Time)
 	switch {
 	case shared == (messages.BlockSeal{}) || !early:
 		c.log.Warn("Message history begins again", "first", c.first, "head", c.head, "canonical", shared != (messages.BlockSeal{}), "oldEnough", early)
@@ -203,55 +209,4 @@ func (c *chain) keepShared(branch uint64, newest eth.BlockRef, shared messages.B
 	}
 	c.log.Warn("Message history goes back to the last canonical block", "from", c.head, "to", shared)
 	return false, c.rewind(shared.ID())
-}
-
-// fill appends the blocks up to head, and returns how many.
-func (c *chain) fill(ctx context.Context, src executor.Source, head eth.BlockRef) (added uint64, err error) {
-	c.mu.RLock()
-	from := c.start(head)
-	if c.filled {
-		from = c.head.Number + 1
-	}
-	c.mu.RUnlock()
-	c.progress.begin(from, head.Number)
-	defer c.progress.end()
-	if from+progressEvery < head.Number {
-		c.log.Info("Filling the message history, messages of the chain are refused until it is complete", "from", from, "to", head.Number)
-		defer func() {
-			c.log.Info("Filling the message history has ended", "added", added, "at", from+added-min(added, 1), "to", head.Number, "complete", err == nil)
-		}()
-	}
-	for n := from; n <= head.Number; n++ {
-		if n != from && (n-from)%progressEvery == 0 {
-			c.log.Info("Filling the message history", "block", n, "from", from, "to", head.Number, "percent", 100*(n-from)/(head.Number-from))
-		}
-		c.progress.at.Store(n)
-		block, err := src.Block(ctx, n)
-		if err != nil {
-			return added, fmt.Errorf("block %d: %w", n, err)
-		}
-		var receipts types.Receipts
-		if n > c.cfg.Genesis.Number { // the genesis block has no receipts
-			if receipts, err = src.Receipts(ctx, block.Hash); err != nil {
-				return added, fmt.Errorf("receipts of block %s: %w", block, err)
-			}
-		}
-		c.writing.Lock()
-		err = c.append(block, executor.Logs(receipts), head.Time)
-		c.writing.Unlock()
-		if err != nil {
-			return added, fmt.Errorf("append block %s: %w", block, err)
-		}
-		added++
-	}
-	return added, nil
-}
-
-// start returns the block with which a history that ends in head has to begin.
-func (c *chain) start(head eth.BlockRef) uint64 {
-	oldest := min(c.kept(head.Time), head.Time)
-	if oldest <= c.cfg.GenesisTime {
-		return c.cfg.Genesis.Number
-	}
-	return c.cfg.Genesis.Number + (oldest-c.cfg.GenesisTime)/c.cfg.BlockTime
 }
