@@ -25,21 +25,20 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
 
-// TestAdopting takes the steps of docs/adopting.md with the programs that an operator has: our op-node takes over two
-// chains on the clients with which upstream's op-nodes sequence them, and gives them back.
+// TestAdopting takes the steps of docs/adopting.md with the programs that an operator has: our op-node takes over one
+// chain and then a second, on the clients with which upstream's op-nodes sequence them, and gives them back.
 func TestAdopting(t *testing.T) {
 	a := newAdoption(t)
-	stop := a.startStockNodes()
-	a.restartBatchers()
+	stopStock := a.startStockNodes()
+	a.restartBatchers(chainA, chainB)
 	a.awaitSafe(3)
+	stop := a.adoptAlone(stopStock[chainA])
 
-	args := a.ownArgs()
-	out, code := a.cli("", append([]string{"check-config", "--online", "--"}, args...)...)
-	require.Equal(t, commands.ExitOK, code, out)
-	last := a.stopSequencers()
+	last := a.stopSequencers(chainA, chainB)
 	stop()
-	stop = a.startOwnNode(args)
-	a.restartBatchers()
+	stopStock[chainB]()
+	stop = a.startOwnNode(append(a.ownArgs(a.clients), "--shared-sequencer.engines.public=902="+a.clients[chainB].WS()), chainA, chainB)
+	a.restartBatchers(chainA, chainB)
 	a.goesOn(last)
 	a.until("status to find nothing wrong", func(context.Context) (bool, error) {
 		_, code := a.cli("", "status", "--rpc", a.shared, "--node-rpc", a.node)
@@ -54,10 +53,10 @@ func TestAdopting(t *testing.T) {
 	a.together(txs)
 	a.awaitSafe(txs[0].BlockNumber)
 
-	last = a.stopSequencers()
+	last = a.stopSequencers(chainA, chainB)
 	stop()
 	a.startStockNodes()
-	a.restartBatchers()
+	a.restartBatchers(chainA, chainB)
 	a.goesOn(last)
 	a.awaitSafe(txs[0].BlockNumber + 3)
 	for _, tx := range txs {
@@ -76,7 +75,7 @@ type adoption struct {
 	clients   map[uint64]*devnet.Geth
 	eth       map[uint64]*ethclient.Client
 	rollup    map[uint64]string // RPC of the op-node that sequences a chain now
-	batchers  []func()          // stop them
+	batchers  map[uint64]func() // stop them
 
 	nodePort, sharedPort int // of our op-node
 	node, shared         string
@@ -98,7 +97,7 @@ func newAdoption(t *testing.T) *adoption {
 	t.Cleanup(func() { require.NoError(t, d.Stop(context.WithoutCancel(ctx))) })
 	a := &adoption{
 		scenario: &scenario{t: t, ctx: ctx, Devnet: d}, log: cfg.Log, fail: fail, programs: programs,
-		clients: map[uint64]*devnet.Geth{}, eth: map[uint64]*ethclient.Client{}, rollup: map[uint64]string{},
+		clients: map[uint64]*devnet.Geth{}, eth: map[uint64]*ethclient.Client{}, rollup: map[uint64]string{}, batchers: map[uint64]func(){},
 		nodePort: freePort(t), sharedPort: freePort(t),
 	}
 	a.node, a.shared = localURL(a.nodePort), localURL(a.sharedPort)
@@ -147,28 +146,22 @@ func (a *adoption) commonArgs(port int) []string {
 }
 
 // startStockNodes has upstream's op-nodes sequence the chains.
-func (a *adoption) startStockNodes() (stop func()) {
+func (a *adoption) startStockNodes() (stop map[uint64]func()) {
 	a.t.Helper()
-	var stops []func()
+	stop = map[uint64]func(){}
 	for id, g := range a.clients {
 		port := freePort(a.t)
 		a.rollup[id] = localURL(port)
-		stops = append(stops, a.run("stock-op-node", append(a.commonArgs(port),
+		stop[id] = a.run("stock-op-node", append(a.commonArgs(port),
 			"--l2", g.Auth(), "--l2.jwt-secret", g.JWTPath(), "--rollup.config", a.genesisFile(genesis.RollupFile(id)),
 			"--rollup.l1-chain-config", a.genesisFile(genesis.L1File), "--interop.dependency-set", a.genesisFile(genesis.DepSetFile),
-			"--l1.epoch-poll-interval=2s", "--sequencer.l1-confs=2", "--sequencer.enabled", "--p2p.disable", "--metrics.enabled=false")...))
+			"--l1.epoch-poll-interval=2s", "--sequencer.l1-confs=2", "--sequencer.enabled", "--p2p.disable", "--metrics.enabled=false")...)
 	}
-	return func() { each(stops) }
+	return stop
 }
 
-func each(stops []func()) {
-	for _, stop := range stops {
-		stop()
-	}
-}
-
-// ownArgs are those of our op-node, as op-node/README.md has them.
-func (a *adoption) ownArgs() []string {
+// ownArgs are those of our op-node, as op-node/README.md has them. They lack the public RPC of chain B.
+func (a *adoption) ownArgs(clients map[uint64]*devnet.Geth) []string {
 	key, err := a.Keys().Relayer()
 	require.NoError(a.t, err)
 	relayer := filepath.Join(a.Dir(), "relayer.key")
@@ -177,36 +170,40 @@ func (a *adoption) ownArgs() []string {
 		"--chains=901,902", "--data-dir", filepath.Join(a.Dir(), "node"),
 		"--vn.all.rollup.l1-chain-config", a.genesisFile(genesis.L1File), "--dependency-set", a.genesisFile(genesis.DepSetFile),
 		"--vn.all.l1.epoch-poll-interval=2s", "--vn.all.sequencer.l1-confs=2", "--disable-p2p",
-		"--shared-sequencer.enabled", "--shared-sequencer.rpc.port", strconv.Itoa(a.sharedPort), "--shared-sequencer.relayer-key-file", relayer)
-	for id, g := range a.clients {
+		"--shared-sequencer.enabled", "--shared-sequencer.rpc.port", strconv.Itoa(a.sharedPort), "--shared-sequencer.relayer-key-file", relayer,
+		"--shared-sequencer.engines.public=901="+clients[chainA].WS())
+	for id, g := range clients {
 		vn := fmt.Sprintf("--vn.%d.", id)
-		args = append(args, vn+"rollup.config", a.genesisFile(genesis.RollupFile(id)), vn+"l2", g.Auth(), vn+"l2.jwt-secret", g.JWTPath(),
-			"--shared-sequencer.engines.public", fmt.Sprintf("%d=%s", id, g.WS()))
+		args = append(args, vn+"rollup.config", a.genesisFile(genesis.RollupFile(id)), vn+"l2", g.Auth(), vn+"l2.jwt-secret", g.JWTPath())
 	}
 	return args
 }
 
-func (a *adoption) startOwnNode(args []string) (stop func()) {
+func (a *adoption) startOwnNode(args []string, sequenced ...uint64) (stop func()) {
 	a.t.Helper()
-	for _, id := range a.Chains() {
+	for _, id := range sequenced {
 		a.rollup[id] = fmt.Sprintf("%s/%d", a.node, id)
 	}
 	return a.run("op-node", args...)
 }
 
 // restartBatchers gives each chain's op-batcher the address of the op-node that sequences the chain now.
-func (a *adoption) restartBatchers() {
+func (a *adoption) restartBatchers(chains ...uint64) {
 	a.t.Helper()
-	each(a.batchers)
-	a.batchers = nil
-	for id, g := range a.clients {
+	for _, id := range chains {
+		if stop := a.batchers[id]; stop != nil {
+			stop()
+		}
+	}
+	for _, id := range chains {
+		g := a.clients[id]
 		a.ask(id, nil, "optimism_syncStatus") // op-batcher ends if op-node does not answer yet
 		key, err := a.Keys().Batcher(id)
 		require.NoError(a.t, err)
-		a.batchers = append(a.batchers, a.run("op-batcher",
+		a.batchers[id] = a.run("op-batcher",
 			"--l1-eth-rpc", a.L1().HTTP(), "--l2-eth-rpc", g.HTTP(), "--rollup-rpc", a.rollup[id], "--private-key", hexutil.Encode(crypto.FromECDSA(key)),
 			"--rpc.addr=127.0.0.1", "--rpc.port=0", "--max-channel-duration=1", "--sub-safety-margin=4", "--poll-interval=500ms",
-			"--num-confirmations=1", "--txmgr.receipt-query-interval=200ms"))
+			"--num-confirmations=1", "--txmgr.receipt-query-interval=200ms")
 	}
 }
 
@@ -226,10 +223,10 @@ func (a *adoption) ask(chain uint64, into any, method string) {
 }
 
 // stopSequencers returns the chains' last blocks, which the clients have.
-func (a *adoption) stopSequencers() map[uint64]common.Hash {
+func (a *adoption) stopSequencers(chains ...uint64) map[uint64]common.Hash {
 	a.t.Helper()
 	last := map[uint64]common.Hash{}
-	for _, id := range a.Chains() {
+	for _, id := range chains {
 		var hash common.Hash
 		a.ask(id, &hash, "admin_stopSequencer")
 		h, err := a.eth[id].HeaderByNumber(a.ctx, nil)
@@ -259,11 +256,16 @@ func (a *adoption) awaitSafe(number uint64) {
 	a.t.Helper()
 	for _, id := range a.Chains() {
 		a.until(fmt.Sprintf("block %d of chain %d to be safe", number, id), func(context.Context) (bool, error) {
-			var st eth.SyncStatus
-			a.ask(id, &st, "optimism_syncStatus")
-			return st.SafeL2.Number >= number, nil
+			return a.safeHead(id).Number >= number, nil
 		})
 	}
+}
+
+func (a *adoption) safeHead(chain uint64) eth.L2BlockRef {
+	a.t.Helper()
+	var st eth.SyncStatus
+	a.ask(chain, &st, "optimism_syncStatus")
+	return st.SafeL2
 }
 
 func (a *adoption) awaitBlock(ctx context.Context, chain, number uint64) error {
