@@ -13,6 +13,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/log"
+	"github.com/ethereum/go-ethereum/node"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -417,6 +418,7 @@ func (sh *shared) Serve(context.Context) (string, error) {
 	if err := sh.serveWallets(server, api); err != nil {
 		return "", fmt.Errorf("RPC for wallets: %w", err)
 	}
+	server.SetBatchLimits(node.DefaultConfig.BatchRequestLimit, node.DefaultConfig.BatchResponseMaxSize)
 	if err := server.Start(); err != nil {
 		return "", err
 	}

@@ -119,6 +119,12 @@ func TestShared(t *testing.T) {
 		}
 		require.True(t, status.Leader)
 
+		batch := slices.Repeat([]gethrpc.BatchElem{{Method: "health_status", Result: new(string)}}, 1001)
+		require.NoError(t, c.BatchCallContext(ctx, batch))
+		require.ErrorContains(t, batch[0].Error, "batch too large")
+		require.NoError(t, c.BatchCallContext(ctx, batch[1:]))
+		require.NoError(t, batch[1000].Error)
+
 		// No slot has been opened.
 		chain := enginetest.NewChain(901, 1)
 		args := rpc.BundleArgs{Items: []rpc.ItemArgs{rpc.Transaction(901, chain.Transfer(0, 0, enginetest.Recipient(0)))}}
