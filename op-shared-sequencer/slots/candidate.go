@@ -82,6 +82,9 @@ func (c *Candidate) Lost() {
 	}
 	if c.order != nil {
 		c.slot.env.Doubts.Lost(c.Subblock)
+		if c.slot.rules.Agreed() {
+			c.slot.env.Pacer.Lost(c.size)
+		}
 		if !c.slot.rules.Agreed() && slices.ContainsFunc(c.order.Steps, func(st sequence.Step) bool { return st.Rebate() > 0 }) {
 			c.slot.env.Refunds.Refused()
 		}

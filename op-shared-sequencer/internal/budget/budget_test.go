@@ -135,4 +135,11 @@ func TestPacer(t *testing.T) {
 	agree(p, 5, 1<<20, 3)
 	require.False(t, p.Bare())
 	require.Equal(t, 1<<20, target())
+
+	agree(p, 4, 8<<20, 0)
+	grown := target()
+	p.Lost(budget.Size{Bytes: 1000})
+	require.Equal(t, grown, target())
+	p.Lost(budget.Size{Bytes: 4 << 20})
+	require.Equal(t, 2<<20, target(), "whatever is agreed on instead")
 }

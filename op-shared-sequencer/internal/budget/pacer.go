@@ -59,6 +59,16 @@ func (p *Pacer) Agreed(sub *sequence.Subblock, size Size, round int) {
 	}
 }
 
+// Lost notes that this operator's proposal was not agreed on. The subblock that is agreed on instead may be small, and
+// then says nothing about the target: without this, a chain that is behind could be proposed too large for ever.
+func (p *Pacer) Lost(size Size) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if used := min(size.Bytes, p.target); used > p.target/2 {
+		p.target = max(used/2, p.floor)
+	}
+}
+
 // maxOverruns is how many turns of one height may run out before the leader takes the transactions for the cause.
 const maxOverruns = 3
 
