@@ -44,7 +44,8 @@ func (c *Client) SendBundle(ctx context.Context, args BundleArgs) (*SendResult, 
 	return Call[SendResult](ctx, c, "sendBundle", args)
 }
 
-// CancelBundle cancels a bundle. CancelArgs describes the signature.
+// CancelBundle cancels a bundle. CancelArgs describes the signature. The operator answers when the set has agreed, after
+// 8 s at the latest; the status is then still pending.
 func (c *Client) CancelBundle(ctx context.Context, hash common.Hash, signature []byte) (*BundleStatus, error) {
 	return Call[BundleStatus](ctx, c, "cancelBundle", CancelArgs{hash, signature})
 }

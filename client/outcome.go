@@ -46,8 +46,11 @@ type BundleStatus struct {
 	// Latest says whether this operator's op-geths have the bundle's blocks as latest. That is so a
 	// moment after the agreement. It is absent in all states but executed and safe.
 	Latest *bool `json:"latest,omitempty"`
+	// Final says that the set has agreed on the end: no honest operator runs the bundle unless it is sent again. If it is
+	// false, the state is only this operator's. It is absent in the states pending, executed and safe, and from older nodes.
+	Final *bool `json:"final,omitempty"`
 	// Failure says why the bundle failed, expired or was undone. In state pending it says why the
-	// last try was put off.
+	// last try failed or was put off.
 	Failure *Failure `json:"failure,omitempty"`
 	// ReplacedBy is the bundle that replaced this one, in state replaced.
 	ReplacedBy *common.Hash `json:"replacedBy,omitempty"`

@@ -42,6 +42,7 @@ func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane, adjust func(
 	cfg := cometbft.Config{
 		Dir: config.ConsensusDir(sh.cfg.DataDir), Genesis: a.Operators, OperatorKey: a.OperatorKey, Password: a.Password, Listen: a.Listen, Peers: peers,
 		OnBundle: bundles.take, OnCancel: bundles.cancel, Bundles: func() [][]byte { return waiting(sh.pool) },
+		OnSubmission: bundles.takeSubmission, Submissions: func() [][]byte { return submissions(sh.pool) },
 		OnEnvelope: sh.takeEnvelope, Lane: l,
 		OnParams: sh.followParams, OnRatifiable: sh.core.SealAtOnce, Program: sh.version, Settings: sh.settings,
 		Ledger: sh.ledger, SafeSlot: sh.core.SafeSlot, OnBehind: sh.troubles.FellBehind,
@@ -84,6 +85,7 @@ type sharingPool struct {
 	unshared func() // called when a bundle could not be sent
 	others   interface {
 		Broadcast(bundle []byte) error
+		BroadcastSubmission(submission []byte) error
 		BroadcastCancel(cancel []byte) error
 	}
 }
@@ -95,11 +97,22 @@ func (p *sharingPool) Add(b *sequence.Bundle) (common.Hash, error) {
 	if err != nil {
 		return hash, err
 	}
-	if err := p.others.Broadcast(b.Encode()); err != nil {
+	if err := p.share(hash, b); err != nil {
 		p.unshared()
 		p.log.Warn("Bundle is not passed on to the other operators", "bundle", hash, "err", err)
 	}
 	return hash, nil
+}
+
+func (p *sharingPool) share(hash common.Hash, b *sequence.Bundle) error {
+	waits, shared := p.Submissions(hash)
+	switch {
+	case !shared:
+		return p.others.Broadcast(b.Encode())
+	case len(waits) == 0: // it is executed, which the others see
+		return nil
+	}
+	return p.others.BroadcastSubmission(waits[0].Encode())
 }
 
 // Cancel cancels a bundle. Operators that do not receive the cancellation may still execute the bundle.
@@ -125,7 +138,18 @@ type gossiped struct {
 }
 
 // take accepts a bundle. Its errors are those of the rotation, which judges the peer by them.
-func (g gossiped) take(data []byte) error {
+func (g gossiped) take(data []byte) error { return g.takeAt(0, data) }
+
+// takeSubmission is take from protocol version 2 on.
+func (g gossiped) takeSubmission(data []byte) error {
+	height, bundle, err := sequence.SplitSubmission(data)
+	if err != nil {
+		return fmt.Errorf("%w: %w", cometbft.ErrGarbage, err)
+	}
+	return g.takeAt(height, bundle)
+}
+
+func (g gossiped) takeAt(height uint64, data []byte) error {
 	if len(data) > g.maxBytes {
 		return fmt.Errorf("%w: a bundle of %d bytes, at most %d are taken here", cometbft.ErrNotNow, len(data), g.maxBytes)
 	}
@@ -137,12 +161,10 @@ func (g gossiped) take(data []byte) error {
 	if _, err := g.refunds.Rebate(b.Terms); err != nil {
 		return fmt.Errorf("%w: %w", cometbft.ErrNotNow, err)
 	}
-	// This includes a bundle that has failed here. If its sender has sent it again to another operator, that
-	// one executes it.
-	if _, err := g.pool.Status(b.Hash()); err == nil {
+	err = g.pool.Take(sequence.Submission{Height: height, Bundle: b})
+	if errors.Is(err, bundlepool.ErrNoNews) {
 		return cometbft.ErrKnown
 	}
-	_, err = g.pool.Add(b)
 	if err == nil || alwaysInvalid(err) {
 		return err
 	}
@@ -155,7 +177,7 @@ func (g gossiped) cancel(data []byte) error {
 		return fmt.Errorf("%w: a cancellation of %d bytes", cometbft.ErrGarbage, len(data))
 	}
 	hash := common.Hash(data[:common.HashLength])
-	if s, err := g.pool.Status(hash); err == nil && s.State == bundlepool.Cancelled {
+	if g.pool.Withdrawn(hash) {
 		return cometbft.ErrKnown
 	}
 	err := g.pool.Cancel(hash, data[common.HashLength:])
@@ -192,6 +214,9 @@ const (
 
 // waiting returns the pool's bundles for a peer that connects, which may have missed them.
 func waiting(pool *bundlepool.Pool) [][]byte {
+	if _, shared := pool.Submissions(); shared {
+		return nil
+	}
 	var out [][]byte
 	size := 0
 	for _, e := range pool.Pending(pool.Slot()) {
@@ -199,6 +224,21 @@ func waiting(pool *bundlepool.Pool) [][]byte {
 			break
 		}
 		out = append(out, e.Bundle.Encode())
+	}
+	return out
+}
+
+// submissions is waiting from protocol version 2 on.
+func submissions(pool *bundlepool.Pool) (out [][]byte) {
+	all, _ := pool.Submissions()
+	size := 0
+	for _, s := range all[:min(len(all), welcomeBundles)] {
+		data := s.Encode()
+		size += len(data)
+		if size > welcomeBytes {
+			break
+		}
+		out = append(out, data)
 	}
 	return out
 }

@@ -82,6 +82,8 @@ func (n *network) Broadcast(data []byte) error {
 	return n.err
 }
 
+func (n *network) BroadcastSubmission(data []byte) error { return n.Broadcast(data) }
+
 func (n *network) BroadcastCancel(data []byte) error { return n.Broadcast(data) }
 
 // A cancellation goes the same way.

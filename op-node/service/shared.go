@@ -209,6 +209,9 @@ func (sh *shared) openPool(engines map[sequence.ChainID]engine.Engine) (err erro
 			sh.ahead.arrived(bundle)
 		}
 	}
+	if sh.cfg.Rotation != config.Solo {
+		limits.Set = sh.cfg.Agreement.Operators.ID()
+	}
 	sh.pool = bundlepool.New(limits, sh.log)
 	if err := sh.openLane(limits.Known); err != nil {
 		return err
@@ -397,12 +400,11 @@ func (sh *shared) savePool() {
 }
 
 func (sh *shared) Serve(context.Context) (string, error) {
-	var pool rpc.Pool = sh.pool
 	if sh.comet != nil {
-		pool = &sharingPool{sh.pool, sh.log, sh.metrics.BundleNotShared, sh.comet}
+		sh.rpcConfig.GossipTime = gossipTime
 	}
 	agreed := &agreement{sh: sh, nextCut: func() time.Time { return sh.core.Due(nil) }, interval: sh.subblockInterval, now: clock.SystemClock.Now}
-	api, err := rpc.NewAPI(sh.rpcConfig, pool, simulator{sh.core}, statusSource{sh}, agreed, sh.feed)
+	api, err := rpc.NewAPI(sh.rpcConfig, sh.sendersPool(), simulator{sh.core}, statusSource{sh}, agreed, sh.feed)
 	if err != nil {
 		return "", err
 	}

@@ -5,7 +5,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -159,8 +158,10 @@ func TestShared(t *testing.T) {
 		} {
 			require.Contains(t, served, line+"\n")
 		}
-		_, err = os.Stat(filepath.Join(cfg.SharedSequencer.DataDir, "bundles"))
-		require.ErrorIs(t, err, os.ErrNotExist, "saved after a slot, and at the end")
+		saved := testPool(901, 902)
+		require.NoError(t, saved.Load(filepath.Join(cfg.SharedSequencer.DataDir, "bundles")))
+		_, ok := saved.Get(hash)
+		require.True(t, ok, "on disk once it is accepted, before any slot")
 	})
 	t.Run("status page", func(t *testing.T) {
 		with := *cfg

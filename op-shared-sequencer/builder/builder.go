@@ -156,6 +156,8 @@ type Task struct {
 	// Ahead are bundles that are in the blocks already, and are not tried: they may still wait in the pool, because
 	// they are not agreed on yet.
 	Ahead []common.Hash
+	// Ending says that a subblock which is not agreed on yet may end a bundle, which is then not tried. May be nil.
+	Ending func(bundle common.Hash) bool
 	// Cost is that of the conditions which the subblock has already.
 	Cost int
 	// Skip are transactions and bundles to leave out for now.

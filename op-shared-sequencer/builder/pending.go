@@ -88,6 +88,7 @@ func (r *run) runInOrder(ctx context.Context, pending []*bundlepool.Entry, until
 func (r *run) passes(e *bundlepool.Entry) bool {
 	switch {
 	case r.tried[e.Hash] || r.inBlocks[e.Hash] || r.replaced(e):
+	case r.Ending != nil && r.Ending(e.Hash):
 	case r.cost+e.Bundle.Terms.Cost() > sequence.MaxSubblockConditionCost:
 		r.passed.late++
 	case !r.open(e.Bundle):

@@ -14,7 +14,7 @@ import (
 // Errors: *InvalidError, ErrPoolFull, ErrSenderLimit, ErrCancelled, ErrUnderpriced. The bundle
 // is not to be changed afterwards.
 func (p *Pool) Add(b *sequence.Bundle) (common.Hash, error) {
-	hash, err := p.add(b)
+	hash, err := p.add(b, nil)
 	if err != nil {
 		p.cfg.Metrics.BundleRefused(Reason(err))
 	}
@@ -22,8 +22,8 @@ func (p *Pool) Add(b *sequence.Bundle) (common.Hash, error) {
 }
 
 // add is called without the lock, and takes it only after what takes long: recovering signatures, and
-// asking the chains.
-func (p *Pool) add(b *sequence.Bundle) (common.Hash, error) {
+// asking the chains. height is that of another operator's submission, nil for a sender's.
+func (p *Pool) add(b *sequence.Bundle, height *uint64) (common.Hash, error) {
 	e, err := p.Check(b)
 	if err != nil {
 		return common.Hash{}, err
@@ -41,11 +41,18 @@ func (p *Pool) add(b *sequence.Bundle) (common.Hash, error) {
 	if err := p.checkExpiry(b); err != nil { // the slot may have changed meanwhile
 		return common.Hash{}, err
 	}
+	since := p.tally.Height
+	if height != nil && p.shared {
+		if !p.isNews(e.Hash, *height) {
+			return common.Hash{}, ErrNoNews
+		}
+		since = max(since, *height)
+	}
 	r := p.find(e.Hash)
 	if r.accepted() {
 		return e.Hash, nil
 	}
-	if _, ok := p.withdrawn[e.Hash]; ok {
+	if _, ok := p.withdrawn[e.Hash]; ok || p.tally.withdrew(e.tag) {
 		return common.Hash{}, fmt.Errorf("%w: %s", ErrCancelled, e.Hash)
 	}
 	// The bundle's own blocks may have used the nonces of one that was undone, and made its transactions public.
@@ -69,6 +76,7 @@ func (p *Pool) add(b *sequence.Bundle) (common.Hash, error) {
 	e.Arrival = p.arrivals
 	r.entry, r.repeated = e, repeated
 	r.attempts, r.putOff, r.timeouts, r.failure = 0, 0, 0, nil
+	r.since = since
 	p.setState(r, Pending)
 	if p.cfg.Arrived != nil {
 		p.cfg.Arrived(e.Hash)

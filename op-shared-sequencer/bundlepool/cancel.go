@@ -26,12 +26,22 @@ func (p *Pool) Cancel(hash common.Hash, signature []byte) error {
 		return fmt.Errorf("%w %s: signed by %s", ErrNotSender, hash, signer)
 	case r.state == Cancelled:
 		return nil
-	case r.state != Pending || r.undone > 0: // what was executed once ends as undone
+	case r.state == Replaced && p.undecided(r): // it is withdrawn already
+		return nil
+	case r.state != Pending && !r.standing.awaited() || r.undone > 0: // what was executed once ends as undone
 		return fmt.Errorf("%w: %s is %s", ErrNotPending, hash, r.state)
 	}
 	p.setState(r, Cancelled)
 	p.log.Debug("Bundle cancelled", "bundle", hash, "by", signer)
 	return nil
+}
+
+// Withdrawn says whether a bundle was cancelled or replaced here, whether the set has agreed or not.
+func (p *Pool) Withdrawn(hash common.Hash) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r := p.find(hash)
+	return r != nil && (r.state == Cancelled || r.state == Replaced)
 }
 
 // CancelText is what a sender signs, as a personal message (EIP-191), to take a bundle back.

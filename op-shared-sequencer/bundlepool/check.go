@@ -34,6 +34,7 @@ type Entry struct {
 
 	name Name
 	risk int // when it arrived; see Pool.risk
+	tag  sequence.Tag
 }
 
 // Name is what the bundle may be replaced under, false if it has none.
@@ -101,11 +102,11 @@ func Valid(b *sequence.Bundle) (*Entry, error) {
 }
 
 func (p *Pool) checkExpiry(b *sequence.Bundle) error {
-	switch {
-	case b.Expiry < p.slot:
-		return invalid(ErrExpired, "its last slot is %d, expected %d or later", b.Expiry, p.slot)
-	case b.Expiry-p.slot > p.cfg.MaxAhead:
-		return invalid(ErrTooFarAhead, "its last slot is %d, expected at most %d (%d s ahead)", b.Expiry, p.slot+p.cfg.MaxAhead, p.cfg.MaxAhead)
+	switch now := p.earliest(); {
+	case b.Expiry < now:
+		return invalid(ErrExpired, "its last slot is %d, expected %d or later", b.Expiry, now)
+	case b.Expiry-now > p.cfg.MaxAhead:
+		return invalid(ErrTooFarAhead, "its last slot is %d, expected at most %d (%d s ahead)", b.Expiry, now+p.cfg.MaxAhead, p.cfg.MaxAhead)
 	}
 	return nil
 }
@@ -188,6 +189,7 @@ func (p *Pool) decode(b *sequence.Bundle, size int, limits bool) (*Entry, error)
 		Hash: b.Hash(), Bundle: b, Size: size, Bid: new(big.Int),
 		Transactions: make([]*types.Transaction, len(b.Items)), Senders: make([]common.Address, len(b.Items)),
 	}
+	e.tag = sequence.TagOf(e.Hash)
 	if t := b.Terms; t != nil && len(t.Signature) > 0 {
 		owner, err := b.Owner()
 		if err != nil {

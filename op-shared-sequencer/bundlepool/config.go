@@ -14,6 +14,7 @@ import (
 // L2 timestamps. A zero limit takes the value of DefaultConfig.
 type Config struct {
 	Chains []sequence.ChainID // the interop set
+	Set    common.Hash        // the ID of the operators' set; zero for an operator that is alone
 
 	// Credit decides which bundles give way in a full pool. nil: their fees do.
 	Credit *credit.Book

@@ -41,9 +41,17 @@
 //	blocks.go    what happens to the blocks that a bundle is in
 //	slots.go     expiry, and what the pool forgets
 //	cancel.go    Cancel
+//	endings.go, tally.go, why.go  how the set agrees that a bundle has ended
+//	submission.go  bundles from other operators
 //	nonces.go    bundles that can never run because a nonce of theirs is used
 //	reserved.go  transactions that must not run without their bundle
-//	snapshot.go, frame.go, save.go  what is stored, and how
+//	snapshot.go, frame.go, save.go, sync.go  what is stored, and how
+//
+// # Agreed endings
+//
+// The states above are this pool's. From protocol version 2 on, Status reports a bundle that has failed, expired, or was
+// cancelled or replaced here as pending, until the set has ended it: see spec/endings.md. A record's standing says how far
+// that has come. The set can also end a bundle that is pending here.
 //
 // # Half bundles
 //
@@ -85,5 +93,5 @@
 // Pool.saveMu orders the writes of the pool's file, and is taken first.
 //
 // The pool reads no clock: the caller says which slot it is with Advance. After an L1 reorg slots are
-// built again, so slots may go back. The only I/O is that of Save, Load and Config.Known.
+// built again, so slots may go back. The only I/O is that of Save, Sync, Load and Config.Known.
 package bundlepool

@@ -24,15 +24,15 @@ func TestReason(t *testing.T) {
 	require.Empty(t, Reason(ErrUnknownBundle))
 }
 
-// tally notes what a pool counts.
-type tally map[string]int
+// counted notes what a pool counts.
+type counted map[string]int
 
-func (t tally) BundleRefused(reason string) { t["refused "+reason]++ }
-func (t tally) BundleBecame(s State)        { t[string(s)]++ }
+func (t counted) BundleRefused(reason string) { t["refused "+reason]++ }
+func (t counted) BundleBecame(s State)        { t[string(s)]++ }
 
 // What is refused and what bundles become is counted once, and not again after a restart.
 func TestTally(t *testing.T) {
-	got := tally{}
+	got := counted{}
 	p := newPool(Config{MaxBundles: 2, Metrics: got})
 	a := add(t, p, bundle(now, transfer("alice", chainA, 0)))
 	b := add(t, p, bundle(now+5, transfer("alice", chainA, 1)))
@@ -45,15 +45,15 @@ func TestTally(t *testing.T) {
 	require.NoError(t, p.Done(b.Hash, executed(b, now, 3, "")))
 	p.Advance(now + 1)
 	require.Equal(t, Expired, must(p.Status(a.Hash)).State)
-	want := tally{"pending": 2, "executed": 1, "expired": 1, "refused pool-full": 1, "refused expired": 1}
+	want := counted{"pending": 2, "executed": 1, "expired": 1, "refused pool-full": 1, "refused expired": 1}
 	require.Equal(t, want, got)
 
-	again := tally{}
+	again := counted{}
 	q := newPool(Config{Metrics: again})
 	require.NoError(t, q.Restore(p.Snapshot()))
 	require.Empty(t, again)
 	q.Replaced(chainA, 3)
-	require.Equal(t, tally{"pending": 1}, again)
+	require.Equal(t, counted{"pending": 1}, again)
 }
 
 func must(s Status, err error) Status {

@@ -116,10 +116,17 @@ func (e *Entry) chainTx(item int) chainTx {
 }
 
 // remember counts the transactions of a bundle that the pool begins to know as seen.
-func (p *Pool) remember(e *Entry) { p.countSeen(e, 1) }
+func (p *Pool) remember(e *Entry) {
+	p.countSeen(e, 1)
+	p.tags[e.tag] = e.Hash
+}
 
 // forget is for a bundle that the pool knows no longer.
-func (p *Pool) forget(e *Entry) { p.countSeen(e, -1) }
+func (p *Pool) forget(e *Entry) {
+	p.countSeen(e, -1)
+	delete(p.tags, e.tag)
+	delete(p.awaited, e.Hash)
+}
 
 func (p *Pool) countSeen(e *Entry, by int) {
 	for i, tx := range e.Transactions {
@@ -255,9 +262,8 @@ func (p *Pool) firstSlot(e *Entry) sequence.Slot { return max(e.Bundle.First(), 
 const repeatGaveWay = "it gave way to another bundle: its transactions were seen before, or their senders could not pay for them; " +
 	"sign a transaction or a replacement ID for it, or send it again"
 
-// evict ends a bundle that makes room for another.
+// evict drops a bundle that makes room for another. Other operators may still run it.
 func (p *Pool) evict(r *record, reason string) {
-	r.failure = &Failure{Item: -1, Reason: reason}
-	p.end(r, Failed)
+	p.setAside(r, reason)
 	p.log.Debug("Bundle gave way to another", "bundle", r.entry.Hash)
 }

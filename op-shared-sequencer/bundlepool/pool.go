@@ -29,6 +29,8 @@ type Pool struct {
 	version uint64                      // changes with what a snapshot holds
 	heads   map[sequence.ChainID]uint64 // number of the newest block that the chain's engine has
 	changed chan struct{}               // closed when a bundle becomes pending, then made anew
+	shared  bool                        // see ShareEndings
+	touched map[common.Hash]bool        // bundles whose state has changed since the last write; nil before the first
 }
 
 // contents are the bundles and what they are found by. Restore replaces them as a whole.
@@ -51,6 +53,12 @@ type contents struct {
 	seen map[chainTx]int
 	// Arrival numbers of the last bundle that Weed has asked about, and of the last one it may ask about.
 	weeded, weedable uint64
+
+	tally       tally
+	loaded      sequence.Slot                // tally.Highest as it was restored
+	tags        map[sequence.Tag]common.Hash // of all known bundles
+	awaited     map[common.Hash]*record      // finished bundles that the set has not ended yet
+	unannounced map[common.Hash]bool         // those that it has ended, until that is on disk
 }
 
 func newContents() contents {
@@ -59,6 +67,7 @@ func newContents() contents {
 		waiting:  waitingBundles{places: map[common.Address]int{}},
 		finished: finishedBundles{byHash: map[common.Hash]*record{}}, endedRepeats: finishedBundles{byHash: map[common.Hash]*record{}},
 		reserved: newReservations(), named: map[Name]*record{}, withdrawn: map[common.Hash]sequence.Slot{}, seen: map[chainTx]int{},
+		tags: map[sequence.Tag]common.Hash{}, awaited: map[common.Hash]*record{}, unannounced: map[common.Hash]bool{},
 	}
 }
 
@@ -72,6 +81,7 @@ func New(cfg Config, logger log.Logger) *Pool {
 	for _, c := range cfg.Chains {
 		p.chains[c] = newRules(c)
 	}
+	p.tally.Set = cfg.Set
 	p.SetFollowers(cfg.Followers)
 	return p
 }
@@ -106,6 +116,10 @@ func (p *Pool) end(r *record, s State) {
 // setState changes a bundle's state and reports it.
 func (p *Pool) setState(r *record, s State) {
 	p.leave(r)
+	r.standing = p.standingOf(s)
+	if r.standing != proposed || r.state != Pending {
+		r.listedAt = 0 // a failure is listed before the pool learns of it
+	}
 	p.enter(r, s)
 	p.cfg.Metrics.BundleBecame(s)
 	if p.cfg.Watcher != nil {
@@ -115,7 +129,9 @@ func (p *Pool) setState(r *record, s State) {
 
 // leave takes a bundle out of all that it is found by.
 func (p *Pool) leave(r *record) {
-	p.version++
+	p.touch(r)
+	delete(p.awaited, r.entry.Hash)
+	delete(p.unannounced, r.entry.Hash)
 	if r.state == Pending {
 		p.waiting.remove(r)
 	}
@@ -133,6 +149,9 @@ func (p *Pool) enter(r *record, s State) {
 	r.state = s
 	if s.Final() {
 		r.endedAt = p.slot
+	}
+	if r.standing.awaited() {
+		p.awaited[r.entry.Hash] = r
 	}
 	if n, ok := r.entry.Name(); ok && (s == Pending || s == Executed) {
 		p.named[n] = r

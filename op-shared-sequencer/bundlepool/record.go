@@ -45,6 +45,10 @@ type record struct {
 	endedAt    sequence.Slot
 	endNumber  uint64 // its place in finishedBundles.queue
 	replacedBy common.Hash
+
+	standing standing
+	since    uint64 // height up to which no ending applies to it; after an agreed ending, that one's
+	listedAt uint64 // height at which this operator listed it
 }
 
 // accepted says whether the bundle need not be sent again. The record may be nil.

@@ -43,16 +43,20 @@ func RevertReason(data []byte) string {
 
 // oneLine makes text from a contract safe to show.
 func oneLine(s string) string {
-	s = strings.Map(func(r rune) rune {
+	s = printable(s)
+	if r := []rune(s); len(r) > maxReason {
+		return string(r[:maxReason]) + "…"
+	}
+	return s
+}
+
+func printable(s string) string {
+	return strings.Map(func(r rune) rune {
 		if !unicode.IsPrint(r) {
 			return '\ufffd'
 		}
 		return r
 	}, s)
-	if r := []rune(s); len(r) > maxReason {
-		return string(r[:maxReason]) + "…"
-	}
-	return s
 }
 
 // predeployErrors are the errors of the predeploys that bundles meet: CrossL2Inbox,

@@ -18,6 +18,11 @@ import (
 func (p *Pool) Save(path string) error {
 	p.saveMu.Lock()
 	defer p.saveMu.Unlock()
+	return p.save(path)
+}
+
+// save is called with saveMu held, and without mu.
+func (p *Pool) save(path string) error {
 	p.mu.Lock()
 	version := p.version
 	if version == p.savedVersion {
@@ -25,6 +30,7 @@ func (p *Pool) Save(path string) error {
 		return nil
 	}
 	c := p.copyStored()
+	p.touched = map[common.Hash]bool{}
 	p.mu.Unlock()
 	d := p.disk
 	p.disk = nil // if this fails, what is in the file is not known
@@ -37,6 +43,7 @@ func (p *Pool) Save(path string) error {
 	if err != nil {
 		return fmt.Errorf("saving the bundle pool: %w", err)
 	}
+	d.version = version
 	p.savedVersion, p.disk = version, d
 	return nil
 }
@@ -65,6 +72,8 @@ type disk struct {
 	size         int64 // bytes of all of it
 	snapshotSize int64 // without the changes
 	key          frameKey
+	height       uint64             // of its tally
+	version      uint64             // of the pool, up to which it has every change of a state
 	records      map[uint64]*record // by arrival
 	withdrawn    map[common.Hash]sequence.Slot
 }
@@ -75,6 +84,9 @@ func newDisk(path string, c *storedCopy) (*disk, error) {
 	_, _, key, _ := frameKey(nil).cut(data[len(magic5):])
 	size := int64(len(data))
 	d := &disk{path: path, size: size, snapshotSize: size, key: key, records: c.byArrival(), withdrawn: c.withdrawn}
+	if c.tally != nil {
+		d.height = c.tally.Height
+	}
 	return d, durable.Replace(durable.OS{}, path, data)
 }
 
@@ -85,10 +97,18 @@ func (d *disk) intact() bool {
 }
 
 // appendChange adds what has changed to the file. After an error d is of no use.
-func (d *disk) appendChange(c *storedCopy) (err error) {
+func (d *disk) appendChange(c *storedCopy) error {
 	records := c.byArrival()
-	data := d.key.frame(d.changeTo(c, records))
+	diff := d.changeTo(c, records)
 	d.records, d.withdrawn = records, c.withdrawn
+	return d.append(diff)
+}
+
+func (d *disk) append(c *change) (err error) {
+	data := d.key.frame(c)
+	if c.Tally != nil {
+		d.height = c.Tally.Height
+	}
 	f, err := os.OpenFile(d.path, os.O_WRONLY|os.O_APPEND, 0)
 	if err != nil {
 		return err
@@ -101,9 +121,14 @@ func (d *disk) appendChange(c *storedCopy) (err error) {
 	return f.Sync()
 }
 
+// head is a change without bundles.
+func (d *disk) head(c *storedCopy) *change {
+	return &change{Slot: c.slot, Arrivals: c.arrivals, Settled: c.settled, Tally: c.tally.stored(d.height)}
+}
+
 // changeTo is what the file lacks.
 func (d *disk) changeTo(c *storedCopy, records map[uint64]*record) *change {
-	out := &change{Slot: c.slot, Arrivals: c.arrivals, Settled: c.settled}
+	out := d.head(c)
 	for arrival, r := range records {
 		if before := d.records[arrival]; before == nil || !before.sameStored(r) {
 			out.Bundles = append(out.Bundles, r.stored())
@@ -133,6 +158,7 @@ func (r *record) sameStored(o *record) bool {
 	return r.entry == o.entry && r.state == o.state && r.attempts == o.attempts && r.undone == o.undone &&
 		r.slot == o.slot && r.endedAt == o.endedAt && r.failure == o.failure && r.putOff == o.putOff &&
 		r.timeouts == o.timeouts && r.undoneAt == o.undoneAt && r.replacedBy == o.replacedBy &&
+		r.standing == o.standing && r.since == o.since &&
 		sameSlice(r.items, o.items) && sameSlice(r.formerRelays, o.formerRelays) && sameSlice(r.replacedOn, o.replacedOn) &&
 		sameSlice(r.repeated, o.repeated)
 }

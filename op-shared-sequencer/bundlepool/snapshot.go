@@ -34,6 +34,7 @@ type snapshot struct {
 	Settled   []settledRecord   // ascending by chain
 	Bundles   []storedRecord    // by arrival
 	Withdrawn []withdrawnRecord `rlp:"optional"` // ascending by hash
+	Tally     *tally            `rlp:"optional"` // from protocol version 2 on
 }
 
 // change is what differs from the snapshot and the changes before it.
@@ -45,6 +46,7 @@ type change struct {
 	Removed      []uint64          // arrivals of those that are no longer in it
 	Withdrawn    []withdrawnRecord // those that are new
 	NotWithdrawn []common.Hash     // those that are forgotten
+	Tally        *tally            `rlp:"optional"` // with the lists that are new
 }
 
 type withdrawnRecord struct {
@@ -76,6 +78,8 @@ type storedRecord struct {
 	Repeated     []uint64 `rlp:"optional"` // ascending; in files of older versions there is none
 	Public       []uint64 `rlp:"optional"` // of the fourth format; its items are in Repeated too
 	ReplacedBy   []byte   `rlp:"optional"` // hash
+	Standing     standing `rlp:"optional"` // from protocol version 2 on, as is the next
+	Since        uint64   `rlp:"optional"`
 }
 
 type storedItem struct {
@@ -97,6 +101,18 @@ type storedFailure struct {
 	Timeout    bool
 }
 
+// stored returns none for nil, and otherwise one.
+func (f *Failure) stored() []storedFailure {
+	if f == nil {
+		return nil
+	}
+	return []storedFailure{{uint64(f.Item + 1), f.Chain, f.TxHash, f.Reason, f.ReturnData, f.Timeout}}
+}
+
+func (f *storedFailure) failure() *Failure {
+	return &Failure{Item: int(f.Item) - 1, Chain: f.Chain, TxHash: f.TxHash, Reason: f.Reason, ReturnData: f.ReturnData, Timeout: f.Timeout}
+}
+
 // Snapshot encodes what must outlive a restart: the bundles, and which blocks are settled.
 func (p *Pool) Snapshot() []byte {
 	p.mu.Lock()
@@ -112,17 +128,23 @@ type storedCopy struct {
 	settled   []settledRecord
 	records   []record
 	withdrawn map[common.Hash]sequence.Slot
+	tally     *tally
+}
+
+// copyHead copies all but the bundles.
+func (p *Pool) copyHead() *storedCopy {
+	c := &storedCopy{slot: p.slot, arrivals: p.arrivals, withdrawn: map[common.Hash]sequence.Slot{}, tally: p.tally.stored(0)}
+	for chain, n := range p.settled {
+		c.settled = append(c.settled, settledRecord{chain, n})
+	}
+	return c
 }
 
 // copyStored copies records, but not what they point to: that is never changed in place.
 func (p *Pool) copyStored() *storedCopy {
-	c := &storedCopy{
-		slot: p.slot, arrivals: p.arrivals, records: make([]record, 0, len(p.active)+len(p.finished.byHash)+len(p.endedRepeats.byHash)),
-		withdrawn: maps.Clone(p.withdrawn),
-	}
-	for chain, n := range p.settled {
-		c.settled = append(c.settled, settledRecord{chain, n})
-	}
+	c := p.copyHead()
+	c.records = make([]record, 0, len(p.active)+len(p.finished.byHash)+len(p.endedRepeats.byHash))
+	maps.Copy(c.withdrawn, p.withdrawn)
 	for _, known := range []map[common.Hash]*record{p.active, p.finished.byHash, p.endedRepeats.byHash} {
 		for _, r := range known {
 			c.records = append(c.records, *r)
@@ -140,7 +162,7 @@ func (c *storedCopy) byArrival() map[uint64]*record {
 }
 
 func (c *storedCopy) encode() []byte {
-	s := snapshot{Slot: c.slot, Arrivals: c.arrivals, Settled: c.settled, Withdrawn: withdrawnRecords(c.withdrawn)}
+	s := snapshot{Slot: c.slot, Arrivals: c.arrivals, Settled: c.settled, Withdrawn: withdrawnRecords(c.withdrawn), Tally: c.tally}
 	for i := range c.records {
 		s.Bundles = append(s.Bundles, c.records[i].stored())
 	}
@@ -166,16 +188,13 @@ func (r *record) stored() storedRecord {
 	t := storedRecord{
 		Bundle: r.entry.Bundle.Encode(), Arrival: r.entry.Arrival, State: string(r.state), Attempts: r.attempts,
 		Undone: r.undone, Slot: r.slot, EndedAt: r.endedAt, PutOff: r.putOff, Timeouts: r.timeouts, FormerRelays: r.formerRelays,
-		ReplacedOn: r.replacedOn, UndoneAt: r.undoneAt, Repeated: r.repeated,
+		ReplacedOn: r.replacedOn, UndoneAt: r.undoneAt, Repeated: r.repeated, Failure: r.failure.stored(), Standing: r.standing, Since: r.since,
 	}
 	if r.replacedBy != (common.Hash{}) {
 		t.ReplacedBy = r.replacedBy[:]
 	}
 	for _, it := range r.items {
 		t.Items = append(t.Items, storedItem{uint64(it.Item), it.Chain, it.TxHash, it.BlockNumber, it.Status, it.GasUsed, it.RevertReason})
-	}
-	if f := r.failure; f != nil {
-		t.Failure = []storedFailure{{uint64(f.Item + 1), f.Chain, f.TxHash, f.Reason, f.ReturnData, f.Timeout}}
 	}
 	return t
 }
@@ -238,6 +257,10 @@ func (s *snapshot) applyAll(data []byte, key frameKey) (cut bool, err error) {
 			return false, fmt.Errorf("change %d: %w", n, err)
 		}
 		s.Slot, s.Arrivals, s.Settled = c.Slot, c.Arrivals, c.Settled
+		if c.Tally != nil && s.Tally != nil {
+			c.Tally.Lists = append(s.Tally.Lists, c.Tally.Lists...)
+		}
+		s.Tally = c.Tally
 		for _, b := range c.Bundles {
 			bundles[b.Arrival] = b
 		}
@@ -299,12 +322,17 @@ func (p *Pool) restore(s *snapshot) error {
 	p.version++
 	p.contents = newContents()
 	p.slot, p.arrivals = s.Slot, s.Arrivals
+	p.tally = s.Tally.restored(p.cfg.Set)
+	p.loaded = p.tally.Highest
 	for _, c := range s.Settled {
 		p.settled[c.Chain] = c.Number
 	}
 	for _, r := range records {
 		if len(r.repeated) == 0 { // an older version may have stored it, which did not note them
 			r.repeated = p.repeatedItems(r.entry, nil, false)
+		}
+		if p.tally.Height == 0 { // the heights were another set's
+			r.since = 0
 		}
 		p.remember(r.entry)
 		endedAt := r.endedAt
@@ -336,6 +364,7 @@ func (p *Pool) decodeRecord(t *storedRecord) (*record, error) {
 		entry: e, state: State(t.State), attempts: t.Attempts, undone: t.Undone,
 		slot: t.Slot, endedAt: t.EndedAt, putOff: t.PutOff, timeouts: t.Timeouts, formerRelays: t.FormerRelays,
 		replacedOn: t.ReplacedOn, undoneAt: t.UndoneAt, repeated: t.Repeated, replacedBy: common.BytesToHash(t.ReplacedBy),
+		standing: t.Standing, since: t.Since,
 	}
 	for _, it := range t.Items {
 		if it.Item >= uint64(len(b.Items)) {
@@ -347,9 +376,10 @@ func (p *Pool) decodeRecord(t *storedRecord) (*record, error) {
 		})
 	}
 	for _, f := range t.Failure {
-		r.failure = &Failure{
-			Item: int(f.Item) - 1, Chain: f.Chain, TxHash: f.TxHash, Reason: f.Reason, ReturnData: f.ReturnData, Timeout: f.Timeout,
-		}
+		r.failure = f.failure()
+	}
+	if r.standing > agreed || r.standing != unshared && r.state != Expired && endingKinds[r.state] == 0 {
+		return nil, fmt.Errorf("unexpected standing %d in state %q", r.standing, t.State)
 	}
 	switch r.state {
 	case Executed, Safe:

@@ -40,13 +40,16 @@ type Status struct {
 	// and return data.
 	Slot  sequence.Slot
 	Items []ItemResult
-	// Failure is why it failed, or in state pending why the last attempt was put off.
+	// Failure is why it failed, or in state pending why the last attempt failed or was put off.
 	Failure *Failure
 	// Latest: the engines of its chains have its blocks, in the states executed and safe. Before
 	// that what was agreed on of them is pending there.
 	Latest bool
 	// ReplacedBy is the bundle that took its place, in state replaced.
 	ReplacedBy common.Hash
+	// Final says that the set has agreed on the end: no honest operator runs the bundle unless it is sent again. It is false
+	// at protocol version 1, and for a bundle that was executed once.
+	Final bool
 	// Encrypted is nil unless it was sent in an envelope. Package lane sets it.
 	Encrypted *Encrypted
 }
@@ -69,11 +72,17 @@ func (p *Pool) Status(hash common.Hash) (Status, error) {
 	if r == nil {
 		return Status{}, fmt.Errorf("%w %s: never received here, or ended more than %d s ago", ErrUnknownBundle, hash, p.cfg.Retention)
 	}
-	return Status{
+	st := Status{
 		Hash: hash, State: r.state, Expiry: r.entry.Bundle.Expiry, Attempts: r.attempts, Undone: r.undone,
 		Slot: r.slot, Items: slices.Clone(r.items), Failure: r.failure.Shortened(), ReplacedBy: r.replacedBy,
-		Latest: p.isLatest(r),
-	}, nil
+		Latest: p.isLatest(r), Final: r.standing == agreed,
+	}
+	if p.undecided(r) {
+		st.State = Pending
+		st.Final = false
+		st.ReplacedBy = common.Hash{}
+	}
+	return st, nil
 }
 
 // isLatest says whether the engines have all blocks of a bundle's execution.

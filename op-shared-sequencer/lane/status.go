@@ -111,5 +111,7 @@ func (l *Lane) status(bundle common.Hash) (bundlepool.Status, bool) {
 	case l.state.Now <= end.at+MaxWait: // the pool learns of it a moment after the lane
 		st.State = bundlepool.Pending
 	}
+	// Until its expiry, a leader that has the envelope may list it, also for a second time.
+	st.Final = end.kind != Ran && l.params.Agreed() && l.state.Now > end.expiry
 	return st, ended
 }

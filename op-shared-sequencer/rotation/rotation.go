@@ -30,10 +30,13 @@ type Agreed struct {
 	// leaders of these turns in their order, each once.
 	Round  int
 	Missed []common.Address
+	// Power is the leader's voting power at this height, and Total that of all operators.
+	Power, Total uint64
 }
 
 // Witness is a Machine that receives how each subblock was agreed on, just before its Commit
-// and in the same goroutine. A rotation with one operator does not call it.
+// and in the same goroutine. A rotation with one operator does not call it. A machine that wraps the sequencer has to pass
+// it on, or the sequencer takes each leader's word for the end of a bundle.
 type Witness interface {
 	Witness(a Agreed)
 }

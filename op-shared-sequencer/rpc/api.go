@@ -96,6 +96,8 @@ type Config struct {
 	Refunds refund.Policy
 	// Lane has the encrypted bundles. nil: none are taken.
 	Lane Lane
+	// GossipTime is how long a request about an unknown bundle waits for it to come from another operator. It has no default.
+	GossipTime time.Duration
 	// Protocol returns the result of sharedseq_protocol. Optional.
 	Protocol func() *client.Protocol
 }
@@ -189,8 +191,8 @@ func (m *methods) SendBundle(ctx context.Context, args BundleArgs) (*SendResult,
 	return &SendResult{BundleHash: hash, ExpirySlot: hexutil.Uint64(b.Expiry)}, nil
 }
 
-// CancelBundle is sharedseq_cancelBundle: it cancels a bundle that waits. An operator that leads before
-// it receives the cancellation may still execute the bundle: the status says whether one did.
+// CancelBundle is sharedseq_cancelBundle: it cancels a bundle that waits, and answers when the set has agreed, after
+// 8 s at the latest. Until then a leader may still execute the bundle: the status says whether one did.
 //
 //	params: [{"bundleHash": "0x…", "signature": "0x…"}]   // EIP-191, over "Cancel bundle 0x…"
 //	result: BundleStatus
@@ -198,9 +200,11 @@ func (m *methods) CancelBundle(ctx context.Context, args CancelArgs) (*BundleSta
 	if err := m.api.Admit(ctx, costSend); err != nil {
 		return nil, err
 	}
+	m.api.awaitKnown(ctx, args.BundleHash)
 	if err := m.api.pool.Cancel(args.BundleHash, args.Signature); err != nil {
 		return nil, toRPC(m.unread(args.BundleHash, err))
 	}
+	m.api.awaitEnd(ctx, args.BundleHash)
 	return m.statusOf(args.BundleHash)
 }
 
@@ -213,6 +217,7 @@ func (m *methods) GetBundle(ctx context.Context, param hashParam) (*Bundle, erro
 		return nil, err
 	}
 	hash := common.Hash(param)
+	m.api.awaitKnown(ctx, hash)
 	e, ok := m.api.pool.Get(hash)
 	if !ok {
 		return nil, toRPC(m.unread(hash, fmt.Errorf("%w %s", bundlepool.ErrUnknownBundle, hash)))
@@ -228,6 +233,7 @@ func (m *methods) BundleStatus(ctx context.Context, hash hashParam) (*BundleStat
 	if err := m.api.Admit(ctx, costRead); err != nil {
 		return nil, err
 	}
+	m.api.awaitKnown(ctx, common.Hash(hash))
 	return m.statusOf(common.Hash(hash))
 }
 

@@ -150,6 +150,8 @@ func newBundleStatus(s *bundlepool.Status) *BundleStatus {
 	}
 	if s.State == bundlepool.Executed || s.State == bundlepool.Safe {
 		out.Latest = &s.Latest
+	} else if s.State.Final() {
+		out.Final = &s.Final
 	}
 	return out
 }

@@ -392,7 +392,7 @@ func TestWire(t *testing.T) {
 	}}))
 	var got json.RawMessage
 	require.NoError(t, e.raw.CallContext(ctx, &got, "sharedseq_bundleStatus", sent.BundleHash))
-	require.JSONEq(t, fmt.Sprintf(`{"bundleHash":"%s","state":"failed","expirySlot":"0x6553f104","attempts":"0x1","undone":"0x0",
+	require.JSONEq(t, fmt.Sprintf(`{"bundleHash":"%s","state":"failed","final":false,"expirySlot":"0x6553f104","attempts":"0x1","undone":"0x0",
 		"failure":{"item":"0x1","chainId":"0x386","txHash":"0x0000000000000000000000000000000000000000000000000000000000000001",
 		"reason":"execution reverted: no","returnData":"0x08"}}`, sent.BundleHash), string(got))
 

@@ -60,6 +60,7 @@ type BundleStatus struct {
 	Slot       *hexutil.Uint64  `json:"slot,omitempty"`
 	Items      []Item           `json:"items,omitempty"`
 	Latest     *bool            `json:"latest,omitempty"`
+	Final      *bool            `json:"final,omitempty"`
 	Failure    *Failure         `json:"failure,omitempty"`
 	ReplacedBy *common.Hash     `json:"replacedBy,omitempty"`
 	Encrypted  *Encrypted       `json:"encrypted,omitempty"`

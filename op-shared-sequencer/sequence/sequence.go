@@ -51,6 +51,8 @@ type Subblock struct {
 	Lane *Lane `rlp:"nil,optional"`
 	// Version is the protocol version whose rules the subblock follows. Version 1 does not state it.
 	Version uint64 `rlp:"optional"`
+	// Endings are ascending by tag. Version 1 has none.
+	Endings []Ending `rlp:"optional"`
 }
 
 // Protocol returns the subblock's protocol version.
@@ -189,6 +191,9 @@ func (s *Subblock) Check() error {
 		}
 	}
 	if err := s.checkBundles(); err != nil {
+		return fail("%v", err)
+	}
+	if err := s.checkEndings(); err != nil {
 		return fail("%v", err)
 	}
 	return nil

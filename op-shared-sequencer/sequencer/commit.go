@@ -102,6 +102,9 @@ func (s *Sequencer) Agreed() []byte {
 // Commit takes an agreed subblock.
 func (s *Sequencer) Commit(ctx context.Context, sub *sequence.Subblock, agreement []byte) error {
 	hash, began := s.hashOf(sub), s.clock.Now()
+	if err := s.commitEndings(sub, hash); err != nil {
+		return fmt.Errorf("committing subblock %d of slot %d: %w", sub.Index, sub.Slot, err)
+	}
 	if err := s.commitLane(sub, hash); err != nil {
 		return fmt.Errorf("committing subblock %d of slot %d: %w", sub.Index, sub.Slot, err)
 	}

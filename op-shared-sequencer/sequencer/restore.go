@@ -24,6 +24,9 @@ func (s *Sequencer) restoreBundles() error {
 		if s.isValid(r) {
 			s.bundles.Agreed(r.Subblocks, nil)
 		}
+		if s.endings != nil {
+			s.endings.Recall(r.Subblocks)
+		}
 	}
 	return nil
 }

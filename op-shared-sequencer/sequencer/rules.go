@@ -21,6 +21,9 @@ func (s *Sequencer) SetParams(p protocol.Params) error {
 	}
 	s.next.Store(&slots.Rules{Version: p.Version, Subblocks: int(p.Subblocks), Limits: budget.Agreed(p), Followers: p.Followers, Refunds: policy})
 	s.lane.SetParams(p)
+	if s.endings != nil && p.Agreed() {
+		s.endings.ShareEndings()
+	}
 	s.lockBuild() // ends a draft that has begun with the old rules
 	defer s.buildMu.Unlock()
 	return nil

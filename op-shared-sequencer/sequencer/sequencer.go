@@ -44,6 +44,7 @@ type Sequencer struct {
 	clock       clock.Clock
 	ledger      Ledger
 	bundles     Bundles
+	endings     endings // the same pool, nil if it has none
 	lane        *lane.Lane
 	observer    slots.Observer
 	metrics     Metrics
@@ -117,6 +118,10 @@ func New(cfg Config, d Deps) (*Sequencer, error) {
 		LaneRelayer:    d.LaneRelayer,
 		LaneWaits:      d.LaneWaits,
 		HistoryWritten: func(err error) error { return d.Troubles.Written("messages", err) },
+	}
+	if pool, ok := d.Bundles.(endings); ok {
+		s.endings = pool
+		s.slots.Endings = pool.Endings
 	}
 	s.slots.Builder = builder.New(builder.Config{
 		Bundles: d.Bundles, Relayer: d.Relayer, Relays: d.Relays, Refunds: s.slots.Refunds, Fills: cmp.Or(cfg.Order, engine.Priority), BundleOrder: cfg.BundleOrder, Failsafe: d.Executor.Failsafe,

@@ -97,6 +97,7 @@ func (s *sim) checkDecision(o *operator, d *decision) {
 		s.fail("height %d: garbage was decided", d.height)
 	}
 	s.checkLane(o, d, sub)
+	s.checkEndings(d, sub)
 	if sub.Index == 0 {
 		s.checkAbandoned(d.height)
 		s.checkOpenings(d.height, sub)
@@ -223,7 +224,7 @@ func (a *agreedSlot) projection(chain sequence.ChainID, env *eth.ExecutionPayloa
 			if st.Chain != chain {
 				continue
 			}
-			if st.Terms != nil {
+			if st.Rebate() > 0 {
 				refunds = append(refunds, types.GasRefund{Index: uint64(len(want)), Gas: rebateGas})
 			}
 			want = append(want, st.Transactions...)

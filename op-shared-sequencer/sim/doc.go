@@ -22,7 +22,7 @@
 //
 // About one seed in four has encrypted bundles (lane.go, lanecheck.go). Others have loads past the limits of a subblock
 // (sizes.go), or operators whose settings differ for long (settings.go). Sets are at protocol version 1, at the newest, or
-// change over (versions.go).
+// change over (versions.go). From version 2 on, senders cancel bundles, send them again, and ask for their ends (endings.go).
 //
 // The ledger is the real one on ledger.Memory, which loses what was not synced. Message history is in memory, with the
 // contract of executor/history: that package's database allocates files that are too large for thousands of runs.

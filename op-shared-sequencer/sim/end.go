@@ -28,6 +28,7 @@ func (s *sim) checkEnd() {
 	}
 	s.checkMessages(honest[0])
 	s.checkBundles(honest[0])
+	s.checkAccepted()
 	s.checkFloods(honest[0])
 	s.checkLaneStates()
 }

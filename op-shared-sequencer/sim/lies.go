@@ -204,6 +204,11 @@ func (l *liar) propose(c *consensus, p *proposal) (lied bool, own *proposal) {
 		s.count["lie: "+name]++
 		s.trace(l.o, "height %d round %d: lies: %s", c.height, c.round(), name)
 	}
+	if listing := l.listAll(p); listing != nil {
+		say("false endings")
+		l.o.broadcast(listing)
+		return true, listing
+	}
 	kind, among := l.rng.Intn(8), l.tricks
 	if l.opens(p.value) {
 		kind, among = -1, laneTricks

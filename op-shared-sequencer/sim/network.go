@@ -1,6 +1,10 @@
 package sim
 
-import "time"
+import (
+	"time"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
 
 // network is between the operators.
 type network struct {
@@ -73,11 +77,20 @@ func (o *operator) broadcast(m any) {
 }
 
 func (o *operator) receive(m any) {
-	if b, ok := m.(*sentBundle); ok {
-		o.take(b)
-		return
+	switch m := m.(type) {
+	case *sentBundle:
+		if _, shared := o.pool.Submissions(m.hash); shared && m.envelope == nil { // of an operator that is still at version 1
+			_ = o.pool.Take(sequence.Submission{Bundle: m.bundle})
+		} else {
+			_ = o.take(m)
+		}
+	case sequence.Submission:
+		_ = o.pool.Take(m)
+	case cancellation:
+		_ = o.pool.Cancel(m.bundle, m.signature)
+	default:
+		o.c.on(m)
 	}
-	o.c.on(m)
 }
 
 // split cuts the network in two for a while, or cuts off one operator that has decided.

@@ -177,14 +177,20 @@ func (o *operator) boot() {
 	}
 	o.seq, err = sequencer.New(o.settings.core, sequencer.Deps{
 		Log: s.logOf(o), Clock: o.clock, Chains: configs, Executor: exec, History: o.history, Ledger: dyingLedger{o.log, o},
-		Bundles: o.pool, Relayer: relayer, Refunds: o.settings.refunds, SaveBundles: o.save, Lane: o.lane, LaneRelayer: laneRelayer,
+		Bundles: o.bundlesOfCore(), Relayer: relayer, Refunds: o.settings.refunds, SaveBundles: o.save, Lane: o.lane, LaneRelayer: laneRelayer,
 		Fatal: func(err error) { s.fail("operator %d: fatal: %v", o.index, err) },
 		Go:    func(f func()) { f() }, NoReconcilers: true, Limits: limits,
 	})
 	fail("sequencer", err)
+	at := uint64(0)
+	if a := o.seq.Agreed(); a != nil {
+		at = s.checkAgreement(o, a)
+	}
+	o.setParams(at)
 	fail("start", o.seq.Start(context.Background(), idle{}))
 	o.c = newConsensus(o)
-	o.replay()
+	o.replay(at)
+	s.ask(o)
 	for _, id := range s.ids {
 		o.startDriver(id)
 	}
@@ -225,12 +231,8 @@ func (o *operator) save() error {
 	return nil
 }
 
-// replay commits again what was decided after the ledger's end.
-func (o *operator) replay() {
-	at := uint64(0)
-	if a := o.seq.Agreed(); a != nil {
-		at = o.s.checkAgreement(o, a)
-	}
+// replay commits again what was decided after the ledger's end, which is at a height.
+func (o *operator) replay(at uint64) {
 	o.setChains(at)
 	for ; at < uint64(len(o.disk.decided)); at++ {
 		o.s.count["heights replayed"]++
@@ -247,12 +249,14 @@ func (o *operator) commit(d *decision) {
 	if sub == nil {
 		o.s.fail("operator %d: height %d was decided and is garbage", o.index, d.height)
 	}
+	o.seq.Witness(rotation.Agreed{Turn: rotation.Turn{Height: d.height, Leader: accounts()[d.value.leader].addr}, Power: 1, Total: uint64(len(o.s.ops))})
 	if err := o.seq.Commit(context.Background(), sub, agreementOf(d)); err != nil {
 		o.s.fail("operator %d: commit of height %d (subblock %d of slot %d): %v", o.index, d.height, sub.Index, sub.Slot, err)
 	}
 	if sub.Last() {
 		o.setChains(d.height)
 	}
+	o.s.ask(o)
 }
 
 // setChains gives the core the chains, operators and parameters that apply after a height.

@@ -93,6 +93,7 @@ type safeguards struct {
 	isolation bool // leaders find the chain that operators dispute
 	localSafe bool // max-safe-lag goes by the chain's own batches
 	lateVotes bool // readiness goes by more than the votes of one commit
+	endings   bool // bundles end by agreement
 }
 
 // Of so many seeds in a row, one has loads past the limits (sizes.go), and one has operators that differ (settings.go).

@@ -27,6 +27,7 @@ type sentBundle struct {
 	hash     common.Hash
 	txs      []sentTx
 	envelope []byte // nil: it is sent as it is
+	fate
 }
 
 type sentTx struct {
@@ -69,7 +70,7 @@ func (t *traffic) bundle() {
 	for second == first {
 		second = t.chain()
 	}
-	sent := &sentBundle{bundle: &sequence.Bundle{Expiry: sequence.Slot(epoch.Unix()) + sequence.Slot(s.now/time.Second) + sequence.Slot(3+s.rng.Intn(30))}}
+	sent := &sentBundle{bundle: &sequence.Bundle{Expiry: s.slot() + sequence.Slot(3+s.rng.Intn(30))}}
 	add := func(id sequence.ChainID, nonce uint64, ops ...enginefake.Op) {
 		raw := transaction(user, id, nonce, ops...)
 		sent.txs = append(sent.txs, sentTx{id, enginefake.Hash(raw)})
@@ -103,14 +104,17 @@ func (t *traffic) bundle() {
 			panic(err) // the key is a constant
 		}
 	}
+	t.vary(sent)
 	sent.hash = sent.bundle.Hash()
 	t.bundles = append(t.bundles, sent)
 	at := s.ops[s.rng.Intn(len(s.ops))]
 	if at.up {
 		s.schedule(s.now, at, func() {
 			t.encrypt(at, sent, user)
-			at.take(sent)
-			at.broadcast(sent)
+			at.submit(sent)
+			if sent.cancels {
+				at.after(time.Duration(user%4)*400*time.Millisecond, func() { at.cancel(sent, user) })
+			}
 		})
 	}
 	pause := s.between(200, 1500)
@@ -134,8 +138,7 @@ func paying(user int, id sequence.ChainID, nonce uint64) []byte {
 	return raw
 }
 
-func (o *operator) take(b *sentBundle) {
-	var err error
+func (o *operator) take(b *sentBundle) (err error) {
 	if b.envelope != nil {
 		_, err = o.lane.Add(b.envelope)
 	} else {
@@ -144,6 +147,7 @@ func (o *operator) take(b *sentBundle) {
 	if err != nil {
 		o.s.trace(o, "does not take bundle %s: %v", b.hash, err)
 	}
+	return err
 }
 
 // transaction makes a transaction. Signing takes longer than all that follows, and the

@@ -100,14 +100,16 @@ type Env struct {
 	Builder     *builder.Builder
 	Bundles     Bundles
 	SaveBundles func() error
-	Ledger      Ledger
-	Metrics     Metrics
-	Listener    Listener // may be nil
-	Balances    bool     // the listener needs those that subblocks change
-	DryRuns     *dryrun.Runner
-	Refunds     *refund.Leading
-	Doubts      *doubt.List
-	Lane        *lane.Lane
+	// Endings returns those to list in a subblock. May be nil.
+	Endings  func(bundlepool.Listing) []sequence.Ending
+	Ledger   Ledger
+	Metrics  Metrics
+	Listener Listener // may be nil
+	Balances bool     // the listener needs those that subblocks change
+	DryRuns  *dryrun.Runner
+	Refunds  *refund.Leading
+	Doubts   *doubt.List
+	Lane     *lane.Lane
 	// LaneRelayer signs the relays of decrypted bundles. May be nil.
 	LaneRelayer builder.Relayer
 	// LaneWaits: a decrypted bundle waits for what passes by itself, see front.hindered. Otherwise it is declined.

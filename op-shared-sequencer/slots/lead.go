@@ -148,7 +148,7 @@ func (l *leading) order(ctx context.Context, c *Candidate) error {
 	check, external := executor.Leading{Slot: sl.logs}, sl.logs.External()
 	order, err := sl.env.Builder.Build(ctx, builder.Task{
 		Slot: sl.Time, Blocks: blocks, Check: check, Times: sl.times(sub.Index), Skip: append(sl.env.Doubts.Skip(), check.Waiting()...), Surviving: sl.survivingItems,
-		Ahead: append(ahead, front.bundles...), Cost: front.cost, Contents: l.contents(c),
+		Ahead: append(ahead, front.bundles...), Ending: l.mayEnd, Cost: front.cost, Contents: l.contents(c),
 		Budget: sl.env.Pacer.Budget(sub, len(blocks), c.earlier()), Version: sl.rules.Version,
 	})
 	if err != nil {
@@ -158,6 +158,7 @@ func (l *leading) order(ctx context.Context, c *Candidate) error {
 		c.external = sl.logs
 	}
 	c.order, c.results, sub.Steps = order, append(front.results, order.Results...), append(front.steps, order.Steps...)
+	sub.Endings = l.endings(c)
 	return nil
 }
 

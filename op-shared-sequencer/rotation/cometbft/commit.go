@@ -197,8 +197,10 @@ func (a *app) commitBlock(b *block) (*types.Commit, error) {
 		a.slotVotes = nil
 	}
 	if w, ok := a.machine.(rotation.Witness); ok {
+		power, total := a.current().powerOf(b.leader)
 		w.Witness(rotation.Agreed{
 			Turn: rotation.Turn{Height: b.state.height, Leader: b.leader}, Round: int(seen.Round), Missed: a.current().missed(seen.Round),
+			Power: power, Total: total,
 		})
 	}
 	return seen, a.machine.Commit(a.commitCtx, b.sub, agreement)

@@ -59,6 +59,8 @@ type Config struct {
 	// are no fault of the peer. ErrGarbage ends the peer's connection at once, and many other errors
 	// end it, too.
 	OnBundle func(data []byte) error
+	// OnSubmission receives the submissions that peers send in place of bundles from protocol version 2 on, as OnBundle does.
+	OnSubmission func(data []byte) error
 	// OnCancel receives the cancellations of bundles that peers send, as OnBundle does.
 	OnCancel func(data []byte) error
 	// OnEnvelope receives the encrypted bundles that peers send, as OnBundle does.
@@ -67,6 +69,8 @@ type Config struct {
 	Lane Lane
 	// Bundles returns the bundles for a peer that connects. Optional.
 	Bundles func() [][]byte
+	// Submissions returns the submissions for a peer that connects. Optional.
+	Submissions func() [][]byte
 	// OnRejected receives the proposals that this operator does not vote for, with one of the
 	// reasons Reject…. It must not block. Optional.
 	OnRejected func(t rotation.Turn, reason string, err error)

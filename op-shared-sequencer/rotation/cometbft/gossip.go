@@ -51,7 +51,8 @@ const (
 	// kindAnnouncement follows each greeting, and is not passed on either.
 	kindAnnouncement = byte(5)
 	kindAmendment    = byte(6)
-	lastKind         = kindAmendment
+	kindSubmission   = byte(7)
+	lastKind         = kindSubmission
 
 	// knownPeers is for how many peers the used part of their limits is remembered, also while they
 	// are disconnected. So a new connection does not reset the limits.

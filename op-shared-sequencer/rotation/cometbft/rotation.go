@@ -370,7 +370,7 @@ func (r *Rotation) phase() phase {
 // handle handles a message that a peer sent.
 func (r *Rotation) handle(kind byte, data []byte) error {
 	if kind != kindChange && kind != kindAmendment {
-		take := [...]func([]byte) error{kindBundle: r.cfg.OnBundle, kindCancel: r.cfg.OnCancel, kindEnvelope: r.cfg.OnEnvelope}[kind]
+		take := [...]func([]byte) error{kindBundle: r.cfg.OnBundle, kindCancel: r.cfg.OnCancel, kindEnvelope: r.cfg.OnEnvelope, kindSubmission: r.cfg.OnSubmission}[kind]
 		if take == nil {
 			return fmt.Errorf("%w: bundles are not taken here", ErrNotNow)
 		}
@@ -427,11 +427,21 @@ func (r *Rotation) welcome() [][]byte {
 			msgs = append(msgs, append([]byte{kindBundle}, b...))
 		}
 	}
+	if r.cfg.Submissions != nil {
+		for _, s := range r.cfg.Submissions() {
+			msgs = append(msgs, append([]byte{kindSubmission}, s...))
+		}
+	}
 	return msgs
 }
 
 // Broadcast sends a bundle to the other operators. They pass it on if it is valid.
 func (r *Rotation) Broadcast(bundle []byte) error { return r.gossip.broadcast(kindBundle, bundle) }
+
+// BroadcastSubmission is Broadcast from protocol version 2 on.
+func (r *Rotation) BroadcastSubmission(submission []byte) error {
+	return r.gossip.broadcast(kindSubmission, submission)
+}
 
 // BroadcastCancel sends a cancellation of a bundle to the other operators.
 func (r *Rotation) BroadcastCancel(cancel []byte) error {

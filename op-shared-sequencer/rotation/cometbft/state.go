@@ -179,6 +179,16 @@ func (s *state) operator(v voter) common.Address {
 	return common.Address{}
 }
 
+// powerOf returns the power of an operator at the next height, and that of all voters.
+func (s *state) powerOf(operator common.Address) (power, total uint64) {
+	for _, v := range s.now.Validators {
+		if s.leads(voter(v.Address), operator) {
+			power += uint64(v.VotingPower)
+		}
+	}
+	return power, uint64(s.now.TotalVotingPower())
+}
+
 // voters returns the voters at a height after the newest one, as far as they are known: the set may
 // still change before that height.
 func (s *state) voters(height uint64) *types.ValidatorSet {

@@ -87,8 +87,8 @@ export type CancelBundleParameters = { bundleHash: Hash } & (
 )
 
 /**
- * Cancels a pending bundle. Operators that lead before they hear of it may still execute it:
- * the status tells.
+ * Cancels a pending bundle. The operator answers when the set has agreed, after 8 s at the latest. Until then a
+ * leader may still execute it: the status tells.
  *
  * Errors: `UnknownBundleError`, `NotBundleSenderError`, `BundleNotPendingError`.
  */

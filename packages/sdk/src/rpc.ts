@@ -101,6 +101,7 @@ export type RpcBundleStatus = {
   slot?: Hex
   items?: RpcItem[]
   latest?: boolean
+  final?: boolean
   failure?: RpcFailure
   replacedBy?: Hash
   encrypted?: RpcEncrypted
@@ -449,6 +450,7 @@ export function fromRpcBundleStatus(s: RpcBundleStatus): BundleStatus {
     slot: bigint(s.slot),
     items: (s.items ?? []).map(fromRpcItem),
     latest: s.latest,
+    final: s.final,
     failure: fromRpcFailure(s.failure),
     replacedBy: s.replacedBy,
     ...(s.encrypted && { encrypted: fromRpcEncrypted(s.encrypted) }),

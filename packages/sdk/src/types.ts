@@ -169,7 +169,12 @@ export type BundleStatus = {
    * blocks at the tag `latest`. What is agreed on is there a moment later. Absent if the node is older.
    */
   latest?: boolean | undefined
-  /** Why it failed, expired or was undone; in state `pending`, why the last attempt was put off. */
+  /**
+   * Whether the set has agreed on the end: no honest operator runs the bundle unless it is sent again. If `false`, the
+   * state is only this operator's. Absent in the states `pending`, `executed` and `safe`, and if the node is older.
+   */
+  final?: boolean | undefined
+  /** Why it failed, expired or was undone; in state `pending`, why the last attempt failed or was put off. */
   failure?: BundleFailure | undefined
   /** In state `replaced`: the bundle that took its place. */
   replacedBy?: Hash | undefined

@@ -203,6 +203,7 @@ describe('bundles on the wire', () => {
       slot: '0x63',
       items: [{ item: '0x1', chainId: '0x386', txHash: hash, blockNumber: '0x9', status: '0x0', gasUsed: '0x5208', revertReason: 'no' }],
       latest: false,
+      final: true,
       failure: { item: '0x0', chainId: '0x385', txHash: hash, reason: 'why', returnData: '0x01' },
       replacedBy: hash,
     }
@@ -217,6 +218,7 @@ describe('bundles on the wire', () => {
         { item: 1, chainId: 902, transactionHash: hash, blockNumber: 9n, status: 'reverted', gasUsed: 21000n, revertReason: 'no' },
       ],
       latest: false,
+      final: true,
       failure: { item: 0, chainId: 901, transactionHash: hash, reason: 'why', returnData: '0x01' },
       replacedBy: hash,
     })

@@ -173,6 +173,7 @@ describe('a devnet with two rollups', { timeout: 20 * 60_000 }, () => {
     const { bundleHash } = await client().sendBundle(signed)
     const status = await client().waitForBundle({ bundleHash })
     assert.equal(status.state, 'failed')
+    assert.equal(status.final, true)
     assert.equal(status.failure?.item, 2)
     assert.equal(status.failure?.chainId, B)
     assert.deepEqual(status.failure?.items?.map((i) => i.status), ['success', 'success', 'reverted'])

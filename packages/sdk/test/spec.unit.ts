@@ -23,6 +23,7 @@ const valid = (type: string) => vectors.filter((v) => v.type === type && !v.brea
 const decoders: Record<string, Derive> = {
   Bundle: sequence.bundle,
   Subblock: sequence.subblock,
+  submission: sequence.submission,
   Genesis: operators.genesis,
   Set: operators.set,
   SignedChange: operators.signedChange,

@@ -1,5 +1,5 @@
 // spec/sequence.md.
-import { type Hex, size, stringToHex } from 'viem'
+import { type Hex, size, slice, stringToHex, trim } from 'viem'
 import { ascending, type Derive, domain, keccak, personal, signer, sum } from './notation.js'
 import { decode, encode, isZero, must } from './schema.js'
 
@@ -13,7 +13,8 @@ export type Bundle = { Items: Item[]; Expiry: bigint; Terms?: Terms }
 type Step = OnChain & { Bundle: Hex; Relay: boolean; Expiry: bigint; Transactions: Hex[]; MayRevert?: boolean; Terms?: Terms; Kind?: bigint }
 type Run = [Step, ...Step[]]
 type Opening = OnChain & { ParentHash: Hex; L1Origin: { Hash: Hex }; EIP1559Params: Hex; MinBaseFee: bigint[] }
-export type Subblock = { Index: bigint; Parent: Hex; Openings: Opening[]; Steps: Step[]; Results: OnChain[]; Seals: OnChain[]; Version?: bigint }
+type Ending = { Tag: Hex; Kind: bigint; Why: Hex }
+export type Subblock = { Index: bigint; Parent: Hex; Openings: Opening[]; Steps: Step[]; Results: OnChain[]; Seals: OnChain[]; Version?: bigint; Endings?: Ending[] }
 
 const bundleHash = (b: Bundle) => keccak(domain('bundle'), encode('Bundle', b))
 export const subblockHash = (s: Subblock) => keccak(domain('subblock'), encode('Subblock', s))
@@ -26,6 +27,11 @@ export const bundle: Derive = (encoding) => {
   if (!b.Terms || b.Terms.Signature === '0x') return derived
   const unsigned = bundleHash({ ...b, Terms: { ...b.Terms, Signature: '0x' } })
   return { ...derived, owner: signer('wallet', personal(`Replacement ${b.Terms.ReplacementID} is bundle ${unsigned}`), b.Terms.Signature) }
+}
+
+export const submission: Derive = (encoding) => {
+  const hash = bundleHash(decode<Bundle>('Bundle', slice(encoding, 8)))
+  return { height: trim(slice(encoding, 0, 8)), hash, tag: slice(keccak(domain('ending'), hash), 0, 16) }
 }
 
 function cost(terms: Terms | undefined): number {
@@ -75,6 +81,10 @@ export function wellFormed(s: Subblock): void {
   }
   must('S8', sum(s.Steps.map((step) => cost(step.Terms))) <= 4000)
   must('S10', !s.Version || s.Version === 2n)
+  const endings = s.Endings ?? []
+  must('S12', endings.length === 0 || s.Version === 2n)
+  must('S12', endings.length <= 1024 && ascending(endings.map((e) => BigInt(e.Tag))) && sum(endings.map((e) => size(e.Why))) <= 65536)
+  must('S12', endings.every((e) => e.Kind >= 1n && e.Kind <= 3n))
 }
 
 export const subblock: Derive = (encoding) => {

@@ -1,0 +1,74 @@
+package bundlepool
+
+import (
+	"errors"
+
+	"github.com/ethereum/go-ethereum/common"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// ErrNoNews says that the pool has a submission already, or that it may have ended.
+var ErrNoNews = errors.New("the bundle is known, or may have ended")
+
+// Submissions returns what to pass on of the given bundles, or of all that wait here if none is given. shared is false
+// at protocol version 1, which has no submissions.
+func (p *Pool) Submissions(hashes ...common.Hash) (out []sequence.Submission, shared bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.shared {
+		return nil, false
+	}
+	records := p.waiting.byArrival
+	if len(hashes) > 0 {
+		records = nil
+		for _, hash := range hashes {
+			if r := p.find(hash); r != nil && (r.state == Pending || r.state == Failed && r.standing.awaited()) {
+				records = append(records, r)
+			}
+		}
+	}
+	for _, r := range records {
+		out = append(out, sequence.Submission{Height: max(r.since, p.tally.Height), Bundle: r.entry.Bundle})
+	}
+	return out, true
+}
+
+// Take is Add for a bundle from another operator. Errors: ErrNoNews, and those of Add.
+func (p *Pool) Take(s sequence.Submission) error {
+	hash := s.Bundle.Hash()
+	p.mu.Lock()
+	news := p.isNews(hash, s.Height)
+	p.mu.Unlock()
+	if !news { // before the signatures are recovered
+		return ErrNoNews
+	}
+	_, err := p.add(s.Bundle, &s.Height)
+	if err != nil && !errors.Is(err, ErrNoNews) {
+		p.cfg.Metrics.BundleRefused(Reason(err))
+	}
+	return err
+}
+
+// isNews says whether another operator's submission is to be taken in. A bundle that waits already takes on its height.
+func (p *Pool) isNews(hash common.Hash, height uint64) bool {
+	r := p.find(hash)
+	switch {
+	case !p.shared: // if a bundle that has failed here was sent again to another operator, that one executes it
+		return r == nil
+	case r != nil && r.state == Pending && height > max(r.since, p.tally.Height):
+		r.since = height
+		p.touch(r)
+		return false
+	case p.tally.endedAfter(sequence.TagOf(hash), height):
+		return false
+	case r == nil:
+		return true
+	case r.state != Failed:
+		return false
+	case r.standing == agreed:
+		return height >= r.since
+	}
+	// The other operator is ahead, and may have seen it end and be sent again.
+	return r.standing.awaited() && height > max(r.since, p.tally.Height)
+}
