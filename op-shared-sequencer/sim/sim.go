@@ -21,6 +21,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
@@ -118,6 +119,10 @@ func newSim(seed int64, trace io.Writer) *sim {
 	s.lane.made = map[common.Hash]uint64{}
 	s.core = sequencer.DefaultConfig()
 	s.core.Subblocks, s.core.Patience, s.core.Grace = p.subblocks, 0, 1500*time.Millisecond
+	if seed%auctionEvery == auctionEvery-1 {
+		s.core.BundleOrder = builder.Auction
+		s.count["runs with auctions"]++
+	}
 	s.l1 = newL1(p.l1Interval)
 	for i := range p.operators {
 		o := &operator{s: s, index: i, rng: rand.New(rand.NewSource(s.rng.Int63())), engines: map[sequence.ChainID]*enginefake.Engine{}, ledger: ledger.NewMemory()}
@@ -350,3 +355,6 @@ const (
 	firstSender = 20
 	lastSender  = 89 // the last few are for lies
 )
+
+// auctionEvery so many seeds, leaders auction bundles. It is prime, so that every family has its turn.
+const auctionEvery = 11
