@@ -229,6 +229,7 @@ func (miner *Miner) OpenSession(ctx context.Context, args *BuildPayloadArgs) (*S
 		env:    env,
 		jovian: miner.chainConfig.IsJovian(env.header.Time),
 	}
+	env.expect(p.txs)
 	results := make([]SessionResult, 0, len(p.txs))
 	for i, tx := range p.txs {
 		receipt, err := s.apply(ctx, tx)
@@ -281,6 +282,7 @@ func (s *Session) Execute(ctx context.Context, txs []*types.Transaction, atomic 
 
 func (s *Session) executeAll(ctx context.Context, txs []*types.Transaction, atomic bool) ([]SessionResult, error) {
 	txs = s.pooled(txs)
+	s.env.expect(txs)
 	if len(txs) >= recoverAhead {
 		core.SenderCacher().Recover(s.env.signer, txs) // costs more than running a transfer
 	}

@@ -374,6 +374,9 @@ func (a *attempt) transaction(ctx context.Context, index int, it *sequence.Bundl
 
 // include runs a transaction, with the rebate if it is the first.
 func (a *attempt) include(ctx context.Context, index int, s engine.Session, raw []byte) (engine.TxResult, error) {
+	if a.OutOfTime != nil {
+		ctx = engine.Hurried(ctx, a.OutOfTime)
+	}
 	if index == 0 && a.rebate > 0 {
 		return s.Refund(ctx, raw, a.rebate, false)
 	}

@@ -10,7 +10,7 @@ import (
 // temporary are the reasons to leave out a transaction that may not apply to the next block.
 // Over RPC only their text arrives.
 var temporary = []error{
-	core.ErrNonceTooHigh, core.ErrFeeCapTooLow,
+	core.ErrNonceTooHigh, core.ErrFeeCapTooLow, ErrCold,
 	errors.New("DA size limit reached"), // op-batcher raises the limit again
 }
 
@@ -21,8 +21,8 @@ var full = []error{core.ErrGasLimitReached, errors.New("DA footprint would excee
 func BlockFull(err error) bool { return isOneOf(err, full) }
 
 // MayFitLater says whether a transaction that could not be included (TxResult.Err) may fit
-// into a later block as it is: the block was full, the base fee was too high, or a
-// transaction with an earlier nonce is still missing.
+// into a later block as it is: the block was full, the base fee was too high, a
+// transaction with an earlier nonce is still missing, or its state is (ErrCold).
 func MayFitLater(err error) bool { return BlockFull(err) || isOneOf(err, temporary) }
 
 func isOneOf(err error, reasons []error) bool {

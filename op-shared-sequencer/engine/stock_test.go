@@ -194,7 +194,7 @@ func TestStockReadsAhead(t *testing.T) {
 	var reads atomic.Int64
 	r.e = r.stockAt(r.node.AuthEndpoint(), between(t, r.node.HTTPEndpoint(), func(body []byte) []byte {
 		if !bytes.Contains(body, []byte(common.Bytes2Hex(chain.Accounts[39].Addr[:]))) { // the first block is read back at any time
-			reads.Add(int64(bytes.Count(body, []byte("eth_getBalance")) + bytes.Count(body, []byte("eth_getStorageAt"))))
+			reads.Add(int64(bytes.Count(body, []byte("eth_getBalance")) + bytes.Count(body, []byte("eth_getStorage"))))
 		}
 		return body
 	}), "")

@@ -13,6 +13,7 @@ import (
 	"math/big"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	beacon "github.com/ethereum/go-ethereum/beacon/engine"
 	"github.com/ethereum/go-ethereum/common"
@@ -60,6 +61,8 @@ type Engine struct {
 	pool   *txpool.TxPool
 	mirror *mirror // the pool's only part
 	unread *unread
+	cold   *cold
+	opened atomic.Pointer[types.Header] // of the last session
 	miner  *miner.Miner
 	stop   context.CancelFunc
 	done   sync.WaitGroup
@@ -104,7 +107,7 @@ func Dial(ctx context.Context, cfg Config) (*Engine, error) {
 		Client: c, log: cfg.Log.New("chain", c.Chain()), config: chainConfig(cfg.Rollup),
 		open: map[*local.Session]*eth.PayloadAttributes{}, sealed: lru.NewBasicLRU[common.Hash, *sealed](maxSealed), unread: newUnread(),
 		rollup: cfg.Rollup, differences: newDifferences(cfg.Differences, cfg.Log.New("chain", c.Chain())),
-		unaudited: make(chan *sealed, maxSealed),
+		unaudited: make(chan *sealed, maxSealed), cold: newCold(),
 	}
 	if err := e.start(ctx, cfg); err != nil {
 		e.Close()
@@ -126,7 +129,7 @@ func (e *Engine) start(ctx context.Context, cfg Config) (err error) {
 	}
 	e.states = newStates(e.public)
 	e.states.canonical(genesis.Root, genesis.Hash())
-	if e.chain, err = core.NewRemoteChain(e.config, consensus.New(nil), genesis, e.states.at); err != nil {
+	if e.chain, err = core.NewRemoteChain(e.config, consensus.New(nil), genesis, e.stateAt); err != nil {
 		return err
 	}
 	head, err := e.Head(ctx)
@@ -144,6 +147,7 @@ func (e *Engine) start(ctx context.Context, cfg Config) (err error) {
 	e.stop = stop
 	e.done.Go(func() { e.watchPool(running) })
 	e.done.Go(func() { e.watchUnread(running) })
+	e.done.Go(func() { e.watchCold(running) })
 	e.done.Go(func() { e.watchAudits(running, cfg.Differs) })
 	return nil
 }
@@ -307,7 +311,9 @@ func (e *Engine) openSession(ctx context.Context, parent eth.BlockID, attrs *eth
 	if err != nil {
 		return nil, err
 	}
-	h.reader, _ = s.Miner.Reader().(*reader)
+	h.runner = runnerOf(s.Miner.Reader())
+	e.opened.Store(h.runner.header)
+	e.cold.signal()
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.open[s] = attrs

@@ -82,7 +82,7 @@ func (e *Engine) followNews(ctx context.Context) error {
 }
 
 func (e *Engine) addNews(txs []*types.Transaction, mark uint64) {
-	e.unread.add(txs) // first, so that no fill meets them unread
+	e.unread.add(txs) // first, so that a fill that meets them knows of them all
 	e.mirror.put(txs, mark)
 }
 

@@ -106,11 +106,7 @@ func (e *Engine) keepRun(payload *eth.ExecutionPayloadEnvelope, f *miner.Finishe
 	for hash, code := range codes {
 		e.states.codes.Add(hash, code)
 	}
-	b := &sealed{payload: payload, changed: changed}
-	if r, ok := f.State.Reader().(*reader); ok {
-		b.on = r.layer
-	}
-	e.keep(b)
+	e.keep(&sealed{payload: payload, on: runnerOf(f.State.Reader()).layer, changed: changed})
 	return nil
 }
 

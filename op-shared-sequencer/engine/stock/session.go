@@ -2,6 +2,7 @@ package stock
 
 import (
 	"context"
+	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 
@@ -20,7 +21,7 @@ type session struct {
 // host is the engine of one session. Calls run one after the other, and read the state within their contexts.
 type host struct {
 	*Engine
-	reader *reader
+	runner *runner
 }
 
 // Enter begins a call of the session.
@@ -31,7 +32,11 @@ func (h *host) Enter(ctx context.Context) (leave func(), err error) {
 	if ctx.Value(atOnce{}) != nil {
 		return func() {}, nil
 	}
-	return h.reader.enter(ctx)
+	leave, err = h.runner.enter(ctx)
+	if err == nil {
+		h.runner.Expect(nil) // a fill announces nothing
+	}
+	return leave, err
 }
 
 // atOnce marks calls that do not wait for others, and do not read the state.
@@ -43,22 +48,29 @@ func (s *session) Publish(ctx context.Context, txs uint64) error {
 
 // Result pins the state that the session runs on.
 func (s *session) Result(ctx context.Context) (sequence.Result, error) {
-	if r, ok := s.Miner.Reader().(*reader); ok {
-		r.layer.pinned.Store(true)
-	}
+	runnerOf(s.Miner.Reader()).layer.pinned.Store(true)
 	return s.Session.Result(ctx)
 }
 
-// Fill reads first what is left to read: then the block needs one call for all of them, not one for each.
+// Fill leaves out what is too cold. It does not wait for transactions that are being read ahead: at its first misses, it
+// reads for all of them.
 func (s *session) Fill(ctx context.Context, opts engine.FillOptions) ([]engine.TxResult, *engine.Savepoint, error) {
-	s.e.readUnread(ctx)
-	return s.Session.Fill(ctx, opts)
+	if opts.MaxTime > 0 {
+		end := time.Now().Add(opts.MaxTime)
+		ctx = engine.Hurried(ctx, func() bool { return time.Now().After(end) })
+	}
+	return s.Session.Fill(choosing(ctx, &choice{waiting: s.e.unread.list}), opts)
 }
 
-// Execute reads first who receives: other operators choose transactions that were not seen here.
-func (s *session) Execute(ctx context.Context, txs [][]byte, atomic bool) ([]engine.TxResult, error) {
-	if len(txs) > 1 {
-		s.e.readReceivers(ctx, txs)
+// Include leaves out a transaction that is too cold.
+func (s *session) Include(ctx context.Context, tx []byte) (engine.TxResult, error) {
+	return s.Session.Include(choosing(ctx, &choice{}), tx)
+}
+
+// Refund leaves out a transaction that is too cold, unless it is agreed.
+func (s *session) Refund(ctx context.Context, tx []byte, wei uint64, agreed bool) (engine.TxResult, error) {
+	if !agreed {
+		ctx = choosing(ctx, &choice{})
 	}
-	return s.Session.Execute(ctx, txs, atomic)
+	return s.Session.Refund(ctx, tx, wei, agreed)
 }

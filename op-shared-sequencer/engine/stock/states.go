@@ -11,7 +11,6 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/common/lru"
-	"github.com/ethereum/go-ethereum/core/state"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/rpc"
@@ -81,16 +80,7 @@ func (s *states) canonical(root, block common.Hash) {
 	}
 }
 
-// at returns the state with a root.
-func (s *states) at(root common.Hash) (*state.StateDB, error) {
-	l := s.layer(root)
-	if l == nil {
-		return nil, fmt.Errorf("no block with the state %s is known", root)
-	}
-	return state.NewWithReader(root, s.db, &reader{states: s, layer: l, turn: make(chan struct{}, 1), ctx: context.Background()})
-}
-
-// reader reads one state. It implements state.Reader.
+// reader reads one state, value by value. It implements state.Reader.
 type reader struct {
 	*states
 	layer  *layer

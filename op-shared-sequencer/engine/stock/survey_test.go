@@ -10,6 +10,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
@@ -53,7 +54,7 @@ func TestSurvey(t *testing.T) {
 	for _, s := range []*states{ahead, single} {
 		s.canonical(head.Hash, head.Hash)
 	}
-	s := &scout{reader: reader{states: ahead, layer: ahead.layer(head.Hash)}, accounts: map[common.Address]bool{}, slots: map[slot]bool{}}
+	s := newScout(ahead, ahead.layer(head.Hash))
 	all := []common.Address{{}, {19: 1}}
 	for i := range maxSurveyed { // more than a call asks for
 		all = append(all, common.Address{2, byte(i >> 8), byte(i)})
@@ -62,7 +63,7 @@ func TestSurvey(t *testing.T) {
 		all = append(all, addr)
 	}
 	for _, addr := range all {
-		_, _ = s.Account(addr)
+		s.noteAccount(addr)
 	}
 	require.NoError(t, s.fetch(t.Context()))
 	require.EqualValues(t, 3, requests.Load(), "two surveys, and one batch for the accounts that there are")
@@ -75,5 +76,6 @@ func TestSurvey(t *testing.T) {
 		require.True(t, known)
 		require.Equal(t, want, got, addr)
 	}
-	require.Equal(t, code, s.codeOf(common.Address{1, 4}))
+	kept, _ := ahead.codes.Get(crypto.Keccak256Hash(code))
+	require.Equal(t, code, kept)
 }

@@ -2,6 +2,7 @@ package stock
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -14,15 +15,12 @@ const readEvery = 100 * time.Millisecond
 
 // unread are transactions of the pool, until what they need is read.
 type unread struct {
-	mu      sync.Mutex
-	txs     []*types.Transaction
-	some    chan struct{} // full if there are any
-	reading chan struct{} // full while they are read
+	mu   sync.Mutex
+	txs  []*types.Transaction
+	some chan struct{} // full if there are new ones
 }
 
-func newUnread() *unread {
-	return &unread{some: make(chan struct{}, 1), reading: make(chan struct{}, 1)}
-}
+func newUnread() *unread { return &unread{some: make(chan struct{}, 1)} }
 
 func (u *unread) add(txs []*types.Transaction) {
 	u.mu.Lock()
@@ -34,25 +32,18 @@ func (u *unread) add(txs []*types.Transaction) {
 	}
 }
 
-func (u *unread) take() []*types.Transaction {
+// list returns them in their order of arrival.
+func (u *unread) list() []*types.Transaction {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	txs := u.txs
-	u.txs = nil
-	return txs
+	return slices.Clone(u.txs)
 }
 
-// readUnread reads what the new transactions need, and waits for that if it is under way.
-func (e *Engine) readUnread(ctx context.Context) {
-	select {
-	case e.unread.reading <- struct{}{}:
-	case <-ctx.Done():
-		return
-	}
-	defer func() { <-e.unread.reading }()
-	if txs := e.unread.take(); len(txs) > 0 {
-		e.ReadAhead(ctx, txs)
-	}
+// drop removes the first n.
+func (u *unread) drop(n int) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.txs = slices.Clone(u.txs[n:])
 }
 
 // watchUnread reads until ctx ends.
@@ -61,7 +52,9 @@ func (e *Engine) watchUnread(ctx context.Context) {
 		select {
 		case <-e.unread.some:
 			sleep(ctx, readEvery)
-			e.readUnread(ctx)
+			txs := e.unread.list()
+			e.ReadAhead(ctx, txs)
+			e.unread.drop(len(txs))
 		case <-ctx.Done():
 			return
 		}

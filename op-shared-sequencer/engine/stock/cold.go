@@ -1,0 +1,131 @@
+package stock
+
+import (
+	"context"
+	"sync"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
+)
+
+// cold has the transactions that are read in the background, one after the other and however long it takes: those that were
+// too cold for a block, and those that read much. Their keys may depend on the block, so they are read anew in each.
+type cold struct {
+	mu   sync.RWMutex
+	txs  map[common.Hash]*coldTx
+	wake chan struct{} // full if there may be something to read
+}
+
+type coldTx struct {
+	tx     *types.Transaction
+	putOff int    // how often it was too cold
+	due    uint64 // the first block for which it is read, and that may take it
+	read   uint64 // the last block for which it was read
+}
+
+const (
+	maxCold = 1024
+	// coldBlocks is for how many blocks a transaction is read. After them it waits no longer for that, so that others
+	// cannot hold it up.
+	coldBlocks = 4
+	// maxPause is how many blocks a transaction waits at most. The pause doubles each time, because nobody pays for the
+	// time that a block loses to a transaction that it leaves out.
+	maxPause = 64
+)
+
+func newCold() *cold {
+	return &cold{txs: map[common.Hash]*coldTx{}, wake: make(chan struct{}, 1)}
+}
+
+// waits says whether a block should not try a transaction.
+func (c *cold) waits(tx *types.Transaction, block uint64) bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	t := c.txs[tx.Hash()]
+	return t != nil && t.putOff > 0 && t.read < t.due && block < t.due+coldBlocks
+}
+
+// putOff notes that a transaction was too cold for a block.
+func (c *cold) putOff(tx *types.Transaction, block uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	t := c.add(tx, block)
+	t.due = block + min(uint64(1)<<min(t.putOff, 16)/2, maxPause)
+	t.read = 0
+	t.putOff++
+	c.signal()
+}
+
+// watch notes that a transaction has read much in a block.
+func (c *cold) watch(tx *types.Transaction, block uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.add(tx, block)
+	c.signal() // the next block may have been opened meanwhile
+}
+
+// add needs the lock. It makes room by dropping the entry that was due first.
+func (c *cold) add(tx *types.Transaction, block uint64) *coldTx {
+	if t := c.txs[tx.Hash()]; t != nil {
+		return t
+	}
+	if len(c.txs) == maxCold {
+		var oldest *coldTx
+		for _, t := range c.txs {
+			if oldest == nil || t.due < oldest.due {
+				oldest = t
+			}
+		}
+		delete(c.txs, oldest.tx.Hash())
+	}
+	t := &coldTx{tx: tx, due: block, read: block}
+	c.txs[tx.Hash()] = t
+	return t
+}
+
+func (c *cold) signal() {
+	select {
+	case c.wake <- struct{}{}:
+	default:
+	}
+}
+
+// next returns the transaction to read for a block, nil if there is none. Those that have gone unread the longest come
+// first.
+func (c *cold) next(block uint64) (next *coldTx) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for hash, t := range c.txs {
+		switch {
+		case block > t.due+2*maxPause:
+			delete(c.txs, hash)
+		case block < t.due || block >= t.due+coldBlocks || t.read >= block:
+		case next == nil || t.read < next.read || t.read == next.read && t.due < next.due:
+			next = t
+		}
+	}
+	return next
+}
+
+// done notes that a transaction was read for a block.
+func (c *cold) done(t *coldTx, block uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	t.read = block
+}
+
+// watchCold reads until ctx ends.
+func (e *Engine) watchCold(ctx context.Context) {
+	for ctx.Err() == nil {
+		block := e.chain.CurrentBlock().Number.Uint64() + 1
+		if t := e.cold.next(block); t != nil {
+			e.runAhead(ctx, []*types.Transaction{t.tx})
+			e.cold.done(t, block)
+			continue
+		}
+		select {
+		case <-e.cold.wake:
+		case <-ctx.Done():
+		}
+	}
+}
