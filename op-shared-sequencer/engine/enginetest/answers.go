@@ -37,7 +37,8 @@ func OpReth() (auth, public Answers) {
 		"eth_getBalance":     `"0x0"`, "eth_getTransactionCount": `"0x0"`, "eth_getCode": `"0x"`, "eth_getStorageAt": `"` + common.Hash{}.Hex() + `"`,
 		"eth_getProof": `{"address":"0x0dc9197dd03fb0364331b68bc15a5e56d945ccaa","balance":"0xd3c21bceb9e25816f5b0",
 			"storageHash":"0x56e81f171bcc55a6ff8345e692c0f86e5b48e01b996cadc001622fb5e363b421","storageProof":[]}`,
-		"txpool_content": `{"pending":{},"queued":{}}`,
+		"txpool_content":  `{"pending":{},"queued":{}}`,
+		"debug_traceCall": `{}`,
 	}
 	maps.Copy(public, Answers{"eth_chainId": auth["eth_chainId"], "eth_getBlockByNumber": block, "eth_getBlockByHash": block})
 	return auth, public

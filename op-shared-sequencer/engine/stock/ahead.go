@@ -17,7 +17,7 @@ const manyValues = 256
 func (e *Engine) ReadAhead(ctx context.Context, txs []*types.Transaction) {
 	ctx, cancel := context.WithTimeout(ctx, readTime)
 	defer cancel()
-	e.runAhead(choosing(ctx, &choice{}), txs)
+	e.runAhead(choosing(ctx, named), txs)
 }
 
 // runAhead runs transactions in a block that is thrown away.

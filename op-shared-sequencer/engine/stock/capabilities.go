@@ -39,6 +39,7 @@ const (
 	News         Capability = "pool-news"     // it tells of new transactions
 	Conditions   Capability = "conditions"    // it accepts no transaction whose condition it keeps to itself
 	StorageRoots Capability = "storage-roots" // of the head
+	Traces       Capability = "traces"        // of calls, which name the keys that they read
 	Rules        Capability = "rules"         // of execution, as op-node has them
 
 	DataLimits Capability = "data-limits" // op-batcher's
@@ -172,6 +173,7 @@ func examine(ctx context.Context, auth *engine.Client, cfg Config) *examination 
 		{Conditions, true, x.conditions, "", "op-node would include transactions whose conditions have failed"},
 		{News, false, x.news, "new transactions at once", "new transactions come up to half a second later"},
 		{StorageRoots, false, x.storageRoots, "conditions on storage roots", "bundles with conditions on storage roots fail"},
+		{Traces, false, x.traces, "", "a deposit or an encrypted bundle that is made to read slowly can delay slots by seconds"},
 	} {
 		qctx, cancel := context.WithTimeout(ctx, cmp.Or(cfg.CallTimeout, examTime))
 		err := q.ask(qctx)
@@ -350,6 +352,12 @@ func (x *examination) storageRoots(ctx context.Context) error {
 		err = errors.New("no storage root in the answer")
 	}
 	return failed("eth_getProof", err)
+}
+
+func (x *examination) traces(ctx context.Context) error {
+	var touched any
+	return failed("debug_traceCall", x.public.CallContext(ctx, &touched, "debug_traceCall", callArgs{To: &surveyor, Gas: 100_000, Value: new(hexutil.Big)},
+		rpc.BlockNumberOrHashWithHash(x.head.Hash, false), map[string]any{"tracer": "prestateTracer"}))
 }
 
 // failed adds the method to the error of a call, and how to switch it on if the public RPC does not have it.

@@ -87,6 +87,11 @@ func TestExamine(t *testing.T) {
 			},
 			also: "bundles with conditions on storage roots fail: eth_getProof: distance to target block exceeds maximum proof window",
 		},
+		"no traces": {
+			change: func(_, public enginetest.Answers) { delete(public, "debug_traceCall") },
+			also: "a deposit or an encrypted bundle that is made to read slowly can delay slots by seconds: " +
+				"debug_traceCall: Method not found: expected debug in the client's --http.api and --ws.api",
+		},
 		"wrong chain": {
 			change: func(_, public enginetest.Answers) { public["eth_chainId"] = `"0x386"` },
 			needed: "op-node cannot use its public RPC (--shared-sequencer.engines.public): it serves chain 902, expected 901",

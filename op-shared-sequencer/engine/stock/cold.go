@@ -12,11 +12,19 @@ import (
 // too cold for a block, and those that read much. Their keys may depend on the block, so they are read anew in each.
 type cold struct {
 	mu   sync.RWMutex
-	txs  map[common.Hash]*coldTx
+	txs  map[coldKey]*coldTx
 	wake chan struct{} // full if there may be something to read
 }
 
+// coldKey keeps fills apart from other attempts: anybody can put a stranger's transaction into a bundle, after one that
+// makes it cold.
+type coldKey struct {
+	hash common.Hash
+	fill bool
+}
+
 type coldTx struct {
+	key    coldKey
 	tx     *types.Transaction
 	putOff int    // how often it was too cold
 	due    uint64 // the first block for which it is read, and that may take it
@@ -34,22 +42,22 @@ const (
 )
 
 func newCold() *cold {
-	return &cold{txs: map[common.Hash]*coldTx{}, wake: make(chan struct{}, 1)}
+	return &cold{txs: map[coldKey]*coldTx{}, wake: make(chan struct{}, 1)}
 }
 
 // waits says whether a block should not try a transaction.
-func (c *cold) waits(tx *types.Transaction, block uint64) bool {
+func (c *cold) waits(tx *types.Transaction, fill bool, block uint64) bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	t := c.txs[tx.Hash()]
+	t := c.txs[coldKey{tx.Hash(), fill}]
 	return t != nil && t.putOff > 0 && t.read < t.due && block < t.due+coldBlocks
 }
 
 // putOff notes that a transaction was too cold for a block.
-func (c *cold) putOff(tx *types.Transaction, block uint64) {
+func (c *cold) putOff(tx *types.Transaction, fill bool, block uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	t := c.add(tx, block)
+	t := c.add(tx, fill, block)
 	t.due = block + min(uint64(1)<<min(t.putOff, 16)/2, maxPause)
 	t.read = 0
 	t.putOff++
@@ -60,13 +68,14 @@ func (c *cold) putOff(tx *types.Transaction, block uint64) {
 func (c *cold) watch(tx *types.Transaction, block uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.add(tx, block)
+	c.add(tx, false, block)
 	c.signal() // the next block may have been opened meanwhile
 }
 
 // add needs the lock. It makes room by dropping the entry that was due first.
-func (c *cold) add(tx *types.Transaction, block uint64) *coldTx {
-	if t := c.txs[tx.Hash()]; t != nil {
+func (c *cold) add(tx *types.Transaction, fill bool, block uint64) *coldTx {
+	key := coldKey{tx.Hash(), fill}
+	if t := c.txs[key]; t != nil {
 		return t
 	}
 	if len(c.txs) == maxCold {
@@ -76,10 +85,10 @@ func (c *cold) add(tx *types.Transaction, block uint64) *coldTx {
 				oldest = t
 			}
 		}
-		delete(c.txs, oldest.tx.Hash())
+		delete(c.txs, oldest.key)
 	}
-	t := &coldTx{tx: tx, due: block, read: block}
-	c.txs[tx.Hash()] = t
+	t := &coldTx{key: key, tx: tx, due: block, read: block}
+	c.txs[key] = t
 	return t
 }
 
@@ -95,10 +104,10 @@ func (c *cold) signal() {
 func (c *cold) next(block uint64) (next *coldTx) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for hash, t := range c.txs {
+	for key, t := range c.txs {
 		switch {
 		case block > t.due+2*maxPause:
-			delete(c.txs, hash)
+			delete(c.txs, key)
 		case block < t.due || block >= t.due+coldBlocks || t.read >= block:
 		case next == nil || t.read < next.read || t.read == next.read && t.due < next.due:
 			next = t

@@ -52,14 +52,17 @@ const (
 var remedies = []remedy{rehearse, trace, rehearse, traceExactly, rehearse}
 
 // choice marks calls whose transactions this operator has chosen, and so may leave out.
-type choice struct {
-	// waiting returns further transactions that the call may run. May be nil.
-	waiting func() []*types.Transaction
-}
+type choice int
+
+const (
+	obliged  choice = iota // they are agreed or forced, or followers have to repeat the attempt
+	named                  // by the caller
+	fromPool               // by a fill
+)
 
 type choiceKey struct{}
 
-func choosing(ctx context.Context, c *choice) context.Context {
+func choosing(ctx context.Context, c choice) context.Context {
 	return context.WithValue(ctx, choiceKey{}, c)
 }
 
@@ -89,20 +92,21 @@ func (r *runner) Run(header *types.Header, db *state.StateDB, tx *types.Transact
 	if r.header == nil {
 		r.header = types.CopyHeader(header)
 	}
-	chosen, _ := r.ctx.Value(choiceKey{}).(*choice)
-	if chosen != nil && r.e.cold.waits(tx, header.Number.Uint64()) {
+	chosen, _ := r.ctx.Value(choiceKey{}).(choice)
+	fill := chosen == fromPool
+	if chosen != obliged && r.e.cold.waits(tx, fill, header.Number.Uint64()) {
 		return engine.ErrCold
 	}
 	defer r.ran(tx)
 	var met values
 	for round := 0; !r.completes(apply); round++ {
 		undo()
-		if chosen != nil && (round == len(remedies) || round > 0 && engine.IsLate(r.ctx)) {
-			r.e.cold.putOff(tx, header.Number.Uint64())
+		if chosen != obliged && (round == len(remedies) || round > 0 && engine.IsLate(r.ctx)) {
+			r.e.cold.putOff(tx, fill, header.Number.Uint64())
 			return engine.ErrCold
 		}
-		if chosen != nil && chosen.waiting != nil && r.rehearsed == nil {
-			r.expected = chosen.waiting()
+		if fill && r.rehearsed == nil {
+			r.expected = r.e.unread.list()
 		}
 		s := r.scout(db)
 		switch next := remedies[min(round, len(remedies)-1)]; next {
@@ -119,7 +123,7 @@ func (r *runner) Run(header *types.Header, db *state.StateDB, tx *types.Transact
 		r.fetch(s)
 		// A transaction that defeats the remedies has to be read one by one. Each round runs it again, so there are few.
 		r.singles = maxSingles
-		if beyond := round + 1 - len(remedies); chosen == nil && beyond >= 0 {
+		if beyond := round + 1 - len(remedies); chosen == obliged && beyond >= 0 {
 			r.singles <<= min(2*beyond+2, 20)
 		}
 	}

@@ -164,6 +164,7 @@ func (b *coldBench) atMost(most, trips int, what string) {
 func TestColdReads(t *testing.T) {
 	t.Parallel()
 	b := newColdBench(t)
+	require.NoError(t, (&examination{public: b.public, head: b.head()}).traces(t.Context()))
 
 	tx := b.call(0, 0, wide)
 	b.send(tx)
@@ -215,7 +216,7 @@ func TestColdInNextBlock(t *testing.T) {
 	b.await(func() bool {
 		b.cold.mu.RLock()
 		defer b.cold.mu.RUnlock()
-		watched := b.cold.txs[enginetest.Decode(t, tx).Hash()]
+		watched := b.cold.txs[coldKey{hash: enginetest.Decode(t, tx).Hash()}]
 		return watched != nil && watched.read == s.Header().Number
 	})
 	res, _, err := s.Fill(b.inSlot, engine.FillOptions{})
@@ -241,7 +242,7 @@ func TestTooCold(t *testing.T) {
 	require.True(t, engine.MayFitLater(r.Err))
 	b.atMost(45, int(b.marked.Load()-before), "until a bundle is left out")
 	require.Equal(t, was, b.result(s))
-	b.await(func() bool { return !b.cold.waits(enginetest.Decode(t, tx), s.Header().Number) })
+	b.await(func() bool { return !b.cold.waits(enginetest.Decode(t, tx), false, s.Header().Number) })
 	b.atMost(0, b.include(s, tx), "when it is warm")
 	b.seal(s)
 
@@ -258,7 +259,7 @@ func TestTooCold(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, res)
 	b.atMost(10, int(b.marked.Load()-before), "until a late fill leaves it out")
-	b.await(func() bool { return !b.cold.waits(pooled, s.Header().Number) })
+	b.await(func() bool { return !b.cold.waits(pooled, true, s.Header().Number) })
 	b.atMost(0, b.fill(s), "when it is warm")
 	b.seal(s)
 }
@@ -277,15 +278,16 @@ func TestColdPauses(t *testing.T) {
 		if next := c.next(block); next != nil {
 			c.done(next, block)
 		}
-		if !c.waits(tx, block) {
+		if !c.waits(tx, false, block) {
 			tried = append(tried, block)
-			c.putOff(tx, block)
+			c.putOff(tx, false, block)
 		}
 	}
 	require.Equal(t, []uint64{1, 2, 3, 5, 9, 17, 33, 65, 129, 193}, tried)
 
 	c = newCold()
-	c.putOff(tx, 1)
-	require.True(t, c.waits(tx, coldBlocks))
-	require.False(t, c.waits(tx, 1+coldBlocks), "others have kept the background busy")
+	c.putOff(tx, false, 1)
+	require.True(t, c.waits(tx, false, coldBlocks))
+	require.False(t, c.waits(tx, true, 1), "a bundle does not keep it out of fills")
+	require.False(t, c.waits(tx, false, 1+coldBlocks), "others have kept the background busy")
 }

@@ -26,6 +26,7 @@ func (r *runner) rehearse(s *scout, first *types.Transaction) {
 			txs = append(txs, tx)
 		}
 	}
+	r.expected = txs[1:]
 	s.noteParties(r.e.mirror.signer, txs)
 	r.fetch(s) // no transaction gets far without its sender's balance and its recipient's code
 	db, err := state.NewWithReader(common.Hash{}, r.db, s)

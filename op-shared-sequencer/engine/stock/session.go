@@ -59,18 +59,18 @@ func (s *session) Fill(ctx context.Context, opts engine.FillOptions) ([]engine.T
 		end := time.Now().Add(opts.MaxTime)
 		ctx = engine.Hurried(ctx, func() bool { return time.Now().After(end) })
 	}
-	return s.Session.Fill(choosing(ctx, &choice{waiting: s.e.unread.list}), opts)
+	return s.Session.Fill(choosing(ctx, fromPool), opts)
 }
 
 // Include leaves out a transaction that is too cold.
 func (s *session) Include(ctx context.Context, tx []byte) (engine.TxResult, error) {
-	return s.Session.Include(choosing(ctx, &choice{}), tx)
+	return s.Session.Include(choosing(ctx, named), tx)
 }
 
 // Refund leaves out a transaction that is too cold, unless it is agreed.
 func (s *session) Refund(ctx context.Context, tx []byte, wei uint64, agreed bool) (engine.TxResult, error) {
 	if !agreed {
-		ctx = choosing(ctx, &choice{})
+		ctx = choosing(ctx, named)
 	}
 	return s.Session.Refund(ctx, tx, wei, agreed)
 }
