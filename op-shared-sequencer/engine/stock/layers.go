@@ -33,6 +33,7 @@ type base struct {
 	mu sync.RWMutex // also of the layers above
 	values
 	maxAccounts, maxSlots int
+	above                 tally // of the keys that the layers have changed
 
 	flushed atomic.Bool // its values, and those of the layers above, may be wrong
 }
@@ -71,6 +72,7 @@ func (l *layer) next(changed values) *layer {
 	n := &layer{changed: changed, base: l.base, parent: l}
 	n.base.mu.Lock()
 	defer n.base.mu.Unlock()
+	n.base.above.add(changed, 1)
 	at := n
 	for depth := 0; at != nil && depth < maxDepth; depth++ {
 		at = at.parent
@@ -91,6 +93,7 @@ func (l *layer) sink() {
 	for _, b := range slices.Backward(below) {
 		maps.Copy(l.base.accounts, b.changed.accounts)
 		maps.Copy(l.base.slots, b.changed.slots)
+		l.base.above.add(b.changed, -1)
 		b.old, b.parent, b.changed = true, nil, values{}
 	}
 	l.parent = nil
@@ -143,7 +146,8 @@ func find[K comparable, V any](l *layer, key K, of func(*values) map[K]V) (v V, 
 	if l.lost() {
 		return v, false, ask, errOld
 	}
-	for at := l; at != nil; at = at.parent {
+	changed := mayHave(l.base.above, key)
+	for at := l; at != nil && (changed || ask == common.Hash{}); at = at.parent {
 		if v, ok = of(&at.changed)[key]; ok {
 			return v, true, ask, nil
 		}
