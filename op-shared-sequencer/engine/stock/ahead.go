@@ -9,7 +9,8 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 )
 
-// manyValues is how many values a transaction has to miss for it to be read again in the next blocks.
+// manyValues is from how many on a batch takes a noticeable part of a slot. A transaction that misses as many is read
+// again for the next blocks.
 const manyValues = 256
 
 // ReadAhead reads what transactions will need when they come in, so that no slot waits for it. It runs them in their order
@@ -20,12 +21,12 @@ func (e *Engine) ReadAhead(ctx context.Context, txs []*types.Transaction) {
 	e.runAhead(choosing(ctx, named), txs)
 }
 
-// runAhead runs transactions in a block that is thrown away.
-func (e *Engine) runAhead(ctx context.Context, txs []*types.Transaction) {
+// runAhead runs transactions in a block that is thrown away, and returns how many values it has read in batches.
+func (e *Engine) runAhead(ctx context.Context, txs []*types.Transaction) int {
 	head, header := e.nextBlock()
 	db, err := e.stateAt(head.Root)
 	if err != nil {
-		return
+		return 0
 	}
 	r := runnerOf(db.Reader())
 	r.ctx = ctx
@@ -42,7 +43,7 @@ func (e *Engine) runAhead(ctx context.Context, txs []*types.Transaction) {
 	evm := e.newEVM(header, db)
 	for _, tx := range calls {
 		if ctx.Err() != nil || db.Error() != nil {
-			return
+			break
 		}
 		var (
 			before  int
@@ -65,6 +66,7 @@ func (e *Engine) runAhead(ctx context.Context, txs []*types.Transaction) {
 			e.cold.watch(tx, header.Number.Uint64())
 		}
 	}
+	return r.fetched
 }
 
 // nextBlock returns the head, and the header of the block after it: that of a session, or else a forecast.

@@ -45,12 +45,22 @@ func newCold() *cold {
 	return &cold{txs: map[coldKey]*coldTx{}, wake: make(chan struct{}, 1)}
 }
 
-// waits says whether a block should not try a transaction.
+// waits says whether a block should not try a transaction: it pauses, or is still to be read for that block. So a chain
+// that is late, and fills its blocks as soon as it opens them, catches up first.
 func (c *cold) waits(tx *types.Transaction, fill bool, block uint64) bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
-	t := c.txs[coldKey{tx.Hash(), fill}]
-	return t != nil && t.putOff > 0 && t.read < t.due && block < t.due+coldBlocks
+	t := c.txs[coldKey{tx.Hash(), false}]
+	watched := t.unread(block) && t.putOff == 0
+	if fill {
+		return watched || c.txs[coldKey{tx.Hash(), true}].unread(block)
+	}
+	return t.unread(block) && !watched // bundles run as soon as a block opens, and may expire with it
+}
+
+// unread says whether the transaction, which may be nil, is yet to be read for this block or a later one.
+func (t *coldTx) unread(block uint64) bool {
+	return t != nil && t.read < block && block < t.due+coldBlocks
 }
 
 // putOff notes that a transaction was too cold for a block.
@@ -108,7 +118,7 @@ func (c *cold) next(block uint64) (next *coldTx) {
 		switch {
 		case block > t.due+2*maxPause:
 			delete(c.txs, key)
-		case block < t.due || block >= t.due+coldBlocks || t.read >= block:
+		case block < t.due || !t.unread(block):
 		case next == nil || t.read < next.read || t.read == next.read && t.due < next.due:
 			next = t
 		}
@@ -116,11 +126,15 @@ func (c *cold) next(block uint64) (next *coldTx) {
 	return next
 }
 
-// done notes that a transaction was read for a block.
-func (c *cold) done(t *coldTx, block uint64) {
+// done notes that a transaction was read for a block. One that was only watched, and has missed few values, has keys that
+// stay the same, or is in a block.
+func (c *cold) done(t *coldTx, block uint64, missed int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	t.read = block
+	if t.putOff == 0 && missed < manyValues {
+		delete(c.txs, t.key)
+	}
 }
 
 // watchCold reads until ctx ends.
@@ -128,8 +142,7 @@ func (e *Engine) watchCold(ctx context.Context) {
 	for ctx.Err() == nil {
 		block := e.chain.CurrentBlock().Number.Uint64() + 1
 		if t := e.cold.next(block); t != nil {
-			e.runAhead(ctx, []*types.Transaction{t.tx})
-			e.cold.done(t, block)
+			e.cold.done(t, block, e.runAhead(ctx, []*types.Transaction{t.tx}))
 			continue
 		}
 		select {

@@ -97,13 +97,16 @@ func (r *runner) Run(header *types.Header, db *state.StateDB, tx *types.Transact
 	if chosen != obliged && r.e.cold.waits(tx, fill, header.Number.Uint64()) {
 		return engine.ErrCold
 	}
+	putOff := func() error {
+		r.e.cold.putOff(tx, fill, header.Number.Uint64())
+		return engine.ErrCold
+	}
 	defer r.ran(tx)
 	var met values
 	for round := 0; !r.completes(apply); round++ {
 		undo()
 		if chosen != obliged && (round == len(remedies) || round > 0 && engine.IsLate(r.ctx)) {
-			r.e.cold.putOff(tx, fill, header.Number.Uint64())
-			return engine.ErrCold
+			return putOff()
 		}
 		if fill && r.rehearsed == nil {
 			r.expected = r.e.unread.list()
@@ -120,6 +123,9 @@ func (r *runner) Run(header *types.Header, db *state.StateDB, tx *types.Transact
 				s.trace(r.ctx, r.header, r.e.mirror.signer, tx, all)
 			}
 		}
+		if chosen != obliged && s.missing() >= manyValues && engine.IsLate(r.ctx) {
+			return putOff()
+		}
 		r.fetch(s)
 		// A transaction that defeats the remedies has to be read one by one. Each round runs it again, so there are few.
 		r.singles = maxSingles
@@ -135,7 +141,7 @@ func (r *runner) Run(header *types.Header, db *state.StateDB, tx *types.Transact
 func (r *runner) fetch(s *scout) {
 	ctx, cancel := context.WithTimeout(r.ctx, readTime)
 	defer cancel()
-	r.fetched += len(s.accounts) + len(s.slots)
+	r.fetched += s.missing()
 	if err := s.fetch(ctx); err != nil {
 		r.e.log.Debug("State cannot be read in a batch", "err", err)
 	}

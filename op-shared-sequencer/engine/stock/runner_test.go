@@ -261,6 +261,11 @@ func TestTooCold(t *testing.T) {
 	b.atMost(10, int(b.marked.Load()-before), "until a late fill leaves it out")
 	b.await(func() bool { return !b.cold.waits(pooled, true, s.Header().Number) })
 	b.atMost(0, b.fill(s), "when it is warm")
+
+	// A large batch is not begun late.
+	r, err = s.Include(engine.Hurried(b.inSlot, func() bool { return true }), b.chain.Call(1, 0, wide, nil, 1_000_000))
+	require.NoError(t, err)
+	require.ErrorIs(t, r.Err, engine.ErrCold)
 	b.seal(s)
 }
 
@@ -276,7 +281,7 @@ func TestColdPauses(t *testing.T) {
 	var tried []uint64
 	for block := uint64(1); block < 200; block++ {
 		if next := c.next(block); next != nil {
-			c.done(next, block)
+			c.done(next, block, 0)
 		}
 		if !c.waits(tx, false, block) {
 			tried = append(tried, block)
@@ -290,4 +295,14 @@ func TestColdPauses(t *testing.T) {
 	require.True(t, c.waits(tx, false, coldBlocks))
 	require.False(t, c.waits(tx, true, 1), "a bundle does not keep it out of fills")
 	require.False(t, c.waits(tx, false, 1+coldBlocks), "others have kept the background busy")
+
+	c = newCold()
+	c.watch(tx, 1)
+	require.False(t, c.waits(tx, true, 1))
+	require.True(t, c.waits(tx, true, 2), "it has read much, so the background comes first")
+	require.False(t, c.waits(tx, false, 2), "but not before a bundle")
+	c.done(c.next(2), 2, manyValues)
+	require.False(t, c.waits(tx, true, 2))
+	c.done(c.next(3), 3, 0)
+	require.False(t, c.waits(tx, true, 4), "its keys stay the same")
 }

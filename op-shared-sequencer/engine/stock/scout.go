@@ -105,6 +105,9 @@ func (r *runner) scout(block *state.StateDB) *scout {
 	return s
 }
 
+// missing counts the values that are noted.
+func (s *scout) missing() int { return len(s.accounts) + len(s.slots) }
+
 // noteParties notes the senders and recipients of transactions.
 func (s *scout) noteParties(signer types.Signer, txs []*types.Transaction) {
 	for _, tx := range txs {
