@@ -24,7 +24,7 @@ import (
 )
 
 var (
-	reportPath = flag.String("report", "", "file for TestFollowerReport to write to; without it the test is skipped")
+	reportPath = flag.String("report", "", "file for a Test…Report to write to; without it they are skipped")
 	quick      = flag.Bool("quick", false, "few rounds")
 )
 
