@@ -51,6 +51,7 @@ func TestMain(m *testing.M) {
 		goleak.IgnoreTopFunction("github.com/syndtr/goleveldb/leveldb.(*DB).mpoolDrain"),
 		// op-geth's end of a subscription hangs if its node stops at the same time.
 		goleak.IgnoreAnyFunction("github.com/ethereum/go-ethereum/eth/filters.(*FilterAPI).NewPendingTransactions.func1"),
+		goleak.IgnoreAnyFunction("github.com/ethereum/go-ethereum/eth/filters.(*FilterAPI).NewPendingTransactions"),
 	)
 }
 
