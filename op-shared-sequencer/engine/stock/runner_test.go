@@ -103,8 +103,8 @@ func newColdBench(t *testing.T, without ...string) *coldBench {
 	return b
 }
 
-func (b *coldBench) call(sender int, nonce uint64, to common.Address, data ...byte) []byte {
-	return b.chain.Call(sender, nonce, to, data, params.MaxTxGas)
+func (b *coldBench) call(nonce uint64, to common.Address, data ...byte) []byte {
+	return b.chain.Call(0, nonce, to, data, params.MaxTxGas)
 }
 
 // trips returns the round trips of a call, whose transactions must succeed.
@@ -166,23 +166,23 @@ func TestColdReads(t *testing.T) {
 	b := newColdBench(t)
 	require.NoError(t, (&examination{public: b.public, head: b.head()}).traces(t.Context()))
 
-	tx := b.call(0, 0, wide)
+	tx := b.call(0, wide)
 	b.send(tx)
 	s := b.run(nil)
 	b.atMost(0, b.fill(s), "7,800 reads from the pool, read ahead for this block")
 	b.seal(s)
 
 	s = b.run(nil)
-	b.atMost(6, b.execute(s, b.call(0, 1, wide)), "7,800 reads at a follower")
-	b.atMost(10, b.execute(s, b.call(0, 2, accounts)), "2,000 accounts")
+	b.atMost(6, b.execute(s, b.call(1, wide)), "7,800 reads at a follower")
+	b.atMost(10, b.execute(s, b.call(2, accounts)), "2,000 accounts")
 	b.seal(s)
 
 	s = b.run(nil)
-	b.atMost(6, b.include(s, b.call(0, 3, wide)), "7,800 reads in a bundle")
-	b.atMost(12, b.include(s, b.call(0, 4, deepByTime)), "100 dependent reads, by number and time")
-	b.atMost(12, b.execute(s, b.call(0, 5, deep)), "500 dependent reads")
-	b.execute(s, b.call(0, 6, rerouted, 1))
-	b.atMost(25, b.include(s, b.call(0, 7, rerouted)), "300 reads that depend on the block's changes")
+	b.atMost(6, b.include(s, b.call(3, wide)), "7,800 reads in a bundle")
+	b.atMost(12, b.include(s, b.call(4, deepByTime)), "100 dependent reads, by number and time")
+	b.atMost(12, b.execute(s, b.call(5, deep)), "500 dependent reads")
+	b.execute(s, b.call(6, rerouted, 1))
+	b.atMost(25, b.include(s, b.call(7, rerouted)), "300 reads that depend on the block's changes")
 	var txs [][]byte
 	for i := range 200 {
 		txs = append(txs, b.chain.Call(1, uint64(i), shallow, word(1+4*i).Bytes(), 100_000))
@@ -232,9 +232,9 @@ func TestTooCold(t *testing.T) {
 	t.Parallel()
 	b := newColdBench(t, "debug_traceCall", "eth_getStorageValues")
 	s := b.run(nil)
-	b.atMost(16, b.execute(s, b.call(0, 0, deep)), "500 dependent reads, by an access list")
+	b.atMost(16, b.execute(s, b.call(0, deep)), "500 dependent reads, by an access list")
 
-	tx, was := b.call(0, 1, deepByTime), b.result(s)
+	tx, was := b.call(1, deepByTime), b.result(s)
 	before := b.marked.Load()
 	r, err := s.Include(b.inSlot, tx)
 	require.NoError(t, err)
@@ -247,12 +247,12 @@ func TestTooCold(t *testing.T) {
 	b.seal(s)
 
 	s = b.run(nil)
-	b.execute(s, b.call(0, 2, deepByTime))
+	b.execute(s, b.call(2, deepByTime))
 	b.seal(s)
 
 	// A fill that is out of time leaves it out after one batch, and takes it when it is warm.
 	s = b.run(nil)
-	pooled := enginetest.Decode(t, b.call(0, 3, deepByTime))
+	pooled := enginetest.Decode(t, b.call(3, deepByTime))
 	require.NoError(t, b.mirror.hold(pooled, &held{})) // not read ahead
 	before = b.marked.Load()
 	res, _, err := s.Fill(engine.Hurried(b.inSlot, func() bool { return true }), engine.FillOptions{})
