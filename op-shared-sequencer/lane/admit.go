@@ -95,8 +95,7 @@ func (l *Lane) Add(data []byte) (*envelope.Header, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err = l.hasPlace(&entry); err == nil {
-		l.waiting = append(l.waiting, entry)
-		l.changed(e.Bundle)
+		l.wait(entry)
 	}
 	return &e.Header, err
 }
@@ -119,8 +118,8 @@ func (l *Lane) hasPlace(e *Entry) error {
 		return fmt.Errorf("%w: encrypted bundles of %s did not run, so it has to wait for %d s", bundlepool.ErrSenderLimit, sender, l.pause(sender))
 	case own >= MaxWaitingPerSender:
 		return fmt.Errorf("%w: %d encrypted bundles of %s wait", bundlepool.ErrSenderLimit, own, sender)
-	case len(l.waiting) >= maxWaiting:
-		return fmt.Errorf("%w: %d encrypted bundles wait", bundlepool.ErrPoolFull, len(l.waiting))
+	case len(l.waiting) >= maxWaiting && l.worst(e.Envelope) == len(l.waiting):
+		return fmt.Errorf("%w: %d encrypted bundles wait, and all go before this one: try again later, or with less gas", bundlepool.ErrPoolFull, len(l.waiting))
 	}
 	return nil
 }
@@ -173,11 +172,14 @@ func (l *Lane) atRisk(e *envelope.Envelope) error {
 	return nil
 }
 
-// Waiting returns the oldest envelopes that wait to be listed, for a peer that connects.
+// Waiting returns the envelopes that are the next to be listed, for a peer that connects.
 func (l *Lane) Waiting() (out [][]byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, e := range l.waiting[:min(len(l.waiting), MaxSlotEnvelopes)] {
+	if l.state == nil {
+		return nil
+	}
+	for _, e := range l.ranked(l.state)[:min(len(l.waiting), MaxSlotEnvelopes)] {
 		out = append(out, e.Envelope.Encode())
 	}
 	return out

@@ -10,6 +10,7 @@
 //
 //	state.go    the state and its encoding
 //	step.go     what a subblock does to it, and what makes a subblock invalid
+//	credit.go   what senders earn and pay; allowance.go: the room for envelopes, with credit and without
 //	keys.go     when keys are made (package keygen), and when they end
 //	reader.go   envelopes, and what must be in them
 //
@@ -20,7 +21,8 @@
 //	lane.go     commits
 //	votes.go    what votes carry
 //	turn.go     what a leader proposes, and what the others refuse by their own knowledge
-//	admit.go    envelopes that wait to be listed, and their senders' limits; waste.go: when none are listed
+//	admit.go    envelopes that wait to be listed, and their senders' limits; waiting.go: their order
+//	waste.go    the time that failed attempts have taken
 //	status.go   what senders are told
 //
 // Running the bundles is left to package slots. This package does no I/O and reads no clock.

@@ -2,13 +2,10 @@ package lane_test
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/lanetest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -62,34 +59,4 @@ func TestParameterReplacesTheFlag(t *testing.T) {
 	s.refuses(sub, "bundles.encrypted is false")
 	s.run(2)
 	require.Equal(t, listed, s.last.Steps[0].Bundle, "what has its place still runs")
-}
-
-func TestAgreedWaste(t *testing.T) {
-	s := keyed(t, 4)
-	s.agreeOn(true)
-	s.lanes[1].Wasted(time.Hour) // no vote depends on it
-	for s.state().WastedGas <= lane.MaxWastedGas+lane.ForgivenGas {
-		for range lane.MaxSlotGas / envelope.MaxGas {
-			b := s.bundle()
-			h := lanetest.Header(s.state(), b)
-			h.Gas = envelope.MaxGas
-			s.add(lanetest.SealAs(s.state(), h, []byte("rubbish"), key("sender", s.sent)))
-		}
-		s.run(1)
-	}
-	s.restore(s.state())
-	honest := s.sealed()
-	s.add(honest)
-	for s.state().WastedGas > lane.MaxWastedGas+lane.ForgivenGas {
-		sub := s.propose(0)
-		if sub.Lane == nil {
-			sub.Lane = new(sequence.Lane)
-		}
-		require.Empty(t, sub.Lane.Listed)
-		sub.Lane.Listed = [][]byte{honest}
-		s.refuses(sub, "envelopes that did not run")
-		s.run(1)
-	}
-	s.run(1)
-	require.Contains(t, s.last.Lane.Listed, honest)
 }

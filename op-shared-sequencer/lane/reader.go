@@ -99,6 +99,8 @@ type Decrypted struct {
 	Envelope common.Hash
 	// Relays is for how many messages of its relay steps the envelope has gas.
 	Relays int
+	// Sender has signed the envelope.
+	Sender common.Address
 }
 
 // bundle returns the bundle of an open entry. An error is its sender's fault.
@@ -122,7 +124,7 @@ func (r *Reader) bundle(e *Entry) (*Decrypted, error) {
 			}
 			left -= tx.Gas()
 		}
-		return &Decrypted{valid, e.ID, int(left / envelope.RelayGas)}, nil
+		return &Decrypted{valid, e.ID, int(left / envelope.RelayGas), e.Envelope.Sender}, nil
 	}, e.ID[:])
 }
 

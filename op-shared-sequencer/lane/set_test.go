@@ -33,6 +33,7 @@ type set struct {
 	members []keygen.Member
 	last    *sequence.Subblock
 	says    func(operator int, vote []byte) []byte // nil: the truth
+	verdict func(*lane.Decrypted) sequence.Verdict // nil: it runs
 	sent    int
 	leader  int
 	version uint64
@@ -92,7 +93,14 @@ func (s *set) propose(leader int) *sequence.Subblock {
 	work, err := s.lanes[leader].Plan(sub)
 	require.NoError(s.t, err)
 	for _, d := range work.Due {
-		sub.Lane.Verdicts = append(sub.Lane.Verdicts, sequence.Verdict{Kind: sequence.Ran})
+		v := sequence.Verdict{Kind: sequence.Ran}
+		if s.verdict != nil {
+			v = s.verdict(d)
+		}
+		sub.Lane.Verdicts = append(sub.Lane.Verdicts, v)
+		if v.Kind != sequence.Ran {
+			continue
+		}
 		for _, it := range d.Bundle.Items {
 			sub.Steps = append(sub.Steps, sequence.Step{Chain: it.Chain, Bundle: d.Hash, Expiry: d.Bundle.Expiry, Transactions: [][]byte{it.Transaction}})
 		}

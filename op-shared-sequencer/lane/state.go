@@ -41,10 +41,13 @@ type State struct {
 	Run     *keygen.Run `rlp:"nil"`
 	Asked   []uint8     // how often each member has asked for a key to be shared anew
 	Queue   []Entry     // in the order of their places
-	// WastedGas is what envelopes that did not run have declared lately. It is 0 in protocol version 1.
-	WastedGas uint64 `rlp:"optional"`
+	// WastedGas and CoveredGas are what envelopes that did not run have declared lately: beyond their senders' credit, and
+	// within it. Protocol version 1 has neither, and no accounts.
+	WastedGas  uint64    `rlp:"optional"`
+	CoveredGas uint64    `rlp:"optional"`
+	Accounts   []Account `rlp:"optional"` // ascending by address
 
-	listed []*envelope.Envelope // in the open slot
+	listed []listing // in the open slot
 }
 
 // Entry is an envelope with a place.
@@ -59,6 +62,7 @@ type Entry struct {
 
 	// settled: it has a final verdict in the open slot. It stays until that is sealed, and keeps its place if not.
 	settled bool
+	verdict sequence.Verdict // that has settled it
 }
 
 // storedEntry is an entry as the ledger has it. Entry.Way is a part of a bundle's status, and may get new fields.
@@ -153,6 +157,11 @@ func (s *State) check() error {
 	for i := range s.Queue {
 		if e := &s.Queue[i]; s.keyOf(e) == nil || e.ID != e.Envelope.ID() {
 			return fmt.Errorf("envelope %s has no key, or another ID", e.ID)
+		}
+	}
+	for i, a := range s.Accounts {
+		if i >= MaxAccounts || a.Credit == 0 || a.Credit > MaxCredit || i > 0 && s.Accounts[i-1].Address.Cmp(a.Address) >= 0 {
+			return fmt.Errorf("account %s is out of order, or beyond the limits of credit", a.Address)
 		}
 	}
 	if len(s.Asked) != len(s.Members) {

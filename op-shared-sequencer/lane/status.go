@@ -16,6 +16,8 @@ type ending struct {
 	expiry  sequence.Slot
 	way     bundlepool.Encrypted
 	failure *bundlepool.Failure
+	// displaced: it has lost its place among the waiting ones here. Until its expiry another leader may list it.
+	displaced bool
 }
 
 // record notes what has happened to an envelope. why is nil unless this operator has seen its bundle fail.
@@ -38,7 +40,13 @@ func (l *Lane) record(e Event, why *bundlepool.Failure) {
 		return
 	}
 	why = cmp.Or(why.Shortened(), &bundlepool.Failure{Item: -1, Reason: e.explain()})
-	l.endings.Add(e.Envelope.Bundle, ending{e.Kind, l.state.Now, sequence.Slot(e.Envelope.Expiry), e.Way, why})
+	l.endings.Add(e.Envelope.Bundle, ending{kind: e.Kind, at: l.state.Now, expiry: sequence.Slot(e.Envelope.Expiry), way: e.Way, failure: why})
+}
+
+// displaced notes that a waiting envelope has made way for a better one. Its sender may send it again.
+func (l *Lane) displaced(e Entry) {
+	why := &bundlepool.Failure{Item: -1, Reason: "too many envelopes waited, and those with credit or less gas went first"}
+	l.endings.ContainsOrAdd(e.Envelope.Bundle, ending{kind: Expired, expiry: sequence.Slot(e.Envelope.Expiry), way: e.Way, failure: why, displaced: true})
 }
 
 func (e *Event) explain() string {
@@ -104,6 +112,8 @@ func (l *Lane) status(bundle common.Hash) (bundlepool.Status, bool) {
 	}
 	st.Expiry, st.Encrypted = end.expiry, &end.way
 	switch {
+	case end.displaced && l.state.Now <= end.expiry:
+		st.State = bundlepool.Pending
 	case end.kind == Expired:
 		st.State, st.Failure = bundlepool.Expired, end.failure
 	case end.kind != Ran:

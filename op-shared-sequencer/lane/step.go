@@ -26,8 +26,9 @@ type Step struct {
 	Made   *Key  // a key that is new, or shared anew
 	NoKey  error // why none could be made
 
-	sub    *sequence.Subblock
-	reader *Reader
+	sub     *sequence.Subblock
+	reader  *Reader
+	claimed *claims // nil until beyondCredit needs it
 }
 
 // Event is something that happened to an envelope.
@@ -85,11 +86,25 @@ func (st *Step) apply(l *sequence.Lane, members []keygen.Member) error {
 			return fmt.Errorf("envelope %d cannot be listed: %w", i, err)
 		}
 	}
-	st.chargeWaste() // after listing, which goes by the waste before the subblock
 	if st.sub.Last() {
-		st.Queue, st.listed = slices.DeleteFunc(st.Queue, func(e Entry) bool { return e.settled }), nil
+		st.seal()
 	}
 	return st.makeKeys(l.Keygen, members)
+}
+
+// seal ends the settled entries. Their senders earn or pay only now: if the slot is given up, they are tried again.
+func (st *Step) seal() {
+	for i := range st.Queue {
+		switch e := &st.Queue[i]; {
+		case !e.settled || !st.credited():
+		case e.verdict.Kind == sequence.Ran:
+			st.earn(e.Envelope.Sender, e.verdict.Paid)
+		default:
+			st.charge(e.Envelope)
+		}
+	}
+	st.Queue = slices.DeleteFunc(st.Queue, func(e Entry) bool { return e.settled })
+	st.listed = nil
 }
 
 // begin does what follows from a subblock's position alone.
@@ -97,7 +112,7 @@ func (s *State) begin(r *Reader, sub *sequence.Subblock) *Step {
 	st := &Step{State: new(*s), sub: sub, reader: r}
 	if st.Height++; sub.Slot > s.Now {
 		st.Now, st.Pace = sub.Slot, sub.Slot-s.Now
-		st.WastedGas -= min(st.WastedGas, uint64(st.Pace)*ForgivenGas)
+		st.age()
 	}
 	st.Keys, st.Queue, st.listed = slices.Clone(s.Keys), nil, slices.Clip(s.listed)
 	if sub.Index == 0 {
@@ -143,6 +158,9 @@ func (st *Step) open(opened []sequence.Opened) error {
 		}
 		if rubbish != nil {
 			st.Events = append(st.Events, Event{Entry: e, Kind: Rubbish, Reason: rubbish.Error()})
+			if st.credited() {
+				st.charge(e.Envelope)
+			}
 		} else {
 			queue = append(queue, e)
 		}
@@ -166,10 +184,11 @@ func (st *Step) settle(verdicts []sequence.Verdict) error {
 		if e.settled || !st.ripe(e) {
 			continue
 		}
-		kind := sequence.NoBlocks // one without shares waits in the same way
+		v := sequence.Verdict{Kind: sequence.NoBlocks} // one without shares waits in the same way
 		if e.open() {
-			kind, verdicts = verdicts[0].Kind, verdicts[1:]
+			v, verdicts = verdicts[0], verdicts[1:]
 		}
+		kind := v.Kind
 		switch hash := e.Envelope.Bundle; kind {
 		case sequence.Ran:
 			if len(after) == 0 || after[0].Bundle != hash || sequence.BundleOf(sequence.FirstBundle(after)).Hash() != hash {
@@ -186,8 +205,12 @@ func (st *Step) settle(verdicts []sequence.Verdict) error {
 		default:
 			return fmt.Errorf("bundle %s has the unknown verdict %d", hash, uint8(kind))
 		}
+		if v.Paid > 0 && (kind != sequence.Ran || !st.credited() || v.Paid > e.Envelope.Gas) {
+			return fmt.Errorf("the sender of bundle %s cannot have paid for %d gas", e.Envelope.Bundle, v.Paid)
+		}
 		if ending, ok := endings[kind]; ok {
 			e.settled = true
+			e.verdict = sequence.Verdict{Kind: kind, Paid: v.Paid}
 			st.Events = append(st.Events, Event{Entry: *e, Kind: ending})
 		}
 	}
@@ -196,12 +219,11 @@ func (st *Step) settle(verdicts []sequence.Verdict) error {
 
 // list gives an envelope the next place. After an error nothing has changed.
 func (st *Step) list(id common.Hash, e *envelope.Envelope) error {
-	if err := st.hasRoom(e); err != nil {
+	listed := listing{e, st.beyondCredit(e) == 0}
+	if err := st.hasRoom(listed); err != nil {
 		return err
 	}
 	switch {
-	case st.WastedGas > MaxWastedGas:
-		return fmt.Errorf("envelopes that did not run have declared %d gas lately, at most %d may", st.WastedGas, MaxWastedGas)
 	case sequence.Slot(e.Expiry) < st.earliest():
 		return errors.New("it expires before it can run")
 	case st.has(id):
@@ -220,21 +242,8 @@ func (st *Step) list(id common.Hash, e *envelope.Envelope) error {
 		ID: id, Envelope: e, Key: key.ID, Height: st.Height, Until: min(sequence.Slot(e.Expiry), st.Now+MaxWait),
 		Way: bundlepool.Encrypted{Epoch: e.Epoch, Listed: st.sub.Position()},
 	}
-	st.Queue, st.listed = append(st.Queue, entry), append(st.listed, e)
+	st.Queue, st.listed = append(st.Queue, entry), append(st.listed, listed)
+	st.claimed.add(st.State, e)
 	st.Events = append(st.Events, Event{Entry: entry, Kind: Listed})
-	return nil
-}
-
-func (st *Step) hasRoom(e *envelope.Envelope) error {
-	size, gas, own, ownGas := len(e.Ciphertext), e.Gas, 1, e.Gas
-	for _, other := range st.listed {
-		size, gas = size+len(other.Ciphertext), gas+other.Gas
-		if other.Sender == e.Sender {
-			own, ownGas = own+1, ownGas+other.Gas
-		}
-	}
-	if len(st.Queue) >= MaxQueue || len(st.listed) >= MaxSlotEnvelopes || size > MaxSlotBytes || gas > MaxSlotGas || own > MaxSlotPerSender || ownGas > envelope.MaxGas {
-		return errors.New("it is over the limits of a slot")
-	}
 	return nil
 }

@@ -120,11 +120,11 @@ func (l *Lane) Complete(sub *sequence.Subblock) {
 		return
 	}
 	st, section := l.state.begin(l.reader, sub), cmp.Or(sub.Lane, &sequence.Lane{})
-	for _, e := range l.waiting {
-		if !l.switchedOff() && l.waste <= wasteToPause && l.pause(e.Envelope.Sender) == 0 && l.atRisk(e.Envelope) == nil && st.list(e.ID, e.Envelope) == nil {
-			section.Listed = append(section.Listed, e.Envelope.Encode())
-		}
+	// The others list after they have opened, and rubbish changes what credit covers.
+	if st.credited() && st.open(section.Opened) != nil {
+		return
 	}
+	section.Listed = append(section.Listed, l.listWaiting(st)...)
 	var said []keygen.Message
 	for _, member := range l.members {
 		var data []byte

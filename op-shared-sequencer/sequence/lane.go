@@ -28,6 +28,9 @@ type Verdict struct {
 	// Relays are the leader's transactions for the relay steps of a bundle that was rolled back. With them every operator
 	// makes the same attempt.
 	Relays [][]byte
+	// Paid is the gas that the transactions of the envelope's sender have used, in a bundle that ran. It earns the sender
+	// credit. Protocol version 1 does not state it.
+	Paid uint64 `rlp:"optional"`
 }
 
 // VerdictKind is one of the constants below.

@@ -121,6 +121,8 @@ func (f *front) repeat(ctx context.Context, d *lane.Decrypted, stated sequence.V
 		return fmt.Errorf("%w: the verdict on bundle %s has %d relays, execution needs %d", lane.ErrRefused, d.Hash, len(stated.Relays), len(own.Relays))
 	case !bytes.Equal((&sequence.Subblock{Steps: steps}).Encode(), (&sequence.Subblock{Steps: f.steps[before:]}).Encode()):
 		return fmt.Errorf("%w: bundle %s has other steps than its execution gives", lane.ErrRefused, d.Hash)
+	case own.Paid != stated.Paid:
+		return fmt.Errorf("%w: the verdict on bundle %s has its sender pay for %d gas, execution for %d", lane.ErrRefused, d.Hash, stated.Paid, own.Paid)
 	}
 	return nil
 }
@@ -191,7 +193,7 @@ func (f *front) attempt(ctx context.Context, d *lane.Decrypted, blocks map[seque
 		f.steps, f.results = append(f.steps, steps...), append(f.results, at.Results...)
 		f.bundles, f.cost = append(f.bundles, d.Hash), f.cost+d.Bundle.Terms.Cost()
 		f.slot.record(slices.Concat(at.Results...))
-		return sequence.Verdict{Kind: sequence.Ran}, nil
+		return sequence.Verdict{Kind: sequence.Ran, Paid: f.paid(d, slices.Concat(at.Results...))}, nil
 	}
 	failed := outcome.Result.Failed
 	f.Failures[d.Envelope] = failed
@@ -204,6 +206,20 @@ func (f *front) attempt(ctx context.Context, d *lane.Decrypted, blocks map[seque
 		return sequence.Verdict{Kind: sequence.Declined}, nil // with another operator's relayer or history it may run
 	}
 	return sequence.Verdict{Kind: sequence.Failed, Relays: relayer.made}, nil
+}
+
+// paid returns the gas that a bundle's sender has paid for. Others' transactions do not count: anybody can wrap public ones.
+func (f *front) paid(d *lane.Decrypted, results []engine.TxResult) (gas uint64) {
+	if !f.slot.rules.Agreed() {
+		return 0
+	}
+	for _, r := range results {
+		i := slices.IndexFunc(d.Transactions, func(tx *types.Transaction) bool { return tx != nil && tx.Hash() == r.Hash })
+		if i >= 0 && d.Senders[i] == d.Sender {
+			gas += r.GasUsed
+		}
+	}
+	return gas
 }
 
 // meteredRelayer makes as many relays as an envelope has gas for, and keeps them.

@@ -75,7 +75,33 @@ export const lane: Derive = (encoding, given) => {
   return { plaintext: unmask(c.rest, 'stream', seed) }
 }
 
+type Waste = { WastedGas?: bigint; CoveredGas?: bigint; Accounts?: { Address: Hex; Credit: bigint }[] }
+type Settling = { Slot: bigint; Lane: { Verdicts: { Kind: bigint; Paid?: bigint }[] } }
+
+const min = (a: bigint, b: bigint) => (a < b ? a : b)
+
+/** Checks the waste and credit after a sealing subblock that settles every entry. */
+function checkCredit(after: Waste, before: Waste & { Now: bigint; Queue: { Envelope: Envelope }[] }, { Slot, Lane }: Settling): void {
+  const forgive = (gas = 0n) => gas - min(gas, 5_000_000n * (Slot - before.Now))
+  let wasted = forgive(before.WastedGas)
+  let covered = forgive(before.CoveredGas)
+  const credits = new Map(before.Accounts?.map((a) => [a.Address, a.Credit >> (Slot / 86_400n - before.Now / 86_400n)]))
+  for (const [i, { Kind, Paid = 0n }] of Lane.Verdicts.entries()) {
+    const { Sender, Gas } = before.Queue[i]!.Envelope.Header
+    const credit = credits.get(Sender) ?? 0n
+    const price = 2n ** (covered / 15_000_000n)
+    const c = min(Gas, credit / price)
+    credits.set(Sender, Kind === 1n ? min(credit + 2n * Paid, 32_000_000n) : credit - c * price)
+    if (Kind === 1n) continue
+    covered += c
+    wasted += Gas - c
+  }
+  const accounts = [...credits.keys()].sort().map((Address) => ({ Address, Credit: credits.get(Address) }))
+  assert.deepEqual([after.WastedGas ?? 0n, after.CoveredGas ?? 0n, after.Accounts ?? []], [wasted, covered, accounts.filter((a) => a.Credit)])
+}
+
 export const laneState: Derive = (encoding, given): Values => {
+  if (given.before) checkCredit(decode('LaneState', encoding), decode('LaneState', given.before), decode('Subblock', given.subblock!))
   const s = decode<{ Set: Hex; Height: bigint; Run: { Committee: object } | null }>('LaneState', encoding)
   return s.Run ? { run: keccak(toRlp([s.Set, write('u64', s.Height), given.parent!, write('Committee', s.Run.Committee)])) } : {}
 }
