@@ -94,6 +94,9 @@ const (
 // Encrypt puts a bundle into an envelope, which a sender signs who owns some ether. Without ExpirySlot its slots count from
 // the key's Slot, so the key should be fresh. The envelope has gas for the transactions and for one message of each relay step,
 // or minGas if that is more.
+//
+// The sender earns credit with the gas of its own transactions in the bundle. Envelopes whose gas is covered by credit go
+// first, and then those with the least gas.
 func (k *EncryptionKey) Encrypt(args BundleArgs, sender *ecdsa.PrivateKey, minGas uint64) ([]byte, error) {
 	if err := args.checkEncryptable(); err != nil {
 		return nil, err

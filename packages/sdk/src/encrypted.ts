@@ -44,7 +44,10 @@ export type EncryptBundleParameters = {
   key: EncryptionKey
   /** Its unsigned items get nonces and fees as with `signBundle`. */
   bundle: { items: readonly (BundleItem | UnseenItem)[] } & BundleOptions
-  /** Signs the envelope. It pays nothing, but has to own 0.001 ether on the bundle's chain with the lowest ID. */
+  /**
+   * Signs the envelope. It pays nothing, but has to own 0.001 ether on the bundle's chain with the lowest ID. It earns credit
+   * with the gas of its own transactions in the bundle, and envelopes that credit covers go first: keep using one account.
+   */
   account: EnvelopeSender
   /** Clients of the rollups, which are asked for nonces and fees that are not given. */
   chains?: readonly Client[] | undefined
