@@ -138,8 +138,6 @@ type Deps struct {
 	Lane *lane.Lane
 	// LaneRelayer signs their relays, with envelope.RelayGas. May be nil.
 	LaneRelayer builder.Relayer
-	// LaneWaits is slots.Env.LaneWaits.
-	LaneWaits bool
 	// SaveBundles makes the bundle pool durable. May be nil.
 	SaveBundles func() error
 	// Troubles notes when the disk does not take what is written, or L1 does not answer. nil: nobody asks.

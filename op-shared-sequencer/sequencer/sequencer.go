@@ -116,7 +116,6 @@ func New(cfg Config, d Deps) (*Sequencer, error) {
 		Doubts:         doubt.New(d.Clock.Now),
 		Lane:           d.Lane,
 		LaneRelayer:    d.LaneRelayer,
-		LaneWaits:      d.LaneWaits,
 		HistoryWritten: func(err error) error { return d.Troubles.Written("messages", err) },
 	}
 	if pool, ok := d.Bundles.(endings); ok {

@@ -112,8 +112,6 @@ type Env struct {
 	Lane     *lane.Lane
 	// LaneRelayer signs the relays of decrypted bundles. May be nil.
 	LaneRelayer builder.Relayer
-	// LaneWaits: a decrypted bundle waits for what passes by itself, see front.hindered. Otherwise it is declined.
-	LaneWaits bool
 	// Followers says that bundles may follow a transaction by its hash.
 	Followers bool
 	// HistoryWritten notes whether messages could be written, and returns the error.

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -18,7 +17,7 @@ func (f *front) hindered(d *lane.Decrypted) bool {
 	}))
 }
 
-func (f *front) mayWait() bool { return f.slot.env.LaneWaits && f.slot.rules.Version >= protocol.V2 }
+func (f *front) mayWait() bool { return f.slot.rules.Agreed() }
 
 // letsWait says whether a leader may have a bundle wait without an attempt. Others could run ahead of it then, so this operator
 // must be hindered too, unless it would let the leader decline anything.
