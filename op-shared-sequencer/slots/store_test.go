@@ -6,6 +6,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -26,7 +27,7 @@ func (b agreedBundles) Agreed(_ []*sequence.Subblock, ran map[common.Hash]bundle
 func TestResultsWhileTheSlotGoesOn(t *testing.T) {
 	sl := new(Slot)
 	calls := 0
-	sl.env = &Env{Bundles: agreedBundles{agreed: func(ran map[common.Hash]bundlepool.Ran) {
+	sl.env = &Env{Builder: builder.New(builder.Config{}), Bundles: agreedBundles{agreed: func(ran map[common.Hash]bundlepool.Ran) {
 		calls++
 		sl.record([]engine.TxResult{{Hash: common.Hash{2}}})
 		require.Len(t, ran, 1)
