@@ -29,7 +29,7 @@ func TestDecryptedBundleEarnsCredit(t *testing.T) {
 		s.agree(sub)
 		s.runsLater(hash)
 		require.Positive(t, paid)
-		require.EqualValues(t, w.status(hash).Items[0].GasUsed, paid)
+		require.Equal(t, w.status(hash).Items[0].GasUsed, paid)
 		for _, w := range s.ops {
 			require.Equal(t, []lane.Account{{Address: crypto.PubkeyToAddress(accounts[0].PublicKey), Credit: 2 * paid}}, w.lane.State().Accounts)
 		}
