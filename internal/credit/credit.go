@@ -19,12 +19,13 @@ type Use int
 const (
 	Attempts Use = iota
 	Simulations
+	Bytes // of bundles that are taken in
 	uses
 )
 
 // earns is the credit for one gas that was paid. Twice covers the margin of a gas limit, and leaves failing little cheaper
 // than succeeding. Senders simulate a bundle several times, and most never send it.
-var earns = [uses]uint64{Attempts: 2, Simulations: 20}
+var earns = [uses]uint64{Attempts: 2, Simulations: 20, Bytes: 1}
 
 const (
 	maxPaid  = 30_000_000 // gas for which an account can have credit
@@ -32,7 +33,7 @@ const (
 	accounts = 1 << 16    // that have paid last are remembered
 )
 
-// Work is gas, by the account that answers for it.
+// Work is gas or bytes, by the account that answers for it.
 type Work map[common.Address]uint64
 
 // Book has the accounts' credit. It is safe for concurrent use. A nil Book covers all work.

@@ -14,6 +14,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
+	"golang.org/x/time/rate"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
@@ -80,7 +81,7 @@ type Config struct {
 	DefaultSlots uint64
 	// MaxSimulations is how many simulations may run at a time. Further ones wait, and are then refused as busy.
 	MaxSimulations int
-	// Credit orders the simulations that wait. nil: arrival does.
+	// Credit orders the simulations that wait, and bounds the bytes of large bundles. nil: arrival orders them, and there is no bound.
 	Credit *credit.Book
 	// SimulationTime is how long a simulation may take.
 	SimulationTime time.Duration
@@ -117,6 +118,7 @@ type API struct {
 	feed        Feed
 	limits      *limits
 	simulations *credit.Queue
+	intake      *rate.Limiter
 }
 
 // NewAPI makes the namespace.
@@ -148,7 +150,7 @@ func NewAPI(cfg Config, pool Pool, simulator Simulator, status StatusSource, agr
 	}
 	return &API{
 		cfg: cfg, pool: pool, simulator: simulator, status: status, agreement: agreement, feed: feed,
-		limits: newLimits(cfg.Rate, cfg.Burst), simulations: credit.NewQueue(cfg.MaxSimulations, waitingSimulations*cfg.MaxSimulations),
+		limits: newLimits(cfg.Rate, cfg.Burst), intake: newIntake(), simulations: credit.NewQueue(cfg.MaxSimulations, waitingSimulations*cfg.MaxSimulations),
 	}, nil
 }
 
@@ -183,6 +185,9 @@ func (m *methods) SendBundle(ctx context.Context, args BundleArgs) (*SendResult,
 	b, err := m.api.bundle(&args)
 	if err != nil {
 		return nil, err
+	}
+	if err := m.api.takeIn(b); err != nil {
+		return nil, toRPC(err)
 	}
 	hash, err := m.api.pool.Add(b)
 	if err != nil {
