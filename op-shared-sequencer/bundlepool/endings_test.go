@@ -2,11 +2,13 @@ package bundlepool
 
 import (
 	"bytes"
+	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/ethereum/go-ethereum/accounts"
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/stretchr/testify/require"
 
@@ -297,4 +299,24 @@ func TestVersion1StoresNoEndings(t *testing.T) {
 	require.Nil(t, stored.Tally)
 	require.Zero(t, stored.Bundles[0].Standing)
 	require.Zero(t, stored.Bundles[0].Since)
+}
+
+// A bundle that waits changes with each attempt, and may have half a megabyte.
+func TestBundleIsWrittenOnce(t *testing.T) {
+	t.Parallel()
+	const size = 100_000
+	s := newSet(t, Config{})
+	hash, _ := s.send(bundle(now+9, sequence.BundleItem{Chain: chainA, Transaction: sign("alice", chainA, &types.DynamicFeeTx{
+		Gas: 2_000_000, To: &alice, Data: make([]byte, size),
+	})}))
+	p, file := s.pools[0], s.file(0)
+	for _, write := range []func(string) error{p.Sync, p.Save, p.Sync, p.Save} {
+		require.NoError(t, p.Done(hash, failed(Retry, "not yet")))
+		require.NoError(t, write(file))
+	}
+	data, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.Less(t, len(data), 2*size)
+	s.restart(0)
+	require.Equal(t, p.Snapshot(), s.pools[0].Snapshot())
 }

@@ -126,12 +126,22 @@ func (d *disk) head(c *storedCopy) *change {
 	return &change{Slot: c.slot, Arrivals: c.arrivals, Settled: c.settled, Tally: c.tally.stored(d.height)}
 }
 
+// add adds a record, of which the file may have an earlier state. Then the bundle itself is left out, or one that waits would
+// be written again after each attempt. Only a file of protocol version 2 may lack it: earlier releases read the others.
+func (c *change) add(before, r *record) {
+	t := r.storedState()
+	if before == nil || before.entry != r.entry || c.Tally == nil {
+		t.Bundle = r.entry.Bundle.Encode()
+	}
+	c.Bundles = append(c.Bundles, t)
+}
+
 // changeTo is what the file lacks.
 func (d *disk) changeTo(c *storedCopy, records map[uint64]*record) *change {
 	out := d.head(c)
 	for arrival, r := range records {
 		if before := d.records[arrival]; before == nil || !before.sameStored(r) {
-			out.Bundles = append(out.Bundles, r.stored())
+			out.add(before, r)
 		}
 	}
 	for arrival := range d.records {

@@ -61,7 +61,7 @@ type settledRecord struct {
 
 // storedRecord is a record; its fields are explained there.
 type storedRecord struct {
-	Bundle       []byte // sequence.Bundle.Encode
+	Bundle       []byte // sequence.Bundle.Encode; empty in a change: as before
 	Arrival      uint64
 	State        string
 	Attempts     uint64
@@ -185,8 +185,15 @@ func (s *snapshot) frame() []byte {
 }
 
 func (r *record) stored() storedRecord {
+	t := r.storedState()
+	t.Bundle = r.entry.Bundle.Encode()
+	return t
+}
+
+// storedState is a stored record without its bundle.
+func (r *record) storedState() storedRecord {
 	t := storedRecord{
-		Bundle: r.entry.Bundle.Encode(), Arrival: r.entry.Arrival, State: string(r.state), Attempts: r.attempts,
+		Arrival: r.entry.Arrival, State: string(r.state), Attempts: r.attempts,
 		Undone: r.undone, Slot: r.slot, EndedAt: r.endedAt, PutOff: r.putOff, Timeouts: r.timeouts, FormerRelays: r.formerRelays,
 		ReplacedOn: r.replacedOn, UndoneAt: r.undoneAt, Repeated: r.repeated, Failure: r.failure.stored(), Standing: r.standing, Since: r.since,
 	}
@@ -262,6 +269,9 @@ func (s *snapshot) applyAll(data []byte, key frameKey) (cut bool, err error) {
 		}
 		s.Tally = c.Tally
 		for _, b := range c.Bundles {
+			if len(b.Bundle) == 0 {
+				b.Bundle = bundles[b.Arrival].Bundle
+			}
 			bundles[b.Arrival] = b
 		}
 		for _, arrival := range c.Removed {

@@ -63,7 +63,7 @@ func (d *disk) changeOf(touched map[common.Hash]bool, c *storedCopy) *change {
 		}
 	}
 	for arrival, r := range records {
-		out.Bundles = append(out.Bundles, r.stored())
+		out.add(d.records[arrival], r)
 		d.records[arrival] = r
 	}
 	out.Withdrawn = withdrawnRecords(c.withdrawn)
