@@ -263,14 +263,10 @@ func (m *methods) SimulateBundle(ctx context.Context, args BundleArgs, opts *cli
 	if err != nil {
 		return nil, err
 	}
-	e, err := m.api.pool.Check(b)
-	if err != nil {
-		return nil, toRPC(err)
-	}
 	if opts != nil && opts.Trace {
 		ctx = engine.Traced(ctx)
 	}
-	res, err := m.api.simulate(ctx, e)
+	res, err := m.api.simulate(ctx, b)
 	if err != nil {
 		return nil, err
 	}

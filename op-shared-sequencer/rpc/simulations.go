@@ -7,13 +7,21 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // waitingSimulations is how many may wait for each that runs.
 const waitingSimulations = 16
 
 // simulate waits for a place, by the senders' credit, and runs the bundle. Waiting and running each get the SimulationTime.
-func (a *API) simulate(ctx context.Context, e *bundlepool.Entry) (*bundlepool.BundleResult, error) {
+func (a *API) simulate(ctx context.Context, b *sequence.Bundle) (*bundlepool.BundleResult, error) {
+	e, err := a.pool.Check(b)
+	if err != nil {
+		return nil, toRPC(err)
+	}
+	if e == nil { // a Pool need not name the senders
+		e = new(bundlepool.Entry)
+	}
 	declared := e.Declared()
 	waiting, cancel := context.WithTimeout(ctx, a.cfg.SimulationTime)
 	defer cancel()
@@ -23,7 +31,7 @@ func (a *API) simulate(ctx context.Context, e *bundlepool.Entry) (*bundlepool.Bu
 	defer a.simulations.Leave()
 	ctx, cancel = context.WithTimeout(ctx, a.cfg.SimulationTime)
 	defer cancel()
-	res, err := a.simulator.Simulate(ctx, e.Bundle)
+	res, err := a.simulator.Simulate(ctx, b)
 	if errors.Is(err, context.DeadlineExceeded) {
 		a.cfg.Credit.Spend(credit.Simulations, declared)
 		return nil, &Error{Code: CodeBusy, Message: fmt.Sprintf("simulation took longer than %s", a.cfg.SimulationTime)}
