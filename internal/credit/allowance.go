@@ -22,8 +22,11 @@ func (a *Allowance) Refill(now time.Time, turn time.Duration) {
 
 // Admits says whether an attempt may risk so much gas. A full allowance admits any.
 func (a *Allowance) Admits(gas uint64) bool {
-	return gas == 0 || a.used == 0 || gas <= maxAllowance-min(a.used, maxAllowance)
+	return gas == 0 || a.Full() || gas <= maxAllowance-min(a.used, maxAllowance)
 }
+
+// Full says that nothing was wasted lately, so that nobody's credit has to be looked up.
+func (a *Allowance) Full() bool { return a.used == 0 }
 
 // Spend records gas that was wasted.
 func (a *Allowance) Spend(gas uint64) { a.used += gas }

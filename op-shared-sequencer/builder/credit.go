@@ -20,7 +20,9 @@ func (r *run) uncovered(e *bundlepool.Entry) uint64 {
 }
 
 // affords says whether the leader can afford that a bundle fails.
-func (r *run) affords(e *bundlepool.Entry) bool { return r.allowance.Admits(r.uncovered(e)) }
+func (r *run) affords(e *bundlepool.Entry) bool {
+	return r.allowance.Full() || r.allowance.Admits(r.uncovered(e))
+}
 
 // byCredit puts those first who can answer for a failure, but only while failures abound: otherwise arrival decides.
 func (r *run) byCredit(pending []*bundlepool.Entry) []*bundlepool.Entry {
@@ -61,10 +63,8 @@ func (a *Agreed) earn() {
 		}
 		paid := credit.Work{}
 		for _, r := range slices.Concat(a.Results[w.First : w.First+len(w.Steps)]...) {
-			for i, tx := range e.Transactions { // the operator has paid for relays
-				if tx != nil && tx.Hash() == r.Hash {
-					paid[e.Senders[i]] += r.GasUsed
-				}
+			if sender, ok := e.SenderOf(r.Hash); ok { // the operator has paid for relays
+				paid[sender] += r.GasUsed
 			}
 		}
 		a.Credit.Earn(paid)

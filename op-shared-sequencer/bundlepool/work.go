@@ -6,10 +6,18 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 )
 
-// relayGas is what a relay step counts as before it has run.
-const relayGas = 1_000_000
+// SenderOf returns the sender of one of the bundle's own transactions; false for any other, such as a relay.
+func (e *Entry) SenderOf(hash common.Hash) (common.Address, bool) {
+	for i, tx := range e.Transactions {
+		if tx != nil && tx.Hash() == hash {
+			return e.Senders[i], true
+		}
+	}
+	return common.Address{}, false
+}
 
 // Payer returns the account that answers for an item's gas: its sender, or for a relay step that of the transaction before.
 func (e *Entry) Payer(item int) common.Address {
@@ -24,7 +32,7 @@ func (e *Entry) Declared() credit.Work {
 	w := credit.Work{}
 	for i, tx := range e.Transactions {
 		if tx == nil {
-			w[e.Payer(i)] += relayGas
+			w[e.Payer(i)] += envelope.RelayGas
 		} else {
 			w[e.Senders[i]] += tx.Gas()
 		}

@@ -214,8 +214,7 @@ func (f *front) paid(d *lane.Decrypted, results []engine.TxResult) (gas uint64) 
 		return 0
 	}
 	for _, r := range results {
-		i := slices.IndexFunc(d.Transactions, func(tx *types.Transaction) bool { return tx != nil && tx.Hash() == r.Hash })
-		if i >= 0 && d.Senders[i] == d.Sender {
+		if sender, ok := d.SenderOf(r.Hash); ok && sender == d.Sender {
 			gas += r.GasUsed
 		}
 	}

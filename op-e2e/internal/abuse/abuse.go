@@ -15,6 +15,8 @@ import (
 	"github.com/ethereum/go-ethereum/params"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/ethereum-optimism/optimism/op-service/clock"
+
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
@@ -154,7 +156,7 @@ func repeat(ctx context.Context, end time.Time, f func() error) error {
 		if err := f(); err != nil {
 			return err
 		}
-		if err := sleep(ctx, 137*time.Millisecond); err != nil {
+		if err := clock.SystemClock.SleepCtx(ctx, 137*time.Millisecond); err != nil {
 			return err
 		}
 	}
@@ -165,20 +167,11 @@ func repeat(ctx context.Context, end time.Time, f func() error) error {
 func spread(ctx context.Context, g *errgroup.Group, over time.Duration, accounts []devnet.Account, f func(int, devnet.Account) error) {
 	for i, a := range accounts {
 		g.Go(func() error {
-			if err := sleep(ctx, over*time.Duration(i)/time.Duration(len(accounts))); err != nil {
+			if err := clock.SystemClock.SleepCtx(ctx, over*time.Duration(i)/time.Duration(len(accounts))); err != nil {
 				return err
 			}
 			return f(i, a)
 		})
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }
 

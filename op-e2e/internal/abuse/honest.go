@@ -6,6 +6,8 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/ethereum-optimism/optimism/op-service/clock"
+
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
@@ -47,7 +49,7 @@ func (b *bench) pay(ctx context.Context, operator int, from devnet.Account, encr
 			_, err := devnet.AwaitBundle(ctx, c, sent.BundleHash, b.d.AwaitBlock) // for the next nonce
 			return err
 		}
-		if err := sleep(ctx, poll); err != nil {
+		if err := clock.SystemClock.SleepCtx(ctx, poll); err != nil {
 			return err
 		}
 	}

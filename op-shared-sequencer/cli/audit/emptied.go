@@ -22,8 +22,7 @@ type Emptied struct {
 // emptied says whether the block has lost its steps in the one way that the rules allow: all of them, by a sealing
 // subblock that adds none.
 func (b *blockAudit) emptied() bool {
-	ofChain := func(st sequence.Step) bool { return st.Chain == b.opening.Chain }
-	hasSteps := func(sub *sequence.Subblock) bool { return slices.ContainsFunc(sub.Steps, ofChain) }
+	hasSteps := func(sub *sequence.Subblock) bool { return len(sub.Transactions(b.opening.Chain)) > 0 }
 	subs := b.record.Subblocks
 	return b.payload != nil && slices.ContainsFunc(subs, hasSteps) && !hasSteps(subs[b.last]) &&
 		slices.EqualFunc(b.payload.ExecutionPayload.Transactions, b.opening.Deposits, func(x eth.Data, y []byte) bool { return bytes.Equal(x, y) })
