@@ -32,8 +32,9 @@ type Bundle struct {
 	to     BundleTarget
 	items  []bundleItem
 	slots  uint64
-	after  *common.Hash // a public transaction
-	sender *Account     // of its envelope; nil: it is not encrypted
+	only   *hexutil.Uint64 // slot
+	after  *common.Hash    // a public transaction
+	sender *Account        // of its envelope; nil: it is not encrypted
 }
 
 type bundleItem struct {
@@ -72,6 +73,12 @@ func (b *Bundle) MaxSlots(n uint64) *Bundle {
 	return b
 }
 
+// In has the bundle wait for a slot, and run in no other.
+func (b *Bundle) In(slot uint64) *Bundle {
+	b.only = (*hexutil.Uint64)(&slot)
+	return b
+}
+
 // Sign makes what is sent, and gives the hashes of the transactions by item (zero for a relay step).
 func (b *Bundle) Sign(ctx context.Context) (rpc.BundleArgs, []common.Hash, error) {
 	type place struct {
@@ -79,7 +86,7 @@ func (b *Bundle) Sign(ctx context.Context) (rpc.BundleArgs, []common.Hash, error
 		addr  common.Address
 	}
 	next := map[place]uint64{}
-	args := rpc.BundleArgs{Follows: b.after}
+	args := rpc.BundleArgs{Follows: b.after, FirstSlot: b.only, ExpirySlot: b.only}
 	hashes := make([]common.Hash, len(b.items))
 	for i, it := range b.items {
 		chain := sequence.ChainID(it.tx.Chain)

@@ -265,19 +265,20 @@ func laterPosition(s *scenario, u devnet.Account) {
 	client, err := s.Sequencer(s.ctx)
 	require.NoError(s.t, err)
 
-	// A guess names the next slot; when that slot is over before the bundle comes, the
-	// guess is wrong and is made again. The bundle may even be refused as expired.
+	// A guess names a coming slot, not the current one: an answer comes just when that is sealed. If the bundle is
+	// late all the same, the guess is made again.
 	attempt := func(order func(init, exec devnet.Tx) *devnet.Bundle) *rpc.BundleStatus {
 		st, err := client.Status(s.ctx)
 		require.NoError(s.t, err)
 		m := model
-		m.Identifier.Timestamp = uint64(st.Slot)
-		m.Identifier.BlockNumber = (uint64(st.Slot) - s.Genesis().Rollup[chainA].Genesis.L2Time) / s.Genesis().Rollup[chainA].BlockTime
+		cfg := s.Genesis().Rollup[chainA]
+		m.Identifier.Timestamp = uint64(st.Slot) + 2*cfg.BlockTime
+		m.Identifier.BlockNumber = (m.Identifier.Timestamp - cfg.Genesis.L2Time) / cfg.BlockTime
 		// The message's payload holds its nonce, which counts the messages sent.
 		m.PayloadHash = s.nextPayloadHash(before[0].TxHash, model)
 		exec, err := devnet.ValidateMessage(chainB, 0, m, true)
 		require.NoError(s.t, err)
-		out, err := order(initiating, exec).MaxSlots(1).Run(s.ctx)
+		out, err := order(initiating, exec).In(m.Identifier.Timestamp).Run(s.ctx)
 		if rpc.ErrorCode(err) == rpc.CodeExpired {
 			return &rpc.BundleStatus{State: bundlepool.Expired}
 		}
