@@ -1,0 +1,34 @@
+package cometbft
+
+import (
+	"testing"
+	"time"
+
+	"github.com/cometbft/cometbft/blocksync"
+	"github.com/cometbft/cometbft/types"
+	"github.com/stretchr/testify/require"
+)
+
+// The reactor peeks at a block, verifies it, and pops it.
+func TestPeerLeavesDuringBlockSync(t *testing.T) {
+	t.Parallel()
+	requests := make(chan blocksync.BlockRequest, 16)
+	pool := blocksync.NewBlockPool(1, requests, nil, time.Hour)
+	require.NoError(t, pool.Start())
+	defer func() { require.NoError(t, pool.Stop()) }()
+	pool.SetPeerRange("peer", 1, 1)
+	asked := <-requests
+	require.NoError(t, pool.AddBlock(asked.PeerID, &types.Block{Header: types.Header{Height: asked.Height}}, nil, 1))
+	peeked := func() bool {
+		first, _, _ := pool.PeekTwoBlocks()
+		return first != nil
+	}
+	require.True(t, peeked())
+
+	pool.RemovePeer("peer")
+	require.Eventually(t, func() bool { return !peeked() }, time.Minute, time.Millisecond)
+	pool.PopRequest()
+	height, pending, _ := pool.GetStatus()
+	require.EqualValues(t, 2, height)
+	require.Zero(t, pending)
+}
