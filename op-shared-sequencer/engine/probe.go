@@ -1,0 +1,63 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/big"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
+)
+
+// ErrCannotProbe says that an engine is too old for Probe.
+var ErrCannotProbe = errors.New("the engine cannot run unsigned calls: upgrade op-geth")
+
+// Call is a transaction that nobody has signed. It has no value and no tip, and its sender needs no ether.
+type Call struct {
+	From, To   common.Address
+	Data       []byte
+	Gas        uint64
+	AccessList types.AccessList
+	// StopAt ends the run when To calls this address. Zero: nothing does.
+	StopAt common.Address
+}
+
+// Probed is the outcome of a Call.
+type Probed struct {
+	// TxResult is as if the call were the block's next transaction, but has no Hash and no Raw. After a stop it has only
+	// GasUsed and Trace, up to that point.
+	TxResult
+	Stopped bool
+	Input   []byte // of the call to StopAt
+	// Cost is what the sender would pay in wei, L1 data and the operator fee included. It is nil after a stop, or with Err.
+	Cost *big.Int
+}
+
+// Prober is a Session that can Probe.
+type Prober interface {
+	// Probe runs a call on the block so far, and leaves no trace of it. Traced and Hurried apply as to Include.
+	Probe(ctx context.Context, call Call) (Probed, error)
+}
+
+// Probe calls that method of a session. After ErrCannotProbe the session stays usable.
+func Probe(ctx context.Context, s Session, call Call) (Probed, error) {
+	if p, ok := s.(Prober); ok {
+		return p.Probe(ctx, call)
+	}
+	return Probed{}, ErrCannotProbe
+}
+
+// StorageReader is an Engine that can read storage.
+type StorageReader interface {
+	// Storage returns slots of an account at the head of the chain, in the order of the keys.
+	Storage(ctx context.Context, account common.Address, keys []common.Hash) ([]common.Hash, error)
+}
+
+// Storage calls that method of an engine.
+func Storage(ctx context.Context, e Engine, account common.Address, keys []common.Hash) ([]common.Hash, error) {
+	if r, ok := e.(StorageReader); ok {
+		return r.Storage(ctx, account, keys)
+	}
+	return nil, fmt.Errorf("reading storage of chain %s: %w", e.Chain(), errors.ErrUnsupported)
+}
