@@ -350,14 +350,14 @@ func (s *Session) execute(ctx context.Context, tx *types.Transaction) (SessionRe
 		return SessionResult{}, err
 	}
 	res := SessionResult{Tx: tx}
-	switch {
+	switch tooLarge := s.checkSize(tx); {
 	case tx.Type() == types.BlobTxType || tx.Type() == types.PostExecTxType || tx.IsDepositTx():
 		res.Err = fmt.Errorf("%w: type %d", ErrTxType, tx.Type())
-	case !s.env.txFitsSize(tx):
-		res.Err = fmt.Errorf("%w: %d bytes used", ErrBlockSize, s.env.size)
+	case tooLarge != nil:
+		res.Err = tooLarge
 	default:
 		s.output, s.vmErr = nil, nil
-		var trace callTrace
+		trace := callTrace{maxCalls: maxTraceCalls, maxBytes: maxTraceBytes}
 		if ctx.Value(tracedKey{}) != nil {
 			defer func(before *tracing.Hooks) { s.env.evm.Config.Tracer = before }(s.env.evm.Config.Tracer)
 			s.env.evm.Config.Tracer = trace.hooks()
@@ -368,31 +368,54 @@ func (s *Session) execute(ctx context.Context, tx *types.Transaction) (SessionRe
 		}
 		res.ReturnData = s.output
 		res.Trace = trace.root
-		if s.vmErr != nil && !errors.Is(s.vmErr, vm.ErrExecutionReverted) {
-			res.Halt = s.vmErr.Error()
-		}
+		res.Halt = haltOf(s.vmErr)
 	}
 	return res, s.broken
+}
+
+// haltOf is SessionResult.Halt for an error of the EVM.
+func haltOf(err error) string {
+	if err == nil || errors.Is(err, vm.ErrExecutionReverted) {
+		return ""
+	}
+	return err.Error()
+}
+
+// checkSize fails if the block has no room for a transaction's bytes.
+func (s *Session) checkSize(tx *types.Transaction) error {
+	if !s.env.txFitsSize(tx) {
+		return fmt.Errorf("%w: %d bytes used", ErrBlockSize, s.env.size)
+	}
+	return nil
+}
+
+// footprint returns a transaction's DA footprint. It fails if the block has no room for that.
+func (s *Session) footprint(tx *types.Transaction) (uint64, error) {
+	if !s.jovian || tx.IsDepositTx() || tx.Type() == types.PostExecTxType {
+		return 0, nil
+	}
+	header := s.env.header
+	footprint := tx.RollupCostData().EstimatedDASize().Uint64() * uint64(s.env.daFootprintGasScalar)
+	if *header.BlobGasUsed+footprint > header.GasLimit {
+		return 0, fmt.Errorf("%w: %d used, transaction has %d, limit %d", ErrDAFootprint, *header.BlobGasUsed, footprint, header.GasLimit)
+	}
+	return footprint, nil
 }
 
 // apply runs one transaction and updates every counter of the environment. If the
 // transaction cannot be included, nothing changes.
 func (s *Session) apply(ctx context.Context, tx *types.Transaction) (*types.Receipt, error) {
 	env := s.env
-	var footprint uint64
-	if s.jovian && !tx.IsDepositTx() && tx.Type() != types.PostExecTxType {
-		footprint = tx.RollupCostData().EstimatedDASize().Uint64() * uint64(env.daFootprintGasScalar)
-		if *env.header.BlobGasUsed+footprint > env.header.GasLimit {
-			return nil, fmt.Errorf("%w: %d used, transaction has %d, limit %d",
-				ErrDAFootprint, *env.header.BlobGasUsed, footprint, env.header.GasLimit)
-		}
+	footprint, err := s.footprint(tx)
+	if err != nil {
+		return nil, err
 	}
 	env.state.SetTxContext(tx.Hash(), env.tcount)
 	// noTxs switches the failsafe off, which is for transactions of the pool. The caller has
 	// checked the messages that this one executes, or follows an agreement.
 	before := env.noTxs
 	env.noTxs = true
-	err := s.miner.commitTransaction(ctx, env, tx)
+	err = s.miner.commitTransaction(ctx, env, tx)
 	env.noTxs = before
 	s.checkState()
 	if err != nil {

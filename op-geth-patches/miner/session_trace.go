@@ -31,6 +31,10 @@ const (
 	maxTraceCalls = 256
 	maxTraceBytes = 32 << 10 // of all inputs and outputs; after that, each keeps its selector
 	maxCallBytes  = 1 << 10  // of one input or output
+
+	// The traces of probes are merged over several chains, and have the calls of a router too.
+	maxProbeCalls = 1024
+	maxProbeBytes = 128 << 10
 )
 
 // SessionCall is a call with the calls that it made, in the layout of the callTracer.
@@ -60,12 +64,14 @@ type callTrace struct {
 	root         *SessionCall
 	open         []*SessionCall // recorded calls that have not returned, by depth
 	calls, bytes int
+
+	maxCalls, maxBytes int
 }
 
 func (t *callTrace) hooks() *tracing.Hooks { return &tracing.Hooks{OnEnter: t.enter, OnExit: t.exit} }
 
 func (t *callTrace) enter(depth int, typ byte, from, to common.Address, input []byte, gas uint64, value *big.Int) {
-	if t.calls == maxTraceCalls {
+	if t.calls == t.maxCalls {
 		if n := len(t.open); n > 0 {
 			t.open[n-1].Omitted++
 		}
@@ -98,9 +104,17 @@ func (t *callTrace) exit(depth int, output []byte, gasUsed uint64, err error, _ 
 	}
 }
 
+// cut sets the gas of a call that will not return, from what it and the calls below it have left.
+func (t *callTrace) cut(depth int, left uint64) {
+	if depth < len(t.open) {
+		c := t.open[depth]
+		c.GasUsed = c.Gas - hexutil.Uint64(left)
+	}
+}
+
 // keep copies as much of a call's data as the limits allow.
 func (t *callTrace) keep(c *SessionCall, data []byte) []byte {
-	n := min(len(data), maxCallBytes, max(maxTraceBytes-t.bytes, 4))
+	n := min(len(data), maxCallBytes, max(t.maxBytes-t.bytes, 4))
 	t.bytes += n
 	c.Truncated = c.Truncated || n < len(data)
 	return bytes.Clone(data[:n])

@@ -149,6 +149,10 @@ func (w *watchedEngine) Receipts(ctx context.Context, hash common.Hash) (types.R
 	return ask(ctx, w, 0, func(ctx context.Context) (types.Receipts, error) { return w.Engine.Receipts(ctx, hash) })
 }
 
+func (w *watchedEngine) Storage(ctx context.Context, account common.Address, keys []common.Hash) ([]common.Hash, error) {
+	return ask(ctx, w, 0, func(ctx context.Context) ([]common.Hash, error) { return engine.Storage(ctx, w.Engine, account, keys) })
+}
+
 // watchedSession is a session of a watched engine.
 type watchedSession struct {
 	engine.Session
@@ -165,6 +169,10 @@ func (s *watchedSession) Include(ctx context.Context, tx []byte) (engine.TxResul
 
 func (s *watchedSession) Refund(ctx context.Context, tx []byte, wei uint64, agreed bool) (engine.TxResult, error) {
 	return ask(ctx, s.w, 0, func(ctx context.Context) (engine.TxResult, error) { return s.Session.Refund(ctx, tx, wei, agreed) })
+}
+
+func (s *watchedSession) Probe(ctx context.Context, call engine.Call) (engine.Probed, error) {
+	return ask(ctx, s.w, 0, func(ctx context.Context) (engine.Probed, error) { return engine.Probe(ctx, s.Session, call) })
 }
 
 func (s *watchedSession) Fill(ctx context.Context, opts engine.FillOptions) (txs []engine.TxResult, before *engine.Savepoint, err error) {

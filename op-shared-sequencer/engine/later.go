@@ -158,3 +158,8 @@ func (l *Later) PoolBefore(ctx context.Context, sender common.Address, nonce uin
 func (l *Later) Find(ctx context.Context, hashes []common.Hash) ([]Found, error) {
 	return connected(l, func(e Engine) ([]Found, error) { return e.Find(ctx, hashes) })
 }
+
+// Storage implements StorageReader.
+func (l *Later) Storage(ctx context.Context, account common.Address, keys []common.Hash) ([]common.Hash, error) {
+	return connected(l, func(e Engine) ([]common.Hash, error) { return Storage(ctx, e, account, keys) })
+}

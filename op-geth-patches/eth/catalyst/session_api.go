@@ -156,7 +156,7 @@ type SessionTx struct {
 	DepositReceiptVersion *hexutil.Uint64    `json:"depositReceiptVersion,omitempty"`
 	OpGasRefund           *hexutil.Uint64    `json:"opGasRefund,omitempty"` // sessionRefund only
 	Halt                  string             `json:"halt,omitempty"`
-	Trace                 *miner.SessionCall `json:"trace,omitempty"` // sessionTrace only
+	Trace                 *miner.SessionCall `json:"trace,omitempty"` // sessionTrace and sessionProbe only
 }
 
 // SessionStatus describes the block under construction (miner.SessionStatus).

@@ -195,6 +195,11 @@ func (e *Engine) SetHead(ctx context.Context, head, safe, finalized common.Hash)
 	return e.Engine.SetHead(ctx, head, safe, finalized)
 }
 
+// Storage implements engine.StorageReader.
+func (e *Engine) Storage(ctx context.Context, account common.Address, keys []common.Hash) ([]common.Hash, error) {
+	return engine.Storage(ctx, e.Engine, account, keys)
+}
+
 // look has the client brought to the head of the chain's engine, in the background.
 func (e *Engine) look() {
 	select {
@@ -207,6 +212,11 @@ func (e *Engine) look() {
 type session struct {
 	engine.Session
 	e *Engine
+}
+
+// Probe implements engine.Prober.
+func (s *session) Probe(ctx context.Context, call engine.Call) (engine.Probed, error) {
+	return engine.Probe(ctx, s.Session, call)
 }
 
 func (s *session) Seal(ctx context.Context) (*eth.ExecutionPayloadEnvelope, error) {

@@ -7,6 +7,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/consensus/misc/eip1559"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/miner"
 )
 
 // manyValues is from how many on a batch takes a noticeable part of a slot. A transaction that misses as many is read
@@ -35,7 +36,8 @@ func (e *Engine) runAhead(ctx context.Context, txs []*types.Transaction) int {
 	r.fetch(s)
 	var calls []*types.Transaction
 	for _, tx := range txs {
-		if from, err := types.Sender(e.mirror.signer, tx); err == nil && tx.Nonce() >= db.GetNonce(from) && runsCode(db, tx) {
+		from, err := types.Sender(e.mirror.signer, tx)
+		if err == nil && (miner.IsProbe(tx) || tx.Nonce() >= db.GetNonce(from)) && runsCode(db, tx) {
 			calls = append(calls, tx)
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/state"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/core/vm"
+	"github.com/ethereum/go-ethereum/miner"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 )
@@ -73,6 +74,9 @@ func (e *Engine) try(evm *vm.EVM, header *types.Header, tx *types.Transaction) (
 		return 0, err
 	}
 	msg.SkipNonceChecks = true // others may come before it
+	if miner.IsProbe(tx) {
+		miner.Sponsor(evm, msg)
+	}
 	result, err := core.ApplyMessage(evm, msg, core.NewGasPool(tx.Gas()))
 	if err != nil {
 		return 0, err

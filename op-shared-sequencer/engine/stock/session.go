@@ -67,6 +67,11 @@ func (s *session) Include(ctx context.Context, tx []byte) (engine.TxResult, erro
 	return s.Session.Include(choosing(ctx, named), tx)
 }
 
+// Probe leaves out a call that is too cold.
+func (s *session) Probe(ctx context.Context, call engine.Call) (engine.Probed, error) {
+	return s.Session.Probe(choosing(ctx, named), call)
+}
+
 // Refund leaves out a transaction that is too cold, unless it is agreed.
 func (s *session) Refund(ctx context.Context, tx []byte, wei uint64, agreed bool) (engine.TxResult, error) {
 	if !agreed {

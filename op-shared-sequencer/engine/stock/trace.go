@@ -10,8 +10,12 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/miner"
 	"github.com/ethereum/go-ethereum/rpc"
 )
+
+// plenty is a balance that pays for any transaction, in wei.
+var plenty = new(big.Int).Lsh(common.Big1, 128)
 
 // trace has the client run a transaction on the layer with some changes, and notes what it reads there. Only keys are
 // taken from the answer, so a wrong or missing one costs nothing but time.
@@ -36,6 +40,10 @@ func (s *scout) trace(ctx context.Context, header *types.Header, signer types.Si
 	state := s.overrides(changed)
 	balance := s.block.GetBalance(from).ToBig()
 	state.of(from).Balance = (*hexutil.Big)(balance.Add(balance, cmp.Or(tx.Mint(), common.Big0)))
+	if miner.IsProbe(tx) { // as miner.Sponsor
+		balance.Add(balance, plenty)
+		state.of(from).Code = &hexutil.Bytes{}
+	}
 	at := rpc.BlockNumberOrHashWithHash(s.layer.ask(), false)
 
 	var touched map[common.Address]struct{ Storage map[common.Hash]common.Hash }
@@ -59,7 +67,7 @@ func (s *scout) trace(ctx context.Context, header *types.Header, signer types.Si
 	// The parent has another base fee, and op-geth insists on one. So the client chooses the fees, and the sender can pay.
 	call.FeeCap = nil
 	call.Tip = nil
-	balance.Add(balance, new(big.Int).Lsh(common.Big1, 128))
+	balance.Add(balance, plenty)
 	var made struct{ AccessList types.AccessList }
 	if s.rpc.CallContext(ctx, &made, "eth_createAccessList", call, at, state) != nil {
 		return

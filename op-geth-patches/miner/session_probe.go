@@ -1,0 +1,283 @@
+// Copyright 2026 The op-shared-sequencer Authors
+// This file is an addition to the go-ethereum library.
+//
+// It is free software: you can redistribute it and/or modify it under the terms
+// of the GNU Lesser General Public License as published by the Free Software
+// Foundation, either version 3 of the License, or (at your option) any later
+// version.
+//
+// It is distributed in the hope that it will be useful, but WITHOUT ANY WARRANTY;
+// without even the implied warranty of MERCHANTABILITY or FITNESS FOR A
+// PARTICULAR PURPOSE. See the GNU Lesser General Public License for more details.
+//
+// You should have received a copy of the GNU Lesser General Public License along
+// with the go-ethereum library. If not, see <http://www.gnu.org/licenses/>.
+
+package miner
+
+import (
+	"bytes"
+	"context"
+	"math/big"
+	"slices"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core"
+	"github.com/ethereum/go-ethereum/core/tracing"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/core/vm"
+	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/holiman/uint256"
+)
+
+// ProbeCall is a transaction that nobody has signed. It has no value and no tip.
+type ProbeCall struct {
+	From, To   common.Address
+	Data       []byte
+	Gas        uint64
+	AccessList types.AccessList
+	StopAt     common.Address // the run ends when To calls this address; zero: nothing ends it
+}
+
+// ProbeResult is the outcome of a ProbeCall. Tx is a stand-in that no block can have. After a stop the receipt has only
+// GasUsed, and the trace ends with the call to StopAt.
+type ProbeResult struct {
+	SessionResult
+	Stopped bool
+	Input   []byte   // of the call to StopAt
+	Cost    *big.Int // what the sender would pay, in wei; nil after a stop, or with Err
+}
+
+// Probe runs a call as Include would run it if it were signed, with the base fee as its fee cap, and undoes it. The
+// sender needs no ether, and has no code during the run.
+func (s *Session) Probe(ctx context.Context, call ProbeCall) (ProbeResult, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.usable(); err != nil {
+		return ProbeResult{}, err
+	}
+	before, err := s.push()
+	if err != nil {
+		return ProbeResult{}, err
+	}
+	tx := s.standIn(call)
+	res, refusal := s.probe(tx, call.StopAt, ctx.Value(tracedKey{}) != nil)
+	if refusal != nil {
+		res = ProbeResult{SessionResult: SessionResult{Err: refusal}}
+	}
+	res.Tx = tx
+	s.env.state.Finalise(true) // a revert leaves a touched RIPEMD precompile marked for the next transaction
+	if s.checkState(); s.broken != nil {
+		return ProbeResult{}, s.broken
+	}
+	return res, s.rollback(before.id)
+}
+
+// probe runs a stand-in and reverts it. The error says why it could not be included.
+func (s *Session) probe(tx *types.Transaction, stopAt common.Address, traced bool) (res ProbeResult, invalid error) {
+	env := s.env
+	if err := s.checkLimits(tx); err != nil {
+		return res, err
+	}
+	if err := s.checkSize(tx); err != nil {
+		return res, err
+	}
+	if _, err := s.footprint(tx); err != nil {
+		return res, err
+	}
+	msg, err := core.TransactionToMessage(tx, env.signer, env.header.BaseFee)
+	if err != nil {
+		return res, err
+	}
+	env.state.SetTxContext(tx.Hash(), env.tcount)
+	var before int
+	apply := func() {
+		before = env.state.Snapshot()
+		res, invalid = s.runProbe(tx, msg, newProbeRun(msg, stopAt, traced))
+	}
+	undo := func() { env.state.RevertToSnapshot(before) }
+	if remote, ok := env.state.Reader().(RemoteReader); ok {
+		remote.Expect([]*types.Transaction{tx})
+		if err := remote.Run(env.header, env.state, tx, apply, undo); err != nil {
+			return res, err
+		}
+	} else {
+		apply()
+	}
+	undo()
+	return res, invalid
+}
+
+// runProbe has an EVM and a gas pool of its own, so that only the state has to be undone, however the run ends.
+func (s *Session) runProbe(tx *types.Transaction, msg *core.Message, run *probeRun) (res ProbeResult, _ error) {
+	env := s.env
+	config := env.evm.Config
+	config.Tracer = &run.hooks
+	block := core.NewEVMBlockContext(env.header, s.miner.chain, &env.coinbase, s.miner.chainConfig, env.state)
+	evm := vm.NewEVM(block, env.state, s.miner.chainConfig, config)
+	Sponsor(evm, msg)
+	result, err := run.apply(evm, msg, env.gasPool.Snapshot())
+	if err != nil {
+		return res, err
+	}
+	if run.trace != nil {
+		res.Trace = run.trace.root
+	}
+	if run.stopped {
+		res.Stopped = true
+		res.Input = run.input
+		res.Receipt = &types.Receipt{GasUsed: msg.GasLimit - run.gasLeft}
+		return res, nil
+	}
+	res.Receipt = &types.Receipt{GasUsed: result.UsedGas}
+	if !result.Failed() {
+		res.Receipt.Status = types.ReceiptStatusSuccessful
+	}
+	res.Receipt.Logs = slices.Clone(env.state.GetLogs(tx.Hash(), env.header.Number.Uint64(), common.Hash{}, env.header.Time))
+	for _, l := range res.Receipt.Logs {
+		l.TxHash = common.Hash{}
+	}
+	res.ReturnData = result.ReturnData
+	res.Halt = haltOf(result.Err)
+	res.Cost = costOf(evm, msg, result.UsedGas)
+	return res, nil
+}
+
+// costOf is what the sender of a message pays for an amount of gas, in wei.
+func costOf(evm *vm.EVM, msg *core.Message, gas uint64) *big.Int {
+	cost := new(big.Int).Mul(new(big.Int).SetUint64(gas), msg.GasPrice)
+	if f := evm.Context.L1CostFunc; f != nil {
+		if l1 := f(msg.RollupCostData, evm.Context.Time); l1 != nil {
+			cost.Add(cost, l1)
+		}
+	}
+	if f := evm.Context.OperatorCostFunc; f != nil {
+		cost.Add(cost, f(gas, evm.Context.Time).ToBig())
+	}
+	return cost
+}
+
+// Sponsor changes the state so that the sender of a probe can send it: it has no code, and enough ether.
+func Sponsor(evm *vm.EVM, msg *core.Message) {
+	db := evm.StateDB
+	if db.GetCodeSize(msg.From) > 0 {
+		db.SetCode(msg.From, nil, tracing.CodeChangeUnspecified)
+	}
+	lacks := costOf(evm, msg, msg.GasLimit)
+	if lacks.Sub(lacks, db.GetBalance(msg.From).ToBig()).Sign() > 0 {
+		wei, _ := uint256.FromBig(lacks) // after an overflow the message is refused
+		db.AddBalance(msg.From, wei, tracing.BalanceChangeUnspecified)
+	}
+}
+
+// standInS is the S of every stand-in. It compresses as badly as a real one, and is in the upper half of the curve's
+// order, where no valid signature is.
+var standInS = common.HexToHash("0xd1b54a32d192ed039e3779b97f4a7c15c2b2ae3d27d4eb4f85ebca6b165667e9").Big()
+
+// IsProbe says whether a transaction whose sender is known stands in for a probe. A RemoteReader that runs it by itself
+// has to call Sponsor first.
+func IsProbe(tx *types.Transaction) bool {
+	_, _, s := tx.RawSignatureValues()
+	return s != nil && s.Cmp(standInS) == 0
+}
+
+// standIn returns a transaction with the size of the signed call, for which types.Sender returns call.From.
+func (s *Session) standIn(call ProbeCall) *types.Transaction {
+	tx := types.NewTx(&types.DynamicFeeTx{
+		ChainID:    s.miner.chainConfig.ChainID,
+		Nonce:      s.env.state.GetNonce(call.From),
+		GasFeeCap:  s.env.header.BaseFee,
+		Gas:        call.Gas,
+		To:         &call.To,
+		Data:       call.Data,
+		AccessList: call.AccessList,
+		V:          common.Big1,
+		R:          crypto.Keccak256Hash(call.From[:]).Big(), // so that the hash covers the sender
+		S:          standInS,
+	})
+	types.Sender(namedSender{s.env.signer, call.From}, tx) // the transaction caches the answer
+	return tx
+}
+
+// namedSender is a signer that knows the sender, and whose answer every other signer accepts.
+type namedSender struct {
+	types.Signer
+	from common.Address
+}
+
+func (n namedSender) Sender(*types.Transaction) (common.Address, error) { return n.from, nil }
+func (n namedSender) Equal(types.Signer) bool                           { return true }
+
+// probeRun watches one run of a probe for the call that stops it.
+type probeRun struct {
+	hooks          tracing.Hooks
+	caller, stopAt common.Address
+	trace          *callTrace     // nil: not traced
+	frames         []*vm.Contract // that have begun to run, by depth
+
+	stopped bool
+	input   []byte
+	gasLeft uint64 // in all frames, at the stop
+}
+
+func newProbeRun(msg *core.Message, stopAt common.Address, traced bool) *probeRun {
+	r := &probeRun{caller: *msg.To, stopAt: stopAt}
+	r.hooks.OnEnter = r.enter
+	if traced {
+		r.trace = &callTrace{maxCalls: maxProbeCalls, maxBytes: maxProbeBytes}
+		r.hooks.OnExit = r.exit
+	}
+	return r
+}
+
+// apply runs the message. After a stop it returns nothing.
+func (r *probeRun) apply(evm *vm.EVM, msg *core.Message, gas *core.GasPool) (*core.ExecutionResult, error) {
+	defer func() {
+		if r.stopped {
+			recover()
+		}
+	}()
+	return core.ApplyMessage(evm, msg, gas)
+}
+
+func (r *probeRun) enter(depth int, typ byte, from, to common.Address, input []byte, gas uint64, value *big.Int) {
+	if r.trace != nil {
+		r.trace.enter(depth, typ, from, to, input, gas, value)
+	}
+	if r.stopAt == (common.Address{}) {
+		return
+	}
+	switch vm.OpCode(typ) {
+	case vm.CALL, vm.CALLCODE, vm.DELEGATECALL, vm.STATICCALL:
+		if depth > 0 && from == r.caller && to == r.stopAt {
+			r.stop(depth, input, gas)
+		}
+	}
+	r.hooks.OnOpcode = r.begin
+}
+
+// begin sees only the first instruction after a call. No other hook leads to the gas that a frame keeps while it calls.
+func (r *probeRun) begin(_ uint64, _ byte, _, _ uint64, scope tracing.OpContext, _ []byte, depth int, _ error) {
+	r.hooks.OnOpcode = nil
+	r.frames = append(r.frames[:depth-1], scope.(*vm.ScopeContext).Contract)
+}
+
+func (r *probeRun) exit(depth int, output []byte, gasUsed uint64, err error, reverted bool) {
+	if !r.stopped {
+		r.trace.exit(depth, output, gasUsed, err, reverted)
+	}
+}
+
+// stop leaves the EVM by a panic. After EVM.Cancel each frame would run on to its next jump.
+func (r *probeRun) stop(depth int, input []byte, gas uint64) {
+	r.stopped = true
+	r.input = bytes.Clone(input)
+	r.gasLeft = gas
+	for d, frame := range slices.Backward(r.frames[:depth]) {
+		r.gasLeft += frame.Gas
+		if r.trace != nil {
+			r.trace.cut(d, r.gasLeft)
+		}
+	}
+	panic("the probe has stopped")
+}
