@@ -250,6 +250,17 @@ func TestBalancesUnknown(t *testing.T) {
 	}
 }
 
+func TestProbeUnknown(t *testing.T) {
+	t.Parallel()
+	s, err := newFake(t, dialled).dial(t).Open(ctxFor(t), eth.BlockID{}, &eth.PayloadAttributes{Timestamp: 1})
+	require.NoError(t, err)
+	for range 2 {
+		_, err = engine.Probe(ctxFor(t), s, engine.Call{})
+		require.ErrorIs(t, err, engine.ErrCannotProbe)
+		require.NotErrorIs(t, err, engine.ErrSessionClosed)
+	}
+}
+
 // calls has every call of an engine and of a session on it. Some succeed with any answer. None
 // may panic, or accept an answer that makes no sense.
 func calls(e engine.Engine) map[string]func(ctx context.Context) error {
@@ -282,6 +293,14 @@ func calls(e engine.Engine) map[string]func(ctx context.Context) error {
 			return err
 		}),
 		"include": session(func(ctx context.Context, s engine.Session) error { _, err := s.Include(ctx, []byte{1}); return err }),
+		"probe": session(func(ctx context.Context, s engine.Session) error {
+			_, err := engine.Probe(ctx, s, engine.Call{})
+			return err
+		}),
+		"storage": func(ctx context.Context) error {
+			_, err := engine.Storage(ctx, e, common.Address{}, []common.Hash{hash})
+			return err
+		},
 		"fill": session(func(ctx context.Context, s engine.Session) error {
 			_, _, err := s.Fill(ctx, engine.FillOptions{})
 			return err

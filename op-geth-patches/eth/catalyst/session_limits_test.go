@@ -17,6 +17,7 @@ package catalyst
 
 import (
 	"context"
+	"errors"
 	"math/big"
 	"testing"
 
@@ -27,10 +28,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// include also checks that a probe meets the same limits.
 func include(t testing.TB, s *miner.Session, tx *types.Transaction) error {
 	t.Helper()
+	from, err := types.Sender(types.LatestSignerForChainID(tx.ChainId()), tx)
+	require.NoError(t, err)
+	probed, err := s.Probe(context.Background(), miner.ProbeCall{From: from, To: *tx.To(), Data: tx.Data(), Gas: tx.Gas()})
+	require.NoError(t, err)
 	res, err := s.Include(context.Background(), tx)
 	require.NoError(t, err)
+	require.Equal(t, errors.Unwrap(res.Err), errors.Unwrap(probed.Err))
 	require.Equal(t, res.Err == nil, res.Receipt != nil)
 	return res.Err
 }
