@@ -276,6 +276,9 @@ func (l *layout) nodeArgs(number int) []string {
 	}
 	args = append(args, l.clientArgs(number)...)
 	if l.alone() {
+		if len(ids) > 1 {
+			args = append(args, "--shared-sequencer.sync-chains="+strings.Join(ids, ","))
+		}
 		return args
 	}
 	var peers []string

@@ -173,6 +173,9 @@ func (l *layout) writeSet(dir string) error {
 	g.Params = protocol.Default()
 	g.Params.Refunds = protocol.RefundsBackrun
 	g.Params.Encrypted = true
+	if len(l.ChainIDs) > 1 {
+		g.Params.SyncChains = protocol.ChainList(l.ChainIDs)
+	}
 	for _, id := range l.ChainIDs {
 		g.Chains = append(g.Chains, sequence.ChainID(id))
 	}

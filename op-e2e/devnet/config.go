@@ -145,7 +145,7 @@ type Config struct {
 
 	// Sequencer changes the shared sequencer's configuration, of every operator. May be nil.
 	// For operators in processes of their own it is called once, and only times, limits and
-	// the number of subblocks are taken.
+	// the number of subblocks are taken. All chains opt in to synchronous calls if it leaves SyncChains nil.
 	Sequencer func(*config.SharedSequencer)
 	// Node changes the whole configuration of every operator's op-node. May be nil. Not for processes of their own.
 	Node func(*config.Config)

@@ -141,6 +141,9 @@ func (o *localOperator) startNode(ctx context.Context) error {
 	if o.configure != nil {
 		o.configure(cfg)
 	}
+	if s := &cfg.SharedSequencer; s.Rotation == config.Solo { // a set has the parameter in its genesis
+		optIn(s, o.plan.Chains)
+	}
 	opts := service.Options{
 		Version: "devnet", Engines: ready,
 		RequestStop: func(err error) { o.fail(fmt.Errorf("op-node asks to stop: %w", err)) },

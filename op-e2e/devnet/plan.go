@@ -118,6 +118,7 @@ func (d *Devnet) plans() ([]*operatorPlan, error) {
 	if d.cfg.Sequencer != nil {
 		d.cfg.Sequencer(&ss)
 	}
+	optIn(&ss, d.chains)
 	for i, mode := range d.cfg.engineModes() {
 		p := &operatorPlan{
 			Index: i, Root: d.dir, Dir: d.dir, L1: d.l1.HTTP(), Beacon: d.l1.Beacon(), Chains: d.chains,
@@ -154,6 +155,14 @@ func features(s *config.SharedSequencer, encrypted bool) {
 	s.Refunds = refund.NameBackrun
 	s.Followers = true
 	s.Encrypted = encrypted
+}
+
+// optIn has all chains opt in to synchronous calls, unless Config.Sequencer has chosen some, or settings rule the calls out.
+func optIn(s *config.SharedSequencer, chains []uint64) {
+	_, tooMany := protocol.ParseChainList(protocol.ChainList(chains))
+	if s.SyncChains == nil && len(chains) > 1 && tooMany == nil && !s.LaterMessagesOnly && s.SoloVersion != protocol.V1 {
+		s.SyncChains = chainIDs(chains)
+	}
 }
 
 // connect gives operators of a set their places: ports, which have to be known before

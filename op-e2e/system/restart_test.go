@@ -258,5 +258,6 @@ func TestSoloVersion(t *testing.T) {
 		b, _ := s.bridge(s.user(uint64(i)), chainA, chainB)
 		s.executes(b)
 		s.awaitParams("version", fmt.Sprint(restart.want))
+		s.awaitParams("sync-chains", map[uint64]string{protocol.V1: "", protocol.V2: "901,902"}[restart.want])
 	}
 }

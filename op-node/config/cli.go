@@ -23,6 +23,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/tracing"
@@ -121,6 +122,11 @@ func (s *SharedSequencer) read(ctx *cli.Context, host *snconfig.CLIConfig) (errs
 	}
 	for _, id := range ids {
 		s.Chains = append(s.Chains, sequence.ChainID(id))
+	}
+	list, err := protocol.ParseChainList(ctx.String(flags.SyncChains.Name))
+	errs.add(flags.SyncChains.Name, err)
+	for _, id := range (protocol.Params{SyncChains: list}).Synchronous() {
+		s.SyncChains = append(s.SyncChains, sequence.ChainID(id))
 	}
 	s.Wallets, err = byChain(ctx, flags.Wallets.Name, s.Chains)
 	errs = append(errs, join(err)...)

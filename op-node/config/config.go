@@ -119,6 +119,8 @@ type SharedSequencer struct {
 	Followers bool
 	// Encrypted: this operator wants the set to take encrypted bundles.
 	Encrypted bool
+	// SyncChains opt in to synchronous calls, if this operator is alone.
+	SyncChains []sequence.ChainID
 	// Refunds is the name of the policy by which gas is given back.
 	Refunds string
 	// Arrivals is the file in which the arrival times of bundles are recorded; none if empty.
@@ -241,7 +243,7 @@ func (s *SharedSequencer) Check() error { return first(s.problems()) }
 
 // problems returns the first mistake of each kind.
 func (s *SharedSequencer) problems() []error {
-	return join(s.checkChains(), s.checkListen(), s.checkRelays(), s.checkExternal(), s.checkEngines(), s.checkWallets(), s.checkTimes(), s.checkAgreement(), s.checkBundles())
+	return join(s.checkChains(), s.checkListen(), s.checkRelays(), s.checkExternal(), s.checkEngines(), s.checkWallets(), s.checkTimes(), s.checkAgreement(), s.checkBundles(), s.checkSyncChains())
 }
 
 // join returns the errors that are not nil.

@@ -23,6 +23,9 @@ func (s *SharedSequencer) Params(version uint64) protocol.Params {
 	p.Followers = s.TakesFollowers()
 	p.Refunds = cmp.Or(s.Refunds, protocol.RefundsOff)
 	p.Encrypted = s.Encrypted
+	if p.Agreed() {
+		p.SyncChains = protocol.ChainList(s.SyncChains)
+	}
 	return p
 }
 
@@ -36,10 +39,14 @@ func (s *SharedSequencer) Overridden(inForce protocol.Settings) (out []string) {
 	unset.Rotation = s.Rotation
 	for _, own := range s.flagSettings().Differing(unset.flagSettings()).Differing(inForce) {
 		agreed, _ := inForce.Get(own.Name)
-		out = append(out, fmt.Sprintf("--shared-sequencer.%s has no effect, as the set has agreed on %s: remove it, or run op-shared-sequencer operators propose params %[1]s=%[3]s",
-			own.Name, agreed, own.Value))
+		out = append(out, overridden(own, agreed))
 	}
-	return out
+	return append(out, s.syncOverridden(inForce)...)
+}
+
+func overridden(own protocol.Setting, agreed string) string {
+	return fmt.Sprintf("--shared-sequencer.%s has no effect, as the set has agreed on %s: remove it, or run op-shared-sequencer operators propose params %[1]s=%[3]s",
+		own.Name, agreed, own.Value)
 }
 
 // Settings returns what has to be equal at all operators of a set: flags, and hashes of files.

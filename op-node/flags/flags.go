@@ -303,6 +303,12 @@ var (
 		EnvVars:  env("BUNDLES_ENCRYPTED"),
 		Category: Category,
 	}
+	SyncChains = &cli.StringFlag{
+		Name:     "shared-sequencer.sync-chains",
+		Usage:    "Chains whose contracts may call each other synchronously, as 901,902. If one of them loses blocks, so do those that it has called or that have called it. It needs protocol version 2 and a relayer key. In a set, the set's parameter applies.",
+		EnvVars:  env("SYNC_CHAINS"),
+		Category: Category,
+	}
 	Refunds = &cli.StringFlag{
 		Name:     "shared-sequencer.refunds",
 		Usage:    "Which transactions get gas back, from Lagoon on: none (off), or the public transaction that a bundle follows, out of the bundle's priority fees (backrun-rebate). In a set at protocol version 1, all operators need the same value. From version 2 on, the set's parameter applies.",
@@ -449,7 +455,7 @@ var (
 var SharedSequencer = []cli.Flag{
 	Enabled, Chains, DataDir, RPCAddr, RPCPort, RPCRate, AdminAddr, AdminPort, AdminJWT, StatusAddr, StatusPort, SubblocksAddr, SubblocksPort, Wallets, Engines, EngineJWTs, EnginesPublic, SecondEngines, SecondEngineJWTs, SecondClient, Registry, LagoonBundle, GossipKeyFile, RelayerKey, RelayerKeyFile,
 	SameSlotMessages, MaxBatchDelay, ExternalMessages, RelayPolicy, RelayAllow, RelayGas, RelaySlotGas, RelaySenderGas,
-	ChainGrace, FillLead, SealLead, Subblocks, Order, Refunds, Arrivals,
+	ChainGrace, FillLead, SealLead, Subblocks, Order, Refunds, SyncChains, Arrivals,
 	Rotation, LeaveSet, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
 	BundleOrder, BundleFollowers, BundleEncrypted, BundleMaxItems, BundleMaxBytes, BundleMaxPending, BundleMaxPerSender,
 	TracingEndpoint, TracingSampleRatio,

@@ -8,6 +8,7 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
@@ -21,6 +22,7 @@ func (sh *shared) followParams(p protocol.Params) {
 		return
 	}
 	sh.pool.SetFollowers(p.Followers)
+	sh.pool.SetSyncChains(sh.core.Rules().SyncChains)
 	sh.pool.SetProtocol(p.Version)
 	sh.metrics.SetProtocol(p.Version, p.Subblocks)
 	if sh.page != nil {
@@ -28,6 +30,9 @@ func (sh *shared) followParams(p protocol.Params) {
 	}
 	for _, flag := range sh.cfg.Overridden(p.InForce()) {
 		sh.log.Warn("Flag is ignored", "why", flag)
+	}
+	for _, why := range sh.cfg.SyncObstacles(p.Synchronous()) {
+		sh.log.Warn("Synchronous calls are hindered", "why", why)
 	}
 }
 
@@ -47,6 +52,8 @@ func (sh *shared) followSoloVersion() error {
 	}
 	if p := sh.cfg.Params(cmp.Or(sh.cfg.SoloVersion, version)); p.Agreed() {
 		sh.followParams(p)
+	} else if len(sh.cfg.SyncChains) > 0 {
+		sh.log.Warn("Flag is ignored", "why", fmt.Sprintf("--%s has no effect, as the ledger is at protocol version 1: set --%s=%d", flags.SyncChains.Name, flags.SoloVersion.Name, protocol.Newest))
 	}
 	return nil
 }

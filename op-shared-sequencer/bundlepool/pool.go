@@ -31,6 +31,8 @@ type Pool struct {
 	changed chan struct{}               // closed when a bundle becomes pending, then made anew
 	shared  bool                        // see ShareEndings
 	touched map[common.Hash]bool        // bundles whose state has changed since the last write; nil before the first
+
+	syncChains []sequence.ChainID // see SetSyncChains
 }
 
 // contents are the bundles and what they are found by. Restore replaces them as a whole.

@@ -69,6 +69,9 @@ func DecodeGenesis(data []byte) (*Genesis, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w genesis: %w", ErrMalformed, err)
 	}
+	if file.Params.SyncChains, err = protocol.ParseChainList(file.Params.SyncChains); err != nil {
+		return nil, fmt.Errorf("%w genesis: parameters: %s: %w", ErrMalformed, protocol.SyncChains, err)
+	}
 	g := &Genesis{Set: file.Set, Time: file.Time, Params: file.Params}
 	for _, o := range file.Operators {
 		g.Operators = append(g.Operators, Operator{o.Name, common.Address(o.Address), o.ConsensusKey, uint64(o.Power)})

@@ -41,6 +41,8 @@ type Params struct {
 	Encrypted bool `json:"encrypted"`
 	// LagoonBundle is the [Fingerprint] of Lagoon's upgrade transactions, or zero if the set has not chosen them yet.
 	LagoonBundle common.Hash `json:"lagoonBundle"`
+	// SyncChains is the [ChainList] of the chains that have opted in to synchronous calls.
+	SyncChains string `json:"syncChains,omitempty" rlp:"optional"`
 }
 
 // Upper bounds of the parameters.
@@ -92,7 +94,7 @@ func (p Params) Check() error {
 	if p.Refunds != RefundsOff && p.Refunds != RefundsBackrun {
 		return fmt.Errorf("refunds is %.40q: expected %s or %s", p.Refunds, RefundsOff, RefundsBackrun)
 	}
-	return nil
+	return p.checkSyncChains()
 }
 
 // field is a parameter as people name it: by its flag, if version 1 has one.
@@ -115,14 +117,31 @@ func (p *Params) fields() []field {
 		{name: "refunds", value: &p.Refunds},
 		{name: "bundles.encrypted", value: &p.Encrypted},
 		{name: LagoonBundle, value: &p.LagoonBundle},
+		{name: SyncChains, value: (*chainList)(&p.SyncChains)},
 	}
+}
+
+// chainList marks a field that holds a [ChainList].
+type chainList string
+
+// rejoin puts a list of chains together again that a shell has split at spaces, or a flag at commas.
+func rejoin(assignments []string) (out []string) {
+	for _, a := range assignments {
+		a = strings.TrimSpace(a)
+		if last := len(out) - 1; last >= 0 && strings.HasPrefix(out[last], SyncChains+"=") && !strings.Contains(a, "=") {
+			out[last] += "," + a
+		} else {
+			out = append(out, a)
+		}
+	}
+	return out
 }
 
 // With returns the parameters after assignments of the form name=value. It does not check their ranges.
 func (p Params) With(assignments ...string) (Params, error) {
 	fields := p.fields()
-	for _, a := range assignments {
-		name, text, ok := strings.Cut(strings.TrimSpace(a), "=")
+	for _, a := range rejoin(assignments) {
+		name, text, ok := strings.Cut(a, "=")
 		i := slices.IndexFunc(fields, func(f field) bool { return f.name == name })
 		if !ok || i < 0 {
 			return Params{}, fmt.Errorf("%.80q: expected <name>=<value>, as in %s", a, Default())
@@ -158,6 +177,9 @@ func (f field) parse(text string) (err error) {
 		}
 	case *string:
 		*v = text
+	case *chainList:
+		text, err = ParseChainList(text)
+		*v = chainList(text)
 	}
 	return err
 }
@@ -170,12 +192,12 @@ func (p Params) Settings() (out Settings) {
 	return out
 }
 
-// InForce lists the parameters of a set that has agreed on them, and nothing at version 1.
+// InForce lists the parameters of a set that has agreed on them, except empty ones. At version 1 it lists nothing.
 func (p Params) InForce() Settings {
 	if !p.Agreed() {
 		return nil
 	}
-	return p.Settings()
+	return slices.DeleteFunc(p.Settings(), func(s Setting) bool { return s.Value == "" })
 }
 
 func (p Params) String() string { return p.Settings().String() }

@@ -14,21 +14,24 @@ func TestParamsAtTheirLimits(t *testing.T) {
 	for text, refusal := range map[string]string{
 		"subblocks-per-slot=20 refunds=backrun-rebate bundles.encrypted=true":         "",
 		"max-subblock-bytes=8388608 max-slot-bytes=8388608 max-subblock-items=262144": "",
-		"version=1":                   "no agreed parameters",
-		"version=3":                   "upgrade this program",
-		"subblocks-per-slot=0":        "expected 1 to 20",
-		"subblocks-per-slot=21":       "expected 1 to 20",
-		"max-subblock-bytes=8388607":  "max-subblock-bytes is",
-		"max-subblock-bytes=16777217": "max-subblock-bytes is",
-		"max-subblock-items=262143":   "max-subblock-items is",
-		"max-subblock-items=524289":   "max-subblock-items is",
-		"max-slot-bytes=16777215":     "max-slot-bytes is",
-		"max-slot-bytes=50331649":     "max-slot-bytes is",
-		"refunds=":                    "expected off or",
-		"bundles.encrypted=yes":       "true or false",
-		"lagoon-bundle=0x12":          "64 hex digits",
-		"subblocks=2":                 "subblocks-per-slot=1",
-		"version":                     "<name>=<value>",
+		"sync-chains=902,901 refunds=off":                                             "",
+		"sync-chains=901,op":                                                          "whole number",
+		"sync-chains=0":                                                               "0 is no chain",
+		"version=1":                                                                   "no agreed parameters",
+		"version=3":                                                                   "upgrade this program",
+		"subblocks-per-slot=0":                                                        "expected 1 to 20",
+		"subblocks-per-slot=21":                                                       "expected 1 to 20",
+		"max-subblock-bytes=8388607":                                                  "max-subblock-bytes is",
+		"max-subblock-bytes=16777217":                                                 "max-subblock-bytes is",
+		"max-subblock-items=262143":                                                   "max-subblock-items is",
+		"max-subblock-items=524289":                                                   "max-subblock-items is",
+		"max-slot-bytes=16777215":                                                     "max-slot-bytes is",
+		"max-slot-bytes=50331649":                                                     "max-slot-bytes is",
+		"refunds=":                                                                    "expected off or",
+		"bundles.encrypted=yes":                                                       "true or false",
+		"lagoon-bundle=0x12":                                                          "64 hex digits",
+		"subblocks=2":                                                                 "subblocks-per-slot=1",
+		"version":                                                                     "<name>=<value>",
 	} {
 		p, err := Default().With(strings.Fields(text)...)
 		if err == nil {
@@ -103,4 +106,20 @@ func TestFingerprint(t *testing.T) {
 	require.Equal(t, of(`{"a":[{"c":1}],"b":2}`), of("{\"b\": 2,\r\n\"a\": [{\"c\": 1, \"fork\": null}], \"new\": false}"))
 	require.NotEqual(t, of(`{}`), of(`{"fork":0}`))
 	require.NotEqual(t, of(`9007199254740992`), of(`9007199254740993`))
+}
+
+func TestSyncChainsAsTyped(t *testing.T) {
+	for _, typed := range [][]string{
+		{"sync-chains=10,901"}, {"sync-chains= 901 , 10,901,"}, {`sync-chains="0x385 10"`}, {"sync-chains=901", "10"}, {"sync-chains=901,", "10", "refunds=off"},
+	} {
+		p, err := Default().With(typed...)
+		require.NoError(t, err, typed)
+		require.NoError(t, p.Check())
+		require.Equal(t, "10,901", p.SyncChains)
+		require.Equal(t, []uint64{10, 901}, p.Synchronous())
+		p, err = p.With("sync-chains=")
+		require.NoError(t, err)
+		require.Equal(t, Default(), p)
+		require.Empty(t, p.Synchronous())
+	}
 }

@@ -19,7 +19,11 @@ func (s *Sequencer) SetParams(p protocol.Params) error {
 	if err != nil {
 		return err
 	}
-	s.next.Store(&slots.Rules{Version: p.Version, Subblocks: int(p.Subblocks), Limits: budget.Agreed(p), Followers: p.Followers, Refunds: policy})
+	rules := &slots.Rules{Version: p.Version, Subblocks: int(p.Subblocks), Limits: budget.Agreed(p), Followers: p.Followers, Refunds: policy}
+	for _, id := range p.Synchronous() {
+		rules.SyncChains = append(rules.SyncChains, sequence.ChainID(id))
+	}
+	s.next.Store(rules)
 	s.lane.SetParams(p)
 	if s.endings != nil && p.Agreed() {
 		s.endings.ShareEndings()

@@ -4,6 +4,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // Rules are what all operators of a set have to apply alike. A slot keeps those with which it was opened.
@@ -14,6 +15,8 @@ type Rules struct {
 	// Followers says that bundles may follow a transaction by its hash.
 	Followers bool
 	Refunds   refund.Policy
+	// SyncChains have opted in to synchronous calls. They are ascending, and need not all be sequenced.
+	SyncChains []sequence.ChainID
 }
 
 // Agreed says whether all operators are known to have these rules. In protocol version 1 each takes them from its flags,

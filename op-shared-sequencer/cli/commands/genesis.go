@@ -73,6 +73,9 @@ func (a *app) makeGenesis(c *cli.Context) error {
 	for _, id := range chains {
 		g.Chains = append(g.Chains, sequence.ChainID(id))
 	}
+	if err := checkOptIn(g.Params, chains); err != nil {
+		return usageError("--%s: %w", paramFlag.Name, err)
+	}
 	out := c.Path(outFlag.Name)
 	if exists(out) {
 		return fmt.Errorf("--%s: %s exists: a set that began with it goes on with it only", outFlag.Name, out)
@@ -85,7 +88,7 @@ func (a *app) makeGenesis(c *cli.Context) error {
 		fmt.Fprintf(a.Out, "  %s  power %d  %s\n", o.Address, o.Power, o.Name)
 	}
 	if g.Params.Agreed() {
-		fmt.Fprintf(a.Out, "Its parameters, which replace op-node's flags of the same names (--%s sets them):\n  %s\n", paramFlag.Name, g.Params)
+		fmt.Fprintf(a.Out, "Its parameters, which replace op-node's flags of the same names (--%s sets them):\n  %s\n", paramFlag.Name, g.Params.InForce())
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/setup"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
 func (a *app) initCommand() *cli.Command {
@@ -34,6 +35,7 @@ func (a *app) initCommand() *cli.Command {
 			&cli.Uint64Flag{Name: "port-offset", Usage: "Added to every default port. Use 100, 200, … for further operators on one machine."},
 			&cli.StringSliceFlag{Name: "listen", Usage: "Moves or enables a listener, as <name>=<IP address>:<port>, or with one of the two. Names: " + strings.Join(setup.ListenerNames(), ", ") + "."},
 			&cli.BoolFlag{Name: "encrypted-bundles", Usage: "Accept encrypted bundles. A set starts them when all its operators do."},
+			&cli.StringFlag{Name: protocol.SyncChains, Usage: "Chains whose contracts may call each other synchronously, as 901,902. A set agrees on them."},
 			&cli.StringFlag{Name: "host", Usage: "Name or IP address at which other operators reach this one. Without it, the operator sequences alone."},
 			&cli.PathFlag{Name: "operators", Usage: "Genesis file of the set. Without it, --host only makes keys, and card.json for the others.", TakesFile: true},
 			&cli.StringSliceFlag{Name: "peer", Usage: "Another operator's card.json (repeatable). Cards can also be arguments.", TakesFile: true},
@@ -78,6 +80,9 @@ func (a *app) initOperator(c *cli.Context) error {
 	plan.Listen = c.StringSlice("listen")
 	plan.L1BlockTime = c.Uint64("l1-block-time")
 	plan.Encrypted = c.Bool("encrypted-bundles")
+	if plan.SyncChains, err = protocol.ParseChainList(c.String(protocol.SyncChains)); err != nil {
+		return usageError("--%s: %w", protocol.SyncChains, err)
+	}
 	if plan.Set != nil {
 		plan.Set.Cost = keyfile.Standard
 		if c.Bool(lightFlag.Name) {

@@ -83,7 +83,7 @@ func (a *app) proposeChange(c *cli.Context) error {
 			return callError(err)
 		}
 		if change.Kind == operators.Amend {
-			if change.Amendment, err = amend(ctx, client, c.Args().Tail(), c.Bool(forceVersionFlag.Name)); err != nil {
+			if change.Amendment, err = amend(ctx, client, status.Chains, c.Args().Tail(), c.Bool(forceVersionFlag.Name)); err != nil {
 				return err
 			}
 		}

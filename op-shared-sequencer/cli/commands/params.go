@@ -3,6 +3,7 @@ package commands
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/urfave/cli/v2"
@@ -31,6 +32,16 @@ func genesisParams(assignments []string) (protocol.Params, error) {
 	return p, p.Check()
 }
 
+// checkOptIn finds a mistyped chain in sync-chains. The protocol allows any, as chains join and leave.
+func checkOptIn(p protocol.Params, known []uint64) error {
+	for _, id := range p.Synchronous() {
+		if !slices.Contains(known, id) {
+			return fmt.Errorf("%s: chain %d is not sequenced here: expected some of %s", protocol.SyncChains, id, protocol.ChainList(known))
+		}
+	}
+	return nil
+}
+
 func (a *app) showParams(c *cli.Context) error {
 	if err := onlyFlags(c); err != nil {
 		return err
@@ -56,12 +67,16 @@ func askProtocol(ctx context.Context, operator *rpc.Client) (*client.Protocol, e
 }
 
 // amend returns the amendment that applies assignments to the parameters that an operator follows.
-func amend(ctx context.Context, operator *rpc.Client, assignments []string, force bool) (operators.Amendment, error) {
+func amend(ctx context.Context, operator *rpc.Client, chains []client.ChainStatus, assignments []string, force bool) (operators.Amendment, error) {
 	now, err := askProtocol(ctx, operator)
 	if err != nil {
 		return operators.Amendment{}, err
 	}
 	p, err := protocol.ParamsOf(now.Parameters)
+	known := p.Synchronous() // one that has left must not hold up other amendments
+	for _, c := range chains {
+		known = append(known, uint64(c.ChainID))
+	}
 	if err == nil {
 		p, err = p.With(assignments...)
 	}
@@ -70,6 +85,9 @@ func amend(ctx context.Context, operator *rpc.Client, assignments []string, forc
 	}
 	if err == nil {
 		err = p.Check()
+	}
+	if err == nil {
+		err = checkOptIn(p, known)
 	}
 	if err != nil {
 		return operators.Amendment{}, usageError("params: %w", err)

@@ -28,8 +28,11 @@ func TestParamsOfANewSet(t *testing.T) {
 	require.Zero(t, made("--param", "version=1"))
 	want.Subblocks, want.Encrypted = 5, true
 	require.Equal(t, want, made("--param", "subblocks-per-slot=5", "--param", "bundles.encrypted=true"))
+	want.SyncChains = "901,902"
+	require.Equal(t, want, made("--chains", "902", "--param", "subblocks-per-slot=5,sync-chains=902, 901,bundles.encrypted=true"))
 
 	file := filepath.Join(t.TempDir(), "operators.json")
+	run(t, genesis(file, "--param", "sync-chains=901,903")...).fails(t, ExitUsage, "chain 903 is not sequenced here")
 	run(t, genesis(file, "--param", "version=1,subblocks-per-slot=5")...).fails(t, ExitUsage, "version 1 has no agreed parameters")
 	run(t, genesis(file, "--param", "subblocks=5")...).fails(t, ExitUsage, "subblocks-per-slot=1")
 	run(t, "operators", "propose", "params", "refunds").fails(t, ExitUsage, "<name>=<value>")

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
 // protocol returns nil if the operator cannot tell.
@@ -37,6 +38,9 @@ func (o *Overview) judgeProtocol() {
 
 func writeProtocol(b *strings.Builder, p *client.Protocol) {
 	fmt.Fprintf(b, "protocol version %d, %s subblocks per slot\n", p.Version, p.Parameters["subblocks-per-slot"])
+	if list := p.Parameters[protocol.SyncChains]; list != "" {
+		fmt.Fprintf(b, "         synchronous calls among chains %s\n", list)
+	}
 	names := map[string][]string{}
 	for _, op := range p.Operators {
 		runs := Release(op.Program, uint64(op.Newest))

@@ -39,6 +39,11 @@ func (c *checker) peers(ctx context.Context, cfg *config.Config) {
 	for _, flag := range s.Overridden(inForce) {
 		c.warn("%s%s", flag, caveat)
 	}
+	list, _ := inForce.Get(protocol.SyncChains)
+	optedIn := protocol.Params{SyncChains: list}.Synchronous()
+	for _, why := range s.SyncObstacles(optedIn) {
+		c.warn("the set has agreed on %s=%s%s: %s", protocol.SyncChains, list, caveat, why)
+	}
 	expected := own.Expected(inForce)
 	for _, d := range own.Differing(expected) {
 		agreed, _ := expected.Get(d.Name)

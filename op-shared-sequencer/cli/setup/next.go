@@ -25,11 +25,14 @@ Next:
 }
 
 // paramFlags are those of genesis that give a new set what this operator has asked for.
-func (r *run) paramFlags() string {
+func (r *run) paramFlags() (text string) {
 	if r.Encrypted {
-		return " --param bundles.encrypted=true"
+		text += " --param bundles.encrypted=true"
 	}
-	return ""
+	if r.SyncChains != "" {
+		text += " --param sync-chains=" + r.SyncChains
+	}
+	return text
 }
 
 // explainStart says what listens where, and gives the commands that start the operator.

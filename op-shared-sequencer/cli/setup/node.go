@@ -100,6 +100,9 @@ func (r *run) nodeSettings() (s settings) {
 	if r.Encrypted {
 		s.set(flags.BundleEncrypted.Name, true)
 	}
+	if r.SyncChains != "" {
+		s.set(flags.SyncChains.Name, r.SyncChains)
+	}
 	if r.Set == nil {
 		return s
 	}

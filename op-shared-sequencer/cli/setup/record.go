@@ -84,6 +84,9 @@ func (r *run) flags() (s settings) {
 	s.set("chains", r.chainList())
 	s.set("port-offset", r.PortOffset)
 	s.set("encrypted-bundles", r.Encrypted)
+	if r.SyncChains != "" {
+		s.set("sync-chains", r.SyncChains)
+	}
 	for _, l := range r.Listen {
 		s.set("listen", l)
 	}

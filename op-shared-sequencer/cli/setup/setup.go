@@ -31,6 +31,7 @@ type Plan struct {
 	L1BlockTime uint64   // seconds; 0: ask the beacon API
 	Reth        string   // path of the op-reth for chains without an Engine; empty: they get an op-geth
 	Encrypted   bool     // accept encrypted bundles
+	SyncChains  string   // those that opt in to synchronous calls, as the parameter lists them
 }
 
 // Set is what an operator among several needs.

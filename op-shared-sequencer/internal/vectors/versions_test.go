@@ -2,6 +2,7 @@ package vectors
 
 import (
 	"slices"
+	"strconv"
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -34,7 +35,7 @@ func ratification() *operators.Ratification {
 }
 
 func TestSpecVersion2(t *testing.T) {
-	Require(t, "version2.json", slices.Concat(amendmentVectors(t), roundVectors(t), frameVectors(t)))
+	Require(t, "version2.json", slices.Concat(amendmentVectors(t), roundVectors(t), frameVectors(t), syncChainsVectors(t)))
 }
 
 func amendmentVectors(t *testing.T) (made []Vector) {
@@ -134,4 +135,37 @@ func frameVectors(t *testing.T) (made []Vector) {
 	_, err := protocol.DecodeAnnouncement(a.Encode())
 	require.Error(t, err)
 	return append(made, Vector{Type: "Announcement", Name: "with a line break", Encoding: a.Encode(), Breaks: "N"})
+}
+
+func syncChainsVectors(t *testing.T) (made []Vector) {
+	id := genesis().ID()
+	approval := func(name, breaks, chains string) {
+		c := must(operators.SignChange(id, amendment(), keyOf("alice")))
+		c.Change.Amendment.Params.SyncChains = chains
+		if breaks == "" {
+			c = must(operators.SignChange(id, c.Change, keyOf("alice")))
+		}
+		v := Vector{Type: "SignedChange", Name: name, Encoding: c.Encode(), Given: Values{"set": id[:]}, Breaks: breaks}
+		_, err := operators.DecodeSignedChange(v.Encoding)
+		require.Equal(t, breaks == "", err == nil, "%s: %v", name, err)
+		if err == nil {
+			v.Value = Fields(c)
+			v.Derived = Values{"id": c.ID().Bytes(), "signer": must(c.Signer(id)).Bytes()}
+		}
+		made = append(made, v)
+	}
+	longest := "1000"
+	for chain := 1001; len(longest) < 124; chain++ {
+		longest += "," + strconv.Itoa(chain)
+	}
+	approval("chains opt in", "", "10,901,902")
+	approval("the longest list of chains", "", "100,"+longest)
+	approval("a list of chains that is too long", "P", longest+",2000")
+	approval("chains in the order of their text", "P", "130,8453,901")
+	approval("a chain opts in twice", "P", "901,901")
+	approval("chain 0 opts in", "P", "0,901")
+	approval("chains with a space", "P", "901, 902")
+	approval("a chain with a leading zero", "P", "0901,902")
+	approval("a chain of 65 bits", "P", "901,18446744073709551616")
+	return made
 }

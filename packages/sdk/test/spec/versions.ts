@@ -3,7 +3,10 @@ import { type Hex, hexToBytes, hexToString, size } from 'viem'
 import type { Derive } from './notation.js'
 import { decode, must } from './schema.js'
 
-export type Params = Record<'Version' | 'Subblocks' | 'SubblockBytes' | 'SubblockItems' | 'SlotBytes', bigint> & { Refunds: Hex }
+export type Params = Record<'Version' | 'Subblocks' | 'SubblockBytes' | 'SubblockItems' | 'SlotBytes', bigint> & {
+  Refunds: Hex
+  SyncChains?: Hex
+}
 export type Amendment = { Revision: bigint; Params: Params; Force: boolean }
 
 export const within = (n: bigint | number, min: bigint | number, max: bigint | number) => n >= min && n <= max
@@ -13,6 +16,12 @@ export function inRange(p: Params | undefined): void {
   must('P', p.Version === 2n && within(p.Subblocks, 1, 20) && ['off', 'backrun-rebate'].includes(hexToString(p.Refunds)))
   must('P', within(p.SubblockBytes, 2 ** 23, 2 ** 24) && within(p.SubblockItems, 2 ** 18, 2 ** 19))
   must('P', within(p.SlotBytes, p.SubblockBytes, 48 * 2 ** 20))
+  if (!p.SyncChains) return
+  const list = hexToString(p.SyncChains)
+  must('P', size(p.SyncChains) <= 128 && /^[1-9]\d*(,[1-9]\d*)*$/.test(list))
+  const chains = list.split(',').map(BigInt)
+  const ascending = chains.every((id, i) => id > (chains[i - 1] ?? 0n) && id < 2n ** 64n)
+  must('P', ascending)
 }
 
 export function readFrames(encoding: Hex): { Kind: bigint; Data: Hex }[] {
