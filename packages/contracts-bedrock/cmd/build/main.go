@@ -152,7 +152,7 @@ func (b *builder) writeResult(in *inputs, bedrock, own string) (int, error) {
 		{bedrock, []string{"LibKeccakHarness.sol/LibKeccakHarness"}},
 		{own, []string{
 			"SuperchainTokenBridge.sol/SuperchainTokenBridge", "InteropTestToken.sol/InteropTestToken",
-			"SubblockEvidence.sol/SubblockEvidence", "SwapPool.sol/SwapPool",
+			"SubblockEvidence.sol/SubblockEvidence", "SwapPool.sol/SwapPool", "SyncRouter.sol/SyncRouter",
 		}},
 	} {
 		for _, name := range from.names {
