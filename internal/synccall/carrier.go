@@ -1,0 +1,185 @@
+package synccall
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"math/big"
+	"slices"
+	"strings"
+
+	"github.com/ethereum/go-ethereum/accounts/abi"
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/crypto"
+
+	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
+	"github.com/ethereum-optimism/optimism/op-core/predeploys"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
+)
+
+// Addresses that the router knows.
+var (
+	// Simulator is the sender for which the router checks neither signatures nor the nonce. Nobody has its key.
+	Simulator = common.BytesToAddress(crypto.Keccak256([]byte("SyncRouter.simulator")))
+	// want is called with what the tape lacks.
+	want = common.BytesToAddress(crypto.Keccak256([]byte("SyncRouter.want")))
+)
+
+var joinedEvent = crypto.Keccak256Hash([]byte("Joined(bytes32,bytes32)"))
+
+var routerABI = mustABI(`[
+{"type": "function", "name": "join", "inputs": [{"type": "bytes"}]},
+{"type": "function", "name": "start", "outputs": [{"type": "bytes[]"}], "inputs": [
+  {"type": "bytes"},
+  {"type": "tuple", "components": [
+    {"name": "user", "type": "address"}, {"name": "chains", "type": "uint256[]"},
+    {"name": "calls", "type": "tuple[]", "components": [
+      {"name": "chain", "type": "uint256"}, {"name": "to", "type": "address"}, {"name": "value", "type": "uint256"}, {"name": "data", "type": "bytes"}]},
+    {"name": "gas", "type": "uint256"}, {"name": "fee", "type": "uint256"}, {"name": "payer", "type": "address"},
+    {"name": "nonce", "type": "uint256"}, {"name": "deadline", "type": "uint256"}]},
+  {"type": "bytes"}, {"type": "bytes"}]}]`)
+
+func mustABI(text string) abi.ABI {
+	parsed, err := abi.JSON(strings.NewReader(text))
+	if err != nil {
+		panic(err)
+	}
+	return parsed
+}
+
+// The forms of intent.Intent and intent.Call that package abi packs.
+type (
+	abiIntent struct {
+		User                      common.Address
+		Chains                    []*big.Int
+		Calls                     []abiCall
+		Gas, Fee, Nonce, Deadline *big.Int
+		Payer                     common.Address
+	}
+	abiCall struct {
+		Chain, Value *big.Int
+		To           common.Address
+		Data         []byte
+	}
+)
+
+func wide(n uint64) *big.Int { return new(big.Int).SetUint64(n) }
+
+// input is the calldata of the carrier at a place.
+func input(in *intent.Intent, plan []byte, place int) ([]byte, error) {
+	if place > 0 {
+		return routerABI.Pack("join", plan)
+	}
+	v := abiIntent{
+		User: in.User, Gas: wide(in.Gas), Fee: cmp.Or(in.Fee, common.Big0), Payer: in.Payer, Nonce: cmp.Or(in.Nonce, common.Big0), Deadline: wide(in.Deadline),
+	}
+	for _, id := range in.Chains {
+		v.Chains = append(v.Chains, wide(id))
+	}
+	for _, c := range in.Calls {
+		v.Calls = append(v.Calls, abiCall{wide(c.ChainID), cmp.Or(c.Value, common.Big0), c.To, c.Data})
+	}
+	return routerABI.Pack("start", plan, v, in.Signature, in.PayerSignature)
+}
+
+// Gas of a carrier outside of its calls, generously: what is not used costs nothing.
+const (
+	baseGas      = 200_000 // the handshake, the nonce and the fee
+	signatureGas = 300_000 // for contracts' ERC-1271
+	hopGas       = 8000
+	byteGas      = 16
+)
+
+// Carrier returns the transaction of a place, without its sender.
+func (p *Plan) Carrier(in *intent.Intent, place int) (engine.Call, error) {
+	encoded := p.Encode()
+	data, err := input(in, encoded, place)
+	if err != nil {
+		return engine.Call{}, fmt.Errorf("encoding a carrier: %w", err)
+	}
+	executed, err := p.parcelsTo(place)
+	if err != nil {
+		return engine.Call{}, err
+	}
+	joined := crypto.Keccak256Hash(joinedEvent[:], p.Digest[:], crypto.Keccak256(encoded))
+	for i, at := range p.Places {
+		if i != place {
+			executed = append(executed, p.message(intent.Router, at, joined))
+		}
+	}
+	call := engine.Call{To: intent.Router, Data: data}
+	if len(executed) > 0 {
+		call.AccessList = types.AccessList{{Address: predeploys.CrossL2InboxAddr, StorageKeys: messages.EncodeAccessList(executed)}}
+	}
+	if call.Gas, err = core.IntrinsicGas(data, call.AccessList, nil, false, true, true, true); err != nil {
+		return engine.Call{}, err
+	}
+	call.Gas += 3*uint64(p.Gas)*64/63 + baseGas + hopGas*uint64(len(p.Tape)) + byteGas*uint64(len(data))
+	if place == 0 {
+		call.Gas += signatureGas
+	}
+	floor, err := core.FloorDataGas(data)
+	call.Gas = max(call.Gas, floor)
+	return call, err
+}
+
+// message declares a log of the plan's slot.
+func (p *Plan) message(origin common.Address, at Place, payload common.Hash) messages.Access {
+	m := messages.Message{PayloadHash: payload, Identifier: messages.Identifier{
+		Origin: origin, BlockNumber: at.Number, LogIndex: at.LogIndex, Timestamp: p.Time, ChainID: eth.ChainIDFromUInt64(at.Chain),
+	}}
+	return m.Access()
+}
+
+// PlanOf reads the plan in a carrier's calldata.
+func PlanOf(data []byte) (*Plan, error) {
+	method, err := routerABI.MethodById(data)
+	if err != nil {
+		return nil, fmt.Errorf("%w carrier: %w", ErrMalformed, err)
+	}
+	plan, err := method.Inputs[:1].Unpack(data[4:])
+	if err != nil {
+		return nil, fmt.Errorf("%w carrier: %w", ErrMalformed, err)
+	}
+	return DecodePlan(plan[0].([]byte))
+}
+
+// Check says whether transactions, in the order of the intent's chains, are its carriers with one plan. If they also
+// succeed, with Joined as the first log and with valid messages, the routers have checked the rest.
+func Check(in *intent.Intent, carriers []*types.Transaction) (*Plan, error) {
+	if len(carriers) != len(in.Chains) {
+		return nil, fmt.Errorf("%d carriers for %d chains", len(carriers), len(in.Chains))
+	}
+	p, err := PlanOf(carriers[0].Data())
+	if err != nil {
+		return nil, err
+	}
+	encoded := p.Encode()
+	for i, tx := range carriers {
+		data, err := input(in, encoded, i)
+		if err != nil || tx.To() == nil || *tx.To() != intent.Router || !bytes.Equal(tx.Data(), data) {
+			return nil, fmt.Errorf("transaction %s is not the carrier of chain %d for the intent and the first carrier's plan", tx.Hash(), in.Chains[i])
+		}
+	}
+	return p, nil
+}
+
+// Joined says whether logs begin with the router's for this plan. An address without code emits none.
+func (p *Plan) Joined(logs []*types.Log) bool {
+	return len(logs) > 0 && logs[0].Address == intent.Router &&
+		slices.Equal(logs[0].Topics, []common.Hash{joinedEvent, p.Digest, crypto.Keccak256Hash(p.Encode())})
+}
+
+// Results reads what the first carrier has returned: the results of the intent's calls.
+func Results(returned []byte) ([][]byte, error) {
+	values, err := routerABI.Unpack("start", returned)
+	if err != nil {
+		return nil, fmt.Errorf("reading what the router returned: %w", err)
+	}
+	return values[0].([][]byte), nil
+}

@@ -1,0 +1,174 @@
+// Package intent has what a user signs to have contracts of several rollups call each other synchronously, and what
+// clients need to know of the router that executes it. spec/sync-calls.md is its specification. It does no I/O.
+package intent
+
+import (
+	"crypto/ecdsa"
+	"errors"
+	"fmt"
+	"math/big"
+	"slices"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/crypto"
+)
+
+// Limits of an intent, and of its execution.
+const (
+	MaxChains = 4
+	// MaxCalls bounds an intent's own calls, and the calls and reads between chains that they make.
+	MaxCalls = 16
+	// MaxBytes bounds an intent's data and signatures, and separately all that passes between chains.
+	MaxBytes = 32 << 10
+	// MinGas and MaxGas bound Intent.Gas. A transaction has to hold three times that.
+	MinGas = 50_000
+	MaxGas = 4_500_000
+)
+
+// Intent is a list of calls, which happen in order, all or none. Its encoding is RLP of the fields in their order.
+type Intent struct {
+	User common.Address
+	// Chains are all that the calls reach. The first has the user's nonces, and the deposits.
+	Chains []uint64
+	Calls  []Call
+	// Gas is what the calls may use on each chain.
+	Gas uint64
+	// Fee is for the operator, in wei, from the deposit of Payer: the user, or a sponsor.
+	Fee   *big.Int
+	Payer common.Address
+	// Nonce is any that the user has not used.
+	Nonce *big.Int
+	// Deadline is the last slot in which it may be executed.
+	Deadline uint64
+	// Signature is the user's of Digest, by a key or by ERC-1271. PayerSignature is a sponsor's, and else empty.
+	Signature, PayerSignature []byte
+}
+
+// Call comes from the user's proxy on its chain.
+type Call struct {
+	ChainID uint64
+	To      common.Address
+	Value   *big.Int // wei, from the user's deposit
+	Data    []byte
+}
+
+// Check says whether the intent is well formed and within the limits. It does not look at signatures.
+func (in *Intent) Check() error {
+	switch {
+	case len(in.Chains) == 0 || len(in.Chains) > MaxChains:
+		return fmt.Errorf("it has %d chains, expected 1 to %d", len(in.Chains), MaxChains)
+	case len(slices.Compact(slices.Sorted(slices.Values(in.Chains)))) != len(in.Chains):
+		return fmt.Errorf("its chains are %d, expected each once", in.Chains)
+	case len(in.Calls) == 0 || len(in.Calls) > MaxCalls:
+		return fmt.Errorf("it has %d calls, expected 1 to %d", len(in.Calls), MaxCalls)
+	case in.Gas < MinGas || in.Gas > MaxGas:
+		return fmt.Errorf("its gas is %d, expected %d to %d", in.Gas, MinGas, MaxGas)
+	case !isWord(in.Fee) || !isWord(in.Nonce):
+		return errors.New("its fee or nonce is negative, or has more than 256 bits")
+	case in.Payer == in.User && len(in.PayerSignature) > 0:
+		return errors.New("it has a payer's signature, and its user pays: expected none")
+	}
+	size := len(in.Signature) + len(in.PayerSignature)
+	for i, c := range in.Calls {
+		if !slices.Contains(in.Chains, c.ChainID) {
+			return fmt.Errorf("call %d is on chain %d, expected one of its chains %d", i, c.ChainID, in.Chains)
+		}
+		if !isWord(c.Value) {
+			return fmt.Errorf("the value of call %d is negative, or has more than 256 bits", i)
+		}
+		size += len(c.Data)
+	}
+	if size > MaxBytes {
+		return fmt.Errorf("its data and signatures have %d bytes, expected at most %d", size, MaxBytes)
+	}
+	return nil
+}
+
+// Reach adds a chain to the intent's, unless it is among them.
+func (in *Intent) Reach(chain uint64) {
+	if !slices.Contains(in.Chains, chain) {
+		in.Chains = append(in.Chains, chain)
+	}
+}
+
+// Work is the most gas that an operator spends on finding out what the intent does. It runs each chain's part anew for
+// every call between chains.
+func (in *Intent) Work() uint64 { return min(20*(min(in.Gas, MaxGas)+100_000), 30_000_000) }
+
+const callType = "Call(uint256 chainId,address to,uint256 value,bytes data)"
+
+var (
+	domainHash = text("EIP712Domain(string name,string version,uint256 chainId,address verifyingContract)")
+	callHash   = text(callType)
+	intentHash = text("Intent(address user,uint256[] chains,Call[] calls,uint256 gas,uint256 fee,address payer,uint256 nonce,uint256 deadline)" + callType)
+)
+
+// Digest is what the user and a sponsor sign, by EIP-712. The intent must have passed Check.
+func (in *Intent) Digest() common.Hash {
+	var chains, calls []byte
+	for _, id := range in.Chains {
+		chains = append(chains, number(id)...)
+	}
+	for _, c := range in.Calls {
+		calls = append(calls, crypto.Keccak256(callHash, number(c.ChainID), address(c.To), word(c.Value), crypto.Keccak256(c.Data))...)
+	}
+	domain := crypto.Keccak256(domainHash, text("SyncRouter"), text("1"), number(in.Chains[0]), address(Router))
+	message := crypto.Keccak256(intentHash, address(in.User), crypto.Keccak256(chains), crypto.Keccak256(calls), number(in.Gas),
+		word(in.Fee), address(in.Payer), word(in.Nonce), number(in.Deadline))
+	return crypto.Keccak256Hash([]byte{0x19, 0x01}, domain, message)
+}
+
+// Sign adds the signature of the user or of the sponsor, whichever has the key.
+func (in *Intent) Sign(key *ecdsa.PrivateKey) error {
+	if err := in.Check(); err != nil {
+		return fmt.Errorf("signing an intent: %w", err)
+	}
+	signature, err := crypto.Sign(in.Digest().Bytes(), key)
+	if err != nil {
+		return fmt.Errorf("signing an intent: %w", err)
+	}
+	signature[crypto.RecoveryIDOffset] += 27
+	switch signer := crypto.PubkeyToAddress(key.PublicKey); signer {
+	case in.User:
+		in.Signature = signature
+	case in.Payer:
+		in.PayerSignature = signature
+	default:
+		return fmt.Errorf("signing an intent: the key is of %s, expected its user %s or its payer %s", signer, in.User, in.Payer)
+	}
+	return nil
+}
+
+// SignedByPayer says whether the payer's key has signed. Only the router can check the signature of a contract.
+func (in *Intent) SignedByPayer() bool {
+	signature := in.PayerSignature
+	if in.Payer == in.User {
+		signature = in.Signature
+	}
+	if len(signature) != crypto.SignatureLength {
+		return false
+	}
+	signature = slices.Clone(signature)
+	signature[crypto.RecoveryIDOffset] -= 27
+	r, s := new(big.Int).SetBytes(signature[:32]), new(big.Int).SetBytes(signature[32:64])
+	if !crypto.ValidateSignatureValues(signature[crypto.RecoveryIDOffset], r, s, true) {
+		return false
+	}
+	key, err := crypto.SigToPub(in.Digest().Bytes(), signature)
+	return err == nil && crypto.PubkeyToAddress(*key) == in.Payer
+}
+
+// isWord says whether a number fits a uint256. Here as in RLP, nil is zero.
+func isWord(n *big.Int) bool { return n == nil || n.Sign() >= 0 && n.BitLen() <= 256 }
+
+func word(n *big.Int) []byte {
+	out := make([]byte, 32)
+	if n != nil {
+		n.FillBytes(out)
+	}
+	return out
+}
+
+func number(n uint64) []byte          { return word(new(big.Int).SetUint64(n)) }
+func address(a common.Address) []byte { return common.LeftPadBytes(a[:], 32) }
+func text(s string) []byte            { return crypto.Keccak256([]byte(s)) }
