@@ -113,27 +113,35 @@ func (s *Slot) Apply(chain sequence.ChainID, txs []Tx) error {
 
 func (s *Slot) apply(chain sequence.ChainID, b *openBlock, tx *Tx) error {
 	s.prepare(chain, tx)
-	for i, l := range tx.Logs {
-		index := len(b.logs)
-		if uint64(l.Index) != uint64(index) || index > math.MaxUint32 {
-			return fmt.Errorf("%w: chain %s slot %d tx %s: log has index %d, the block has %d logs so far", ErrMisuse, chain, s.slot, tx.Hash, l.Index, index)
+	for i := range tx.Logs {
+		if err := s.applyLog(chain, b, tx, i); err != nil {
+			return err
 		}
-		if err := tx.bad[i]; err != nil {
-			// The CrossL2Inbox cannot emit such a log, and upstream ignores it. It could not have been
-			// declared.
-			return refuse(RuleDeclared, "%v", err).at(chain, s.slot, tx.Hash, uint32(index), nil)
-		}
-		if m := tx.logs[i].Executes; m != nil {
-			no := tx.refused[i]
-			if initiating := s.openBlockOf(m); no == nil && initiating != nil {
-				no = initiating.check(uint64(s.slot), &tx.logs[i])
-			}
-			if no != nil {
-				return no.at(chain, s.slot, tx.Hash, uint32(index), m)
-			}
-		}
-		b.logs = append(b.logs, tx.logs[i])
 	}
+	return nil
+}
+
+// applyLog adds a log of a prepared transaction.
+func (s *Slot) applyLog(chain sequence.ChainID, b *openBlock, tx *Tx, i int) error {
+	l, index := tx.Logs[i], len(b.logs)
+	if uint64(l.Index) != uint64(index) || index > math.MaxUint32 {
+		return fmt.Errorf("%w: chain %s slot %d tx %s: log has index %d, the block has %d logs so far", ErrMisuse, chain, s.slot, tx.Hash, l.Index, index)
+	}
+	if err := tx.bad[i]; err != nil {
+		// The CrossL2Inbox cannot emit such a log, and upstream ignores it. It could not have been
+		// declared.
+		return refuse(RuleDeclared, "%v", err).at(chain, s.slot, tx.Hash, uint32(index), nil)
+	}
+	if m := tx.logs[i].Executes; m != nil {
+		no := tx.refused[i]
+		if initiating := s.openBlockOf(m); no == nil && initiating != nil {
+			no = initiating.check(uint64(s.slot), &tx.logs[i])
+		}
+		if no != nil {
+			return no.at(chain, s.slot, tx.Hash, uint32(index), m)
+		}
+	}
+	b.logs = append(b.logs, tx.logs[i])
 	return nil
 }
 

@@ -159,9 +159,6 @@ func (r *Relayer) Transaction(dest sequence.ChainID, header engine.Header, nonce
 	if src == dest {
 		return fail(fmt.Errorf("%w: it was sent on the same chain", ErrNotSent))
 	}
-	if header.BaseFee == nil {
-		return fail(errors.New("the open block has no base fee"))
-	}
 	payload := messages.LogToMessagePayload(l)
 	call := txintent.RelayTrigger{
 		ExecTrigger: txintent.ExecTrigger{
@@ -188,14 +185,11 @@ func (r *Relayer) Transaction(dest sequence.ChainID, header engine.Header, nonce
 	if err != nil {
 		return fail(err)
 	}
-	tx, err := r.sign(dest, &types.DynamicFeeTx{
-		ChainID: dest.ID().ToBig(), Nonce: nonce, To: &call.Executor, Gas: gas, Data: data, AccessList: access,
-		GasTipCap: r.cfg.Tip, GasFeeCap: new(big.Int).Add(header.BaseFee, r.cfg.Tip),
-	})
+	raw, err := r.Call(dest, header, nonce, engine.Call{To: call.Executor, Data: data, Gas: gas, AccessList: access})
 	if err != nil {
 		return fail(err)
 	}
-	return tx.MarshalBinary()
+	return raw, nil
 }
 
 // gas returns the transaction's gas limit: the intrinsic gas and what the message may use, and at least the
@@ -210,4 +204,19 @@ func (r *Relayer) gas(data []byte, access types.AccessList) (uint64, error) {
 		return 0, err
 	}
 	return max(intrinsic+r.cfg.Gas, floor), nil
+}
+
+// Call signs a call as a transaction of the relayer, at the fees of a relay.
+func (r *Relayer) Call(chain sequence.ChainID, header engine.Header, nonce uint64, call engine.Call) ([]byte, error) {
+	if header.BaseFee == nil {
+		return nil, errors.New("the open block has no base fee")
+	}
+	tx, err := r.sign(chain, &types.DynamicFeeTx{
+		ChainID: chain.ID().ToBig(), Nonce: nonce, To: &call.To, Gas: call.Gas, Data: call.Data, AccessList: call.AccessList,
+		GasTipCap: r.cfg.Tip, GasFeeCap: new(big.Int).Add(header.BaseFee, r.cfg.Tip),
+	})
+	if err != nil {
+		return nil, err
+	}
+	return tx.MarshalBinary()
 }

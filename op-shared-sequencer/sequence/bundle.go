@@ -11,6 +11,8 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/ethereum/go-ethereum/rlp"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
 // Bundle is a list of transactions over one or more chains. They execute in this order, in one
@@ -45,6 +47,8 @@ type Terms struct {
 	Follows common.Hash `rlp:"optional"`
 	// Logs are in the order of their items.
 	Logs []RequiredLog `rlp:"optional"`
+	// Intent is what the bundle stands for: see IntentBundle.
+	Intent *intent.Intent `rlp:"optional"`
 }
 
 // Limits of conditions, by Terms.Cost. Nobody pays gas for checking them.

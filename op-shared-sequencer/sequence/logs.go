@@ -28,14 +28,14 @@ const maxTopics = 4
 
 // Version returns the first protocol version that has these terms.
 func (t *Terms) Version() uint64 {
-	if t == nil || t.Logs == nil {
+	if t == nil || t.Logs == nil && t.Intent == nil {
 		return protocol.V1
 	}
 	return protocol.V2
 }
 
 func (t *Terms) checkLogs() error {
-	if t.Logs != nil && len(t.Logs) == 0 {
+	if t.Logs != nil && len(t.Logs) == 0 && t.Intent == nil {
 		return errors.New("its list of required logs is empty: expected it left out")
 	}
 	if len(t.Logs) > MaxRequiredLogs {

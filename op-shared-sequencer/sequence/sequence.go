@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -205,6 +206,14 @@ func (s *Subblock) checkBundles() error {
 	for run := range s.Bundles() {
 		if err := run[0].Terms.Check(); err != nil {
 			return fmt.Errorf("bundle %s: %w", run[0].Bundle, err)
+		}
+		if in := run[0].Intent(); in != nil {
+			if len(run) != len(in.Chains) || slices.ContainsFunc(run, func(st Step) bool { return len(st.Transactions) != 1 }) {
+				return fmt.Errorf("bundle %s has an intent: expected one step with one transaction for each of its chains", run[0].Bundle)
+			}
+			if err := BundleOf(run).CheckIntent(); err != nil {
+				return fmt.Errorf("bundle %s: %w", run[0].Bundle, err)
+			}
 		}
 		if v := run[0].Terms.Version(); v > s.Protocol() {
 			return fmt.Errorf("the terms of bundle %s need protocol version %d", run[0].Bundle, v)
