@@ -5,6 +5,8 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
 // BundleArgs is a bundle as it is sent. Unknown fields are refused: otherwise a misspelt or newer option
@@ -102,6 +104,8 @@ type Bundle struct {
 	Conditions           []ConditionArgs `json:"conditions,omitempty"`
 	Rebate               *hexutil.Uint64 `json:"rebate,omitempty"`
 	Follows              *common.Hash    `json:"follows,omitempty"`
+	// Intent is what sharedseq_sendIntent was given. The items are then relay steps, one for each of its chains.
+	Intent *intent.Intent `json:"intent,omitempty"`
 	// Bid is the sum of priority fees times gas limits, in wei.
 	Bid *hexutil.Big `json:"bid"`
 }

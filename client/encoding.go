@@ -11,6 +11,8 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/rlp"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
 // The RLP form of sequence.Bundle, which needs op-geth. The server decodes that from this one.
@@ -30,9 +32,10 @@ type (
 		ReplacementID common.Hash
 		Signature     []byte
 		Conditions    []condition
-		Rebate        uint64        `rlp:"optional"`
-		Follows       common.Hash   `rlp:"optional"`
-		Logs          []requiredLog `rlp:"optional"`
+		Rebate        uint64         `rlp:"optional"`
+		Follows       common.Hash    `rlp:"optional"`
+		Logs          []requiredLog  `rlp:"optional"`
+		Intent        *intent.Intent `rlp:"optional"`
 	}
 	condition struct {
 		Chain, NumberMin, NumberMax, TimeMin, TimeMax uint64

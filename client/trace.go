@@ -15,14 +15,16 @@ type SimulateOptions struct {
 
 // Frame is a call with the calls that it made, in the layout of geth's callTracer.
 type Frame struct {
-	Type    string         `json:"type"` // the opcode, such as CALL or CREATE
-	From    common.Address `json:"from"`
-	To      common.Address `json:"to"`
-	Value   *hexutil.Big   `json:"value,omitempty"`
-	Gas     hexutil.Uint64 `json:"gas"` // without the transaction's intrinsic gas, as is GasUsed
-	GasUsed hexutil.Uint64 `json:"gasUsed"`
-	Input   hexutil.Bytes  `json:"input"`
-	Output  hexutil.Bytes  `json:"output,omitempty"`
+	// ChainID is set in an intent's trace, where a call arrives on a chain.
+	ChainID *hexutil.Uint64 `json:"chainId,omitempty"`
+	Type    string          `json:"type"` // the opcode, such as CALL or CREATE
+	From    common.Address  `json:"from"`
+	To      common.Address  `json:"to"`
+	Value   *hexutil.Big    `json:"value,omitempty"`
+	Gas     hexutil.Uint64  `json:"gas"` // without the transaction's intrinsic gas, as is GasUsed
+	GasUsed hexutil.Uint64  `json:"gasUsed"`
+	Input   hexutil.Bytes   `json:"input"`
+	Output  hexutil.Bytes   `json:"output,omitempty"`
 	// Error is the EVM's, such as "out of gas" or "execution reverted". RevertReason is the Output of a revert, readable.
 	Error        string  `json:"error,omitempty"`
 	RevertReason string  `json:"revertReason,omitempty"`

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/log"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
@@ -51,27 +52,48 @@ func (k *known) ask(txs []bundlepool.Sent) []bundlepool.Known {
 
 // askOne fills in the answers of one chain's engine. places are those of its transactions.
 func (k *known) askOne(chain sequence.ChainID, places []int, txs []bundlepool.Sent, out []bundlepool.Known) {
-	e := k.engines[chain]
-	if e == nil || k.pauses(chain) {
-		return
-	}
 	sent := make([]engine.Sent, len(places))
 	for i, at := range places {
 		sent[i] = engine.Sent{Hash: txs[at].Hash, Sender: txs[at].Sender}
 	}
+	k.briefly(chain, func(ctx context.Context, e engine.Engine) error {
+		looked, err := e.Look(ctx, sent)
+		if err != nil {
+			return err
+		}
+		for i, at := range places {
+			seen := looked.Transactions[i]
+			out[at] = bundlepool.Known{Nonce: seen.Nonce, Balance: seen.Balance, At: sequence.Slot(looked.Time), Public: seen.Pooled}
+		}
+		return nil
+	})
+}
+
+// storage is bundlepool.Config.Storage.
+func (k *known) storage(chain sequence.ChainID, account common.Address, keys []common.Hash) (values []common.Hash) {
+	k.briefly(chain, func(ctx context.Context, e engine.Engine) error {
+		read, err := engine.Storage(ctx, e, account, keys)
+		if err == nil {
+			values = read
+		}
+		return err
+	})
+	return values
+}
+
+// briefly asks a chain's engine, unless it has just failed to answer.
+func (k *known) briefly(chain sequence.ChainID, ask func(context.Context, engine.Engine) error) {
+	e := k.engines[chain]
+	if e == nil || k.pauses(chain) {
+		return
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), knownTime)
 	defer cancel()
-	looked, err := e.Look(ctx, sent)
-	if err != nil {
+	if err := ask(ctx, e); err != nil {
 		k.log.Debug("Engine has not answered: bundles are accepted without a check of their nonces", "chain", chain, "err", err)
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		k.silent[chain] = k.now()
-		return
-	}
-	for i, at := range places {
-		seen := looked.Transactions[i]
-		out[at] = bundlepool.Known{Nonce: seen.Nonce, Balance: seen.Balance, At: sequence.Slot(looked.Time), Public: seen.Pooled}
 	}
 }
 

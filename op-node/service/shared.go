@@ -196,7 +196,8 @@ func (sh *shared) openPool(engines map[sequence.ChainID]engine.Engine) (err erro
 	sh.closers = append(sh.closers, func() error { sh.feed.Close(); return nil }) // if Stop is not called
 	limits := poolLimits(sh.cfg)
 	limits.Metrics, limits.Watcher = sh.metrics, sh.feed
-	limits.Known = newKnown(engines, clock.SystemClock.Now, sh.log).ask
+	known := newKnown(engines, clock.SystemClock.Now, sh.log)
+	limits.Known, limits.Storage = known.ask, known.storage
 	limits.Arrived = sh.ahead.arrived
 	limits.Credit = sh.credit
 	if sh.cfg.Arrivals != "" {

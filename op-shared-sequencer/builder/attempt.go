@@ -94,10 +94,8 @@ func (at *Attempt) Run(ctx context.Context, b *sequence.Bundle, kept []Kept) (*b
 			err = a.conditions(ctx, b)
 		}
 	}
-	for i := 0; i < len(b.Items) && err == nil; i++ {
-		if err = a.item(ctx, i, &b.Items[i]); err == nil {
-			err = a.emitted(b.Terms, i)
-		}
+	if err == nil {
+		err = a.runItems(ctx, b)
 	}
 	if err == nil {
 		err = a.settle(b)
@@ -243,6 +241,18 @@ func (a *attempt) conditions(ctx context.Context, b *sequence.Bundle) error {
 		}
 	}
 	return nil
+}
+
+func (a *attempt) runItems(ctx context.Context, b *sequence.Bundle) (err error) {
+	if in := b.Intent(); in != nil {
+		return a.intent(ctx, in)
+	}
+	for i := 0; i < len(b.Items) && err == nil; i++ {
+		if err = a.item(ctx, i, &b.Items[i]); err == nil {
+			err = a.emitted(b.Terms, i)
+		}
+	}
+	return err
 }
 
 // item runs one item of the bundle.

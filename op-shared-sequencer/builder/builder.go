@@ -43,6 +43,8 @@ type Block struct {
 	// AtRisk says why the block may be lost while those of other chains stay, nil if it is not in danger. Then nothing
 	// makes them depend on it.
 	AtRisk error
+	// Synchronous says that the chain has opted in to synchronous calls.
+	Synchronous bool
 }
 
 // Checker is the executor's view of the slot under construction.

@@ -45,6 +45,12 @@ func (bundles) admit(ctx context.Context, v *Review, w sequence.Work) (checks, e
 	if err != nil {
 		return checks{}, err
 	}
+	if w.Steps[0].Intent() != nil {
+		return v.admitIntent(w.Steps)
+	}
+	if b.Intent() != nil {
+		return checks{}, fmt.Errorf("%w: bundle %s has an intent, which cannot be completed", ErrBundle, w.Steps[0].Bundle)
+	}
 	return checks{
 		before: v.conditions(w.Steps),
 		after: func(results [][]engine.TxResult) error {

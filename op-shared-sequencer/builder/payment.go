@@ -20,6 +20,9 @@ import (
 // one before that may be a stranger.
 func (r *run) newLot(e *bundlepool.Entry) *lot {
 	l := &lot{Entry: e, wei: new(big.Int)}
+	if in := e.Bundle.Intent(); in != nil {
+		l.gas = in.Work()
+	}
 	var payer *common.Address
 	for i, tx := range slices.Backward(e.Transactions) {
 		if tx == nil {
@@ -89,6 +92,10 @@ type meter struct {
 
 func (m *meter) Include(ctx context.Context, tx []byte) (engine.TxResult, error) {
 	return m.measure(ctx, tx, func() (engine.TxResult, error) { return m.Session.Include(ctx, tx) })
+}
+
+func (m *meter) Probe(ctx context.Context, call engine.Call) (engine.Probed, error) {
+	return engine.Probe(ctx, m.Session, call)
 }
 
 // Refund takes off what goes back to the sender of a public transaction. Of another, the fee recipient's balance shows that.

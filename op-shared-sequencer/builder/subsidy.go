@@ -19,9 +19,10 @@ const leastRelayGas = 50_000
 func (r *run) budgetsRelays() bool { return r.Relays.SlotGas > 0 && r.Relays.SenderGas > 0 }
 
 // relaySender returns the account whose budget pays for a bundle's relays, and the first relay step; -1 if there is none.
+// An intent's fee pays for its carriers.
 func relaySender(e *bundlepool.Entry) (common.Address, int) {
 	for i := range e.Bundle.Items {
-		if e.Bundle.Items[i].Relay() {
+		if e.Bundle.Items[i].Relay() && e.Bundle.Intent() == nil {
 			return e.Payer(i), i
 		}
 	}

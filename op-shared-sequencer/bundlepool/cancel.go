@@ -22,7 +22,7 @@ func (p *Pool) Cancel(hash common.Hash, signature []byte) error {
 	switch {
 	case r == nil:
 		return fmt.Errorf("%w %s", ErrUnknownBundle, hash)
-	case !slices.Contains(r.entry.Senders, signer):
+	case !r.entry.mayCancel(signer):
 		return fmt.Errorf("%w %s: signed by %s", ErrNotSender, hash, signer)
 	case r.state == Cancelled:
 		return nil
@@ -34,6 +34,13 @@ func (p *Pool) Cancel(hash common.Hash, signature []byte) error {
 	p.setState(r, Cancelled)
 	p.log.Debug("Bundle cancelled", "bundle", hash, "by", signer)
 	return nil
+}
+
+func (e *Entry) mayCancel(account common.Address) bool {
+	if in := e.Bundle.Intent(); in != nil {
+		return account == in.User || account == in.Payer
+	}
+	return slices.Contains(e.Senders, account)
 }
 
 // Withdrawn says whether a bundle was cancelled or replaced here, whether the set has agreed or not.

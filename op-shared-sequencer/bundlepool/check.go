@@ -25,7 +25,7 @@ type Entry struct {
 	Hash         common.Hash
 	Bundle       *sequence.Bundle
 	Transactions []*types.Transaction // by item; nil for a relay step. Senders are cached in them
-	Senders      []common.Address     // by item; zero for a relay step
+	Senders      []common.Address     // by item; zero for a relay step, but see intent.go
 	Size         int                  // bytes of the encoding
 	Arrival      uint64               // earlier ones are lower
 	// Bid is what its senders would pay the sequencer at most, in wei: the sum over its
@@ -87,13 +87,19 @@ func (p *Pool) Check(b *sequence.Bundle) (*Entry, error) {
 		return nil, invalid(ErrFollows, "this operator takes no bundle that follows a transaction by its hash, such as %s: put the transaction in as its first item", hash)
 	}
 	if v := b.Terms.Version(); v > p.protocolVersion() {
-		return nil, invalid(ErrVersion, "its required logs need protocol version %d, which this set has not activated", v)
+		return nil, invalid(ErrVersion, "required logs and intents need protocol version %d, which this set has not activated", v)
+	}
+	if err := p.checkOptedIn(b); err != nil {
+		return nil, err
 	}
 	return p.decode(b, size, true)
 }
 
-// Valid checks what makes a bundle invalid at every operator, whatever its chains and limits are. Error: *InvalidError.
+// Valid checks what makes a decrypted bundle invalid at every operator, whatever its chains and limits are. Error: *InvalidError.
 func Valid(b *sequence.Bundle) (*Entry, error) {
+	if b.Intent() != nil {
+		return nil, invalid(ErrTerms, "an intent cannot be encrypted")
+	}
 	p := Pool{chains: map[sequence.ChainID]*rules{}}
 	for _, c := range b.Chains() {
 		p.chains[c] = newRules(c)
@@ -115,6 +121,12 @@ func (p *Pool) checkExpiry(b *sequence.Bundle) error {
 func checkTerms(b *sequence.Bundle) error {
 	t := b.Terms
 	if t == nil {
+		return nil
+	}
+	if t.Intent != nil {
+		if err := b.CheckIntent(); err != nil {
+			return invalid(ErrTerms, "%v", err)
+		}
 		return nil
 	}
 	if t.First == 0 && t.ReplacementID == (common.Hash{}) && len(t.Conditions) == 0 && t.Rebate == 0 && t.Follows == (common.Hash{}) && t.Logs == nil {
@@ -190,6 +202,9 @@ func (p *Pool) decode(b *sequence.Bundle, size int, limits bool) (*Entry, error)
 		Transactions: make([]*types.Transaction, len(b.Items)), Senders: make([]common.Address, len(b.Items)),
 	}
 	e.tag = sequence.TagOf(e.Hash)
+	if in := b.Intent(); in != nil {
+		e.enterIntent(in)
+	}
 	if t := b.Terms; t != nil && len(t.Signature) > 0 {
 		owner, err := b.Owner()
 		if err != nil {
@@ -276,6 +291,9 @@ func (c *itemCheck) item(i int) *itemFault {
 	rules := c.chains[it.Chain]
 	if rules == nil {
 		return faulty(ErrUnknownChain, "expected one of %s", chainList(c.chains))
+	}
+	if c.Bundle.Intent() != nil {
+		return nil
 	}
 	if it.Relay() {
 		return checkRelay(c.Bundle.Items, i)

@@ -42,6 +42,8 @@ type Config struct {
 	// pool's lock, when a bundle arrives and by Weed, and must not take long: of a chain that does not
 	// answer in time nothing is known. Optional: without it only attempts show that a nonce is used.
 	Known func(txs []Sent) []Known
+	// Storage reads slots of an account at a chain's head, as Known does. nil is no answer. Optional.
+	Storage func(chain sequence.ChainID, account common.Address, keys []common.Hash) []common.Hash
 
 	Metrics Metrics // optional
 	Watcher Watcher // optional

@@ -76,6 +76,9 @@ func (e *Entry) neverRuns(item int, k Known) *InvalidError {
 // askChains finds out which transactions of a bundle that arrives are public, or cannot be paid for by their senders, by
 // item; and why it can never run. It is called without the lock, as it takes a moment.
 func (p *Pool) askChains(e *Entry) (cheap []uint64, never *InvalidError) {
+	if in := e.Bundle.Intent(); in != nil {
+		return p.askRouter(in)
+	}
 	if p.cfg.Known == nil {
 		return nil, nil
 	}

@@ -39,6 +39,8 @@ type BundleResult struct {
 	// got as far as the engine.
 	Items  []ItemResult
 	Failed *Failure
+	// Estimate is set by the simulation of an intent.
+	Estimate *Estimate
 }
 
 // ItemResult is the outcome of one transaction of a bundle.

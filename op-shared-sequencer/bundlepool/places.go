@@ -72,8 +72,8 @@ func (e *Entry) newSigners(repeated []uint64) []common.Address {
 			out = append(out, account)
 		}
 	}
-	for i, tx := range e.Transactions {
-		if tx != nil {
+	for i := range e.Transactions {
+		if e.signed(i) {
 			add(i, e.Senders[i])
 		}
 	}
@@ -86,6 +86,9 @@ func (e *Entry) newSigners(repeated []uint64) []common.Address {
 
 // worth is what a bundle's transactions pay the sequencer at most, in wei, without those that take no place.
 func (e *Entry) worth(repeated []uint64) *big.Int {
+	if e.Bundle.Intent() != nil && len(e.newSigners(repeated)) > 0 {
+		return e.Bid
+	}
 	sum := new(big.Int)
 	for i, tx := range e.Transactions {
 		if tx != nil && !slices.Contains(repeated, uint64(i)) {
@@ -99,8 +102,8 @@ func (e *Entry) worth(repeated []uint64) *big.Int {
 // not new. Its replacement ID counts as one more item. resent: the bundle itself was here before.
 func (p *Pool) repeatedItems(e *Entry, cheap []uint64, resent bool) []uint64 {
 	var out []uint64
-	for i, tx := range e.Transactions {
-		if tx != nil && (resent || slices.Contains(cheap, uint64(i)) || p.seen[e.chainTx(i)] > 0) {
+	for i := range e.Transactions {
+		if e.signed(i) && (resent || slices.Contains(cheap, uint64(i)) || p.seen[e.chainTx(i)] > 0) {
 			out = append(out, uint64(i))
 		}
 	}
@@ -112,6 +115,9 @@ func (p *Pool) repeatedItems(e *Entry, cheap []uint64, resent bool) []uint64 {
 
 // chainTx names the transaction of an item.
 func (e *Entry) chainTx(item int) chainTx {
+	if in := e.Bundle.Intent(); in != nil {
+		return chainTx{e.Bundle.Items[item].Chain, in.Digest()}
+	}
 	return chainTx{e.Bundle.Items[item].Chain, e.Transactions[item].Hash()}
 }
 
@@ -129,8 +135,8 @@ func (p *Pool) forget(e *Entry) {
 }
 
 func (p *Pool) countSeen(e *Entry, by int) {
-	for i, tx := range e.Transactions {
-		if tx == nil {
+	for i := range e.Transactions {
+		if !e.signed(i) {
 			continue
 		}
 		id := e.chainTx(i)

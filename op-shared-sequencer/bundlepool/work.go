@@ -9,8 +9,12 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 )
 
-// SenderOf returns the sender of one of the bundle's own transactions; false for any other, such as a relay.
+// SenderOf returns the sender of one of the bundle's own transactions; false for any other, such as a relay. An intent's
+// payer has paid for all its carriers.
 func (e *Entry) SenderOf(hash common.Hash) (common.Address, bool) {
+	if e.Bundle.Intent() != nil {
+		return e.Senders[0], e.signed(0)
+	}
 	for i, tx := range e.Transactions {
 		if tx != nil && tx.Hash() == hash {
 			return e.Senders[i], true
@@ -29,6 +33,9 @@ func (e *Entry) Payer(item int) common.Address {
 
 // Declared returns the gas that the bundle says it may use.
 func (e *Entry) Declared() credit.Work {
+	if e.Bundle != nil && e.Bundle.Intent() != nil {
+		return credit.Work{e.Senders[0]: e.Bundle.Intent().Work()}
+	}
 	w := credit.Work{}
 	for i, tx := range e.Transactions {
 		if tx == nil {

@@ -119,6 +119,9 @@ func (r *Runner) Run(ctx context.Context, b *sequence.Bundle) (*bundlepool.Bundl
 		}
 	}
 	at := builder.Attempt{Slot: s.Slot, Blocks: blocks, Check: executor.Leading{Slot: logs}, Relayer: r.relayer, Refunds: r.refunds, Leading: leading}
+	if in := b.Intent(); in != nil {
+		return at.Estimate(ctx, in)
+	}
 	out, steps, err := at.Run(ctx, b, nil)
 	if err != nil {
 		return nil, err

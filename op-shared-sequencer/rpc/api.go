@@ -186,10 +186,14 @@ func (m *methods) SendBundle(ctx context.Context, args BundleArgs) (*SendResult,
 	if err != nil {
 		return nil, err
 	}
-	if err := m.api.takeIn(b); err != nil {
+	return m.api.send(b)
+}
+
+func (a *API) send(b *sequence.Bundle) (*SendResult, error) {
+	if err := a.takeIn(b); err != nil {
 		return nil, toRPC(err)
 	}
-	hash, err := m.api.pool.Add(b)
+	hash, err := a.pool.Add(b)
 	if err != nil {
 		return nil, toRPC(err)
 	}

@@ -87,7 +87,7 @@ func newCondition(c *sequence.Condition) ConditionArgs {
 
 // NewBundle makes the result for a bundle. Its bid is 0.
 func NewBundle(b *sequence.Bundle) Bundle {
-	out := Bundle{BundleHash: b.Hash(), ExpirySlot: hexutil.Uint64(b.Expiry), Bid: new(hexutil.Big)}
+	out := Bundle{BundleHash: b.Hash(), ExpirySlot: hexutil.Uint64(b.Expiry), Intent: b.Intent(), Bid: new(hexutil.Big)}
 	for _, it := range b.Items {
 		chain := hexutil.Uint64(it.Chain)
 		out.Items = append(out.Items, ItemArgs{ChainID: &chain, Tx: it.Transaction, Relay: it.Relay(), MayRevert: it.MayRevert})

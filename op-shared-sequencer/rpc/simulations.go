@@ -45,6 +45,9 @@ func (a *API) simulate(ctx context.Context, b *sequence.Bundle) (*bundlepool.Bun
 
 // used returns the gas of a simulation. An item that failed without a result may have used all that it could.
 func used(e *bundlepool.Entry, res *bundlepool.BundleResult) credit.Work {
+	if res.Estimate != nil {
+		return credit.Work{{}: res.Estimate.Work} // nobody has to sign it
+	}
 	w, last := credit.Work{}, -1
 	for _, it := range res.Items {
 		if it.Item >= 0 && it.Item < len(e.Senders) {

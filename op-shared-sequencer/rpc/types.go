@@ -10,6 +10,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 )
 
@@ -47,6 +48,7 @@ type Bundle struct {
 	Conditions           []ConditionArgs `json:"conditions,omitempty"`
 	Rebate               *hexutil.Uint64 `json:"rebate,omitempty"`
 	Follows              *common.Hash    `json:"follows,omitempty"`
+	Intent               *intent.Intent  `json:"intent,omitempty"`
 	Bid                  *hexutil.Big    `json:"bid"`
 }
 

@@ -3,8 +3,7 @@ package slots
 import (
 	"context"
 	"fmt"
-
-	"github.com/ethereum/go-ethereum/common"
+	"slices"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -30,15 +29,28 @@ func (sl *Slot) execute(ctx context.Context, sub *sequence.Subblock) ([][]engine
 	if err != nil {
 		return nil, err
 	}
-	for i := range sub.Steps {
-		if err := sl.logs.Apply(sub.Steps[i].Chain, txs[i]); err != nil {
+	for w := range sequence.Works(sub.Steps) {
+		if err := sl.checkMessages(w.Steps, txs[w.First:]); err != nil {
 			return nil, err
 		}
-		if sub.Steps[i].Bundle != (common.Hash{}) {
-			sl.record(results[i])
+		if w.Kind == sequence.BundleStep {
+			sl.record(slices.Concat(results[w.First : w.First+len(w.Steps)]...))
 		}
 	}
 	return results, review.After(results)
+}
+
+// checkMessages checks those of one piece of work. Only an intent's carriers may execute messages of later steps.
+func (sl *Slot) checkMessages(steps []sequence.Step, txs [][]executor.Tx) error {
+	var parts []executor.Part
+	for i, st := range steps {
+		if steps[0].Intent() != nil {
+			parts = append(parts, executor.Part{Chain: st.Chain, Tx: txs[i][0]})
+		} else if err := sl.logs.Apply(st.Chain, txs[i]); err != nil {
+			return err
+		}
+	}
+	return sl.logs.ApplyTogether(parts)
 }
 
 // review begins to check steps by the rules of their kinds. contents returns what the blocks have before them.

@@ -173,7 +173,10 @@ func (l *leading) contents(c *Candidate) func() *sequence.Contents {
 func (sl *Slot) openBlocks() (out []*builder.Block) {
 	for _, b := range sl.blocks {
 		if b.err == nil {
-			out = append(out, &builder.Block{Chain: b.ID, Session: b.session, NoTxPool: b.attrs.NoTxPool || sl.env.Doubts.Bare(b.ID), L1Origin: b.opening.L1Origin, FeeRecipient: b.opening.FeeRecipient, Public: b.Engine, AtRisk: b.Overdue()})
+			out = append(out, &builder.Block{
+				Chain: b.ID, Session: b.session, NoTxPool: b.attrs.NoTxPool || sl.env.Doubts.Bare(b.ID), L1Origin: b.opening.L1Origin,
+				FeeRecipient: b.opening.FeeRecipient, Public: b.Engine, AtRisk: b.Overdue(), Synchronous: slices.Contains(sl.rules.SyncChains, b.ID),
+			})
 		}
 	}
 	return out
