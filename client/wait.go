@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
+	"syscall"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -59,12 +61,16 @@ func (c *Client) WaitBundleFinal(ctx context.Context, hash common.Hash) (*Bundle
 
 func (c *Client) wait(ctx context.Context, hash common.Hash, done func(*BundleStatus) bool) (*BundleStatus, error) {
 	var last *BundleStatus
-	state, delay := Pending, c.poll
+	state, delay, dropped := Pending, c.poll, false
 	for {
 		s, err := c.BundleStatus(ctx, hash)
 		if errors.Is(err, os.ErrDeadlineExceeded) {
 			// The connection has the context's deadline, too, and may reach it first.
 			err = fmt.Errorf("%w: %w", context.DeadlineExceeded, err)
+		}
+		// Servers close connections that are idle, also just when a request is under way.
+		if dropped = !dropped && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)); dropped {
+			continue
 		}
 		switch {
 		case ErrorCode(err) == CodeRate:
