@@ -4,6 +4,7 @@ package vectors
 import (
 	"encoding/json"
 	"flag"
+	"math/big"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -90,6 +91,9 @@ func path(t testing.TB, file string) string {
 func Fields(structure any) any { return fields(reflect.ValueOf(structure)) }
 
 func fields(v reflect.Value) any {
+	if n, ok := v.Interface().(*big.Int); ok {
+		return n.String()
+	}
 	switch v = reflect.Indirect(v); v.Kind() {
 	case reflect.Invalid:
 		return nil

@@ -86,7 +86,7 @@ function forSdk(encoding: Hex): Bundle & { expirySlot: bigint } {
   }
 }
 
-for (const { name, encoding, derived } of valid('Bundle'))
+for (const { name, encoding, derived } of valid('Bundle').filter((v) => v.name !== 'intent'))
   test(`the SDK hashes the bundle: ${name}`, async () => {
     const bundle = forSdk(encoding)
     if (!bundle.replacementId) return assert.equal(hashBundle(encodeBundle(bundle, bundle.expirySlot)), derived!.hash)

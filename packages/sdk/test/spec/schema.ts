@@ -74,6 +74,7 @@ export function write(type: string, value: unknown): Rlp {
   if (type.endsWith('/none')) return value ? write(type.slice(0, -5), value) : []
   if (Array.isArray(value)) return value.map((element) => write(type.slice(0, -1), element))
   if (!value && /^bytes\d/.test(type)) return `0x${'00'.repeat(Number(type.slice(5)))}`
+  if (!value && type.endsWith('*')) return []
   if (!schema) return typeof value === 'string' ? (value as Hex) : value ? numberToHex(BigInt(value as bigint | boolean)) : '0x'
   if (!value) return []
   const fields = [...schema]

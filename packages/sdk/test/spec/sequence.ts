@@ -7,7 +7,8 @@ type OnChain = { Chain: bigint }
 type Account = { Address: Hex; StorageRoot: Hex; Slots: { Key: Hex; Value: Hex }[] }
 type Condition = OnChain & Record<'NumberMin' | 'NumberMax' | 'TimeMin' | 'TimeMax', bigint> & { Accounts: Account[] }
 type Log = { Item: bigint; Address: Hex; Topics: Hex[]; Data: Hex }
-type Terms = { First: bigint; ReplacementID: Hex; Signature: Hex; Conditions: Condition[]; Rebate?: bigint; Follows?: Hex; Logs?: Log[] }
+type Terms = { First: bigint; ReplacementID: Hex; Signature: Hex; Conditions: Condition[]; Rebate?: bigint; Follows?: Hex; Logs?: Log[]; Intent?: Intent }
+type Intent = { User: Hex; Chains: bigint[]; Calls: { ChainID: bigint; Data: Hex }[]; Gas: bigint; Payer: Hex; Deadline: bigint; Signature: Hex; PayerSignature: Hex }
 type Item = OnChain & { Transaction: Hex; MayRevert?: boolean }
 export type Bundle = { Items: Item[]; Expiry: bigint; Terms?: Terms }
 type Step = OnChain & { Bundle: Hex; Relay: boolean; Expiry: bigint; Transactions: Hex[]; MayRevert?: boolean; Terms?: Terms; Kind?: bigint }
@@ -59,6 +60,18 @@ function reconstruct(run: Run): Bundle {
   return { Items, Expiry: run[0].Expiry, Terms: run[0].Terms }
 }
 
+// spec/sync-calls.md.
+function carries(run: Run, Intent: Intent): void {
+  const { Chains, Calls, Gas } = Intent
+  must('I', Chains.length >= 1 && Chains.length <= 4 && new Set(Chains).size === Chains.length)
+  must('I', Calls.length >= 1 && Calls.length <= 16 && Calls.every((call) => Chains.includes(call.ChainID)))
+  must('I', Gas >= 50_000n && Gas <= 4_500_000n && (Intent.Payer !== Intent.User || Intent.PayerSignature === '0x'))
+  must('I', sum([Intent.Signature, Intent.PayerSignature, ...Calls.map((call) => call.Data)].map(size)) <= 32 * 1024)
+  must('S13', run.length === Chains.length && run.every((step) => step.Transactions.length === 1))
+  const own = { Items: Chains.map((Chain) => ({ Chain, Transaction: '0x' })), Expiry: Intent.Deadline, Terms: { Conditions: [], Intent } }
+  must('S13', encode('Bundle', reconstruct(run)) === encode('Bundle', own))
+}
+
 export function wellFormed(s: Subblock): void {
   const open = chains(s.Results)
   must('S1', (s.Index === 0n) === s.Openings.length > 0)
@@ -76,7 +89,8 @@ export function wellFormed(s: Subblock): void {
     const logs = Terms?.Logs ?? []
     must('S7', logs.length <= 128 && logs.every((l, i) => l.Item >= (logs[i - 1]?.Item ?? 0n)))
     must('S7', logs.every((l) => l.Topics.length <= 4 && l.Topics.every((topic) => [0, 32].includes(size(topic)))))
-    must('S10', logs.length === 0 || s.Version === 2n)
+    must('S10', (logs.length === 0 && !Terms?.Intent) || s.Version === 2n)
+    if (Terms?.Intent) carries(run, Terms.Intent)
     must('S9', !led(run) || (MayRevert && Chain === next?.Chain))
   }
   must('S8', sum(s.Steps.map((step) => cost(step.Terms))) <= 4000)
