@@ -34,7 +34,7 @@ type Endpoint struct {
 }
 
 // Call makes one call. Its errors do not have the URL, which may contain credentials.
-func (e Endpoint) Call(ctx context.Context, result any, method string) error {
+func (e Endpoint) Call(ctx context.Context, result any, method string, args ...any) error {
 	var opts []rpc.ClientOption
 	if e.JWT != nil {
 		opts = append(opts, rpc.WithHTTPAuth(node.NewJWTAuth(*e.JWT)))
@@ -42,7 +42,7 @@ func (e Endpoint) Call(ctx context.Context, result any, method string) error {
 	client, err := rpc.DialOptions(ctx, e.URL, opts...)
 	if err == nil {
 		defer client.Close()
-		err = client.CallContext(ctx, result, method)
+		err = client.CallContext(ctx, result, method, args...)
 	}
 	if u, ok := errors.AsType[*url.Error](err); ok {
 		err = u.Err

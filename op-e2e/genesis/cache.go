@@ -15,7 +15,7 @@ import (
 )
 
 // cacheVersion changes when the same config and artifacts give another result: with this package or upstream's version.
-const cacheVersion = "2 optimism v1.19.6"
+const cacheVersion = "3 optimism v1.19.6"
 
 // cachedDeploy is deploy with its result kept in cfg.CacheDir. A file there that cannot be read is made again.
 func cachedDeploy(ctx context.Context, cfg *Config) (*state.State, error) {

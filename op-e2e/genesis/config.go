@@ -1,8 +1,8 @@
 // Package genesis makes everything a development set of interop rollups starts from: the L1 genesis with the OP Stack's
 // contracts deployed, one L2 genesis and rollup config per chain, the dependency set, and the keys of all roles.
 //
-// op-deployer's pipeline does the work, on the contracts `make contracts` builds. Added to it are SuperchainTokenBridge and
-// an ERC-7802 test token (install.go). Equal configs give equal results, byte for byte.
+// op-deployer's pipeline does the work, on the contracts `make contracts` builds. Added to it are SuperchainTokenBridge, an
+// ERC-7802 test token (install.go), and the router of synchronous calls. Equal configs give equal results, byte for byte.
 package genesis
 
 import (

@@ -48,6 +48,9 @@ func deploy(ctx context.Context, cfg *Config) (*state.State, error) {
 		if err := extras.install(chain.Allocs.Data.Accounts); err != nil {
 			return nil, fmt.Errorf("genesis: chain %s: %w", chain.ID.Big(), err)
 		}
+		if err := extras.router.Install(chain.ID.Big(), chain.Allocs.Data.Accounts); err != nil {
+			return nil, fmt.Errorf("genesis: chain %s: %w", chain.ID.Big(), err)
+		}
 	}
 	return st, nil
 }

@@ -24,6 +24,8 @@ import (
 	"github.com/ethereum/go-ethereum/core"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 )
 
 const testTime = 1_795_340_000
@@ -230,6 +232,7 @@ func checkContracts(t *testing.T, out *Output, chain uint64) {
 		require.Equal(t, predeploys.ProxyAdminAddr, common.BytesToAddress(l2.Alloc[impl].Storage[opgenesis.AdminSlot].Bytes()), name)
 	}
 	require.NotEmpty(t, l2.Alloc[out.TestToken].Code)
+	require.NotEmpty(t, l2.Alloc[client.SyncRouter].Code)
 }
 
 // checkAccounts: everybody whose key is known has money on L1 and every chain.

@@ -11,6 +11,8 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/syncrouter"
 )
 
 // SuperchainTokenBridgeAddr is the predeploy that upstream had here up to v1.16 and specifies for interop.
@@ -27,6 +29,7 @@ type extras struct {
 	tokenBridge []byte // runtime code
 	token       []byte // runtime code
 	tokenAddr   common.Address
+	router      *syncrouter.InitCode
 }
 
 func readExtras(artifacts string) (*extras, error) {
@@ -38,7 +41,12 @@ func readExtras(artifacts string) (*extras, error) {
 	if err != nil {
 		return nil, err
 	}
+	router, err := syncrouter.Read(filepath.Join(artifacts, syncrouter.Artifact))
+	if err != nil {
+		return nil, fmt.Errorf("genesis: the router of synchronous calls is not usable, run `make contracts`: %w", err)
+	}
 	return &extras{
+		router:      router,
 		tokenBridge: bridge.DeployedBytecode.Object,
 		token:       token.DeployedBytecode.Object,
 		// Where the deterministic deployment proxy would create it with salt 0: a chain that joins later can deploy it there.

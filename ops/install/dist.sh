@@ -30,7 +30,8 @@ for arch in "$@"; do
   tree=$work/$name
   mkdir -p "$tree/bin"
   "$go" build -ldflags "$flags" -o "$tree/bin/op-node" ./op-node/cmd
-  "$go" build -ldflags "$flags" -o "$tree/bin/op-shared-sequencer" ./op-shared-sequencer/cmd
+  # shellcheck disable=SC2086 # two flags
+  "$go" build $carried -ldflags "$flags" -o "$tree/bin/op-shared-sequencer" ./op-shared-sequencer/cmd
   # shellcheck disable=SC2086 # two flags
   "$go" build $carried -ldflags "$flags" -o "$tree/bin/devnet" ./op-e2e/cmd/devnet
   (cd build/upstream/op-geth && GOWORK=off "$go" build -ldflags "$flags" -o "$tree/bin/op-geth" ./cmd/geth)

@@ -2,6 +2,7 @@
 //
 //	go build $(go run ./op-e2e/genesis/carry build/contracts build/carried) ./op-e2e/cmd/devnet
 //
+// The flags give bin/devnet all contracts, and bin/op-shared-sequencer the router of synchronous calls.
 // Where no contracts are built it prints nothing. The program then looks for them in the repository.
 package main
 
@@ -42,12 +43,22 @@ func carry(contracts, out string) (flags string, err error) {
 	if err := pack(contracts, archive); err != nil {
 		return "", fmt.Errorf("pack %s: %w", contracts, err)
 	}
-	// The file that package genesis embeds is never in the source tree.
-	embedded, err := filepath.Abs(filepath.Join("op-e2e", "genesis", "contracts.zip"))
+	router, err := filepath.Abs(filepath.Join(contracts, "forge-artifacts", "SyncRouter.sol", "SyncRouter.json"))
 	if err != nil {
 		return "", err
 	}
-	data, err := json.Marshal(map[string]any{"Replace": map[string]string{embedded: archive}})
+	if _, err := os.Stat(router); err != nil {
+		return "", fmt.Errorf("%w: run `make contracts`", err)
+	}
+	root, err := os.Getwd()
+	if err != nil {
+		return "", err
+	}
+	// The files that packages embed are never in the source tree.
+	data, err := json.Marshal(map[string]any{"Replace": map[string]string{
+		filepath.Join(root, "op-e2e", "genesis", "contracts.zip"):    archive,
+		filepath.Join(root, "internal", "syncrouter", "router.json"): router,
+	}})
 	if err != nil {
 		return "", err
 	}

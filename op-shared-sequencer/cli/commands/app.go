@@ -28,7 +28,7 @@ func newApp(env Env) *app { return &app{env, newTerminal(env)} }
 func (a *app) commandLine() *cli.App {
 	commands := append(remote.Commands(a.Env, a.terminal.Screen),
 		a.initCommand(), a.runCommand(), a.keysCommand(), a.genesisCommand(), a.operatorsCommand(), a.failsafeCommand(), a.snapshotCommand(),
-		a.checkConfigCommand(), a.drillCommand(), a.auditCommand(), a.arrivalsCommand(),
+		a.checkConfigCommand(), a.deployRouterCommand(), a.drillCommand(), a.auditCommand(), a.arrivalsCommand(),
 	)
 	return program.New("op-shared-sequencer", "Look at a shared sequencer, send bundles to it, and run an operator of it", a.Env, commands...)
 }

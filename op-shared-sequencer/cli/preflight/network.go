@@ -117,6 +117,7 @@ func (c *checker) online(ctx context.Context, cfg *config.Config) {
 			before := len(c.found)
 			c.client(ctx, &n.Rollup, at, cfg.SharedSequencer.Streams.ListenAddr != "")
 			if slices.ContainsFunc(c.found[before:], func(f Finding) bool { return f.Fine }) { // it answers
+				c.answering = append(c.answering, chain)
 				c.clientUpgrades(ctx, cfg, chain)
 				c.history(ctx, n, at, c.lastRead(cfg, chain))
 			}

@@ -21,6 +21,8 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/stock"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // Finding is a mistake, in one line. op-node can start in spite of a warning.
@@ -64,6 +66,8 @@ type checker struct {
 	found []Finding
 	// dataDir is op-node's. The configuration has a temporary one.
 	dataDir string
+	// answering are the chains whose clients have answered.
+	answering []sequence.ChainID
 }
 
 func (c *checker) add(f Finding, format string, args ...any) {
@@ -132,6 +136,8 @@ func (c *checker) read(cc *cli.Context, chains []uint64) error {
 	}
 	if s := &cfg.SharedSequencer; s.Enabled && s.Rotation == config.CometBFT && s.Agreement.Operators != nil {
 		c.peers(cc.Context, cfg)
+	} else {
+		c.routers(cc.Context, s, s.Params(protocol.Newest).Synchronous())
 	}
 	return nil
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -237,6 +238,17 @@ func TestOnlineStockClient(t *testing.T) {
 		require.Contains(t, got[i+1], want)
 	}
 	require.Len(t, about(given, "--shared-sequencer.subblocks.addr=127.0.0.1"), 3, "the client can read the stream")
+
+	g, err := operators.LoadGenesis(o.genesis)
+	require.NoError(t, err)
+	g.Params, err = protocol.Default().With("sync-chains=10,130")
+	require.NoError(t, err)
+	require.NoError(t, g.Write(o.genesis))
+	require.Contains(t, about(given)[4], "warning: chain 10 has opted in to synchronous calls, and lacks the router")
+	public["eth_getCode"] = `"0x00"`
+	require.Contains(t, about(given), "ok: chain 10 has the router of synchronous calls")
+	g.Params = protocol.Default()
+	require.NoError(t, g.Write(o.genesis))
 
 	public["eth_config"] = `{"current": {"activationTime": 1783526401}}`
 	got = about(given)

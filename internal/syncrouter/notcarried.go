@@ -1,0 +1,5 @@
+//go:build !carried
+
+package syncrouter
+
+var carried []byte

@@ -1,0 +1,103 @@
+package commands
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"math/big"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	opgenesis "github.com/ethereum-optimism/optimism/op-chain-ops/genesis"
+	"github.com/ethereum-optimism/optimism/op-core/predeploys"
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/ethereum/go-ethereum/eth/ethconfig"
+	"github.com/ethereum/go-ethereum/ethclient/simulated"
+	"github.com/ethereum/go-ethereum/node"
+	"github.com/ethereum/go-ethereum/params"
+	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/freeport"
+)
+
+// create2 does what the deployment proxy does: CREATE2 with the first word as salt, which has to succeed.
+var create2 = common.FromHex("602036038060205f375f35905f5ff5601357fe5b")
+
+// chainWith runs a chain that makes a block when it has a transaction, and returns its URL.
+func chainWith(t *testing.T, alloc types.GenesisAlloc) (simulated.Client, string) {
+	port, err := freeport.Reserve()
+	require.NoError(t, err)
+	chain := simulated.NewBackend(maps.Clone(alloc), func(n *node.Config, _ *ethconfig.Config) {
+		n.HTTPHost, n.HTTPPort, n.HTTPModules = "127.0.0.1", port, []string{"eth"}
+	})
+	var miner sync.WaitGroup
+	miner.Go(func() {
+		for t.Context().Err() == nil {
+			if n, _ := chain.Client().PendingTransactionCount(context.Background()); n > 0 {
+				chain.Commit()
+			}
+			time.Sleep(50 * time.Millisecond)
+		}
+	})
+	t.Cleanup(func() {
+		miner.Wait()
+		require.NoError(t, chain.Close())
+	})
+	return chain.Client(), fmt.Sprintf("http://127.0.0.1:%d", port)
+}
+
+func TestDeployRouter(t *testing.T) {
+	secret := strings.Repeat("11", 32)
+	key, err := crypto.HexToECDSA(secret)
+	require.NoError(t, err)
+	payer, pauper := write(t, secret), write(t, strings.Repeat("22", 32))
+	alloc := types.GenesisAlloc{crypto.PubkeyToAddress(key.PublicKey): {Balance: big.NewInt(params.Ether)}}
+	_, noProxy := chainWith(t, alloc)
+	alloc[predeploys.DeterministicDeploymentProxyAddr] = types.Account{Code: create2, Balance: new(big.Int)}
+	_, noInterop := chainWith(t, alloc)
+	for _, a := range []common.Address{predeploys.CrossL2InboxAddr, predeploys.L2toL2CrossDomainMessengerAddr} {
+		alloc[a] = types.Account{Nonce: 1, Balance: new(big.Int), Storage: map[common.Hash]common.Hash{opgenesis.ImplementationSlot: {31: 1}}}
+	}
+	chain, good := chainWith(t, alloc)
+	gone := httptest.NewServer(nil)
+	gone.Close()
+
+	r := run(t, "deploy-router", "--key-file", pauper, gone.URL+"/secret", noProxy, noInterop, good)
+	require.Equal(t, ExitFailed, r.code, r.err)
+	require.Regexp(t, "URL 1: it does not answer.*\n.*lacks the deterministic deployment proxy.*\n.*lacks the interop predeploy CrossL2Inbox.*\n.*too little ether", r.out)
+	require.NotContains(t, r.out, "secret")
+
+	var done []deployment
+	require.NoError(t, json.Unmarshal([]byte(run(t, "deploy-router", "--json", "--key-file", payer, good).ok(t)), &done))
+	require.NotNil(t, done[0].Transaction)
+	require.Contains(t, run(t, "deploy-router", "--key-file", pauper, good).ok(t), "already")
+
+	// A devnet's genesis gets the same accounts.
+	code, err := routerCode("")
+	require.NoError(t, err)
+	require.NoError(t, code.Install(params.AllDevChainProtocolChanges.ChainID, alloc))
+	for _, a := range []common.Address{predeploys.DeterministicDeploymentProxyAddr, client.SyncRouter, crypto.CreateAddress(client.SyncRouter, 1)} {
+		deployed, err := chain.CodeAt(t.Context(), a, nil)
+		require.NoError(t, err)
+		require.NotEmpty(t, deployed)
+		require.Equal(t, deployed, alloc[a].Code)
+		nonce, err := chain.NonceAt(t.Context(), a, nil)
+		require.NoError(t, err)
+		require.Equal(t, nonce, alloc[a].Nonce)
+	}
+
+	other := crypto.CreateAddress2(predeploys.DeterministicDeploymentProxyAddr, common.Hash{}, crypto.Keccak256([]byte{0}))
+	run(t, "deploy-router", "--key-file", payer, "--artifact", write(t, `{"bytecode": {"object": "0x00"}}`), good).fails(t, ExitUsage, "creates a contract at "+other.Hex())
+	run(t, "deploy-router", "--key-file", payer, "--artifact", write(t, "{}"), good).fails(t, ExitUsage, "expected a forge artifact")
+	run(t, "deploy-router", "--key-file", payer).fails(t, ExitUsage, "no chains")
+	run(t, "deploy-router", "--key-file", payer, "901").fails(t, ExitUsage, "URL 1: expected http")
+	run(t, "deploy-router", good, "--key-file", payer).fails(t, ExitUsage, "all flags first")
+	run(t, "deploy-router", good).fails(t, ExitUsage, "--key-file: missing")
+}
