@@ -9,6 +9,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequencer"
 )
@@ -32,17 +33,25 @@ type cancellation struct {
 	signature []byte
 }
 
-// vary makes some bundles fail at first and succeed later, like one whose price comes back. Others wait, and are cancelled
-// about when they may run.
-func (t *traffic) vary(b *sentBundle) {
+// vary makes some bundles fail at first and succeed later, like one whose price comes back. Others wait, and some of
+// those are cancelled about when they may run.
+func (t *traffic) vary(b *sentBundle, user int) {
 	if t.s.plan.amendment == never || b.bundle.Terms != nil {
 		return
 	}
 	n := len(t.bundles)
 	soon := t.s.slot() + sequence.Slot(2+n%2)
 	switch n % 5 {
-	case 1:
+	case 0:
 		b.bundle.Terms = &sequence.Terms{Conditions: []sequence.Condition{{Chain: b.bundle.Items[0].Chain, TimeMin: uint64(soon)}}}
+	case 1:
+		first := &b.bundle.Items[0]
+		ops := []enginefake.Op{enginefake.NotBefore(soon)}
+		for _, it := range b.bundle.Items[1:min(2, len(b.bundle.Items))] {
+			ops = append(ops, enginefake.Send(it.Chain))
+		}
+		first.Transaction = transaction(user, first.Chain, 0, ops...)
+		b.txs[0].hash = enginefake.Hash(first.Transaction)
 		b.resends = n%3 > 0
 	case 3:
 		b.bundle.Terms = &sequence.Terms{First: soon}

@@ -56,7 +56,7 @@ func TestSim(t *testing.T) {
 		"lasting: recover mode", "lasting: sequencer stopped", "lasting: dead engine", "lasting: batcher away", "lasting: other flags",
 		"chains with a healthy quorum", "chains without a healthy quorum",
 		"runs with auctions", "amendments followed", "built anew in a later turn",
-		"told failed", "told cancelled", "told expired", "lie: false endings",
+		"told failed", "told cancelled", "told expired", "bundles executed when sent again", "lie: false endings",
 		"bundles executed", "messages executed", "slots", "blocks delivered",
 	} {
 		require.NotZero(t, total[what], "%s: not once", what)

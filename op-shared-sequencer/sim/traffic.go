@@ -104,7 +104,7 @@ func (t *traffic) bundle() {
 			panic(err) // the key is a constant
 		}
 	}
-	t.vary(sent)
+	t.vary(sent, user)
 	sent.hash = sent.bundle.Hash()
 	t.bundles = append(t.bundles, sent)
 	at := s.ops[s.rng.Intn(len(s.ops))]

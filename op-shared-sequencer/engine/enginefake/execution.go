@@ -149,7 +149,7 @@ func (b *building) apply(raw []byte) engine.TxResult {
 		acc.nonce++
 		b.state.accounts[from] = acc
 		b.state.move(from, predeploys.BaseFeeVaultAddr, new(big.Int).Sub(cost, tx.Value()))
-		if out = run(tx, b.state.sent); !out.reverted && tx.To() != nil {
+		if out = run(tx, b.state.sent, uint64(b.attrs.Timestamp)); !out.reverted && tx.To() != nil {
 			b.state.move(from, *tx.To(), tx.Value())
 			b.state.sent = out.sent
 		}
@@ -209,11 +209,12 @@ type outcome struct {
 	data     []byte
 	logs     []*types.Log
 	sent     uint64
+	time     uint64 // of the block
 }
 
 // run executes what a transaction calls: a script, a relay, or nothing.
-func run(tx *types.Transaction, sent uint64) outcome {
-	out := outcome{sent: sent}
+func run(tx *types.Transaction, sent, time uint64) outcome {
+	out := outcome{sent: sent, time: time}
 	if tx.To() == nil {
 		return out
 	}

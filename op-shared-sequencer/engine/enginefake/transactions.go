@@ -52,6 +52,7 @@ const (
 	opSend
 	opExecute
 	opRevert
+	opNotBefore
 )
 
 // Log emits a log.
@@ -82,6 +83,11 @@ func Undeclared(m messages.Message) Op {
 // Revert reverts the transaction.
 func Revert(reason string) Op { return Op{Kind: opRevert, Data: []byte(reason)} }
 
+// NotBefore reverts the transaction in a block before a slot.
+func NotBefore(slot sequence.Slot) Op {
+	return Op{Kind: opNotBefore, Message: opMessage{Time: uint64(slot)}}
+}
+
 func (m *opMessage) message() messages.Message {
 	return messages.Message{
 		Identifier: messages.Identifier{
@@ -103,6 +109,8 @@ func (op *Op) run(o *outcome) {
 		o.execute(op.Message.message())
 	case opRevert:
 		o.reverted, o.data = true, op.Data
+	case opNotBefore:
+		o.reverted = o.time < op.Message.Time
 	}
 }
 
