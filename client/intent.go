@@ -18,8 +18,10 @@ import (
 // SyncRouter is the address of the router for synchronous calls, on every chain.
 var SyncRouter = intent.Router
 
-// CodeReverted is eth_call's code for a revert, and that of sharedseq_call. The error's data is what it reverted with.
-const CodeReverted = 3
+// Code of sharedseq_call, which is eth_call's.
+const (
+	CodeReverted = 3 // the call has reverted or aborted; the error's data is what it reverted with
+)
 
 // IntentSimulation is the result of sharedseq_simulateIntent.
 type IntentSimulation struct {

@@ -6,8 +6,10 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -60,13 +62,11 @@ func errorTable(t *testing.T) string {
 				return true
 			}
 			name := spec.Names[0].Name
-			minus, ok := spec.Values[0].(*ast.UnaryExpr)
-			require.True(t, ok && minus.Op == token.SUB, "%s is not a negative number", name)
-			code, ok := minus.X.(*ast.BasicLit)
-			require.True(t, ok, "%s is not a negative number", name)
+			code, err := strconv.Atoi(types.ExprString(spec.Values[0]))
+			require.NoError(t, err, "%s is not a number", name)
 			meaning := strings.TrimPrefix(cell(spec.Doc.Text()+" "+spec.Comment.Text()), name+": ")
 			require.NotEmpty(t, meaning, "%s has no comment", name)
-			rows = append(rows, fmt.Sprintf("| -%s | %s |\n", code.Value, meaning))
+			rows = append(rows, fmt.Sprintf("| %d | %s |\n", code, meaning))
 			return true
 		})
 	}
