@@ -12,6 +12,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/durable"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
@@ -32,11 +33,27 @@ func (sh *shared) openLane(known func([]bundlepool.Sent) []bundlepool.Known) (er
 	} else if cfg.Key, err = soloKey(filepath.Join(sh.cfg.DataDir, "encryption.key"), cfg.Enabled); err != nil {
 		return fmt.Errorf("the key for encrypted bundles (delete its file to get a new one): %w", err)
 	}
+	sh.envelopes = durable.NewJournal[lane.Note](filepath.Join(sh.cfg.DataDir, "envelopes"), envelopeNoteBytes)
+	sh.closers = append(sh.closers, sh.envelopes.Close)
+	cfg.Ended = func(n lane.Note) { sh.envelopeNoted(sh.envelopes.Add(n)) }
 	sh.lane = lane.New(cfg)
+	if err := sh.envelopes.Read(sh.lane.Recall); err != nil {
+		return fmt.Errorf("reading what became of encrypted bundles (move the file away to start without it): %w", err)
+	}
 	if alone && cfg.Key != nil {
 		sh.lane.SetOperators([]keygen.Member{{Address: crypto.PubkeyToAddress(cfg.Key.PublicKey), Power: 1}})
 	}
 	return nil
+}
+
+// envelopeNoteBytes holds the notes of some ten thousand envelopes.
+const envelopeNoteBytes = 8 << 20
+
+// envelopeNoted reports a failure to the operator only, as sendersPool.sync does.
+func (sh *shared) envelopeNoted(err error) {
+	if sh.troubles.Written("envelopes", err) != nil {
+		sh.metrics.BundlesNotSaved()
+	}
 }
 
 // soloKey returns what an operator that is alone has in place of an operator key, nil if there is none and none is needed.
@@ -70,7 +87,7 @@ func (sh *shared) takeEnvelope(data []byte) error {
 	}
 }
 
-// sharingLane sends each envelope that it accepts to the other operators.
+// sharingLane sends each envelope that it accepts to the other operators, and has a note of it on disk before its sender learns so.
 type sharingLane struct {
 	*lane.Lane
 	sh *shared
@@ -78,8 +95,12 @@ type sharingLane struct {
 
 func (l sharingLane) Add(data []byte) (*envelope.Header, error) {
 	h, err := l.Lane.Add(data)
-	if err != nil || l.sh.comet == nil {
+	if err != nil {
 		return h, err
+	}
+	defer func() { l.sh.envelopeNoted(errors.Join(l.sh.envelopes.Add(lane.Accepted(h)), l.sh.envelopes.Sync())) }()
+	if l.sh.comet == nil {
+		return h, nil
 	}
 	if err := l.sh.comet.BroadcastEnvelope(data); err != nil { // this operator still lists it in its turn
 		l.sh.metrics.BundleNotShared()

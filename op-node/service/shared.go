@@ -32,6 +32,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/contradiction"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/dryrun"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/durable"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
@@ -62,20 +63,21 @@ type shared struct {
 	// fatal ends the process, and keeps the reason for its next start.
 	fatal func(error)
 
-	core     *sequencer.Sequencer
-	executor *executor.Executor
-	history  *history.History
-	ledger   *ledger.Ledger
-	journal  *contradiction.Journal
-	pool     *bundlepool.Pool
-	poolFile string
-	lane     *lane.Lane
-	metrics  *metrics.Metrics
-	tracer   *tracing.Tracer
-	troubles *trouble.Book
-	gossip   *gossipWatch
-	upgrades *upgradeWatch
-	l1       string // address of its RPC
+	core      *sequencer.Sequencer
+	executor  *executor.Executor
+	history   *history.History
+	ledger    *ledger.Ledger
+	journal   *contradiction.Journal
+	pool      *bundlepool.Pool
+	poolFile  string
+	envelopes *durable.Journal[lane.Note]
+	lane      *lane.Lane
+	metrics   *metrics.Metrics
+	tracer    *tracing.Tracer
+	troubles  *trouble.Book
+	gossip    *gossipWatch
+	upgrades  *upgradeWatch
+	l1        string // address of its RPC
 
 	external  []sequence.ChainID // whose messages are executed
 	followers []*external.Follower

@@ -38,6 +38,8 @@ type Config struct {
 	Watcher bundlepool.Watcher
 	// Count receives what happens to envelopes in agreed subblocks. It must not block. Optional.
 	Count func(EventKind)
+	// Ended receives a note of each envelope that ends, for Recall. It must not take long. Optional.
+	Ended func(Note)
 	Log   log.Logger
 }
 

@@ -16,7 +16,7 @@ type ending struct {
 	expiry  sequence.Slot
 	way     bundlepool.Encrypted
 	failure *bundlepool.Failure
-	// displaced: it has lost its place among the waiting ones here. Until its expiry another leader may list it.
+	// displaced: it has lost its place among the waiting ones here, to another or by a restart. Until its expiry another leader may list it.
 	displaced bool
 }
 
@@ -40,7 +40,7 @@ func (l *Lane) record(e Event, why *bundlepool.Failure) {
 		return
 	}
 	why = cmp.Or(why.Shortened(), &bundlepool.Failure{Item: -1, Reason: e.explain()})
-	l.endings.Add(e.Envelope.Bundle, ending{kind: e.Kind, at: l.state.Now, expiry: sequence.Slot(e.Envelope.Expiry), way: e.Way, failure: why})
+	l.ended(Note{Bundle: e.Envelope.Bundle, Expiry: sequence.Slot(e.Envelope.Expiry), Way: e.Way, Kind: e.Kind, At: l.state.Now, Failure: why})
 }
 
 // displaced notes that a waiting envelope has made way for a better one. Its sender may send it again.
