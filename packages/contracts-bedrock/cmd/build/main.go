@@ -151,7 +151,7 @@ func (b *builder) writeResult(in *inputs, bedrock, own string) (int, error) {
 		{bedrock, in.artifacts},
 		{bedrock, []string{"LibKeccakHarness.sol/LibKeccakHarness"}},
 		{own, []string{
-			"SuperchainTokenBridge.sol/SuperchainTokenBridge", "InteropTestToken.sol/InteropTestToken",
+			"SuperchainTokenBridge.sol/SuperchainTokenBridge", "InteropTestToken.sol/InteropTestToken", "SyncActor.sol/SyncActor",
 			"SubblockEvidence.sol/SubblockEvidence", "SwapPool.sol/SwapPool", "SyncRouter.sol/SyncRouter",
 		}},
 	} {

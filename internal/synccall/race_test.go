@@ -1,0 +1,5 @@
+//go:build race
+
+package synccall_test
+
+func init() { raceDetector = true }

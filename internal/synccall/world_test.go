@@ -1,0 +1,219 @@
+package synccall_test
+
+import (
+	"context"
+	"math/big"
+	"slices"
+	"testing"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ethereum-optimism/optimism/op-core/interop/depset"
+	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/synccall"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+const slot = sequence.Slot(enginetest.GenesisTime + 2)
+
+// world is a slot in which every chain has an open block.
+type world struct {
+	t       testing.TB
+	ctx     context.Context
+	blocks  map[sequence.ChainID]*builder.Block
+	check   *executor.Slot
+	relayer *relay.Relayer
+}
+
+// noHistory has no messages before the slot.
+type noHistory struct{ executor.History }
+
+func (noHistory) Contains(sequence.ChainID, eth.BlockID, messages.ContainsQuery) error {
+	return executor.ErrNoSuchMessage
+}
+
+func newWorld(t testing.TB) *world {
+	w := &world{t: t, ctx: context.Background(), blocks: map[sequence.ChainID]*builder.Block{}, relayer: must(relay.New(operator.Key, relay.Config{}))}
+	deps := map[eth.ChainID]*depset.StaticConfigDependency{}
+	parents := map[sequence.ChainID]eth.BlockID{}
+	cfg := executor.Config{History: noHistory{}}
+	for _, ch := range chains() {
+		deps[ch.ID.ID()], parents[ch.ID] = &depset.StaticConfigDependency{}, ch.head.ID()
+		cfg.Chains = append(cfg.Chains, executor.ChainConfig{ID: ch.ID, BlockTime: 1, InteropTime: new(uint64), GenesisTime: enginetest.GenesisTime})
+		s, err := ch.engine.Open(w.ctx, ch.head.ID(), ch.Attributes(ch.head))
+		require.NoError(t, err)
+		t.Cleanup(func() { require.NoError(t, s.Discard(w.ctx)) })
+		w.blocks[ch.ID] = &builder.Block{Chain: ch.ID, Session: s, Synchronous: true}
+	}
+	cfg.DependencySet = must(depset.NewStaticConfigDependencySet(deps))
+	w.check = must(executor.New(cfg)).Begin(slot, parents)
+	return w
+}
+
+func (w *world) session(chain uint64) engine.Session {
+	return w.blocks[sequence.ChainID(chain)].Session
+}
+
+// mark returns a function that takes back all that has happened since.
+func (w *world) mark() (undo func()) {
+	points := map[engine.Session]engine.Savepoint{}
+	for _, b := range w.blocks {
+		points[b.Session] = must(b.Session.Savepoint(w.ctx))
+	}
+	logs := w.check.Mark()
+	return func() {
+		for s, p := range points {
+			require.NoError(w.t, s.Rollback(w.ctx, p))
+		}
+		require.NoError(w.t, w.check.Rollback(logs))
+	}
+}
+
+// results commit to all that the rollups' blocks have so far.
+func (w *world) results() (out []any) {
+	for _, id := range rollups {
+		logs, _ := w.check.Logs(sequence.ChainID(id))
+		out = append(out, must(w.session(id).Result(w.ctx)), logs)
+	}
+	return out
+}
+
+func (w *world) attempt() *builder.Attempt {
+	return &builder.Attempt{Slot: slot, Blocks: w.blocks, Check: w.check, Relayer: w.relayer}
+}
+
+// lead runs an intent as a leader does, and returns what its calls have returned. A follower must get the same blocks from
+// the steps, and a failure must leave no trace.
+func (w *world) lead(in *intent.Intent) ([][]byte, *bundlepool.Failure) {
+	w.t.Helper()
+	before, undo := w.results(), w.mark()
+	outcome, steps, err := w.attempt().Run(w.ctx, sequence.IntentBundle(in), nil)
+	require.NoError(w.t, err)
+	if failed := outcome.Result.Failed; failed != nil {
+		require.Equal(w.t, before, w.results(), "a failure leaves no trace")
+		return nil, failed
+	}
+	led := w.results()
+	undo()
+	returned := w.returned(steps[0])
+	require.NoError(w.t, w.follow(steps))
+	require.Equal(w.t, led, w.results(), "the follower has the leader's blocks, so probes leave no trace")
+	return must(synccall.Results(returned)), nil
+}
+
+// returned says what a step's transaction would return or revert with. Engines keep only the latter.
+func (w *world) returned(st sequence.Step) []byte {
+	tx := enginetest.Decode(w.t, st.Transactions[0])
+	call := engine.Call{From: operator.Addr, To: *tx.To(), Data: tx.Data(), Gas: tx.Gas(), AccessList: tx.AccessList()}
+	return must(engine.Probe(w.ctx, w.blocks[st.Chain].Session, call)).ReturnData
+}
+
+// follow checks steps as package slots does.
+func (w *world) follow(steps []sequence.Step) error {
+	review := &builder.Review{Slot: slot, Steps: steps, Blocks: w.blocks, Refunds: refund.Off{}, Bundle: func(common.Hash) (*bundlepool.Entry, bool) { return nil, false }}
+	if err := review.Admit(w.ctx); err != nil {
+		return err
+	}
+	var results [][]engine.TxResult
+	for _, st := range steps {
+		res := must(w.blocks[st.Chain].Session.Execute(w.ctx, st.Transactions, false))
+		if res[0].Err != nil {
+			return res[0].Err
+		}
+		results = append(results, res)
+	}
+	for work := range sequence.Works(steps) {
+		var parts []executor.Part
+		for i, st := range work.Steps {
+			txs := must(builder.Checked(results[work.First+i]))
+			if work.Steps[0].Intent() != nil {
+				parts = append(parts, executor.Part{Chain: st.Chain, Tx: txs[0]})
+			} else if err := w.check.Apply(st.Chain, txs); err != nil {
+				return err
+			}
+		}
+		if err := w.check.ApplyTogether(parts); err != nil {
+			return err
+		}
+	}
+	return review.After(results)
+}
+
+// executes requires that an intent is executed, and returns what its last call has returned.
+func (w *world) executes(in *intent.Intent) []byte {
+	w.t.Helper()
+	results, failed := w.lead(in)
+	require.Nil(w.t, failed, "%+v", failed)
+	return results[len(results)-1]
+}
+
+func (w *world) fails(in *intent.Intent, reason string) *bundlepool.Failure {
+	w.t.Helper()
+	_, failed := w.lead(in)
+	require.NotNil(w.t, failed, "expected: %s", reason)
+	require.Contains(w.t, failed.Reason, reason)
+	return failed
+}
+
+// send includes a plain transaction.
+func (w *world) send(from enginetest.Account, chain uint64, to common.Address, value uint64, data []byte) engine.TxResult {
+	w.t.Helper()
+	return w.include(chain, w.sign(from, chain, &types.DynamicFeeTx{To: &to, Value: wide(value), Data: data, Gas: 12_000_000}))
+}
+
+func (w *world) sign(from enginetest.Account, chain uint64, tx *types.DynamicFeeTx) []byte {
+	tx.Nonce += must(w.session(chain).Account(w.ctx, from.Addr)).Nonce
+	return must(chains()[chain].Tx(slices.Index(accounts, from), tx).MarshalBinary())
+}
+
+func (w *world) include(chain uint64, raw []byte) engine.TxResult {
+	w.t.Helper()
+	res := must(w.session(chain).Execute(w.ctx, [][]byte{raw}, false))
+	require.NoError(w.t, res[0].Err)
+	require.NoError(w.t, w.check.Apply(sequence.ChainID(chain), must(builder.Checked(res))))
+	return res[0]
+}
+
+// does is send for a transaction that must succeed.
+func (w *world) does(from enginetest.Account, chain uint64, to common.Address, value uint64, data []byte) engine.TxResult {
+	w.t.Helper()
+	r := w.send(from, chain, to, value, data)
+	require.True(w.t, r.Succeeded(), "%s 0x%x", r.Halt, r.ReturnData)
+	return r
+}
+
+func (w *world) probe(from common.Address, chain uint64, to common.Address, data []byte) engine.Probed {
+	return must(engine.Probe(w.ctx, w.session(chain), engine.Call{From: from, To: to, Data: data, Gas: 12_000_000}))
+}
+
+func (w *world) view(chain uint64, to common.Address, data []byte) *big.Int {
+	w.t.Helper()
+	r := w.probe(someone.Addr, chain, to, data)
+	require.True(w.t, r.Succeeded(), "%v %s 0x%x", r.Err, r.Halt, r.ReturnData)
+	return new(big.Int).SetBytes(r.ReturnData)
+}
+
+func (w *world) balance(x actor, what common.Address) uint64 {
+	if what == ether {
+		return must(w.session(x.chain).Account(w.ctx, x.Address)).Balance.Uint64()
+	}
+	return w.view(x.chain, what, toToken("balanceOf", x.Address)).Uint64()
+}
+
+func (w *world) state(x actor) *big.Int { return w.view(x.chain, x.Address, toActor("state")) }
+
+func (w *world) deposit(of common.Address) uint64 {
+	return w.view(chainA, intent.Router, toRouter("deposits", of)).Uint64()
+}
