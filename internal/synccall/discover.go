@@ -144,7 +144,8 @@ func (d *Discovery) supply(wanted []byte) error {
 	var err error
 	switch {
 	case r.short || kind > wantAbort:
-		return fmt.Errorf("%w: the router of chain %d wants 0x%.80x", ErrMalformed, d.Plan.Places[here].Chain, wanted)
+		// Anybody can have the router call an address: as a token, a signer, or the recipient of a withdrawal.
+		return d.abort(here, nil, "it has the router call %s, which is reserved", want)
 	case kind == wantAbort:
 		return d.abort(here, r.rest, "")
 	case kind != wantReverted && within.Cmp(wide(d.context())) != 0:
