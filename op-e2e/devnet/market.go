@@ -44,21 +44,13 @@ type Liquidity struct{ Base, Quote *big.Int }
 
 // OpenMarket creates new tokens and pools, and fills the pools, in one bundle. maker pays.
 func (d *Devnet) OpenMarket(ctx context.Context, maker Account, pools map[uint64]Liquidity) (*Market, error) {
-	dir := d.cfg.Artifacts
-	if dir == "" {
-		var err error
-		if dir, err = genesis.FindArtifacts("."); err != nil {
-			return nil, err
-		}
-	}
-	artifacts := foundry.OpenArtifactsDir(dir)
-	token, err := artifacts.ReadArtifact("InteropTestToken.sol", "InteropTestToken")
+	token, err := d.artifact("InteropTestToken")
 	if err != nil {
-		return nil, fmt.Errorf("contract artifacts, run `make contracts`: %w", err)
+		return nil, err
 	}
-	pool, err := artifacts.ReadArtifact("SwapPool.sol", "SwapPool")
+	pool, err := d.artifact("SwapPool")
 	if err != nil {
-		return nil, fmt.Errorf("contract artifacts, run `make contracts`: %w", err)
+		return nil, err
 	}
 
 	// The maker's nonce makes every market another one.
@@ -109,6 +101,22 @@ func (d *Devnet) OpenMarket(ctx context.Context, maker Account, pools map[uint64
 		return nil, fmt.Errorf("open a market: %w", err)
 	}
 	return m, nil
+}
+
+// artifact reads a contract of ours.
+func (d *Devnet) artifact(name string) (*foundry.Artifact, error) {
+	dir := d.cfg.Artifacts
+	if dir == "" {
+		var err error
+		if dir, err = genesis.FindArtifacts("."); err != nil {
+			return nil, err
+		}
+	}
+	contract, err := foundry.OpenArtifactsDir(dir).ReadArtifact(name+".sol", name)
+	if err != nil {
+		return nil, fmt.Errorf("contract artifacts, run `make contracts`: %w", err)
+	}
+	return contract, nil
 }
 
 // created is the address of a contract that create makes.

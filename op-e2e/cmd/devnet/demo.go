@@ -44,6 +44,8 @@ type report struct {
 	Arbitrage *arbitrageReport `json:"arbitrage,omitempty"`
 	// Encrypted: when the encrypted arbitrage had its place, and when it could be read.
 	Encrypted *rpc.Encrypted `json:"encrypted,omitempty"`
+	// FlashLoan: a synchronous call, which is among Bundles, and its losing variant.
+	FlashLoan *flashReport `json:"flashLoan,omitempty"`
 	// Relay: a message of a plain transaction, which the sequencer executed.
 	Relay *relayReport `json:"relay,omitempty"`
 	// Refund: gas that the user of one rollup got back from a bundle that profits on the other.
@@ -212,6 +214,7 @@ func (s *show) all(ctx context.Context) error {
 	step("reverting bundle", s.revertingBundle)
 	if step("arbitrage", s.arbitrage) {
 		step("encrypted arbitrage", s.encrypted)
+		step("flash loan", s.flashLoan)
 	}
 	step("gas refund", s.refund)
 	step("privacy", s.privacy)
@@ -219,6 +222,9 @@ func (s *show) all(ctx context.Context) error {
 	if bridged {
 		step("safe on L1", s.safe)
 		step("cross-verified", s.crossVerified)
+	}
+	if s.rep.FlashLoan != nil {
+		step("flash loan cross-verified", s.flashLoanSafe)
 	}
 	step("load", func(context.Context) error { return s.loaded(load, watch) })
 	return errors.Join(errs...)
@@ -664,9 +670,8 @@ func (s *show) safe(ctx context.Context) error {
 	return nil
 }
 
-// crossVerified waits until op-supernode has verified the messages of the first bundle.
-func (s *show) crossVerified(ctx context.Context) error {
-	ts := s.rep.Bundles[0].Transactions[0].Timestamp
+// awaitCrossSafe waits until op-supernode has verified both rollups up to a timestamp.
+func (s *show) awaitCrossSafe(ctx context.Context, ts uint64) error {
 	for _, id := range []uint64{chainA, chainB} {
 		if err := devnet.WaitFor(ctx, fmt.Sprintf("chain %d to be verified by op-supernode", id), func(ctx context.Context) (bool, error) {
 			_, cross, err := s.d.Safety(ctx, id, ts)
@@ -674,6 +679,15 @@ func (s *show) crossVerified(ctx context.Context) error {
 		}); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// crossVerified waits until op-supernode has verified the messages of the first bundle.
+func (s *show) crossVerified(ctx context.Context) error {
+	ts := s.rep.Bundles[0].Transactions[0].Timestamp
+	if err := s.awaitCrossSafe(ctx, ts); err != nil {
+		return err
 	}
 	if err := devnet.WaitFor(ctx, "the super root", func(ctx context.Context) (bool, error) {
 		r, err := s.d.SuperNode().SuperRootAtTimestamp(ctx, ts)
@@ -791,6 +805,9 @@ func (s *show) table() {
 	if r := s.rep.Arbitrage; r != nil {
 		fmt.Fprintf(s.out, "arbitrage: spent %s, received %s, profit %s; %d ms from send to committed confirmation\n",
 			tokens(r.Spent), tokens(r.Received), tokens(r.Profit), r.CommittedMs)
+	}
+	if r := s.rep.FlashLoan; r != nil {
+		fmt.Fprintf(s.out, "flash loan: borrowed %s, profit %s; verified by op-supernode: %s\n", tokens(r.Loan), tokens(r.Profit), yes(r.CrossVerified))
 	}
 	if r := s.rep.Relay; r != nil {
 		fmt.Fprintf(s.out, "plain message: sent in slot %s, executed in slot %s\n", clockOf(r.SentAt), clockOf(r.ExecutedAt))

@@ -153,6 +153,7 @@ func (b *builder) writeResult(in *inputs, bedrock, own string) (int, error) {
 		{own, []string{
 			"SuperchainTokenBridge.sol/SuperchainTokenBridge", "InteropTestToken.sol/InteropTestToken", "SyncActor.sol/SyncActor",
 			"SubblockEvidence.sol/SubblockEvidence", "SwapPool.sol/SwapPool", "SyncRouter.sol/SyncRouter",
+			"FlashLender.sol/FlashLender", "FlashTrader.sol/FlashTrader",
 		}},
 	} {
 		for _, name := range from.names {

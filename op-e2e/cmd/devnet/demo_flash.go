@@ -1,0 +1,121 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/big"
+	"strings"
+
+	"github.com/ethereum/go-ethereum/common"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
+)
+
+type flashReport struct {
+	Hash   common.Hash `json:"hash"` // of the intent's bundle
+	Slot   uint64      `json:"slot"`
+	Loan   *big.Int    `json:"loan"` // these two in 10^-18 of the token that prices are in
+	Profit *big.Int    `json:"profit"`
+	// Refused is why the losing variant failed. It has changed nothing.
+	Refused string `json:"losingVariant"`
+	// CrossVerified: op-supernode has kept the trade's blocks.
+	CrossVerified bool `json:"crossVerified"`
+}
+
+// flashLoan: the prices still differ. Somebody without tokens borrows on A, buys there, sells on B and repays, in one call.
+func (s *show) flashLoan(ctx context.Context) error {
+	owner, err := devnet.FreshAccount()
+	if err != nil {
+		return err
+	}
+	desk, err := s.market.OpenFlashDesk(ctx, s.maker, owner.Address, [2]uint64{chainA, chainB}, ether(1000))
+	if err != nil {
+		return err
+	}
+	funded, err := s.d.NewBundle().Tx(s.maker, devnet.RouterDeposit(chainA, owner.Address, ether(1))).Run(ctx)
+	if err != nil {
+		return err
+	}
+	if err := devnet.CheckExecuted(funded); err != nil {
+		return fmt.Errorf("the deposit for fees: %w", err)
+	}
+	loan := ether(50)
+	expected, err := desk.Expect(ctx, loan)
+	if err != nil {
+		return err
+	}
+	s.say("synchronous call: a view on %d reads the pool on %d, and says that a flash loan of %s tokens gains %s", chainA, chainB, tokens(loan), tokens(expected))
+	in, err := s.d.SignIntent(ctx, owner, desk.Trade(loan, expected))
+	if err != nil {
+		return err
+	}
+	s.say("one signature: borrow and buy on %d, sell on %d, repay on %d before the lender's call returns", chainA, chainB, chainA)
+	st, err := s.d.RunIntent(ctx, in)
+	if err != nil {
+		return err
+	}
+	if err := s.executed(ctx, "flash loan in one call", st, 2); err != nil {
+		return err
+	}
+	profit, err := s.d.BalanceOf(ctx, chainA, s.market.Quote, owner.Address)
+	if err != nil {
+		return err
+	}
+	s.rep.FlashLoan = &flashReport{Hash: st.BundleHash, Slot: uint64(*st.Slot), Loan: loan, Profit: profit}
+	if profit.Cmp(expected) != 0 {
+		return fmt.Errorf("the signer has %s of 10^-18 tokens on %d: expected %s", profit, chainA, expected)
+	}
+	s.say("the lender is repaid with its fee, and the signer, who had no tokens, has %s", tokens(profit))
+	return s.losingLoan(ctx, desk, owner, *in)
+}
+
+// losingLoan is the winning intent with a loan that moves the prices too far. It is sent without a simulation.
+func (s *show) losingLoan(ctx context.Context, desk *devnet.FlashDesk, owner devnet.Account, in intent.Intent) error {
+	before, err := desk.Holdings(ctx, owner.Address)
+	if err != nil {
+		return err
+	}
+	s.say("the same with 500 tokens: the sale on %d succeeds, but brings too little to repay", chainB)
+	in.Calls = []intent.Call{desk.Trade(ether(500), common.Big0)}
+	in.Nonce = new(big.Int).Add(in.Nonce, common.Big1)
+	if err := in.Sign(owner.Key); err != nil {
+		return err
+	}
+	st, err := s.d.RunIntent(ctx, &in)
+	if err != nil {
+		return err
+	}
+	if st.State != bundlepool.Failed || st.Failure == nil || !strings.Contains(st.Failure.Reason, "too little profit") {
+		return fmt.Errorf("the losing intent is %s with %+v: expected it to fail for too little profit", st.State, st.Failure)
+	}
+	// Anything of it that is somewhere on its way gets two slots to show up.
+	if err := s.d.AwaitSlots(ctx, 2); err != nil {
+		return err
+	}
+	after, err := desk.Holdings(ctx, owner.Address)
+	if err != nil {
+		return err
+	}
+	if !maps.Equal(before, after) {
+		return fmt.Errorf("the losing intent left traces: %v became %v", before, after)
+	}
+	s.rep.FlashLoan.Refused = st.Failure.Reason
+	s.say("no rollup has any of it, and it cost no fee; the signer was told: %s", st.Failure.Reason)
+	return nil
+}
+
+// flashLoanSafe waits until op-supernode has verified the trade's blocks, each of which is valid only beside the other.
+func (s *show) flashLoanSafe(ctx context.Context) error {
+	if err := s.awaitCrossSafe(ctx, s.rep.FlashLoan.Slot); err != nil {
+		return err
+	}
+	if err := s.sameBlocks(ctx); err != nil {
+		return err
+	}
+	s.rep.FlashLoan.CrossVerified = true
+	s.say("op-supernode has verified both halves of the flash loan, in slot %s", clockOf(s.rep.FlashLoan.Slot))
+	return nil
+}
