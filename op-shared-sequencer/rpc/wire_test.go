@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math/big"
 	"os"
 	"reflect"
 	"regexp"
@@ -37,6 +38,9 @@ func populate(v reflect.Value, n *uint64) {
 	switch p := v.Addr().Interface().(type) {
 	case *hexutil.Big:
 		p.ToInt().SetUint64(*n)
+		return
+	case *big.Int:
+		p.SetUint64(*n)
 		return
 	case *eth.ChainID:
 		*p = eth.ChainIDFromUInt64(*n)
