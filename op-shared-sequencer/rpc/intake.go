@@ -22,9 +22,13 @@ func newIntake() *rate.Limiter { return rate.NewLimiter(intakePerSecond, intakeA
 
 // takeIn refuses a large bundle for which there is neither allowance nor credit.
 func (a *API) takeIn(b *sequence.Bundle) error {
-	size := 0
+	sizes, size := make([]int, max(len(b.Items), 1)), 0
+	if b.Intent() != nil {
+		sizes[0] = len(b.Encode())
+	}
 	for i := range b.Items {
-		size += len(b.Items[i].Transaction)
+		sizes[i] += len(b.Items[i].Transaction)
+		size += sizes[i]
 	}
 	if size <= smallBundle || a.cfg.Credit == nil || a.intake.AllowN(a.cfg.Now(), min(size, intakeAtOnce)) {
 		return nil
@@ -35,7 +39,7 @@ func (a *API) takeIn(b *sequence.Bundle) error {
 	}
 	bytes := credit.Work{}
 	for i := range b.Items {
-		bytes[e.Payer(i)] += uint64(len(b.Items[i].Transaction))
+		bytes[e.Payer(i)] += uint64(sizes[i])
 	}
 	if a.cfg.Credit.Uncovered(credit.Bytes, bytes) > 0 {
 		return fmt.Errorf("%w: too many large bundles have come, and its senders' credit does not cover its %d bytes: send it again in some seconds", bundlepool.ErrPoolFull, size)
