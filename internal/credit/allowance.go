@@ -16,7 +16,7 @@ type Allowance struct {
 // Refill adds what is allowed for a turn of some length. Turns that overlap, as when a subblock is built again, count once.
 func (a *Allowance) Refill(now time.Time, turn time.Duration) {
 	turn = max(0, min(turn, now.Sub(a.refilled), time.Minute))
-	a.used -= min(a.used, uint64(turn.Milliseconds())*allowancePerSecond/1000)
+	a.used -= min(a.used, uint64(turn.Microseconds())*allowancePerSecond/1e6)
 	a.refilled = now
 }
 

@@ -118,6 +118,7 @@ type API struct {
 	feed        Feed
 	limits      *limits
 	simulations *credit.Queue
+	unpaid      *credit.Shared // simulations
 	intake      *rate.Limiter
 }
 
@@ -150,7 +151,8 @@ func NewAPI(cfg Config, pool Pool, simulator Simulator, status StatusSource, agr
 	}
 	return &API{
 		cfg: cfg, pool: pool, simulator: simulator, status: status, agreement: agreement, feed: feed,
-		limits: newLimits(cfg.Rate, cfg.Burst), intake: newIntake(), simulations: credit.NewQueue(cfg.MaxSimulations, waitingSimulations*cfg.MaxSimulations),
+		limits: newLimits(cfg.Rate, cfg.Burst), intake: newIntake(), unpaid: credit.NewShared(cfg.Now),
+		simulations: credit.NewQueue(cfg.MaxSimulations, waitingSimulations*cfg.MaxSimulations),
 	}, nil
 }
 

@@ -13,7 +13,7 @@ import (
 // waitingSimulations is how many may wait for each that runs.
 const waitingSimulations = 16
 
-// simulate waits for a place, by the senders' credit, and runs the bundle. Waiting and running each get the SimulationTime.
+// simulate waits for the allowance and a place, by the senders' credit, and runs the bundle. Waiting and running each get the SimulationTime.
 func (a *API) simulate(ctx context.Context, b *sequence.Bundle) (*bundlepool.BundleResult, error) {
 	e, err := a.pool.Check(b)
 	if err != nil {
@@ -23,23 +23,39 @@ func (a *API) simulate(ctx context.Context, b *sequence.Bundle) (*bundlepool.Bun
 		e = new(bundlepool.Entry)
 	}
 	declared := e.Declared()
+	if in := b.Intent(); in != nil { // nobody signs it, and most need one run or two
+		declared = credit.Work{{}: in.Gas}
+	}
+	uncovered := a.cfg.Credit.Uncovered(credit.Simulations, declared)
 	waiting, cancel := context.WithTimeout(ctx, a.cfg.SimulationTime)
 	defer cancel()
-	if err := a.simulations.Enter(waiting, a.cfg.Credit.Uncovered(credit.Simulations, declared)); err != nil {
+	settle, err := a.unpaid.Reserve(waiting, uncovered)
+	if err != nil {
+		return nil, &Error{Code: CodeBusy, Message: "busy: simulations that no credit covers have used up their allowance; try again, or with lower gas limits"}
+	}
+	if err := a.simulations.Enter(waiting, uncovered); err != nil {
+		settle(0, 0)
 		return nil, &Error{Code: CodeBusy, Message: fmt.Sprintf("busy: %d simulations are running; try again, or with lower gas limits", a.cfg.MaxSimulations)}
 	}
 	defer a.simulations.Leave()
 	ctx, cancel = context.WithTimeout(ctx, a.cfg.SimulationTime)
 	defer cancel()
+	began := a.cfg.Now()
 	res, err := a.simulator.Simulate(ctx, b)
+	var work credit.Work
+	switch {
+	case err == nil:
+		work = used(e, res)
+	case ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded): // also if the caller has left
+		work = declared
+	}
+	settle(a.cfg.Credit.Spend(credit.Simulations, work), a.cfg.Now().Sub(began))
 	if errors.Is(err, context.DeadlineExceeded) {
-		a.cfg.Credit.Spend(credit.Simulations, declared)
 		return nil, &Error{Code: CodeBusy, Message: fmt.Sprintf("simulation took longer than %s", a.cfg.SimulationTime)}
 	}
 	if err != nil {
 		return nil, toRPC(err)
 	}
-	a.cfg.Credit.Spend(credit.Simulations, used(e, res))
 	return res, nil
 }
 
