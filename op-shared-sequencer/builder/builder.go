@@ -223,11 +223,12 @@ type run struct {
 	list   []*Block                    // the same, ascending by chain
 	kind   sequence.StepKind           // that is being built
 
-	inBlocks map[common.Hash]bool     // bundles that are in the blocks already
-	tried    map[common.Hash]bool     // bundles
-	names    map[bundlepool.Name]bool // of bundles that were executed
-	cost     int                      // of the conditions of bundles that were executed
-	sent     []relay.Log              // messages that may still be relayed
+	inBlocks   map[common.Hash]bool     // bundles that are in the blocks already
+	tried      map[common.Hash]bool     // bundles
+	leastUntil time.Time                // bundles begin until then, however late the slot is
+	names      map[bundlepool.Name]bool // of bundles that were executed
+	cost       int                      // of the conditions of bundles that were executed
+	sent       []relay.Log              // messages that may still be relayed
 	// What bundles follow: when the chains were asked for it, and what they have; what the blocks have, with so many steps
 	// of the order.
 	sought   map[followed]time.Time

@@ -333,6 +333,19 @@ func TestLateSlot(t *testing.T) {
 	}
 }
 
+func TestLateSlotTakesSeveralQuickBundles(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w, bundles := newWorld(t, chainA), new(list)
+		w.slow(10 * time.Millisecond)
+		for user := range 4 {
+			bundles.add(bundle(item(chainA, log1(user, chainA, 0))))
+		}
+		require.NoError(t, w.buildBy(bg, bundles, clock.SystemClock, slotTimes(time.Now().Add(-time.Minute))))
+		require.Len(t, w.order.Bundles, 3, "those that begin within 25 ms")
+	})
+}
+
 // Transactions of a bundle that are in earlier blocks do not run again, and their messages can still be relayed.
 func TestBundleIsCompleted(t *testing.T) {
 	t.Parallel()

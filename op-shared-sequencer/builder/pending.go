@@ -37,8 +37,8 @@ func (r *run) runBundlesUntil(ctx context.Context, until time.Time) error {
 // fairShare is how much time a bundle must get. One that runs out of less time is not to blame.
 const fairShare = 150 * time.Millisecond
 
-// runPending tries every waiting bundle once. When the slot is late, it still tries one, for as long as a fill
-// gets.
+// runPending tries every waiting bundle once. When the slot is late, bundles still begin for half as long as a fill
+// gets: with only one in each subblock, a few a second would make all others queue.
 func (r *run) runPending(ctx context.Context, until time.Time) error {
 	start, tried := r.Clock.Now(), len(r.tried)
 	defer func() {
@@ -51,6 +51,9 @@ func (r *run) runPending(ctx context.Context, until time.Time) error {
 			r.order.BundlesBegan = start
 		}
 	}()
+	if tried == 0 {
+		r.leastUntil = start.Add(r.Times.MinFill / 2)
+	}
 	pending := r.Bundles.Pending(r.Slot)
 	r.seek(ctx, pending)
 	r.passed = passed{unreadable: r.passed.unreadable} // for the others, only the last call counts
@@ -66,7 +69,7 @@ func (r *run) runInOrder(ctx context.Context, pending []*bundlepool.Entry, until
 		if r.passes(e) {
 			continue
 		}
-		if len(r.tried) > 0 && !r.Clock.Now().Before(until) {
+		if now := r.Clock.Now(); len(r.tried) > 0 && !now.Before(until) && !now.Before(r.leastUntil) {
 			for _, e := range pending[i:] { // they wait for the next slot
 				if !r.tried[e.Hash] && !r.inBlocks[e.Hash] {
 					r.passed.late++
