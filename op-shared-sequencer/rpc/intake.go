@@ -15,7 +15,7 @@ import (
 const (
 	smallBundle     = 4 << 10
 	intakePerSecond = 128 << 10
-	intakeAtOnce    = 2 << 20
+	intakeAtOnce    = 512 << 10
 )
 
 func newIntake() *rate.Limiter { return rate.NewLimiter(intakePerSecond, intakeAtOnce) }
