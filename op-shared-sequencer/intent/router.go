@@ -10,7 +10,7 @@ import (
 )
 
 // Router is the address of SyncRouter on every chain. It is a CREATE2 address, so it commits to the code.
-var Router = common.HexToAddress("0x82A2e5a1857Bac5445caFD7a8a6D6f42D03F39fe")
+var Router = common.HexToAddress("0x59EbB474e3eF07A63814Ae1a13d0125995a9Cce2")
 
 // The init code of a proxy is ERC-1167's around the address of its code, which the router has created first.
 var (

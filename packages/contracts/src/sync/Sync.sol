@@ -8,7 +8,7 @@ import { ISyncRouter } from "./ISyncRouter.sol";
 /// @notice For contracts that call other rollups. A plain call to a proxy needs nothing of this.
 library Sync {
     /// @notice The router, on every chain.
-    ISyncRouter internal constant ROUTER = ISyncRouter(0x82A2e5a1857Bac5445caFD7a8a6D6f42D03F39fe);
+    ISyncRouter internal constant ROUTER = ISyncRouter(0x59EbB474e3eF07A63814Ae1a13d0125995a9Cce2);
 
     /// @notice Stands for ether where a token is expected.
     address internal constant ETHER = address(0);

@@ -30,15 +30,15 @@ contract SyncProxy {
     /// @notice There is no receive: empty calldata without ether is a remote call like any other.
     fallback(bytes calldata _input) external payable returns (bytes memory result_) {
         bool ok;
-        if (msg.sender == ROUTER) {
+        if (msg.value > 0 && _input.length == 0) {
+            return ""; // the ether stays here, for the account to act with
+        } else if (msg.sender == ROUTER) {
             address to = address(bytes20(_input[4:24]));
             bytes calldata data = _input[56:];
             if (msg.sig != FORWARD || (to == ROUTER && bytes4(data) == ISyncProxyRouter.proxied.selector)) {
                 revert ISyncRouter.Unauthorized();
             }
             (ok, result_) = to.call{ value: uint256(bytes32(_input[24:56])) }(data);
-        } else if (msg.value > 0 && _input.length == 0) {
-            return ""; // the ether stays here, for the account to act with
         } else {
             (ok, result_) = ISyncProxyRouter(ROUTER).proxied(msg.sender, msg.value > 0, _input);
         }

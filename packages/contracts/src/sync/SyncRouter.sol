@@ -92,7 +92,7 @@ contract SyncRouter is SyncAccounts, SyncProxies, ISyncProxyRouter {
     }
 
     /// @notice Runs the part of the intent's first chain, and pays the fee to the caller.
-    /// @return results_ What the intent's calls have returned.
+    /// @return What the intent's calls have returned.
     function start(
         bytes calldata _plan,
         Intent calldata _intent,
@@ -101,7 +101,7 @@ contract SyncRouter is SyncAccounts, SyncProxies, ISyncProxyRouter {
     )
         external
         onlyCarrier
-        returns (bytes[] memory results_)
+        returns (bytes[] memory)
     {
         if (bytes32(_plan) != _accept(_intent, _signature, _payerSignature)) revert InvalidPlan();
         bytes calldata places = _places(_plan);
@@ -111,7 +111,7 @@ contract SyncRouter is SyncAccounts, SyncProxies, ISyncProxyRouter {
             if (chainId != _intent.chains[i]) revert InvalidPlan();
         }
         if (_handshake(_plan) != 0) revert InvalidPlan();
-        return abi.decode(_run(_plan, 0, abi.encodeCall(this.runCalls, (_intent.user, _intent.calls))), (bytes[]));
+        _return(_run(_plan, 0, abi.encodeCall(this.runCalls, (_intent.user, _intent.calls))));
     }
 
     /// @notice Runs the part of any other chain.
@@ -163,9 +163,7 @@ contract SyncRouter is SyncAccounts, SyncProxies, ISyncProxyRouter {
         (ok, result) = _forward(holder, to, token == address(0) ? amount : 0, request[PARCEL_REQUEST_SIZE:], false);
         if (!ok) _bubble(result);
         if (token != address(0)) _approve(holder, token, to, 0);
-        assembly ("memory-safe") {
-            return(add(result, 32), mload(result))
-        }
+        _return(result);
     }
 
     /// @inheritdoc ISyncProxyRouter
@@ -234,7 +232,8 @@ contract SyncRouter is SyncAccounts, SyncProxies, ISyncProxyRouter {
 
         bytes calldata places = _places(_plan);
         uint256 found;
-        for (uint256 i; i * Tape.PLACE_SIZE < places.length; i++) {
+        uint256 count = places.length / Tape.PLACE_SIZE;
+        for (uint256 i; i < count; i++) {
             (uint256 chainId, uint256 number, uint256 logIndex) = Tape.place(places, i);
             if (chainId != block.chainid) {
                 Identifier memory id = Identifier(address(this), number, logIndex, block.timestamp, chainId);
@@ -373,10 +372,19 @@ contract SyncRouter is SyncAccounts, SyncProxies, ISyncProxyRouter {
         }
     }
 
+    /// @notice Returns what another frame has returned, as it is.
+    function _return(bytes memory _data) private pure {
+        assembly ("memory-safe") {
+            return(add(_data, 32), mload(_data))
+        }
+    }
+
     function _places(bytes calldata _plan) private pure returns (bytes calldata) {
         uint256 count = uint8(_plan[PLAN_COUNT]);
         if (count > Tape.MAX_CHAINS) revert InvalidPlan();
-        return _plan[PLAN_PLACES:PLAN_PLACES + count * Tape.PLACE_SIZE];
+        unchecked {
+            return _plan[PLAN_PLACES:PLAN_PLACES + count * Tape.PLACE_SIZE];
+        }
     }
 
     function _gas(bytes calldata _plan) private pure returns (uint256) {

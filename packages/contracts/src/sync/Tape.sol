@@ -9,6 +9,7 @@ import { ISyncRouter } from "./ISyncRouter.sol";
 ///         spec/sync-calls.md has the encoding.
 /// @dev    Code runs in a context: the number of the hop that has brought it control or a question, 0 at the start. Hops
 ///         that leave this chain are found by their context and content. Those that arrive are taken in order.
+///         Arithmetic is unchecked: it is on counters, on hashes, and on fields of at most two bytes.
 library Tape {
     /// @notice Call and Return pass control. The others change nothing on their destination, which only proves them:
     ///         a static call that returns, one that reverts, a call that reverts, and a static call whose result the
@@ -72,24 +73,29 @@ library Tape {
         pure
         returns (uint64 chainId_, uint64 number_, uint32 logIndex_)
     {
-        uint160 p = uint160(bytes20(_places[_index * PLACE_SIZE:(_index + 1) * PLACE_SIZE]));
-        return (uint64(p >> 96), uint64(p >> 32), uint32(p));
+        unchecked {
+            if (_index * PLACE_SIZE >= _places.length) revert ISyncRouter.InvalidPlan();
+            uint256 p = _word(_places, _index * PLACE_SIZE) >> 96;
+            return (uint64(p >> 96), uint64(p >> 32), uint32(p));
+        }
     }
 
     /// @notice Checks that control passes as in one call stack, and keeps the hops of one place.
     /// @return closed_ Whether every Call has its Return.
     function load(bytes calldata _places, uint256 _here, bytes calldata _tape) internal returns (bool closed_) {
-        Walk memory w;
-        w.here = _here;
-        while (_tape.length > 0) {
-            uint256 header = uint88(bytes11(_tape[:HEADER_SIZE]));
-            uint256 middle = HEADER_SIZE + uint16(header >> 16);
-            uint256 end = middle + uint16(header);
-            _keep(w, _places, header, _tape[HEADER_SIZE:middle], _tape[middle:end]);
-            _tape = _tape[end:];
+        unchecked {
+            Walk memory w;
+            w.here = _here;
+            while (_tape.length > 0) {
+                uint256 header = _word(_tape, 0) >> 168; // the slices below check that it is whole
+                uint256 middle = HEADER_SIZE + uint16(header >> 16);
+                uint256 end = middle + uint16(header);
+                _keep(w, _places, header, _tape[HEADER_SIZE:middle], _tape[middle:end]);
+                _tape = _tape[end:];
+            }
+            _set(ARRIVALS, w.arrivals);
+            return w.callers == 0;
         }
-        _set(ARRIVALS, w.arrivals);
-        return w.callers == 0;
     }
 
     /// @notice Whether the next hop that passes control is this one.
@@ -126,19 +132,21 @@ library Tape {
 
     /// @notice Takes the next hop that arrives, and enters its context. There must be one.
     function take() internal returns (Hop memory hop_) {
-        uint256 taken = _get(TAKEN) + 1;
-        _set(TAKEN, taken);
-        uint256 at = taken << 32;
-        uint256 word = _get(at);
-        _set(CONTEXT, word >> 168);
-        return Hop({
-            kind: Kind(uint8(word >> 160)),
-            from: uint64(word >> 96),
-            number: uint64(word >> 32),
-            logIndex: uint32(word),
-            result: bytes32(_get(at + 1)),
-            data: _read(at + 2)
-        });
+        unchecked {
+            uint256 taken = _get(TAKEN) + 1;
+            _set(TAKEN, taken);
+            uint256 at = taken << 32;
+            uint256 word = _get(at);
+            _set(CONTEXT, word >> 168);
+            return Hop({
+                kind: Kind(uint8(word >> 160)),
+                from: uint64(word >> 96),
+                number: uint64(word >> 32),
+                logIndex: uint32(word),
+                result: bytes32(_get(at + 1)),
+                data: _read(at + 2)
+            });
+        }
     }
 
     function _keep(
@@ -150,22 +158,24 @@ library Tape {
     )
         private
     {
-        Kind kind = Kind(_header >> 80);
-        uint256 to = uint8(_header >> 64);
-        if (to * PLACE_SIZE >= _places.length) revert ISyncRouter.InvalidPlan();
-        _step(_w, kind, uint8(_header >> 72), to);
-        if (kind == Kind.Return) _request = _result;
+        unchecked {
+            Kind kind = Kind(_header >> 80);
+            uint256 to = uint8(_header >> 64);
+            if (to * PLACE_SIZE >= _places.length) revert ISyncRouter.InvalidPlan();
+            _step(_w, kind, uint8(_header >> 72), to);
+            if (kind == Kind.Return) _request = _result;
 
-        if (to == _w.here) {
-            uint256 at = ++_w.arrivals << 32;
-            _set(at, _arrival(_w, _places, _header));
-            if (kind > Kind.Return) _set(at + 1, uint256(keccak256(_result)));
-            _write(at + 2, _request);
-        } else if (_w.from == _w.here) {
-            (to,,) = place(_places, to);
-            uint256 key = _key(_w.context, kind == Kind.ReadFail ? Kind.Read : kind, to, keccak256(_request));
-            _set(key, kind == Kind.Call ? 1 : uint256(kind));
-            if (kind > Kind.Return) _write(key + 1, _result);
+            if (to == _w.here) {
+                uint256 at = ++_w.arrivals << 32;
+                _set(at, _arrival(_w, _places, _header));
+                if (kind > Kind.Return) _set(at + 1, uint256(keccak256(_result)));
+                _write(at + 2, _request);
+            } else if (_w.from == _w.here) {
+                (to,,) = place(_places, to);
+                uint256 key = _key(_w.context, kind == Kind.ReadFail ? Kind.Read : kind, to, keccak256(_request));
+                _set(key, kind == Kind.Call ? 1 : uint256(kind));
+                if (kind > Kind.Return) _write(key + 1, _result);
+            }
         }
     }
 
@@ -177,28 +187,43 @@ library Tape {
 
     /// @notice Follows one hop.
     function _step(Walk memory _w, Kind _kind, uint256 _depth, uint256 _to) private pure {
-        if (_depth > _w.depth) revert ISyncRouter.InvalidPlan();
-        // A chain that waits for an answer is not in the state in which it would prove one.
-        for (uint256 i; i <= _depth; i++) {
-            if (_w.chains[i] == _to) revert ISyncRouter.InvalidPlan();
+        unchecked {
+            if (_depth > _w.depth) revert ISyncRouter.InvalidPlan();
+            // A chain that waits for an answer is not in the state in which it would prove one.
+            for (uint256 i; i <= _depth; i++) {
+                if (_w.chains[i] == _to) revert ISyncRouter.InvalidPlan();
+            }
+            (_w.from, _w.context) = (_w.chains[_depth], _w.contexts[_depth]);
+            if (_kind > Kind.Return) {
+                _depth++;
+            } else if (_depth > 0) {
+                revert ISyncRouter.InvalidPlan();
+            } else if (_kind == Kind.Call) {
+                if (_w.callers >> 248 != 0) revert ISyncRouter.InvalidPlan();
+                _w.callers = _w.callers << 8 | (_w.from + 1);
+            } else {
+                if (uint8(_w.callers) != _to + 1) revert ISyncRouter.InvalidPlan();
+                _w.callers >>= 8;
+            }
+            (_w.chains[_depth], _w.contexts[_depth], _w.depth) = (_to, ++_w.hops, _depth);
         }
-        (_w.from, _w.context) = (_w.chains[_depth], _w.contexts[_depth]);
-        if (_kind > Kind.Return) {
-            _depth++;
-        } else if (_depth > 0) {
-            revert ISyncRouter.InvalidPlan();
-        } else if (_kind == Kind.Call) {
-            if (_w.callers >> 248 != 0) revert ISyncRouter.InvalidPlan();
-            _w.callers = _w.callers << 8 | (_w.from + 1);
-        } else {
-            if (uint8(_w.callers) != _to + 1) revert ISyncRouter.InvalidPlan();
-            _w.callers >>= 8;
-        }
-        (_w.chains[_depth], _w.contexts[_depth], _w.depth) = (_to, ++_w.hops, _depth);
     }
 
-    function _key(uint256 _context, Kind _kind, uint256 _to, bytes32 _hash) private pure returns (uint256) {
-        return uint256(keccak256(abi.encode(_context, _kind, _to, _hash)));
+    function _key(uint256 _context, Kind _kind, uint256 _to, bytes32 _hash) private pure returns (uint256 key_) {
+        assembly ("memory-safe") {
+            let at := mload(0x40)
+            mstore(at, _context)
+            mstore(add(at, 32), _kind)
+            mstore(add(at, 64), _to)
+            mstore(add(at, 96), _hash)
+            key_ := keccak256(at, 128)
+        }
+    }
+
+    function _word(bytes calldata _data, uint256 _at) private pure returns (uint256 word_) {
+        assembly ("memory-safe") {
+            word_ := calldataload(add(_data.offset, _at))
+        }
     }
 
     function _write(uint256 _at, bytes calldata _data) private {
