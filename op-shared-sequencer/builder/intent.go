@@ -71,8 +71,10 @@ func (a *attempt) intent(ctx context.Context, in *intent.Intent) error {
 	}
 	err := checker.ApplyTogether(parts)
 	if bad, ok := errors.AsType[*executor.MessageError](err); ok {
-		// Its own messages are valid by construction. What else objects is this operator's policy, or lasts a while.
-		return waits(0, "%v", bad)
+		// A contract can execute a declared message too early, or one of a failing call. Other objections pass.
+		f := waits(0, "%v", bad)
+		f.retry = bad.Rule != executor.RuleExists && bad.Rule != executor.RuleOrder
+		return f
 	}
 	return err
 }
