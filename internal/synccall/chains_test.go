@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
-	"testing"
 
 	"github.com/ethereum/go-ethereum/accounts/abi"
 	"github.com/ethereum/go-ethereum/common"
@@ -191,12 +190,4 @@ func startChain(id uint64) *chain {
 	must(0, ch.engine.SetHead(ctx, hash, genesis.Hash, genesis.Hash))
 	ch.head = must(ch.engine.Head(ctx))
 	return ch
-}
-
-// scaled is the number of rounds of a test that draws at random.
-func scaled(n int) int {
-	if raceDetector || testing.Short() {
-		return n / 10
-	}
-	return n
 }

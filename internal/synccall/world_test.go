@@ -21,6 +21,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -76,6 +77,7 @@ func (w *world) mark() (undo func()) {
 	return func() {
 		for s, p := range points {
 			require.NoError(w.t, s.Rollback(w.ctx, p))
+			points[s] = must(s.Savepoint(w.ctx))
 		}
 		require.NoError(w.t, w.check.Rollback(logs))
 	}
@@ -122,6 +124,13 @@ func (w *world) returned(st sequence.Step) []byte {
 
 // follow checks steps as package slots does.
 func (w *world) follow(steps []sequence.Step) error {
+	sub := &sequence.Subblock{Version: protocol.V2, Slot: slot, Index: 1, Steps: steps}
+	for _, id := range rollups {
+		sub.Results = append(sub.Results, sequence.Result{Chain: sequence.ChainID(id)})
+	}
+	if err := sub.Check(); err != nil {
+		return err
+	}
 	review := &builder.Review{Slot: slot, Steps: steps, Blocks: w.blocks, Refunds: refund.Off{}, Bundle: func(common.Hash) (*bundlepool.Entry, bool) { return nil, false }}
 	if err := review.Admit(w.ctx); err != nil {
 		return err
