@@ -75,7 +75,11 @@ func (m *methods) Call(ctx context.Context, args client.CallArgs) (hexutil.Bytes
 // firstGas is tried for an intent that names none. Its transactions fit into blocks that are fairly full.
 const firstGas = 1_500_000
 
-var overBudget = crypto.Keccak256([]byte("OverBudget()"))[:4]
+// lacksGas says whether the router's error may pass with more gas. Calls that have used twice theirs are taken for capped.
+func lacksGas(data []byte) bool {
+	is := func(signature string) bool { return bytes.Equal(data, crypto.Keccak256([]byte(signature))[:4]) }
+	return is("OverBudget()") || is("GasCapped()")
+}
 
 // estimate simulates an intent, and completes it: with its chains, and with more gas if it has named none.
 func (a *API) estimate(ctx context.Context, in *intent.Intent) (*bundlepool.BundleResult, error) {
@@ -97,7 +101,7 @@ func (a *API) estimate(ctx context.Context, in *intent.Intent) (*bundlepool.Bund
 			return nil, toRPC(fmt.Errorf("%w: this node simulates no intents", ErrUnavailable))
 		case res.Estimate.Needs != 0:
 			in.Reach(uint64(res.Estimate.Needs))
-		case res.Failed != nil && !named && in.Gas < intent.MaxGas && bytes.Equal(res.Failed.ReturnData, overBudget):
+		case res.Failed != nil && !named && in.Gas < intent.MaxGas && lacksGas(res.Failed.ReturnData):
 			in.Gas = intent.MaxGas
 		default:
 			return res, nil
