@@ -41,24 +41,31 @@ func (a *app) bundleCommand() *cli.Command {
 	}
 }
 
-// readBundle reads the file that the arguments name, or standard input.
-func (a *app) readBundle(c *cli.Context) (client.BundleArgs, error) {
-	var args client.BundleArgs
+// readInput reads the file that the arguments name, or standard input. name is for errors.
+func (a *app) readInput(c *cli.Context) (data []byte, name string, err error) {
 	if c.NArg() > 1 {
-		return args, program.UsageError("%d arguments: expected one file, or - for standard input; flags come before it", c.NArg())
+		return nil, "", program.UsageError("%d arguments: expected one file, or - for standard input; flags come before it", c.NArg())
 	}
 	in, name := a.In, "standard input"
 	if path := c.Args().First(); path != "" && path != "-" {
 		f, err := os.Open(path)
 		if err != nil {
-			return args, program.UsageError("%w", err)
+			return nil, "", program.UsageError("%w", err)
 		}
 		defer f.Close()
 		in, name = f, path
 	}
-	data, err := input.Read(in, maxBundleFile)
+	if data, err = input.Read(in, maxBundleFile); err != nil {
+		return nil, "", program.UsageError("%s: %w", name, err)
+	}
+	return data, name, nil
+}
+
+func (a *app) readBundle(c *cli.Context) (client.BundleArgs, error) {
+	var args client.BundleArgs
+	data, name, err := a.readInput(c)
 	if err != nil {
-		return args, program.UsageError("%s: %w", name, err)
+		return args, err
 	}
 	if err := args.UnmarshalJSON(data); err != nil {
 		return args, program.UsageError("%s: not a bundle: %w: expected {\"items\":[{\"chainId\":\"0x385\",\"tx\":\"0x…\"},{\"chainId\":\"0x386\",\"relay\":true}]}", name, err)
@@ -71,22 +78,35 @@ func (a *app) sendBundle(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	wait := c.Bool(waitFlag.Name)
-	if c.Bool(safeFlag.Name) && !wait {
-		return program.UsageError("--%s: only with --%s", safeFlag.Name, waitFlag.Name)
+	if err := checkWait(c); err != nil {
+		return err
 	}
 	from, err := sender(c)
 	if err != nil {
 		return err
 	}
-	var sent *client.SendResult
-	if err := program.WithClient(c, client.Dial, func(ctx context.Context, operator *client.Client) error {
+	return a.send(c, func(ctx context.Context, operator *client.Client) (*client.SendResult, error) {
 		if from != nil {
-			sent, err = a.sendEncrypted(ctx, c, operator, args, from)
-			return err
+			return a.sendEncrypted(ctx, c, operator, args, from)
 		}
-		sent, err = operator.SendBundle(ctx, args)
-		return program.CallError(err)
+		sent, err := operator.SendBundle(ctx, args)
+		return sent, program.CallError(err)
+	})
+}
+
+func checkWait(c *cli.Context) error {
+	if c.Bool(safeFlag.Name) && !c.Bool(waitFlag.Name) {
+		return program.UsageError("--%s: only with --%s", safeFlag.Name, waitFlag.Name)
+	}
+	return nil
+}
+
+// send submits something that becomes a bundle, and prints its hash, or with --wait its fate.
+func (a *app) send(c *cli.Context, submit func(context.Context, *client.Client) (*client.SendResult, error)) error {
+	var sent *client.SendResult
+	if err := program.WithClient(c, client.Dial, func(ctx context.Context, operator *client.Client) (err error) {
+		sent, err = submit(ctx, operator)
+		return err
 	}); err != nil {
 		return err
 	}
@@ -94,7 +114,7 @@ func (a *app) sendBundle(c *cli.Context) error {
 		_, err := fmt.Fprintf(w, "%s until slot %d\n", sent.BundleHash, uint64(sent.ExpirySlot))
 		return err
 	}
-	if !wait {
+	if !c.Bool(waitFlag.Name) {
 		return a.Print(c, sent, write)
 	}
 	if !c.Bool(program.JSONFlag.Name) { // standard output is for the bundle's fate
@@ -122,7 +142,7 @@ func (a *app) waitForBundle(c *cli.Context, hash common.Hash) error {
 	if err != nil {
 		return program.CallError(err)
 	}
-	return a.printBundle(c, status)
+	return a.printBundle(ctx, c, operator, status)
 }
 
 func (a *app) bundleStatus(c *cli.Context) error {
@@ -135,12 +155,12 @@ func (a *app) bundleStatus(c *cli.Context) error {
 		if err != nil {
 			return program.CallError(err)
 		}
-		return a.printBundle(c, status)
+		return a.printBundle(ctx, c, operator, status)
 	})
 }
 
 // printBundle prints a bundle's status. The exit code depends on its state.
-func (a *app) printBundle(c *cli.Context, status *client.BundleStatus) error {
+func (a *app) printBundle(ctx context.Context, c *cli.Context, operator *client.Client, status *client.BundleStatus) error {
 	err := a.Print(c, status, func(w io.Writer) error {
 		fmt.Fprintf(w, "%s %s", status.BundleHash, status.State)
 		if status.Slot != nil {
@@ -148,6 +168,10 @@ func (a *app) printBundle(c *cli.Context, status *client.BundleStatus) error {
 		}
 		fmt.Fprintln(w)
 		writeEncrypted(w, status.Encrypted)
+		// The status stands without it: an operator cannot show a bundle that is still encrypted.
+		if sent, err := operator.Bundle(ctx, status.BundleHash); err == nil {
+			writeIntent(w, sent.Intent)
+		}
 		return writeItems(w, status.Items, status.Failure)
 	})
 	if code := bundleExitCode(status.State); err == nil && code != program.ExitOK {

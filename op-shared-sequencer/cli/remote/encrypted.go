@@ -35,6 +35,10 @@ func sender(c *cli.Context) (*ecdsa.PrivateKey, error) {
 	if c.Path(senderKeyFlag.Name) == "" {
 		return nil, program.UsageError("--%s needs --%s, the key of an account that owns some ether", encryptedFlag.Name, senderKeyFlag.Name)
 	}
+	return readSenderKey(c)
+}
+
+func readSenderKey(c *cli.Context) (*ecdsa.PrivateKey, error) {
 	var password keyfile.Password
 	if path := c.Path(senderPasswordFlag.Name); path != "" {
 		var err error

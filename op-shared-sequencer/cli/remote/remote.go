@@ -1,5 +1,6 @@
-// Package remote has the commands that need only an operator's public RPC: status, leaders and bundle. They are all of
-// sharedseq, which `go install` builds, so nothing that this package imports may need op-geth or optimism.
+// Package remote has the commands that need only an operator's public RPC: status, leaders, bundle, intent and call.
+// They are all of sharedseq, which `go install` builds, so nothing that this package imports may need op-geth or
+// optimism.
 package remote
 
 import (
@@ -20,12 +21,12 @@ type app struct {
 // Commands returns the commands, for a command line that has more.
 func Commands(env program.Env, screen *program.Screen) []*cli.Command {
 	a := &app{env, screen}
-	return []*cli.Command{a.statusCommand(), a.leadersCommand(), a.bundleCommand()}
+	return []*cli.Command{a.statusCommand(), a.leadersCommand(), a.bundleCommand(), a.intentCommand(), a.callCommand()}
 }
 
 // Run runs sharedseq and returns its exit code.
 func Run(ctx context.Context, args []string, env program.Env) int {
-	c := program.New("sharedseq", "Look at a shared sequencer, and send bundles to it", env, Commands(env, program.NewScreen(env))...)
+	c := program.New("sharedseq", "Look at a shared sequencer, and send bundles and intents to it", env, Commands(env, program.NewScreen(env))...)
 	unknown := c.Action
 	c.Action = func(c *cli.Context) error {
 		return fmt.Errorf("%w; audit and the commands of operators are in op-shared-sequencer, from a release or `make install`", unknown(c))

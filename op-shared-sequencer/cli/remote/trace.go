@@ -6,6 +6,7 @@ import (
 	"math/big"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/urfave/cli/v2"
 
@@ -15,13 +16,14 @@ import (
 
 var traceFlag = &cli.BoolFlag{Name: "trace", Usage: "Print each transaction's calls as a tree.", EnvVars: program.EnvVars("trace")}
 
-// predeploys are the contracts that messages pass through.
+// predeploys are the contracts that messages and synchronous calls pass through.
 var predeploys = map[common.Address]string{
 	common.HexToAddress("0x4200000000000000000000000000000000000022"): "CrossL2Inbox",
 	common.HexToAddress("0x4200000000000000000000000000000000000023"): "L2ToL2CrossDomainMessenger",
 	common.HexToAddress("0x4200000000000000000000000000000000000024"): "SuperchainETHBridge",
 	common.HexToAddress("0x4200000000000000000000000000000000000025"): "ETHLiquidity",
 	common.HexToAddress("0x4200000000000000000000000000000000000028"): "SuperchainTokenBridge",
+	client.SyncRouter: "SyncRouter",
 }
 
 // functions are those of the predeploys and of tokens, by selector.
@@ -35,6 +37,7 @@ var functions = func() map[[4]byte]string {
 		"sendERC20": "address,address,uint256,uint256", "relayERC20": "address,address,address,uint256",
 		"crosschainMint": "address,uint256", "crosschainBurn": "address,uint256",
 		"transfer": "address,uint256", "transferFrom": "address,address,uint256", "approve": "address,uint256", "balanceOf": "address",
+		"originOf": "address", "makeProxy": "uint256,address", "tryCall": "uint256,address,bytes", "callWithValue": "uint256,address,address,uint256,bytes",
 	} {
 		out[[4]byte(crypto.Keccak256([]byte(name+"("+params+")")))] = name
 	}
@@ -56,21 +59,36 @@ func writeCalls(w io.Writer, indent string, calls []client.Frame, omitted uint64
 	}
 }
 
-func describeCall(f *client.Frame) string {
-	to, known := predeploys[f.To]
+// describeTarget names what is called, and the ether that it gets.
+func describeTarget(to common.Address, data hexutil.Bytes, wei *big.Int) string {
+	line, known := predeploys[to]
 	if !known {
-		to = f.To.Hex()
+		line = to.Hex()
 	}
-	line := f.Type + " " + to
-	if len(f.Input) >= 4 && f.Type != "CREATE" && f.Type != "CREATE2" {
-		name, known := functions[[4]byte(f.Input)]
+	if len(data) >= 4 {
+		name, known := functions[[4]byte(data)]
 		if !known {
-			name = f.Input[:4].String()
+			name = data[:4].String()
 		}
 		line += " " + name
 	}
-	if wei := (*big.Int)(f.Value); wei != nil && wei.Sign() > 0 && f.Type != "DELEGATECALL" {
+	if wei != nil && wei.Sign() > 0 {
 		line += fmt.Sprintf("  %d wei", wei)
+	}
+	return line
+}
+
+func describeCall(f *client.Frame) string {
+	data, wei := f.Input, f.Value.ToInt()
+	switch f.Type {
+	case "CREATE", "CREATE2":
+		data = nil
+	case "DELEGATECALL":
+		wei = nil
+	}
+	line := f.Type + " " + describeTarget(f.To, data, wei)
+	if f.ChainID != nil {
+		line = fmt.Sprintf("chain %d: %s", uint64(*f.ChainID), line)
 	}
 	line += fmt.Sprintf("  gas %d", f.GasUsed)
 	switch {
