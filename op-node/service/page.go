@@ -3,15 +3,19 @@ package service
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -61,7 +65,10 @@ type pageSource struct {
 	engines map[sequence.ChainID]engine.Engine
 }
 
-var _ statuspage.Finder = pageSource{}
+var (
+	_ statuspage.Finder       = pageSource{}
+	_ statuspage.IntentFinder = pageSource{}
+)
 
 // Transaction asks all chains at once, so that one that hangs hides only its own transactions.
 func (s pageSource) Transaction(ctx context.Context, hash common.Hash) (*statuspage.Place, error) {
@@ -98,6 +105,40 @@ func placeOf(ctx context.Context, e engine.Engine, hash common.Hash) (*statuspag
 		return nil, err
 	}
 	return &statuspage.Place{Chain: e.Chain(), Block: found[0].Block, Slot: sequence.Slot(block.Time)}, nil
+}
+
+func (s pageSource) Intent(bundle common.Hash) *intent.Intent {
+	e, ok := s.sh.pool.Get(bundle)
+	if !ok {
+		return nil
+	}
+	return e.Bundle.Intent()
+}
+
+func (s pageSource) Input(ctx context.Context, item bundlepool.ItemResult) ([]byte, error) {
+	e, ok := s.engines[item.Chain]
+	if !ok {
+		return nil, fmt.Errorf("chain %s has no engine here", item.Chain)
+	}
+	block, err := e.Block(ctx, item.BlockNumber)
+	if err != nil {
+		return nil, err
+	}
+	payload, err := e.Payload(ctx, block.Hash)
+	if err != nil {
+		return nil, err
+	}
+	for _, raw := range payload.ExecutionPayload.Transactions {
+		if crypto.Keccak256Hash(raw) != item.TxHash {
+			continue
+		}
+		var tx types.Transaction
+		if err := tx.UnmarshalBinary(raw); err != nil {
+			return nil, err
+		}
+		return tx.Data(), nil
+	}
+	return nil, fmt.Errorf("block %d of chain %s does not have transaction %s", item.BlockNumber, item.Chain, item.TxHash)
 }
 
 func (s pageSource) Bundle(hash common.Hash) (bundlepool.Status, error) {

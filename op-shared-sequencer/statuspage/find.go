@@ -33,9 +33,10 @@ const (
 
 // found is the answer of /api/find: a bundle with its transactions, or one transaction.
 type found struct {
-	Fate         string    `json:"fate,omitempty"` // of a bundle
-	Slot         uint64    `json:"slot,omitempty"`
-	Transactions []foundTx `json:"transactions"`
+	Fate         string       `json:"fate,omitempty"` // of a bundle
+	Slot         uint64       `json:"slot,omitempty"`
+	Transactions []foundTx    `json:"transactions"`
+	Intent       *foundIntent `json:"intent,omitempty"`
 }
 
 type foundTx struct {
@@ -80,6 +81,7 @@ func (p *Page) search(ctx context.Context, hash common.Hash) (found, error) {
 		for _, it := range st.Items {
 			f.Transactions = append(f.Transactions, foundTx{it.TxHash, it.Chain.String(), it.BlockNumber, it.Status == 0})
 		}
+		f.Intent = p.intentOf(ctx, hash, st)
 		return f, nil
 	}
 	finder, ok := p.source.(Finder)

@@ -506,6 +506,26 @@ function bundleTable(list, slots) {
   return h("div", { class: "wrap" }, h("table", { class: "list" }, cols("Bundle", ...(slots ? ["Slot"] : []), "Chains", "Fate"), h("tbody", {}, ...list.map((b) => h("tr", {}, h("td", { class: "mono", title: b.hash }, short(b.hash), b.encrypted && h("span", { class: "none" }, " encrypted")), slots && h("td", {}, clock(b.slot)), h("td", {}, b.chains.join(", ")), h("td", {}, fate(b.fate), b.reason && !["executed", "safe"].includes(b.fate) ? h("span", { class: "none" }, b.reason) : ""))))));
 }
 
+// callList shows calls one below the other, each indented within the call that made it.
+function callList(calls, label) {
+  const account = (a) => h("span", { class: "mono", title: a }, short(a));
+  const bytes = (hex, n) => h("span", { class: "mono", title: hex }, hex.length > n ? `${hex.slice(0, n)}…` : hex);
+  return h("ol", { class: "calls", "aria-label": label }, ...calls.map((c) => h("li", { style: { "--depth": c.depth }, "aria-level": c.depth + 1 },
+    h("b", {}, c.from ? `${c.from} → ${c.chain}` : c.chain), ` ${c.kind} `, account(c.to), " ", c.data !== "0x" && bytes(c.data, 10),
+    c.amount ? h("span", {}, ` with ${c.amount} `, ...(c.token ? ["of ", account(c.token)] : ["wei"])) : null,
+    c.from ? h("span", { class: "none" }, " by ", account(c.sender)) : null,
+    c.failed && h("span", { class: "fail" }, " reverted"),
+    c.result && c.result !== "0x" ? h("span", { class: "none" }, c.failed ? " with " : " returns ", bytes(c.result, 66)) : null)));
+}
+
+function intentCalls({ user, calls, tree }) {
+  const note = (...text) => h("p", { class: "note" }, ...text);
+  const signed = [note("Signed by ", h("span", { class: "mono", title: user }, short(user))), callList(calls, "Signed calls")];
+  if (!tree) return [...signed, note("The calls between its chains cannot be read: its block is not sealed yet, or was replaced.")];
+  if (!tree.length) return [...signed, note("No call left its first chain.")];
+  return [...signed, note("Calls between chains"), callList(tree, "Calls between chains")];
+}
+
 // find returns what to show for a hash, and picks its slot if the page still has that.
 async function find(hash) {
   const note = (...text) => h("p", { class: "note" }, ...text);
@@ -516,8 +536,9 @@ async function find(hash) {
   if (S.slots.has(f.slot)) pick(f.slot, Math.max(0, rowKeys().indexOf(f.transactions[0].chain)), false);
   const rows = f.transactions.map((t) => h("tr", {}, h("td", { class: "mono", title: t.hash }, short(t.hash), t.reverted && h("span", { class: "fail" }, " reverted")), h("td", {}, t.chain), h("td", { class: "n" }, t.block.toLocaleString("en"))));
   return [
-    note(f.fate ? "Bundle" : "Transaction", f.slot ? ` in slot ${clock(f.slot)} (${f.slot}) ` : " in a block under construction", f.fate && fate(f.fate)),
+    note(f.intent ? "Intent" : f.fate ? "Bundle" : "Transaction", f.slot ? ` in slot ${clock(f.slot)} (${f.slot}) ` : " in a block under construction", f.fate && fate(f.fate)),
     h("div", { class: "wrap" }, h("table", { class: "list" }, cols("Transaction", "Chain", "#Block"), h("tbody", {}, ...rows))),
+    ...(f.intent ? intentCalls(f.intent) : []),
   ];
 }
 $("find").addEventListener("submit", async (e) => {
