@@ -112,6 +112,9 @@ func (m *merger) frame(chain uint64, f *client.Frame) client.Frame {
 	}
 	if to, input, ok := m.destination(f); ok {
 		if called, ok := m.remote(account{chain, f.From}, to, input, f); ok {
+			if f.Type == "STATICCALL" { // a proxy makes a read by CALL too, in a static frame
+				called.Type = f.Type
+			}
 			return called
 		}
 		return out
