@@ -76,7 +76,7 @@ func TestFee(t *testing.T) {
 	paying := func(fee uint64) *intent.Intent { return with(func(in *intent.Intent) { in.Fee = wide(fee) }) }
 	before, undo := operators(), w.mark()
 	w.executes(paying(1e15))
-	require.EqualValues(t, uint64(funds-1e15), w.deposit(user.Addr))
+	require.Equal(t, uint64(funds-1e15), w.deposit(user.Addr))
 	cost := 1e15 - new(big.Int).Sub(operators(), before).Uint64()
 	undo()
 	w.fails(paying(cost*9/10), "more: raise it")
@@ -96,7 +96,7 @@ func TestSponsor(t *testing.T) {
 	w.does(someone, chainA, intent.Router, 1e15, toRouter("deposit", sponsor.Addr))
 	w.executes(in)
 	require.Zero(t, w.deposit(sponsor.Addr))
-	require.EqualValues(t, uint64(funds-7), w.deposit(user.Addr), "a sponsor pays the fee, and no value")
+	require.Equal(t, uint64(funds-7), w.deposit(user.Addr), "a sponsor pays the fee, and no value")
 }
 
 func TestContractSigns(t *testing.T) {
@@ -117,7 +117,7 @@ func TestWithdrawal(t *testing.T) {
 	require.Equal(t, "InsufficientDeposit", errorName(w.send(someone, chainA, intent.Router, 0, withdraw(someone.Addr, 1)).ReturnData))
 	for _, to := range []common.Address{enginetest.Recipient(0), b.proxy()} {
 		w.does(user, chainA, intent.Router, 0, withdraw(to, funds/2))
-		require.EqualValues(t, uint64(funds/2), w.balance(actor{chainA, to}, ether))
+		require.Equal(t, uint64(funds/2), w.balance(actor{chainA, to}, ether))
 	}
 	require.Equal(t, "InsufficientDeposit", errorName(w.send(user, chainA, intent.Router, 0, withdraw(user.Addr, 1)).ReturnData))
 }

@@ -26,11 +26,13 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// The tests share five engines. Each has one block with the real contracts, on which tests open blocks that they never seal.
+// The tests share six engines. Each has one block with the real contracts, on which tests open blocks that they never seal.
 const (
 	chainA, chainB, chainC, chainD uint64 = 901, 902, 903, 904
 	// single has the actors of all the others, to show what they do on one chain. The user is an actor there.
 	single uint64 = 905
+	// routerless has opted in, and nobody has deployed the router.
+	routerless uint64 = 906
 )
 
 var (
@@ -137,7 +139,7 @@ type chain struct {
 
 var chains = sync.OnceValue(func() map[uint64]*chain {
 	out := map[uint64]*chain{}
-	for _, id := range append(slices.Clone(rollups), single) {
+	for _, id := range append(slices.Clone(rollups), single, routerless) {
 		out[id] = startChain(id)
 	}
 	return out
@@ -158,7 +160,9 @@ func startChain(id uint64) *chain {
 		tx := ch.Tx(3, &types.DynamicFeeTx{Nonce: uint64(len(setup)), To: &to, Value: wide(value), Gas: 8_000_000, Data: data})
 		setup = append(setup, must(tx.MarshalBinary()))
 	}
-	send(predeploys.DeterministicDeploymentProxyAddr, 0, slices.Concat(make([]byte, 32), routerContract().Bytecode.Object))
+	if id != routerless {
+		send(predeploys.DeterministicDeploymentProxyAddr, 0, slices.Concat(make([]byte, 32), routerContract().Bytecode.Object))
+	}
 	anActor := types.Account{Code: actorContract().DeployedBytecode.Object, Balance: wide(funds)}
 	for _, x := range actors {
 		if x.chain == id || id == single {
@@ -182,7 +186,7 @@ func startChain(id uint64) *chain {
 	s := must(ch.engine.Open(ctx, genesis.ID(), ch.Attributes(genesis)))
 	for i, r := range must(s.Execute(ctx, setup, false)) {
 		if !r.Succeeded() {
-			panic(fmt.Errorf("transaction %d that sets up chain %d: %v %s 0x%x", i, id, r.Err, r.Halt, r.ReturnData))
+			panic(fmt.Sprintf("transaction %d that sets up chain %d: %v %s 0x%x", i, id, r.Err, r.Halt, r.ReturnData))
 		}
 	}
 	hash := must(s.Seal(ctx)).ExecutionPayload.BlockHash

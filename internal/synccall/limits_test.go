@@ -81,6 +81,19 @@ func TestTokenThatIsNotOnTheDestination(t *testing.T) {
 	w.fails(intend(call(a, pay(b, local, 1).catching(proved))), "Undelivered")
 }
 
+// A transaction to an account without code succeeds.
+func TestChainWithoutTheRouter(t *testing.T) {
+	w := newWorld(t)
+	called, listed := intend(call(a, call(actor{routerless, b.Address}))), with(func(in *intent.Intent) { in.Reach(routerless) })
+	for _, in := range []*intent.Intent{called, listed} {
+		require.EqualValues(t, routerless, w.fails(in, "has no router").Chain)
+	}
+	w.refused(listed, w.plan(listed, w.honestPlan(numbered(0)).Tape...), "")
+
+	first := with(func(in *intent.Intent) { in.Chains, in.Calls[0].ChainID = []uint64{routerless}, routerless })
+	require.ErrorContains(t, w.follow(w.steps(first, w.plan(first), 0)), "found no router")
+}
+
 func TestIntentWaits(t *testing.T) {
 	for reason, change := range map[string]func(*world, *builder.Attempt){
 		"no relayer key":   func(_ *world, at *builder.Attempt) { at.Relayer = nil },

@@ -2,6 +2,7 @@ package synccall_test
 
 import (
 	"context"
+	"maps"
 	"math/big"
 	"slices"
 	"testing"
@@ -125,8 +126,8 @@ func (w *world) returned(st sequence.Step) []byte {
 // follow checks steps as package slots does.
 func (w *world) follow(steps []sequence.Step) error {
 	sub := &sequence.Subblock{Version: protocol.V2, Slot: slot, Index: 1, Steps: steps}
-	for _, id := range rollups {
-		sub.Results = append(sub.Results, sequence.Result{Chain: sequence.ChainID(id)})
+	for _, id := range slices.Sorted(maps.Keys(w.blocks)) {
+		sub.Results = append(sub.Results, sequence.Result{Chain: id})
 	}
 	if err := sub.Check(); err != nil {
 		return err
