@@ -253,4 +253,4 @@ lint: upstream ## check all code: golangci-lint with .golangci.yaml, gofmt, go v
 
 .PHONY: clean
 clean: ## remove what was built
-	rm -rf bin build packages/sdk/{node_modules,dist,dist-test}
+	rm -rf bin build packages/sdk/{node_modules,contracts,dist,dist-test}

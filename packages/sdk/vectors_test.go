@@ -27,6 +27,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/txintent"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -168,6 +169,26 @@ func TestReplacementVectors(t *testing.T) {
 		out = append(out, vector{rpc.NewBundle(b), b.ReplacementText()})
 	}
 	requireFile(t, "replacement.json", out)
+}
+
+// TestIntentVector has a sponsored intent, with all that the SDK computes of it.
+func TestIntentVector(t *testing.T) {
+	const sponsorKey = "59c6995e998f97a5a0044966f0945389dc9e86dae88c7a8412f4603b6b78690d"
+	user, err := crypto.HexToECDSA(devKey)
+	require.NoError(t, err)
+	sponsor, err := crypto.HexToECDSA(sponsorKey)
+	require.NoError(t, err)
+	in := &intent.Intent{
+		User: crypto.PubkeyToAddress(user.PublicKey), Payer: crypto.PubkeyToAddress(sponsor.PublicKey), Chains: []uint64{902, 901, 10},
+		Gas: 300_000, Fee: big.NewInt(1e15), Nonce: big.NewInt(257), Deadline: 1_700_000_030,
+		Calls: []intent.Call{{ChainID: 901, To: common.Address{19: 1}, Data: []byte{0, 1, 2}}, {ChainID: 902, To: common.Address{2}, Value: big.NewInt(5)}},
+	}
+	require.NoError(t, in.Sign(user))
+	require.NoError(t, in.Sign(sponsor))
+	requireFile(t, "intent.json", map[string]any{
+		"userKey": "0x" + devKey, "sponsorKey": "0x" + sponsorKey, "intent": in, "digest": in.Digest(),
+		"bundleHash": sequence.IntentBundle(in).Hash(), "router": intent.Router, "proxyOfUser": intent.ProxyOf(902, in.User),
+	})
 }
 
 // TestErrorCodes reads the codes, and the words for faults, from the source.

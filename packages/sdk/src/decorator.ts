@@ -27,6 +27,7 @@ import {
   sendEncryptedTransaction,
 } from './encrypted.js'
 import { type SignBundleParameters, type SignBundleReturnType, signBundle } from './sign.js'
+import { type SyncCallActions, syncCallActions } from './sync/decorator.js'
 import type { Bundle, BundleStatus, EncryptionKey, Operators, SharedSequencerStatus, SimulateOptions, Simulation, StoredBundle, Turn } from './types.js'
 import {
   type Unwatch,
@@ -39,7 +40,7 @@ import {
 } from './watch.js'
 
 /** The actions of the `sharedseq` namespace, as methods of a client. */
-export type PublicActionsSharedSequencer = {
+export type PublicActionsSharedSequencer = SyncCallActions & {
   /** {@inheritDoc sendBundle} */
   sendBundle: (bundle: Bundle) => Promise<SendBundleReturnType>
   /** {@inheritDoc simulateBundle} */
@@ -96,6 +97,7 @@ export function publicActionsSharedSequencer() {
   ): PublicActionsSharedSequencer => {
     const c = client as Client
     return {
+      ...syncCallActions(c),
       sendBundle: (bundle) => sendBundle(c, bundle),
       simulateBundle: (bundle, options) => simulateBundle(c, bundle, options),
       signBundle: (parameters) => signBundle(c, parameters),

@@ -26,6 +26,7 @@ import type {
   EncryptedStatus,
   EncryptionKey,
   ExecutedItem,
+  Intent,
   MessageIdentifier,
   Operators,
   OperatorSetChange,
@@ -61,7 +62,8 @@ export type RpcBundle = {
 }
 /** As upstream spells it. */
 export type RpcIdentifier = { origin: Address; blockNumber: Hex; logIndex: Hex; timestamp: Hex; chainID: Hex }
-export type RpcFrame = Omit<CallFrame, 'value' | 'gas' | 'gasUsed' | 'output' | 'calls' | 'truncated' | 'omitted'> & {
+export type RpcFrame = Omit<CallFrame, 'chainId' | 'value' | 'gas' | 'gasUsed' | 'output' | 'calls' | 'truncated' | 'omitted'> & {
+  chainId?: Hex
   value?: Hex
   gas: Hex
   gasUsed: Hex
@@ -132,7 +134,31 @@ export type RpcStoredBundle = {
   conditions?: RpcConditions[]
   rebate?: Hex
   follows?: Hash
+  intent?: RpcIntent
   bid: Hex
+}
+export type RpcIntent = {
+  user: Address
+  chains: Hex[]
+  calls: { chainId: Hex; to: Address; value: Hex; data: Hex }[]
+  gas: Hex
+  fee: Hex
+  payer: Address
+  nonce: Hex
+  deadline: Hex
+  signature?: Hex
+  payerSignature?: Hex
+}
+export type RpcIntentSimulation = {
+  success: boolean
+  slot: Hex
+  chains: Hex[]
+  results?: Hex[]
+  gas?: Hex
+  fee?: Hex
+  carriers?: { chainId: Hex; gasUsed: Hex; logs: RpcLog[] | null }[]
+  failure?: RpcFailure
+  trace?: RpcFrame[]
 }
 export type RpcTurn = { height: Hex; leader: Address; expected?: Hex }
 export type RpcChange = {
@@ -225,6 +251,13 @@ export type SharedSequencerRpcSchema = [
     ReturnType: RpcBundleStatus
   },
   { Method: 'sharedseq_getBundle'; Parameters: [Hash]; ReturnType: RpcStoredBundle },
+  { Method: 'sharedseq_sendIntent'; Parameters: [Partial<RpcIntent>]; ReturnType: { bundleHash: Hash; expirySlot: Hex } },
+  {
+    Method: 'sharedseq_simulateIntent'
+    Parameters: [Partial<RpcIntent>] | [Partial<RpcIntent>, { trace: boolean }]
+    ReturnType: RpcIntentSimulation
+  },
+  { Method: 'sharedseq_call'; Parameters: [{ chainId: Hex; from?: Address; to: Address; data: Hex }]; ReturnType: Hex },
   // At the addresses of a wallet's session only.
   { Method: 'session_open'; Parameters: []; ReturnType: null },
   { Method: 'session_relay'; Parameters: []; ReturnType: null },
@@ -260,7 +293,7 @@ function given<T extends object>(fields: { [k in keyof T]: T[k] | undefined }): 
 }
 
 /** Also takes what a caller without types passes. */
-function quantity(value: unknown, what: string): Hex {
+export function quantity(value: unknown, what: string): Hex {
   const whole = wholeNumber(value)
   if (whole === undefined) throw new BundleFormError(`${what} is ${value}: expected a whole number, 0 or more.`)
   return numberToHex(whole)
@@ -364,6 +397,38 @@ function checkKnownAccount(address: string, known: unknown) {
     throw new BundleFormError(`${address} of knownAccounts: expected its storage root, or values by slot, of 32 bytes.`)
 }
 
+export function toRpcIntent(intent: Pick<Intent, 'user' | 'calls'> & Partial<Intent>): Partial<RpcIntent> {
+  return given<Partial<RpcIntent>>({
+    user: intent.user,
+    chains: intent.chains?.map((id) => quantity(id, 'A chain ID of the intent')),
+    calls: intent.calls.map(({ chainId, to, value, data }, i) => ({
+      chainId: quantity(chainId, `The chain ID of call ${i}`),
+      to,
+      value: quantity(value, `The value of call ${i}`),
+      data,
+    })),
+    gas: optional(intent.gas, 'gas'),
+    fee: optional(intent.fee, 'fee'),
+    payer: intent.payer,
+    nonce: optional(intent.nonce, 'nonce'),
+    deadline: optional(intent.deadline, 'deadline'),
+    signature: intent.signature,
+    payerSignature: intent.payerSignature,
+  })
+}
+
+function fromRpcIntent(i: RpcIntent): Intent {
+  return {
+    ...i,
+    chains: i.chains.map(Number),
+    calls: i.calls.map((call) => ({ ...call, chainId: Number(call.chainId), value: BigInt(call.value) })),
+    gas: BigInt(i.gas),
+    fee: BigInt(i.fee),
+    nonce: BigInt(i.nonce),
+    deadline: BigInt(i.deadline),
+  }
+}
+
 const number = (v: Hex | undefined) => (v === undefined ? undefined : Number(v))
 const bigint = (v: Hex | undefined) => (v === undefined ? undefined : BigInt(v))
 
@@ -379,7 +444,7 @@ function fromRpcItem(i: RpcItem): ExecutedItem {
   }
 }
 
-function fromRpcFailure(f: RpcFailure | undefined): BundleFailure | undefined {
+export function fromRpcFailure(f: RpcFailure | undefined): BundleFailure | undefined {
   if (!f) return undefined
   return {
     item: number(f.item),
@@ -402,9 +467,10 @@ function fromRpcIdentifier(id: RpcIdentifier): MessageIdentifier {
   }
 }
 
-function fromRpcFrame(f: RpcFrame): CallFrame {
+export function fromRpcFrame({ chainId, ...f }: RpcFrame): CallFrame {
   return {
     ...f,
+    ...(chainId && { chainId: Number(chainId) }),
     value: BigInt(f.value ?? 0),
     gas: BigInt(f.gas),
     gasUsed: BigInt(f.gasUsed),
@@ -479,7 +545,13 @@ export function fromRpcEncryptionKey(k: RpcEncryptionKey): EncryptionKey {
 }
 
 export function fromRpcStoredBundle(b: RpcStoredBundle): StoredBundle {
-  return { bundleHash: b.bundleHash, ...fromRpcBundle(b), expirySlot: BigInt(b.expirySlot), bid: BigInt(b.bid) }
+  return {
+    bundleHash: b.bundleHash,
+    ...fromRpcBundle(b),
+    expirySlot: BigInt(b.expirySlot),
+    bid: BigInt(b.bid),
+    ...(b.intent && { intent: fromRpcIntent(b.intent) }),
+  }
 }
 
 export function fromRpcBundle(b: RpcBundle): Omit<StoredBundle, 'bundleHash' | 'expirySlot' | 'bid'> {

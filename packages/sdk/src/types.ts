@@ -271,6 +271,8 @@ export type SimulateOptions = {
 
 /** A call with the calls that it made, as of geth's `callTracer`. */
 export type CallFrame = {
+  /** In the trace of an intent: the chain that it runs on. */
+  chainId?: number | undefined
   /** The opcode, such as `CALL` or `CREATE`. */
   type: string
   from: Address
@@ -312,8 +314,40 @@ export type StoredBundle = {
   conditions?: BundleConditions[] | undefined
   rebate?: bigint | undefined
   follows?: Hash | undefined
+  /** If the bundle stands for one. Its items are then a relay step for each chain. */
+  intent?: Intent | undefined
   /** Sum of priority fees times gas limits, in wei. */
   bid: bigint
+}
+
+/** One call of an intent. It comes from the user's proxy on its chain. */
+export type IntentCall = {
+  chainId: number
+  to: Address
+  /** Wei, from the user's deposit. */
+  value: bigint
+  data: Hex
+}
+
+/** What a user signs for synchronous calls. They happen in order, all or none. */
+export type Intent = {
+  user: Address
+  /** All that the calls reach. The first is the user's home chain, which has the nonces and deposits. */
+  chains: readonly number[]
+  calls: readonly IntentCall[]
+  /** What the calls may use on each chain. */
+  gas: bigint
+  /** Wei for the operator, from the payer's deposit. */
+  fee: bigint
+  /** The user, or a sponsor. */
+  payer: Address
+  /** Any that the user has not used. */
+  nonce: bigint
+  /** The last slot in which it may be executed. */
+  deadline: bigint
+  signature?: Hex | undefined
+  /** A sponsor's. */
+  payerSignature?: Hex | undefined
 }
 
 /** A leader's turn to propose one subblock. */

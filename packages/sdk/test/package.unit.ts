@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
+import { posix } from 'node:path'
 import { test } from 'node:test'
 import * as sdk from '@op-shared-sequencer/sdk'
 
@@ -18,7 +19,8 @@ test('no module imports itself through others, not even for types', () => {
   const done = new Set<string>()
   const visit = (name: string, path: string[]) => {
     assert.ok(!path.includes(name), [...path, name].join(' imports '))
-    if (!done.has(name)) for (const [, next] of read(`src/${name}.ts`).matchAll(/from '\.\/(\w+)\.js'/g)) visit(next!, [...path, name])
+    if (!done.has(name))
+      for (const [, next] of read(`src/${name}.ts`).matchAll(/from '(\.[\w./]+)\.js'/g)) visit(posix.join(name, '..', next!), [...path, name])
     done.add(name)
   }
   visit('index', [])

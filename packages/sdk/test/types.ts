@@ -9,7 +9,7 @@ import {
   type SharedSequencerRpcSchema,
   type SignBundleParameters,
 } from '@op-shared-sequencer/sdk'
-import { createClient, createPublicClient, createWalletClient, type Hash, http, rpcSchema } from 'viem'
+import { createClient, createPublicClient, createWalletClient, type Hash, http, parseAbi, rpcSchema } from 'viem'
 import { privateKeyToAccount } from 'viem/accounts'
 import { optimism } from 'viem/chains'
 
@@ -52,4 +52,33 @@ export async function types(transport: ReturnType<typeof http>, account: ReturnT
   const raw = createClient({ transport, rpcSchema: rpcSchema<SharedSequencerRpcSchema>() })
   const turns = await raw.request({ method: 'sharedseq_leaderSchedule', params: ['0x8'] })
   is<Equal<(typeof turns)[number]['height'], `0x${string}`>>()
+}
+
+export async function syncTypes(transport: ReturnType<typeof http>, account: ReturnType<typeof privateKeyToAccount>) {
+  const client = createPublicClient({ transport }).extend(publicActionsSharedSequencer())
+  const abi = parseAbi(['function buy(uint256 most) returns (bool)', 'function price() view returns (uint256)'])
+  const shop = { chainId: 901, address: account.address, abi }
+
+  const price = await client.readSyncContract({ ...shop, functionName: 'price' })
+  is<Equal<typeof price, bigint>>()
+  const { result, request } = await client.simulateSyncContract({ ...shop, functionName: 'buy', args: [price], account })
+  is<Equal<typeof result, boolean>>()
+  await client.waitForBundle(await client.writeSyncContract(request))
+  const { results } = await client.simulateSyncCalls({
+    account: account.address,
+    calls: [
+      { chainId: 901, to: shop.address, abi, functionName: 'price' },
+      { chainId: 902, to: shop.address, abi, functionName: 'buy', args: [1n] },
+    ],
+  })
+  is<Equal<typeof results, [bigint, boolean]>>()
+
+  // @ts-expect-error no view
+  await client.readSyncContract({ ...shop, functionName: 'buy', args: [1n] })
+  // @ts-expect-error a wrong argument
+  await client.writeSyncContract({ ...shop, functionName: 'buy', args: ['1'], account })
+  // @ts-expect-error an address cannot sign
+  await client.writeSyncContract({ ...shop, functionName: 'buy', args: [1n], account: account.address })
+  // @ts-expect-error no chain
+  await client.writeSyncCalls({ account, calls: [{ to: shop.address, value: 1n }] })
 }

@@ -1,0 +1,157 @@
+// A list of synchronous calls: simulated, completed to an intent, signed and sent.
+import {
+  type Abi,
+  type AbiStateMutability,
+  type Address,
+  type Calls,
+  type Client,
+  concat,
+  decodeFunctionResult,
+  encodeErrorResult,
+  encodeFunctionData,
+  type Hex,
+  isAddressEqual,
+  type MulticallResults,
+  type Narrow,
+} from 'viem'
+import type { SendBundleReturnType } from '../actions.js'
+import { BundleFormError } from '../errors.js'
+import { noneMisspelt } from '../input.js'
+import type { Intent, IntentCall, SimulateOptions } from '../types.js'
+import { readDeposit, takeNonce } from './account.js'
+import { FeeTooHighError, SyncCallError } from './errors.js'
+import { addressOf, type IntentAccount, type IntentSigner, signIntent } from './intent.js'
+import { syncRouterAbi } from './router.js'
+import { type IntentSimulation, sendIntent, simulateIntent } from './send.js'
+
+/** Options of an intent. What is left out comes from a simulation. */
+export type IntentOptions<account = IntentSigner> = {
+  /** The user. Its proxy makes the calls. */
+  account: account
+  /** Pays the fee from its own deposit, and signs too. */
+  sponsor?: account | undefined
+  /** The user's chain, which has the deposits and is part of the user's identity. @default That of the first call. */
+  homeChainId?: number | undefined
+  /** Chains to include even if the simulation does not reach them. */
+  chains?: readonly number[] | undefined
+  /** What the calls may use on each chain. */
+  gas?: bigint | undefined
+  /** In wei. All of it is paid if the intent is executed, and nothing if not. */
+  fee?: bigint | undefined
+  /** A higher fee throws `FeeTooHighError` before anything is signed. */
+  maxFee?: bigint | undefined
+  nonce?: bigint | undefined
+  /** Seconds until the deadline, at most 600. @default 30, and 120 if a wallet client signs, whose user needs time. */
+  validFor?: number | undefined
+  /** An ABI with the errors of further contracts that the calls reach. */
+  errors?: Abi | readonly unknown[] | undefined
+}
+
+export const intentOptions = ['account', 'sponsor', 'homeChainId', 'chains', 'gas', 'fee', 'maxFee', 'nonce', 'validFor', 'errors', 'trace']
+
+export type SyncCallsParameters<calls extends readonly unknown[] = readonly unknown[], account = IntentSigner> = IntentOptions<account> & {
+  /** As in viem's `sendCalls`, each with a `chainId`. Their `value` comes from the user's deposit. */
+  calls: Calls<Narrow<calls>, { chainId: number }>
+}
+
+/** What a simulation that succeeds has found. */
+export type SyncEstimate = Omit<Extract<IntentSimulation, { success: true }>, 'success' | 'failure' | 'results'>
+
+export type SimulateSyncCallsReturnType<calls extends readonly unknown[] = readonly unknown[]> = SyncEstimate & {
+  /** Decoded for the calls that have an ABI. */
+  results: MulticallResults<Narrow<calls>, false, { mutability: AbiStateMutability }>
+}
+
+export type WriteSyncReturnType = SendBundleReturnType & {
+  /** As it was signed. */
+  intent: Intent
+}
+
+/** A call without its inferred types. */
+export type LooseCall = { chainId: number; to: Address; value?: bigint; data?: Hex; dataSuffix?: Hex } & (
+  | { abi: Abi; functionName: string; args?: readonly unknown[] }
+  | { abi?: undefined; functionName?: undefined }
+)
+type Loose = IntentOptions<IntentAccount> & SimulateOptions & { calls: readonly LooseCall[] }
+
+function encode(call: LooseCall): IntentCall {
+  const data = call.abi ? encodeFunctionData(call) : (call.data ?? '0x')
+  return { chainId: call.chainId, to: call.to, value: call.value ?? 0n, data: concat([data, call.dataSuffix ?? '0x']) }
+}
+
+async function simulate(client: Client, parameters: Loose) {
+  const { account, calls, chains = [], gas, errors = [], trace } = parameters
+  noneMisspelt('The intent', parameters, [...intentOptions, 'calls'])
+  if (!account) throw new BundleFormError('The intent has no account: expected its user.')
+  if (!calls[0]) throw new BundleFormError('The intent has no calls: expected at least one.')
+  const home = parameters.homeChainId ?? calls[0].chainId
+  const draft = { user: addressOf(account), calls: calls.map(encode), chains: [...new Set([home, ...chains])] }
+  const simulation = await simulateIntent(client, { ...draft, gas }, { trace })
+  if (simulation.success) return { draft, simulation }
+  throw new SyncCallError(simulation.failure, {
+    abi: [...calls.flatMap((call) => call.abi ?? []), ...errors],
+    functionName: calls.map((call) => call.functionName ?? 'call').join(', '),
+    trace: simulation.trace,
+  })
+}
+
+/** Runs calls on the newest agreed state, as one intent. It needs no signature and no deposit for the fee. Error: `SyncCallError`. */
+export async function simulateSyncCalls<const calls extends readonly unknown[]>(
+  client: Client,
+  parameters: SyncCallsParameters<calls, IntentAccount> & SimulateOptions,
+): Promise<SimulateSyncCallsReturnType<calls>> {
+  const loose = parameters as Loose
+  const { success: _, results, ...estimate } = (await simulate(client, loose)).simulation
+  const decoded = loose.calls.map((call, i) => (call.abi ? decodeFunctionResult({ ...call, data: results[i]! }) : results[i]))
+  return { ...estimate, results: decoded as never }
+}
+
+/**
+ * Completes calls to an intent, for `signIntent` and `sendIntent`: use it if the user and a sponsor sign in different places.
+ *
+ * Errors: `SyncCallError`, also for a deposit that is too low; `FeeTooHighError`.
+ */
+export async function prepareIntent<const calls extends readonly unknown[]>(
+  client: Client,
+  parameters: SyncCallsParameters<calls, IntentAccount>,
+): Promise<Intent> {
+  const { account, sponsor, maxFee } = parameters
+  const asksUser = [account, sponsor].some((signer) => signer instanceof Object && !('address' in signer))
+  const { validFor = asksUser ? 120 : 30 } = parameters
+  if (!Number.isInteger(validFor) || validFor < 1 || validFor > 600)
+    throw new BundleFormError(`validFor is ${validFor}: expected 1 to 600 seconds.`)
+  const { draft, simulation } = await simulate(client, parameters as Loose)
+  const { gas = simulation.gas, fee = simulation.fee } = parameters
+  if (maxFee !== undefined && fee > maxFee) throw new FeeTooHighError(fee, maxFee)
+  const deadline = simulation.slot + BigInt(validFor)
+  const intent = { ...draft, chains: simulation.chains, gas, fee, payer: addressOf(sponsor ?? account), deadline }
+  await checkDeposit(client, intent)
+  return { ...intent, nonce: parameters.nonce ?? (await takeNonce(client, intent.chains[0]!, intent.user, simulation.slot, deadline)) }
+}
+
+/** A simulation leaves the fee out. This fails as the router would, before the user is asked to sign. */
+async function checkDeposit(client: Client, { user, payer, chains, calls, fee }: Omit<Intent, 'nonce'>): Promise<void> {
+  const chainId = chains[0]!
+  const needed = isAddressEqual(user, payer) ? calls.reduce((sum, call) => sum + call.value, fee) : fee
+  const deposit = await readDeposit(client, chainId, payer)
+  if (deposit >= needed) return
+  throw new SyncCallError({
+    chainId,
+    reason: `${payer} has ${deposit} wei deposited at the router, and needs ${needed}: add to it with depositToRouter`,
+    returnData: encodeErrorResult({ abi: syncRouterAbi, errorName: 'InsufficientDeposit', args: [payer, deposit, needed] }),
+  })
+}
+
+/**
+ * Simulates, signs and sends calls, which happen in order, all or none. Pass the result to `waitForBundle`.
+ *
+ * Errors: those of `prepareIntent` and `sendBundle`.
+ */
+export async function writeSyncCalls<const calls extends readonly unknown[]>(
+  client: Client,
+  parameters: SyncCallsParameters<calls>,
+): Promise<WriteSyncReturnType> {
+  let intent = await signIntent(await prepareIntent(client, parameters), parameters.account)
+  if (parameters.sponsor && !isAddressEqual(intent.payer, intent.user)) intent = await signIntent(intent, parameters.sponsor)
+  return { ...(await sendIntent(client, intent)), intent }
+}

@@ -1,0 +1,115 @@
+// viem's readContract, simulateContract and writeContract, for contracts that call other rollups.
+import {
+  type Abi,
+  type AbiStateMutability,
+  type Client,
+  type ContractFunctionArgs,
+  type ContractFunctionName,
+  type ContractFunctionParameters,
+  type ContractFunctionReturnType,
+  decodeFunctionResult,
+  encodeFunctionData,
+} from 'viem'
+import { noneMisspelt } from '../input.js'
+import type { SimulateOptions } from '../types.js'
+import {
+  type IntentOptions,
+  intentOptions,
+  type LooseCall,
+  type SyncEstimate,
+  simulateSyncCalls,
+  type WriteSyncReturnType,
+  writeSyncCalls,
+} from './calls.js'
+import { SyncCallError } from './errors.js'
+import { addressOf, type IntentAccount, type IntentSigner } from './intent.js'
+import { call } from './send.js'
+
+export type Reads = 'pure' | 'view'
+export type Writes = 'nonpayable' | 'payable'
+
+export type ReadSyncContractParameters<
+  abi extends Abi | readonly unknown[] = Abi,
+  name extends ContractFunctionName<abi, Reads> = ContractFunctionName<abi, Reads>,
+  args extends ContractFunctionArgs<abi, Reads, name> = ContractFunctionArgs<abi, Reads, name>,
+> = ContractFunctionParameters<abi, Reads, name, args> & {
+  /** The contract's chain. */
+  chainId: number
+  /** An account of that chain, whose proxy makes the call. */
+  account?: IntentAccount | undefined
+} & Pick<IntentOptions, 'errors'>
+
+export type WriteSyncContractParameters<
+  abi extends Abi | readonly unknown[] = Abi,
+  name extends ContractFunctionName<abi, Writes> = ContractFunctionName<abi, Writes>,
+  args extends ContractFunctionArgs<abi, Writes, name> = ContractFunctionArgs<abi, Writes, name>,
+  account = IntentSigner,
+> = ContractFunctionParameters<abi, Writes, name, args> & {
+  /** The contract's chain. */
+  chainId: number
+  /** Wei for a payable function, from the user's deposit. */
+  value?: bigint | undefined
+} & IntentOptions<account>
+
+export type SimulateSyncContractReturnType<
+  abi extends Abi | readonly unknown[] = Abi,
+  name extends ContractFunctionName<abi, Writes> = ContractFunctionName<abi, Writes>,
+  args extends ContractFunctionArgs<abi, Writes, name> = ContractFunctionArgs<abi, Writes, name>,
+  account = IntentSigner,
+> = SyncEstimate & {
+  result: ContractFunctionReturnType<abi, Writes, name, args>
+  /** For `writeSyncContract`, which then signs these chains, this gas and this fee. */
+  request: WriteSyncContractParameters<abi, name, args, account>
+}
+
+type Loose = ContractFunctionParameters<Abi, AbiStateMutability> & { chainId: number; value?: bigint } & IntentOptions & SimulateOptions
+
+/** Calls a view that reads other rollups, all at the newest agreed slot. Error: `SyncCallError`. */
+export async function readSyncContract<
+  const abi extends Abi | readonly unknown[],
+  name extends ContractFunctionName<abi, Reads>,
+  const args extends ContractFunctionArgs<abi, Reads, name>,
+>(client: Client, parameters: ReadSyncContractParameters<abi, name, args>): Promise<ContractFunctionReturnType<abi, Reads, name, args>> {
+  const { chainId, address, abi, functionName, args, account, errors = [] } = parameters as unknown as Loose
+  const data = encodeFunctionData({ abi, functionName, args })
+  const outcome = await call(client, { chainId, from: account && addressOf(account), to: address, data })
+  if (typeof outcome !== 'string') throw new SyncCallError(outcome, { abi: [...abi, ...errors], functionName })
+  return decodeFunctionResult({ abi, functionName, args, data: outcome }) as never
+}
+
+/** Runs a function as an intent would, and returns its result, its chains, its gas and its fee. Error: `SyncCallError`. */
+export async function simulateSyncContract<
+  const abi extends Abi | readonly unknown[],
+  name extends ContractFunctionName<abi, Writes>,
+  const args extends ContractFunctionArgs<abi, Writes, name>,
+  account extends IntentAccount,
+>(
+  client: Client,
+  parameters: WriteSyncContractParameters<abi, name, args, account> & SimulateOptions,
+): Promise<SimulateSyncContractReturnType<abi, name, args, account>> {
+  const loose = parameters as unknown as Loose
+  const { results, ...estimate } = await simulateSyncCalls(client, asList(loose))
+  const { trace: _, ...given } = loose
+  const request = { ...given, chains: estimate.chains, gas: given.gas ?? estimate.gas, fee: given.fee ?? estimate.fee }
+  return { ...estimate, result: results[0], request } as never
+}
+
+/**
+ * Calls a function that reaches other rollups: simulates it, then signs and sends an intent. Pass the result to `waitForBundle`.
+ *
+ * Errors: `SyncCallError`, `FeeTooHighError`, and those of `sendBundle`.
+ */
+export async function writeSyncContract<
+  const abi extends Abi | readonly unknown[],
+  name extends ContractFunctionName<abi, Writes>,
+  const args extends ContractFunctionArgs<abi, Writes, name>,
+>(client: Client, parameters: WriteSyncContractParameters<abi, name, args>): Promise<WriteSyncReturnType> {
+  return writeSyncCalls(client, asList(parameters as unknown as Loose))
+}
+
+function asList(parameters: Loose) {
+  noneMisspelt('The call', parameters, [...intentOptions, 'chainId', 'address', 'abi', 'functionName', 'args', 'value'])
+  const { chainId, address, abi, functionName, args, value, ...options } = parameters
+  const only: LooseCall = { chainId, to: address, abi, functionName, args, value }
+  return { ...options, calls: [only] as readonly unknown[] }
+}

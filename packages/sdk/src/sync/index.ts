@@ -1,0 +1,24 @@
+export {
+  type IntentOptions,
+  prepareIntent,
+  type SimulateSyncCallsReturnType,
+  type SyncCallsParameters,
+  type SyncEstimate,
+  simulateSyncCalls,
+  type WriteSyncReturnType,
+  writeSyncCalls,
+} from './calls.js'
+export {
+  type ReadSyncContractParameters,
+  readSyncContract,
+  type SimulateSyncContractReturnType,
+  simulateSyncContract,
+  type WriteSyncContractParameters,
+  writeSyncContract,
+} from './contract.js'
+export type { SyncCallActions } from './decorator.js'
+export * from './errors.js'
+export { type IntentAccount, type IntentSigner, intentBundleHash, intentTypedData, signIntent } from './intent.js'
+export * from './router.js'
+export { type IntentSimulation, sendIntent, simulateIntent } from './send.js'
+export * from './transactions.js'

@@ -1,0 +1,113 @@
+// Intents, their signatures and their hashes, as in op-shared-sequencer/intent.
+import {
+  type Address,
+  type Hash,
+  type Hex,
+  hashTypedData,
+  isAddressEqual,
+  isErc6492Signature,
+  parseSignature,
+  recoverAddress,
+  serializeSignature,
+  size,
+  toRlp,
+  zeroHash,
+} from 'viem'
+import { hashBundle, integer } from '../encoding.js'
+import { BundleFormError } from '../errors.js'
+import type { Intent } from '../types.js'
+import { syncRouterAddress } from './router.js'
+
+const types = {
+  Intent: [
+    { name: 'user', type: 'address' },
+    { name: 'chains', type: 'uint256[]' },
+    { name: 'calls', type: 'Call[]' },
+    { name: 'gas', type: 'uint256' },
+    { name: 'fee', type: 'uint256' },
+    { name: 'payer', type: 'address' },
+    { name: 'nonce', type: 'uint256' },
+    { name: 'deadline', type: 'uint256' },
+  ],
+  Call: [
+    { name: 'chainId', type: 'uint256' },
+    { name: 'to', type: 'address' },
+    { name: 'value', type: 'uint256' },
+    { name: 'data', type: 'bytes' },
+  ],
+} as const
+
+/** What the user and a sponsor sign by EIP-712, for viem's `signTypedData` and `hashTypedData`. */
+export function intentTypedData({ user, chains, calls, gas, fee, payer, nonce, deadline }: Intent) {
+  const [home] = chains
+  if (home === undefined) throw new BundleFormError('The intent has no chains: expected at least the home chain.')
+  return {
+    domain: { name: 'SyncRouter', version: '1', chainId: home, verifyingContract: syncRouterAddress },
+    types,
+    primaryType: 'Intent',
+    message: {
+      user,
+      chains: chains.map(BigInt),
+      calls: calls.map(({ chainId, to, value, data }) => ({ chainId: BigInt(chainId), to, value, data })),
+      gas,
+      fee,
+      payer,
+      nonce,
+      deadline,
+    },
+  } as const
+}
+
+/** Signs intents: a local account, a smart account (ERC-1271), or a wallet client that has an account. */
+export type IntentSigner = ({ address: Address } | { account: { address: Address } }) & {
+  signTypedData(parameters: ReturnType<typeof intentTypedData>): Promise<Hex>
+}
+
+/** A signer, or only its address. */
+export type IntentAccount = Address | { address: Address } | { account: { address: Address } }
+
+export function addressOf(account: IntentAccount): Address {
+  if (typeof account === 'string') return account
+  return 'address' in account ? account.address : account.account.address
+}
+
+/** Adds the signature of the user or of the sponsor, whichever the signer is. */
+export async function signIntent(intent: Intent, signer: IntentSigner): Promise<Intent> {
+  if (typeof signer?.signTypedData !== 'function')
+    throw new BundleFormError('The account cannot sign: expected a local account, a smart account, or a wallet client with an account.')
+  const address = addressOf(signer)
+  const isUser = isAddressEqual(address, intent.user)
+  if (!isUser && !isAddressEqual(address, intent.payer))
+    throw new BundleFormError(`The signer is ${address}: expected the intent's user ${intent.user} or its payer ${intent.payer}.`)
+  const typedData = intentTypedData(intent)
+  const signed = await signer.signTypedData(typedData)
+  if (isErc6492Signature(signed))
+    throw new BundleFormError(`The smart account ${address} is not deployed: deploy it on chain ${intent.chains[0]} first.`)
+  const signature = await canonical(signed, hashTypedData(typedData), address)
+  return isUser ? { ...intent, signature } : { ...intent, payerSignature: signature }
+}
+
+/** Some wallets end a key's signature with 0 or 1, which the router refuses. A contract's signature stays as it is. */
+async function canonical(signature: Hex, hash: Hash, signer: Address): Promise<Hex> {
+  if (size(signature) !== 65) return signature
+  const key = await recoverAddress({ hash, signature }).catch(() => undefined)
+  return key && isAddressEqual(key, signer) ? serializeSignature(parseSignature(signature)) : signature
+}
+
+/** The hash of a signed intent's bundle, which `sendIntent` will return. */
+export function intentBundleHash(intent: Intent): Hash {
+  const fields = [
+    intent.user,
+    intent.chains.map(integer),
+    intent.calls.map((call) => [integer(call.chainId), call.to, integer(call.value), call.data]),
+    integer(intent.gas),
+    integer(intent.fee),
+    intent.payer,
+    integer(intent.nonce),
+    integer(intent.deadline),
+    intent.signature ?? '0x',
+    intent.payerSignature ?? '0x',
+  ] as const
+  const items = intent.chains.map((chainId) => [integer(chainId), '0x'] as const)
+  return hashBundle(toRlp([items, integer(intent.deadline), ['0x', zeroHash, '0x', [], '0x', zeroHash, [], fields]]))
+}
