@@ -62,6 +62,7 @@ import { optimism } from 'viem/chains'
 import { browserWallet } from './browser.js'
 import { type Devnet, startDevnet } from './devnet.js'
 import { until } from './server.js'
+import { syncCalls } from './syncCalls.js'
 import { followTutorial } from './tutorial.js'
 
 const [A, B] = [901, 902]
@@ -706,6 +707,8 @@ describe('a devnet with two rollups', { timeout: 20 * 60_000 }, () => {
     const { blockNumber } = await receiptOf(A, hash)
     assert.deepEqual((await seen.getLogs({ address, fromBlock: blockNumber })).map((log) => log.transactionHash), [hash])
   })
+
+  test('synchronous calls', () => syncCalls(devnet))
 
   test('the tutorial', () => followTutorial(devnet.endpoints))
 
