@@ -44,6 +44,7 @@ func TestOperators(t *testing.T) {
 	require.NoError(t, err)
 	defer load.Stop()
 
+	t.Run("intents", func(t *testing.T) { intentsToAny(s.in(t), s.Operators()[:liar]) }) // "audit" reads them
 	t.Run("agree", func(t *testing.T) { agree(s.in(t)) })
 	t.Run("end together", func(t *testing.T) { endTogether(s.in(t)) })
 	t.Run("command line", func(t *testing.T) { commandLine(s.in(t)) })

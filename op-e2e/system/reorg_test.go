@@ -147,29 +147,39 @@ func dips(heads []uint64) (n int) {
 	return n
 }
 
-func TestL1Reorg(t *testing.T) { l1Reorg(start(t)) }
+func TestL1Reorg(t *testing.T) {
+	s := start(t)
+	l1Reorg(s, s.signer())
+}
 
 // l1Reorg: an L1 reorg under the unsafe chains takes both of them back to the same slot, and they
 // go on from there in lockstep. A bundle in the lost slots is executed again as a whole,
-// or is undone.
-func l1Reorg(s *scenario) {
+// or is undone. An intent there is discovered anew, and has happened once.
+func l1Reorg(s *scenario, u signer) {
 	const depth = 5
 	t := s.t
 	load, err := s.StartLoad(20)
 	require.NoError(t, err)
 	defer load.Stop()
-	s.until("enough L1 blocks", func(context.Context) (bool, error) { return s.L1().Head().Number.Uint64() > 2*depth, nil })
+	funded := s.block(chainA, u.deposited.BlockNumber).Origin.Number // the reorg has to leave the deposit
+	s.until("enough L1 blocks", func(context.Context) (bool, error) {
+		return s.L1().Head().Number.Uint64() > max(funded, depth)+depth && s.block(chainA, s.head(chainA)).Origin.Number > funded, nil
+	})
+	g := s.gift(u)
+	s.sendIntent(g.Intent)
 	b, _ := s.bridge(s.user(2), chainA, chainB)
 	lost := s.send("before the reorg", b)
 	st, err := s.AwaitBundle(s.ctx, lost.hash)
 	require.NoError(t, err)
 	require.Contains(t, executedStates, st.State)
+	carriers := s.whole(s.awaitBundle(g.hash))
 	// The head must build on an L1 block that will be replaced.
 	var keep uint64
 	s.until("the L1 origins to be young", func(context.Context) (bool, error) {
 		keep = s.L1().Head().Number.Uint64() - depth
 		return s.block(chainA, min(s.head(chainA), s.head(chainB))).Origin.Number > keep, nil
 	})
+	keep = min(keep, s.block(chainA, carriers[0].BlockNumber).Origin.Number-1)
 
 	before := map[uint64][]common.Hash{chainA: s.hashes(chainA), chainB: s.hashes(chainB)}
 	safe := s.watchSafe()
@@ -216,6 +226,11 @@ func l1Reorg(s *scenario) {
 		}
 	}
 	t.Logf("the bundle from before the reorg is %s", s.wholeOrUndone(lost, true))
+	require.Equal(t, bundlepool.Safe, s.wholeOrUndone(sent{hash: g.hash}, true), "the intent")
+	again := s.awaitBundle(g.hash)
+	require.NotZero(t, again.Undone)
+	require.NotEqual(t, carriers[0].BlockHash, s.whole(again)[0].BlockHash)
+	s.given(g, 1)
 }
 
 // forger puts a transaction into a block that the executor has not checked.
@@ -292,13 +307,18 @@ func (s *scenario) nextSlots(n int) []devnet.SlotSeen {
 // the block. Lockstep resumes without anybody's help. Bundles in blocks that were replaced too
 // are whole or undone.
 func TestInvalidatedBlock(t *testing.T) {
-	f := new(forger)
-	s := start(t, func(c *devnet.Config) { c.Options = func(o *service.Options) { o.Tamper = f.tamper } })
+	f, carriers := new(forger), new(carrierForger)
+	tamper := func(ctx context.Context, slot sequence.Slot, blocks []*builder.Block) {
+		f.tamper(ctx, slot, blocks)
+		carriers.tamper(ctx, slot, blocks)
+	}
+	s := start(t, func(c *devnet.Config) { c.Options = func(o *service.Options) { o.Tamper = tamper } })
+	// op-supernode cannot go back to genesis.
+	require.NoError(t, s.AwaitSlots(s.ctx, 5))
+	t.Run("carriers", func(t *testing.T) { forcedCarriers(s.in(t), carriers) })
 	load, err := s.StartLoad(20)
 	require.NoError(t, err)
 	defer load.Stop()
-	// op-supernode cannot go back to genesis.
-	require.NoError(t, s.AwaitSlots(s.ctx, 5))
 	bad, message := s.forceBadBlock(f)
 
 	// Bundles on top of the bad block, in both directions: one sends from a chain that

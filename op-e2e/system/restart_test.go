@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
@@ -26,11 +27,13 @@ import (
 )
 
 // A devnet that is stopped and started again goes on where it was, and so does a node
-// that is restarted under a running devnet.
+// that is restarted under a running devnet. An intent waits through the first, and stays executed through the second.
 func TestRestart(t *testing.T) {
 	ctx := systemtest.Context(t)
 	cfg := devnet.DefaultConfig(logger(t))
 	cfg.Dir = t.TempDir()
+	intents := &heldIntents{admin: config.Admin{ListenAddr: "127.0.0.1", ListenPort: freePort(t), JWT: eth.Bytes32{5}}}
+	cfg.Sequencer = func(s *config.SharedSequencer) { s.Admin = intents.admin }
 	var before map[uint64][]common.Hash
 	same := func(s *scenario) {
 		for id, old := range before {
@@ -48,9 +51,14 @@ func TestRestart(t *testing.T) {
 		_, err = devnet.Start(ctx, cfg)
 		require.ErrorContains(t, err, "another devnet runs in")
 		require.NoError(t, d.AwaitOnTime(ctx))
+		if round == 1 {
+			intents.release(s)
+		}
 		b, _ := s.bridge(s.user(2), chainA, chainB)
 		bridged = append(bridged, s.executes(b)...)
-		if round == 1 {
+		if round == 0 {
+			intents.hold(s)
+		} else {
 			require.NoError(t, d.StopNode(ctx))
 			before = map[uint64][]common.Hash{chainA: s.hashes(chainA), chainB: s.hashes(chainB)}
 			require.NoError(t, d.StartNode(ctx))
@@ -62,6 +70,7 @@ func TestRestart(t *testing.T) {
 			for _, tx := range bridged {
 				require.True(t, s.included(tx.Chain, tx.TxHash))
 			}
+			intents.stay(s)
 			s.lockstep(1, s.head(chainA)-1)
 		}
 		require.NoError(t, d.StopNode(ctx))

@@ -8,11 +8,13 @@
 //	super roots served, safe heads keep up                        TestShared/super_root
 //	a price gap over two rollups is captured whole or not at all   TestShared/arbitrage
 //	a bundle comes right behind a public transaction              TestShared/behind_a_transaction
+//	a flash loan is traded on another rollup, within one call     TestShared/synchronous_calls
 //	forged messages never get into a block, senders learn why     TestShared/forged_messages
 //	a stranger to our block building derives the same blocks      TestShared/independent_verifier
 //	a replica follows the gossiped unsafe heads                   TestShared/gossip_replica
 //	an L1 reorg takes all chains back together                    TestL1Reorg
 //	a bad block is replaced, lockstep resumes                     TestInvalidatedBlock
+//	half a synchronous call is invalid for op-supernode           TestInvalidatedBlock/carriers
 //	a restart goes on where it was                                TestRestart
 //	data of an earlier version opens whole, and its set goes on   TestStored
 //	SIGKILL at any moment loses nothing that was announced        TestKill

@@ -36,12 +36,14 @@ var lockstepSlots = flag.Uint64("slots", 30, "slots of the lockstep scenario")
 func TestShared(t *testing.T) {
 	s := start(t, func(c *devnet.Config) {
 		c.P2P, c.MessageExpiry, c.Ports.Metrics = true, messageExpiry, freePort(t)
+		c.StatusPage = true
 	})
 	t.Run("lockstep", func(t *testing.T) { lockstep(s.in(t), *lockstepSlots, 100) })
 	t.Run("monitoring", func(t *testing.T) { monitoring(s.in(t)) })
 	t.Run("default batcher", func(t *testing.T) { defaultBatcher(s.in(t)) })
 	t.Run("super root", func(t *testing.T) { superRoot(s.in(t)) })
 	t.Run("arbitrage", func(t *testing.T) { arbitrage(s.in(t)) })
+	t.Run("synchronous calls", func(t *testing.T) { synchronousCalls(s.in(t)) })
 	t.Run("behind a transaction", func(t *testing.T) { behindTransaction(s.in(t)) })
 	t.Run("forged messages", func(t *testing.T) { forgedMessages(s.in(t)) })
 	t.Run("gossip replica", func(t *testing.T) { gossipReplica(s.in(t)) })
@@ -381,7 +383,8 @@ func gossipReplica(s *scenario) {
 }
 
 // independentVerifier: an op-geth that has nothing of our block building, as a process,
-// with upstream's op-node code and no sequencer, derives the same blocks from L1 alone.
+// with upstream's op-node code and no sequencer, derives the same blocks from L1 alone: all since the genesis, also those
+// with synchronous calls.
 func independentVerifier(s *scenario) {
 	b, _ := s.bridge(s.user(2), chainA, chainB)
 	slot := s.executes(b)[0].Timestamp

@@ -26,10 +26,15 @@ func unpatched(t *testing.T, c *devnet.Config) devnet.EngineMode {
 
 // TestStockClients: an operator has execution clients without anything of this project but the rules of upgrades.
 func TestStockClients(t *testing.T) {
-	s := start(t, func(c *devnet.Config) { c.Engines = unpatched(t, c) })
+	s := start(t, func(c *devnet.Config) {
+		c.Engines = unpatched(t, c)
+		c.StatusPage = true
+	})
+	u := s.signer()
 	t.Run("lockstep", func(t *testing.T) { lockstep(s.in(t), 15, 20) })
 	t.Run("messages in the slot", func(t *testing.T) { laterPosition(s.in(t), s.user(6)) })
-	t.Run("L1 reorg", func(t *testing.T) { l1Reorg(s.in(t)) })
+	t.Run("synchronous calls", func(t *testing.T) { synchronousCalls(s.in(t)) })
+	t.Run("L1 reorg", func(t *testing.T) { l1Reorg(s.in(t), u) })
 	t.Run("one is restarted and killed", func(t *testing.T) {
 		s := s.in(t)
 		g := s.EngineProcess(chainB)
@@ -62,6 +67,7 @@ func TestStockClientsOfTwo(t *testing.T) {
 	require.NoError(t, err)
 	stop := sync.OnceFunc(func() { load.Stop() })
 	defer stop()
+	intentsToAny(s, s.Operators())
 	agree(s)
 	refunded(s)
 	s.sameChains()
