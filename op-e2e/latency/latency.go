@@ -1,4 +1,4 @@
-// Package latency measures what users wait for: the time from sending a bundle or a plain
+// Package latency measures what users wait for: the time from sending a bundle, an intent or a plain
 // transaction to one of four operators until that operator says that it is agreed on.
 //
 // The operators run in one process, on one L1, with five subblocks a slot of 1 s, under plain
@@ -28,6 +28,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/report"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -67,6 +68,10 @@ type Report struct {
 	Bundles      Spread `json:"bundles"`      // from sharedseq_sendBundle
 	Transactions Spread `json:"transactions"` // from eth_sendRawTransaction
 	Encrypted    Spread `json:"encrypted"`    // from asking for the key; no samples without Config.Devnet.Encrypted
+	// Intents, from sharedseq_sendIntent, each write on two chains. IntentRatio is their median over that of Bundles.
+	Intents       Spread  `json:"intents"`
+	IntentRatio   float64 `json:"intentRatio"`
+	FailedIntents int     `json:"failedIntents"`
 	// Apart is the time between two subblocks, and Behind when a slot's last one is agreed on,
 	// after its timestamp, both as the first operator's subscribers see it.
 	Apart  Spread `json:"subblocksApart"`
@@ -81,12 +86,14 @@ type Report struct {
 func (r *Report) Print(w io.Writer) error {
 	_, err := fmt.Fprintf(w, "%d operators, %d chains, %d subblocks in %d s, %d transfers a second on each chain, %d s\n"+
 		"bundles       %4d   p50 %6.1f ms   p99 %6.1f ms   max %6.1f ms   %d not executed\n"+
+		"intents       %4d   p50 %6.1f ms   p99 %6.1f ms   max %6.1f ms   %d not executed; p50 is %.2f times that of bundles\n"+
 		"encrypted     %4d   p50 %6.1f ms   p99 %6.1f ms   max %6.1f ms\n"+
 		"transactions  %4d   p50 %6.1f ms   p99 %6.1f ms   max %6.1f ms\n"+
 		"subblocks     %4d   p50 %6.1f ms   p99 %6.1f ms   max %6.1f ms   apart\n"+
 		"slots         %4d   p50 %6.1f ms   p99 %6.1f ms   max %6.1f ms   from their timestamp to their last subblock\n",
 		r.Operators, r.Chains, r.Subblocks, r.SlotSeconds, r.Load, r.Seconds,
 		r.Bundles.Samples, r.Bundles.P50, r.Bundles.P99, r.Bundles.Max, r.Failed,
+		r.Intents.Samples, r.Intents.P50, r.Intents.P99, r.Intents.Max, r.FailedIntents, r.IntentRatio,
 		r.Encrypted.Samples, r.Encrypted.P50, r.Encrypted.P99, r.Encrypted.Max,
 		r.Transactions.Samples, r.Transactions.P50, r.Transactions.P99, r.Transactions.Max,
 		r.Apart.Samples, r.Apart.P50, r.Apart.P99, r.Apart.Max, r.Behind.Samples, r.Behind.P50, r.Behind.P99, r.Behind.Max)
@@ -131,6 +138,9 @@ func Run(ctx context.Context, cfg Config) (_ *Report, err error) {
 			}
 		}
 	}
+	if err := m.prepareIntents(start); err != nil {
+		return nil, fmt.Errorf("preparing intents: %w", err)
+	}
 	fmt.Fprintln(cfg.Out, "measuring for", cfg.Duration)
 	if err := m.run(ctx); err != nil {
 		return nil, err
@@ -138,7 +148,7 @@ func Run(ctx context.Context, cfg Config) (_ *Report, err error) {
 	rep := &Report{
 		Operators: cfg.Devnet.Operators, Chains: len(d.Chains()), Subblocks: cfg.Devnet.Subblocks, SlotSeconds: cfg.Devnet.L2BlockTime, Load: cfg.Rate,
 		Seconds: int(cfg.Duration.Seconds()), Bundles: spread(m.bundles), Transactions: spread(m.transactions), Failed: m.failed,
-		Encrypted: spread(m.encrypted), CPUs: runtime.NumCPU(), Go: runtime.Version(),
+		Encrypted: spread(m.encrypted), Intents: spread(m.intents), FailedIntents: m.failedIntents, CPUs: runtime.NumCPU(), Go: runtime.Version(),
 	}
 	head, err := d.Head(ctx, d.Chains()[0])
 	if err != nil {
@@ -152,19 +162,21 @@ func Run(ctx context.Context, cfg Config) (_ *Report, err error) {
 	if rep.Bundles.Samples == 0 || rep.Transactions.Samples == 0 {
 		return nil, fmt.Errorf("nothing was measured: %d bundles, %d transactions", rep.Bundles.Samples, rep.Transactions.Samples)
 	}
+	rep.IntentRatio = rep.Intents.P50 / rep.Bundles.P50
 	return rep, nil
 }
 
 func spread(values []time.Duration) Spread { return Spread{len(values), report.SpreadOf(values)} }
 
 type measurement struct {
-	cfg Config
-	d   *devnet.Devnet
-	at  []*place
+	cfg   Config
+	d     *devnet.Devnet
+	at    []*place
+	model *intent.Intent // nil: no intents are sent
 
-	mu                               sync.Mutex
-	bundles, encrypted, transactions []time.Duration
-	failed                           int
+	mu                                        sync.Mutex
+	bundles, intents, encrypted, transactions []time.Duration
+	failed, failedIntents                     int
 }
 
 // place is an operator as its users see it.
@@ -179,6 +191,7 @@ type place struct {
 	seen          map[common.Hash]chan time.Time // what is waited for
 	last          time.Time                      // subblock
 	apart, behind []time.Duration
+	notices       []notice // the newest
 }
 
 // connect subscribes to an operator's subblocks.
@@ -226,7 +239,9 @@ func (p *place) listen(notes chan json.RawMessage) {
 			if p.last = now; n.Last {
 				p.behind = append(p.behind, now.Sub(time.Unix(int64(n.Slot), 0)))
 			}
+			told := notice{at: now}
 			for _, c := range n.Chains {
+				told.txs = append(told.txs, c.Transactions...)
 				for _, tx := range c.Transactions {
 					if waiting := p.seen[tx]; waiting != nil {
 						waiting <- now
@@ -234,6 +249,7 @@ func (p *place) listen(notes chan json.RawMessage) {
 					}
 				}
 			}
+			p.notices = append(p.notices[max(0, len(p.notices)-maxNotices):], told)
 			p.mu.Unlock()
 		case <-p.sub.Err(): //nolint:errcheck // whoever waits then runs out of time
 			return
@@ -269,11 +285,8 @@ func (m *measurement) run(ctx context.Context) error {
 		}
 		rng := rand.New(rand.NewPCG(m.cfg.Seed, uint64(i)))
 		once := m.transaction
-		if encrypted := false; i%2 == 0 {
-			once = func(ctx context.Context, at *place, user devnet.Account, nonces map[uint64]uint64) error {
-				encrypted = m.cfg.Devnet.Encrypted && !encrypted // in turn, so that both kinds meet the same load
-				return m.bundle(ctx, at, user, nonces, encrypted)
-			}
+		if i%2 == 0 {
+			once = m.inTurn()
 		}
 		// An operator may tell of what another one does not know yet: nonces are counted here.
 		nonces := map[uint64]uint64{}
@@ -296,6 +309,32 @@ func (m *measurement) run(ctx context.Context) error {
 		})
 	}
 	return group.Wait()
+}
+
+// sending sends one thing, and waits for it.
+type sending func(ctx context.Context, at *place, user devnet.Account, nonces map[uint64]uint64) error
+
+// inTurn sends all kinds of bundles one after the other, so that they meet the same load.
+func (m *measurement) inTurn() sending {
+	bundle := func(encrypted bool) sending {
+		return func(ctx context.Context, at *place, user devnet.Account, nonces map[uint64]uint64) error {
+			return m.bundle(ctx, at, user, nonces, encrypted)
+		}
+	}
+	kinds := []sending{bundle(false)}
+	if m.model != nil {
+		kinds = append(kinds, func(ctx context.Context, at *place, user devnet.Account, _ map[uint64]uint64) error {
+			return m.intent(ctx, at, user)
+		})
+	}
+	if m.cfg.Devnet.Encrypted {
+		kinds = append(kinds, bundle(true))
+	}
+	turn := -1
+	return func(ctx context.Context, at *place, user devnet.Account, nonces map[uint64]uint64) error {
+		turn++
+		return kinds[turn%len(kinds)](ctx, at, user, nonces)
+	}
 }
 
 // await is how long it took from a moment on; false if it did not come.
