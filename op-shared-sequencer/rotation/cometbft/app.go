@@ -13,6 +13,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/log"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/certify"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/readiness"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
@@ -34,6 +35,7 @@ type app struct {
 	setID         common.Hash
 	evidence      *operators.EvidencePool
 	stores        *stores
+	certificates  *certify.Store
 	changes       *changePool
 	amendments    *amendmentPool
 	peers         *peerList
@@ -63,7 +65,8 @@ type app struct {
 	slotVotes [][]byte                  // for the heights of the slot that is not complete yet
 	proposed  *operators.SignedSubblock // newest subblock of this operator
 	readiness readiness.Tally[voter]
-	decoded   decoded // newest subblock: CometBFT gives the same one several times
+	collected *certify.Collector // signatures of the newest height's statement
+	decoded   decoded            // newest subblock: CometBFT gives the same one several times
 }
 
 // phase says why CometBFT calls the app.

@@ -38,6 +38,7 @@ import (
 //	a new version waits for all; a refused leader builds anew      TestAmendments, TestRefusedLeadersBuildAnew
 //	a node joins from genesis or from another's data               TestJoin
 //	a node comes back by a snapshot that enough power attests      TestComeBack, TestFetchAfterChanges
+//	every height has a certificate, and none halts the set         TestCertificatesAcrossChanges, TestCertificatesAcrossRestarts
 //	bundles and cancellations reach all operators once             TestBundles
 //	a ledger proves by itself who agreed on what                   TestAudit
 //	the simulation's rules for votes are the library's             TestSimulationVotesAsLibrary

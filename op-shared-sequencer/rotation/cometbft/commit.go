@@ -53,6 +53,9 @@ func (a *app) FinalizeBlock(_ context.Context, req *abci.RequestFinalizeBlock) (
 	if err != nil {
 		return nil, err
 	}
+	if b.state.version >= protocol.V2 {
+		b.state.stated = s.stated.Next(b.state.height, signed, s.set, b.state.set)
+	}
 	if s.height > 0 {
 		a.tallies.count(s, req.DecidedLastCommit)
 	}
@@ -111,6 +114,11 @@ func (a *app) Commit(context.Context, *abci.RequestCommit) (*abci.ResponseCommit
 	if b == nil {
 		return nil, errors.New("commit without a block")
 	}
+	var extensions [][]byte
+	if !a.cfg.NoReadiness {
+		extensions = storedExtensions(a.stores.blocks.LoadBlockExtendedCommit(int64(b.state.height)), b.state.last)
+		a.certify(a.current(), extensions) // first: a height that the ledger has is not repeated after a crash
+	}
 	seen, err := a.commitBlock(b)
 	if err != nil {
 		err = fmt.Errorf("commit of height %d (subblock %d of slot %d): %w", b.state.height, b.sub.Index, b.sub.Slot, err)
@@ -135,7 +143,7 @@ func (a *app) Commit(context.Context, *abci.RequestCommit) (*abci.ResponseCommit
 	a.amendments.prune(s.set)
 	a.cfg.OnRatifiable(a.amendments.ratify(s.set, s.set.Slot(), a.announcements) != nil)
 	if !a.cfg.NoReadiness {
-		a.hear(s, storedExtensions(a.stores.blocks.LoadBlockExtendedCommit(int64(s.height)), s.last))
+		a.hear(s, extensions)
 	}
 	a.pace(s, b.began)
 	a.cfg.Metrics.Committed(s.height, seen.Round, a.cfg.Clock.Since(b.began))

@@ -18,12 +18,15 @@ type extension struct {
 	ready  []sequence.ChainID
 	wanted bool // the voter wants the lane to start; only in protocol version 1
 	lane   []byte
+	// signature is of the statement of the height before, if that is of protocol version 2 or later.
+	signature []byte
 }
 
 // Kinds of the frames of a vote.
 const (
 	frameReady uint8 = iota
 	frameLane
+	frameSignature
 )
 
 // maxFramingBytes is what a vote may have besides its ready chains and its lane data. All nodes store votes.
@@ -45,6 +48,9 @@ func (e extension) encode(version uint64) []byte {
 	if len(e.lane) > 0 {
 		frames = append(frames, protocol.Frame{Kind: frameLane, Data: e.lane})
 	}
+	if len(e.signature) > 0 {
+		frames = append(frames, protocol.Frame{Kind: frameSignature, Data: e.signature})
+	}
 	return frames.Encode()
 }
 
@@ -58,6 +64,7 @@ func decodeExtension(data []byte, version uint64) (e extension, err error) {
 	}
 	ready := frames.Get(frameReady)
 	e.lane = frames.Get(frameLane)
+	e.signature = frames.Get(frameSignature)
 	if other := len(data) - len(ready) - len(e.lane); other > maxFramingBytes {
 		return e, fmt.Errorf("%d bytes besides ready chains and lane data, at most %d", other, maxFramingBytes)
 	}
@@ -114,15 +121,24 @@ func decodeReady(data []byte) ([]sequence.ChainID, error) {
 }
 
 func (a *app) ExtendVote(context.Context, *abci.RequestExtendVote) (*abci.ResponseExtendVote, error) {
-	e := extension{ready: a.machine.Ready()}
+	s := a.current()
+	signature, err := a.signStatement(s)
+	if err != nil {
+		a.log.Error("This node cannot vote", "height", s.height+1, "err", err)
+		return &abci.ResponseExtendVote{}, nil // see extendedVoter
+	}
+	e := extension{ready: a.machine.Ready(), signature: signature}
 	e.wanted, e.lane = a.cfg.Lane.Vote()
-	return &abci.ResponseExtendVote{VoteExtension: e.encode(a.current().nextVersion())}, nil
+	return &abci.ResponseExtendVote{VoteExtension: e.encode(s.nextVersion())}, nil
 }
 
 func (a *app) VerifyVoteExtension(_ context.Context, req *abci.RequestVerifyVoteExtension) (*abci.ResponseVerifyVoteExtension, error) {
 	e, err := decodeExtension(req.VoteExtension, a.current().nextVersion())
 	if limit := a.cfg.Lane.VoteBytes(); err == nil && len(e.lane) > limit {
 		err = fmt.Errorf("%d bytes for encrypted bundles, at most %d now", len(e.lane), limit)
+	}
+	if err == nil {
+		err = a.takeSignature(a.current(), voter(req.ValidatorAddress), e.signature)
 	}
 	if err != nil {
 		a.cfg.Metrics.VoteRefused()

@@ -52,7 +52,8 @@ const (
 	kindAnnouncement = byte(5)
 	kindAmendment    = byte(6)
 	kindSubmission   = byte(7)
-	lastKind         = kindSubmission
+	kindHandOver     = byte(8)
+	lastKind         = kindHandOver
 
 	// knownPeers is for how many peers the used part of their limits is remembered, also while they
 	// are disconnected. So a new connection does not reset the limits.

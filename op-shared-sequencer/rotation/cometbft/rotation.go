@@ -8,6 +8,7 @@
 //	state.go      what follows from the agreed blocks: the set, the voters, their turns (turns.go)
 //	pace.go       when heights and rounds begin and end
 //	extension.go  what votes carry: the chains that operators can build on (ready.go), shares (lane.go)
+//	certificates.go  the signatures in votes that make certificates; handovers.go: those that peers lack
 //	amendments.go approvals of new parameters; announce.go: the versions and settings of peers
 //	gossip.go     bundles and changes between operators; presence.go: who is connected
 //	quorum.go     who takes part, for the status; tally.go: who did what
@@ -39,6 +40,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 	"github.com/ethereum/go-ethereum/crypto"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/certify"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
@@ -163,6 +165,7 @@ func (r *Rotation) open(s *state) (err error) {
 		return err
 	}
 	a.stores = r.stores
+	a.certificates = certify.NewStore(sharedDB{r.stores.open["state"], r.stores}, r.cfg.KeepHeights)
 	r.snapshots = attest.NewServer(a.setID, r.cfg.OperatorKey, r.answer, r.cfg.Clock, r.cfg.Log)
 	if err := r.checkBlocks(s.height); err != nil {
 		return err
@@ -336,7 +339,7 @@ func (r *Rotation) newNode() (n *node.Node, err error) {
 		}
 	}()
 	r.app.pace(r.app.current(), r.cfg.Clock.Now())
-	n, err = node.NewNode(r.comet, r.votes, r.nodeKey,
+	n, err = node.NewNode(r.comet, extendedVoter{r.votes, !r.cfg.NoReadiness}, r.nodeKey,
 		proxy.NewConnSyncLocalClientCreator(r.app),
 		func() (*types.GenesisDoc, error) { return r.genesis, nil },
 		r.stores.provide, node.DefaultMetricsProvider(r.comet.Instrumentation),
@@ -369,6 +372,9 @@ func (r *Rotation) phase() phase {
 
 // handle handles a message that a peer sent.
 func (r *Rotation) handle(kind byte, data []byte) error {
+	if kind == kindHandOver {
+		return r.app.takeHandOver(data)
+	}
 	if kind != kindChange && kind != kindAmendment {
 		take := [...]func([]byte) error{kindBundle: r.cfg.OnBundle, kindCancel: r.cfg.OnCancel, kindEnvelope: r.cfg.OnEnvelope, kindSubmission: r.cfg.OnSubmission}[kind]
 		if take == nil {
@@ -419,6 +425,7 @@ func (r *Rotation) welcome() [][]byte {
 		msgs = append(msgs, append([]byte{kindChange}, c...))
 	}
 	msgs = append(msgs, r.app.amendments.messages()...)
+	msgs = append(msgs, r.app.handOvers()...)
 	for _, e := range r.cfg.Lane.Waiting() {
 		msgs = append(msgs, append([]byte{kindEnvelope}, e...))
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/rlp"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/certify"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
@@ -40,6 +41,8 @@ type state struct {
 	creator         voter               // of the block at height
 	turns           map[voter]turn      // of the voters in now or next
 	leaving         []leaving           // operators that have left the set and may still lead
+	// stated has the statement of height, which the precommits of the next one sign. nil if height is of protocol version 1.
+	stated *certify.State
 }
 
 // leaving is an operator, or its former key, that has left the set and votes up to a height.
@@ -235,6 +238,7 @@ type agreementBody struct {
 	Turns           []turnBody
 	Leaving         []leaving
 	Protocol        uint64 `rlp:"optional"` // the version of Height, unless it is 1
+	Stated          []byte `rlp:"optional"` // the statement of Height, from protocol version 2 on
 }
 
 type turnBody struct {
@@ -277,6 +281,10 @@ func (s *state) encode(votes [][]byte) ([]byte, error) {
 	if s.version > protocol.V1 {
 		b.Protocol = s.version
 	}
+	var err error
+	if b.Stated, err = s.stated.Encode(); err != nil {
+		return nil, fmt.Errorf("encode the statement of height %d: %w", s.height, err)
+	}
 	for _, v := range slices.SortedFunc(maps.Keys(s.turns), func(a, b voter) int { return bytes.Compare(a[:], b[:]) }) {
 		b.Turns = append(b.Turns, turnBody{v, s.turns[v]})
 	}
@@ -314,6 +322,9 @@ func decodeAgreement(data []byte) (*state, [][]byte, error) {
 		return fail(err)
 	}
 	s := &state{height: b.Height, version: max(b.Protocol, protocol.V1), hash: b.Hash, set: set, creator: b.Creator, turns: map[voter]turn{}, leaving: b.Leaving}
+	if s.stated, err = certify.Decode(b.Stated); err != nil {
+		return fail(err)
+	}
 	for _, t := range b.Turns {
 		s.turns[t.Voter] = t.Turn
 	}

@@ -1,0 +1,100 @@
+package certify
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/ecdsa"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/crypto"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+)
+
+// Collector gathers the signatures of one statement, and checks each of them once. Not for concurrent use.
+type Collector struct {
+	state      *State
+	digest     common.Hash
+	signatures map[common.Address][]byte
+}
+
+// NewCollector makes a collector without signatures.
+func NewCollector(s *State) *Collector {
+	return &Collector{s, s.Statement.Digest(), map[common.Address][]byte{}}
+}
+
+// Of says whether the collector is for this state's statement.
+func (c *Collector) Of(s *State) bool { return c != nil && c.state == s }
+
+// Sign returns an operator's signature. It needs no record on disk: a height has only one statement.
+func (c *Collector) Sign(key *ecdsa.PrivateKey) ([]byte, error) {
+	signer := crypto.PubkeyToAddress(key.PublicKey)
+	if err := c.member(signer); err != nil {
+		return nil, err
+	}
+	if c.signatures[signer] == nil {
+		signature, err := crypto.Sign(c.digest[:], key)
+		if err != nil {
+			return nil, err
+		}
+		signature[64] += 27
+		c.signatures[signer] = signature
+	}
+	return c.signatures[signer], nil
+}
+
+// Add keeps a signer's signature, or says why it is not one.
+func (c *Collector) Add(signer common.Address, signature []byte) error {
+	if len(signature) == 0 {
+		return errors.New("it is missing")
+	}
+	if bytes.Equal(c.signatures[signer], signature) {
+		return nil
+	}
+	if err := c.member(signer); err != nil {
+		return err
+	}
+	by, err := client.RecoverSigner(c.digest, signature)
+	if err != nil {
+		return err
+	}
+	if by != signer {
+		return fmt.Errorf("it is of another statement, or of another key than %s", signer)
+	}
+	c.signatures[signer] = bytes.Clone(signature)
+	return nil
+}
+
+func (c *Collector) member(signer common.Address) error {
+	if !slices.ContainsFunc(c.state.Signers.Members, func(m client.Signer) bool { return m.Address == signer }) {
+		return fmt.Errorf("%s is not among the signers", signer)
+	}
+	return nil
+}
+
+// Certificate returns the statement with the fewest signatures that are a quorum, since contracts pay for each. It is nil
+// if there is no quorum.
+func (c *Collector) Certificate() *client.Certificate {
+	signers := c.state.Signers
+	members := slices.DeleteFunc(slices.Clone(signers.Members), func(m client.Signer) bool { return c.signatures[m.Address] == nil })
+	slices.SortStableFunc(members, func(a, b client.Signer) int { return cmp.Compare(b.Power, a.Power) })
+	need := signers.Quorum()
+	var power uint64
+	for i, m := range members {
+		power += uint64(m.Power)
+		if power < need {
+			continue
+		}
+		quorum := members[:i+1]
+		slices.SortFunc(quorum, func(a, b client.Signer) int { return a.Address.Cmp(b.Address) })
+		out := &client.Certificate{Statement: c.state.Statement, Signers: signers}
+		for _, m := range quorum {
+			out.Signatures = append(out.Signatures, c.signatures[m.Address])
+		}
+		return out
+	}
+	return nil
+}

@@ -1,0 +1,109 @@
+package certify
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	dbm "github.com/cometbft/cometbft-db"
+	"github.com/ethereum/go-ethereum/rlp"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+)
+
+// ErrMissing says that a store does not have a certificate.
+var ErrMissing = errors.New("not stored here")
+
+// The tables of a store. A key is the table's name and a big-endian number, a value a certificate in RLP.
+const (
+	byHeight = "certificate:"
+	byEpoch  = "handOver:" // never pruned
+)
+
+// pruneMost bounds what one write deletes, as a commit waits for it.
+const pruneMost = 8
+
+// Store keeps the certificates of recent heights, and all hand-overs. Reads may run beside a write.
+type Store struct {
+	db   dbm.DB
+	keep uint64
+	// pruned is the height below which nothing is left. Deleted keys slow down a search that begins before them.
+	pruned uint64
+}
+
+// NewStore uses tables of its own in db, and keeps that many heights.
+func NewStore(db dbm.DB, keep uint64) *Store { return &Store{db: db, keep: keep} }
+
+func key(table string, n uint64) []byte { return binary.BigEndian.AppendUint64([]byte(table), n) }
+
+// Put stores the newest certificate, and prunes. Only a hand-over is synced: all later certificates depend on it.
+func (s *Store) Put(c *client.Certificate) error {
+	if c.Statement.HandsOver() {
+		if err := s.PutHandOver(c); err != nil {
+			return err
+		}
+	}
+	data, err := rlp.EncodeToBytes(c)
+	if err != nil {
+		return err
+	}
+	height := uint64(c.Statement.Height)
+	if err := s.db.Set(key(byHeight, height), data); err != nil {
+		return err
+	}
+	return s.prune(height + 1 - min(height, s.keep))
+}
+
+// PutHandOver stores a hand-over of any age.
+func (s *Store) PutHandOver(c *client.Certificate) error {
+	data, err := rlp.EncodeToBytes(c)
+	if err != nil {
+		return err
+	}
+	return s.db.SetSync(key(byEpoch, uint64(c.Signers.Epoch)), data)
+}
+
+func (s *Store) prune(below uint64) error {
+	if below <= s.pruned {
+		return nil
+	}
+	it, err := s.db.Iterator(key(byHeight, s.pruned), key(byHeight, below))
+	if err != nil {
+		return err
+	}
+	var old []uint64
+	for ; it.Valid() && len(old) < pruneMost; it.Next() {
+		old = append(old, binary.BigEndian.Uint64(it.Key()[len(byHeight):]))
+	}
+	if err := errors.Join(it.Error(), it.Close()); err != nil {
+		return err
+	}
+	for _, height := range old {
+		if err := s.db.Delete(key(byHeight, height)); err != nil {
+			return err
+		}
+		s.pruned = height + 1
+	}
+	return nil
+}
+
+// At returns the certificate of a height. Error: ErrMissing.
+func (s *Store) At(height uint64) (*client.Certificate, error) { return s.get(byHeight, height) }
+
+// HandOver returns the last certificate of an epoch. Error: ErrMissing.
+func (s *Store) HandOver(epoch uint64) (*client.Certificate, error) { return s.get(byEpoch, epoch) }
+
+func (s *Store) get(table string, n uint64) (*client.Certificate, error) {
+	data, err := s.db.Get(key(table, n))
+	if err == nil && data == nil {
+		return nil, ErrMissing
+	}
+	c := new(client.Certificate)
+	if err == nil {
+		err = rlp.DecodeBytes(data, c)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("reading %s%d: %w", table, n, err)
+	}
+	return c, nil
+}
