@@ -64,6 +64,7 @@ type shared struct {
 	fatal func(error)
 
 	core      *sequencer.Sequencer
+	engines   map[sequence.ChainID]engine.Engine
 	executor  *executor.Executor
 	history   *history.History
 	ledger    *ledger.Ledger
@@ -133,6 +134,7 @@ func (sh *shared) open(ctx context.Context, cfg *config.Config, opts *Options) e
 	if err != nil {
 		return err
 	}
+	sh.engines = engines
 	shortest := shortestBlockTime(cfg)
 	sh.gossip, sh.l1 = newGossipWatch(cfg, sh.log), cfg.Host.L1NodeAddr
 	sh.upgrades = newUpgradeWatch(cfg, sh.troubles, sh.log)
@@ -405,6 +407,7 @@ func (sh *shared) savePool() {
 func (sh *shared) Serve(context.Context) (string, error) {
 	if sh.comet != nil {
 		sh.rpcConfig.GossipTime = gossipTime
+		sh.rpcConfig.Certificates = &rpc.Certificates{Certifier: sh.comet, Ledger: sh.ledger, HeightOf: heightOf, Engines: sh.engines}
 	}
 	agreed := &agreement{sh: sh, nextCut: func() time.Time { return sh.core.Due(nil) }, interval: sh.subblockInterval, now: clock.SystemClock.Now}
 	api, err := rpc.NewAPI(sh.rpcConfig, sh.sendersPool(), simulator{sh.core}, statusSource{sh}, agreed, sh.feed)

@@ -101,6 +101,8 @@ type Config struct {
 	GossipTime time.Duration
 	// Protocol returns the result of sharedseq_protocol. Optional.
 	Protocol func() *client.Protocol
+	// Certificates is nil for an operator that is alone.
+	Certificates *Certificates
 }
 
 // DefaultConfig is for chains with 1 s blocks.
@@ -118,6 +120,7 @@ type API struct {
 	feed        Feed
 	limits      *limits
 	simulations *credit.Queue
+	slotReads   chan struct{}
 	unpaid      *credit.Shared // simulations
 	intake      *rate.Limiter
 }
@@ -150,7 +153,7 @@ func NewAPI(cfg Config, pool Pool, simulator Simulator, status StatusSource, agr
 		cfg.SimulationTime = def.SimulationTime
 	}
 	return &API{
-		cfg: cfg, pool: pool, simulator: simulator, status: status, agreement: agreement, feed: feed,
+		cfg: cfg, pool: pool, simulator: simulator, status: status, agreement: agreement, feed: feed, slotReads: make(chan struct{}, maxSlotReads),
 		limits: newLimits(cfg.Rate, cfg.Burst), intake: newIntake(), unpaid: credit.NewShared(cfg.Now),
 		simulations: credit.NewQueue(cfg.MaxSimulations, waitingSimulations*cfg.MaxSimulations),
 	}, nil

@@ -1,5 +1,7 @@
 import { type Client, type Hash, type Hex, type LocalAccount, numberToHex, withRetry } from 'viem'
+import { verifyExecution } from './certificates.js'
 import { BundleFormError, BundleNotExecutedError, RateLimitError, WaitForBundleTimeoutError } from './errors.js'
+import type { Trust } from './proofs.js'
 import {
   fromRpcBundleStatus,
   fromRpcOperators,
@@ -123,6 +125,11 @@ export type WaitForBundleParameters = {
   until?: 'executed' | 'safe' | undefined
   /** Throws `BundleNotExecutedError` if the bundle ends in another state than `executed` or `safe`. */
   throwOnFailure?: boolean | undefined
+  /**
+   * Verifies an executed or safe bundle by its certificate, which takes until its slot is sealed, and up to 30 s more than
+   * `timeout`. That it is safe, and every other state, remain the node's word.
+   */
+  trust?: Trust | undefined
   /** Between two questions, in ms. @default The client's, at most 500. */
   pollingInterval?: number | undefined
   /** In ms. @default 60_000, and 600_000 until safe. 0 waits without end. */
@@ -136,7 +143,7 @@ export type WaitForBundleParameters = {
  * status, not an error, except with `throwOnFailure`. An executed one whose blocks are not the latest
  * here 5 s after the next slot is begun, or when the time is over, has `latest: false`.
  *
- * Errors: `WaitForBundleTimeoutError`, `BundleNotExecutedError`, `UnknownBundleError`.
+ * Errors: `WaitForBundleTimeoutError`, `BundleNotExecutedError`, `UnknownBundleError`; with `trust` those of `getCertificate`.
  */
 export async function waitForBundle(client: Client, parameters: WaitForBundleParameters): Promise<BundleStatus> {
   const { bundleHash, until = 'executed', throwOnFailure = false, signal } = parameters
@@ -184,6 +191,8 @@ export async function waitForBundle(client: Client, parameters: WaitForBundlePar
     end()
   }
   if (throwOnFailure && final.state !== 'executed' && final.state !== 'safe') throw new BundleNotExecutedError(final)
+  const { trust } = parameters
+  if (trust && (final.state === 'executed' || final.state === 'safe')) await verifyExecution(client, bundleHash, final, { trust, pollingInterval, signal })
   return final
 }
 

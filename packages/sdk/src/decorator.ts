@@ -15,6 +15,7 @@ import {
   type WaitForBundleParameters,
   waitForBundle,
 } from './actions.js'
+import { type GetCertificateParameters, getCertificate } from './certificates.js'
 import {
   type EncryptBundleParameters,
   type EncryptedBundle,
@@ -26,6 +27,7 @@ import {
   sendEncryptedBundle,
   sendEncryptedTransaction,
 } from './encrypted.js'
+import type { Verified } from './proofs.js'
 import { type SignBundleParameters, type SignBundleReturnType, signBundle } from './sign.js'
 import { type SyncCallActions, syncCallActions } from './sync/decorator.js'
 import type { Bundle, BundleStatus, EncryptionKey, Operators, SharedSequencerStatus, SimulateOptions, Simulation, StoredBundle, Turn } from './types.js'
@@ -71,6 +73,8 @@ export type PublicActionsSharedSequencer = SyncCallActions & {
   watchBundles: (parameters: WatchBundlesParameters) => Unwatch
   /** {@inheritDoc getLeaderSchedule} */
   getLeaderSchedule: (parameters?: GetLeaderScheduleParameters) => Promise<Turn[]>
+  /** {@inheritDoc getCertificate} */
+  getCertificate: (parameters: GetCertificateParameters) => Promise<Verified>
   /** {@inheritDoc getOperators} */
   getOperators: () => Promise<Operators>
   /** {@inheritDoc getSharedSequencerStatus} */
@@ -113,6 +117,7 @@ export function publicActionsSharedSequencer() {
       watchReceipts: (parameters) => watchReceipts(c, parameters),
       watchBundles: (parameters) => watchBundles(c, parameters),
       getLeaderSchedule: (parameters) => getLeaderSchedule(c, parameters),
+      getCertificate: (parameters) => getCertificate(c, parameters),
       getOperators: () => getOperators(c),
       getSharedSequencerStatus: () => getSharedSequencerStatus(c),
     }

@@ -146,8 +146,11 @@ export class SimulationBusyError extends SharedSequencerRpcError {
 export class SequencerUnavailableError extends SharedSequencerRpcError {
   static readonly code = -38106
   override name = 'SequencerUnavailableError'
+  /** Why there is no certificate. */
+  readonly kind: Open<'pending' | 'missing' | 'uncertified'> | undefined
   constructor(args: RpcErrorParameters) {
     super(SequencerUnavailableError.code, args)
+    this.kind = args.data?.kind
   }
 }
 

@@ -14,6 +14,7 @@ import {
 import { BundleFormError, toSharedSequencerError } from './errors.js'
 import { noneMisspelt, onlyKnown, wholeNumber } from './input.js'
 import { operationLogs, requiredLogs } from './logs.js'
+import type { Certified } from './proofs.js'
 import type {
   AgreementStatus,
   Bundle,
@@ -265,6 +266,7 @@ export type SharedSequencerRpcSchema = [
   { Method: 'sharedseq_bundleStatus'; Parameters: [Hash]; ReturnType: RpcBundleStatus },
   { Method: 'sharedseq_leaderSchedule'; Parameters: [Hex]; ReturnType: RpcTurn[] },
   { Method: 'sharedseq_operators'; Parameters: []; ReturnType: RpcOperators },
+  { Method: 'sharedseq_certificate'; Parameters: [Record<string, Hex | undefined>]; ReturnType: Certified },
   { Method: 'sharedseq_status'; Parameters: []; ReturnType: RpcStatus },
   { Method: 'sharedseq_encryptionKey'; Parameters: []; ReturnType: RpcEncryptionKey },
   { Method: 'sharedseq_sendEncryptedBundle'; Parameters: [Hex]; ReturnType: { bundleHash: Hash; expirySlot: Hex } },

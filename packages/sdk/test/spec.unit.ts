@@ -6,6 +6,7 @@ import { type Hex, hexToBytes, keccak256, recoverMessageAddress, slice, toHex } 
 import { privateKeyToAccount } from 'viem/accounts'
 import { encodeBundle, hashBundle } from '../dist/encoding.js'
 import { type Bundle, type EncryptionKey, encryptBundle, replacementMessage } from '../dist/index.js'
+import { certified } from './spec/certificates.js'
 import * as consensus from './spec/consensus.js'
 import * as lane from './spec/lane.js'
 import type { Derive, Values } from './spec/notation.js'
@@ -34,6 +35,7 @@ const decoders: Record<string, Derive> = {
   Frames: versions.frames,
   Announcement: versions.announcement,
   gossip: consensus.gossip,
+  Certified: certified,
   Envelope: lane.envelope,
   Lane: lane.lane,
   LaneState: lane.laneState,
