@@ -1,6 +1,6 @@
-// Package remote has the commands that need only an operator's public RPC: status, leaders, bundle, intent and call.
-// They are all of sharedseq, which `go install` builds, so nothing that this package imports may need op-geth or
-// optimism.
+// Package remote has the commands that need only an operator's public RPC: status, leaders, bundle, certificate, intent
+// and call. They are all of sharedseq, which `go install` builds, so nothing that this package imports may need
+// op-geth or optimism.
 package remote
 
 import (
@@ -21,7 +21,7 @@ type app struct {
 // Commands returns the commands, for a command line that has more.
 func Commands(env program.Env, screen *program.Screen) []*cli.Command {
 	a := &app{env, screen}
-	return []*cli.Command{a.statusCommand(), a.leadersCommand(), a.bundleCommand(), a.intentCommand(), a.callCommand()}
+	return []*cli.Command{a.statusCommand(), a.leadersCommand(), a.bundleCommand(), a.certificateCommand(), a.intentCommand(), a.callCommand()}
 }
 
 // Run runs sharedseq and returns its exit code.
