@@ -53,6 +53,7 @@ func TestOperators(t *testing.T) {
 	t.Run("one is cut off", func(t *testing.T) { cutOff(s.in(t), net) })
 	t.Run("a chain leaves and joins", func(t *testing.T) { leavesAndJoins(s.in(t)) })
 	t.Run("audit", func(t *testing.T) { audited(s.in(t)) })
+	t.Run("certificates", func(t *testing.T) { certified(s.in(t)) })
 }
 
 // sameChains waits until all operators have the block that the first one has now, and

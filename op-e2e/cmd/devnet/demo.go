@@ -227,6 +227,9 @@ func (s *show) all(ctx context.Context) error {
 		step("flash loan cross-verified", s.flashLoanSafe)
 	}
 	step("load", func(context.Context) error { return s.loaded(load, watch) })
+	if bridged {
+		step("certificate", s.certificate)
+	}
 	return errors.Join(errs...)
 }
 
