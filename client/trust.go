@@ -3,12 +3,12 @@ package client
 import (
 	"errors"
 	"fmt"
-	"math/big"
 	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
-	"github.com/ethereum/go-ethereum/crypto"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/strictsig"
 )
 
 // ErrUnproven wraps every reason why a certificate or a proof does not show what it claims.
@@ -87,17 +87,9 @@ func (t Trust) Follow(handOvers []Certificate) (Trust, error) {
 // RecoverSigner returns who signed a statement's digest. A signature has one form: r, s in the lower half, and v 27 or 28.
 // Error: ErrUnproven.
 func RecoverSigner(digest common.Hash, signature []byte) (common.Address, error) {
-	if len(signature) != crypto.SignatureLength {
-		return common.Address{}, unproven("a signature of %d bytes, expected %d", len(signature), crypto.SignatureLength)
-	}
-	raw := [crypto.SignatureLength]byte(signature)
-	raw[64] -= 27
-	if !crypto.ValidateSignatureValues(raw[64], new(big.Int).SetBytes(raw[:32]), new(big.Int).SetBytes(raw[32:64]), true) {
-		return common.Address{}, unproven("r, s or v of a signature is out of range")
-	}
-	key, err := crypto.SigToPub(digest[:], raw[:])
+	signer, err := strictsig.Recover(digest, signature)
 	if err != nil {
-		return common.Address{}, unproven("nobody can have made a signature: %v", err)
+		return common.Address{}, unproven("%v", err)
 	}
-	return crypto.PubkeyToAddress(*key), nil
+	return signer, nil
 }

@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/big"
 	"math/bits"
 	"slices"
 
@@ -18,6 +17,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/rlp"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/strictsig"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/threshold"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/threshold/p256"
 )
@@ -121,12 +121,8 @@ func (e *Envelope) Sign(sender *ecdsa.PrivateKey) error {
 
 // CheckSignature says whether the sender has signed.
 func (e *Envelope) CheckSignature() error {
-	sig := e.Signature
-	sig[crypto.RecoveryIDOffset] -= 27
-	if crypto.ValidateSignatureValues(sig[crypto.RecoveryIDOffset], new(big.Int).SetBytes(sig[:32]), new(big.Int).SetBytes(sig[32:64]), true) {
-		if key, err := crypto.SigToPub(accounts.TextHash([]byte(e.Text())), sig[:]); err == nil && crypto.PubkeyToAddress(*key) == e.Sender {
-			return nil
-		}
+	if signer, err := strictsig.Recover(common.Hash(accounts.TextHash([]byte(e.Text()))), e.Signature[:]); err == nil && signer == e.Sender {
+		return nil
 	}
 	return fmt.Errorf("%w: expected the signature of %s over %q", ErrMalformed, e.Sender, e.Text())
 }

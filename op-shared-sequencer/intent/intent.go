@@ -11,6 +11,8 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/strictsig"
 )
 
 // Limits of an intent, and of its execution.
@@ -145,17 +147,8 @@ func (in *Intent) SignedByPayer() bool {
 	if in.Payer == in.User {
 		signature = in.Signature
 	}
-	if len(signature) != crypto.SignatureLength {
-		return false
-	}
-	signature = slices.Clone(signature)
-	signature[crypto.RecoveryIDOffset] -= 27
-	r, s := new(big.Int).SetBytes(signature[:32]), new(big.Int).SetBytes(signature[32:64])
-	if !crypto.ValidateSignatureValues(signature[crypto.RecoveryIDOffset], r, s, true) {
-		return false
-	}
-	key, err := crypto.SigToPub(in.Digest().Bytes(), signature)
-	return err == nil && crypto.PubkeyToAddress(*key) == in.Payer
+	signer, err := strictsig.Recover(in.Digest(), signature)
+	return err == nil && signer == in.Payer
 }
 
 // isWord says whether a number fits a uint256. Here as in RLP, nil is zero.
