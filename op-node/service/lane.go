@@ -35,7 +35,7 @@ func (sh *shared) openLane(known func([]bundlepool.Sent) []bundlepool.Known) (er
 	}
 	sh.envelopes = durable.NewJournal[lane.Note](filepath.Join(sh.cfg.DataDir, "envelopes"), envelopeNoteBytes)
 	sh.closers = append(sh.closers, sh.envelopes.Close)
-	cfg.Ended = func(n lane.Note) { sh.envelopeNoted(sh.envelopes.Add(n)) }
+	cfg.Ended = func(n lane.Note) { sh.savedForSender("envelopes", sh.envelopes.Add(n)) }
 	sh.lane = lane.New(cfg)
 	if err := sh.envelopes.Read(sh.lane.Recall); err != nil {
 		return fmt.Errorf("reading what became of encrypted bundles (move the file away to start without it): %w", err)
@@ -48,13 +48,6 @@ func (sh *shared) openLane(known func([]bundlepool.Sent) []bundlepool.Known) (er
 
 // envelopeNoteBytes holds the notes of some ten thousand envelopes.
 const envelopeNoteBytes = 8 << 20
-
-// envelopeNoted reports a failure to the operator only, as sendersPool.sync does.
-func (sh *shared) envelopeNoted(err error) {
-	if sh.troubles.Written("envelopes", err) != nil {
-		sh.metrics.BundlesNotSaved()
-	}
-}
 
 // soloKey returns what an operator that is alone has in place of an operator key, nil if there is none and none is needed.
 func soloKey(path string, needed bool) (*ecdsa.PrivateKey, error) {
@@ -98,7 +91,9 @@ func (l sharingLane) Add(data []byte) (*envelope.Header, error) {
 	if err != nil {
 		return h, err
 	}
-	defer func() { l.sh.envelopeNoted(errors.Join(l.sh.envelopes.Add(lane.Accepted(h)), l.sh.envelopes.Sync())) }()
+	defer func() {
+		l.sh.savedForSender("envelopes", errors.Join(l.sh.envelopes.Add(lane.Accepted(h)), l.sh.envelopes.Sync()))
+	}()
 	if l.sh.comet == nil {
 		return h, nil
 	}

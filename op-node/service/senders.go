@@ -44,9 +44,11 @@ func (p sendersPool) Cancel(hash common.Hash, signature []byte) error {
 	return err
 }
 
-// sync reports a failure to the operator only. The bundle may run by now, so an error would mislead its sender.
-func (p sendersPool) sync() {
-	if p.sh.troubles.Written("bundles", p.sh.pool.Sync(p.sh.poolFile)) != nil {
-		p.sh.metrics.BundlesNotSaved()
+func (p sendersPool) sync() { p.sh.savedForSender("bundles", p.sh.pool.Sync(p.sh.poolFile)) }
+
+// savedForSender reports a failure to the operator only. The bundle may run by now, so an error would mislead its sender.
+func (sh *shared) savedForSender(file string, err error) {
+	if sh.troubles.Written(file, err) != nil {
+		sh.metrics.BundlesNotSaved()
 	}
 }
