@@ -32,10 +32,13 @@ func (p *Pool) SetSyncChains(chains []sequence.ChainID) {
 
 // checkOptedIn refuses an intent on a chain that takes none.
 func (p *Pool) checkOptedIn(b *sequence.Bundle) error {
+	if b.Intent() == nil {
+		return nil
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for i, it := range b.Items {
-		if b.Intent() != nil && !slices.Contains(p.syncChains, it.Chain) {
+		if !slices.Contains(p.syncChains, it.Chain) {
 			return &InvalidError{Item: i, Chain: it.Chain, Kind: ErrUnknownChain, Detail: "it has not opted in to synchronous calls: see the parameter sync-chains"}
 		}
 	}

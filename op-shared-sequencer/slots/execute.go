@@ -42,15 +42,19 @@ func (sl *Slot) execute(ctx context.Context, sub *sequence.Subblock) ([][]engine
 
 // checkMessages checks those of one piece of work. Only an intent's carriers may execute messages of later steps.
 func (sl *Slot) checkMessages(steps []sequence.Step, txs [][]executor.Tx) error {
-	var parts []executor.Part
+	if steps[0].Intent() != nil {
+		parts := make([]executor.Part, len(steps))
+		for i, st := range steps {
+			parts[i] = executor.Part{Chain: st.Chain, Tx: txs[i][0]}
+		}
+		return sl.logs.ApplyTogether(parts)
+	}
 	for i, st := range steps {
-		if steps[0].Intent() != nil {
-			parts = append(parts, executor.Part{Chain: st.Chain, Tx: txs[i][0]})
-		} else if err := sl.logs.Apply(st.Chain, txs[i]); err != nil {
+		if err := sl.logs.Apply(st.Chain, txs[i]); err != nil {
 			return err
 		}
 	}
-	return sl.logs.ApplyTogether(parts)
+	return nil
 }
 
 // review begins to check steps by the rules of their kinds. contents returns what the blocks have before them.
