@@ -82,5 +82,9 @@ func TestQueue(t *testing.T) {
 		}
 		q.Leave()
 		require.Equal(t, 1, q.free)
+		for range 100 {
+			require.NoError(t, q.Enter(impatient, 0), "a free place needs no patience")
+			q.Leave()
+		}
 	})
 }

@@ -36,8 +36,8 @@ func (q *Queue) Enter(ctx context.Context, uncovered uint64) error {
 		return err
 	case <-ctx.Done():
 	}
-	if !q.remove(w) && <-w.turn == nil {
-		q.Leave()
+	if !q.remove(w) {
+		return <-w.turn
 	}
 	return ctx.Err()
 }
