@@ -106,8 +106,8 @@ func stages(tests []test) []stage {
 		{name: "op-geth/ours", after: "build/race", command: raceTest + "-p 1 -run " + names(s.patches) + imports(s.patches)},
 		{name: "op-geth/upstream", lane: idle, after: "build/go", command: goTest + "-timeout 0 " + geth + "/trie/... " + geth + "/triedb/pathdb"},
 		{name: "unit/mends", after: "build/race", command: raceTest + "-run Verified ./op-node/mends"},
-		{name: "unit/norace", after: "build/go", command: goTest + "-p 1 -run " + names(s.noRace) + imports(s.noRace)},
-		{name: "fuzz", after: "build/go", command: "ops/scripts/fuzz.sh 300x unguided"},
+		{name: "unit/norace", needs: "build/contracts", after: "build/go", command: goTest + "-p 1 -run " + names(s.noRace) + imports(s.noRace)},
+		{name: "fuzz", needs: "build/contracts", after: "build/go", command: "ops/scripts/fuzz.sh 300x unguided"},
 		// Containers have their own cgroup, to which the niceness of other lanes gives no precedence.
 		{
 			name: "compose", wide: true, needs: "build/devnet tools", after: "build/images lint sim op-geth/upstream",
