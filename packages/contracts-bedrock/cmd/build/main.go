@@ -152,7 +152,7 @@ func (b *builder) writeResult(in *inputs, bedrock, own string) (int, error) {
 		{bedrock, []string{"LibKeccakHarness.sol/LibKeccakHarness"}},
 		{own, []string{
 			"SuperchainTokenBridge.sol/SuperchainTokenBridge", "InteropTestToken.sol/InteropTestToken", "SyncActor.sol/SyncActor",
-			"CertificateVerifier.sol/CertificateVerifier",
+			"CertificateVerifier.sol/CertificateVerifier", "OperatorRegistry.sol/OperatorRegistry",
 			"SubblockEvidence.sol/SubblockEvidence", "SwapPool.sol/SwapPool", "SyncRouter.sol/SyncRouter",
 			"FlashLender.sol/FlashLender", "FlashTrader.sol/FlashTrader",
 		}},

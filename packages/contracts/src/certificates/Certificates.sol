@@ -107,7 +107,12 @@ library Certificates {
 
     /// @notice What operators sign.
     function digest(bytes32 _setID, Statement memory _s) internal pure returns (bytes32) {
-        return keccak256(abi.encode(DOMAIN, _setID, _s.height, _s.subblock, root(_s)));
+        return digest(_setID, _s.height, _s.subblock, root(_s));
+    }
+
+    /// @notice What operators sign, given the statement's root.
+    function digest(bytes32 _setID, uint64 _height, bytes32 _subblock, bytes32 _root) internal pure returns (bytes32) {
+        return keccak256(abi.encode(DOMAIN, _setID, _height, _subblock, _root));
     }
 
     /// @notice Reverts unless more than two thirds of the power of the trusted signers have signed the statement.
