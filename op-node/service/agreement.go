@@ -43,7 +43,7 @@ func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane, adjust func(
 		Dir: config.ConsensusDir(sh.cfg.DataDir), Genesis: a.Operators, OperatorKey: a.OperatorKey, Password: a.Password, Listen: a.Listen, Peers: peers,
 		OnBundle: bundles.take, OnCancel: bundles.cancel, Bundles: func() [][]byte { return waiting(sh.pool) },
 		OnSubmission: bundles.takeSubmission, Submissions: func() [][]byte { return submissions(sh.pool) },
-		OnEnvelope: sh.takeEnvelope, Lane: l,
+		OnEnvelope: sh.takeEnvelope, Lane: l, Registry: sh.registry,
 		OnParams: sh.followParams, OnRatifiable: sh.core.SealAtOnce, Program: sh.version, Settings: sh.settings,
 		Ledger: sh.ledger, SafeSlot: sh.core.SafeSlot, OnBehind: sh.troubles.FellBehind,
 		Fatal: sh.fatal, Retain: needed.height, Log: sh.log, Metrics: sh.metrics.Rotation(),

@@ -26,6 +26,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/external"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
@@ -85,6 +86,7 @@ type shared struct {
 
 	rotation rotation.Rotation
 	comet    *cometbft.Rotation // the rotation, nil if the operator is alone
+	registry *stake.Watch       // nil if the operator is alone
 	peers    *peersWatch        // nil without a peers file
 	operator common.Address     // of this operator's key, zero if there is none
 	settings protocol.Settings  // that it announces
@@ -284,6 +286,9 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 	if opts.Lane != nil {
 		encrypted = opts.Lane(encrypted)
 	}
+	if sh.cfg.Rotation != config.Solo {
+		sh.registry = sh.newRegistryWatch(cfg)
+	}
 	sh.rotation, err = sh.makeRotation(machine, encrypted, opts.Consensus)
 	return err
 }
@@ -325,16 +330,20 @@ func dependencySet(nodes map[eth.ChainID]*opnodeconfig.Config, chains []sequence
 // ethereumSlot is the length of L1's slots in seconds, unless a chain's node has another one configured.
 const ethereumSlot = 12
 
+func l1Slot(n *opnodeconfig.Config) uint64 {
+	if b, ok := n.Beacon.(*opnodeconfig.L1BeaconEndpointConfig); ok && b.BeaconSlotDurationOverride != 0 {
+		return b.BeaconSlotDurationOverride
+	}
+	return ethereumSlot
+}
+
 // replaceableFor is how long after its timestamp a block may still be replaced, in seconds: the longest of
 // the chains' sequencing windows. A message is needed for that long on all of them.
 func replaceableFor(nodes map[eth.ChainID]*opnodeconfig.Config, chains []sequence.ChainID) uint64 {
 	longest := uint64(0)
 	for _, id := range chains {
-		n, slot := nodes[id.ID()], uint64(ethereumSlot)
-		if b, ok := n.Beacon.(*opnodeconfig.L1BeaconEndpointConfig); ok && b.BeaconSlotDurationOverride != 0 {
-			slot = b.BeaconSlotDurationOverride
-		}
-		longest = max(longest, n.Rollup.SeqWindowSize*slot)
+		n := nodes[id.ID()]
+		longest = max(longest, n.Rollup.SeqWindowSize*l1Slot(n))
 	}
 	return longest
 }
@@ -371,6 +380,9 @@ func (sh *shared) Start(ctx context.Context) error {
 	for _, f := range sh.followers {
 		sh.background.Go(func() { f.Run(sh.running) })
 	}
+	if sh.registry != nil {
+		sh.background.Go(func() { sh.watchRegistry(sh.running) })
+	}
 	if sh.peers != nil {
 		sh.background.Go(func() { sh.peers.run(sh.running, clock.SystemClock) })
 	}
@@ -406,7 +418,7 @@ func (sh *shared) savePool() {
 
 func (sh *shared) Serve(context.Context) (string, error) {
 	if sh.comet != nil {
-		sh.rpcConfig.GossipTime = gossipTime
+		sh.rpcConfig.GossipTime, sh.rpcConfig.Registry = gossipTime, sh.registryStatus
 		sh.rpcConfig.Certificates = &rpc.Certificates{Certifier: sh.comet, Ledger: sh.ledger, HeightOf: heightOf, Engines: sh.engines}
 	}
 	agreed := &agreement{sh: sh, nextCut: func() time.Time { return sh.core.Due(nil) }, interval: sh.subblockInterval, now: clock.SystemClock.Now}

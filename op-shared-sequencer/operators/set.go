@@ -39,6 +39,7 @@ type Set struct {
 	ended     []ended            // in the order they came in force in
 	params    protocol.Params    // zero at version 1
 	revision  uint64
+	roster    roster // zero without a registry
 }
 
 type pending struct {
@@ -126,7 +127,7 @@ func (s *Set) Pending() []Proposal {
 func (s *Set) Clone() *Set {
 	c := &Set{
 		id: s.id, slot: s.slot, operators: slices.Clone(s.operators), chains: slices.Clone(s.chains),
-		pending: slices.Clone(s.pending), ended: slices.Clone(s.ended), params: s.params, revision: s.revision,
+		pending: slices.Clone(s.pending), ended: slices.Clone(s.ended), params: s.params, revision: s.revision, roster: s.roster.clone(),
 	}
 	for i := range c.pending {
 		c.pending[i].Approvals = slices.Clone(c.pending[i].Approvals)
@@ -203,7 +204,7 @@ func (s *Set) check(c *SignedChange, slot sequence.Slot) (int, common.Address, e
 			proposed++
 		}
 	}
-	if err := s.checkApplicable(&c.Change); err != nil {
+	if err := s.checkApprovable(&c.Change); err != nil {
 		return fail(err)
 	}
 	if err := s.checkLimits(&c.Change, s.movablePower()); err != nil {
@@ -226,8 +227,8 @@ func (s *Set) checkExpiry(c *Change, slot sequence.Slot) error {
 
 // Boundary is called when a slot has been sealed. It puts the changes in force that more
 // than two thirds of the power approve, drops those that expired or no longer fit, and
-// returns those now in force, in their order. Approvals count with the power that was in
-// force in the slot.
+// follows the registry. It returns the changes now in force, in their order. Approvals count
+// with the power that was in force in the slot.
 //
 // All changes of one boundary together move at most a third of that power. Who knows the
 // operators of before, as a light client or a node that comes back, still knows enough of
@@ -236,6 +237,7 @@ func (s *Set) Boundary(slot sequence.Slot) []Change {
 	s.slot = max(s.slot, slot)
 	s.ended = slices.DeleteFunc(s.ended, func(e ended) bool { return e.Expiry < s.slot })
 	s.pending = slices.DeleteFunc(s.pending, func(p pending) bool { return p.Change.Expiry < s.slot })
+	s.dropLeft()
 
 	total, movable := s.TotalPower(), s.movablePower()
 	approved := make([]bool, len(s.pending)) // by the power before any of the changes
@@ -245,16 +247,18 @@ func (s *Set) Boundary(slot sequence.Slot) []Change {
 	var inForce []Change
 	var waiting []pending
 	for i, p := range s.pending {
-		if !approved[i] || len(s.ended) >= MaxEnded || s.checkApplicable(&p.Change) != nil || s.checkLimits(&p.Change, movable) != nil {
+		if !approved[i] || len(s.ended) >= MaxEnded || s.checkApprovable(&p.Change) != nil || s.checkLimits(&p.Change, movable) != nil {
 			waiting = append(waiting, p)
 			continue
 		}
 		movable -= s.movedPower(&p.Change)
 		s.putInForce(&p.Change)
+		s.roster.overrule(&p.Change)
 		s.ended = append(s.ended, ended{p.Change.ID(), p.Change.Expiry})
 		inForce = append(inForce, p.Change)
 	}
 	s.pending = waiting
+	inForce = append(inForce, s.followRoster(movable)...)
 	if len(inForce) > 0 {
 		s.dropObsolete()
 	}
@@ -264,7 +268,7 @@ func (s *Set) Boundary(slot sequence.Slot) []Change {
 // dropObsolete drops what no longer fits after a change: approvals of operators that are gone,
 // changes that nobody is left to approve, and those that would change nothing.
 func (s *Set) dropObsolete() {
-	s.pending = slices.DeleteFunc(s.pending, func(p pending) bool { return s.checkApplicable(&p.Change) != nil })
+	s.pending = slices.DeleteFunc(s.pending, func(p pending) bool { return s.checkApprovable(&p.Change) != nil })
 	for i := range s.pending {
 		p := &s.pending[i]
 		p.Approvals = slices.DeleteFunc(p.Approvals, func(a common.Address) bool {
@@ -412,11 +416,16 @@ type setBody struct {
 	Ended     []ended
 	Params    protocol.Params `rlp:"optional"`
 	Revision  uint64          `rlp:"optional"`
+	Roster    *roster         `rlp:"optional"`
 }
 
 // Encode is the canonical encoding: RLP.
 func (s *Set) Encode() []byte {
-	return mustEncode(&setBody{s.id, s.slot, s.operators, s.chains, s.pending, s.ended, s.params, s.revision})
+	b := setBody{s.id, s.slot, s.operators, s.chains, s.pending, s.ended, s.params, s.revision, nil}
+	if s.roster.Taken > 0 {
+		b.Roster = &s.roster
+	}
+	return mustEncode(&b)
 }
 
 var setDomain = crypto.Keccak256Hash([]byte("op-shared-sequencer/set/1"))
@@ -433,7 +442,10 @@ func DecodeSet(data []byte) (*Set, error) {
 	if err := rlp.DecodeBytes(data, &b); err != nil {
 		return nil, fmt.Errorf("%w set: %w", ErrMalformed, err)
 	}
-	s := &Set{b.ID, b.Slot, b.Operators, b.Chains, b.Pending, b.Ended, b.Params, b.Revision}
+	s := &Set{b.ID, b.Slot, b.Operators, b.Chains, b.Pending, b.Ended, b.Params, b.Revision, roster{}}
+	if b.Roster != nil {
+		s.roster = *b.Roster
+	}
 	if !bytes.Equal(s.Encode(), data) {
 		return nil, fmt.Errorf("%w set: not the canonical encoding", ErrMalformed)
 	}
@@ -487,5 +499,5 @@ func (s *Set) wellFormed() error {
 			}
 		}
 	}
-	return nil
+	return s.checkRoster()
 }

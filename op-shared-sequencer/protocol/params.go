@@ -43,6 +43,8 @@ type Params struct {
 	LagoonBundle common.Hash `json:"lagoonBundle"`
 	// SyncChains is the [ChainList] of the chains that have opted in to synchronous calls.
 	SyncChains string `json:"syncChains,omitempty" rlp:"optional"`
+	// Registry is the contract on L1 that the set follows, or zero.
+	Registry common.Address `json:"registry,omitzero" rlp:"optional"`
 }
 
 // Upper bounds of the parameters.
@@ -118,11 +120,22 @@ func (p *Params) fields() []field {
 		{name: "bundles.encrypted", value: &p.Encrypted},
 		{name: LagoonBundle, value: &p.LagoonBundle},
 		{name: SyncChains, value: (*chainList)(&p.SyncChains)},
+		{name: "registry", value: (*optionalAddress)(&p.Registry)},
 	}
 }
 
 // chainList marks a field that holds a [ChainList].
 type chainList string
+
+// optionalAddress is empty as text if it is zero.
+type optionalAddress common.Address
+
+func (a optionalAddress) String() string {
+	if a == (optionalAddress{}) {
+		return ""
+	}
+	return common.Address(a).Hex()
+}
 
 // rejoin puts a list of chains together again that a shell has split at spaces, or a flag at commas.
 func rejoin(assignments []string) (out []string) {
@@ -180,6 +193,12 @@ func (f field) parse(text string) (err error) {
 	case *chainList:
 		text, err = ParseChainList(text)
 		*v = chainList(text)
+	case *optionalAddress:
+		var a common.Address
+		if text != "" {
+			a, err = input.ParseAddress(text)
+		}
+		*v = optionalAddress(a)
 	}
 	return err
 }

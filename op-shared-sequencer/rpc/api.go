@@ -101,6 +101,8 @@ type Config struct {
 	GossipTime time.Duration
 	// Protocol returns the result of sharedseq_protocol. Optional.
 	Protocol func() *client.Protocol
+	// Registry returns the result of sharedseq_registry. Optional.
+	Registry func() *client.Registry
 	// Certificates is nil for an operator that is alone.
 	Certificates *Certificates
 }
@@ -344,6 +346,20 @@ func (m *methods) Protocol(ctx context.Context) (*client.Protocol, error) {
 		return nil, toRPC(ErrUnavailable)
 	}
 	return m.api.cfg.Protocol(), nil
+}
+
+// Registry is sharedseq_registry: how far the set follows its registry on L1.
+//
+//	params: []
+//	result: client.Registry
+func (m *methods) Registry(ctx context.Context) (*client.Registry, error) {
+	if err := m.api.Admit(ctx, costRead); err != nil {
+		return nil, err
+	}
+	if m.api.cfg.Registry == nil {
+		return &client.Registry{Seats: []client.Seat{}}, nil
+	}
+	return m.api.cfg.Registry(), nil
 }
 
 // Evidence is sharedseq_evidence: proofs that operators were dishonest, as far as this operator has

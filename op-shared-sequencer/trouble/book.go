@@ -27,6 +27,8 @@ const (
 	Upgrade Kind = "upgrade"
 	// External: this operator cannot follow a chain that somebody else sequences, and so refuses its messages.
 	External Kind = "external"
+	// Registry: this operator cannot read the set's registry on L1, and so votes for none of its entries.
+	Registry Kind = "registry"
 )
 
 // BehindAdvice is the reason of a trouble of the kind Behind.
@@ -57,6 +59,9 @@ func (t *Trouble) Text() string {
 	}
 	if t.Kind == External {
 		return fmt.Sprintf("messages of chain %s are refused since %s: %s", t.What, since, t.Reason)
+	}
+	if t.Kind == Registry {
+		return fmt.Sprintf("the set's registry cannot be read since %s: %s", since, t.Reason)
 	}
 	if t.Kind == L1 {
 		where := ""
@@ -140,6 +145,14 @@ func (b *Book) Followed(chain, why string) {
 	} else {
 		b.note(at, why)
 	}
+}
+
+// ReadRegistry records why the set's registry cannot be read. Empty: it can. It returns whether that has changed.
+func (b *Book) ReadRegistry(why string) (changed bool) {
+	if why == "" {
+		return b.end(place{kind: Registry})
+	}
+	return b.note(place{kind: Registry}, why)
 }
 
 func (b *Book) note(at place, reason string) (began bool) {

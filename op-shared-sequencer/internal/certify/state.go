@@ -1,4 +1,4 @@
-// Package certify makes certificates: it derives each height's statement from agreed subblocks (state.go), collects the
+// Package certify makes certificates: it derives each height's statement from agreed blocks (state.go, standing.go), collects the
 // operators' signatures (collect.go), stores the result (store.go), and proves receipts against it (prove.go).
 // Package client has the formats and verifies them.
 package certify
@@ -24,6 +24,9 @@ import (
 type State struct {
 	Statement client.Statement
 	Signers   client.Signers
+	// Standing is the one that the statement's extension commits to. Gone has its former operators, in the order they left in.
+	Standing client.Standing  `rlp:"optional"`
+	Gone     []common.Address `rlp:"optional"`
 
 	orders map[sequence.ChainID]merkle.Tree // of the open blocks
 }

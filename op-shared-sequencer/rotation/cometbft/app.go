@@ -2,6 +2,7 @@ package cometbft
 
 import (
 	"context"
+	"crypto/ed25519"
 	"fmt"
 	"strings"
 	"sync"
@@ -13,6 +14,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/log"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/certify"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/readiness"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
@@ -38,6 +40,9 @@ type app struct {
 	certificates  *certify.Store
 	changes       *changePool
 	amendments    *amendmentPool
+	claims        claimPool
+	consensusKey  ed25519.PrivateKey // signs claims
+	broadcast     func(kind byte, data []byte) error
 	peers         *peerList
 	presence      *presence
 	log           log.Logger
@@ -54,19 +59,21 @@ type app struct {
 	consensus atomic.Pointer[consensus.State] // CometBFT's; nil until the node is made
 	tallies   tallies
 	rounds    rounds
-	member    atomic.Bool                        // this node's operator is in the set, or was
-	durable   atomic.Uint64                      // the height that the newest slot in the ledger ends with
-	ready     atomic.Pointer[[]sequence.ChainID] // by each operator's newest vote
+	member    atomic.Bool                              // this node's operator is in the set, or was
+	durable   atomic.Uint64                            // the height that the newest slot in the ledger ends with
+	ready     atomic.Pointer[[]sequence.ChainID]       // by each operator's newest vote
+	standing  atomic.Pointer[client.CertifiedStanding] // the newest one
 	mu        sync.RWMutex
 	state     *state // after the newest committed height; replaced, never changed
 
 	// Only ABCI calls use these.
-	block     *block                    // between FinalizeBlock and Commit
-	slotVotes [][]byte                  // for the heights of the slot that is not complete yet
-	proposed  *operators.SignedSubblock // newest subblock of this operator
-	readiness readiness.Tally[voter]
-	collected *certify.Collector // signatures of the newest height's statement
-	decoded   decoded            // newest subblock: CometBFT gives the same one several times
+	block      *block                    // between FinalizeBlock and Commit
+	slotVotes  [][]byte                  // for the heights of the slot that is not complete yet
+	proposed   *operators.SignedSubblock // newest subblock of this operator
+	readiness  readiness.Tally[voter]
+	collected  *certify.Collector // signatures of the newest height's statement
+	entryPause entryPause
+	decoded    decoded // newest subblock: CometBFT gives the same one several times
 }
 
 // phase says why CometBFT calls the app.

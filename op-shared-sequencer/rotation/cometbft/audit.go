@@ -175,16 +175,13 @@ func (h *Height) check(s *state, g *operators.Genesis, sub *sequence.Subblock, c
 	}
 	signed := &operators.SignedSubblock{Height: h.Height, Subblock: sub, Signature: p.signature, Round: p.round, Ratification: p.ratification}
 	txs := types.Txs{signed.Encode()}
-	var changes []*operators.SignedChange
 	for _, raw := range p.changes {
 		txs = append(txs, raw)
-		if c, err := operators.DecodeSignedChange(raw); err == nil {
-			changes = append(changes, c)
-		}
 	}
+	with, _, _ := readCarried(p.changes, sub.Last())
 	h.checkVotes(s, g, commit, p.header, txs)
 	h.checkLeader(s, signed, voter(p.header.ProposerAddress), commit.Round)
-	out, err := s.advance(signed, changes, voter(p.header.ProposerAddress), abci.CommitInfo{}, Timeouts{})
+	out, err := s.advance(signed, with, voter(p.header.ProposerAddress), abci.CommitInfo{}, Timeouts{})
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/cometbft/cometbft/privval"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
+	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/certify"
@@ -61,7 +62,12 @@ func (a *app) certify(s *state, extensions [][]byte) {
 	c := a.collector(s).Certificate()
 	if c == nil {
 		a.log.Warn("Height has no certificate here: the votes from a peer lack valid signatures", "height", s.height)
-	} else if err := a.certificates.Put(c); err != nil {
+		return
+	}
+	if s.stated.Statement.Extension != (common.Hash{}) {
+		a.standing.Store(&client.CertifiedStanding{Certificate: *c, Standing: s.stated.Standing})
+	}
+	if err := a.certificates.Put(c); err != nil {
 		a.log.Error("Certificate cannot be stored: check the disk", "height", s.height, "err", err)
 	}
 }

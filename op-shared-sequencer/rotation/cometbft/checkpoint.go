@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 
 	dbm "github.com/cometbft/cometbft-db"
-	abci "github.com/cometbft/cometbft/abci/types"
 	bcproto "github.com/cometbft/cometbft/proto/tendermint/blocksync"
 	sm "github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/store"
@@ -100,7 +99,7 @@ func (c *checkpoint) write(dir string) (err error) {
 	stores.blocks.SaveBlockWithExtendedCommit(c.block, c.parts, c.votes)
 	version := sm.InitStateVersion
 	version.Consensus = c.block.Version
-	results := append([]*abci.ExecTxResult{{}}, new(block).readChanges(c.block.Txs.ToSliceOfBytes()[1:])...)
+	_, results, _ := readCarried(c.block.Txs.ToSliceOfBytes()[1:], true)
 	return sm.NewStore(stores.open["state"], sm.StoreOptions{}).Bootstrap(sm.State{
 		Version:         version,
 		ChainID:         c.block.ChainID,

@@ -24,7 +24,7 @@ type block struct {
 	sub     *sequence.Subblock
 	leader  common.Address // who signed sub
 	proof   proof          // its header is read in Commit
-	changes []*operators.SignedChange
+	carried carried
 	began   time.Time // when CometBFT began to commit the block
 }
 
@@ -48,47 +48,30 @@ func (a *app) FinalizeBlock(_ context.Context, req *abci.RequestFinalizeBlock) (
 	}
 	b.sub, b.leader = signed.Subblock, leader
 	b.proof = proof{signature: signed.Signature, round: signed.Round, ratification: signed.Ratification}
-	results := append([]*abci.ExecTxResult{{}}, b.readChanges(req.Txs[1:])...)
-	b.outcome, err = s.advance(signed, b.changes, voter(req.ProposerAddress), req.DecidedLastCommit, a.cfg.Timeouts)
+	for _, tx := range req.Txs[1:] { // the proof of the votes needs all of them, also those that cannot be decoded
+		b.proof.changes = append(b.proof.changes, bytes.Clone(tx))
+	}
+	var results []*abci.ExecTxResult
+	b.carried, results, _ = readCarried(b.proof.changes, b.sub.Last())
+	creator := voter(req.ProposerAddress)
+	b.outcome, err = s.advance(signed, b.carried, creator, req.DecidedLastCommit, a.cfg.Timeouts)
 	if err != nil {
 		return nil, err
 	}
 	if b.state.version >= protocol.V2 {
-		b.state.stated = s.stated.Next(b.state.height, signed, s.set, b.state.set)
+		b.state.stated = s.stated.Next(b.state.height, signed, s.set, b.state.set).WithStanding(s.stated, b.state.set, s.work(creator, req.DecidedLastCommit))
 	}
 	if s.height > 0 {
 		a.tallies.count(s, req.DecidedLastCommit)
 	}
-	for i, err := range b.refused {
-		if err != nil {
-			a.cfg.Metrics.ChangeWithoutEffect()
-			a.log.Warn("Agreed change has no effect", "height", req.Height, "change", &b.changes[i].Change, "err", err)
-		}
-	}
-	if b.unratified != nil {
+	for _, err := range b.refused {
 		a.cfg.Metrics.ChangeWithoutEffect()
-		a.log.Warn("Agreed change has no effect", "height", req.Height, "change", &signed.Ratification.Change, "err", b.unratified)
+		a.log.Warn("Agreed change has no effect", "height", req.Height, "err", err)
 	}
 	a.recordDoubleVotes(s, req.Misbehavior)
 	a.block = b
 	hash := bytes.Clone(b.state.hash[:])
 	return &abci.ResponseFinalizeBlock{TxResults: results, ValidatorUpdates: b.updates, AppHash: hash}, nil
-}
-
-// readChanges reads the changes that the block has after its subblock, with a result for each. The
-// proof of the votes needs all of them, also those that cannot be decoded.
-func (b *block) readChanges(txs [][]byte) []*abci.ExecTxResult {
-	results := make([]*abci.ExecTxResult, len(txs))
-	for i, tx := range txs {
-		b.proof.changes = append(b.proof.changes, bytes.Clone(tx))
-		results[i] = &abci.ExecTxResult{}
-		if c, err := operators.DecodeSignedChange(tx); err == nil {
-			b.changes = append(b.changes, c)
-		} else {
-			results[i].Code = 1
-		}
-	}
-	return results
 }
 
 // recordDoubleVotes stores the evidence against operators that voted twice.
@@ -127,24 +110,28 @@ func (a *app) Commit(context.Context, *abci.RequestCommit) (*abci.ResponseCommit
 		return nil, err
 	}
 	a.block = nil
-	s := b.state
+	s, before := b.state, a.current()
 	if b.sub.Last() {
 		a.durable.Store(s.height)
 	}
 	a.mu.Lock()
 	a.state = s
 	a.mu.Unlock()
-	a.changes.committed(s.set, s.set.Slot(), b.changes)
+	a.changes.committed(s.set, s.set.Slot(), b.carried.changes)
 	a.applyChanges(b)
-	if r := b.proof.ratification; r != nil && b.unratified == nil {
+	if r := b.proof.ratification; r != nil && s.set.Revision() != before.set.Revision() {
 		a.log.Warn("Change is in force", "height", s.height, "slot", b.sub.Slot, "change", &r.Change)
 		a.cfg.OnParams(s.set.Params())
 	}
 	a.amendments.prune(s.set)
-	a.cfg.OnRatifiable(a.amendments.ratify(s.set, s.set.Slot(), a.announcements) != nil)
 	if !a.cfg.NoReadiness {
 		a.hear(s, extensions)
 	}
+	if b.sub.Last() {
+		a.followRegistry(s)
+		a.claimSeat(s)
+	}
+	a.cfg.OnRatifiable(a.amendments.ratify(s.set, s.set.Slot(), a.announcements) != nil || a.update(s, 0) != nil)
 	a.pace(s, b.began)
 	a.cfg.Metrics.Committed(s.height, seen.Round, a.cfg.Clock.Since(b.began))
 	a.cfg.Metrics.Shortened(s.shortened())

@@ -30,7 +30,7 @@ import (
 const (
 	// maxSubblockBytes bounds an encoded signed subblock.
 	maxSubblockBytes = 16 << 20
-	// maxBlockChanges is how many approvals of changes one block carries.
+	// maxBlockChanges is how many transactions follow a subblock: approvals of changes, and an update.
 	maxBlockChanges = 16
 	// maxBlockBytes has room for a subblock, the changes, a commit of the largest set, and evidence.
 	maxBlockBytes = 18 << 20
@@ -88,9 +88,11 @@ type Config struct {
 	// OnParams receives the agreed parameters, which the machine has to follow: in New, and between two slots when they
 	// change. It is not called while the set is at protocol version 1.
 	OnParams func(protocol.Params)
-	// OnRatifiable receives after each height whether an amendment has its approvals. The machine then has to seal the slot in
-	// its next turn, since only that subblock can carry them. Optional.
+	// OnRatifiable receives after each height whether an amendment has its approvals, or the registry has news. The machine then has to
+	// seal the slot in its next turn, since only that subblock can carry them. Optional.
 	OnRatifiable func(due bool)
+	// Registry is optional. Without it this operator votes for no entries.
+	Registry Registry
 	// Program and Settings are announced to the peers. Optional.
 	Program  string
 	Settings protocol.Settings
@@ -160,6 +162,7 @@ func setDefault[T comparable](v *T, d T) {
 func (c *Config) setDefaults() {
 	setDefault[clock.Clock](&c.Clock, clock.SystemClock)
 	setDefault[Metrics](&c.Metrics, NoMetrics{})
+	setDefault[Registry](&c.Registry, noRegistry{})
 	if c.SafeSlot == nil {
 		c.SafeSlot = func() (sequence.Slot, bool) { return 0, false }
 	}

@@ -1,6 +1,7 @@
 package cometbft
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -26,8 +27,23 @@ const (
 type peerList struct {
 	self p2p.ID
 
-	mu   sync.Mutex
-	addr map[p2p.ID]string
+	mu    sync.Mutex
+	addr  map[p2p.ID]string
+	seats map[p2p.ID]string // from the registry; addr overrides it
+}
+
+// setSeats replaces the nodes that the registry names. Anybody can name any node, so operators with power go first.
+func (l *peerList) setSeats(set *operators.Set) {
+	seats := map[p2p.ID]string{}
+	for _, seat := range set.Seats() {
+		id, addr, err := splitPeer(seat.Node)
+		if _, seated := set.Operator(seat.Address); err == nil && id != l.self && (seated || seats[id] == "") {
+			seats[id] = addr
+		}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.seats = seats
 }
 
 // set replaces the list. It skips this node, so that all operators can use the same list.
@@ -67,13 +83,16 @@ func (l *peerList) has(id string) bool { return l.get(p2p.ID(id)) != "" }
 func (l *peerList) get(id p2p.ID) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.addr[id]
+	return cmp.Or(l.addr[id], l.seats[id])
 }
 
 func (l *peerList) all() map[p2p.ID]string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return maps.Clone(l.addr)
+	all := map[p2p.ID]string{}
+	maps.Copy(all, l.seats)
+	maps.Copy(all, l.addr)
+	return all
 }
 
 // SetPeers replaces Config.Peers while the node runs. Nodes that are no longer named are disconnected, unless

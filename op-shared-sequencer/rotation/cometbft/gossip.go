@@ -53,7 +53,8 @@ const (
 	kindAmendment    = byte(6)
 	kindSubmission   = byte(7)
 	kindHandOver     = byte(8)
-	lastKind         = kindHandOver
+	kindClaim        = byte(9)
+	lastKind         = kindClaim
 
 	// knownPeers is for how many peers the used part of their limits is remembered, also while they
 	// are disconnected. So a new connection does not reset the limits.

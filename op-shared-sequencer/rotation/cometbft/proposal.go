@@ -40,7 +40,7 @@ func (a *app) PrepareProposal(_ context.Context, req *abci.RequestPrepareProposa
 	return &abci.ResponsePrepareProposal{Txs: txs}, nil
 }
 
-// propose returns a block's transactions: this operator's subblock, and approvals of changes.
+// propose returns a block's transactions: this operator's subblock, an update from the registry, and approvals of changes.
 func (a *app) propose(req *abci.RequestPrepareProposal) ([][]byte, error) {
 	if err := a.turnCtx.Err(); err != nil {
 		return nil, err
@@ -72,7 +72,14 @@ func (a *app) propose(req *abci.RequestPrepareProposal) ([][]byte, error) {
 	}
 	a.decoded = decoded{enc, signed, a.signer.Address()}
 	txs := [][]byte{enc}
-	for _, c := range a.changes.valid(s.set, signed.Subblock.Slot, maxBlockChanges) {
+	if u := a.update(s, round); u != nil && signed.Subblock.Last() {
+		txs = append(txs, u.Encode())
+		size += int64(len(txs[1])) + 8 // maxBlockBytes has room for it
+		if len(u.Entries) > 0 {
+			a.entryPause.proposed(s)
+		}
+	}
+	for _, c := range a.changes.valid(s.set, signed.Subblock.Slot, 1+maxBlockChanges-len(txs)) {
 		enc := c.Encode()
 		if size += int64(len(enc)) + 8; size > req.MaxTxBytes {
 			break
@@ -207,20 +214,15 @@ func (a *app) check(s *state, req *abci.RequestProcessProposal) *rejection {
 	if round := a.enterRound(s); s.nextVersion() >= protocol.V2 && signed.Round != uint64(round) {
 		return reject(RejectHeight, "the subblock is signed for round %d, this is round %d", signed.Round, round)
 	}
-	set := s.set.Clone()
-	for _, tx := range req.Txs[1:] {
-		c, err := operators.DecodeSignedChange(tx)
-		if err == nil {
-			err = set.Apply(c, signed.Subblock.Slot)
-		}
-		if err != nil {
-			return &rejection{RejectChange, err}
-		}
+	with, _, err := readCarried(req.Txs[1:], signed.Subblock.Last())
+	if err == nil {
+		err = errors.Join(with.apply(s.set.Clone(), signed.Height, signed)...)
 	}
-	if signed.Ratification != nil {
-		if err := set.Ratify(signed.Ratification, signed.Subblock.Slot); err != nil {
-			return &rejection{RejectChange, err}
-		}
+	if err == nil && with.update != nil {
+		err = a.checkEntries(s, with.update)
+	}
+	if err != nil {
+		return &rejection{RejectChange, err}
 	}
 	defer a.calls.enter("Verify")()
 	if err := a.machine.Verify(a.turnCtx, signed.Subblock); err != nil {

@@ -10,6 +10,7 @@
 //	extension.go  what votes carry: the chains that operators can build on (ready.go), shares (lane.go)
 //	certificates.go  the signatures in votes that make certificates; handovers.go: those that peers lack
 //	amendments.go approvals of new parameters; announce.go: the versions and settings of peers
+//	registry.go   entries of the registry on L1, and claims of seats; carried.go: what blocks have after their subblocks
 //	gossip.go     bundles and changes between operators; presence.go: who is connected
 //	quorum.go     who takes part, for the status; tally.go: who did what
 //	audit.go      checks a ledger's agreement from its votes and their proofs (proof.go)
@@ -102,6 +103,7 @@ func New(cfg Config, m rotation.Machine) (*Rotation, error) {
 	r.app.tallies.restore(r.stores, s.now)
 	r.app.setChains(s.set)
 	r.app.setOperators(s.set)
+	r.app.followRegistry(s)
 	if p := s.set.Params(); p.Agreed() {
 		cfg.OnParams(p)
 	}
@@ -153,6 +155,7 @@ func (r *Rotation) open(s *state) (err error) {
 	if r.gossip, err = newGossip(&r.cfg, r.handle, r.welcome); err != nil {
 		return err
 	}
+	a.consensusKey, a.broadcast = r.votes.Key.PrivKey.Bytes(), r.gossip.broadcast
 	r.gossip.greeted = func(p p2p.Peer, signature []byte) error { return a.presence.greeted(p, signature, a.current().set) }
 	r.gossip.framed = func() bool { return a.current().nextVersion() >= protocol.V2 }
 	r.gossip.announcement = func() []byte { return r.announcement().Encode() }
@@ -374,6 +377,9 @@ func (r *Rotation) phase() phase {
 func (r *Rotation) handle(kind byte, data []byte) error {
 	if kind == kindHandOver {
 		return r.app.takeHandOver(data)
+	}
+	if kind == kindClaim {
+		return r.app.takeClaim(data)
 	}
 	if kind != kindChange && kind != kindAmendment {
 		take := [...]func([]byte) error{kindBundle: r.cfg.OnBundle, kindCancel: r.cfg.OnCancel, kindEnvelope: r.cfg.OnEnvelope, kindSubmission: r.cfg.OnSubmission}[kind]

@@ -101,7 +101,7 @@ func agreementVectors(t *testing.T, g *operators.Genesis) []vectors.Vector {
 	for _, v := range vectors.Load(t, "signatures.json")[:2] {
 		signed, err = operators.DecodeSignedSubblock(v.Encoding, operators.DefaultLimits)
 		require.NoError(t, err)
-		out, err := s.advance(signed, nil, proposer(s.now), abci.CommitInfo{}, Timeouts{})
+		out, err := s.advance(signed, carried{}, proposer(s.now), abci.CommitInfo{}, Timeouts{})
 		require.NoError(t, err)
 		p := proof{header: &types.Header{ChainID: g.Set, Height: int64(signed.Height), AppHash: s.hash[:]}, signature: signed.Signature}
 		proven, err := p.appendTo(nil)

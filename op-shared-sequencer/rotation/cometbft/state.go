@@ -84,33 +84,26 @@ func precomputed(v *types.ValidatorSet) *types.ValidatorSet {
 
 // outcome is the result of a height.
 type outcome struct {
-	state      *state
-	updates    []abci.ValidatorUpdate
-	inForce    []operators.Change
-	refused    []error // for each change of the block why it has no effect, nil if it has
-	unratified error   // why the block's ratification has no effect
-	missed     []voter // who missed a turn at the height before
+	state   *state
+	updates []abci.ValidatorUpdate
+	inForce []operators.Change
+	refused []error // why parts of the block have no effect
+	missed  []voter // who missed a turn at the height before
 }
 
 // advance returns the state after the next height. All arguments but the rules come from the agreed
-// block: its subblock, its changes, who made it, and the votes for the block before it.
-func (s *state) advance(signed *operators.SignedSubblock, changes []*operators.SignedChange, creator voter, commit abci.CommitInfo, rules Timeouts) (*outcome, error) {
+// block: its subblock, what it carries, who made it, and the votes for the block before it.
+func (s *state) advance(signed *operators.SignedSubblock, with carried, creator voter, commit abci.CommitInfo, rules Timeouts) (*outcome, error) {
 	sub := signed.Subblock
 	n := &state{
 		height: s.height + 1, version: s.nextVersion(), set: s.set.Clone(), last: s.now, now: s.next, creator: creator,
 		turns: maps.Clone(s.turns), leaving: slices.Clone(s.leaving),
 	}
-	out := &outcome{state: n, refused: make([]error, len(changes))}
+	out := &outcome{state: n, refused: with.apply(n.set, n.height, signed)}
 	if s.height > 0 {
 		out.missed = n.updateTurns(s, commit, rules)
 	}
-	for i, c := range changes {
-		out.refused[i] = n.set.Apply(c, sub.Slot)
-	}
 	if sub.Last() {
-		if signed.Ratification != nil {
-			out.unratified = n.set.Ratify(signed.Ratification, sub.Slot)
-		}
 		out.inForce = n.set.Boundary(sub.Slot)
 	}
 	n.hash = appHash(signed.Hash(), n.set)

@@ -77,7 +77,7 @@ func (h *history) next() {
 		h.round++
 	}
 	sub := &sequence.Subblock{Slot: sequence.Slot(h.state.height + 1)}
-	out, err := h.state.advance(&operators.SignedSubblock{Subblock: sub}, nil, proposer(vals), commit, h.rules)
+	out, err := h.state.advance(&operators.SignedSubblock{Subblock: sub}, carried{}, proposer(vals), commit, h.rules)
 	require.NoError(h.t, err)
 	h.state = out.state
 }

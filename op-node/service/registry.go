@@ -1,0 +1,61 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/ethclient"
+
+	"github.com/ethereum-optimism/optimism/op-service/clock"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+)
+
+// newRegistryWatch makes the view of the set's registry. It reads once in each L1 slot.
+func (sh *shared) newRegistryWatch(cfg *config.Config) *stake.Watch {
+	return stake.NewWatch(stake.WatchConfig{
+		Set: sh.cfg.Agreement.Operators.ID(), Clock: clock.SystemClock, Report: sh.reportRegistry,
+		Interval: time.Duration(l1Slot(cfg.Nodes[sh.cfg.Chains[0].ID()])) * time.Second,
+	})
+}
+
+func (sh *shared) watchRegistry(ctx context.Context) {
+	for {
+		l1, err := ethclient.DialContext(ctx, sh.l1)
+		if err == nil {
+			defer l1.Close()
+			sh.registry.Run(ctx, l1)
+			return
+		}
+		if clock.SystemClock.SleepCtx(ctx, ethereumSlot*time.Second) != nil {
+			return
+		}
+	}
+}
+
+// reportRegistry keeps the error out of the trouble, which everybody can read: it may have L1's URL.
+func (sh *shared) reportRegistry(err error) {
+	why := ""
+	switch {
+	case errors.Is(err, stake.ErrOtherSet):
+		why = "it was deployed for another set. Amend the parameter registry"
+	case errors.Is(err, stake.ErrNoContract):
+		why = "L1 has no contract at its address. Amend the parameter registry"
+	case err != nil:
+		why = "the L1 node does not answer eth_call at the finalized block"
+	}
+	if sh.troubles.ReadRegistry(why) && err != nil {
+		sh.log.Warn("Registry cannot be read: this operator votes for none of its entries", "err", err)
+	}
+}
+
+// registryStatus is the result of sharedseq_registry.
+func (sh *shared) registryStatus() *client.Registry {
+	out := sh.comet.Registry()
+	out.Final = hexutil.Uint64(sh.registry.Count())
+	return out
+}
