@@ -234,11 +234,16 @@ func (s *Set) steps(movable uint64) (changes []Change) {
 		parts[i], _ = bits.Div64(hi, lo, total)
 		rest -= parts[i]
 	}
-	for i, seat := range s.roster.Seats {
-		if rest > 0 && parts[i] < ways[i] {
-			parts[i]++
-			rest--
+	for ; rest > 0; rest-- { // fewer than there are seats
+		farthest := 0
+		for i := range ways {
+			if ways[i]-parts[i] > ways[farthest]-parts[farthest] {
+				farthest = i
+			}
 		}
+		parts[farthest]++
+	}
+	for i, seat := range s.roster.Seats {
 		if parts[i] > 0 {
 			changes = append(changes, s.step(seat, parts[i]))
 		}

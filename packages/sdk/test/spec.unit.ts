@@ -11,6 +11,7 @@ import * as consensus from './spec/consensus.js'
 import * as lane from './spec/lane.js'
 import type { Derive, Values } from './spec/notation.js'
 import * as operators from './spec/operators.js'
+import * as registry from './spec/registry.js'
 import { Broken, decode, isZero, specification } from './spec/schema.js'
 import * as sequence from './spec/sequence.js'
 import * as storage from './spec/storage.js'
@@ -36,6 +37,8 @@ const decoders: Record<string, Derive> = {
   Announcement: versions.announcement,
   gossip: consensus.gossip,
   Certified: certified,
+  'registry update': registry.update,
+  Standing: registry.standing,
   Envelope: lane.envelope,
   Lane: lane.lane,
   LaneState: lane.laneState,
