@@ -2,6 +2,7 @@
 pragma solidity 0.8.25;
 
 import { Address } from "@openzeppelin/contracts-v5/utils/Address.sol";
+import { Create2 } from "@openzeppelin/contracts-v5/utils/Create2.sol";
 import { Math } from "@openzeppelin/contracts-v5/utils/math/Math.sol";
 import { Certificates } from "../certificates/Certificates.sol";
 import { FeeShare } from "./FeeShare.sol";
@@ -21,6 +22,7 @@ contract FeeDistributor {
     error EmptyPot();
     error InvalidShare();
     error InvalidPeriod();
+    error InvalidRecipient();
     error NothingOwed(address payee);
 
     event ShareCreated(address indexed recipient, uint16 operatorsBps, FeeShare share);
@@ -33,6 +35,9 @@ contract FeeDistributor {
         uint64 since;
         uint64 points;
     }
+
+    /// @notice The seconds for which a certificate divides the whole pot.
+    uint256 public constant FRESH_FOR = 1 hours;
 
     OperatorRegistry public immutable REGISTRY;
 
@@ -63,12 +68,14 @@ contract FeeDistributor {
         emit Deposited(msg.sender, address(0), 0, msg.value);
     }
 
-    /// @notice Creates the address that a chain names in its fee vaults. It follows from the arguments.
+    /// @notice Creates the address that a chain names in its fee vaults, unless somebody has done so.
     /// @param _recipient    Is owed what the operators do not get.
     /// @param _operatorsBps The operators' part, in hundredths of a percent.
     function createShare(address _recipient, uint16 _operatorsBps) external returns (FeeShare share_) {
         if (_recipient == address(0) || _operatorsBps > 10_000) revert InvalidShare();
-        share_ = new FeeShare{ salt: 0 }(_recipient, _operatorsBps);
+        share_ = shareOf(_recipient, _operatorsBps);
+        if (address(share_).code.length != 0) return share_;
+        new FeeShare{ salt: 0 }(_recipient, _operatorsBps);
         emit ShareCreated(_recipient, _operatorsBps, share_);
     }
 
@@ -79,12 +86,16 @@ contract FeeDistributor {
         emit Deposited(msg.sender, _recipient, _kept, msg.value - _kept);
     }
 
-    /// @notice Divides the pot by the points that operators have earned since the last distribution.
+    /// @notice Divides the pot by the points that operators have earned since the last distribution. An old certificate
+    ///         divides only the part for the time that it covers, or it would take the pay of all who have worked since.
     function distribute(Certificates.Certificate calldata _certificate, Standings.Standing calldata _standing) external {
         Standings.check(_standing, _certificate, REGISTRY.VERIFIER(), address(REGISTRY));
         uint64 slot = _certificate.statement.slot;
         if (slot < distributedAt + PERIOD) revert TooEarly(distributedAt + PERIOD);
         uint256 amount = pot();
+        if (block.timestamp > slot + FRESH_FOR) {
+            amount = Math.mulDiv(amount, slot - distributedAt, block.timestamp - FRESH_FOR - distributedAt);
+        }
         if (amount == 0) revert EmptyPot();
         distributedAt = slot;
 
@@ -110,12 +121,19 @@ contract FeeDistributor {
 
     /// @notice Sends a payee what it is owed. Anybody may call it.
     function claim(address payable _payee) external {
-        uint256 amount = owed[_payee];
-        if (amount == 0) revert NothingOwed(_payee);
-        owed[_payee] = 0;
-        totalOwed -= amount;
-        emit Claimed(_payee, amount);
-        Address.sendValue(_payee, amount);
+        _pay(_payee, _payee);
+    }
+
+    /// @notice Sends what the caller is owed to another address, for a payee that cannot receive ether.
+    function claimTo(address payable _to) external {
+        if (_to == address(0)) revert InvalidRecipient();
+        _pay(msg.sender, _to);
+    }
+
+    /// @notice The address that `createShare` gives for these arguments.
+    function shareOf(address _recipient, uint16 _operatorsBps) public view returns (FeeShare) {
+        bytes32 code = keccak256(bytes.concat(type(FeeShare).creationCode, abi.encode(_recipient, _operatorsBps)));
+        return FeeShare(payable(Create2.computeAddress(0, code)));
     }
 
     /// @notice What the next distribution divides.
@@ -130,6 +148,15 @@ contract FeeDistributor {
         if (_work.since < paid.since || _work.points <= paid.points) return 0;
         counted[_work.signer] = Counted(_work.since, _work.points);
         return _work.points - paid.points;
+    }
+
+    function _pay(address _payee, address payable _to) private {
+        uint256 amount = owed[_payee];
+        if (amount == 0) revert NothingOwed(_payee);
+        owed[_payee] = 0;
+        totalOwed -= amount;
+        emit Claimed(_payee, amount);
+        Address.sendValue(_to, amount);
     }
 
     function _owe(address _payee, uint256 _amount) private {

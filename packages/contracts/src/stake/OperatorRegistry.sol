@@ -5,6 +5,8 @@ import { Ownable, Ownable2Step } from "@openzeppelin/contracts-v5/access/Ownable
 import { Address } from "@openzeppelin/contracts-v5/utils/Address.sol";
 import { ECDSA } from "@openzeppelin/contracts-v5/utils/cryptography/ECDSA.sol";
 import { Math } from "@openzeppelin/contracts-v5/utils/math/Math.sol";
+import { SafeCast } from "@openzeppelin/contracts-v5/utils/math/SafeCast.sol";
+import { EnumerableSet } from "@openzeppelin/contracts-v5/utils/structs/EnumerableSet.sol";
 import { Certificates } from "../certificates/Certificates.sol";
 import { CertificateVerifier } from "../certificates/CertificateVerifier.sol";
 import { SubblockEvidence } from "../SubblockEvidence.sol";
@@ -16,6 +18,8 @@ import { Standings } from "./Standings.sol";
 ///         are final. Its owner decides who may join until it opens the registry, and lists chains. Nobody can move a
 ///         bond, except to its holder or by proving that its operator signed twice. It cannot be upgraded.
 contract OperatorRegistry is Ownable2Step {
+    using EnumerableSet for EnumerableSet.AddressSet;
+
     /// @custom:field bondPerPower   The wei for one unit of power, and the smallest bond.
     /// @custom:field maxPower       The most power of one operator, whatever its bond.
     /// @custom:field unbondingDelay Seconds from a certified removal to the withdrawal: the time for evidence.
@@ -62,6 +66,7 @@ contract OperatorRegistry is Ownable2Step {
     error InvalidTerms();
     error NotAllowed(address signer);
     error AlreadyOpen();
+    error NotOpen();
     error RegistryFull();
     error UnexpectedStatus(Status status);
     error NotHolder(address holder);
@@ -70,6 +75,7 @@ contract OperatorRegistry is Ownable2Step {
     error InvalidName();
     error InvalidNode();
     error InvalidConsensusKey();
+    error InvalidRecipient();
     error StillSeated();
     error StillUnbonding(uint64 withdrawableAt);
     error SameStatement();
@@ -82,6 +88,7 @@ contract OperatorRegistry is Ownable2Step {
     event Opened();
     event ChainListed(uint64 indexed chainId, address systemConfig);
     event Bonded(address indexed signer, address indexed holder, uint256 bond);
+    event ConsentRevoked(address indexed signer, address indexed holder);
     event Unbonding(address indexed signer, uint64 withdrawableAt);
     event Withdrawn(address indexed signer, address to, uint256 bond);
     event Slashed(address indexed signer, address indexed prover, uint256 reward, uint256 burnt);
@@ -105,24 +112,33 @@ contract OperatorRegistry is Ownable2Step {
     /// @notice Whether anybody may join.
     bool public isOpen;
 
-    /// @notice The number of active operators.
-    uint8 public active;
-
     /// @notice By signer.
     mapping(address => bool) public allowed;
 
     /// @notice By signer.
     mapping(address => Operator) public operators;
 
+    /// @notice By signer, then holder.
+    mapping(address => mapping(address => bool)) public revoked;
+
     /// @notice By chain ID. Its owner opts the chain in and out.
     mapping(uint64 => Ownable) public systemConfigs;
 
     Entry[] private _entries;
+    EnumerableSet.AddressSet private _active;
 
     modifier onlyHolder(address _signer, Status _status) {
         Operator storage o = operators[_signer];
         if (o.status != _status) revert UnexpectedStatus(o.status);
         if (o.holder != msg.sender) revert NotHolder(o.holder);
+        _;
+    }
+
+    modifier onlyChainOwner(uint64 _chainId) {
+        Ownable config = systemConfigs[_chainId];
+        if (address(config) == address(0)) revert InvalidChain();
+        address chainOwner = config.owner();
+        if (chainOwner != msg.sender) revert NotChainOwner(chainOwner);
         _;
     }
 
@@ -150,23 +166,30 @@ contract OperatorRegistry is Ownable2Step {
         emit Opened();
     }
 
+    /// @notice Ends the listing of chains. The registry has to be open, or no lost operator could ever be replaced.
+    function renounceOwnership() public override onlyOwner {
+        if (!isOpen) revert NotOpen();
+        super.renounceOwnership();
+    }
+
     /// @notice Names a chain's SystemConfig, once: any contract can claim a chain ID.
     function listChain(uint64 _chainId, Ownable _systemConfig) external onlyOwner {
         if (_chainId == 0 || address(systemConfigs[_chainId]) != address(0)) revert InvalidChain();
-        if (address(_systemConfig).code.length == 0 || _systemConfig.owner() == address(0)) revert InvalidChain();
-        systemConfigs[_chainId] = _systemConfig;
-        emit ChainListed(_chainId, address(_systemConfig));
+        _list(_chainId, _systemConfig);
+    }
+
+    /// @notice Names the successor of a chain's SystemConfig, for the owner of the listed one.
+    function moveChain(uint64 _chainId, Ownable _systemConfig) external onlyChainOwner(_chainId) {
+        _list(_chainId, _systemConfig);
     }
 
     /// @notice Opts a listed chain in or out, for the owner of its SystemConfig.
-    function setChain(uint64 _chainId, bool _in) external {
-        Ownable config = systemConfigs[_chainId];
-        if (address(config) == address(0)) revert InvalidChain();
-        if (config.owner() != msg.sender) revert NotChainOwner(config.owner());
+    function setChain(uint64 _chainId, bool _in) external onlyChainOwner(_chainId) {
         _add(Entry(address(0), _in ? 1 : 0, _chainId, 0, "", ""));
     }
 
-    /// @notice Bonds the value for an operator. The caller is the holder.
+    /// @notice Bonds the value for an operator. The caller is the holder. If the registry is open and full, the operator
+    ///         with the smallest bond has to leave for one with more power.
     /// @param _consent The operator's signature of `consentDigest` for the caller.
     function join(
         address _signer,
@@ -181,16 +204,17 @@ contract OperatorRegistry is Ownable2Step {
         Status status = operators[_signer].status;
         if (status != Status.None && status != Status.Withdrawn) revert UnexpectedStatus(status);
         if (!isOpen && !allowed[_signer]) revert NotAllowed(_signer);
-        if (active == MAX_OPERATORS) revert RegistryFull();
         if (msg.value < terms.bondPerPower) revert BondTooSmall(terms.bondPerPower);
         if (_consensusKey == 0) revert InvalidConsensusKey();
+        if (revoked[_signer][msg.sender]) revert NoConsent();
         if (ECDSA.recover(consentDigest(msg.sender), _consent) != _signer) revert NoConsent();
         _checkName(bytes(_name));
         _checkNode(bytes(_node));
 
-        active++;
+        if (_active.length() == MAX_OPERATORS) _displace(powerOf(msg.value));
+        _active.add(_signer);
         uint64 entry = _add(Entry(_signer, powerOf(msg.value), 0, _consensusKey, _name, _node));
-        operators[_signer] = Operator(msg.sender, Status.Active, entry, uint128(msg.value), 0);
+        operators[_signer] = Operator(msg.sender, Status.Active, entry, SafeCast.toUint128(msg.value), 0);
         emit Bonded(_signer, msg.sender, msg.value);
     }
 
@@ -198,9 +222,10 @@ contract OperatorRegistry is Ownable2Step {
     function update(address _signer, string calldata _node) external payable onlyHolder(_signer, Status.Active) {
         _checkNode(bytes(_node));
         Operator storage o = operators[_signer];
-        o.bond += uint128(msg.value);
+        o.bond = SafeCast.toUint128(o.bond + msg.value);
         Entry memory e = _entries[o.entry];
-        (e.power, e.node) = (powerOf(o.bond), _node);
+        e.power = powerOf(o.bond);
+        e.node = _node;
         o.entry = _add(e);
         emit Bonded(_signer, msg.sender, o.bond);
     }
@@ -208,6 +233,15 @@ contract OperatorRegistry is Ownable2Step {
     /// @notice Asks the set to remove an operator. It can be slashed until its bond is withdrawn.
     function leave(address _signer) external onlyHolder(_signer, Status.Active) {
         _leave(_signer);
+    }
+
+    /// @notice Ends the calling operator's consent to a holder for good, and leaves if that holder has bonded for it.
+    ///         A signed consent does not expire, so its holder could otherwise join with it again and again.
+    function revokeConsent(address _holder) external {
+        revoked[msg.sender][_holder] = true;
+        emit ConsentRevoked(msg.sender, _holder);
+        Operator storage o = operators[msg.sender];
+        if (o.status == Status.Active && o.holder == _holder) _leave(msg.sender);
     }
 
     /// @notice Starts the unbonding delay, given a certificate that the set has taken the operator's leaving, and that
@@ -234,8 +268,10 @@ contract OperatorRegistry is Ownable2Step {
     function withdraw(address _signer, address payable _to) external onlyHolder(_signer, Status.Leaving) {
         Operator storage o = operators[_signer];
         if (block.timestamp < o.withdrawableAt) revert StillUnbonding(o.withdrawableAt);
+        if (_to == address(0)) revert InvalidRecipient();
         uint256 bond = o.bond;
-        (o.status, o.bond) = (Status.Withdrawn, 0);
+        o.status = Status.Withdrawn;
+        o.bond = 0;
         emit Withdrawn(_signer, _to, bond);
         Address.sendValue(_to, bond);
     }
@@ -270,6 +306,11 @@ contract OperatorRegistry is Ownable2Step {
         _slash(first);
     }
 
+    /// @notice The number of active operators.
+    function active() external view returns (uint8) {
+        return uint8(_active.length());
+    }
+
     /// @notice The number of entries. None ever changes.
     function entryCount() external view returns (uint64) {
         return uint64(_entries.length);
@@ -300,10 +341,32 @@ contract OperatorRegistry is Ownable2Step {
         return uint64(Math.min(_bond / terms.bondPerPower, terms.maxPower));
     }
 
+    function _list(uint64 _chainId, Ownable _systemConfig) private {
+        if (address(_systemConfig).code.length == 0 || _systemConfig.owner() == address(0)) revert InvalidChain();
+        systemConfigs[_chainId] = _systemConfig;
+        emit ChainListed(_chainId, address(_systemConfig));
+    }
+
+    /// @notice An open registry has no owner to remove operators, so the smallest bonds could hold all places for ever.
+    function _displace(uint64 _power) private {
+        if (!isOpen) revert RegistryFull();
+        address weakest;
+        uint256 least = type(uint256).max;
+        for (uint256 i; i < MAX_OPERATORS; i++) {
+            address signer = _active.at(i);
+            if (operators[signer].bond >= least) continue;
+            weakest = signer;
+            least = operators[signer].bond;
+        }
+        if (_power <= powerOf(least)) revert RegistryFull();
+        _leave(weakest);
+    }
+
     function _leave(address _signer) private {
         Operator storage o = operators[_signer];
         _remove(_signer);
-        (o.status, o.withdrawableAt) = (Status.Leaving, uint64(block.timestamp + terms.exitTimeout));
+        o.status = Status.Leaving;
+        o.withdrawableAt = uint64(block.timestamp + terms.exitTimeout);
         emit Unbonding(_signer, o.withdrawableAt);
     }
 
@@ -314,14 +377,15 @@ contract OperatorRegistry is Ownable2Step {
 
         uint256 reward = uint256(o.bond) * REWARD_PERCENT / 100;
         uint256 burnt = o.bond - reward;
-        (o.status, o.bond) = (Status.Slashed, 0);
+        o.status = Status.Slashed;
+        o.bond = 0;
         emit Slashed(_signer, msg.sender, reward, burnt);
         Address.sendValue(payable(address(0)), burnt);
         Address.sendValue(payable(msg.sender), reward);
     }
 
     function _remove(address _signer) private {
-        active--;
+        _active.remove(_signer);
         operators[_signer].entry = _add(Entry(_signer, 0, 0, 0, "", ""));
     }
 
