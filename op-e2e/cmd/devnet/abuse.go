@@ -12,12 +12,13 @@ import (
 
 var (
 	abuseMinutesFlag = &cli.Float64Flag{Name: minutesFlag.Name, EnvVars: env("MINUTES"), Value: 0.5, Usage: "For how long each abuse lasts."}
+	abuseOnlyFlag    = &cli.StringFlag{Name: "only", EnvVars: env("ABUSE_ONLY"), Usage: "Measure only the abuses whose names contain this text, after the run without one."}
 	abuseReportFlag  = reportFlagFor("ABUSE_REPORT", "abuse.json")
 )
 
 var abuseCommand = &cli.Command{
 	Name: "abuse", Usage: "measure how long paying users wait while strangers send work that costs them nothing", Action: measureAbuse,
-	Flags: slices.Concat(commonWithout(operatorsFlag), []cli.Flag{latencyOperatorsFlag, abuseMinutesFlag, abuseReportFlag}),
+	Flags: slices.Concat(commonWithout(operatorsFlag), []cli.Flag{latencyOperatorsFlag, abuseMinutesFlag, abuseOnlyFlag, abuseReportFlag}),
 }
 
 func measureAbuse(c *cli.Context) error {
@@ -33,7 +34,7 @@ func measureAbuse(c *cli.Context) error {
 	dc.NoProposer = true
 	dc.Subblocks = cmp.Or(dc.Subblocks, 5)
 	fmt.Fprintln(c.App.Writer, "log of all services: "+logFile.Name())
-	rep, err := abuse.Run(c.Context, abuse.Config{Devnet: dc, Each: each, Out: c.App.Writer})
+	rep, err := abuse.Run(c.Context, abuse.Config{Devnet: dc, Each: each, Only: c.String(abuseOnlyFlag.Name), Out: c.App.Writer})
 	if err != nil {
 		return err
 	}

@@ -31,6 +31,7 @@ const (
 type Config struct {
 	Devnet devnet.Config
 	Each   time.Duration // how long an abuse lasts, and the run without one
+	Only   string        // a part of the names of the abuses to measure
 	Out    io.Writer
 }
 
@@ -45,6 +46,10 @@ type bench struct {
 
 // Run starts a devnet, and measures without abuse and then with each.
 func Run(ctx context.Context, cfg Config) (_ *Report, err error) {
+	chosen, err := choose(cfg.Only)
+	if err != nil {
+		return nil, err
+	}
 	start, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
 	cfg.Devnet.Encrypted = true
@@ -59,7 +64,7 @@ func Run(ctx context.Context, cfg Config) (_ *Report, err error) {
 		return nil, err
 	}
 	rep := &Report{Operators: len(b.operators), Strangers: strangers, Seconds: int(cfg.Each.Seconds()), CPUs: runtime.NumCPU()}
-	for _, a := range abuses {
+	for _, a := range chosen {
 		fmt.Fprintln(cfg.Out, "measuring:", a.name)
 		row, err := b.measure(ctx, a)
 		if err != nil {

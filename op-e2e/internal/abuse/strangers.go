@@ -3,6 +3,7 @@ package abuse
 import (
 	"context"
 	"encoding/binary"
+	"fmt"
 	"math/big"
 	"net/http"
 	"strings"
@@ -47,6 +48,22 @@ var abuses = []abuse{
 		send.Tip = new(big.Int)
 		return s.with(ctx, s.d.NewBundle().Tx(s.Account, send).Relay(s.other), func(args rpc.BundleArgs) { _, _ = s.operator.SendBundle(ctx, args) })
 	}},
+}
+
+// choose returns the run without an abuse, and the abuses whose names contain a text.
+func choose(text string) ([]abuse, error) {
+	chosen := []abuse{abuses[0]}
+	var names []string
+	for _, a := range abuses[1:] {
+		names = append(names, a.name)
+		if strings.Contains(a.name, text) {
+			chosen = append(chosen, a)
+		}
+	}
+	if len(chosen) == 1 {
+		return nil, fmt.Errorf("no abuse has %q in its name: expected a part of one of %q", text, names)
+	}
+	return chosen, nil
 }
 
 type stranger struct {
