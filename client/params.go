@@ -41,7 +41,8 @@ func (a *BundleArgs) UnmarshalJSON(data []byte) error {
 	a.Rebate = (*hexutil.Uint64)(v.Rebate)
 	a.Items, a.Conditions = nil, nil
 	for _, it := range v.Items {
-		a.Items = append(a.Items, ItemArgs(it))
+		it.plainItem.ChainID = (*hexutil.Uint64)(it.ChainID)
+		a.Items = append(a.Items, ItemArgs(it.plainItem))
 	}
 	for _, c := range v.Conditions {
 		a.Conditions = append(a.Conditions, ConditionArgs(c))
@@ -49,18 +50,13 @@ func (a *BundleArgs) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-type itemParam ItemArgs
-
-func (a *itemParam) UnmarshalJSON(data []byte) error {
-	type plain itemParam
-	v := struct {
-		*plain
-		ChainID quantity `json:"chainId"`
-	}{plain: (*plain)(a)}
-	err := input.Members(data, &v)
-	a.ChainID = (*hexutil.Uint64)(v.ChainID)
-	return err
+// itemParam has no UnmarshalJSON, which would cost two more passes over its transaction.
+type itemParam struct {
+	plainItem
+	ChainID quantity `json:"chainId"`
 }
+
+type plainItem ItemArgs
 
 type conditionParam ConditionArgs
 

@@ -33,7 +33,7 @@ var hexLength = regexp.MustCompile(`^hex string has length (\d+), want (\d+) for
 func member(path string) string {
 	var names []string
 	for name := range strings.SplitSeq(path, ".") {
-		if name != "" && name != "plain" {
+		if name != "" && !strings.HasPrefix(name, "plain") {
 			names = append(names, name)
 		}
 	}

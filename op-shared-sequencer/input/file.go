@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 )
 
 // mark is the byte-order mark that some editors begin a file with.
@@ -77,15 +76,6 @@ func JSON(data []byte, v any) error {
 	return unique(data)
 }
 
-// unique refuses a member that is there twice, and names its line.
-func unique(data []byte) error {
-	d := json.NewDecoder(bytes.NewReader(data))
-	if err := checkUnique(d); err != nil {
-		return fmt.Errorf("line %d: %w", 1+bytes.Count(data[:d.InputOffset()], []byte("\n")), err)
-	}
-	return nil
-}
-
 // Members is for an UnmarshalJSON inside of a value that JSON reads: it does not check again for members
 // that are there twice.
 func Members(data []byte, v any) error {
@@ -98,38 +88,4 @@ func Members(data []byte, v any) error {
 		return errors.New("something follows the JSON value")
 	}
 	return nil
-}
-
-// checkUnique refuses an object, in whatever depth, that has a member twice: only the last one would
-// count. Names that differ in case only are the same, as for encoding/json, and as for addresses.
-// Letters such as ſ, which only share a capital with another, are compared by that.
-func checkUnique(d *json.Decoder) error {
-	d.UseNumber()
-	token, err := d.Token()
-	if err != nil {
-		return err
-	}
-	open, ok := token.(json.Delim)
-	if !ok {
-		return nil
-	}
-	seen := map[string]bool{}
-	for d.More() {
-		if open == '{' {
-			name, err := d.Token()
-			if err != nil {
-				return err
-			}
-			folded := strings.ToLower(strings.ToUpper(name.(string)))
-			if seen[folded] {
-				return fmt.Errorf("%.80q is there twice", name)
-			}
-			seen[folded] = true
-		}
-		if err := checkUnique(d); err != nil {
-			return err
-		}
-	}
-	_, err = d.Token()
-	return err
 }
