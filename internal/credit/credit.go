@@ -19,13 +19,15 @@ type Use int
 const (
 	Attempts Use = iota
 	Simulations
-	Bytes // of bundles that are taken in
+	Bytes    // of bundles that are taken in
+	Requests // their bytes, which are parsed
 	uses
 )
 
 // earns is the credit for one gas that was paid. Twice covers the margin of a gas limit, and leaves failing little cheaper
-// than succeeding. Senders simulate a bundle several times, and most never send it.
-var earns = [uses]uint64{Attempts: 2, Simulations: 20, Bytes: 1}
+// than succeeding. Senders simulate a bundle several times, and most never send it. A request has its bundle in hex,
+// and is made for a simulation too.
+var earns = [uses]uint64{Attempts: 2, Simulations: 20, Bytes: 1, Requests: 4}
 
 const (
 	maxPaid  = 30_000_000 // gas for which an account can have credit

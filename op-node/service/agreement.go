@@ -13,6 +13,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/intake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
@@ -33,7 +34,7 @@ func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane, adjust func(
 	if sh.cfg.Rotation == config.Solo {
 		return solo.New(m, clock.SystemClock, sh.log), sh.followSoloVersion()
 	}
-	a, bundles := &sh.cfg.Agreement, gossiped{sh.pool, sh.cfg.Bundles.MaxBytes, sh.rpcConfig.Refunds}
+	a, bundles := &sh.cfg.Agreement, gossiped{sh.pool, sh.cfg.Bundles.MaxBytes, sh.rpcConfig.Refunds, sh.rpcConfig.Intake}
 	needed := &retention{log: sh.log, safe: sh.core.SafeSlot, slots: sh.ledger.Slots, heightOf: heightOf}
 	peers, err := a.AllPeers()
 	if err != nil {
@@ -135,6 +136,7 @@ type gossiped struct {
 	pool     *bundlepool.Pool
 	maxBytes int
 	refunds  refund.Policy
+	intake   *intake.Bundles
 }
 
 // take accepts a bundle. Its errors are those of the rotation, which judges the peer by them.
@@ -165,7 +167,11 @@ func (g gossiped) takeAt(height uint64, data []byte) error {
 	if errors.Is(err, bundlepool.ErrNoNews) {
 		return cometbft.ErrKnown
 	}
-	if err == nil || alwaysInvalid(err) {
+	if err == nil {
+		g.intake.Gossiped(b, g.pool.Check)
+		return nil
+	}
+	if alwaysInvalid(err) {
 		return err
 	}
 	return fmt.Errorf("%w: %w", cometbft.ErrNotNow, err)

@@ -45,7 +45,7 @@ func testBundle(nonce uint64, expiry sequence.Slot) *sequence.Bundle {
 // A bundle goes from one operator's RPC into the others' pools, once.
 func TestBundlesAreShared(t *testing.T) {
 	a, b := testPool(901), testPool(901)
-	peer := gossiped{b, 1 << 20, refund.Off{}}
+	peer := gossiped{b, 1 << 20, refund.Off{}, nil}
 	var sent [][]byte
 	share := &sharingPool{Pool: a, log: log.NewLogger(log.DiscardHandler()), unshared: func() {}, others: &network{&sent, nil}}
 	bundle := testBundle(0, testSlot+5)
@@ -89,7 +89,7 @@ func (n *network) BroadcastCancel(data []byte) error { return n.Broadcast(data) 
 // A cancellation goes the same way.
 func TestCancellationsAreShared(t *testing.T) {
 	a, b := testPool(901), testPool(901)
-	peer := gossiped{b, 1 << 20, refund.Off{}}
+	peer := gossiped{b, 1 << 20, refund.Off{}, nil}
 	var sent [][]byte
 	share := &sharingPool{Pool: a, log: log.NewLogger(log.DiscardHandler()), unshared: func() {}, others: &network{&sent, nil}}
 	hash, err := share.Add(testBundle(0, testSlot+5))
@@ -115,7 +115,7 @@ func TestCancellationsAreShared(t *testing.T) {
 
 // The error for a refused bundle says whether the peer that has sent it is at fault.
 func TestBadBundlesOfPeers(t *testing.T) {
-	g := gossiped{testPool(901, 902), 1 << 20, refund.Off{}}
+	g := gossiped{testPool(901, 902), 1 << 20, refund.Off{}, nil}
 	sign := func(chain, txChain uint64, to *common.Address) []byte {
 		tx := types.MustSignNewTx(enginetest.Accounts(1)[0].Key, types.LatestSignerForChainID(new(big.Int).SetUint64(txChain)),
 			&types.DynamicFeeTx{ChainID: new(big.Int).SetUint64(txChain), Gas: 21000, To: to, GasFeeCap: big.NewInt(1), GasTipCap: big.NewInt(1)})

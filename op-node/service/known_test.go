@@ -62,7 +62,7 @@ func TestUsedNoncesOfPeers(t *testing.T) {
 	}
 	p := bundlepool.New(cfg, log.NewLogger(log.DiscardHandler()))
 	p.Advance(testSlot)
-	g := gossiped{p, 1 << 20, refund.Off{}}
+	g := gossiped{p, 1 << 20, refund.Off{}, nil}
 	err := g.take(testBundle(0, testSlot+5).Encode())
 	require.ErrorIs(t, err, cometbft.ErrNotNow)
 	require.ErrorIs(t, err, bundlepool.ErrNonceUsed)

@@ -26,6 +26,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/external"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/intake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
@@ -161,6 +162,7 @@ func (sh *shared) open(ctx context.Context, cfg *config.Config, opts *Options) e
 	sh.rpcConfig.SlotSeconds, sh.rpcConfig.Lane = shortest, sharingLane{sh.lane, sh}
 	sh.rpcConfig.Protocol = sh.protocolStatus
 	sh.rpcConfig.Credit = sh.credit
+	sh.rpcConfig.Intake = intake.NewBundles(sh.credit, clock.SystemClock.Now)
 	sh.rpcConfig.Chains, sh.rpcConfig.Rate, sh.rpcConfig.Burst = sh.cfg.Chains, sh.cfg.RPCRate, int(rpcBurst*sh.cfg.RPCRate)
 	if sh.cfg.Status.ListenAddr != "" {
 		sh.makePage(shortest, engines)
@@ -427,7 +429,7 @@ func (sh *shared) Serve(context.Context) (string, error) {
 		return "", err
 	}
 	server := oprpc.NewServer(sh.cfg.RPC.ListenAddr, sh.cfg.RPC.ListenPort, sh.version, oprpc.WithLogger(sh.log), oprpc.WithWebsocketEnabled(),
-		oprpc.WithMiddleware(rpc.TooManyRequests),
+		oprpc.WithMiddleware(rpc.TooManyRequests), oprpc.WithMiddleware(api.LargeRequests),
 		oprpc.WithRPCRecorder(sh.metrics.Server("sharedseq", publicMethods...)), oprpc.WithHTTPRecorder(sh.metrics.HTTP()))
 	for _, a := range api.Register() {
 		server.AddAPI(a)

@@ -27,6 +27,6 @@ func (sh *shared) serveWallets(server *oprpc.Server, api *rpc.API) error {
 	if err != nil {
 		return err
 	}
-	server.AddHandler(wallet.Path, rpc.TooManyRequests(handler))
+	server.AddHandler(wallet.Path, api.LargeRequests(rpc.TooManyRequests(handler)))
 	return nil
 }

@@ -14,10 +14,10 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
-	"golang.org/x/time/rate"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/intake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
@@ -81,8 +81,10 @@ type Config struct {
 	DefaultSlots uint64
 	// MaxSimulations is how many simulations may run at a time. Further ones wait, and are then refused as busy.
 	MaxSimulations int
-	// Credit orders the simulations that wait, and bounds the bytes of large bundles. nil: arrival orders them, and there is no bound.
+	// Credit orders the simulations that wait, and bounds the bytes of large requests and bundles. nil: arrival orders them, and there is no bound.
 	Credit *credit.Book
+	// Intake is the allowance for large bundles, if gossip uses it too. nil: the API makes its own.
+	Intake *intake.Bundles
 	// SimulationTime is how long a simulation may take.
 	SimulationTime time.Duration
 	// Rate is how many requests an IP address may make in a second, and Burst how many at once.
@@ -124,7 +126,7 @@ type API struct {
 	simulations *credit.Queue
 	slotReads   chan struct{}
 	unpaid      *credit.Shared // simulations
-	intake      *rate.Limiter
+	requests    *intake.Requests
 }
 
 // NewAPI makes the namespace.
@@ -154,11 +156,16 @@ func NewAPI(cfg Config, pool Pool, simulator Simulator, status StatusSource, agr
 	if cfg.SimulationTime == 0 {
 		cfg.SimulationTime = def.SimulationTime
 	}
-	return &API{
+	if cfg.Intake == nil {
+		cfg.Intake = intake.NewBundles(cfg.Credit, cfg.Now)
+	}
+	a := &API{
 		cfg: cfg, pool: pool, simulator: simulator, status: status, agreement: agreement, feed: feed, slotReads: make(chan struct{}, maxSlotReads),
-		limits: newLimits(cfg.Rate, cfg.Burst), intake: newIntake(), unpaid: credit.NewShared(cfg.Now),
+		limits: newLimits(cfg.Rate, cfg.Burst), unpaid: credit.NewShared(cfg.Now),
 		simulations: credit.NewQueue(cfg.MaxSimulations, waitingSimulations*cfg.MaxSimulations),
-	}, nil
+	}
+	a.requests = intake.NewRequests(cfg.Credit, cfg.Now, a.countBytes)
+	return a, nil
 }
 
 // Register returns the API in the form that an RPC server takes.
@@ -197,10 +204,7 @@ func (m *methods) SendBundle(ctx context.Context, args BundleArgs) (*SendResult,
 }
 
 func (a *API) send(b *sequence.Bundle) (*SendResult, error) {
-	if err := a.takeIn(b); err != nil {
-		return nil, toRPC(err)
-	}
-	hash, err := a.pool.Add(b)
+	hash, err := a.takeIn(b)
 	if err != nil {
 		return nil, toRPC(err)
 	}

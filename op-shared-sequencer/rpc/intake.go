@@ -1,49 +1,45 @@
 package rpc
 
 import (
-	"fmt"
+	"errors"
+	"net/http"
 
-	"golang.org/x/time/rate"
+	"github.com/ethereum/go-ethereum/common"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// Every operator receives a bundle several times, and writes it to its disk, whether or not it ever runs. So the bytes of large
-// bundles share an allowance, beyond which their senders need credit.
-const (
-	smallBundle     = 4 << 10
-	intakePerSecond = 128 << 10
-	intakeAtOnce    = 512 << 10
-)
-
-func newIntake() *rate.Limiter { return rate.NewLimiter(intakePerSecond, intakeAtOnce) }
-
-// takeIn refuses a large bundle for which there is neither allowance nor credit.
-func (a *API) takeIn(b *sequence.Bundle) error {
-	sizes, size := make([]int, max(len(b.Items), 1)), 0
-	if b.Intent() != nil {
-		sizes[0] = len(b.Encode())
+// LargeRequests is a middleware for the API's server, and for its other handlers. It holds large requests back, or refuses
+// them, before anything parses them. Without Config.Credit it does nothing.
+func (a *API) LargeRequests(next http.Handler) http.Handler {
+	if a.cfg.Credit == nil {
+		return next
 	}
-	for i := range b.Items {
-		sizes[i] += len(b.Items[i].Transaction)
-		size += sizes[i]
-	}
-	if size <= smallBundle || a.cfg.Credit == nil || a.intake.AllowN(a.cfg.Now(), min(size, intakeAtOnce)) {
+	return a.requests.Handler(next)
+}
+
+// countBytes counts the size of a request as calls of its address. It leaves room for what the method itself costs.
+func (a *API) countBytes(remote string, calls int) error {
+	if a.limits == nil {
 		return nil
 	}
-	e, err := a.pool.Check(b)
-	if err != nil {
-		return err
+	return a.limits.admit(remote, min(calls, a.limits.burst-costSimulate), a.cfg.Now())
+}
+
+// takeIn adds a bundle to the pool, if there is allowance or credit for its bytes.
+func (a *API) takeIn(b *sequence.Bundle) (common.Hash, error) {
+	err := a.cfg.Intake.Admit(b, a.pool.Check)
+	if err == nil {
+		return a.pool.Add(b)
 	}
-	bytes := credit.Work{}
-	for i := range b.Items {
-		bytes[e.Payer(i)] += uint64(sizes[i])
+	// Its own copy from gossip may have used up the allowance. Sending it again must stay harmless.
+	if errors.Is(err, bundlepool.ErrPoolFull) {
+		hash := b.Hash()
+		s, unknown := a.pool.Status(hash)
+		if unknown == nil && (s.State == bundlepool.Pending && s.Failure == nil || s.State == bundlepool.Executed || s.State == bundlepool.Safe) {
+			return hash, nil
+		}
 	}
-	if a.cfg.Credit.Uncovered(credit.Bytes, bytes) > 0 {
-		return fmt.Errorf("%w: too many large bundles have come, and its senders' credit does not cover its %d bytes: send it again in some seconds", bundlepool.ErrPoolFull, size)
-	}
-	a.cfg.Credit.Spend(credit.Bytes, bytes)
-	return nil
+	return common.Hash{}, err
 }

@@ -2,7 +2,11 @@ package rpc
 
 import (
 	"math/big"
+	"net/http"
+	"net/http/httptest"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -31,13 +35,35 @@ func TestLargeBundlesNeedAllowanceOrCredit(t *testing.T) {
 		_, err = e.client.SendBundle(t.Context(), args(Transaction(chainA, raw)))
 		return err
 	}
-	for range intakeAtOnce / size {
+	for range (512 << 10) / size {
 		require.NoError(t, send(size))
 	}
+	nonce--
+	require.NoError(t, send(size), "the last one again")
 	require.Equal(t, CodePoolFull, ErrorCode(send(size)))
 	require.NoError(t, send(0))
 
 	book.Earn(credit.Work{crypto.PubkeyToAddress(key.PublicKey): size * 3 / 2})
 	require.NoError(t, send(size))
 	require.ErrorContains(t, send(size), "credit does not cover")
+}
+
+func TestLargeRequestsCountForTheirAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		still := func() time.Time { return began }
+		api, err := NewAPI(Config{SlotSeconds: 1, Credit: credit.NewBook(still), Now: still, Rate: 10, Burst: 40}, nil, nil, nil, nil, nil)
+		require.NoError(t, err)
+		server := api.LargeRequests(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+		post := func(from string) int {
+			r, w := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(strings.Repeat(" ", 1<<20))), httptest.NewRecorder()
+			r.RemoteAddr = from
+			server.ServeHTTP(w, r)
+			return w.Code
+		}
+		require.Equal(t, http.StatusOK, post("192.0.2.1:1"), "although it is more than the burst")
+		require.NoError(t, api.limits.admit("192.0.2.1:1", costSimulate, began), "its method is admitted too")
+		require.Equal(t, http.StatusTooManyRequests, post("192.0.2.1:1"))
+		require.Equal(t, http.StatusOK, post("192.0.2.2:1"))
+	})
 }
