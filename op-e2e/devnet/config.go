@@ -80,6 +80,9 @@ type Config struct {
 	// Joiners are operators beside those: laid out, known to the others, with an L1 and
 	// chains to follow, but neither in the set when it begins nor started. See Devnet.Joiner.
 	Joiners int
+	// Provers has operators submit evidence to the set's registry. It maps an operator's index to the user whose L1 account
+	// pays, and gets the rewards.
+	Provers map[int]int
 	// Separate runs each operator in a process of its own.
 	Separate bool
 	// Command runs such a process, as `devnet operator` does, with further arguments.

@@ -192,6 +192,11 @@ func (o *localOperator) sharedConfig(s *config.SharedSequencer) (err error) {
 	if s.Agreement.Operators, err = operators.LoadGenesis(p.Operators); err != nil {
 		return err
 	}
+	if p.Prover != nil {
+		if s.Agreement.ProverKey, err = o.keys.User(*p.Prover); err != nil {
+			return err
+		}
+	}
 	s.Agreement.OperatorKey, err = o.keys.Operator(p.Index)
 	return err
 }

@@ -74,6 +74,7 @@ type operatorPlan struct {
 	Operators string   `json:"operators,omitempty"` // genesis file of the set; empty: this operator is alone
 	Listen    string   `json:"consensus,omitempty"`
 	Peers     []string `json:"consensusPeers,omitempty"`
+	Prover    *int     `json:"prover,omitempty"` // the user that pays for its evidence
 
 	ConfDepth uint64        `json:"confDepth"`
 	L1Poll    time.Duration `json:"l1Poll,omitempty"` // ns
@@ -135,6 +136,9 @@ func (d *Devnet) plans() ([]*operatorPlan, error) {
 		p.StatusPage, p.Streams, p.Relays, p.Encrypted = d.cfg.StatusPage, d.cfg.Streams, d.cfg.Relays, d.cfg.Encrypted
 		p.BundleOrder = d.cfg.BundleOrder
 		p.Metrics = d.cfg.Ports.metrics(i)
+		if user, ok := d.cfg.Provers[i]; ok {
+			p.Prover = &user
+		}
 		plans[i] = p
 	}
 	if n == 1 {

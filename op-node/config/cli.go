@@ -212,6 +212,10 @@ func (s *SharedSequencer) readFiles(ctx *cli.Context) (errs flagErrors) {
 		err = fmt.Errorf("%w: expected --%s", err, password)
 	}
 	errs = append(errs, join(err)...)
+	if path := ctx.Path(flags.ProverKeyFile.Name); path != "" {
+		s.Agreement.ProverKey, err = keyfile.Read(path, s.Agreement.Password)
+		errs.add(flags.ProverKeyFile.Name, err)
+	}
 	s.RelayerKey, err = privateKey(ctx, flags.RelayerKey, flags.RelayerKeyFile, "")
 	return append(errs, join(err)...)
 }

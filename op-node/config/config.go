@@ -179,6 +179,8 @@ type Agreement struct {
 	Operators *operators.Genesis
 	// OperatorKey signs this operator's subblocks. nil: it verifies, and does not lead.
 	OperatorKey *ecdsa.PrivateKey
+	// ProverKey pays for submitting evidence to the set's registry on L1. nil: none is submitted.
+	ProverKey *ecdsa.PrivateKey
 	// Password opens this operator's keys, if they are protected.
 	Password keyfile.Password
 	// Listen is host:port.
@@ -413,6 +415,7 @@ func (s *SharedSequencer) checkAgreement() error {
 		}{
 			{flags.Operators.Name, a.Operators != nil},
 			{flags.OperatorKeyFile.Name, a.OperatorKey != nil},
+			{flags.ProverKeyFile.Name, a.ProverKey != nil},
 			{flags.ConsensusPeers.Name, len(a.Peers) > 0},
 			{flags.ConsensusPeersFile.Name, a.PeersFile != ""},
 		} {

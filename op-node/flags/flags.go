@@ -361,6 +361,13 @@ var (
 		TakesFile: true,
 		Category:  Category,
 	}
+	ProverKeyFile = &cli.PathFlag{
+		Name:      "shared-sequencer.prover-key-file",
+		Usage:     "File with the key of an L1 account with some ETH: hex, or protected by the operator's password. With it, this node submits evidence against other operators to the set's registry, and the account gets the reward.",
+		EnvVars:   env("PROVER_KEY_FILE"),
+		TakesFile: true,
+		Category:  Category,
+	}
 	OperatorPasswordFile = &cli.PathFlag{
 		Name:      "shared-sequencer.operator-password-file",
 		Usage:     "File whose first line is the password of operator key and consensus key.",
@@ -456,7 +463,7 @@ var SharedSequencer = []cli.Flag{
 	Enabled, Chains, DataDir, RPCAddr, RPCPort, RPCRate, AdminAddr, AdminPort, AdminJWT, StatusAddr, StatusPort, SubblocksAddr, SubblocksPort, Wallets, Engines, EngineJWTs, EnginesPublic, SecondEngines, SecondEngineJWTs, SecondClient, Registry, LagoonBundle, GossipKeyFile, RelayerKey, RelayerKeyFile,
 	SameSlotMessages, MaxBatchDelay, ExternalMessages, RelayPolicy, RelayAllow, RelayGas, RelaySlotGas, RelaySenderGas,
 	ChainGrace, FillLead, SealLead, Subblocks, Order, Refunds, SyncChains, Arrivals,
-	Rotation, LeaveSet, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
+	Rotation, LeaveSet, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ProverKeyFile, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
 	BundleOrder, BundleFollowers, BundleEncrypted, BundleMaxItems, BundleMaxBytes, BundleMaxPending, BundleMaxPerSender,
 	TracingEndpoint, TracingSampleRatio,
 }

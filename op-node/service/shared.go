@@ -376,6 +376,7 @@ func (sh *shared) Metrics() prometheus.Gatherer { return sh.metrics }
 
 func (sh *shared) Start(ctx context.Context) error {
 	sh.background.Go(sh.cleanPool)
+	sh.background.Go(sh.prove)
 	sh.background.Go(func() { sh.gossip.run(sh.running, sh.l1) })
 	sh.background.Go(func() { sh.upgrades.run(sh.running) })
 	sh.background.Go(func() { sh.ahead.run(sh.running, sh.pool) })

@@ -219,7 +219,7 @@ func (c *checker) secrets(cc *cli.Context) {
 			c.warn("--%s: others can read %s (mode %04o): expected 0600", flag, path, info.Mode().Perm())
 		}
 	}
-	for _, f := range []string{flags.OperatorKeyFile.Name, flags.OperatorPasswordFile.Name, flags.RelayerKeyFile.Name, flags.AdminJWT.Name} {
+	for _, f := range []string{flags.OperatorKeyFile.Name, flags.OperatorPasswordFile.Name, flags.RelayerKeyFile.Name, flags.ProverKeyFile.Name, flags.AdminJWT.Name} {
 		check(f, cc.Path(f))
 	}
 	for _, v := range cc.StringSlice(flags.GossipKeyFile.Name) {
