@@ -15,6 +15,17 @@ var (
 	ErrTwoSigners = errors.New("the signatures are of two signers")
 )
 
+// Header is what a leader has signed of a subblock: half of an Evidence.
+type Header struct {
+	Height    uint64
+	View      common.Hash
+	Hash      common.Hash // of the subblock
+	Signature Signature
+}
+
+// Header returns what the leader has signed.
+func (s *SignedSubblock) Header() Header { return Header{s.Height, s.View(), s.Hash(), s.Signature} }
+
 // Evidence that a leader signed two subblocks for one height and view. An EVM contract
 // can check it: SubblockEvidence.sol.
 type Evidence struct {

@@ -168,6 +168,41 @@ func (p *EvidencePool) Observe(s *SignedSubblock) (*Evidence, error) {
 		seen.order = append(seen.order, at)
 		return nil, nil
 	}
+	return p.compare(leader, at, before, now)
+}
+
+// Compare is Observe for a header that another node has seen. It remembers nothing of one that proves nothing, so that a
+// leader cannot push its subblocks out of the pool with headers.
+func (p *EvidencePool) Compare(h *Header) (*Evidence, error) {
+	leader, err := h.Signature.recover(SubblockDigest(p.setID, h.Height, h.View, h.Hash))
+	if err != nil {
+		return nil, err
+	}
+	at := place{h.Height, h.View}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if seen, ok := p.leaders[leader]; ok {
+		if before, ok := seen.first[at]; ok {
+			return p.compare(leader, at, before, signedHash{h.Hash, h.Signature})
+		}
+	}
+	return nil, nil
+}
+
+// Add keeps evidence that another node has found, and returns as Observe does. The caller has made sure that it is against
+// an operator: see Evidence.Check.
+func (p *EvidencePool) Add(e *Evidence) (*Evidence, error) {
+	leader, err := e.Check(p.setID)
+	if err != nil {
+		return nil, err
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.compare(leader, place{e.Height, e.View}, signedHash{e.Hashes[0], e.Signatures[0]}, signedHash{e.Hashes[1], e.Signatures[1]})
+}
+
+// compare keeps the evidence in two signatures, if it is new and within the limits. Callers hold the lock.
+func (p *EvidencePool) compare(leader common.Address, at place, before, now signedHash) (*Evidence, error) {
 	if before.hash == now.hash {
 		return nil, p.saveAgain()
 	}

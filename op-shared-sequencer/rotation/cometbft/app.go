@@ -70,6 +70,7 @@ type app struct {
 	block      *block                    // between FinalizeBlock and Commit
 	slotVotes  [][]byte                  // for the heights of the slot that is not complete yet
 	proposed   *operators.SignedSubblock // newest subblock of this operator
+	unagreed   *operators.Header         // of the newest proposal, until it is agreed on
 	readiness  readiness.Tally[voter]
 	collected  *certify.Collector // signatures of the newest height's statement
 	entryPause entryPause

@@ -44,7 +44,8 @@ func (a *app) FinalizeBlock(_ context.Context, req *abci.RequestFinalizeBlock) (
 	// A leader can propose one subblock here and another one to the others. Then ProcessProposal
 	// has not seen the subblock that is agreed on.
 	if s.leads(voter(req.ProposerAddress), leader) {
-		a.observe(signed)
+		a.observe(signed, leader)
+		a.unagreed = nil
 	}
 	b.sub, b.leader = signed.Subblock, leader
 	b.proof = proof{signature: signed.Signature, round: signed.Round, ratification: signed.Ratification}

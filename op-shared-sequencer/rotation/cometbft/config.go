@@ -113,6 +113,9 @@ type Config struct {
 	intercept interceptor
 }
 
+// Intercept has f replace the transactions of each block that this operator proposes. It is for tests of operators that lie.
+func (c *Config) Intercept(f func(height uint64, txs [][]byte) [][]byte) { c.intercept = f }
+
 // Timeouts of the agreement. They do not touch safety. Propose, Vote, Short, Gone, Misses and Signs
 // should be the same at every operator, so that all give a leader the same time.
 type Timeouts struct {

@@ -54,7 +54,8 @@ const (
 	kindSubmission   = byte(7)
 	kindHandOver     = byte(8)
 	kindClaim        = byte(9)
-	lastKind         = kindClaim
+	kindSighting     = byte(10)
+	lastKind         = kindSighting
 
 	// knownPeers is for how many peers the used part of their limits is remembered, also while they
 	// are disconnected. So a new connection does not reset the limits.

@@ -203,7 +203,7 @@ func (a *app) check(s *state, req *abci.RequestProcessProposal) *rejection {
 	if !s.leads(voter(req.ProposerAddress), leader) {
 		return reject(RejectLeader, "the subblock is signed by %s, who did not propose it", leader)
 	}
-	a.observe(signed)
+	a.observe(signed, leader)
 	if signed.Height != uint64(req.Height) || signed.Height != s.height+1 {
 		return reject(RejectHeight, "the subblock is signed for height %d", signed.Height)
 	}
@@ -264,16 +264,4 @@ type decoded struct {
 	tx     []byte
 	signed *operators.SignedSubblock
 	leader common.Address
-}
-
-// observe looks for equivocation. The subblock's signer is an operator.
-func (a *app) observe(signed *operators.SignedSubblock) {
-	e, err := a.evidence.Observe(signed)
-	if e != nil {
-		leader, _ := e.Check(a.setID)
-		a.log.Error("Operator signed two subblocks for one height", "operator", leader, "height", e.Height, "view", e.View, "one", e.Hashes[0], "other", e.Hashes[1])
-	}
-	if err != nil {
-		a.log.Error("Evidence cannot be stored", "err", err)
-	}
 }

@@ -17,6 +17,7 @@
 //	sweep.go      deletes what CometBFT's pruning leaves behind
 //	serve.go      snapshots for peers, which fetch.go gets: slots (page.go) and CometBFT's state (checkpoint.go)
 //	behind.go     notices that this node needs a snapshot
+//	sightings.go  compares what nodes have seen leaders sign
 //	records.go    what an operator must not lose, or else it could vote or sign twice
 //
 // This package executes nothing: the machine does. The state follows from agreed blocks alone. So a
@@ -381,8 +382,11 @@ func (r *Rotation) handle(kind byte, data []byte) error {
 	if kind == kindClaim {
 		return r.app.takeClaim(data)
 	}
+	if kind == kindSighting {
+		return r.app.takeSighting(data)
+	}
 	if kind != kindChange && kind != kindAmendment {
-		take := [...]func([]byte) error{kindBundle: r.cfg.OnBundle, kindCancel: r.cfg.OnCancel, kindEnvelope: r.cfg.OnEnvelope, kindSubmission: r.cfg.OnSubmission}[kind]
+		take := [lastKind + 1]func([]byte) error{kindBundle: r.cfg.OnBundle, kindCancel: r.cfg.OnCancel, kindEnvelope: r.cfg.OnEnvelope, kindSubmission: r.cfg.OnSubmission}[kind]
 		if take == nil {
 			return fmt.Errorf("%w: bundles are not taken here", ErrNotNow)
 		}
@@ -432,6 +436,7 @@ func (r *Rotation) welcome() [][]byte {
 	}
 	msgs = append(msgs, r.app.amendments.messages()...)
 	msgs = append(msgs, r.app.handOvers()...)
+	msgs = append(msgs, r.app.evidenceMessages()...)
 	for _, e := range r.cfg.Lane.Waiting() {
 		msgs = append(msgs, append([]byte{kindEnvelope}, e...))
 	}
