@@ -89,5 +89,5 @@ func (s *Session) daSize() *big.Int {
 func (miner *Miner) policy() (Config, []common.Address) {
 	miner.confMu.RLock()
 	defer miner.confMu.RUnlock()
-	return *miner.config, miner.prio
+	return miner.throttle.tighten(*miner.config), miner.prio
 }

@@ -3,6 +3,7 @@ package engine_test
 import (
 	"math/big"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -175,8 +176,20 @@ func TestInclude(t *testing.T) {
 			res := include(t, large(4))
 			require.True(t, res.Succeeded())
 		})
-		require.EqualValues(t, 6, r.result(s).Transactions)
-		require.Len(t, r.seal(s).ExecutionPayload.Transactions, 6)
+		r.step("while a follower throttles", func(t *testing.T) {
+			require.NoError(t, engine.Throttle(t.Context(), r.e, 300, 0, time.Hour))
+			require.ErrorContains(t, include(t, large(5)).Err, "at most 300")
+			setMaxDASize(big.NewInt(200), nil)
+			require.ErrorContains(t, include(t, large(5)).Err, "at most 200", "the lower limit holds")
+			setMaxDASize(nil, nil)
+			require.NoError(t, engine.Throttle(t.Context(), r.e, 0, 300, time.Hour))
+			require.ErrorContains(t, include(t, large(5)).Err, "block has")
+			require.True(t, r.execute(s, false, large(5))[0].Succeeded(), "another operator's choice")
+			require.NoError(t, engine.Throttle(t.Context(), r.e, 300, 300, 0))
+			require.NoError(t, include(t, large(6)).Err, "it has lapsed")
+		})
+		require.EqualValues(t, 8, r.result(s).Transactions)
+		require.Len(t, r.seal(s).ExecutionPayload.Transactions, 8)
 	})
 }
 

@@ -200,6 +200,11 @@ func (e *Engine) Storage(ctx context.Context, account common.Address, keys []com
 	return engine.Storage(ctx, e.Engine, account, keys)
 }
 
+// Throttle implements engine.Throttler.
+func (e *Engine) Throttle(ctx context.Context, tx, block uint64, lasts time.Duration) error {
+	return engine.Throttle(ctx, e.Engine, tx, block, lasts)
+}
+
 // look has the client brought to the head of the chain's engine, in the background.
 func (e *Engine) look() {
 	select {
