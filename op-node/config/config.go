@@ -181,11 +181,13 @@ type Agreement struct {
 	OperatorKey *ecdsa.PrivateKey
 	// ProverKey pays for submitting evidence to the set's registry on L1. nil: none is submitted.
 	ProverKey *ecdsa.PrivateKey
+	// Follower: this node is a chain owner's, and has no operator key.
+	Follower bool
 	// Password opens this operator's keys, if they are protected.
 	Password keyfile.Password
 	// Listen is host:port.
 	Listen string
-	// Peers are the other operators, as <node ID>@<host>:<port>.
+	// Peers are the other operators, as <node ID>@<host>:<port>, and followers, as follower:<node ID>.
 	Peers []string
 	// PeersFile names more of them, and may change at run time. Optional.
 	PeersFile string
@@ -479,7 +481,7 @@ func (c *Config) chainProblems() []error {
 			model = n
 		}
 	}
-	return errs
+	return append(errs, join(c.checkFollower())...)
 }
 
 // checkChain checks a chain, and compares it with model, which is one of the others. model is nil for the

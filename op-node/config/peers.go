@@ -10,6 +10,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 )
 
 const (
@@ -17,8 +18,14 @@ const (
 	maxPeersFileBytes = 1 << 20
 )
 
-// AllPeers returns Peers and those that PeersFile has now. For a node that is in both, the file's address counts.
+// AllPeers returns those of Admitted that have an address.
 func (a *Agreement) AllPeers() ([]string, error) {
+	all, err := a.Admitted()
+	return slices.DeleteFunc(all, func(p string) bool { return strings.HasPrefix(p, cometbft.FollowerPrefix) }), err
+}
+
+// Admitted returns Peers and those that PeersFile has now. For a node that is in both, the file's entry counts.
+func (a *Agreement) Admitted() ([]string, error) {
 	named := peerSet{}
 	for _, p := range a.Peers {
 		if err := named.add(p); err != nil {
@@ -58,11 +65,16 @@ func readPeers(path string) (peerSet, error) {
 type peerSet map[string]string
 
 func (s peerSet) add(peer string) error {
-	id, addr, ok := strings.Cut(peer, "@")
-	if raw, err := hex.DecodeString(id); !ok || err != nil || len(raw) != nodeIDBytes || strings.ToLower(id) != id {
-		return fmt.Errorf("%q: expected <node ID>@<host>:<port>, with a node ID of %d hex digits in lower case", peer, 2*nodeIDBytes)
+	id, addr, dialed := strings.Cut(peer, "@")
+	id, follower := strings.CutPrefix(id, cometbft.FollowerPrefix)
+	form := "<node ID>@<host>:<port>"
+	if follower {
+		form = cometbft.FollowerPrefix + "<node ID>"
 	}
-	if err := checkAddress(addr, false); err != nil {
+	if raw, err := hex.DecodeString(id); dialed == follower || err != nil || len(raw) != nodeIDBytes || strings.ToLower(id) != id {
+		return fmt.Errorf("%q: expected %s, with a node ID of %d hex digits in lower case", peer, form, 2*nodeIDBytes)
+	}
+	if err := checkAddress(addr, false); dialed && err != nil {
 		return fmt.Errorf("%q: %w", peer, err)
 	}
 	if s[id] != "" {

@@ -375,6 +375,12 @@ var (
 		TakesFile: true,
 		Category:  Category,
 	}
+	Follower = &cli.BoolFlag{
+		Name:     "shared-sequencer.follower",
+		Usage:    "Be a chain owner's follower, and no operator: sign the set's agreed blocks with the chain's gossip key, serve its op-batcher, and pass that one's throttling on to the operators.",
+		EnvVars:  env("FOLLOWER"),
+		Category: Category,
+	}
 	ConsensusListen = &cli.StringFlag{
 		Name:     "shared-sequencer.consensus.listen",
 		Usage:    "Address of the agreement between operators.",
@@ -384,7 +390,7 @@ var (
 	}
 	ConsensusPeers = &cli.StringSliceFlag{
 		Name:     "shared-sequencer.consensus.peers",
-		Usage:    "The other operators, as <node ID>@<host>:<port>. Only they can connect. op-shared-sequencer keys show prints a node ID.",
+		Usage:    "The other operators, as <node ID>@<host>:<port>, and the followers of chains' owners, as follower:<node ID>. Only they can connect. op-shared-sequencer keys show prints a node ID.",
 		EnvVars:  env("CONSENSUS_PEERS"),
 		Category: Category,
 	}
@@ -463,7 +469,7 @@ var SharedSequencer = []cli.Flag{
 	Enabled, Chains, DataDir, RPCAddr, RPCPort, RPCRate, AdminAddr, AdminPort, AdminJWT, StatusAddr, StatusPort, SubblocksAddr, SubblocksPort, Wallets, Engines, EngineJWTs, EnginesPublic, SecondEngines, SecondEngineJWTs, SecondClient, Registry, LagoonBundle, GossipKeyFile, RelayerKey, RelayerKeyFile,
 	SameSlotMessages, MaxBatchDelay, ExternalMessages, RelayPolicy, RelayAllow, RelayGas, RelaySlotGas, RelaySenderGas,
 	ChainGrace, FillLead, SealLead, Subblocks, Order, Refunds, SyncChains, Arrivals,
-	Rotation, LeaveSet, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ProverKeyFile, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
+	Rotation, LeaveSet, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ProverKeyFile, Follower, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
 	BundleOrder, BundleFollowers, BundleEncrypted, BundleMaxItems, BundleMaxBytes, BundleMaxPending, BundleMaxPerSender,
 	TracingEndpoint, TracingSampleRatio,
 }

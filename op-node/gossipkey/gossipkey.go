@@ -49,12 +49,17 @@ func Check(ctx context.Context, l1 L1, n *opnodeconfig.Config) (*Mismatch, error
 	if !n.P2PEnabled() {
 		return nil, nil
 	}
+	return Compare(ctx, l1, n)
+}
+
+// Compare is Check also for a chain without gossip.
+func Compare(ctx context.Context, l1 L1, n *opnodeconfig.Config) (*Mismatch, error) {
 	m := &Mismatch{Chain: eth.ChainIDFromBig(n.Rollup.L2ChainID), SystemConfig: n.Rollup.L1SystemConfigAddress}
 	var err error
 	if m.Key, err = signer(ctx, n.P2PSigner, m.Chain); err != nil {
 		return nil, fmt.Errorf("chain %s: the key that signs its gossiped blocks: %w", m.Chain, err)
 	}
-	if m.Expected, err = signerOnL1(ctx, l1, m.SystemConfig); err != nil {
+	if m.Expected, err = OnL1(ctx, l1, m.SystemConfig); err != nil {
 		return nil, fmt.Errorf("chain %s: %w", m.Chain, err)
 	}
 	if m.Expected == m.Key && m.Key != (common.Address{}) {

@@ -14,7 +14,8 @@ import (
 	"github.com/ethereum-optimism/optimism/op-node/rollup/derive"
 )
 
-func signerOnL1(ctx context.Context, l1 L1, systemConfig common.Address) (common.Address, error) {
+// OnL1 reads the address of a chain's gossip key.
+func OnL1(ctx context.Context, l1 L1, systemConfig common.Address) (common.Address, error) {
 	value, err := l1.StorageAt(ctx, systemConfig, runcfg.UnsafeBlockSignerAddressSystemConfigStorageSlot, nil)
 	if err != nil {
 		return common.Address{}, fmt.Errorf("reading unsafeBlockSigner on L1: %w", err)

@@ -178,7 +178,7 @@ func (r *Rotating) poll(ctx context.Context, url string, systemConfig common.Add
 
 // follow plans the switch to the key that L1 names, or calls it off.
 func (r *Rotating) follow(ctx context.Context, l1 *ethclient.Client, systemConfig common.Address, l log.Logger) error {
-	named, err := signerOnL1(ctx, l1, systemConfig)
+	named, err := OnL1(ctx, l1, systemConfig)
 	if err != nil {
 		return err
 	}

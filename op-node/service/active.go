@@ -3,8 +3,10 @@ package service
 import (
 	"time"
 
+	"github.com/ethereum-optimism/optimism/op-node/rollup/async"
 	"github.com/ethereum-optimism/optimism/op-node/rollup/driver"
 	"github.com/ethereum-optimism/optimism/op-node/rollup/sequencing"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
@@ -33,19 +35,33 @@ func (sh *shared) Factory(chain sequence.ChainID) driver.SequencerFactory {
 		return factory
 	}
 	return func(p *driver.SequencerParts) sequencing.SequencerIface {
+		if n := sh.gossip.cfg.Nodes[chain.ID()]; n.P2PEnabled() && n.P2PSigner == nil { // the owner's followers gossip
+			keyless := *p
+			keyless.Gossip = async.NoOpGossiper{}
+			p = &keyless
+		}
 		return setSequencer{factory(p).(*chains.Driver), sh, chain}
 	}
 }
 
 func (s setSequencer) Active() bool {
 	agreement := s.sh.comet.Status()
-	agreed, _, _ := s.sh.ledger.Head(s.chain)
 	for _, c := range s.sh.core.Status() {
 		if c.Chain == s.chain {
+			agreed, _, _ := s.sh.ledger.Head(s.chain) // after the head, so that it is never the older one
+			if s.sh.cfg.Agreement.Follower && !current(&c, agreed, s.sh.ledger.Builds(s.chain, c.Head.Hash), s.sh.comet.Lag()/uint64(s.sh.core.Rules().Subblocks)) {
+				return false
+			}
 			return s.Driver.Active() && servesBatchers(&agreement, &c, agreed.Number, time.Now())
 		}
 	}
 	return false
+}
+
+// current says whether a follower keeps up with the set, and would hand its batcher nothing but agreed blocks. Its engine
+// may have brought others along. lag is in slots, and builtOn says that an agreed block has the head as its parent.
+func current(c *chains.Status, agreed eth.BlockID, builtOn bool, lag uint64) bool {
+	return lag <= activeLag && (c.Head.Hash == agreed.Hash || builtOn || c.Head.Hash == c.LocalSafe.Hash)
 }
 
 // servesBatchers says whether this node has a chain's agreed blocks, and will get the next ones or has some left to post.

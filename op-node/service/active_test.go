@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ethereum/go-ethereum/common"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
@@ -49,4 +50,14 @@ func TestServesBatchers(t *testing.T) {
 		c.LocalSafe.Number = c.Head.Number - tt.unposted
 		require.Equal(t, tt.want, servesBatchers(&tt.agreement, &c, agreed, agreedAt.Add(tt.since)), name)
 	}
+}
+
+func TestFollowerIsCurrent(t *testing.T) {
+	agreed := eth.L2BlockRef{Hash: common.Hash{1}, Number: 100}
+	require.True(t, current(&chains.Status{Head: agreed}, agreed.ID(), false, activeLag))
+	require.False(t, current(&chains.Status{Head: agreed}, agreed.ID(), false, activeLag+1), "its own ledger is behind")
+	other := eth.L2BlockRef{Hash: common.Hash{2}, Number: 99}
+	require.True(t, current(&chains.Status{Head: other}, agreed.ID(), true, 0), "the next block is on its way")
+	require.False(t, current(&chains.Status{Head: other, LocalSafe: agreed}, agreed.ID(), false, 0), "nobody has agreed on its head")
+	require.True(t, current(&chains.Status{Head: other, LocalSafe: other}, agreed.ID(), false, 0), "L1 has decided")
 }

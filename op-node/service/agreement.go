@@ -36,7 +36,7 @@ func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane, adjust func(
 	}
 	a, bundles := &sh.cfg.Agreement, gossiped{sh.pool, sh.cfg.Bundles.MaxBytes, sh.rpcConfig.Refunds, sh.rpcConfig.Intake}
 	needed := &retention{log: sh.log, safe: sh.core.SafeSlot, slots: sh.ledger.Slots, heightOf: heightOf}
-	peers, err := a.AllPeers()
+	peers, err := a.Admitted()
 	if err != nil {
 		return nil, err
 	}
@@ -44,7 +44,7 @@ func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane, adjust func(
 		Dir: config.ConsensusDir(sh.cfg.DataDir), Genesis: a.Operators, OperatorKey: a.OperatorKey, Password: a.Password, Listen: a.Listen, Peers: peers,
 		OnBundle: bundles.take, OnCancel: bundles.cancel, Bundles: func() [][]byte { return waiting(sh.pool) },
 		OnSubmission: bundles.takeSubmission, Submissions: func() [][]byte { return submissions(sh.pool) },
-		OnEnvelope: sh.takeEnvelope, Lane: l, Registry: sh.registry,
+		OnEnvelope: sh.takeEnvelope, OnThrottle: sh.takeThrottle, Lane: l, Registry: sh.registry,
 		OnParams: sh.followParams, OnRatifiable: sh.core.SealAtOnce, Program: sh.version, Settings: sh.settings,
 		Ledger: sh.ledger, SafeSlot: sh.core.SafeSlot, OnBehind: sh.troubles.FellBehind,
 		Fatal: sh.fatal, Retain: needed.height, Log: sh.log, Metrics: sh.metrics.Rotation(),
@@ -64,7 +64,11 @@ func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane, adjust func(
 	}
 	sh.comet = r
 	if a.PeersFile != "" {
-		sh.peers = &peersWatch{log: sh.log, read: a.AllPeers, apply: r.SetPeers, inForce: peers, lastRead: peers}
+		sh.peers = &peersWatch{log: sh.log, read: a.Admitted, apply: r.SetPeers, inForce: peers, lastRead: peers}
+	}
+	if a.Follower {
+		sh.log.Info("This node is a chain owner's follower: each operator has to list it", "peer", cometbft.FollowerPrefix+r.Status().NodeID)
+		return r, nil
 	}
 	if a.OperatorKey == nil {
 		sh.log.Info("Without an operator key this node follows and never leads")

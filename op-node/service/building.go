@@ -19,6 +19,7 @@ import (
 	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/throttle"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -31,7 +32,10 @@ type blockBuilder interface {
 }
 
 // blockBuilders are those that have connected so far.
-type blockBuilders struct{ byChain sync.Map }
+type blockBuilders struct {
+	byChain sync.Map
+	owned   map[sequence.ChainID]*throttle.Sender // nil unless this node is a follower
+}
 
 func (b *blockBuilders) add(chain sequence.ChainID, e blockBuilder) { b.byChain.Store(chain, e) }
 
@@ -43,7 +47,7 @@ func (b *blockBuilders) of(chain sequence.ChainID) (blockBuilder, error) {
 	return nil, fmt.Errorf("op-node does not build the blocks of chain %s: its client has not answered yet, or is this project's op-geth, which serves the method itself", chain)
 }
 
-// handler serves, under /<chain ID>, the methods whose effect an unpatched client would keep to itself.
+// handler serves, under /<chain ID>, the methods whose effect an unpatched client, or that of a follower, would keep to itself.
 func (b *blockBuilders) handler(chains []sequence.ChainID, version string, l log.Logger) (*oprpc.Handler, error) {
 	h := oprpc.NewHandler(version, oprpc.WithLogger(l))
 	for _, chain := range chains {
@@ -84,6 +88,10 @@ type minerAPI struct {
 
 // SetMaxDASize is how op-batcher throttles a chain.
 func (a *minerAPI) SetMaxDASize(tx, block hexutil.Big) (bool, error) {
+	if a.builders.owned != nil {
+		err := a.builders.passOn(a.chain, tx.ToInt(), block.ToInt())
+		return err == nil, err
+	}
 	e, err := a.builders.of(a.chain)
 	if err != nil {
 		return false, err

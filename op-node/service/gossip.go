@@ -8,8 +8,6 @@ import (
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/log"
 
-	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
-
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/gossipkey"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -24,19 +22,15 @@ const (
 // gossipWatch knows the chains whose gossiped blocks replicas refuse, as their key is not the one that L1
 // names. Its answers do not wait for L1.
 type gossipWatch struct {
-	log   log.Logger
-	nodes map[sequence.ChainID]*opnodeconfig.Config
+	log log.Logger
+	cfg *config.Config
 
 	mu    sync.Mutex
 	wrong map[sequence.ChainID]string
 }
 
 func newGossipWatch(cfg *config.Config, l log.Logger) *gossipWatch {
-	g := &gossipWatch{log: l, nodes: map[sequence.ChainID]*opnodeconfig.Config{}, wrong: map[sequence.ChainID]string{}}
-	for _, id := range cfg.SharedSequencer.Chains {
-		g.nodes[id] = cfg.Nodes[id.ID()]
-	}
-	return g
+	return &gossipWatch{log: l, cfg: cfg, wrong: map[sequence.ChainID]string{}}
 }
 
 // run compares until ctx ends.
@@ -64,8 +58,8 @@ func (g *gossipWatch) compare(ctx context.Context, l1 gossipkey.L1) bool {
 	ctx, cancel := context.WithTimeout(ctx, gossipTimeout)
 	defer cancel()
 	good := true
-	for id, n := range g.nodes {
-		m, err := gossipkey.Check(ctx, l1, n)
+	for _, id := range g.cfg.SharedSequencer.Chains {
+		m, err := g.cfg.CheckGossipKey(ctx, l1, id)
 		if err != nil {
 			g.log.Debug("The key of gossiped blocks is not compared with L1", "err", err)
 			good = false

@@ -15,8 +15,10 @@ import (
 	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
 	"github.com/ethereum-optimism/optimism/op-node/p2p"
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
 	opsigner "github.com/ethereum-optimism/optimism/op-service/signer"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -35,12 +37,15 @@ func TestGossipWatch(t *testing.T) {
 	key, err := crypto.GenerateKey()
 	require.NoError(t, err)
 	var out strings.Builder
-	g := &gossipWatch{log: log.NewLogger(log.LogfmtHandler(&out)), wrong: map[sequence.ChainID]string{}, nodes: map[sequence.ChainID]*opnodeconfig.Config{
-		901: {
+	cfg := &config.Config{SharedSequencer: config.SharedSequencer{Chains: []sequence.ChainID{901, 902}, Rotation: config.CometBFT}}
+	cfg.Nodes = map[eth.ChainID]*opnodeconfig.Config{
+		eth.ChainIDFromUInt64(902): {P2P: &p2p.Config{}, Rollup: rollup.Config{L2ChainID: big.NewInt(902)}}, // left to its followers
+		eth.ChainIDFromUInt64(901): {
 			P2P: &p2p.Config{}, P2PSigner: &p2p.PreparedSigner{Signer: opsigner.NewLocalSigner(key)},
 			Rollup: rollup.Config{L2ChainID: big.NewInt(901)},
 		},
-	}}
+	}
+	g := newGossipWatch(cfg, log.NewLogger(log.LogfmtHandler(&out)))
 	require.Empty(t, g.of(901), "nothing is known yet")
 	for range 2 {
 		require.False(t, g.compare(t.Context(), unsafeSigner{address: common.Address{7}}))
@@ -52,4 +57,9 @@ func TestGossipWatch(t *testing.T) {
 	require.True(t, g.compare(t.Context(), unsafeSigner{address: crypto.PubkeyToAddress(key.PublicKey)}))
 	require.Empty(t, g.of(901))
 	require.Contains(t, out.String(), "take gossiped blocks again")
+
+	cfg.SharedSequencer.Agreement.Follower = true
+	cfg.Nodes[eth.ChainIDFromUInt64(901)].P2P = &p2p.Config{DisableP2P: true}
+	require.False(t, g.compare(t.Context(), unsafeSigner{address: common.Address{7}}), "a follower also throttles with its key")
+	require.Empty(t, g.of(902))
 }

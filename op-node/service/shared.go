@@ -28,6 +28,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/external"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/intake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/throttle"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
@@ -109,6 +110,7 @@ type shared struct {
 	background sync.WaitGroup     // what runs until stop
 	ahead      *ahead
 	builders   blockBuilders
+	throttles  *throttle.Receiver // nil at a follower, and if the operator is alone
 	running    context.Context
 	stop       context.CancelFunc
 }
@@ -171,7 +173,7 @@ func (sh *shared) open(ctx context.Context, cfg *config.Config, opts *Options) e
 		return err
 	}
 	sh.watch(opts, time.Duration(shortest)*time.Second)
-	return nil
+	return sh.openThrottling(ctx, cfg)
 }
 
 // shortestBlockTime is the one of the sequenced chains, in seconds. Slots are as long.
@@ -389,6 +391,7 @@ func (sh *shared) Start(ctx context.Context) error {
 	if sh.peers != nil {
 		sh.background.Go(func() { sh.peers.run(sh.running, clock.SystemClock) })
 	}
+	sh.startThrottling()
 	return sh.core.Start(ctx, sh.rotation)
 }
 

@@ -16,6 +16,25 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 )
 
+// follower says what a chain owner's follower does, and what it lacks for that.
+func (c *checker) follower(cfg *config.Config) {
+	s := &cfg.SharedSequencer
+	if !s.Agreement.Follower {
+		return
+	}
+	if !cfg.Host.RPCConfig.EnableAdmin {
+		c.wrong("--rpc.enable-admin is not set: op-batcher can neither choose among followers nor throttle through this one")
+	}
+	for _, id := range cfg.Signs() {
+		if !cfg.Nodes[id.ID()].P2PEnabled() {
+			c.warn("chain %s: its p2p is off: this follower gossips no blocks to replicas", id)
+		}
+	}
+	if keys, err := cometbft.ReadKeys(config.ConsensusDir(s.DataDir)); err == nil {
+		c.fine("this is a follower for chains %v: each operator needs %s%s among its peers", cfg.Signs(), cometbft.FollowerPrefix, keys.NodeID)
+	}
+}
+
 // agreement compares chains, peers and keys with the genesis of the set.
 func (c *checker) agreement(cc *cli.Context, s *config.SharedSequencer) {
 	if s.Rotation != config.CometBFT || s.Agreement.Operators == nil {
@@ -48,7 +67,13 @@ func (c *checker) set(file string, s *config.SharedSequencer) {
 		}
 	}
 	peers, err := s.Agreement.AllPeers() // its error is among those of the configuration
-	if others := len(genesis.Operators) - 1; err == nil && len(peers) < others {
+	admitted, _ := s.Agreement.Admitted()
+	c.hasFollowers = len(admitted) > len(peers)
+	others := len(genesis.Operators)
+	if !s.Agreement.Follower {
+		others--
+	}
+	if err == nil && len(peers) < others {
 		c.warn("--%s: %d peers, %d other operators: expected all of them", flags.ConsensusPeers.Name, len(peers), others)
 	}
 }
@@ -59,7 +84,7 @@ func (c *checker) consensusKey(cc *cli.Context, s *config.SharedSequencer) *come
 	dir := config.ConsensusDir(s.DataDir)
 	keys, err := cometbft.ReadKeys(dir)
 	if s.Agreement.OperatorKey == nil {
-		if cc.Path(flags.OperatorKeyFile.Name) == "" && cc.String(flags.OperatorKey.Name) == "" {
+		if !s.Agreement.Follower && cc.Path(flags.OperatorKeyFile.Name) == "" && cc.String(flags.OperatorKey.Name) == "" {
 			c.warn("--%s is not set: this node follows and never leads", flags.OperatorKeyFile.Name)
 		}
 		if err != nil { // op-node makes a key for a follower

@@ -20,7 +20,6 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/upgrades"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/gossipkey"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/stock"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -157,6 +156,9 @@ func (c *checker) client(ctx context.Context, r *rollup.Config, at config.Engine
 		report.Lacks = append(report.Lacks, stock.Limits...)
 	}
 	for _, l := range report.Lacks {
+		if l.Capability == stock.DataLimits && c.hasFollowers {
+			continue // they pass the batcher's limits on
+		}
 		if l.Capability != stock.Pending || !streams {
 			c.add(Finding{Warning: !l.Needed, Chain: r.L2ChainID.Uint64(), Capability: l.Capability}, "chain %s: %s", r.L2ChainID, l.Text)
 		}
@@ -175,7 +177,7 @@ func (c *checker) gossip(ctx context.Context, cfg *config.Config) {
 	for _, id := range cfg.SharedSequencer.Chains {
 		if n := cfg.Nodes[id.ID()]; n == nil {
 			continue
-		} else if m, err := gossipkey.Check(ctx, client, n); err != nil {
+		} else if m, err := cfg.CheckGossipKey(ctx, client, id); err != nil {
 			c.wrong("%s", err)
 		} else if m != nil {
 			c.wrong("%s", m)

@@ -66,6 +66,8 @@ type checker struct {
 	found []Finding
 	// dataDir is op-node's. The configuration has a temporary one.
 	dataDir string
+	// hasFollowers says that followers of chains' owners are among the peers.
+	hasFollowers bool
 	// answering are the chains whose clients have answered.
 	answering []sequence.ChainID
 }
@@ -123,6 +125,7 @@ func (c *checker) read(cc *cli.Context, chains []uint64) error {
 			cfg.SharedSequencer.DataDir = filepath.Join(dataDir, "shared-sequencer")
 		}
 		c.agreement(cc, &cfg.SharedSequencer)
+		c.follower(cfg)
 		c.secrets(cc)
 	} else {
 		c.warn("--%s is not set: op-node will run as upstream's op-supernode", flags.Enabled.Name)

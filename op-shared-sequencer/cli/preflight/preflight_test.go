@@ -295,10 +295,11 @@ func TestGossipKeys(t *testing.T) {
 	}{
 		"right":    {[]string{name + "=10=" + plain + ",130=" + sealed}, nil},
 		"by flags": {[]string{"--vn.all.p2p.sequencer.key=" + text}, nil},
-		"none":     {[]string{name + "=10=" + plain}, []string{"chain 130: no key signs its gossiped blocks"}},
+		"none":     {[]string{name + "=10=" + plain}, nil}, // its owner's followers have it
+		"alone":    {[]string{name + "=10=" + plain, "--shared-sequencer.rotation=solo"}, []string{"chain 130: no key signs its gossiped blocks"}},
 		"wrong":    {[]string{name + "=10=" + plain + ",130=" + other}, []string{"warning: " + name + ": others can read", "chain 130: its gossiped blocks are signed by"}},
 		"twice":    {[]string{name + "=10=" + plain, "--vn.all.p2p.sequencer.key=" + text}, []string{name + ": chain 10: it has a key"}},
-		"missing":  {[]string{name + "=10=" + plain + ",130=" + plain + ".old"}, []string{name + ": chain 130: ", "chain 130: no key signs"}},
+		"missing":  {[]string{name + "=10=" + plain + ",130=" + plain + ".old"}, []string{name + ": chain 130: "}},
 	} {
 		t.Run(what, func(t *testing.T) {
 			var got []string

@@ -40,6 +40,9 @@ func (r *run) check(ctx context.Context) error {
 	var mistakes []string
 	asGiven := strings.NewReplacer(append(names, tmp, r.Config)...)
 	for _, f := range preflight.Check(ctx, args, preflight.Options{Getenv: os.Getenv}) {
+		if f.Fine {
+			continue
+		}
 		if f.Warning {
 			r.note("%s", asGiven.Replace(f.Text))
 		} else if f.Starts {

@@ -49,7 +49,7 @@ type Config struct {
 	Password keyfile.Password
 	// Listen is the host:port that other operators connect to. Port 0 takes a free one.
 	Listen string
-	// Peers are the other nodes, as nodeID@host:port. Only they may connect, unless Public.
+	// Peers are the other nodes, as nodeID@host:port, or with FollowerPrefix. Only they may connect, unless Public.
 	Peers []string
 	// Public lets nodes connect that are not in Peers.
 	Public bool
@@ -65,6 +65,8 @@ type Config struct {
 	OnCancel func(data []byte) error
 	// OnEnvelope receives the encrypted bundles that peers send, as OnBundle does.
 	OnEnvelope func(data []byte) error
+	// OnThrottle receives what a follower sends with SendThrottle. It must not block. An error ends the connection. Optional.
+	OnThrottle func(node string, data []byte) error
 	// Lane is the machine's. Optional for a set without encrypted bundles.
 	Lane Lane
 	// Bundles returns the bundles for a peer that connects. Optional.
@@ -213,7 +215,11 @@ func (c *Config) Check() error {
 	if _, _, err := net.SplitHostPort(c.Listen); err != nil {
 		return fmt.Errorf("consensus: address to listen on %q must be host:port: %w", c.Listen, err)
 	}
-	for _, p := range c.Peers {
+	peers, _, err := splitFollowers(c.Peers)
+	if err != nil {
+		return err
+	}
+	for _, p := range peers {
 		if _, _, err := splitPeer(p); err != nil {
 			return err
 		}

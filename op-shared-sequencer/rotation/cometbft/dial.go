@@ -30,6 +30,8 @@ type peerList struct {
 	mu    sync.Mutex
 	addr  map[p2p.ID]string
 	seats map[p2p.ID]string // from the registry; addr overrides it
+	// followers may connect too, and are not dialed.
+	followers map[p2p.ID]bool
 }
 
 // setSeats replaces the nodes that the registry names. Anybody can name any node, so operators with power go first.
@@ -48,6 +50,10 @@ func (l *peerList) setSeats(set *operators.Set) {
 
 // set replaces the list. It skips this node, so that all operators can use the same list.
 func (l *peerList) set(peers []string) error {
+	peers, followers, err := splitFollowers(peers)
+	if err != nil {
+		return err
+	}
 	next := &peerList{addr: map[p2p.ID]string{}}
 	for _, p := range peers {
 		if err := next.add(p); err != nil {
@@ -58,6 +64,7 @@ func (l *peerList) set(peers []string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.addr = next.addr
+	l.followers = followers
 	return nil
 }
 
@@ -78,7 +85,7 @@ func (l *peerList) add(peer string) error {
 	return nil
 }
 
-func (l *peerList) has(id string) bool { return l.get(p2p.ID(id)) != "" }
+func (l *peerList) has(id string) bool { return l.get(p2p.ID(id)) != "" || l.isFollower(p2p.ID(id)) }
 
 func (l *peerList) get(id p2p.ID) string {
 	l.mu.Lock()

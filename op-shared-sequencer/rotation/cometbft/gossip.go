@@ -55,7 +55,8 @@ const (
 	kindHandOver     = byte(8)
 	kindClaim        = byte(9)
 	kindSighting     = byte(10)
-	lastKind         = kindSighting
+	kindThrottle     = byte(11) // of a follower; it is not passed on
+	lastKind         = kindThrottle
 
 	// knownPeers is for how many peers the used part of their limits is remembered, also while they
 	// are disconnected. So a new connection does not reset the limits.
@@ -85,6 +86,9 @@ type gossip struct {
 	repeated func() [][]byte
 	// framed says whether the set has left protocol version 1. Peers leave it at other moments, so both channels are read.
 	framed func() bool
+	// trusted says whether a peer may see what waits to be ordered. throttled receives throttles.
+	trusted   func(id p2p.ID) bool
+	throttled func(from p2p.ID, data []byte) error
 
 	sw        atomic.Pointer[p2p.Switcher]
 	received  chan inbound
@@ -108,6 +112,7 @@ func newGossip(cfg *Config, handle func(byte, []byte) error, welcome func() [][]
 	g := &gossip{
 		greeted: func(p2p.Peer, []byte) error { return nil }, greetedAgain: func(p2p.ID) bool { return false }, left: func(p2p.ID) {},
 		framed: func() bool { return false }, repeated: func() [][]byte { return nil }, announcement: protocol.Announcement{Newest: protocol.Newest}.Encode,
+		trusted: func(p2p.ID) bool { return true }, throttled: func(p2p.ID, []byte) error { return nil },
 		limits: cfg.Gossip, clock: cfg.Clock, log: cfg.Log, metrics: cfg.Metrics, handle: handle, welcome: welcome,
 		received: make(chan inbound, cfg.Gossip.Queue), connected: make(chan p2p.Peer, 2*operators.MaxOperators),
 	}
@@ -197,6 +202,12 @@ func (g *gossip) receive(from p2p.Peer, msg []byte) {
 	}
 	if msg[0] == kindAnnouncement {
 		if err := keepAnnouncement(from, msg[1:]); err != nil {
+			g.disconnect(from, err)
+		}
+		return
+	}
+	if msg[0] == kindThrottle {
+		if err := g.throttled(from.ID(), msg[1:]); err != nil {
 			g.disconnect(from, err)
 		}
 		return
@@ -332,6 +343,9 @@ func (g *gossip) flood(e p2p.Envelope, except p2p.ID) {
 }
 
 func (g *gossip) send(p p2p.Peer, e p2p.Envelope) {
+	if !g.trusted(p.ID()) && confidential(e) {
+		return
+	}
 	if !p.TrySend(e) && hasChannel(p, e.ChannelID) {
 		g.metrics.Gossip(GossipUnsent)
 	}

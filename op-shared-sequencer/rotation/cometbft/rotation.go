@@ -12,6 +12,7 @@
 //	amendments.go approvals of new parameters; announce.go: the versions and settings of peers
 //	registry.go   entries of the registry on L1, and claims of seats; carried.go: what blocks have after their subblocks
 //	gossip.go     bundles and changes between operators; presence.go: who is connected
+//	followers.go  what the followers of chains' owners receive, and may send
 //	quorum.go     who takes part, for the status; tally.go: who did what
 //	audit.go      checks a ledger's agreement from its votes and their proofs (proof.go)
 //	sweep.go      deletes what CometBFT's pruning leaves behind
@@ -161,6 +162,8 @@ func (r *Rotation) open(s *state) (err error) {
 	r.gossip.framed = func() bool { return a.current().nextVersion() >= protocol.V2 }
 	r.gossip.announcement = func() []byte { return r.announcement().Encode() }
 	r.gossip.repeated = a.amendments.messages
+	r.gossip.trusted = r.trusted
+	r.gossip.throttled = r.takeThrottle
 	r.gossip.greetedAgain, r.gossip.left = a.presence.greetedAgain, a.presence.left
 	if a.evidence, err = operators.NewEvidencePool(r.cfg.path(evidenceFile), a.setID, operators.EvidenceLimits{}); err != nil {
 		return err

@@ -73,7 +73,9 @@ func (r *Rotation) Status() Status {
 	if n := r.node.Load(); n != nil && r.turnCtx.Err() == nil {
 		st.Running = true
 		for _, p := range n.Switch().Peers().Copy() {
-			st.Peers = append(st.Peers, PeerStatus{string(p.ID()), p.SocketAddr().String()})
+			if !r.app.peers.isFollower(p.ID()) { // it would hide that a configured peer is missing
+				st.Peers = append(st.Peers, PeerStatus{string(p.ID()), p.SocketAddr().String()})
+			}
 		}
 	}
 	return st
