@@ -35,6 +35,9 @@ func (d *Devnet) Joiner(i int) *Operator        { return d.joiners[i] }
 func (d *Devnet) EngineRPC(chain uint64) string { return d.ops[0].EngineRPC(chain) }
 func (d *Devnet) EngineWS(chain uint64) string  { return d.ops[0].EngineWS(chain) }
 
+// Followers are those of Config.Followers.
+func (d *Devnet) Followers() []*Operator { return d.followers }
+
 // NodeURL serves the super roots; NodeRPC is a chain's op-node. They stay the same when
 // the node is restarted.
 func (d *Devnet) NodeURL() string             { return d.ops[0].NodeURL() }

@@ -83,6 +83,9 @@ type Config struct {
 	// Provers has operators submit evidence to the set's registry. It maps an operator's index to the user whose L1 account
 	// pays, and gets the rewards.
 	Provers map[int]int
+	// Followers are nodes of the chains' owner beside a set. With them, operators have no key of a chain: followers
+	// sign gossiped blocks, and serve batchers and the proposer. Their indices come after those of the joiners.
+	Followers int
 	// Separate runs each operator in a process of its own.
 	Separate bool
 	// Command runs such a process, as `devnet operator` does, with further arguments.
@@ -255,6 +258,8 @@ func (c *Config) Check() error {
 		return fmt.Errorf("powers %v of %d operators: expected at most one for each, of 1 or more", c.Powers, c.operators())
 	case c.Joiners < 0 || c.operators()+c.Joiners > maxOperators:
 		return fmt.Errorf("%d operators that join %d: expected at most %d in all", c.Joiners, c.operators(), maxOperators)
+	case c.Followers < 0 || c.Followers > maxOperators || c.Followers > 0 && c.operators() == 1:
+		return fmt.Errorf("%d followers of %d operators: expected at most %d, of 2 operators or more", c.Followers, c.operators(), maxOperators)
 	case c.Subblocks < 0:
 		return fmt.Errorf("%d subblocks in a slot: expected 1 or more", c.Subblocks)
 	case c.Separate && (c.Options != nil || c.OperatorOptions != nil):
@@ -270,9 +275,9 @@ func (c *Config) Check() error {
 	return nil
 }
 
-// engineModes are those of all operators, those that join last.
+// engineModes are those of all operators, then of those that join, then of followers.
 func (c *Config) engineModes() []EngineMode {
-	modes := make([]EngineMode, c.operators()+c.Joiners)
+	modes := make([]EngineMode, c.operators()+c.Joiners+c.Followers)
 	for i := range modes {
 		modes[i] = cmp.Or(c.EnginesOf[i], c.Engines)
 	}

@@ -35,9 +35,10 @@ type Devnet struct {
 	keys    *genesis.Keys
 	chains  []uint64 // ascending
 
-	l1      *L1
-	ops     []*Operator // of the set as it began
-	joiners []*Operator
+	l1        *L1
+	ops       []*Operator // of the set as it began
+	joiners   []*Operator
+	followers []*Operator
 
 	mu       sync.Mutex
 	batchers map[uint64]*batcher.BatcherService
@@ -162,23 +163,27 @@ func (d *Devnet) startOperators(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if p.Index < d.cfg.operators() {
+		switch {
+		case p.Follower:
+			d.followers = append(d.followers, o)
+		case p.Index < d.cfg.operators():
 			d.ops = append(d.ops, o)
-		} else {
+		default:
 			d.joiners = append(d.joiners, o)
 		}
 	}
+	running := slices.Concat(d.ops, d.followers)
 	if d.cfg.Separate {
-		return each(ctx, d.ops, (*Operator).Start)
+		return each(ctx, running, (*Operator).Start)
 	}
 	// One operator's engines after the other's: each finds those before it, and no two
 	// connect to each other at the same time, of which connections op-geth may refuse both.
-	for _, o := range d.ops {
+	for _, o := range running {
 		if err := o.startEngines(ctx); err != nil {
 			return o.wrap(err)
 		}
 	}
-	return each(ctx, d.ops, (*Operator).StartNode)
+	return each(ctx, running, (*Operator).StartNode)
 }
 
 // each does something with operators at once.
@@ -192,10 +197,18 @@ func each(ctx context.Context, ops []*Operator, f func(*Operator, context.Contex
 	return errors.Join(errs...)
 }
 
-// urls are where all operators serve something, the first operator's first.
+// sources are the nodes that batchers and the proposer read.
+func (d *Devnet) sources() []*Operator {
+	if len(d.followers) > 0 {
+		return d.followers
+	}
+	return d.ops
+}
+
+// urls are where all sources serve something, the first one's first.
 func (d *Devnet) urls(of func(*Operator) string) []string {
 	var out []string
-	for _, o := range d.ops {
+	for _, o := range d.sources() {
 		out = append(out, of(o))
 	}
 	return out
@@ -248,7 +261,7 @@ func (d *Devnet) Stop(ctx context.Context) error {
 		add("op-proposer", stopNow(d.proposer))
 		d.proposer = nil
 	}
-	all := slices.Concat(d.ops, d.joiners)
+	all := slices.Concat(d.ops, d.joiners, d.followers)
 	for _, o := range all {
 		o.hangUp()
 	}

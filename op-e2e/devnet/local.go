@@ -113,7 +113,9 @@ func (o *localOperator) startNode(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		nc.Signers[id] = key
+		if p.Follower || p.P2P && !p.Keyless {
+			nc.Signers[id] = key
+		}
 	}
 	cfg, err := nc.config()
 	if err != nil {
@@ -197,7 +199,10 @@ func (o *localOperator) sharedConfig(s *config.SharedSequencer) (err error) {
 			return err
 		}
 	}
-	s.Agreement.OperatorKey, err = o.keys.Operator(p.Index)
+	s.Agreement.Follower = p.Follower
+	if !p.Follower {
+		s.Agreement.OperatorKey, err = o.keys.Operator(p.Index)
+	}
 	return err
 }
 

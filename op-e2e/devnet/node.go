@@ -103,9 +103,9 @@ func (c *nodeConfig) config() (*config.Config, error) {
 			if n.P2P, err = p2pConfig(c.Genesis.Rollup[id].BlockTime); err != nil {
 				return nil, fmt.Errorf("p2p of chain %d: %w", id, err)
 			}
-			if key := c.Signers[id]; key != nil {
-				n.P2PSigner = &p2p.PreparedSigner{Signer: opsigner.NewLocalSigner(key)}
-			}
+		}
+		if key := c.Signers[id]; key != nil {
+			n.P2PSigner = &p2p.PreparedSigner{Signer: opsigner.NewLocalSigner(key)}
 		}
 		if err := n.Check(); err != nil {
 			return nil, fmt.Errorf("op-node of chain %d: %w", id, err)

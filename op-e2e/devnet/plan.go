@@ -75,6 +75,8 @@ type operatorPlan struct {
 	Listen    string   `json:"consensus,omitempty"`
 	Peers     []string `json:"consensusPeers,omitempty"`
 	Prover    *int     `json:"prover,omitempty"` // the user that pays for its evidence
+	Follower  bool     `json:"follower,omitempty"`
+	Keyless   bool     `json:"keyless,omitempty"` // an operator that leaves the chains' keys to followers
 
 	ConfDepth uint64        `json:"confDepth"`
 	L1Poll    time.Duration `json:"l1Poll,omitempty"` // ns
@@ -107,9 +109,9 @@ func (t *tuning) apply(s *config.SharedSequencer) {
 	s.RPCRate, s.Relays.SlotGas, s.Relays.SenderGas = t.RPCRate, t.RelaySlotGas, t.RelaySenderGas
 }
 
-// plans lays out all operators, those that join last: directories, ports, keys, who knows whom.
+// plans lays out all operators, then those that join, then followers: directories, ports, keys, who knows whom.
 func (d *Devnet) plans() ([]*operatorPlan, error) {
-	n := d.cfg.operators() + d.cfg.Joiners
+	n := d.cfg.operators() + d.cfg.Joiners + d.cfg.Followers
 	plans := make([]*operatorPlan, n)
 	ss := config.DefaultSharedSequencer()
 	features(&ss, d.cfg.Encrypted)
@@ -139,6 +141,8 @@ func (d *Devnet) plans() ([]*operatorPlan, error) {
 		if user, ok := d.cfg.Provers[i]; ok {
 			p.Prover = &user
 		}
+		p.Follower = i >= n-d.cfg.Followers
+		p.Keyless = d.cfg.Followers > 0 && !p.Follower
 		plans[i] = p
 	}
 	if n == 1 {
@@ -202,7 +206,11 @@ func (d *Devnet) connect(plans []*operatorPlan, ports *ports, params protocol.Pa
 	for i, p := range plans {
 		p.Operators = file
 		for j, q := range plans {
-			if i == j {
+			if i == j || p.Follower && q.Follower {
+				continue
+			}
+			if q.Follower {
+				p.Peers = append(p.Peers, cometbft.FollowerPrefix+ids[j])
 				continue
 			}
 			addr := q.Listen
@@ -210,6 +218,9 @@ func (d *Devnet) connect(plans []*operatorPlan, ports *ports, params protocol.Pa
 				addr = d.cfg.ConsensusDial(i, j, addr)
 			}
 			p.Peers = append(p.Peers, ids[j]+"@"+addr)
+			if p.Follower { // it stays out of the mempools' network
+				continue
+			}
 			for _, id := range d.chains {
 				key, err := d.keys.EngineNode(j, id)
 				if err != nil {

@@ -62,11 +62,11 @@ func (d *Devnet) BatcherArgs(chain uint64, key *ecdsa.PrivateKey) []string {
 	return args
 }
 
-// builders are the RPCs of the op-nodes that build a chain's blocks for an unpatched client.
+// builders are the RPCs of the op-nodes that build a chain's blocks for an unpatched client, or that follow.
 func (d *Devnet) builders(chain uint64) (urls []string) {
 	modes := d.cfg.engineModes()
-	for _, o := range d.Operators() {
-		if modes[o.Index()].unpatched() {
+	for _, o := range d.sources() {
+		if o.plan.Follower || modes[o.Index()].unpatched() {
 			urls = append(urls, fmt.Sprintf("%s/sequencer/%d", o.NodeURL(), chain))
 		}
 	}

@@ -2,9 +2,11 @@ package system
 
 import (
 	"context"
+	"crypto/ecdsa"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -72,7 +74,9 @@ func TestOverride(t *testing.T) {
 	split := s.run(b)
 	s.whole(split)
 
-	s.batchesFrom(rogue)
+	key, err := s.Keys().Batcher(chainB)
+	require.NoError(t, err)
+	s.batchesFrom(rogue, key)
 	for _, o := range honest {
 		s.until(fmt.Sprintf("operator %d to follow L1", o.Index()), func(context.Context) (bool, error) {
 			return s.headsAt(o).LocalSafeL2 == last, nil
@@ -104,24 +108,14 @@ func (s *scenario) offersBlocks(rogue, target *devnet.Operator) eth.L2BlockRef {
 	require.NoError(s.t, devnet.ConnectPeers(s.ctx, target, rogue, []uint64{chainB}, quiet))
 	require.NoError(s.t, devnet.ConnectPeers(s.ctx, target, replica, []uint64{chainB}, quiet))
 
-	// Without a transaction of its own, the set might build the same blocks.
-	args, _, err := s.NewBundle().MaxSlots(maxWait).Tx(s.user(2), devnet.Transfer(chainB, 0, common.Address{1}, ether(1))).Sign(s.ctx)
-	require.NoError(s.t, err)
-	client, err := rogue.Sequencer(s.ctx)
-	require.NoError(s.t, err)
-	sent, err := client.SendBundle(s.ctx, args)
-	require.NoError(s.t, err)
-	own, err := client.WaitBundle(s.ctx, sent.BundleHash)
-	require.NoError(s.t, err)
-	require.NoError(s.t, devnet.CheckExecuted(own))
-
+	own := s.forks(rogue)
 	posted := uint64(0)
 	s.until("the replica to get a block by gossip alone", func(ctx context.Context) (bool, error) {
 		for ; posted+2 < s.headsAt(rogue).UnsafeL2.Number; posted++ {
 			s.postBlock(rogue, posted+1, target.NodeRPC(chainB), replica.NodeRPC(chainB))
 		}
 		st, err := replica.SyncStatus(ctx, chainB)
-		return err == nil && st.UnsafeL2.Number > posted && posted >= uint64(own.Items[0].BlockNumber), err
+		return err == nil && st.UnsafeL2.Number > posted && posted >= own, err
 	})
 	require.Equal(s.t, agreed, s.headsAt(target).UnsafeL2, "the operator has taken blocks that the set has not agreed on")
 
@@ -131,14 +125,34 @@ func (s *scenario) offersBlocks(rogue, target *devnet.Operator) eth.L2BlockRef {
 	return s.headsAt(rogue).UnsafeL2
 }
 
-// postBlock gives an operator's block of chain B to op-nodes by their admin RPC.
-func (s *scenario) postBlock(of *devnet.Operator, number uint64, nodes ...string) {
+// forks returns a block of chain B in which the rogue has a transaction of its own. Without one, the set might build the same blocks.
+func (s *scenario) forks(rogue *devnet.Operator) uint64 {
+	args, _, err := s.NewBundle().MaxSlots(maxWait).Tx(s.user(2), devnet.Transfer(chainB, 0, common.Address{1}, ether(1))).Sign(s.ctx)
+	require.NoError(s.t, err)
+	client, err := rogue.Sequencer(s.ctx)
+	require.NoError(s.t, err)
+	sent, err := client.SendBundle(s.ctx, args)
+	require.NoError(s.t, err)
+	own, err := client.WaitBundle(s.ctx, sent.BundleHash)
+	require.NoError(s.t, err)
+	require.NoError(s.t, devnet.CheckExecuted(own))
+	return uint64(own.Items[0].BlockNumber)
+}
+
+// payloadAt is an operator's block of chain B.
+func (s *scenario) payloadAt(of *devnet.Operator, number uint64) *eth.ExecutionPayloadEnvelope {
 	engine, err := of.Eth(chainB)
 	require.NoError(s.t, err)
 	var block sources.RPCBlock
 	require.NoError(s.t, engine.Client().CallContext(s.ctx, &block, "eth_getBlockByNumber", hexutil.Uint64(number), true))
 	env, err := block.ExecutionPayloadEnvelope(true)
 	require.NoError(s.t, err)
+	return env
+}
+
+// postBlock gives an operator's block of chain B to op-nodes by their admin RPC.
+func (s *scenario) postBlock(of *devnet.Operator, number uint64, nodes ...string) {
+	env := s.payloadAt(of, number)
 	for _, url := range nodes {
 		node, err := gethrpc.DialContext(s.ctx, url)
 		require.NoError(s.t, err)
@@ -147,10 +161,8 @@ func (s *scenario) postBlock(of *devnet.Operator, number uint64, nodes ...string
 	}
 }
 
-// batchesFrom runs chain B's op-batcher on one operator's blocks until the test ends.
-func (s *scenario) batchesFrom(o *devnet.Operator) {
-	key, err := s.Keys().Batcher(chainB)
-	require.NoError(s.t, err)
+// batchesFrom runs chain B's op-batcher on one operator's blocks.
+func (s *scenario) batchesFrom(o *devnet.Operator, key *ecdsa.PrivateKey) (stop func()) {
 	app := cli.NewApp()
 	app.Flags = batcherflags.Flags
 	app.Action = func(c *cli.Context) error {
@@ -158,7 +170,8 @@ func (s *scenario) batchesFrom(o *devnet.Operator) {
 		if err != nil {
 			return err
 		}
-		s.t.Cleanup(func() { _ = b.Kill() })
+		stop = sync.OnceFunc(func() { _ = b.Kill() })
+		s.t.Cleanup(stop)
 		return b.Start(s.ctx)
 	}
 	require.NoError(s.t, app.Run([]string{
@@ -166,6 +179,7 @@ func (s *scenario) batchesFrom(o *devnet.Operator) {
 		"--private-key", hexutil.Encode(crypto.FromECDSA(key)), "--rpc.addr=127.0.0.1", "--rpc.port=0",
 		"--max-channel-duration=1", "--poll-interval=500ms", "--num-confirmations=1", "--txmgr.receipt-query-interval=200ms",
 	}))
+	return stop
 }
 
 // reportsSplit checks that status and audit of an operator name a split bundle.

@@ -26,6 +26,7 @@
 //	operators agree; a lying, stopped or cut-off one costs no slot TestOperators
 //	op-shared-sequencer shows, sends and drills                   TestOperators/command_line
 //	one operator overrides nobody; a batcher that does is seen    TestOverride
+//	without a chain's keys it moves no replica and no safe head   TestFollowers
 //	full blocks of calldata on three chains halt no set           TestFullBlocks
 //	an operator joins, from genesis or from a snapshot            TestJoin
 //	an operator changes its keys, as docs/operations.md says      TestOperatorKeys
