@@ -17,7 +17,7 @@ import (
 
 func (a *app) initCommand() *cli.Command {
 	return &cli.Command{
-		Name: "init", Usage: "set up an operator: write its settings, keys and units, and say what to do next",
+		Name: "init", Usage: "set up an operator or a follower: write its settings, keys and units, and say what to do next",
 		ArgsUsage: "[<card>...]",
 		Description: "Unless --l1, --l1-beacon and --from are all given, it takes missing flags from its last run, or asks on a terminal. " +
 			"It starts nothing, and connects only to L1's beacon API.",
@@ -37,9 +37,10 @@ func (a *app) initCommand() *cli.Command {
 			&cli.BoolFlag{Name: "encrypted-bundles", Usage: "Accept encrypted bundles. A set starts them when all its operators do."},
 			&cli.StringFlag{Name: protocol.SyncChains, Usage: "Chains whose contracts may call each other synchronously, as 901,902. A set agrees on them."},
 			&cli.StringFlag{Name: "host", Usage: "Name or IP address at which other operators reach this one. Without it, the operator sequences alone."},
+			&cli.BoolFlag{Name: "follower", Usage: "Set up a chain owner's follower instead of an operator. It needs --operators, the operators' cards, and your chain's p2p-<chain>.key in --from."},
 			&cli.PathFlag{Name: "operators", Usage: "Genesis file of the set. Without it, --host only makes keys, and card.json for the others.", TakesFile: true},
 			&cli.StringSliceFlag{Name: "peer", Usage: "Another operator's card.json (repeatable). Cards can also be arguments.", TakesFile: true},
-			&cli.PathFlag{Name: passwordFlag.Name, Usage: "With --host: file whose first line is the password of the keys. Default: a random one.", TakesFile: true},
+			&cli.PathFlag{Name: passwordFlag.Name, Usage: "With --host or --follower: file whose first line is the password of the keys. Default: a random one.", TakesFile: true},
 			&cli.PathFlag{Name: "dir", Usage: "For an operator without systemd: directory for the settings, instead of /etc/op-shared-sequencer.", EnvVars: envVars("dir")},
 			&cli.PathFlag{Name: "state-dir", Usage: "Directory for the data of op-node and op-geths. Default: /var/lib/op-shared-sequencer, or data in --dir."},
 			&cli.BoolFlag{Name: "force", Usage: "Change existing settings. Your edits and rotated keys stay, and so do copies of the old files."},
@@ -67,7 +68,7 @@ func (a *app) initOperator(c *cli.Context) error {
 	plan, err := setup.Answers{
 		L1: c.String("l1"), Beacon: c.String("l1-beacon"), From: c.Path("from"), Chains: strings.Join(c.StringSlice("chains"), ","),
 		Engines: c.StringSlice("engine"), JWTs: c.StringSlice("engine-jwt-secret"), Public: c.StringSlice("engine-public"),
-		Host: c.String("host"), Operators: c.Path("operators"), Peers: append(c.StringSlice("peer"), cards...), Ask: a.asker(c.Context),
+		Follower: c.Bool("follower"), Host: c.String("host"), Operators: c.Path("operators"), Peers: append(c.StringSlice("peer"), cards...), Ask: a.asker(c.Context),
 	}.Plan()
 	if err != nil {
 		return usageError("%w", err)

@@ -14,14 +14,14 @@ import (
 func (r *run) addBatchers() error {
 	variable := func(flag string) string { return opservice.FlagNameToEnvVarName(flag, "OP_BATCHER") }
 	for _, c := range r.Chains {
-		if r.publicRPC(c) == "" {
+		if r.publicRPC(c) == "" || r.follows() && !r.owns(c) {
 			continue
 		}
 		var s settings
 		s.set("l1-eth-rpc", r.nodeValue("l1"))
 		s.set("l2-eth-rpc", r.publicRPC(c))
 		s.set("rollup-rpc", r.rollupRPC(c))
-		if c.Engine != "" || r.Reth != "" { // op-node builds this client's blocks
+		if c.Engine != "" || r.Reth != "" || r.follows() { // op-node builds this client's blocks, or tells those who do
 			s.set("throttle.additional-endpoints", fmt.Sprintf("%s/sequencer/%d", installed.Node.URL(r.files[nodeFile].env), c.ID))
 		}
 		s.set("rpc.addr", loopback)

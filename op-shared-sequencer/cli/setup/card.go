@@ -93,7 +93,7 @@ func (r *run) addPeers() error {
 	for _, p := range r.peers {
 		text += p.Peer + "\n"
 		for _, c := range r.Chains {
-			if c.Engine != "" || p.Enodes[c.ID] == "" {
+			if r.sharesPools() && (c.Engine != "" || p.Enodes[c.ID] == "") {
 				r.note("chain %d: make your client and that of the operator at %s peers yourself, so that both have all transactions", c.ID, p.Endpoint())
 			}
 		}

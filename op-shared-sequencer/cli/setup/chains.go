@@ -87,22 +87,23 @@ func (r *run) readChains() error {
 			return fmt.Errorf("chain %d: %w", c.ID, err)
 		}
 	}
-	if !r.gossips() {
+	if r.Set == nil && !r.gossips() {
 		r.note("%s has no p2p-<chain>.key: gossip is off, and replicas receive blocks only from L1", r.From)
+	}
+	if r.Set != nil && !r.follows() && r.gossips() {
+		r.note("with a p2p-<chain>.key, this operator alone can mislead that chain's replicas: better leave the key to its owner (init --follower)")
 	}
 	return nil
 }
 
-func (r *run) gossips() bool {
-	return slices.ContainsFunc(r.Chains, func(c Chain) bool { return r.files.has(c.name(gossipFile)) })
-}
+func (r *run) gossips() bool { return slices.ContainsFunc(r.Chains, r.owns) }
 
 func (r *run) readChain(c Chain) error {
 	rollup, genesis, gossip := c.name(rollupFile), c.name(genesisFile), c.name(gossipFile)
 	switch {
 	case !r.files.has(rollup) && c.network() == "":
 		return fmt.Errorf("%s is missing: expected its rollup config, as the superchain registry does not have the chain", r.given(rollup))
-	case !r.files.has(gossip) && r.gossips():
+	case r.Set == nil && !r.owns(c) && r.gossips():
 		return fmt.Errorf("%s is missing: expected the key of its unsafeBlockSigner, as other chains have one", r.given(gossip))
 	case c.Engine != "":
 		if _, err := keyfile.ReadJWTSecret(c.JWT); err != nil {

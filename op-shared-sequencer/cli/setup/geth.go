@@ -26,7 +26,7 @@ func (r *run) addEngines() error {
 			continue
 		}
 		err := r.addEnv(c.name(gethFile), append(r.gethSettings(i, c), r.gethForks(c)...).named(gethVariable).env("op-geth --help"), false)
-		if err == nil && r.Set != nil {
+		if err == nil && r.sharesPools() {
 			err = r.addText(c.name(gethPeersFile), r.gethNetwork(i, c), mergeLines)
 		}
 		if err != nil {
@@ -82,10 +82,10 @@ func (r *run) gethSettings(i int, c Chain) (s settings) {
 	s.set("authrpc.jwtsecret", r.config(jwtFile))
 	s.set("rollup.interoprpc", installed.Sequencer.URL(r.files[nodeFile].env))
 	s.set("rollup.interopmempoolfiltering", true)
-	s.set("rollup.txpool.disable-gossip", r.Set == nil)
+	s.set("rollup.txpool.disable-gossip", !r.sharesPools())
 	s.set("nodiscover", true)
 	s.set("nat", "none")
-	if r.Set == nil {
+	if !r.sharesPools() {
 		s.set("maxpeers", 0)
 		return s
 	}

@@ -53,12 +53,8 @@ func (r *run) addKey(name string) (*ecdsa.PrivateKey, error) {
 
 // addSecrets adds those that every operator needs.
 func (r *run) addSecrets() error {
-	relayer, err := r.addKey(relayerFile)
-	if err != nil {
+	if err := r.addRelayer(); err != nil {
 		return err
-	}
-	if r.nodeValue(flags.RelayerKeyFile.Name) == r.config(relayerFile) {
-		r.note("%s pays for relay steps, and needs ETH on every chain", crypto.PubkeyToAddress(relayer.PublicKey))
 	}
 	if r.at[adminRPC].ip != "" {
 		if err := r.addSecret(adminJWTFile); err != nil {
@@ -66,6 +62,18 @@ func (r *run) addSecrets() error {
 		}
 	}
 	return r.addSecret(jwtFile)
+}
+
+func (r *run) addRelayer() error {
+	if r.follows() {
+		delete(r.files, relayerFile)
+		return nil
+	}
+	relayer, err := r.addKey(relayerFile)
+	if err == nil && r.nodeValue(flags.RelayerKeyFile.Name) == r.config(relayerFile) {
+		r.note("%s pays for relay steps, and needs ETH on every chain", crypto.PubkeyToAddress(relayer.PublicKey))
+	}
+	return err
 }
 
 // password is that of the operator's keys. It is on the disk before a key is made with it.

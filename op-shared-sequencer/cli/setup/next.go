@@ -48,6 +48,11 @@ func (r *run) explainStart(w io.Writer) {
 		}
 		fmt.Fprintln(w)
 	}
+	if r.follows() {
+		r.printNotes(w)
+		r.explainFollower(w)
+		return
+	}
 	if r.Set != nil {
 		fmt.Fprintf(w, "open only to the other operators: port %s", r.consensusPort())
 		for i, c := range r.ownEngines() {
@@ -63,9 +68,14 @@ func (r *run) explainStart(w io.Writer) {
 	fmt.Fprintf(w, `Some seconds later these say whether all is well:
   op-shared-sequencer check-config --online --ports=false --env-file %s
   op-shared-sequencer status%s
-Blocks become safe when one op-batcher runs for each chain. Its endpoints are in op-batcher-<chain>.env. In a trial:
-  devnet batcher%[2]s >batcher.log &
 `, envfile.Quote(r.config(nodeFile)), r.dirFlag())
+	if r.Set != nil && !r.gossips() {
+		fmt.Fprintf(w, "Each chain's owner runs followers, which gossip its blocks and feed its batcher. Add their lines to %s.\n", r.config(peersFile))
+		return
+	}
+	fmt.Fprintf(w, `Blocks become safe when one op-batcher runs for each chain. Its endpoints are in op-batcher-<chain>.env. In a trial:
+  devnet batcher%s >batcher.log &
+`, r.dirFlag())
 }
 
 func (r *run) printNotes(w io.Writer) {

@@ -96,7 +96,9 @@ func (r *run) nodeSettings() (s settings) {
 	r.chainSettings(&s)
 	r.gossipSettings(&s)
 	s.set(flags.Enabled.Name, true)
-	s.set(flags.RelayerKeyFile.Name, r.config(relayerFile))
+	if !r.follows() {
+		s.set(flags.RelayerKeyFile.Name, r.config(relayerFile))
+	}
 	if r.Encrypted {
 		s.set(flags.BundleEncrypted.Name, true)
 	}
@@ -108,9 +110,13 @@ func (r *run) nodeSettings() (s settings) {
 	}
 	s.set(flags.Rotation.Name, "cometbft")
 	s.set(flags.Operators.Name, r.config(setFile))
-	s.set(flags.OperatorKeyFile.Name, r.operatorKey())
-	s.set(flags.OperatorPasswordFile.Name, r.config(passwordFile))
-	s.set(flags.ConsensusListen.Name, r.at[consensus])
+	if r.follows() {
+		r.followerSettings(&s)
+	} else {
+		s.set(flags.OperatorKeyFile.Name, r.operatorKey())
+		s.set(flags.OperatorPasswordFile.Name, r.config(passwordFile))
+		s.set(flags.ConsensusListen.Name, r.at[consensus])
+	}
 	s.set(flags.ConsensusPeersFile.Name, r.config(peersFile))
 	return s
 }
@@ -163,6 +169,10 @@ func (r *run) gossipSettings(s *settings) {
 	s.set("vn.all.p2p.bootnodes", "")
 	var keys []string
 	for i, c := range r.Chains {
+		if !r.owns(c) {
+			s.set(c.name("vn.%d.p2p.disable"), true)
+			continue
+		}
 		s.listen(r.at[gossip].of(i), listener{ip: everywhere}, c.name("vn.%d.p2p.listen.ip"), c.name("vn.%d.p2p.listen.tcp"))
 		keys = append(keys, c.name("%d=")+r.config(c.name(gossipFile)))
 	}

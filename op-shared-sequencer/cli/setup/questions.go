@@ -22,6 +22,7 @@ type Answers struct {
 	Engines, JWTs, Public    []string // each <chain>=<value>
 	Host, Operators          string
 	Peers                    []string
+	Follower                 bool
 	// Ask gets an answer that is missing. It is nil if nobody can be asked.
 	Ask func(prompt string) (string, error)
 }
@@ -112,6 +113,14 @@ func (a Answers) engines(chains []Chain) error {
 }
 
 func (a Answers) set() (*Set, error) {
+	switch {
+	case a.Follower && a.Host != "":
+		return nil, errors.New("--follower: it dials the operators, and nobody dials it: expected no --host")
+	case a.Follower && a.Operators == "":
+		return nil, errors.New("--follower: expected --operators too, the genesis file of the set")
+	case a.Follower:
+		return &Set{Follower: true, Genesis: a.Operators, Peers: a.Peers}, nil
+	}
 	host, err := a.get("host", a.Host, "Name or IP address at which other operators reach this machine [sequence alone]", optional(hostName))
 	switch {
 	case err != nil:

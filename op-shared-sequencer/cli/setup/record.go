@@ -102,7 +102,9 @@ func (r *run) flags() (s settings) {
 	if r.Reth != "" {
 		s.set("op-reth", r.Reth)
 	}
-	if r.Set != nil {
+	if r.follows() {
+		s.set("follower", true)
+	} else if r.Set != nil {
 		s.set("host", r.Set.Host)
 	}
 	if r.files.has(setFile) {

@@ -32,7 +32,7 @@ func (r *run) rethScript(i int, c Chain) string {
 		Chain: r.rethChain(c), DataDir: r.clientDir(c), Public: r.at[gethHTTP].of(i).addrPort(), Modules: strings.Split(publicModules, ","),
 		Auth: r.at[gethAuth].of(i).addrPort(), JWTFile: r.config(jwtFile), Filter: installed.Sequencer.URL(r.files[nodeFile].env),
 	}
-	if r.Set != nil {
+	if r.sharesPools() {
 		node.Network = &reth.Network{Listen: r.at[gethPool].of(i).addrPort(), KeyFile: r.config(c.name(rethKeyFile)), Peers: r.enodes(c)}
 	}
 	var text strings.Builder

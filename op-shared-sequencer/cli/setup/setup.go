@@ -41,6 +41,7 @@ type Set struct {
 	Peers    []string         // files with their cards
 	Password keyfile.Password // empty: the one of an earlier run, or a random one
 	Cost     keyfile.Cost
+	Follower bool // it is no operator, but a chain owner's follower, and has no Host
 }
 
 // exchanging says that only keys and the card can be made, as there is no set yet.
@@ -56,6 +57,8 @@ type run struct {
 	notes      []string                         // what the operator has to know
 	card       *card.Card                       // nil if it is alone
 	peers      []*card.Card
+	// followerEntry is what operators list, if this is a follower.
+	followerEntry string
 }
 
 // Run carries out a plan, and says what to do next. It writes settings only if op-node accepts them, and keeps the
@@ -107,8 +110,11 @@ func newRun(ctx context.Context, p Plan) (*run, error) {
 	return r, ctx.Err() // Ctrl-C while L1 was awaited
 }
 
-// addRole adds what differs between an operator of a set and one that is alone.
+// addRole adds what differs between a follower, an operator of a set and one that is alone.
 func (r *run) addRole() error {
+	if r.follows() {
+		return r.addFollower()
+	}
 	if r.Set != nil {
 		return r.addMember()
 	}

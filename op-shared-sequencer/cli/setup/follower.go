@@ -1,0 +1,85 @@
+package setup
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/envfile"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
+)
+
+func (p *Plan) follows() bool { return p.Set != nil && p.Set.Follower }
+
+// sharesPools says whether the clients exchange transactions with those of operators. A follower's do not.
+func (p *Plan) sharesPools() bool { return p.Set != nil && !p.Set.Follower }
+
+// owns says whether a chain's gossip key was given.
+func (r *run) owns(c Chain) bool { return r.files.has(c.name(gossipFile)) }
+
+// addFollower adds what a chain owner's follower has in place of an operator's keys and card.
+func (r *run) addFollower() error {
+	used := r.keysInUse()
+	switch {
+	case !r.gossips():
+		return fmt.Errorf("--follower: %s has no p2p-<chain>.key: expected the key of your chain's unsafeBlockSigner", r.From)
+	case len(r.peers) == 0:
+		return errors.New("--follower: expected the cards of the operators")
+	case exists(used.operatorKey):
+		return fmt.Errorf("--follower: %s is an operator's key: expected another --dir, or another machine", used.operatorKey)
+	}
+	if used.dir == r.sequencerDir() && used.password == r.config(passwordFile) { // see operatorKeys
+		if err := r.createNodeKey(); err != nil {
+			return err
+		}
+	}
+	keys, err := cometbft.ReadKeys(config.ConsensusDir(used.dir))
+	if err != nil {
+		return err
+	}
+	r.followerEntry = cometbft.FollowerPrefix + keys.NodeID
+	return inOrder(r.addEngines, r.addPeers)
+}
+
+// createNodeKey leaves one that is there.
+func (r *run) createNodeKey() error {
+	if err := r.makeData(r.nodeDir()); err != nil {
+		return err
+	}
+	password, err := r.password()
+	if err != nil {
+		return err
+	}
+	if _, err := cometbft.CreateKeys(r.consensusDir(), cometbft.Protection{Password: password, Cost: r.Set.Cost}); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return r.give(r.nodeDir())
+}
+
+// followerSettings take the place of an operator's.
+func (r *run) followerSettings(s *settings) {
+	s.set(flags.Follower.Name, true)
+	s.set(flags.OperatorPasswordFile.Name, r.config(passwordFile))
+	at := r.at[consensus]
+	if at.ip == everywhere { // it dials, and nobody dials it
+		at.ip = loopback
+	}
+	s.set(flags.ConsensusListen.Name, at)
+}
+
+// explainFollower gives the steps that start a follower.
+func (r *run) explainFollower(w io.Writer) {
+	fmt.Fprintf(w, "\nNext:\n1. Have every operator add this line to its file %s, which applies without a restart:\n     %s\n2. Start the follower:\n", peersFile, r.followerEntry)
+	for _, line := range r.startCommands() {
+		fmt.Fprintln(w, "     "+line)
+	}
+	fmt.Fprintf(w, `3. Some seconds later these say whether all is well:
+     op-shared-sequencer check-config --online --ports=false --env-file %s
+     op-shared-sequencer status%s
+4. Set up a second follower. Run one op-batcher for your chain, and give it the endpoints in op-batcher-<chain>.env
+   of both, separated by commas.
+`, envfile.Quote(r.config(nodeFile)), r.dirFlag())
+}
