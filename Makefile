@@ -123,6 +123,7 @@ COMPOSE = bin/devnet compose
 export DEVNET_COMPOSE_PROJECT ?= $(or $(PROJECT),sharedseq)
 export DEVNET_COMPOSE_PORT_BASE ?= $(or $(PORT_BASE),18500)
 export DEVNET_COMPOSE_TAG ?= $(or $(TAG),dev)
+export DEVNET_COMPOSE_FOLLOWERS ?= $(or $(FOLLOWERS),2)
 export DEVNET_COMPOSE_OP_RETH_IMAGE ?= $(RETH_IMAGE)
 
 .PHONY: images
@@ -138,7 +139,7 @@ devnet-check: bin/devnet
 	@$(COMPOSE) check --chains $(CHAINS) --operators $(COMPOSE_OPERATORS) $(ARGS)
 
 .PHONY: devnet-up
-devnet-up: devnet-check contracts images ## run a devnet in containers (CHAINS=2 OPERATORS=4 PORT_BASE=18500 PROJECT=sharedseq RETH_IMAGE=<image> ARGS="--help")
+devnet-up: devnet-check contracts images ## run a devnet in containers (CHAINS=2 OPERATORS=4 FOLLOWERS=2 PORT_BASE=18500 PROJECT=sharedseq RETH_IMAGE=<image> ARGS="--help")
 	@$(COMPOSE) up --chains $(CHAINS) --operators $(COMPOSE_OPERATORS) $(ARGS)
 
 .PHONY: devnet-status

@@ -22,7 +22,7 @@ func (l *layout) client(number int, chain uint64) (from string, args []string, e
 		Auth: everywhere(authPort), JWTFile: "/config/jwt.hex",
 		Filter: fmt.Sprintf("http://%s:%d", nodeService(number), sequencerRPC),
 	}
-	if !l.alone() {
+	if l.sharesPool(number) {
 		node.Network = &reth.Network{Listen: everywhere(enginePeerPort), KeyFile: "/config/nodekey"}
 		node.Network.Peers, err = l.enginePeers(number, chain)
 	}

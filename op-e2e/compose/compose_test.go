@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -118,6 +119,32 @@ func TestComposeReth(t *testing.T) {
 	require.Equal(t, started, node.DependsOn[engineService(1, 902)].Condition, "its image has no health check")
 	require.Contains(t, p.Services[batcherService(902)].Command,
 		"--throttle.additional-endpoints=http://op1-node:8545/sequencer/902,http://op2-node:8545/sequencer/902")
+}
+
+// Only followers have the keys of chains, and only they serve what posts to L1.
+func TestComposeFollowers(t *testing.T) {
+	dir := t.TempDir()
+	l := testLayout(2, 3)
+	l.Followers = 2
+	for _, number := range l.followerNumbers() {
+		f, err := l.newOperator(dir, number, 0)
+		require.NoError(t, err)
+		l.Owned = append(l.Owned, *f)
+	}
+	require.NoError(t, l.writeGossipKeys(dir))
+	require.FileExists(t, filepath.Join(dir, "followers/2/p2p-902.key"))
+	require.NoFileExists(t, filepath.Join(dir, "followers/2/operator.key"))
+	p := composed(t, l)
+	operator := strings.Join(p.Services["op1-node"].Command, " ")
+	require.NotContains(t, operator, "gossip-key")
+	require.Contains(t, operator, ",follower:"+l.Owned[1].NodeID)
+	require.Subset(t, p.Services["follower2-node"].Command, []string{"--shared-sequencer.follower", "--shared-sequencer.gossip-key-file=902=/config/p2p-902.key"})
+	require.Contains(t, p.Services["follower2-geth-902"].Command, "--maxpeers=0")
+	require.Subset(t, p.Services[batcherService(902)].Command, []string{
+		"--rollup-rpc=http://follower1-node:8545/902,http://follower2-node:8545/902",
+		"--throttle.additional-endpoints=http://follower1-node:8545/sequencer/902,http://follower2-node:8545/sequencer/902",
+	})
+	require.Less(t, slices.Max(slices.Collect(maps.Keys(l.published()))), l.PortBase+portSpan)
 }
 
 func TestComposeFile(t *testing.T) {

@@ -36,6 +36,9 @@ type Config struct {
 	// Chains and Operators are how many there are. One operator is alone and agrees with nobody.
 	Chains    int
 	Operators int
+	// Followers are nodes of the chains' owner, which sign gossiped blocks and serve batchers and the proposer. With 0,
+	// those read the operators. An operator that is alone has none.
+	Followers int `json:",omitempty"`
 	// Blobs makes the batchers post blobs instead of calldata.
 	Blobs bool
 	// PortBase is the first of the published ports.
@@ -63,6 +66,8 @@ func (c *Config) Check() error {
 		return fmt.Errorf("%d chains: expected 1 to %d", c.Chains, MaxChains)
 	case c.Operators < 1 || c.Operators > MaxOperators:
 		return fmt.Errorf("%d operators: expected 1 to %d", c.Operators, MaxOperators)
+	case c.Followers < 0 || c.Followers > maxFollowers:
+		return fmt.Errorf("%d followers: expected 0 to %d", c.Followers, maxFollowers)
 	case c.PortBase < 1024 || c.PortBase+portSpan > 65536:
 		return fmt.Errorf("port base %d: expected 1024 to %d, %d ports follow it", c.PortBase, 65536-portSpan, portSpan)
 	case !projectName.MatchString(c.Project):
@@ -132,6 +137,7 @@ type layout struct {
 	Config
 	ChainIDs []uint64   `json:"chainIds"` // ascending
 	Members  []operator `json:"operators"`
+	Owned    []operator `json:"followerNodes,omitempty"` // the followers, without power
 }
 
 // operator is one of the set, or about to be.

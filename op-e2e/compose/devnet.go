@@ -118,6 +118,9 @@ func create(ctx context.Context, dir string, cfg Config, out io.Writer) (*Devnet
 	for i := range cfg.Operators {
 		plan.Members = append(plan.Members, operator{Number: i + 1})
 	}
+	for _, number := range cfg.followerNumbers() {
+		plan.Owned = append(plan.Owned, operator{Number: number})
+	}
 	for i := range cfg.Chains {
 		plan.ChainIDs = append(plan.ChainIDs, firstChain+uint64(i))
 	}
@@ -141,6 +144,8 @@ func (l *layout) differs(cfg *Config) error {
 		return differ("CHAINS =", cfg.Chains, len(l.ChainIDs))
 	case cfg.Operators != len(l.Members):
 		return differ("OPERATORS =", cfg.Operators, len(l.Members))
+	case len(l.Owned) > 0 && cfg.Followers != len(l.Owned): // earlier releases made none
+		return differ("FOLLOWERS =", cfg.Followers, len(l.Owned))
 	case cfg.PortBase != l.PortBase:
 		return differ("PORT_BASE =", cfg.PortBase, l.PortBase)
 	case cfg.Project != l.Project:
@@ -157,8 +162,8 @@ func (l *layout) differs(cfg *Config) error {
 func (d *Devnet) awaitRunning(ctx context.Context) error {
 	r := newReach(d.layout)
 	defer r.close()
-	for _, m := range d.layout.Members {
-		if err := r.awaitVoting(ctx, m.Number, true, 0); err != nil {
+	for _, m := range d.layout.nodes() {
+		if err := r.awaitVoting(ctx, m.Number, !isFollower(m.Number), 0); err != nil {
 			return err
 		}
 	}
@@ -239,8 +244,8 @@ func (d *Devnet) Describe() error {
 	fmt.Fprintln(d.out, "\nendpoints, on this machine only")
 	row("L1", l.l1Port())
 	row("L1 beacon API", l.beaconPort())
-	for _, m := range l.Members {
-		row(fmt.Sprintf("operator %d: sharedseq", m.Number), l.sequencerPort(m.Number))
+	for _, m := range l.nodes() {
+		row(title(m.Number)+": sharedseq", l.sequencerPort(m.Number))
 		row("  op-node: super roots; chains: /901 …", l.nodePort(m.Number))
 		row("  op-node: metrics", l.metricsPort(m.Number))
 		for i, id := range l.ChainIDs {
@@ -293,7 +298,7 @@ func (d *Devnet) Status(ctx context.Context) error {
 		head += fmt.Sprintf("\tCHAIN %d", id)
 	}
 	fmt.Fprintln(w, head)
-	for _, m := range d.layout.Members {
+	for _, m := range d.layout.nodes() {
 		fmt.Fprintln(w, d.statusOf(ctx, r, m.Number))
 	}
 	if err := w.Flush(); err != nil {
@@ -307,12 +312,12 @@ func (d *Devnet) Status(ctx context.Context) error {
 func (d *Devnet) statusOf(ctx context.Context, r *reach, number int) string {
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
+	line := strings.TrimPrefix(title(number), "operator ") + "\t"
 	st, err := r.status(ctx, number)
 	if err != nil {
-		return fmt.Sprintf("%d\t\tdoes not answer", number)
+		return line + "\tdoes not answer"
 	}
 	yes := map[bool]string{true: "yes", false: "no"}
-	line := fmt.Sprintf("%d\t", number)
 	if a := st.Agreement; a != nil {
 		votes := "yes"
 		switch {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 )
 
 // Networks. An operator's engine network is its own, and the only one on which its op-geths
@@ -22,7 +23,7 @@ const (
 	netP2P = "p2p" // between operators: agreement, and op-geth's network
 )
 
-func netEngine(number int) string { return fmt.Sprintf("op%d-engine", number) }
+func netEngine(number int) string { return prefix(number) + "-engine" }
 
 // Ports inside the containers, the images' own.
 const (
@@ -39,17 +40,17 @@ const (
 // Profile is the compose profile of Prometheus and Grafana, whose images are pulled.
 const Profile = "monitoring"
 
-func nodeService(number int) string { return fmt.Sprintf("op%d-node", number) }
-func keysService(number int) string { return fmt.Sprintf("op%d-keys", number) }
+func nodeService(number int) string { return prefix(number) + "-node" }
+func keysService(number int) string { return prefix(number) + "-keys" }
 func engineService(number int, chain uint64) string {
-	return fmt.Sprintf("op%d-geth-%d", number, chain)
+	return fmt.Sprintf("%s-geth-%d", prefix(number), chain)
 }
 func batcherService(chain uint64) string { return fmt.Sprintf("batcher-%d", chain) }
 
 // engineAlias is the op-geth on the engine network, and there only: it listens for the
 // Engine API on the address that this name has.
 func engineAlias(number int, chain uint64) string {
-	return fmt.Sprintf("op%d-engine-%d", number, chain)
+	return fmt.Sprintf("%s-engine-%d", prefix(number), chain)
 }
 
 const (
@@ -190,7 +191,7 @@ func (l *layout) compose(dir string, g *genesis.Output) ([]byte, error) {
 	}); err != nil {
 		return nil, err
 	}
-	for _, m := range l.Members {
+	for _, m := range l.nodes() {
 		if err := l.addOperator(f, m.Number); err != nil {
 			return nil, err
 		}
@@ -213,8 +214,7 @@ func (l *layout) compose(dir string, g *genesis.Output) ([]byte, error) {
 
 // addOperator adds an operator's op-geths, its op-node, and what puts its keys into place.
 func (l *layout) addOperator(f *file, number int) error {
-	n := strconv.Itoa(number)
-	home := "./" + operatorsDir + "/" + n
+	home := "./" + homeOf(number)
 	f.Networks[netEngine(number)] = network{Internal: true}
 	depends := dependsSpec{l1Service: {healthy}}
 	for _, id := range l.ChainIDs {
@@ -226,7 +226,7 @@ func (l *layout) addOperator(f *file, number int) error {
 			return err
 		}
 	}
-	volume := fmt.Sprintf("op%d-node:/data", number)
+	volume := nodeService(number) + ":/data"
 	if !l.alone() {
 		depends[keysService(number)] = condition{completed}
 		if err := f.add(keysService(number), service{
@@ -244,7 +244,7 @@ func (l *layout) addOperator(f *file, number int) error {
 		DependsOn: depends,
 		Networks:  map[string]attachment{netL1: {}, netRPC: {}, netP2P: {}, netEngine(number): {}},
 		Ports: []string{
-			local("OP"+n+"_NODE_PORT", rpcPort), local("OP"+n+"_SHAREDSEQ_PORT", sequencerRPC), local("OP"+n+"_METRICS_PORT", metricsPort),
+			local(variable(number, "NODE_PORT"), rpcPort), local(variable(number, "SHAREDSEQ_PORT"), sequencerRPC), local(variable(number, "METRICS_PORT"), metricsPort),
 		},
 		Volumes:   []string{"./" + genesisDir + ":/genesis:ro", "./" + sharedDir + ":/shared:ro", home + ":/config:ro", volume},
 		StopGrace: "20s",
@@ -263,10 +263,9 @@ func (l *layout) nodeArgs(number int) []string {
 		"--vn.all.rollup.l1-chain-config=/genesis/" + genesis.L1File,
 		"--dependency-set=/shared/" + depsetFile,
 		"--vn.all.l2.jwt-secret=/config/jwt.hex", "--vn.all.sequencer.l1-confs=2",
-		"--disable-p2p",
 		"--rpc.addr=0.0.0.0", fmt.Sprintf("--rpc.port=%d", rpcPort), "--rpc.enable-admin",
 		"--metrics.enabled", "--metrics.addr=0.0.0.0", fmt.Sprintf("--metrics.port=%d", metricsPort),
-		"--shared-sequencer.enabled", "--shared-sequencer.refunds=backrun-rebate", "--shared-sequencer.bundles.encrypted", "--shared-sequencer.relayer-key-file=/config/relayer.key",
+		"--shared-sequencer.enabled", "--shared-sequencer.refunds=backrun-rebate", "--shared-sequencer.bundles.encrypted",
 		"--shared-sequencer.rpc.addr=0.0.0.0", fmt.Sprintf("--shared-sequencer.rpc.port=%d", sequencerRPC),
 	}
 	for _, id := range l.ChainIDs {
@@ -274,7 +273,7 @@ func (l *layout) nodeArgs(number int) []string {
 			fmt.Sprintf("--vn.%d.rollup.config=/genesis/%s", id, genesis.RollupFile(id)),
 			fmt.Sprintf("--vn.%d.l2=http://%s:%d", id, engineAlias(number, id), authPort))
 	}
-	args = append(args, l.clientArgs(number)...)
+	args = slices.Concat(args, l.clientArgs(number), l.roleArgs(number))
 	if l.alone() {
 		if len(ids) > 1 {
 			args = append(args, "--shared-sequencer.sync-chains="+strings.Join(ids, ","))
@@ -287,9 +286,13 @@ func (l *layout) nodeArgs(number int) []string {
 			peers = append(peers, fmt.Sprintf("%s@%s:%d", m.NodeID, nodeService(m.Number), consensusPort))
 		}
 	}
+	if !isFollower(number) {
+		for _, f := range l.Owned {
+			peers = append(peers, cometbft.FollowerPrefix+f.NodeID)
+		}
+	}
 	return append(args,
 		"--shared-sequencer.rotation=cometbft", "--shared-sequencer.operators=/shared/"+operatorsFile,
-		"--shared-sequencer.operator-key-file=/config/operator.key",
 		fmt.Sprintf("--shared-sequencer.consensus.listen=0.0.0.0:%d", consensusPort),
 		"--shared-sequencer.consensus.peers="+strings.Join(peers, ","))
 }
@@ -313,7 +316,7 @@ func (l *layout) gethArgs(number int, chain uint64) []string {
 		fmt.Sprintf("--rollup.interoprpc=http://%s:%d", nodeService(number), sequencerRPC), "--rollup.interopmempoolfiltering",
 		"--metrics", "--metrics.addr=0.0.0.0", fmt.Sprintf("--metrics.port=%d", gethMetrics),
 	}
-	if l.alone() {
+	if !l.sharesPool(number) {
 		args = append(args, "--maxpeers=0", "--rollup.disabletxpoolgossip")
 	}
 	return args
@@ -328,22 +331,22 @@ func (l *layout) addEngine(f *file, number int, chain uint64) error {
 	return f.add(name, service{
 		Image: from, Command: args,
 		Networks: map[string]attachment{netRPC: {}, netP2P: {}, netEngine(number): {Aliases: []string{engineAlias(number, chain)}}},
-		Ports:    []string{local(fmt.Sprintf("OP%d_GETH_%d_PORT", number, chain), rpcPort)},
+		Ports:    []string{local(variable(number, fmt.Sprintf("GETH_%d_PORT", chain)), rpcPort)},
 		Volumes: []string{
-			"./" + genesisDir + ":/genesis:ro", fmt.Sprintf("./%s/%d/%s:/config:ro", operatorsDir, number, engineDir(chain)), name + ":/data",
+			"./" + genesisDir + ":/genesis:ro", fmt.Sprintf("./%s/%s:/config:ro", homeOf(number), engineDir(chain)), name + ":/data",
 		},
 		StopGrace: "1m", // it writes its state; killed, it starts more slowly
 	})
 }
 
 // addPosters adds what brings the chains to L1: a batcher per chain and the proposer. They
-// are given all operators, and go on with another one when theirs does not answer.
+// are given all sources, and go on with another one when theirs does not answer.
 func (l *layout) addPosters(f *file, g *genesis.Output) error {
-	depends := dependsSpec{l1Service: {healthy}, nodeService(l.Members[0].Number): {healthy}}
+	depends := dependsSpec{l1Service: {healthy}, nodeService(l.sources()[0].Number): {healthy}}
 	networks := map[string]attachment{netL1: {}, netRPC: {}}
 	all := func(url func(number int) string) string {
 		var urls []string
-		for _, m := range l.Members {
+		for _, m := range l.sources() {
 			urls = append(urls, url(m.Number))
 		}
 		return strings.Join(urls, ",")
@@ -361,7 +364,7 @@ func (l *layout) addPosters(f *file, g *genesis.Output) error {
 		engines := all(func(n int) string { return fmt.Sprintf("http://%s:%d", engineService(n, id), rpcPort) })
 		nodes := all(func(n int) string { return fmt.Sprintf("http://%s:%d/%d", nodeService(n), rpcPort, id) })
 		var throttle []string
-		if l.Reth != "" { // op-node builds its blocks
+		if l.Reth != "" || len(l.Owned) > 0 { // op-node builds the blocks, or tells those who do
 			builders := all(func(n int) string { return fmt.Sprintf("http://%s:%d/sequencer/%d", nodeService(n), rpcPort, id) })
 			throttle = []string{"--throttle.additional-endpoints=" + builders}
 		}
@@ -437,7 +440,7 @@ func (l *layout) writeMonitoring(dir string) error {
 		Targets []any  `yaml:"static_configs"`
 	}
 	var nodes, engines, batchers []string
-	for _, m := range l.Members {
+	for _, m := range l.nodes() {
 		nodes = append(nodes, fmt.Sprintf("%s:%d", nodeService(m.Number), metricsPort))
 		for _, id := range l.ChainIDs {
 			engines = append(engines, fmt.Sprintf("%s:%d", engineService(m.Number, id), gethMetrics))

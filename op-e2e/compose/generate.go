@@ -36,6 +36,7 @@ const (
 	depsetFile    = "depset.json"
 	operatorsFile = "operators.json"
 	operatorsDir  = "operators"
+	followersDir  = "followers"
 	consensusDir  = "consensus" // an operator's keys for the agreement, as they are installed
 	composeFile   = "docker-compose.yml"
 	envFile       = ".env"
@@ -71,6 +72,13 @@ func Generate(ctx context.Context, dir string, cfg Config) error {
 			return fmt.Errorf("operator %d: %w", i+1, err)
 		}
 		l.Members = append(l.Members, *m)
+	}
+	for _, number := range cfg.followerNumbers() {
+		f, err := l.newOperator(tmp, number, 0)
+		if err != nil {
+			return fmt.Errorf("%s: %w", title(number), err)
+		}
+		l.Owned = append(l.Owned, *f)
 	}
 	if !l.alone() {
 		if err := l.writeSet(tmp); err != nil {
@@ -108,10 +116,10 @@ func (l *layout) writeGenesis(ctx context.Context, dir string) error {
 	return out.Write(filepath.Join(dir, genesisDir))
 }
 
-// newOperator makes an operator's keys and secrets.
+// newOperator makes the keys and secrets of an operator, or of a follower.
 func (l *layout) newOperator(dir string, number int, power uint64) (*operator, error) {
 	m := &operator{Number: number, Power: power}
-	home := filepath.Join(dir, operatorsDir, strconv.Itoa(number))
+	home := filepath.Join(dir, homeOf(number))
 	keys, err := genesis.DevKeys()
 	if err != nil {
 		return nil, err
@@ -123,10 +131,14 @@ func (l *layout) newOperator(dir string, number int, power uint64) (*operator, e
 	if err := writeFile(filepath.Join(home, "jwt.hex"), []byte(hex.EncodeToString(secret[:])+"\n")); err != nil {
 		return nil, err
 	}
-	for name, get := range map[string]func() (*ecdsa.PrivateKey, error){
+	own := map[string]func() (*ecdsa.PrivateKey, error){
 		"operator.key": func() (*ecdsa.PrivateKey, error) { return keys.Operator(number - 1) },
 		"relayer.key":  keys.Relayer,
-	} {
+	}
+	if isFollower(number) {
+		clear(own)
+	}
+	for name, get := range own {
 		key, err := get()
 		if err != nil {
 			return nil, err
@@ -157,7 +169,7 @@ func (m *operator) record(dir string) (operators.Operator, error) {
 	if err != nil {
 		return operators.Operator{}, err
 	}
-	consensus, err := cometbft.InitKeys(filepath.Join(dir, operatorsDir, strconv.Itoa(m.Number), consensusDir))
+	consensus, err := cometbft.InitKeys(filepath.Join(dir, homeOf(m.Number), consensusDir))
 	if err != nil {
 		return operators.Operator{}, err
 	}
@@ -210,10 +222,13 @@ func (l *layout) render(dir, final string) error {
 	if err := writeFile(filepath.Join(dir, sharedDir, depsetFile), append(data, '\n')); err != nil {
 		return err
 	}
-	for _, m := range l.Members {
+	if err := l.writeGossipKeys(dir); err != nil {
+		return err
+	}
+	for _, m := range l.nodes() {
 		for _, id := range l.ChainIDs {
 			if err := l.writeEngine(dir, m.Number, id); err != nil {
-				return fmt.Errorf("op-geth of operator %d, chain %d: %w", m.Number, id, err)
+				return fmt.Errorf("op-geth of %s, chain %d: %w", title(m.Number), id, err)
 			}
 		}
 	}
@@ -243,7 +258,7 @@ func (l *layout) render(dir, final string) error {
 // writeEngine writes what one op-geth needs beside the operator's JWT secret: its identity
 // in op-geth's own network, and who the others are.
 func (l *layout) writeEngine(dir string, number int, chain uint64) error {
-	home := filepath.Join(dir, operatorsDir, strconv.Itoa(number), engineDir(chain))
+	home := filepath.Join(dir, homeOf(number), engineDir(chain))
 	keys, err := genesis.DevKeys()
 	if err != nil {
 		return err
@@ -255,7 +270,7 @@ func (l *layout) writeEngine(dir string, number int, chain uint64) error {
 	if err := writeFile(filepath.Join(home, "nodekey"), []byte(hex.EncodeToString(crypto.FromECDSA(key)))); err != nil {
 		return err
 	}
-	jwt, err := os.ReadFile(filepath.Join(dir, operatorsDir, strconv.Itoa(number), "jwt.hex"))
+	jwt, err := os.ReadFile(filepath.Join(dir, homeOf(number), "jwt.hex"))
 	if err != nil {
 		return err
 	}
@@ -281,7 +296,7 @@ func (l *layout) enginePeers(number int, chain uint64) (peers []string, _ error)
 		return nil, err
 	}
 	for _, m := range l.Members {
-		if m.Number == number {
+		if m.Number == number || isFollower(number) {
 			continue
 		}
 		key, err := keys.EngineNode(m.Number-1, chain)
@@ -311,13 +326,13 @@ func (l *layout) writeEnv(dir string) error {
 		fmt.Sprintf("PROMETHEUS_PORT=%d", l.prometheusPort()),
 		fmt.Sprintf("GRAFANA_PORT=%d", l.grafanaPort()),
 	}
-	for _, m := range l.Members {
+	for _, m := range l.nodes() {
 		env = append(env,
-			fmt.Sprintf("OP%d_NODE_PORT=%d", m.Number, l.nodePort(m.Number)),
-			fmt.Sprintf("OP%d_SHAREDSEQ_PORT=%d", m.Number, l.sequencerPort(m.Number)),
-			fmt.Sprintf("OP%d_METRICS_PORT=%d", m.Number, l.metricsPort(m.Number)))
+			fmt.Sprintf("%s=%d", variable(m.Number, "NODE_PORT"), l.nodePort(m.Number)),
+			fmt.Sprintf("%s=%d", variable(m.Number, "SHAREDSEQ_PORT"), l.sequencerPort(m.Number)),
+			fmt.Sprintf("%s=%d", variable(m.Number, "METRICS_PORT"), l.metricsPort(m.Number)))
 		for i, id := range l.ChainIDs {
-			env = append(env, fmt.Sprintf("OP%d_GETH_%d_PORT=%d", m.Number, id, l.enginePort(m.Number, i)))
+			env = append(env, fmt.Sprintf("%s_%d_PORT=%d", variable(m.Number, "GETH"), id, l.enginePort(m.Number, i)))
 		}
 	}
 	for _, id := range l.ChainIDs {

@@ -88,7 +88,7 @@ func (d *Devnet) AddOperator(ctx context.Context) error {
 	if err := r.awaitVoting(ctx, number, true, 0); err != nil {
 		return err
 	}
-	// Batchers and proposer may ask it too.
+	// Followers dial it too; without them, batchers and proposer may ask it.
 	if err := d.docker.composeRun(ctx, "up", "--detach"); err != nil {
 		return err
 	}
@@ -122,7 +122,7 @@ func (d *Devnet) AddChain(ctx context.Context) error {
 		if _, ok := g.L2[chain]; !ok {
 			return fmt.Errorf("the contracts of chain %d are not on L1: a devnet takes %d chains in beside those it was made with; make one with more CHAINS", chain, spareChains)
 		}
-		next := &layout{Config: l.Config, Members: l.Members, ChainIDs: append(slices.Clone(l.ChainIDs), chain)}
+		next := &layout{Config: l.Config, Members: l.Members, Owned: l.Owned, ChainIDs: append(slices.Clone(l.ChainIDs), chain)}
 		free := next.published()
 		for port := range l.published() {
 			delete(free, port)
@@ -164,15 +164,15 @@ func (d *Devnet) AddChain(ctx context.Context) error {
 // it can do without one. except is an operator that is not in the set yet, joining a
 // chain that is not, 0 for none.
 func (d *Devnet) roll(ctx context.Context, r *reach, services func(operator) []string, except int, joining uint64) error {
-	for _, m := range d.layout.Members {
+	for _, m := range d.layout.nodes() {
 		if m.Number == except {
 			continue
 		}
-		d.say("operator %d takes the change over", m.Number)
+		d.say("%s takes the change over", title(m.Number))
 		if err := d.docker.composeRun(ctx, append([]string{"up", "--detach", "--no-deps"}, services(m)...)...); err != nil {
 			return err
 		}
-		if err := r.awaitVoting(ctx, m.Number, true, joining); err != nil {
+		if err := r.awaitVoting(ctx, m.Number, !isFollower(m.Number), joining); err != nil {
 			return err
 		}
 	}

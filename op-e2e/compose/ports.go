@@ -24,7 +24,7 @@ const (
 	portEngines   = 4  // op-geth of the first chain, then of the others
 
 	portStride = 20
-	portSpan   = portOperators + MaxOperators*portStride
+	portSpan   = portOperators + (MaxOperators+maxFollowers)*portStride
 )
 
 func (c *Config) l1Port() int                { return c.PortBase + portL1 }
@@ -42,7 +42,7 @@ func (c *Config) operatorPort(op, at int) int {
 // published are all ports of a layout with what listens there.
 func (l *layout) published() map[int]string {
 	out := map[int]string{l.l1Port(): "L1", l.beaconPort(): "L1's beacon API"}
-	for _, m := range l.Members {
+	for _, m := range l.nodes() {
 		maps.Copy(out, l.publishedBy(m.Number))
 	}
 	return out
@@ -51,12 +51,12 @@ func (l *layout) published() map[int]string {
 // publishedBy are those of one operator.
 func (l *layout) publishedBy(number int) map[int]string {
 	out := map[int]string{
-		l.nodePort(number):      fmt.Sprintf("op-node of operator %d", number),
-		l.sequencerPort(number): fmt.Sprintf("sharedseq of operator %d", number),
-		l.metricsPort(number):   fmt.Sprintf("metrics of operator %d", number),
+		l.nodePort(number):      "op-node of " + title(number),
+		l.sequencerPort(number): "sharedseq of " + title(number),
+		l.metricsPort(number):   "metrics of " + title(number),
 	}
 	for i, id := range l.ChainIDs {
-		out[l.enginePort(number, i)] = fmt.Sprintf("op-geth of operator %d, chain %d", number, id)
+		out[l.enginePort(number, i)] = fmt.Sprintf("op-geth of %s, chain %d", title(number), id)
 	}
 	return out
 }

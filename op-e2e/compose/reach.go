@@ -11,6 +11,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/ethclient"
+	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
@@ -85,7 +86,7 @@ func (n *reach) status(ctx context.Context, number int) (*rpc.Status, error) {
 	}
 	st, err := c.Status(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("operator %d: %w", number, err)
+		return nil, fmt.Errorf("%s: %w", title(number), err)
 	}
 	return st, nil
 }
@@ -186,7 +187,7 @@ var errWaiting = errors.New("not yet")
 // awaitVoting waits until an operator takes part: all chains ready but one that has yet to join
 // (0: none), nothing left to fetch, and power in the set, if it is meant to have some.
 func (n *reach) awaitVoting(ctx context.Context, number int, member bool, joining uint64) error {
-	return awaitMoving(ctx, stallTime, fmt.Sprintf("operator %d to take part", number), func(ctx context.Context) (uint64, bool, error) {
+	return awaitMoving(ctx, stallTime, fmt.Sprintf("%s to take part", title(number)), func(ctx context.Context) (uint64, bool, error) {
 		st, err := n.status(ctx, number)
 		if err != nil {
 			return 0, false, err
@@ -274,6 +275,18 @@ func (t through) AwaitBundle(ctx context.Context, hash common.Hash) (*rpc.Bundle
 func (n *reach) awaitBlock(ctx context.Context, number int, chain, block uint64) error {
 	return devnet.WaitFor(ctx, fmt.Sprintf("block %d of chain %d at operator %d", block, chain, number), func(ctx context.Context) (bool, error) {
 		h, err := n.head(ctx, number, chain)
+		return err == nil && h.Number.Uint64() >= block, err
+	})
+}
+
+// awaitSafe waits until an operator has derived a block from L1, and verified its messages.
+func (n *reach) awaitSafe(ctx context.Context, number int, chain, block uint64) error {
+	c, err := n.engine(number, chain)
+	if err != nil {
+		return err
+	}
+	return devnet.WaitFor(ctx, fmt.Sprintf("block %d of chain %d to be safe at operator %d", block, chain, number), func(ctx context.Context) (bool, error) {
+		h, err := c.HeaderByNumber(ctx, big.NewInt(gethrpc.SafeBlockNumber.Int64()))
 		return err == nil && h.Number.Uint64() >= block, err
 	})
 }

@@ -132,12 +132,24 @@ func (s *smoke) run(ctx context.Context) error {
 	if len(victims) == 0 {
 		s.rep.Skipped = "no operator was killed: " + s.rep.Tolerance
 		s.say("%s", s.rep.Skipped)
-		return nil
+	} else if err := s.outage(ctx, s.d.layout.Members[victims[len(victims)-1]-1].Number, first); err != nil {
+		return err
 	}
-	if err := s.outage(ctx, s.d.layout.Members[victims[len(victims)-1]-1].Number, first); err != nil {
+	if err := s.step(ctx, "safe", func(ctx context.Context) error { return s.safe(ctx, first) }); err != nil {
 		return err
 	}
 	return s.noteBehind(ctx, 1, first)
+}
+
+// safe waits until the batchers have brought the first bundle to L1.
+func (s *smoke) safe(ctx context.Context, number int) error {
+	for _, tx := range s.rep.Bundles[0].Transactions {
+		if err := s.r.awaitSafe(ctx, number, tx.Chain, tx.BlockNumber); err != nil {
+			return err
+		}
+	}
+	s.say("the first bundle is safe, by the batchers at %s", title(s.d.layout.sources()[0].Number))
+	return nil
 }
 
 func (s *smoke) noteBehind(ctx context.Context, at, number int) error {

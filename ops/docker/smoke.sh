@@ -10,7 +10,7 @@ rm -f "$report"
 ops/docker/images.sh build
 bin/devnet compose down >/dev/null # of a run that was cut off
 trap 'bin/devnet compose down' EXIT
-if ! { bin/devnet compose up --chains "$chains" --operators "$operators" && bin/devnet compose smoke --report "$report"; }; then
+if ! { bin/devnet compose up --chains "$chains" --operators "$operators" --followers "${FOLLOWERS:-1}" && bin/devnet compose smoke --report "$report"; }; then
   # What is needed to understand it, before it is removed.
   mkdir -p build/reports
   { bin/devnet compose status; bin/devnet compose logs --tail 400; } >build/reports/compose.log 2>&1 || true

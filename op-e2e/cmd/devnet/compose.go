@@ -23,6 +23,7 @@ var (
 	projectFlag    = &cli.StringFlag{Name: "project", EnvVars: composeEnv("PROJECT"), Value: "sharedseq", Usage: "docker compose's name for the devnet."}
 	countFlag      = &cli.IntFlag{Name: "chains", EnvVars: composeEnv("CHAINS"), Value: 2, Usage: "How many rollups; their chain IDs are 901 and what follows."}
 	membersFlag    = &cli.IntFlag{Name: "operators", EnvVars: composeEnv("OPERATORS"), Value: 4, Usage: "How many operators; 1 sequences alone."}
+	followersFlag  = &cli.IntFlag{Name: "followers", EnvVars: composeEnv("FOLLOWERS"), Value: 2, Usage: "How many followers of a set have the chains' keys, and serve batchers and proposer."}
 	portBaseFlag   = &cli.IntFlag{Name: "port-base", EnvVars: composeEnv("PORT_BASE"), Value: compose.DefaultPortBase, Usage: "First of the ports that are published on 127.0.0.1."}
 	tagFlag        = &cli.StringFlag{Name: "tag", EnvVars: composeEnv("TAG"), Value: "dev", Usage: "Tag of the images."}
 	rethImageFlag  = &cli.StringFlag{Name: "op-reth-image", EnvVars: composeEnv("OP_RETH_IMAGE"), Usage: "Image of op-reth, which all operators then run instead of our op-geth."}
@@ -69,7 +70,7 @@ var (
 	toFlag   = &cli.PathFlag{Name: "to", Required: true}
 
 	blobsFlag    = &cli.StringFlag{Name: daFlag.Name, EnvVars: composeEnv("DA"), Value: daFlag.Value, Usage: daFlag.Usage}
-	composeFlags = []cli.Flag{composeDirFlag, projectFlag, countFlag, membersFlag, blobsFlag, portBaseFlag, tagFlag, rethImageFlag, artifactsFlag, monitoringFlag}
+	composeFlags = []cli.Flag{composeDirFlag, projectFlag, countFlag, membersFlag, followersFlag, blobsFlag, portBaseFlag, tagFlag, rethImageFlag, artifactsFlag, monitoringFlag}
 )
 
 func noArguments(c *cli.Context) error {
@@ -90,7 +91,7 @@ func composeConfig(c *cli.Context) (compose.Config, error) {
 	cfg := compose.Config{
 		Chains: c.Int(countFlag.Name), Operators: c.Int(membersFlag.Name), PortBase: c.Int(portBaseFlag.Name),
 		Project: c.String(projectFlag.Name), Tag: c.String(tagFlag.Name), Artifacts: c.String(artifactsFlag.Name), Monitoring: monitoring,
-		Reth: c.String(rethImageFlag.Name),
+		Reth: c.String(rethImageFlag.Name), Followers: c.Int(followersFlag.Name),
 	}
 	switch da := c.String(blobsFlag.Name); da {
 	case "calldata":
