@@ -267,6 +267,11 @@ func (c *consensus) say(m voting.Message) logged {
 func (c *consensus) subblock() (*value, error) {
 	ctx := context.Background()
 	c.enterRound()
+	if c.o.s.without.signState {
+		c.o.proposed = nil
+		c.o.disk.rounds = 0
+		clear(c.o.disk.signed)
+	}
 	byRound := c.o.seq.Rules().Agreed()
 	if p := c.o.proposed; p != nil && p.height == c.height && c.repeats(p) && !byRound && c.o.seq.Verify(ctx, c.o.decode(p)) == nil {
 		return p, nil

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -23,6 +24,8 @@ type checker struct {
 	votes   map[signedVote]common.Hash
 	signed  map[signedView]common.Hash
 	members []membersFrom
+	stated  map[uint64]*statement     // by height, the first that an operator derived
+	sets    map[uint64]*operators.Set // by their members' power
 }
 
 // membersFrom are the chains that take part after a height.
@@ -58,6 +61,8 @@ type signedView struct {
 func (k *checker) init(ids []sequence.ChainID) {
 	k.builds, k.votes, k.signed = map[place][]*agreedSlot{}, map[signedVote]common.Hash{}, map[signedView]common.Hash{}
 	k.members = []membersFrom{{0, ids}}
+	k.stated = map[uint64]*statement{}
+	k.sets = map[uint64]*operators.Set{}
 }
 
 // checkVote: an operator does not vote twice in a round.
@@ -76,6 +81,7 @@ func (s *sim) checkSigned(o *operator, v *value, view common.Hash) {
 		s.fail("operator %d signed two subblocks for height %d and view %s: %s and %s", o.index, v.height, view, was, v.id)
 	}
 	s.check.signed[key] = v.id
+	s.count["subblocks signed"]++
 }
 
 // checkDecision: all operators decide the same at a height, and what is decided is one sequence.

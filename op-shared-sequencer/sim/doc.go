@@ -24,6 +24,9 @@
 // (sizes.go), or operators whose settings differ for long (settings.go). Sets are at protocol version 1, at the newest, or
 // change over (versions.go). From version 2 on, senders cancel bundles, send them again, and ask for their ends (endings.go).
 //
+// No honest operator may do what the registry slashes: sign two subblocks for a height and view (checkSigned), or two
+// statements for a height, also after a replay (statements.go).
+//
 // The ledger is the real one on ledger.Memory, which loses what was not synced. Message history is in memory, with the
 // contract of executor/history: that package's database allocates files that are too large for thousands of runs.
 package sim

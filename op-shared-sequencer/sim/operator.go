@@ -17,6 +17,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/certify"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
@@ -41,6 +42,7 @@ type operator struct {
 	bundles []byte
 	history *history
 	disk    disk
+	stored  map[uint64][]byte // the statements that the ledger has with its slots, by height
 
 	// The process.
 	up       bool
@@ -53,9 +55,10 @@ type operator struct {
 	view     *l1View
 	drivers  map[sequence.ChainID]*driver
 	c        *consensus
-	drafted  time.Duration // when the draft is ready
-	dieAt    crashPoint    // at which it dies next
-	proposed *value        // by this operator, newest
+	drafted  time.Duration  // when the draft is ready
+	dieAt    crashPoint     // at which it dies next
+	proposed *value         // by this operator, newest
+	stated   *certify.State // of the newest height
 }
 
 // crashPoint is a point in a call of the core at which the process may die.
@@ -234,6 +237,7 @@ func (o *operator) save() error {
 // replay commits again what was decided after the ledger's end, which is at a height.
 func (o *operator) replay(at uint64) {
 	o.setChains(at)
+	o.loadStatement(at)
 	for ; at < uint64(len(o.disk.decided)); at++ {
 		o.s.count["heights replayed"]++
 		o.commit(o.disk.decided[at])
@@ -249,6 +253,7 @@ func (o *operator) commit(d *decision) {
 	if sub == nil {
 		o.s.fail("operator %d: height %d was decided and is garbage", o.index, d.height)
 	}
+	o.state(d, sub)
 	o.seq.Witness(rotation.Agreed{Turn: rotation.Turn{Height: d.height, Leader: accounts()[d.value.leader].addr}, Power: 1, Total: uint64(len(o.s.ops))})
 	if err := o.seq.Commit(context.Background(), sub, agreementOf(d)); err != nil {
 		o.s.fail("operator %d: commit of height %d (subblock %d of slot %d): %v", o.index, d.height, sub.Index, sub.Slot, err)

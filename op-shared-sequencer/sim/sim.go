@@ -95,6 +95,8 @@ type safeguards struct {
 	localSafe bool // max-safe-lag goes by the chain's own batches
 	lateVotes bool // readiness goes by more than the votes of one commit
 	endings   bool // bundles end by agreement
+	signState bool // leaders remember what they have signed
+	statement bool // the ledger has each slot's statement
 }
 
 // Of so many seeds in a row, one has loads past the limits (sizes.go), and one has operators that differ (settings.go).
@@ -126,6 +128,7 @@ func newSim(seed int64, trace io.Writer) *sim {
 	s.l1 = newL1(p.l1Interval)
 	for i := range p.operators {
 		o := &operator{s: s, index: i, rng: rand.New(rand.NewSource(s.rng.Int63())), engines: map[sequence.ChainID]*enginefake.Engine{}, ledger: ledger.NewMemory()}
+		o.stored = map[uint64][]byte{}
 		o.clock = &opClock{s: s, skew: p.faults.skew(s)}
 		o.view = &l1View{s: s, lag: s.between(0, 200)}
 		o.settings = settings{core: s.core, refunds: refund.Backrun{}, chains: map[sequence.ChainID]condition{}}

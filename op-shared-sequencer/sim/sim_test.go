@@ -55,7 +55,7 @@ func TestSim(t *testing.T) {
 		"near the limit of bytes", "near the limit of items", "near the limit of a slot", "floods included",
 		"lasting: recover mode", "lasting: sequencer stopped", "lasting: dead engine", "lasting: batcher away", "lasting: other flags",
 		"chains with a healthy quorum", "chains without a healthy quorum",
-		"runs with auctions", "amendments followed", "built anew in a later turn",
+		"statements", "statements derived again", "subblocks signed", "runs with auctions", "amendments followed", "built anew in a later turn",
 		"told failed", "told cancelled", "told expired", "bundles executed when sent again", "lie: false endings",
 		"bundles executed", "messages executed", "slots", "blocks delivered",
 	} {
