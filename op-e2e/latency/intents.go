@@ -40,7 +40,7 @@ func (p *place) agreedAt(tx common.Hash) (time.Time, bool) {
 // on the second. There is none on a single chain, or on chains that have not opted in.
 func (m *measurement) prepareIntents(ctx context.Context) error {
 	chains := m.d.Chains()
-	if len(chains) < 2 {
+	if len(chains) < 2 || m.noIntents {
 		return nil
 	}
 	in := &intent.Intent{User: common.Address{1}}

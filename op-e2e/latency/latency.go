@@ -107,7 +107,12 @@ const (
 )
 
 // Run measures.
-func Run(ctx context.Context, cfg Config) (_ *Report, err error) {
+func Run(ctx context.Context, cfg Config) (*Report, error) {
+	return (&measurement{cfg: cfg}).report(ctx)
+}
+
+func (m *measurement) report(ctx context.Context) (_ *Report, err error) {
+	cfg := m.cfg
 	start, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
 	fmt.Fprintln(cfg.Out, "starting", cfg.Devnet.Operators, "operators")
@@ -124,7 +129,7 @@ func Run(ctx context.Context, cfg Config) (_ *Report, err error) {
 		return nil, err
 	}
 	defer load.Stop()
-	m := &measurement{cfg: cfg, d: d}
+	m.d = d
 	defer m.close()
 	for _, o := range d.Operators() {
 		at, err := m.connect(ctx, o)
@@ -169,10 +174,11 @@ func Run(ctx context.Context, cfg Config) (_ *Report, err error) {
 func spread(values []time.Duration) Spread { return Spread{len(values), report.SpreadOf(values)} }
 
 type measurement struct {
-	cfg   Config
-	d     *devnet.Devnet
-	at    []*place
-	model *intent.Intent // nil: no intents are sent
+	cfg       Config
+	noIntents bool
+	d         *devnet.Devnet
+	at        []*place
+	model     *intent.Intent // nil: no intents are sent
 
 	mu                                        sync.Mutex
 	bundles, intents, encrypted, transactions []time.Duration

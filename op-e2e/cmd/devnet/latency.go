@@ -13,13 +13,14 @@ import (
 var (
 	latencyMinutesFlag = &cli.Float64Flag{Name: minutesFlag.Name, EnvVars: env("MINUTES"), Value: 1, Usage: "For how long."}
 	latencyReportFlag  = reportFlagFor("LATENCY_REPORT", "userlatency.json")
+	certificatesFlag   = &cli.BoolFlag{Name: "certificates", Usage: "Compare the latency of bundles with and without certificates, in four runs."}
 	// latencyOperatorsFlag has another default.
 	latencyOperatorsFlag = &cli.IntFlag{Name: operatorsFlag.Name, Value: 4, Usage: operatorsFlag.Usage}
 )
 
 var latencyFlags = slices.Concat(
 	commonWithout(operatorsFlag, separateFlag),
-	[]cli.Flag{chainsFlag, latencyOperatorsFlag, latencyMinutesFlag, seedFlag, encryptedFlag, loadFlag, latencyReportFlag},
+	[]cli.Flag{chainsFlag, latencyOperatorsFlag, latencyMinutesFlag, seedFlag, encryptedFlag, loadFlag, certificatesFlag, latencyReportFlag},
 )
 
 var latencyCommand = &cli.Command{
@@ -48,7 +49,12 @@ func measureLatency(c *cli.Context) error {
 		cfg.Rate = c.Int(loadFlag.Name)
 	}
 	fmt.Fprintln(c.App.Writer, "log of all services: "+logFile.Name())
-	rep, err := latency.Run(c.Context, cfg)
+	var rep printed
+	if c.Bool(certificatesFlag.Name) {
+		rep, err = latency.CompareCertificates(c.Context, cfg)
+	} else {
+		rep, err = latency.Run(c.Context, cfg)
+	}
 	if err != nil {
 		return err
 	}

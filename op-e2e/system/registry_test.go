@@ -1,0 +1,169 @@
+package system
+
+import (
+	"context"
+	"crypto/ecdsa"
+	"fmt"
+	"math/big"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/ethereum/go-ethereum/ethclient"
+	"github.com/ethereum/go-ethereum/params"
+	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
+)
+
+// The users whose accounts on L1 act on the registry.
+const (
+	registryOwner = 6
+	bondHolder    = 7
+	prover        = 9
+)
+
+// bonded is a set whose registry is used with the commands of docs/registry.md.
+type bonded struct {
+	*scenario
+	address string
+	l1      *ethclient.Client
+}
+
+var addressForm = regexp.MustCompile(`0x[0-9a-fA-F]{40}`)
+
+func (b *bonded) try(sender *ecdsa.PrivateKey, command string, args ...string) (string, int) {
+	file := filepath.Join(b.t.TempDir(), "key")
+	require.NoError(b.t, os.WriteFile(file, []byte(hexutil.Encode(crypto.FromECDSA(sender))), 0o600))
+	flags := []string{"registry", command, "--l1", b.L1().HTTP(), "--rpc", b.SharedSequencerURL(), "--key-file", file}
+	if b.address != "" {
+		flags = append(flags, "--registry", b.address)
+	}
+	return b.cli("", append(flags, args...)...)
+}
+
+func (b *bonded) must(sender *ecdsa.PrivateKey, command string, args ...string) string {
+	b.t.Helper()
+	out, code := b.try(sender, command, args...)
+	require.Zero(b.t, code, out)
+	return out
+}
+
+// addressAfter returns the address that a command prints after some words.
+func (b *bonded) addressAfter(words, out string) string {
+	_, rest, _ := strings.Cut(out, words)
+	address := addressForm.FindString(rest)
+	require.NotEmpty(b.t, address, out)
+	return address
+}
+
+func (b *bonded) balance(a common.Address) *big.Int {
+	wei, err := b.l1.BalanceAt(b.ctx, a, nil)
+	require.NoError(b.t, err)
+	return wei
+}
+
+func ethers(n int64) *big.Int { return new(big.Int).Mul(big.NewInt(n), big.NewInt(params.Ether)) }
+
+// adoptsRegistry deploys a registry, and has a set of five follow it.
+func (s *scenario) adoptsRegistry() *bonded {
+	l1, err := ethclient.DialContext(s.ctx, s.L1().HTTP())
+	require.NoError(s.t, err)
+	b := &bonded{scenario: s, l1: l1}
+	b.address = b.addressAfter("The registry is at", b.must(s.user(registryOwner).Key, "deploy", "--bond-per-power", "20", "--unbonding-delay", "2s", "--pay-period", "1s"))
+	id := s.proposeParams("registry=" + b.address)
+	for i := 1; i < len(s.Operators()); i++ {
+		s.approveAmendment(id, i)
+	}
+	s.awaitParams("registry", b.address)
+	return b
+}
+
+// with is the registry for a subtest.
+func (b *bonded) with(s *scenario) *bonded { return &bonded{s, b.address, b.l1} }
+
+func (b *bonded) joins(o *devnet.Operator) {
+	b.must(b.user(registryOwner).Key, "allow", o.Address().Hex())
+	b.must(b.user(bondHolder).Key, "join", "--bond", "20", "--data-dir", o.SequencerDir(), "--operator-key", b.keyFile(o.Index()),
+		"--name", fmt.Sprint("operator-", o.Index()), "--endpoint", o.ConsensusAddr())
+}
+
+func (b *bonded) awaitAccount(o *devnet.Operator, status string) {
+	b.until(fmt.Sprintf("operator %d to be %s", o.Index(), status), func(ctx context.Context) (bool, error) {
+		var shown struct{ Funds client.Funds }
+		code := b.cliJSON(&shown, "", "registry", "show", "--l1", b.L1().HTTP(), "--rpc", b.SharedSequencerURL())
+		return code == 0 && slices.ContainsFunc(shown.Funds.Accounts, func(a client.Account) bool { return a.Address == o.Address() && a.Status == status }), nil
+	})
+}
+
+// pays: half of a chain's fees go to the operators, and an operator that has worked gets its part.
+func (b *bonded) pays() {
+	owner, holder, chain := b.user(registryOwner), b.user(bondHolder).Address, b.fresh().Address
+	share := common.HexToAddress(b.addressAfter("The fee share is at", b.must(owner.Key, "share", "--recipient", chain.Hex(), "--percent", "50")))
+	nonce, err := b.l1.PendingNonceAt(b.ctx, owner.Address)
+	require.NoError(b.t, err)
+	fees, err := owner.Sign(devnet.Tx{Chain: b.Genesis().L1.Config.ChainID.Uint64(), Nonce: nonce, To: share, Value: ethers(12), Gas: 400_000})
+	require.NoError(b.t, err)
+	require.NoError(b.t, b.l1.SendTransaction(b.ctx, fees))
+	b.until("the fees", func(ctx context.Context) (bool, error) {
+		r, err := b.l1.TransactionReceipt(ctx, fees.Hash())
+		return err == nil && r.Status == types.ReceiptStatusSuccessful, err
+	})
+
+	before := b.balance(holder)
+	b.must(owner.Key, "claim", "--payee", holder.Hex())
+	pay := new(big.Int).Sub(b.balance(holder), before)
+	require.Positive(b.t, pay.Sign())
+	require.Negative(b.t, pay.Cmp(ethers(1)), "it came last of six")
+	b.must(owner.Key, "claim", "--payee", chain.Hex())
+	require.Equal(b.t, ethers(6), b.balance(chain))
+}
+
+// loses: one operator leaves and gets its bond back; another signs twice, and loses its bond and its seat to no one's command.
+func (b *bonded) loses(leaver *devnet.Operator, cheat *devnet.Equivocator) {
+	liar, holder, home := b.Operator(cheat.Operator), b.user(bondHolder), b.fresh().Address
+	before := b.balance(b.user(prover).Address)
+	b.joins(liar)
+	cheat.Lying.Store(true)
+	b.must(holder.Key, "leave", leaver.Address().Hex())
+	b.until("both to be out", func(ctx context.Context) (bool, error) {
+		set, err := b.sequencer().Operators(ctx)
+		return err == nil && !slices.ContainsFunc(set.Operators, func(o rpc.OperatorInfo) bool {
+			return o.Address == liar.Address() || o.Address == leaver.Address()
+		}), err
+	})
+	b.awaitAccount(liar, client.BondSlashed)
+	reward := new(big.Int).Sub(b.balance(b.user(prover).Address), before)
+	require.InEpsilon(b.t, params.Ether, reward.Uint64(), 0.05, "a twentieth, less gas")
+
+	b.until("the bond", func(context.Context) (bool, error) {
+		b.try(holder.Key, "withdraw", "--to", home.Hex(), leaver.Address().Hex()) // it takes one step at a time, or says to wait
+		return b.balance(home).Sign() > 0, nil
+	})
+	require.Equal(b.t, ethers(20), b.balance(home))
+	_, code := b.try(holder.Key, "withdraw", liar.Address().Hex())
+	require.NotZero(b.t, code)
+}
+
+// optsOut: the owner of a chain's SystemConfig takes the chain out of the set.
+func (b *bonded) optsOut(chain uint64) {
+	id := fmt.Sprint(chain)
+	b.must(b.user(registryOwner).Key, "list-chain", "--yes", id, b.Genesis().Rollups[chain].L1SystemConfigAddress.Hex())
+	_, code := b.try(b.user(registryOwner).Key, "opt-out", id)
+	require.NotZero(b.t, code)
+	key, err := b.Keys().SystemConfigOwner(chain)
+	require.NoError(b.t, err)
+	b.must(key, "opt-out", id)
+	b.until("the chain to leave", func(ctx context.Context) (bool, error) {
+		set, err := b.sequencer().Operators(ctx)
+		return err == nil && !slices.Contains(set.Chains, hexutil.Uint64(chain)), err
+	})
+}
