@@ -35,6 +35,9 @@ func (a *app) certificateCommand() *cli.Command {
 			{Name: "verify", Usage: "verify the newest certificate, or that of a height, slot, bundle or transaction",
 				Description: "Exit code 0 if the answer is proven, also for a transaction that reverted; 1 if it is not, or if there is no certificate.",
 				Flags:       program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag, trustFlag, heightFlag, slotFlag, hashFlag, txFlag, chainFlag), Action: a.verifyCertificate},
+			{Name: "compare", Usage: "find who has signed two certificates that conflict, and print the calldata that slashes each", ArgsUsage: "<file> <file>",
+				Description: "A file has a result of sharedseq_certificate. Exit code 0 if the two prove nothing, 4 if they are evidence.",
+				Flags:       program.FlagSet(program.JSONFlag), Action: a.compareCertificates},
 		},
 	}
 }
