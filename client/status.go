@@ -42,7 +42,7 @@ type Block struct {
 
 // Trouble says what does not work, and since when.
 type Trouble struct {
-	Kind   string         `json:"kind"`   // disk, l1, second_client, behind, upgrade, external or registry
+	Kind   string         `json:"kind"`   // disk, l1, second_client, behind, upgrade, external, registry or signing
 	What   string         `json:"what"`   // what cannot be written, which L1, or the chain of the client
 	Reason string         `json:"reason"` // the newest error
 	Since  hexutil.Uint64 `json:"since"`  // Unix seconds

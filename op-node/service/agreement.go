@@ -52,6 +52,7 @@ func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane, adjust func(
 		// Every bundle that one operator accepts has to fit into a message to the others.
 		Gossip: cometbft.GossipLimits{Bytes: max(sh.cfg.Bundles.MaxBytes, envelope.MaxEncoded) + messageOverhead},
 	}
+	cfg.OnHeld = sh.troubles.Held
 	if sh.page != nil {
 		cfg.OnRejected = sh.page.Rejected
 	}

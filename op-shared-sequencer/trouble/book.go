@@ -29,10 +29,15 @@ const (
 	External Kind = "external"
 	// Registry: this operator cannot read the set's registry on L1, and so votes for none of its entries.
 	Registry Kind = "registry"
+	// Signing: this operator's keys are in use elsewhere, or were, so it signs nothing.
+	Signing Kind = "signing"
 )
 
 // BehindAdvice is the reason of a trouble of the kind Behind.
 const BehindAdvice = "its peers have pruned the heights that it needs. Stop op-node, run `op-shared-sequencer snapshot fetch`, and start op-node"
+
+// SigningAdvice ends the reason of a trouble of the kind Signing.
+const SigningAdvice = "Make sure that no other process has its keys, let this node catch up, and then restart op-node"
 
 // Trouble is what is wrong at the moment.
 type Trouble struct {
@@ -53,6 +58,9 @@ func (t *Trouble) Text() string {
 	}
 	if t.Kind == Behind {
 		return "this operator is too far behind: " + t.Reason
+	}
+	if t.Kind == Signing {
+		return "this operator signs nothing: " + t.Reason
 	}
 	if t.Kind == Upgrade {
 		return t.Reason
@@ -128,6 +136,9 @@ func (b *Book) FellBehind(behind bool) {
 		b.end(place{kind: Behind})
 	}
 }
+
+// Held records why this operator signs nothing until it is restarted.
+func (b *Book) Held(why string) { b.note(place{kind: Signing}, why) }
 
 // Foresaw records what a source says of upgrades that this operator is not ready for, as a sentence. Empty: nothing.
 func (b *Book) Foresaw(source, text string) {

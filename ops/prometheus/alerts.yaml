@@ -264,6 +264,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: two clients execute a block of chain {{ $labels.chain_id }} in different ways"
           runbook_url: docs/runbook.md#clientsdiffer
+      - alert: SigningHeld
+        expr: op_shared_sequencer_trouble{kind="signing"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: it signs nothing, because its keys have signed elsewhere"
+          runbook_url: docs/runbook.md#signingheld
       - alert: UnknownUpgrade
         expr: op_shared_sequencer_trouble{kind="upgrade"} == 1
         for: 5m

@@ -510,6 +510,19 @@ tests:
             exp_annotations:
               summary: 'a:7300: two clients execute a block of chain 901 in different ways'
               runbook_url: docs/runbook.md#clientsdiffer
+  - name: SigningHeld
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_trouble{instance="a:7300", job="op-node", kind="signing"}', values: '_x40 1x40'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: SigningHeld, exp_alerts: []}
+      - eval_time: 11m
+        alertname: SigningHeld
+        exp_alerts:
+          - exp_labels: {severity: "critical", instance: "a:7300", job: "op-node", kind: "signing"}
+            exp_annotations:
+              summary: 'a:7300: it signs nothing, because its keys have signed elsewhere'
+              runbook_url: docs/runbook.md#signingheld
   - name: UnknownUpgrade
     interval: 15s
     input_series:

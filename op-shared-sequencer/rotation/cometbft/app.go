@@ -34,6 +34,7 @@ type app struct {
 	machine       rotation.Machine
 	signer        *operators.Signer // nil for a follower
 	self          voter             // of this node's consensus key
+	guard         *guard
 	setID         common.Hash
 	evidence      *operators.EvidencePool
 	stores        *stores
@@ -58,6 +59,7 @@ type app struct {
 	// Any goroutine reads these.
 	consensus atomic.Pointer[consensus.State] // CometBFT's; nil until the node is made
 	tallies   tallies
+	lastVotes lastVotes
 	rounds    rounds
 	member    atomic.Bool                              // this node's operator is in the set, or was
 	durable   atomic.Uint64                            // the height that the newest slot in the ledger ends with

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/cometbft/cometbft/privval"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 	"github.com/ethereum/go-ethereum/common"
@@ -75,7 +74,7 @@ func (a *app) certify(s *state, extensions [][]byte) {
 // extendedVoter refuses to sign a precommit that ExtendVote could not extend. ExtendVote cannot refuse: an error ends
 // CometBFT. And CometBFT would count a vote of its own that all others reject.
 type extendedVoter struct {
-	*privval.FilePV
+	types.PrivValidator
 	extended bool // votes have extensions
 }
 
@@ -84,7 +83,7 @@ func (v extendedVoter) SignVote(chainID string, vote *cmtproto.Vote) error {
 	if v.extended && vote.Type == cmtproto.PrecommitType && !types.ProtoBlockIDIsNil(&vote.BlockID) && len(vote.Extension) == 0 {
 		return errors.New("the precommit has no extension")
 	}
-	return v.FilePV.SignVote(chainID, vote)
+	return v.PrivValidator.SignVote(chainID, vote)
 }
 
 // ErrNoCertificate says that this node does not have a certificate.

@@ -28,6 +28,8 @@ import (
 //	a leader with nothing to propose costs little, without blame   TestPass
 //	a leader that lies is refused, and the set goes on             TestLies
 //	who signs or votes twice is found out, with evidence           TestEquivocation, TestVotesTwice
+//	so is a leader that splits the set between two subblocks       TestSplitProposals
+//	an operator on an old copy, or started twice, does not sign    TestOldCopy, TestStartedTwice
 //	a subblock that becomes invalid does not halt the set          TestLockedOnWhatL1TookBack
 //	half of the power agrees on nothing; healed, the set goes on   TestPartition
 //	operators say who is missing when the quorum is lost           TestQuorumLost, TestQuorumOnBothSides

@@ -181,6 +181,8 @@ func (a *app) commitBlock(b *block) (*types.Commit, error) {
 	if err != nil {
 		return nil, err
 	}
+	a.guard.sawBlock(b, seen) // first: a height that the ledger has is not repeated after a crash
+	a.lastVotes.noteCommit(seen)
 	if b.sub.Index == 0 { // the slot before may have been given up
 		a.slotVotes = nil
 	}

@@ -87,6 +87,8 @@ type Config struct {
 	SafeSlot func() (sequence.Slot, bool)
 	// OnBehind receives whether the peers have pruned heights that this node needs, when that changes. Optional.
 	OnBehind func(behind bool)
+	// OnHeld receives why this node signs nothing until it is restarted, and what to do. It is called at most once. Optional.
+	OnHeld func(reason string)
 	// OnParams receives the agreed parameters, which the machine has to follow: in New, and between two slots when they
 	// change. It is not called while the set is at protocol version 1.
 	OnParams func(protocol.Params)
@@ -113,6 +115,8 @@ type Config struct {
 
 	// intercept changes proposals, in tests of operators that lie.
 	intercept interceptor
+	// unguarded signs also if the keys are in use elsewhere, in tests of operators that vote twice.
+	unguarded bool
 }
 
 // Intercept has f replace the transactions of each block that this operator proposes. It is for tests of operators that lie.

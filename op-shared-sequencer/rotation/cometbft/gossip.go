@@ -79,6 +79,8 @@ type gossip struct {
 	greeted      func(p p2p.Peer, signature []byte) error // the first greeting
 	greetedAgain func(id p2p.ID) bool                     // any greeting; true if the first one was accepted before
 	left         func(id p2p.ID)                          // the connection has ended
+	// toldVote takes a sighting of this node's own vote.
+	toldVote func(vote []byte) error
 	// greeting is sent to all peers again and again; nil: nothing is sent.
 	greeting     []byte
 	announcement func() []byte
@@ -116,6 +118,7 @@ func newGossip(cfg *Config, handle func(byte, []byte) error, welcome func() [][]
 		limits: cfg.Gossip, clock: cfg.Clock, log: cfg.Log, metrics: cfg.Metrics, handle: handle, welcome: welcome,
 		received: make(chan inbound, cfg.Gossip.Queue), connected: make(chan p2p.Peer, 2*operators.MaxOperators),
 	}
+	g.toldVote = func([]byte) error { return nil }
 	g.BaseReactor = *p2p.NewBaseReactor(gossipName, g)
 	var err error
 	if g.seen, err = lru.New[common.Hash, struct{}](cfg.Gossip.Seen); err != nil {
@@ -193,6 +196,13 @@ func (g *gossip) pack(msg []byte) p2p.Envelope {
 func (g *gossip) receive(from p2p.Peer, msg []byte) {
 	// A sign of life counts at once, whatever the limits and the queue are.
 	if msg[0] == kindGreeting && g.greetedAgain(from.ID()) {
+		return
+	}
+	// This has to arrive before the node's first vote, so it does not wait either.
+	if msg[0] == kindSighting && len(msg) > 1 && msg[1] == sightedVote {
+		if err := g.toldVote(msg[2:]); err != nil {
+			g.disconnect(from, err)
+		}
 		return
 	}
 	l, now := g.limitsOf(from.ID()), g.clock.Now()

@@ -269,7 +269,8 @@ func TestVotesTwice(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(two.dir, voteKeyFile), key, 0o600))
 	for _, o := range c.ops[:4] {
-		o.prepare = func(m *fakeMachine, _ *Config) {
+		o.prepare = func(m *fakeMachine, cfg *Config) {
+			cfg.unguarded = true
 			m.onPropose = func(context.Context, int) error {
 				if m.name == one.name { // so that its two processes sign no two subblocks
 					return fmt.Errorf("%w: for the test", rotation.ErrPass)
@@ -278,7 +279,8 @@ func TestVotesTwice(t *testing.T) {
 			}
 		}
 	}
-	two.prepare = func(m *fakeMachine, _ *Config) {
+	two.prepare = func(m *fakeMachine, cfg *Config) {
+		cfg.unguarded = true
 		m.onPropose = func(context.Context, int) error { return fmt.Errorf("%w: for the test", rotation.ErrPass) }
 		// The one votes for what the others propose, the other against it.
 		m.onVerify = func(context.Context, *sequence.Subblock) error { return errors.New("for the test") }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 
 	cmtlog "github.com/cometbft/cometbft/libs/log"
@@ -61,6 +62,9 @@ func (l *logger) Error(msg string, keyvals ...any) {
 	level := log.LevelWarn
 	if strings.HasPrefix(msg, "prevote step: state machine rejected") {
 		level = log.LevelDebug // ProcessProposal has logged the reason
+	}
+	if slices.Contains(keyvals, any(errHeld)) {
+		level = log.LevelDebug // the guard has logged the reason
 	}
 	l.write(level, msg, keyvals)
 }

@@ -75,7 +75,7 @@ func (a *app) skips(s *state, leader voter) bool {
 // mayLead has the machine begin to build the subblock of a coming height, if this operator will
 // probably lead it: it is the first leader that is not skipped.
 func (a *app) mayLead(s *state, height uint64) {
-	if a.signer == nil {
+	if a.signer == nil || a.guard.held.Load() {
 		return
 	}
 	vals := s.voters(height).Copy()

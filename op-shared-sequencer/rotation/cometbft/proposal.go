@@ -48,6 +48,9 @@ func (a *app) propose(req *abci.RequestPrepareProposal) ([][]byte, error) {
 	if a.signer == nil {
 		return nil, errors.New("this node has votes and no operator key")
 	}
+	if a.guard.held.Load() {
+		return nil, errHeld
+	}
 	s, height := a.current(), uint64(req.Height)
 	if height != s.height+1 {
 		return nil, fmt.Errorf("height %d is agreed on", s.height)

@@ -129,7 +129,9 @@ func (r *Rotation) readRounds(ctx context.Context) {
 			return
 		case <-ticker.Ch():
 			if r.phase() == voting {
-				r.app.rounds.record(r.app.consensus.Load().GetRoundState())
+				rs := r.app.consensus.Load().GetRoundState()
+				r.app.rounds.record(rs)
+				r.tellVotes(rs)
 			}
 		}
 	}

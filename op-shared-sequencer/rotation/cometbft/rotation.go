@@ -20,6 +20,7 @@
 //	behind.go     notices that this node needs a snapshot
 //	sightings.go  compares what nodes have seen leaders sign
 //	records.go    what an operator must not lose, or else it could vote or sign twice
+//	guard.go      stops signing if the keys have signed elsewhere, which blocks and peers (lastvotes.go) show
 //
 // This package executes nothing: the machine does. The state follows from agreed blocks alone. So a
 // node that starts again repeats the heights after the last slot in its ledger, and has the same state
@@ -138,6 +139,7 @@ func (r *Rotation) newApp(m rotation.Machine, s *state) *app {
 		fatal: r.fail, phase: r.phase, turnCtx: turnCtx, commitCtx: commitCtx, calls: callTimer{clock: r.cfg.Clock},
 		state: s, changes: newChangePool(s.set), amendments: new(amendmentPool), announcements: r.announcements,
 	}
+	a.guard = newGuard(a, r.votes)
 	a.durable.Store(s.height)
 	a.rounds.clock = r.cfg.Clock
 	a.rounds.progress()
@@ -158,7 +160,8 @@ func (r *Rotation) open(s *state) (err error) {
 		return err
 	}
 	a.consensusKey, a.broadcast = r.votes.Key.PrivKey.Bytes(), r.gossip.broadcast
-	r.gossip.greeted = func(p p2p.Peer, signature []byte) error { return a.presence.greeted(p, signature, a.current().set) }
+	r.gossip.greeted = r.greeted
+	r.gossip.toldVote = a.takeVote
 	r.gossip.framed = func() bool { return a.current().nextVersion() >= protocol.V2 }
 	r.gossip.announcement = func() []byte { return r.announcement().Encode() }
 	r.gossip.repeated = a.amendments.messages
@@ -276,6 +279,7 @@ func (r *Rotation) Stop(ctx context.Context) error {
 func (r *Rotation) close() error {
 	r.stopTurns()
 	r.stopCommits()
+	r.app.guard.close()
 	var errs []error
 	if r.app.signer != nil {
 		errs = append(errs, r.app.signer.Close())
@@ -346,7 +350,7 @@ func (r *Rotation) newNode() (n *node.Node, err error) {
 		}
 	}()
 	r.app.pace(r.app.current(), r.cfg.Clock.Now())
-	n, err = node.NewNode(r.comet, extendedVoter{r.votes, !r.cfg.NoReadiness}, r.nodeKey,
+	n, err = node.NewNode(r.comet, extendedVoter{r.app.guard, !r.cfg.NoReadiness}, r.nodeKey,
 		proxy.NewConnSyncLocalClientCreator(r.app),
 		func() (*types.GenesisDoc, error) { return r.genesis, nil },
 		r.stores.provide, node.DefaultMetricsProvider(r.comet.Instrumentation),

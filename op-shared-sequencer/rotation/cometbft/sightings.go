@@ -21,6 +21,7 @@ import (
 const (
 	sightedHeader   = byte(0)
 	sightedEvidence = byte(1)
+	sightedVote     = byte(2) // see lastvotes.go
 )
 
 // observe looks for equivocation. The subblock's signer is an operator.

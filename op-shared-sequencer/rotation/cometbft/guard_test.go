@@ -1,0 +1,207 @@
+package cometbft
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/cometbft/cometbft/crypto/ed25519"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
+	"github.com/cometbft/cometbft/types"
+	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
+)
+
+// watched is an operator with what its guard has reported since its last start.
+type watched struct {
+	*operator
+	reason atomic.Pointer[string]
+	turns  atomic.Int64
+}
+
+func watch(o *operator) *watched {
+	w := &watched{operator: o}
+	o.prepare = func(m *fakeMachine, cfg *Config) {
+		w.reason.Store(nil)
+		w.turns.Store(0)
+		cfg.OnHeld = func(reason string) { w.reason.Store(&reason) }
+		m.onPropose = func(context.Context, int) error { w.turns.Add(1); return nil }
+	}
+	return w
+}
+
+// holds waits until the operator refuses to sign, and returns why.
+func (w *watched) holds() string {
+	w.t.Helper()
+	w.wait("it notices", func() bool { return w.reason.Load() != nil })
+	require.Contains(w.t, *w.reason.Load(), trouble.SigningAdvice)
+	return *w.reason.Load()
+}
+
+func (w *watched) signed() bool {
+	g := w.rotation.app.guard
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.signed || w.turns.Load() > 0
+}
+
+// leads waits until the operator, which does not refuse, has led an agreed subblock.
+func (w *watched) leads() {
+	w.t.Helper()
+	from := w.top()
+	w.wait("it leads", func() bool {
+		order, _ := w.machine.history()
+		for _, sub := range order[min(from, len(order)):] {
+			if leaderOf(sub) == w.address() {
+				return true
+			}
+		}
+		return false
+	})
+	require.Nil(w.t, w.reason.Load())
+}
+
+// leisurely saves work while a test waits for restarts.
+func leisurely(c *cluster) { c.pace.interval = 250 * time.Millisecond }
+
+func (c *cluster) noEvidence() {
+	for _, o := range c.running() {
+		require.Empty(c.t, o.rotation.Evidence().Subblocks)
+		require.Empty(c.t, o.rotation.Evidence().Votes)
+	}
+}
+
+// An operator on an old copy signs nothing, and takes part again after a restart. In protocol version 1 only agreed blocks tell it.
+func TestOldCopy(t *testing.T) {
+	t.Parallel()
+	for name, options := range map[string][]func(*cluster){"version 1": nil, "version 2": {atVersion2}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, 4, 4, append(options, leisurely)...)
+			o := watch(c.ops[3])
+			c.start()
+			o.leads()
+			o.stop()
+			dir, ledger := t.TempDir(), o.ledger.copy()
+			require.NoError(t, os.CopyFS(dir, os.DirFS(o.dir)))
+			o.start()
+			o.leads()
+			o.stop()
+			c.advance(4)
+
+			o.dir, o.ledger = dir, ledger
+			o.start()
+			require.Contains(t, o.holds(), "old copy")
+			c.wait("it has caught up", func() bool { return !o.rotation.Status().Syncing })
+			c.advance(4)
+			require.False(t, o.signed())
+			o.stop()
+			o.start()
+			o.leads()
+			c.noEvidence()
+			c.same()
+		})
+	}
+}
+
+// In a halted set, a copy has all blocks. It lacks only a vote of the present height, which a peer tells it.
+func TestOldCopyInHaltedSet(t *testing.T) {
+	c := newCluster(t, 4, 4, atVersion2, leisurely)
+	o, peer := watch(c.ops[0]), c.ops[1]
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, os.DirFS(o.dir)))
+	o.start()
+	peer.start()
+	c.wait("the peer has its vote", func() bool { return peer.rotation.app.lastVotes.get(voterOf(o.keys.ConsensusKey)) != nil })
+	o.stop()
+
+	o.dir = dir
+	o.start()
+	require.Contains(t, o.holds(), "signed at height 1")
+	o.stop()
+	o.start()
+	c.ops[2].start()
+	c.ops[3].start()
+	o.leads()
+}
+
+// The second process with an operator's keys signs nothing, and the first goes on.
+func TestStartedTwice(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"they are peers", "they are not"} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, 5, 4, atVersion2, leisurely)
+			one, two := watch(c.ops[3]), watch(c.ops[4])
+			two.key = one.key
+			key, err := os.ReadFile(filepath.Join(one.dir, voteKeyFile))
+			require.NoError(t, err)
+			require.NoError(t, os.WriteFile(filepath.Join(two.dir, voteKeyFile), key, 0o600))
+			if name == "they are not" {
+				one.peers, two.peers = one.peers[:3], two.peers[:3]
+			}
+			for _, o := range c.ops[:4] {
+				o.start()
+			}
+			one.leads()
+			c.advance(4)
+			two.start()
+			two.holds()
+			c.wait("it has caught up", func() bool { return !two.rotation.Status().Syncing })
+			one.leads()
+			require.False(t, two.signed())
+			c.noEvidence()
+		})
+	}
+}
+
+// Only a real signature that the records lack stops a node. Its keys refuse that place afterwards, also after a restart.
+func TestGuard(t *testing.T) {
+	c := newCluster(t, 1, 1, atVersion2)
+	o := watch(c.ops[0])
+	o.open()
+	vote := func(round int32, kind cmtproto.SignedMsgType) *cmtproto.Vote {
+		return &cmtproto.Vote{Type: kind, Height: 5, Round: round, ValidatorAddress: o.rotation.votes.Key.Address}
+	}
+	sign := func(v *cmtproto.Vote) error { return o.rotation.app.guard.SignVote(c.genesis.Set, v) }
+	tell := func(v *cmtproto.Vote, sign func([]byte) ([]byte, error)) error {
+		v.Signature, _ = sign(types.VoteSignBytes(c.genesis.Set, v))
+		data, err := v.Marshal()
+		require.NoError(t, err)
+		return o.rotation.app.takeVote(data)
+	}
+	key := o.rotation.votes.Key.PrivKey
+	require.NoError(t, sign(vote(1, cmtproto.PrevoteType)))
+	require.NoError(t, tell(vote(1, cmtproto.PrevoteType), key.Sign))
+	require.Error(t, tell(vote(2, cmtproto.PrevoteType), ed25519.GenPrivKey().Sign))
+	require.Error(t, o.rotation.app.takeVote([]byte{1, 2, 3}))
+	o.rotation.app.guard.sawTwin()
+	require.Nil(t, o.reason.Load())
+
+	require.NoError(t, tell(vote(2, cmtproto.PrevoteType), key.Sign))
+	o.holds()
+	require.ErrorIs(t, sign(vote(3, cmtproto.PrevoteType)), errHeld)
+	require.ErrorIs(t, o.rotation.app.guard.SignProposal(c.genesis.Set, &cmtproto.Proposal{Height: 6}), errHeld)
+
+	o.stop()
+	o.open()
+	require.NoError(t, tell(vote(2, cmtproto.PrevoteType), key.Sign))
+	require.Error(t, sign(vote(2, cmtproto.PrevoteType)))
+	require.NoError(t, sign(vote(2, cmtproto.PrecommitType)))
+	require.EqualValues(t, 6, o.rotation.app.signer.Height())
+
+	o.stop()
+	o.open()
+	o.rotation.app.guard.sawTwin()
+	require.Contains(t, o.holds(), "another node")
+
+	o.stop()
+	o.open()
+	other := vote(2, cmtproto.PrecommitType)
+	other.Timestamp = time.Unix(1, 0)
+	require.NoError(t, tell(other, key.Sign))
+	o.holds()
+}
