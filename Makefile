@@ -44,7 +44,7 @@ bin/op-geth: upstream
 bin/devnet: upstream # with the contracts, if they are built: then it needs no checkout
 	carried=$$(GOWORK=off $(GO) run ./op-e2e/genesis/carry build/contracts build/carried); \
 	$(GO) build $$carried -ldflags "$(LDFLAGS)" -o $@ ./op-e2e/cmd/devnet
-bin/op-shared-sequencer: upstream # likewise, with the router that deploy-router deploys
+bin/op-shared-sequencer: upstream # likewise, with the contracts that its commands deploy
 	carried=$$(GOWORK=off $(GO) run ./op-e2e/genesis/carry build/contracts build/carried/cli); \
 	$(GO) build $$carried -ldflags "$(LDFLAGS)" -o $@ ./op-shared-sequencer/cmd
 

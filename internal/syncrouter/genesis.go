@@ -39,7 +39,7 @@ func (c *InitCode) Install(chain *big.Int, alloc types.GenesisAlloc) error {
 	rules.ChainID = chain
 	block := vm.BlockContext{CanTransfer: core.CanTransfer, Transfer: core.Transfer, BlockNumber: new(big.Int), BaseFee: new(big.Int), Random: new(common.Hash)}
 	evm := vm.NewEVM(block, state.NewHookedState(db, hooks), &rules, vm.Config{})
-	if _, _, err := evm.Call(common.Address{}, proxy, c.calldata(), params.MaxTxGas, new(uint256.Int)); err != nil {
+	if _, _, err := evm.Call(common.Address{}, proxy, c.code.Calldata(), params.MaxTxGas, new(uint256.Int)); err != nil {
 		return fmt.Errorf("deploying the router: %w", err)
 	}
 	if db.GetCodeSize(client.SyncRouter) == 0 {

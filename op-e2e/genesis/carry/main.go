@@ -2,7 +2,7 @@
 //
 //	go build $(go run ./op-e2e/genesis/carry build/contracts build/carried) ./op-e2e/cmd/devnet
 //
-// The flags give bin/devnet all contracts, and bin/op-shared-sequencer the router of synchronous calls.
+// The flags give bin/devnet all contracts, and bin/op-shared-sequencer those that its commands deploy.
 // Where no contracts are built it prints nothing. The program then looks for them in the repository.
 package main
 
@@ -15,6 +15,9 @@ import (
 	"os"
 	"path/filepath"
 )
+
+// deployed are the contracts that package initcode carries.
+var deployed = []string{"SyncRouter", "CertificateVerifier", "OperatorRegistry"}
 
 func main() {
 	if len(os.Args) != 3 {
@@ -43,22 +46,23 @@ func carry(contracts, out string) (flags string, err error) {
 	if err := pack(contracts, archive); err != nil {
 		return "", fmt.Errorf("pack %s: %w", contracts, err)
 	}
-	router, err := filepath.Abs(filepath.Join(contracts, "forge-artifacts", "SyncRouter.sol", "SyncRouter.json"))
-	if err != nil {
-		return "", err
-	}
-	if _, err := os.Stat(router); err != nil {
-		return "", fmt.Errorf("%w: run `make contracts`", err)
-	}
 	root, err := os.Getwd()
 	if err != nil {
 		return "", err
 	}
 	// The files that packages embed are never in the source tree.
-	data, err := json.Marshal(map[string]any{"Replace": map[string]string{
-		filepath.Join(root, "op-e2e", "genesis", "contracts.zip"):    archive,
-		filepath.Join(root, "internal", "syncrouter", "router.json"): router,
-	}})
+	files := map[string]string{filepath.Join(root, "op-e2e", "genesis", "contracts.zip"): archive}
+	for _, name := range deployed {
+		artifact, err := filepath.Abs(filepath.Join(contracts, "forge-artifacts", name+".sol", name+".json"))
+		if err != nil {
+			return "", err
+		}
+		if _, err := os.Stat(artifact); err != nil {
+			return "", fmt.Errorf("%w: run `make contracts`", err)
+		}
+		files[filepath.Join(root, "internal", "initcode", name+".json")] = artifact
+	}
+	data, err := json.Marshal(map[string]any{"Replace": files})
 	if err != nil {
 		return "", err
 	}

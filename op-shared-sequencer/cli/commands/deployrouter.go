@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/url"
-	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -17,6 +15,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/initcode"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/syncrouter"
 )
 
@@ -130,18 +129,9 @@ func routerCode(path string) (*syncrouter.InitCode, error) {
 		}
 		return code, nil
 	}
-	if code, err := syncrouter.Carried(); code != nil || err != nil {
-		return code, err
+	code, err := syncrouter.Find()
+	if errors.Is(err, initcode.ErrNotCarried) {
+		return nil, usageError("--%s: missing, and %w", artifactFlag.Name, err)
 	}
-	dir, err := os.Getwd()
-	if err != nil {
-		return nil, err
-	}
-	built := filepath.Join("build", "contracts", "forge-artifacts", syncrouter.Artifact)
-	for ; !exists(filepath.Join(dir, built)); dir = filepath.Dir(dir) {
-		if dir == filepath.Dir(dir) {
-			return nil, usageError("--%s: missing, and this program carries no router: expected %s, which `make contracts` writes in a checkout", artifactFlag.Name, built)
-		}
-	}
-	return syncrouter.Read(filepath.Join(dir, built))
+	return code, err
 }

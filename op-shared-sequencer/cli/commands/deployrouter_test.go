@@ -1,56 +1,33 @@
 package commands
 
 import (
-	"context"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"math/big"
 	"net/http/httptest"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	opgenesis "github.com/ethereum-optimism/optimism/op-chain-ops/genesis"
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
-	"github.com/ethereum/go-ethereum/eth/ethconfig"
-	"github.com/ethereum/go-ethereum/ethclient/simulated"
-	"github.com/ethereum/go-ethereum/node"
+	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/freeport"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testchain"
 )
 
 // create2 does what the deployment proxy does: CREATE2 with the first word as salt, which has to succeed.
 var create2 = common.FromHex("602036038060205f375f35905f5ff5601357fe5b")
 
 // chainWith runs a chain that makes a block when it has a transaction, and returns its URL.
-func chainWith(t *testing.T, alloc types.GenesisAlloc) (simulated.Client, string) {
-	port, err := freeport.Reserve()
-	require.NoError(t, err)
-	chain := simulated.NewBackend(maps.Clone(alloc), func(n *node.Config, _ *ethconfig.Config) {
-		n.HTTPHost, n.HTTPPort, n.HTTPModules = "127.0.0.1", port, []string{"eth"}
-	})
-	var miner sync.WaitGroup
-	miner.Go(func() {
-		for t.Context().Err() == nil {
-			if n, _ := chain.Client().PendingTransactionCount(context.Background()); n > 0 {
-				chain.Commit()
-			}
-			time.Sleep(50 * time.Millisecond)
-		}
-	})
-	t.Cleanup(func() {
-		miner.Wait()
-		require.NoError(t, chain.Close())
-	})
-	return chain.Client(), fmt.Sprintf("http://127.0.0.1:%d", port)
+func chainWith(t *testing.T, alloc types.GenesisAlloc) (*ethclient.Client, string) {
+	chain := testchain.New(t, maps.Clone(alloc))
+	return chain.Client, chain.URL
 }
 
 func TestDeployRouter(t *testing.T) {

@@ -1,10 +1,10 @@
 //go:build carried
 
-package syncrouter
+package initcode
 
-import _ "embed"
+import "embed"
 
 // carried is supplied by command carry while this is built.
 //
-//go:embed router.json
-var carried []byte
+//go:embed *.json
+var carried embed.FS

@@ -1,0 +1,7 @@
+//go:build !carried
+
+package initcode
+
+import "embed"
+
+var carried embed.FS

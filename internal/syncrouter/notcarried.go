@@ -1,5 +1,0 @@
-//go:build !carried
-
-package syncrouter
-
-var carried []byte
