@@ -20,6 +20,38 @@ type Registry struct {
 	Seats []Seat `json:"seats"`
 	// Certified is the newest standing that has a certificate. It is nil for a height after the node starts.
 	Certified *CertifiedStanding `json:"certified"`
+	// Funds is nil until the node has read them from L1.
+	Funds *Funds `json:"funds,omitempty"`
+}
+
+// Funds are the bonds and the pay in a registry, as of L1's newest block at the time of reading.
+type Funds struct {
+	ReadAt   hexutil.Uint64 `json:"readAt"` // in Unix seconds
+	Pot      *hexutil.Big   `json:"pot"`    // the wei that the next distribution divides
+	Accounts []Account      `json:"accounts"`
+}
+
+// The statuses of an account.
+const (
+	BondNone      = "none" // it has never had a bond
+	BondActive    = "active"
+	BondLeaving   = "leaving"
+	BondWithdrawn = "withdrawn"
+	BondSlashed   = "slashed"
+)
+
+// Account is an operator's bond and pay.
+type Account struct {
+	Name    string         `json:"name"`
+	Address common.Address `json:"address"`
+	Status  string         `json:"status"`
+	// Holder gets the bond back, and the pay. It is the operator itself if that has never had a bond.
+	Holder common.Address `json:"holder"`
+	Bond   *hexutil.Big   `json:"bond"`
+	// WithdrawableAt is in Unix seconds, and zero unless the operator is leaving.
+	WithdrawableAt hexutil.Uint64 `json:"withdrawableAt"`
+	// Owed is what the holder can claim, for all its operators together.
+	Owed *hexutil.Big `json:"owed"`
 }
 
 // Seat is an operator as the registry names it.

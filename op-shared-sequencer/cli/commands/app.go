@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/registrycmd"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/remote"
 )
@@ -27,7 +28,8 @@ func newApp(env Env) *app { return &app{env, newTerminal(env)} }
 
 func (a *app) commandLine() *cli.App {
 	commands := append(remote.Commands(a.Env, a.terminal.Screen),
-		a.initCommand(), a.runCommand(), a.keysCommand(), a.genesisCommand(), a.operatorsCommand(), a.failsafeCommand(), a.snapshotCommand(),
+		a.initCommand(), a.runCommand(), a.keysCommand(), a.genesisCommand(), a.operatorsCommand(), registrycmd.New(a.Env, a.readKey),
+		a.failsafeCommand(), a.snapshotCommand(),
 		a.checkConfigCommand(), a.deployRouterCommand(), a.drillCommand(), a.auditCommand(), a.arrivalsCommand(),
 	)
 	return program.New("op-shared-sequencer", "Look at a shared sequencer, send bundles to it, and run an operator of it", a.Env, commands...)

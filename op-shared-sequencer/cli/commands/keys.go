@@ -298,19 +298,24 @@ func (a *app) signingKey(c *cli.Context) (*ecdsa.PrivateKey, error) {
 	if path == "" {
 		return nil, usageError("--%s: missing: expected the file with the operator's key", keyFileFlag.Name)
 	}
+	return a.readKey(keyFileFlag.Name, path, c.Path(passwordFlag.Name))
+}
+
+// readKey reads the key at a path, which a flag has named.
+func (a *app) readKey(flag, path, passwordFile string) (*ecdsa.PrivateKey, error) {
 	var password keyfile.Password
 	data, err := input.File(path, maxKeyFile)
 	if err == nil && keyfile.Protected(data) {
-		if password, err = a.terminal.password(c.Path(passwordFlag.Name), "Password of "+path+": "); err != nil {
+		if password, err = a.terminal.password(passwordFile, "Password of "+path+": "); err != nil {
 			return nil, err
 		}
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // keyfile.Read explains a missing file
-		return nil, fmt.Errorf("--%s: %w", keyFileFlag.Name, err)
+		return nil, fmt.Errorf("--%s: %w", flag, err)
 	}
 	key, err := keyfile.Read(path, password)
 	if err != nil {
-		return nil, fmt.Errorf("--%s: %w", keyFileFlag.Name, err)
+		return nil, fmt.Errorf("--%s: %w", flag, err)
 	}
 	return key, nil
 }

@@ -69,3 +69,6 @@ func (c *Card) Endpoint() string {
 	_, at, _ := strings.Cut(c.Peer, "@")
 	return at
 }
+
+// IsPeer says whether a text has the form <node ID>@<host>:<port>.
+func IsPeer(text string) bool { return peerForm.MatchString(text) }

@@ -1,0 +1,29 @@
+// Package funds writes a registry's bonds and pay for people.
+package funds
+
+import (
+	"fmt"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
+)
+
+// WriteAccounts writes a table, or nothing if there are no accounts.
+func WriteAccounts(b *strings.Builder, accounts []client.Account) {
+	if len(accounts) == 0 {
+		return
+	}
+	w := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "OPERATOR\tBOND\tSTATUS\tOWED\tHOLDER\tADDRESS")
+	for _, a := range accounts {
+		status := a.Status
+		if a.WithdrawableAt != 0 {
+			status += ", free from " + time.Unix(int64(a.WithdrawableAt), 0).UTC().Format(time.DateTime) + " UTC"
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", a.Name, input.FormatEther(a.Bond.ToInt()), status, input.FormatEther(a.Owed.ToInt()), a.Holder, a.Address)
+	}
+	_ = w.Flush()
+}

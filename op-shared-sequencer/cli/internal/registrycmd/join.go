@@ -1,0 +1,190 @@
+package registrycmd
+
+import (
+	"cmp"
+	"crypto/ecdsa"
+	"fmt"
+	"math/big"
+	"path/filepath"
+	"strings"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/urfave/cli/v2"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/card"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/snapshot"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
+)
+
+const maxConsentFile = 1 << 12
+
+var (
+	dataDirFlag          = &cli.PathFlag{Name: "data-dir", Usage: "The operator's --shared-sequencer.data-dir.", EnvVars: program.EnvVars("data-dir")}
+	operatorKeyFlag      = &cli.PathFlag{Name: "operator-key", Usage: "File with the operator key, which signs the consent.", DefaultText: "the one in --data-dir", TakesFile: true}
+	operatorPasswordFlag = &cli.PathFlag{Name: "operator-password-file", Usage: "File with the password of the operator key. Without it, the command asks on a terminal.", TakesFile: true}
+	nameFlag             = &cli.StringFlag{Name: "name", Usage: "The operator's name in the set."}
+	endpointFlag         = &cli.StringFlag{Name: "endpoint", Usage: "<host>:<port> at which other operators reach its consensus.", DefaultText: "that of the card in --dir"}
+	operatorFlags        = []cli.Flag{dataDirFlag, operatorKeyFlag, operatorPasswordFlag, nameFlag, endpointFlag}
+
+	holderFlag  = &cli.StringFlag{Name: "holder", Usage: "The account or Safe that posts the bond, and gets it back with the pay."}
+	consentFlag = &cli.PathFlag{Name: "consent", Usage: "Instead of the operator's keys: a file with the output of \"registry consent\".", TakesFile: true}
+	bondFlag    = &cli.StringFlag{Name: "bond", Usage: "The bond, such as 32 or 0.5eth."}
+	addFlag     = &cli.StringFlag{Name: "add", Usage: "What to add to the bond, such as 32 or 0.5eth.", Value: "0"}
+	movedFlag   = &cli.StringFlag{Name: endpointFlag.Name, Usage: "The node's new [<node ID>@]<host>:<port>."}
+)
+
+// describe reads the operator on this machine, for a consent that is yet to be signed.
+func (r *run) describe() (*stake.Consent, *ecdsa.PrivateKey, error) {
+	dir := r.c.Path(dataDirFlag.Name)
+	if dir == "" {
+		return nil, nil, program.UsageError("--%s: missing: expected the operator's --shared-sequencer.data-dir", dataDirFlag.Name)
+	}
+	keys, err := cometbft.ReadKeys(config.ConsensusDir(dir))
+	if err != nil {
+		return nil, nil, fmt.Errorf("--%s: %w", dataDirFlag.Name, err)
+	}
+	endpoint := r.c.String(endpointFlag.Name)
+	if own, err := card.Read(filepath.Join(r.c.Path(dirFlag), card.File)); err == nil && own.ConsensusKey == keys.ConsensusKey {
+		endpoint = cmp.Or(endpoint, own.Endpoint())
+	}
+	node := keys.NodeID + "@" + endpoint
+	if !card.IsPeer(node) {
+		return nil, nil, program.UsageError("--%s: %.80q: expected the <host>:<port> at which other operators reach this one", endpointFlag.Name, endpoint)
+	}
+	path := cmp.Or(r.c.Path(operatorKeyFlag.Name), filepath.Join(dir, snapshot.OperatorKeyFile))
+	key, err := r.readKey(operatorKeyFlag.Name, path, r.c.Path(operatorPasswordFlag.Name))
+	if err != nil {
+		return nil, nil, reworded{err, strings.ReplaceAll(err.Error(), "--"+passwordFlag.Name, "--"+operatorPasswordFlag.Name)}
+	}
+	o := operators.Operator{Name: r.c.String(nameFlag.Name), Address: crypto.PubkeyToAddress(key.PublicKey), ConsensusKey: keys.ConsensusKey, Power: 1}
+	if err := o.Check(); err != nil {
+		return nil, nil, program.UsageError("--%s: %w", nameFlag.Name, err)
+	}
+	return &stake.Consent{ConsensusKey: common.Hash(keys.ConsensusKey), Name: o.Name, Node: node}, key, nil
+}
+
+// signConsent connects, and signs for the operator on this machine.
+func (r *run) signConsent(holder common.Address) (*stake.Consent, error) {
+	consent, key, err := r.describe()
+	if err != nil {
+		return nil, err
+	}
+	if err := r.connect(); err != nil {
+		return nil, err
+	}
+	consent.L1ChainID = r.l1ID.Uint64()
+	consent.Registry = r.registry.Address
+	consent.Holder = holder
+	return consent, consent.Sign(key)
+}
+
+// readConsent connects, and checks that a consent from another machine is one to the sender.
+func (r *run) readConsent(path string) (*stake.Consent, error) {
+	for _, flag := range []string{operatorKeyFlag.Name, operatorPasswordFlag.Name, nameFlag.Name, endpointFlag.Name} {
+		if r.c.IsSet(flag) {
+			return nil, program.UsageError("--%s and --%s are both set: the consent describes the operator", consentFlag.Name, flag)
+		}
+	}
+	var consent stake.Consent
+	data, err := input.File(path, maxConsentFile)
+	if err == nil {
+		err = input.JSON(data, &consent)
+	}
+	if err != nil {
+		return nil, program.UsageError("--%s: %w: expected a file with the output of `registry consent`", consentFlag.Name, err)
+	}
+	if !card.IsPeer(consent.Node) {
+		return nil, program.UsageError("--%s: node %.80q: expected <node ID>@<host>:<port>", consentFlag.Name, consent.Node)
+	}
+	if err := r.connect(); err != nil {
+		return nil, err
+	}
+	if consent.Holder != r.from || consent.Registry != r.registry.Address || consent.L1ChainID != r.l1ID.Uint64() {
+		return nil, fmt.Errorf("--%s is for holder %s and registry %s on chain %d: expected one for holder %s and registry %s on chain %d",
+			consentFlag.Name, consent.Holder, consent.Registry, consent.L1ChainID, r.from, r.registry.Address, r.l1ID)
+	}
+	return &consent, nil
+}
+
+func printConsent(r *run) error {
+	holder, err := parseAddress("--"+holderFlag.Name, r.c.String(holderFlag.Name))
+	if err != nil {
+		return err
+	}
+	consent, err := r.signConsent(holder)
+	if err != nil {
+		return err
+	}
+	return r.PrintJSON(consent)
+}
+
+func join(r *run) (*plan, error) {
+	bond, err := r.amount(bondFlag)
+	if err != nil {
+		return nil, err
+	}
+	var consent *stake.Consent
+	if path := r.c.Path(consentFlag.Name); path != "" {
+		consent, err = r.readConsent(path)
+	} else {
+		consent, err = r.signConsent(r.from)
+	}
+	if err != nil {
+		return nil, err
+	}
+	p := planOf(r.registry.Join(consent, bond))
+	return p.then("%sThe operator gets its power once the transaction is final on L1, and its node has caught up with the set.", r.surplus(bond)), nil
+}
+
+// surplus warns of a bond that is at stake for nothing.
+func (r *run) surplus(bond *big.Int) string {
+	full := r.registry.Terms.FullBond()
+	if bond.Cmp(full) <= 0 {
+		return ""
+	}
+	return fmt.Sprintf("A bond above %s gives no more power, and can be slashed all the same.\n", input.FormatEther(full))
+}
+
+func update(r *run) (*plan, error) {
+	more, err := r.amount(addFlag)
+	if err != nil {
+		return nil, err
+	}
+	endpoint := r.c.String(movedFlag.Name)
+	if more.Sign() == 0 && endpoint == "" {
+		return nil, program.UsageError("nothing to change: expected --%s or --%s", addFlag.Name, movedFlag.Name)
+	}
+	a, err := r.account()
+	if err != nil {
+		return nil, err
+	}
+	if a.Status != client.BondActive {
+		return nil, statusError(a)
+	}
+	var roster stake.Roster
+	if err := roster.Extend(r.ctx, r.registry.Contract); err != nil {
+		return nil, err
+	}
+	present := roster.Operator(a.Address).Node
+	node := cmp.Or(endpoint, present)
+	if !strings.Contains(node, "@") {
+		id, _, _ := strings.Cut(present, "@")
+		node = id + "@" + endpoint
+	}
+	if endpoint != "" && !card.IsPeer(node) {
+		return nil, program.UsageError("--%s: %.80q: expected [<node ID>@]<host>:<port>", movedFlag.Name, endpoint)
+	}
+	p := planOf(r.registry.Update(a.Address, node, more))
+	return p.then("%sThe set follows once the transaction is final on L1.", r.surplus(new(big.Int).Add(a.Bond.ToInt(), more))), nil
+}
+
+func statusError(a *client.Account) error {
+	return fmt.Errorf("operator %s %s", a.Address, stake.StatusText[a.Status])
+}

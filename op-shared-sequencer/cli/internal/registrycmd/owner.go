@@ -1,0 +1,34 @@
+package registrycmd
+
+import (
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+)
+
+func allow(r *run) (*plan, error) {
+	a, err := r.account()
+	if err != nil {
+		return nil, err
+	}
+	return planOf(r.registry.SetAllowed(a.Address, true)), nil
+}
+
+func disallow(r *run) (*plan, error) {
+	a, err := r.account()
+	if err != nil {
+		return nil, err
+	}
+	p := planOf(r.registry.SetAllowed(a.Address, false))
+	if a.Status == client.BondActive {
+		p.final = "operator " + a.Address.Hex() + " loses its seat, and can join again only after it has withdrawn its bond"
+	}
+	return p, nil
+}
+
+func open(r *run) (*plan, error) {
+	if err := r.connect(); err != nil {
+		return nil, err
+	}
+	p := planOf(r.registry.OpenToAll())
+	p.final = "anybody with enough ether can join, and the owner can remove nobody"
+	return p, nil
+}

@@ -1,0 +1,105 @@
+package registrycmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/crypto"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/transact"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
+)
+
+// plan is what a command wants done on L1.
+type plan struct {
+	calls []transact.Call
+	final string // what cannot be undone, if anything
+	next  string // what to know or do once the calls have run
+}
+
+func planOf(calls ...transact.Call) *plan { return &plan{calls: calls} }
+
+func (p *plan) then(format string, args ...any) *plan {
+	p.next = fmt.Sprintf(format, args...)
+	return p
+}
+
+func (r *run) readSender() (err error) {
+	path := r.c.Path(keyFlag.Name)
+	if r.c.IsSet(safeFlag.Name) == (path != "") {
+		return program.UsageError("expected one of --%s and --%s: who sends on L1", keyFlag.Name, safeFlag.Name)
+	}
+	if path == "" {
+		r.from, err = r.addressFlag(safeFlag, common.Address{})
+		return err
+	}
+	if r.key, err = r.readKey(keyFlag.Name, path, r.c.Path(passwordFlag.Name)); err == nil {
+		r.from = crypto.PubkeyToAddress(r.key.PublicKey)
+	}
+	return err
+}
+
+func (r *run) hasCode(address common.Address) (bool, error) {
+	code, err := r.l1.CodeAt(r.ctx, address, nil)
+	if err != nil {
+		return false, fmt.Errorf("eth_getCode: %w", err)
+	}
+	return len(code) > 0, nil
+}
+
+// try simulates calls, for a command that has an alternative to them.
+func (r *run) try(calls []transact.Call) error {
+	_, err := transact.Simulate(r.ctx, r.l1, r.from, calls)
+	return err
+}
+
+func (r *run) carryOut(p *plan) error {
+	checked, err := transact.Simulate(r.ctx, r.l1, r.from, p.calls)
+	if err != nil {
+		return err
+	}
+	if p.final != "" && !r.c.Bool(yesFlag.Name) {
+		return program.UsageError("this cannot be undone: %s. Add --%s to go on", p.final, yesFlag.Name)
+	}
+	if r.key == nil {
+		return r.write(p, checked)
+	}
+	for _, call := range p.calls {
+		ctx, cancel := context.WithTimeout(r.c.Context, r.c.Duration(timeoutFlag.Name))
+		hash, err := transact.Send(ctx, r.l1, r.l1ID, r.key, call)
+		cancel()
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(r.Out, "done: %s (transaction %s)\n", call.What, hash)
+	}
+	if p.next != "" {
+		fmt.Fprintln(r.Out, p.next)
+	}
+	return nil
+}
+
+// write prints only the file to standard output.
+func (r *run) write(p *plan, checked int) error {
+	if has, err := r.hasCode(r.from); err != nil {
+		return err
+	} else if !has {
+		return program.UsageError("--%s: no contract is at %s on chain %d: expected a Safe that is deployed", safeFlag.Name, r.from, r.l1ID)
+	}
+	if len(p.calls) == 0 {
+		return errors.New("the Safe has nothing to do. " + p.next)
+	}
+	for i, call := range p.calls {
+		note := ""
+		if i >= checked {
+			note = " (not simulated: L1 refuses eth_simulateV1)"
+		}
+		fmt.Fprintf(r.Err, "for the Safe: %s, by a call of %s%s\n", call.What, call.To, note)
+	}
+	if p.next != "" {
+		fmt.Fprintf(r.Err, "After the Safe has executed this:\n%s\n", p.next)
+	}
+	return r.PrintJSON(transact.SafeBatch(r.l1ID, r.from, "registry "+r.c.Command.Name, r.Now(), p.calls))
+}

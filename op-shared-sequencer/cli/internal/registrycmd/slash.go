@@ -1,0 +1,84 @@
+package registrycmd
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/urfave/cli/v2"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
+)
+
+const maxEvidenceFile = 16 << 20
+
+var evidenceFlag = &cli.PathFlag{Name: "evidence", Usage: "File with evidence, in the form of the result of sharedseq_evidence.", DefaultText: "ask --rpc", TakesFile: true}
+
+// evidence is a client.Evidence, and may have what client.Conflicts finds.
+type evidence struct {
+	Subblocks  []client.SubblockEvidence  `json:"subblocks"`
+	Statements []client.StatementEvidence `json:"statements"`
+	Votes      []client.VoteEvidence      `json:"votes"` // not slashable
+}
+
+func slash(r *run) (*plan, error) {
+	found, err := r.evidence()
+	if err != nil {
+		return nil, err
+	}
+	var proofs []stake.Proof
+	for _, e := range found.Subblocks {
+		proofs = append(proofs, stake.Proof{Operator: e.Leader, Data: e.SlashCall()})
+	}
+	for _, e := range found.Statements {
+		proofs = append(proofs, stake.Proof{Operator: e.Signer, Data: e.SlashCall()})
+	}
+	p := planOf()
+	seen := map[common.Address]bool{}
+	for _, proof := range proofs {
+		if seen[proof.Operator] {
+			continue
+		}
+		seen[proof.Operator] = true
+		a, err := r.registry.Account(r.ctx, proof.Operator)
+		if err != nil {
+			return nil, err
+		}
+		if a.Bond.ToInt().Sign() > 0 {
+			p.calls = append(p.calls, r.registry.Slash(proof))
+			p.final += fmt.Sprintf("operator %s loses %s; ", a.Address, input.FormatEther(a.Bond.ToInt()))
+		}
+	}
+	if len(p.calls) == 0 {
+		return nil, errors.New("there is no evidence against an operator that has a bond")
+	}
+	p.final += "the sender gets a small part, and the rest is burnt"
+	return p, nil
+}
+
+// evidence connects, and reads it from the file or the RPC.
+func (r *run) evidence() (*evidence, error) {
+	if path := r.c.Path(evidenceFlag.Name); path != "" {
+		var found evidence
+		data, err := input.File(path, maxEvidenceFile)
+		if err == nil {
+			err = input.JSON(data, &found)
+		}
+		if err != nil {
+			return nil, program.UsageError("--%s: %w: expected the result of sharedseq_evidence", evidenceFlag.Name, err)
+		}
+		return &found, r.connect()
+	}
+	if err := r.connect(); err != nil {
+		return nil, err
+	}
+	node, err := r.operator()
+	if err != nil {
+		return nil, err
+	}
+	found, err := client.Call[evidence](r.nodeCtx, node, "evidence")
+	return found, program.CallError(err)
+}
