@@ -18,7 +18,7 @@ import (
 
 var (
 	funcEntryCount = w3.MustNewFunc("entryCount()", "uint64")
-	funcEntries    = w3.MustNewFunc("entries(uint64,uint64)", "(address signer, uint64 power, uint64 chainId, bytes32 consensusKey, string name, string node)[]")
+	funcEntries    = w3.MustNewFunc("entries(uint64,uint64)", "(address signer, uint64 power, uint64 chain, bytes32 consensusKey, string name, string node)[]")
 )
 
 // Entries returns a registry's entries from an index on, as many as a block can carry, and the number of all.
@@ -27,17 +27,17 @@ func (c Contract) Entries(ctx context.Context, from uint64) (entries []operators
 		return nil, count, err
 	}
 	var list []struct {
-		Signer         common.Address
-		Power, ChainId uint64 //nolint:staticcheck // the name in the ABI
-		ConsensusKey   [32]byte
-		Name, Node     string
+		Signer       common.Address
+		Power, Chain uint64
+		ConsensusKey [32]byte
+		Name, Node   string
 	}
 	if err := c.read(ctx, funcEntries, []any{from, uint64(operators.MaxUpdateEntries)}, &list); err != nil {
 		return nil, count, err
 	}
 	for _, e := range list[:min(len(list), operators.MaxUpdateEntries)] {
 		o := operators.Operator{Name: e.Name, Address: e.Signer, ConsensusKey: e.ConsensusKey, Power: e.Power}
-		entries = append(entries, operators.Entry{Operator: o, Node: e.Node, Chain: sequence.ChainID(e.ChainId)}.Bounded())
+		entries = append(entries, operators.Entry{Operator: o, Node: e.Node, Chain: sequence.ChainID(e.Chain)}.Bounded())
 	}
 	return entries, count, nil
 }

@@ -19,10 +19,10 @@ import (
 )
 
 type listedEntry struct {
-	Signer         common.Address
-	Power, ChainId uint64 //nolint:staticcheck // the name in the ABI
-	ConsensusKey   [32]byte
-	Name, Node     string
+	Signer       common.Address
+	Power, Chain uint64
+	ConsensusKey [32]byte
+	Name, Node   string
 }
 
 // listing is an L1 with a registry, of whose entries only some are final. final below 0: not even its deployment is.
