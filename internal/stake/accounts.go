@@ -2,14 +2,19 @@ package stake
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/big"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/log"
 	"github.com/lmittmann/w3"
+
+	"github.com/ethereum-optimism/optimism/op-service/clock"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 )
@@ -77,4 +82,74 @@ func (r *Registry) Funds(ctx context.Context, now time.Time, members, others []L
 		}
 	}
 	return f, nil
+}
+
+// maxOthers bounds the accounts that a node reads besides those of its set.
+const maxOthers = 64
+
+// FundsWatch keeps a registry's funds in memory, so that callers neither load L1 nor wait for it.
+type FundsWatch struct {
+	Clock    clock.Clock
+	Interval time.Duration // between two reads
+	// Set returns the registry that the set follows, zero if none, and the set's operators.
+	Set func() (common.Address, []Listed)
+	Log log.Logger
+
+	registry *Registry
+	roster   Roster
+	last     atomic.Pointer[fundsOf]
+}
+
+type fundsOf struct {
+	registry common.Address
+	funds    *client.Funds
+}
+
+// Funds returns what was last read from a registry, or nil. The caller must not change it.
+func (w *FundsWatch) Funds(registry common.Address) *client.Funds {
+	if last := w.last.Load(); last != nil && last.registry == registry {
+		return last.funds
+	}
+	return nil
+}
+
+// Run reads until ctx ends. Without a registry it does not ask L1.
+func (w *FundsWatch) Run(ctx context.Context, l1 Caller) {
+	for {
+		reading, cancel := context.WithTimeout(ctx, readTimeout)
+		if err := w.read(reading, l1); err != nil {
+			w.Log.Debug("Bonds and pay cannot be read", "err", err) // Watch reports the trouble
+		}
+		cancel()
+		if w.Clock.SleepCtx(ctx, w.Interval) != nil {
+			return
+		}
+	}
+}
+
+func (w *FundsWatch) read(ctx context.Context, l1 Caller) error {
+	address, members := w.Set()
+	if address == (common.Address{}) {
+		return nil
+	}
+	if w.registry == nil || w.registry.Address != address {
+		registry, err := Open(ctx, l1, address)
+		if err != nil {
+			return err
+		}
+		w.registry = registry
+		w.roster = Roster{}
+	}
+	// Final entries never change, so each is read once.
+	if err := w.roster.Extend(ctx, w.registry.Finalized()); err != nil && !errors.Is(err, ErrNoContract) {
+		return err
+	}
+	others := slices.DeleteFunc(slices.Clone(w.roster.Operators), func(o Listed) bool {
+		return slices.ContainsFunc(members, func(m Listed) bool { return m.Address == o.Address })
+	})
+	funds, err := w.registry.Funds(ctx, w.Clock.Now(), members, others[max(0, len(others)-maxOthers):])
+	if err == nil {
+		w.last.Store(&fundsOf{address, funds})
+	}
+	return err
 }

@@ -176,5 +176,6 @@ func (s pageSource) Status() statuspage.Status {
 		})
 	}
 	out.Agreement = a
+	out.Funds = s.sh.funds.Funds(r.Operators().Params().Registry)
 	return out
 }

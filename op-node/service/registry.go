@@ -3,8 +3,10 @@ package service
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
+	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/ethclient"
 
@@ -23,12 +25,31 @@ func (sh *shared) newRegistryWatch(cfg *config.Config) *stake.Watch {
 	})
 }
 
+// fundsSlots is how many L1 slots pass between two reads of bonds and pay, which take two calls for each operator.
+const fundsSlots = 5
+
+func (sh *shared) newFundsWatch(cfg *config.Config) *stake.FundsWatch {
+	return &stake.FundsWatch{
+		Clock: clock.SystemClock, Log: sh.log, Interval: fundsSlots * time.Duration(l1Slot(cfg.Nodes[sh.cfg.Chains[0].ID()])) * time.Second,
+		Set: func() (_ common.Address, members []stake.Listed) {
+			set := sh.comet.Operators()
+			for _, o := range set.Operators() {
+				members = append(members, stake.Listed{Address: o.Address, Name: o.Name})
+			}
+			return set.Params().Registry, members
+		},
+	}
+}
+
 func (sh *shared) watchRegistry(ctx context.Context) {
 	for {
 		l1, err := ethclient.DialContext(ctx, sh.l1)
 		if err == nil {
 			defer l1.Close()
+			var readers sync.WaitGroup
+			readers.Go(func() { sh.funds.Run(ctx, l1) })
 			sh.registry.Run(ctx, l1)
+			readers.Wait()
 			return
 		}
 		if clock.SystemClock.SleepCtx(ctx, ethereumSlot*time.Second) != nil {
@@ -57,5 +78,6 @@ func (sh *shared) reportRegistry(err error) {
 func (sh *shared) registryStatus() *client.Registry {
 	out := sh.comet.Registry()
 	out.Final = hexutil.Uint64(sh.registry.Count())
+	out.Funds = sh.funds.Funds(out.Address)
 	return out
 }

@@ -89,6 +89,7 @@ type shared struct {
 	rotation rotation.Rotation
 	comet    *cometbft.Rotation // the rotation, nil if the operator is alone
 	registry *stake.Watch       // nil if the operator is alone
+	funds    *stake.FundsWatch  // likewise
 	peers    *peersWatch        // nil without a peers file
 	operator common.Address     // of this operator's key, zero if there is none
 	settings protocol.Settings  // that it announces
@@ -292,6 +293,7 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 	}
 	if sh.cfg.Rotation != config.Solo {
 		sh.registry = sh.newRegistryWatch(cfg)
+		sh.funds = sh.newFundsWatch(cfg)
 	}
 	sh.rotation, err = sh.makeRotation(machine, encrypted, opts.Consensus)
 	return err

@@ -90,6 +90,7 @@ type status struct {
 	Pending    int        `json:"pending"`
 	Agreement  *agreement `json:"agreement,omitempty"`
 	Encryption encryption `json:"encryption"`
+	Funds      *funds     `json:"funds,omitempty"`
 
 	version uint64
 }

@@ -24,6 +24,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
@@ -50,6 +51,7 @@ type Status struct {
 	// Agreement is nil if the operator sequences alone.
 	Agreement  *Agreement
 	Encryption Encryption
+	Funds      *client.Funds // nil without a registry
 }
 
 // Encryption is the key for encrypted bundles, or why there is none.

@@ -153,6 +153,21 @@ test("start-up and a few milliseconds of delay are not red", async () => {
   await frozen.close();
 });
 
+test("bonds and pay appear only with a registry", async () => {
+  assert.equal(await page.locator("#funds").isVisible(), false);
+  const state = await (await fetch(`${endpoints.statusPage}/api/snapshot`)).json();
+  const erin = { name: "erin", address: `0x${"e".repeat(40)}`, status: "leaving", bond: "32 ETH", owed: "0.123456789 ETH", withdrawableAt: 1_800_000_000 };
+  state.status.funds = { readAt: 1_799_000_000, pot: "1.5 ETH", accounts: [erin] };
+  const frozen = await browser.newPage();
+  frozen.setDefaultTimeout(patience);
+  await frozen.route("**/api/snapshot", (r) => r.fulfill({ json: state }));
+  await frozen.route("**/api/events*", (r) => r.abort());
+  await frozen.goto(endpoints.statusPage);
+  await frozen.waitForSelector('#pot:has-text("1.5 ETH")');
+  assert.deepEqual(await frozen.locator("#accounts td").allTextContents(), ["erin", "leaving, free from 2027-01-15 08:00", "32 ETH", "0.123456… ETH"]);
+  await frozen.close();
+});
+
 test("bundles have a fate", async () => {
   await page.waitForSelector("#bundles tr:has(.good)");
   assert.match((await texts("#bundles tr:has(.good)"))[0], /901, 902.*(executed|safe on L1)/);

@@ -50,6 +50,8 @@ type Overview struct {
 	Agreement *Agreement `json:"agreement,omitempty"`
 	// Protocol is the result of sharedseq_protocol. It is absent if the operator runs an earlier release.
 	Protocol *client.Protocol `json:"protocol,omitempty"`
+	// Registry is the result of sharedseq_registry, without the certificate. It is absent if the set has none.
+	Registry *client.Registry `json:"registry,omitempty"`
 }
 
 // Turn is the turn of a leader at a height.
@@ -126,6 +128,7 @@ func (t *Taker) Take(ctx context.Context) (*Overview, error) {
 		set      *client.Operators
 		evidence *client.Evidence
 		rules    *client.Protocol
+		registry *client.Registry
 	)
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() (err error) { status, err = t.Sequencer.Status(gctx); return err })
@@ -133,13 +136,14 @@ func (t *Taker) Take(ctx context.Context) (*Overview, error) {
 	g.Go(func() (err error) { set, err = t.Sequencer.Operators(gctx); return unlessAlone(err) })
 	g.Go(func() (err error) { evidence, err = t.Sequencer.Evidence(gctx); return unlessAlone(err) })
 	g.Go(func() (err error) { rules, err = t.protocol(gctx); return err })
+	g.Go(func() (err error) { registry, err = t.registry(gctx); return err })
 	if err := g.Wait(); err != nil {
 		return nil, err
 	}
 	now := t.Now()
 	o := &Overview{
 		Time: now.UTC(), Problems: []Problem{}, Slot: uint64(status.Slot), Leads: status.Leader, Next: []Turn{},
-		Chains: make([]Chain, len(status.Chains)), Failsafe: status.Failsafe, Troubles: []Trouble{}, Protocol: rules,
+		Chains: make([]Chain, len(status.Chains)), Failsafe: status.Failsafe, Troubles: []Trouble{}, Protocol: rules, Registry: registry,
 		Bundles: Bundles{
 			Pending: uint64(status.Bundles.Pending), PendingBytes: uint64(status.Bundles.PendingBytes), Executed: uint64(status.Bundles.Executed),
 			Undone: uint64(status.Bundles.Undone), Ended: uint64(status.Bundles.Ended),

@@ -33,6 +33,9 @@ func (o *Overview) Write(out io.Writer, s Style) error {
 	if o.Agreement != nil {
 		o.Agreement.write(&b, s)
 	}
+	if o.Registry != nil {
+		writeRegistry(&b, o.Registry, s)
+	}
 	_, err := io.WriteString(out, b.String())
 	return err
 }

@@ -577,6 +577,23 @@ function drawLists() {
   once("bundles", JSON.stringify(bundles), () => bundles.length ? [bundleTable(bundles, true)] : [h("p", { class: "none" }, "None yet.")]);
 }
 
+function drawFunds() {
+  const f = S.status?.funds;
+  $("funds").hidden = !f;
+  if (!f) return;
+  const date = (seconds) => new Date(seconds * 1000).toISOString().slice(0, 16).replace("T", " ");
+  const ether = (text) => h("td", { class: "n", title: text }, text.replace(/(\.\d{6})\d+/, "$1…"));
+  $("pot").textContent = `The next distribution divides ${f.pot}. Read from L1 at ${date(f.readAt)}.`;
+  once("accounts", JSON.stringify(f.accounts), () => [h("table", { class: "list" },
+    h("thead", {}, h("tr", {}, h("th", { scope: "col" }, "Operator"), h("th", { scope: "col" }, "Status"), h("th", { scope: "col", class: "n" }, "Bond"), h("th", { scope: "col", class: "n" }, "Owed to its holder"))),
+    h("tbody", {}, ...f.accounts.map((a) => h("tr", {},
+      h("td", { title: a.address }, a.name || short(a.address)),
+      h("td", {}, a.status === "none" ? "no bond" : a.status, a.withdrawableAt ? `, free from ${date(a.withdrawableAt)}` : null),
+      ether(a.bond), ether(a.owed),
+    ))),
+  )]);
+}
+
 let waiting = false;
 function draw() {
   if (waiting) return;
@@ -589,6 +606,7 @@ function draw() {
     drawGrid();
     drawDetail();
     drawLists();
+    drawFunds();
   });
 }
 

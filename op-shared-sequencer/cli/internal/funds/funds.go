@@ -7,9 +7,19 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/ethereum/go-ethereum/common/hexutil"
+
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 )
+
+// Ether writes an amount, which an RPC may have left out.
+func Ether(wei *hexutil.Big) string {
+	if wei == nil {
+		return "-"
+	}
+	return input.FormatEther(wei.ToInt())
+}
 
 // WriteAccounts writes a table, or nothing if there are no accounts.
 func WriteAccounts(b *strings.Builder, accounts []client.Account) {
@@ -23,7 +33,7 @@ func WriteAccounts(b *strings.Builder, accounts []client.Account) {
 		if a.WithdrawableAt != 0 {
 			status += ", free from " + time.Unix(int64(a.WithdrawableAt), 0).UTC().Format(time.DateTime) + " UTC"
 		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", a.Name, input.FormatEther(a.Bond.ToInt()), status, input.FormatEther(a.Owed.ToInt()), a.Holder, a.Address)
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", a.Name, Ether(a.Bond), status, Ether(a.Owed), a.Holder, a.Address)
 	}
 	_ = w.Flush()
 }
