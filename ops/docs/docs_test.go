@@ -165,7 +165,7 @@ func programs(t *testing.T) map[string]func(string) bool {
 	return map[string]func(string) bool{
 		"op-node":             names(opnodeflags.All([]uint64{901, 902})),
 		"op-supernode":        names(flags.FullDynamicFlags([]uint64{901, 902})),
-		"op-shared-sequencer": source("op-shared-sequencer/cli/commands", "op-shared-sequencer/cli/remote", "op-shared-sequencer/cli/program"),
+		"op-shared-sequencer": source("op-shared-sequencer/cli/commands", "op-shared-sequencer/cli/internal/registrycmd", "op-shared-sequencer/cli/remote", "op-shared-sequencer/cli/program"),
 		"sharedseq":           source("op-shared-sequencer/cli/remote", "op-shared-sequencer/cli/program"),
 		"op-geth":             source(geth+"cmd/geth", geth+"cmd/utils", geth+"internal/debug"),
 		"devnet":              source("op-e2e/cmd/devnet"),
