@@ -110,7 +110,8 @@ func (g *guard) sign(f func() error) error {
 // sawVote takes a vote that is said to be of this node's key. It returns an error if the vote matters, and is forged.
 func (g *guard) sawVote(v *types.Vote) error {
 	at := positionOf(v)
-	if !g.recorded.Load().lacks(at, v.Signature) {
+	// Votes name their set only by its name, which an earlier set with the same keys may have had.
+	if !g.recorded.Load().lacks(at, v.Signature) || v.Timestamp.Before(g.app.cfg.Genesis.Time) {
 		return nil
 	}
 	if err := v.ValidateBasic(); err != nil {

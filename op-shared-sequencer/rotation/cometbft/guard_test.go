@@ -164,7 +164,7 @@ func TestGuard(t *testing.T) {
 	o := watch(c.ops[0])
 	o.open()
 	vote := func(round int32, kind cmtproto.SignedMsgType) *cmtproto.Vote {
-		return &cmtproto.Vote{Type: kind, Height: 5, Round: round, ValidatorAddress: o.rotation.votes.Key.Address}
+		return &cmtproto.Vote{Type: kind, Height: 5, Round: round, Timestamp: c.genesis.Time, ValidatorAddress: o.rotation.votes.Key.Address}
 	}
 	sign := func(v *cmtproto.Vote) error { return o.rotation.app.guard.SignVote(c.genesis.Set, v) }
 	tell := func(v *cmtproto.Vote, sign func([]byte) ([]byte, error)) error {
@@ -178,6 +178,9 @@ func TestGuard(t *testing.T) {
 	require.NoError(t, tell(vote(1, cmtproto.PrevoteType), key.Sign))
 	require.Error(t, tell(vote(2, cmtproto.PrevoteType), ed25519.GenPrivKey().Sign))
 	require.Error(t, o.rotation.app.takeVote([]byte{1, 2, 3}))
+	earlier := vote(9, cmtproto.PrevoteType)
+	earlier.Timestamp = earlier.Timestamp.Add(-time.Second)
+	require.NoError(t, tell(earlier, key.Sign), "of an earlier set")
 	o.rotation.app.guard.sawTwin()
 	require.Nil(t, o.reason.Load())
 
@@ -201,7 +204,7 @@ func TestGuard(t *testing.T) {
 	o.stop()
 	o.open()
 	other := vote(2, cmtproto.PrecommitType)
-	other.Timestamp = time.Unix(1, 0)
+	other.Timestamp = other.Timestamp.Add(time.Second)
 	require.NoError(t, tell(other, key.Sign))
 	o.holds()
 }
