@@ -90,7 +90,7 @@ func (a *app) followRegistry(s *state) {
 
 // claimSeat asks for the power of this operator's bond, if it could use it now.
 func (a *app) claimSeat(s *state) {
-	if a.signer == nil || a.phase() != voting {
+	if a.signer == nil || a.guard.held.Load() || a.phase() != voting {
 		return
 	}
 	key, err := s.set.Claimable(a.signer.Address())
