@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -35,6 +36,9 @@ type Chain struct {
 	eth     *eth.Ethereum
 	rpc     http.Handler
 	lacking string
+
+	held atomic.Bool
+	sent atomic.Int64
 }
 
 // New runs a chain until the test ends.
@@ -70,6 +74,12 @@ func (c *Chain) Lack(method string) {
 	c.lacking = method
 }
 
+// Hold leaves transactions pending until Advance, or no longer.
+func (c *Chain) Hold(held bool) { c.held.Store(held) }
+
+// Sent returns how many calls of eth_sendRawTransaction the chain has handled.
+func (c *Chain) Sent() int64 { return c.sent.Load() }
+
 func (c *Chain) serve(out http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	c.mu.Lock()
@@ -80,7 +90,11 @@ func (c *Chain) serve(out http.ResponseWriter, r *http.Request) {
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	answer := httptest.NewRecorder()
 	c.rpc.ServeHTTP(answer, r)
-	if bytes.Contains(body, []byte("eth_sendRawTransaction")) {
+	sends := bytes.Contains(body, []byte("eth_sendRawTransaction"))
+	if sends {
+		c.sent.Add(1)
+	}
+	if sends && !c.held.Load() {
 		if err := c.Advance(time.Second); err != nil {
 			http.Error(out, err.Error(), http.StatusInternalServerError)
 			return

@@ -23,27 +23,24 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
-	"github.com/ethereum/go-ethereum/eth/ethconfig"
-	"github.com/ethereum/go-ethereum/ethclient/simulated"
-	"github.com/ethereum/go-ethereum/node"
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/freeport"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testchain"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
 
 var provenSet = common.Hash{7}
 
-// bondsL1 is an L1 with an open registry. It makes a block when it is told to.
+// bondsL1 is an L1 with an open registry.
 type bondsL1 struct {
 	t *testing.T
-	*simulated.Backend
+	*testchain.Chain
 	url      string
 	away     atomic.Bool
 	refused  atomic.Int64 // requests while it was away
@@ -59,16 +56,14 @@ func keyAddress(key *ecdsa.PrivateKey) common.Address { return crypto.PubkeyToAd
 
 func newBondsL1(t *testing.T) *bondsL1 {
 	l := &bondsL1{t: t, payer: numberedKey(101)}
-	port, err := freeport.Reserve()
-	require.NoError(t, err)
+	var err error
 	l.owner, err = bind.NewKeyedTransactorWithChainID(numberedKey(100), params.AllDevChainProtocolChanges.ChainID)
 	require.NoError(t, err)
 	rich := types.Account{Balance: new(big.Int).Lsh(big.NewInt(params.Ether), 10)}
-	l.Backend = simulated.NewBackend(types.GenesisAlloc{l.owner.From: rich, keyAddress(l.payer): rich}, func(n *node.Config, _ *ethconfig.Config) {
-		n.HTTPHost, n.HTTPPort, n.HTTPModules = "127.0.0.1", port, []string{"eth"}
-	})
-	t.Cleanup(func() { l.Close() })
-	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: fmt.Sprintf("127.0.0.1:%d", port)})
+	l.Chain = testchain.New(t, types.GenesisAlloc{l.owner.From: rich, keyAddress(l.payer): rich})
+	target, err := url.Parse(l.URL)
+	require.NoError(t, err)
+	proxy := httputil.NewSingleHostReverseProxy(target)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if l.away.Load() {
 			l.refused.Add(1)
@@ -97,18 +92,16 @@ func (l *bondsL1) deploy(name string, args ...any) (common.Address, *bind.BoundC
 		Bytecode struct{ Object hexutil.Bytes }
 	}
 	require.NoError(l.t, json.Unmarshal(data, &artifact))
-	address, tx, contract, err := bind.DeployContract(l.owner, artifact.ABI, artifact.Bytecode.Object, l.Client(), args...)
+	address, tx, contract, err := bind.DeployContract(l.owner, artifact.ABI, artifact.Bytecode.Object, l.Client, args...)
 	l.mined(tx, err)
 	return address, contract
 }
 
 func (l *bondsL1) mined(tx *types.Transaction, err error) {
 	require.NoError(l.t, err)
-	l.until(func() bool {
-		l.Commit()
-		receipt, err := l.Client().TransactionReceipt(l.t.Context(), tx.Hash())
-		next, _ := l.Client().PendingNonceAt(l.t.Context(), l.owner.From)
-		return err == nil && receipt.Status == types.ReceiptStatusSuccessful && next == tx.Nonce()+1
+	l.until(func() bool { // the index of transactions is written in the background
+		receipt, err := l.Client.TransactionReceipt(l.t.Context(), tx.Hash())
+		return err == nil && receipt.Status == types.ReceiptStatusSuccessful
 	})
 }
 
@@ -136,7 +129,7 @@ func (l *bondsL1) slashed(key *ecdsa.PrivateKey) bool {
 
 // sent returns how many transactions the prover has sent, pending ones included.
 func (l *bondsL1) sent() uint64 {
-	n, err := l.Client().PendingNonceAt(l.t.Context(), keyAddress(l.payer))
+	n, err := l.Client.PendingNonceAt(l.t.Context(), keyAddress(l.payer))
 	require.NoError(l.t, err)
 	return n
 }
@@ -186,20 +179,26 @@ func TestProver(t *testing.T) {
 		t.Cleanup(stop)
 		return stop
 	}
-	before, err := l.Client().BalanceAt(t.Context(), keyAddress(l.payer), nil)
+	before, err := l.Client.BalanceAt(t.Context(), keyAddress(l.payer), nil)
 	require.NoError(t, err)
 
 	// It outlasts an L1 that is away, and is restarted while its transaction is pending.
+	l.Hold(true)
 	l.away.Store(true)
 	stop := start()
 	l.until(func() bool { return l.refused.Load() > 2 })
+	joined := l.Sent()
 	l.away.Store(false)
-	l.until(func() bool { return l.sent() == 1 })
+	l.until(func() bool { return l.Sent() > joined })
 	stop()
+	once := l.Sent()
 	stop = start()
-	l.until(func() bool { l.Commit(); return l.slashed(cheat) })
+	l.until(func() bool { return l.Sent() > once })
+	l.Hold(false)
+	require.NoError(t, l.Advance(time.Second))
+	require.True(t, l.slashed(cheat))
 	stop()
-	after, err := l.Client().BalanceAt(t.Context(), keyAddress(l.payer), nil)
+	after, err := l.Client.BalanceAt(t.Context(), keyAddress(l.payer), nil)
 	require.NoError(t, err)
 	require.Positive(t, after.Cmp(before), "the prover is paid")
 
@@ -246,7 +245,7 @@ func TestConflictsAreSlashed(t *testing.T) {
 		require.Len(t, found, 2)
 		for i, e := range found {
 			require.Equal(t, keyAddress(numberedKey(byte(2+i))), e.Signer)
-			_, err := l.Client().CallContract(t.Context(), ethereum.CallMsg{From: l.owner.From, To: &l.address, Data: e.SlashCall()}, nil)
+			_, err := l.Client.CallContract(t.Context(), ethereum.CallMsg{From: l.owner.From, To: &l.address, Data: e.SlashCall()}, nil)
 			require.NoError(t, err)
 		}
 	}
