@@ -62,6 +62,8 @@ type Config struct {
 	Chains []uint64
 	// L1BlockTime and L2BlockTime in seconds.
 	L1BlockTime, L2BlockTime uint64
+	// L1Finality is how many blocks L1's finalized one is behind its head. 0: 20.
+	L1Finality uint64
 	// BlockTimes are those of chains that differ from L2BlockTime, by chain.
 	BlockTimes map[uint64]uint64
 	// MessageExpiry overrides how long a message may be executed, in seconds. 0: the

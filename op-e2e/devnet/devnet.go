@@ -146,7 +146,7 @@ func genesisPath(root string) string { return filepath.Join(root, genesisDir) }
 
 func (d *Devnet) startL1() (err error) {
 	d.l1, err = StartL1(L1Config{
-		Dir: filepath.Join(d.dir, "l1"), Genesis: d.genesis.L1, BlockTime: d.cfg.L1BlockTime,
+		Dir: filepath.Join(d.dir, "l1"), Genesis: d.genesis.L1, BlockTime: d.cfg.L1BlockTime, Finality: d.cfg.L1Finality,
 		HTTPPort: d.cfg.Ports.L1, WSPort: d.cfg.Ports.L1, BeaconPort: d.cfg.Ports.Beacon, Log: d.log,
 	})
 	return err

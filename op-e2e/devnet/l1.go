@@ -56,10 +56,12 @@ const minL1BlockTime = 2
 
 // L1Config says where L1 lives and listens. Port 0 takes a free one.
 type L1Config struct {
-	Dir        string
-	Genesis    *core.Genesis
-	Host       string // address to listen on; empty: 127.0.0.1
-	BlockTime  uint64 // seconds, at least 2
+	Dir       string
+	Genesis   *core.Genesis
+	Host      string // address to listen on; empty: 127.0.0.1
+	BlockTime uint64 // seconds, at least 2
+	// Finality is how many blocks the finalized one is behind the head. 0: 20.
+	Finality   uint64
 	HTTPPort   int
 	WSPort     int
 	BeaconPort int
@@ -97,7 +99,7 @@ func StartL1(cfg L1Config) (*L1, error) {
 		ec.TxPool.Journal = ""     // transactions of batchers that a crash lost are sent again by them
 		return nil
 	}
-	g, pos, err := geth.InitL1(cfg.BlockTime, l1FinalizedDistance, cfg.Genesis, clock.SystemClock,
+	g, pos, err := geth.InitL1(cfg.BlockTime, cmp.Or(cfg.Finality, l1FinalizedDistance), cfg.Genesis, clock.SystemClock,
 		filepath.Join(cfg.Dir, "blobpool"), blobs, setup)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("L1 geth: %w", err), closeBeacon(beacon))

@@ -482,3 +482,6 @@ func (d *Devnet) newOperator(p *operatorPlan) (*Operator, error) {
 	}
 	return o, nil
 }
+
+// ConsensusAddr is the host and port at which the other operators reach this one.
+func (o *Operator) ConsensusAddr() string { return o.plan.Listen }

@@ -24,13 +24,16 @@ import (
 )
 
 // TestJoin is a set of four that takes in a fifth operator, which starts from genesis, and
-// then a sixth, which starts from a snapshot of another one's data.
+// then a sixth, which starts from a snapshot of another one's data and posts a bond. That one is paid and leaves.
 func TestJoin(t *testing.T) {
 	const members = 4
 	joined := []*recording{{proposed: map[common.Hash]bool{}}, {proposed: map[common.Hash]bool{}}}
+	cheat := &devnet.Equivocator{Operator: 3}
 	s := start(t, func(c *devnet.Config) {
 		c.Operators, c.Joiners, c.Encrypted = members, len(joined), true
+		c.L1Finality, c.Provers = 2, map[int]int{0: prover}
 		c.OperatorOptions = func(i int, o *service.Options) {
+			cheat.Options(i, o)
 			if i >= members {
 				o.Machine = func(m rotation.Machine) rotation.Machine {
 					r := joined[i-members]
@@ -45,13 +48,23 @@ func TestJoin(t *testing.T) {
 	defer load.Stop()
 
 	t.Run("from genesis", func(t *testing.T) { joinsFromGenesis(s.in(t), s.Joiner(0), joined[0]) })
-	t.Run("from a snapshot", func(t *testing.T) { joinsFromSnapshot(s.in(t), s.Joiner(1), joined[1]) })
-	s.until("all six to have their parts of a key", func(ctx context.Context) (bool, error) {
-		key, err := s.sequencer().EncryptionKey(ctx)
-		return err == nil && len(key.Holders) == members+len(joined), err
-	})
-	b, _ := s.bridge(s.user(5), chainA, chainB)
-	s.executes(b.Encrypted(s.user(5)))
+	load.Stop() // six operators are enough work for one machine
+	registry := s.adoptsRegistry()
+	defer registry.l1.Close()
+	t.Run("from a snapshot", func(t *testing.T) { joinsFromSnapshot(registry.with(s.in(t)), s.Joiner(1), joined[1]) })
+	decrypts := func(holders int) {
+		s.until(fmt.Sprint(holders, " operators to have their parts of a key"), func(ctx context.Context) (bool, error) {
+			key, err := s.sequencer().EncryptionKey(ctx)
+			return err == nil && len(key.Holders) == holders, err
+		})
+		b, _ := s.bridge(s.user(5), chainA, chainB)
+		s.executes(b.Encrypted(s.user(5)))
+	}
+	decrypts(members + len(joined))
+	t.Run("pay", func(t *testing.T) { registry.with(s.in(t)).pays(s.Joiner(1)) })
+	t.Run("exit and slashing", func(t *testing.T) { registry.with(s.in(t)).loses(s.Joiner(1), cheat) })
+	decrypts(members)
+	t.Run("a chain opts out", func(t *testing.T) { registry.with(s.in(t)).optsOut(chainB) })
 }
 
 // recording notes what an operator led, and what it was given.
@@ -159,10 +172,16 @@ func (s *scenario) takesIn(o *devnet.Operator, r *recording) {
 		_, err = client.SubmitChange(s.ctx, signed)
 		require.NoError(s.t, err)
 	}
+	s.leads(o, r)
+}
+
+// leads waits until an operator is in the set, and has led a subblock.
+func (s *scenario) leads(o *devnet.Operator, r *recording) {
+	s.t.Helper()
 	theirs, err := o.Sequencer(s.ctx)
 	require.NoError(s.t, err)
-	for _, c := range []*rpc.Client{client, theirs} {
-		s.until(change.String(), func(ctx context.Context) (bool, error) {
+	for _, c := range []*rpc.Client{s.sequencer(), theirs} {
+		s.until(fmt.Sprintf("operator %d to be in the set", o.Index()), func(ctx context.Context) (bool, error) {
 			set, err := c.Operators(ctx)
 			return err == nil && slices.ContainsFunc(set.Operators, func(x rpc.OperatorInfo) bool { return x.Address == o.Address() }), err
 		})
@@ -195,8 +214,9 @@ func joinsFromGenesis(s *scenario, o *devnet.Operator, r *recording) {
 }
 
 // joinsFromSnapshot: an operator is stopped for a snapshot while the others go on; a new
-// one starts from the snapshot, with keys of its own, and is taken in.
-func joinsFromSnapshot(s *scenario, o *devnet.Operator, r *recording) {
+// one starts from the snapshot, with keys of its own, and joins through the registry.
+func joinsFromSnapshot(s *bonded, o *devnet.Operator, r *recording) {
+	s.joins(o)
 	source := s.Operator(1)
 	quiet := log.NewLogger(log.DiscardHandler())
 	var file bytes.Buffer
@@ -223,14 +243,14 @@ func joinsFromSnapshot(s *scenario, o *devnet.Operator, r *recording) {
 	require.NoError(s.t, err)
 	require.Equal(s.t, set.Set, got.Set)
 
+	require.Len(s.t, set.Operators, 5, "a bond alone gives no power")
+
 	require.NoError(s.t, o.Start(s.ctx))
-	s.follows(o)
+	s.leads(o, r)
 	r.mu.Lock()
 	first := r.first
 	r.mu.Unlock()
 	require.Greater(s.t, first, got.Slot, "what is in the snapshot is not agreed on again")
-	s.has(o)
-	s.takesIn(o, r)
 	s.takesBundles(o, 4)
 	for _, op := range append(slices.Clone(s.Operators()), s.Joiner(0), o) {
 		s.has(op)

@@ -3,6 +3,7 @@ package system
 import (
 	"context"
 	"crypto/ecdsa"
+	"errors"
 	"fmt"
 	"math/big"
 	"os"
@@ -96,16 +97,16 @@ func (b *bonded) joins(o *devnet.Operator) {
 		"--name", fmt.Sprint("operator-", o.Index()), "--endpoint", o.ConsensusAddr())
 }
 
-func (b *bonded) awaitAccount(o *devnet.Operator, status string) {
-	b.until(fmt.Sprintf("operator %d to be %s", o.Index(), status), func(ctx context.Context) (bool, error) {
-		var shown struct{ Funds client.Funds }
-		code := b.cliJSON(&shown, "", "registry", "show", "--l1", b.L1().HTTP(), "--rpc", b.SharedSequencerURL())
-		return code == 0 && slices.ContainsFunc(shown.Funds.Accounts, func(a client.Account) bool { return a.Address == o.Address() && a.Status == status }), nil
-	})
+func hasAccount(f *client.Funds, o *devnet.Operator, status string) bool {
+	return f != nil && slices.ContainsFunc(f.Accounts, func(a client.Account) bool { return a.Address == o.Address() && a.Status == status })
 }
 
 // pays: half of a chain's fees go to the operators, and an operator that has worked gets its part.
-func (b *bonded) pays() {
+func (b *bonded) pays(joiner *devnet.Operator) {
+	b.until("the node to show the bond", func(ctx context.Context) (bool, error) {
+		r, err := b.sequencer().Registry(ctx)
+		return err == nil && hasAccount(r.Funds, joiner, client.BondActive), err
+	})
 	owner, holder, chain := b.user(registryOwner), b.user(bondHolder).Address, b.fresh().Address
 	share := common.HexToAddress(b.addressAfter("The fee share is at", b.must(owner.Key, "share", "--recipient", chain.Hex(), "--percent", "50")))
 	nonce, err := b.l1.PendingNonceAt(b.ctx, owner.Address)
@@ -140,7 +141,10 @@ func (b *bonded) loses(leaver *devnet.Operator, cheat *devnet.Equivocator) {
 			return o.Address == liar.Address() || o.Address == leaver.Address()
 		}), err
 	})
-	b.awaitAccount(liar, client.BondSlashed)
+	require.NoError(b.t, errors.Join(liar.Stop(b.ctx), leaver.Stop(b.ctx)))
+	var shown struct{ Funds *client.Funds }
+	require.Zero(b.t, b.cliJSON(&shown, "", "registry", "show", "--l1", b.L1().HTTP(), "--rpc", b.SharedSequencerURL()))
+	require.True(b.t, hasAccount(shown.Funds, liar, client.BondSlashed), "%+v", shown.Funds)
 	reward := new(big.Int).Sub(b.balance(b.user(prover).Address), before)
 	require.InEpsilon(b.t, params.Ether, reward.Uint64(), 0.05, "a twentieth, less gas")
 
@@ -156,7 +160,7 @@ func (b *bonded) loses(leaver *devnet.Operator, cheat *devnet.Equivocator) {
 // optsOut: the owner of a chain's SystemConfig takes the chain out of the set.
 func (b *bonded) optsOut(chain uint64) {
 	id := fmt.Sprint(chain)
-	b.must(b.user(registryOwner).Key, "list-chain", "--yes", id, b.Genesis().Rollups[chain].L1SystemConfigAddress.Hex())
+	b.must(b.user(registryOwner).Key, "list-chain", "--yes", id, b.Genesis().Rollup[chain].L1SystemConfigAddress.Hex())
 	_, code := b.try(b.user(registryOwner).Key, "opt-out", id)
 	require.NotZero(b.t, code)
 	key, err := b.Keys().SystemConfigOwner(chain)

@@ -29,6 +29,7 @@
 //	without a chain's keys it moves no replica and no safe head   TestFollowers
 //	full blocks of calldata on three chains halt no set           TestFullBlocks
 //	an operator joins, from genesis or from a snapshot            TestJoin
+//	an operator posts a bond, is paid, leaves; a liar is slashed  TestJoin
 //	an operator changes its keys, as docs/operations.md says      TestOperatorKeys
 //	agreed subblocks are published at once: pending,              TestConfirmations
 //	    subscriptions, stream; plain messages are relayed in-slot
