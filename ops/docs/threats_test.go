@@ -15,8 +15,8 @@ import (
 func TestEveryCannotIsTried(t *testing.T) {
 	const header = "| cannot | tried by |"
 	var (
-		definition = regexp.MustCompile(`(?m)^func (Test\w+)\(`)
-		reference  = regexp.MustCompile("`(\\w+\\.Test\\w+)`")
+		definition = regexp.MustCompile(`(?m)^(?:func|    function) ((?:Test|test|invariant)\w+)\(`)
+		reference  = regexp.MustCompile("`(\\w+\\.(?:Test|test|invariant)\\w+)`")
 		denial     = regexp.MustCompile(`(?i)\b(cannot|can't|can not|can never|unable to|impossible)\b`)
 	)
 	read := func(file string) string {
@@ -26,9 +26,13 @@ func TestEveryCannotIsTried(t *testing.T) {
 	}
 	defined := map[string]bool{}
 	for _, f := range tree(t) {
-		if strings.HasSuffix(f, "_test.go") {
+		owner, forge := strings.CutSuffix(path.Base(f), ".t.sol")
+		if !forge {
+			owner = path.Base(path.Dir(f))
+		}
+		if forge || strings.HasSuffix(f, "_test.go") {
 			for _, m := range definition.FindAllStringSubmatch(read(f), -1) {
-				defined[path.Base(path.Dir(f))+"."+m[1]] = true
+				defined[owner+"."+m[1]] = true
 			}
 		}
 	}
