@@ -75,6 +75,7 @@ func stages(tests []test) []stage {
 		{name: "build/release", lane: building, command: "ops/scripts/release.sh devnet >build/test/release || [ $? = 3 ]"},
 		{name: "build/packages", lane: building, needs: "build/contracts tools", command: "ops/install/test.sh prepare"},
 		{name: "build/images", lane: building, needs: "tools", command: "! command -v docker || ops/docker/images.sh binaries build/images"},
+		{name: "fuzz", lane: building, needs: "build/contracts", command: "ops/scripts/fuzz.sh 300x unguided"}, // mostly linking
 
 		{name: "lint", lane: idle, after: "build/go", command: "GOMEMLIMIT=6GiB ops/scripts/lint.sh"},
 		{name: "apidiff", lane: idle, after: "build/go", command: "ops/scripts/apidiff.sh"},
@@ -107,10 +108,9 @@ func stages(tests []test) []stage {
 		{name: "op-geth/upstream", lane: idle, after: "build/go", command: goTest + "-timeout 0 " + geth + "/trie/... " + geth + "/triedb/pathdb"},
 		{name: "unit/mends", after: "build/race", command: raceTest + "-run Verified ./op-node/mends"},
 		{name: "unit/norace", needs: "build/contracts", after: "build/go", command: goTest + "-p 1 -run " + names(s.noRace) + imports(s.noRace)},
-		{name: "fuzz", needs: "build/contracts", after: "build/go", command: "ops/scripts/fuzz.sh 300x unguided"},
 		// Containers have their own cgroup, to which the niceness of other lanes gives no precedence.
 		{
-			name: "compose", wide: true, needs: "build/devnet tools", after: "build/images lint sim op-geth/upstream",
+			name: "compose", wide: true, needs: "build/devnet tools", after: "build/images fuzz lint sim op-geth/upstream",
 			command: "ops/scripts/docker.sh --optional ops/docker/smoke.sh",
 		},
 	}...)
