@@ -118,5 +118,5 @@ func TestUpdateHasOnePlace(t *testing.T) {
 	require.Nil(t, with.update)
 	_, results, err = readCarried([][]byte{update, update}, true)
 	require.ErrorContains(t, err, "directly")
-	require.EqualValues(t, []uint32{0, 0, 1}, []uint32{results[0].Code, results[1].Code, results[2].Code})
+	require.Equal(t, []uint32{0, 0, 1}, []uint32{results[0].Code, results[1].Code, results[2].Code})
 }
