@@ -188,7 +188,7 @@ func decodeSignState(data []byte) (*signState, map[common.Hash]*SignedSubblock, 
 func (s *Signer) Fresh() bool { return s.fresh }
 
 // Address that the signatures are of.
-func (s *Signer) Address() common.Address { return s.state.Address }
+func (s *Signer) Address() common.Address { return crypto.PubkeyToAddress(s.key.PublicKey) }
 
 // Height is the newest that was signed, and nothing below is signed. 0 if there is none.
 func (s *Signer) Height() uint64 {
