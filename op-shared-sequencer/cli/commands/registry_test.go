@@ -217,8 +217,9 @@ func TestRegistryArguments(t *testing.T) {
 		"expected 0 to 100":           {"share", "--recipient", erin.hex, "--percent", "100.01"},
 		"--max-power":                 {"deploy", "--max-power", "65536"},
 		"--bond-per-power":            {"deploy", "--bond-per-power", "0"},
+		"a time such as 14d":          {"deploy", "--unbonding-delay", "2 weeks"},
 		"whole seconds":               {"deploy", "--pay-period", "1500ms"},
-		"at least --unbonding-delay":  {"deploy", "--exit-timeout", "1h"},
+		"at least --unbonding-delay":  {"deploy", "--exit-timeout", "13d"},
 		"--artifacts":                 {"deploy", "--artifacts", t.TempDir()},
 	} {
 		run(t, append([]string{"registry", args[0], "--key-file", key}, args[1:]...)...).fails(t, ExitUsage, want)

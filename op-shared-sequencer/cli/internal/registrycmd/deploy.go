@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
@@ -25,9 +26,9 @@ var (
 	ownerFlag     = &cli.StringFlag{Name: "owner", Usage: "Who keeps the allow-list, and lists chains.", DefaultText: "the sender"}
 	perPowerFlag  = &cli.StringFlag{Name: "bond-per-power", Usage: "The bond for one unit of voting power, and the smallest bond.", Value: "32eth"}
 	maxPowerFlag  = &cli.Uint64Flag{Name: "max-power", Usage: "The most voting power of one operator, whatever its bond.", Value: 1}
-	delayFlag     = &cli.DurationFlag{Name: "unbonding-delay", Usage: "From an operator's certified removal to its withdrawal: the time for evidence.", Value: 14 * day}
-	exitFlag      = &cli.DurationFlag{Name: "exit-timeout", Usage: "From leaving to the withdrawal, if the set certifies no removal.", Value: 60 * day}
-	periodFlag    = &cli.DurationFlag{Name: "pay-period", Usage: "The least time between two distributions of the pot.", Value: day}
+	delayFlag     = &cli.StringFlag{Name: "unbonding-delay", Usage: "From an operator's certified removal to its withdrawal: the time for evidence.", Value: "14d"}
+	exitFlag      = &cli.StringFlag{Name: "exit-timeout", Usage: "From leaving to the withdrawal, if the set certifies no removal.", Value: "60d"}
+	periodFlag    = &cli.StringFlag{Name: "pay-period", Usage: "The least time between two distributions of the pot.", Value: "1d"}
 	artifactsFlag = &cli.PathFlag{Name: "artifacts", Usage: "Directory with the contracts' forge artifacts.", DefaultText: "those that this program carries, or else the checkout's", EnvVars: program.EnvVars("artifacts")}
 
 	deployFlags = []cli.Flag{ownerFlag, perPowerFlag, maxPowerFlag, delayFlag, exitFlag, periodFlag, artifactsFlag}
@@ -119,9 +120,9 @@ func (r *run) terms() (t stake.Terms, err error) {
 	}
 	t = stake.Terms{BondPerPower: (*hexutil.Big)(bond), MaxPower: uint32(power)}
 	for flag, seconds := range map[string]*uint32{delayFlag.Name: &t.UnbondingDelay, exitFlag.Name: &t.ExitTimeout, periodFlag.Name: &t.PayPeriod} {
-		d := r.c.Duration(flag)
-		if d <= 0 || d%time.Second != 0 || d/time.Second > math.MaxUint32 {
-			return t, program.UsageError("--%s: %s: expected whole seconds, from 1s to 136 years", flag, d)
+		d, err := parseDuration(r.c.String(flag))
+		if err != nil || d <= 0 || d%time.Second != 0 || d/time.Second > math.MaxUint32 {
+			return t, program.UsageError("--%s: %.40q: expected a time such as 14d or 36h, in whole seconds, from 1s to 136 years", flag, r.c.String(flag))
 		}
 		*seconds = uint32(d / time.Second)
 	}
@@ -129,6 +130,15 @@ func (r *run) terms() (t stake.Terms, err error) {
 		return t, program.UsageError("--%s: expected at least --%s", exitFlag.Name, delayFlag.Name)
 	}
 	return t, nil
+}
+
+// parseDuration also reads whole days.
+func parseDuration(text string) (time.Duration, error) {
+	if number, ok := strings.CutSuffix(text, "d"); ok {
+		days, err := strconv.ParseUint(number, 10, 16)
+		return time.Duration(days) * day, err
+	}
+	return time.ParseDuration(text)
 }
 
 func (r *run) initCode(contract string) (initcode.Code, error) {
