@@ -260,8 +260,12 @@ func initSet(file string, plans []*operatorPlan, powers []uint64, params protoco
 		if err != nil {
 			return nil, err
 		}
+		name := fmt.Sprintf("operator-%d", i)
+		if err := crypto.SaveECDSA(filepath.Join(filepath.Dir(file), name+".key"), key); err != nil { // for the commands that change the set
+			return nil, err
+		}
 		g.Operators = append(g.Operators, operators.Operator{
-			Name: fmt.Sprintf("operator-%d", i), Address: crypto.PubkeyToAddress(key.PublicKey), ConsensusKey: k.ConsensusKey, Power: powers[i],
+			Name: name, Address: crypto.PubkeyToAddress(key.PublicKey), ConsensusKey: k.ConsensusKey, Power: powers[i],
 		})
 	}
 	if _, err := os.Stat(file); !errors.Is(err, fs.ErrNotExist) {
