@@ -83,7 +83,7 @@ func (b *ballot) leadsAgain(o *operator) func() bool {
 	from := b.top()
 	return func() bool {
 		order, _ := b.ops[1].machine.history()
-		return slices.ContainsFunc(order[from:], func(s *sequence.Subblock) bool { return leaderOf(s) == o.address() })
+		return slices.ContainsFunc(order[min(from, len(order)):], func(s *sequence.Subblock) bool { return leaderOf(s) == o.address() })
 	}
 }
 
