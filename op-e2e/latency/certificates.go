@@ -32,7 +32,7 @@ func CompareCertificates(ctx context.Context, cfg Config) (*Comparison, error) {
 		return nil, errors.New("an operator that is alone makes no certificates: expected 2 or more")
 	}
 	cfg.Devnet.Dir, cfg.Devnet.RemoveDir = "", false // a directory keeps its protocol version
-	cfg.Senders *= 3                                 // where in a subblock a bundle arrives decides most of its latency, so a median takes many
+	cfg.Senders *= 2                                 // where in a subblock a bundle arrives decides most of its latency, so a median takes many
 	bundles := map[uint64][]time.Duration{}
 	for _, version := range []uint64{protocol.V1, protocol.Newest, protocol.Newest, protocol.V1} {
 		cfg.Devnet.Protocol = version

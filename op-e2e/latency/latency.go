@@ -27,6 +27,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/report"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
@@ -285,7 +286,11 @@ func (m *measurement) run(ctx context.Context) error {
 	ends := time.Now().Add(m.cfg.Duration)
 	group, ctx := errgroup.WithContext(ctx)
 	for i := range 2 * m.cfg.Senders {
-		user, err := devnet.User(uint64(i))
+		account := uint64(i)
+		if account >= genesis.Users-1 { // the last user sends the load; upstream's genesis funds ten more
+			account++
+		}
+		user, err := devnet.User(account)
 		if err != nil {
 			return err
 		}
