@@ -141,6 +141,12 @@ func (b *bonded) loses(leaver *devnet.Operator, cheat *devnet.Equivocator) {
 			return o.Address == liar.Address() || o.Address == leaver.Address()
 		}), err
 	})
+	removed, err := b.sequencer().Operators(b.ctx)
+	require.NoError(b.t, err)
+	b.until("their last votes", func(ctx context.Context) (bool, error) { // they are a third, and vote for one more height
+		set, err := b.sequencer().Operators(ctx)
+		return err == nil && set.Height > removed.Height+2, err
+	})
 	require.NoError(b.t, errors.Join(liar.Stop(b.ctx), leaver.Stop(b.ctx)))
 	var shown struct{ Funds *client.Funds }
 	require.Zero(b.t, b.cliJSON(&shown, "", "registry", "show", "--l1", b.L1().HTTP(), "--rpc", b.SharedSequencerURL()))
