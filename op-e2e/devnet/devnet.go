@@ -84,6 +84,9 @@ func Start(ctx context.Context, cfg Config) (_ *Devnet, err error) {
 	if err := d.startOperators(ctx); err != nil {
 		return nil, err
 	}
+	if err := each(ctx, slices.Concat(d.ops, d.followers), (*Operator).awaitAgreedBlocks); err != nil {
+		return nil, err
+	}
 	if err := d.StartBatchers(ctx); err != nil {
 		return nil, err
 	}

@@ -415,6 +415,27 @@ func (o *Operator) await(ctx context.Context) error {
 	})
 }
 
+// awaitAgreedBlocks waits until the engines have the blocks of the ledger. After a crash they lack the newest ones, and op-node
+// delivers those again while it already answers.
+func (o *Operator) awaitAgreedBlocks(ctx context.Context) error {
+	return o.wrap(WaitFor(ctx, "the engines to have the agreed blocks", func(ctx context.Context) (bool, error) {
+		c, err := o.Sequencer(ctx)
+		if err != nil {
+			return false, err
+		}
+		st, err := c.Status(ctx)
+		if err != nil {
+			return false, err
+		}
+		for _, chain := range st.Chains {
+			if chain.Head.Timestamp < chain.LastSlot {
+				return false, fmt.Errorf("chain %d is at slot %d of %d: %s", chain.ChainID, chain.Head.Timestamp, chain.LastSlot, chain.Reason)
+			}
+		}
+		return true, nil
+	}))
+}
+
 // hangUp closes the clients.
 func (o *Operator) hangUp() {
 	o.mu.Lock()
