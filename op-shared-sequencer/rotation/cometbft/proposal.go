@@ -75,7 +75,11 @@ func (a *app) propose(req *abci.RequestPrepareProposal) ([][]byte, error) {
 	}
 	a.decoded = decoded{enc, signed, a.signer.Address()}
 	txs := [][]byte{enc}
-	if u := a.update(s, round); u != nil && signed.Subblock.Last() {
+	var u *operators.Update
+	if signed.Subblock.Last() {
+		u = a.update(s, round)
+	}
+	if u != nil {
 		txs = append(txs, u.Encode())
 		size += int64(len(txs[1])) + 8 // maxBlockBytes has room for it
 		if len(u.Entries) > 0 {
