@@ -16,8 +16,9 @@ epoch=${SOURCE_DATE_EPOCH:-$epoch}
 date=$(date -u -d "@$epoch" +%Y%m%d)
 ours=$(ops/scripts/version.sh ldflags)
 flags=${GOFLAGS:-}
+export GOOS=linux
 . ops/install/goenv.sh
-export GOOS=linux GOFLAGS="$GOFLAGS $flags" SOURCE_DATE_EPOCH=$epoch
+export GOFLAGS="$GOFLAGS $flags" SOURCE_DATE_EPOCH=$epoch
 
 # link <output> <ldflags> <package>
 link() { "$go" build -ldflags "-s -w $2" -o "$1" "$3"; }
@@ -37,7 +38,7 @@ binaries() {
   link "$out/op-proposer/bin/op-proposer" "$theirs" $optimism/op-proposer/cmd
   (cd "$tree" && GOWORK=off "$go" build -ldflags "-s -w $ours" -o "$OLDPWD/$out/op-geth/bin/op-geth" ./cmd/geth)
   link "$out/healthcheck" "$ours" ./ops/docker/healthcheck
-  GOOS= "$go" run ./ops/docker/roots >"$out/roots.pem"
+  GOOS= CGO_ENABLED=0 "$go" run ./ops/docker/roots >"$out/roots.pem"
   for name in "${images[@]}"; do cp "$out/healthcheck" "$out/$name/bin/"; done
   for name in op-node op-geth op-batcher op-proposer; do
     install -D -m 0644 "$out/roots.pem" "$out/$name/etc/ssl/certs/ca-certificates.crt"

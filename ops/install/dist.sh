@@ -1,17 +1,26 @@
 #!/usr/bin/env bash
 # Makes what is released, in build/dist: for each architecture an archive and a Debian package, and their SHA-256 sums.
-# The programs are static, and built without cgo, so that every machine makes all of them, byte for byte.
+# The programs are static. Machines with the same Go and the same C tools, which TOOLS lists, make the same bytes.
 #
 #   dist.sh [amd64] [arm64]     default: both
 #
-# FORMATS=deb leaves the archives out.
+# FORMATS=deb leaves the archives out. CGO_ENABLED=0 needs no C compiler, and makes slower programs.
 set -euo pipefail
 go=${GO:-go}
 command -v dpkg-deb >/dev/null || { echo "dist: dpkg-deb is not in PATH: install dpkg" >&2; exit 1; }
 read -r version _ epoch <<<"$(ops/scripts/version.sh)"
 debian=$(ops/scripts/version.sh debian)
 flags="-s -w $(ops/scripts/version.sh ldflags)"
+cgo=${CGO_ENABLED:-1}
 . ops/install/goenv.sh
+[ $# -gt 0 ] || set -- amd64 arm64
+for arch in "$@"; do
+  [ "$cgo" = 0 ] || (use_c_compiler "$arch") || {
+    echo "dist: no gcc here links static programs for linux/$arch: on Debian, apt-get install crossbuild-essential-$arch;" \
+      "or name the other architecture in ARCH; or set CGO_ENABLED=0, for slower programs" >&2
+    exit 1
+  }
+done
 export GOOS=linux SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$epoch}
 work=$PWD/build/dist.work out=$PWD/build/dist
 rm -rf "$work" "$out"
@@ -22,9 +31,17 @@ ops/install/licences.sh "$work/licences"
 carried=$(GOWORK=off GOOS= "$go" run ./op-e2e/genesis/carry build/contracts build/carried)
 [ -n "$carried" ] || { echo "dist: no contracts in build/contracts: run make contracts" >&2; exit 1; }
 
-[ $# -gt 0 ] || set -- amd64 arm64
+"$go" env GOVERSION >"$out/TOOLS"
 for arch in "$@"; do
   export GOARCH=$arch
+  if [ "$cgo" != 0 ]; then
+    use_c_compiler "$arch"
+    {
+      "$CC" --version | sed -n 1p
+      "$("$CC" -print-prog-name=ld)" --version | sed -n 1p
+      echo "libc.a for $arch: $(sha256sum <"$("$CC" -print-file-name=libc.a)" | cut -d' ' -f1)"
+    } >>"$out/TOOLS"
+  fi
   echo "dist: $version for linux/$arch" >&2
   name=op-shared-sequencer-${version#v}-linux-$arch
   tree=$work/$name

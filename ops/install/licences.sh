@@ -9,9 +9,11 @@ cat >>"$out/copyright" <<'END'
 
 op-geth is a modified go-ethereum, under the GNU General Public License in COPYING, and its library under the GNU Lesser
 General Public License in COPYING.LESSER. THIRD-PARTY has the licences of the other modules.
+
+Released programs contain the GNU C Library, under the GNU Lesser General Public License.
 END
 cp build/upstream/op-geth/COPYING build/upstream/op-geth/COPYING.LESSER "$out/"
-export CGO_ENABLED=0 GOOS=linux GOARCH=amd64
+export CGO_ENABLED=1 GOOS=linux GOARCH=amd64
 modules() { "$go" list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Dir}}{{end}}{{end}}' "$@"; }
 {
   modules ./op-node/cmd ./op-shared-sequencer/cmd ./op-e2e/cmd/devnet
@@ -23,4 +25,8 @@ modules() { "$go" list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Di
       cat "$file"
     done
 done >"$out/THIRD-PARTY"
+{
+  printf '\n==== libsecp256k1: COPYING\n\n'
+  cat build/upstream/op-geth/crypto/secp256k1/libsecp256k1/COPYING
+} >>"$out/THIRD-PARTY"
 gzip -9n "$out/THIRD-PARTY"

@@ -21,6 +21,7 @@ if [ ! -d "$tree" ]; then
   trap 'rm -rf "$new"' EXIT
   git archive "$commit" | tar -x -C "$new"
   install -D ops/install/goenv.sh "$new/ops/install/goenv.sh" # the same flags, to share Go's cache
+  sed -i.orig 's/"-tags=carried /"-tags=carried,netgo,osusergo /' "$new/op-e2e/genesis/carry/main.go" # or it drops goenv.sh's tags
   make -s -C "$new" upstream >&2
   [ -d "$tree" ] || mv "$new" "$tree" # unless another stage was quicker
 fi

@@ -10,7 +10,7 @@ import (
 const (
 	goTest = "go test -json -vet=off -timeout 20m " // the stage lint vets
 	// The race detector needs cgo. Its reports need no debugging information, which takes time to compile.
-	withRace = `CGO_ENABLED=1 CGO_CFLAGS=-O1 GOFLAGS="$(go env GOFLAGS) -race -gcflags=all=-dwarf=false" `
+	withRace = `CGO_ENABLED=1 CGO_CFLAGS=-O1 CGO_LDFLAGS= GOFLAGS="$(go env GOFLAGS) -race -gcflags=all=-dwarf=false" `
 	raceTest = withRace + goTest
 )
 

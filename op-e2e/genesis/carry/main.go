@@ -14,6 +14,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 )
 
 // deployed are the contracts that package initcode carries.
@@ -66,7 +67,18 @@ func carry(contracts, out string) (flags string, err error) {
 	if err != nil {
 		return "", err
 	}
-	return "-tags=carried -overlay=" + overlay, os.WriteFile(overlay, data, 0o644)
+	return tagsFlag(os.Getenv("GOFLAGS")) + " -overlay=" + overlay, os.WriteFile(overlay, data, 0o644)
+}
+
+// tagsFlag repeats the tags of GOFLAGS, because one on the command line replaces them.
+func tagsFlag(goflags string) string {
+	tags := "-tags=carried"
+	for flag := range strings.FieldsSeq(goflags) {
+		if strings.HasPrefix(flag, "-tags=") {
+			tags = flag + ",carried"
+		}
+	}
+	return tags
 }
 
 // pack writes a directory's files without their times and modes, so that equal contents give equal bytes.
