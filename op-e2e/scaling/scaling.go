@@ -92,12 +92,15 @@ func Estimate(s *Setup) time.Duration {
 	return at[s.quorum()-1]
 }
 
+// A node asks the others for a subblock that is incomplete so long after its first part (cometbft-patches).
+const slow = 200 * time.Millisecond
+
 // useful is how much of what others than the leader pass on is new to who gets it. It was set by
 // the simulation.
 const useful = 0.15
 
 // whole is when all parts are with operator i. Every operator shares its link among all others:
-// the leader's share comes from the beginning, what another one passes on after it has come there.
+// the leader's share comes from the beginning, that of another one once it has been asked.
 func (s *Setup) whole(i int) time.Duration {
 	if s.Bandwidth == 0 {
 		return s.Delay[s.Leader][i]
@@ -107,7 +110,7 @@ func (s *Setup) whole(i int) time.Duration {
 	sources := []source{{s.Delay[s.Leader][i].Seconds(), share}}
 	for j := range s.Operators() {
 		if j != i && j != s.Leader {
-			sources = append(sources, source{(s.Delay[s.Leader][j] + s.Delay[j][i]).Seconds(), useful * share})
+			sources = append(sources, source{(s.Delay[s.Leader][i] + slow + s.Delay[i][j] + s.Delay[j][i]).Seconds(), useful * share})
 		}
 	}
 	slices.SortFunc(sources, func(a, b source) int { return cmp.Compare(a.from, b.from) })
@@ -161,9 +164,8 @@ func (e *events) Pop() any {
 	return x
 }
 
-// simulation is one height. Operators pass parts of the subblock on to each other as CometBFT's
-// gossip does: to each peer a random one of those that it is not known to have, as fast as the
-// link takes them. Votes are small and go to everybody at once.
+// simulation is one height. The leader sends each peer a random part of those that it is not known to have, as fast as the
+// link takes them, and so do the others to peers that have asked. Votes are small and go to everybody at once.
 type simulation struct {
 	s     *Setup
 	rng   *rand.Rand
@@ -182,6 +184,7 @@ type node struct {
 	count int
 	// peers is what each peer is known to have, or was sent.
 	peers [][]bool
+	asked []bool // by each peer
 	turn  int
 	busy  bool // its link
 	votes [2]int
@@ -194,7 +197,7 @@ func Simulate(s *Setup, seed uint64) Result {
 		s: s, rng: rand.New(rand.NewPCG(seed, 1)), parts: max(1, (s.Bytes+partSize-1)/partSize), result: Result{Sent: make([]float64, n)},
 	}
 	for range n {
-		nd := &node{has: make([]bool, m.parts), peers: make([][]bool, n)}
+		nd := &node{has: make([]bool, m.parts), peers: make([][]bool, n), asked: make([]bool, n)}
 		for j := range nd.peers {
 			nd.peers[j] = make([]bool, m.parts)
 			for p := range m.parts {
@@ -233,7 +236,7 @@ func (m *simulation) send(i int) {
 	for range m.nodes {
 		nd.turn = (nd.turn + 1) % len(m.nodes)
 		to := nd.turn
-		if to == i {
+		if to == i || i != m.s.Leader && !nd.asked[to] {
 			continue
 		}
 		part := m.pick(nd, to)
@@ -274,6 +277,9 @@ func (m *simulation) receive(i, from, part int) {
 	}
 	nd.has[part] = true
 	nd.count++
+	if nd.count == 1 {
+		m.after(slow, func() { m.ask(i) })
+	}
 	if m.s.Announce {
 		for j, other := range m.nodes {
 			m.after(m.s.Delay[i][j], func() { other.peers[i][part] = true })
@@ -283,6 +289,23 @@ func (m *simulation) receive(i, from, part int) {
 		m.after(m.s.Check+m.s.Vote, func() { m.vote(i, 0) })
 	}
 	m.send(i)
+}
+
+// ask tells the others which parts an operator has, unless it has all.
+func (m *simulation) ask(i int) {
+	if m.nodes[i].count == m.parts {
+		return
+	}
+	has := slices.Clone(m.nodes[i].has)
+	for j, other := range m.nodes {
+		if j == i {
+			continue
+		}
+		m.after(m.s.Delay[i][j], func() {
+			other.peers[i], other.asked[i] = slices.Clone(has), true
+			m.send(j)
+		})
+	}
 }
 
 // vote sends a prevote (0) or a precommit (1) to everybody.

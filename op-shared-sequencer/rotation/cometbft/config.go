@@ -287,7 +287,7 @@ func (c *Config) cometConfig() *cmtcfg.Config {
 	k.TimeoutPrecommit, k.TimeoutPrecommitDelta = c.Timeouts.Vote, 0
 	k.TimeoutCommit = 0 // app.pace sets it at each commit
 	k.SkipTimeoutCommit = false
-	k.PeerGossipSleepDuration = 2 * time.Millisecond
+	k.PeerGossipSleepDuration = 2 * time.Millisecond // only without cometbft-patches, which wake the gossip instead
 	// This query brings the votes that vouch for a locked block when one voter has voted twice. It has to come within a turn.
 	k.PeerQueryMaj23SleepDuration = 100 * time.Millisecond
 	k.CreateEmptyBlocks = true

@@ -56,7 +56,8 @@ const (
 	kindClaim        = byte(9)
 	kindSighting     = byte(10)
 	kindThrottle     = byte(11) // of a follower; it is not passed on
-	lastKind         = kindThrottle
+	kindDirect       = byte(12) // is repeated with the greeting, and is not passed on
+	lastKind         = kindDirect
 
 	// knownPeers is for how many peers the used part of their limits is remembered, also while they
 	// are disconnected. So a new connection does not reset the limits.
@@ -84,6 +85,7 @@ type gossip struct {
 	// greeting is sent to all peers again and again; nil: nothing is sent.
 	greeting     []byte
 	announcement func() []byte
+	direct       func() bool // see direct.go
 	// repeated returns what follows each greeting: a peer that was behind could not take it the first time.
 	repeated func() [][]byte
 	// framed says whether the set has left protocol version 1. Peers leave it at other moments, so both channels are read.
@@ -119,6 +121,7 @@ func newGossip(cfg *Config, handle func(byte, []byte) error, welcome func() [][]
 		received: make(chan inbound, cfg.Gossip.Queue), connected: make(chan p2p.Peer, 2*operators.MaxOperators),
 	}
 	g.toldVote = func([]byte) error { return nil }
+	g.direct = func() bool { return false }
 	g.BaseReactor = *p2p.NewBaseReactor(gossipName, g)
 	var err error
 	if g.seen, err = lru.New[common.Hash, struct{}](cfg.Gossip.Seen); err != nil {
@@ -210,14 +213,8 @@ func (g *gossip) receive(from p2p.Peer, msg []byte) {
 		g.metrics.Gossip(GossipLimited)
 		return
 	}
-	if msg[0] == kindAnnouncement {
-		if err := keepAnnouncement(from, msg[1:]); err != nil {
-			g.disconnect(from, err)
-		}
-		return
-	}
-	if msg[0] == kindThrottle {
-		if err := g.throttled(from.ID(), msg[1:]); err != nil {
+	if own, err := g.takeOwn(from, msg[0], msg[1:]); own {
+		if err != nil {
 			g.disconnect(from, err)
 		}
 		return
@@ -232,6 +229,19 @@ func (g *gossip) receive(from p2p.Peer, msg []byte) {
 	default:
 		g.metrics.Gossip(GossipQueueFull)
 	}
+}
+
+// takeOwn handles a message if it is one in which a peer tells of itself. These are not passed on.
+func (g *gossip) takeOwn(from p2p.Peer, kind byte, data []byte) (own bool, _ error) {
+	switch kind {
+	case kindAnnouncement:
+		return true, keepAnnouncement(from, data)
+	case kindThrottle:
+		return true, g.throttled(from.ID(), data)
+	case kindDirect:
+		return true, keepDirect(from, data)
+	}
+	return false, nil
 }
 
 func (g *gossip) limitsOf(id p2p.ID) *peerLimits {
@@ -281,6 +291,7 @@ func (g *gossip) greet(ctx context.Context) {
 		case <-ticker.Ch():
 			g.flood(g.pack(g.greeting), "")
 			g.flood(g.announce(), "")
+			g.flood(g.pack(directMessage(g.direct())), "")
 			for _, msg := range g.repeated() {
 				g.flood(g.pack(msg), "")
 			}

@@ -11,7 +11,7 @@
 //	certificates.go  the signatures in votes that make certificates; handovers.go: those that peers lack
 //	amendments.go approvals of new parameters; announce.go: the versions and settings of peers
 //	registry.go   entries of the registry on L1, and claims of seats; carried.go: what blocks have after their subblocks
-//	gossip.go     bundles and changes between operators; presence.go: who is connected
+//	gossip.go     bundles and changes between operators; presence.go: who is connected; direct.go: who needs no relays
 //	followers.go  what the followers of chains' owners receive, and may send
 //	quorum.go     who takes part, for the status; tally.go: who did what
 //	audit.go      checks a ledger's agreement from its votes and their proofs (proof.go)
@@ -165,6 +165,7 @@ func (r *Rotation) open(s *state) (err error) {
 	r.gossip.framed = func() bool { return a.current().nextVersion() >= protocol.V2 }
 	r.gossip.announcement = func() []byte { return r.announcement().Encode() }
 	r.gossip.repeated = a.amendments.messages
+	r.gossip.direct = a.direct
 	r.gossip.trusted = r.trusted
 	r.gossip.throttled = r.takeThrottle
 	r.gossip.greetedAgain, r.gossip.left = a.presence.greetedAgain, a.presence.left
