@@ -148,11 +148,29 @@ func DecodeSignedSubblock(data []byte, limits Limits) (*SignedSubblock, error) {
 		}
 	}
 	// What is optional could be spelt out: one subblock has one encoding.
-	if !bytes.Equal(s.Encode(), data) {
+	if !encodesTo(s, data) {
 		return fail(errors.New("not the canonical encoding"))
 	}
 	s.hash = sequence.HashSubblock(second(data))
 	return s, s.Signature.Check()
+}
+
+// encodesTo says whether data is the encoding of v, without making a copy of it.
+func encodesTo(v any, data []byte) bool {
+	rest := expected(data)
+	return rlp.Encode(&rest, v) == nil && len(rest) == 0
+}
+
+// expected is a writer that fails unless it gets these bytes.
+type expected []byte
+
+func (e *expected) Write(p []byte) (int, error) {
+	rest, ok := bytes.CutPrefix(*e, p)
+	if !ok {
+		return 0, errors.New("other bytes")
+	}
+	*e = rest
+	return len(p), nil
 }
 
 // second is the second item of a list that was decoded.

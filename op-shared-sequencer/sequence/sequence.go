@@ -273,7 +273,15 @@ var subblockDomain = crypto.Keccak256Hash([]byte("op-shared-sequencer/subblock/1
 
 // Hash identifies the subblock: keccak256(domain ‖ rlp). A contract can compute it from the
 // encoding.
-func (s *Subblock) Hash() common.Hash { return HashSubblock(s.Encode()) }
+func (s *Subblock) Hash() (hash common.Hash) {
+	h := crypto.NewKeccakState()
+	_, _ = h.Write(subblockDomain[:])
+	if err := rlp.Encode(h, s); err != nil { // spares a copy of what may be megabytes
+		panic(err)
+	}
+	h.Sum(hash[:0])
+	return hash
+}
 
 // HashSubblock returns the hash of the subblock with an encoding.
 func HashSubblock(encoding []byte) common.Hash {

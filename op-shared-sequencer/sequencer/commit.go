@@ -17,7 +17,7 @@ import (
 
 // Verify runs a subblock that another operator proposed.
 func (s *Sequencer) Verify(ctx context.Context, sub *sequence.Subblock) error {
-	hash := s.hashOf(sub)
+	hash := s.hashOf(ctx, sub)
 	s.mu.Lock()
 	known := s.candidate != nil && s.candidate.Hash == hash
 	s.mu.Unlock()
@@ -38,16 +38,15 @@ func (s *Sequencer) Verify(ctx context.Context, sub *sequence.Subblock) error {
 	return nil
 }
 
-// hashOf is a subblock's hash: known, when it is the one that was run last. To work it out
-// takes about as long as to run a few transactions, for each megabyte.
-func (s *Sequencer) hashOf(sub *sequence.Subblock) common.Hash {
+// hashOf is a subblock's hash: known, when it is the one that was run last, or the rotation has told it.
+func (s *Sequencer) hashOf(ctx context.Context, sub *sequence.Subblock) common.Hash {
 	s.mu.Lock()
 	c := s.candidate
 	s.mu.Unlock()
 	if c != nil && c.Subblock == sub {
 		return c.Hash
 	}
-	return sub.Hash()
+	return rotation.HashOf(ctx, sub)
 }
 
 // check checks that a subblock follows what is agreed, and has it run.
@@ -101,7 +100,7 @@ func (s *Sequencer) Agreed() []byte {
 
 // Commit takes an agreed subblock.
 func (s *Sequencer) Commit(ctx context.Context, sub *sequence.Subblock, agreement []byte) error {
-	hash, began := s.hashOf(sub), s.clock.Now()
+	hash, began := s.hashOf(ctx, sub), s.clock.Now()
 	if err := s.commitEndings(sub, hash); err != nil {
 		return fmt.Errorf("committing subblock %d of slot %d: %w", sub.Index, sub.Slot, err)
 	}

@@ -22,6 +22,7 @@ import (
 type block struct {
 	*outcome
 	sub     *sequence.Subblock
+	hash    common.Hash    // of sub
 	leader  common.Address // who signed sub
 	proof   proof          // its header is read in Commit
 	carried carried
@@ -47,7 +48,7 @@ func (a *app) FinalizeBlock(_ context.Context, req *abci.RequestFinalizeBlock) (
 		a.observe(signed, leader)
 		a.unagreed = nil
 	}
-	b.sub, b.leader = signed.Subblock, leader
+	b.sub, b.hash, b.leader = signed.Subblock, signed.Hash(), leader
 	b.proof = proof{signature: signed.Signature, round: signed.Round, ratification: signed.Ratification}
 	for _, tx := range req.Txs[1:] { // the proof of the votes needs all of them, also those that cannot be decoded
 		b.proof.changes = append(b.proof.changes, bytes.Clone(tx))
@@ -201,7 +202,7 @@ func (a *app) commitBlock(b *block) (*types.Commit, error) {
 			Power: power, Total: total,
 		})
 	}
-	return seen, a.machine.Commit(a.commitCtx, b.sub, agreement)
+	return seen, a.machine.Commit(rotation.WithHash(a.commitCtx, b.sub, b.hash), b.sub, agreement)
 }
 
 // provenVotes returns the votes for a block, also in the form of the ledger: encoded with their proof.

@@ -92,7 +92,7 @@ func (m *measurement) latency(threeHops float64) latency {
 // measure has n operators agree on subblocks of a size.
 func measure(t *testing.T, n, size, heights int) *measurement {
 	w, proxied := through(t, *reportDelay)
-	c := newCluster(t, n, n, proxied)
+	c := newCluster(t, n, n, proxied, atVersion2)
 	c.pace.interval = 400 * time.Millisecond // so that heights do not wait for each other
 	c.patient = patience + 4*time.Duration(heights)*c.pace.interval
 	content := make([]byte, size)
@@ -120,7 +120,8 @@ func measure(t *testing.T, n, size, heights int) *measurement {
 		o.stop()
 		order, at := o.machine.history()
 		for i, s := range order {
-			commits[s.Hash()] = append(commits[s.Hash()], at[i])
+			hash := o.machine.hash(s)
+			commits[hash] = append(commits[hash], at[i])
 		}
 		for h, when := range o.machine.proposd {
 			proposed[h] = when

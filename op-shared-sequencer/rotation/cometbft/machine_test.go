@@ -127,9 +127,13 @@ func (m *fakeMachine) enter(call string) func() {
 
 // hash of a subblock, worked out once as the real machine does. The caller holds mu.
 func (m *fakeMachine) hash(sub *sequence.Subblock) common.Hash {
+	return m.hashIn(context.Background(), sub)
+}
+
+func (m *fakeMachine) hashIn(ctx context.Context, sub *sequence.Subblock) common.Hash {
 	h, ok := m.hashes[sub]
 	if !ok {
-		h = sub.Hash()
+		h = rotation.HashOf(ctx, sub)
 		m.hashes[sub] = h
 	}
 	return h
@@ -226,7 +230,7 @@ func (m *fakeMachine) Verify(ctx context.Context, sub *sequence.Subblock) error 
 	if tx := sub.Steps[0].Transactions[0]; tx[20] >= 0xbd {
 		return errors.New("a bad message")
 	}
-	m.known[m.hash(sub)] = true
+	m.known[m.hashIn(ctx, sub)] = true
 	return nil
 }
 

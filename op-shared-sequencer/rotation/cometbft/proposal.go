@@ -232,7 +232,7 @@ func (a *app) check(s *state, req *abci.RequestProcessProposal) *rejection {
 		return &rejection{RejectChange, err}
 	}
 	defer a.calls.enter("Verify")()
-	if err := a.machine.Verify(a.turnCtx, signed.Subblock); err != nil {
+	if err := a.machine.Verify(rotation.WithHash(a.turnCtx, signed.Subblock, signed.Hash()), signed.Subblock); err != nil {
 		return &rejection{RejectVerify, err}
 	}
 	return nil

@@ -1,6 +1,7 @@
 package cometbft
 
 import (
+	"bytes"
 	"context"
 	"net"
 	"sync"
@@ -108,12 +109,12 @@ func (p *tcpProxy) pipe(dst, src net.Conn, count *atomic.Int64) {
 		}
 	})
 	defer close(chunks)
+	buf := make([]byte, 65536)
 	for {
-		buf := make([]byte, 65536)
 		n, err := src.Read(buf)
 		if n > 0 {
 			count.Add(int64(n))
-			chunks <- chunk{buf[:n], time.Now().Add(p.delay)}
+			chunks <- chunk{bytes.Clone(buf[:n]), time.Now().Add(p.delay)}
 		}
 		if err != nil {
 			return
