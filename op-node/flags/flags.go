@@ -144,7 +144,7 @@ var (
 	}
 	EnginesPublic = &cli.StringSliceFlag{
 		Name:     "shared-sequencer.engines.public",
-		Usage:    "Public RPC of a chain's execution client, as <chainID>=<URL>, if that is not this project's op-geth. op-node then builds the blocks itself, over the client's state. WebSocket tells it of new transactions at once.",
+		Usage:    "Public RPC of a chain's execution client, as <chainID>=<URL>, if that is not this project's op-geth. op-node then builds the blocks itself, over the client's state. WebSocket costs less than HTTP.",
 		EnvVars:  env("ENGINES_PUBLIC"),
 		Category: Category,
 	}

@@ -3,6 +3,7 @@ package engine_test
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"math/big"
 	"net/http"
 	"net/http/httptest"
@@ -67,17 +68,20 @@ func (p *poolRig) proxy(t *testing.T, client string) string {
 		return msg
 	}
 	fromClient := func(msg []byte) []byte {
-		if !bytes.Contains(msg, []byte(`"eth_subscription"`)) {
+		var answers []map[string]json.RawMessage // to a poll: the fourth has hashes, the fifth transactions
+		if json.Unmarshal(msg, &answers) != nil || len(answers) != 7 || !bytes.Contains(answers[0]["result"], []byte("queued")) {
 			return msg
 		}
-		lost, saw := &p.noHashes, &p.sawHashes
-		if bytes.Contains(msg, []byte(`"nonce"`)) {
-			lost, saw = &p.noBodies, &p.sawBodies
+		for i, kind := range []struct{ lost, saw *atomic.Bool }{{&p.noHashes, &p.sawHashes}, {&p.noBodies, &p.sawBodies}} {
+			if len(answers[3+i]["result"]) <= len("[]") {
+				continue
+			}
+			kind.saw.Store(true)
+			if kind.lost.Load() {
+				answers[3+i]["result"] = json.RawMessage("[]")
+			}
 		}
-		saw.Store(true)
-		if lost.Load() {
-			return nil
-		}
+		msg, _ = json.Marshal(answers)
 		return msg
 	}
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
@@ -98,7 +102,7 @@ func (p *poolRig) proxy(t *testing.T, client string) string {
 	return "ws" + strings.TrimPrefix(s.URL, "http")
 }
 
-// pass copies messages until a connection ends. change returns nil for those that are lost.
+// pass copies messages until a connection ends.
 func pass(ctx context.Context, from, to *websocket.Conn, change func([]byte) []byte) {
 	from.SetReadLimit(-1)
 	for {
@@ -106,7 +110,7 @@ func pass(ctx context.Context, from, to *websocket.Conn, change func([]byte) []b
 		if err != nil {
 			return
 		}
-		if msg = change(msg); msg != nil && to.Write(ctx, kind, msg) != nil {
+		if to.Write(ctx, kind, change(msg)) != nil {
 			return
 		}
 	}
@@ -208,6 +212,28 @@ func TestStockPoolSpendAfterFunding(t *testing.T) {
 	})
 	require.Eventually(t, func() bool { return p.submit(spend) == nil }, time.Minute, time.Millisecond, "the client's pool follows its head")
 	p.block(spend)
+}
+
+// A fill takes what the client has accepted just before, although nothing has polled for it.
+func TestStockPoolFillAsksForNews(t *testing.T) {
+	p := newPoolRig(t)
+	p.awaitNews()
+	// The wait for the news is short, and a busy machine may miss it. Without it, each of these succeeds once in fifty.
+	inARow := 0
+	for nonce := uint64(0); inARow < 3; nonce++ {
+		require.Less(t, nonce, uint64(60), "fills do not find new transactions")
+		s, tx := p.open(), p.transfer(0, nonce, 1)
+		p.send(tx)
+		time.Sleep(10 * time.Millisecond) // op-geth announces in the background
+		res, _, err := s.Fill(ctxFor(t), engine.FillOptions{})
+		require.NoError(t, err)
+		if inARow++; len(res) == 0 {
+			inARow = 0
+			p.await(true, tx)
+			p.fills(s, engine.FillOptions{}, tx)
+		}
+		p.seal(s)
+	}
 }
 
 // op-reth announces only the hashes of transactions that have waited for a nonce.

@@ -196,7 +196,7 @@ func TestStockReadsAhead(t *testing.T) {
 		if !bytes.Contains(body, []byte(common.Bytes2Hex(chain.Accounts[39].Addr[:]))) { // the first block is read back at any time
 			reads.Add(int64(bytes.Count(body, []byte("eth_getBalance")) + bytes.Count(body, []byte("eth_getStorage"))))
 		}
-		return body
+		return bytes.ReplaceAll(body, []byte("Filter"), []byte("Absent")) // without news, nothing is offered before it is read
 	}), "")
 	first := r.open()
 	r.execute(first, false, chain.Transfer(39, 0, to(1))) // reads who gets the fees

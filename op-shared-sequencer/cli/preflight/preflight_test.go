@@ -230,14 +230,14 @@ func TestOnlineStockClient(t *testing.T) {
 
 	given := "--shared-sequencer.engines.public=10=" + publicServer.URL
 	got = about(given)
-	require.Len(t, got, 4)
+	require.Len(t, got, 3)
 	require.Equal(t, "ok: chain 10: op-node makes the blocks over the state of reth/v2.3.0-9384bc5/x86_64-unknown-linux-gnu. "+
-		"Works: blocks, bundles, messages, its transaction pool, conditions on storage roots", got[0])
-	for i, want := range []string{"new transactions come up to half a second later", "miner_setMaxDASize", "the tag pending"} {
+		"Works: blocks, bundles, messages, its transaction pool, new transactions at once, conditions on storage roots", got[0])
+	for i, want := range []string{"miner_setMaxDASize", "the tag pending"} {
 		require.Contains(t, got[i+1], "warning: chain 10: ")
 		require.Contains(t, got[i+1], want)
 	}
-	require.Len(t, about(given, "--shared-sequencer.subblocks.addr=127.0.0.1"), 3, "the client can read the stream")
+	require.Len(t, about(given, "--shared-sequencer.subblocks.addr=127.0.0.1"), 2, "the client can read the stream")
 
 	g, err := operators.LoadGenesis(o.genesis)
 	require.NoError(t, err)

@@ -39,6 +39,8 @@ func OpReth() (auth, public Answers) {
 			"storageHash":"0x56e81f171bcc55a6ff8345e692c0f86e5b48e01b996cadc001622fb5e363b421","storageProof":[]}`,
 		"txpool_content":  `{"pending":{},"queued":{}}`,
 		"debug_traceCall": `{}`,
+
+		"eth_newPendingTransactionFilter": `"0x1"`,
 	}
 	maps.Copy(public, Answers{"eth_chainId": auth["eth_chainId"], "eth_getBlockByNumber": block, "eth_getBlockByHash": block})
 	return auth, public

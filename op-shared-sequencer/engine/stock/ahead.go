@@ -8,6 +8,10 @@ import (
 	"github.com/ethereum/go-ethereum/consensus/misc/eip1559"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/miner"
+	"github.com/ethereum/go-ethereum/params"
+	"github.com/holiman/uint256"
+
+	"github.com/ethereum-optimism/optimism/op-service/eth"
 )
 
 // manyValues is from how many on a batch takes a noticeable part of a slot. A transaction that misses as many is read
@@ -85,8 +89,8 @@ func (e *Engine) nextBlock() (head, next *types.Header) {
 	return head, next
 }
 
-// readSenders reads the accounts that send transactions.
-func (e *Engine) readSenders(ctx context.Context, txs []*types.Transaction) {
+// read fetches what a scout misses of the head's state. Whatever fails here is read again when it is needed.
+func (e *Engine) read(ctx context.Context, note func(*scout)) {
 	ctx, cancel := context.WithTimeout(ctx, readTime)
 	defer cancel()
 	l := e.states.layer(e.chain.CurrentBlock().Root)
@@ -94,8 +98,29 @@ func (e *Engine) readSenders(ctx context.Context, txs []*types.Transaction) {
 		return
 	}
 	s := newScout(e.states, l)
-	for _, tx := range txs {
-		s.noteSender(e.mirror.signer, tx)
-	}
+	note(s)
 	_ = s.fetch(ctx)
+}
+
+// ringBlocks is for how many blocks readRings reads at once.
+const ringBlocks = 64
+
+// readRings reads the slots that blocks overwrite before their first transaction, in the ring buffers of beacon roots
+// (EIP-4788) and of block hashes (EIP-2935). Each would cost a round trip.
+func (e *Engine) readRings(ctx context.Context, parent uint64, attrs *eth.PayloadAttributes) {
+	if attrs == nil {
+		return
+	}
+	const ring = params.HistoryServeWindow // both have this length
+	e.read(ctx, func(s *scout) {
+		for i := range uint64(ringBlocks) {
+			at := (uint64(attrs.Timestamp) + i*e.rollup.BlockTime) % ring
+			s.noteSlot(slot{params.BeaconRootsAddress, uint256.NewInt(at).Bytes32()})
+			s.noteSlot(slot{params.BeaconRootsAddress, uint256.NewInt(at + ring).Bytes32()})
+			s.noteSlot(slot{params.HistoryStorageAddress, uint256.NewInt((parent + i) % ring).Bytes32()})
+			if !s.missed {
+				return
+			}
+		}
+	})
 }

@@ -21,8 +21,8 @@ import (
 // tell. Later blocks would run on those values for as long as they are cached. So what a block has changed is read back,
 // in the background, once the client serves its state.
 
-// maxAudited is how many of a block's nonces, and of its slots, are read back: each costs the client a call. They are
-// drawn at random. Balances and code are compared for all accounts.
+// maxAudited is how many of a block's nonces, and of its slots, are read back. They are drawn at random.
+// Balances and code are compared for all accounts.
 const maxAudited = 64
 
 // maxFindings is how many differences an error names.
@@ -72,10 +72,12 @@ func (e *Engine) audit(ctx context.Context, b *sealed) error {
 	defer cancel()
 	p := b.payload.ExecutionPayload
 	var found findings
-	if err := found.auditAccounts(ctx, e.public, p.BlockHash, b.changed); err != nil {
+	err := found.auditAccounts(ctx, e.public, p.BlockHash, b.changed)
+	if _, answered := errors.AsType[rpc.Error](err); err != nil && !answered {
 		return err
 	}
-	if err := found.auditSample(ctx, e.public, p.BlockHash, b.changed); err != nil {
+	// If the client does not run our program, the sample has to do.
+	if err := found.auditSample(ctx, e.public, p.BlockHash, b.changed, err == nil); err != nil {
 		return err
 	}
 	if len(found) == 0 {
@@ -86,16 +88,14 @@ func (e *Engine) audit(ctx context.Context, b *sealed) error {
 	return fmt.Errorf("%w: state after block %s: %s", engine.ErrDiffers, p.ID(), strings.Join(found[:min(len(found), maxFindings)], "; "))
 }
 
+// changedBySurvey is true for a survey's program, and for its caller.
+func changedBySurvey(a common.Address) bool { return a == surveyor || a == common.Address{} }
+
 // auditAccounts compares all balances and code.
 func (f *findings) auditAccounts(ctx context.Context, c *rpc.Client, block common.Hash, changed values) error {
-	accounts := slices.DeleteFunc(slices.Collect(maps.Keys(changed.accounts)), func(a common.Address) bool {
-		return a == surveyor || a == common.Address{} // a survey changes them: the second is its caller
-	})
+	accounts := slices.DeleteFunc(slices.Collect(maps.Keys(changed.accounts)), changedBySurvey)
 	for part := range slices.Chunk(accounts, maxSurveyed) {
 		theirs, err := survey(ctx, c, block, part)
-		if _, answered := errors.AsType[rpc.Error](err); answered {
-			return nil // the client does not run our program, so the sample has to do
-		}
 		if err != nil {
 			return err
 		}
@@ -112,33 +112,34 @@ func (f *findings) auditAccounts(ctx context.Context, c *rpc.Client, block commo
 	return nil
 }
 
-// auditSample compares some of the accounts and slots.
-func (f *findings) auditSample(ctx context.Context, c *rpc.Client, block common.Hash, changed values) error {
+// auditSample compares some of the nonces and slots, and the balances of those accounts unless all were compared.
+func (f *findings) auditSample(ctx context.Context, c *rpc.Client, block common.Hash, changed values, surveyed bool) error {
 	wanted := reads{at: rpc.BlockNumberOrHashWithHash(block, false)}
 	for _, addr := range sample(changed.accounts) {
 		var (
 			balance hexutil.Big
 			nonce   hexutil.Uint64
+			ours    = cmp.Or(changed.accounts[addr], types.NewEmptyStateAccount())
 		)
-		wanted.add(
-			rpc.BatchElem{Method: "eth_getBalance", Args: []any{addr, wanted.at}, Result: &balance},
-			rpc.BatchElem{Method: "eth_getTransactionCount", Args: []any{addr, wanted.at}, Result: &nonce})
+		wanted.add(rpc.BatchElem{Method: "eth_getTransactionCount", Args: []any{addr, wanted.at}, Result: &nonce})
+		wanted.then(func() error { f.check("nonce of "+addr.Hex(), uint64(nonce), ours.Nonce); return nil })
+		if surveyed && !changedBySurvey(addr) {
+			continue
+		}
+		wanted.add(rpc.BatchElem{Method: "eth_getBalance", Args: []any{addr, wanted.at}, Result: &balance})
 		wanted.then(func() error {
-			ours := cmp.Or(changed.accounts[addr], types.NewEmptyStateAccount())
 			f.check("balance of "+addr.Hex(), balance.ToInt().String(), ours.Balance.Dec())
-			f.check("nonce of "+addr.Hex(), uint64(nonce), ours.Nonce)
 			return nil
 		})
 	}
-	for _, at := range sample(changed.slots) {
-		var value common.Hash
-		wanted.add(rpc.BatchElem{Method: "eth_getStorageAt", Args: []any{at.account, at.key, wanted.at}, Result: &value})
-		wanted.then(func() error {
+	if err := wanted.read(ctx, c); err != nil {
+		return err
+	}
+	return readSlots(ctx, c, block, sample(changed.slots), func(at slot, value common.Hash) {
+		if value != changed.slots[at] {
 			f.check(fmt.Sprintf("slot %s of %s", at.key, at.account), value, changed.slots[at])
-			return nil
-		})
-	}
-	return wanted.read(ctx, c)
+		}
+	})
 }
 
 // sample returns up to maxAudited keys. Go begins to range over a map at a random place.

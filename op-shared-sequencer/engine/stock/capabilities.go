@@ -171,7 +171,7 @@ func examine(ctx context.Context, auth *engine.Client, cfg Config) *examination 
 		{State, true, x.state, "blocks, bundles, messages", "op-node cannot read its state"},
 		{Pool, true, x.pool, "its transaction pool", "op-node cannot read its transaction pool"},
 		{Conditions, true, x.conditions, "", "op-node would include transactions whose conditions have failed"},
-		{News, false, x.news, "new transactions at once", "new transactions come up to half a second later"},
+		{News, false, x.news, "new transactions at once", "new transactions come half a second later or more"},
 		{StorageRoots, false, x.storageRoots, "conditions on storage roots", "bundles with conditions on storage roots fail"},
 		{Traces, false, x.traces, "", "a deposit or an encrypted bundle that is made to read slowly can delay slots by seconds"},
 	} {
@@ -332,14 +332,11 @@ func (x *examination) pool(ctx context.Context) error {
 }
 
 func (x *examination) news(ctx context.Context) error {
-	sub, err := x.public.EthSubscribe(ctx, make(chan *types.Transaction, 100), "newPendingTransactions", true)
-	if errors.Is(err, rpc.ErrNotificationsUnsupported) {
-		return errors.New("the client tells of them over WebSocket only: expected a ws:// URL in --shared-sequencer.engines.public")
+	var f filters
+	if err := batch(ctx, x.public, f.install()); err != nil {
+		return err
 	}
-	if err != nil {
-		return failed("eth_subscribe", err)
-	}
-	sub.Unsubscribe()
+	_ = batch(ctx, x.public, f.uninstall()) // else they expire
 	return nil
 }
 

@@ -35,12 +35,11 @@ func html(status int) http.Handler {
 
 func TestExamine(t *testing.T) {
 	t.Parallel()
-	const overHTTP = "new transactions come up to half a second later: the client tells of them over WebSocket only: expected a ws:// URL in --shared-sequencer.engines.public"
 	for name, tt := range map[string]struct {
 		change func(auth, public enginetest.Answers)
 		public http.Handler
 		needed string // all that is needed and missing
-		also   string // the first other lack, but for overHTTP
+		also   string // the first other lack
 	}{
 		"everything": {},
 		"no pool": {
@@ -86,6 +85,12 @@ func TestExamine(t *testing.T) {
 				public["eth_getProof"] = `{"code":-32602,"message":"distance to target block exceeds maximum proof window"}`
 			},
 			also: "bundles with conditions on storage roots fail: eth_getProof: distance to target block exceeds maximum proof window",
+		},
+		"no filters": {
+			change: func(_, public enginetest.Answers) {
+				public["eth_newPendingTransactionFilter"] = `{"code":-32000,"message":"filters are disabled"}`
+			},
+			also: "new transactions come half a second later or more: eth_newPendingTransactionFilter: filters are disabled",
 		},
 		"no traces": {
 			change: func(_, public enginetest.Answers) { delete(public, "debug_traceCall") },
@@ -137,7 +142,7 @@ func TestExamine(t *testing.T) {
 			}
 			require.NoError(t, r.Err())
 			require.Equal(t, "reth/v2.3.0-9384bc5/x86_64-unknown-linux-gnu", r.Client)
-			want := []string{overHTTP}
+			want := []string{}
 			if tt.also != "" {
 				want = append(want, tt.also)
 			}

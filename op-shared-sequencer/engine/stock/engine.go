@@ -41,7 +41,7 @@ type Config struct {
 	Rollup *rollup.Config
 	Auth   string // URL of the Engine API
 	JWT    [32]byte
-	Public string // URL of the public JSON-RPC. WebSocket tells of the pool's transactions at once
+	Public string // URL of the public JSON-RPC. WebSocket is the cheapest
 	Log    log.Logger
 	// Differences is a directory for both sides of blocks that the client executes in another way. Empty: none.
 	Differences string
@@ -60,6 +60,7 @@ type Engine struct {
 	chain  *core.BlockChain
 	pool   *txpool.TxPool
 	mirror *mirror // the pool's only part
+	news   *news
 	unread *unread
 	cold   *cold
 	opened atomic.Pointer[types.Header] // of the last session
@@ -105,7 +106,7 @@ func Dial(ctx context.Context, cfg Config) (*Engine, error) {
 	}
 	e := &Engine{
 		Client: c, log: cfg.Log.New("chain", c.Chain()), config: chainConfig(cfg.Rollup),
-		open: map[*local.Session]*eth.PayloadAttributes{}, sealed: lru.NewBasicLRU[common.Hash, *sealed](maxSealed), unread: newUnread(),
+		open: map[*local.Session]*eth.PayloadAttributes{}, sealed: lru.NewBasicLRU[common.Hash, *sealed](maxSealed), news: newNews(), unread: newUnread(),
 		rollup: cfg.Rollup, differences: newDifferences(cfg.Differences, cfg.Log.New("chain", c.Chain())),
 		unaudited: make(chan *sealed, maxSealed), cold: newCold(),
 	}
@@ -145,7 +146,9 @@ func (e *Engine) start(ctx context.Context, cfg Config) (err error) {
 	e.miner = miner.New(backend{e}, miner.Config{GasPrice: new(big.Int)}, consensus.New(nil)) // the client's pool sets the least tip
 	running, stop := context.WithCancel(context.Background())
 	e.stop = stop
+	e.done.Go(func() { e.watchNews(running) })
 	e.done.Go(func() { e.watchPool(running) })
+	e.done.Go(func() { e.watchRoots(running) })
 	e.done.Go(func() { e.watchUnread(running) })
 	e.done.Go(func() { e.watchCold(running) })
 	e.done.Go(func() { e.watchAudits(running, cfg.Differs) })
@@ -306,6 +309,7 @@ func (e *Engine) openSession(ctx context.Context, parent eth.BlockID, attrs *eth
 	if err := e.readable(ctx, parent); err != nil {
 		return nil, err
 	}
+	e.readRings(ctx, parent.Number, attrs)
 	h := &host{Engine: e}
 	s, err := local.Open(ctx, h, e.miner, e.config, parent.Hash, attrs)
 	if err != nil {
@@ -409,7 +413,8 @@ func (e *Engine) Find(ctx context.Context, hashes []common.Hash) ([]engine.Found
 	return out, nil
 }
 
-func (e *Engine) PoolBefore(_ context.Context, sender common.Address, nonce uint64) ([][]byte, error) {
+func (e *Engine) PoolBefore(ctx context.Context, sender common.Address, nonce uint64) ([][]byte, error) {
+	e.news.await(ctx, newsWait)
 	txs := catalyst.PoolBefore(e.pool, sender, nonce)
 	out := make([][]byte, len(txs))
 	for i, tx := range txs {

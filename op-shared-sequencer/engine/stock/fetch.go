@@ -21,7 +21,8 @@ func (s *scout) fetch(ctx context.Context) error {
 	clear(s.accounts)
 	clear(s.slots)
 	block := s.layer.ask()
-	return errors.Join(s.fetchSlots(ctx, block, slots), s.fetchAccounts(ctx, block, accounts))
+	keep := func(at slot, v common.Hash) { learn(s.layer, at, v, slotsOf) }
+	return errors.Join(readSlots(ctx, s.rpc, block, slots, keep), s.fetchAccounts(ctx, block, accounts))
 }
 
 func (s *scout) fetchAccounts(ctx context.Context, block common.Hash, accounts []common.Address) error {
@@ -54,7 +55,8 @@ func (s *scout) fetchAccounts(ctx context.Context, block common.Hash, accounts [
 	return wanted.read(ctx, s.rpc)
 }
 
-func (s *scout) fetchSlots(ctx context.Context, block common.Hash, slots []slot) error {
+// readSlots passes the values of slots after a block to take.
+func readSlots(ctx context.Context, c *rpc.Client, block common.Hash, slots []slot, take func(slot, common.Hash)) error {
 	wanted := reads{at: rpc.BlockNumberOrHashWithHash(block, false)}
 	for part := range slices.Chunk(slots, maxValues) {
 		keys := map[common.Address][]common.Hash{}
@@ -69,13 +71,13 @@ func (s *scout) fetchSlots(ctx context.Context, block common.Hash, slots []slot)
 					return fmt.Errorf("eth_getStorageValues: got %d values of %s, expected %d", len(got[addr]), addr, len(asked))
 				}
 				for i, key := range asked {
-					learn(s.layer, slot{addr, key}, got[addr][i], slotsOf)
+					take(slot{addr, key}, got[addr][i])
 				}
 			}
 			return nil
 		})
 	}
-	err := wanted.read(ctx, s.rpc)
+	err := wanted.read(ctx, c)
 	if _, answered := errors.AsType[rpc.Error](err); !answered {
 		return err
 	}
@@ -83,9 +85,9 @@ func (s *scout) fetchSlots(ctx context.Context, block common.Hash, slots []slot)
 	for _, at := range slots {
 		v := new(common.Hash)
 		wanted.add(rpc.BatchElem{Method: "eth_getStorageAt", Args: []any{at.account, at.key, wanted.at}, Result: v})
-		wanted.then(func() error { learn(s.layer, at, *v, slotsOf); return nil })
+		wanted.then(func() error { take(at, *v); return nil })
 	}
-	return wanted.read(ctx, s.rpc)
+	return wanted.read(ctx, c)
 }
 
 // reads are calls for a state, and what is done with the answers.

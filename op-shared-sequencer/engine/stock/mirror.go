@@ -1,6 +1,7 @@
 package stock
 
 import (
+	"iter"
 	"maps"
 	"slices"
 	"sync"
@@ -45,6 +46,8 @@ type mirrored struct {
 	from common.Address
 	mark uint64
 	held *held // nil: it is the client's
+
+	offer func() *txpool.LazyTransaction // made once: every fill goes through all that wait
 }
 
 // retryRejected is how long a transaction that a fill has rejected stays out of blocks. Its sender cannot send it again
@@ -110,6 +113,12 @@ func (m *mirror) insert(t *mirrored) {
 	if m.bySender[t.from] == nil {
 		m.bySender[t.from] = map[uint64]*mirrored{}
 	}
+	t.offer = sync.OnceValue(func() *txpool.LazyTransaction {
+		return &txpool.LazyTransaction{
+			Pool: m, Hash: t.tx.Hash(), Tx: t.tx, Time: t.tx.Time(), Gas: t.tx.Gas(), DABytes: t.tx.RollupCostData().EstimatedDASize(),
+			GasFeeCap: uint256.MustFromBig(t.tx.GasFeeCap()), GasTipCap: uint256.MustFromBig(t.tx.GasTipCap()),
+		}
+	})
 	m.bySender[t.from][t.tx.Nonce()] = t
 	m.byHash[t.tx.Hash()] = t
 	if t.held != nil {
@@ -165,19 +174,20 @@ func (m *mirror) ofUnknownSenders(head *types.Header) (out []*types.Transaction)
 }
 
 // runnable returns a sender's transactions from its next nonce up to the first gap. It needs the lock.
-func (m *mirror) runnable(from common.Address) (out []*types.Transaction) {
-	txs := m.bySender[from]
-	if len(txs) == 0 {
-		return nil
+func (m *mirror) runnable(from common.Address) iter.Seq[*mirrored] {
+	return func(yield func(*mirrored) bool) {
+		txs := m.bySender[from]
+		if len(txs) == 0 {
+			return
+		}
+		next, ok := m.nonces.knownNonce(m.head, from)
+		if !ok {
+			next = slices.Min(slices.Collect(maps.Keys(txs))) // the client has called it executable
+		}
+		for m.ready(txs[next]) && yield(txs[next]) {
+			next++
+		}
 	}
-	next, ok := m.nonces.knownNonce(m.head, from)
-	if !ok {
-		next = slices.Min(slices.Collect(maps.Keys(txs))) // the client has called it executable
-	}
-	for ; m.ready(txs[next]); next++ {
-		out = append(out, txs[next].tx)
-	}
-	return out
 }
 
 // ready says whether a fill may try a transaction, which may be nil. It needs the lock.
@@ -195,11 +205,8 @@ func (m *mirror) Pending(filter txpool.PendingFilter) (map[common.Address][]*txp
 	count := 0
 	for from := range m.bySender {
 		var list []*txpool.LazyTransaction
-		for _, tx := range m.runnable(from) {
-			lazy := &txpool.LazyTransaction{
-				Pool: m, Hash: tx.Hash(), Tx: tx, Time: tx.Time(), Gas: tx.Gas(), DABytes: tx.RollupCostData().EstimatedDASize(),
-				GasFeeCap: uint256.MustFromBig(tx.GasFeeCap()), GasTipCap: uint256.MustFromBig(tx.GasTipCap()),
-			}
+		for t := range m.runnable(from) {
+			lazy := t.offer()
 			if !passes(lazy, &filter) {
 				break
 			}
@@ -273,7 +280,10 @@ func (m *mirror) Stats() (pending, queued int) {
 func (m *mirror) ContentFrom(from common.Address) (pending, queued []*types.Transaction) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	return m.runnable(from), nil
+	for t := range m.runnable(from) {
+		pending = append(pending, t.tx)
+	}
+	return pending, nil
 }
 
 func (m *mirror) Close() error { return nil }

@@ -10,21 +10,15 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/txpool"
 	"github.com/ethereum/go-ethereum/core/types"
-	"github.com/ethereum/go-ethereum/rpc"
 )
 
-// No single source tells everything about a client's pool, so the mirror follows three:
-//
-//   - News with whole transactions are the fastest, but op-reth sends none for a transaction that had to wait for a nonce or
-//     a lower base fee.
-//   - News with hashes cover those. Clients drop both kinds in a burst, and neither tells of evictions.
-//   - The pool's content is complete, but expensive. It is read when the client counts another number of transactions.
+// No single source tells everything about a client's pool. The mirror follows its news (news.go), which clients drop in a
+// burst, and which never tell of evictions. The pool's content is complete, but expensive: it is read when the client counts
+// another number of transactions.
 const (
-	askAgain  = 500 * time.Millisecond // between two comparisons with the client's pool
-	copyEvery = 30 * time.Second       // the content is read at least this often: a loss and an eviction cancel out in the count
-	copyRest  = 10                     // after reading the content, rest this many times as long: under load the counts rarely agree
-	bodyWait  = 20 * time.Millisecond  // for the transaction of an announced hash, before asking for it
-	maxNews   = 10_000                 // that are buffered
+	askAgain  = 500 * time.Millisecond // at least, between two readings of the content
+	copyEvery = 30 * time.Second       // at most: a loss and an eviction cancel out in the count
+	copyRest  = 10                     // after reading the content, rest this many times as long
 )
 
 // openPool makes the pool that the miner fills blocks from.
@@ -34,120 +28,20 @@ func (e *Engine) openPool() (err error) {
 	return err
 }
 
-// watchPool keeps the mirror up to date, until ctx ends.
+// watchPool repairs what the news have missed, until ctx ends.
 func (e *Engine) watchPool(ctx context.Context) {
-	e.done.Go(func() { e.watchRoots(ctx) })
-	for ctx.Err() == nil {
-		err := e.followNews(ctx)
-		e.log.Trace("The client does not tell of new transactions", "err", err) // over HTTP it never does
-		e.copyPool(ctx)
-		sleep(ctx, askAgain)
-	}
-}
-
-// followNews follows the client's pool for as long as the subscriptions last.
-func (e *Engine) followNews(ctx context.Context) error {
-	bodies := make(chan told, maxNews)
-	ofBodies, err := e.public.EthSubscribe(ctx, bodies, "newPendingTransactions", true)
-	if err != nil {
-		return err
-	}
-	defer ofBodies.Unsubscribe()
-	hashes := make(chan common.Hash, maxNews)
-	ofHashes, err := e.public.EthSubscribe(ctx, hashes, "newPendingTransactions")
-	if err != nil {
-		return err
-	}
-	defer ofHashes.Unsubscribe()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	e.done.Go(func() { e.fetchAnnounced(ctx, hashes) })
-	e.done.Go(func() { e.comparePool(ctx) })
+	timer := time.NewTimer(copyEvery)
+	defer timer.Stop()
 	for {
 		select {
-		case first := <-bodies:
-			var txs []*types.Transaction
-			for _, tx := range withBuffered(first, bodies) {
-				txs = append(txs, tx.Transaction)
-			}
-			e.addNews(txs, e.mirror.mark())
-		case err := <-ofBodies.Err():
-			return err
-		case err := <-ofHashes.Err():
-			return err
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-}
-
-func (e *Engine) addNews(txs []*types.Transaction, mark uint64) {
-	e.unread.add(txs) // first, so that a fill that meets them knows of them all
-	e.mirror.put(txs, mark)
-}
-
-// withBuffered returns a value with those that have come after it.
-func withBuffered[T any](first T, more chan T) []T {
-	out := []T{first}
-	for range len(more) {
-		out = append(out, <-more)
-	}
-	return out
-}
-
-// fetchAnnounced asks for the transactions of which only the hash has come, until ctx ends.
-func (e *Engine) fetchAnnounced(ctx context.Context, hashes chan common.Hash) {
-	for {
-		select {
-		case first := <-hashes:
-			announced := withBuffered(first, hashes)
-			sleep(ctx, bodyWait)
-			for part := range slices.Chunk(slices.DeleteFunc(announced, func(h common.Hash) bool { return !e.mirror.wants(h) }), maxBatch) {
-				e.fetchPooled(ctx, part)
-			}
+		case <-e.news.incomplete:
+		case <-timer.C:
 		case <-ctx.Done():
 			return
 		}
+		timer.Reset(copyEvery)
+		sleep(ctx, min(max(copyRest*e.copyPool(ctx), askAgain), copyEvery))
 	}
-}
-
-// fetchPooled adds those of the transactions that are still in the client's pool. comparePool finds what fails here.
-func (e *Engine) fetchPooled(ctx context.Context, hashes []common.Hash) {
-	ctx, cancel := context.WithTimeout(ctx, readTime)
-	defer cancel()
-	found := make([]listed, len(hashes))
-	calls := make([]rpc.BatchElem, len(hashes))
-	for i, hash := range hashes {
-		calls[i] = rpc.BatchElem{Method: "eth_getTransactionByHash", Args: []any{hash}, Result: &found[i]}
-	}
-	mark := e.mirror.mark()
-	if err := e.public.BatchCallContext(ctx, calls); err != nil {
-		e.log.Debug("Announced transactions cannot be read", "err", err)
-		return
-	}
-	e.addNews(e.decodeNew(found), mark)
-}
-
-// comparePool repairs what the news have missed, until ctx ends.
-func (e *Engine) comparePool(ctx context.Context) {
-	for ctx.Err() == nil {
-		began := time.Now()
-		cost := e.copyPool(ctx)
-		sleep(ctx, min(max(copyRest*cost, askAgain), copyEvery))
-		for time.Since(began) < copyEvery && e.sameCount(ctx) {
-			sleep(ctx, askAgain)
-		}
-	}
-}
-
-// sameCount says whether the client has as many executable transactions as the mirror.
-func (e *Engine) sameCount(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, readTime)
-	defer cancel()
-	var status struct{ Pending hexutil.Uint }
-	err := e.public.CallContext(ctx, &status, "txpool_status")
-	here, _ := e.mirror.Stats()
-	return err == nil && int(status.Pending) == here
 }
 
 // copyPool makes the mirror equal to the client's pool. It returns how long the content took to come, 0 if it did not.
@@ -226,13 +120,18 @@ func (e *Engine) knownNonce(head *types.Header, account common.Address) (uint64,
 }
 
 func (e *Engine) learnNonces(txs []*types.Transaction) {
-	if len(txs) > 0 {
-		e.readSenders(context.Background(), txs)
-	}
+	e.read(context.Background(), func(s *scout) {
+		for _, tx := range txs {
+			s.noteSender(e.mirror.signer, tx)
+		}
+	})
 }
 
 // Pooled says whether the copy of the pool has a transaction that a block can take.
-func (e *Engine) Pooled(tx common.Hash) bool { return e.pool.Status(tx) == txpool.TxStatusPending }
+func (e *Engine) Pooled(tx common.Hash) bool {
+	e.news.await(context.Background(), newsWait)
+	return e.pool.Status(tx) == txpool.TxStatusPending
+}
 
 func sleep(ctx context.Context, d time.Duration) {
 	select {

@@ -143,8 +143,7 @@ func (b *coldBench) send(tx []byte) {
 	var hash common.Hash
 	require.NoError(b.t, b.public.CallContext(b.t.Context(), &hash, "eth_sendRawTransaction", hexutil.Bytes(tx)))
 	b.await(func() bool {
-		b.copyPool(b.t.Context()) // over HTTP nothing tells of it
-		return b.Pooled(hash)
+		return b.Pooled(hash) && len(b.unread.list()) == 0
 	})
 }
 

@@ -52,11 +52,21 @@ func (s *session) Result(ctx context.Context) (sequence.Result, error) {
 	return s.Session.Result(ctx)
 }
 
-// Fill leaves out what is too cold. It does not wait for transactions that are being read ahead: at its first misses, it
+// Fill asks for the news of the pool first, and leaves out what is too cold.
+// It does not wait for transactions that are being read ahead: at its first misses, it
 // reads for all of them.
 func (s *session) Fill(ctx context.Context, opts engine.FillOptions) ([]engine.TxResult, *engine.Savepoint, error) {
+	wait, end := newsWait, time.Now().Add(opts.MaxTime)
 	if opts.MaxTime > 0 {
-		end := time.Now().Add(opts.MaxTime)
+		wait = min(wait, opts.MaxTime/3)
+	}
+	s.e.news.await(ctx, wait)
+	if txs := s.e.unread.list(); !worthReading(txs) {
+		s.e.read(ctx, func(sc *scout) { sc.noteParties(s.e.mirror.signer, txs) })
+	}
+	if opts.MaxTime > 0 {
+		opts.MaxTime = max(time.Until(end), opts.MaxTime/2)
+		end = time.Now().Add(opts.MaxTime)
 		ctx = engine.Hurried(ctx, func() bool { return time.Now().After(end) })
 	}
 	return s.Session.Fill(choosing(ctx, fromPool), opts)

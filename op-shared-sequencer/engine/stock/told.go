@@ -1,7 +1,7 @@
 package stock
 
 import (
-	"encoding/json"
+	"bytes"
 	"math/big"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -13,18 +13,16 @@ import (
 type told struct{ *types.Transaction }
 
 func (t *told) UnmarshalJSON(text []byte) error {
-	var by struct {
-		From *common.Address `json:"from"`
-	}
-	if err := json.Unmarshal(text, &by); err != nil {
-		return err
-	}
 	t.Transaction = new(types.Transaction)
 	if err := t.Transaction.UnmarshalJSON(text); err != nil {
 		return err
 	}
-	if by.From != nil {
-		_, _ = types.Sender(&knownSender{t.ChainId(), *by.From}, t.Transaction) // the transaction keeps it
+	// A search saves parsing all of it again. Values are hex, and no inner object has this member.
+	_, rest, _ := bytes.Cut(text, []byte(`"from":"`))
+	hex, _, _ := bytes.Cut(rest, []byte(`"`))
+	var from common.Address
+	if len(hex) > 0 && from.UnmarshalText(hex) == nil {
+		_, _ = types.Sender(&knownSender{t.ChainId(), from}, t.Transaction) // the transaction keeps it
 	}
 	return nil
 }
