@@ -32,8 +32,9 @@ import (
 
 // Config says what is measured. Start with DefaultConfig.
 type Config struct {
-	Devnet devnet.Config // what is not set by the scenarios; its Reth, if it has one, replaces stock's op-geth
+	Devnet devnet.Config // what is not set by the scenarios; its Reth, if it has one, is the unpatched client
 	Stock  string        // directory of stock's binaries, op-node and op-geth
+	Node   string        // our op-node; Devnet.Geth is our op-geth
 	Quick  bool          // short rounds, and fewer
 	Rounds int           // beside stock; 0: 3, or 1 if quick
 	Only   []string      // names of scenarios; empty: all
@@ -44,13 +45,34 @@ type Config struct {
 
 // DefaultConfig measures everything.
 func DefaultConfig(out io.Writer, l log.Logger) Config {
-	return Config{
-		Devnet: devnet.DefaultConfig(l), Stock: filepath.Join("build", "stock"), Out: out, Log: l,
-	}
+	c := Config{Devnet: devnet.DefaultConfig(l), Stock: filepath.Join("build", "stock"), Node: filepath.Join("bin", "op-node"), Out: out, Log: l}
+	c.Devnet.Geth = filepath.Join("bin", "op-geth")
+	return c
 }
 
 func (c *Config) stockNode() string { return filepath.Join(c.Stock, "op-node") }
 func (c *Config) stockGeth() string { return filepath.Join(c.Stock, "op-geth") }
+
+// unpatched is the client without this project's patches.
+func (c *Config) unpatched() devnet.EngineMode {
+	if c.Devnet.Reth != "" {
+		return devnet.Reth
+	}
+	return devnet.Stock
+}
+
+// engineNames are those in reports.
+var engineNames = map[devnet.EngineMode]string{devnet.Process: "our op-geth", devnet.Stock: "stock op-geth", devnet.Reth: "op-reth"}
+
+// on is base with a kind of engine.
+func (c *Config) on(engines devnet.EngineMode, chains []uint64) devnet.Config {
+	dc := c.base(chains)
+	dc.Engines = engines
+	if engines == devnet.Stock {
+		dc.Geth = c.stockGeth()
+	}
+	return dc
+}
 
 // pick is one of two values.
 func (c *Config) pick(quick, full int) int {
@@ -69,9 +91,11 @@ type scenario struct {
 
 func scenarios() []scenario {
 	return []scenario{
+		{name: "mixed", run: (*Config).mixed},
 		{name: "stock", run: (*Config).againstStock},
 		{name: "overhead", run: (*Config).overheadAlone, part: true},
-		{name: "client", run: (*Config).onStockClient, part: true},
+		{name: "client", run: (*Config).onStockClient},
+		{name: "latency", run: (*Config).latency},
 		{name: "bundles", run: (*Config).bundles},
 		{name: "scale", run: (*Config).scale},
 		{name: "catch-up", run: (*Config).catchUp},
@@ -88,13 +112,14 @@ func Scenarios() (out []string) {
 
 // Run measures, and adds what it found to the report.
 func Run(ctx context.Context, cfg Config, r *Report) error {
-	binaries := []string{cfg.stockNode()}
-	if cfg.Devnet.Reth == "" {
-		binaries = append(binaries, cfg.stockGeth())
-	}
-	for _, path := range binaries {
+	for _, path := range []string{cfg.stockNode(), cfg.stockGeth()} {
 		if _, err := os.Stat(path); err != nil {
 			return fmt.Errorf("stock's binary %s: %w: `make stock` makes it", path, err)
+		}
+	}
+	for _, path := range []string{cfg.Node, cfg.Devnet.Geth} {
+		if _, err := exec.LookPath(path); err != nil {
+			return fmt.Errorf("our program: %w: `make bench` builds it as it is released", err)
 		}
 	}
 	start := time.Now()
@@ -199,9 +224,9 @@ func versions(commit, file string) (Versions, error) {
 
 // add adds a value to the side it belongs to.
 func (p *Pair) add(name string, v float64) {
-	to := map[string]*Values{nameStock: &p.Stock, nameOurs: &p.Ours, nameProcess: &p.Split, nameClient: &p.Client}[name]
+	to := map[string]*Values{nameStock: &p.Stock, nameOurs: &p.Ours}[name]
 	*to = append(*to, sig(v))
-	p.Ratio, p.RatioSplit, p.RatioClient = ratio(p.Ours, p.Stock), ratio(p.Split, p.Stock), ratio(p.Client, p.Stock)
+	p.Ratio = ratio(p.Ours, p.Stock)
 }
 
 // ratio of medians, nil where it says nothing.

@@ -40,7 +40,7 @@ func (c *Config) bundles(ctx context.Context, r *Report) error {
 		sizes = []int{2}
 	}
 	for i, n := range sizes {
-		if err := fresh(ctx, c.startOurs, chainIDs(n), bundleSenders, func(ctx context.Context, s *system, senders []*sender) error {
+		if err := fresh(ctx, c.startEmbedded, chainIDs(n), bundleSenders, func(ctx context.Context, s *system, senders []*sender) error {
 			return c.bundleRun(ctx, s, senders, r.CrossChain, i == 0)
 		}); err != nil {
 			return fmt.Errorf("%d chains: %w", n, err)
@@ -50,7 +50,7 @@ func (c *Config) bundles(ctx context.Context, r *Report) error {
 }
 
 func (c *Config) bundleRun(ctx context.Context, s *system, senders []*sender, out *CrossChain, conflict bool) error {
-	b := Bundles{Chains: len(s.chains), Seconds: c.pick(6, 15)}
+	b := Bundles{Chains: len(s.chains), Seconds: c.pick(6, 8)}
 	for range c.pick(1, 3) {
 		if err := c.bundleRound(ctx, s, senders, &b); err != nil {
 			return err

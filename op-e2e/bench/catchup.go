@@ -13,7 +13,7 @@ import (
 // of everything has no time for it.
 func (c *Config) catchUp(ctx context.Context, r *Report) (err error) {
 	const operators, rate = 4, 10
-	const away = 180 // slots
+	const away = 60 // slots
 	if c.Quick && len(c.Only) == 0 {
 		return nil
 	}

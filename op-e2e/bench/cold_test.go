@@ -52,9 +52,8 @@ func TestColdReport(t *testing.T) {
 	cfg := DefaultConfig(os.Stdout, systemtest.Logger(t, log.LevelInfo))
 	cfg.Stock = systemtest.Root(t) + "/" + cfg.Stock
 	cfg.Devnet.Reth = os.Getenv("RETH")
-	dc := cfg.base(chainIDs(2))
+	dc := cfg.on(cfg.unpatched(), chainIDs(2))
 	dc.Operators = *coldOperators
-	cfg.useStockClient(&dc)
 	d, err := devnet.Start(ctx, dc)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, d.Stop(context.WithoutCancel(ctx))) })

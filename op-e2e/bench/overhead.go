@@ -98,11 +98,11 @@ func (c *Config) overhead(ctx context.Context, s *system, from *sender, out *Ove
 
 // empty measures blocks without transactions, once the engines have done what they do after their start.
 func (c *Config) empty(ctx context.Context, s *system, out *Overhead) error {
-	if err := s.awaitBlocks(ctx, 10); err != nil {
+	if err := s.awaitBlocks(ctx, 5); err != nil {
 		return err
 	}
 	w, err := s.during(ctx, func(ctx context.Context) error {
-		return clock.SystemClock.SleepCtx(ctx, time.Duration(c.pick(15, 60))*time.Second)
+		return clock.SystemClock.SleepCtx(ctx, time.Duration(c.pick(8, 10))*time.Second)
 	})
 	if err != nil {
 		return err

@@ -15,6 +15,9 @@ type Report struct {
 	Machine  Machine   `json:"machine"`
 	Versions Versions  `json:"versions"`
 
+	Mixed      []Mixed      `json:"mixed,omitempty"`
+	OnClient   *OnClient    `json:"onClient,omitempty"`
+	Latency    []Latency    `json:"latency,omitempty"`
 	Saturation []Saturation `json:"saturation,omitempty"`
 	Overhead   *Overhead    `json:"overhead,omitempty"`
 	CrossChain *CrossChain  `json:"crossChain,omitempty"`
@@ -42,7 +45,7 @@ type Versions struct {
 	Commit   string `json:"commit"` // ours; empty if it is not known
 	Optimism string `json:"optimism"`
 	OpGeth   string `json:"opGeth"`
-	OpReth   string `json:"opReth,omitempty"` // empty: stock has op-geth
+	OpReth   string `json:"opReth,omitempty"` // empty: the unpatched client is stock's op-geth
 	CometBFT string `json:"cometbft"`
 }
 
@@ -58,19 +61,65 @@ func (v Values) Median() float64 {
 	return (s[(len(s)-1)/2] + s[len(s)/2]) / 2
 }
 
-// Pair is one figure of stock and of ours, which is one operator alone: with engines embedded in its
-// process, and split, with engines in processes of their own as stock's are. Rounds are interleaved,
-// and begin with another of them each time.
+// Pair is one figure of stock and of ours, which is one operator alone. Rounds are interleaved, and begin with the other
+// one each time.
 type Pair struct {
 	Stock Values `json:"stock"`
 	Ours  Values `json:"ours"`
-	Split Values `json:"split,omitempty"`
-	// Client is ours on the engines that stock has, without our patches.
-	Client Values `json:"client,omitempty"`
 	// Ratio is ours to stock, of the medians. Absent where stock has none, or one of them is negative.
-	Ratio       *float64 `json:"ratio,omitempty"`
-	RatioSplit  *float64 `json:"ratioSplit,omitempty"`
+	Ratio *float64 `json:"ratio,omitempty"`
+
+	// Deprecated: Ours has engines in processes of their own.
+	Split Values `json:"split,omitempty"`
+	// Deprecated: use Ratio.
+	RatioSplit *float64 `json:"ratioSplit,omitempty"`
+	// Deprecated: use Report.OnClient.
+	Client Values `json:"client,omitempty"`
+	// Deprecated: use Report.OnClient.
 	RatioClient *float64 `json:"ratioClient,omitempty"`
+}
+
+// OnClient is stock's op-node and ours on the same unpatched client.
+type OnClient struct {
+	Engines    string     `json:"engines"`
+	Overhead   Overhead   `json:"overhead"`
+	Saturation Saturation `json:"saturation"`
+}
+
+// Mixed is four operators under swaps, token transfers, new accounts, bundles and synchronous calls.
+type Mixed struct {
+	Engines string `json:"engines"`
+	State   int    `json:"stateSlots"`    // token balances of all chains together
+	Waiting int    `json:"waiting"`       // transactions in the pools of all chains that no block may take
+	Unsafe  int    `json:"unsafeBundles"` // that were executed before, on purpose
+	Seconds int    `json:"seconds"`
+
+	Transactions float64 `json:"transactionsPerSecond"` // of all chains
+	Gas          float64 `json:"gasPerSecond"`
+	Bundles      int     `json:"bundles"` // executed, as Calls were
+	Calls        int     `json:"calls"`
+	Failed       int     `json:"failed"` // transactions, bundles and calls
+	Missed       float64 `json:"slotsMissed"`
+	// Slot is the milliseconds that the first operator works on a slot, without waiting for votes. NodeCPU and EngineCPU
+	// are an operator's milliseconds of processor time for a slot, and NodeMemory op-node's resident MB.
+	Slot       float64 `json:"slotMs"`
+	NodeCPU    float64 `json:"nodeCPUMs"`
+	EngineCPU  float64 `json:"engineCPUMs"`
+	NodeMemory float64 `json:"nodeMemoryMB"`
+	// LatencyP50 and P99: milliseconds from eth_sendRawTransaction until the transaction's block is the unsafe head.
+	LatencyP50 float64 `json:"latencyP50"`
+	LatencyP99 float64 `json:"latencyP99"`
+}
+
+// Latency is the milliseconds from sending to one of four operators until it tells of the agreement.
+type Latency struct {
+	Engines        string  `json:"engines"`
+	Bundles        int     `json:"bundles"`
+	BundleP50      float64 `json:"bundleP50"`
+	BundleP99      float64 `json:"bundleP99"`
+	CallP50        float64 `json:"callP50"`
+	TransactionP50 float64 `json:"transactionP50"`
+	TransactionP99 float64 `json:"transactionP99"`
 }
 
 // Saturation is a workload that always has more to offer than two chains take: how much is

@@ -30,7 +30,7 @@ func (c *Config) scale(ctx context.Context, r *Report) error {
 		sizes = []int{2, 4}
 	}
 	for _, n := range sizes {
-		if err := fresh(ctx, c.startOurs, chainIDs(n), 1, func(ctx context.Context, s *system, senders []*sender) error {
+		if err := fresh(ctx, c.startEmbedded, chainIDs(n), 1, func(ctx context.Context, s *system, senders []*sender) error {
 			return c.scaleRun(ctx, s, senders, r)
 		}); err != nil {
 			return fmt.Errorf("%d chains: %w", n, err)
@@ -53,7 +53,7 @@ func (c *Config) scaleRun(ctx context.Context, s *system, senders []*sender, r *
 	if err != nil {
 		return err
 	}
-	seconds := c.pick(10, 30)
+	seconds := c.pick(10, 15)
 	w, err := s.during(ctx, func(ctx context.Context) error {
 		group, ctx := errgroup.WithContext(ctx)
 		for _, chain := range s.chains[:busyChains] {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 )
 
 // How long the parts may take. All are many times what they take when nothing is wrong.
@@ -20,16 +22,15 @@ const (
 // a block of many senders is what chains have.
 const accounts = 100
 
-// againstStock measures saturation, overhead and messages: on stock and on ours in turn, each
-// time on fresh chains. A quick run leaves out ours with engines of other
-// processes, storage and tokens.
+// againstStock measures saturation, overhead and messages: on stock's op-geth and on ours in turn, each
+// time on fresh chains. A quick run leaves out storage and tokens.
 func (c *Config) againstStock(ctx context.Context, r *Report) error {
 	r.Overhead = c.newOverhead()
 	if r.CrossChain == nil {
 		r.CrossChain = new(CrossChain)
 	}
-	r.CrossChain.Messages = &Messages{Seconds: c.pick(6, 12)}
-	return c.besideStock(ctx, func(ctx context.Context, s *system, senders []*sender) error {
+	r.CrossChain.Messages = &Messages{Seconds: 6}
+	return c.inTurn(ctx, c.onGeth(), func(ctx context.Context, s *system, senders []*sender) error {
 		return c.stockRound(ctx, s, senders, r)
 	})
 }
@@ -37,41 +38,41 @@ func (c *Config) againstStock(ctx context.Context, r *Report) error {
 // overheadAlone measures nothing but what is paid when nothing crosses chains.
 func (c *Config) overheadAlone(ctx context.Context, r *Report) error {
 	r.Overhead = c.newOverhead()
-	return c.besideStock(ctx, func(ctx context.Context, s *system, senders []*sender) error {
+	return c.inTurn(ctx, c.onGeth(), func(ctx context.Context, s *system, senders []*sender) error {
 		return c.overhead(ctx, s, senders[0], r.Overhead)
 	})
 }
 
-// newOverhead has windows of a minute: in some of 20 s, rounds of ours swing by a third.
+// onGeth are stock and ours, each with its own op-geth.
+func (c *Config) onGeth() []starter {
+	return []starter{c.programs(nameStock, devnet.Stock), c.programs(nameOurs, devnet.Process)}
+}
+
 func (c *Config) newOverhead() *Overhead {
-	return &Overhead{Chains: stockChains, Rate: overheadRate, Seconds: c.pick(8, 60)}
+	return &Overhead{Chains: stockChains, Rate: overheadRate, Seconds: c.pick(8, 20)}
+}
+
+func (c *Config) newSaturation(w workload) Saturation {
+	return Saturation{Workload: w.name, Chains: stockChains, Seconds: c.pick(6, 10)}
 }
 
 // stockChains is how many rollups are sequenced, by stock each alone.
 const stockChains = 2
 
-// onStockClient measures ours on stock's engines, and nothing else of ours.
+// onStockClient measures stock's op-node and ours on the same unpatched client.
 func (c *Config) onStockClient(ctx context.Context, r *Report) error {
-	r.Overhead = c.newOverhead()
-	r.Saturation = []Saturation{{Workload: transfers().name, Chains: stockChains, Seconds: c.pick(6, 30)}}
-	return c.inTurn(ctx, []starter{c.startStock, c.startClient}, func(ctx context.Context, s *system, senders []*sender) error {
-		if err := c.empty(ctx, s, r.Overhead); err != nil {
+	client := c.unpatched()
+	out := &OnClient{Engines: engineNames[client], Overhead: *c.newOverhead(), Saturation: c.newSaturation(transfers())}
+	r.OnClient = out
+	return c.inTurn(ctx, []starter{c.programs(nameStock, client), c.programs(nameOurs, client)}, func(ctx context.Context, s *system, senders []*sender) error {
+		if err := c.empty(ctx, s, &out.Overhead); err != nil {
 			return fmt.Errorf("empty blocks: %w", err)
 		}
-		if err := c.overhead(ctx, s, senders[0], r.Overhead); err != nil {
+		if err := c.overhead(ctx, s, senders[0], &out.Overhead); err != nil {
 			return fmt.Errorf("overhead: %w", err)
 		}
-		return c.saturate(ctx, s, senders, transfers(), &r.Saturation[0])
+		return c.saturate(ctx, s, senders, transfers(), &out.Saturation)
 	})
-}
-
-// besideStock runs a round on each system, in turn and several times.
-func (c *Config) besideStock(ctx context.Context, run func(ctx context.Context, s *system, senders []*sender) error) error {
-	systems := []starter{c.startStock, c.startOurs, c.startSplit, c.startClient}
-	if c.Quick {
-		systems = systems[:2]
-	}
-	return c.inTurn(ctx, systems, run)
 }
 
 func (c *Config) inTurn(ctx context.Context, systems []starter, run func(ctx context.Context, s *system, senders []*sender) error) error {
@@ -113,7 +114,7 @@ func (c *Config) stockRound(ctx context.Context, s *system, senders []*sender, r
 	}
 	for i, w := range workloads {
 		if len(r.Saturation) == i {
-			r.Saturation = append(r.Saturation, Saturation{Workload: w.name, Chains: len(s.chains), Seconds: c.pick(6, 30)})
+			r.Saturation = append(r.Saturation, c.newSaturation(w))
 		}
 		if err := c.saturate(ctx, s, senders, w, &r.Saturation[i]); err != nil {
 			return fmt.Errorf("saturation, %s: %w", w.name, err)

@@ -5,10 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"os"
-	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -17,11 +14,7 @@ import (
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/rpc"
 
-	"github.com/ethereum-optimism/optimism/op-service/ioutil"
-	"github.com/ethereum-optimism/optimism/op-service/jsonutil"
-
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	ssrpc "github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
@@ -37,7 +30,8 @@ type system struct {
 	eth     map[uint64]*ethclient.Client
 	ws      map[uint64]string
 	pids    func() []int
-	// shared and metrics are ours alone.
+	// Only startDevnet sets these.
+	devnet  *devnet.Devnet
 	shared  *ssrpc.Client
 	metrics string
 	stop    func(ctx context.Context) error
@@ -47,11 +41,6 @@ type system struct {
 const (
 	nameStock = "stock"
 	nameOurs  = "ours"
-	// nameProcess is ours with op-geths that are processes of their own, behind the authenticated RPC, as
-	// stock's are.
-	nameProcess = "split"
-	// nameClient is ours on stock's engines.
-	nameClient = "client"
 )
 
 // base is what both have in common: two rollups with blocks of 1 s, no batcher, no proposer, as
@@ -63,6 +52,9 @@ func (c *Config) base(chains []uint64) devnet.Config {
 	dc.IngressFilter = false // stock has nobody to ask
 	return dc
 }
+
+// relayGas lets one sender's messages fill a block.
+const relayGas = 60_000_000
 
 // l1Poll is how often op-nodes ask for L1's head, which has blocks of 2 s.
 const l1Poll = time.Second
@@ -76,168 +68,15 @@ func chainIDs(n int) []uint64 {
 	return out
 }
 
-// useStockClient chooses the execution client of stock, and of ours on stock's engines.
-func (c *Config) useStockClient(dc *devnet.Config) {
-	if dc.Reth != "" {
-		dc.Engines = devnet.Reth
-		return
-	}
-	dc.Engines = devnet.Stock
-	dc.Geth = c.stockGeth()
-}
-
-// startStock runs upstream's op-node and execution client, without any of our patches: a process of each
-// for every chain, connected as they are anywhere, by the authenticated RPC.
-func (c *Config) startStock(ctx context.Context, chains []uint64) (_ *system, err error) {
-	dc := c.base(chains)
-	dc.Bare = true
-	c.useStockClient(&dc)
-	d, err := devnet.Start(ctx, dc)
-	if err != nil {
-		return nil, err
-	}
-	var geths []*devnet.Geth
-	var nodes []*devnet.Child
-	stop := func(ctx context.Context) error {
-		var errs []error
-		bounded, cancel := context.WithTimeout(ctx, stopTime)
-		defer cancel()
-		for _, n := range nodes {
-			errs = append(errs, n.Stop(bounded))
-		}
-		for _, g := range geths {
-			errs = append(errs, g.Stop(bounded))
-		}
-		return errors.Join(append(errs, d.Stop(ctx))...)
-	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, stop(context.WithoutCancel(ctx)))
-		}
-	}()
-	l1Config := filepath.Join(d.Dir(), "l1-chain-config.json")
-	if err := jsonutil.WriteJSON(d.Genesis().L1.Config, ioutil.ToAtomicFile(l1Config, 0o644)); err != nil {
-		return nil, err
-	}
-	ports, err := devnet.FreePorts(2 * len(chains))
-	if err != nil {
-		return nil, err
-	}
-	engines := map[uint64]*devnet.Geth{}
-	for i, chain := range chains {
-		dir := filepath.Join(d.Dir(), "stock", strconv.FormatUint(chain, 10))
-		g, err := d.StartClient(ctx, chain, dir)
-		if err != nil {
-			return nil, err
-		}
-		geths, engines[chain] = append(geths, g), g
-		n, err := startStockNode(c.stockNode(), []string{
-			"--l1", d.L1().HTTP(), "--l1.beacon", d.L1().Beacon(), "--l1.rpckind", "standard", "--l1.http-poll-interval", l1Poll.String(),
-			"--l1.epoch-poll-interval", "2s", "--rollup.l1-chain-config", l1Config,
-			"--l2", g.Auth(), "--l2.jwt-secret", g.JWTPath(), "--rollup.config", filepath.Join(d.GenesisDir(), genesis.RollupFile(chain)),
-			"--interop.dependency-set", filepath.Join(d.GenesisDir(), genesis.DepSetFile),
-			"--sequencer.enabled", "--sequencer.l1-confs", strconv.FormatUint(dc.ConfDepth, 10),
-			"--p2p.disable", "--rpc.addr", "127.0.0.1", "--rpc.port", strconv.Itoa(ports[2*i]), "--log.level", "warn",
-			"--metrics.enabled", "--metrics.addr", "127.0.0.1", "--metrics.port", strconv.Itoa(ports[2*i+1]),
-		}, filepath.Join(dir, "op-node.log"))
-		if err != nil {
-			return nil, err
-		}
-		nodes = append(nodes, n)
-	}
-	s := &system{name: nameStock, chains: chains, token: d.Genesis().TestToken, ws: map[uint64]string{}, stop: stop}
-	s.pids = func() (out []int) {
-		for i := range geths {
-			out = append(out, geths[i].PID(), nodes[i].PID())
-		}
-		return out
-	}
-	urls := map[uint64]string{}
-	for _, chain := range chains {
-		urls[chain], s.ws[chain] = engines[chain].HTTP(), engines[chain].WS()
-	}
-	if err := s.connect(ctx, urls); err != nil {
-		return nil, err
-	}
-	if err := s.quiet(ctx, dc.Engines); err != nil {
-		s.hangUp()
-		return nil, err
-	}
-	return s, nil
-}
-
-// quiet has engines of their own processes log no more than embedded ones do. They say where they
-// listen in a line of another level. op-reth is quiet from its start, and has no such method.
-func (s *system) quiet(ctx context.Context, mode devnet.EngineMode) error {
-	if mode == devnet.Reth {
-		return nil
-	}
-	for _, c := range s.clients {
-		if err := c.CallContext(ctx, nil, "debug_verbosity", 2); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// startStockNode runs an op-node that logs to a file.
-func startStockNode(binary string, args []string, path string) (*devnet.Child, error) {
-	file, err := os.Create(path)
-	if err != nil {
-		return nil, err
-	}
-	n, err := devnet.StartChild("stock op-node", binary, args, func(line string) { fmt.Fprintln(file, line) })
-	if err != nil {
-		return nil, errors.Join(err, file.Close())
-	}
-	go func() { // ends with the process, after its last line
-		<-n.Done()
-		file.Close()
-	}()
-	return n, nil
-}
-
-// startOurs runs one operator, alone, with embedded engines, in one process.
-func (c *Config) startOurs(ctx context.Context, chains []uint64) (*system, error) {
-	return startDevnet(ctx, c.oneOperator(chains), nameOurs)
-}
-
-// startSplit runs one operator, alone, with engines that are processes of their own.
-func (c *Config) startSplit(ctx context.Context, chains []uint64) (*system, error) {
-	dc := c.oneOperator(chains)
-	dc.Engines = devnet.Process
-	s, err := startDevnet(ctx, dc, nameProcess)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.quiet(ctx, dc.Engines); err != nil {
-		return nil, errors.Join(err, s.close(context.WithoutCancel(ctx)))
-	}
-	return s, nil
-}
-
-// startClient runs one operator, alone, with the engines that stock has.
-func (c *Config) startClient(ctx context.Context, chains []uint64) (*system, error) {
-	dc := c.oneOperator(chains)
-	c.useStockClient(&dc)
-	s, err := startDevnet(ctx, dc, nameClient)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.quiet(ctx, dc.Engines); err != nil {
-		return nil, errors.Join(err, s.close(context.WithoutCancel(ctx)))
-	}
-	return s, nil
-}
-
-func (c *Config) oneOperator(chains []uint64) devnet.Config {
+// startEmbedded runs one operator, alone, with its engines in its process.
+func (c *Config) startEmbedded(ctx context.Context, chains []uint64) (*system, error) {
 	dc := c.base(chains)
 	dc.Operators, dc.Separate, dc.LogLevel = 1, true, "warn"
-	return dc
+	return startDevnet(ctx, dc)
 }
 
-// startDevnet runs a devnet whose first operator is measured.
-func startDevnet(ctx context.Context, dc devnet.Config, name string) (_ *system, err error) {
+// startDevnet runs a devnet that is used through its first operator.
+func startDevnet(ctx context.Context, dc devnet.Config) (_ *system, err error) {
 	ports, err := devnet.FreePorts(1)
 	if err != nil {
 		return nil, err
@@ -247,7 +86,7 @@ func startDevnet(ctx context.Context, dc devnet.Config, name string) (_ *system,
 		// One sender is all of the load.
 		s.RPCRate = 0
 		s.Bundles.MaxPending, s.Bundles.MaxPerSender = 4096, 64
-		s.Relays.SlotGas, s.Relays.SenderGas = 60_000_000, 60_000_000
+		s.Relays.SlotGas, s.Relays.SenderGas = relayGas, relayGas
 	}
 	d, err := devnet.Start(ctx, dc)
 	if err != nil {
@@ -255,8 +94,14 @@ func startDevnet(ctx context.Context, dc devnet.Config, name string) (_ *system,
 	}
 	o := d.Operator(0)
 	s := &system{
-		name: name, chains: dc.Chains, token: d.Genesis().TestToken, ws: map[uint64]string{}, stop: d.Stop,
-		pids: func() []int { return []int{o.PID()} }, metrics: fmt.Sprintf("http://127.0.0.1:%d/metrics", ports[0]),
+		name: nameOurs, devnet: d, chains: dc.Chains, token: d.Genesis().TestToken, ws: map[uint64]string{}, stop: d.Stop,
+		metrics: fmt.Sprintf("http://127.0.0.1:%d/metrics", ports[0]),
+	}
+	s.pids = func() (out []int) {
+		for _, o := range d.Operators() {
+			out = append(out, o.PID())
+		}
+		return out
 	}
 	defer func() {
 		if err != nil {
@@ -276,7 +121,7 @@ func startDevnet(ctx context.Context, dc devnet.Config, name string) (_ *system,
 	return s, nil
 }
 
-// starter is startStock, startOurs, startSplit or startClient.
+// starter starts a system.
 type starter func(ctx context.Context, chains []uint64) (*system, error)
 
 // fresh starts chains and runs f on them, with n senders that have money.
@@ -434,7 +279,7 @@ func (s *system) during(ctx context.Context, f func(ctx context.Context) error) 
 	if err != nil {
 		return nil, err
 	}
-	w.used = usage{after.CPU - before.CPU, after.Memory}
+	w.used = after.since(before)
 	for _, chain := range s.chains {
 		// Late slots are made up for later. Missed are those that have no block yet, without the one
 		// that may be under way.

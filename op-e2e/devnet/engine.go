@@ -96,6 +96,9 @@ func startClient(ctx context.Context, program clientProgram, binary string, cfg 
 // JWTPath is the file of the secret of its authenticated RPC.
 func (g *Geth) JWTPath() string { return filepath.Join(g.cfg.Dir, "jwt.hex") }
 
+// JWT is that secret.
+func (g *Geth) JWT() [32]byte { return g.cfg.JWT }
+
 func (g *Geth) name() string        { return fmt.Sprintf("%s of chain %d", g.program.name(), g.cfg.Chain) }
 func (g *Geth) genesisPath() string { return filepath.Join(g.cfg.Dir, "genesis.json") }
 func (g *Geth) nodeKeyPath() string { return filepath.Join(g.cfg.Dir, "nodekey") }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"strconv"
 	"sync"
 
 	"github.com/ethereum/go-ethereum/crypto"
@@ -64,7 +63,7 @@ func (o *localOperator) startEngines(ctx context.Context) error {
 
 func (o *localOperator) startEngine(ctx context.Context, id uint64) (l2Engine, error) {
 	cfg := engineConfig{
-		Chain: id, Genesis: o.genesis.L2[id], Dir: filepath.Join(o.plan.Dir, "engines", strconv.FormatUint(id, 10)), JWT: devnetJWT(),
+		Chain: id, Genesis: o.genesis.L2[id], Dir: engineDir(o.plan.Dir, id), JWT: devnetJWT(),
 		Port: o.plan.Engine[id], Small: o.plan.Small, Archive: o.plan.Archive, Log: o.log,
 	}
 	if o.plan.Filter {

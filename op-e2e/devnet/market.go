@@ -147,6 +147,11 @@ func (m *Market) Approve(chain uint64, token common.Address, amount *big.Int) Tx
 	return Tx{Chain: chain, Gas: gasToken, To: token, Data: call("approve", m.Pool, amount)}
 }
 
+// Buy spends quote tokens on base tokens for an account, at any price.
+func (m *Market) Buy(chain uint64, spend *big.Int, to common.Address) Tx {
+	return m.tx(chain, "swap", m.Quote, spend, common.Big0, to, math.MaxBig256)
+}
+
 // Arbitrage is a trade from one rollup to another and back.
 type Arbitrage struct {
 	Trader    Account

@@ -124,15 +124,12 @@ func (d *Devnet) plans() ([]*operatorPlan, error) {
 	optIn(&ss, d.chains)
 	for i, mode := range d.cfg.engineModes() {
 		p := &operatorPlan{
-			Index: i, Root: d.dir, Dir: d.dir, L1: d.l1.HTTP(), Beacon: d.l1.Beacon(), Chains: d.chains,
+			Index: i, Root: d.dir, Dir: d.operatorDir(i), L1: d.l1.HTTP(), Beacon: d.l1.Beacon(), Chains: d.chains,
 			Mode: mode, Geth: d.cfg.binary(mode), Small: n > 1, ConfDepth: d.cfg.ConfDepth, L1Poll: d.cfg.L1Poll, P2P: d.cfg.P2P, Filter: d.cfg.IngressFilter, Archive: d.cfg.Archive,
 			Tuning: tuningOf(&ss), LogLevel: cmp.Or(d.cfg.LogLevel, "info"),
 		}
 		if d.cfg.L1Dial != nil {
 			p.L1 = "http://" + d.cfg.L1Dial(i, strings.TrimPrefix(p.L1, "http://"))
-		}
-		if i > 0 {
-			p.Dir = filepath.Join(d.dir, operatorsDir, strconv.Itoa(i))
 		}
 		p.Node, p.RPC, p.Status, p.Engine = d.cfg.Ports.of(i)
 		p.StatusPage, p.Streams, p.Relays, p.Encrypted = d.cfg.StatusPage, d.cfg.Streams, d.cfg.Relays, d.cfg.Encrypted
@@ -156,6 +153,22 @@ func (d *Devnet) plans() ([]*operatorPlan, error) {
 		return plans, ports.err
 	}
 	return plans, d.connect(plans, ports, ss.Params(cmp.Or(d.cfg.Protocol, protocol.Newest)))
+}
+
+func (d *Devnet) operatorDir(operator int) string {
+	if operator == 0 {
+		return d.dir
+	}
+	return filepath.Join(d.dir, operatorsDir, strconv.Itoa(operator))
+}
+
+// EngineDir is where an operator's execution client keeps a chain. The operator starts on what StartClient has left there.
+func (d *Devnet) EngineDir(operator int, chain uint64) string {
+	return engineDir(d.operatorDir(operator), chain)
+}
+
+func engineDir(operatorDir string, chain uint64) string {
+	return filepath.Join(operatorDir, "engines", strconv.FormatUint(chain, 10))
 }
 
 // features switches on what every devnet has.

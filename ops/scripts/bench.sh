@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Benchmarks against stock. Environment: QUICK, ROUNDS, ONLY (scenarios, separated by commas), RETH (path of
-# an op-reth, which replaces stock's op-geth).
+# an op-reth, as the unpatched client).
 #
 #   bench.sh              measure, to build/reports/bench.json, and make a page of it beside it
 #   bench.sh page <dir>   make the page from it: <dir>/benchmarks.md, <dir>/images
@@ -17,6 +17,10 @@ if [ "${1:-}" = page ]; then
   page "$root/${2:?bench.sh page: expected a directory}"
   exit
 fi
+
+# Ours and stock are compiled as a release is.
+. ops/install/goenv.sh
+make -s stock bin/op-node bin/op-geth bin/devnet
 
 mkdir -p "$reports"
 parts=$reports/bench.parts

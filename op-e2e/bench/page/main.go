@@ -9,6 +9,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -22,7 +23,7 @@ func main() {
 	flag.StringVar(&f.images, "images", "../../../docs/images", "directory for the plots")
 	flag.StringVar(&f.notes, "notes", "notes.md", "Markdown for the end of the page; none if empty")
 	flag.Parse()
-	if err := write(f); err != nil {
+	if err := write(f, os.Stdout); err != nil {
 		fmt.Fprintln(os.Stderr, "page:", err)
 		os.Exit(1)
 	}
@@ -30,7 +31,8 @@ func main() {
 
 type files struct{ in, out, images, notes string }
 
-func write(f files) error {
+// write makes the page, and prints the aims.
+func write(f files, out io.Writer) error {
 	r, err := readReport(f.in)
 	if err != nil {
 		return err
@@ -53,6 +55,9 @@ func write(f files) error {
 	}
 	if err := os.WriteFile(f.out, []byte(strings.TrimSpace(p.String())+"\n"), 0o644); err != nil {
 		return fmt.Errorf("write the page: %w", err)
+	}
+	for _, e := range expectations(r) {
+		fmt.Fprintf(out, "%-12s  %s: %s (%s)\n", strings.Trim(string(e.verdict), "*"), e.what, e.measured, e.expected)
 	}
 	return nil
 }

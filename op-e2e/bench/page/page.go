@@ -69,6 +69,9 @@ type section struct {
 }
 
 var sections = []section{
+	{"A real chain's workload", func(r *Report) bool { return len(r.Mixed) > 0 }, writeMixed},
+	{"Latency", func(r *Report) bool { return len(r.Latency) > 0 }, writeLatency},
+	{"On an unpatched client", func(r *Report) bool { return r.OnClient != nil }, writeOnClient},
 	{"Saturation", func(r *Report) bool { return len(r.Saturation) > 0 }, writeSaturation},
 	{"Overhead", func(r *Report) bool { return r.Overhead != nil }, writeOverhead},
 	{"Bundles", func(r *Report) bool { return r.CrossChain != nil && len(r.CrossChain.Bundles) > 0 }, writeBundles},
@@ -115,13 +118,9 @@ func writeIntroduction(p *page, r *Report) {
 	p.text("# Benchmarks")
 	p.text("`make bench` measures the shared sequencer (*ours*) beside the OP Stack without it (*stock*), and `make bench-page` writes this page. " +
 		"`make bench QUICK=1` is shorter and rougher. Rounds take turns on one machine, with the load and L1: read the ratios.")
-	client := "an op-geth for each chain, which has this project's rules of upgrades"
-	if r.Versions.OpReth != "" {
-		client = "an op-reth for each chain (" + r.Versions.OpReth + ")"
-	}
-	p.text("- **Ours** is one operator with its engines in op-node's process, as in devnets. **Split** has them in processes of their own, as operators do. **Client** has those of stock, without this project's patches.\n"+
-		"- **Stock** is an op-node and %s.\n"+
-		"- A cell is the median of the rounds, with the least and the most if they differ from it by more than a fifth. CPU is processor time, of sequencer and engines.", client)
+	p.text("- Both are compiled as a release is. **Stock** is an op-node and an op-geth for each chain; that has this project's rules of upgrades.\n" +
+		"- **Ours** is one op-node, and this project's op-geth for each chain, unless a section says otherwise.\n" +
+		"- A cell is the median of the rounds, with the least and the most if they differ from it by more than a fifth. CPU is processor time, of sequencer and engines.")
 	m, v := r.Machine, r.Versions
 	p.text("Measured on %s with `%s` (%s, %s minutes): %s, %s, %s GB of memory, kernel %s, %s, load %s at the start. Ours is commit %s, with optimism %s, op-geth %s and CometBFT %s.",
 		r.When.UTC().Format("2006-01-02 15:04")+" UTC", r.Command, kind(r.Quick), number(r.Minutes),
@@ -141,26 +140,59 @@ func kind(quick bool) string {
 	return "a full run"
 }
 
-// writeSummary names what is not met. What is met stands in the sections, and its limit in expect.go.
 func writeSummary(p *page, es []expectation) {
 	if len(es) == 0 {
 		return
 	}
-	p.heading("Expected and measured")
+	p.heading("Aims")
 	rows, n := [][]string{}, 0
 	for _, e := range es {
 		if e.verdict == met {
 			n++
-			continue
 		}
-		rows = append(rows, []string{e.what, e.expected, e.measured})
+		rows = append(rows, []string{e.what, e.expected, e.measured, string(e.verdict)})
 	}
-	if len(rows) == 0 {
-		p.text("All %d expectations of `op-e2e/bench/page/expect.go` are met.", n)
-		return
+	p.text("%d of %d are met.", n, len(es))
+	p.table([]string{"What", "Aim", "Measured", "Verdict"}, rows)
+}
+
+func writeMixed(p *page, r *Report) {
+	p.text("Four operators, each a process with its two engines beside it, share the machine. Of ten transactions, five transfer a token to a random holder, " +
+		"three swap, and two fund a new account. Bundles and synchronous calls write to random holders on both chains. The state is that token's balances, " +
+		"and no cache has it at the start. Waiting transactions are executable, but throttled. A slot's time leaves out the votes. " +
+		"Latency is from `eth_sendRawTransaction` to the unsafe head.")
+	rows := [][]string{}
+	for _, m := range r.Mixed {
+		rows = append(rows, []string{
+			m.Engines, number(float64(m.State) / million), fmt.Sprintf("%d, %d", m.Waiting, m.Unsafe), strconv.Itoa(m.Seconds),
+			number(m.Transactions), number(m.Gas / million), fmt.Sprintf("%d, %d", m.Bundles, m.Calls), strconv.Itoa(m.Failed), number(m.Missed),
+			number(m.Slot), number(m.NodeCPU) + " + " + number(m.EngineCPU), number(m.NodeMemory), number(m.LatencyP50) + ", " + number(m.LatencyP99),
+		})
 	}
-	p.text("%d of %d expectations of `op-e2e/bench/page/expect.go` are met. Not met, or not measured (–):", n, len(es))
-	p.table([]string{"What", "Expected", "Measured"}, rows)
+	p.table([]string{
+		"Engines", "State, million slots", "Waiting, unsafe bundles", "Seconds", "Transactions a second", "Mgas/s", "Bundles, calls", "Failed", "Slots missed",
+		"A slot's time, ms", "An operator's CPU for a slot, op-node + engines, ms", "op-node, MB", "Latency p50, p99, ms",
+	}, rows)
+}
+
+func writeOnClient(p *page, r *Report) {
+	c := r.OnClient
+	client := c.Engines
+	if r.Versions.OpReth != "" {
+		client += " (" + r.Versions.OpReth + ")"
+	}
+	p.text("Stock's op-node and ours, both on %s. The load is that of the next two sections: first transfers at saturation, then %d a second.", client, c.Overhead.Rate)
+	figures := slices.DeleteFunc(c.Saturation.figures(), func(f figure) bool { return f.pair.zero() })
+	p.compare(append(figures, overheadFigures(&c.Overhead)...))
+}
+
+func writeLatency(p *page, r *Report) {
+	p.text("Milliseconds from sending to one of four operators until it tells of the agreement, with five subblocks in a slot of 1 s. The op-nodes share a process.")
+	rows := [][]string{}
+	for _, l := range r.Latency {
+		rows = append(rows, []string{l.Engines, strconv.Itoa(l.Bundles), number(l.BundleP50), number(l.BundleP99), number(l.CallP50), number(l.TransactionP50), number(l.TransactionP99)})
+	}
+	p.table([]string{"Engines", "Bundles", "Bundle p50", "Bundle p99", "Synchronous call p50", "Transaction p50", "Transaction p99"}, rows)
 }
 
 // figure is a row of a table that compares.
@@ -170,11 +202,10 @@ type figure struct {
 }
 
 // compared are the headings of figures.
-var compared = []string{"Figure", "Stock", "Ours", "Ours/stock", "Split", "Split/stock", "Client", "Client/stock"}
+var compared = []string{"Figure", "Stock", "Ours", "Ours/stock"}
 
 func (f figure) cells() []string {
-	return []string{f.name, spread(f.pair.Stock), spread(f.pair.Ours), ratioText(f.pair.Ours, f.pair.Stock),
-		spread(f.pair.Split), ratioText(f.pair.Split, f.pair.Stock), spread(f.pair.Client), ratioText(f.pair.Client, f.pair.Stock)}
+	return []string{f.name, spread(f.pair.Stock), spread(f.pair.Ours), ratioText(f.pair.Ours, f.pair.Stock)}
 }
 
 func (p *page) compare(figures []figure) {
@@ -262,7 +293,7 @@ func overheadFigures(o *Overhead) []figure {
 }
 
 func writeBundles(p *page, r *Report) {
-	p.text("With a transfer on every chain. Each of 1500 senders sends the next one when the last one is in blocks.")
+	p.text("One operator with embedded engines. A bundle has a transfer on every chain. Each of 1500 senders sends the next one when the last one is in blocks.")
 	rows := [][]string{}
 	for _, b := range r.CrossChain.Bundles {
 		rows = append(rows, []string{strconv.Itoa(b.Chains), strconv.Itoa(b.Seconds),

@@ -6,6 +6,7 @@ import (
 	"go/parser"
 	"go/token"
 	"go/types"
+	"io"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -34,8 +35,8 @@ func TestVerdicts(t *testing.T) {
 		measured string
 		want     verdict
 	}{
-		{"gas at the limit", func(r *Report) { r.Saturation[0].GasPerCPU = pair(2e6, 3e6) }, "Saturation, transfers", "1.5", met},
-		{"gas below the limit by what rounding hides", func(r *Report) { r.Saturation[0].GasPerCPU = pair(1e6, 1.4996e6) }, "Saturation, transfers", "1.4996", notMet},
+		{"gas at the limit", func(r *Report) { r.Saturation[0].GasPerCPU = pair(2e6, 4e6) }, "Saturation, transfers", "2", met},
+		{"gas below the limit by what rounding hides", func(r *Report) { r.Saturation[0].GasPerCPU = pair(1e6, 1.9996e6) }, "Saturation, transfers", "1.9996", notMet},
 		{"gas of stock unknown", func(r *Report) { r.Saturation[0].GasPerCPU.Stock = nil }, "Saturation, transfers", none, notMeasured},
 		{"latency at the limit", func(r *Report) { r.Overhead.LatencyP50 = pair(100, 102) }, "Overhead: median latency", "1.02", met},
 		{"latency above", func(r *Report) { r.Overhead.LatencyP50 = pair(100, 103) }, "Overhead: median latency", "1.03", notMet},
@@ -58,8 +59,18 @@ func TestVerdicts(t *testing.T) {
 		{"no more than two chains", func(r *Report) { r.Scale = []Scale{{Chains: 2}} }, "Scale: CPU", none, notMeasured},
 		{"no slot missed", func(r *Report) { r.Scale = []Scale{{Chains: 29, Seconds: 60}} }, "Scale: slots", "0, in 60 s", met},
 		{"a slot missed", func(r *Report) { r.Scale = []Scale{{Chains: 29, Seconds: 60, Missed: 1}} }, "Scale: slots", "1, in 60 s", notMet},
-		{"verified in less", func(r *Report) { r.Follower[0].Build, r.Follower[0].Verify = Values{100}, Values{59} }, "Following, transfers it knows", "0.59", met},
-		{"verified at the limit", func(r *Report) { r.Follower[0].Build, r.Follower[0].Verify = Values{100}, Values{60} }, "Following, transfers it knows", "0.6", notMet},
+		{"verified at the limit", func(r *Report) { r.Follower[0].Build, r.Follower[0].Verify = Values{100}, Values{80} }, "Following, transfers it knows", "0.8", met},
+		{"verified in more", func(r *Report) { r.Follower[0].Build, r.Follower[0].Verify = Values{100}, Values{81} }, "Following, transfers it knows", "0.81", notMet},
+		{"fewer transfers on a client", func(r *Report) { r.OnClient.Saturation.GasPerSecond = pair(100, 99) }, "On op-reth: transfers", "0.99", notMet},
+		{"gas on a client", func(r *Report) { r.OnClient.Saturation.GasPerCPU = pair(100, 75) }, "On op-reth: gas", "0.75", met},
+		{"CPU on a client", func(r *Report) { r.OnClient.Overhead.CPU = pair(100, 126) }, "On op-reth: CPU", "1.26", notMet},
+		{"bytes of ten operators", func(r *Report) { r.Operators = []Operators{{Operators: 10, Bytes: 100, Sent: 310}} }, "Bytes", "3.1", notMet},
+		{"a big slot", func(r *Report) {
+			r.Operators, r.BigSlot = []Operators{{Operators: 1, P50: 1}, {Operators: 4, P50: 100}}, &BigSlot{Operators: 4, CommitP50: 500}
+		}, "Commit", "5", met},
+		{"a long tail", func(r *Report) { r.Latency[0].BundleP50, r.Latency[0].BundleP99 = 100, 171 }, "Latency", "1.71", notMet},
+		{"growth with the state", func(*Report) {}, "Growth on op-reth at 10 times the state", "1.5, 1.25", met},
+		{"memory that grows faster", func(r *Report) { r.Mixed[1].NodeMemory = 2200 }, "Growth on op-reth at 10 times the waiting", "2, 11", notMet},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := read(t)
@@ -93,7 +104,8 @@ func TestPage(t *testing.T) {
 	for _, want := range []string{
 		"`make bench QUICK=1`",
 		"Measured on 2026-11-26 18:00 UTC with `make bench` (a full run, 87.3 minutes): Test | CPU @ 2.50GHz, 2 CPUs, 7.76 GB of memory,",
-		"11 of 14 expectations",
+		"15 of 21 are met",
+		"| op-reth | 5 | 1000, 300 | 150 | 80 + 200 | 250 | 700, 1300 |",
 		"| storage | Gas for a CPU second, Mgas | 30 | 45 | 1.5 |",
 		"| tokens | Slots of a chain without a block | 0 (0 to 1) | 0 | – |",
 		"![Gas for a second of processor time](images/bench-saturation.svg)",
@@ -124,14 +136,14 @@ func TestPartialReport(t *testing.T) {
 			headings = append(headings, strings.TrimSpace(h))
 		}
 	}
-	if want := []string{"Expected and measured", "Overhead", "Messages"}; !slices.Equal(headings, want) {
+	if want := []string{"Aims", "Overhead", "Messages"}; !slices.Equal(headings, want) {
 		t.Errorf("headings %q, want %q", headings, want)
 	}
 	if len(p.charts) != 1 || p.charts[0].name != "overhead" {
 		t.Errorf("charts: %v", p.charts)
 	}
 	for _, want := range []string{"a quick run", "load 2.7 at the start", "had other work when the run began",
-		"\nNot run: saturation, bundles, bundles that conflict, number of chains, number of operators, following, a big slot, catching up.\n"} {
+		"\nNot run: a real chain's workload, latency, on an unpatched client, saturation, bundles, bundles that conflict, number of chains, number of operators, following, a big slot, catching up.\n"} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page does not have %q", want)
 		}
@@ -162,7 +174,7 @@ func writeAll(t *testing.T) map[string][]byte {
 	if err := os.WriteFile(filepath.Join(dir, "bench-gone.svg"), nil, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if err := write(files{in: sample, out: filepath.Join(dir, "benchmarks.md"), images: dir, notes: "notes.md"}); err != nil {
+	if err := write(files{in: sample, out: filepath.Join(dir, "benchmarks.md"), images: dir, notes: "notes.md"}, io.Discard); err != nil {
 		t.Fatal(err)
 	}
 	names, err := filepath.Glob(filepath.Join(dir, "*"))

@@ -16,6 +16,9 @@ type Report struct {
 	Machine  Machine   `json:"machine"`
 	Versions Versions  `json:"versions"`
 
+	Mixed      []Mixed      `json:"mixed"`
+	OnClient   *OnClient    `json:"onClient"`
+	Latency    []Latency    `json:"latency"`
 	Saturation []Saturation `json:"saturation"`
 	Overhead   *Overhead    `json:"overhead"`
 	CrossChain *CrossChain  `json:"crossChain"`
@@ -68,6 +71,43 @@ type Overhead struct {
 	CPU        Pair `json:"cpuMsPerBlock"`
 	CPUEmpty   Pair `json:"cpuMsPerEmptyBlock"`
 	Memory     Pair `json:"memoryMB"`
+}
+
+type OnClient struct {
+	Engines    string     `json:"engines"`
+	Overhead   Overhead   `json:"overhead"`
+	Saturation Saturation `json:"saturation"`
+}
+
+type Mixed struct {
+	Engines string `json:"engines"`
+	State   int    `json:"stateSlots"`
+	Waiting int    `json:"waiting"`
+	Unsafe  int    `json:"unsafeBundles"`
+	Seconds int    `json:"seconds"`
+
+	Transactions float64 `json:"transactionsPerSecond"`
+	Gas          float64 `json:"gasPerSecond"`
+	Bundles      int     `json:"bundles"`
+	Calls        int     `json:"calls"`
+	Failed       int     `json:"failed"`
+	Missed       float64 `json:"slotsMissed"`
+	Slot         float64 `json:"slotMs"`
+	NodeCPU      float64 `json:"nodeCPUMs"`
+	EngineCPU    float64 `json:"engineCPUMs"`
+	NodeMemory   float64 `json:"nodeMemoryMB"`
+	LatencyP50   float64 `json:"latencyP50"`
+	LatencyP99   float64 `json:"latencyP99"`
+}
+
+type Latency struct {
+	Engines        string  `json:"engines"`
+	Bundles        int     `json:"bundles"`
+	BundleP50      float64 `json:"bundleP50"`
+	BundleP99      float64 `json:"bundleP99"`
+	CallP50        float64 `json:"callP50"`
+	TransactionP50 float64 `json:"transactionP50"`
+	TransactionP99 float64 `json:"transactionP99"`
 }
 
 type CrossChain struct {
@@ -179,19 +219,17 @@ func (v Values) in(per float64) Values {
 	return s
 }
 
-// Pair is one figure of stock and of ours: with engines embedded, split off, and on stock's.
+// Pair is one figure of stock and of ours.
 type Pair struct {
-	Stock  Values `json:"stock"`
-	Ours   Values `json:"ours"`
-	Split  Values `json:"split"`
-	Client Values `json:"client"`
+	Stock Values `json:"stock"`
+	Ours  Values `json:"ours"`
 }
 
 func (p Pair) in(per float64) Pair {
-	return Pair{p.Stock.in(per), p.Ours.in(per), p.Split.in(per), p.Client.in(per)}
+	return Pair{p.Stock.in(per), p.Ours.in(per)}
 }
 
-func (p Pair) all() Values { return slices.Concat(p.Stock, p.Ours, p.Split, p.Client) }
+func (p Pair) all() Values { return slices.Concat(p.Stock, p.Ours) }
 
 // zero is whether every round of every system has 0.
 func (p Pair) zero() bool {

@@ -20,6 +20,7 @@ var (
 	roundsFlag      = &cli.IntFlag{Name: "rounds", EnvVars: env("ROUNDS"), Usage: "Rounds beside stock. 0: 3, or 1 with --quick."}
 	onlyFlag        = &cli.StringFlag{Name: "only", EnvVars: env("ONLY"), Usage: "Scenarios to run, separated by commas: " + strings.Join(bench.Scenarios(), ", ") + ". Empty: all."}
 	stockFlag       = &cli.StringFlag{Name: "stock", EnvVars: env("STOCK"), Value: filepath.Join("build", "stock"), Usage: "Directory of stock's binaries, op-node and op-geth."}
+	benchNodeFlag   = &cli.StringFlag{Name: "op-node", EnvVars: env("OP_NODE"), Value: filepath.Join("bin", "op-node"), Usage: "Our op-node."}
 	mergeFlag       = &cli.StringFlag{Name: "merge", EnvVars: env("MERGE"), Usage: "Files with parts of the report that were measured before, separated by commas."}
 	// benchOperatorsFlag is read by baseConfig. Each scenario has its own number.
 	benchOperatorsFlag = &cli.IntFlag{Name: operatorsFlag.Name, Value: 1, Hidden: true}
@@ -27,7 +28,7 @@ var (
 
 var benchFlags = slices.Concat(
 	commonWithout(operatorsFlag, separateFlag, dataDirFlag),
-	[]cli.Flag{benchOperatorsFlag, benchQuickFlag, roundsFlag, onlyFlag, stockFlag, mergeFlag, benchReportFlag},
+	[]cli.Flag{benchOperatorsFlag, benchQuickFlag, roundsFlag, onlyFlag, stockFlag, benchNodeFlag, mergeFlag, benchReportFlag},
 )
 
 var benchCommand = &cli.Command{
@@ -52,13 +53,13 @@ func measureAll(c *cli.Context) error {
 	cfg := bench.DefaultConfig(c.App.Writer, dc.Log)
 	dc.Dir, dc.RemoveDir = "", false
 	if !c.IsSet(enginesFlag.Name) {
-		dc.Engines = devnet.Embedded // an op-reth is for stock, and for ours on its engines
+		dc.Engines = devnet.Embedded // scenarios choose an op-reth themselves
 	}
 	cfg.Devnet, cfg.Quick, cfg.Only, cfg.Commit = dc, c.Bool(benchQuickFlag.Name), only, fmt.Sprintf("%.8s", version.Commit())
 	if cfg.Rounds = c.Int(roundsFlag.Name); cfg.Rounds < 0 || cfg.Rounds > 100 {
 		return fmt.Errorf("--%s: %d: expected 0 to 100", roundsFlag.Name, cfg.Rounds)
 	}
-	cfg.Stock = c.String(stockFlag.Name)
+	cfg.Stock, cfg.Node = c.String(stockFlag.Name), c.String(benchNodeFlag.Name)
 	rep := new(bench.Report)
 	for _, path := range list(c.String(mergeFlag.Name)) {
 		if err := rep.Merge(path); err != nil {

@@ -1,0 +1,190 @@
+package bench
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/big"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/core/vm"
+	"github.com/ethereum/go-ethereum/core/vm/program"
+	"github.com/ethereum/go-ethereum/crypto"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/ethereum-optimism/optimism/op-core/predeploys"
+	"github.com/ethereum-optimism/optimism/op-node/rollup/derive"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+)
+
+// A large state is a token with millions of holders. It is made in blocks, because clients hash a genesis at every start.
+
+var (
+	issuer = common.HexToAddress("0x1550e5")
+	// heldToken is a proxy of the devnet's token, as most real tokens are proxies.
+	heldToken = crypto.CreateAddress(issuer, 0)
+)
+
+const (
+	firstHolder     = 1 << 40
+	holderBalance   = 1000
+	holdersPerIssue = 625 // of one deposit, which stays below the gas limit of a transaction
+	issuesPerBlock  = 80
+	issueGas        = holdersPerIssue*22_300 + 100_000
+)
+
+func holder(i int) common.Address { return common.BigToAddress(big.NewInt(firstHolder + int64(i))) }
+
+// heldTokenCode passes calls on to a token. A call of the issuer instead gives a balance to the holders from the one that it
+// names on, without the logs that every operator would have to index.
+func heldTokenCode(token common.Address) []byte {
+	const balanceSeed = 0x87a211a2 // of Solady's ERC20: a balance is at the hash of its owner, eight zero bytes and this
+	assemble := func(issueAt, returnAt uint64) (p *program.Program, _, _ uint64) {
+		jumpIf := func(to uint64) { p.Append([]byte{byte(vm.PUSH1), byte(to), byte(vm.JUMPI)}) }
+		p = program.New().Op(vm.CALLER).Push(issuer).Op(vm.EQ)
+		jumpIf(issueAt)
+		p.Op(vm.CALLDATASIZE).Push0().Push0().Op(vm.CALLDATACOPY)
+		p.Push0().Push0().Op(vm.CALLDATASIZE).Push0().Push(token).Op(vm.GAS, vm.DELEGATECALL)
+		p.Op(vm.RETURNDATASIZE).Push0().Push0().Op(vm.RETURNDATACOPY, vm.RETURNDATASIZE, vm.SWAP1)
+		jumpIf(returnAt)
+		p.Push0().Op(vm.REVERT)
+		_, returnAt = p.Jumpdest()
+		p.Push0().Op(vm.RETURN)
+
+		_, issueAt = p.Jumpdest()
+		p.Push(balanceSeed).Push(12).Op(vm.MSTORE).Push(holdersPerIssue)
+		_, loop := p.Jumpdest()
+		p.Push(1).Op(vm.SWAP1, vm.SUB) // how many are left after this one
+		p.Op(vm.DUP1).Push0().Op(vm.CALLDATALOAD, vm.ADD).Push0().Op(vm.MSTORE)
+		p.Push(holderBalance).Push(32).Push(12).Op(vm.KECCAK256, vm.SSTORE, vm.DUP1)
+		jumpIf(loop)
+		return p, issueAt, returnAt
+	}
+	_, issueAt, returnAt := assemble(0, 0)
+	p, _, _ := assemble(issueAt, returnAt)
+	return p.Bytes()
+}
+
+// issue gives each operator of a devnet that has not run yet engines with so many holders on each chain, and with money for
+// the senders. The engines' files are in no cache afterwards.
+func issue(ctx context.Context, dc devnet.Config, holders int, senders []*sender) (err error) {
+	dc.Bare = true
+	d, err := devnet.Start(ctx, dc)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, d.Stop(context.WithoutCancel(ctx))) }()
+	var group errgroup.Group
+	for _, chain := range d.Chains() {
+		group.Go(func() error {
+			first := d.EngineDir(0, chain)
+			g, err := d.StartClient(ctx, chain, first)
+			if err != nil {
+				return err
+			}
+			if err := errors.Join(issueOn(ctx, d, dc, g, chain, holders, senders), g.Stop(ctx)); err != nil {
+				return fmt.Errorf("state of chain %d: %w", chain, err)
+			}
+			for i := 1; i < dc.Operators; i++ {
+				if err := errors.Join(copyDir(ctx, first, d.EngineDir(i, chain)), uncache(d.EngineDir(i, chain))); err != nil {
+					return err
+				}
+			}
+			return uncache(first)
+		})
+	}
+	return group.Wait()
+}
+
+// issueOn makes the blocks as a sequencer would, but with larger gas limits, and without waiting for their time.
+func issueOn(ctx context.Context, d *devnet.Devnet, dc devnet.Config, g *devnet.Geth, chain uint64, holders int, senders []*sender) error {
+	rollup := d.Genesis().Rollup[chain]
+	client, err := engine.Dial(ctx, dc.Log, rollup, g.Auth(), g.JWT(), engine.Options{Standard: true, CallTimeout: roundTime})
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	origin := eth.BlockToInfo(d.Genesis().L1.ToBlock())
+	sys, head := rollup.Genesis.SystemConfig, rollup.Genesis.L2
+	for _, deposits := range issueBlocks(d.Genesis().TestToken, holders, senders) {
+		number := head.Number + 1
+		at := rollup.TimestampForBlock(number)
+		info, err := derive.L1InfoDepositBytes(rollup, d.Genesis().L1.Config, sys, number, origin, at)
+		if err != nil {
+			return err
+		}
+		limit := eth.Uint64Quantity(sys.GasLimit) // op-node goes on with that of the last block
+		attrs := &eth.PayloadAttributes{
+			Timestamp: eth.Uint64Quantity(at), PrevRandao: eth.Bytes32(origin.MixDigest()), SuggestedFeeRecipient: predeploys.SequencerFeeVaultAddr,
+			Withdrawals: &types.Withdrawals{}, ParentBeaconBlockRoot: new(common.Hash), Transactions: []eth.Data{info}, NoTxPool: true,
+			GasLimit: &limit, EIP1559Params: &sys.EIP1559Params, MinBaseFee: &sys.MinBaseFee,
+		}
+		for i, tx := range deposits {
+			tx.SourceHash = crypto.Keccak256Hash(head.Hash[:], big.NewInt(int64(i)).Bytes())
+			raw, err := types.NewTx(tx).MarshalBinary()
+			if err != nil {
+				return err
+			}
+			attrs.Transactions = append(attrs.Transactions, raw)
+			limit += eth.Uint64Quantity(tx.Gas * rollup.ChainOpConfig.EIP1559Elasticity) // so that the base fee does not rise
+		}
+		if head, err = addBlock(ctx, client, dc.Engines == devnet.Process, head, attrs); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// issueBlocks returns the deposits of each block.
+func issueBlocks(token common.Address, holders int, senders []*sender) [][]*types.DepositTx {
+	first := []*types.DepositTx{{From: issuer, Gas: 1_000_000, Data: program.New().ReturnViaCodeCopy(heldTokenCode(token)).Bytes()}}
+	for _, s := range senders {
+		first = append(first, &types.DepositTx{From: common.Address{1}, To: &s.Address, Mint: funds, Value: funds, Gas: 30_000})
+	}
+	var issues []*types.DepositTx
+	for i := 0; i < holders; i += holdersPerIssue {
+		issues = append(issues, &types.DepositTx{From: issuer, To: &heldToken, Gas: issueGas, Data: common.LeftPadBytes(holder(i).Bytes(), 32)})
+	}
+	const empty = 4 // a client that stops may drop its newest blocks
+	return slices.Concat([][]*types.DepositTx{first}, slices.Collect(slices.Chunk(issues, issuesPerBlock)), make([][]*types.DepositTx, empty))
+}
+
+// addBlock makes a block the head. With sessions it runs only once.
+func addBlock(ctx context.Context, c *engine.Client, sessions bool, parent eth.BlockID, attrs *eth.PayloadAttributes) (eth.BlockID, error) {
+	var block *eth.ExecutionPayloadEnvelope
+	var err error
+	if sessions {
+		var s engine.Session
+		if s, err = c.Open(ctx, parent, attrs); err == nil {
+			block, err = s.Seal(ctx)
+		}
+		if err == nil {
+			err = c.Insert(ctx, block.ExecutionPayload.BlockHash)
+		}
+	} else if block, err = c.Build(ctx, parent.Hash, attrs); err == nil {
+		err = c.Import(ctx, block)
+	}
+	if err != nil {
+		return eth.BlockID{}, err
+	}
+	return block.ExecutionPayload.ID(), c.SetHead(ctx, block.ExecutionPayload.BlockHash, common.Hash{}, common.Hash{})
+}
+
+// copyDir keeps files sparse, as op-reth's database is.
+func copyDir(ctx context.Context, from, to string) error {
+	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
+		return err
+	}
+	if out, err := exec.CommandContext(ctx, "cp", "--archive", "--sparse=always", from, to).CombinedOutput(); err != nil {
+		return fmt.Errorf("copy %s: %w: %s", from, err, out)
+	}
+	return nil
+}
