@@ -153,8 +153,8 @@ const (
 // block is complete. Transactions run through the stock builder's functions, so the same
 // transactions give the same block as there.
 //
-// A session holds the block's state in memory until Seal or Discard. It starts no
-// goroutines. Its methods may be called concurrently and run one after the other.
+// A session holds the block's state in memory until Seal or Discard. No goroutine
+// outlives a call. Its methods may be called concurrently and run one after the other.
 // Only Interrupt and Publish do not wait.
 type Session struct {
 	mu       sync.Mutex
@@ -285,6 +285,7 @@ func (s *Session) executeAll(ctx context.Context, txs []*types.Transaction, atom
 	s.env.expect(txs)
 	if len(txs) >= recoverAhead {
 		core.SenderCacher().Recover(s.env.signer, txs) // costs more than running a transfer
+		defer sizeAhead(txs)()
 	}
 	s.env.evm.Config.OnResult = func(data []byte, err error) { s.output, s.vmErr = data, err }
 	defer func() { s.env.evm.Config.OnResult = nil }()
@@ -305,6 +306,21 @@ func (s *Session) executeAll(ctx context.Context, txs []*types.Transaction, atom
 		return results, s.rollback(before.id)
 	}
 	return results, s.release(before.id)
+}
+
+// sizeAhead compresses transactions for their L1 fee on another processor, until stop returns. That is most of the
+// time for large ones. It begins with the last, so that it and the execution do no transaction twice before they meet.
+func sizeAhead(txs []*types.Transaction) (stop func()) {
+	var stopped atomic.Bool
+	var done sync.WaitGroup
+	done.Add(1)
+	go func() {
+		defer done.Done()
+		for i := len(txs) - 1; i >= 0 && !stopped.Load(); i-- {
+			txs[i].RollupCostData()
+		}
+	}()
+	return func() { stopped.Store(true); done.Wait() }
 }
 
 // executeUntilError runs transactions up to the first whose result has an error. With mustSucceed, a
