@@ -38,6 +38,7 @@ type poolRig struct {
 	noContent atomic.Bool // txpool_content fails, so only news can help
 
 	sawBodies, sawHashes atomic.Bool
+	polls, copies        atomic.Int64
 }
 
 // latch is a contract that sets its slot 0 to 1.
@@ -62,6 +63,8 @@ func newPoolRig(t *testing.T) *poolRig {
 
 func (p *poolRig) proxy(t *testing.T, client string) string {
 	toClient := func(msg []byte) []byte {
+		p.polls.Add(int64(bytes.Count(msg, []byte("txpool_status"))))
+		p.copies.Add(int64(bytes.Count(msg, []byte("txpool_content"))))
 		if p.noContent.Load() {
 			return bytes.ReplaceAll(msg, []byte("txpool_content"), []byte("txpool_nothing"))
 		}
@@ -234,6 +237,26 @@ func TestStockPoolFillAsksForNews(t *testing.T) {
 		}
 		p.seal(s)
 	}
+}
+
+// A voter opens its next block up to a slot after the client's pool has dropped the last one's transactions. That is no
+// reason to read the whole pool.
+func TestStockPoolIsNotCopiedAfterEachBlock(t *testing.T) {
+	p, ctx := newPoolRig(t), ctxFor(t)
+	p.awaitNews()
+	s, tx := p.open(), p.transfer(0, 0, 1)
+	p.send(tx)
+	p.await(true, tx)
+	p.fills(s, engine.FillOptions{}, tx)
+	block, err := s.Seal(ctx)
+	require.NoError(t, err)
+	require.NoError(t, p.engine.Insert(ctx, block.ExecutionPayload.BlockHash))
+	require.NoError(t, p.engine.Client.SetHead(ctx, block.ExecutionPayload.BlockHash, common.Hash{}, common.Hash{}))
+	require.Eventually(t, func() bool {
+		polls, copies := p.polls.Load(), p.copies.Load()
+		time.Sleep(3 * time.Second)
+		return p.polls.Load() >= polls+4 && p.copies.Load() == copies
+	}, time.Minute, time.Millisecond)
 }
 
 // op-reth announces only the hashes of transactions that have waited for a nonce.

@@ -86,6 +86,7 @@ type sealed struct {
 	payload *eth.ExecutionPayloadEnvelope
 	on      *layer // the state that it was run on here; nil: the client has other results
 	changed values
+	txs     types.Transactions
 }
 
 // maxSealed is how many sealed blocks are kept for Insert. A slot seals one.
@@ -353,6 +354,7 @@ func (e *Engine) Insert(ctx context.Context, hash common.Hash) error {
 	if err := e.Import(ctx, b.payload); err != nil {
 		return err
 	}
+	e.news.inserted.Store(&b.txs)
 	if b.on != nil {
 		e.states.grow(b.on, common.Hash(b.payload.ExecutionPayload.StateRoot), b.changed)
 	}
@@ -364,40 +366,6 @@ func (e *Engine) SetHead(ctx context.Context, head, safe, finalized common.Hash)
 		return err
 	}
 	return e.follow(ctx, head)
-}
-
-// Look asks the client what it knows of transactions.
-func (e *Engine) Look(ctx context.Context, txs []engine.Sent) (*engine.Looked, error) {
-	head, err := e.Head(ctx)
-	if err != nil {
-		return nil, err
-	}
-	out := &engine.Looked{Time: head.Time, Transactions: make([]engine.Seen, len(txs))}
-	nonces, balances := make([]hexutil.Uint64, len(txs)), make([]*hexutil.Big, len(txs))
-	found := make([]*struct {
-		BlockHash *common.Hash `json:"blockHash"`
-	}, len(txs))
-	var calls []rpc.BatchElem
-	for i, tx := range txs {
-		calls = append(calls,
-			rpc.BatchElem{Method: "eth_getTransactionCount", Args: []any{tx.Sender, "latest"}, Result: &nonces[i]},
-			rpc.BatchElem{Method: "eth_getBalance", Args: []any{tx.Sender, "latest"}, Result: &balances[i]},
-			rpc.BatchElem{Method: "eth_getTransactionByHash", Args: []any{tx.Hash}, Result: &found[i]})
-	}
-	for part := range slices.Chunk(calls, maxBatch) {
-		if err := e.public.BatchCallContext(ctx, part); err != nil {
-			return nil, e.Wrap("look", fmt.Errorf("%w: %w", engine.ErrUnavailable, err))
-		}
-		for i, c := range part {
-			if c.Error != nil && i%3 != 2 { // that a transaction cannot be looked up now says as much as that it is not known
-				return nil, e.Wrap("look", c.Error)
-			}
-		}
-	}
-	for i := range txs {
-		out.Transactions[i] = engine.Seen{Nonce: uint64(nonces[i]), Balance: (*big.Int)(balances[i]), Pooled: found[i] != nil && found[i].BlockHash == nil}
-	}
-	return out, nil
 }
 
 // Find asks the public RPC, as the authenticated one of some clients does not serve it.

@@ -277,6 +277,18 @@ func (m *mirror) Stats() (pending, queued int) {
 	return len(m.byHash) - len(m.held), 0
 }
 
+// count says how many of the transactions the mirror has.
+func (m *mirror) count(txs types.Transactions) (n int) {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	for _, tx := range txs {
+		if m.byHash[tx.Hash()] != nil {
+			n++
+		}
+	}
+	return n
+}
+
 func (m *mirror) ContentFrom(from common.Address) (pending, queued []*types.Transaction) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -27,6 +28,10 @@ const (
 type news struct {
 	wanted     chan chan struct{} // each is closed after a poll that began later
 	incomplete chan struct{}      // full if the mirror needs the pool's content
+
+	// inserted are the transactions of the newest block. The client's pool drops them when that becomes its head, and the
+	// mirror only when the next block is opened.
+	inserted atomic.Pointer[types.Transactions]
 
 	// Only watchNews uses these.
 	filters filters
@@ -117,7 +122,10 @@ func (e *Engine) poll(ctx context.Context) ([]*types.Transaction, error) {
 	if err := errors.Join(calls[3].Error, calls[4].Error); err != nil { // as after a restart
 		return nil, err
 	}
-	before, _ := e.mirror.Stats()
+	least, _ := e.mirror.Stats()
+	if mined := e.news.inserted.Load(); mined != nil {
+		least -= e.mirror.count(*mined)
+	}
 	txs := make([]*types.Transaction, len(bodies))
 	for i, b := range bodies {
 		txs[i] = b.Transaction
@@ -126,8 +134,8 @@ func (e *Engine) poll(ctx context.Context) ([]*types.Transaction, error) {
 	for part := range slices.Chunk(slices.DeleteFunc(hashes, func(h common.Hash) bool { return !e.mirror.wants(h) }), maxBatch) {
 		e.fetchPooled(ctx, part)
 	}
-	after, _ := e.mirror.Stats()
-	e.news.compare(calls[0].Error == nil && before <= int(status.Pending) && int(status.Pending) <= after)
+	most, _ := e.mirror.Stats()
+	e.news.compare(calls[0].Error == nil && least <= int(status.Pending) && int(status.Pending) <= most)
 	return txs, nil
 }
 
@@ -150,8 +158,8 @@ func (f *filters) uninstall() []rpc.BatchElem {
 	}
 }
 
-// compare asks for the content if the counts keep differing. For a moment they do after each block, which the client's pool
-// and the mirror follow one after the other.
+// compare asks for the content if the counts keep differing. They do for a moment if the mirror follows a block before
+// the client's pool.
 func (n *news) compare(agree bool) {
 	switch {
 	case agree:

@@ -106,7 +106,7 @@ func (e *Engine) keepRun(payload *eth.ExecutionPayloadEnvelope, f *miner.Finishe
 	for hash, code := range codes {
 		e.states.codes.Add(hash, code)
 	}
-	e.keep(&sealed{payload: payload, on: runnerOf(f.State.Reader()).layer, changed: changed})
+	e.keep(&sealed{payload: payload, on: runnerOf(f.State.Reader()).layer, changed: changed, txs: f.Txs})
 	return nil
 }
 
