@@ -60,7 +60,7 @@ func (m *measurement) prepareIntents(ctx context.Context) error {
 
 	deposits := m.d.NewBundle()
 	for i := 0; i < 2*m.cfg.Senders; i += 2 {
-		user, err := devnet.User(uint64(i))
+		user, err := sender(i)
 		if err != nil {
 			return err
 		}

@@ -281,16 +281,20 @@ func (m *measurement) close() {
 	}
 }
 
+// sender is the account of one of them.
+func sender(i int) (devnet.Account, error) {
+	if i >= genesis.Users-1 { // the last user sends the load; upstream's genesis funds ten more
+		i++
+	}
+	return devnet.User(uint64(i))
+}
+
 // run has all senders send until the time is over.
 func (m *measurement) run(ctx context.Context) error {
 	ends := time.Now().Add(m.cfg.Duration)
 	group, ctx := errgroup.WithContext(ctx)
 	for i := range 2 * m.cfg.Senders {
-		account := uint64(i)
-		if account >= genesis.Users-1 { // the last user sends the load; upstream's genesis funds ten more
-			account++
-		}
-		user, err := devnet.User(account)
+		user, err := sender(i)
 		if err != nil {
 			return err
 		}
