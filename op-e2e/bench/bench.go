@@ -152,6 +152,7 @@ func Run(ctx context.Context, cfg Config, r *Report) error {
 	if m.Load > float64(m.CPUs) {
 		fmt.Fprintf(cfg.Out, "the machine has other work (load %.1f): figures will not be those of the software\n", m.Load)
 	}
+	defer func() { r.Minutes = round(time.Since(start).Minutes()) }()
 	for _, s := range scenarios() {
 		if !slices.Contains(cfg.Only, s.name) && (s.part || len(cfg.Only) > 0) {
 			continue
@@ -161,7 +162,6 @@ func Run(ctx context.Context, cfg Config, r *Report) error {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 	}
-	r.Minutes = round(time.Since(start).Minutes())
 	return nil
 }
 

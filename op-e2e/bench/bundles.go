@@ -51,7 +51,7 @@ func (c *Config) bundles(ctx context.Context, r *Report) error {
 
 func (c *Config) bundleRun(ctx context.Context, s *system, senders []*sender, out *CrossChain, conflict bool) error {
 	b := Bundles{Chains: len(s.chains), Seconds: c.pick(6, 8)}
-	for range c.pick(1, 3) {
+	for range c.pick(1, 2) {
 		if err := c.bundleRound(ctx, s, senders, &b); err != nil {
 			return err
 		}

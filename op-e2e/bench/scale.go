@@ -25,7 +25,7 @@ const (
 
 // scale measures sets of more and more chains, of which two have traffic.
 func (c *Config) scale(ctx context.Context, r *Report) error {
-	sizes := []int{2, 4, 8, 16, 29}
+	sizes := []int{2, 8, 29}
 	if c.Quick {
 		sizes = []int{2, 4}
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -68,7 +69,10 @@ func measureAll(c *cli.Context) error {
 	}
 	path := c.String(benchReportFlag.Name)
 	if err := bench.Run(c.Context, cfg, rep); err != nil {
-		return err
+		if rep.When.IsZero() { // nothing has run
+			return err
+		}
+		return errors.Join(fmt.Errorf("%w. What was measured before is in %s", err, path), writeReport(path, rep))
 	}
 	if err := writeReport(path, rep); err != nil {
 		return err
