@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
@@ -39,6 +40,8 @@ const (
 	holdersPerIssue = 625 // of one deposit, which stays below the gas limit of a transaction
 	issuesPerBlock  = 80
 	issueGas        = holdersPerIssue*22_300 + 100_000
+	// flushBlocks are empty, and follow the last issue. op-geth keeps the changes of 128 blocks in memory.
+	flushBlocks = 132
 )
 
 func holder(i int) common.Address { return common.BigToAddress(big.NewInt(firstHolder + int64(i))) }
@@ -77,6 +80,7 @@ func heldTokenCode(token common.Address) []byte {
 // the senders. The engines' files are in no cache afterwards.
 func issue(ctx context.Context, dc devnet.Config, holders int, senders []*sender) (err error) {
 	dc.Bare = true
+	dc.GenesisAge = time.Duration(flushBlocks+1+holders/holdersPerIssue/issuesPerBlock) * time.Second // a block time each
 	d, err := devnet.Start(ctx, dc)
 	if err != nil {
 		return err
@@ -114,9 +118,15 @@ func issueOn(ctx context.Context, d *devnet.Devnet, dc devnet.Config, g *devnet.
 	defer client.Close()
 	origin := eth.BlockToInfo(d.Genesis().L1.ToBlock())
 	sys, head := rollup.Genesis.SystemConfig, rollup.Genesis.L2
-	for _, deposits := range issueBlocks(d.Genesis().TestToken, holders, senders) {
-		number := head.Number + 1
+	blocks := issueBlocks(d.Genesis().TestToken, holders, senders)
+	for number := uint64(1); ; number++ {
 		at := rollup.TimestampForBlock(number)
+		var deposits []*types.DepositTx
+		if len(blocks) > 0 {
+			deposits, blocks = blocks[0], blocks[1:]
+		} else if at >= uint64(time.Now().Unix()) { // the set has little to catch up
+			return nil
+		}
 		info, err := derive.L1InfoDepositBytes(rollup, d.Genesis().L1.Config, sys, number, origin, at)
 		if err != nil {
 			return err
@@ -140,7 +150,6 @@ func issueOn(ctx context.Context, d *devnet.Devnet, dc devnet.Config, g *devnet.
 			return err
 		}
 	}
-	return nil
 }
 
 // issueBlocks returns the deposits of each block.
@@ -153,8 +162,7 @@ func issueBlocks(token common.Address, holders int, senders []*sender) [][]*type
 	for i := 0; i < holders; i += holdersPerIssue {
 		issues = append(issues, &types.DepositTx{From: issuer, To: &heldToken, Gas: issueGas, Data: common.LeftPadBytes(holder(i).Bytes(), 32)})
 	}
-	const empty = 4 // a client that stops may drop its newest blocks
-	return slices.Concat([][]*types.DepositTx{first}, slices.Collect(slices.Chunk(issues, issuesPerBlock)), make([][]*types.DepositTx, empty))
+	return slices.Concat([][]*types.DepositTx{first}, slices.Collect(slices.Chunk(issues, issuesPerBlock)), make([][]*types.DepositTx, flushBlocks))
 }
 
 // addBlock makes a block the head. With sessions it runs only once.

@@ -110,7 +110,9 @@ func (t *traffic) measure(ctx context.Context, out *Mixed) error {
 	if err != nil {
 		return err
 	}
-	if err := t.heads.wait(ctx, slices.Collect(maps.Keys(sent.at))); err != nil {
+	waiting, cancel := context.WithTimeout(ctx, bundleTime)
+	defer cancel()
+	if err := t.heads.wait(waiting, slices.Collect(maps.Keys(sent.at))); err != nil {
 		return err
 	}
 	var latency []time.Duration

@@ -141,23 +141,9 @@ func (t *traffic) pileUp(ctx context.Context, engines devnet.EngineMode, waiting
 		}
 	}
 	t.waiting = waiting
-	for ; t.unsafe < unsafe; t.unsafe += len(t.bundlers) {
-		var txs []common.Hash
-		for i, by := range t.bundlers {
-			args, hashes, err := signBundle(t.system, repeat(by, len(t.chains)), t.unsafe+i)
-			if err == nil {
-				_, err = t.shared.SendBundle(ctx, args)
-			}
-			if err != nil {
-				return fmt.Errorf("unsafe bundles: %w", err)
-			}
-			txs = append(txs, hashes...)
-			for _, chain := range t.chains {
-				by.nonces[chain]++
-			}
-		}
-		if err := t.heads.wait(ctx, txs); err != nil {
-			return err
+	for t.unsafe < unsafe {
+		if err := t.addUnsafe(ctx, min(unsafe-t.unsafe, bundlers)); err != nil {
+			return fmt.Errorf("unsafe bundles: %w", err)
 		}
 	}
 	for _, chain := range t.chains {
@@ -166,6 +152,38 @@ func (t *traffic) pileUp(ctx context.Context, engines devnet.EngineMode, waiting
 		}
 	}
 	return t.awaitBlocks(ctx, 3)
+}
+
+// addUnsafe sends bundles, and counts those that are executed.
+func (t *traffic) addUnsafe(ctx context.Context, n int) error {
+	if err := errors.Join(t.awaitOnTime(ctx), t.renumber(ctx, t.bundlers[:n])); err != nil {
+		return err
+	}
+	var sent []common.Hash
+	for i, by := range t.bundlers[:n] {
+		args, _, err := signBundle(t.system, repeat(by, len(t.chains)), t.unsafe+i)
+		if err != nil {
+			return err
+		}
+		res, err := t.shared.SendBundle(ctx, args)
+		if err != nil {
+			return err
+		}
+		sent = append(sent, res.BundleHash)
+	}
+	var failed error
+	before := t.unsafe
+	for _, hash := range sent {
+		if err := t.executed(ctx, hash, nil); err != nil {
+			failed = err
+			continue
+		}
+		t.unsafe++
+	}
+	if t.unsafe == before {
+		return failed
+	}
+	return t.awaitBlocks(ctx, 1)
 }
 
 // throttle limits the size of transactions at every operator, as op-batcher does.
@@ -263,7 +281,6 @@ func (t *traffic) offer(ctx context.Context, txs map[uint64][]*types.Transaction
 		by := t.bundlers[i%len(t.bundlers)]
 		for _, chain := range t.chains {
 			b.Tx(by.Account, devnet.MintToken(chain, 0, heldToken, t.anyHolder(), common.Big1))
-			by.nonces[chain]++
 		}
 		at(i, mixedBundles, func() error {
 			hash, err := b.Send(ctx)

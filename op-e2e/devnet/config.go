@@ -70,6 +70,9 @@ type Config struct {
 	// protocol's time.
 	MessageExpiry uint64
 
+	// GenesisAge dates the genesis of a new Dir back, which leaves time for blocks that are made beforehand.
+	GenesisAge time.Duration
+
 	// KarstIn and LagoonIn are how long after L1's genesis the rollups' upgrades become active. 0: they have them from
 	// the start.
 	KarstIn, LagoonIn time.Duration

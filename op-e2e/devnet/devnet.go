@@ -132,7 +132,7 @@ func (d *Devnet) prepare(ctx context.Context) error {
 			return err
 		}
 	}
-	gc := genesis.DevConfig(artifacts, now(), d.chains...)
+	gc := genesis.DevConfig(artifacts, now()-uint64(d.cfg.GenesisAge/time.Second), d.chains...)
 	for i := range gc.Chains {
 		gc.Chains[i].BlockTime = d.cfg.blockTime(gc.Chains[i].ID)
 	}
