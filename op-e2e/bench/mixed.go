@@ -71,6 +71,9 @@ func (c *Config) mixedOn(ctx context.Context, r *Report, engines devnet.EngineMo
 		return err
 	}
 	defer t.heads.stop()
+	if engines != devnet.Process {
+		t.rate = clientRate
+	}
 	for _, m := range multiples {
 		out := Mixed{Engines: engineNames[engines], State: state, Waiting: m * baseWaiting, Unsafe: m * baseUnsafe, Seconds: c.pick(8, 30)}
 		if err := t.pileUp(ctx, engines, out.Waiting, out.Unsafe); err != nil {

@@ -25,6 +25,7 @@ import (
 // The workload, a second. Four operators have to fit on two cores with it.
 const (
 	mixedRate    = 50 // transactions on each chain: of ten, five token transfers, three swaps and two new accounts
+	clientRate   = 20 // the same with unpatched clients, on which each block runs twice
 	mixedBundles = 4
 	mixedCalls   = 1
 )
@@ -49,7 +50,7 @@ type traffic struct {
 	caller                     devnet.Account
 	market                     *devnet.Market
 	heads                      *headTimes
-	holders                    int
+	holders, rate              int
 	source                     *rand.ChaCha8 // not for concurrent use
 	waiting, unsafe            int           // that were piled up
 }
@@ -58,7 +59,7 @@ type traffic struct {
 func newTraffic(ctx context.Context, s *system, senders []*sender, holders int, source *rand.ChaCha8) (_ *traffic, err error) {
 	t := &traffic{
 		system: s, traders: senders[:traders], bundlers: senders[traders : traders+bundlers], waiters: senders[traders+bundlers:],
-		holders: holders, source: source,
+		holders: holders, rate: mixedRate, source: source,
 	}
 	if t.caller, err = devnet.User(1); err != nil {
 		return nil, err
@@ -213,7 +214,7 @@ func (t *traffic) sign(seconds int) (map[uint64][]*types.Transaction, error) {
 	out := map[uint64][]*types.Transaction{}
 	for _, chain := range t.chains {
 		kinds := rand.New(t.source)
-		for len(out[chain]) < mixedRate*seconds {
+		for len(out[chain]) < t.rate*seconds {
 			txs, err := signAll(chain, t.traders, func(by *sender) []devnet.Tx {
 				switch kind := kinds.IntN(10); {
 				case kind < 5:
@@ -264,7 +265,7 @@ func (t *traffic) offer(ctx context.Context, txs map[uint64][]*types.Transaction
 	}
 	for chain, list := range txs {
 		for i, tx := range list {
-			at(i, mixedRate, func() error {
+			at(i, t.rate, func() error {
 				c, err := t.devnet.Operator(i % mixedOperators).Eth(chain) // each trader stays with one
 				if err != nil {
 					return err

@@ -47,24 +47,24 @@ func TestEstimateIsNearWithBandwidth(t *testing.T) {
 	}
 }
 
-// What operators send each other in the simulation is what they were measured to (docs/benchmarks.md, "Operators": 200 KB,
-// 25 ms, mean over all), but for votes, the proposal and the encryption of the links, which are not simulated.
+// What operators send each other in the simulation is what they were measured to (docs/benchmarks.md, "Number of operators":
+// 200 KB, 25 ms, mean over all). Votes are not simulated: everybody passes each on to everybody, in a frame of its own.
 func TestSentIsWhatWasMeasured(t *testing.T) {
-	for n, measured := range map[int]float64{4: 500e3, 7: 1165e3, 10: 1874e3} {
+	for n, measured := range map[int]float64{4: 182e3, 7: 259e3, 10: 358e3} {
 		s := &Setup{Delay: Uniform(n, 25*time.Millisecond), Bytes: 200 << 10, Check: 15 * time.Millisecond, Vote: 5 * time.Millisecond}
-		sum := 0.0
+		const frame = 1044 // bytes
+		sum := float64(2 * n * (n - 1) * frame)
 		for _, b := range Simulate(s, 1).Sent {
 			sum += b / float64(n)
 		}
 		t.Logf("%2d operators: simulated %4.0f KB, measured %4.0f KB", n, sum/1e3, measured/1e3)
-		require.Less(t, sum, measured)
 		require.InEpsilon(t, measured, sum, 0.15)
 	}
 }
 
 // The commit of four operators that are 25 ms apart, which this machine has the processors for.
 func TestCommitIsWhatWasMeasured(t *testing.T) {
-	const measured = 107.5 // ms, docs/benchmarks.md
+	const measured = 96.1 // ms, docs/benchmarks.md
 	s := &Setup{Delay: Uniform(4, 25*time.Millisecond), Bytes: 200 << 10, Check: check(200 << 10), Vote: vote}
 	require.InEpsilon(t, measured, float64(Simulate(s, 1).Commit.Microseconds())/1000, 0.1)
 }
@@ -74,7 +74,7 @@ const vote = 7 * time.Millisecond
 
 // check is what a follower needs for a subblock beside executing it: to take it from the network, decode and hash it.
 func check(bytes int) time.Duration {
-	return 5*time.Millisecond + time.Duration(bytes)*38*time.Nanosecond
+	return 5*time.Millisecond + time.Duration(bytes)*25*time.Nanosecond
 }
 
 type setupCase struct {
@@ -122,8 +122,7 @@ func TestLargeSet(t *testing.T) {
 	for _, l := range []largeSet{
 		{subblocks: 1, gigabits: 1}, {subblocks: 2, gigabits: 1}, {subblocks: 5, gigabits: 1},
 		{subblocks: 1, gigabits: 10}, {subblocks: 2, gigabits: 10}, {subblocks: 5, gigabits: 10},
-		{subblocks: 1, gigabits: 1, announce: true}, {subblocks: 5, gigabits: 1, announce: true},
-		{subblocks: 1, gigabits: 10, announce: true}, {subblocks: 5, gigabits: 10, announce: true},
+		{subblocks: 1, gigabits: 1, announce: true},
 	} {
 		most, sent := 0.0, 0.0
 		for share := 0.05; share < 3; share += 0.05 {

@@ -20,7 +20,7 @@ import (
 const (
 	pollQuiet = 500 * time.Millisecond
 	// pollBusy holds for busyFor after news that are worth reading ahead. op-reth buffers 1,024 transactions.
-	pollBusy = 100 * time.Millisecond
+	pollBusy = 200 * time.Millisecond
 	busyFor  = 5 * time.Second
 	newsWait = 50 * time.Millisecond // for a poll, by somebody who needs its result
 )
