@@ -110,7 +110,7 @@ func TestLargeSet(t *testing.T) {
 			l := largeSet{share: 1, subblocks: n, gigabits: gigabits}
 			worst, sent := l.run()
 			keepsUp := worst <= l.apart()
-			require.Equal(t, gigabits == 10 && n == 1, keepsUp, "the only way that keeps up")
+			require.Equal(t, gigabits == 10 && n <= 2, keepsUp, "the only ways that keep up")
 			verdict := map[bool]string{true: "keeps up", false: "does not"}[keepsUp]
 			t.Logf("%2.0f Gbit/s, %d subblocks of %4.2f MB: check %3d ms, commit at most %4d ms, every %4d ms: %s; an operator sends %5.1f MB a second",
 				gigabits, n, float64(l.bytes())/1e6, l.check().Milliseconds(), worst.Milliseconds(), l.apart().Milliseconds(), verdict, sent/1e6)
