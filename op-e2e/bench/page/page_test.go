@@ -104,7 +104,7 @@ func TestPage(t *testing.T) {
 	for _, want := range []string{
 		"`make bench QUICK=1`",
 		"Measured on 2026-11-26 18:00 UTC with `make bench` (a full run, 87.3 minutes): Test | CPU @ 2.50GHz, 2 CPUs, 7.76 GB of memory,",
-		"15 of 21 are met",
+		"18 of 21 are met",
 		"| op-reth | 5 | 1000, 300 | 150 | 80 + 200 | 250 | 700, 1300 |",
 		"| storage | Gas for a CPU second, Mgas | 30 | 45 | 1.5 |",
 		"| tokens | Slots of a chain without a block | 0 (0 to 1) | 0 | – |",
