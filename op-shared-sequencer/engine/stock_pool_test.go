@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+	"slices"
 
 	"github.com/coder/websocket"
 	"github.com/stretchr/testify/require"
@@ -222,12 +223,17 @@ func TestStockPoolFillAsksForNews(t *testing.T) {
 	p := newPoolRig(t)
 	p.awaitNews()
 	// The wait for the news is short, and a busy machine may miss it. Without it, each of these succeeds once in fifty.
+	var filter string
+	require.NoError(t, p.client.Call(&filter, "eth_newPendingTransactionFilter"))
 	inARow := 0
 	for nonce := uint64(0); inARow < 3; nonce++ {
 		require.Less(t, nonce, uint64(60), "fills do not find new transactions")
 		s, tx := p.open(), p.transfer(0, nonce, 1)
 		p.send(tx)
-		time.Sleep(10 * time.Millisecond) // op-geth announces in the background
+		require.Eventually(t, func() bool {
+			var told []common.Hash
+			return p.client.Call(&told, "eth_getFilterChanges", filter) == nil && slices.Contains(told, tx.Hash())
+		}, time.Minute, time.Millisecond, "op-geth announces in the background")
 		res, _, err := s.Fill(ctxFor(t), engine.FillOptions{})
 		require.NoError(t, err)
 		if inARow++; len(res) == 0 {
@@ -252,11 +258,13 @@ func TestStockPoolIsNotCopiedAfterEachBlock(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, p.engine.Insert(ctx, block.ExecutionPayload.BlockHash))
 	require.NoError(t, p.engine.Client.SetHead(ctx, block.ExecutionPayload.BlockHash, common.Hash{}, common.Hash{}))
+	polls, copies := p.polls.Load(), p.copies.Load()
 	require.Eventually(t, func() bool {
-		polls, copies := p.polls.Load(), p.copies.Load()
-		time.Sleep(3 * time.Second)
-		return p.polls.Load() >= polls+4 && p.copies.Load() == copies
-	}, time.Minute, time.Millisecond)
+		if now := p.copies.Load(); now != copies {
+			polls, copies = p.polls.Load(), now
+		}
+		return p.polls.Load() >= polls+6
+	}, time.Minute, 10*time.Millisecond, "six polls in a row without a copy")
 }
 
 // op-reth announces only the hashes of transactions that have waited for a nonce.
