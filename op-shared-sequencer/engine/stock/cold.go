@@ -71,7 +71,7 @@ func (c *cold) putOff(tx *types.Transaction, fill bool, block uint64) {
 	t.due = block + min(uint64(1)<<min(t.putOff, 16)/2, maxPause)
 	t.read = 0
 	t.putOff++
-	c.signal()
+	nudge(c.wake)
 }
 
 // watch notes that a transaction has read much in a block.
@@ -79,7 +79,7 @@ func (c *cold) watch(tx *types.Transaction, block uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.add(tx, false, block)
-	c.signal() // the next block may have been opened meanwhile
+	nudge(c.wake) // the next block may have been opened meanwhile
 }
 
 // add needs the lock. It makes room by dropping the entry that was due first.
@@ -100,13 +100,6 @@ func (c *cold) add(tx *types.Transaction, fill bool, block uint64) *coldTx {
 	t := &coldTx{key: key, tx: tx, due: block, read: block}
 	c.txs[key] = t
 	return t
-}
-
-func (c *cold) signal() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
 }
 
 // next returns the transaction to read for a block, nil if there is none. Those that have gone unread the longest come

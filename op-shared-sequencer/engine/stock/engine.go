@@ -318,7 +318,7 @@ func (e *Engine) openSession(ctx context.Context, parent eth.BlockID, attrs *eth
 	}
 	h.runner = runnerOf(s.Miner.Reader())
 	e.opened.Store(h.runner.header)
-	e.cold.signal()
+	nudge(e.cold.wake)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.open[s] = attrs

@@ -151,10 +151,7 @@ func (m *mirror) Reset(_, head *types.Header) {
 		}
 	}
 	m.dropHeld()
-	select {
-	case m.reset <- struct{}{}:
-	default:
-	}
+	nudge(m.reset)
 }
 
 // ofUnknownSenders returns one transaction of each sender whose nonce is not known.

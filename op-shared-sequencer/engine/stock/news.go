@@ -15,8 +15,8 @@ import (
 
 // News of the client's pool are polled from two filters: one with whole transactions, and one with hashes, because op-reth
 // gives no more of a transaction that had to wait for a nonce or a lower base fee. Subscriptions would cost a message and a
-// wake-up of both processes for each transaction, which is more than running it. A fill asks for the news, so polling
-// delays nothing.
+// wake-up of both processes for each transaction, which is more than running it. A fill asks for the news and waits
+// briefly for them, so no transaction waits for the next regular poll.
 const (
 	pollQuiet = 500 * time.Millisecond
 	// pollBusy holds for busyFor after news that are worth reading ahead. op-reth buffers 1,024 transactions.
@@ -57,12 +57,7 @@ func (n *news) await(ctx context.Context, most time.Duration) {
 	}
 }
 
-func (n *news) needContent() {
-	select {
-	case n.incomplete <- struct{}{}:
-	default:
-	}
-}
+func (n *news) needContent() { nudge(n.incomplete) }
 
 // watchNews polls until ctx ends.
 func (e *Engine) watchNews(ctx context.Context) {

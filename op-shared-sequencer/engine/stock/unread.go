@@ -48,10 +48,7 @@ func (u *unread) wakeIfDue() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if worthReading(u.txs) {
-		select {
-		case u.due <- struct{}{}:
-		default:
-		}
+		nudge(u.due)
 	}
 }
 
