@@ -5,7 +5,6 @@ SHELL := bash
 
 GO ?= go
 TOOL := GOWORK=off $(GO) run ./ops/upstream
-GETH_TREE := build/upstream/op-geth
 # Without paths in what is compiled, Go's cache also serves the trees of releases and of stock programs.
 export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 # The version of all programs.
@@ -40,7 +39,7 @@ build: $(if $(shell command -v npm),contracts) bin/op-node bin/op-geth bin/devne
 bin/op-node: upstream
 	$(GO) build -ldflags "$(LDFLAGS)" -o $@ ./op-node/cmd
 bin/op-geth: upstream
-	cd $(GETH_TREE) && GOWORK=off $(GO) build -ldflags "$(LDFLAGS)" -o $(CURDIR)/$@ ./cmd/geth
+	$(GO) build -ldflags "$(LDFLAGS)" -o $@ github.com/ethereum/go-ethereum/cmd/geth
 bin/devnet: upstream # with the contracts, if they are built: then it needs no checkout
 	carried=$$(GOWORK=off $(GO) run ./op-e2e/genesis/carry build/contracts build/carried); \
 	$(GO) build $$carried -ldflags "$(LDFLAGS)" -o $@ ./op-e2e/cmd/devnet

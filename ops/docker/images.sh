@@ -9,7 +9,6 @@ set -euo pipefail
 images=(op-node op-geth op-batcher op-proposer devnet)
 go=${GO:-go}
 tag=${TAG:-dev}
-tree=build/upstream/op-geth
 # All that a build depends on beside the sources. Files get the time of the commit.
 read -r version commit epoch <<<"$(ops/scripts/version.sh)"
 epoch=${SOURCE_DATE_EPOCH:-$epoch}
@@ -36,7 +35,7 @@ binaries() {
   link "$out/devnet/bin/devnet" "$ours" ./op-e2e/cmd/devnet
   link "$out/op-batcher/bin/op-batcher" "$theirs" $optimism/op-batcher/cmd
   link "$out/op-proposer/bin/op-proposer" "$theirs" $optimism/op-proposer/cmd
-  (cd "$tree" && GOWORK=off "$go" build -ldflags "-s -w $ours" -o "$OLDPWD/$out/op-geth/bin/op-geth" ./cmd/geth)
+  link "$out/op-geth/bin/op-geth" "$ours" github.com/ethereum/go-ethereum/cmd/geth
   link "$out/healthcheck" "$ours" ./ops/docker/healthcheck
   GOOS= CGO_ENABLED=0 "$go" run ./ops/docker/roots >"$out/roots.pem"
   for name in "${images[@]}"; do cp "$out/healthcheck" "$out/$name/bin/"; done

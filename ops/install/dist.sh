@@ -51,7 +51,7 @@ for arch in "$@"; do
   "$go" build $carried -ldflags "$flags" -o "$tree/bin/op-shared-sequencer" ./op-shared-sequencer/cmd
   # shellcheck disable=SC2086 # two flags
   "$go" build $carried -ldflags "$flags" -o "$tree/bin/devnet" ./op-e2e/cmd/devnet
-  (cd build/upstream/op-geth && GOWORK=off "$go" build -ldflags "$flags" -o "$tree/bin/op-geth" ./cmd/geth)
+  "$go" build -ldflags "$flags" -o "$tree/bin/op-geth" github.com/ethereum/go-ethereum/cmd/geth
   cp -r "$work/licences" "$tree/licences"
   cp -r ops/install/install.sh ops/install/files "$tree/"
   install -D ops/install/debian/postinst "$tree/debian/postinst"

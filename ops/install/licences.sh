@@ -14,11 +14,8 @@ Released programs contain the GNU C Library, under the GNU Lesser General Public
 END
 cp build/upstream/op-geth/COPYING build/upstream/op-geth/COPYING.LESSER "$out/"
 export CGO_ENABLED=1 GOOS=linux GOARCH=amd64
-modules() { "$go" list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Dir}}{{end}}{{end}}' "$@"; }
-{
-  modules ./op-node/cmd ./op-shared-sequencer/cmd ./op-e2e/cmd/devnet
-  (cd build/upstream/op-geth && GOWORK=off modules ./cmd/geth)
-} | LC_ALL=C sort -u -k1,1 | while read -r module dir; do
+programs=(./op-node/cmd ./op-shared-sequencer/cmd ./op-e2e/cmd/devnet github.com/ethereum/go-ethereum/cmd/geth)
+"$go" list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Dir}}{{end}}{{end}}' "${programs[@]}" | LC_ALL=C sort -u -k1,1 | while read -r module dir; do
   find "$dir" -maxdepth 1 -type f \( -iname 'licen[cs]e*' -o -iname 'copying*' -o -iname 'notice*' \) | LC_ALL=C sort |
     while read -r file; do
       printf '\n==== %s: %s\n\n' "$module" "$(basename "$file")"

@@ -22,6 +22,10 @@ if [ ! -d "$tree" ]; then
   git archive "$commit" | tar -x -C "$new"
   install -D ops/install/goenv.sh "$new/ops/install/goenv.sh" # the same flags, to share Go's cache
   sed -i.orig 's/"-tags=carried /"-tags=carried,netgo,osusergo /' "$new/op-e2e/genesis/carry/main.go" # or it drops goenv.sh's tags
+  # Its op-geth takes the libraries of its op-node, which are compiled already. Its package is unpacked once.
+  sed -i.orig -E -e 's|^  \(cd build/upstream/op-geth && GOWORK=off (.*) \./cmd/geth\)$|  \1 github.com/ethereum/go-ethereum/cmd/geth|' \
+    -e 's/-Zzstd -z9/-Zzstd -z1/' "$new/ops/install/dist.sh"
+  cat go.work.sum >>"$new/go.work.sum"
   make -s -C "$new" upstream >&2
   [ -d "$tree" ] || mv "$new" "$tree" # unless another stage was quicker
 fi
