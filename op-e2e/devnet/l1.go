@@ -96,6 +96,7 @@ func StartL1(cfg L1Config) (*L1, error) {
 		// Left at zero, the gas limit falls block by block until no batch fits any more.
 		ec.Miner.GasCeil = cfg.Genesis.GasLimit
 		ec.SlowBlockThreshold = -1 // 0 logs every block
+		ec.LogNoHistory = true     // the index of logs takes half a second at each start
 		ec.TxPool.Journal = ""     // transactions of batchers that a crash lost are sent again by them
 		return nil
 	}

@@ -197,6 +197,7 @@ func startOpNode(t testing.TB, o opNodeOptions) *opNode {
 	ec.Genesis, ec.NetworkId = opGenesisBlock(o.config), o.config.ChainID.Uint64()
 	ec.SyncMode, ec.StateScheme = ethconfig.FullSync, rawdb.PathScheme
 	ec.TrieCleanCache, ec.TrieDirtyCache, ec.SnapshotCache = 16, 16, 16
+	ec.LogNoHistory = true // the index of logs reads 65,536 rows at each start
 	ec.Miner = miner.Config{GasPrice: big.NewInt(1), Recommit: 50 * time.Millisecond}
 	ec.TxPool = legacypool.DefaultConfig
 	ec.TxPool.NoLocals, ec.TxPool.Journal = true, ""
