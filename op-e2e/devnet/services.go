@@ -127,7 +127,7 @@ func StartBatcher(ctx context.Context, c BatcherConfig) (*batcher.BatcherService
 	cfg.PollInterval = 500 * time.Millisecond
 	cfg.TxMgrConfig = setuputils.NewTxMgrConfig(endpoint.URL(c.L1), c.Key)
 	cfg.BatchType, cfg.MaxBlocksPerSpanBatch = derive.SpanBatchType, 10
-	cfg.CompressionAlgo = derive.Brotli
+	cfg.CompressionAlgo = derive.Zlib // brotli clears tens of megabytes for each of these small channels
 	cfg.RPC = oprpc.CLIConfig{ListenAddr: "127.0.0.1", EnableAdmin: true}
 	if len(c.Nodes) > 1 {
 		if err := c.awaitActive(ctx); err != nil {

@@ -49,6 +49,7 @@ import (
 	"context"
 	"fmt"
 	"math/big"
+	"net/http"
 	"os"
 	"path/filepath"
 	"sync"
@@ -87,6 +88,8 @@ var root = sync.OnceValue(func() string {
 func TestMain(m *testing.M) {
 	// L1's fake proof of stake and some of geth log to the default logger.
 	log.SetDefault(log.NewLogger(log.DiscardHandler()))
+	// All services are on loopback, where gzip only costs time.
+	http.DefaultTransport.(*http.Transport).DisableCompression = true
 	os.Exit(m.Run())
 }
 
