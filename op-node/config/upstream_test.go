@@ -26,7 +26,7 @@ func TestAsUpstream(t *testing.T) {
 	require.NoError(t, err)
 	list := filepath.Join(t.TempDir(), "overlay.json")
 	require.NoError(t, os.WriteFile(list, overlay, 0o600))
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-overlay", list, "-count=1", "-v", "-run", "^TestSharedSequencerOffIsUpstream$",
+	cmd := exec.CommandContext(t.Context(), "go", "test", "-overlay", list, "-count=1", "-vet=off", "-v", "-run", "^TestSharedSequencerOffIsUpstream$",
 		"github.com/ethereum-optimism/optimism/op-supernode/cmd")
 	cmd.Dir = repo
 	out, err := cmd.CombinedOutput()
