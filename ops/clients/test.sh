@@ -1,13 +1,20 @@
 #!/usr/bin/env bash
 # Builds Go and TypeScript programs outside of the checkout, as their authors would, and has each send a bundle to a
 # devnet. They install from a git repository with the files of this tree, committed or not.
+#
+#   test.sh prepare   builds them in a temporary directory, which build/test-clients names
+#   test.sh run       tries them, and removes the directory
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 previous=$(head -n 1 ops/releases) # the oldest clients that have to work
 version=v0.99.0 # the tag in the test's repository
 root=$PWD data=$PWD/ops/clients/testdata upstream=$(cd build/upstream && pwd -P)
 go=${GO:-go} module=github.com/op-shared-sequencer/op-shared-sequencer
-work=$(mktemp -d)
+case ${1:-} in
+prepare) work=$(mktemp -d) ;;
+run) work=$(<build/test-clients) && rm build/test-clients ;;
+*) echo "test.sh: expected prepare or run" >&2 && exit 2 ;;
+esac
 trap 'kill $(jobs -p) 2>/dev/null || true; wait; rm -rf "$work"' EXIT
 # With only file URLs, git cannot fetch a published version by mistake.
 export GOWORK=off GOPRIVATE=$module GIT_ALLOW_PROTOCOL=file npm_config_prefer_offline=true
@@ -117,21 +124,26 @@ sends() {
 
 sharedseq_send() { "$work/bin/example" -print "$@" | "$work/bin/sharedseq" bundle send --wait --rpc "$1"; }
 
-make_repository
-if git cat-file -e $previous 2>/dev/null; then
-  git archive --prefix previous/ $previous | tar -x -C "$work"
-else
-  step "SKIPPED: the release $previous is not in this clone: git fetch --unshallow"
-fi
+if [ "$1" = prepare ]; then
+  make_repository
+  if git cat-file -e $previous 2>/dev/null; then
+    git archive --prefix previous/ $previous | tar -x -C "$work"
+  else
+    step "SKIPPED: the release $previous is not in this clone: git fetch --unshallow"
+  fi
 
-build_go >"$work/go.log" 2>&1 &
-building=$!
-build_typescript >"$work/typescript.log" 2>&1 &
-# Both end before a failure removes their files.
-failed=
-wait $! || failed=typescript
-wait $building || failed=go
-[ -z "$failed" ] || fail "building: $(grep -vE '^go: (downloading|added)' "$work/$failed.log")"
+  build_go >"$work/go.log" 2>&1 &
+  building=$!
+  build_typescript >"$work/typescript.log" 2>&1 &
+  # Both end before a failure removes their files.
+  failed=
+  wait $! || failed=typescript
+  wait $building || failed=go
+  [ -z "$failed" ] || fail "building: $(grep -vE '^go: (downloading|added)' "$work/$failed.log")"
+  echo "$work" >build/test-clients
+  trap - EXIT
+  exit
+fi
 
 step "starting a devnet"
 start_devnet

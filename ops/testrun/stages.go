@@ -7,12 +7,24 @@ import (
 	"strings"
 )
 
-const (
-	goTest = "go test -json -vet=off -timeout 20m " // the stage lint vets
-	// The race detector needs cgo. Its reports need no debugging information, which takes time to compile.
-	withRace = `CGO_ENABLED=1 CGO_CFLAGS=-O1 CGO_LDFLAGS= GOFLAGS="$(go env GOFLAGS) -race -gcflags=all=-dwarf=false" `
-	raceTest = withRace + goTest
-)
+const goTest = "go test -json -vet=off -timeout 20m " // the stage lint vets
+
+// arithmetic are the libraries that the race detector does not watch: it would make them ten times slower.
+var arithmetic = []string{
+	"compress", "crypto/internal/fips140", "filippo.io", "golang.org/x/crypto",
+	"github.com/consensys/gnark-crypto", "github.com/crate-crypto", "github.com/decred/dcrd",
+	"github.com/golang/snappy", "github.com/oasisprotocol/curve25519-voi",
+}
+
+// withRace is a go command with the race detector, which needs cgo. Its reports need no debugging information, which takes
+// time to compile.
+func withRace(command string) string {
+	command = "CGO_ENABLED=1 CGO_CFLAGS=-O1 CGO_LDFLAGS= GORACE=atexit_sleep_ms=0 " + command + "-race -gcflags=all=-dwarf=false "
+	for _, library := range arithmetic {
+		command += "'-gcflags=" + library + "/...=-dwarf=false -race=false' "
+	}
+	return command
+}
 
 // sequential says whether a test computes for long in one goroutine. The race detector finds nothing there, and makes it
 // several times slower. The tests of upstream's downloader begin with such work, whichever of them runs.
@@ -63,7 +75,7 @@ func sortTests(tests []test) (s suites) {
 // Go compiles all dependencies anew for each set of flags and versions, which takes minutes. Keep to those that are here:
 // plain, with the race detector, and as released (ops/install/goenv.sh). In CI, plain is as released.
 func stages(tests []test) []stage {
-	s := sortTests(tests)
+	s, raceTest := sortTests(tests), withRace(goTest)
 	all := []stage{
 		{name: "build/contracts", command: "make -s contracts"},
 		{name: "tools", command: "ops/scripts/tools.sh"},
@@ -71,9 +83,10 @@ func stages(tests []test) []stage {
 		{name: "build/devnet", lane: building, needs: "build/contracts", after: "build/go", command: "make -s -o upstream bin/devnet"},
 		{name: "build/system", lane: building, command: "go test -c -vet=off -ldflags=-w -o build/test/system.test ./op-e2e/system"},
 		{name: "build/programs", lane: building, command: "ops/scripts/programs.sh"},
-		{name: "build/race", lane: building, command: withRace + "go list -export -test " + dirs(s.race) + " " + imports(s.patches) + " >/dev/null"},
+		{name: "build/race", lane: building, command: withRace("go list -export -test ") + dirs(s.race) + " " + imports(s.patches) + " >/dev/null"},
 		{name: "build/release", lane: building, command: "ops/scripts/release.sh devnet >build/test/release || [ $? = 3 ]"},
 		{name: "build/packages", lane: building, needs: "build/contracts tools", command: "ops/install/test.sh prepare"},
+		{name: "build/clients", lane: building, command: "ops/clients/test.sh prepare"},
 		{name: "build/images", lane: building, needs: "tools", command: "! command -v docker || ops/docker/images.sh binaries build/images"},
 		{name: "fuzz", lane: building, needs: "build/contracts", command: "ops/scripts/fuzz.sh 300x unguided"}, // mostly linking
 
@@ -103,7 +116,7 @@ func stages(tests []test) []stage {
 	return append(all, []stage{
 		{name: "unit/race", wide: true, needs: "build/contracts tools", after: "build/race", command: raceTest + "-skip " + names(s.sequential) + dirs(s.race)},
 		{name: "install", needs: "build/packages", command: "ops/install/test.sh run"},
-		{name: "clients", needs: "build/devnet tools", after: "build/programs", command: "ops/clients/test.sh"},
+		{name: "clients", needs: "build/clients build/devnet tools", command: "ops/clients/test.sh run"},
 		{name: "op-geth/ours", after: "build/race", command: raceTest + "-p 1 -run " + names(s.patches) + imports(s.patches)},
 		{name: "op-geth/upstream", lane: idle, after: "build/go", command: goTest + "-timeout 0 " + geth + "/trie/... " + geth + "/triedb/pathdb"},
 		{name: "unit/mends", after: "build/race", command: raceTest + "-run Verified ./op-node/mends"},

@@ -32,7 +32,7 @@ func TestNewTestsGetAStage(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, tests, 9)
 	for name, want := range map[string]string{
-		"unit/race":    raceTest + "-skip '^(TestSim)$' ./new",
+		"unit/race":    withRace(goTest) + "-skip '^(TestSim)$' ./new",
 		"unit/norace":  "'^(TestG|TestLess|TestSim)$' " + geth + "/core/vm m/new",
 		"unit/plain":   "./ops/build",
 		"unit/other":   "cd other",
