@@ -7,11 +7,11 @@ import (
 	"math/big"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
-	"slices"
 
 	"github.com/coder/websocket"
 	"github.com/stretchr/testify/require"
