@@ -305,7 +305,7 @@ func (s *scenario) nextSlots(n int) []devnet.SlotSeen {
 
 // A bad message gets into a block of B, past the executor. op-supernode finds it and replaces
 // the block. Lockstep resumes without anybody's help. Bundles in blocks that were replaced too
-// are whole or undone.
+// run again, and do not make the chains invalidate each other in turns.
 func TestInvalidatedBlock(t *testing.T) {
 	f, carriers := new(forger), new(carrierForger)
 	tamper := func(ctx context.Context, slot sequence.Slot, blocks []*builder.Block) {
@@ -344,6 +344,9 @@ func TestInvalidatedBlock(t *testing.T) {
 	s.awaitCrossSafe(s.executes(after)[0].Timestamp)
 	require.Len(t, s.block(chainB, bad.Number).Txs, 1, "the replacement has only its deposit")
 	for _, b := range bundles {
-		t.Logf("the bundle from %s on top of the bad block is %s", b.name, s.wholeOrUndone(b, false))
+		require.Equal(t, bundlepool.Safe, s.wholeOrUndone(b, false), b.name)
+		st, err := s.sequencer().BundleStatus(s.ctx, b.hash)
+		require.NoError(t, err)
+		require.LessOrEqual(t, uint64(st.Undone), uint64(2), "%s: each chain is taken back once at most", b.name)
 	}
 }

@@ -270,7 +270,7 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 		watching.to, listener = append(watching.to, sh.page), append(listener, sh.page)
 	}
 	sh.core, err = sequencer.New(times, sequencer.Deps{
-		Log: sh.log, Clock: clock.SystemClock, Chains: configs, Executor: sh.executor, History: sh.history, Ledger: sh.ledger,
+		Log: sh.log, Clock: clock.SystemClock, Chains: configs, Executor: sh.executor, Dependencies: sh.executor, History: sh.history, Ledger: sh.ledger,
 		Bundles: sh.pool, Relayer: relayer, Relays: c.Relays, Refunds: refunds, Tamper: opts.Tamper,
 		Lane: sh.lane, LaneRelayer: laneRelayer, Credit: sh.credit,
 		SaveBundles: sh.saveBundles, Troubles: sh.troubles, L1: hostOf(cfg.Host.L1NodeAddr),

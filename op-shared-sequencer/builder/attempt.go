@@ -370,7 +370,7 @@ func (a *attempt) transaction(ctx context.Context, index int, it *sequence.Bundl
 				a.Metrics.MessageRefused(PlaceBundle, id, bad.Rule)
 			}
 			a.Refusal = err
-			return fail(err.Error(), errors.Is(err, executor.RuleHistory) || bad.Rule == executor.RuleOverdue)
+			return fail(err.Error(), errors.Is(err, executor.RuleHistory) || bad.Rule == executor.RuleOverdue || bad.Rule == executor.RuleDoomed)
 		}
 		return fmt.Errorf("checking messages of chain %s: %w", id, err)
 	}

@@ -62,6 +62,12 @@ type Bundles interface {
 	Replaced(chain sequence.ChainID, from uint64) (again, undone []common.Hash)
 }
 
+// Dependencies keeps leaders from executing messages of blocks that will be replaced; *executor.Executor in production.
+type Dependencies interface {
+	Replaced(chain sequence.ChainID, from uint64)
+	Settled(chain sequence.ChainID, number uint64)
+}
+
 // Metrics counts what goes wrong with chains. Its methods must not block.
 type Metrics interface {
 	// EngineFailed: a chain's engine is in trouble, of a kind EngineFault names.
@@ -86,6 +92,8 @@ type Env struct {
 	Ledger  Ledger
 	History History
 	Bundles Bundles
+	// Dependencies may be nil.
+	Dependencies Dependencies
 	// SaveBundles makes the bundle pool durable.
 	SaveBundles func() error
 	Metrics     Metrics

@@ -19,6 +19,9 @@ func (p *Position) Rewind(ctx context.Context, logged eth.BlockID) error {
 	if err != nil {
 		return err
 	}
+	if d := p.env.Dependencies; d != nil {
+		d.Replaced(p.ID, kept+1)
+	}
 	// The pool first, and on disk: after a crash in between, the ledger still has the
 	// blocks, and this is done again.
 	again, undone := p.env.Bundles.Replaced(p.ID, kept+1)
@@ -108,6 +111,9 @@ func (c *Chain) Tidy(prune bool, retention uint64) {
 			c.env.Metrics.LedgerTidyFailed(c.ID)
 			c.env.Log.Warn(what, "chain", c.ID, "block", block, "err", err)
 		}
+	}
+	if c.env.Dependencies != nil {
+		c.env.Dependencies.Settled(c.ID, d.Safe().Number)
 	}
 	if final := d.Finalized(); final.Number > 0 {
 		failed(c.env.Ledger.Finalize(c.env.Ctx, c.ID, final.ID()), "Ledger could not note a final block", final)

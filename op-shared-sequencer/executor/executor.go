@@ -5,7 +5,7 @@
 // op-supernode on the resulting blocks, and are stricter where RuleDeclared and RuleOrder say so.
 //
 // The executor reads no clock, starts no goroutine that outlives a call, and keeps nothing in
-// memory that grows with the history.
+// memory that grows with the cross-safe history.
 package executor
 
 import (
@@ -105,6 +105,8 @@ type Executor struct {
 	atRisk    atomic.Pointer[AtRisk]
 	external  external
 	postponed *lru.Cache[common.Hash, postponed]
+
+	dependencies *dependencies
 }
 
 // New makes an executor.
@@ -118,8 +120,9 @@ func New(cfg Config) (*Executor, error) {
 	x := &Executor{
 		depset: cfg.DependencySet, expiry: cfg.DependencySet.MessageExpiryWindow(),
 		chains: make(map[sequence.ChainID]*ChainConfig, len(cfg.Chains)), history: cfg.History,
-		external:  external{chains: map[sequence.ChainID]bool{}, views: map[sequence.ChainID]View{}},
-		postponed: lru.NewCache[common.Hash, postponed](maxPostponed),
+		external:     external{chains: map[sequence.ChainID]bool{}, views: map[sequence.ChainID]View{}},
+		postponed:    lru.NewCache[common.Hash, postponed](maxPostponed),
+		dependencies: newDependencies(),
 	}
 	for _, c := range cfg.External {
 		x.external.chains[c.ID] = true
@@ -181,6 +184,7 @@ func (x *Executor) Commit(ctx context.Context, s *Slot, sealed map[sequence.Chai
 		if x.chains[chain] == nil {
 			continue // no chain can execute its logs
 		}
+		x.dependencies.add(chain, sealed[chain].Number, s.open[chain].logs)
 		group.Go(func() error {
 			return x.history.Append(ctx, chain, sealed[chain], s.open[chain].logs)
 		})

@@ -39,7 +39,7 @@ type postponed struct {
 }
 
 // Apply is Slot.Apply. With SetLaterOnly, it refuses a message of the slot's timestamp by RuleOrder: the
-// message is valid in a later slot. It also follows SetAtRisk. Its error may be a *Postponed.
+// message is valid in a later slot. It also follows SetAtRisk and Replaced. Its error may be a *Postponed.
 func (l Leading) Apply(chain sequence.ChainID, txs []Tx) error {
 	var later *Postponed
 	for i := range txs {

@@ -15,13 +15,15 @@ func (x *Executor) SetAtRisk(f AtRisk) { x.atRisk.Store(&f) }
 
 // checkRisk refuses a message whose loss would invalidate a block of another chain.
 func (x *Executor) checkRisk(executing sequence.ChainID, m *messages.ExecutingMessage) *refusal {
-	atRisk := x.atRisk.Load()
 	id, ok := m.ChainID.Uint64()
-	if atRisk == nil || !ok || sequence.ChainID(id) == executing {
+	source := sequence.ChainID(id)
+	if !ok || source == executing {
 		return nil
 	}
-	if err := (*atRisk)(sequence.ChainID(id), m.BlockNum); err != nil {
-		return refuse(RuleOverdue, "%v", err)
+	if atRisk := x.atRisk.Load(); atRisk != nil {
+		if err := (*atRisk)(source, m.BlockNum); err != nil {
+			return refuse(RuleOverdue, "%v", err)
+		}
 	}
-	return nil
+	return x.dependencies.check(source, m.BlockNum)
 }

@@ -57,6 +57,8 @@ const (
 	RuleHistory
 	// RuleOverdue is this operator's policy, and no condition of validity: see SetAtRisk.
 	RuleOverdue
+	// RuleDoomed is a policy too: see Replaced.
+	RuleDoomed
 )
 
 var rules = [...]struct {
@@ -74,6 +76,7 @@ var rules = [...]struct {
 	RuleOrder:                {"earlier in the global order", interop.ErrFuture},
 	RuleHistory:              {"history available", interop.ErrUninitialized},
 	RuleOverdue:              {"batches on time", interop.ErrConflict},
+	RuleDoomed:               {"no lost dependency", interop.ErrConflict},
 }
 
 func (r Rule) String() string {

@@ -288,6 +288,8 @@ func ruleLabel(r executor.Rule) string {
 		return "history"
 	case executor.RuleOverdue:
 		return "overdue"
+	case executor.RuleDoomed:
+		return "doomed"
 	}
 	return "other"
 }

@@ -66,7 +66,7 @@ func TestEveryRuleHasALabel(t *testing.T) {
 		require.False(t, seen[l], l)
 		seen[l] = true
 	}
-	require.Len(t, seen, int(executor.RuleOverdue))
+	require.Len(t, seen, int(executor.RuleDoomed))
 }
 
 func TestSlots(t *testing.T) {

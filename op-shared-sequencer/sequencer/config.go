@@ -124,16 +124,18 @@ type Deps struct {
 	Clock    clock.Clock
 	Chains   map[sequence.ChainID]chains.Config
 	Executor Executor
-	History  chains.History
-	Ledger   Ledger
-	Bundles  Bundles
-	Relayer  builder.Relayer
-	Relays   relay.Policy   // of messages that plain transactions send
-	Refunds  refund.Policy  // nil: no gas is given back
-	Observer slots.Observer // may be nil
-	Listener slots.Listener // may be nil
-	Balances bool           // the listener needs those that subblocks change
-	Metrics  Metrics        // may be nil
+	// Dependencies is the executor too. Without it, leaders execute messages of blocks that will be replaced.
+	Dependencies chains.Dependencies
+	History      chains.History
+	Ledger       Ledger
+	Bundles      Bundles
+	Relayer      builder.Relayer
+	Relays       relay.Policy   // of messages that plain transactions send
+	Refunds      refund.Policy  // nil: no gas is given back
+	Observer     slots.Observer // may be nil
+	Listener     slots.Listener // may be nil
+	Balances     bool           // the listener needs those that subblocks change
+	Metrics      Metrics        // may be nil
 	// Lane has the encrypted bundles. nil: this operator takes none.
 	Lane *lane.Lane
 	// LaneRelayer signs their relays, with envelope.RelayGas. May be nil.

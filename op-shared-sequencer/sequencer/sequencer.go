@@ -128,7 +128,7 @@ func New(cfg Config, d Deps) (*Sequencer, error) {
 	})
 	env := &chains.Env{
 		Ctx: s.rootCtx, Clock: d.Clock, Log: d.Log, Go: s.run, L1: s.l1, Ledger: s.ledger, History: d.History,
-		Bundles: d.Bundles, SaveBundles: d.SaveBundles, Metrics: d.Metrics, Replay: s.slots.Replay,
+		Bundles: d.Bundles, Dependencies: d.Dependencies, SaveBundles: d.SaveBundles, Metrics: d.Metrics, Replay: s.slots.Replay,
 	}
 	var all []*chains.Chain
 	for id, c := range d.Chains {

@@ -244,7 +244,7 @@ func (w *world) startSequencer() {
 	w.lane.SetOperators(members)
 	w.seq, err = New(w.cfg, Deps{
 		Lane: w.lane, LaneRelayer: laneRelayer,
-		Log: logger, Clock: clock.SystemClock, Chains: configs, Executor: w.exec, History: w.history, Ledger: w.ledger,
+		Log: logger, Clock: clock.SystemClock, Chains: configs, Executor: w.exec, Dependencies: w.exec, History: w.history, Ledger: w.ledger,
 		Bundles: w.pool, Relayer: relayer, Observer: w, Listener: w, Balances: w.balances, Metrics: w.metrics, SaveBundles: w.saveBundles, L1: "l1.example:8545",
 		Fatal: func(err error) { w.set(func() { w.fatal = append(w.fatal, err) }) },
 	})

@@ -179,7 +179,7 @@ func (o *operator) boot() {
 		limits = budget.Protocol
 	}
 	o.seq, err = sequencer.New(o.settings.core, sequencer.Deps{
-		Log: s.logOf(o), Clock: o.clock, Chains: configs, Executor: exec, History: o.history, Ledger: dyingLedger{o.log, o},
+		Log: s.logOf(o), Clock: o.clock, Chains: configs, Executor: exec, Dependencies: exec, History: o.history, Ledger: dyingLedger{o.log, o},
 		Bundles: o.bundlesOfCore(), Relayer: relayer, Refunds: o.settings.refunds, SaveBundles: o.save, Lane: o.lane, LaneRelayer: laneRelayer,
 		Fatal: func(err error) { s.fail("operator %d: fatal: %v", o.index, err) },
 		Go:    func(f func()) { f() }, NoReconcilers: true, Limits: limits,
