@@ -5,8 +5,10 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -64,7 +66,7 @@ func (b *builder) installPackages(ctx context.Context) (string, error) {
 
 // compileBedrock compiles upstream's contracts and deploy scripts, checks them against upstream's hashes, and returns
 // the directory of the artifacts.
-func (b *builder) compileBedrock(ctx context.Context, from source, npm string) (string, error) {
+func (b *builder) compileBedrock(ctx context.Context, from source, kept []string, npm string) (string, error) {
 	optimism, err := moduleDir(ctx, from)
 	if err != nil {
 		return "", err
@@ -73,7 +75,11 @@ func (b *builder) compileBedrock(ctx context.Context, from source, npm string) (
 	if err := b.layOutBedrock(project, optimism, npm); err != nil {
 		return "", err
 	}
-	if err := b.runForge(ctx, "forge build (upstream's contracts)", project, npm, "build"); err != nil {
+	files, err := neededSources(project, optimism, kept)
+	if err != nil {
+		return "", err
+	}
+	if err := b.runForge(ctx, "forge build (upstream's contracts)", project, npm, "build", files...); err != nil {
 		return "", err
 	}
 	artifacts := filepath.Join(project, artifactsDir)
@@ -86,6 +92,34 @@ func (b *builder) compileBedrock(ctx context.Context, from source, npm string) (
 	}
 	b.log.step("init code hashes: %s", report)
 	return artifacts, nil
+}
+
+// neededSources lists the files of artifacts that are kept or checked. Most of upstream's scripts are neither.
+func neededSources(project, optimism string, kept []string) (files []string, _ error) {
+	lock, err := readLock(optimism)
+	if err != nil {
+		return nil, err
+	}
+	needed := map[string]bool{}
+	for _, artifact := range kept {
+		needed[path.Dir(artifact)] = true
+	}
+	for name := range lock {
+		file, _, _ := strings.Cut(name, ":")
+		needed[path.Base(file)] = true
+	}
+	for _, dir := range []string{"src", "scripts"} {
+		err := fs.WalkDir(os.DirFS(project), dir, func(file string, _ fs.DirEntry, err error) error {
+			if needed[path.Base(file)] {
+				files = append(files, file)
+			}
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	return files, nil
 }
 
 // layOutBedrock makes the forge project of upstream's contracts.
@@ -122,10 +156,6 @@ func (b *builder) layOutBedrock(project, optimism, npm string) error {
 		if err := copyFile(src, dst); err != nil {
 			return err
 		}
-	}
-	// It imports test code that the module does not carry, and nothing here needs it.
-	if err := removeFound(filepath.Join(project, "scripts"), "VerifyOPCM.s.sol"); err != nil {
-		return err
 	}
 	config, err := os.ReadFile(filepath.Join(upstream, "foundry.toml"))
 	if err != nil {
@@ -340,14 +370,4 @@ func copyFile(src, dst string) error {
 		return err
 	}
 	return os.WriteFile(dst, content, 0o644)
-}
-
-// removeFound removes every file of that name below dir.
-func removeFound(dir, name string) error {
-	return filepath.WalkDir(dir, func(path string, d os.DirEntry, err error) error {
-		if err != nil || d.IsDir() || d.Name() != name {
-			return err
-		}
-		return os.Remove(path)
-	})
 }

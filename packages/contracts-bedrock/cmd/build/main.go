@@ -35,6 +35,8 @@ func main() {
 	}
 }
 
+const keccakHarness = "LibKeccakHarness.sol/LibKeccakHarness"
+
 // builder holds what one run needs. All paths are absolute.
 type builder struct {
 	root    string // repository
@@ -116,7 +118,7 @@ func (b *builder) build(ctx context.Context, in *inputs) error {
 		return err
 	}
 	b.log.step("upstream's sources: optimism %s and %s", in.optimism.Version.Version, in.tokenBridge.Version.Version)
-	bedrock, err := b.compileBedrock(ctx, in.optimism, npm)
+	bedrock, err := b.compileBedrock(ctx, in.optimism, append([]string{keccakHarness}, in.artifacts...), npm)
 	if err != nil {
 		return err
 	}
@@ -149,7 +151,7 @@ func (b *builder) writeResult(in *inputs, bedrock, own string) (int, error) {
 		names []string
 	}{
 		{bedrock, in.artifacts},
-		{bedrock, []string{"LibKeccakHarness.sol/LibKeccakHarness"}},
+		{bedrock, []string{keccakHarness}},
 		{own, []string{
 			"SuperchainTokenBridge.sol/SuperchainTokenBridge", "InteropTestToken.sol/InteropTestToken", "SyncActor.sol/SyncActor",
 			"CertificateVerifier.sol/CertificateVerifier", "OperatorRegistry.sol/OperatorRegistry",
