@@ -4,8 +4,7 @@
 #
 # cgo brings libsecp256k1, which recovers a sender in a quarter of the time. Programs are still static, and resolve
 # names in Go: a static C library would load the machine's own for that.
-[[ ${GOFLAGS:-} =~ \ -p=[0-9]+ ]] || true # how many compilers run at a time is the caller's choice
-export GOFLAGS="-trimpath -buildvcs=false -gcflags=all=-dwarf=false -tags=netgo,osusergo${BASH_REMATCH[0]:-}" CGO_CFLAGS=-O2 CGO_LDFLAGS=-static
+export GOFLAGS="-trimpath -buildvcs=false -gcflags=all=-dwarf=false -tags=netgo,osusergo" CGO_CFLAGS=-O2 CGO_LDFLAGS=-static
 
 # use_c_compiler <amd64|arm64> turns cgo on. It fails, and turns it off, if no gcc here links static programs for Linux on that.
 use_c_compiler() {

@@ -1,28 +1,20 @@
 package main
 
 import (
-	"fmt"
 	"os"
-	"runtime"
 	"syscall"
 )
 
-// runtimeSettings returns the settings of Go's runtime for a lane. What the user has set stays.
-//
-// Compilers and tests are short-lived, and with the defaults a quarter of their time goes into collecting garbage. Where
-// several processes fill the machine, each loses another tenth to threads that look for work.
-func runtimeSettings(l lane) []string {
-	if os.Getenv("GOGC")+os.Getenv("GOMEMLIMIT")+os.Getenv("GOMAXPROCS") != "" {
+// collector returns the settings of Go's garbage collector for a lane. Compilers and tests are short-lived, and with the
+// defaults a quarter of their time goes into collecting. What the user has set stays.
+func collector(l lane) []string {
+	if os.Getenv("GOGC")+os.Getenv("GOMEMLIMIT") != "" {
 		return nil
 	}
-	env := []string{"GOGC=400", "GOMEMLIMIT=3GiB"}
 	if l == building {
-		env = []string{"GOGC=off", "GOMEMLIMIT=2GiB"}
+		return []string{"GOGC=off", "GOMEMLIMIT=2GiB"}
 	}
-	if cores := runtime.GOMAXPROCS(0); l != timed {
-		env = append(env, fmt.Sprintf("GOMAXPROCS=%d", max(1, cores/2)), fmt.Sprintf("GOFLAGS=%s -p=%d", os.Getenv("GOFLAGS"), cores))
-	}
-	return env
+	return []string{"GOGC=400", "GOMEMLIMIT=3GiB"}
 }
 
 // tempInMemory points TMPDIR at memory, if it is not set and there is room: tests write and sync many small files.

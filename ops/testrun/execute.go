@@ -42,7 +42,7 @@ func execute(ctx context.Context, s stage, dir string) result {
 	}
 	out := newOutput(log)
 	cmd := exec.CommandContext(ctx, "nice", "-n", strconv.Itoa(int(s.lane)), "bash", "-euo", "pipefail", "-c", s.command)
-	cmd.Env = append(os.Environ(), runtimeSettings(s.lane)...)
+	cmd.Env = append(os.Environ(), collector(s.lane)...)
 	cmd.Stdout = out
 	cmd.Stderr = out
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
