@@ -9,7 +9,7 @@ import (
 
 const goTest = "go test -json -vet=off -timeout 20m " // the stage lint vets
 
-// arithmetic are the libraries that the race detector does not watch: it would make them ten times slower.
+// arithmetic are the libraries that the race detector does not watch: they would take much of the time.
 var arithmetic = []string{
 	"compress", "crypto/internal/fips140", "filippo.io", "golang.org/x/crypto",
 	"github.com/consensys/gnark-crypto", "github.com/crate-crypto", "github.com/decred/dcrd",
