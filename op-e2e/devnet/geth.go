@@ -42,8 +42,8 @@ func (o opGeth) init(ctx context.Context, g *Geth) error {
 		return err
 	}
 	var last string
-	p, err := StartChild(g.name()+" init", g.binary, []string{
-		"--datadir", o.dataDir(g), "--state.scheme", "path", "init", g.genesisPath()}, func(s string) { last = s })
+	p, err := StartChild(g.name()+" init", g.binary, []string{ // the database takes room on the disk in proportion to its cache
+		"--datadir", o.dataDir(g), "--state.scheme", "path", "--cache", "32", "init", g.genesisPath()}, func(s string) { last = s })
 	if err != nil {
 		return err
 	}
