@@ -72,6 +72,8 @@ type Config struct {
 
 	// GenesisAge dates the genesis of a new Dir back, which leaves time for blocks that are made beforehand.
 	GenesisAge time.Duration
+	// LeanGenesis gives a new Dir a genesis without most of the unused predeploy proxies, with which engines start sooner.
+	LeanGenesis bool
 
 	// KarstIn and LagoonIn are how long after L1's genesis the rollups' upgrades become active. 0: they have them from
 	// the start.

@@ -231,7 +231,7 @@ func startSet(t *testing.T, separate bool) *set {
 	require.NoError(t, err)
 	t.Cleanup(func() { file.Close() })
 	cfg := DefaultConfig(log.NewLogger(log.NewTerminalHandlerWithLevel(file, log.LevelInfo, false)))
-	cfg.Operators, cfg.Separate, cfg.NoProposer, cfg.LogLevel = 4, separate, true, "debug"
+	cfg.Operators, cfg.Separate, cfg.NoProposer, cfg.LeanGenesis, cfg.LogLevel = 4, separate, true, true, "debug"
 	// The machine may be busy: a leader that is only slow is given its time.
 	cfg.Sequencer = func(s *config.SharedSequencer) { s.Agreement.TimeoutPropose = time.Second }
 	d, err := Start(ctx, cfg)

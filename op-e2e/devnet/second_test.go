@@ -22,7 +22,7 @@ func TestSecondClients(t *testing.T) {
 	defer cancel()
 	engines := map[sequence.ChainID]config.Engine{}
 	cfg := DefaultConfig(log.NewLogger(log.DiscardHandler()))
-	cfg.Dir, cfg.NoProposer = t.TempDir(), true
+	cfg.Dir, cfg.NoProposer, cfg.LeanGenesis = t.TempDir(), true, true
 	cfg.Sequencer = func(s *config.SharedSequencer) {
 		if len(engines) > 0 {
 			s.SecondEngines, s.SecondClient = engines, second.Require

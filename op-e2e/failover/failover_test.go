@@ -28,6 +28,7 @@ func TestFailover(t *testing.T) {
 	out := new(bytes.Buffer)
 	level := systemtest.Level(log.LevelInfo)
 	cfg := DefaultConfig(out, systemtest.Logger(t, level))
+	cfg.Devnet.LeanGenesis = true
 	cfg.Devnet.Dir, cfg.Devnet.LogLevel, cfg.Seed = t.TempDir(), log.LevelString(level), systemtest.Seed(t, cfg.Seed)
 	cfg.Kills, cfg.Calm, cfg.Stop, cfg.Cut, cfg.Freeze = kills, 5, 0, 0, 0
 	rep, err := Run(systemtest.Context(t), cfg)

@@ -44,6 +44,10 @@ type Config struct {
 	// Karst and Lagoon are how long after genesis the upgrades become active, in seconds. 0: at genesis.
 	Karst, Lagoon uint64
 
+	// Lean leaves out most of the proxies that upstream keeps for predeploys to come. They are most of a genesis, which
+	// each engine has to read and store.
+	Lean bool
+
 	// CacheDir keeps what does not depend on Timestamp, under a name made from the artifacts' content and this config.
 	// Several processes may share it. Empty: no cache.
 	CacheDir string

@@ -1,15 +1,19 @@
 package genesis
 
 import (
+	"bytes"
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/ethereum-optimism/optimism/op-chain-ops/addresses"
 	opgenesis "github.com/ethereum-optimism/optimism/op-chain-ops/genesis"
 	"github.com/ethereum-optimism/optimism/op-core/interop/depset"
+	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 	"github.com/ethereum-optimism/optimism/op-deployer/pkg/deployer/inspect"
 	"github.com/ethereum-optimism/optimism/op-deployer/pkg/deployer/state"
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
@@ -17,6 +21,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core"
+	"github.com/ethereum/go-ethereum/core/types"
 )
 
 // Output is a complete starting point. Maps are by chain ID and have the same keys.
@@ -69,6 +74,10 @@ func render(cfg *Config, st *state.State) (*Output, error) {
 		if out.L2[id], out.Rollup[id], err = inspect.GenesisAndRollup(st, chain.ID); err != nil {
 			return nil, fmt.Errorf("genesis: chain %d: %w", id, err)
 		}
+		if cfg.Lean {
+			maps.DeleteFunc(out.L2[id].Alloc, spareProxy)
+			out.Rollup[id].Genesis.L2.Hash = out.L2[id].ToBlock().Hash()
+		}
 		out.Addresses[id] = chain.OpChainContracts
 	}
 	if out.DepSet, err = dependencySet(cfg); err != nil {
@@ -80,6 +89,13 @@ func render(cfg *Config, st *state.State) (*Output, error) {
 	}
 	out.TestToken = extras.tokenAddr
 	return out, nil
+}
+
+// spareProxy says whether an account is a predeploy's proxy without an implementation. The first 128 are not spare:
+// upgrades put their contracts there.
+func spareProxy(addr common.Address, account types.Account) bool {
+	namespace, index := addr[:18], binary.BigEndian.Uint16(addr[18:])
+	return bytes.Equal(namespace, predeploys.ProxyAdminAddr[:18]) && index >= 128 && account.Storage[opgenesis.ImplementationSlot] == common.Hash{}
 }
 
 // sealL1 is the pipeline's last L1 stage (SealL1DevGenesis) for another timestamp.

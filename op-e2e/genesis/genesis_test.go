@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -50,8 +51,15 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
+// sharing lets one test at a time use sharedCache, so that the second finds what the first has deployed.
+var sharing sync.Mutex
+
 func build(t testing.TB, cfg Config) *Output {
 	t.Helper()
+	if cfg.CacheDir == sharedCache {
+		sharing.Lock()
+		defer sharing.Unlock()
+	}
 	start := time.Now()
 	out, err := Build(context.Background(), cfg)
 	require.NoError(t, err)
@@ -144,7 +152,7 @@ func TestCache(t *testing.T) {
 		return k
 	}
 	same := key(func(*Config) {})
-	require.Equal(t, same, key(func(c *Config) { c.Timestamp++; c.MessageExpiry = 5 }), "these are not part of a deployment")
+	require.Equal(t, same, key(func(c *Config) { c.Timestamp++; c.MessageExpiry, c.Lean = 5, true }), "these are not part of a deployment")
 	require.Equal(t, same, key(func(c *Config) { c.L1ChainID = 0; c.Chains[0].GasLimit = 0 }), "defaults by name or by zero")
 	edited := filepath.Join(t.TempDir(), "artifacts")
 	require.NoError(t, os.CopyFS(edited, os.DirFS(cfg.Artifacts)))
@@ -267,11 +275,34 @@ func checkAccounts(t *testing.T, out *Output) {
 	}
 }
 
+// A lean genesis lacks proxies that are all alike, and nothing else.
+func TestLean(t *testing.T) {
+	t.Parallel()
+	cfg := DevConfig(testArtifacts(t), testTime)
+	cfg.CacheDir = sharedCache
+	whole := build(t, cfg)
+	cfg.Lean = true
+	lean := build(t, cfg)
+	require.Equal(t, encoded(t, whole.L1), encoded(t, lean.L1))
+	for id, l2 := range whole.L2 {
+		kept := lean.L2[id].Alloc
+		require.Len(t, kept, len(l2.Alloc)-(2048-128))
+		unused := encoded(t, kept[common.HexToAddress("0x420000000000000000000000000000000000007f")])
+		for addr, account := range l2.Alloc {
+			want := unused
+			if same, ok := kept[addr]; ok {
+				want = encoded(t, same)
+			}
+			require.Equal(t, want, encoded(t, account), addr)
+		}
+	}
+}
+
 func TestWriteLoad(t *testing.T) {
 	t.Parallel()
 	cfg := DevConfig(testArtifacts(t), testTime)
 	cfg.CacheDir = sharedCache
-	cfg.MessageExpiry = 60
+	cfg.MessageExpiry, cfg.Lean = 60, true
 	out := build(t, cfg)
 	dir := filepath.Join(t.TempDir(), "new", "genesis")
 	_, err := Load(dir)

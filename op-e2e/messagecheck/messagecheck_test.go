@@ -37,6 +37,7 @@ func TestMessages(t *testing.T) {
 	const forced = 2
 	out := new(bytes.Buffer)
 	cfg := DefaultConfig(out, systemtest.Logger(t, log.LevelDebug))
+	cfg.Devnet.LeanGenesis = true
 	cfg.Devnet.Dir, cfg.Devnet.MessageExpiry = t.TempDir(), 12
 	cfg.Duration, cfg.Forced, cfg.Seed = 50*time.Second, forced, systemtest.Seed(t, cfg.Seed)
 	rep, err := Run(systemtest.Context(t), cfg)

@@ -88,10 +88,10 @@ func newAdoption(t *testing.T) *adoption {
 	for _, name := range []string{"op-node", "stock-op-node", "op-batcher"} {
 		programs[name] = systemtest.Program(t, name)
 	}
-	cfg := devnet.DefaultConfig(logger(t))
+	cfg := devnetConfig(t)
 	cfg.Engines = unpatched(t, &cfg)
 	ctx, fail := context.WithCancelCause(systemtest.Context(t))
-	cfg.Dir, cfg.Bare = t.TempDir(), true
+	cfg.Bare = true
 	d, err := devnet.Start(ctx, cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, d.Stop(context.WithoutCancel(ctx))) })

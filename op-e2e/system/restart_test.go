@@ -30,8 +30,7 @@ import (
 // that is restarted under a running devnet. An intent waits through the first, and stays executed through the second.
 func TestRestart(t *testing.T) {
 	ctx := systemtest.Context(t)
-	cfg := devnet.DefaultConfig(logger(t))
-	cfg.Dir = t.TempDir()
+	cfg := devnetConfig(t)
 	intents := &heldIntents{admin: config.Admin{ListenAddr: "127.0.0.1", ListenPort: freePort(t), JWT: eth.Bytes32{5}}}
 	cfg.Sequencer = func(s *config.SharedSequencer) { s.Admin = intents.admin }
 	var before map[uint64][]common.Hash
@@ -144,7 +143,7 @@ func (m *mortal) start() *devnet.Child {
 	m.t.Helper()
 	_ = os.Remove(filepath.Join(m.dir, devnet.EndpointsFile))
 	p, err := devnet.StartChild("devnet", m.bin, []string{
-		"up", "--free-ports", "--datadir", m.dir, "--load", "20", "--artifacts", artifacts(m.t),
+		"up", "--free-ports", "--lean-genesis", "--datadir", m.dir, "--load", "20", "--artifacts", artifacts(m.t),
 		"--log.file", m.log, "--log.level", log.LevelString(systemtest.Level(log.LevelInfo)),
 	}, func(string) {})
 	require.NoError(m.t, err)

@@ -103,11 +103,17 @@ type scenario struct {
 // logger writes to a file of the test, which stays when the test has ended.
 func logger(t *testing.T) log.Logger { return systemtest.Logger(t, log.LevelDebug) }
 
+// devnetConfig has a lean genesis. The tests of compose, install and clients have the whole one.
+func devnetConfig(t *testing.T) devnet.Config {
+	cfg := devnet.DefaultConfig(logger(t))
+	cfg.Dir, cfg.LeanGenesis = t.TempDir(), true
+	return cfg
+}
+
 // start runs a devnet until the test ends, and returns when its chains are on time.
 func start(t *testing.T, change ...func(*devnet.Config)) *scenario {
 	ctx := systemtest.Context(t)
-	cfg := devnet.DefaultConfig(logger(t))
-	cfg.Dir = t.TempDir()
+	cfg := devnetConfig(t)
 	for _, f := range change {
 		f(&cfg)
 	}

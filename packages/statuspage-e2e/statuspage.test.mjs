@@ -36,7 +36,7 @@ async function until(what, check) {
 before(async () => {
   dir = mkdtempSync(join(tmpdir(), "statuspage-"));
   // A page counts the failures of its operator's own turns. Every fourth bundle fails: at this rate, in another turn each time.
-  const args = ["up", "--free-ports", "--datadir", join(dir, "net"), "--operators", String(operators), "--subblocks", "2", "--load", "10", "--bundles", "37"];
+  const args = ["up", "--free-ports", "--lean-genesis", "--datadir", join(dir, "net"), "--operators", String(operators), "--subblocks", "2", "--load", "10", "--bundles", "37"];
   if (operators > 1) args.push("--separate");
   devnet = spawn(join(root, "bin/devnet"), args, { cwd: root, stdio: ["ignore", "pipe", "pipe"] });
   let said = "";

@@ -37,6 +37,7 @@ var (
 	l2BlockTimeFlag = &cli.Uint64Flag{Name: "l2.block-time", EnvVars: env("L2_BLOCK_TIME"), Value: 1, Usage: "Seconds between the rollups' blocks."}
 	karstInFlag     = &cli.DurationFlag{Name: "karst-in", EnvVars: env("KARST_IN"), Usage: "How long after the genesis Karst becomes active, before a --lagoon-in. 0: the rollups have it from the start."}
 	lagoonInFlag    = &cli.DurationFlag{Name: "lagoon-in", EnvVars: env("LAGOON_IN"), Usage: "How long after the genesis Lagoon becomes active, and with it messages between rollups. 0: the rollups have it from the start."}
+	leanGenesisFlag = &cli.BoolFlag{Name: "lean-genesis", EnvVars: env("LEAN_GENESIS"), Usage: "Leave the unused predeploy proxies from 0x42…0080 on out of a new genesis: the devnet starts sooner."}
 	operatorsFlag   = &cli.IntFlag{Name: "operators", EnvVars: env("OPERATORS"), Value: 1, Usage: "How many operators agree on the slots; 1 is alone."}
 	separateFlag    = &cli.BoolFlag{Name: "separate", EnvVars: env("SEPARATE"), Usage: "Run each operator in a process of its own."}
 	subblocksFlag   = &cli.IntFlag{Name: "subblocks", EnvVars: env("SUBBLOCKS"), Usage: "In how many parts a slot is agreed on. 0: op-node's default."}
@@ -85,7 +86,7 @@ func commonWithout(left ...cli.Flag) []cli.Flag {
 }
 
 var upFlags = slices.Concat(commonFlags, []cli.Flag{
-	chainsFlag, karstInFlag, lagoonInFlag, noBatcherFlag, p2pFlag, streamsFlag, encryptedFlag, relaysFlag, bundleOrderFlag, loadFlag, forFlag, l1PortFlag, beaconPortFlag, l2PortFlag, nodePortFlag, sequencerPortFlag, statusPortFlag, metricsPortFlag, freePortsFlag, bundlesFlag,
+	chainsFlag, karstInFlag, lagoonInFlag, leanGenesisFlag, noBatcherFlag, p2pFlag, streamsFlag, encryptedFlag, relaysFlag, bundleOrderFlag, loadFlag, forFlag, l1PortFlag, beaconPortFlag, l2PortFlag, nodePortFlag, sequencerPortFlag, statusPortFlag, metricsPortFlag, freePortsFlag, bundlesFlag,
 })
 
 var indexFlag = &cli.IntFlag{Name: "index", Usage: "Which operator, from 0."}

@@ -56,7 +56,7 @@ func up(c *cli.Context) error {
 	defer logFile.Close()
 	cfg.Chains, cfg.Ports, cfg.P2P, cfg.StatusPage, cfg.NoBatcher = chains, ports, c.Bool(p2pFlag.Name), true, c.Bool(noBatcherFlag.Name)
 	cfg.Streams, cfg.Relays, cfg.Encrypted = c.Bool(streamsFlag.Name), relays, c.Bool(encryptedFlag.Name)
-	cfg.BundleOrder = order
+	cfg.BundleOrder, cfg.LeanGenesis = order, c.Bool(leanGenesisFlag.Name)
 	out := c.App.Writer
 	fmt.Fprintln(out, "starting L1, execution clients, op-node, batchers and proposer; data in "+cfg.Dir)
 	return run(c.Context, cfg, func(ctx context.Context, d *devnet.Devnet) error {
