@@ -35,7 +35,8 @@ go_from_git() (
   step "go get and go install from a git URL"
   # The made-up version stays out of the machine's module cache. With -trimpath, what was compiled counts nevertheless.
   GOPROXY=file://$("$go" env GOMODCACHE)/cache/download,$("$go" env GOPROXY)
-  export GOPROXY GOMODCACHE=$work/modules GOFLAGS="${GOFLAGS:-} -modcacherw -trimpath" GOBIN=$work/bin CGO_ENABLED=0
+  GOFLAGS="${GOFLAGS:-} -modcacherw -trimpath $(ops/scripts/unoptimized.sh $module github.com/ethereum/go-ethereum)"
+  export GOPROXY GOFLAGS GOMODCACHE=$work/modules GOBIN=$work/bin CGO_ENABLED=0
   export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=url.file://$work/repository.insteadOf GIT_CONFIG_VALUE_0=https://$module
   cp -r client/example "$work/example"
   cd "$work/example"
@@ -46,9 +47,11 @@ go_from_git() (
   "$go" install $module/client/cmd/sharedseq@$version
 )
 
-# go_previous <name> <checkout> <patched optimism>: in the release before, a program needed these three replacements.
+# go_previous <name> <checkout> <patched optimism> [other modules to compile anew]: in the release before, a program needed these three replacements.
 go_previous() (
   step "Go program of the release before: $1"
+  GOFLAGS="${GOFLAGS:-} $(ops/scripts/unoptimized.sh $module "${@:4}")"
+  export GOFLAGS
   cp -r "$data/previous" "$work/$1"
   cp client/example/transfer.go go.sum "$work/$1"
   cd "$work/$1"
@@ -87,7 +90,7 @@ build_go() {
   if [ -d "$work/previous" ]; then
     # It needs its own patches of optimism. Today's op-geth will do, and is compiled already.
     "$go" -C "$work/previous" run ./ops/upstream apply
-    go_previous as-built-then "$work/previous" "$work/previous/build/upstream/optimism"
+    go_previous as-built-then "$work/previous" "$work/previous/build/upstream/optimism" github.com/ethereum-optimism/optimism
   fi
   go_previous built-again "$root" "$upstream/optimism"
 }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds an earlier version in build/releases, once, and prints the path of the result.
+# Builds an earlier version for tests in build/releases, once, and prints the path of the result.
 #
 #   release.sh tree [commit]     its sources, with its build/upstream
 #   release.sh devnet [commit]   its bin/devnet
@@ -21,6 +21,7 @@ if [ ! -d "$tree" ]; then
   trap 'rm -rf "$new"' EXIT
   git archive "$commit" | tar -x -C "$new"
   install -D ops/install/goenv.sh "$new/ops/install/goenv.sh" # the same flags, to share Go's cache
+  echo "GOFLAGS+=\" $(ops/scripts/unoptimized.sh "$(GOWORK=off "${GO:-go}" list -m)" github.com/ethereum-optimism/optimism)\"" >>"$new/ops/install/goenv.sh"
   sed -i.orig 's/"-tags=carried /"-tags=carried,netgo,osusergo /' "$new/op-e2e/genesis/carry/main.go" # or it drops goenv.sh's tags
   # Its op-geth takes the libraries of its op-node, which are compiled already. Its package is unpacked once.
   sed -i.orig -E -e 's|^  \(cd build/upstream/op-geth && GOWORK=off (.*) \./cmd/geth\)$|  \1 github.com/ethereum/go-ethereum/cmd/geth|' \
@@ -33,7 +34,7 @@ fi
 case ${1:-} in
 tree) echo "$tree" ;;
 devnet)
-  [ -x "$tree/bin/devnet" ] || (. ops/install/goenv.sh && make -s -C "$tree" bin/devnet >&2)
+  [ -x "$tree/bin/devnet" ] || (cd "$tree" && . ops/install/goenv.sh && make -s bin/devnet >&2)
   echo "$tree/bin/devnet"
   ;;
 deb)
