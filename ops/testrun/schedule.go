@@ -52,7 +52,7 @@ func choose(all []stage, names []string) ([]stage, error) {
 
 // schedule runs each stage when those before it have ended and its lane has room. A failure stops only what needs that stage.
 func schedule(all []stage, jobs int, execute func(stage) result, ended func(result)) []result {
-	room := map[lane]int{timed: jobs, building: 1, idle: 2}
+	room := map[lane]int{timed: jobs, building: 1, idle: 3}
 	width := func(s stage) int {
 		if s.wide {
 			return min(2, jobs)

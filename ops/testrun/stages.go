@@ -9,34 +9,6 @@ import (
 
 const goTest = "go test -json -vet=off -timeout 20m " // the stage lint vets
 
-// arithmetic are the libraries that the race detector does not watch: they would take much of the time.
-var arithmetic = []string{
-	"compress", "crypto/internal/fips140", "filippo.io", "golang.org/x/crypto",
-	"github.com/consensys/gnark-crypto", "github.com/crate-crypto", "github.com/decred/dcrd",
-	"github.com/golang/snappy", "github.com/oasisprotocol/curve25519-voi",
-}
-
-// withRace is a go command with the race detector, which needs cgo. Its reports need no debugging information, which takes
-// time to compile.
-func withRace(command string) string {
-	command = "CGO_ENABLED=1 CGO_CFLAGS=-O1 CGO_LDFLAGS= GORACE=atexit_sleep_ms=0 " + command + "-race -gcflags=all=-dwarf=false "
-	for _, library := range arithmetic {
-		command += "'-gcflags=" + library + "/...=-dwarf=false -race=false' "
-	}
-	return command
-}
-
-// sequential says whether a test computes for long in one goroutine. The race detector finds nothing there, and makes it
-// several times slower. The tests of upstream's downloader begin with such work, whichever of them runs.
-func sequential(t test) bool {
-	tests := []string{
-		"TestAgainstModel", "TestDifferential", "TestModel", "TestSaveChanges",
-		"TestSameSeedSameRun", "TestSeedsFindHalts", "TestSeedsFindLockHalt", "TestSim",
-	}
-	packages := []string{geth + "/core/state", geth + "/core/types", geth + "/core/vm", geth + "/eth/downloader"}
-	return slices.Contains(tests, t.name) || slices.Contains(packages, t.pkg)
-}
-
 // suites are the Go tests by how they run. Each test is in one, and those that do less under the race detector in two.
 type suites struct {
 	race, noRace, sequential, plain, patches, modules, e2e, system []test
@@ -90,9 +62,10 @@ func stages(tests []test) []stage {
 		{name: "build/images", lane: building, needs: "tools", command: "! command -v docker || ops/docker/images.sh binaries build/images"},
 		{name: "fuzz", lane: building, needs: "build/contracts", command: "ops/scripts/fuzz.sh 300x unguided"}, // mostly linking
 
-		{name: "lint", lane: idle, after: "build/go", command: "GOMEMLIMIT=6GiB ops/scripts/lint.sh"},
 		{name: "apidiff", lane: idle, after: "build/go", command: "ops/scripts/apidiff.sh"},
-		{name: "sim", lane: idle, after: "build/go", command: "make -s -o upstream sim SEEDS=1000"},
+		{name: "sim", lane: idle, after: "build/go", command: "GOMAXPROCS=1 make -s -o upstream sim SEEDS=1000"},
+		// The simulation fills the gaps that builds leave. More work in such small pieces would only be slower.
+		{name: "lint", lane: idle, after: "build/images", command: "GOMEMLIMIT=6GiB ops/scripts/lint.sh"},
 
 		{name: "contracts", after: "build/contracts", command: "GOWORK=off go run ./packages/contracts-bedrock/cmd/build -out build/contracts -test"},
 		{name: "alerts", needs: "tools", command: "ops/scripts/alerts.sh"},
@@ -118,12 +91,12 @@ func stages(tests []test) []stage {
 		{name: "install", needs: "build/packages", command: "ops/install/test.sh run"},
 		{name: "clients", needs: "build/clients build/devnet tools", command: "ops/clients/test.sh run"},
 		{name: "op-geth/ours", after: "build/race", command: raceTest + "-p 1 -run " + names(s.patches) + imports(s.patches)},
-		{name: "op-geth/upstream", lane: idle, after: "build/go", command: goTest + "-timeout 0 " + geth + "/trie/... " + geth + "/triedb/pathdb"},
-		{name: "unit/mends", after: "build/race", command: raceTest + "-run Verified ./op-node/mends"},
-		{name: "unit/norace", needs: "build/contracts", after: "build/go", command: goTest + "-p 1 -run " + names(s.noRace) + imports(s.noRace)},
+		{name: "op-geth/upstream", lane: idle, after: "build/images", command: goTest + "-timeout 0 " + geth + "/trie/... " + geth + "/triedb/pathdb"},
+		{name: "unit/mends", after: "build/race", command: raceTest + "-run Verified -skip 'Memory$' ./op-node/mends"}, // that one is sequential
+		{name: "unit/norace", lane: idle, needs: "build/contracts", after: "build/images", command: goTest + "-p 1 -run " + names(s.noRace) + imports(s.noRace)},
 		// Containers have their own cgroup, to which the niceness of other lanes gives no precedence.
 		{
-			name: "compose", wide: true, needs: "build/devnet tools", after: "build/images fuzz lint sim op-geth/upstream",
+			name: "compose", wide: true, needs: "build/devnet tools", after: "build/images fuzz lint sim op-geth/upstream unit/norace",
 			command: "ops/scripts/docker.sh --optional ops/docker/smoke.sh",
 		},
 	}...)

@@ -1,0 +1,42 @@
+package main
+
+import "slices"
+
+// arithmetic are the libraries that the race detector does not watch: they would take much of the time.
+var arithmetic = []string{
+	"compress/...", "crypto/internal/fips140/...", "filippo.io/...", "golang.org/x/crypto/...",
+	"github.com/consensys/gnark-crypto/...", "github.com/crate-crypto/...", "github.com/decred/dcrd/...",
+	"github.com/golang/snappy/...", "github.com/oasisprotocol/curve25519-voi/...",
+}
+
+// busy are the packages in which tests spend more time than inlining takes the compiler: a third of its work.
+var busy = []string{
+	"std", "github.com/holiman/uint256",
+	geth + "/common/...", geth + "/core/state", geth + "/core/types", geth + "/core/vm", geth + "/crypto/...", geth + "/rlp", geth + "/trie",
+}
+
+// withRace is a go command with the race detector, which needs cgo. Its reports need no debugging information, and no code
+// of ours has unsafe pointers to be checked.
+func withRace(command string) string {
+	command = "CGO_ENABLED=1 CGO_CFLAGS='-O1 -DZSTD_NO_INLINE' CGO_LDFLAGS= GORACE=atexit_sleep_ms=0 " + command + "-race "
+	compile := func(flags string, patterns ...string) { // the last one that matches a package counts
+		for _, pattern := range patterns {
+			command += "'-gcflags=" + pattern + "=-dwarf=false -d=checkptr=0" + flags + "' "
+		}
+	}
+	compile(" -l", "all")
+	compile("", busy...)
+	compile(" -race=false", arithmetic...)
+	return command
+}
+
+// sequential says whether a test computes for long in one goroutine. The race detector finds nothing there, and makes it
+// several times slower. The tests of upstream's downloader begin with such work, whichever of them runs.
+func sequential(t test) bool {
+	tests := []string{
+		"TestAgainstModel", "TestDifferential", "TestModel", "TestSaveChanges",
+		"TestSameSeedSameRun", "TestSeedsFindHalts", "TestSeedsFindLockHalt", "TestSim",
+	}
+	packages := []string{geth + "/core/state", geth + "/core/types", geth + "/core/vm", geth + "/eth/downloader"}
+	return slices.Contains(tests, t.name) || slices.Contains(packages, t.pkg)
+}
