@@ -5,6 +5,18 @@
 "use strict";
 const fs = require("fs");
 
+// solc 0.8.15 looks a function up in its table for each call that may throw, which V8 does slowly.
+const { get, set } = WebAssembly.Table.prototype;
+Object.assign(WebAssembly.Table.prototype, {
+  get(index) {
+    return ((this.known ??= new Array(this.length))[index] ??= get.call(this, index));
+  },
+  set(index, value) {
+    this.known = undefined;
+    set.call(this, index, value);
+  },
+});
+
 const [soljson, ...args] = process.argv.slice(2);
 const solc = require(soljson);
 
