@@ -53,6 +53,10 @@ func TestMain(m *testing.M) {
 		goleak.IgnoreAnyFunction("github.com/ethereum/go-ethereum/eth/filters.(*FilterAPI).NewPendingTransactionFilter.func1"),
 		goleak.IgnoreAnyFunction("github.com/ethereum/go-ethereum/eth/filters.(*FilterAPI).NewPendingTransactionFilter"),
 		goleak.IgnoreAnyFunction("github.com/ethereum/go-ethereum/eth/filters.(*FilterAPI).UninstallFilter"),
+		// If that is in a call, the server's end of the connection waits for it. A client of ours that stays is still found.
+		goleak.IgnoreAnyFunction("github.com/ethereum/go-ethereum/rpc.(*handler).close"),
+		goleak.IgnoreAnyFunction("github.com/ethereum/go-ethereum/rpc.(*Server).ServeCodec"),
+		goleak.IgnoreTopFunction("github.com/ethereum/go-ethereum/rpc.(*Client).read"),
 	)
 }
 
