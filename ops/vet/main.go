@@ -1,0 +1,9 @@
+// Command vet is go vet in one process. Go's own starts one for each dependency, and takes twice as long for upstream's packages.
+package main
+
+import (
+	"golang.org/x/tools/go/analysis/multichecker"
+	"golang.org/x/tools/go/analysis/suite/vet"
+)
+
+func main() { multichecker.Main(vet.Suite...) }
