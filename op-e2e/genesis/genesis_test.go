@@ -68,6 +68,12 @@ func build(t testing.TB, cfg Config) *Output {
 	return out
 }
 
+func buildShared(t testing.TB, cfg Config) *Output {
+	t.Helper()
+	cfg.CacheDir = sharedCache
+	return build(t, cfg)
+}
+
 func encoded(t testing.TB, v any) string {
 	t.Helper()
 	data, err := json.Marshal(v)
@@ -90,7 +96,7 @@ func requireEqual(t testing.TB, want, got *Output) {
 func TestReproducible(t *testing.T) {
 	t.Parallel()
 	cfg := DevConfig(testArtifacts(t), testTime)
-	first := build(t, cfg)
+	first := buildShared(t, cfg)
 	cfg.Chains[0], cfg.Chains[1] = cfg.Chains[1], cfg.Chains[0]
 	requireEqual(t, first, build(t, cfg))
 }
@@ -131,17 +137,17 @@ func TestOtherTimestampEqualsPipeline(t *testing.T) {
 func TestCache(t *testing.T) {
 	t.Parallel()
 	cfg := DevConfig(testArtifacts(t), testTime)
-	without := build(t, cfg)
+	want := buildShared(t, cfg) // TestReproducible compares it with a deployment without a cache
 	cfg.CacheDir = filepath.Join(t.TempDir(), "made", "by", "build")
-	requireEqual(t, without, build(t, cfg))
-	requireEqual(t, without, build(t, cfg))
+	requireEqual(t, want, build(t, cfg))
+	requireEqual(t, want, build(t, cfg))
 	files, err := filepath.Glob(filepath.Join(cfg.CacheDir, "*"))
 	require.NoError(t, err)
 	require.Len(t, files, 1, "one deployment, no temporary files")
 
 	// A cut file is as good as none.
 	require.NoError(t, os.Truncate(files[0], 1000))
-	requireEqual(t, without, build(t, cfg))
+	requireEqual(t, want, build(t, cfg))
 
 	key := func(change func(*Config)) string {
 		other := cfg
