@@ -6,13 +6,13 @@ import "slices"
 var arithmetic = []string{
 	"compress/...", "crypto/internal/fips140/...", "filippo.io/...", "golang.org/x/crypto/...",
 	"github.com/consensys/gnark-crypto/...", "github.com/crate-crypto/...", "github.com/decred/dcrd/...",
-	"github.com/golang/snappy/...", "github.com/oasisprotocol/curve25519-voi/...",
+	"github.com/golang/snappy/...", "github.com/oasisprotocol/curve25519-voi/...", geth + "/core/vm",
 }
 
 // busy are the packages in which tests spend more time than inlining takes the compiler: a third of its work.
 var busy = []string{
 	"std", "github.com/holiman/uint256",
-	geth + "/common/...", geth + "/core/state", geth + "/core/types", geth + "/core/vm", geth + "/crypto/...", geth + "/rlp", geth + "/trie",
+	geth + "/common/...", geth + "/core/state", geth + "/core/types", geth + "/crypto/...", geth + "/rlp", geth + "/trie",
 }
 
 // withRace is a go command with the race detector, which needs cgo. Its reports need no debugging information, and no code
