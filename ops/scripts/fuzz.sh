@@ -8,12 +8,12 @@ set -euo pipefail
 time=${1:-10s}
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-grep -rlE '^func Fuzz[A-Z]' --include='*_test.go' --exclude-dir={build,node_modules,testdata,'*patches'} . | xargs dirname | sort -u | while read -r dir; do
+dirs=$(grep -rlE '^func Fuzz[A-Z]' --include='*_test.go' --exclude-dir={build,node_modules,testdata,'*patches'} . | xargs dirname | sort -u)
+# shellcheck disable=SC2086 # one word each
+[ "${2:-}" != unguided ] || go test -c -vet=off '-ldflags=-s -w' -o "$work/" $dirs
+for dir in $dirs; do
   run=(go test)
-  if [ "${2:-}" = unguided ]; then
-    go test -c -vet=off -ldflags=-w -o "$work/test" "$dir"
-    run=("$work/test" -test.fuzzcachedir "$work/cache")
-  fi
+  [ "${2:-}" != unguided ] || run=("$work/${dir##*/}.test" -test.fuzzcachedir "$work/cache")
   grep -hoE '^func Fuzz[A-Za-z0-9]+' "$dir"/*_test.go | while read -r _ target; do
     echo "fuzz: $dir $target"
     # Minimising an input takes longer than a short run has.

@@ -7,10 +7,12 @@ cd "$(dirname "$0")/../.."
 go=${GO:-go} out=$PWD/build/programs
 mkdir -p "$out"
 
-build() { "$go" build -ldflags=-w -o "$out/$name" "$1"; }
+build() { "$go" build '-ldflags=-s -w' -o "$out/$name" "$1"; }
 
 [ $# -gt 0 ] || set -- devnet op-node op-batcher op-geth stock-op-geth stock-op-node
 for name in "$@"; do
+  # Go takes seconds to find that out, so one run of `make test` asks it once.
+  [ "$(cat "$out/$name.run" 2>/dev/null)" != "${TEST_RUN:-none}" ] || continue
   case $name in
   devnet) build ./op-e2e/cmd/devnet ;;
   op-node) build ./op-node/cmd ;;
@@ -22,4 +24,5 @@ for name in "$@"; do
     ;;
   *) echo "programs.sh: there is no program $name: add it to this script" >&2 && exit 2 ;;
   esac
+  echo "${TEST_RUN:-}" >"$out/$name.run"
 done

@@ -65,6 +65,9 @@ func run() error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	began := time.Now()
+	if err := os.Setenv("TEST_RUN", began.Format(time.RFC3339Nano)); err != nil { // for programs.sh
+		return err
+	}
 	fmt.Printf(row, "at", "stage", "took", "CPU", "")
 	results := schedule(chosen, *jobs,
 		func(s stage) result { return execute(ctx, s, "build/test") },

@@ -51,9 +51,9 @@ func stages(tests []test) []stage {
 	all := []stage{
 		{name: "build/contracts", command: "make -s contracts"},
 		{name: "tools", command: "ops/scripts/tools.sh"},
-		{name: "build/go", lane: building, command: "go list -export ./... >/dev/null"},
+		{name: "build/go", lane: building, command: "GOMAXPROCS=16 go list -deps -test ./... >/dev/null && go list -export ./... >/dev/null"}, // 16 downloads at a time
 		{name: "build/devnet", lane: building, needs: "build/contracts", after: "build/go", command: "make -s -o upstream bin/devnet"},
-		{name: "build/system", lane: building, command: "go test -c -vet=off -ldflags=-w -o build/test/system.test ./op-e2e/system"},
+		{name: "build/system", lane: building, command: "go test -c -vet=off '-ldflags=-s -w' -o build/test/system.test ./op-e2e/system"},
 		{name: "build/programs", lane: building, command: "ops/scripts/programs.sh"},
 		{name: "build/race", lane: building, command: withRace("go list -export -test ") + dirs(s.race) + " " + imports(s.patches) + " >/dev/null"},
 		{name: "build/release", lane: building, command: "ops/scripts/release.sh devnet >build/test/release || [ $? = 3 ]"},
