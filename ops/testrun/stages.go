@@ -51,7 +51,7 @@ func stages(tests []test) []stage {
 	all := []stage{
 		{name: "build/contracts", command: "make -s contracts"},
 		{name: "tools", command: "ops/scripts/tools.sh"},
-		{name: "build/go", lane: building, command: "GOMAXPROCS=16 go list -deps -test ./... >/dev/null && go list -export ./... >/dev/null"}, // 16 downloads at a time
+		{name: "build/go", lane: building, command: "go list -export ./... >/dev/null"},
 		{name: "build/devnet", lane: building, needs: "build/contracts", after: "build/go", command: "make -s -o upstream bin/devnet"},
 		{name: "build/system", lane: building, command: "go test -c -vet=off '-ldflags=-s -w' -o build/test/system.test ./op-e2e/system"},
 		{name: "build/programs", lane: building, command: "ops/scripts/programs.sh"},
