@@ -51,15 +51,8 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// sharing lets one test at a time use sharedCache, so that the second finds what the first has deployed.
-var sharing sync.Mutex
-
 func build(t testing.TB, cfg Config) *Output {
 	t.Helper()
-	if cfg.CacheDir == sharedCache {
-		sharing.Lock()
-		defer sharing.Unlock()
-	}
 	start := time.Now()
 	out, err := Build(context.Background(), cfg)
 	require.NoError(t, err)
@@ -68,8 +61,13 @@ func build(t testing.TB, cfg Config) *Output {
 	return out
 }
 
+var sharing sync.Mutex
+
+// buildShared builds with sharedCache, one test at a time, so that the second finds what the first has deployed.
 func buildShared(t testing.TB, cfg Config) *Output {
 	t.Helper()
+	sharing.Lock()
+	defer sharing.Unlock()
 	cfg.CacheDir = sharedCache
 	return build(t, cfg)
 }
@@ -114,10 +112,9 @@ func TestOtherTimestampEqualsPipeline(t *testing.T) {
 	want := &Output{L1: &l1, L2: map[uint64]*core.Genesis{}, DepSet: st.InteropDepSet}
 
 	cached := DevConfig(cfg.Artifacts, testTime)
-	cached.CacheDir = sharedCache
-	build(t, cached)
+	buildShared(t, cached)
 	cached.Timestamp = cfg.Timestamp
-	got := build(t, cached)
+	got := buildShared(t, cached)
 
 	require.Equal(t, encoded(t, want.L1), encoded(t, got.L1))
 	require.Equal(t, encoded(t, want.DepSet), encoded(t, got.DepSet))
@@ -184,8 +181,7 @@ func TestContents(t *testing.T) {
 	cfg.Chains[2] = ChainConfig{ID: 1234567, BlockTime: 2, GasLimit: 40_000_000}
 	cfg.SequencerWindow = 77
 	cfg.MessageExpiry = 600
-	cfg.CacheDir = sharedCache
-	out := build(t, cfg)
+	out := buildShared(t, cfg)
 
 	l1 := out.L1.ToBlock()
 	require.EqualValues(t, testTime, l1.Time())
@@ -285,10 +281,9 @@ func checkAccounts(t *testing.T, out *Output) {
 func TestLean(t *testing.T) {
 	t.Parallel()
 	cfg := DevConfig(testArtifacts(t), testTime)
-	cfg.CacheDir = sharedCache
-	whole := build(t, cfg)
+	whole := buildShared(t, cfg)
 	cfg.Lean = true
-	lean := build(t, cfg)
+	lean := buildShared(t, cfg)
 	require.Equal(t, encoded(t, whole.L1), encoded(t, lean.L1))
 	for id, l2 := range whole.L2 {
 		kept := lean.L2[id].Alloc
@@ -307,9 +302,8 @@ func TestLean(t *testing.T) {
 func TestWriteLoad(t *testing.T) {
 	t.Parallel()
 	cfg := DevConfig(testArtifacts(t), testTime)
-	cfg.CacheDir = sharedCache
 	cfg.MessageExpiry, cfg.Lean = 60, true
-	out := build(t, cfg)
+	out := buildShared(t, cfg)
 	dir := filepath.Join(t.TempDir(), "new", "genesis")
 	_, err := Load(dir)
 	require.ErrorIs(t, err, fs.ErrNotExist)

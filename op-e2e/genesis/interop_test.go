@@ -135,8 +135,7 @@ func contractABI(t *testing.T, name string) *abi.ABI {
 func TestInteropContracts(t *testing.T) {
 	t.Parallel()
 	cfg := DevConfig(testArtifacts(t), testTime)
-	cfg.CacheDir = sharedCache
-	out := build(t, cfg)
+	out := buildShared(t, cfg)
 	keys, err := DevKeys()
 	require.NoError(t, err)
 	user, err := keys.User(0)

@@ -25,8 +25,7 @@ func TestL1Contracts(t *testing.T) {
 	t.Parallel()
 	cfg := DevConfig(testArtifacts(t), testTime)
 	cfg.Chains[1].GasLimit = 40_000_000
-	cfg.CacheDir = sharedCache
-	out := build(t, cfg)
+	out := buildShared(t, cfg)
 	portal, systemConfig, factory := contractABI(t, "OptimismPortal2"), contractABI(t, "SystemConfig"), contractABI(t, "DisputeGameFactory")
 
 	tdb := triedb.NewDatabase(rawdb.NewMemoryDatabase(), nil)
