@@ -63,7 +63,7 @@ func stages(tests []test) []stage {
 		{name: "fuzz", lane: building, needs: "build/contracts", command: "ops/scripts/fuzz.sh 300x unguided"}, // mostly linking
 
 		{name: "apidiff", lane: idle, after: "build/go", command: "ops/scripts/apidiff.sh"},
-		{name: "sim", lane: idle, after: "build/go", command: "GOMAXPROCS=1 make -s -o upstream sim SEEDS=1000"},
+		{name: "sim", lane: idle, after: "build/go", command: "make -s -o upstream sim SEEDS=1000"},
 		// The simulation fills the gaps that builds leave. More work in such small pieces would only be slower.
 		{name: "lint", lane: idle, after: "build/images", command: "GOMEMLIMIT=6GiB ops/scripts/lint.sh"},
 
