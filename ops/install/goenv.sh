@@ -5,7 +5,7 @@
 # cgo brings libsecp256k1, which recovers a sender in a quarter of the time. Programs are still static, and resolve
 # names in Go: a static C library would load the machine's own for that.
 export GOFLAGS="-trimpath -buildvcs=false -gcflags=all=-dwarf=false -tags=netgo,osusergo" CGO_LDFLAGS=-static
-export CGO_CFLAGS="-O2 -DZSTD_NO_INLINE" # Pebble links zstd, with which no database here is compressed: it compiles in half the time
+export CGO_CFLAGS="-O2 -DZSTD_NO_INLINE" # Pebble links zstd, with which no database here is compressed: it compiles sooner so
 
 # use_c_compiler <amd64|arm64> turns cgo on. It fails, and turns it off, if no gcc here links static programs for Linux on that.
 use_c_compiler() {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Prints GOFLAGS with which modules compile a third quicker, into slower programs. It is for tests that build a version of
+# Prints GOFLAGS with which modules compile quicker, into slower programs. It is for tests that build a version of
 # a module that Go's cache does not have.
 #
 #   unoptimized.sh <module>…

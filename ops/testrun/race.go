@@ -9,7 +9,7 @@ var arithmetic = []string{
 	"github.com/golang/snappy/...", "github.com/oasisprotocol/curve25519-voi/...", geth + "/core/vm",
 }
 
-// busy are the packages in which tests spend more time than inlining takes the compiler: a third of its work.
+// busy are the packages in which tests spend more time than inlining takes the compiler. The others get none.
 var busy = []string{
 	"std", "github.com/holiman/uint256",
 	geth + "/common/...", geth + "/core/state", geth + "/core/types", geth + "/crypto/...", geth + "/rlp", geth + "/trie",

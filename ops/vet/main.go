@@ -1,4 +1,4 @@
-// Command vet is go vet in one process. Go's own starts one for each dependency, and takes twice as long for upstream's packages.
+// Command vet is go vet in one process. Go's own starts one for each dependency, which is slow for upstream's packages.
 package main
 
 import (
