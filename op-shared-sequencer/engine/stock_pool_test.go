@@ -36,6 +36,7 @@ type poolRig struct {
 
 	noBodies  atomic.Bool // news with whole transactions are lost
 	noHashes  atomic.Bool
+	noLasting atomic.Bool // also those of the filter that is never replaced
 	noContent atomic.Bool // txpool_content fails, so only news can help
 
 	sawBodies, sawHashes atomic.Bool
@@ -72,18 +73,21 @@ func (p *poolRig) proxy(t *testing.T, client string) string {
 		return msg
 	}
 	fromClient := func(msg []byte) []byte {
-		var answers []map[string]json.RawMessage // to a poll: the fourth has hashes, the fifth transactions
-		if json.Unmarshal(msg, &answers) != nil || len(answers) != 7 || !bytes.Contains(answers[0]["result"], []byte("queued")) {
+		var answers []map[string]json.RawMessage // to a poll: the second and fifth have hashes, the sixth transactions
+		if json.Unmarshal(msg, &answers) != nil || len(answers) != 8 || !bytes.Contains(answers[0]["result"], []byte("queued")) {
 			return msg
 		}
 		for i, kind := range []struct{ lost, saw *atomic.Bool }{{&p.noHashes, &p.sawHashes}, {&p.noBodies, &p.sawBodies}} {
-			if len(answers[3+i]["result"]) <= len("[]") {
+			if len(answers[4+i]["result"]) <= len("[]") {
 				continue
 			}
 			kind.saw.Store(true)
 			if kind.lost.Load() {
-				answers[3+i]["result"] = json.RawMessage("[]")
+				answers[4+i]["result"] = json.RawMessage("[]")
 			}
+		}
+		if p.noLasting.Load() && bytes.HasPrefix(answers[1]["result"], []byte("[")) {
+			answers[1]["result"] = json.RawMessage("[]")
 		}
 		msg, _ = json.Marshal(answers)
 		return msg
@@ -170,6 +174,12 @@ func (p *poolRig) awaitNews() {
 	}
 	p.block(sent...)
 	p.noContent.Store(true)
+}
+
+func (p *poolRig) loseNews(lost bool) {
+	p.noBodies.Store(lost)
+	p.noHashes.Store(lost)
+	p.noLasting.Store(lost)
 }
 
 // fills checks what a fill adds to a block.
@@ -272,6 +282,7 @@ func TestStockPoolNoncesOutOfOrder(t *testing.T) {
 	p := newPoolRig(t)
 	p.awaitNews()
 	p.noBodies.Store(true)
+	p.noLasting.Store(true) // it answers only after a block
 	first, second, third := p.transfer(0, 0, 1), p.transfer(0, 1, 1), p.transfer(0, 2, 1)
 	p.send(third, second)
 	p.block()
@@ -312,8 +323,7 @@ func TestStockPoolLostNews(t *testing.T) {
 	var burst []*types.Transaction
 	for nonce := range uint64(12) {
 		lost := nonce%4 == 1
-		p.noBodies.Store(lost)
-		p.noHashes.Store(lost)
+		p.loseNews(lost)
 		burst = append(burst, p.transfer(0, nonce, 1))
 		p.send(burst[nonce])
 		if lost {
@@ -321,6 +331,20 @@ func TestStockPoolLostNews(t *testing.T) {
 		}
 	}
 	p.block(burst...)
+}
+
+// op-geth can miss a transaction in the filters of both the poll before it and the poll after it. No count shows that of a
+// replacement.
+func TestStockPoolNewsBetweenFilters(t *testing.T) {
+	p := newPoolRig(t)
+	p.awaitNews()
+	replaced, replacement := p.transfer(0, 0, 1), p.transfer(0, 0, 10)
+	p.send(replaced)
+	p.await(true, replaced)
+	p.noBodies.Store(true)
+	p.noHashes.Store(true)
+	p.send(replacement)
+	p.block(replacement)
 }
 
 // No client tells of evictions.
@@ -365,12 +389,11 @@ func TestStockPoolRejected(t *testing.T) {
 	s := p.open()
 	p.fills(s, engine.FillOptions{Reject: []common.Hash{bad.Hash()}})
 	p.seal(s)
-	p.noBodies.Store(true)
-	p.noHashes.Store(true)
+	p.loseNews(true)
 	other := p.transfer(1, 0, 1) // comes with the whole pool
 	p.send(other)
 	p.block(other)
-	p.noBodies.Store(false)
+	p.loseNews(false)
 	mended := p.transfer(0, 0, 10)
 	p.send(mended)
 	p.block(mended, behind)

@@ -61,8 +61,8 @@ func newMirror(signer types.Signer, n nonces) *mirror {
 	}
 }
 
-// mark dates what the client says. Take one before asking it, and pass that to put and keepOnly with the answer: they
-// leave alone what has a later mark, so a slow answer does not undo the news that overtook it.
+// mark dates what the client says; put and keepOnly leave alone what has a later one. The pool's content has the mark of
+// its request and news that of their arrival, so the content overrules only news that are certainly older.
 func (m *mirror) mark() uint64 { return m.marks.Add(1) }
 
 // wants says whether put has a use for a transaction.

@@ -34,12 +34,13 @@ type news struct {
 	inserted atomic.Pointer[types.Transactions]
 
 	// Only watchNews uses these.
-	filters filters
-	differs time.Time // since when the counts differ; zero if they do not
+	filters    filters
+	stragglers stragglers
+	differs    time.Time // since when the counts differ; zero if they do not
 }
 
 func newNews() *news {
-	return &news{wanted: make(chan chan struct{}), incomplete: make(chan struct{}, 1)}
+	return &news{wanted: make(chan chan struct{}), incomplete: make(chan struct{}, 1), stragglers: newStragglers()}
 }
 
 // await has the client polled, and waits for that for a while.
@@ -91,30 +92,30 @@ func (e *Engine) poll(ctx context.Context) ([]*types.Transaction, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTime)
 	defer cancel()
 	var (
-		status struct{ Pending hexutil.Uint }
-		hashes []common.Hash
-		bodies []told
-		old    = e.news.filters
-		next   filters
+		status          struct{ Pending hexutil.Uint }
+		hashes, lasting []common.Hash
+		bodies          []told
+		old             = e.news.filters
+		next            filters
 	)
 	// op-reth answers a filter only once in a block, so each is used once. The next ones begin before these end.
-	calls := append([]rpc.BatchElem{{Method: "txpool_status", Result: &status}}, next.install()...)
+	calls := append([]rpc.BatchElem{{Method: "txpool_status", Result: &status}, e.news.stragglers.call(&lasting)}, next.install()...)
 	if old.installed() {
 		calls = append(calls,
 			rpc.BatchElem{Method: "eth_getFilterChanges", Args: []any{old.hashes}, Result: &hashes},
 			rpc.BatchElem{Method: "eth_getFilterChanges", Args: []any{old.bodies}, Result: &bodies})
 		calls = append(calls, old.uninstall()...)
 	}
-	mark := e.mirror.mark()
 	err := e.public.BatchCallContext(ctx, calls)
 	e.news.filters = next
 	if err != nil {
 		return nil, err
 	}
+	hashes = append(hashes, e.news.stragglers.missed(calls[1], lasting, hashes)...)
 	if !old.installed() {
 		return nil, errors.New("there were no filters yet")
 	}
-	if err := errors.Join(calls[3].Error, calls[4].Error); err != nil { // as after a restart
+	if err := errors.Join(calls[4].Error, calls[5].Error); err != nil { // as after a restart
 		return nil, err
 	}
 	least, _ := e.mirror.Stats()
@@ -125,7 +126,7 @@ func (e *Engine) poll(ctx context.Context) ([]*types.Transaction, error) {
 	for i, b := range bodies {
 		txs[i] = b.Transaction
 	}
-	e.addNews(txs, mark)
+	e.addNews(txs)
 	for part := range slices.Chunk(slices.DeleteFunc(hashes, func(h common.Hash) bool { return !e.mirror.wants(h) }), maxBatch) {
 		e.fetchPooled(ctx, part)
 	}
@@ -167,9 +168,9 @@ func (n *news) compare(agree bool) {
 	}
 }
 
-func (e *Engine) addNews(txs []*types.Transaction, mark uint64) {
+func (e *Engine) addNews(txs []*types.Transaction) {
 	e.unread.add(txs) // first, so that a fill that meets them knows of them all
-	e.mirror.put(txs, mark)
+	e.mirror.put(txs, e.mirror.mark())
 }
 
 // fetchPooled adds those of the transactions that are still in the client's pool. The counts show what fails here.
@@ -179,10 +180,9 @@ func (e *Engine) fetchPooled(ctx context.Context, hashes []common.Hash) {
 	for i, hash := range hashes {
 		calls[i] = rpc.BatchElem{Method: "eth_getTransactionByHash", Args: []any{hash}, Result: &found[i]}
 	}
-	mark := e.mirror.mark()
 	if err := e.public.BatchCallContext(ctx, calls); err != nil {
 		e.log.Debug("Announced transactions cannot be read", "err", err)
 		return
 	}
-	e.addNews(e.decodeNew(found), mark)
+	e.addNews(e.decodeNew(found))
 }
