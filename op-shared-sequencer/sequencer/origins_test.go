@@ -68,6 +68,7 @@ func TestNextOriginReplaced(t *testing.T) {
 			s.slot(0)
 		}
 		require.EqualValues(t, l1Start, w.a().head().L1Origin.Number, "the next block is the first that takes it")
+		w.run(0) // the selectors fetch it
 		w.l1.reorg(l1Start + 1)
 		sub, err := w.seq.Propose(bg, nil)
 		for range 100 {

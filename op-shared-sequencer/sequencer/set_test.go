@@ -76,6 +76,7 @@ func inSets(t *testing.T, n int, subblocks []int, test func(t *testing.T, s *set
 func (s *set) propose(leader int) *sequence.Subblock {
 	s.t.Helper()
 	w := s.ops[leader]
+	w.run(0) // drivers hear of a block in the background, and only then look for the next L1 origin
 	w.seq.Lead(nil)
 	w.run(time.Until(w.seq.Due(nil)))
 	sub, err := w.seq.Propose(bg, nil)
