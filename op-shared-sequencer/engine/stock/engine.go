@@ -23,6 +23,7 @@ import (
 	"github.com/ethereum/go-ethereum/core"
 	"github.com/ethereum/go-ethereum/core/txpool"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/crypto/kzg4844"
 	"github.com/ethereum/go-ethereum/eth/catalyst"
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/ethereum/go-ethereum/miner"
@@ -153,6 +154,9 @@ func (e *Engine) start(ctx context.Context, cfg Config) (err error) {
 	e.done.Go(func() { e.watchUnread(running) })
 	e.done.Go(func() { e.watchCold(running) })
 	e.done.Go(func() { e.watchAudits(running, cfg.Differs) })
+	// The trusted setup takes seconds to load, and else a slot would wait for that when a user calls the point evaluation
+	// precompile. Only the C library can fail.
+	e.done.Go(func() { _ = kzg4844.UseCKZG(false) })
 	return nil
 }
 
