@@ -45,13 +45,16 @@ func execute(ctx context.Context, s stage, dir string) result {
 	cmd.Env = append(os.Environ(), collector(s.lane)...)
 	cmd.Stdout = out
 	cmd.Stderr = out
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: s.lane != idle, Setsid: s.lane == idle}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 	cmd.WaitDelay = time.Minute // for scripts to remove their containers
 
 	began := time.Now()
 	if err := cmd.Start(); err != nil {
 		return result{stage: s.name, err: err}
+	}
+	if s.lane == idle {
+		yieldToContainers(cmd.Process.Pid)
 	}
 	err = cmd.Wait()
 	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // what it has left running, if anything
@@ -63,4 +66,10 @@ func execute(ctx context.Context, s stage, dir string) result {
 		stage: s.name, err: err, log: path, findings: out.findings,
 		took: time.Since(began), cpu: cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(),
 	}
+}
+
+// yieldToContainers makes a session as nice as the idle lane. Linux shares the processors between sessions and cgroups
+// first, and the niceness of a process counts only within its own. Where this fails, containers are slower.
+func yieldToContainers(session int) {
+	_ = os.WriteFile(fmt.Sprintf("/proc/%d/autogroup", session), []byte(strconv.Itoa(int(idle))), 0)
 }

@@ -64,8 +64,8 @@ func stages(tests []test) []stage {
 
 		{name: "apidiff", lane: idle, after: "build/go", command: "ops/scripts/apidiff.sh"},
 		{name: "sim", lane: idle, after: "build/go", command: "make -s -o upstream sim SEEDS=1000"},
-		// The simulation fills the gaps that builds leave. More work in such small pieces would only be slower.
-		{name: "lint", lane: idle, after: "build/images", command: "GOMEMLIMIT=6GiB ops/scripts/lint.sh"},
+		// The simulation, and then the linter, fill the gaps that builds leave.
+		{name: "lint", lane: idle, after: "sim", command: "GOMEMLIMIT=6GiB ops/scripts/lint.sh"},
 
 		{name: "contracts", after: "build/contracts", command: "GOWORK=off go run ./packages/contracts-bedrock/cmd/build -out build/contracts -test"},
 		{name: "alerts", needs: "tools", command: "ops/scripts/alerts.sh"},
@@ -94,11 +94,7 @@ func stages(tests []test) []stage {
 		{name: "op-geth/upstream", lane: idle, after: "build/images", command: goTest + "-timeout 0 " + geth + "/trie/... " + geth + "/triedb/pathdb"},
 		{name: "unit/mends", after: "build/race", command: raceTest + "-run Verified -skip 'Memory$' ./op-node/mends"}, // that one is sequential
 		{name: "unit/norace", lane: idle, needs: "build/contracts", after: "build/images", command: goTest + "-p 1 -run " + names(s.noRace) + imports(s.noRace)},
-		// Containers have their own cgroup, to which the niceness of other lanes gives no precedence.
-		{
-			name: "compose", wide: true, needs: "build/devnet tools", after: "build/images fuzz lint sim op-geth/upstream unit/norace",
-			command: "ops/scripts/docker.sh --optional ops/docker/smoke.sh",
-		},
+		{name: "compose", wide: true, needs: "build/devnet tools", after: "build/images fuzz", command: "ops/scripts/docker.sh --optional ops/docker/smoke.sh"},
 	}...)
 }
 
