@@ -32,7 +32,7 @@ func TestSim(t *testing.T) {
 		require.NoError(t, err)
 		return
 	}
-	defer debug.SetGCPercent(debug.SetGCPercent(400)) // runs are short and make much garbage
+	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // runs are short and make much garbage
 	total, err := RunAll(context.Background(), Batch{Seeds: *seeds, Workers: runtime.GOMAXPROCS(0), Out: testWriter{t}})
 	require.NoError(t, err)
 	if *seeds < enough {
