@@ -13,30 +13,26 @@ tag=${TAG:-dev}
 read -r version commit epoch <<<"$(ops/scripts/version.sh)"
 epoch=${SOURCE_DATE_EPOCH:-$epoch}
 date=$(date -u -d "@$epoch" +%Y%m%d)
-ours=$(ops/scripts/version.sh ldflags)
 flags=${GOFLAGS:-}
 export GOOS=linux
 . ops/install/goenv.sh
 export GOFLAGS="$GOFLAGS $flags" SOURCE_DATE_EPOCH=$epoch
 
-# link <output> <ldflags> <package>
-link() { "$go" build -ldflags "-s -w $2" -o "$1" "$3"; }
-
 binaries() {
   local out=$1 optimism=github.com/ethereum-optimism/optimism name
   local upstream
   upstream=$(GOWORK=off "$go" list -m -f '{{.Version}}' $optimism)
-  local theirs="-X main.Version=$upstream -X main.GitCommit=$commit -X main.GitDate=$date"
+  local theirs="-s -w -X main.Version=$upstream -X main.GitCommit=$commit -X main.GitDate=$date"
   # What is there and up to date is not linked again.
   for name in "${images[@]}"; do mkdir -p "$out/$name/bin"; done
-  link "$out/op-node/bin/op-node" "$ours" ./op-node/cmd
+  ops/scripts/link.sh "$out/op-node/bin/op-node" ./op-node/cmd
   # Where op-node runs there is what its operator uses: docker exec … op-shared-sequencer status
-  link "$out/op-node/bin/op-shared-sequencer" "$ours" ./op-shared-sequencer/cmd
-  link "$out/devnet/bin/devnet" "$ours" ./op-e2e/cmd/devnet
-  link "$out/op-batcher/bin/op-batcher" "$theirs" $optimism/op-batcher/cmd
-  link "$out/op-proposer/bin/op-proposer" "$theirs" $optimism/op-proposer/cmd
-  link "$out/op-geth/bin/op-geth" "$ours" github.com/ethereum/go-ethereum/cmd/geth
-  link "$out/healthcheck" "$ours" ./ops/docker/healthcheck
+  ops/scripts/link.sh "$out/op-node/bin/op-shared-sequencer" ./op-shared-sequencer/cmd
+  ops/scripts/link.sh "$out/devnet/bin/devnet" ./op-e2e/cmd/devnet
+  "$go" build -ldflags "$theirs" -o "$out/op-batcher/bin/op-batcher" $optimism/op-batcher/cmd
+  "$go" build -ldflags "$theirs" -o "$out/op-proposer/bin/op-proposer" $optimism/op-proposer/cmd
+  ops/scripts/link.sh "$out/op-geth/bin/op-geth" github.com/ethereum/go-ethereum/cmd/geth
+  ops/scripts/link.sh "$out/healthcheck" ./ops/docker/healthcheck
   GOOS= CGO_ENABLED=0 "$go" run ./ops/docker/roots >"$out/roots.pem"
   for name in "${images[@]}"; do cp "$out/healthcheck" "$out/$name/bin/"; done
   for name in op-node op-geth op-batcher op-proposer; do

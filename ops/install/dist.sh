@@ -10,7 +10,6 @@ go=${GO:-go}
 command -v dpkg-deb >/dev/null || { echo "dist: dpkg-deb is not in PATH: install dpkg" >&2; exit 1; }
 read -r version _ epoch <<<"$(ops/scripts/version.sh)"
 debian=$(ops/scripts/version.sh debian)
-flags="-s -w $(ops/scripts/version.sh ldflags)"
 cgo=${CGO_ENABLED:-1}
 . ops/install/goenv.sh
 [ $# -gt 0 ] || set -- amd64 arm64
@@ -46,12 +45,12 @@ for arch in "$@"; do
   name=op-shared-sequencer-${version#v}-linux-$arch
   tree=$work/$name
   mkdir -p "$tree/bin"
-  "$go" build -ldflags "$flags" -o "$tree/bin/op-node" ./op-node/cmd
+  ops/scripts/link.sh "$tree/bin/op-node" ./op-node/cmd
   # shellcheck disable=SC2086 # two flags
-  "$go" build $carried -ldflags "$flags" -o "$tree/bin/op-shared-sequencer" ./op-shared-sequencer/cmd
+  ops/scripts/link.sh "$tree/bin/op-shared-sequencer" $carried ./op-shared-sequencer/cmd
   # shellcheck disable=SC2086 # two flags
-  "$go" build $carried -ldflags "$flags" -o "$tree/bin/devnet" ./op-e2e/cmd/devnet
-  "$go" build -ldflags "$flags" -o "$tree/bin/op-geth" github.com/ethereum/go-ethereum/cmd/geth
+  ops/scripts/link.sh "$tree/bin/devnet" $carried ./op-e2e/cmd/devnet
+  ops/scripts/link.sh "$tree/bin/op-geth" github.com/ethereum/go-ethereum/cmd/geth
   cp -r "$work/licences" "$tree/licences"
   cp -r ops/install/install.sh ops/install/files "$tree/"
   install -D ops/install/debian/postinst "$tree/debian/postinst"

@@ -4,10 +4,10 @@
 #   programs.sh [name…]     default: all
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-go=${GO:-go} out=$PWD/build/programs
+out=$PWD/build/programs
 mkdir -p "$out"
 
-build() { "$go" build '-ldflags=-s -w' -o "$out/$name" "$1"; }
+build() { ops/scripts/link.sh "$out/$name" "$1"; }
 
 [ $# -gt 0 ] || set -- devnet op-node op-batcher op-geth stock-op-geth stock-op-node
 for name in "$@"; do
