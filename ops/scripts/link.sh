@@ -10,4 +10,5 @@ out=$1 tested=build/programs/${1##*/}
 if [ -n "${TEST_RUN:-}" ] && [ ! -e "$out" ] && [ -e "$tested" ]; then
   install -D "$tested" "$out"
 fi
-exec "${GO:-go}" build -ldflags "-s -w $(ops/scripts/version.sh ldflags)" -o "$out" "${@:2}"
+version=$(ops/scripts/version.sh ldflags)
+exec "${GO:-go}" build -ldflags "-s -w $version" -o "$out" "${@:2}"
