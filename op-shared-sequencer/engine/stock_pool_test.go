@@ -393,7 +393,8 @@ func TestStockPoolRejected(t *testing.T) {
 	other := p.transfer(1, 0, 1) // comes with the whole pool
 	p.send(other)
 	p.block(other)
-	p.loseNews(false)
+	p.noBodies.Store(false)
+	p.noLasting.Store(false) // for when op-geth drops it between two filters
 	mended := p.transfer(0, 0, 10)
 	p.send(mended)
 	p.block(mended, behind)
