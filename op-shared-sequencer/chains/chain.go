@@ -133,7 +133,7 @@ type Chain struct {
 	mu         sync.Mutex
 	driver     *Driver        // nil while no virtual node runs
 	lease      *Lease         // nil: nobody works on the chain
-	unsettled  string         // what the reconciler could not bring in line
+	unsettled  obstacle       // what the reconciler could not bring in line
 	derived    []derivedBlock // to be compared with agreed ones
 	trouble    engineTrouble
 	failures   int           // slots that failed because of the chain, since it was last in one that did not

@@ -54,7 +54,9 @@ func (c *Chain) Reconcile(ctx context.Context) (settled bool) {
 		return false
 	}
 	if c.needsReconciling(o.head) {
-		c.reconcileBlocks(ctx)
+		if c.worthTrying() {
+			c.reconcileBlocks(ctx)
+		}
 		return false
 	}
 	c.setRemainder(nil)
@@ -82,18 +84,38 @@ func (c *Chain) needsReconciling(head eth.L2BlockRef) bool {
 	return (ok && logged.Hash != head.Hash) || c.env.Ledger.Builds(c.ID, head.Hash)
 }
 
+// obstacle is the failure with which the reconciler's last attempts have ended.
+type obstacle struct {
+	why         string
+	first, last time.Time
+}
+
+// worthTrying spaces attempts that fail in the same way, as each can execute a whole block. The pause is a tenth of the
+// time for which they have failed, and at most Recheck.
+func (c *Chain) worthTrying() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	o := c.unsettled
+	return c.env.Clock.Since(o.last) >= min(o.last.Sub(o.first)/10, Recheck)
+}
+
 // remainder is why the reconciler could not bring the chain in line, "" if it could or is at it.
 func (c *Chain) remainder() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.unsettled
+	return c.unsettled.why
 }
 
 func (c *Chain) setRemainder(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.unsettled = ""; err != nil {
-		c.unsettled = err.Error()
+	switch now := c.env.Clock.Now(); {
+	case err == nil:
+		c.unsettled = obstacle{}
+	case err.Error() == c.unsettled.why:
+		c.unsettled.last = now
+	default:
+		c.unsettled = obstacle{why: err.Error(), first: now, last: now}
 	}
 }
 

@@ -1,7 +1,9 @@
 package sequencer
 
 import (
+	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -133,7 +135,15 @@ func TestDiffersAboutWhatIsAgreed(t *testing.T) {
 						}
 					}
 				}
+				var attempts atomic.Int64
+				s.ops[0].b().engine.SetHook(func(_ context.Context, call string) error {
+					if call == "open" {
+						attempts.Add(1)
+					}
+					return nil
+				})
 				run(time.Minute)
+				require.Less(t, attempts.Load(), int64(4*60), "the block is not executed without a pause")
 				require.GreaterOrEqual(t, s.ops[0].a().head().Number, a+45)
 				require.Zero(t, s.ops[0].b().includes(tx))
 				require.Contains(t, s.ops[0].seq.Status()[1].Reason.String(), engine.ErrDiffers.Error())
