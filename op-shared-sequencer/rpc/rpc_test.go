@@ -528,6 +528,7 @@ func TestWaitEndsWithContext(t *testing.T) {
 func TestWaitForLongBlock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newEnv(t)
+		e.client = NewClient(e.raw, 100*time.Millisecond)
 		sent, err := e.client.SendBundle(t.Context(), args(Transaction(chainA, signed(t, chainA, 0))))
 		require.NoError(t, err)
 		require.NoError(t, e.pool.Done(sent.BundleHash, bundlepool.Outcome{Kind: bundlepool.Execute, Result: bundlepool.BundleResult{

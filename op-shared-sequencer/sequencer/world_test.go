@@ -225,6 +225,7 @@ func (w *world) startSequencer() {
 	}
 	own := hcfg.Chains
 	hcfg.Chains = slices.Concat(own, w.external)
+	seedHistory(w.t, hcfg)
 	w.history, err = history.Open(hcfg)
 	require.NoError(w.t, err)
 	w.exec, err = executor.New(executor.Config{DependencySet: w.deps, Chains: own, External: w.external, History: w.history})

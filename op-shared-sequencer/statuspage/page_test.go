@@ -593,7 +593,6 @@ func TestSlowClient(t *testing.T) {
 	require.Eventually(t, func() bool { return p.clients.Load() == 1 }, 10*time.Second, time.Millisecond)
 	// This is much more than the kernel buffers for a connection.
 	reason := strings.Repeat("x", maxText)
-	sub := subblockOf(1, chainA)
 	var tried []builder.Tried
 	for i := range maxTried {
 		tried = append(tried, builder.Tried{Hash: common.Hash{byte(i)}, Outcome: &bundlepool.Outcome{
@@ -601,11 +600,10 @@ func TestSlowClient(t *testing.T) {
 		}})
 	}
 	for slot := sequence.Slot(1); p.clients.Load() > 0; slot++ {
-		sub.Slot = slot
-		c := committed(uint64(slot), sub)
+		c := committed(uint64(slot), subblockOf(slot, chainA))
 		c.Led, c.Tried = true, tried
 		p.SubblockCommitted(c)
-		eventually(t, p, func(v view) bool { n := len(v.Slots); return n > 0 && v.Slots[n-1].Slot == uint64(slot) })
+		require.Eventually(t, func() bool { return len(p.queue) == 0 }, 10*time.Second, time.Millisecond)
 	}
 }
 

@@ -127,6 +127,16 @@ func newCluster(t *testing.T, n, members int, options ...func(*cluster)) *cluste
 	return c
 }
 
+const leisure = 250 * time.Millisecond
+
+// leisurely saves work in a test that waits for restarts or timeouts.
+func leisurely(c *cluster) { c.pace.interval = leisure }
+
+// slowDown makes a running cluster leisurely, from a height for which no operator waits yet.
+func (c *cluster) slowDown() {
+	c.pace.slow.Store(&paceChange{height: c.top() + 3, due: time.Now().Add(leisure)})
+}
+
 // freeAddresses returns addresses that stay free until operators listen on them.
 func freeAddresses(t *testing.T, n int) (out []string) {
 	for range n {

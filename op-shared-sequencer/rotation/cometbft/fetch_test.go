@@ -117,6 +117,7 @@ func TestComeBack(t *testing.T) {
 	absent.stop()
 	keepFrom.Store(uint64(absent.machine.height() + 10))
 	c.reach((c.top()+30)/retainEvery*retainEvery + retainEvery + 1)
+	c.slowDown()
 	absent.start()
 	c.wait("it says that it is too far behind", behind.Load)
 	absent.stop()
@@ -145,7 +146,7 @@ func TestComeBack(t *testing.T) {
 
 // A new operator knows the genesis only, and none of its peers is a founder.
 func TestFetchAfterChanges(t *testing.T) {
-	c := newCluster(t, 4, 1)
+	c := newCluster(t, 4, 1, leisurely)
 	founder, a, b, fresh := c.ops[0], c.ops[1], c.ops[2], c.ops[3]
 	for _, o := range c.ops[:3] {
 		o.serves(trueLane)

@@ -65,9 +65,6 @@ func (w *watched) leads() {
 	require.Nil(w.t, w.reason.Load())
 }
 
-// leisurely saves work while a test waits for restarts.
-func leisurely(c *cluster) { c.pace.interval = 250 * time.Millisecond }
-
 func (c *cluster) noEvidence() {
 	for _, o := range c.running() {
 		require.Empty(c.t, o.rotation.Evidence().Subblocks)

@@ -21,9 +21,19 @@ import (
 type pacer struct {
 	interval time.Duration
 	base     atomic.Int64 // Unix nanoseconds
+	slow     atomic.Pointer[paceChange]
+}
+
+// paceChange makes the heights after one that is due at a time leisurely.
+type paceChange struct {
+	height int
+	due    time.Time
 }
 
 func (p *pacer) due(height int) time.Time {
+	if s := p.slow.Load(); s != nil && height >= s.height {
+		return s.due.Add(time.Duration(height-s.height) * leisure)
+	}
 	base := p.base.Load()
 	if base == 0 {
 		return time.Time{}
