@@ -9,6 +9,7 @@ cd "$(dirname "$0")/../.."
 previous=$(head -n 1 ops/releases) # the oldest clients that have to work
 version=v0.99.0 # the tag in the test's repository
 root=$PWD data=$PWD/ops/clients/testdata upstream=$(cd build/upstream && pwd -P)
+sdk_packages=$root/packages/sdk/node_modules # with a compiler that is much quicker than the programs' own
 go=${GO:-go} module=github.com/op-shared-sequencer/op-shared-sequencer
 case ${1:-} in
 prepare) work=$(mktemp -d) ;;
@@ -68,7 +69,7 @@ link_packages() {
   rm -rf node_modules/@op-shared-sequencer node_modules/.package-lock.json
 }
 
-# app <name> <module|commonjs> <what npm installs>
+# app <name> <module|commonjs> <what npm installs> [compiler]
 app() (
   step "TypeScript program: $1"
   cp -r "$data/app" "$work/$1"
@@ -76,13 +77,13 @@ app() (
   link_packages
   npm pkg set "type=$2"
   npm install "$3"
-  node_modules/.bin/tsc
+  "${4:-node_modules/.bin/tsc}"
 )
 
 # pack <directory of the SDK> prints the path of its archive.
 pack() (
   cd "$1"
-  link_packages && npm pack --loglevel warn >&2 && ls "$PWD"/*.tgz
+  ln -s "$sdk_packages" node_modules && npm pack --loglevel warn >&2 && ls "$PWD"/*.tgz
 )
 
 build_go() {
@@ -99,11 +100,12 @@ build_typescript() {
   app esm-from-git module "git+file://$work/repository#$version"
   (cd "$work/esm-from-git" && node_modules/.bin/esbuild send.ts --bundle --platform=browser --global-name=app --outfile=out/browser.js)
   git clone -q "$work/repository" "$work/clone"
+  ops/scripts/sdk.sh install
   archive=$(pack "$work/clone/packages/sdk")
   app commonjs-from-archive commonjs "$archive"
   if [ -d "$work/previous" ]; then
     archive=$(pack "$work/previous/packages/sdk")
-    app with-previous-sdk module "$archive"
+    app with-previous-sdk module "$archive" "$sdk_packages/.bin/tsc"
   fi
 }
 

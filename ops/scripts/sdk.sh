@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Runs a script of the TypeScript SDK, by default all its tests. Its npm packages are installed once for each lockfile.
+# Runs a script of the TypeScript SDK, by default all its tests. Its npm packages are installed once for each lockfile;
+# `sdk.sh install` does only that.
 set -euo pipefail
 cd packages/sdk
 lock=$(cat package.json package-lock.json .npmrc | git hash-object --stdin)
@@ -7,4 +8,4 @@ if [ "$(cat node_modules/.lock 2>/dev/null)" != "$lock" ]; then
   npm ci --ignore-scripts
   echo "$lock" >node_modules/.lock
 fi
-npm run "${1:-test}"
+[ "${1:-}" = install ] || npm run "${1:-test}"

@@ -53,12 +53,13 @@ func stages(tests []test) []stage {
 		{name: "tools", command: "ops/scripts/tools.sh"},
 		{name: "build/go", lane: building, command: "go list -export ./... >/dev/null"},
 		{name: "build/devnet", lane: building, needs: "build/contracts", after: "build/go", command: "make -s -o upstream bin/devnet"},
+		{name: "sdk", needs: "build/devnet", command: "ops/scripts/sdk.sh"},
 		{name: "build/system", lane: building, command: "go test -c -vet=off '-ldflags=-s -w' -o build/test/system.test ./op-e2e/system"},
 		{name: "build/programs", lane: building, command: "ops/scripts/programs.sh"},
 		{name: "build/race", lane: building, command: withRace("go list -export -test ") + dirs(s.race) + " " + imports(s.patches) + " >/dev/null"},
 		{name: "build/release", lane: building, command: "ops/scripts/release.sh devnet >build/test/release || [ $? = 3 ]"},
 		{name: "build/packages", lane: building, needs: "build/contracts tools", command: "ops/install/test.sh prepare"},
-		{name: "build/clients", lane: building, command: "ops/clients/test.sh prepare"},
+		{name: "build/clients", lane: building, after: "sdk", command: "ops/clients/test.sh prepare"},
 		{name: "build/images", lane: building, needs: "tools", command: "! command -v docker || ops/docker/images.sh binaries build/images"},
 		{name: "fuzz", lane: building, needs: "build/contracts", command: "ops/scripts/fuzz.sh 300x unguided"}, // mostly linking
 
@@ -69,7 +70,6 @@ func stages(tests []test) []stage {
 
 		{name: "contracts", after: "build/contracts", command: "GOWORK=off go run ./packages/contracts-bedrock/cmd/build -out build/contracts -test"},
 		{name: "alerts", needs: "tools", command: "ops/scripts/alerts.sh"},
-		{name: "sdk", needs: "build/devnet", command: "ops/scripts/sdk.sh"},
 		{name: "statuspage", needs: "build/devnet tools", command: "ops/scripts/statuspage.sh"},
 		{name: "unit/plain", needs: "build/contracts tools", after: "build/go", command: goTest + "-p 1 " + dirs(s.plain)},
 	}
