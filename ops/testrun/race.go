@@ -6,13 +6,17 @@ import "slices"
 var arithmetic = []string{
 	"compress/...", "crypto/internal/fips140/...", "filippo.io/...", "golang.org/x/crypto/...",
 	"github.com/consensys/gnark-crypto/...", "github.com/crate-crypto/...", "github.com/decred/dcrd/...",
-	"github.com/golang/snappy/...", "github.com/oasisprotocol/curve25519-voi/...", geth + "/core/vm",
+	"github.com/golang/snappy/...", "github.com/oasisprotocol/curve25519-voi/...", geth + "/core/vm", geth + "/crypto/...",
+	"regexp/...",
 }
+
+// codecs are not watched either. They reach the fields of our values through reflect, and that is watched unless it is inlined.
+var codecs = []string{"encoding/json", geth + "/rlp"}
 
 // busy are the packages in which tests spend more time than inlining takes the compiler. The others get none.
 var busy = []string{
 	"std", "github.com/holiman/uint256",
-	geth + "/common/...", geth + "/core/state", geth + "/core/types", geth + "/crypto/...", geth + "/rlp", geth + "/trie",
+	geth + "/common/...", geth + "/core/state", geth + "/core/types", geth + "/trie",
 }
 
 // withRace is a go command with the race detector, which needs cgo. Its reports need no debugging information, and no code
@@ -27,6 +31,7 @@ func withRace(command string) string {
 	compile(" -l", "all")
 	compile("", busy...)
 	compile(" -race=false", arithmetic...)
+	compile(" -race=false -l", codecs...)
 	return command
 }
 
