@@ -174,6 +174,9 @@ func (m *mortal) awaitUp(p *devnet.Child) (e *devnet.Endpoints) {
 	for id, heads := range m.seen.heads {
 		c, err := ethclient.DialContext(m.ctx, e.Chains[id].RPC)
 		require.NoError(m.t, err)
+		proxy, err := c.CodeAt(m.ctx, common.HexToAddress("0x4200000000000000000000000000000000000080"), nil)
+		require.NoError(m.t, err)
+		require.Empty(m.t, proxy, "the genesis of chain %d is lean", id)
 		for n, hash := range heads {
 			h, err := c.HeaderByNumber(m.ctx, bigInt(n))
 			require.NoError(m.t, err, "block %d of chain %d was announced and is gone", n, id)
