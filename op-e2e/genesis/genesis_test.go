@@ -133,10 +133,9 @@ func TestOtherTimestampEqualsPipeline(t *testing.T) {
 
 func TestCache(t *testing.T) {
 	t.Parallel()
-	cfg := DevConfig(testArtifacts(t), testTime)
-	want := buildShared(t, cfg) // TestReproducible compares it with a deployment without a cache
+	cfg := DevConfig(testArtifacts(t), testTime, 901)
 	cfg.CacheDir = filepath.Join(t.TempDir(), "made", "by", "build")
-	requireEqual(t, want, build(t, cfg))
+	want := build(t, cfg) // TestReproducible compares a deployment with a cache and one without
 	requireEqual(t, want, build(t, cfg))
 	files, err := filepath.Glob(filepath.Join(cfg.CacheDir, "*"))
 	require.NoError(t, err)
@@ -146,6 +145,7 @@ func TestCache(t *testing.T) {
 	require.NoError(t, os.Truncate(files[0], 1000))
 	requireEqual(t, want, build(t, cfg))
 
+	cfg = DevConfig(cfg.Artifacts, testTime)
 	key := func(change func(*Config)) string {
 		other := cfg
 		other.Chains = append([]ChainConfig(nil), cfg.Chains...)

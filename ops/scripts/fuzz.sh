@@ -13,7 +13,7 @@ dirs=$(grep -rlE '^func Fuzz[A-Z]' --include='*_test.go' --exclude-dir={build,no
 [ "${2:-}" != unguided ] || go test -c -vet=off '-ldflags=-s -w' -o "$work/" $dirs
 for dir in $dirs; do
   run=(go test)
-  [ "${2:-}" != unguided ] || run=("$work/${dir##*/}.test" -test.fuzzcachedir "$work/cache")
+  [ "${2:-}" != unguided ] || run=("$work/${dir##*/}.test" -test.fuzzcachedir "$work/cache" -test.parallel 1)
   grep -hoE '^func Fuzz[A-Za-z0-9]+' "$dir"/*_test.go | while read -r _ target; do
     echo "fuzz: $dir $target"
     # Minimising an input takes longer than a short run has.
