@@ -60,6 +60,20 @@ linters:
         - name: var-declaration
         - name: var-naming
         - name: waitgroup-by-value
+    staticcheck:
+      checks:
+        - all
+        - "-ST1000" # these six are off by default; revive checks names and comments
+        - "-ST1003"
+        - "-ST1016"
+        - "-ST1020"
+        - "-ST1021"
+        - "-ST1022"
+        - "-S1011" # these five analyse the code of every dependency, which takes half of the linter's time
+        - "-SA4017"
+        - "-SA4018"
+        - "-SA4023"
+        - "-SA5012"
     testifylint:
       disable:
         - float-compare # what is exact is compared exactly, and the rest with InDelta
