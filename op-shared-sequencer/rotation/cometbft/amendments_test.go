@@ -40,7 +40,7 @@ func (c *cluster) awaitRevision(n uint64) {
 // A new version waits for every operator's approval and program. Later amendments need a quorum. An operator that was away
 // follows both from the blocks.
 func TestAmendments(t *testing.T) {
-	c := newCluster(t, 4, 4)
+	c := newCluster(t, 4, 4, leisurely)
 	for _, o := range c.ops {
 		o.prepare = func(_ *fakeMachine, cfg *Config) {
 			cfg.Program = "release of " + o.name

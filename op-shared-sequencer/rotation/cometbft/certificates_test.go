@@ -52,7 +52,7 @@ func (o *operator) certified(from int) client.Trust {
 // Every height has a certificate at every node, while an operator joins by block sync, leaves, and comes back with
 // another key. An operator that returns by a snapshot ends a halt at once, and gets the hand-overs that it has lost.
 func TestCertificatesAcrossChanges(t *testing.T) {
-	c := newCluster(t, 4, 3, atVersion2)
+	c := newCluster(t, 4, 3, atVersion2, leisurely)
 	members, joiner := c.ops[:3], c.ops[3]
 	for _, o := range members {
 		o.serves(trueLane)

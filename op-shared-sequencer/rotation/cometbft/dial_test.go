@@ -11,7 +11,7 @@ import (
 
 // An operator comes back with another node key and address, and is later cut off. The other three never restart.
 func TestPeersChange(t *testing.T) {
-	c := newCluster(t, 4, 4)
+	c := newCluster(t, 4, 4, leisurely)
 	stay, moved := c.ops[:3], c.ops[3]
 	list := func(ops []*operator) {
 		var peers []string

@@ -158,7 +158,7 @@ func TestLostVotes(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := newCluster(t, 4, 4)
+			c := newCluster(t, 4, 4, leisurely)
 			c.start()
 			c.advance(4)
 			o := c.ops[1]

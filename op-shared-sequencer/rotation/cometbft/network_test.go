@@ -158,7 +158,7 @@ func (o *operator) sameVotersAsLibrary() {
 
 // A node without votes follows from genesis, and one from a copy of another's data and ledger.
 func TestJoin(t *testing.T) {
-	c := newCluster(t, 6, 4)
+	c := newCluster(t, 6, 4, leisurely)
 	for _, o := range c.ops[4:] {
 		o.prepare = func(_ *fakeMachine, cfg *Config) { cfg.OperatorKey = nil }
 	}

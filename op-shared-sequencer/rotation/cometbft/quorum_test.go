@@ -34,7 +34,7 @@ func (o *operator) names(who ...*operator) bool {
 // quorum is lost. The remaining operators report that, who is missing, and since when, also after a
 // restart.
 func TestQuorumLost(t *testing.T) {
-	c := newCluster(t, 4, 4)
+	c := newCluster(t, 4, 4, leisurely)
 	c.start()
 	c.advance(3)
 	require.Empty(t, c.ops[0].rotation.Status().Quorum.Missing)
@@ -81,7 +81,7 @@ func TestQuorumLost(t *testing.T) {
 // In a partition, each side reports that the other one is missing.
 func TestQuorumOnBothSides(t *testing.T) {
 	w, proxied := through(t, 0)
-	c := newCluster(t, 4, 4, proxied)
+	c := newCluster(t, 4, 4, proxied, leisurely)
 	c.start()
 	c.advance(3)
 	a, b, x, y := c.ops[0], c.ops[1], c.ops[2], c.ops[3]
@@ -141,7 +141,7 @@ func TestSilentOperator(t *testing.T) {
 // An operator that was removed reports that, also when it starts again. One that has not joined yet was
 // not removed.
 func TestRemoved(t *testing.T) {
-	c := newCluster(t, 5, 4)
+	c := newCluster(t, 5, 4, leisurely)
 	c.start()
 	c.advance(3)
 	leaves, joiner := c.ops[3], c.ops[4]

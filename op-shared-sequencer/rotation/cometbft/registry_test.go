@@ -40,7 +40,7 @@ func (l *listed) set(entries ...operators.Entry) {
 // A set adopts a registry. An operator cannot make up entries, and L1 nodes that lag stop nothing. A joiner that no configuration
 // names gets in, and gets power once it is ready. A node without L1 follows it all from the blocks.
 func TestRegistry(t *testing.T) {
-	c := newCluster(t, 5, 4, atVersion2)
+	c := newCluster(t, 5, 4, atVersion2, leisurely)
 	members, joiner := c.ops[:4], c.ops[4]
 	views, seen := make([]listed, len(members)), newCounts()
 	for i, o := range members {
