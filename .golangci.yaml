@@ -69,7 +69,7 @@ linters:
         - "-ST1020"
         - "-ST1021"
         - "-ST1022"
-        - "-S1011" # these five analyse the code of every dependency, which takes half of the linter's time
+        - "-S1011" # these five are slow: they analyse the code of every dependency
         - "-SA4017"
         - "-SA4018"
         - "-SA4023"
