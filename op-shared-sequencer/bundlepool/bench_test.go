@@ -1,6 +1,7 @@
 package bundlepool
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"testing"
@@ -42,6 +43,31 @@ func BenchmarkUnsafeBundles(b *testing.B) {
 					p.Reserved(chain, now+sequence.Slot(i)+2)
 				}
 			}
+		})
+	}
+}
+
+// A sender waits for one Sync. Its time must not grow with the bundles that the file has already.
+func BenchmarkSync(b *testing.B) {
+	var first float64
+	for _, n := range []int{100, 1000, 10000} {
+		b.Run(fmt.Sprint(n), func(b *testing.B) {
+			p := newPool(Config{MaxBundles: n, MaxPerSender: n})
+			var last *Entry
+			for i := range n {
+				h, err := p.Add(bundle(now+100, transfer("a", chainA, uint64(i))))
+				require.NoError(b, err)
+				last, _ = p.Get(h)
+			}
+			file := filepath.Join(b.TempDir(), "bundles")
+			require.NoError(b, p.Save(file))
+			for i := 0; b.Loop(); i++ {
+				require.NoError(b, p.Done(last.Hash, executed(last, now+sequence.Slot(i), uint64(i+1), "")))
+				require.NoError(b, p.Sync(file))
+			}
+			took := b.Elapsed().Seconds() / float64(b.N)
+			first = cmp.Or(first, took)
+			b.ReportMetric(took/first, "of-smallest")
 		})
 	}
 }

@@ -266,22 +266,21 @@ func TestSkippedHeights(t *testing.T) {
 
 // After Sync the file has what Save would have written.
 func TestSync(t *testing.T) {
-	s := newSet(t, Config{MaxFinished: 1})
-	p := s.pools[0]
-	same := func() {
-		t.Helper()
-		require.NoError(t, p.Sync(s.file(0)))
-		loaded := newPool(s.cfg)
-		require.NoError(t, loaded.Load(s.file(0)))
-		require.Equal(t, p.Snapshot(), loaded.Snapshot())
-	}
-	for nonce := range uint64(3) {
-		b := bundle(now+50, transfer("alice", chainA, nonce))
-		for range 2 {
-			hash := add(t, p, b).Hash
-			same()
-			require.NoError(t, p.Done(hash, failed(Fail, "no")))
-		}
+	for name, writes := range map[string][]func(*Pool, string) error{
+		"alone": {(*Pool).Sync}, "as Save": {(*Pool).Save}, "between Saves": {(*Pool).Sync, (*Pool).Sync, (*Pool).Save},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSet(t, Config{MaxFinished: 1})
+			p := s.pools[0]
+			for i := range 12 { // each bundle arrives twice, and is forgotten for the next one
+				hash := add(t, p, bundle(now+50, transfer("alice", chainA, uint64(i/2)))).Hash
+				require.NoError(t, writes[i%len(writes)](p, s.file(0)))
+				loaded := newPool(s.cfg)
+				require.NoError(t, loaded.Load(s.file(0)))
+				require.Equal(t, p.Snapshot(), loaded.Snapshot())
+				require.NoError(t, p.Done(hash, failed(Fail, "no")))
+			}
+		})
 	}
 }
 

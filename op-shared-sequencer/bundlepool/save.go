@@ -72,9 +72,9 @@ type disk struct {
 	size         int64 // bytes of all of it
 	snapshotSize int64 // without the changes
 	key          frameKey
-	height       uint64             // of its tally
-	version      uint64             // of the pool, up to which it has every change of a state
-	records      map[uint64]*record // by arrival
+	height       uint64 // of its tally
+	version      uint64 // of the pool, up to which it has every change of a state
+	records      map[common.Hash]*record
 	withdrawn    map[common.Hash]sequence.Slot
 }
 
@@ -83,7 +83,7 @@ func newDisk(path string, c *storedCopy) (*disk, error) {
 	data := c.encode()
 	_, _, key, _ := frameKey(nil).cut(data[len(magic5):])
 	size := int64(len(data))
-	d := &disk{path: path, size: size, snapshotSize: size, key: key, records: c.byArrival(), withdrawn: c.withdrawn}
+	d := &disk{path: path, size: size, snapshotSize: size, key: key, records: c.byHash(), withdrawn: c.withdrawn}
 	if c.tally != nil {
 		d.height = c.tally.Height
 	}
@@ -98,7 +98,7 @@ func (d *disk) intact() bool {
 
 // appendChange adds what has changed to the file. After an error d is of no use.
 func (d *disk) appendChange(c *storedCopy) error {
-	records := c.byArrival()
+	records := c.byHash()
 	diff := d.changeTo(c, records)
 	d.records, d.withdrawn = records, c.withdrawn
 	return d.append(diff)
@@ -126,10 +126,17 @@ func (d *disk) head(c *storedCopy) *change {
 	return &change{Slot: c.slot, Arrivals: c.arrivals, Settled: c.settled, Tally: c.tally.stored(d.height)}
 }
 
-// add adds a record, of which the file may have an earlier state. Then the bundle itself is left out, or one that waits would
-// be written again after each attempt. Only a file of protocol version 2 may lack it: earlier releases read the others.
-func (c *change) add(before, r *record) {
+// replace takes a bundle from the record that the file has to another. Either may be nil.
+func (c *change) replace(before, r *record) {
+	if before != nil && (r == nil || r.entry.Arrival != before.entry.Arrival) { // the file knows bundles by arrival
+		c.Removed = append(c.Removed, before.entry.Arrival)
+	}
+	if r == nil {
+		return
+	}
 	t := r.storedState()
+	// A bundle that the file has is left out, or one that waits would be written again after each attempt. Only a file of
+	// protocol version 2 may lack it: earlier releases read the others.
 	if before == nil || before.entry != r.entry || c.Tally == nil {
 		t.Bundle = r.entry.Bundle.Encode()
 	}
@@ -137,16 +144,16 @@ func (c *change) add(before, r *record) {
 }
 
 // changeTo is what the file lacks.
-func (d *disk) changeTo(c *storedCopy, records map[uint64]*record) *change {
+func (d *disk) changeTo(c *storedCopy, records map[common.Hash]*record) *change {
 	out := d.head(c)
-	for arrival, r := range records {
-		if before := d.records[arrival]; before == nil || !before.sameStored(r) {
-			out.add(before, r)
+	for hash, r := range records {
+		if before := d.records[hash]; before == nil || !before.sameStored(r) {
+			out.replace(before, r)
 		}
 	}
-	for arrival := range d.records {
-		if records[arrival] == nil {
-			out.Removed = append(out.Removed, arrival)
+	for hash, before := range d.records {
+		if records[hash] == nil {
+			out.replace(before, nil)
 		}
 	}
 	for hash, expiry := range c.withdrawn {

@@ -153,10 +153,10 @@ func (p *Pool) copyStored() *storedCopy {
 	return c
 }
 
-func (c *storedCopy) byArrival() map[uint64]*record {
-	out := make(map[uint64]*record, len(c.records))
+func (c *storedCopy) byHash() map[common.Hash]*record {
+	out := make(map[common.Hash]*record, len(c.records))
 	for i := range c.records {
-		out[c.records[i].entry.Arrival] = &c.records[i]
+		out[c.records[i].entry.Hash] = &c.records[i]
 	}
 	return out
 }

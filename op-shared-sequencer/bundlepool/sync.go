@@ -2,6 +2,7 @@ package bundlepool
 
 import (
 	"fmt"
+	"maps"
 
 	"github.com/ethereum/go-ethereum/common"
 )
@@ -55,20 +56,13 @@ func (p *Pool) touch(r *record) {
 // changeOf is what the file lacks of some bundles, of which c has those that are not forgotten. d takes it on.
 func (d *disk) changeOf(touched map[common.Hash]bool, c *storedCopy) *change {
 	out := d.head(c)
-	records := c.byArrival()
-	for arrival, r := range d.records {
-		if touched[r.entry.Hash] && records[arrival] == nil {
-			out.Removed = append(out.Removed, arrival)
-			delete(d.records, arrival)
-		}
+	records := c.byHash()
+	for hash := range touched {
+		out.replace(d.records[hash], records[hash])
+		delete(d.records, hash)
 	}
-	for arrival, r := range records {
-		out.add(d.records[arrival], r)
-		d.records[arrival] = r
-	}
+	maps.Copy(d.records, records)
 	out.Withdrawn = withdrawnRecords(c.withdrawn)
-	for hash, expiry := range c.withdrawn {
-		d.withdrawn[hash] = expiry
-	}
+	maps.Copy(d.withdrawn, c.withdrawn)
 	return out
 }
