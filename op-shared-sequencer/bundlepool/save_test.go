@@ -328,6 +328,32 @@ func TestSaveChanges(t *testing.T) {
 	}
 }
 
+// A forgotten bundle leaves the file, and what Sync has written is not written again. Load would hide both.
+func TestForgottenLeavesTheFile(t *testing.T) {
+	t.Parallel()
+	for name, write := range map[string]func(*Pool, string) error{"Sync": (*Pool).Sync, "Save": (*Pool).Save} {
+		p := newPool(Config{MaxFinished: 1})
+		path := filepath.Join(t.TempDir(), "bundles")
+		forgotten := add(t, p, bundle(now+9, transfer("alice", chainA, 0)))
+		cancelled := add(t, p, bundle(now+9, transfer("bob", chainA, 0)))
+		require.NoError(t, p.Save(path))
+		require.NoError(t, p.Done(forgotten.Hash, failed(Fail, "no")))
+		sig, err := crypto.Sign(accounts.TextHash([]byte(CancelText(cancelled.Hash))), key("bob"))
+		require.NoError(t, err)
+		require.NoError(t, p.Cancel(cancelled.Hash, sig))
+		require.NoError(t, write(p, path))
+
+		data, err := os.ReadFile(path)
+		require.NoError(t, err)
+		file, _, err := parse(data)
+		require.NoError(t, err)
+		require.Len(t, file.Bundles, 1, name)
+		require.Equal(t, cancelled.Arrival, file.Bundles[0].Arrival, name)
+		c := p.copyStored()
+		require.Equal(t, p.disk.head(c), p.disk.changeTo(c, c.byHash()), name)
+	}
+}
+
 // The file does not grow for ever.
 func TestSaveIsBounded(t *testing.T) {
 	t.Parallel()
