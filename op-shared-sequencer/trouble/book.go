@@ -1,5 +1,5 @@
-// Package trouble is for what goes wrong over and over. A Book knows what is wrong at the moment with
-// the disk, L1, and the clients that check other clients' blocks. A log with Once has the same trouble once, with its count.
+// Package trouble is for what goes wrong over and over. A Book knows what is wrong at the moment, for the status
+// and for alerts. A log with Once has the same trouble once, with its count.
 package trouble
 
 import (
@@ -18,7 +18,7 @@ type Kind string
 
 const (
 	Disk Kind = "disk" // this operator cannot write something
-	L1   Kind = "l1"   // L1 does not answer
+	L1   Kind = "l1"   // L1 does not answer, is behind, or its head stands still
 	// SecondClient: the second client of a chain does not judge its blocks, or calls one invalid.
 	SecondClient Kind = "second_client"
 	// Behind: this operator cannot catch up without a snapshot.
@@ -31,7 +31,31 @@ const (
 	Registry Kind = "registry"
 	// Signing: this operator's keys are in use elsewhere, or were, so it signs nothing.
 	Signing Kind = "signing"
+	// Endpoint: one of several endpoints of L1 or of its beacon API fails, and another one serves.
+	Endpoint Kind = "endpoint"
+	// Beacon: L1's beacon API does not serve blobs.
+	Beacon Kind = "beacon"
+	// Derivation: a chain is not derived from L1, so its safe head stands still here.
+	Derivation Kind = "derivation"
+	// Clock: the wall clock is wrong, or the set's time is ahead of it.
+	Clock Kind = "clock"
+	// Relay: a message has waited long for its relay.
+	Relay Kind = "relay"
+	// Relayer: the relayer cannot pay for relays on a chain.
+	Relayer Kind = "relayer"
+	// Origins: the chains have different L1 origins, so bundles over them wait.
+	Origins Kind = "origins"
+	// SlowChain: a chain's client is too slow for the others to wait for it.
+	SlowChain Kind = "slow_chain"
 )
+
+// Kinds are all there are. Each has an alert.
+func Kinds() []Kind {
+	return []Kind{Disk, L1, SecondClient, Behind, Upgrade, External, Registry, Signing, Endpoint, Beacon, Derivation, Clock, Relay, Relayer, Origins, SlowChain}
+}
+
+// noAnswer is the reason that Answered gives.
+const noAnswer = "it does not answer"
 
 // BehindAdvice is the reason of a trouble of the kind Behind.
 const BehindAdvice = "its peers have pruned the heights that it needs. Stop op-node, run `op-shared-sequencer snapshot fetch`, and start op-node"
@@ -53,32 +77,27 @@ type Trouble struct {
 // Text is a sentence about it, for people. It stays the same while the trouble does.
 func (t *Trouble) Text() string {
 	since := t.Since.UTC().Format("2006-01-02 15:04:05 UTC")
-	if t.Kind == SecondClient {
+	switch {
+	case t.Kind == Disk:
+		return fmt.Sprintf("this operator cannot write to its disk (%s) since %s: %s", t.What, since, t.Reason)
+	case t.Kind == SecondClient:
 		return fmt.Sprintf("the second client of chain %s %s since %s", t.What, t.Reason, since)
-	}
-	if t.Kind == Behind {
+	case t.Kind == Behind:
 		return "this operator is too far behind: " + t.Reason
-	}
-	if t.Kind == Signing {
+	case t.Kind == Signing:
 		return "this operator signs nothing: " + t.Reason
-	}
-	if t.Kind == Upgrade {
-		return t.Reason
-	}
-	if t.Kind == External {
+	case t.Kind == External:
 		return fmt.Sprintf("messages of chain %s are refused since %s: %s", t.What, since, t.Reason)
-	}
-	if t.Kind == Registry {
+	case t.Kind == Registry:
 		return fmt.Sprintf("the set's registry cannot be read since %s: %s", since, t.Reason)
-	}
-	if t.Kind == L1 {
+	case t.Kind == L1 && cmp.Or(t.Reason, noAnswer) == noAnswer:
 		where := ""
 		if t.What != "" {
 			where = " at " + t.What
 		}
 		return fmt.Sprintf("L1%s does not answer since %s: slots go on with what is known of it", where, since)
 	}
-	return fmt.Sprintf("this operator cannot write to its disk (%s) since %s: %s", t.What, since, t.Reason)
+	return t.Reason // also for kinds that a newer op-node reports
 }
 
 // Book knows what is wrong at the moment. For concurrent use; it waits for nothing.
@@ -96,6 +115,15 @@ type place struct {
 
 // NewBook makes a Book in which nothing is wrong.
 func NewBook(now func() time.Time) *Book { return &Book{now: now, open: map[place]*Trouble{}} }
+
+// Report records what is wrong with something, as a sentence for people. Empty: nothing is. It returns whether the
+// trouble has begun or ended.
+func (b *Book) Report(kind Kind, what, text string) (changed bool) {
+	if text == "" {
+		return b.end(place{kind, what})
+	}
+	return b.note(place{kind, what}, text)
+}
 
 // Written records the result of writing something, and returns the error. One that is not the disk's
 // changes nothing.
@@ -115,18 +143,12 @@ func (b *Book) Answered(l1 string, answers bool) (changed bool) {
 	if answers {
 		return b.end(place{L1, l1})
 	}
-	return b.note(place{L1, l1}, "it does not answer")
+	return b.note(place{L1, l1}, noAnswer)
 }
 
 // Judged records why the second client of a chain does not judge its blocks, in a few words that follow its name. Empty: it
 // does.
-func (b *Book) Judged(chain, why string) {
-	if at := (place{SecondClient, chain}); why == "" {
-		b.end(at)
-	} else {
-		b.note(at, why)
-	}
-}
+func (b *Book) Judged(chain, why string) { b.Report(SecondClient, chain, why) }
 
 // FellBehind records whether this operator needs a snapshot.
 func (b *Book) FellBehind(behind bool) {
@@ -141,30 +163,13 @@ func (b *Book) FellBehind(behind bool) {
 func (b *Book) Held(why string) { b.note(place{kind: Signing}, why) }
 
 // Foresaw records what a source says of upgrades that this operator is not ready for, as a sentence. Empty: nothing.
-func (b *Book) Foresaw(source, text string) {
-	if at := (place{Upgrade, source}); text == "" {
-		b.end(at)
-	} else {
-		b.note(at, text)
-	}
-}
+func (b *Book) Foresaw(source, text string) { b.Report(Upgrade, source, text) }
 
 // Followed records why an external chain cannot be followed. Empty: it can.
-func (b *Book) Followed(chain, why string) {
-	if at := (place{External, chain}); why == "" {
-		b.end(at)
-	} else {
-		b.note(at, why)
-	}
-}
+func (b *Book) Followed(chain, why string) { b.Report(External, chain, why) }
 
 // ReadRegistry records why the set's registry cannot be read. Empty: it can. It returns whether that has changed.
-func (b *Book) ReadRegistry(why string) (changed bool) {
-	if why == "" {
-		return b.end(place{kind: Registry})
-	}
-	return b.note(place{kind: Registry}, why)
-}
+func (b *Book) ReadRegistry(why string) (changed bool) { return b.Report(Registry, "", why) }
 
 func (b *Book) note(at place, reason string) (began bool) {
 	b.mu.Lock()

@@ -44,3 +44,17 @@ func TestBook(t *testing.T) {
 	b.Judged("901", "")
 	require.Empty(t, b.Now())
 }
+
+func TestReport(t *testing.T) {
+	t.Parallel()
+	b := NewBook(time.Now)
+	for _, kind := range []Kind{L1, Beacon, SlowChain, "of a later release"} {
+		require.True(t, b.Report(kind, "901", "it began"))
+		require.False(t, b.Report(kind, "901", "it goes on"))
+		require.False(t, b.Report(kind, "902", ""))
+		require.Len(t, b.Now(), 1)
+		require.Equal(t, "it goes on", b.Now()[0].Text(), kind)
+		require.True(t, b.Report(kind, "901", ""))
+		require.Empty(t, b.Now())
+	}
+}
