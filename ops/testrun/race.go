@@ -19,13 +19,12 @@ var busy = []string{
 	geth + "/common/...", geth + "/core/state", geth + "/core/types", geth + "/trie",
 }
 
-// withRace is a go command with the race detector, which needs cgo. Its reports need no debugging information, and no code
-// of ours has unsafe pointers to be checked.
+// withRace is a go command with the race detector, which needs cgo. Its reports need no debugging information.
 func withRace(command string) string {
 	command = "CGO_ENABLED=1 CGO_CFLAGS='-O1 -DZSTD_NO_INLINE' CGO_LDFLAGS= GORACE=atexit_sleep_ms=0 " + command + "-race "
 	compile := func(flags string, patterns ...string) { // the last one that matches a package counts
 		for _, pattern := range patterns {
-			command += "'-gcflags=" + pattern + "=-dwarf=false -d=checkptr=0" + flags + "' "
+			command += "'-gcflags=" + pattern + "=-dwarf=false" + flags + "' "
 		}
 	}
 	compile(" -l", "all")

@@ -64,7 +64,7 @@ func stages(tests []test) []stage {
 		{name: "fuzz", lane: building, needs: "build/contracts", command: "ops/scripts/fuzz.sh 300x unguided"}, // mostly linking
 
 		{name: "apidiff", lane: idle, after: "build/go", command: "ops/scripts/apidiff.sh"},
-		{name: "sim", lane: idle, after: "build/go", command: "make -s -o upstream sim SEEDS=1000"},
+		{name: "sim", lane: idle, after: "build/go", command: "make -s -o upstream sim"},
 		// The simulation, and then the linter, fill the gaps that builds leave.
 		{name: "lint", lane: idle, after: "sim", command: "GOMEMLIMIT=6GiB ops/scripts/lint.sh"},
 
@@ -83,6 +83,7 @@ func stages(tests []test) []stage {
 	for _, t := range s.system {
 		all = append(all, systemStage(t))
 	}
+	all = append(all, demoStage(1), demoStage(4))
 	for _, dir := range distinct(s.modules, func(t test) string { return t.module }) {
 		all = append(all, stage{name: "unit/" + path.Base(dir), after: "build/go", command: "cd " + dir + " && GOWORK=off " + goTest + "./..."})
 	}
@@ -123,6 +124,14 @@ func systemStage(t test) stage {
 		s.command = "export DEVNET_PREVIOUS=$(<build/test/release) && " + s.command
 	}
 	return s
+}
+
+// demoStage runs the README's first command, which fails if a step of the demo does.
+func demoStage(operators int) stage {
+	return stage{
+		name: fmt.Sprint("demo/", operators), wide: operators > 1, needs: "build/devnet",
+		command: fmt.Sprintf("make -s -o contracts -o bin/devnet demo OPERATORS=%d ARGS=--report=build/test/demo-%[1]d.json", operators),
+	}
 }
 
 func distinct(tests []test, of func(test) string) []string {

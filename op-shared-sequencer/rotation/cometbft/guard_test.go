@@ -129,23 +129,30 @@ func TestOldCopyInHaltedSet(t *testing.T) {
 // The second process with an operator's keys signs nothing, and the first goes on.
 func TestStartedTwice(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 5, 4, atVersion2, leisurely)
-	one, two := watch(c.ops[3]), watch(c.ops[4])
-	two.key = one.key
-	key, err := os.ReadFile(filepath.Join(one.dir, voteKeyFile))
-	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(filepath.Join(two.dir, voteKeyFile), key, 0o600))
-	for _, o := range c.ops[:4] {
-		o.start()
+	for _, name := range []string{"they are peers", "they are not"} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t, 5, 4, atVersion2, leisurely)
+			one, two := watch(c.ops[3]), watch(c.ops[4])
+			two.key = one.key
+			key, err := os.ReadFile(filepath.Join(one.dir, voteKeyFile))
+			require.NoError(t, err)
+			require.NoError(t, os.WriteFile(filepath.Join(two.dir, voteKeyFile), key, 0o600))
+			if name == "they are not" {
+				one.peers, two.peers = one.peers[:3], two.peers[:3]
+			}
+			for _, o := range c.ops[:4] {
+				o.start()
+			}
+			one.leads()
+			c.advance(4)
+			two.start()
+			two.holds()
+			c.wait("it has caught up", func() bool { return !two.rotation.Status().Syncing })
+			one.leads()
+			require.False(t, two.signed())
+			c.noEvidence()
+		})
 	}
-	one.leads()
-	c.advance(4)
-	two.start()
-	two.holds()
-	c.wait("it has caught up", func() bool { return !two.rotation.Status().Syncing })
-	one.leads()
-	require.False(t, two.signed())
-	c.noEvidence()
 }
 
 // Only a real signature that the records lack stops a node. Its keys refuse that place afterwards, also after a restart.
