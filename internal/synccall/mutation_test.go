@@ -68,12 +68,13 @@ func invented(r *rand.Rand, p *synccall.Plan) []synccall.Hop {
 // invalid, or have the honest result, or nothing of the intent.
 func TestMutatedCarriers(t *testing.T) {
 	var refused, accepted int
-	for _, seed := range seeds(*trees/6, raceDetector) {
+	usable := slices.DeleteFunc(seeds(*trees/6, raceDetector), func(seed int64) bool {
 		steps := randomSteps(seed)
-		in := roomy(steps)
-		if predict(steps) != executed || len(in.Chains) == 1 {
-			continue
-		}
+		return predict(steps) != executed || len(roomy(steps).Chains) == 1
+	})
+	require.NotEmpty(t, usable, "no seed draws an intent that executes on several chains: raise -seeds, or take another -seed")
+	for _, seed := range usable {
+		in := roomy(randomSteps(seed))
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			w, r := newWorld(t), rand.New(rand.NewSource(seed))
 			before, honest, undo := w.everything(), w.honestPlan(in), w.mark()

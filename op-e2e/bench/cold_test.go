@@ -40,8 +40,8 @@ type coldRun struct {
 	Load  float64       `json:"load"`   // of the machine, at the end
 }
 
-// TestColdReport measures how late the blocks of two chains are on unpatched clients: idle, and while one chain gets a
-// call with 7,800 cold reads for each block. Without RETH it runs on the op-geth of `make stock`.
+// TestColdReport is a report, and judges no figure. It measures how late the blocks of two chains are on unpatched clients:
+// idle, and while one chain gets a call with 7,800 cold reads for each block. Without RETH it runs on the op-geth of `make stock`.
 //
 //	RETH=<path> go test -run TestColdReport ./op-e2e/bench -args -report cold.json
 func TestColdReport(t *testing.T) {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -38,5 +39,5 @@ func measureAbuse(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return publish(c, c.String(abuseReportFlag.Name), rep)
+	return errors.Join(publish(c, c.String(abuseReportFlag.Name), rep), rep.Err())
 }

@@ -1,6 +1,7 @@
 package abuse
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"text/tabwriter"
@@ -42,6 +43,23 @@ func (w Waits) beside(quiet Waits) string {
 		text += fmt.Sprintf(", %d of %d lost", w.Lost, w.Lost+w.Samples)
 	}
 	return text
+}
+
+// Err names the abuses during which an honest sender lost a bundle, or got none through. Times depend on the machine, and
+// are not judged.
+func (r *Report) Err() error {
+	var errs []error
+	for _, row := range r.Rows {
+		judge := func(what string, w Waits) {
+			if w.Lost > 0 || w.Samples == 0 {
+				errs = append(errs, fmt.Errorf("%s: %d %s were executed, and %d were lost: expected all to be executed", row.Abuse, w.Samples, what, w.Lost))
+			}
+		}
+		judge("plain bundles", row.Plain)
+		judge("encrypted bundles", row.Encrypted)
+		judge("bundles of newcomers", row.Newcomer)
+	}
+	return errors.Join(errs...)
 }
 
 // Print writes the report for people.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -31,7 +32,9 @@ func TestProbeRules(t *testing.T) {
 		follows, err := r.probe(t.Context(), b.public, b.head().Hash)
 		require.NoError(t, err, r.name)
 		t.Logf("%s: %v", r.name, follows)
-		require.True(t, follows || os.Getenv("RETH") != "", r.name)
+		// op-reth of September 2026 still has Karst's limits for BLS12-381. It follows all other rules.
+		mayDiffer := os.Getenv("RETH") != "" && strings.HasPrefix(r.name, "Lagoon's input limit of BLS12-381")
+		require.True(t, follows || mayDiffer, r.name)
 	}
 
 	// Without the namespace debug, deposits are not probed.

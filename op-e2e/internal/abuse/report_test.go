@@ -1,0 +1,17 @@
+package abuse
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestLostBundlesFail(t *testing.T) {
+	fine := Waits{Samples: 9}
+	r := Report{Rows: []Row{{Abuse: "nothing", Plain: fine, Encrypted: fine, Newcomer: fine}}}
+	require.NoError(t, r.Err())
+
+	r.Rows = append(r.Rows, Row{Abuse: "flood", Plain: fine, Encrypted: Waits{Samples: 8, Lost: 1}})
+	require.ErrorContains(t, r.Err(), "flood: 8 encrypted bundles were executed, and 1 were lost")
+	require.ErrorContains(t, r.Err(), "flood: 0 bundles of newcomers were executed")
+}
