@@ -41,6 +41,7 @@ func (sh *shared) watch(opts *Options, slot time.Duration) {
 	s := &metrics.Sources{
 		Chains: sh.core.Status, Bundles: sh.pool.Stats, Ledger: sh.ledger.Stats, History: sh.history, Failsafe: sh.executor.Failsafe, FillLead: sh.core.FillLead, Troubles: sh.troubles.Now,
 		Contradictions: sh.journal.Recent,
+		Relays:         sh.core.Relays,
 		External:       sh.external,
 		Disk:           func() (free, size uint64, ok bool) { return diskSpace(c.DataDir) },
 	}

@@ -257,6 +257,14 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 	if err != nil {
 		return err
 	}
+	set, err := dependencySet(cfg.Nodes, c.Chains)
+	if err != nil {
+		return err
+	}
+	relays := c.Relays
+	if c.Agreement.Follower { // it never leads, so no message waits for it
+		relays = relay.DefaultPolicy()
+	}
 	configs := map[sequence.ChainID]chains.Config{}
 	for _, id := range c.Chains {
 		configs[id] = chains.Config{Engine: engines[id], Rollup: &cfg.Nodes[id.ID()].Rollup, AgreedOnly: c.Rotation != config.Solo, Contradictions: sh.journal, MaxBatchDelay: c.MaxBatchDelay}
@@ -271,7 +279,8 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 	}
 	sh.core, err = sequencer.New(times, sequencer.Deps{
 		Log: sh.log, Clock: clock.SystemClock, Chains: configs, Executor: sh.executor, Dependencies: sh.executor, History: sh.history, Ledger: sh.ledger,
-		Bundles: sh.pool, Relayer: relayer, Relays: c.Relays, Refunds: refunds, Tamper: opts.Tamper,
+		Bundles: sh.pool, Relayer: relayer, Relays: relays, Refunds: refunds, Tamper: opts.Tamper,
+		RelayDir: filepath.Join(c.DataDir, "relays"), MessageExpiry: set.MessageExpiryWindow(),
 		Lane: sh.lane, LaneRelayer: laneRelayer, Credit: sh.credit,
 		SaveBundles: sh.saveBundles, Troubles: sh.troubles, L1: hostOf(cfg.Host.L1NodeAddr),
 		Fatal:    sh.fatal,

@@ -21,6 +21,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/backlog"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
@@ -90,6 +91,10 @@ type Config struct {
 	// Relayer signs relays of the messages that Relays allows. Without one there are no relays.
 	Relayer Relayer
 	Relays  relay.Policy
+	// Backlog has the messages of earlier slots, and learns when the relayer cannot pay. nil: an empty one.
+	Backlog *backlog.Backlog
+	// Stands returns a chain's block, up to which open blocks may execute its messages; false if they may execute none. nil: all.
+	Stands  func(ctx context.Context, chain sequence.ChainID, open []*Block) (block uint64, ok bool)
 	Refunds refund.Policy
 	// Fills is the order in which fills take transactions from the pools.
 	Fills engine.Order
@@ -147,7 +152,12 @@ const (
 )
 
 // New makes a builder. Only one call of Build may run at a time.
-func New(cfg Config) *Builder { return &Builder{Config: cfg} }
+func New(cfg Config) *Builder {
+	if cfg.Backlog == nil {
+		cfg.Backlog = backlog.New(backlog.Config{})
+	}
+	return &Builder{Config: cfg}
+}
 
 // Task is what a builder does in a slot.
 type Task struct {
@@ -189,6 +199,7 @@ type Order struct {
 	Steps   []sequence.Step
 	Results [][]engine.TxResult // of each step's transactions
 	Bundles []Tried
+	Waiting []Tried       // bundles that were not tried, with a reason for their senders
 	Fill    time.Duration // spent on plain transactions
 	Bundled time.Duration // spent on bundles
 	Relayed Relayed       // messages of plain transactions
@@ -229,6 +240,7 @@ type run struct {
 	names      map[bundlepool.Name]bool // of bundles that were executed
 	cost       int                      // of the conditions of bundles that were executed
 	sent       []relay.Log              // messages that may still be relayed
+	relaying   relaying
 	// What bundles follow: when the chains were asked for it, and what they have; what the blocks have, with so many steps
 	// of the order.
 	sought   map[followed]time.Time
@@ -293,8 +305,13 @@ func (b *Builder) Build(ctx context.Context, task Task) (*Order, error) {
 
 // add adds steps at the end of the order, with the results of each.
 func (r *run) add(results [][]engine.TxResult, steps ...sequence.Step) {
+	r.place(results, steps...)
+	r.Budget.Spend(steps...)
+}
+
+// place is add for steps that the budget has counted.
+func (r *run) place(results [][]engine.TxResult, steps ...sequence.Step) {
 	sequence.SetKind(steps, r.kind, r.Version)
 	r.order.Steps = append(r.order.Steps, steps...)
 	r.order.Results = append(r.order.Results, results...)
-	r.Budget.Spend(steps...)
 }

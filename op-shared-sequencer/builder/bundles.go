@@ -73,7 +73,7 @@ func (bundles) report(a *Agreed, counts *Counts) {
 	var tried []Tried
 	if a.Order != nil {
 		others = others[:a.Subblock.Decrypted()]
-		tried = a.Order.Bundles
+		tried = slices.Concat(a.Order.Waiting, a.Order.Bundles)
 	}
 	for _, t := range tried {
 		err := a.Bundles.Done(t.Hash, *t.Outcome)
@@ -87,7 +87,7 @@ func (bundles) report(a *Agreed, counts *Counts) {
 			counts.Executed++
 		case bundlepool.Retry:
 			counts.PutOff++
-		default:
+		case bundlepool.Fail:
 			counts.Failed++
 		}
 	}

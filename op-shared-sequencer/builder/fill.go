@@ -22,8 +22,12 @@ const maxRefills = 3
 // fills is the kind sequence.FillStep.
 type fills struct{ plain }
 
-// build has all engines add transactions from their pools, in parallel.
+// build has all engines add transactions from their pools, in parallel. Relays of earlier slots' messages head the fills.
 func (fills) build(ctx context.Context, r *run, _ sequence.Place) error {
+	relayed, err := r.relayBeforeFills(ctx)
+	if err != nil {
+		return err
+	}
 	start := r.Clock.Now()
 	r.order.FillBegan = start
 	r.order.Fills = make([]Filled, len(r.list))
@@ -50,10 +54,33 @@ func (fills) build(ctx context.Context, r *run, _ sequence.Place) error {
 		return err
 	}
 	for i := range all {
-		if err := r.applyFill(ctx, &all[i]); err != nil {
+		if err := r.addFill(ctx, &all[i], relayed[all[i].Chain]); err != nil {
 			return err
 		}
 	}
+	return nil
+}
+
+// addFill adds a chain's step to the order: its relays, and what applyFill leaves of its pool's transactions.
+func (r *run) addFill(ctx context.Context, f *filled, relayed []engine.TxResult) error {
+	txs, err := Checked(relayed)
+	if err == nil && len(txs) > 0 {
+		err = r.Check.Apply(f.Chain, txs)
+	}
+	if err != nil {
+		return &ChainError{f.Chain, err}
+	}
+	if err := r.applyFill(ctx, f); err != nil {
+		return err
+	}
+	if len(f.txs) > 0 {
+		r.Budget.Spend(f.step())
+	}
+	f.txs = append(relayed, f.txs...)
+	if len(f.txs) > 0 {
+		r.place([][]engine.TxResult{f.txs}, f.step())
+	}
+	r.recordSent(f.Chain, f.txs)
 	return nil
 }
 
@@ -123,7 +150,7 @@ func (f *filled) trim(ctx context.Context) (err error) {
 	return nil
 }
 
-// applyFill checks the messages of a fill and adds it to the order. The pool has checked the messages when it
+// applyFill checks the messages of a fill. The pool has checked the messages when it
 // accepted the transactions. A message may have become invalid since: it has expired, or a reorg took it back.
 // Then the whole fill is rolled back and repeated without the transaction. If that happens again, the next
 // fill has no transactions that execute messages.
@@ -135,10 +162,6 @@ func (r *run) applyFill(ctx context.Context, f *filled) error {
 			return &ChainError{b.Chain, err}
 		}
 		if err = r.Check.Apply(b.Chain, txs); err == nil {
-			if len(f.txs) > 0 {
-				r.add([][]engine.TxResult{f.txs}, f.step())
-			}
-			r.recordSent(b.Chain, f.txs)
 			return nil
 		}
 		bad, ok := errors.AsType[*executor.MessageError](err)
@@ -156,7 +179,8 @@ func (r *run) applyFill(ctx context.Context, f *filled) error {
 			return &ChainError{b.Chain, err}
 		}
 		if try == maxRefills {
-			return nil // the block has no plain transactions
+			f.txs = nil // the block has no plain transactions
+			return nil
 		}
 		opts := &f.opts
 		opts.MaxTime = max(r.Times.Cut.Sub(r.Clock.Now())/2, r.Times.MinFill)

@@ -2,6 +2,7 @@ package builder
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -57,6 +58,7 @@ func (r *run) runPending(ctx context.Context, until time.Time) error {
 	pending := r.Bundles.Pending(r.Slot)
 	r.seek(ctx, pending)
 	r.passed = passed{unreadable: r.passed.unreadable} // for the others, only the last call counts
+	r.order.Waiting = nil
 	if r.BundleOrder == Auction {
 		return r.auction(ctx, pending, until)
 	}
@@ -96,6 +98,7 @@ func (r *run) passes(e *bundlepool.Entry) bool {
 		r.passed.late++
 	case !r.open(e.Bundle):
 		r.passed.chains++
+		r.noteOrigins(e)
 	case !r.Budget.Admits(e.Bundle.Chains()):
 		r.passed.size++
 	case r.Failsafe() && e.Executes():
@@ -135,6 +138,9 @@ func (r *run) runBundle(ctx context.Context, e *bundlepool.Entry, until time.Tim
 		return err
 	}
 	r.charge(e, &at, outcome)
+	if f := outcome.Result.Failed; lacksFunds(at.Refusal) && f.Item >= 0 && e.Bundle.Items[f.Item].Relay() {
+		r.noteUnfunded(ctx, r.blocks[f.Chain])
+	}
 	if outcome.Kind == bundlepool.Execute {
 		r.cost += e.Bundle.Terms.Cost()
 		r.recordExecuted(e)
@@ -170,4 +176,17 @@ func (r *run) open(b *sequence.Bundle) bool {
 		}
 	}
 	return true
+}
+
+// noteOrigins gives a bundle its reason, if it waits for the L1 origins of its chains to meet.
+func (r *run) noteOrigins(e *bundlepool.Entry) {
+	chains := e.Bundle.Chains()
+	for _, id := range chains[1:] {
+		if first, b := r.blocks[chains[0]], r.blocks[id]; first != nil && b != nil && b.L1Origin != first.L1Origin {
+			why := &bundlepool.Failure{Item: -1, Chain: id, Reason: fmt.Sprintf(
+				"not tried while chains %s and %s have different L1 origins: an L1 reorg could split it", first.Chain, id)}
+			r.order.Waiting = append(r.order.Waiting, Tried{e.Hash, &bundlepool.Outcome{Kind: bundlepool.Wait, Result: bundlepool.BundleResult{Slot: r.Slot, Failed: why}}})
+			return
+		}
+	}
 }

@@ -21,9 +21,11 @@ const (
 	Fail
 	// Execute: all of it is in the slot's agreed blocks.
 	Execute
+	// Wait: it was not tried, and its sender is to know why. That is no attempt, and does not cost it its place.
+	Wait
 )
 
-// Outcome is the result of an attempt at a bundle. With Retry and Fail, Result.Failed
+// Outcome is the result of an attempt at a bundle. With Retry, Fail and Wait, Result.Failed
 // has the reason; with Execute, Result.Slot and Result.Items say where its
 // transactions are, with at least one item on each of its chains.
 type Outcome struct {
@@ -89,7 +91,7 @@ func (p *Pool) Done(hash common.Hash, o Outcome) error {
 	switch o.Kind {
 	case Execute:
 		return p.recordExecution(r, &o.Result)
-	case Fail, Retry:
+	case Fail, Retry, Wait:
 		return p.recordFailure(r, o)
 	default:
 		return fmt.Errorf("%w %s: kind %d", ErrBadOutcome, hash, o.Kind)
@@ -134,6 +136,13 @@ func (p *Pool) recordFailure(r *record, o Outcome) error {
 	}
 	if o.Result.Failed == nil {
 		return fmt.Errorf("%w %s: a failure without a reason", ErrBadOutcome, hash)
+	}
+	if o.Kind == Wait {
+		if r.failure == nil || r.failure.Reason != o.Result.Failed.Reason {
+			p.version++
+			r.failure = o.Result.Failed.Shortened()
+		}
+		return nil
 	}
 	p.version++
 	r.attempts++

@@ -12,6 +12,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/contradiction"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor/history"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/backlog"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
@@ -36,6 +37,8 @@ type Sources struct {
 	Evidence  func() operators.EvidenceList
 	// Contradictions sums up what L1 has lately replaced of a chain. May be nil.
 	Contradictions func(sequence.ChainID) (contradiction.Summary, bool)
+	// Relays describes the messages that wait for relays. May be nil.
+	Relays func() []backlog.Stats
 	// Disk returns the room in the file system of the ledger, false if it is not known. May be nil.
 	Disk func() (free, size uint64, ok bool)
 }
@@ -64,6 +67,7 @@ type state struct {
 	start, failure, slot, fillLead, sealLead, subblocks, protocol prometheus.Gauge
 	ready, leftOut, member, hindrance, number, timestamp          *prometheus.GaugeVec
 	contradicted, split, windowUsed, overdue                      *prometheus.GaugeVec
+	relayBacklog, relayAge, relayUnread                           *prometheus.GaugeVec
 	poolBundles                                                   *prometheus.GaugeVec
 	poolBytes, poolLimit, poolLimitBytes                          prometheus.Gauge
 	ledgerBytes, ledgerSegments, ledgerSlots, ledgerOldest        prometheus.Gauge
@@ -103,6 +107,10 @@ func newState(f opmetrics.Factory) *state {
 		split:        gauges("chain_split_bundles", "Cross-chain bundles in contradicted blocks that have kept their block on another chain.", chainLabel),
 		windowUsed:   gauges("chain_sequencing_window_used_ratio", "Share of the sequencing window that has passed for the chain's oldest block that is not on L1. At 1 the chain loses its unsafe blocks.", chainLabel),
 		overdue:      gauges("chain_batches_overdue", "1 while that share is above max-batch-delay: this operator leads with nothing that makes another chain depend on this one.", chainLabel),
+
+		relayBacklog: gauges("relay_backlog_messages", "Messages that the chain has sent, that the relay policy takes and that are not executed, as far as memory holds them: waiting, or failed (their relay reverts).", chainLabel, "state"),
+		relayAge:     gauges("relay_oldest_waiting_seconds", "Age of the chain's oldest message that waits for its relay, without failed ones. 0 if none waits.", chainLabel),
+		relayUnread:  gauges("relay_unread_blocks", "Blocks of the chain that have yet to be searched for messages to relay.", chainLabel),
 
 		poolBundles:    gauges("bundlepool_bundles", "Bundles in the pool, by state. finished: failed, expired and safe ones that are remembered.", "state"),
 		poolBytes:      gauge("bundlepool_pending_bytes", "Bytes of the pending bundles."),
@@ -182,6 +190,9 @@ func (s *state) read(src *Sources) {
 	for _, id := range src.External {
 		s.readHistory(&chains.Status{Chain: id}, src.History)
 	}
+	if src.Relays != nil {
+		s.readRelays(src.Relays())
+	}
 	s.readPool(src.Bundles())
 	s.readLedger(src.Ledger())
 	s.failsafe.Set(number(src.Failsafe()))
@@ -198,6 +209,16 @@ func (s *state) read(src *Sources) {
 	}
 	if src.Agreement != nil {
 		s.readAgreement(src.Agreement(), src.Evidence())
+	}
+}
+
+func (s *state) readRelays(all []backlog.Stats) {
+	for _, r := range all {
+		chain := r.Chain.String()
+		s.relayBacklog.WithLabelValues(chain, "waiting").Set(float64(r.Waiting))
+		s.relayBacklog.WithLabelValues(chain, "failed").Set(float64(r.Failed))
+		s.relayAge.WithLabelValues(chain).Set(r.Age.Seconds())
+		s.relayUnread.WithLabelValues(chain).Set(float64(r.Unread))
 	}
 }
 

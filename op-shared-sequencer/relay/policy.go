@@ -25,8 +25,8 @@ const (
 // Modes are all modes, the most careful first.
 var Modes = []Mode{Off, Bundles, AllowList, All}
 
-// Policy says which messages of plain transactions are relayed in their own slot. Anybody can relay the others
-// later, as everywhere in the OP Stack.
+// Policy says which messages of plain transactions are relayed, in their own slot or later. Anybody can relay the
+// others, as everywhere in the OP Stack.
 type Policy struct {
 	Mode Mode
 	// Allowed has senders and targets of messages, in mode AllowList.

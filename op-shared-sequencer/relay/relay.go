@@ -1,5 +1,4 @@
-// Package relay makes relay transactions: each executes, on its destination, an L2ToL2 message that was
-// just sent in the same slot.
+// Package relay makes relay transactions: each executes an L2ToL2 message on its destination.
 package relay
 
 import (
@@ -85,6 +84,18 @@ func Destination(l *types.Log) (sequence.ChainID, bool) {
 	}
 	dest := l.Topics[1].Big()
 	return sequence.ChainID(dest.Uint64()), dest.IsUint64()
+}
+
+// ExecutedSlot returns the storage slot of the destination's messenger that is set once a message is executed:
+// successfulMessages[Hashing.hashL2toL2CrossDomainMessage(…)]. The log must have a Destination.
+func ExecutedSlot(m Log) common.Hash {
+	const word = common.HashLength
+	source := m.Chain.ID().Bytes32()
+	sender := common.BytesToHash(Sender(m.Log).Bytes())
+	offset := common.Hash{word - 1: 6 * word}
+	message := m.Data[min(len(m.Data), 2*word):] // its length and padded bytes
+	hash := crypto.Keccak256(m.Topics[1][:], source[:], m.Topics[3][:], sender[:], m.Topics[2][:], offset[:], message)
+	return crypto.Keccak256Hash(hash, make([]byte, word)) // the mapping is the contract's first variable
 }
 
 // sentTo says whether a log sends an L2ToL2 message to a chain.

@@ -231,6 +231,7 @@ func (s *Sequencer) finished(sl *slots.Slot) {
 		})
 	}
 	report := sl.Report()
+	s.origins.sealed(&report)
 	if s.observer != nil {
 		s.observer.SlotSealed(report)
 	}

@@ -136,6 +136,10 @@ type Deps struct {
 	Listener     slots.Listener // may be nil
 	Balances     bool           // the listener needs those that subblocks change
 	Metrics      Metrics        // may be nil
+	// RelayDir keeps where to look for unrelayed messages after a restart. Empty: in all blocks whose messages have not expired.
+	RelayDir string
+	// MessageExpiry is the dependency set's, in seconds. Zero: upstream's default.
+	MessageExpiry uint64
 	// Lane has the encrypted bundles. nil: this operator takes none.
 	Lane *lane.Lane
 	// LaneRelayer signs their relays, with envelope.RelayGas. May be nil.

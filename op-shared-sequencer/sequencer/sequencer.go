@@ -52,6 +52,7 @@ type Sequencer struct {
 	attendance  *attendance
 	slots       *slots.Env
 	troubles    *trouble.Book
+	origins     originWatch // guarded by buildMu
 	l1          *l1.Watch
 	rotation    rotation.Rotation // from Start on
 	reconcilers bool
@@ -100,6 +101,7 @@ func New(cfg Config, d Deps) (*Sequencer, error) {
 		run: d.Go, reconcilers: !d.NoReconcilers, recheck: chains.Recheck,
 	}
 	s.next.Store(&slots.Rules{Version: protocol.V1, Subblocks: cfg.Subblocks, Limits: cmp.Or(d.Limits, budget.Protocol), Followers: cfg.Followers, Refunds: d.Refunds})
+	s.origins = originWatch{d.Troubles, map[[2]sequence.ChainID]sequence.Slot{}}
 	if s.run == nil {
 		s.run = func(f func()) { s.background.Go(f) }
 	}
@@ -123,7 +125,7 @@ func New(cfg Config, d Deps) (*Sequencer, error) {
 		s.slots.Endings = pool.Endings
 	}
 	s.slots.Builder = builder.New(builder.Config{
-		Bundles: d.Bundles, Relayer: d.Relayer, Relays: d.Relays, Refunds: s.slots.Refunds, Fills: cmp.Or(cfg.Order, engine.Priority), BundleOrder: cfg.BundleOrder, Failsafe: d.Executor.Failsafe,
+		Bundles: d.Bundles, Relayer: d.Relayer, Relays: d.Relays, Backlog: s.newBacklog(&d), Stands: s.stands, Refunds: s.slots.Refunds, Fills: cmp.Or(cfg.Order, engine.Priority), BundleOrder: cfg.BundleOrder, Failsafe: d.Executor.Failsafe,
 		Clock: d.Clock, Metrics: d.Metrics, Log: d.Log, Credit: d.Credit,
 	})
 	env := &chains.Env{
@@ -197,6 +199,7 @@ func (s *Sequencer) Start(ctx context.Context, r rotation.Rotation) error {
 		for _, c := range s.attendance.chains {
 			s.background.Go(func() { c.Run(s.recheck) })
 		}
+		s.background.Go(func() { s.slots.Builder.Backlog.Run(s.rootCtx) })
 		s.background.Go(func() { s.l1.Run(s.rootCtx, s.attendance.l1Source) })
 	}
 	return r.Start(s.rootCtx)

@@ -74,6 +74,7 @@ var accounts = func() []*ecdsa.PrivateKey {
 // world is one operator's process with its engines.
 type world struct {
 	maxBatchDelay float64
+	relays        relay.Policy
 
 	t       *testing.T
 	log     log.Logger
@@ -245,6 +246,7 @@ func (w *world) startSequencer() {
 	w.lane.SetOperators(members)
 	w.seq, err = New(w.cfg, Deps{
 		Lane: w.lane, LaneRelayer: laneRelayer,
+		Relays: w.relays, RelayDir: filepath.Join(w.dir, "relays"), MessageExpiry: w.deps.MessageExpiryWindow(),
 		Log: logger, Clock: clock.SystemClock, Chains: configs, Executor: w.exec, Dependencies: w.exec, History: w.history, Ledger: w.ledger,
 		Bundles: w.pool, Relayer: relayer, Observer: w, Listener: w, Balances: w.balances, Metrics: w.metrics, SaveBundles: w.saveBundles, L1: "l1.example:8545",
 		Fatal: func(err error) { w.set(func() { w.fatal = append(w.fatal, err) }) },

@@ -34,9 +34,10 @@ type state struct {
 	genesis  map[common.Address]account // never changed
 	accounts map[common.Address]account // those that have changed since genesis
 	sent     uint64                     // L2ToL2 messages
+	executed map[common.Hash]bool       // the messenger's storage; never changed in place
 }
 
-func (s *state) clone() *state { return &state{s.genesis, maps.Clone(s.accounts), s.sent} }
+func (s *state) clone() *state { return &state{s.genesis, maps.Clone(s.accounts), s.sent, s.executed} }
 
 func (s *state) account(a common.Address) account {
 	acc, ok := s.accounts[a]
@@ -149,9 +150,10 @@ func (b *building) apply(raw []byte) engine.TxResult {
 		acc.nonce++
 		b.state.accounts[from] = acc
 		b.state.move(from, predeploys.BaseFeeVaultAddr, new(big.Int).Sub(cost, tx.Value()))
-		if out = run(tx, b.state.sent, uint64(b.attrs.Timestamp)); !out.reverted && tx.To() != nil {
+		if out = run(tx, b.state, uint64(b.attrs.Timestamp)); !out.reverted && tx.To() != nil {
 			b.state.move(from, *tx.To(), tx.Value())
 			b.state.sent = out.sent
+			b.state.executed = out.executed
 		}
 	}
 	if out.reverted {
@@ -209,12 +211,13 @@ type outcome struct {
 	data     []byte
 	logs     []*types.Log
 	sent     uint64
+	executed map[common.Hash]bool
 	time     uint64 // of the block
 }
 
 // run executes what a transaction calls: a script, a relay, or nothing.
-func run(tx *types.Transaction, sent, time uint64) outcome {
-	out := outcome{sent: sent, time: time}
+func run(tx *types.Transaction, s *state, time uint64) outcome {
+	out := outcome{sent: s.sent, executed: s.executed, time: time}
 	if tx.To() == nil {
 		return out
 	}
@@ -255,7 +258,7 @@ func (o *outcome) execute(m messages.Message) {
 }
 
 // relay is L2ToL2CrossDomainMessenger.relayMessage(Identifier, bytes). It reverts for a message of
-// SendRefused.
+// SendRefused, and for one that is executed already.
 func (o *outcome) relay(input []byte) error {
 	const head = 4 + 5*32 + 2*32 // selector, identifier, offset and length of the bytes
 	if len(input) < head {
@@ -280,6 +283,9 @@ func (o *outcome) relay(input []byte) error {
 	})
 	if bytes.Equal(payload[4*32:], refused) {
 		return errors.New("the message reverts")
+	}
+	if !o.markExecuted(word(4), payload) {
+		return errors.New("the message is relayed already")
 	}
 	o.log(predeploys.L2toL2CrossDomainMessengerAddr, nil, relayedTopic,
 		common.BytesToHash(word(4)), common.BytesToHash(payload[3*32:4*32]), crypto.Keccak256Hash(payload))

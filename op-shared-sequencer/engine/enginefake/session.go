@@ -222,8 +222,8 @@ func (s *session) Check(ctx context.Context, cond *types.TransactionConditional)
 			return s.e.wrap("check", fmt.Errorf("%w: the storage root of %s is %s, not %s", engine.ErrCondition, addr, types.EmptyRootHash, root))
 		}
 		for key, value := range known.StorageSlots {
-			if value != (common.Hash{}) {
-				return s.e.wrap("check", fmt.Errorf("%w: slot %s of %s is zero, not %s", engine.ErrCondition, key, addr, value))
+			if have := s.b.state.storage(addr, key); have != value {
+				return s.e.wrap("check", fmt.Errorf("%w: slot %s of %s is %s, not %s", engine.ErrCondition, key, addr, have, value))
 			}
 		}
 	}
