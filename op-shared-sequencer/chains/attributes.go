@@ -25,6 +25,10 @@ const attributesTimeout = 20 * time.Second
 // upstream's sequencer would tell it when there is none.
 func (p *Position) SelectOrigin(ctx context.Context) (eth.L1BlockRef, error) {
 	d := p.Driver
+	if _, known := d.L1.Known(p.Head.L1Origin); !known {
+		// After a start or a reset. The block has to stay on this one if L1 does not give what the next one needs.
+		_, _ = d.L1.At(ctx, p.Head.L1Origin.Number)
+	}
 	origin, err := l1.Ask(ctx, d.L1.Watch, p.Rollup.BlockTime, func(ctx context.Context) (eth.L1BlockRef, error) {
 		return d.parts.Origins.FindL1Origin(ctx, p.Head)
 	})
@@ -52,7 +56,11 @@ func (p *Position) SelectOrigin(ctx context.Context) (eth.L1BlockRef, error) {
 		d.parts.Metrics.RecordSequencerInconsistentL1Origin(p.Head.L1Origin, origin.ID())
 		d.requestReset(fmt.Errorf("cannot build on L2 head %s with L1 origin %s: %w", p.Head, p.Head.L1Origin, err))
 	case ctx.Err() == nil:
-		d.BackOff()
+		if errors.Is(err, sequencing.ErrNextL1OriginRequired) {
+			d.BackOffFor("its next block needs a newer L1 origin, and L1 gives none")
+		} else {
+			d.BackOffFor("L1 does not give an origin for its next block")
+		}
 		d.emitter.Emit(d.parts.Ctx, rollup.L1TemporaryErrorEvent{Err: err})
 	}
 	return origin, err
@@ -89,7 +97,7 @@ func (p *Position) Attributes(ctx context.Context, origin eth.L1BlockRef) (*eth.
 		case errors.Is(err, derive.ErrReset):
 			d.requestReset(err)
 		case errors.Is(err, derive.ErrTemporary):
-			d.BackOff()
+			d.BackOffFor("L1 or its engine does not give what the attributes of its next block need")
 			d.emitter.Emit(d.parts.Ctx, rollup.EngineTemporaryErrorEvent{Err: err})
 		default:
 			d.emitter.Emit(d.parts.Ctx, rollup.CriticalErrorEvent{Err: err})

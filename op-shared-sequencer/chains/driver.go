@@ -143,7 +143,9 @@ func (d *Driver) OnEvent(_ context.Context, ev event.Event) bool {
 func (d *Driver) snapshot() driverState {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.state
+	state := d.state
+	state.withoutL1 = d.L1.Watch.Silent()
+	return state
 }
 
 // Head is the block that the chain's next one goes on.
@@ -192,10 +194,14 @@ func (d *Driver) paused() Reason {
 }
 
 // BackOff keeps the chain from being built on for a second.
-func (d *Driver) BackOff() {
+func (d *Driver) BackOff() { d.BackOffFor("its last block has failed") }
+
+// BackOffFor is BackOff with the cause, which everybody can read: an error's text may have L1's URL.
+func (d *Driver) BackOffFor(why string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.state.notBefore = d.chain.env.Clock.Now().Add(time.Second)
+	d.state.backoff = why
 }
 
 // requestReset asks the driver to find its heads again.
@@ -230,8 +236,11 @@ func (d *Driver) Deliver(env *eth.ExecutionPayloadEnvelope, ref eth.L2BlockRef, 
 		}
 	case errors.Is(err, opengine.ErrStaleBuild), errors.Is(err, opengine.ErrPayloadDenied):
 		// The chain has moved on; the next look at it finds out where to.
+	case errors.Is(err, opengine.ErrPayloadInvalid):
+		d.parts.Metrics.RecordSequencingError()
 	default:
 		d.parts.Metrics.RecordSequencingError()
+		d.BackOffFor("its engine did not take its last block")
 	}
 	return err
 }

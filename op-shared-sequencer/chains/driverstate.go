@@ -6,6 +6,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
+	"github.com/ethereum-optimism/optimism/op-node/rollup/derive"
 	opengine "github.com/ethereum-optimism/optimism/op-node/rollup/engine"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	"github.com/ethereum-optimism/optimism/op-service/event"
@@ -30,12 +31,19 @@ type driverState struct {
 	safe      eth.L2BlockRef // cross-safe
 	finalized eth.L2BlockRef
 
+	derivedFrom eth.BlockID // the L1 block that derivation reads
+	withoutL1   bool        // L1 does not answer
+
 	notBefore  time.Time // back off until then
+	backoff    string    // why
 	maxSafeLag uint64    // in blocks, 0: no limit
 }
 
 // observe takes in one event of the driver. It returns true when a block that is
 // under construction on the chain must not be finished.
+//
+// An EngineTemporaryErrorEvent changes nothing, as derivation reports every error of L1 and the beacon API with it.
+// Slots notice by their own calls when the engine fails.
 func (s *driverState) observe(ev event.Event, now time.Time, blockTime time.Duration) (abort bool) {
 	switch x := ev.(type) {
 	case rollup.ResetEvent:
@@ -47,9 +55,10 @@ func (s *driverState) observe(ev event.Event, now time.Time, blockTime time.Dura
 		s.unsafe, s.localSafe, s.safe = x.LocalUnsafe, x.LocalSafe, x.CrossSafe
 		// As upstream's sequencer: one block's rest, so that a reset loop cannot run hot.
 		s.notBefore = now.Add(blockTime)
+		s.backoff = "its driver has just reset"
 		return true
-	case rollup.EngineTemporaryErrorEvent:
-		s.notBefore = now.Add(time.Second)
+	case derive.DeriverL1StatusEvent:
+		s.derivedFrom = x.Origin.ID()
 	case opengine.BuildStartEvent:
 		// Seen before the controller acts on it. The controller then moves the
 		// engine's head to the parent while its own unsafe head is still the old one.
@@ -91,19 +100,27 @@ func (s *driverState) building() (out struct {
 func (s *driverState) paused(now time.Time) Reason {
 	switch {
 	case !s.running:
-		return Reason{Cause: NoDriver}
+		return s.needsL1(NoDriver)
 	case !s.active:
 		return Reason{Cause: SwitchedOff}
 	case !s.confirmed:
-		return Reason{Cause: Starting}
+		return s.needsL1(Starting)
 	case s.resetting:
-		return Reason{Cause: Resetting}
+		return s.needsL1(Resetting)
 	case s.deriving:
 		return Reason{Cause: Deriving}
 	case now.Before(s.notBefore):
-		return Reason{Cause: BackingOff}
+		return Because(BackingOff, "%s: %s", texts[BackingOff], s.backoff)
 	}
 	return Reason{}
+}
+
+// needsL1 is the reason of a stage in which the driver reads L1.
+func (s *driverState) needsL1(cause Cause) Reason {
+	if s.withoutL1 {
+		return Because(cause, "%s, and L1 does not answer", texts[cause])
+	}
+	return Reason{Cause: cause}
 }
 
 // blocked says why no block may be built on head. denied is the

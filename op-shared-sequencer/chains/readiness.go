@@ -190,6 +190,8 @@ type Status struct {
 	Head      eth.L2BlockRef // that the next block goes on; zero if the chain has no driver
 	// The following are those that the driver last said, zero if not known.
 	Unsafe, LocalSafe, Safe, Finalized eth.L2BlockRef
+	// DerivedFrom is the L1 block that derivation reads, zero if it has read none yet.
+	DerivedFrom eth.BlockID
 	// WindowUsed is the share of the sequencing window that has passed for the oldest block that is not on L1.
 	WindowUsed float64
 	// Overdue explains that this is too much, "" if it is not.
@@ -203,6 +205,7 @@ func (c *Chain) Status(why Reason) Status {
 	if d := c.Driver(); d != nil {
 		at := d.snapshot()
 		out.Head, out.Unsafe, out.LocalSafe, out.Safe, out.Finalized = d.Head(), at.unsafe, at.localSafe, at.safe, at.finalized
+		out.DerivedFrom = at.derivedFrom
 	}
 	out.WindowUsed = c.window().share()
 	if err := c.Overdue(); err != nil && out.Member {

@@ -28,6 +28,7 @@ type source struct {
 	takes time.Duration
 	hides uint64 // from this number on, blocks have too few confirmations; 0: none
 	calls int    // for receipts
+	lacks bool   // the receipts
 }
 
 func (s *source) wait(ctx context.Context) error {
@@ -56,6 +57,9 @@ func (s *source) InfoByHash(ctx context.Context, hash common.Hash) (eth.BlockInf
 
 func (s *source) FetchReceipts(ctx context.Context, hash common.Hash) (eth.BlockInfo, optypes.Receipts, error) {
 	s.calls++
+	if s.lacks {
+		return nil, nil, ethereum.NotFound
+	}
 	return &testutils.MockBlockInfo{InfoHash: hash}, optypes.Receipts{}, s.wait(ctx)
 }
 
@@ -151,5 +155,14 @@ func TestReceiptsComeLate(t *testing.T) {
 		require.NoError(t, err)
 		require.Zero(t, d)
 		require.Equal(t, 1, s.calls)
+	})
+}
+
+// A node that is behind lacks the receipts of the next origin. Slots treat that as silence, and stay on their origin.
+func TestReceiptsNotFound(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *Watch, s *source) {
+		s.lacks = true
+		_, _, err := NewReceipts(t.Context(), s, w, blockTime).FetchReceipts(t.Context(), common.Hash{1})
+		require.ErrorIs(t, err, ErrSilent)
 	})
 }

@@ -101,10 +101,9 @@ func (r *Receipts) fetch(hash common.Hash) (f *fetch, limit time.Duration) {
 		ctx, cancel := context.WithTimeout(r.ctx, fetchTime)
 		defer cancel()
 		f.info, f.receipts, f.err = r.L1ReceiptsFetcher.FetchReceipts(ctx, hash)
-		if !isAnswer(f.err) {
-			f.err = fmt.Errorf("%w: %w", ErrSilent, f.err)
-		}
 		if f.err != nil { // the next call tries again
+			// Also "not found": a node that is behind says that of a block whose header is known.
+			f.err = fmt.Errorf("%w: %w", ErrSilent, f.err)
 			r.mu.Lock()
 			if r.fetches[hash] == f {
 				delete(r.fetches, hash)

@@ -100,9 +100,12 @@ func (w *Watch) heard(err error) {
 	if answers {
 		w.log.Info("L1 answers again", "l1", w.name)
 	} else {
-		w.log.Warn("L1 does not answer, slots go on with what is known of it", "l1", w.name, "err", err)
+		w.log.Warn("L1 does not answer: deposits and safe heads wait", "l1", w.name, "err", err)
 	}
 }
+
+// Silent says whether L1 is known not to answer.
+func (w *Watch) Silent() bool { return w.silent.Load() }
 
 // askAgain has L1 asked for a sign of life at once.
 func (w *Watch) askAgain() {

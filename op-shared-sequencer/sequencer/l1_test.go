@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ethereum-optimism/optimism/op-node/rollup"
+
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
 
@@ -113,5 +115,38 @@ func TestL1Outage(t *testing.T) {
 		w.run(4 * time.Second)
 		w.lockstep()
 		require.Equal(t, head, w.b().ref(head.Number))
+	})
+}
+
+// Derivation reports the errors of L1 and of the beacon API as the engine's. They cost no block.
+func TestDerivationFails(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.start()
+		w.run(10 * time.Second)
+		for range 40 {
+			n := w.a().node
+			n.do(func() {
+				n.emitter.Emit(n.ctx, rollup.EngineTemporaryErrorEvent{Err: errors.New("failed to fetch blobs")})
+			})
+			w.run(500 * time.Millisecond)
+			require.LessOrEqual(t, uint64(w.now())-1, w.a().head().Time)
+		}
+		w.lockstep()
+	})
+}
+
+// A chain that waits for L1 says so.
+func TestReasonNamesL1(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.start()
+		w.run(10 * time.Second)
+		for _, c := range w.chains {
+			c.view.set(func() { c.view.err = errors.New("L1 at https://l1.example/secret is away") })
+		}
+		w.a().resetTo(w.a().head().Number) // it forgets its origin
+		w.run(10 * time.Second)
+		require.Eventually(t, func() bool {
+			return w.seq.Status()[0].Reason.String() == "it is backing off: L1 does not give an origin for its next block"
+		}, 5*time.Second, 50*time.Millisecond)
 	})
 }

@@ -70,7 +70,7 @@ func (sl *Slot) blame(ctx context.Context, err error, bounded bool) error {
 	case chains.IsEngineFailure(broken.Err):
 		b.EngineFailed(broken.Err)
 	case errors.Is(broken.Err, engine.ErrInvalidAttributes) && b.Driver != nil:
-		b.Driver.BackOff()
+		b.Driver.BackOffFor("its engine has refused the attributes of its next block")
 	}
 	return err
 }

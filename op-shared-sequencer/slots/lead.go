@@ -79,7 +79,7 @@ func (l *leading) openings(ctx context.Context, sl *Slot) error {
 	}
 	if errors.Is(err, l1.ErrSilent) {
 		for _, b := range sl.blocks {
-			b.Driver.BackOff()
+			b.Driver.BackOffFor("L1 does not give the header or the receipts of its origin")
 		}
 	}
 	if err != nil {

@@ -95,7 +95,7 @@ func (t *Trouble) Text() string {
 		if t.What != "" {
 			where = " at " + t.What
 		}
-		return fmt.Sprintf("L1%s does not answer since %s: slots go on with what is known of it", where, since)
+		return fmt.Sprintf("L1%s does not answer since %s: deposits and safe heads wait", where, since)
 	}
 	return t.Reason // also for kinds that a newer op-node reports
 }

@@ -269,7 +269,7 @@ func TestStatusTroubles(t *testing.T) {
 	require.Equal(t, ExitDegraded, r.code)
 	require.Contains(t, r.out, `degraded
   this operator cannot write to its disk (ledger) since 2023-11-14 22:12:22 UTC: no space left on device
-  L1 at l1.example does not answer since 2023-11-14 22:12:22 UTC: slots go on with what is known of it
+  L1 at l1.example does not answer since 2023-11-14 22:12:22 UTC: deposits and safe heads wait
   chain 901 is 1m1s behind
 `)
 	var told struct{ Troubles []overview.Trouble }
