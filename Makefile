@@ -180,6 +180,15 @@ SEEDS ?= 2000
 sim: upstream ## simulate operators from SEEDS=2000 seeds: crashes, lies, partitions, reorgs (SEED=n replays one)
 	$(GO) test -count 1 -timeout 60m -run 'TestSim$$' ./op-shared-sequencer/sim $(if $(SEED),-v -args -seed $(SEED),-args -seeds $(SEEDS))
 
+# PROGRAMS is a directory with the op-node, op-geth and op-batcher to run instead of this tree's.
+CHAOS_FLAGS = $(if $(SEED),--seed $(SEED)) $(if $(filter-out file,$(origin SEEDS)),--seeds $(SEEDS)) $(if $(MINUTES),--minutes $(MINUTES)) \
+	$(if $(FAULTS),--faults $(FAULTS)) $(if $(ENGINES),--engines $(ENGINES)) $(if $(PROGRAMS),--programs $(PROGRAMS))
+
+.PHONY: chaos
+chaos: contracts bin/devnet $(if $(filter stock,$(ENGINES)),stock-geth) ## real processes under a seed's faults, beside upstream's sequencer (SEED=n SEEDS=n MINUTES=n OPERATORS=4 FAULTS=kill,reorg ENGINES=stock RETH=<path>): build/reports/chaos.json
+	@$(if $(PROGRAMS),,ops/scripts/programs.sh op-node op-geth op-batcher)
+	bin/devnet chaos --operators $(OPERATORS) $(strip $(RETH_FLAG) $(CHAOS_FLAGS) $(ARGS))
+
 .PHONY: drill
 drill: contracts bin/devnet ## kill leaders of four operators, and op-conductor's, and compare: build/reports/drill.json
 	bin/devnet drill $(ARGS)

@@ -6,7 +6,9 @@ import (
 	"context"
 	"errors"
 	"net"
+	"slices"
 	"sync"
+	"time"
 )
 
 // Network carries the operators' agreement: every connection from one to another goes
@@ -21,6 +23,7 @@ type Network struct {
 	listeners []net.Listener
 	conns     map[net.Conn]struct{}
 	cut       map[int]bool
+	delays    map[int]time.Duration
 	changed   chan struct{} // closed and made anew when cut changes
 	err       error
 }
@@ -28,7 +31,7 @@ type Network struct {
 // New makes a network without cuts. Close ends it.
 func New() *Network {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &Network{ctx: ctx, cancel: cancel, conns: map[net.Conn]struct{}{}, cut: map[int]bool{}, changed: make(chan struct{})}
+	return &Network{ctx: ctx, cancel: cancel, conns: map[net.Conn]struct{}{}, cut: map[int]bool{}, delays: map[int]time.Duration{}, changed: make(chan struct{})}
 }
 
 // Link is for devnet.Config.ConsensusDial. Without a free port it returns the address itself,
@@ -68,6 +71,20 @@ func (n *Network) Set(operator int, cut bool) {
 	n.cut[operator] = cut
 	close(n.changed)
 	n.changed = make(chan struct{})
+}
+
+// Delay holds back all that is sent to an operator for some time. 0 ends that.
+func (n *Network) Delay(operator int, by time.Duration) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.delays[operator] = by
+}
+
+// due is when something that is sent to an operator now arrives.
+func (n *Network) due(operator int) time.Time {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return time.Now().Add(n.delays[operator])
 }
 
 // pass waits until two operators are connected; false: the network was closed.
@@ -122,30 +139,57 @@ func (n *Network) carry(near net.Conn, from, to int, addr string) {
 	}
 	defer n.drop(far)
 	var back sync.WaitGroup
-	back.Go(func() { n.copy(near, far, from, to) })
+	back.Go(func() { n.copy(near, far, to, from) })
 	n.copy(far, near, from, to)
 	back.Wait()
 }
 
+// packet is what one read has returned.
+type packet struct {
+	data []byte
+	due  time.Time
+}
+
+// inFlight is how many packets may be on their way. Reading goes on meanwhile, so delays do not add up.
+const inFlight = 64
+
 // copy ends both connections when one of them ends.
 func (n *Network) copy(dst, src net.Conn, from, to int) {
-	defer dst.Close()
-	defer src.Close()
-	buf := make([]byte, 64<<10)
-	for {
-		k, err := src.Read(buf)
-		if k > 0 {
-			if !n.pass(from, to) {
-				return
+	packets := make(chan packet, inFlight)
+	n.all.Go(func() {
+		defer close(packets)
+		buf := make([]byte, 64<<10)
+		for {
+			k, err := src.Read(buf)
+			if k > 0 {
+				packets <- packet{slices.Clone(buf[:k]), n.due(to)}
 			}
-			if _, err := dst.Write(buf[:k]); err != nil {
+			if err != nil {
 				return
 			}
 		}
-		if err != nil {
-			return
+	})
+	for p := range packets {
+		if !n.deliver(dst, p, from, to) {
+			_ = src.Close() // which ends the reader
 		}
 	}
+	_ = src.Close()
+	_ = dst.Close()
+}
+
+func (n *Network) deliver(dst net.Conn, p packet, from, to int) bool {
+	if wait := time.Until(p.due); wait > 0 {
+		select {
+		case <-time.After(wait):
+		case <-n.ctx.Done():
+		}
+	}
+	if !n.pass(from, to) {
+		return false
+	}
+	_, err := dst.Write(p.data)
+	return err == nil
 }
 
 // Close ends all connections and waits for their goroutines.

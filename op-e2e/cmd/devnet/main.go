@@ -4,6 +4,7 @@
 //	devnet demo  runs it, shows atomic bundles over two rollups, and reports
 //	devnet drill kills leaders of four operators, and reports what users notice
 //	devnet judge sends valid and invalid messages, and compares with op-supernode
+//	devnet chaos injects faults from a seed, and compares with upstream's sequencer
 //	devnet compose brings one up in containers, checks and changes it
 //	devnet l1    runs its L1 alone
 //	devnet genesis, batcher, bundle  are what an operator's own programs are tried with
@@ -39,7 +40,7 @@ func main() {
 }
 
 // commands are those for people.
-const commands = "up, fund, demo, drill, judge, latency, abuse, bench, compose, l1, genesis, batcher or bundle"
+const commands = "up, fund, demo, drill, judge, chaos, latency, abuse, bench, compose, l1, genesis, batcher or bundle"
 
 func newApp(out io.Writer) *cli.App {
 	app := cli.NewApp()
@@ -66,7 +67,7 @@ func newApp(out io.Writer) *cli.App {
 	app.Commands = append(app.Commands, &cli.Command{Name: "operator", Hidden: true, Usage: "be one operator of a devnet that runs", Flags: operatorFlags, Action: operator, OnUsageError: usage})
 	app.Commands = append(app.Commands, drillCommands...)
 	app.Commands = append(app.Commands, trialCommands...)
-	app.Commands = append(app.Commands, judgeCommand, latencyCommand, abuseCommand, benchCommand, composeCommand, l1Command)
+	app.Commands = append(app.Commands, judgeCommand, chaosCommand, latencyCommand, abuseCommand, benchCommand, composeCommand, l1Command)
 	for _, c := range slices.Concat(app.Commands, composeCommand.Subcommands) {
 		c.HideHelpCommand, c.OnUsageError, c.Flags = true, usage, numberflag.Wrap(c.Flags)
 	}

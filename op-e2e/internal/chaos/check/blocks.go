@@ -1,0 +1,136 @@
+package check
+
+import (
+	"slices"
+	"time"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/schedule"
+)
+
+// The margin for noise. Two sequencers on one busy machine restart at different speeds, and a fault meets them in
+// different phases of their slots.
+const (
+	// Punctual is how far from its timestamp a block may appear, and still be on time.
+	Punctual = 4 * time.Second
+	// MarginPercent of the blocks that are due, and MarginPerFault of blocks for each fault, may be late with us alone.
+	MarginPercent  = 10
+	MarginPerFault = 3 * time.Second
+	// MarginBehind is how much later than the control we may reach any block.
+	MarginBehind = 15 * time.Second
+)
+
+// aftermath is for how long blocks count after a fault, while a chain catches up.
+const aftermath = 20 * time.Second
+
+// Blocks is how one chain fared under one sequencer.
+type Blocks struct {
+	Due     int           // during the faults
+	Made    int           // of those, when the faults ended
+	OnTime  int           // of those
+	MostLag time.Duration // of the head behind the clock
+}
+
+// timeline is the heads of a chain at all operators, in the order of time.
+type timeline []Head
+
+func (s *Side) timeline(chain uint64, operators int) timeline {
+	t := slices.DeleteFunc(slices.Clone(s.Heads), func(h Head) bool { return h.Chain != chain || h.Node >= operators })
+	slices.SortStableFunc(t, func(a, b Head) int { return a.Seen.Compare(b.Seen) })
+	return t
+}
+
+// reached is the highest timestamp that any operator had shown by some time.
+func (t timeline) reached(by time.Time) time.Time {
+	var most uint64
+	for _, h := range t {
+		if h.Seen.After(by) {
+			break
+		}
+		most = max(most, h.Time)
+	}
+	return time.Unix(int64(most), 0)
+}
+
+func (t timeline) lag(at time.Time) time.Duration { return max(0, at.Sub(t.reached(at))) }
+
+// onTime is false for a block from the future too, which a wrong clock has made.
+func (t timeline) onTime(slot time.Time) bool {
+	return t.reached(slot.Add(-Punctual)).Before(slot) && !t.reached(slot.Add(Punctual)).Before(slot)
+}
+
+// slots are the timestamps of a chain's blocks during the faults.
+func (r *Record) slots(t timeline, chain uint64) (out []time.Time) {
+	if len(t) == 0 {
+		return nil
+	}
+	for at := time.Unix(int64(t[0].Time), 0); at.Before(r.Ended); at = at.Add(r.blockTime(chain)) {
+		if !at.Before(r.Began) {
+			out = append(out, at)
+		}
+	}
+	return out
+}
+
+func (r *Record) blockTime(chain uint64) time.Duration {
+	return time.Duration(r.Schedule.BlockTimes[chain]) * time.Second
+}
+
+// Blocks counts those of a chain on one side of the record.
+func (r *Record) Blocks(side *Side, chain uint64) (b Blocks) {
+	t := side.timeline(chain, r.Schedule.Operators)
+	for _, slot := range r.slots(t, chain) {
+		b.Due++
+		if !t.reached(r.Ended.Add(Punctual)).Before(slot) {
+			b.Made++
+		}
+		if t.onTime(slot) {
+			b.OnTime++
+		}
+		b.MostLag = max(b.MostLag, t.lag(slot))
+	}
+	return b
+}
+
+// alike says whether the control had the same trouble at some time. One operator's always has. A set shares only
+// faults of all its operators with it, and cannot restart as fast. So for a set, only the times count in which L1, the
+// batchers or another chain are at fault.
+func (r *Record) alike(chain uint64, at time.Time) bool {
+	return r.Schedule.Operators == 1 || !slices.ContainsFunc(r.Faults, func(f Fault) bool {
+		shared := f.Kind.OfBeacon() || f.Kind.OfL1() || f.Program == schedule.Batcher || f.Kind == schedule.SlowChain && f.Chain != chain
+		return !shared && at.After(f.Began.Add(-Punctual)) && at.Before(f.Ended.Add(aftermath+f.Ended.Sub(f.Began)))
+	})
+}
+
+func (r *Record) fewerBlocks() (v violations) {
+	for _, chain := range schedule.Chains {
+		ours := r.Ours.timeline(chain, r.Schedule.Operators)
+		control := r.Control.timeline(chain, 1)
+		punctual := func(t timeline) (due, onTime int) {
+			for _, slot := range r.slots(t, chain) {
+				if r.alike(chain, slot) {
+					due++
+					if t.onTime(slot) {
+						onTime++
+					}
+				}
+			}
+			return due, onTime
+		}
+		due, got := punctual(ours)
+		_, want := punctual(control)
+		margin := due*MarginPercent/100 + int(time.Duration(len(r.Faults))*MarginPerFault/r.blockTime(chain))
+		if got+margin < want {
+			v.add(FewerBlocks, "chain %d: %d of %d blocks were on time, and %d of the control's; the margin is %d", chain, got, due, want, margin)
+		}
+		for at := r.Began; at.Before(r.Ended.Add(aftermath)) && at.Add(MarginBehind).Before(r.Read); at = at.Add(time.Second) {
+			then := at.Add(MarginBehind)
+			theirs := at.Add(-control.lag(at))
+			if ours.reached(then).Before(theirs.Truncate(time.Second)) && r.alike(chain, at) && r.alike(chain, then) {
+				v.add(FewerBlocks, "chain %d: at %s our head was %v old, and short of where the control had been %v before",
+					chain, r.clock(then), ours.lag(then).Round(time.Second), MarginBehind)
+				break
+			}
+		}
+	}
+	return v
+}

@@ -1,0 +1,255 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/schedule"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
+)
+
+// The made-up chains have a block each second, whose number is the second of the schedule.
+const (
+	genesis = 1_000_000
+	length  = 150
+	a, b    = 901, 902
+	sentIn  = 50
+)
+
+// The requests of a sound record.
+const (
+	transaction = iota
+	message
+	bundle
+	reverting
+	intent
+)
+
+func at(second int) time.Time    { return time.Unix(genesis+int64(second), 0) }
+func hash(of ...any) common.Hash { return crypto.Keccak256Hash(fmt.Append(nil, of...)) }
+func tx(chain uint64, of int) history.Tx {
+	return history.Tx{Chain: chain, Hash: hash("tx", chain, of)}
+}
+
+func payment(chain uint64, of int) history.Payment {
+	return history.Payment{Chain: chain, To: common.Address{byte(of)}, Amount: 10}
+}
+
+// sound is a record with which nothing is wrong.
+func sound() *Record {
+	r := &Record{
+		Schedule: schedule.Schedule{Operators: 1, BlockTimes: map[uint64]uint64{a: 1, b: 1}},
+		Began:    at(0), Ended: at(120), Read: at(length), Outcome: Outcome{Blocks: map[uint64][]Block{}},
+	}
+	for n := range length {
+		for _, chain := range schedule.Chains {
+			head := Head{Seen: at(n), Chain: chain, Number: uint64(n), Time: genesis + uint64(n), Hash: hash(chain, n), Origin: hash("l1", n/4)}
+			r.Ours.Heads = append(r.Ours.Heads, head)
+			r.Outcome.Blocks[chain] = append(r.Outcome.Blocks[chain], Block{Hash: head.Hash, Time: head.Time})
+		}
+		r.Statuses = append(r.Statuses, Status{At: at(n)})
+	}
+	r.Control.Heads = slices.Clone(r.Ours.Heads)
+	r.Ours.Requests = []history.Request{
+		transaction: {Kind: history.Transaction, Txs: []history.Tx{tx(a, transaction)}},
+		message:     {Kind: history.Message, Txs: []history.Tx{tx(a, message)}, Payments: []history.Payment{payment(b, message)}},
+		bundle:      {Kind: history.Bundle, Txs: []history.Tx{tx(a, bundle), tx(b, bundle)}, Payments: []history.Payment{payment(b, bundle)}},
+		reverting:   {Kind: history.Reverting, Txs: []history.Tx{tx(a, reverting), tx(b, reverting)}},
+		intent:      {Kind: history.Intent, Payments: []history.Payment{payment(a, intent), payment(b, intent)}},
+	}
+	for i := range r.Ours.Requests {
+		req := &r.Ours.Requests[i]
+		req.Sent = at(sentIn - 1)
+		req.Answers = []history.Answer{{At: at(sentIn), State: client.Failed, Final: true}}
+		if i == reverting {
+			continue
+		}
+		told := history.Answer{At: at(sentIn), State: client.Executed}
+		for _, t := range req.Txs {
+			index := uint64(len(r.Outcome.Blocks[t.Chain][sentIn].Txs))
+			told.Places = append(told.Places, history.Place{Tx: t, Block: sentIn, Index: &index})
+			r.put(t, sentIn)
+		}
+		for _, p := range req.Payments {
+			r.Outcome.Balances = append(r.Outcome.Balances, Balance{p, p.Amount})
+		}
+		req.Answers = []history.Answer{told}
+	}
+	return r
+}
+
+func (r *Record) put(t history.Tx, number int) {
+	block := &r.Outcome.Blocks[t.Chain][number]
+	block.Txs = append(block.Txs, t.Hash)
+}
+
+// drop leaves the other transactions at their indices.
+func (r *Record) drop(t history.Tx) {
+	txs := r.Outcome.Blocks[t.Chain][sentIn].Txs
+	txs[slices.Index(txs, t.Hash)] = common.Hash{}
+}
+
+func (r *Record) pay(p history.Payment, has uint64) {
+	r.Outcome.Balances = append(r.Outcome.Balances, Balance{p, has})
+}
+
+func (r *Record) tell(request int, answer history.Answer) {
+	req := &r.Ours.Requests[request]
+	req.Answers = append(req.Answers, answer)
+}
+
+// reorg removes the L1 blocks between two seconds.
+func (r *Record) reorg(from, to int) {
+	reorg := Reorg{At: at(to), Since: genesis + uint64(from)}
+	for n := from; n < to; n += 4 {
+		reorg.Removed = append(reorg.Removed, hash("l1", n/4))
+	}
+	r.Reorgs = append(r.Reorgs, reorg)
+}
+
+// stall shows the heads of a chain between two seconds only at the second one.
+func (s *Side) stall(chain uint64, from, to int) {
+	for i, h := range s.Heads {
+		if h.Chain == chain && h.Seen.After(at(from)) && h.Seen.Before(at(to)) {
+			s.Heads[i].Seen = at(to)
+		}
+	}
+}
+
+func (r *Record) fault(f schedule.Fault, from, to int) {
+	r.Faults = append(r.Faults, Fault{f, at(from), at(to)})
+}
+
+func TestViolations(t *testing.T) {
+	node0 := []int{0}
+	l1Fails := schedule.Fault{Kind: schedule.L1Fail, Nodes: node0}
+	slowChain := schedule.Fault{Kind: schedule.SlowChain, Nodes: []int{0, 1, 2, 3}, Chain: a}
+	loseHalf := func(r *Record) {
+		r.drop(tx(b, bundle))
+		r.pay(payment(b, bundle), 0)
+	}
+	for name, c := range map[string]struct {
+		spoil func(r *Record)
+		want  []Rule
+	}{
+		"nothing is wrong":      {func(*Record) {}, nil},
+		"a transaction is gone": {func(r *Record) { r.drop(tx(a, transaction)) }, []Rule{Lost}},
+		"it is in a later block": {func(r *Record) {
+			r.drop(tx(a, transaction))
+			r.put(tx(a, transaction), sentIn+1)
+		}, []Rule{Lost}},
+		"it has another index": {func(r *Record) {
+			r.drop(tx(a, transaction))
+			r.put(tx(a, transaction), sentIn)
+		}, []Rule{Lost}},
+		"a block is replaced":    {func(r *Record) { r.Outcome.Blocks[a][60].Hash = hash() }, []Rule{Lost}},
+		"a bundle is undone":     {func(r *Record) { r.tell(bundle, history.Answer{State: client.Undone}) }, []Rule{Lost}},
+		"half a bundle is gone":  {loseHalf, []Rule{Split, Lost}},
+		"half an intent is gone": {func(r *Record) { r.pay(payment(a, intent), 0) }, []Rule{Split}},
+		"nobody confirmed the half": {func(r *Record) {
+			loseHalf(r)
+			r.Ours.Requests[bundle].Answers = nil
+		}, []Rule{Split}},
+		"a bundle is in two slots": {func(r *Record) {
+			r.drop(tx(b, bundle))
+			r.put(tx(b, bundle), sentIn+1)
+		}, []Rule{Split, Lost}},
+		"L1 took it back": {func(r *Record) {
+			loseHalf(r)
+			r.Outcome.Blocks[a][sentIn].Hash = hash()
+			r.reorg(44, 60)
+		}, nil},
+		"L1 took later blocks back": {func(r *Record) {
+			loseHalf(r)
+			r.reorg(52, 60)
+		}, []Rule{Split, Lost}},
+		"L1 took blocks back long before": {func(r *Record) {
+			loseHalf(r)
+			r.reorg(20, 32)
+		}, []Rule{Split, Lost}},
+		"a failed bundle is there":    {func(r *Record) { r.tell(bundle, history.Answer{State: client.Expired, Final: true}) }, []Rule{Revived}},
+		"its end was not final":       {func(r *Record) { r.tell(bundle, history.Answer{State: client.Expired}) }, nil},
+		"a reverting bundle is there": {func(r *Record) { r.put(tx(a, reverting), sentIn) }, []Rule{Revived}},
+		"a message does not arrive":   {func(r *Record) { r.pay(payment(b, message), 0) }, []Rule{Undelivered}},
+		"not even after a reorg": {func(r *Record) {
+			r.pay(payment(b, message), 0)
+			r.reorg(44, 60)
+		}, []Rule{Undelivered}},
+		"a message arrives twice": {func(r *Record) { r.pay(payment(b, message), 20) }, []Rule{Duplicated}},
+		"it arrives and never left": {func(r *Record) {
+			r.drop(tx(a, message))
+			r.reorg(44, 60)
+		}, []Rule{Duplicated}},
+		"nodes differ":        {func(r *Record) { r.Outcome.Tips = []Head{{Node: 1, Chain: a, Number: length - 1}} }, []Rule{Forked}},
+		"it does not recover": {func(r *Record) { r.Unrecovered = []string{"late"} }, []Rule{Unrecovered}},
+		"a bundle never ends": {func(r *Record) {
+			r.tell(reverting, history.Answer{At: at(length), State: client.Pending, Expiry: genesis + 70})
+		}, []Rule{Unrecovered}},
+		"op-node panics":          {func(r *Record) { r.Panics = []string{"nil map"} }, []Rule{Panicked}},
+		"status says nothing":     {func(r *Record) { r.fault(l1Fails, 10, 40) }, []Rule{Unnamed}},
+		"the fault was too short": {func(r *Record) { r.fault(l1Fails, 10, 20) }, nil},
+		"status names it": {func(r *Record) {
+			r.fault(l1Fails, 10, 40)
+			r.Statuses[30].Troubles = []Trouble{{Kind: "l1"}}
+		}, nil},
+		"status names something else": {func(r *Record) {
+			r.fault(l1Fails, 10, 40)
+			r.Statuses[30].Troubles = []Trouble{{Kind: "disk"}}
+		}, []Rule{Unnamed}},
+		"the node restarted meanwhile": {func(r *Record) {
+			r.fault(l1Fails, 10, 40)
+			r.Statuses[25].Silent = true
+		}, nil},
+		"a stall within the margin": {func(r *Record) { r.Ours.stall(b, 60, 75) }, nil},
+		"a longer stall":            {func(r *Record) { r.Ours.stall(b, 60, 77) }, []Rule{FewerBlocks}},
+		"many short stalls": {func(r *Record) {
+			for from := 10; from < 100; from += 15 {
+				r.Ours.stall(b, from, from+12)
+			}
+		}, []Rule{FewerBlocks}},
+		"the control stalls too": {func(r *Record) {
+			r.Ours.stall(b, 60, 100)
+			r.Control.stall(b, 60, 95)
+		}, nil},
+		"a set without a quorum": {func(r *Record) {
+			r.Schedule.Operators = 4
+			r.fault(schedule.Fault{Kind: schedule.Slow, Program: schedule.Node, Nodes: []int{1, 2}}, 60, 90)
+			r.Ours.stall(b, 60, 100)
+		}, nil},
+		"a set's slow chain slows the other": {func(r *Record) {
+			r.Schedule.Operators = 4
+			r.fault(slowChain, 60, 85)
+			r.Ours.stall(b, 60, 100)
+		}, []Rule{FewerBlocks}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := sound()
+			c.spoil(r)
+			var got []Rule
+			for _, v := range r.Violations() {
+				got = append(got, v.Rule)
+			}
+			require.Equal(t, c.want, slices.Compact(got), "%v", r.Violations())
+		})
+	}
+}
+
+func TestBlocks(t *testing.T) {
+	r := sound()
+	r.Ours.stall(a, 100, 140)
+	require.Equal(t, Blocks{Due: 120, Made: 101, OnTime: 101, MostLag: 19 * time.Second}, r.Blocks(&r.Ours, a))
+	require.Equal(t, Blocks{Due: 120, Made: 120, OnTime: 120}, r.Blocks(&r.Ours, b))
+
+	// A wrong clock makes all further blocks at once.
+	for i := range r.Control.Heads[200:] {
+		r.Control.Heads[200+i].Seen = at(100)
+	}
+	require.Equal(t, Blocks{Due: 120, Made: 120, OnTime: 104}, r.Blocks(&r.Control, a))
+}

@@ -1,0 +1,260 @@
+// Package cluster runs the released programs of operators, followers and batchers on an L1 of their own, and injects
+// faults. A fault touches only processes, proxies and mounts that the cluster has made.
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"sync"
+
+	"github.com/ethereum/go-ethereum/log"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/faultnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/schedule"
+)
+
+// Programs are the paths of what a cluster runs.
+type Programs struct {
+	Node, Engine, Batcher string
+	// Engines is the kind of Engine: devnet.Process, Stock or Reth.
+	Engines devnet.EngineMode
+}
+
+// Config says what a cluster is made of.
+type Config struct {
+	Schedule schedule.Schedule
+	Programs Programs
+	// Control runs upstream's sequencer in the place of node 0, and no other node.
+	Control   bool
+	Dir, Logs string
+	Log       log.Logger
+}
+
+// Cluster is a running one.
+type Cluster struct {
+	*devnet.Devnet // L1 and the genesis alone
+	// Nodes are the operators, then the followers.
+	Nodes []*Node
+
+	cfg      Config
+	batchers map[uint64]*unit
+	clocks   map[string]clock  // by program
+	peers    *faultnet.Network // between nodes, by their indices
+	links    *faultnet.Network // from nodes to their engines, by the engines' ports
+	undo     []func() error
+	stop     context.CancelFunc
+	units    sync.WaitGroup
+
+	mu    sync.Mutex
+	exits []Exit
+}
+
+// Node is an op-node with its execution clients.
+type Node struct {
+	index         int
+	dir           string
+	rpc           int // ports
+	sequencer     int
+	consensus     int
+	unit          *unit
+	engines       map[uint64]*engine
+	l1, beacon    *provider
+	consensusPeer string // its node ID
+}
+
+type engine struct {
+	public, auth, p2p int // ports
+	unit              *unit
+}
+
+// URL serves each chain's op-node under /<chain>.
+func (n *Node) URL() string { return httpURL(n.rpc) }
+
+// SequencerURL serves sharedseq.
+func (n *Node) SequencerURL() string { return httpURL(n.sequencer) }
+
+// EngineURL is a chain's public RPC.
+func (n *Node) EngineURL(chain uint64) string { return httpURL(n.engines[chain].public) }
+
+// OperatorName is that of an operator in its set.
+func OperatorName(node int) string { return "op" + strconv.Itoa(node) }
+
+func address(port int) string { return "127.0.0.1:" + strconv.Itoa(port) }
+func httpURL(port int) string { return "http://" + address(port) }
+
+// Start returns once all processes have been started. They need some seconds more before they answer.
+func Start(ctx context.Context, cfg Config) (_ *Cluster, err error) {
+	c := &Cluster{cfg: cfg, batchers: map[uint64]*unit{}, clocks: map[string]clock{}, peers: faultnet.New(), links: faultnet.New()}
+	ctx, c.stop = context.WithCancel(ctx)
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, c.Close())
+		}
+	}()
+	dc := devnet.DefaultConfig(cfg.Log)
+	dc.Dir = cfg.Dir
+	dc.Bare = true
+	dc.LeanGenesis = true
+	dc.Chains = schedule.Chains
+	dc.L1BlockTime = schedule.L1BlockTime
+	dc.BlockTimes = cfg.Schedule.BlockTimes
+	c.Devnet, err = devnet.Start(ctx, dc)
+	if err != nil {
+		return nil, err
+	}
+	c.undo = append(c.undo, func() error { return c.Stop(context.WithoutCancel(ctx)) })
+	if err := errors.Join(c.addClocks(), c.layOut(), os.MkdirAll(cfg.Logs, 0o755)); err != nil {
+		return nil, err
+	}
+	if err := errors.Join(c.writeFiles(), c.initEngines(ctx)); err != nil {
+		return nil, err
+	}
+	if err := c.startAll(ctx); err != nil {
+		return nil, err
+	}
+	return c, errors.Join(c.peers.Err(), c.links.Err())
+}
+
+// addClocks replaces op-node and op-geth by copies whose clocks can be moved, if the schedule moves any.
+func (c *Cluster) addClocks() error {
+	if !c.cfg.Schedule.Has(schedule.Clock) {
+		return nil
+	}
+	for _, program := range []*string{&c.cfg.Programs.Node, &c.cfg.Programs.Engine} {
+		own := c.file("own-clock-" + filepath.Base(*program))
+		at, err := copyWithClock(*program, own)
+		if err != nil {
+			return err
+		}
+		*program = own
+		c.clocks[own] = at
+	}
+	return nil
+}
+
+// layOut gives each node its ports, providers and disk.
+func (c *Cluster) layOut() error {
+	count := c.cfg.Schedule.Operators + c.cfg.Schedule.Followers
+	if c.cfg.Control {
+		count = 1
+	}
+	for i := range count {
+		ports, err := devnet.FreePorts(3 + 3*len(schedule.Chains))
+		if err != nil {
+			return err
+		}
+		n := &Node{index: i, dir: c.file(fmt.Sprint("node-", i)), rpc: ports[0], sequencer: ports[1], consensus: ports[2], engines: map[uint64]*engine{}}
+		for k, chain := range schedule.Chains {
+			own := ports[3+3*k:]
+			n.engines[chain] = &engine{public: own[0], auth: own[1], p2p: own[2]}
+		}
+		if n.l1, err = c.provide(c.L1().HTTP()); err != nil {
+			return err
+		}
+		if n.beacon, err = c.provide(c.L1().Beacon()); err != nil {
+			return err
+		}
+		if slices.ContainsFunc(c.cfg.Schedule.Faults, func(f schedule.Fault) bool { return f.Kind == schedule.DiskFull && f.Hits(i) }) {
+			unmount, err := mountDisk(n.dir)
+			if err != nil {
+				return err
+			}
+			c.undo = append(c.undo, unmount)
+		}
+		c.Nodes = append(c.Nodes, n)
+	}
+	return nil
+}
+
+func (c *Cluster) provide(target string) (*provider, error) {
+	p, err := newProvider(target)
+	if err == nil {
+		c.undo = append(c.undo, func() error { p.Close(); return nil })
+	}
+	return p, err
+}
+
+func (c *Cluster) startAll(ctx context.Context) (err error) {
+	for _, n := range c.Nodes {
+		for chain, e := range n.engines {
+			args, err := c.engineArgs(n, chain)
+			if err != nil {
+				return err
+			}
+			if e.unit, err = c.start(ctx, fmt.Sprintf("engine-%d-%d", n.index, chain), c.cfg.Programs.Engine, args); err != nil {
+				return err
+			}
+		}
+		if n.unit, err = c.start(ctx, fmt.Sprint("op-node-", n.index), c.cfg.Programs.Node, c.nodeArgs(n)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// StartBatchers is for when the nodes answer: op-batcher ends if they do not.
+func (c *Cluster) StartBatchers(ctx context.Context) error {
+	ctx, stop := context.WithCancel(ctx)
+	before := c.stop
+	c.stop = func() { stop(); before() }
+	for _, chain := range schedule.Chains {
+		args, err := c.batcherArgs(chain)
+		if err != nil {
+			return err
+		}
+		if c.batchers[chain], err = c.start(ctx, fmt.Sprint("op-batcher-", chain), c.cfg.Programs.Batcher, args); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *Cluster) start(ctx context.Context, name, program string, args []string) (*unit, error) {
+	file, err := os.Create(filepath.Join(c.cfg.Logs, name+".log"))
+	if err != nil {
+		return nil, err
+	}
+	u := &unit{name: name, program: program, args: args, log: file, exited: func(e Exit) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.exits = append(c.exits, e)
+	}}
+	c.units.Go(func() { u.run(ctx) })
+	return u, nil
+}
+
+// Exits are the ends of processes that no fault has signalled, and all panics.
+func (c *Cluster) Exits() []Exit {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.exits)
+}
+
+// Close kills all processes. The directories stay.
+func (c *Cluster) Close() error {
+	c.stop()
+	c.units.Wait()
+	c.peers.Close()
+	c.links.Close()
+	var errs []error
+	for _, undo := range slices.Backward(c.undo) {
+		errs = append(errs, undo())
+	}
+	return errors.Join(errs...)
+}
+
+func (c *Cluster) file(name string) string { return filepath.Join(c.Dir(), name) }
+
+// inSet says whether the nodes agree by CometBFT.
+func (c *Cluster) inSet() bool { return len(c.Nodes) > 1 }
+
+func (c *Cluster) follows(n *Node) bool { return n.index >= c.cfg.Schedule.Operators }
+
+// Operators are the nodes that sequence.
+func (c *Cluster) Operators() []*Node { return c.Nodes[:min(c.cfg.Schedule.Operators, len(c.Nodes))] }

@@ -1,0 +1,120 @@
+package chaos
+
+import (
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"text/tabwriter"
+	"time"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/check"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/schedule"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/report"
+)
+
+// Result is what one run has shown.
+type Result struct {
+	Schedule   schedule.Schedule
+	Took       time.Duration
+	Chains     []Chain
+	Requests   map[history.Kind]Count
+	Namings    []check.Naming // of the schedule's faults
+	Violations []check.Violation
+	Logs       string `json:",omitempty"`
+}
+
+// Chain is how one chain fared under one sequencer, during the faults.
+type Chain struct {
+	Chain   uint64
+	Control bool
+	check.Blocks
+	Receipts int
+	Latency  report.Spread // from sending a transaction to its receipt
+}
+
+// Count is of our side's requests of one kind.
+type Count struct{ Sent, Confirmed int }
+
+func newResult(rec *check.Record, took time.Duration) *Result {
+	r := &Result{Schedule: rec.Schedule, Took: took, Requests: map[history.Kind]Count{}, Violations: rec.Violations()}
+	for _, chain := range schedule.Chains {
+		for _, side := range []*check.Side{&rec.Ours, &rec.Control} {
+			var waits []time.Duration
+			for _, req := range side.Requests {
+				during := req.Sent.After(rec.Began) && req.Sent.Before(rec.Ended)
+				if told := req.Confirmation(); told != nil && during && req.Kind == history.Transaction && req.Chain == chain {
+					waits = append(waits, told.At.Sub(req.Sent))
+				}
+			}
+			r.Chains = append(r.Chains, Chain{chain, side == &rec.Control, rec.Blocks(side, chain), len(waits), report.SpreadOf(waits)})
+		}
+	}
+	for _, req := range rec.Ours.Requests {
+		count := r.Requests[req.Kind]
+		count.Sent++
+		if req.Confirmation() != nil {
+			count.Confirmed++
+		}
+		r.Requests[req.Kind] = count
+	}
+	for i := range rec.Faults {
+		naming, _ := rec.Naming(i)
+		r.Namings = append(r.Namings, naming)
+	}
+	return r
+}
+
+// shown is how many violations of each rule are printed.
+const shown = 4
+
+// Print writes the result for people.
+func (r *Result) Print(out io.Writer) error {
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, "\nchain\tsequencer\tblocks due\tmade\ton time\tmost lag\treceipts\tlatency p50\tp99")
+	for _, c := range r.Chains {
+		name := "ours"
+		if c.Control {
+			name = "control"
+		}
+		fmt.Fprintf(w, "%d\t%s\t%d\t%d\t%d\t%.0f s\t%d\t%.0f ms\t%.0f ms\n",
+			c.Chain, name, c.Due, c.Made, c.OnTime, c.MostLag.Seconds(), c.Receipts, c.Latency.P50, c.Latency.P99)
+	}
+	fmt.Fprintf(w, "A block is on time within %v of its timestamp. Margin: %d %% of the blocks and %v for each fault; no block %v later than the control's.\n\n",
+		check.Punctual, check.MarginPercent, check.MarginPerFault, check.MarginBehind)
+	fmt.Fprint(w, "confirmed:")
+	for _, kind := range slices.Sorted(maps.Keys(r.Requests)) {
+		fmt.Fprintf(w, " %s %d of %d;", kind, r.Requests[kind].Confirmed, r.Requests[kind].Sent)
+	}
+	fmt.Fprintln(w)
+	for i, naming := range r.Namings {
+		fmt.Fprintf(w, "status: %s\t%v\n", naming, r.Schedule.Faults[i])
+	}
+	counts := map[check.Rule]int{}
+	for _, v := range r.Violations {
+		counts[v.Rule]++
+		if counts[v.Rule] <= shown {
+			fmt.Fprintf(w, "VIOLATION %s: %s\n", v.Rule, v.Text)
+		}
+	}
+	fmt.Fprintf(w, "%s\n\n", r.Verdict())
+	return w.Flush()
+}
+
+// Verdict is the result in one line.
+func (r *Result) Verdict() string {
+	text := fmt.Sprintf("seed %d, operators %d, %v: ", r.Schedule.Seed, r.Schedule.Operators, r.Took.Round(time.Second))
+	if len(r.Violations) == 0 {
+		return text + "passed"
+	}
+	counts := map[check.Rule]int{}
+	for _, v := range r.Violations {
+		counts[v.Rule]++
+	}
+	text += "FAILED:"
+	for _, rule := range slices.Sorted(maps.Keys(counts)) {
+		text += fmt.Sprintf(" %s %d,", rule, counts[rule])
+	}
+	return text + " logs in " + r.Logs
+}

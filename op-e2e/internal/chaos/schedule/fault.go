@@ -1,0 +1,110 @@
+package schedule
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Kind of fault.
+type Kind string
+
+const (
+	Stop          Kind = "stop"           // SIGTERM, and a start at the fault's end
+	Kill          Kind = "kill"           // the same with SIGKILL
+	KillConfirmed Kind = "kill-confirmed" // Kill of all operators' op-nodes, just after one has confirmed a bundle
+	Pause         Kind = "pause"          // SIGSTOP
+	Slow          Kind = "slow"           // SIGSTOP for three quarters of each second
+	SlowChain     Kind = "slow-chain"     // a chain's clients answer op-node after Amount ms
+	CutEngine     Kind = "cut-engine"     // no packets pass between an op-node and one of its clients
+	Partition     Kind = "partition"      // no packets pass between some nodes and any other
+	L1Fail        Kind = "l1-fail"        // L1 answers 503
+	L1Slow        Kind = "l1-slow"        // L1 answers after Amount ms
+	L1Lag         Kind = "l1-lag"         // L1 is Amount blocks behind
+	L1Stall       Kind = "l1-stall"       // L1's head stands still
+	BeaconFail    Kind = "beacon-fail"    // the beacon node answers 404
+	BeaconHang    Kind = "beacon-hang"    // the beacon node does not answer
+	Reorg         Kind = "reorg"          // L1 replaces Amount blocks
+	Clock         Kind = "clock"          // the clocks of an op-node and its clients are off by Amount seconds
+	DiskFull      Kind = "disk-full"      // the disk of an op-node and its clients is full
+)
+
+// durations are the least and the most seconds that a fault lasts.
+var durations = map[Kind][2]int{
+	Stop: {1, 30}, Kill: {1, 30}, KillConfirmed: {3, 15}, Pause: {3, 30}, Slow: {10, 30},
+	SlowChain: {40, 70}, CutEngine: {5, 30}, Partition: {5, 30},
+	L1Fail: {20, 70}, L1Slow: {20, 50}, L1Lag: {20, 70}, L1Stall: {30, 100}, BeaconFail: {45, 80}, BeaconHang: {45, 80},
+	Reorg: {0, 0}, Clock: {5, 15}, DiskFull: {10, 25},
+}
+
+// Kinds are all kinds of faults.
+func Kinds() []Kind { return slices.Sorted(maps.Keys(durations)) }
+
+// OfL1 says whether the kind spoils the answers of L1's execution client.
+func (k Kind) OfL1() bool { return strings.HasPrefix(string(k), "l1-") }
+
+// OfBeacon says whether it spoils those of the beacon node.
+func (k Kind) OfBeacon() bool { return strings.HasPrefix(string(k), "beacon-") }
+
+// Program is what a process runs.
+type Program string
+
+const (
+	Node    Program = "op-node"
+	Engine  Program = "engine"
+	Batcher Program = "op-batcher"
+)
+
+// Fault is one thing that goes wrong for a while.
+type Fault struct {
+	Kind    Kind
+	At, For time.Duration
+	Program Program `json:",omitempty"` // of faults that signal processes
+	Nodes   []int   `json:",omitempty"` // none for batchers and reorgs
+	Chain   uint64  `json:",omitempty"`
+	Amount  int     `json:",omitempty"` // see the kinds
+}
+
+// Hits says whether the fault concerns a node.
+func (f Fault) Hits(node int) bool { return len(f.Nodes) == 0 || slices.Contains(f.Nodes, node) }
+
+// lever names what the fault takes hold of at each of its nodes.
+func (f Fault) lever() string {
+	switch {
+	case f.Program != "":
+		return fmt.Sprint(f.Program, f.Chain)
+	case f.Kind.OfL1():
+		return "l1"
+	case f.Kind.OfBeacon():
+		return "beacon"
+	}
+	return string(f.Kind)
+}
+
+// gap separates two faults that take hold of the same thing.
+const gap = 8 * time.Second
+
+func (f Fault) conflicts(g Fault) bool {
+	apart := f.At >= g.At+g.For+gap || g.At >= f.At+f.For+gap
+	return !apart && f.lever() == g.lever() && (len(f.Nodes) == 0 || slices.ContainsFunc(f.Nodes, g.Hits))
+}
+
+func (f Fault) String() string {
+	text := string(f.Kind)
+	if f.Program != "" {
+		text += " " + string(f.Program)
+	}
+	if f.Chain != 0 {
+		text += fmt.Sprintf(" of chain %d", f.Chain)
+	}
+	if f.Amount != 0 {
+		unit := map[Kind]string{SlowChain: "ms", L1Slow: "ms", L1Lag: "blocks", Reorg: "blocks", Clock: "s"}[f.Kind]
+		text += fmt.Sprintf(" by %d %s", f.Amount, unit)
+	}
+	if len(f.Nodes) > 0 {
+		text += fmt.Sprintf(" at nodes %v", f.Nodes)
+	}
+	return text
+}

@@ -1,0 +1,192 @@
+package chaos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/ethclient"
+	"github.com/ethereum/go-ethereum/log"
+
+	"github.com/ethereum-optimism/optimism/op-node/rollup/derive"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/check"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/cluster"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/schedule"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/traffic"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/workload"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/overview"
+)
+
+const (
+	callTime   = 3 * time.Second
+	headPoll   = 500 * time.Millisecond
+	statusPoll = 1500 * time.Millisecond
+)
+
+// side is a cluster with its users, and with what is seen of it from outside.
+type side struct {
+	*cluster.Cluster
+	nodes   []workload.Operator // followers too
+	users   *workload.Workload
+	watcher *traffic.Generator
+
+	mu       sync.Mutex
+	heads    []check.Head
+	statuses []check.Status
+}
+
+func startSide(ctx context.Context, cfg cluster.Config) (*side, error) {
+	c, err := cluster.Start(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	s := &side{Cluster: c}
+	var looks []traffic.Flow
+	for i, n := range c.Nodes {
+		node := workload.Operator{Engines: map[uint64]*ethclient.Client{}}
+		node.Sequencer, err = client.Dial(ctx, n.SequencerURL())
+		for _, chain := range schedule.Chains {
+			engine, dialErr := ethclient.DialContext(ctx, n.EngineURL(chain))
+			err = errors.Join(err, dialErr)
+			node.Engines[chain] = engine
+			looks = append(looks, traffic.Flow{Every: headPoll, Send: s.watchHead(i, chain)})
+		}
+		if err != nil {
+			return nil, errors.Join(err, c.Close())
+		}
+		s.nodes = append(s.nodes, node)
+		if !cfg.Control {
+			looks = append(looks, traffic.Flow{Every: statusPoll, Send: s.watchStatus(i)})
+		}
+	}
+	s.watcher = traffic.Start(ctx, func(err error) { cfg.Log.Debug("A node does not answer", "err", err) }, looks...)
+	return s, nil
+}
+
+func (s *side) startUsers(ctx context.Context, users []workload.User, seed uint64, l log.Logger) (err error) {
+	s.users, err = workload.Start(ctx, workload.Config{
+		Operators: s.nodes[:len(s.Operators())], Users: users, Token: s.Genesis().TestToken, Seed: seed, Log: l,
+	})
+	return err
+}
+
+func (s *side) close() error {
+	if s.users != nil {
+		s.users.Stop()
+	}
+	s.watcher.Stop()
+	return s.Close()
+}
+
+func (s *side) watchHead(node int, chain uint64) func(context.Context, int) error {
+	var last common.Hash
+	return func(ctx context.Context, _ int) error {
+		ctx, cancel := context.WithTimeout(ctx, callTime)
+		defer cancel()
+		engine := s.nodes[node].Engines[chain]
+		header, err := engine.HeaderByNumber(ctx, nil)
+		if err != nil || header.Hash() == last {
+			return err
+		}
+		seen := time.Now()
+		block, err := engine.BlockByHash(ctx, header.Hash())
+		if err != nil {
+			return err
+		}
+		ref, err := derive.L2BlockToBlockRef(s.Genesis().Rollup[chain], block)
+		if err != nil {
+			return err
+		}
+		last = ref.Hash
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.heads = append(s.heads, check.Head{Seen: seen, Node: node, Chain: chain, Number: ref.Number, Time: ref.Time, Hash: ref.Hash, Origin: ref.L1Origin.Hash})
+		return nil
+	}
+}
+
+// status does what the command does.
+func (s *side) status(ctx context.Context, node int) (*overview.Overview, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTime)
+	defer cancel()
+	taker := overview.Taker{
+		Sequencer: s.nodes[node].Sequencer, Node: overview.NewRPC(s.Nodes[node].URL(), callTime),
+		Limits: overview.Limits{Lag: 10 * time.Second, SafeLag: check.SafeLag}, Now: time.Now,
+	}
+	return taker.Take(ctx)
+}
+
+func (s *side) watchStatus(node int) func(context.Context, int) error {
+	return func(ctx context.Context, _ int) error {
+		o, err := s.status(ctx, node)
+		st := check.Status{At: time.Now(), Node: node, Silent: err != nil}
+		if err == nil {
+			for _, t := range o.Troubles {
+				st.Troubles = append(st.Troubles, check.Trouble{Kind: t.Kind, What: t.What})
+			}
+			for _, p := range o.Problems {
+				st.Problems = append(st.Problems, p.Text)
+			}
+		}
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.statuses = append(s.statuses, st)
+		return err
+	}
+}
+
+// late describes each chain whose head at some node is not of the present.
+func (s *side) late() (out []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for node := range s.nodes {
+		for _, chain := range schedule.Chains {
+			var head check.Head
+			for _, h := range slices.Backward(s.heads) {
+				if h.Node == node && h.Chain == chain {
+					head = h
+					break
+				}
+			}
+			lag := time.Since(time.Unix(int64(head.Time), 0))
+			if head.Number == 0 {
+				out = append(out, fmt.Sprintf("chain %d has no block at node %d", chain, node))
+			} else if lag.Abs() > check.Punctual+time.Second {
+				out = append(out, fmt.Sprintf("the head of chain %d at node %d is %v old", chain, node, lag.Round(time.Second)))
+			}
+		}
+	}
+	return out
+}
+
+// unhealthy describes each node's problems, and its chains that are not safe up to some time.
+func (s *side) unhealthy(ctx context.Context, safe time.Time) (out []string) {
+	for node := range s.nodes {
+		o, err := s.status(ctx, node)
+		if err != nil {
+			out = append(out, fmt.Sprintf("node %d does not answer: %v", node, err))
+			continue
+		}
+		for _, p := range o.Problems {
+			out = append(out, fmt.Sprintf("the status of node %d says: %s", node, p.Text))
+		}
+		for _, c := range o.Chains {
+			if c.CrossSafe == nil || int64(c.CrossSafe.Timestamp) < safe.Unix() {
+				out = append(out, fmt.Sprintf("chain %d at node %d is not safe up to %s", c.ChainID, node, safe.Format(time.TimeOnly)))
+			}
+		}
+	}
+	return out
+}
+
+func (s *side) seen() (check.Side, []check.Status) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return check.Side{Requests: s.users.History(), Heads: slices.Clone(s.heads)}, slices.Clone(s.statuses)
+}
