@@ -143,8 +143,13 @@ func (r *Rotating) read(path string) keyFile {
 
 // Run follows the files and L1 until ctx ends. It dials L1 only while a file has another key than the one in use.
 func (r *Rotating) Run(ctx context.Context, l1 string, systemConfig common.Address, l log.Logger) {
+	r.Follow(ctx, func(context.Context) string { return l1 }, systemConfig, l)
+}
+
+// Follow is Run for an L1 whose URL may change.
+func (r *Rotating) Follow(ctx context.Context, l1 func(context.Context) string, systemConfig common.Address, l log.Logger) {
 	for wait := time.Duration(0); r.clock.SleepCtx(ctx, wait) == nil; wait = pollEvery {
-		if err := r.poll(ctx, l1, systemConfig, l); err != nil && ctx.Err() == nil {
+		if err := r.poll(ctx, l1(ctx), systemConfig, l); err != nil && ctx.Err() == nil {
 			l.Warn("Gossip key cannot be rotated while L1 does not answer", "err", err)
 		}
 	}

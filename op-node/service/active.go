@@ -19,6 +19,8 @@ const (
 	// Without a quorum, a node is inactive for the last drainPause seconds of every drainCycle. The pause spans two of
 	// op-batcher's default polls.
 	drainCycle, drainPause = 60, 15
+	// handOver is how long a node that cannot derive is inactive without a break.
+	handOver = 2 * time.Minute
 )
 
 // setSequencer is a chain's sequencer at a node of a set. Upstream calls Active only for admin_sequencerActive, by
@@ -52,10 +54,21 @@ func (s setSequencer) Active() bool {
 			if s.sh.cfg.Agreement.Follower && !current(&c, agreed, s.sh.ledger.Builds(s.chain, c.Head.Hash), s.sh.comet.Lag()/uint64(s.sh.core.Rules().Subblocks)) {
 				return false
 			}
-			return s.Driver.Active() && servesBatchers(&agreement, &c, agreed.Number, time.Now())
+			now := time.Now()
+			return s.Driver.Active() && servesBatchers(&agreement, &c, agreed.Number, now) && keepsBatcher(s.sh.l1Watch.underived(s.chain, now))
 		}
 	}
 	return false
+}
+
+// keepsBatcher says whether a node keeps its batcher after it has been unable to derive for some time. Such a node never
+// tells the batcher that its batches are safe, and the batcher throttles the chain in the end. But the batcher's other nodes may
+// be no better, and without an active one it posts nothing. So the node comes back, with pauses that send the batcher on.
+func keepsBatcher(underived time.Duration) bool {
+	if underived < handOver {
+		return underived < l1Patience
+	}
+	return (underived-handOver)/time.Second%drainCycle < drainCycle-drainPause
 }
 
 // current says whether a follower keeps up with the set, and would hand its batcher nothing but agreed blocks. Its engine

@@ -7,7 +7,6 @@ import (
 	"math/big"
 
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/ethclient"
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
@@ -29,12 +28,7 @@ func (sh *shared) openThrottling(ctx context.Context, cfg *config.Config) error 
 		sh.throttles = &throttle.Receiver{
 			Set: set, Chains: sh.cfg.Chains, Clock: clock.SystemClock, Log: sh.log,
 			Owner: func(ctx context.Context, chain sequence.ChainID) (common.Address, error) {
-				l1, err := ethclient.DialContext(ctx, sh.l1)
-				if err != nil {
-					return common.Address{}, err
-				}
-				defer l1.Close()
-				return gossipkey.OnL1(ctx, l1, cfg.Nodes[chain.ID()].Rollup.L1SystemConfigAddress)
+				return gossipkey.OnL1(ctx, sh.l1.rpc.Client(), cfg.Nodes[chain.ID()].Rollup.L1SystemConfigAddress)
 			},
 			Apply: func(ctx context.Context, chain sequence.ChainID, l throttle.Limits) error {
 				return engine.Throttle(ctx, sh.engines[chain], l.Tx, l.Block, throttle.Lasts)

@@ -5,7 +5,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/log"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
@@ -34,16 +33,10 @@ func newGossipWatch(cfg *config.Config, l log.Logger) *gossipWatch {
 }
 
 // run compares until ctx ends.
-func (g *gossipWatch) run(ctx context.Context, l1 string) {
-	client, err := ethclient.DialContext(ctx, l1)
-	if err != nil {
-		g.log.Warn("The keys of gossiped blocks are not compared with L1", "err", err)
-		return
-	}
-	defer client.Close()
+func (g *gossipWatch) run(ctx context.Context, l1 gossipkey.L1) {
 	for ctx.Err() == nil {
 		wait := gossipEvery
-		if !g.compare(ctx, client) {
+		if !g.compare(ctx, l1) {
 			wait = gossipAgain
 		}
 		select {

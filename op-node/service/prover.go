@@ -31,13 +31,13 @@ const (
 // prover submits this node's evidence to the set's registry. It runs beside consensus, and only reads from it.
 type prover struct {
 	stake.Prover
-	l1  string
+	l1  func(context.Context) string // its URL
 	key *ecdsa.PrivateKey
 	// found returns the set's registry, zero if it has none, and the evidence.
 	found func() (common.Address, []stake.Proof)
 }
 
-func newProver(l1 string, key *ecdsa.PrivateKey, l log.Logger, found func() (common.Address, []stake.Proof)) *prover {
+func newProver(l1 func(context.Context) string, key *ecdsa.PrivateKey, l log.Logger, found func() (common.Address, []stake.Proof)) *prover {
 	p := &prover{l1: l1, key: key, found: found}
 	p.Prover = stake.Prover{From: crypto.PubkeyToAddress(key.PublicKey), Send: p.send, Log: l}
 	return p
@@ -49,7 +49,7 @@ func (sh *shared) prove() {
 	if key == nil || sh.comet == nil {
 		return
 	}
-	newProver(sh.l1, key, sh.log, func() (common.Address, []stake.Proof) {
+	newProver(sh.l1.rpc.URL, key, sh.log, func() (common.Address, []stake.Proof) {
 		return sh.comet.Operators().Params().Registry, proofs(sh.comet.Evidence().Subblocks, sh.operator)
 	}).run(sh.running, clock.SystemClock)
 }
@@ -88,7 +88,7 @@ func (p *prover) run(ctx context.Context, clk clock.Clock) {
 func (p *prover) submit(ctx context.Context, registry common.Address, found []stake.Proof) error {
 	ctx, cancel := context.WithTimeout(ctx, proveTimeout)
 	defer cancel()
-	l1, err := ethclient.DialContext(ctx, p.l1)
+	l1, err := ethclient.DialContext(ctx, p.l1(ctx))
 	if err != nil {
 		return err
 	}
@@ -98,7 +98,7 @@ func (p *prover) submit(ctx context.Context, registry common.Address, found []st
 
 // send uses a new transaction manager, which reads its nonce from L1's newest block. It bumps fees as op-challenger does.
 func (p *prover) send(ctx context.Context, to common.Address, data []byte, gas uint64) (*types.Receipt, error) {
-	cfg := txmgr.NewCLIConfig(p.l1, txmgr.DefaultChallengerFlagValues)
+	cfg := txmgr.NewCLIConfig(p.l1(ctx), txmgr.DefaultChallengerFlagValues)
 	cfg.PrivateKey = hex.EncodeToString(crypto.FromECDSA(p.key))
 	cfg.NumConfirmations = 1 // the next comparison notices a reorg
 	cfg.ReceiptQueryInterval = proveLook

@@ -173,7 +173,7 @@ func TestProver(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
 		running.Go(func() {
-			newProver(l.url, l.payer, testflags.Log(t), func() (common.Address, []stake.Proof) { return l.address, found }).run(ctx, &hurried{})
+			newProver(fixedURL(l.url), l.payer, testflags.Log(t), func() (common.Address, []stake.Proof) { return l.address, found }).run(ctx, &hurried{})
 		})
 		stop = func() { cancel(); running.Wait() }
 		t.Cleanup(stop)
@@ -202,7 +202,7 @@ func TestProver(t *testing.T) {
 	require.NoError(t, err)
 	require.Positive(t, after.Cmp(before), "the prover is paid")
 
-	p := newProver(l.url, l.payer, testflags.Log(t), nil)
+	p := newProver(fixedURL(l.url), l.payer, testflags.Log(t), nil)
 	require.NoError(t, p.submit(t.Context(), l.address, found))
 	require.Equal(t, uint64(1), l.sent(), "nothing is sent for those without a bond, or for its own operator")
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
-	"github.com/ethereum/go-ethereum/ethclient"
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
@@ -42,20 +41,11 @@ func (sh *shared) newFundsWatch(cfg *config.Config) *stake.FundsWatch {
 }
 
 func (sh *shared) watchRegistry(ctx context.Context) {
-	for {
-		l1, err := ethclient.DialContext(ctx, sh.l1)
-		if err == nil {
-			defer l1.Close()
-			var readers sync.WaitGroup
-			readers.Go(func() { sh.funds.Run(ctx, l1) })
-			sh.registry.Run(ctx, l1)
-			readers.Wait()
-			return
-		}
-		if clock.SystemClock.SleepCtx(ctx, ethereumSlot*time.Second) != nil {
-			return
-		}
-	}
+	l1 := sh.l1.rpc.Client()
+	var readers sync.WaitGroup
+	readers.Go(func() { sh.funds.Run(ctx, l1) })
+	sh.registry.Run(ctx, l1)
+	readers.Wait()
 }
 
 // reportRegistry keeps the error out of the trouble, which everybody can read: it may have L1's URL.

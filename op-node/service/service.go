@@ -76,6 +76,7 @@ type Service struct {
 	started   bool
 
 	mu        sync.Mutex
+	l1        *l1Access // nil: the host dials L1 itself
 	host      *supernode.Supernode
 	sequencer sequencerParts // nil if it is disabled
 	nodeURL   string
@@ -173,6 +174,13 @@ func (s *Service) start(ctx context.Context) error {
 	// If the host fails, nothing waits for it any longer.
 	defer context.AfterFunc(s.failed, func() { cancel(context.Cause(s.failed)) })()
 
+	if ownsL1(s.cfg) {
+		l1, err := openL1(s.cfg, s.log)
+		if err != nil {
+			return fmt.Errorf("setting up the client of L1: %w", err)
+		}
+		s.set(func() { s.l1 = l1 })
+	}
 	s.rotateGossipKeys()
 	nodes := withLastingSigners(s.cfg.Nodes)
 	if s.newSequencer != nil {
@@ -189,8 +197,13 @@ func (s *Service) start(ctx context.Context) error {
 		}
 	}
 
+	hostCfg := s.cfg.Host
+	if s.l1 != nil {
+		s.l1.start(s.failed)
+		hostCfg = s.l1.lend(hostCfg)
+	}
 	// The host's L1 client polls until s.failed ends, even after the host has stopped.
-	host, err := supernode.New(s.failed, s.log, s.opts.Version, s.opts.Commit, s.requestStop, s.cfg.Host, nodes)
+	host, err := supernode.New(s.failed, s.log, s.opts.Version, s.opts.Commit, s.requestStop, hostCfg, nodes)
 	if err != nil {
 		return fmt.Errorf("setting up the virtual nodes: %w", err)
 	}
@@ -256,7 +269,8 @@ func (s *Service) Stop(ctx context.Context) error {
 	defer s.lifecycle.Unlock()
 	s.started = true // a later Start fails
 	s.mu.Lock()
-	seq, host := s.sequencer, s.host
+	seq, host, l1 := s.sequencer, s.host, s.l1
+	s.l1 = nil
 	s.sequencer, s.host, s.nodeURL, s.sharedURL = nil, nil, "", ""
 	s.mu.Unlock()
 
@@ -266,6 +280,9 @@ func (s *Service) Stop(ctx context.Context) error {
 	}
 	if host != nil {
 		errs = append(errs, within(ctx, "the virtual nodes", func() error { return host.Stop(ctx) }))
+	}
+	if l1 != nil {
+		errs = append(errs, within(ctx, "the client of L1", l1.close))
 	}
 	if seq != nil {
 		errs = append(errs, within(ctx, "the ledger and the engines", seq.Close))

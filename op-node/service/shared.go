@@ -81,7 +81,8 @@ type shared struct {
 	troubles  *trouble.Book
 	gossip    *gossipWatch
 	upgrades  *upgradeWatch
-	l1        string // address of its RPC
+	l1        *l1Access
+	l1Watch   *l1Watch
 
 	external  []sequence.ChainID // whose messages are executed
 	followers []*external.Follower
@@ -124,7 +125,7 @@ func (s *Service) newShared(ctx context.Context) (sequencerParts, error) {
 	cfg := &s.cfg.SharedSequencer
 	sh := &shared{
 		log: s.log, cfg: cfg, version: s.opts.Version, metrics: metrics.New(cfg.Chains), troubles: trouble.NewBook(clock.SystemClock.Now),
-		sealed: make(chan sequence.Slot, 1), ahead: newAhead(), credit: credit.NewBook(clock.SystemClock.Now),
+		l1: s.l1, sealed: make(chan sequence.Slot, 1), ahead: newAhead(), credit: credit.NewBook(clock.SystemClock.Now),
 	}
 	sh.running, sh.stop = context.WithCancel(context.Background())
 	sh.fatal = sh.keepReason(s.requestStop)
@@ -142,8 +143,9 @@ func (sh *shared) open(ctx context.Context, cfg *config.Config, opts *Options) e
 	}
 	sh.engines = engines
 	shortest := shortestBlockTime(cfg)
-	sh.gossip, sh.l1 = newGossipWatch(cfg, sh.log), cfg.Host.L1NodeAddr
-	sh.upgrades = newUpgradeWatch(cfg, sh.troubles, sh.log)
+	sh.gossip = newGossipWatch(cfg, sh.log)
+	sh.l1Watch = newL1Watch(cfg, sh.l1.poll, sh.troubles, sh.log)
+	sh.upgrades = newUpgradeWatch(cfg, sh.l1.rpc.URL, sh.troubles, sh.log)
 	if err := sh.openRecords(); err != nil {
 		return err
 	}
@@ -282,7 +284,7 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 		Bundles: sh.pool, Relayer: relayer, Relays: relays, Refunds: refunds, Tamper: opts.Tamper,
 		RelayDir: filepath.Join(c.DataDir, "relays"), MessageExpiry: set.MessageExpiryWindow(),
 		Lane: sh.lane, LaneRelayer: laneRelayer, Credit: sh.credit,
-		SaveBundles: sh.saveBundles, Troubles: sh.troubles, L1: hostOf(cfg.Host.L1NodeAddr),
+		SaveBundles: sh.saveBundles, Troubles: sh.troubles, L1: sh.l1.name,
 		Fatal:    sh.fatal,
 		Observer: watching, Listener: listener, Balances: c.Streams.ListenAddr != "",
 		Metrics: sh.metrics,
@@ -390,7 +392,8 @@ func (sh *shared) Metrics() prometheus.Gatherer { return sh.metrics }
 func (sh *shared) Start(ctx context.Context) error {
 	sh.background.Go(sh.cleanPool)
 	sh.background.Go(sh.prove)
-	sh.background.Go(func() { sh.gossip.run(sh.running, sh.l1) })
+	sh.background.Go(func() { sh.gossip.run(sh.running, sh.l1.rpc.Client()) })
+	sh.background.Go(func() { sh.l1Watch.run(sh.running, sh.l1, sh.core.Status) })
 	sh.background.Go(func() { sh.upgrades.run(sh.running) })
 	sh.background.Go(func() { sh.ahead.run(sh.running, sh.pool) })
 	for _, f := range sh.followers {

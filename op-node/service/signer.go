@@ -13,9 +13,13 @@ import (
 
 // rotateGossipKeys has the keys from files follow L1 until the service stops, whichever sequencer uses them.
 func (s *Service) rotateGossipKeys() {
+	l1 := func(context.Context) string { return s.cfg.Host.L1NodeAddr }
+	if s.l1 != nil {
+		l1 = s.l1.rpc.URL
+	}
 	for id, n := range s.cfg.Nodes {
 		if key, ok := n.P2PSigner.(*gossipkey.Rotating); ok {
-			go key.Run(s.failed, s.cfg.Host.L1NodeAddr, n.Rollup.L1SystemConfigAddress, s.log.New("chain", id))
+			go key.Follow(s.failed, l1, n.Rollup.L1SystemConfigAddress, s.log.New("chain", id))
 		}
 	}
 }

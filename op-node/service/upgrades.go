@@ -21,13 +21,14 @@ const (
 // learn of them through their own releases.
 type upgradeWatch struct {
 	cfg      *config.Config
+	l1       func(context.Context) string // its URL
 	troubles *trouble.Book
 	log      log.Logger
 	said     map[string]string // by source
 }
 
-func newUpgradeWatch(cfg *config.Config, troubles *trouble.Book, l log.Logger) *upgradeWatch {
-	w := &upgradeWatch{cfg: cfg, troubles: troubles, log: l, said: map[string]string{}}
+func newUpgradeWatch(cfg *config.Config, l1 func(context.Context) string, troubles *trouble.Book, l log.Logger) *upgradeWatch {
+	w := &upgradeWatch{cfg: cfg, l1: l1, troubles: troubles, log: l, said: map[string]string{}}
 	w.troubles.Foresaw("settings", grave(cfg.Risks)) // New has logged them
 	return w
 }
@@ -46,7 +47,7 @@ func (w *upgradeWatch) run(ctx context.Context) {
 // compare asks each client. While one does not answer, its last answer counts.
 func (w *upgradeWatch) compare(ctx context.Context, now time.Time) {
 	s := &w.cfg.SharedSequencer
-	l1 := w.ask(ctx, upgrades.Endpoint{URL: w.cfg.Host.L1NodeAddr})
+	l1 := w.ask(ctx, upgrades.Endpoint{URL: w.l1(ctx)})
 	for _, id := range s.Chains {
 		n := w.cfg.Nodes[id.ID()]
 		if l1 != nil {

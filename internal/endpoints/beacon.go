@@ -1,0 +1,182 @@
+package endpoints
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"math/big"
+	"net/http"
+	"net/url"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/log"
+
+	"github.com/ethereum-optimism/optimism/op-service/apis"
+	"github.com/ethereum-optimism/optimism/op-service/client"
+	"github.com/ethereum-optimism/optimism/op-service/clock"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
+	"github.com/ethereum-optimism/optimism/op-service/sources"
+)
+
+// beaconPoll is how often the beacon API's endpoints are checked.
+const beaconPoll = 12 * time.Second
+
+// BeaconConfig configures the endpoints of L1's beacon API.
+type BeaconConfig struct {
+	URLs []string
+	// Archives are upstream's fallbacks. They are asked only for blobs that an endpoint has failed to serve.
+	Archives []string
+	ChainID  *big.Int // L1's; optional
+	Clock    clock.Clock
+	Log      log.Logger
+	Options  []client.BasicHTTPClientOption
+}
+
+// Beacon is L1's beacon API over several endpoints. Upstream's fallbacks alone would not do: they cannot tell a block's
+// slot while the first endpoint is away.
+type Beacon struct {
+	cfg   BeaconConfig
+	names []string
+
+	mu      sync.Mutex
+	probed  []Fault
+	lacking []bool       // it has failed the last request for blobs that it got
+	wanted  *blobRequest // the newest
+}
+
+type blobRequest struct {
+	time   uint64
+	hashes []common.Hash
+}
+
+// NewBeacon makes a Beacon. It works without Run, but then does not return to an endpoint that has failed.
+func NewBeacon(cfg BeaconConfig) *Beacon {
+	return &Beacon{cfg: cfg, names: Names(cfg.URLs), probed: make([]Fault, len(cfg.URLs)), lacking: make([]bool, len(cfg.URLs))}
+}
+
+// States says how the endpoints are doing, in the order of the list.
+func (b *Beacon) States() (states []State) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for i, fault := range b.probed {
+		if fault == "" && b.lacking[i] {
+			fault = NoBlobs
+		}
+		states = append(states, State{b.names[i], fault})
+	}
+	return states
+}
+
+// Run checks the endpoints until ctx ends.
+func (b *Beacon) Run(ctx context.Context) {
+	var watches sync.WaitGroup
+	for i := range b.cfg.URLs {
+		watches.Go(func() {
+			blobs := b.source(i)
+			for wait := time.Duration(0); b.cfg.Clock.SleepCtx(ctx, wait) == nil; wait = beaconPoll {
+				fault := b.Probe(ctx, i)
+				b.mu.Lock()
+				b.probed[i] = fault
+				retry := b.lacking[i] && fault == ""
+				wanted := b.wanted
+				b.mu.Unlock()
+				if retry {
+					_, _ = b.fetch(ctx, i, blobs, wanted)
+				}
+			}
+		})
+	}
+	watches.Wait()
+}
+
+// Probe says whether the endpoint at a place of the list answers, and is L1's.
+func (b *Beacon) Probe(ctx context.Context, i int) Fault {
+	ctx, cancel := context.WithTimeout(ctx, probeTime)
+	defer cancel()
+	answer, err := b.http(b.cfg.URLs[i]).Get(ctx, "eth/v1/config/spec", nil, http.Header{"Accept": {"application/json"}})
+	if err != nil {
+		return Away
+	}
+	defer answer.Body.Close()
+	var spec struct {
+		Data struct {
+			Chain string `json:"DEPOSIT_CHAIN_ID"`
+		}
+	}
+	if answer.StatusCode != http.StatusOK || json.NewDecoder(answer.Body).Decode(&spec) != nil {
+		return Away
+	}
+	if spec.Data.Chain != "" && b.cfg.ChainID != nil && spec.Data.Chain != b.cfg.ChainID.String() {
+		return Foreign
+	}
+	return ""
+}
+
+func (b *Beacon) http(url string) client.HTTP {
+	return discreet{client.NewBasicHTTPClient(url, b.cfg.Log, b.cfg.Options...)}
+}
+
+// discreet keeps its URL out of its errors.
+type discreet struct{ client.HTTP }
+
+func (d discreet) Get(ctx context.Context, path string, query url.Values, header http.Header) (*http.Response, error) {
+	answer, err := d.HTTP.Get(ctx, path, query, header)
+	return answer, withoutURL(err)
+}
+
+// source is upstream's client of an endpoint, which verifies blobs. It is not safe for concurrent use.
+func (b *Beacon) source(i int) *sources.L1BeaconClient {
+	var archives []apis.BeaconClient
+	for _, url := range b.cfg.Archives {
+		archives = append(archives, sources.NewBeaconHTTPClient(b.http(url)))
+	}
+	return sources.NewL1BeaconClient(sources.NewBeaconHTTPClient(b.http(b.cfg.URLs[i])), sources.L1BeaconClientConfig{}, archives...)
+}
+
+func (b *Beacon) fetch(ctx context.Context, i int, from *sources.L1BeaconClient, r *blobRequest) ([]*eth.Blob, error) {
+	blobs, err := from.GetBlobsByHash(ctx, r.time, r.hashes)
+	if ctx.Err() == nil {
+		b.mu.Lock()
+		b.lacking[i] = err != nil
+		b.mu.Unlock()
+	}
+	return blobs, err
+}
+
+// Blobs fetches blobs for one chain's derivation. It is not safe for concurrent use.
+type Blobs struct {
+	beacon  *Beacon
+	sources []*sources.L1BeaconClient
+}
+
+// Blobs makes a client for one chain.
+func (b *Beacon) Blobs() *Blobs {
+	c := &Blobs{beacon: b}
+	for i := range b.cfg.URLs {
+		c.sources = append(c.sources, b.source(i))
+	}
+	return c
+}
+
+// GetBlobsByHash implements derive.L1BlobsFetcher.
+func (c *Blobs) GetBlobsByHash(ctx context.Context, time uint64, hashes []common.Hash) ([]*eth.Blob, error) {
+	b, r := c.beacon, &blobRequest{time, slices.Clone(hashes)}
+	b.mu.Lock()
+	b.wanted = r
+	b.mu.Unlock()
+	var errs []error
+	for _, i := range preferred(b.States()) {
+		blobs, err := b.fetch(ctx, i, c.sources[i], r)
+		if err == nil {
+			return blobs, nil
+		}
+		errs = append(errs, err)
+	}
+	if len(errs) == 0 {
+		return nil, ErrNoEndpoint
+	}
+	return nil, errors.Join(errs...)
+}
