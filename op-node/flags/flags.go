@@ -495,6 +495,8 @@ func All(chains []uint64) []cli.Flag {
 		all[i] = c.Interface().(cli.Flag)
 		if s, ok := all[i].(*cli.StringFlag); ok && listens.MatchString(s.Name) {
 			s.Value = loopback
+		} else if f == snflags.L1NodeAddr || f == snflags.L1BeaconAddr {
+			s.Usage += ". Takes several URLs, separated by commas, and fails over in their order"
 		}
 	}
 	return numberflag.Wrap(all)

@@ -96,21 +96,13 @@ func listeners(cfg *config.Config) []listener {
 // online checks that L1 and the engines answer and are of the right chains, and what works with each engine. It also
 // compares the keys of gossiped blocks with L1, and upgrades with all who know of them.
 func (c *checker) online(ctx context.Context, cfg *config.Config) {
-	l1, err := c.chainID(ctx, cfg.Host.L1NodeAddr)
-	if err != nil {
-		c.wrong("--%s: %s", snflags.L1NodeAddr.Name, err)
-	} else {
-		c.gossip(ctx, cfg)
-		c.l1Upgrades(ctx, cfg, l1)
-	}
+	c.l1(ctx, cfg)
+	c.beacons(ctx, cfg)
 	for _, id := range cfg.Host.Chains {
 		chain := sequence.ChainID(id)
 		n := cfg.Nodes[chain.ID()]
 		if n == nil {
 			continue
-		}
-		if want := n.Rollup.L1ChainID; err == nil && (want == nil || want.Uint64() != l1) {
-			c.wrong("--%s: it is chain %d, and chain %d's L1 is chain %v", snflags.L1NodeAddr.Name, l1, id, want)
 		}
 		if at, ok := cfg.SharedSequencer.Engines[chain]; ok {
 			before := len(c.found)
@@ -165,10 +157,10 @@ func (c *checker) client(ctx context.Context, r *rollup.Config, at config.Engine
 	}
 }
 
-func (c *checker) gossip(ctx context.Context, cfg *config.Config) {
+func (c *checker) gossip(ctx context.Context, cfg *config.Config, l1 string) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
-	client, err := ethclient.DialContext(ctx, cfg.Host.L1NodeAddr)
+	client, err := ethclient.DialContext(ctx, l1)
 	if err != nil {
 		c.wrong("--%s: %s", snflags.L1NodeAddr.Name, err)
 		return

@@ -31,8 +31,8 @@ func (c *checker) schedule(ctx context.Context, who string, at upgrades.Endpoint
 	return s
 }
 
-func (c *checker) l1Upgrades(ctx context.Context, cfg *config.Config, l1 uint64) {
-	s := c.schedule(ctx, "L1", upgrades.Endpoint{URL: cfg.Host.L1NodeAddr})
+func (c *checker) l1Upgrades(ctx context.Context, cfg *config.Config, url string, l1 uint64) {
+	s := c.schedule(ctx, "L1", upgrades.Endpoint{URL: url})
 	for _, id := range cfg.Host.Chains {
 		if n := cfg.Nodes[eth.ChainIDFromUInt64(id)]; s != nil && n != nil && n.Rollup.L1ChainID.Uint64() == l1 {
 			c.risks(s.OfL1(id, n.L1ChainConfig, time.Now())...)

@@ -6,6 +6,7 @@ import (
 
 	opservice "github.com/ethereum-optimism/optimism/op-service"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/endpoints"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/installed"
 )
 
@@ -18,7 +19,7 @@ func (r *run) addBatchers() error {
 			continue
 		}
 		var s settings
-		s.set("l1-eth-rpc", r.nodeValue("l1"))
+		s.set("l1-eth-rpc", endpoints.Split(r.nodeValue("l1"))[0]) // op-batcher takes one
 		s.set("l2-eth-rpc", r.publicRPC(c))
 		s.set("rollup-rpc", r.rollupRPC(c))
 		if c.Engine != "" || r.Reth != "" || r.follows() { // op-node builds this client's blocks, or tells those who do

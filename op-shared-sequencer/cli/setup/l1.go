@@ -11,6 +11,8 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/client"
 	"github.com/ethereum-optimism/optimism/op-service/sources"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/endpoints"
 )
 
 const (
@@ -39,9 +41,23 @@ func (r *run) l1BlockTime(ctx context.Context) uint64 {
 
 // askBeacon waits for an L1 that was started a moment ago, as in a trial. It returns 0 in place of errors, which have
 // the URL, and with it perhaps an API key.
-func askBeacon(ctx context.Context, url string) uint64 {
+func askBeacon(ctx context.Context, list string) uint64 {
 	ctx, cancel := context.WithTimeout(ctx, beaconTimeout)
 	defer cancel()
+	urls := endpoints.Split(list)
+	answers := make(chan uint64, len(urls))
+	for _, url := range urls {
+		go func() { answers <- askSlot(ctx, url) }()
+	}
+	for range urls {
+		if seconds := <-answers; seconds != 0 {
+			return seconds
+		}
+	}
+	return 0
+}
+
+func askSlot(ctx context.Context, url string) uint64 {
 	beacon := sources.NewBeaconHTTPClient(client.NewBasicHTTPClient(url, log.NewLogger(log.DiscardHandler())))
 	for {
 		spec, err := beacon.ConfigSpec(ctx)

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/endpoints"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 )
 
@@ -32,10 +33,10 @@ func (a Answers) Plan() (p Plan, err error) {
 	if a.L1 != "" && a.Beacon != "" && a.From != "" {
 		a.Ask = nil // the rest has defaults, and scripts run on terminals too
 	}
-	if p.L1, err = a.get("l1", a.L1, "URL of L1's RPC (devnet l1 has http://127.0.0.1:8545)", rpcURL); err != nil {
+	if p.L1, err = a.get("l1", a.L1, "URL of L1's RPC (devnet l1 has http://127.0.0.1:8545)", listOf(rpcURL)); err != nil {
 		return p, err
 	}
-	if p.Beacon, err = a.get("l1-beacon", a.Beacon, "URL of L1's beacon API (devnet l1 has http://127.0.0.1:5052)", urlOf("http", "https")); err != nil {
+	if p.Beacon, err = a.get("l1-beacon", a.Beacon, "URL of L1's beacon API (devnet l1 has http://127.0.0.1:5052)", listOf(urlOf("http", "https"))); err != nil {
 		return p, err
 	}
 	var ids []uint64
@@ -191,6 +192,19 @@ func urlOf(schemes ...string) reader {
 			return "", fmt.Errorf("expected a URL that begins with %s://", strings.Join(schemes, ":// or "))
 		}
 		return s, nil
+	}
+}
+
+// listOf reads URLs with commas between them.
+func listOf(read reader) reader {
+	return func(s string) (string, error) {
+		urls := endpoints.Split(s)
+		for _, url := range urls {
+			if _, err := read(url); err != nil {
+				return "", err
+			}
+		}
+		return strings.Join(urls, ","), nil
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/endpoints"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/installed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
@@ -76,7 +77,7 @@ func (r *run) connectL1() (err error) {
 	if address == "" {
 		return program.UsageError("--%s: missing: expected the URL of L1's RPC", l1Flag.Name)
 	}
-	if u, err := url.Parse(address); err != nil || u.Host == "" {
+	if u, err := url.Parse(endpoints.Split(address)[0]); err != nil || u.Host == "" {
 		return program.UsageError("--%s: expected http, https, ws or wss://host", l1Flag.Name)
 	}
 	ctx, cancel := context.WithTimeout(r.c.Context, r.c.Duration(timeoutFlag.Name))
@@ -84,7 +85,7 @@ func (r *run) connectL1() (err error) {
 	r.ctx = ctx
 	r.nodeCtx = nodeCtx
 	r.cancel = func() { cancelNode(); cancel() }
-	if r.l1, err = ethclient.DialContext(r.ctx, address); err == nil {
+	if r.l1, err = ethclient.DialContext(r.ctx, endpoints.Best(r.nodeCtx, address)); err == nil {
 		r.l1ID, err = r.l1.ChainID(r.ctx)
 	}
 	if err != nil {

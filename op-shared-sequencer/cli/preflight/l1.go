@@ -1,0 +1,65 @@
+package preflight
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ethereum-optimism/optimism/op-service/eth"
+	snflags "github.com/ethereum-optimism/optimism/op-supernode/flags"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/endpoints"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+)
+
+// endpointName names an endpoint of a flag by its place in the list, as a URL may contain credentials.
+func endpointName(flag string, i int, urls []string) string {
+	if len(urls) == 1 {
+		return "--" + flag
+	}
+	return fmt.Sprintf("--%s: URL %d", flag, i+1)
+}
+
+// l1 checks each endpoint of L1. The first that answers is compared with the configuration, if it is of the right chain
+// or the only one.
+func (c *checker) l1(ctx context.Context, cfg *config.Config) {
+	urls := endpoints.Split(cfg.Host.L1NodeAddr)
+	compared := false
+	for i, url := range urls {
+		name := endpointName(snflags.L1NodeAddr.Name, i, urls)
+		l1, err := c.chainID(ctx, url)
+		if err != nil {
+			c.wrong("%s: %s", name, err)
+			continue
+		}
+		right := true
+		for _, id := range cfg.Host.Chains {
+			if n := cfg.Nodes[eth.ChainIDFromUInt64(id)]; n != nil && (n.Rollup.L1ChainID == nil || n.Rollup.L1ChainID.Uint64() != l1) {
+				c.wrong("%s: it is chain %d, and chain %d's L1 is chain %v", name, l1, id, n.Rollup.L1ChainID)
+				right = false
+			}
+		}
+		if !compared && (right || len(urls) == 1) {
+			compared = true
+			c.gossip(ctx, cfg, url)
+			c.l1Upgrades(ctx, cfg, url, l1)
+		}
+	}
+}
+
+// beacons checks each endpoint of a list of beacon APIs: a spare one that is wrong would show only when it is needed.
+func (c *checker) beacons(ctx context.Context, cfg *config.Config) {
+	urls := endpoints.Split(cfg.Host.L1BeaconAddr)
+	if len(urls) == 1 {
+		return
+	}
+	list := endpoints.BeaconConfig{URLs: urls, Log: c.log}
+	for _, n := range cfg.Nodes {
+		list.ChainID = n.Rollup.L1ChainID
+	}
+	beacon := endpoints.NewBeacon(list)
+	for i := range urls {
+		if fault := beacon.Probe(ctx, i); fault != "" {
+			c.wrong("%s: it %s", endpointName(snflags.L1BeaconAddr.Name, i, urls), fault)
+		}
+	}
+}
