@@ -31,17 +31,19 @@ func (c *checker) l1(ctx context.Context, cfg *config.Config) {
 			c.wrong("%s: %s", name, err)
 			continue
 		}
-		right := true
+		var others []uint64 // chains that have another L1
 		for _, id := range cfg.Host.Chains {
 			if n := cfg.Nodes[eth.ChainIDFromUInt64(id)]; n != nil && (n.Rollup.L1ChainID == nil || n.Rollup.L1ChainID.Uint64() != l1) {
-				c.wrong("%s: it is chain %d, and chain %d's L1 is chain %v", name, l1, id, n.Rollup.L1ChainID)
-				right = false
+				others = append(others, id)
 			}
 		}
-		if !compared && (right || len(urls) == 1) {
+		if !compared && (len(others) == 0 || len(urls) == 1) {
 			compared = true
 			c.gossip(ctx, cfg, url)
 			c.l1Upgrades(ctx, cfg, url, l1)
+		}
+		for _, id := range others {
+			c.wrong("%s: it is chain %d, and chain %d's L1 is chain %v", name, l1, id, cfg.Nodes[eth.ChainIDFromUInt64(id)].Rollup.L1ChainID)
 		}
 	}
 }
