@@ -110,6 +110,13 @@ func (c *testChain) crowd(n int) {
 	}
 }
 
+// dropRelays takes the relayer's first transactions out of the pool, as op-geth does with those of replaced blocks.
+func (c *testChain) dropRelays() {
+	for nonce := range uint64(3) { // the pool keeps a nonce's newest, and these cannot be included
+		c.engine.AddToPool(enginefake.Sign(accounts[9], c.id, &types.DynamicFeeTx{Nonce: nonce, To: &addresses[9], Gas: 1}))
+	}
+}
+
 // calls counts the engine's calls with a name, from now on.
 func (c *testChain) calls(name string) *atomic.Int64 {
 	n := new(atomic.Int64)
@@ -167,17 +174,17 @@ func TestRelaysAreNotForgotten(t *testing.T) {
 			w.a().sendMessages(w.b(), 3)
 			w.run(4 * time.Second)
 			require.Equal(t, 3, w.b().arrived(w.a()))
+			w.b().dropRelays()
 			require.NoError(t, w.b().derive(before))
-			w.run(0)
-			require.NoError(t, w.b().derive(w.b().ref(before.Number+1)))
 		},
 		"an L1 reorg": func(_ *testing.T, w *world) {
-			w.relays.SenderGas = oneRelay
+			w.relays.SlotGas = oneRelay
 			w.start()
 			w.run(22 * time.Second)
 			at := w.a().head()
 			w.a().sendMessages(w.b(), 3)
 			w.run(6 * time.Second)
+			w.b().dropRelays()
 			w.reorgL1(at)
 			w.a().reset()
 			w.b().reset()
