@@ -110,9 +110,11 @@ func (c *testChain) crowd(n int) {
 	}
 }
 
-// dropRelays takes the relayer's first transactions out of the pool, as op-geth does with those of replaced blocks.
+// dropRelays takes the relayer's transactions out of the pool, as op-geth does with those of replaced blocks.
 func (c *testChain) dropRelays() {
-	for nonce := range uint64(3) { // the pool keeps a nonce's newest, and these cannot be included
+	looked, err := c.engine.Look(bg, []engine.Sent{{Sender: addresses[9]}})
+	require.NoError(c.w.t, err)
+	for nonce := range looked.Transactions[0].Nonce { // the pool keeps a nonce's newest, and these cannot be included
 		c.engine.AddToPool(enginefake.Sign(accounts[9], c.id, &types.DynamicFeeTx{Nonce: nonce, To: &addresses[9], Gas: 1}))
 	}
 }
@@ -400,7 +402,7 @@ func TestEveryMessageArrivesOnce(t *testing.T) {
 				w.cfg.Subblocks = 1 + rng.Intn(3)
 				w.b().rollup.BlockTime = uint64(1 + rng.Intn(3))
 				w.start()
-				w.run(10 * time.Second)
+				w.run(20 * time.Second) // so that no reorg reaches the genesis block's origin
 				sent := map[*testChain]int{}
 				for range 12 {
 					i := rng.Intn(2)
@@ -421,6 +423,8 @@ func TestEveryMessageArrivesOnce(t *testing.T) {
 						w.run(pause)
 						c.engine.SetDown(false)
 					case 2:
+						w.a().dropRelays()
+						w.b().dropRelays()
 						w.reorgL1(w.a().head())
 						w.a().reset()
 						w.b().reset()

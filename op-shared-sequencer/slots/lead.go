@@ -229,7 +229,7 @@ func (b *block) prepare(ctx context.Context) (err error) {
 
 // chooseOrigins picks the L1 origin of every block: the same for all wherever the
 // rules allow, so that an L1 reorg takes the chains back together. Each chain's own
-// selector proposes; the oldest proposal wins on every chain that may still use it.
+// selector proposes; chains that are ahead wait, and the oldest proposal wins on every chain that may still use it.
 func (sl *Slot) chooseOrigins(ctx context.Context) error {
 	if err := each(sl.blocks, func(b *block) (err error) {
 		b.origin, err = b.SelectOrigin(ctx)
@@ -237,6 +237,7 @@ func (sl *Slot) chooseOrigins(ctx context.Context) error {
 	}); err != nil {
 		return fmt.Errorf("L1 origin of slot %d: %w", sl.Time, err)
 	}
+	sl.holdOrigins()
 	oldest := sl.oldestOrigin()
 	for _, b := range sl.blocks {
 		if b.origin.Hash != oldest.Hash && b.MayKeep(oldest) {
