@@ -203,7 +203,7 @@ var (
 	}
 	RelayPolicy = &cli.StringFlag{
 		Name:     "shared-sequencer.relay.policy",
-		Usage:    "Which L2ToL2CrossDomainMessenger messages this operator relays in the slot they are sent in, when it leads, and at its cost: off; bundles (relay steps of bundles); allow-list (also messages of plain transactions, from or to the accounts of relay.allow); all. If the message of a plain transaction reverts, or no gas is left for it, anybody can relay it later.",
+		Usage:    "Which L2ToL2CrossDomainMessenger messages this operator relays when it leads, and at its cost: off; bundles (relay steps of bundles); allow-list (also messages of plain transactions, from or to the accounts of relay.allow); all. The last two relay a message in the slot that sends it if they can, and else later, until it expires.",
 		EnvVars:  env("RELAY_POLICY"),
 		Value:    string(relay.DefaultPolicy().Mode),
 		Category: Category,
