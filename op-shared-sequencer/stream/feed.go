@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"sync"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -74,10 +75,9 @@ type Feed struct {
 	stop chan struct{}
 	done chan struct{}
 
-	last *Subblock // newest of the slot under construction; only run uses it
-
 	mu     sync.Mutex
-	missed bool // in was full
+	last   *Subblock // newest of the slot under construction
+	missed bool      // in was full
 	closed bool
 	pool   Pool
 	subs   map[*Subscription]struct{}
@@ -161,23 +161,23 @@ func (f *Feed) deliver(event any) {
 	f.mu.Lock()
 	missed, pool := f.missed, f.pool
 	f.missed = false
+	if missed {
+		f.last = nil
+	}
+	before := f.last
 	f.mu.Unlock()
 	if missed {
 		f.log.Warn("Subscriptions end: this node did not keep up with what was agreed on", "waiting", len(f.in))
-		f.last = nil
 		f.end(ErrMissed)
 		return
 	}
 	e := &Event{}
 	switch event := event.(type) {
 	case slots.Committed:
-		if !follows(&event, f.last) {
-			f.last = nil
+		if !follows(&event, before) {
+			before = nil
 		}
-		e.Subblock = newSubblock(event, f.last)
-		if f.last = e.Subblock; event.Subblock.Last() {
-			f.last = nil // the next subblock begins another slot
-		}
+		e.Subblock = newSubblock(event, before)
 	case common.Hash:
 		if pool == nil {
 			return
@@ -190,6 +190,13 @@ func (f *Feed) deliver(event any) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	// Under the same lock as the sending, so a reader who joins gets the subblock once.
+	if e.Subblock != nil {
+		f.last = e.Subblock
+		if f.last.Subblock.Last() {
+			f.last = nil // the next subblock begins another slot
+		}
+	}
 	for s := range f.subs {
 		select {
 		case s.events <- e:
@@ -237,7 +244,7 @@ func (f *Feed) Subscribe(remote string) (*Subscription, error) {
 	if n := f.sources[source]; limited && n >= f.cfg.PerSource {
 		return nil, fmt.Errorf("%w: %s has %d, which is all one address may have", ErrFull, source, n)
 	}
-	s, err := f.add()
+	s, err := f.add(nil)
 	if err != nil {
 		return nil, err
 	}
@@ -247,19 +254,28 @@ func (f *Feed) Subscribe(remote string) (*Subscription, error) {
 	return s, nil
 }
 
-// subscribe makes a subscription that Socket counts itself.
+// subscribe makes a subscription that Socket counts itself. It begins with the open slot's subblocks, because a reader
+// of that format cannot use the rest of a block alone.
 func (f *Feed) subscribe() (*Subscription, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.add()
+	var open []*Subblock
+	for s := f.last; s != nil; s = s.before {
+		open = append(open, s)
+	}
+	slices.Reverse(open)
+	return f.add(open)
 }
 
-// add makes a subscription. The caller holds mu.
-func (f *Feed) add() (*Subscription, error) {
+// add makes a subscription that begins with some subblocks. The caller holds mu.
+func (f *Feed) add(first []*Subblock) (*Subscription, error) {
 	if f.closed {
 		return nil, ErrClosed
 	}
-	s := &Subscription{feed: f, events: make(chan *Event, f.cfg.Queue)}
+	s := &Subscription{feed: f, events: make(chan *Event, f.cfg.Queue+len(first))}
+	for _, sub := range first {
+		s.events <- &Event{Subblock: sub}
+	}
 	f.subs[s] = struct{}{}
 	f.metrics.Subscribers(len(f.subs))
 	return s, nil
