@@ -49,6 +49,25 @@ func (p *Pool) Agreed(subblocks []*sequence.Subblock, ran map[common.Hash]Ran) [
 	return added
 }
 
+// Results fills in the gas and status of transactions that Agreed was given no results for.
+func (p *Pool) Results(ran map[common.Hash]Ran) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, r := range p.active {
+		if r.state != Executed {
+			continue
+		}
+		for i, it := range r.items {
+			if result, ok := ran[it.TxHash]; ok && it.GasUsed == 0 {
+				r.items = slices.Clone(r.items) // statuses and the pool's file share them
+				r.items[i].GasUsed = result.GasUsed
+				r.items[i].Status = result.Status
+				p.version++
+			}
+		}
+	}
+}
+
 // executedBundle is a bundle as a slot's steps have it.
 type executedBundle struct {
 	hash  common.Hash
@@ -100,6 +119,9 @@ func (p *Pool) recordAgreed(b *executedBundle) bool {
 	if r.inBlocks() && r.slot == b.slot {
 		return false
 	}
+	if r.slot == b.slot {
+		r.recallResults(b.txs)
+	}
 	if err := p.recordExecution(r, &BundleResult{Slot: b.slot, Items: r.assignItems(b.txs)}); err != nil {
 		p.log.Error("Agreed bundle is not what its hash says", "bundle", b.hash, "slot", b.slot, "err", err)
 		return false
@@ -108,6 +130,19 @@ func (p *Pool) recordAgreed(b *executedBundle) bool {
 		p.remember(r.entry)
 	}
 	return true
+}
+
+// recallResults gives transactions without a result the one that they had in the same block before a restart.
+func (r *record) recallResults(txs []ItemResult) {
+	for i := range txs {
+		tx := &txs[i]
+		for _, it := range r.items {
+			if tx.GasUsed == 0 && it.TxHash == tx.TxHash && it.BlockNumber == tx.BlockNumber {
+				tx.GasUsed = it.GasUsed
+				tx.Status = it.Status
+			}
+		}
+	}
 }
 
 // learn makes the record of a bundle that is only known from the steps that executed it. It is nil if

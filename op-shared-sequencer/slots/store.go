@@ -24,8 +24,8 @@ import (
 )
 
 // Finish makes an agreed slot durable and delivers its blocks to the rollup nodes. c is the slot's last subblock, which
-// was committed. A chain that cannot follow now does so later, from the ledger. After an error the slot is not agreed on
-// as far as this operator knows, and nothing is left of it.
+// was committed. A chain that cannot follow now does so later, from the ledger. After an error the rotation commits the
+// slot again, so its bundles stay executed.
 func (c *Candidate) Finish(ctx context.Context, agreement []byte) error {
 	sl := c.slot
 	ctx, release := sl.lease(ctx)
@@ -39,13 +39,11 @@ func (c *Candidate) Finish(ctx context.Context, agreement []byte) error {
 		watch.restart()
 	}
 	if err := sl.env.storage().store(ctx, c, agreement); err != nil {
-		if len(sl.agreed) > 1 {
-			sl.giveUpBundles()
-		}
 		sl.Discard()
 		return err
 	}
 	c.Announce()
+	sl.passResults()
 	sl.env.Attendance.Stored(sl)
 	watch.lap(StageLog, &sl.report.Log)
 
@@ -169,15 +167,10 @@ func (s *storage) rewindLedger(ctx context.Context, b *block) error {
 // what it builds on.
 func (sl *Slot) Abandon(ctx context.Context) {
 	sl.env.Log.Warn("Agreed subblocks were taken back before their slot was sealed", "slot", sl.Time, "subblocks", len(sl.agreed), "why", sl.Void(ctx))
-	sl.giveUpBundles()
-	sl.Discard()
-}
-
-// giveUpBundles has the bundles of the slot run again.
-func (sl *Slot) giveUpBundles() {
-	for _, b := range sl.blocks {
+	for _, b := range sl.blocks { // its bundles run again
 		sl.env.Bundles.Replaced(b.ID, b.opening.ParentNumber+1)
 	}
+	sl.Discard()
 }
 
 // Announce tells engines, the bundle pool and the listener what was agreed on: after a subblock is committed, or with
@@ -241,7 +234,20 @@ func (e *Env) Replay(ctx context.Context, at chains.Position, r *ledger.Record) 
 	if err := b.Engine.Insert(ctx, b.ref.Hash); err != nil && !errors.Is(err, engine.ErrNotFound) {
 		return nil, fmt.Errorf("storing it: %w", err)
 	}
+	sl.passResults()
 	return b.envelope, nil
+}
+
+// passResults tells the pool how the transactions ended that were committed before they had run here.
+func (sl *Slot) passResults() {
+	if pool, ok := sl.env.Bundles.(resultTaker); ok && len(sl.ran) > 0 {
+		pool.Results(sl.ran)
+	}
+}
+
+// resultTaker is a pool that learns late how agreed transactions ended; *bundlepool.Pool is one.
+type resultTaker interface {
+	Results(ran map[common.Hash]bundlepool.Ran)
 }
 
 // publishTime bounds telling the engines: later, something newer is agreed on.

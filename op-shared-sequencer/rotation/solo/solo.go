@@ -1,10 +1,11 @@
 // Package solo is the rotation of a set with one operator. The operator always leads, and its
-// subblocks are agreed on at once.
+// subblocks are agreed on once they are on its disk.
 package solo
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // retryDelay is the pause after a turn that failed. Without it a turn that fails at once would
@@ -25,6 +27,11 @@ type Rotation struct {
 	clock   clock.Clock
 	log     log.Logger
 
+	// Only the goroutine that drives the machine uses these.
+	wal       *Log               // nil: nothing is kept
+	unwritten *sequence.Subblock // was proposed, and has to be written before it is committed
+	committed int                // how many of the log's subblocks the machine has
+
 	mu     sync.Mutex
 	cancel context.CancelFunc
 	done   chan struct{}
@@ -32,12 +39,18 @@ type Rotation struct {
 
 var _ rotation.Rotation = (*Rotation)(nil)
 
-// New makes a rotation for one operator.
+// New makes a rotation for one operator that keeps nothing: a restart loses the subblocks of an unsealed slot.
 func New(machine rotation.Machine, clk clock.Clock, l log.Logger) *Rotation {
 	return &Rotation{machine: machine, clock: clk, log: l}
 }
 
-// Start begins to drive the machine. The rotation ends with Stop, or with ctx.
+// NewDurable makes a rotation for one operator that commits no subblock which a restart could lose.
+func NewDurable(machine rotation.Machine, wal *Log, clk clock.Clock, l log.Logger) *Rotation {
+	return &Rotation{machine: machine, wal: wal, clock: clk, log: l}
+}
+
+// Start commits what the log has, seals that slot, and begins to drive the machine. The rotation ends with Stop, or
+// with ctx.
 func (r *Rotation) Start(ctx context.Context) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -46,14 +59,23 @@ func (r *Rotation) Start(ctx context.Context) error {
 	}
 	ctx, r.cancel = context.WithCancel(ctx)
 	r.done = make(chan struct{})
+	err := r.sealOpenSlot(ctx) // before the RPC is served, which would call its bundles pending
 	go func() {
 		defer close(r.done)
+		for err != nil && ctx.Err() == nil {
+			r.pause(ctx, fmt.Errorf("recovering the unsealed slot (unless the disk is full, %s): %w", r.wal.remedy(), err))
+			err = r.sealOpenSlot(ctx)
+		}
 		r.run(ctx)
+		// The next start may be with another rotation, another release or another sequencer. None of them reads the log.
+		if err := r.sealOpenSlot(context.WithoutCancel(ctx)); err != nil {
+			r.log.Error("Confirmed subblocks are not in the ledger: start this release again, with the rotation solo", "err", err)
+		}
 	}()
 	return nil
 }
 
-// Stop ends the rotation and waits for the turn in progress.
+// Stop ends the rotation. It waits for the turn in progress, and until the open slot is in the ledger.
 func (r *Rotation) Stop(ctx context.Context) error {
 	r.mu.Lock()
 	cancel, done := r.cancel, r.done
@@ -75,26 +97,75 @@ func (r *Rotation) Schedule(n int) []rotation.Turn { return make([]rotation.Turn
 
 func (r *Rotation) run(ctx context.Context) {
 	for ctx.Err() == nil {
-		err := r.machine.Next(ctx)
-		if err == nil {
-			err = r.turn(ctx)
+		if err := r.turn(ctx); err != nil && ctx.Err() == nil {
+			r.pause(ctx, err)
 		}
-		if err == nil || ctx.Err() != nil {
-			continue
-		}
-		if errors.Is(err, rotation.ErrPass) {
-			r.log.Debug("Nothing can be proposed yet", "err", err)
-		} else {
-			r.log.Warn("Turn failed, it is tried again", "err", err)
-		}
-		_ = r.clock.SleepCtx(ctx, retryDelay)
 	}
 }
 
+func (r *Rotation) pause(ctx context.Context, err error) {
+	if errors.Is(err, rotation.ErrPass) {
+		r.log.Debug("Nothing can be proposed yet", "err", err)
+	} else {
+		r.log.Warn("Turn failed, it is tried again", "err", err)
+	}
+	_ = r.clock.SleepCtx(ctx, retryDelay)
+}
+
+// turn commits the next subblock. One that is, or may be, on the disk is tried until it is committed.
 func (r *Rotation) turn(ctx context.Context) error {
+	if r.unwritten != nil || r.wal != nil && r.committed < r.wal.Len() {
+		return r.flush(ctx)
+	}
+	if err := r.machine.Next(ctx); err != nil {
+		return err
+	}
 	sub, err := r.machine.Propose(ctx, nil)
 	if err != nil {
 		return err
 	}
-	return r.machine.Commit(ctx, sub, nil)
+	if r.wal == nil || !r.wal.needs(sub) {
+		return r.machine.Commit(ctx, sub, nil)
+	}
+	r.unwritten = sub
+	return r.flush(ctx)
+}
+
+// flush writes the proposed subblock, and commits all of the log that the machine lacks.
+func (r *Rotation) flush(ctx context.Context) error {
+	if r.unwritten != nil {
+		if err := r.wal.append(r.unwritten); err != nil {
+			return err
+		}
+		r.unwritten = nil
+	}
+	for r.committed < r.wal.Len() {
+		sub := r.wal.subblocks[r.committed]
+		// A stop does not interrupt it: a block that is in the ledger would not reach its engine.
+		if err := r.machine.Commit(context.WithoutCancel(ctx), sub, nil); err != nil {
+			r.committed = 0 // the machine is back at the ledger's end
+			return err
+		}
+		r.committed++
+		if sub.Last() { // the ledger has them now
+			r.wal.subblocks = nil
+			r.committed = 0
+		}
+	}
+	return nil
+}
+
+// sealOpenSlot brings all subblocks of the log into the ledger. A chain that cannot make its block now does so later.
+func (r *Rotation) sealOpenSlot(ctx context.Context) error {
+	if r.wal == nil {
+		return nil
+	}
+	if err := r.flush(ctx); err != nil {
+		return err
+	}
+	r.unwritten = r.wal.closing()
+	if r.unwritten != nil {
+		r.log.Info("Sealing the open slot with its confirmed subblocks", "slot", r.unwritten.Slot, "subblocks", r.unwritten.Index)
+	}
+	return r.flush(ctx)
 }
