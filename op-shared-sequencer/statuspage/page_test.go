@@ -375,6 +375,8 @@ func TestTroubles(t *testing.T) {
 		src.status.Troubles = []trouble.Trouble{
 			{Kind: trouble.Disk, What: "ledger", Reason: "no space left on device", Since: time.Unix(1700000000, 0), Times: 3},
 			{Kind: trouble.L1, What: "l1.internal:8545", Since: time.Unix(1700000000, 0)},
+			{Kind: trouble.Endpoint, What: "--l1 spare.internal", Reason: "the endpoint spare.internal of --l1 does not answer"},
+			{Kind: trouble.Beacon, What: "beacon.internal:5052", Reason: "L1's beacon API at beacon.internal:5052 does not answer"},
 		}
 	})
 	v := eventually(t, p, func(v view) bool { return strings.Contains(texts(v), "L1 does not answer since") })

@@ -102,8 +102,11 @@ func (p *Page) updateTroubles(now []trouble.Trouble) {
 	for _, t := range now {
 		subject := string(t.Kind) + t.What
 		open[kind+subject] = true
-		if t.Kind == trouble.L1 {
-			t.What = "" // it has L1's address
+		if t.Kind == trouble.L1 || t.Kind == trouble.Endpoint || t.Kind == trouble.Beacon {
+			// What ends with the endpoint's host, which is not public.
+			host := t.What[strings.LastIndex(t.What, " ")+1:]
+			t.Reason = strings.NewReplacer("endpoint "+host+" ", "endpoint (address) ", "API at "+host+" ", "API ").Replace(t.Reason)
+			t.What = ""
 		}
 		text := public(t.Text())
 		p.setLasting(true, fault{Kind: kind, Level: bad, Text: strings.ToUpper(text[:1]) + text[1:]}, subject)
