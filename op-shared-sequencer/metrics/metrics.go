@@ -112,7 +112,7 @@ func New(ids []sequence.ChainID) *Metrics {
 			Help: "What the stages of a slot took: attributes, open, bundles, fill, relays, cut and seal of what this operator led; verify of what others led; agree, log, hand_over and index of all.", Buckets: buckets}, []string{"stage"}),
 		chainStages: f.NewHistogramVec(prometheus.HistogramOpts{Namespace: Namespace, Name: "chain_stage_seconds",
 			Help: "What a stage took on one chain: open, fill, verify, seal, insert (the engine stores the block) and deliver (the driver takes it).", Buckets: buckets}, []string{chainLabel, "stage"}),
-		relayed: counters("relayed_messages_total", "Messages of plain transactions that the relay policy is about: executed in their slot, reverted, refused by the policy, out of budget, late, or unfunded (the relayer does not pay for it).", "outcome"),
+		relayed: counters("relayed_messages_total", "Messages of plain transactions that the relay policy is about: executed, reverted, refused by the policy, out of budget, late, or unfunded (the relayer does not pay for it).", "outcome"),
 		bundles: counters("bundles_total", "Bundles that were run in sealed slots: executed, failed, or put_off to a later slot.", "outcome"),
 		head: f.NewGaugeVec(prometheus.GaugeOpts{Namespace: Namespace, Name: "head_number",
 			Help: "Number of the newest block that was sealed here."}, []string{chainLabel}),

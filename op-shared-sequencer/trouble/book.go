@@ -37,21 +37,17 @@ const (
 	Beacon Kind = "beacon"
 	// Derivation: a chain is not derived from L1, so its safe head stands still here.
 	Derivation Kind = "derivation"
-	// Clock: the wall clock is wrong, or the set's time is ahead of it.
-	Clock Kind = "clock"
 	// Relay: a message has waited long for its relay.
 	Relay Kind = "relay"
 	// Relayer: the relayer cannot pay for relays on a chain.
 	Relayer Kind = "relayer"
 	// Origins: the chains have different L1 origins, so bundles over them wait.
 	Origins Kind = "origins"
-	// SlowChain: a chain's client is too slow for the others to wait for it.
-	SlowChain Kind = "slow_chain"
 )
 
 // Kinds are all there are. Each has an alert.
 func Kinds() []Kind {
-	return []Kind{Disk, L1, SecondClient, Behind, Upgrade, External, Registry, Signing, Endpoint, Beacon, Derivation, Clock, Relay, Relayer, Origins, SlowChain}
+	return []Kind{Disk, L1, SecondClient, Behind, Upgrade, External, Registry, Signing, Endpoint, Beacon, Derivation, Relay, Relayer, Origins}
 }
 
 // noAnswer is the reason that Answered gives.

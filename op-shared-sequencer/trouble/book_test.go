@@ -48,7 +48,7 @@ func TestBook(t *testing.T) {
 func TestReport(t *testing.T) {
 	t.Parallel()
 	b := NewBook(time.Now)
-	for _, kind := range []Kind{L1, Beacon, SlowChain, "of a later release"} {
+	for _, kind := range []Kind{L1, Beacon, Origins, "of a later release"} {
 		require.True(t, b.Report(kind, "901", "it began"))
 		require.False(t, b.Report(kind, "901", "it goes on"))
 		require.False(t, b.Report(kind, "902", ""))

@@ -244,12 +244,82 @@ groups:
           summary: "{{ $labels.instance }}: what has to be on the disk cannot be written"
           runbook_url: docs/runbook.md#ledgerfails
       - alert: L1Silent
-        expr: op_shared_sequencer_trouble{kind="l1"} == 1
+        expr: op_shared_sequencer_trouble{kind="l1", what!~"head|origin"} == 1
         for: 30s
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }}: L1 at {{ $labels.what }} does not answer"
           runbook_url: docs/runbook.md#l1silent
+      - alert: L1Stalled
+        expr: op_shared_sequencer_trouble{kind="l1", what=~"head|origin"} == 1
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: the chains get no new L1 origin, and halt when the sequencer drift is used up: status says when"
+          runbook_url: docs/runbook.md#l1stalled
+      - alert: EndpointFails
+        expr: op_shared_sequencer_trouble{kind="endpoint"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the endpoint {{ $labels.what }} fails, and another one serves"
+          runbook_url: docs/runbook.md#endpointfails
+      - alert: BeaconFails
+        expr: op_shared_sequencer_trouble{kind="beacon"} == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: the beacon API at {{ $labels.what }} serves no blobs, so safe heads wait"
+          runbook_url: docs/runbook.md#beaconfails
+      - alert: DerivationBehind
+        expr: op_shared_sequencer_trouble{kind="derivation"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: derivation of chain {{ $labels.what }} does not keep up with L1"
+          runbook_url: docs/runbook.md#derivationbehind
+      - alert: OriginsApart
+        expr: op_shared_sequencer_trouble{kind="origins"} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: chains {{ $labels.what }} have different L1 origins, so bundles over them wait"
+          runbook_url: docs/runbook.md#originsapart
+      - alert: RelayWaits
+        expr: op_shared_sequencer_trouble{kind="relay"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: a message of chain {{ $labels.what }} waits for its relay"
+          runbook_url: docs/runbook.md#relaywaits
+      - alert: RelayerUnfunded
+        expr: op_shared_sequencer_trouble{kind="relayer"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: the relayer cannot pay for relays on chain {{ $labels.what }}"
+          runbook_url: docs/runbook.md#relayerunfunded
+      - alert: ExternalChain
+        expr: op_shared_sequencer_trouble{kind="external"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: messages of chain {{ $labels.what }} are refused, because this operator cannot follow it"
+          runbook_url: docs/runbook.md#externalchain
+      - alert: RegistryUnread
+        expr: op_shared_sequencer_trouble{kind="registry"} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the set registry on L1 cannot be read"
+          runbook_url: docs/runbook.md#registryunread
+      - alert: SnapshotNeeded
+        expr: op_shared_sequencer_trouble{kind="behind"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: this operator is too far behind, and needs a snapshot"
+          runbook_url: docs/runbook.md#snapshotneeded
       - alert: EngineErrors
         expr: sum by (instance, chain_id) (increase(op_shared_sequencer_engine_faults_total[5m])) > 3
         labels: {severity: critical}

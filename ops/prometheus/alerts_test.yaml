@@ -483,6 +483,137 @@ tests:
             exp_annotations:
               summary: 'a:7300: L1 at l1:8545 does not answer'
               runbook_url: docs/runbook.md#l1silent
+  - name: L1Stalled
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_trouble{instance="a:7300", job="op-node", kind="l1", what="head"}', values: '_x40 1x60'}
+    alert_rule_test:
+      - {eval_time: 12m30s, alertname: L1Stalled, exp_alerts: []}
+      - {eval_time: 15m, alertname: L1Silent, exp_alerts: []}
+      - eval_time: 15m
+        alertname: L1Stalled
+        exp_alerts:
+          - exp_labels: {severity: "critical", instance: "a:7300", job: "op-node", kind: "l1", what: "head"}
+            exp_annotations:
+              summary: 'a:7300: the chains get no new L1 origin, and halt when the sequencer drift is used up: status says when'
+              runbook_url: docs/runbook.md#l1stalled
+  - name: EndpointFails
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_trouble{instance="a:7300", job="op-node", kind="endpoint", what="--l1 l1:8545"}', values: '_x40 1x60'}
+    alert_rule_test:
+      - {eval_time: 14m30s, alertname: EndpointFails, exp_alerts: []}
+      - eval_time: 17m
+        alertname: EndpointFails
+        exp_alerts:
+          - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", kind: "endpoint", what: "--l1 l1:8545"}
+            exp_annotations:
+              summary: 'a:7300: the endpoint --l1 l1:8545 fails, and another one serves'
+              runbook_url: docs/runbook.md#endpointfails
+  - name: BeaconFails
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_trouble{instance="a:7300", job="op-node", kind="beacon", what="beacon:5052"}', values: '_x40 1x60'}
+    alert_rule_test:
+      - {eval_time: 14m30s, alertname: BeaconFails, exp_alerts: []}
+      - eval_time: 17m
+        alertname: BeaconFails
+        exp_alerts:
+          - exp_labels: {severity: "critical", instance: "a:7300", job: "op-node", kind: "beacon", what: "beacon:5052"}
+            exp_annotations:
+              summary: 'a:7300: the beacon API at beacon:5052 serves no blobs, so safe heads wait'
+              runbook_url: docs/runbook.md#beaconfails
+  - name: DerivationBehind
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_trouble{instance="a:7300", job="op-node", kind="derivation", what="901"}', values: '_x40 1x60'}
+    alert_rule_test:
+      - {eval_time: 14m30s, alertname: DerivationBehind, exp_alerts: []}
+      - eval_time: 17m
+        alertname: DerivationBehind
+        exp_alerts:
+          - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", kind: "derivation", what: "901"}
+            exp_annotations:
+              summary: 'a:7300: derivation of chain 901 does not keep up with L1'
+              runbook_url: docs/runbook.md#derivationbehind
+  - name: OriginsApart
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_trouble{instance="a:7300", job="op-node", kind="origins", what="901,902"}', values: '_x40 1x60'}
+    alert_rule_test:
+      - {eval_time: 19m30s, alertname: OriginsApart, exp_alerts: []}
+      - eval_time: 22m
+        alertname: OriginsApart
+        exp_alerts:
+          - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", kind: "origins", what: "901,902"}
+            exp_annotations:
+              summary: 'a:7300: chains 901,902 have different L1 origins, so bundles over them wait'
+              runbook_url: docs/runbook.md#originsapart
+  - name: RelayWaits
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_trouble{instance="a:7300", job="op-node", kind="relay", what="901"}', values: '_x40 1x60'}
+    alert_rule_test:
+      - {eval_time: 14m30s, alertname: RelayWaits, exp_alerts: []}
+      - eval_time: 17m
+        alertname: RelayWaits
+        exp_alerts:
+          - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", kind: "relay", what: "901"}
+            exp_annotations:
+              summary: 'a:7300: a message of chain 901 waits for its relay'
+              runbook_url: docs/runbook.md#relaywaits
+  - name: RelayerUnfunded
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_trouble{instance="a:7300", job="op-node", kind="relayer", what="902"}', values: '_x40 1x60'}
+    alert_rule_test:
+      - {eval_time: 10m30s, alertname: RelayerUnfunded, exp_alerts: []}
+      - eval_time: 13m
+        alertname: RelayerUnfunded
+        exp_alerts:
+          - exp_labels: {severity: "critical", instance: "a:7300", job: "op-node", kind: "relayer", what: "902"}
+            exp_annotations:
+              summary: 'a:7300: the relayer cannot pay for relays on chain 902'
+              runbook_url: docs/runbook.md#relayerunfunded
+  - name: ExternalChain
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_trouble{instance="a:7300", job="op-node", kind="external", what="10"}', values: '_x40 1x60'}
+    alert_rule_test:
+      - {eval_time: 14m30s, alertname: ExternalChain, exp_alerts: []}
+      - eval_time: 17m
+        alertname: ExternalChain
+        exp_alerts:
+          - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", kind: "external", what: "10"}
+            exp_annotations:
+              summary: 'a:7300: messages of chain 10 are refused, because this operator cannot follow it'
+              runbook_url: docs/runbook.md#externalchain
+  - name: RegistryUnread
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_trouble{instance="a:7300", job="op-node", kind="registry"}', values: '_x40 1x60'}
+    alert_rule_test:
+      - {eval_time: 19m30s, alertname: RegistryUnread, exp_alerts: []}
+      - eval_time: 22m
+        alertname: RegistryUnread
+        exp_alerts:
+          - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", kind: "registry"}
+            exp_annotations:
+              summary: 'a:7300: the set registry on L1 cannot be read'
+              runbook_url: docs/runbook.md#registryunread
+  - name: SnapshotNeeded
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_trouble{instance="a:7300", job="op-node", kind="behind"}', values: '_x40 1x60'}
+    alert_rule_test:
+      - {eval_time: 10m30s, alertname: SnapshotNeeded, exp_alerts: []}
+      - eval_time: 13m
+        alertname: SnapshotNeeded
+        exp_alerts:
+          - exp_labels: {severity: "critical", instance: "a:7300", job: "op-node", kind: "behind"}
+            exp_annotations:
+              summary: 'a:7300: this operator is too far behind, and needs a snapshot'
+              runbook_url: docs/runbook.md#snapshotneeded
   - name: EngineErrors
     interval: 15s
     input_series:

@@ -19,6 +19,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode/resources"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/metrics"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
 
 const (
@@ -187,5 +188,16 @@ func TestAlertsAreTested(t *testing.T) {
 	require.NoError(t, err)
 	for name := range alerts(t) {
 		require.Regexp(t, `alertname: `+name+`\b`, string(data))
+	}
+}
+
+// Whatever status names as a trouble also reaches somebody who does not look at it.
+func TestEveryTroubleHasAnAlert(t *testing.T) {
+	var exprs strings.Builder
+	for _, a := range alerts(t) {
+		exprs.WriteString(a.Expr)
+	}
+	for _, kind := range trouble.Kinds() {
+		require.Contains(t, exprs.String(), `op_shared_sequencer_trouble{kind="`+string(kind)+`"`)
 	}
 }
