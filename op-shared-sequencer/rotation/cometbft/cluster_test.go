@@ -27,6 +27,8 @@ import (
 //	a leader that stops costs one turn, then next to nothing       TestLeaderGone, TestLeaderDies
 //	a leader with nothing to propose costs little, without blame   TestPass
 //	a leader that lies is refused, and the set goes on             TestLies
+//	a block or message in a second encoding harms nobody           TestBlockInTwoForms, TestOneEncoding
+//	block times in the future do not halt the set                  TestAgreedTimeInTheFuture
 //	who signs or votes twice is found out, with evidence           TestEquivocation, TestVotesTwice
 //	so is a leader that splits the set between two subblocks       TestSplitProposals
 //	an operator on an old copy, or started twice, does not sign    TestOldCopy, TestStartedTwice

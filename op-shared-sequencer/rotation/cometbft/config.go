@@ -291,6 +291,9 @@ func (c *Config) cometConfig() *cmtcfg.Config {
 	// This query brings the votes that vouch for a locked block when one voter has voted twice. It has to come within a turn.
 	k.PeerQueryMaj23SleepDuration = 100 * time.Millisecond
 	k.CreateEmptyBlocks = true
+	// A block's time must be the median of the votes for its parent. To refuse it for being ahead of the clock would refuse
+	// every possible block, and CometBFT panics if the others have voted for it. It takes no 0 for "off".
+	k.BlockTimeTolerance = 200 * 365 * 24 * time.Hour
 	return conf
 }
 

@@ -34,6 +34,7 @@ import (
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	cmtcfg "github.com/cometbft/cometbft/config"
 	"github.com/cometbft/cometbft/consensus"
@@ -311,7 +312,7 @@ func (r *Rotation) run() {
 		return
 	}
 	r.node.Store(n) // for phase
-	if err = ctx.Err(); err == nil {
+	if err = r.awaitGenesis(ctx); err == nil {
 		err = n.Start()
 	}
 	if err != nil {
@@ -338,6 +339,18 @@ func (r *Rotation) run() {
 	}
 	dialers.Wait()
 	all.Wait()
+}
+
+// awaitGenesis returns when the wall clock has passed the genesis time. CometBFT would sleep until then in one piece, and
+// notice neither a stop nor that the clock was set.
+func (r *Rotation) awaitGenesis(ctx context.Context) error {
+	if time.Now().Before(r.genesis.GenesisTime) {
+		r.cfg.Log.Warn("Waiting for the set's genesis time: check the clock if it has passed", "genesis", r.genesis.GenesisTime)
+	}
+	for ctx.Err() == nil && time.Now().Before(r.genesis.GenesisTime) {
+		_ = r.cfg.Clock.SleepCtx(ctx, min(time.Until(r.genesis.GenesisTime), time.Second))
+	}
+	return ctx.Err()
 }
 
 // newNode makes the node. Meanwhile CometBFT repeats the heights after the ledger's last slot. A stop
@@ -367,6 +380,9 @@ func (r *Rotation) newNode() (n *node.Node, err error) {
 	cs, ok := env.ConsensusState.(*consensus.State)
 	if !ok {
 		return nil, fmt.Errorf("the consensus library has a state of type %T: this program was built with a version of it that does not fit", env.ConsensusState)
+	}
+	if patched, ok := any(cs).(interface{ SetClock(func() time.Time) }); ok { // see cometbft-patches
+		patched.SetClock(r.cfg.Clock.Now)
 	}
 	r.app.consensus.Store(cs)
 	return n, nil
