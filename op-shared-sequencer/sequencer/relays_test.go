@@ -285,9 +285,10 @@ func TestDeliveredMessageIsNotTriedAgain(t *testing.T) {
 		w.relays = relayAll()
 		var tries atomic.Int64
 		w.b().engine.SetHook(func(_ context.Context, call string) error {
-			if call == "execute" {
+			switch call {
+			case "execute":
 				tries.Add(1)
-			} else if call == "storage" {
+			case "storage":
 				return engine.ErrUnavailable
 			}
 			return nil
