@@ -81,7 +81,8 @@ func (p *puppet) propose(b *types.Block, parts *types.PartSet, to ...*operator) 
 	proposal := types.NewProposal(b.Height, 0, -1, types.BlockID{Hash: b.Hash(), PartSetHeader: parts.Header()})
 	proposal.Signature = p.sign(types.ProposalSignBytes(p.genesis.Set, proposal.ToProto()))
 	for _, o := range to {
-		require.NoError(p.t, o.rotation.app.consensus.Load().SetProposalAndBlock(proposal, b, parts, "puppet"))
+		own := *proposal // a node writes to it
+		require.NoError(p.t, o.rotation.app.consensus.Load().SetProposalAndBlock(&own, b, parts, "puppet"))
 	}
 	return proposal.BlockID
 }
@@ -104,7 +105,7 @@ func (p *puppet) vote(height int64, id types.BlockID, to ...*operator) {
 		}
 		v.Signature = p.sign(types.VoteSignBytes(p.genesis.Set, v.ToProto()))
 		for _, o := range to {
-			_, err := o.rotation.app.consensus.Load().AddVote(v, "puppet")
+			_, err := o.rotation.app.consensus.Load().AddVote(v.Copy(), "puppet")
 			require.NoError(p.t, err)
 		}
 	}
