@@ -14,11 +14,11 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
@@ -253,58 +253,50 @@ func (o *offered) count(executed *int, err error) {
 // offer sends the workload at its rates, whatever becomes of it, to the operators in turn.
 func (t *traffic) offer(ctx context.Context, txs map[uint64][]*types.Transaction, seconds int) (*offered, error) {
 	out := &offered{at: map[common.Hash]time.Time{}}
-	group, ctx := errgroup.WithContext(ctx)
-	start := time.Now()
-	at := func(i, rate int, do func() error) {
-		group.Go(func() error {
-			if err := clock.SystemClock.SleepCtx(ctx, time.Until(start.Add(time.Duration(i)*time.Second/time.Duration(rate)))); err != nil {
-				return err
-			}
-			return do()
-		})
+	var flows []generator.Flow
+	flow := func(count, rate int, send func(context.Context, int) error) {
+		flows = append(flows, generator.Flow{Open: true, Count: count, Every: time.Second / time.Duration(rate), Send: send})
 	}
 	for chain, list := range txs {
-		for i, tx := range list {
-			at(i, t.rate, func() error {
-				c, err := t.devnet.Operator(i % mixedOperators).Eth(chain) // each trader stays with one
-				if err != nil {
-					return err
-				}
-				out.mu.Lock()
-				out.at[tx.Hash()] = time.Now()
-				out.mu.Unlock()
-				return c.SendTransaction(ctx, tx)
-			})
-		}
-	}
-	for i := range mixedBundles * seconds {
-		b := t.devnet.NewBundle()
-		by := t.bundlers[i%len(t.bundlers)]
-		for _, chain := range t.chains {
-			b.Tx(by.Account, devnet.MintToken(chain, 0, heldToken, t.anyHolder(), common.Big1))
-		}
-		at(i, mixedBundles, func() error {
-			hash, err := b.Send(ctx)
-			out.count(&out.bundles, t.executed(ctx, hash, err))
-			return nil
-		})
-	}
-	for i := range mixedCalls * seconds {
-		var calls []intent.Call
-		for _, chain := range t.chains {
-			calls = append(calls, devnet.MintToken(chain, 0, heldToken, t.anyHolder(), common.Big1).Call())
-		}
-		at(i, mixedCalls, func() error {
-			var hash common.Hash
-			in, err := t.devnet.SignIntent(ctx, t.caller, calls...)
-			if err == nil {
-				hash, err = t.devnet.SendIntent(ctx, in)
+		flow(len(list), t.rate, func(ctx context.Context, i int) error {
+			c, err := t.devnet.Operator(i % mixedOperators).Eth(chain) // each trader stays with one
+			if err != nil {
+				return err
 			}
-			out.count(&out.calls, t.executed(ctx, hash, err))
-			return nil
+			out.mu.Lock()
+			out.at[list[i].Hash()] = time.Now()
+			out.mu.Unlock()
+			return c.SendTransaction(ctx, list[i])
 		})
 	}
-	return out, group.Wait()
+	bundles := make([]*devnet.Bundle, mixedBundles*seconds)
+	for i := range bundles {
+		bundles[i] = t.devnet.NewBundle()
+		for _, chain := range t.chains {
+			bundles[i].Tx(t.bundlers[i%len(t.bundlers)].Account, devnet.MintToken(chain, 0, heldToken, t.anyHolder(), common.Big1))
+		}
+	}
+	flow(len(bundles), mixedBundles, func(ctx context.Context, i int) error {
+		hash, err := bundles[i].Send(ctx)
+		out.count(&out.bundles, t.executed(ctx, hash, err))
+		return nil
+	})
+	calls := make([][]intent.Call, mixedCalls*seconds)
+	for i := range calls {
+		for _, chain := range t.chains {
+			calls[i] = append(calls[i], devnet.MintToken(chain, 0, heldToken, t.anyHolder(), common.Big1).Call())
+		}
+	}
+	flow(len(calls), mixedCalls, func(ctx context.Context, i int) error {
+		var hash common.Hash
+		in, err := t.devnet.SignIntent(ctx, t.caller, calls[i]...)
+		if err == nil {
+			hash, err = t.devnet.SendIntent(ctx, in)
+		}
+		out.count(&out.calls, t.executed(ctx, hash, err))
+		return nil
+	})
+	return out, generator.Run(ctx, flows...)
 }
 
 // executed waits for a bundle, unless sending it has failed.

@@ -3,19 +3,19 @@ package devnet
 import (
 	"context"
 	"math/big"
-	"sync"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/params"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 )
 
 // BundleLoad sends bundles over the first two chains: ETH goes to a new account on the other
 // one, which spends some of it there, in turns from one and from the other. The last
 // transaction of every fourth one reverts, so that nothing of that bundle is executed.
 type BundleLoad struct {
-	cancel context.CancelFunc
-	done   sync.WaitGroup
+	generator *generator.Generator
 }
 
 // bundleUser is the development account the bundles are sent from.
@@ -28,30 +28,15 @@ func (d *Devnet) StartBundles(perMinute int) (*BundleLoad, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	l := &BundleLoad{cancel: cancel}
-	l.done.Go(func() {
-		tick := time.NewTicker(time.Minute / time.Duration(perMinute))
-		defer tick.Stop()
-		for i := 0; ; i++ {
-			select {
-			case <-ctx.Done():
-				return
-			case <-tick.C:
-			}
-			if err := d.sendOver(ctx, user, i); err != nil && ctx.Err() == nil {
-				d.log.Debug("Bundle not sent", "err", err)
-			}
-		}
-	})
-	return l, nil
+	flow := generator.Flow{
+		Every: time.Minute / time.Duration(perMinute),
+		Send:  func(ctx context.Context, i int) error { return d.sendOver(ctx, user, i) },
+	}
+	return &BundleLoad{generator.Start(context.Background(), func(err error) { d.log.Debug("Bundle not sent", "err", err) }, flow)}, nil
 }
 
 // Stop ends it and returns when nothing is sent any more.
-func (l *BundleLoad) Stop() {
-	l.cancel()
-	l.done.Wait()
-}
+func (l *BundleLoad) Stop() { l.generator.Stop() }
 
 func (d *Devnet) sendOver(ctx context.Context, user Account, i int) error {
 	from, to := d.chains[i%2], d.chains[1-i%2]

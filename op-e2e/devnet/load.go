@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -13,6 +12,8 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/ethereum/go-ethereum/rpc"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 )
 
 // loadTick is how often the load generator sends.
@@ -22,10 +23,8 @@ const loadTick = 100 * time.Millisecond
 // chain. It takes the next nonce from the chain's pool each time, so it goes on by
 // itself after a restart or a reorg has dropped transactions.
 type Load struct {
-	log    log.Logger
-	cancel context.CancelFunc
-	done   sync.WaitGroup
-	sent   map[uint64]*atomic.Uint64
+	generator *generator.Generator
+	sent      map[uint64]*atomic.Uint64
 }
 
 // LoadTarget is one chain to send to.
@@ -37,17 +36,13 @@ type LoadTarget struct {
 
 // StartLoad sends rate transfers a second to each target until Stop.
 func StartLoad(targets []LoadTarget, rate int, l log.Logger) *Load {
-	ctx, cancel := context.WithCancel(context.Background())
-	ld := &Load{log: l.New("service", "load"), cancel: cancel, sent: map[uint64]*atomic.Uint64{}}
+	ld := &Load{sent: map[uint64]*atomic.Uint64{}}
+	var flows []generator.Flow
 	for _, t := range targets {
-		n := new(atomic.Uint64)
-		ld.sent[t.Chain] = n
-		ld.done.Add(1)
-		go func() {
-			defer ld.done.Done()
-			ld.run(ctx, t, rate, n)
-		}()
+		ld.sent[t.Chain] = new(atomic.Uint64)
+		flows = append(flows, transfers(t, rate, ld.sent[t.Chain]))
 	}
+	ld.generator = generator.Start(context.Background(), func(err error) { l.Debug("Transfers not sent", "service", "load", "err", err) }, flows...)
 	return ld
 }
 
@@ -60,53 +55,29 @@ func (l *Load) Sent(chain uint64) uint64 {
 }
 
 // Stop ends the load and returns when nothing is sent any more.
-func (l *Load) Stop() {
-	l.cancel()
-	l.done.Wait()
-}
+func (l *Load) Stop() { l.generator.Stop() }
 
-func (l *Load) run(ctx context.Context, t LoadTarget, rate int, sent *atomic.Uint64) {
-	var client *rpc.Client
-	defer func() {
-		if client != nil {
-			client.Close()
-		}
-	}()
-	tick := time.NewTicker(loadTick)
-	defer tick.Stop()
+// transfers sends those that have become due at each tick.
+func transfers(t LoadTarget, rate int, sent *atomic.Uint64) generator.Flow {
 	start, counted := time.Now(), 0 // transfers that were due so far
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	return generator.Flow{Every: loadTick, Send: func(ctx context.Context, _ int) error {
 		due := int(time.Since(start).Seconds()*float64(rate)) - counted
 		counted += due
-		// After a pause the missed transfers are not made up for.
-		if most := rate; due > most {
-			due = most
-		}
 		if due <= 0 {
-			continue
+			return nil
 		}
-		var err error
-		if client == nil {
-			client, err = rpc.DialContext(ctx, t.RPC)
-		}
+		client, err := rpc.DialContext(ctx, t.RPC) // over HTTP, this reuses a connection
 		if err == nil {
+			defer client.Close()
 			var n int
-			n, err = sendTransfers(ctx, client, t, due, rate)
+			n, err = sendTransfers(ctx, client, t, min(due, rate), rate) // after a pause the missed ones are not made up for
 			sent.Add(uint64(n))
 		}
-		if err != nil && ctx.Err() == nil {
-			l.log.Debug("Transfers not sent", "chain", t.Chain, "err", err)
-			if client != nil {
-				client.Close()
-				client = nil
-			}
+		if err != nil {
+			return fmt.Errorf("chain %d: %w", t.Chain, err)
 		}
-	}
+		return nil
+	}}
 }
 
 // maxBacklog is how many seconds of transfers may wait in the pool.

@@ -132,11 +132,11 @@ type run struct {
 	slot time.Duration
 	rep  *Report
 
-	net     *faultnet.Network
-	d       *devnet.Devnet
-	heads   *heads
-	traffic *traffic
-	faults  []returned
+	net    *faultnet.Network
+	d      *devnet.Devnet
+	heads  *heads
+	users  *users
+	faults []returned
 }
 
 // returned is an operator that came back from a fault.
@@ -178,11 +178,10 @@ func (r *run) operators(ctx context.Context) (err error) {
 	if err := r.settled(ctx); err != nil {
 		return err
 	}
-	if r.traffic, err = startTraffic(r.d, r.cfg.Rate, r.cfg.Log); err != nil {
+	if r.users, err = startUsers(ctx, r.d, r.cfg.Rate, r.cfg.Seed, r.cfg.Log); err != nil {
 		return err
 	}
-	stopTraffic := r.traffic.stop
-	defer func() { err = errors.Join(err, stopTraffic()) }()
+	defer r.users.stop()
 	if err := r.calm(ctx); err != nil {
 		return err
 	}
@@ -194,10 +193,8 @@ func (r *run) operators(ctx context.Context) (err error) {
 		return context.Cause(ctx)
 	}
 	r.Say("traffic ends; reading all operators' chains")
-	stopTraffic = func() error { return nil }
-	if err := r.traffic.stop(); err != nil {
-		return err
-	}
+	r.users.stop()
+	r.users.Finish(ctx)
 	if err := r.everybodyBack(ctx); err != nil {
 		return err
 	}
@@ -422,8 +419,8 @@ func (r *run) lateness(from, to time.Time, operators []int) []time.Duration {
 
 // readChains collects what there is while the operators run.
 func (r *run) readChains(ctx context.Context) (*evidence, error) {
-	r.lastWords(ctx)
-	e := &evidence{announced: r.heads.everything(), chains: map[uint64][][]block{}, bundles: r.traffic.bundles, statuses: map[placed]uint64{}, remains: map[placed]bool{}}
+	bundles := r.lastWords(ctx)
+	e := &evidence{announced: r.heads.everything(), chains: map[uint64][][]block{}, bundles: bundles, statuses: map[placed]uint64{}, remains: map[placed]bool{}}
 	for _, chain := range r.d.Chains() {
 		// All of them have what was announced up to now, or soon will.
 		b, _ := last(r.heads.of(chain, r.but(-1)), time.Now())
@@ -457,7 +454,7 @@ func (r *run) readChains(ctx context.Context) (*evidence, error) {
 			return nil, err
 		}
 	}
-	r.rep.Transfers = r.traffic.transfers()
+	r.rep.Transfers = r.users.transfers(r.d.Chains())
 	return e, nil
 }
 
@@ -507,16 +504,15 @@ func (r *run) readUsers(ctx context.Context, chain uint64, e *evidence) error {
 }
 
 // lastWords asks every operator for the result of each bundle, and counts the results.
-func (r *run) lastWords(ctx context.Context) {
-	for _, b := range r.traffic.bundles {
-		known := false
-		for _, o := range r.d.Operators() {
-			st, err := ask(ctx, o, b.hash)
-			if err == nil {
-				known = true
-				r.traffic.note(b, st)
-			}
-		}
+func (r *run) lastWords(ctx context.Context) []*sent {
+	asked := time.Now()
+	r.users.AskAll(ctx)
+	known := map[common.Hash]bool{}
+	for _, req := range r.users.History() {
+		known[req.Bundle] = len(req.Answers) > 0 && req.Answers[len(req.Answers)-1].At.After(asked)
+	}
+	bundles := r.users.bundles()
+	for _, b := range bundles {
 		in := func(states ...bundlepool.State) bool {
 			return slices.ContainsFunc(states, func(s bundlepool.State) bool { _, ok := b.states[s]; return ok })
 		}
@@ -532,12 +528,13 @@ func (r *run) lastWords(ctx context.Context) {
 			}
 		case in(bundlepool.Expired):
 			n.Expired++
-		case !known:
+		case !known[b.hash]:
 			n.Forgotten++
 		default:
 			n.Open++
 		}
 	}
+	return bundles
 }
 
 // conductor measures op-conductor, when the machine is free for it.

@@ -101,7 +101,6 @@ func (r *run) kill(ctx context.Context, i int) error {
 	if err := o.Kill(); err != nil {
 		return err
 	}
-	r.traffic.avoid(o.Index(), true)
 	k := Kill{Operator: o.Index(), Height: height, PhaseMs: at.UnixMilli() % r.slot.Milliseconds()}
 	gap, err := r.next(ctx, at, others)
 	if err != nil {
@@ -121,7 +120,6 @@ func (r *run) kill(ctx context.Context, i int) error {
 	if err != nil {
 		return err
 	}
-	r.traffic.avoid(o.Index(), false)
 	outage, err := r.commitGap(at, voted, others)
 	if err != nil {
 		return err
@@ -221,7 +219,6 @@ func (r *run) absent(ctx context.Context, what string, long time.Duration, away,
 	r.Say("operator %d is %s for %s", o.Index(), what, long)
 	f := &Fault{Operator: o.Index(), ForMs: long.Milliseconds()}
 	at := time.Now()
-	r.traffic.avoid(o.Index(), true)
 	if err := away(o); err != nil {
 		return f, err
 	}
@@ -241,7 +238,6 @@ func (r *run) absent(ctx context.Context, what string, long time.Duration, away,
 	if err != nil {
 		return f, err
 	}
-	r.traffic.avoid(o.Index(), false)
 	if gap, err = r.commitGap(at, voted, others); err != nil {
 		return f, err
 	}

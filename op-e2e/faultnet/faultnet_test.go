@@ -78,3 +78,30 @@ func TestNetworkCut(t *testing.T) {
 	_, err = served.Read(make([]byte, 1))
 	require.ErrorIs(t, err, io.EOF)
 }
+
+// A delay holds back what is sent to an operator, and keeps its order.
+func TestNetworkDelay(t *testing.T) {
+	server, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer server.Close()
+	n := New()
+	defer n.Close()
+	client, err := net.Dial("tcp", n.Link(0, 1, server.Addr().String()))
+	require.NoError(t, err)
+	served, err := server.Accept()
+	require.NoError(t, err)
+	defer served.Close()
+
+	const delay = 100 * time.Millisecond
+	n.Delay(1, delay)
+	began := time.Now()
+	for _, part := range []string{"one ", "two"} {
+		_, err = client.Write([]byte(part))
+		require.NoError(t, err)
+	}
+	require.NoError(t, client.Close())
+	got, err := io.ReadAll(served)
+	require.NoError(t, err)
+	require.Equal(t, "one two", string(got))
+	require.GreaterOrEqual(t, time.Since(began), delay)
+}

@@ -18,11 +18,11 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
-	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	"github.com/ethereum-optimism/optimism/op-service/eth/safety"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
@@ -116,31 +116,21 @@ func (t *traffic) send(ctx context.Context) error {
 		(*sender).relays, (*sender).relays, (*sender).later, (*sender).later,
 		(*sender).forgedBundle, (*sender).forgedBundle, (*sender).forgedTransaction, (*sender).forgedTransaction,
 	}
-	senders := make([]*sender, len(ways))
-	for i := range ways {
-		var err error
-		if senders[i], err = t.sender(firstSender + uint64(i)); err != nil {
+	var flows []generator.Flow
+	for i, way := range ways {
+		s, err := t.sender(firstSender + uint64(i))
+		if err != nil {
 			return err
 		}
+		flows = append(flows, generator.Flow{Every: pollTime, Send: func(ctx context.Context, _ int) error {
+			// What was sent is followed to its end, also when the time is over.
+			one, cancel := context.WithTimeout(context.WithoutCancel(ctx), attemptTime)
+			defer cancel()
+			return way(s, one)
+		}})
 	}
-	var all sync.WaitGroup
-	for i, way := range ways {
-		s := senders[i]
-		all.Go(func() {
-			for ctx.Err() == nil {
-				// What was sent is followed to its end, also when the time is over.
-				one, cancel := context.WithTimeout(context.WithoutCancel(ctx), attemptTime)
-				err := way(s, one)
-				cancel()
-				if err == nil {
-					continue
-				}
-				t.log.Warn("Attempt was not made", "from", s.account.Address, "err", err)
-				_ = clock.SystemClock.SleepCtx(ctx, pollTime)
-			}
-		})
-	}
-	all.Wait()
+	defer generator.Start(ctx, func(err error) { t.log.Warn("Attempt was not made", "err", err) }, flows...).Stop()
+	<-ctx.Done()
 	return nil
 }
 

@@ -21,8 +21,8 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/check"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/cluster"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/schedule"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/traffic"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/workload"
 )
 
@@ -46,6 +46,7 @@ type Config struct {
 type run struct {
 	Config
 	log           log.Logger
+	machine       machine
 	ours, control *side
 
 	mu     sync.Mutex // of Out and the record, while faults run
@@ -97,7 +98,7 @@ func (r *run) say(format string, args ...any) {
 }
 
 func (r *run) execute(ctx context.Context, logs string) (err error) {
-	data, err := os.MkdirTemp("", "chaos-")
+	data, err := os.MkdirTemp(scratch(), "chaos-")
 	if err != nil {
 		return err
 	}
@@ -108,6 +109,7 @@ func (r *run) execute(ctx context.Context, logs string) (err error) {
 	}
 	defer file.Close()
 	r.log = log.NewLogger(log.NewTerminalHandlerWithLevel(file, log.LevelInfo, false))
+	defer generator.Start(ctx, func(err error) { r.log.Debug("The load is unknown", "err", err) }, r.machine.watch()).Stop()
 	start := func(name string, control bool) (*side, error) {
 		return startSide(ctx, cluster.Config{
 			Schedule: r.Schedule, Programs: r.Programs, Control: control,
@@ -147,17 +149,6 @@ func users() []workload.User {
 	}
 }
 
-// await polls until nothing is missing, or the time is over. It returns what is missing then.
-func await(ctx context.Context, limit time.Duration, missing func() []string) []string {
-	deadline := time.Now().Add(limit)
-	for {
-		out := missing()
-		if len(out) == 0 || time.Now().After(deadline) || !traffic.Sleep(ctx, time.Second) {
-			return out
-		}
-	}
-}
-
 // unserved describes the users of whose requests since some time none was confirmed.
 func (r *run) unserved(since time.Time) (out []string) {
 	requests := r.ours.users.History()
@@ -173,7 +164,7 @@ func (r *run) unserved(since time.Time) (out []string) {
 
 func (r *run) warmUp(ctx context.Context) error {
 	late := func() []string { return slices.Concat(r.ours.late(), r.control.late()) }
-	missing := await(ctx, startTime, late)
+	missing := r.machine.await(ctx, startTime, late)
 	if len(missing) == 0 {
 		if err := errors.Join(
 			r.ours.StartBatchers(ctx), r.control.StartBatchers(ctx),
@@ -182,7 +173,9 @@ func (r *run) warmUp(ctx context.Context) error {
 		); err != nil {
 			return err
 		}
-		missing = await(ctx, startTime, func() []string { return append(late(), r.unserved(time.Time{})...) })
+		missing = r.machine.await(ctx, startTime, func() []string { // the first batches cost much processor time
+			return slices.Concat(late(), r.unserved(time.Time{}), r.ours.unhealthy(ctx, time.Unix(int64(r.ours.Genesis().L1.Timestamp)+1, 0)))
+		})
 	}
 	if len(missing) > 0 {
 		return errors.Join(context.Cause(ctx), fmt.Errorf("before any fault, %s", strings.Join(missing, ", and ")))
@@ -197,7 +190,7 @@ func (r *run) faults(ctx context.Context) error {
 	all, ctx := errgroup.WithContext(ctx)
 	for i, f := range r.Schedule.Faults {
 		all.Go(func() error {
-			if !traffic.Sleep(ctx, f.At) {
+			if !generator.Sleep(ctx, f.At) {
 				return context.Cause(ctx)
 			}
 			if f.Kind == schedule.KillConfirmed {
@@ -254,12 +247,13 @@ func (r *run) reorg(ctx context.Context, depth uint64) error {
 // conclude waits until all works again and is safe, and completes the record.
 func (r *run) conclude(ctx context.Context) error {
 	rec := &r.record
-	rec.Unrecovered = await(ctx, recoveryTime, func() []string { return append(r.ours.late(), r.unserved(rec.Ended)...) })
+	rec.Unrecovered = r.machine.await(ctx, recoveryTime, func() []string { return append(r.ours.late(), r.unserved(rec.Ended)...) })
 	r.ours.users.Stop()
 	r.control.users.Stop()
+	r.ours.users.Finish(ctx)
 	if stopped := time.Now(); len(rec.Unrecovered) == 0 {
 		r.say("all kinds of requests are served again after %v; waiting until they are safe", time.Since(rec.Ended).Round(time.Second))
-		rec.Unrecovered = await(ctx, recoveryTime, func() []string { return append(r.ours.late(), r.ours.unhealthy(ctx, stopped)...) })
+		rec.Unrecovered = r.machine.await(ctx, recoveryTime, func() []string { return append(r.ours.late(), r.ours.unhealthy(ctx, stopped)...) })
 	} else {
 		rec.Unrecovered = append(rec.Unrecovered, r.ours.unhealthy(ctx, time.Time{})...)
 	}
@@ -270,10 +264,11 @@ func (r *run) conclude(ctx context.Context) error {
 		}
 	}
 	var err error
-	await(ctx, deliveryTime, func() []string {
+	r.machine.await(ctx, deliveryTime, func() []string {
 		reading, cancel := context.WithTimeout(ctx, time.Minute)
 		defer cancel()
 		rec.Read = time.Now()
+		rec.Overloaded = r.machine.overloads()
 		rec.Control, _ = r.control.seen()
 		rec.Ours, rec.Statuses = r.ours.seen()
 		rec.Outcome, err = r.ours.outcome(reading)

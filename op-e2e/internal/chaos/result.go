@@ -18,6 +18,7 @@ import (
 type Result struct {
 	Schedule   schedule.Schedule
 	Took       time.Duration
+	Overloads  time.Duration // of the machine, during the whole run
 	Chains     []Chain
 	Requests   map[history.Kind]Count
 	Namings    []check.Naming // of the schedule's faults
@@ -39,6 +40,7 @@ type Count struct{ Sent, Confirmed int }
 
 func newResult(rec *check.Record, took time.Duration) *Result {
 	r := &Result{Schedule: rec.Schedule, Took: took, Requests: map[history.Kind]Count{}, Violations: rec.Violations()}
+	r.Overloads = time.Duration(len(rec.Overloaded)) * loadSamples * loadPoll
 	for _, chain := range schedule.Chains {
 		for _, side := range []*check.Side{&rec.Ours, &rec.Control} {
 			var waits []time.Duration
@@ -72,17 +74,20 @@ const shown = 4
 // Print writes the result for people.
 func (r *Result) Print(out io.Writer) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "\nchain\tsequencer\tblocks due\tmade\ton time\tmost lag\treceipts\tlatency p50\tp99")
+	fmt.Fprintln(w, "\nchain\tsequencer\tblocks due\tmade\ton time\tcompared\tmost lag\treceipts\tlatency p50\tp99")
 	for _, c := range r.Chains {
 		name := "ours"
 		if c.Control {
 			name = "control"
 		}
-		fmt.Fprintf(w, "%d\t%s\t%d\t%d\t%d\t%.0f s\t%d\t%.0f ms\t%.0f ms\n",
-			c.Chain, name, c.Due, c.Made, c.OnTime, c.MostLag.Seconds(), c.Receipts, c.Latency.P50, c.Latency.P99)
+		fmt.Fprintf(w, "%d\t%s\t%d\t%d\t%d\t%d\t%.0f s\t%d\t%.0f ms\t%.0f ms\n",
+			c.Chain, name, c.Due, c.Made, c.OnTime, c.Compared, c.MostLag.Seconds(), c.Receipts, c.Latency.P50, c.Latency.P99)
 	}
 	fmt.Fprintf(w, "A block is on time within %v of its timestamp. Margin: %d %% of the blocks and %v for each fault; no block %v later than the control's.\n\n",
 		check.Punctual, check.MarginPercent, check.MarginPerFault, check.MarginBehind)
+	if r.Overloads > 0 {
+		fmt.Fprintf(w, "The machine was overloaded for %v. Blocks and statuses of those times are not judged.\n", r.Overloads)
+	}
 	fmt.Fprint(w, "confirmed:")
 	for _, kind := range slices.Sorted(maps.Keys(r.Requests)) {
 		fmt.Fprintf(w, " %s %d of %d;", kind, r.Requests[kind].Confirmed, r.Requests[kind].Sent)

@@ -18,7 +18,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/check"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/cluster"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/schedule"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/traffic"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/workload"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/overview"
 )
@@ -34,7 +34,7 @@ type side struct {
 	*cluster.Cluster
 	nodes   []workload.Operator // followers too
 	users   *workload.Workload
-	watcher *traffic.Generator
+	watcher *generator.Generator
 
 	mu       sync.Mutex
 	heads    []check.Head
@@ -47,7 +47,7 @@ func startSide(ctx context.Context, cfg cluster.Config) (*side, error) {
 		return nil, err
 	}
 	s := &side{Cluster: c}
-	var looks []traffic.Flow
+	var looks []generator.Flow
 	for i, n := range c.Nodes {
 		node := workload.Operator{Engines: map[uint64]*ethclient.Client{}}
 		node.Sequencer, err = client.Dial(ctx, n.SequencerURL())
@@ -55,17 +55,17 @@ func startSide(ctx context.Context, cfg cluster.Config) (*side, error) {
 			engine, dialErr := ethclient.DialContext(ctx, n.EngineURL(chain))
 			err = errors.Join(err, dialErr)
 			node.Engines[chain] = engine
-			looks = append(looks, traffic.Flow{Every: headPoll, Send: s.watchHead(i, chain)})
+			looks = append(looks, generator.Flow{Every: headPoll, Send: s.watchHead(i, chain)})
 		}
 		if err != nil {
 			return nil, errors.Join(err, c.Close())
 		}
 		s.nodes = append(s.nodes, node)
 		if !cfg.Control {
-			looks = append(looks, traffic.Flow{Every: statusPoll, Send: s.watchStatus(i)})
+			looks = append(looks, generator.Flow{Every: statusPoll, Send: s.watchStatus(i)})
 		}
 	}
-	s.watcher = traffic.Start(ctx, func(err error) { cfg.Log.Debug("A node does not answer", "err", err) }, looks...)
+	s.watcher = generator.Start(ctx, func(err error) { cfg.Log.Debug("A node does not answer", "err", err) }, looks...)
 	return s, nil
 }
 

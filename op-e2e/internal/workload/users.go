@@ -14,8 +14,8 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/traffic"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
@@ -39,7 +39,7 @@ func (s *sender) operator() Operator { return s.w.cfg.Operators[s.node] }
 
 // send makes one request at any operator, and follows it to its end.
 func (s *sender) send(ctx context.Context, _ int) error {
-	if !traffic.Sleep(ctx, time.Duration(2*s.rng.Float64()*float64(s.Pause))) {
+	if !generator.Sleep(ctx, time.Duration(2*s.rng.Float64()*float64(s.Pause))) {
 		return ctx.Err()
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
@@ -108,7 +108,7 @@ func (s *sender) transact(ctx context.Context, r *history.Request, tx devnet.Tx)
 		return err
 	}
 	for receipt == nil {
-		if !traffic.Sleep(ctx, 3*pollTime) {
+		if !generator.Sleep(ctx, 3*pollTime) {
 			return errors.Join(fmt.Errorf("transaction %s has no receipt", r.Txs[0].Hash), err)
 		}
 		err = call(callTime, "eth_getTransactionReceipt", r.Txs[0].Hash)

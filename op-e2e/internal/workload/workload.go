@@ -17,8 +17,8 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/traffic"
 )
 
 const (
@@ -54,7 +54,7 @@ type Config struct {
 // Workload is users at work. It is safe for concurrent use.
 type Workload struct {
 	cfg       Config
-	generator *traffic.Generator
+	generator *generator.Generator
 	early     chan struct{}
 
 	mu       sync.Mutex
@@ -64,16 +64,16 @@ type Workload struct {
 // Start sets the users to work, until Stop.
 func Start(ctx context.Context, cfg Config) (*Workload, error) {
 	w := &Workload{cfg: cfg, early: make(chan struct{})}
-	var flows []traffic.Flow
+	var flows []generator.Flow
 	for i, u := range cfg.Users {
 		account, err := devnet.User(u.Account)
 		if err != nil {
 			return nil, err
 		}
 		s := &sender{User: u, w: w, account: account, rng: rand.New(rand.NewPCG(cfg.Seed, uint64(i)))}
-		flows = append(flows, traffic.Flow{Send: s.send})
+		flows = append(flows, generator.Flow{Send: s.send})
 	}
-	w.generator = traffic.Start(ctx, func(err error) { cfg.Log.Info("Request failed", "err", err) }, flows...)
+	w.generator = generator.Start(ctx, func(err error) { cfg.Log.Info("Request failed", "err", err) }, flows...)
 	return w, nil
 }
 
@@ -93,6 +93,20 @@ func (w *Workload) History() []history.Request {
 		out[i].Answers = slices.Clone(r.Answers)
 	}
 	return out
+}
+
+// Finish follows each user's last bundle to its end. Call it after Stop.
+func (w *Workload) Finish(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	var all sync.WaitGroup
+	for _, r := range w.requests {
+		open := len(r.Answers) == 0 || r.Answers[len(r.Answers)-1].State == client.Pending
+		if open && r.Bundle != (common.Hash{}) && time.Since(r.Sent) < patience {
+			all.Go(func() { _ = w.follow(ctx, 0, r) }) // the history shows one that does not end
+		}
+	}
+	all.Wait()
 }
 
 // AskAll records what every operator says of every bundle now. Call it after Stop.
@@ -160,7 +174,7 @@ func (w *Workload) ask(ctx context.Context, node int, r *history.Request) (*clie
 
 // follow asks for a bundle until it is no longer pending. It turns to the next operator when one fails.
 func (w *Workload) follow(ctx context.Context, node int, r *history.Request) error {
-	for traffic.Sleep(ctx, pollTime) {
+	for generator.Sleep(ctx, pollTime) {
 		st, err := w.ask(ctx, node, r)
 		if err != nil {
 			node = (node + 1) % len(w.cfg.Operators)

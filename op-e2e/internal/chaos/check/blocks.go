@@ -24,10 +24,11 @@ const aftermath = 20 * time.Second
 
 // Blocks is how one chain fared under one sequencer.
 type Blocks struct {
-	Due     int           // during the faults
-	Made    int           // of those, when the faults ended
-	OnTime  int           // of those
-	MostLag time.Duration // of the head behind the clock
+	Due      int           // during the faults
+	Made     int           // of those, when the faults ended
+	OnTime   int           // of those
+	Compared int           // of those: the others fall into times that say nothing, see alike
+	MostLag  time.Duration // of the head behind the clock
 }
 
 // timeline is the heads of a chain at all operators, in the order of time.
@@ -86,15 +87,21 @@ func (r *Record) Blocks(side *Side, chain uint64) (b Blocks) {
 		if t.onTime(slot) {
 			b.OnTime++
 		}
+		if r.alike(chain, slot) {
+			b.Compared++
+		}
 		b.MostLag = max(b.MostLag, t.lag(slot))
 	}
 	return b
 }
 
-// alike says whether the control had the same trouble at some time. One operator's always has. A set shares only
-// faults of all its operators with it, and cannot restart as fast. So for a set, only the times count in which L1, the
-// batchers or another chain are at fault.
+// alike says whether the control had the same trouble at some time. With one operator it has, unless the machine is
+// overloaded. A set has other processes and links than the control, so its blocks count only while nothing is at fault
+// but L1, the batchers or another chain.
 func (r *Record) alike(chain uint64, at time.Time) bool {
+	if r.overloaded(at) {
+		return false
+	}
 	return r.Schedule.Operators == 1 || !slices.ContainsFunc(r.Faults, func(f Fault) bool {
 		shared := f.Kind.OfBeacon() || f.Kind.OfL1() || f.Program == schedule.Batcher || f.Kind == schedule.SlowChain && f.Chain != chain
 		return !shared && at.After(f.Began.Add(-Punctual)) && at.Before(f.Ended.Add(aftermath+f.Ended.Sub(f.Began)))

@@ -218,6 +218,14 @@ func TestViolations(t *testing.T) {
 			r.Ours.stall(b, 60, 100)
 			r.Control.stall(b, 60, 95)
 		}, nil},
+		"the machine was overloaded": {func(r *Record) {
+			r.Ours.stall(b, 60, 90)
+			r.Overloaded = []time.Time{at(65), at(70)}
+		}, nil},
+		"but at another time": {func(r *Record) {
+			r.Ours.stall(b, 60, 90)
+			r.Overloaded = []time.Time{at(20), at(25)}
+		}, []Rule{FewerBlocks}},
 		"a set without a quorum": {func(r *Record) {
 			r.Schedule.Operators = 4
 			r.fault(schedule.Fault{Kind: schedule.Slow, Program: schedule.Node, Nodes: []int{1, 2}}, 60, 90)
@@ -244,12 +252,12 @@ func TestViolations(t *testing.T) {
 func TestBlocks(t *testing.T) {
 	r := sound()
 	r.Ours.stall(a, 100, 140)
-	require.Equal(t, Blocks{Due: 120, Made: 101, OnTime: 101, MostLag: 19 * time.Second}, r.Blocks(&r.Ours, a))
-	require.Equal(t, Blocks{Due: 120, Made: 120, OnTime: 120}, r.Blocks(&r.Ours, b))
+	require.Equal(t, Blocks{Due: 120, Compared: 120, Made: 101, OnTime: 101, MostLag: 19 * time.Second}, r.Blocks(&r.Ours, a))
+	require.Equal(t, Blocks{Due: 120, Compared: 120, Made: 120, OnTime: 120}, r.Blocks(&r.Ours, b))
 
 	// A wrong clock makes all further blocks at once.
 	for i := range r.Control.Heads[200:] {
 		r.Control.Heads[200+i].Seen = at(100)
 	}
-	require.Equal(t, Blocks{Due: 120, Made: 120, OnTime: 104}, r.Blocks(&r.Control, a))
+	require.Equal(t, Blocks{Due: 120, Compared: 120, Made: 120, OnTime: 104}, r.Blocks(&r.Control, a))
 }

@@ -18,7 +18,9 @@ type Record struct {
 	// Began is the schedule's time 0, and Ended is when the cause of its last fault was gone.
 	Began, Ended time.Time
 	// Read is when watching ended, and the outcome was read.
-	Read          time.Time
+	Read time.Time
+	// Overloaded are moments up to which the machine was too busy for any sequencer to keep time.
+	Overloaded    []time.Time
 	Faults        []Fault
 	Ours, Control Side
 	// The rest is of our side.
@@ -129,6 +131,11 @@ func (r *Record) Violations() []Violation {
 		v.add(Panicked, "%s", text)
 	}
 	return slices.Concat(v, r.safety(), r.unnamed(), r.fewerBlocks())
+}
+
+// overloaded says whether the machine was so around some time, or shortly before.
+func (r *Record) overloaded(at time.Time) bool {
+	return slices.ContainsFunc(r.Overloaded, func(t time.Time) bool { return at.After(t.Add(-2*Punctual)) && at.Before(t.Add(aftermath)) })
 }
 
 // clock is a moment in the schedule's time, with the time of the logs.

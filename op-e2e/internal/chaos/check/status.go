@@ -90,7 +90,7 @@ func (r *Record) Naming(i int) (Naming, Status) {
 			}
 			named = named || s.shownBy(st)
 			switch {
-			case st.Silent || r.hidden(i, s, st.At):
+			case st.Silent || r.overloaded(st.At) || r.hidden(i, s, st.At):
 				since = time.Time{}
 			case since.IsZero():
 				since = st.At

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/traffic"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 )
 
 // mountDisk gives a directory a small file system of its own, in memory.
@@ -32,7 +32,7 @@ func fillDisk(ctx context.Context, dir string) error {
 	zeros := make([]byte, 1<<20)
 	for ctx.Err() == nil {
 		if _, err := ballast.Write(zeros); err != nil {
-			traffic.Sleep(ctx, 100*time.Millisecond)
+			generator.Sleep(ctx, 100*time.Millisecond)
 		}
 	}
 	return errors.Join(ballast.Close(), os.Remove(ballast.Name()))

@@ -16,7 +16,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/traffic"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 )
 
 // defect is how a provider answers wrongly.
@@ -58,7 +58,7 @@ func (p *provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		p.proxy.ServeHTTP(w, r)
 		return
 	}
-	if !traffic.Sleep(r.Context(), d.delay) {
+	if !generator.Sleep(r.Context(), d.delay) {
 		return
 	}
 	switch {

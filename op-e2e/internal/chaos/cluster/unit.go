@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/traffic"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 )
 
 const (
@@ -53,7 +53,7 @@ func (u *unit) run(ctx context.Context) {
 			fmt.Fprintln(u.log, "chaos:", err)
 		}
 		if child == nil {
-			traffic.Sleep(ctx, 100*time.Millisecond)
+			generator.Sleep(ctx, 100*time.Millisecond)
 			continue
 		}
 		select {
@@ -64,7 +64,7 @@ func (u *unit) run(ctx context.Context) {
 		}
 		if expected := u.ended(); !expected || panicked != "" {
 			u.exited(Exit{At: time.Now(), Process: u.name, Panic: panicked})
-			traffic.Sleep(ctx, restartDelay)
+			generator.Sleep(ctx, restartDelay)
 		}
 	}
 }
@@ -127,9 +127,9 @@ func (u *unit) freeze(ctx context.Context, frozen time.Duration) {
 	defer u.signal(syscall.SIGCONT)
 	for ctx.Err() == nil {
 		u.signal(syscall.SIGSTOP)
-		if traffic.Sleep(ctx, frozen) && frozen < time.Second {
+		if generator.Sleep(ctx, frozen) && frozen < time.Second {
 			u.signal(syscall.SIGCONT)
-			traffic.Sleep(ctx, time.Second-frozen)
+			generator.Sleep(ctx, time.Second-frozen)
 		}
 	}
 }

@@ -1,6 +1,6 @@
-// Package traffic is the traffic generator of devnets, drills, benchmarks and chaos runs. It owns the goroutines and
+// Package generator is the traffic generator of devnets, drills, benchmarks and chaos runs. It owns the goroutines and
 // the pace of some flows, each of which says what is sent.
-package traffic
+package generator
 
 import (
 	"context"
