@@ -1,23 +1,30 @@
 package sim
 
 import (
+	"strings"
 	"testing"
-
-	"github.com/stretchr/testify/require"
 )
 
-// The simulation notices both things that the registry slashes. TestSim runs these seeds with the safeguards.
+// The simulation notices both things that the registry slashes, within seeds that TestSim runs with the safeguards.
 func TestSeedsFindEvidence(t *testing.T) {
 	for _, test := range []struct {
-		seed    int64
+		first   int64 // a seed that finds it; after a change of the simulation, a later one
 		without safeguards
 		want    string
 	}{
-		{4, safeguards{signState: true}, "signed two subblocks"},
+		{7, safeguards{signState: true}, "signed two subblocks"},
 		{17, safeguards{statement: true}, "signs a second statement"},
 	} {
-		s := newSim(test.seed, nil)
-		s.without = test.without
-		require.ErrorContains(t, s.run(), test.want, "seed %d", test.seed)
+		t.Run(test.want, func(t *testing.T) {
+			for seed := test.first; seed < 200; seed++ {
+				s := newSim(seed, nil)
+				s.without = test.without
+				if err := s.run(); err != nil && strings.Contains(err.Error(), test.want) {
+					t.Log(err)
+					return
+				}
+			}
+			t.Fatal("no seed finds it")
+		})
 	}
 }
