@@ -18,6 +18,7 @@ package miner
 import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/holiman/uint256"
 )
 
 // Insert stores the block with its state, without running it again and without making it the
@@ -73,6 +74,26 @@ func (a agreed) Nonce(known common.Hash, from common.Address) uint64 {
 		return a.nonceAt(head.Root, from)
 	}
 	return 0
+}
+
+// Balance returns an account's balance. It may return nil if the state with the given root has the same.
+func (a agreed) Balance(known common.Hash, of common.Address) *uint256.Int {
+	var root common.Hash
+	if b := a.published.complete(a.Miner); b != nil {
+		root = b.Root()
+	} else if c := a.published.current(a.Miner); c != nil && c.balances[of] != nil {
+		return c.balances[of]
+	} else {
+		root = a.chain.CurrentBlock().Root // last, as in Nonce
+	}
+	if root == known {
+		return nil
+	}
+	db, err := a.chain.StateAt(root)
+	if err != nil {
+		return nil
+	}
+	return db.GetBalance(of)
 }
 
 // nonceAt returns an account's nonce in a state, 0 if the state is not available.

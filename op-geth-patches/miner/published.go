@@ -28,6 +28,7 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/ethereum/go-ethereum/trie"
+	"github.com/holiman/uint256"
 )
 
 // ErrNoCut: the last Commitment was made at another length of the block.
@@ -39,6 +40,7 @@ type cut struct {
 	header   *types.Header
 	txs      []*types.Transaction
 	receipts []*types.Receipt
+	balances map[common.Address]*uint256.Int // of the accounts that the block has changed
 	// These are computed when they are first needed.
 	index func() *cutIndex
 	view  func() (*publishedView, error)
@@ -47,6 +49,7 @@ type cut struct {
 
 func (s *Session) newCut() *cut {
 	c := &cut{params: s.params, header: types.CopyHeader(s.env.header), txs: slices.Clone(s.env.txs), receipts: slices.Clone(s.env.receipts)}
+	c.balances, _ = s.env.state.ChangedBalances(-1) // only a savepoint can be unknown
 	c.index = sync.OnceValue(func() *cutIndex { return newCutIndex(s.miner, c) })
 	c.view = sync.OnceValues(func() (*publishedView, error) { return newPublishedView(s.miner.chainConfig, c) })
 	c.state = sync.OnceValues(func() (*state.StateDB, error) { return s.miner.published.state(s.miner, c) })

@@ -15,7 +15,10 @@
 
 package txpool
 
-import "github.com/ethereum/go-ethereum/common"
+import (
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/holiman/uint256"
+)
 
 // Agreed knows transactions on which the operators have agreed, and which the pool does not know yet: those of
 // the next block, and of a head to which the pool has not been reset. Its methods may be called at any time, also
@@ -26,6 +29,9 @@ type Agreed interface {
 	// Nonce returns an account's next nonce after these transactions. It may return 0 if the nonce is the
 	// one of the state with the given root, which the pool has.
 	Nonce(root common.Hash, from common.Address) uint64
+	// Balance returns an account's balance after these transactions. It may return nil if the balance is the
+	// one of the state with the given root.
+	Balance(root common.Hash, of common.Address) *uint256.Int
 }
 
 // SetAgreed has the pool refuse transactions that contradict the agreement.

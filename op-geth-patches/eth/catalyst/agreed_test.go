@@ -25,6 +25,8 @@ import (
 	"github.com/ethereum/go-ethereum/core"
 	"github.com/ethereum/go-ethereum/core/txpool"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/ethereum/go-ethereum/params"
 	"github.com/holiman/uint256"
 	"github.com/stretchr/testify/require"
 )
@@ -133,4 +135,60 @@ func TestPublishedPoolDelegated(t *testing.T) {
 	publish(t, s)
 	require.NoError(t, n.add(transfer(2)))
 	require.ErrorIs(t, n.add(transfer(3)), txpool.ErrInflightTxLimitReached)
+}
+
+// What an agreed transaction has brought can be spent at once, and no more than that.
+func TestPublishedEther(t *testing.T) {
+	t.Parallel()
+	n := startOpNode(t, opNodeOptions{})
+	const payment = params.Ether / 10
+	payee := func(i byte) (common.Address, func(nonce uint64, wei int64) *types.Transaction) {
+		key := crypto.ToECDSAUnsafe(crypto.Keccak256([]byte{'p', i}))
+		return crypto.PubkeyToAddress(key.PublicKey), func(nonce uint64, wei int64) *types.Transaction {
+			return types.MustSignNewTx(key, opSigner, &types.DynamicFeeTx{
+				ChainID: opConfig.ChainID, Nonce: nonce, To: &common.Address{1}, Value: big.NewInt(wei), Gas: 21_000, GasTipCap: big.NewInt(100), GasFeeCap: big.NewInt(1e9),
+			})
+		}
+	}
+	pay := func(nonce uint64, to common.Address) *types.Transaction {
+		return opTx(0, types.DynamicFeeTx{Nonce: nonce, To: &to, Value: big.NewInt(payment), Gas: 21_000})
+	}
+	pending := func(tx *types.Transaction) bool {
+		require.NoError(t, n.eth.TxPool().Sync()) // a reset, which reads the state again
+		return n.eth.TxPool().Status(tx.Hash()) == txpool.TxStatusPending
+	}
+	alice, byAlice := payee(0)
+	bob, byBob := payee(1)
+	first, second := byAlice(0, payment*9/10), byAlice(1, payment*9/10)
+
+	s := openHead(t, n)
+	run(t, s, pay(0, alice))
+	commit(t, s)
+	require.ErrorIs(t, n.add(first), core.ErrInsufficientFunds, "nothing is agreed on")
+	publish(t, s)
+	require.ErrorIs(t, n.add(byAlice(0, payment)), core.ErrInsufficientFunds, "with its fee it is too much")
+	require.NoError(t, n.add(first))
+	require.True(t, pending(first))
+	require.ErrorIs(t, n.add(second), core.ErrInsufficientFunds, "the payment is spent")
+
+	run(t, s, first, pay(1, alice))
+	publish(t, s)
+	require.NoError(t, n.add(second), "the first, which the pool still has, is paid for")
+	require.True(t, pending(second))
+	require.ErrorIs(t, n.add(byAlice(2, payment*9/10)), core.ErrInsufficientFunds)
+
+	// Another agreement takes the payments back.
+	s.Discard()
+	s = openHead(t, n)
+	publish(t, s)
+	require.False(t, pending(first))
+
+	// The last subblock is not published: its block is stored, and then becomes the head.
+	run(t, s, pay(0, bob))
+	sealed := seal(t, s)
+	require.NoError(t, sealed.Insert())
+	require.NoError(t, n.add(byBob(0, payment/4)))
+	n.setHead(sealed.Block.Hash())
+	require.NoError(t, n.add(byBob(1, payment/4)))
+	require.True(t, pending(byBob(1, payment/4)))
 }

@@ -421,3 +421,36 @@ func TestPublishRPC(t *testing.T) {
 	c.call(nil, "engine_sessionDiscard", o.ID)
 	c.fails(CodeUnknownSession, "unknown session", "engine_sessionPublish", o.ID, hexutil.Uint64(2))
 }
+
+// A sender whose call has timed out sends it again, wherever the transaction is by then.
+func TestPublishedToWhoAsksAgain(t *testing.T) {
+	t.Parallel()
+	n := startOpNode(t, opNodeOptions{})
+	v := viewOf(t, n)
+	tx := opTransfer(0, 0, opRecipient(0))
+	send := func(tx *types.Transaction, milliseconds int) (r map[string]any, err error) {
+		err = v.Call(&r, "eth_sendRawTransactionSync", hexutil.Bytes(opRaw(t, tx)), milliseconds)
+		return r, err
+	}
+	for range 2 {
+		_, err := send(tx, 1)
+		require.ErrorContains(t, err, "wasn't processed in")
+	}
+	s := openHead(t, n)
+	run(t, s, tx)
+	publish(t, s)
+	r, err := send(tx, 60_000)
+	require.NoError(t, err)
+	require.Equal(t, tx.Hash().Hex(), r["transactionHash"])
+
+	sealed := seal(t, s)
+	require.NoError(t, sealed.Insert())
+	n.setHead(sealed.Block.Hash())
+	require.NoError(t, n.eth.TxPool().Sync())
+	r, err = send(tx, 60_000)
+	require.NoError(t, err)
+	require.Equal(t, sealed.Block.Hash().Hex(), r["blockHash"])
+
+	_, err = send(opTransfer(0, 0, opRecipient(1)), 60_000)
+	require.ErrorContains(t, err, "nonce too low", "another transaction with its nonce")
+}

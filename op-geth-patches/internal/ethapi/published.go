@@ -62,6 +62,16 @@ func publishedReceipt(b Backend, tx *types.Transaction, receipt *types.Receipt, 
 	return MarshalReceipt(receipt, common.Hash{}, header.Number.Uint64(), signer, tx, int(receipt.TransactionIndex), b.ChainConfig())
 }
 
+// sentBefore says whether a transaction waits, is agreed or is in a block. It looks in the order in which a transaction
+// passes these places, and so misses none that moves on meanwhile.
+func sentBefore(b Backend, hash common.Hash) bool {
+	if b.GetPoolTransaction(hash) != nil { // also finds the published ones
+		return true
+	}
+	found, _, _, _, _ := b.GetCanonicalTransaction(hash)
+	return found
+}
+
 // awaitPublished returns a channel for the receipt of a transaction. It receives one if the operators agree on
 // the transaction before a block has it.
 func awaitPublished(ctx context.Context, b Backend, hash common.Hash) <-chan map[string]any {

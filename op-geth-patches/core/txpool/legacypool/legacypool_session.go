@@ -21,8 +21,10 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core"
+	"github.com/ethereum/go-ethereum/core/tracing"
 	"github.com/ethereum/go-ethereum/core/txpool"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/holiman/uint256"
 )
 
 // Head is the block to which the pool was last reset, or is being reset. The reset takes the pool's
@@ -71,4 +73,55 @@ func (pool *LegacyPool) followsAgreed(from common.Address, tx *types.Transaction
 	}
 	queued, ok := pool.queue.get(from)
 	return !ok || !slices.ContainsFunc(queued.Flatten(), later)
+}
+
+// credit lets an account spend what agreed transactions have brought it, if it has less than it needs. It raises the
+// balance in the pool's own copy of the state, so the next reset takes back what an abandoned slot has given.
+func (pool *LegacyPool) credit(addr common.Address, need *uint256.Int) {
+	agreed, has := pool.agreed.Load(), pool.currentState.GetBalance(addr)
+	if agreed == nil || !has.Lt(need) {
+		return
+	}
+	root := pool.currentHead.Load().Root
+	balance := (*agreed).Balance(root, addr)
+	if balance == nil {
+		return
+	}
+	balance = balance.Clone()
+	if pending := pool.pending[addr]; pending != nil {
+		// The pool charges for all that it holds, and the agreed ones are paid for.
+		next := (*agreed).Nonce(root, addr)
+		for _, tx := range pending.txs.flatten() {
+			if tx.Nonce() >= next {
+				break
+			}
+			cost, _ := txpool.TotalTxCost(tx, pool.rollupCostFn) // it would not be pending if that overflowed
+			balance.Add(balance, cost)
+		}
+	}
+	if has.Lt(balance) {
+		pool.currentState.SetBalance(addr, balance, tracing.BalanceChangeUnspecified)
+	}
+}
+
+// creditSender is credit for a new transaction, and those that its sender has pending.
+func (pool *LegacyPool) creditSender(tx *types.Transaction) {
+	from, err := types.Sender(pool.signer, tx)
+	need, overflow := txpool.TotalTxCost(tx, pool.rollupCostFn)
+	if err != nil || overflow {
+		return // validation refuses it
+	}
+	if pending := pool.pending[from]; pending != nil {
+		need = new(uint256.Int).Add(need, pending.totalcost)
+	}
+	pool.credit(from, need)
+}
+
+// creditQueued is credit for the accounts' queued transactions.
+func (pool *LegacyPool) creditQueued(accounts []common.Address) {
+	for _, addr := range accounts {
+		if queued, ok := pool.queue.get(addr); ok {
+			pool.credit(addr, queued.costcap)
+		}
+	}
 }
