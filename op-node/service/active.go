@@ -54,7 +54,7 @@ func (s setSequencer) Active() bool {
 			if s.sh.cfg.Agreement.Follower && !current(&c, agreed, s.sh.ledger.Builds(s.chain, c.Head.Hash), s.sh.comet.Lag()/uint64(s.sh.core.Rules().Subblocks)) {
 				return false
 			}
-			now := time.Now()
+			now := s.sh.clock.Now()
 			return s.Driver.Active() && servesBatchers(&agreement, &c, agreed.Number, now) && keepsBatcher(s.sh.l1Watch.underived(s.chain, now))
 		}
 	}

@@ -53,6 +53,7 @@ func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane, adjust func(
 		Gossip: cometbft.GossipLimits{Bytes: max(sh.cfg.Bundles.MaxBytes, envelope.MaxEncoded) + messageOverhead},
 	}
 	cfg.OnHeld = sh.troubles.Held
+	cfg.Clock = sh.clock
 	if sh.page != nil {
 		cfg.OnRejected = sh.page.Rejected
 	}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
-	"github.com/ethereum-optimism/optimism/op-service/clock"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
@@ -80,7 +79,7 @@ func (sh *shared) addSecondEngines(cfg *config.Config, engines map[sequence.Chai
 	for id, at := range cfg.SharedSequencer.SecondEngines {
 		chain := &cfg.Nodes[id.ID()].Rollup
 		e := second.New(engines[id], second.Config{
-			Mode: cfg.SharedSequencer.SecondClient, Clock: clock.SystemClock, Log: sh.log,
+			Mode: cfg.SharedSequencer.SecondClient, Clock: sh.clock, Log: sh.log,
 			Patience: time.Duration(chain.BlockTime) * time.Second, // one that needs longer cannot keep up
 			Dial: func(ctx context.Context, waiting func(error)) (second.Client, error) {
 				opts := engine.Options{Standard: true, Recorder: sh.metrics.SecondEngine(id), Waiting: waiting}

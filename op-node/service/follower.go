@@ -8,8 +8,6 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 
-	"github.com/ethereum-optimism/optimism/op-service/clock"
-
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/throttle"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/gossipkey"
@@ -26,7 +24,7 @@ func (sh *shared) openThrottling(ctx context.Context, cfg *config.Config) error 
 	set := sh.cfg.Agreement.Operators.ID()
 	if !sh.cfg.Agreement.Follower {
 		sh.throttles = &throttle.Receiver{
-			Set: set, Chains: sh.cfg.Chains, Clock: clock.SystemClock, Log: sh.log,
+			Set: set, Chains: sh.cfg.Chains, Clock: sh.clock, Log: sh.log,
 			Owner: func(ctx context.Context, chain sequence.ChainID) (common.Address, error) {
 				return gossipkey.OnL1(ctx, sh.l1.rpc.Client(), cfg.Nodes[chain.ID()].Rollup.L1SystemConfigAddress)
 			},
@@ -43,7 +41,7 @@ func (sh *shared) openThrottling(ctx context.Context, cfg *config.Config) error 
 			return fmt.Errorf("the gossip key of chain %s: %w", id, err)
 		}
 		sh.builders.owned[id] = &throttle.Sender{
-			Set: set, Node: sh.comet.Status().NodeID, Chain: id, Key: key, Send: sh.comet.SendThrottle, Clock: clock.SystemClock, Log: sh.log,
+			Set: set, Node: sh.comet.Status().NodeID, Chain: id, Key: key, Send: sh.comet.SendThrottle, Clock: sh.clock, Log: sh.log,
 		}
 	}
 	return nil

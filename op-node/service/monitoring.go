@@ -14,7 +14,6 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
-	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth/safety"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/metrics"
@@ -35,7 +34,7 @@ var (
 func (sh *shared) watch(opts *Options, slot time.Duration) {
 	c := sh.cfg
 	sh.metrics.SetFixed(metrics.Fixed{
-		Version: opts.Version, Commit: opts.Commit, Rotation: string(c.Rotation), Start: clock.SystemClock.Now(), LastFailure: sh.lastFailure(),
+		Version: opts.Version, Commit: opts.Commit, Rotation: string(c.Rotation), Start: sh.clock.Now(), LastFailure: sh.lastFailure(),
 		Slot: slot, SealLead: c.SealLead, Subblocks: sh.core.Rules().Subblocks, Peers: len(c.Agreement.Peers),
 	})
 	s := &metrics.Sources{
@@ -58,7 +57,7 @@ func (sh *shared) openTracer(ctx context.Context) (*tracing.Tracer, error) {
 		who.Address = crypto.PubkeyToAddress(key.PublicKey)
 	}
 	// The tracer uses its context after the start too.
-	return tracing.New(context.WithoutCancel(ctx), sh.cfg.Tracing, who, clock.SystemClock.Now, sh.log)
+	return tracing.New(context.WithoutCancel(ctx), sh.cfg.Tracing, who, sh.clock.Now, sh.log)
 }
 
 // failureFile holds the reason for which the process last ended by itself. Its time is that of the end.

@@ -7,8 +7,6 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/ethereum-optimism/optimism/op-service/clock"
-
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/durable"
@@ -38,7 +36,7 @@ func (sh *shared) makeSolo(m rotation.Machine) (rotation.Rotation, error) {
 	if err != nil {
 		return nil, err
 	}
-	return solo.NewDurable(m, wal, clock.SystemClock, sh.log), sh.followSoloVersion()
+	return solo.NewDurable(m, wal, sh.clock, sh.log), sh.followSoloVersion()
 }
 
 // checkNoOpenSlot refuses to join a set with subblocks that this operator has confirmed alone: the set would drop them.

@@ -51,7 +51,7 @@ func (sh *shared) prove() {
 	}
 	newProver(sh.l1.rpc.URL, key, sh.log, func() (common.Address, []stake.Proof) {
 		return sh.comet.Operators().Params().Registry, proofs(sh.comet.Evidence().Subblocks, sh.operator)
-	}).run(sh.running, clock.SystemClock)
+	}).run(sh.running, sh.clock)
 }
 
 // proofs returns the evidence against others than this node's operator.

@@ -9,8 +9,6 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
-	"github.com/ethereum-optimism/optimism/op-service/clock"
-
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
@@ -19,7 +17,7 @@ import (
 // newRegistryWatch makes the view of the set's registry. It reads once in each L1 slot.
 func (sh *shared) newRegistryWatch(cfg *config.Config) *stake.Watch {
 	return stake.NewWatch(stake.WatchConfig{
-		Set: sh.cfg.Agreement.Operators.ID(), Clock: clock.SystemClock, Report: sh.reportRegistry,
+		Set: sh.cfg.Agreement.Operators.ID(), Clock: sh.clock, Report: sh.reportRegistry,
 		Interval: time.Duration(l1Slot(cfg.Nodes[sh.cfg.Chains[0].ID()])) * time.Second,
 	})
 }
@@ -29,7 +27,7 @@ const fundsSlots = 5
 
 func (sh *shared) newFundsWatch(cfg *config.Config) *stake.FundsWatch {
 	return &stake.FundsWatch{
-		Clock: clock.SystemClock, Log: sh.log, Interval: fundsSlots * time.Duration(l1Slot(cfg.Nodes[sh.cfg.Chains[0].ID()])) * time.Second,
+		Clock: sh.clock, Log: sh.log, Interval: fundsSlots * time.Duration(l1Slot(cfg.Nodes[sh.cfg.Chains[0].ID()])) * time.Second,
 		Set: func() (_ common.Address, members []stake.Listed) {
 			set := sh.comet.Operators()
 			for _, o := range set.Operators() {

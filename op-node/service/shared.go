@@ -19,7 +19,6 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/depset"
 	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
-	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	"github.com/ethereum-optimism/optimism/op-service/httputil"
 	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
@@ -28,6 +27,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/external"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/intake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/steadyclock"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/throttle"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
@@ -65,6 +65,9 @@ type shared struct {
 	version string
 	// fatal ends the process, and keeps the reason for its next start.
 	fatal func(error)
+	// clock is the time of all parts. Only the engines' tokens have the wall clock's, as the engines go by that.
+	clock     *steadyclock.Clock
+	clockFile *steadyclock.File
 
 	core      *sequencer.Sequencer
 	engines   map[sequence.ChainID]engine.Engine
@@ -123,10 +126,12 @@ var _ sequencerParts = (*shared)(nil)
 // dialed.
 func (s *Service) newShared(ctx context.Context) (sequencerParts, error) {
 	cfg := &s.cfg.SharedSequencer
+	steady := steadyclock.New()
 	sh := &shared{
-		log: s.log, cfg: cfg, version: s.opts.Version, metrics: metrics.New(cfg.Chains), troubles: trouble.NewBook(clock.SystemClock.Now),
-		l1: s.l1, sealed: make(chan sequence.Slot, 1), ahead: newAhead(), credit: credit.NewBook(clock.SystemClock.Now),
+		log: s.log, cfg: cfg, version: s.opts.Version, clock: steady, metrics: metrics.New(cfg.Chains), troubles: trouble.NewBook(steady.Now),
+		l1: s.l1, sealed: make(chan sequence.Slot, 1), ahead: newAhead(), credit: credit.NewBook(steady.Now),
 	}
+	sh.loadClock()
 	sh.running, sh.stop = context.WithCancel(context.Background())
 	sh.fatal = sh.keepReason(s.requestStop)
 	if err := sh.open(ctx, s.cfg, &s.opts); err != nil {
@@ -159,7 +164,7 @@ func (sh *shared) open(ctx context.Context, cfg *config.Config, opts *Options) e
 		return err
 	}
 	sh.closers = append(sh.closers, func() error { return sh.tracer.Close(context.Background()) }) // if Stop is not called
-	if sh.settings, err = cfg.Settings(clock.SystemClock.Now()); err != nil {
+	if sh.settings, err = cfg.Settings(sh.clock.Now()); err != nil {
 		return err
 	}
 	sh.metrics.SetProtocol(protocol.V1, uint64(sh.cfg.Subblocks))
@@ -167,7 +172,8 @@ func (sh *shared) open(ctx context.Context, cfg *config.Config, opts *Options) e
 	sh.rpcConfig.SlotSeconds, sh.rpcConfig.Lane = shortest, sharingLane{sh.lane, sh}
 	sh.rpcConfig.Protocol = sh.protocolStatus
 	sh.rpcConfig.Credit = sh.credit
-	sh.rpcConfig.Intake = intake.NewBundles(sh.credit, clock.SystemClock.Now)
+	sh.rpcConfig.Now = sh.clock.Now
+	sh.rpcConfig.Intake = intake.NewBundles(sh.credit, sh.clock.Now)
 	sh.rpcConfig.Chains, sh.rpcConfig.Rate, sh.rpcConfig.Burst = sh.cfg.Chains, sh.cfg.RPCRate, int(rpcBurst*sh.cfg.RPCRate)
 	if sh.cfg.Status.ListenAddr != "" {
 		sh.makePage(shortest, engines)
@@ -192,14 +198,14 @@ func shortestBlockTime(cfg *config.Config) (shortest uint64) {
 // openRecords opens the ledger, and the record of what L1 has contradicted.
 func (sh *shared) openRecords() (err error) {
 	c := sh.cfg
-	if sh.ledger, err = openLedger(filepath.Join(c.DataDir, "ledger"), sh.log, ledger.WithMetrics(sh.metrics, clock.SystemClock.Now)); err != nil {
+	if sh.ledger, err = openLedger(filepath.Join(c.DataDir, "ledger"), sh.log, ledger.WithMetrics(sh.metrics, sh.clock.Now)); err != nil {
 		return err
 	}
 	sh.closers = append(sh.closers, sh.ledger.Close)
 	if err := sh.checkSolo(); err != nil {
 		return err
 	}
-	sh.journal, err = contradiction.Open(c.DataDir, sh.ledger.Slots, clock.SystemClock.Now)
+	sh.journal, err = contradiction.Open(c.DataDir, sh.ledger.Slots, sh.clock.Now)
 	return err
 }
 
@@ -209,7 +215,7 @@ func (sh *shared) openPool(engines map[sequence.ChainID]engine.Engine) (err erro
 	sh.closers = append(sh.closers, func() error { sh.feed.Close(); return nil }) // if Stop is not called
 	limits := poolLimits(sh.cfg)
 	limits.Metrics, limits.Watcher = sh.metrics, sh.feed
-	known := newKnown(engines, clock.SystemClock.Now, sh.log)
+	known := newKnown(engines, sh.clock.Now, sh.log)
 	limits.Known, limits.Storage = known.ask, known.storage
 	limits.Arrived = sh.ahead.arrived
 	limits.Credit = sh.credit
@@ -280,7 +286,7 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 		watching.to, listener = append(watching.to, sh.page), append(listener, sh.page)
 	}
 	sh.core, err = sequencer.New(times, sequencer.Deps{
-		Log: sh.log, Clock: clock.SystemClock, Chains: configs, Executor: sh.executor, Dependencies: sh.executor, History: sh.history, Ledger: sh.ledger,
+		Log: sh.log, Clock: sh.clock, Chains: configs, Executor: sh.executor, Dependencies: sh.executor, History: sh.history, Ledger: sh.ledger,
 		Bundles: sh.pool, Relayer: relayer, Relays: relays, Refunds: refunds, Tamper: opts.Tamper,
 		RelayDir: filepath.Join(c.DataDir, "relays"), MessageExpiry: set.MessageExpiryWindow(),
 		Lane: sh.lane, LaneRelayer: laneRelayer, Credit: sh.credit,
@@ -392,6 +398,7 @@ func (sh *shared) Metrics() prometheus.Gatherer { return sh.metrics }
 func (sh *shared) Start(ctx context.Context) error {
 	sh.background.Go(sh.cleanPool)
 	sh.background.Go(sh.prove)
+	sh.background.Go(sh.watchClock)
 	sh.background.Go(func() { sh.gossip.run(sh.running, sh.l1.rpc.Client()) })
 	sh.background.Go(func() { sh.l1Watch.run(sh.running, sh.l1, sh.core.Status) })
 	sh.background.Go(func() { sh.upgrades.run(sh.running) })
@@ -403,7 +410,7 @@ func (sh *shared) Start(ctx context.Context) error {
 		sh.background.Go(func() { sh.watchRegistry(sh.running) })
 	}
 	if sh.peers != nil {
-		sh.background.Go(func() { sh.peers.run(sh.running, clock.SystemClock) })
+		sh.background.Go(func() { sh.peers.run(sh.running, sh.clock) })
 	}
 	sh.startThrottling()
 	return sh.core.Start(ctx, sh.rotation)
@@ -441,7 +448,7 @@ func (sh *shared) Serve(context.Context) (string, error) {
 		sh.rpcConfig.GossipTime, sh.rpcConfig.Registry = gossipTime, sh.registryStatus
 		sh.rpcConfig.Certificates = &rpc.Certificates{Certifier: sh.comet, Ledger: sh.ledger, HeightOf: heightOf, Engines: sh.engines}
 	}
-	agreed := &agreement{sh: sh, nextCut: func() time.Time { return sh.core.Due(nil) }, interval: sh.subblockInterval, now: clock.SystemClock.Now}
+	agreed := &agreement{sh: sh, nextCut: func() time.Time { return sh.core.Due(nil) }, interval: sh.subblockInterval, now: sh.clock.Now}
 	api, err := rpc.NewAPI(sh.rpcConfig, sh.sendersPool(), simulator{sh.core}, statusSource{sh}, agreed, sh.feed)
 	if err != nil {
 		return "", err

@@ -3,7 +3,6 @@ package service
 import (
 	"fmt"
 
-	"github.com/ethereum-optimism/optimism/op-service/clock"
 	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
@@ -23,7 +22,7 @@ func (sh *shared) serveWallets(server *oprpc.Server, api *rpc.API) error {
 		sh.closers = append(sh.closers, func() error { c.Close(); return nil })
 		chains[id] = c
 	}
-	handler, err := wallet.New(wallet.Config{Chains: chains, Pool: sh.pool, Admit: api.Admit, Now: clock.SystemClock.Now, Log: sh.log})
+	handler, err := wallet.New(wallet.Config{Chains: chains, Pool: sh.pool, Admit: api.Admit, Now: sh.clock.Now, Log: sh.log})
 	if err != nil {
 		return err
 	}

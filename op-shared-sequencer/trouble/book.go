@@ -43,11 +43,15 @@ const (
 	Relayer Kind = "relayer"
 	// Origins: the chains have different L1 origins, so bundles over them wait.
 	Origins Kind = "origins"
+	// Clock: the machine's clock has jumped, or contradicts L1 or the chains.
+	Clock Kind = "clock"
+	// SlowChain: the client of a chain is too slow for the other chains to wait for.
+	SlowChain Kind = "slow_chain"
 )
 
 // Kinds are all there are. Each has an alert.
 func Kinds() []Kind {
-	return []Kind{Disk, L1, SecondClient, Behind, Upgrade, External, Registry, Signing, Endpoint, Beacon, Derivation, Relay, Relayer, Origins}
+	return []Kind{Disk, L1, SecondClient, Behind, Upgrade, External, Registry, Signing, Endpoint, Beacon, Derivation, Relay, Relayer, Origins, Clock, SlowChain}
 }
 
 // noAnswer is the reason that Answered gives.

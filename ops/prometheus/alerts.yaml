@@ -285,6 +285,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: chains {{ $labels.what }} have different L1 origins, so bundles over them wait"
           runbook_url: docs/runbook.md#originsapart
+      - alert: ClockWrong
+        expr: op_shared_sequencer_trouble{kind="clock"} == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: its clock has jumped, or contradicts L1 or the chains ({{ $labels.what }})"
+          runbook_url: docs/runbook.md#clockwrong
+      - alert: ChainSlow
+        expr: op_shared_sequencer_trouble{kind="slow_chain"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the client of chain {{ $labels.what }} is slow, so bundles that need it wait"
+          runbook_url: docs/runbook.md#chainslow
       - alert: RelayWaits
         expr: op_shared_sequencer_trouble{kind="relay"} == 1
         for: 5m

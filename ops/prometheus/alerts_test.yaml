@@ -549,6 +549,32 @@ tests:
             exp_annotations:
               summary: 'a:7300: chains 901,902 have different L1 origins, so bundles over them wait'
               runbook_url: docs/runbook.md#originsapart
+  - name: ClockWrong
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_trouble{instance="a:7300", job="op-node", kind="clock", what="step"}', values: '_x40 1x60'}
+    alert_rule_test:
+      - {eval_time: 11m30s, alertname: ClockWrong, exp_alerts: []}
+      - eval_time: 14m
+        alertname: ClockWrong
+        exp_alerts:
+          - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", kind: "clock", what: "step"}
+            exp_annotations:
+              summary: 'a:7300: its clock has jumped, or contradicts L1 or the chains (step)'
+              runbook_url: docs/runbook.md#clockwrong
+  - name: ChainSlow
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_trouble{instance="a:7300", job="op-node", kind="slow_chain", what="901"}', values: '_x40 1x60'}
+    alert_rule_test:
+      - {eval_time: 10m30s, alertname: ChainSlow, exp_alerts: []}
+      - eval_time: 13m
+        alertname: ChainSlow
+        exp_alerts:
+          - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", kind: "slow_chain", what: "901"}
+            exp_annotations:
+              summary: 'a:7300: the client of chain 901 is slow, so bundles that need it wait'
+              runbook_url: docs/runbook.md#chainslow
   - name: RelayWaits
     interval: 15s
     input_series:

@@ -4,8 +4,8 @@ import (
 	"time"
 )
 
-// maxWait is the longest time between two heights, however late the next is due.
-const maxWait = time.Hour
+// maxWait is the longest time between two heights, however late the next is due: the clock may be corrected meanwhile.
+const maxWait = time.Minute
 
 // pace sets when the next height begins. CometBFT reads TimeoutCommit in the goroutine that has
 // called Commit, and counts it from began: the time at which two thirds had voted.

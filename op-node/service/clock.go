@@ -1,0 +1,68 @@
+package service
+
+import (
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/steadyclock"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
+)
+
+const (
+	clockFile = "clock"
+	// maxBlockLead is how far a chain's head may be ahead of the clock, besides its block time.
+	maxBlockLead = 2 * time.Second
+)
+
+// loadClock continues the time of the last run.
+func (sh *shared) loadClock() {
+	sh.clockFile = steadyclock.NewFile(sh.clock, filepath.Join(sh.cfg.DataDir, clockFile))
+	if err := sh.clockFile.Load(); err != nil {
+		sh.log.Warn("Starting with the wall clock's time", "err", err)
+	}
+}
+
+// watchClock shows the clock L1's heads, and reports its troubles.
+func (sh *shared) watchClock() {
+	for sh.clock.SleepCtx(sh.running, time.Second) == nil {
+		if head := sh.l1.rpc.Head(); head != nil {
+			sh.clock.SawL1(time.Unix(int64(head.Time), 0))
+		}
+		_ = sh.troubles.Written(clockFile, sh.clockFile.Save())
+		for what, text := range clockTroubles(sh.clock.Now(), sh.clock.Status(), sh.core.Status()) {
+			switch changed := sh.troubles.Report(trouble.Clock, what, text); {
+			case changed && text != "":
+				sh.log.Warn("Trouble with the clock", "reason", text)
+			case changed:
+				sh.log.Info("Trouble with the clock is over", "what", what)
+			}
+		}
+	}
+}
+
+// clockTroubles returns a text for each trouble, empty if it is absent.
+func clockTroubles(now time.Time, s steadyclock.Status, all []chains.Status) map[string]string {
+	texts := map[string]string{"step": "", "l1": "", "blocks": ""}
+	if s.Step != 0 {
+		direction := "ahead"
+		if s.Step < 0 {
+			direction = "back"
+		}
+		texts["step"] = fmt.Sprintf("this machine's clock has jumped %s by %s, which L1 does not confirm: the sequencer keeps its earlier time. Check NTP", direction, s.Step.Abs().Round(time.Second))
+	}
+	if s.BehindL1 {
+		texts["l1"] = "the clock is behind the time of L1's newest block, so blocks are late: check NTP"
+	}
+	var newest uint64
+	for _, c := range all {
+		if c.Member && time.Unix(int64(c.Head.Time), 0).Sub(now) > time.Duration(c.BlockTime)*time.Second+maxBlockLead {
+			newest = max(newest, c.Head.Time)
+		}
+	}
+	if newest != 0 {
+		texts["blocks"] = "the newest block is ahead of the clock: check NTP. If the clock is right, blocks go on by themselves at " + unixText(newest)
+	}
+	return texts
+}
