@@ -412,6 +412,9 @@ func (sh *shared) Start(ctx context.Context) error {
 	if sh.peers != nil {
 		sh.background.Go(func() { sh.peers.run(sh.running, sh.clock) })
 	}
+	if sh.comet == nil {
+		sh.background.Go(sh.keepReserve)
+	}
 	sh.startThrottling()
 	return sh.core.Start(ctx, sh.rotation)
 }

@@ -109,7 +109,7 @@ func (d *disk) append(c *change) (err error) {
 	if c.Tally != nil {
 		d.height = c.Tally.Height
 	}
-	f, err := os.OpenFile(d.path, os.O_WRONLY|os.O_APPEND, 0)
+	f, err := durable.OpenReserved(d.path, os.O_WRONLY|os.O_APPEND)
 	if err != nil {
 		return err
 	}

@@ -73,8 +73,8 @@ func Create(path string, data []byte) error {
 	return OS{}.SyncDir(filepath.Dir(path))
 }
 
-func createNew(path string) (*os.File, error) {
-	return os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+func createNew(path string) (Reserved, error) {
+	return OpenReserved(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL)
 }
 
 func writeAndClose(f File, data []byte) error {

@@ -69,7 +69,7 @@ func (j *Journal[T]) Add(value T) error {
 		return err
 	}
 	// A line begins with its separator, so that one that was cut short does not spoil the next.
-	n, err := j.file.Write(append([]byte{'\n'}, line...))
+	n, err := Reserved{j.file}.Write(append([]byte{'\n'}, line...))
 	j.size += int64(n)
 	return err
 }

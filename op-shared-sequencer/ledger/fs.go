@@ -68,10 +68,10 @@ func (d readOnlyDir) remove(string) error { return ErrReadOnly }
 
 func (d readOnlyDir) sync() error { return ErrReadOnly }
 
-type osFile struct{ *os.File }
+type osFile struct{ durable.Reserved }
 
 func osOpen(path string, flag int) (file, error) {
-	f, err := os.OpenFile(path, flag, 0o600)
+	f, err := durable.OpenReserved(path, flag)
 	if err != nil {
 		return nil, err
 	}
