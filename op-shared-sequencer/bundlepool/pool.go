@@ -32,7 +32,8 @@ type Pool struct {
 	shared  bool                        // see ShareEndings
 	touched map[common.Hash]bool        // bundles whose state has changed since the last write; nil before the first
 
-	syncChains []sequence.ChainID // see SetSyncChains
+	syncChains []sequence.ChainID          // see SetSyncChains
+	held       map[sequence.ChainID]string // see SetWaiting
 }
 
 // contents are the bundles and what they are found by. Restore replaces them as a whole.

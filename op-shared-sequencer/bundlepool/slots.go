@@ -45,6 +45,8 @@ func (p *Pool) expire(r *record) {
 			missed = "completed; some of its blocks were replaced"
 		} else if r.undone > 0 {
 			missed = "executed again; its blocks were replaced"
+		} else if why := p.waitsFor(r); why != "" {
+			missed = "executed: " + why
 		} else if hash := r.entry.Bundle.Terms.Followed(); hash != (common.Hash{}) {
 			missed = fmt.Sprintf("executed: transaction %s, which it follows, did not come", hash)
 		}

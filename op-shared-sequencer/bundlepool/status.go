@@ -77,12 +77,37 @@ func (p *Pool) Status(hash common.Hash) (Status, error) {
 		Slot: r.slot, Items: slices.Clone(r.items), Failure: r.failure.Shortened(), ReplacedBy: r.replacedBy,
 		Latest: p.isLatest(r), Final: r.standing == agreed,
 	}
+	if r.state == Pending {
+		if why := p.waitsFor(r); why != "" {
+			st.Failure = &Failure{Item: -1, Reason: why}
+		}
+	}
 	if p.undecided(r) {
 		st.State = Pending
 		st.Final = false
 		st.ReplacedBy = common.Hash{}
 	}
 	return st, nil
+}
+
+// SetWaiting says why bundles that need a chain are not tried, which their status then shows. Empty: they are.
+func (p *Pool) SetWaiting(chain sequence.ChainID, why string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.held == nil {
+		p.held = map[sequence.ChainID]string{}
+	}
+	p.held[chain] = why
+}
+
+// waitsFor is why a bundle is not tried, "" if none of its chains holds it back.
+func (p *Pool) waitsFor(r *record) string {
+	for _, chain := range r.entry.Bundle.Chains() {
+		if why := p.held[chain]; why != "" {
+			return why
+		}
+	}
+	return ""
 }
 
 // isLatest says whether the engines have all blocks of a bundle's execution.

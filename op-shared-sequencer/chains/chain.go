@@ -120,6 +120,7 @@ type Chain struct {
 	watched *watchedEngine
 	woken   chan struct{} // the reconciler is to look at the chain
 	probing atomic.Bool   // the engine is asked whether it is there
+	pinging atomic.Bool   // it is asked how fast it answers
 	syncing atomic.Bool   // the message history is being synced
 
 	agreedOnly     bool

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -46,14 +47,21 @@ type watchedEngine struct {
 	// suspect is called when a call was cancelled that had no answer for a while: the leader's turn was
 	// over before the engine's time.
 	suspect func()
+	aside   atomic.Bool // nobody waits for the chain, so its calls may take longer than limit
 
 	mu    sync.Mutex
 	last  uint64
-	calls map[uint64]time.Time // without an answer yet, since when
+	calls map[uint64]pending
+}
+
+// pending is a call without an answer yet.
+type pending struct {
+	since time.Time // zero: it is no call of the engine
+	due   time.Time // from when a slot waits for it; zero: none does
 }
 
 func newWatchedEngine(e engine.Engine, clk clock.Clock, blockTime uint64, suspect func()) *watchedEngine {
-	return &watchedEngine{Engine: e, clock: clk, limit: AnswerTime(blockTime), suspect: suspect, calls: map[uint64]time.Time{}}
+	return &watchedEngine{Engine: e, clock: clk, limit: AnswerTime(blockTime), suspect: suspect, calls: map[uint64]pending{}}
 }
 
 var errNoAnswer = errors.New("it does not answer")
@@ -63,31 +71,56 @@ func (w *watchedEngine) silent() error {
 	now := w.clock.Now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, since := range w.calls {
-		if now.Sub(since) >= w.limit {
+	for _, p := range w.calls {
+		if !p.since.IsZero() && now.Sub(p.since) >= w.limit {
 			return errNoAnswer
 		}
 	}
 	return nil
 }
 
+// waited is the longest that a slot has waited for a call that is not answered.
+func (w *watchedEngine) waited() (longest time.Duration) {
+	now := w.clock.Now()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, p := range w.calls {
+		if !p.due.IsZero() {
+			longest = max(longest, now.Sub(p.due))
+		}
+	}
+	return longest
+}
+
+// begin notes a call, until done is called.
+func (w *watchedEngine) begin(p pending) (done func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.last++
+	id := w.last
+	w.calls[id] = p
+	return func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		delete(w.calls, id)
+	}
+}
+
 // call makes a call. extra is what it may take beside the time for an answer.
 func (w *watchedEngine) call(ctx context.Context, extra time.Duration, f func(ctx context.Context) error) error {
 	limit, start := w.limit+extra, w.clock.Now()
-	w.mu.Lock()
-	w.last++
-	id := w.last
-	w.calls[id] = start
-	w.mu.Unlock()
-	callCtx, cancel := ctx, context.CancelFunc(func() {})
+	p := pending{since: start}
 	if isAwaited(ctx) {
+		p.due = start.Add(extra)
+	}
+	done := w.begin(p)
+	callCtx, cancel := ctx, context.CancelFunc(func() {})
+	if isAwaited(ctx) && !w.aside.Load() {
 		callCtx, cancel = context.WithTimeoutCause(ctx, limit, fmt.Errorf("%w: no answer within %v", engine.ErrUnavailable, limit))
 	}
 	defer cancel()
 	err := f(callCtx)
-	w.mu.Lock()
-	delete(w.calls, id)
-	w.mu.Unlock()
+	done()
 	switch {
 	case err == nil || callCtx.Err() == nil:
 	case ctx.Err() == nil:

@@ -177,7 +177,7 @@ func (m *Metrics) initSeries(ids []sequence.ChainID) {
 				m.messagesRefused.WithLabelValues(place, chain, ruleLabel(r))
 			}
 		}
-		for _, cause := range chains.Causes {
+		for _, cause := range chains.AllCauses() {
 			m.leftOut.WithLabelValues(chain, string(cause))
 		}
 		for _, cause := range []string{slots.DelayRun, slots.DelayLedger, slots.DelayHandOver} {

@@ -273,7 +273,7 @@ func (s *state) readChain(c *chains.Status) {
 	s.member.WithLabelValues(chain).Set(number(c.Member))
 	s.windowUsed.WithLabelValues(chain).Set(c.WindowUsed)
 	s.overdue.WithLabelValues(chain).Set(number(c.Overdue != ""))
-	for _, cause := range chains.Causes {
+	for _, cause := range chains.AllCauses() {
 		s.hindrance.WithLabelValues(chain, string(cause)).Set(number(cause == c.Reason.Cause))
 	}
 	for _, h := range [...]struct {

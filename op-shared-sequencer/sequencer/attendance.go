@@ -73,6 +73,22 @@ func (a *attendance) heard(quorum []sequence.ChainID) {
 	a.quorum = quorum
 }
 
+// lastQuorum is what the operators said last, nil if that is not known or too old.
+func (a *attendance) lastQuorum() []sequence.ChainID {
+	a.mu.Lock()
+	quorum := a.quorum
+	a.mu.Unlock()
+	return a.fresh(quorum)
+}
+
+// hasQuorum and lacksQuorum say what the operators' votes have told of a chain. Both are false if they have told nothing.
+func (a *attendance) hasQuorum(id sequence.ChainID) bool { return slices.Contains(a.lastQuorum(), id) }
+
+func (a *attendance) lacksQuorum(id sequence.ChainID) bool {
+	quorum := a.lastQuorum()
+	return quorum != nil && !slices.Contains(quorum, id)
+}
+
 // Chain implements slots.Attendance.
 func (a *attendance) Chain(id sequence.ChainID) *chains.Chain { return a.byID[id] }
 
@@ -95,7 +111,11 @@ type absence struct {
 
 // awaited says whether the ready chains wait for this one. They do not if a setting holds it back, or if it loses
 // its quorum again while it catches up: that can go on for hours.
-func (c absence) awaited(ready []chains.Position) bool {
+// One that is set aside is waited for only while the others build it in their slots: then this operator passes its turns.
+func (c absence) awaited(ready []chains.Position, quorum []sequence.ChainID) bool {
+	if c.Aside() {
+		return !c.LeftOut.Load() && slices.Contains(quorum, c.ID)
+	}
 	switch c.why.Cause {
 	case chains.SwitchedOff, chains.SafeLag:
 		return false
@@ -113,11 +133,11 @@ func (a *attendance) readyChains(quorum []sequence.ChainID) (ready []chains.Posi
 		if !c.Member.Load() {
 			continue
 		}
-		at, why := c.Readiness(quorum)
+		at, why := c.JointReadiness(quorum)
 		switch {
 		case why.Buildable():
 			ready = append(ready, at)
-		case why.Cause != chains.FewOperators:
+		case why.Cause != chains.FewOperators && why.Cause != chains.Slow:
 			c.NeedsHelp()
 		}
 		if !why.Ready() {
@@ -166,7 +186,7 @@ func (a *attendance) awaitChains(quorum []sequence.ChainID) (ready []chains.Posi
 	for _, c := range absent {
 		reasons = append(reasons, fmt.Sprintf("%s: %s", c.ID, c.why))
 	}
-	absent = slices.DeleteFunc(absent, func(c absence) bool { return !c.awaited(ready) })
+	absent = slices.DeleteFunc(absent, func(c absence) bool { return !c.awaited(ready, a.fresh(quorum)) })
 	if len(absent) == 0 || len(ready) == 0 {
 		a.waitingSince = a.clock.Now() // nobody waits
 	}
@@ -200,7 +220,7 @@ func (a *attendance) GraceOver(c *chains.Chain) bool {
 	if d := c.Driver(); d != nil && !d.Active() {
 		return true // by an operator's will
 	}
-	return a.stalled()
+	return c.Aside() || a.stalled()
 }
 
 // stalled says whether nothing was agreed on for the grace time.
@@ -213,6 +233,10 @@ func (a *attendance) stalled() bool {
 // Stored notes that a slot was agreed on and stored. No leader waits for the chains again that the operators have gone on
 // without, also one that could build on them.
 func (a *attendance) Stored(sl *slots.Slot) {
+	if sl.Beside() {
+		sl.Chains()[0].Succeeded()
+		return
+	}
 	a.waitingSince = a.clock.Now()
 	for _, c := range sl.Chains() {
 		c.LeftOut.Store(false)
@@ -231,10 +255,7 @@ func (a *attendance) Stored(sl *slots.Slot) {
 // reason is why a chain is not built on, as planning has it, with the operators' last word. That
 // its last block is being delivered is none, as long as the others wait for it.
 func (a *attendance) reason(c *chains.Chain) chains.Reason {
-	a.mu.Lock()
-	quorum := a.quorum
-	a.mu.Unlock()
-	_, why := c.Readiness(a.fresh(quorum))
+	_, why := c.JointReadiness(a.lastQuorum())
 	if why == (chains.Reason{Cause: chains.CatchingUp}) && c.LeasedFor() < slots.DeliveryPatience {
 		return chains.Reason{}
 	}

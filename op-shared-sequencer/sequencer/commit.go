@@ -71,6 +71,9 @@ func (s *Sequencer) check(ctx context.Context, sub *sequence.Subblock, hash comm
 	} else if current != nil && current.Void(ctx) == "" {
 		return nil, fmt.Errorf("%w: slot %d is not sealed yet", slots.ErrOutOfPlace, current.Time)
 	}
+	if s.beside.takes(sub) {
+		return s.beside.check(ctx, sub, hash, s.spareUntil())
+	}
 	return slots.Check(ctx, s.slots, current, sub, hash)
 }
 
@@ -107,6 +110,11 @@ func (s *Sequencer) Commit(ctx context.Context, sub *sequence.Subblock, agreemen
 	if err := s.commitLane(sub, hash); err != nil {
 		return fmt.Errorf("committing subblock %d of slot %d: %w", sub.Index, sub.Slot, err)
 	}
+	if c := s.madeBeside(hash); c != nil {
+		defer s.beside.committed(sub, true)
+		return s.commitBeside(ctx, c, agreement, began)
+	}
+	defer s.beside.committed(sub, false)
 	s.mu.Lock()
 	own := s.own
 	s.own = nil

@@ -20,6 +20,9 @@ var _ rotation.Retrier = (*Sequencer)(nil)
 
 // Retry implements rotation.Retrier.
 func (s *Sequencer) Retry(sub *sequence.Subblock) bool {
+	if s.beside.takes(sub) { // voters may need longer than a round for it
+		return false
+	}
 	a, anew := s.attendance, s.Rules().Agreed()
 	if anew { // a whole cycle of leaders has failed
 		s.slots.Pacer.Refused()

@@ -1,6 +1,7 @@
 package sequencer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -124,6 +125,7 @@ type rounds struct {
 	ready []sequence.ChainID
 	next  int
 	led   [4]int
+	turn  time.Duration // how long a leader has; 0: as in a first round
 }
 
 func (r *rounds) run(d time.Duration) {
@@ -142,7 +144,7 @@ func (r *rounds) run(d time.Duration) {
 func (r *rounds) round() {
 	leader := r.next % len(r.ops)
 	r.next++
-	ctx, cancel := context.WithTimeout(bg, 190*time.Millisecond)
+	ctx, cancel := context.WithTimeout(bg, cmp.Or(r.turn, 190*time.Millisecond))
 	defer cancel()
 	sub, err := r.ops[leader].seq.Propose(ctx, r.ready)
 	if err != nil {

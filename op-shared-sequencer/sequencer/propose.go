@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -44,6 +45,9 @@ func (s *Sequencer) Next(ctx context.Context) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
+		if s.drafting() || s.hasOffer() {
+			return nil
+		}
 		s.buildMu.Lock()
 		if s.current != nil {
 			s.buildMu.Unlock()
@@ -58,6 +62,13 @@ func (s *Sequencer) Next(ctx context.Context) error {
 	}
 }
 
+// drafting says whether there is a draft, which holds buildMu until its cut.
+func (s *Sequencer) drafting() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.draft != nil
+}
+
 // Due is when the next subblock is to be proposed.
 func (s *Sequencer) Due(ready []sequence.ChainID) time.Time {
 	if ready != nil {
@@ -65,6 +76,9 @@ func (s *Sequencer) Due(ready []sequence.ChainID) time.Time {
 	}
 	if due, ok := s.nextOfSlot(); ok {
 		return due
+	}
+	if s.beside.eager() {
+		return s.clock.Now()
 	}
 	at, _ := s.attendance.readyChains(ready)
 	return s.plan().Due(s.clock.Now(), s.planned(at))
@@ -92,9 +106,10 @@ func (s *Sequencer) Ready() []sequence.ChainID {
 // draft is this operator's next subblock, which is built while it is not asked for yet:
 // while the operators vote on the one before, and until the cut.
 type draft struct {
-	base   common.Hash // the subblock it follows
+	base   common.Hash // the subblock it follows; see commitBeside
 	cancel context.CancelFunc
 	asked  chan struct{} // closed when the subblock is asked for
+	ask    func()        // closes asked
 	done   chan struct{}
 	// Once done:
 	candidate *slots.Candidate
@@ -103,17 +118,34 @@ type draft struct {
 
 // Lead begins to build the subblock after the newest one that was verified or committed.
 func (s *Sequencer) Lead(ready []sequence.ChainID) {
+	s.mu.Lock()
+	next := s.candidate == nil
+	s.mu.Unlock()
+	if next {
+		s.beside.willLead()
+	}
+	s.beginDraft(ready)
+}
+
+func (s *Sequencer) beginDraft(ready []sequence.ChainID) {
 	d, ctx := s.newDraft()
 	if d == nil {
 		return
 	}
+	base := s.baseOf(d)
 	s.run(func() {
 		defer close(d.done)
 		defer d.cancel()
 		s.buildMu.Lock()
 		defer s.buildMu.Unlock()
-		d.candidate, d.err = s.build(ctx, d.base, ready, d.asked)
+		d.candidate, d.err = s.build(ctx, base, ready, d.asked)
 	})
+}
+
+func (s *Sequencer) baseOf(d *draft) common.Hash {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return d.base
 }
 
 func (s *Sequencer) newDraft() (*draft, context.Context) {
@@ -141,7 +173,8 @@ func (s *Sequencer) newDraft() (*draft, context.Context) {
 		return nil, nil // one for another base ends with the next call
 	}
 	ctx, cancel := context.WithCancel(s.rootCtx)
-	s.draft = &draft{base: base, cancel: cancel, asked: make(chan struct{}), done: make(chan struct{})}
+	asked := make(chan struct{})
+	s.draft = &draft{base: base, cancel: cancel, asked: asked, ask: sync.OnceFunc(func() { close(asked) }), done: make(chan struct{})}
 	return s.draft, ctx
 }
 
@@ -179,6 +212,9 @@ func (s *Sequencer) dropCandidate() {
 
 // Propose returns the draft when it is there, or builds the subblock now.
 func (s *Sequencer) Propose(ctx context.Context, ready []sequence.ChainID) (*sequence.Subblock, error) {
+	if sub := s.offerDuringDraft(ctx, ready); sub != nil {
+		return sub, nil
+	}
 	s.mu.Lock()
 	d, last := s.draft, s.lastCommitted
 	s.mu.Unlock()
@@ -218,13 +254,16 @@ func (s *Sequencer) worthAnother(err error) bool {
 
 // finishDraft asks for the draft and waits until it is done.
 func (s *Sequencer) finishDraft(ctx context.Context, d *draft) (*slots.Candidate, error) {
-	close(d.asked)
+	d.ask()
 	select {
 	case <-d.done:
 	case <-ctx.Done():
 	}
 	d.cancel()
 	<-d.done
+	if d.err == nil && d.candidate.Subblock.Parent != d.base && !d.candidate.Follow(d.base) {
+		return nil, errOvertaken // lockBuild takes it back
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.draft == d { // Lead may have begun another one after this one failed

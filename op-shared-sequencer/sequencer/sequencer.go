@@ -50,6 +50,7 @@ type Sequencer struct {
 	metrics     Metrics
 	fatal       func(error)
 	attendance  *attendance
+	beside      *sidelines
 	slots       *slots.Env
 	troubles    *trouble.Book
 	origins     originWatch // guarded by buildMu
@@ -138,6 +139,8 @@ func New(cfg Config, d Deps) (*Sequencer, error) {
 	}
 	s.attendance = newAttendance(all, cfg.Grace, d.Clock, d.Log, s.ledger, d.Metrics)
 	s.slots.Attendance = s.attendance
+	s.slots.LacksQuorum = s.attendance.lacksQuorum
+	s.beside = &sidelines{env: s.slots, attendance: s.attendance, spawn: s.run}
 	return s, nil
 }
 
@@ -200,6 +203,9 @@ func (s *Sequencer) Start(ctx context.Context, r rotation.Rotation) error {
 			s.background.Go(func() { c.Run(s.recheck) })
 		}
 		s.background.Go(func() { s.slots.Builder.Backlog.Run(s.rootCtx) })
+		if len(s.attendance.chains) > 1 {
+			s.background.Go(s.watchPace)
+		}
 		s.background.Go(func() { s.l1.Run(s.rootCtx, s.attendance.l1Source) })
 	}
 	return r.Start(s.rootCtx)

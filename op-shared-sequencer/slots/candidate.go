@@ -77,6 +77,9 @@ func (c *Candidate) done() {
 
 // Lost takes back a candidate that was proposed and not agreed on.
 func (c *Candidate) Lost() {
+	if c.Beside() { // voters may need longer than a round, and it is offered again
+		return
+	}
 	if c.external != nil {
 		c.external.ExternalLost()
 	}
@@ -114,7 +117,7 @@ func (c *Candidate) Undo() {
 		p, ok := c.points[b]
 		switch {
 		case !ok || b.session == nil:
-		case b.envelope != nil: // a sealed session is gone; the block is built again
+		case b.envelope != nil, b.Aside(): // a sealed session is gone, a slow one is not waited for; the block is built again
 			b.drop()
 		case b.session.Rollback(ctx, p) != nil:
 			b.drop()

@@ -113,6 +113,9 @@ func (sl *Slot) checkOmissions() error {
 	}
 	for i := range ready {
 		m := &ready[i]
+		if lacks := sl.env.LacksQuorum; lacks != nil && lacks(m.ID) {
+			continue
+		}
 		if m.Next() == sl.Time && !sl.Has(m.ID) && !m.OnProbation() && !m.Apart.Load() && !sl.env.Attendance.GraceOver(m.Chain) {
 			return fmt.Errorf("%w: chain %s is ready to be built on at %s", ErrOmission, m.ID, m.Head)
 		}

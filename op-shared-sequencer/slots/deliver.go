@@ -37,7 +37,7 @@ type delivery struct {
 }
 
 // deliver gives the sealed blocks to engines and drivers, and waits for the chains that take it well. One
-// whose engine or driver hangs stays leased until it is through.
+// whose engine or driver hangs stays leased until it is through. So does one that is set aside, for which nobody waits.
 func (d *delivery) deliver(sl *Slot) {
 	done := make(chan struct{}, len(sl.blocks))
 	wait := 0
@@ -51,20 +51,19 @@ func (d *delivery) deliver(sl *Slot) {
 			lease.Release()
 			continue
 		}
+		b.unawaited = b.Aside()
+		if b.unawaited {
+			d.run(func() {
+				defer lease.Release()
+				d.settle(d.process, sl, b, d.handOver(sl, b))
+			})
+			continue
+		}
 		wait++
 		d.run(func() {
 			defer func() { done <- struct{}{} }()
 			defer lease.Release()
-			err := d.deliverBlock(sl, b)
-			if err == nil {
-				b.delivered.Store(true)
-				return
-			}
-			d.log.Warn("Sealed block could not be delivered yet", "chain", b.ID, "slot", sl.Time, "block", b.ref, "err", err)
-			d.metrics.BlockDelayed(b.ID, DelayHandOver)
-			if chains.IsEngineFailure(err) {
-				b.EngineFailed(err)
-			}
+			b.delivered.Store(d.handOver(sl, b))
 		})
 	}
 	timer := d.clock.NewTimer(DeliveryPatience)
@@ -84,8 +83,23 @@ func (d *delivery) deliver(sl *Slot) {
 	}
 }
 
+// handOver delivers a block, and says whether the chain has taken it.
+func (d *delivery) handOver(sl *Slot, b *block) bool {
+	err := d.deliverBlock(sl, b)
+	if err == nil {
+		return true
+	}
+	d.log.Warn("Sealed block could not be delivered yet", "chain", b.ID, "slot", sl.Time, "block", b.ref, "err", err)
+	d.metrics.BlockDelayed(b.ID, DelayHandOver)
+	if chains.IsEngineFailure(err) {
+		b.EngineFailed(err)
+	}
+	return false
+}
+
 // deliverBlock stores a sealed block, makes it its chain's unsafe head and gossips it.
 func (d *delivery) deliverBlock(sl *Slot, b *block) error {
+	defer b.Await()()
 	last := sl.Next() - 1
 	err := sl.timed(StageInsert, b, last, func() error { return b.Engine.Insert(d.process, b.ref.Hash) })
 	// A supernode that rewinds a chain stops its node without waiting: what is delivered
@@ -155,12 +169,18 @@ func (d *delivery) showDelivered(sl *Slot) {
 // whoever is told may simulate.
 func (d *delivery) settleBundles(ctx context.Context, sl *Slot) {
 	for _, b := range sl.blocks {
-		if !b.delivered.Load() {
-			b.Missed(sl.agreed)
-			continue
+		if !b.unawaited {
+			d.settle(ctx, sl, b, b.delivered.Load())
 		}
-		latest, safe := b.Confirm(ctx, b.envelope.ExecutionPayload)
-		d.bundles.Latest(b.ID, latest)
-		d.bundles.Settled(b.ID, safe)
 	}
+}
+
+func (d *delivery) settle(ctx context.Context, sl *Slot, b *block, delivered bool) {
+	if !delivered {
+		b.Missed(sl.agreed)
+		return
+	}
+	latest, safe := b.Confirm(ctx, b.envelope.ExecutionPayload)
+	d.bundles.Latest(b.ID, latest)
+	d.bundles.Settled(b.ID, safe)
 }

@@ -118,6 +118,10 @@ type Env struct {
 	HistoryWritten func(error) error
 	// Tamper, if set, changes a slot's blocks after the executor has checked them. Tests use it.
 	Tamper func(ctx context.Context, slot sequence.Slot, blocks []*builder.Block)
+	// LacksQuorum says whether a third of the power has voted that it cannot build on a chain. May be nil.
+	LacksQuorum func(chain sequence.ChainID) bool
+
+	main *Env // see Beside; nil in the operator's own
 }
 
 func (e *Env) front(c *Candidate) *front {

@@ -48,6 +48,10 @@ func (sl *Slot) take(b *block, interrupt func()) error {
 	if b.disputed != nil {
 		return b.disputed
 	}
+	if b.Aside() && !sl.Beside() && b.envelope == nil {
+		b.drop()
+		return errAside
+	}
 	l, ok := b.Lease(interrupt)
 	if !ok {
 		return errBusy

@@ -57,7 +57,13 @@ func (b *block) open(ctx context.Context, slot sequence.Slot) (err error) {
 	if b.attrs == nil {
 		b.attrs = b.opening.Attributes(slot)
 	}
-	b.session, err = b.Engine.Open(ctx, b.opening.Parent(), b.attrs)
+	open := func(ctx context.Context) (engine.Session, error) {
+		return b.Engine.Open(ctx, b.opening.Parent(), b.attrs)
+	}
+	b.session, err = open(ctx)
+	if err == nil && b.onlyFilled {
+		b.session = &unmarked{Session: b.session, reopen: open}
+	}
 	return err
 }
 

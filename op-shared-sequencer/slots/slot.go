@@ -53,6 +53,8 @@ type block struct {
 	// disputed: a client differs about what is agreed on, and may not decide. Nobody can take that back, so the slot ends
 	// without the block's seal, and the chain stands until its clients are mended.
 	disputed error
+	// onlyFilled: nothing runs in the block before its fill, which then needs no savepoint.
+	onlyFilled bool
 
 	origin  eth.L1BlockRef
 	opening sequence.Opening
@@ -68,6 +70,7 @@ type block struct {
 	overruled bool                          // the envelope is the client's, and the session had other results
 	ref       eth.L2BlockRef
 	delivered atomic.Bool // it is the engine's head
+	unawaited bool        // it is delivered and settled in the background, and delivered stays false
 }
 
 func newSlot(env *Env, at sequence.Slot) *Slot {

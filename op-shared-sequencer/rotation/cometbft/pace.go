@@ -17,8 +17,8 @@ func (a *app) pace(s *state, began time.Time) {
 		// early that the second leader is on time.
 		lead += t.Short + t.Vote + t.Margin
 	}
+	a.mayLead(s, s.height+1) // first: a leader may have a subblock that is due at once
 	a.comet.Consensus.TimeoutCommit = min(max(0, a.machine.Due(a.quorumReady()).Add(-lead).Sub(began)), maxWait)
-	a.mayLead(s, s.height+1)
 }
 
 // enterStep sets how long a step of a round may take. CometBFT reads the timeout next, in the same

@@ -1,0 +1,63 @@
+package chains
+
+import (
+	"context"
+	"time"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// Slow is the cause of a chain that is set aside. Programs depend on the length of Causes, so only AllCauses has it.
+const Slow Cause = "slow"
+
+// AllCauses are all there are.
+func AllCauses() []Cause { return append(Causes[:], Slow) }
+
+var slowReason = Because(Slow, "its execution client is too slow for the other chains to wait for, so it builds its blocks beside theirs")
+
+// Aside says whether the chain is set aside: nothing that other chains need waits for its client.
+func (c *Chain) Aside() bool { return c.watched.aside.Load() }
+
+// SetAside sets the chain aside, or brings it back. Work that waits for it is interrupted.
+func (c *Chain) SetAside(aside bool) {
+	c.watched.aside.Store(aside)
+	if aside {
+		c.LeftOut.Store(true)
+		c.interrupt()
+	}
+}
+
+// JointReadiness is Readiness for a slot that other chains wait for.
+func (c *Chain) JointReadiness(quorum []sequence.ChainID) (Position, Reason) {
+	at, why := c.Readiness(quorum)
+	if !c.Aside() || !why.Buildable() && why.Cause != CatchingUp && why.Cause != FewOperators && why.Cause != BackingOff {
+		return at, why
+	}
+	if err := c.watched.silent(); err != nil {
+		return at, engineFault(err)
+	}
+	return at, slowReason
+}
+
+// Waited is the longest time for which a slot has been waiting for the chain's client, 0 if none does.
+func (c *Chain) Waited() time.Duration { return c.watched.waited() }
+
+// Await notes that a slot waits for the chain's client in another way than by a call of Engine, until done is called.
+func (c *Chain) Await() (done func()) {
+	return c.watched.begin(pending{due: c.env.Clock.Now()})
+}
+
+// Ping asks the chain's client something trivial in the background, unless it has yet to answer the last time. So Waited
+// also knows a client that this operator has no work for.
+func (c *Chain) Ping() {
+	if !c.pinging.CompareAndSwap(false, true) {
+		return
+	}
+	c.env.Go(func() {
+		defer c.pinging.Store(false)
+		defer c.Await()()
+		ctx, cancel := context.WithTimeout(c.env.Ctx, c.watched.limit)
+		defer cancel()
+		_, _ = c.watched.Engine.Head(ctx) // whoever needs the client reports its failures
+	})
+}

@@ -1,0 +1,112 @@
+// Package slowness decides which chains are too slow for the others to wait for, and when they return. It does no I/O and
+// reads no clock.
+package slowness
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// Allowance is how long a client may take for a call before the wait counts against its chain.
+	Allowance = 80 * time.Millisecond
+	// Tick is how often the chains are sampled. A longer gap is a pause of this process, and no chain's fault.
+	Tick = 50 * time.Millisecond
+	// Budget is the delay that a chain may have cost recently.
+	Budget = 750 * time.Millisecond
+	// forgiven is the share of the time, one of this many, by which a chain's delay shrinks.
+	forgiven = 5
+
+	// FirstHold is how long a chain has to keep time before it returns. Each relapse doubles that, up to MaxHold.
+	FirstHold = 5 * time.Second
+	MaxHold   = 64 * FirstHold
+	// Memory is for how long after its return a chain that is set aside again counts as a relapse.
+	Memory = 10 * time.Minute
+)
+
+// Sample is how a chain is doing at one moment.
+type Sample struct {
+	// Working: the chain would make blocks, if its client answered.
+	Working bool
+	// Late: its next block is overdue.
+	Late bool
+	// Waiting: a call to its client has taken longer than Allowance, and is not answered.
+	Waiting bool
+}
+
+type record struct {
+	delay time.Duration // that the chain has cost recently
+	aside bool
+	calm  time.Duration // for which it has kept time
+	hold  time.Duration // how long it has to
+}
+
+// Judge keeps the record of each chain. Chains are known by their place in the samples.
+type Judge struct{ chains []record }
+
+// New makes a judge of n chains, of which none is set aside.
+func New(n int) *Judge { return &Judge{chains: make([]record, n)} }
+
+// Aside says whether a chain is set aside.
+func (j *Judge) Aside(chain int) bool { return j.chains[chain].aside }
+
+// Hold is how long a chain that is set aside has to keep time.
+func (j *Judge) Hold(chain int) time.Duration { return j.chains[chain].hold }
+
+// Counts says whether waiting for a chain's client counts against it now. While all blocks are on time, a client may
+// take as long as it likes: full blocks and long bundles are no fault.
+func (j *Judge) Counts(chain int, samples []Sample) bool {
+	others := false
+	for i, s := range samples {
+		if i == chain || j.chains[chain].aside || j.chains[i].aside || !s.Working {
+			continue
+		}
+		if s.Late {
+			return true
+		}
+		others = true
+	}
+	return !others && samples[chain].Late
+}
+
+// Observe takes a sample of all chains, some time after the last.
+func (j *Judge) Observe(elapsed time.Duration, samples []Sample) {
+	elapsed = min(elapsed, 2*Tick)
+	for i, s := range samples {
+		r := &j.chains[i]
+		r.delay -= elapsed / forgiven
+		if s.Waiting && j.Counts(i, samples) {
+			r.delay += elapsed
+		}
+		r.delay = min(max(r.delay, 0), 2*Budget)
+		r.calm += elapsed
+		if r.aside && r.delay > Budget/4 {
+			r.calm = 0
+		}
+	}
+	var joint []time.Duration // the delays of the chains that build together
+	for i, r := range j.chains {
+		if samples[i].Working && !r.aside {
+			joint = append(joint, r.delay)
+		}
+	}
+	for i := range j.chains {
+		j.chains[i].decide(joint)
+	}
+}
+
+// decide compares a chain with those that build together. If all of them are slow too, the operator is.
+func (r *record) decide(joint []time.Duration) {
+	switch {
+	case r.aside && (r.calm >= r.hold || len(joint) > 0 && slices.Min(joint) > Budget):
+		r.aside = false
+		r.calm = 0
+	case !r.aside && r.delay > Budget && len(joint) > 0 && slices.Min(joint) < r.delay/4:
+		if r.calm > Memory {
+			r.hold = 0
+		}
+		r.aside = true
+		r.calm = 0
+		r.hold = min(max(2*r.hold, FirstHold), MaxHold)
+	}
+}

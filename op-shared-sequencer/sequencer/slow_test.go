@@ -1,0 +1,258 @@
+package sequencer
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/slowness"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
+)
+
+// ailment is how long a client takes for a call that it gets now.
+type ailment func() time.Duration
+
+func answersAfter(d time.Duration) ailment { return func() time.Duration { return d } }
+
+// stalls is a client that stands still for three seconds of four.
+func stalls() time.Duration {
+	return max(0, 3*time.Second-time.Duration(time.Now().UnixNano())%(4*time.Second))
+}
+
+var ailments = map[string]ailment{"600 ms": answersAfter(600 * time.Millisecond), "250 ms": answersAfter(250 * time.Millisecond), "stalls": stalls}
+
+// suffer makes the chain's client slow; nil cures it.
+func (c *testChain) suffer(delay ailment) {
+	c.hung = true
+	if delay == nil {
+		c.engine.SetHook(nil)
+		return
+	}
+	c.engine.SetHook(func(ctx context.Context, _ string) error {
+		select {
+		case <-time.After(delay()):
+			return nil
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	})
+}
+
+// worstDelay runs f, and returns by how much the chain's next block was overdue at most.
+func (c *testChain) worstDelay(f func()) (worst time.Duration) {
+	done := make(chan struct{})
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		for {
+			worst = max(worst, time.Since(time.Unix(int64(c.head().Time+c.rollup.BlockTime), 0)))
+			select {
+			case <-done:
+				return
+			case <-time.After(10 * time.Millisecond):
+			}
+		}
+	})
+	f()
+	close(done)
+	watcher.Wait()
+	return worst
+}
+
+func (w *world) aside(c *testChain) bool { return w.seq.attendance.Chain(c.id).Aside() }
+
+func (w *world) slowChains() (out []string) {
+	for _, t := range w.seq.troubles.Now() {
+		if t.Kind == trouble.SlowChain {
+			out = append(out, t.What)
+		}
+	}
+	return out
+}
+
+func plainTx(c *testChain, account int) []byte {
+	return enginefake.Tx(accounts[account], c.id, 0, enginefake.Log("plain"))
+}
+
+// With one operator, no block of the healthy chain is late. The slow chain goes on with its users' transactions, a bundle that
+// needs it says why it waits, and status names that chain alone. All is as before once the client is cured.
+func TestSlowChainSlowsNoOther(t *testing.T) {
+	for name, delay := range ailments {
+		for _, c := range []struct {
+			subblocks        int
+			slowTime, others uint64
+		}{{1, 1, 1}, {5, 1, 1}, {1, 1, 2}, {3, 2, 1}} {
+			t.Run(fmt.Sprintf("%s %+v", name, c), func(t *testing.T) {
+				inWorld(t, func(t *testing.T, w *world) {
+					a, b := w.a(), w.b()
+					w.cfg.Subblocks = c.subblocks
+					a.rollup.BlockTime = c.slowTime
+					b.rollup.BlockTime = c.others
+					w.start()
+					w.run(6 * time.Second)
+					a.suffer(delay)
+					require.Less(t, b.worstDelay(func() { w.run(14 * time.Second) }), 3*time.Second, "until it is noticed")
+
+					tx := plainTx(a, 1)
+					a.engine.AddToPool(tx)
+					both := w.bundle(w.now()+200, item(a, plainTx(a, 2)), item(b, plainTx(b, 2)))
+					own := w.bundle(w.now()+200, item(b, plainTx(b, 3)))
+					before := a.head().Number
+					late := b.worstDelay(func() { w.run(30 * time.Second) })
+					require.NotZero(t, a.includes(tx))
+					require.Equal(t, bundlepool.Executed, w.status(own).State)
+					require.GreaterOrEqual(t, a.head().Number-before, uint64(7))
+					if name == "250 ms" && c.slowTime+c.others > 2 { // there may be time enough for it
+						require.Less(t, late, 2*time.Second)
+						return
+					}
+					require.Zero(t, late)
+					require.Equal(t, bundlepool.Pending, w.status(both).State)
+					require.Contains(t, w.status(both).Failure.Reason, "waits for chain 901")
+					require.Equal(t, chains.Slow, w.seq.Status()[0].Reason.Cause)
+					require.True(t, w.seq.Status()[1].Reason.Ready())
+					require.Equal(t, []string{"chain 901"}, w.slowChains())
+
+					a.suffer(nil)
+					require.Zero(t, b.worstDelay(func() { w.run(40 * time.Second) }))
+					require.Empty(t, w.slowChains())
+					require.Equal(t, bundlepool.Executed, w.status(both).State)
+					require.GreaterOrEqual(t, a.head().Time+c.slowTime, uint64(w.now()))
+				})
+			})
+		}
+	}
+}
+
+// Upstream's sequencer makes five calls for a block, one after the other: for the parent, to begin the block, to get it, to
+// store it, and to make it the head. A chain that is set aside needs no more, and does not wait for the others' cuts.
+func TestSlowChainIsAsFastAsItsClient(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		const call = 600 * time.Millisecond
+		w.b().rollup.BlockTime = 2
+		w.start()
+		w.run(6 * time.Second)
+		w.a().suffer(answersAfter(call))
+		w.run(20 * time.Second)
+		before := w.a().head().Number
+		w.run(40 * 5 * call)
+		require.GreaterOrEqual(t, w.a().head().Number-before, uint64(39))
+	})
+}
+
+func TestSlowChainReturnsLaterAfterRelapse(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.start()
+		w.run(5 * time.Second)
+		for _, hold := range []time.Duration{slowness.FirstHold, 2 * slowness.FirstHold, 4 * slowness.FirstHold} {
+			w.a().suffer(stalls)
+			w.run(20 * time.Second)
+			w.a().suffer(nil)
+			w.run(hold - time.Second)
+			require.True(t, w.aside(w.a()))
+			w.run(12 * time.Second)
+			require.False(t, w.aside(w.a()))
+			w.lockstep()
+		}
+	})
+}
+
+// If all chains are slow the operator is, and bundles go on running.
+func TestAllChainsSlow(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.start()
+		w.run(5 * time.Second)
+		w.a().suffer(answersAfter(600 * time.Millisecond))
+		w.b().suffer(answersAfter(300 * time.Millisecond))
+		both := w.bundle(w.now()+200, item(w.a(), plainTx(w.a(), 2)), item(w.b(), plainTx(w.b(), 2)))
+		for range 300 {
+			w.run(100 * time.Millisecond)
+			require.Empty(t, w.slowChains())
+		}
+		require.Equal(t, bundlepool.Executed, w.status(both).State)
+	})
+}
+
+// paced is rounds with the timing of the real rotation: the next leader drafts and decides when its height begins, and turns
+// grow with the rounds.
+type paced struct{ rounds }
+
+func (r *paced) run(d time.Duration) {
+	for end := time.Now().Add(d); time.Now().Before(end); {
+		leader := r.ops[r.next%len(r.ops)].seq
+		leader.Lead(r.ready)
+		for _, w := range r.ops {
+			w.seq.Due(r.ready)
+		}
+		time.Sleep(time.Until(leader.Due(r.ready)) - 20*time.Millisecond)
+		first := r.next
+		for led := r.led; led == r.led && time.Now().Before(end.Add(time.Minute)); {
+			r.turn = 190*time.Millisecond + time.Duration(r.next-first)*62*time.Millisecond
+			r.round()
+		}
+		r.next = first + 1
+	}
+}
+
+// Whether the clients of a chain are slow at all four operators, at two or at one, the other chain keeps time.
+func TestSlowChainInSet(t *testing.T) {
+	for _, name := range []string{"600 ms", "stalls"} {
+		for _, c := range []struct{ subblocks, slow int }{{1, 4}, {3, 4}, {1, 2}, {1, 1}} {
+			t.Run(fmt.Sprintf("%s %+v", name, c), func(t *testing.T) {
+				inSet(t, 4, c.subblocks, func(t *testing.T, s *set) {
+					r := &paced{rounds{set: s}}
+					r.run(4 * time.Second)
+					for _, w := range s.ops[:c.slow] {
+						w.a().suffer(ailments[name])
+					}
+					r.run(20 * time.Second)
+					last := s.ops[3]
+					tx := plainTx(last.a(), 1)
+					for _, w := range s.ops {
+						w.a().engine.AddToPool(tx)
+					}
+					before := last.a().head().Number
+					require.Less(t, last.b().worstDelay(func() { r.run(40 * time.Second) }), 200*time.Millisecond)
+					t.Log("blocks of the slow chain:", last.a().head().Number-before)
+					require.GreaterOrEqual(t, last.a().head().Number-before, uint64(4))
+					require.NotZero(t, last.a().includes(tx))
+					for i, w := range s.ops {
+						require.Equal(t, i < c.slow, w.aside(w.a()), "operator %d", i)
+						require.False(t, w.aside(w.b()))
+						w.a().suffer(nil)
+					}
+					r.run(40 * time.Second)
+					s.same()
+					require.Equal(t, last.a().head().Time, last.b().head().Time)
+					require.Equal(t, []sequence.ChainID{chainA, chainB}, r.ready)
+				})
+			})
+		}
+	}
+}
+
+// An operator that has set a chain aside cannot leave it out while the others find it healthy.
+func TestLeaderAloneSetsNoChainAside(t *testing.T) {
+	inSet(t, 4, 1, func(t *testing.T, s *set) {
+		r := &paced{rounds{set: s}}
+		r.run(3 * time.Second)
+		liar := s.ops[0].seq
+		liar.attendance.Chain(chainA).Member.Store(false)
+		time.Sleep(time.Until(liar.Due(r.ready)))
+		sub, err := liar.Propose(bg, r.ready)
+		require.NoError(t, err)
+		require.Len(t, sub.Openings, 1)
+		for _, w := range s.ops[1:] {
+			require.ErrorIs(t, w.seq.Verify(bg, sub), slots.ErrOmission)
+			require.Empty(t, w.slowChains())
+		}
+	})
+}
