@@ -65,6 +65,9 @@ func (k *checkedController) RequestForkchoiceUpdate(ctx context.Context) {
 }
 
 func (k *checkedController) ProcessPayload(ctx context.Context, env *eth.ExecutionPayloadEnvelope, ref eth.L2BlockRef, started time.Time) error {
+	if delay, _ := k.n.ailment.Load().(ailment); delay != nil {
+		time.Sleep(delay())
+	}
 	c := k.n.c
 	t := c.w.t
 	p := env.ExecutionPayload

@@ -32,6 +32,8 @@ import (
 // driverNode is a virtual op-node as far as its sequencer sees it: driver.NewDriver without
 // derivation. What derivation does to the engine controller, tests do through do.
 type driverNode struct {
+	ailment atomic.Value // see suffer
+
 	c        *testChain
 	ctx      context.Context
 	cancel   context.CancelFunc

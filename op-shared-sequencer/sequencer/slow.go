@@ -54,13 +54,9 @@ func (s *Sequencer) watchPace() {
 	}
 }
 
-// sample looks at a chain. The blocks of one that is set aside follow the others', so they may be a block later.
 func sample(c *chains.Chain, now time.Time) slowness.Sample {
 	at, why := c.Readiness(nil)
 	due := time.Unix(int64(at.Next()), 0).Add(lateBy)
-	if c.Aside() {
-		due = due.Add(time.Duration(c.Rollup.BlockTime) * time.Second)
-	}
 	return slowness.Sample{
 		Working: why.Buildable() || why.Cause == chains.CatchingUp,
 		Late:    at.Driver != nil && now.After(due),

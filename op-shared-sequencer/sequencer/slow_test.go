@@ -30,14 +30,19 @@ func stalls() time.Duration {
 
 var ailments = map[string]ailment{"600 ms": answersAfter(600 * time.Millisecond), "250 ms": answersAfter(250 * time.Millisecond), "stalls": stalls}
 
-// suffer makes the chain's client slow; nil cures it.
+// suffer makes the chain's client slow; nil cures it. The driver's calls take their time before it takes its lock: time stands
+// still while a goroutine waits for one.
 func (c *testChain) suffer(delay ailment) {
 	c.hung = true
+	c.node.ailment.Store(delay)
 	if delay == nil {
 		c.engine.SetHook(nil)
 		return
 	}
-	c.engine.SetHook(func(ctx context.Context, _ string) error {
+	c.engine.SetHook(func(ctx context.Context, call string) error {
+		if call == "setHead" || call == "import" {
+			return nil
+		}
 		select {
 		case <-time.After(delay()):
 			return nil
@@ -165,19 +170,22 @@ func TestSlowChainReturnsLaterAfterRelapse(t *testing.T) {
 	})
 }
 
-// If all chains are slow the operator is, and bundles go on running.
+// If all chains are slow the operator is, and the chains stay together.
 func TestAllChainsSlow(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.start()
 		w.run(5 * time.Second)
 		w.a().suffer(answersAfter(600 * time.Millisecond))
 		w.b().suffer(answersAfter(300 * time.Millisecond))
-		both := w.bundle(w.now()+200, item(w.a(), plainTx(w.a(), 2)), item(w.b(), plainTx(w.b(), 2)))
+		from := w.now() + 2
 		for range 300 {
 			w.run(100 * time.Millisecond)
 			require.Empty(t, w.slowChains())
 		}
-		require.Equal(t, bundlepool.Executed, w.status(both).State)
+		require.NotEmpty(t, w.sealed(from))
+		for _, r := range w.sealed(from) {
+			require.Len(t, r.Blocks, 2)
+		}
 	})
 }
 
@@ -197,6 +205,7 @@ func (r *paced) run(d time.Duration) {
 		for led := r.led; led == r.led && time.Now().Before(end.Add(time.Minute)); {
 			r.turn = 190*time.Millisecond + time.Duration(r.next-first)*62*time.Millisecond
 			r.round()
+			time.Sleep(20 * time.Millisecond) // votes take time
 		}
 		r.next = first + 1
 	}

@@ -15,7 +15,7 @@ const (
 	// Budget is the delay that a chain may have cost recently.
 	Budget = 750 * time.Millisecond
 	// forgiven is the share of the time, one of this many, by which a chain's delay shrinks.
-	forgiven = 5
+	forgiven = 10
 
 	// FirstHold is how long a chain has to keep time before it returns. Each relapse doubles that, up to MaxHold.
 	FirstHold = 5 * time.Second
@@ -74,12 +74,12 @@ func (j *Judge) Observe(elapsed time.Duration, samples []Sample) {
 	elapsed = min(elapsed, 2*Tick)
 	for i, s := range samples {
 		r := &j.chains[i]
-		r.delay -= elapsed / forgiven
-		if s.Waiting && j.Counts(i, samples) {
-			r.delay += elapsed
-		}
-		r.delay = min(max(r.delay, 0), 2*Budget)
+		r.delay = max(r.delay-elapsed/forgiven, 0)
 		r.calm += elapsed
+		if !s.Waiting || !j.Counts(i, samples) {
+			continue
+		}
+		r.delay = min(r.delay+elapsed, 2*Budget)
 		if r.aside && r.delay > Budget/4 {
 			r.calm = 0
 		}
@@ -98,7 +98,9 @@ func (j *Judge) Observe(elapsed time.Duration, samples []Sample) {
 // decide compares a chain with those that build together. If all of them are slow too, the operator is.
 func (r *record) decide(joint []time.Duration) {
 	switch {
-	case r.aside && (r.calm >= r.hold || len(joint) > 0 && slices.Min(joint) > Budget):
+	case r.aside && r.calm >= r.hold:
+		*r = record{hold: r.hold}
+	case r.aside && len(joint) > 0 && slices.Min(joint) > Budget:
 		r.aside = false
 		r.calm = 0
 	case !r.aside && r.delay > Budget && len(joint) > 0 && slices.Min(joint) < r.delay/4:
