@@ -249,6 +249,28 @@ func TestRewind(t *testing.T) {
 	s.holds(t, h, 0, 0)
 }
 
+// A rewind begins a new segment. On a full disk that leaves an empty file, which must not stay in the way.
+func TestRewindAfterFullDisk(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	h := open(t, config(dir, testflags.Log(t)))
+	s := newSource(20, never)
+	s.fill(t, h, 0, 20)
+	segments, err := filepath.Glob(filepath.Join(dir, "*", "*.wal"))
+	require.NoError(t, err)
+	require.Len(t, segments, 1)
+	var first, segment uint64
+	_, err = fmt.Sscanf(filepath.Base(segments[0]), "%d-%x.wal", &first, &segment)
+	require.NoError(t, err)
+	stray := fmt.Sprintf("%020d-%016x.wal", 9, segment+1) // block 8 has index 9
+	require.NoError(t, os.WriteFile(filepath.Join(filepath.Dir(segments[0]), stray), nil, 0o600))
+
+	require.ErrorIs(t, h.Rewind(id, s.blocks[7].ID()), os.ErrExist)
+	require.NoError(t, h.Rewind(id, s.blocks[7].ID()))
+	s.fill(t, h, 8, 12)
+	s.holds(t, h, 0, 12)
+}
+
 func TestRestart(t *testing.T) {
 	t.Parallel()
 	cfg := config(t.TempDir(), testflags.Log(t))
