@@ -164,6 +164,7 @@ func (r *rounds) round() {
 		}
 	}
 	if 3*yes <= 2*len(r.ops) {
+		r.ops[0].run(10 * time.Millisecond) // votes take time
 		return
 	}
 	r.led[leader]++

@@ -33,9 +33,7 @@ func (s *Sequencer) watchPace() {
 	pinged := last
 	for s.clock.SleepCtx(s.rootCtx, slowness.Tick) == nil {
 		now := s.clock.Now()
-		for i, c := range all {
-			samples[i] = sample(c, now)
-		}
+		sample(all, now, samples)
 		judge.Observe(now.Sub(last), samples)
 		last = now
 		ping := now.Sub(pinged) >= pingEvery
@@ -54,13 +52,22 @@ func (s *Sequencer) watchPace() {
 	}
 }
 
-func sample(c *chains.Chain, now time.Time) slowness.Sample {
-	at, why := c.Readiness(nil)
-	due := time.Unix(int64(at.Next()), 0).Add(lateBy)
-	return slowness.Sample{
-		Working: why.Buildable() || why.Cause == chains.CatchingUp,
-		Late:    at.Driver != nil && now.After(due),
-		Waiting: c.Waited() > slowness.Allowance,
+// sample looks at the chains. Readiness reads the deny lists, so it asks for that only while something is amiss.
+func sample(all []*chains.Chain, now time.Time, into []slowness.Sample) {
+	amiss := false
+	for i, c := range all {
+		d := c.Driver()
+		runs := d != nil && c.Member.Load()
+		late := runs && now.After(time.Unix(int64(d.Head().Time+c.Rollup.BlockTime), 0).Add(lateBy))
+		into[i] = slowness.Sample{Working: runs, Late: late, Waiting: c.Waited() > slowness.Allowance}
+		amiss = amiss || late || c.Aside()
+	}
+	if !amiss {
+		return
+	}
+	for i, c := range all {
+		_, why := c.Readiness(nil)
+		into[i].Working = why.Buildable() || why.Cause == chains.CatchingUp
 	}
 }
 
@@ -85,8 +92,8 @@ func (s *Sequencer) setAside(c *chains.Chain, aside bool, hold time.Duration) {
 func (s *Sequencer) reportSlow(c *chains.Chain) {
 	text := ""
 	if c.Aside() && c.EngineReason().Ready() {
-		text = fmt.Sprintf("The execution client of chain %s is slow, so the other chains do not wait for it, and bundles that need it wait. "+
-			"Check that client's CPU, disk and RPC load. The chain returns by itself once it keeps time.", c.ID)
+		text = fmt.Sprintf("the execution client of chain %s is slow, so the other chains do not wait for it, and bundles that need it wait. "+
+			"Check that client's CPU, disk and RPC load. The chain returns by itself once it keeps time", c.ID)
 	}
-	s.troubles.Report(trouble.SlowChain, "chain "+c.ID.String(), text)
+	s.troubles.Report(trouble.SlowChain, c.ID.String(), text)
 }

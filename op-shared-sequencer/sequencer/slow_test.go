@@ -124,7 +124,7 @@ func TestSlowChainSlowsNoOther(t *testing.T) {
 					require.Contains(t, w.status(both).Failure.Reason, "waits for chain 901")
 					require.Equal(t, chains.Slow, w.seq.Status()[0].Reason.Cause)
 					require.True(t, w.seq.Status()[1].Reason.Ready())
-					require.Equal(t, []string{"chain 901"}, w.slowChains())
+					require.Equal(t, []string{"901"}, w.slowChains())
 
 					a.suffer(nil)
 					require.Zero(t, b.worstDelay(func() { w.run(40 * time.Second) }))
