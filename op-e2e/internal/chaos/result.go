@@ -83,7 +83,7 @@ func (r *Result) Print(out io.Writer) error {
 		fmt.Fprintf(w, "%d\t%s\t%d\t%d\t%d\t%d\t%.0f s\t%d\t%.0f ms\t%.0f ms\n",
 			c.Chain, name, c.Due, c.Made, c.OnTime, c.Compared, c.MostLag.Seconds(), c.Receipts, c.Latency.P50, c.Latency.P99)
 	}
-	fmt.Fprintf(w, "A block is on time within %v of its timestamp. Margin: %d %% of the blocks and %v for each fault; no block %v later than the control's.\n\n",
+	fmt.Fprintf(w, "A block is on time within %v of its timestamp. Margin: %d %% of the blocks and %v for each fault; no head %v and a block behind the control's.\n\n",
 		check.Punctual, check.MarginPercent, check.MarginPerFault, check.MarginBehind)
 	if r.Overloads > 0 {
 		fmt.Fprintf(w, "The machine was overloaded for %v. Blocks and statuses of those times are not judged.\n", r.Overloads)

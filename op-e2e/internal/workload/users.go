@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"math/big"
 	"math/rand/v2"
+	"strings"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core"
 	"github.com/ethereum/go-ethereum/params"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
@@ -33,6 +35,8 @@ type sender struct {
 	account devnet.Account
 	rng     *rand.Rand
 	node    int // the operator of the present request
+	// undone says that the mempool has transactions of undone bundles. They never run, and the pending nonce counts them.
+	undone bool
 }
 
 func (s *sender) operator() Operator { return s.w.cfg.Operators[s.node] }
@@ -77,7 +81,11 @@ func (s *sender) sign(ctx context.Context, r *history.Request, by devnet.Account
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
 	var err error
-	tx.Nonce, err = s.operator().Engines[tx.Chain].PendingNonceAt(ctx, by.Address)
+	if engine := s.operator().Engines[tx.Chain]; s.undone {
+		tx.Nonce, err = engine.NonceAt(ctx, by.Address, nil)
+	} else {
+		tx.Nonce, err = engine.PendingNonceAt(ctx, by.Address)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -129,7 +137,7 @@ func (s *sender) submit(ctx context.Context, r *history.Request, payee devnet.Ac
 		return err
 	}
 	s.w.accepted(r, sent.BundleHash)
-	return s.w.follow(ctx, s.node, r)
+	return s.w.follow(ctx, s.node, r, func(reason string) { s.undone = s.undone || strings.Contains(reason, core.ErrNonceTooHigh.Error()) })
 }
 
 func (s *sender) bundle(ctx context.Context, r *history.Request, payee devnet.Account) (*client.SendResult, error) {

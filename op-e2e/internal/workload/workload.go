@@ -103,7 +103,7 @@ func (w *Workload) Finish(ctx context.Context) {
 	for _, r := range w.requests {
 		open := len(r.Answers) == 0 || r.Answers[len(r.Answers)-1].State == client.Pending
 		if open && r.Bundle != (common.Hash{}) && time.Since(r.Sent) < patience {
-			all.Go(func() { _ = w.follow(ctx, 0, r) }) // the history shows one that does not end
+			all.Go(func() { _ = w.follow(ctx, 0, r, func(string) {}) }) // the history shows one that does not end
 		}
 	}
 	all.Wait()
@@ -173,7 +173,7 @@ func (w *Workload) ask(ctx context.Context, node int, r *history.Request) (*clie
 }
 
 // follow asks for a bundle until it is no longer pending. It turns to the next operator when one fails.
-func (w *Workload) follow(ctx context.Context, node int, r *history.Request) error {
+func (w *Workload) follow(ctx context.Context, node int, r *history.Request, failed func(reason string)) error {
 	for generator.Sleep(ctx, pollTime) {
 		st, err := w.ask(ctx, node, r)
 		if err != nil {
@@ -185,6 +185,9 @@ func (w *Workload) follow(ctx context.Context, node int, r *history.Request) err
 			case w.early <- struct{}{}:
 			default:
 			}
+		}
+		if st.Failure != nil {
+			failed(st.Failure.Reason)
 		}
 		if st.State != client.Pending {
 			return nil

@@ -131,7 +131,7 @@ func (r *Record) fewerBlocks() (v violations) {
 		}
 		for at := r.Began; at.Before(r.Ended.Add(aftermath)) && at.Add(MarginBehind).Before(r.Read); at = at.Add(time.Second) {
 			then := at.Add(MarginBehind)
-			theirs := at.Add(-control.lag(at))
+			theirs := at.Add(-control.lag(at) - r.blockTime(chain)) // a fault that stops both may fall between their blocks
 			if ours.reached(then).Before(theirs.Truncate(time.Second)) && r.alike(chain, at) && r.alike(chain, then) {
 				v.add(FewerBlocks, "chain %d: at %s our head was %v old, and short of where the control had been %v before",
 					chain, r.clock(then), ours.lag(then).Round(time.Second), MarginBehind)

@@ -207,8 +207,8 @@ func TestViolations(t *testing.T) {
 			r.fault(l1Fails, 10, 40)
 			r.Statuses[25].Silent = true
 		}, nil},
-		"a stall within the margin": {func(r *Record) { r.Ours.stall(b, 60, 75) }, nil},
-		"a longer stall":            {func(r *Record) { r.Ours.stall(b, 60, 77) }, []Rule{FewerBlocks}},
+		"a stall within the margin": {func(r *Record) { r.Ours.stall(b, 60, 76) }, nil},
+		"a longer stall":            {func(r *Record) { r.Ours.stall(b, 60, 79) }, []Rule{FewerBlocks}},
 		"many short stalls": {func(r *Record) {
 			for from := 10; from < 100; from += 15 {
 				r.Ours.stall(b, from, from+12)
