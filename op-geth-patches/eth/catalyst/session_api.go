@@ -722,6 +722,7 @@ func TransactionsDigest(txs [][]byte) (digest common.Hash) {
 // SessionInsert stores a block that sessionSeal has made: see
 // miner.SealedBlock.Insert. It does nothing if the chain has the block.
 func (api *SessionAPI) SessionInsert(hash common.Hash) error {
+	defer exitOnFullDisk()
 	api.insertMu.Lock()
 	defer api.insertMu.Unlock()
 	chain := api.eth.BlockChain()
