@@ -54,14 +54,16 @@ func (d *Devnet) Follow(ctx context.Context, user Account, public Tx, searcher A
 			return nil, err
 		}
 		sent, err := s.SendBundle(ctx, args)
-		if err != nil {
+		if err != nil && cameLate(err.Error()) {
+			continue
+		} else if err != nil {
 			return nil, err
 		}
 		st, err := d.AwaitBundle(ctx, sent.BundleHash)
 		if err != nil {
 			return nil, err
 		}
-		if st.State == bundlepool.Failed && st.Failure != nil && strings.Contains(st.Failure.Reason, "nonce too low") {
+		if st.State == bundlepool.Failed && st.Failure != nil && cameLate(st.Failure.Reason) {
 			continue
 		}
 		if err := CheckExecuted(st); err != nil {
@@ -71,6 +73,11 @@ func (d *Devnet) Follow(ctx context.Context, user Account, public Tx, searcher A
 		return &Followed{r, st}, err
 	}
 	return nil, fmt.Errorf("%d bundles came after the blocks had their public transactions: is the machine busy?", followTries)
+}
+
+// cameLate knows both wordings for a used nonce: the engine's, and that of the pool, which may notice first.
+func cameLate(reason string) bool {
+	return strings.Contains(reason, "nonce too low") || strings.Contains(reason, bundlepool.ErrNonceUsed.Error())
 }
 
 // payRebate has an account sign that it pays for a rebate.
