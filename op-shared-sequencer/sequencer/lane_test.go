@@ -164,6 +164,7 @@ func TestWastedTimePausesTheLane(t *testing.T) {
 		w := s.ops[1]
 		s.ops[0].encryptedBridge(0, enginefake.Revert("no"))
 		s.ripen()
+		w.seq.patient.Store(true)
 		w.a().engine.SetHook(func(_ context.Context, call string) error {
 			if call == "execute" {
 				time.Sleep(1200 * time.Millisecond)

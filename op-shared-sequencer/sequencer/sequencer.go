@@ -58,6 +58,7 @@ type Sequencer struct {
 	rotation    rotation.Rotation // from Start on
 	reconcilers bool
 	recheck     time.Duration // chains.Recheck, but for tests
+	patient     atomic.Bool   // for tests of what a slow call does otherwise: no chain is set aside
 
 	rootCtx    context.Context // ends with Stop
 	cancelRoot context.CancelFunc

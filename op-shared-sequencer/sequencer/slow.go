@@ -32,6 +32,9 @@ func (s *Sequencer) watchPace() {
 	last := s.clock.Now()
 	pinged := last
 	for s.clock.SleepCtx(s.rootCtx, slowness.Tick) == nil {
+		if s.patient.Load() {
+			continue
+		}
 		now := s.clock.Now()
 		sample(all, now, samples)
 		judge.Observe(now.Sub(last), samples)
