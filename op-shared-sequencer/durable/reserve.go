@@ -14,7 +14,8 @@ import (
 
 // ReserveFile holds disk space for the files in its directory, and in those directly below. A write that finds the disk
 // full takes its room from there. To free all of it at once would give it to whatever has filled the disk.
-const ReserveFile = "reserve"
+// Any write may shrink a file of this name, so it is one that no user's file has.
+const ReserveFile = "shared-sequencer.reserve"
 
 // reserveSlack is freed beyond a write's size, for partial blocks and the file system's own records.
 const reserveSlack = 16 << 10
