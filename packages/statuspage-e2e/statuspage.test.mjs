@@ -220,6 +220,22 @@ test("the keyboard does all", async () => {
   await until("the newest slot", async () => (await slots()).at(-1) > slot);
 });
 
+test("a picked slot stays when it becomes too old", async () => {
+  const state = await (await fetch(`${endpoints.statusPage}/api/snapshot`)).json();
+  const [oldest, second, ...newer] = state.slots.toSorted((a, b) => a.slot - b.slot);
+  const frozen = await browser.newPage();
+  frozen.setDefaultTimeout(patience);
+  await frozen.route("**/api/snapshot", (r) => r.fulfill({ json: { ...state, keep: 2, slots: [oldest, second] } }));
+  const stream = new Promise((resolve) => frozen.route("**/api/events*", resolve));
+  await frozen.goto(endpoints.statusPage);
+  await frozen.locator(`#grid tr[data-row="901"] td[data-slot="${oldest.slot}"]`).click();
+  const update = { ...state, full: false, keep: 2, slots: newer.slice(0, 2) };
+  await (await stream).fulfill({ contentType: "text/event-stream", body: `data: ${JSON.stringify(update)}\n\n` });
+  await frozen.waitForSelector(`#grid td[data-slot="${newer[1].slot}"]`);
+  assert.equal(await frozen.evaluate(() => Number(document.activeElement.dataset.slot)), oldest.slot);
+  await frozen.close();
+});
+
 test("light, dark, and little motion", async () => {
   const colour = () => page.evaluate(() => getComputedStyle(document.body).backgroundColor);
   const light = await colour();

@@ -40,6 +40,8 @@ const now = () => Date.now() + S.skew;
 function take(u) {
   heard = Date.now();
   S.skew = u.now - heard;
+  // What a reader has paused at stays, also once it is too old.
+  const held = view.end === null ? [] : view.columns.map((n) => S.slots.get(n));
   if (u.full) for (const m of [S.slots, S.faults, S.bundles]) m.clear();
   S.version = u.version;
   S.keep = u.keep;
@@ -52,6 +54,7 @@ function take(u) {
   }
   for (const s of u.slots) S.slots.set(s.slot, s);
   for (const n of [...S.slots.keys()].sort((a, b) => a - b).slice(0, -S.keep)) S.slots.delete(n);
+  for (const s of held) if (s && !S.slots.has(s.slot)) S.slots.set(s.slot, s);
   for (const f of u.faults) {
     // One that comes back within a minute keeps its id, and is news all the same.
     const had = S.faults.get(f.id);
