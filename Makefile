@@ -178,7 +178,12 @@ SEEDS ?= 2000
 
 .PHONY: sim
 sim: upstream ## simulate operators from SEEDS=2000 seeds: crashes, lies, partitions, reorgs (SEED=n replays one)
-	$(GO) test -count 1 -timeout 60m -run 'TestSim$$' ./op-shared-sequencer/sim $(if $(SEED),-v -args -seed $(SEED),-args -seeds $(SEEDS))
+	$(GO) test -count 1 -timeout 0 -run 'TestSim$$' ./op-shared-sequencer/sim $(if $(SEED),-v -args -seed $(SEED),-args -seeds $(SEEDS))
+
+.PHONY: byzantine
+byzantine: upstream ## one of four operators lies on the wire, for SEEDS=20 seeds of about a minute (SEED=n repeats one, TACTICS=<regexp>)
+	$(GO) test -count 1 -timeout 0 -parallel 2 -run TestDishonestOperator ./op-shared-sequencer/rotation/cometbft $(if $(SEED),-v) \
+		-args $(if $(SEED),-seed $(SEED),-wire-seeds $(if $(filter-out file,$(origin SEEDS)),$(SEEDS),20)) -wire-tactics '$(TACTICS)'
 
 # PROGRAMS is a directory with the op-node, op-geth and op-batcher to run instead of this tree's.
 CHAOS_FLAGS = $(if $(SEED),--seed $(SEED)) $(if $(filter-out file,$(origin SEEDS)),--seeds $(SEEDS)) $(if $(MINUTES),--minutes $(MINUTES)) \

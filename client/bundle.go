@@ -44,6 +44,8 @@ type ItemArgs struct {
 	MayRevert bool `json:"mayRevert,omitempty"`
 	// Logs are what the transaction has to emit.
 	Logs []RequiredLog `json:"logs,omitempty"`
+
+	unsigned *unsignedItem
 }
 
 // Transaction is an item with a signed transaction.

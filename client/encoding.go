@@ -70,6 +70,8 @@ func (a *BundleArgs) Encode() ([]byte, error) {
 		switch {
 		case it.ChainID == nil:
 			return nil, fmt.Errorf("item %d has no chainId", i)
+		case it.unsigned != nil:
+			return nil, fmt.Errorf("item %d is not signed: call SignBundle first", i)
 		case it.Relay && len(it.Tx) > 0:
 			return nil, fmt.Errorf("item %d has both tx and relay, expected one of them", i)
 		case !it.Relay && len(it.Tx) == 0:

@@ -50,7 +50,7 @@ type KeyHolder struct {
 type Encrypted struct {
 	Epoch  hexutil.Uint64 `json:"epoch"`
 	Listed *Position      `json:"listed,omitempty"` // has fixed its place
-	Shared *Position      `json:"shared,omitempty"` // from the votes for it on, operators could read the bundle
+	Shared *Position      `json:"shared,omitempty"` // with its agreement, operators could read the bundle
 	Opened *Position      `json:"opened,omitempty"` // has decrypted it
 	// Overtaken says that it had to wait when operators could read it, and something else ran on its chains meanwhile.
 	Overtaken bool `json:"overtaken"`
@@ -85,10 +85,10 @@ func (k *EncryptionKey) Compare(other *EncryptionKey) error {
 	return nil
 }
 
-// How many slots an encrypted bundle may wait: by default, and at least. It runs two subblocks after the one that lists it.
+// How many slots a bundle may wait by default, and an encrypted one at least. That runs two subblocks after the one that lists it.
 const (
-	defaultEncryptedSlots = 25
-	minEncryptedSlots     = 4
+	defaultSlots      = 25
+	minEncryptedSlots = 4
 )
 
 // Encrypt puts a bundle into an envelope, which a sender signs who owns some ether. Without ExpirySlot its slots count from
@@ -105,7 +105,7 @@ func (k *EncryptionKey) Encrypt(args BundleArgs, sender *ecdsa.PrivateKey, minGa
 		return nil, errors.New("required logs need protocol version 2, which this set has not activated")
 	}
 	if args.ExpirySlot == nil {
-		slots := *cmp.Or(args.MaxSlots, new(hexutil.Uint64(defaultEncryptedSlots)))
+		slots := *cmp.Or(args.MaxSlots, new(hexutil.Uint64(defaultSlots)))
 		if slots < minEncryptedSlots {
 			return nil, fmt.Errorf("maxSlots is %d: an encrypted bundle needs at least %d", uint64(slots), minEncryptedSlots)
 		}
@@ -113,6 +113,9 @@ func (k *EncryptionKey) Encrypt(args BundleArgs, sender *ecdsa.PrivateKey, minGa
 	}
 	encoded, err := args.Encode()
 	if err != nil {
+		return nil, err
+	}
+	if err := args.checkMarks(crypto.PubkeyToAddress(sender.PublicKey)); err != nil {
 		return nil, err
 	}
 	h := envelope.Header{Set: k.Set, Epoch: uint64(k.Epoch), Bundle: crypto.Keccak256Hash(bundleDomain, encoded), Expiry: uint64(*args.ExpirySlot)}

@@ -59,7 +59,7 @@ type PendingChange struct {
 
 // Change is a change of the set. It has only the fields that its kind needs.
 type Change struct {
-	Kind         string          `json:"kind"` // addOperator, removeOperator, setPower, joinChain or leaveChain
+	Kind         string          `json:"kind"` // addOperator, removeOperator, readmit, setPower, joinChain or leaveChain
 	Name         string          `json:"name,omitempty"`
 	Address      *common.Address `json:"address,omitempty"`
 	ConsensusKey hexutil.Bytes   `json:"consensusKey,omitempty"`

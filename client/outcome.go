@@ -54,6 +54,8 @@ type BundleStatus struct {
 	Failure *Failure `json:"failure,omitempty"`
 	// ReplacedBy is the bundle that replaced this one, in state replaced.
 	ReplacedBy *common.Hash `json:"replacedBy,omitempty"`
+	// Marked are the items whose transactions no leader can run without the bundle. It could run any other alone.
+	Marked []hexutil.Uint64 `json:"marked,omitempty"`
 	// Encrypted is absent unless the bundle was sent in an envelope.
 	Encrypted *Encrypted `json:"encrypted,omitempty"`
 }

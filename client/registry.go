@@ -38,6 +38,7 @@ const (
 	BondLeaving   = "leaving"
 	BondWithdrawn = "withdrawn"
 	BondSlashed   = "slashed"
+	BondReplaced  = "replaced" // its bond has moved to other keys
 )
 
 // Account is an operator's bond and pay.

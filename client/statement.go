@@ -30,7 +30,7 @@ type Statement struct {
 	// Signers is the hash of those who sign this statement, Next of those who sign the next one.
 	Signers common.Hash `json:"signers"`
 	Next    common.Hash `json:"next"`
-	// Extension is the hash of the set's Standing, or zero without a registry. Verifiers accept any value.
+	// Extension is the hash of the set's Standing, its stamp with a second registry, or zero without one. Verifiers accept any value.
 	Extension common.Hash   `json:"extension"`
 	Blocks    []AgreedBlock `json:"blocks"` // ascending by chain
 }

@@ -12,6 +12,8 @@ type Status struct {
 	PendingBundles hexutil.Uint64 `json:"pendingBundles"`
 	Bundles        BundleCounts   `json:"bundles"`
 	Chains         []ChainStatus  `json:"chains"` // ascending by chain
+	// SlotSeconds is the time between two slots. Absent from older nodes.
+	SlotSeconds hexutil.Uint64 `json:"slotSeconds,omitempty"`
 	// Troubles says what is wrong with the disk, L1, or a second client. Absent if nothing is.
 	Troubles []Trouble `json:"troubles,omitempty"`
 	// Failsafe says whether executing messages are stopped at this operator.

@@ -38,21 +38,27 @@ func run(operatorURL string, chainURLs []string, printOnly bool) error {
 	}
 	var bundle client.BundleArgs
 	for _, url := range chainURLs {
-		chain, raw, err := transfer(ctx, url, key)
+		item, err := transfer(ctx, url, key)
 		if err != nil {
 			return fmt.Errorf("making a transfer for %s: %w", url, err)
 		}
-		bundle.Items = append(bundle.Items, client.Transaction(chain, raw))
+		bundle.Items = append(bundle.Items, item)
 	}
-	if printOnly {
-		return json.NewEncoder(os.Stdout).Encode(bundle)
-	}
-
 	operator, err := client.Dial(ctx, operatorURL)
 	if err != nil {
 		return err
 	}
 	defer operator.Close()
+	unmarked, err := operator.SignBundle(ctx, &bundle, client.MarkOptions{})
+	if err != nil {
+		return err
+	}
+	for _, u := range unmarked {
+		log.Printf("a leader could run item %d alone: %s", u.Item, u.Reason)
+	}
+	if printOnly {
+		return json.NewEncoder(os.Stdout).Encode(bundle)
+	}
 	sent, err := operator.SendBundle(ctx, bundle)
 	if err != nil {
 		return err

@@ -31,6 +31,8 @@ var (
 	funcCreateShare = w3.MustNewFunc("createShare(address,uint16)", "address")
 	funcMoveChain   = w3.MustNewFunc("moveChain(uint64,address)", "")
 	funcRevoke      = w3.MustNewFunc("revokeConsent(address)", "")
+	funcReplace     = w3.MustNewFunc("replace(address,address,bytes32,string,bytes)", "")
+	funcNewVerifier = w3.MustNewFunc("constructor(address,uint64,bytes32,uint64)", "")
 
 	consentDomain = crypto.Keccak256([]byte("op-shared-sequencer/consent/1"))
 )
@@ -51,6 +53,11 @@ func (c Contract) call(data []byte, format string, args ...any) transact.Call {
 // RegistryArgs returns the arguments of the constructor of OperatorRegistry.
 func RegistryArgs(owner, verifier common.Address, t Terms) []byte {
 	return encode(funcConstructor, owner, verifier, t.BondPerPower.ToInt(), t.MaxPower, t.UnbondingDelay, t.ExitTimeout, t.PayPeriod)[4:]
+}
+
+// VerifierArgs returns the arguments of the constructor of a CertificateVerifierV2 that begins with a certificate.
+func VerifierArgs(registry common.Address, c *client.Certificate) []byte {
+	return encode(funcNewVerifier, registry, uint64(c.Signers.Epoch), c.Signers.Hash(), uint64(c.Statement.Height))[4:]
 }
 
 // Consent lets a holder post a bond for an operator. It has no secrets, and only that holder can use it.
@@ -113,6 +120,12 @@ func (r *Registry) Update(operator common.Address, node string, more *big.Int) t
 	call := r.call(encode(funcUpdate, operator, node), "update operator %s: node %s, %s more bond", operator, node, input.FormatEther(more))
 	call.Value = more
 	return call
+}
+
+// Replace moves an operator's bond to the keys of a consent.
+func (r *Registry) Replace(operator common.Address, c *Consent) transact.Call {
+	data := encode(funcReplace, operator, c.Operator, c.ConsensusKey, c.Node, []byte(c.Signature))
+	return r.call(data, "move the bond of operator %s to %s at %s", operator, c.Operator, c.Node)
 }
 
 // Leave asks the set to remove an operator.

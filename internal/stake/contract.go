@@ -1,4 +1,4 @@
-// Package stake talks to a set's contracts on L1: OperatorRegistry, and the FeeDistributor that it creates.
+// Package stake talks to a set's contracts on L1: OperatorRegistry or OperatorRegistryV2, and the distributor that it creates.
 package stake
 
 import (
@@ -36,6 +36,12 @@ func (c Contract) Finalized() Contract {
 
 // read calls a view function, and decodes its results into out.
 func (c Contract) read(ctx context.Context, f *w3.Func, args []any, out ...any) error {
+	_, err := c.readRaw(ctx, f, args, out...)
+	return err
+}
+
+// readRaw also returns the answer, which may have more results than f.
+func (c Contract) readRaw(ctx context.Context, f *w3.Func, args []any, out ...any) ([]byte, error) {
 	data, err := f.EncodeArgs(args...)
 	if err == nil {
 		data, err = c.L1.CallContract(ctx, ethereum.CallMsg{To: &c.Address, Data: data}, c.Block)
@@ -47,9 +53,9 @@ func (c Contract) read(ctx context.Context, f *w3.Func, args []any, out ...any) 
 		err = f.DecodeReturns(data, out...)
 	}
 	if err != nil {
-		return fmt.Errorf("%s of %s on L1: %w", f.Signature, c.Address, err)
+		return nil, fmt.Errorf("%s of %s on L1: %w", f.Signature, c.Address, err)
 	}
-	return nil
+	return data, nil
 }
 
 var funcSetID = w3.MustNewFunc("SET_ID()", "bytes32")

@@ -5,12 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"slices"
 
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/lmittmann/w3"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 )
 
 // Proof is a call of the registry that slashes an operator. The SlashCall methods of package client make the data.
@@ -38,7 +41,10 @@ type Prover struct {
 	failed map[[2]common.Address]bool
 }
 
-var funcBondOf = w3.MustNewFunc("operators(address)", "address,uint8,uint64,uint128,uint64")
+var (
+	funcBondOf  = w3.MustNewFunc("operators(address)", "address,uint8,uint64,uint128,uint64")
+	funcAtStake = w3.MustNewFunc("atStake(address)", "uint256")
+)
 
 // Submit slashes each operator that has a bond. Call it again from time to time, also after success: an L1 reorg can
 // undo a slashing, and an operator can post a bond later.
@@ -58,7 +64,7 @@ func (p *Prover) Submit(ctx context.Context, l1 Simulator, registry common.Addre
 }
 
 func (p *Prover) submit(ctx context.Context, l1 Simulator, registry common.Address, proof Proof) error {
-	if bonded, err := hasBond(ctx, l1, registry, proof.Operator); err != nil || !bonded {
+	if bond, err := (Contract{L1: l1, Address: registry}).AtStake(ctx, proof.Operator); err != nil || bond.Sign() == 0 {
 		return err
 	}
 	key := [2]common.Address{registry, proof.Operator}
@@ -86,9 +92,13 @@ func (p *Prover) submit(ctx context.Context, l1 Simulator, registry common.Addre
 	return nil
 }
 
-// hasBond is false for an operator that never had one, has withdrawn it, or is slashed.
-func hasBond(ctx context.Context, l1 Caller, registry, operator common.Address) (bool, error) {
+// AtStake returns the bond that evidence against a key would slash in a registry.
+func (c Contract) AtStake(ctx context.Context, operator common.Address) (*big.Int, error) {
 	bond := new(big.Int)
-	err := Contract{L1: l1, Address: registry}.read(ctx, funcBondOf, []any{operator}, nil, nil, nil, bond, nil)
-	return bond.Sign() > 0, err
+	var status uint8
+	err := c.read(ctx, funcBondOf, []any{operator}, nil, &status, nil, bond, nil)
+	if err == nil && int(status) == slices.Index(statuses, client.BondReplaced) {
+		err = c.read(ctx, funcAtStake, []any{operator}, bond)
+	}
+	return bond, err
 }

@@ -33,7 +33,7 @@ var refusals = map[string]string{
 	"BondTooSmall(uint256)":                "the bond is too small: expected at least %s",
 	"InvalidName()":                        "the name is invalid: expected 1 to 50 letters, digits, dots, dashes or underscores",
 	"InvalidNode()":                        "the node's address is invalid: expected <node ID>@<host>:<port>, in at most 300 bytes",
-	"InvalidConsensusKey()":                "the consensus key is zero: expected the one that `keys show` prints",
+	"InvalidConsensusKey()":                "the consensus key is zero, or the one that is being replaced: expected the one that `keys show` prints",
 	"StillSeated()":                        "the set has not removed the operator yet: keep its node running",
 	"StillUnbonding(uint64)":               "the bond is still unbonding: wait until %s",
 	"InvalidChain()":                       "the registry's owner lists a chain once, before it can opt in or out: see `registry list-chain`",
@@ -50,7 +50,10 @@ var refusals = map[string]string{
 	"RetiredSigners(uint64)":               overtaken,
 	"NoHandOver()":                         overtaken,
 	"UntrustedSigners()":                   "the verifier does not know the certificate's signers: check that --rpc is of this registry's set",
-	"UnknownStanding()":                    "the certificate is not about this registry: check that the set has adopted it",
+	"UnknownStanding()":                    "the certificate is not about this registry: check that the set has adopted it, with the `registry-version` that `registry show` prints",
+	"NoTime()":                             "the certificate has no time: the set has to adopt a second registry with `registry-version=2`",
+	"NoContradiction()":                    "the evidence has two statements that one history can have, which is no offence",
+	"OlderThanPayment(uint64)":             "the certificate lacks the work up to the payment of %s: ask an operator that keeps up",
 	"FailedInnerCall()":                    "the recipient refuses ether",
 	"FailedCall()":                         "the recipient refuses ether",
 	"ECDSAInvalidSignature()":              badSignature,
@@ -61,7 +64,7 @@ var refusals = map[string]string{
 }
 
 // statuses are in the order of the contract's enum.
-var statuses = []string{client.BondNone, client.BondActive, client.BondLeaving, client.BondWithdrawn, client.BondSlashed}
+var statuses = []string{client.BondNone, client.BondActive, client.BondLeaving, client.BondWithdrawn, client.BondSlashed, client.BondReplaced}
 
 // StatusText completes "the operator", with what to do.
 var StatusText = map[string]string{
@@ -70,6 +73,7 @@ var StatusText = map[string]string{
 	client.BondLeaving:   "is leaving: the next step is `registry withdraw`",
 	client.BondWithdrawn: "has withdrawn its bond: see `registry join`",
 	client.BondSlashed:   "was slashed: its bond is gone, and its key cannot join again",
+	client.BondReplaced:  "has moved its bond to other keys, which `registry show` lists under its name",
 }
 
 // Explain replaces a contract's error by a sentence, and returns other errors as they are.

@@ -49,6 +49,8 @@ type Registry struct {
 	Verifier    Contract
 	Distributor Contract
 	Terms       Terms
+	// Second says that it is an OperatorRegistryV2.
+	Second bool
 }
 
 // Open reads a registry. Error: ErrNoContract.
@@ -56,7 +58,8 @@ func Open(ctx context.Context, l1 Caller, address common.Address) (*Registry, er
 	r := &Registry{Contract: Contract{L1: l1, Address: address}, Verifier: Contract{L1: l1}, Distributor: Contract{L1: l1}}
 	t := &r.Terms
 	t.BondPerPower = new(hexutil.Big)
-	err := r.read(ctx, funcTerms, nil, t.BondPerPower.ToInt(), &t.MaxPower, &t.UnbondingDelay, &t.ExitTimeout, &t.PayPeriod)
+	answer, err := r.readRaw(ctx, funcTerms, nil, t.BondPerPower.ToInt(), &t.MaxPower, &t.UnbondingDelay, &t.ExitTimeout, &t.PayPeriod)
+	r.Second = len(answer) > len(funcTerms.Returns)*common.HashLength // its version follows the terms
 	if err == nil {
 		r.Set, err = r.SetID(ctx)
 	}
@@ -93,8 +96,16 @@ func (r *Registry) SystemConfig(ctx context.Context, chain uint64) (config commo
 	return config, err
 }
 
-// NextDistribution returns the earliest slot whose certificate can distribute the pot.
+// NextDistribution returns the earliest slot whose certificate can distribute the pot. In a second registry that is
+// the largest source's, and zero without any.
 func (r *Registry) NextDistribution(ctx context.Context) (time.Time, error) {
+	if r.Second {
+		sources, err := r.Sources(ctx)
+		if len(sources) == 0 {
+			return time.Time{}, err
+		}
+		return sources[0].Due, nil
+	}
 	var last uint64
 	err := r.Distributor.read(ctx, funcDistributedAt, nil, &last)
 	return time.Unix(int64(last)+int64(r.Terms.PayPeriod), 0), err

@@ -152,7 +152,7 @@ func (d *Devnet) plans() ([]*operatorPlan, error) {
 		}
 		return plans, ports.err
 	}
-	return plans, d.connect(plans, ports, ss.Params(cmp.Or(d.cfg.Protocol, protocol.Newest)))
+	return plans, d.connect(plans, ports, ss.Params(cmp.Or(d.cfg.Protocol, protocol.Highest())))
 }
 
 func (d *Devnet) operatorDir(operator int) string {

@@ -34,7 +34,7 @@ func CompareCertificates(ctx context.Context, cfg Config) (*Comparison, error) {
 	cfg.Devnet.Dir, cfg.Devnet.RemoveDir = "", false // a directory keeps its protocol version
 	cfg.Senders *= 2                                 // where in a subblock a bundle arrives decides most of its latency, so a median takes many
 	bundles := map[uint64][]time.Duration{}
-	for _, version := range []uint64{protocol.V1, protocol.Newest, protocol.Newest, protocol.V1} {
+	for _, version := range []uint64{protocol.V1, protocol.Highest(), protocol.Highest(), protocol.V1} {
 		cfg.Devnet.Protocol = version
 		m := &measurement{cfg: cfg, noIntents: true}
 		rep, err := m.report(ctx)
@@ -46,7 +46,7 @@ func CompareCertificates(ctx context.Context, cfg Config) (*Comparison, error) {
 		}
 		bundles[version] = append(bundles[version], m.bundles...)
 	}
-	c := &Comparison{Without: spread(bundles[protocol.V1]), With: spread(bundles[protocol.Newest])}
+	c := &Comparison{Without: spread(bundles[protocol.V1]), With: spread(bundles[protocol.Highest()])}
 	c.Ratio = c.With.P50 / c.Without.P50
 	return c, nil
 }

@@ -69,6 +69,14 @@ type Report struct {
 	Bundles      Spread `json:"bundles"`      // from sharedseq_sendBundle
 	Transactions Spread `json:"transactions"` // from eth_sendRawTransaction
 	Encrypted    Spread `json:"encrypted"`    // from asking for the key; no samples without Config.Devnet.Encrypted
+	// EncryptedExtra is by how many subblock intervals their median is above that of Bundles.
+	EncryptedExtra float64 `json:"encryptedExtra"`
+	// Alone and Beside are of transactions, in two further runs of half the time: with no bundles, and while Stream envelopes a
+	// second are executed. BesideRatio is the second median over the first.
+	Alone       Spread  `json:"transactionsAlone"`
+	Beside      Spread  `json:"transactionsBesideEnvelopes"`
+	Stream      float64 `json:"envelopesPerSecond"`
+	BesideRatio float64 `json:"besideRatio"`
 	// Intents, from sharedseq_sendIntent, each write on two chains. IntentRatio is their median over that of Bundles.
 	Intents       Spread  `json:"intents"`
 	IntentRatio   float64 `json:"intentRatio"`
@@ -98,6 +106,12 @@ func (r *Report) Print(w io.Writer) error {
 		r.Encrypted.Samples, r.Encrypted.P50, r.Encrypted.P99, r.Encrypted.Max,
 		r.Transactions.Samples, r.Transactions.P50, r.Transactions.P99, r.Transactions.Max,
 		r.Apart.Samples, r.Apart.P50, r.Apart.P99, r.Apart.Max, r.Behind.Samples, r.Behind.P50, r.Behind.P99, r.Behind.Max)
+	if err != nil || r.Encrypted.Samples == 0 {
+		return err
+	}
+	_, err = fmt.Fprintf(w, "an encrypted bundle takes %.2f subblock intervals longer than a plain one (aim: 1.2)\n"+
+		"beside %.1f envelopes a second a transaction takes %.1f ms, %.2f times as long as alone (aim: 1.2)\n",
+		r.EncryptedExtra, r.Stream, r.Beside.P50, r.BesideRatio)
 	return err
 }
 
@@ -148,7 +162,7 @@ func (m *measurement) report(ctx context.Context) (_ *Report, err error) {
 		return nil, fmt.Errorf("preparing intents: %w", err)
 	}
 	fmt.Fprintln(cfg.Out, "measuring for", cfg.Duration)
-	if err := m.run(ctx); err != nil {
+	if err := m.run(ctx, cfg.Duration, m.inTurn, true); err != nil {
 		return nil, err
 	}
 	rep := &Report{
@@ -169,7 +183,28 @@ func (m *measurement) report(ctx context.Context) (_ *Report, err error) {
 		return nil, fmt.Errorf("nothing was measured: %d bundles, %d transactions", rep.Bundles.Samples, rep.Transactions.Samples)
 	}
 	rep.IntentRatio = rep.Intents.P50 / rep.Bundles.P50
+	if cfg.Devnet.Encrypted {
+		return rep, m.envelopes(ctx, rep)
+	}
 	return rep, nil
+}
+
+// envelopes measures what they cost their senders, and plain transactions.
+func (m *measurement) envelopes(ctx context.Context, rep *Report) error {
+	rep.EncryptedExtra = (rep.Encrypted.P50 - rep.Bundles.P50) * float64(rep.Subblocks) / float64(1000*rep.SlotSeconds)
+	half := m.cfg.Duration / 2
+	m.transactions = nil
+	if err := m.run(ctx, half, nil, false); err != nil {
+		return err
+	}
+	rep.Alone = spread(m.transactions)
+	m.transactions, m.encrypted = nil, nil
+	if err := m.run(ctx, half, func() sending { return m.sendingBundles(true) }, false); err != nil {
+		return err
+	}
+	rep.Beside, rep.Stream, rep.Failed = spread(m.transactions), float64(len(m.encrypted))/half.Seconds(), m.failed
+	rep.BesideRatio = rep.Beside.P50 / rep.Alone.P50
+	return nil
 }
 
 func spread(values []time.Duration) Spread { return Spread{len(values), report.SpreadOf(values)} }
@@ -289,19 +324,25 @@ func sender(i int) (devnet.Account, error) {
 	return devnet.User(uint64(i))
 }
 
-// run has all senders send until the time is over.
-func (m *measurement) run(ctx context.Context) error {
-	ends := time.Now().Add(m.cfg.Duration)
-	group, ctx := errgroup.WithContext(ctx)
+// run has all senders send for a time. Half of them send transactions. The others send what bundles gives, unless that is nil,
+// and with no pauses unless they are paced.
+func (m *measurement) run(outer context.Context, d time.Duration, bundles func() sending, paced bool) error {
+	ends := time.Now().Add(d)
+	group, ctx := errgroup.WithContext(outer)
 	for i := range 2 * m.cfg.Senders {
 		user, err := sender(i)
 		if err != nil {
 			return err
 		}
 		rng := rand.New(rand.NewPCG(m.cfg.Seed, uint64(i)))
-		once := m.transaction
+		once, pause := m.transaction, time.Second
 		if i%2 == 0 {
-			once = m.inTurn()
+			if bundles == nil {
+				continue
+			}
+			if once = bundles(); !paced {
+				pause = time.Millisecond
+			}
 		}
 		// An operator may tell of what another one does not know yet: nonces are counted here.
 		nonces := map[uint64]uint64{}
@@ -313,7 +354,7 @@ func (m *measurement) run(ctx context.Context) error {
 		group.Go(func() error {
 			for n := i; time.Now().Before(ends); n++ {
 				// Anywhere in a slot, so that nothing is measured in step with it.
-				if err := clock.SystemClock.SleepCtx(ctx, time.Duration(rng.Int64N(int64(time.Second)))); err != nil {
+				if err := clock.SystemClock.SleepCtx(ctx, time.Duration(rng.Int64N(int64(pause)))); err != nil {
 					return err
 				}
 				if err := once(ctx, m.at[n/2%len(m.at)], user, nonces); err != nil {
@@ -323,27 +364,31 @@ func (m *measurement) run(ctx context.Context) error {
 			return nil
 		})
 	}
-	return group.Wait()
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	return m.d.AwaitSlots(outer, 2) // then all nonces are in blocks
 }
 
 // sending sends one thing, and waits for it.
 type sending func(ctx context.Context, at *place, user devnet.Account, nonces map[uint64]uint64) error
 
+func (m *measurement) sendingBundles(encrypted bool) sending {
+	return func(ctx context.Context, at *place, user devnet.Account, nonces map[uint64]uint64) error {
+		return m.bundle(ctx, at, user, nonces, encrypted)
+	}
+}
+
 // inTurn sends all kinds of bundles one after the other, so that they meet the same load.
 func (m *measurement) inTurn() sending {
-	bundle := func(encrypted bool) sending {
-		return func(ctx context.Context, at *place, user devnet.Account, nonces map[uint64]uint64) error {
-			return m.bundle(ctx, at, user, nonces, encrypted)
-		}
-	}
-	kinds := []sending{bundle(false)}
+	kinds := []sending{m.sendingBundles(false)}
 	if m.model != nil {
 		kinds = append(kinds, func(ctx context.Context, at *place, user devnet.Account, _ map[uint64]uint64) error {
 			return m.intent(ctx, at, user)
 		})
 	}
 	if m.cfg.Devnet.Encrypted {
-		kinds = append(kinds, bundle(true))
+		kinds = append(kinds, m.sendingBundles(true))
 	}
 	turn := -1
 	return func(ctx context.Context, at *place, user devnet.Account, nonces map[uint64]uint64) error {

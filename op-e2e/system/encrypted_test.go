@@ -3,7 +3,6 @@ package system
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -38,7 +37,7 @@ func TestEncrypted(t *testing.T) {
 		c.OperatorOptions = func(i int, o *service.Options) {
 			o.Machine = func(m rotation.Machine) rotation.Machine { return &plottingMachine{m, plot, i == liar} }
 			if i == liar {
-				o.Lane = func(l cometbft.Lane) cometbft.Lane { return &plottingLane{l, plot} }
+				o.Lane = func(l cometbft.Lane) cometbft.Lane { return &plottingLane{l.(*lane.Lane), plot} }
 			}
 		}
 	})
@@ -72,7 +71,7 @@ func (s *scenario) first(st *rpc.BundleStatus) {
 	s.t.Helper()
 	s.whole(st)
 	require.False(s.t, st.Encrypted.Overtaken)
-	require.Less(s.t, st.Encrypted.Listed.Slot, st.Encrypted.Shared.Slot)
+	require.Equal(s.t, st.Encrypted.Listed, st.Encrypted.Shared)
 	eth, err := s.Eth(chainA)
 	require.NoError(s.t, err)
 	receipt, err := eth.TransactionReceipt(s.ctx, st.Items[0].TxHash)
@@ -110,9 +109,10 @@ func encryptedFails(s *scenario) {
 
 // plot is what the liar tries.
 type plot struct {
-	// deaf: it gives no shares, and acts as if it had none. Its subblocks are right in all else, and have other transactions.
+	// deaf: it gives no shares, and acts as if it had none.
 	deaf atomic.Bool
-	// ahead is put before decrypted bundles.
+	// ahead is put before decrypted bundles, or with always before everything.
+	always   atomic.Bool
 	ahead    atomic.Pointer[sequence.Bundle]
 	refusals sync.Map // the errors of the others
 }
@@ -125,8 +125,22 @@ func (p *plot) refused(reason string) (found bool) {
 }
 
 type plottingLane struct {
-	cometbft.Lane
+	*lane.Lane
 	plot *plot
+}
+
+func (l *plottingLane) Shares() []byte {
+	if l.plot.deaf.Load() {
+		return nil
+	}
+	return l.Lane.Shares()
+}
+
+func (l *plottingLane) TakeShares(data []byte) error {
+	if l.plot.deaf.Load() {
+		return lane.ErrStale
+	}
+	return l.Lane.TakeShares(data)
 }
 
 func (l *plottingLane) Heard(operator common.Address, wanted bool, data []byte) {
@@ -151,32 +165,34 @@ type plottingMachine struct {
 func (m *plottingMachine) Propose(ctx context.Context, ready []sequence.ChainID) (*sequence.Subblock, error) {
 	sub, err := m.Machine.Propose(ctx, ready)
 	b := m.plot.ahead.Load()
-	if err != nil || !m.lies || b == nil || sub.Decrypted() == 0 {
+	if err != nil || !m.lies || b == nil || sub.Decrypted() == 0 && !m.plot.always.Load() {
 		return sub, err
 	}
 	lie := *sub
 	lie.Steps = append([]sequence.Step{{Chain: chainA, Bundle: b.Hash(), Expiry: b.Expiry, Transactions: [][]byte{b.Items[0].Transaction}}}, sub.Steps...)
+	sequence.SetKind(lie.Steps[:1], sequence.BundleStep, sub.Protocol())
 	return &lie, nil
 }
 
 func (m *plottingMachine) Verify(ctx context.Context, sub *sequence.Subblock) error {
 	err := m.Machine.Verify(ctx, sub)
-	if !m.lies && errors.Is(err, lane.ErrRefused) {
+	if !m.lies && err != nil {
 		m.plot.refusals.Store(err.Error(), true)
 	}
 	return err
 }
 
 // frontRunning sends bundles until the liar has had to open one. It is refused, and the next leader runs the bundle first.
+// Then it tries to run half of a marked bundle.
 func frontRunning(s *scenario, p *plot) {
 	load, err := s.StartLoad(10)
 	require.NoError(s.t, err)
 	defer load.Stop()
 	until := func(refusal string) {
 		for !p.refused(refusal) {
-			s.until("the liar to lead in two heights", func(ctx context.Context) (bool, error) {
+			s.until("the liar to lead the height after the next", func(ctx context.Context) (bool, error) {
 				turns, err := s.sequencer().LeaderSchedule(ctx, 3)
-				return err == nil && turns[2].Leader == s.Operator(liar).Address(), err
+				return err == nil && turns[1].Leader == s.Operator(liar).Address(), err
 			})
 			b, _ := s.bridge(s.user(3), chainA, chainB)
 			s.first(s.run(b.Encrypted(s.user(3))))
@@ -186,12 +202,24 @@ func frontRunning(s *scenario, p *plot) {
 	require.NoError(s.t, err)
 	p.ahead.Store(&sequence.Bundle{Expiry: sequence.Slot(s.slotNow() + 500), Items: []sequence.BundleItem{{Chain: chainA, Transaction: args.Items[0].Tx}}})
 	until("something else is in the place")
-	p.ahead.Store(nil)
+	p.deaf.Store(true)
+	p.always.Store(true)
+	until("holds its chains")
+	p.deaf.Store(false)
 	require.False(s.t, s.included(chainA, hashes[0]))
 
-	p.deaf.Store(true)
-	until("is left out")
-	p.deaf.Store(false)
+	expiry := s.slotNow() + 500
+	trade := client.BundleArgs{ExpirySlot: (*hexutil.Uint64)(&expiry)}
+	for _, chain := range []uint64{chainA, chainB} {
+		tx, err := s.user(9).Sign(devnet.Transfer(chain, 0, common.Address{1}, common.Big1))
+		require.NoError(s.t, err)
+		trade.Items = append(trade.Items, client.Unsigned(chain, tx, client.KeySigner(s.user(9).Key)))
+	}
+	_, err = trade.Sign(client.MarkOptions{})
+	require.NoError(s.t, err)
+	p.ahead.Store(&sequence.Bundle{Expiry: sequence.Slot(expiry), Items: []sequence.BundleItem{{Chain: chainA, Transaction: trade.Items[0].Tx}}})
+	s.until("the marked transaction to be refused", func(context.Context) (bool, error) { return p.refused("marked for another bundle"), nil })
+	p.ahead.Store(nil)
 	s.sameChains()
 }
 

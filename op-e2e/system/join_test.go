@@ -49,7 +49,7 @@ func TestJoin(t *testing.T) {
 
 	t.Run("from genesis", func(t *testing.T) { joinsFromGenesis(s.in(t), s.Joiner(0), joined[0]) })
 	load.Stop() // six operators are enough work for one machine
-	registry := s.adoptsRegistry()
+	registry := s.adoptsRegistry("2")
 	defer registry.l1.Close()
 	t.Run("from a snapshot", func(t *testing.T) { joinsFromSnapshot(registry.with(s.in(t)), s.Joiner(1), joined[1]) })
 	decrypts := func(holders int) {

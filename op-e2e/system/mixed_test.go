@@ -2,10 +2,13 @@ package system
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -19,19 +22,20 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
-// TestMixedVersions upgrades four operators of the release one by one, under load. One goes back in between. Then they
+// TestMixedVersions upgrades four operators of the release one by one, under load and with a registry. One goes back in between. Then they
 // activate the newest protocol version and change a parameter. It runs programs that `make test-mixed` builds.
 func TestMixedVersions(t *testing.T) {
 	previous, current := os.Getenv("DEVNET_PREVIOUS"), filepath.Join(root(), "bin", "devnet")
 	if previous == "" {
 		t.Skip("DEVNET_PREVIOUS names no program of the release: make test-mixed")
 	}
+	spoken := newestVersionOf(t, previous)
 	old := []bool{true, true, true, true}
 	s := start(t, func(c *devnet.Config) {
-		c.Operators, c.Separate, c.Protocol = len(old), true, protocol.V1
+		c.Operators, c.Separate, c.Protocol = len(old), true, spoken
 		// With these, the two versions of CometBFT compute different block times.
 		c.Powers = []uint64{1, 1, 1, 1}
-		c.Encrypted = true
+		c.Encrypted, c.L1Finality = true, 2
 		c.OperatorCommand = func(i int) []string {
 			if old[i] {
 				return []string{previous, "operator"}
@@ -45,6 +49,9 @@ func TestMixedVersions(t *testing.T) {
 	first := s.head(chainA)
 	status, _ := s.cli("", "status", "--rpc", s.SharedSequencerURL(), "--node-rpc", s.NodeURL())
 	require.Contains(t, status, "operator-3", "today's command reads an operator of the release")
+	if spoken >= protocol.V2 {
+		s.adoptsRegistry("1").joins(s.Operator(1))
+	}
 	exchange := func(i int) {
 		s.whileBundlesRun(s.Operator((i+1)%len(old)), func() {
 			require.NoError(t, s.Operator(i).Stop(s.ctx))
@@ -60,18 +67,18 @@ func TestMixedVersions(t *testing.T) {
 	}
 
 	// The three upgraded operators are a quorum. The last one has to accept what each of them proposes, and they wait for it.
-	raise := s.proposeParams("version=2")
+	raise := s.proposeParams(fmt.Sprint("version=", protocol.Highest()))
 	for i := 1; i < len(old); i++ {
 		s.approveAmendment(raise, i)
 	}
 	require.NoError(t, s.AwaitSlots(s.ctx, 4))
 	s.has(s.Operator(3))
 	status, _ = s.cli("", "status", "--rpc", s.SharedSequencerURL(), "--node-rpc", s.NodeURL())
-	require.Contains(t, status, "protocol version 1")
-	require.Contains(t, status, "(up to version 1): operator-3\n")
+	require.Contains(t, status, fmt.Sprint("protocol version ", spoken))
+	require.Contains(t, status, fmt.Sprintf("(up to version %d): operator-3\n", spoken))
 	require.Contains(t, status, "not upgraded, or not connected: operator-3\n")
 	exchange(3)
-	s.awaitParams("version", "2")
+	s.awaitParams("version", fmt.Sprint(protocol.Highest()))
 
 	s.whileBundlesRun(s.Operator(0), func() {
 		more := s.proposeParams("subblocks-per-slot=3")
@@ -80,6 +87,13 @@ func TestMixedVersions(t *testing.T) {
 		s.awaitParams("subblocks-per-slot", "3")
 	})
 	s.whileBundlesRun(s.Operator(3), func() {})
+	s.until("the bond to have its seat", func(ctx context.Context) (bool, error) {
+		if spoken < protocol.V2 {
+			return true, nil
+		}
+		r, err := s.sequencer().Registry(ctx)
+		return err == nil && len(r.Seats) == 1, err
+	})
 	var since audit.Report
 	from := s.block(chainA, s.head(chainA)).Time
 	s.until("slots of three subblocks", func(context.Context) (bool, error) {
@@ -96,6 +110,18 @@ func TestMixedVersions(t *testing.T) {
 		require.Greater(t, r.Slots, s.head(chainA)/2, "operator %d", i)
 		require.NotEmpty(t, r.Encrypted.Bundles)
 	}
+}
+
+// newestVersionOf returns the highest protocol version of a release, by the sources that its bin/devnet was built from.
+func newestVersionOf(t *testing.T, program string) uint64 {
+	source, err := os.ReadFile(filepath.Join(filepath.Dir(program), "..", "op-shared-sequencer", "protocol", "params.go"))
+	if errors.Is(err, os.ErrNotExist) {
+		return protocol.V1
+	}
+	require.NoError(t, err)
+	version, err := strconv.ParseUint(string(regexp.MustCompile(`Newest = V(\d+)`).FindSubmatch(source)[1]), 10, 64)
+	require.NoError(t, err)
+	return min(version, protocol.Highest()-1)
 }
 
 // whileBundlesRun sends an operator a plain and an encrypted bundle just before a change. Both have to be executed.

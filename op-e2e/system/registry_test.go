@@ -22,7 +22,9 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // The users whose accounts on L1 act on the registry.
@@ -37,6 +39,7 @@ type bonded struct {
 	*scenario
 	address string
 	l1      *ethclient.Client
+	since   uint64 // a slot before the set adopted it
 }
 
 var addressForm = regexp.MustCompile(`0x[0-9a-fA-F]{40}`)
@@ -74,13 +77,13 @@ func (b *bonded) balance(a common.Address) *big.Int {
 
 func ethers(n int64) *big.Int { return new(big.Int).Mul(big.NewInt(n), big.NewInt(params.Ether)) }
 
-// adoptsRegistry deploys a registry, and has a set of five follow it.
-func (s *scenario) adoptsRegistry() *bonded {
+// adoptsRegistry deploys a registry of a version, and has the set follow it.
+func (s *scenario) adoptsRegistry(version string) *bonded {
 	l1, err := ethclient.DialContext(s.ctx, s.L1().HTTP())
 	require.NoError(s.t, err)
-	b := &bonded{scenario: s, l1: l1}
-	b.address = b.addressAfter("The registry is at", b.must(s.user(registryOwner).Key, "deploy", "--bond-per-power", "20", "--unbonding-delay", "2s", "--pay-period", "1s"))
-	id := s.proposeParams("registry=" + b.address)
+	b := &bonded{scenario: s, l1: l1, since: s.slotNow()}
+	b.address = b.addressAfter("The registry is at", b.must(s.user(registryOwner).Key, "deploy", "--registry-version", version, "--bond-per-power", "20", "--unbonding-delay", "2s", "--pay-period", "1s"))
+	id := s.proposeParams("registry="+b.address, "registry-version="+version)
 	for i := 1; i < len(s.Operators()); i++ {
 		s.approveAmendment(id, i)
 	}
@@ -89,7 +92,7 @@ func (s *scenario) adoptsRegistry() *bonded {
 }
 
 // with is the registry for a subtest.
-func (b *bonded) with(s *scenario) *bonded { return &bonded{s, b.address, b.l1} }
+func (b *bonded) with(s *scenario) *bonded { return &bonded{s, b.address, b.l1, b.since} }
 
 func (b *bonded) joins(o *devnet.Operator) {
 	b.must(b.user(registryOwner).Key, "allow", o.Address().Hex())
@@ -135,11 +138,19 @@ func (b *bonded) loses(leaver *devnet.Operator, cheat *devnet.Equivocator) {
 	b.joins(liar)
 	cheat.Lying.Store(true)
 	b.must(holder.Key, "leave", leaver.Address().Hex())
+	began := b.since
 	b.until("both to be out", func(ctx context.Context) (bool, error) {
 		set, err := b.sequencer().Operators(ctx)
-		return err == nil && !slices.ContainsFunc(set.Operators, func(o rpc.OperatorInfo) bool {
-			return o.Address == liar.Address() || o.Address == leaver.Address()
-		}), err
+		if err != nil {
+			return false, err
+		}
+		left := slices.DeleteFunc(set.Operators, func(o rpc.OperatorInfo) bool { return o.Address != liar.Address() && o.Address != leaver.Address() })
+		// After a midnight the two may be a third of the day's set, and then the registry removes only one.
+		if now := b.slotNow(); len(left) == 1 && now/day > began/day {
+			began = now
+			b.removes(set.Set, left[0].Address)
+		}
+		return len(left) == 0, nil
 	})
 	removed, err := b.sequencer().Operators(b.ctx)
 	require.NoError(b.t, err)
@@ -161,6 +172,20 @@ func (b *bonded) loses(leaver *devnet.Operator, cheat *devnet.Equivocator) {
 	require.Equal(b.t, ethers(20), b.balance(home))
 	_, code := b.try(holder.Key, "withdraw", liar.Address().Hex())
 	require.NotZero(b.t, code)
+}
+
+const day = 24 * 60 * 60
+
+// removes has all operators approve a removal. It may come too late, so the caller checks the result.
+func (b *bonded) removes(set common.Hash, operator common.Address) {
+	change := operators.Change{Kind: operators.RemoveOperator, Operator: operators.Operator{Address: operator}, Expiry: sequence.Slot(b.slotNow() + 600)}
+	for i := range len(b.Operators()) + 1 { // with the first joiner
+		key, err := b.Keys().Operator(i)
+		require.NoError(b.t, err)
+		signed, err := operators.SignChange(set, change, key)
+		require.NoError(b.t, err)
+		_, _ = b.sequencer().SubmitChange(b.ctx, signed)
+	}
 }
 
 // optsOut: the owner of a chain's SystemConfig takes the chain out of the set.

@@ -217,6 +217,10 @@ func (s *SharedSequencer) readFiles(ctx *cli.Context) (errs flagErrors) {
 		s.Agreement.ProverKey, err = keyfile.Read(path, s.Agreement.Password)
 		errs.add(flags.ProverKeyFile.Name, err)
 	}
+	if path := ctx.Path(flags.EncryptionKeyFile.Name); path != "" {
+		s.Agreement.EncryptionKey, err = keyfile.Read(path, s.Agreement.Password)
+		errs.add(flags.EncryptionKeyFile.Name, err)
+	}
 	s.RelayerKey, err = privateKey(ctx, flags.RelayerKey, flags.RelayerKeyFile, "")
 	return append(errs, join(err)...)
 }

@@ -181,6 +181,8 @@ type Agreement struct {
 	OperatorKey *ecdsa.PrivateKey
 	// ProverKey pays for submitting evidence to the set's registry on L1. nil: none is submitted.
 	ProverKey *ecdsa.PrivateKey
+	// EncryptionKey protects this operator's parts of the key for encrypted bundles. nil: the operator key does.
+	EncryptionKey *ecdsa.PrivateKey
 	// Follower: this node is a chain owner's, and has no operator key.
 	Follower bool
 	// Password opens this operator's keys, if they are protected.
@@ -365,8 +367,8 @@ func (s *SharedSequencer) checkTimes() error {
 	if s.Subblocks < 1 || s.Subblocks > protocol.MaxSubblocks {
 		return fmt.Errorf("%s: %d: expected 1 to %d", flags.Subblocks.Name, s.Subblocks, protocol.MaxSubblocks)
 	}
-	if s.SoloVersion > protocol.Newest {
-		return fmt.Errorf("%s: %d: expected %d to %d", flags.SoloVersion.Name, s.SoloVersion, protocol.V1, protocol.Newest)
+	if s.SoloVersion > protocol.Highest() {
+		return fmt.Errorf("%s: %d: expected %d to %d", flags.SoloVersion.Name, s.SoloVersion, protocol.V1, protocol.Highest())
 	}
 	if s.SoloVersion != 0 && s.Rotation != Solo {
 		return fmt.Errorf("%s: only for the rotation %s: a set changes its version by op-shared-sequencer operators propose params", flags.SoloVersion.Name, Solo)
@@ -418,6 +420,7 @@ func (s *SharedSequencer) checkAgreement() error {
 			{flags.Operators.Name, a.Operators != nil},
 			{flags.OperatorKeyFile.Name, a.OperatorKey != nil},
 			{flags.ProverKeyFile.Name, a.ProverKey != nil},
+			{flags.EncryptionKeyFile.Name, a.EncryptionKey != nil},
 			{flags.ConsensusPeers.Name, len(a.Peers) > 0},
 			{flags.ConsensusPeersFile.Name, a.PeersFile != ""},
 		} {

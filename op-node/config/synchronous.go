@@ -60,7 +60,7 @@ func (s *SharedSequencer) syncOverridden(inForce protocol.Settings) []string {
 		return nil
 	case len(inForce) == 0:
 		return []string{fmt.Sprintf("--%s has no effect at protocol version 1: remove it, or run op-shared-sequencer operators propose params version=%d %s=%s",
-			flags.SyncChains.Name, protocol.Newest, protocol.SyncChains, own)}
+			flags.SyncChains.Name, protocol.Highest(), protocol.SyncChains, own)}
 	case agreed == "":
 		agreed = "no chains"
 	}

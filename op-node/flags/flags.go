@@ -368,6 +368,13 @@ var (
 		TakesFile: true,
 		Category:  Category,
 	}
+	EncryptionKeyFile = &cli.PathFlag{
+		Name:      "shared-sequencer.encryption-key-file",
+		Usage:     "File with a private key that protects this operator's parts of the key for encrypted bundles: hex, or protected by the operator's password. Without it the operator key does.",
+		EnvVars:   env("ENCRYPTION_KEY_FILE"),
+		TakesFile: true,
+		Category:  Category,
+	}
 	OperatorPasswordFile = &cli.PathFlag{
 		Name:      "shared-sequencer.operator-password-file",
 		Usage:     "File whose first line is the password of operator key and consensus key.",
@@ -469,7 +476,7 @@ var SharedSequencer = []cli.Flag{
 	Enabled, Chains, DataDir, RPCAddr, RPCPort, RPCRate, AdminAddr, AdminPort, AdminJWT, StatusAddr, StatusPort, SubblocksAddr, SubblocksPort, Wallets, Engines, EngineJWTs, EnginesPublic, SecondEngines, SecondEngineJWTs, SecondClient, Registry, LagoonBundle, GossipKeyFile, RelayerKey, RelayerKeyFile,
 	SameSlotMessages, MaxBatchDelay, ExternalMessages, RelayPolicy, RelayAllow, RelayGas, RelaySlotGas, RelaySenderGas,
 	ChainGrace, FillLead, SealLead, Subblocks, Order, Refunds, SyncChains, Arrivals,
-	Rotation, LeaveSet, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ProverKeyFile, Follower, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
+	Rotation, LeaveSet, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ProverKeyFile, EncryptionKeyFile, Follower, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
 	BundleOrder, BundleFollowers, BundleEncrypted, BundleMaxItems, BundleMaxBytes, BundleMaxPending, BundleMaxPerSender,
 	TracingEndpoint, TracingSampleRatio,
 }

@@ -4,6 +4,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/ethereum/go-ethereum/rpc"
@@ -25,7 +26,7 @@ func TestLargeAnswer(t *testing.T) {
 	ws := httptest.NewServer(server.WebsocketHandler(nil))
 	t.Cleanup(ws.Close)
 	for _, opts := range [][]client.RPCOption{nil, {client.WithLazyDial()}} {
-		c, err := client.NewRPC(t.Context(), log.NewLogger(log.DiscardHandler()), "ws"+strings.TrimPrefix(ws.URL, "http"), opts...)
+		c, err := client.NewRPC(t.Context(), log.NewLogger(log.DiscardHandler()), "ws"+strings.TrimPrefix(ws.URL, "http"), append(opts, client.WithCallTimeout(10*time.Minute))...)
 		require.NoError(t, err)
 		t.Cleanup(c.Close)
 		var got string

@@ -9,22 +9,15 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/crypto"
-	"github.com/ethereum/go-ethereum/log"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/intake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/bundlegossip"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
-
-// messageOverhead is more than a message between operators adds to its bundle.
-const messageOverhead = 1 << 10
 
 // makeRotation makes the rotation that the configuration names.
 func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane, adjust func(*cometbft.Config)) (rotation.Rotation, error) {
@@ -34,7 +27,7 @@ func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane, adjust func(
 	if err := sh.checkNoOpenSlot(); err != nil {
 		return nil, err
 	}
-	a, bundles := &sh.cfg.Agreement, gossiped{sh.pool, sh.cfg.Bundles.MaxBytes, sh.rpcConfig.Refunds, sh.rpcConfig.Intake}
+	a := &sh.cfg.Agreement
 	needed := &retention{log: sh.log, safe: sh.core.SafeSlot, slots: sh.ledger.Slots, heightOf: heightOf}
 	peers, err := a.Admitted()
 	if err != nil {
@@ -42,16 +35,13 @@ func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane, adjust func(
 	}
 	cfg := cometbft.Config{
 		Dir: config.ConsensusDir(sh.cfg.DataDir), Genesis: a.Operators, OperatorKey: a.OperatorKey, Password: a.Password, Listen: a.Listen, Peers: peers,
-		OnBundle: bundles.take, OnCancel: bundles.cancel, Bundles: func() [][]byte { return waiting(sh.pool) },
-		OnSubmission: bundles.takeSubmission, Submissions: func() [][]byte { return submissions(sh.pool) },
-		OnEnvelope: sh.takeEnvelope, OnThrottle: sh.takeThrottle, Lane: l, Registry: sh.registry,
-		OnParams: sh.followParams, OnRatifiable: sh.core.SealAtOnce, Program: sh.version, Settings: sh.settings,
+		OnThrottle: sh.takeThrottle, Lane: l, Registry: sh.registry,
+		OnParams: sh.followParams, Program: sh.version, Settings: sh.settings,
 		Ledger: sh.ledger, SafeSlot: sh.core.SafeSlot, OnBehind: sh.troubles.FellBehind,
 		Fatal: sh.fatal, Retain: needed.height, Log: sh.log, Metrics: sh.metrics.Rotation(),
 		Timeouts: cometbft.Timeouts{Propose: a.TimeoutPropose, Vote: a.TimeoutVote},
-		// Every bundle that one operator accepts has to fit into a message to the others.
-		Gossip: cometbft.GossipLimits{Bytes: max(sh.cfg.Bundles.MaxBytes, envelope.MaxEncoded) + messageOverhead},
 	}
+	bundlegossip.Receiver{Pool: sh.pool, MaxBytes: sh.cfg.Bundles.MaxBytes, Refunds: sh.rpcConfig.Refunds, Intake: sh.rpcConfig.Intake, Lane: sh.lane}.Attach(&cfg)
 	cfg.OnHeld = sh.troubles.Held
 	cfg.Clock = sh.clock
 	if sh.page != nil {
@@ -85,174 +75,25 @@ func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane, adjust func(
 	return r, nil
 }
 
-// sharingPool sends each bundle and each cancellation that it accepts to the other operators.
-type sharingPool struct {
-	*bundlepool.Pool
-	log      log.Logger
-	unshared func() // called when a bundle could not be sent
-	others   interface {
-		Broadcast(bundle []byte) error
-		BroadcastSubmission(submission []byte) error
-		BroadcastCancel(cancel []byte) error
-	}
+// intercepted is the sequencer behind Options.Machine. What a Machine has no call for goes past that one.
+type intercepted struct {
+	rotation.Machine
+	core rotation.Driven
 }
 
-// Add accepts a bundle. It does not fail if the bundle cannot be sent to the others, because this
-// operator can still execute it when it leads.
-func (p *sharingPool) Add(b *sequence.Bundle) (common.Hash, error) {
-	hash, err := p.Pool.Add(b)
-	if err != nil {
-		return hash, err
-	}
-	if err := p.share(hash, b); err != nil {
-		p.unshared()
-		p.log.Warn("Bundle is not passed on to the other operators", "bundle", hash, "err", err)
-	}
-	return hash, nil
+func (i intercepted) Driven(rotation.Machine) rotation.Driven {
+	return interceptedCalls{rotation.Adapt(i.Machine), i.core}
 }
 
-func (p *sharingPool) share(hash common.Hash, b *sequence.Bundle) error {
-	waits, shared := p.Submissions(hash)
-	switch {
-	case !shared:
-		return p.others.Broadcast(b.Encode())
-	case len(waits) == 0: // it is executed, which the others see
-		return nil
-	}
-	return p.others.BroadcastSubmission(waits[0].Encode())
+type interceptedCalls struct {
+	rotation.Driven
+	core rotation.Driven
 }
 
-// Cancel cancels a bundle. Operators that do not receive the cancellation may still execute the bundle.
-func (p *sharingPool) Cancel(hash common.Hash, signature []byte) error {
-	if s, err := p.Status(hash); err == nil && s.State == bundlepool.Cancelled {
-		return nil // the others have received the first cancellation
-	}
-	if err := p.Pool.Cancel(hash, signature); err != nil {
-		return err
-	}
-	if err := p.others.BroadcastCancel(append(hash.Bytes(), signature...)); err != nil {
-		p.unshared()
-		p.log.Warn("Cancellation is not passed on to the other operators", "bundle", hash, "err", err)
-	}
-	return nil
-}
+func (i interceptedCalls) Close(sub *sequence.Subblock) { i.core.Close(sub) }
 
-// gossiped accepts bundles and cancellations from other operators.
-type gossiped struct {
-	pool     *bundlepool.Pool
-	maxBytes int
-	refunds  refund.Policy
-	intake   *intake.Bundles
-}
-
-// take accepts a bundle. Its errors are those of the rotation, which judges the peer by them.
-func (g gossiped) take(data []byte) error { return g.takeAt(0, data) }
-
-// takeSubmission is take from protocol version 2 on.
-func (g gossiped) takeSubmission(data []byte) error {
-	height, bundle, err := sequence.SplitSubmission(data)
-	if err != nil {
-		return fmt.Errorf("%w: %w", cometbft.ErrGarbage, err)
-	}
-	return g.takeAt(height, bundle)
-}
-
-func (g gossiped) takeAt(height uint64, data []byte) error {
-	if len(data) > g.maxBytes {
-		return fmt.Errorf("%w: a bundle of %d bytes, at most %d are taken here", cometbft.ErrNotNow, len(data), g.maxBytes)
-	}
-	b, err := sequence.DecodeBundle(data)
-	if err != nil {
-		return fmt.Errorf("%w: %w", cometbft.ErrGarbage, err)
-	}
-	// Not passed on either: operators of a version without refunds disconnect from who sends them one.
-	if _, err := g.refunds.Rebate(b.Terms); err != nil {
-		return fmt.Errorf("%w: %w", cometbft.ErrNotNow, err)
-	}
-	err = g.pool.Take(sequence.Submission{Height: height, Bundle: b})
-	if errors.Is(err, bundlepool.ErrNoNews) {
-		return cometbft.ErrKnown
-	}
-	if err == nil {
-		g.intake.Gossiped(b, g.pool.Check)
-		return nil
-	}
-	if alwaysInvalid(err) {
-		return err
-	}
-	return fmt.Errorf("%w: %w", cometbft.ErrNotNow, err)
-}
-
-// cancel accepts a cancellation: the bundle's hash [32] and the signature [65].
-func (g gossiped) cancel(data []byte) error {
-	if len(data) != common.HashLength+crypto.SignatureLength {
-		return fmt.Errorf("%w: a cancellation of %d bytes", cometbft.ErrGarbage, len(data))
-	}
-	hash := common.Hash(data[:common.HashLength])
-	if g.pool.Withdrawn(hash) {
-		return cometbft.ErrKnown
-	}
-	err := g.pool.Cancel(hash, data[common.HashLength:])
-	if err == nil || errors.Is(err, bundlepool.ErrNotSender) {
-		return err
-	}
-	return fmt.Errorf("%w: %w", cometbft.ErrNotNow, err)
-}
-
-// alwaysInvalid says whether an error of the pool means that a bundle is invalid at every operator and at
-// any time. Operators have different limits, and may have different clocks, chains and newest blocks.
-func alwaysInvalid(err error) bool {
-	invalid, ok := errors.AsType[*bundlepool.InvalidError](err)
-	if !ok {
-		return false
-	}
-	for _, may := range []error{
-		bundlepool.ErrExpired, bundlepool.ErrTooFarAhead, bundlepool.ErrUnknownChain,
-		bundlepool.ErrTooManyItems, bundlepool.ErrTooLarge, bundlepool.ErrGas, bundlepool.ErrNonceUsed,
-		bundlepool.ErrFollows, bundlepool.ErrSandwich, bundlepool.ErrVersion,
-	} {
-		if errors.Is(invalid.Kind, may) {
-			return false
-		}
-	}
-	return true
-}
-
-// Limits on the waiting bundles that are sent to a peer when it connects.
-const (
-	welcomeBundles = 1024
-	welcomeBytes   = 4 << 20
-)
-
-// waiting returns the pool's bundles for a peer that connects, which may have missed them.
-func waiting(pool *bundlepool.Pool) [][]byte {
-	if _, shared := pool.Submissions(); shared {
-		return nil
-	}
-	var out [][]byte
-	size := 0
-	for _, e := range pool.Pending(pool.Slot()) {
-		if size += e.Size; len(out) == welcomeBundles || size > welcomeBytes {
-			break
-		}
-		out = append(out, e.Bundle.Encode())
-	}
-	return out
-}
-
-// submissions is waiting from protocol version 2 on.
-func submissions(pool *bundlepool.Pool) (out [][]byte) {
-	all, _ := pool.Submissions()
-	size := 0
-	for _, s := range all[:min(len(all), welcomeBundles)] {
-		data := s.Encode()
-		size += len(data)
-		if size > welcomeBytes {
-			break
-		}
-		out = append(out, data)
-	}
-	return out
+func (i interceptedCalls) Follow(t rotation.Terms) error {
+	return errors.Join(i.Driven.Follow(t), i.core.Follow(rotation.Terms{Params: t.Params, Seal: t.Seal}))
 }
 
 // agreement implements rpc.Agreement on the rotation.

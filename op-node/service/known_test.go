@@ -11,6 +11,7 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/bundlegossip"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
@@ -62,9 +63,10 @@ func TestUsedNoncesOfPeers(t *testing.T) {
 	}
 	p := bundlepool.New(cfg, log.NewLogger(log.DiscardHandler()))
 	p.Advance(testSlot)
-	g := gossiped{p, 1 << 20, refund.Off{}, nil}
-	err := g.take(testBundle(0, testSlot+5).Encode())
+	var g cometbft.Config
+	bundlegossip.Receiver{Pool: p, MaxBytes: 1 << 20, Refunds: refund.Off{}}.Attach(&g)
+	err := g.OnBundle(testBundle(0, testSlot+5).Encode())
 	require.ErrorIs(t, err, cometbft.ErrNotNow)
 	require.ErrorIs(t, err, bundlepool.ErrNonceUsed)
-	require.NoError(t, g.take(testBundle(1, testSlot+5).Encode()))
+	require.NoError(t, g.OnBundle(testBundle(1, testSlot+5).Encode()))
 }

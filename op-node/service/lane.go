@@ -17,7 +17,6 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/keygen"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -30,6 +29,7 @@ func (sh *shared) openLane(known func([]bundlepool.Sent) []bundlepool.Known) (er
 	alone := sh.cfg.Rotation == config.Solo
 	if !alone {
 		cfg.Set, cfg.Key = sh.cfg.Agreement.Operators.ID(), sh.cfg.Agreement.OperatorKey
+		cfg.EncryptionKey = sh.cfg.Agreement.EncryptionKey
 	} else if cfg.Key, err = soloKey(filepath.Join(sh.cfg.DataDir, "encryption.key"), cfg.Enabled); err != nil {
 		return fmt.Errorf("the key for encrypted bundles (delete its file to get a new one): %w", err)
 	}
@@ -66,18 +66,6 @@ func soloKey(path string, needed bool) (*ecdsa.PrivateKey, error) {
 		return nil, err
 	}
 	return key, keyfile.Replace(path, data)
-}
-
-// takeEnvelope accepts an encrypted bundle from another operator. Its errors are those of the rotation.
-func (sh *shared) takeEnvelope(data []byte) error {
-	switch _, err := sh.lane.Add(data); {
-	case err == nil || errors.Is(err, bundlepool.ErrEnvelope):
-		return err
-	case errors.Is(err, lane.ErrKnown):
-		return cometbft.ErrKnown
-	default:
-		return fmt.Errorf("%w: %w", cometbft.ErrNotNow, err)
-	}
 }
 
 // sharingLane sends each envelope that it accepts to the other operators, and has a note of it on disk before its sender learns so.

@@ -14,13 +14,9 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 )
 
-// followParams has all parts follow parameters of protocol version 2 or later, from the next slot on.
+// followParams has the other parts follow the parameters that the sequencer has, from the next slot on.
 func (sh *shared) followParams(p protocol.Params) {
 	sh.executor.AllowExternal(p.Agreed())
-	if err := sh.core.SetParams(p); err != nil {
-		sh.fatal(fmt.Errorf("the parameters %s: %w", p, err))
-		return
-	}
 	sh.pool.SetFollowers(p.Followers)
 	sh.pool.SetSyncChains(sh.core.Rules().SyncChains)
 	sh.pool.SetProtocol(p.Version)
@@ -39,7 +35,7 @@ func (sh *shared) followParams(p protocol.Params) {
 // followSoloVersion keeps an operator that is alone at the version of its ledger, unless it asks for another. So
 // installing a release never closes the way back.
 func (sh *shared) followSoloVersion() error {
-	version := protocol.Newest
+	version := protocol.Highest()
 	if slot, hash, ok := sh.ledger.Last(); ok {
 		for r, err := range sh.ledger.Slots(slot) {
 			if err != nil {
@@ -51,9 +47,12 @@ func (sh *shared) followSoloVersion() error {
 		}
 	}
 	if p := sh.cfg.Params(cmp.Or(sh.cfg.SoloVersion, version)); p.Agreed() {
+		if err := sh.core.SetParams(p); err != nil {
+			return fmt.Errorf("the parameters %s: %w", p, err)
+		}
 		sh.followParams(p)
 	} else if len(sh.cfg.SyncChains) > 0 {
-		sh.log.Warn("Flag is ignored", "why", fmt.Sprintf("--%s has no effect, as the ledger is at protocol version 1: set --%s=%d", flags.SyncChains.Name, flags.SoloVersion.Name, protocol.Newest))
+		sh.log.Warn("Flag is ignored", "why", fmt.Sprintf("--%s has no effect, as the ledger is at protocol version 1: set --%s=%d", flags.SyncChains.Name, flags.SoloVersion.Name, protocol.Highest()))
 	}
 	return nil
 }

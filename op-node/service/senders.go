@@ -5,6 +5,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/bundlegossip"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -22,7 +23,7 @@ func (sh *shared) sendersPool() rpc.Pool {
 	if sh.comet == nil {
 		return sendersPool{sh.pool, sh}
 	}
-	return sendersPool{&sharingPool{sh.pool, sh.log, sh.metrics.BundleNotShared, sh.comet}, sh}
+	return sendersPool{&bundlegossip.Sender{Pool: sh.pool, Log: sh.log, Unshared: sh.metrics.BundleNotShared, Others: sh.comet}, sh}
 }
 
 // Slot is what an expiry is counted from.

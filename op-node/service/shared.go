@@ -302,7 +302,7 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 	sh.rpcConfig.Refunds = sh.core.Refunds()
 	var machine rotation.Machine = sh.core
 	if opts.Machine != nil {
-		machine = opts.Machine(machine)
+		machine = intercepted{opts.Machine(machine), rotation.Adapt(machine)}
 	}
 	var encrypted cometbft.Lane = sh.lane
 	if opts.Lane != nil {

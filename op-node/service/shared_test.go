@@ -26,6 +26,7 @@ import (
 	opmetrics "github.com/ethereum-optimism/optimism/op-service/metrics"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
@@ -158,7 +159,7 @@ func TestShared(t *testing.T) {
 		} {
 			require.Contains(t, served, line+"\n")
 		}
-		saved := testPool(901, 902)
+		saved := bundlepool.New(bundlepool.DefaultConfig(901, 902), log.NewLogger(log.DiscardHandler()))
 		require.NoError(t, saved.Load(filepath.Join(cfg.SharedSequencer.DataDir, "bundles")))
 		_, ok := saved.Get(hash)
 		require.True(t, ok, "on disk once it is accepted, before any slot")

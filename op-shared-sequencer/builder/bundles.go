@@ -13,6 +13,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -41,8 +42,15 @@ func (bundles) admit(ctx context.Context, v *Review, w sequence.Work) (checks, e
 	if _, err := v.Refunds.Rebate(w.Steps[0].Terms); err != nil {
 		return checks{}, fmt.Errorf("%w: bundle %s: %w", ErrRefund, w.Steps[0].Bundle, err)
 	}
-	b, whole, err := v.checkWhole(ctx, w.Steps)
+	b, kept, err := v.checkWhole(ctx, w.Steps)
 	if err != nil {
+		return checks{}, err
+	}
+	whole := b
+	if len(kept) > 0 {
+		whole = nil
+	}
+	if err := v.checkMarks(w, whole); err != nil {
 		return checks{}, err
 	}
 	if w.Steps[0].Intent() != nil {
@@ -54,7 +62,7 @@ func (bundles) admit(ctx context.Context, v *Review, w sequence.Work) (checks, e
 	return checks{
 		before: v.conditions(w.Steps),
 		after: func(results [][]engine.TxResult) error {
-			return cmp.Or(v.checkOutcome(w.Steps, results, whole), checkEmitted(b, w.Steps, results))
+			return cmp.Or(v.checkOutcome(w.Steps, results, whole != nil), checkEmitted(b, w.Steps, results), v.checkOwnRelays(b, kept, w.Steps, results))
 		},
 	}, v.checkFollowed(w)
 }
@@ -224,49 +232,51 @@ func checkRelay(st *sequence.Step, results []engine.TxResult, logs []relay.Log, 
 }
 
 // checkWhole: the steps of a bundle are the bundle as it was sent, which it returns, whole and in order, in
-// blocks that L1 takes back together; whole says so. A bundle that was executed before, and lost some of its
-// blocks, is completed: what is missing in the steps is in valid blocks already, as this operator sees it.
-func (v *Review) checkWhole(ctx context.Context, steps []sequence.Step) (_ *sequence.Bundle, whole bool, err error) {
+// blocks that L1 takes back together. A bundle that was executed before, and lost some of its blocks, is
+// completed: kept is what is missing in the steps, and in valid blocks already, as this operator sees it.
+func (v *Review) checkWhole(ctx context.Context, steps []sequence.Step) (_ *sequence.Bundle, kept []Kept, err error) {
 	hash, first := steps[0].Bundle, v.Blocks[steps[0].Chain]
 	for _, st := range steps {
 		if v.Blocks[st.Chain].L1Origin != first.L1Origin {
-			return nil, false, fmt.Errorf("%w: bundle %s is on blocks with different L1 origins", ErrBundle, hash)
+			return nil, nil, fmt.Errorf("%w: bundle %s is on blocks with different L1 origins", ErrBundle, hash)
 		}
 	}
 	b := sequence.BundleOf(steps)
 	if b.First() > v.Slot {
-		return nil, false, fmt.Errorf("%w: the first slot of bundle %s is %d", ErrBundle, hash, b.First())
+		return nil, nil, fmt.Errorf("%w: the first slot of bundle %s is %d", ErrBundle, hash, b.First())
 	}
 	if b.Hash() == hash && b.Expiry >= v.Slot {
-		return b, true, nil
+		return b, nil, nil
 	}
 	e, ok := v.Bundle(hash)
 	if !ok {
-		return nil, false, fmt.Errorf("%w: the steps are not bundle %s, or it has expired", ErrBundle, hash)
+		return nil, nil, fmt.Errorf("%w: the steps are not bundle %s, or it has expired", ErrBundle, hash)
 	}
-	kept, err := v.Surviving(ctx, hash)
+	kept, err = v.Surviving(ctx, hash)
 	if err != nil {
-		return nil, false, fmt.Errorf("%w: what is still valid of bundle %s cannot be read: %w", ErrNotReady, hash, err)
+		return nil, nil, fmt.Errorf("%w: what is still valid of bundle %s cannot be read: %w", ErrNotReady, hash, err)
 	}
-	if !completes(e.Bundle, b, kept) {
-		return nil, false, fmt.Errorf("%w: the steps are not bundle %s, or it has expired, and they do not complete it", ErrBundle, hash)
+	if !completes(e.Bundle, b, kept, v.Version) {
+		return nil, nil, fmt.Errorf("%w: the steps are not bundle %s, or it has expired, and they do not complete it", ErrBundle, hash)
 	}
-	return e.Bundle, false, nil
+	return e.Bundle, kept, nil
 }
 
 // completes says whether the items of rest are, in order, all that is not in valid blocks already.
-func completes(b, rest *sequence.Bundle, kept []Kept) bool {
+func completes(b, rest *sequence.Bundle, kept []Kept, version uint64) bool {
 	if len(kept) == 0 || rest.Terms != nil {
 		return false // then it runs whole, before it expires; the terms were met when it ran first
 	}
 	items := rest.Items
+	var last *sequence.BundleItem // of rest
 	for i := range b.Items {
 		it := &b.Items[i]
 		survives := slices.ContainsFunc(kept, func(k Kept) bool { return k.Item == i })
 		here := len(items) > 0 && items[0].Chain == it.Chain && items[0].MayRevert == it.MayRevert && bytes.Equal(items[0].Transaction, it.Transaction)
 		switch {
 		case here && (it.Relay() || !survives): // a relay step may have relayed a part
-			items = items[1:]
+			last, items = &items[0], items[1:]
+		case version >= protocol.V3 && it.Relay() && last != nil && last.Relay() && last.Chain == it.Chain: // their steps read as one item
 		case !survives:
 			return false
 		}

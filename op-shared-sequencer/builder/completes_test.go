@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -42,8 +43,16 @@ func TestCompletes(t *testing.T) {
 		"one that is valid":    {kept(0, 3), []sequence.BundleItem{tx(chainA, 1), relay, tx(chainB, 2)}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			require.Equal(t, test.want, completes(b, &sequence.Bundle{Items: test.items}, test.kept))
-			require.False(t, completes(b, &sequence.Bundle{Items: test.items, Terms: &sequence.Terms{Rebate: 1}}, test.kept), "a rebate that nobody asked for")
+			for _, version := range []uint64{protocol.V2, protocol.V3} {
+				require.Equal(t, test.want, completes(b, &sequence.Bundle{Items: test.items}, test.kept, version))
+				require.False(t, completes(b, &sequence.Bundle{Items: test.items, Terms: &sequence.Terms{Rebate: 1}}, test.kept, version), "a rebate that nobody asked for")
+			}
 		})
 	}
+
+	b.Items = []sequence.BundleItem{tx(chainA, 1), relay, tx(chainA, 2), relay}
+	merged := &sequence.Bundle{Items: []sequence.BundleItem{relay}}
+	require.True(t, completes(b, merged, kept(0, 2), protocol.V3), "the steps of two relay items read as one")
+	require.False(t, completes(b, merged, kept(0, 2), protocol.V2))
+	require.False(t, completes(b, &sequence.Bundle{Items: []sequence.BundleItem{relay, tx(chainA, 2)}}, kept(0), protocol.V3))
 }

@@ -130,8 +130,12 @@ func (r *run) fillBlock(ctx context.Context, f *filled) error {
 }
 
 // trim shortens the fill to its part. The other transactions stay in the pool.
-func (f *filled) trim(ctx context.Context) (err error) {
-	keep := budget.Prefix(f.step().Transactions, f.part)
+func (f *filled) trim(ctx context.Context) error {
+	return f.shorten(ctx, budget.Prefix(f.step().Transactions, f.part))
+}
+
+// shorten leaves the first transactions of the fill.
+func (f *filled) shorten(ctx context.Context, keep [][]byte) (err error) {
 	if len(keep) == len(f.txs) {
 		return nil
 	}
@@ -157,6 +161,9 @@ func (f *filled) trim(ctx context.Context) (err error) {
 func (r *run) applyFill(ctx context.Context, f *filled) error {
 	b := f.Block
 	for try := 0; ; try++ {
+		if err := r.dropMarked(ctx, f); err != nil {
+			return &ChainError{b.Chain, err}
+		}
 		txs, err := Checked(f.txs)
 		if err != nil {
 			return &ChainError{b.Chain, err}

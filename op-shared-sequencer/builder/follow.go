@@ -9,6 +9,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/mark"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -85,7 +86,7 @@ func (r *run) waits(b *sequence.Bundle) bool {
 
 // keptBack says whether the transaction may not be taken from the pool now.
 func (r *run) keptBack(f followed) bool {
-	if slices.Contains(r.Skip, f.hash) || slices.Contains(r.Bundles.Reserved(f.chain, r.Slot), f.hash) {
+	if slices.Contains(r.Skip, f.hash) || slices.Contains(r.Bundles.Reserved(f.chain, r.Slot), f.hash) || mark.In(r.found[f].Raw) {
 		return true
 	}
 	tx := new(types.Transaction)

@@ -41,8 +41,11 @@ var kinds = [...]kind{
 // plain is embedded by kinds whose transactions have no rules but their chain's, and no status but their receipts.
 type plain struct{}
 
-func (plain) admit(context.Context, *Review, sequence.Work) (checks, error) { return checks{}, nil }
-func (plain) report(*Agreed, *Counts)                                       {}
+func (plain) admit(_ context.Context, v *Review, w sequence.Work) (checks, error) { //nolint:unparam // it is a kind's method
+	return checks{}, v.checkMarks(w, nil)
+}
+
+func (plain) report(*Agreed, *Counts) {}
 
 // Review checks the steps of a well-formed subblock by the rules of their kinds. Followers use it, and so does a leader
 // before it signs.
@@ -58,6 +61,8 @@ type Review struct {
 	Refunds refund.Policy
 	// Followers says that bundles may follow a transaction by its hash.
 	Followers bool
+	// Version is the protocol's. Zero: 1.
+	Version uint64
 
 	admitted []*admitted // by step
 	contents *sequence.Contents

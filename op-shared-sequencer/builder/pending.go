@@ -6,7 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ethereum/go-ethereum/common"
+
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -132,6 +135,14 @@ func (r *run) runBundle(ctx context.Context, e *bundlepool.Entry, until time.Tim
 		r.passed.unreadable++
 		r.Log.Warn("Bundle waits: its transactions in earlier blocks cannot be read", "bundle", e.Hash, "slot", r.Slot, "err", err)
 		return nil
+	}
+	if len(kept) == 0 && r.Version >= protocol.V3 {
+		// The pool has checked those that were sent to it, but also has decrypted bundles that a reorg has undone.
+		if err := e.CheckMarks(common.Address{}); err != nil {
+			f := failure{Failure: bundlepool.Failure{Item: -1, Reason: err.Error()}}
+			r.order.Bundles = append(r.order.Bundles, Tried{e.Hash, f.outcome(r.Slot, nil)})
+			return nil //nolint:nilerr // the bundle has failed, not the subblock
+		}
 	}
 	outcome, steps, err := at.Run(ctx, e.Bundle, kept)
 	if err != nil {

@@ -92,7 +92,11 @@ func (p *Pool) Check(b *sequence.Bundle) (*Entry, error) {
 	if err := p.checkOptedIn(b); err != nil {
 		return nil, err
 	}
-	return p.decode(b, size, true)
+	e, err := p.decode(b, size, true)
+	if err != nil {
+		return nil, err
+	}
+	return e, p.admitMarks(e)
 }
 
 // Valid checks what makes a decrypted bundle invalid at every operator, whatever its chains and limits are. Error: *InvalidError.

@@ -33,6 +33,7 @@
 // The files follow this life:
 //
 //	check.go     what a bundle must be like
+//	marks.go     whether its transactions are marked for it
 //	add.go       Add, and replacement by a bundle with the same replacement ID
 //	places.go    whose places a waiting bundle takes, and which bundle makes room for another
 //	offer.go     what a builder is offered, and in which order

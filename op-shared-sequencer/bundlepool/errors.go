@@ -50,6 +50,7 @@ var (
 	ErrFollows      = errors.New("cannot follow")
 	ErrVersion      = errors.New("needs a later protocol version")
 	ErrSandwich     = errors.New("stands before a public transaction")
+	ErrMark         = errors.New("marked for another bundle")
 	ErrEnvelope     = errors.New("invalid envelope")
 	ErrEpoch        = errors.New("wrong key")
 	ErrUnfunded     = errors.New("sender without funds")
@@ -105,6 +106,7 @@ var reasons = []struct {
 	{ErrFollows, "follows"},
 	{ErrVersion, "version"},
 	{ErrSandwich, "sandwich"},
+	{ErrMark, "mark"},
 	{ErrEnvelope, "envelope"},
 	{ErrEpoch, "epoch"},
 	{ErrUnfunded, "unfunded"},

@@ -3,6 +3,8 @@ package bundlepool
 import (
 	"errors"
 	"fmt"
+	"iter"
+	"maps"
 	"os"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -15,37 +17,77 @@ import (
 // Save, or replaces the file by a snapshot, whole or not at all: at first, and when the changes
 // have become longer than that would be. It does nothing if nothing has changed, so it may be
 // called every slot.
-func (p *Pool) Save(path string) error {
+func (p *Pool) Save(path string) error { return p.write(path, false) }
+
+// Sync makes every change of a bundle's state durable, as Save does, in a time that does not grow with the pool. It is
+// for answering a sender. Calls that wait for one write share the next one.
+func (p *Pool) Sync(path string) error { return p.write(path, true) }
+
+// write brings the file up to date, with all bundles or with those whose states have changed.
+func (p *Pool) write(path string, onlyTouched bool) (err error) {
+	p.mu.Lock()
+	wanted := p.version
+	p.mu.Unlock()
 	p.saveMu.Lock()
 	defer p.saveMu.Unlock()
-	return p.save(path)
-}
+	d := p.disk
+	appends := d != nil && d.path == path && d.intact()
+	onlyTouched = onlyTouched && appends
 
-// save is called with saveMu held, and without mu.
-func (p *Pool) save(path string) error {
 	p.mu.Lock()
-	version := p.version
-	if version == p.savedVersion {
+	touched, version := p.touched, p.version
+	if version == p.savedVersion || onlyTouched && (len(touched) == 0 || d.version >= wanted) {
 		p.mu.Unlock()
 		return nil
 	}
-	c := p.copyStored()
+	var c *storedCopy
+	if onlyTouched {
+		c = p.copyOf(touched)
+	} else {
+		c = p.copyStored()
+	}
 	p.touched = map[common.Hash]bool{}
 	p.mu.Unlock()
-	d := p.disk
+
 	p.disk = nil // if this fails, what is in the file is not known
-	var err error
-	if d == nil || d.path != path || d.size-d.snapshotSize > max(d.snapshotSize, minCompact) || !d.intact() {
+	switch {
+	case onlyTouched:
+		err = d.append(d.changeTo(c, maps.Keys(touched)))
+	case appends && d.size-d.snapshotSize <= max(d.snapshotSize, minCompact):
+		err = d.append(d.changeTo(c, maps.Keys(d.records), maps.Keys(d.withdrawn)))
+	default:
 		d, err = newDisk(path, c)
-	} else {
-		err = d.appendChange(c)
 	}
 	if err != nil {
 		return fmt.Errorf("saving the bundle pool: %w", err)
 	}
-	d.version = version
-	p.savedVersion, p.disk = version, d
+	d.version, p.disk = version, d
+	if !onlyTouched {
+		p.savedVersion = version
+	}
 	return nil
+}
+
+// touch notes that a record has changed.
+func (p *Pool) touch(r *record) {
+	p.version++
+	if p.touched != nil {
+		p.touched[r.entry.Hash] = true
+	}
+}
+
+// copyOf is copyStored for some bundles.
+func (p *Pool) copyOf(hashes map[common.Hash]bool) *storedCopy {
+	c := p.copyHead()
+	for hash := range hashes {
+		if r := p.find(hash); r != nil {
+			c.records = append(c.records, *r)
+		}
+		if expiry, ok := p.withdrawn[hash]; ok {
+			c.withdrawn[hash] = expiry
+		}
+	}
+	return c
 }
 
 // Load restores what Save wrote. A missing file leaves the pool as it is.
@@ -96,14 +138,6 @@ func (d *disk) intact() bool {
 	return err == nil && st.Size() == d.size
 }
 
-// appendChange adds what has changed to the file. After an error d is of no use.
-func (d *disk) appendChange(c *storedCopy) error {
-	records := c.byHash()
-	diff := d.changeTo(c, records)
-	d.records, d.withdrawn = records, c.withdrawn
-	return d.append(diff)
-}
-
 func (d *disk) append(c *change) (err error) {
 	data := d.key.frame(c)
 	if c.Tally != nil {
@@ -119,11 +153,6 @@ func (d *disk) append(c *change) (err error) {
 	}
 	d.size += int64(len(data))
 	return f.Sync()
-}
-
-// head is a change without bundles.
-func (d *disk) head(c *storedCopy) *change {
-	return &change{Slot: c.slot, Arrivals: c.arrivals, Settled: c.settled, Tally: c.tally.stored(d.height)}
 }
 
 // replace takes a bundle from the record that the file has to another. Either may be nil.
@@ -143,17 +172,26 @@ func (c *change) replace(before, r *record) {
 	c.Bundles = append(c.Bundles, t)
 }
 
-// changeTo is what the file lacks.
-func (d *disk) changeTo(c *storedCopy, records map[common.Hash]*record) *change {
-	out := d.head(c)
+// changeTo returns what the file lacks of a copy, and d takes it on. Of the given bundles, those that the copy lacks are forgotten.
+func (d *disk) changeTo(c *storedCopy, compared ...iter.Seq[common.Hash]) *change {
+	out := &change{Slot: c.slot, Arrivals: c.arrivals, Settled: c.settled, Tally: c.tally.stored(d.height)}
+	records := c.byHash()
+	for _, hashes := range compared {
+		for hash := range hashes {
+			if before := d.records[hash]; before != nil && records[hash] == nil {
+				out.replace(before, nil)
+				delete(d.records, hash)
+			}
+			_, was := d.withdrawn[hash]
+			if _, is := c.withdrawn[hash]; was && !is {
+				out.NotWithdrawn = append(out.NotWithdrawn, hash)
+				delete(d.withdrawn, hash)
+			}
+		}
+	}
 	for hash, r := range records {
 		if before := d.records[hash]; before == nil || !before.sameStored(r) {
 			out.replace(before, r)
-		}
-	}
-	for hash, before := range d.records {
-		if records[hash] == nil {
-			out.replace(before, nil)
 		}
 	}
 	for hash, expiry := range c.withdrawn {
@@ -161,11 +199,8 @@ func (d *disk) changeTo(c *storedCopy, records map[common.Hash]*record) *change 
 			out.Withdrawn = append(out.Withdrawn, withdrawnRecord{hash, expiry})
 		}
 	}
-	for hash := range d.withdrawn {
-		if _, ok := c.withdrawn[hash]; !ok {
-			out.NotWithdrawn = append(out.NotWithdrawn, hash)
-		}
-	}
+	maps.Copy(d.records, records)
+	maps.Copy(d.withdrawn, c.withdrawn)
 	return out
 }
 

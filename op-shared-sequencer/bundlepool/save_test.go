@@ -3,6 +3,7 @@ package bundlepool
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"os"
@@ -10,12 +11,11 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/stretchr/testify/require"
-
 	"github.com/ethereum/go-ethereum/accounts"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/rlp"
+	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -350,7 +350,8 @@ func TestForgottenLeavesTheFile(t *testing.T) {
 		require.Len(t, file.Bundles, 1, name)
 		require.Equal(t, cancelled.Arrival, file.Bundles[0].Arrival, name)
 		c := p.copyStored()
-		require.Equal(t, p.disk.head(c), p.disk.changeTo(c, c.byHash()), name)
+		lacks := p.disk.changeTo(c, maps.Keys(p.disk.records), maps.Keys(p.disk.withdrawn))
+		require.Zero(t, len(lacks.Bundles)+len(lacks.Removed)+len(lacks.Withdrawn)+len(lacks.NotWithdrawn), name)
 	}
 }
 

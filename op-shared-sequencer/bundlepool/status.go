@@ -6,6 +6,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -40,6 +41,8 @@ type Status struct {
 	// and return data.
 	Slot  sequence.Slot
 	Items []ItemResult
+	// ReplacedOn are the chains that have lost a block of that execution.
+	ReplacedOn []sequence.ChainID
 	// Failure is why it failed, or in state pending why the last attempt failed or was put off.
 	Failure *Failure
 	// Latest: the engines of its chains have its blocks, in the states executed and safe. Before
@@ -50,6 +53,8 @@ type Status struct {
 	// Final says that the set has agreed on the end: no honest operator runs the bundle unless it is sent again. It is false
 	// at protocol version 1, and for a bundle that was executed once.
 	Final bool
+	// Marked are the items that cannot run without the bundle.
+	Marked []int
 	// Encrypted is nil unless it was sent in an envelope. Package lane sets it.
 	Encrypted *Encrypted
 }
@@ -58,7 +63,7 @@ type Status struct {
 type Encrypted struct {
 	Epoch  uint64
 	Listed sequence.Position // the subblock that has fixed its place
-	Shared sequence.Position // the one whose votes had the first shares
+	Shared sequence.Position // the one with whose agreement the first shares came
 	Opened sequence.Position // the one that has decrypted it
 	// Overtaken: it had to wait when operators could read it, and something else ran on its chains meanwhile.
 	Overtaken bool
@@ -75,7 +80,10 @@ func (p *Pool) Status(hash common.Hash) (Status, error) {
 	st := Status{
 		Hash: hash, State: r.state, Expiry: r.entry.Bundle.Expiry, Attempts: r.attempts, Undone: r.undone,
 		Slot: r.slot, Items: slices.Clone(r.items), Failure: r.failure.Shortened(), ReplacedBy: r.replacedBy,
-		Latest: p.isLatest(r), Final: r.standing == agreed,
+		Latest: p.isLatest(r), Final: r.standing == agreed, ReplacedOn: slices.Concat(r.replacedOn),
+	}
+	if p.protocolVersion() >= protocol.V3 {
+		st.Marked = r.entry.Marked()
 	}
 	if r.state == Pending {
 		if why := p.waitsFor(r); why != "" {

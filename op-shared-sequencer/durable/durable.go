@@ -41,13 +41,23 @@ const tempSuffix = ".part"
 
 // Replace gives a file new content, or creates it. Only its owner can read it. A file must not be
 // replaced twice at the same time.
-func Replace(disk FS, path string, data []byte) error {
+func Replace(disk FS, path string, data []byte) error { return Write(disk, path, content(data)) }
+
+func content(data []byte) func(io.Writer) error {
+	return func(w io.Writer) error {
+		_, err := w.Write(data)
+		return err
+	}
+}
+
+// Write is Replace for content that fill streams.
+func Write(disk FS, path string, fill func(io.Writer) error) error {
 	temp := path + tempSuffix
 	f, err := disk.Create(temp)
 	if err != nil {
 		return err
 	}
-	if err := writeAndClose(f, data); err != nil {
+	if err := writeAndClose(f, fill); err != nil {
 		_ = disk.Remove(temp) // otherwise the next Replace removes it
 		return err
 	}
@@ -67,7 +77,7 @@ func Create(path string, data []byte) error {
 	if err != nil {
 		return err
 	}
-	if err := writeAndClose(f, data); err != nil {
+	if err := writeAndClose(f, content(data)); err != nil {
 		return errors.Join(err, os.Remove(path))
 	}
 	return OS{}.SyncDir(filepath.Dir(path))
@@ -77,8 +87,8 @@ func createNew(path string) (Reserved, error) {
 	return OpenReserved(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL)
 }
 
-func writeAndClose(f File, data []byte) error {
-	_, err := f.Write(data)
+func writeAndClose(f File, fill func(io.Writer) error) error {
+	err := fill(f)
 	if err == nil {
 		err = f.Sync()
 	}

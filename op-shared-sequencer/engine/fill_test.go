@@ -6,14 +6,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/require"
-
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/params"
+	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/mark"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/stock"
 )
 
 func TestFill(t *testing.T) {
@@ -153,5 +155,31 @@ func TestFillWaitsForPool(t *testing.T) {
 			require.ErrorIs(t, err, engine.ErrPoolBehind)
 			require.True(t, r.execute(s, false, r.chain.Transfer(1, 0, to(1)))[0].Succeeded())
 		})
+	})
+}
+
+// A reorg returns a marked transaction to no pool, so it neither runs alone nor holds its sender's nonce.
+func TestPoolTakesNoMarkedTransaction(t *testing.T) {
+	t.Parallel()
+	each(t, func(t *testing.T, r *rig) {
+		marked := r.chain.Tx(0, &types.DynamicFeeTx{To: new(to(1)), Gas: 30_000, AccessList: types.AccessList{{Address: mark.Address}}})
+		raw, err := marked.MarshalBinary()
+		require.NoError(t, err)
+		fork, plain, s := r.head(), r.chain.Transfer(1, 0, to(1)), r.open()
+		require.True(t, r.execute(s, true, raw, plain)[0].Succeeded(), "its bundle runs it")
+		r.seal(s)
+		r.addToPool(r.chain.Transfer(2, 0, to(1))) // by then the pool has the new head
+		r.seal(r.openOn(r.e, fork))
+
+		require.Eventually(t, func() bool {
+			txs, err := r.executable()
+			return err == nil && len(txs) > 1
+		}, 20*time.Second, 5*time.Millisecond, "the plain one returns")
+		res, _, err := r.open().Fill(ctxFor(t), engine.FillOptions{MaxTime: 10 * time.Second})
+		require.NoError(t, err)
+		require.False(t, slices.ContainsFunc(res, func(tx engine.TxResult) bool { return tx.Hash == marked.Hash() }))
+		if _, unpatched := r.e.(*stock.Engine); !unpatched {
+			require.ErrorContains(t, r.call(nil, "eth_sendRawTransaction", hexutil.Bytes(raw)), "marked for a bundle")
+		}
 	})
 }

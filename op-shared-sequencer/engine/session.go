@@ -52,10 +52,14 @@ func refused(err error) bool {
 
 // call makes a call that may change the block.
 func (s *clientSession) call(ctx context.Context, result any, method string, args ...any) error {
+	return s.callLonger(ctx, 0, result, method, args...)
+}
+
+func (s *clientSession) callLonger(ctx context.Context, extra time.Duration, result any, method string, args ...any) error {
 	if s.closed.Load() {
 		return s.wrap(method, ErrSessionClosed)
 	}
-	err := s.c.rpc.CallContext(ctx, result, method, append([]any{s.id}, args...)...)
+	err := s.c.rpc.callLonger(ctx, extra, result, method, append([]any{s.id}, args...)...)
 	return s.fail(method, err, refused(err))
 }
 
@@ -202,7 +206,7 @@ func (s *clientSession) Fill(ctx context.Context, opts FillOptions) ([]TxResult,
 		args.Reject = []common.Hash{}
 	}
 	var wire wireFilled
-	if err := s.call(withExtraTime(ctx, opts.MaxTime), &wire, method, args); err != nil {
+	if err := s.callLonger(ctx, opts.MaxTime, &wire, method, args); err != nil {
 		return nil, nil, err
 	}
 	results, err := wire.results(s.header)

@@ -81,24 +81,17 @@ func (t *transport) Close() {
 	t.http.CloseIdleConnections()
 }
 
-type extraTimeKey struct{}
-
-// withExtraTime gives the calls made with the context more time than the usual timeout.
-func withExtraTime(ctx context.Context, d time.Duration) context.Context {
-	return context.WithValue(ctx, extraTimeKey{}, d)
-}
-
-func (t *transport) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	extra, _ := ctx.Value(extraTimeKey{}).(time.Duration)
-	return context.WithTimeout(ctx, t.timeout+extra)
-}
-
 // CallContext makes a call. A nil result is for methods that answer with nothing.
 func (t *transport) CallContext(ctx context.Context, result any, method string, args ...any) error {
+	return t.callLonger(ctx, 0, result, method, args...)
+}
+
+// callLonger gives a call more time than the usual timeout.
+func (t *transport) callLonger(ctx context.Context, extra time.Duration, result any, method string, args ...any) error {
 	if ctx.Err() != nil { // the RPC client may send it all the same
 		return fmt.Errorf("%s: %w", method, context.Cause(ctx))
 	}
-	callCtx, cancel := t.withTimeout(ctx)
+	callCtx, cancel := context.WithTimeout(ctx, t.timeout+extra)
 	defer cancel()
 	// Decoding is a step of its own, so that an answer of an unknown shape is not taken for a
 	// broken connection.
@@ -110,7 +103,7 @@ func (t *transport) CallContext(ctx context.Context, result any, method string, 
 }
 
 func (t *transport) BatchCallContext(ctx context.Context, batch []rpc.BatchElem) error {
-	callCtx, cancel := t.withTimeout(ctx)
+	callCtx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
 	raw := make([]json.RawMessage, len(batch))
 	calls := make([]rpc.BatchElem, len(batch))

@@ -8,6 +8,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/backoff"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -34,8 +35,7 @@ type external struct {
 	mu      sync.RWMutex
 	allowed bool
 	views   map[sequence.ChainID]View
-	pause   sequence.Slot // the last one's length
-	resume  sequence.Slot
+	pause   backoff.Pause[sequence.Slot]
 }
 
 // AllowExternal says whether the protocol version has messages of external chains. It changes only between slots.
@@ -59,8 +59,7 @@ func (s *Slot) ExternalLost() {
 	e := &s.x.external
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.pause = min(max(2*e.pause, shortestPause), longestPause)
-	e.resume = s.slot + e.pause
+	e.pause.Fail(s.slot, shortestPause, longestPause)
 }
 
 // ExternalAgreed notes that external messages which this operator has proposed were agreed on.
@@ -68,7 +67,7 @@ func (s *Slot) ExternalAgreed() {
 	e := &s.x.external
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.pause /= 2
+	e.pause.Ease()
 }
 
 // has says whether a message claims to be of an external chain.
@@ -107,8 +106,8 @@ func (e *external) withholds(slot sequence.Slot, m *messages.ExecutingMessage) *
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	switch {
-	case slot < e.resume:
-		return notYet("the other operators have refused external messages, and this one proposes none before slot %d", e.resume)
+	case e.pause.Holds(slot):
+		return notYet("the other operators have refused external messages, and this one proposes none before slot %d", e.pause.Until())
 	case m.BlockNum > e.views[sequence.ChainID(id)].Settled:
 		return notYet("the other operators may not have block %d at their safety level yet", m.BlockNum)
 	}

@@ -109,10 +109,11 @@ func (l *Lane) hasPlace(e *Entry) error {
 			own++
 		}
 	}
-	switch {
-	case l.state == nil:
+	if l.state == nil {
 		return ErrOff
-	case l.done.Contains(e.ID) || l.state.has(e.ID):
+	}
+	switch _, spent := l.state.spent(e.ID); {
+	case spent || l.done.Contains(e.ID) || l.state.has(e.ID):
 		return ErrKnown
 	case l.pause(sender) > 0:
 		return fmt.Errorf("%w: encrypted bundles of %s did not run, so it has to wait for %d s", bundlepool.ErrSenderLimit, sender, l.pause(sender))
@@ -133,6 +134,9 @@ func (l *Lane) examine(s *State, entry *Entry) error {
 		return invalid(bundlepool.ErrExpired, "its last slot is %d, expected %d or later: it needs two more after it is listed", expiry, s.earliest())
 	} else if expiry > s.Now+MaxAhead {
 		return invalid(bundlepool.ErrTooFarAhead, "its last slot is %d, expected at most %d", expiry, s.Now+MaxAhead)
+	}
+	if s.Resume > s.Now && sequence.Slot(e.Expiry) < s.Resume+2*s.Pace {
+		return fmt.Errorf("%w for %d s, because one held its chains and did not run: send it then, or with a later last slot", ErrOff, s.Resume-s.Now)
 	}
 	for _, c := range e.Chains {
 		if !slices.Contains(l.cfg.Chains, sequence.ChainID(c)) {

@@ -88,10 +88,10 @@ func (st *Step) setCredit(sender common.Address, credit uint64) {
 }
 
 // setAccounts keeps those that have credit.
-func (st *Step) setAccounts(accounts []Account) {
-	st.Accounts = slices.DeleteFunc(accounts, func(a Account) bool { return a.Credit == 0 })
-	if len(st.Accounts) == 0 {
-		st.Accounts = nil // RLP would not omit an empty list
+func (s *State) setAccounts(accounts []Account) {
+	s.Accounts = slices.DeleteFunc(accounts, func(a Account) bool { return a.Credit == 0 })
+	if len(s.Accounts) == 0 {
+		s.Accounts = nil // RLP would not omit an empty list
 	}
 }
 

@@ -2,6 +2,7 @@ package lane
 
 import (
 	"crypto/ecdsa"
+	"maps"
 	"sync"
 	"time"
 
@@ -21,6 +22,8 @@ type Config struct {
 	Set common.Hash // the ID of the set; zero for an operator that is alone
 	// Key is the operator key. nil: this node has no parts of keys.
 	Key *ecdsa.PrivateKey
+	// EncryptionKey is what new parts are encrypted to. nil: to Key.
+	EncryptionKey *ecdsa.PrivateKey
 	// Enabled says that this operator wants the lane to start, and takes envelopes. Once the lane has started, every operator
 	// keeps its rules and gives shares. From protocol version 2 on, the agreed parameter takes its place.
 	Enabled bool
@@ -60,6 +63,8 @@ type Lane struct {
 	turn    turn
 
 	votes     map[common.Address]*heard // the newest of each other operator
+	told      map[common.Address]*heard // the same of Sharings
+	news      chan struct{}             // closed when one comes
 	forgers   map[common.Address]bool
 	commits   int // since the start
 	unanimous int // for how many heights all operators have wanted the lane
@@ -82,10 +87,11 @@ func New(cfg Config) *Lane {
 	l := &Lane{
 		cfg: cfg, reader: NewReader(), messages: newMemo[[]byte](2), shares: newMemo[[]threshold.Share](2 * MaxQueue),
 		votes: map[common.Address]*heard{}, forgers: map[common.Address]bool{}, penalties: newCache[common.Address, penalty](remembered),
+		told: map[common.Address]*heard{}, news: make(chan struct{}),
 		done: newCache[common.Hash, struct{}](remembered), endings: newCache[common.Hash, ending](remembered),
 	}
 	if cfg.Key != nil {
-		l.operator = keygen.NewOperator(cfg.Key)
+		l.operator = keygen.NewOperator(cfg.Key).WithEncryptionKey(cfg.EncryptionKey)
 	}
 	return l
 }
@@ -151,7 +157,11 @@ func (l *Lane) Commit(sub *sequence.Subblock, hash common.Hash, why Failures) er
 	if l.turn.starts { // unless it was agreed on, an operator tells each of the others something else
 		l.unanimous = -startPause
 	}
+	if st.State != nil && l.state != nil && st.Resume > l.state.Resume {
+		l.cfg.Log.Warn("An encrypted bundle held its chains and did not run: none is listed for a while", "seconds", st.Pause)
+	}
 	l.commits++
+	maps.DeleteFunc(l.told, func(_ common.Address, h *heard) bool { return h.height+sharingHeights < st.Height })
 	l.forgive(st)
 	l.state, l.last, l.turn = st.State, hash, turn{}
 	if l.state == nil {

@@ -10,9 +10,11 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-func (s *set) agreeOn(encrypted bool) {
+func (s *set) agreeOn(encrypted bool) { s.agreeAt(protocol.V2, encrypted) }
+
+func (s *set) agreeAt(version uint64, encrypted bool) {
 	p := protocol.Default()
-	p.Encrypted = encrypted
+	p.Version, p.Encrypted = version, encrypted
 	s.version = p.Version
 	for _, l := range s.lanes {
 		l.SetParams(p)

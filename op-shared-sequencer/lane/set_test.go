@@ -37,6 +37,7 @@ type set struct {
 	sent    int
 	leader  int
 	version uint64
+	mute    bool // no shares are gossiped
 }
 
 func newSet(t require.TestingT, n int, change ...func(i int, c *lane.Config)) *set {
@@ -121,6 +122,13 @@ func (s *set) commit(sub *sequence.Subblock) {
 		require.NoError(s.t, l.Commit(sub, hash, nil))
 		for _, other := range s.lanes {
 			other.Heard(s.members[i].Address, wanted, data)
+		}
+	}
+	for _, l := range s.lanes {
+		if shares := l.Shares(); shares != nil && !s.mute {
+			for _, other := range s.lanes {
+				_ = other.TakeShares(shares) // its own are known
+			}
 		}
 	}
 	s.last = sub

@@ -24,7 +24,7 @@ const (
 	MaxSlotPerSender = 4 // with envelope.MaxGas together
 	// MaxQueue envelopes have a place at a time. Their conditions fit into one subblock.
 	MaxQueue = 3 * MaxSlotEnvelopes
-	// MaxWait is how long an envelope keeps its place.
+	// MaxWait is how long an envelope keeps its place, before protocol version 3.
 	MaxWait = 30
 	// Grace is how long envelopes for a key are still listed after the next key is made.
 	Grace = 60
@@ -46,6 +46,11 @@ type State struct {
 	WastedGas  uint64    `rlp:"optional"`
 	CoveredGas uint64    `rlp:"optional"`
 	Accounts   []Account `rlp:"optional"` // ascending by address
+	// From protocol version 3 on: see hold.go.
+	Pause  sequence.Slot `rlp:"optional"` // the length of the last one
+	Resume sequence.Slot `rlp:"optional"` // when it ends
+	Debt   uint64        `rlp:"optional"` // subblocks that are owed to plain transactions
+	Spent  []Spent       `rlp:"optional"` // ascending by tag
 
 	listed []listing // in the open slot
 }
@@ -59,6 +64,7 @@ type Entry struct {
 	Until    sequence.Slot // when it loses its place
 	Way      bundlepool.Encrypted
 	Message  []byte // empty until it is opened
+	Turns    uint64 `rlp:"optional"` // subblocks with all its chains that have left it waiting, from protocol version 3 on
 
 	// settled: it has a final verdict in the open slot. It stays until that is sealed, and keeps its place if not.
 	settled bool
@@ -74,6 +80,7 @@ type storedEntry struct {
 	Until    sequence.Slot
 	Way      storedWay
 	Message  []byte
+	Turns    uint64 `rlp:"optional"`
 }
 
 type storedWay struct {
@@ -85,7 +92,7 @@ type storedWay struct {
 // EncodeRLP implements rlp.Encoder.
 func (e Entry) EncodeRLP(w io.Writer) error {
 	way := storedWay{e.Way.Epoch, e.Way.Listed, e.Way.Shared, e.Way.Opened, e.Way.Overtaken}
-	return rlp.Encode(w, &storedEntry{e.ID, e.Envelope, e.Key, e.Height, e.Until, way, e.Message})
+	return rlp.Encode(w, &storedEntry{e.ID, e.Envelope, e.Key, e.Height, e.Until, way, e.Message, e.Turns})
 }
 
 // DecodeRLP implements rlp.Decoder.
@@ -95,7 +102,7 @@ func (e *Entry) DecodeRLP(s *rlp.Stream) error {
 		return err
 	}
 	way := bundlepool.Encrypted{Epoch: in.Way.Epoch, Listed: in.Way.Listed, Shared: in.Way.Shared, Opened: in.Way.Opened, Overtaken: in.Way.Overtaken}
-	*e = Entry{ID: in.ID, Envelope: in.Envelope, Key: in.Key, Height: in.Height, Until: in.Until, Way: way, Message: in.Message}
+	*e = Entry{ID: in.ID, Envelope: in.Envelope, Key: in.Key, Height: in.Height, Until: in.Until, Way: way, Message: in.Message, Turns: in.Turns}
 	return nil
 }
 
@@ -104,6 +111,11 @@ func (e *Entry) open() bool { return len(e.Message) > 0 }
 // on says whether the entry's bundle is on a chain.
 func (e *Entry) on(chain sequence.ChainID) bool {
 	return slices.Contains(e.Envelope.Chains, uint64(chain))
+}
+
+// meets says whether the entry shares a chain with an envelope.
+func (e *Entry) meets(other *envelope.Envelope) bool {
+	return slices.ContainsFunc(other.Chains, func(c uint64) bool { return e.on(sequence.ChainID(c)) })
 }
 
 // touchedBy says whether one of the steps is on a chain of the entry.
@@ -144,6 +156,9 @@ func DecodeState(data []byte) (*State, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the state of encrypted bundles: %w", err)
 	}
+	if s.Pause+s.Resume > 0 || s.Debt > 0 || s.Spent != nil { // for these an empty list was written, which must be omitted without them
+		s.setAccounts(s.Accounts)
+	}
 	return s, nil
 }
 
@@ -162,6 +177,11 @@ func (s *State) check() error {
 	for i, a := range s.Accounts {
 		if i >= MaxAccounts || a.Credit == 0 || a.Credit > MaxCredit || i > 0 && s.Accounts[i-1].Address.Cmp(a.Address) >= 0 {
 			return fmt.Errorf("account %s is out of order, or beyond the limits of credit", a.Address)
+		}
+	}
+	for i := 1; i < len(s.Spent); i++ {
+		if s.Spent[i-1].Tag >= s.Spent[i].Tag {
+			return errors.New("the envelopes that were listed are out of order")
 		}
 	}
 	if len(s.Asked) != len(s.Members) {

@@ -62,7 +62,10 @@ func (e *Event) explain() string {
 	case e.Height == 0:
 		return "it got no place before its last slot, or before its key ended"
 	case !e.open():
-		return "it was not decrypted in time: that takes two subblocks, and enough operators' shares"
+		return "it was not decrypted in time: that takes enough operators' shares"
+	}
+	if e.Turns > 0 {
+		return "it was decrypted, and no leader could run it in time"
 	}
 	return "it was decrypted, and its chains had no blocks for it in time"
 }

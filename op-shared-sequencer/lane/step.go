@@ -80,7 +80,7 @@ func (st *Step) apply(l *sequence.Lane, members []keygen.Member) error {
 	for i, data := range l.Listed {
 		e, err := envelope.Decode(data)
 		if err == nil {
-			err = st.list(e.ID(), e)
+			err = st.list(e.ID(), e, nil)
 		}
 		if err != nil {
 			return fmt.Errorf("envelope %d cannot be listed: %w", i, err)
@@ -113,6 +113,7 @@ func (s *State) begin(r *Reader, sub *sequence.Subblock) *Step {
 	if st.Height++; sub.Slot > s.Now {
 		st.Now, st.Pace = sub.Slot, sub.Slot-s.Now
 		st.age()
+		st.forget()
 	}
 	st.Keys, st.Queue, st.listed = slices.Clone(s.Keys), nil, slices.Clip(s.listed)
 	if sub.Index == 0 {
@@ -120,20 +121,23 @@ func (s *State) begin(r *Reader, sub *sequence.Subblock) *Step {
 	}
 	for _, e := range s.Queue {
 		e.settled = e.settled && sub.Index > 0 // else its slot was given up
-		if e.Height+1 == st.Height {
+		if e.Height+1 == st.Height && e.Way.Shared == (sequence.Position{}) {
 			e.Way.Shared = sub.Position()
 		}
-		if e.Until < st.Now {
-			st.Events = append(st.Events, Event{Entry: e, Kind: Expired})
-		} else {
+		if e.Until >= st.Now && e.Turns < maxTurns {
 			st.Queue = append(st.Queue, e)
+			continue
+		}
+		st.Events = append(st.Events, Event{Entry: e, Kind: Expired})
+		if e.Turns > st.dishonest() {
+			st.pause()
 		}
 	}
 	return st
 }
 
-// ripe says whether votes before this subblock may have carried an entry's shares.
-func (st *Step) ripe(e *Entry) bool { return e.Height+2 <= st.Height }
+// ripe says whether operators may have given shares of an entry that an earlier subblock has listed.
+func (st *Step) ripe(e *Entry) bool { return st.holds() || e.Height+2 <= st.Height }
 
 // open decrypts envelopes, and finds the bundles that are due.
 func (st *Step) open(opened []sequence.Opened) error {
@@ -152,7 +156,11 @@ func (st *Step) open(opened []sequence.Opened) error {
 			var d *Decrypted
 			if d, rubbish = st.reader.bundle(&e); rubbish == nil && d.Bundle.Terms.Version() > st.sub.Protocol() {
 				rubbish = fmt.Errorf("its terms need protocol version %d", d.Bundle.Terms.Version())
-			} else if rubbish == nil {
+			}
+			if rubbish == nil && st.holds() {
+				rubbish = d.CheckMarks(d.Sender)
+			}
+			if rubbish == nil {
 				st.Due = append(st.Due, d)
 			}
 		}
@@ -178,7 +186,8 @@ func (st *Step) settle(verdicts []sequence.Verdict) error {
 	if len(verdicts) != len(st.Due) {
 		return fmt.Errorf("%d verdicts for %d decrypted bundles", len(verdicts), len(st.Due))
 	}
-	after := st.sub.Steps // the entry's place
+	after := st.sub.Steps     // the entry's place
+	held := map[uint64]bool{} // by the entries before it
 	for i := range st.Queue {
 		e := &st.Queue[i]
 		if e.settled || !st.ripe(e) {
@@ -189,20 +198,30 @@ func (st *Step) settle(verdicts []sequence.Verdict) error {
 			v, verdicts = verdicts[0], verdicts[1:]
 		}
 		kind := v.Kind
-		switch hash := e.Envelope.Bundle; kind {
-		case sequence.Ran:
+		switch hash := e.Envelope.Bundle; {
+		case st.holds() && (kind == sequence.NoRoom || kind == sequence.NoBlocks):
+			if err := st.hold(e, v, after); err != nil {
+				return err
+			}
+			for _, c := range e.Envelope.Chains {
+				held[c] = true
+			}
+		case st.holds() && kind == sequence.Declined:
+			return fmt.Errorf("bundle %s is declined: a leader that cannot run it leaves it waiting", hash)
+		case slices.ContainsFunc(e.Envelope.Chains, func(c uint64) bool { return held[c] }):
+			return fmt.Errorf("bundle %s is settled on a chain that an earlier one holds", hash)
+		case kind == sequence.Ran:
 			if len(after) == 0 || after[0].Bundle != hash || sequence.BundleOf(sequence.FirstBundle(after)).Hash() != hash {
 				return fmt.Errorf("something else is in the place of bundle %s, at step %d", hash, len(st.sub.Steps)-len(after))
 			}
 			after = after[len(sequence.FirstBundle(after)):]
-		case sequence.NoRoom:
+		case kind == sequence.NoRoom:
 			if e.touchedBy(after) {
 				return fmt.Errorf("bundle %s waits for room, and something runs before it", hash)
 			}
-		case sequence.NoBlocks:
+		case kind == sequence.NoBlocks:
 			e.Way.Overtaken = e.Way.Overtaken || e.touchedBy(after)
-		case sequence.Failed, sequence.Declined:
-		default:
+		case kind != sequence.Failed && kind != sequence.Declined:
 			return fmt.Errorf("bundle %s has the unknown verdict %d", hash, uint8(kind))
 		}
 		if v.Paid > 0 && (kind != sequence.Ran || !st.credited() || v.Paid > e.Envelope.Gas) {
@@ -214,11 +233,12 @@ func (st *Step) settle(verdicts []sequence.Verdict) error {
 			st.Events = append(st.Events, Event{Entry: *e, Kind: ending})
 		}
 	}
+	st.owe(held)
 	return nil
 }
 
-// list gives an envelope the next place. After an error nothing has changed.
-func (st *Step) list(id common.Hash, e *envelope.Envelope) error {
+// list gives an envelope the next place. After an error nothing has changed. A leader has a last word on a hold.
+func (st *Step) list(id common.Hash, e *envelope.Envelope, wanted func(*Entry) bool) error {
 	listed := listing{e, st.beyondCredit(e) == 0}
 	if err := st.hasRoom(listed); err != nil {
 		return err
@@ -228,7 +248,14 @@ func (st *Step) list(id common.Hash, e *envelope.Envelope) error {
 		return errors.New("it expires before it can run")
 	case st.has(id):
 		return errors.New("it has a place already")
-	case slices.ContainsFunc(e.Chains, func(c uint64) bool { return st.sub.Result(sequence.ChainID(c)).Chain == 0 }):
+	case st.holds():
+		if err := st.mayHold(id, e); err != nil {
+			return err
+		}
+		if wanted != nil && !wanted(&Entry{ID: id, Envelope: e, Until: st.holdUntil(e)}) {
+			return errors.New("its chains have no blocks for it next")
+		}
+	case !st.hasBlocks(e):
 		return errors.New("one of its chains has no block in the slot")
 	}
 	key, err := st.keyFor(e)
@@ -241,6 +268,9 @@ func (st *Step) list(id common.Hash, e *envelope.Envelope) error {
 	entry := Entry{
 		ID: id, Envelope: e, Key: key.ID, Height: st.Height, Until: min(sequence.Slot(e.Expiry), st.Now+MaxWait),
 		Way: bundlepool.Encrypted{Epoch: e.Epoch, Listed: st.sub.Position()},
+	}
+	if st.holds() {
+		st.beginHold(&entry)
 	}
 	st.Queue, st.listed = append(st.Queue, entry), append(st.listed, listed)
 	st.claimed.add(st.State, e)

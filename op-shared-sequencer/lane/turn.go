@@ -15,10 +15,10 @@ type turn struct {
 	// exposed: a block of an earlier round may have had votes, and so shares may be out. Then a new block has nothing on the
 	// chains of envelopes that are still closed: its leader may have read them.
 	exposed bool
-	starts  bool          // this operator has made a subblock that starts the lane
-	plans   int           // how often this operator has begun a subblock
-	slot    sequence.Slot // of the last of them
-	opened  int           // envelopes in it
+	starts  bool              // this operator has made a subblock that starts the lane
+	plans   int               // how often this operator has begun a subblock
+	planned sequence.Subblock // the slot and version of the last of them
+	opened  int               // envelopes in it
 }
 
 // Round says in which round the next subblock is proposed or checked. empty says whether more than two thirds of the
@@ -43,13 +43,21 @@ func (l *Lane) switchedOff() bool { return l.params.Agreed() && !l.params.Encryp
 // maxPlans is how often a leader tries a height's decrypted bundles before it takes them for the cause of its failures.
 const maxPlans = 2
 
+// troubled says, from protocol version 3 on, that envelopes may be why this height takes long. A leader then neither runs
+// nor lists any, which the others always accept. One lost round may be its leader's fault.
+func (l *Lane) troubled() bool { return l.turn.plans > maxPlans || l.turn.round >= 2 }
+
 // Work is what has to be done at the beginning of a subblock.
 type Work struct {
 	Due []*Decrypted
 	// Closed are chains on which the leader runs nothing else.
 	Closed []sequence.ChainID
-	// Decline: the leader declines all that is due; another operator lets it do so.
+	// Decline: the leader declines all that is due, or with Holds leaves it waiting; another operator lets it do so.
 	Decline bool
+	// Holds: a bundle that waits closes its chains, and needs no attempt. That is so from protocol version 3 on.
+	Holds bool
+	// Listed are the holds that another leader's subblock begins.
+	Listed []Entry
 }
 
 // Plan opens, in a leader's subblock, all that this operator can open. The subblock has its position and parent.
@@ -67,21 +75,30 @@ func (l *Lane) Plan(sub *sequence.Subblock) (Work, error) {
 	if len(opened)+len(st.Due) > 0 {
 		sub.Lane = &sequence.Lane{Opened: opened}
 	}
-	l.turn.plans, l.turn.slot, l.turn.opened = l.turn.plans+1, sub.Slot, len(opened)
+	l.turn.plans, l.turn.planned, l.turn.opened = l.turn.plans+1, sequence.Subblock{Slot: sub.Slot, Version: sub.Version}, len(opened)
+	if st.holds() {
+		return Work{Due: st.Due, Closed: st.held(func(e *Entry) bool { return !e.open() }), Decline: l.troubled(), Holds: true}, nil
+	}
 	return Work{Due: st.Due, Closed: l.closed(st), Decline: l.lenient() && l.turn.plans > maxPlans}, nil
 }
 
-// closed returns the chains of the envelopes that a leader may have read and does not open.
-func (l *Lane) closed(st *Step) (chains []sequence.ChainID) {
-	for i := range st.Queue {
-		if e := &st.Queue[i]; l.turn.exposed && !e.open() && e.Height < st.Height {
-			for _, c := range e.Envelope.Chains {
-				chains = append(chains, sequence.ChainID(c))
-			}
-		}
+// Postpone gives a subblock without steps the verdicts that leave all decrypted bundles waiting.
+func (l *Lane) Postpone(sub *sequence.Subblock) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.state == nil {
+		return
 	}
-	slices.Sort(chains)
-	return slices.Compact(chains)
+	st := l.state.begin(l.reader, sub)
+	_ = st.open(nil) // only opening can fail
+	if len(st.Due) > 0 {
+		sub.Lane = &sequence.Lane{Verdicts: slices.Repeat([]sequence.Verdict{{Kind: sequence.NoRoom}}, len(st.Due))}
+	}
+}
+
+// closed returns the chains of the envelopes that a leader may have read and does not open, before protocol version 3.
+func (l *Lane) closed(st *Step) []sequence.ChainID {
+	return st.held(func(e *Entry) bool { return l.turn.exposed && !e.open() && e.Height < st.Height })
 }
 
 // Idle says whether a leader can begin the subblock after one that is not agreed on yet. If not, it needs the votes first.
@@ -94,19 +111,22 @@ func (l *Lane) Idle(candidate *sequence.Subblock) bool {
 	return candidate.Lane == nil && l.state.Run == nil && len(l.state.Queue)+len(l.waiting) == 0
 }
 
-// Outdated says whether the others would refuse the subblock that was planned last, because of later votes or rounds.
+// Outdated says whether the subblock that was planned last has to be made again, because of later shares or rounds.
 func (l *Lane) Outdated() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.turn.plans == 0 {
 		return false
 	}
-	st := l.state.begin(l.reader, &sequence.Subblock{Slot: l.turn.slot})
-	return len(l.closed(st)) > 0 || len(l.openable(st)) > l.turn.opened
+	st := l.state.begin(l.reader, &l.turn.planned)
+	return !st.holds() && len(l.closed(st)) > 0 || len(l.openable(st)) > l.turn.opened
 }
 
 // Complete adds to a leader's subblock, when it has its results, the envelopes and messages that wait. Or it starts the lane.
-func (l *Lane) Complete(sub *sequence.Subblock) {
+func (l *Lane) Complete(sub *sequence.Subblock) { l.CompleteIf(sub, func(*Entry) bool { return true }) }
+
+// CompleteIf is Complete, and begins only the holds that fit the chains' next blocks. fits must not call the lane.
+func (l *Lane) CompleteIf(sub *sequence.Subblock, fits func(*Entry) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.last != sub.Parent {
@@ -121,10 +141,10 @@ func (l *Lane) Complete(sub *sequence.Subblock) {
 	}
 	st, section := l.state.begin(l.reader, sub), cmp.Or(sub.Lane, &sequence.Lane{})
 	// The others list after they have opened, and rubbish changes what credit covers.
-	if st.credited() && st.open(section.Opened) != nil {
+	if st.credited() && st.open(section.Opened) != nil || st.holds() && st.settle(section.Verdicts) != nil {
 		return
 	}
-	section.Listed = append(section.Listed, l.listWaiting(st)...)
+	section.Listed = append(section.Listed, l.listWaiting(st, fits)...)
 	var said []keygen.Message
 	for _, member := range l.members {
 		var data []byte
@@ -154,6 +174,13 @@ func (l *Lane) Check(sub *sequence.Subblock) (Work, error) {
 		return Work{}, fmt.Errorf("%w: the parameter bundles.encrypted is false", ErrRefused)
 	case l.state == nil && (!l.enabled() || !l.lenient() && len(l.unwilling()) > 0):
 		return Work{}, fmt.Errorf("%w: it starts them, and %v have not asked for that", ErrRefused, l.unwilling())
+	case st.holds():
+		first := slices.IndexFunc(st.Queue, func(e Entry) bool { return e.Height == st.Height })
+		work := Work{Due: st.Due, Holds: true}
+		if first >= 0 {
+			work.Listed = st.Queue[first:]
+		}
+		return work, nil
 	case l.lenient():
 		return Work{Due: st.Due, Decline: true}, nil
 	case !l.params.Agreed() && l.waste > wasteToRefuse && sub.Lane != nil && len(sub.Lane.Listed) > 0:

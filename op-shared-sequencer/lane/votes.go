@@ -22,9 +22,10 @@ type Vote struct {
 	Shares []sequence.Opened
 }
 
-// heard is another operator's newest vote.
+// heard is another operator's newest vote, or Sharing.
 type heard struct {
-	at     int // Lane.commits
+	at     int    // Lane.commits
+	height uint64 // of a Sharing
 	wanted bool
 	data   []byte
 	keygen []byte
@@ -33,28 +34,40 @@ type heard struct {
 
 // Vote returns what this operator's vote for the next subblock carries: before the lane starts only whether it is wanted,
 // then only data.
-//
-// This is the only place where shares leave an operator before a subblock opens them. They are for the queue of the agreed
-// state, so their envelopes' places are fixed.
 func (l *Lane) Vote() (wanted bool, data []byte) {
 	s := l.State()
 	if s == nil || l.operator == nil {
 		return s == nil && l.cfg.Enabled, nil
 	}
 	v := Vote{Keygen: l.ownMessage(s)}
-	size := len(v.Keygen)
-	for i := range s.Queue {
-		if e := &s.Queue[i]; !e.open() {
-			shares := l.ownShares(e, s.keyOf(e))
-			if size += sharesBytes(len(shares)); size <= maxVoteBytes && len(shares) > 0 {
-				v.Shares = append(v.Shares, sequence.Opened{Envelope: e.ID, Shares: shares})
-			}
-		}
-	}
+	v.Shares = l.unopened(s, maxVoteBytes-len(v.Keygen))
 	if len(v.Keygen)+len(v.Shares) == 0 {
 		return false, nil
 	}
 	return false, encode(&v)
+}
+
+// unopened returns this operator's shares of the closed envelopes, as far as they fit into some bytes.
+//
+// Only these shares leave an operator before a subblock opens them. s is the agreed state, so their envelopes' places are fixed.
+func (l *Lane) unopened(s *State, room int) (out []sequence.Opened) {
+	for i := range s.Queue {
+		if e := &s.Queue[i]; !e.open() {
+			shares := l.ownShares(e, s.keyOf(e))
+			if room -= sharesBytes(len(shares)); room >= 0 && len(shares) > 0 {
+				out = append(out, sequence.Opened{Envelope: e.ID, Shares: shares})
+			}
+		}
+	}
+	return out
+}
+
+func byEnvelope(given []sequence.Opened) map[common.Hash][]threshold.Share {
+	shares := map[common.Hash][]threshold.Share{}
+	for _, s := range given {
+		shares[s.Envelope] = s.Shares
+	}
+	return shares
 }
 
 // VoteBytes is above the length of what any honest vote for the next subblock carries. Operators store votes.
@@ -89,7 +102,7 @@ func (l *Lane) ownMessage(s *State) (message []byte) {
 
 func (l *Lane) logged(message []byte, err error) ([]byte, error) {
 	if err != nil {
-		l.cfg.Log.Warn("This operator takes no part in making the key for encrypted bundles, and asks for its parts later", "err", err)
+		l.cfg.Log.Warn("This operator has no parts of the key for encrypted bundles for now", "err", err)
 	}
 	return message, err
 }
@@ -123,13 +136,10 @@ func (l *Lane) Heard(operator common.Address, wanted bool, data []byte) {
 		was.at = l.commits
 		return
 	}
-	h := &heard{at: l.commits, wanted: wanted, data: data, shares: map[common.Hash][]threshold.Share{}}
+	h := &heard{at: l.commits, wanted: wanted, data: data}
 	var v Vote
 	if len(data) <= maxVoteBytes && rlp.DecodeBytes(data, &v) == nil {
-		h.keygen = v.Keygen
-		for _, s := range v.Shares {
-			h.shares[s.Envelope] = s.Shares
-		}
+		h.keygen, h.shares = v.Keygen, byEnvelope(v.Shares)
 	}
 	l.votes[operator] = h
 }
@@ -192,7 +202,7 @@ func (l *Lane) enough(e *Entry, k *Key) []threshold.Share {
 		if l.isSelf(forger) {
 			return nil
 		}
-		delete(l.votes[forger].shares, e.ID)
+		delete(l.source(forger, e.ID), e.ID)
 	}
 }
 
@@ -202,11 +212,7 @@ func (l *Lane) received(e *Entry, k *Key) []threshold.Share {
 	var doubtful []threshold.Share
 	for part := range uint8(len(k.Owners)) {
 		owner := k.Owner(part)
-		v := l.votes[owner]
-		if v == nil {
-			continue
-		}
-		given := v.shares[e.ID]
+		given := l.source(owner, e.ID)[e.ID]
 		if i := slices.IndexFunc(given, func(s threshold.Share) bool { return s.Index() == part }); i >= 0 && l.forgers[owner] {
 			doubtful = append(doubtful, given[i])
 		} else if i >= 0 {
@@ -214,4 +220,14 @@ func (l *Lane) received(e *Entry, k *Key) []threshold.Share {
 		}
 	}
 	return append(shares, doubtful...)
+}
+
+// source returns the shares of an operator's vote if they have an envelope, and otherwise those of its Sharing.
+func (l *Lane) source(operator common.Address, id common.Hash) map[common.Hash][]threshold.Share {
+	for _, h := range []*heard{l.votes[operator], l.told[operator]} {
+		if h != nil && len(h.shares[id]) > 0 {
+			return h.shares
+		}
+	}
+	return nil
 }

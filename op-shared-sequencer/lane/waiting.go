@@ -71,8 +71,8 @@ func (l *Lane) wait(e Entry) {
 }
 
 // listWaiting lists what this operator chooses to, and returns it.
-func (l *Lane) listWaiting(st *Step) (listed [][]byte) {
-	if l.switchedOff() {
+func (l *Lane) listWaiting(st *Step, fits func(*Entry) bool) (listed [][]byte) {
+	if l.switchedOff() || st.holds() && l.troubled() {
 		return nil
 	}
 	behind := map[common.Address]bool{} // senders whose later envelopes would overtake one that waits for room
@@ -83,7 +83,7 @@ func (l *Lane) listWaiting(st *Step) (listed [][]byte) {
 		}
 		err := errNoRoom
 		if l.hasTimeFor(st, e) {
-			err = st.list(entry.ID, e)
+			err = st.list(entry.ID, e, fits)
 		}
 		if err == nil {
 			listed = append(listed, e.Encode())

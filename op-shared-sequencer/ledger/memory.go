@@ -42,6 +42,16 @@ func (m *Memory) Crash(keep func(bytes int) int) {
 	}
 }
 
+// Copy returns a directory with what is synced of this one.
+func (m *Memory) Copy() *Memory {
+	c := NewMemory()
+	for name, f := range m.durable {
+		c.files[name] = &memoryFile{dir: c, data: slices.Clone(f.synced), synced: slices.Clone(f.synced)}
+	}
+	c.durable = maps.Clone(c.files)
+	return c
+}
+
 func (m *Memory) list() ([]string, error) { return slices.Sorted(maps.Keys(m.files)), nil }
 
 func (m *Memory) create(name string) (file, error) {

@@ -101,10 +101,11 @@ func (s *Set) Ratify(r *Ratification, slot sequence.Slot) error {
 	if power := s.powerOf(signers); power < s.Needed(a) {
 		return fmt.Errorf("change of the set (%s) in slot %d: %w: power %d, expected %d", &r.Change, slot, ErrUnratified, power, s.Needed(a))
 	}
-	if a.Params.Registry != s.params.Registry {
-		s.roster = roster{}
-	}
+	moves := a.Params.Registry != s.params.Registry
 	s.params = a.Params
 	s.revision = a.Revision
+	if moves {
+		s.changeRegistry()
+	}
 	return nil
 }

@@ -81,7 +81,7 @@ func TestGenesisWithParams(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, g.ID(), read.ID())
 	require.Equal(t, g.Params, NewSet(read).Params())
-	g.Params.Version = protocol.Newest + 1
+	g.Params.Version = protocol.Highest() + 1
 	require.ErrorIs(t, g.Check(), protocol.ErrNewer)
 }
 

@@ -22,11 +22,12 @@ const (
 	JoinChain                      // Chain takes part
 	LeaveChain                     // Chain no longer does
 	Amend                          // replaces the protocol's parameters
+	Readmit                        // lifts the bar of the operator with Operator.Address, from protocol version 3 on
 )
 
 var kindNames = map[Kind]string{
 	AddOperator: "addOperator", RemoveOperator: "removeOperator", SetPower: "setPower", JoinChain: "joinChain", LeaveChain: "leaveChain",
-	Amend: "amend",
+	Amend: "amend", Readmit: "readmit",
 }
 
 func (k Kind) String() string {
@@ -88,7 +89,7 @@ func (c *Change) Check() error {
 		if err := o.Check(); err != nil {
 			return err
 		}
-	case RemoveOperator:
+	case RemoveOperator, Readmit:
 		if o != (Operator{Address: o.Address}) || o.Address == (common.Address{}) {
 			return fail("of the operator it has the address and nothing else")
 		}
@@ -127,6 +128,8 @@ func (c *Change) String() string {
 		return fmt.Sprintf("add operator %s (%s) with power %d", c.Operator.Name, c.Operator.Address, c.Operator.Power)
 	case RemoveOperator:
 		return fmt.Sprintf("remove operator %s", c.Operator.Address)
+	case Readmit:
+		return fmt.Sprintf("readmit operator %s", c.Operator.Address)
 	case SetPower:
 		return fmt.Sprintf("set the power of operator %s to %d", c.Operator.Address, c.Operator.Power)
 	case JoinChain:

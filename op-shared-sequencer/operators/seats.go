@@ -32,6 +32,10 @@ type Seat struct {
 	Node string
 	// Granted is the power that the set moves it to. Entries lower it, and only a claim raises it.
 	Granted uint64
+	// Successor is the key that its bond has moved to, and that takes its place after a claim.
+	Successor common.Address `rlp:"optional"`
+	// Since is when it took its predecessor's place.
+	Since sequence.Slot `rlp:"optional"`
 }
 
 type chainEntry struct {
@@ -50,6 +54,25 @@ func (r *roster) dropChain(id sequence.ChainID) {
 }
 
 func (s *Set) hasRegistry() bool { return s.params.Registry != (common.Address{}) }
+
+// changeRegistry forgets the registry before. From protocol version 3 on the operators keep their seats, which may be all
+// that makes their nodes peers.
+func (s *Set) changeRegistry() {
+	seats := s.roster.Seats
+	s.roster = roster{}
+	if !s.hasBars() {
+		s.pace = pace{}
+		return
+	}
+	for _, seat := range seats {
+		if now, seated := s.Operator(seat.Address); seated {
+			seat.Successor = common.Address{}
+			seat.Power = min(seat.Power, now.Power) // the set no longer sees whether that bond stays
+			seat.Granted = min(seat.Granted, now.Power)
+			s.roster.Seats = append(s.roster.Seats, seat)
+		}
+	}
+}
 
 // Taken is how many of its registry's entries the set has taken.
 func (s *Set) Taken() uint64 { return s.roster.Taken }
@@ -92,8 +115,14 @@ func (s *Set) take(e Entry) {
 		}
 		return
 	}
+	if s.takeSuccession(o) {
+		return
+	}
 	at, known := r.seat(o.Address)
 	now, seated := s.Operator(o.Address)
+	if s.barred(o.Address) {
+		now.Power = 0
+	}
 	switch {
 	case o.Power == 0 && known: // its node stays a peer while it votes
 		r.Seats[at].Power, r.Seats[at].Granted = 0, 0
@@ -106,9 +135,9 @@ func (s *Set) take(e Entry) {
 		if !seated && (was.Name != o.Name || was.ConsensusKey != o.ConsensusKey) {
 			was.Granted = 0 // its claim was for others
 		}
-		r.Seats[at] = Seat{o, e.Node, min(was.Granted, o.Power)}
+		r.Seats[at] = Seat{Operator: o, Node: e.Node, Granted: min(was.Granted, o.Power), Successor: was.Successor, Since: was.Since}
 	case len(r.Seats) < maxSeats:
-		r.Seats = slices.Insert(r.Seats, at, Seat{o, e.Node, min(now.Power, o.Power)})
+		r.Seats = slices.Insert(r.Seats, at, Seat{Operator: o, Node: e.Node, Granted: min(now.Power, o.Power)})
 	}
 }
 
@@ -121,6 +150,15 @@ func (s *Set) Claimable(operator common.Address) (ConsensusKey, error) {
 	if !known || s.roster.Seats[at].Granted == s.roster.Seats[at].Power {
 		return ConsensusKey{}, ErrNoClaim
 	}
+	var before Seat
+	if seat := s.roster.predecessor(operator); seat != nil {
+		before = *seat
+	}
+	for _, key := range []common.Address{operator, before.Address} {
+		if s.barred(key) {
+			return ConsensusKey{}, fmt.Errorf("%w: it is barred, since it was removed or voted twice: a quorum has to approve `operators propose readmit %s`", ErrNotApplicable, key)
+		}
+	}
 	if o, seated := s.Operator(operator); seated {
 		return o.ConsensusKey, nil
 	}
@@ -130,6 +168,7 @@ func (s *Set) Claimable(operator common.Address) (ConsensusKey, error) {
 			others = append(others, seat.Operator)
 		}
 	}
+	others = slices.DeleteFunc(others, func(o Operator) bool { return o.Address == before.Address && o.ConsensusKey != joiner.ConsensusKey })
 	if len(others) >= MaxOperators {
 		return ConsensusKey{}, fmt.Errorf("%w: the set has %d operators", ErrLimit, MaxOperators)
 	}
@@ -159,22 +198,25 @@ func (s *Set) CheckClaim(c *Claim, height uint64) error {
 	return nil
 }
 
-// checkApprovable says why approvals cannot make a change. With a registry they only remove: power takes a bond, and a chain
+// checkApprovable says why approvals cannot make a change. With a registry they only remove and readmit: power takes a bond, and a chain
 // its owner's consent.
 func (s *Set) checkApprovable(c *Change) error {
-	if s.hasRegistry() && c.Kind != RemoveOperator && c.Kind != LeaveChain {
+	if s.hasRegistry() && c.Kind != RemoveOperator && c.Kind != LeaveChain && c.Kind != Readmit {
 		return fmt.Errorf("%w: the set follows registry %s on L1: use `op-shared-sequencer registry`", ErrNotApplicable, s.params.Registry)
 	}
 	return s.checkApplicable(c)
 }
 
-// overrule keeps the registry from undoing an approved change at once. A removed operator returns with its next claim, and a
-// chain with its next entry.
-func (r *roster) overrule(c *Change) {
-	if at, ok := r.seat(c.Operator.Address); ok {
-		r.Seats[at].Granted = 0
+// overrule keeps the registry from undoing an approved change at once. A chain returns with its next entry, and an operator
+// with its next claim, unless it is barred.
+func (s *Set) overrule(c *Change) {
+	switch c.Kind {
+	case RemoveOperator:
+		s.bar(c.Operator.Address, 0)
+	case Readmit:
+		s.bars[s.barOf(c.Operator.Address)].Lifted = true
 	}
-	r.dropChain(c.Chain)
+	s.roster.dropChain(c.Chain)
 }
 
 // dropLeft forgets the seats of those who left at an earlier boundary, and so have cast their last vote.
@@ -185,28 +227,47 @@ func (s *Set) dropLeft() {
 	})
 }
 
-// followRoster moves the set towards its roster by at most that much power, and returns the changes.
-func (s *Set) followRoster(movable uint64) (inForce []Change) {
-	enact := func(c Change) error {
-		err := cmp.Or(s.checkApplicable(&c), s.checkLimits(&c, MaxTotalPower))
-		if err == nil {
-			s.putInForce(&c)
+// enact puts a change of the roster in force, unless it has to wait for a later boundary.
+func (s *Set) enact(c Change) error {
+	err := cmp.Or(s.checkApplicable(&c), s.checkLimits(&c, MaxTotalPower))
+	if err == nil {
+		s.putInForce(&c)
+	}
+	return err
+}
+
+// move takes the operators towards their targets by at most that much power, and returns the changes.
+func (s *Set) move(targets []Seat, movable uint64) []Change {
+	steps := s.steps(targets, movable)
+	slices.SortStableFunc(steps, func(a, b Change) int { return cmp.Compare(a.Kind, b.Kind) }) // a newcomer comes before the last operator goes
+	var inForce []Change
+	for _, c := range steps {
+		if s.enact(c) == nil {
 			inForce = append(inForce, c)
 		}
-		return err
 	}
-	steps := s.steps(movable)
-	slices.SortStableFunc(steps, func(a, b Change) int { return cmp.Compare(a.Kind, b.Kind) }) // a successor comes before the last operator goes
-	for _, c := range steps {
-		_ = enact(c) // it waits for a later boundary
-	}
+	return inForce
+}
+
+// followRoster moves the set towards its roster by at most that much power, and returns the changes.
+func (s *Set) followRoster(movable uint64) []Change {
+	s.retireAbsent()
+	inForce := s.moveAtPace(s.targets(), movable)
 	for _, in := range []bool{true, false} {
 		s.roster.Chains = slices.DeleteFunc(s.roster.Chains, func(e chainEntry) bool {
 			kind := LeaveChain
 			if e.In {
 				kind = JoinChain
 			}
-			return e.In == in && !errors.Is(enact(Change{Kind: kind, Chain: e.Chain}), ErrLimit)
+			if e.In != in {
+				return false
+			}
+			c := Change{Kind: kind, Chain: e.Chain}
+			err := s.enact(c)
+			if err == nil {
+				inForce = append(inForce, c)
+			}
+			return !errors.Is(err, ErrLimit)
 		})
 	}
 	return inForce
@@ -214,13 +275,16 @@ func (s *Set) followRoster(movable uint64) (inForce []Change) {
 
 // steps returns the changes of power at one boundary. All operators go the same part of their way. Otherwise the one that
 // is lowered last, or raised first, could be a quorum for a while.
-func (s *Set) steps(movable uint64) (changes []Change) {
-	ways, total := make([]uint64, len(s.roster.Seats)), uint64(0)
-	for i, seat := range s.roster.Seats {
+func (s *Set) steps(seats []Seat, movable uint64) (changes []Change) {
+	ways, scales, total := make([]uint64, len(seats)), slices.Repeat([]uint64{1}, len(seats)), uint64(0)
+	for i, seat := range seats {
 		now, _ := s.Operator(seat.Address)
 		ways[i] = max(now.Power, seat.Granted) - min(now.Power, seat.Granted)
 		if seat.Granted == 0 && now.Power > 0 && len(s.operators) == 1 {
 			ways[i]-- // the last operator stays, and must not use up what its successor needs
+		}
+		if s.hasBars() { // the pace may leave the set at any step for days, so the largest bond must not get each spare unit
+			scales[i] = max(now.Power, seat.Granted, 1)
 		}
 		total += ways[i]
 	}
@@ -237,13 +301,15 @@ func (s *Set) steps(movable uint64) (changes []Change) {
 	for ; rest > 0; rest-- { // fewer than there are seats
 		farthest := 0
 		for i := range ways {
-			if ways[i]-parts[i] > ways[farthest]-parts[farthest] {
+			hi, lo := bits.Mul64(ways[i]-parts[i], scales[farthest])
+			mostHi, mostLo := bits.Mul64(ways[farthest]-parts[farthest], scales[i])
+			if hi > mostHi || hi == mostHi && lo > mostLo {
 				farthest = i
 			}
 		}
 		parts[farthest]++
 	}
-	for i, seat := range s.roster.Seats {
+	for i, seat := range seats {
 		if parts[i] > 0 {
 			changes = append(changes, s.step(seat, parts[i]))
 		}
@@ -268,13 +334,18 @@ func (s *Set) step(seat Seat, by uint64) Change {
 // checkRoster says whether a stored roster is one that a set can have.
 func (s *Set) checkRoster() error {
 	r := &s.roster
-	if len(r.Seats) > maxSeats || len(r.Chains) > MaxChains || (!s.hasRegistry() && r.Taken > 0) || r.Taken < uint64(len(r.Seats)+len(r.Chains)) {
+	taken := len(r.Seats) + len(r.Chains)
+	if s.hasBars() { // seats may be of the registry before
+		taken = len(r.Chains)
+	}
+	if len(r.Seats) > maxSeats || len(r.Chains) > MaxChains || (!s.hasRegistry() && r.Taken > 0) || r.Taken < uint64(taken) {
 		return fmt.Errorf("%w set: %d seats and %d chains from %d entries of registry %s", ErrMalformed, len(r.Seats), len(r.Chains), r.Taken, s.params.Registry)
 	}
 	for i, seat := range r.Seats {
 		o := seat.Operator
 		o.Power = 1
-		if o.Check() != nil || seat.Granted > seat.Power || seat.Power > MaxBondedPower || (i > 0 && r.Seats[i-1].Address.Cmp(seat.Address) >= 0) {
+		early := (seat.Successor != common.Address{} || seat.Since > 0) && !s.hasBars()
+		if o.Check() != nil || early || seat.Granted > seat.Power || seat.Power > MaxBondedPower || (i > 0 && r.Seats[i-1].Address.Cmp(seat.Address) >= 0) {
 			return fmt.Errorf("%w set: the seat of %s is invalid, or not in order", ErrMalformed, seat.Address)
 		}
 	}

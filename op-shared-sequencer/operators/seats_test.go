@@ -44,12 +44,16 @@ type followed struct {
 }
 
 func follow(t require.TestingT, powers ...uint64) followed {
+	return followAt(t, protocol.Highest(), powers...)
+}
+
+func followAt(t require.TestingT, version uint64, powers ...uint64) followed {
 	g := testGenesis()
 	for i, p := range powers {
 		g.Operators = append(g.Operators, bonded(i, p).Operator)
 	}
 	g.Params = protocol.Default()
-	g.Params.Registry = common.Address{0x1e}
+	g.Params.Version, g.Params.Registry = version, common.Address{0x1e}
 	f := followed{NewSet(g), t}
 	f.Boundary(1000)
 	return f
@@ -67,6 +71,8 @@ func (f followed) try(u Update) error {
 }
 
 func (f followed) seal() []Change { return f.Boundary(f.Slot() + 1) }
+
+func (f followed) nextDay() { f.Boundary((f.Slot()/daySeconds + 1) * daySeconds) }
 
 func (f followed) enter(entries ...Entry) {
 	require.NoError(f.t, f.try(Update{Entries: entries}))
@@ -180,7 +186,8 @@ func TestLastOperatorWaitsForASuccessor(t *testing.T) {
 	f.enter(bonded(0, 0), bonded(1, 1))
 	require.Equal(t, []uint64{1, 0}, f.powers(2))
 	f.claims(1)
-	f.seal()
+	f.nextDay()
+	f.nextDay()
 	require.Equal(t, []uint64{0, 1}, f.powers(2))
 	require.Len(t, f.Seats(), 2, "it votes once more")
 	f.seal()
@@ -188,7 +195,7 @@ func TestLastOperatorWaitsForASuccessor(t *testing.T) {
 }
 
 func TestApprovalsOnlyRemove(t *testing.T) {
-	f := follow(t, 1, 1, 1, 1)
+	f := followAt(t, protocol.V2, 1, 1, 1, 1)
 	f.enter(bonded(3, 1), Entry{Chain: 903, Operator: Operator{Power: 1}})
 	require.Equal(t, []sequence.ChainID{901, 902, 903}, f.Chains())
 	for _, c := range []Change{
@@ -230,11 +237,12 @@ func TestSeatsAgainstModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		power := rapid.OneOf(rapid.Uint64Range(1, 3), rapid.Uint64Range(1, MaxBondedPower))
 		founders := rapid.SliceOfN(rapid.OneOf(power, rapid.Just(MaxTotalPower/8)), 1, 4).Draw(t, "founders")
-		f := follow(t, founders...)
+		version := rapid.Uint64Range(protocol.V2, protocol.Highest()).Draw(t, "version")
+		f := followAt(t, version, founders...)
 		bond, target := make([]uint64, n), f.powers(n)
-		seal := func() bool {
+		seal := func(after sequence.Slot) bool {
 			before, total := f.powers(n), f.TotalPower()
-			changed := len(f.seal()) > 0
+			changed := len(f.Boundary(f.Slot()+after)) > 0
 			moved := new(big.Int)
 			for i, now := range f.powers(n) {
 				require.LessOrEqual(t, now, max(before[i], target[i]), "operator %d", i)
@@ -262,15 +270,24 @@ func TestSeatsAgainstModel(t *testing.T) {
 					target[i] = bond[i]
 				}
 			},
-			"seal": func(*rapid.T) { seal() },
+			"seal": func(*rapid.T) { seal(1) },
 		})
-		for i := 0; seal(); i++ {
+		for i := 0; seal(2 * daySeconds); i++ {
 			require.Less(t, i, 200)
 		}
-		if slices.Max(target) > 0 {
-			require.Equal(t, target, f.powers(n))
-		} else {
+		var total uint64
+		for _, p := range target {
+			total += p
+		}
+		switch {
+		case total == 0:
 			require.EqualValues(t, 1, f.TotalPower())
+		case version == protocol.V2 || 3*slices.Max(target) < total:
+			require.Equal(t, target, f.powers(n))
+		default: // some may be held back, but who leaves is gone
+			for i, now := range f.powers(n) {
+				require.False(t, target[i] == 0 && now > 0, "operator %d", i)
+			}
 		}
 	})
 }

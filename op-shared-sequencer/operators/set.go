@@ -40,6 +40,8 @@ type Set struct {
 	params    protocol.Params    // zero at version 1
 	revision  uint64
 	roster    roster // zero without a registry
+	bars      []bar  // oldest first
+	pace      pace   // zero before the first boundary with bars
 }
 
 type pending struct {
@@ -128,6 +130,7 @@ func (s *Set) Clone() *Set {
 	c := &Set{
 		id: s.id, slot: s.slot, operators: slices.Clone(s.operators), chains: slices.Clone(s.chains),
 		pending: slices.Clone(s.pending), ended: slices.Clone(s.ended), params: s.params, revision: s.revision, roster: s.roster.clone(),
+		bars: slices.Clone(s.bars), pace: s.pace,
 	}
 	for i := range c.pending {
 		c.pending[i].Approvals = slices.Clone(c.pending[i].Approvals)
@@ -238,6 +241,7 @@ func (s *Set) Boundary(slot sequence.Slot) []Change {
 	s.ended = slices.DeleteFunc(s.ended, func(e ended) bool { return e.Expiry < s.slot })
 	s.pending = slices.DeleteFunc(s.pending, func(p pending) bool { return p.Change.Expiry < s.slot })
 	s.dropLeft()
+	s.beginDay()
 
 	total, movable := s.TotalPower(), s.movablePower()
 	approved := make([]bool, len(s.pending)) // by the power before any of the changes
@@ -253,12 +257,15 @@ func (s *Set) Boundary(slot sequence.Slot) []Change {
 		}
 		movable -= s.movedPower(&p.Change)
 		s.putInForce(&p.Change)
-		s.roster.overrule(&p.Change)
+		s.overrule(&p.Change)
 		s.ended = append(s.ended, ended{p.Change.ID(), p.Change.Expiry})
 		inForce = append(inForce, p.Change)
 	}
 	s.pending = waiting
 	inForce = append(inForce, s.followRoster(movable)...)
+	if !slices.ContainsFunc(inForce, func(c Change) bool { return c.Operator.Address != common.Address{} }) {
+		inForce = append(inForce, s.succeed()...)
+	}
 	if len(inForce) > 0 {
 		s.dropObsolete()
 	}
@@ -318,6 +325,10 @@ func (s *Set) checkApplicable(c *Change) error {
 	case RemoveOperator:
 		if !known {
 			return fail("%s is not an operator", c.Operator.Address)
+		}
+	case Readmit:
+		if !s.barred(c.Operator.Address) {
+			return fail("%s is not barred", c.Operator.Address)
 		}
 	case SetPower:
 		if !known {
@@ -416,13 +427,15 @@ type setBody struct {
 	Ended     []ended
 	Params    protocol.Params `rlp:"optional"`
 	Revision  uint64          `rlp:"optional"`
-	Roster    *roster         `rlp:"optional"`
+	Roster    *roster         `rlp:"nil,optional"`
+	Bars      []bar           `rlp:"optional"`
+	Pace      pace            `rlp:"optional"`
 }
 
 // Encode is the canonical encoding: RLP.
 func (s *Set) Encode() []byte {
-	b := setBody{s.id, s.slot, s.operators, s.chains, s.pending, s.ended, s.params, s.revision, nil}
-	if s.roster.Taken > 0 {
+	b := setBody{s.id, s.slot, s.operators, s.chains, s.pending, s.ended, s.params, s.revision, nil, s.bars, s.pace}
+	if s.roster.Taken > 0 || len(s.roster.Seats) > 0 {
 		b.Roster = &s.roster
 	}
 	return mustEncode(&b)
@@ -442,7 +455,10 @@ func DecodeSet(data []byte) (*Set, error) {
 	if err := rlp.DecodeBytes(data, &b); err != nil {
 		return nil, fmt.Errorf("%w set: %w", ErrMalformed, err)
 	}
-	s := &Set{b.ID, b.Slot, b.Operators, b.Chains, b.Pending, b.Ended, b.Params, b.Revision, roster{}}
+	s := &Set{b.ID, b.Slot, b.Operators, b.Chains, b.Pending, b.Ended, b.Params, b.Revision, roster{}, nil, b.Pace}
+	if len(b.Bars) > 0 {
+		s.bars = b.Bars
+	}
 	if b.Roster != nil {
 		s.roster = *b.Roster
 	}
@@ -499,5 +515,5 @@ func (s *Set) wellFormed() error {
 			}
 		}
 	}
-	return s.checkRoster()
+	return errors.Join(s.checkRoster(), s.checkBars(), s.checkPace())
 }

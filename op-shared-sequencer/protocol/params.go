@@ -21,9 +21,16 @@ const (
 	V1 uint64 = 1
 	// V2 adds agreed parameters, frames, step kinds and one leader signature per round.
 	V2 uint64 = 2
-	// Newest is the highest version that this program speaks.
+	// V3 bars operators that were removed or voted twice, bounds how a registry moves power, and can follow a second registry.
+	V3 uint64 = 3
+	// Newest is V2.
+	//
+	// Deprecated: use Highest. Programs rely on a constant's value, so this one cannot follow new versions.
 	Newest = V2
 )
+
+// Highest returns the highest version that this program speaks.
+func Highest() uint64 { return V3 }
 
 // Params are the rules that all operators of a set must share.
 type Params struct {
@@ -45,7 +52,12 @@ type Params struct {
 	SyncChains string `json:"syncChains,omitempty" rlp:"optional"`
 	// Registry is the contract on L1 that the set follows, or zero.
 	Registry common.Address `json:"registry,omitzero" rlp:"optional"`
+	// RegistryVersion is RegistryV2, or zero for the first registry.
+	RegistryVersion uint64 `json:"registryVersion,omitempty" rlp:"optional"`
 }
+
+// RegistryV2 is the version of OperatorRegistryV2. Statements have a time with it, and operators can replace their keys.
+const RegistryV2 uint64 = 2
 
 // Upper bounds of the parameters.
 const (
@@ -67,7 +79,7 @@ var ErrNewer = errors.New("upgrade this program")
 // Default returns the parameters of a new set.
 func Default() Params {
 	return Params{
-		Version:       Newest,
+		Version:       Highest(),
 		Subblocks:     1,
 		SubblockBytes: MaxSubblockBytes,
 		SubblockItems: MaxSubblockItems,
@@ -82,8 +94,8 @@ func (p Params) Agreed() bool { return p.Version >= V2 }
 
 // Check says whether a set can agree on the parameters.
 func (p Params) Check() error {
-	if p.Version > Newest {
-		return fmt.Errorf("protocol version %d is above %d: %w", p.Version, Newest, ErrNewer)
+	if p.Version > Highest() {
+		return fmt.Errorf("protocol version %d is above %d: %w", p.Version, Highest(), ErrNewer)
 	}
 	if !p.Agreed() {
 		return fmt.Errorf("protocol version %d has no agreed parameters: expected version %d or later", p.Version, V2)
@@ -95,6 +107,9 @@ func (p Params) Check() error {
 	}
 	if p.Refunds != RefundsOff && p.Refunds != RefundsBackrun {
 		return fmt.Errorf("refunds is %.40q: expected %s or %s", p.Refunds, RefundsOff, RefundsBackrun)
+	}
+	if p.RegistryVersion != 0 && (p.RegistryVersion != RegistryV2 || p.Version < V3 || p.Registry == common.Address{}) {
+		return fmt.Errorf("registry-version is %d: expected 1, or %d with a registry and protocol version %d or later", p.RegistryVersion, RegistryV2, V3)
 	}
 	return p.checkSyncChains()
 }
@@ -110,7 +125,7 @@ type field struct {
 // change its parameters back either.
 func (p *Params) fields() []field {
 	return []field{
-		{"version", &p.Version, V1, Newest},
+		{"version", &p.Version, V1, Highest()},
 		{"subblocks-per-slot", &p.Subblocks, 1, MaxSubblocks},
 		{"max-subblock-bytes", &p.SubblockBytes, MaxSubblockBytes / 2, MaxSubblockBytes},
 		{"max-subblock-items", &p.SubblockItems, MaxSubblockItems / 2, MaxSubblockItems},
@@ -121,6 +136,7 @@ func (p *Params) fields() []field {
 		{name: LagoonBundle, value: &p.LagoonBundle},
 		{name: SyncChains, value: (*chainList)(&p.SyncChains)},
 		{name: "registry", value: (*optionalAddress)(&p.Registry)},
+		{name: "registry-version", value: (*laterVersion)(&p.RegistryVersion)},
 	}
 }
 
@@ -135,6 +151,16 @@ func (a optionalAddress) String() string {
 		return ""
 	}
 	return common.Address(a).Hex()
+}
+
+// laterVersion is zero for version 1, and then empty as text.
+type laterVersion uint64
+
+func (v laterVersion) String() string {
+	if v == 0 {
+		return ""
+	}
+	return strconv.FormatUint(uint64(v), 10)
 }
 
 // rejoin puts a list of chains together again that a shell has split at spaces, or a flag at commas.
@@ -199,13 +225,23 @@ func (f field) parse(text string) (err error) {
 			a, err = input.ParseAddress(text)
 		}
 		*v = optionalAddress(a)
+	case *laterVersion:
+		var n uint64
+		if text != "" && text != "1" {
+			n, err = input.ParseNumber(text)
+		}
+		*v = laterVersion(n)
 	}
 	return err
 }
 
-// Settings lists the parameters in the form that With reads.
+// Settings lists the parameters in the form that With reads. It omits those of later releases while they are zero: an earlier
+// release's commands refuse names that they do not know.
 func (p Params) Settings() (out Settings) {
 	for _, f := range p.fields() {
+		if v, later := f.value.(*laterVersion); later && *v == 0 {
+			continue
+		}
 		out = append(out, Setting{f.name, fmt.Sprint(reflect.ValueOf(f.value).Elem())})
 	}
 	return out

@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -18,7 +19,7 @@ func TestParamsAtTheirLimits(t *testing.T) {
 		"sync-chains=901,op":                                                          "whole number",
 		"sync-chains=0":                                                               "0 is no chain",
 		"version=1":                                                                   "no agreed parameters",
-		"version=3":                                                                   "upgrade this program",
+		"version=4":                                                                   "upgrade this program",
 		"subblocks-per-slot=0":                                                        "expected 1 to 20",
 		"subblocks-per-slot=21":                                                       "expected 1 to 20",
 		"max-subblock-bytes=8388607":                                                  "max-subblock-bytes is",
@@ -61,7 +62,7 @@ func TestFramesAtTheirLimits(t *testing.T) {
 
 func FuzzOneEncoding(f *testing.F) {
 	f.Add(Frames{{0, []byte{1}}, {9, make([]byte, 60)}}.Encode())
-	f.Add((&Announcement{Newest, "v1", Default().Settings(), Default().InForce()}).Encode())
+	f.Add((&Announcement{Highest(), "v1", Default().Settings(), Default().InForce()}).Encode())
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if frames, err := DecodeFrames(data); err == nil {
 			require.Equal(t, data, frames.Encode())
@@ -122,4 +123,12 @@ func TestSyncChainsAsTyped(t *testing.T) {
 		require.Equal(t, Default(), p)
 		require.Empty(t, p.Synchronous())
 	}
+}
+
+// The commands of 561d07b read a node's parameters to propose or approve others.
+func TestSettingsOfTheRelease(t *testing.T) {
+	require.Equal(t, []string{
+		"bundles.encrypted", "bundles.followers", LagoonBundle, "max-slot-bytes", "max-subblock-bytes", "max-subblock-items", "refunds", "registry",
+		"subblocks-per-slot", SyncChains, "version",
+	}, slices.Sorted(maps.Keys(Default().Settings().Map())))
 }

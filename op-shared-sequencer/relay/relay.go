@@ -76,6 +76,17 @@ func Relays(raw []byte, logs []*types.Log) bool {
 	return slices.ContainsFunc(logs, func(l *types.Log) bool { return isMessenger(l, relayedMessage) })
 }
 
+// Delivers says whether a transaction has relayed a message, by its logs, and has added neither ether nor authorizations.
+func Delivers(raw []byte, logs []*types.Log, m Log) bool {
+	tx := new(types.Transaction)
+	if tx.UnmarshalBinary(raw) != nil || tx.Value().Sign() != 0 || tx.Type() == types.SetCodeTxType {
+		return false
+	}
+	return slices.ContainsFunc(logs, func(l *types.Log) bool {
+		return isMessenger(l, relayedMessage) && l.Topics[1] == m.Chain.ID().Bytes32() && l.Topics[2] == m.Topics[3]
+	})
+}
+
 // Destination returns the chain to which a log sends an L2ToL2 message. It returns false if the log sends none,
 // or if the destination cannot be in a set.
 func Destination(l *types.Log) (sequence.ChainID, bool) {

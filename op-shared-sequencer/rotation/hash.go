@@ -10,15 +10,14 @@ import (
 
 type hashKey struct{ of *sequence.Subblock }
 
-// WithHash passes a subblock's hash on to Verify or Commit. The rotation has computed it to check the leader's signature,
-// at 2 ms a megabyte.
+// WithHash passes a subblock's hash on to Verify or Commit of a Machine that is not Drivable.
 func WithHash(ctx context.Context, sub *sequence.Subblock, hash common.Hash) context.Context {
 	return context.WithValue(ctx, hashKey{sub}, hash)
 }
 
 // HashOf returns the hash that WithHash was given for this very subblock, or else computes it.
 func HashOf(ctx context.Context, sub *sequence.Subblock) common.Hash {
-	if hash, ok := ctx.Value(hashKey{sub}).(common.Hash); ok {
+	if hash, ok := ctx.Value(hashKey{sub}).(common.Hash); ok && hash != (common.Hash{}) {
 		return hash
 	}
 	return sub.Hash()

@@ -304,7 +304,9 @@ func (m *methods) Status(ctx context.Context) (*Status, error) {
 	if err != nil {
 		return nil, toRPC(err)
 	}
-	return s, nil
+	out := *s
+	out.SlotSeconds = hexutil.Uint64(m.api.cfg.SlotSeconds)
+	return &out, nil
 }
 
 // LeaderSchedule is sharedseq_leaderSchedule: who proposes the next subblocks, from the one on that the

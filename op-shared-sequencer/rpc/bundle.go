@@ -141,6 +141,9 @@ func newBundleStatus(s *bundlepool.Status) *BundleStatus {
 	if s.Failure != nil {
 		out.Failure.Items = failedItems(s.Failure.Ran)
 	}
+	for _, item := range s.Marked {
+		out.Marked = append(out.Marked, hexutil.Uint64(item))
+	}
 	if s.ReplacedBy != (common.Hash{}) {
 		out.ReplacedBy = &s.ReplacedBy
 	}

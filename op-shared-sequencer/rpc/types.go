@@ -65,6 +65,7 @@ type BundleStatus struct {
 	Final      *bool            `json:"final,omitempty"`
 	Failure    *Failure         `json:"failure,omitempty"`
 	ReplacedBy *common.Hash     `json:"replacedBy,omitempty"`
+	Marked     []hexutil.Uint64 `json:"marked,omitempty"`
 	Encrypted  *Encrypted       `json:"encrypted,omitempty"`
 }
 

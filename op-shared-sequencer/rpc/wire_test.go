@@ -61,7 +61,9 @@ func populate(v reflect.Value, n *uint64) {
 		populate(v.Elem(), n)
 	case reflect.Struct:
 		for i := range v.NumField() {
-			populate(v.Field(i), n)
+			if v.Type().Field(i).IsExported() {
+				populate(v.Field(i), n)
+			}
 		}
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 2, 2))

@@ -138,8 +138,8 @@ func (s *Subblock) Check() error {
 	fail := func(format string, args ...any) error {
 		return fmt.Errorf("%w subblock %d of slot %d: %s", ErrMalformed, s.Index, s.Slot, fmt.Sprintf(format, args...))
 	}
-	if s.Version == protocol.V1 || s.Version > protocol.Newest {
-		return fail("it states protocol version %d: expected none, or %d to %d", s.Version, protocol.V2, protocol.Newest)
+	if s.Version == protocol.V1 || s.Version > protocol.Highest() {
+		return fail("it states protocol version %d: expected none, or %d to %d", s.Version, protocol.V2, protocol.Highest())
 	}
 	if (s.Index == 0) != (len(s.Openings) > 0) {
 		return fail("%d openings: the first subblock of a slot opens its blocks, no other does", len(s.Openings))

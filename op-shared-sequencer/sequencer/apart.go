@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/backoff"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -16,10 +17,11 @@ import (
 // reunion says when this operator next proposes chains together that are apart.
 type reunion struct {
 	mu       sync.Mutex
-	at       time.Time
-	backoff  time.Duration
-	attempts int // that failed. After the first, chains are tried one at a time
+	pause    backoff.Pause[time.Duration] // since 1970
+	attempts int                          // that failed. After the first, chains are tried one at a time
 }
+
+func (a *attendance) sinceEpoch() time.Duration { return time.Duration(a.clock.Now().UnixNano()) }
 
 // together picks, from the chains that have a block at one timestamp, those that build the next slot.
 func (a *attendance) together(due []chains.Position) []chains.Position {
@@ -38,7 +40,7 @@ func (a *attendance) together(due []chains.Position) []chains.Position {
 	if len(apart) == 0 || r.attempts == 0 {
 		return due
 	}
-	if !a.clock.Now().Before(r.at) {
+	if !r.pause.Holds(a.sinceEpoch()) {
 		joins := r.attempts % len(apart)
 		apart = slices.Delete(apart, joins, joins+1)
 	}
@@ -59,8 +61,7 @@ func (a *attendance) postponeReunion() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.attempts++
-	r.backoff = chains.NextBackoff(r.backoff)
-	r.at = a.clock.Now().Add(r.backoff)
+	r.pause.Fail(a.sinceEpoch(), chains.NextBackoff(0), chains.NextBackoff(time.Hour)) // as for a chain on probation
 }
 
 // regroup notes which chains an agreed subblock opens together.
@@ -83,8 +84,7 @@ func (a *attendance) regroup(sub *sequence.Subblock) {
 	r := &a.reunion
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.at = time.Time{}
-	r.backoff = 0
+	r.pause = backoff.Pause[time.Duration]{}
 	if !slices.ContainsFunc(a.chains, func(c *chains.Chain) bool { return c.Apart.Load() }) {
 		r.attempts = 0
 	}

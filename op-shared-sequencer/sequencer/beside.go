@@ -11,6 +11,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/plan"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
 )
@@ -183,7 +184,7 @@ func (b *sidelines) offer(ctx context.Context, parent common.Hash, spare bool) *
 	}
 	b.env.Log.Debug("Block of a chain that is set aside is given up", "chain", l.chain.ID, "offers", j.offers, "err", err)
 	if err == nil && j.own { // one of its transactions may be the cause
-		b.env.Doubts.Lost(j.made.Subblock)
+		b.env.Setback(slots.Setback{Cause: slots.Inadmissible, Env: b.env, Subblock: j.made.Subblock})
 	}
 	b.drop(l, j)
 	return nil
@@ -311,7 +312,7 @@ func (s *Sequencer) spareUntil() time.Time {
 func (s *Sequencer) alone() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.agreed.Height == 0
+	return !s.voted
 }
 
 // hasOffer says whether Propose would return a block of a chain that is set aside.
@@ -390,14 +391,14 @@ func (s *Sequencer) madeBeside(hash common.Hash) *slots.Candidate {
 
 // commitBeside commits a candidate that was made beside. It says nothing about the other chains, so their grace time and
 // their disputes go on. So does a lone operator's draft, unless the lane has work.
-func (s *Sequencer) commitBeside(ctx context.Context, c *slots.Candidate, agreement []byte, began time.Time) error {
+func (s *Sequencer) commitBeside(ctx context.Context, c *slots.Candidate, in rotation.Committed, began time.Time) error {
 	keep := s.alone() && s.lane.Idle(c.Subblock)
 	if !keep {
 		s.lockBuild()
 		defer s.buildMu.Unlock()
 	}
 	s.mu.Lock()
-	c.Commit(s.agreed, began)
+	c.Commit(in.How, began)
 	if d := s.draft; d != nil && d.base == s.lastCommitted {
 		d.base = c.Hash
 	}
@@ -405,7 +406,7 @@ func (s *Sequencer) commitBeside(ctx context.Context, c *slots.Candidate, agreem
 	s.own = nil
 	s.lastCommitted = c.Hash
 	s.mu.Unlock()
-	if err := c.Finish(ctx, agreement); err != nil {
+	if err := c.Finish(ctx, in.Agreement); err != nil {
 		s.lost(c.Slot(), err)
 		return err
 	}

@@ -15,9 +15,9 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
 )
 
-// Verify runs a subblock that another operator proposed.
-func (s *Sequencer) Verify(ctx context.Context, sub *sequence.Subblock) error {
-	hash := s.hashOf(ctx, sub)
+// verify runs a subblock that another operator proposed.
+func (s *Sequencer) verify(ctx context.Context, p rotation.Proposed) error {
+	sub, hash := p.Subblock, s.hashOf(p)
 	s.mu.Lock()
 	known := s.candidate != nil && s.candidate.Hash == hash
 	s.mu.Unlock()
@@ -39,14 +39,24 @@ func (s *Sequencer) Verify(ctx context.Context, sub *sequence.Subblock) error {
 }
 
 // hashOf is a subblock's hash: known, when it is the one that was run last, or the rotation has told it.
-func (s *Sequencer) hashOf(ctx context.Context, sub *sequence.Subblock) common.Hash {
+func (s *Sequencer) hashOf(p rotation.Proposed) common.Hash {
+	if known := s.known(p.Subblock); known != (common.Hash{}) {
+		return known
+	}
+	if p.Hash != (common.Hash{}) {
+		return p.Hash
+	}
+	return p.Subblock.Hash()
+}
+
+// known returns the hash of the subblock that was run last, and zero for any other.
+func (s *Sequencer) known(sub *sequence.Subblock) common.Hash {
 	s.mu.Lock()
-	c := s.candidate
-	s.mu.Unlock()
-	if c != nil && c.Subblock == sub {
+	defer s.mu.Unlock()
+	if c := s.candidate; c != nil && c.Subblock == sub {
 		return c.Hash
 	}
-	return rotation.HashOf(ctx, sub)
+	return common.Hash{}
 }
 
 // check checks that a subblock follows what is agreed, and has it run.
@@ -85,13 +95,6 @@ func continues(current *slots.Slot, sub *sequence.Subblock) error {
 	return nil
 }
 
-// Witness implements rotation.Witness.
-func (s *Sequencer) Witness(a rotation.Agreed) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.agreed = a
-}
-
 // Agreed is the agreement of the newest durable slot.
 func (s *Sequencer) Agreed() []byte {
 	a, err := s.ledger.Agreement()
@@ -101,10 +104,13 @@ func (s *Sequencer) Agreed() []byte {
 	return a
 }
 
-// Commit takes an agreed subblock.
-func (s *Sequencer) Commit(ctx context.Context, sub *sequence.Subblock, agreement []byte) error {
-	hash, began := s.hashOf(ctx, sub), s.clock.Now()
-	if err := s.commitEndings(sub, hash); err != nil {
+// commit takes an agreed subblock.
+func (s *Sequencer) commit(ctx context.Context, in rotation.Committed) error {
+	sub, hash, began := in.Subblock, s.hashOf(in.Proposed), s.clock.Now()
+	s.mu.Lock()
+	s.voted = in.How.Height > 0
+	s.mu.Unlock()
+	if err := s.commitEndings(sub, hash, in.How); err != nil {
 		return fmt.Errorf("committing subblock %d of slot %d: %w", sub.Index, sub.Slot, err)
 	}
 	if err := s.commitLane(sub, hash); err != nil {
@@ -112,14 +118,17 @@ func (s *Sequencer) Commit(ctx context.Context, sub *sequence.Subblock, agreemen
 	}
 	if c := s.madeBeside(hash); c != nil {
 		defer s.beside.committed(sub, true)
-		return s.commitBeside(ctx, c, agreement, began)
+		return s.commitBeside(ctx, c, in, began)
 	}
 	defer s.beside.committed(sub, false)
 	s.mu.Lock()
 	own := s.own
 	s.own = nil
 	s.mu.Unlock()
-	s.attendance.decided(sub, own)
+	if own != nil {
+		s.outvoted(own, sub)
+	}
+	s.attendance.decided(sub)
 	s.mu.Lock()
 	c, d := s.candidate, s.draft
 	var replaced *slots.Slot // that the subblock takes the place of
@@ -128,7 +137,7 @@ func (s *Sequencer) Commit(ctx context.Context, sub *sequence.Subblock, agreemen
 	}
 	if c != nil && c.Hash == hash && !sub.Last() && d != nil && d.base == hash && replaced == nil {
 		// The draft of the next subblock is built on it already, and goes on.
-		s.committed(c, began)
+		s.committed(c, in.How, began)
 		s.mu.Unlock()
 		c.Announce()
 		return nil
@@ -148,13 +157,13 @@ func (s *Sequencer) Commit(ctx context.Context, sub *sequence.Subblock, agreemen
 		}
 	}
 	s.mu.Lock()
-	s.committed(c, began)
+	s.committed(c, in.How, began)
 	s.mu.Unlock()
 	if !sub.Last() {
 		c.Announce()
 		return nil
 	}
-	if err := c.Finish(ctx, agreement); err != nil {
+	if err := c.Finish(ctx, in.Agreement); err != nil {
 		s.lost(c.Slot(), err)
 		return err
 	}
@@ -195,8 +204,8 @@ func (s *Sequencer) unverified(sub *sequence.Subblock, hash common.Hash) (*slots
 }
 
 // committed makes the candidate the newest of what is agreed. The caller holds mu.
-func (s *Sequencer) committed(c *slots.Candidate, at time.Time) {
-	c.Commit(s.agreed, at)
+func (s *Sequencer) committed(c *slots.Candidate, how rotation.Agreed, at time.Time) {
+	c.Commit(how, at)
 	s.attendance.committed()
 	s.candidate, s.lastCommitted = nil, c.Hash
 	if s.advance == c.Hash {

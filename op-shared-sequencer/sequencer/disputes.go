@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
 )
@@ -15,28 +14,6 @@ import (
 // that the set agrees on build together again (apart.go); the others are retried with a back-off.
 //
 // Only a leader's own proposals count. Otherwise a dishonest leader could put any chain on probation.
-
-var _ rotation.Retrier = (*Sequencer)(nil)
-
-// Retry implements rotation.Retrier.
-func (s *Sequencer) Retry(sub *sequence.Subblock) bool {
-	if s.beside.takes(sub) { // voters may need longer than a round for it
-		return false
-	}
-	a, anew := s.attendance, s.Rules().Agreed()
-	if anew { // a whole cycle of leaders has failed
-		s.slots.Pacer.Refused()
-	}
-	switch {
-	case a.reunites(sub) && !a.stalled():
-		a.postponeReunion()
-	case a.disputed(sub):
-		a.isolate(sub)
-	default:
-		return !anew
-	}
-	return false
-}
 
 // disputed says whether an own subblock that is not agreed on counts against the chains that it opens.
 func (a *attendance) disputed(sub *sequence.Subblock) bool {
@@ -70,29 +47,19 @@ func (a *attendance) wasRefused(id sequence.ChainID) bool {
 	return a.refused[id]
 }
 
-// decided ends the disputes of a height, at which the set has agreed on a subblock. own is this operator's
-// newest proposal there, nil if it made none.
-func (a *attendance) decided(sub, own *sequence.Subblock) {
-	goesOn := func(id sequence.ChainID) bool {
-		return slices.ContainsFunc(sub.Results, func(r sequence.Result) bool { return r.Chain == id })
-	}
-	opened := func(o sequence.Opening) bool { return goesOn(o.Chain) }
-	switch {
-	case own == nil:
-	case a.reunites(own) && !a.reunites(sub):
-		a.postponeReunion()
-	case !slices.ContainsFunc(own.Openings, opened) && a.disputed(own):
-		a.isolate(own)
-	}
+// decided ends the disputes of a height, at which the set has agreed on a subblock.
+func (a *attendance) decided(sub *sequence.Subblock) {
 	a.regroup(sub)
 	a.mu.Lock()
 	refused := a.refused
 	a.refused = map[sequence.ChainID]bool{}
 	a.mu.Unlock()
 	for _, c := range a.chains {
-		if refused[c.ID] && !goesOn(c.ID) {
+		if refused[c.ID] && !goesOn(sub, c.ID) {
 			a.log.Warn("Operators do not agree on a chain, the others go on: compare its settings and recover mode at all operators",
 				"chain", c.ID, "retry", c.Postpone())
 		}
 	}
 }
+
+func goesOn(sub *sequence.Subblock, id sequence.ChainID) bool { return sub.Result(id).Chain == id }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -21,12 +22,12 @@ type endings interface {
 
 // commitEndings gives an agreed subblock to the pool. The ledger does not keep a slot that is given up, so the pool's file
 // has to keep what that slot has ended or executed.
-func (s *Sequencer) commitEndings(sub *sequence.Subblock, hash common.Hash) error {
+func (s *Sequencer) commitEndings(sub *sequence.Subblock, hash common.Hash, how rotation.Agreed) error {
 	if s.endings == nil || sub.Protocol() < protocol.V2 {
 		return nil
 	}
 	s.mu.Lock()
-	by := bundlepool.Turn{Height: s.agreed.Height, Leader: s.agreed.Leader, Power: s.agreed.Power, Total: s.agreed.Total}
+	by := bundlepool.Turn{Height: how.Height, Leader: how.Leader, Power: how.Power, Total: how.Total}
 	if c := s.candidate; c != nil && c.Hash == hash && c.Led() {
 		by.Own = true
 		by.Failed = c.FailedBundles()

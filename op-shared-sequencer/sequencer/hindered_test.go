@@ -26,7 +26,7 @@ func (s *set) runsLater(hash common.Hash) {
 	s.same()
 }
 
-// A decrypted bundle waits out a doubt, but only one that the voters have too. In version 1 it is declined.
+// In version 2 a decrypted bundle waits out a doubt, but only one that the voters have too. In version 1 it is declined.
 func TestDecryptedBundleWaitsOutADoubt(t *testing.T) {
 	doubts := map[string]func(w *world, bundle common.Hash){
 		"of its chain": func(w *world, _ common.Hash) { w.seq.slots.Doubts.Differs(chainB, new(sequence.Subblock)) },
@@ -39,7 +39,7 @@ func TestDecryptedBundleWaitsOutADoubt(t *testing.T) {
 	for name, doubt := range doubts {
 		t.Run(name, func(t *testing.T) {
 			withKey(t, 1, func(t *testing.T, s *set) {
-				s.setParams("bundles.encrypted=true")
+				s.setParams("version=2", "bundles.encrypted=true")
 				w := s.ops[0]
 				hash := w.encrypted(0, item(w.a(), enginefake.Tx(accounts[0], chainA, 0)), item(w.b(), enginefake.Tx(accounts[0], chainB, 0)))
 				s.ripen()
@@ -67,7 +67,7 @@ func TestDecryptedBundleWaitsOutADoubt(t *testing.T) {
 // A bundle that is decrypted within a slot waits for an engine that has gone away since the slot began.
 func TestDecryptedBundleWaitsForAnEngine(t *testing.T) {
 	withKey(t, 1, func(t *testing.T, s *set) {
-		s.setParams("bundles.encrypted=true", "subblocks-per-slot=5")
+		s.setParams("version=2", "bundles.encrypted=true", "subblocks-per-slot=5")
 		s.slot(0)
 		hash := s.ops[0].encryptedBridge(0)
 		s.ripen()

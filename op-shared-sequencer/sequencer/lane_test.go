@@ -15,23 +15,24 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/lanetest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // withKey runs a test in a set of two operators that have made a key, at the end of a slot.
-func withKey(t *testing.T, subblocks int, test func(t *testing.T, s *set)) {
+func withKey(t *testing.T, subblocks int, test func(t *testing.T, s *set), change ...func(*world)) {
 	inSet(t, 2, subblocks, func(t *testing.T, s *set) {
 		for i, w := range s.ops {
 			w.stop()
 			w.operator, w.operators = i, len(s.ops)
 			w.start()
 		}
-		s.ops[0].run(time.Second)
+		s.ops[0].run(time.Duration(s.ops[0].b().rollup.BlockTime) * time.Second)
 		for s.ops[0].lane.State().Newest() == nil || s.ops[0].seq.Due(nil).Before(time.Now()) {
 			s.slot(0)
 		}
 		test(t, s)
-	})
+	}, change...)
 }
 
 // encrypted sends a bundle in an envelope of an account.
@@ -49,7 +50,9 @@ func (w *world) encryptedBridge(from int, last ...enginefake.Op) common.Hash {
 // ripen has the first operator's envelopes listed and shared.
 func (s *set) ripen() {
 	s.agree(s.propose(0))
-	s.agree(s.propose(1))
+	if s.ops[0].seq.Rules().Version < protocol.V3 {
+		s.agree(s.propose(1))
+	}
 }
 
 func verdicts(sub *sequence.Subblock) (out []sequence.VerdictKind) {
@@ -215,6 +218,26 @@ func TestEncryptedAlone(t *testing.T) {
 		}
 		require.Equal(t, bundlepool.Pending, w.status(hash).State)
 		w.crash()
+		w.start()
+		w.run(5 * time.Second)
+		require.Equal(t, bundlepool.Executed, w.status(hash).State)
+		w.lockstep()
+	})
+}
+
+// A decrypted bundle waits for room when its operator is killed. The subblock that then seals the slot has to say so.
+func TestKilledAloneWhileEnvelopeWaits(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		a := newAlone(w, 1)
+		w.operators = 1
+		w.start()
+		w.run(10 * time.Second)
+		w.runTo(50 * time.Millisecond)
+		hash := w.encrypted(0, item(w.b(), enginefake.Sign(accounts[0], chainB, &types.DynamicFeeTx{Gas: 7_000_000})))
+		w.b().sendPlain(1100)
+		w.run(650 * time.Millisecond)
+		require.NotZero(t, w.lane.State().Queue[0].Way.Opened.Slot)
+		a.kill()
 		w.start()
 		w.run(5 * time.Second)
 		require.Equal(t, bundlepool.Executed, w.status(hash).State)

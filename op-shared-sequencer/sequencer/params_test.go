@@ -25,7 +25,7 @@ func TestParamsApplyFromTheNextSlot(t *testing.T) {
 		s.setParams("subblocks-per-slot=3", "refunds=backrun-rebate")
 		hash, _ := s.ops[0].rebateBundle()
 		first := s.propose(0)
-		require.Equal(t, protocol.V2, first.Version)
+		require.Equal(t, protocol.Highest(), first.Version)
 		require.Equal(t, hash, first.Steps[0].Bundle)
 		require.Equal(t, sequence.BundleStep, first.Steps[0].Kind)
 

@@ -280,12 +280,7 @@ func (s *Sequencer) finishDraft(ctx context.Context, d *draft) (*slots.Candidate
 func (s *Sequencer) proposed(c *slots.Candidate) {
 	s.candidate = c
 	s.own = c.Subblock
-	if c.Subblock.Index == 0 {
-		s.advance = common.Hash{}
-		if c.Advances() {
-			s.advance = c.Hash
-		}
-	}
+	s.noteOrigins(c)
 }
 
 // build makes the subblock after base. Until it is asked for, chains that are not ready

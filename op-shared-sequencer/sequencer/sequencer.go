@@ -73,7 +73,8 @@ type Sequencer struct {
 	candidate     *slots.Candidate   // the subblock that was run on top of it
 	draft         *draft             // of this operator's next subblock
 	locking       bool               // a call waits for buildMu, and no draft begins
-	agreed        rotation.Agreed    // how the subblock was agreed on that is being committed
+	voted         bool               // the newest subblock needed votes
+	witnessed     rotation.Agreed    // see Witness
 	own           *sequence.Subblock // the newest that was proposed here at the present height
 	advance       common.Hash        // the last opening proposed here, if it has new L1 origins and is not agreed on
 }
@@ -117,6 +118,7 @@ func New(cfg Config, d Deps) (*Sequencer, error) {
 		Refunds:        &refund.Leading{Policy: s.Refunds(), Now: d.Clock.Now},
 		Pacer:          budget.NewPacer(s.Rules().Limits, len(d.Chains)),
 		Rules:          s.Rules,
+		Setback:        s.setback,
 		Doubts:         doubt.New(d.Clock.Now),
 		Lane:           d.Lane,
 		LaneRelayer:    d.LaneRelayer,

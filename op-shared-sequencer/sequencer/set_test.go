@@ -26,11 +26,12 @@ func (byHand) Schedule(int) []rotation.Turn { return nil }
 type set struct {
 	t         *testing.T
 	ops       []*world
-	subblocks int // of a slot
+	subblocks int  // of a slot
+	mute      bool // no shares are gossiped
 }
 
 // inSet runs a test with n operators over one L1.
-func inSet(t *testing.T, n, subblocks int, test func(t *testing.T, s *set)) {
+func inSet(t *testing.T, n, subblocks int, test func(t *testing.T, s *set), change ...func(*world)) {
 	t.Helper()
 	t.Parallel()
 	dir := t.TempDir()
@@ -45,6 +46,9 @@ func inSet(t *testing.T, n, subblocks int, test func(t *testing.T, s *set)) {
 				for _, c := range w.chains {
 					c.view.l1 = w.l1
 				}
+			}
+			for _, f := range change {
+				f(w)
 			}
 			s.ops = append(s.ops, w)
 		}
@@ -103,6 +107,13 @@ func (s *set) commit(sub *sequence.Subblock) {
 			other.lane.Heard(addresses[w.operator], wanted, vote)
 		}
 		require.NoError(s.t, w.seq.Commit(bg, sub, fmt.Appendf(nil, "agreement on %s", sub.Hash())), "operator %d", i)
+	}
+	for _, w := range s.ops {
+		if shares := w.lane.Shares(); shares != nil && !s.mute {
+			for _, other := range s.ops {
+				_ = other.lane.TakeShares(shares) // its own are known
+			}
+		}
 	}
 }
 

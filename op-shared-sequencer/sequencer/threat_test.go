@@ -38,7 +38,7 @@ func TestLeaderCannotRewriteAgreed(t *testing.T) {
 	})
 }
 
-// A limit that the threat model states: a bundle's transactions are valid on their own, and voters cannot tell whether
+// A limit that the threat model states: a bundle's unmarked transactions are valid on their own, and voters cannot tell whether
 // a leader got one from its mempool.
 func TestLeaderCanUnbundle(t *testing.T) {
 	inSet(t, 2, 1, func(t *testing.T, s *set) {

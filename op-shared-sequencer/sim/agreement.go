@@ -2,29 +2,25 @@ package sim
 
 import (
 	"cmp"
-	"context"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/readiness"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/participant"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sim/voting"
 )
 
 // consensus is an operator's part in the agreement on one height. Package voting decides how it votes. This does what
-// CometBFT's reactor, its log and its key do, and rotation/cometbft.
+// CometBFT's reactor, its log and its key do.
 type consensus struct {
-	o         *operator
-	height    uint64
-	rules     *voting.Voter
-	due       time.Duration // from its begin until its first round
-	began     time.Duration
-	ready     []sequence.ChainID // that a quorum can build on
-	readiness readiness.Tally[int]
+	o      *operator
+	height uint64
+	rules  *voting.Voter
+	due    time.Duration // from its begin until its first round
+	began  time.Duration
 
 	// What has come of the height. Later rounds and other operators may need it.
 	proposals map[int]*proposal
@@ -44,12 +40,13 @@ func compareVotes(a, b voteAt) int {
 
 func newConsensus(o *operator) *consensus { return &consensus{o: o} }
 
-func (c *consensus) n() int                       { return len(c.o.s.ops) }
-func (c *consensus) round() int                   { return c.rules.Round }
-func (c *consensus) proposer(h uint64, r int) int { return int((h + uint64(r)) % uint64(c.n())) }
+func (c *consensus) n() int     { return c.o.part.State().Now.Size() }
+func (c *consensus) round() int { return c.rules.Round }
 
-// leadsFirst says whether this operator leads the first round of a height.
-func (c *consensus) leadsFirst(height uint64) bool { return c.proposer(height, 0) == c.o.index }
+// proposer returns who leads a round of the present height.
+func (c *consensus) proposer(round int) int {
+	return slices.Index(c.o.s.voters, c.o.part.State().LeaderOf(int32(round)))
+}
 
 // resume begins the height after the newest decision. It takes in again what the log has of it.
 func (c *consensus) resume() {
@@ -64,7 +61,7 @@ func (c *consensus) resume() {
 	c.settle()
 }
 
-// enter forgets the height before, but for who can build on which chains.
+// enter forgets the height before.
 func (c *consensus) enter(height uint64) {
 	c.o.disk.begin(height)
 	c.height, c.due, c.began = height, 0, c.o.s.now
@@ -80,42 +77,16 @@ const (
 
 // next begins the height after one that was committed. Its first round begins when its subblock is due.
 func (c *consensus) next(votes []*vote) {
-	c.noteReady(c.height, votes...)
 	c.o.hear(votes...)
 	later := c.later
 	c.later = nil
 	c.enter(c.height + 1)
-	c.due = max(c.o.seq.Due(c.ready).Sub(c.o.clock.Now())-lead, 0)
-	if c.leadsFirst(c.height) {
-		c.lead()
-	}
+	c.due = max(c.o.part.Due().Sub(c.o.clock.Now())-lead, 0)
+	c.o.part.MayLead(c.height)
 	c.rules.Begin()
 	for _, m := range later {
 		c.on(m)
 	}
-}
-
-// lead makes the core begin this operator's next subblock.
-func (c *consensus) lead() {
-	if !c.o.s.chance(70) { // production does not always come to it in time
-		return
-	}
-	before := c.o.clock.ahead
-	c.o.seq.Lead(c.ready)
-	c.o.drafted = c.o.s.now + c.o.clock.ahead
-	c.o.clock.ahead = before
-}
-
-// noteReady notes on which chains operators can build, by their precommits for the newest decision.
-func (c *consensus) noteReady(height uint64, votes ...*vote) {
-	for _, v := range votes {
-		c.readiness.Heard(v.from, height, v.ready)
-	}
-	voters := make([]readiness.Voter[int], c.n())
-	for i, o := range c.o.s.ops {
-		voters[i] = readiness.Voter[int]{ID: i, Power: 1, Gone: !o.up || c.o.s.without.lateVotes}
-	}
-	c.ready = c.readiness.Quorum(height, voters)
 }
 
 // Wait implements voting.Operator, as do the next ones.
@@ -140,7 +111,7 @@ func (c *consensus) Wait(t voting.Timeout) {
 	})
 }
 
-func (c *consensus) Leads(round int) bool { return c.proposer(c.height, round) == c.o.index }
+func (c *consensus) Leads(round int) bool { return c.proposer(round) == c.o.index }
 
 // Make is this operator's turn. One that passes proposes a block with nothing in it.
 func (c *consensus) Make() common.Hash {
@@ -154,7 +125,7 @@ func (c *consensus) Make() common.Hash {
 	return v.id
 }
 
-// Judge decides on a block as rotation/cometbft does in ProcessProposal.
+// Judge decides on a block that is not vouched for.
 func (c *consensus) Judge(p voting.Proposal, block common.Hash, votedFor func(round int) (common.Hash, bool)) bool {
 	if c.o.s.vouched(block, p.POLRound, votedFor) {
 		c.o.s.count["taken for its polka"]++
@@ -165,6 +136,9 @@ func (c *consensus) Judge(p voting.Proposal, block common.Hash, votedFor func(ro
 
 // Sign refuses what contradicts an earlier signature, as CometBFT's FilePV does. The log is synced before.
 func (c *consensus) Sign(m voting.Message) bool {
+	if !c.o.part.State().Now.HasAddress(c.o.s.voters[c.o.index][:]) {
+		return false
+	}
 	d := &c.o.disk
 	d.synced = len(d.log)
 	next := lastSigned{what: m}
@@ -245,10 +219,9 @@ func (c *consensus) say(m voting.Message) logged {
 	case voting.Vote:
 		v := &vote{from: c.o.index, height: c.height, round: m.Round, kind: m.Kind, id: m.Block}
 		if v.kind == precommit && v.id != (common.Hash{}) {
-			v.ready = c.o.seq.Ready()
-			v.wanted, v.lane = c.o.lane.Vote()
+			v.Extension = c.o.part.Extension()
 			if c.o.s.checkShares(c.o, v); c.o.lies != nil {
-				v.lane = c.o.lies.laneVote(v.lane)
+				v.Lane = c.o.lies.laneVote(v.Lane)
 			}
 		}
 		c.addVote(v)
@@ -261,80 +234,47 @@ func (c *consensus) say(m voting.Message) logged {
 	return logged{m, nil}
 }
 
-// subblock is what this operator proposes, as app.subblock of rotation/cometbft does it. It is new, and signed for the
-// round. In protocol version 1 it is what the operator proposed at this height before, if that is still valid: there at
-// most one is signed for a height and view.
+// subblock is what this operator proposes.
 func (c *consensus) subblock() (*value, error) {
-	ctx := context.Background()
-	c.enterRound()
-	if c.o.s.without.signState {
-		c.o.proposed = nil
-		c.o.disk.rounds = 0
-		clear(c.o.disk.signed)
-	}
-	byRound := c.o.seq.Rules().Agreed()
-	if p := c.o.proposed; p != nil && p.height == c.height && c.repeats(p) && !byRound && c.o.seq.Verify(ctx, c.o.decode(p)) == nil {
-		return p, nil
-	}
-	sub, err := c.o.seq.Propose(ctx, c.ready)
+	signed, err := c.o.part.Propose(bg, signer{c.o}, c.enterRound())
 	if err != nil {
 		return nil, err
 	}
-	c.o.clock.ahead = max(c.o.clock.ahead, c.o.drafted-c.o.s.now)
-	v := newValue(c.o.index, c.height, sub.Encode())
-	view := (&operators.SignedSubblock{Subblock: sub, Round: uint64(c.round())}).View()
-	if byRound {
-		if c.round() < c.o.disk.rounds {
-			return nil, operators.ErrStale
-		}
-		c.o.disk.rounds = c.round() + 1
-		v = v.signedFor(c.round())
-		if p := c.o.proposed; p != nil && p.height == c.height {
-			c.o.s.count["built anew in a later turn"]++
-		}
-	} else if was := c.o.disk.signed[view]; was == nil {
-		c.o.disk.signed[view] = v
-	} else if was.id != v.id {
-		if err := c.o.seq.Verify(ctx, c.o.decode(was)); err != nil {
-			return nil, err
-		}
-		v = was
-	}
-	c.o.s.checkSigned(c.o, v, view)
-	c.o.proposed = v
+	v := newValue(c.o.index, c.height, signed.Subblock.Encode()).signedFor(int(signed.Round))
+	c.o.s.checkSigned(c.o, v, signed.View())
 	return v, nil
-}
-
-func (c *consensus) repeats(v *value) bool {
-	return c.o.s.without.isolation || c.o.seq.Retry(c.o.decode(v))
 }
 
 // verify asks the core about a proposed value.
 func (c *consensus) verify(v *value) bool {
-	if v.height != c.height || len(v.raw) == 0 {
+	if len(v.raw) == 0 {
 		return false
 	}
-	sub := c.o.decode(v)
-	if sub == nil || !budget.Of(sub).Within(c.o.s.plan.sizes.limits.Subblock) {
+	b := c.o.block(v)
+	if b == nil || !budget.Of(b.Signed.Subblock).Within(c.o.s.plan.sizes.limits.Subblock) {
 		c.o.s.count["refused: garbage"]++
 		return false
 	}
-	if c.o.seq.Rules().Agreed() && v.round != c.round() {
-		c.o.s.count["refused: other round"]++
-		return false
-	}
 	c.o.clock.ahead += c.o.s.between(1, 12)
-	c.enterRound()
-	err := c.o.seq.Verify(context.Background(), sub)
-	if err != nil {
-		c.o.s.count.reject(err)
-		c.o.s.trace(c.o, "height %d round %d: refuses %s: %v", c.height, c.round(), describe(v), err)
+	if r := c.o.part.Judge(bg, b, c.enterRound()); r != nil {
+		c.o.s.count.reject(r.Err)
+		c.o.s.trace(c.o, "height %d round %d: refuses %s: %v", c.height, c.round(), describe(v), r.Err)
 		return false
 	}
-	if c.leadsFirst(c.height + 1) {
-		c.lead()
-	}
+	c.o.part.MayLead(c.height + 1)
 	return true
+}
+
+func (c *consensus) enterRound() participant.Round {
+	return participant.Round{Number: int32(c.round()), Empty: func(round int) bool {
+		none := 0
+		for _, v := range c.votes[voteAt{round, prevote}] {
+			if v.id == (common.Hash{}) {
+				none++
+			}
+		}
+		return 3*none > 2*c.n()
+	}}
 }
 
 // know remembers a value, also after a crash.
@@ -344,7 +284,7 @@ func (c *consensus) know(v *value) {
 }
 
 func (c *consensus) addProposal(p *proposal) {
-	if p.from != c.proposer(p.height, p.round) {
+	if p.from != c.proposer(p.round) {
 		return
 	}
 	c.know(p.value)
@@ -382,6 +322,7 @@ func (c *consensus) decided(round int, id common.Hash) {
 // decide commits a value that a quorum voted for.
 func (c *consensus) decide(d *decision) {
 	c.o.disk.decided = append(c.o.disk.decided, d)
+	c.o.block(d.value) // it carries what the plan has at its first decision
 	c.o.s.checkDecision(c.o, d)
 	c.o.s.trace(c.o, "height %d round %d: decides %s", d.height, d.round, describe(d.value))
 	c.o.s.mix(uint64(c.o.index), d.height, hashed(d.value.id))

@@ -7,11 +7,9 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
-	"github.com/ethereum/go-ethereum/rlp"
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -24,8 +22,7 @@ type checker struct {
 	votes   map[signedVote]common.Hash
 	signed  map[signedView]common.Hash
 	members []membersFrom
-	stated  map[uint64]*statement     // by height, the first that an operator derived
-	sets    map[uint64]*operators.Set // by their members' power
+	derived map[uint64]*derived // by height, the first
 }
 
 // membersFrom are the chains that take part after a height.
@@ -61,8 +58,7 @@ type signedView struct {
 func (k *checker) init(ids []sequence.ChainID) {
 	k.builds, k.votes, k.signed = map[place][]*agreedSlot{}, map[signedVote]common.Hash{}, map[signedView]common.Hash{}
 	k.members = []membersFrom{{0, ids}}
-	k.stated = map[uint64]*statement{}
-	k.sets = map[uint64]*operators.Set{}
+	k.derived = map[uint64]*derived{}
 }
 
 // checkVote: an operator does not vote twice in a round.
@@ -172,18 +168,6 @@ func (s *sim) orphaned(a *agreedSlot, chain sequence.ChainID) bool {
 	return slices.ContainsFunc(a.subs[0].Openings, func(o sequence.Opening) bool {
 		return (chain == 0 || o.Chain == chain) && !s.l1.canonical(o.L1Origin)
 	})
-}
-
-// checkAgreement: what the ledger ends with was decided. It returns the height.
-func (s *sim) checkAgreement(o *operator, data []byte) uint64 {
-	var a agreement
-	if err := rlp.DecodeBytes(data, &a); err != nil {
-		s.fail("operator %d: the ledger's agreement: %v", o.index, err)
-	}
-	if a.Height == 0 || a.Height > uint64(len(o.disk.decided)) || o.disk.decided[a.Height-1].value.id != a.Value {
-		s.fail("operator %d: the ledger ends with height %d, value %s, which was not decided", o.index, a.Height, a.Value)
-	}
-	return a.Height
 }
 
 // checkDelivered: a block that a driver receives has what an agreed slot says, and is in the ledger before.

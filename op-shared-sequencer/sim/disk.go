@@ -3,6 +3,8 @@ package sim
 import (
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sim/voting"
 )
 
@@ -17,7 +19,7 @@ type disk struct {
 	synced int
 	values map[common.Hash]*value
 	last   lastSigned
-	signed map[common.Hash]*value // by view
+	signed map[common.Hash][]byte // by view
 	rounds int                    // from protocol version 2 on: none below is signed
 }
 
@@ -36,9 +38,34 @@ type lastSigned struct {
 // begin forgets the height before.
 func (d *disk) begin(height uint64) {
 	if d.height != height {
-		*d = disk{decided: d.decided, height: height, values: map[common.Hash]*value{}, last: lastSigned{round: -1}, signed: map[common.Hash]*value{}}
+		*d = disk{decided: d.decided, height: height, values: map[common.Hash]*value{}, last: lastSigned{round: -1}, signed: map[common.Hash][]byte{}}
 	}
 }
 
 // crash loses some of what was not synced.
 func (d *disk) crash(lose func(n int) int) { d.log = d.log[:len(d.log)-lose(len(d.log)-d.synced)] }
+
+// signer does what operators.Signer does with its file. Nobody forges a message here, so it leaves signatures out.
+type signer struct{ o *operator }
+
+func (s signer) Sign(height uint64, sub *sequence.Subblock) (_ *operators.SignedSubblock, err error) {
+	view, signed := operators.View(sub), s.o.disk.signed
+	if was := signed[view]; was == nil || s.o.s.without.signState {
+		signed[view] = sub.Encode()
+	} else if sub, err = sequence.DecodeSubblock(was); err != nil {
+		return nil, err
+	}
+	return &operators.SignedSubblock{Height: height, Subblock: sub}, nil
+}
+
+func (s signer) SignRound(height uint64, round uint32, sub *sequence.Subblock) (*operators.SignedSubblock, error) {
+	d := &s.o.disk
+	if int(round) < d.rounds && !s.o.s.without.signState {
+		return nil, operators.ErrStale
+	}
+	if d.rounds > 0 {
+		s.o.s.count["built anew in a later turn"]++
+	}
+	d.rounds = int(round) + 1
+	return &operators.SignedSubblock{Height: height, Subblock: sub, Round: uint64(round)}, nil
+}

@@ -1,5 +1,5 @@
-// Package sim runs a set of operators in one thread, on a clock of its own, from a seed. Sequencer, executor,
-// builder, bundle pool, lane, relayer and ledger are those of production. Engines, drivers, L1 and the agreement are
+// Package sim runs a set of operators in one thread, on a clock of its own, from a seed. The consensus core, sequencer,
+// executor, builder, bundle pool, lane, relayer and ledger are those of production. Engines, drivers, L1 and CometBFT are
 // simulated, over a network that loses and delays messages and splits. Operators crash and lie. Everything that may go
 // wrong goes wrong at random, and what must hold is checked all the time (check.go) and at the end (end.go). The same
 // seed gives the same run, event by event.
@@ -12,20 +12,15 @@
 //
 // # What is simulated
 //
-// Operators vote by CometBFT's rules (package voting). agreement.go does what CometBFT's network, log and key file do,
-// and rotation/cometbft:
-//
-//   - a height is a subblock;
-//   - Machine.Verify judges a proposal, unless it is vouched for (rotation.Vouched);
-//   - a decision is on the disk before Machine.Commit receives it;
-//   - after a restart, what was decided after Machine.Agreed is committed again.
+// Operators vote by CometBFT's rules (package voting). agreement.go does what CometBFT's network, log and key file do.
+// Blocks carry the changes of the set that the plan has for them (set.go).
 //
 // About one seed in four has encrypted bundles (lane.go, lanecheck.go). Others have loads past the limits of a subblock
 // (sizes.go), or operators whose settings differ for long (settings.go). Sets are at protocol version 1, at the newest, or
 // change over (versions.go). From version 2 on, senders cancel bundles, send them again, and ask for their ends (endings.go).
 //
 // No honest operator may do what the registry slashes: sign two subblocks for a height and view (checkSigned), or two
-// statements for a height, also after a replay (statements.go).
+// statements for a height, also after a replay, or one with an earlier time or of a past epoch (states.go).
 //
 // The ledger is the real one on ledger.Memory, which loses what was not synced. Message history is in memory, with the
 // contract of executor/history: that package's database allocates files that are too large for thousands of runs.

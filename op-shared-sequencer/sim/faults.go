@@ -41,7 +41,7 @@ type faults struct {
 	outage   bool // all engines of a chain are down for a while
 	reorgs   bool // of L1
 	drivers  bool // they reset, also within a call, and are switched off
-	skewed   bool // clocks differ
+	skewed   bool // clocks differ, and are stepped
 	joins    bool // a chain leaves, and joins again
 	allAtOne bool // what can hit several operators hits the leader
 }
@@ -110,12 +110,21 @@ func (f *faults) begin(s *sim) {
 		do       func()
 	}{
 		{f.crashes, 500, 6000, s.crashOne}, {f.splits, 2000, 8000, func() { s.split(s.between(300, 5000)) }}, {f.engines, 300, 4000, s.breakEngine},
-		{f.reorgs, 2500, 9000, s.reorgL1}, {f.drivers, 300, 4000, s.disturbDriver},
+		{f.reorgs, 2500, 9000, s.reorgL1}, {f.drivers, 300, 4000, s.disturbDriver}, {f.skewed && s.plan.signsStatements(), 2000, 8000, s.stepClock},
 	} {
 		if k.on {
 			s.again(k.low, k.top, k.do)
 		}
 	}
+}
+
+// stepClock sets a clock forward or back for a while, by more than the others put up with. A process follows no larger step.
+func (s *sim) stepClock() {
+	o, step := pick(s, s.ops...), s.between(-1000, 1000)
+	s.count["clocks stepped"]++
+	s.trace(o, "its clock is stepped by %v", step)
+	o.clock.skew += step
+	s.schedule(s.now+s.between(200, 1500), nil, func() { o.clock.skew -= step })
 }
 
 // disturbed is what may happen to an operator while a call of its core waits: its process dies, or a driver resets.

@@ -19,13 +19,8 @@ func (c *consensus) on(m any) {
 			c.settle()
 		}
 	case *vote:
-		if x.kind == precommit && x.id != (common.Hash{}) {
-			if x.height+1 == c.height {
-				c.o.hear(x)
-				if !c.o.s.without.lateVotes {
-					c.noteReady(x.height, x)
-				}
-			}
+		if x.kind == precommit && x.id != (common.Hash{}) && x.height+1 == c.height && !c.o.s.without.lateVotes {
+			c.o.hear(x)
 		}
 		if c.place(x.height, m) && c.addVote(x) {
 			c.take(voting.Vote{From: x.from, Round: x.round, Kind: x.kind, Block: x.id}, x)

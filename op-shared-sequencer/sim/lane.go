@@ -4,21 +4,20 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/rlp"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/keygen"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/lanetest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // lanePlan is what a seed does with encrypted bundles.
 type lanePlan struct {
 	on bool
-	// After this height the operators have other powers, so that they need a new key. 0: never. Their votes count as before.
+	// After this height the operators have other powers, so that they need a new key. 0: never.
 	change uint64
-	leaves bool // and the last one has no part in keys any more
+	leaves bool // instead, the last one leaves the set
 	misses bool // an operator is down while the first key is made, so that it is shared anew
 }
 
@@ -31,22 +30,8 @@ func (s *sim) drawLane(p *plan) {
 	p.storm += 15 * time.Second / time.Duration(p.subblocks)
 	p.lane.misses = p.faults.crashes && p.faults.lies == 0
 	if s.chance(40) {
-		p.lane.change, p.lane.leaves = uint64(5+s.rng.Intn(15*p.subblocks)), s.chance(30)
+		p.lane.change, p.lane.leaves = uint64(5+s.rng.Intn(15*p.subblocks)), s.chance(30) && 3*p.faults.lies < p.operators-1
 	}
-}
-
-// keyMembers are the operators that keys are made for after a height.
-func (s *sim) keyMembers(height uint64) (members []keygen.Member) {
-	n, power := len(s.ops), uint64(1)
-	if p := s.plan.lane; p.change != 0 && height >= p.change {
-		if power = 2; p.leaves {
-			n--
-		}
-	}
-	for _, a := range accounts()[:n] {
-		members = append(members, keygen.Member{Address: a.addr, Power: power})
-	}
-	return members
 }
 
 // missKey has the last operator down for as long as the first key is being made.
@@ -76,26 +61,6 @@ func (s *sim) leaks(to int, m any) bool {
 	return false
 }
 
-// hear gives the lane precommits for the newest decision.
-func (o *operator) hear(votes ...*vote) {
-	for _, v := range votes {
-		o.lane.Heard(accounts()[v.from].addr, v.wanted, v.lane)
-	}
-}
-
-// enterRound tells the lane the round, as rotation/cometbft does.
-func (c *consensus) enterRound() {
-	c.o.lane.Round(c.round(), func(round int) bool {
-		none := 0
-		for _, v := range c.votes[voteAt{round, prevote}] {
-			if v.id == (common.Hash{}) {
-				none++
-			}
-		}
-		return 3*none > 2*c.n()
-	})
-}
-
 // encrypt puts most bundles into envelopes once an operator has a key, and rubbish into some.
 func (t *traffic) encrypt(at *operator, b *sentBundle, user int) {
 	_, state, err := at.lane.Key()
@@ -107,6 +72,27 @@ func (t *traffic) encrypt(at *operator, b *sentBundle, user int) {
 		content = content[1:]
 	}
 	b.envelope = lanetest.SealAs(state, lanetest.Header(state, b.bundle), content, accounts()[user].key)
+}
+
+// sharing is an encoded lane.Sharing.
+type sharing []byte
+
+// share gossips an operator's shares after the commit of a height. A liar keeps them from some.
+func (o *operator) share(height uint64) {
+	data := o.lane.Shares()
+	if data == nil {
+		return
+	}
+	var m lane.Sharing
+	if err := rlp.DecodeBytes(data, &m); err != nil {
+		o.s.fail("operator %d: %v", o.index, err)
+	}
+	o.s.checkPlaced(o, m.Shares, height+1)
+	for i := range o.s.ops {
+		if i != o.index && (o.lies == nil || o.lies.done || o.rng.Intn(2) == 0) {
+			o.send(i, sharing(data))
+		}
+	}
 }
 
 // laneVote returns what a liar's vote carries instead of its shares and its message about a key.
@@ -151,6 +137,11 @@ var laneTricks = []trick{
 		sub.Steps, sub.Lane = nil, nil
 		frontRun(l, sub)
 		return true
+	}},
+	{"listed again", false, func(l *liar, sub *sequence.Subblock) bool {
+		listed := l.o.s.lane.listed
+		sub.Lane.Listed = append(sub.Lane.Listed, listed[l.rng.Intn(len(listed))].Encode())
+		return sub.Protocol() >= protocol.V3
 	}},
 	{"wrong decryption", false, func(_ *liar, sub *sequence.Subblock) bool {
 		sub.Lane.Opened[0].Shares[0][1] ^= 1

@@ -10,6 +10,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -29,21 +30,27 @@ type listing struct {
 	whole  bool   // every operator has a part of its key
 	shared uint64 // when an honest operator first gave a share, by the count of events
 	opened bool
+	once   bool // no subblock may list it again
+	// From protocol version 3 on: the first height at which something else ran on its chains. It must not run after that.
+	passed uint64
 }
 
 // checkShares: an operator gives shares only of envelopes whose place is decided.
 func (s *sim) checkShares(o *operator, v *vote) {
-	if len(v.lane) > o.lane.VoteBytes() {
-		s.fail("operator %d: a vote with %d bytes for the lane would be refused", o.index, len(v.lane))
+	if len(v.Lane) > o.lane.VoteBytes() {
+		s.fail("operator %d: a vote with %d bytes for the lane would be refused", o.index, len(v.Lane))
 	}
 	var said lane.Vote
-	if rlp.DecodeBytes(v.lane, &said) != nil {
-		return
+	if rlp.DecodeBytes(v.Lane, &said) == nil {
+		s.checkPlaced(o, said.Shares, v.height)
 	}
-	for _, of := range said.Shares {
-		i := slices.IndexFunc(s.lane.listed, func(l *listing) bool { return l.id == of.Envelope && l.height < v.height })
+}
+
+func (s *sim) checkPlaced(o *operator, shares []sequence.Opened, height uint64) {
+	for _, of := range shares {
+		i := slices.IndexFunc(s.lane.listed, func(l *listing) bool { return l.id == of.Envelope && l.height < height })
 		if i < 0 {
-			s.fail("operator %d gives a share of envelope %s at height %d, before it has a place", o.index, of.Envelope, v.height)
+			s.fail("operator %d gives a share of envelope %s at height %d, before it has a place", o.index, of.Envelope, height)
 		}
 		if l := s.lane.listed[i]; l.shared == 0 && o.lies == nil {
 			l.shared = s.order
@@ -56,10 +63,14 @@ func (s *sim) checkShares(o *operator, v *vote) {
 func (s *sim) checkLane(o *operator, d *decision, sub *sequence.Subblock) {
 	k, section := &s.lane, cmp.Or(sub.Lane, &sequence.Lane{})
 	k.now = max(k.now, sub.Slot)
+	holds := sub.Protocol() >= protocol.V3
+	if holds {
+		s.checkHolds(d.height, sub)
+	}
 	var places []int // of the subblock's bundles among the envelopes; after them all for others
 	for run := range sub.Bundles() {
 		i := slices.IndexFunc(k.listed, func(l *listing) bool { return l.Bundle == run[0].Bundle && !l.opened })
-		if i >= 0 && len(places) > 0 && slices.Max(places) > i {
+		if !holds && i >= 0 && len(places) > 0 && slices.Max(places) > i {
 			s.fail("height %d: something runs before encrypted bundle %s", d.height, run[0].Bundle)
 		}
 		if i < 0 && !slices.ContainsFunc(k.listed, func(l *listing) bool { return l.Bundle == run[0].Bundle }) {
@@ -69,7 +80,7 @@ func (s *sim) checkLane(o *operator, d *decision, sub *sequence.Subblock) {
 	}
 	for _, l := range k.listed {
 		l.opened = l.opened || slices.ContainsFunc(section.Opened, func(o sequence.Opened) bool { return o.Envelope == l.id })
-		if l.opened || !l.whole || l.until < k.now || d.round >= len(s.keyMembers(d.height-1)) {
+		if holds || l.opened || !l.whole || l.until < k.now || d.round >= len(o.part.State().Set.Operators()) {
 			continue
 		}
 		if d.height >= l.height+2 {
@@ -89,11 +100,46 @@ func (s *sim) checkLane(o *operator, d *decision, sub *sequence.Subblock) {
 		if err != nil {
 			s.fail("height %d: %v", d.height, err)
 		}
+		if holds && slices.ContainsFunc(k.listed, func(l *listing) bool { return l.id == e.ID() && l.once }) {
+			s.fail("height %d: envelope %s is listed again", d.height, e.ID())
+		}
 		whole := state.Newest().Epoch == e.Epoch && len(state.Newest().Holders) == len(s.ops)
-		k.listed = append(k.listed, &listing{Envelope: e, id: e.ID(), height: d.height, until: min(sequence.Slot(e.Expiry), k.now+lane.MaxWait), whole: whole})
+		k.listed = append(k.listed, &listing{Envelope: e, id: e.ID(), height: d.height, until: min(sequence.Slot(e.Expiry), k.now+lane.MaxWait), whole: whole, once: holds})
 	}
 	s.countKey(state.Newest())
 	s.missKey(state)
+}
+
+// checkHolds: in no round does anything but an earlier envelope run on an envelope's chains between its listing and its bundle.
+func (s *sim) checkHolds(height uint64, sub *sequence.Subblock) {
+	listed := s.lane.listed
+	if open := s.check.open; open != nil && sub.Index == 0 { // it is given up
+		for _, l := range listed {
+			if l.passed >= height-uint64(len(open.subs)) {
+				l.passed = 0
+			}
+		}
+	}
+	for w := range sequence.Works(sub.Steps) {
+		place := len(listed)
+		for i := 0; i < len(listed) && w.First < sub.Decrypted(); i++ {
+			if listed[i].Bundle == w.Steps[0].Bundle {
+				place = i
+			}
+		}
+		if place < len(listed) {
+			if l := listed[place]; l.passed > 0 {
+				s.fail("height %d: encrypted bundle %s runs, and height %d ran something before it", height, l.Bundle, l.passed)
+			} else if l.height+1 < height {
+				s.count["envelopes ran after a hold"]++
+			}
+		}
+		for _, l := range listed[:place] {
+			if l.passed == 0 && slices.ContainsFunc(w.Steps, func(st sequence.Step) bool { return slices.Contains(l.Chains, uint64(st.Chain)) }) {
+				l.passed = height
+			}
+		}
+	}
 }
 
 func (s *sim) countKey(key *lane.Key) {

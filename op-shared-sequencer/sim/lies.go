@@ -10,6 +10,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/mark"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -122,6 +123,20 @@ var tricks = []trick{
 		for i := len(sub.Steps) - 1; i > 0; i-- {
 			if b := sub.Steps[i].Bundle; b != (common.Hash{}) && sub.Steps[i-1].Bundle == b {
 				sub.Steps = slices.Delete(sub.Steps, i, i+1)
+				return true
+			}
+		}
+		return false
+	}},
+	{"unbundled", true, func(l *liar, sub *sequence.Subblock) bool {
+		for w := range sequence.Works(sub.Steps) {
+			if first := w.Steps[0]; w.First >= sub.Decrypted() && len(w.Steps) > 1 && mark.In(first.Transactions[0]) {
+				first.Terms = nil
+				first.Bundle = sequence.BundleOf([]sequence.Step{first}).Hash()
+				if l.rng.Intn(2) == 0 {
+					first = sequence.Step{Chain: first.Chain, Transactions: first.Transactions}
+				}
+				sub.Steps = append(sub.Steps[:w.First], first)
 				return true
 			}
 		}
@@ -375,7 +390,7 @@ func (l *liar) vote(c *consensus, v *vote) bool {
 			w := *v
 			w.id = ids[l.rng.Intn(len(ids))]
 			if w.kind == precommit && l.rng.Intn(2) == 0 {
-				w.ready = nil
+				w.Ready = nil
 			}
 			l.o.send(i, &w)
 		}

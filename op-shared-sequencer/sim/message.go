@@ -7,6 +7,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sim/voting"
 )
@@ -53,14 +54,12 @@ type (
 		value  *value
 	}
 	vote struct {
-		from   int
-		height uint64
-		round  int
-		kind   voteKind
-		id     common.Hash        // zero: for nothing
-		ready  []sequence.ChainID // with a precommit: its vote extension, as are the next two
-		wanted bool
-		lane   []byte
+		from             int
+		height           uint64
+		round            int
+		kind             voteKind
+		id               common.Hash // zero: for nothing
+		agreed.Extension             // of a precommit for a block
 	}
 	status struct {
 		from   int

@@ -86,6 +86,8 @@ func (o *operator) receive(m any) {
 		}
 	case sequence.Submission:
 		_ = o.pool.Take(m)
+	case sharing:
+		_ = o.lane.TakeShares(m)
 	case cancellation:
 		_ = o.pool.Cancel(m.bundle, m.signature)
 	default:

@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"math/rand"
+	"slices"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/rlp"
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
@@ -17,7 +17,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/certify"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/participant"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
@@ -42,23 +42,21 @@ type operator struct {
 	bundles []byte
 	history *history
 	disk    disk
-	stored  map[uint64][]byte // the statements that the ledger has with its slots, by height
 
 	// The process.
-	up       bool
-	life     int           // counts the starts and the ends of the process
-	busy     time.Duration // when its last call ends
-	seq      *sequencer.Sequencer
-	pool     *bundlepool.Pool
-	lane     *lane.Lane
-	log      *ledger.Ledger
-	view     *l1View
-	drivers  map[sequence.ChainID]*driver
-	c        *consensus
-	drafted  time.Duration  // when the draft is ready
-	dieAt    crashPoint     // at which it dies next
-	proposed *value         // by this operator, newest
-	stated   *certify.State // of the newest height
+	up      bool
+	life    int           // counts the starts and the ends of the process
+	busy    time.Duration // when its last call ends
+	seq     *sequencer.Sequencer
+	pool    *bundlepool.Pool
+	lane    *lane.Lane
+	log     *ledger.Ledger
+	view    *l1View
+	drivers map[sequence.ChainID]*driver
+	part    *participant.Participant
+	c       *consensus
+	drafted time.Duration // when the draft is ready
+	dieAt   crashPoint    // at which it dies next
 }
 
 // crashPoint is a point in a call of the core at which the process may die.
@@ -124,11 +122,13 @@ func (o *operator) start() {
 	o.up = true
 	o.life++
 	o.busy = 0
-	o.drafted, o.proposed = 0, nil
+	o.drafted = 0
 	if o.s.plan.faults.crashes {
 		if len(o.disk.decided) > 0 && o.s.chance(5) { // it was corrupt, and was deleted
 			o.s.count["ledgers lost"]++
 			o.ledger = ledger.NewMemory()
+		} else if o.s.plan.signsStatements() {
+			o.mayRestoreSnapshot()
 		}
 		for _, id := range o.s.ids { // what the machine lost with the process
 			if h := o.history.chains[id]; o.s.chance(30) {
@@ -142,6 +142,14 @@ func (o *operator) start() {
 	o.drivers = map[sequence.ChainID]*driver{}
 	o.s.trace(o, "starts")
 	o.do(o.boot)
+}
+
+// mayRestoreSnapshot sometimes takes the ledger of an operator that is ahead. All else stays, as with `snapshot fetch`.
+func (o *operator) mayRestoreSnapshot() {
+	if peer := pick(o.s, o.s.ops...); len(peer.disk.decided) > len(o.disk.decided) && o.s.chance(20) {
+		o.s.count["snapshots restored"]++
+		o.ledger, o.disk.decided = peer.ledger.Copy(), slices.Clone(peer.disk.decided)
+	}
 }
 
 func (o *operator) boot() {
@@ -185,14 +193,15 @@ func (o *operator) boot() {
 		Go:    func(f func()) { f() }, NoReconcilers: true, Limits: limits,
 	})
 	fail("sequencer", err)
-	at := uint64(0)
-	if a := o.seq.Agreed(); a != nil {
-		at = s.checkAgreement(o, a)
-	}
-	o.setParams(at)
+	o.part = participant.New(participant.Config{
+		Machine: machine{rotation.Adapt(o.seq), o}, Lane: o.lane, Governance: noGovernance{}, Self: s.voters[o.index], Log: s.logOf(o),
+		Gone:     func(a common.Address) bool { return s.without.lateVotes || !s.ops[slices.Index(addresses(), a)].up },
+		Followed: func(rotation.Terms) {},
+	}, o.resume())
+	o.part.Begin()
 	fail("start", o.seq.Start(context.Background(), idle{}))
 	o.c = newConsensus(o)
-	o.replay(at)
+	o.replay()
 	s.ask(o)
 	for _, id := range s.ids {
 		o.startDriver(id)
@@ -234,43 +243,40 @@ func (o *operator) save() error {
 	return nil
 }
 
-// replay commits again what was decided after the ledger's end, which is at a height.
-func (o *operator) replay(at uint64) {
-	o.setChains(at)
-	o.loadStatement(at)
-	for ; at < uint64(len(o.disk.decided)); at++ {
+// replay commits again what was decided after the ledger's end.
+func (o *operator) replay() {
+	decided := o.disk.decided
+	for _, d := range decided[o.part.State().Height:] {
 		o.s.count["heights replayed"]++
-		o.commit(o.disk.decided[at])
+		o.commit(d)
 	}
-	if at > 0 {
-		o.hear(o.disk.decided[at-1].votes...)
+	if len(decided) > 0 {
+		o.hear(decided[len(decided)-1].votes...)
 	}
 }
 
 // commit gives a decided subblock to the core.
 func (o *operator) commit(d *decision) {
-	sub := o.decode(d.value)
-	if sub == nil {
+	b := o.block(d.value)
+	if b == nil {
 		o.s.fail("operator %d: height %d was decided and is garbage", o.index, d.height)
 	}
-	o.state(d, sub)
-	o.seq.Witness(rotation.Agreed{Turn: rotation.Turn{Height: d.height, Leader: accounts()[d.value.leader].addr}, Power: 1, Total: uint64(len(o.s.ops))})
-	if err := o.seq.Commit(context.Background(), sub, agreementOf(d)); err != nil {
-		o.s.fail("operator %d: commit of height %d (subblock %d of slot %d): %v", o.index, d.height, sub.Index, sub.Slot, err)
+	decided := o.advance(d, b)
+	decided.Block, decided.Round = b, int32(d.round)
+	if err := o.part.Commit(bg, &decided); err != nil {
+		o.s.fail("operator %d: commit of height %d (%s): %v", o.index, d.height, describe(d.value), err)
 	}
-	if sub.Last() {
-		o.setChains(d.height)
-	}
+	o.share(d.height)
 	o.s.ask(o)
 }
 
-// setChains gives the core the chains, operators and parameters that apply after a height.
-func (o *operator) setChains(height uint64) {
-	o.setParams(height)
-	o.lane.SetOperators(o.s.keyMembers(height))
-	if err := o.seq.SetChains(o.s.membersAt(height)); err != nil {
-		o.s.fail("operator %d: %v", o.index, err)
+// hear gives the core precommits for the newest decision.
+func (o *operator) hear(votes ...*vote) {
+	heard := make([]participant.Vote, len(votes))
+	for i, v := range votes {
+		heard[i] = participant.Vote{From: o.s.voters[v.from], Extension: v.Extension}
 	}
+	o.part.Hear(heard...)
 }
 
 func (o *operator) decode(v *value) *sequence.Subblock {
@@ -279,25 +285,6 @@ func (o *operator) decode(v *value) *sequence.Subblock {
 		return nil
 	}
 	return sub
-}
-
-// agreement is what a slot is committed with.
-type agreement struct {
-	Height uint64
-	Value  common.Hash
-	Voters []uint64
-}
-
-func agreementOf(d *decision) []byte {
-	a := agreement{Height: d.height, Value: d.value.id}
-	for _, v := range d.votes {
-		a.Voters = append(a.Voters, uint64(v.from))
-	}
-	b, err := rlp.EncodeToBytes(&a)
-	if err != nil { // every field has an RLP form
-		panic(err)
-	}
-	return b
 }
 
 // idle is the rotation that the core is given: the simulation drives it.

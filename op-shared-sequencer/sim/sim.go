@@ -24,8 +24,10 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -78,6 +80,10 @@ type sim struct {
 	l1             *l1Chain
 	l1mu           sync.Mutex // the core works on chains in parallel
 	ops            []*operator
+	genesis        *operators.Genesis
+	first          *agreed.State
+	voters         []agreed.Voter           // by operator
+	carried        map[common.Hash]*carried // by value
 	net            network
 	traffic        traffic
 	check          checker
@@ -128,7 +134,6 @@ func newSim(seed int64, trace io.Writer) *sim {
 	s.l1 = newL1(p.l1Interval)
 	for i := range p.operators {
 		o := &operator{s: s, index: i, rng: rand.New(rand.NewSource(s.rng.Int63())), engines: map[sequence.ChainID]*enginefake.Engine{}, ledger: ledger.NewMemory()}
-		o.stored = map[uint64][]byte{}
 		o.clock = &opClock{s: s, skew: p.faults.skew(s)}
 		o.view = &l1View{s: s, lag: s.between(0, 200)}
 		o.settings = settings{core: s.core, refunds: refund.Backrun{}, chains: map[sequence.ChainID]condition{}}
@@ -199,6 +204,7 @@ func (s *sim) run() (err error) {
 			err = v
 		}
 	}()
+	s.found()
 	for _, o := range s.ops {
 		s.schedule(s.between(0, 300), nil, o.start)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/marktest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -105,6 +106,7 @@ func (t *traffic) bundle() {
 		}
 	}
 	t.vary(sent, user)
+	t.mark(sent, user)
 	sent.hash = sent.bundle.Hash()
 	t.bundles = append(t.bundles, sent)
 	at := s.ops[s.rng.Intn(len(s.ops))]
@@ -122,6 +124,20 @@ func (t *traffic) bundle() {
 		pause /= 3
 	}
 	s.schedule(s.now+pause, nil, t.bundle)
+}
+
+// mark marks some bundles in a set that has begun at the newest version. Few, because their signatures are new in each run.
+func (t *traffic) mark(b *sentBundle, user int) {
+	if t.s.plan.amendment.after > 0 || user%7 != 3 {
+		return
+	}
+	b.bundle = marktest.Mark(b.bundle, common.Address{}, accounts()[user].key)
+	b.txs = nil
+	for _, it := range b.bundle.Items {
+		if !it.Relay() {
+			b.txs = append(b.txs, sentTx{it.Chain, enginefake.Hash(it.Transaction)})
+		}
+	}
 }
 
 // rebateGas is the gas that the first transaction of some bundles gets back.

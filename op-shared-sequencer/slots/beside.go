@@ -96,7 +96,7 @@ func (c *Candidate) Offer(ctx context.Context, parent common.Hash) (*Candidate, 
 		if len(sub.Steps) > 0 && slices.Contains(f.closed, c.slot.blocks[0].ID) {
 			return fmt.Errorf("%w: an envelope holds chain %s", ErrNotReady, c.slot.blocks[0].ID)
 		}
-		f.lane.Complete(sub)
+		f.list(nil)
 		if sub.Lane == nil {
 			return nil
 		}

@@ -2,7 +2,6 @@ package slots
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -80,17 +79,8 @@ func (c *Candidate) Lost() {
 	if c.Beside() { // voters may need longer than a round, and it is offered again
 		return
 	}
-	if c.external != nil {
-		c.external.ExternalLost()
-	}
 	if c.order != nil {
-		c.slot.env.Doubts.Lost(c.Subblock)
-		if c.slot.rules.Agreed() {
-			c.slot.env.Pacer.Lost(c.size)
-		}
-		if !c.slot.rules.Agreed() && slices.ContainsFunc(c.order.Steps, func(st sequence.Step) bool { return st.Rebate() > 0 }) {
-			c.slot.env.Refunds.Refused()
-		}
+		c.slot.setback(Setback{Cause: Lost, Subblock: c.Subblock, Size: c.size, External: c.external})
 	}
 	c.Undo()
 }
@@ -102,7 +92,7 @@ const undoTime = 2 * time.Second
 func (c *Candidate) Undo() {
 	c.slot.env.Lane.Wasted(c.frontTime)
 	if c.order != nil {
-		c.slot.env.Window.Lost()
+		c.slot.setback(Setback{Cause: Dropped, Subblock: c.Subblock})
 	}
 	if c.Subblock.Index == 0 {
 		c.slot.Discard()

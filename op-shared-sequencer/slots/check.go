@@ -43,10 +43,8 @@ func Check(ctx context.Context, env *Env, current *Slot, sub *sequence.Subblock,
 	if leased.Err() != nil && ctx.Err() == nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotReady, chains.ErrAborted)
 	}
-	// In protocol version 1 this operator has one signature left for the view. Other openings are another view.
-	if !sl.rules.Agreed() && (by.watch != nil || sub.Index > 0 && sl.lacksChain()) {
-		env.Pacer.Refused()
-	}
+	// Other openings are another view, so only a refusal of the content contests the height.
+	sl.setback(Setback{Cause: Refused, Subblock: sub, Contested: by.watch != nil || sub.Index > 0 && sl.lacksChain()})
 	if errors.Is(err, engine.ErrDiffers) {
 		return nil, fmt.Errorf("%w: %w", ErrNotReady, err)
 	}

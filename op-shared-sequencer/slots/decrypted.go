@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
@@ -48,6 +49,28 @@ func (f *front) begin(work lane.Work) {
 	}
 }
 
+// sharesTake is how long a leader that is late still waits for shares. Without them its subblock has nothing on their chains.
+const sharesTake = 100 * time.Millisecond
+
+// awaitShares waits until the envelopes that were just listed can be opened, or until a time.
+func (f *front) awaitShares(ctx context.Context, until time.Time) {
+	news := f.lane.Awaited()
+	if news == nil {
+		return
+	}
+	timer := f.clock.NewTimer(max(until.Sub(f.clock.Now()), sharesTake))
+	defer timer.Stop()
+	for ; news != nil; news = f.lane.Awaited() {
+		select {
+		case <-news:
+		case <-timer.Ch():
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
 // lead runs the bundles that are due, and writes the verdicts into the subblock.
 func (f *front) lead(ctx context.Context) error {
 	work, err := f.lane.Plan(f.Subblock)
@@ -55,6 +78,9 @@ func (f *front) lead(ctx context.Context) error {
 		return err
 	}
 	f.begin(work)
+	if work.Holds {
+		f.closed = work.Closed
+	}
 	for _, d := range work.Due {
 		v := sequence.Verdict{Kind: sequence.Declined}
 		if !work.Decline {
@@ -64,6 +90,12 @@ func (f *front) lead(ctx context.Context) error {
 			if v.Kind == sequence.Declined && f.hindered(d) {
 				v.Kind = sequence.NoBlocks
 			}
+		}
+		if work.Holds && v.Kind != sequence.Ran && v.Kind != sequence.Failed {
+			if v.Relays = nil; v.Kind == sequence.Declined {
+				v.Kind = sequence.NoBlocks
+			}
+			f.closed = append(f.closed, d.Bundle.Chains()...)
 		}
 		f.Subblock.Lane.Verdicts = append(f.Subblock.Lane.Verdicts, v)
 	}
@@ -76,6 +108,9 @@ func (f *front) check(ctx context.Context) error {
 	sub := f.Subblock
 	work, err := f.lane.Check(sub)
 	if err != nil {
+		return err
+	}
+	if err := f.checkListed(work.Listed); err != nil {
 		return err
 	}
 	f.begin(work)

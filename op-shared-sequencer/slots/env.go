@@ -120,6 +120,8 @@ type Env struct {
 	Tamper func(ctx context.Context, slot sequence.Slot, blocks []*builder.Block)
 	// LacksQuorum says whether a third of the power has voted that it cannot build on a chain. May be nil.
 	LacksQuorum func(chain sequence.ChainID) bool
+	// Setback receives what has come to nothing. May be nil.
+	Setback func(Setback)
 
 	main *Env // see Beside; nil in the operator's own
 }

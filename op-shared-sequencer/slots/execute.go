@@ -65,6 +65,7 @@ func (sl *Slot) review(ctx context.Context, sub *sequence.Subblock, contents fun
 	v := &builder.Review{
 		Slot: sl.Time, Steps: sub.Steps, Blocks: map[sequence.ChainID]*builder.Block{}, Contents: contents,
 		Surviving: sl.survivingItems, Bundle: sl.env.Bundles.Get, Refunds: sl.rules.Refunds, Followers: sl.rules.Followers,
+		Version: sl.rules.Version,
 	}
 	for _, b := range sl.openBlocks() {
 		v.Blocks[b.Chain] = b

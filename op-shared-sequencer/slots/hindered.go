@@ -19,9 +19,12 @@ func (f *front) hindered(d *lane.Decrypted) bool {
 
 func (f *front) mayWait() bool { return f.slot.rules.Agreed() }
 
-// letsWait says whether a leader may have a bundle wait without an attempt. Others could run ahead of it then, so this operator
-// must be hindered too, unless it would let the leader decline anything.
+// letsWait says whether a leader may have a bundle wait without an attempt. Without holds others could run ahead of it then, so this
+// operator must be hindered too, unless it would let the leader decline anything.
 func (f *front) letsWait(d *lane.Decrypted, stated sequence.Verdict, work lane.Work) bool {
+	if work.Holds {
+		return stated.Kind == sequence.NoRoom || stated.Kind == sequence.NoBlocks
+	}
 	if stated.Kind != sequence.NoBlocks || len(stated.Relays) > 0 || !f.mayWait() {
 		return false
 	}

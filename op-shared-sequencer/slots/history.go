@@ -44,6 +44,9 @@ func (sl *Slot) survivingItems(ctx context.Context, hash common.Hash) ([]builder
 		if b == nil || it.BlockNumber > b.Head.Number {
 			continue // above what is built on, although the engine may go on to name it
 		}
+		if len(st.Marked) > 0 && !slices.Contains(st.Marked, it.Item) && slices.Contains(st.ReplacedOn, it.Chain) {
+			continue // a leader may have put it there again alone, to run the marked ones as the rest of a half
+		}
 		block, err := b.BlockAt(ctx, it.BlockNumber)
 		if err != nil {
 			return nil, fmt.Errorf("block %d of chain %s: %w", it.BlockNumber, it.Chain, err)

@@ -48,7 +48,7 @@ func (sl *Slot) Lead(ctx context.Context, from Lead) (*Candidate, error) {
 	if err != nil {
 		late := sl.env.Clock.Now().After(sl.times(sub.Index).Cut)
 		if late && !from.Bounded && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-			sl.env.Pacer.Overran()
+			sl.setback(Setback{Cause: Overran, Subblock: sub})
 		}
 		return nil, sl.blame(ctx, err, from.Bounded)
 	}
@@ -136,11 +136,12 @@ func (l *leading) order(ctx context.Context, c *Candidate) error {
 		}
 	}
 	front := sl.env.front(c)
+	front.awaitShares(ctx, sl.times(sub.Index).Fill)
 	if err := front.lead(ctx); err != nil {
 		return fmt.Errorf("running the decrypted bundles of slot %d: %w", sl.Time, err)
 	}
 	sub.Steps = front.steps
-	bare := l.bare(sl)
+	bare := l.bare(sl) || sl.Beside() && sl.env.main.Lane.Holds(sl.blocks[0].ID)
 	blocks := slices.DeleteFunc(sl.openBlocks(), func(b *builder.Block) bool {
 		// What users sent may be why a chain is on probation. It does not expire while the chain stands still.
 		return bare || slices.Contains(front.closed, b.Chain) || sl.block(b.Chain).OnProbation()
@@ -206,12 +207,9 @@ func (l *leading) seal(ctx context.Context, c *Candidate) error {
 	} else {
 		watch.lap(StageCut, &sl.report.Cut)
 	}
-	sl.env.Lane.Complete(sub)
+	c.list(l.Ready)
 	if err := l.admit(ctx, c); err != nil {
-		if ctx.Err() == nil && !l.OnCandidate {
-			sl.env.Pacer.Refused()
-		}
-		sl.env.Doubts.Lost(sub)
+		sl.setback(Setback{Cause: Inadmissible, Subblock: sub, Contested: ctx.Err() == nil && !l.OnCandidate})
 		return fmt.Errorf("operators would refuse subblock %d of slot %d: %w", sub.Index, sl.Time, err)
 	}
 	c.Hash = sub.Hash()

@@ -54,7 +54,7 @@ go_previous() (
   GOFLAGS="${GOFLAGS:-} $(ops/scripts/unoptimized.sh $module "${@:4}")"
   export GOFLAGS
   cp -r "$data/previous" "$work/$1"
-  cp client/example/transfer.go go.sum "$work/$1"
+  cp go.sum "$work/$1"
   cd "$work/$1"
   "$go" mod init "$1"
   "$go" mod edit -require $module@v0.0.0 -replace "$module=$2" \

@@ -39,7 +39,7 @@ func withRace(command string) string {
 func sequential(t test) bool {
 	tests := []string{
 		"TestAgainstModel", "TestDifferential", "TestModel", "TestSaveChanges",
-		"TestSameSeedSameRun", "TestSeedsFindHalts", "TestSeedsFindLockHalt", "TestSim",
+		"TestSameSeedSameRun", "TestSeedsFindEvidence", "TestSeedsFindHalts", "TestSeedsFindLockHalt", "TestSim",
 	}
 	packages := []string{geth + "/core/state", geth + "/core/types", geth + "/core/vm", geth + "/eth/downloader"}
 	return slices.Contains(tests, t.name) || slices.Contains(packages, t.pkg)

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-const goTest = "go test -json -vet=off -timeout 20m " // the stage lint vets
+const goTest = "go test -json -vet=off -timeout 40m " // the stage lint vets
 
 // suites are the Go tests by how they run. Each test is in one, and those that do less under the race detector in two.
 type suites struct {

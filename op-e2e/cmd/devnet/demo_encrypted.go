@@ -49,7 +49,7 @@ func (s *show) encrypted(ctx context.Context) error {
 	at := func(p *client.Position) string {
 		return fmt.Sprintf("%s (subblock %d)", clockOf(uint64(p.Slot)), uint64(p.Index))
 	}
-	s.say("its place was fixed in slot %s; operators could read it with their votes for %s; it ran first in %s, and gained %s tokens",
-		at(way.Listed), at(way.Shared), at(way.Opened), tokens(after.Sub(after, before)))
+	s.say("its place was fixed in slot %s; only then could operators read it; it ran first in %s, and gained %s tokens",
+		at(way.Listed), at(way.Opened), tokens(after.Sub(after, before)))
 	return nil
 }

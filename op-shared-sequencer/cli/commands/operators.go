@@ -30,7 +30,7 @@ var (
 )
 
 // changes describes the arguments of operators propose.
-const changes = "add <card file>, add <name> <address> <consensus key> <power>, remove <address>, power <address> <power>, join <chain>, leave <chain> or params <name>=<value> [more]"
+const changes = "add <card file>, add <name> <address> <consensus key> <power>, remove <address>, readmit <address>, power <address> <power>, join <chain>, leave <chain> or params <name>=<value> [more]"
 
 func (a *app) operatorsCommand() *cli.Command {
 	return &cli.Command{
@@ -100,7 +100,7 @@ func parseChange(args []string) (*operators.Change, error) {
 		args int
 	}{
 		"add": {operators.AddOperator, 4}, "remove": {operators.RemoveOperator, 1}, "power": {operators.SetPower, 2},
-		"join": {operators.JoinChain, 1}, "leave": {operators.LeaveChain, 1},
+		"join": {operators.JoinChain, 1}, "leave": {operators.LeaveChain, 1}, "readmit": {operators.Readmit, 1},
 	}
 	if len(args) == 0 {
 		return nil, expected
@@ -129,7 +129,7 @@ func parseChange(args []string) (*operators.Change, error) {
 			return nil, err
 		}
 		change.Operator = *o
-	case operators.RemoveOperator, operators.SetPower:
+	case operators.RemoveOperator, operators.Readmit, operators.SetPower:
 		if change.Operator.Address, err = input.ParseAddress(args[0]); err == nil && k.kind == operators.SetPower {
 			change.Operator.Power, err = parseNumber("power", args[1])
 		}

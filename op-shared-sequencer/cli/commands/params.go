@@ -81,7 +81,7 @@ func amend(ctx context.Context, operator *rpc.Client, chains []client.ChainStatu
 		p, err = p.With(assignments...)
 	}
 	if err == nil && !p.Agreed() && uint64(now.Version) == protocol.V1 {
-		err = fmt.Errorf("the set is at protocol version 1, which takes its parameters from flags: add version=%d", protocol.Newest)
+		err = fmt.Errorf("the set is at protocol version 1, which takes its parameters from flags: add version=%d", protocol.Highest())
 	}
 	if err == nil {
 		err = p.Check()

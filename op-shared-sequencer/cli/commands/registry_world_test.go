@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -22,6 +23,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stamp"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testchain"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/transact"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
@@ -155,7 +157,10 @@ func (w *registryWorld) balance(a common.Address) string {
 // adopt does what the output of deploy says.
 func (w *registryWorld) adopt(output string) {
 	w.registry = regexp.MustCompile(`params registry=(0x\w+)`).FindStringSubmatch(output)[1]
-	w.set.change(func() { w.set.standing.Registry = common.HexToAddress(w.registry) })
+	w.set.change(func() {
+		w.set.standing.Registry = common.HexToAddress(w.registry)
+		w.set.timed = strings.Contains(output, "registry-version=2")
+	})
 }
 
 // work lets the set certify, at L1's time, that it has taken so many entries, and that its members have more points.
@@ -217,6 +222,7 @@ type certifyingSet struct {
 	handOvers []client.Certificate
 	slot      hexutil.Uint64
 	standing  client.Standing
+	timed     bool
 	evidence  client.Evidence
 }
 
@@ -251,6 +257,9 @@ func (s *certifyingSet) certify(next common.Hash) client.Certificate {
 	c := client.Certificate{Signers: s.signers, Statement: client.Statement{
 		Set: certifyingSetID, Height: s.signers.Epoch + 1, Slot: s.slot, Signers: s.signers.Hash(), Next: next, Extension: s.standing.Hash(),
 	}}
+	if s.timed {
+		c.Statement.Extension = stamp.Make(uint64(s.slot), c.Statement.Extension)
+	}
 	for _, m := range s.signers.Members {
 		c.Signatures = append(c.Signatures, signDigest(c.Statement.Digest(), s.keys[m.Address]))
 	}
@@ -268,7 +277,7 @@ func (s *certifyingSet) Certificate(args client.CertificateArgs) *client.Certifi
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	answer := &client.Certified{Certificate: s.certify(s.signers.Hash())}
-	if args.Since != nil {
+	if args.Since != nil && *args.Since < s.signers.Epoch {
 		answer.HandOvers = s.handOvers[*args.Since:][:1]
 	}
 	return answer

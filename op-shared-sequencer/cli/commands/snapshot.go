@@ -12,6 +12,7 @@ import (
 	oplog "github.com/ethereum-optimism/optimism/op-service/log"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/snapshot"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/durable"
 )
 
 var (
@@ -51,27 +52,15 @@ func (a *app) createSnapshot(c *cli.Context) error {
 	return nil
 }
 
-// writeSnapshot writes the file under another name and renames it when it is complete and on the disk.
-func writeSnapshot(ctx context.Context, dataDir, out string, logs io.Writer) (_ *snapshot.Position, err error) {
-	part := out + ".part"
-	f, err := os.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, os.Remove(part))
-		}
-	}()
+func writeSnapshot(ctx context.Context, dataDir, out string, logs io.Writer) (position *snapshot.Position, _ error) {
 	l := oplog.NewLogger(logs, oplog.DefaultCLIConfig())
-	position, err := snapshot.Create(ctx, dataDir, f, l)
-	if errors.Is(err, snapshot.ErrRunning) {
-		position, err = snapshot.CreateLive(ctx, dataDir, f, l)
-	}
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return nil, err
-	}
-	return position, os.Rename(part, out)
+	err := durable.Write(durable.OS{}, out, func(w io.Writer) (err error) {
+		if position, err = snapshot.Create(ctx, dataDir, w, l); errors.Is(err, snapshot.ErrRunning) {
+			position, err = snapshot.CreateLive(ctx, dataDir, w, l)
+		}
+		return err
+	})
+	return position, err
 }
 
 func (a *app) restoreSnapshot(c *cli.Context) error {

@@ -62,8 +62,8 @@ func (c *checker) compare(p *peer, expected protocol.Settings) {
 		c.warn("operator %s has %s=%s, expected %s: all operators need the same, or they refuse each other's subblocks", p.name, d.Name, d.Value, own)
 	}
 	switch runs := overview.Release(p.Program, p.Newest); {
-	case p.Newest != protocol.Newest:
-		c.warn("operator %s runs %s, this is %s", p.name, runs, overview.Release(version.String(), protocol.Newest))
+	case p.Newest != protocol.Highest():
+		c.warn("operator %s runs %s, this is %s", p.name, runs, overview.Release(version.String(), protocol.Highest()))
 	case len(differing) == 0:
 		c.fine("operator %s runs %s with the same settings", p.name, runs)
 	}

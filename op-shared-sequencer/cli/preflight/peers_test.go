@@ -87,10 +87,10 @@ func (runningNode) Protocol() *client.Protocol {
 	return &client.Protocol{
 		Version: 2, Parameters: protocol.Default().Settings().Map(), Settings: map[string]string{"refunds": "backrun-rebate"},
 		Operators: []client.OperatorProgram{
-			{Name: "self", Address: common.Address{1}, Newest: 2},
-			{Name: "bob", Program: "v1", Newest: 2},
-			{Name: "carol", Program: "v1", Newest: 2, Differences: []client.Difference{{Setting: "rollup-config.10", Value: "0x02"}}},
-			{Name: "dave", Program: "v9", Newest: 3},
+			{Name: "self", Address: common.Address{1}, Newest: 3},
+			{Name: "bob", Program: "v1", Newest: 3},
+			{Name: "carol", Program: "v1", Newest: 3, Differences: []client.Difference{{Setting: "rollup-config.10", Value: "0x02"}}},
+			{Name: "dave", Program: "v9", Newest: 4},
 		},
 	}
 }
@@ -106,8 +106,8 @@ func TestPeersAreComparedThroughTheRunningNode(t *testing.T) {
 	found := newOperator(t).aboutPeers(t, true, "--shared-sequencer.rpc.port="+at.Port(), "--shared-sequencer.subblocks-per-slot=4")
 	require.Len(t, found, 4)
 	for i, want := range []string{
-		"--shared-sequencer.subblocks-per-slot has no effect, as the set has agreed on 1", "bob runs v1 (up to version 2) with the same settings",
-		"carol has rollup-config.10=0x02", "dave runs v9 (up to version 3), this is",
+		"--shared-sequencer.subblocks-per-slot has no effect, as the set has agreed on 1", "bob runs v1 (up to version 3) with the same settings",
+		"carol has rollup-config.10=0x02", "dave runs v9 (up to version 4), this is",
 	} {
 		require.Contains(t, found[i], want)
 	}

@@ -140,7 +140,7 @@ func (c *checker) read(cc *cli.Context, chains []uint64) error {
 	if s := &cfg.SharedSequencer; s.Enabled && s.Rotation == config.CometBFT && s.Agreement.Operators != nil {
 		c.peers(cc.Context, cfg)
 	} else {
-		c.routers(cc.Context, s, s.Params(protocol.Newest).Synchronous())
+		c.routers(cc.Context, s, s.Params(protocol.Highest()).Synchronous())
 	}
 	return nil
 }
@@ -222,7 +222,7 @@ func (c *checker) secrets(cc *cli.Context) {
 			c.warn("--%s: others can read %s (mode %04o): expected 0600", flag, path, info.Mode().Perm())
 		}
 	}
-	for _, f := range []string{flags.OperatorKeyFile.Name, flags.OperatorPasswordFile.Name, flags.RelayerKeyFile.Name, flags.ProverKeyFile.Name, flags.AdminJWT.Name} {
+	for _, f := range []string{flags.OperatorKeyFile.Name, flags.OperatorPasswordFile.Name, flags.RelayerKeyFile.Name, flags.ProverKeyFile.Name, flags.EncryptionKeyFile.Name, flags.AdminJWT.Name} {
 		check(f, cc.Path(f))
 	}
 	for _, v := range cc.StringSlice(flags.GossipKeyFile.Name) {

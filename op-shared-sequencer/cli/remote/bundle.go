@@ -12,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/mark"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 )
@@ -86,12 +87,29 @@ func (a *app) sendBundle(c *cli.Context) error {
 		return err
 	}
 	return a.send(c, func(ctx context.Context, operator *client.Client) (*client.SendResult, error) {
+		a.warnUnmarked(ctx, operator, args.Items)
 		if from != nil {
 			return a.sendEncrypted(ctx, c, operator, args, from)
 		}
 		sent, err := operator.SendBundle(ctx, args)
 		return sent, program.CallError(err)
 	})
+}
+
+// warnUnmarked names the transactions that could have had a mark. Only who signs them can add one.
+func (a *app) warnUnmarked(ctx context.Context, operator *client.Client, items []client.ItemArgs) {
+	var unmarked []int
+	for i, it := range items {
+		if len(it.Tx) > 0 && !mark.In(it.Tx) {
+			unmarked = append(unmarked, i)
+		}
+	}
+	if len(unmarked) == 0 || len(items) == 1 {
+		return
+	}
+	if p, err := operator.Protocol(ctx); err == nil && p.Version >= mark.Version {
+		fmt.Fprintf(a.Err, "warning: items %v have no mark, so a dishonest leader could run them alone: sign them with the SDK or the Go client\n", unmarked)
+	}
 }
 
 func checkWait(c *cli.Context) error {

@@ -99,7 +99,7 @@ func writeEncrypted(w io.Writer, e *client.Encrypted) {
 	if e.Listed != nil {
 		fmt.Fprintf(w, "; its place was fixed by %s", e.Listed)
 	}
-	if e.Shared != nil {
+	if e.Shared != nil && (e.Listed == nil || *e.Shared != *e.Listed) {
 		fmt.Fprintf(w, "; readable from the votes for %s on", e.Shared)
 	}
 	if e.Overtaken {

@@ -56,6 +56,11 @@ func (r *run) addSecrets() error {
 	if err := r.addRelayer(); err != nil {
 		return err
 	}
+	if r.Set != nil && !r.follows() {
+		if _, err := r.addKey(encryptionFile); err != nil {
+			return err
+		}
+	}
 	if r.at[adminRPC].ip != "" {
 		if err := r.addSecret(adminJWTFile); err != nil {
 			return err

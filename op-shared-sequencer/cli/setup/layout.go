@@ -27,26 +27,27 @@ const (
 
 // Names in Layout.Config. Those with %d are there for each chain.
 const (
-	nodeFile      = installed.NodeFile
-	gethFile      = "op-geth-%d.env"
-	gethPeersFile = "op-geth-%d.toml"
-	gethKeyFile   = "op-geth-%d.nodekey"
-	rethFile      = "op-reth-%d.sh"
-	rethKeyFile   = "op-reth-%d.nodekey"
-	jwtFile       = "jwt.hex"
-	clientJWTFile = "jwt-%d.hex"
-	passwordFile  = "operator.password"
-	adminJWTFile  = "admin.jwt"
-	batcherFile   = "op-batcher-%d.env"
-	peersFile     = "peers"
-	recordFile    = "init.json"
-	setFile       = "operators.json"
-	l1File        = "genesis/l1-genesis.json"
-	depSetFile    = "genesis/depset.json"
-	relayerFile   = "genesis/relayer.key"
-	rollupFile    = "genesis/rollup-%d.json"
-	genesisFile   = "genesis/l2-genesis-%d.json"
-	gossipFile    = "genesis/p2p-%d.key"
+	nodeFile       = installed.NodeFile
+	gethFile       = "op-geth-%d.env"
+	gethPeersFile  = "op-geth-%d.toml"
+	gethKeyFile    = "op-geth-%d.nodekey"
+	rethFile       = "op-reth-%d.sh"
+	rethKeyFile    = "op-reth-%d.nodekey"
+	jwtFile        = "jwt.hex"
+	clientJWTFile  = "jwt-%d.hex"
+	passwordFile   = "operator.password"
+	encryptionFile = "encryption.key"
+	adminJWTFile   = "admin.jwt"
+	batcherFile    = "op-batcher-%d.env"
+	peersFile      = "peers"
+	recordFile     = "init.json"
+	setFile        = "operators.json"
+	l1File         = "genesis/l1-genesis.json"
+	depSetFile     = "genesis/depset.json"
+	relayerFile    = "genesis/relayer.key"
+	rollupFile     = "genesis/rollup-%d.json"
+	genesisFile    = "genesis/l2-genesis-%d.json"
+	gossipFile     = "genesis/p2p-%d.key"
 )
 
 // unmerged ends the name of init's own version of a file in which an edit stands against the flags.

@@ -115,6 +115,7 @@ func (r *run) nodeSettings() (s settings) {
 	} else {
 		s.set(flags.OperatorKeyFile.Name, r.operatorKey())
 		s.set(flags.OperatorPasswordFile.Name, r.config(passwordFile))
+		s.set(flags.EncryptionKeyFile.Name, r.config(encryptionFile))
 		s.set(flags.ConsensusListen.Name, r.at[consensus])
 	}
 	s.set(flags.ConsensusPeersFile.Name, r.config(peersFile))

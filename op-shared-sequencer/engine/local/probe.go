@@ -12,7 +12,7 @@ import (
 // Probe implements engine.Prober.
 func (s *Session) Probe(ctx context.Context, call engine.Call) (engine.Probed, error) {
 	const what = "probe"
-	leave, err := s.enter(ctx, what)
+	leave, err := s.enterFor(ctx, what, Named)
 	if err != nil {
 		return engine.Probed{}, err
 	}

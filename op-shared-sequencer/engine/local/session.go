@@ -31,6 +31,22 @@ type Host interface {
 	Ended(s *Session)
 }
 
+// Purpose says whose transactions a call runs.
+type Purpose int
+
+const (
+	Obliged   Purpose = iota // agreed or forced ones, or none; or voters have to repeat the attempt
+	Named                    // the caller's choice, which may be left out
+	FromPool                 // a fill's choice
+	Stateless                // the call runs none, and reads no state
+)
+
+// PurposeHost is a Host that treats calls by their purpose. EnterFor takes the place of Enter.
+type PurposeHost interface {
+	Host
+	EnterFor(ctx context.Context, p Purpose) (leave func(), err error)
+}
+
 // Session is an engine.Session on a session of op-geth's miner.
 type Session struct {
 	Miner  *miner.Session
@@ -61,9 +77,17 @@ func toResults(results []miner.SessionResult, raw [][]byte) []engine.TxResult {
 	return out
 }
 
-// enter begins a call. A session of a node that has stopped is closed.
 func (s *Session) enter(ctx context.Context, what string) (leave func(), err error) {
-	leave, err = s.host.Enter(ctx)
+	return s.enterFor(ctx, what, Obliged)
+}
+
+// enterFor begins a call. A session of a node that has stopped is closed.
+func (s *Session) enterFor(ctx context.Context, what string, p Purpose) (leave func(), err error) {
+	if host, ok := s.host.(PurposeHost); ok {
+		leave, err = host.EnterFor(ctx, p)
+	} else {
+		leave, err = s.host.Enter(ctx)
+	}
 	if errors.Is(err, engine.ErrUnavailable) {
 		err = fmt.Errorf("%w: %w", engine.ErrSessionClosed, err)
 	}
@@ -133,14 +157,15 @@ func (s *Session) Execute(ctx context.Context, raw [][]byte, atomic bool) ([]eng
 }
 
 func (s *Session) Include(ctx context.Context, raw []byte) (engine.TxResult, error) {
-	return s.one(traced(ctx), "include", raw, s.Miner.Include)
+	return s.one(traced(ctx), "include", Named, raw, s.Miner.Include)
 }
 
 func (s *Session) Refund(ctx context.Context, raw []byte, wei uint64, agreed bool) (engine.TxResult, error) {
+	purpose := Obliged
 	if !agreed {
-		ctx = traced(ctx)
+		ctx, purpose = traced(ctx), Named
 	}
-	return s.one(ctx, "refund", raw, func(ctx context.Context, tx *types.Transaction) (miner.SessionResult, error) {
+	return s.one(ctx, "refund", purpose, raw, func(ctx context.Context, tx *types.Transaction) (miner.SessionResult, error) {
 		return s.Miner.Refund(ctx, tx, wei, agreed)
 	})
 }
@@ -154,8 +179,8 @@ func traced(ctx context.Context) context.Context {
 }
 
 // one runs one transaction.
-func (s *Session) one(ctx context.Context, what string, raw []byte, run func(context.Context, *types.Transaction) (miner.SessionResult, error)) (engine.TxResult, error) {
-	leave, err := s.enter(ctx, what)
+func (s *Session) one(ctx context.Context, what string, p Purpose, raw []byte, run func(context.Context, *types.Transaction) (miner.SessionResult, error)) (engine.TxResult, error) {
+	leave, err := s.enterFor(ctx, what, p)
 	if err != nil {
 		return engine.TxResult{}, err
 	}
@@ -173,7 +198,7 @@ func (s *Session) one(ctx context.Context, what string, raw []byte, run func(con
 
 func (s *Session) Fill(ctx context.Context, opts engine.FillOptions) ([]engine.TxResult, *engine.Savepoint, error) {
 	const what = "fill"
-	leave, err := s.enter(ctx, what)
+	leave, err := s.enterFor(ctx, what, FromPool)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -293,7 +318,7 @@ func (s *Session) Result(ctx context.Context) (sequence.Result, error) {
 
 func (s *Session) Publish(ctx context.Context, txs uint64) error {
 	const what = "publish"
-	leave, err := s.enter(ctx, what)
+	leave, err := s.enterFor(ctx, what, Stateless)
 	if err != nil {
 		return err
 	}

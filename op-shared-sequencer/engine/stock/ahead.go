@@ -12,6 +12,8 @@ import (
 	"github.com/holiman/uint256"
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/local"
 )
 
 // manyValues is from how many on a batch takes a noticeable part of a slot. A transaction that misses as many is read
@@ -23,18 +25,18 @@ const manyValues = 256
 func (e *Engine) ReadAhead(ctx context.Context, txs []*types.Transaction) {
 	ctx, cancel := context.WithTimeout(ctx, readTime)
 	defer cancel()
-	e.runAhead(choosing(ctx, named), txs)
+	e.runAhead(ctx, local.Named, txs)
 }
 
 // runAhead runs transactions in a block that is thrown away, and returns how many values it has read in batches.
-func (e *Engine) runAhead(ctx context.Context, txs []*types.Transaction) int {
+func (e *Engine) runAhead(ctx context.Context, p local.Purpose, txs []*types.Transaction) int {
 	head, header := e.nextBlock()
 	db, err := e.stateAt(head.Root)
 	if err != nil {
 		return 0
 	}
 	r := runnerOf(db.Reader())
-	r.ctx = ctx
+	r.ctx, r.purpose = ctx, p
 	s := r.scout(db)
 	s.noteParties(e.mirror.signer, txs)
 	r.fetch(s)

@@ -6,6 +6,8 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/local"
 )
 
 // cold has the transactions that are read in the background, one after the other and however long it takes: those that were
@@ -135,7 +137,7 @@ func (e *Engine) watchCold(ctx context.Context) {
 	for ctx.Err() == nil {
 		block := e.chain.CurrentBlock().Number.Uint64() + 1
 		if t := e.cold.next(block); t != nil {
-			e.cold.done(t, block, e.runAhead(ctx, []*types.Transaction{t.tx}))
+			e.cold.done(t, block, e.runAhead(ctx, local.Obliged, []*types.Transaction{t.tx}))
 			continue
 		}
 		select {

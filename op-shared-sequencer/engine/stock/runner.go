@@ -10,6 +10,7 @@ import (
 	"github.com/ethereum/go-ethereum/miner"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/local"
 )
 
 // runner reads the state of a block under construction, in few round trips whatever its transactions do.
@@ -19,7 +20,8 @@ import (
 // are those of the last run, on true values, and so do not depend on what an operator had cached.
 type runner struct {
 	*reader
-	e *Engine
+	purpose local.Purpose // of the call in progress
+	e       *Engine
 
 	header  *types.Header // of the block, once a transaction has run
 	running bool          // a transaction may be interrupted
@@ -51,21 +53,6 @@ const (
 // remedies are applied to a transaction in this order, one after each interruption.
 var remedies = []remedy{rehearse, trace, rehearse, traceExactly, rehearse}
 
-// choice marks calls whose transactions this operator has chosen, and so may leave out.
-type choice int
-
-const (
-	obliged  choice = iota // they are agreed or forced, or followers have to repeat the attempt
-	named                  // by the caller
-	fromPool               // by a fill
-)
-
-type choiceKey struct{}
-
-func choosing(ctx context.Context, c choice) context.Context {
-	return context.WithValue(ctx, choiceKey{}, c)
-}
-
 // stateAt returns the state with a root.
 func (e *Engine) stateAt(root common.Hash) (*state.StateDB, error) {
 	l := e.states.layer(root)
@@ -92,9 +79,8 @@ func (r *runner) Run(header *types.Header, db *state.StateDB, tx *types.Transact
 	if r.header == nil {
 		r.header = types.CopyHeader(header)
 	}
-	chosen, _ := r.ctx.Value(choiceKey{}).(choice)
-	fill := chosen == fromPool
-	if chosen != obliged && r.e.cold.waits(tx, fill, header.Number.Uint64()) {
+	fill := r.purpose == local.FromPool
+	if r.purpose != local.Obliged && r.e.cold.waits(tx, fill, header.Number.Uint64()) {
 		return engine.ErrCold
 	}
 	putOff := func() error {
@@ -105,7 +91,7 @@ func (r *runner) Run(header *types.Header, db *state.StateDB, tx *types.Transact
 	var met values
 	for round := 0; !r.completes(apply); round++ {
 		undo()
-		if chosen != obliged && (round == len(remedies) || round > 0 && engine.IsLate(r.ctx)) {
+		if r.purpose != local.Obliged && (round == len(remedies) || round > 0 && engine.IsLate(r.ctx)) {
 			return putOff()
 		}
 		if fill && r.rehearsed == nil {
@@ -123,13 +109,13 @@ func (r *runner) Run(header *types.Header, db *state.StateDB, tx *types.Transact
 				s.trace(r.ctx, r.header, r.e.mirror.signer, tx, all)
 			}
 		}
-		if chosen != obliged && s.missing() >= manyValues && engine.IsLate(r.ctx) {
+		if r.purpose != local.Obliged && s.missing() >= manyValues && engine.IsLate(r.ctx) {
 			return putOff()
 		}
 		r.fetch(s)
 		// A transaction that defeats the remedies has to be read one by one. Each round runs it again, so there are few.
 		r.singles = maxSingles
-		if beyond := round + 1 - len(remedies); chosen == obliged && beyond >= 0 {
+		if beyond := round + 1 - len(remedies); r.purpose == local.Obliged && beyond >= 0 {
 			r.singles <<= min(2*beyond+2, 20)
 		}
 	}

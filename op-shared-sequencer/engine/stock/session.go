@@ -24,26 +24,22 @@ type host struct {
 	runner *runner
 }
 
-// Enter begins a call of the session.
-func (h *host) Enter(ctx context.Context) (leave func(), err error) {
+func (h *host) Enter(ctx context.Context) (func(), error) { return h.EnterFor(ctx, local.Obliged) }
+
+// EnterFor begins a call of the session. Unless it is obliged to, it leaves out what is too cold.
+func (h *host) EnterFor(ctx context.Context, p local.Purpose) (leave func(), err error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	if ctx.Value(atOnce{}) != nil {
+	if p == local.Stateless { // it need not wait for the others
 		return func() {}, nil
 	}
 	leave, err = h.runner.enter(ctx)
 	if err == nil {
+		h.runner.purpose = p
 		h.runner.Expect(nil) // a fill announces nothing
 	}
 	return leave, err
-}
-
-// atOnce marks calls that do not wait for others, and do not read the state.
-type atOnce struct{}
-
-func (s *session) Publish(ctx context.Context, txs uint64) error {
-	return s.Session.Publish(context.WithValue(ctx, atOnce{}, true), txs)
 }
 
 // Result pins the state that the session runs on.
@@ -69,23 +65,5 @@ func (s *session) Fill(ctx context.Context, opts engine.FillOptions) ([]engine.T
 		end = time.Now().Add(opts.MaxTime)
 		ctx = engine.Hurried(ctx, func() bool { return time.Now().After(end) })
 	}
-	return s.Session.Fill(choosing(ctx, fromPool), opts)
-}
-
-// Include leaves out a transaction that is too cold.
-func (s *session) Include(ctx context.Context, tx []byte) (engine.TxResult, error) {
-	return s.Session.Include(choosing(ctx, named), tx)
-}
-
-// Probe leaves out a call that is too cold.
-func (s *session) Probe(ctx context.Context, call engine.Call) (engine.Probed, error) {
-	return s.Session.Probe(choosing(ctx, named), call)
-}
-
-// Refund leaves out a transaction that is too cold, unless it is agreed.
-func (s *session) Refund(ctx context.Context, tx []byte, wei uint64, agreed bool) (engine.TxResult, error) {
-	if !agreed {
-		ctx = choosing(ctx, named)
-	}
-	return s.Session.Refund(ctx, tx, wei, agreed)
+	return s.Session.Fill(ctx, opts)
 }

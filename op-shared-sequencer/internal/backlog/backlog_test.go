@@ -140,15 +140,19 @@ func (w *world) rounds(n int) {
 
 // send puts messages of a sender into a block, each with so many bytes.
 func (w *world) send(block uint64, sender byte, n, size int) {
-	topic := crypto.Keccak256Hash([]byte("SentMessage(uint256,address,uint256,address,bytes)"))
 	data := make([]byte, 32+size)
 	data[31] = sender
 	for range n {
 		w.nonce++
-		w.src.logs[block] = append(w.src.logs[block], &types.Log{
-			Address: predeploys.L2toL2CrossDomainMessengerAddr, Data: data,
-			Topics: []common.Hash{topic, to.ID().Bytes32(), {}, common.BigToHash(big.NewInt(w.nonce))},
-		})
+		w.src.logs[block] = append(w.src.logs[block], sentMessage(w.nonce, data))
+	}
+}
+
+func sentMessage(nonce int64, data []byte) *types.Log {
+	topic := crypto.Keccak256Hash([]byte("SentMessage(uint256,address,uint256,address,bytes)"))
+	return &types.Log{
+		Address: predeploys.L2toL2CrossDomainMessengerAddr, Data: data,
+		Topics: []common.Hash{topic, to.ID().Bytes32(), {}, common.BigToHash(big.NewInt(nonce))},
 	}
 }
 

@@ -44,7 +44,7 @@ type source struct {
 	final      uint64      // no block up to it is replaced any more
 	unread     spans
 	spilled    spans // blocks with messages that memory had no room for
-	parked     spans // likewise, of messages that have failed
+	parked     spans // to be read again much later: those messages have failed, or are all but surely executed
 	swept      time.Time
 	deliveries map[sequence.ChainID]*deliveries
 
@@ -260,17 +260,6 @@ func (s *source) check(ctx context.Context, dest *source, found []*Message, exec
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
 	final := dest.Status().Finalized.Number // before the anchor is compared, or it could be of another branch
-	var values []common.Hash
-	if len(asked) > 0 {
-		keys := make([]common.Hash, len(asked))
-		for i, m := range asked {
-			keys[i] = relay.ExecutedSlot(m.Log)
-		}
-		var err error
-		if values, err = engine.Storage(ctx, dest.Engine, predeploys.L2toL2CrossDomainMessengerAddr, keys); err != nil {
-			return err
-		}
-	}
 	head, err := dest.Engine.Head(ctx)
 	if err != nil {
 		return err
@@ -289,6 +278,22 @@ func (s *source) check(ctx context.Context, dest *source, found []*Message, exec
 	}
 	d.anchor = head.ID()
 	d.of = slices.DeleteFunc(d.of, func(e delivery) bool { return e.at <= final })
+	if len(asked) == 0 {
+		return nil
+	}
+	keys := make([]common.Hash, len(asked))
+	for i, m := range asked {
+		keys[i] = relay.ExecutedSlot(m.Log)
+	}
+	// After the anchor, or that could be of a branch that has just replaced these executions.
+	values, err := engine.Storage(ctx, dest.Engine, predeploys.L2toL2CrossDomainMessengerAddr, keys)
+	if err != nil {
+		return err
+	}
+	after, err := dest.Engine.Head(ctx)
+	if err != nil {
+		return err
+	}
 	blocks := map[uint64]bool{}
 	for i, m := range asked {
 		m.checked = s.round
@@ -298,7 +303,10 @@ func (s *source) check(ctx context.Context, dest *source, found []*Message, exec
 		executed[m] = true
 		if !blocks[m.BlockNumber] {
 			blocks[m.BlockNumber] = true
-			d.of = append(d.of, delivery{m.BlockNumber, head.Number})
+			d.of = append(d.of, delivery{m.BlockNumber, max(head.Number, after.Number)})
+		}
+		if after.Hash != head.Hash { // the execution may be in a block above the anchor, which nothing watches yet
+			s.parked.add(m.BlockNumber, m.BlockNumber)
 		}
 	}
 	return nil

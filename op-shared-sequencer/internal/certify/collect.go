@@ -12,6 +12,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stamp"
 )
 
 // Collector gathers the signatures of one statement, and checks each of them once. Not for concurrent use.
@@ -29,7 +30,7 @@ func NewCollector(s *State) *Collector {
 // Of says whether the collector is for this state's statement.
 func (c *Collector) Of(s *State) bool { return c != nil && c.state == s }
 
-// Sign returns an operator's signature. It needs no record on disk: a height has only one statement.
+// Sign returns an operator's signature.
 func (c *Collector) Sign(key *ecdsa.PrivateKey) ([]byte, error) {
 	signer := crypto.PubkeyToAddress(key.PublicKey)
 	if err := c.member(signer); err != nil {
@@ -45,6 +46,9 @@ func (c *Collector) Sign(key *ecdsa.PrivateKey) ([]byte, error) {
 	}
 	return c.signatures[signer], nil
 }
+
+// Signature returns a signer's, nil if it is not here.
+func (c *Collector) Signature(signer common.Address) []byte { return c.signatures[signer] }
 
 // Add keeps a signer's signature, or says why it is not one.
 func (c *Collector) Add(signer common.Address, signature []byte) error {
@@ -75,8 +79,8 @@ func (c *Collector) member(signer common.Address) error {
 	return nil
 }
 
-// Certificate returns the statement with the fewest signatures that are a quorum, since contracts pay for each. It is nil
-// if there is no quorum.
+// Certificate returns the statement with the fewest signatures that are a quorum, since contracts pay for each. A
+// statement with a time gets all, since only signers with a bond count there. It is nil if there is no quorum.
 func (c *Collector) Certificate() *client.Certificate {
 	signers := c.state.Signers
 	members := slices.DeleteFunc(slices.Clone(signers.Members), func(m client.Signer) bool { return c.signatures[m.Address] == nil })
@@ -89,6 +93,9 @@ func (c *Collector) Certificate() *client.Certificate {
 			continue
 		}
 		quorum := members[:i+1]
+		if _, timed := stamp.Time(c.state.Statement.Extension); timed {
+			quorum = members
+		}
 		slices.SortFunc(quorum, func(a, b client.Signer) int { return a.Address.Cmp(b.Address) })
 		out := &client.Certificate{Statement: c.state.Statement, Signers: signers}
 		for _, m := range quorum {

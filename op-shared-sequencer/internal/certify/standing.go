@@ -7,7 +7,9 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stamp"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
 // maxGone is of how many former operators the work is remembered, so that they can still be paid.
@@ -39,6 +41,9 @@ func (s *State) WithStanding(before *State, set *operators.Set, turn Turn) *Stat
 		n.earn(turn.Leader, vote.Power)
 	}
 	n.Statement.Extension = n.Standing.Hash()
+	if set.Params().RegistryVersion == protocol.RegistryV2 {
+		n.Statement.Extension = stamp.Make(uint64(set.Slot()), n.Statement.Extension)
+	}
 	return &n
 }
 

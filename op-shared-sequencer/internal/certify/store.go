@@ -4,11 +4,13 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 
 	dbm "github.com/cometbft/cometbft-db"
 	"github.com/ethereum/go-ethereum/rlp"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stamp"
 )
 
 // ErrMissing says that a store does not have a certificate.
@@ -23,7 +25,8 @@ const (
 // pruneMost bounds what one write deletes, as a commit waits for it.
 const pruneMost = 8
 
-// Store keeps the certificates of recent heights, and all hand-overs. Reads may run beside a write.
+// Store keeps the certificates of recent heights, all that may be evidence against one that a verifier accepts, and all hand-overs.
+// Reads may run beside a write.
 type Store struct {
 	db   dbm.DB
 	keep uint64
@@ -51,7 +54,11 @@ func (s *Store) Put(c *client.Certificate) error {
 	if err := s.db.Set(key(byHeight, height), data); err != nil {
 		return err
 	}
-	return s.prune(height + 1 - min(height, s.keep))
+	now, timed := stamp.Time(c.Statement.Extension)
+	if !timed {
+		now = uint64(c.Statement.Slot)
+	}
+	return s.prune(height+1-min(height, s.keep), now)
 }
 
 // PutHandOver stores a hand-over of any age.
@@ -63,17 +70,35 @@ func (s *Store) PutHandOver(c *client.Certificate) error {
 	return s.db.SetSync(key(byEpoch, uint64(c.Signers.Epoch)), data)
 }
 
-func (s *Store) prune(below uint64) error {
+// evident says whether a stored certificate is so recent that a false one of its time can still be slashed.
+func evident(data []byte, now uint64) bool {
+	var c client.Certificate
+	if rlp.DecodeBytes(data, &c) != nil {
+		return false
+	}
+	time, timed := stamp.Time(c.Statement.Extension)
+	return timed && time+stamp.Window+stamp.EvidenceTime >= now
+}
+
+func (s *Store) prune(below, now uint64) error {
 	if below <= s.pruned {
 		return nil
 	}
-	it, err := s.db.Iterator(key(byHeight, s.pruned), key(byHeight, below))
+	it, err := s.db.Iterator(key(byHeight, s.pruned), key(byHeight, math.MaxUint64))
 	if err != nil {
 		return err
 	}
 	var old []uint64
-	for ; it.Valid() && len(old) < pruneMost; it.Next() {
-		old = append(old, binary.BigEndian.Uint64(it.Key()[len(byHeight):]))
+	for it.Valid() && len(old) < pruneMost {
+		height := binary.BigEndian.Uint64(it.Key()[len(byHeight):])
+		if height >= below {
+			break
+		}
+		// The last one that is too old stays. Its time is what contradicts a recent one at a pruned height.
+		if it.Next(); it.Valid() && evident(it.Value(), now) {
+			break
+		}
+		old = append(old, height)
 	}
 	if err := errors.Join(it.Error(), it.Close()); err != nil {
 		return err

@@ -22,7 +22,7 @@ func atVersion2(sub *sequence.Subblock) *sequence.Subblock {
 }
 
 func amendment() operators.Change {
-	p := must(protocol.Default().With("subblocks-per-slot=5", "refunds=backrun-rebate", "bundles.encrypted=true"))
+	p := must(version2().With("subblocks-per-slot=5", "refunds=backrun-rebate", "bundles.encrypted=true"))
 	return operators.Change{Kind: operators.Amend, Nonce: 7, Expiry: slot + 3600, Amendment: operators.Amendment{Revision: 1, Params: p}}
 }
 
@@ -40,7 +40,7 @@ func TestSpecVersion2(t *testing.T) {
 
 func amendmentVectors(t *testing.T) (made []Vector) {
 	g := genesis()
-	g.Params = protocol.Default()
+	g.Params = version2()
 	set := operators.NewSet(g)
 	made = append(made, Vector{
 		Type: "Genesis", Name: "with parameters", Derived: Values{"id": g.ID().Bytes(), "root": set.Root().Bytes()},
@@ -129,7 +129,7 @@ func frameVectors(t *testing.T) (made []Vector) {
 	frames("two kinds", "", protocol.Frames{{Kind: 0, Data: []byte{0xc0}}, {Kind: 200, Data: []byte("later")}})
 	frames("none", "F", protocol.Frames{})
 	frames("an empty one", "F", protocol.Frames{{Kind: 1}})
-	a := protocol.Announcement{Newest: protocol.V2, Program: "v1.0.0", Settings: protocol.Settings{{Name: "refunds", Value: "off"}}, InForce: protocol.Default().InForce()}
+	a := protocol.Announcement{Newest: protocol.V2, Program: "v1.0.0", Settings: protocol.Settings{{Name: "refunds", Value: "off"}}, InForce: version2().InForce()}
 	made = append(made, Vector{Type: "Announcement", Name: "at version 2", Encoding: a.Encode(), Value: Fields(a)})
 	a.Settings[0].Value = "off\n"
 	_, err := protocol.DecodeAnnouncement(a.Encode())
@@ -168,4 +168,10 @@ func syncChainsVectors(t *testing.T) (made []Vector) {
 	approval("a chain with a leading zero", "P", "0901,902")
 	approval("a chain of 65 bits", "P", "901,18446744073709551616")
 	return made
+}
+
+func version2() protocol.Params {
+	p := protocol.Default()
+	p.Version = protocol.V2
+	return p
 }

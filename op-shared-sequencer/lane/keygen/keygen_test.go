@@ -204,3 +204,30 @@ func BenchmarkRun(b *testing.B) {
 		})
 	}
 }
+
+func TestEncryptionKey(t *testing.T) {
+	c, plain := committee(t, equal(4)...)
+	own := func(o *Operator, seed byte) *Operator {
+		return o.WithEncryptionKey(crypto.ToECDSAUnsafe(crypto.Keccak256([]byte{'e', seed})))
+	}
+	ops := []*Operator{own(plain[0], 0), plain[1], plain[2], own(plain[3], 3)}
+	running := slices.Clone(ops)
+	// After they have joined, one operator restarts with a key of its own, and another with the wrong one.
+	first := play(t, &Run{Committee: c, ID: common.Hash{1}}, running, func(m *Message) bool {
+		if m.Phase == Join && m.From == 3 {
+			ops[1] = own(plain[1], 1)
+			running[1] = ops[1]
+			running[3] = own(plain[3], 4)
+		}
+		return true
+	})
+	requireParts(t, first, ops[:3]...)
+	require.Len(t, first.Holders, 3)
+	require.Empty(t, plain[0].Parts(first), "the operator key only signs")
+	require.Empty(t, own(plain[0], 4).Parts(first))
+	require.NotEmpty(t, plain[1].Parts(first), "it finishes the run as it began")
+
+	again := play(t, &Run{Committee: c, ID: common.Hash{2}, Before: first}, ops, honest)
+	requireParts(t, again, ops...)
+	require.Empty(t, plain[1].Parts(again))
+}

@@ -1,8 +1,11 @@
 package keygen
 
 import (
+	"bytes"
 	"crypto/ecdsa"
+	"errors"
 	"fmt"
+	"maps"
 
 	"github.com/drand/kyber"
 	"github.com/drand/kyber/share"
@@ -18,17 +21,48 @@ import (
 // Operator is a member's side of runs. It has no state.
 type Operator struct {
 	Address common.Address
-	key     *ecdsa.PrivateKey
+	key     *ecdsa.PrivateKey // signs
+	// secret is what its parts are encrypted to, and its choices in a run follow from. older is the one before, or nil.
+	secret, older *ecdsa.PrivateKey
 }
 
 // NewOperator makes the operator that has a key.
 func NewOperator(key *ecdsa.PrivateKey) *Operator {
-	return &Operator{crypto.PubkeyToAddress(key.PublicKey), key}
+	return &Operator{Address: crypto.PubkeyToAddress(key.PublicKey), key: key, secret: key}
+}
+
+// WithEncryptionKey returns the operator with another key for its secrets, unless that is nil. It still has the parts, and
+// finishes the run, that it began without.
+func (o *Operator) WithEncryptionKey(key *ecdsa.PrivateKey) *Operator {
+	if key == nil {
+		return o
+	}
+	return &Operator{Address: o.Address, key: o.key, secret: key, older: o.secret}
+}
+
+// before returns the operator with its secrets exchanged.
+func (o *Operator) before() *Operator {
+	return &Operator{Address: o.Address, key: o.key, secret: o.older, older: o.secret}
+}
+
+// asJoined returns the operator with the secret that it has joined a run with. With another it would contradict itself.
+func (o *Operator) asJoined(r *Run, part uint8) (*Operator, error) {
+	joined, has := maps.Collect(r.about(Join))[uint32(part)]
+	with := func(o *Operator) bool {
+		return bytes.HasPrefix(joined, p256.Base(scalarOf(o.secrets("join", r.ID, part, nil).Scalar().Pick(nil))).Bytes())
+	}
+	switch {
+	case !has || with(o):
+		return o, nil
+	case o.older != nil && with(o.before()):
+		return o.before(), nil
+	}
+	return nil, errors.New("this operator has joined with another encryption key")
 }
 
 // secrets returns a suite whose randomness is this operator's for one purpose, run and part.
 func (o *Operator) secrets(purpose string, run common.Hash, part uint8, context []byte) suite {
-	return newSuite([]byte("op-shared-sequencer/keygen/1/"+purpose+"/"), crypto.FromECDSA(o.key), run[:], []byte{part}, context)
+	return newSuite([]byte("op-shared-sequencer/keygen/1/"+purpose+"/"), crypto.FromECDSA(o.secret), run[:], []byte{part}, context)
 }
 
 // wrap encrypts a part of a key for this operator, or decrypts it.
@@ -38,14 +72,26 @@ func (o *Operator) wrap(run common.Hash, part uint8, commitments, data []byte) [
 	return out
 }
 
-// Parts returns the parts of a key that this operator has.
-func (o *Operator) Parts(k *Key) (parts []threshold.Part) {
+// Parts returns the parts of a key that this operator has, and can decrypt.
+func (o *Operator) Parts(k *Key) []threshold.Part {
+	parts := o.unwrap(k)
+	if len(parts) == 0 && o.older != nil {
+		return o.before().unwrap(k)
+	}
+	return parts
+}
+
+func (o *Operator) unwrap(k *Key) (parts []threshold.Part) {
 	place := k.Place(o.Address)
-	if h := k.holder(place); h != nil {
-		for i, index := range k.partsOf(place) {
-			if secret, err := p256.ParseScalar(o.wrap(k.ID, index, k.Commitments, h.Parts[i])); err == nil {
-				parts = append(parts, threshold.Part{Index: index, Secret: secret})
-			}
+	h := k.holder(place)
+	key, err := threshold.ParseKey(k.Commitments)
+	if h == nil || err != nil {
+		return nil
+	}
+	for i, index := range k.partsOf(place) {
+		secret, err := p256.ParseScalar(o.wrap(k.ID, index, k.Commitments, h.Parts[i]))
+		if part := (threshold.Part{Index: index, Secret: secret}); err == nil && key.Has(part) {
+			parts = append(parts, part)
 		}
 	}
 	return parts
@@ -54,6 +100,9 @@ func (o *Operator) Parts(k *Key) (parts []threshold.Part) {
 // Ask returns the message that asks for this operator's parts of a key, nil if it lacks none.
 func (o *Operator) Ask(k *Key) ([]byte, error) {
 	place := k.Place(o.Address)
+	if k.holder(place) != nil && len(k.partsOf(place)) > 0 && len(o.Parts(k)) == 0 {
+		return nil, errors.New("its parts are encrypted to another key: start it with the encryption key that it had when they were made")
+	}
 	if !k.Expects(place, Ask) {
 		return nil, nil
 	}
@@ -86,6 +135,9 @@ func (o *Operator) sign(m Message) (_ []byte, err error) {
 
 // play takes a part through the run from its beginning, and returns what it says in the present phase.
 func (o *Operator) play(r *Run, nodes []dkg.Node, part uint8) (said, key []byte, err error) {
+	if o, err = o.asJoined(r, part); err != nil {
+		return nil, nil, err
+	}
 	joining := o.secrets("join", r.ID, part, nil)
 	own := joining.Scalar().Pick(nil)
 	if r.Phase == Join {

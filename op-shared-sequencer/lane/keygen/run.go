@@ -3,8 +3,8 @@
 // Agreed subblocks are the broadcast channel that it needs. The package does no I/O.
 //
 // A Run is what has been agreed on of one attempt, and is the same everywhere. An Operator works out from it what to say
-// next. Its secrets follow from its operator key and the run, and its parts of the key come back in its last message,
-// encrypted for itself. So it stores nothing, and goes on after a restart or from another operator's snapshot.
+// next. Its secrets follow from its encryption key, or else its operator key, and the run, and its parts of the key come back in
+// its last message, encrypted for itself. So it stores nothing, and goes on after a restart or from another operator's snapshot.
 package keygen
 
 import (

@@ -7,20 +7,27 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/cometbft/cometbft/p2p"
-	"github.com/cosmos/gogoproto/types"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/gossip"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-func atVersion2(c *cluster) { c.genesis.Params = protocol.Default() }
+func atNewest(c *cluster) { c.genesis.Params = protocol.Default() }
+
+func atVersion2(c *cluster) {
+	atNewest(c)
+	c.genesis.Params.Version = protocol.V2
+}
 
 func (c *cluster) amendment(revision uint64, assignments ...string) operators.Change {
 	p, err := protocol.Default().With(assignments...)
 	require.NoError(c.t, err)
+	if c.genesis.Params.Agreed() { // another version would take every operator's approval
+		p.Version = c.genesis.Params.Version
+	}
 	return operators.Change{Kind: operators.Amend, Expiry: 100_000, Amendment: operators.Amendment{Revision: revision, Params: p}}
 }
 
@@ -106,9 +113,9 @@ func TestAmendments(t *testing.T) {
 	require.Equal(t, &refunds.Amendment.Params, last.machine.params.Load())
 	c.same()
 	order, _ := last.machine.history()
-	at := slices.IndexFunc(order, func(s *sequence.Subblock) bool { return s.Version == protocol.V2 })
+	at := slices.IndexFunc(order, func(s *sequence.Subblock) bool { return s.Version == protocol.Highest() })
 	require.Zero(t, order[at].Index, "it begins with a slot")
-	require.False(t, slices.ContainsFunc(order[at:], func(s *sequence.Subblock) bool { return s.Version != protocol.V2 }))
+	require.False(t, slices.ContainsFunc(order[at:], func(s *sequence.Subblock) bool { return s.Version != protocol.Highest() }))
 }
 
 // With as many subblocks as operators, one of them can seal every slot.
@@ -225,48 +232,13 @@ func TestApprovalsOfAmendmentsAreBounded(t *testing.T) {
 	o.open()
 	change := c.amendment(1)
 	// On the old channel it would get this node disconnected by peers that cannot read it.
-	require.ErrorIs(t, o.rotation.handle(kindChange, o.approval(change).Encode()), ErrGarbage)
-	require.ErrorIs(t, o.rotation.handle(kindAmendment, []byte("of version 3")), ErrNotNow)
-	for range maxAmendmentsPerSigner {
+	require.ErrorIs(t, o.handle(gossip.Change, o.approval(change).Encode()), ErrGarbage)
+	require.ErrorIs(t, o.handle(gossip.Amendment, []byte("of version 3")), ErrNotNow)
+	for range 16 {
 		change.Nonce++
-		require.NoError(t, o.rotation.handle(kindAmendment, o.approval(change).Encode()))
+		require.NoError(t, o.handle(gossip.Amendment, o.approval(change).Encode()))
 	}
 	change.Nonce++
 	require.ErrorIs(t, o.rotation.SubmitChange(o.approval(change)), operators.ErrLimit)
 	require.NoError(t, o.rotation.SubmitChange(c.ops[1].approval(change)))
-}
-
-func TestFramedGossip(t *testing.T) {
-	w := newGossipWorld(t, GossipLimits{}, func(byte, []byte) error { return nil })
-	w.run()
-	framed := func(data []byte) {
-		w.Receive(p2p.Envelope{Src: w.a, ChannelID: framedChannel, Message: &types.BytesValue{Value: data}})
-	}
-	framed(protocol.Frames{{Kind: 200, Data: []byte("later")}, {Kind: kindBundle, Data: []byte("bundle")}}.Encode())
-	w.eventually(func() bool { return len(w.b.got()) == 1 })
-	require.Equal(t, []string{"\x00bundle"}, w.b.got(), "a set at version 1 passes it on in the old form")
-	require.Empty(t, w.sw.cutOff())
-	require.Equal(t, framedChannel, w.pack([]byte{kindAmendment, 1}).ChannelID)
-	framed([]byte("\x00bundle"))
-	require.Len(t, w.sw.cutOff(), 1)
-}
-
-func TestFramedVotesAtTheirLimit(t *testing.T) {
-	want := extension{ready: []sequence.ChainID{901}, lane: []byte{1, 2}}
-	frames, err := protocol.DecodeFrames(want.encode(protocol.V2))
-	require.NoError(t, err)
-	for size := 1; ; size++ {
-		data := append(frames, protocol.Frame{Kind: 9, Data: make([]byte, size)}).Encode()
-		got, err := decodeExtension(data, protocol.V2)
-		if len(data)-len(frames[0].Data)-len(want.lane) > maxFramingBytes {
-			require.ErrorContains(t, err, "at most 256")
-			break
-		}
-		require.NoError(t, err)
-		require.Equal(t, want, got)
-	}
-	_, err = decodeExtension(want.encode(protocol.V1), protocol.V2)
-	require.Error(t, err)
-	_, err = decodeExtension(want.encode(protocol.V2), protocol.V1)
-	require.Error(t, err)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/ethereum/go-ethereum/rlp"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -32,7 +33,6 @@ func TestAudit(t *testing.T) {
 	t.Run("wrong place", l.testWrongPlace)
 	t.Run("gaps", l.testGaps)
 	t.Run("earlier versions", l.testEarlierVersions)
-	t.Run("turns", l.testTurns)
 }
 
 // auditedLedger is the ledger of TestAudit. Its tests change the third slot, with index 2.
@@ -66,6 +66,21 @@ func (l *auditedLedger) auditThird(t *testing.T, a *Auditor, from int, change fu
 
 func unchanged(*ledgerSlot) {}
 
+// agreementBody is the ledger's form of an agreement, up to the voters.
+type agreementBody struct {
+	Version, Height uint64
+	Hash            common.Hash
+	Set             []byte
+	Votes           [][]byte
+	Last, Now, Next []byte
+	Rest            []rlp.RawValue `rlp:"tail"`
+}
+
+const (
+	noProof  = "an earlier version wrote its votes without their proof"
+	noBefore = "the ledger lacks proofs of what is before it"
+)
+
 // changeBody changes the agreement of a slot.
 func (s *ledgerSlot) changeBody(t *testing.T, change func(b *agreementBody)) {
 	var b agreementBody
@@ -77,14 +92,12 @@ func (s *ledgerSlot) changeBody(t *testing.T, change func(b *agreementBody)) {
 }
 
 // changeVotes changes the votes for the second subblock of a slot.
-func (s *ledgerSlot) changeVotes(t *testing.T, change func(c *types.Commit, p *proof)) {
+func (s *ledgerSlot) changeVotes(t *testing.T, change func(c *types.Commit, p *agreed.Proof)) {
 	s.changeBody(t, func(b *agreementBody) {
-		commit, p, err := parseVotes(b.Votes[1])
+		commit, p, err := agreed.ParseVotes(b.Votes[1])
 		require.NoError(t, err)
 		change(commit, p)
-		enc, err := commit.ToProto().Marshal()
-		require.NoError(t, err)
-		b.Votes[1], err = p.appendTo(enc)
+		b.Votes[1], err = agreed.EncodeVotes(commit, p)
 		require.NoError(t, err)
 	})
 }
@@ -93,7 +106,7 @@ func (s *ledgerSlot) changeVotes(t *testing.T, change func(c *types.Commit, p *p
 func (s *ledgerSlot) dropProofs(t *testing.T) {
 	s.changeBody(t, func(b *agreementBody) {
 		for i := range b.Votes {
-			commit, _, err := parseVotes(b.Votes[i])
+			commit, _, err := agreed.ParseVotes(b.Votes[i])
 			require.NoError(t, err)
 			b.Votes[i], err = commit.ToProto().Marshal()
 			require.NoError(t, err)
@@ -123,21 +136,21 @@ func (l *auditedLedger) testForgeries(t *testing.T) {
 	}{
 		"another transaction": {func(_ *testing.T, s *ledgerSlot) { s.subs[1].Steps[0].Transactions[0][30]++ }, "other content"},
 		"another leader's signature": {func(t *testing.T, s *ledgerSlot) {
-			s.changeVotes(t, func(votes *types.Commit, p *proof) {
+			s.changeVotes(t, func(votes *types.Commit, p *agreed.Proof) {
 				signed, err := operators.SignSubblock(l.genesis.ID(), uint64(votes.Height), s.subs[1], l.other.key)
 				require.NoError(t, err)
-				p.signature = signed.Signature
+				p.Signature = signed.Signature
 			})
 		}, "other content"},
 		"no quorum": {func(t *testing.T, s *ledgerSlot) {
-			s.changeVotes(t, func(c *types.Commit, _ *proof) {
+			s.changeVotes(t, func(c *types.Commit, _ *agreed.Proof) {
 				for i := range 2 {
 					c.Signatures[i] = types.NewCommitSigAbsent()
 				}
 			})
 		}, "the votes do not count"},
 		"a forged vote": {func(t *testing.T, s *ledgerSlot) {
-			s.changeVotes(t, func(c *types.Commit, _ *proof) {
+			s.changeVotes(t, func(c *types.Commit, _ *agreed.Proof) {
 				for i := range c.Signatures {
 					if c.Signatures[i].BlockIDFlag == types.BlockIDFlagCommit {
 						c.Signatures[i].Signature[7]++
@@ -147,10 +160,10 @@ func (l *auditedLedger) testForgeries(t *testing.T) {
 			})
 		}, "the votes do not count"},
 		"another header": {func(t *testing.T, s *ledgerSlot) {
-			s.changeVotes(t, func(_ *types.Commit, p *proof) { p.header.AppHash = common.Hash{1}.Bytes() })
+			s.changeVotes(t, func(_ *types.Commit, p *agreed.Proof) { p.Header.AppHash = common.Hash{1}.Bytes() })
 		}, "the header is that of"},
 		"another change of the set": {func(t *testing.T, s *ledgerSlot) {
-			s.changeVotes(t, func(_ *types.Commit, p *proof) { p.changes = append(p.changes, []byte{1}) })
+			s.changeVotes(t, func(_ *types.Commit, p *agreed.Proof) { p.Carried = append(p.Carried, []byte{1}) })
 		}, "other content"},
 		"another set": {func(t *testing.T, s *ledgerSlot) {
 			s.changeBody(t, func(b *agreementBody) {
@@ -251,16 +264,6 @@ func (l *auditedLedger) testEarlierVersions(t *testing.T) {
 		require.NoError(t, err)
 		require.EqualValues(t, 9, commit.Height)
 	})
-}
-
-func (l *auditedLedger) testTurns(t *testing.T) {
-	s := genesisState(l.genesis)
-	first := proposer(s.now)
-	second := proposer(s.now.CopyIncrementProposerPriority(1))
-	require.True(t, s.hadTurn(first, 0))
-	require.False(t, s.hadTurn(second, 0))
-	require.True(t, s.hadTurn(second, 1))
-	require.True(t, s.hadTurn(first, 1), "its block can be agreed on in a later round")
 }
 
 // requireHeights requires that nothing is wrong, and why the heights are unproven; "": they are proven.

@@ -32,3 +32,16 @@ func TestPeerLeavesDuringBlockSync(t *testing.T) {
 	require.EqualValues(t, 2, height)
 	require.Zero(t, pending)
 }
+
+// The pool takes a peer that has connected again for a new one, of which it has asked nothing.
+func TestPeerAnswersAfterItHasReturned(t *testing.T) {
+	t.Parallel()
+	pool := blocksync.NewBlockPool(1, make(chan blocksync.BlockRequest), nil, time.Hour) // unread, so the request stays that peer's
+	require.NoError(t, pool.Start())
+	defer func() { require.NoError(t, pool.Stop()) }()
+	pool.SetPeerRange("peer", 1, 1)
+	require.Eventually(t, func() bool { return pool.HasPendingRequestFrom("peer") }, time.Minute, time.Millisecond)
+	pool.RemovePeer("peer")
+	pool.SetPeerRange("peer", 1, 1)
+	require.NoError(t, pool.AddBlock("peer", &types.Block{Header: types.Header{Height: 1}}, nil, 1))
+}

@@ -9,13 +9,15 @@ import (
 	"testing"
 
 	abci "github.com/cometbft/cometbft/abci/types"
-	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/rlp"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/certify"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/gossip"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/signing"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -75,7 +77,7 @@ func TestCertificatesAcrossChanges(t *testing.T) {
 
 	joiner.stop()
 	joiner.key, _ = crypto.GenerateKey()
-	for _, file := range []string{signerStateFile, operators.SignStateLock(signerStateFile)} {
+	for _, file := range []string{signing.SignerStateFile, operators.SignStateLock(signing.SignerStateFile)} {
 		require.NoError(t, os.Remove(filepath.Join(joiner.dir, file)))
 	}
 	change(operators.AddOperator, joiner.member(10))
@@ -112,7 +114,7 @@ func TestCertificatesAcrossRestarts(t *testing.T) {
 	c.awaitRevision(1)
 	c.advance(3)
 	order, _ := o.machine.history()
-	first := 1 + slices.IndexFunc(order, func(s *sequence.Subblock) bool { return s.Version == protocol.V2 })
+	first := 1 + slices.IndexFunc(order, func(s *sequence.Subblock) bool { return s.Version == protocol.Highest() })
 	_, err := o.rotation.Certificate(uint64(first - 1))
 	require.ErrorIs(t, err, ErrNoCertificate)
 	signed, err := o.rotation.Certificate(uint64(first))
@@ -149,9 +151,6 @@ func TestVoterWithoutOperatorKey(t *testing.T) {
 	c.advance(6)
 	keyless.certified(1)
 	require.Empty(t, keyless.fatal)
-	block := cmtproto.BlockID{Hash: make([]byte, 32), PartSetHeader: cmtproto.PartSetHeader{Total: 1, Hash: make([]byte, 32)}}
-	err := extendedVoter{extended: true}.SignVote(c.genesis.Set, &cmtproto.Vote{Type: cmtproto.PrecommitType, BlockID: block})
-	require.ErrorContains(t, err, "no extension")
 }
 
 func TestSignaturesInVotes(t *testing.T) {
@@ -160,44 +159,40 @@ func TestSignaturesInVotes(t *testing.T) {
 	o.open()
 	a, s := o.rotation.app, o.rotation.app.current()
 	stateAt := func(height uint64) *certify.State {
-		return (*certify.State)(nil).Next(height, &operators.SignedSubblock{Subblock: o.machine.make(0)}, s.set, s.set)
+		return (*certify.State)(nil).Next(height, &operators.SignedSubblock{Subblock: o.machine.make(0)}, s.Set, s.Set)
 	}
-	s.height, s.stated = 1, stateAt(1)
+	s.Height, s.Stated = 1, stateAt(1)
 	vote := func(by *operator, of *certify.State) []byte {
 		signature, err := certify.NewCollector(of).Sign(by.key)
 		require.NoError(t, err)
-		return extension{signature: signature}.encode(protocol.V2)
+		return agreed.Extension{Signature: signature}.Encode(protocol.V2)
 	}
 	verdict := func(data []byte) abci.ResponseVerifyVoteExtension_VerifyStatus {
-		from := voterOf(peer.keys.ConsensusKey)
+		from := agreed.VoterOf(peer.keys.ConsensusKey)
 		r, err := a.VerifyVoteExtension(context.Background(), &abci.RequestVerifyVoteExtension{Height: 2, ValidatorAddress: from[:], VoteExtension: data})
 		require.NoError(t, err)
 		return r.Status
 	}
-	require.Equal(t, abci.ResponseVerifyVoteExtension_ACCEPT, verdict(vote(peer, s.stated)))
+	require.Equal(t, abci.ResponseVerifyVoteExtension_ACCEPT, verdict(vote(peer, s.Stated)))
 	for name, data := range map[string][]byte{
-		"none": extension{}.encode(protocol.V2), "short": extension{signature: []byte{1}}.encode(protocol.V2),
-		"another operator's": vote(o, s.stated), "of another height": vote(peer, stateAt(2)),
+		"none": agreed.Extension{}.Encode(protocol.V2), "short": agreed.Extension{Signature: []byte{1}}.Encode(protocol.V2),
+		"another operator's": vote(o, s.Stated), "of another height": vote(peer, stateAt(2)),
 	} {
 		require.Equal(t, abci.ResponseVerifyVoteExtension_REJECT, verdict(data), name)
 	}
 
 	// Votes from a block sync are checked before they count.
-	synced := func(of *certify.State) (all [][]byte) {
-		for _, v := range s.now.Validators {
-			by := c.byAddress(s.operator(voter(v.Address)))
-			if by == o || by == peer {
-				all = append(all, vote(by, s.stated))
-			} else {
-				all = append(all, vote(by, of))
-			}
+	synced := func(of *certify.State) {
+		_, _ = a.readVote(a.voteRules(), a.keys.Self, vote(o, s.Stated))
+		for _, by := range c.ops[2:] {
+			_, _ = a.readVote(a.voteRules(), agreed.VoterOf(by.keys.ConsensusKey), vote(by, of))
 		}
-		return all
+		a.certificates.Certify(s)
 	}
-	a.certify(s, synced(stateAt(2)))
+	synced(stateAt(2))
 	_, err := o.rotation.Certificate(1)
 	require.ErrorIs(t, err, ErrNoCertificate)
-	a.certify(s, synced(s.stated))
+	synced(s.Stated)
 	got, err := o.rotation.Certificate(1)
 	require.NoError(t, err)
 	require.NoError(t, c.firstTrust().Check(got))
@@ -208,9 +203,9 @@ func TestForgedHandOvers(t *testing.T) {
 	c, other := newCluster(t, 1, 1, atVersion2), newCluster(t, 1, 1, atVersion2)
 	o := c.ops[0]
 	o.open()
-	a, s := o.rotation.app, o.rotation.app.current()
+	s := o.rotation.app.current()
 	signed := &operators.SignedSubblock{Subblock: o.machine.make(0)}
-	ours, theirs := s.set, operators.NewSet(other.genesis)
+	ours, theirs := s.Set, operators.NewSet(other.genesis)
 	message := func(st *certify.State, by *operator) []byte {
 		st.Statement.Set = ours.ID()
 		collected := certify.NewCollector(st)
@@ -222,13 +217,13 @@ func TestForgedHandOvers(t *testing.T) {
 	}
 	var none *certify.State
 	last := none.Next(1, signed, ours, theirs)
-	require.ErrorIs(t, a.takeHandOver(message(last, o)), ErrNotNow)
-	s.stated = last.Next(2, signed, theirs, theirs)
-	require.ErrorIs(t, a.takeHandOver([]byte{1}), ErrGarbage)
-	require.ErrorIs(t, a.takeHandOver(message(none.Next(1, signed, theirs, ours), other.ops[0])), client.ErrUnproven)
+	require.ErrorIs(t, o.handle(gossip.HandOver, message(last, o)), ErrNotNow)
+	s.Stated = last.Next(2, signed, theirs, theirs)
+	require.ErrorIs(t, o.handle(gossip.HandOver, []byte{1}), ErrGarbage)
+	require.ErrorIs(t, o.handle(gossip.HandOver, message(none.Next(1, signed, theirs, ours), other.ops[0])), client.ErrUnproven)
 	elsewhere := none.Next(1, signed, ours, theirs)
 	elsewhere.Statement.Next[0]++
-	require.ErrorContains(t, a.takeHandOver(message(elsewhere, o)), "other signers")
-	require.NoError(t, a.takeHandOver(message(last, o)))
-	require.ErrorIs(t, a.takeHandOver(message(last, o)), ErrKnown)
+	require.ErrorContains(t, o.handle(gossip.HandOver, message(elsewhere, o)), "other signers")
+	require.NoError(t, o.handle(gossip.HandOver, message(last, o)))
+	require.ErrorIs(t, o.handle(gossip.HandOver, message(last, o)), ErrKnown)
 }

@@ -34,7 +34,7 @@ func TestAgreedTimeInTheFuture(t *testing.T) {
 		o.start()
 	}
 	c.goesOn(2)
-	agreed := c.ops[0].rotation.stores.blocks.LoadBlockMeta(2).Header.Time
+	agreed := c.ops[0].rotation.app.stores.Blocks.LoadBlockMeta(2).Header.Time
 	require.Greater(t, time.Until(agreed), 30*time.Minute, "votes do not carry the time of the rotation's clock")
 
 	wrong.Store(false)

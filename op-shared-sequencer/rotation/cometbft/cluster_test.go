@@ -9,14 +9,18 @@ import (
 	"testing"
 	"time"
 
+	cmtcrypto "github.com/cometbft/cometbft/crypto"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/freeport"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/gossip"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/signing"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
@@ -27,6 +31,7 @@ import (
 //	a leader that stops costs one turn, then next to nothing       TestLeaderGone, TestLeaderDies
 //	a leader with nothing to propose costs little, without blame   TestPass
 //	a leader that lies is refused, and the set goes on             TestLies
+//	nothing runs before an envelope that a leader has read         TestDishonestOperatorAndEnvelopes
 //	a block or message in a second encoding harms nobody           TestBlockInTwoForms, TestOneEncoding
 //	block times in the future do not halt the set                  TestAgreedTimeInTheFuture
 //	who signs or votes twice is found out, with evidence           TestEquivocation, TestVotesTwice
@@ -76,7 +81,8 @@ type operator struct {
 	addr    string // the address it listens on
 	peers   []string
 	ledger  *memLedger
-	prepare func(*fakeMachine, *Config) // called at each start
+	prepare func(*fakeMachine, *Config)         // called at each start
+	wrap    func(*fakeMachine) rotation.Machine // may be nil
 
 	machine  *fakeMachine
 	rotation *Rotation
@@ -175,7 +181,11 @@ func (o *operator) tryOpen() error {
 	if o.prepare != nil {
 		o.prepare(o.machine, &cfg)
 	}
-	r, err := New(cfg, o.machine)
+	var m rotation.Machine = o.machine
+	if o.wrap != nil {
+		m = o.wrap(o.machine)
+	}
+	r, err := New(cfg, m)
 	if err == nil {
 		o.rotation = r
 	}
@@ -316,4 +326,18 @@ func (c *cluster) byAddress(a common.Address) *operator {
 	}
 	c.t.Fatalf("no operator %s", a)
 	return nil
+}
+
+// row returns what the operator's node does with a kind of gossip.
+func (o *operator) row(kind gossip.Kind) gossip.Row {
+	rows := o.rotation.app.rows(nil)
+	return rows[slices.IndexFunc(rows, func(r gossip.Row) bool { return r.Kind == kind })]
+}
+
+func (o *operator) handle(kind gossip.Kind, data []byte) error { return o.row(kind).Handle(nil, data) }
+
+func (o *operator) consensusKey() cmtcrypto.PrivKey {
+	_, key, err := signing.LoadKeys(o.dir, signing.Protection{})
+	require.NoError(o.t, err)
+	return key.Key.PrivKey
 }

@@ -5,35 +5,26 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"path/filepath"
-	"strings"
 	"time"
 
 	cmtcfg "github.com/cometbft/cometbft/config"
 	"github.com/cometbft/cometbft/crypto/ed25519"
-	"github.com/cometbft/cometbft/p2p"
 	"github.com/cometbft/cometbft/types"
+	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/log"
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/gossip"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/keygen"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
-)
-
-// Operators with other values than these disagree.
-const (
-	// maxSubblockBytes bounds an encoded signed subblock.
-	maxSubblockBytes = 16 << 20
-	// maxBlockChanges is how many transactions follow a subblock: approvals of changes, and an update.
-	maxBlockChanges = 16
-	// maxBlockBytes has room for a subblock, the changes, a commit of the largest set, and evidence.
-	maxBlockBytes = 18 << 20
 )
 
 // Config of an operator's rotation. Optional fields that are zero have their defaults.
@@ -89,8 +80,8 @@ type Config struct {
 	OnBehind func(behind bool)
 	// OnHeld receives why this node signs nothing until it is restarted, and what to do. It is called at most once. Optional.
 	OnHeld func(reason string)
-	// OnParams receives the agreed parameters, which the machine has to follow: in New, and between two slots when they
-	// change. It is not called while the set is at protocol version 1.
+	// OnParams receives the agreed parameters: in New, and between two slots when they change. A machine that is not
+	// rotation.Drivable learns them only so. It is not called while the set is at protocol version 1.
 	OnParams func(protocol.Params)
 	// OnRatifiable receives after each height whether an amendment has its approvals, or the registry has news. The machine then has to
 	// seal the slot in its next turn, since only that subblock can carry them. Optional.
@@ -121,6 +112,16 @@ type Config struct {
 
 // Intercept has f replace the transactions of each block that this operator proposes. It is for tests of operators that lie.
 func (c *Config) Intercept(f func(height uint64, txs [][]byte) [][]byte) { c.intercept = f }
+
+// Lane is what the rotation does for encrypted bundles; *lane.Lane in production, which explains the methods.
+type Lane interface {
+	SetOperators(members []keygen.Member)
+	Vote() (wanted bool, data []byte)
+	Heard(operator common.Address, wanted bool, data []byte)
+	Round(round int, empty func(round int) bool)
+	Waiting() [][]byte
+	VoteBytes() int
+}
 
 // Timeouts of the agreement. They do not touch safety. Propose, Vote, Short, Gone, Misses and Signs
 // should be the same at every operator, so that all give a leader the same time.
@@ -219,14 +220,8 @@ func (c *Config) Check() error {
 	if _, _, err := net.SplitHostPort(c.Listen); err != nil {
 		return fmt.Errorf("consensus: address to listen on %q must be host:port: %w", c.Listen, err)
 	}
-	peers, _, err := splitFollowers(c.Peers)
-	if err != nil {
+	if err := gossip.CheckPeers(c.Peers); err != nil {
 		return err
-	}
-	for _, p := range peers {
-		if _, _, err := splitPeer(p); err != nil {
-			return err
-		}
 	}
 	t := c.Timeouts
 	if t.Propose <= t.Margin || t.Short >= t.Propose || t.Margin <= 0 || t.Short <= 0 || t.Vote <= 0 || t.Lead < 0 || t.Call <= 0 {
@@ -236,15 +231,6 @@ func (c *Config) Check() error {
 		return fmt.Errorf("consensus: gossip limits %+v must be positive, and a peer must be able to send one message a second", g)
 	}
 	return nil
-}
-
-// splitPeer splits nodeID@host:port.
-func splitPeer(peer string) (p2p.ID, string, error) {
-	id, addr, ok := strings.Cut(peer, "@")
-	if _, _, err := net.SplitHostPort(addr); !ok || err != nil || len(id) != 2*p2p.IDByteLength || strings.ToLower(id) != id {
-		return "", "", fmt.Errorf("consensus: peer %.100q must be nodeID@host:port, with a node ID of 40 hex digits", peer)
-	}
-	return p2p.ID(id), addr, nil
 }
 
 // cometConfig returns CometBFT's configuration. With CometBFT's defaults the agreement on a subblock
@@ -281,10 +267,10 @@ func (c *Config) cometConfig() *cmtcfg.Config {
 	conf.Mempool.Recheck = false
 
 	k := conf.Consensus
-	// app.enterStep sets the timeouts of each round.
-	k.TimeoutPropose, k.TimeoutProposeDelta = c.Timeouts.Propose, 0
-	k.TimeoutPrevote, k.TimeoutPrevoteDelta = c.Timeouts.Vote, 0
-	k.TimeoutPrecommit, k.TimeoutPrecommitDelta = c.Timeouts.Vote, 0
+	// These count only without cometbft-patches, which ask app.Timeout.
+	k.TimeoutPropose, k.TimeoutProposeDelta = c.Timeouts.Propose, c.Timeouts.Propose/4
+	k.TimeoutPrevote, k.TimeoutPrevoteDelta = c.Timeouts.Vote, c.Timeouts.Vote/4
+	k.TimeoutPrecommit, k.TimeoutPrecommitDelta = c.Timeouts.Vote, c.Timeouts.Vote/4
 	k.TimeoutCommit = 0 // app.pace sets it at each commit
 	k.SkipTimeoutCommit = false
 	k.PeerGossipSleepDuration = 2 * time.Millisecond // only without cometbft-patches, which wake the gossip instead
@@ -297,19 +283,9 @@ func (c *Config) cometConfig() *cmtcfg.Config {
 	return conf
 }
 
-// consensusParams never change while a set runs.
-func consensusParams(readiness bool) *types.ConsensusParams {
-	params := types.DefaultConsensusParams()
-	params.Block.MaxBytes = maxBlockBytes
-	if readiness {
-		params.ABCI.VoteExtensionsEnableHeight = 1
-	}
-	return params
-}
-
 // genesisDoc returns the set's genesis in CometBFT's form.
 func genesisDoc(g *operators.Genesis, readiness bool) (*types.GenesisDoc, error) {
-	doc := &types.GenesisDoc{ChainID: g.Set, GenesisTime: g.Time, ConsensusParams: consensusParams(readiness), InitialHeight: 1}
+	doc := &types.GenesisDoc{ChainID: g.Set, GenesisTime: g.Time, ConsensusParams: agreed.ConsensusParams(readiness), InitialHeight: 1}
 	for _, o := range operators.NewSet(g).Operators() {
 		key := ed25519.PubKey(o.ConsensusKey[:])
 		doc.Validators = append(doc.Validators, types.GenesisValidator{Address: key.Address(), PubKey: key, Power: int64(o.Power), Name: o.Name})
@@ -319,5 +295,3 @@ func genesisDoc(g *operators.Genesis, readiness bool) (*types.GenesisDoc, error)
 	}
 	return doc, nil
 }
-
-func (c *Config) path(name string) string { return filepath.Join(c.Dir, name) }

@@ -7,6 +7,10 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/gossip"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/signing"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 )
 
 // An operator comes back with another node key and address, and is later cut off. The other three never restart.
@@ -29,7 +33,7 @@ func TestPeersChange(t *testing.T) {
 	c.start()
 	c.reach(3)
 	moved.stop()
-	require.NoError(t, os.Remove(filepath.Join(moved.dir, nodeKeyFile)))
+	require.NoError(t, os.Remove(filepath.Join(moved.dir, signing.NodeKeyFile)))
 	var err error
 	moved.keys, err = InitKeys(moved.dir)
 	require.NoError(t, err)
@@ -51,13 +55,13 @@ func TestPeersChange(t *testing.T) {
 
 func TestBadPeersChangeNothing(t *testing.T) {
 	var many []string
-	for i := range maxPeers + 1 {
+	for i := range 4*operators.MaxOperators + 1 {
 		many = append(many, fmt.Sprintf("%040x@127.0.0.1:1", i))
 	}
-	var l peerList
-	require.NoError(t, l.set(many[:maxPeers]))
-	require.ErrorContains(t, l.set(many), "one too many")
-	require.ErrorContains(t, l.set([]string{many[0], many[0]}), "there already")
-	require.ErrorContains(t, l.set([]string{many[0], "127.0.0.1:1"}), "nodeID@host:port")
-	require.Len(t, l.all(), maxPeers)
+	l := gossip.NewPeers("", false)
+	require.NoError(t, l.Set(many[:4*operators.MaxOperators]))
+	require.ErrorContains(t, l.Set(many), "one too many")
+	require.ErrorContains(t, l.Set([]string{many[0], many[0]}), "there already")
+	require.ErrorContains(t, l.Set([]string{many[0], "127.0.0.1:1"}), "nodeID@host:port")
+	require.Len(t, l.All(), 4*operators.MaxOperators)
 }

@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"github.com/cometbft/cometbft/p2p"
+	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/gossip"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -28,7 +30,7 @@ func (o *operator) seesDirect(n int) bool {
 	if node == nil {
 		return false
 	}
-	relayed := func(p p2p.Peer) bool { return p.Get(directKey) != true }
+	relayed := func(p p2p.Peer) bool { return p.Get("ConsensusReactor.direct") != true }
 	return len(slices.DeleteFunc(node.Switch().Peers().Copy(), relayed)) == n
 }
 
@@ -70,8 +72,10 @@ func TestBlocksReachWhoHasNoLinkToTheLeader(t *testing.T) {
 			w.proxies[[2]*operator{right, left}].setCut(true)
 			for _, o := range c.ops {
 				o.open()
-				if misleads { // as if the leader withheld its block
-					o.rotation.gossip.direct = func() bool { return true }
+				for _, p := range c.ops {
+					if misleads && p != o { // as if the leader withheld its block
+						o.believesConnected(p)
+					}
 				}
 				require.NoError(t, o.rotation.Start(context.Background()))
 			}
@@ -88,8 +92,18 @@ func TestBlocksReachWhoHasNoLinkToTheLeader(t *testing.T) {
 	}
 }
 
-func TestDirectIsOneByte(t *testing.T) {
-	for _, data := range [][]byte{nil, {2}, {1, 0}} {
-		require.ErrorIs(t, keepDirect(nil, data), ErrGarbage)
-	}
+// phantom is a connection that does not exist.
+type phantom struct {
+	p2p.Peer
+	id p2p.ID
+}
+
+func (p phantom) ID() p2p.ID    { return p.id }
+func (phantom) IsRunning() bool { return true }
+
+func (o *operator) believesConnected(to *operator) {
+	id := p2p.ID("phantom of " + to.name)
+	greeting, err := crypto.Sign(gossip.GreetingDigest(o.genesis.ID(), id).Bytes(), to.key)
+	require.NoError(o.t, err)
+	require.NoError(o.t, o.row(gossip.Greeting).Handle(phantom{id: id}, greeting))
 }

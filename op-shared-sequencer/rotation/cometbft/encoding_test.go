@@ -59,7 +59,7 @@ func (c *cluster) goesOn(height int64) {
 }
 
 func (o *operator) committed(height int64) types.BlockID {
-	return o.rotation.stores.blocks.LoadBlockMeta(height).BlockID
+	return o.rotation.app.stores.Blocks.LoadBlockMeta(height).BlockID
 }
 
 // holds waits until the node has handled all of these parts, or has left their round.
@@ -105,7 +105,7 @@ func TestBlockInTwoForms(t *testing.T) {
 			id := z.propose(block, forms.others.of(t, block), z.honest[:2]...)
 			z.vote(block.Height, id, z.honest...)
 			c.goesOn(block.Height)
-			stored := z.honest[2].rotation.stores.blocks.LoadBlock(block.Height)
+			stored := z.honest[2].rotation.app.stores.Blocks.LoadBlock(block.Height)
 			require.Equal(t, canonical.of(t, stored).Header(), z.honest[2].committed(block.Height).PartSetHeader)
 			c.same()
 		})

@@ -3,6 +3,7 @@ package cometbft
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/signing"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -51,12 +53,12 @@ func TestRestartMidSlot(t *testing.T) {
 	c.advance(6)
 	c.same()
 	a, b := c.ops[0].rotation.app.current(), o.rotation.app.current()
-	for a.height != b.height {
+	for a.Height != b.Height {
 		a, b = c.ops[0].rotation.app.current(), o.rotation.app.current()
 	}
-	ea, err := a.encode(nil)
+	ea, err := a.Encode(nil)
 	require.NoError(t, err)
-	eb, err := b.encode(nil)
+	eb, err := b.Encode(nil)
 	require.NoError(t, err)
 	require.Equal(t, ea, eb, "the state after a replay is that of an operator that never stopped")
 }
@@ -136,7 +138,7 @@ func TestWrongData(t *testing.T) {
 	p.ledger = &memLedger{}
 	require.ErrorContains(t, p.tryOpen(), "votes with", "another operator's vote key")
 
-	require.NoError(t, os.Remove(filepath.Join(o.dir, voteStateFile)))
+	require.NoError(t, os.Remove(filepath.Join(o.dir, signing.VoteStateFile)))
 	require.ErrorContains(t, o.tryOpen(), "could vote twice")
 }
 
@@ -150,7 +152,9 @@ func TestLostVotes(t *testing.T) {
 	}{
 		"the log of the votes": {
 			func(o *operator) []string { return []string{filepath.Join(o.dir, "data", "cs.wal")} }, "make an empty file in its place",
-			func(o *operator) error { return touch(filepath.Join(o.dir, "data", "cs.wal", "wal")) },
+			func(o *operator) error {
+				return errors.Join(os.MkdirAll(filepath.Join(o.dir, "data", "cs.wal"), 0o700), os.WriteFile(filepath.Join(o.dir, "data", "cs.wal", "wal"), nil, 0o600))
+			},
 		},
 		"what was signed": {
 			func(o *operator) []string { return []string{o.signed()} }, "could sign two subblocks",
@@ -188,7 +192,7 @@ func TestStopWhileLogIsRotated(t *testing.T) {
 	o.start()
 	c.reach(5)
 	o.stop()
-	wal := filepath.Join(o.dir, walDir, "wal")
+	wal := filepath.Join(o.dir, "data/cs.wal", "wal")
 	require.NoError(t, os.Rename(wal, wal+".000"))
 
 	votes := t.TempDir() // it may also go on from a snapshot
@@ -202,13 +206,13 @@ func TestStopWhileLogIsRotated(t *testing.T) {
 	c.reach(10)
 }
 
-func (o *operator) signed() string { return filepath.Join(o.dir, signerStateFile) }
+func (o *operator) signed() string { return filepath.Join(o.dir, signing.SignerStateFile) }
 
 // An operator whose keys have voted with another directory can start here, also when it is killed before
 // it votes. One that has voted without an operator key can add one.
 func TestVotesFromElsewhere(t *testing.T) {
 	c, o := alone(t, nil)
-	key, err := os.ReadFile(filepath.Join(o.dir, voteKeyFile))
+	key, err := os.ReadFile(filepath.Join(o.dir, signing.VoteKeyFile))
 	require.NoError(t, err)
 	o.dir = t.TempDir()
 	_, err = ImportKeys(o.dir, key, []byte(`{"height":"1","round":0,"step":1}`), "", Protection{})
@@ -220,7 +224,9 @@ func TestVotesFromElsewhere(t *testing.T) {
 	require.NoFileExists(t, o.signed())
 	o.prepare = nil
 	o.open()
-	require.EqualValues(t, 3, o.rotation.app.signer.Height())
+	signer, err := o.rotation.app.keys.Subblocks()
+	require.NoError(t, err)
+	require.EqualValues(t, 3, signer.Height())
 	require.Zero(t, c.top())
 }
 
@@ -315,4 +321,24 @@ func TestPruning(t *testing.T) {
 
 	o.ledger.forget(o.ledger.len() - 10)
 	require.ErrorContains(t, o.tryOpen(), "the ones between are needed")
+}
+
+// A node sweeps what it finds at its start, and goes on from swept stores.
+func TestSweepAtStart(t *testing.T) {
+	c := newCluster(t, 1, 1)
+	c.pace.interval = time.Microsecond
+	o := c.ops[0]
+	o.prepare = func(_ *fakeMachine, cfg *Config) { cfg.KeepHeights = 20 }
+	o.start()
+	c.reach(retainEvery + 2)
+	for range 2 {
+		o.stop()
+		o.start()
+		c.wait("the sweep", func() bool {
+			there, err := o.rotation.app.stores.Database("blockstore").Has(fmt.Appendf(nil, "EC:%d", retainEvery/2))
+			return err == nil && !there
+		})
+		c.advance(3)
+	}
+	c.same()
 }

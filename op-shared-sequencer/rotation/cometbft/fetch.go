@@ -3,28 +3,28 @@ package cometbft
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"path/filepath"
 	"time"
 
-	"github.com/cometbft/cometbft/p2p"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/log"
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/gossip"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/signing"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/snapshot"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/snapshot/attest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft/internal/attest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
 // Errors of Fetch.
 var (
 	ErrTooFew    = attest.ErrTooFew
 	ErrUntrusted = attest.ErrUntrusted
-	ErrNotBehind = errors.New("this operator needs no snapshot")
-	ErrTooLarge  = errors.New("the snapshot is too large")
+	ErrNotBehind = snapshot.ErrNotBehind
+	ErrTooLarge  = snapshot.ErrTooLarge
 )
 
 // DefaultPatience is the default of FetchConfig.Patience.
@@ -44,59 +44,31 @@ type FetchConfig struct {
 	Clock    clock.Clock // optional
 }
 
-const (
-	// maxAge is how far behind the peers a fetch may end. They keep heights much longer.
-	maxAge      = 5 * time.Minute
-	reportEvery = 10 * time.Second
-)
-
 // Fetch gets a snapshot from running peers, for the stopped node of dir, whose ledger ends with the agreement
 // own (nil: it has none). It appends the slots from the safe one on to an empty ledger, and makes SharedDirs in the
 // new directory to. It only reads dir. Errors: ErrTooFew, ErrUntrusted, ErrNotBehind, ErrTooLarge, ErrOld.
 func Fetch(ctx context.Context, cfg FetchConfig, dir string, own []byte, led *ledger.Ledger, to string) error {
 	setDefault[clock.Clock](&cfg.Clock, clock.SystemClock)
-	known, err := ledgerState(cfg.Genesis, own)
-	if err != nil {
-		return err
-	}
 	client, err := cfg.newClient(dir)
 	if err != nil {
 		return err
 	}
 	defer client.Close()
-	f := &fetch{cfg: cfg, client: client, ledger: led, auditor: *NewAuditor(cfg.Genesis)}
-	trust := attest.Trust{Known: attest.MembersOf(known.set), Pinned: cfg.Trust}
-	for {
-		offer, err := client.Agree(ctx, attest.Question{Kind: askOffer}, trust)
-		if err != nil {
-			return err
-		}
-		if offer.Newest <= known.height {
-			return fmt.Errorf("%w: its ledger ends with height %d, the peers' with %d", ErrNotBehind, known.height, offer.Newest)
-		}
-		began := cfg.Clock.Now()
-		if err := f.slots(ctx, offer); err != nil {
-			return err
-		}
-		if cfg.Clock.Since(began) < maxAge {
-			break
-		}
-		trust = attest.Trust{Known: offer.Members}
-	}
-	if err := f.checkpoint(ctx, to); err != nil {
+	what := snapshot.Config{Genesis: cfg.Genesis, Trust: cfg.Trust, MaxBytes: cfg.MaxBytes, Log: cfg.Log, Clock: cfg.Clock}
+	if err := snapshot.Fetch(ctx, what, client, own, led, to); err != nil {
 		return err
 	}
 	return CheckCopy(dir, to)
 }
 
 func (c *FetchConfig) newClient(dir string) (*attest.Client, error) {
-	key := new(p2p.NodeKey)
-	if err := readJSON(filepath.Join(dir, nodeKeyFile), key); err != nil {
-		return nil, fmt.Errorf("consensus keys in %s: %w", dir, err)
+	key, err := signing.ReadNodeKey(dir)
+	if err != nil {
+		return nil, err
 	}
 	var others []string // a peers file may name this node
 	for _, p := range c.Peers {
-		id, _, err := splitPeer(p)
+		id, _, err := gossip.SplitPeer(p)
 		if err != nil {
 			return nil, err
 		}
@@ -111,65 +83,39 @@ func (c *FetchConfig) newClient(dir string) (*attest.Client, error) {
 	})
 }
 
-// fetch is a call of Fetch.
-type fetch struct {
-	cfg     FetchConfig
-	client  *attest.Client
-	ledger  *ledger.Ledger
-	auditor Auditor // after the slots so far
-	next    uint64  // the first height that is missing; 0 at the beginning
+// WriteCheckpoint makes SharedDirs in the new directory to, from which a node goes on after the slot with this
+// agreement. It reads the slot's last block from dir, whose node may run. It can fail while that node
+// compacts its store, and can be called again then.
+func WriteCheckpoint(dir string, agreement []byte, to string) error {
+	return snapshot.WriteCheckpoint(dir, agreement, to)
 }
 
-// slots appends pages to the ledger until it has the offer's newest slot.
-func (f *fetch) slots(ctx context.Context, offer *attest.Offer) error {
-	f.next = cmp.Or(f.next, offer.Safe)
-	var reported time.Time
-	for f.next <= offer.Newest {
-		if f.cfg.Clock.Since(reported) >= reportEvery {
-			reported = f.cfg.Clock.Now()
-			f.cfg.Log.Info("Fetching agreed slots", "height", f.next, "to", offer.Newest)
-		}
-		records, err := f.page(ctx, offer.Newest)
-		if err != nil {
-			return fmt.Errorf("slots from height %d: %w", f.next, err)
-		}
-		for _, r := range records {
-			if err := f.ledger.Adopt(ctx, r); err != nil {
-				return err
-			}
-			f.next = endHeight(r.Agreement) + 1
-			if f.ledger.Stats().Bytes > f.cfg.MaxBytes {
-				return fmt.Errorf("%w: more than %d bytes at height %d of %d", ErrTooLarge, f.cfg.MaxBytes, f.next-1, offer.Newest)
-			}
-		}
-	}
-	return nil
+// Surveyed is a peer's announcement, or why there is none.
+type Surveyed struct {
+	Peer     string // nodeID@host:port
+	Operator common.Address
+	protocol.Announcement
+	Err error
 }
 
-func (f *fetch) page(ctx context.Context, to uint64) (records []*ledger.Record, _ error) {
-	err := f.client.Get(ctx, attest.Question{Kind: askPage, From: f.next, To: to}, func(digest common.Hash, content []byte) (err error) {
-		auditor := f.auditor // a bad page leaves no trace
-		if records, err = decodePage(content, digest, &auditor); err == nil {
-			f.auditor = auditor
-		}
-		return err
-	})
-	return records, err
-}
-
-// checkpoint fetches the last block of the ledger's newest slot, and writes CometBFT's stores.
-func (f *fetch) checkpoint(ctx context.Context, dir string) error {
-	agreement, err := f.ledger.Agreement()
+// Survey asks running peers for their announcements, in the name of the stopped node of dir. It only reads dir.
+func Survey(ctx context.Context, cfg FetchConfig, dir string) ([]Surveyed, error) {
+	setDefault[clock.Clock](&cfg.Clock, clock.SystemClock)
+	client, err := cfg.newClient(dir)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	var c *checkpoint
-	err = f.client.Get(ctx, attest.Question{Kind: askBlock, From: f.next - 1}, func(_ common.Hash, content []byte) (err error) {
-		c, err = newCheckpoint(agreement, content)
-		return err
-	})
-	if err != nil {
-		return fmt.Errorf("the block of height %d: %w", f.next-1, err)
+	defer client.Close()
+	var out []Surveyed
+	for _, said := range snapshot.Survey(ctx, client) {
+		s := Surveyed{Peer: said.Peer, Operator: said.Signer, Err: said.Err}
+		if s.Err == nil {
+			var a *protocol.Announcement
+			if a, s.Err = protocol.DecodeAnnouncement(said.Content); s.Err == nil {
+				s.Announcement = *a
+			}
+		}
+		out = append(out, s)
 	}
-	return c.write(dir)
+	return out, nil
 }

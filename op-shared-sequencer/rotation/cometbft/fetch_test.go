@@ -3,19 +3,14 @@ package cometbft
 import (
 	"bytes"
 	"context"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	abci "github.com/cometbft/cometbft/abci/types"
-	"github.com/cometbft/cometbft/types"
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/rlp"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
@@ -36,11 +31,11 @@ func (c *cluster) newLedger() *ledger.Ledger {
 const testSafeSlot = 2
 
 // trueLane is large, so that some dozen slots need several pages.
-var trueLane = bytes.Repeat([]byte("lane"), pageBytes/80)
+var trueLane = bytes.Repeat([]byte("lane"), 1<<20/80)
 
 // serves gives the operator a real ledger, whose slots have this state of the lane.
-func (o *operator) serves(lane []byte) (led *ledger.Ledger, behind *atomic.Bool) {
-	led = o.newLedger()
+func (o *operator) serves(lane []byte) (behind *atomic.Bool) {
+	led := o.newLedger()
 	behind = new(atomic.Bool)
 	o.prepare = func(m *fakeMachine, cfg *Config) {
 		cfg.Ledger = led
@@ -53,7 +48,7 @@ func (o *operator) serves(lane []byte) (led *ledger.Ledger, behind *atomic.Bool)
 			return led.Append(context.Background(), &ledger.Record{Subblocks: m.ledger.slots[m.ledger.len()-1], Agreement: m.Agreed(), Lane: lane})
 		}
 	}
-	return led, behind
+	return behind
 }
 
 // hasty is a clock without pauses between attempts.
@@ -100,9 +95,9 @@ func TestComeBack(t *testing.T) {
 	c.patient = 3 * patience
 	liar, a, b, absent := c.ops[0], c.ops[1], c.ops[2], c.ops[3]
 	liar.serves(bytes.ToUpper(trueLane))
-	_, current := a.serves(trueLane)
+	current := a.serves(trueLane)
 	b.serves(trueLane)
-	_, behind := absent.serves(trueLane)
+	behind := absent.serves(trueLane)
 	var keepFrom atomic.Uint64
 	for _, o := range c.ops {
 		serve := o.prepare
@@ -126,7 +121,7 @@ func TestComeBack(t *testing.T) {
 	few.Clock = hasty{clock.SystemClock}
 	require.ErrorIs(t, absent.fetch(few, a), ErrTooFew)
 	small := c.from(a, b)
-	small.MaxBytes = pageBytes
+	small.MaxBytes = 1 << 20
 	require.ErrorIs(t, absent.fetch(small, a), ErrTooLarge)
 	require.NoError(t, absent.fetch(c.from(liar, a, b), a))
 
@@ -172,87 +167,4 @@ func TestFetchAfterChanges(t *testing.T) {
 	c.advance(4)
 	fresh.sameVotersAsLibrary()
 	c.same()
-}
-
-// Whatever a peer changes or cuts off in its answers is refused, or makes no difference.
-func TestDamagedAnswers(t *testing.T) {
-	c := newCluster(t, 1, 1)
-	o := c.ops[0]
-	led, _ := o.serves([]byte("lane"))
-	o.start()
-	c.reach(7)
-	_, block, err := loadBlock(o.rotation.stores.open["blockstore"], 6)
-	require.NoError(t, err)
-	o.stop()
-	digest, content, err := readPage(led, 1, 6)
-	require.NoError(t, err)
-	require.LessOrEqual(t, uint64(len(content)), digest.Limit)
-	records, err := decodePage(content, digest.Hash, NewAuditor(c.genesis))
-	require.NoError(t, err)
-	good, err := newCheckpoint(records[1].Agreement, block)
-	require.NoError(t, err)
-	_, err = newCheckpoint(records[0].Agreement, block)
-	require.ErrorContains(t, err, "agreed is")
-
-	rng := rand.New(rand.NewPCG(1, 2))
-	damage := func(data []byte, try func(damaged []byte)) {
-		for i := 0; i < len(data); i += 1 + rng.IntN(4) {
-			try(data[:i])
-			flipped := slices.Clone(data)
-			flipped[i] ^= 1 << rng.IntN(8)
-			try(flipped)
-		}
-	}
-	damage(content, func(damaged []byte) {
-		if got, err := decodePage(damaged, digest.Hash, NewAuditor(c.genesis)); err == nil {
-			require.Equal(t, records, got)
-		}
-	})
-	damage(block, func(damaged []byte) {
-		if got, err := newCheckpoint(records[1].Agreement, damaged); err == nil {
-			require.Equal(t, good.parts.Header(), got.parts.Header())
-			require.Equal(t, good.votes.ToProto(), got.votes.ToProto())
-		}
-	})
-}
-
-func TestPruned(t *testing.T) {
-	says := func(bases ...uint64) bool {
-		var answers [][]byte
-		for _, base := range bases {
-			answers = append(answers, rlp.AppendUint64(nil, base))
-		}
-		return pruned(10, answers)
-	}
-	require.False(t, says())
-	require.False(t, says(10, 10, 999))
-	require.True(t, says(11, 11, 0))
-}
-
-// An operator votes twice at a height before another node's snapshot. That node cannot verify the evidence,
-// so it does not vote for it, and follows when the set agrees on it.
-func TestEvidenceBeforeTheSnapshot(t *testing.T) {
-	c := newCluster(t, 2, 1)
-	o, fresh := c.ops[0], c.ops[1]
-	o.serves(trueLane)
-	o.start()
-	c.reach(7)
-	require.NoError(t, fresh.fetch(c.from(o), o))
-
-	const height = 2
-	at := o.rotation.stores.blocks.LoadBlockMeta(height).Header.Time
-	twice, err := types.NewMockDuplicateVoteEvidenceWithValidator(height, at, types.MockPV{PrivKey: o.rotation.votes.Key.PrivKey}, c.genesis.Set)
-	require.NoError(t, err)
-	require.NoError(t, o.rotation.node.Load().EvidencePool().AddEvidence(twice))
-	c.wait("the set agrees on the evidence", func() bool { return len(o.rotation.Evidence().Votes) > 0 })
-
-	fresh.open()
-	refused := fresh.rotation.app.check(fresh.rotation.app.current(), &abci.RequestProcessProposal{Txs: [][]byte{{}}, Misbehavior: twice.ABCI()})
-	require.ErrorContains(t, refused.err, "evidence")
-	require.NoError(t, fresh.rotation.Start(context.Background()))
-	c.advance(3)
-	require.NotEmpty(t, fresh.rotation.Evidence().Votes)
-	other, err := types.NewMockDuplicateVoteEvidence(height, at, c.genesis.Set)
-	require.NoError(t, err)
-	require.NoError(t, fresh.rotation.node.Load().EvidencePool().AddEvidence(other), "an error disconnects the peer that sent it")
 }

@@ -56,7 +56,7 @@ func TestFollowerGetsNoBundles(t *testing.T) {
 	require.NoError(t, op.rotation.Broadcast([]byte("bundle")))
 	require.NoError(t, op.rotation.BroadcastSubmission([]byte("submission")))
 	require.NoError(t, op.rotation.BroadcastCancel([]byte("cancellation")))
-	require.NoError(t, op.rotation.gossip.broadcast(kindEnvelope, []byte("envelope")))
+	require.NoError(t, op.rotation.BroadcastEnvelope([]byte("envelope")))
 	shadow.rotation.SendThrottle([]byte("shadow's throttle"))
 	require.NoError(t, shadow.rotation.BroadcastSubmission([]byte("passed on")))
 	follower.rotation.SendThrottle([]byte("throttle"))
@@ -69,7 +69,7 @@ func TestFollowerGetsNoBundles(t *testing.T) {
 	require.Empty(t, heard[2].all())
 
 	require.NoError(t, op.rotation.SetPeers(op.peers[:1]))
-	require.False(t, op.rotation.trusted(p2p.ID(follower.keys.NodeID)), "not even until it is disconnected")
+	require.False(t, op.rotation.app.peers.Trusted(p2p.ID(follower.keys.NodeID)), "not even until it is disconnected")
 	require.ErrorContains(t, op.rotation.SetPeers([]string{FollowerPrefix + op.peers[0]}), "40 hex digits")
 
 	// A follower that cannot commit learns how far the set is ahead.
@@ -78,9 +78,4 @@ func TestFollowerGetsNoBundles(t *testing.T) {
 	follower.machine.mu.Lock()
 	defer follower.machine.mu.Unlock()
 	c.wait("the follower to lag", func() bool { return follower.rotation.Lag() > 5 })
-}
-
-func TestAThirdCannotClaimALag(t *testing.T) {
-	require.EqualValues(t, 7, reached([]claim{{7, 1}, {1000, 1}, {6, 1}}, 3))
-	require.Zero(t, reached([]claim{{1000, 1}, {0, 2}}, 3))
 }

@@ -6,13 +6,11 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"testing"
-	"time"
 
-	"github.com/cometbft/cometbft/crypto/ed25519"
-	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
-	"github.com/cometbft/cometbft/types"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/signing"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
 
@@ -43,10 +41,9 @@ func (w *watched) holds() string {
 }
 
 func (w *watched) signed() bool {
-	g := w.rotation.app.guard
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.signed || w.turns.Load() > 0
+	_, key, err := signing.LoadKeys(w.dir, signing.Protection{})
+	require.NoError(w.t, err)
+	return key.LastSignState.Signature != nil || w.turns.Load() > 0 // the guard erases that of an old copy
 }
 
 // leads waits until the operator, which does not refuse, has led an agreed subblock.
@@ -113,7 +110,10 @@ func TestOldCopyInHaltedSet(t *testing.T) {
 	require.NoError(t, os.CopyFS(dir, os.DirFS(o.dir)))
 	o.start()
 	peer.start()
-	c.wait("the peer has its vote", func() bool { return peer.rotation.app.lastVotes.get(voterOf(o.keys.ConsensusKey)) != nil })
+	c.wait("the peer has its vote", func() bool {
+		read := peer.rotation.app.rounds.newest.Load()
+		return read != nil && read.voted[agreed.VoterOf(o.keys.ConsensusKey)]
+	})
 	o.stop()
 
 	o.dir = dir
@@ -134,9 +134,9 @@ func TestStartedTwice(t *testing.T) {
 			c := newCluster(t, 5, 4, atVersion2, leisurely)
 			one, two := watch(c.ops[3]), watch(c.ops[4])
 			two.key = one.key
-			key, err := os.ReadFile(filepath.Join(one.dir, voteKeyFile))
+			key, err := os.ReadFile(filepath.Join(one.dir, signing.VoteKeyFile))
 			require.NoError(t, err)
-			require.NoError(t, os.WriteFile(filepath.Join(two.dir, voteKeyFile), key, 0o600))
+			require.NoError(t, os.WriteFile(filepath.Join(two.dir, signing.VoteKeyFile), key, 0o600))
 			if name == "they are not" {
 				one.peers, two.peers = one.peers[:3], two.peers[:3]
 			}
@@ -153,55 +153,4 @@ func TestStartedTwice(t *testing.T) {
 			c.noEvidence()
 		})
 	}
-}
-
-// Only a real signature that the records lack stops a node. Its keys refuse that place afterwards, also after a restart.
-func TestGuard(t *testing.T) {
-	c := newCluster(t, 1, 1, atVersion2)
-	o := watch(c.ops[0])
-	o.open()
-	vote := func(round int32, kind cmtproto.SignedMsgType) *cmtproto.Vote {
-		return &cmtproto.Vote{Type: kind, Height: 5, Round: round, Timestamp: c.genesis.Time, ValidatorAddress: o.rotation.votes.Key.Address}
-	}
-	sign := func(v *cmtproto.Vote) error { return o.rotation.app.guard.SignVote(c.genesis.Set, v) }
-	tell := func(v *cmtproto.Vote, sign func([]byte) ([]byte, error)) error {
-		v.Signature, _ = sign(types.VoteSignBytes(c.genesis.Set, v))
-		data, err := v.Marshal()
-		require.NoError(t, err)
-		return o.rotation.app.takeVote(data)
-	}
-	key := o.rotation.votes.Key.PrivKey
-	require.NoError(t, sign(vote(1, cmtproto.PrevoteType)))
-	require.NoError(t, tell(vote(1, cmtproto.PrevoteType), key.Sign))
-	require.Error(t, tell(vote(2, cmtproto.PrevoteType), ed25519.GenPrivKey().Sign))
-	require.Error(t, o.rotation.app.takeVote([]byte{1, 2, 3}))
-	earlier := vote(9, cmtproto.PrevoteType)
-	earlier.Timestamp = earlier.Timestamp.Add(-time.Second)
-	require.NoError(t, tell(earlier, key.Sign), "of an earlier set")
-	o.rotation.app.guard.sawTwin()
-	require.Nil(t, o.reason.Load())
-
-	require.NoError(t, tell(vote(2, cmtproto.PrevoteType), key.Sign))
-	o.holds()
-	require.ErrorIs(t, sign(vote(3, cmtproto.PrevoteType)), errHeld)
-	require.ErrorIs(t, o.rotation.app.guard.SignProposal(c.genesis.Set, &cmtproto.Proposal{Height: 6}), errHeld)
-
-	o.stop()
-	o.open()
-	require.NoError(t, tell(vote(2, cmtproto.PrevoteType), key.Sign))
-	require.Error(t, sign(vote(2, cmtproto.PrevoteType)))
-	require.NoError(t, sign(vote(2, cmtproto.PrecommitType)))
-	require.EqualValues(t, 6, o.rotation.app.signer.Height())
-
-	o.stop()
-	o.open()
-	o.rotation.app.guard.sawTwin()
-	require.Contains(t, o.holds(), "another node")
-
-	o.stop()
-	o.open()
-	other := vote(2, cmtproto.PrecommitType)
-	other.Timestamp = other.Timestamp.Add(time.Second)
-	require.NoError(t, tell(other, key.Sign))
-	o.holds()
 }

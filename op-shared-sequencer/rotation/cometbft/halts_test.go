@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -20,7 +21,7 @@ func TestOversizedSubblocksAreNotSigned(t *testing.T) {
 			m.onPropose = func(_ context.Context, height int) error {
 				m.content = make([]byte, 100)
 				if height == 5 && !done.Swap(true) {
-					m.content = make([]byte, maxSubblockBytes)
+					m.content = make([]byte, agreed.MaxSubblockBytes)
 					oversized.Add(1)
 				}
 				return nil
@@ -44,9 +45,9 @@ func TestOneOperatorKeepsNoChainOut(t *testing.T) {
 	for range 30 {
 		c.advance(1)
 		for _, o := range c.ops {
-			require.Equal(t, []sequence.ChainID{901, 902}, o.rotation.app.quorumReady(), o.name)
+			require.Equal(t, []sequence.ChainID{901, 902}, o.rotation.app.part.Ready(), o.name)
 		}
 	}
 	c.ops[1].stop()
-	c.wait("the chain lacks a quorum", func() bool { return len(c.ops[2].rotation.app.quorumReady()) == 1 })
+	c.wait("the chain lacks a quorum", func() bool { return len(c.ops[2].rotation.app.part.Ready()) == 1 })
 }

@@ -16,6 +16,8 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/signing"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -29,22 +31,15 @@ type counts struct {
 	NoMetrics
 	mu       sync.Mutex
 	rejected map[string]int
-	gossip   map[string]int
 	rounds   []int32
 }
 
-func newCounts() *counts { return &counts{rejected: map[string]int{}, gossip: map[string]int{}} }
+func newCounts() *counts { return &counts{rejected: map[string]int{}} }
 
 func (c *counts) Rejected(reason string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.rejected[reason]++
-}
-
-func (c *counts) Gossip(outcome string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.gossip[outcome]++
 }
 
 func (c *counts) Committed(_ uint64, round int32, _ time.Duration) {
@@ -57,12 +52,6 @@ func (c *counts) of(reason string) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.rejected[reason]
-}
-
-func (c *counts) heard(outcome string) int {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.gossip[outcome]
 }
 
 // liar tells one kind of lie in its turns.
@@ -138,7 +127,7 @@ func (l *liar) intercept(height uint64, txs [][]byte) [][]byte {
 		return append(sign(height, 1, l.key), []byte{7})
 	case "changes galore":
 		txs := sign(height, 1, l.key)
-		for range maxBlockChanges + 1 {
+		for range agreed.MaxCarried + 1 {
 			txs = append(txs, []byte{7})
 		}
 		return txs
@@ -265,9 +254,9 @@ func TestVotesTwice(t *testing.T) {
 	c := newCluster(t, 5, 4)
 	one, two := c.ops[3], c.ops[4]
 	two.key = one.key
-	key, err := os.ReadFile(filepath.Join(one.dir, voteKeyFile))
+	key, err := os.ReadFile(filepath.Join(one.dir, signing.VoteKeyFile))
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(filepath.Join(two.dir, voteKeyFile), key, 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(two.dir, signing.VoteKeyFile), key, 0o600))
 	for _, o := range c.ops[:4] {
 		o.prepare = func(m *fakeMachine, cfg *Config) {
 			cfg.unguarded = true

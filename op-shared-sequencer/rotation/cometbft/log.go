@@ -9,6 +9,8 @@ import (
 
 	cmtlog "github.com/cometbft/cometbft/libs/log"
 	"github.com/ethereum/go-ethereum/log"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/signing"
 )
 
 // consensusFailure begins the line that CometBFT logs when its consensus goroutine ends
@@ -17,35 +19,16 @@ const consensusFailure = "CONSENSUS FAILURE"
 
 // logger writes CometBFT's log to ours, one level lower: CometBFT logs every step of every height
 // at Info, and faults of peers at Error.
-//
-// It also acts on some lines. CometBFT logs that it enters a step in its consensus goroutine, right
-// before it reads how long the step may take. Only there can a timeout be set for a single round.
 type logger struct {
 	to     log.Logger
-	failed func(reason string)                          // called after a consensus failure
-	step   func(step string, height int64, round int32) // called at the steps below; may be nil
-	height int64
-	round  int32
+	failed func(reason string) // called after a consensus failure
 }
-
-// Messages that CometBFT logs when it enters a step.
-const (
-	stepPropose   = "entering propose step"
-	stepPrevote   = "entering prevote wait step"
-	stepPrecommit = "entering precommit wait step"
-)
 
 var _ cmtlog.Logger = (*logger)(nil)
 
-func (l *logger) Debug(msg string, keyvals ...any) {
-	if l.step != nil && (msg == stepPropose || msg == stepPrevote || msg == stepPrecommit) {
-		l.step(msg, l.height, l.round)
-	}
-	l.write(log.LevelTrace, msg, keyvals)
-}
-
-func (l *logger) Info(msg string, keyvals ...any) { l.write(log.LevelDebug, msg, keyvals) }
-func (l *logger) Warn(msg string, keyvals ...any) { l.write(log.LevelInfo, msg, keyvals) }
+func (l *logger) Debug(msg string, keyvals ...any) { l.write(log.LevelTrace, msg, keyvals) }
+func (l *logger) Info(msg string, keyvals ...any)  { l.write(log.LevelDebug, msg, keyvals) }
+func (l *logger) Warn(msg string, keyvals ...any)  { l.write(log.LevelInfo, msg, keyvals) }
 
 func (l *logger) Error(msg string, keyvals ...any) {
 	if strings.HasPrefix(msg, consensusFailure) {
@@ -63,7 +46,7 @@ func (l *logger) Error(msg string, keyvals ...any) {
 	if strings.HasPrefix(msg, "prevote step: state machine rejected") {
 		level = log.LevelDebug // ProcessProposal has logged the reason
 	}
-	if slices.Contains(keyvals, any(errHeld)) {
+	if slices.Contains(keyvals, any(signing.ErrHeld)) {
 		level = log.LevelDebug // the guard has logged the reason
 	}
 	l.write(level, msg, keyvals)
@@ -76,15 +59,5 @@ func (l *logger) write(level slog.Level, msg string, keyvals []any) {
 }
 
 func (l *logger) With(keyvals ...any) cmtlog.Logger {
-	n := *l
-	n.to = l.to.With(keyvals...)
-	for i := 0; i+1 < len(keyvals); i += 2 {
-		switch keyvals[i] {
-		case "height":
-			n.height, _ = keyvals[i+1].(int64)
-		case "round":
-			n.round, _ = keyvals[i+1].(int32)
-		}
-	}
-	return &n
+	return &logger{l.to.With(keyvals...), l.failed}
 }

@@ -21,6 +21,8 @@ import (
 type pacer struct {
 	interval time.Duration
 	base     atomic.Int64 // Unix nanoseconds
+	relaxed  bool         // the set does not make up for lost time
+	top      atomic.Int64
 	slow     atomic.Pointer[paceChange]
 }
 
@@ -42,6 +44,10 @@ func (p *pacer) due(height int) time.Time {
 }
 
 func (p *pacer) committed(height int) {
+	if base := time.Now().Add(-time.Duration(height) * p.interval).UnixNano(); p.relaxed && int64(height) > p.top.Load() {
+		p.top.Store(int64(height))
+		p.base.Store(base)
+	}
 	p.base.CompareAndSwap(0, time.Now().Add(-time.Duration(height)*p.interval).UnixNano())
 }
 
@@ -185,7 +191,7 @@ func (m *fakeMachine) make(salt byte) *sequence.Subblock {
 }
 
 func leaderOf(s *sequence.Subblock) common.Address {
-	return common.Address(s.Steps[0].Transactions[0][:20])
+	return common.Address(s.Steps[len(s.Steps)-1].Transactions[0][:20])
 }
 
 func (m *fakeMachine) Next(context.Context) error { return errors.New("not used") }

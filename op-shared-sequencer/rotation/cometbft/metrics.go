@@ -6,6 +6,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	opmetrics "github.com/ethereum-optimism/optimism/op-service/metrics"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/gossip"
 )
 
 // Metrics receives what happens. Its methods must not block.
@@ -48,25 +51,25 @@ type Votes struct {
 
 // Reasons for the rejection of a proposal.
 const (
-	RejectPass      = "pass"      // the leader passed: no fault
-	RejectMalformed = "malformed" // not a signed subblock within the limits
-	RejectHeight    = "height"    // signed for another height
-	RejectLeader    = "leader"    // not signed by the operator that proposed it
-	RejectChange    = "change"    // has a change that does not fit the set
-	RejectVerify    = "verify"    // the machine refuses it
-	RejectStopping  = "stopping"  // this node is being stopped
+	RejectPass      = "pass"                 // the leader passed: no fault
+	RejectMalformed = agreed.RejectMalformed // not a signed subblock within the limits
+	RejectHeight    = agreed.RejectHeight    // signed for another height
+	RejectLeader    = agreed.RejectLeader    // not signed by the operator that proposed it
+	RejectChange    = agreed.RejectChange    // has a change that does not fit the set
+	RejectVerify    = agreed.RejectVerify    // the machine refuses it
+	RejectStopping  = "stopping"             // this node is being stopped
 )
 
 // Outcomes of gossip.
 const (
-	GossipTaken     = "taken"
-	GossipKnown     = "known"
-	GossipLimited   = "limited" // over the peer's limits
-	GossipQueueFull = "queueFull"
-	GossipRefused   = "refused" // not valid now
-	GossipFault     = "fault"   // not valid, by the peer's fault
-	GossipUnsent    = "unsent"  // the queue to a peer is full
-	GossipCutOff    = "cutOff"  // the peer was disconnected
+	GossipTaken     = gossip.Taken
+	GossipKnown     = gossip.Known
+	GossipLimited   = gossip.Limited // over the peer's limits
+	GossipQueueFull = gossip.QueueFull
+	GossipRefused   = gossip.Refused // not valid now
+	GossipFault     = gossip.Fault   // not valid, by the peer's fault
+	GossipUnsent    = gossip.Unsent  // the queue to a peer is full
+	GossipCutOff    = gossip.CutOff  // the peer was disconnected
 )
 
 // NoMetrics ignores everything.

@@ -144,14 +144,14 @@ func (o *operator) sameVotersAsLibrary() {
 	require.NoError(o.t, err)
 	o.wait("voters at one height", func() bool {
 		theirs, ours := env.ConsensusState.GetState(), o.rotation.app.current()
-		if uint64(theirs.LastBlockHeight) != ours.height {
+		if uint64(theirs.LastBlockHeight) != ours.Height {
 			return false
 		}
-		require.Equal(o.t, theirs.Validators.Hash(), ours.now.Hash())
-		require.Equal(o.t, theirs.NextValidators.Hash(), ours.next.Hash())
-		require.Equal(o.t, theirs.LastValidators.Hash(), ours.last.Hash())
-		require.Equal(o.t, theirs.NextValidators.GetProposer().Address, ours.next.GetProposer().Address)
-		require.Equal(o.t, theirs.AppHash, ours.hash[:])
+		require.Equal(o.t, theirs.Validators.Hash(), ours.Now.Hash())
+		require.Equal(o.t, theirs.NextValidators.Hash(), ours.Next.Hash())
+		require.Equal(o.t, theirs.LastValidators.Hash(), ours.Last.Hash())
+		require.Equal(o.t, theirs.NextValidators.GetProposer().Address, ours.Next.GetProposer().Address)
+		require.Equal(o.t, theirs.AppHash, ours.Hash[:])
 		return true
 	})
 }

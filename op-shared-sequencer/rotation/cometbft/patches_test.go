@@ -96,11 +96,11 @@ func TestBackdatedVotes(t *testing.T) {
 	}
 	c.reach(2)
 	liar := c.ops[0].rotation
-	liar.app.consensus.Load().SetPrivValidator(backdater{liar.votes})
+	liar.app.consensus.Load().SetPrivValidator(backdater{liar.app.keys})
 	height := c.advance(9)
 	c.same()
 
-	votes := c.ops[1].rotation.stores.blocks.LoadBlockCommit(int64(height - 1))
+	votes := c.ops[1].rotation.app.stores.Blocks.LoadBlockCommit(int64(height - 1))
 	legacy, err := sm.MedianTimeLegacy(votes, liar.app.consensus.Load().GetState().Validators)
 	require.NoError(t, err)
 	require.True(t, legacy.Before(c.genesis.Time), "the votes were not backdated")

@@ -5,10 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cometbft/cometbft/p2p"
 	"github.com/stretchr/testify/require"
-
-	"github.com/ethereum-optimism/optimism/op-service/clock"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 )
@@ -28,9 +25,7 @@ func TestLeaderDies(t *testing.T) {
 	c.advance(5)
 	for _, o := range c.ops {
 		c.wait("the operators know each other", func() bool {
-			o.rotation.app.presence.mu.Lock()
-			defer o.rotation.app.presence.mu.Unlock()
-			return len(o.rotation.app.presence.operators) == 3
+			return online(o) == 4
 		})
 	}
 	// Not the next leader: if its turn has begun when it dies, the others wait for it.
@@ -42,7 +37,7 @@ func TestLeaderDies(t *testing.T) {
 	for _, o := range c.running() {
 		late := o.lateness()
 		t.Logf("late with one gone: %v", late[len(late)-8:])
-		require.True(t, o.rotation.app.presence.gone(gone.address()))
+		require.True(t, o.rotation.app.presence.Gone(gone.address()))
 	}
 	// The machines receive who led each height, and who missed a turn before.
 	for _, o := range c.running() {
@@ -78,31 +73,4 @@ func online(o *operator) int {
 		}
 	}
 	return n
-}
-
-// A greeting says which operator a node belongs to. It counts only with that operator's signature for this node.
-func TestGreeting(t *testing.T) {
-	c := newCluster(t, 4, 2)
-	c.start()
-	c.advance(2)
-	a, b := c.ops[0], c.ops[1]
-	var peer p2p.Peer
-	c.wait("they are connected", func() bool {
-		peer = a.rotation.node.Load().Switch().Peers().Get(p2p.ID(b.keys.NodeID))
-		return peer != nil
-	})
-	p, set := newPresence(a.rotation.app.setID, clock.SystemClock), a.rotation.app.current().set
-	require.ErrorIs(t, p.greeted(peer, a.rotation.greeting[1:], set), ErrNotNow, "another node's greeting")
-	require.ErrorIs(t, p.greeted(peer, []byte("garbage"), set), ErrGarbage)
-	require.False(t, p.gone(b.address()), "never seen is not gone")
-	require.NoError(t, p.greeted(peer, b.rotation.greeting[1:], set))
-	require.False(t, p.gone(b.address()))
-	lost := 0
-	p.lost = func() { lost++ }
-	p.left(peer.ID())
-	p.left(peer.ID())
-	require.True(t, p.gone(b.address()))
-	require.Equal(t, 1, lost)
-	require.NoError(t, p.greeted(peer, b.rotation.greeting[1:], set))
-	require.False(t, p.gone(b.address()), "it came back")
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/certify"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
@@ -26,21 +27,19 @@ type puppet struct {
 
 // newPuppet takes an operator's keys, and starts the honest nodes. They wait for a proposal for the given time.
 func newPuppet(o *operator, wait time.Duration, honest ...*operator) *puppet {
-	_, key, err := loadKeys(o.dir, Protection{})
-	require.NoError(o.t, err)
 	for _, h := range honest {
 		h.prepare = func(_ *fakeMachine, cfg *Config) { cfg.Timeouts.Propose = wait }
 		h.start()
 	}
-	return &puppet{operator: o, votes: key.Key.PrivKey, honest: honest}
+	return &puppet{operator: o, votes: o.consensusKey(), honest: honest}
 }
 
 // fourthLeader makes a puppet of the operator that leads height 4, and starts those that lead before it.
 func fourthLeader(c *cluster) *puppet {
-	s := genesisState(c.genesis)
+	s := agreed.Genesis(c.genesis)
 	var leaders []*operator
 	for h := range uint64(4) {
-		leaders = append(leaders, c.byAddress(s.operator(proposer(s.voters(h+1)))))
+		leaders = append(leaders, c.byAddress(s.Operator(agreed.Proposer(s.Voters(h+1)))))
 	}
 	return newPuppet(leaders[3], 2*time.Second, leaders[:3]...)
 }
@@ -60,7 +59,7 @@ func (p *puppet) turn(after int64) *types.Block {
 		rs = p.honest[0].round()
 		return rs.Height > after && !slices.ContainsFunc(p.honest, func(o *operator) bool {
 			at := o.round()
-			return at.Height != rs.Height || at.Round != 0 || at.Step != cstypes.RoundStepPropose || proposer(at.Validators) != voterOf(p.keys.ConsensusKey)
+			return at.Height != rs.Height || at.Round != 0 || at.Step != cstypes.RoundStepPropose || agreed.Proposer(at.Validators) != agreed.VoterOf(p.keys.ConsensusKey)
 		})
 	})
 	sub := p.honest[0].machine.make(7)
@@ -89,18 +88,18 @@ func (p *puppet) propose(b *types.Block, parts *types.PartSet, to ...*operator) 
 
 // vote sends a prevote and a precommit.
 func (p *puppet) vote(height int64, id types.BlockID, to ...*operator) {
-	e := extension{ready: []sequence.ChainID{901, 902}}
-	if stated := p.honest[0].rotation.app.current().stated; stated != nil {
+	e := agreed.Extension{Ready: []sequence.ChainID{901, 902}}
+	if stated := p.honest[0].rotation.app.current().Stated; stated != nil {
 		var err error
-		e.signature, err = certify.NewCollector(stated).Sign(p.key)
+		e.Signature, err = certify.NewCollector(stated).Sign(p.key)
 		require.NoError(p.t, err)
 	}
 	address := p.votes.PubKey().Address()
-	index, _ := genesisState(p.genesis).now.GetByAddress(address)
+	index, _ := agreed.Genesis(p.genesis).Now.GetByAddress(address)
 	for _, step := range []cmtproto.SignedMsgType{cmtproto.PrevoteType, cmtproto.PrecommitType} {
 		v := &types.Vote{Type: step, Height: height, BlockID: id, Timestamp: time.Now().UTC(), ValidatorAddress: address, ValidatorIndex: index}
 		if step == cmtproto.PrecommitType {
-			v.Extension = e.encode(protocol.V2)
+			v.Extension = e.Encode(protocol.V2)
 			v.ExtensionSignature = p.sign(types.VoteExtensionSignBytes(p.genesis.Set, v.ToProto()))
 		}
 		v.Signature = p.sign(types.VoteSignBytes(p.genesis.Set, v.ToProto()))

@@ -10,6 +10,8 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
 )
 
 // Without the votes of more than two thirds of the power a round does not end. CometBFT has no timeout
@@ -63,8 +65,8 @@ type step struct {
 // reading is the step of a round when it was read.
 type reading struct {
 	step
-	first, last time.Time      // when the round was found at this step
-	voted       map[voter]bool // whose votes are here; nil: the step does not wait for votes
+	first, last time.Time             // when the round was found at this step
+	voted       map[agreed.Voter]bool // whose votes are here; nil: the step does not wait for votes
 }
 
 // stalled says whether the step has waited too long for votes. The time ends with the last reading and
@@ -94,10 +96,10 @@ func (r *rounds) record(rs *cstypes.RoundState) {
 		next.first = before.first
 	}
 	if votes := awaited(rs); votes != nil {
-		next.voted = map[voter]bool{}
+		next.voted = map[agreed.Voter]bool{}
 		here := votes.BitArray()
 		for i, v := range rs.Validators.Validators {
-			next.voted[voter(v.Address)] = here.GetIndex(i)
+			next.voted[agreed.Voter(v.Address)] = here.GetIndex(i)
 		}
 	}
 	r.newest.Store(next)
@@ -131,41 +133,41 @@ func (r *Rotation) readRounds(ctx context.Context) {
 			if r.phase() == voting {
 				rs := r.app.consensus.Load().GetRoundState()
 				r.app.rounds.record(rs)
-				r.tellVotes(rs)
+				r.app.witness.TellVotes(rs)
 			}
 		}
 	}
 }
 
 // quorum returns who takes part.
-func (r *Rotation) quorum(s *state, now phase) Quorum {
+func (r *Rotation) quorum(s *agreed.State, now phase) Quorum {
 	a := r.app
 	q := Quorum{AgreedAt: a.tallies.agreedAt()}
 	read := a.rounds.newest.Load()
-	if read != nil && uint64(read.height) == s.height+1 {
+	if read != nil && uint64(read.height) == s.Height+1 {
 		q.Round = uint64(read.round)
 	}
 	// A node that syncs receives no votes. If it makes no progress either, it knows only who is
 	// connected.
-	stalled, cutOff := now == voting && read.stalled(s.height), now == syncing && a.rounds.idle() >= quorumPatience
-	for _, val := range s.now.Validators {
-		v := voter(val.Address)
-		operator, t := s.operator(v), a.tallies.get(v)
-		connected := v == a.self || a.presence.connected(operator)
-		m := Missing{Operator: operator, Name: s.name(v), Power: uint64(val.VotingPower), Since: t.At, Connected: connected}
+	stalled, cutOff := now == voting && read.stalled(s.Height), now == syncing && a.rounds.idle() >= quorumPatience
+	for _, val := range s.Now.Validators {
+		v := agreed.Voter(val.Address)
+		operator, t := s.Operator(v), a.tallies.get(v)
+		connected := v == a.keys.Self || a.presence.Connected(operator)
+		m := Missing{Operator: operator, Name: s.Name(v), Power: uint64(val.VotingPower), Since: t.At, Connected: connected}
 		var here bool
 		switch {
 		case stalled:
 			here = read.voted[v]
 			// An operator that has voted sends nothing more: only the end of its connection shows that
 			// it is gone.
-			if at, lost := a.presence.lastSign(operator); here && lost && v != a.self {
+			if at, lost := a.presence.LastSign(operator); here && lost && v != a.keys.Self {
 				here, m.Since = false, at
 			}
 		case cutOff:
 			here = connected
 		default:
-			here = t.Last+recentHeights >= s.height || (t.Last == 0 && t.Heights <= recentHeights)
+			here = t.Last+recentHeights >= s.Height || (t.Last == 0 && t.Heights <= recentHeights)
 		}
 		q.Power += m.Power
 		if here {

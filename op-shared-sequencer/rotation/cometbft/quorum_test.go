@@ -7,8 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ethereum-optimism/optimism/op-service/clock"
-
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -97,45 +95,6 @@ func TestQuorumOnBothSides(t *testing.T) {
 	w.split(false, a)
 	c.advance(3)
 	c.same()
-}
-
-// An operator is not present if nothing comes over its connection, unless its node has a version that
-// greets only once.
-func TestSilentOperator(t *testing.T) {
-	c := newCluster(t, 2, 2)
-	c.start()
-	c.advance(1)
-	a, b := c.ops[0], c.ops[1]
-	c.wait("a connection", func() bool { return a.peersAre(1) })
-	peer, set := a.rotation.node.Load().Switch().Peers().Copy()[0], a.rotation.Operators()
-	clk := clock.NewDeterministicClock(time.Unix(1000, 0))
-	p := newPresence(a.rotation.app.setID, clk)
-	greet := func() { require.NoError(t, p.greeted(peer, b.rotation.greeting[1:], set)) }
-	require.False(t, p.greetedAgain(peer.ID()))
-	greet()
-	clk.AdvanceTime(time.Hour)
-	require.True(t, p.connected(b.address()))
-	require.True(t, p.greetedAgain(peer.ID()))
-	greeted := clk.Now()
-	clk.AdvanceTime(silence)
-	require.True(t, p.connected(b.address()))
-	clk.AdvanceTime(time.Second)
-	require.False(t, p.connected(b.address()))
-	at, lost := p.lastSign(b.address())
-	require.True(t, lost)
-	require.Equal(t, greeted, at)
-	require.False(t, p.gone(b.address()), "it has its usual turns as long as it is connected")
-	require.True(t, p.greetedAgain(peer.ID()))
-	require.True(t, p.connected(b.address()))
-	p.left(peer.ID())
-	require.False(t, p.greetedAgain(peer.ID()), "a new connection needs a new greeting")
-	greet()
-	require.True(t, p.connected(b.address()))
-	c.wait("greetings to be repeated", func() bool {
-		a.rotation.app.presence.mu.Lock()
-		defer a.rotation.app.presence.mu.Unlock()
-		return a.rotation.app.presence.lastSigns[b.address()].repeats
-	})
 }
 
 // An operator that was removed reports that, also when it starts again. One that has not joined yet was

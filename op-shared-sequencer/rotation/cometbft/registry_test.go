@@ -6,10 +6,12 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/cometbft/cometbft/p2p"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stamp"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -102,21 +104,57 @@ func TestRegistry(t *testing.T) {
 	require.NoError(t, members[1].certified(1).Check(&last.Certificate))
 	require.Len(t, last.Standing.Work, 5)
 	require.False(t, slices.ContainsFunc(last.Standing.Work, func(w client.Work) bool { return w.Points == 0 }), "%+v", last.Standing.Work)
-	c.wait("the node to be shut out", func() bool { return !members[1].rotation.app.peers.has(joiner.keys.NodeID) })
+	c.wait("the node to be shut out", func() bool { return !members[1].rotation.app.peers.Admits(p2p.ID(joiner.keys.NodeID)) })
 	c.same()
 }
 
-func TestUpdateHasOnePlace(t *testing.T) {
-	update := (&operators.Update{Entries: []operators.Entry{{Chain: 901}}}).Encode()
-	with, results, err := readCarried([][]byte{update}, true)
-	require.NoError(t, err)
-	require.NotNil(t, with.update)
-	require.Len(t, results, 2)
+// A set of four moves to a second registry, and replaces an operator's keys, while another operator is down.
+func TestMoveAndReplaceKeysWithOneDown(t *testing.T) {
+	c := newCluster(t, 5, 4, atNewest, leisurely)
+	members, successor := c.ops[:4], c.ops[4]
+	old, view := members[2], new(listed)
+	entry := func(o *operator) operators.Entry {
+		return operators.Entry{Operator: o.member(10), Node: o.keys.NodeID + "@" + o.addr}
+	}
+	for _, o := range members {
+		o.peers = o.peers[:len(members)-1]
+		o.prepare = func(_ *fakeMachine, cfg *Config) { cfg.Registry = view }
+		o.start()
+	}
+	amend := func(revision uint64, assignments ...string) {
+		change := c.amendment(revision, assignments...)
+		for _, o := range members[:3] {
+			require.NoError(t, members[0].rotation.SubmitChange(o.approval(change)))
+		}
+		c.awaitRevision(revision)
+	}
+	b := &ballot{cluster: c}
+	view.set(entry(old))
+	amend(1, "registry="+common.Address{0x1e}.Hex())
+	b.await("the entry", func(s *operators.Set) bool { return s.Taken() == 1 })
+	members[3].stop()
+	view.set()
+	amend(2, "registry="+common.Address{0x2e}.Hex(), "registry-version=2")
+	require.Equal(t, entry(old).Node, members[0].rotation.Registry().Seats[0].Node)
 
-	with, _, err = readCarried([][]byte{update}, false)
-	require.ErrorContains(t, err, "sealing subblock")
-	require.Nil(t, with.update)
-	_, results, err = readCarried([][]byte{update, update}, true)
-	require.ErrorContains(t, err, "directly")
-	require.Equal(t, []uint32{0, 0, 1}, []uint32{results[0].Code, results[1].Code, results[2].Code})
+	next := entry(successor)
+	next.Operator.Name = entry(old).Operator.Name
+	names := operators.Operator{Address: old.address(), ConsensusKey: operators.ConsensusKey(common.BytesToHash(next.Operator.Address[:]))}
+	view.set(entry(old), operators.Entry{Operator: names}, next)
+	b.await("the entries", func(s *operators.Set) bool { return s.Taken() == 3 })
+	c.advance(2 * int(c.perSlot))
+	successor.start()
+	var last *client.CertifiedStanding
+	c.wait("a certificate of the successor's epoch", func() bool {
+		last = members[0].rotation.Registry().Certified
+		return last != nil && last.Certificate.Signers.Epoch == 1
+	})
+	old.stop()
+	c.advance(2 * int(c.perSlot))
+	require.Len(t, last.Certificate.Signers.Members, 4)
+	require.Contains(t, last.Certificate.Signers.Members, client.Signer{Address: successor.address(), Power: 10})
+	time, timed := stamp.Time(last.Certificate.Statement.Extension)
+	require.True(t, timed)
+	require.Equal(t, stamp.Make(time, last.Standing.Hash()), last.Certificate.Statement.Extension)
+	c.same()
 }

@@ -2,8 +2,8 @@ package cometbft
 
 import (
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/crypto"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 )
 
@@ -51,29 +51,29 @@ type OperatorStatus struct {
 func (r *Rotation) Status() Status {
 	s, phase := r.app.current(), r.phase()
 	st := Status{
-		NodeID: string(r.nodeKey.ID()), Height: s.height, Durable: r.app.durable.Load(), Syncing: phase != voting, PendingChanges: len(s.set.Pending()),
-		Quorum: r.quorum(s, phase), Configured: len(r.app.peers.all()),
+		NodeID: string(r.app.keys.Node.ID()), Height: s.Height, Durable: r.app.durable.Load(), Syncing: phase != voting, PendingChanges: len(s.Set.Pending()),
+		Quorum: r.quorum(s, phase), Configured: len(r.app.peers.All()),
 	}
 	if r.cfg.OperatorKey != nil {
-		st.Operator = crypto.PubkeyToAddress(r.cfg.OperatorKey.PublicKey)
-		o, member := s.set.Operator(st.Operator)
+		st.Operator = r.app.keys.Operator
+		o, member := s.Set.Operator(st.Operator)
 		st.Power, st.Removed = o.Power, !member && r.app.member.Load()
 	}
 	heights, leader, round := r.app.tallies.counted()
 	st.Heights, st.Round = heights, uint64(round)
 	if heights > 0 {
-		st.Leader = s.operator(leader)
+		st.Leader = s.Operator(leader)
 	}
-	for _, o := range s.set.Operators() {
-		v := voterOf(o.ConsensusKey)
-		t := s.turns[v]
-		connected := o.Address == st.Operator || r.app.presence.connected(o.Address)
+	for _, o := range s.Set.Operators() {
+		v := agreed.VoterOf(o.ConsensusKey)
+		t := s.Turns[v]
+		connected := o.Address == st.Operator || r.app.presence.Connected(o.Address)
 		st.Operators = append(st.Operators, OperatorStatus{o, t.Missed, t.Short, connected, r.app.tallies.get(v)})
 	}
-	if n := r.node.Load(); n != nil && r.turnCtx.Err() == nil {
+	if n := r.node.Load(); n != nil && r.app.turnCtx.Err() == nil {
 		st.Running = true
 		for _, p := range n.Switch().Peers().Copy() {
-			if !r.app.peers.isFollower(p.ID()) { // it would hide that a configured peer is missing
+			if !r.app.peers.IsFollower(p.ID()) { // it would hide that a configured peer is missing
 				st.Peers = append(st.Peers, PeerStatus{string(p.ID()), p.SocketAddr().String()})
 			}
 		}

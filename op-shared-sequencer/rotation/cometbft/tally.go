@@ -8,6 +8,9 @@ import (
 	abci "github.com/cometbft/cometbft/abci/types"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/blockstore"
 )
 
 // Tally counts what an operator has done at the heights that were agreed on since this process
@@ -26,28 +29,28 @@ type Tally struct {
 // tallies are those of all voters, for the status only: the agreement does not depend on them.
 type tallies struct {
 	mu      sync.Mutex
-	of      map[voter]Tally
-	heights uint64    // counted so far
-	leader  voter     // of the height counted last
-	round   int32     // in which the height counted last was agreed on
-	agreed  time.Time // when the newest height was agreed on
+	of      map[agreed.Voter]Tally
+	heights uint64       // counted so far
+	leader  agreed.Voter // of the height counted last
+	round   int32        // in which the height counted last was agreed on
+	agreed  time.Time    // when the newest height was agreed on
 }
 
 // count counts the votes for the newest block of a state.
-func (t *tallies) count(before *state, commit abci.CommitInfo) {
-	missed, _ := missedTurns(before, commit)
+func (t *tallies) count(before *agreed.State, commit abci.CommitInfo) {
+	missed, _ := agreed.MissedTurns(before, commit)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.of == nil {
-		t.of = map[voter]Tally{}
+		t.of = map[agreed.Voter]Tally{}
 	}
 	t.heights++
-	t.leader, t.round = before.creator, commit.Round
+	t.leader, t.round = before.Creator, commit.Round
 	for _, v := range commit.Votes {
-		who := voter(v.Validator.Address)
+		who := agreed.Voter(v.Validator.Address)
 		n := t.of[who]
 		n.Heights++
-		if who == before.creator {
+		if who == before.Creator {
 			n.Led++
 		}
 		if missed[who] {
@@ -55,7 +58,7 @@ func (t *tallies) count(before *state, commit abci.CommitInfo) {
 		}
 		if v.BlockIdFlag != cmtproto.BlockIDFlagAbsent {
 			n.Voted++
-			n.Last = before.height
+			n.Last = before.Height
 			if t.agreed.After(n.At) { // the vote came after the commit here
 				n.At = t.agreed
 			}
@@ -63,7 +66,7 @@ func (t *tallies) count(before *state, commit abci.CommitInfo) {
 		t.of[who] = n
 	}
 	for who := range t.of {
-		if !before.last.HasAddress(who[:]) && !before.now.HasAddress(who[:]) {
+		if !before.Last.HasAddress(who[:]) && !before.Now.HasAddress(who[:]) {
 			delete(t.of, who)
 		}
 	}
@@ -76,7 +79,7 @@ func (t *tallies) heard(seen *types.Commit) {
 	t.agreed = votedAt(seen)
 	for _, sig := range seen.Signatures {
 		if sig.BlockIDFlag != types.BlockIDFlagAbsent {
-			who := voter(sig.ValidatorAddress)
+			who := agreed.Voter(sig.ValidatorAddress)
 			n := t.of[who]
 			n.At = t.agreed
 			t.set(who, n)
@@ -88,14 +91,14 @@ func (t *tallies) heard(seen *types.Commit) {
 const lookBack = 2000
 
 // restore finds when each voter last voted before this process started.
-func (t *tallies) restore(s *stores, vals *types.ValidatorSet) {
+func (t *tallies) restore(s *blockstore.Stores, vals *types.ValidatorSet) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	missing := vals.Size()
-	for i, h := 0, s.blocks.Height(); i < lookBack && h > 0 && h >= s.blocks.Base() && missing > 0; i, h = i+1, h-1 {
-		votes := s.blocks.LoadSeenCommit(h)
+	for i, h := 0, s.Blocks.Height(); i < lookBack && h > 0 && h >= s.Blocks.Base() && missing > 0; i, h = i+1, h-1 {
+		votes := s.Blocks.LoadSeenCommit(h)
 		if i > 0 {
-			votes = s.blocks.LoadBlockCommit(h)
+			votes = s.Blocks.LoadBlockCommit(h)
 		}
 		if votes == nil {
 			continue
@@ -108,7 +111,7 @@ func (t *tallies) restore(s *stores, vals *types.ValidatorSet) {
 			if sig.BlockIDFlag == types.BlockIDFlagAbsent {
 				continue // it has no address
 			}
-			if who := voter(sig.ValidatorAddress); t.of[who].Last == 0 && vals.HasAddress(who[:]) {
+			if who := agreed.Voter(sig.ValidatorAddress); t.of[who].Last == 0 && vals.HasAddress(who[:]) {
 				t.set(who, Tally{Last: uint64(h), At: at})
 				missing--
 			}
@@ -116,9 +119,9 @@ func (t *tallies) restore(s *stores, vals *types.ValidatorSet) {
 	}
 }
 
-func (t *tallies) set(who voter, n Tally) {
+func (t *tallies) set(who agreed.Voter, n Tally) {
 	if t.of == nil {
-		t.of = map[voter]Tally{}
+		t.of = map[agreed.Voter]Tally{}
 	}
 	t.of[who] = n
 }
@@ -150,14 +153,14 @@ func (t *tallies) agreedAt() time.Time {
 	return t.agreed
 }
 
-func (t *tallies) get(who voter) Tally {
+func (t *tallies) get(who agreed.Voter) Tally {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.of[who]
 }
 
 // counted returns how many heights were counted, and who led the last of them in which round.
-func (t *tallies) counted() (heights uint64, leader voter, round int32) {
+func (t *tallies) counted() (heights uint64, leader agreed.Voter, round int32) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.heights, t.leader, t.round

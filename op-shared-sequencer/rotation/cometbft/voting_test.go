@@ -24,7 +24,10 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/signing"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	model "github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sim/voting"
@@ -102,7 +105,7 @@ func newTwins(t *testing.T, seed int64, seen map[string]int) *twins {
 	w.vals = w.state.GetRoundState().Validators.Copy()
 	for i, p := range w.ops {
 		require.Equal(t, address(p), w.vals.Validators[i].Address.Bytes())
-		_, vote, err := loadKeys(p.dir, Protection{})
+		_, vote, err := signing.LoadKeys(p.dir, signing.Protection{})
 		require.NoError(t, err)
 		w.keys = append(w.keys, types.NewMockPVWithParams(vote.Key.PrivKey, false, false))
 		if p != o {
@@ -260,7 +263,7 @@ func (w *twins) vote(round int) {
 	}
 	extended := kind == model.Precommit && !id.IsZero()
 	if extended {
-		v.Extension = encodeReady(nil)
+		v.Extension = agreed.Extension{Ready: nil}.Encode(protocol.V1)
 	}
 	_, err := types.SignAndCheckVote(v, w.keys[from], w.ops[0].genesis.Set, kind == model.Precommit)
 	require.NoError(w.t, err)

@@ -61,7 +61,7 @@ func (r *Rotation) watchdog(ctx context.Context, n *node.Node) {
 		case <-ticker.Ch():
 		}
 		if call, took := r.app.calls.current(); took > r.cfg.Timeouts.Call {
-			r.fail(fmt.Errorf("%s at height %d takes %s, at most %s is right", call, r.app.current().height+1, took, r.cfg.Timeouts.Call))
+			r.fail(fmt.Errorf("%s at height %d takes %s, at most %s is right", call, r.app.current().Height+1, took, r.cfg.Timeouts.Call))
 		}
 		r.cfg.Metrics.Peers(n.Switch().Peers().Size())
 		if !waiting && r.phase() == voting {

@@ -23,7 +23,7 @@ const retryDelay = 50 * time.Millisecond
 
 // Rotation drives the machine in one goroutine.
 type Rotation struct {
-	machine rotation.Machine
+	machine rotation.Driven
 	clock   clock.Clock
 	log     log.Logger
 
@@ -41,12 +41,12 @@ var _ rotation.Rotation = (*Rotation)(nil)
 
 // New makes a rotation for one operator that keeps nothing: a restart loses the subblocks of an unsealed slot.
 func New(machine rotation.Machine, clk clock.Clock, l log.Logger) *Rotation {
-	return &Rotation{machine: machine, clock: clk, log: l}
+	return &Rotation{machine: rotation.Adapt(machine), clock: clk, log: l}
 }
 
 // NewDurable makes a rotation for one operator that commits no subblock which a restart could lose.
 func NewDurable(machine rotation.Machine, wal *Log, clk clock.Clock, l log.Logger) *Rotation {
-	return &Rotation{machine: machine, wal: wal, clock: clk, log: l}
+	return &Rotation{machine: rotation.Adapt(machine), wal: wal, clock: clk, log: l}
 }
 
 // Start commits what the log has, seals that slot, and begins to drive the machine. The rotation ends with Stop, or
@@ -125,10 +125,14 @@ func (r *Rotation) turn(ctx context.Context) error {
 		return err
 	}
 	if r.wal == nil || !r.wal.needs(sub) {
-		return r.machine.Commit(ctx, sub, nil)
+		return r.commit(ctx, sub)
 	}
 	r.unwritten = sub
 	return r.flush(ctx)
+}
+
+func (r *Rotation) commit(ctx context.Context, sub *sequence.Subblock) error {
+	return r.machine.Commit(ctx, rotation.Committed{Proposed: rotation.Proposed{Subblock: sub}})
 }
 
 // flush writes the proposed subblock, and commits all of the log that the machine lacks.
@@ -142,7 +146,7 @@ func (r *Rotation) flush(ctx context.Context) error {
 	for r.committed < r.wal.Len() {
 		sub := r.wal.subblocks[r.committed]
 		// A stop does not interrupt it: a block that is in the ledger would not reach its engine.
-		if err := r.machine.Commit(context.WithoutCancel(ctx), sub, nil); err != nil {
+		if err := r.commit(context.WithoutCancel(ctx), sub); err != nil {
 			r.committed = 0 // the machine is back at the ledger's end
 			return err
 		}
@@ -165,6 +169,7 @@ func (r *Rotation) sealOpenSlot(ctx context.Context) error {
 	}
 	r.unwritten = r.wal.closing()
 	if r.unwritten != nil {
+		r.machine.Close(r.unwritten)
 		r.log.Info("Sealing the open slot with its confirmed subblocks", "slot", r.unwritten.Slot, "subblocks", r.unwritten.Index)
 	}
 	return r.flush(ctx)

@@ -7,8 +7,8 @@ type Rlp = Hex | readonly Rlp[]
 
 const domain = keccak256(stringToHex('op-shared-sequencer/bundle/1'))
 
-/** The RLP of a bundle, without its `replacementSignature`. */
-export function encodeBundle(bundle: Bundle, expirySlot: bigint): Hex {
+/** The RLP of a bundle, with something else for its `replacementSignature`. */
+export function encodeBundle(bundle: Bundle, expirySlot: bigint, signature: Hex = '0x'): Hex {
   const { firstSlot, replacementId } = bundle
   const conditions = [...(bundle.conditions ?? [])].sort((a, b) => a.chainId - b.chainId).map(rlpCondition)
   const logs = requiredLogs(bundle.items).flatMap((ofItem, i) =>
@@ -19,7 +19,7 @@ export function encodeBundle(bundle: Bundle, expirySlot: bigint): Hex {
   const optional = [integer(bundle.rebate ?? 0n), bundle.follows ?? zeroHash, logs].slice(0, stated)
   const terms: Rlp[] =
     firstSlot || replacementId || conditions.length > 0 || stated > 0
-      ? [[integer(firstSlot ?? 0n), replacementId ?? zeroHash, '0x', conditions, ...optional]]
+      ? [[integer(firstSlot ?? 0n), replacementId ?? zeroHash, signature, conditions, ...optional]]
       : []
   return toRlp([bundle.items.map(rlpItem), integer(expirySlot), ...terms])
 }

@@ -2,8 +2,8 @@
 import { parseTransaction, zeroHash } from 'viem'
 import { defaultSlots } from './bundle.js'
 import { BundleFormError } from './errors.js'
-import { fromRpcBundle, toRpcBundle } from './rpc.js'
-import type { Bundle, BundleConditions, BundleItem, EncryptionKey } from './types.js'
+import { fromRpcBundle, quantity, toRpcBundle } from './rpc.js'
+import type { Bundle, BundleConditions, BundleItem, BundleOptions, EncryptionKey } from './types.js'
 
 const maxItems = 32
 const maxConditionCost = 10
@@ -21,11 +21,17 @@ export function encryptable(given: Bundle, key: EncryptionKey): Bundle & { expir
   const wire = toRpcBundle(given)
   if ((key.protocol ?? 1) < 2 && wire.items.some((item) => item.logs))
     throw new BundleFormError('Required logs need protocol version 2, which this set has not activated. User operations have them unless logs is [].')
-  const slots = BigInt(wire.maxSlots ?? defaultSlots)
-  if (slots < minSlots) throw new BundleFormError(`maxSlots is ${slots}: an encrypted bundle needs at least ${minSlots}.`)
+  const expirySlot = lastSlot(given, key)
   const { items, conditions = [] } = fromRpcBundle(wire)
   checkConditions(conditions, items)
-  return { items, conditions, expirySlot: BigInt(wire.expirySlot ?? key.slot + (slots - 1n) * BigInt(key.slotSeconds)) }
+  return { items, conditions, expirySlot }
+}
+
+export function lastSlot({ expirySlot, maxSlots = defaultSlots }: BundleOptions, key: EncryptionKey): bigint {
+  if (expirySlot !== undefined) return BigInt(quantity(expirySlot, 'expirySlot'))
+  const slots = BigInt(quantity(maxSlots, 'maxSlots'))
+  if (slots < minSlots) throw new BundleFormError(`maxSlots is ${slots}: an encrypted bundle needs at least ${minSlots}.`)
+  return key.slot + (slots - 1n) * BigInt(key.slotSeconds)
 }
 
 function checkConditions(conditions: BundleConditions[], items: BundleItem[]): void {

@@ -3,10 +3,11 @@
 import type { Client, Hash, Hex } from 'viem'
 import type { SendBundleReturnType } from './actions.js'
 import { encodeBundle, hashBundle } from './encoding.js'
-import { encryptable, gasOf } from './encryptable.js'
-import { type EnvelopeSender, seal } from './envelope.js'
+import { encryptable, gasOf, lastSlot } from './encryptable.js'
+import { type EnvelopeSender, seal, addressOf } from './envelope.js'
 import { BundleFormError, EncryptionKeyError } from './errors.js'
 import { onlyKnown, wholeNumber } from './input.js'
+import { checkMarks, type Unmarked } from './marks.js'
 import { fromRpcEncryptionKey, request } from './rpc.js'
 import { wasShown } from './shown.js'
 import { hashesOf, signUnseen } from './sign.js'
@@ -55,6 +56,8 @@ export type EncryptBundleParameters = {
   minGas?: bigint | undefined
   /** Also takes items that were simulated or sent in the clear, as at a node of your own. */
   allowShown?: boolean | undefined
+  /** As with `signBundle`. The marks also name `account`: once decrypted, the bundle can run only from its envelope. */
+  mark?: boolean | undefined
 }
 
 export type EncryptedBundle = SendBundleReturnType & {
@@ -64,6 +67,8 @@ export type EncryptedBundle = SendBundleReturnType & {
   bundle: Bundle
   /** Hash of each item's transaction; undefined for a relay step. */
   hashes: (Hash | undefined)[]
+  /** The transactions that a dishonest leader could run alone, and why they have no mark. */
+  unmarked?: Unmarked[] | undefined
 }
 
 /**
@@ -72,8 +77,8 @@ export type EncryptedBundle = SendBundleReturnType & {
  * Errors: `BundleFormError`, `EncryptionKeyError`.
  */
 export async function encryptBundle(parameters: EncryptBundleParameters): Promise<EncryptedBundle> {
-  onlyKnown('The request to encrypt', parameters, ['key', 'bundle', 'account', 'chains', 'minGas', 'allowShown'])
-  const { key, bundle: given, account, chains = [], allowShown } = parameters
+  onlyKnown('The request to encrypt', parameters, ['key', 'bundle', 'account', 'chains', 'minGas', 'allowShown', 'mark'])
+  const { key, bundle: given, account, chains = [], allowShown, mark } = parameters
   const minGas = wholeNumber(parameters.minGas ?? 0n)
   if (minGas === undefined) throw new BundleFormError(`minGas is ${parameters.minGas}: expected a whole number, 0 or more.`)
   const shown = given.items.findIndex(wasShown)
@@ -82,13 +87,17 @@ export async function encryptBundle(parameters: EncryptBundleParameters): Promis
       `An operator has read item ${shown} already, in a simulation (as of signBundle), a plain bundle or a wallet's session: ` +
         'pass unsigned items with their gas instead, or set allowShown if you trust it.',
     )
-  const bundle = encryptable({ ...given, items: await signUnseen({ ...given, chains }) }, key)
+  const sender = addressOf(account)
+  const options = { conditions: given.conditions, expirySlot: lastSlot(given, key) }
+  const { unmarked, ...signed } = await signUnseen({ ...given, chains, mark }, key.protocol ?? 1, { options, envelope: sender })
+  const bundle = encryptable({ ...given, ...signed }, key)
   const { items, expirySlot } = bundle
   const gas = items.map(gasOf).reduce((sum, g) => sum + g)
+  await checkMarks(bundle, sender)
   const header = { chains: items.map((item) => item.chainId), gas: gas > minGas ? gas : minGas, expirySlot }
   const encoded = encodeBundle(bundle, expirySlot)
   const envelope = await seal(key, header, encoded, account)
-  return { envelope, bundleHash: hashBundle(encoded), expirySlot, bundle, hashes: hashesOf(bundle) }
+  return { envelope, bundleHash: hashBundle(encoded), expirySlot, bundle, hashes: hashesOf(bundle), unmarked }
 }
 
 export type SendEncryptedBundleParameters = EncryptedBundle | (Omit<EncryptBundleParameters, 'key'> & GetEncryptionKeyParameters)
@@ -108,7 +117,7 @@ export async function sendEncryptedBundle(client: Client, parameters: SendEncryp
     return parameters
   }
   // A misspelt compareWith, or a key that is not used, would leave the caller trusting this operator unawares.
-  onlyKnown('The request to send', parameters, ['bundle', 'account', 'compareWith', 'chains', 'minGas', 'allowShown'])
+  onlyKnown('The request to send', parameters, ['bundle', 'account', 'compareWith', 'chains', 'minGas', 'allowShown', 'mark'])
   const { compareWith, ...rest } = parameters
   return sendEncryptedBundle(client, await encryptBundle({ ...rest, key: await getEncryptionKey(client, { compareWith }) }))
 }

@@ -61,7 +61,7 @@ export async function seal(key: EncryptionKey, { chains, gas, expirySlot }: Head
   return toRlp([header, bytesToHex(ciphertext), await canonical(await sender.signMessage({ message: text }), text, address)])
 }
 
-function addressOf(sender: EnvelopeSender): Address {
+export function addressOf(sender: EnvelopeSender): Address {
   const address = typeof sender?.signMessage === 'function' && ('address' in sender ? sender.address : sender.account?.address)
   if (!address)
     throw new BundleFormError('Nobody can sign the envelope: expected as account a local one, or a wallet client that has an account.')

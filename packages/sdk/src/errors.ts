@@ -23,6 +23,7 @@ export const bundleFaults = [
   'follows',
   'version',
   'sandwich',
+  'mark',
   'envelope',
   'epoch',
   'unfunded',

@@ -42,14 +42,16 @@ export class GasLimits {
   /** Half as much again covers refunds and the 64ths that calls keep back. A bundle without room for that gets a 16th. */
   private marginDivisor = 2n
 
-  /** `start` is the limit that items are first simulated with, as far as the bundle has room. */
+  /** `start` is the limit that items are first simulated with, as far as the bundle has room. `mark` is the gas of each one's mark. */
   constructor(
     items: readonly Item[],
     private readonly start: bigint,
+    mark = 0n,
   ) {
-    this.given = items.map((item) => (isUnsigned(item) ? item.gas : item.relay ? 0n : (parseTransaction(item.transaction).gas ?? 0n)))
+    const marked = (gas: bigint | undefined) => gas && (gas > maxTransactionGas ? gas : min(gas + mark, maxTransactionGas))
+    this.given = items.map((item) => (isUnsigned(item) ? marked(item.gas) : item.relay ? 0n : (parseTransaction(item.transaction).gas ?? 0n)))
     this.searches = items.flatMap((item, index) =>
-      isUnsigned(item) && item.gas === undefined ? [{ index, mayRevert: !!item.mayRevert, least: leastGas(item) }] : [],
+      isUnsigned(item) && item.gas === undefined ? [{ index, mayRevert: !!item.mayRevert, least: leastGas(item) + mark }] : [],
     )
   }
 

@@ -38,6 +38,7 @@ export {
   WebSocketRequiredError,
 } from './errors.js'
 export * from './interop.js'
+export { markAddress, markGas, type Unmarked } from './marks.js'
 export { gasRefundOf } from './refund.js'
 export type { SharedSequencerRpcSchema } from './rpc.js'
 export { type SignBundleParameters, type SignBundleReturnType, signBundle } from './sign.js'

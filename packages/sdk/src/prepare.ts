@@ -1,9 +1,10 @@
 // Nonces, authorizations and fees of unsigned items, and their signatures.
-import { type Client, type Hex, type SignedAuthorization, size, slice } from 'viem'
+import { type Client, type Hash, type Hex, serializeTransaction, type SignedAuthorization, size, slice, type TransactionSerializable } from 'viem'
 import { estimateMaxPriorityFeePerGas, getBlock, getTransactionCount } from 'viem/actions'
 import { defaultSlots } from './bundle.js'
 import { BundleFormError } from './errors.js'
 import { onlyKnown } from './input.js'
+import { digestOf, type Marking, withMark } from './marks.js'
 import { Nonces, useOf, usesOf } from './nonces.js'
 import type { BundleItem } from './types.js'
 import { type Item, isUnsigned, type UnsignedAuthorization, type UnsignedItem } from './unsigned.js'
@@ -78,19 +79,26 @@ async function authorize(
   return given
 }
 
-export function signAll(prepared: (Prepared | BundleItem)[], gasOf: (i: number) => bigint): Promise<BundleItem[]> {
-  return Promise.all(
-    prepared.map(async (p, i): Promise<BundleItem> => {
-      if (!('item' in p)) return p
-      const { item, authorizationList, ...found } = p
-      const { account, chainId, to, value, data, accessList, mayRevert, logs } = item
-      const fields = { ...found, gas: gasOf(i), chainId, to, value, data, accessList }
-      const transaction = await account.signTransaction(
-        authorizationList.length > 0 ? { ...fields, type: 'eip7702', authorizationList } : { ...fields, type: 'eip1559' },
-      )
-      return { chainId, transaction, mayRevert, ...(logs && { logs }) }
-    }),
-  )
+/** Signs the prepared items, with marks if it is told what those commit to. `gasOf` includes their gas. */
+export async function signAll(prepared: (Prepared | BundleItem)[], gasOf: (i: number) => bigint, marking?: Marking): Promise<BundleItem[]> {
+  const itemsBy = (serialize: (transaction: TransactionSerializable, item: UnsignedItem) => Hex | Promise<Hex>, digest?: Hash) =>
+    Promise.all(
+      prepared.map(async (p, i): Promise<BundleItem> => {
+        if (!('item' in p)) return p
+        const { item, authorizationList, ...found } = p
+        const { chainId, to, value, data, mayRevert, logs } = item
+        const accessList = digest ? withMark(item.accessList, digest) : item.accessList
+        const fields = { ...found, gas: gasOf(i), chainId, to, value, data, accessList }
+        const transaction = await serialize(
+          authorizationList.length > 0 ? { ...fields, type: 'eip7702', authorizationList } : { ...fields, type: 'eip1559' },
+          item,
+        )
+        return { chainId, transaction, mayRevert, ...(logs && { logs }) }
+      }),
+    )
+  const senders = prepared.map((p) => ('item' in p ? p.item.account.address : undefined))
+  const digest = marking && (await digestOf(await itemsBy((transaction) => serializeTransaction(transaction)), senders, marking))
+  return itemsBy((transaction, { account }) => account.signTransaction(transaction), digest)
 }
 
 /** What the base fee cannot rise above while the bundle waits, 25 slots at most, and the priority fee. */

@@ -5,8 +5,8 @@ import { getSharedSequencerStatus } from './actions.js'
 import { defaultSlots } from './bundle.js'
 import { BundleFormError } from './errors.js'
 import type { Prepared } from './prepare.js'
-import { randomReplacementId, signReplacement } from './replacement.js'
-import type { Bundle, BundleItem, Simulation } from './types.js'
+import { randomReplacementId } from './replacement.js'
+import type { BundleItem, BundleOptions, Simulation } from './types.js'
 import type { Item } from './unsigned.js'
 
 export type Payer = Pick<LocalAccount, 'address' | 'signMessage'>
@@ -49,16 +49,15 @@ export function withFeesFor(
   })
 }
 
-/** Has the payer sign a bundle with a rebate. His signature covers the last slot, which the node would choose otherwise. */
-export async function signRebate(
+/** The options of a bundle that its owner signs. His signature covers the last slot, which the node would choose otherwise. */
+export async function ownedTerms(
   client: Client,
-  { maxSlots = defaultSlots, ...bundle }: Bundle,
-  payer: Payer,
+  { maxSlots = defaultSlots, ...options }: BundleOptions,
   chains: readonly Client[],
-): Promise<Bundle> {
-  const replacementId = bundle.replacementId ?? randomReplacementId()
-  const expirySlot = bundle.expirySlot ?? (await lastSlot(client, chains, BigInt(maxSlots)))
-  return signReplacement({ ...bundle, replacementId, expirySlot }, payer)
+): Promise<BundleOptions> {
+  const replacementId = options.replacementId ?? randomReplacementId()
+  const expirySlot = options.expirySlot ?? (await lastSlot(client, chains, BigInt(maxSlots)))
+  return { ...options, replacementId, expirySlot }
 }
 
 /** The last of a number of slots, the current one included. There is one for each block of the fastest chain. */

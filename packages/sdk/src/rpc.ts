@@ -107,6 +107,7 @@ export type RpcBundleStatus = {
   final?: boolean
   failure?: RpcFailure
   replacedBy?: Hash
+  marked?: Hex[]
   encrypted?: RpcEncrypted
 }
 export type RpcPosition = { slot: Hex; index: Hex }
@@ -206,6 +207,7 @@ export type RpcStatus = {
   slot: Hex
   leader: boolean
   pendingBundles: Hex
+  slotSeconds?: Hex
   bundles: { pending: Hex; pendingBytes: Hex; executed: Hex; undone: Hex; ended: Hex }
   chains: {
     chainId: Hex
@@ -268,6 +270,7 @@ export type SharedSequencerRpcSchema = [
   { Method: 'sharedseq_operators'; Parameters: []; ReturnType: RpcOperators },
   { Method: 'sharedseq_certificate'; Parameters: [Record<string, Hex | undefined>]; ReturnType: Certified },
   { Method: 'sharedseq_status'; Parameters: []; ReturnType: RpcStatus },
+  { Method: 'sharedseq_protocol'; Parameters: []; ReturnType: { version: Hex } },
   { Method: 'sharedseq_encryptionKey'; Parameters: []; ReturnType: RpcEncryptionKey },
   { Method: 'sharedseq_sendEncryptedBundle'; Parameters: [Hex]; ReturnType: { bundleHash: Hash; expirySlot: Hex } },
 ]
@@ -521,6 +524,7 @@ export function fromRpcBundleStatus(s: RpcBundleStatus): BundleStatus {
     final: s.final,
     failure: fromRpcFailure(s.failure),
     replacedBy: s.replacedBy,
+    ...(s.marked && { marked: s.marked.map(Number) }),
     ...(s.encrypted && { encrypted: fromRpcEncrypted(s.encrypted) }),
   }
 }
@@ -647,6 +651,7 @@ export function fromRpcStatus(s: RpcStatus): SharedSequencerStatus {
     slot: BigInt(s.slot),
     leader: s.leader,
     pendingBundles: Number(s.pendingBundles),
+    ...(s.slotSeconds && { slotSeconds: Number(s.slotSeconds) }),
     bundles: {
       pending: Number(s.bundles.pending),
       pendingBytes: Number(s.bundles.pendingBytes),

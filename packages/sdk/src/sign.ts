@@ -1,13 +1,16 @@
-import { type Client, type Hash, keccak256 } from 'viem'
-import { simulateBundle } from './actions.js'
+import { type BaseError, type Client, type Hash, keccak256 } from 'viem'
+import { getSharedSequencerStatus, simulateBundle } from './actions.js'
 import { defaultSlots } from './bundle.js'
-import { BundleFormError, BundleSimulationError } from './errors.js'
+import { BundleFormError, BundleSimulationError, SequencerUnavailableError } from './errors.js'
 import { GasLimits } from './gas.js'
 import { wholeNumber } from './input.js'
+import { type Marking, markGas, marksVersion, type Unmarked, unmarkedOf } from './marks.js'
 import { clientsById, prepare, signAll } from './prepare.js'
-import { type Payer, paidBy, payerOf, signRebate, withFeesFor } from './rebate.js'
+import { ownedTerms, type Payer, paidBy, payerOf, withFeesFor } from './rebate.js'
+import { signReplacement } from './replacement.js'
+import { request } from './rpc.js'
 import type { Bundle, BundleItem, BundleOptions, RelayItem, Simulation, TransactionItem } from './types.js'
-import { isUnsigned, itemsOf, type UnsignedItem } from './unsigned.js'
+import { type Item, isUnsigned, itemsOf, type UnsignedItem } from './unsigned.js'
 
 export type SignBundleParameters = {
   /** Clients of the rollups, for nonces and fees. Not needed for chains of which everything is given. */
@@ -20,6 +23,14 @@ export type SignBundleParameters = {
    * @default The account of the unsigned items after the first, if it is one.
    */
   payer?: Payer | undefined
+  /** Signs the `replacementId` of a bundle without a `rebate`. Marks commit to who that is, so such a bundle has none without it. */
+  owner?: Payer | undefined
+  /**
+   * Marks the transactions, so that no leader can run one without the bundle. The last slot is then fixed, and the bundle cannot be
+   * changed any more. `true` fails rather than leave a transaction that it signs unmarked.
+   * @default If the set is at protocol version 3.
+   */
+  mark?: boolean | undefined
 } & BundleOptions
 
 export type SignBundleReturnType = {
@@ -29,6 +40,8 @@ export type SignBundleReturnType = {
   hashes: (Hash | undefined)[]
   /** How the bundle ran as it is signed; absent if nothing had to be found out with it. */
   simulation?: Simulation | undefined
+  /** The transactions that a dishonest leader could run alone, and why they have no mark. */
+  unmarked: Unmarked[]
 }
 
 const defaultSimulationGas = 1_000_000n
@@ -38,6 +51,8 @@ const defaultSimulationGas = 1_000_000n
  * several transactions of an account on a chain, fees are the chain's, and gas limits come
  * from a simulation of the whole bundle, as a transaction's gas may depend on those before it
  * on other chains. What is returned has run with its final limits.
+ *
+ * Each transaction gets a mark, which makes it valid only in this bundle, and 4,300 gas for that on top of a given `gas`.
  *
  * With a `rebate`, the payer's priority fees that are not given are as high as it needs, and the
  * payer signs the bundle, under a random `replacementId` if there is none.
@@ -61,21 +76,32 @@ const defaultSimulationGas = 1_000_000n
  * })
  */
 export async function signBundle(client: Client, parameters: SignBundleParameters): Promise<SignBundleReturnType> {
-  const { chains, simulationGas = defaultSimulationGas, payer: named, ...options } = parameters
+  const { chains, simulationGas = defaultSimulationGas, payer: named, owner: signing, mark, items: _items, ...given } = parameters
   const items = itemsOf(parameters)
-  const rebate = wholeNumber(options.rebate) ?? 0n
+  const rebate = wholeNumber(given.rebate) ?? 0n
   const payer = rebate > 0n ? (named ?? payerOf(items)) : undefined
+  const owner = payer ?? (given.replacementId && signing)
   const byId = await clientsById(chains)
-  const prepareAll = () => prepare(items, byId, Number(options.maxSlots ?? defaultSlots))
+  const prepareAll = () => prepare(items, byId, Number(given.maxSlots ?? defaultSlots))
   let prepared = await prepareAll()
-  const gas = new GasLimits(items, BigInt(simulationGas))
-  const sign = async (): Promise<Bundle> => ({ ...options, items: await signAll(prepared, (i) => gas.of(i)) })
-  let signed = await sign()
+  const { whyNot, ...options } = await planMarks(client, given, items, mark, !!owner)
+  const gas = new GasLimits(items, BigInt(simulationGas), whyNot ? 0n : markGas)
+  // What the operator simulates it could also run, so that has marks too.
+  const sign = async (terms: BundleOptions): Promise<Bundle> => {
+    const { expirySlot } = terms
+    const marking = whyNot || expirySlot === undefined ? undefined : { options: { ...terms, expirySlot }, owner: owner?.address }
+    const signed = await signAll(prepared, (i) => gas.of(i), marking)
+    unmarked(signed, items, whyNot, mark) // before the operator sees it
+    return { ...terms, items: signed }
+  }
+  // What pays for the rebate is known when the gas is. A replacement ID changes no result.
+  const { rebate: _, replacementId: __, replacementSignature: ___, ...simulated } = options
+  let signed: Bundle | undefined
   let simulation: Simulation | undefined
   if (!gas.allGiven || (payer && prepared.some(paidBy(payer)))) {
-    for (let deadline: number | undefined; ; signed = await sign()) {
-      // What pays for the rebate is known when the gas is. A replacement ID is signed later, and changes no result.
-      simulation = await simulateBundle(client, { ...signed, rebate: undefined, replacementId: undefined, replacementSignature: undefined })
+    for (let deadline: number | undefined; ; ) {
+      signed = await sign(simulated)
+      simulation = await simulateBundle(client, signed)
       deadline ??= Date.now() + noncePatience
       if (foundWrongNonce(simulation, items) && Date.now() < deadline) {
         // The rollup's node and the sequencer's hear of an account's newest transactions at different times.
@@ -84,30 +110,81 @@ export async function signBundle(client: Client, parameters: SignBundleParameter
       } else if (gas.settle(simulation)) break
     }
   }
-  if (payer && simulation) {
-    prepared = withFeesFor(rebate, payer, prepared, simulation)
-    signed = await signRebate(client, await sign(), payer, chains)
+  if (payer && simulation) prepared = withFeesFor(rebate, payer, prepared, simulation)
+  if (owner) signed = await signReplacement(await sign(await ownedTerms(client, options, chains)), owner)
+  else signed = signed ? { ...options, items: signed.items } : await sign(options)
+  if (owner && simulation) {
     simulation = await simulateBundle(client, signed)
     if (!simulation.success) throw new BundleSimulationError(simulation)
-  } else if (payer) signed = await signRebate(client, signed, payer, chains)
-  return { bundle: signed, hashes: hashesOf(signed), simulation }
+  }
+  return { bundle: signed, hashes: hashesOf(signed), simulation, unmarked: unmarked(signed.items, items, whyNot) }
+}
+
+/** Returns a bundle's options with the last slot, which marks commit to, or why it gets none. */
+async function planMarks(
+  client: Client,
+  given: BundleOptions,
+  items: readonly Item[],
+  mark: boolean | undefined,
+  hasOwner: boolean,
+): Promise<BundleOptions & { whyNot?: string }> {
+  if (mark === false) return { ...given, whyNot: 'marks are turned off' }
+  if (!items.some(isUnsigned)) return { ...given, whyNot: signedBefore }
+  if (given.replacementId && !hasOwner) return { ...given, whyNot: 'who signs the replacementId is not known: set owner' }
+  try {
+    if (Number((await request(client, 'sharedseq_protocol', [])).version) < marksVersion) return { ...given, whyNot: tooOld }
+  } catch (error) {
+    if ((error as BaseError).walk?.((e) => (e as { code?: unknown }).code === methodNotFound)) return { ...given, whyNot: tooOld }
+    // With all gas given, a bundle can be signed where no operator is reachable.
+    if (!(error instanceof SequencerUnavailableError) && items.some((item) => isUnsigned(item) && item.gas === undefined)) throw error
+    return { ...given, whyNot: 'the operator has not said which protocol version the set is at' }
+  }
+  if (given.expirySlot !== undefined) return given
+  const { maxSlots = defaultSlots, ...rest } = given
+  const slots = wholeNumber(maxSlots)
+  if (!slots) throw new BundleFormError(`maxSlots is ${maxSlots}: expected a whole number, 1 or more.`)
+  const { slot, slotSeconds = 1 } = await getSharedSequencerStatus(client)
+  const late = given.maxSlots === undefined ? Math.min(Math.max(Math.floor(Date.now() / 1000) - Number(slot), 0), mostLate) : 0
+  return { ...rest, expirySlot: slot + BigInt(late) + (slots - 1n) * BigInt(slotSeconds) }
+}
+
+/** A set that catches up passes its slots in moments, so the default counts from this machine's clock, up to so many seconds later. */
+const mostLate = 120
+
+const methodNotFound = -32601
+const tooOld = `the set has not activated protocol version ${marksVersion}`
+const signedBefore = 'it was signed before, without a mark'
+
+/** Says why signed items have no mark. Error: `BundleFormError` if one that was to be signed lacks a required one. */
+function unmarked(signed: readonly BundleItem[], items: readonly Item[], whyNot: string | undefined, required?: boolean): Unmarked[] {
+  const all = unmarkedOf(signed, (i) => (isUnsigned(items[i]!) ? (whyNot ?? 'its signer has dropped the access list') : signedBefore))
+  const lacking = all.find(({ item }) => isUnsigned(items[item]!))
+  if (required && lacking) throw new BundleFormError(`Item ${lacking.item} cannot be marked: ${lacking.reason}.`)
+  return all
 }
 
 export function hashesOf({ items }: Bundle): (Hash | undefined)[] {
   return items.map((it) => (it.transaction === undefined ? undefined : keccak256(it.transaction)))
 }
 
-/** Signs as {@link signBundle} does, without an operator that could be shown anything. */
-export async function signUnseen(parameters: SignBundleParameters): Promise<BundleItem[]> {
+/** Signs as {@link signBundle} does, without an operator that could be shown anything. It marks if `protocol` allows it. */
+export async function signUnseen(
+  parameters: SignBundleParameters,
+  protocol: number,
+  marking: Marking,
+): Promise<{ items: BundleItem[]; unmarked: Unmarked[] }> {
   const items = itemsOf(parameters)
-  if (items.every((item): item is BundleItem => !isUnsigned(item))) return items
-  const gas = items.map((item, i) => {
-    if (!isUnsigned(item)) return 0n
-    if (!item.gas) throw new BundleFormError(`Item ${i} has no gas: give its limit, as estimating it would show it to an operator.`)
-    return item.gas
-  })
-  const { chains, maxSlots = defaultSlots } = parameters
-  return signAll(await prepare(items, await clientsById(chains), Number(maxSlots)), (i) => gas[i]!)
+  const { chains, maxSlots = defaultSlots, mark } = parameters
+  const whyNot = mark === false ? 'marks are turned off' : protocol < marksVersion ? tooOld : undefined
+  for (const [i, item] of items.entries())
+    if (isUnsigned(item) && !item.gas)
+      throw new BundleFormError(`Item ${i} has no gas: give its limit, as estimating it would show it to an operator.`)
+  let signed = items as BundleItem[]
+  if (items.some(isUnsigned)) {
+    const gas = (i: number) => (items[i] as UnsignedItem).gas! + (whyNot ? 0n : markGas)
+    signed = await signAll(await prepare(items, await clientsById(chains), Number(maxSlots)), gas, whyNot ? undefined : marking)
+  }
+  return { items: signed, unmarked: unmarked(signed, items, whyNot, mark) }
 }
 
 /** How long signBundle asks for nonces again that do not fit, in ms. */

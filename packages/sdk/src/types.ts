@@ -178,6 +178,8 @@ export type BundleStatus = {
   failure?: BundleFailure | undefined
   /** In state `replaced`: the bundle that took its place. */
   replacedBy?: Hash | undefined
+  /** The items that no leader can run without the bundle. Absent if there is none. */
+  marked?: number[] | undefined
   /** Only if it came in an envelope. */
   encrypted?: EncryptedStatus | undefined
 }
@@ -409,7 +411,7 @@ export type MissingOperator = {
 
 /** A change of the set of operators. */
 export type OperatorSetChange = {
-  kind: 'addOperator' | 'removeOperator' | 'setPower' | 'joinChain' | 'leaveChain'
+  kind: 'addOperator' | 'removeOperator' | 'readmit' | 'setPower' | 'joinChain' | 'leaveChain'
   name?: string | undefined
   address?: Address | undefined
   consensusKey?: string | undefined
@@ -492,6 +494,8 @@ export type SharedSequencerStatus = {
   /** Whether this operator leads it. */
   leader: boolean
   pendingBundles: number
+  /** Between two slots. Absent if the node is older. */
+  slotSeconds?: number | undefined
   /** How many bundles of each state this operator knows; `ended` are those that are remembered. */
   bundles: { pending: number; pendingBytes: number; executed: number; undone: number; ended: number }
   chains: ChainStatus[]

@@ -127,9 +127,13 @@ describe('a devnet with two rollups', { timeout: 20 * 60_000 }, () => {
       ],
     })
     assert.deepEqual(simulation?.items.map((i) => [i.item, i.chainId, i.status]), [[0, A, 'success'], [1, B, 'success'], [2, B, 'success']])
+    const serializedTransaction = (signed.items[0] as TransactionItem).transaction
+    await assert.rejects(rollup(A).sendRawTransaction({ serializedTransaction }), /marked for a bundle/)
+    await assert.rejects(client().sendBundle({ ...signed, items: signed.items.slice(0, 2) }), { kind: 'mark' })
     const { bundleHash } = await client().sendBundle(signed)
     const status = await client().waitForBundle({ bundleHash, throwOnFailure: true })
     assert.deepEqual(status.items.map((i) => [i.item, i.chainId, i.status]), [[0, A, 'success'], [1, B, 'success'], [2, B, 'success']])
+    assert.deepEqual(status.marked, [0, 2])
     assert.equal(status.items[0]?.transactionHash, hashes[0])
     assert.equal(status.items[2]?.transactionHash, hashes[2])
     for (const { chainId, transactionHash, blockNumber, gasUsed } of status.items) {
@@ -154,7 +158,6 @@ describe('a devnet with two rollups', { timeout: 20 * 60_000 }, () => {
     const gas = 500_000n // of which there is no simulation, as that would fail
     const { bundle: signed, hashes } = await client().signBundle({
       chains: rollups(),
-      maxSlots: 5,
       items: [
         { chainId: A, account: bob, gas, value: parseEther('2'), ...sendETH(fresh.address, B) },
         { chainId: B, relay: true },
@@ -576,7 +579,8 @@ describe('a devnet with two rollups', { timeout: 20 * 60_000 }, () => {
 
     const account = privateKeyToAccount(generatePrivateKey())
     await assert.rejects(client().sendEncryptedTransaction({ ...one, account }), { kind: 'unfunded' })
-    const stale = await client().encryptBundle({ key: { ...key, epoch: 99n }, account: one.account, bundle: { items: sent.bundle.items, maxSlots: 99 } })
+    const { chains, ...item } = one
+    const stale = await client().encryptBundle({ key: { ...key, epoch: 99n }, account: one.account, chains, bundle: { items: [item], maxSlots: 99 } })
     await assert.rejects(client().sendEncryptedBundle(stale), { kind: 'epoch' })
     await assert.rejects(client().sendEncryptedBundle({ ...stale, envelope: '0xc0' }), { kind: 'envelope' })
 

@@ -110,9 +110,9 @@ describe('signBundle', () => {
       assert.equal(await recoverTransactionAddress({ serializedTransaction: transaction as `0x02${string}` }), [alice, , , , bob][i]?.address)
     }
     // First with the limit for simulations, then as it is signed.
-    assert.equal(sequencer.calls.length, 2)
-    assert.equal(parseTransaction(sequencer.calls[0]?.params[0].items[0].tx).gas, 1_000_000n)
-    assert.equal(sequencer.calls[1]?.params[0].items[0].tx, (bundle.items[0] as TransactionItem).transaction)
+    assert.equal(simulations().length, 2)
+    assert.equal(parseTransaction(simulations()[0].items[0].tx).gas, 1_000_000n)
+    assert.equal(simulations()[1].items[0].tx, (bundle.items[0] as TransactionItem).transaction)
     // Each thing is asked once for each chain.
     assert.equal(a.calls.filter((c) => c.method === 'eth_maxPriorityFeePerGas').length, 1)
     assert.equal(a.calls.filter((c) => c.method === 'eth_getTransactionCount').length, 2)
@@ -130,10 +130,11 @@ describe('signBundle', () => {
     assert.equal(await sign(50, 6, 10), (260n * gwei) / 100n + 5n)
   })
 
-  test('nothing is asked if everything is given', async () => {
+  test('without marks, nothing is asked if everything is given', async () => {
     const fees = { maxFeePerGas: gwei, maxPriorityFeePerGas: 0n }
     const { bundle } = await client().signBundle({
       chains: [],
+      mark: false,
       items: [{ chainId: 901, account: alice, to, nonce: 1, gas: 21_000n, ...fees }, { chainId: 901, account: alice, to, gas: 21_000n, ...fees }],
     })
     assert.deepEqual(bundle.items.map((it) => transactionOf(it).nonce), [1, 2])
@@ -211,7 +212,7 @@ describe('signBundle', () => {
     const replacementId = `0x${'07'.repeat(32)}` as const
     const { bundle } = await client().signBundle({ chains: chains(), replacementId, expirySlot: 100n, items: [{ chainId: 901, account: alice, to }] })
     assert.equal(bundle.replacementId, replacementId)
-    assert.deepEqual(sequencer.calls.map((c) => Object.keys(c.params[0])), Array(2).fill(['items', 'expirySlot']))
+    assert.deepEqual(simulations().map(Object.keys), Array(2).fill(['items', 'expirySlot']))
   })
 
   test('a bundle that fails when it is simulated, with either limits', async () => {

@@ -6,9 +6,11 @@ import { type Hex, hexToBytes, keccak256, recoverMessageAddress, slice, toHex } 
 import { privateKeyToAccount } from 'viem/accounts'
 import { encodeBundle, hashBundle } from '../dist/encoding.js'
 import { type Bundle, type EncryptionKey, encryptBundle, replacementMessage } from '../dist/index.js'
+import { checkMarks, digestOf } from '../dist/marks.js'
 import { certified } from './spec/certificates.js'
 import * as consensus from './spec/consensus.js'
 import * as lane from './spec/lane.js'
+import { markedBundle } from './spec/marks.js'
 import type { Derive, Values } from './spec/notation.js'
 import * as operators from './spec/operators.js'
 import * as registry from './spec/registry.js'
@@ -24,6 +26,7 @@ const valid = (type: string) => vectors.filter((v) => v.type === type && !v.brea
 
 const decoders: Record<string, Derive> = {
   Bundle: sequence.bundle,
+  'marked bundle': markedBundle,
   Subblock: sequence.subblock,
   submission: sequence.submission,
   Genesis: operators.genesis,
@@ -43,6 +46,7 @@ const decoders: Record<string, Derive> = {
   Lane: lane.lane,
   LaneState: lane.laneState,
   LaneVote: () => ({}),
+  Sharing: lane.sharing,
   KeygenMessage: lane.keygenMessage,
   Committee: lane.committee,
   Agreement: storage.agreement,
@@ -97,6 +101,17 @@ for (const { name, encoding, derived } of valid('Bundle').filter((v) => v.name !
     if (!bundle.replacementId) return assert.equal(hashBundle(encodeBundle(bundle, bundle.expirySlot)), derived!.hash)
     const owner = await recoverMessageAddress({ message: replacementMessage(bundle), signature: bundle.replacementSignature! })
     assert.equal(owner.toLowerCase(), derived!.owner)
+  })
+
+for (const { name, encoding, given, derived, breaks } of vectors.filter((v) => v.type === 'marked bundle'))
+  test(`the SDK reads the marks: ${name}`, async () => {
+    const { items, ...options } = forSdk(encoding)
+    if (!options.replacementId) {
+      const checked = checkMarks({ items, ...options }, given!.envelope!)
+      return breaks ? assert.rejects(checked, /marked for another bundle/) : checked
+    }
+    const owner = await recoverMessageAddress({ message: replacementMessage({ items, ...options }), signature: options.replacementSignature! })
+    assert.equal((await digestOf(items, [], { options, owner })) === derived?.digest, !breaks)
   })
 
 test('the SDK seals the same envelope from the same seed', async (t) => {

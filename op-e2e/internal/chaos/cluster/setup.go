@@ -83,7 +83,7 @@ func (c *Cluster) writeSet() error {
 	for _, chain := range schedule.Chains {
 		settings.SyncChains = append(settings.SyncChains, sequence.ChainID(chain))
 	}
-	set := &operators.Genesis{Set: "chaos", Time: time.Now().UTC().Truncate(time.Second), Chains: settings.SyncChains, Params: settings.Params(protocol.Newest)}
+	set := &operators.Genesis{Set: "chaos", Time: time.Now().UTC().Truncate(time.Second), Chains: settings.SyncChains, Params: settings.Params(protocol.Highest())}
 	for _, n := range c.Nodes {
 		keys, err := cometbft.InitKeys(config.ConsensusDir(n.sequencerDir()))
 		if err != nil {

@@ -16,6 +16,7 @@
 package legacypool
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -34,6 +35,16 @@ func (pool *LegacyPool) Head() common.Hash {
 		return h.Hash()
 	}
 	return common.Hash{}
+}
+
+// markAddress is in the access list of a transaction that is valid only in its bundle. The pool takes none from users or peers,
+// and none back from a replaced block, where it would hold its sender's nonce.
+var markAddress = common.HexToAddress("0x7c623474319A78C2fBD4e9E0231109b8CB3fD6a2")
+
+var errMarked = errors.New("transaction is marked for a bundle: send that bundle with sharedseq_sendBundle")
+
+func isMarked(tx *types.Transaction) bool {
+	return slices.ContainsFunc(tx.AccessList(), func(t types.AccessTuple) bool { return t.Address == markAddress })
 }
 
 // SetAgreed has the pool refuse transactions that contradict the agreement.

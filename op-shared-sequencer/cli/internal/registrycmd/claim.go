@@ -3,11 +3,14 @@ package registrycmd
 import (
 	"errors"
 	"fmt"
+	"math/big"
+	"slices"
 
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stamp"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/transact"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
@@ -61,6 +64,9 @@ func (r *run) distribution() ([]transact.Call, error) {
 	if pot.Sign() == 0 {
 		return nil, errors.New("the pot is empty")
 	}
+	if r.registry.Second {
+		return r.distributionBySource()
+	}
 	due, err := r.registry.NextDistribution(r.ctx)
 	if err != nil {
 		return nil, err
@@ -78,6 +84,48 @@ func (r *run) distribution() ([]transact.Call, error) {
 	}
 	calls = append(calls, r.registry.Distribute(certified))
 	return calls, r.try(calls)
+}
+
+// A distribution costs gas whatever it divides, and anybody can be a source of one wei.
+const (
+	maxSources    = 8
+	leastFraction = 100 // of the largest source
+)
+
+// distributionBySource returns the calls that divide the largest pots that are due.
+func (r *run) distributionBySource() ([]transact.Call, error) {
+	sources, err := r.registry.Sources(r.ctx)
+	if err != nil {
+		return nil, err
+	}
+	certified, err := r.standing()
+	if err != nil {
+		return nil, err
+	}
+	calls, err := r.handOvers(certified)
+	if err != nil {
+		return nil, err
+	}
+	now, _ := stamp.Time(certified.Certificate.Statement.Extension)
+	why, chosen := errors.New("the pot is empty"), 0
+	for _, s := range sources {
+		if chosen == maxSources || new(big.Int).Mul(s.Pot, big.NewInt(leastFraction)).Cmp(sources[0].Pot) < 0 {
+			break
+		}
+		if now > 0 && int64(now) < s.Due.Unix() {
+			why = fmt.Errorf("a pot of %s waits until %s", input.FormatEther(s.Pot), stake.Date(s.Due))
+			continue
+		}
+		more := append(slices.Clone(calls), r.registry.DistributeSource(s, certified))
+		if why = r.try(more); why == nil {
+			calls = more
+			chosen++
+		}
+	}
+	if chosen == 0 {
+		return nil, why
+	}
+	return calls, nil
 }
 
 // standing returns the newest that the set has certified for this registry.

@@ -40,6 +40,7 @@ func New(env program.Env, readKey KeyReader) *cli.Command {
 		Subcommands: []*cli.Command{
 			a.command("show", "show the terms, the chains, and each operator's bond and pay", "", show, program.JSONFlag),
 			a.sending("deploy", "deploy a registry for the set that --rpc belongs to", "", deploy, deployFlags...),
+			a.sending("deploy-verifier", "deploy a verifier that accepts only certificates that bonds back", "", deployVerifier, artifactsFlag),
 			a.sending("allow", "let an operator join (for the registry's owner)", operator, allow),
 			a.sending("disallow", "take an operator off the allow-list; an active one has to leave", operator, disallow, yesFlag),
 			a.sending("open", "let anybody join, for good", "", open, yesFlag),
@@ -50,11 +51,12 @@ func New(env program.Env, readKey KeyReader) *cli.Command {
 			a.command("consent", "print an operator's consent to a holder, for join on another machine", "", printConsent, append([]cli.Flag{holderFlag}, operatorFlags...)...),
 			a.sending("join", "post an operator's bond; the sender becomes its holder", "", join, append([]cli.Flag{bondFlag, consentFlag}, operatorFlags...)...),
 			a.sending("update", "add to an operator's bond, or change where its node is (for the holder)", operator, update, addFlag, movedFlag),
+			a.sending("replace", "move an operator's bond to new keys (for the holder)", operator, replace, append([]cli.Flag{consentFlag}, operatorFlags...)...),
 			a.sending("leave", "ask the set to remove an operator", operator, leave),
 			a.sending("revoke", "end an operator's consent to a holder, for good (with the operator key)", "<holder's address>", revoke, yesFlag),
 			a.sending("withdraw", "take the next step towards a bond's return, or say how long to wait", operator, withdraw, toFlag),
 			a.sending("claim", "distribute the pot if that is due, and pay out what is owed", "", claim, payeeFlag, payToFlag),
-			a.sending("slash", "submit evidence that operators have signed twice", "", slash, evidenceFlag, yesFlag),
+			a.sending("slash", "submit evidence that operators have signed twice", "", slash, evidenceFlag, calldataFlag, yesFlag),
 		},
 	}
 }

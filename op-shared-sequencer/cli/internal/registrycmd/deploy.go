@@ -4,20 +4,24 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/big"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/urfave/cli/v2"
+
+	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/initcode"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stamp"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/transact"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
 const day = 24 * time.Hour
@@ -29,9 +33,10 @@ var (
 	delayFlag     = &cli.StringFlag{Name: "unbonding-delay", Usage: "From an operator's certified removal to its withdrawal: the time for evidence.", Value: "14d"}
 	exitFlag      = &cli.StringFlag{Name: "exit-timeout", Usage: "From leaving to the withdrawal, if the set certifies no removal.", Value: "60d"}
 	periodFlag    = &cli.StringFlag{Name: "pay-period", Usage: "The least time between two distributions of the pot.", Value: "1d"}
+	versionFlag   = &cli.Uint64Flag{Name: "registry-version", Usage: "2 for a registry that backs certificates, pays by source and can replace keys. It takes protocol version 3.", Value: 1}
 	artifactsFlag = &cli.PathFlag{Name: "artifacts", Usage: "Directory with the contracts' forge artifacts.", DefaultText: "those that this program carries, or else the checkout's", EnvVars: program.EnvVars("artifacts")}
 
-	deployFlags = []cli.Flag{ownerFlag, perPowerFlag, maxPowerFlag, delayFlag, exitFlag, periodFlag, artifactsFlag}
+	deployFlags = []cli.Flag{ownerFlag, perPowerFlag, maxPowerFlag, delayFlag, exitFlag, periodFlag, versionFlag, artifactsFlag}
 )
 
 func deploy(r *run) (*plan, error) {
@@ -47,7 +52,15 @@ func deploy(r *run) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	registry, err := r.initCode("OperatorRegistry")
+	contract, adoption := "OperatorRegistry", ""
+	switch version := r.c.Uint64(versionFlag.Name); version {
+	case 1:
+	case protocol.RegistryV2:
+		contract, adoption = "OperatorRegistryV2", " registry-version=2"
+	default:
+		return nil, program.UsageError("--%s: %d: expected 1 or 2", versionFlag.Name, version)
+	}
+	registry, err := r.initCode(contract)
 	if err != nil {
 		return nil, err
 	}
@@ -57,6 +70,12 @@ func deploy(r *run) (*plan, error) {
 	newest, err := r.newestCertificate()
 	if err != nil {
 		return nil, err
+	}
+	if err := checkFounders(newest.Signers.Members, uint64(terms.MaxPower)); err != nil {
+		return nil, err
+	}
+	if _, timed := stamp.Time(newest.Statement.Extension); timed && adoption == "" {
+		adoption = " registry-version=1"
 	}
 	verifier = verifier.With(newest.Signers.Trust(newest.Statement.Set).VerifierArgs())
 	registry = registry.With(stake.RegistryArgs(owner, verifier.Address(), terms))
@@ -75,7 +94,80 @@ func deploy(r *run) (*plan, error) {
 %[3]sEach operator checks it at its own node:
   op-shared-sequencer registry show --registry %[1]s
 One proposes to adopt it, and the others approve:
-  op-shared-sequencer operators propose --key-file <operator key> params registry=%[1]s`, registry.Address(), newest.Statement.Set, &signers), nil
+  op-shared-sequencer operators propose --key-file <operator key> params registry=%[1]s%[4]s`, registry.Address(), newest.Statement.Set, &signers, adoption), nil
+}
+
+// deployVerifier comes after the set has adopted the registry: a verifier that bonds back takes only hand-overs with a time.
+func deployVerifier(r *run) (*plan, error) {
+	code, err := r.initCode("CertificateVerifierV2")
+	if err != nil {
+		return nil, err
+	}
+	if err := r.connect(); err != nil {
+		return nil, err
+	}
+	if err := r.needsSecond("backs no verifier"); err != nil {
+		return nil, err
+	}
+	if r.registry.Terms.UnbondingDelay < stamp.EvidenceTime {
+		return nil, fmt.Errorf("registry %s unbonds in %s, and evidence may take %s: deploy another with a longer --%s",
+			r.registry.Address, seconds(r.registry.Terms.UnbondingDelay), seconds(stamp.EvidenceTime), delayFlag.Name)
+	}
+	certified, err := r.standing()
+	if err != nil {
+		return nil, err
+	}
+	first := &certified.Certificate
+	if _, timed := stamp.Time(first.Statement.Extension); !timed {
+		return nil, errors.New("the set's certificates have no time: it has to amend registry-version=2")
+	}
+	if _, err := r.handOvers(certified); err != nil { // so the signers are not just the word of --rpc
+		return nil, err
+	}
+	for _, m := range first.Signers.Members {
+		a, err := r.registry.Account(r.ctx, m.Address)
+		if err != nil {
+			return nil, err
+		}
+		if a.Status != client.BondActive {
+			return nil, fmt.Errorf("a signer without a bond can stop the verifier for good: %w", statusError(a))
+		}
+		terms := r.registry.Terms
+		if needed := new(big.Int).Mul(terms.BondPerPower.ToInt(), new(big.Int).SetUint64(uint64(m.Power))); needed.Cmp(a.Bond.ToInt()) > 0 || uint64(m.Power) > uint64(terms.MaxPower) {
+			return nil, fmt.Errorf("operator %s has power %d, more than its bond gives, which can stop the verifier for good: wait until the set has lowered it", m.Address, m.Power)
+		}
+	}
+	code = code.With(stake.VerifierArgs(r.registry.Address, first))
+	p := planOf()
+	if err := r.create(p, "the verifier", code); err != nil {
+		return nil, err
+	}
+	return p.then("The verifier is at %s. It accepts certificates from height %d on, in epoch %d.", code.Address(), first.Statement.Height, first.Signers.Epoch), nil
+}
+
+func (r *run) needsSecond(lacks string) error {
+	if r.registry.Second {
+		return nil
+	}
+	return fmt.Errorf("registry %s is of version 1, and %s: see `registry deploy --%s 2`", r.registry.Address, lacks, versionFlag.Name)
+}
+
+// checkFounders refuses a most power with which one of today's operators becomes a quorum, while they bond in full one after the other.
+func checkFounders(founders []client.Signer, most uint64) error {
+	var total, lowest uint64
+	for _, m := range founders {
+		total += uint64(m.Power)
+		lowest += min(uint64(m.Power), most)
+	}
+	for _, m := range founders {
+		now := uint64(m.Power)
+		own, others := max(now, most), lowest-min(now, most)
+		if own > 2*others && now <= 2*(total-now) {
+			return program.UsageError("--%s: with %d, operator %s can be a quorum by itself while the operators bond one after the other (power %d of %d): "+
+				"choose about %d, their mean power, or change their powers first", maxPowerFlag.Name, most, m.Address, own, own+others, total/uint64(len(founders)))
+		}
+	}
+	return nil
 }
 
 // create leaves out a contract that exists, so that an interrupted deployment continues.

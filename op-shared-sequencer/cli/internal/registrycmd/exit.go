@@ -44,6 +44,13 @@ func withdraw(r *run) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	if a.Status == client.BondReplaced {
+		calls, err := r.confirmExit(a)
+		if err != nil {
+			return nil, err
+		}
+		return planOf(calls...).then("In %s at the latest, the bond no longer answers for this key.", seconds(r.registry.Terms.UnbondingDelay)), nil
+	}
 	if a.Status != client.BondLeaving {
 		return nil, statusError(a)
 	}

@@ -125,17 +125,43 @@ func printConsent(r *run) error {
 	return r.PrintJSON(consent)
 }
 
+// consent connects, and returns an operator's consent to the sender.
+func (r *run) consent() (*stake.Consent, error) {
+	if path := r.c.Path(consentFlag.Name); path != "" {
+		return r.readConsent(path)
+	}
+	return r.signConsent(r.from)
+}
+
+func replace(r *run) (*plan, error) {
+	operator, err := parseAddress("operator", r.c.Args().First())
+	if err != nil {
+		return nil, err
+	}
+	consent, err := r.consent()
+	if err != nil {
+		return nil, err
+	}
+	if err := r.needsSecond("cannot replace keys"); err != nil {
+		return nil, err
+	}
+	var roster stake.Roster
+	if err := roster.Extend(r.ctx, r.registry.Contract); err != nil {
+		return nil, err
+	}
+	if name := roster.Operator(operator).Name; name != "" && name != consent.Name {
+		return nil, fmt.Errorf("operator %s keeps its name: expected --%s %s", operator, nameFlag.Name, name)
+	}
+	return planOf(r.registry.Replace(operator, consent)).then("Keep the old node running until the set has removed it: once the transaction is final on L1, and the new node has caught up.\n"+
+		"Then run `registry withdraw %s`. The bond answers for the old key until the unbonding delay after that.", operator), nil
+}
+
 func join(r *run) (*plan, error) {
 	bond, err := r.amount(bondFlag)
 	if err != nil {
 		return nil, err
 	}
-	var consent *stake.Consent
-	if path := r.c.Path(consentFlag.Name); path != "" {
-		consent, err = r.readConsent(path)
-	} else {
-		consent, err = r.signConsent(r.from)
-	}
+	consent, err := r.consent()
 	if err != nil {
 		return nil, err
 	}

@@ -14,11 +14,13 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/funds"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
 // shown is the output of show --json.
 type shown struct {
 	Address     common.Address `json:"address"`
+	Version     uint64         `json:"version"`
 	Set         common.Hash    `json:"set"`
 	Owner       common.Address `json:"owner"`
 	Open        bool           `json:"open"`
@@ -37,7 +39,10 @@ func show(r *run) (err error) {
 		return err
 	}
 	g := r.registry
-	s := &shown{Address: g.Address, Set: g.Set, Terms: g.Terms, Verifier: g.Verifier.Address, Distributor: g.Distributor.Address}
+	s := &shown{Address: g.Address, Version: 1, Set: g.Set, Terms: g.Terms, Verifier: g.Verifier.Address, Distributor: g.Distributor.Address}
+	if g.Second {
+		s.Version = protocol.RegistryV2
+	}
 	if s.Owner, err = g.Owner(r.ctx); err != nil {
 		return err
 	}
@@ -88,6 +93,9 @@ func (s *shown) write(w io.Writer) error {
 	}
 	t := s.Terms
 	line("registry", "%s, for set %s", s.Address, s.Set)
+	if s.Version > 1 {
+		line("version", "the set adopts it with registry-version=%d", s.Version)
+	}
 	line("owner", "%s; %s", s.Owner, map[bool]string{true: "anybody may join", false: "it decides who may join"}[s.Open])
 	line("bond", "%s for each unit of power, up to power %d", input.FormatEther(t.BondPerPower.ToInt()), t.MaxPower)
 	line("unbonding", "%s after a certified exit, or else %s after leaving", seconds(t.UnbondingDelay), seconds(t.ExitTimeout))
@@ -96,7 +104,11 @@ func (s *shown) write(w io.Writer) error {
 	} else {
 		line("verifier", "%s is NOT known to follow the signers of --rpc: %s", s.Verifier, s.Unverified)
 	}
-	line("distributor", "%s; every %s, next from %s", s.Distributor, seconds(t.PayPeriod), stake.Date(s.NextDistribution))
+	next := "after a payment"
+	if !s.NextDistribution.IsZero() {
+		next = "from " + stake.Date(s.NextDistribution)
+	}
+	line("distributor", "%s; every %s, next %s", s.Distributor, seconds(t.PayPeriod), next)
 	line("pot", "%s", input.FormatEther(s.Funds.Pot.ToInt()))
 	for _, chain := range slices.Sorted(maps.Keys(s.Chains)) {
 		line("chain", "%d has opted %s", chain, map[bool]string{true: "in", false: "out"}[s.Chains[chain]])

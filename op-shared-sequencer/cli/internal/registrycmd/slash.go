@@ -25,6 +25,38 @@ type evidence struct {
 }
 
 func slash(r *run) (*plan, error) {
+	proofs, err := r.proofs()
+	if err != nil {
+		return nil, err
+	}
+	p := planOf()
+	seen := map[common.Address]bool{}
+	for _, proof := range proofs {
+		if seen[proof.Operator] {
+			continue
+		}
+		seen[proof.Operator] = true
+		bond, err := r.registry.AtStake(r.ctx, proof.Operator)
+		if err != nil {
+			return nil, err
+		}
+		if bond.Sign() > 0 {
+			p.calls = append(p.calls, r.registry.Slash(proof))
+			p.final += fmt.Sprintf("operator %s loses %s; ", proof.Operator, input.FormatEther(bond))
+		}
+	}
+	if len(p.calls) == 0 {
+		return nil, errors.New("there is no evidence against an operator that has a bond")
+	}
+	p.final += "the sender gets a small part, and the rest is burnt"
+	return p, nil
+}
+
+// proofs connects, and returns what the flags say to submit.
+func (r *run) proofs() ([]stake.Proof, error) {
+	if path := r.c.Path(calldataFlag.Name); path != "" {
+		return r.refute(path)
+	}
 	found, err := r.evidence()
 	if err != nil {
 		return nil, err
@@ -36,27 +68,7 @@ func slash(r *run) (*plan, error) {
 	for _, e := range found.Statements {
 		proofs = append(proofs, stake.Proof{Operator: e.Signer, Data: e.SlashCall()})
 	}
-	p := planOf()
-	seen := map[common.Address]bool{}
-	for _, proof := range proofs {
-		if seen[proof.Operator] {
-			continue
-		}
-		seen[proof.Operator] = true
-		a, err := r.registry.Account(r.ctx, proof.Operator)
-		if err != nil {
-			return nil, err
-		}
-		if a.Bond.ToInt().Sign() > 0 {
-			p.calls = append(p.calls, r.registry.Slash(proof))
-			p.final += fmt.Sprintf("operator %s loses %s; ", a.Address, input.FormatEther(a.Bond.ToInt()))
-		}
-	}
-	if len(p.calls) == 0 {
-		return nil, errors.New("there is no evidence against an operator that has a bond")
-	}
-	p.final += "the sender gets a small part, and the rest is burnt"
-	return p, nil
+	return proofs, nil
 }
 
 // evidence connects, and reads it from the file or the RPC.

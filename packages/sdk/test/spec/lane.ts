@@ -7,7 +7,7 @@ import { concat, type Hex, hexToBytes, size, slice, toHex, toRlp } from 'viem'
 import { ascending, type Derive, keccak, personal, signer, sum, tag, type Values } from './notation.js'
 import { decode, encode, must, Reader, write } from './schema.js'
 
-type Envelope = { Header: { Sender: Hex; Chains: bigint[]; Gas: bigint }; Ciphertext: Hex; Signature: Hex }
+type Envelope = { Header: { Sender: Hex; Chains: bigint[]; Gas: bigint; Expiry: bigint }; Ciphertext: Hex; Signature: Hex }
 
 export const envelope: Derive = (encoding) => {
   const { Header: h, Ciphertext, Signature } = decode<Envelope>('Envelope', encoding)
@@ -100,8 +100,50 @@ function checkCredit(after: Waste, before: Waste & { Now: bigint; Queue: { Envel
   assert.deepEqual([after.WastedGas ?? 0n, after.CoveredGas ?? 0n, after.Accounts ?? []], [wasted, covered, accounts.filter((a) => a.Credit)])
 }
 
+type Holding = {
+  Now: bigint
+  Members: unknown[]
+  Queue: { ID: Hex; Envelope: Envelope; Until: bigint; Turns?: bigint }[]
+  Pause?: bigint
+  Resume?: bigint
+  Debt?: bigint
+  Spent?: { Tag: bigint; Expiry: bigint }[]
+}
+type Listing = { Slot: bigint; Version?: bigint; Lane: { Listed: Hex[] } }
+
+/** Checks the holds after a subblock of a later slot that has all chains, and settles nothing. */
+function checkHolds(after: Holding, before: Holding, { Slot, Lane }: Listing): void {
+  const lasts = (e: Envelope) => min(e.Header.Expiry, Slot + (Slot - before.Now > 1n ? 2n * (Slot - before.Now) : 3n))
+  let pause = (before.Pause ?? 0n) >> (Slot / 600n - before.Now / 600n)
+  let resume = (before.Resume ?? 0n) > Slot ? before.Resume : 0n
+  const waiting = before.Queue.filter((e) => e.Until >= Slot && (e.Turns ?? 0n) < 100n)
+  if (before.Queue.some((e) => !waiting.includes(e) && 3n * (e.Turns ?? 0n) > before.Members.length) && !resume) {
+    pause = pause < 2n ? 4n : min(2n * pause, 1024n)
+    resume = Slot + pause
+  }
+  const holds = waiting.map(({ Envelope, Until, Turns = 0n }) => [3n * (Turns + 1n) <= before.Members.length ? lasts(Envelope) : Until, Turns + 1n])
+  const spent = (before.Spent ?? []).filter((s) => s.Expiry >= Slot)
+  for (const [i, listed] of Lane.Listed.entries()) {
+    const e = decode<Envelope>('Envelope', listed)
+    holds.push([lasts(e), 0n])
+    spent.push({ Tag: BigInt(after.Queue[waiting.length + i]!.ID) >> 192n, Expiry: e.Header.Expiry })
+  }
+  spent.sort((a, b) => (a.Tag < b.Tag ? -1 : 1))
+  assert.equal(after.Debt ?? 0n, (before.Debt ?? 0n) + (waiting.length > 0 ? 2n : -min(1n, before.Debt ?? 0n)))
+  assert.deepEqual([after.Queue.map((e) => [e.Until, e.Turns ?? 0n]), after.Pause ?? 0n, after.Resume ?? 0n, after.Spent ?? []], [holds, pause, resume, spent])
+}
+
+export const sharing: Derive = (encoding) => {
+  const m = decode<{ Signature: Hex }>('Sharing', encoding)
+  return { signer: signer('raw', keccak(tag('shares'), encode('Sharing', { ...m, Signature: '0x' })), m.Signature) }
+}
+
 export const laneState: Derive = (encoding, given): Values => {
-  if (given.before) checkCredit(decode('LaneState', encoding), decode('LaneState', given.before), decode('Subblock', given.subblock!))
+  if (given.before) {
+    const sub = decode<Listing & Settling>('Subblock', given.subblock!)
+    if (sub.Version === 3n) checkHolds(decode('LaneState', encoding), decode('LaneState', given.before), sub)
+    else checkCredit(decode('LaneState', encoding), decode('LaneState', given.before), sub)
+  }
   const s = decode<{ Set: Hex; Height: bigint; Run: { Committee: object } | null }>('LaneState', encoding)
   return s.Run ? { run: keccak(toRlp([s.Set, write('u64', s.Height), given.parent!, write('Committee', s.Run.Committee)])) } : {}
 }

@@ -34,7 +34,7 @@ export const genesis: Derive = (encoding) => {
   return { id, ...set(encode('Set', { ...decode<object>('Genesis', encoding), ID: id, Slot: 0n, Pending: [], Ended: [] }), {}) }
 }
 
-const fieldsOfKind = [undefined, 'Name,Address,ConsensusKey,Power', 'Address', 'Address,Power', 'Chain', 'Chain', 'Amendment']
+const fieldsOfKind = [undefined, 'Name,Address,ConsensusKey,Power', 'Address', 'Address,Power', 'Chain', 'Chain', 'Amendment', 'Address']
 
 /** Checks a change, and returns its ID. */
 function changeId(c: Change): Hex {

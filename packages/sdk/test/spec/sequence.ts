@@ -89,14 +89,14 @@ export function wellFormed(s: Subblock): void {
     const logs = Terms?.Logs ?? []
     must('S7', logs.length <= 128 && logs.every((l, i) => l.Item >= (logs[i - 1]?.Item ?? 0n)))
     must('S7', logs.every((l) => l.Topics.length <= 4 && l.Topics.every((topic) => [0, 32].includes(size(topic)))))
-    must('S10', (logs.length === 0 && !Terms?.Intent) || s.Version === 2n)
+    must('S10', (logs.length === 0 && !Terms?.Intent) || s.Version)
     if (Terms?.Intent) carries(run, Terms.Intent)
     must('S9', !led(run) || (MayRevert && Chain === next?.Chain))
   }
   must('S8', sum(s.Steps.map((step) => cost(step.Terms))) <= 4000)
-  must('S10', !s.Version || s.Version === 2n)
+  must('S10', !s.Version || s.Version === 2n || s.Version === 3n)
   const endings = s.Endings ?? []
-  must('S12', endings.length === 0 || s.Version === 2n)
+  must('S12', endings.length === 0 || s.Version)
   must('S12', endings.length <= 1024 && ascending(endings.map((e) => BigInt(e.Tag))) && sum(endings.map((e) => size(e.Why))) <= 65536)
   must('S12', endings.every((e) => e.Kind >= 1n && e.Kind <= 3n))
 }

@@ -6,6 +6,8 @@ import { decode, must } from './schema.js'
 export type Params = Record<'Version' | 'Subblocks' | 'SubblockBytes' | 'SubblockItems' | 'SlotBytes', bigint> & {
   Refunds: Hex
   SyncChains?: Hex
+  Registry?: Hex
+  RegistryVersion?: bigint
 }
 export type Amendment = { Revision: bigint; Params: Params; Force: boolean }
 
@@ -13,9 +15,10 @@ export const within = (n: bigint | number, min: bigint | number, max: bigint | n
 
 export function inRange(p: Params | undefined): void {
   if (!p) return
-  must('P', p.Version === 2n && within(p.Subblocks, 1, 20) && ['off', 'backrun-rebate'].includes(hexToString(p.Refunds)))
+  must('P', within(p.Version, 2, 3) && within(p.Subblocks, 1, 20) && ['off', 'backrun-rebate'].includes(hexToString(p.Refunds)))
   must('P', within(p.SubblockBytes, 2 ** 23, 2 ** 24) && within(p.SubblockItems, 2 ** 18, 2 ** 19))
   must('P', within(p.SlotBytes, p.SubblockBytes, 48 * 2 ** 20))
+  must('P', !p.RegistryVersion || (p.RegistryVersion === 2n && p.Version >= 3n && p.Registry))
   if (!p.SyncChains) return
   const list = hexToString(p.SyncChains)
   must('P', size(p.SyncChains) <= 128 && /^[1-9]\d*(,[1-9]\d*)*$/.test(list))

@@ -1,0 +1,64 @@
+package commands
+
+import (
+	"math"
+	"regexp"
+	"testing"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/stretchr/testify/require"
+)
+
+func TestSecondRegistry(t *testing.T) {
+	w, erin, next := newRegistryWorld(t), newJoiner(t), newJoiner(t)
+	w.set.handOver(erin.key)
+	w.adopt(w.as(w.owner, "deploy").ok(t))
+	w.as(w.holder, "replace", next.flags(erin.hex)...).fails(t, ExitFailed, "is of version 1, and cannot replace keys")
+	w.as(w.owner, "deploy-verifier").fails(t, ExitFailed, "is of version 1")
+	w.as(w.owner, "deploy", "--registry-version", "3").fails(t, ExitUsage, "expected 1 or 2")
+	w.adopt(w.as(w.owner, "deploy", "--registry-version", "2", "--bond-per-power", "20").ok(t))
+	require.Regexp(t, "(?s)registry-version=2.*next after a payment", w.run("show").ok(t))
+
+	w.work(0)
+	w.as(w.owner, "deploy-verifier").fails(t, ExitFailed, erin.hex+" has no bond")
+	w.as(w.owner, "allow", erin.hex).ok(t)
+	w.as(w.holder, "join", erin.flags("--bond", "20")...).ok(t)
+	verifier := common.HexToAddress(regexp.MustCompile(`verifier is at (0x\w+)`).FindStringSubmatch(w.as(w.owner, "deploy-verifier").ok(t))[1])
+
+	// Each source is divided by itself, and one of a wei is not worth the gas.
+	share := regexp.MustCompile(`is at (0x\w+)`).FindStringSubmatch(w.as(w.owner, "share", "--recipient", erin.hex, "--percent", "50").ok(t))[1]
+	w.send(common.HexToAddress(share), "4", nil)
+	w.send(w.show().Distributor, "1wei", nil)
+	w.as(w.holder, "claim").fails(t, ExitFailed, "a pot of 2 ETH waits until")
+	require.NoError(t, w.l1.Advance(oneDay))
+	w.work(1)
+	require.Regexp(t, "(?s)distribute 2 ETH of source.*pay "+w.holder.address.Hex(), w.as(w.holder, "claim").ok(t))
+	require.Equal(t, "1", w.show().Funds.Pot.ToInt().String())
+
+	w.as(w.holder, "replace", next.flags(erin.hex)...).fails(t, ExitFailed, "is not on the allow-list")
+	w.as(w.owner, "allow", next.hex).ok(t)
+	w.as(w.holder, "replace", next.flags("--name", "finn", erin.hex)...).fails(t, ExitFailed, "expected --name erin")
+	w.as(w.owner, "replace", next.flags(erin.hex)...).fails(t, ExitFailed, "send this from "+w.holder.address.Hex())
+	w.as(w.holder, "replace", next.flags(erin.hex)...).ok(t)
+	require.Regexp(t, "(?s)0 ETH +replaced.*erin +20 ETH +active", w.run("show").ok(t))
+	w.work(3)
+	w.as(w.holder, "withdraw", erin.hex).fails(t, ExitFailed, "has not removed the operator yet")
+
+	// The old key certifies a height that the set never reaches, and the verifier believes it.
+	own := w.set.Registry().Certified.Certificate
+	forged := own
+	forged.Statement.Height = math.MaxUint64
+	forged.Signatures = []hexutil.Bytes{signDigest(forged.Statement.Digest(), erin.key)}
+	w.send(verifier, "0", forged.VerifyCall())
+	slash := func(calldata []byte) result {
+		return w.as(w.owner, "slash", "--yes", "--calldata", write(t, hexutil.Encode(calldata)+"\n"))
+	}
+	slash([]byte{1, 2, 3}).fails(t, ExitUsage, "whose first argument is a certificate")
+	slash(own.VerifyCall()).fails(t, ExitFailed, "no certificate of this operator contradicts it")
+	slash(forged.VerifyCall()).fails(t, ExitFailed, "again in 6 minutes")
+	w.set.handOver(next.key)
+	require.Contains(t, w.as(w.holder, "withdraw", erin.hex).ok(t), "In 14 days at the latest")
+	slash(forged.VerifyCall()).ok(t)
+	require.Regexp(t, "0 ETH +slashed .*"+next.hex, w.run("show").ok(t))
+}

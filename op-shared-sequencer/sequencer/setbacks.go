@@ -1,0 +1,86 @@
+package sequencer
+
+import (
+	"slices"
+
+	"github.com/ethereum/go-ethereum/common"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
+)
+
+// Votes do not say why they refuse. So after a lost round a leader holds back whatever may have been the cause, and this file
+// says what. The only other case is outside the subblock: the registry's entries, which package governance pauses.
+
+func (s *Sequencer) setback(b slots.Setback) {
+	env, anew := b.Env, b.Rules.Agreed() // in protocol version 1 a leader cannot replace what it has signed
+	switch b.Cause {
+	case slots.Lost:
+		env.Doubts.Lost(b.Subblock) // its transactions, each for another time
+		if b.External != nil {
+			b.External.ExternalLost() // messages of external chains
+		}
+		if anew {
+			env.Pacer.Lost(b.Size) // half of its size
+		} else if slices.ContainsFunc(b.Subblock.Steps, func(st sequence.Step) bool { return st.Rebate() > 0 }) {
+			env.Refunds.Refused()
+		}
+	case slots.Dropped:
+		env.Window.Lost() // a long fill may have made it late
+	case slots.Overran:
+		env.Pacer.Overran()
+	case slots.Inadmissible:
+		env.Doubts.Lost(b.Subblock)
+		if b.Contested {
+			env.Pacer.Refused() // all that the rules do not force
+		}
+	case slots.Refused:
+		if b.Contested && !anew { // it has one signature left for the view
+			env.Pacer.Refused()
+		}
+	}
+}
+
+var _ rotation.Retrier = (*Sequencer)(nil)
+
+// Retry implements rotation.Retrier. The chains of the subblock are built apart (apart.go), or one at a time (disputes.go).
+func (s *Sequencer) Retry(sub *sequence.Subblock) bool {
+	if s.beside.takes(sub) { // voters may need longer than a round for it
+		return false
+	}
+	a, anew := s.attendance, s.Rules().Agreed()
+	if anew { // a whole cycle of leaders has failed
+		s.slots.Pacer.Refused()
+	}
+	switch {
+	case a.reunites(sub) && !a.stalled():
+		a.postponeReunion()
+	case a.disputed(sub):
+		a.isolate(sub)
+	default:
+		return !anew
+	}
+	return false
+}
+
+// outvoted is Retry for a height at which the set has agreed on a subblock, after this operator has proposed its own.
+func (s *Sequencer) outvoted(own, agreed *sequence.Subblock) {
+	switch a := s.attendance; {
+	case a.reunites(own) && !a.reunites(agreed):
+		a.postponeReunion()
+	case !slices.ContainsFunc(own.Openings, func(o sequence.Opening) bool { return goesOn(agreed, o.Chain) }) && a.disputed(own):
+		a.isolate(own)
+	}
+}
+
+// noteOrigins holds back new L1 origins from the time that they are proposed, until they are agreed on or a slot is proposed
+// without them: the others may not have them yet. The caller holds mu.
+func (s *Sequencer) noteOrigins(c *slots.Candidate) {
+	if c.Subblock.Index > 0 {
+		return
+	}
+	if s.advance = (common.Hash{}); c.Advances() {
+		s.advance = c.Hash
+	}
+}

@@ -1,0 +1,55 @@
+package sim
+
+import (
+	"context"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// machine is an operator's sequencer, on its simulated clock and with the plan's limits.
+type machine struct {
+	rotation.Driven
+	o *operator
+}
+
+// Lead builds the draft at once, and notes when it would be ready.
+func (m machine) Lead(ready []sequence.ChainID) {
+	o := m.o
+	if !o.s.chance(70) { // production does not always come to it in time
+		return
+	}
+	before := o.clock.ahead
+	m.Driven.Lead(ready)
+	o.drafted = o.s.now + o.clock.ahead
+	o.clock.ahead = before
+}
+
+func (m machine) Propose(ctx context.Context, ready []sequence.ChainID) (*sequence.Subblock, error) {
+	sub, err := m.Driven.Propose(ctx, ready)
+	if err == nil {
+		m.o.clock.ahead = max(m.o.clock.ahead, m.o.drafted-m.o.s.now)
+	}
+	return sub, err
+}
+
+func (m machine) Retry(sub *sequence.Subblock) bool {
+	return m.o.s.without.isolation || m.Driven.Retry(sub)
+}
+
+// Follow scales the limits down, further than a set could agree on.
+func (m machine) Follow(t rotation.Terms) error {
+	if t.Params != nil {
+		p, limits := *t.Params, m.o.s.plan.sizes.limits
+		p.SubblockBytes, p.SubblockItems, p.SlotBytes = uint64(limits.Subblock.Bytes), uint64(limits.Subblock.Items), uint64(limits.SlotBytes)
+		t.Params = &p
+		m.o.pool.SetProtocol(p.Version)
+		if m.o.s.plan.amendment.after > 0 {
+			m.o.s.count["amendments followed"]++
+		}
+	}
+	if err := m.Driven.Follow(t); err != nil {
+		m.o.s.fail("operator %d: %v", m.o.index, err)
+	}
+	return nil
+}
