@@ -112,21 +112,20 @@ test("what a cell and its details say is what the chain says", async () => {
 
 test("a message is an arc to the chain that executed it", async () => {
   await page.waitForSelector('#arcs path[data-arc="901-902"]', { state: "attached" });
-  // The page is held where the arc is, and looked at closely.
-  // Arcs are drawn in the frame after the grid: between the two they would be those of the columns before.
-  const found = await until("an arc and its cell", () => page.evaluate(async () => {
-    await new Promise(requestAnimationFrame);
-    const p = document.querySelector('#arcs path[data-arc="901-902"]:not(.older)');
-    if (!p) return null;
-    const at = p.getPointAtLength(p.getTotalLength()), box = document.getElementById("arcs").getBoundingClientRect();
-    const x = box.left + at.x, y = box.top + at.y;
-    for (const td of document.querySelectorAll('#grid tr[data-row="902"] td')) {
-      const c = td.querySelector(".cell").getBoundingClientRect();
-      if (x > c.left && x < c.right && Math.abs(y - c.top) < 12) return td.textContent;
-    }
-    return null;
+  // Look just when the columns have moved: no frame may show the arcs of the columns before.
+  const found = await until("arcs after a new column", () => page.evaluate(async () => {
+    const heads = document.querySelector("#grid thead tr");
+    await new Promise((moved) => new MutationObserver(moved).observe(heads, { childList: true }));
+    const box = document.getElementById("arcs").getBoundingClientRect();
+    const ends = [...document.querySelectorAll('#arcs path[data-arc="901-902"]:not(.older)')].map((p) => p.getPointAtLength(p.getTotalLength()));
+    const cells = [...document.querySelectorAll('#grid tr[data-row="902"] td .cell')];
+    const endsAt = (at, c) => box.left + at.x > c.left && box.left + at.x < c.right && Math.abs(box.top + at.y - c.top) < 12;
+    return ends.length && {
+      drawn: ends.map((at) => cells.findIndex((c) => endsAt(at, c.getBoundingClientRect()))),
+      said: cells.flatMap((c, i) => (/messages? from chain 901 in this slot/.test(c.textContent) ? [i] : [])),
+    };
   }));
-  assert.match(found, /messages? from chain 901/);
+  assert.deepEqual(found.drawn, found.said);
 });
 
 test("it says who can read encrypted bundles", async () => {

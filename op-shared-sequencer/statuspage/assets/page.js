@@ -279,7 +279,7 @@ function drawGrid() {
   const f = $("follow");
   f.hidden = view.end === null;
   if (!f.hidden) f.textContent = newer ? `Paused, ${plural(newer, "newer slot")} · Follow live` : "Paused · Follow live";
-  requestAnimationFrame(drawArcs);
+  drawArcs();
 }
 
 function drawRowHead(id) {
