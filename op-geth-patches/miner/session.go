@@ -82,6 +82,7 @@ type SessionResult struct {
 	ReturnData []byte         // output, or revert data; only from Execute
 	Halt       string         // why the EVM ended it, such as "out of gas"; empty if it returned or reverted. Only from Execute
 	Trace      *SessionCall   // see Traced; nil if it was not included
+	RollupFee  *big.Int       // its L1 fee and operator fee, in wei; only from Include
 	Err        error          // why it was not included; nil for an included one, reverted or not
 }
 
@@ -685,6 +686,38 @@ func (s *Session) fill(ctx context.Context, signal *atomic.Int32, o FillOptions)
 	if ceil := config.EffectiveGasCeil; ceil != 0 {
 		budget = min(budget, ceil-min(ceil, s.gasRun()))
 	}
+	// The gas above the budget is not available to the pool's transactions.
+	reserve := env.gasPool.Gas() - budget
+	if err := env.gasPool.SubGas(reserve); err != nil {
+		return err
+	}
+	defer func() {
+		env.gasPool.ReturnGas(reserve, 0) // cannot overflow: it was just taken out
+		env.header.GasUsed = env.gasPool.Used()
+	}()
+	// Likewise the bytes: the block counts as that much fuller.
+	const maxSize = params.MaxBlockSize - maxBlockSizeBufferZone - 1
+	if room := maxSize - min(env.size, maxSize); o.MaxBytes != 0 && o.MaxBytes < room {
+		env.size += room - o.MaxBytes
+		defer func() { env.size -= room - o.MaxBytes }()
+	}
+	for _, pending := range s.offered(config, prio, o) {
+		err := s.fillMiner(config).commitTransactions(ctx, env,
+			newTransactionsByPriceAndNonce(env.signer, pending, env.header.BaseFee),
+			newTransactionsByPriceAndNonce(env.signer, nil, env.header.BaseFee), signal)
+		if errors.Is(err, errBlockInterruptedByTimeout) || errors.Is(err, errBlockInterruptedByResolve) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// offered returns the pool's transactions that a fill may take, in the groups of its order. No group is empty.
+func (s *Session) offered(config Config, prio []common.Address, o FillOptions) []senders {
+	env := s.env
 	filter := txpool.PendingFilter{
 		MinTip:      uint256.MustFromBig(config.GasPrice),
 		MaxDATxSize: config.MaxDATxSize,
@@ -706,36 +739,7 @@ func (s *Session) fill(ctx context.Context, signal *atomic.Int32, o FillOptions)
 	if o.Order == nil {
 		o.Order = Priority
 	}
-	// The gas above the budget is not available to the pool's transactions.
-	reserve := env.gasPool.Gas() - budget
-	if err := env.gasPool.SubGas(reserve); err != nil {
-		return err
-	}
-	defer func() {
-		env.gasPool.ReturnGas(reserve, 0) // cannot overflow: it was just taken out
-		env.header.GasUsed = env.gasPool.Used()
-	}()
-	// Likewise the bytes: the block counts as that much fuller.
-	const maxSize = params.MaxBlockSize - maxBlockSizeBufferZone - 1
-	if room := maxSize - min(env.size, maxSize); o.MaxBytes != 0 && o.MaxBytes < room {
-		env.size += room - o.MaxBytes
-		defer func() { env.size -= room - o.MaxBytes }()
-	}
-	for _, pending := range o.Order.groups(normal, prio) {
-		if len(pending) == 0 {
-			continue
-		}
-		err := s.fillMiner(config).commitTransactions(ctx, env,
-			newTransactionsByPriceAndNonce(env.signer, pending, env.header.BaseFee),
-			newTransactionsByPriceAndNonce(env.signer, nil, env.header.BaseFee), signal)
-		if errors.Is(err, errBlockInterruptedByTimeout) || errors.Is(err, errBlockInterruptedByResolve) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+	return slices.DeleteFunc(o.Order.groups(normal, prio), func(group senders) bool { return len(group) == 0 })
 }
 
 // fillMiner returns a copy of the miner with the given configuration, for

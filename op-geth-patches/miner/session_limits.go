@@ -41,7 +41,11 @@ func (s *Session) Include(ctx context.Context, tx *types.Transaction) (SessionRe
 	if err != nil {
 		return SessionResult{}, err
 	}
-	return results[0], nil
+	res := results[0]
+	if res.Receipt != nil {
+		res.RollupFee = rollupFee(s.env.evm, res.Tx.RollupCostData(), res.Receipt.GasUsed)
+	}
+	return res, nil
 }
 
 // checkLimits compares a transaction with the limits that this node's operator has set for blocks: the

@@ -17,6 +17,7 @@ package miner
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"math/big"
 	"slices"
@@ -30,13 +31,14 @@ import (
 	"github.com/holiman/uint256"
 )
 
-// ProbeCall is a transaction that nobody has signed. It has no value and no tip.
+// ProbeCall is a transaction that nobody has signed. It has no value.
 type ProbeCall struct {
 	From, To   common.Address
 	Data       []byte
 	Gas        uint64
 	AccessList types.AccessList
 	StopAt     common.Address // the run ends when To calls this address; zero: nothing ends it
+	Tip        *big.Int       // may be nil
 }
 
 // ProbeResult is the outcome of a ProbeCall. Tx is a stand-in that no block can have. After a stop the receipt has only
@@ -48,7 +50,7 @@ type ProbeResult struct {
 	Cost    *big.Int // what the sender would pay, in wei; nil after a stop, or with Err
 }
 
-// Probe runs a call as Include would run it if it were signed, with the base fee as its fee cap, and undoes it. The
+// Probe runs a call as Include would run it if it were signed, at the base fee and its tip, and undoes it. The
 // sender needs no ether, and has no code during the run.
 func (s *Session) Probe(ctx context.Context, call ProbeCall) (ProbeResult, error) {
 	s.mu.Lock()
@@ -146,8 +148,14 @@ func (s *Session) runProbe(tx *types.Transaction, msg *core.Message, run *probeR
 // costOf is what the sender of a message pays for an amount of gas, in wei.
 func costOf(evm *vm.EVM, msg *core.Message, gas uint64) *big.Int {
 	cost := new(big.Int).Mul(new(big.Int).SetUint64(gas), msg.GasPrice)
+	return cost.Add(cost, rollupFee(evm, msg.RollupCostData, gas))
+}
+
+// rollupFee is the L1 fee and the operator fee of a transaction, in wei.
+func rollupFee(evm *vm.EVM, data types.RollupCostData, gas uint64) *big.Int {
+	cost := new(big.Int)
 	if f := evm.Context.L1CostFunc; f != nil {
-		if l1 := f(msg.RollupCostData, evm.Context.Time); l1 != nil {
+		if l1 := f(data, evm.Context.Time); l1 != nil {
 			cost.Add(cost, l1)
 		}
 	}
@@ -183,10 +191,12 @@ func IsProbe(tx *types.Transaction) bool {
 
 // standIn returns a transaction with the size of the signed call, for which types.Sender returns call.From.
 func (s *Session) standIn(call ProbeCall) *types.Transaction {
+	tip := cmp.Or(call.Tip, common.Big0)
 	tx := types.NewTx(&types.DynamicFeeTx{
 		ChainID:    s.miner.chainConfig.ChainID,
 		Nonce:      s.env.state.GetNonce(call.From),
-		GasFeeCap:  s.env.header.BaseFee,
+		GasTipCap:  tip,
+		GasFeeCap:  new(big.Int).Add(s.env.header.BaseFee, tip),
 		Gas:        call.Gas,
 		To:         &call.To,
 		Data:       call.Data,

@@ -208,6 +208,10 @@ func (s *watchedSession) Probe(ctx context.Context, call engine.Call) (engine.Pr
 	return ask(ctx, s.w, 0, func(ctx context.Context) (engine.Probed, error) { return engine.Probe(ctx, s.Session, call) })
 }
 
+func (s *watchedSession) Market(ctx context.Context, opts engine.FillOptions) (*engine.Market, error) {
+	return ask(ctx, s.w, 0, func(ctx context.Context) (*engine.Market, error) { return engine.ReadMarket(ctx, s.Session, opts) })
+}
+
 func (s *watchedSession) Fill(ctx context.Context, opts engine.FillOptions) (txs []engine.TxResult, before *engine.Savepoint, err error) {
 	err = s.w.call(ctx, opts.MaxTime, func(ctx context.Context) (err error) {
 		txs, before, err = s.Session.Fill(ctx, opts)

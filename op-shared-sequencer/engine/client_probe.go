@@ -21,6 +21,7 @@ type (
 		Gas        hexutil.Uint64   `json:"gas"`
 		AccessList types.AccessList `json:"accessList,omitempty"`
 		StopAt     common.Address   `json:"stopAt"`
+		Tip        *hexutil.Big     `json:"tip,omitempty"`
 		Trace      bool             `json:"trace"`
 	}
 
@@ -35,7 +36,7 @@ type (
 // Probe implements Prober.
 func (s *clientSession) Probe(ctx context.Context, call Call) (Probed, error) {
 	const method = "engine_sessionProbe"
-	args := wireCall{From: call.From, To: call.To, Data: call.Data, Gas: hexutil.Uint64(call.Gas), StopAt: call.StopAt, Trace: IsTraced(ctx)}
+	args := wireCall{From: call.From, To: call.To, Data: call.Data, Gas: hexutil.Uint64(call.Gas), StopAt: call.StopAt, Tip: (*hexutil.Big)(call.Tip), Trace: IsTraced(ctx)}
 	for _, entry := range call.AccessList {
 		if entry.StorageKeys == nil { // op-geth refuses null
 			entry.StorageKeys = []common.Hash{}

@@ -291,6 +291,8 @@ type TxResult struct {
 	DepositNonce, DepositVersion *uint64
 	// GasRefund is the gas that Refund has given back, nil if it was none. GasUsed is without it.
 	GasRefund *uint64
+	// RollupFee is the L1 fee and the operator fee, in wei. Only Include sets it, and not with an op-geth of an earlier release.
+	RollupFee *big.Int
 	// Err says why the transaction could not be included, nil if it was.
 	Err error
 }

@@ -13,7 +13,7 @@ import (
 // ErrCannotProbe says that an engine is too old for Probe.
 var ErrCannotProbe = errors.New("the engine cannot run unsigned calls: upgrade op-geth")
 
-// Call is a transaction that nobody has signed. It has no value and no tip, and its sender needs no ether.
+// Call is a transaction that nobody has signed. It has no value, and its sender needs no ether.
 type Call struct {
 	From, To   common.Address
 	Data       []byte
@@ -21,6 +21,7 @@ type Call struct {
 	AccessList types.AccessList
 	// StopAt ends the run when To calls this address. Zero: nothing does.
 	StopAt common.Address
+	Tip    *big.Int // may be nil
 }
 
 // Probed is the outcome of a Call.

@@ -37,6 +37,7 @@ type (
 		DepositNonce          *hexutil.Uint64 `json:"depositNonce"`
 		DepositReceiptVersion *hexutil.Uint64 `json:"depositReceiptVersion"`
 		OpGasRefund           *hexutil.Uint64 `json:"opGasRefund"`
+		RollupFee             *hexutil.Big    `json:"rollupFee"`
 	}
 
 	wireStatus struct {
@@ -128,6 +129,7 @@ func toResults(wire []wireTx, raw [][]byte) ([]TxResult, error) {
 		out[i] = TxResult{Hash: w.TxHash, Raw: raw[i], GasUsed: uint64(w.GasUsed), Logs: w.Logs, ReturnData: w.ReturnData, Halt: w.Halt, Trace: w.Trace}
 		out[i].DepositNonce, out[i].DepositVersion = (*uint64)(w.DepositNonce), (*uint64)(w.DepositReceiptVersion)
 		out[i].GasRefund = (*uint64)(w.OpGasRefund)
+		out[i].RollupFee = w.RollupFee.ToInt()
 		if w.Status != nil {
 			out[i].Status = uint64(*w.Status)
 		}

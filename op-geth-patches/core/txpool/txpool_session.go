@@ -16,6 +16,8 @@
 package txpool
 
 import (
+	"math/big"
+
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/holiman/uint256"
 )
@@ -52,4 +54,14 @@ func (p *TxPool) AtHead(block common.Hash) bool {
 		}
 	}
 	return true
+}
+
+// MinTip returns the least tip that the pool accepts, in wei.
+func (p *TxPool) MinTip() *big.Int {
+	for _, subpool := range p.subpools {
+		if s, ok := subpool.(interface{ MinTip() *uint256.Int }); ok {
+			return s.MinTip().ToBig()
+		}
+	}
+	return new(big.Int)
 }

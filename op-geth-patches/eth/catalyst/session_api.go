@@ -155,6 +155,7 @@ type SessionTx struct {
 	DepositNonce          *hexutil.Uint64    `json:"depositNonce,omitempty"`
 	DepositReceiptVersion *hexutil.Uint64    `json:"depositReceiptVersion,omitempty"`
 	OpGasRefund           *hexutil.Uint64    `json:"opGasRefund,omitempty"` // sessionRefund only
+	RollupFee             *hexutil.Big       `json:"rollupFee,omitempty"`   // sessionInclude and sessionTrace only
 	Halt                  string             `json:"halt,omitempty"`
 	Trace                 *miner.SessionCall `json:"trace,omitempty"` // sessionTrace and sessionProbe only
 }
@@ -787,6 +788,7 @@ func toSessionTxs(results []miner.SessionResult) []SessionTx {
 		out[i].CumulativeGasUsed = hexutil.Uint64(r.Receipt.CumulativeGasUsed)
 		out[i].DepositNonce, out[i].DepositReceiptVersion = (*hexutil.Uint64)(r.Receipt.DepositNonce), (*hexutil.Uint64)(r.Receipt.DepositReceiptVersion)
 		out[i].OpGasRefund = (*hexutil.Uint64)(r.Receipt.OpGasRefund)
+		out[i].RollupFee = (*hexutil.Big)(r.RollupFee)
 		if len(r.Receipt.Logs) > 0 {
 			out[i].Logs = r.Receipt.Logs
 		}

@@ -32,6 +32,7 @@ type SessionProbeArgs struct {
 	Gas        hexutil.Uint64   `json:"gas"`
 	AccessList types.AccessList `json:"accessList"`
 	StopAt     common.Address   `json:"stopAt"`
+	Tip        *hexutil.Big     `json:"tip"`
 	Trace      bool             `json:"trace"` // the result has the calls
 }
 
@@ -53,7 +54,7 @@ func (api *SessionAPI) SessionProbe(ctx context.Context, id SessionID, args Sess
 		ctx = miner.Traced(ctx)
 	}
 	res, err := s.Probe(ctx, miner.ProbeCall{
-		From: args.From, To: args.To, Data: args.Data, Gas: uint64(args.Gas), AccessList: args.AccessList, StopAt: args.StopAt,
+		From: args.From, To: args.To, Data: args.Data, Gas: uint64(args.Gas), AccessList: args.AccessList, StopAt: args.StopAt, Tip: args.Tip.ToInt(),
 	})
 	if err != nil {
 		return nil, coded(err)

@@ -64,7 +64,7 @@ func (s *Session) Header() engine.Header     { return s.header }
 func toResults(results []miner.SessionResult, raw [][]byte) []engine.TxResult {
 	out := make([]engine.TxResult, len(results))
 	for i, r := range results {
-		out[i] = engine.TxResult{Hash: r.Tx.Hash(), Raw: raw[i], ReturnData: r.ReturnData, Halt: r.Halt, Err: r.Err}
+		out[i] = engine.TxResult{Hash: r.Tx.Hash(), Raw: raw[i], ReturnData: r.ReturnData, Halt: r.Halt, RollupFee: r.RollupFee, Err: r.Err}
 		if r.Trace != nil {
 			out[i].Trace, _ = json.Marshal(r.Trace) // all its values have an encoding
 		}

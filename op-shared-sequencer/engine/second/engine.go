@@ -224,6 +224,11 @@ func (s *session) Probe(ctx context.Context, call engine.Call) (engine.Probed, e
 	return engine.Probe(ctx, s.Session, call)
 }
 
+// Market implements engine.MarketReader.
+func (s *session) Market(ctx context.Context, opts engine.FillOptions) (*engine.Market, error) {
+	return engine.ReadMarket(ctx, s.Session, opts)
+}
+
 func (s *session) Seal(ctx context.Context) (*eth.ExecutionPayloadEnvelope, error) {
 	payload, err := s.Session.Seal(ctx)
 	if err != nil {

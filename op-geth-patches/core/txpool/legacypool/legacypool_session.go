@@ -37,6 +37,9 @@ func (pool *LegacyPool) Head() common.Hash {
 	return common.Hash{}
 }
 
+// MinTip returns the least tip that the pool accepts. The caller must not change it.
+func (pool *LegacyPool) MinTip() *uint256.Int { return pool.gasTip.Load() }
+
 // markAddress is in the access list of a transaction that is valid only in its bundle. The pool takes none from users or peers,
 // and none back from a replaced block, where it would hold its sender's nonce.
 var markAddress = common.HexToAddress("0x7c623474319A78C2fBD4e9E0231109b8CB3fD6a2")
