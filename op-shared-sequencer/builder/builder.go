@@ -4,6 +4,7 @@
 package builder
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/big"
@@ -100,6 +101,8 @@ type Config struct {
 	Fills engine.Order
 	// BundleOrder is the order of bundles. Empty: Arrival.
 	BundleOrder BundleOrder
+	// Share is as in Ordering. Zero: half.
+	Share uint64
 	// Credit decides whose bundles are tried while many fail. nil: all are.
 	Credit *credit.Book
 	// Failsafe: while it returns true, nothing is included that executes messages.
@@ -183,7 +186,20 @@ type Task struct {
 	Budget *budget.Budget
 	// Version is the protocol's. Zero: 1.
 	Version uint64
+	// Ordering is what the set has agreed on. nil: that of the Config.
+	Ordering *Ordering
 }
+
+// Ordering says who gets room first.
+type Ordering struct {
+	Fills   engine.Order
+	Bundles BundleOrder
+	// Share is the part of a block, in percent, in which bundles and relays go before plain transactions.
+	Share uint64
+}
+
+// defaultShare is that of a Config without one.
+const defaultShare = 50
 
 // Times says when the parts of a slot are built.
 type Times struct {
@@ -264,6 +280,7 @@ func (b *Builder) Build(ctx context.Context, task Task) (*Order, error) {
 		inBlocks: map[common.Hash]bool{}, tried: map[common.Hash]bool{}, names: map[bundlepool.Name]bool{},
 		sought: map[followed]time.Time{}, found: map[followed]engine.Found{},
 	}
+	r.Ordering = b.ordering(&task)
 	for _, bl := range task.Blocks {
 		if !bl.NoTxPool {
 			r.blocks[bl.Chain] = bl
@@ -301,6 +318,10 @@ func (b *Builder) Build(ctx context.Context, task Task) (*Order, error) {
 		}
 	}
 	return &r.order, ctx.Err()
+}
+
+func (b *Builder) ordering(t *Task) *Ordering {
+	return cmp.Or(t.Ordering, &Ordering{Fills: b.Fills, Bundles: b.BundleOrder, Share: cmp.Or(b.Share, defaultShare)})
 }
 
 // add adds steps at the end of the order, with the results of each.

@@ -37,7 +37,7 @@ func (fills) build(ctx context.Context, r *run, _ sequence.Place) error {
 	steps := make([]sequence.Step, len(r.list))
 	if err := r.each(func(i int, b *Block) error {
 		all[i] = filled{Block: b, opts: engine.FillOptions{
-			MaxTime: maxTime, MaxBytes: r.Budget.FillBytes(b.Chain), Order: r.Fills,
+			MaxTime: maxTime, MaxBytes: r.Budget.FillBytes(b.Chain), Order: r.Ordering.Fills,
 			Skip: append(r.Bundles.Reserved(b.Chain, r.Slot), r.Skip...), Interop: !r.Failsafe(),
 		}}
 		err := r.fillBlock(ctx, &all[i])

@@ -62,7 +62,7 @@ func (r *run) runPending(ctx context.Context, until time.Time) error {
 	r.seek(ctx, pending)
 	r.passed = passed{unreadable: r.passed.unreadable} // for the others, only the last call counts
 	r.order.Waiting = nil
-	if r.BundleOrder == Auction {
+	if r.Ordering.Bundles == Auction {
 		return r.auction(ctx, pending, until)
 	}
 	return r.runInOrder(ctx, r.byCredit(pending), until)

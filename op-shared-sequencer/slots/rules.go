@@ -1,6 +1,7 @@
 package slots
 
 import (
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
@@ -17,6 +18,8 @@ type Rules struct {
 	Refunds   refund.Policy
 	// SyncChains have opted in to synchronous calls. They are ascending, and need not all be sequenced.
 	SyncChains []sequence.ChainID
+	// Ordering is nil while each leader takes it from its flags.
+	Ordering *builder.Ordering
 }
 
 // Agreed says whether all operators are known to have these rules. In protocol version 1 each takes them from its flags,
