@@ -33,3 +33,6 @@ func (a *Allowance) Spend(gas uint64) { a.used += gas }
 
 // Scarce says whether more is wasted than ordinary failures explain.
 func (a *Allowance) Scarce() bool { return a.used > maxAllowance/3 }
+
+// Spares says whether gas can be wasted without coming near to Scarce.
+func (a *Allowance) Spares(gas uint64) bool { return gas <= maxAllowance/6-min(a.used, maxAllowance/6) }

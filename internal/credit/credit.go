@@ -38,6 +38,14 @@ const (
 // Work is gas or bytes, by the account that answers for it.
 type Work map[common.Address]uint64
 
+// Total is the gas of all accounts.
+func (w Work) Total() (gas uint64) {
+	for _, g := range w {
+		gas += g
+	}
+	return gas
+}
+
 // Book has the accounts' credit. It is safe for concurrent use. A nil Book covers all work.
 type Book struct {
 	now func() time.Time

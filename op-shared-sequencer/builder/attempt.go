@@ -7,12 +7,15 @@ import (
 	"fmt"
 	"math/big"
 
+	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/fees"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/room"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -34,6 +37,10 @@ type Attempt struct {
 	Fair bool
 	// Obliged says that the operator has not chosen the bundle: its own limits for blocks do not apply.
 	Obliged bool
+	// Room has the books of the bundle's chains. nil: it may take any room, and no tips are asked or paid.
+	Room map[sequence.ChainID]*room.Book
+	// Metered counts all that the bundle gives the fee recipients, which takes calls. Otherwise only priority fees count.
+	Metered bool
 
 	// Results is set by Run: the results of the steps that it returned.
 	Results [][]engine.TxResult
@@ -45,6 +52,9 @@ type Attempt struct {
 	budget    *budget.Budget       // into which the steps have to fit; may be nil
 	subsidize func(*attempt) error // may be nil
 	used      map[int]uint64       // gas of the last Run, by item
+	bill      *bill                // of the last Run
+	crowded   bool                 // the last Run had no room
+	overdue   bool                 // or no time
 }
 
 // Kept is a transaction of a bundle that is in an agreed block already, because the bundle was executed
@@ -58,8 +68,10 @@ type Kept struct {
 type attempt struct {
 	*Attempt
 	kept    []Kept
-	rebate  uint64 // for the first transaction, in wei
-	relayed int    // how many messages relay steps have executed
+	public  []common.Hash // transactions that the blocks can have without the bundle
+	fees    []fees.Paid   // of the steps
+	rebate  uint64        // for the first transaction, in wei
+	relayed int           // how many messages relay steps have executed
 	items   []bundlepool.ItemResult
 	steps   []sequence.Step
 	results [][]engine.TxResult // of the steps
@@ -78,12 +90,13 @@ func (at *Attempt) Run(ctx context.Context, b *sequence.Bundle, kept []Kept) (*b
 		at.Refunds = refund.Off{}
 	}
 	at.Results, at.Refusal = nil, nil
-	at.used = map[int]uint64{}
+	at.used, at.bill, at.crowded, at.overdue = map[int]uint64{}, newBill(b), false, false
 	if len(kept) == 0 {
 		if f := a.admit(b); f != nil {
 			return f.outcome(at.Slot, nil), nil, nil
 		}
 	}
+	a.findPublic(ctx, b)
 	points, err := savepoints(ctx, b.Chains(), at.Blocks)
 	if err != nil {
 		return nil, nil, err
@@ -128,12 +141,12 @@ func (at *Attempt) Run(ctx context.Context, b *sequence.Bundle, kept []Kept) (*b
 func (a *attempt) admit(b *sequence.Bundle) *failure {
 	var err error
 	if a.rebate, err = a.Refunds.Rebate(b.Terms); err != nil {
-		return &failure{bundlepool.Failure{Item: -1, Reason: err.Error()}, true}
+		return blameless(bundlepool.Failure{Item: -1, Reason: err.Error()})
 	}
 	if chains := b.Chains(); len(chains) > 1 {
 		for _, id := range chains {
 			if why := a.Blocks[id].AtRisk; why != nil {
-				return &failure{bundlepool.Failure{Item: -1, Chain: id, Reason: why.Error()}, true}
+				return blameless(bundlepool.Failure{Item: -1, Chain: id, Reason: why.Error()})
 			}
 		}
 	}
@@ -162,7 +175,10 @@ func (a *attempt) finish(ctx context.Context, b *sequence.Bundle, points []point
 		a.steps[0].Terms = b.Terms
 	}
 	if a.budget != nil && !a.budget.Fits(a.steps...) {
-		return &failure{bundlepool.Failure{Item: -1, Reason: "the subblock had no room left for the bundle"}, true}
+		return blameless(bundlepool.Failure{Item: -1, Reason: "the subblock had no room left for the bundle"})
+	}
+	if err := a.payForRoom(); err != nil {
+		return err
 	}
 	if a.subsidize != nil {
 		if err := a.subsidize(a); err != nil {
@@ -172,6 +188,11 @@ func (a *attempt) finish(ctx context.Context, b *sequence.Bundle, points []point
 	for _, p := range points {
 		if err := p.block.Session.Release(ctx, p.savepoint); err != nil {
 			return &ChainError{p.block.Chain, fmt.Errorf("releasing a savepoint: %w", err)}
+		}
+	}
+	for _, p := range a.bill.parts {
+		if book := a.Room[p.chain]; book != nil {
+			book.Take(p.Claim)
 		}
 	}
 	a.Results = a.results
@@ -203,6 +224,21 @@ type failure struct {
 	retry bool // the bundle may succeed in another slot
 }
 
+// blameless is the failure of a bundle that keeps its place.
+func blameless(f bundlepool.Failure) *failure {
+	f.Blameless = true
+	return &failure{f, true}
+}
+
+// late is the failure of a bundle whose time is over, nil if there is some left.
+func (a *attempt) late(item int, chain sequence.ChainID, before string) error {
+	if a.OutOfTime == nil || !a.OutOfTime() {
+		return nil
+	}
+	a.overdue = true
+	return &failure{bundlepool.Failure{Item: item, Chain: chain, Reason: "the slot ended before " + before, Timeout: a.Fair}, true}
+}
+
 func (f *failure) Error() string { return f.Reason }
 
 func (f *failure) outcome(slot sequence.Slot, items []bundlepool.ItemResult) *bundlepool.Outcome {
@@ -229,8 +265,8 @@ func (a *attempt) conditions(ctx context.Context, b *sequence.Bundle) error {
 	}
 	for i := range b.Terms.Conditions {
 		c := &b.Terms.Conditions[i]
-		if a.OutOfTime != nil && a.OutOfTime() {
-			return &failure{bundlepool.Failure{Item: -1, Chain: c.Chain, Reason: "the slot ended before the bundle's conditions were checked", Timeout: a.Fair}, true}
+		if err := a.late(-1, c.Chain, "the bundle's conditions were checked"); err != nil {
+			return err
 		}
 		err := a.Blocks[c.Chain].Session.Check(ctx, c.Conditional())
 		if errors.Is(err, engine.ErrCondition) {
@@ -286,7 +322,9 @@ func (a *attempt) item(ctx context.Context, index int, it *sequence.BundleItem) 
 		if a.Metrics != nil {
 			a.Metrics.RelayerBalance(it.Chain, account.Balance)
 		}
-		raw, err := a.Relayer.Transaction(it.Chain, session.Header(), account.Nonce, m.Chain, m.Slot, m.Log)
+		raw, _, err := signRelay(a.Relayer, a.Blocks[it.Chain], account.Nonce, m, func(tx *types.Transaction) *big.Int {
+			return a.tip(it.Chain, a.bill.on(it.Chain).With(tx, tx.Gas(), true))
+		})
 		if err != nil {
 			return fail("%v", err)
 		}
@@ -329,17 +367,19 @@ func (a *attempt) add(item bundlepool.ItemResult, slot sequence.Slot) {
 // transaction runs one transaction of an item and checks the messages it executed.
 func (a *attempt) transaction(ctx context.Context, index int, it *sequence.BundleItem, raw []byte) error {
 	id := it.Chain
-	if a.OutOfTime != nil && a.OutOfTime() {
-		return &failure{bundlepool.Failure{Item: index, Chain: id, Reason: "the slot ended before the bundle did", Timeout: a.Fair}, true}
+	if err := a.late(index, id, "the bundle did"); err != nil {
+		return err
 	}
-	r, err := a.include(ctx, index, a.Blocks[id].Session, raw)
+	r, err := a.billed(ctx, index, a.Blocks[id], raw, it.Relay())
 	if err != nil {
 		return &ChainError{id, fmt.Errorf("executing a transaction of a bundle: %w", err)}
 	}
 	a.used[index] += r.GasUsed
 	res := []engine.TxResult{r}
 	fail := func(reason string, retry bool) error {
-		return &failure{bundlepool.Failure{Item: index, Chain: id, TxHash: r.Hash, Reason: reason, ReturnData: r.ReturnData}, retry}
+		// Its nonce, its fee cap and its cold state are the bundle's own.
+		blameless := retry && (r.Err == nil || a.crowded)
+		return &failure{bundlepool.Failure{Item: index, Chain: id, TxHash: r.Hash, Reason: reason, ReturnData: r.ReturnData, Blameless: blameless}, retry}
 	}
 	if r.Err != nil {
 		a.Refusal = r.Err

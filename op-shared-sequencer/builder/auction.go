@@ -90,7 +90,7 @@ func (r *run) auction(ctx context.Context, waiting []*bundlepool.Entry, until ti
 		r.starved++
 	}
 	for _, l := range lots { // else it would take the time of every auction until it expires
-		if l.failed != nil && !r.tried[l.Hash] {
+		if l.failed != nil && !r.tried[l.Hash] && !r.queue.crowded[l.Hash] {
 			r.tried[l.Hash] = true
 			r.order.Bundles = append(r.order.Bundles, Tried{l.Hash, l.failed})
 		}
@@ -130,13 +130,19 @@ func (r *run) priceOne(ctx context.Context, l *lot, end time.Time) error {
 		l.priced = true
 		return nil
 	}
+	if err := r.readRoom(ctx, l.Bundle.Chains()...); err != nil {
+		return err
+	}
+	if _, least := declared(l.Entry, r.blocks); least.crowdedOut(r.books) != nil {
+		return nil
+	}
 	points, err := savepoints(ctx, l.Bundle.Chains(), r.blocks)
 	if err != nil {
 		return err
 	}
-	mark, paid, late := r.Check.Mark(), new(big.Int), false
+	mark, late := r.Check.Mark(), false
 	at := Attempt{
-		Slot: r.Slot, Blocks: r.metered(ctx, l.Entry, paid), Check: r.Check, Relayer: r.Relayer, Refunds: r.Refunds, Leading: r.leading(l.Bundle),
+		Slot: r.Slot, Blocks: r.blocks, Metered: true, Check: r.Check, Relayer: r.Relayer, Refunds: r.Refunds, Leading: r.leading(l.Bundle),
 		OutOfTime: func() bool {
 			late = r.Clock.Now().After(end)
 			return late
@@ -149,7 +155,7 @@ func (r *run) priceOne(ctx context.Context, l *lot, end time.Time) error {
 	r.charge(l.Entry, &at, outcome)
 	l.priced = !late
 	if outcome.Kind == bundlepool.Execute {
-		l.wei = paid
+		l.wei, r.bills[l.Hash] = at.bill.paid, at.bill
 	} else if !late {
 		l.wei = new(big.Int)
 		l.failed = outcome

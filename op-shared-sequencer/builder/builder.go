@@ -47,6 +47,8 @@ type Block struct {
 	AtRisk error
 	// Synchronous says that the chain has opted in to synchronous calls.
 	Synchronous bool
+	// Stretch lets the last bundle of the share end beyond it. It is set for every second block.
+	Stretch bool
 }
 
 // Checker is the executor's view of the slot under construction.
@@ -117,7 +119,8 @@ type Builder struct {
 	Config
 	spent     *spending
 	allowance credit.Allowance
-	starved   int // see maxStarved
+	starved   int                   // see maxStarved
+	bills     map[common.Hash]*bill // of bundles that have run and had no room
 }
 
 // Metrics counts what is left out. Its methods must not block.
@@ -147,6 +150,7 @@ const (
 	PassedChains     = "chains"     // one of its chains has no block in the slot, or one with another L1 origin
 	PassedTime       = "time"       // there was no time left
 	PassedSize       = "size"       // the subblock had no room left for its chains
+	PassedRoom       = "room"       // a block had no room left for it, or an earlier bundle of its sender waits
 	PassedUnreadable = "unreadable" // its transactions in earlier blocks could not be read
 	PassedDoubt      = "doubt"      // slots with it were not agreed on
 	PassedFollows    = "follows"    // the transaction that it follows has not come
@@ -159,7 +163,7 @@ func New(cfg Config) *Builder {
 	if cfg.Backlog == nil {
 		cfg.Backlog = backlog.New(backlog.Config{})
 	}
-	return &Builder{Config: cfg}
+	return &Builder{Config: cfg, bills: map[common.Hash]*bill{}}
 }
 
 // Task is what a builder does in a slot.
@@ -182,6 +186,8 @@ type Task struct {
 	Surviving func(ctx context.Context, bundle common.Hash) ([]Kept, error)
 	// Contents returns what the blocks have from earlier subblocks. nil: nothing.
 	Contents func() *sequence.Contents
+	// Earlier are the steps that the blocks have already.
+	Earlier []sequence.Step
 	// Budget is how much may be added, as Times is for how long. nil: that of an operator's first subblock.
 	Budget *budget.Budget
 	// Version is the protocol's. Zero: 1.
@@ -257,6 +263,9 @@ type run struct {
 	cost       int                      // of the conditions of bundles that were executed
 	sent       []relay.Log              // messages that may still be relayed
 	relaying   relaying
+	queue      queue
+	books      books
+	served     map[sequence.ChainID]bool // chains whose fills have taken all that they could
 	// What bundles follow: when the chains were asked for it, and what they have; what the blocks have, with so many steps
 	// of the order.
 	sought   map[followed]time.Time
@@ -278,9 +287,11 @@ func (b *Builder) Build(ctx context.Context, task Task) (*Order, error) {
 	r := &run{
 		Builder: b, Task: task, cost: task.Cost, blocks: map[sequence.ChainID]*Block{},
 		inBlocks: map[common.Hash]bool{}, tried: map[common.Hash]bool{}, names: map[bundlepool.Name]bool{},
-		sought: map[followed]time.Time{}, found: map[followed]engine.Found{},
+		sought: map[followed]time.Time{}, found: map[followed]engine.Found{}, served: map[sequence.ChainID]bool{},
 	}
 	r.Ordering = b.ordering(&task)
+	r.openQueue()
+	r.forgetBills()
 	for _, bl := range task.Blocks {
 		if !bl.NoTxPool {
 			r.blocks[bl.Chain] = bl
@@ -309,9 +320,11 @@ func (b *Builder) Build(ctx context.Context, task Task) (*Order, error) {
 			}
 		}
 	}
+	r.order.Waiting = append(r.order.Waiting, r.queue.waiting...)
 	for reason, n := range map[string]int{
 		PassedChains: r.passed.chains, PassedFailsafe: r.passed.failsafe, PassedTime: r.passed.late, PassedUnreadable: r.passed.unreadable,
 		PassedDoubt: r.passed.doubt, PassedFollows: r.passed.follows, PassedSize: r.passed.size, PassedCredit: r.passed.credit, PassedRelays: r.passed.relays,
+		PassedRoom: len(r.queue.waiting),
 	} {
 		if n > 0 {
 			b.Metrics.BundlesPassedOver(reason, n)

@@ -45,6 +45,10 @@ func (r *run) charge(e *bundlepool.Entry, at *Attempt, outcome *bundlepool.Outco
 	for item, gas := range at.used {
 		wasted[e.Payer(max(item, 0))] += gas // the first sender has asked for the leading transaction
 	}
+	if at.crowded && r.allowance.Spares(wasted.Total()) { // a full block is not their fault
+		r.allowance.Spend(wasted.Total())
+		return
+	}
 	r.allowance.Spend(r.Credit.Spend(credit.Attempts, wasted))
 }
 

@@ -36,10 +36,8 @@ func (fills) build(ctx context.Context, r *run, _ sequence.Place) error {
 	all := make([]filled, len(r.list))
 	steps := make([]sequence.Step, len(r.list))
 	if err := r.each(func(i int, b *Block) error {
-		all[i] = filled{Block: b, opts: engine.FillOptions{
-			MaxTime: maxTime, MaxBytes: r.Budget.FillBytes(b.Chain), Order: r.Ordering.Fills,
-			Skip: append(r.Bundles.Reserved(b.Chain, r.Slot), r.Skip...), Interop: !r.Failsafe(),
-		}}
+		all[i] = filled{Block: b, opts: r.fillOptions(&r.Task, b.Chain)}
+		all[i].opts.MaxTime, all[i].opts.MaxBytes = maxTime, r.Budget.FillBytes(b.Chain)
 		err := r.fillBlock(ctx, &all[i])
 		steps[i] = all[i].step()
 		r.order.Fills[i] = Filled{b.Chain, start, r.Clock.Now()}
@@ -57,8 +55,15 @@ func (fills) build(ctx context.Context, r *run, _ sequence.Place) error {
 		if err := r.addFill(ctx, &all[i], relayed[all[i].Chain]); err != nil {
 			return err
 		}
+		r.served[all[i].Chain] = all[i].complete
 	}
+	r.openQueue()
 	return nil
+}
+
+// fillOptions say what a chain's fill may take, and in which order.
+func (b *Builder) fillOptions(t *Task, chain sequence.ChainID) engine.FillOptions {
+	return engine.FillOptions{Order: b.ordering(t).Fills, Skip: append(b.Bundles.Reserved(chain, t.Slot), t.Skip...), Interop: !b.Failsafe()}
 }
 
 // addFill adds a chain's step to the order: its relays, and what applyFill leaves of its pool's transactions.
@@ -91,6 +96,8 @@ type filled struct {
 	point engine.Savepoint // before the fill. It ends with the session: a release would cost another call
 	txs   []engine.TxResult
 	part  budget.Size // of the subblock
+	// complete: it has ended before its time did, and was not shortened.
+	complete bool
 }
 
 func (f *filled) step() sequence.Step {
@@ -119,7 +126,9 @@ func (r *run) fillBlock(ctx context.Context, f *filled) error {
 	if err := f.mark(ctx); err != nil {
 		return err
 	}
+	began := r.Clock.Now()
 	res, _, err := f.Session.Fill(ctx, f.opts)
+	f.complete = err == nil && r.Clock.Since(began) < f.opts.MaxTime
 	if errors.Is(err, engine.ErrPoolBehind) { // a block without plain transactions is better than none
 		r.Metrics.PoolBehind(f.Chain)
 	} else if err != nil {
@@ -139,6 +148,7 @@ func (f *filled) shorten(ctx context.Context, keep [][]byte) (err error) {
 	if len(keep) == len(f.txs) {
 		return nil
 	}
+	f.complete = false
 	if err := f.undo(ctx); err != nil {
 		return err
 	}

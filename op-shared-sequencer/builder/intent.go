@@ -16,6 +16,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/room"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -32,12 +33,12 @@ type (
 
 // waits is the failure of an intent that another slot, or another leader, may execute.
 func waits(chain uint64, format string, args ...any) *failure {
-	return &failure{bundlepool.Failure{Item: -1, Chain: sequence.ChainID(chain), Reason: fmt.Sprintf(format, args...)}, true}
+	return blameless(bundlepool.Failure{Item: -1, Chain: sequence.ChainID(chain), Reason: fmt.Sprintf(format, args...)})
 }
 
 // intent finds an intent's plan, and runs its carriers.
 func (a *attempt) intent(ctx context.Context, in *intent.Intent) error {
-	signer, signs := a.Relayer.(carrierSigner)
+	_, signs := a.Relayer.(carrierSigner)
 	checker, checks := a.Check.(carrierChecker)
 	switch {
 	case len(a.kept) > 0: // they execute messages that are gone, and cannot be completed
@@ -56,7 +57,7 @@ func (a *attempt) intent(ctx context.Context, in *intent.Intent) error {
 	}
 	parts, gained := make([]executor.Part, len(in.Chains)), new(big.Int)
 	for place := range in.Chains {
-		if err := a.carry(ctx, d, place, signer, gained); err != nil {
+		if err := a.carry(ctx, d, place, gained); err != nil {
 			return err
 		}
 		txs, err := Checked(a.results[place])
@@ -66,6 +67,11 @@ func (a *attempt) intent(ctx context.Context, in *intent.Intent) error {
 		parts[place] = executor.Part{Chain: a.steps[place].Chain, Tx: txs[0]}
 	}
 	if gained.Sign() < 0 {
+		for place := range a.steps {
+			if gained.Add(gained, a.surcharge(place)).Sign() >= 0 {
+				return a.tooDear(a.steps[place].Chain)
+			}
+		}
 		return &failure{Failure: bundlepool.Failure{Item: -1, Reason: fmt.Sprintf("its fee is %d wei, and its transactions cost the operator %d wei more: raise it",
 			cmp.Or(in.Fee, common.Big0), gained.Neg(gained))}}
 	}
@@ -88,23 +94,19 @@ func (a *attempt) discovery(in *intent.Intent, from common.Address, checker carr
 	return d
 }
 
-// late is the failure of an intent whose time is over, nil if there is some left.
-func (a *attempt) late(chain uint64) error {
-	if a.OutOfTime == nil || !a.OutOfTime() {
-		return nil
-	}
-	f := waits(chain, "the slot ended before the intent did")
-	f.Timeout = a.Fair
-	return f
+// carrierTip is the same in every run of a carrier, as contracts can read it. So it cannot depend on the carrier's final size.
+func (a *attempt) carrierTip(chain uint64) *big.Int {
+	return a.tip(sequence.ChainID(chain), room.Claim{Size: usualRelay, Relays: 1})
 }
 
 func (a *attempt) probe(ctx context.Context, chain uint64, call engine.Call) (engine.Probed, error) {
-	if err := a.late(chain); err != nil {
+	if err := a.late(-1, sequence.ChainID(chain), "the intent did"); err != nil {
 		return engine.Probed{}, err
 	}
 	if a.OutOfTime != nil {
 		ctx = engine.Hurried(ctx, a.OutOfTime)
 	}
+	call.Tip = a.carrierTip(chain)
 	run, err := engine.Probe(ctx, a.Blocks[sequence.ChainID(chain)].Session, call)
 	a.used[0] += run.GasUsed
 	switch {
@@ -114,7 +116,10 @@ func (a *attempt) probe(ctx context.Context, chain uint64, call engine.Call) (en
 		return run, &ChainError{sequence.ChainID(chain), fmt.Errorf("finding the calls of an intent: %w", err)}
 	case run.Err != nil:
 		f := waits(chain, "its transaction of %d gas cannot be included: %v", call.Gas, run.Err)
-		f.retry = engine.MayFitLater(run.Err)
+		if engine.NoRoom(run.Err) && a.bill != nil {
+			a.crowdedBy(f.Chain, types.NewTx(&types.DynamicFeeTx{Gas: call.Gas, Data: call.Data, AccessList: call.AccessList}))
+		}
+		f.retry, f.Blameless = engine.MayFitLater(run.Err), a.crowded
 		return run, f
 	}
 	return run, nil
@@ -142,12 +147,12 @@ func explained(in *intent.Intent, err error) error {
 
 // carry signs and runs the carrier of a place, and adds what the relayer gains by it. Its balance tells that whole: L1
 // data, the operator fee, and the intent's fee.
-func (a *attempt) carry(ctx context.Context, d *synccall.Discovery, place int, signer carrierSigner, gained *big.Int) error {
+func (a *attempt) carry(ctx context.Context, d *synccall.Discovery, place int, gained *big.Int) error {
 	id := d.Intent.Chains[place]
 	chain := sequence.ChainID(id)
 	session := a.Blocks[chain].Session
 	broken := func(err error) error { return &ChainError{chain, fmt.Errorf("executing an intent: %w", err)} }
-	if err := a.late(id); err != nil {
+	if err := a.late(-1, chain, "the intent did"); err != nil {
 		return err
 	}
 	call, err := d.Plan.Carrier(d.Intent, place)
@@ -158,11 +163,12 @@ func (a *attempt) carry(ctx context.Context, d *synccall.Discovery, place int, s
 	if err != nil {
 		return broken(err)
 	}
+	signer, _ := tipping(a.Relayer, a.carrierTip(id)).(carrierSigner) // the attempt has checked that
 	raw, err := signer.Call(chain, session.Header(), before.Nonce, call)
 	if err != nil {
 		return broken(err)
 	}
-	r, err := a.include(ctx, place, session, raw)
+	r, err := a.billed(ctx, place, a.Blocks[chain], raw, true)
 	if err != nil {
 		return broken(err)
 	}

@@ -1,6 +1,7 @@
 package builder
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/big"
@@ -13,6 +14,8 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/fees"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/room"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -38,7 +41,7 @@ func (r *run) newLot(e *bundlepool.Entry) *lot {
 		it := &e.Bundle.Items[i]
 		b := r.blocks[it.Chain]
 		if tip, err := tx.EffectiveGasTip(b.Session.Header().BaseFee); err == nil {
-			l.wei.Add(l.wei, new(big.Int).Mul(tip, new(big.Int).SetUint64(params.TxGas)))
+			l.wei.Add(l.wei, fees.For(params.TxGas, tip))
 		}
 		if to := tx.To(); to != nil && *to == b.FeeRecipient && len(tx.Data()) == 0 && !it.MayRevert {
 			l.wei.Add(l.wei, tx.Value())
@@ -50,85 +53,142 @@ func (r *run) newLot(e *bundlepool.Entry) *lot {
 	return l
 }
 
-// metered returns a bundle's blocks, with sessions that add to paid what its transactions give the fee recipients.
-func (r *run) metered(ctx context.Context, e *bundlepool.Entry, paid *big.Int) map[sequence.ChainID]*Block {
-	blocks := map[sequence.ChainID]*Block{}
-	for _, id := range e.Bundle.Chains() {
-		b := *r.blocks[id]
-		b.Session = &meter{Session: b.Session, recipient: b.FeeRecipient, public: b.public(ctx, e), paid: paid}
-		blocks[id] = &b
-	}
-	return blocks
-}
-
-// public returns the transactions of a bundle, with the one that it follows, that the block can have without the bundle.
-func (b *Block) public(ctx context.Context, e *bundlepool.Entry) []common.Hash {
-	public := []common.Hash{e.Bundle.Terms.Followed()}
-	var own []common.Hash
+// needsMeter says whether more than a bundle's priority fees may decide about it.
+func (r *run) needsMeter(e *bundlepool.Entry) bool {
 	for i, tx := range e.Transactions {
-		if tx != nil && e.Bundle.Items[i].Chain == b.Chain {
-			own = append(own, tx.Hash())
+		chain := e.Bundle.Items[i].Chain
+		if tx == nil || r.books[chain].MinTip().Sign() == 0 {
+			continue
+		}
+		if tip, err := tx.EffectiveGasTip(r.blocks[chain].Session.Header().BaseFee); err != nil || tip.Cmp(r.books[chain].MinTip()) < 0 || e.Bundle.Terms != nil {
+			return true
 		}
 	}
-	if b.Public == nil {
-		return public
-	}
-	found, _ := b.Public.Find(ctx, own) // a chain that does not answer fails in the run
-	for i, f := range found {
-		if f.Raw != nil {
-			public = append(public, own[i])
+	most, _ := declared(e, r.blocks)
+	due, _ := cmp.Or(r.bills[e.Hash], most).due(r.books)
+	return due.Sign() > 0
+}
+
+// findPublic notes the transaction that a bundle follows, and if it is metered those of its own that are in a pool. They pay nothing for it.
+func (a *attempt) findPublic(ctx context.Context, b *sequence.Bundle) {
+	a.public = []common.Hash{b.Terms.Followed()}
+	for _, id := range b.Chains() {
+		if !a.Metered || a.Blocks[id].Public == nil {
+			continue
+		}
+		var own []common.Hash
+		for _, it := range b.Items {
+			if it.Chain == id && !it.Relay() {
+				own = append(own, crypto.Keccak256Hash(it.Transaction))
+			}
+		}
+		found, _ := a.Blocks[id].Public.Find(ctx, own) // a chain that does not answer fails in the run
+		for i, f := range found {
+			if f.Raw != nil {
+				a.public = append(a.public, own[i])
+			}
 		}
 	}
-	return public
 }
 
-// meter is a session that adds up what transactions give its fee recipient, but for public ones.
-type meter struct {
-	engine.Session
-	recipient common.Address
-	public    []common.Hash
-	paid      *big.Int // wei
-}
-
-func (m *meter) Include(ctx context.Context, tx []byte) (engine.TxResult, error) {
-	return m.measure(ctx, tx, func() (engine.TxResult, error) { return m.Session.Include(ctx, tx) })
-}
-
-func (m *meter) Probe(ctx context.Context, call engine.Call) (engine.Probed, error) {
-	return engine.Probe(ctx, m.Session, call)
-}
-
-// Refund takes off what goes back to the sender of a public transaction. Of another, the fee recipient's balance shows that.
-func (m *meter) Refund(ctx context.Context, raw []byte, wei uint64, agreed bool) (engine.TxResult, error) {
-	res, err := m.measure(ctx, raw, func() (engine.TxResult, error) { return m.Session.Refund(ctx, raw, wei, agreed) })
-	tx := new(types.Transaction)
-	if err != nil || res.GasRefund == nil || !slices.Contains(m.public, res.Hash) || tx.UnmarshalBinary(raw) != nil {
+// billed runs a transaction, and adds it to the bill. The relayer's tips are the operator's money, and not the bundle's payment.
+func (a *attempt) billed(ctx context.Context, index int, b *Block, raw []byte, relayed bool) (engine.TxResult, error) {
+	public := slices.Contains(a.public, crypto.Keccak256Hash(raw))
+	before, err := a.recipientHas(ctx, b)
+	if err != nil {
+		return engine.TxResult{}, err
+	}
+	res, err := a.include(ctx, index, b.Session, raw)
+	if err != nil || res.Err != nil {
+		if tx := new(types.Transaction); engine.NoRoom(res.Err) && tx.UnmarshalBinary(raw) == nil {
+			a.crowdedBy(b.Chain, tx)
+		}
 		return res, err
 	}
-	tip, err := tx.EffectiveGasTip(m.Header().BaseFee)
-	if err == nil {
-		m.paid.Sub(m.paid, new(big.Int).Mul(tip, new(big.Int).SetUint64(*res.GasRefund)))
-	}
-	return res, err
-}
-
-func (m *meter) measure(ctx context.Context, tx []byte, run func() (engine.TxResult, error)) (engine.TxResult, error) {
-	if m.recipient == (common.Address{}) || slices.Contains(m.public, crypto.Keccak256Hash(tx)) {
-		return run()
-	}
-	const unread = "reading the fee recipient's balance: %w"
-	before, err := m.Account(ctx, m.recipient)
-	if err != nil {
-		return engine.TxResult{}, fmt.Errorf(unread, err)
-	}
-	res, err := run()
+	after, err := a.recipientHas(ctx, b)
 	if err != nil {
 		return res, err
 	}
-	after, err := m.Account(ctx, m.recipient)
+	fee, err := fees.Of(&res, b.Session.Header().BaseFee)
 	if err != nil {
-		return res, fmt.Errorf(unread, err)
+		return res, err
 	}
-	m.paid.Add(m.paid, new(big.Int).Sub(after.Balance, before.Balance))
+	a.fees = append(a.fees, fee)
+	p, paid := a.bill.on(b.Chain), a.bill.paid
+	p.Claim = p.With(fee.Tx, fee.Gas, relayed)
+	if public {
+		p.others += fee.Gas
+		paid.Sub(paid, fees.For(fee.Gas-res.GasUsed, fee.TipPerGas)) // the rebate
+		return res, nil
+	}
+	if sent := new(big.Int).Sub(after, before); sent.Cmp(fee.Tip) > 0 {
+		paid.Add(paid, sent.Sub(sent, fee.Tip))
+	}
+	if !relayed {
+		p.own += fee.Gas
+		paid.Add(paid, fee.Tip)
+	} else if a.Room != nil && fee.TipPerGas.Cmp(a.Room[b.Chain].Price(p.Claim)) < 0 { // a carrier can outgrow its tip
+		p.others += fee.Gas
+	}
 	return res, nil
+}
+
+// crowdedBy ends the bill at a transaction for which its block had no room.
+func (a *attempt) crowdedBy(chain sequence.ChainID, tx *types.Transaction) {
+	p := a.bill.on(chain)
+	p.Claim = p.With(tx, params.TxGas, false)
+	a.crowded, a.bill.partial = a.Room == nil || !a.bill.outgrows(a.Room), true
+}
+
+// recipientHas returns the balance of a block's fee recipient, or 0 if the attempt is not metered.
+func (a *attempt) recipientHas(ctx context.Context, b *Block) (*big.Int, error) {
+	if !a.Metered || b.FeeRecipient == (common.Address{}) {
+		return common.Big0, nil
+	}
+	account, err := b.Session.Account(ctx, b.FeeRecipient)
+	if err != nil {
+		return nil, fmt.Errorf("reading the fee recipient's balance: %w", err)
+	}
+	return account.Balance, nil
+}
+
+// tip is that of the operator's transactions in a claim. Half a bundle has no budget, so it gets the least.
+func (a *attempt) tip(chain sequence.ChainID, c room.Claim) *big.Int {
+	switch {
+	case a.Room == nil:
+		return common.Big0
+	case len(a.kept) > 0:
+		return a.Room[chain].MinTip()
+	}
+	return a.Room[chain].Tip(c)
+}
+
+// surcharge is what the operator's transaction of a step has tipped above its chain's minimum.
+func (a *attempt) surcharge(step int) *big.Int {
+	if a.Room == nil {
+		return common.Big0
+	}
+	least := fees.For(a.fees[step].Gas, a.Room[a.steps[step].Chain].MinTip())
+	return least.Sub(a.fees[step].Tip, least)
+}
+
+// tooDear is the failure of a bundle that could run if a block were not full.
+func (a *attempt) tooDear(chain sequence.ChainID) *failure {
+	a.crowded, a.bill.thrifty = true, true
+	return noRoom(chain, dearRelays)
+}
+
+// payForRoom judges the bill of a bundle that has run. Half a bundle has to be completed.
+func (a *attempt) payForRoom() error {
+	if a.Room == nil || len(a.kept) > 0 {
+		return nil
+	}
+	if f := a.bill.underpaid(a.Room); f != nil {
+		return f
+	}
+	if f := a.bill.crowdedOut(a.Room); f != nil {
+		a.crowded = true
+		return f
+	}
+	return nil
 }

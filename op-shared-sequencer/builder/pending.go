@@ -55,7 +55,7 @@ func (r *run) runPending(ctx context.Context, until time.Time) error {
 			r.order.BundlesBegan = start
 		}
 	}()
-	if tried == 0 {
+	if tried == 0 || r.leastUntil.IsZero() {
 		r.leastUntil = start.Add(r.Times.MinFill / 2)
 	}
 	pending := r.Bundles.Pending(r.Slot)
@@ -76,7 +76,7 @@ func (r *run) runInOrder(ctx context.Context, pending []*bundlepool.Entry, until
 		}
 		if now := r.Clock.Now(); len(r.tried) > 0 && !now.Before(until) && !now.Before(r.leastUntil) {
 			for _, e := range pending[i:] { // they wait for the next slot
-				if !r.tried[e.Hash] && !r.inBlocks[e.Hash] {
+				if !r.tried[e.Hash] && !r.queue.crowded[e.Hash] && !r.inBlocks[e.Hash] {
 					r.passed.late++
 				}
 			}
@@ -95,7 +95,8 @@ func (r *run) runInOrder(ctx context.Context, pending []*bundlepool.Entry, until
 // passes says whether a bundle is not tried, and counts the reason.
 func (r *run) passes(e *bundlepool.Entry) bool {
 	switch {
-	case r.tried[e.Hash] || r.inBlocks[e.Hash] || r.replaced(e):
+	case r.tried[e.Hash] || r.queue.crowded[e.Hash] || r.inBlocks[e.Hash] || r.replaced(e):
+		return true
 	case r.Ending != nil && r.Ending(e.Hash):
 	case r.cost+e.Bundle.Terms.Cost() > sequence.MaxSubblockConditionCost:
 		r.passed.late++
@@ -117,25 +118,28 @@ func (r *run) passes(e *bundlepool.Entry) bool {
 	default:
 		return false
 	}
+	r.queue.holdsUp(e)
 	return true
 }
 
 // runBundle tries a bundle.
 func (r *run) runBundle(ctx context.Context, e *bundlepool.Entry, until time.Time) error {
-	r.tried[e.Hash] = true
-	now := r.Clock.Now()
-	share := max(until.Sub(now), r.Times.MinFill)
-	at := Attempt{
-		Slot: r.Slot, Blocks: r.blocks, Check: r.Check, Relayer: r.Relayer, Refunds: r.Refunds,
-		OutOfTime: func() bool { return r.Clock.Now().After(now.Add(share)) }, Fair: share >= fairShare, Metrics: r.Metrics,
-		Leading: r.leading(e.Bundle), budget: r.Budget, subsidize: func(a *attempt) error { return r.subsidize(e, a) },
-	}
 	kept, err := r.Surviving(ctx, e.Hash)
 	if err != nil {
+		r.tried[e.Hash] = true
 		r.passed.unreadable++
 		r.Log.Warn("Bundle waits: its transactions in earlier blocks cannot be read", "bundle", e.Hash, "slot", r.Slot, "err", err)
 		return nil
 	}
+	if err := r.readRoom(ctx, e.Bundle.Chains()...); err != nil {
+		return err
+	}
+	if len(kept) == 0 {
+		if waits, err := r.queues(ctx, e); waits || err != nil {
+			return err
+		}
+	}
+	r.tried[e.Hash] = true
 	if len(kept) == 0 && r.Version >= protocol.V3 {
 		// The pool has checked those that were sent to it, but also has decrypted bundles that a reorg has undone.
 		if err := e.CheckMarks(common.Address{}); err != nil {
@@ -143,6 +147,18 @@ func (r *run) runBundle(ctx context.Context, e *bundlepool.Entry, until time.Tim
 			r.order.Bundles = append(r.order.Bundles, Tried{e.Hash, f.outcome(r.Slot, nil)})
 			return nil //nolint:nilerr // the bundle has failed, not the subblock
 		}
+	}
+	return r.attempt(ctx, e, kept, until)
+}
+
+// attempt runs a bundle, and notes what came of it.
+func (r *run) attempt(ctx context.Context, e *bundlepool.Entry, kept []Kept, until time.Time) error {
+	now := r.Clock.Now()
+	share := max(until.Sub(now), r.Times.MinFill)
+	at := Attempt{
+		Slot: r.Slot, Blocks: r.blocks, Check: r.Check, Relayer: r.Relayer, Refunds: r.Refunds, Room: r.books, Metered: r.needsMeter(e),
+		OutOfTime: func() bool { return r.Clock.Now().After(now.Add(share)) }, Fair: share >= fairShare, Metrics: r.Metrics,
+		Leading: r.leading(e.Bundle), budget: r.Budget, subsidize: func(a *attempt) error { return r.subsidize(e, a) },
 	}
 	outcome, steps, err := at.Run(ctx, e.Bundle, kept)
 	if err != nil {
@@ -152,14 +168,32 @@ func (r *run) runBundle(ctx context.Context, e *bundlepool.Entry, until time.Tim
 	if f := outcome.Result.Failed; lacksFunds(at.Refusal) && f.Item >= 0 && e.Bundle.Items[f.Item].Relay() {
 		r.noteUnfunded(ctx, r.blocks[f.Chain])
 	}
-	if outcome.Kind == bundlepool.Execute {
+	earlier := -1 // its attempt before the fills, which does not count
+	if r.bills[e.Hash] != nil {
+		earlier = slices.IndexFunc(r.order.Bundles, func(t Tried) bool { return t.Hash == e.Hash })
+	}
+	if earlier >= 0 {
+		r.order.Bundles[earlier].Outcome = outcome
+	} else {
+		r.order.Bundles = append(r.order.Bundles, Tried{e.Hash, outcome})
+	}
+	switch f := outcome.Result.Failed; {
+	case at.crowded:
+		r.bills[e.Hash] = at.bill
+		r.queue.join(e, f.Chain)
+	case f != nil:
+		f.Blameless = f.Blameless || at.overdue && !at.Fair && len(r.tried) > 1 // others have had the time
+		if outcome.Kind == bundlepool.Retry && f.Blameless {
+			r.queue.holdsUp(e)
+		}
+	default:
+		r.queue.executed(e)
 		r.cost += e.Bundle.Terms.Cost()
 		r.recordExecuted(e)
 		if _, led := sequence.Own(steps); led { // it stays a plain transaction, whose messages may be relayed
 			r.recordSent(steps[0].Chain, at.Results[0])
 		}
 	}
-	r.order.Bundles = append(r.order.Bundles, Tried{e.Hash, outcome})
 	r.add(at.Results, steps...)
 	return nil
 }

@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
+	"math/big"
 	"slices"
 	"strings"
 	"time"
@@ -19,6 +21,8 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/backlog"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/fees"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/room"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -65,6 +69,7 @@ func (b *Builder) spendingIn(slot sequence.Slot) *spending {
 // relaying is what a run has found out about relays.
 type relaying struct {
 	due, retries []*backlog.Message // that are not dealt with yet
+	crowded      []*backlog.Message // due ones that had no room before the fills
 	// hindered has what keeps further relays out of the subblock, so that it is not found out again for each.
 	hindered map[hindrance]backlog.Reason
 	sources  map[sequence.ChainID]*relaySource
@@ -129,6 +134,8 @@ func (relays) build(ctx context.Context, r *run, _ sequence.Place) error {
 	start := r.Clock.Now()
 	defer func() { r.order.Relays += r.Clock.Since(start) }()
 	until := start.Add(max(r.Times.Cut.Sub(start), r.Times.MinFill/2))
+	maps.DeleteFunc(r.relaying.hindered, func(_ hindrance, why backlog.Reason) bool { return why == backlog.NoRoom })
+	r.relaying.due, r.relaying.crowded = append(r.relaying.crowded, r.relaying.due...), nil
 	if err := r.relaySent(ctx, until); err != nil {
 		return err
 	}
@@ -220,6 +227,9 @@ func (r *run) relayBacklog(ctx context.Context, until time.Time, keep func(seque
 			r.Backlog.Postpone(m, r.Slot, o.why)
 		case o.why != "":
 			r.Backlog.Waits(m, o.why)
+			if o.why == backlog.NoRoom && !retry {
+				r.relaying.crowded = append(r.relaying.crowded, m)
+			}
 		}
 	}
 	return nil
@@ -279,6 +289,9 @@ func (r *run) relayOne(ctx context.Context, to *Block, m relay.Log) (relayOutcom
 	if why := r.hindered(to, m); why != "" {
 		return relayOutcome{why: why}, nil
 	}
+	if err := r.readRoom(ctx, to.Chain); err != nil {
+		return relayOutcome{}, err
+	}
 	o, err := r.executeRelay(ctx, to, m)
 	if err != nil {
 		return o, &ChainError{to.Chain, fmt.Errorf("relaying a message of chain %s: %w", m.Chain, err)}
@@ -297,24 +310,24 @@ func (r *run) executeRelay(ctx context.Context, to *Block, m relay.Log) (none re
 		return none, err
 	}
 	r.Metrics.RelayerBalance(to.Chain, account.Balance)
-	raw, err := r.Relayer.Transaction(to.Chain, to.Session.Header(), account.Nonce, m.Chain, m.Slot, m.Log)
+	book := r.books[to.Chain]
+	raw, tx, err := signRelay(r.Relayer, to, account.Nonce, m, func(tx *types.Transaction) *big.Int {
+		if book.OwesRelay() {
+			return book.MinTip()
+		}
+		return book.Tip(room.Claim{}.With(tx, tx.Gas(), true))
+	})
 	if err != nil {
 		r.Log.Warn("A message cannot be relayed", "from", m.Chain, "to", to.Chain, "slot", r.Slot, "err", err)
 		return relayOutcome{failed: true}, nil
 	}
-	tx := new(types.Transaction)
-	if err := tx.UnmarshalBinary(raw); err != nil {
-		return none, err
-	}
 	spent, sender := r.spendingIn(r.Slot), relay.Sender(m.Log)
-	switch gas := tx.Gas(); {
-	case gas > min(r.Relays.SlotGas, r.Relays.SenderGas): // no slot will do, and the sender's smaller messages go on
-		return relayOutcome{why: backlog.Budget, ran: true}, nil
-	case spent.gas+gas > r.Relays.SlotGas:
-		return r.hinder(hindrance{to: to.Chain}, backlog.Budget), nil
-	case spent.bySender[sender]+gas > r.Relays.SenderGas:
-		return r.hinder(hindrance{sender: sender}, backlog.Budget), nil
-	case !r.Budget.Fits(relayStep(to.Chain, raw)):
+	if o := r.overBudget(to, sender, tx.Gas()); o.why != "" {
+		return o, nil
+	}
+	if claim := (room.Claim{}).With(tx, tx.Gas(), true); !book.Fits(room.Claim{Size: room.Size{room.Gas: claim.Peak, room.DA: 1}}) {
+		return r.hinder(hindrance{to: to.Chain}, backlog.NoRoom), nil
+	} else if !book.Fits(claim) || !r.Budget.Fits(relayStep(to.Chain, raw)) { // a shorter one may fit
 		return relayOutcome{why: backlog.NoRoom}, nil
 	}
 	point, err := to.Session.Savepoint(ctx)
@@ -325,27 +338,57 @@ func (r *run) executeRelay(ctx context.Context, to *Block, m relay.Log) (none re
 	if err != nil {
 		return none, err
 	}
-	spent.gas += included.GasUsed
-	spent.bySender[sender] += included.GasUsed
-	var refused *executor.MessageError
-	if included.Succeeded() {
-		txs, err := Checked([]engine.TxResult{included})
-		if err == nil {
-			err = r.Check.Apply(to.Chain, txs)
-		}
-		if err == nil {
-			return relayOutcome{result: &included, ran: true}, to.Session.Release(ctx, point)
-		}
-		if !errors.As(err, &refused) {
-			return none, err
-		}
-	}
-	if err := to.Session.Rollback(ctx, point); err != nil {
+	o, gas, err := r.keepRelay(ctx, to, m, &included)
+	if err != nil {
 		return none, err
 	}
-	o := r.whyNotRelayed(ctx, to, m, included.Err, refused)
-	o.ran = true
-	return o, nil
+	o.ran = o.ran || o.why != backlog.NoRoom
+	spent.gas += gas
+	spent.bySender[sender] += gas
+	if o.result == nil {
+		return o, to.Session.Rollback(ctx, point)
+	}
+	return o, to.Session.Release(ctx, point)
+}
+
+// overBudget has a reason if the budgets do not have so much gas.
+func (r *run) overBudget(to *Block, sender common.Address, gas uint64) relayOutcome {
+	switch spent := r.spendingIn(r.Slot); {
+	case gas > min(r.Relays.SlotGas, r.Relays.SenderGas): // no slot will do, and the sender's smaller messages go on
+		return relayOutcome{why: backlog.Budget, ran: true}
+	case spent.gas+gas > r.Relays.SlotGas:
+		return r.hinder(hindrance{to: to.Chain}, backlog.Budget)
+	case spent.bySender[sender]+gas > r.Relays.SenderGas:
+		return r.hinder(hindrance{sender: sender}, backlog.Budget)
+	}
+	return relayOutcome{}
+}
+
+// keepRelay decides about a relay that has run, and returns what it takes from the budgets. One that is not kept has only cost time.
+func (r *run) keepRelay(ctx context.Context, to *Block, m relay.Log, res *engine.TxResult) (o relayOutcome, gas uint64, _ error) {
+	if !res.Succeeded() {
+		o = r.whyNotRelayed(ctx, to, m, res.Err, nil)
+		o.ran = true
+		return o, res.GasUsed, nil
+	}
+	fee, err := fees.Of(res, to.Session.Header().BaseFee)
+	if err != nil {
+		return o, 0, err
+	}
+	book := r.books[to.Chain]
+	gas = asGas(fee.Gas, fee.Total, to, book)
+	if fee.TipPerGas.Cmp(book.MinTip()) > 0 && gas > min(r.Relays.SlotGas, r.Relays.SenderGas) { // it is first in a later block
+		return r.hinder(hindrance{to: to.Chain}, backlog.NoRoom), res.GasUsed, nil
+	}
+	if o = r.overBudget(to, relay.Sender(m.Log), gas); o.why != "" {
+		return o, res.GasUsed, nil
+	}
+	err = r.Check.Apply(to.Chain, []executor.Tx{executor.NewTx(fee.Tx, res.Logs)})
+	if refused, ok := errors.AsType[*executor.MessageError](err); ok {
+		return r.whyNotRelayed(ctx, to, m, nil, refused), res.GasUsed, nil
+	}
+	book.Take(room.Claim{}.With(fee.Tx, fee.Gas, true))
+	return relayOutcome{result: res}, gas, err
 }
 
 // whyNotRelayed judges a relay that the engine has left out, that the executor has refused, or else that has reverted.

@@ -5,9 +5,11 @@ import (
 	"math/big"
 
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/params"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/fees"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/room"
 )
 
 // The relay steps of bundles share the budgets of relay.Policy with plain relays. What a bundle's priority fees pay for does
@@ -15,6 +17,27 @@ import (
 
 // leastRelayGas is less than any relay uses.
 const leastRelayGas = 50_000
+
+// leastGasPrice values the budgets where gas is almost free. The L1 fee of one relay would exceed them there.
+var leastGasPrice = big.NewInt(params.GWei / 100)
+
+// asGas is what a relay takes from the budgets: the gas that its cost would buy on its chain, and at least what it has used.
+func asGas(used uint64, cost *big.Int, b *Block, book *room.Book) uint64 {
+	price := new(big.Int).Add(b.Session.Header().BaseFee, book.MinTip())
+	if price.Cmp(leastGasPrice) < 0 {
+		price = leastGasPrice
+	}
+	const most = 1 << 56 // so that sums do not overflow
+	if gas := ceilDiv(cost, price); gas.IsUint64() {
+		return min(max(used, gas.Uint64()), most)
+	}
+	return most
+}
+
+func ceilDiv(a, b *big.Int) *big.Int {
+	q := new(big.Int).Add(a, b)
+	return q.Div(q.Sub(q, common.Big1), b)
+}
 
 func (r *run) budgetsRelays() bool { return r.Relays.SlotGas > 0 && r.Relays.SenderGas > 0 }
 
@@ -36,8 +59,7 @@ func (r *run) lacksSubsidy(e *bundlepool.Entry) bool {
 	if step < 0 || (!spent.refusedAll && !spent.refused[sender]) {
 		return false
 	}
-	baseFee := r.blocks[e.Bundle.Items[step].Chain].Session.Header().BaseFee
-	return e.Bid.Cmp(new(big.Int).Mul(baseFee, big.NewInt(leastRelayGas))) <= 0
+	return e.Bid.Cmp(fees.For(leastRelayGas, r.blocks[e.Bundle.Items[step].Chain].Session.Header().BaseFee)) <= 0
 }
 
 // subsidize takes the relays of a bundle that has run from the budgets, or fails it.
@@ -46,16 +68,18 @@ func (r *run) subsidize(e *bundlepool.Entry, a *attempt) error {
 	if step < 0 || !r.budgetsRelays() || len(a.kept) > 0 { // half a bundle has to be completed
 		return nil
 	}
-	gas, err := a.unpaidRelayGas()
-	if err != nil || gas == 0 {
-		return err
+	gas := a.unpaidRelayGas(true)
+	if gas == 0 {
+		return nil
 	}
 	fail := func(retry bool, format string, args ...any) error {
-		reason := fmt.Sprintf("its relays use %d gas that its priority fees do not pay for, and ", gas) + fmt.Sprintf(format, args...) + ": raise those fees"
-		return &failure{bundlepool.Failure{Item: step, Chain: e.Bundle.Items[step].Chain, Reason: reason}, retry}
+		reason := fmt.Sprintf("its relays cost as much as %d gas that its priority fees do not pay for, and ", gas) + fmt.Sprintf(format, args...) + ": raise those fees"
+		return &failure{bundlepool.Failure{Item: step, Chain: e.Bundle.Items[step].Chain, Reason: reason, Blameless: retry}, retry}
 	}
 	spent, most := r.spendingIn(r.Slot), min(r.Relays.SenderGas, r.Relays.SlotGas)
 	switch {
+	case gas > most && a.unpaidRelayGas(false) <= most:
+		return a.tooDear(e.Bundle.Items[step].Chain)
 	case gas > most:
 		return fail(false, "this operator pays for %d", most)
 	case spent.gas+gas > r.Relays.SlotGas:
@@ -70,28 +94,27 @@ func (r *run) subsidize(e *bundlepool.Entry, a *attempt) error {
 	return nil
 }
 
-// unpaidRelayGas is the part of the relays' gas whose cost exceeds the priority fees of the bundle's own transactions.
-func (a *attempt) unpaidRelayGas() (uint64, error) {
-	gas, cost, tips := new(big.Int), new(big.Int), new(big.Int).Neg(new(big.Int).SetUint64(a.rebate))
+// unpaidRelayGas is what the relays take from the budgets, as far as their cost exceeds the priority fees of the bundle's own
+// transactions. surcharged counts what they have tipped because a block is full.
+func (a *attempt) unpaidRelayGas(surcharged bool) (gas uint64) {
+	cost, tips := new(big.Int), new(big.Int).Neg(new(big.Int).SetUint64(a.rebate))
 	for i := len(a.steps) - len(a.items); i < len(a.steps); i++ { // without the leading transaction
-		st, tx := &a.steps[i], new(types.Transaction)
-		if err := tx.UnmarshalBinary(st.Transactions[0]); err != nil {
-			return 0, &ChainError{st.Chain, fmt.Errorf("the engine included a transaction that cannot be decoded: %w", err)}
+		st, fee := &a.steps[i], a.fees[i]
+		if !st.Relay {
+			tips.Add(tips, fee.Tip)
+			continue
 		}
-		used, baseFee := new(big.Int).SetUint64(a.results[i][0].GasUsed), a.Blocks[st.Chain].Session.Header().BaseFee
-		price, _ := tx.EffectiveGasTip(baseFee) // no error: it was included
-		if st.Relay {
-			gas.Add(gas, used)
-			cost.Add(cost, used.Mul(used, price.Add(price, baseFee)))
-		} else {
-			tips.Add(tips, used.Mul(used, price))
+		if !surcharged {
+			fee.Total = new(big.Int).Sub(fee.Total, a.surcharge(i))
 		}
+		cost.Add(cost, fee.Total)
+		gas += asGas(fee.Gas, fee.Total, a.Blocks[st.Chain], a.Room[st.Chain])
 	}
 	if tips.Sign() <= 0 {
-		return gas.Uint64(), nil
+		return gas
 	}
 	if tips.Cmp(cost) >= 0 {
-		return 0, nil
+		return 0
 	}
-	return gas.Div(gas.Mul(gas, tips.Sub(cost, tips)), cost).Uint64(), nil
+	return ceilDiv(fees.For(gas, tips.Sub(cost, tips)), cost).Uint64()
 }

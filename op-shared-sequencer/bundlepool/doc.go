@@ -4,7 +4,7 @@
 //
 // A bundle is in one state at a time:
 //
-//	            Add                    Done(Retry): stays, after the others
+//	            Add                    Done(Retry): stays
 //	             │                          ┌──┐
 //	             ▼                          ▼  │
 //	┌───────► pending ──────────────────────┴──┘
@@ -81,8 +81,9 @@
 // # Fairness
 //
 // A slot has time for some bundles only, and an attempt that fails costs its sender nothing. So a
-// bundle that was put off comes after those that were put off less often. One whose attempts run out
-// of time takes the most from the others, and fails at the third such attempt.
+// bundle that was put off by its own fault comes after those that were put off less often. One that met
+// a full block keeps its place. One whose attempts run out of time
+// takes the most from the others, and fails at the third such attempt.
 //
 // Two pending bundles may have a transaction in common: searchers compete for a place after the same
 // one. The first that is executed wins; the other then fails with the engine's reason. Limits per

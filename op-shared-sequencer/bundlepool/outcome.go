@@ -72,6 +72,8 @@ type Failure struct {
 	// Timeout: the bundle itself took more time than there was. With Retry it counts, and
 	// at the third time since the bundle was sent or last executed it is a Fail.
 	Timeout bool
+	// Blameless: the cause is not the bundle's, so with Retry it keeps its place. It is not stored.
+	Blameless bool
 }
 
 // maxTimeouts is how often a bundle may run out of time before that is a failure.
@@ -148,7 +150,9 @@ func (p *Pool) recordFailure(r *record, o Outcome) error {
 	r.attempts++
 	r.failure = o.Result.Failed.Shortened()
 	if o.Kind == Retry {
-		r.putOff++
+		if !r.failure.Blameless {
+			r.putOff++
+		}
 		if r.failure.Timeout {
 			r.timeouts++
 		}

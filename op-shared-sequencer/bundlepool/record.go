@@ -35,7 +35,7 @@ type record struct {
 	formerRelays []chainTx
 
 	// Since it was sent or last executed:
-	putOff   uint64 // attempts that were put off
+	putOff   uint64 // attempts that were put off by its own fault
 	timeouts uint64 // those of them that ran out of time
 
 	repeated []uint64         // items whose transactions were not new when it was sent, or not paid for

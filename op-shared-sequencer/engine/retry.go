@@ -9,10 +9,10 @@ import (
 
 // temporary are the reasons to leave out a transaction that may not apply to the next block.
 // Over RPC only their text arrives.
-var temporary = []error{
-	core.ErrNonceTooHigh, core.ErrFeeCapTooLow, ErrCold,
-	errors.New("DA size limit reached"), // op-batcher raises the limit again
-}
+var temporary = []error{core.ErrNonceTooHigh, core.ErrFeeCapTooLow, ErrCold}
+
+// throttled is the operator's limit, which op-batcher raises again.
+var throttled = []error{errors.New("DA size limit reached")}
 
 // full are further ones: the protocol's limits of a block.
 var full = []error{core.ErrGasLimitReached, errors.New("DA footprint would exceed the block gas limit"), errors.New("block size limit reached")}
@@ -20,10 +20,13 @@ var full = []error{core.ErrGasLimitReached, errors.New("DA footprint would excee
 // BlockFull says whether a transaction could not be included (TxResult.Err) because the block has no room for it.
 func BlockFull(err error) bool { return isOneOf(err, full) }
 
+// NoRoom is BlockFull, and also true for a throttled block.
+func NoRoom(err error) bool { return BlockFull(err) || isOneOf(err, throttled) }
+
 // MayFitLater says whether a transaction that could not be included (TxResult.Err) may fit
 // into a later block as it is: the block was full, the base fee was too high, a
 // transaction with an earlier nonce is still missing, or its state is (ErrCold).
-func MayFitLater(err error) bool { return BlockFull(err) || isOneOf(err, temporary) }
+func MayFitLater(err error) bool { return NoRoom(err) || isOneOf(err, temporary) }
 
 func isOneOf(err error, reasons []error) bool {
 	if err == nil {

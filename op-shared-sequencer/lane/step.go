@@ -252,15 +252,15 @@ func (st *Step) list(id common.Hash, e *envelope.Envelope, wanted func(*Entry) b
 		if err := st.mayHold(id, e); err != nil {
 			return err
 		}
-		if wanted != nil && !wanted(&Entry{ID: id, Envelope: e, Until: st.holdUntil(e)}) {
-			return errors.New("its chains have no blocks for it next")
-		}
 	case !st.hasBlocks(e):
 		return errors.New("one of its chains has no block in the slot")
 	}
 	key, err := st.keyFor(e)
 	if err != nil {
 		return err
+	}
+	if wanted != nil && !wanted(&Entry{ID: id, Envelope: e, Until: st.holdUntil(e)}) {
+		return errors.New("its chains have no blocks for it next, or no room")
 	}
 	if err := st.reader.check(id, e, key); err != nil {
 		return err

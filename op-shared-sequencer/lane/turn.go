@@ -125,7 +125,7 @@ func (l *Lane) Outdated() bool {
 // Complete adds to a leader's subblock, when it has its results, the envelopes and messages that wait. Or it starts the lane.
 func (l *Lane) Complete(sub *sequence.Subblock) { l.CompleteIf(sub, func(*Entry) bool { return true }) }
 
-// CompleteIf is Complete, and begins only the holds that fit the chains' next blocks. fits must not call the lane.
+// CompleteIf is Complete, and lists only the envelopes that fit the chains' next blocks. fits must not call the lane.
 func (l *Lane) CompleteIf(sub *sequence.Subblock, fits func(*Entry) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

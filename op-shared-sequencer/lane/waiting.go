@@ -92,3 +92,10 @@ func (l *Lane) listWaiting(st *Step, fits func(*Entry) bool) (listed [][]byte) {
 	}
 	return listed
 }
+
+// HasEnvelopes says whether any wait, or were listed for the open slot.
+func (l *Lane) HasEnvelopes() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.state != nil && len(l.state.Queue)+len(l.waiting) > 0
+}

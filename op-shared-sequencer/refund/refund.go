@@ -14,6 +14,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -106,18 +107,13 @@ func paidBy(payer common.Address, steps []sequence.Step, results [][]engine.TxRe
 			if i == 0 && j == 0 {
 				continue
 			}
-			tx := new(types.Transaction)
-			if err := tx.UnmarshalBinary(results[i][j].Raw); err != nil {
+			p, err := fees.Of(&results[i][j], baseFee(steps[i].Chain))
+			if err != nil {
 				return nil, err
 			}
-			if from, err := types.Sender(signer, tx); err != nil || from != payer {
-				continue // strangers do not pay, though they may be in the bundle
+			if from, err := types.Sender(signer, p.Tx); err == nil && from == payer { // strangers do not pay, though they may be in the bundle
+				paid.Add(paid, p.Tip)
 			}
-			tip, err := tx.EffectiveGasTip(baseFee(steps[i].Chain))
-			if err != nil {
-				return nil, fmt.Errorf("transaction %s: %w", tx.Hash(), err)
-			}
-			paid.Add(paid, tip.Mul(tip, new(big.Int).SetUint64(results[i][j].GasUsed)))
 		}
 	}
 	return paid, nil

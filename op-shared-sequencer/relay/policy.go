@@ -33,7 +33,8 @@ type Policy struct {
 	Allowed []common.Address
 	// SlotGas is how much gas relays may use in a slot, on all chains together. SenderGas is how much those of one
 	// sender may use. Plain relays that revert count, too: they are not in the block, but take time. Those of a bundle
-	// count as far as its priority fees do not pay for them. In mode Bundles, 0 lifts both limits.
+	// count as far as its priority fees do not pay for them. L1 fees, operator fees and tips count as the gas that they would
+	// buy. In mode Bundles, 0 lifts both limits.
 	SlotGas   uint64
 	SenderGas uint64
 }
@@ -58,8 +59,7 @@ func (p *Policy) Check() error {
 	return nil
 }
 
-// maxMessage bounds the size of a plain transaction's message, in bytes. The relayer also pays for them on L1,
-// which the gas budgets do not count.
+// maxMessage bounds the size of a plain transaction's message, in bytes.
 const maxMessage = 16 << 10
 
 // Plain says whether messages of plain transactions are relayed at all.

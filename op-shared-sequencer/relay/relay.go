@@ -127,8 +127,7 @@ type Config struct {
 	Tip *big.Int
 }
 
-// DefaultConfig has enough gas for a bridged token with a swap. It pays no tip: the operator builds the block
-// itself.
+// DefaultConfig has enough gas for a bridged token with a swap. It pays no tip: see Tipping.
 func DefaultConfig() Config { return Config{Gas: 1_000_000, Tip: new(big.Int)} }
 
 // Relayer signs relay transactions with the operator's relayer key.
@@ -159,6 +158,15 @@ func New(key *ecdsa.PrivateKey, cfg Config) (*Relayer, error) {
 			return types.SignNewTx(key, types.LatestSignerForChainID(dest.ID().ToBig()), tx)
 		},
 	}, nil
+}
+
+// Tipping returns the same relayer with another tip, if that is higher.
+func (r *Relayer) Tipping(tip *big.Int) *Relayer {
+	other := *r
+	if tip.Cmp(r.cfg.Tip) > 0 {
+		other.cfg.Tip = tip
+	}
+	return &other
 }
 
 // Address returns the account that pays for the relays. It needs ETH on every chain.

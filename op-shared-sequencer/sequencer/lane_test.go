@@ -21,7 +21,11 @@ import (
 
 // withKey runs a test in a set of two operators that have made a key, at the end of a slot.
 func withKey(t *testing.T, subblocks int, test func(t *testing.T, s *set), change ...func(*world)) {
-	inSet(t, 2, subblocks, func(t *testing.T, s *set) {
+	withKeyOf(t, 2, subblocks, test, change...)
+}
+
+func withKeyOf(t *testing.T, operators, subblocks int, test func(t *testing.T, s *set), change ...func(*world)) {
+	inSet(t, operators, subblocks, func(t *testing.T, s *set) {
 		for i, w := range s.ops {
 			w.stop()
 			w.operator, w.operators = i, len(s.ops)
@@ -190,7 +194,7 @@ func TestDecryptedBundleWaitsForRoom(t *testing.T) {
 	withKey(t, 3, func(t *testing.T, s *set) {
 		w := s.ops[0]
 		hash := w.encrypted(0, item(w.a(), enginefake.Tx(accounts[0], chainA, 0)), item(w.b(), enginefake.Sign(accounts[0], chainB, &types.DynamicFeeTx{Gas: 7_000_000})))
-		w.b().sendPlain(1100)
+		s.ops[1].b().sendPlain(1100) // for the subblock after the listing
 		s.ripen()
 		w.a().sendPlain(1)
 		sub := s.propose(0)

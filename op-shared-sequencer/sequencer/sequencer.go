@@ -142,6 +142,7 @@ func New(cfg Config, d Deps) (*Sequencer, error) {
 	}
 	s.attendance = newAttendance(all, cfg.Grace, d.Clock, d.Log, s.ledger, d.Metrics)
 	s.slots.Attendance = s.attendance
+	s.slots.Rooms = slots.NewRooms(all)
 	s.slots.LacksQuorum = s.attendance.lacksQuorum
 	s.beside = &sidelines{env: s.slots, attendance: s.attendance, spawn: s.run}
 	return s, nil

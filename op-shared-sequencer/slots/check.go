@@ -163,6 +163,9 @@ func (r *checking) order(ctx context.Context, c *Candidate) (err error) {
 
 // seal compares the results. The place of cross-chain work comes last: what is also wrong otherwise is reported as that.
 func (r *checking) seal(ctx context.Context, c *Candidate) error {
+	if r.sub.Last() {
+		c.readRooms(ctx, c.slot.Last(), true)
+	}
 	if err := c.slot.compare(ctx, r.sub, c.slot.Last()); err != nil {
 		return err
 	}

@@ -88,6 +88,7 @@ type Env struct {
 	Plan   plan.Config
 	Window *plan.FillWindow
 	Pacer  *budget.Pacer
+	Rooms  Rooms
 	// MinFill is how long a fill may take at least, also when the slot is late.
 	MinFill time.Duration
 	// Patience is how long a chain that is about to be ready is waited for.

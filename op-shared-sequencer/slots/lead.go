@@ -14,6 +14,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/room"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/l1"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -150,7 +151,7 @@ func (l *leading) order(ctx context.Context, c *Candidate) error {
 	order, err := sl.env.Builder.Build(ctx, builder.Task{
 		Slot: sl.Time, Blocks: blocks, Check: check, Times: sl.times(sub.Index), Skip: append(sl.env.Doubts.Skip(), check.Waiting()...), Surviving: sl.survivingItems,
 		Ahead: append(ahead, front.bundles...), Ending: l.mayEnd, Cost: front.cost, Contents: l.contents(c),
-		Budget: sl.env.Pacer.Budget(sub, len(blocks), c.earlier()), Version: sl.rules.Version, Ordering: sl.rules.Ordering,
+		Budget: sl.env.Pacer.Budget(sub, len(blocks), c.earlier()), Version: sl.rules.Version, Ordering: sl.rules.Ordering, Earlier: sl.steps(l.Before, sub),
 	})
 	if err != nil {
 		return fmt.Errorf("building slot %d: %w", sl.Time, err)
@@ -177,6 +178,7 @@ func (sl *Slot) openBlocks() (out []*builder.Block) {
 			out = append(out, &builder.Block{
 				Chain: b.ID, Session: b.session, NoTxPool: b.attrs.NoTxPool || sl.env.Doubts.Bare(b.ID), L1Origin: b.opening.L1Origin,
 				FeeRecipient: b.opening.FeeRecipient, Public: b.Engine, AtRisk: b.Overdue(), Synchronous: slices.Contains(sl.rules.SyncChains, b.ID),
+				Stretch: room.Stretches(uint64(sl.Time), sl.env.Rooms.origin, b.Rollup.BlockTime),
 			})
 		}
 	}
@@ -195,6 +197,7 @@ func (sl *Slot) times(index uint64) builder.Times {
 func (l *leading) seal(ctx context.Context, c *Candidate) error {
 	sl, sub := c.slot, c.Subblock
 	last := l.Seal || sl.plan.IsLast(sl.env.Clock.Now(), sl.Time, sl.interval(), sub.Index)
+	c.readRooms(ctx, l.Before, last)
 	if sl.env.Tamper != nil && last {
 		sl.env.Tamper(ctx, sl.Time, sl.openBlocks())
 	}

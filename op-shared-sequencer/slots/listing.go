@@ -6,6 +6,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -80,10 +81,11 @@ func (o outlook) lists(e *lane.Entry, quorum []sequence.ChainID) bool {
 // list has a leader add envelopes to its complete subblock.
 func (c *Candidate) list(quorum []sequence.ChainID) {
 	var o *outlook // most subblocks need none
+	seats := c.seats()
 	c.slot.env.Lane.CompleteIf(c.Subblock, func(e *lane.Entry) bool {
 		if o == nil {
 			o = new(c.outlook())
 		}
-		return o.lists(e, quorum)
+		return (c.slot.rules.Version < protocol.V3 || o.lists(e, quorum)) && seats.take(e.Envelope)
 	})
 }

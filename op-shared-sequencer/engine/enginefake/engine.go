@@ -48,6 +48,7 @@ type Engine struct {
 	sessions  int        // open
 	published []eth.Data // last, of whatever session
 	maxSize   int        // of a transaction, 0: no limit
+	policy    Policy
 	builds    map[eth.PayloadID]*building
 	differs   map[common.Hash]bool // transactions
 	always    bool                 // it differs about every block
@@ -172,14 +173,6 @@ func (e *Engine) SetMaxSize(bytes int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.maxSize = bytes
-}
-
-// allowed compares a transaction with the operator's limit.
-func (e *Engine) allowed(raw []byte) error {
-	if e.maxSize != 0 && len(raw) > e.maxSize {
-		return fmt.Errorf("DA size limit reached: transaction has %d bytes, at most %d are taken", len(raw), e.maxSize)
-	}
-	return nil
 }
 
 // Sessions counts the open sessions.

@@ -21,7 +21,7 @@ func (s *session) Refund(ctx context.Context, raw []byte, wei uint64, agreed boo
 		return engine.TxResult{}, err
 	}
 	defer s.e.mu.Unlock()
-	if err := s.e.allowed(raw); err != nil && !agreed {
+	if err := s.allowed(raw); err != nil && !agreed {
 		return engine.TxResult{Hash: Hash(raw), Raw: raw, Err: err}, nil
 	}
 	res := s.b.apply(raw)

@@ -99,10 +99,14 @@ func (s *session) Include(ctx context.Context, raw []byte) (engine.TxResult, err
 		return engine.TxResult{}, err
 	}
 	defer s.e.mu.Unlock()
-	if err := s.e.allowed(raw); err != nil {
+	if err := s.allowed(raw); err != nil {
 		return engine.TxResult{Hash: Hash(raw), Raw: raw, Err: err}, nil
 	}
-	return s.b.apply(raw), nil
+	res := s.b.apply(raw)
+	if fee := s.e.policy.OperatorFee; fee > 0 {
+		res.RollupFee = new(big.Int).SetUint64(res.GasUsed * fee)
+	}
+	return res, nil
 }
 
 func (s *session) Fill(ctx context.Context, opts engine.FillOptions) ([]engine.TxResult, *engine.Savepoint, error) {
@@ -117,7 +121,17 @@ func (s *session) Fill(ctx context.Context, opts engine.FillOptions) ([]engine.T
 		return nil, nil, s.e.wrap("fill", engine.ErrPoolBehind)
 	}
 	before := s.b.clone()
-	results := s.e.pool.fill(s.b, opts, s.e.allowed)
+	var results []engine.TxResult
+	s.e.pool.offer(s.b, opts, big.NewInt(s.e.policy.MinTip), func(raw []byte) bool {
+		if s.allowed(raw) != nil {
+			return false
+		}
+		res := s.b.apply(raw)
+		if res.Included() {
+			results = append(results, res)
+		}
+		return res.Included()
+	})
 	if !slices.ContainsFunc(results, mayExecute) {
 		return results, nil, nil
 	}

@@ -232,26 +232,39 @@ func mayExecute(r engine.TxResult) bool {
 	return isInterop(r.Raw) || slices.ContainsFunc(r.Logs, func(l *types.Log) bool { return l.Address == predeploys.CrossL2InboxAddr })
 }
 
-// fill adds the pool's transactions to a block.
-func (p *pool) fill(b *building, opts engine.FillOptions, allowed func([]byte) error) []engine.TxResult {
-	var out []engine.TxResult
-	for _, from := range p.senders {
-		for {
-			nonce := b.state.account(from).nonce
-			raw, ok := p.txs[from][nonce]
-			if ok && slices.Contains(opts.Reject, Hash(raw)) {
-				delete(p.txs[from], nonce)
-				ok = false
-			}
-			if !ok || slices.Contains(opts.Skip, Hash(raw)) || (!opts.Interop && isInterop(raw)) || allowed(raw) != nil {
-				break
-			}
-			res := b.apply(raw)
-			if res.Err != nil {
-				break
-			}
-			out = append(out, res)
-		}
+// offer passes on the transactions that can follow a block, the highest tip first, and else sender by sender. One that is not taken
+// ends its sender's.
+func (p *pool) offer(b *building, opts engine.FillOptions, minTip *big.Int, take func(raw []byte) bool) {
+	type head struct {
+		from  common.Address
+		nonce uint64
+		tip   *big.Int
 	}
-	return out
+	at := func(from common.Address, nonce uint64) []head {
+		raw, ok := p.txs[from][nonce]
+		if ok && slices.Contains(opts.Reject, Hash(raw)) {
+			delete(p.txs[from], nonce)
+			ok = false
+		}
+		if !ok || slices.Contains(opts.Skip, Hash(raw)) || (!opts.Interop && isInterop(raw)) {
+			return nil
+		}
+		if tx, err := b.shared.decode(raw); err == nil && tipOf(tx).Cmp(minTip) >= 0 {
+			return []head{{from, nonce, tipOf(tx)}}
+		}
+		return nil
+	}
+	var heads []head
+	for _, from := range p.senders {
+		heads = append(heads, at(from, b.state.account(from).nonce)...)
+	}
+	for len(heads) > 0 {
+		best := slices.MaxFunc(heads, func(x, y head) int { return x.tip.Cmp(y.tip) })
+		var next []head
+		if take(p.txs[best.from][best.nonce]) {
+			next = at(best.from, best.nonce+1)
+		}
+		i := slices.Index(heads, best)
+		heads = slices.Replace(heads, i, i+1, next...)
+	}
 }
