@@ -196,7 +196,7 @@ func (a *attempt) carry(ctx context.Context, d *synccall.Discovery, place int, g
 }
 
 // Estimate finds out what an intent would do, whoever has signed it, and changes nothing. The result has an item for each
-// chain that has run, also after a failure. It follows engine.Traced.
+// chain that has run, also after a failure. It follows engine.Traced, and sets Refusal.
 func (at *Attempt) Estimate(ctx context.Context, in *intent.Intent) (*bundlepool.BundleResult, error) {
 	checker, ok := at.Check.(carrierChecker)
 	if !ok {
@@ -204,6 +204,12 @@ func (at *Attempt) Estimate(ctx context.Context, in *intent.Intent) (*bundlepool
 	}
 	at.used = map[int]uint64{}
 	d := (&attempt{Attempt: at}).discovery(in, synccall.Simulator, checker)
+	probe := d.Probe
+	d.Probe = func(ctx context.Context, chain uint64, call engine.Call) (engine.Probed, error) {
+		run, err := probe(ctx, chain, call)
+		at.Refusal = run.Err
+		return run, err
+	}
 	err := d.Run(ctx)
 	for place := 0; place < len(in.Chains) && err == nil; place++ {
 		err = d.Complete(ctx, uint8(place))

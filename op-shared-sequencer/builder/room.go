@@ -27,6 +27,11 @@ func (b *Builder) Room(ctx context.Context, t *Task, block *Block, more []sequen
 	return room.Open(market, terms, kindsOn(block.Chain, slices.Concat(t.Earlier, more))), nil
 }
 
+// ShareUnder returns the share that holds under an agreed ordering, or without one.
+func (b *Builder) ShareUnder(agreed *Ordering) uint64 {
+	return b.ordering(&Task{Ordering: agreed}).Share
+}
+
 // kindsOn returns the kinds of a chain's transactions in steps. Relays of plain messages head a step.
 func kindsOn(chain sequence.ChainID, steps []sequence.Step) (kinds []room.Kind) {
 	for _, st := range steps {

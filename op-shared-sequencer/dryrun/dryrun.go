@@ -1,5 +1,5 @@
 // Package dryrun runs a bundle on the newest agreed state, and leaves no trace of it: what its sender
-// asks for before he sends it.
+// asks for before he sends it. It also suggests his tips.
 package dryrun
 
 import (
@@ -40,6 +40,7 @@ type Block struct {
 	Chain      *chains.Chain
 	Parent     eth.BlockID
 	Attributes *eth.PayloadAttributes
+	Share      uint64 // see builder.Ordering
 }
 
 // Executor checks messages.
@@ -52,6 +53,7 @@ type Runner struct {
 	executor Executor
 	relayer  builder.Relayer
 	refunds  refund.Policy
+	markets  *markets
 
 	mu     sync.Mutex
 	newest *State // nil before the first slot
@@ -59,11 +61,14 @@ type Runner struct {
 
 // NewRunner makes a runner. relayer signs relays; without it there are none.
 func NewRunner(e Executor, relayer builder.Relayer, refunds refund.Policy) *Runner {
-	return &Runner{executor: e, relayer: relayer, refunds: refunds}
+	return &Runner{executor: e, relayer: relayer, refunds: refunds, markets: &markets{of: map[sequence.ChainID]market{}}}
 }
 
 // Opened notes where a new slot starts.
 func (r *Runner) Opened(s State) {
+	for _, b := range s.Blocks {
+		r.markets.advance(b)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.newest = &s
@@ -91,7 +96,7 @@ func (r *Runner) Delivered(next State) {
 
 // Run runs a bundle in sessions of its own, and discards them. What
 // waits in the pools is not seen, but for the senders' own transactions that have to run before
-// those of the bundle.
+// those of the bundle. A bundle that only has to wait for room does not fail.
 func (r *Runner) Run(ctx context.Context, b *sequence.Bundle) (*bundlepool.BundleResult, error) {
 	r.mu.Lock()
 	s := r.newest
@@ -104,25 +109,58 @@ func (r *Runner) Run(ctx context.Context, b *sequence.Bundle) (*bundlepool.Bundl
 	if err != nil || failed != nil {
 		return &bundlepool.BundleResult{Slot: s.Slot, Failed: failed}, err
 	}
-	logs := r.executor.Begin(s.Slot, parents)
+	t := &trial{Runner: r, bundle: b, parents: parents, leading: leading, quotes: r.markets.quotes(b.Chains())}
+	res, err := t.run(ctx, s, false)
+	// Also after a nonce that is too high: the sender's earlier transaction may have found no room.
+	if err != nil || res.Failed == nil || len(s.agreed) == 0 || !engine.MayFitLater(t.at.Refusal) {
+		return res, err
+	}
+	if b.Intent() != nil { // probes always heed throttling, and need no nonces
+		return t.run(ctx, &State{Slot: s.Slot, Blocks: s.Blocks}, false)
+	}
+	later, err := t.run(ctx, s, true)
+	if err == nil && later.Failed != nil && later.Failed.Blameless {
+		return res, nil // the engine's refusal has the figures
+	}
+	return later, err
+}
+
+// trial is the simulation of one bundle.
+type trial struct {
+	*Runner
+	bundle  *sequence.Bundle
+	parents map[sequence.ChainID]eth.BlockID
+	leading *engine.Found
+	quotes  map[sequence.ChainID]*quote
+	at      *builder.Attempt // of the last run
+}
+
+func (t *trial) run(ctx context.Context, s *State, roomy bool) (*bundlepool.BundleResult, error) {
+	logs := t.executor.Begin(s.Slot, t.parents)
 	blocks := map[sequence.ChainID]*builder.Block{}
 	defer discardAll(blocks)
 	position := map[sequence.ChainID]int{} // how many transactions a block has
-	for id := range parents {
-		session, err := s.Blocks[id].Chain.Engine.Open(ctx, s.Blocks[id].Parent, s.Blocks[id].Attributes)
+	for id := range t.parents {
+		b := s.Blocks[id]
+		session, err := b.open(ctx, roomy)
 		if err != nil {
 			return nil, fmt.Errorf("opening a session to simulate in: %w", err)
 		}
-		blocks[id] = &builder.Block{Chain: id, Session: session, AtRisk: s.Blocks[id].Chain.Overdue()}
-		if position[id], err = s.prepare(ctx, id, session, logs, after(leading, b)); err != nil {
+		blocks[id] = &builder.Block{Chain: id, Session: session, AtRisk: b.Chain.Overdue(), FeeRecipient: b.Attributes.SuggestedFeeRecipient, Public: b.Chain.Engine}
+		if position[id], err = s.prepare(ctx, id, session, logs, after(t.leading, t.bundle)); err != nil {
 			return nil, err
 		}
 	}
-	at := builder.Attempt{Slot: s.Slot, Blocks: blocks, Check: executor.Leading{Slot: logs}, Relayer: r.relayer, Refunds: r.refunds, Leading: leading}
-	if in := b.Intent(); in != nil {
-		return at.Estimate(ctx, in)
+	t.at = &builder.Attempt{Slot: s.Slot, Blocks: blocks, Check: executor.Leading{Slot: logs}, Relayer: t.relayer, Refunds: t.refunds, Leading: t.leading}
+	setRoom(t.at, t.quotes)
+	if in := t.bundle.Intent(); in != nil {
+		res, err := t.at.Estimate(ctx, in)
+		if err == nil {
+			addSurcharges(res, t.quotes)
+		}
+		return res, err
 	}
-	out, steps, err := at.Run(ctx, b, nil)
+	out, steps, err := t.at.Run(ctx, t.bundle, nil)
 	if err != nil {
 		return nil, err
 	}

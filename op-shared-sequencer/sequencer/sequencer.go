@@ -16,6 +16,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-node/rollup/sequencing"
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
@@ -248,6 +249,9 @@ func (s *Sequencer) Reconcile(ctx context.Context) {
 func (s *Sequencer) Simulate(ctx context.Context, b *sequence.Bundle) (*bundlepool.BundleResult, error) {
 	return s.slots.DryRuns.Run(ctx, b)
 }
+
+// Tips returns what bundles should tip on some chains.
+func (s *Sequencer) Tips(ids []sequence.ChainID) []client.Tips { return s.slots.DryRuns.Tips(ids) }
 
 // FillLead is how long before a slot's timestamp this operator's next fill begins, if nothing is late.
 func (s *Sequencer) FillLead() time.Duration { return s.cfg.SealLead + s.slots.Window.Length() }

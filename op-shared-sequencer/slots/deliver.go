@@ -154,13 +154,14 @@ func (d *delivery) showDelivered(sl *Slot) {
 			continue
 		}
 		at := sequence.Slot(b.ref.Time + b.Rollup.BlockTime)
-		if next.Slot = cmp.Or(next.Slot, at); next.Slot != at {
-			continue
-		}
 		attrs := *b.attrs
 		attrs.Timestamp = eth.Uint64Quantity(at)
 		attrs.Transactions = slices.Clip(attrs.Transactions[:min(1, len(attrs.Transactions))]) // what L1 says, and no deposit twice
-		next.Blocks[b.ID] = dryrun.Block{Chain: b.Chain, Parent: b.ref.ID(), Attributes: &attrs}
+		start := dryrun.Block{Chain: b.Chain, Parent: b.ref.ID(), Attributes: &attrs, Share: sl.env.Builder.ShareUnder(sl.rules.Ordering)}
+		d.dryRuns.Sealed(start, sl.agreed, uint64(b.envelope.ExecutionPayload.GasUsed))
+		if next.Slot = cmp.Or(next.Slot, at); next.Slot == at {
+			next.Blocks[b.ID] = start
+		}
 	}
 	d.dryRuns.Delivered(next)
 }

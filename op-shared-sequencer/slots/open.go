@@ -47,7 +47,7 @@ func (sl *Slot) openSessions(ctx context.Context) error {
 	}
 	opened := dryrun.State{Slot: sl.Time, Blocks: map[sequence.ChainID]dryrun.Block{}}
 	for _, b := range sl.blocks { // the engines are where the slot begins
-		opened.Blocks[b.ID] = dryrun.Block{Chain: b.Chain, Parent: b.opening.Parent(), Attributes: b.attrs}
+		opened.Blocks[b.ID] = dryrun.Block{Chain: b.Chain, Parent: b.opening.Parent(), Attributes: b.attrs, Share: sl.env.Builder.ShareUnder(sl.rules.Ordering)}
 	}
 	sl.env.DryRuns.Opened(opened)
 	return nil

@@ -228,7 +228,7 @@ func (b *Book) OwesRelay() bool { return b.terms.Stretch && b.relays == 0 }
 func (b *Book) Suggest() *big.Int {
 	tip := common.Big0
 	for of, whole := range b.whole {
-		tip = higher(tip, b.outbid(of, (whole-b.share(of))/2))
+		tip = higher(tip, b.outbid(of, max((whole-b.share(of))/2, whole/8))) // or a single transaction would set the price
 	}
 	margin := new(big.Int).Div(tip, big.NewInt(10)) // as stock nodes add
 	return higher(b.minTip, margin.Add(margin, tip))

@@ -1,0 +1,166 @@
+package dryrun
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"math/big"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core/types"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/room"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+const (
+	// recentBlocks outlast a leader that had no time to fill its block.
+	recentBlocks = 3
+	quoteTime    = time.Second
+)
+
+// quote is what room in a chain's next block costs.
+type quote struct {
+	empty     room.Book // of that block, if nothing else wanted it
+	suggested *big.Int
+}
+
+// markets has a quote for each chain. It is read on demand, once for each block.
+type markets struct {
+	mu sync.Mutex
+	of map[sequence.ChainID]market
+}
+
+type market struct {
+	next   Block
+	recent []sealed // newest first
+	quote  func() *quote
+	last   *quote // stands in for one that cannot be read; may be nil
+}
+
+// sealed is a block that the chain has.
+type sealed struct {
+	gasUsed uint64
+	slot    []*sequence.Subblock
+}
+
+// Sealed notes that a chain has its block of a slot, and where its next one will start.
+func (r *Runner) Sealed(next Block, slot []*sequence.Subblock, gasUsed uint64) {
+	r.markets.advance(next, sealed{gasUsed, slot})
+}
+
+func (ms *markets) advance(next Block, after ...sealed) {
+	ms.mu.Lock()
+	defer ms.mu.Unlock()
+	id := next.Chain.ID
+	m, known := ms.of[id]
+	if known && m.next.Parent == next.Parent {
+		return
+	}
+	recent := slices.Concat(after, m.recent[:min(len(m.recent), recentBlocks-len(after))])
+	ms.of[id] = market{next: next, recent: recent, last: m.last, quote: sync.OnceValue(func() *quote {
+		q := readQuote(next, recent)
+		ms.mu.Lock()
+		defer ms.mu.Unlock()
+		m := ms.of[id]
+		m.last = cmp.Or(q, m.last)
+		ms.of[id] = m
+		return m.last
+	})}
+}
+
+// quotes returns those of some chains, as far as there are any.
+func (ms *markets) quotes(ids []sequence.ChainID) map[sequence.ChainID]*quote {
+	out := map[sequence.ChainID]*quote{}
+	var wg sync.WaitGroup
+	ms.mu.Lock()
+	for _, id := range ids {
+		if m, ok := ms.of[id]; ok {
+			wg.Go(func() {
+				if q := m.quote(); q != nil {
+					ms.mu.Lock()
+					defer ms.mu.Unlock()
+					out[id] = q
+				}
+			})
+		}
+	}
+	ms.mu.Unlock()
+	wg.Wait()
+	return out
+}
+
+// Tips returns those of some chains, ascending by ID. It leaves out a chain whose client has not answered yet.
+func (r *Runner) Tips(ids []sequence.ChainID) []client.Tips {
+	quotes, out := r.markets.quotes(ids), []client.Tips{}
+	for _, id := range slices.Sorted(maps.Keys(quotes)) {
+		least, suggested := new(big.Int).Set(quotes[id].empty.MinTip()), new(big.Int).Set(quotes[id].suggested)
+		out = append(out, client.Tips{ChainID: hexutil.Uint64(id), Minimum: (*hexutil.Big)(least), Suggested: (*hexutil.Big)(suggested)})
+	}
+	return out
+}
+
+// readQuote returns nil if the engine does not answer. All callers share the result, so none of them can cancel it.
+func readQuote(next Block, recent []sealed) *quote {
+	if !next.Chain.EngineReason().Ready() || next.Chain.Aside() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), quoteTime)
+	defer cancel()
+	session, err := next.Chain.Engine.Open(ctx, next.Parent, next.Attributes)
+	if err != nil {
+		return nil
+	}
+	defer discardAll(map[sequence.ChainID]*builder.Block{next.Chain.ID: {Session: session}})
+	m, err := engine.ReadMarket(ctx, session, engine.FillOptions{Order: engine.Priority, Interop: true})
+	if err != nil {
+		return nil
+	}
+	m.Gas, m.Included = min(m.Gas, session.Header().GasLimit), nil
+	book := func(waiting []engine.Bid) *room.Book {
+		with := *m
+		with.Waiting = waiting
+		return room.Open(&with, room.Terms{Share: next.Share}, nil)
+	}
+	q := &quote{empty: *book(nil)}
+	q.suggested = q.empty.MinTip()
+	// The pool alone would mislead: gas limits cost nothing, it lacks its best transactions just after a block, and a follower has none.
+	for _, b := range recent {
+		if plain, da := b.bids(next.Chain.ID, session.Header().BaseFee); b.gasUsed > m.Gas/2 || da > m.DA/2 {
+			q.suggested = slices.MaxFunc([]*big.Int{book(m.Waiting).Suggest(), book(plain).Suggest()}, (*big.Int).Cmp)
+			break
+		}
+	}
+	return q
+}
+
+// bids returns the block's plain transactions, and the DA bytes of all. If bundles counted, they would outbid themselves.
+func (b sealed) bids(chain sequence.ChainID, baseFee *big.Int) (plain []engine.Bid, da uint64) {
+	var limits uint64
+	for _, sub := range b.slot {
+		for _, st := range sub.Steps {
+			for _, raw := range st.Transactions {
+				tx := new(types.Transaction)
+				if st.Chain != chain || tx.UnmarshalBinary(raw) != nil {
+					break
+				}
+				size := tx.RollupCostData().EstimatedDASize().Uint64()
+				limits, da = limits+tx.Gas(), da+size
+				if tip, err := tx.EffectiveGasTip(baseFee); err == nil && st.Bundle == (common.Hash{}) {
+					plain = append(plain, engine.Bid{Gas: tx.Gas(), DA: size, Tip: tip})
+				}
+			}
+		}
+	}
+	for i := range plain { // steps do not say what each has used
+		plain[i].Gas = plain[i].Gas * b.gasUsed / max(limits, 1)
+	}
+	return plain, da
+}
