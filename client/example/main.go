@@ -36,19 +36,20 @@ func run(operatorURL string, chainURLs []string, printOnly bool) error {
 	if err != nil {
 		return fmt.Errorf("PRIVATE_KEY: %w: expected the key of a funded account, in hex", err)
 	}
-	var bundle client.BundleArgs
-	for _, url := range chainURLs {
-		item, err := transfer(ctx, url, key)
-		if err != nil {
-			return fmt.Errorf("making a transfer for %s: %w", url, err)
-		}
-		bundle.Items = append(bundle.Items, item)
-	}
 	operator, err := client.Dial(ctx, operatorURL)
 	if err != nil {
 		return err
 	}
 	defer operator.Close()
+	tips, _ := operator.SuggestTips(ctx) // an older operator has none
+	var bundle client.BundleArgs
+	for _, url := range chainURLs {
+		item, err := transfer(ctx, url, key, tips)
+		if err != nil {
+			return fmt.Errorf("making a transfer for %s: %w", url, err)
+		}
+		bundle.Items = append(bundle.Items, item)
+	}
 	unmarked, err := operator.SignBundle(ctx, &bundle, client.MarkOptions{})
 	if err != nil {
 		return err

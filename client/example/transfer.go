@@ -13,7 +13,7 @@ import (
 )
 
 // transfer makes an item with a transaction of 1 wei for the chain at a URL.
-func transfer(ctx context.Context, url string, key *ecdsa.PrivateKey) (item client.ItemArgs, err error) {
+func transfer(ctx context.Context, url string, key *ecdsa.PrivateKey, tips []client.Tips) (item client.ItemArgs, err error) {
 	chain, err := ethclient.DialContext(ctx, url)
 	if err != nil {
 		return item, err
@@ -31,6 +31,11 @@ func transfer(ctx context.Context, url string, key *ecdsa.PrivateKey) (item clie
 	price, err := chain.SuggestGasPrice(ctx)
 	if err != nil {
 		return item, err
+	}
+	for _, t := range tips {
+		if uint64(t.ChainID) == id.Uint64() && t.Suggested.ToInt().Cmp(price) > 0 {
+			price = t.Suggested.ToInt()
+		}
 	}
 	tx := types.NewTx(&types.DynamicFeeTx{
 		ChainID: id, Nonce: nonce, To: &self, Value: big.NewInt(1), Gas: 21000, GasTipCap: price, GasFeeCap: new(big.Int).Lsh(price, 1),

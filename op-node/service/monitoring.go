@@ -24,7 +24,7 @@ import (
 // Methods whose calls are counted by name.
 var (
 	publicMethods = slices.Concat(
-		metrics.Methods(rpc.Namespace, "sendBundle", "sendEncryptedBundle", "encryptionKey", "cancelBundle", "bundleStatus", "getBundle", "simulateBundle", "sendIntent", "simulateIntent", "call", "status", "leaderSchedule", "operators", "protocol", "evidence", "certificate", "registry", "submitChange", "subscribe", "unsubscribe"),
+		metrics.Methods(rpc.Namespace, "sendBundle", "sendEncryptedBundle", "encryptionKey", "cancelBundle", "bundleStatus", "getBundle", "simulateBundle", "suggestTips", "sendIntent", "simulateIntent", "call", "status", "leaderSchedule", "operators", "protocol", "evidence", "certificate", "registry", "submitChange", "subscribe", "unsubscribe"),
 		metrics.Methods("supervisor", "checkAccessList"), metrics.Methods("interop", "checkAccessList"),
 		metrics.Methods("admin", "getFailsafeEnabled"))
 	adminMethods = metrics.Methods("admin", "getFailsafeEnabled", "setFailsafeEnabled")

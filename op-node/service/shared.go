@@ -452,6 +452,7 @@ func (sh *shared) Serve(context.Context) (string, error) {
 		sh.rpcConfig.Certificates = &rpc.Certificates{Certifier: sh.comet, Ledger: sh.ledger, HeightOf: heightOf, Engines: sh.engines}
 	}
 	agreed := &agreement{sh: sh, nextCut: func() time.Time { return sh.core.Due(nil) }, interval: sh.subblockInterval, now: sh.clock.Now}
+	sh.rpcConfig.Tips = sh.core.Tips
 	api, err := rpc.NewAPI(sh.rpcConfig, sh.sendersPool(), simulator{sh.core}, statusSource{sh}, agreed, sh.feed)
 	if err != nil {
 		return "", err

@@ -22,7 +22,7 @@ func (sh *shared) serveWallets(server *oprpc.Server, api *rpc.API) error {
 		sh.closers = append(sh.closers, func() error { c.Close(); return nil })
 		chains[id] = c
 	}
-	handler, err := wallet.New(wallet.Config{Chains: chains, Pool: sh.pool, Admit: api.Admit, Now: sh.clock.Now, Log: sh.log})
+	handler, err := wallet.New(wallet.Config{Chains: chains, Pool: sh.pool, Admit: api.Admit, Tips: sh.core.Tips, Now: sh.clock.Now, Log: sh.log})
 	if err != nil {
 		return err
 	}

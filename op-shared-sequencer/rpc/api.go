@@ -105,6 +105,8 @@ type Config struct {
 	Protocol func() *client.Protocol
 	// Registry returns the result of sharedseq_registry. Optional.
 	Registry func() *client.Registry
+	// Tips returns the result of sharedseq_suggestTips for Chains. Optional.
+	Tips func([]sequence.ChainID) []client.Tips
 	// Certificates is nil for an operator that is alone.
 	Certificates *Certificates
 }
@@ -290,6 +292,20 @@ func (m *methods) SimulateBundle(ctx context.Context, args BundleArgs, opts *cli
 		return nil, toRPC(err)
 	}
 	return out, nil
+}
+
+// SuggestTips is sharedseq_suggestTips: each chain's minimum tip, and one with which a bundle gets in.
+//
+//	params: []
+//	result: [client.Tips, …]
+func (m *methods) SuggestTips(ctx context.Context) ([]client.Tips, error) {
+	if err := m.api.Admit(ctx, costRead); err != nil {
+		return nil, err
+	}
+	if m.api.cfg.Tips == nil {
+		return nil, toRPC(ErrUnavailable)
+	}
+	return m.api.cfg.Tips(m.api.cfg.Chains), nil
 }
 
 // Status is sharedseq_status: the status of the sequencer.

@@ -26,6 +26,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
@@ -116,6 +117,16 @@ func newEnv(t *testing.T) *env {
 }
 
 func args(items ...ItemArgs) BundleArgs { return BundleArgs{Items: items} }
+
+func TestSuggestTips(t *testing.T) {
+	tips := func(ids []sequence.ChainID) []client.Tips {
+		return []client.Tips{{ChainID: hexutil.Uint64(ids[0]), Minimum: (*hexutil.Big)(common.Big2), Suggested: (*hexutil.Big)(common.Big3)}}
+	}
+	cfg := Config{SlotSeconds: 2, Chains: []sequence.ChainID{chainA}, Tips: tips}
+	got, err := serve(t, cfg, bundlepool.DefaultConfig(chainA)).client.SuggestTips(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, tips(cfg.Chains), got)
+}
 
 func TestSendAndStatus(t *testing.T) {
 	e := newEnv(t)

@@ -61,18 +61,6 @@ func (m *ethMethods) GetBlockByHash(ctx context.Context, hash, full param) (json
 	return m.read(ctx, "eth_getBlockByHash", hash, full)
 }
 
-func (m *ethMethods) GasPrice(ctx context.Context) (json.RawMessage, error) {
-	return m.read(ctx, "eth_gasPrice")
-}
-
-func (m *ethMethods) MaxPriorityFeePerGas(ctx context.Context) (json.RawMessage, error) {
-	return m.read(ctx, "eth_maxPriorityFeePerGas")
-}
-
-func (m *ethMethods) FeeHistory(ctx context.Context, blocks, newest, percentiles param) (json.RawMessage, error) {
-	return m.read(ctx, "eth_feeHistory", blocks, newest, percentiles)
-}
-
 // GetLogs has the logs of blocks: like receipts, those of the bundle appear once it has run.
 func (m *ethMethods) GetLogs(ctx context.Context, filter param) (json.RawMessage, error) {
 	if err := m.Admit(ctx, costSimulate-costRead); err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/ethereum/go-ethereum/node"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
@@ -46,6 +47,8 @@ type Config struct {
 	Admit func(ctx context.Context, cost int) error
 	Now   func() time.Time
 	Log   log.Logger
+	// Tips returns what the sequencer suggests. nil: fees are those of the public RPCs.
+	Tips func([]sequence.ChainID) []client.Tips
 }
 
 // The costs of requests, as the sharedseq RPC counts them.

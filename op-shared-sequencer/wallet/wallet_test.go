@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,6 +21,7 @@ import (
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -65,6 +67,7 @@ type world struct {
 	now    time.Time
 	key    *ecdsa.PrivateKey
 	user   common.Address
+	tip    atomic.Int64
 }
 
 func newWorld(t *testing.T) *world {
@@ -74,6 +77,9 @@ func newWorld(t *testing.T) *world {
 	cfg := Config{
 		Chains: map[sequence.ChainID]Chain{}, Pool: bundlepool.New(bundlepool.DefaultConfig(chainA, chainB), log.New()),
 		Admit: func(context.Context, int) error { return nil }, Now: func() time.Time { return w.now }, Log: log.New(),
+		Tips: func([]sequence.ChainID) []client.Tips {
+			return []client.Tips{{Suggested: (*hexutil.Big)(big.NewInt(w.tip.Load()))}}
+		},
 	}
 	for _, id := range []sequence.ChainID{chainA, chainB} {
 		w.chains[id] = &publicRPC{params: map[string][]any{}, answers: map[string]any{

@@ -1,0 +1,77 @@
+package wallet
+
+import (
+	"context"
+	"encoding/json"
+	"math/big"
+
+	"github.com/ethereum/go-ethereum/common/hexutil"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// A chain's public RPC sees neither a minimum tip nor throttling. So every answer that wallets take their fees from is raised.
+
+// tip is what the sequencer suggests on this chain, or 0.
+func (s *server) tip(ctx context.Context) *big.Int {
+	if s.Tips != nil {
+		if tips := s.Tips([]sequence.ChainID{at(ctx).chain}); len(tips) > 0 {
+			return tips[0].Suggested.ToInt()
+		}
+	}
+	return new(big.Int)
+}
+
+func raise(wei *hexutil.Big, least *big.Int) {
+	if wei.ToInt().Cmp(least) < 0 {
+		wei.ToInt().Set(least)
+	}
+}
+
+func (m *ethMethods) MaxPriorityFeePerGas(ctx context.Context) (*hexutil.Big, error) {
+	if err := m.Admit(ctx, costRead); err != nil {
+		return nil, err
+	}
+	tip := new(hexutil.Big)
+	err := m.ask(ctx, at(ctx).chain, tip, "eth_maxPriorityFeePerGas")
+	raise(tip, m.tip(ctx))
+	return tip, err
+}
+
+func (m *ethMethods) GasPrice(ctx context.Context) (*hexutil.Big, error) {
+	if err := m.Admit(ctx, costRead); err != nil {
+		return nil, err
+	}
+	price, tip := new(hexutil.Big), m.tip(ctx)
+	if err := m.ask(ctx, at(ctx).chain, price, "eth_gasPrice"); err != nil || tip.Sign() == 0 {
+		return price, err
+	}
+	var head struct{ BaseFeePerGas hexutil.Big }
+	err := m.ask(ctx, at(ctx).chain, &head, "eth_getBlockByNumber", "latest", false)
+	baseFee := new(big.Int).Lsh(head.BaseFeePerGas.ToInt(), 1) // a rise would come out of the tip
+	raise(price, baseFee.Add(baseFee, tip))
+	return price, err
+}
+
+func (m *ethMethods) FeeHistory(ctx context.Context, blocks, newest, percentiles param) (map[string]json.RawMessage, error) {
+	raw, err := m.read(ctx, "eth_feeHistory", blocks, newest, percentiles)
+	if err != nil {
+		return nil, err
+	}
+	var history map[string]json.RawMessage
+	if err := json.Unmarshal(raw, &history); err != nil || history["reward"] == nil {
+		return history, err
+	}
+	var rewards [][]hexutil.Big
+	if err := json.Unmarshal(history["reward"], &rewards); err != nil {
+		return nil, err
+	}
+	tip := m.tip(ctx)
+	for _, block := range rewards {
+		for i := range block {
+			raise(&block[i], tip)
+		}
+	}
+	history["reward"], err = json.Marshal(rewards)
+	return history, err
+}
