@@ -215,6 +215,21 @@ async function underConstruction(client: Client, slot: bigint | undefined): Prom
 
 const pause = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms))
 
+/** A chain's priority fees for bundles, in wei per gas. */
+export type Tips = {
+  chainId: number
+  /** A bundle that pays less fails. */
+  minimum: bigint
+  /** Above `minimum` while room is scarce. A bundle's priority fees should then cover it for the gas of its relays too. */
+  suggested: bigint
+}
+
+/** Asks for the tips with which a bundle gets in. A chain's own node sees neither a minimum tip nor throttling. */
+export async function suggestTips(client: Client): Promise<Tips[]> {
+  const tips = await request(client, 'sharedseq_suggestTips', [])
+  return tips.map((t) => ({ chainId: Number(t.chainId), minimum: BigInt(t.minimum), suggested: BigInt(t.suggested) }))
+}
+
 export type GetLeaderScheduleParameters = {
   /** How many turns, 1 to 256. @default 8 */
   turns?: number | undefined

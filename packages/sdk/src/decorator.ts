@@ -12,6 +12,8 @@ import {
   type SendBundleReturnType,
   sendBundle,
   simulateBundle,
+  suggestTips,
+  type Tips,
   type WaitForBundleParameters,
   waitForBundle,
 } from './actions.js'
@@ -71,6 +73,8 @@ export type PublicActionsSharedSequencer = SyncCallActions & {
   watchReceipts: (parameters: WatchReceiptsParameters) => Unwatch
   /** {@inheritDoc watchBundles} */
   watchBundles: (parameters: WatchBundlesParameters) => Unwatch
+  /** {@inheritDoc suggestTips} */
+  suggestTips: () => Promise<Tips[]>
   /** {@inheritDoc getLeaderSchedule} */
   getLeaderSchedule: (parameters?: GetLeaderScheduleParameters) => Promise<Turn[]>
   /** {@inheritDoc getCertificate} */
@@ -116,6 +120,7 @@ export function publicActionsSharedSequencer() {
       watchSubblocks: (parameters) => watchSubblocks(c, parameters),
       watchReceipts: (parameters) => watchReceipts(c, parameters),
       watchBundles: (parameters) => watchBundles(c, parameters),
+      suggestTips: () => suggestTips(c),
       getLeaderSchedule: (parameters) => getLeaderSchedule(c, parameters),
       getCertificate: (parameters) => getCertificate(c, parameters),
       getOperators: () => getOperators(c),

@@ -1,11 +1,13 @@
 // Nonces, authorizations and fees of unsigned items, and their signatures.
 import { type Client, type Hash, type Hex, serializeTransaction, type SignedAuthorization, size, slice, type TransactionSerializable } from 'viem'
 import { estimateMaxPriorityFeePerGas, getBlock, getTransactionCount } from 'viem/actions'
+import type { Tips } from './actions.js'
 import { defaultSlots } from './bundle.js'
 import { BundleFormError } from './errors.js'
 import { onlyKnown } from './input.js'
 import { digestOf, type Marking, withMark } from './marks.js'
 import { Nonces, useOf, usesOf } from './nonces.js'
+import { max } from './tips.js'
 import type { BundleItem } from './types.js'
 import { type Item, isUnsigned, type UnsignedAuthorization, type UnsignedItem } from './unsigned.js'
 
@@ -28,7 +30,7 @@ export async function clientsById(chains: readonly Client[]): Promise<ClientOf> 
 }
 
 /** Gives the unsigned items all but their gas. */
-export async function prepare(items: readonly Item[], client: ClientOf, slots: number): Promise<(Prepared | BundleItem)[]> {
+export async function prepare(items: readonly Item[], client: ClientOf, slots: number, tips: readonly Tips[] = []): Promise<(Prepared | BundleItem)[]> {
   const nonces = new Nonces((chainId, address) => getTransactionCount(client(chainId), { address, blockTag: 'pending' }))
   const feesOf = new Map<number, Fees>()
   const out: (Prepared | BundleItem)[] = []
@@ -46,7 +48,7 @@ export async function prepare(items: readonly Item[], client: ClientOf, slots: n
     let { maxFeePerGas, maxPriorityFeePerGas } = item
     if (maxFeePerGas === undefined || maxPriorityFeePerGas === undefined) {
       let fees = feesOf.get(chainId)
-      if (!fees) feesOf.set(chainId, (fees = await currentFees(client(chainId), slots)))
+      if (!fees) feesOf.set(chainId, (fees = await currentFees(client(chainId), slots, tips.find((t) => t.chainId === chainId)?.suggested)))
       // A cap that is given also bounds the priority fee that is not.
       const suggested = fees.maxPriorityFeePerGas
       maxPriorityFeePerGas ??= maxFeePerGas !== undefined && maxFeePerGas < suggested ? maxFeePerGas : suggested
@@ -102,8 +104,9 @@ export async function signAll(prepared: (Prepared | BundleItem)[], gasOf: (i: nu
 }
 
 /** What the base fee cannot rise above while the bundle waits, 25 slots at most, and the priority fee. */
-async function currentFees(client: Client, slots: number): Promise<Fees> {
-  const [block, maxPriorityFeePerGas] = await Promise.all([getBlock(client), estimateMaxPriorityFeePerGas(client)])
+async function currentFees(client: Client, slots: number, leastTip = 0n): Promise<Fees> {
+  const [block, tip] = await Promise.all([getBlock(client), estimateMaxPriorityFeePerGas(client)])
+  const maxPriorityFeePerGas = max(tip, leastTip)
   const rise = Math.max(2, highestRise(block.extraData) ** Math.min(slots, defaultSlots))
   const baseFee = ((block.baseFeePerGas ?? 0n) * BigInt(Math.ceil(rise * 100))) / 100n
   return { maxFeePerGas: baseFee + maxPriorityFeePerGas, maxPriorityFeePerGas }

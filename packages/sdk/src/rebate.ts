@@ -6,7 +6,8 @@ import { defaultSlots } from './bundle.js'
 import { BundleFormError } from './errors.js'
 import type { Prepared } from './prepare.js'
 import { randomReplacementId } from './replacement.js'
-import type { BundleItem, BundleOptions, Simulation } from './types.js'
+import { hasOpenFees } from './tips.js'
+import type { BundleItem, BundleOptions } from './types.js'
 import type { Item } from './unsigned.js'
 
 export type Payer = Pick<LocalAccount, 'address' | 'signMessage'>
@@ -24,29 +25,7 @@ export function payerOf(items: readonly Item[]): Payer {
 
 /** Tells items whose priority fee can be raised, so that the payer pays for the rebate with it. */
 export function paidBy(payer: Payer): (p: Prepared | BundleItem, i: number) => p is Prepared {
-  return (p, i): p is Prepared =>
-    i > 0 &&
-    'item' in p &&
-    isAddressEqual(p.item.account.address, payer.address) &&
-    p.item.maxFeePerGas === undefined &&
-    p.item.maxPriorityFeePerGas === undefined
-}
-
-/** Raises the payer's priority fees until they pay for a rebate, and a tenth more: the bundle may use less gas when it runs. */
-export function withFeesFor(
-  rebate: bigint,
-  payer: Payer,
-  prepared: (Prepared | BundleItem)[],
-  probe: Simulation,
-): (Prepared | BundleItem)[] {
-  const paysRebate = paidBy(payer)
-  const gas = probe.items.reduce((sum, { item, gasUsed }) => (paysRebate(prepared[item]!, item) ? sum + gasUsed : sum), 0n)
-  if (gas === 0n) return prepared // all fees are given
-  const needed = (rebate * 11n) / (gas * 10n) + 1n
-  return prepared.map((p, i) => {
-    if (!paysRebate(p, i) || p.maxPriorityFeePerGas >= needed) return p
-    return { ...p, maxFeePerGas: p.maxFeePerGas + needed - p.maxPriorityFeePerGas, maxPriorityFeePerGas: needed }
-  })
+  return (p, i): p is Prepared => i > 0 && hasOpenFees(p) && isAddressEqual(p.item.account.address, payer.address)
 }
 
 /** The options of a bundle that its owner signs. His signature covers the last slot, which the node would choose otherwise. */

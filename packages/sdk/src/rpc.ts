@@ -267,6 +267,7 @@ export type SharedSequencerRpcSchema = [
   { Method: 'session_items'; Parameters: []; ReturnType: RpcBundleItem[] },
   { Method: 'sharedseq_bundleStatus'; Parameters: [Hash]; ReturnType: RpcBundleStatus },
   { Method: 'sharedseq_leaderSchedule'; Parameters: [Hex]; ReturnType: RpcTurn[] },
+  { Method: 'sharedseq_suggestTips'; Parameters: []; ReturnType: { chainId: Hex; minimum: Hex; suggested: Hex }[] },
   { Method: 'sharedseq_operators'; Parameters: []; ReturnType: RpcOperators },
   { Method: 'sharedseq_certificate'; Parameters: [Record<string, Hex | undefined>]; ReturnType: Certified },
   { Method: 'sharedseq_status'; Parameters: []; ReturnType: RpcStatus },

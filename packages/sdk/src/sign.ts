@@ -1,14 +1,15 @@
 import { type BaseError, type Client, type Hash, keccak256 } from 'viem'
-import { getSharedSequencerStatus, simulateBundle } from './actions.js'
+import { getSharedSequencerStatus, simulateBundle, suggestTips } from './actions.js'
 import { defaultSlots } from './bundle.js'
 import { BundleFormError, BundleSimulationError, SequencerUnavailableError } from './errors.js'
 import { GasLimits } from './gas.js'
 import { wholeNumber } from './input.js'
 import { type Marking, markGas, marksVersion, type Unmarked, unmarkedOf } from './marks.js'
 import { clientsById, prepare, signAll } from './prepare.js'
-import { ownedTerms, type Payer, paidBy, payerOf, withFeesFor } from './rebate.js'
+import { ownedTerms, type Payer, paidBy, payerOf } from './rebate.js'
 import { signReplacement } from './replacement.js'
 import { request } from './rpc.js'
+import { costsOf, guessGas, hasOpenFees, max, withFeesFor } from './tips.js'
 import type { Bundle, BundleItem, BundleOptions, RelayItem, Simulation, TransactionItem } from './types.js'
 import { type Item, isUnsigned, itemsOf, type UnsignedItem } from './unsigned.js'
 
@@ -48,7 +49,7 @@ const defaultSimulationGas = 1_000_000n
 
 /**
  * Signs the transactions of a bundle with local accounts: nonces follow one another over
- * several transactions of an account on a chain, fees are the chain's, and gas limits come
+ * several transactions of an account on a chain, fees are enough to get in, and gas limits come
  * from a simulation of the whole bundle, as a transaction's gas may depend on those before it
  * on other chains. What is returned has run with its final limits.
  *
@@ -82,7 +83,9 @@ export async function signBundle(client: Client, parameters: SignBundleParameter
   const payer = rebate > 0n ? (named ?? payerOf(items)) : undefined
   const owner = payer ?? (given.replacementId && signing)
   const byId = await clientsById(chains)
-  const prepareAll = () => prepare(items, byId, Number(given.maxSlots ?? defaultSlots))
+  // An operator may be too old to suggest any, or out of reach.
+  const tips = items.some((item) => isUnsigned(item) && item.maxPriorityFeePerGas === undefined) ? await suggestTips(client).catch(() => []) : []
+  const prepareAll = () => prepare(items, byId, Number(given.maxSlots ?? defaultSlots), tips)
   let prepared = await prepareAll()
   const { whyNot, ...options } = await planMarks(client, given, items, mark, !!owner)
   const gas = new GasLimits(items, BigInt(simulationGas), whyNot ? 0n : markGas)
@@ -110,10 +113,14 @@ export async function signBundle(client: Client, parameters: SignBundleParameter
       } else if (gas.settle(simulation)) break
     }
   }
-  if (payer && simulation) prepared = withFeesFor(rebate, payer, prepared, simulation)
+  const used = simulation?.items ?? guessGas(prepared, (i) => gas.of(i))
+  const { room, relays } = costsOf(prepared, used, tips)
+  const paying = payer ? withFeesFor(rebate + max(room, relays), paidBy(payer), prepared, used) : withFeesFor(relays, hasOpenFees, prepared, used)
+  const raised = paying.some((p, i) => p !== prepared[i])
+  prepared = paying
   if (owner) signed = await signReplacement(await sign(await ownedTerms(client, options, chains)), owner)
-  else signed = signed ? { ...options, items: signed.items } : await sign(options)
-  if (owner && simulation) {
+  else signed = signed && !raised ? { ...options, items: signed.items } : await sign(options)
+  if ((owner || raised) && simulation) {
     simulation = await simulateBundle(client, signed)
     if (!simulation.success) throw new BundleSimulationError(simulation)
   }

@@ -58,7 +58,7 @@ export type UnsignedItem = {
    * @default What the base fee can rise to while the bundle waits, at least twice the present one, and the priority fee.
    */
   maxFeePerGas?: bigint | undefined
-  /** Wei per gas. @default What the chain's node suggests, or more if the bundle has a `rebate` to pay for. */
+  /** Wei per gas. @default The higher of what the chain's node and the operator suggest, or more with a `rebate` or relays to pay for. */
   maxPriorityFeePerGas?: bigint | undefined
   mayRevert?: boolean | undefined
   logs?: TransactionItem['logs']

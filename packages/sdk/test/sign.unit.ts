@@ -24,7 +24,7 @@ import {
   size,
 } from 'viem'
 import { generatePrivateKey, privateKeyToAccount } from 'viem/accounts'
-import { type Server, serve } from './server.js'
+import { Refused, type Server, serve } from './server.js'
 
 const alice = privateKeyToAccount(generatePrivateKey())
 const bob = privateKeyToAccount(generatePrivateKey())
@@ -36,6 +36,7 @@ describe('signBundle', () => {
   let a: Server, b: Server, sequencer: Server
   let extraData: Hex | undefined
   let simulated: any[] // results, one after another
+  let tips: { chainId: Hex; minimum: Hex; suggested: Hex }[] | undefined
   const rollup = (nonces: Record<string, Hex>) =>
     serve({
       eth_chainId: () => '0x386',
@@ -51,10 +52,12 @@ describe('signBundle', () => {
     b = await rollup({ [alice.address.toLowerCase()]: '0x2' })
     sequencer = await serve({
       sharedseq_simulateBundle: () => simulated.shift(),
+      sharedseq_suggestTips: () => tips ?? Promise.reject(new Refused({ code: -32601, message: 'an older operator' })),
       sharedseq_status: () => ({ slot: '0x64', leader: true, pendingBundles: '0x0', bundles: {}, chains: [], troubles: [] }),
     })
   })
   beforeEach(() => {
+    tips = undefined
     sequencer.calls.length = 0
     a.calls.length = 0
   })
@@ -69,6 +72,24 @@ describe('signBundle', () => {
   })
   const simulations = () => sequencer.calls.filter((c) => c.method === 'sharedseq_simulateBundle').map((c) => c.params[0])
   const transactionOf = (item: unknown) => parseTransaction((item as TransactionItem).transaction)
+
+  test("tips are the operator's, and pay for relays into full blocks", async () => {
+    const good = { success: true, slot: '0x63', items: [ran(0, numberToHex(50_000)), ran(1, numberToHex(100_000))] }
+    const tipWith = async (suggested: number, given: { gas?: bigint; maxFeePerGas?: bigint; maxPriorityFeePerGas?: bigint } = {}) => {
+      tips = [{ chainId: '0x385', minimum: '0x14', suggested: '0x14' }, { chainId: '0x386', minimum: '0x64', suggested: numberToHex(suggested) }]
+      simulated = [good, good, good]
+      sequencer.calls.length = 0
+      const { bundle } = await client().signBundle({ chains: chains(), items: [{ chainId: 901, account: alice, to, ...given }, { chainId: 902, relay: true }] })
+      assert.equal(simulations().at(-1)?.items[0].tx, given.gas ? undefined : bundle.items[0]!.transaction)
+      return transactionOf(bundle.items[0]).maxPriorityFeePerGas
+    }
+    assert.equal(await tipWith(100), 20n)
+    assert.equal(parseTransaction(simulations()[0].items[0].tx as Hex).maxPriorityFeePerGas, 20n)
+    assert.equal(await tipWith(1000), 2201n)
+    assert.equal(await tipWith(1000, { gas: 150_000n }), 5501n)
+    assert.equal(await tipWith(1000, { maxPriorityFeePerGas: 3n }), 3n)
+    assert.equal(await tipWith(1000, { maxFeePerGas: 9n }), 9n)
+  })
 
   test('nonces, fees, and gas from a simulation', async () => {
     const good = {

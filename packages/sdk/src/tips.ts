@@ -1,0 +1,42 @@
+// Priority fees that pay for more than their own transaction.
+import type { Tips } from './actions.js'
+import type { Prepared } from './prepare.js'
+import type { BundleItem } from './types.js'
+
+type Items = (Prepared | BundleItem)[]
+type Used = readonly { item: number; gasUsed: bigint }[]
+
+export const max = (a: bigint, b: bigint) => (a > b ? a : b)
+
+/** Tells items whose fees are left to the SDK. */
+export const hasOpenFees = (p: Prepared | BundleItem): p is Prepared =>
+  'item' in p && p.item.maxFeePerGas === undefined && p.item.maxPriorityFeePerGas === undefined
+
+/** For a bundle that is not simulated. It errs towards higher tips: a bridged transfer's relay uses about half of this. */
+export function guessGas(prepared: Items, limitOf: (i: number) => bigint): Used {
+  return prepared.map((p, item) => ({ item, gasUsed: !('item' in p) && p.relay ? 250_000n : max(21_000n, limitOf(item) / 3n) }))
+}
+
+/** The wei that a bundle's room costs, and that the operator tips for its relays in full blocks. The same fees count for both. */
+export function costsOf(prepared: Items, used: Used, tips: readonly Tips[]): { room: bigint; relays: bigint } {
+  const costs = { room: 0n, relays: 0n }
+  for (const { item, gasUsed } of used) {
+    const p = prepared[item]!
+    const { chainId } = 'item' in p ? p.item : p
+    const { minimum = 0n, suggested = 0n } = tips.find((t) => t.chainId === chainId) ?? {}
+    if ('item' in p || !p.relay) costs.room += gasUsed * suggested
+    else if (suggested > minimum) costs.relays += gasUsed * suggested
+  }
+  return costs
+}
+
+/** Raises some items' priority fees until they pay an amount, and a tenth more: the bundle may use less gas when it runs. */
+export function withFeesFor(wei: bigint, pays: (p: Prepared | BundleItem, i: number) => p is Prepared, prepared: Items, used: Used): Items {
+  const gas = used.reduce((sum, { item, gasUsed }) => (pays(prepared[item]!, item) ? sum + gasUsed : sum), 0n)
+  if (wei === 0n || gas === 0n) return prepared
+  const needed = (wei * 11n) / (gas * 10n) + 1n
+  return prepared.map((p, i) => {
+    if (!pays(p, i) || p.maxPriorityFeePerGas >= needed) return p
+    return { ...p, maxFeePerGas: p.maxFeePerGas + needed - p.maxPriorityFeePerGas, maxPriorityFeePerGas: needed }
+  })
+}
