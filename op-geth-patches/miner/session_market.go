@@ -96,7 +96,8 @@ func (s *Session) bid(tx *types.Transaction) Bid {
 	return Bid{Gas: tx.Gas(), DA: tx.RollupCostData().EstimatedDASize().Uint64(), Tip: tip}
 }
 
-// listWaiting leaves out transactions whose nonces the block has used, and those that no block has room for.
+// listWaiting leaves out transactions whose nonces the block has used, and those that no block has room for. A tip counts only
+// as far as its sender's earlier ones reach: behind one that never runs, it would cost nothing.
 func (s *Session) listWaiting(m *Market, groups []senders) {
 	env := s.env
 	next, mostGas := map[common.Address]uint64{}, m.Gas
@@ -108,6 +109,7 @@ func (s *Session) listWaiting(m *Market, groups []senders) {
 		}
 	}
 	var gas, da uint64
+	lowest := map[common.Address]*big.Int{}
 	for _, pending := range groups {
 		for from, nonce := range next {
 			if pending[from] = fromNonce(pending[from], nonce); len(pending[from]) == 0 {
@@ -122,6 +124,11 @@ func (s *Session) listWaiting(m *Market, groups []senders) {
 				queue.Pop()
 				continue
 			}
+			from, _ := types.Sender(env.signer, lazy.Resolve()) // the pool has checked it
+			if earlier := lowest[from]; earlier != nil && earlier.Cmp(bid.Tip) < 0 {
+				bid.Tip = earlier
+			}
+			lowest[from] = bid.Tip
 			m.Waiting = append(m.Waiting, bid)
 			gas += bid.Gas
 			da += bid.DA

@@ -381,6 +381,11 @@ func (a *attempt) transaction(ctx context.Context, index int, it *sequence.Bundl
 		blameless := retry && (r.Err == nil || a.crowded)
 		return &failure{bundlepool.Failure{Item: index, Chain: id, TxHash: r.Hash, Reason: reason, ReturnData: r.ReturnData, Blameless: blameless}, retry}
 	}
+	if it.Relay() {
+		if f := a.cannotTip(id, r.Err); f != nil {
+			return f
+		}
+	}
 	if r.Err != nil {
 		a.Refusal = r.Err
 		why := fmt.Sprintf("cannot be included: %v", r.Err)

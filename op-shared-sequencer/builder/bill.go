@@ -25,7 +25,7 @@ type bill struct {
 	paid  *big.Int
 	// partial: it has not run to its end, so what it pays is unknown.
 	partial bool
-	// thrifty: it cannot bear more than the minimum tip for its relays.
+	// thrifty: it cannot bear its parts' dear tips.
 	thrifty bool
 }
 
@@ -35,6 +35,9 @@ type part struct {
 	room.Claim
 	own    uint64 // gas of its senders' transactions
 	others uint64 // of those that have paid the minimum tip by themselves, but not the price of their room
+	// dearTip is a tip above the minimum for the operator's transactions, or nil; tippedFor is the claim that it was for.
+	dearTip   *big.Int
+	tippedFor room.Claim
 }
 
 func newBill(b *sequence.Bundle) *bill {
@@ -54,7 +57,7 @@ func (b *bill) on(chain sequence.ChainID) *part {
 var usualRelay = room.Size{room.Gas: envelope.RelayGas, room.DA: 500}
 
 // declared returns two bills of a bundle that has not run: by its gas limits and tips, and the least that it can need.
-func declared(e *bundlepool.Entry, blocks map[sequence.ChainID]*Block) (most, least *bill) {
+func (r *run) declared(e *bundlepool.Entry) (most, least *bill) {
 	most, least = newBill(e.Bundle), newBill(e.Bundle)
 	most.thrifty, least.partial = true, true
 	for i, tx := range e.Transactions {
@@ -67,8 +70,18 @@ func declared(e *bundlepool.Entry, blocks map[sequence.ChainID]*Block) (most, le
 		}
 		m.Claim, m.own = m.With(tx, tx.Gas(), false), m.own+tx.Gas()
 		l.Claim = l.With(tx, params.TxGas, false)
-		if tip, err := tx.EffectiveGasTip(blocks[chain].Session.Header().BaseFee); err == nil {
+		if tip, err := tx.EffectiveGasTip(r.blocks[chain].Session.Header().BaseFee); err == nil {
 			most.paid.Add(most.paid, fees.For(tx.Gas(), tip))
+		}
+	}
+	offer := most.paid
+	if in := e.Bundle.Intent(); in != nil && in.Fee != nil {
+		offer = in.Fee
+	}
+	for i := range most.parts {
+		if p := &most.parts[i]; p.Relays > 0 {
+			p.dearTip, p.tippedFor = new(big.Int).Div(offer, big.NewInt(leastRelayGas)), p.Claim
+			p.dearTip.Add(p.dearTip, r.books[p.chain].MinTip()).Add(p.dearTip, big.NewInt(1))
 		}
 	}
 	return most, least
@@ -97,7 +110,7 @@ func (b *bill) crowdedOut(in books) *failure {
 		switch book := in[p.chain]; {
 		case !book.Fits(p.Claim):
 			return noRoom(p.chain, "the block has too little gas left, or its DA size limit is reached")
-		case b.thrifty && p.Relays > 0 && book.Tip(p.Claim).Cmp(book.MinTip()) > 0:
+		case b.thrifty && p.dearTip != nil && book.Tip(p.tippedFor).Cmp(p.dearTip) >= 0:
 			return noRoom(p.chain, dearRelays)
 		}
 	}

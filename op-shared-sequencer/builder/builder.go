@@ -256,12 +256,13 @@ type run struct {
 	list   []*Block                    // the same, ascending by chain
 	kind   sequence.StepKind           // that is being built
 
-	inBlocks   map[common.Hash]bool     // bundles that are in the blocks already
-	tried      map[common.Hash]bool     // bundles
-	leastUntil time.Time                // bundles begin until then, however late the slot is
-	names      map[bundlepool.Name]bool // of bundles that were executed
-	cost       int                      // of the conditions of bundles that were executed
-	sent       []relay.Log              // messages that may still be relayed
+	inBlocks   map[common.Hash]bool                // bundles that are in the blocks already
+	tried      map[common.Hash]bool                // bundles
+	outcomes   map[common.Hash]*bundlepool.Outcome // of those that have run
+	leastUntil time.Time                           // bundles begin until then, however late the slot is
+	names      map[bundlepool.Name]bool            // of bundles that were executed
+	cost       int                                 // of the conditions of bundles that were executed
+	sent       []relay.Log                         // messages that may still be relayed
 	relaying   relaying
 	queue      queue
 	books      books
@@ -288,6 +289,7 @@ func (b *Builder) Build(ctx context.Context, task Task) (*Order, error) {
 		Builder: b, Task: task, cost: task.Cost, blocks: map[sequence.ChainID]*Block{},
 		inBlocks: map[common.Hash]bool{}, tried: map[common.Hash]bool{}, names: map[bundlepool.Name]bool{},
 		sought: map[followed]time.Time{}, found: map[followed]engine.Found{}, served: map[sequence.ChainID]bool{},
+		outcomes: map[common.Hash]*bundlepool.Outcome{},
 	}
 	r.Ordering = b.ordering(&task)
 	r.openQueue()

@@ -96,7 +96,7 @@ type filled struct {
 	point engine.Savepoint // before the fill. It ends with the session: a release would cost another call
 	txs   []engine.TxResult
 	part  budget.Size // of the subblock
-	// complete: it has ended before its time did, and was not shortened.
+	// complete: it has ended before its time did, far from its bytes, and was not shortened.
 	complete bool
 }
 
@@ -128,7 +128,11 @@ func (r *run) fillBlock(ctx context.Context, f *filled) error {
 	}
 	began := r.Clock.Now()
 	res, _, err := f.Session.Fill(ctx, f.opts)
-	f.complete = err == nil && r.Clock.Since(began) < f.opts.MaxTime
+	var bytes uint64
+	for i := range res {
+		bytes += uint64(len(res[i].Raw))
+	}
+	f.complete = err == nil && r.Clock.Since(began) < f.opts.MaxTime && bytes <= f.opts.MaxBytes/2
 	if errors.Is(err, engine.ErrPoolBehind) { // a block without plain transactions is better than none
 		r.Metrics.PoolBehind(f.Chain)
 	} else if err != nil {
@@ -196,7 +200,7 @@ func (r *run) applyFill(ctx context.Context, f *filled) error {
 			return &ChainError{b.Chain, err}
 		}
 		if try == maxRefills {
-			f.txs = nil // the block has no plain transactions
+			f.txs, f.complete = nil, false // the block has no plain transactions
 			return nil
 		}
 		opts := &f.opts

@@ -173,6 +173,9 @@ func (a *attempt) carry(ctx context.Context, d *synccall.Discovery, place int, g
 		return broken(err)
 	}
 	a.used[0] += r.GasUsed
+	if f := a.cannotTip(chain, r.Err); f != nil {
+		return f
+	}
 	switch {
 	case r.Err != nil: // the probes have fitted, so the relayer lacks ether
 		return waits(id, "the operator's transaction cannot be included: %v", r.Err)

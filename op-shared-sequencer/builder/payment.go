@@ -64,7 +64,7 @@ func (r *run) needsMeter(e *bundlepool.Entry) bool {
 			return true
 		}
 	}
-	most, _ := declared(e, r.blocks)
+	most, _ := r.declared(e)
 	due, _ := cmp.Or(r.bills[e.Hash], most).due(r.books)
 	return due.Sign() > 0
 }
@@ -116,7 +116,8 @@ func (a *attempt) billed(ctx context.Context, index int, b *Block, raw []byte, r
 	a.fees = append(a.fees, fee)
 	p, paid := a.bill.on(b.Chain), a.bill.paid
 	p.Claim = p.With(fee.Tx, fee.Gas, relayed)
-	if public {
+	// A mempool may keep what pays too little for a fill.
+	if public && (a.Room == nil || fee.TipPerGas.Cmp(a.Room[b.Chain].MinTip()) >= 0) {
 		p.others += fee.Gas
 		paid.Sub(paid, fees.For(fee.Gas-res.GasUsed, fee.TipPerGas)) // the rebate
 		return res, nil
@@ -160,7 +161,12 @@ func (a *attempt) tip(chain sequence.ChainID, c room.Claim) *big.Int {
 	case len(a.kept) > 0:
 		return a.Room[chain].MinTip()
 	}
-	return a.Room[chain].Tip(c)
+	tip := a.Room[chain].Tip(c)
+	if a.bill != nil && tip.Cmp(a.Room[chain].MinTip()) > 0 {
+		p := a.bill.on(chain)
+		p.dearTip, p.tippedFor = tip, c
+	}
+	return tip
 }
 
 // surcharge is what the operator's transaction of a step has tipped above its chain's minimum.
@@ -176,6 +182,15 @@ func (a *attempt) surcharge(step int) *big.Int {
 func (a *attempt) tooDear(chain sequence.ChainID) *failure {
 	a.crowded, a.bill.thrifty = true, true
 	return noRoom(chain, dearRelays)
+}
+
+// cannotTip is tooDear if the relayer has lacked the ether for a full block's tip, and else nil.
+func (a *attempt) cannotTip(chain sequence.ChainID, refusal error) *failure {
+	if !lacksFunds(refusal) || a.bill.on(chain).dearTip == nil {
+		return nil
+	}
+	a.bill.partial = true
+	return a.tooDear(chain)
 }
 
 // payForRoom judges the bill of a bundle that has run. Half a bundle has to be completed.

@@ -168,22 +168,16 @@ func (r *run) attempt(ctx context.Context, e *bundlepool.Entry, kept []Kept, unt
 	if f := outcome.Result.Failed; lacksFunds(at.Refusal) && f.Item >= 0 && e.Bundle.Items[f.Item].Relay() {
 		r.noteUnfunded(ctx, r.blocks[f.Chain])
 	}
-	earlier := -1 // its attempt before the fills, which does not count
-	if r.bills[e.Hash] != nil {
-		earlier = slices.IndexFunc(r.order.Bundles, func(t Tried) bool { return t.Hash == e.Hash })
-	}
-	if earlier >= 0 {
-		r.order.Bundles[earlier].Outcome = outcome
-	} else {
-		r.order.Bundles = append(r.order.Bundles, Tried{e.Hash, outcome})
-	}
+	r.noteOutcome(e, outcome)
 	switch f := outcome.Result.Failed; {
 	case at.crowded:
 		r.bills[e.Hash] = at.bill
 		r.queue.join(e, f.Chain)
+	case at.overdue && (len(at.used)+e.Bundle.Terms.Cost() == 0 || !at.Fair && len(r.order.Steps) > 0): // others have had the time
+		f.Blameless = true
+		r.queue.join(e, 0)
 	case f != nil:
-		f.Blameless = f.Blameless || at.overdue && !at.Fair && len(r.tried) > 1 // others have had the time
-		if outcome.Kind == bundlepool.Retry && f.Blameless {
+		if f.Blameless {
 			r.queue.holdsUp(e)
 		}
 	default:
@@ -196,6 +190,16 @@ func (r *run) attempt(ctx context.Context, e *bundlepool.Entry, kept []Kept, unt
 	}
 	r.add(at.Results, steps...)
 	return nil
+}
+
+// noteOutcome replaces that of an attempt before the fills.
+func (r *run) noteOutcome(e *bundlepool.Entry, o *bundlepool.Outcome) {
+	if earlier := r.outcomes[e.Hash]; earlier != nil {
+		*earlier = *o
+		return
+	}
+	r.outcomes[e.Hash] = o
+	r.order.Bundles = append(r.order.Bundles, Tried{e.Hash, o})
 }
 
 // recordExecuted records that no other bundle can replace this one any more.

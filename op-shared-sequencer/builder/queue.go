@@ -70,7 +70,7 @@ func (q *queue) executed(e *bundlepool.Entry) {
 	}
 }
 
-// join notes that a bundle had no room on a chain.
+// join notes that a bundle had no room on a chain, or with 0 waits for something else.
 func (q *queue) join(e *bundlepool.Entry, chain sequence.ChainID) {
 	q.crowded[e.Hash] = true
 	q.chains[chain] = true
@@ -118,7 +118,7 @@ func (r *run) inVain(e *bundlepool.Entry) *failure {
 	if known := r.bills[e.Hash]; known != nil {
 		return known.crowdedOut(r.books)
 	}
-	most, least := declared(e, r.blocks)
+	most, least := r.declared(e)
 	if least.outgrows(r.books) {
 		return nil
 	}

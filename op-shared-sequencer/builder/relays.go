@@ -93,7 +93,7 @@ type relaySource struct {
 type relayOutcome struct {
 	result *engine.TxResult // nil: it is not in the block
 	failed bool             // by its own fault
-	why    backlog.Reason   // otherwise
+	why    backlog.Reason   // unless it has reverted
 	ran    bool             // the attempt took the engine's time
 }
 
@@ -223,6 +223,9 @@ func (r *run) relayBacklog(ctx context.Context, until time.Time, keep func(seque
 			r.Backlog.Tried(m, r.Slot, false)
 		case o.failed:
 			r.Backlog.Tried(m, r.Slot, true)
+			if o.why != "" {
+				r.Backlog.Waits(m, o.why)
+			}
 		case o.ran:
 			r.Backlog.Postpone(m, r.Slot, o.why)
 		case o.why != "":
@@ -298,7 +301,7 @@ func (r *run) relayOne(ctx context.Context, to *Block, m relay.Log) (relayOutcom
 	}
 	if o.result != nil {
 		r.order.Relayed.Executed++
-	} else if o.failed {
+	} else if o.failed && o.why == "" {
 		r.order.Relayed.Reverted++
 	}
 	return o, nil
@@ -338,7 +341,7 @@ func (r *run) executeRelay(ctx context.Context, to *Block, m relay.Log) (none re
 	if err != nil {
 		return none, err
 	}
-	o, gas, err := r.keepRelay(ctx, to, m, &included)
+	o, gas, err := r.keepRelay(ctx, to, m, &included, tx.GasTipCap().Cmp(book.MinTip()) > 0)
 	if err != nil {
 		return none, err
 	}
@@ -365,7 +368,11 @@ func (r *run) overBudget(to *Block, sender common.Address, gas uint64) relayOutc
 }
 
 // keepRelay decides about a relay that has run, and returns what it takes from the budgets. One that is not kept has only cost time.
-func (r *run) keepRelay(ctx context.Context, to *Block, m relay.Log, res *engine.TxResult) (o relayOutcome, gas uint64, _ error) {
+// dear: it tips more than the minimum, which it need not as the first of a later block.
+func (r *run) keepRelay(ctx context.Context, to *Block, m relay.Log, res *engine.TxResult, dear bool) (o relayOutcome, gas uint64, _ error) {
+	if dear && lacksFunds(res.Err) {
+		return r.hinder(hindrance{to: to.Chain}, backlog.NoRoom), 0, nil
+	}
 	if !res.Succeeded() {
 		o = r.whyNotRelayed(ctx, to, m, res.Err, nil)
 		o.ran = true
@@ -377,8 +384,11 @@ func (r *run) keepRelay(ctx context.Context, to *Block, m relay.Log, res *engine
 	}
 	book := r.books[to.Chain]
 	gas = asGas(fee.Gas, fee.Total, to, book)
-	if fee.TipPerGas.Cmp(book.MinTip()) > 0 && gas > min(r.Relays.SlotGas, r.Relays.SenderGas) { // it is first in a later block
+	switch never := gas > min(r.Relays.SlotGas, r.Relays.SenderGas); {
+	case never && dear:
 		return r.hinder(hindrance{to: to.Chain}, backlog.NoRoom), res.GasUsed, nil
+	case never: // only a run shows whether fees have fallen, so it backs off
+		return relayOutcome{failed: true, why: backlog.Budget}, res.GasUsed, nil
 	}
 	if o = r.overBudget(to, relay.Sender(m.Log), gas); o.why != "" {
 		return o, res.GasUsed, nil
@@ -387,7 +397,7 @@ func (r *run) keepRelay(ctx context.Context, to *Block, m relay.Log, res *engine
 	if refused, ok := errors.AsType[*executor.MessageError](err); ok {
 		return r.whyNotRelayed(ctx, to, m, nil, refused), res.GasUsed, nil
 	}
-	book.Take(room.Claim{}.With(fee.Tx, fee.Gas, true))
+	book.TakeRelay(room.Claim{}.With(fee.Tx, fee.Gas, true))
 	return relayOutcome{result: res}, gas, err
 }
 

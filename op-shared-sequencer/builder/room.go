@@ -33,12 +33,14 @@ func kindsOn(chain sequence.ChainID, steps []sequence.Step) (kinds []room.Kind) 
 		if st.Chain != chain {
 			continue
 		}
-		kind, plain := room.Relay, st.Bundle == common.Hash{}
-		if !plain && !st.Relay {
-			kind = room.Bundled
+		kind := room.Bundled
+		if st.Bundle == (common.Hash{}) {
+			kind = room.PlainRelay
+		} else if st.Relay {
+			kind = room.Relay
 		}
 		for _, raw := range st.Transactions {
-			if plain && kind == room.Relay && !isRelay(raw) {
+			if kind == room.PlainRelay && !isRelay(raw) {
 				kind = room.Plain
 			}
 			kinds = append(kinds, kind)

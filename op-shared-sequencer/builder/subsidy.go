@@ -72,11 +72,12 @@ func (r *run) subsidize(e *bundlepool.Entry, a *attempt) error {
 	if gas == 0 {
 		return nil
 	}
+	spent, most := r.spendingIn(r.Slot), min(r.Relays.SenderGas, r.Relays.SlotGas)
+	first := !spent.refused[sender] // further ones beyond its own budget are the sender's fault
 	fail := func(retry bool, format string, args ...any) error {
 		reason := fmt.Sprintf("its relays cost as much as %d gas that its priority fees do not pay for, and ", gas) + fmt.Sprintf(format, args...) + ": raise those fees"
-		return &failure{bundlepool.Failure{Item: step, Chain: e.Bundle.Items[step].Chain, Reason: reason, Blameless: retry}, retry}
+		return &failure{bundlepool.Failure{Item: step, Chain: e.Bundle.Items[step].Chain, Reason: reason, Blameless: retry && first}, retry}
 	}
-	spent, most := r.spendingIn(r.Slot), min(r.Relays.SenderGas, r.Relays.SlotGas)
 	switch {
 	case gas > most && a.unpaidRelayGas(false) <= most:
 		return a.tooDear(e.Bundle.Items[step].Chain)

@@ -51,7 +51,7 @@ func (s *source) report() {
 	for _, m := range s.waiting {
 		switch {
 		case !members[s.id] || !members[m.Dest]:
-		case m.failed:
+		case m.failed && m.why != Budget:
 			stats.Failed++
 		default:
 			stats.Waiting++

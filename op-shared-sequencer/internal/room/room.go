@@ -57,7 +57,8 @@ type Kind uint8
 const (
 	Plain Kind = iota
 	Bundled
-	Relay // or a carrier
+	Relay      // of a bundle, or a carrier
+	PlainRelay // of a plain transaction's message
 )
 
 // Terms are a block's part of the rule.
@@ -76,16 +77,18 @@ func Stretches(time, origin, blockTime uint64) bool {
 
 // Book keeps the room of an open block. The numbers that it returns must not be changed.
 type Book struct {
-	terms  Terms
-	whole  Size // what deposits leave
-	txDA   uint64
-	minTip *big.Int
-	first  Size    // of the plain transaction that a fill would begin with
-	demand []level // descending by tip
+	terms   Terms
+	whole   Size   // what deposits leave
+	mostGas uint64 // what the first of them leaves, which every block has
+	txDA    uint64
+	minTip  *big.Int
+	first   Size    // of the plain transaction that a fill would begin with
+	demand  []level // descending by tip
 
 	used, ahead   Size
 	growth        Size // of sealed work
 	plain, relays int
+	relayed       bool // a plain message
 	served        bool
 }
 
@@ -97,7 +100,7 @@ type level struct {
 
 // Open begins a book. kinds are those of the block's last transactions; any before them are deposits or plain.
 func Open(m *engine.Market, terms Terms, kinds []Kind) *Book {
-	b := &Book{terms: terms, whole: Size{m.Gas, m.DA}, txDA: m.TxDA, minTip: common.Big0}
+	b := &Book{terms: terms, whole: Size{m.Gas, m.DA}, mostGas: m.Gas, txDA: m.TxDA, minTip: common.Big0}
 	if m.MinTip.Cmp(common.Big1) > 0 { // op-geth's default is 1 wei, and it accepts no less
 		b.minTip = m.MinTip
 	}
@@ -105,10 +108,14 @@ func Open(m *engine.Market, terms Terms, kinds []Kind) *Book {
 		size := Size{tx.Gas, tx.DA}
 		switch at := i - len(m.Included) + len(kinds); {
 		case tx.DA == 0: // a deposit
-			b.whole = b.whole.minus(size)
+			if b.whole = b.whole.minus(size); i == 0 {
+				b.mostGas = b.whole[Gas]
+			}
 		case at < 0 || kinds[at] == Plain:
 			b.used = b.used.Plus(size)
 			b.plain++
+		case kinds[at] == PlainRelay:
+			b.TakeRelay(Claim{Size: size, Relays: 1})
 		case kinds[at] == Relay:
 			b.Take(Claim{Size: size, Relays: 1})
 		default:
@@ -128,7 +135,7 @@ func Open(m *engine.Market, terms Terms, kinds []Kind) *Book {
 
 // Next returns the book of the following block, if the same transactions wait for that.
 func (b *Book) Next() *Book {
-	return &Book{terms: Terms{b.terms.Share, !b.terms.Stretch}, whole: b.whole, txDA: b.txDA, minTip: b.minTip, first: b.first, demand: b.demand}
+	return &Book{terms: Terms{b.terms.Share, !b.terms.Stretch}, whole: b.whole, mostGas: b.mostGas, txDA: b.txDA, minTip: b.minTip, first: b.first, demand: b.demand}
 }
 
 // Served notes that a fill has taken all that it could, so no room is kept for what still waits.
@@ -139,6 +146,12 @@ func (b *Book) Take(c Claim) {
 	b.used = b.used.Plus(c.Size)
 	b.ahead = b.ahead.Plus(c.Size)
 	b.relays += c.Relays
+}
+
+// TakeRelay is Take for the relay of a plain message.
+func (b *Book) TakeRelay(c Claim) {
+	b.Take(c)
+	b.relayed = true
 }
 
 // MinTip is the least tip that the chain's owner has set, or 0.
@@ -166,7 +179,7 @@ func (b *Book) outbid(of int, amount uint64) *big.Int {
 }
 
 // Outgrows says whether work needs more gas than an empty block has.
-func (b *Book) Outgrows(c Claim) bool { return c.Peak > b.whole[Gas] }
+func (b *Book) Outgrows(c Claim) bool { return c.Peak > b.mostGas }
 
 // Fits says whether work can have room at any price.
 func (b *Book) Fits(c Claim) bool {
@@ -222,7 +235,7 @@ func (b *Book) Tip(c Claim) *big.Int {
 }
 
 // OwesRelay says that the next relay of a plain message need not outbid anybody. Bundles run earlier, and may always have taken the share.
-func (b *Book) OwesRelay() bool { return b.terms.Stretch && b.relays == 0 }
+func (b *Book) OwesRelay() bool { return b.terms.Stretch && !b.relayed }
 
 // Suggest returns a tip with which work gets into an empty block even if others take the share, and needs half of the rest.
 func (b *Book) Suggest() *big.Int {
