@@ -7,12 +7,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ethereum/go-ethereum/core"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/stretchr/testify/require"
+
+	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -129,4 +133,52 @@ func TestSimulateInAFullBlock(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A probingEngine has room for a carrier in an empty block only. It reverts after one gas, which costs its tip.
+type (
+	probingEngine  struct{ *enginefake.Engine }
+	probingSession struct {
+		engine.Session
+		engine.MarketReader
+	}
+)
+
+func (e probingEngine) Open(ctx context.Context, parent eth.BlockID, attrs *eth.PayloadAttributes) (engine.Session, error) {
+	s, err := e.Engine.Open(ctx, parent, attrs)
+	market, _ := s.(engine.MarketReader)
+	return probingSession{s, market}, err
+}
+
+func (s probingSession) Probe(ctx context.Context, call engine.Call) (engine.Probed, error) {
+	if m, err := s.Market(ctx, engine.FillOptions{}); err != nil || len(m.Included) > len(s.Forced()) {
+		return engine.Probed{TxResult: engine.TxResult{Err: core.ErrGasLimitReached}}, err
+	}
+	return engine.Probed{TxResult: engine.TxResult{GasUsed: 1}, Cost: call.Tip}, nil
+}
+
+func TestEstimateHasTheCarriersTips(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		a := w.a()
+		w.cfg.Subblocks = 4
+		w.engineOf = func(c *testChain) engine.Engine { return probingEngine{c.engine} }
+		a.engine.SetPolicy(enginefake.Policy{DA: 1000, MinTip: 7})
+		w.start()
+		w.run(5 * time.Second)
+		cost := func() int64 {
+			in := &intent.Intent{Chains: []uint64{uint64(a.id)}, Calls: []intent.Call{{ChainID: uint64(a.id)}}, Gas: 100_000}
+			res, err := w.seq.Simulate(bg, sequence.IntentBundle(in))
+			require.NoError(t, err)
+			return res.Estimate.Cost.Int64()
+		}
+		require.EqualValues(t, 7, cost())
+		for nonce := range uint64(50) {
+			a.engine.AddToPool(a.offering(0, nonce, 99, 0).Transaction)
+		}
+		w.run(2 * time.Second)
+		for range 6 {
+			w.run(190 * time.Millisecond)
+			require.EqualValues(t, 110, cost())
+		}
+	})
 }
