@@ -12,9 +12,15 @@ export const max = (a: bigint, b: bigint) => (a > b ? a : b)
 export const hasOpenFees = (p: Prepared | BundleItem): p is Prepared =>
   'item' in p && p.item.maxFeePerGas === undefined && p.item.maxPriorityFeePerGas === undefined
 
-/** For a bundle that is not simulated. It errs towards higher tips: a bridged transfer's relay uses about half of this. */
+const chainOf = (p: Prepared | BundleItem) => ('item' in p ? p.item : p).chainId
+const isRelay = (p: Prepared | BundleItem) => !('item' in p) && !!p.relay
+
+/** For a bundle that is not simulated. Each item may send a message, and a bridged transfer's relay uses about half of this. */
 export function guessGas(prepared: Items, limitOf: (i: number) => bigint): Used {
-  return prepared.map((p, item) => ({ item, gasUsed: !('item' in p) && p.relay ? 250_000n : max(21_000n, limitOf(item) / 3n) }))
+  return prepared.map((p, item) => {
+    const messages = prepared.slice(0, item).filter((before) => chainOf(before) !== chainOf(p)).length
+    return { item, gasUsed: isRelay(p) ? 250_000n * BigInt(messages) : max(21_000n, limitOf(item) / 3n) }
+  })
 }
 
 /** The wei that a bundle's room costs, and that the operator tips for its relays in full blocks. The same fees count for both. */
@@ -22,9 +28,8 @@ export function costsOf(prepared: Items, used: Used, tips: readonly Tips[]): { r
   const costs = { room: 0n, relays: 0n }
   for (const { item, gasUsed } of used) {
     const p = prepared[item]!
-    const { chainId } = 'item' in p ? p.item : p
-    const { minimum = 0n, suggested = 0n } = tips.find((t) => t.chainId === chainId) ?? {}
-    if ('item' in p || !p.relay) costs.room += gasUsed * suggested
+    const { minimum = 0n, suggested = 0n } = tips.find((t) => t.chainId === chainOf(p)) ?? {}
+    if (!isRelay(p)) costs.room += gasUsed * suggested
     else if (suggested > minimum) costs.relays += gasUsed * suggested
   }
   return costs
