@@ -23,6 +23,8 @@ type Sender struct {
 	Send  func(message []byte)
 	Clock clock.Clock
 	Log   log.Logger
+	// Apply tells the follower's own engine, from which it suggests tips. Optional.
+	Apply func(ctx context.Context, l Limits)
 
 	mu     sync.Mutex
 	limits Limits
@@ -59,6 +61,9 @@ func (s *Sender) repeat(ctx context.Context) error {
 	data, err := b.sign(ctx, s.Set, s.Node, s.Key)
 	if err == nil {
 		s.Send(data)
+	}
+	if s.Apply != nil {
+		s.Apply(ctx, limits)
 	}
 	return err
 }

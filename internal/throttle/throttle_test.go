@@ -117,6 +117,14 @@ func TestNewestWordOfTheBatcherCounts(t *testing.T) {
 	require.NoError(t, silent.repeat(t.Context()))
 }
 
+func TestFollowerTellsItsOwnEngine(t *testing.T) {
+	w := newWorld(t)
+	f, own := w.follower("a", w.keys[901], 100), Limits{}
+	f.Apply = func(_ context.Context, l Limits) { own = l }
+	w.applies(100, f)
+	require.Equal(t, Limits{Tx: 100}, own)
+}
+
 func TestKeyChangesOnL1(t *testing.T) {
 	w := newWorld(t)
 	old := w.follower("a", w.keys[901], 100)

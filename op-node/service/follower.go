@@ -42,6 +42,9 @@ func (sh *shared) openThrottling(ctx context.Context, cfg *config.Config) error 
 		}
 		sh.builders.owned[id] = &throttle.Sender{
 			Set: set, Node: sh.comet.Status().NodeID, Chain: id, Key: key, Send: sh.comet.SendThrottle, Clock: sh.clock, Log: sh.log,
+			Apply: func(ctx context.Context, l throttle.Limits) {
+				_ = engine.Throttle(ctx, sh.engines[id], l.Tx, l.Block, throttle.Lasts) // it is repeated, and no block depends on it
+			},
 		}
 	}
 	return nil
