@@ -85,11 +85,17 @@ func (k *EncryptionKey) Compare(other *EncryptionKey) error {
 	return nil
 }
 
-// How many slots a bundle may wait by default, and an encrypted one at least. That runs two subblocks after the one that lists it.
+// How many slots a bundle may wait by default, and an encrypted one at least. That has to be listed first, and runs in a later subblock.
 const (
 	defaultSlots      = 25
 	minEncryptedSlots = 4
 )
+
+// fixExpiry replaces MaxSlots, which is not 0, by the last of so many slots from the first on.
+func (a *BundleArgs) fixExpiry(first, slotSeconds hexutil.Uint64) {
+	slots := *cmp.Or(a.MaxSlots, new(hexutil.Uint64(defaultSlots)))
+	a.ExpirySlot, a.MaxSlots = new(first+min(slots-1, 1<<32)*slotSeconds), nil
+}
 
 // Encrypt puts a bundle into an envelope, which a sender signs who owns some ether. Without ExpirySlot its slots count from
 // the key's Slot, so the key should be fresh. The envelope has gas for the transactions and for one message of each relay step,
@@ -105,11 +111,10 @@ func (k *EncryptionKey) Encrypt(args BundleArgs, sender *ecdsa.PrivateKey, minGa
 		return nil, errors.New("required logs need protocol version 2, which this set has not activated")
 	}
 	if args.ExpirySlot == nil {
-		slots := *cmp.Or(args.MaxSlots, new(hexutil.Uint64(defaultSlots)))
-		if slots < minEncryptedSlots {
-			return nil, fmt.Errorf("maxSlots is %d: an encrypted bundle needs at least %d", uint64(slots), minEncryptedSlots)
+		if slots := args.MaxSlots; slots != nil && *slots < minEncryptedSlots {
+			return nil, fmt.Errorf("maxSlots is %d: an encrypted bundle needs at least %d", uint64(*slots), minEncryptedSlots)
 		}
-		args.ExpirySlot, args.MaxSlots = new(k.Slot+min(slots-1, 1<<32)*k.SlotSeconds), nil
+		args.fixExpiry(k.Slot, k.SlotSeconds)
 	}
 	encoded, err := args.Encode()
 	if err != nil {

@@ -2,6 +2,7 @@ package client
 
 import (
 	"math/big"
+	"net/http/httptest"
 	"slices"
 	"testing"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
@@ -55,4 +57,49 @@ func TestEncrypt(t *testing.T) {
 	require.NoError(t, key.Compare(&other))
 	other.PublicKey = p256.Base(p256.Int(8)).Bytes()
 	require.ErrorContains(t, key.Compare(&other), "different keys")
+}
+
+// atSlot is an operator at protocol version 3, with slots of 2 s.
+type atSlot hexutil.Uint64
+
+func (atSlot) Protocol() *Protocol { return &Protocol{Version: 3} }
+func (s atSlot) Status() *Status   { return &Status{Slot: hexutil.Uint64(s), SlotSeconds: 2} }
+
+func TestExpiryOfEnvelopes(t *testing.T) {
+	const behind, ahead = 1000, 1 << 40 // of any clock
+	sender := crypto.ToECDSAUnsafe(crypto.Keccak256(nil))
+	for name, c := range map[string]struct {
+		slot   hexutil.Uint64
+		args   BundleArgs
+		signed bool
+		want   uint64
+	}{
+		"default":               {behind, BundleArgs{}, false, behind + 48},
+		"fewest slots":          {behind, BundleArgs{MaxSlots: new(hexutil.Uint64(4))}, false, behind + 6},
+		"given":                 {behind, BundleArgs{ExpirySlot: new(hexutil.Uint64(1234))}, true, 1234},
+		"signed":                {ahead, BundleArgs{}, true, ahead + 48},
+		"signed for a late set": {behind, BundleArgs{}, true, behind + 120 + 48},
+		"signed with slots":     {behind, BundleArgs{MaxSlots: new(hexutil.Uint64(4))}, true, behind + 6},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c.args.Items = []ItemArgs{RelayStep(901)}
+			if c.signed {
+				server := rpc.NewServer()
+				require.NoError(t, server.RegisterName(Namespace, atSlot(c.slot)))
+				node := httptest.NewServer(server)
+				defer node.Close()
+				operator, err := Dial(t.Context(), node.URL)
+				require.NoError(t, err)
+				defer operator.Close()
+				_, err = operator.SignBundle(t.Context(), &c.args, MarkOptions{})
+				require.NoError(t, err)
+			}
+			key := &EncryptionKey{Epoch: 1, PublicKey: p256.Base(p256.Int(7)).Bytes(), Slot: c.slot, SlotSeconds: 2}
+			data, err := key.Encrypt(c.args, sender, 0)
+			require.NoError(t, err)
+			e, err := envelope.Decode(data)
+			require.NoError(t, err)
+			require.Equal(t, c.want, e.Expiry)
+		})
+	}
 }

@@ -85,14 +85,13 @@ func (c *Client) SignBundle(ctx context.Context, a *BundleArgs, o MarkOptions) (
 		if err != nil {
 			return nil, err
 		}
-		slots := *cmp.Or(a.MaxSlots, new(hexutil.Uint64(defaultSlots)))
-		if slots == 0 {
+		if a.MaxSlots != nil && *a.MaxSlots == 0 {
 			return nil, errors.New("maxSlots is 0, expected at least 1")
 		}
 		if a.MaxSlots == nil { // a set that catches up passes its slots in moments
 			s.Slot += hexutil.Uint64(min(max(time.Now().Unix()-int64(s.Slot), 0), mostLate))
 		}
-		a.ExpirySlot, a.MaxSlots = new(s.Slot+min(slots-1, 1<<32)*s.SlotSeconds), nil
+		a.fixExpiry(s.Slot, s.SlotSeconds)
 	}
 	return a.Sign(o)
 }
