@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/p2p/enode"
 	"github.com/stretchr/testify/require"
@@ -93,7 +94,16 @@ func TestInitSet(t *testing.T) {
 		key, err := crypto.LoadECDSA(filepath.Join(dir, "op-geth-130.nodekey"))
 		require.NoError(t, err)
 		require.Equal(t, enode.PubkeyToIDV4(&key.PublicKey), enode.MustParseV4(cards[i].Enodes[130]).ID())
+		file := filepath.Join(dir, "encryption.key")
+		require.Equal(t, file, accepted(t, dir)["OP_NODE_SHARED_SEQUENCER_ENCRYPTION_KEY_FILE"])
+		key, err = crypto.LoadECDSA(file)
+		require.NoError(t, err)
+		require.NotEqual(t, common.HexToAddress(cards[i].Address), crypto.PubkeyToAddress(key.PublicKey))
 	}
+	encryption := content(t, dirs[0], "encryption.key")
+	require.NotEqual(t, encryption, content(t, dirs[1], "encryption.key"))
+	initIn(t, dirs[0], append(second, "--host", hosts[0], "--force")...).ok(t)
+	require.Equal(t, encryption, content(t, dirs[0], "encryption.key"), "another key would lose its parts")
 	initIn(t, dirs[0]).fails(t, ExitFailed, "by sequencing alone")
 	initIn(t, dirs[0], "--host", hosts[0], "--password-file", write(t, "other")).fails(t, ExitFailed, "another password")
 	for card, want := range map[string]string{

@@ -62,3 +62,15 @@ func TestSecondRegistry(t *testing.T) {
 	slash(forged.VerifyCall()).ok(t)
 	require.Regexp(t, "0 ETH +slashed .*"+next.hex, w.run("show").ok(t))
 }
+
+func TestVerifierNeedsABondForAllPower(t *testing.T) {
+	w, erin := newRegistryWorld(t), newJoiner(t)
+	w.set.handOverWith(2, erin.key)
+	w.adopt(w.as(w.owner, "deploy", "--registry-version", "2", "--bond-per-power", "20", "--max-power", "2").ok(t))
+	w.as(w.owner, "allow", erin.hex).ok(t)
+	w.as(w.holder, "join", erin.flags("--bond", "39")...).ok(t)
+	w.work(0)
+	w.as(w.owner, "deploy-verifier").fails(t, ExitFailed, erin.hex+" has power 2, more than its bond gives")
+	w.set.handOver(erin.key)
+	w.as(w.owner, "deploy-verifier").ok(t)
+}

@@ -235,14 +235,16 @@ func (s *certifyingSet) change(f func()) {
 }
 
 // handOver makes these the signers.
-func (s *certifyingSet) handOver(keys ...*ecdsa.PrivateKey) {
+func (s *certifyingSet) handOver(keys ...*ecdsa.PrivateKey) { s.handOverWith(1, keys...) }
+
+func (s *certifyingSet) handOverWith(power hexutil.Uint64, keys ...*ecdsa.PrivateKey) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var next client.Signers
 	for _, key := range keys {
 		address := crypto.PubkeyToAddress(key.PublicKey)
 		s.keys[address] = key
-		next.Members = append(next.Members, client.Signer{Address: address, Power: 1})
+		next.Members = append(next.Members, client.Signer{Address: address, Power: power})
 	}
 	slices.SortFunc(next.Members, func(a, b client.Signer) int { return a.Address.Cmp(b.Address) })
 	if s.signers.Members != nil {
