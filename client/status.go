@@ -20,6 +20,18 @@ type Status struct {
 	Failsafe bool `json:"failsafe"`
 	// Agreement says how this operator takes part. Absent if it sequences alone.
 	Agreement *AgreementStatus `json:"agreement,omitempty"`
+	// Ordering is the one in force. Absent from older nodes.
+	Ordering *Ordering `json:"ordering,omitempty"`
+}
+
+// Ordering says who gets room in a block first.
+type Ordering struct {
+	Order       string `json:"order"`       // of plain transactions: priority or fcfs
+	BundleOrder string `json:"bundleOrder"` // arrival or auction
+	// BundleShare is the percentage of a block in which bundles, envelopes, intents and relays go before plain transactions.
+	BundleShare hexutil.Uint64 `json:"bundleShare"`
+	// Agreed says that these are a set's parameters. Otherwise they are this operator's flags, and other leaders may differ.
+	Agreed bool `json:"agreed"`
 }
 
 // ChainStatus is the status of a chain.

@@ -20,6 +20,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 )
@@ -116,6 +117,9 @@ type Config struct {
 	Relays relay.Mode
 	// BundleOrder is which of several bundles wins. Empty: op-node's default.
 	BundleOrder builder.BundleOrder
+	// Order is that of plain transactions, and BundleShare the percentage of a block in which bundles go first. Zero: op-node's defaults.
+	Order       engine.Order
+	BundleShare uint64
 
 	// Encrypted has the operators make a key, and take encrypted bundles.
 	Encrypted bool

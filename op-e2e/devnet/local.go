@@ -176,7 +176,7 @@ func (o *localOperator) sharedConfig(s *config.SharedSequencer) (err error) {
 		s.Status = config.RPC{ListenAddr: "127.0.0.1", ListenPort: p.Status}
 	}
 	s.Relays.Mode = cmp.Or(p.Relays, s.Relays.Mode)
-	s.BundleOrder = cmp.Or(p.BundleOrder, s.BundleOrder)
+	setOrdering(s, p.Order, p.BundleOrder, p.BundleShare)
 	s.SoloVersion = p.Protocol
 	features(s, p.Encrypted)
 	if p.Streams {

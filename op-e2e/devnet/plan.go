@@ -22,6 +22,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
@@ -64,6 +65,8 @@ type operatorPlan struct {
 	Encrypted   bool                `json:"encrypted,omitempty"`
 	Relays      relay.Mode          `json:"relays,omitempty"`
 	BundleOrder builder.BundleOrder `json:"bundleOrder,omitempty"`
+	Order       engine.Order        `json:"order,omitempty"`
+	BundleShare uint64              `json:"bundleShare,omitempty"`
 	Streams     bool                `json:"streams"`
 	Subblocks   int                 `json:"streamsPort"`
 	Metrics     int                 `json:"metricsPort,omitempty"` // 0: none are served
@@ -115,6 +118,7 @@ func (d *Devnet) plans() ([]*operatorPlan, error) {
 	plans := make([]*operatorPlan, n)
 	ss := config.DefaultSharedSequencer()
 	features(&ss, d.cfg.Encrypted)
+	setOrdering(&ss, d.cfg.Order, d.cfg.BundleOrder, d.cfg.BundleShare)
 	if d.cfg.Subblocks != 0 {
 		ss.Subblocks = d.cfg.Subblocks
 	}
@@ -133,7 +137,7 @@ func (d *Devnet) plans() ([]*operatorPlan, error) {
 		}
 		p.Node, p.RPC, p.Status, p.Engine = d.cfg.Ports.of(i)
 		p.StatusPage, p.Streams, p.Relays, p.Encrypted = d.cfg.StatusPage, d.cfg.Streams, d.cfg.Relays, d.cfg.Encrypted
-		p.BundleOrder = d.cfg.BundleOrder
+		p.Order, p.BundleOrder, p.BundleShare = d.cfg.Order, d.cfg.BundleOrder, d.cfg.BundleShare
 		p.Metrics = d.cfg.Ports.metrics(i)
 		if user, ok := d.cfg.Provers[i]; ok {
 			p.Prover = &user
@@ -176,6 +180,10 @@ func features(s *config.SharedSequencer, encrypted bool) {
 	s.Refunds = refund.NameBackrun
 	s.Followers = true
 	s.Encrypted = encrypted
+}
+
+func setOrdering(s *config.SharedSequencer, fills engine.Order, bundles builder.BundleOrder, share uint64) {
+	s.Order, s.BundleOrder, s.BundleShare = cmp.Or(fills, s.Order), cmp.Or(bundles, s.BundleOrder), cmp.Or(share, s.BundleShare)
 }
 
 // optIn has all chains opt in to synchronous calls, unless Config.Sequencer has chosen some, or settings rule the calls out.

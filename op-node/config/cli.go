@@ -123,6 +123,9 @@ func (s *SharedSequencer) read(ctx *cli.Context, host *snconfig.CLIConfig) (errs
 	for _, id := range ids {
 		s.Chains = append(s.Chains, sequence.ChainID(id))
 	}
+	if s.BundleShare == 0 { // Check takes it for the default
+		errs.add(flags.BundleShare.Name, protocol.CheckBundleShare(0))
+	}
 	list, err := protocol.ParseChainList(ctx.String(flags.SyncChains.Name))
 	errs.add(flags.SyncChains.Name, err)
 	for _, id := range (protocol.Params{SyncChains: list}).Synchronous() {
@@ -162,6 +165,7 @@ func (s *SharedSequencer) readValues(ctx *cli.Context) {
 		Order:       engine.Order(ctx.String(flags.Order.Name)),
 		Refunds:     ctx.String(flags.Refunds.Name),
 		BundleOrder: builder.BundleOrder(ctx.String(flags.BundleOrder.Name)),
+		BundleShare: ctx.Uint64(flags.BundleShare.Name),
 		Encrypted:   ctx.Bool(flags.BundleEncrypted.Name),
 		Followers:   ctx.Bool(flags.BundleFollowers.Name),
 		Arrivals:    ctx.Path(flags.Arrivals.Name),

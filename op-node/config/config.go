@@ -115,6 +115,8 @@ type SharedSequencer struct {
 	Order engine.Order
 	// BundleOrder is which of several bundles wins that cannot all run.
 	BundleOrder builder.BundleOrder
+	// BundleShare is the percentage of a block in which bundles and relays go first. Zero: half.
+	BundleShare uint64
 	// Followers: the operators of the set know bundles that follow a transaction by its hash.
 	Followers bool
 	// Encrypted: this operator wants the set to take encrypted bundles.
@@ -229,6 +231,7 @@ func DefaultSharedSequencer() SharedSequencer {
 		Order:       engine.Order(flags.Order.Value),
 		Refunds:     flags.Refunds.Value,
 		BundleOrder: builder.BundleOrder(flags.BundleOrder.Value),
+		BundleShare: flags.BundleShare.Value,
 		Followers:   flags.BundleFollowers.Value,
 		Rotation:    Rotation(flags.Rotation.Value),
 		Agreement: Agreement{
@@ -378,6 +381,9 @@ func (s *SharedSequencer) checkTimes() error {
 	}
 	if err := s.BundleOrder.Check(); err != nil {
 		return fmt.Errorf("%s: %w", flags.BundleOrder.Name, err)
+	}
+	if err := protocol.CheckBundleShare(s.Ordering().BundleShare); err != nil {
+		return fmt.Errorf("%s: %w", flags.BundleShare.Name, err)
 	}
 	if _, err := refund.Parse(s.Refunds); err != nil {
 		return fmt.Errorf("%s: %w", flags.Refunds.Name, err)

@@ -26,7 +26,15 @@ func (s *SharedSequencer) Params(version uint64) protocol.Params {
 	if p.Agreed() {
 		p.SyncChains = protocol.ChainList(s.SyncChains)
 	}
+	if version >= protocol.V3 {
+		p = p.WithOrdering(s.Ordering())
+	}
 	return p
+}
+
+// Ordering returns the one that the flags stand for.
+func (s *SharedSequencer) Ordering() protocol.Ordering {
+	return protocol.Params{Order: string(s.Order), BundleOrder: string(s.BundleOrder), BundleShare: s.BundleShare}.Ordering()
 }
 
 func (s *SharedSequencer) flagSettings() protocol.Settings {
@@ -37,7 +45,9 @@ func (s *SharedSequencer) flagSettings() protocol.Settings {
 func (s *SharedSequencer) Overridden(inForce protocol.Settings) (out []string) {
 	unset := DefaultSharedSequencer()
 	unset.Rotation = s.Rotation
-	for _, own := range s.flagSettings().Differing(unset.flagSettings()).Differing(inForce) {
+	inForce = inForce.WithDefaults()
+	set := slices.Concat(s.flagSettings().Differing(unset.flagSettings()), s.Ordering().Settings().Differing(unset.Ordering().Settings()))
+	for _, own := range set.Differing(inForce) {
 		agreed, _ := inForce.Get(own.Name)
 		out = append(out, overridden(own, agreed))
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/second"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input/numberflag"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequencer"
@@ -279,16 +280,23 @@ var (
 	}
 	Order = &cli.StringFlag{
 		Name:     "shared-sequencer.order",
-		Usage:    "In which order this operator takes plain transactions when it leads: priority (highest effective tip first, as upstream) or fcfs (by arrival at its op-geth, ties by hash). Agree on one with the others: only audit notices a difference.",
+		Usage:    "In which order this operator takes plain transactions when it leads: priority (highest effective tip first, as upstream) or fcfs (by arrival at its op-geth, ties by hash). In a set, the set's parameter applies from protocol version 3 on.",
 		EnvVars:  env("ORDER"),
 		Value:    string(sequencer.DefaultConfig().Order),
 		Category: Category,
 	}
 	BundleOrder = &cli.StringFlag{
 		Name:     "shared-sequencer.bundles.order",
-		Usage:    "Which of several bundles that cannot all run wins when this operator leads: the first that came (arrival), or the one that pays the sequencer most, by priority fees and by what it sends to the blocks' fee recipients (auction). In an auction, bundles run shortly before the fills and not as they come, and each is run twice.",
+		Usage:    "Which of several bundles that cannot all run wins when this operator leads: the first that came (arrival), or the one that pays the sequencer most, by priority fees and by what it sends to the blocks' fee recipients (auction). In an auction, bundles run shortly before the fills and not as they come, and each is run twice. In a set, the set's parameter applies from protocol version 3 on.",
 		EnvVars:  env("BUNDLES_ORDER"),
 		Value:    string(builder.Arrival),
+		Category: Category,
+	}
+	BundleShare = &cli.Uint64Flag{
+		Name:     "shared-sequencer.bundles.share",
+		Usage:    "Percentage of a block, 1 to 100, in which bundles, envelopes, intents and relays go before plain transactions when this operator leads. In a set, the set's parameter applies from protocol version 3 on.",
+		EnvVars:  env("BUNDLES_SHARE"),
+		Value:    protocol.DefaultBundleShare,
 		Category: Category,
 	}
 	BundleFollowers = &cli.BoolFlag{
@@ -477,7 +485,7 @@ var SharedSequencer = []cli.Flag{
 	SameSlotMessages, MaxBatchDelay, ExternalMessages, RelayPolicy, RelayAllow, RelayGas, RelaySlotGas, RelaySenderGas,
 	ChainGrace, FillLead, SealLead, Subblocks, Order, Refunds, SyncChains, Arrivals,
 	Rotation, LeaveSet, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ProverKeyFile, EncryptionKeyFile, Follower, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
-	BundleOrder, BundleFollowers, BundleEncrypted, BundleMaxItems, BundleMaxBytes, BundleMaxPending, BundleMaxPerSender,
+	BundleOrder, BundleShare, BundleFollowers, BundleEncrypted, BundleMaxItems, BundleMaxBytes, BundleMaxPending, BundleMaxPerSender,
 	TracingEndpoint, TracingSampleRatio,
 }
 

@@ -159,6 +159,7 @@ func (s pageSource) encryption() statuspage.Encryption {
 
 func (s pageSource) Status() statuspage.Status {
 	out := statuspage.Status{Chains: s.sh.core.Status(), Pending: s.sh.pool.Stats().Pending, Troubles: s.sh.troubles.Now(), Encryption: s.encryption()}
+	out.Ordering = s.sh.ordering()
 	r := s.sh.comet
 	if r == nil {
 		return out

@@ -62,6 +62,15 @@ func (sh *shared) subblockInterval() time.Duration {
 	return time.Duration(sh.rpcConfig.SlotSeconds) * time.Second / time.Duration(sh.core.Rules().Subblocks)
 }
 
+// ordering is the one with which this operator leads.
+func (sh *shared) ordering() *client.Ordering {
+	if o := sh.core.Rules().Ordering; o != nil {
+		return &client.Ordering{Order: string(o.Fills), BundleOrder: string(o.Bundles), BundleShare: hexutil.Uint64(o.Share), Agreed: sh.comet != nil}
+	}
+	o := sh.cfg.Ordering()
+	return &client.Ordering{Order: o.Order, BundleOrder: o.BundleOrder, BundleShare: hexutil.Uint64(o.BundleShare)}
+}
+
 // protocolStatus is the answer of sharedseq_protocol.
 func (sh *shared) protocolStatus() *client.Protocol {
 	state := cometbft.Protocol{Params: sh.cfg.Params(sh.core.Rules().Version)}

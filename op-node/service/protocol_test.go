@@ -75,3 +75,19 @@ func TestStatusNamesOperatorsThatDiffer(t *testing.T) {
 		stop(t, bob)
 	}
 }
+
+func TestSoloOperatorKeepsItsOrdering(t *testing.T) {
+	for version := protocol.V1; version <= protocol.Highest(); version++ {
+		cfg, engines := realConfig(t)
+		ss := &cfg.SharedSequencer
+		ss.SoloVersion, ss.Order, ss.BundleOrder, ss.BundleShare = version, "fcfs", "auction", 30
+		s := running(t, cfg, Options{Engines: engines})
+		c, err := client.Dial(t.Context(), s.SharedSequencerURL())
+		require.NoError(t, err)
+		status, err := c.Status(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, &client.Ordering{Order: "fcfs", BundleOrder: "auction", BundleShare: 30}, status.Ordering, "version %d", version)
+		c.Close()
+		stop(t, s)
+	}
+}

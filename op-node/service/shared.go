@@ -279,7 +279,7 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 	}
 	times := sequencer.DefaultConfig()
 	times.FillLead, times.SealLead, times.Grace, times.Subblocks = c.FillLead, c.SealLead, c.ChainGrace, c.Subblocks
-	times.Order, times.BundleOrder, times.Followers = c.Order, c.BundleOrder, c.TakesFollowers()
+	times.Order, times.BundleOrder, times.BundleShare, times.Followers = c.Order, c.BundleOrder, c.BundleShare, c.TakesFollowers()
 	listener := listeners{sh.feed}
 	watching := &observer{to: []slots.Observer{sh.metrics, sh.tracer}, sealed: sh.sealed}
 	if sh.page != nil {
@@ -550,6 +550,7 @@ func (s statusSource) Status(context.Context) (*rpc.Status, error) {
 		},
 		Failsafe:  s.sh.executor.Failsafe(),
 		Agreement: s.sh.agreementStatus(),
+		Ordering:  s.sh.ordering(),
 	}
 	for _, t := range s.sh.troubles.Now() {
 		out.Troubles = append(out.Troubles, rpc.Trouble{

@@ -3,6 +3,7 @@
 package protocol
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -21,7 +22,8 @@ const (
 	V1 uint64 = 1
 	// V2 adds agreed parameters, frames, step kinds and one leader signature per round.
 	V2 uint64 = 2
-	// V3 bars operators that were removed or voted twice, bounds how a registry moves power, and can follow a second registry.
+	// V3 bars operators that were removed or voted twice, bounds how a registry moves power, can follow a second registry,
+	// and agrees on the [Ordering].
 	V3 uint64 = 3
 	// Newest is V2.
 	//
@@ -54,6 +56,10 @@ type Params struct {
 	Registry common.Address `json:"registry,omitzero" rlp:"optional"`
 	// RegistryVersion is RegistryV2, or zero for the first registry.
 	RegistryVersion uint64 `json:"registryVersion,omitempty" rlp:"optional"`
+	// Order, BundleOrder and BundleShare are zero for their defaults. Use [Params.Ordering] and [Params.WithOrdering].
+	Order       string `json:"order,omitempty" rlp:"optional"`
+	BundleOrder string `json:"bundleOrder,omitempty" rlp:"optional"`
+	BundleShare uint64 `json:"bundleShare,omitempty" rlp:"optional"`
 }
 
 // RegistryV2 is the version of OperatorRegistryV2. Statements have a time with it, and operators can replace their keys.
@@ -111,7 +117,7 @@ func (p Params) Check() error {
 	if p.RegistryVersion != 0 && (p.RegistryVersion != RegistryV2 || p.Version < V3 || p.Registry == common.Address{}) {
 		return fmt.Errorf("registry-version is %d: expected 1, or %d with a registry and protocol version %d or later", p.RegistryVersion, RegistryV2, V3)
 	}
-	return p.checkSyncChains()
+	return cmp.Or(p.checkOrdering(), p.checkSyncChains())
 }
 
 // field is a parameter as people name it: by its flag, if version 1 has one.
@@ -137,6 +143,9 @@ func (p *Params) fields() []field {
 		{name: SyncChains, value: (*chainList)(&p.SyncChains)},
 		{name: "registry", value: (*optionalAddress)(&p.Registry)},
 		{name: "registry-version", value: (*laterVersion)(&p.RegistryVersion)},
+		{name: "order", value: (*laterText)(&p.Order)},
+		{name: "bundles.order", value: (*laterText)(&p.BundleOrder)},
+		{name: "bundles.share", value: (*laterShare)(&p.BundleShare)},
 	}
 }
 
@@ -163,6 +172,12 @@ func (v laterVersion) String() string {
 	return strconv.FormatUint(uint64(v), 10)
 }
 
+// laterText and laterShare are zero for their defaults.
+type (
+	laterText  string
+	laterShare uint64
+)
+
 // rejoin puts a list of chains together again that a shell has split at spaces, or a flag at commas.
 func rejoin(assignments []string) (out []string) {
 	for _, a := range assignments {
@@ -176,7 +191,7 @@ func rejoin(assignments []string) (out []string) {
 	return out
 }
 
-// With returns the parameters after assignments of the form name=value. It does not check their ranges.
+// With returns the parameters after assignments of the form name=value. [Params.Check] checks their ranges.
 func (p Params) With(assignments ...string) (Params, error) {
 	fields := p.fields()
 	for _, a := range rejoin(assignments) {
@@ -189,7 +204,7 @@ func (p Params) With(assignments ...string) (Params, error) {
 			return Params{}, fmt.Errorf("%s: %w", name, err)
 		}
 	}
-	return p, nil
+	return p.WithOrdering(p.Ordering()), nil
 }
 
 // ParamsOf reads parameters by name, as the RPC lists them.
@@ -231,6 +246,12 @@ func (f field) parse(text string) (err error) {
 			n, err = input.ParseNumber(text)
 		}
 		*v = laterVersion(n)
+	case *laterText:
+		*v = laterText(text)
+	case *laterShare:
+		n, err := input.ParseNumber(text)
+		*v = laterShare(n)
+		return cmp.Or(err, CheckBundleShare(n)) // Check would take 0 for the default
 	}
 	return err
 }
@@ -239,10 +260,14 @@ func (f field) parse(text string) (err error) {
 // release's commands refuse names that they do not know.
 func (p Params) Settings() (out Settings) {
 	for _, f := range p.fields() {
-		if v, later := f.value.(*laterVersion); later && *v == 0 {
-			continue
+		value := reflect.ValueOf(f.value).Elem()
+		switch f.value.(type) {
+		case *laterVersion, *laterText, *laterShare:
+			if value.IsZero() {
+				continue
+			}
 		}
-		out = append(out, Setting{f.name, fmt.Sprint(reflect.ValueOf(f.value).Elem())})
+		out = append(out, Setting{f.name, fmt.Sprint(value)})
 	}
 	return out
 }
@@ -255,4 +280,4 @@ func (p Params) InForce() Settings {
 	return slices.DeleteFunc(p.Settings(), func(s Setting) bool { return s.Value == "" })
 }
 
-func (p Params) String() string { return p.Settings().String() }
+func (p Params) String() string { return p.Settings().WithDefaults().String() }

@@ -39,6 +39,8 @@ type Config struct {
 	Order engine.Order
 	// BundleOrder is in which order this operator tries bundles. Empty: builder.Arrival.
 	BundleOrder builder.BundleOrder
+	// BundleShare is the percentage of a block in which bundles and relays go first. Zero: half.
+	BundleShare uint64
 	// Followers says that bundles may follow a transaction by its hash. Versions before cannot read subblocks with such
 	// bundles, so an operator of a set refuses them until all know them.
 	Followers bool
@@ -86,6 +88,8 @@ func (c *Config) Check() error {
 		return fmt.Errorf("order of fills %w", c.Order.Check())
 	case c.BundleOrder != "" && c.BundleOrder.Check() != nil:
 		return fmt.Errorf("order of bundles %w", c.BundleOrder.Check())
+	case c.BundleShare != 0 && protocol.CheckBundleShare(c.BundleShare) != nil:
+		return fmt.Errorf("share of bundles %w", protocol.CheckBundleShare(c.BundleShare))
 	}
 	return nil
 }

@@ -3,6 +3,8 @@ package sequencer
 import (
 	"math/big"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/plan"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
@@ -11,8 +13,9 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
 )
 
-// SetParams has agreed parameters take the place of Config.Subblocks, Config.Followers, Deps.Refunds and Deps.Limits. It
-// is called before Start, or after the Commit that seals a slot and before the rotation's next call. Until then the
+// SetParams has agreed parameters take the place of Config.Subblocks, Config.Followers, Deps.Refunds and Deps.Limits, and
+// from version 3 on of Config.Order, BundleOrder and BundleShare.
+// It is called before Start, or after the Commit that seals a slot and before the rotation's next call. Until then the
 // sequencer follows protocol version 1.
 func (s *Sequencer) SetParams(p protocol.Params) error {
 	policy, err := refund.Parse(p.Refunds)
@@ -22,6 +25,9 @@ func (s *Sequencer) SetParams(p protocol.Params) error {
 	rules := &slots.Rules{Version: p.Version, Subblocks: int(p.Subblocks), Limits: budget.Agreed(p), Followers: p.Followers, Refunds: policy}
 	for _, id := range p.Synchronous() {
 		rules.SyncChains = append(rules.SyncChains, sequence.ChainID(id))
+	}
+	if o := p.Ordering(); p.Version >= protocol.V3 {
+		rules.Ordering = &builder.Ordering{Fills: engine.Order(o.Order), Bundles: builder.BundleOrder(o.BundleOrder), Share: o.BundleShare}
 	}
 	s.next.Store(rules)
 	s.lane.SetParams(p)

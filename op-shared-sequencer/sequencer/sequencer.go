@@ -130,7 +130,7 @@ func New(cfg Config, d Deps) (*Sequencer, error) {
 	}
 	s.slots.Builder = builder.New(builder.Config{
 		Bundles: d.Bundles, Relayer: d.Relayer, Relays: d.Relays, Backlog: s.newBacklog(&d), Stands: s.stands, Refunds: s.slots.Refunds, Fills: cmp.Or(cfg.Order, engine.Priority), BundleOrder: cfg.BundleOrder, Failsafe: d.Executor.Failsafe,
-		Clock: d.Clock, Metrics: d.Metrics, Log: d.Log, Credit: d.Credit,
+		Clock: d.Clock, Metrics: d.Metrics, Log: d.Log, Credit: d.Credit, Share: cfg.BundleShare,
 	})
 	env := &chains.Env{
 		Ctx: s.rootCtx, Clock: d.Clock, Log: d.Log, Go: s.run, L1: s.l1, Ledger: s.ledger, History: d.History,

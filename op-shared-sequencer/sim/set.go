@@ -53,6 +53,9 @@ func (s *sim) params() protocol.Params {
 	p := protocol.Default()
 	p.Version = cmp.Or(s.plan.amendment.version, p.Version)
 	p.Subblocks, p.Refunds, p.Encrypted = uint64(s.plan.amendment.subblocks), protocol.RefundsBackrun, s.plan.lane.on
+	if p.Version >= protocol.V3 {
+		p = p.WithOrdering(protocol.Ordering{Order: string(s.core.Order), BundleOrder: string(s.core.BundleOrder), BundleShare: s.core.BundleShare})
+	}
 	if !s.plan.faults.joins && s.plan.lane.change == 0 {
 		p.Registry = common.Address{1}
 		if p.Version >= protocol.V3 {

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 
 	"github.com/ethereum/go-ethereum/common"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 )
 
 // The JSON that the page receives. Chain IDs are strings, because a JavaScript number may be too small
@@ -85,12 +87,13 @@ type bundle struct {
 }
 
 type status struct {
-	Starting   bool       `json:"starting"`
-	Chains     []chain    `json:"chains"`
-	Pending    int        `json:"pending"`
-	Agreement  *agreement `json:"agreement,omitempty"`
-	Encryption encryption `json:"encryption"`
-	Funds      *funds     `json:"funds,omitempty"`
+	Starting   bool             `json:"starting"`
+	Chains     []chain          `json:"chains"`
+	Pending    int              `json:"pending"`
+	Agreement  *agreement       `json:"agreement,omitempty"`
+	Encryption encryption       `json:"encryption"`
+	Funds      *funds           `json:"funds,omitempty"`
+	Ordering   *client.Ordering `json:"ordering,omitempty"`
 
 	version uint64
 }

@@ -52,6 +52,7 @@ type Status struct {
 	Agreement  *Agreement
 	Encryption Encryption
 	Funds      *client.Funds // nil without a registry
+	Ordering   *client.Ordering
 }
 
 // Encryption is the key for encrypted bundles, or why there is none.

@@ -131,6 +131,7 @@ test("a message is an arc to the chain that executed it", async () => {
 test("it says who can read encrypted bundles", async () => {
   await page.waitForSelector('#encryption:has-text("are taken")');
   assert.match((await texts("#encryption"))[0], operators === 1 ? /hides nothing/ : /It takes \d+ of \d+ operators/);
+  assert.match((await texts("#ordering"))[0], /orders bundles by arrival, and transactions by tip\. Bundles go first in 50% of a block/);
 });
 
 test("start-up and a few milliseconds of delay are not red", async () => {

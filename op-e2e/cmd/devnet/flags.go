@@ -14,7 +14,9 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 )
 
@@ -51,6 +53,8 @@ var (
 	encryptedFlag   = &cli.BoolFlag{Name: "encrypted", EnvVars: env("ENCRYPTED"), Value: true, Usage: "Take encrypted bundles."}
 	relaysFlag      = &cli.StringFlag{Name: "relays", EnvVars: env("RELAYS"), Value: string(relay.Bundles), Usage: "Which messages operators relay in their slot: off, bundles, or all (also those of plain transactions)."}
 	bundleOrderFlag = &cli.StringFlag{Name: "bundles.order", EnvVars: env("BUNDLES_ORDER"), Value: string(builder.Arrival), Usage: "Which of several bundles wins: the first (arrival), or the one that pays most (auction)."}
+	bundleShareFlag = &cli.Uint64Flag{Name: "bundles.share", EnvVars: env("BUNDLES_SHARE"), Value: protocol.DefaultBundleShare, Usage: "Percentage of a block in which bundles and relays go before plain transactions."}
+	orderFlag       = &cli.StringFlag{Name: "order", EnvVars: env("ORDER"), Value: string(engine.Priority), Usage: "Order of plain transactions: by tip (priority), or by arrival (fcfs)."}
 	loadFlag        = &cli.IntFlag{Name: "load", EnvVars: env("LOAD"), Usage: "Plain transfers per second sent to each rollup."}
 	logFileFlag     = &cli.StringFlag{Name: "log.file", EnvVars: env("LOG_FILE"), Usage: "File for the log of all services. Default: devnet.log in the data directory."}
 	logLevelFlag    = &cli.StringFlag{Name: "log.level", EnvVars: env("LOG_LEVEL"), Value: "info", Usage: "Least level that is logged: trace, debug, info, warn or error."}
@@ -86,7 +90,7 @@ func commonWithout(left ...cli.Flag) []cli.Flag {
 }
 
 var upFlags = slices.Concat(commonFlags, []cli.Flag{
-	chainsFlag, karstInFlag, lagoonInFlag, leanGenesisFlag, noBatcherFlag, p2pFlag, streamsFlag, encryptedFlag, relaysFlag, bundleOrderFlag, loadFlag, forFlag, l1PortFlag, beaconPortFlag, l2PortFlag, nodePortFlag, sequencerPortFlag, statusPortFlag, metricsPortFlag, freePortsFlag, bundlesFlag,
+	chainsFlag, karstInFlag, lagoonInFlag, leanGenesisFlag, noBatcherFlag, p2pFlag, streamsFlag, encryptedFlag, relaysFlag, orderFlag, bundleOrderFlag, bundleShareFlag, loadFlag, forFlag, l1PortFlag, beaconPortFlag, l2PortFlag, nodePortFlag, sequencerPortFlag, statusPortFlag, metricsPortFlag, freePortsFlag, bundlesFlag,
 })
 
 var indexFlag = &cli.IntFlag{Name: "index", Usage: "Which operator, from 0."}

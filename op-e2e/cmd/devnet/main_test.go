@@ -43,6 +43,8 @@ func TestBadArguments(t *testing.T) {
 		"up --engines=embedded,stock":           "2 entries for 1 operators",
 		"up --operators=2 --engines=embedded,x": `engine mode "x"`,
 		"up --bundles.order=lottery":            `--bundles.order: "lottery": expected arrival or auction`,
+		"up --bundles.share=0":                  "--bundles.share: 0: expected a percentage from 1 to 100",
+		"up --order=lifo":                       `--order: "lifo": expected priority or fcfs`,
 		"up --da=pigeon":                        `--da: "pigeon": expected calldata or blobs`,
 		"up --log.level=loud":                   `--log.level: "loud"`,
 		"up --log.file=" + file + "/x":          "--log.file: ",

@@ -17,6 +17,8 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 )
 
@@ -49,6 +51,13 @@ func up(c *cli.Context) error {
 	if err := order.Check(); err != nil {
 		return fmt.Errorf("--%s: %w", bundleOrderFlag.Name, err)
 	}
+	fills, share := engine.Order(c.String(orderFlag.Name)), c.Uint64(bundleShareFlag.Name)
+	if err := fills.Check(); err != nil {
+		return fmt.Errorf("--%s: %w", orderFlag.Name, err)
+	}
+	if err := protocol.CheckBundleShare(share); err != nil {
+		return fmt.Errorf("--%s: %w", bundleShareFlag.Name, err)
+	}
 	cfg, logFile, err := baseConfig(c)
 	if err != nil {
 		return err
@@ -56,7 +65,7 @@ func up(c *cli.Context) error {
 	defer logFile.Close()
 	cfg.Chains, cfg.Ports, cfg.P2P, cfg.StatusPage, cfg.NoBatcher = chains, ports, c.Bool(p2pFlag.Name), true, c.Bool(noBatcherFlag.Name)
 	cfg.Streams, cfg.Relays, cfg.Encrypted = c.Bool(streamsFlag.Name), relays, c.Bool(encryptedFlag.Name)
-	cfg.BundleOrder, cfg.LeanGenesis = order, c.Bool(leanGenesisFlag.Name)
+	cfg.Order, cfg.BundleOrder, cfg.BundleShare, cfg.LeanGenesis = fills, order, share, c.Bool(leanGenesisFlag.Name)
 	out := c.App.Writer
 	fmt.Fprintln(out, "starting L1, execution clients, op-node, batchers and proposer; data in "+cfg.Dir)
 	return run(c.Context, cfg, func(ctx context.Context, d *devnet.Devnet) error {

@@ -32,7 +32,10 @@ type Config struct {
 	// Agreement checks records that have one. The others are from an operator that is alone.
 	Agreement Agreement
 	// Rule is the order of fills. If it is nil, their order is not checked.
+	// In the slots of a set at protocol version 3, the ledger's parameters replace any other Rule, and Auction.
 	Rule Rule
+	// PriorityAccounts are those of a Priority that replaces Rule.
+	PriorityAccounts map[common.Address]bool
 	// Auction says that the operators have agreed on auctions for bundles.
 	Auction bool
 	// Seen is when the auditing operator saw transactions and bundles. It may be nil.
@@ -76,6 +79,9 @@ type auditor struct {
 	leaders map[common.Address]*Leader
 	heads   map[sequence.ChainID]common.Hash // the last block of each chain that the audit has seen
 
+	rule    Rule // of the slot's fills; nil: they are not checked
+	auction bool // of its bundles
+
 	lastSubblock common.Hash // of the previous record; zero if there is none
 	lastHeight   uint64      // of that subblock; 0 if not known
 }
@@ -108,12 +114,13 @@ func (a *auditor) slot(r *ledger.Record) error {
 		return nil
 	}
 	a.report.slot(r.Slot())
+	a.followOrdering(r, heights[0].Params)
 	at := func(subblock int) location { return location{r.Slot(), subblock, heights[subblock]} }
 	a.parent(at(0), r.Subblocks[0].Parent)
 	for i, sub := range r.Subblocks {
 		a.subblock(at(i), sub, len(r.Agreement) > 0)
 	}
-	if a.cfg.Auction {
+	if a.auction {
 		a.auctions(r, at)
 	}
 	for i := range r.Subblocks[0].Openings {

@@ -198,7 +198,7 @@ func (b *blockAudit) fill(at location, before, txs []Tx) {
 	l.Fills++
 	l.Transactions += uint64(len(txs))
 	l.Arrival.add(inverted(txs, b.cfg.Tolerance))
-	if b.cfg.Rule == nil {
+	if b.rule == nil {
 		return
 	}
 	f := &Fill{Chain: b.opening.Chain, Txs: txs, Before: maps.Clone(b.deposited)}
@@ -212,12 +212,12 @@ func (b *blockAudit) fill(at location, before, txs []Tx) {
 			}
 		}
 	}
-	found := b.cfg.Rule.Check(f)
+	found := b.rule.Check(f)
 	l.OutOfOrder += uint64(len(found))
-	if len(found) > 0 && b.cfg.Rule.Proves() {
+	if len(found) > 0 && b.rule.Proves() {
 		d := found[0]
 		b.wrong(at.subblock, KindOrder, "%d of %d transactions of the fill are not in the order %s: %s of %s comes before %s of %s, and %s",
-			len(found), len(txs), b.cfg.Rule.Name(), d.Tx.Hash, d.Tx.From, d.Before.Hash, d.Before.From, d.Reason)
+			len(found), len(txs), b.rule.Name(), d.Tx.Hash, d.Tx.From, d.Before.Hash, d.Before.From, d.Reason)
 	}
 }
 

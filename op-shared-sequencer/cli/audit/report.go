@@ -50,8 +50,10 @@ type Report struct {
 	Slots        uint64        `json:"slots"`
 	Subblocks    uint64        `json:"subblocks"`
 	Transactions uint64        `json:"transactions"` // without deposits
-	Order        string        `json:"order"`        // rule for fills; empty: it was not checked
+	Order        string        `json:"order"`        // rule for fills, or several with / between; empty: it was not checked
 	ToleranceMs  int64         `json:"toleranceMs"`
+	// Orderings are those of the slots of a set at protocol version 3.
+	Orderings []Ordering `json:"orderings"`
 
 	Leaders []*Leader `json:"leaders"` // the one with the most subblocks first
 	// Patterns are the first maxListed that have the shape of a sandwich. Many are harmless.
@@ -146,9 +148,7 @@ func newReport(cfg Config) *Report {
 	r.Contradictions = cfg.audited()
 	r.Emptied = []Emptied{}
 	r.Encrypted.Bundles = []*Envelope{}
-	if cfg.Rule != nil {
-		r.Order = cfg.Rule.Name()
-	}
+	r.Orderings = []Ordering{}
 	return r
 }
 
@@ -190,6 +190,7 @@ const shown = 20
 func (r *Report) Write(w io.Writer) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "slots %d to %d: %d slots, %d subblocks, %d transactions\n", r.From, r.To, r.Slots, r.Subblocks, r.Transactions)
+	r.writeOrderings(&b)
 	r.writeViolations(&b)
 	r.writeContradictions(&b)
 	r.writeEmptied(&b)

@@ -29,8 +29,8 @@ var (
 	auditSetFlag   = &cli.PathFlag{Name: "operators", Usage: "Genesis file of the set. Without it the audit takes the set from the ledger.", TakesFile: true, EnvVars: envVars("operators")}
 	fromFlag       = &cli.Uint64Flag{Name: "from", Usage: "First slot, in Unix seconds. 0: the ledger's first.", EnvVars: envVars("from")}
 	toFlag         = &cli.Uint64Flag{Name: "to", Usage: "Last slot, in Unix seconds. 0: the ledger's last.", EnvVars: envVars("to")}
-	orderFlag      = &cli.StringFlag{Name: "order", Usage: "The order that the operators have agreed on for fills: priority, fcfs (needs --arrivals), or none to skip this check.", Value: string(engine.Priority), EnvVars: envVars("order")}
-	auctionFlag    = &cli.StringFlag{Name: "bundles-order", Usage: "The order that the operators have agreed on for bundles: arrival, or auction to list those that ran before one that paid more.", Value: string(builder.Arrival), EnvVars: envVars("bundles-order")}
+	orderFlag      = &cli.StringFlag{Name: "order", Usage: "The order of fills, for slots of a solo operator or before protocol version 3: priority or fcfs (needs --arrivals). The ledger has that of other slots. none skips this check in all.", Value: string(engine.Priority), EnvVars: envVars("order")}
+	auctionFlag    = &cli.StringFlag{Name: "bundles-order", Usage: "The order of bundles, for slots of a solo operator or before protocol version 3: arrival, or auction to list those that ran before one that paid more.", Value: string(builder.Arrival), EnvVars: envVars("bundles-order")}
 	prioFlag       = &cli.StringSliceFlag{Name: "priority-accounts", Usage: "Accounts that come first in the order priority (repeatable or comma-separated): --txpool.locals of the operators' op-geths.", EnvVars: envVars("priority-accounts")}
 	arrivalsInFlag = &cli.StringSliceFlag{Name: "arrivals", Usage: "File of arrivals, by the command arrivals or op-node's --shared-sequencer.arrivals (repeatable or comma-separated).", EnvVars: envVars("arrivals")}
 	toleranceFlag  = &cli.DurationFlag{Name: "tolerance", Usage: "Two transactions that arrived this close to each other may have arrived in the other order elsewhere.", Value: 500 * time.Millisecond, EnvVars: envVars("tolerance")}
@@ -94,7 +94,7 @@ func (a *app) audit(c *cli.Context) error {
 func auditConfig(c *cli.Context) (*audit.Config, error) {
 	cfg := &audit.Config{
 		From: sequence.Slot(c.Uint64(fromFlag.Name)), To: sequence.Slot(c.Uint64(toFlag.Name)),
-		Seen: audit.Seen{}, Tolerance: c.Duration(toleranceFlag.Name),
+		Seen: audit.Seen{}, Tolerance: c.Duration(toleranceFlag.Name), PriorityAccounts: map[common.Address]bool{},
 	}
 	if cfg.To != 0 && cfg.To < cfg.From {
 		return nil, usageError("--%s: %d: expected none before --%s, %d", toFlag.Name, cfg.To, fromFlag.Name, cfg.From)
@@ -107,8 +107,15 @@ func auditConfig(c *cli.Context) (*audit.Config, error) {
 		return nil, usageError("--%s: %w", auctionFlag.Name, err)
 	}
 	cfg.Auction = order == builder.Auction
+	for _, text := range c.StringSlice(prioFlag.Name) {
+		address, err := input.ParseAddress(text)
+		if err != nil {
+			return nil, usageError("--%s: %w", prioFlag.Name, err)
+		}
+		cfg.PriorityAccounts[address] = true
+	}
 	var err error
-	if cfg.Rule, err = auditRule(c, cfg.Tolerance); err != nil {
+	if cfg.Rule, err = auditRule(c, cfg); err != nil {
 		return nil, err
 	}
 	var genesis *operators.Genesis
@@ -127,23 +134,15 @@ func auditConfig(c *cli.Context) (*audit.Config, error) {
 }
 
 // auditRule returns the rule for fills, or nil if they are not checked.
-func auditRule(c *cli.Context, tolerance time.Duration) (audit.Rule, error) {
-	accounts := map[common.Address]bool{}
-	for _, text := range c.StringSlice(prioFlag.Name) {
-		address, err := input.ParseAddress(text)
-		if err != nil {
-			return nil, usageError("--%s: %w", prioFlag.Name, err)
-		}
-		accounts[address] = true
-	}
+func auditRule(c *cli.Context, cfg *audit.Config) (audit.Rule, error) {
 	switch order := c.String(orderFlag.Name); order {
 	case string(engine.Priority):
-		return audit.Priority{Accounts: accounts}, nil
+		return audit.Priority{Accounts: cfg.PriorityAccounts}, nil
 	case string(engine.FCFS):
 		if len(c.StringSlice(arrivalsInFlag.Name)) == 0 {
 			return nil, usageError("--%s: %s: which transaction came first is only known from --%s", orderFlag.Name, order, arrivalsInFlag.Name)
 		}
-		return audit.FCFS{Tolerance: tolerance}, nil
+		return audit.FCFS{Tolerance: cfg.Tolerance}, nil
 	case noOrder:
 		return nil, nil
 	default:

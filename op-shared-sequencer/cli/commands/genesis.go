@@ -88,7 +88,7 @@ func (a *app) makeGenesis(c *cli.Context) error {
 		fmt.Fprintf(a.Out, "  %s  power %d  %s\n", o.Address, o.Power, o.Name)
 	}
 	if g.Params.Agreed() {
-		fmt.Fprintf(a.Out, "Its parameters, which replace op-node's flags of the same names (--%s sets them):\n  %s\n", paramFlag.Name, g.Params.InForce())
+		fmt.Fprintf(a.Out, "Its parameters, which replace op-node's flags of the same names (--%s sets them):\n  %s\n", paramFlag.Name, g.Params.InForce().WithDefaults())
 	}
 	return nil
 }

@@ -83,7 +83,7 @@ func (a *app) proposeChange(c *cli.Context) error {
 			return callError(err)
 		}
 		if change.Kind == operators.Amend {
-			if change.Amendment, err = amend(ctx, client, status.Chains, c.Args().Tail(), c.Bool(forceVersionFlag.Name)); err != nil {
+			if change.Amendment, err = amend(ctx, client, status, c.Args().Tail(), c.Bool(forceVersionFlag.Name)); err != nil {
 				return err
 			}
 		}
@@ -194,6 +194,9 @@ func waitingChange(ctx context.Context, client *rpc.Client, id common.Hash) (*op
 func (a *app) submit(ctx context.Context, c *cli.Context, client *rpc.Client, key *ecdsa.PrivateKey, change operators.Change) error {
 	setID, err := setID(ctx, c, client)
 	if err != nil {
+		return err
+	}
+	if err := a.warnOfOrdering(ctx, client, change.Amendment.Params); err != nil {
 		return err
 	}
 	signed, err := operators.SignChange(setID, change, key)

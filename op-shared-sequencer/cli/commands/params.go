@@ -67,18 +67,21 @@ func askProtocol(ctx context.Context, operator *rpc.Client) (*client.Protocol, e
 }
 
 // amend returns the amendment that applies assignments to the parameters that an operator follows.
-func amend(ctx context.Context, operator *rpc.Client, chains []client.ChainStatus, assignments []string, force bool) (operators.Amendment, error) {
+func amend(ctx context.Context, operator *rpc.Client, status *client.Status, assignments []string, force bool) (operators.Amendment, error) {
 	now, err := askProtocol(ctx, operator)
 	if err != nil {
 		return operators.Amendment{}, err
 	}
 	p, err := protocol.ParamsOf(now.Parameters)
 	known := p.Synchronous() // one that has left must not hold up other amendments
-	for _, c := range chains {
+	for _, c := range status.Chains {
 		known = append(known, uint64(c.ChainID))
 	}
 	if err == nil {
 		p, err = p.With(assignments...)
+	}
+	if err == nil && uint64(now.Version) < protocol.V3 && p.Version >= protocol.V3 && status.Ordering != nil {
+		p, err = p.WithOrdering(orderingOf(status.Ordering)).With(assignments...) // the flags become parameters
 	}
 	if err == nil && !p.Agreed() && uint64(now.Version) == protocol.V1 {
 		err = fmt.Errorf("the set is at protocol version 1, which takes its parameters from flags: add version=%d", protocol.Highest())
@@ -93,6 +96,28 @@ func amend(ctx context.Context, operator *rpc.Client, chains []client.ChainStatu
 		return operators.Amendment{}, usageError("params: %w", err)
 	}
 	return operators.Amendment{Revision: uint64(now.Revision) + 1, Params: p, Force: force}, nil
+}
+
+func orderingOf(o *client.Ordering) protocol.Ordering {
+	return protocol.Ordering{Order: o.Order, BundleOrder: o.BundleOrder, BundleShare: uint64(o.BundleShare)}
+}
+
+// warnOfOrdering tells an operator which of its flags the parameters would override. Their proposer knew only its own.
+func (a *app) warnOfOrdering(ctx context.Context, operator *rpc.Client, p protocol.Params) error {
+	if p.Version < protocol.V3 {
+		return nil
+	}
+	status, err := operator.Status(ctx)
+	if err != nil {
+		return callError(err)
+	}
+	next := p.Ordering().Settings()
+	if status.Ordering == nil {
+		fmt.Fprintf(a.Err, "warning: the amendment has %s, and this op-node is too old to tell its flags of those names: compare them yourself\n", next)
+	} else if lost := orderingOf(status.Ordering).Settings().Differing(next); len(lost) > 0 && !status.Ordering.Agreed {
+		fmt.Fprintf(a.Err, "warning: the amendment overrides this operator's flags with %s: to keep their values, propose params version=%d %s\n", next.Differing(lost), p.Version, lost)
+	}
+	return nil
 }
 
 // waitingAmendment returns the amendment with an ID as the RPC describes it, nil if none waits.

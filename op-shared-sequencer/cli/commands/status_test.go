@@ -16,6 +16,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/overview"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -282,10 +283,12 @@ func TestStatusTroubles(t *testing.T) {
 func TestStatusAlone(t *testing.T) {
 	o := good()
 	o.status.Agreement, o.set = nil, nil
+	o.status.Ordering = &client.Ordering{Order: "fcfs", BundleOrder: "auction", BundleShare: 30}
 	url := o.serve(t)
 	out := run(t, "status", "--rpc", url, "--node-rpc", "").ok(t)
 	require.Contains(t, out, "healthy")
 	require.NotContains(t, out, "OPERATOR")
+	require.Contains(t, out, "transactions by fcfs, bundles by auction and first in 30% of a block (this operator's flags)")
 	require.Contains(t, run(t, "leaders", "--rpc", url).ok(t), "alone")
 }
 

@@ -52,6 +52,8 @@ type Overview struct {
 	Protocol *client.Protocol `json:"protocol,omitempty"`
 	// Registry is the result of sharedseq_registry, without the certificate. It is absent if the set has none.
 	Registry *client.Registry `json:"registry,omitempty"`
+	// Ordering is that of sharedseq_status. It is absent if the operator runs an earlier release.
+	Ordering *client.Ordering `json:"ordering,omitempty"`
 }
 
 // Turn is the turn of a leader at a height.
@@ -143,7 +145,7 @@ func (t *Taker) Take(ctx context.Context) (*Overview, error) {
 	now := t.Now()
 	o := &Overview{
 		Time: now.UTC(), Problems: []Problem{}, Slot: uint64(status.Slot), Leads: status.Leader, Next: []Turn{},
-		Chains: make([]Chain, len(status.Chains)), Failsafe: status.Failsafe, Troubles: []Trouble{}, Protocol: rules, Registry: registry,
+		Chains: make([]Chain, len(status.Chains)), Failsafe: status.Failsafe, Troubles: []Trouble{}, Protocol: rules, Registry: registry, Ordering: status.Ordering,
 		Bundles: Bundles{
 			Pending: uint64(status.Bundles.Pending), PendingBytes: uint64(status.Bundles.PendingBytes), Executed: uint64(status.Bundles.Executed),
 			Undone: uint64(status.Bundles.Undone), Ended: uint64(status.Bundles.Ended),

@@ -36,6 +36,14 @@ func (o *Overview) judgeProtocol() {
 	}
 }
 
+func writeOrdering(b *strings.Builder, o *client.Ordering) {
+	source := "this operator's flags"
+	if o.Agreed {
+		source = "agreed"
+	}
+	fmt.Fprintf(b, "order    transactions by %s, bundles by %s and first in %d%% of a block (%s)\n", o.Order, o.BundleOrder, o.BundleShare, source)
+}
+
 func writeProtocol(b *strings.Builder, p *client.Protocol) {
 	fmt.Fprintf(b, "protocol version %d, %s subblocks per slot\n", p.Version, p.Parameters["subblocks-per-slot"])
 	if list := p.Parameters[protocol.SyncChains]; list != "" {
@@ -73,7 +81,8 @@ func Release(program string, newest uint64) string {
 // changed lists the parameters that an amendment changes.
 func changed(before, after map[string]string) string {
 	var list []string
-	for name, value := range after {
+	before = protocol.SettingsOf(before).WithDefaults().Map()
+	for name, value := range protocol.SettingsOf(after).WithDefaults().Map() {
 		if before[name] != value {
 			list = append(list, name+"="+value)
 		}

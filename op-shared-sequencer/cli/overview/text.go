@@ -26,6 +26,9 @@ func (o *Overview) Write(out io.Writer, s Style) error {
 	o.writeSlots(&b)
 	fmt.Fprintf(&b, "bundles  %d pending (%d bytes), %d executed and not safe yet, %d undone, %d ended\n",
 		o.Bundles.Pending, o.Bundles.PendingBytes, o.Bundles.Executed, o.Bundles.Undone, o.Bundles.Ended)
+	if o.Ordering != nil {
+		writeOrdering(&b, o.Ordering)
+	}
 	if o.Protocol != nil {
 		writeProtocol(&b, o.Protocol)
 	}

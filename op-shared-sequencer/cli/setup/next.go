@@ -7,6 +7,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/envfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/card"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/installed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
 // explainExchange says how operators that have their keys become a set.
@@ -31,6 +32,11 @@ func (r *run) paramFlags() (text string) {
 	}
 	if r.SyncChains != "" {
 		text += " --param sync-chains=" + r.SyncChains
+	}
+	for _, usual := range protocol.Default().Ordering().Settings() { // from the settings with which it has sequenced so far
+		if value := r.nodeValue("shared-sequencer." + usual.Name); value != "" && value != usual.Value {
+			text += " --param " + usual.Name + "=" + envfile.Quote(value)
+		}
 	}
 	return text
 }

@@ -25,6 +25,7 @@ type Height struct {
 	Voted, Power uint64
 	Unproven     string
 	Wrong        []error
+	Params       protocol.Params
 }
 
 // Auditor checks the agreement of slots, in the order of a ledger. If a ledger does not begin with the
@@ -95,9 +96,24 @@ func (a *Auditor) Slot(subs []*sequence.Subblock, agreement []byte) ([]Height, e
 		end.Wrong = append(end.Wrong, before.differs(after)...)
 	}
 	end.Wrong = append(end.Wrong, after.contradicts(proofs[len(proofs)-1], subs[len(subs)-1])...)
+	params := a.params(first, after, proofs[len(proofs)-1])
+	for i := range heights {
+		heights[i].Params = params
+	}
 	a.connect(heights, !slices.Contains(proofs, nil))
 	a.state = after
 	return heights, nil
+}
+
+// params returns those under which a slot was built. The state after it has others only if its last height ratifies them.
+func (a *Auditor) params(first uint64, after *State, last *Proof) protocol.Params {
+	switch {
+	case a.known(first):
+		return a.before(first).Set.Params()
+	case last != nil && last.Ratification == nil:
+		return after.Set.Params()
+	}
+	return protocol.Params{}
 }
 
 // before returns the state after the slots so far, nil if it is not known.

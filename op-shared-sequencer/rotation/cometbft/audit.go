@@ -8,6 +8,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -25,6 +26,8 @@ type Height struct {
 	Unproven string
 	// Wrong lists what is not valid.
 	Wrong []error
+	// Params were in force. They are zero if the ledger does not show them.
+	Params protocol.Params
 }
 
 // Auditor checks the agreement of slots, in the order of a ledger. If a ledger does not begin with the

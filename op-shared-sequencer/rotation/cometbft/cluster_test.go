@@ -304,6 +304,7 @@ func (c *cluster) same() {
 func (c *cluster) audit(name string, led *memLedger) {
 	c.t.Helper()
 	a := NewAuditor(c.genesis)
+	params := operators.NewSet(c.genesis).Params()
 	for i, slot := range led.slots {
 		heights, err := a.Slot(slot, led.agreed[i])
 		require.NoError(c.t, err)
@@ -312,8 +313,20 @@ func (c *cluster) audit(name string, led *memLedger) {
 			require.Empty(c.t, h.Unproven, "%s: height %d", name, h.Height)
 			require.Equal(c.t, i*len(slot)+j+1, int(h.Height))
 			require.Equal(c.t, leaderOf(slot[j]), h.Leader)
+			require.Equal(c.t, params, h.Params)
 			require.Greater(c.t, 3*h.Voted, 2*h.Power)
 		}
+		after, err := DecodeAgreement(led.agreed[i])
+		require.NoError(c.t, err)
+		if params != after.Set.Params() || i == 1 { // as the first slot of a ledger, it shows its parameters unless it changes them
+			heights, err = NewAuditor(nil).Slot(slot, led.agreed[i])
+			require.NoError(c.t, err)
+			if params != after.Set.Params() {
+				params = protocol.Params{}
+			}
+			require.Equal(c.t, params, heights[0].Params)
+		}
+		params = after.Set.Params()
 	}
 }
 

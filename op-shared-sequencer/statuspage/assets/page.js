@@ -557,6 +557,10 @@ function secrecy({ off, epoch, holders, readers }) {
   return `${taken} It takes ${readers} of ${holders} operators to read one. Together they can do so before it has its place, and nobody would see it.`;
 }
 
+function precedence({ order, bundleOrder, bundleShare, agreed }) {
+  return `${agreed ? "The set" : "This operator"} orders bundles by ${bundleOrder}, and transactions by ${order === "fcfs" ? "arrival" : "tip"}. Bundles go first in ${Number(bundleShare)}% of a block.`;
+}
+
 const drawn = {};
 function once(id, key, make) {
   if (drawn[id] === key) return;
@@ -576,6 +580,7 @@ function drawLists() {
   )) : [h("p", { class: "none" }, "None.")]);
   const bundles = [...S.bundles.values()].reverse();
   $("bundles-count").textContent = S.status?.pending ? `${S.status.pending} waiting` : "";
+  if (S.status?.ordering) once("ordering", JSON.stringify(S.status.ordering), () => [precedence(S.status.ordering)]);
   if (S.status) once("encryption", JSON.stringify(S.status.encryption), () => [secrecy(S.status.encryption)]);
   once("bundles", JSON.stringify(bundles), () => bundles.length ? [bundleTable(bundles, true)] : [h("p", { class: "none" }, "None yet.")]);
 }

@@ -208,6 +208,7 @@ export type RpcStatus = {
   leader: boolean
   pendingBundles: Hex
   slotSeconds?: Hex
+  ordering?: { order: 'priority' | 'fcfs'; bundleOrder: 'arrival' | 'auction'; bundleShare: Hex; agreed: boolean }
   bundles: { pending: Hex; pendingBytes: Hex; executed: Hex; undone: Hex; ended: Hex }
   chains: {
     chainId: Hex
@@ -652,6 +653,7 @@ export function fromRpcStatus(s: RpcStatus): SharedSequencerStatus {
     leader: s.leader,
     pendingBundles: Number(s.pendingBundles),
     ...(s.slotSeconds && { slotSeconds: Number(s.slotSeconds) }),
+    ...(s.ordering && { ordering: { ...s.ordering, bundleShare: Number(s.ordering.bundleShare) } }),
     bundles: {
       pending: Number(s.bundles.pending),
       pendingBytes: Number(s.bundles.pendingBytes),

@@ -496,6 +496,11 @@ export type SharedSequencerStatus = {
   pendingBundles: number
   /** Between two slots. Absent if the node is older. */
   slotSeconds?: number | undefined
+  /**
+   * Who gets room first. Bundles and relays go before plain transactions in `bundleShare` percent of a block. Unless it is `agreed`,
+   * other leaders may differ. Absent if the node is older.
+   */
+  ordering?: { order: 'priority' | 'fcfs'; bundleOrder: 'arrival' | 'auction'; bundleShare: number; agreed: boolean } | undefined
   /** How many bundles of each state this operator knows; `ended` are those that are remembered. */
   bundles: { pending: number; pendingBytes: number; executed: number; undone: number; ended: number }
   chains: ChainStatus[]

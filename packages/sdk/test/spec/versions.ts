@@ -8,6 +8,9 @@ export type Params = Record<'Version' | 'Subblocks' | 'SubblockBytes' | 'Subbloc
   SyncChains?: Hex
   Registry?: Hex
   RegistryVersion?: bigint
+  Order?: Hex
+  BundleOrder?: Hex
+  BundleShare?: bigint
 }
 export type Amendment = { Revision: bigint; Params: Params; Force: boolean }
 
@@ -19,6 +22,9 @@ export function inRange(p: Params | undefined): void {
   must('P', within(p.SubblockBytes, 2 ** 23, 2 ** 24) && within(p.SubblockItems, 2 ** 18, 2 ** 19))
   must('P', within(p.SlotBytes, p.SubblockBytes, 48 * 2 ** 20))
   must('P', !p.RegistryVersion || (p.RegistryVersion === 2n && p.Version >= 3n && p.Registry))
+  const [order, bundleOrder, share] = [hexToString(p.Order ?? '0x'), hexToString(p.BundleOrder ?? '0x'), p.BundleShare ?? 0n]
+  must('P', ['', 'fcfs'].includes(order) && ['', 'auction'].includes(bundleOrder) && share <= 100n && share !== 50n)
+  must('P', p.Version >= 3n || !(order || bundleOrder || share))
   if (!p.SyncChains) return
   const list = hexToString(p.SyncChains)
   must('P', size(p.SyncChains) <= 128 && /^[1-9]\d*(,[1-9]\d*)*$/.test(list))
