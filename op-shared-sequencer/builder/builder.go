@@ -24,6 +24,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/backlog"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -204,9 +205,6 @@ type Ordering struct {
 	Share uint64
 }
 
-// defaultShare is that of a Config without one.
-const defaultShare = 50
-
 // Times says when the parts of a slot are built.
 type Times struct {
 	Fill time.Time     // when the fills begin; bundles run before and after them
@@ -336,7 +334,7 @@ func (b *Builder) Build(ctx context.Context, task Task) (*Order, error) {
 }
 
 func (b *Builder) ordering(t *Task) *Ordering {
-	return cmp.Or(t.Ordering, &Ordering{Fills: b.Fills, Bundles: b.BundleOrder, Share: cmp.Or(b.Share, defaultShare)})
+	return cmp.Or(t.Ordering, &Ordering{Fills: b.Fills, Bundles: b.BundleOrder, Share: cmp.Or(b.Share, protocol.DefaultBundleShare)})
 }
 
 // add adds steps at the end of the order, with the results of each.
