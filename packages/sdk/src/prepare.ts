@@ -7,13 +7,14 @@ import { BundleFormError } from './errors.js'
 import { onlyKnown } from './input.js'
 import { digestOf, type Marking, withMark } from './marks.js'
 import { Nonces, useOf, usesOf } from './nonces.js'
-import { max } from './tips.js'
 import type { BundleItem } from './types.js'
 import { type Item, isUnsigned, type UnsignedAuthorization, type UnsignedItem } from './unsigned.js'
 
 /** Fees of a transaction, in wei per gas. */
 type Fees = { maxFeePerGas: bigint; maxPriorityFeePerGas: bigint }
 export type Prepared = Fees & { item: UnsignedItem; nonce: number; authorizationList: SignedAuthorization[] }
+
+export const max = (a: bigint, b: bigint) => (a > b ? a : b)
 
 /** Finds the client of a chain. Error: `BundleFormError`. */
 export type ClientOf = (chainId: number) => Client

@@ -5,11 +5,11 @@ import { BundleFormError, BundleSimulationError, SequencerUnavailableError } fro
 import { GasLimits } from './gas.js'
 import { wholeNumber } from './input.js'
 import { type Marking, markGas, marksVersion, type Unmarked, unmarkedOf } from './marks.js'
-import { clientsById, prepare, signAll } from './prepare.js'
+import { clientsById, max, prepare, signAll } from './prepare.js'
 import { ownedTerms, type Payer, paidBy, payerOf } from './rebate.js'
 import { signReplacement } from './replacement.js'
 import { request } from './rpc.js'
-import { costsOf, guessGas, hasOpenFees, max, withFeesFor } from './tips.js'
+import { costsOf, guessGas, hasOpenFees, withFeesFor } from './tips.js'
 import type { Bundle, BundleItem, BundleOptions, RelayItem, Simulation, TransactionItem } from './types.js'
 import { type Item, isUnsigned, itemsOf, type UnsignedItem } from './unsigned.js'
 

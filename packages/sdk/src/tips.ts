@@ -1,12 +1,10 @@
 // Priority fees that pay for more than their own transaction.
 import type { Tips } from './actions.js'
-import type { Prepared } from './prepare.js'
+import { max, type Prepared } from './prepare.js'
 import type { BundleItem } from './types.js'
 
 type Items = (Prepared | BundleItem)[]
 type Used = readonly { item: number; gasUsed: bigint }[]
-
-export const max = (a: bigint, b: bigint) => (a > b ? a : b)
 
 /** Tells items whose fees are left to the SDK. */
 export const hasOpenFees = (p: Prepared | BundleItem): p is Prepared =>

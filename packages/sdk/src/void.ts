@@ -3,7 +3,6 @@ import { estimateFeesPerGas, getTransactionCount, sendRawTransaction, waitForTra
 import { chainIdOf } from './bundle.js'
 import { accountKey, type Use, usesOf } from './nonces.js'
 import { clientsById } from './prepare.js'
-import { max } from './tips.js'
 import type { Bundle } from './types.js'
 
 export type VoidBundleParameters = {
@@ -114,6 +113,7 @@ async function useUp(
   // The fees around an authorization may be a stranger's choice, and there is nothing to outbid.
   const signed = authorization ? undefined : parseTransaction(transaction)
   const fees = await estimateFeesPerGas(client)
+  const max = (a: bigint, b: bigint) => (a > b ? a : b)
   const serializedTransaction = await account.signTransaction({
     type: 'eip1559',
     chainId,
