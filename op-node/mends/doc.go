@@ -17,4 +17,5 @@
 //   - Span batches are accepted that Lagoon's rules refuse (mended).
 //   - Answers over WebSocket have a limit that receipts of a block can exceed (mended).
 //   - The verifier's results and logs grow for ever (mended).
+//   - A cycle of messages has the blocks replaced that it only depends on (mended).
 package mends

@@ -207,27 +207,6 @@ func TestAgainstUpstream(t *testing.T) {
 	}
 }
 
-// ahead says whether the transaction executes a message of this timestamp that is not
-// earlier. Upstream's check for cycles then invalidates not only the block but also those
-// that earlier messages of its chain depend on, although nothing is wrong with them:
-// TestOrderAgainstUpstream has the cases that can be compared.
-func (w *world) ahead(t *worldTx) bool {
-	for i, m := range t.messages {
-		from := w.chain(m.Identifier.ChainID)
-		if from == nil || from.open == nil || m.Identifier.Timestamp != w.slot {
-			continue
-		}
-		n := len(from.open.logs)
-		if from == t.chain {
-			n += i
-		}
-		if int(m.Identifier.LogIndex) >= n {
-			return true
-		}
-	}
-	return false
-}
-
 // judgedSlot builds a slot, may force a bad transaction into it, and says which chains'
 // blocks the executor refuses for it.
 func (r *run) judgedSlot(j *judge) map[chainID]bool {
@@ -240,7 +219,7 @@ func (r *run) judgedSlot(j *judge) map[chainID]bool {
 			order = append(order, tx)
 		}
 	}
-	if tx := w.makeTx(r.d, 80); tx != nil && w.slot >= w.activation && w.chance(r.d, 50) && !w.ahead(tx) {
+	if tx := w.makeTx(r.d, 80); tx != nil && w.slot >= w.activation && w.chance(r.d, 50) {
 		_, broken := w.judge(tx)
 		if !slices.Equal(broken, []executor.Rule{executor.RuleDeclared}) {
 			if !r.apply(slot, tx) {
@@ -339,7 +318,7 @@ var orderCases = map[string]orderCase{
 			sent := plain(0, "x")
 			onA := executing(1, identify(901, a, sent))
 			return []*types.Log{sent, onA}, []*types.Log{executing(0, identify(901, a, onA)), executing(1, identify(903, b, plain(1, "x")))}
-		}, []chainID{901, 903}, false,
+		}, []chainID{903}, false,
 	},
 	"undecodable": {
 		func(a, _ eth.BlockRef) ([]*types.Log, []*types.Log) {
