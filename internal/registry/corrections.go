@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/ethereum-optimism/optimism/op-core/superchain"
+	"github.com/ethereum/go-ethereum/params"
 )
 
 // correction is what a chain has scheduled since June 2026, the age of the registry in op-geth's module.
@@ -51,4 +52,17 @@ func corrected(c superchain.ChainConfig) *superchain.ChainConfig {
 		}
 	}
 	return &c
+}
+
+// amsterdamSepolia is from eth-clients/sepolia. Blobs keep BPO2's prices.
+const amsterdamSepolia uint64 = 1791294816
+
+// CorrectedL1 adds what an L1 has scheduled since op-geth's module, to a copy. The config's own values win.
+func CorrectedL1(c *params.ChainConfig) *params.ChainConfig {
+	if c.ChainID.Cmp(params.SepoliaChainConfig.ChainID) != 0 || c.AmsterdamTime != nil {
+		return c
+	}
+	newer := *c
+	newer.AmsterdamTime = new(amsterdamSepolia)
+	return &newer
 }

@@ -18,12 +18,13 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	snflags "github.com/ethereum-optimism/optimism/op-supernode/flags"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/registry"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 )
 
 // readNodes reads a virtual op-node's configuration for every chain of the host. The
 // results are those of op-supernode's own command for the same arguments, with these
-// exceptions: see virtualArgs, withRegistry and takeL1Config, and chains for which sequenced returns true
+// exceptions: see virtualArgs, withRegistry, takeL1Config and CorrectedL1, and chains for which sequenced returns true
 // have their sequencer enabled, whatever vn.all says.
 func (c *Config) readNodes(ctx *cli.Context, sequenced func(id uint64) bool, l log.Logger) (errs []error) {
 	host := c.Host
@@ -36,7 +37,7 @@ func (c *Config) readNodes(ctx *cli.Context, sequenced func(id uint64) bool, l l
 	defer func() { errs = append(files.named(errs), join(files.close())...) }()
 	var shared depset.DependencySet
 	if host.DependencySetPath != "" {
-		path, err := files.path(host.DependencySetPath, true)
+		path, err := files.path(host.DependencySetPath, decimalChains)
 		if err == nil {
 			shared, err = (&depset.JSONDependencySetLoader{Path: path}).LoadDependencySet()
 		}
@@ -110,6 +111,7 @@ func (r *review) read(files *texts, shared depset.DependencySet, l log.Logger) e
 		r.node.DependencySet = shared
 	}
 	r.takeL1Config(l)
+	r.node.L1ChainConfig = registry.CorrectedL1(r.node.L1ChainConfig)
 	return r.rollupFile()
 }
 

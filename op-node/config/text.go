@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -27,8 +28,13 @@ var textFlags = []string{
 	opnodeflags.InteropDependencySet.Name, opnodeflags.P2PPrivPathName,
 }
 
-// texts lets upstream read files that it would refuse: those with a byte-order mark, and dependency sets with
-// chain IDs in hex. Until close, the flags of such files name copies in a form that upstream reads.
+// rewrites has, by flag, what makes a file readable for upstream. Each returns nil for a text that it leaves as it is.
+var rewrites = map[string]func([]byte) []byte{
+	opnodeflags.InteropDependencySet.Name: decimalChains, opnodeflags.L1ChainConfig.Name: withoutIdleKeys,
+}
+
+// texts lets upstream read files that it would refuse: those with a byte-order mark, and those that rewrites
+// changes. Until close, the flags of such files name copies in a form that upstream reads.
 type texts struct {
 	ctx    *cli.Context
 	dir    string
@@ -44,11 +50,12 @@ func (t *texts) readable(chains []uint64) (errs []error) {
 	}
 	for _, prefix := range prefixes {
 		for _, name := range textFlags {
+			rewrite := rewrites[name]
 			if name = prefix + name; !t.ctx.IsSet(name) {
 				continue
 			}
 			given := t.ctx.Path(name)
-			path, err := t.path(given, strings.HasSuffix(name, opnodeflags.InteropDependencySet.Name))
+			path, err := t.path(given, rewrite)
 			if err == nil && path != given {
 				t.given[name] = given
 				err = t.ctx.Set(name, path)
@@ -63,7 +70,7 @@ func (t *texts) readable(chains []uint64) (errs []error) {
 
 // path returns the path of the file, or that of a copy if one is needed. It does not report files that cannot
 // be read; upstream does when it reads them.
-func (t *texts) path(path string, dependencies bool) (string, error) {
+func (t *texts) path(path string, rewrite func([]byte) []byte) (string, error) {
 	info, err := os.Stat(path)
 	if err != nil || !info.Mode().IsRegular() || info.Size() > maxTextFile {
 		return path, nil //nolint:nilerr // see above
@@ -76,9 +83,9 @@ func (t *texts) path(path string, dependencies bool) (string, error) {
 		return path, nil //nolint:nilerr // see above
 	}
 	changed := int64(len(text)) != info.Size()
-	if dependencies {
-		if set := decimalChains(text); set != nil {
-			text, changed = set, true
+	if rewrite != nil {
+		if other := rewrite(text); other != nil {
+			text, changed = other, true
 		}
 	}
 	if !changed {
@@ -138,6 +145,28 @@ func decimalChains(text []byte) []byte {
 	}
 	text, err = json.Marshal(set)
 	if err != nil {
+		return nil
+	}
+	return text
+}
+
+// withoutIdleKeys takes an L1's config or genesis file, and drops the keys that geth does not have and that mean nothing
+// to derivation. Upstream still refuses other unknown keys: they may be forks, or misspelt.
+func withoutIdleKeys(text []byte) []byte {
+	var genesis struct{ Config json.RawMessage }
+	if json.Unmarshal(text, &genesis) == nil && genesis.Config != nil {
+		text = genesis.Config
+	}
+	var config map[string]json.RawMessage
+	if json.Unmarshal(text, &config) != nil {
+		return nil
+	}
+	before := len(config)
+	maps.DeleteFunc(config, func(key string, _ json.RawMessage) bool {
+		return key == "terminalTotalDifficultyPassed" || key == "eip150Hash" || strings.HasSuffix(key, "RequestContractAddress")
+	})
+	text, err := json.Marshal(map[string]any{"config": config})
+	if err != nil || len(config) == before {
 		return nil
 	}
 	return text

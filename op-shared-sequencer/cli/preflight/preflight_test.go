@@ -1,6 +1,7 @@
 package preflight
 
 import (
+	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
@@ -87,7 +88,7 @@ func (o *operator) set(t *testing.T, address common.Address, key operators.Conse
 // check returns the findings. Warnings begin with "warning: ".
 func (o *operator) check(t *testing.T, opts Options, more ...string) []string {
 	t.Helper()
-	opts.Getenv, opts.Timeout = os.Getenv, time.Second
+	opts.Getenv, opts.Timeout = os.Getenv, cmp.Or(opts.Timeout, time.Second)
 	out := []string{}
 	for _, f := range Check(t.Context(), append(o.args[:len(o.args):len(o.args)], more...), opts) {
 		require.NotContains(t, f.Text, "\n")
