@@ -111,7 +111,10 @@ func (c *checker) online(ctx context.Context, cfg *config.Config) {
 				c.answering = append(c.answering, chain)
 				c.clientUpgrades(ctx, cfg, chain)
 				c.history(ctx, n, at, c.lastRead(cfg, chain))
+				c.lagoon(ctx, n, at, cfg.LagoonBundle)
 			}
+		} else if at, err := cfg.Client(chain); err == nil {
+			c.lagoon(ctx, n, at, cfg.LagoonBundle)
 		}
 	}
 	for _, id := range cfg.External() {

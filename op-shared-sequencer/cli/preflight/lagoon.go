@@ -1,0 +1,88 @@
+package preflight
+
+import (
+	"context"
+	"slices"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/crypto"
+
+	"github.com/ethereum-optimism/optimism/op-core/predeploys"
+	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
+	"github.com/ethereum-optimism/optimism/op-node/rollup/derive"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/upgrades"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
+)
+
+// lagoon compares the settings with how a chain has crossed Lagoon. The bundle and the size of the dependency set decide
+// its first block, so a node that derives that block with others leaves the chain.
+func (c *checker) lagoon(ctx context.Context, n *opnodeconfig.Config, at config.Engine, bundle []byte) {
+	r, client := &n.Rollup, upgrades.Endpoint{URL: at.URL, JWT: (*[32]byte)(&at.JWT)}
+	upgrade, err := derive.LagoonHashes(bundle)
+	if err != nil || r.LagoonTime == nil || n.DependencySet == nil { // a bad bundle is reported with the flags
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
+	defer cancel()
+	var head struct{ Timestamp hexutil.Uint64 }
+	if err := client.Call(ctx, &head, "eth_getBlockByNumber", "latest", false); err != nil {
+		c.warn("chain %s: its client does not tell whether it has crossed Lagoon (%s): check again when it answers", r.L2ChainID, err)
+		return
+	}
+	if uint64(head.Timestamp) < *r.LagoonTime {
+		return
+	}
+	if *r.LagoonTime <= r.Genesis.L2Time { // no block depends on the settings
+		if has, err := hasInbox(ctx, client); err == nil && !has && len(n.DependencySet.Chains()) > 1 {
+			c.warn("chain %s: it has no interop contracts, so it executes no messages of its dependency set: expected a genesis with them", r.L2ChainID)
+		}
+		return
+	}
+
+	number := r.Genesis.L2.Number + (*r.LagoonTime-r.Genesis.L2Time+r.BlockTime-1)/r.BlockTime
+	var block struct{ Transactions []common.Hash }
+	if err := client.Call(ctx, &block, "eth_getBlockByNumber", hexutil.Uint64(number), false); err != nil || len(block.Transactions) == 0 {
+		c.warn("chain %s: its client does not give Lagoon's first block, %d: compare --%s with the chain's other nodes yourself", r.L2ChainID, number, flags.LagoonBundle.Name)
+		if has, err := hasInbox(ctx, client); err != nil {
+			c.warn("chain %s: its client does not tell whether it has interop contracts (%s): compare the dependency set too", r.L2ChainID, err)
+		} else {
+			c.crossed(n, has)
+		}
+		return
+	}
+	txs := block.Transactions
+	interop := slices.Contains(txs, upgrade[0])
+	if !interop {
+		upgrade = upgrade[1 : len(upgrade)-1]
+	}
+	if slices.Equal(txs[max(0, len(txs)-len(upgrade)):], upgrade) { // deposits come before, and nothing after
+		c.fine("chain %s: Lagoon's first block, %d, has the transactions of op-node's bundle", r.L2ChainID, number)
+	} else {
+		c.risks(upgrades.Riskf(upgrades.Certain, r.L2ChainID, "Lagoon's first block, %d, has other transactions than op-node's bundle: "+
+			"give --%s the file of the chain's other nodes, and check lagoon_time", number, flags.LagoonBundle.Name))
+	}
+	c.crossed(n, interop)
+}
+
+// crossed compares the dependency set with whether Lagoon has given the chain interop contracts.
+func (c *checker) crossed(n *opnodeconfig.Config, interop bool) {
+	switch size := len(n.DependencySet.Chains()); {
+	case size > 1 && !interop:
+		c.risks(upgrades.Riskf(upgrades.Certain, n.Rollup.L2ChainID, "it crossed Lagoon alone, and has no interop contracts. With a dependency set of %d chains, "+
+			"op-node derives another first block of Lagoon: give it a dependency set and an op-node of its own", size))
+	case size == 1 && interop:
+		c.risks(upgrades.Riskf(upgrades.Certain, n.Rollup.L2ChainID, "it crossed Lagoon with other chains. Alone in its dependency set, "+
+			"op-node derives another first block of Lagoon: give it the dependency set of the chain's other nodes"))
+	}
+}
+
+// hasInbox asks the proxy of CrossL2Inbox, which answers the zero address itself. The Engine API's port need not serve storage.
+func hasInbox(ctx context.Context, client upgrades.Endpoint) (bool, error) {
+	call := map[string]any{"from": common.Address{}, "to": predeploys.CrossL2InboxAddr, "data": hexutil.Bytes(crypto.Keccak256([]byte("implementation()"))[:4])}
+	var implementation hexutil.Bytes
+	err := client.Call(ctx, &implementation, "eth_call", call, "latest")
+	return common.BytesToHash(implementation) != common.Hash{}, err
+}
