@@ -7,18 +7,24 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"strings"
 	"time"
 
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
-	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/params"
+
+	"github.com/ethereum-optimism/optimism/op-service/txmgr"
 )
 
-const receiptPoll = 200 * time.Millisecond
+const (
+	poll = 500 * time.Millisecond
+	// patience is how long a transaction may be pending before it counts as stuck: over two blocks of L1.
+	patience = 30 * time.Second
+	// nonceReads reach several nodes of a balancer.
+	nonceReads = 4
+)
 
 // Call is a transaction without its sender.
 type Call struct {
@@ -35,81 +41,114 @@ func (c Call) message(from common.Address) ethereum.CallMsg {
 // ErrFailed says that a transaction is in a block, and has reverted.
 var ErrFailed = errors.New("failed")
 
-// Send sends a call to the chain with this ID, and waits for its receipt. Errors: ErrFailed, *Revert.
-func Send(ctx context.Context, chain *ethclient.Client, id *big.Int, key *ecdsa.PrivateKey, call Call) (common.Hash, error) {
-	from := crypto.PubkeyToAddress(key.PublicKey)
-	unsigned, err := transaction(ctx, chain, from, call)
-	if err != nil {
-		return common.Hash{}, err
-	}
-	tx, err := types.SignNewTx(key, types.LatestSignerForChainID(id), unsigned)
-	if err != nil {
-		return common.Hash{}, err
-	}
-	hash := tx.Hash()
-	// Only a rollup knows its fee for L1 data, so the chain judges the balance.
-	if err := chain.SendTransaction(ctx, tx); err != nil && strings.Contains(err.Error(), "insufficient funds") {
-		return hash, fmt.Errorf("%s has too little ether: it needs %s wei, and on a rollup the fee for %d bytes of L1 data (%w)", from, tx.Cost(), tx.Size(), err)
-	} else if err != nil {
-		return hash, fmt.Errorf("sending transaction %s: %w", hash, err)
-	}
-	receipt, err := awaitReceipt(ctx, chain, hash)
-	if err != nil {
-		return hash, fmt.Errorf("transaction %s is sent, and has no receipt yet: look it up before you run this again (%w)", hash, err)
-	}
-	if receipt.Status != types.ReceiptStatusSuccessful {
-		return hash, fmt.Errorf("transaction %s %w, after %d of %d gas", hash, ErrFailed, receipt.GasUsed, tx.Gas())
-	}
-	return hash, nil
+// Chain is an ethclient.Client.
+type Chain interface {
+	txmgr.ETHBackend
+	EstimateGasAtBlock(ctx context.Context, msg ethereum.CallMsg, block *big.Int) (uint64, error)
 }
 
-func transaction(ctx context.Context, chain *ethclient.Client, from common.Address, call Call) (*types.DynamicFeeTx, error) {
-	// A repeated call behind one that is pending would fail and burn its gas, or pay twice. The pending nonce is read
-	// first, so that a block in between does not look like a pending transaction.
-	pending, err := chain.PendingNonceAt(ctx, from)
-	if err != nil {
-		return nil, fmt.Errorf("eth_getTransactionCount: %w", err)
+// Sender sends calls one after the other, until one fails. It remembers how far it is, as the next node behind a balancer
+// may not have the last block.
+type Sender struct {
+	Chain Chain
+	ID    *big.Int // of the chain
+	Key   *ecdsa.PrivateKey
+
+	nonce uint64
+	block *big.Int // that has the last call; nil before the first
+}
+
+// Send sends a single call: see [Sender.Send].
+func Send(ctx context.Context, chain Chain, id *big.Int, key *ecdsa.PrivateKey, call Call) (common.Hash, error) {
+	return (&Sender{Chain: chain, ID: id, Key: key}).Send(ctx, call)
+}
+
+func (s *Sender) from() common.Address { return crypto.PubkeyToAddress(s.Key.PublicKey) }
+
+// Send sends a call, and waits for its receipt. Errors: ErrFailed, *Revert.
+func (s *Sender) Send(ctx context.Context, call Call) (common.Hash, error) {
+	if s.block == nil {
+		if err := s.findNonce(ctx); err != nil {
+			return common.Hash{}, err
+		}
 	}
-	nonce, err := chain.NonceAt(ctx, from, nil)
-	if err != nil {
-		return nil, fmt.Errorf("eth_getTransactionCount: %w", err)
+	gas, err := s.gasLimit(ctx, call)
+	for begin := time.Now(); err != nil; gas, err = s.gasLimit(ctx, call) {
+		if _, reverts := errors.AsType[*Revert](err); reverts || s.block == nil || time.Since(begin) > 2*patience || !pause(ctx, poll) {
+			return common.Hash{}, err
+		}
 	}
-	if pending > nonce {
-		return nil, fmt.Errorf("%s has a pending transaction, which may be this one: wait until it is in a block", from)
-	}
-	tip, err := chain.SuggestGasTipCap(ctx)
+	receipt, err := s.publish(ctx, call, gas)
 	if err != nil {
-		return nil, fmt.Errorf("eth_maxPriorityFeePerGas: %w", err)
+		return common.Hash{}, err
 	}
-	head, err := chain.HeaderByNumber(ctx, nil)
+	s.nonce, s.block = s.nonce+1, receipt.BlockNumber
+	if receipt.Status != types.ReceiptStatusSuccessful {
+		return receipt.TxHash, fmt.Errorf("transaction %s %w, after %d of %d gas", receipt.TxHash, ErrFailed, receipt.GasUsed, gas)
+	}
+	return receipt.TxHash, nil
+}
+
+// findNonce takes the nonce of a stuck transaction, to replace it. That may be an earlier run's, and a repeated call behind
+// it would burn its gas, or pay twice.
+func (s *Sender) findNonce(ctx context.Context) error {
+	// The pending nonce is read first, so that a block in between does not look like a pending transaction.
+	pending, err := s.Chain.PendingNonceAt(ctx, s.from())
 	if err != nil {
-		return nil, fmt.Errorf("eth_getBlockByNumber: %w", err)
+		return fmt.Errorf("eth_getTransactionCount: %w", err)
+	}
+	if err := s.readNonce(ctx); err != nil || pending <= s.nonce {
+		return err
+	}
+	if pending > s.nonce+1 { // commands leave at most one
+		return fmt.Errorf("%s has %d pending transactions: wait until they are in blocks, or use an account that nothing else uses", s.from(), pending-s.nonce)
+	}
+	if !pause(ctx, patience) {
+		return fmt.Errorf("%s has a pending transaction, which may be this one: wait until it is in a block, or allow more than %s to replace it", s.from(), patience)
+	}
+	if err := s.readNonce(ctx); err != nil || pending > s.nonce {
+		return err
+	}
+	return fmt.Errorf("%s had a pending transaction, which may have done this: look up its nonce %d before you run this again", s.from(), pending-1)
+}
+
+func (s *Sender) readNonce(ctx context.Context) error {
+	for range nonceReads {
+		nonce, err := s.Chain.NonceAt(ctx, s.from(), nil)
+		if err != nil {
+			return fmt.Errorf("eth_getTransactionCount: %w", err)
+		}
+		s.nonce = max(s.nonce, nonce)
+	}
+	return nil
+}
+
+// gasLimit names the last call's block, so that a node without it fails instead of estimating on an older state.
+func (s *Sender) gasLimit(ctx context.Context, call Call) (uint64, error) {
+	head, err := s.Chain.HeaderByNumber(ctx, nil)
+	if err != nil {
+		return 0, fmt.Errorf("eth_getBlockByNumber: %w", err)
 	}
 	if head.BaseFee == nil {
-		return nil, errors.New("its blocks have no base fee: expected a chain with EIP-1559")
+		return 0, errors.New("its blocks have no base fee: expected a chain with EIP-1559")
 	}
-	gas, err := chain.EstimateGas(ctx, call.message(from))
+	gas, err := s.Chain.EstimateGasAtBlock(ctx, call.message(s.from()), s.block)
 	if err != nil {
-		return nil, callError("eth_estimateGas", call, err)
+		return 0, callError("eth_estimateGas", call, err)
 	}
-	return &types.DynamicFeeTx{
-		Nonce: nonce, To: &call.To, Value: call.Value, Data: call.Data,
-		GasTipCap: tip, GasFeeCap: new(big.Int).Add(tip, new(big.Int).Lsh(head.BaseFee, 1)),
-		Gas: max(gas, min(gas+gas/5, params.MaxTxGas, head.GasLimit)), // the state may change before it runs
-	}, nil
+	most := head.GasLimit
+	if gas <= params.MaxTxGas { // a higher estimate shows that the chain allows more, as it does with EIP-8037
+		most = min(most, params.MaxTxGas)
+	}
+	return max(gas, min(gas+gas/5, most)), nil // the state may change before it runs
 }
 
-// awaitReceipt outlasts errors: clients also answer with one while they index transactions.
-func awaitReceipt(ctx context.Context, chain *ethclient.Client, hash common.Hash) (*types.Receipt, error) {
-	for {
-		receipt, err := chain.TransactionReceipt(ctx, hash)
-		if err == nil {
-			return receipt, nil
-		}
-		select {
-		case <-ctx.Done():
-			return nil, err
-		case <-time.After(receiptPoll):
-		}
+// pause returns false if ctx ends first.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
 	}
 }

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"strings"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/core/vm"
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/rpc"
 )
@@ -18,17 +20,30 @@ type Revert struct {
 	Data []byte
 }
 
-func (r *Revert) Error() string { return fmt.Sprintf("cannot %s: it reverts with %#x", r.What, r.Data) }
+const gasAdvice = "it may need more gas than the node gives a call: use one with a higher rpc.gascap"
+
+func (r *Revert) Error() string {
+	if len(r.Data) == 0 { // as the deployment proxy does when its creation runs out of gas
+		return fmt.Sprintf("cannot %s: it reverts without a reason, so %s", r.What, gasAdvice)
+	}
+	return fmt.Sprintf("cannot %s: it reverts with %#x", r.What, r.Data)
+}
 
 func callError(method string, call Call, err error) error {
 	if data, ok := ethclient.RevertErrorData(err); ok {
 		return &Revert{call.What, data}
 	}
+	switch text := err.Error(); {
+	case text == vm.ErrExecutionReverted.Error(): // some clients leave out empty data
+		return &Revert{What: call.What}
+	case strings.Contains(text, "out of gas"), strings.Contains(text, "gas required exceeds"):
+		return fmt.Errorf("%s, to %s: %w: %s", method, call.What, err, gasAdvice)
+	}
 	return fmt.Errorf("%s, to %s: %w", method, call.What, err)
 }
 
 // Simulate runs calls one after the other on the newest block, and returns how many it has checked: only the first if
-// the node lacks eth_simulateV1. Error: *Revert.
+// the node lacks eth_simulateV1, and not those that exceed its gas. Error: *Revert.
 func Simulate(ctx context.Context, chain *ethclient.Client, from common.Address, calls []Call) (checked int, err error) {
 	if err := checkBalance(ctx, chain, from, calls); err != nil || len(calls) == 0 {
 		return 0, err
@@ -60,6 +75,9 @@ func Simulate(ctx context.Context, chain *ethclient.Client, from common.Address,
 		}
 		if result.Error != nil && result.Error.Data != "" { // clients differ in where they put it
 			result.ReturnValue = common.FromHex(result.Error.Data)
+		}
+		if len(result.ReturnValue) == 0 { // all calls share one cap on gas, and our contracts give reasons
+			return max(i, 1), nil
 		}
 		return i, &Revert{calls[i].What, result.ReturnValue}
 	}

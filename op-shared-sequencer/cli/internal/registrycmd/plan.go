@@ -66,9 +66,10 @@ func (r *run) carryOut(p *plan) error {
 	if r.key == nil {
 		return r.write(p, checked)
 	}
+	sender := transact.Sender{Chain: r.l1, ID: r.l1ID, Key: r.key}
 	for _, call := range p.calls {
 		ctx, cancel := context.WithTimeout(r.c.Context, r.c.Duration(timeoutFlag.Name))
-		hash, err := transact.Send(ctx, r.l1, r.l1ID, r.key, call)
+		hash, err := sender.Send(ctx, call)
 		cancel()
 		if err != nil {
 			return err
@@ -94,7 +95,7 @@ func (r *run) write(p *plan, checked int) error {
 	for i, call := range p.calls {
 		note := ""
 		if i >= checked {
-			note = " (not simulated: L1 refuses eth_simulateV1)"
+			note = " (not simulated: L1 refuses eth_simulateV1, or the call fails there without a reason, as it does beyond the node's cap on gas)"
 		}
 		fmt.Fprintf(r.Err, "for the Safe: %s, by a call of %s%s\n", call.What, call.To, note)
 	}
