@@ -61,7 +61,7 @@ func TestOpenToThisMachine(t *testing.T) {
 			}
 			return out
 		}
-		require.Eventually(t, func() bool { return len(opened()) >= 2 }, time.Minute, 10*time.Millisecond, "RPC and metrics")
+		require.Eventually(t, func() bool { return len(opened()) >= 3 }, time.Minute, 10*time.Millisecond, "RPC, metrics and profiles")
 		for _, at := range opened() {
 			if !strings.HasPrefix(at, want) && !strings.HasPrefix(at, strings.Repeat("0", 32)) {
 				t.Errorf("%q: it listens on %s", address, at)

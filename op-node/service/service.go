@@ -20,6 +20,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-node/rollup/driver"
 	"github.com/ethereum-optimism/optimism/op-service/cliapp"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
+	"github.com/ethereum-optimism/optimism/op-service/oppprof"
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
@@ -74,6 +75,7 @@ type Service struct {
 
 	lifecycle sync.Mutex // held by Start and Stop
 	started   bool
+	profiler  *oppprof.Service // op-supernode has its flags, and does not start it
 
 	mu        sync.Mutex
 	l1        *l1Access // nil: the host dials L1 itself
@@ -174,6 +176,11 @@ func (s *Service) start(ctx context.Context) error {
 	// If the host fails, nothing waits for it any longer.
 	defer context.AfterFunc(s.failed, func() { cancel(context.Cause(s.failed)) })()
 
+	p := s.cfg.Host.PprofConfig
+	s.profiler = oppprof.New(p.ListenEnabled, p.ListenAddr, p.ListenPort, p.ProfileType, p.ProfileDir, p.ProfileFilename)
+	if err := s.profiler.Start(); err != nil {
+		return fmt.Errorf("starting the profiler: %w: check --pprof.port and --pprof.path", err)
+	}
 	if ownsL1(s.cfg) {
 		l1, err := openL1(s.cfg, s.log)
 		if err != nil {
@@ -286,6 +293,10 @@ func (s *Service) Stop(ctx context.Context) error {
 	}
 	if seq != nil {
 		errs = append(errs, within(ctx, "the ledger and the engines", seq.Close))
+	}
+	if profiler := s.profiler; profiler != nil {
+		s.profiler = nil
+		errs = append(errs, within(ctx, "the profiler", func() error { return profiler.Stop(ctx) }))
 	}
 	s.stopped.Store(true)
 	err := errors.Join(errs...)
