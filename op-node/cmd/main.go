@@ -32,7 +32,7 @@ func main() {
 	service.KeepConnections()
 	ctx := ctxinterrupt.WithSignalWaiterMain(context.Background())
 	if err := run(ctx, os.Args); err != nil {
-		fmt.Fprintln(os.Stderr, "op-node:", oneLine(err))
+		fmt.Fprintln(hostsOnly{os.Stderr}, "op-node:", oneLine(err))
 		os.Exit(1)
 	}
 }
@@ -62,7 +62,7 @@ func newApp(chains []uint64, start func(*cli.Context, *config.Config, log.Logger
 		return fmt.Errorf("%w (see op-node --help)", err)
 	}
 	app.Action = cliapp.LifecycleCmd(func(ctx *cli.Context, stop context.CancelCauseFunc) (cliapp.Lifecycle, error) {
-		l := oplog.NewLogger(oplog.AppOut(ctx), oplog.ReadCLIConfig(ctx))
+		l := newLogger(ctx)
 		oplog.SetGlobalLogHandler(service.SampleLog(l).Handler())
 		opservice.ValidateEnvVars(snflags.EnvVarPrefix, app.Flags, l)
 		for _, name := range flags.UnknownEnv(os.Environ()) {

@@ -8,7 +8,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/ethereum-optimism/optimism/op-service/ctxinterrupt"
-	oplog "github.com/ethereum-optimism/optimism/op-service/log"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
@@ -26,8 +25,7 @@ func readMessagesCommand() *cli.Command {
 		Name: "read-messages", Usage: "Indexes the messages that have not expired, while another op-node still drives the clients",
 		UsageText: "op-node <its flags> read-messages [options]", Flags: []cli.Flag{readers, from},
 		Action: func(c *cli.Context) error {
-			node := c.Lineage()[1]
-			l := oplog.NewLogger(oplog.AppOut(node), oplog.ReadCLIConfig(node))
+			l := newLogger(c.Lineage()[1])
 			cfg, err := config.FromCLI(c, l)
 			if err != nil {
 				return err
