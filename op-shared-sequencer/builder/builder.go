@@ -24,6 +24,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/backlog"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -204,9 +205,6 @@ type Ordering struct {
 	Share uint64
 }
 
-// defaultShare is that of a Config without one.
-const defaultShare = 50
-
 // Times says when the parts of a slot are built.
 type Times struct {
 	Fill time.Time     // when the fills begin; bundles run before and after them
@@ -256,12 +254,13 @@ type run struct {
 	list   []*Block                    // the same, ascending by chain
 	kind   sequence.StepKind           // that is being built
 
-	inBlocks   map[common.Hash]bool     // bundles that are in the blocks already
-	tried      map[common.Hash]bool     // bundles
-	leastUntil time.Time                // bundles begin until then, however late the slot is
-	names      map[bundlepool.Name]bool // of bundles that were executed
-	cost       int                      // of the conditions of bundles that were executed
-	sent       []relay.Log              // messages that may still be relayed
+	inBlocks   map[common.Hash]bool                // bundles that are in the blocks already
+	tried      map[common.Hash]bool                // bundles
+	outcomes   map[common.Hash]*bundlepool.Outcome // of those that have run
+	leastUntil time.Time                           // bundles begin until then, however late the slot is
+	names      map[bundlepool.Name]bool            // of bundles that were executed
+	cost       int                                 // of the conditions of bundles that were executed
+	sent       []relay.Log                         // messages that may still be relayed
 	relaying   relaying
 	queue      queue
 	books      books
@@ -288,6 +287,7 @@ func (b *Builder) Build(ctx context.Context, task Task) (*Order, error) {
 		Builder: b, Task: task, cost: task.Cost, blocks: map[sequence.ChainID]*Block{},
 		inBlocks: map[common.Hash]bool{}, tried: map[common.Hash]bool{}, names: map[bundlepool.Name]bool{},
 		sought: map[followed]time.Time{}, found: map[followed]engine.Found{}, served: map[sequence.ChainID]bool{},
+		outcomes: map[common.Hash]*bundlepool.Outcome{},
 	}
 	r.Ordering = b.ordering(&task)
 	r.openQueue()
@@ -334,7 +334,7 @@ func (b *Builder) Build(ctx context.Context, task Task) (*Order, error) {
 }
 
 func (b *Builder) ordering(t *Task) *Ordering {
-	return cmp.Or(t.Ordering, &Ordering{Fills: b.Fills, Bundles: b.BundleOrder, Share: cmp.Or(b.Share, defaultShare)})
+	return cmp.Or(t.Ordering, &Ordering{Fills: b.Fills, Bundles: b.BundleOrder, Share: cmp.Or(b.Share, protocol.DefaultBundleShare)})
 }
 
 // add adds steps at the end of the order, with the results of each.
