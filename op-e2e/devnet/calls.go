@@ -53,6 +53,11 @@ func Transfer(chain, nonce uint64, to common.Address, wei *big.Int) Tx {
 	return Tx{Chain: chain, Nonce: nonce, To: to, Value: wei}
 }
 
+// Burn fails, and uses all its gas in no time: it calls the precompile BLAKE2F without an input.
+func Burn(chain, gas uint64) Tx {
+	return Tx{Chain: chain, Gas: gas, To: common.BytesToAddress([]byte{9})}
+}
+
 // SendETH sends ETH to an account of another chain, through SuperchainETHBridge.
 func SendETH(chain, nonce uint64, to common.Address, dest uint64, wei *big.Int) Tx {
 	return Tx{

@@ -1,6 +1,7 @@
 package devnet
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"fmt"
 	"math/big"
@@ -67,6 +68,7 @@ type Tx struct {
 	Data       []byte
 	AccessList types.AccessList
 	Tip        *big.Int // wei per gas; 1e6 if nil
+	FeeCap     *big.Int // wei per gas; 20e9 if nil
 }
 
 // Sign makes the transaction.
@@ -82,7 +84,7 @@ func (a Account) Sign(tx Tx) (*types.Transaction, error) {
 	}
 	id := new(big.Int).SetUint64(tx.Chain)
 	signed, err := types.SignNewTx(a.Key, types.LatestSignerForChainID(id), &types.DynamicFeeTx{
-		ChainID: id, Nonce: tx.Nonce, GasTipCap: tx.Tip, GasFeeCap: feeCap, Gas: tx.Gas,
+		ChainID: id, Nonce: tx.Nonce, GasTipCap: tx.Tip, GasFeeCap: cmp.Or(tx.FeeCap, feeCap), Gas: tx.Gas,
 		To: &tx.To, Value: tx.Value, Data: tx.Data, AccessList: tx.AccessList,
 	})
 	if err != nil {

@@ -97,6 +97,15 @@ func (s *scenario) listener(name string) *gossipListener {
 }
 
 func (s *scenario) setUnsafeBlockSigner(chain uint64, signer common.Address) {
+	s.configure(chain, "setUnsafeBlockSigner(address)", common.BytesToHash(signer[:]))
+}
+
+// configure calls a chain's SystemConfig, as its owner's first transaction.
+func (s *scenario) configure(chain uint64, method string, args ...common.Hash) {
+	data := crypto.Keccak256([]byte(method))[:4]
+	for _, arg := range args {
+		data = append(data, arg[:]...)
+	}
 	l1, err := ethclient.DialContext(s.ctx, s.L1().HTTP())
 	require.NoError(s.t, err)
 	defer l1.Close()
@@ -104,12 +113,11 @@ func (s *scenario) setUnsafeBlockSigner(chain uint64, signer common.Address) {
 	require.NoError(s.t, err)
 	rollup := s.Genesis().Rollup[chain]
 	tx, err := devnet.NewAccount(owner).Sign(devnet.Tx{
-		Chain: rollup.L1ChainID.Uint64(), To: rollup.L1SystemConfigAddress, Gas: 200_000,
-		Data: append(crypto.Keccak256([]byte("setUnsafeBlockSigner(address)"))[:4], common.LeftPadBytes(signer[:], 32)...),
+		Chain: rollup.L1ChainID.Uint64(), To: rollup.L1SystemConfigAddress, Gas: 200_000, Data: data,
 	})
 	require.NoError(s.t, err)
 	require.NoError(s.t, l1.SendTransaction(s.ctx, tx))
-	s.until("L1 to name the key", func(ctx context.Context) (bool, error) {
+	s.until("L1 to have the setting", func(ctx context.Context) (bool, error) {
 		receipt, err := l1.TransactionReceipt(ctx, tx.Hash())
 		return err == nil && len(receipt.Logs) == 1, nil
 	})

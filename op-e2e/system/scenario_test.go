@@ -28,6 +28,7 @@
 //	one operator overrides nobody; a batcher that does is seen    TestOverride
 //	without a chain's keys it moves no replica and no safe head   TestFollowers
 //	full blocks of calldata on three chains halt no set           TestFullBlocks
+//	in full blocks, tips count and bundles keep their order       TestRoom…
 //	an operator joins, from genesis or from a snapshot            TestJoin
 //	an operator posts a bond, is paid, leaves; a liar is slashed  TestJoin
 //	an operator changes its keys, as docs/operations.md says      TestOperatorKeys
