@@ -168,8 +168,8 @@ func (r *run) warmUp(ctx context.Context) error {
 	if len(missing) == 0 {
 		if err := errors.Join(
 			r.ours.StartBatchers(ctx), r.control.StartBatchers(ctx),
-			r.ours.startUsers(ctx, users(), r.Schedule.Seed, r.log.New("side", "ours")),
-			r.control.startUsers(ctx, users()[:len(schedule.Chains)], r.Schedule.Seed, r.log.New("side", "control")),
+			r.ours.startUsers(ctx, users(), &r.Schedule, r.log.New("side", "ours")),
+			r.control.startUsers(ctx, users()[:len(schedule.Chains)], &r.Schedule, r.log.New("side", "control")),
 		); err != nil {
 			return err
 		}
@@ -219,8 +219,8 @@ func (r *run) inject(ctx context.Context, f schedule.Fault) error {
 	ctx, cancel := context.WithTimeout(ctx, f.For)
 	defer cancel()
 	var both errgroup.Group
-	both.Go(func() error { return r.ours.Inject(ctx, f) })
-	both.Go(func() error { return r.control.Inject(ctx, f) })
+	both.Go(func() error { return r.ours.inject(ctx, f) })
+	both.Go(func() error { return r.control.inject(ctx, f) })
 	err := both.Wait()
 	<-ctx.Done()
 	return err

@@ -33,6 +33,14 @@ type Chain struct {
 	check.Blocks
 	Receipts int
 	Latency  report.Spread // from sending a transaction to its receipt
+	BestTip  check.Waits
+}
+
+func (c *Chain) sequencer() string {
+	if c.Control {
+		return "control"
+	}
+	return "ours"
 }
 
 // Count is of our side's requests of one kind.
@@ -50,7 +58,7 @@ func newResult(rec *check.Record, took time.Duration) *Result {
 					waits = append(waits, told.At.Sub(req.Sent))
 				}
 			}
-			r.Chains = append(r.Chains, Chain{chain, side == &rec.Control, rec.Blocks(side, chain), len(waits), report.SpreadOf(waits)})
+			r.Chains = append(r.Chains, Chain{chain, side == &rec.Control, rec.Blocks(side, chain), len(waits), report.SpreadOf(waits), rec.Waits(side, chain)})
 		}
 	}
 	for _, req := range rec.Ours.Requests {
@@ -76,17 +84,19 @@ func (r *Result) Print(out io.Writer) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "\nchain\tsequencer\tblocks due\tmade\ton time\tcompared\tmost lag\treceipts\tlatency p50\tp99")
 	for _, c := range r.Chains {
-		name := "ours"
-		if c.Control {
-			name = "control"
-		}
 		fmt.Fprintf(w, "%d\t%s\t%d\t%d\t%d\t%d\t%.0f s\t%d\t%.0f ms\t%.0f ms\n",
-			c.Chain, name, c.Due, c.Made, c.OnTime, c.Compared, c.MostLag.Seconds(), c.Receipts, c.Latency.P50, c.Latency.P99)
+			c.Chain, c.sequencer(), c.Due, c.Made, c.OnTime, c.Compared, c.MostLag.Seconds(), c.Receipts, c.Latency.P50, c.Latency.P99)
 	}
 	fmt.Fprintf(w, "A block is on time within %v of its timestamp. Margin: %d %% of the blocks and %v for each fault; no head %v and a block behind the control's.\n\n",
 		check.Punctual, check.MarginPercent, check.MarginPerFault, check.MarginBehind)
+	for _, c := range r.Chains {
+		if t := c.BestTip; t.Sent > 0 {
+			fmt.Fprintf(w, "best tip in full blocks of %d, %s:\t%d sent, longest wait %d blocks;\t%d compared, longest %d\n",
+				c.Chain, c.sequencer(), t.Sent, t.Longest, t.Compared, t.LongestCompared)
+		}
+	}
 	if r.Overloads > 0 {
-		fmt.Fprintf(w, "The machine was overloaded for %v. Blocks and statuses of those times are not judged.\n", r.Overloads)
+		fmt.Fprintf(w, "The machine was overloaded for %v. Blocks, waits and statuses of those times are not judged.\n", r.Overloads)
 	}
 	fmt.Fprint(w, "confirmed:")
 	for _, kind := range slices.Sorted(maps.Keys(r.Requests)) {

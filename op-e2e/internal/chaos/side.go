@@ -19,6 +19,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/cluster"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/schedule"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/workload"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/overview"
 )
@@ -34,6 +35,8 @@ type side struct {
 	*cluster.Cluster
 	nodes   []workload.Operator // followers too
 	users   *workload.Workload
+	crowds  map[uint64]*workload.Crowd // by chain
+	control bool
 	watcher *generator.Generator
 
 	mu       sync.Mutex
@@ -46,7 +49,7 @@ func startSide(ctx context.Context, cfg cluster.Config) (*side, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &side{Cluster: c}
+	s := &side{Cluster: c, control: cfg.Control, crowds: map[uint64]*workload.Crowd{}}
 	var looks []generator.Flow
 	for i, n := range c.Nodes {
 		node := workload.Operator{Engines: map[uint64]*ethclient.Client{}}
@@ -69,11 +72,34 @@ func startSide(ctx context.Context, cfg cluster.Config) (*side, error) {
 	return s, nil
 }
 
-func (s *side) startUsers(ctx context.Context, users []workload.User, seed uint64, l log.Logger) (err error) {
+func (s *side) startUsers(ctx context.Context, users []workload.User, plan *schedule.Schedule, l log.Logger) (err error) {
+	const wallet, funder = 6, 7 // accounts
+	var crowded []uint64
+	for _, f := range plan.Faults {
+		if f.Kind.OfRoom() && !slices.Contains(crowded, f.Chain) {
+			crowded = append(crowded, f.Chain)
+			users = append(users, workload.User{Kind: history.Urgent, Account: wallet, From: f.Chain, Pause: time.Second})
+		}
+	}
 	s.users, err = workload.Start(ctx, workload.Config{
-		Operators: s.nodes[:len(s.Operators())], Users: users, Token: s.Genesis().TestToken, Seed: seed, Log: l,
+		Operators: s.nodes[:len(s.Operators())], Users: users, Token: s.Genesis().TestToken, Seed: plan.Seed, Log: l,
 	})
+	funding, cancel := context.WithTimeout(ctx, startTime)
+	defer cancel()
+	for _, chain := range crowded {
+		if err == nil {
+			s.crowds[chain], err = s.users.NewCrowd(funding, chain, funder)
+		}
+	}
 	return err
+}
+
+// inject is the cluster's Inject, with a crowd where room has to be scarce.
+func (s *side) inject(ctx context.Context, f schedule.Fault) error {
+	if f.Kind.OfRoom() {
+		defer s.crowds[f.Chain].Press(ctx, f.Kind == schedule.Overload, !s.control).Stop()
+	}
+	return s.Inject(ctx, f)
 }
 
 func (s *side) close() error {

@@ -14,6 +14,7 @@ type Kind string
 
 const (
 	Transaction Kind = "transaction" // a transfer on one chain
+	Urgent      Kind = "urgent"      // a Transaction with the best tip, too large for the room that a crowd leaves
 	Message     Kind = "message"     // a plain transaction that bridges ether, for the operators to relay
 	Bundle      Kind = "bundle"      // bridges ether, relays it, and spends half of it
 	Reverting   Kind = "reverting"   // the same, with a last transaction that reverts

@@ -57,6 +57,8 @@ func (s *sender) send(ctx context.Context, _ int) error {
 	switch s.Kind {
 	case history.Transaction:
 		err = s.transact(ctx, r, devnet.Transfer(s.From, 0, payee.Address, common.Big1))
+	case history.Urgent:
+		err = s.transact(ctx, r, bulky(devnet.Tx{Chain: s.From, To: payee.Address, Tip: big.NewInt(5 * params.GWei)}, crowdBytes+50))
 	case history.Message:
 		err = s.transact(ctx, r, s.bridge(r, payee))
 	case history.Intent:

@@ -96,16 +96,12 @@ func (r *Record) Blocks(side *Side, chain uint64) (b Blocks) {
 }
 
 // alike says whether the control had the same trouble at some time. With one operator it has, unless the machine is
-// overloaded. A set has other processes and links than the control, so its blocks count only while nothing is at fault
-// but L1, the batchers or another chain.
+// overloaded. A set has other processes and links than the control, so its blocks count only while it is not disturbed.
 func (r *Record) alike(chain uint64, at time.Time) bool {
 	if r.overloaded(at) {
 		return false
 	}
-	return r.Schedule.Operators == 1 || !slices.ContainsFunc(r.Faults, func(f Fault) bool {
-		shared := f.Kind.OfBeacon() || f.Kind.OfL1() || f.Program == schedule.Batcher || f.Kind == schedule.SlowChain && f.Chain != chain
-		return !shared && at.After(f.Began.Add(-Punctual)) && at.Before(f.Ended.Add(aftermath+f.Ended.Sub(f.Began)))
-	})
+	return r.Schedule.Operators == 1 || !r.disturbed(chain, at, at)
 }
 
 func (r *Record) fewerBlocks() (v violations) {

@@ -127,6 +127,18 @@ func (r *Record) fault(f schedule.Fault, from, to int) {
 	r.Faults = append(r.Faults, Fault{f, at(from), at(to)})
 }
 
+// crowd overloads chain a, where each side's best tip waits for some blocks. 0: it gets no receipt.
+func (r *Record) crowd(ours, control int) {
+	r.fault(schedule.Fault{Kind: schedule.Overload, Chain: a}, 60, 90)
+	for side, blocks := range map[*Side]int{&r.Ours: ours, &r.Control: control} {
+		req := history.Request{Kind: history.Urgent, Chain: a, Sent: at(70), Txs: []history.Tx{{}}}
+		if blocks > 0 {
+			req.Answers = []history.Answer{{At: at(70 + blocks), State: client.Executed}}
+		}
+		side.Requests = append(side.Requests, req)
+	}
+}
+
 func TestViolations(t *testing.T) {
 	node0 := []int{0}
 	l1Fails := schedule.Fault{Kind: schedule.L1Fail, Nodes: node0}
@@ -226,6 +238,13 @@ func TestViolations(t *testing.T) {
 			r.Ours.stall(b, 60, 90)
 			r.Overloaded = []time.Time{at(20), at(25)}
 		}, []Rule{FewerBlocks}},
+		"the best tip waits within the margin": {func(r *Record) { r.crowd(2+MarginWait, 2) }, nil},
+		"the best tip waits longer":            {func(r *Record) { r.crowd(3+MarginWait, 2) }, []Rule{CrowdedOut}},
+		"the best tip waits in vain":           {func(r *Record) { r.crowd(0, 2) }, []Rule{CrowdedOut}},
+		"a crash has lost the best tip": {func(r *Record) {
+			r.crowd(0, 2)
+			r.fault(schedule.Fault{Kind: schedule.Kill, Program: schedule.Engine, Nodes: node0, Chain: a}, 77, 78)
+		}, nil},
 		"a set without a quorum": {func(r *Record) {
 			r.Schedule.Operators = 4
 			r.fault(schedule.Fault{Kind: schedule.Slow, Program: schedule.Node, Nodes: []int{1, 2}}, 60, 90)

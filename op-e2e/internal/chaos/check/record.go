@@ -107,6 +107,7 @@ const (
 	Panicked    Rule = "panicked"     // no op-node panics
 	Unnamed     Rule = "unnamed"      // status names each fault that lasts
 	FewerBlocks Rule = "fewer-blocks" // than the control, beyond the margin
+	CrowdedOut  Rule = "crowded-out"  // the best tip waits no longer than at the control, beyond the margin
 )
 
 // Violation is a broken promise.
@@ -130,7 +131,7 @@ func (r *Record) Violations() []Violation {
 	for _, text := range r.Panics {
 		v.add(Panicked, "%s", text)
 	}
-	return slices.Concat(v, r.safety(), r.unnamed(), r.fewerBlocks())
+	return slices.Concat(v, r.safety(), r.unnamed(), r.fewerBlocks(), r.crowdedOut())
 }
 
 // overloaded says whether the machine was so around some time, or shortly before.

@@ -108,7 +108,7 @@ func (a *audit) exposed(req *history.Request) bool {
 
 func (a *audit) name(req *history.Request) string {
 	hash := req.Bundle
-	if req.Kind == history.Transaction || req.Kind == history.Message || len(req.Answers) == 0 && len(req.Txs) > 0 {
+	if req.Kind == history.Transaction || req.Kind == history.Urgent || req.Kind == history.Message || len(req.Answers) == 0 && len(req.Txs) > 0 {
 		hash = req.Txs[0].Hash
 	}
 	return fmt.Sprintf("%s %s of chain %d, sent at %s,", req.Kind, hash, req.Chain, a.clock(req.Sent))

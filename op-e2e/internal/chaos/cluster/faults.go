@@ -49,6 +49,14 @@ func (c *Cluster) Inject(ctx context.Context, f schedule.Fault) error {
 		c.batchers[f.Chain].suffer(ctx, f.Kind)
 		return nil
 	}
+	if f.Kind == schedule.Throttle { // the upper limit holds without any backlog
+		c.batchers[f.Chain].restartWith(flags("--throttle.block-size-upper-limit 2000 --throttle.block-size-lower-limit 1999"))
+		defer c.batchers[f.Chain].restartWith(nil)
+	}
+	if f.Kind.OfRoom() { // the traffic is the caller's
+		<-ctx.Done()
+		return nil
+	}
 	var all errgroup.Group
 	for _, n := range c.Nodes {
 		if f.Hits(n.index) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -36,6 +37,7 @@ type unit struct {
 	mu    sync.Mutex
 	child *devnet.Child // nil between two starts
 	held  bool          // by a fault
+	extra []string      // arguments, of a fault
 }
 
 // run starts the program again and again, until ctx ends.
@@ -77,7 +79,7 @@ func (u *unit) start(onLine func(string)) (_ *devnet.Child, err error) {
 		return nil, nil
 	}
 	fmt.Fprintln(u.log, "chaos: starts at", time.Now().Format(time.TimeOnly))
-	u.child, err = devnet.StartChild(u.name, u.program, u.args, onLine)
+	u.child, err = devnet.StartChild(u.name, u.program, slices.Concat(u.args, u.extra), onLine)
 	return u.child, err
 }
 
@@ -105,6 +107,14 @@ func (u *unit) signal(sig syscall.Signal) {
 	if child := u.process(); child != nil {
 		_ = child.Signal(sig) // it may just have ended
 	}
+}
+
+// restartWith kills the process. Its next starts have further arguments.
+func (u *unit) restartWith(extra []string) {
+	u.mu.Lock()
+	u.extra = extra
+	u.mu.Unlock()
+	u.signal(syscall.SIGKILL)
 }
 
 // down ends the process, and keeps it away until ctx ends.

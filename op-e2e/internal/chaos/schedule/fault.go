@@ -29,6 +29,8 @@ const (
 	Reorg         Kind = "reorg"          // L1 replaces Amount blocks
 	Clock         Kind = "clock"          // the clocks of an op-node and its clients are off by Amount seconds
 	DiskFull      Kind = "disk-full"      // the disk of an op-node and its clients is full
+	Overload      Kind = "overload"       // plain transactions and bundles ask for four times the gas of a chain's blocks
+	Throttle      Kind = "throttle"       // the same with DA bytes, of which the chain's batcher allows few
 )
 
 // durations are the least and the most seconds that a fault lasts.
@@ -36,7 +38,7 @@ var durations = map[Kind][2]int{
 	Stop: {1, 30}, Kill: {1, 30}, KillConfirmed: {3, 15}, Pause: {3, 30}, Slow: {10, 30},
 	SlowChain: {40, 70}, CutEngine: {5, 30}, Partition: {5, 30},
 	L1Fail: {20, 70}, L1Slow: {20, 50}, L1Lag: {20, 70}, L1Stall: {30, 100}, BeaconFail: {45, 80}, BeaconHang: {45, 80},
-	Reorg: {0, 0}, Clock: {5, 15}, DiskFull: {10, 25},
+	Reorg: {0, 0}, Clock: {5, 15}, DiskFull: {10, 25}, Overload: {20, 40}, Throttle: {25, 45},
 }
 
 // Kinds are all kinds of faults.
@@ -47,6 +49,9 @@ func (k Kind) OfL1() bool { return strings.HasPrefix(string(k), "l1-") }
 
 // OfBeacon says whether it spoils those of the beacon node.
 func (k Kind) OfBeacon() bool { return strings.HasPrefix(string(k), "beacon-") }
+
+// OfRoom says whether it makes the room in a chain's blocks scarce.
+func (k Kind) OfRoom() bool { return k == Overload || k == Throttle }
 
 // Program is what a process runs.
 type Program string
@@ -62,7 +67,7 @@ type Fault struct {
 	Kind    Kind
 	At, For time.Duration
 	Program Program `json:",omitempty"` // of faults that signal processes
-	Nodes   []int   `json:",omitempty"` // none for batchers and reorgs
+	Nodes   []int   `json:",omitempty"` // none for batchers, reorgs and room
 	Chain   uint64  `json:",omitempty"`
 	Amount  int     `json:",omitempty"` // see the kinds
 }
@@ -75,6 +80,8 @@ func (f Fault) lever() string {
 	switch {
 	case f.Program != "":
 		return fmt.Sprint(f.Program, f.Chain)
+	case f.Kind.OfRoom():
+		return fmt.Sprint("room", f.Chain)
 	case f.Kind.OfL1():
 		return "l1"
 	case f.Kind.OfBeacon():

@@ -116,6 +116,8 @@ func (s *Schedule) draw(d dice, kind Kind) Fault {
 	case Partition:
 		f.Nodes = d.Perm(len(all))[:1+d.IntN(2)]
 		slices.Sort(f.Nodes)
+	case Overload, Throttle:
+		f.Chain = pick(d, Chains...)
 	case Reorg:
 		f.Amount = 1 + d.IntN(6)
 	case Clock:

@@ -1,0 +1,110 @@
+package workload
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"math/big"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/params"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
+)
+
+// Four transactions of a crowd fill a block: its gas, or the bytes that op-batcher's tightest throttle leaves.
+const (
+	crowdGas   = 14_900_000
+	crowdBytes = 450
+	crowdSize  = 16 // op-reth takes as many transactions of the funder
+	bundlers   = 11 // of those
+	// crowdFeeCap keeps the base fee below what other users pay, however long blocks are full.
+	crowdFeeCap = 8 * params.GWei
+	crowdPoll   = 500 * time.Millisecond
+	crowdResend = 10 * time.Second // as a fault may have lost a transaction
+)
+
+// bulky is a transaction whose data cannot be compressed.
+func bulky(tx devnet.Tx, bytes int) devnet.Tx {
+	tx.Data = make([]byte, bytes)
+	_, _ = rand.Read(tx.Data) // it never fails
+	tx.Gas = 1_000_000
+	return tx
+}
+
+// Crowd is accounts that ask for more room than a chain's blocks have. Their requests are in no history.
+type Crowd struct {
+	w       *Workload
+	chain   uint64
+	members []devnet.Account
+}
+
+// NewCrowd returns when an unused account of the development mnemonic has funded the crowd.
+func (w *Workload) NewCrowd(ctx context.Context, chain, funder uint64) (*Crowd, error) {
+	c := &Crowd{w: w, chain: chain, members: make([]devnet.Account, crowdSize)}
+	from, err := devnet.User(funder)
+	if err != nil {
+		return nil, err
+	}
+	operator := w.cfg.Operators[0]
+	funds := new(big.Int).Mul(big.NewInt(500), big.NewInt(params.Ether))
+	for i := range c.members {
+		if c.members[i], err = devnet.FreshAccount(); err != nil {
+			return nil, err
+		}
+		if err := operator.post(ctx, from, devnet.Transfer(chain, uint64(i), c.members[i].Address, funds), false); err != nil {
+			return nil, fmt.Errorf("funding a crowd on chain %d: %w", chain, err)
+		}
+	}
+	return c, devnet.WaitFor(ctx, "a crowd's funds", func(ctx context.Context) (bool, error) {
+		nonce, err := operator.Engines[chain].NonceAt(ctx, from.Address, nil)
+		return nonce == crowdSize, err
+	})
+}
+
+// Press has each member keep one transaction waiting, which takes much gas or else many bytes. With bundles, most send it as one.
+func (c *Crowd) Press(ctx context.Context, gas, bundles bool) *generator.Generator {
+	var flows []generator.Flow
+	for i, member := range c.members {
+		operator := c.w.cfg.Operators[i%len(c.w.cfg.Operators)]
+		tx := devnet.Burn(c.chain, crowdGas)
+		if !gas {
+			tx = bulky(devnet.Tx{Chain: c.chain, To: member.Address}, crowdBytes)
+		}
+		tx.Tip, tx.FeeCap = big.NewInt(1e6*int64(1+i%3)), big.NewInt(crowdFeeCap) // each side outbids some of the other
+		var sent time.Time
+		flows = append(flows, generator.Flow{Every: crowdPoll, Send: func(ctx context.Context, _ int) error {
+			ctx, cancel := context.WithTimeout(ctx, callTime)
+			defer cancel()
+			nonce, err := operator.Engines[c.chain].NonceAt(ctx, member.Address, nil)
+			if err != nil || nonce == tx.Nonce && time.Since(sent) < crowdResend {
+				return err
+			}
+			tx.Nonce, sent = nonce, time.Now()
+			return operator.post(ctx, member, tx, bundles && i < bundlers)
+		}})
+	}
+	return generator.Start(ctx, func(err error) { c.w.cfg.Log.Info("A crowd's request failed", "err", err) }, flows...)
+}
+
+// post sends a transaction, and does not follow it.
+func (o Operator) post(ctx context.Context, from devnet.Account, tx devnet.Tx, bundled bool) error {
+	signed, err := from.Sign(tx)
+	if err != nil {
+		return err
+	}
+	if !bundled {
+		return o.Engines[tx.Chain].SendTransaction(ctx, signed)
+	}
+	raw, err := signed.MarshalBinary()
+	if err != nil {
+		return err
+	}
+	item := client.Transaction(tx.Chain, raw)
+	item.MayRevert = true
+	_, err = o.Sequencer.SendBundle(ctx, client.BundleArgs{Items: []client.ItemArgs{item}, MaxSlots: new(hexutil.Uint64(bundleWait))})
+	return err
+}
