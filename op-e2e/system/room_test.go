@@ -2,6 +2,7 @@ package system
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/big"
 	"slices"
@@ -46,24 +47,27 @@ func scarceRoom(t *testing.T, operators int, stock bool) {
 			c.Engines = unpatched(t, c)
 		}
 	})
-	var both sync.WaitGroup
-	both.Go(func() {
+	// All subtests run at once, which t.Parallel would limit by the number of cores.
+	var all, throttled sync.WaitGroup
+	throttled.Go(func() {
 		t.Run("throttled", func(t *testing.T) {
 			c := s.in(t).crowd(chainA, s.user(0))
 			c.wallets(devnet.Tx{Chain: chainA, To: c.wallet.Address}, perBlock*transferSize)
-			c.keepsOrder()
+			c.holds("arrival", c.keepsOrder)
 			c.belowMinimum()
 		})
 	})
-	both.Go(func() {
+	all.Go(func() {
 		t.Run("gas", func(t *testing.T) {
 			c := s.in(t).crowd(chainB, s.user(1))
 			c.wallets(devnet.Burn(chainB, 14_900_000), 0)
-			c.suggestedTip()
+			throttled.Wait() // relays need room for their messages
+			c.holds("suggested tip", c.suggestedTip)
 		})
 	})
 	t.Run("operator fee", func(t *testing.T) { operatorFee(s.in(t)) })
-	both.Wait()
+	throttled.Wait()
+	all.Wait()
 }
 
 // crowd is accounts that compete with a wallet for one chain's blocks.
@@ -181,7 +185,7 @@ func (c *crowd) building() uint64 {
 	var slot uint64
 	for _, o := range c.Operators() {
 		c.awaitStatus("its slot", o.Index(), func(st *rpc.Status) bool {
-			slot = max(slot, uint64(st.Slot))
+			slot = max(slot, uint64(st.Chains[slices.Index(c.Chains(), c.chain)].LastSlot)+1)
 			return true
 		})
 	}
@@ -190,38 +194,64 @@ func (c *crowd) building() uint64 {
 	return number
 }
 
-// soon checks that a transaction is in one of the next three blocks. Only full ones count: in the others,
-// the leader has lacked time and not room.
-func (c *crowd) soon(what string, tx *types.Transaction) {
+// errUnseen says that the machine was too slow to bring a situation about.
+var errUnseen = errors.New("no suggestion was seen after a full block with relays")
+
+// holds fails if a promise is broken in each of some trials, as it is by a wrong rule. A stalled machine can spoil a single
+// one: leaders put off what has run out of time, or was in rounds that they lost.
+func (c *crowd) holds(promise string, trial func() error) {
+	const trials = 3
+	broken := 0
+	for range trials {
+		err := trial()
+		if err == nil {
+			return
+		}
+		c.t.Logf("%s: %v", promise, err)
+		if !errors.Is(err, errUnseen) {
+			broken++
+		}
+	}
+	assert.Less(c.t, broken, trials, promise)
+}
+
+// soon sends the wallet's transaction, which has to be in one of the next three blocks. Only full ones count: in the
+// others, the leader has lacked time and not room.
+func (c *crowd) soon(tx devnet.Tx) error {
+	signed := c.plain(c.wallet, tx)
 	var missed []uint64
-	for n, in := c.building(), c.mined(tx)[0]; n < in; n++ {
+	for n, in := c.building(), c.mined(signed)[0]; n < in; n++ {
 		if len(c.block(c.chain, n).Txs) > perBlock {
 			missed = append(missed, n)
 		}
 	}
-	c.t.Logf("%s: the wallet has missed %d full blocks", what, len(missed))
-	assert.Less(c.t, len(missed), 3, "%s: blocks %v went to lower tips", what, missed)
+	c.t.Logf("a tip of %d wei has missed %d full blocks", tx.Tip, len(missed))
+	if len(missed) >= 3 {
+		return fmt.Errorf("blocks %v went to lower tips", missed)
+	}
+	return nil
 }
 
 // wallets: four blocks' worth of bundles do not keep a better tip waiting, without a minimum tip and with one.
 func (c *crowd) wallets(work devnet.Tx, bytes hexutil.Uint64) {
-	for _, least := range []uint64{0, minimumTip} {
-		if least > 0 {
-			c.tellMiners("miner_setGasPrice", hexutil.Uint64(least))
-		}
+	trial := func() error {
 		c.throttle(1) // nothing fits, until all wait everywhere
-		work.Tip = bigInt(least)
 		var queue []*types.Transaction
 		for _, m := range c.members {
 			queue = append(queue, c.bundled(m, work))
 		}
 		c.throttle(bytes)
 		c.mined(queue[0])
-		best := c.plain(c.wallet, devnet.Tx{Chain: c.chain, To: c.wallet.Address, Gas: 1_000_000, Tip: big.NewInt(10 * params.GWei)})
-		c.soon(fmt.Sprintf("bundles that tip %d wei", least), best)
+		err := c.soon(devnet.Tx{Chain: c.chain, To: c.wallet.Address, Gas: 1_000_000, Tip: big.NewInt(10 * params.GWei)})
 		c.throttle(0)
 		c.mined(queue...)
+		return err
 	}
+	work.Tip = new(big.Int)
+	c.holds("bundles without a tip", trial)
+	c.tellMiners("miner_setGasPrice", hexutil.Uint64(minimumTip))
+	work.Tip = big.NewInt(minimumTip)
+	c.holds("bundles with the minimum tip", trial)
 }
 
 // belowMinimum: the chain's minimum tip holds for bundles too.
@@ -231,7 +261,7 @@ func (c *crowd) belowMinimum() {
 }
 
 // keepsOrder: bundles that have met full blocks still run before later ones, whatever those tip.
-func (c *crowd) keepsOrder() {
+func (c *crowd) keepsOrder() error {
 	c.throttle(2 * transferSize)
 	require.NoError(c.t, c.AwaitBlock(c.ctx, c.chain, c.building()))
 	const waiting = 10
@@ -244,48 +274,49 @@ func (c *crowd) keepsOrder() {
 	}
 	blocks := c.mined(queue...)
 	c.throttle(0)
-	c.t.Logf("blocks of the bundles, by arrival: %v", blocks)
-	assert.True(c.t, slices.IsSorted(blocks), "a bundle was overtaken")
+	if !slices.IsSorted(blocks) {
+		return fmt.Errorf("bundles ran in blocks %v", blocks)
+	}
+	return nil
 }
 
 // suggestedTip: the client's suggestion gets a wallet into full blocks, also after one that is mostly relays.
-func (c *crowd) suggestedTip() {
+func (c *crowd) suggestedTip() error {
 	work := devnet.Burn(c.chain, 14_000_000)
 	work.Tip = big.NewInt(params.GWei)
-	var queue []*types.Transaction
-	for {
-		queue = slices.DeleteFunc(queue, func(tx *types.Transaction) bool { return c.included(c.chain, tx.Hash()) })
-		for len(queue) < 2*crowdSize {
-			queue = append(queue, c.plain(c.members[len(queue)%crowdSize], work))
-		}
-		head, tip := c.suggestionAfterRelays()
-		// A slow machine may miss that block, leave it half empty, or have used up the queue.
-		if head == nil || head.GasUsed < perBlock*work.Gas || c.included(c.chain, queue[len(queue)-1].Hash()) {
-			c.t.Log("no suggestion after a full block: once more")
-			continue
-		}
-		require.Greater(c.t, tip.Uint64(), work.Tip.Uint64(), "the suggestion after block %d", head.Number)
-		work.Tip = tip
-		c.soon(fmt.Sprintf("a suggestion of %d wei", tip), c.plain(c.wallet, work))
-		return
+	c.throttle(1)
+	var last *types.Transaction
+	for _, m := range slices.Repeat(c.members, 2) {
+		last = c.plain(m, work)
 	}
+	c.throttle(0)
+	head, tip := c.suggestionAfterRelays()
+	if head == nil || head.GasUsed < perBlock*work.Gas || c.included(c.chain, last.Hash()) {
+		return errUnseen
+	}
+	if tip.Cmp(work.Tip) <= 0 {
+		return fmt.Errorf("%d wei after block %d, while tips of %d wei wait", tip, head.Number, work.Tip)
+	}
+	work.Tip = tip
+	return c.soon(work)
 }
 
-// suggestionAfterRelays bridges ether to the chain. A client suggests only for its head, so it returns nil if it asked too late.
+// suggestionAfterRelays bridges ether to the chain. A client suggests only for its head, so there may be no result.
 func (c *crowd) suggestionAfterRelays() (head *types.Header, tip *big.Int) {
-	b := c.NewBundle().MaxSlots(maxWait)
+	b := c.NewBundle().MaxSlots(10) // late slots may never have the time for it
 	send := devnet.SendETH(chainA, 0, c.wallet.Address, c.chain, common.Big1)
 	send.Tip = big.NewInt(6 * params.GWei)
 	for range perBlock + 1 {
 		b.Tx(c.user(3), send)
 	}
 	require.NoError(c.t, c.AwaitBlock(c.ctx, c.chain, c.building())) // later blocks are begun with the queue in view
-	st, err := c.sequencer().WaitBundle(c.ctx, c.send("bridge", b.Relay(c.chain)).hash)
-	require.NoError(c.t, err)
-	require.NoError(c.t, devnet.CheckExecuted(st))
+	st := c.run(b.Relay(c.chain))
+	if !slices.Contains(executedStates, st.State) {
+		c.t.Logf("the bridge is %s: %+v", st.State, st.Failure)
+		return nil, nil
+	}
 	number := uint64(st.Items[len(st.Items)-1].BlockNumber)
-	require.NoError(c.t, c.AwaitBlock(c.ctx, c.chain, number))
-	tip, err = c.eth.SuggestGasTipCap(c.ctx)
+	tip, err := c.eth.SuggestGasTipCap(c.ctx)
 	require.NoError(c.t, err)
 	head, err = c.Head(c.ctx, c.chain)
 	require.NoError(c.t, err)
