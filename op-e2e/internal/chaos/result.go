@@ -96,7 +96,7 @@ func (r *Result) Print(out io.Writer) error {
 		}
 	}
 	if r.Overloads > 0 {
-		fmt.Fprintf(w, "The machine was overloaded for %v. Blocks, waits and statuses of those times are not judged.\n", r.Overloads)
+		fmt.Fprintf(w, "The machine was overloaded for %v. Blocks and statuses of those times are not judged.\n", r.Overloads)
 	}
 	fmt.Fprint(w, "confirmed:")
 	for _, kind := range slices.Sorted(maps.Keys(r.Requests)) {

@@ -40,8 +40,8 @@ func (r *Record) Waits(side *Side, chain uint64) (w Waits) {
 		blocks := int(t.reached(end).Sub(t.reached(req.Sent)) / r.blockTime(chain))
 		w.Sent++
 		w.Longest = max(w.Longest, blocks)
-		// Even with one operator, a fault may lose one side's transaction and not the other's.
-		if !r.overloaded(req.Sent) && !r.overloaded(end) && !r.disturbed(chain, req.Sent, end) {
+		// A late chain makes many blocks at once. Even with one operator, a fault may lose one side's transaction and not the other's.
+		if max(t.lag(req.Sent), t.lag(end)) <= Punctual && !r.disturbed(chain, req.Sent, end) {
 			w.Compared++
 			w.LongestCompared = max(w.LongestCompared, blocks)
 		}
