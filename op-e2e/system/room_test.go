@@ -43,8 +43,9 @@ func scarceRoom(t *testing.T, operators int, stock bool) {
 	s := start(t, func(c *devnet.Config) {
 		c.Operators = operators
 		c.NoBatcher, c.NoProposer = true, true // a batcher would set its own limits
-		if stock {
-			c.Engines = unpatched(t, c)
+		if stock { // at half of a set: each client needs seconds of processor time to start
+			mode := unpatched(t, c)
+			c.EnginesOf = map[int]devnet.EngineMode{0: mode, 1: mode}
 		}
 	})
 	// All subtests run at once, which t.Parallel would limit by the number of cores.
