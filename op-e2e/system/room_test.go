@@ -43,7 +43,7 @@ func scarceRoom(t *testing.T, operators int, stock bool) {
 	s := start(t, func(c *devnet.Config) {
 		c.Operators = operators
 		c.NoBatcher, c.NoProposer = true, true // a batcher would set its own limits
-		if stock { // at half of a set: each client needs seconds of processor time to start
+		if stock {                             // at half of a set: each client needs seconds of processor time to start
 			mode := unpatched(t, c)
 			c.EnginesOf = map[int]devnet.EngineMode{0: mode, 1: mode}
 		}

@@ -133,11 +133,11 @@ func (r *run) priceOne(ctx context.Context, l *lot, end time.Time) error {
 	if err := r.readRoom(ctx, l.Bundle.Chains()...); err != nil {
 		return err
 	}
-	if known := r.bills[l.Hash]; known != nil && known.crowdedOut(r.books) != nil {
+	if known := r.bills[l.Hash]; known != nil && !known.hasRoom(r.books) {
 		l.wei, l.priced = known.paid, true
 		return nil
 	}
-	if _, least := r.declared(l.Entry); least.crowdedOut(r.books) != nil {
+	if _, least := r.declared(l.Entry); !least.hasRoom(r.books) {
 		return nil
 	}
 	points, err := savepoints(ctx, l.Bundle.Chains(), r.blocks)

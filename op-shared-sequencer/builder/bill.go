@@ -120,6 +120,8 @@ func (b *bill) crowdedOut(in books) *failure {
 	return nil
 }
 
+func (b *bill) hasRoom(in books) bool { return b.crowdedOut(in) == nil }
+
 const dearRelays = "the block is full, and its fees do not cover the tip that the operator's transactions then pay"
 
 func noRoom(chain sequence.ChainID, why string) *failure {

@@ -193,7 +193,7 @@ func TestRelaysKeepTheMedianTip(t *testing.T) {
 				w.engines[chainB].AddToPool(enginefake.Sign(users[0], chainB, tx))
 			}
 			txs := w.bridging(20, c.paid, bundled)
-			require.Equal(t, 1+min(int(c.plain), 8)+c.relays, len(txs), "%+v, bundled: %v", c, bundled)
+			require.Len(t, txs, 1+min(int(c.plain), 8)+c.relays, "%+v, bundled: %v", c, bundled)
 			slices.SortFunc(txs, (*types.Transaction).GasTipCapCmp)
 			require.Equal(t, c.median, txs[len(txs)/2].GasTipCap().Int64(), "%+v, bundled: %v", c, bundled)
 			for _, tried := range w.order.Bundles {

@@ -163,7 +163,7 @@ func (r *rush) waiting(is func(*sent) bool) []*sent {
 }
 
 // next has the next subblock agreed on, and judges it.
-func (r *rush) next() *sequence.Subblock {
+func (r *rush) next() {
 	leader := r.height % len(r.ops)
 	r.height++
 	sub := r.propose(leader)
@@ -190,7 +190,6 @@ func (r *rush) next() *sequence.Subblock {
 	if sub.Last() {
 		r.judgeBlocks(sub)
 	}
-	return sub
 }
 
 func (r *rush) ran(s *sent) {

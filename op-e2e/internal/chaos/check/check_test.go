@@ -238,7 +238,7 @@ func TestViolations(t *testing.T) {
 			r.Ours.stall(b, 60, 90)
 			r.Overloaded = []time.Time{at(20), at(25)}
 		}, []Rule{FewerBlocks}},
-		"the best tip waits within the margin": {func(r *Record) { r.crowd(2+MarginWait, 2) }, nil},
+		"the best tip waits within the margin": {func(r *Record) { r.crowd(1+MarginWait, 1) }, nil},
 		"the best tip waits longer":            {func(r *Record) { r.crowd(3+MarginWait, 2) }, []Rule{CrowdedOut}},
 		"the best tip waits in vain":           {func(r *Record) { r.crowd(0, 2) }, []Rule{CrowdedOut}},
 		"a crash has lost the best tip": {func(r *Record) {
