@@ -26,7 +26,7 @@ type Call struct {
 
 // Probed is the outcome of a Call.
 type Probed struct {
-	// TxResult is as if the call were the block's next transaction, but has no Hash and no Raw. After a stop it has only
+	// TxResult is as if the call were the block's next transaction, without Hash, Raw and RollupFee. After a stop it has only
 	// GasUsed and Trace, up to that point: the trace ends with the call to StopAt, unless it is full.
 	TxResult
 	Stopped bool

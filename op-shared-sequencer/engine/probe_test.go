@@ -131,6 +131,7 @@ func probeAsIfSigned(t *testing.T, r *rig) {
 
 		signed.Hash = common.Hash{}
 		signed.Raw = nil
+		signed.RollupFee = nil // a probe has it in its cost
 		signed.Logs = slices.Clone(signed.Logs)
 		for i, l := range signed.Logs {
 			unsigned := *l
