@@ -2,6 +2,7 @@ package cometbft
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cometbft/cometbft/blocksync"
@@ -44,4 +45,31 @@ func TestPeerAnswersAfterItHasReturned(t *testing.T) {
 	pool.RemovePeer("peer")
 	pool.SetPeerRange("peer", 1, 1)
 	require.NoError(t, pool.AddBlock("peer", &types.Block{Header: types.Header{Height: 1}}, nil, 1))
+}
+
+// Two peers answer for a height, and the first one leaves before its block is used.
+func TestPeerTakesItsBlockAlong(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		requests := make(chan blocksync.BlockRequest, 10)
+		pool := blocksync.NewBlockPool(1, requests, nil, time.Minute)
+		pool.SetPeerRange("leaves", 1, 1)
+		pool.SetPeerRange("stays", 1, 1)
+		require.NoError(t, pool.Start())
+		defer func() {
+			require.NoError(t, pool.Stop())
+			time.Sleep(time.Second) // its goroutines notice that
+		}()
+		<-requests
+		<-requests
+		block := &types.Block{Header: types.Header{Height: 1}}
+		require.NoError(t, pool.AddBlock("leaves", block, nil, 1))
+		require.NoError(t, pool.AddBlock("stays", block, nil, 1))
+		pool.RemovePeer("leaves")
+		synctest.Wait()
+		require.Len(t, requests, 1)
+		require.NoError(t, pool.AddBlock((<-requests).PeerID, block, nil, 1))
+		first, _, _ := pool.PeekTwoBlocks()
+		require.Same(t, block, first)
+	})
 }
