@@ -125,8 +125,11 @@ func (s *Statement) Root() common.Hash {
 }
 
 // Digest is what operators sign.
-func (s *Statement) Digest() common.Hash {
-	return hashWords(statementDomain, s.Set, word(s.Height), s.Subblock, s.Root())
+func (s *Statement) Digest() common.Hash { return crypto.Keccak256Hash(s.Preimage()) }
+
+// Preimage is what Digest hashes, for signers that take no digest.
+func (s *Statement) Preimage() []byte {
+	return slices.Concat(statementDomain[:], s.Set[:], word(s.Height).Bytes(), s.Subblock[:], s.Root().Bytes())
 }
 
 // HandsOver says whether others sign the next statement.

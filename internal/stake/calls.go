@@ -1,9 +1,9 @@
 package stake
 
 import (
-	"crypto/ecdsa"
 	"fmt"
 	"math/big"
+	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -11,6 +11,7 @@ import (
 	"github.com/lmittmann/w3"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/transact"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 )
@@ -74,14 +75,14 @@ type Consent struct {
 
 // Sign sets the operator and its signature. It does not ask L1 for the digest: a node could answer with that of a
 // statement, and have the operator slashed.
-func (c *Consent) Sign(key *ecdsa.PrivateKey) error {
+func (c *Consent) Sign(key keys.Key) error {
 	chain := common.BigToHash(new(big.Int).SetUint64(c.L1ChainID))
-	signature, err := crypto.Sign(crypto.Keccak256(consentDomain, chain[:], common.LeftPadBytes(c.Registry[:], 32), common.LeftPadBytes(c.Holder[:], 32)), key)
+	signature, err := key.Sign(slices.Concat(consentDomain, chain[:], common.LeftPadBytes(c.Registry[:], 32), common.LeftPadBytes(c.Holder[:], 32)))
 	if err != nil {
 		return err
 	}
 	signature[crypto.RecoveryIDOffset] += 27
-	c.Operator = crypto.PubkeyToAddress(key.PublicKey)
+	c.Operator = key.Address()
 	c.Signature = signature
 	return nil
 }

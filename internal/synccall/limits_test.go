@@ -12,10 +12,12 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remotekey/signertest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -99,6 +101,11 @@ func TestIntentWaits(t *testing.T) {
 		"no relayer key":   func(_ *world, at *builder.Attempt) { at.Relayer = nil },
 		"has not opted in": func(_ *world, at *builder.Attempt) { at.Blocks[sequence.ChainID(chainB)].Synchronous = false },
 		"the slot ended":   func(_ *world, at *builder.Attempt) { at.OutOfTime = func() bool { return true } },
+		"the remote signer": func(_ *world, at *builder.Attempt) {
+			signer := signertest.OpSigner(t, operator.Key)
+			signer.Set(signertest.Down)
+			at.Relayer = must(relay.NewWith(must(signer.Reference.Key()), relay.Config{}))
+		},
 		"the operator's transaction cannot be included": func(w *world, _ *builder.Attempt) {
 			all := must(w.session(chainB).Account(w.ctx, operator.Addr)).Balance
 			tx := &types.DynamicFeeTx{To: &user.Addr, Gas: 21_000, GasFeeCap: wide(1000), GasTipCap: wide(0), Value: new(big.Int).Sub(all, wide(1e9))}

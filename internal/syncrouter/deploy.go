@@ -2,7 +2,6 @@ package syncrouter
 
 import (
 	"context"
-	"crypto/ecdsa"
 	"errors"
 	"fmt"
 	"math/big"
@@ -12,6 +11,7 @@ import (
 	"github.com/ethereum/go-ethereum/ethclient"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/transact"
 )
 
@@ -21,7 +21,7 @@ var implementationSlot = common.HexToHash("0x360894a13ba1a3210667c828492db98dca3
 var errNoProxy = fmt.Errorf("it lacks the deterministic deployment proxy at %s, which OP Stack chains have from genesis: deploy that first", predeploys.DeterministicDeploymentProxyAddr)
 
 // Deploy creates the router on a chain, and waits for it. It returns the transaction, or nil if the chain has the router already.
-func (c *InitCode) Deploy(ctx context.Context, chain *ethclient.Client, id *big.Int, key *ecdsa.PrivateKey) (*common.Hash, error) {
+func (c *InitCode) Deploy(ctx context.Context, chain *ethclient.Client, id *big.Int, key keys.Key) (*common.Hash, error) {
 	if has, err := hasCode(ctx, chain, client.SyncRouter); has || err != nil {
 		return nil, err
 	}

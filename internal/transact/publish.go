@@ -32,7 +32,12 @@ func (s *Sender) publish(ctx context.Context, call Call, gas uint64) (*types.Rec
 		Backend: b, ChainID: s.ID, From: s.from(), NumConfirmations: 1, ReceiptQueryInterval: time.Millisecond, // see TransactionReceipt
 		NetworkTimeout: patience, TxNotInMempoolTimeout: defaults.TxNotInMempoolTimeout, SafeAbortNonceTooLowCount: defaults.SafeAbortNonceTooLowCount,
 		Signer: func(_ context.Context, _ common.Address, tx *types.Transaction) (*types.Transaction, error) {
-			return types.SignTx(tx, types.LatestSignerForChainID(s.ID), s.Key)
+			signed, err := s.Key.SignTx(tx)
+			if err != nil && b.sent == nil { // the manager would try for a minute, and not say why
+				b.refusal = err
+				stop(err)
+			}
+			return signed, err
 		},
 	}
 	cfg.ResubmissionTimeout.Store(int64(patience))

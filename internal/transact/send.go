@@ -3,7 +3,6 @@ package transact
 
 import (
 	"context"
-	"crypto/ecdsa"
 	"errors"
 	"fmt"
 	"math/big"
@@ -12,10 +11,11 @@ import (
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
-	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/params"
 
 	"github.com/ethereum-optimism/optimism/op-service/txmgr"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 )
 
 const (
@@ -52,18 +52,18 @@ type Chain interface {
 type Sender struct {
 	Chain Chain
 	ID    *big.Int // of the chain
-	Key   *ecdsa.PrivateKey
+	Key   keys.Key
 
 	nonce uint64
 	block *big.Int // that has the last call; nil before the first
 }
 
 // Send sends a single call: see [Sender.Send].
-func Send(ctx context.Context, chain Chain, id *big.Int, key *ecdsa.PrivateKey, call Call) (common.Hash, error) {
+func Send(ctx context.Context, chain Chain, id *big.Int, key keys.Key, call Call) (common.Hash, error) {
 	return (&Sender{Chain: chain, ID: id, Key: key}).Send(ctx, call)
 }
 
-func (s *Sender) from() common.Address { return crypto.PubkeyToAddress(s.Key.PublicKey) }
+func (s *Sender) from() common.Address { return s.Key.Address() }
 
 // Send sends a call, and waits for its receipt. Errors: ErrFailed, *Revert.
 func (s *Sender) Send(ctx context.Context, call Call) (common.Hash, error) {

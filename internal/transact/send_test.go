@@ -17,6 +17,8 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 )
 
 // market is a chain with one account. Block n+1 has its transaction with nonce n.
@@ -151,7 +153,7 @@ func TestSend(t *testing.T) {
 						m.mine()
 					}
 				})
-				s := &Sender{Chain: m, ID: common.Big1, Key: key}
+				s := &Sender{Chain: m, ID: common.Big1, Key: keys.Local(key)}
 				hash, err := s.Send(ctx, Call{})
 				if err == nil {
 					hash, err = s.Send(ctx, Call{})

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"crypto/ecdsa"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -16,6 +15,8 @@ import (
 	snconfig "github.com/ethereum-optimism/optimism/op-supernode/config"
 	snflags "github.com/ethereum-optimism/optimism/op-supernode/flags"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remotekey"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -212,20 +213,23 @@ func (s *SharedSequencer) readFiles(ctx *cli.Context) (errs flagErrors) {
 		s.Agreement.Password, err = keyfile.ReadPassword(path)
 		errs.add(password, err)
 	}
-	s.Agreement.OperatorKey, err = privateKey(ctx, flags.OperatorKey, flags.OperatorKeyFile, s.Agreement.Password)
+	key, err := privateKey(ctx, flags.OperatorKey, flags.OperatorKeyFile, s.Agreement.Password)
+	s.Agreement.OperatorKey, s.Agreement.RemoteOperator = localOrRemote(key)
 	if errors.Is(err, keyfile.ErrProtected) {
 		err = fmt.Errorf("%w: expected --%s", err, password)
 	}
 	errs = append(errs, join(err)...)
 	if path := ctx.Path(flags.ProverKeyFile.Name); path != "" {
-		s.Agreement.ProverKey, err = keyfile.Read(path, s.Agreement.Password)
+		key, err = remotekey.Read(path, s.Agreement.Password)
+		s.Agreement.ProverKey, s.Agreement.RemoteProver = localOrRemote(key)
 		errs.add(flags.ProverKeyFile.Name, err)
 	}
 	if path := ctx.Path(flags.EncryptionKeyFile.Name); path != "" {
 		s.Agreement.EncryptionKey, err = keyfile.Read(path, s.Agreement.Password)
 		errs.add(flags.EncryptionKeyFile.Name, err)
 	}
-	s.RelayerKey, err = privateKey(ctx, flags.RelayerKey, flags.RelayerKeyFile, "")
+	key, err = privateKey(ctx, flags.RelayerKey, flags.RelayerKeyFile, "")
+	s.RelayerKey, s.RemoteRelayer = localOrRemote(key)
 	return append(errs, join(err)...)
 }
 
@@ -316,7 +320,7 @@ func byChain(ctx *cli.Context, name string, chains []sequence.ChainID) (map[sequ
 
 // privateKey reads a key from the value of one flag, or from the file that another one names. It
 // returns nil if neither is set. Its errors never contain any part of the key.
-func privateKey(ctx *cli.Context, direct *cli.StringFlag, inFile *cli.PathFlag, password keyfile.Password) (*ecdsa.PrivateKey, error) {
+func privateKey(ctx *cli.Context, direct *cli.StringFlag, inFile *cli.PathFlag, password keyfile.Password) (keys.Key, error) {
 	text, file := ctx.String(direct.Name), ctx.Path(inFile.Name)
 	switch {
 	case text == "" && file == "":
@@ -324,7 +328,7 @@ func privateKey(ctx *cli.Context, direct *cli.StringFlag, inFile *cli.PathFlag, 
 	case text != "" && file != "":
 		return nil, fmt.Errorf("--%s and --%s are both set: expected one of them", direct.Name, inFile.Name)
 	case file != "":
-		key, err := keyfile.Read(file, password)
+		key, err := remotekey.Read(file, password)
 		if err != nil {
 			return nil, fmt.Errorf("--%s: %w", inFile.Name, err)
 		}
@@ -334,5 +338,5 @@ func privateKey(ctx *cli.Context, direct *cli.StringFlag, inFile *cli.PathFlag, 
 	if err != nil {
 		return nil, fmt.Errorf("--%s: %w", direct.Name, err)
 	}
-	return key, nil
+	return keys.Local(key), nil
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	snconfig "github.com/ethereum-optimism/optimism/op-supernode/config"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/upgrades"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
@@ -94,6 +95,8 @@ type SharedSequencer struct {
 	SecondClient second.Mode
 	// RelayerKey signs the relay steps of bundles. Without it they fail.
 	RelayerKey *ecdsa.PrivateKey
+	// RemoteRelayer takes its place if a remote signer has the key.
+	RemoteRelayer keys.Key
 	// Relays says which messages are relayed, RelayGas how much gas each may use.
 	Relays   relay.Policy
 	RelayGas uint64
@@ -183,6 +186,8 @@ type Agreement struct {
 	OperatorKey *ecdsa.PrivateKey
 	// ProverKey pays for submitting evidence to the set's registry on L1. nil: none is submitted.
 	ProverKey *ecdsa.PrivateKey
+	// RemoteOperator and RemoteProver take their places if remote signers have the keys.
+	RemoteOperator, RemoteProver keys.Key
 	// EncryptionKey protects this operator's parts of the key for encrypted bundles. nil: the operator key does.
 	EncryptionKey *ecdsa.PrivateKey
 	// Follower: this node is a chain owner's, and has no operator key.
@@ -313,7 +318,7 @@ func (s *SharedSequencer) checkRelays() error {
 	if s.Relays.Plain() && s.LaterMessagesOnly {
 		return fmt.Errorf("%s: %s relays messages in their own slot: expected %s or %s, as %s is false", flags.RelayPolicy.Name, s.Relays.Mode, relay.Off, relay.Bundles, flags.SameSlotMessages.Name)
 	}
-	if s.Relays.Plain() && s.RelayerKey == nil {
+	if s.Relays.Plain() && s.Relayer() == nil {
 		return fmt.Errorf("%s: %s: the relays need a key: expected one in %s", flags.RelayPolicy.Name, s.Relays.Mode, flags.RelayerKeyFile.Name)
 	}
 	return nil
@@ -424,8 +429,8 @@ func (s *SharedSequencer) checkAgreement() error {
 			set  bool
 		}{
 			{flags.Operators.Name, a.Operators != nil},
-			{flags.OperatorKeyFile.Name, a.OperatorKey != nil},
-			{flags.ProverKeyFile.Name, a.ProverKey != nil},
+			{flags.OperatorKeyFile.Name, a.Operator() != nil},
+			{flags.ProverKeyFile.Name, a.Prover() != nil},
 			{flags.EncryptionKeyFile.Name, a.EncryptionKey != nil},
 			{flags.ConsensusPeers.Name, len(a.Peers) > 0},
 			{flags.ConsensusPeersFile.Name, a.PeersFile != ""},
@@ -447,6 +452,9 @@ func (s *SharedSequencer) checkAgreement() error {
 	}
 	if err := checkAddress(a.Listen, true); err != nil {
 		return fmt.Errorf("%s: %q: %w", flags.ConsensusListen.Name, a.Listen, err)
+	}
+	if err := a.checkRemoteOperator(); err != nil {
+		return err
 	}
 	if _, err := a.AllPeers(); err != nil {
 		return err

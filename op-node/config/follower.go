@@ -39,7 +39,7 @@ func (c *Config) checkFollower() error {
 		return nil
 	case s.Rotation != CometBFT:
 		return fmt.Errorf("%s: the rotation %s would sign blocks that no set has agreed on: expected %s %s", flags.Follower.Name, s.Rotation, flags.Rotation.Name, CometBFT)
-	case s.Agreement.OperatorKey != nil:
+	case s.Agreement.Operator() != nil:
 		return fmt.Errorf("%s: a follower is no operator: expected no %s", flags.Follower.Name, flags.OperatorKeyFile.Name)
 	case len(c.Signs()) == 0:
 		return fmt.Errorf("%s: it has the key of no chain: expected yours in %s", flags.Follower.Name, flags.GossipKeyFile.Name)

@@ -26,7 +26,7 @@ func (s *SharedSequencer) SyncObstacles(optedIn []uint64) (out []string) {
 	if s.LaterMessagesOnly {
 		out = append(out, fmt.Sprintf("synchronous calls execute messages in the slot that sends them, and --%s is false", flags.SameSlotMessages.Name))
 	}
-	if s.RelayerKey == nil {
+	if s.Relayer() == nil {
 		out = append(out, fmt.Sprintf("the relayer signs the transactions of synchronous calls: expected its key in --%s", flags.RelayerKeyFile.Name))
 	}
 	return out

@@ -71,11 +71,15 @@ func Compare(ctx context.Context, l1 L1, n *opnodeconfig.Config) (*Mismatch, err
 	return m, nil
 }
 
-// signer returns the address of a signer. A remote signer does not tell its address, so signer asks it
+// signer returns the address of a signer. Upstream's does not tell its address, so signer asks it
 // for a signature of a hash that no block has, and recovers the address.
 func signer(ctx context.Context, setup p2p.SignerSetup, chain eth.ChainID) (common.Address, error) {
 	if setup == nil {
 		return common.Address{}, nil
+	}
+	if r, ok := setup.(*Rotating); ok {
+		current, _ := r.Keys()
+		return current.Address(), nil
 	}
 	s, err := setup.SetupSigner(ctx)
 	if err != nil || s == nil {

@@ -2,23 +2,23 @@ package gossipkey
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"crypto/ecdsa"
 	"errors"
 	"io/fs"
 	"sync"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/log"
 
 	"github.com/ethereum-optimism/optimism/op-node/p2p"
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
-	opsigner "github.com/ethereum-optimism/optimism/op-service/signer"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remotekey"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
 )
@@ -47,16 +47,16 @@ type Rotating struct {
 	confirmed time.Time // when L1 was last seen to name the key in use
 
 	mu       sync.Mutex
-	offered  map[common.Address]*ecdsa.PrivateKey // the keys in the files
-	current  *ecdsa.PrivateKey
-	next     *ecdsa.PrivateKey // named by L1; nil if no switch is planned
+	offered  map[common.Address]keys.Key // the keys in the files
+	current  keys.Key
+	next     keys.Key // named by L1; nil if no switch is planned
 	switchAt time.Time
 }
 
 // keyFile remembers what a file gave, as opening a protected key takes a second and 256 MB.
 type keyFile struct {
 	content []byte
-	key     *ecdsa.PrivateKey
+	key     keys.Key
 	err     error
 }
 
@@ -74,16 +74,20 @@ func Open(path string, password keyfile.Password, clk clock.Clock) (*Rotating, e
 func (r *Rotating) SetupSigner(context.Context) (p2p.Signer, error) { return r, nil }
 
 // SignBlockV1 implements p2p.Signer.
-func (r *Rotating) SignBlockV1(ctx context.Context, chain eth.ChainID, payload common.Hash) (eth.Bytes65, error) {
-	current, _ := r.keys()
-	return opsigner.NewLocalSigner(current).SignBlockV1(ctx, chain, payload)
+func (r *Rotating) SignBlockV1(_ context.Context, chain eth.ChainID, payload common.Hash) (eth.Bytes65, error) {
+	current, _ := r.Keys()
+	signature, err := current.Sign(remotekey.BlockMessage(chain, payload))
+	if err != nil {
+		return eth.Bytes65{}, err
+	}
+	return eth.Bytes65(signature), nil
 }
 
 // Close implements p2p.Signer. The keys stay, for the chain's next virtual node.
 func (r *Rotating) Close() error { return nil }
 
-// keys returns the key that signs now, and the one that is planned to follow it.
-func (r *Rotating) keys() (current, next *ecdsa.PrivateKey) {
+// Keys returns the key that signs now, and the one that is planned to follow it.
+func (r *Rotating) Keys() (current, next keys.Key) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.next != nil && !r.clock.Now().Before(r.switchAt) {
@@ -93,7 +97,7 @@ func (r *Rotating) keys() (current, next *ecdsa.PrivateKey) {
 	return r.current, r.next
 }
 
-func (r *Rotating) plan(next *ecdsa.PrivateKey, at time.Time) {
+func (r *Rotating) plan(next keys.Key, at time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.next = next
@@ -101,7 +105,7 @@ func (r *Rotating) plan(next *ecdsa.PrivateKey, at time.Time) {
 }
 
 // inFiles returns the keys that the files had last. The map is never changed.
-func (r *Rotating) inFiles() map[common.Address]*ecdsa.PrivateKey {
+func (r *Rotating) inFiles() map[common.Address]keys.Key {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.offered
@@ -115,15 +119,20 @@ func (r *Rotating) readFiles() error {
 	if errors.Is(next.err, fs.ErrNotExist) {
 		next.err = nil
 	}
-	offered := map[common.Address]*ecdsa.PrivateKey{}
+	offered := map[common.Address]keys.Key{}
 	for _, f := range []keyFile{main, next} {
 		if f.key != nil {
-			offered[address(f.key)] = f.key
+			offered[f.key.Address()] = f.key
 		}
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.offered = offered
+	for _, key := range []*keys.Key{&r.current, &r.next} { // it may have moved to a signer, or to another one
+		if *key != nil {
+			*key = cmp.Or(offered[(*key).Address()], *key)
+		}
+	}
 	return errors.Join(main.err, next.err)
 }
 
@@ -135,7 +144,7 @@ func (r *Rotating) read(path string) keyFile {
 	f, ok := r.files[path]
 	if !ok || !bytes.Equal(content, f.content) {
 		f.content = content
-		f.key, f.err = keyfile.Read(path, r.password)
+		f.key, f.err = remotekey.Read(path, r.password)
 		r.files[path] = f
 	}
 	return f
@@ -160,13 +169,13 @@ func (r *Rotating) poll(ctx context.Context, url string, systemConfig common.Add
 	if err := r.readFiles(); err != nil {
 		l.Warn("Gossip key file is ignored until it is corrected", "err", err)
 	}
-	current, next := r.keys()
+	current, next := r.Keys()
 	rotates := next != nil
 	for a := range r.inFiles() {
 		if before[a] == nil {
 			l.Info("Read a new gossip key", "address", a)
 		}
-		rotates = rotates || a != address(current)
+		rotates = rotates || a != current.Address()
 	}
 	if !rotates {
 		return nil
@@ -188,12 +197,12 @@ func (r *Rotating) follow(ctx context.Context, l1 *ethclient.Client, systemConfi
 		return err
 	}
 	now := r.clock.Now()
-	current, next := r.keys()
-	if next != nil && named == address(next) {
+	current, next := r.Keys()
+	if next != nil && named == next.Address() {
 		return nil
 	}
 	r.plan(nil, now)
-	if named == address(current) {
+	if named == current.Address() {
 		r.confirmed = now
 		return nil
 	}
@@ -214,5 +223,3 @@ func (r *Rotating) follow(ctx context.Context, l1 *ethclient.Client, systemConfi
 	l.Info("Switching to the gossip key that L1 names", "address", named, "in", max(0, at.Sub(now)).Round(time.Second))
 	return nil
 }
-
-func address(key *ecdsa.PrivateKey) common.Address { return crypto.PubkeyToAddress(key.PublicKey) }

@@ -61,7 +61,7 @@ func (w *rotation) write(file string, secret int) common.Address {
 	require.NoError(w.t, os.WriteFile(file, fmt.Appendf(nil, "%064x\r\n", secret), 0o600))
 	key, err := crypto.LoadECDSA(file)
 	require.NoError(w.t, err)
-	return address(key)
+	return crypto.PubkeyToAddress(key.PublicKey)
 }
 
 func (w *rotation) head() uint64 { return uint64(w.clock.Now().Unix() / l1Slot) }
@@ -117,7 +117,7 @@ func (w *rotation) operator() *Rotating {
 // signs returns whose key an operator signs with after its next poll.
 func (w *rotation) signs(r *Rotating) common.Address {
 	require.NoError(w.t, r.poll(w.t.Context(), w.url, common.Address{}, testflags.Log(w.t)))
-	by, err := signer(w.t.Context(), r, eth.ChainIDFromUInt64(901))
+	by, err := signer(w.t.Context(), &p2p.PreparedSigner{Signer: r}, eth.ChainIDFromUInt64(901))
 	require.NoError(w.t, err)
 	return by
 }

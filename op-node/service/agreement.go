@@ -8,7 +8,6 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
-	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/bundlegossip"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
@@ -34,7 +33,7 @@ func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane, adjust func(
 		return nil, err
 	}
 	cfg := cometbft.Config{
-		Dir: config.ConsensusDir(sh.cfg.DataDir), Genesis: a.Operators, OperatorKey: a.OperatorKey, Password: a.Password, Listen: a.Listen, Peers: peers,
+		Dir: config.ConsensusDir(sh.cfg.DataDir), Genesis: a.Operators, OperatorKey: a.OperatorKey, Operator: a.RemoteOperator, Password: a.Password, Listen: a.Listen, Peers: peers,
 		OnThrottle: sh.takeThrottle, Lane: l, Registry: sh.registry,
 		OnParams: sh.followParams, Program: sh.version, Settings: sh.settings,
 		Ledger: sh.ledger, SafeSlot: sh.core.SafeSlot, OnBehind: sh.troubles.FellBehind,
@@ -62,11 +61,11 @@ func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane, adjust func(
 		sh.log.Info("This node is a chain owner's follower: each operator has to list it", "peer", cometbft.FollowerPrefix+r.Status().NodeID)
 		return r, nil
 	}
-	if a.OperatorKey == nil {
+	if a.Operator() == nil {
 		sh.log.Info("Without an operator key this node follows and never leads")
 		return r, nil
 	}
-	sh.operator = crypto.PubkeyToAddress(a.OperatorKey.PublicKey)
+	sh.operator = a.Operator().Address()
 	if _, ok := r.Operators().Operator(sh.operator); !ok && r.Status().Removed {
 		sh.log.Warn("This operator was removed from the set: this node follows, and neither votes nor leads", "address", sh.operator)
 	} else if !ok {

@@ -28,7 +28,7 @@ func (sh *shared) openLane(known func([]bundlepool.Sent) []bundlepool.Known) (er
 	cfg.AtRisk = func(chain sequence.ChainID) error { return sh.core.AtRisk(chain, math.MaxUint64) }
 	alone := sh.cfg.Rotation == config.Solo
 	if !alone {
-		cfg.Set, cfg.Key = sh.cfg.Agreement.Operators.ID(), sh.cfg.Agreement.OperatorKey
+		cfg.Set, cfg.Operator = sh.cfg.Agreement.Operators.ID(), sh.cfg.Agreement.Operator()
 		cfg.EncryptionKey = sh.cfg.Agreement.EncryptionKey
 	} else if cfg.Key, err = soloKey(filepath.Join(sh.cfg.DataDir, "encryption.key"), cfg.Enabled); err != nil {
 		return fmt.Errorf("the key for encrypted bundles (delete its file to get a new one): %w", err)

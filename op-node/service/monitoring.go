@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 	"github.com/ethereum-optimism/optimism/op-service/eth/safety"
@@ -53,8 +52,8 @@ func (sh *shared) watch(opts *Options, slot time.Duration) {
 // openTracer makes the tracer, nil if tracing is off.
 func (sh *shared) openTracer(ctx context.Context) (*tracing.Tracer, error) {
 	who := tracing.Operator{Version: sh.version, Chains: sh.cfg.Chains}
-	if key := sh.cfg.Agreement.OperatorKey; key != nil {
-		who.Address = crypto.PubkeyToAddress(key.PublicKey)
+	if key := sh.cfg.Agreement.Operator(); key != nil {
+		who.Address = key.Address()
 	}
 	// The tracer uses its context after the start too.
 	return tracing.New(context.WithoutCancel(ctx), sh.cfg.Tracing, who, sh.clock.Now, sh.log)

@@ -2,14 +2,11 @@ package service
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"encoding/hex"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
-	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/log"
 
@@ -18,6 +15,7 @@ import (
 	txmetrics "github.com/ethereum-optimism/optimism/op-service/txmgr/metrics"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 )
@@ -32,20 +30,20 @@ const (
 type prover struct {
 	stake.Prover
 	l1  func(context.Context) string // its URL
-	key *ecdsa.PrivateKey
+	key keys.Key
 	// found returns the set's registry, zero if it has none, and the evidence.
 	found func() (common.Address, []stake.Proof)
 }
 
-func newProver(l1 func(context.Context) string, key *ecdsa.PrivateKey, l log.Logger, found func() (common.Address, []stake.Proof)) *prover {
+func newProver(l1 func(context.Context) string, key keys.Key, l log.Logger, found func() (common.Address, []stake.Proof)) *prover {
 	p := &prover{l1: l1, key: key, found: found}
-	p.Prover = stake.Prover{From: crypto.PubkeyToAddress(key.PublicKey), Send: p.send, Log: l}
+	p.Prover = stake.Prover{From: key.Address(), Send: p.send, Log: l}
 	return p
 }
 
 // prove runs the prover until the node stops, if there is to be one.
 func (sh *shared) prove() {
-	key := sh.cfg.Agreement.ProverKey
+	key := sh.cfg.Agreement.Prover()
 	if key == nil || sh.comet == nil {
 		return
 	}
@@ -99,10 +97,18 @@ func (p *prover) submit(ctx context.Context, registry common.Address, found []st
 // send uses a new transaction manager, which reads its nonce from L1's newest block. It bumps fees as op-challenger does.
 func (p *prover) send(ctx context.Context, to common.Address, data []byte, gas uint64) (*types.Receipt, error) {
 	cfg := txmgr.NewCLIConfig(p.l1(ctx), txmgr.DefaultChallengerFlagValues)
-	cfg.PrivateKey = hex.EncodeToString(crypto.FromECDSA(p.key))
-	cfg.NumConfirmations = 1 // the next comparison notices a reorg
+	cfg.PrivateKey = common.Hash{31: 1}.Hex() // upstream wants one; it is replaced below
+	cfg.NumConfirmations = 1                  // the next comparison notices a reorg
 	cfg.ReceiptQueryInterval = proveLook
-	m, err := txmgr.NewSimpleTxManager("prover", p.Log, &txmetrics.NoopTxMetrics{}, cfg)
+	full, err := txmgr.NewConfig(cfg, p.Log)
+	if err != nil {
+		return nil, err
+	}
+	full.From = p.From
+	full.Signer = func(_ context.Context, _ common.Address, tx *types.Transaction) (*types.Transaction, error) {
+		return p.key.SignTx(tx)
+	}
+	m, err := txmgr.NewSimpleTxManagerFromConfig("prover", p.Log, &txmetrics.NoopTxMetrics{}, full)
 	if err != nil {
 		return nil, err
 	}

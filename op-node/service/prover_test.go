@@ -29,6 +29,8 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remotekey/signertest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testchain"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
@@ -169,11 +171,13 @@ func TestProver(t *testing.T) {
 	l.join(cheat)
 	l.join(self)
 	found := proofs([]operators.Proven{equivocation(t, unbonded, 4), equivocation(t, self, 5), equivocation(t, cheat, 6), equivocation(t, cheat, 7)}, keyAddress(self))
+	remote, err := signertest.OpSigner(t, l.payer).Reference.Key()
+	require.NoError(t, err)
 	start := func() (stop func()) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
 		running.Go(func() {
-			newProver(fixedURL(l.url), l.payer, testflags.Log(t), func() (common.Address, []stake.Proof) { return l.address, found }).run(ctx, &hurried{})
+			newProver(fixedURL(l.url), remote, testflags.Log(t), func() (common.Address, []stake.Proof) { return l.address, found }).run(ctx, &hurried{})
 		})
 		stop = func() { cancel(); running.Wait() }
 		t.Cleanup(stop)
@@ -202,7 +206,7 @@ func TestProver(t *testing.T) {
 	require.NoError(t, err)
 	require.Positive(t, after.Cmp(before), "the prover is paid")
 
-	p := newProver(fixedURL(l.url), l.payer, testflags.Log(t), nil)
+	p := newProver(fixedURL(l.url), keys.Local(l.payer), testflags.Log(t), nil)
 	require.NoError(t, p.submit(t.Context(), l.address, found))
 	require.Equal(t, uint64(1), l.sent(), "nothing is sent for those without a bond, or for its own operator")
 

@@ -243,14 +243,14 @@ func (sh *shared) openPool(engines map[sequence.ChainID]engine.Engine) (err erro
 
 // makeRelayers makes what signs relay steps, of plain bundles and of encrypted ones; nil if they are to fail.
 func (sh *shared) makeRelayers() (plain, encrypted builder.Relayer, err error) {
-	if sh.cfg.RelayerKey == nil || sh.cfg.Relays.Mode == relay.Off {
+	if sh.cfg.Relayer() == nil || sh.cfg.Relays.Mode == relay.Off {
 		return nil, nil, nil
 	}
-	if plain, err = relay.New(sh.cfg.RelayerKey, relay.Config{Gas: sh.cfg.RelayGas}); err != nil {
+	if plain, err = relay.NewWith(sh.cfg.Relayer(), relay.Config{Gas: sh.cfg.RelayGas}); err != nil {
 		return nil, nil, err
 	}
 	sh.log.Info("Relaying messages", "relayer", plain.Address(), "policy", sh.cfg.Relays.Mode)
-	encrypted, err = relay.New(sh.cfg.RelayerKey, relay.Config{Gas: envelope.RelayGas})
+	encrypted, err = relay.NewWith(sh.cfg.Relayer(), relay.Config{Gas: envelope.RelayGas})
 	return plain, encrypted, err
 }
 
@@ -398,6 +398,7 @@ func (sh *shared) Metrics() prometheus.Gatherer { return sh.metrics }
 func (sh *shared) Start(ctx context.Context) error {
 	sh.background.Go(sh.cleanPool)
 	sh.background.Go(sh.prove)
+	sh.background.Go(func() { sh.watchSigners(sh.gossip.cfg) })
 	sh.background.Go(sh.watchClock)
 	sh.background.Go(func() { sh.gossip.run(sh.running, sh.l1.rpc.Client()) })
 	sh.background.Go(func() { sh.l1Watch.run(sh.running, sh.l1, sh.core.Status) })

@@ -147,7 +147,7 @@ func TestShared(t *testing.T) {
 		// No other administration than reading the failsafe.
 		var modules map[string]string
 		require.NoError(t, c.CallContext(ctx, &modules, "rpc_modules"))
-		require.ElementsMatch(t, []string{"sharedseq", "supervisor", "interop", "admin", "health", "rpc"}, keys(modules))
+		require.ElementsMatch(t, []string{"sharedseq", "supervisor", "interop", "admin", "health", "rpc"}, keysOf(modules))
 
 		served := httpGet(t, cfg)
 		for _, line := range []string{
@@ -236,7 +236,7 @@ func TestShared(t *testing.T) {
 	})
 }
 
-func keys(m map[string]string) []string {
+func keysOf(m map[string]string) []string {
 	out := make([]string, 0, len(m))
 	for k := range m {
 		out = append(out, k)

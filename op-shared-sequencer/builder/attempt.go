@@ -10,6 +10,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
@@ -118,6 +119,9 @@ func (at *Attempt) Run(ctx context.Context, b *sequence.Bundle, kept []Kept) (*b
 	}
 	if err == nil {
 		return &bundlepool.Outcome{Kind: bundlepool.Execute, Result: bundlepool.BundleResult{Slot: at.Slot, Items: a.items}}, a.steps, nil
+	}
+	if errors.Is(err, keys.ErrAway) { // its text names hosts
+		err = blameless(bundlepool.Failure{Item: -1, Reason: "the remote signer of this operator's relayer does not sign"})
 	}
 	failed, ok := errors.AsType[*failure](err)
 	if !ok {
@@ -325,7 +329,9 @@ func (a *attempt) item(ctx context.Context, index int, it *sequence.BundleItem) 
 		raw, _, err := signRelay(a.Relayer, a.Blocks[it.Chain], account.Nonce, m, func(tx *types.Transaction) *big.Int {
 			return a.tip(it.Chain, a.bill.on(it.Chain).With(tx, tx.Gas(), true))
 		})
-		if err != nil {
+		if errors.Is(err, keys.ErrAway) {
+			return err
+		} else if err != nil {
 			return fail("%v", err)
 		}
 		if err := a.transaction(ctx, index, it, raw); err != nil {

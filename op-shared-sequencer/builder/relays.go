@@ -18,6 +18,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/backlog"
@@ -320,7 +321,9 @@ func (r *run) executeRelay(ctx context.Context, to *Block, m relay.Log) (none re
 		}
 		return book.Tip(room.Claim{}.With(tx, tx.Gas(), true))
 	})
-	if err != nil {
+	if errors.Is(err, keys.ErrAway) {
+		return r.hinder(hindrance{to: to.Chain}, backlog.Unsigned), nil
+	} else if err != nil {
 		r.Log.Warn("A message cannot be relayed", "from", m.Chain, "to", to.Chain, "slot", r.Slot, "err", err)
 		return relayOutcome{failed: true}, nil
 	}

@@ -4,6 +4,7 @@
 package keyfile
 
 import (
+	"bytes"
 	"crypto/ecdsa"
 	"encoding/hex"
 	"encoding/json"
@@ -30,6 +31,8 @@ var (
 	ErrProtected = errors.New("protected by a password, and none was given")
 	// ErrWrongPassword: a password does not open a key.
 	ErrWrongPassword = errors.New("wrong password, or the file was changed")
+	// ErrRemote: a file has no key, but names the signer that has it.
+	ErrRemote = errors.New("names a remote signer, and the key itself is needed here")
 )
 
 // Password opens protected keys. Empty: keys are plain. However it is printed, it is not shown.
@@ -121,12 +124,18 @@ func Protected(data []byte) bool {
 	return json.Unmarshal(data, &v) == nil && len(v.Crypto) > 0
 }
 
+// Remote says whether a file's content names a remote signer: JSON with the member signer. Its reader checks the syntax.
+func Remote(data []byte) bool { return bytes.Contains(data, []byte(`"signer"`)) && !Protected(data) }
+
 // Read reads a secp256k1 key: hex, or protected. For a plain key the password is ignored.
-// Errors: fs.ErrNotExist, ErrProtected, ErrWrongPassword.
+// Errors: fs.ErrNotExist, ErrProtected, ErrWrongPassword, ErrRemote.
 func Read(path string, password Password) (*ecdsa.PrivateKey, error) {
 	data, err := input.File(path, maxBytes)
 	if err != nil {
 		return nil, err
+	}
+	if Remote(data) {
+		return nil, fmt.Errorf("%s %w", path, ErrRemote)
 	}
 	if !Protected(data) {
 		return Parse(string(data))
@@ -147,7 +156,7 @@ func Address(path string) (common.Address, error) {
 	if err != nil {
 		return common.Address{}, err
 	}
-	if Protected(data) {
+	if Protected(data) || Remote(data) {
 		var v struct {
 			Address string `json:"address"`
 		}

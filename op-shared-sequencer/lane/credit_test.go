@@ -34,7 +34,7 @@ func credited(t *testing.T, operators int, credit uint64, senders ...*ecdsa.Priv
 	return s
 }
 
-func keys(name string, n int) (all []*ecdsa.PrivateKey) {
+func keysOf(name string, n int) (all []*ecdsa.PrivateKey) {
 	for i := range n {
 		all = append(all, key(name, i))
 	}
@@ -110,7 +110,7 @@ func TestImpossiblePaymentIsRefused(t *testing.T) {
 }
 
 func TestPoorestAccountMakesWay(t *testing.T) {
-	s := credited(t, 1, 1_000_000, keys("rich", lane.MaxAccounts-1)...)
+	s := credited(t, 1, 1_000_000, keysOf("rich", lane.MaxAccounts-1)...)
 	s.always(sequence.Verdict{Kind: sequence.Ran, Paid: 21_000})
 	s.add(s.declaring(100_000, key("poor")))
 	s.add(s.declaring(100_000, payer))
@@ -127,7 +127,7 @@ func TestFloodOfFailingEnvelopes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := credited(t, 1, lane.MaxCredit, payer)
 			flood := map[common.Address]bool{}
-			for _, k := range keys("flood", 200) {
+			for _, k := range keysOf("flood", 200) {
 				flood[address(k)] = true
 				s.add(s.declaring(gas, k))
 				s.add(s.declaring(gas, k))
@@ -180,7 +180,7 @@ func TestSendersEnvelopesKeepTheirOrder(t *testing.T) {
 }
 
 func TestLeaderIsBoundByTheAllowance(t *testing.T) {
-	rich := keys("rich", 3)
+	rich := keysOf("rich", 3)
 	s := credited(t, 4, lane.MaxCredit, rich...)
 	listing := func(envelopes ...[]byte) *sequence.Subblock {
 		sub := s.propose(0)
@@ -209,7 +209,7 @@ func TestLeaderIsBoundByTheAllowance(t *testing.T) {
 
 // However much credit was saved up, it buys waste at little more than the rate at which that is forgiven.
 func TestPriceOfCreditRises(t *testing.T) {
-	rich := keys("rich", 60)
+	rich := keysOf("rich", 60)
 	s := credited(t, 1, lane.MaxCredit, rich...)
 	for _, k := range rich {
 		s.add(s.declaring(envelope.MaxGas, k))
@@ -232,7 +232,7 @@ func TestPriceOfCreditRises(t *testing.T) {
 func TestWaitingPlacesGoByRank(t *testing.T) {
 	s := credited(t, 1, lane.MaxCredit, payer)
 	var last common.Hash
-	for _, k := range keys("flood", 1024/lane.MaxWaitingPerSender) {
+	for _, k := range keysOf("flood", 1024/lane.MaxWaitingPerSender) {
 		for range lane.MaxWaitingPerSender {
 			last = s.add(s.declaring(500_000, k))
 		}

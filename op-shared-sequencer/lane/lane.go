@@ -10,6 +10,7 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 	lru "github.com/hashicorp/golang-lru/v2"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/keygen"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
@@ -22,6 +23,8 @@ type Config struct {
 	Set common.Hash // the ID of the set; zero for an operator that is alone
 	// Key is the operator key. nil: this node has no parts of keys.
 	Key *ecdsa.PrivateKey
+	// Operator takes the place of Key. A remote one needs EncryptionKey.
+	Operator keys.Key
 	// EncryptionKey is what new parts are encrypted to. nil: to Key.
 	EncryptionKey *ecdsa.PrivateKey
 	// Enabled says that this operator wants the lane to start, and takes envelopes. Once the lane has started, every operator
@@ -84,14 +87,15 @@ const startPause = 20
 
 // New makes a lane that has not started.
 func New(cfg Config) *Lane {
+	cfg.Operator = keys.Either(cfg.Operator, cfg.Key)
 	l := &Lane{
 		cfg: cfg, reader: NewReader(), messages: newMemo[[]byte](2), shares: newMemo[[]threshold.Share](2 * MaxQueue),
 		votes: map[common.Address]*heard{}, forgers: map[common.Address]bool{}, penalties: newCache[common.Address, penalty](remembered),
 		told: map[common.Address]*heard{}, news: make(chan struct{}),
 		done: newCache[common.Hash, struct{}](remembered), endings: newCache[common.Hash, ending](remembered),
 	}
-	if cfg.Key != nil {
-		l.operator = keygen.NewOperator(cfg.Key).WithEncryptionKey(cfg.EncryptionKey)
+	if cfg.Operator != nil {
+		l.operator = keygen.NewOperatorWith(cfg.Operator).WithEncryptionKey(cfg.EncryptionKey)
 	}
 	return l
 }

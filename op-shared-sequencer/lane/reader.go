@@ -10,6 +10,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	lru "github.com/hashicorp/golang-lru/v2"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -48,7 +49,11 @@ func (m memo[T]) get(f func() (T, error), arguments ...[]byte) (T, error) {
 		result = sync.OnceValues(f)
 		m.results.Add(key, result)
 	}
-	return result()
+	value, err := result()
+	if errors.Is(err, keys.ErrAway) {
+		m.results.Remove(key)
+	}
+	return value, err
 }
 
 func newCache[K comparable, V any](size int) *lru.Cache[K, V] {

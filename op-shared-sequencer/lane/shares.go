@@ -22,9 +22,9 @@ type Sharing struct {
 	Signature []byte // with the operator key
 }
 
-func (m Sharing) digest() []byte {
+func (m Sharing) signed() []byte {
 	m.Signature = nil
-	return crypto.Keccak256([]byte("op-shared-sequencer/shares/1"), encode(&m))
+	return slices.Concat([]byte("op-shared-sequencer/shares/1"), encode(&m))
 }
 
 const (
@@ -49,7 +49,7 @@ func (l *Lane) Shares() []byte {
 		return nil
 	}
 	var err error
-	if m.Signature, err = crypto.Sign(m.digest(), l.cfg.Key); err != nil {
+	if m.Signature, err = l.cfg.Operator.Sign(m.signed()); err != nil {
 		l.cfg.Log.Warn("Shares of encrypted bundles wait for this operator's next vote", "err", err)
 		return nil
 	}
@@ -62,7 +62,7 @@ func (l *Lane) TakeShares(data []byte) error {
 	if err := rlp.DecodeBytes(data, &m); err != nil {
 		return fmt.Errorf("shares of encrypted bundles: %w", err)
 	}
-	key, err := crypto.SigToPub(m.digest(), m.Signature)
+	key, err := crypto.SigToPub(crypto.Keccak256(m.signed()), m.Signature)
 	if err != nil {
 		return fmt.Errorf("signature of shares of encrypted bundles: %w", err)
 	}

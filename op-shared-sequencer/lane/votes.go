@@ -91,7 +91,7 @@ func sharesBytes(shares int) int { return (1 + shares) * (threshold.ShareSize + 
 // ownMessage returns what this operator has to say about a key, nil if nothing.
 func (l *Lane) ownMessage(s *State) (message []byte) {
 	switch r, k := s.Run, s.Newest(); {
-	case l.operator == nil:
+	case l.operator == nil || l.cfg.Operator.Ready() != nil:
 	case r != nil && r.Expects(r.Place(l.operator.Address), r.Phase):
 		message, _ = l.messages.get(func() ([]byte, error) { return l.logged(l.operator.Say(r)) }, r.ID[:], []byte{byte(r.Phase)})
 	case r == nil && k != nil && k.Until == 0:

@@ -9,6 +9,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/rlp"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -156,10 +157,15 @@ const maxSignedChangeBytes = 512
 
 // SignChange approves a change with an operator's key.
 func SignChange(setID common.Hash, c Change, key *ecdsa.PrivateKey) (*SignedChange, error) {
+	return SignChangeWith(setID, c, keys.Local(key))
+}
+
+// SignChangeWith is SignChange for a key that may be remote.
+func SignChangeWith(setID common.Hash, c Change, key keys.Key) (*SignedChange, error) {
 	if err := c.Check(); err != nil {
 		return nil, err
 	}
-	sig, err := sign(changeDigest(setID, c.ID()), key)
+	sig, err := sign(changeMessage(setID, c.ID()), key)
 	if err != nil {
 		return nil, fmt.Errorf("sign a change (%s): %w", &c, err)
 	}
@@ -174,7 +180,7 @@ func (c *SignedChange) Hash() common.Hash { return crypto.Keccak256Hash(c.Encode
 
 // Signer recovers who approved. Whether that is an operator is the set's to say.
 func (c *SignedChange) Signer(setID common.Hash) (common.Address, error) {
-	return c.Signature.recover(changeDigest(setID, c.Change.ID()))
+	return c.Signature.recover(crypto.Keccak256Hash(changeMessage(setID, c.Change.ID())))
 }
 
 // Encode is the canonical encoding: RLP of the fields in their order.

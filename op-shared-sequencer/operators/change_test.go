@@ -9,6 +9,8 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 )
 
 func testChanges() map[string]Change {
@@ -59,7 +61,7 @@ func TestChangeCheck(t *testing.T) {
 }
 
 func validSignature(t testing.TB) Signature {
-	s, err := sign(common.Hash{1}, testKey(0))
+	s, err := sign([]byte{1}, keys.Local(testKey(0)))
 	require.NoError(t, err)
 	return s
 }
@@ -115,7 +117,7 @@ func TestLongestChange(t *testing.T) {
 }
 
 func TestSignatureForm(t *testing.T) {
-	digest := common.Hash{1}
+	digest := crypto.Keccak256Hash([]byte{1})
 	good := validSignature(t)
 	who, err := good.recover(digest)
 	require.NoError(t, err)

@@ -22,6 +22,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	_ "github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags/sameseed"
 )
 
@@ -155,7 +156,7 @@ func TestContractAgrees(t *testing.T) {
 		key := rapid.IntRange(0, 3).Draw(t, "key")
 		for i := range e.Signatures {
 			var err error
-			e.Signatures[i], err = sign(SubblockDigest(setID, e.Height, e.View, e.Hashes[i]), testKey(key))
+			e.Signatures[i], err = sign(subblockMessage(setID, e.Height, e.View, e.Hashes[i]), keys.Local(testKey(key)))
 			require.NoError(t, err)
 		}
 		i := rapid.IntRange(0, 1).Draw(t, "which")
@@ -172,7 +173,7 @@ func TestContractAgrees(t *testing.T) {
 			setID = hash.Draw(t, "other set")
 		case 5:
 			var err error
-			e.Signatures[i], err = sign(SubblockDigest(setID, e.Height, e.View, e.Hashes[i]), testKey(key+1))
+			e.Signatures[i], err = sign(subblockMessage(setID, e.Height, e.View, e.Hashes[i]), keys.Local(testKey(key+1)))
 			require.NoError(t, err)
 		case 6:
 			e.Signatures[i][rapid.IntRange(0, 64).Draw(t, "byte")] ^= 1 << rapid.IntRange(0, 7).Draw(t, "bit")

@@ -9,7 +9,9 @@ import (
 	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/crypto"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -186,9 +188,12 @@ func (s *Set) CheckClaim(c *Claim, height uint64) error {
 	if err == nil && (c.Height > height || height-c.Height > MaxClaimAge) {
 		err = fmt.Errorf("%w: it is of height %d, expected one of the last %d", ErrExpiry, c.Height, MaxClaimAge)
 	}
+	if err == nil && c.ChainID != "" && (s.params.Version < protocol.V3 || len(c.ChainID) > maxChainIDBytes) {
+		err = fmt.Errorf("%w: a claim by a remote consensus key needs protocol version 3, and a chain ID of at most %d bytes", ErrNotApplicable, maxChainIDBytes)
+	}
 	if err == nil {
-		digest := c.digest(s.id)
-		if signer, _ := c.Signature.recover(digest); signer != c.Address || !ed25519.Verify(key[:], digest[:], c.Consensus[:]) {
+		digest := crypto.Keccak256Hash(c.message(s.id))
+		if signer, _ := c.Signature.recover(digest); signer != c.Address || !ed25519.Verify(key[:], c.consensusMessage(digest), c.Consensus[:]) {
 			err = ErrClaim
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -135,7 +136,7 @@ func with(o Operator, change func(*Operator)) Operator { change(&o); return o }
 
 // signLoosely signs malformed changes too.
 func signLoosely(id common.Hash, c Change, key int) (*SignedChange, error) {
-	sig, err := sign(changeDigest(id, c.ID()), testKey(key))
+	sig, err := sign(changeMessage(id, c.ID()), keys.Local(testKey(key)))
 	return &SignedChange{c, sig}, err
 }
 

@@ -1,14 +1,16 @@
 package operators
 
 import (
-	"crypto/ecdsa"
 	"encoding/binary"
 	"fmt"
 	"math/big"
+	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/crypto"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 )
 
 // Signature is r ‖ s ‖ v of secp256k1, with s in the lower half and v 27 or 28: what the
@@ -51,8 +53,8 @@ func (s *Signature) recover(digest common.Hash) (common.Address, error) {
 	return crypto.PubkeyToAddress(*pub), nil
 }
 
-func sign(digest common.Hash, key *ecdsa.PrivateKey) (Signature, error) {
-	raw, err := crypto.Sign(digest[:], key) // deterministic, s in the lower half
+func sign(message []byte, key keys.Key) (Signature, error) {
+	raw, err := key.Sign(message)
 	if err != nil {
 		return Signature{}, err
 	}
@@ -68,14 +70,18 @@ var SubblockDomain = crypto.Keccak256Hash([]byte("op-shared-sequencer/subblock-s
 // SubblockDigest is what a leader signs:
 // keccak256(abi.encode(bytes32 domain, bytes32 setID, uint256 height, bytes32 view, bytes32 subblockHash)).
 func SubblockDigest(setID common.Hash, height uint64, view, subblock common.Hash) common.Hash {
+	return crypto.Keccak256Hash(subblockMessage(setID, height, view, subblock))
+}
+
+func subblockMessage(setID common.Hash, height uint64, view, subblock common.Hash) []byte {
 	var h common.Hash
 	binary.BigEndian.PutUint64(h[24:], height)
-	return crypto.Keccak256Hash(SubblockDomain[:], setID[:], h[:], view[:], subblock[:])
+	return slices.Concat(SubblockDomain[:], setID[:], h[:], view[:], subblock[:])
 }
 
 var changeSignatureDomain = crypto.Keccak256Hash([]byte("op-shared-sequencer/change-signature/1"))
 
-// changeDigest is what an operator signs to approve a change.
-func changeDigest(setID, change common.Hash) common.Hash {
-	return crypto.Keccak256Hash(changeSignatureDomain[:], setID[:], change[:])
+// changeMessage is what an operator signs to approve a change.
+func changeMessage(setID, change common.Hash) []byte {
+	return slices.Concat(changeSignatureDomain[:], setID[:], change[:])
 }

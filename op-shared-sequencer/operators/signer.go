@@ -10,10 +10,10 @@ import (
 	"sync"
 
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/rlp"
 	"github.com/gofrs/flock"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/durable"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -40,11 +40,11 @@ const (
 )
 
 // Signer signs an operator's subblocks, at most one for a height and view, also over
-// crashes: what it signed is on the disk before it is returned. Safe for concurrent use.
+// crashes: what it signed is on the disk before it is returned, and before a remote signer sees it. Safe for concurrent use.
 type Signer struct {
 	fs    files
 	path  string
-	key   *ecdsa.PrivateKey
+	key   keys.Key
 	setID common.Hash
 	lock  *flock.Flock
 	fresh bool
@@ -76,6 +76,11 @@ func (v signedView) oversized() bool { return len(v.Signed) > DefaultLimits.Byte
 // damaged one is an error (ErrSignState), and so is another process that has it open.
 // The caller closes the signer.
 func OpenSigner(path string, key *ecdsa.PrivateKey, setID common.Hash) (*Signer, error) {
+	return OpenSignerWith(path, keys.Local(key), setID)
+}
+
+// OpenSignerWith is OpenSigner for a key that may be remote.
+func OpenSignerWith(path string, key keys.Key, setID common.Hash) (*Signer, error) {
 	lock := flock.New(SignStateLock(path))
 	if ok, err := lock.TryLock(); err != nil {
 		return nil, fmt.Errorf("%w: lock %s: %w", ErrSignState, lock.Path(), err)
@@ -101,10 +106,10 @@ func SignStateLost(path string) bool {
 	return errors.Is(state, os.ErrNotExist) && lock == nil
 }
 
-func openSigner(fs files, path string, key *ecdsa.PrivateKey, setID common.Hash) (*Signer, error) {
+func openSigner(fs files, path string, key keys.Key, setID common.Hash) (*Signer, error) {
 	s := &Signer{
 		fs: fs, path: path, key: key, setID: setID, kept: map[common.Hash]*SignedSubblock{},
-		state: signState{SetID: setID, Address: crypto.PubkeyToAddress(key.PublicKey)},
+		state: signState{SetID: setID, Address: key.Address()},
 	}
 	data, err := readFile(fs, path, maxSignerBytes)
 	if errors.Is(err, os.ErrNotExist) {
@@ -170,7 +175,10 @@ func decodeSignState(data []byte) (*signState, map[common.Hash]*SignedSubblock, 
 		if err != nil {
 			return nil, nil, err
 		}
-		leader, err := signed.Leader(st.SetID)
+		leader := st.Address
+		if signed.Signature != unsigned {
+			leader, err = signed.Leader(st.SetID)
+		}
 		if err != nil {
 			return nil, nil, err
 		}
@@ -188,7 +196,7 @@ func decodeSignState(data []byte) (*signState, map[common.Hash]*SignedSubblock, 
 func (s *Signer) Fresh() bool { return s.fresh }
 
 // Address that the signatures are of.
-func (s *Signer) Address() common.Address { return crypto.PubkeyToAddress(s.key.PublicKey) }
+func (s *Signer) Address() common.Address { return s.key.Address() }
 
 // Height is the newest that was signed, and nothing below is signed. 0 if there is none.
 func (s *Signer) Height() uint64 {
@@ -215,7 +223,7 @@ func (s *Signer) Sign(height uint64, sub *sequence.Subblock) (*SignedSubblock, e
 	kept := map[common.Hash]*SignedSubblock{}
 	if height == s.state.Height {
 		if signed, ok := s.kept[view]; ok {
-			return signed, nil
+			return s.complete(signed, fail)
 		}
 		var err error
 		if next.Views, err = s.viewsBefore(view); err != nil {
@@ -227,17 +235,20 @@ func (s *Signer) Sign(height uint64, sub *sequence.Subblock) (*SignedSubblock, e
 			}
 		}
 	}
-	signed, enc, err := s.sign(height, 0, sub)
+	signed, err := draft(height, 0, sub)
+	if err == nil && keys.Secret(s.key) != nil { // earlier releases can then read the state
+		err = signed.sign(s.setID, s.key)
+	}
 	if err != nil {
 		return nil, fail(err)
 	}
-	next.Views = append(next.Views, signedView{view, enc})
+	next.Views = append(next.Views, signedView{view, signed.Encode()})
 	kept[view] = signed
 	if err := s.save(&next); err != nil {
 		return nil, fail(err)
 	}
 	s.state, s.kept = next, kept
-	return signed, nil
+	return s.complete(signed, fail)
 }
 
 // SignRound signs a subblock of protocol version 2 or later, for a height and round above all that were signed before.
@@ -254,7 +265,7 @@ func (s *Signer) SignRound(height uint64, round uint32, sub *sequence.Subblock) 
 	if height == s.state.Height && uint64(round) < s.state.Rounds {
 		return nil, fail(fmt.Errorf("%w: round %d", ErrStale, s.state.Rounds-1))
 	}
-	signed, _, err := s.sign(height, uint64(round), sub)
+	signed, err := draft(height, uint64(round), sub)
 	if err != nil {
 		return nil, fail(err)
 	}
@@ -264,7 +275,7 @@ func (s *Signer) SignRound(height uint64, round uint32, sub *sequence.Subblock) 
 	}
 	s.state = next
 	clear(s.kept)
-	return signed, nil
+	return s.complete(signed, fail)
 }
 
 func (s *Signer) maySign(height uint64, sub *sequence.Subblock, byRound bool) error {
@@ -281,14 +292,22 @@ func (s *Signer) maySign(height uint64, sub *sequence.Subblock, byRound bool) er
 	return sub.Check()
 }
 
-// sign returns the encoding read back, so the caller may go on to change its subblock.
-func (s *Signer) sign(height, round uint64, sub *sequence.Subblock) (signed *SignedSubblock, enc []byte, err error) {
-	if signed, err = SignRound(s.setID, height, round, sub, s.key); err != nil {
-		return nil, nil, err
+// unsigned has the form of a signature, and holds its place.
+var unsigned = Signature{31: 1, 63: 1, 64: 27}
+
+// draft returns the encoding read back, so the caller may go on to change its subblock.
+func draft(height, round uint64, sub *sequence.Subblock) (*SignedSubblock, error) {
+	return DecodeSignedSubblock((&SignedSubblock{Height: height, Subblock: sub, Round: round, Signature: unsigned}).Encode(), DefaultLimits)
+}
+
+// complete signs a draft that is recorded. A remote signer whose answer is lost may have signed all the same.
+func (s *Signer) complete(signed *SignedSubblock, fail func(error) error) (*SignedSubblock, error) {
+	if signed.Signature == unsigned {
+		if err := signed.sign(s.setID, s.key); err != nil {
+			return nil, fail(err)
+		}
 	}
-	enc = signed.Encode()
-	signed, err = DecodeSignedSubblock(enc, DefaultLimits)
-	return signed, enc, err
+	return signed, nil
 }
 
 // viewsBefore is what the state keeps of this height's views when another one is signed for.

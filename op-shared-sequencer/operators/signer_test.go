@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/durable/crashdisk"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -212,7 +213,7 @@ func TestSignerDamagedFile(t *testing.T) {
 func TestSignerDiskErrors(t *testing.T) {
 	disk := newDisk(1)
 	open := func() *Signer {
-		s, err := openSigner(disk, "signer", testKey(0), testSetID)
+		s, err := openSigner(disk, "signer", keys.Local(testKey(0)), testSetID)
 		require.NoError(t, err)
 		return s
 	}
@@ -288,7 +289,7 @@ func TestSignerCrashes(t *testing.T) {
 				disk.FailSyncsFrom = when
 			}
 		}
-		open := func() (*Signer, error) { return openSigner(disk, "signer", testKey(0), testSetID) }
+		open := func() (*Signer, error) { return openSigner(disk, "signer", keys.Local(testKey(0)), testSetID) }
 		arm()
 		signer, err := open()
 		if err != nil { // a fault may come at once

@@ -11,6 +11,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/rlp"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -83,11 +84,18 @@ func SignSubblock(setID common.Hash, height uint64, sub *sequence.Subblock, key 
 // SignRound is SignSubblock for a round. Subblocks of protocol version 1 have round 0.
 func SignRound(setID common.Hash, height, round uint64, sub *sequence.Subblock, key *ecdsa.PrivateKey) (*SignedSubblock, error) {
 	s := &SignedSubblock{Height: height, Subblock: sub, Round: round, hash: sub.Hash()}
-	var err error
-	if s.Signature, err = sign(s.Digest(setID), key); err != nil {
+	if err := s.sign(setID, keys.Local(key)); err != nil {
 		return nil, fmt.Errorf("sign subblock %d of slot %d at height %d: %w", sub.Index, sub.Slot, height, err)
 	}
 	return s, nil
+}
+
+func (s *SignedSubblock) sign(setID common.Hash, key keys.Key) error {
+	signature, err := sign(subblockMessage(setID, s.Height, s.View(), s.Hash()), key)
+	if err == nil {
+		s.Signature = signature
+	}
+	return err
 }
 
 // Hash is the subblock's. It was worked out once: that takes longer than all else here.

@@ -17,6 +17,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 	"github.com/ethereum-optimism/optimism/op-service/txintent"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -139,7 +140,10 @@ type Relayer struct {
 }
 
 // New makes a relayer. Fields of cfg that are zero have the values of DefaultConfig.
-func New(key *ecdsa.PrivateKey, cfg Config) (*Relayer, error) {
+func New(key *ecdsa.PrivateKey, cfg Config) (*Relayer, error) { return NewWith(keys.Local(key), cfg) }
+
+// NewWith is New for a key that may be remote. Signing can then fail with keys.ErrAway.
+func NewWith(key keys.Key, cfg Config) (*Relayer, error) {
 	if key == nil {
 		return nil, errors.New("relayer key is missing")
 	}
@@ -153,9 +157,9 @@ func New(key *ecdsa.PrivateKey, cfg Config) (*Relayer, error) {
 		return nil, fmt.Errorf("relayer tip is %s wei, expected 0 or more", cfg.Tip)
 	}
 	return &Relayer{
-		cfg: cfg, addr: crypto.PubkeyToAddress(key.PublicKey),
-		sign: func(dest sequence.ChainID, tx *types.DynamicFeeTx) (*types.Transaction, error) {
-			return types.SignNewTx(key, types.LatestSignerForChainID(dest.ID().ToBig()), tx)
+		cfg: cfg, addr: key.Address(),
+		sign: func(_ sequence.ChainID, tx *types.DynamicFeeTx) (*types.Transaction, error) {
+			return key.SignTx(types.NewTx(tx))
 		},
 	}, nil
 }

@@ -47,11 +47,13 @@ const (
 	Clock Kind = "clock"
 	// SlowChain: the client of a chain is too slow for the other chains to wait for.
 	SlowChain Kind = "slow_chain"
+	// Signer: the remote signer of a key does not sign.
+	Signer Kind = "signer"
 )
 
 // Kinds are all there are. Each has an alert.
 func Kinds() []Kind {
-	return []Kind{Disk, L1, SecondClient, Behind, Upgrade, External, Registry, Signing, Endpoint, Beacon, Derivation, Relay, Relayer, Origins, Clock, SlowChain}
+	return []Kind{Disk, L1, SecondClient, Behind, Upgrade, External, Registry, Signing, Endpoint, Beacon, Derivation, Relay, Relayer, Origins, Clock, SlowChain, Signer}
 }
 
 // noAnswer is the reason that Answered gives.

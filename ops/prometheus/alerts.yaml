@@ -354,6 +354,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: it signs nothing, because its keys have signed elsewhere"
           runbook_url: docs/runbook.md#signingheld
+      - alert: SignerAway
+        expr: op_shared_sequencer_trouble{kind="signer"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: the remote signer of its {{ $labels.what }} does not sign"
+          runbook_url: docs/runbook.md#signeraway
       - alert: UnknownUpgrade
         expr: op_shared_sequencer_trouble{kind="upgrade"} == 1
         for: 5m

@@ -680,6 +680,19 @@ tests:
             exp_annotations:
               summary: 'a:7300: it signs nothing, because its keys have signed elsewhere'
               runbook_url: docs/runbook.md#signingheld
+  - name: SignerAway
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_trouble{instance="a:7300", job="op-node", kind="signer", what="operator key"}', values: '_x40 1x40'}
+    alert_rule_test:
+      - {eval_time: 10m30s, alertname: SignerAway, exp_alerts: []}
+      - eval_time: 12m
+        alertname: SignerAway
+        exp_alerts:
+          - exp_labels: {severity: "critical", instance: "a:7300", job: "op-node", kind: "signer", what: "operator key"}
+            exp_annotations:
+              summary: 'a:7300: the remote signer of its operator key does not sign'
+              runbook_url: docs/runbook.md#signeraway
   - name: UnknownUpgrade
     interval: 15s
     input_series:

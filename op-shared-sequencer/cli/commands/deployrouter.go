@@ -2,7 +2,6 @@ package commands
 
 import (
 	"context"
-	"crypto/ecdsa"
 	"errors"
 	"fmt"
 	"io"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/initcode"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/syncrouter"
 )
 
@@ -85,7 +85,7 @@ func (a *app) deployRouter(c *cli.Context) error {
 	return exitWith(ExitFailed)
 }
 
-func (d *deployment) run(c *cli.Context, address string, code *syncrouter.InitCode, key *ecdsa.PrivateKey) error {
+func (d *deployment) run(c *cli.Context, address string, code *syncrouter.InitCode, key keys.Key) error {
 	ctx, cancel := context.WithTimeout(c.Context, c.Duration(deployFlag.Name))
 	defer cancel()
 	chain, err := ethclient.DialContext(ctx, address)

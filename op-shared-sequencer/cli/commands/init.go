@@ -41,6 +41,7 @@ func (a *app) initCommand() *cli.Command {
 			&cli.PathFlag{Name: "operators", Usage: "Genesis file of the set. Without it, --host only makes keys, and card.json for the others.", TakesFile: true},
 			&cli.StringSliceFlag{Name: "peer", Usage: "Another operator's card.json (repeatable). Cards can also be arguments.", TakesFile: true},
 			&cli.PathFlag{Name: passwordFlag.Name, Usage: "With --host or --follower: file whose first line is the password of the keys. Default: a random one.", TakesFile: true},
+			&cli.PathFlag{Name: "signers", Usage: "JSON file that names the remote signers of some keys: operator, consensus, relayer, prover, p2p-<chain>.", TakesFile: true},
 			&cli.PathFlag{Name: "dir", Usage: "For an operator without systemd: directory for the settings, instead of /etc/op-shared-sequencer.", EnvVars: envVars("dir")},
 			&cli.PathFlag{Name: "state-dir", Usage: "Directory for the data of op-node and op-geths. Default: /var/lib/op-shared-sequencer, or data in --dir."},
 			&cli.BoolFlag{Name: "force", Usage: "Change existing settings. Your edits and rotated keys stay, and so do copies of the old files."},
@@ -76,6 +77,7 @@ func (a *app) initOperator(c *cli.Context) error {
 	plan.Layout = layout
 	plan.Force = c.Bool("force")
 	plan.Amend = amend
+	plan.Signers = c.Path("signers")
 	plan.Reth = c.Path("op-reth")
 	plan.PortOffset = c.Uint64("port-offset")
 	plan.Listen = c.StringSlice("listen")

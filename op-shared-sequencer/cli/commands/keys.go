@@ -1,7 +1,7 @@
 package commands
 
 import (
-	"crypto/ecdsa"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +12,8 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/urfave/cli/v2"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remotekey"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/snapshot"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
@@ -112,12 +114,31 @@ func (a *app) makeKeys(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return a.createKeys(paths, key, p, func() (cometbft.Keys, error) { return cometbft.CreateKeys(paths.consensus, p) })
+	return a.createKeys(paths, operatorKey{Key: keys.Local(key)}, p, func() (cometbft.Keys, error) { return cometbft.CreateKeys(paths.consensus, p) })
+}
+
+// operatorKey is one that gets a new file.
+type operatorKey struct {
+	keys.Key
+	from string // its present file
+}
+
+func readOperatorKey(path string, password keyfile.Password) (operatorKey, error) {
+	key, err := remotekey.Read(path, password)
+	return operatorKey{key, path}, cmp.Or(err, remotekey.CheckOperator(key))
+}
+
+// encode leaves the reference to a remote key as it is.
+func (k operatorKey) encode(p cometbft.Protection) ([]byte, error) {
+	if secret := keys.Secret(k.Key); secret != nil {
+		return keyfile.Encode(secret, p.Password, p.Cost)
+	}
+	return input.File(k.from, maxKeyFile)
 }
 
 // createKeys writes new key files, and prints what other operators need to know.
-func (a *app) createKeys(paths keyPaths, key *ecdsa.PrivateKey, p cometbft.Protection, createConsensusKey func() (cometbft.Keys, error)) error {
-	data, err := keyfile.Encode(key, p.Password, p.Cost)
+func (a *app) createKeys(paths keyPaths, key operatorKey, p cometbft.Protection, createConsensusKey func() (cometbft.Keys, error)) error {
+	data, err := key.encode(p)
 	if err != nil {
 		return err
 	}
@@ -128,7 +149,7 @@ func (a *app) createKeys(paths keyPaths, key *ecdsa.PrivateKey, p cometbft.Prote
 	if err := keyfile.Create(paths.operator, data); err != nil {
 		return err
 	}
-	return newPublicKeys(paths, crypto.PubkeyToAddress(key.PublicKey), keys).write(a.Out)
+	return newPublicKeys(paths, key.Address(), keys).write(a.Out)
 }
 
 // publicKeys are what other operators need to know of an operator.
@@ -138,16 +159,32 @@ type publicKeys struct {
 	KeyFile      string                 `json:"keyFile"`
 	NodeID       string                 `json:"nodeId"`
 	Protected    bool                   `json:"protected"`
+	Remote       []string               `json:"remote,omitempty"` // the keys that signers have
 }
 
 func newPublicKeys(paths keyPaths, address common.Address, keys cometbft.Keys) publicKeys {
-	return publicKeys{Address: address, ConsensusKey: keys.ConsensusKey, KeyFile: paths.operator, NodeID: keys.NodeID, Protected: keys.Protected}
+	k := publicKeys{Address: address, ConsensusKey: keys.ConsensusKey, KeyFile: paths.operator, NodeID: keys.NodeID, Protected: keys.Protected}
+	operator, _ := input.File(paths.operator, maxKeyFile) // the caller has read both
+	consensus, _ := input.File(cometbft.VoteKeyPath(paths.consensus), maxKeyFile)
+	if keyfile.Remote(operator) {
+		k.Remote = append(k.Remote, "operator")
+	}
+	if keyfile.Remote(consensus) {
+		k.Remote, k.Protected = append(k.Remote, "consensus"), keyfile.Protected(operator)
+	}
+	return k
 }
 
 func (k publicKeys) write(w io.Writer) error {
 	protected := "by a password"
 	if !k.Protected {
 		protected = "no: whoever can read the files has the keys"
+	}
+	switch len(k.Remote) {
+	case 1:
+		protected += "; a remote signer has the " + k.Remote[0] + " key"
+	case 2:
+		protected = "by remote signers"
 	}
 	_, err := fmt.Fprintf(w, "%-14s %s\n%-14s %s\n%-14s %s\n%-14s %s\n%-14s %s\n",
 		"address", k.Address, "consensus key", k.ConsensusKey, "node ID", k.NodeID, "key file", k.KeyFile, "protected", protected)
@@ -181,10 +218,10 @@ func (a *app) showKeys(c *cli.Context) error {
 }
 
 // open reads the operator's key, and checks that the password opens the consensus key too.
-func (p keyPaths) open(password keyfile.Password) (*ecdsa.PrivateKey, error) {
-	key, err := keyfile.Read(p.operator, password)
+func (p keyPaths) open(password keyfile.Password) (operatorKey, error) {
+	key, err := readOperatorKey(p.operator, password)
 	if err != nil {
-		return nil, err
+		return key, err
 	}
 	return key, cometbft.CheckKeys(p.consensus, password)
 }
@@ -218,7 +255,7 @@ func (a *app) importKeys(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	key, err := keyfile.Read(keyPath, old)
+	key, err := readOperatorKey(keyPath, old)
 	if err != nil {
 		return fmt.Errorf("--%s: %w", fromKeyFlag.Name, err)
 	}
@@ -273,7 +310,7 @@ func (a *app) protectKeys(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	data, err := keyfile.Encode(key, p.Password, p.Cost)
+	data, err := key.encode(p)
 	if err != nil {
 		return err
 	}
@@ -288,12 +325,12 @@ func (a *app) protectKeys(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return newPublicKeys(paths, crypto.PubkeyToAddress(key.PublicKey), keys).write(a.Out)
+	return newPublicKeys(paths, key.Address(), keys).write(a.Out)
 }
 
 // signingKey reads the key that --key-file names. If the key has a password, it reads that too, or asks
 // for it.
-func (a *app) signingKey(c *cli.Context) (*ecdsa.PrivateKey, error) {
+func (a *app) signingKey(c *cli.Context) (keys.Key, error) {
 	path := c.Path(keyFileFlag.Name)
 	if path == "" {
 		return nil, usageError("--%s: missing: expected the file with the operator's key", keyFileFlag.Name)
@@ -302,7 +339,7 @@ func (a *app) signingKey(c *cli.Context) (*ecdsa.PrivateKey, error) {
 }
 
 // readKey reads the key at a path, which a flag has named.
-func (a *app) readKey(flag, path, passwordFile string) (*ecdsa.PrivateKey, error) {
+func (a *app) readKey(flag, path, passwordFile string) (keys.Key, error) {
 	var password keyfile.Password
 	data, err := input.File(path, maxKeyFile)
 	if err == nil && keyfile.Protected(data) {
@@ -313,7 +350,7 @@ func (a *app) readKey(flag, path, passwordFile string) (*ecdsa.PrivateKey, error
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // keyfile.Read explains a missing file
 		return nil, fmt.Errorf("--%s: %w", flag, err)
 	}
-	key, err := keyfile.Read(path, password)
+	key, err := remotekey.Read(path, password)
 	if err != nil {
 		return nil, fmt.Errorf("--%s: %w", flag, err)
 	}

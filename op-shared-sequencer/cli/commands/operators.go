@@ -2,7 +2,6 @@ package commands
 
 import (
 	"context"
-	"crypto/ecdsa"
 	"errors"
 	"fmt"
 	"math"
@@ -11,9 +10,9 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
-	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/urfave/cli/v2"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
@@ -191,7 +190,7 @@ func waitingChange(ctx context.Context, client *rpc.Client, id common.Hash) (*op
 }
 
 // submit signs a change and sends it.
-func (a *app) submit(ctx context.Context, c *cli.Context, client *rpc.Client, key *ecdsa.PrivateKey, change operators.Change) error {
+func (a *app) submit(ctx context.Context, c *cli.Context, client *rpc.Client, key keys.Key, change operators.Change) error {
 	setID, err := setID(ctx, c, client)
 	if err != nil {
 		return err
@@ -199,7 +198,7 @@ func (a *app) submit(ctx context.Context, c *cli.Context, client *rpc.Client, ke
 	if err := a.warnOfOrdering(ctx, client, change.Amendment.Params); err != nil {
 		return err
 	}
-	signed, err := operators.SignChange(setID, change, key)
+	signed, err := operators.SignChangeWith(setID, change, key)
 	if err != nil {
 		return err
 	}
@@ -207,7 +206,7 @@ func (a *app) submit(ctx context.Context, c *cli.Context, client *rpc.Client, ke
 	if err != nil {
 		return callError(err)
 	}
-	fmt.Fprintf(a.Out, "%s\n%s, until slot %d; approved by %s\n", hexutil.Encode(id[:]), &change, change.Expiry, crypto.PubkeyToAddress(key.PublicKey))
+	fmt.Fprintf(a.Out, "%s\n%s, until slot %d; approved by %s\n", hexutil.Encode(id[:]), &change, change.Expiry, key.Address())
 	return nil
 }
 

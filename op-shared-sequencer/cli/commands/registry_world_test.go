@@ -23,6 +23,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stamp"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testchain"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/transact"
@@ -138,7 +139,7 @@ func (w *registryWorld) asSafe(command string, args ...string) string {
 
 func (w *registryWorld) send(to common.Address, amount string, data []byte) {
 	w.t.Helper()
-	_, err := transact.Send(w.t.Context(), w.l1.Client, params.AllDevChainProtocolChanges.ChainID, w.owner.key, transact.Call{To: to, Value: wei(w.t, amount), Data: data})
+	_, err := transact.Send(w.t.Context(), w.l1.Client, params.AllDevChainProtocolChanges.ChainID, keys.Local(w.owner.key), transact.Call{To: to, Value: wei(w.t, amount), Data: data})
 	require.NoError(w.t, err)
 }
 
@@ -204,7 +205,7 @@ func newJoiner(t *testing.T) (j joiner) {
 	run(t, "keys", "make", "--plain", "--data-dir", j.dir).ok(t)
 	require.NoError(t, json.Unmarshal([]byte(run(t, "keys", "show", "--json", "--data-dir", j.dir).ok(t)), &j.publicKeys))
 	var err error
-	j.key, err = new(app).readKey("", j.KeyFile, "")
+	j.key, err = crypto.LoadECDSA(j.KeyFile)
 	require.NoError(t, err)
 	j.hex = j.Address.Hex()
 	return j

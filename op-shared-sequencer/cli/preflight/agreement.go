@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
@@ -47,8 +46,8 @@ func (c *checker) agreement(cc *cli.Context, s *config.SharedSequencer) {
 				c.wrong("--%s: %s is this node itself", flags.ConsensusPeers.Name, p)
 			}
 		}
-		if key := s.Agreement.OperatorKey; key != nil {
-			c.operator(cc, s, crypto.PubkeyToAddress(key.PublicKey), keys)
+		if key := s.Agreement.Operator(); key != nil {
+			c.operator(cc, s, key.Address(), keys)
 		}
 	}
 }
@@ -83,7 +82,7 @@ func (c *checker) set(file string, s *config.SharedSequencer) {
 func (c *checker) consensusKey(cc *cli.Context, s *config.SharedSequencer) *cometbft.Keys {
 	dir := config.ConsensusDir(s.DataDir)
 	keys, err := cometbft.ReadKeys(dir)
-	if s.Agreement.OperatorKey == nil {
+	if s.Agreement.Operator() == nil {
 		if !s.Agreement.Follower && cc.Path(flags.OperatorKeyFile.Name) == "" && cc.String(flags.OperatorKey.Name) == "" {
 			c.warn("--%s is not set: this node follows and never leads", flags.OperatorKeyFile.Name)
 		}

@@ -21,6 +21,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/stock"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -136,6 +137,7 @@ func (c *checker) read(cc *cli.Context, chains []uint64) error {
 	}
 	if c.opts.Online {
 		c.online(cc.Context, cfg)
+		c.signers(cfg)
 	}
 	if s := &cfg.SharedSequencer; s.Enabled && s.Rotation == config.CometBFT && s.Agreement.Operators != nil {
 		c.peers(cc.Context, cfg)
@@ -218,6 +220,9 @@ func (c *checker) directory(flag, path string) {
 // secrets warns about files with secrets that other users can read.
 func (c *checker) secrets(cc *cli.Context) {
 	check := func(flag, path string) {
+		if _, err := keyfile.Read(path, ""); errors.Is(err, keyfile.ErrRemote) {
+			return
+		}
 		if info, err := os.Stat(path); path != "" && err == nil && info.Mode().Perm()&0o077 != 0 {
 			c.warn("--%s: others can read %s (mode %04o): expected 0600", flag, path, info.Mode().Perm())
 		}

@@ -72,7 +72,7 @@ func (r *run) readChains() error {
 	for _, c := range r.ownEngines() {
 		names = append(names, c.name(genesisFile))
 	}
-	for _, name := range names {
+	for _, name := range slices.DeleteFunc(names, r.files.has) { // remote keys are there already
 		secret := filepath.Ext(name) == ".key"
 		from := r.given(name)
 		if !exists(from) && (secret || r.Amend) {

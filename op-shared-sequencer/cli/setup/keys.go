@@ -74,6 +74,10 @@ func (r *run) addRelayer() error {
 		delete(r.files, relayerFile)
 		return nil
 	}
+	if keyfile.Remote(r.files[relayerFile].data) {
+		r.note("the remote relayer pays for relay steps, and needs ETH on every chain")
+		return nil
+	}
 	relayer, err := r.addKey(relayerFile)
 	if err == nil && r.nodeValue(flags.RelayerKeyFile.Name) == r.config(relayerFile) {
 		r.note("%s pays for relay steps, and needs ETH on every chain", crypto.PubkeyToAddress(relayer.PublicKey))
@@ -93,7 +97,7 @@ func (r *run) password() (keyfile.Password, error) {
 		return "", fmt.Errorf("--password-file: %s has another password: to change it, run keys protect, and write the new one there", path)
 	}
 	if exists(r.operatorKey()) {
-		if _, err := keyfile.Read(r.operatorKey(), password); err != nil {
+		if _, err := keyfile.Read(r.operatorKey(), password); err != nil && !errors.Is(err, keyfile.ErrRemote) {
 			return "", fmt.Errorf("%w: expected its password in --password-file", err)
 		}
 	}
@@ -139,11 +143,11 @@ func (r *run) createKeys() error {
 	if err != nil || exists(r.operatorKey()) {
 		return err
 	}
-	data, err := newKey(password, r.Set.Cost)
+	data, err := r.newOperatorKey(password)
 	if err != nil {
 		return err
 	}
-	if _, err := cometbft.CreateKeys(r.consensusDir(), cometbft.Protection{Password: password, Cost: r.Set.Cost}); errors.Is(err, fs.ErrExist) {
+	if err := r.createConsensusKey(password); errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("%s is missing beside a consensus key: put it back, or use another --state-dir", r.operatorKey())
 	} else if err != nil {
 		return err

@@ -110,6 +110,9 @@ func (r *run) nodeSettings() (s settings) {
 	}
 	s.set(flags.Rotation.Name, "cometbft")
 	s.set(flags.Operators.Name, r.config(setFile))
+	if r.files.has(proverFile) {
+		s.set(flags.ProverKeyFile.Name, r.config(proverFile))
+	}
 	if r.follows() {
 		r.followerSettings(&s)
 	} else {

@@ -99,6 +99,9 @@ func (r *run) flags() (s settings) {
 			s.set("engine-public", c.name("%d=")+c.Public)
 		}
 	}
+	if r.Signers != "" && r.exchanging() { // later, the key files have them
+		s.set("signers", source(r.Signers, ""))
+	}
 	if r.Reth != "" {
 		s.set("op-reth", r.Reth)
 	}

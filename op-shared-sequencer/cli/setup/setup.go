@@ -32,6 +32,7 @@ type Plan struct {
 	Reth        string   // path of the op-reth for chains without an Engine; empty: they get an op-geth
 	Encrypted   bool     // accept encrypted bundles
 	SyncChains  string   // those that opt in to synchronous calls, as the parameter lists them
+	Signers     string   // file with references to remote keys, by name
 }
 
 // Set is what an operator among several needs.
@@ -57,6 +58,7 @@ type run struct {
 	notes      []string                         // what the operator has to know
 	card       *card.Card                       // nil if it is alone
 	peers      []*card.Card
+	remote     map[string][]byte // references that take the place of new keys in the data
 	// followerEntry is what operators list, if this is a follower.
 	followerEntry string
 }
@@ -68,7 +70,7 @@ func Run(ctx context.Context, p Plan, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if err := inOrder(r.findReth, r.readChains, r.readSet, r.addNode, r.addRole); err != nil {
+	if err := inOrder(r.findReth, r.readSigners, r.readChains, r.readSet, r.addNode, r.addRole); err != nil {
 		return err
 	}
 	if p.exchanging() {

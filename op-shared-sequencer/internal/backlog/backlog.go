@@ -77,6 +77,7 @@ const (
 	Budget   Reason = "the budget for relays is used up. Raise relay.slot-gas or relay.sender-gas if the relayer can afford it"
 	NoRoom   Reason = "blocks have had no room or no time for it"
 	Unfunded Reason = "the relayer cannot pay for it. Fund the relayer"
+	Unsigned Reason = "the relayer's remote signer does not sign. See op-node's log"
 	Withheld Reason = "its block may be replaced, or the message history lacks it. Check its chain's batcher and message history"
 	Unagreed Reason = "its relay was in no block that the chain kept"
 )

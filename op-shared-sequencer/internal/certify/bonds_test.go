@@ -28,6 +28,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/initcode"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stamp"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
@@ -108,7 +109,7 @@ func (b *bondedSet) live(set *operators.Set, all []operators.Operator) {
 func (b *bondedSet) sign(s *State) *client.Certificate {
 	c := NewCollector(s)
 	for _, i := range b.random.Perm(len(s.Signers.Members)) {
-		_, err := c.Sign(b.keys[s.Signers.Members[i].Address])
+		_, err := c.Sign(keys.Local(b.keys[s.Signers.Members[i].Address]))
 		require.NoError(b.t, err)
 		if c.Certificate() != nil && b.random.IntN(2) == 0 {
 			break
@@ -137,7 +138,7 @@ func (b *bondedSet) deploy(bonded []operators.Operator) {
 	b.evm.Value = big.NewInt(400) // the most power that an operator has
 	for _, o := range bonded {
 		c := &stake.Consent{L1ChainID: 1, Registry: b.registry, Holder: b.evm.Origin, ConsensusKey: common.Hash(o.ConsensusKey), Name: o.Name, Node: strings.Repeat("a", 40) + "@a:1"}
-		require.NoError(b.t, c.Sign(b.keys[o.Address]))
+		require.NoError(b.t, c.Sign(keys.Local(b.keys[o.Address])))
 		db.AddBalance(b.evm.Origin, uint256.NewInt(400), tracing.BalanceChangeUnspecified)
 		require.NoError(b.t, b.call(b.registry, r.Join(c, b.evm.Value).Data))
 	}
@@ -288,7 +289,7 @@ func TestSlashedKeysCountOnlyInHandOvers(t *testing.T) {
 		s.Statement.Next = common.Hash{1}
 		c := &client.Certificate{Signers: s.Signers, Statement: s.Statement}
 		for _, m := range by {
-			signature, err := NewCollector(s).Sign(b.keys[m.Address])
+			signature, err := NewCollector(s).Sign(keys.Local(b.keys[m.Address]))
 			require.NoError(t, err)
 			c.Signatures = append(c.Signatures, signature)
 		}

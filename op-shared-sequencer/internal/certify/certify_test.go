@@ -17,6 +17,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -65,7 +66,7 @@ func certificateOf(t testing.TB, s *State) *client.Certificate {
 	c := NewCollector(s)
 	for i := 0; c.Certificate() == nil; i++ {
 		require.Less(t, i, operators.MaxOperators)
-		_, _ = c.Sign(keyOf(i)) // it fails for those who are no signers
+		_, _ = c.Sign(keys.Local(keyOf(i))) // it fails for those who are no signers
 	}
 	return c.Certificate()
 }
@@ -176,7 +177,7 @@ func BenchmarkHeight(b *testing.B) {
 			before := (&history{set: set}).agree(subs[0], nil)
 			votes := NewCollector(before.Next(2, signed, set, set))
 			for i := 1; i < n; i++ {
-				_, err := votes.Sign(keyOf(i))
+				_, err := votes.Sign(keys.Local(keyOf(i)))
 				require.NoError(b, err)
 			}
 			db, err := dbm.NewGoLevelDB("state", b.TempDir())
@@ -186,7 +187,7 @@ func BenchmarkHeight(b *testing.B) {
 			began := processorTime(b)
 			for b.Loop() {
 				c := NewCollector(before.Next(2, signed, set, set))
-				_, err := c.Sign(own)
+				_, err := c.Sign(keys.Local(own))
 				require.NoError(b, err)
 				for signer, signature := range votes.signatures {
 					require.NoError(b, c.Add(signer, signature))

@@ -3,15 +3,14 @@ package certify
 import (
 	"bytes"
 	"cmp"
-	"crypto/ecdsa"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stamp"
 )
 
@@ -31,13 +30,13 @@ func NewCollector(s *State) *Collector {
 func (c *Collector) Of(s *State) bool { return c != nil && c.state == s }
 
 // Sign returns an operator's signature.
-func (c *Collector) Sign(key *ecdsa.PrivateKey) ([]byte, error) {
-	signer := crypto.PubkeyToAddress(key.PublicKey)
+func (c *Collector) Sign(key keys.Key) ([]byte, error) {
+	signer := key.Address()
 	if err := c.member(signer); err != nil {
 		return nil, err
 	}
 	if c.signatures[signer] == nil {
-		signature, err := crypto.Sign(c.digest[:], key)
+		signature, err := key.Sign(c.state.Statement.Preimage())
 		if err != nil {
 			return nil, err
 		}

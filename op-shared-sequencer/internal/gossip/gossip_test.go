@@ -342,7 +342,7 @@ func TestSilentOperator(t *testing.T) {
 	require.True(t, p.Connected(operator))
 
 	w := newGossipWorld(t, Limits{}, nil)
-	w.Register(p.Row([]byte("own"), nil, nil))
+	w.Register(p.Row(func() [][]byte { return [][]byte{[]byte("own")} }, nil, nil))
 	go w.Repeat(t.Context())
 	w.eventually(func() bool {
 		w.clock.AdvanceTime(repeatEvery)

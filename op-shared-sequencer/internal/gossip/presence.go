@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -48,14 +49,19 @@ func NewPresence(setID common.Hash, clk clock.Clock, lost func()) *Presence {
 
 // GreetingDigest is what an operator signs to say that a node is its own.
 func GreetingDigest(setID common.Hash, node p2p.ID) common.Hash {
-	return crypto.Keccak256Hash([]byte("op-shared-sequencer/node/1"), setID[:], []byte(node))
+	return crypto.Keccak256Hash(GreetingMessage(setID, node))
 }
 
-// Row is that of greetings: a signature that says which operator a node belongs to. own is nil for a follower. known receives
+// GreetingMessage is what GreetingDigest hashes.
+func GreetingMessage(setID common.Hash, node p2p.ID) []byte {
+	return slices.Concat([]byte("op-shared-sequencer/node/1"), setID[:], []byte(node))
+}
+
+// Row is that of greetings: a signature that says which operator a node belongs to. own returns this node's, if any. known receives
 // the peers whose operators are in the set.
-func (p *Presence) Row(own []byte, set func() *operators.Set, known func(peer p2p.Peer, operator common.Address)) Row {
-	row := Row{
-		Kind: Greeting, Public: true, MaxBytes: crypto.SignatureLength,
+func (p *Presence) Row(own func() [][]byte, set func() *operators.Set, known func(peer p2p.Peer, operator common.Address)) Row {
+	return Row{
+		Kind: Greeting, Public: true, MaxBytes: crypto.SignatureLength, Welcome: own, Repeated: true,
 		// A sign of life counts at once, whatever the limits and the queue are.
 		Urgent: func(from p2p.Peer, _ []byte) (bool, error) { return p.greetedAgain(from.ID()), nil },
 		Handle: func(from p2p.Peer, signature []byte) error {
@@ -66,10 +72,6 @@ func (p *Presence) Row(own []byte, set func() *operators.Set, known func(peer p2
 			return err
 		},
 	}
-	if own != nil {
-		row.Welcome, row.Repeated = func() [][]byte { return [][]byte{own} }, true
-	}
-	return row
 }
 
 // greeted records which operator a node belongs to, by the signature in its greeting.

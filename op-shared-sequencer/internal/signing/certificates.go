@@ -44,7 +44,7 @@ func (c *Certificates) collector(s *agreed.State) *certify.Collector {
 	return c.collected[0]
 }
 
-// Record does the part of Sign that waits for the disk. Any goroutine may call it, ahead of Sign.
+// Record does the part of Sign that waits for the disk and the signer. Any goroutine may call it, ahead of Sign.
 func (c *Certificates) Record(s *agreed.State) error {
 	switch operator := s.Operator(c.guard.Self); {
 	case s.Stated == nil:
@@ -52,7 +52,11 @@ func (c *Certificates) Record(s *agreed.State) error {
 	case !c.guard.Own(operator):
 		return fmt.Errorf("its consensus key belongs to operator %s, whose operator key it does not have: restart it with that key", operator)
 	}
-	return c.guard.recordStatement(&s.Stated.Statement, uint64(s.Stated.Signers.Epoch))
+	err := c.guard.recordStatement(&s.Stated.Statement, uint64(s.Stated.Signers.Epoch))
+	if err == nil {
+		_, err = c.guard.statements.Sign(s.Stated.Statement.Preimage())
+	}
+	return err
 }
 
 // Sign returns the signature for this node's precommits at the next height, nil if they need none.
@@ -62,7 +66,7 @@ func (c *Certificates) Sign(s *agreed.State) ([]byte, error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.collector(s).Sign(c.guard.cfg.OperatorKey)
+	return c.collector(s).Sign(&c.guard.statements)
 }
 
 // Take checks and keeps the signature in a precommit at the height after a state's.

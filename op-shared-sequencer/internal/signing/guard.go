@@ -5,7 +5,6 @@ package signing
 import (
 	"bytes"
 	"cmp"
-	"crypto/ecdsa"
 	"errors"
 	"fmt"
 	"sync"
@@ -13,13 +12,12 @@ import (
 
 	cmtcrypto "github.com/cometbft/cometbft/crypto"
 	"github.com/cometbft/cometbft/p2p"
-	"github.com/cometbft/cometbft/privval"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/log"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/gossip"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
@@ -76,7 +74,7 @@ func (r *record) lacks(at position, signature []byte) bool {
 type Config struct {
 	Dir         string
 	Genesis     *operators.Genesis
-	OperatorKey *ecdsa.PrivateKey
+	OperatorKey keys.Key
 	Password    keyfile.Password
 	Extended    bool // votes have extensions
 	Unguarded   bool
@@ -95,9 +93,13 @@ type Guard struct {
 	subblocks *operators.Signer      // nil for a follower
 	recorded  atomic.Pointer[record] // can be read while a vote is written
 	held      atomic.Bool
+	greeted   atomic.Bool
+	missed    atomic.Pointer[cmtproto.Vote] // the newest that a remote signer has not signed
+
+	greetings, statements repeating
 
 	mu        sync.Mutex
-	key       *privval.FilePV
+	key       *VoteKey
 	statement statementRecord
 	signed    bool // since the start
 	closed    bool
@@ -111,7 +113,9 @@ func Open(cfg Config) (*Guard, error) {
 	}
 	g := &Guard{Node: node, Self: agreed.Voter(key.Key.Address), cfg: cfg, key: key}
 	if cfg.OperatorKey != nil {
-		g.Operator = crypto.PubkeyToAddress(cfg.OperatorKey.PublicKey)
+		g.Operator = cfg.OperatorKey.Address()
+		g.greetings.Key, g.statements.Key = cfg.OperatorKey, cfg.OperatorKey
+		g.Greeting()
 	}
 	g.publish()
 	return g, nil
@@ -135,20 +139,32 @@ func (g *Guard) Subblocks() (*operators.Signer, error) {
 	case g.held.Load():
 		return nil, ErrHeld
 	}
-	return g.subblocks, nil
+	return g.subblocks, g.ready()
 }
 
-// SignGreeting returns the signature that says whose node this is, nil for a follower.
-func (g *Guard) SignGreeting() ([]byte, error) {
+// Greeting returns the signature that says whose node this is: none for a follower, or until the signer has answered.
+func (g *Guard) Greeting() [][]byte {
 	if g.cfg.OperatorKey == nil {
-		return nil, nil
+		return nil
 	}
-	return crypto.Sign(gossip.GreetingDigest(g.cfg.Genesis.ID(), g.Node.ID()).Bytes(), g.cfg.OperatorKey)
+	signature, err := g.greetings.Sign(gossip.GreetingMessage(g.cfg.Genesis.ID(), g.Node.ID()))
+	if err != nil {
+		return nil
+	}
+	g.greeted.Store(true)
+	return [][]byte{signature}
 }
 
-// SignClaim signs a claim of this operator's seat.
+// SignClaim signs a claim of this operator's seat, right after the commit of a height.
 func (g *Guard) SignClaim(height uint64) (operators.Claim, error) {
-	return operators.SignClaim(g.cfg.Genesis.ID(), height, g.cfg.OperatorKey, g.key.Key.PrivKey.Bytes())
+	c := operators.Claim{Height: height}
+	consensus := func(digest common.Hash) ([]byte, error) { return g.key.Key.PrivKey.Sign(digest[:]) }
+	if remote := g.key.remote; remote != nil {
+		c.ChainID = g.cfg.Genesis.Set
+		consensus = func(digest common.Hash) ([]byte, error) { return signClaim(remote, height, digest) }
+	}
+	err := c.Sign(g.cfg.Genesis.ID(), g.cfg.OperatorKey, consensus)
+	return c, err
 }
 
 func (g *Guard) publish() {
@@ -160,15 +176,27 @@ func (g *Guard) publish() {
 func (g *Guard) GetPubKey() (cmtcrypto.PubKey, error) { return g.key.GetPubKey() }
 
 func (g *Guard) SignVote(chainID string, vote *cmtproto.Vote) error {
-	// ExtendVote cannot refuse: an error ends CometBFT. And CometBFT would count a vote of its own that all others reject.
-	if g.cfg.Extended && vote.Type == cmtproto.PrecommitType && !types.ProtoBlockIDIsNil(&vote.BlockID) && len(vote.Extension) == 0 {
-		return errors.New("the precommit has no extension")
+	asked, err := *vote, errNoExtension
+	if !g.lacksExtension(vote) {
+		err = g.sign(func() error { return g.key.voter().SignVote(chainID, vote) })
+	} else if g.cfg.OperatorKey != nil && keys.Secret(g.cfg.OperatorKey) == nil {
+		err = fmt.Errorf("%w: %w", err, keys.ErrAway)
 	}
-	return g.sign(func() error { return g.key.SignVote(chainID, vote) })
+	if errors.Is(err, keys.ErrAway) {
+		g.missed.Store(&asked)
+	}
+	return err
+}
+
+var errNoExtension = errors.New("the precommit has no extension")
+
+// ExtendVote cannot refuse: an error ends CometBFT. And CometBFT would count a vote of its own that all others reject.
+func (g *Guard) lacksExtension(vote *cmtproto.Vote) bool {
+	return g.cfg.Extended && vote.Type == cmtproto.PrecommitType && !types.ProtoBlockIDIsNil(&vote.BlockID) && len(vote.Extension) == 0
 }
 
 func (g *Guard) SignProposal(chainID string, proposal *cmtproto.Proposal) error {
-	return g.sign(func() error { return g.key.SignProposal(chainID, proposal) })
+	return g.sign(func() error { return g.key.voter().SignProposal(chainID, proposal) })
 }
 
 func (g *Guard) sign(f func() error) error {
@@ -177,9 +205,13 @@ func (g *Guard) sign(f func() error) error {
 	if g.held.Load() {
 		return ErrHeld
 	}
+	if g.cfg.OperatorKey != nil && !g.greeted.Load() {
+		return errNotGreeted
+	}
 	defer g.publish()
-	g.signed = true
-	return f()
+	err := f()
+	g.signed = g.signed || !errors.Is(err, keys.ErrAway)
+	return err
 }
 
 // sawVote takes a vote that is said to be of this node's key. It returns an error if the vote matters, and is forged.
@@ -226,26 +258,15 @@ func (g *Guard) saw(at position, signature []byte) {
 }
 
 // skipTo has the keys refuse what may contradict a signature at a position, also after a restart.
-func (g *Guard) skipTo(at position) (err error) {
+func (g *Guard) skipTo(at position) error {
 	// In protocol version 1, a subblock of a later round would be evidence too.
 	if signer := g.subblocks; signer != nil {
 		if err := signer.SkipTo(uint64(at.height) + 1); err != nil {
 			return err
 		}
 	}
-	defer func() { // CometBFT panics when it cannot write
-		if p := recover(); p != nil {
-			err = fmt.Errorf("%s: %v", VoteStateFile, p)
-		}
-	}()
-	last := &g.key.LastSignState
-	last.Height = at.height
-	last.Round = at.round
-	last.Step = at.step
-	last.Signature, last.SignBytes = nil, nil // with none, the key refuses this very step too
-	last.Save()
-	g.publish()
-	return nil
+	defer g.publish()
+	return g.key.record(at, nil, nil) // without a signature, the key refuses this very step too
 }
 
 // sawTwin notes that another node has greeted this one with the same operator key. Whichever signs already goes on.
@@ -259,6 +280,9 @@ func (g *Guard) sawTwin() {
 
 // Close waits for a write, and prevents more: a peer's goroutine can outlive the node.
 func (g *Guard) Close() error {
+	if g.key.remote != nil {
+		g.key.remote.Close()
+	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.closed = true

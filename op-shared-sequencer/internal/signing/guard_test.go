@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stamp"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
@@ -35,11 +36,11 @@ func newNode(t *testing.T) *node {
 	n := &node{t: t}
 	key, _ := crypto.GenerateKey()
 	dir := t.TempDir()
-	keys, err := InitKeys(dir)
+	public, err := InitKeys(dir)
 	require.NoError(t, err)
-	n.config = Config{Dir: dir, OperatorKey: key, Log: testflags.Log(t), OnHeld: func(why string) { n.reason = why }, Genesis: &operators.Genesis{
+	n.config = Config{Dir: dir, OperatorKey: keys.Local(key), Log: testflags.Log(t), OnHeld: func(why string) { n.reason = why }, Genesis: &operators.Genesis{
 		Set: "test", Time: time.Unix(1_700_000_000, 0).UTC(), Params: protocol.Default(),
-		Operators: []operators.Operator{{Address: crypto.PubkeyToAddress(key.PublicKey), ConsensusKey: keys.ConsensusKey, Power: 1}},
+		Operators: []operators.Operator{{Address: crypto.PubkeyToAddress(key.PublicKey), ConsensusKey: public.ConsensusKey, Power: 1}},
 	}}
 	require.NoError(t, n.restart())
 	t.Cleanup(func() { n.Close() })

@@ -13,8 +13,10 @@ import (
 	cmtjson "github.com/cometbft/cometbft/libs/json"
 	"github.com/cometbft/cometbft/p2p"
 	"github.com/cometbft/cometbft/privval"
+	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/ethereum/go-ethereum/accounts/keystore"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remotekey"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
@@ -60,12 +62,16 @@ func InitKeys(dir string) (Keys, error) {
 
 // CreateKeys creates keys. Errors: os.ErrExist.
 func CreateKeys(dir string, p Protection) (Keys, error) {
-	return createKeys(dir, p, ed25519.GenPrivKey(), &privval.FilePVLastSignState{})
+	key, err := encodeVoteKey(ed25519.GenPrivKey(), p)
+	if err != nil {
+		return Keys{}, err
+	}
+	return createKeys(dir, key, &privval.FilePVLastSignState{})
 }
 
-// ImportKeys puts an existing consensus key, with the state of its votes, into a directory.
+// ImportKeys puts an existing consensus key or a reference to one, with the state of its votes, into a directory.
 func ImportKeys(dir string, key, state []byte, open keyfile.Password, p Protection) (Keys, error) {
-	v, err := decodeVoteKey(key, open)
+	key, err := recodeVoteKey(key, open, p)
 	if err != nil {
 		return Keys{}, fmt.Errorf("the consensus key: %w", err)
 	}
@@ -75,10 +81,10 @@ func ImportKeys(dir string, key, state []byte, open keyfile.Password, p Protecti
 			return Keys{}, fmt.Errorf("the state of its votes: %w", err)
 		}
 	}
-	return createKeys(dir, p, v, last)
+	return createKeys(dir, key, last)
 }
 
-func createKeys(dir string, p Protection, key ed25519.PrivKey, last *privval.FilePVLastSignState) (Keys, error) {
+func createKeys(dir string, key []byte, last *privval.FilePVLastSignState) (Keys, error) {
 	for _, file := range []string{VoteKeyFile, VoteStateFile} {
 		if _, err := os.Lstat(filepath.Join(dir, file)); err == nil {
 			return Keys{}, fmt.Errorf("consensus keys in %s: %s: %w", dir, file, os.ErrExist)
@@ -90,26 +96,26 @@ func createKeys(dir string, p Protection, key ed25519.PrivKey, last *privval.Fil
 	if _, err := p2p.LoadOrGenNodeKey(filepath.Join(dir, NodeKeyFile)); err != nil {
 		return Keys{}, fmt.Errorf("consensus keys in %s: %w", dir, err)
 	}
-	if err := writeVote(dir, p, key, last); err != nil {
+	if err := writeVote(dir, key, last); err != nil {
 		return Keys{}, fmt.Errorf("consensus keys in %s: %w", dir, err)
 	}
 	return ReadKeys(dir)
 }
 
 // writeVote writes the state first: a key without a state is refused by LoadKeys.
-func writeVote(dir string, p Protection, key ed25519.PrivKey, last *privval.FilePVLastSignState) error {
+func writeVote(dir string, key []byte, last *privval.FilePVLastSignState) error {
+	if err := writeVoteState(dir, last); err != nil {
+		return err
+	}
+	return keyfile.Create(filepath.Join(dir, VoteKeyFile), key)
+}
+
+func writeVoteState(dir string, last *privval.FilePVLastSignState) error {
 	state, err := cmtjson.MarshalIndent(last, "", "  ")
 	if err != nil {
 		return err
 	}
-	data, err := encodeVoteKey(key, p)
-	if err != nil {
-		return err
-	}
-	if err := keyfile.Create(filepath.Join(dir, VoteStateFile), state); err != nil {
-		return err
-	}
-	return keyfile.Create(filepath.Join(dir, VoteKeyFile), data)
+	return keyfile.Create(filepath.Join(dir, VoteStateFile), state)
 }
 
 // ReadKeys reads the public parts of the keys. Errors: os.ErrNotExist.
@@ -122,7 +128,13 @@ func ReadKeys(dir string) (Keys, error) {
 	var public struct {
 		PubKey crypto.PubKey `json:"pub_key"`
 	}
-	if err := cmtjson.Unmarshal(data, &public); err != nil {
+	if keyfile.Remote(data) {
+		remote, err := decodeReference(data)
+		if err != nil {
+			return fail(err)
+		}
+		public.PubKey = remote.PubKey
+	} else if err := cmtjson.Unmarshal(data, &public); err != nil {
 		return fail(fmt.Errorf("%s: %w", VoteKeyFile, err))
 	}
 	if _, ok := public.PubKey.(ed25519.PubKey); !ok {
@@ -162,14 +174,34 @@ func ProtectKeys(dir string, old keyfile.Password, p Protection) error {
 	if err != nil {
 		return fmt.Errorf("consensus keys in %s: %w", dir, err)
 	}
-	key, err := decodeVoteKey(data, old)
-	if err != nil {
+	if data, err = recodeVoteKey(data, old, p); err != nil {
 		return fmt.Errorf("consensus keys in %s: %w", dir, err)
 	}
-	if data, err = encodeVoteKey(key, p); err != nil {
-		return err
-	}
 	return keyfile.Replace(path, data)
+}
+
+// recodeVoteKey leaves a reference as it is.
+func recodeVoteKey(data []byte, old keyfile.Password, p Protection) ([]byte, error) {
+	if keyfile.Remote(data) {
+		_, err := decodeReference(data)
+		return data, err
+	}
+	key, err := decodeVoteKey(data, old)
+	if err != nil {
+		return nil, err
+	}
+	return encodeVoteKey(key, p)
+}
+
+func decodeReference(data []byte) (v *remotekey.Validator, err error) {
+	var ref remotekey.Reference
+	if err = input.JSON(data, &ref); err == nil {
+		v, err = ref.Validator()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", VoteKeyFile, err)
+	}
+	return v, nil
 }
 
 // voteKey is the form of VoteKeyFile: CometBFT's form, or with crypto instead of priv_key if a password
@@ -238,8 +270,8 @@ func makeDirs(dir string) error {
 
 // LoadKeys reads the keys, and creates them if the directory has none. CometBFT's own function for
 // that ends the process after an error.
-func LoadKeys(dir string, p Protection) (*p2p.NodeKey, *privval.FilePV, error) {
-	fail := func(err error) (*p2p.NodeKey, *privval.FilePV, error) {
+func LoadKeys(dir string, p Protection) (*p2p.NodeKey, *VoteKey, error) {
+	fail := func(err error) (*p2p.NodeKey, *VoteKey, error) {
 		return nil, nil, fmt.Errorf("consensus keys in %s: %w", dir, err)
 	}
 	if err := makeDirs(dir); err != nil {
@@ -257,25 +289,81 @@ func LoadKeys(dir string, p Protection) (*p2p.NodeKey, *privval.FilePV, error) {
 			return fail(fmt.Errorf("%s is missing and the state of its votes is there: restore it, or move both away for a new operator", VoteKeyFile))
 		}
 		key := ed25519.GenPrivKey()
-		if err := writeVote(dir, p, key, &state); err != nil {
+		if data, err = encodeVoteKey(key, p); err == nil {
+			err = writeVote(dir, data, &state)
+		}
+		if err != nil {
 			return fail(err)
 		}
-		return node, privval.NewFilePV(key, keyPath, statePath), nil
+		return node, &VoteKey{FilePV: privval.NewFilePV(key, keyPath, statePath)}, nil
 	}
 	if err != nil {
 		return fail(err)
 	}
-	key, err := decodeVoteKey(data, p.Password)
+	vote, err := openVoteKey(dir, data, p.Password)
 	if err != nil {
 		return fail(err)
 	}
 	if err := readJSON(statePath, &state); err != nil {
 		return fail(fmt.Errorf("the state of the votes: %w. Without it this operator could vote twice. Restore it from this disk, not from an old copy", err))
 	}
-	vote := privval.NewFilePV(key, keyPath, statePath)
 	vote.LastSignState.Height, vote.LastSignState.Round, vote.LastSignState.Step = state.Height, state.Round, state.Step
 	vote.LastSignState.Signature, vote.LastSignState.SignBytes = state.Signature, state.SignBytes
 	return node, vote, nil
+}
+
+// VoteKey is a consensus key with the record of its last signature. A remote one has no PrivKey.
+type VoteKey struct {
+	*privval.FilePV
+	remote *remotekey.Validator
+}
+
+func openVoteKey(dir string, data []byte, password keyfile.Password) (*VoteKey, error) {
+	statePath := filepath.Join(dir, VoteStateFile)
+	if !keyfile.Remote(data) {
+		key, err := decodeVoteKey(data, password)
+		if err != nil {
+			return nil, err
+		}
+		return &VoteKey{FilePV: privval.NewFilePV(key, filepath.Join(dir, VoteKeyFile), statePath)}, nil
+	}
+	remote, err := decodeReference(data)
+	if err != nil {
+		return nil, err
+	}
+	record := privval.NewFilePV(ed25519.GenPrivKey(), "", statePath) // nothing else gives a record its path
+	record.Key = privval.FilePVKey{Address: remote.PubKey.Address(), PubKey: remote.PubKey}
+	files, err := os.ReadDir(filepath.Dir(statePath))
+	if err == nil && len(files) == 0 { // a reference alone makes a new node
+		err = writeVoteState(dir, &record.LastSignState)
+	}
+	return &VoteKey{record, remote}, err
+}
+
+type voter interface {
+	SignVote(chainID string, vote *cmtproto.Vote) error
+	SignProposal(chainID string, proposal *cmtproto.Proposal) error
+}
+
+func (k *VoteKey) voter() voter {
+	if k.remote != nil {
+		return remoteVoter{k}
+	}
+	return k.FilePV
+}
+
+func (k *VoteKey) record(at position, message, signature []byte) (err error) {
+	last := &k.LastSignState
+	defer func() { // CometBFT panics when it cannot write
+		if p := recover(); p != nil {
+			last.SignBytes, last.Signature = nil, nil // or it would be repeated without a record
+			err = fmt.Errorf("%s: %v", VoteStateFile, p)
+		}
+	}()
+	last.Height, last.Round, last.Step = at.height, at.round, at.step
+	last.SignBytes, last.Signature = message, signature
+	last.Save()
+	return nil
 }
 
 // loadNodeKey reads the key, and creates it if there is none.

@@ -46,7 +46,7 @@ func (g *Guard) OpenRecords(stored int64, set *operators.Set) (err error) {
 	if err := g.checkRecords(stored); err != nil || g.cfg.OperatorKey == nil {
 		return err
 	}
-	if g.subblocks, err = operators.OpenSigner(filepath.Join(g.cfg.Dir, SignerStateFile), g.cfg.OperatorKey, set.ID()); err != nil {
+	if g.subblocks, err = operators.OpenSignerWith(filepath.Join(g.cfg.Dir, SignerStateFile), g.cfg.OperatorKey, set.ID()); err != nil {
 		return err
 	}
 	if o, ok := set.Operator(g.Operator); ok && agreed.VoterOf(o.ConsensusKey) != g.Self {
@@ -55,6 +55,11 @@ func (g *Guard) OpenRecords(stored int64, set *operators.Set) (err error) {
 	}
 	if g.statement, err = readStatementRecord(filepath.Join(g.cfg.Dir, statementFile), set.ID()); err != nil {
 		return err
+	}
+	if remote := g.key.remote; remote != nil {
+		if err := remote.Listen(g.cfg.Genesis.Set, g.Node.PrivKey); err != nil {
+			return err
+		}
 	}
 	// There are blocks or votes, and no sign state. They may come from another node, or from the time
 	// before this one had an operator key. Or the sign state was lost, and the operator may have

@@ -187,7 +187,7 @@ func FuzzRead(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, in []byte) {
 		if m, err := r.Read(r.ID, r.Expects, in); err == nil {
-			require.Equal(t, want.digest(), m.digest())
+			require.Equal(t, want.signed(), m.signed())
 		}
 	})
 }

@@ -30,9 +30,9 @@ const (
 	MaxMessageBytes = MaxParts * MaxParts * 128
 )
 
-func (m Message) digest() []byte {
+func (m Message) signed() []byte {
 	m.Signature = nil
-	return crypto.Keccak256([]byte("op-shared-sequencer/keygen/1"), encode(&m))
+	return slices.Concat([]byte("op-shared-sequencer/keygen/1"), encode(&m))
 }
 
 // dealBytes is the length of a part's deal, the longest thing said about one.
@@ -61,7 +61,7 @@ func (c *Committee) Read(run common.Hash, expected func(member int, p Phase) boo
 	if len(m.Key) > keySize || !c.fits(m.From, m.Parts) || slices.ContainsFunc(m.Parts, func(p []byte) bool { return len(p) > limit }) {
 		return m, fmt.Errorf("the message %q of %s has the wrong size", m.Phase, from)
 	}
-	if key, err := crypto.SigToPub(m.digest(), m.Signature); err != nil || crypto.PubkeyToAddress(*key) != from {
+	if key, err := crypto.SigToPub(crypto.Keccak256(m.signed()), m.Signature); err != nil || crypto.PubkeyToAddress(*key) != from {
 		return m, fmt.Errorf("the message %q is not signed by %s", m.Phase, from)
 	}
 	return m, nil

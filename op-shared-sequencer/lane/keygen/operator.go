@@ -14,6 +14,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/threshold"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/threshold/p256"
 )
@@ -21,14 +22,19 @@ import (
 // Operator is a member's side of runs. It has no state.
 type Operator struct {
 	Address common.Address
-	key     *ecdsa.PrivateKey // signs
+	key     keys.Key // signs
 	// secret is what its parts are encrypted to, and its choices in a run follow from. older is the one before, or nil.
 	secret, older *ecdsa.PrivateKey
 }
 
 // NewOperator makes the operator that has a key.
 func NewOperator(key *ecdsa.PrivateKey) *Operator {
-	return &Operator{Address: crypto.PubkeyToAddress(key.PublicKey), key: key, secret: key}
+	return NewOperatorWith(keys.Local(key))
+}
+
+// NewOperatorWith is NewOperator for a key that may be remote. A remote one needs WithEncryptionKey.
+func NewOperatorWith(key keys.Key) *Operator {
+	return &Operator{Address: key.Address(), key: key, secret: keys.Secret(key)}
 }
 
 // WithEncryptionKey returns the operator with another key for its secrets, unless that is nil. It still has the parts, and
@@ -127,7 +133,7 @@ func (o *Operator) Say(r *Run) ([]byte, error) {
 }
 
 func (o *Operator) sign(m Message) (_ []byte, err error) {
-	if m.Signature, err = crypto.Sign(m.digest(), o.key); err != nil {
+	if m.Signature, err = o.key.Sign(m.signed()); err != nil {
 		return nil, err
 	}
 	return encode(&m), nil

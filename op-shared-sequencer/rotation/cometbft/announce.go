@@ -12,7 +12,7 @@ func (a *app) announcement() protocol.Announcement {
 
 func (a *app) announcements() governance.Announcements {
 	all := governance.Announcements{}
-	if a.cfg.OperatorKey != nil {
+	if a.cfg.Operator != nil {
 		all[a.keys.Operator] = a.announcement()
 	}
 	a.presence.Announcements(a.gossip.Peers(), all)

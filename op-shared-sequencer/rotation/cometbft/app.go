@@ -102,15 +102,11 @@ func (a *app) open(s *agreed.State) (err error) {
 	if a.witness, err = signing.OpenWitness(a.certificates, a.gossip, a.presence); err != nil {
 		return err
 	}
-	greeting, err := a.keys.SignGreeting()
-	if err != nil {
-		return fmt.Errorf("consensus: signing the greeting: %w", err)
-	}
 	a.governance = governance.New(governance.Config{State: a.current, Registry: cfg.Registry, Announced: a.announcements, Broadcast: a.gossip.Broadcast}, s)
 	a.part = participant.New(participant.Config{
 		Machine: a.machine, Lane: cfg.Lane, Governance: a.governance, Self: a.keys.Self, Gone: a.presence.Gone, Followed: a.followed, Log: cfg.Log,
 	}, s)
-	a.gossip.Register(a.rows(greeting)...)
+	a.gossip.Register(a.rows()...)
 	a.tallies.restore(a.stores, s.Now)
 	a.noteMember(s.Set)
 	a.noteMember(operators.NewSet(cfg.Genesis))
@@ -133,7 +129,7 @@ func (a *app) checkBlocks(sealed uint64) error {
 }
 
 func (a *app) noteMember(set *operators.Set) {
-	if _, ok := set.Operator(a.keys.Operator); a.cfg.OperatorKey != nil && (ok || a.keys.HasVoted()) { // only who is in the set votes
+	if _, ok := set.Operator(a.keys.Operator); a.cfg.Operator != nil && (ok || a.keys.HasVoted()) { // only who is in the set votes
 		a.member.Store(true)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/certify"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/gossip"
@@ -163,7 +164,7 @@ func TestSignaturesInVotes(t *testing.T) {
 	}
 	s.Height, s.Stated = 1, stateAt(1)
 	vote := func(by *operator, of *certify.State) []byte {
-		signature, err := certify.NewCollector(of).Sign(by.key)
+		signature, err := certify.NewCollector(of).Sign(keys.Local(by.key))
 		require.NoError(t, err)
 		return agreed.Extension{Signature: signature}.Encode(protocol.V2)
 	}
@@ -209,7 +210,7 @@ func TestForgedHandOvers(t *testing.T) {
 	message := func(st *certify.State, by *operator) []byte {
 		st.Statement.Set = ours.ID()
 		collected := certify.NewCollector(st)
-		_, err := collected.Sign(by.key)
+		_, err := collected.Sign(keys.Local(by.key))
 		require.NoError(t, err)
 		data, err := rlp.EncodeToBytes(collected.Certificate())
 		require.NoError(t, err)

@@ -343,7 +343,7 @@ func (c *cluster) byAddress(a common.Address) *operator {
 
 // row returns what the operator's node does with a kind of gossip.
 func (o *operator) row(kind gossip.Kind) gossip.Row {
-	rows := o.rotation.app.rows(nil)
+	rows := o.rotation.app.rows()
 	return rows[slices.IndexFunc(rows, func(r gossip.Row) bool { return r.Kind == kind })]
 }
 

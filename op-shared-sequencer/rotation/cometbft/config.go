@@ -15,6 +15,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/gossip"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
@@ -36,6 +37,8 @@ type Config struct {
 	Genesis *operators.Genesis
 	// OperatorKey signs subblocks. nil for a follower, which verifies and never leads.
 	OperatorKey *ecdsa.PrivateKey
+	// Operator takes the place of OperatorKey, and may be remote.
+	Operator keys.Key
 	// Password opens the consensus key, if it is protected. A new key is protected with it.
 	Password keyfile.Password
 	// Listen is the host:port that other operators connect to. Port 0 takes a free one.
@@ -170,6 +173,7 @@ func setDefault[T comparable](v *T, d T) {
 }
 
 func (c *Config) setDefaults() {
+	c.Operator = keys.Either(c.Operator, c.OperatorKey)
 	setDefault[clock.Clock](&c.Clock, clock.SystemClock)
 	setDefault[Metrics](&c.Metrics, NoMetrics{})
 	setDefault[Registry](&c.Registry, noRegistry{})

@@ -2,11 +2,13 @@ package cometbft
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	abci "github.com/cometbft/cometbft/abci/types"
 	"github.com/cometbft/cometbft/types"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/participant"
 )
@@ -15,7 +17,9 @@ func (a *app) ExtendVote(context.Context, *abci.RequestExtendVote) (*abci.Respon
 	s := a.current()
 	signature, err := a.certificates.Sign(s)
 	if err != nil {
-		a.cfg.Log.Error("This node cannot vote", "height", s.Height+1, "err", err)
+		if !errors.Is(err, keys.ErrAway) { // the node reports that once
+			a.cfg.Log.Error("This node cannot vote", "height", s.Height+1, "err", err)
+		}
 		return &abci.ResponseExtendVote{}, nil // the guard signs no such precommit
 	}
 	e := a.part.Extension()

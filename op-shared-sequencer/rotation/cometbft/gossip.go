@@ -29,11 +29,11 @@ var (
 const FollowerPrefix = gossip.FollowerPrefix
 
 // rows returns the table of all kinds, in the order in which a peer that connects gets them.
-func (a *app) rows(greeting []byte) []gossip.Row {
+func (a *app) rows() []gossip.Row {
 	cfg := a.cfg
 	return slices.Concat([]gossip.Row{
 		gossip.AnnouncementRow(a.announcement),
-		a.presence.Row(greeting, func() *operators.Set { return a.current().Set }, a.witness.Greeted),
+		a.presence.Row(a.keys.Greeting, func() *operators.Set { return a.current().Set }, a.witness.Greeted),
 		gossip.DirectRow(a.direct),
 		{Kind: gossip.Throttle, Inline: true, Handle: a.takeThrottle},
 	}, a.governance.Rows(), []gossip.Row{
@@ -103,7 +103,7 @@ func (a *app) takeShares(data []byte) error {
 
 // direct says whether this is an operator's node, and connected to every operator whose turn it waits for.
 func (a *app) direct() bool {
-	return a.cfg.OperatorKey != nil && !slices.ContainsFunc(a.current().Set.Operators(), func(o operators.Operator) bool {
+	return a.cfg.Operator != nil && !slices.ContainsFunc(a.current().Set.Operators(), func(o operators.Operator) bool {
 		v := agreed.VoterOf(o.ConsensusKey)
 		return v != a.keys.Self && !a.presence.Connected(o.Address) && !a.part.Skips(v)
 	})

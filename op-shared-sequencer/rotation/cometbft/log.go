@@ -2,6 +2,7 @@ package cometbft
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	cmtlog "github.com/cometbft/cometbft/libs/log"
 	"github.com/ethereum/go-ethereum/log"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/signing"
 )
 
@@ -46,10 +48,16 @@ func (l *logger) Error(msg string, keyvals ...any) {
 	if strings.HasPrefix(msg, "prevote step: state machine rejected") {
 		level = log.LevelDebug // ProcessProposal has logged the reason
 	}
-	if slices.Contains(keyvals, any(signing.ErrHeld)) {
-		level = log.LevelDebug // the guard has logged the reason
+	if slices.ContainsFunc(keyvals, reported) {
+		level = log.LevelDebug
 	}
 	l.write(level, msg, keyvals)
+}
+
+// reported recognises the reasons not to sign that are logged once, and not with each vote.
+func reported(value any) bool {
+	err, _ := value.(error)
+	return errors.Is(err, signing.ErrHeld) || errors.Is(err, keys.ErrAway)
 }
 
 func (l *logger) write(level slog.Level, msg string, keyvals []any) {

@@ -10,6 +10,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/certify"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
@@ -91,7 +92,7 @@ func (p *puppet) vote(height int64, id types.BlockID, to ...*operator) {
 	e := agreed.Extension{Ready: []sequence.ChainID{901, 902}}
 	if stated := p.honest[0].rotation.app.current().Stated; stated != nil {
 		var err error
-		e.Signature, err = certify.NewCollector(stated).Sign(p.key)
+		e.Signature, err = certify.NewCollector(stated).Sign(keys.Local(p.key))
 		require.NoError(p.t, err)
 	}
 	address := p.votes.PubKey().Address()

@@ -134,6 +134,9 @@ func (r *Rotation) readRounds(ctx context.Context) {
 				rs := r.app.consensus.Load().GetRoundState()
 				r.app.rounds.record(rs)
 				r.app.witness.TellVotes(rs)
+				if vote := r.app.keys.Missed(rs.Height, rs.Round); vote != nil {
+					_, _ = r.app.consensus.Load().AddVote(vote, "") // it only queues the vote
+				}
 			}
 		}
 	}

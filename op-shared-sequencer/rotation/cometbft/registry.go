@@ -45,6 +45,9 @@ func (a *app) claimSeat(s *agreed.State) {
 	}
 	c, err := a.keys.SignClaim(s.Height)
 	if err == nil {
+		err = s.Set.CheckClaim(&c, s.Height+1) // earlier releases hang up on a form that they do not know
+	}
+	if err == nil {
 		err = a.governance.Claim(c)
 	}
 	if err != nil {

@@ -73,7 +73,7 @@ func New(cfg Config, m rotation.Machine) (*Rotation, error) {
 		return nil, err
 	}
 	keys, err := signing.Open(signing.Config{
-		Dir: cfg.Dir, Genesis: cfg.Genesis, OperatorKey: cfg.OperatorKey, Password: cfg.Password,
+		Dir: cfg.Dir, Genesis: cfg.Genesis, OperatorKey: cfg.Operator, Password: cfg.Password,
 		Extended: !cfg.NoReadiness, Unguarded: cfg.unguarded, OnHeld: cfg.OnHeld, Log: cfg.Log,
 	})
 	if err != nil {
@@ -94,7 +94,7 @@ func New(cfg Config, m rotation.Machine) (*Rotation, error) {
 		Stores: a.stores, Ledger: cfg.Ledger, Set: func() *operators.Set { return a.current().Set },
 		Durable: a.durable.Load, SafeSlot: cfg.SafeSlot, Announcement: a.announcement,
 	}
-	r.snapshots = attest.NewServer(s.Set.ID(), cfg.OperatorKey, source.Answer, cfg.Clock, cfg.Log)
+	r.snapshots = attest.NewServer(s.Set.ID(), cfg.Operator, source.Answer, cfg.Clock, cfg.Log)
 	return r, nil
 }
 
@@ -187,7 +187,7 @@ func (r *Rotation) run() {
 	all.Go(func() { r.snapshots.Run(ctx) })
 	all.Go(func() { r.watchBehind(ctx) })
 	all.Go(func() { r.watchdog(ctx, n) })
-	if r.cfg.OperatorKey != nil {
+	if r.cfg.Operator != nil {
 		all.Go(func() { r.app.gossip.Repeat(ctx) })
 	}
 	all.Go(func() { r.readRounds(ctx) })

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/certify"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/gossip"
@@ -128,7 +129,7 @@ func TestTwoStatementsAreNoticed(t *testing.T) {
 	certificate, err := o.rotation.Certificate(2)
 	require.NoError(t, err)
 	show := func(statement client.Statement) {
-		signature, err := certify.NewCollector(&certify.State{Statement: statement, Signers: certificate.Signers}).Sign(cheat.key)
+		signature, err := certify.NewCollector(&certify.State{Statement: statement, Signers: certificate.Signers}).Sign(keys.Local(cheat.key))
 		require.NoError(t, err)
 		data, err := rlp.EncodeToBytes([]any{&statement, signature})
 		require.NoError(t, err)

@@ -47,6 +47,9 @@ type OperatorStatus struct {
 	Tally     Tally  `json:"tally"`
 }
 
+// CheckSigner says at once what is wrong with the remote signer of the consensus key, if it has one.
+func (r *Rotation) CheckSigner() error { return r.app.keys.CheckVoter() }
+
 // Status returns the status of the rotation.
 func (r *Rotation) Status() Status {
 	s, phase := r.app.current(), r.phase()
@@ -54,7 +57,7 @@ func (r *Rotation) Status() Status {
 		NodeID: string(r.app.keys.Node.ID()), Height: s.Height, Durable: r.app.durable.Load(), Syncing: phase != voting, PendingChanges: len(s.Set.Pending()),
 		Quorum: r.quorum(s, phase), Configured: len(r.app.peers.All()),
 	}
-	if r.cfg.OperatorKey != nil {
+	if r.cfg.Operator != nil {
 		st.Operator = r.app.keys.Operator
 		o, member := s.Set.Operator(st.Operator)
 		st.Power, st.Removed = o.Power, !member && r.app.member.Load()

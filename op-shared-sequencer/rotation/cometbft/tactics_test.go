@@ -22,6 +22,7 @@ import (
 	"github.com/ethereum/go-ethereum/rlp"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/certify"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/gossip"
@@ -360,7 +361,7 @@ func (t *tap) signedGossip() []message {
 
 	members := operators.NewSet(t.genesis)
 	stated := (*certify.State)(nil).Next(height-min(height, t.rng.Uint64N(3)), signed, members, members)
-	signature, _ := certify.NewCollector(stated).Sign(key)
+	signature, _ := certify.NewCollector(stated).Sign(keys.Local(key))
 	sighting := func(what byte, v any) message {
 		data, _ := rlp.EncodeToBytes(v)
 		return gossipMessage(gossip.Sighting, append([]byte{what}, data...))

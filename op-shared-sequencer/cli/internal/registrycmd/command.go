@@ -3,12 +3,12 @@
 package registrycmd
 
 import (
-	"crypto/ecdsa"
 	"slices"
 	"time"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 )
 
@@ -24,7 +24,7 @@ var (
 )
 
 // KeyReader reads the key at a path that a flag has named. Without a file it may ask for the password.
-type KeyReader func(flag, path, passwordFile string) (*ecdsa.PrivateKey, error)
+type KeyReader func(flag, path, passwordFile string) (keys.Key, error)
 
 type app struct {
 	program.Env

@@ -2,17 +2,16 @@ package registrycmd
 
 import (
 	"cmp"
-	"crypto/ecdsa"
 	"fmt"
 	"math/big"
 	"path/filepath"
 	"strings"
 
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/card"
@@ -41,7 +40,7 @@ var (
 )
 
 // describe reads the operator on this machine, for a consent that is yet to be signed.
-func (r *run) describe() (*stake.Consent, *ecdsa.PrivateKey, error) {
+func (r *run) describe() (*stake.Consent, keys.Key, error) {
 	dir := r.c.Path(dataDirFlag.Name)
 	if dir == "" {
 		return nil, nil, program.UsageError("--%s: missing: expected the operator's --shared-sequencer.data-dir", dataDirFlag.Name)
@@ -63,7 +62,7 @@ func (r *run) describe() (*stake.Consent, *ecdsa.PrivateKey, error) {
 	if err != nil {
 		return nil, nil, reworded{err, strings.ReplaceAll(err.Error(), "--"+passwordFlag.Name, "--"+operatorPasswordFlag.Name)}
 	}
-	o := operators.Operator{Name: r.c.String(nameFlag.Name), Address: crypto.PubkeyToAddress(key.PublicKey), ConsensusKey: keys.ConsensusKey, Power: 1}
+	o := operators.Operator{Name: r.c.String(nameFlag.Name), Address: key.Address(), ConsensusKey: keys.ConsensusKey, Power: 1}
 	if err := o.Check(); err != nil {
 		return nil, nil, program.UsageError("--%s: %w", nameFlag.Name, err)
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/transact"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
@@ -36,7 +35,7 @@ func (r *run) readSender() (err error) {
 		return err
 	}
 	if r.key, err = r.readKey(keyFlag.Name, path, r.c.Path(passwordFlag.Name)); err == nil {
-		r.from = crypto.PubkeyToAddress(r.key.PublicKey)
+		r.from = r.key.Address()
 	}
 	return err
 }

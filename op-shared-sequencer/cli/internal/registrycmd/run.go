@@ -2,7 +2,6 @@ package registrycmd
 
 import (
 	"context"
-	"crypto/ecdsa"
 	"errors"
 	"fmt"
 	"math/big"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/endpoints"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/installed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
@@ -33,7 +33,7 @@ type run struct {
 	c *cli.Context
 
 	from common.Address
-	key  *ecdsa.PrivateKey // nil: from is a Safe
+	key  keys.Key // nil: from is a Safe
 
 	ctx      context.Context
 	cancel   context.CancelFunc

@@ -111,7 +111,7 @@ func (s *scripted) GetChannels() []*p2p.ChannelDescriptor {
 func (s *scripted) Receive(e p2p.Envelope) {
 	m, _ := decode(e)
 	m.Answer = stating("truth")
-	sign := func() { m.Answer.Signature, _ = crypto.Sign(m.signed(common.Hash{}), s.key) }
+	sign := func() { m.Answer.Signature, _ = crypto.Sign(crypto.Keccak256(m.signed(common.Hash{})), s.key) }
 	sign()
 	if s.behave(m, sign) {
 		e.Src.Send(m.envelope())

@@ -191,7 +191,7 @@ func (c *Client) ask(ctx context.Context, p *peer, q Question, full bool) reply 
 		return reply{peer: p, err: fmt.Errorf("it refuses: %.200q", a.Refusal)}
 	}
 	m.Answer = a
-	key, err := crypto.SigToPub(m.signed(c.cfg.Set), a.Signature)
+	key, err := crypto.SigToPub(crypto.Keccak256(m.signed(c.cfg.Set)), a.Signature)
 	if err != nil {
 		return reply{peer: p, err: errors.New("no operator key has signed its answer")}
 	}

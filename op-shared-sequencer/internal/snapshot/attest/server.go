@@ -2,7 +2,6 @@ package attest
 
 import (
 	"context"
-	"crypto/ecdsa"
 	"errors"
 	"maps"
 	"slices"
@@ -11,10 +10,11 @@ import (
 
 	"github.com/cometbft/cometbft/p2p"
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/log"
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 )
 
 // The budget of a server, for all peers together.
@@ -37,7 +37,7 @@ type Server struct {
 	p2p.BaseReactor
 
 	set    common.Hash
-	key    *ecdsa.PrivateKey
+	key    keys.Key
 	source Source
 	clock  clock.Clock
 	log    log.Logger
@@ -54,7 +54,7 @@ type request struct {
 }
 
 // NewServer makes a server that signs with an operator key, which may be nil.
-func NewServer(set common.Hash, key *ecdsa.PrivateKey, source Source, clk clock.Clock, l log.Logger) *Server {
+func NewServer(set common.Hash, key keys.Key, source Source, clk clock.Clock, l log.Logger) *Server {
 	s := &Server{set: set, key: key, source: source, clock: clk, log: l, wake: make(chan struct{}, 1), polled: map[p2p.ID][]byte{}}
 	s.BaseReactor = *p2p.NewBaseReactor(ReactorName, s)
 	return s
@@ -154,7 +154,7 @@ func (s *Server) answer(m *message) error {
 		m.Answer.Content = content
 	}
 	if s.key != nil {
-		m.Answer.Signature, err = crypto.Sign(m.signed(s.set), s.key)
+		m.Answer.Signature, err = s.key.Sign(m.signed(s.set))
 	}
 	return err
 }

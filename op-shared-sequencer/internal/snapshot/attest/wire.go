@@ -12,11 +12,11 @@ package attest
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cometbft/cometbft/p2p"
 	"github.com/cosmos/gogoproto/types"
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/rlp"
 )
 
@@ -61,7 +61,7 @@ type answer struct {
 
 // signed returns what the signature of an answer covers. The nonce keeps old answers from being replayed.
 func (m *message) signed(set common.Hash) []byte {
-	return crypto.Keccak256([]byte("op-shared-sequencer/attest/1"), set[:], m.Nonce[:], encode(m.Question), encode(m.Answer.Digest))
+	return slices.Concat([]byte("op-shared-sequencer/attest/1"), set[:], m.Nonce[:], encode(m.Question), encode(m.Answer.Digest))
 }
 
 func (m *message) envelope() p2p.Envelope {
