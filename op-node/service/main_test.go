@@ -8,6 +8,9 @@ import (
 
 func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m,
+		// The client of op-signer cannot stop watching its certificate.
+		goleak.IgnoreTopFunction("github.com/ethereum-optimism/optimism/op-service/tls/certman.(*CertMan).run"),
+		goleak.IgnoreAnyFunction("github.com/fsnotify/fsnotify.(*inotify).readEvents"),
 		// One pool per process, never stopped.
 		goleak.IgnoreTopFunction("github.com/ethereum/go-ethereum/core.(*txSenderCacher).cache"),
 		// Ends a second after its database was closed.

@@ -353,7 +353,7 @@ func TestOperatorThatOnlyAsksWaitsLonger(t *testing.T) {
 	}
 	for range 250 {
 		if s.run(1); s.state().Newest() != nil {
-			keysOf[s.state().Newest().ID] = true
+			keys[s.state().Newest().ID] = true
 		}
 	}
 	require.Len(t, keys, 5, "the first, and after 10, 20, 40 and 80 heights")
