@@ -8,6 +8,6 @@ import (
 )
 
 func TestArtifactCreatesTheClientsRouter(t *testing.T) {
-	_, err := Read(filepath.Join("..", "..", "build", "contracts", "forge-artifacts", Artifact))
-	require.NoError(t, err, "if the contract has changed, set intent.Router, which client.SyncRouter repeats, to the address that its init code creates")
+	_, err := Read(filepath.Join("..", "..", "build", "contracts", "forge-artifacts"))
+	require.NoError(t, err, "a released contract must not change; for another, replace its address wherever git grep -i finds it")
 }

@@ -8,9 +8,10 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/ethclient"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/transact"
 )
@@ -20,20 +21,57 @@ var implementationSlot = common.HexToHash("0x360894a13ba1a3210667c828492db98dca3
 
 var errNoProxy = fmt.Errorf("it lacks the deterministic deployment proxy at %s, which OP Stack chains have from genesis: deploy that first", predeploys.DeterministicDeploymentProxyAddr)
 
-// Deploy creates the router on a chain, and waits for it. It returns the transaction, or nil if the chain has the router already.
-func (c *InitCode) Deploy(ctx context.Context, chain *ethclient.Client, id *big.Int, key keys.Key) (*common.Hash, error) {
-	if has, err := hasCode(ctx, chain, client.SyncRouter); has || err != nil {
+// ErrCustomGasToken is why a chain cannot take part in synchronous calls.
+var ErrCustomGasToken = errors.New("it has a custom gas token, which synchronous calls would trade for ether one to one")
+
+// Deployed is a contract that a chain has.
+type Deployed struct {
+	Contract
+	// Transaction is nil if the chain had it already.
+	Transaction *common.Hash `json:"transaction,omitempty"`
+}
+
+// Deploy creates the contracts that a chain lacks, and waits for them. After an error it returns those before it.
+func (c *InitCode) Deploy(ctx context.Context, chain *ethclient.Client, id *big.Int, key keys.Key) (done []Deployed, _ error) {
+	if err := CheckGasToken(ctx, chain.Client().CallContext); err != nil {
+		return nil, err
+	}
+	for _, p := range c.parts {
+		hash, err := p.deploy(ctx, chain, id, key)
+		if err != nil {
+			return done, err
+		}
+		done = append(done, Deployed{p.Contract, hash})
+	}
+	return done, nil
+}
+
+// CheckGasToken asks a chain's RPC whether its native asset is ether. Errors: ErrCustomGasToken, and those of call.
+func CheckGasToken(ctx context.Context, call func(ctx context.Context, result any, method string, args ...any) error) error {
+	var custom hexutil.Bytes
+	question := map[string]any{"to": predeploys.L1BlockAddr, "data": hexutil.Bytes(crypto.Keccak256([]byte("isCustomGasToken()"))[:4])}
+	if err := call(ctx, &custom, "eth_call", question, "latest"); err != nil {
+		return fmt.Errorf("eth_call of L1Block.isCustomGasToken: %w", err)
+	}
+	if common.BytesToHash(custom) != (common.Hash{}) {
+		return ErrCustomGasToken
+	}
+	return nil
+}
+
+func (p part) deploy(ctx context.Context, chain *ethclient.Client, id *big.Int, key keys.Key) (*common.Hash, error) {
+	if has, err := hasCode(ctx, chain, p.Address); has || err != nil {
 		return nil, err
 	}
 	if err := checkChain(ctx, chain); err != nil {
 		return nil, err
 	}
-	hash, err := transact.Send(ctx, chain, id, key, transact.Call{What: "deploy the router", To: predeploys.DeterministicDeploymentProxyAddr, Data: c.code.Calldata()})
+	hash, err := transact.Send(ctx, chain, id, key, transact.Call{What: "deploy " + p.Name, To: predeploys.DeterministicDeploymentProxyAddr, Data: p.code.Calldata()})
 	if err == nil {
 		return &hash, nil
 	}
 	if errors.Is(err, transact.ErrFailed) {
-		if has, err := hasCode(ctx, chain, client.SyncRouter); has || err != nil { // somebody else was first
+		if has, err := hasCode(ctx, chain, p.Address); has || err != nil { // somebody else was first
 			return nil, err
 		}
 	}

@@ -1,7 +1,6 @@
 package syncrouter
 
 import (
-	"errors"
 	"fmt"
 	"math/big"
 
@@ -14,12 +13,10 @@ import (
 	"github.com/ethereum/go-ethereum/core/vm"
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/holiman/uint256"
-
-	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 )
 
-// Install changes a chain's genesis state as the deployment would. It runs the deployment, because the constructor
-// sets immutables and creates other contracts.
+// Install changes a chain's genesis state as the deployment would. It runs the deployment, because constructors
+// set immutables and create other contracts.
 func (c *InitCode) Install(chain *big.Int, alloc types.GenesisAlloc) error {
 	proxy := predeploys.DeterministicDeploymentProxyAddr
 	if len(alloc[proxy].Code) == 0 {
@@ -39,11 +36,13 @@ func (c *InitCode) Install(chain *big.Int, alloc types.GenesisAlloc) error {
 	rules.ChainID = chain
 	block := vm.BlockContext{CanTransfer: core.CanTransfer, Transfer: core.Transfer, BlockNumber: new(big.Int), BaseFee: new(big.Int), Random: new(common.Hash)}
 	evm := vm.NewEVM(block, state.NewHookedState(db, hooks), &rules, vm.Config{})
-	if _, _, err := evm.Call(common.Address{}, proxy, c.code.Calldata(), params.MaxTxGas, new(uint256.Int)); err != nil {
-		return fmt.Errorf("deploying the router: %w", err)
-	}
-	if db.GetCodeSize(client.SyncRouter) == 0 {
-		return errors.New("deploying the router: it left no code")
+	for _, p := range c.parts {
+		if _, _, err := evm.Call(common.Address{}, proxy, p.code.Calldata(), params.MaxTxGas, new(uint256.Int)); err != nil {
+			return fmt.Errorf("deploying %s: %w", p.Name, err)
+		}
+		if db.GetCodeSize(p.Address) == 0 {
+			return fmt.Errorf("deploying %s: it left no code", p.Name)
+		}
 	}
 	for address, slots := range written {
 		account := types.Account{Code: db.GetCode(address), Nonce: db.GetNonce(address), Balance: db.GetBalance(address).ToBig(), Storage: alloc[address].Storage}

@@ -41,7 +41,7 @@ func readExtras(artifacts string) (*extras, error) {
 	if err != nil {
 		return nil, err
 	}
-	router, err := syncrouter.Read(filepath.Join(artifacts, syncrouter.Artifact))
+	router, err := syncrouter.Read(artifacts)
 	if err != nil {
 		return nil, fmt.Errorf("genesis: the router of synchronous calls is not usable, run `make contracts`: %w", err)
 	}

@@ -8,9 +8,9 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 )
 
-// routerErrors say what the errors of ISyncRouter mean, with their arguments in order.
+// routerErrors say what the errors of both routers and of SyncIntents mean, with their arguments in order.
 var routerErrors = map[string]string{
-	"NotInExecution()":                             "a contract called another chain outside of an intent: send an intent, or read by sharedseq_call",
+	"NotInExecution()":                             "a contract called another chain outside of an intent or a bracket: use the chain's gateway, send an intent, or read by sharedseq_call",
 	"RemoteRevert(bytes)":                          "a call with value reverted on the other chain with 0x%x",
 	"NoCode(uint256,address)":                      "chain %d has no contract at %s",
 	"SameChain()":                                  "a remote call named its own chain, or an address that is no proxy",
@@ -28,6 +28,20 @@ var routerErrors = map[string]string{
 	"GasCapped()":                                  "a remote call had no more than the intent's gas left: do not cap the gas of calls that reach other chains",
 	"ValueToProxy()":                               "a proxy was called with ether and data: use callWithValue",
 	"Undelivered(bytes)":                           "the value could not be handed over on its destination (0x%x): the token has to be there, at the same address",
+
+	"TooLittleGas()":          "a call had too little gas, or a failing one used a third of what it had: raise the gas",
+	"NoAdvance()":             "the operator has not advanced the ether that comes back to the first chain",
+	"Busy()":                  "another execution is under way on the chain",
+	"Replayed()":              "the router has run this plan already, or a later one",
+	"InvalidChain(uint256)":   "chain ID %d has more than 64 bits",
+	"NotLocal(address)":       "%s is a proxy, where a contract of the same chain is expected",
+	"CustomGasToken()":        "the chain has a custom gas token, and cannot take part in synchronous calls",
+	"NoAccount(address)":      "%s has not enabled intents: delegate it to SyncAccount (EIP-7702), or make SyncIntents its module",
+	"SponsorRevoked(address)": "its payer %s has revoked the intent",
+	"InsufficientBalance(address,uint256,uint256)": "%s has %d wei, and a call needs %d",
+	"NoResult(uint256,uint256)":                    "call %d has returned no word %d: expected a bound on an earlier call, as a call of the intent on its first chain",
+	"OutOfBounds(uint256,uint256)":                 "call %d has returned %d, which is outside of its bounds",
+	"NotMarked(address,bytes32)":                   "%s has not left the mark 0x%x: its user operation has failed, or does not call mark",
 }
 
 var errorsBySelector = func() map[[4]byte]string {

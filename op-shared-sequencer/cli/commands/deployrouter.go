@@ -21,22 +21,23 @@ import (
 
 var (
 	payerKeyFlag = &cli.PathFlag{Name: keyFileFlag.Name, Usage: "File with the private key of the account that pays: hex, or protected. It gets no rights over the router.", TakesFile: true, EnvVars: keyFileFlag.EnvVars}
-	artifactFlag = &cli.PathFlag{Name: "artifact", Usage: "The router's forge artifact.", DefaultText: "the one that this program carries, or else the checkout's", TakesFile: true, EnvVars: envVars("artifact")}
-	deployFlag   = &cli.DurationFlag{Name: timeoutFlag.Name, Usage: "How long to wait for each chain, until its transaction is in a block.", Value: time.Minute, EnvVars: timeoutFlag.EnvVars}
+	artifactFlag = &cli.PathFlag{Name: "artifact", Usage: "The directory of forge artifacts, or the file of one contract to deploy alone.", DefaultText: "those that this program carries, or else the checkout's", TakesFile: true, EnvVars: envVars("artifact")}
+	deployFlag   = &cli.DurationFlag{Name: timeoutFlag.Name, Usage: "How long to wait for each chain, until its transactions are in blocks.", Value: time.Minute, EnvVars: timeoutFlag.EnvVars}
 )
 
 // deployment is the JSON that the command prints for each chain.
 type deployment struct {
-	Chain       uint64         `json:"chain,omitempty"` // 0: its RPC does not answer
-	Router      common.Address `json:"router"`
-	Transaction *common.Hash   `json:"transaction,omitempty"`
-	Error       string         `json:"error,omitempty"`
+	Chain       uint64                `json:"chain,omitempty"` // 0: its RPC does not answer
+	Router      common.Address        `json:"router"`          // the first, as is Transaction
+	Transaction *common.Hash          `json:"transaction,omitempty"`
+	Contracts   []syncrouter.Deployed `json:"contracts,omitempty"`
+	Error       string                `json:"error,omitempty"`
 }
 
 func (a *app) deployRouterCommand() *cli.Command {
 	return &cli.Command{
-		Name: "deploy-router", Usage: "deploy the router of synchronous calls on chains that lack it", ArgsUsage: "<a chain's public RPC>...",
-		Description: "The router has one address on all chains, and no owner. Exit code 1 if a chain is left without it.",
+		Name: "deploy-router", Usage: "deploy the contracts of synchronous calls on chains that lack them", ArgsUsage: "<a chain's public RPC>...",
+		Description: "Each has one address on all chains, and no owner. Exit code 1 if a chain is left without one of them.",
 		Flags:       flagSet(payerKeyFlag, passwordFlag, artifactFlag, deployFlag, jsonFlag), Action: a.deployRouter,
 	}
 }
@@ -98,29 +99,37 @@ func (d *deployment) run(c *cli.Context, address string, code *syncrouter.InitCo
 		return fmt.Errorf("it does not answer eth_chainId: %w", err)
 	}
 	d.Chain = id.Uint64()
-	d.Transaction, err = code.Deploy(ctx, chain, id, key)
+	d.Contracts, err = code.Deploy(ctx, chain, id, key)
+	for _, contract := range d.Contracts {
+		if contract.Address == d.Router {
+			d.Transaction = contract.Transaction
+		}
+	}
 	return err
 }
 
 func writeDeployments(w io.Writer, done []deployment) error {
 	var b strings.Builder
 	for i, d := range done {
+		for _, c := range d.Contracts {
+			when := "already"
+			if c.Transaction != nil {
+				when = "now, by transaction " + c.Transaction.Hex()
+			}
+			fmt.Fprintf(&b, "ok       chain %d has %s at %s %s\n", d.Chain, c.Name, c.Address, when)
+		}
 		switch {
 		case d.Chain == 0:
 			fmt.Fprintf(&b, "error    URL %d: %s\n", i+1, d.Error)
 		case d.Error != "":
 			fmt.Fprintf(&b, "error    chain %d: %s\n", d.Chain, d.Error)
-		case d.Transaction == nil:
-			fmt.Fprintf(&b, "ok       chain %d has the router at %s already\n", d.Chain, d.Router)
-		default:
-			fmt.Fprintf(&b, "ok       chain %d has the router at %s now, by transaction %s\n", d.Chain, d.Router, d.Transaction)
 		}
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
 }
 
-// routerCode takes the router from a file, or else from this program, or else from the checkout around the working directory.
+// routerCode takes the contracts from a path, or else from this program, or else from the checkout around the working directory.
 func routerCode(path string) (*syncrouter.InitCode, error) {
 	if path != "" {
 		code, err := syncrouter.Read(path)

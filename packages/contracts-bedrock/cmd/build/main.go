@@ -157,6 +157,7 @@ func (b *builder) writeResult(in *inputs, bedrock, own string) (int, error) {
 			"CertificateVerifier.sol/CertificateVerifier", "OperatorRegistry.sol/OperatorRegistry",
 			"CertificateVerifierV2.sol/CertificateVerifierV2", "OperatorRegistryV2.sol/OperatorRegistryV2",
 			"SubblockEvidence.sol/SubblockEvidence", "SwapPool.sol/SwapPool", "SyncRouter.sol/SyncRouter",
+			"SyncRouterV2.sol/SyncRouterV2", "SyncIntents.sol/SyncIntents",
 			"FlashLender.sol/FlashLender", "FlashTrader.sol/FlashTrader",
 		}},
 	} {
