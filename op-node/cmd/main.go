@@ -20,6 +20,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/metrics/doc"
 	snflags "github.com/ethereum-optimism/optimism/op-supernode/flags"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/redact"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
@@ -32,7 +33,7 @@ func main() {
 	service.KeepConnections()
 	ctx := ctxinterrupt.WithSignalWaiterMain(context.Background())
 	if err := run(ctx, os.Args); err != nil {
-		fmt.Fprintln(hostsOnly{os.Stderr}, "op-node:", oneLine(err))
+		fmt.Fprintln(os.Stderr, "op-node:", redact.URLs(oneLine(err)))
 		os.Exit(1)
 	}
 }
@@ -71,6 +72,9 @@ func newApp(chains []uint64, start func(*cli.Context, *config.Config, log.Logger
 		cfg, err := config.FromCLI(ctx, l)
 		if err != nil {
 			return nil, err
+		}
+		if why := cfg.OpenAdministration(); why != "" {
+			l.Warn("Administration needs no authentication", "reason", why)
 		}
 		return start(ctx, cfg, l, stop)
 	})

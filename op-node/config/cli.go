@@ -62,6 +62,7 @@ func Inspect(ctx *cli.Context, l log.Logger) (*Config, []error) {
 	errs = append(errs, more...)
 	errs = append(errs, c.readGossipKeys(ctx)...)
 	errs = append(errs, c.readLagoonBundle(ctx)...)
+	errs = append(errs, c.Access.read(ctx)...)
 	if enabled {
 		errs = append(errs, seq.readEngines(ctx, c)...)
 		errs = append(errs, seq.problems()...)
@@ -154,6 +155,7 @@ func (s *SharedSequencer) readValues(ctx *cli.Context) {
 		Admin:   Admin{ListenAddr: ctx.String(flags.AdminAddr.Name), ListenPort: ctx.Int(flags.AdminPort.Name)},
 		Status:  RPC{ListenAddr: ctx.String(flags.StatusAddr.Name), ListenPort: ctx.Int(flags.StatusPort.Name)},
 		Streams: RPC{ListenAddr: ctx.String(flags.SubblocksAddr.Name), ListenPort: ctx.Int(flags.SubblocksPort.Name)},
+		Batcher: RPC{ListenAddr: ctx.String(flags.BatcherAddr.Name), ListenPort: ctx.Int(flags.BatcherPort.Name)},
 		RPCRate: ctx.Float64(flags.RPCRate.Name),
 		Relays: relay.Policy{
 			Mode: relay.Mode(ctx.String(flags.RelayPolicy.Name)), SlotGas: ctx.Uint64(flags.RelaySlotGas.Name), SenderGas: ctx.Uint64(flags.RelaySenderGas.Name),

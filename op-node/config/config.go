@@ -44,6 +44,8 @@ type Config struct {
 	Nodes map[eth.ChainID]*opnodeconfig.Config
 	// LagoonBundle replaces upstream's file with the transactions of Lagoon's first block, unless it is empty.
 	LagoonBundle []byte
+	// Access says who may call op-node, and how.
+	Access Access
 	// Risks are what Inspect has found of settings with which op-node starts, and may leave a chain.
 	Risks []upgrades.Risk
 	// SharedSequencer is the shared sequencer's own part. Unless it is enabled,
@@ -82,6 +84,8 @@ type SharedSequencer struct {
 	Status RPC
 	// Streams is where the Subblocks streams of the chains are served. Without an address there are none.
 	Streams RPC
+	// Batcher is where op-batchers are served. Without an address they use the rollup RPC and the clients.
+	Batcher RPC
 	// RPCRate is the number of requests per second that the sharedseq RPC accepts from one IP address; 0: no limit.
 	RPCRate float64
 	// Wallets are the URLs of public RPCs, from which the RPCs of browser wallets read. A chain without one has none.
@@ -246,6 +250,7 @@ func DefaultSharedSequencer() SharedSequencer {
 			MaxItems: flags.BundleMaxItems.Value, MaxBytes: flags.BundleMaxBytes.Value,
 			MaxPending: flags.BundleMaxPending.Value, MaxPerSender: flags.BundleMaxPerSender.Value,
 		},
+		Batcher:          RPC{ListenPort: flags.BatcherPort.Value},
 		SecondClient:     second.Mode(flags.SecondClient.Value),
 		ExternalMessages: flags.ExternalMessages.Value,
 	}
@@ -292,7 +297,7 @@ func (s *SharedSequencer) checkListen() error {
 		name string
 		port int
 	}{
-		{flags.RPCPort.Name, s.RPC.ListenPort}, {flags.AdminPort.Name, s.Admin.ListenPort},
+		{flags.RPCPort.Name, s.RPC.ListenPort}, {flags.AdminPort.Name, s.Admin.ListenPort}, {flags.BatcherPort.Name, s.Batcher.ListenPort},
 		{flags.StatusPort.Name, s.Status.ListenPort}, {flags.SubblocksPort.Name, s.Streams.ListenPort},
 	} {
 		if l.port < 0 || l.port > math.MaxUint16 {

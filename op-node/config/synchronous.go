@@ -12,7 +12,7 @@ import (
 
 // SyncObstacles explains what keeps this operator from leading synchronous calls among chains that have opted in.
 func (s *SharedSequencer) SyncObstacles(optedIn []uint64) (out []string) {
-	if len(optedIn) == 0 {
+	if len(optedIn) == 0 || s.Agreement.Follower { // a follower never leads
 		return nil
 	}
 	for _, id := range optedIn {

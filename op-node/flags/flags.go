@@ -487,6 +487,7 @@ var SharedSequencer = []cli.Flag{
 	Rotation, LeaveSet, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ProverKeyFile, EncryptionKeyFile, Follower, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
 	BundleOrder, BundleShare, BundleFollowers, BundleEncrypted, BundleMaxItems, BundleMaxBytes, BundleMaxPending, BundleMaxPerSender,
 	TracingEndpoint, TracingSampleRatio,
+	RollupJWT, BatcherAddr, BatcherPort, TLSCert, TLSKey,
 }
 
 // listens are upstream's addresses of what administers and tells. Upstream opens them to all machines;

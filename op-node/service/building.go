@@ -65,8 +65,7 @@ func (b *blockBuilders) handler(chains []sequence.ChainID, version string, l log
 	return h, nil
 }
 
-// serveBuilding adds /sequencer/<chain ID> to the rollup RPC. op-batcher cannot authenticate itself, so this relies on
-// --rpc.enable-admin, which declares that RPC private.
+// serveBuilding adds /sequencer/<chain ID> to the rollup RPC. It counts as administration.
 func (s *Service) serveBuilding(host *supernode.Supernode) error {
 	sh, ok := s.sequencer.(*shared)
 	if !ok || !s.cfg.Host.RPCConfig.EnableAdmin {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"strconv"
 	"strings"
 	"time"
 
@@ -37,10 +35,11 @@ func (sh *shared) servePage() error {
 	if sh.page == nil {
 		return nil
 	}
-	url, err := sh.page.Listen(net.JoinHostPort(sh.cfg.Status.ListenAddr, strconv.Itoa(sh.cfg.Status.ListenPort)))
+	l, err := sh.servers.ports.Listen(sh.cfg.Status.ListenAddr, sh.cfg.Status.ListenPort)
 	if err != nil {
 		return err
 	}
+	url := sh.page.Serve(l)
 	sh.page.Start()
 	sh.pageURL = url
 	sh.log.Info("Started status page", "url", url)

@@ -75,6 +75,7 @@ type Service struct {
 
 	lifecycle sync.Mutex // held by Start and Stop
 	started   bool
+	servers   servers
 	profiler  *oppprof.Service // op-supernode has its flags, and does not start it
 
 	mu        sync.Mutex
@@ -176,6 +177,9 @@ func (s *Service) start(ctx context.Context) error {
 	// If the host fails, nothing waits for it any longer.
 	defer context.AfterFunc(s.failed, func() { cancel(context.Cause(s.failed)) })()
 
+	if err := s.loadCertificate(); err != nil {
+		return err
+	}
 	p := s.cfg.Host.PprofConfig
 	s.profiler = oppprof.New(p.ListenEnabled, p.ListenAddr, p.ListenPort, p.ProfileType, p.ProfileDir, p.ProfileFilename)
 	if err := s.profiler.Start(); err != nil {
@@ -221,14 +225,9 @@ func (s *Service) start(ctx context.Context) error {
 	if err := s.serveBuilding(host); err != nil {
 		return err
 	}
-	// The context is not cancelled: otherwise an interrupt would end the host's nodes before
-	// Stop has ended the sequencer. The host's own Stop ends them.
-	if err := host.Start(context.WithoutCancel(ctx)); err != nil {
-		return fmt.Errorf("starting the virtual nodes: %w", err)
-	}
-	addr, err := host.WaitRPCAddr(ctx)
+	addr, err := s.startHost(ctx, host)
 	if err != nil {
-		return fmt.Errorf("starting the RPC: %w", context.Cause(ctx))
+		return err
 	}
 	s.set(func() { s.nodeURL = "http://" + addr })
 	if s.sequencer == nil {
@@ -285,6 +284,9 @@ func (s *Service) Stop(ctx context.Context) error {
 	if seq != nil {
 		errs = append(errs, within(ctx, "the shared sequencer", func() error { return seq.Stop(ctx) }))
 	}
+	s.servers.stop(ctx)
+	s.servers.ports.Close()
+	s.servers = servers{}
 	if host != nil {
 		errs = append(errs, within(ctx, "the virtual nodes", func() error { return host.Stop(ctx) }))
 	}

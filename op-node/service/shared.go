@@ -14,13 +14,11 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/ethereum/go-ethereum/node"
-	gethrpc "github.com/ethereum/go-ethereum/rpc"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/depset"
 	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
-	"github.com/ethereum-optimism/optimism/op-service/httputil"
 	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
@@ -100,13 +98,12 @@ type shared struct {
 
 	rpcConfig rpc.Config
 	credit    *credit.Book
-	servers   []*oprpc.Server
+	servers   servers
 	page      *statuspage.Page // nil: there is none
 	pageURL   string
 
-	feed         *stream.Feed
-	streamServer *httputil.HTTPServer
-	streamURL    string
+	feed      *stream.Feed
+	streamURL string
 
 	// closers are what Close closes, the last first.
 	closers []func() error
@@ -131,6 +128,7 @@ func (s *Service) newShared(ctx context.Context) (sequencerParts, error) {
 		log: s.log, cfg: cfg, version: s.opts.Version, clock: steady, metrics: metrics.New(cfg.Chains), troubles: trouble.NewBook(steady.Now),
 		l1: s.l1, sealed: make(chan sequence.Slot, 1), ahead: newAhead(), credit: credit.NewBook(steady.Now),
 	}
+	sh.servers.ports = s.servers.ports
 	sh.loadClock()
 	sh.running, sh.stop = context.WithCancel(context.Background())
 	sh.fatal = sh.keepReason(s.requestStop)
@@ -458,23 +456,22 @@ func (sh *shared) Serve(context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	server := oprpc.NewServer(sh.cfg.RPC.ListenAddr, sh.cfg.RPC.ListenPort, sh.version, oprpc.WithLogger(sh.log), oprpc.WithWebsocketEnabled(),
+	server := sh.servers.handler(sh.version, oprpc.WithLogger(sh.log), oprpc.WithWebsocketEnabled(),
 		oprpc.WithMiddleware(rpc.TooManyRequests), oprpc.WithMiddleware(api.LargeRequests),
 		oprpc.WithRPCRecorder(sh.metrics.Server("sharedseq", publicMethods...)), oprpc.WithHTTPRecorder(sh.metrics.HTTP()))
-	for _, a := range api.Register() {
-		server.AddAPI(a)
-	}
-	for _, a := range ingressAPIs(countedJudge{sh.executor, sh.metrics.Ingress}) {
-		server.AddAPI(a)
+	for _, a := range append(api.Register(), ingressAPIs(countedJudge{sh.executor, sh.metrics.Ingress})...) {
+		if err := server.AddAPI(a); err != nil {
+			return "", err
+		}
 	}
 	if err := sh.serveWallets(server, api); err != nil {
 		return "", fmt.Errorf("RPC for wallets: %w", err)
 	}
 	server.SetBatchLimits(node.DefaultConfig.BatchRequestLimit, node.DefaultConfig.BatchResponseMaxSize)
-	if err := server.Start(); err != nil {
+	addr, err := sh.servers.serve(sh.cfg.RPC, server)
+	if err != nil {
 		return "", err
 	}
-	sh.servers = append(sh.servers, server)
 	if err := sh.serveAdmin(); err != nil {
 		return "", fmt.Errorf("admin RPC: %w", err)
 	}
@@ -484,31 +481,13 @@ func (sh *shared) Serve(context.Context) (string, error) {
 	if err := sh.serveStreams(); err != nil {
 		return "", fmt.Errorf("Subblocks streams: %w", err) //nolint:revive,staticcheck // a name
 	}
-	return "http://" + server.Endpoint(), nil
-}
-
-// serveAdmin opens the admin RPC, if there is to be one.
-func (sh *shared) serveAdmin() error {
-	if sh.cfg.Admin.ListenAddr == "" {
-		return nil
-	}
-	server := oprpc.NewServer(sh.cfg.Admin.ListenAddr, sh.cfg.Admin.ListenPort, sh.version, oprpc.WithLogger(sh.log), oprpc.WithJWTSecret(sh.cfg.Admin.JWT[:]),
-		oprpc.WithRPCRecorder(sh.metrics.Server("admin", adminMethods...)), oprpc.WithHTTPRecorder(sh.metrics.HTTP()))
-	server.AddAPI(gethrpc.API{Namespace: "admin", Service: &admin{publicAdmin{sh.executor}, sh.log}, Authenticated: true})
-	if err := server.Start(); err != nil {
-		return err
-	}
-	sh.servers = append(sh.servers, server)
-	sh.log.Info("Started admin RPC", "endpoint", server.Endpoint())
-	return nil
+	return "http://" + addr, nil
 }
 
 func (sh *shared) Stop(ctx context.Context) error {
-	errs := []error{sh.stopStreams(ctx)}
-	for _, s := range sh.servers {
-		errs = append(errs, s.Stop())
-	}
-	errs = append(errs, sh.stopPage(ctx), sh.core.Stop(ctx))
+	sh.feed.Close() // ends the subscriptions
+	sh.servers.stop(ctx)
+	errs := []error{sh.stopPage(ctx), sh.core.Stop(ctx)}
 	sh.stop()
 	sh.background.Wait()
 	sh.savePool()

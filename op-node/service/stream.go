@@ -1,12 +1,6 @@
 package service
 
 import (
-	"context"
-	"net"
-	"strconv"
-
-	"github.com/ethereum-optimism/optimism/op-service/httputil"
-
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/stream"
 )
@@ -26,23 +20,11 @@ func (sh *shared) serveStreams() error {
 		return nil
 	}
 	socket := stream.NewSocket(stream.SocketConfig{}, sh.feed, sh.rpcConfig.Chains, sh.log)
-	server, err := httputil.StartHTTPServer(net.JoinHostPort(sh.cfg.Streams.ListenAddr, strconv.Itoa(sh.cfg.Streams.ListenPort)), socket)
+	addr, err := sh.servers.serve(sh.cfg.Streams, socket)
 	if err != nil {
 		return err
 	}
-	sh.streamServer = server
-	sh.streamURL = "ws://" + server.Addr().String()
+	sh.streamURL = "ws://" + addr
 	sh.log.Info("Started Subblocks streams", "url", sh.streamURL+"/<chain ID>")
 	return nil
-}
-
-// stopStreams ends the subscriptions, and then the server.
-func (sh *shared) stopStreams(ctx context.Context) error {
-	sh.feed.Close()
-	if sh.streamServer == nil {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, pageStopTime)
-	defer cancel()
-	return sh.streamServer.Stop(ctx)
 }

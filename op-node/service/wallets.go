@@ -12,7 +12,7 @@ import (
 
 // serveWallets adds the RPCs of browser wallets to the server of the sharedseq API. Without public RPCs to read from,
 // their addresses say so.
-func (sh *shared) serveWallets(server *oprpc.Server, api *rpc.API) error {
+func (sh *shared) serveWallets(server *oprpc.Handler, api *rpc.API) error {
 	chains := map[sequence.ChainID]wallet.Chain{}
 	for id, url := range sh.cfg.Wallets {
 		c, err := wallet.Dial(url)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/redact"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -73,7 +74,7 @@ func (r Reason) String() string {
 
 // Because makes a reason with a text of its own.
 func Because(cause Cause, format string, args ...any) Reason {
-	return Reason{cause, fmt.Sprintf(format, args...)}
+	return Reason{cause, redact.URLs(fmt.Sprintf(format, args...))} // everybody can read it
 }
 
 // observation is all that a chain's readiness follows from.

@@ -127,6 +127,11 @@ func (p *Page) Listen(addr string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	return p.Serve(l), nil
+}
+
+// Serve is Listen on a port that is open.
+func (p *Page) Serve(l net.Listener) string {
 	s := &server{done: make(chan struct{}), http: &http.Server{
 		Handler: p.Handler(), ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, IdleTimeout: 30 * time.Second,
 		MaxHeaderBytes: 16 << 10, ErrorLog: slog.NewLogLogger(p.cfg.Log.Handler(), slog.LevelDebug),
@@ -139,7 +144,7 @@ func (p *Page) Listen(addr string) (string, error) {
 			p.cfg.Log.Error("Status page is no longer served", "err", err)
 		}
 	}()
-	return "http://" + l.Addr().String(), nil
+	return "http://" + l.Addr().String()
 }
 
 func (s *server) stop(ctx context.Context) error {

@@ -28,6 +28,7 @@ import (
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 	"go.opentelemetry.io/otel/trace"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/redact"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequencer"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
@@ -221,7 +222,7 @@ func (t *Tracer) SlotFailed(slot sequence.Slot, err error) {
 	at := t.now()
 	_, span := t.start("slot failed", slot, at)
 	if span.IsRecording() {
-		span.SetStatus(codes.Error, err.Error())
+		span.SetStatus(codes.Error, redact.URLs(err.Error()))
 		span.SetAttributes(attribute.String("reason", sequencer.FailureReason(err)))
 	}
 	span.End(trace.WithTimestamp(at))

@@ -2,7 +2,11 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,6 +21,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
 	oplog "github.com/ethereum-optimism/optimism/op-service/log"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/redact"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/envfile"
@@ -51,7 +56,7 @@ func runBatchers(c *cli.Context) error {
 	ctx, end := context.WithCancelCause(c.Context)
 	var running sync.WaitGroup
 	for _, cfg := range configs {
-		cfg.Log = log.NewLogger(log.NewTerminalHandlerWithLevel(c.App.Writer, level, false))
+		cfg.Log = log.NewLogger(log.NewTerminalHandlerWithLevel(redact.Writer{Writer: c.App.Writer}, level, false))
 		cfg.Ended = end
 		cfg.Key, err = keys.Batcher(cfg.Chain)
 		if err != nil {
@@ -66,7 +71,7 @@ func runBatchers(c *cli.Context) error {
 	case <-c.Done():
 		return nil
 	default:
-		return context.Cause(ctx)
+		return errors.New(redact.URLs(context.Cause(ctx).Error()))
 	}
 }
 
@@ -87,6 +92,9 @@ func readEndpoints(dir string, configs map[uint64]devnet.BatcherConfig) error {
 			return err
 		}
 		found = true
+		if err := trust(settings["SSL_CERT_FILE"]); err != nil {
+			return err
+		}
 		configs[chain] = devnet.BatcherConfig{
 			Chain: chain, L1: settings["OP_BATCHER_L1_ETH_RPC"],
 			Engines:  append(configs[chain].Engines, strings.Split(settings["OP_BATCHER_L2_ETH_RPC"], ",")...),
@@ -96,6 +104,29 @@ func readEndpoints(dir string, configs map[uint64]devnet.BatcherConfig) error {
 	}
 	if !found {
 		return fmt.Errorf("%s has no op-batcher-<chain>.env: expected the settings that op-shared-sequencer init writes", dir)
+	}
+	return nil
+}
+
+// trust does what the variable SSL_CERT_FILE does, for several files. op-batcher uses the default transport.
+func trust(file string) error {
+	if file == "" {
+		return nil
+	}
+	certificates, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	t := http.DefaultTransport.(*http.Transport)
+	if t.TLSClientConfig == nil || t.TLSClientConfig.RootCAs == nil {
+		roots, err := x509.SystemCertPool()
+		if err != nil {
+			return err
+		}
+		t.TLSClientConfig = &tls.Config{RootCAs: roots}
+	}
+	if !t.TLSClientConfig.RootCAs.AppendCertsFromPEM(certificates) {
+		return fmt.Errorf("%s has no certificate: expected PEM", file)
 	}
 	return nil
 }

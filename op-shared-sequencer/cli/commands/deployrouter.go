@@ -75,9 +75,6 @@ func (a *app) deployRouter(c *cli.Context) error {
 		if err := d.run(c, address, code, key); err != nil {
 			failed = true
 			d.Error = oneLine(err)
-			if u, ok := errors.AsType[*url.Error](err); ok { // the URL may contain credentials
-				d.Error = strings.Replace(d.Error, u.Error(), u.Err.Error(), 1)
-			}
 		}
 	}
 	if err := a.Print(c, done, func(w io.Writer) error { return writeDeployments(w, done) }); err != nil || !failed {

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/redact"
 )
 
 // Sequencer is an operator's sharedseq RPC. client.Client is one.
@@ -212,7 +213,7 @@ func (t *Taker) chain(ctx context.Context, now time.Time, c client.ChainStatus) 
 	}
 	s, err := t.Node.SyncStatus(ctx, out.ChainID)
 	if err != nil {
-		out.Error = err.Error()
+		out.Error = redact.URLs(err.Error())
 		return out
 	}
 	out.LocalSafe, out.CrossSafe, out.Finalized = block(s.LocalSafeL2), block(s.SafeL2), block(s.FinalizedL2)

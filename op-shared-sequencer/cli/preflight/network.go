@@ -70,6 +70,9 @@ func listeners(cfg *config.Config) []listener {
 		if s.Admin.ListenAddr != "" {
 			list = append(list, listener{flags.AdminPort.Name, s.Admin.ListenAddr, s.Admin.ListenPort})
 		}
+		if s.Batcher.ListenAddr != "" {
+			list = append(list, listener{flags.BatcherPort.Name, s.Batcher.ListenAddr, s.Batcher.ListenPort})
+		}
 		if s.Status.ListenAddr != "" {
 			list = append(list, listener{flags.StatusPort.Name, s.Status.ListenAddr, s.Status.ListenPort})
 		}

@@ -18,6 +18,7 @@ import (
 	opnodeflags "github.com/ethereum-optimism/optimism/op-node/flags"
 	snflags "github.com/ethereum-optimism/optimism/op-supernode/flags"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/redact"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/stock"
@@ -74,7 +75,7 @@ type checker struct {
 }
 
 func (c *checker) add(f Finding, format string, args ...any) {
-	f.Text = strings.Join(strings.Fields(fmt.Sprintf(format, args...)), " ")
+	f.Text = strings.Join(strings.Fields(redact.URLs(fmt.Sprintf(format, args...))), " ")
 	c.found = append(c.found, f)
 }
 
@@ -132,6 +133,9 @@ func (c *checker) read(cc *cli.Context, chains []uint64) error {
 		c.warn("--%s is not set: op-node will run as upstream's op-supernode", flags.Enabled.Name)
 	}
 	c.risks(cfg.Risks...)
+	if why := cfg.OpenAdministration(); why != "" {
+		c.warn("%s", why)
+	}
 	if c.opts.Ports {
 		c.ports(cfg)
 	}
@@ -227,7 +231,7 @@ func (c *checker) secrets(cc *cli.Context) {
 			c.warn("--%s: others can read %s (mode %04o): expected 0600", flag, path, info.Mode().Perm())
 		}
 	}
-	for _, f := range []string{flags.OperatorKeyFile.Name, flags.OperatorPasswordFile.Name, flags.RelayerKeyFile.Name, flags.ProverKeyFile.Name, flags.EncryptionKeyFile.Name, flags.AdminJWT.Name} {
+	for _, f := range []string{flags.OperatorKeyFile.Name, flags.OperatorPasswordFile.Name, flags.RelayerKeyFile.Name, flags.ProverKeyFile.Name, flags.EncryptionKeyFile.Name, flags.AdminJWT.Name, flags.RollupJWT.Name, flags.TLSKey.Name} {
 		check(f, cc.Path(f))
 	}
 	for _, v := range cc.StringSlice(flags.GossipKeyFile.Name) {

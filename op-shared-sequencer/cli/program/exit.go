@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/redact"
 )
 
 // Exit codes. Scripts depend on them, so they never change.
@@ -67,7 +68,7 @@ func CallError(err error) error {
 	return &exitError{ExitUnreachable, err}
 }
 
-// OneLine joins the lines of an error.
+// OneLine joins the lines of an error, and cuts credentials from its URLs.
 func OneLine(err error) string {
-	return strings.Join(strings.FieldsFunc(err.Error(), func(r rune) bool { return r == '\n' }), "; ")
+	return strings.Join(strings.FieldsFunc(redact.URLs(err.Error()), func(r rune) bool { return r == '\n' }), "; ")
 }

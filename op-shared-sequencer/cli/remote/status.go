@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/redact"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/overview"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 )
@@ -161,7 +162,7 @@ func (a *app) showScreen(url string, o *overview.Overview, line string) error {
 	if o == nil {
 		fmt.Fprintf(&b, "%s  %s\n", wallClock(), a.screen.Style().Bad(line))
 	} else {
-		fmt.Fprintf(&b, "%s UTC  %s\n\n", wallClock(), url)
+		fmt.Fprintf(&b, "%s UTC  %s\n\n", wallClock(), redact.URLs(url))
 		_ = o.Write(&b, a.screen.Style())
 	}
 	return a.screen.Redraw(b.String())

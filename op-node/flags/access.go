@@ -1,0 +1,43 @@
+package flags
+
+import (
+	"github.com/urfave/cli/v2"
+)
+
+// Flags that say who may call op-node, and how.
+var (
+	RollupJWT = &cli.PathFlag{
+		Name:      "shared-sequencer.rollup-rpc.jwt-secret",
+		Usage:     "File with the JWT secret (32 bytes in hex) that administration needs at --rpc.addr. Reading needs none. Also used if the shared sequencer is not enabled.",
+		EnvVars:   env("ROLLUP_RPC_JWT_SECRET"),
+		TakesFile: true,
+		Category:  Category,
+	}
+	BatcherAddr = &cli.StringFlag{
+		Name:     "shared-sequencer.batcher.addr",
+		Usage:    "Address of the RPC that serves all that op-batcher needs and nothing else, at /<chain ID>. Off without one.",
+		EnvVars:  env("BATCHER_ADDR"),
+		Category: Category,
+	}
+	BatcherPort = &cli.IntFlag{
+		Name:     "shared-sequencer.batcher.port",
+		Usage:    "Port of the RPC for op-batcher.",
+		EnvVars:  env("BATCHER_PORT"),
+		Value:    8574,
+		Category: Category,
+	}
+	TLSCert = &cli.PathFlag{
+		Name:      "shared-sequencer.tls.cert",
+		Usage:     "PEM file with a certificate chain. Callers from other machines then need TLS at all HTTP ports but that of profiles. A renewal needs no restart. Also used if the shared sequencer is not enabled.",
+		EnvVars:   env("TLS_CERT"),
+		TakesFile: true,
+		Category:  Category,
+	}
+	TLSKey = &cli.PathFlag{
+		Name:      "shared-sequencer.tls.key",
+		Usage:     "PEM file with the key of tls.cert.",
+		EnvVars:   env("TLS_KEY"),
+		TakesFile: true,
+		Category:  Category,
+	}
+)

@@ -1,0 +1,148 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+
+	gethrpc "github.com/ethereum/go-ethereum/rpc"
+
+	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
+	"github.com/ethereum-optimism/optimism/op-supernode/supernode"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/listen"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
+)
+
+const setMaxDASize = "miner_setMaxDASize"
+
+// unauthenticated are the methods of the rollup RPC that stock proposers, challengers, batchers, monitors and users' proxies call.
+var unauthenticated = []string{
+	"optimism_", "superroot_", "supernode_", "heartbeat_", "health_", "rpc_modules", "admin_sequencerActive",
+	"opp2p_self", "opp2p_peers", "opp2p_peerStats", "eth_sendRawTransactionConditional",
+}
+
+// servers are listeners that stop together.
+type servers struct {
+	ports listen.Ports
+	all   []*listen.Server
+	rpcs  []*oprpc.Handler
+}
+
+// serve returns the address.
+func (s *servers) serve(at config.RPC, h http.Handler) (string, error) {
+	server, err := s.ports.Serve(at.ListenAddr, at.ListenPort, h)
+	if err != nil {
+		return "", err
+	}
+	s.all = append(s.all, server)
+	return server.Addr, nil
+}
+
+// handler makes an RPC whose subscriptions end with the listeners.
+func (s *servers) handler(version string, opts ...oprpc.Option) *oprpc.Handler {
+	h := oprpc.NewHandler(version, opts...)
+	s.rpcs = append(s.rpcs, h)
+	return h
+}
+
+func (s *servers) stop(ctx context.Context) {
+	var stopping sync.WaitGroup
+	for _, server := range s.all {
+		stopping.Go(func() { server.Stop(ctx) })
+	}
+	stopping.Wait()
+	for _, h := range s.rpcs {
+		h.Stop()
+	}
+}
+
+func (s *Service) loadCertificate() (err error) {
+	if a := s.cfg.Access; a.CertFile != "" {
+		if s.servers.ports, err = listen.WithTLS(a.CertFile, a.KeyFile, s.log); err != nil {
+			return fmt.Errorf("--%s: %w", flags.TLSCert.Name, err)
+		}
+	}
+	return nil
+}
+
+// startHost returns the address of the rollup RPC. The host's own servers know neither TLS nor tokens.
+func (s *Service) startHost(ctx context.Context, host *supernode.Supernode) (string, error) {
+	protected := s.cfg.Access != config.Access{}
+	if protected {
+		host.LeavePorts()
+	}
+	// The context is not cancelled: otherwise an interrupt would end the host's nodes before
+	// Stop has ended the sequencer. The host's own Stop ends them.
+	if err := host.Start(context.WithoutCancel(ctx)); err != nil {
+		return "", fmt.Errorf("starting the virtual nodes: %w", err)
+	}
+	rollup, metrics := host.Handlers()
+	if err := s.serveBatchers(rollup); err != nil {
+		return "", fmt.Errorf("starting the RPC for batchers: %w", err)
+	}
+	if !protected {
+		addr, err := host.WaitRPCAddr(ctx)
+		if err != nil {
+			return "", fmt.Errorf("starting the RPC: %w", context.Cause(ctx))
+		}
+		return addr, nil
+	}
+	if m := s.cfg.Host.MetricsConfig; m.Enabled {
+		if _, err := s.servers.serve(config.RPC{ListenAddr: m.ListenAddr, ListenPort: m.ListenPort}, metrics); err != nil {
+			return "", fmt.Errorf("starting the metrics: %w", err)
+		}
+	}
+	if sh, ok := s.sequencer.(*shared); ok && s.cfg.Access.JWT != nil {
+		failsafe, err := sh.adminHandler()
+		if err != nil {
+			return "", err
+		}
+		host.AddRoute("admin", failsafe)
+	}
+	at := s.cfg.Host.RPCConfig
+	addr, err := s.servers.serve(config.RPC{ListenAddr: at.ListenAddr, ListenPort: at.ListenPort}, guardRollupRPC(s.cfg, rollup))
+	if err != nil {
+		return "", fmt.Errorf("starting the RPC: %w", err)
+	}
+	return addr, nil
+}
+
+func guardRollupRPC(cfg *config.Config, h http.Handler) http.Handler {
+	if cfg.Access.JWT == nil {
+		return h
+	}
+	open := unauthenticated
+	if cfg.SharedSequencer.Batcher.ListenAddr == "" { // batchers call here, and send no tokens
+		open = append(slices.Clone(open), setMaxDASize)
+	}
+	advice := fmt.Sprintf("this request needs a JWT of the secret in --%s: op-shared-sequencer call sends one", flags.RollupJWT.Name)
+	return listen.ByMethod(open, h, listen.Authenticated(*cfg.Access.JWT, advice, h))
+}
+
+// adminHandler sets the failsafe for whoever reaches it.
+func (sh *shared) adminHandler(opts ...oprpc.Option) (http.Handler, error) {
+	h := sh.servers.handler(sh.version, append(opts, oprpc.WithLogger(sh.log),
+		oprpc.WithRPCRecorder(sh.metrics.Server("admin", adminMethods...)), oprpc.WithHTTPRecorder(sh.metrics.HTTP()))...)
+	return h, h.AddAPI(gethrpc.API{Namespace: "admin", Service: &admin{publicAdmin{sh.executor}, sh.log}})
+}
+
+// serveAdmin opens the admin RPC, if there is to be one.
+func (sh *shared) serveAdmin() error {
+	at := sh.cfg.Admin
+	if at.ListenAddr == "" {
+		return nil
+	}
+	h, err := sh.adminHandler(oprpc.WithJWTSecret(at.JWT[:]))
+	if err != nil {
+		return err
+	}
+	addr, err := sh.servers.serve(config.RPC{ListenAddr: at.ListenAddr, ListenPort: at.ListenPort}, h)
+	if err == nil {
+		sh.log.Info("Started admin RPC", "endpoint", addr)
+	}
+	return err
+}

@@ -1,0 +1,78 @@
+package service
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	gethrpc "github.com/ethereum/go-ethereum/rpc"
+
+	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/listen"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/upgrades"
+)
+
+// What a stock op-batcher calls at its --rollup-rpc, and at its --l2-eth-rpc.
+var (
+	batcherNodeMethods   = []string{"optimism_rollupConfig", "optimism_syncStatus", "admin_sequencerActive"}
+	batcherClientMethods = []string{"eth_chainId", "eth_getBlockByNumber", setMaxDASize}
+)
+
+// serveBatchers opens one port for both, so that a batcher need not reach the client, whose miner_* can stop a chain.
+func (s *Service) serveBatchers(rollup http.Handler) error {
+	sh, ok := s.sequencer.(*shared)
+	if !ok || sh.cfg.Batcher.ListenAddr == "" {
+		return nil
+	}
+	clients := s.servers.handler(sh.version, oprpc.WithLogger(s.log))
+	for _, chain := range sh.cfg.Chains {
+		at, err := s.cfg.Client(chain)
+		if err != nil {
+			return err
+		}
+		route, api := "/"+chain.String(), &batcherAPI{minerAPI{&sh.builders, chain}, upgrades.Endpoint{URL: at.URL, JWT: (*[32]byte)(&at.JWT)}}
+		if err := errors.Join(
+			clients.AddRPC(route),
+			clients.AddAPIToRPC(route, gethrpc.API{Namespace: "eth", Service: api}),
+			clients.AddAPIToRPC(route, gethrpc.API{Namespace: "miner", Service: api}),
+		); err != nil {
+			return err
+		}
+	}
+	refuse := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, fmt.Sprintf("this port serves only op-batcher: expected HTTP requests at /<chain ID> for %v, or for %v", batcherNodeMethods, batcherClientMethods), http.StatusForbidden)
+	})
+	addr, err := s.servers.serve(sh.cfg.Batcher, listen.ByMethod(batcherClientMethods, clients, listen.ByMethod(batcherNodeMethods, rollup, refuse)))
+	if err == nil {
+		s.log.Info("Started the RPC for batchers", "endpoint", addr)
+	}
+	return err
+}
+
+// batcherAPI stands in for a chain's client.
+type batcherAPI struct {
+	miner  minerAPI
+	client upgrades.Endpoint
+}
+
+func (a *batcherAPI) ChainId() hexutil.Uint64 { return hexutil.Uint64(a.miner.chain) } //nolint:revive // the method's name
+
+func (a *batcherAPI) GetBlockByNumber(ctx context.Context, number gethrpc.BlockNumber, full bool) (block json.RawMessage, err error) {
+	if number == gethrpc.PendingBlockNumber { // it may show the mempool
+		return nil, errors.New("the pending block is not served here: expected a number")
+	}
+	err = a.client.Call(ctx, &block, "eth_getBlockByNumber", number, full)
+	return block, err
+}
+
+func (a *batcherAPI) SetMaxDASize(ctx context.Context, tx, block hexutil.Big) (set bool, err error) {
+	if _, builds := a.miner.builders.byChain.Load(a.miner.chain); builds || a.miner.builders.owned != nil {
+		return a.miner.SetMaxDASize(tx, block)
+	}
+	err = a.client.Call(ctx, &set, setMaxDASize, &tx, &block)
+	return set, err
+}
