@@ -18,10 +18,21 @@ const (
 	maxPeersFileBytes = 1 << 20
 )
 
-// AllPeers returns those of Admitted that have an address.
-func (a *Agreement) AllPeers() ([]string, error) {
+// AllPeers returns those of Admitted that have an address, without their prefixes.
+func (a *Agreement) AllPeers() (peers []string, _ error) {
 	all, err := a.Admitted()
-	return slices.DeleteFunc(all, func(p string) bool { return strings.HasPrefix(p, cometbft.FollowerPrefix) }), err
+	for _, entry := range all {
+		if _, p := cometbft.CutRole(entry); strings.Contains(p, "@") {
+			peers = append(peers, p)
+		}
+	}
+	return peers, err
+}
+
+// Lists says whether a peer has one of cometbft's prefixes. Admitted reports a list that cannot be read.
+func (a *Agreement) Lists(prefix string) bool {
+	all, _ := a.Admitted()
+	return slices.ContainsFunc(all, func(p string) bool { return strings.HasPrefix(p, prefix) })
 }
 
 // Admitted returns Peers and those that PeersFile has now. For a node that is in both, the file's entry counts.
@@ -66,12 +77,12 @@ type peerSet map[string]string
 
 func (s peerSet) add(peer string) error {
 	id, addr, dialed := strings.Cut(peer, "@")
-	id, follower := strings.CutPrefix(id, cometbft.FollowerPrefix)
-	form := "<node ID>@<host>:<port>"
-	if follower {
-		form = cometbft.FollowerPrefix + "<node ID>"
+	role, id := cometbft.CutRole(id)
+	form, dials := role+"<node ID>", role == cometbft.FollowerPrefix || role == cometbft.PrivatePrefix
+	if !dials {
+		form += "@<host>:<port>"
 	}
-	if raw, err := hex.DecodeString(id); dialed == follower || err != nil || len(raw) != nodeIDBytes || strings.ToLower(id) != id {
+	if raw, err := hex.DecodeString(id); dialed == dials || err != nil || len(raw) != nodeIDBytes || strings.ToLower(id) != id {
 		return fmt.Errorf("%q: expected %s, with a node ID of %d hex digits in lower case", peer, form, 2*nodeIDBytes)
 	}
 	if err := checkAddress(addr, false); dialed && err != nil {

@@ -7,12 +7,13 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // SyncObstacles explains what keeps this operator from leading synchronous calls among chains that have opted in.
 func (s *SharedSequencer) SyncObstacles(optedIn []uint64) (out []string) {
-	if len(optedIn) == 0 || s.Agreement.Follower { // a follower never leads
+	if len(optedIn) == 0 || s.Agreement.Follower || s.Agreement.Lists(cometbft.PrivatePrefix) { // followers and sentries never lead
 		return nil
 	}
 	for _, id := range optedIn {

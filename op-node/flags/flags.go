@@ -405,7 +405,7 @@ var (
 	}
 	ConsensusPeers = &cli.StringSliceFlag{
 		Name:     "shared-sequencer.consensus.peers",
-		Usage:    "The other operators, as <node ID>@<host>:<port>, and the followers of chains' owners, as follower:<node ID>. Only they can connect. op-shared-sequencer keys show prints a node ID.",
+		Usage:    "The other operators, as <node ID>@<host>:<port>, and the followers of chains' owners, as follower:<node ID>. An operator puts sentry: before its sentries, which list it as private:<node ID>. Only they can connect. op-shared-sequencer keys show prints a node ID.",
 		EnvVars:  env("CONSENSUS_PEERS"),
 		Category: Category,
 	}

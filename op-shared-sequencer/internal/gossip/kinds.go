@@ -28,6 +28,8 @@ const (
 	Throttle
 	Direct
 	Shares
+	Heartbeat
+	RelayedThrottle
 
 	lastUnframed = Envelope
 )
@@ -54,6 +56,8 @@ type Row struct {
 	Flooded bool
 	// Public lets followers see the kind. It must not tell of anything that waits to be ordered.
 	Public bool
+	// To narrows down the peers that get the kind. Optional.
+	To func(id p2p.ID) bool
 	// Welcome returns the messages for a peer that connects: it may have missed them. Optional.
 	Welcome func() [][]byte
 	// Repeated has an operator's node send its Welcome to all peers, every repeatEvery.

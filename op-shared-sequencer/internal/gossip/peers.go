@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -33,46 +34,82 @@ type Peers struct {
 	self   p2p.ID
 	public bool
 
-	mu    sync.Mutex
-	addr  map[p2p.ID]string
-	seats map[p2p.ID]string // from the registry; addr overrides it
-	// followers may connect too, and are not dialed.
-	followers map[p2p.ID]bool
+	mu     sync.Mutex
+	addr   map[p2p.ID]string
+	seats  map[p2p.ID]string // from the registry; addr overrides it
+	roles  map[p2p.ID]string // these may connect also without an address
+	hidden bool              // it has sentries, and ignores seats
 }
 
 // NewPeers makes the empty list of a node. A public one admits all nodes.
 func NewPeers(self p2p.ID, public bool) *Peers { return &Peers{self: self, public: public} }
 
-// FollowerPrefix marks a chain owner's follower in a list of peers.
-const FollowerPrefix = "follower:"
+// Prefixes give a role to an entry in a list of peers.
+const (
+	// FollowerPrefix marks a chain owner's follower. It has no address.
+	FollowerPrefix = "follower:"
+	// SentryPrefix marks a sentry of this node, which then keeps away from the nodes that the registry names.
+	SentryPrefix = "sentry:"
+	// PrivatePrefix marks the operator whose sentry this node is. It has no address.
+	PrivatePrefix = "private:"
+)
 
-// splitFollowers takes the followers out of a list of peers.
-func splitFollowers(all []string) (peers []string, followers map[p2p.ID]bool, _ error) {
-	followers = map[p2p.ID]bool{}
-	for _, p := range all {
-		id, ok := strings.CutPrefix(p, FollowerPrefix)
-		switch {
-		case !ok:
-			peers = append(peers, p)
-		case len(id) != 2*p2p.IDByteLength || strings.Trim(id, "0123456789abcdef") != "":
-			return nil, nil, fmt.Errorf("consensus: peer %.100q must be %snodeID, with a node ID of 40 hex digits", p, FollowerPrefix)
-		default:
-			followers[p2p.ID(id)] = true
+// CutRole splits an entry into its prefix, if it has one, and the rest.
+func CutRole(entry string) (role, rest string) {
+	for _, role := range []string{FollowerPrefix, SentryPrefix, PrivatePrefix} {
+		if rest, ok := strings.CutPrefix(entry, role); ok {
+			return role, rest
 		}
 	}
-	return peers, followers, nil
+	return "", entry
+}
+
+// splitRoles returns the entries that have an address, and the prefixes by node.
+func splitRoles(all []string) (peers []string, roles map[p2p.ID]string, _ error) {
+	roles = map[p2p.ID]string{}
+	for _, p := range all {
+		role, id := CutRole(p)
+		if role == "" || role == SentryPrefix {
+			peers = append(peers, id)
+			id, _, _ = strings.Cut(id, "@")
+		} else if len(id) != 2*p2p.IDByteLength || strings.Trim(id, "0123456789abcdef") != "" {
+			return nil, nil, fmt.Errorf("consensus: peer %.100q must be %snodeID, with a node ID of 40 hex digits", p, role)
+		}
+		if role != "" {
+			roles[p2p.ID(id)] = role
+		}
+	}
+	return peers, roles, nil
+}
+
+func (l *Peers) role(id p2p.ID) string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.roles[id]
+}
+
+// IsPrivate says whether this node is the sentry of another.
+func (l *Peers) IsPrivate(id p2p.ID) bool { return l.role(id) == PrivatePrefix }
+
+// Expected counts the nodes that should be connected, without followers.
+func (l *Peers) Expected() int {
+	all := l.All()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for id, role := range l.roles {
+		if role == PrivatePrefix {
+			all[id] = ""
+		}
+	}
+	return len(all)
 }
 
 // IsFollower says whether a node is listed as one.
-func (l *Peers) IsFollower(id p2p.ID) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.followers[id]
-}
+func (l *Peers) IsFollower(id p2p.ID) bool { return l.role(id) == FollowerPrefix }
 
 // CheckPeers says what is wrong with the form of a list.
 func CheckPeers(all []string) error {
-	peers, _, err := splitFollowers(all)
+	peers, _, err := splitRoles(all)
 	for _, p := range peers {
 		if _, _, err := SplitPeer(p); err != nil {
 			return err
@@ -92,7 +129,9 @@ func SplitPeer(peer string) (p2p.ID, string, error) {
 
 // Trusted says whether a peer may see what waits to be ordered. A follower that was just taken off the list is still
 // connected, and may not.
-func (l *Peers) Trusted(id p2p.ID) bool { return !l.IsFollower(id) && (l.public || l.get(id) != "") }
+func (l *Peers) Trusted(id p2p.ID) bool {
+	return !l.IsFollower(id) && (l.public || l.get(id) != "" || l.IsPrivate(id))
+}
 
 // SetSeats replaces the nodes that the registry names. Anybody can name any node, so operators with power go first.
 func (l *Peers) SetSeats(set *operators.Set) {
@@ -110,7 +149,7 @@ func (l *Peers) SetSeats(set *operators.Set) {
 
 // Set replaces the list. It skips this node, so that all operators can use the same list.
 func (l *Peers) Set(peers []string) error {
-	peers, followers, err := splitFollowers(peers)
+	peers, roles, err := splitRoles(peers)
 	if err != nil {
 		return err
 	}
@@ -124,7 +163,7 @@ func (l *Peers) Set(peers []string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.addr = next.addr
-	l.followers = followers
+	l.roles, l.hidden = roles, slices.Contains(slices.Collect(maps.Values(roles)), SentryPrefix)
 	return nil
 }
 
@@ -147,11 +186,14 @@ func (l *Peers) Add(peer string) error {
 }
 
 // Admits says whether a node may connect.
-func (l *Peers) Admits(id p2p.ID) bool { return l.public || l.get(id) != "" || l.IsFollower(id) }
+func (l *Peers) Admits(id p2p.ID) bool { return l.public || l.get(id) != "" || l.role(id) != "" }
 
 func (l *Peers) get(id p2p.ID) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.hidden {
+		return l.addr[id]
+	}
 	return cmp.Or(l.addr[id], l.seats[id])
 }
 
@@ -160,7 +202,9 @@ func (l *Peers) All() map[p2p.ID]string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	all := map[p2p.ID]string{}
-	maps.Copy(all, l.seats)
+	if !l.hidden {
+		maps.Copy(all, l.seats)
+	}
 	maps.Copy(all, l.addr)
 	return all
 }

@@ -28,6 +28,7 @@ type Presence struct {
 	operators   map[p2p.ID]common.Address // of the connected nodes
 	connections map[common.Address]int    // 0: the operator was connected, and is gone
 	lastSigns   map[common.Address]sign
+	beats       map[common.Address]heard // see sentries.go
 }
 
 // silence is how long an operator that repeats its greeting may be silent.
@@ -42,7 +43,7 @@ type sign struct {
 // NewPresence makes a Presence that calls lost when an operator's last connection has ended.
 func NewPresence(setID common.Hash, clk clock.Clock, lost func()) *Presence {
 	return &Presence{
-		setID: setID, clock: clk, lost: lost,
+		setID: setID, clock: clk, lost: lost, beats: map[common.Address]heard{},
 		operators: map[p2p.ID]common.Address{}, connections: map[common.Address]int{}, lastSigns: map[common.Address]sign{},
 	}
 }
@@ -74,16 +75,24 @@ func (p *Presence) Row(own func() [][]byte, set func() *operators.Set, known fun
 	}
 }
 
+// greeter returns the operator who says that a node is its own.
+func (p *Presence) greeter(node p2p.ID, signature []byte, set *operators.Set) (operator common.Address, _ error) {
+	key, err := crypto.SigToPub(GreetingDigest(p.setID, node).Bytes(), signature)
+	if err != nil {
+		return operator, fmt.Errorf("%w: greeting: %w", ErrGarbage, err)
+	}
+	operator = crypto.PubkeyToAddress(*key)
+	if _, ok := set.Operator(operator); !ok {
+		return operator, fmt.Errorf("%w: greeting of %s, who is no operator", ErrNotNow, operator)
+	}
+	return operator, nil
+}
+
 // greeted records which operator a node belongs to, by the signature in its greeting.
 func (p *Presence) greeted(peer p2p.Peer, signature []byte, set *operators.Set) error {
-	digest := GreetingDigest(p.setID, peer.ID())
-	key, err := crypto.SigToPub(digest[:], signature)
+	operator, err := p.greeter(peer.ID(), signature, set)
 	if err != nil {
-		return fmt.Errorf("%w: greeting: %w", ErrGarbage, err)
-	}
-	operator := crypto.PubkeyToAddress(*key)
-	if _, ok := set.Operator(operator); !ok {
-		return fmt.Errorf("%w: greeting of %s, who is no operator", ErrNotNow, operator)
+		return err
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -139,7 +148,7 @@ func (p *Presence) Gone(operator common.Address) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	n, ok := p.connections[operator]
-	return ok && n == 0
+	return ok && n == 0 && !p.beating(operator)
 }
 
 // Connected says whether a node of the operator is connected, and not silent.
@@ -154,7 +163,7 @@ func (p *Presence) LastSign(operator common.Address) (at time.Time, lost bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s, ok := p.lastSigns[operator]
-	return s.at, ok && (p.connections[operator] == 0 || p.silent(operator))
+	return s.at, ok && !p.beating(operator) && (p.connections[operator] == 0 || p.silent(operator))
 }
 
 // silent says whether nothing comes over the operator's connections. The caller holds mu.

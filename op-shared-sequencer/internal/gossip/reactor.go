@@ -346,7 +346,7 @@ func (g *Reactor) send(p p2p.Peer, kind Kind, e p2p.Envelope) bool {
 
 func (g *Reactor) shows(p p2p.Peer, kind Kind) bool {
 	row := g.table[kind]
-	return row != nil && (row.Public || g.cfg.Trusted(p.ID()))
+	return row != nil && (row.Public || g.cfg.Trusted(p.ID())) && (row.To == nil || row.To(p.ID()))
 }
 
 func hasChannel(p p2p.Peer, channel byte) bool {

@@ -51,6 +51,11 @@ func (p *Presence) Announcements(peers []p2p.Peer, all map[common.Address]protoc
 			all[operator] = a
 		}
 	}
+	for operator, h := range p.relayed() {
+		if _, ok := all[operator]; !ok {
+			all[operator] = h.announcement
+		}
+	}
 }
 
 // DirectRow is that of whether a node is connected to every leader that it waits for. Its peers then pass blocks on to it only
@@ -89,6 +94,9 @@ func Committed(peers []p2p.Peer) map[p2p.ID]int64 {
 // more than two thirds have made a claim: then the dishonest ones cannot lower the result either.
 func (p *Presence) Reached(heights map[p2p.ID]int64, set *operators.Set) (height uint64, quorum bool) {
 	highest := map[common.Address]uint64{}
+	for operator, h := range p.relayed() {
+		highest[operator] = h.height
+	}
 	for id, h := range heights {
 		if operator, known := p.OperatorOf(id); known {
 			highest[operator] = max(highest[operator], uint64(max(0, h)))

@@ -27,6 +27,11 @@ const (
 	askAnnouncement              // a protocol.Announcement
 )
 
+// NeedsOperator says what a sentry needs of its operator for an answer. It has slots and blocks itself.
+func NeedsOperator(q attest.Question) (signature, content bool) {
+	return q.Kind != askBase, q.Kind == askOffer || q.Kind == askAnnouncement
+}
+
 // Source is what a running node serves.
 type Source struct {
 	Stores *blockstore.Stores

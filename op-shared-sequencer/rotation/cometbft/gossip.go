@@ -28,6 +28,15 @@ var (
 // and restricts it, so neither can be forgotten. It has no address, because the follower dials.
 const FollowerPrefix = gossip.FollowerPrefix
 
+// An operator lists its sentries as sentry:<node ID>@<host>:<port>, and they list it as private:<node ID>.
+const (
+	SentryPrefix  = gossip.SentryPrefix
+	PrivatePrefix = gossip.PrivatePrefix
+)
+
+// CutRole splits an entry of a list of peers into its prefix, if it has one, and the rest.
+func CutRole(entry string) (role, rest string) { return gossip.CutRole(entry) }
+
 // rows returns the table of all kinds, in the order in which a peer that connects gets them.
 func (a *app) rows() []gossip.Row {
 	cfg := a.cfg
@@ -35,8 +44,11 @@ func (a *app) rows() []gossip.Row {
 		gossip.AnnouncementRow(a.announcement),
 		a.presence.Row(a.keys.Greeting, func() *operators.Set { return a.current().Set }, a.witness.Greeted),
 		gossip.DirectRow(a.direct),
-		{Kind: gossip.Throttle, Inline: true, Handle: a.takeThrottle},
-	}, a.governance.Rows(), []gossip.Row{
+		a.presence.HeartbeatRow(gossip.Self{
+			Node: a.keys.Node, Operator: a.keys.Operator, Greeting: a.keys.Greeting, Announcement: a.announcement,
+			State: func() (*operators.Set, uint64) { s := a.current(); return s.Set, s.Height },
+		}, a.peers),
+	}, a.gossip.ThrottleRows(a.peers, cfg.OnThrottle), a.governance.Rows(), []gossip.Row{
 		a.certificates.Row(cfg.Gossip.Bytes),
 		a.witness.Row(),
 		{Kind: gossip.Shares, Inline: true, Flooded: true, Handle: gossip.Content(a.takeShares), Welcome: a.shares},
@@ -109,17 +121,6 @@ func (a *app) direct() bool {
 	})
 }
 
-// takeThrottle listens only to followers: in a set whose operators have the chains' keys, each of them could sign one.
-func (a *app) takeThrottle(from p2p.Peer, data []byte) error {
-	if a.cfg.OnThrottle == nil || !a.peers.IsFollower(from.ID()) {
-		return nil
-	}
-	if err := a.cfg.OnThrottle(string(from.ID()), data); err != nil {
-		return fmt.Errorf("%w: %w", ErrGarbage, err)
-	}
-	return nil
-}
-
 // Broadcast sends a bundle to the other operators. They pass it on if it is valid.
 func (r *Rotation) Broadcast(bundle []byte) error {
 	return r.app.gossip.Broadcast(gossip.Bundle, bundle)
@@ -140,7 +141,7 @@ func (r *Rotation) BroadcastEnvelope(envelope []byte) error {
 	return r.app.gossip.Broadcast(gossip.Envelope, envelope)
 }
 
-// SendThrottle sends a follower's throttle to its peers, which do not pass it on.
+// SendThrottle sends a follower's throttle to its peers, of which only sentries pass it on.
 func (r *Rotation) SendThrottle(data []byte) { _ = r.app.gossip.Broadcast(gossip.Throttle, data) } // it fails only for long messages
 
 // SubmitChange sends an operator's approval of a change to all operators. They agree on it in one of

@@ -156,7 +156,7 @@ func (r *Rotation) quorum(s *agreed.State, now phase) Quorum {
 	for _, val := range s.Now.Validators {
 		v := agreed.Voter(val.Address)
 		operator, t := s.Operator(v), a.tallies.get(v)
-		connected := v == a.keys.Self || a.presence.Connected(operator)
+		connected := v == a.keys.Self || a.presence.Reachable(operator)
 		m := Missing{Operator: operator, Name: s.Name(v), Power: uint64(val.VotingPower), Since: t.At, Connected: connected}
 		var here bool
 		switch {

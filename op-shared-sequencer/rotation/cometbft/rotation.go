@@ -95,6 +95,7 @@ func New(cfg Config, m rotation.Machine) (*Rotation, error) {
 		Durable: a.durable.Load, SafeSlot: cfg.SafeSlot, Announcement: a.announcement,
 	}
 	r.snapshots = attest.NewServer(s.Set.ID(), cfg.Operator, source.Answer, cfg.Clock, cfg.Log)
+	r.snapshots.Sentry = attest.Sentry{Private: r.app.peers.IsPrivate, Needs: snapshot.NeedsOperator}
 	return r, nil
 }
 

@@ -55,7 +55,7 @@ func (r *Rotation) Status() Status {
 	s, phase := r.app.current(), r.phase()
 	st := Status{
 		NodeID: string(r.app.keys.Node.ID()), Height: s.Height, Durable: r.app.durable.Load(), Syncing: phase != voting, PendingChanges: len(s.Set.Pending()),
-		Quorum: r.quorum(s, phase), Configured: len(r.app.peers.All()),
+		Quorum: r.quorum(s, phase), Configured: r.app.peers.Expected(),
 	}
 	if r.cfg.Operator != nil {
 		st.Operator = r.app.keys.Operator
@@ -70,7 +70,7 @@ func (r *Rotation) Status() Status {
 	for _, o := range s.Set.Operators() {
 		v := agreed.VoterOf(o.ConsensusKey)
 		t := s.Turns[v]
-		connected := o.Address == st.Operator || r.app.presence.Connected(o.Address)
+		connected := o.Address == st.Operator || r.app.presence.Reachable(o.Address)
 		st.Operators = append(st.Operators, OperatorStatus{o, t.Missed, t.Short, connected, r.app.tallies.get(v)})
 	}
 	if n := r.node.Load(); n != nil && r.app.turnCtx.Err() == nil {

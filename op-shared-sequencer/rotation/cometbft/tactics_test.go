@@ -152,7 +152,7 @@ var tactics = []tactic{
 	{name: "false evidence", lie: injects(func(t *tap) []message { return evidenceMessage(t.falseEvidence()) })},
 
 	{name: "junk of each gossip kind", lie: injects(func(t *tap) []message {
-		return []message{gossipMessage(gossip.Kind(t.rng.IntN(int(gossip.Shares)+3)), t.junk())}
+		return []message{gossipMessage(gossip.Kind(t.rng.IntN(int(gossip.RelayedThrottle)+3)), t.junk())}
 	})},
 	{name: "signed gossip", lie: injects((*tap).signedGossip)},
 	{name: "damaged gossip", lie: injects(func(t *tap) []message {

@@ -35,13 +35,15 @@ type Source func(q Question) (digest Digest, content []byte, err error)
 // to the disk.
 type Server struct {
 	p2p.BaseReactor
+	Sentry Sentry // optional; set it before the server runs
 
-	set    common.Hash
-	key    keys.Key
-	source Source
-	clock  clock.Clock
-	log    log.Logger
-	wake   chan struct{}
+	set     common.Hash
+	key     keys.Key
+	source  Source
+	clock   clock.Clock
+	log     log.Logger
+	wake    chan struct{}
+	vouched chan *message // from the operator behind this node
 
 	mu     sync.Mutex
 	queue  []request // at most one of each peer
@@ -55,7 +57,7 @@ type request struct {
 
 // NewServer makes a server that signs with an operator key, which may be nil.
 func NewServer(set common.Hash, key keys.Key, source Source, clk clock.Clock, l log.Logger) *Server {
-	s := &Server{set: set, key: key, source: source, clock: clk, log: l, wake: make(chan struct{}, 1), polled: map[p2p.ID][]byte{}}
+	s := &Server{set: set, key: key, source: source, clock: clk, log: l, wake: make(chan struct{}, 1), vouched: make(chan *message, 4), polled: map[p2p.ID][]byte{}}
 	s.BaseReactor = *p2p.NewBaseReactor(ReactorName, s)
 	return s
 }
@@ -77,6 +79,9 @@ func (s *Server) Receive(e p2p.Envelope) {
 	m, err := decode(e)
 	if err != nil {
 		s.Switch.StopPeerForError(e.Src, err)
+		return
+	}
+	if m.Answer != nil && s.takeVouched(e.Src, m) {
 		return
 	}
 	s.mu.Lock()
@@ -127,9 +132,11 @@ func (s *Server) Run(ctx context.Context) {
 			}
 			r.msg.Answer = &answer{Refusal: err.Error()}
 		}
+		took := s.clock.Since(began)
+		s.vouch(ctx, r)
 		r.peer.TrySend(r.msg.envelope())
 		sending := time.Duration(len(r.msg.Answer.Content)) * time.Second / bytesPerSecond
-		_ = s.clock.SleepCtx(ctx, max(sending, restFactor*s.clock.Since(began)))
+		_ = s.clock.SleepCtx(ctx, max(sending, restFactor*took))
 	}
 }
 

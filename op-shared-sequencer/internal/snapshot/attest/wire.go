@@ -3,6 +3,7 @@
 //
 //	wire.go     questions and answers, on a p2p channel of their own
 //	server.go   answers within a budget of time and bandwidth
+//	sentry.go   has the operator behind a sentry sign
 //	client.go   connects to peers without being a node
 //	quorum.go   whose signatures count, and collecting them
 //
@@ -25,8 +26,8 @@ const (
 	ReactorName = "SNAPSHOTS"
 	channel     = byte(0x73)
 
-	// maxNodeMessage bounds what a node receives: questions, and answers to Server.Poll.
-	maxNodeMessage = 1 << 10
+	// maxNodeMessage bounds what a node receives: questions, answers to Server.Poll, and those of a sentry's operator.
+	maxNodeMessage = 33 << 10
 	// maxAnswer bounds what a client receives. It has room for the largest record of a ledger.
 	maxAnswer = 132 << 20
 )
