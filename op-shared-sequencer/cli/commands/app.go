@@ -28,11 +28,13 @@ func newApp(env Env) *app { return &app{env, newTerminal(env)} }
 
 func (a *app) commandLine() *cli.App {
 	commands := append(remote.Commands(a.Env, a.terminal.Screen),
-		a.initCommand(), a.runCommand(), a.keysCommand(), a.genesisCommand(), a.operatorsCommand(), registrycmd.New(a.Env, a.readKey),
-		a.failsafeCommand(), a.snapshotCommand(),
+		a.initCommand(), a.runCommand(), a.keysCommand(), a.genesisCommand(), a.operatorsCommand(), registrycmd.New(a.Env, a.readKey, a.support),
+		a.failsafeCommand(), a.callCommand(), a.snapshotCommand(),
 		a.checkConfigCommand(), a.deployRouterCommand(), a.drillCommand(), a.auditCommand(), a.arrivalsCommand(),
 	)
-	return program.New("op-shared-sequencer", "Look at a shared sequencer, send bundles to it, and run an operator of it", a.Env, commands...)
+	line := program.New("op-shared-sequencer", "Look at a shared sequencer, send bundles to it, and run an operator of it", a.Env, commands...)
+	addSettings(line.Commands, "")
+	return line
 }
 
 // exists says whether a path exists. A broken link does.

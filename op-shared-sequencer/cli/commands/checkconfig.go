@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,8 +13,12 @@ import (
 	"github.com/prometheus/procfs"
 	"github.com/urfave/cli/v2"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/upgrades"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/envfile"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/installed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/preflight"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 )
 
 var (
@@ -28,11 +33,14 @@ func (a *app) checkConfigCommand() *cli.Command {
 	return &cli.Command{
 		Name: "check-config", Usage: "find mistakes in op-node's flags and environment, without starting it", ArgsUsage: "-- <op-node's flags>",
 		Description: "It prints a line for each mistake, and for each warning. It writes nothing to the disk. Exit code 1 if there are mistakes.",
-		Flags:       flagSet(onlineFlag, replacesFlag, portsFlag, envFileFlag, pidFlag, timeoutFlag, jsonFlag), Action: a.checkConfig,
+		Flags:       flagSet(onlineFlag, replacesFlag, portsFlag, program.DirFlag(), envFileFlag, pidFlag, timeoutFlag, jsonFlag), Action: a.checkConfig,
 	}
 }
 
 func (a *app) checkConfig(c *cli.Context) error {
+	if err := checkInstalled(c); err != nil {
+		return err
+	}
 	args, ports := c.Args().Slice(), c.Bool(portsFlag.Name)
 	if c.IsSet(pidFlag.Name) {
 		if len(args) > 0 {
@@ -87,6 +95,25 @@ func (a *app) checkConfig(c *cli.Context) error {
 		return exitWith(ExitFailed)
 	}
 	return nil
+}
+
+// checkInstalled has the settings in --dir checked, unless the caller has given others. If their node runs, it has its ports.
+func checkInstalled(c *cli.Context) error {
+	s, err := readSettings(c)
+	chains, _, _ := flags.ChainIDs(append([]string{"op-node"}, c.Args().Slice()...), os.Getenv)
+	switch {
+	case c.IsSet(envFileFlag.Name), c.IsSet(pidFlag.Name), len(chains) > 0, !c.IsSet(dirFlag) && (c.NArg() > 0 || !exists(s.file())):
+		return nil
+	case err != nil:
+		return usageError("--%s: %w: expected settings of init that this user may read", dirFlag, err)
+	}
+	ctx, cancel := context.WithTimeout(c.Context, c.Duration(timeoutFlag.Name))
+	defer cancel()
+	node := upgrades.Endpoint{URL: installed.Node.URL(s.env)}
+	if !c.IsSet(portsFlag.Name) && node.Call(ctx, nil, "heartbeat_check") == nil {
+		err = c.Set(portsFlag.Name, "false")
+	}
+	return errors.Join(err, c.Set(envFileFlag.Name, s.file()))
 }
 
 // loadEnv puts a file's variables into the environment, where op-node's flags look for them.

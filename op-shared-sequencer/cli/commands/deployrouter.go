@@ -17,6 +17,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/initcode"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/syncrouter"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 )
 
 var (
@@ -38,12 +39,18 @@ func (a *app) deployRouterCommand() *cli.Command {
 	return &cli.Command{
 		Name: "deploy-router", Usage: "deploy the contracts of synchronous calls on chains that lack them", ArgsUsage: "<a chain's public RPC>...",
 		Description: "Each has one address on all chains, and no owner. Exit code 1 if a chain is left without one of them.",
-		Flags:       flagSet(payerKeyFlag, passwordFlag, artifactFlag, deployFlag, jsonFlag), Action: a.deployRouter,
+		Flags:       flagSet(payerKeyFlag, passwordFlag, artifactFlag, deployFlag, program.DirFlag(), jsonFlag), Action: a.deployRouter,
 	}
 }
 
 func (a *app) deployRouter(c *cli.Context) error {
 	urls := c.Args().Slice()
+	if s, err := readSettings(c); err == nil && len(urls) == 0 {
+		for _, entry := range s.clients() {
+			_, address, _ := strings.Cut(entry, "=")
+			urls = append(urls, address)
+		}
+	}
 	if len(urls) == 0 {
 		return usageError("no chains: expected the URL of each chain's public RPC")
 	}

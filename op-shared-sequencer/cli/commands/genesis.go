@@ -2,6 +2,7 @@ package commands
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"regexp"
@@ -49,6 +50,9 @@ func (a *app) makeGenesis(c *cli.Context) error {
 	byEndpoint := map[string]string{}
 	for _, arg := range cards {
 		o, at, err := operatorOfCard(arg)
+		if errors.Is(err, errNoOperator) { // so that all cards can be in one directory
+			continue
+		}
 		if err != nil {
 			return usageError("%w", err)
 		}
@@ -93,6 +97,8 @@ func (a *app) makeGenesis(c *cli.Context) error {
 	return nil
 }
 
+var errNoOperator = errors.New("it is the card of a follower or a sentry")
+
 var cardArg = regexp.MustCompile(`(?s)^(?:([^=/]+)=)?(.*?)(?:,([^,/.]*))?$`)
 
 // operatorOfCard reads [<name>=]<card>[,<power>]. It also returns where the operator listens.
@@ -105,6 +111,9 @@ func operatorOfCard(arg string) (*operators.Operator, string, error) {
 	c, err := card.Read(path)
 	if err != nil {
 		return nil, "", err
+	}
+	if !c.IsOperator() && c.ConsensusKey == (operators.ConsensusKey{}) {
+		return nil, "", fmt.Errorf("%s: %w", arg, errNoOperator)
 	}
 	name := strings.TrimSuffix(filepath.Base(path), filepath.Ext(path))
 	if filepath.Base(path) == card.File {

@@ -38,8 +38,11 @@ func (a *app) initCommand() *cli.Command {
 			&cli.StringFlag{Name: protocol.SyncChains, Usage: "Chains whose contracts may call each other synchronously, as 901,902. A set agrees on them."},
 			&cli.StringFlag{Name: "host", Usage: "Name or IP address at which other operators reach this one. Without it, the operator sequences alone."},
 			&cli.BoolFlag{Name: "follower", Usage: "Set up a chain owner's follower instead of an operator. It needs --operators, the operators' cards, and your chain's p2p-<chain>.key in --from."},
+			&cli.BoolFlag{Name: "sentry", Usage: "Set up a sentry instead of an operator. It needs --host."},
+			&cli.StringSliceFlag{Name: "behind", Usage: "Instead of --host: the card of a sentry (repeatable). The operator then connects only to these.", TakesFile: true},
+			&cli.StringSliceFlag{Name: "tls", Usage: "Serve TLS, for these host names or IP addresses. Makes a self-signed tls.crt and tls.key, unless they exist."},
 			&cli.PathFlag{Name: "operators", Usage: "Genesis file of the set. Without it, --host only makes keys, and card.json for the others.", TakesFile: true},
-			&cli.StringSliceFlag{Name: "peer", Usage: "Another operator's card.json (repeatable). Cards can also be arguments.", TakesFile: true},
+			&cli.StringSliceFlag{Name: "peer", Usage: "The card.json of another operator, a follower or a sentry (repeatable). Cards can also be arguments.", TakesFile: true},
 			&cli.PathFlag{Name: passwordFlag.Name, Usage: "With --host or --follower: file whose first line is the password of the keys. Default: a random one.", TakesFile: true},
 			&cli.PathFlag{Name: "signers", Usage: "JSON file that names the remote signers of some keys: operator, consensus, relayer, prover, p2p-<chain>.", TakesFile: true},
 			&cli.PathFlag{Name: "dir", Usage: "For an operator without systemd: directory for the settings, instead of /etc/op-shared-sequencer.", EnvVars: envVars("dir")},
@@ -69,6 +72,7 @@ func (a *app) initOperator(c *cli.Context) error {
 	plan, err := setup.Answers{
 		L1: c.String("l1"), Beacon: c.String("l1-beacon"), From: c.Path("from"), Chains: strings.Join(c.StringSlice("chains"), ","),
 		Engines: c.StringSlice("engine"), JWTs: c.StringSlice("engine-jwt-secret"), Public: c.StringSlice("engine-public"),
+		Sentry: c.Bool("sentry"), Behind: c.StringSlice("behind"),
 		Follower: c.Bool("follower"), Host: c.String("host"), Operators: c.Path("operators"), Peers: append(c.StringSlice("peer"), cards...), Ask: a.asker(c.Context),
 	}.Plan()
 	if err != nil {
@@ -77,6 +81,8 @@ func (a *app) initOperator(c *cli.Context) error {
 	plan.Layout = layout
 	plan.Force = c.Bool("force")
 	plan.Amend = amend
+	plan.TLS = c.StringSlice("tls")
+	plan.Now = a.Now
 	plan.Signers = c.Path("signers")
 	plan.Reth = c.Path("op-reth")
 	plan.PortOffset = c.Uint64("port-offset")
@@ -126,7 +132,7 @@ func recallFlags(c *cli.Context) (bool, error) {
 			for _, given := range c.StringSlice(name) {
 				values = slices.DeleteFunc(values, func(v string) bool { return key(v) == key(given) })
 			}
-		} else if c.IsSet(name) {
+		} else if c.IsSet(name) || name == "host" && c.IsSet("behind") || name == "behind" && c.IsSet("host") {
 			continue
 		}
 		for _, v := range values {

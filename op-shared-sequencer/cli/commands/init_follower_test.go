@@ -35,7 +35,7 @@ func TestInitFollower(t *testing.T) {
 	require.Equal(t, "true", env["OP_SUPERNODE_VN_10_P2P_DISABLE"])
 	require.Contains(t, content(t, follower, "op-batcher-130.env"), "THROTTLE_ADDITIONAL_ENDPOINTS=http://127.0.0.1:7545/sequencer/130")
 	require.Contains(t, content(t, follower, "op-geth-130.env"), "GETH_MAXPEERS=0")
-	for _, name := range []string{"op-batcher-10.env", "card.json", "genesis/relayer.key"} {
+	for _, name := range []string{"op-batcher-10.env", "genesis/relayer.key"} {
 		require.NoFileExists(t, filepath.Join(follower, name))
 	}
 	require.Contains(t, run(t, "init", "--dir", follower).ok(t), entry, "it stays the same follower")

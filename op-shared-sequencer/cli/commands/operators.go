@@ -13,6 +13,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/card"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
@@ -129,7 +130,7 @@ func parseChange(args []string) (*operators.Change, error) {
 		}
 		change.Operator = *o
 	case operators.RemoveOperator, operators.Readmit, operators.SetPower:
-		if change.Operator.Address, err = input.ParseAddress(args[0]); err == nil && k.kind == operators.SetPower {
+		if change.Operator.Address, err = card.Address(args[0]); err == nil && k.kind == operators.SetPower {
 			change.Operator.Power, err = parseNumber("power", args[1])
 		}
 	default:
@@ -195,6 +196,10 @@ func (a *app) submit(ctx context.Context, c *cli.Context, client *rpc.Client, ke
 	if err != nil {
 		return err
 	}
+	return a.approve(ctx, client, setID, key, change)
+}
+
+func (a *app) approve(ctx context.Context, client *rpc.Client, setID common.Hash, key keys.Key, change operators.Change) error {
 	if err := a.warnOfOrdering(ctx, client, change.Amendment.Params); err != nil {
 		return err
 	}

@@ -3,12 +3,14 @@ package commands
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
@@ -143,4 +145,33 @@ func waitingAmendment(ctx context.Context, operator *rpc.Client, id common.Hash)
 		}, nil
 	}
 	return nil, nil
+}
+
+// support approves the amendment that makes these assignments, and proposes it if none waits. Operators who do that at
+// the same time propose the same change.
+func (a *app) support(c *cli.Context, set common.Hash, key keys.Key, assignments ...string) error {
+	return withClient(c, func(ctx context.Context, operator *rpc.Client) error {
+		status, err := operator.Status(ctx)
+		if err != nil {
+			return callError(err)
+		}
+		const day = 24 * 60 * 60
+		change := operators.Change{Kind: operators.Amend, Expiry: sequence.Slot((status.Slot/day + 6) * day)}
+		if change.Amendment, err = amend(ctx, operator, status, assignments, false); err != nil {
+			return err
+		}
+		wanted := change.Amendment.Params.Settings().Map()
+		now, err := askProtocol(ctx, operator)
+		if err != nil || maps.Equal(now.Parameters, wanted) {
+			return err
+		}
+		if i := slices.IndexFunc(now.Amendments, func(w client.Amendment) bool { return !w.Force && maps.Equal(w.Parameters, wanted) }); i >= 0 {
+			change.Nonce, change.Expiry = uint64(now.Amendments[i].Nonce), sequence.Slot(now.Amendments[i].ExpirySlot)
+		}
+		refused := a.approve(ctx, operator, set, key, change)
+		if now, err := operator.Protocol(ctx); err == nil && maps.Equal(now.Parameters, wanted) {
+			return nil // the others may have been enough meanwhile
+		}
+		return refused
+	})
 }

@@ -4,18 +4,19 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"path/filepath"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
 
 	oplog "github.com/ethereum-optimism/optimism/op-service/log"
-	snflags "github.com/ethereum-optimism/optimism/op-supernode/flags"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/envfile"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/installed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/card"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/registrycmd"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/snapshot"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
@@ -23,7 +24,7 @@ import (
 )
 
 var (
-	fetchDirFlag       = &cli.PathFlag{Name: "dir", Usage: "Settings of the operator, as init wrote them. They replace the flags that are left out.", Value: installed.SystemDir, EnvVars: envVars("dir")}
+	fetchRegistryFlag  = &cli.StringFlag{Name: "registry", Usage: "Also ask the bonded operators of this registry: its address, or the file of registry deploy --out. L1 is that of --dir."}
 	fetchOperatorsFlag = &cli.PathFlag{Name: "operators", Usage: "Genesis file of the set.", TakesFile: true}
 	fetchPeersFlag     = &cli.StringFlag{Name: "peers", Usage: "The other operators, as <node ID>@<host>:<port> with commas between them."}
 	fetchTrustFlag     = &cli.StringFlag{Name: "trust", Usage: "Hash of the set's present operators. The command asks for it if too few of those that it knows are left."}
@@ -32,14 +33,15 @@ var (
 
 func (a *app) fetchCommand() *cli.Command {
 	return &cli.Command{
-		Name: "fetch", Usage: "get a snapshot from running peers, for a new operator or one that is too far behind",
+		Name: "fetch", Usage: "get a snapshot from running peers, for a new operator or one that is too far behind", ArgsUsage: "[<card>...]",
 		Description: "This operator's op-node must be stopped. It keeps its keys, votes and signatures, and takes only what more than a third of the power attest.",
-		Flags:       flagSet(fetchDirFlag, dataDirFlag, fetchOperatorsFlag, fetchPeersFlag, fetchTrustFlag, maxBytesFlag, fetchTimeoutFlag), Action: a.fetchSnapshot,
+		Flags:       flagSet(program.DirFlag(), fetchRegistryFlag, dataDirFlag, fetchOperatorsFlag, fetchPeersFlag, fetchTrustFlag, maxBytesFlag, fetchTimeoutFlag), Action: a.fetchSnapshot,
 	}
 }
 
 func (a *app) fetchSnapshot(c *cli.Context) error {
-	if err := onlyFlags(c); err != nil {
+	more, err := morePeers(c)
+	if err != nil {
 		return err
 	}
 	cfg := cometbft.FetchConfig{
@@ -50,12 +52,11 @@ func (a *app) fetchSnapshot(c *cli.Context) error {
 			return usageError("--%s: %w", fetchTrustFlag.Name, err)
 		}
 	}
-	node := fetcher{dataDir: c.Path(dataDirFlag.Name), operators: c.Path(fetchOperatorsFlag.Name), peers: c.String(fetchPeersFlag.Name)}
-	if err := node.complete(c.Path(fetchDirFlag.Name)); err != nil {
+	node := fetcher{more: more, dataDir: c.Path(dataDirFlag.Name), operators: c.Path(fetchOperatorsFlag.Name), peers: c.String(fetchPeersFlag.Name)}
+	if err := node.complete(c); err != nil {
 		return usageError("%w: expected --%s with the settings of an operator of a set, or --%s, --%s and --%s",
-			err, fetchDirFlag.Name, dataDirFlag.Name, fetchOperatorsFlag.Name, fetchPeersFlag.Name)
+			err, dirFlag, dataDirFlag.Name, fetchOperatorsFlag.Name, fetchPeersFlag.Name)
 	}
-	var err error
 	if cfg.Peers, err = node.allPeers(); err != nil {
 		return err
 	}
@@ -86,43 +87,71 @@ func (a *app) explainFetch(err error) error {
 }
 
 // fetcher has the settings of op-node that a fetch needs.
-type fetcher struct{ dataDir, operators, peers, peersFile string }
+type fetcher struct {
+	dataDir, operators, peers, peersFile string
+	more                                 []string // from cards and the registry
+}
 
 func (f *fetcher) isComplete() bool {
-	return f.dataDir != "" && f.operators != "" && cmp.Or(f.peers, f.peersFile) != ""
+	return f.dataDir != "" && f.operators != "" && (cmp.Or(f.peers, f.peersFile) != "" || len(f.more) > 0)
 }
 
 // complete takes what is missing from the settings in a directory.
-func (f *fetcher) complete(dir string) error {
+func (f *fetcher) complete(c *cli.Context) error {
 	if f.isComplete() {
 		return nil
 	}
-	path := filepath.Join(dir, installed.NodeFile)
-	env, err := envfile.Read(path)
+	s, err := readSettings(c)
 	if err != nil {
 		return err
 	}
-	setting := func(flag cli.DocGenerationFlag) string { return env[flag.GetEnvVars()[0]] }
-	f.operators = cmp.Or(f.operators, setting(flags.Operators))
-	f.dataDir = cmp.Or(f.dataDir, setting(flags.DataDir))
-	if f.dataDir == "" && setting(snflags.DataDirFlag) != "" {
-		f.dataDir = filepath.Join(setting(snflags.DataDirFlag), "shared-sequencer")
-	}
+	f.operators = cmp.Or(f.operators, s.value(flags.Operators))
+	f.dataDir = cmp.Or(f.dataDir, s.dataDir())
 	if f.peers == "" {
-		f.peers = setting(flags.ConsensusPeers)
-		f.peersFile = setting(flags.ConsensusPeersFile)
+		f.peers = s.value(flags.ConsensusPeers)
+		f.peersFile = s.value(flags.ConsensusPeersFile)
 	}
 	if !f.isComplete() {
-		return fmt.Errorf("%s lacks the data directory, the genesis file or the peers", path)
+		return fmt.Errorf("%s lacks the data directory, the genesis file or the peers", s.file())
 	}
 	return nil
 }
 
+// allPeers prefers the addresses in cards and the registry to those of the settings.
 func (f *fetcher) allPeers() ([]string, error) {
 	named := config.Agreement{Peers: strings.Fields(strings.ReplaceAll(input.Unquote(f.peers), ",", " ")), PeersFile: f.peersFile}
-	peers, err := named.AllPeers()
-	if err == nil && len(peers) == 0 {
-		err = fmt.Errorf("%s names no peers: expected the other operators", cmp.Or(f.peersFile, "--"+fetchPeersFlag.Name))
+	if named.Lists(cometbft.SentryPrefix) {
+		return nil, errors.New("this operator is behind sentries, which cannot attest without it: run snapshot create at one of them, and snapshot restore here")
 	}
-	return peers, err
+	listed, err := named.AllPeers()
+	byNode := map[string]string{}
+	for _, p := range append(listed, f.more...) {
+		if id, _, dialed := strings.Cut(p, "@"); dialed {
+			byNode[id] = p
+		}
+	}
+	if err == nil && len(byNode) == 0 {
+		err = fmt.Errorf("%s names no peers: expected the other operators, their cards, or --%s", cmp.Or(f.peersFile, "--"+fetchPeersFlag.Name), fetchRegistryFlag.Name)
+	}
+	return slices.Sorted(maps.Values(byNode)), err
+}
+
+// morePeers returns those of the cards among the arguments, and of the registry.
+func morePeers(c *cli.Context) (peers []string, _ error) {
+	paths, err := cardArgs(c)
+	if err != nil {
+		return nil, err
+	}
+	for _, path := range paths {
+		peer, err := card.Read(path)
+		if err != nil {
+			return nil, usageError("%w", err)
+		}
+		peers = append(peers, peer.Peers()...)
+	}
+	if !c.IsSet(fetchRegistryFlag.Name) {
+		return peers, nil
+	}
+	bonded, err := registrycmd.Nodes(c)
+	return append(peers, bonded...), err
 }

@@ -5,6 +5,7 @@ package overview
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -73,6 +74,8 @@ type Chain struct {
 	ChainID uint64 `json:"chainId"`
 	Ready   bool   `json:"ready"`
 	Reason  string `json:"reason,omitempty"` // why it is not sequenced
+	// Outside says that the chain has left the set, or has yet to join it. That is no problem of this operator.
+	Outside bool `json:"outside,omitempty"`
 	// Warnings are other problems of the chain at this operator.
 	Warnings []string `json:"warnings,omitempty"`
 	// LastSlot is the last slot with a block of the chain.
@@ -165,6 +168,9 @@ func (t *Taker) Take(ctx context.Context) (*Overview, error) {
 	}
 	heads.Wait()
 	if status.Agreement != nil && set != nil {
+		for i, c := range status.Chains {
+			o.Chains[i].Outside = len(set.Chains) > 0 && !slices.Contains(set.Chains, c.ChainID)
+		}
 		o.addAgreement(status.Agreement, set, evidence, names)
 	}
 	o.judge(t.Limits)

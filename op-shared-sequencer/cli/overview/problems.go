@@ -77,6 +77,9 @@ func (o *Overview) judgeChains(l Limits) {
 	}
 	lost := o.Agreement != nil && o.Agreement.Quorum.Loss() != ""
 	for _, c := range o.Chains {
+		if c.Outside {
+			continue
+		}
 		if !c.Ready {
 			o.problem(fmt.Sprint(c.ChainID, withoutNumbers(c.Reason)), "chain %d is not sequenced: %s", c.ChainID, c.Reason)
 		}

@@ -82,11 +82,15 @@ func (o *Overview) writeChains(b *strings.Builder) {
 	fmt.Fprintln(w, "\nCHAIN\tSEQUENCED\tUNSAFE\tLAG\tLOCAL SAFE\tCROSS SAFE\tFINALIZED")
 	for _, c := range o.Chains {
 		head := block(c.Unsafe)
+		sequenced := yes(c.Ready)
+		if c.Outside {
+			sequenced = "not in the set"
+		}
 		lag := "-"
 		if head != nil {
 			lag = (time.Duration(c.LagSeconds) * time.Second).String()
 		}
-		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%s\n", c.ChainID, yes(c.Ready), number(head), lag,
+		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%s\n", c.ChainID, sequenced, number(head), lag,
 			number(c.LocalSafe), number(c.CrossSafe), number(c.Finalized))
 	}
 	_ = w.Flush()

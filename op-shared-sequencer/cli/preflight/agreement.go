@@ -3,6 +3,7 @@ package preflight
 import (
 	"errors"
 	"io/fs"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -12,7 +13,10 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // follower says what a chain owner's follower does, and what it lacks for that.
@@ -55,26 +59,51 @@ func (c *checker) agreement(cc *cli.Context, s *config.SharedSequencer) {
 // set compares the chains and the number of peers with the genesis file.
 func (c *checker) set(file string, s *config.SharedSequencer) {
 	genesis := s.Agreement.Operators
-	for _, id := range genesis.Chains {
+	chains := genesis.Chains
+	if now, ok := c.agreedChains(s); ok {
+		chains, file = now, "the set, by this node's ledger"
+	}
+	for _, id := range chains {
 		if !slices.Contains(s.Chains, id) {
 			c.wrong("--%s: chain %s of the set is not in it: expected every chain of %s", flags.Chains.Name, id, file)
 		}
 	}
 	for _, id := range s.Chains {
-		if !slices.Contains(genesis.Chains, id) {
+		if !slices.Contains(chains, id) {
 			c.warn("--%s: chain %s is not in %s: it makes no blocks until the set takes it in", flags.Chains.Name, id, file)
 		}
 	}
 	peers, err := s.Agreement.AllPeers() // its error is among those of the configuration
-	admitted, _ := s.Agreement.Admitted()
-	c.hasFollowers = len(admitted) > len(peers)
+	hidden := s.Agreement.Lists(cometbft.SentryPrefix)
+	c.hasFollowers = hidden || s.Agreement.Lists(cometbft.FollowerPrefix)
 	others := len(genesis.Operators)
 	if !s.Agreement.Follower {
 		others--
 	}
-	if err == nil && len(peers) < others {
+	if err == nil && len(peers) < others && !hidden {
 		c.warn("--%s: %d peers, %d other operators: expected all of them", flags.ConsensusPeers.Name, len(peers), others)
 	}
+}
+
+// agreedChains returns those of the set now: chains join and leave. It reads the ledger only if the genesis file has others.
+func (c *checker) agreedChains(s *config.SharedSequencer) ([]sequence.ChainID, bool) {
+	if protocol.ChainList(s.Chains) == protocol.ChainList(s.Agreement.Operators.Chains) {
+		return nil, false
+	}
+	led, err := ledger.OpenReadOnly(filepath.Join(s.DataDir, "ledger"), c.log)
+	if err != nil {
+		return nil, false
+	}
+	defer led.Close()
+	data, err := led.Agreement()
+	if err != nil {
+		return nil, false
+	}
+	last, err := cometbft.DecodeAgreement(data)
+	if err != nil {
+		return nil, false
+	}
+	return last.Set.Chains(), true
 }
 
 // consensusKey checks that op-node can use its consensus key. It returns nil if there is no key to compare
@@ -83,7 +112,7 @@ func (c *checker) consensusKey(cc *cli.Context, s *config.SharedSequencer) *come
 	dir := config.ConsensusDir(s.DataDir)
 	keys, err := cometbft.ReadKeys(dir)
 	if s.Agreement.Operator() == nil {
-		if !s.Agreement.Follower && cc.Path(flags.OperatorKeyFile.Name) == "" && cc.String(flags.OperatorKey.Name) == "" {
+		if !s.Agreement.Follower && !s.Agreement.Lists(cometbft.PrivatePrefix) && cc.Path(flags.OperatorKeyFile.Name) == "" && cc.String(flags.OperatorKey.Name) == "" {
 			c.warn("--%s is not set: this node follows and never leads", flags.OperatorKeyFile.Name)
 		}
 		if err != nil { // op-node makes a key for a follower

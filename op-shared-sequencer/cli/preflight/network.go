@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/ethclient"
 
 	opnodeflags "github.com/ethereum-optimism/optimism/op-node/flags"
@@ -112,6 +113,7 @@ func (c *checker) online(ctx context.Context, cfg *config.Config) {
 			c.client(ctx, &n.Rollup, at, cfg.SharedSequencer.Streams.ListenAddr != "")
 			if slices.ContainsFunc(c.found[before:], func(f Finding) bool { return f.Fine }) { // it answers
 				c.answering = append(c.answering, chain)
+				c.relayer(ctx, &cfg.SharedSequencer, chain)
 				c.clientUpgrades(ctx, cfg, chain)
 				c.history(ctx, n, at, c.lastRead(cfg, chain))
 				c.lagoon(ctx, n, at, cfg.LagoonBundle)
@@ -127,6 +129,21 @@ func (c *checker) online(ctx context.Context, cfg *config.Config) {
 	}
 	for i, address := range c.opts.Replaces {
 		c.replaced(ctx, cfg, i+1, upgrades.Endpoint{URL: address})
+	}
+}
+
+// relayer warns of one that cannot pay.
+func (c *checker) relayer(ctx context.Context, s *config.SharedSequencer, chain sequence.ChainID) {
+	key := s.Relayer()
+	if key == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
+	defer cancel()
+	at, _ := s.Scheduler(chain)
+	var balance hexutil.Big
+	if at.Call(ctx, &balance, "eth_getBalance", key.Address(), "latest") == nil && balance.ToInt().Sign() == 0 {
+		c.warn("chain %s: the relayer %s has no ether: send it some, or this operator leads without relays and synchronous calls there", chain, key.Address())
 	}
 }
 

@@ -134,8 +134,8 @@ func (c *checker) askOwnNode(ctx context.Context, s *config.SharedSequencer) (ot
 // survey asks the peers themselves.
 func (c *checker) survey(ctx context.Context, s *config.SharedSequencer) (others []peer) {
 	addresses, err := s.Agreement.AllPeers()
-	if err != nil {
-		return nil // it is among the errors of the configuration
+	if err != nil || s.Agreement.Lists(cometbft.SentryPrefix) {
+		return nil // the error is among those of the configuration, and sentries answer only while this node runs
 	}
 	genesis := s.Agreement.Operators
 	answers, err := cometbft.Survey(ctx, cometbft.FetchConfig{Genesis: genesis, Peers: addresses, Patience: c.opts.Timeout}, config.ConsensusDir(s.DataDir))

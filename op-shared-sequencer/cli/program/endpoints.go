@@ -12,7 +12,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/installed"
 )
 
-var dirFlag = &cli.PathFlag{Name: "dir", Usage: "Settings of an operator on this machine, as init wrote them. Its endpoints replace the default URLs.",
+var dirFlag = &cli.PathFlag{Name: "dir", Usage: "Settings of an operator on this machine, as init wrote them. They replace flags that are left out.",
 	Value: installed.SystemDir, EnvVars: EnvVars("dir")}
 
 // endpoints are by the flags that name them.
@@ -20,6 +20,9 @@ var endpoints = map[string]installed.Endpoint{RPCFlag.Name: installed.Sequencer,
 
 // usualNodes are where op-node is looked for without settings: at its own default, and at init's.
 var usualNodes = []string{NodeRPCFlag.Value, installed.URL("", strconv.Itoa(installed.NodePort))}
+
+// DirFlag is for a command that takes other things than endpoints from the settings.
+func DirFlag() cli.Flag { return FlagSet(dirFlag)[0] }
 
 // addDir has a command that calls an operator find it by its settings.
 func addDir(command *cli.Command) {
@@ -30,7 +33,7 @@ func addDir(command *cli.Command) {
 		}
 	}
 	if len(names) > 0 {
-		command.Flags = append(command.Flags, FlagSet(dirFlag)...)
+		command.Flags = append(command.Flags, DirFlag())
 		command.Before = func(c *cli.Context) error { return findEndpoints(c, slices.DeleteFunc(slices.Clone(names), c.IsSet)) }
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"net"
 	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/ethereum/go-ethereum/crypto"
 
@@ -30,22 +31,28 @@ func (r *run) readSet() error {
 		if err != nil {
 			return fmt.Errorf("--peer: %w", err)
 		}
-		if slices.ContainsFunc(r.peers, func(c *card.Card) bool { return c.Address == peer.Address }) {
+		if slices.ContainsFunc(r.peers, func(c *card.Card) bool { return c.IsOperator() && c.Address == peer.Address }) {
 			return fmt.Errorf("--peer: %s is a second card of operator %s: expected one for each", path, peer.Address)
+		}
+		if !peer.IsOperator() && !peer.IsFollower() {
+			r.note("%s is a sentry's card: that node sees waiting bundles, which a follower must not", path)
 		}
 		r.peers = append(r.peers, peer)
 	}
 	return nil
 }
 
-// addMember makes the keys of an operator among several, and adds all that names it or its peers.
+// addMember makes the keys of an operator among several, or of a sentry, and adds all that names it or its peers.
 func (r *run) addMember() error {
 	address, keys, err := r.operatorKeys()
 	if err != nil {
 		return err
 	}
 	var handedOut *card.Card
-	if i := slices.IndexFunc(r.peers, func(c *card.Card) bool { return c.Address == address }); i >= 0 {
+	own := func(c *card.Card) bool {
+		return c.Address == address && (c.IsOperator() || strings.HasPrefix(c.Peer, keys.NodeID))
+	}
+	if i := slices.IndexFunc(r.peers, own); i >= 0 {
 		handedOut = r.peers[i]
 		r.peers = slices.Delete(r.peers, i, i+1)
 	}
@@ -71,6 +78,9 @@ func (r *run) addMember() error {
 		}
 		r.card.Enodes[c.ID] = fmt.Sprintf("enode://%x@%s", crypto.FromECDSAPub(&key.PublicKey)[1:], net.JoinHostPort(r.Set.Host, r.poolPort(i, c)))
 	}
+	if r.hidden() {
+		r.hideCard(keys.NodeID)
+	}
 	if handedOut == nil {
 		handedOut, _ = card.Read(r.config(card.File)) // there may be none yet
 	}
@@ -90,8 +100,12 @@ func (r *run) consensusPort() string {
 
 func (r *run) addPeers() error {
 	text := "# The other operators, as <node ID>@<host>:<port>. op-node applies changes while it runs.\n"
-	for _, p := range r.peers {
-		text += p.Peer + "\n"
+	entries, err := r.peerEntries()
+	if err != nil {
+		return err
+	}
+	text += strings.Join(append(entries, ""), "\n")
+	for _, p := range r.neighbours() {
 		for _, c := range r.Chains {
 			if r.sharesPools() && (c.Engine != "" || p.Enodes[c.ID] == "") {
 				r.note("chain %d: make your client and that of the operator at %s peers yourself, so that both have all transactions", c.ID, p.Endpoint())

@@ -7,8 +7,7 @@ import (
 	"io/fs"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/envfile"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/card"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 )
 
@@ -20,28 +19,35 @@ func (p *Plan) sharesPools() bool { return p.Set != nil && !p.Set.Follower }
 // owns says whether a chain's gossip key was given.
 func (r *run) owns(c Chain) bool { return r.files.has(c.name(gossipFile)) }
 
-// addFollower adds what a chain owner's follower has in place of an operator's keys and card.
+// addFollower adds what a chain owner's follower has in place of an operator's keys.
 func (r *run) addFollower() error {
-	used := r.keysInUse()
 	switch {
 	case !r.gossips():
 		return fmt.Errorf("--follower: %s has no p2p-<chain>.key: expected the key of your chain's unsafeBlockSigner", r.From)
 	case len(r.peers) == 0:
 		return errors.New("--follower: expected the cards of the operators")
-	case exists(used.operatorKey):
-		return fmt.Errorf("--follower: %s is an operator's key: expected another --dir, or another machine", used.operatorKey)
 	}
-	if used.dir == r.sequencerDir() && used.password == r.config(passwordFile) { // see operatorKeys
-		if err := r.createNodeKey(); err != nil {
-			return err
-		}
-	}
-	keys, err := cometbft.ReadKeys(config.ConsensusDir(used.dir))
+	node, err := r.nodeID("--follower")
 	if err != nil {
 		return err
 	}
-	r.followerEntry = cometbft.FollowerPrefix + keys.NodeID
+	r.card = &card.Card{Peer: cometbft.FollowerPrefix + node}
 	return inOrder(r.addEngines, r.addPeers)
+}
+
+// nodeID is that of a node that a flag has made no operator.
+func (r *run) nodeID(flag string) (string, error) {
+	used := r.keysInUse()
+	if exists(used.operatorKey) {
+		return "", fmt.Errorf("%s: %s is an operator's key: expected another --dir, or another machine", flag, used.operatorKey)
+	}
+	if used.dir == r.sequencerDir() && used.password == r.config(passwordFile) { // see operatorKeys
+		if err := r.createNodeKey(); err != nil {
+			return "", err
+		}
+	}
+	keys, err := cometbft.ReadKeys(config.ConsensusDir(used.dir))
+	return keys.NodeID, err
 }
 
 // createNodeKey leaves one that is there.
@@ -59,27 +65,16 @@ func (r *run) createNodeKey() error {
 	return r.give(r.nodeDir())
 }
 
-// followerSettings take the place of an operator's.
-func (r *run) followerSettings(s *settings) {
-	s.set(flags.Follower.Name, true)
-	s.set(flags.OperatorPasswordFile.Name, r.config(passwordFile))
-	at := r.at[consensus]
-	if at.ip == everywhere { // it dials, and nobody dials it
-		at.ip = loopback
-	}
-	s.set(flags.ConsensusListen.Name, at)
-}
-
 // explainFollower gives the steps that start a follower.
 func (r *run) explainFollower(w io.Writer) {
-	fmt.Fprintf(w, "\nNext:\n1. Have every operator add this line to its file %s, which applies without a restart:\n     %s\n2. Start the follower:\n", peersFile, r.followerEntry)
+	fmt.Fprintf(w, "\nNext:\n1. Send %s to every operator. It adds the card to those of init, or this line to its file %s:\n     %s\n2. Start the follower:\n", r.config(card.File), peersFile, r.card.Peer)
 	for _, line := range r.startCommands() {
 		fmt.Fprintln(w, "     "+line)
 	}
 	fmt.Fprintf(w, `3. Some seconds later these say whether all is well:
-     op-shared-sequencer check-config --online --ports=false --env-file %s
-     op-shared-sequencer status%s
+     op-shared-sequencer check-config --online%s
+     op-shared-sequencer status%[1]s
 4. Set up a second follower. Run one op-batcher for your chain, and give it the endpoints in op-batcher-<chain>.env
    of both, separated by commas.
-`, envfile.Quote(r.config(nodeFile)), r.dirFlag())
+`, r.dirFlag())
 }

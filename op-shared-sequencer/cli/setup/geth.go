@@ -3,6 +3,7 @@ package setup
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -38,8 +39,8 @@ func (r *run) addEngines() error {
 
 // enodes are the other operators' clients of a chain.
 func (r *run) enodes(c Chain) (all []string) {
-	for _, p := range r.peers {
-		if e := p.Enodes[c.ID]; e != "" {
+	for _, p := range r.neighbours() {
+		if e := p.Enodes[c.ID]; e != "" && !slices.Contains(all, e) {
 			all = append(all, e)
 		}
 	}
@@ -77,7 +78,17 @@ func (r *run) gethSettings(i int, c Chain) (s settings) {
 	s.set("ipcdisable", true)
 	s.set("http", true)
 	s.listen(r.at[gethHTTP].of(i), listener{ip: loopback}, "http.addr", "http.port")
+	// op-geth refuses host names, so that no web page reaches miner_* on the loopback. At a follower that changes no block.
+	if r.at[gethHTTP].open() || r.follows() {
+		s.set("http.vhosts", "*")
+	}
+	if r.at[gethAuth].open() {
+		s.set("authrpc.vhosts", "*")
+	}
 	s.set("http.api", publicModules)
+	s.set("ws", true) // for subscriptions, at the same port
+	s.listen(r.at[gethHTTP].of(i), listener{ip: loopback}, "ws.addr", "ws.port")
+	s.set("ws.api", "eth")
 	s.listen(r.at[gethAuth].of(i), listener{}, "authrpc.addr", "authrpc.port")
 	s.set("authrpc.jwtsecret", r.config(jwtFile))
 	s.set("rollup.interoprpc", installed.Sequencer.URL(r.files[nodeFile].env))
@@ -89,7 +100,7 @@ func (r *run) gethSettings(i int, c Chain) (s settings) {
 		s.set("maxpeers", 0)
 		return s
 	}
-	s.set("maxpeers", 3*(len(r.peers)+1)) // op-geth dials a third of them
+	s.set("maxpeers", 3*(len(r.neighbours())+1)) // op-geth dials a third of them
 	if pool := r.at[gethPool].of(i); pool.ip == everywhere {
 		s.set("port", pool.port)
 	} else {

@@ -56,21 +56,16 @@ func (r *run) addSecrets() error {
 	if err := r.addRelayer(); err != nil {
 		return err
 	}
-	if r.Set != nil && !r.follows() {
+	if r.Set != nil && r.leads() {
 		if _, err := r.addKey(encryptionFile); err != nil {
 			return err
 		}
 	}
-	if r.at[adminRPC].ip != "" {
-		if err := r.addSecret(adminJWTFile); err != nil {
-			return err
-		}
-	}
-	return r.addSecret(jwtFile)
+	return cmp.Or(r.addSecret(adminJWTFile), r.addSecret(jwtFile))
 }
 
 func (r *run) addRelayer() error {
-	if r.follows() {
+	if !r.leads() {
 		delete(r.files, relayerFile)
 		return nil
 	}
@@ -121,6 +116,10 @@ func (r *run) keysInUse() keyPlaces {
 // operatorKeys reads the keys that sign and vote. It makes them only in its own places: the units' user owns op-node's
 // settings, and must not choose where root writes.
 func (r *run) operatorKeys() (address common.Address, keys cometbft.Keys, err error) {
+	if r.isSentry() {
+		keys.NodeID, err = r.nodeID("--sentry")
+		return address, keys, err
+	}
 	used := r.keysInUse()
 	if used == (keyPlaces{r.sequencerDir(), r.operatorKey(), r.config(passwordFile)}) {
 		err = r.createKeys()

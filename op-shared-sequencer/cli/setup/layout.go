@@ -39,6 +39,9 @@ const (
 	encryptionFile = "encryption.key"
 	adminJWTFile   = "admin.jwt"
 	batcherFile    = "op-batcher-%d.env"
+	certFile       = "tls.crt"
+	certKeyFile    = "tls.key"
+	sentryFile     = "sentry-%d.json" // by its place in --behind
 	peersFile      = "peers"
 	recordFile     = "init.json"
 	setFile        = "operators.json"

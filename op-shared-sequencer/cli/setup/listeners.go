@@ -20,6 +20,7 @@ const (
 	nodeRPC      = "node-rpc"
 	sequencerRPC = "rpc"
 	adminRPC     = "admin-rpc"
+	batcherRPC   = "batcher"
 	statusPage   = "status"
 	subblocks    = "subblocks"
 	metrics      = "metrics"
@@ -47,6 +48,7 @@ var defaultListeners = map[string]listener{
 	nodeRPC:      {ip: loopback, port: installed.NodePort},
 	sequencerRPC: {ip: loopback, port: flags.RPCPort.Value},
 	adminRPC:     {port: flags.AdminPort.Value},
+	batcherRPC:   {port: flags.BatcherPort.Value},
 	statusPage:   {port: flags.StatusPort.Value},
 	subblocks:    {port: flags.SubblocksPort.Value},
 	metrics:      {ip: loopback, port: 7300},
@@ -73,6 +75,9 @@ func (l listener) of(place int) listener {
 func (l listener) String() string { return net.JoinHostPort(l.ip, strconv.Itoa(l.port)) }
 func (l listener) url() string    { return installed.URL(l.ip, strconv.Itoa(l.port)) }
 
+// open says whether other machines can reach it.
+func (l listener) open() bool { return l.ip != "" && !net.ParseIP(l.ip).IsLoopback() }
+
 // ListenerNames are those that Plan.Listen takes.
 func ListenerNames() []string { return slices.Sorted(maps.Keys(defaultListeners)) }
 
@@ -83,6 +88,9 @@ func (p *Plan) listeners() (map[string]listener, error) {
 	all := map[string]listener{}
 	for name, l := range defaultListeners {
 		l.port += int(p.PortOffset)
+		if l.ip == everywhere && name != gossip && (p.follows() || p.hidden()) { // it dials, and nobody dials it
+			l.ip = loopback
+		}
 		all[name] = l
 	}
 	for _, given := range p.Listen {
@@ -147,9 +155,18 @@ func (s *settings) listen(l, byDefault listener, addrFlag, portFlag string) {
 }
 
 func (r *run) warnOfOpenPorts() {
-	for _, l := range []struct{ name, risk string }{{nodeRPC, "stop chains with admin_*"}, {gethHTTP, "change how blocks are built with miner_*"}} {
-		if ip := r.at[l.name].ip; !net.ParseIP(ip).IsLoopback() {
-			r.warn("%s listens on %s, and callers can %s: restrict it with a firewall", l.name, ip, l.risk)
+	throttles := batcherRPC
+	if r.at[batcherRPC].ip == "" {
+		throttles = nodeRPC
+	}
+	for _, l := range []struct{ name, risk string }{{throttles, "throttle chains"}, {gethHTTP, "change how blocks are built with miner_*"}} {
+		if at := r.at[l.name]; at.open() {
+			r.warn("%s listens on %s, and callers can %s: restrict it with a firewall", l.name, at.ip, l.risk)
+		}
+	}
+	for _, name := range []string{nodeRPC, adminRPC, batcherRPC, sequencerRPC} {
+		if r.at[name].open() && len(r.TLS) == 0 {
+			r.note("other machines call %s without encryption: --tls adds that", name)
 		}
 	}
 }

@@ -12,6 +12,15 @@ import (
 
 // explainExchange says how operators that have their keys become a set.
 func (r *run) explainExchange(w io.Writer) {
+	if r.isSentry() {
+		r.printNotes(w)
+		fmt.Fprintf(w, `Next:
+1. Set up the operator with init --behind %s, and exchange its card.
+2. Write this sentry's settings:
+     op-shared-sequencer init%s --operators operators.json cards/*.json
+`, r.config(card.File), r.dirFlag())
+		return
+	}
 	keys := r.keysInUse()
 	fmt.Fprintf(w, "The keys are in %s, their password is in %s.\n", keys.dir, keys.password)
 	r.printNotes(w)
@@ -59,7 +68,7 @@ func (r *run) explainStart(w io.Writer) {
 		r.explainFollower(w)
 		return
 	}
-	if r.Set != nil {
+	if r.Set != nil && !r.hidden() {
 		fmt.Fprintf(w, "open only to the other operators: port %s", r.consensusPort())
 		for i, c := range r.ownEngines() {
 			fmt.Fprintf(w, ", %s", r.poolPort(i, c))
@@ -72,11 +81,11 @@ func (r *run) explainStart(w io.Writer) {
 		fmt.Fprintln(w, "  "+line)
 	}
 	fmt.Fprintf(w, `Some seconds later these say whether all is well:
-  op-shared-sequencer check-config --online --ports=false --env-file %s
-  op-shared-sequencer status%s
-`, envfile.Quote(r.config(nodeFile)), r.dirFlag())
+  op-shared-sequencer check-config --online%s
+  op-shared-sequencer status%[1]s
+`, r.dirFlag())
 	if r.Set != nil && !r.gossips() {
-		fmt.Fprintf(w, "Each chain's owner runs followers, which gossip its blocks and feed its batcher. Add their lines to %s.\n", r.config(peersFile))
+		fmt.Fprintln(w, "Each chain's owner runs followers, which gossip its blocks and feed its batcher. Give init their cards too.")
 		return
 	}
 	fmt.Fprintf(w, `Blocks become safe when one op-batcher runs for each chain. Its endpoints are in op-batcher-<chain>.env. In a trial:

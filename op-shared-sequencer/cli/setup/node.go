@@ -96,7 +96,7 @@ func (r *run) nodeSettings() (s settings) {
 	r.chainSettings(&s)
 	r.gossipSettings(&s)
 	s.set(flags.Enabled.Name, true)
-	if !r.follows() {
+	if r.leads() {
 		s.set(flags.RelayerKeyFile.Name, r.config(relayerFile))
 	}
 	if r.Encrypted {
@@ -114,13 +114,14 @@ func (r *run) nodeSettings() (s settings) {
 		s.set(flags.ProverKeyFile.Name, r.config(proverFile))
 	}
 	if r.follows() {
-		r.followerSettings(&s)
-	} else {
-		s.set(flags.OperatorKeyFile.Name, r.operatorKey())
-		s.set(flags.OperatorPasswordFile.Name, r.config(passwordFile))
-		s.set(flags.EncryptionKeyFile.Name, r.config(encryptionFile))
-		s.set(flags.ConsensusListen.Name, r.at[consensus])
+		s.set(flags.Follower.Name, true)
 	}
+	s.set(flags.OperatorPasswordFile.Name, r.config(passwordFile))
+	if r.leads() {
+		s.set(flags.OperatorKeyFile.Name, r.operatorKey())
+		s.set(flags.EncryptionKeyFile.Name, r.config(encryptionFile))
+	}
+	s.set(flags.ConsensusListen.Name, r.at[consensus])
 	s.set(flags.ConsensusPeersFile.Name, r.config(peersFile))
 	return s
 }
@@ -132,6 +133,12 @@ func (r *run) listenSettings(s *settings) {
 	s.listen(r.at[statusPage], defaultListeners[statusPage], flags.StatusAddr.Name, flags.StatusPort.Name)
 	s.listen(r.at[subblocks], defaultListeners[subblocks], flags.SubblocksAddr.Name, flags.SubblocksPort.Name)
 	s.listen(r.at[adminRPC], defaultListeners[adminRPC], flags.AdminAddr.Name, flags.AdminPort.Name)
+	s.listen(r.at[batcherRPC], defaultListeners[batcherRPC], flags.BatcherAddr.Name, flags.BatcherPort.Name)
+	s.set(flags.RollupJWT.Name, r.config(adminJWTFile))
+	if len(r.TLS) > 0 {
+		s.set(flags.TLSCert.Name, r.config(certFile))
+		s.set(flags.TLSKey.Name, r.config(certKeyFile))
+	}
 	if r.at[adminRPC].ip != "" {
 		s.set(flags.AdminJWT.Name, r.config(adminJWTFile))
 	}

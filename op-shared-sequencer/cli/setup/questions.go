@@ -23,7 +23,8 @@ type Answers struct {
 	Engines, JWTs, Public    []string // each <chain>=<value>
 	Host, Operators          string
 	Peers                    []string
-	Follower                 bool
+	Follower, Sentry         bool
+	Behind                   []string
 	// Ask gets an answer that is missing. It is nil if nobody can be asked.
 	Ask func(prompt string) (string, error)
 }
@@ -115,6 +116,12 @@ func (a Answers) engines(chains []Chain) error {
 
 func (a Answers) set() (*Set, error) {
 	switch {
+	case len(a.Behind) > 0 && (a.Follower || a.Sentry || a.Host != ""):
+		return nil, errors.New("--behind: it is for an operator that nobody dials: expected no --host, --sentry or --follower")
+	case len(a.Behind) > 0:
+		return &Set{Behind: a.Behind, Genesis: a.Operators, Peers: a.Peers}, nil
+	case a.Sentry && (a.Follower || a.Host == ""):
+		return nil, errors.New("--sentry: expected --host, at which the others reach this machine, and no --follower")
 	case a.Follower && a.Host != "":
 		return nil, errors.New("--follower: it dials the operators, and nobody dials it: expected no --host")
 	case a.Follower && a.Operators == "":
@@ -133,7 +140,7 @@ func (a Answers) set() (*Set, error) {
 	case host == "":
 		return nil, nil
 	}
-	return &Set{Host: host, Genesis: a.Operators, Peers: a.Peers}, nil
+	return &Set{Host: host, Sentry: a.Sentry, Genesis: a.Operators, Peers: a.Peers}, nil
 }
 
 func parseChains(s string, found []uint64) (chains []Chain, _ error) {

@@ -107,9 +107,16 @@ func (r *run) flags() (s settings) {
 	}
 	if r.follows() {
 		s.set("follower", true)
-	} else if r.Set != nil {
+	} else if r.Set != nil && !r.hidden() {
 		s.set("host", r.Set.Host)
 	}
+	if r.isSentry() {
+		s.set("sentry", true)
+	}
+	for i := range r.sentries {
+		s.set("behind", source(r.Set.Behind[i], fmt.Sprintf(sentryFile, i+1)))
+	}
+	s.list("tls", r.TLS)
 	if r.files.has(setFile) {
 		s.set("operators", here+setFile)
 	}

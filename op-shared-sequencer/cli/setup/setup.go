@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -26,13 +27,15 @@ type Plan struct {
 	Force      bool    // change existing settings; the operator's edits stay
 	Amend      bool    // files and cards that are not given are those of the last run
 
-	PortOffset  uint64   // added to the default ports
-	Listen      []string // each <name>=<IP address>:<port>, or with one of the two
-	L1BlockTime uint64   // seconds; 0: ask the beacon API
-	Reth        string   // path of the op-reth for chains without an Engine; empty: they get an op-geth
-	Encrypted   bool     // accept encrypted bundles
-	SyncChains  string   // those that opt in to synchronous calls, as the parameter lists them
-	Signers     string   // file with references to remote keys, by name
+	TLS         []string         // names in the certificate; none: no TLS
+	Now         func() time.Time // needed with TLS
+	PortOffset  uint64           // added to the default ports
+	Listen      []string         // each <name>=<IP address>:<port>, or with one of the two
+	L1BlockTime uint64           // seconds; 0: ask the beacon API
+	Reth        string           // path of the op-reth for chains without an Engine; empty: they get an op-geth
+	Encrypted   bool             // accept encrypted bundles
+	SyncChains  string           // those that opt in to synchronous calls, as the parameter lists them
+	Signers     string           // file with references to remote keys, by name
 }
 
 // Set is what an operator among several needs.
@@ -42,7 +45,9 @@ type Set struct {
 	Peers    []string         // files with their cards
 	Password keyfile.Password // empty: the one of an earlier run, or a random one
 	Cost     keyfile.Cost
-	Follower bool // it is no operator, but a chain owner's follower, and has no Host
+	Follower bool     // it is no operator, but a chain owner's follower, and has no Host
+	Sentry   bool     // it is no operator, but stands in front of one
+	Behind   []string // files with the cards of its sentries; it then has no Host
 }
 
 // exchanging says that only keys and the card can be made, as there is no set yet.
@@ -59,8 +64,7 @@ type run struct {
 	card       *card.Card                       // nil if it is alone
 	peers      []*card.Card
 	remote     map[string][]byte // references that take the place of new keys in the data
-	// followerEntry is what operators list, if this is a follower.
-	followerEntry string
+	sentries   []*card.Card      // its own
 }
 
 // Run carries out a plan, and says what to do next. It writes settings only if op-node accepts them, and keeps the
@@ -70,7 +74,7 @@ func Run(ctx context.Context, p Plan, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if err := inOrder(r.findReth, r.readSigners, r.readChains, r.readSet, r.addNode, r.addRole); err != nil {
+	if err := inOrder(r.findReth, r.readSigners, r.readChains, r.readSet, r.readSentries, r.addCertificate, r.addNode, r.addRole); err != nil {
 		return err
 	}
 	if p.exchanging() {

@@ -29,13 +29,13 @@ func (r *run) signerPlaces() map[string]string {
 	for _, c := range r.Chains {
 		places[c.name("p2p-%d")] = r.config(c.name(gossipFile))
 	}
-	if !r.follows() {
+	if r.leads() {
 		places["relayer"] = r.config(relayerFile)
 	}
 	if r.Set != nil {
 		places["prover"] = r.config(proverFile)
 	}
-	if r.Set != nil && !r.follows() {
+	if r.Set != nil && r.leads() {
 		places[operatorSigner], places[consensusSigner] = r.operatorKey(), cometbft.VoteKeyPath(r.consensusDir())
 	}
 	return places

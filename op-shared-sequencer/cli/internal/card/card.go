@@ -2,8 +2,11 @@
 package card
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -16,18 +19,43 @@ import (
 // File is the name under which init writes a card.
 const File = "card.json"
 
-// Card has no secrets. It must get no new member: earlier versions of init would refuse it.
+// Card has no secrets. Earlier versions of init refuse members that they do not know, so a plain operator's must get no new one.
+// Those of sentries and followers have no keys.
 type Card struct {
-	Address      common.Address         `json:"address"`
-	ConsensusKey operators.ConsensusKey `json:"consensusKey"`
-	Peer         string                 `json:"peer"`   // of its op-node, for consensus
-	Enodes       map[uint64]string      `json:"enodes"` // of its op-geths, by chain
+	Address      common.Address         `json:"address,omitzero"`
+	ConsensusKey operators.ConsensusKey `json:"consensusKey,omitzero"`
+	Peer         string                 `json:"peer"`            // of its op-node, for consensus
+	Enodes       map[uint64]string      `json:"enodes,omitzero"` // of its op-geths, by chain
+	// Behind is set for an operator with sentries. Peer and Enodes are then those of the first.
+	Behind *Behind `json:"behind,omitempty"`
+}
+
+// Behind says how an operator is reached that only its sentries see.
+type Behind struct {
+	Node     string   `json:"node"`     // its own ID
+	Sentries []string `json:"sentries"` // as Peer
+}
+
+// IsOperator says whether the card has keys.
+func (c *Card) IsOperator() bool { return c.Address != common.Address{} }
+
+// IsFollower says whether it is a chain owner's.
+func (c *Card) IsFollower() bool { return followerForm.MatchString(c.Peer) }
+
+// Peers are the entries that others list.
+func (c *Card) Peers() []string {
+	if c.Behind != nil {
+		return c.Behind.Sentries
+	}
+	return []string{c.Peer}
 }
 
 // A card comes from another organisation, and goes into this one's settings.
 var (
-	peerForm  = regexp.MustCompile(`^[0-9a-f]{40}@[\w.:\[\]-]+:\d+$`)
-	enodeForm = regexp.MustCompile(`^enode://[0-9a-f]{128}@[\w.:\[\]-]+:\d+(\?discport=\d+)?$`)
+	peerForm     = regexp.MustCompile(`^[0-9a-f]{40}@[\w.:\[\]-]+:\d+$`)
+	nodeForm     = regexp.MustCompile(`^[0-9a-f]{40}$`)
+	followerForm = regexp.MustCompile(`^follower:[0-9a-f]{40}$`)
+	enodeForm    = regexp.MustCompile(`^enode://[0-9a-f]{128}@[\w.:\[\]-]+:\d+(\?discport=\d+)?$`)
 )
 
 // Read reads and checks a card.
@@ -53,8 +81,16 @@ func decode(data []byte) (*Card, error) {
 	}
 	c := &file.Card
 	c.Address = common.Address(file.Checked)
-	if !peerForm.MatchString(c.Peer) {
-		return nil, fmt.Errorf("peer %q is not <node ID>@<host>:<port>", c.Peer)
+	if c.IsFollower() && !c.IsOperator() {
+		return &Card{Peer: c.Peer}, nil // nothing else in it may admit a node that sees bundles or mempools
+	}
+	for _, p := range c.Peers() {
+		if !IsPeer(p) {
+			return nil, fmt.Errorf("peer %q is not <node ID>@<host>:<port>", p)
+		}
+	}
+	if b := c.Behind; b != nil && (!nodeForm.MatchString(b.Node) || !slices.Contains(b.Sentries, c.Peer)) {
+		return nil, errors.New("behind has no node ID, or peer is not among its sentries")
 	}
 	for _, e := range c.Enodes {
 		if _, err := enode.ParseV4(e); err != nil || !enodeForm.MatchString(e) {
@@ -72,3 +108,19 @@ func (c *Card) Endpoint() string {
 
 // IsPeer says whether a text has the form <node ID>@<host>:<port>.
 func IsPeer(text string) bool { return peerForm.MatchString(text) }
+
+// Address reads an address, or takes it from a .json file: an operator's card, or what registry deploy --out wrote.
+func Address(text string) (common.Address, error) {
+	if !strings.HasSuffix(text, ".json") {
+		return input.ParseAddress(text)
+	}
+	data, err := input.File(text, 1<<20)
+	if err != nil {
+		return common.Address{}, err
+	}
+	var file struct{ Address *input.Address }
+	if json.Unmarshal(data, &file) != nil || file.Address == nil {
+		return common.Address{}, fmt.Errorf("%s has no address: expected an operator's card, or the file of registry deploy --out", text)
+	}
+	return common.Address(*file.Address), nil
+}

@@ -81,7 +81,11 @@ func setChain(in bool) func(*run) (*plan, error) {
 		if err := r.connect(); err != nil {
 			return nil, err
 		}
-		return planOf(r.registry.SetChain(chain, in)).then("The set follows once the transaction is final on L1."), nil
+		next := "The set follows once the transaction is final on L1."
+		if !in {
+			next += fmt.Sprintf("\nwarning: the cross-safe heads of all other chains in its dependency set wait for chain %d. Have a sequencer and a batcher ready for it by then.", chain)
+		}
+		return planOf(r.registry.SetChain(chain, in)).then("%s", next), nil
 	}
 }
 

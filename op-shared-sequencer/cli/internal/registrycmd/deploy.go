@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/big"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -34,15 +35,20 @@ var (
 	exitFlag      = &cli.StringFlag{Name: "exit-timeout", Usage: "From leaving to the withdrawal, if the set certifies no removal.", Value: "60d"}
 	periodFlag    = &cli.StringFlag{Name: "pay-period", Usage: "The least time between two distributions of the pot.", Value: "1d"}
 	versionFlag   = &cli.Uint64Flag{Name: "registry-version", Usage: "2 for a registry that backs certificates, pays by source and can replace keys. It takes protocol version 3.", Value: 1}
+	outFlag       = &cli.PathFlag{Name: "out", Usage: "A .json file to write the address to, for --registry."}
 	artifactsFlag = &cli.PathFlag{Name: "artifacts", Usage: "Directory with the contracts' forge artifacts.", DefaultText: "those that this program carries, or else the checkout's", EnvVars: program.EnvVars("artifacts")}
 
-	deployFlags = []cli.Flag{ownerFlag, perPowerFlag, maxPowerFlag, delayFlag, exitFlag, periodFlag, versionFlag, artifactsFlag}
+	deployFlags = []cli.Flag{ownerFlag, perPowerFlag, maxPowerFlag, delayFlag, exitFlag, periodFlag, versionFlag, artifactsFlag, outFlag}
 )
 
 func deploy(r *run) (*plan, error) {
 	terms, err := r.terms()
 	if err != nil {
 		return nil, err
+	}
+	out := r.c.Path(outFlag.Name)
+	if out != "" && filepath.Ext(out) != ".json" {
+		return nil, program.UsageError("--%s: expected a name that ends with .json", outFlag.Name)
 	}
 	owner, err := r.addressFlag(ownerFlag, r.from)
 	if err != nil {
@@ -86,6 +92,11 @@ func deploy(r *run) (*plan, error) {
 	if err := r.create(p, "the registry", registry); err != nil {
 		return nil, err
 	}
+	if out != "" {
+		p.finish = func() error {
+			return os.WriteFile(out, fmt.Appendf(nil, "{\"address\": %q}\n", registry.Address().Hex()), 0o644)
+		}
+	}
 	var signers strings.Builder
 	for _, m := range newest.Signers.Members {
 		fmt.Fprintf(&signers, "  %s  power %d\n", m.Address, m.Power)
@@ -93,7 +104,7 @@ func deploy(r *run) (*plan, error) {
 	return p.then(`The registry is at %[1]s. It trusts these signers of set %[2]s:
 %[3]sEach operator checks it at its own node:
   op-shared-sequencer registry show --registry %[1]s
-One proposes to adopt it, and the others approve:
+Then each runs registry join --adopt. Or one proposes to adopt it, and the others approve:
   op-shared-sequencer operators propose --key-file <operator key> params registry=%[1]s%[4]s`, registry.Address(), newest.Statement.Set, &signers, adoption), nil
 }
 

@@ -28,15 +28,16 @@ var (
 	dataDirFlag          = &cli.PathFlag{Name: "data-dir", Usage: "The operator's --shared-sequencer.data-dir.", EnvVars: program.EnvVars("data-dir")}
 	operatorKeyFlag      = &cli.PathFlag{Name: "operator-key", Usage: "File with the operator key, which signs the consent.", DefaultText: "the one in --data-dir", TakesFile: true}
 	operatorPasswordFlag = &cli.PathFlag{Name: "operator-password-file", Usage: "File with the password of the operator key. Without it, the command asks on a terminal.", TakesFile: true}
-	nameFlag             = &cli.StringFlag{Name: "name", Usage: "The operator's name in the set."}
+	nameFlag             = &cli.StringFlag{Name: "name", Usage: "The operator's name in the set.", DefaultText: "that of a founder in --dir, or of the operator that is replaced"}
 	endpointFlag         = &cli.StringFlag{Name: "endpoint", Usage: "<host>:<port> at which other operators reach its consensus.", DefaultText: "that of the card in --dir"}
 	operatorFlags        = []cli.Flag{dataDirFlag, operatorKeyFlag, operatorPasswordFlag, nameFlag, endpointFlag}
 
 	holderFlag  = &cli.StringFlag{Name: "holder", Usage: "The account or Safe that posts the bond, and gets it back with the pay."}
 	consentFlag = &cli.PathFlag{Name: "consent", Usage: "Instead of the operator's keys: a file with the output of \"registry consent\".", TakesFile: true}
 	bondFlag    = &cli.StringFlag{Name: "bond", Usage: "The bond, such as 32 or 0.5eth."}
+	adoptFlag   = &cli.BoolFlag{Name: "adopt", Usage: "Also approve, with the operator key, that the set adopts this registry."}
 	addFlag     = &cli.StringFlag{Name: "add", Usage: "What to add to the bond, such as 32 or 0.5eth.", Value: "0"}
-	movedFlag   = &cli.StringFlag{Name: endpointFlag.Name, Usage: "The node's new [<node ID>@]<host>:<port>."}
+	movedFlag   = &cli.StringFlag{Name: endpointFlag.Name, Usage: "The node's new [<node ID>@]<host>:<port>.", DefaultText: "that of a card as the argument, unless --add is given"}
 )
 
 // describe reads the operator on this machine, for a consent that is yet to be signed.
@@ -50,10 +51,14 @@ func (r *run) describe() (*stake.Consent, keys.Key, error) {
 		return nil, nil, fmt.Errorf("--%s: %w", dataDirFlag.Name, err)
 	}
 	endpoint := r.c.String(endpointFlag.Name)
+	id := keys.NodeID
 	if own, err := card.Read(filepath.Join(r.c.Path(dirFlag), card.File)); err == nil && own.ConsensusKey == keys.ConsensusKey {
 		endpoint = cmp.Or(endpoint, own.Endpoint())
+		if own.Behind != nil {
+			id, _, _ = strings.Cut(own.Peer, "@")
+		}
 	}
-	node := keys.NodeID + "@" + endpoint
+	node := id + "@" + endpoint
 	if !card.IsPeer(node) {
 		return nil, nil, program.UsageError("--%s: %.80q: expected the <host>:<port> at which other operators reach this one", endpointFlag.Name, endpoint)
 	}
@@ -63,7 +68,7 @@ func (r *run) describe() (*stake.Consent, keys.Key, error) {
 		return nil, nil, reworded{err, strings.ReplaceAll(err.Error(), "--"+passwordFlag.Name, "--"+operatorPasswordFlag.Name)}
 	}
 	o := operators.Operator{Name: r.c.String(nameFlag.Name), Address: key.Address(), ConsensusKey: keys.ConsensusKey, Power: 1}
-	if err := o.Check(); err != nil {
+	if err := o.Check(); err != nil && (o.Name != "" || r.replaces == common.Address{}) {
 		return nil, nil, program.UsageError("--%s: %w", nameFlag.Name, err)
 	}
 	return &stake.Consent{ConsensusKey: common.Hash(keys.ConsensusKey), Name: o.Name, Node: node}, key, nil
@@ -78,6 +83,14 @@ func (r *run) signConsent(holder common.Address) (*stake.Consent, error) {
 	if err := r.connect(); err != nil {
 		return nil, err
 	}
+	if consent.Name == "" {
+		var roster stake.Roster
+		if err := roster.Extend(r.ctx, r.registry.Contract); err != nil {
+			return nil, err
+		}
+		consent.Name = roster.Operator(r.replaces).Name
+	}
+	r.operatorKey = key
 	consent.L1ChainID = r.l1ID.Uint64()
 	consent.Registry = r.registry.Address
 	consent.Holder = holder
@@ -137,6 +150,7 @@ func replace(r *run) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.replaces = operator
 	consent, err := r.consent()
 	if err != nil {
 		return nil, err
@@ -165,7 +179,32 @@ func join(r *run) (*plan, error) {
 		return nil, err
 	}
 	p := planOf(r.registry.Join(consent, bond))
+	if r.c.Bool(adoptFlag.Name) {
+		if p.finish, err = r.adoption(); err != nil {
+			return nil, err
+		}
+	}
 	return p.then("%sThe operator gets its power once the transaction is final on L1, and its node has caught up with the set.", r.surplus(bond)), nil
+}
+
+// adoption makes the check of show, before any ether is sent. It returns what approves the registry.
+func (r *run) adoption() (func() error, error) {
+	if r.operatorKey == nil || r.key == nil {
+		return nil, program.UsageError("--%s: expected neither --%s nor --%s with it: use operators propose and approve", adoptFlag.Name, consentFlag.Name, safeFlag.Name)
+	}
+	if _, err := r.verifiedMembers(); err != nil {
+		return nil, fmt.Errorf("--%s: the registry's verifier is not known to follow the signers of --%s: %w", adoptFlag.Name, program.RPCFlag.Name, err)
+	}
+	params := []string{"registry=" + r.registry.Address.Hex(), "registry-version=1"}
+	if r.registry.Second {
+		params[1] = "registry-version=2"
+	}
+	return func() error {
+		if err := r.support(r.c, r.registry.Set, r.operatorKey, params...); err != nil {
+			return fmt.Errorf("the bond is posted, but the registry is not approved: %w: use operators approve, or operators propose params %s", err, strings.Join(params, " "))
+		}
+		return nil
+	}, nil
 }
 
 // surplus warns of a bond that is at stake for nothing.
@@ -183,6 +222,9 @@ func update(r *run) (*plan, error) {
 		return nil, err
 	}
 	endpoint := r.c.String(movedFlag.Name)
+	if own, err := card.Read(r.c.Args().First()); err == nil && more.Sign() == 0 {
+		endpoint = cmp.Or(endpoint, own.Peer)
+	}
 	if more.Sign() == 0 && endpoint == "" {
 		return nil, program.UsageError("nothing to change: expected --%s or --%s", addFlag.Name, movedFlag.Name)
 	}

@@ -1,15 +1,28 @@
 package registrycmd
 
 import (
+	"github.com/ethereum/go-ethereum/common"
+
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 )
 
 func allow(r *run) (*plan, error) {
-	a, err := r.account()
-	if err != nil {
+	var all []common.Address
+	for _, arg := range r.c.Args().Slice() {
+		operator, err := parseAddress("operator", arg)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, operator)
+	}
+	if err := r.connect(); err != nil {
 		return nil, err
 	}
-	return planOf(r.registry.SetAllowed(a.Address, true)), nil
+	p := planOf()
+	for _, operator := range all {
+		p.calls = append(p.calls, r.registry.SetAllowed(operator, true))
+	}
+	return p, nil
 }
 
 func disallow(r *run) (*plan, error) {

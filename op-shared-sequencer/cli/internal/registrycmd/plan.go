@@ -16,6 +16,8 @@ type plan struct {
 	calls []transact.Call
 	final string // what cannot be undone, if anything
 	next  string // what to know or do once the calls have run
+	// finish runs when the calls are sent, or written for a Safe. Optional.
+	finish func() error
 }
 
 func planOf(calls ...transact.Call) *plan { return &plan{calls: calls} }

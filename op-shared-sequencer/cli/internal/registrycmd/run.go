@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/big"
 	"net/url"
+	"slices"
 	"strings"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -16,6 +17,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/endpoints"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/card"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/installed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
@@ -34,6 +36,9 @@ type run struct {
 
 	from common.Address
 	key  keys.Key // nil: from is a Safe
+
+	operatorKey keys.Key       // once it has signed a consent
+	replaces    common.Address // the operator whose name a consent takes by default
 
 	ctx      context.Context
 	cancel   context.CancelFunc
@@ -61,7 +66,8 @@ func (r *run) checkArgs() error {
 	if usage == "" {
 		return program.OnlyFlags(r.c)
 	}
-	if r.c.NArg() != strings.Count(usage, "<") {
+	several := strings.HasSuffix(usage, "...") && !slices.ContainsFunc(r.c.Args().Slice(), func(arg string) bool { return strings.HasPrefix(arg, "-") })
+	if least := strings.Count(usage, "<"); r.c.NArg() < least || r.c.NArg() > least && !several {
 		return program.UsageError("expected all flags first, then %s", usage)
 	}
 	return nil
@@ -151,7 +157,7 @@ func (r *run) addressFlag(flag *cli.StringFlag, otherwise common.Address) (commo
 }
 
 func parseAddress(what, text string) (common.Address, error) {
-	address, err := input.ParseAddress(text)
+	address, err := card.Address(text)
 	if err == nil && address == (common.Address{}) {
 		err = errors.New("the address is zero")
 	}

@@ -9,9 +9,11 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/card"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/funds"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
@@ -125,4 +127,27 @@ func seconds(n uint32) string {
 		return fmt.Sprintf("%d days", d/day)
 	}
 	return d.String()
+}
+
+// Nodes returns those of the operators with an active bond, for a command with the flags registry, dir and timeout.
+func Nodes(c *cli.Context) (nodes []string, _ error) {
+	r := &run{c: c}
+	defer r.close()
+	if err := r.connect(); err != nil {
+		return nil, err
+	}
+	var roster stake.Roster
+	if err := roster.Extend(r.ctx, r.registry.Contract); err != nil {
+		return nil, err
+	}
+	for _, o := range roster.Operators {
+		a, err := r.registry.Account(r.ctx, o.Address)
+		if err != nil {
+			return nil, err
+		}
+		if a.Status == client.BondActive && card.IsPeer(o.Node) {
+			nodes = append(nodes, o.Node)
+		}
+	}
+	return nodes, nil
 }
