@@ -42,6 +42,8 @@ type ItemArgs struct {
 	Relay   bool            `json:"relay,omitempty"`
 	// MayRevert says that the bundle goes on if this transaction reverts. It is then in the block.
 	MayRevert bool `json:"mayRevert,omitempty"`
+	// Sync says that the transaction may call contracts of other chains.
+	Sync bool `json:"sync,omitempty"`
 	// Logs are what the transaction has to emit.
 	Logs []RequiredLog `json:"logs,omitempty"`
 

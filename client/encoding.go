@@ -26,6 +26,7 @@ type (
 		Chain       uint64
 		Transaction []byte
 		MayRevert   bool `rlp:"optional"`
+		Sync        bool `rlp:"optional"`
 	}
 	terms struct {
 		First         uint64
@@ -77,7 +78,7 @@ func (a *BundleArgs) Encode() ([]byte, error) {
 		case !it.Relay && len(it.Tx) == 0:
 			return nil, fmt.Errorf("item %d has neither tx nor relay, expected one of them", i)
 		}
-		b.Items[i] = bundleItem{Chain: uint64(*it.ChainID), Transaction: it.Tx, MayRevert: it.MayRevert}
+		b.Items[i] = bundleItem{Chain: uint64(*it.ChainID), Transaction: it.Tx, MayRevert: it.MayRevert, Sync: it.Sync}
 	}
 	var err error
 	if b.Terms, err = a.terms(); err != nil {

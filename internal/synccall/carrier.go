@@ -1,7 +1,6 @@
 package synccall
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"math/big"
@@ -26,8 +25,8 @@ import (
 var (
 	// Simulator is the sender for which the router checks neither signatures nor the nonce. Nobody has its key.
 	Simulator = common.BytesToAddress(crypto.Keccak256([]byte("SyncRouter.simulator")))
-	// want is called with what the tape lacks.
-	want = common.BytesToAddress(crypto.Keccak256([]byte("SyncRouter.want")))
+	// Want is called with what the tape lacks.
+	Want = common.BytesToAddress(crypto.Keccak256([]byte("SyncRouter.want")))
 )
 
 var joinedEvent = crypto.Keccak256Hash([]byte("Joined(bytes32,bytes32)"))
@@ -42,7 +41,15 @@ var routerABI = mustABI(`[
       {"name": "chain", "type": "uint256"}, {"name": "to", "type": "address"}, {"name": "value", "type": "uint256"}, {"name": "data", "type": "bytes"}]},
     {"name": "gas", "type": "uint256"}, {"name": "fee", "type": "uint256"}, {"name": "payer", "type": "address"},
     {"name": "nonce", "type": "uint256"}, {"name": "deadline", "type": "uint256"}]},
-  {"type": "bytes"}, {"type": "bytes"}]}]`)
+  {"type": "bytes"}, {"type": "bytes"}]},
+{"type": "function", "name": "start", "inputs": [{"type": "bytes"}, {"type": "address"}, {"type": "bytes"}]},
+{"type": "function", "name": "open", "inputs": [{"type": "bytes"}, {"type": "address"}]},
+{"type": "function", "name": "close", "inputs": [{"type": "bytes32"}, {"type": "bytes32"}, {"type": "tuple[]", "components": [
+  {"name": "from", "type": "uint64"}, {"name": "number", "type": "uint64"}, {"name": "logIndex", "type": "uint32"},
+  {"name": "nonce", "type": "uint256"}, {"name": "amount", "type": "uint256"}]}]}]`)
+
+// secondStart is package abi's name for the second router's start.
+const secondStart = "start0"
 
 func mustABI(text string) abi.ABI {
 	parsed, err := abi.JSON(strings.NewReader(text))
@@ -84,7 +91,14 @@ func input(in *intent.Intent, plan []byte, place int) ([]byte, error) {
 	for _, c := range in.Calls {
 		v.Calls = append(v.Calls, abiCall{wide(c.ChainID), cmp.Or(c.Value, common.Big0), c.To, c.Data})
 	}
-	return routerABI.Pack("start", plan, v, in.Signature, in.PayerSignature)
+	if RouterOf(in) == First {
+		return routerABI.Pack("start", plan, v, in.Signature, in.PayerSignature)
+	}
+	data, err := routerABI.Methods["start"].Inputs[1:].Pack(v, in.Signature, in.PayerSignature)
+	if err != nil {
+		return nil, err
+	}
+	return routerABI.Pack(secondStart, plan, intent.Entry, data)
 }
 
 // Gas of a carrier outside of its calls, generously: what is not used costs nothing.
@@ -95,7 +109,7 @@ const (
 	byteGas      = 16
 )
 
-// Carrier returns the transaction of a place, without its sender.
+// Carrier returns the transaction of a place, without its sender. Only the first needs an intent.
 func (p *Plan) Carrier(in *intent.Intent, place int) (engine.Call, error) {
 	encoded := p.Encode()
 	data, err := input(in, encoded, place)
@@ -106,25 +120,36 @@ func (p *Plan) Carrier(in *intent.Intent, place int) (engine.Call, error) {
 	if err != nil {
 		return engine.Call{}, err
 	}
+	gas := 3*uint64(p.Gas)*64/63 + hopGas*uint64(len(p.Tape))
+	if place == 0 {
+		gas += signatureGas
+	}
+	return p.call(data, append(executed, p.others(encoded, place)...), gas)
+}
+
+// others declares the Joined of all places but one.
+func (p *Plan) others(encoded []byte, place int) (out []messages.Access) {
 	joined := crypto.Keccak256Hash(joinedEvent[:], p.Digest[:], crypto.Keccak256(encoded))
 	for i, at := range p.Places {
 		if i != place {
-			executed = append(executed, p.message(intent.Router, at, joined))
+			out = append(out, p.message(p.Router.Address(), at, joined))
 		}
 	}
-	call := engine.Call{To: intent.Router, Data: data}
+	return out
+}
+
+// call is one to the router, with some gas beyond what every carrier gets.
+func (p *Plan) call(data []byte, executed []messages.Access, gas uint64) (engine.Call, error) {
+	call := engine.Call{To: p.Router.Address(), Data: data}
 	if len(executed) > 0 {
 		call.AccessList = types.AccessList{{Address: predeploys.CrossL2InboxAddr, StorageKeys: messages.EncodeAccessList(executed)}}
 	}
-	if call.Gas, err = core.IntrinsicGas(data, call.AccessList, nil, false, true, true, true); err != nil {
+	intrinsic, err := core.IntrinsicGas(data, call.AccessList, nil, false, true, true, true)
+	if err != nil {
 		return engine.Call{}, err
 	}
-	call.Gas += 3*uint64(p.Gas)*64/63 + baseGas + hopGas*uint64(len(p.Tape)) + byteGas*uint64(len(data))
-	if place == 0 {
-		call.Gas += signatureGas
-	}
 	floor, err := core.FloorDataGas(data)
-	call.Gas = max(call.Gas, floor)
+	call.Gas = max(intrinsic+baseGas+byteGas*uint64(len(data))+gas, floor)
 	return call, err
 }
 
@@ -136,11 +161,14 @@ func (p *Plan) message(origin common.Address, at Place, payload common.Hash) mes
 	return m.Access()
 }
 
-// PlanOf reads the plan in a carrier's calldata.
+// PlanOf reads the plan in a carrier's calldata, which does not tell its Router.
 func PlanOf(data []byte) (*Plan, error) {
 	method, err := routerABI.MethodById(data)
 	if err != nil {
 		return nil, fmt.Errorf("%w carrier: %w", ErrMalformed, err)
+	}
+	if method.Name == "close" {
+		return nil, fmt.Errorf("%w carrier: close has no plan", ErrMalformed)
 	}
 	plan, err := method.Inputs[:1].Unpack(data[4:])
 	if err != nil {
@@ -149,29 +177,9 @@ func PlanOf(data []byte) (*Plan, error) {
 	return DecodePlan(plan[0].([]byte))
 }
 
-// Check says whether transactions, in the order of the intent's chains, are its carriers with one plan. If they also
-// succeed, with Joined as the first log and with valid messages, the routers have checked the rest.
-func Check(in *intent.Intent, carriers []*types.Transaction) (*Plan, error) {
-	if len(carriers) != len(in.Chains) {
-		return nil, fmt.Errorf("%d carriers for %d chains", len(carriers), len(in.Chains))
-	}
-	p, err := PlanOf(carriers[0].Data())
-	if err != nil {
-		return nil, err
-	}
-	encoded := p.Encode()
-	for i, tx := range carriers {
-		data, err := input(in, encoded, i)
-		if err != nil || tx.To() == nil || *tx.To() != intent.Router || !bytes.Equal(tx.Data(), data) {
-			return nil, fmt.Errorf("transaction %s is not the carrier of chain %d for the intent and the first carrier's plan", tx.Hash(), in.Chains[i])
-		}
-	}
-	return p, nil
-}
-
 // Joined says whether logs begin with the router's for this plan. An address without code emits none.
 func (p *Plan) Joined(logs []*types.Log) bool {
-	return len(logs) > 0 && logs[0].Address == intent.Router &&
+	return len(logs) > 0 && logs[0].Address == p.Router.Address() &&
 		slices.Equal(logs[0].Topics, []common.Hash{joinedEvent, p.Digest, crypto.Keccak256Hash(p.Encode())})
 }
 

@@ -1,7 +1,10 @@
 package synccall
 
 import (
+	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math/big"
 	"slices"
@@ -10,25 +13,31 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// Discovery finds the plan of an intent. It runs a chain's carrier until the router says what the tape lacks, adds that,
-// and goes on with the chain that this hop arrives on. So n calls take 2n+1 runs.
+// Discovery finds a plan. It runs a chain's part until the router says what the tape lacks, adds that, and goes on with the
+// chain that this hop arrives on. So n calls take 2n+1 runs.
 type Discovery struct {
-	Intent *intent.Intent
+	Subject
 	// From sends the carriers.
 	From common.Address
 	// Probe runs a call in the open block of a chain. A call that the block cannot take is its error.
 	Probe func(ctx context.Context, chain uint64, call engine.Call) (engine.Probed, error)
+	// Reach returns the place on a chain that a transaction calls. An intent lists its chains.
+	Reach func(ctx context.Context, chain uint64) (Place, error)
+	// Times may give each chain's block another time than the plan's, for a plan that is only tried.
+	Times map[uint64]uint64
 
-	// Plan needs its Time and Places. Run adds the rest.
+	// Plan needs its Time, and the Places that are known. Run adds the rest. A transaction that calls nobody gets no tape.
 	Plan Plan
-	// Runs has the last run of each place so far, also after a failure.
+	// Runs has the last run of each place so far, also after a failure. That of a bracket is its transaction's.
 	Runs []*engine.Probed
 	// Work is the gas of all runs.
 	Work uint64
 
-	open []openHop // that have no outcome yet, the innermost last
+	closed *engine.Probed // the last run of close
+	open   []openHop      // that have no outcome yet, the innermost last
 }
 
 type openHop struct {
@@ -36,18 +45,17 @@ type openHop struct {
 	from  uint8
 }
 
-// Abort says why an intent cannot be executed on the present state.
-type Abort struct {
-	Chain uint64
-	// Reason is empty if Data says it all.
-	Reason string
-	// Data is what a contract or the router reverted with.
-	Data []byte
-	// Needs is a chain that was called, and that the intent does not list; zero if there is none.
-	Needs uint64
-}
+const (
+	// usualGas is a bracket's on the other chains, unless that proves too little. Its carriers fit into blocks that are fairly full.
+	usualGas = 1_500_000
+	// MaxHomeBytes bounds what arrives in a bracket, so that one transaction can store it.
+	MaxHomeBytes = 16 << 10
+)
 
-func (a *Abort) Error() string { return fmt.Sprintf("chain %d: %s (0x%x)", a.Chain, a.Reason, a.Data) }
+var (
+	overBudget   = selector("OverBudget()")
+	tooLittleGas = selector("TooLittleGas()")
+)
 
 // Kinds of what the router wants.
 const (
@@ -58,14 +66,21 @@ const (
 	wantAbort
 )
 
-// Run completes the plan. Errors: *Abort, and those of Probe.
+// Run completes the plan. Errors: *Abort, and those of Probe and Reach.
 func (d *Discovery) Run(ctx context.Context) error {
-	d.Plan.Digest, d.Plan.Gas = d.Intent.Digest(), uint32(d.Intent.Gas)
+	d.Plan.Router, d.Plan.Digest = d.identity()
+	if d.Plan.Gas = usualGas; d.Intent != nil {
+		d.Plan.Gas = uint32(d.Intent.Gas)
+	}
 	d.Runs = make([]*engine.Probed, len(d.Plan.Places))
 	for {
 		run, err := d.probe(ctx, d.active())
 		if err != nil {
 			return err
+		}
+		if d.Tx != nil && d.active() > 0 && d.Plan.Gas == usualGas && (run.GasUsed > usualGas || bytes.HasSuffix(run.Input, tooLittleGas)) {
+			d.Plan.Gas = intent.MaxGas
+			continue
 		}
 		if !run.Stopped {
 			if err := d.checkEnded(d.active()); err != nil {
@@ -73,7 +88,9 @@ func (d *Discovery) Run(ctx context.Context) error {
 			}
 			return d.locateParcels(ctx)
 		}
-		if err := d.supply(run.Input); err != nil {
+		before := slices.Clone(d.Plan.Tape)
+		if err := d.supply(ctx, run.Input); err != nil {
+			d.Plan.Tape = before // what is too long has no encoding
 			return err
 		}
 	}
@@ -102,22 +119,65 @@ func (d *Discovery) abort(place uint8, data []byte, format string, args ...any) 
 	return &Abort{Chain: d.Plan.Places[place].Chain, Reason: fmt.Sprintf(format, args...), Data: data}
 }
 
+// MaxWork is the gas after which no further run begins.
+func (s Subject) MaxWork() uint64 { return intent.Work(s.gas()) }
+
+func (s Subject) gas() uint64 {
+	if s.Intent != nil {
+		return s.Intent.Gas
+	}
+	return s.Tx.Gas
+}
+
 func (d *Discovery) probe(ctx context.Context, place uint8) (*engine.Probed, error) {
-	if most := d.Intent.Work(); d.Work >= most {
-		return nil, d.abort(place, nil, "finding its calls took more than %d gas, the limit for an intent with %d: make fewer calls between chains, or raise its gas", most, d.Intent.Gas)
+	if d.Work >= d.MaxWork() {
+		advice := "make fewer calls between chains"
+		if d.MaxWork() < intent.Work(intent.MaxGas) {
+			advice += ", or raise its gas"
+		}
+		return nil, d.abort(place, nil, "finding its calls took more than %d gas, the limit for a gas of %d: %s", d.MaxWork(), d.gas(), advice)
 	}
-	call, err := d.Plan.Carrier(d.Intent, int(place))
+	runs, limit, err := d.try(ctx, d.Subject, place)
 	if err != nil {
 		return nil, err
 	}
-	call.From, call.StopAt = d.From, want
-	run, err := d.Probe(ctx, d.Plan.Places[place].Chain, call)
-	if err != nil {
-		return nil, err
+	run := &runs[0]
+	if d.Tx != nil && place == 0 {
+		if !run.Succeeded() || len(runs) == 1 {
+			return nil, d.abort(0, run.ReturnData, "the router does not open its bracket")
+		}
+		d.Runs[0], d.closed = &runs[sequence.BracketUser], &runs[len(runs)-1]
+		return d.Runs[0], nil
 	}
-	d.Runs[place] = &run
-	d.Work += run.GasUsed
-	return &run, nil
+	d.Runs[place] = run
+	// The router would say so only at the end, after many more such runs.
+	spent := run.GasUsed > limit-2*uint64(d.Plan.Gas) && (d.Intent != nil || d.Plan.Gas == intent.MaxGas)
+	if spent && len(run.Input) > 0 && run.Input[0] <= wantReturned {
+		return nil, d.abort(place, [...][]byte{First: overBudget, Second: tooLittleGas}[d.Plan.Router], "")
+	}
+	return run, nil
+}
+
+// try runs the part of a place, as far as it gets. limit is the gas of its first carrier.
+func (d *Discovery) try(ctx context.Context, s Subject, place uint8) (runs []engine.Probed, limit uint64, _ error) {
+	chain := d.Plan.Places[place].Chain
+	d.Plan.Time = cmp.Or(d.Times[chain], d.Plan.Time)
+	plan := d.Plan
+	if s.Tx != nil && len(plan.Places) == 1 { // a bracket needs two, and nobody checks the messages of a probe
+		plan.Places = []Place{plan.Places[0], {}}
+	}
+	calls, err := plan.Part(s, int(place))
+	if err != nil {
+		return nil, 0, err
+	}
+	calls[0].From, calls[len(calls)-1].From = d.From, d.From
+	calls[0].StopAt, calls[0].Then = Want, calls[1:]
+	run, err := d.Probe(ctx, chain, calls[0])
+	runs = append([]engine.Probed{run}, run.Then...)
+	for i := range runs {
+		d.Work += runs[i].GasUsed
+	}
+	return runs, calls[0].Gas, err
 }
 
 const unsteady = "its calls differ from one run to the next: results must not depend on the gas that is left"
@@ -127,31 +187,51 @@ func (d *Discovery) checkEnded(place uint8) error {
 	switch run := d.Runs[place]; {
 	case run.Stopped:
 		return d.abort(place, nil, unsteady)
+	case d.Tx != nil && place == 0:
+		return d.checkClosed()
 	case !run.Succeeded():
 		return d.abort(place, run.ReturnData, "%s", run.Halt)
 	case !d.Plan.Joined(run.Logs):
-		return d.abort(place, nil, "the chain has no router at %s: its owner has to deploy it", intent.Router)
+		return d.abort(place, nil, "the chain has no router at %s: its owner has to deploy it", d.Plan.Router.Address())
 	case len(d.open) > 0:
 		return d.abort(place, nil, unsteady)
 	}
 	return nil
 }
 
+// checkClosed is checkEnded for a bracket. Its transaction may revert, unless it has written to another chain.
+func (d *Discovery) checkClosed() error {
+	switch run := d.Runs[0]; {
+	case len(d.Plan.Tape) == 0:
+		return nil
+	case len(d.open) == 0 && d.closed.Succeeded() && d.Plan.Joined(d.closed.Logs):
+		d.Plan.Places[0].LogIndex = uint32(d.closed.Logs[0].Index)
+		return nil
+	case !run.Succeeded():
+		return d.abort(0, run.ReturnData, "%s", run.Halt)
+	case d.closed.Stopped:
+		return d.abort(0, nil, "the ether that comes home cannot be relayed")
+	case len(d.closed.ReturnData) > 0 && !d.closed.Succeeded():
+		return d.abort(0, d.closed.ReturnData, "")
+	}
+	return d.abort(0, nil, unsteady)
+}
+
 // supply adds to the tape what the router wants.
-func (d *Discovery) supply(wanted []byte) error {
+func (d *Discovery) supply(ctx context.Context, wanted []byte) error {
 	r, here := reader{rest: wanted}, d.active()
 	kind, within, chain := r.number(1), new(big.Int).SetBytes(r.take(32)), new(big.Int).SetBytes(r.take(32))
 	var err error
 	switch {
 	case r.short || kind > wantAbort:
 		// Anybody can have the router call an address: as a token, a signer, or the recipient of a withdrawal.
-		return d.abort(here, nil, "it has the router call %s, which is reserved", want)
+		return d.abort(here, nil, "it has the router call %s, which is reserved", Want)
 	case kind == wantAbort:
 		return d.abort(here, r.rest, "")
 	case kind != wantReverted && within.Cmp(wide(d.context())) != 0:
 		return d.abort(here, nil, "a contract caught a revert around a remote call that had succeeded, which cannot be undone; or %s", unsteady)
 	case kind <= wantRead:
-		err = d.ask(kind == wantRead, chain, r.rest)
+		err = d.ask(ctx, kind == wantRead, chain, r.rest)
 	default:
 		err = d.answer(kind == wantReturned, r.rest)
 	}
@@ -165,11 +245,18 @@ func (d *Discovery) supply(wanted []byte) error {
 	if size > intent.MaxBytes {
 		return d.abort(here, nil, "its calls between chains and their results have %d bytes, expected at most %d", size, intent.MaxBytes)
 	}
+	if size := d.Plan.homeBytes(); d.Tx != nil && size > MaxHomeBytes {
+		return d.abort(here, nil, "the results and callbacks that it gets from other chains have %d bytes, expected at most %d", size, MaxHomeBytes)
+	}
 	return nil
 }
 
-// context is the number of the hop in whose context the active chain must have stopped.
+// context is the number of the hop in whose context the active chain must have stopped. The second router only says whether
+// some of the tape is left.
 func (d *Discovery) context() uint64 {
+	if d.Plan.Router == Second {
+		return 0
+	}
 	for i, h := range slices.Backward(d.Plan.Tape) {
 		if h.Kind <= Return || h.Kind == Unanswered {
 			return uint64(i + 1)
@@ -179,15 +266,11 @@ func (d *Discovery) context() uint64 {
 }
 
 // ask adds a call of the active chain.
-func (d *Discovery) ask(static bool, chain *big.Int, request []byte) error {
+func (d *Discovery) ask(ctx context.Context, static bool, chain *big.Int, request []byte) error {
 	here := d.active()
-	to := slices.IndexFunc(d.Plan.Places, func(p Place) bool { return chain.Cmp(wide(p.Chain)) == 0 })
-	if to < 0 {
-		a := d.abort(here, nil, "it calls chain %s, which is not among the intent's chains %d", chain, d.Intent.Chains)
-		if chain.IsUint64() {
-			a.Needs = chain.Uint64()
-		}
-		return a
+	to, err := d.placeOf(ctx, chain)
+	if err != nil {
+		return err
 	}
 	h, calls := Hop{Kind: Call, To: uint8(to), Request: request}, 1
 	if static {
@@ -212,6 +295,33 @@ func (d *Discovery) ask(static bool, chain *big.Int, request []byte) error {
 	d.open = append(d.open, openHop{len(d.Plan.Tape), here})
 	d.Plan.Tape = append(d.Plan.Tape, h)
 	return nil
+}
+
+// placeOf returns the index of the place on a chain that is called.
+func (d *Discovery) placeOf(ctx context.Context, chain *big.Int) (int, error) {
+	switch i := slices.IndexFunc(d.Plan.Places, func(p Place) bool { return chain.Cmp(wide(p.Chain)) == 0 }); {
+	case i >= 0:
+		return i, nil
+	case d.Intent != nil:
+		a := d.abort(d.active(), nil, "it calls chain %s, which is not among the intent's chains %d", chain, d.Intent.Chains)
+		if chain.IsUint64() {
+			a.Needs = chain.Uint64()
+		}
+		return 0, a
+	case len(d.Plan.Places) == intent.MaxChains:
+		return 0, d.abort(d.active(), nil, "it reaches more than %d chains", intent.MaxChains)
+	}
+	at, err := Place{}, ErrNotOptedIn
+	if chain.IsUint64() {
+		at, err = d.Reach(ctx, chain.Uint64())
+	}
+	if errors.Is(err, ErrNotOptedIn) {
+		return 0, d.abort(d.active(), nil, "it calls chain %s, which %v", chain, err)
+	} else if err != nil {
+		return 0, err
+	}
+	d.Plan.Places, d.Runs = append(d.Plan.Places, at), append(d.Runs, nil)
+	return len(d.Runs) - 1, nil
 }
 
 // answer records the outcome of the innermost open hop.

@@ -91,7 +91,7 @@ func FuzzDecodeRequest(f *testing.F) {
 		f.Add(h.Request)
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		q, err := synccall.DecodeRequest(data)
+		q, err := synccall.First.DecodeRequest(data)
 		if err != nil {
 			require.ErrorIs(t, err, synccall.ErrMalformed)
 			return

@@ -10,8 +10,6 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
-
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
 // tokenBridge is SuperchainTokenBridge, which upstream no longer names.
@@ -26,6 +24,7 @@ var bridgeABI = mustABI(`[
 // sent is a hop with a parcel.
 type sent struct {
 	*Hop
+	*Parcel
 	from    uint8
 	payload common.Hash // hash of its SentMessage log
 }
@@ -41,29 +40,31 @@ func (p *Plan) parcels() (out []sent, _ error) {
 		if h.Kind == Return {
 			continue
 		}
-		q, err := DecodeRequest(h.Request)
+		q, err := p.Router.DecodeRequest(h.Request)
 		if err != nil {
 			return nil, err
 		}
 		if q.Parcel == nil {
 			continue
 		}
-		payload, err := q.sentMessage(p.Places[sources[i]].Chain, p.Places[h.To].Chain)
+		payload, err := q.sentMessage(p.Router, p.Places[sources[i]].Chain, p.Places[h.To].Chain)
 		if err != nil {
 			return nil, fmt.Errorf("encoding the message of hop %d: %w", i, err)
 		}
-		out = append(out, sent{h, sources[i], payload})
+		out = append(out, sent{h, q.Parcel, sources[i], payload})
 	}
 	return out, nil
 }
 
 // sentMessage returns the hash of the log that sends the request's parcel.
-func (q *Request) sentMessage(from, to uint64) (common.Hash, error) {
+func (q *Request) sentMessage(router Router, from, to uint64) (common.Hash, error) {
 	recipient := q.Target
-	if !q.Parcel.Alone {
-		recipient = intent.ProxyOf(from, q.Sender)
+	if router == Second {
+		recipient = router.Address()
+	} else if !q.Parcel.Alone {
+		recipient = router.ProxyOf(from, q.Sender)
 	}
-	bridge, method, args := predeploys.SuperchainETHBridgeAddr, "relayETH", []any{intent.Router, recipient, q.Parcel.Amount}
+	bridge, method, args := predeploys.SuperchainETHBridgeAddr, "relayETH", []any{router.Address(), recipient, q.Parcel.Amount}
 	if token := q.Parcel.Token; token != (common.Address{}) {
 		bridge, method, args = tokenBridge, "relayERC20", append([]any{token}, args...)
 	}
@@ -81,12 +82,16 @@ func (p *Plan) parcelsTo(place int) (out []messages.Access, _ error) {
 	all, err := p.parcels()
 	for _, s := range all {
 		if int(s.To) == place {
-			at := p.Places[s.from]
-			at.LogIndex = s.LogIndex
-			out = append(out, p.message(predeploys.L2toL2CrossDomainMessengerAddr, at, s.payload))
+			out = append(out, p.declare(s))
 		}
 	}
 	return out, err
+}
+
+func (p *Plan) declare(s sent) messages.Access {
+	at := p.Places[s.from]
+	at.LogIndex = s.LogIndex
+	return p.message(predeploys.L2toL2CrossDomainMessengerAddr, at, s.payload)
 }
 
 // locate sets the hop's log index from the logs of its source's carrier, and says whether the message is among them.

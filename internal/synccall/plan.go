@@ -1,12 +1,11 @@
-// Package synccall turns an intent into its carriers: the transactions, one for each chain, that execute it. It has
-// how a leader finds the plan that they share, and how others read it. spec/sync-calls.md is its specification.
+// Package synccall has the leader's transactions that execute an intent, or bracket a transaction which calls other chains:
+// the carriers. It has how a leader finds the plan that they share, and how others read it. spec/sync-calls.md is its specification.
 package synccall
 
 import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math/big"
 	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -16,14 +15,15 @@ import (
 
 // Plan is what all carriers of an execution have in common.
 type Plan struct {
-	Digest common.Hash // of the intent
+	Router Router      // is not encoded
+	Digest common.Hash // of the intent, or the hash of the transaction
 	Time   uint64
 	Gas    uint32
-	Places []Place // in the order of the intent's chains
+	Places []Place // the home chain's first
 	Tape   []Hop
 }
 
-// Place is where a carrier has its first log.
+// Place is where a chain's part has its Joined.
 type Place struct {
 	Chain, Number uint64
 	LogIndex      uint32
@@ -121,37 +121,6 @@ func (p *Plan) Sources() ([]uint8, error) {
 		waiting = append(waiting[:depth], h.To)
 	}
 	return sources, nil
-}
-
-// Request is what a hop asks of its destination.
-type Request struct {
-	Sender, Target common.Address
-	Data           []byte
-	Parcel         *Parcel // nil if it brings none
-}
-
-// Parcel is ether or tokens that a message of the standard bridges brings.
-type Parcel struct {
-	Token  common.Address // zero: ether
-	Amount *big.Int
-	Nonce  common.Hash // of the message
-	// Alone says that the target gets it, and is not called. Otherwise the sender's proxy gets it, and calls.
-	Alone bool
-}
-
-// DecodeRequest reads a hop's request.
-func DecodeRequest(data []byte) (*Request, error) {
-	r := reader{rest: data}
-	mode := r.number(1)
-	q := &Request{Sender: common.BytesToAddress(r.take(20)), Target: common.BytesToAddress(r.take(20))}
-	if mode != 0 {
-		q.Parcel = &Parcel{common.BytesToAddress(r.take(20)), new(big.Int).SetBytes(r.take(32)), common.BytesToHash(r.take(32)), mode != 1}
-	}
-	if r.short {
-		return nil, fmt.Errorf("%w request: it ends too early", ErrMalformed)
-	}
-	q.Data = r.rest
-	return q, nil
 }
 
 // reader reads packed fields. Past the end they are empty.

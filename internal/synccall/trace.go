@@ -2,6 +2,7 @@ package synccall
 
 import (
 	"bytes"
+	"cmp"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -16,11 +17,14 @@ const maxFrames = 2048
 
 func selector(signature string) []byte { return crypto.Keccak256([]byte(signature))[:4] }
 
-var (
-	forward       = selector("SyncProxy.forward")
-	tryCall       = selector("tryCall(uint256,address,bytes)")
-	callWithValue = selector("callWithValue(uint256,address,address,uint256,bytes)")
-)
+var forward = selector("SyncProxy.forward")
+
+// remoteCalls has how many arguments the routers' functions have that call another chain. The last is the calldata.
+var remoteCalls = map[string]int{
+	string(selector("tryCall(uint256,address,bytes)")):                       3,
+	string(selector("tryCall(uint256,address,uint32,bytes)")):                4,
+	string(selector("callWithValue(uint256,address,address,uint256,bytes)")): 5,
+}
 
 // account is an address on a chain.
 type account struct {
@@ -35,6 +39,7 @@ type served struct {
 }
 
 type merger struct {
+	router  Router
 	home    account                    // of the user
 	origins map[common.Address]account // of the proxies that are called
 	served  map[uint64][]*served       // by chain, in order
@@ -44,15 +49,9 @@ type merger struct {
 // Merge makes one call tree for each of an intent's calls from the traces of its carriers, by chain, which may be
 // incomplete. A call to a proxy becomes the call that it stands for, and has its ChainID.
 func Merge(in *intent.Intent, p *Plan, carriers map[uint64]*client.Frame) (out []client.Frame) {
-	m := &merger{home: account{in.Chains[0], in.User}, origins: map[common.Address]account{}, served: map[uint64][]*served{}}
-	for _, h := range p.Tape {
-		if q, err := DecodeRequest(h.Request); err == nil {
-			chain := p.Places[h.To].Chain
-			m.origins[intent.ProxyOf(chain, q.Target)] = account{chain, q.Target}
-		}
-	}
-	for chain, f := range carriers {
-		m.collect(chain, f)
+	m := newMerger(RouterOf(in), p, carriers)
+	if m.home = (account{in.Chains[0], in.User}); m.router == Second {
+		return m.ofAccount(carriers[m.home.chain])
 	}
 	for _, c := range in.Calls {
 		if f, ok := m.remote(m.home, account{c.ChainID, c.To}, c.Data, nil); ok {
@@ -62,9 +61,49 @@ func Merge(in *intent.Intent, p *Plan, carriers map[uint64]*client.Frame) (out [
 	return out
 }
 
+// MergeCall is Merge for a bracket, whose transaction has the home chain's trace. Without that it returns nil.
+func MergeCall(p *Plan, parts map[uint64]*client.Frame) *client.Frame {
+	home := p.Places[0].Chain
+	if parts[home] == nil {
+		return nil
+	}
+	f := newMerger(Second, p, parts).frame(home, parts[home])
+	return &f
+}
+
+func newMerger(router Router, p *Plan, parts map[uint64]*client.Frame) *merger {
+	m := &merger{router: router, origins: map[common.Address]account{}, served: map[uint64][]*served{}}
+	for _, h := range p.Tape {
+		if q, err := router.DecodeRequest(h.Request); err == nil {
+			chain := p.Places[h.To].Chain
+			m.origins[router.ProxyOf(chain, q.Target)] = account{chain, q.Target}
+		}
+	}
+	for chain, f := range parts {
+		m.collect(chain, f)
+	}
+	return m
+}
+
+// ofAccount returns the calls that the user's own account makes below a frame, which may be nil.
+func (m *merger) ofAccount(f *client.Frame) (out []client.Frame) {
+	if f == nil || f.Type == "STATICCALL" { // as of a signature
+		return nil
+	}
+	if f.From == m.home.address && f.Type == "CALL" {
+		call := m.frame(m.home.chain, f)
+		call.ChainID = cmp.Or(call.ChainID, (*hexutil.Uint64)(&m.home.chain))
+		return []client.Frame{call}
+	}
+	for i := range f.Calls {
+		out = append(out, m.ofAccount(&f.Calls[i])...)
+	}
+	return out
+}
+
 func (m *merger) collect(chain uint64, f *client.Frame) {
 	// The router calls a proxy, which delegates to its code, which makes the call.
-	if f.From == intent.Router && bytes.HasPrefix(f.Input, forward) && len(f.Calls) == 1 && len(f.Calls[0].Calls) == 1 {
+	if f.From == m.router.Address() && bytes.HasPrefix(f.Input, forward) && len(f.Calls) == 1 && len(f.Calls[0].Calls) == 1 {
 		m.served[chain] = append(m.served[chain], &served{Frame: &f.Calls[0].Calls[0]})
 	}
 	for i := range f.Calls {
@@ -75,8 +114,8 @@ func (m *merger) collect(chain uint64, f *client.Frame) {
 // remote finds the call that one account has made to another. outer is the frame that has asked for it, nil for the
 // user's own calls, none of which is a repeated read.
 func (m *merger) remote(from, to account, input []byte, outer *client.Frame) (client.Frame, bool) {
-	proxy := intent.ProxyOf(from.chain, from.address)
-	if from == (account{m.home.chain, intent.ProxyOf(m.home.chain, m.home.address)}) {
+	proxy := m.router.ProxyOf(from.chain, from.address)
+	if from == (account{m.home.chain, m.router.ProxyOf(m.home.chain, m.home.address)}) {
 		proxy = from.address
 	}
 	var best *served
@@ -119,7 +158,7 @@ func (m *merger) frame(chain uint64, f *client.Frame) client.Frame {
 		}
 		return out
 	}
-	if f.To != intent.Router {
+	if f.To != m.router.Address() {
 		for i := range f.Calls {
 			out.Calls = append(out.Calls, m.frame(chain, &f.Calls[i]))
 		}
@@ -132,8 +171,8 @@ func (m *merger) destination(f *client.Frame) (to account, input []byte, ok bool
 	if to, ok = m.origins[f.To]; ok {
 		return to, f.Input, true
 	}
-	words := map[string]int{string(tryCall): 3, string(callWithValue): 5}[string(f.Input[:min(4, len(f.Input))])]
-	if f.To != intent.Router || words == 0 {
+	words := remoteCalls[string(f.Input[:min(4, len(f.Input))])]
+	if f.To != m.router.Address() || words == 0 {
 		return to, nil, false
 	}
 	r := reader{rest: f.Input[4:]}

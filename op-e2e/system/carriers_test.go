@@ -51,7 +51,7 @@ func (f *carrierForger) tamper(ctx context.Context, slot sequence.Slot, blocks [
 
 // force needs blocks without logs.
 func (f *forgery) force(ctx context.Context, slot uint64, sessions map[uint64]engine.Session) error {
-	d := &synccall.Discovery{Intent: f.intent, From: f.from.Address, Plan: synccall.Plan{Time: slot}}
+	d := &synccall.Discovery{Subject: synccall.Subject{Intent: f.intent}, From: f.from.Address, Plan: synccall.Plan{Time: slot}}
 	d.Probe = func(ctx context.Context, chain uint64, call engine.Call) (engine.Probed, error) {
 		run, err := engine.Probe(ctx, sessions[chain], call)
 		return run, errors.Join(err, run.Err)

@@ -31,14 +31,19 @@ import (
 	"github.com/holiman/uint256"
 )
 
-// ProbeCall is a transaction that nobody has signed. It has no value.
+// ProbeCall is a transaction that need not be signed. It pays the base fee and its tip.
 type ProbeCall struct {
-	From, To   common.Address
+	From       common.Address
+	To         *common.Address
 	Data       []byte
 	Gas        uint64
 	AccessList types.AccessList
-	StopAt     common.Address // the run ends when To calls this address; zero: nothing ends it
-	Tip        *big.Int       // may be nil
+	AuthList   []types.SetCodeAuthorization
+	Value, Tip *big.Int // may be nil
+	// User has the sender keep its code, and pay the value, as in eth_call. Otherwise it has no code, and needs no ether.
+	User bool
+	// Raw is a signed transaction, in place of all other fields.
+	Raw []byte
 }
 
 // ProbeResult is the outcome of a ProbeCall. Tx is a stand-in that no block can have. After a stop the receipt has only
@@ -50,33 +55,42 @@ type ProbeResult struct {
 	Cost    *big.Int // what the sender would pay, in wei; nil after a stop, or with Err
 }
 
-// Probe runs a call as Include would run it if it were signed, at the base fee and its tip, and undoes it. The
-// sender needs no ether, and has no code during the run.
-func (s *Session) Probe(ctx context.Context, call ProbeCall) (ProbeResult, error) {
+// Probe runs calls as Include would run them if they were signed, and undoes them. It ends at one that cannot be included,
+// or as soon as the first one's recipient calls stopAt, unless that is zero.
+func (s *Session) Probe(ctx context.Context, calls []ProbeCall, stopAt common.Address) (results []ProbeResult, _ error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err := s.usable(); err != nil {
-		return ProbeResult{}, err
+		return nil, err
 	}
 	before, err := s.push()
 	if err != nil {
-		return ProbeResult{}, err
+		return nil, err
 	}
-	tx := s.standIn(call)
-	res, refusal := s.probe(tx, call.StopAt, ctx.Value(tracedKey{}) != nil)
-	if refusal != nil {
-		res = ProbeResult{SessionResult: SessionResult{Err: refusal}}
+	for i, call := range calls {
+		run := probeRun{caller: calls[0].To, stopAt: stopAt, traced: ctx.Value(tracedKey{}) != nil, user: call.User, signed: len(call.Raw) > 0}
+		var res ProbeResult
+		tx, refusal := s.standIn(call)
+		if refusal == nil {
+			res, refusal = s.probe(tx, run, i+1 < len(calls))
+		}
+		if refusal != nil {
+			res = ProbeResult{SessionResult: SessionResult{Err: refusal}}
+		}
+		res.Tx = cmp.Or(tx, types.NewTx(new(types.LegacyTx)))
+		s.env.state.Finalise(true) // also after a revert, which leaves a touched RIPEMD precompile marked for the next transaction
+		if results = append(results, res); refusal != nil || res.Stopped {
+			break
+		}
 	}
-	res.Tx = tx
-	s.env.state.Finalise(true) // a revert leaves a touched RIPEMD precompile marked for the next transaction
 	if s.checkState(); s.broken != nil {
-		return ProbeResult{}, s.broken
+		return nil, s.broken
 	}
-	return res, s.rollback(before.id)
+	return results, s.rollback(before.id)
 }
 
-// probe runs a stand-in and reverts it. The error says why it could not be included.
-func (s *Session) probe(tx *types.Transaction, stopAt common.Address, traced bool) (res ProbeResult, invalid error) {
+// probe runs a stand-in, and reverts it unless it has ended and is to be kept. The error says why it could not be included.
+func (s *Session) probe(tx *types.Transaction, run probeRun, keep bool) (res ProbeResult, invalid error) {
 	env := s.env
 	if err := s.checkLimits(tx); err != nil {
 		return res, err
@@ -92,10 +106,13 @@ func (s *Session) probe(tx *types.Transaction, stopAt common.Address, traced boo
 		return res, err
 	}
 	env.state.SetTxContext(tx.Hash(), env.tcount)
-	var before int
+	var (
+		before int
+		gas    *core.GasPool
+	)
 	apply := func() {
-		before = env.state.Snapshot()
-		res, invalid = s.runProbe(tx, msg, newProbeRun(msg, stopAt, traced))
+		before, gas = env.state.Snapshot(), env.gasPool.Snapshot()
+		res, invalid = s.runProbe(tx, msg, gas, newProbeRun(run))
 	}
 	undo := func() { env.state.RevertToSnapshot(before) }
 	if remote, ok := env.state.Reader().(RemoteReader); ok {
@@ -106,19 +123,32 @@ func (s *Session) probe(tx *types.Transaction, stopAt common.Address, traced boo
 	} else {
 		apply()
 	}
-	undo()
+	if keep && invalid == nil && !res.Stopped {
+		env.gasPool.Set(gas)
+		env.tcount++
+	} else {
+		undo()
+	}
 	return res, invalid
 }
 
 // runProbe has an EVM and a gas pool of its own, so that only the state has to be undone, however the run ends.
-func (s *Session) runProbe(tx *types.Transaction, msg *core.Message, run *probeRun) (res ProbeResult, _ error) {
+func (s *Session) runProbe(tx *types.Transaction, msg *core.Message, gas *core.GasPool, run *probeRun) (res ProbeResult, _ error) {
 	env := s.env
 	config := env.evm.Config
 	config.Tracer = &run.hooks
 	block := core.NewEVMBlockContext(env.header, s.miner.chain, &env.coinbase, s.miner.chainConfig, env.state)
 	evm := vm.NewEVM(block, env.state, s.miner.chainConfig, config)
-	Sponsor(evm, msg)
-	result, err := run.apply(evm, msg, env.gasPool.Snapshot())
+	switch {
+	case run.signed:
+	case run.user:
+		msg.SkipTransactionChecks = true // which also waives the rollup's fees
+		wei, _ := uint256.FromBig(new(big.Int).Mul(new(big.Int).SetUint64(msg.GasLimit), msg.GasPrice))
+		env.state.AddBalance(msg.From, wei, tracing.BalanceChangeUnspecified)
+	default:
+		Sponsor(evm, msg)
+	}
+	result, err := run.apply(evm, msg, gas)
 	if err != nil {
 		return res, err
 	}
@@ -172,7 +202,7 @@ func Sponsor(evm *vm.EVM, msg *core.Message) {
 		db.SetCode(msg.From, nil, tracing.CodeChangeUnspecified)
 	}
 	lacks := costOf(evm, msg, msg.GasLimit)
-	if lacks.Sub(lacks, db.GetBalance(msg.From).ToBig()).Sign() > 0 {
+	if lacks.Add(lacks, msg.Value).Sub(lacks, db.GetBalance(msg.From).ToBig()).Sign() > 0 {
 		wei, _ := uint256.FromBig(lacks) // after an overflow the message is refused
 		db.AddBalance(msg.From, wei, tracing.BalanceChangeUnspecified)
 	}
@@ -190,23 +220,49 @@ func IsProbe(tx *types.Transaction) bool {
 }
 
 // standIn returns a transaction with the size of the signed call, for which types.Sender returns call.From.
-func (s *Session) standIn(call ProbeCall) *types.Transaction {
+func (s *Session) standIn(call ProbeCall) (*types.Transaction, error) {
+	if len(call.Raw) > 0 {
+		tx := new(types.Transaction)
+		if err := tx.UnmarshalBinary(call.Raw); err != nil {
+			return nil, err
+		}
+		if tx.Type() > types.SetCodeTxType || tx.Type() == types.BlobTxType {
+			return nil, types.ErrTxTypeNotSupported
+		}
+		return tx, nil
+	}
 	tip := cmp.Or(call.Tip, common.Big0)
-	tx := types.NewTx(&types.DynamicFeeTx{
+	d := &types.DynamicFeeTx{
 		ChainID:    s.miner.chainConfig.ChainID,
 		Nonce:      s.env.state.GetNonce(call.From),
 		GasTipCap:  tip,
 		GasFeeCap:  new(big.Int).Add(s.env.header.BaseFee, tip),
 		Gas:        call.Gas,
-		To:         &call.To,
+		To:         call.To,
+		Value:      cmp.Or(call.Value, common.Big0),
 		Data:       call.Data,
 		AccessList: call.AccessList,
 		V:          common.Big1,
 		R:          crypto.Keccak256Hash(call.From[:]).Big(), // so that the hash covers the sender
 		S:          standInS,
-	})
+	}
+	if d.GasFeeCap.BitLen() > 128 || d.Value.BitLen() > 256 {
+		return nil, core.ErrInsufficientFunds
+	}
+	var data types.TxData = d
+	if len(call.AuthList) > 0 {
+		if call.To == nil {
+			return nil, core.ErrSetCodeTxCreate
+		}
+		word := uint256.MustFromBig
+		data = &types.SetCodeTx{
+			ChainID: word(d.ChainID), Nonce: d.Nonce, GasTipCap: word(tip), GasFeeCap: word(d.GasFeeCap), Gas: d.Gas, To: *d.To, Value: word(d.Value),
+			Data: d.Data, AccessList: d.AccessList, AuthList: call.AuthList, V: word(d.V), R: word(d.R), S: word(d.S),
+		}
+	}
+	tx := types.NewTx(data)
 	types.Sender(namedSender{s.env.signer, call.From}, tx) // the transaction caches the answer
-	return tx
+	return tx, nil
 }
 
 // namedSender is a signer that knows the sender, and whose answer every other signer accepts.
@@ -220,20 +276,23 @@ func (n namedSender) Equal(types.Signer) bool                           { return
 
 // probeRun watches one run of a probe for the call that stops it.
 type probeRun struct {
-	hooks          tracing.Hooks
-	caller, stopAt common.Address
-	trace          *callTrace     // nil: not traced
-	frames         []*vm.Contract // that have begun to run, by depth
+	caller               *common.Address
+	stopAt               common.Address
+	traced, user, signed bool
+
+	hooks  tracing.Hooks
+	trace  *callTrace     // nil: not traced
+	frames []*vm.Contract // that have begun to run, by depth
 
 	stopped bool
 	input   []byte
 	gasLeft uint64 // in all frames, at the stop
 }
 
-func newProbeRun(msg *core.Message, stopAt common.Address, traced bool) *probeRun {
-	r := &probeRun{caller: *msg.To, stopAt: stopAt}
+func newProbeRun(settings probeRun) *probeRun {
+	r := &settings
 	r.hooks.OnEnter = r.enter
-	if traced {
+	if r.traced {
 		r.trace = &callTrace{maxCalls: maxProbeCalls, maxBytes: maxProbeBytes}
 		r.hooks.OnExit = r.exit
 	}
@@ -254,12 +313,12 @@ func (r *probeRun) enter(depth int, typ byte, from, to common.Address, input []b
 	if r.trace != nil {
 		r.trace.enter(depth, typ, from, to, input, gas, value)
 	}
-	if r.stopAt == (common.Address{}) {
+	if r.stopAt == (common.Address{}) || r.caller == nil {
 		return
 	}
 	switch vm.OpCode(typ) {
 	case vm.CALL, vm.CALLCODE, vm.DELEGATECALL, vm.STATICCALL:
-		if depth > 0 && from == r.caller && to == r.stopAt {
+		if depth > 0 && from == *r.caller && to == r.stopAt {
 			r.stop(depth, input, gas)
 		}
 	}

@@ -28,6 +28,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/intake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/steadyclock"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/throttle"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
@@ -530,7 +531,14 @@ func (sh *shared) Close() error {
 type simulator struct{ core *sequencer.Sequencer }
 
 func (s simulator) Simulate(ctx context.Context, b *sequence.Bundle) (*bundlepool.BundleResult, error) {
-	r, err := s.core.Simulate(ctx, b)
+	return simulated(s.core.Simulate(ctx, b))
+}
+
+func (s simulator) Query(ctx context.Context, q synccall.Query) (*synccall.Answer, error) {
+	return simulated(s.core.Query(ctx, q))
+}
+
+func simulated[T any](r *T, err error) (*T, error) {
 	if errors.Is(err, dryrun.ErrNoSlot) || errors.Is(err, engine.ErrUnavailable) {
 		return nil, fmt.Errorf("%w: %w", rpc.ErrUnavailable, err)
 	}

@@ -1,11 +1,11 @@
 package builder
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/big"
+	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
@@ -42,6 +42,9 @@ type Attempt struct {
 	Room map[sequence.ChainID]*room.Book
 	// Metered counts all that the bundle gives the fee recipients, which takes calls. Otherwise only priority fees count.
 	Metered bool
+	// SyncChains are those that a transaction may call. Enter, if set, first adds such a chain to Blocks and Room, if it can.
+	SyncChains []sequence.ChainID
+	Enter      func(ctx context.Context, chain sequence.ChainID) error
 
 	// Results is set by Run: the results of the steps that it returned.
 	Results [][]engine.TxResult
@@ -52,10 +55,13 @@ type Attempt struct {
 
 	budget    *budget.Budget       // into which the steps have to fit; may be nil
 	subsidize func(*attempt) error // may be nil
+	trial     bool                 // Run takes back a bundle that was executed too
 	used      map[int]uint64       // gas of the last Run, by item
+	vain      map[int]uint64       // of that, what its blocks would not pay for
 	bill      *bill                // of the last Run
 	crowded   bool                 // the last Run had no room
 	overdue   bool                 // or no time
+	absent    bool                 // or lacked a chain that it called
 }
 
 // Kept is a transaction of a bundle that is in an agreed block already, because the bundle was executed
@@ -69,6 +75,8 @@ type Kept struct {
 type attempt struct {
 	*Attempt
 	kept    []Kept
+	points  []point
+	tipped  big.Int       // to the relayer, through the router
 	public  []common.Hash // transactions that the blocks can have without the bundle
 	fees    []fees.Paid   // of the steps
 	rebate  uint64        // for the first transaction, in wei
@@ -91,14 +99,15 @@ func (at *Attempt) Run(ctx context.Context, b *sequence.Bundle, kept []Kept) (*b
 		at.Refunds = refund.Off{}
 	}
 	at.Results, at.Refusal = nil, nil
-	at.used, at.bill, at.crowded, at.overdue = map[int]uint64{}, newBill(b), false, false
+	at.used, at.vain, at.bill = map[int]uint64{}, map[int]uint64{}, newBill(b)
+	at.crowded, at.overdue, at.absent = false, false, false
 	if len(kept) == 0 {
 		if f := a.admit(b); f != nil {
 			return f.outcome(at.Slot, nil), nil, nil
 		}
 	}
 	a.findPublic(ctx, b)
-	points, err := savepoints(ctx, b.Chains(), at.Blocks)
+	err := a.savepoints(ctx, b.Chains()...)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -115,10 +124,13 @@ func (at *Attempt) Run(ctx context.Context, b *sequence.Bundle, kept []Kept) (*b
 		err = a.settle(b)
 	}
 	if err == nil {
-		err = a.finish(ctx, b, points)
+		err = a.finish(ctx, b)
 	}
 	if err == nil {
-		return &bundlepool.Outcome{Kind: bundlepool.Execute, Result: bundlepool.BundleResult{Slot: at.Slot, Items: a.items}}, a.steps, nil
+		if at.trial {
+			err = a.undo(ctx, mark)
+		}
+		return &bundlepool.Outcome{Kind: bundlepool.Execute, Result: bundlepool.BundleResult{Slot: at.Slot, Items: a.items}}, a.steps, err
 	}
 	if errors.Is(err, keys.ErrAway) { // its text names hosts
 		err = blameless(bundlepool.Failure{Item: -1, Reason: "the remote signer of this operator's relayer does not sign"})
@@ -127,12 +139,7 @@ func (at *Attempt) Run(ctx context.Context, b *sequence.Bundle, kept []Kept) (*b
 	if !ok {
 		return nil, nil, err
 	}
-	for _, p := range points {
-		if err := p.block.Session.Rollback(ctx, p.savepoint); err != nil {
-			return nil, nil, &ChainError{p.block.Chain, fmt.Errorf("rolling a bundle back: %w", err)}
-		}
-	}
-	if err := at.Check.Rollback(mark); err != nil {
+	if err := a.undo(ctx, mark); err != nil {
 		return nil, nil, err
 	}
 	if len(kept) > 0 {
@@ -141,13 +148,30 @@ func (at *Attempt) Run(ctx context.Context, b *sequence.Bundle, kept []Kept) (*b
 	return failed.outcome(at.Slot, a.items), nil, nil
 }
 
+// Work returns the gas of the last Run, by item.
+func (at *Attempt) Work() map[int]uint64 { return at.used }
+
+func (a *attempt) undo(ctx context.Context, mark executor.Mark) error {
+	for _, p := range a.points {
+		if err := p.block.Session.Rollback(ctx, p.savepoint); err != nil {
+			return &ChainError{p.block.Chain, fmt.Errorf("rolling a bundle back: %w", err)}
+		}
+	}
+	return a.Check.Rollback(mark)
+}
+
 // admit says why a bundle has to wait, before the engines have any work with it. It sets the rebate.
 func (a *attempt) admit(b *sequence.Bundle) *failure {
 	var err error
 	if a.rebate, err = a.Refunds.Rebate(b.Terms); err != nil {
 		return blameless(bundlepool.Failure{Item: -1, Reason: err.Error()})
 	}
-	if chains := b.Chains(); len(chains) > 1 {
+	return a.atRisk(b.Chains())
+}
+
+// atRisk says why some chains' blocks must not be tied to each other.
+func (a *attempt) atRisk(chains []sequence.ChainID) *failure {
+	if len(chains) > 1 {
 		for _, id := range chains {
 			if why := a.Blocks[id].AtRisk; why != nil {
 				return blameless(bundlepool.Failure{Item: -1, Chain: id, Reason: why.Error()})
@@ -170,7 +194,7 @@ func (a *attempt) settle(b *sequence.Bundle) error {
 }
 
 // finish keeps a bundle that was executed, if its steps fit. Only now is the size of its relays known.
-func (a *attempt) finish(ctx context.Context, b *sequence.Bundle, points []point) error {
+func (a *attempt) finish(ctx context.Context, b *sequence.Bundle) error {
 	hash := b.Hash()
 	for i := range a.steps {
 		a.steps[i].Bundle, a.steps[i].Expiry = hash, b.Expiry
@@ -189,7 +213,10 @@ func (a *attempt) finish(ctx context.Context, b *sequence.Bundle, points []point
 			return err
 		}
 	}
-	for _, p := range points {
+	if a.trial {
+		return nil
+	}
+	for _, p := range a.points {
 		if err := p.block.Session.Release(ctx, p.savepoint); err != nil {
 			return &ChainError{p.block.Chain, fmt.Errorf("releasing a savepoint: %w", err)}
 		}
@@ -209,17 +236,16 @@ type point struct {
 	savepoint engine.Savepoint
 }
 
-func savepoints(ctx context.Context, chains []sequence.ChainID, blocks map[sequence.ChainID]*Block) ([]point, error) {
-	var points []point
+func (a *attempt) savepoints(ctx context.Context, chains ...sequence.ChainID) error {
 	for _, id := range chains {
-		b := blocks[id]
+		b := a.Blocks[id]
 		sp, err := b.Session.Savepoint(ctx)
 		if err != nil {
-			return nil, &ChainError{id, fmt.Errorf("taking a savepoint: %w", err)}
+			return &ChainError{id, fmt.Errorf("taking a savepoint: %w", err)}
 		}
-		points = append(points, point{b, sp})
+		a.points = append(a.points, point{b, sp})
 	}
-	return points, nil
+	return nil
 }
 
 // failure says why a bundle has failed. The slot goes on.
@@ -287,9 +313,12 @@ func (a *attempt) runItems(ctx context.Context, b *sequence.Bundle) (err error) 
 	if in := b.Intent(); in != nil {
 		return a.intent(ctx, in)
 	}
+	if torn(b, a.kept) {
+		return waits(0, tornApart)
+	}
 	for i := 0; i < len(b.Items) && err == nil; i++ {
 		if err = a.item(ctx, i, &b.Items[i]); err == nil {
-			err = a.emitted(b.Terms, i)
+			err = a.emitted(b, i)
 		}
 	}
 	return err
@@ -301,6 +330,9 @@ func (a *attempt) item(ctx context.Context, index int, it *sequence.BundleItem) 
 	if !it.Relay() {
 		if kept > 0 {
 			return nil
+		}
+		if it.Sync {
+			return a.bracket(ctx, index, it)
 		}
 		return a.transaction(ctx, index, it, it.Transaction)
 	}
@@ -342,9 +374,12 @@ func (a *attempt) item(ctx context.Context, index int, it *sequence.BundleItem) 
 }
 
 // emitted checks the logs that are required of an item, which is the last one that has run.
-func (a *attempt) emitted(terms *sequence.Terms, index int) error {
+func (a *attempt) emitted(b *sequence.Bundle, index int) error {
 	ran := &a.items[len(a.items)-1]
-	if err := terms.CheckEmitted(index, ran.Logs); err != nil {
+	if first := slices.IndexFunc(a.items, func(it bundlepool.ItemResult) bool { return it.Item == index }); b.Items[index].Sync && first < len(a.items)-1 {
+		ran = &a.items[first+sequence.BracketUser]
+	}
+	if err := b.Terms.CheckEmitted(index, ran.Logs); err != nil {
 		return &failure{Failure: bundlepool.Failure{Item: index, Chain: ran.Chain, TxHash: ran.TxHash, Reason: err.Error()}}
 	}
 	return nil
@@ -368,101 +403,4 @@ func (a *attempt) add(item bundlepool.ItemResult, slot sequence.Slot) {
 	for _, l := range item.Logs {
 		a.logs = append(a.logs, relay.Log{Chain: item.Chain, Slot: slot, Log: l})
 	}
-}
-
-// transaction runs one transaction of an item and checks the messages it executed.
-func (a *attempt) transaction(ctx context.Context, index int, it *sequence.BundleItem, raw []byte) error {
-	id := it.Chain
-	if err := a.late(index, id, "the bundle did"); err != nil {
-		return err
-	}
-	r, err := a.billed(ctx, index, a.Blocks[id], raw, it.Relay())
-	if err != nil {
-		return &ChainError{id, fmt.Errorf("executing a transaction of a bundle: %w", err)}
-	}
-	a.used[index] += r.GasUsed
-	res := []engine.TxResult{r}
-	fail := func(reason string, retry bool) error {
-		// Its nonce, its fee cap and its cold state are the bundle's own.
-		blameless := retry && (r.Err == nil || a.crowded)
-		return &failure{bundlepool.Failure{Item: index, Chain: id, TxHash: r.Hash, Reason: reason, ReturnData: r.ReturnData, Blameless: blameless}, retry}
-	}
-	if it.Relay() {
-		if f := a.cannotTip(id, r.Err); f != nil {
-			return f
-		}
-	}
-	if r.Err != nil {
-		a.Refusal = r.Err
-		why := fmt.Sprintf("cannot be included: %v", r.Err)
-		if index == leading {
-			why = fmt.Sprintf("transaction %s, which it follows, %s", r.Hash, why)
-		}
-		return fail(why, engine.MayFitLater(r.Err))
-	}
-	item := bundlepool.ItemResult{
-		Item: index, Chain: id, TxHash: r.Hash, BlockNumber: a.Blocks[id].Session.Header().Number,
-		Status: r.Status, GasUsed: r.GasUsed, Logs: r.Logs, ReturnData: r.ReturnData, Trace: r.Trace,
-	}
-	if !r.Succeeded() {
-		item.RevertReason = whyReverted(&r)
-		if !it.MayRevert {
-			a.items = append(a.items, item)
-			return fail("reverted: "+item.RevertReason, false)
-		}
-	}
-	txs, err := Checked(res)
-	if err != nil {
-		return &ChainError{id, err}
-	}
-	if err := a.Check.Apply(id, txs); err != nil {
-		if bad, ok := errors.AsType[*executor.MessageError](err); ok {
-			if a.Metrics != nil {
-				a.Metrics.MessageRefused(PlaceBundle, id, bad.Rule)
-			}
-			a.Refusal = err
-			return fail(err.Error(), errors.Is(err, executor.RuleHistory) || bad.Rule == executor.RuleOverdue || bad.Rule == executor.RuleDoomed)
-		}
-		return fmt.Errorf("checking messages of chain %s: %w", id, err)
-	}
-	if index != leading {
-		a.add(item, a.Slot)
-	}
-	a.steps = append(a.steps, sequence.Step{Chain: id, Relay: it.Relay(), MayRevert: it.MayRevert, Transactions: [][]byte{raw}})
-	a.results = append(a.results, res)
-	return nil
-}
-
-// include runs a transaction, with the rebate if it is the first.
-func (a *attempt) include(ctx context.Context, index int, s engine.Session, raw []byte) (engine.TxResult, error) {
-	if a.OutOfTime != nil {
-		ctx = engine.Hurried(ctx, a.OutOfTime)
-	}
-	if index == 0 && a.rebate > 0 {
-		return s.Refund(ctx, raw, a.rebate, false)
-	}
-	if !a.Obliged {
-		return s.Include(ctx, raw)
-	}
-	res, err := s.Execute(ctx, [][]byte{raw}, false)
-	if err != nil || len(res) != 1 {
-		return engine.TxResult{}, cmp.Or(err, fmt.Errorf("the engine gave %d results for one transaction", len(res)))
-	}
-	return res[0], nil
-}
-
-// Checked returns the included transactions in the form that the executor checks.
-func Checked(results []engine.TxResult) ([]executor.Tx, error) {
-	txs := make([]executor.Tx, 0, len(results))
-	for i := range results {
-		if !results[i].Included() {
-			continue
-		}
-		tx := new(types.Transaction)
-		if err := tx.UnmarshalBinary(results[i].Raw); err != nil {
-			return nil, fmt.Errorf("the engine included transaction %s, which cannot be decoded: %w", results[i].Hash, err)
-		}
-		txs = append(txs, executor.NewTx(tx, results[i].Logs))
-	}
-	return txs, nil
 }

@@ -130,7 +130,7 @@ func (r *run) priceOne(ctx context.Context, l *lot, end time.Time) error {
 		l.priced = true
 		return nil
 	}
-	if err := r.readRoom(ctx, l.Bundle.Chains()...); err != nil {
+	if err := r.readRoom(ctx, r.chains(l.Entry)...); err != nil {
 		return err
 	}
 	if known := r.bills[l.Hash]; known != nil && !known.hasRoom(r.books) {
@@ -140,13 +140,10 @@ func (r *run) priceOne(ctx context.Context, l *lot, end time.Time) error {
 	if _, least := r.declared(l.Entry); !least.hasRoom(r.books) {
 		return nil
 	}
-	points, err := savepoints(ctx, l.Bundle.Chains(), r.blocks)
-	if err != nil {
-		return err
-	}
-	mark, late := r.Check.Mark(), false
+	late := false
 	at := Attempt{
 		Slot: r.Slot, Blocks: r.blocks, Metered: true, Check: r.Check, Relayer: r.Relayer, Refunds: r.Refunds, Leading: r.leading(l.Bundle),
+		SyncChains: r.SyncChains, trial: true,
 		OutOfTime: func() bool {
 			late = r.Clock.Now().After(end)
 			return late
@@ -164,10 +161,5 @@ func (r *run) priceOne(ctx context.Context, l *lot, end time.Time) error {
 		l.wei = new(big.Int)
 		l.failed = outcome
 	}
-	for _, p := range points {
-		if err := p.block.Session.Rollback(ctx, p.savepoint); err != nil {
-			return &ChainError{p.block.Chain, fmt.Errorf("rolling a bundle of an auction back: %w", err)}
-		}
-	}
-	return r.Check.Rollback(mark)
+	return nil
 }

@@ -48,6 +48,14 @@ func newBill(b *sequence.Bundle) *bill {
 	return out
 }
 
+func (b *bill) chains() []sequence.ChainID {
+	out := make([]sequence.ChainID, len(b.parts))
+	for i := range b.parts {
+		out[i] = b.parts[i].chain
+	}
+	return out
+}
+
 // on returns the part of one of the bundle's chains.
 func (b *bill) on(chain sequence.ChainID) *part {
 	return &b.parts[slices.IndexFunc(b.parts, func(p part) bool { return p.chain == chain })]

@@ -121,7 +121,7 @@ type Builder struct {
 	spent     *spending
 	allowance credit.Allowance
 	starved   int                   // see maxStarved
-	bills     map[common.Hash]*bill // of bundles that have run and had no room
+	bills     map[common.Hash]*bill // of bundles that have run, and lacked room or a chain
 }
 
 // Metrics counts what is left out. Its methods must not block.
@@ -169,6 +169,9 @@ func New(cfg Config) *Builder {
 
 // Task is what a builder does in a slot.
 type Task struct {
+	// SyncChains have opted in to synchronous calls, with or without a block in this slot.
+	SyncChains []sequence.ChainID
+
 	Slot   sequence.Slot
 	Blocks []*Block // the open blocks, ascending by chain
 	Check  Checker

@@ -53,8 +53,9 @@ func (bundles) admit(ctx context.Context, v *Review, w sequence.Work) (checks, e
 	if err := v.checkMarks(w, whole); err != nil {
 		return checks{}, err
 	}
-	if w.Steps[0].Intent() != nil {
-		return v.admitIntent(w.Steps)
+	carried, err := v.admitPlans(w.Steps)
+	if err != nil || w.Steps[0].Intent() != nil {
+		return checks{after: carried}, err
 	}
 	if b.Intent() != nil {
 		return checks{}, fmt.Errorf("%w: bundle %s has an intent, which cannot be completed", ErrBundle, w.Steps[0].Bundle)
@@ -62,7 +63,7 @@ func (bundles) admit(ctx context.Context, v *Review, w sequence.Work) (checks, e
 	return checks{
 		before: v.conditions(w.Steps),
 		after: func(results [][]engine.TxResult) error {
-			return cmp.Or(v.checkOutcome(w.Steps, results, whole != nil), checkEmitted(b, w.Steps, results), v.checkOwnRelays(b, kept, w.Steps, results))
+			return cmp.Or(carried(results), v.checkOutcome(w.Steps, results, whole != nil), checkEmitted(b, w.Steps, results), v.checkOwnRelays(b, kept, w.Steps, results))
 		},
 	}, v.checkFollowed(w)
 }
@@ -177,8 +178,8 @@ func (v *Review) checkOutcome(steps []sequence.Step, results [][]engine.TxResult
 				logs = append(logs, relay.Log{Chain: st.Chain, Slot: v.Slot, Log: l})
 			}
 		}
-		if st.Relay {
-			more := i+1 < len(steps) && steps[i+1].Relay && steps[i+1].Chain == st.Chain
+		if st.Relay && !st.Carrier {
+			more := i+1 < len(steps) && steps[i+1].Relay && !steps[i+1].Carrier && steps[i+1].Chain == st.Chain
 			if err := checkRelay(st, results[i], logs, whole && !more); err != nil {
 				return err
 			}
@@ -264,7 +265,7 @@ func (v *Review) checkWhole(ctx context.Context, steps []sequence.Step) (_ *sequ
 
 // completes says whether the items of rest are, in order, all that is not in valid blocks already.
 func completes(b, rest *sequence.Bundle, kept []Kept, version uint64) bool {
-	if len(kept) == 0 || rest.Terms != nil {
+	if len(kept) == 0 || rest.Terms != nil || torn(b, kept) {
 		return false // then it runs whole, before it expires; the terms were met when it ran first
 	}
 	items := rest.Items
@@ -272,7 +273,8 @@ func completes(b, rest *sequence.Bundle, kept []Kept, version uint64) bool {
 	for i := range b.Items {
 		it := &b.Items[i]
 		survives := slices.ContainsFunc(kept, func(k Kept) bool { return k.Item == i })
-		here := len(items) > 0 && items[0].Chain == it.Chain && items[0].MayRevert == it.MayRevert && bytes.Equal(items[0].Transaction, it.Transaction)
+		here := len(items) > 0 && items[0].Chain == it.Chain && items[0].MayRevert == it.MayRevert && items[0].Sync == it.Sync &&
+			bytes.Equal(items[0].Transaction, it.Transaction)
 		switch {
 		case here && (it.Relay() || !survives): // a relay step may have relayed a part
 			last, items = &items[0], items[1:]

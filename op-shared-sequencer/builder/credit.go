@@ -36,16 +36,20 @@ func (r *run) byCredit(pending []*bundlepool.Entry) []*bundlepool.Entry {
 	return slices.SortedStableFunc(slices.Values(pending), func(a, b *bundlepool.Entry) int { return cmp.Compare(rank[a.Hash], rank[b.Hash]) })
 }
 
-// charge has the senders of a bundle that was not executed answer for the gas of the attempt.
+// charge has the senders of a bundle answer for the gas of an attempt that no block pays for.
 func (r *run) charge(e *bundlepool.Entry, at *Attempt, outcome *bundlepool.Outcome) {
-	if r.Credit == nil || outcome.Kind == bundlepool.Execute {
+	unpaid := at.used
+	if outcome.Kind == bundlepool.Execute {
+		unpaid = at.vain
+	}
+	if r.Credit == nil || len(unpaid) == 0 {
 		return
 	}
 	wasted := credit.Work{}
-	for item, gas := range at.used {
+	for item, gas := range unpaid {
 		wasted[e.Payer(max(item, 0))] += gas // the first sender has asked for the leading transaction
 	}
-	if at.crowded && r.allowance.Spares(wasted.Total()) { // a full block is not their fault
+	if (at.crowded || at.absent) && r.allowance.Spares(wasted.Total()) { // a full or missing block is not their fault
 		r.allowance.Spend(wasted.Total())
 		return
 	}

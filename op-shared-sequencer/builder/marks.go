@@ -42,7 +42,7 @@ func (v *Review) checkMarks(w sequence.Work, whole *sequence.Bundle) error {
 	var err error
 	e, known := v.Bundle(w.Steps[0].Bundle) // which spares recovering its senders
 	if !known {
-		e, err = bundlepool.Valid(whole)
+		e, err = bundlepool.Admissible(whole)
 	}
 	if err == nil {
 		err = e.CheckMarks(common.Address{})
@@ -63,12 +63,16 @@ func (v *Review) checkOwnRelays(b *sequence.Bundle, kept []Kept, steps []sequenc
 		*sequence.Step
 		raw  []byte
 		logs []*types.Log
+		span int // the transactions of its bracket, or 1
 	}
 	own, _ := sequence.Own(steps)
 	var rest []ran
-	for i := len(steps) - len(own); i < len(steps); i++ {
-		for j, r := range results[i] {
-			rest = append(rest, ran{&steps[i], steps[i].Transactions[j], r.Logs})
+	results = results[len(steps)-len(own):]
+	for first, together := range sequence.Executions(own) {
+		for i := first; i < first+len(together); i++ {
+			for j, r := range results[i] {
+				rest = append(rest, ran{&own[i], own[i].Transactions[j], r.Logs, len(together)})
+			}
 		}
 	}
 	var logs []relay.Log
@@ -90,13 +94,15 @@ func (v *Review) checkOwnRelays(b *sequence.Bundle, kept []Kept, steps []sequenc
 			}
 		}
 		if !it.Relay() {
-			if !survives && len(rest) > 0 && !rest[0].Relay {
-				next()
+			if !survives && len(rest) > 0 && (!rest[0].Relay || rest[0].Carrier) {
+				for range rest[0].span {
+					next()
+				}
 			}
 			continue
 		}
 		for _, m := range relay.Pending(it.Chain, logs) {
-			if len(rest) == 0 || !rest[0].Relay || rest[0].Chain != it.Chain || !relay.Delivers(rest[0].raw, rest[0].logs, m) {
+			if len(rest) == 0 || !rest[0].Relay || rest[0].Carrier || rest[0].Chain != it.Chain || !relay.Delivers(rest[0].raw, rest[0].logs, m) {
 				return fmt.Errorf("%w: item %d of bundle %s does not relay its next message, of chain %s with nonce %s", ErrBundle, i, steps[0].Bundle, m.Chain, m.Topics[3].Big())
 			}
 			next()

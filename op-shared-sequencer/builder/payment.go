@@ -31,7 +31,7 @@ func (r *run) newLot(e *bundlepool.Entry) *lot {
 		if tx == nil {
 			continue
 		}
-		l.gas += tx.Gas()
+		l.gas += e.Gas(i)
 		if payer == nil {
 			payer = &e.Senders[i]
 		}

@@ -100,10 +100,10 @@ func (r *run) passes(e *bundlepool.Entry) bool {
 	case r.Ending != nil && r.Ending(e.Hash):
 	case r.cost+e.Bundle.Terms.Cost() > sequence.MaxSubblockConditionCost:
 		r.passed.late++
-	case !r.open(e.Bundle):
+	case !r.open(r.chains(e)):
 		r.passed.chains++
 		r.noteOrigins(e)
-	case !r.Budget.Admits(e.Bundle.Chains()):
+	case !r.Budget.Admits(r.chains(e)):
 		r.passed.size++
 	case r.Failsafe() && e.Executes():
 		r.passed.failsafe++
@@ -131,7 +131,7 @@ func (r *run) runBundle(ctx context.Context, e *bundlepool.Entry, until time.Tim
 		r.Log.Warn("Bundle waits: its transactions in earlier blocks cannot be read", "bundle", e.Hash, "slot", r.Slot, "err", err)
 		return nil
 	}
-	if err := r.readRoom(ctx, e.Bundle.Chains()...); err != nil {
+	if err := r.readRoom(ctx, r.chains(e)...); err != nil {
 		return err
 	}
 	if len(kept) == 0 {
@@ -159,6 +159,7 @@ func (r *run) attempt(ctx context.Context, e *bundlepool.Entry, kept []Kept, unt
 		Slot: r.Slot, Blocks: r.blocks, Check: r.Check, Relayer: r.Relayer, Refunds: r.Refunds, Room: r.books, Metered: r.needsMeter(e),
 		OutOfTime: func() bool { return r.Clock.Now().After(now.Add(share)) }, Fair: share >= fairShare, Metrics: r.Metrics,
 		Leading: r.leading(e.Bundle), budget: r.Budget, subsidize: func(a *attempt) error { return r.subsidize(e, a) },
+		SyncChains: r.SyncChains, Enter: r.enter,
 	}
 	outcome, steps, err := at.Run(ctx, e.Bundle, kept)
 	if err != nil {
@@ -173,6 +174,9 @@ func (r *run) attempt(ctx context.Context, e *bundlepool.Entry, kept []Kept, unt
 	case at.crowded:
 		r.bills[e.Hash] = at.bill
 		r.queue.join(e, f.Chain)
+	case at.absent:
+		r.bills[e.Hash] = at.bill
+		r.queue.holdsUp(e)
 	case at.overdue && (len(at.used)+e.Bundle.Terms.Cost() == 0 || !at.Fair && len(r.order.Steps) > 0): // others have had the time
 		f.Blameless = true
 		r.queue.join(e, 0)
@@ -215,10 +219,24 @@ func (r *run) replaced(e *bundlepool.Entry) bool {
 	return ok && r.names[n]
 }
 
-// open says whether all chains of the bundle take transactions in this slot, in blocks with the same L1
-// origin.
-func (r *run) open(b *sequence.Bundle) bool {
-	chains := b.Chains()
+// chains are a bundle's, with those that its transactions have called when it had to wait.
+func (r *run) chains(e *bundlepool.Entry) []sequence.ChainID {
+	if known := r.bills[e.Hash]; known != nil {
+		return known.chains()
+	}
+	return e.Bundle.Chains()
+}
+
+// enter is Attempt.Enter.
+func (r *run) enter(ctx context.Context, chain sequence.ChainID) error {
+	if r.blocks[chain] == nil {
+		return nil
+	}
+	return r.readRoom(ctx, chain)
+}
+
+// open says whether some chains take transactions in this slot, in blocks with the same L1 origin.
+func (r *run) open(chains []sequence.ChainID) bool {
 	for _, id := range chains {
 		if r.blocks[id] == nil || r.blocks[id].L1Origin != r.blocks[chains[0]].L1Origin {
 			return false
@@ -229,7 +247,7 @@ func (r *run) open(b *sequence.Bundle) bool {
 
 // noteOrigins gives a bundle its reason, if it waits for the L1 origins of its chains to meet.
 func (r *run) noteOrigins(e *bundlepool.Entry) {
-	chains := e.Bundle.Chains()
+	chains := r.chains(e)
 	for _, id := range chains[1:] {
 		if first, b := r.blocks[chains[0]], r.blocks[id]; first != nil && b != nil && b.L1Origin != first.L1Origin {
 			why := &bundlepool.Failure{Item: -1, Chain: id, Reason: fmt.Sprintf(

@@ -12,7 +12,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/room"
 )
 
-// The relay steps of bundles share the budgets of relay.Policy with plain relays. What a bundle's priority fees pay for does
+// The relay steps and brackets of bundles share the budgets of relay.Policy with plain relays. What a bundle's priority fees pay for does
 // not count, so strangers who use up the budget do not shut a paying sender out.
 
 // leastRelayGas is less than any relay uses.
@@ -41,11 +41,11 @@ func ceilDiv(a, b *big.Int) *big.Int {
 
 func (r *run) budgetsRelays() bool { return r.Relays.SlotGas > 0 && r.Relays.SenderGas > 0 }
 
-// relaySender returns the account whose budget pays for a bundle's relays, and the first relay step; -1 if there is none.
+// relaySender returns the account whose budget pays for a bundle's relays, and the first item with any; -1 if there is none.
 // An intent's fee pays for its carriers.
 func relaySender(e *bundlepool.Entry) (common.Address, int) {
 	for i := range e.Bundle.Items {
-		if e.Bundle.Items[i].Relay() && e.Bundle.Intent() == nil {
+		if it := &e.Bundle.Items[i]; (it.Relay() || it.Sync) && e.Bundle.Intent() == nil {
 			return e.Payer(i), i
 		}
 	}
@@ -98,7 +98,7 @@ func (r *run) subsidize(e *bundlepool.Entry, a *attempt) error {
 // unpaidRelayGas is what the relays take from the budgets, as far as their cost exceeds the priority fees of the bundle's own
 // transactions. surcharged counts what they have tipped because a block is full.
 func (a *attempt) unpaidRelayGas(surcharged bool) (gas uint64) {
-	cost, tips := new(big.Int), new(big.Int).Neg(new(big.Int).SetUint64(a.rebate))
+	cost, tips := new(big.Int), new(big.Int).Sub(&a.tipped, new(big.Int).SetUint64(a.rebate))
 	for i := len(a.steps) - len(a.items); i < len(a.steps); i++ { // without the leading transaction
 		st, fee := &a.steps[i], a.fees[i]
 		if !st.Relay {

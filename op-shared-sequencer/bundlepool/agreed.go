@@ -122,7 +122,7 @@ func (p *Pool) recordAgreed(b *executedBundle) bool {
 	if r.slot == b.slot {
 		r.recallResults(b.txs)
 	}
-	if err := p.recordExecution(r, &BundleResult{Slot: b.slot, Items: r.assignItems(b.txs)}); err != nil {
+	if err := p.recordExecution(r, &BundleResult{Slot: b.slot, Items: r.assignItems(b.txs, bracketed(b.steps))}); err != nil {
 		p.log.Error("Agreed bundle is not what its hash says", "bundle", b.hash, "slot", b.slot, "err", err)
 		return false
 	}
@@ -162,13 +162,26 @@ func (p *Pool) learn(executed *executedBundle) *record {
 	return &record{entry: e}
 }
 
+// bracketed returns the transaction that each carrier of a bracket is for.
+func bracketed(run []sequence.Step) map[common.Hash]common.Hash {
+	out := map[common.Hash]common.Hash{}
+	for _, steps := range sequence.Executions(run) {
+		for _, st := range steps {
+			if st.Carrier && len(steps) > sequence.BracketUser {
+				out[crypto.Keccak256Hash(st.Transactions[0])] = crypto.Keccak256Hash(steps[sequence.BracketUser].Transactions[0])
+			}
+		}
+	}
+	return out
+}
+
 // assignItems finds the item of each transaction: its own, or the relay step that made
 // it. Items that did not run are still valid in the blocks of an earlier slot: see Replaced.
-func (r *record) assignItems(txs []ItemResult) []ItemResult {
+func (r *record) assignItems(txs []ItemResult, carried map[common.Hash]common.Hash) []ItemResult {
 	next, ran := 0, map[int]bool{}
 	for i := range txs {
 		tx := &txs[i]
-		tx.Item = r.itemOf(tx, next)
+		tx.Item = r.itemOf(&ItemResult{Chain: tx.Chain, TxHash: cmp.Or(carried[tx.TxHash], tx.TxHash)}, next)
 		next = max(next, tx.Item)
 		ran[tx.Item] = true
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/params"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -47,9 +48,9 @@ type Name struct {
 }
 
 // Executes says whether the bundle may execute messages: it relays some, or one of its
-// transactions declares some.
+// transactions declares some or calls another chain.
 func (e *Entry) Executes() bool {
-	return slices.ContainsFunc(e.Transactions, func(tx *types.Transaction) bool {
+	return e.Bundle.Syncs() || slices.ContainsFunc(e.Transactions, func(tx *types.Transaction) bool {
 		return tx == nil || sequence.Executes(tx)
 	})
 }
@@ -89,6 +90,9 @@ func (p *Pool) Check(b *sequence.Bundle) (*Entry, error) {
 	if v := b.Terms.Version(); v > p.protocolVersion() {
 		return nil, invalid(ErrVersion, "required logs and intents need protocol version %d, which this set has not activated", v)
 	}
+	if b.Syncs() && p.protocolVersion() < protocol.V3 {
+		return nil, invalid(ErrVersion, "transactions that call other chains need protocol version %d, which this set has not activated", protocol.V3)
+	}
 	if err := p.checkOptedIn(b); err != nil {
 		return nil, err
 	}
@@ -104,6 +108,14 @@ func Valid(b *sequence.Bundle) (*Entry, error) {
 	if b.Intent() != nil {
 		return nil, invalid(ErrTerms, "an intent cannot be encrypted")
 	}
+	if b.Syncs() {
+		return nil, invalid(ErrTerms, "a transaction that calls other chains cannot be encrypted")
+	}
+	return Admissible(b)
+}
+
+// Admissible is Valid for a bundle that was not encrypted.
+func Admissible(b *sequence.Bundle) (*Entry, error) {
 	p := Pool{chains: map[sequence.ChainID]*rules{}}
 	for _, c := range b.Chains() {
 		p.chains[c] = newRules(c)
@@ -242,6 +254,9 @@ func (e *Entry) checkRebate() error {
 	if !e.followsItem() {
 		return nil
 	}
+	if len(e.Bundle.Items) > 0 && e.Bundle.Items[0].Sync {
+		return invalid(ErrTerms, "the transaction that gets a rebate cannot call other chains")
+	}
 	if e.name == (Name{}) {
 		return invalid(ErrTerms, "a rebate needs a replacement ID with the signature of who pays for it")
 	}
@@ -333,10 +348,13 @@ func (c *itemCheck) item(i int) *itemFault {
 }
 
 func checkRelay(items []sequence.BundleItem, i int) *itemFault {
+	if items[i].Sync {
+		return faulty(ErrRelay, "a relay step cannot call other chains")
+	}
 	if items[i].MayRevert {
 		return faulty(ErrRelay, "a relay step may not revert")
 	}
-	if !slices.ContainsFunc(items[:i], func(before sequence.BundleItem) bool { return before.Chain != items[i].Chain }) {
+	if !slices.ContainsFunc(items[:i], func(before sequence.BundleItem) bool { return before.Chain != items[i].Chain || before.Sync }) {
 		return faulty(ErrRelay, "a relay step needs an item on another chain before it")
 	}
 	return nil

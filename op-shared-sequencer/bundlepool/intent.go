@@ -65,7 +65,7 @@ func (p *Pool) askRouter(in *intent.Intent) (cheap []uint64, never *InvalidError
 	}
 	home := sequence.ChainID(in.Chains[0])
 	nonces, bit := intent.NonceSlot(in.User, in.Nonce)
-	values := p.cfg.Storage(home, intent.Router, []common.Hash{nonces, intent.DepositSlot(in.Payer)})
+	values := p.cfg.Storage(home, in.Verifier(), []common.Hash{nonces, intent.DepositSlot(in.Payer)})
 	if values == nil {
 		return nil, nil
 	}

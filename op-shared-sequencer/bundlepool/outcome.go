@@ -37,12 +37,14 @@ type Outcome struct {
 type BundleResult struct {
 	Slot sequence.Slot
 	// Items are the transactions in the order they ran. A relay step has one for each
-	// message it executed. After a failure they end with the one that failed, if it
+	// message it executed, and a bracketed transaction has its carriers. After a failure they end with the one that failed, if it
 	// got as far as the engine.
 	Items  []ItemResult
 	Failed *Failure
 	// Estimate is set by the simulation of an intent.
 	Estimate *Estimate
+	// Work is set by that of a bundle: the gas of each item, with the search for its calls to other chains.
+	Work map[int]uint64
 }
 
 // ItemResult is the outcome of one transaction of a bundle.
@@ -177,17 +179,17 @@ func checkExecuted(e *Entry, res *BundleResult) error {
 	blocks := map[sequence.ChainID]uint64{}
 	ran := make([]bool, len(e.Transactions))
 	for _, it := range res.Items {
-		if it.Item < 0 || it.Item >= len(e.Transactions) || e.Bundle.Items[it.Item].Chain != it.Chain {
+		if it.Item < 0 || it.Item >= len(e.Transactions) || e.Bundle.Items[it.Item].Chain != it.Chain && !e.Bundle.Items[it.Item].Sync {
 			return fail("no item %d on chain %s", it.Item, it.Chain)
 		}
-		if tx := e.Transactions[it.Item]; tx != nil && tx.Hash() != it.TxHash {
+		if tx := e.Transactions[it.Item]; tx != nil && !e.own(&it) && !e.Bundle.Items[it.Item].Sync {
 			return fail("item %d is transaction %s, not %s", it.Item, tx.Hash(), it.TxHash)
 		}
 		if n, ok := blocks[it.Chain]; ok && n != it.BlockNumber {
 			return fail("in blocks %d and %d of chain %s", n, it.BlockNumber, it.Chain)
 		}
 		blocks[it.Chain] = it.BlockNumber
-		ran[it.Item] = true
+		ran[it.Item] = ran[it.Item] || e.own(&it)
 	}
 	for i, tx := range e.Transactions {
 		if tx != nil && !ran[i] {

@@ -81,7 +81,7 @@ func (r *record) loseBlocks(chain sequence.ChainID, from uint64) bool {
 // keepRelays remembers the relay transactions of an execution that is no longer the last one.
 func (r *record) keepRelays() {
 	for _, it := range r.items {
-		if id := (chainTx{it.Chain, it.TxHash}); r.entry.Transactions[it.Item] == nil && !slices.Contains(r.formerRelays, id) {
+		if id := (chainTx{it.Chain, it.TxHash}); !r.entry.own(&it) && !slices.Contains(r.formerRelays, id) {
 			r.formerRelays = append(r.formerRelays, id)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
 // SenderOf returns the sender of one of the bundle's own transactions; false for any other, such as a relay. An intent's
@@ -37,14 +38,28 @@ func (e *Entry) Declared() credit.Work {
 		return credit.Work{e.Senders[0]: e.Bundle.Intent().Work()}
 	}
 	w := credit.Work{}
-	for i, tx := range e.Transactions {
-		if tx == nil {
-			w[e.Payer(i)] += envelope.RelayGas
-		} else {
-			w[e.Senders[i]] += tx.Gas()
-		}
+	for i := range e.Transactions {
+		w[e.Payer(i)] += e.Gas(i)
 	}
 	return w
+}
+
+// Gas returns what an attempt at an item may use.
+func (e *Entry) Gas(item int) uint64 {
+	switch tx := e.Transactions[item]; {
+	case tx == nil:
+		return envelope.RelayGas
+	case e.Bundle != nil && e.Bundle.Items[item].Sync:
+		return intent.Work(tx.Gas())
+	default:
+		return tx.Gas()
+	}
+}
+
+// own says whether a result is that of its item's transaction, and not of a relay or a carrier.
+func (e *Entry) own(it *ItemResult) bool {
+	tx := e.Transactions[it.Item]
+	return tx != nil && tx.Hash() == it.TxHash
 }
 
 // risk is the order of magnitude of the gas that credit leaves uncovered, if the senders' waiting bundles are all like this one.

@@ -57,7 +57,7 @@ func (c *Contradiction) extend(slot []*sequence.Subblock) bool {
 	c.To = slot[0].Slot
 	for _, sub := range slot {
 		for steps := range sub.Bundles() {
-			if chains := sequence.BundleOf(steps).Chains(); len(chains) > 1 && slices.Contains(chains, c.Chain) {
+			if chains := sequence.ChainsOf(steps); len(chains) > 1 && slices.Contains(chains, c.Chain) {
 				c.Split = append(c.Split, Bundle{Hash: steps[0].Bundle, Slot: sub.Slot, Chains: chains})
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -32,7 +33,9 @@ var ErrNoSlot = errors.New("no slot is open yet")
 type State struct {
 	Slot   sequence.Slot
 	Blocks map[sequence.ChainID]Block
-	agreed []*sequence.Subblock
+	// SyncChains have opted in to synchronous calls.
+	SyncChains []sequence.ChainID
+	agreed     []*sequence.Subblock
 }
 
 // Block is where a chain's block starts.
@@ -57,11 +60,15 @@ type Runner struct {
 
 	mu     sync.Mutex
 	newest *State // nil before the first slot
+	// latest has the newest state with a block of each chain, as not all chains are in every slot.
+	latest *states
 }
+
+type states struct{ of map[sequence.ChainID]*State }
 
 // NewRunner makes a runner. relayer signs relays; without it there are none.
 func NewRunner(e Executor, relayer builder.Relayer, refunds refund.Policy) *Runner {
-	return &Runner{executor: e, relayer: relayer, refunds: refunds, markets: &markets{of: map[sequence.ChainID]market{}}}
+	return &Runner{executor: e, relayer: relayer, refunds: refunds, markets: &markets{of: map[sequence.ChainID]market{}}, latest: &states{map[sequence.ChainID]*State{}}}
 }
 
 // Opened notes where a new slot starts.
@@ -71,7 +78,20 @@ func (r *Runner) Opened(s State) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.newest = &s
+	r.show(&s)
+}
+
+// show needs the lock.
+func (r *Runner) show(s *State) {
+	r.newest = s
+	for id := range s.Blocks {
+		r.latest.of[id] = s
+	}
+}
+
+// opening is the state before the slot's subblocks, when its blocks have all their room.
+func (s *State) opening() *State {
+	return &State{Slot: s.Slot, Blocks: s.Blocks, SyncChains: s.SyncChains}
 }
 
 // Agreed notes that a subblock is agreed on.
@@ -82,7 +102,7 @@ func (r *Runner) Agreed(sub *sequence.Subblock) {
 	if s == nil || s.Slot != sub.Slot || uint64(len(s.agreed)) != sub.Index {
 		return // the next slot tells
 	}
-	r.newest = &State{s.Slot, s.Blocks, append(slices.Clone(s.agreed), sub)}
+	r.show(&State{s.Slot, s.Blocks, s.SyncChains, append(slices.Clone(s.agreed), sub)})
 }
 
 // Delivered notes where the next slot will start, before it is opened.
@@ -90,7 +110,7 @@ func (r *Runner) Delivered(next State) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if len(next.Blocks) > 0 && (r.newest == nil || r.newest.Slot < next.Slot) {
-		r.newest = &next
+		r.show(&next)
 	}
 }
 
@@ -101,13 +121,18 @@ func (r *Runner) Run(ctx context.Context, b *sequence.Bundle) (*bundlepool.Bundl
 	r.mu.Lock()
 	s := r.newest
 	r.mu.Unlock()
-	parents, err := s.parents(b)
+	parents, err := s.parents(b.Chains()...)
 	if err != nil {
 		return nil, err
 	}
 	leading, failed, err := s.leading(ctx, b)
 	if err != nil || failed != nil {
 		return &bundlepool.BundleResult{Slot: s.Slot, Failed: failed}, err
+	}
+	if b.Syncs() {
+		for id, block := range s.Blocks {
+			parents[id] = block.Parent
+		}
 	}
 	t := &trial{Runner: r, bundle: b, parents: parents, leading: leading, quotes: r.markets.quotes(b.Chains())}
 	res, err := t.run(ctx, s, false)
@@ -116,7 +141,7 @@ func (r *Runner) Run(ctx context.Context, b *sequence.Bundle) (*bundlepool.Bundl
 		return res, err
 	}
 	if b.Intent() != nil { // probes always heed throttling, and need no nonces
-		return t.run(ctx, &State{Slot: s.Slot, Blocks: s.Blocks}, false)
+		return t.run(ctx, s.opening(), false)
 	}
 	later, err := t.run(ctx, s, true)
 	if err == nil && later.Failed != nil && later.Failed.Blameless {
@@ -140,18 +165,36 @@ func (t *trial) run(ctx context.Context, s *State, roomy bool) (*bundlepool.Bund
 	blocks := map[sequence.ChainID]*builder.Block{}
 	defer discardAll(blocks)
 	position := map[sequence.ChainID]int{} // how many transactions a block has
-	for id := range t.parents {
+	open := func(ctx context.Context, id sequence.ChainID) error {
 		b := s.Blocks[id]
 		session, err := b.open(ctx, roomy)
 		if err != nil {
-			return nil, fmt.Errorf("opening a session to simulate in: %w", err)
+			return fmt.Errorf("opening a session to simulate in: %w", err)
 		}
-		blocks[id] = &builder.Block{Chain: id, Session: session, AtRisk: b.Chain.Overdue(), FeeRecipient: b.Attributes.SuggestedFeeRecipient, Public: b.Chain.Engine}
-		if position[id], err = s.prepare(ctx, id, session, logs, after(t.leading, t.bundle)); err != nil {
+		blocks[id] = &builder.Block{
+			Chain: id, Session: session, AtRisk: b.Chain.Overdue(), FeeRecipient: b.Attributes.SuggestedFeeRecipient, Public: b.Chain.Engine,
+			Synchronous: slices.Contains(s.SyncChains, id),
+		}
+		position[id], err = s.prepare(ctx, id, session, logs, after(t.leading, t.bundle))
+		return err
+	}
+	for _, id := range t.bundle.Chains() {
+		if err := open(ctx, id); err != nil {
 			return nil, err
 		}
 	}
-	t.at = &builder.Attempt{Slot: s.Slot, Blocks: blocks, Check: executor.Leading{Slot: logs}, Relayer: t.relayer, Refunds: t.refunds, Leading: t.leading}
+	t.at = &builder.Attempt{
+		Slot: s.Slot, Blocks: blocks, Check: executor.Leading{Slot: logs}, Relayer: t.relayer, Refunds: t.refunds, Leading: t.leading, SyncChains: s.SyncChains,
+	}
+	t.at.Enter = func(ctx context.Context, id sequence.ChainID) error {
+		if _, err := s.parents(id); err != nil {
+			return err
+		}
+		maps.Copy(t.quotes, t.markets.quotes([]sequence.ChainID{id}))
+		err := open(ctx, id)
+		setRoom(t.at, t.quotes)
+		return err
+	}
 	setRoom(t.at, t.quotes)
 	if in := t.bundle.Intent(); in != nil {
 		res, err := t.at.Estimate(ctx, in)
@@ -164,6 +207,7 @@ func (t *trial) run(ctx context.Context, s *State, roomy bool) (*bundlepool.Bund
 	if err != nil {
 		return nil, err
 	}
+	out.Result.Work = t.at.Work()
 	if len(steps) > 0 {
 		if _, led := sequence.Own(steps); led {
 			position[steps[0].Chain]++
@@ -177,13 +221,13 @@ func (t *trial) run(ctx context.Context, s *State, roomy bool) (*bundlepool.Bund
 	return &out.Result, nil
 }
 
-// parents are what the bundle's chains build on, or why it cannot run on them.
-func (s *State) parents(b *sequence.Bundle) (map[sequence.ChainID]eth.BlockID, error) {
+// parents are what some chains build on, or why nothing can run on them.
+func (s *State) parents(chains ...sequence.ChainID) (map[sequence.ChainID]eth.BlockID, error) {
 	if s == nil {
 		return nil, ErrNoSlot
 	}
 	parents := map[sequence.ChainID]eth.BlockID{}
-	for _, id := range b.Chains() {
+	for _, id := range chains {
 		at, ok := s.Blocks[id]
 		if !ok {
 			return nil, fmt.Errorf("chain %s has no block in slot %d: %w", id, s.Slot, ErrNoSlot)

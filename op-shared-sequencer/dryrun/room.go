@@ -15,8 +15,11 @@ import (
 
 // setRoom holds an attempt to the minimum tips, and to what an empty block can take.
 func setRoom(at *builder.Attempt, quotes map[sequence.ChainID]*quote) {
-	if len(quotes) < len(at.Blocks) {
-		return
+	for id := range at.Blocks {
+		if quotes[id] == nil {
+			at.Room = nil
+			return
+		}
 	}
 	at.Room = map[sequence.ChainID]*room.Book{}
 	for id, q := range quotes {
@@ -55,6 +58,10 @@ func (s unthrottled) Include(ctx context.Context, tx []byte) (engine.TxResult, e
 		return engine.TxResult{}, cmp.Or(err, engine.ErrUnavailable)
 	}
 	return res[0], nil
+}
+
+func (s unthrottled) Probe(ctx context.Context, call engine.Call) (engine.Probed, error) {
+	return engine.Probe(ctx, s.Session, call)
 }
 
 func (s unthrottled) Refund(ctx context.Context, tx []byte, wei uint64, _ bool) (engine.TxResult, error) {

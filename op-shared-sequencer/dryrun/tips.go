@@ -54,6 +54,11 @@ type sealed struct {
 // Sealed notes that a chain has its block of a slot, and where its next one will start.
 func (r *Runner) Sealed(next Block, slot []*sequence.Subblock, gasUsed uint64) {
 	r.markets.advance(next, sealed{gasUsed, slot})
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if id, at := next.Chain.ID, sequence.Slot(next.Attributes.Timestamp); r.latest.of[id] == nil || r.latest.of[id].Slot < at {
+		r.latest.of[id] = &State{Slot: at, Blocks: map[sequence.ChainID]Block{id: next}}
+	}
 }
 
 func (ms *markets) advance(next Block, after ...sealed) {

@@ -16,13 +16,19 @@ import (
 type (
 	wireCall struct {
 		From       common.Address   `json:"from"`
-		To         common.Address   `json:"to"`
+		To         *common.Address  `json:"to"`
 		Data       hexutil.Bytes    `json:"data"`
 		Gas        hexutil.Uint64   `json:"gas"`
 		AccessList types.AccessList `json:"accessList,omitempty"`
 		StopAt     common.Address   `json:"stopAt"`
 		Tip        *hexutil.Big     `json:"tip,omitempty"`
 		Trace      bool             `json:"trace"`
+
+		Value    *hexutil.Big                 `json:"value,omitempty"`
+		AuthList []types.SetCodeAuthorization `json:"authorizationList,omitempty"`
+		User     bool                         `json:"user,omitempty"`
+		Raw      hexutil.Bytes                `json:"raw,omitempty"`
+		Then     []wireCall                   `json:"then,omitempty"`
 	}
 
 	wireProbed struct {
@@ -30,35 +36,54 @@ type (
 		Stopped bool          `json:"stopped"`
 		Input   hexutil.Bytes `json:"input"`
 		Cost    *hexutil.Big  `json:"cost"`
+		Then    []wireProbed  `json:"then"` // nil from an engine that ignores the second group of wireCall's fields
 	}
 )
+
+func newWireCall(c Call) wireCall {
+	w := wireCall{
+		From: c.From, To: c.Recipient(), Data: c.Data, Gas: hexutil.Uint64(c.Gas), StopAt: c.StopAt, Tip: (*hexutil.Big)(c.Tip),
+		Value: (*hexutil.Big)(c.Value), AuthList: c.AuthList, User: c.User, Raw: c.Raw,
+	}
+	for _, entry := range c.AccessList {
+		if entry.StorageKeys == nil { // op-geth refuses null
+			entry.StorageKeys = []common.Hash{}
+		}
+		w.AccessList = append(w.AccessList, entry)
+	}
+	for _, next := range c.Then {
+		w.Then = append(w.Then, newWireCall(next))
+	}
+	return w
+}
 
 // Probe implements Prober.
 func (s *clientSession) Probe(ctx context.Context, call Call) (Probed, error) {
 	const method = "engine_sessionProbe"
-	args := wireCall{From: call.From, To: call.To, Data: call.Data, Gas: hexutil.Uint64(call.Gas), StopAt: call.StopAt, Tip: (*hexutil.Big)(call.Tip), Trace: IsTraced(ctx)}
-	for _, entry := range call.AccessList {
-		if entry.StorageKeys == nil { // op-geth refuses null
-			entry.StorageKeys = []common.Hash{}
-		}
-		args.AccessList = append(args.AccessList, entry)
-	}
+	args := newWireCall(call)
+	args.Trace = IsTraced(ctx)
 	var wire wireProbed
 	err := s.read(ctx, &wire, method, args)
-	if errorCode(err) == codeMethodNotFound {
+	extended := call.Value != nil || call.Create || call.User || len(call.AuthList)+len(call.Raw)+len(call.Then) > 0
+	if errorCode(err) == codeMethodNotFound || err == nil && extended && wire.Then == nil {
 		return Probed{}, s.wrap(method, ErrCannotProbe)
 	}
 	if err != nil {
 		return Probed{}, err
 	}
-	results, err := toResults([]wireTx{wire.wireTx}, [][]byte{nil})
-	if err != nil {
-		return Probed{}, s.wrap(method, err)
+	var out []Probed
+	for _, w := range append([]wireProbed{wire}, wire.Then...) {
+		results, err := toResults([]wireTx{w.wireTx}, [][]byte{nil})
+		if err != nil {
+			return Probed{}, s.wrap(method, err)
+		}
+		if results[0].Err == nil && !w.Stopped && w.Cost == nil {
+			return Probed{}, s.wrap(method, errors.New("engine gave no cost"))
+		}
+		out = append(out, Probed{TxResult: results[0], Stopped: w.Stopped, Input: w.Input, Cost: w.Cost.ToInt()})
 	}
-	if results[0].Err == nil && !wire.Stopped && wire.Cost == nil {
-		return Probed{}, s.wrap(method, errors.New("engine gave no cost"))
-	}
-	return Probed{TxResult: results[0], Stopped: wire.Stopped, Input: wire.Input, Cost: wire.Cost.ToInt()}, nil
+	out[0].Then = append(out[0].Then, out[1:]...)
+	return out[0], nil
 }
 
 // maxStorageBatch is well below the number of calls that clients take in a batch.

@@ -11,9 +11,9 @@ import (
 )
 
 // ErrCannotProbe says that an engine is too old for Probe.
-var ErrCannotProbe = errors.New("the engine cannot run unsigned calls: upgrade op-geth")
+var ErrCannotProbe = errors.New("the engine cannot try such calls: upgrade op-geth")
 
-// Call is a transaction that nobody has signed. It has no value, and its sender needs no ether.
+// Call is a transaction that nobody has signed. Its sender needs no ether.
 type Call struct {
 	From, To   common.Address
 	Data       []byte
@@ -22,6 +22,24 @@ type Call struct {
 	// StopAt ends the run when To calls this address. Zero: nothing does.
 	StopAt common.Address
 	Tip    *big.Int // may be nil
+
+	Value    *big.Int // may be nil
+	Create   bool     // in place of To
+	AuthList []types.SetCodeAuthorization
+	// User has the sender keep its code, and pay the value, as in eth_call.
+	User bool
+	// Raw is a signed transaction, in place of the fields above.
+	Raw []byte
+	// Then run after it, until one cannot be included. The first call's To and StopAt hold for them all.
+	Then []Call
+}
+
+// Recipient is nil for a creation.
+func (c *Call) Recipient() *common.Address {
+	if c.Create {
+		return nil
+	}
+	return &c.To
 }
 
 // Probed is the outcome of a Call.
@@ -33,6 +51,8 @@ type Probed struct {
 	Input   []byte // of the call to StopAt
 	// Cost is what the sender would pay in wei, L1 data and the operator fee included. It is nil after a stop, or with Err.
 	Cost *big.Int
+	// Then has the outcomes of Call.Then, as far as they have begun.
+	Then []Probed
 }
 
 // Prober is a Session that can Probe.

@@ -2,11 +2,12 @@ package executor
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// Part is one of several transactions, each on another chain, that execute each other's messages.
+// Part is one of several transactions that execute each other's messages. Those of one chain are in their order.
 type Part struct {
 	Chain sequence.ChainID
 	Tx    Tx
@@ -39,11 +40,15 @@ func (s *Slot) merge(parts []Part, blocks []*openBlock) error {
 	for {
 		var waits error
 		moved := false
+		var waiting []*openBlock
 		for i := range parts {
+			if slices.Contains(waiting, blocks[i]) {
+				continue
+			}
 			for p := &parts[i]; next[i] < len(p.Tx.Logs); next[i]++ {
 				err := s.applyLog(p.Chain, blocks[i], &p.Tx, next[i])
 				if errors.Is(err, RuleOrder) {
-					waits = err
+					waits, waiting = err, append(waiting, blocks[i])
 					break
 				}
 				if err != nil {

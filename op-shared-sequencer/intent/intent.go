@@ -44,19 +44,31 @@ type Intent struct {
 	Deadline uint64
 	// Signature is the user's of Digest, by a key or by ERC-1271. PayerSignature is a sponsor's, and else empty.
 	Signature, PayerSignature []byte
+	// Version is 2 for the second router, and zero for the first.
+	Version uint64 `rlp:"optional"`
 }
 
-// Call comes from the user's proxy on its chain.
+// Verifier is the contract that checks the intent, and has its nonces and deposits.
+func (in *Intent) Verifier() common.Address {
+	if in.Version == 0 {
+		return Router
+	}
+	return Entry
+}
+
+// Call comes from the user's proxy on its chain. In version 2 the user's own account makes those of the first chain.
 type Call struct {
 	ChainID uint64
 	To      common.Address
-	Value   *big.Int // wei, from the user's deposit
+	Value   *big.Int // wei, from the user's deposit; in version 2 from its balance
 	Data    []byte
 }
 
 // Check says whether the intent is well formed and within the limits. It does not look at signatures.
 func (in *Intent) Check() error {
 	switch {
+	case in.Version != 0 && in.Version != 2:
+		return fmt.Errorf("its version is %d, expected 2, or none for the first router", in.Version)
 	case len(in.Chains) == 0 || len(in.Chains) > MaxChains:
 		return fmt.Errorf("it has %d chains, expected 1 to %d", len(in.Chains), MaxChains)
 	case len(slices.Compact(slices.Sorted(slices.Values(in.Chains)))) != len(in.Chains):
@@ -93,9 +105,12 @@ func (in *Intent) Reach(chain uint64) {
 	}
 }
 
-// Work is the most gas that an operator spends on finding out what the intent does. It runs each chain's part anew for
+// Work is the gas after which an operator gives up finding out what the intent does. It runs each chain's part anew for
 // every call between chains.
-func (in *Intent) Work() uint64 { return min(20*(min(in.Gas, MaxGas)+100_000), 30_000_000) }
+func (in *Intent) Work() uint64 { return Work(in.Gas) }
+
+// Work is Intent.Work for an intent's gas, or for the gas limit of a transaction that calls other chains.
+func Work(gas uint64) uint64 { return min(20*(min(gas, MaxGas)+100_000), 30_000_000) }
 
 const callType = "Call(uint256 chainId,address to,uint256 value,bytes data)"
 
@@ -114,7 +129,11 @@ func (in *Intent) Digest() common.Hash {
 	for _, c := range in.Calls {
 		calls = append(calls, crypto.Keccak256(callHash, number(c.ChainID), address(c.To), word(c.Value), crypto.Keccak256(c.Data))...)
 	}
-	domain := crypto.Keccak256(domainHash, text("SyncRouter"), text("1"), number(in.Chains[0]), address(Router))
+	name := "SyncRouter"
+	if in.Version != 0 {
+		name = "SyncIntents"
+	}
+	domain := crypto.Keccak256(domainHash, text(name), text("1"), number(in.Chains[0]), address(in.Verifier()))
 	message := crypto.Keccak256(intentHash, address(in.User), crypto.Keccak256(chains), crypto.Keccak256(calls), number(in.Gas),
 		word(in.Fee), address(in.Payer), word(in.Nonce), number(in.Deadline))
 	return crypto.Keccak256Hash([]byte{0x19, 0x01}, domain, message)

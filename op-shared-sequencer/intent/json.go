@@ -27,6 +27,7 @@ type (
 		Deadline       Number                `json:"deadline"`
 		Signature      hexutil.Bytes         `json:"signature,omitempty"`
 		PayerSignature hexutil.Bytes         `json:"payerSignature,omitempty"`
+		Version        Number                `json:"version,omitempty"`
 	}
 	callJSON[Number, Address any] struct {
 		ChainID *Number               `json:"chainId"`
@@ -40,7 +41,7 @@ type (
 func (in Intent) MarshalJSON() ([]byte, error) {
 	v := intentJSON[hexutil.Uint64, common.Address]{
 		User: &in.User, Calls: in.Calls, Gas: hexutil.Uint64(in.Gas), Fee: quantity(in.Fee), Payer: &in.Payer, Nonce: quantity(in.Nonce),
-		Deadline: hexutil.Uint64(in.Deadline), Signature: in.Signature, PayerSignature: in.PayerSignature,
+		Deadline: hexutil.Uint64(in.Deadline), Signature: in.Signature, PayerSignature: in.PayerSignature, Version: hexutil.Uint64(in.Version),
 	}
 	for _, id := range in.Chains {
 		v.Chains = append(v.Chains, hexutil.Uint64(id))
@@ -61,6 +62,9 @@ func (in *Intent) UnmarshalJSON(data []byte) error {
 		User: common.Address(*v.User), Calls: v.Calls, Gas: uint64(v.Gas), Fee: (*big.Int)(quantity((*big.Int)(v.Fee))),
 		Payer: common.Address(*cmp.Or(v.Payer, v.User)), Nonce: (*big.Int)(quantity((*big.Int)(v.Nonce))), Deadline: uint64(v.Deadline),
 		Signature: v.Signature, PayerSignature: v.PayerSignature,
+	}
+	if v.Version != 1 {
+		in.Version = uint64(v.Version)
 	}
 	for _, id := range v.Chains {
 		in.Chains = append(in.Chains, uint64(id))

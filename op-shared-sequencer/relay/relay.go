@@ -246,7 +246,7 @@ func (r *Relayer) Call(chain sequence.ChainID, header engine.Header, nonce uint6
 		return nil, errors.New("the open block has no base fee")
 	}
 	tx, err := r.sign(chain, &types.DynamicFeeTx{
-		ChainID: chain.ID().ToBig(), Nonce: nonce, To: &call.To, Gas: call.Gas, Data: call.Data, AccessList: call.AccessList,
+		ChainID: chain.ID().ToBig(), Nonce: nonce, To: &call.To, Value: call.Value, Gas: call.Gas, Data: call.Data, AccessList: call.AccessList,
 		GasTipCap: r.cfg.Tip, GasFeeCap: new(big.Int).Add(header.BaseFee, r.cfg.Tip),
 	})
 	if err != nil {

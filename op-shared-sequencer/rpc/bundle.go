@@ -90,7 +90,7 @@ func NewBundle(b *sequence.Bundle) Bundle {
 	out := Bundle{BundleHash: b.Hash(), ExpirySlot: hexutil.Uint64(b.Expiry), Intent: b.Intent(), Bid: new(hexutil.Big)}
 	for _, it := range b.Items {
 		chain := hexutil.Uint64(it.Chain)
-		out.Items = append(out.Items, ItemArgs{ChainID: &chain, Tx: it.Transaction, Relay: it.Relay(), MayRevert: it.MayRevert})
+		out.Items = append(out.Items, ItemArgs{ChainID: &chain, Tx: it.Transaction, Relay: it.Relay(), MayRevert: it.MayRevert, Sync: it.Sync})
 	}
 	if t := b.Terms; t != nil {
 		if first := hexutil.Uint64(t.First); first != 0 {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -13,7 +14,6 @@ import (
 // waitingSimulations is how many may wait for each that runs.
 const waitingSimulations = 16
 
-// simulate waits for the allowance and a place, by the senders' credit, and runs the bundle. Waiting and running each get the SimulationTime.
 func (a *API) simulate(ctx context.Context, b *sequence.Bundle) (*bundlepool.BundleResult, error) {
 	e, err := a.pool.Check(b)
 	if err != nil {
@@ -26,6 +26,33 @@ func (a *API) simulate(ctx context.Context, b *sequence.Bundle) (*bundlepool.Bun
 	if in := b.Intent(); in != nil { // nobody signs it, and most need one run or two
 		declared = credit.Work{{}: in.Gas}
 	}
+	return limited(ctx, a, declared, func(ctx context.Context) (*bundlepool.BundleResult, error) { return a.simulator.Simulate(ctx, b) },
+		func(res *bundlepool.BundleResult) credit.Work { return used(e, res) })
+}
+
+// querier is a Simulator that answers queries.
+type querier interface {
+	Query(ctx context.Context, q synccall.Query) (*synccall.Answer, error)
+}
+
+// queryGas is what a query declares. Wallets name no gas, or far more than they need.
+const queryGas = 1_000_000
+
+// Query runs a call that may reach other chains, under the limits of simulations.
+func (a *API) Query(ctx context.Context, q synccall.Query) (*synccall.Answer, error) {
+	s, ok := a.simulator.(querier)
+	if !ok {
+		return nil, toRPC(fmt.Errorf("%w: this node follows no calls to other chains", ErrUnavailable))
+	}
+	if err := a.Admit(ctx, costSimulate); err != nil {
+		return nil, err
+	}
+	return limited(ctx, a, credit.Work{{}: queryGas}, func(ctx context.Context) (*synccall.Answer, error) { return s.Query(ctx, q) },
+		func(res *synccall.Answer) credit.Work { return credit.Work{{}: res.Work} })
+}
+
+// limited waits for the allowance and a place, by the senders' credit, and runs a simulation. Waiting and running each get the SimulationTime.
+func limited[T any](ctx context.Context, a *API, declared credit.Work, run func(context.Context) (*T, error), used func(*T) credit.Work) (*T, error) {
 	uncovered := a.cfg.Credit.Uncovered(credit.Simulations, declared)
 	waiting, cancel := context.WithTimeout(ctx, a.cfg.SimulationTime)
 	defer cancel()
@@ -41,11 +68,11 @@ func (a *API) simulate(ctx context.Context, b *sequence.Bundle) (*bundlepool.Bun
 	ctx, cancel = context.WithTimeout(ctx, a.cfg.SimulationTime)
 	defer cancel()
 	began := a.cfg.Now()
-	res, err := a.simulator.Simulate(ctx, b)
+	res, err := run(ctx)
 	var work credit.Work
 	switch {
 	case err == nil:
-		work = used(e, res)
+		work = used(res)
 	case ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded): // also if the caller has left
 		work = declared
 	}
@@ -69,6 +96,12 @@ func used(e *bundlepool.Entry, res *bundlepool.BundleResult) credit.Work {
 		if it.Item >= 0 && it.Item < len(e.Senders) {
 			w[e.Payer(it.Item)] += it.GasUsed
 			last = it.Item
+		}
+	}
+	if e.Bundle != nil && e.Bundle.Syncs() { // results do not show the search
+		clear(w)
+		for item, gas := range res.Work {
+			w[e.Payer(max(item, 0))] += gas
 		}
 	}
 	if f := res.Failed; f != nil && f.Item > last && f.Item < len(e.Senders) && e.Transactions[f.Item] != nil {

@@ -170,6 +170,8 @@ type BundleItem struct {
 	Transaction []byte // EIP-2718 envelope; empty for a relay step
 	// MayRevert says that the bundle goes on if this transaction reverts. It is then in the block.
 	MayRevert bool `rlp:"optional"`
+	// Sync says that the transaction may call other chains. If it does, the leader brackets it: see Executions.
+	Sync bool `rlp:"optional"`
 }
 
 // Relay says whether the item is a relay step.
@@ -203,7 +205,7 @@ func DecodeBundle(data []byte) (*Bundle, error) {
 	return b, nil
 }
 
-// Chains returns the chains of the bundle, in the order in which they first appear.
+// Chains returns the chains of the bundle, in the order in which they first appear. A Sync item may call others.
 func (b *Bundle) Chains() []ChainID {
 	var out []ChainID
 	seen := map[ChainID]bool{}
@@ -223,16 +225,19 @@ func BundleOf(steps []Step) *Bundle {
 	b := &Bundle{Expiry: steps[0].Expiry, Terms: steps[0].Terms}
 	steps, _ = Own(steps)
 	for i, st := range steps {
+		if st.Carrier {
+			continue
+		}
 		if st.Relay {
 			// One relay step has a transaction for each message. There are never two in a row on
 			// one chain: the second would have nothing to relay.
-			if i == 0 || !steps[i-1].Relay || steps[i-1].Chain != st.Chain {
+			if i == 0 || !steps[i-1].Relay || steps[i-1].Carrier || steps[i-1].Chain != st.Chain {
 				b.Items = append(b.Items, BundleItem{Chain: st.Chain})
 			}
 			continue
 		}
 		for _, tx := range st.Transactions {
-			b.Items = append(b.Items, BundleItem{Chain: st.Chain, Transaction: tx, MayRevert: st.MayRevert})
+			b.Items = append(b.Items, BundleItem{Chain: st.Chain, Transaction: tx, MayRevert: st.MayRevert, Sync: st.Sync})
 		}
 	}
 	return b

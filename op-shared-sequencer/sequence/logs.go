@@ -31,6 +31,9 @@ func (t *Terms) Version() uint64 {
 	if t == nil || t.Logs == nil && t.Intent == nil {
 		return protocol.V1
 	}
+	if t.Intent != nil && t.Intent.Version != 0 {
+		return protocol.V3
+	}
 	return protocol.V2
 }
 

@@ -98,6 +98,9 @@ type Step struct {
 	Terms *Terms `rlp:"nil,optional"`
 	// Kind is stated from protocol version 2 on. Works has the kind in every version.
 	Kind StepKind `rlp:"optional"`
+	// Sync is the bundle item's. Carrier says that a relay step belongs to such an item's bracket, and to no item of its own.
+	Sync    bool `rlp:"optional"`
+	Carrier bool `rlp:"optional"`
 }
 
 // Rebate is what the sender of the step's first transaction gets back at most, in wei: see Terms.
@@ -187,7 +190,7 @@ func (s *Subblock) Check() error {
 		if err := st.checkKind(); err != nil {
 			return fail("step %d: %v", i, err)
 		}
-		if st.Bundle == (common.Hash{}) && (st.Relay || st.Expiry != 0 || st.MayRevert || st.Terms != nil) {
+		if st.Bundle == (common.Hash{}) && (st.Relay || st.Expiry != 0 || st.MayRevert || st.Terms != nil || st.Sync || st.Carrier) {
 			return fail("step %d belongs to no bundle, and has fields that only a bundle's steps have", i)
 		}
 	}
@@ -214,6 +217,9 @@ func (s *Subblock) checkBundles() error {
 			if err := BundleOf(run).CheckIntent(); err != nil {
 				return fmt.Errorf("bundle %s: %w", run[0].Bundle, err)
 			}
+		}
+		if err := checkBrackets(run, s.Protocol()); err != nil {
+			return fmt.Errorf("bundle %s: %w", run[0].Bundle, err)
 		}
 		if v := run[0].Terms.Version(); v > s.Protocol() {
 			return fmt.Errorf("the terms of bundle %s need protocol version %d", run[0].Bundle, v)

@@ -17,6 +17,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
@@ -248,6 +249,11 @@ func (s *Sequencer) Reconcile(ctx context.Context) {
 // Simulate runs a bundle on the newest agreed state, and leaves no trace of it.
 func (s *Sequencer) Simulate(ctx context.Context, b *sequence.Bundle) (*bundlepool.BundleResult, error) {
 	return s.slots.DryRuns.Run(ctx, b)
+}
+
+// Query is Simulate for a call that may reach other chains.
+func (s *Sequencer) Query(ctx context.Context, q synccall.Query) (*synccall.Answer, error) {
+	return s.slots.DryRuns.Query(ctx, q)
 }
 
 // Tips returns what bundles should tip on some chains.

@@ -167,7 +167,7 @@ func (sl *Slot) reindex(c *Candidate) error {
 	}
 	for w := range sequence.Works(c.Subblock.Steps) {
 		if err == nil {
-			err = sl.checkMessages(w.Steps, txs[w.First:])
+			err = builder.CheckMessages(sl.logs, w.Steps, txs[w.First:])
 		}
 	}
 	return err

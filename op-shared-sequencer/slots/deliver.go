@@ -148,7 +148,7 @@ func (d *delivery) index(ctx context.Context, sl *Slot) {
 // showDelivered notes that the engines have the slot's blocks: what comes next starts from them. The next slot
 // is opened up to a second later.
 func (d *delivery) showDelivered(sl *Slot) {
-	next := dryrun.State{Blocks: map[sequence.ChainID]dryrun.Block{}}
+	next := dryrun.State{Blocks: map[sequence.ChainID]dryrun.Block{}, SyncChains: sl.rules.SyncChains}
 	for _, b := range sl.blocks {
 		if !b.delivered.Load() || b.attrs == nil {
 			continue

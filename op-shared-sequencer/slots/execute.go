@@ -30,7 +30,7 @@ func (sl *Slot) execute(ctx context.Context, sub *sequence.Subblock) ([][]engine
 		return nil, err
 	}
 	for w := range sequence.Works(sub.Steps) {
-		if err := sl.checkMessages(w.Steps, txs[w.First:]); err != nil {
+		if err := builder.CheckMessages(sl.logs, w.Steps, txs[w.First:]); err != nil {
 			return nil, err
 		}
 		if w.Kind == sequence.BundleStep {
@@ -38,23 +38,6 @@ func (sl *Slot) execute(ctx context.Context, sub *sequence.Subblock) ([][]engine
 		}
 	}
 	return results, review.After(results)
-}
-
-// checkMessages checks those of one piece of work. Only an intent's carriers may execute messages of later steps.
-func (sl *Slot) checkMessages(steps []sequence.Step, txs [][]executor.Tx) error {
-	if steps[0].Intent() != nil {
-		parts := make([]executor.Part, len(steps))
-		for i, st := range steps {
-			parts[i] = executor.Part{Chain: st.Chain, Tx: txs[i][0]}
-		}
-		return sl.logs.ApplyTogether(parts)
-	}
-	for i, st := range steps {
-		if err := sl.logs.Apply(st.Chain, txs[i]); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // review begins to check steps by the rules of their kinds. contents returns what the blocks have before them.

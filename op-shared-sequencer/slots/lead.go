@@ -150,7 +150,7 @@ func (l *leading) order(ctx context.Context, c *Candidate) error {
 	check, external := executor.Leading{Slot: sl.logs}, sl.logs.External()
 	order, err := sl.env.Builder.Build(ctx, builder.Task{
 		Slot: sl.Time, Blocks: blocks, Check: check, Times: sl.times(sub.Index), Skip: append(sl.env.Doubts.Skip(), check.Waiting()...), Surviving: sl.survivingItems,
-		Ahead: append(ahead, front.bundles...), Ending: l.mayEnd, Cost: front.cost, Contents: l.contents(c),
+		Ahead: append(ahead, front.bundles...), Ending: l.mayEnd, Cost: front.cost, Contents: l.contents(c), SyncChains: sl.rules.SyncChains,
 		Budget: sl.env.Pacer.Budget(sub, len(blocks), c.earlier()), Version: sl.rules.Version, Ordering: sl.rules.Ordering, Earlier: sl.steps(l.Before, sub),
 	})
 	if err != nil {

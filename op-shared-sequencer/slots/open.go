@@ -45,7 +45,7 @@ func (sl *Slot) openSessions(ctx context.Context) error {
 			return fmt.Errorf("checking the forced transactions of chain %s: %w", b.ID, err)
 		}
 	}
-	opened := dryrun.State{Slot: sl.Time, Blocks: map[sequence.ChainID]dryrun.Block{}}
+	opened := dryrun.State{Slot: sl.Time, Blocks: map[sequence.ChainID]dryrun.Block{}, SyncChains: sl.rules.SyncChains}
 	for _, b := range sl.blocks { // the engines are where the slot begins
 		opened.Blocks[b.ID] = dryrun.Block{Chain: b.Chain, Parent: b.opening.Parent(), Attributes: b.attrs, Share: sl.env.Builder.ShareUnder(sl.rules.Ordering)}
 	}

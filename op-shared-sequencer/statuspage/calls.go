@@ -104,7 +104,7 @@ func callTree(carrier []byte) ([]call, error) {
 			open = open[:len(open)-1]
 			continue
 		}
-		q, err := synccall.DecodeRequest(hop.Request)
+		q, err := synccall.First.DecodeRequest(hop.Request)
 		if err != nil {
 			return nil, err
 		}

@@ -21,6 +21,7 @@ import (
 	"math/big"
 	"testing"
 
+	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/eth/ethconfig"
@@ -33,11 +34,11 @@ func include(t testing.TB, s *miner.Session, tx *types.Transaction) error {
 	t.Helper()
 	from, err := types.Sender(types.LatestSignerForChainID(tx.ChainId()), tx)
 	require.NoError(t, err)
-	probed, err := s.Probe(context.Background(), miner.ProbeCall{From: from, To: *tx.To(), Data: tx.Data(), Gas: tx.Gas()})
+	probed, err := s.Probe(context.Background(), []miner.ProbeCall{{From: from, To: tx.To(), Data: tx.Data(), Gas: tx.Gas()}}, common.Address{})
 	require.NoError(t, err)
 	res, err := s.Include(context.Background(), tx)
 	require.NoError(t, err)
-	require.Equal(t, errors.Unwrap(res.Err), errors.Unwrap(probed.Err))
+	require.Equal(t, errors.Unwrap(res.Err), errors.Unwrap(probed[0].Err))
 	require.Equal(t, res.Err == nil, res.Receipt != nil)
 	return res.Err
 }

@@ -24,27 +24,43 @@ import (
 	"github.com/ethereum/go-ethereum/miner"
 )
 
-// SessionProbeArgs is an unsigned call (miner.ProbeCall).
-type SessionProbeArgs struct {
-	From       common.Address   `json:"from"`
-	To         common.Address   `json:"to"`
-	Data       hexutil.Bytes    `json:"data"`
-	Gas        hexutil.Uint64   `json:"gas"`
-	AccessList types.AccessList `json:"accessList"`
-	StopAt     common.Address   `json:"stopAt"`
-	Tip        *hexutil.Big     `json:"tip"`
-	Trace      bool             `json:"trace"` // the result has the calls
+// SessionProbeCall is a miner.ProbeCall.
+type SessionProbeCall struct {
+	From       common.Address               `json:"from"`
+	To         *common.Address              `json:"to"`
+	Data       hexutil.Bytes                `json:"data"`
+	Gas        hexutil.Uint64               `json:"gas"`
+	AccessList types.AccessList             `json:"accessList"`
+	AuthList   []types.SetCodeAuthorization `json:"authorizationList"`
+	Value      *hexutil.Big                 `json:"value"`
+	Tip        *hexutil.Big                 `json:"tip"`
+	User       bool                         `json:"user"`
+	Raw        hexutil.Bytes                `json:"raw"`
 }
 
-// SessionProbed answers sessionProbe (miner.ProbeResult). Its txHash is zero.
-type SessionProbed struct {
+// SessionProbeArgs is a call, with those that follow it.
+type SessionProbeArgs struct {
+	SessionProbeCall
+	Then   []SessionProbeCall `json:"then"`
+	StopAt common.Address     `json:"stopAt"`
+	Trace  bool               `json:"trace"` // the results have the calls
+}
+
+// SessionProbeResult is a miner.ProbeResult. Its txHash is zero.
+type SessionProbeResult struct {
 	SessionTx
 	Stopped bool          `json:"stopped,omitempty"`
 	Input   hexutil.Bytes `json:"input,omitempty"`
 	Cost    *hexutil.Big  `json:"cost,omitempty"` // wei
 }
 
-// SessionProbe runs an unsigned call as the block's next transaction, and undoes it: see miner.Session.Probe.
+// SessionProbed answers sessionProbe. Then is never null, by which a caller knows that it was understood.
+type SessionProbed struct {
+	SessionProbeResult
+	Then []SessionProbeResult `json:"then"`
+}
+
+// SessionProbe runs calls as the block's next transactions, and undoes them: see miner.Session.Probe.
 func (api *SessionAPI) SessionProbe(ctx context.Context, id SessionID, args SessionProbeArgs) (*SessionProbed, error) {
 	s, err := api.get(id)
 	if err != nil {
@@ -53,13 +69,22 @@ func (api *SessionAPI) SessionProbe(ctx context.Context, id SessionID, args Sess
 	if args.Trace {
 		ctx = miner.Traced(ctx)
 	}
-	res, err := s.Probe(ctx, miner.ProbeCall{
-		From: args.From, To: args.To, Data: args.Data, Gas: uint64(args.Gas), AccessList: args.AccessList, StopAt: args.StopAt, Tip: args.Tip.ToInt(),
-	})
+	var calls []miner.ProbeCall
+	for _, c := range append([]SessionProbeCall{args.SessionProbeCall}, args.Then...) {
+		calls = append(calls, miner.ProbeCall{
+			From: c.From, To: c.To, Data: c.Data, Gas: uint64(c.Gas), AccessList: c.AccessList, AuthList: c.AuthList, Value: c.Value.ToInt(), Tip: c.Tip.ToInt(),
+			User: c.User, Raw: c.Raw,
+		})
+	}
+	results, err := s.Probe(ctx, calls, args.StopAt)
 	if err != nil {
 		return nil, coded(err)
 	}
-	tx := toSessionTxs([]miner.SessionResult{res.SessionResult})[0]
-	tx.TxHash = common.Hash{}
-	return &SessionProbed{SessionTx: tx, Stopped: res.Stopped, Input: res.Input, Cost: (*hexutil.Big)(res.Cost)}, nil
+	out := make([]SessionProbeResult, len(results))
+	for i, res := range results {
+		tx := toSessionTxs([]miner.SessionResult{res.SessionResult})[0]
+		tx.TxHash = common.Hash{}
+		out[i] = SessionProbeResult{SessionTx: tx, Stopped: res.Stopped, Input: res.Input, Cost: (*hexutil.Big)(res.Cost)}
+	}
+	return &SessionProbed{out[0], out[1:]}, nil
 }
