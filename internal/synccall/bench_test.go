@@ -23,6 +23,11 @@ func byCalls(_ *world, times, nonce uint64) []*sequence.Bundle {
 	return []*sequence.Bundle{sequence.IntentBundle(signed(in))}
 }
 
+func byTransaction(w *world, times, _ uint64) []*sequence.Bundle {
+	tx := &types.DynamicFeeTx{To: &a.Address, Gas: 1_000_000, Data: toActor("addThere", intent.ProxyOfV2(chainB, b.Address), wide(times))}
+	return []*sequence.Bundle{bundleOf(sequence.BundleItem{Chain: sequence.ChainID(chainA), Transaction: w.sign(user, chainA, tx), Sync: true})}
+}
+
 // byMessages needs a bundle for every eight answers, as one may have 16 relays.
 func byMessages(w *world, times, _ uint64) (out []*sequence.Bundle) {
 	for done := uint64(0); done < times; done += 8 {
@@ -50,10 +55,10 @@ func (w *world) gas(bundles []*sequence.Bundle) (gas uint64) {
 	return gas
 }
 
-// steady is a world in which the proxies exist, and the nonce's word and the counters are not zero.
+// steady is a world in which the proxies exist, and the nonce's word, the counters and a bracket's slots are not zero.
 func steady(t testing.TB, by exchange) *world {
 	w := newWorld(t)
-	w.gas(by(w, 1, 0))
+	w.gas(by(w, 16, 0))
 	return w
 }
 
@@ -65,8 +70,8 @@ func (w *world) proxyGas() uint64 {
 
 func BenchmarkExchange(bench *testing.B) {
 	for _, times := range []uint64{1, 4, 16} {
-		for i, by := range []exchange{byCalls, byMessages} {
-			bench.Run(fmt.Sprintf("%s=%d", []string{"calls", "messages"}[i], times), func(bench *testing.B) {
+		for i, by := range []exchange{byTransaction, byCalls, byMessages} {
+			bench.Run(fmt.Sprintf("%s=%d", []string{"transaction", "intent", "messages"}[i], times), func(bench *testing.B) {
 				w := steady(bench, by)
 				bundles := by(w, times, 1)
 				var gas uint64

@@ -1,6 +1,7 @@
 package synccall
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"math/big"
@@ -122,7 +123,7 @@ func (p *Plan) Carrier(in *intent.Intent, place int) (engine.Call, error) {
 	}
 	gas := 3*uint64(p.Gas)*64/63 + hopGas*uint64(len(p.Tape))
 	if place == 0 {
-		gas += signatureGas
+		gas += [...]uint64{First: 1, Second: 3}[p.Router] * signatureGas // the second has to leave two thirds of that too
 	}
 	return p.call(data, append(executed, p.others(encoded, place)...), gas)
 }
@@ -181,6 +182,23 @@ func PlanOf(data []byte) (*Plan, error) {
 func (p *Plan) Joined(logs []*types.Log) bool {
 	return len(logs) > 0 && logs[0].Address == p.Router.Address() &&
 		slices.Equal(logs[0].Topics, []common.Hash{joinedEvent, p.Digest, crypto.Keccak256Hash(p.Encode())})
+}
+
+var executedEvent = crypto.Keccak256Hash([]byte("Executed(bytes32,address,address,uint256,uint256)"))
+
+// Executed returns the digest of the intent that a transaction has executed on its home chain, if there is one. Joined alone
+// would not tell: only the first router's start checks the ID in it.
+func Executed(r *engine.TxResult) (digest common.Hash, ok bool) {
+	if len(r.Logs) == 0 || len(r.Logs[0].Topics) < 2 || r.Logs[0].Topics[0] != joinedEvent {
+		return digest, false
+	}
+	digest = r.Logs[0].Topics[1]
+	if tx := new(types.Transaction); r.Logs[0].Address == intent.Router {
+		return digest, tx.UnmarshalBinary(r.Raw) == nil && bytes.HasPrefix(tx.Data(), routerABI.Methods["start"].ID)
+	}
+	return digest, slices.ContainsFunc(r.Logs, func(l *types.Log) bool {
+		return l.Address == intent.Entry && len(l.Topics) > 1 && l.Topics[0] == executedEvent && l.Topics[1] == digest
+	})
 }
 
 // Results reads what the first carrier has returned: the results of the intent's calls.

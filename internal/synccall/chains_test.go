@@ -94,6 +94,8 @@ func contract(name string) func() *artifact {
 
 var routerContract, actorContract, tokenContract = contract("SyncRouter"), contract("SyncActor"), contract("InteropTestToken")
 
+var secondRouter = contract("SyncRouterV2")
+
 func toRouter(method string, args ...any) []byte {
 	return must(routerContract().ABI.Pack(method, args...))
 }
@@ -162,6 +164,7 @@ func startChain(id uint64) *chain {
 	}
 	if id != routerless {
 		send(predeploys.DeterministicDeploymentProxyAddr, 0, slices.Concat(make([]byte, 32), routerContract().Bytecode.Object))
+		send(predeploys.DeterministicDeploymentProxyAddr, 0, slices.Concat(make([]byte, 32), secondRouter().Bytecode.Object))
 	}
 	anActor := types.Account{Code: actorContract().DeployedBytecode.Object, Balance: wide(funds)}
 	for _, x := range actors {
@@ -170,6 +173,7 @@ func startChain(id uint64) *chain {
 			send(token, 0, toToken("mint", x.Address, wide(funds)))
 		} else {
 			send(intent.Router, 0, toRouter("makeProxy", wide(x.chain), x.Address))
+			send(intent.RouterV2, 0, toRouter("makeProxy", wide(x.chain), x.Address))
 		}
 	}
 	switch id {

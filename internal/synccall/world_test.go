@@ -94,7 +94,7 @@ func (w *world) results() (out []any) {
 }
 
 func (w *world) attempt() *builder.Attempt {
-	return &builder.Attempt{Slot: slot, Blocks: w.blocks, Check: w.check, Relayer: w.relayer}
+	return &builder.Attempt{Slot: slot, Blocks: w.blocks, Check: w.check, Relayer: w.relayer, SyncChains: slices.Sorted(maps.Keys(w.blocks))}
 }
 
 // lead runs an intent as a leader does, and returns what its calls have returned. A follower must get the same blocks from
@@ -125,14 +125,14 @@ func (w *world) returned(st sequence.Step) []byte {
 
 // follow checks steps as package slots does.
 func (w *world) follow(steps []sequence.Step) error {
-	sub := &sequence.Subblock{Version: protocol.V2, Slot: slot, Index: 1, Steps: steps}
+	sub := &sequence.Subblock{Version: protocol.V3, Slot: slot, Index: 1, Steps: steps}
 	for _, id := range slices.Sorted(maps.Keys(w.blocks)) {
 		sub.Results = append(sub.Results, sequence.Result{Chain: id})
 	}
 	if err := sub.Check(); err != nil {
 		return err
 	}
-	review := &builder.Review{Slot: slot, Steps: steps, Blocks: w.blocks, Refunds: refund.Off{}, Bundle: func(common.Hash) (*bundlepool.Entry, bool) { return nil, false }}
+	review := &builder.Review{Version: protocol.V3, Slot: slot, Steps: steps, Blocks: w.blocks, Refunds: refund.Off{}, Bundle: func(common.Hash) (*bundlepool.Entry, bool) { return nil, false }}
 	if err := review.Admit(w.ctx); err != nil {
 		return err
 	}
@@ -145,16 +145,11 @@ func (w *world) follow(steps []sequence.Step) error {
 		results = append(results, res)
 	}
 	for work := range sequence.Works(steps) {
-		var parts []executor.Part
-		for i, st := range work.Steps {
-			txs := must(builder.Checked(results[work.First+i]))
-			if work.Steps[0].Intent() != nil {
-				parts = append(parts, executor.Part{Chain: st.Chain, Tx: txs[0]})
-			} else if err := w.check.Apply(st.Chain, txs); err != nil {
-				return err
-			}
+		var txs [][]executor.Tx
+		for i := range work.Steps {
+			txs = append(txs, must(builder.Checked(results[work.First+i])))
 		}
-		if err := w.check.ApplyTogether(parts); err != nil {
+		if err := builder.CheckMessages(w.check, work.Steps, txs); err != nil {
 			return err
 		}
 	}

@@ -32,6 +32,7 @@ var callsABI = sync.OnceValue(func() abi.ABI {
 {"type":"function","name":"mint","inputs":[{"name":"to","type":"address"},{"name":"amount","type":"uint256"}]},
 {"type":"function","name":"transfer","inputs":[{"name":"to","type":"address"},{"name":"amount","type":"uint256"}]},
 {"type":"function","name":"approve","inputs":[{"name":"spender","type":"address"},{"name":"amount","type":"uint256"}]},
+{"type":"function","name":"tryCall","inputs":[{"type":"uint256"},{"type":"address"},{"type":"uint32"},{"type":"bytes"}]},
 {"type":"function","name":"balanceOf","stateMutability":"view","inputs":[{"name":"owner","type":"address"}],"outputs":[{"name":"","type":"uint256"}]}
 ]`))
 	if err != nil {

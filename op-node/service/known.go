@@ -10,6 +10,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -107,4 +108,11 @@ func (k *known) pauses(chain sequence.ChainID) bool {
 		ok = false
 	}
 	return ok
+}
+
+// signed is bundlepool.Config.Signed.
+func (sh *shared) signed(in *intent.Intent, account common.Address, signature []byte) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), knownTime)
+	defer cancel()
+	return sh.core.Signed(ctx, in, account, signature)
 }

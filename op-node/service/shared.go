@@ -217,7 +217,7 @@ func (sh *shared) openPool(engines map[sequence.ChainID]engine.Engine) (err erro
 	limits := poolLimits(sh.cfg)
 	limits.Metrics, limits.Watcher = sh.metrics, sh.feed
 	known := newKnown(engines, sh.clock.Now, sh.log)
-	limits.Known, limits.Storage = known.ask, known.storage
+	limits.Known, limits.Storage, limits.Signed = known.ask, known.storage, sh.signed
 	limits.Arrived = sh.ahead.arrived
 	limits.Credit = sh.credit
 	if sh.cfg.Arrivals != "" {

@@ -257,13 +257,14 @@ type run struct {
 	list   []*Block                    // the same, ascending by chain
 	kind   sequence.StepKind           // that is being built
 
-	inBlocks   map[common.Hash]bool                // bundles that are in the blocks already
-	tried      map[common.Hash]bool                // bundles
-	outcomes   map[common.Hash]*bundlepool.Outcome // of those that have run
-	leastUntil time.Time                           // bundles begin until then, however late the slot is
-	names      map[bundlepool.Name]bool            // of bundles that were executed
-	cost       int                                 // of the conditions of bundles that were executed
-	sent       []relay.Log                         // messages that may still be relayed
+	inBlocks   map[common.Hash]bool                  // bundles that are in the blocks already
+	tried      map[common.Hash]bool                  // bundles
+	outcomes   map[common.Hash]*bundlepool.Outcome   // of those that have run
+	carried    map[common.Hash]bundlepool.ItemResult // intents that the order has executed
+	leastUntil time.Time                             // bundles begin until then, however late the slot is
+	names      map[bundlepool.Name]bool              // of bundles that were executed
+	cost       int                                   // of the conditions of bundles that were executed
+	sent       []relay.Log                           // messages that may still be relayed
 	relaying   relaying
 	queue      queue
 	books      books
@@ -290,7 +291,7 @@ func (b *Builder) Build(ctx context.Context, task Task) (*Order, error) {
 		Builder: b, Task: task, cost: task.Cost, blocks: map[sequence.ChainID]*Block{},
 		inBlocks: map[common.Hash]bool{}, tried: map[common.Hash]bool{}, names: map[bundlepool.Name]bool{},
 		sought: map[followed]time.Time{}, found: map[followed]engine.Found{}, served: map[sequence.ChainID]bool{},
-		outcomes: map[common.Hash]*bundlepool.Outcome{},
+		outcomes: map[common.Hash]*bundlepool.Outcome{}, carried: map[common.Hash]bundlepool.ItemResult{},
 	}
 	r.Ordering = b.ordering(&task)
 	r.openQueue()
@@ -351,4 +352,5 @@ func (r *run) place(results [][]engine.TxResult, steps ...sequence.Step) {
 	sequence.SetKind(steps, r.kind, r.Version)
 	r.order.Steps = append(r.order.Steps, steps...)
 	r.order.Results = append(r.order.Results, results...)
+	noteCarried(r.carried, steps, results)
 }

@@ -104,6 +104,7 @@ func (bundles) report(a *Agreed, counts *Counts) {
 		a.Bundles.Agreed(a.Slot, a.Ran())
 		counts.Executed += executed
 	}
+	a.reportCarried()
 	a.earn()
 }
 

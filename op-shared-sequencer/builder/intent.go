@@ -12,6 +12,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -88,4 +89,27 @@ func (at *Attempt) Estimate(ctx context.Context, in *intent.Intent) (*bundlepool
 		found.Cost.Add(found.Cost, cmp.Or(run.Cost, common.Big0))
 	}
 	return res, nil
+}
+
+// noteCarried adds the intents that some steps have executed, by digest.
+func noteCarried(to map[common.Hash]bundlepool.ItemResult, steps []sequence.Step, results [][]engine.TxResult) {
+	for i, step := range results {
+		for j := range step {
+			r := &step[j]
+			if digest, ok := synccall.Executed(r); ok {
+				to[digest] = bundlepool.ItemResult{Chain: steps[i].Chain, TxHash: r.Hash, BlockNumber: r.Logs[0].BlockNumber, Status: r.Status, GasUsed: r.GasUsed}
+			}
+		}
+	}
+}
+
+// reportCarried tells the pool of all intents that were executed, whoever has carried them.
+func (a *Agreed) reportCarried() {
+	pool, ok := a.Bundles.(interface {
+		Carried(slot sequence.Slot, by map[common.Hash]bundlepool.ItemResult)
+	})
+	carried := map[common.Hash]bundlepool.ItemResult{}
+	if noteCarried(carried, a.Subblock.Steps, a.Results); ok && len(carried) > 0 {
+		pool.Carried(a.Subblock.Slot, carried)
+	}
 }

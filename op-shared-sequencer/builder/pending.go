@@ -95,7 +95,7 @@ func (r *run) runInOrder(ctx context.Context, pending []*bundlepool.Entry, until
 // passes says whether a bundle is not tried, and counts the reason.
 func (r *run) passes(e *bundlepool.Entry) bool {
 	switch {
-	case r.tried[e.Hash] || r.queue.crowded[e.Hash] || r.inBlocks[e.Hash] || r.replaced(e):
+	case r.tried[e.Hash] || r.queue.crowded[e.Hash] || r.inBlocks[e.Hash] || r.replaced(e) || r.carried[e.Digest()].Chain != 0:
 		return true
 	case r.Ending != nil && r.Ending(e.Hash):
 	case r.cost+e.Bundle.Terms.Cost() > sequence.MaxSubblockConditionCost:

@@ -62,6 +62,9 @@ func (p *Pool) add(b *sequence.Bundle, height *uint64) (common.Hash, error) {
 	if err := p.replace(e); err != nil {
 		return common.Hash{}, err
 	}
+	if p.noteCopy(e); r != nil { // they are counted as seen, and a contract's answer can change
+		e.Senders = r.entry.Senders
+	}
 	repeated := p.repeatedItems(e, cheap, r != nil)
 	if err := p.makeRoom(e, repeated); err != nil {
 		return common.Hash{}, err

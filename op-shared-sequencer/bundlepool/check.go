@@ -36,6 +36,9 @@ type Entry struct {
 	name Name
 	risk int // when it arrived; see Pool.risk
 	tag  sequence.Tag
+
+	digest common.Hash // of its intent
+	copy   bool        // the pool knew that digest already
 }
 
 // Name is what the bundle may be replaced under, false if it has none.
@@ -99,6 +102,11 @@ func (p *Pool) Check(b *sequence.Bundle) (*Entry, error) {
 	e, err := p.decode(b, size, true)
 	if err != nil {
 		return nil, err
+	}
+	if b.Intent() != nil {
+		p.mu.Lock()
+		p.noteCopy(e)
+		p.mu.Unlock()
 	}
 	return e, p.admitMarks(e)
 }

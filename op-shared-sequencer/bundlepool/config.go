@@ -7,6 +7,7 @@ import (
 	"github.com/ethereum/go-ethereum/params"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -44,6 +45,8 @@ type Config struct {
 	Known func(txs []Sent) []Known
 	// Storage reads slots of an account at a chain's head, as Known does. nil is no answer. Optional.
 	Storage func(chain sequence.ChainID, account common.Address, keys []common.Hash) []common.Hash
+	// Signed says whether a contract accepts a signature of an intent by ERC-1271, as Known does. No answer is false. Optional.
+	Signed func(in *intent.Intent, account common.Address, signature []byte) bool
 
 	Metrics Metrics // optional
 	Watcher Watcher // optional

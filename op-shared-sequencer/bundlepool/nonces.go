@@ -77,7 +77,7 @@ func (e *Entry) neverRuns(item int, k Known) *InvalidError {
 // item; and why it can never run. It is called without the lock, as it takes a moment.
 func (p *Pool) askChains(e *Entry) (cheap []uint64, never *InvalidError) {
 	if in := e.Bundle.Intent(); in != nil {
-		return p.askRouter(in)
+		return p.askRouter(e, in)
 	}
 	if p.cfg.Known == nil {
 		return nil, nil

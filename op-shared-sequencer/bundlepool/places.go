@@ -115,8 +115,8 @@ func (p *Pool) repeatedItems(e *Entry, cheap []uint64, resent bool) []uint64 {
 
 // chainTx names the transaction of an item.
 func (e *Entry) chainTx(item int) chainTx {
-	if in := e.Bundle.Intent(); in != nil {
-		return chainTx{e.Bundle.Items[item].Chain, in.Digest()}
+	if e.Bundle.Intent() != nil {
+		return chainTx{e.Bundle.Items[item].Chain, e.digest}
 	}
 	return chainTx{e.Bundle.Items[item].Chain, e.Transactions[item].Hash()}
 }

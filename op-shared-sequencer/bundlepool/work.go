@@ -13,8 +13,8 @@ import (
 // SenderOf returns the sender of one of the bundle's own transactions; false for any other, such as a relay. An intent's
 // payer has paid for all its carriers.
 func (e *Entry) SenderOf(hash common.Hash) (common.Address, bool) {
-	if e.Bundle.Intent() != nil {
-		return e.Senders[0], e.signed(0)
+	if in := e.Bundle.Intent(); in != nil {
+		return in.Payer, true
 	}
 	for i, tx := range e.Transactions {
 		if tx != nil && tx.Hash() == hash {
@@ -26,6 +26,9 @@ func (e *Entry) SenderOf(hash common.Hash) (common.Address, bool) {
 
 // Payer returns the account that answers for an item's gas: its sender, or for a relay step that of the transaction before.
 func (e *Entry) Payer(item int) common.Address {
+	if e.copy {
+		return common.Address{}
+	}
 	for item > 0 && e.Transactions[item] == nil {
 		item--
 	}
@@ -35,7 +38,7 @@ func (e *Entry) Payer(item int) common.Address {
 // Declared returns the gas that the bundle says it may use.
 func (e *Entry) Declared() credit.Work {
 	if e.Bundle != nil && e.Bundle.Intent() != nil {
-		return credit.Work{e.Senders[0]: e.Bundle.Intent().Work()}
+		return credit.Work{e.Payer(0): e.Bundle.Intent().Work()}
 	}
 	w := credit.Work{}
 	for i := range e.Transactions {

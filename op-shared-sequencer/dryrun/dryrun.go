@@ -53,10 +53,11 @@ type Executor interface {
 
 // Runner runs bundles on the newest agreed state.
 type Runner struct {
-	executor Executor
-	relayer  builder.Relayer
-	refunds  refund.Policy
-	markets  *markets
+	executor  Executor
+	relayer   builder.Relayer
+	refunds   refund.Policy
+	markets   *markets
+	verifying chan struct{} // has one place
 
 	mu     sync.Mutex
 	newest *State // nil before the first slot
@@ -68,7 +69,10 @@ type states struct{ of map[sequence.ChainID]*State }
 
 // NewRunner makes a runner. relayer signs relays; without it there are none.
 func NewRunner(e Executor, relayer builder.Relayer, refunds refund.Policy) *Runner {
-	return &Runner{executor: e, relayer: relayer, refunds: refunds, markets: &markets{of: map[sequence.ChainID]market{}}, latest: &states{map[sequence.ChainID]*State{}}}
+	return &Runner{
+		executor: e, relayer: relayer, refunds: refunds, markets: &markets{of: map[sequence.ChainID]market{}},
+		latest: &states{map[sequence.ChainID]*State{}}, verifying: make(chan struct{}, 1),
+	}
 }
 
 // Opened notes where a new slot starts.

@@ -24,6 +24,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/doubt"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/dryrun"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/l1"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
@@ -254,6 +255,11 @@ func (s *Sequencer) Simulate(ctx context.Context, b *sequence.Bundle) (*bundlepo
 // Query is Simulate for a call that may reach other chains.
 func (s *Sequencer) Query(ctx context.Context, q synccall.Query) (*synccall.Answer, error) {
 	return s.slots.DryRuns.Query(ctx, q)
+}
+
+// Signed says whether a contract accepts a signature of an intent.
+func (s *Sequencer) Signed(ctx context.Context, in *intent.Intent, account common.Address, signature []byte) bool {
+	return s.slots.DryRuns.Signed(ctx, in, account, signature)
 }
 
 // Tips returns what bundles should tip on some chains.
