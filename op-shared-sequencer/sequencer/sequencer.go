@@ -17,12 +17,14 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/doubt"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/dryrun"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/l1"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
@@ -248,6 +250,16 @@ func (s *Sequencer) Reconcile(ctx context.Context) {
 // Simulate runs a bundle on the newest agreed state, and leaves no trace of it.
 func (s *Sequencer) Simulate(ctx context.Context, b *sequence.Bundle) (*bundlepool.BundleResult, error) {
 	return s.slots.DryRuns.Run(ctx, b)
+}
+
+// Query is Simulate for a call that may reach other chains.
+func (s *Sequencer) Query(ctx context.Context, q synccall.Query) (*synccall.Answer, error) {
+	return s.slots.DryRuns.Query(ctx, q)
+}
+
+// Signed says whether a contract accepts a signature of an intent.
+func (s *Sequencer) Signed(ctx context.Context, in *intent.Intent, account common.Address, signature []byte) bool {
+	return s.slots.DryRuns.Signed(ctx, in, account, signature)
 }
 
 // Tips returns what bundles should tip on some chains.
