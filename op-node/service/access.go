@@ -119,7 +119,7 @@ func guardRollupRPC(cfg *config.Config, h http.Handler) http.Handler {
 	if cfg.SharedSequencer.Batcher.ListenAddr == "" { // batchers call here, and send no tokens
 		open = append(slices.Clone(open), setMaxDASize)
 	}
-	advice := fmt.Sprintf("this request needs a JWT of the secret in --%s: op-shared-sequencer call sends one", flags.RollupJWT.Name)
+	advice := fmt.Sprintf("this request needs a JWT of the secret in --%s: op-shared-sequencer admin sends one", flags.RollupJWT.Name)
 	return listen.ByMethod(open, h, listen.Authenticated(*cfg.Access.JWT, advice, h))
 }
 

@@ -112,6 +112,7 @@ if [ -e old.deb ]; then
   systemd || start
   await op-shared-sequencer bundle status "$waiting"
   works "upgraded, with a bundle that waited"
+  op-shared-sequencer admin 901 admin_setLogLevel info >$logs/admin # with whatever authentication the old settings have
   canonical "$head"
 
   head=$(block '"latest"' hash)

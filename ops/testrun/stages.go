@@ -116,7 +116,7 @@ var conformance = stage{name: "conformance", after: "build/go", command: goTest 
 // systemStage gives a test its own process: upstream's services have global state, and a panic ends no other test.
 func systemStage(t test) stage {
 	s := stage{
-		name: "system/" + t.name, wide: t.name == "TestChaosOfSet", needs: "build/system build/contracts tools", after: "build/programs",
+		name: "system/" + t.name, wide: t.name == "TestChaosOfSet" || t.name == "TestRecommendedLayout", needs: "build/system build/contracts tools", after: "build/programs",
 		command: fmt.Sprintf("cd %s && go tool test2json -p %s ../../build/test/system.test -test.v=test2json -test.timeout 20m -test.run '^%s$'", t.dir, t.pkg, t.name),
 	}
 	if t.usesRelease {

@@ -100,7 +100,11 @@ func (a *app) checkConfig(c *cli.Context) error {
 // checkInstalled has the settings in --dir checked, unless the caller has given others. If their node runs, it has its ports.
 func checkInstalled(c *cli.Context) error {
 	s, err := readSettings(c)
-	chains, _, _ := flags.ChainIDs(append([]string{"op-node"}, c.Args().Slice()...), os.Getenv)
+	getenv := os.Getenv
+	if c.IsSet(dirFlag) { // the shell may have the variables of another node
+		getenv = func(string) string { return "" }
+	}
+	chains, _, _ := flags.ChainIDs(append([]string{"op-node"}, c.Args().Slice()...), getenv)
 	switch {
 	case c.IsSet(envFileFlag.Name), c.IsSet(pidFlag.Name), len(chains) > 0, !c.IsSet(dirFlag) && (c.NArg() > 0 || !exists(s.file())):
 		return nil

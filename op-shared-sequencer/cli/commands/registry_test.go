@@ -116,7 +116,7 @@ func TestRegistryWithASafe(t *testing.T) {
 	require.Equal(t, map[uint64]bool{901: true}, w.show().Chains)
 	w.as(w.owner, "list-chain", "--yes", "901", successorAddress.Hex()).fails(t, ExitFailed, "send this from "+safeAddress.Hex())
 	w.asSafe("list-chain", "--yes", "901", successorAddress.Hex())
-	w.as(w.holder, "opt-out", "901").ok(t)
+	require.Contains(t, w.as(w.holder, "opt-out", "901").ok(t), "cross-safe heads of all other chains")
 	require.Equal(t, map[uint64]bool{901: false}, w.show().Chains)
 
 	treasury := common.Address{0x7e}

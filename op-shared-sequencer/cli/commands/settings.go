@@ -97,7 +97,7 @@ func (s settings) defaults(command string) (values map[string]string, unless []s
 		}, []string{"data-dir"}
 	case "arrivals":
 		return of{"pool": strings.ReplaceAll(strings.Join(s.clients(), ","), "=http", "=ws")}, []string{"pool"}
-	case "call":
+	case "admin":
 		return of{"jwt-secret": s.value(flags.RollupJWT)}, []string{"node-rpc"} // a token for another host would be good here
 	case "failsafe on", "failsafe off":
 		if secret := s.value(flags.RollupJWT); secret != "" && s.value(flags.AdminAddr) == "" {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
@@ -54,4 +55,15 @@ func TestStatusWithoutHead(t *testing.T) {
 	require.NotContains(t, r.out, "behind")
 	require.Regexp(t, `901 +no +- +- `, r.out)
 	require.Regexp(t, `"lagSeconds": ?0,`, run(t, "status", "--rpc", url, "--node-rpc", "", "--json").out)
+}
+
+func TestStatusAfterAChainHasLeft(t *testing.T) {
+	status := func(inSet ...hexutil.Uint64) result {
+		o := good()
+		o.set.Chains = inSet
+		o.status.Chains = append(o.status.Chains, rpc.ChainStatus{ChainID: 902, Head: rpc.Block{Timestamp: 1}})
+		return run(t, "status", "--rpc", o.serve(t), "--node-rpc", "")
+	}
+	require.Regexp(t, `902 +not in the set`, status(901).ok(t))
+	require.Equal(t, ExitDegraded, status(901, 902).code)
 }

@@ -24,15 +24,15 @@ var (
 	callJWTFlag = &cli.PathFlag{Name: jwtSecretFlag.Name, Usage: "File with op-node's --shared-sequencer.rollup-rpc.jwt-secret.", TakesFile: true, EnvVars: jwtSecretFlag.EnvVars}
 )
 
-func (a *app) callCommand() *cli.Command {
+func (a *app) adminCommand() *cli.Command {
 	return &cli.Command{
-		Name: "call", Usage: "call a method of a chain's op-node as its administrator, such as admin_stopSequencer", ArgsUsage: "<chain ID> <method> [<parameter>...]",
+		Name: "admin", Usage: "call a method of a chain's op-node as its administrator, such as admin_stopSequencer", ArgsUsage: "<chain ID> <method> [<parameter>...]",
 		Description: "A parameter is JSON, or else a string. It prints the result as JSON.",
-		Flags:       flagSet(callRPCFlag, callJWTFlag, timeoutFlag), Action: a.call,
+		Flags:       flagSet(callRPCFlag, callJWTFlag, timeoutFlag), Action: a.administer,
 	}
 }
 
-func (a *app) call(c *cli.Context) error {
+func (a *app) administer(c *cli.Context) error {
 	args := c.Args().Slice()
 	chain, err := input.ParseNumber(c.Args().First())
 	if err != nil || len(args) < 2 || slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--") }) {
