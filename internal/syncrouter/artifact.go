@@ -24,6 +24,7 @@ var Contracts = []Contract{
 	{"SyncRouter", intent.Router},
 	{"SyncRouterV2", intent.RouterV2},
 	{"SyncIntents", intent.Entry},
+	{"TokenBridge", intent.TokenBridge},
 }
 
 const expected = "expected the result of `make contracts` at this program's commit"

@@ -1,8 +1,8 @@
 // Package genesis makes everything a development set of interop rollups starts from: the L1 genesis with the OP Stack's
 // contracts deployed, one L2 genesis and rollup config per chain, the dependency set, and the keys of all roles.
 //
-// op-deployer's pipeline does the work, on the contracts `make contracts` builds. Added to it are SuperchainTokenBridge, an
-// ERC-7802 test token (install.go), and the router of synchronous calls. Equal configs give equal results, byte for byte.
+// op-deployer's pipeline does the work, on the contracts `make contracts` builds. Added to it are SuperchainTokenBridge,
+// ERC-7802 test tokens (install.go), and the contracts of synchronous calls. Equal configs give equal results, byte for byte.
 package genesis
 
 import (
@@ -47,6 +47,8 @@ type Config struct {
 	// Lean leaves out most of the proxies that upstream keeps for predeploys to come. They are most of a genesis, which
 	// each engine has to read and store.
 	Lean bool
+	// NoLegacyBridge leaves out SuperchainTokenBridge, so that the predeploys are those of a real chain with Lagoon.
+	NoLegacyBridge bool
 
 	// CacheDir keeps what does not depend on Timestamp, under a name made from the artifacts' content and this config.
 	// Several processes may share it. Empty: no cache.

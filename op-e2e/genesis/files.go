@@ -32,8 +32,9 @@ func RollupFile(chain uint64) string { return fmt.Sprintf("rollup-%d.json", chai
 
 // info is what deployment.json holds: what has no file of its own.
 type info struct {
-	TestToken common.Address       `json:"testToken"`
-	Addresses map[uint64]Addresses `json:"addresses"` // its keys are the chains
+	TestToken   common.Address       `json:"testToken"`
+	TestTokenV2 common.Address       `json:"testTokenV2,omitzero"`
+	Addresses   map[uint64]Addresses `json:"addresses"` // its keys are the chains
 }
 
 // Write makes dir with one file per part. dir must not exist: chains that started from another genesis would be lost. A
@@ -54,7 +55,7 @@ func (o *Output) Write(dir string) error {
 	files := map[string]any{
 		L1File:     o.L1,
 		DepSetFile: o.DepSet,
-		infoFile:   info{TestToken: o.TestToken, Addresses: o.Addresses},
+		infoFile:   info{TestToken: o.TestToken, TestTokenV2: o.TestTokenV2, Addresses: o.Addresses},
 	}
 	for id := range o.L2 {
 		files[L2File(id)], files[RollupFile(id)] = o.L2[id], o.Rollup[id]
@@ -85,10 +86,11 @@ func Load(dir string) (*Output, error) {
 		return nil, err
 	}
 	o := &Output{
-		L2:        make(map[uint64]*core.Genesis),
-		Rollup:    make(map[uint64]*rollup.Config),
-		TestToken: i.TestToken,
-		Addresses: i.Addresses,
+		L2:          make(map[uint64]*core.Genesis),
+		Rollup:      make(map[uint64]*rollup.Config),
+		TestToken:   i.TestToken,
+		TestTokenV2: i.TestTokenV2,
+		Addresses:   i.Addresses,
 	}
 	if err := readFile(dir, L1File, &o.L1); err != nil {
 		return nil, err

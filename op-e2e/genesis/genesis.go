@@ -32,6 +32,8 @@ type Output struct {
 	DepSet    *depset.StaticConfigDependencySet
 	Addresses map[uint64]Addresses // contracts on L1
 	TestToken common.Address       // ERC-7802 token, on every L2; mint(address,uint256) is open to all
+	// TestTokenV2 is such a token for TokenBridge instead of SuperchainTokenBridge. Zero in a genesis of an earlier release.
+	TestTokenV2 common.Address
 }
 
 // Addresses are the L1 contracts of one chain: SystemConfigProxy, OptimismPortalProxy, DisputeGameFactoryProxy,
@@ -74,8 +76,13 @@ func render(cfg *Config, st *state.State) (*Output, error) {
 		if out.L2[id], out.Rollup[id], err = inspect.GenesisAndRollup(st, chain.ID); err != nil {
 			return nil, fmt.Errorf("genesis: chain %d: %w", id, err)
 		}
+		if cfg.NoLegacyBridge {
+			removeLegacyBridge(out.L2[id].Alloc)
+		}
 		if cfg.Lean {
 			maps.DeleteFunc(out.L2[id].Alloc, spareProxy)
+		}
+		if cfg.Lean || cfg.NoLegacyBridge {
 			out.Rollup[id].Genesis.L2.Hash = out.L2[id].ToBlock().Hash()
 		}
 		out.Addresses[id] = chain.OpChainContracts
@@ -87,7 +94,7 @@ func render(cfg *Config, st *state.State) (*Output, error) {
 	if err != nil {
 		return nil, err
 	}
-	out.TestToken = extras.tokenAddr
+	out.TestToken, out.TestTokenV2 = extras.token.addr, extras.tokenV2.addr
 	return out, nil
 }
 

@@ -27,8 +27,8 @@ var codeNamespace = tokenBridgeImpl[:18]
 // extras are the contracts that are in every L2 genesis beside upstream's.
 type extras struct {
 	tokenBridge []byte // runtime code
-	token       []byte // runtime code
-	tokenAddr   common.Address
+	token       testToken
+	tokenV2     testToken
 	router      *syncrouter.InitCode
 }
 
@@ -37,7 +37,11 @@ func readExtras(artifacts string) (*extras, error) {
 	if err != nil {
 		return nil, err
 	}
-	token, err := readArtifact(artifacts, "InteropTestToken")
+	token, err := readToken(artifacts, "InteropTestToken")
+	if err != nil {
+		return nil, err
+	}
+	tokenV2, err := readToken(artifacts, "InteropTestTokenV2")
 	if err != nil {
 		return nil, err
 	}
@@ -48,9 +52,25 @@ func readExtras(artifacts string) (*extras, error) {
 	return &extras{
 		router:      router,
 		tokenBridge: bridge.DeployedBytecode.Object,
-		token:       token.DeployedBytecode.Object,
+		token:       token,
+		tokenV2:     tokenV2,
+	}, nil
+}
+
+type testToken struct {
+	code []byte // runtime code
+	addr common.Address
+}
+
+func readToken(artifacts, contract string) (testToken, error) {
+	token, err := readArtifact(artifacts, contract)
+	if err != nil {
+		return testToken{}, err
+	}
+	return testToken{
+		code: token.DeployedBytecode.Object,
 		// Where the deterministic deployment proxy would create it with salt 0: a chain that joins later can deploy it there.
-		tokenAddr: crypto.CreateAddress2(predeploys.DeterministicDeploymentProxyAddr, common.Hash{}, crypto.Keccak256(token.Bytecode.Object)),
+		addr: crypto.CreateAddress2(predeploys.DeterministicDeploymentProxyAddr, common.Hash{}, crypto.Keccak256(token.Bytecode.Object)),
 	}, nil
 }
 
@@ -67,7 +87,7 @@ func readArtifact(dir, contract string) (*foundry.Artifact, error) {
 
 // install puts SuperchainTokenBridge behind the proxy that every predeploy address has, as upstream's L2Genesis does with
 // its predeploys: code and EIP-1967 admin at the code namespace address, implementation slot in the proxy, whose admin
-// stays. The test token is put to its address without a proxy. It has no state: anyone can mint.
+// stays. The test tokens are put to their addresses without a proxy. They have no state: anyone can mint.
 func (e *extras) install(alloc types.GenesisAlloc) error {
 	proxy, ok := alloc[SuperchainTokenBridgeAddr]
 	admin := common.BytesToHash(predeploys.ProxyAdminAddr[:])
@@ -77,7 +97,7 @@ func (e *extras) install(alloc types.GenesisAlloc) error {
 	if proxy.Storage[opgenesis.ImplementationSlot] != (common.Hash{}) {
 		return errors.New("upstream's genesis has a SuperchainTokenBridge of its own: do not install another")
 	}
-	for _, addr := range []common.Address{tokenBridgeImpl, e.tokenAddr} {
+	for _, addr := range []common.Address{tokenBridgeImpl, e.token.addr, e.tokenV2.addr} {
 		if _, ok := alloc[addr]; ok {
 			return fmt.Errorf("%s is in use in upstream's genesis", addr)
 		}
@@ -88,6 +108,14 @@ func (e *extras) install(alloc types.GenesisAlloc) error {
 		Balance: common.Big0,
 		Storage: map[common.Hash]common.Hash{opgenesis.AdminSlot: admin},
 	}
-	alloc[e.tokenAddr] = types.Account{Code: e.token, Balance: common.Big0, Nonce: 1}
+	for _, token := range []testToken{e.token, e.tokenV2} {
+		alloc[token.addr] = types.Account{Code: token.code, Balance: common.Big0, Nonce: 1}
+	}
 	return nil
+}
+
+// removeLegacyBridge gives the predeploys back the state that they had before install.
+func removeLegacyBridge(alloc types.GenesisAlloc) {
+	delete(alloc[SuperchainTokenBridgeAddr].Storage, opgenesis.ImplementationSlot)
+	delete(alloc, tokenBridgeImpl)
 }

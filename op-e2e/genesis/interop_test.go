@@ -23,6 +23,8 @@ import (
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/ethereum/go-ethereum/triedb"
 	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
 // testChain executes one block on a chain's genesis, in op-geth's EVM under the chain's rules.
@@ -136,34 +138,47 @@ func TestInteropContracts(t *testing.T) {
 	t.Parallel()
 	cfg := DevConfig(testArtifacts(t), testTime)
 	out := buildShared(t, cfg)
+	t.Run("SuperchainTokenBridge", func(t *testing.T) { bridges(t, out, SuperchainTokenBridgeAddr, out.TestToken) })
+
+	cfg.NoLegacyBridge = true
+	lagoon := buildShared(t, cfg)
+	for _, l2 := range lagoon.L2 {
+		require.Equal(t, l2.Alloc[common.HexToAddress("0x420000000000000000000000000000000000007f")], l2.Alloc[SuperchainTokenBridgeAddr], "an unused proxy")
+		require.NotContains(t, l2.Alloc, tokenBridgeImpl)
+		delete(l2.Alloc, intent.RouterV2) // messages do not need it
+	}
+	t.Run("TokenBridge", func(t *testing.T) { bridges(t, lagoon, intent.TokenBridge, lagoon.TestTokenV2) })
+}
+
+func bridges(t *testing.T, out *Output, bridgeAddr, tokenAddr common.Address) {
 	keys, err := DevKeys()
 	require.NoError(t, err)
 	user, err := keys.User(0)
 	require.NoError(t, err)
 	sender := crypto.PubkeyToAddress(user.PublicKey)
 	recipient := common.HexToAddress("0xbeef00000000000000000000000000000000beef")
-	token, bridge := contractABI(t, "InteropTestToken"), contractABI(t, "SuperchainTokenBridge")
+	token, bridge := contractABI(t, "InteropTestToken"), contractABI(t, "SuperchainTokenBridge") // ours have their ABIs
 	messenger, inbox := contractABI(t, "L2ToL2CrossDomainMessenger"), contractABI(t, "CrossL2Inbox")
 	ethBridge := contractABI(t, "SuperchainETHBridge")
 
 	from := &testChain{t: t, id: 901, out: out, user: user}
 	receipts := from.execute(
-		testCall{to: out.TestToken, data: pack(t, token, "mint", sender, big.NewInt(1000))},
-		testCall{to: SuperchainTokenBridgeAddr, data: pack(t, bridge, "sendERC20", out.TestToken, recipient, big.NewInt(300), big.NewInt(902))},
+		testCall{to: tokenAddr, data: pack(t, token, "mint", sender, big.NewInt(1000))},
+		testCall{to: bridgeAddr, data: pack(t, bridge, "sendERC20", tokenAddr, recipient, big.NewInt(300), big.NewInt(902))},
 		testCall{to: predeploys.SuperchainETHBridgeAddr, value: big.NewInt(77), data: pack(t, ethBridge, "sendETH", recipient, big.NewInt(902))},
 		// What only the bridge or the messenger may do, and more than the balance.
-		testCall{to: out.TestToken, data: pack(t, token, "crosschainMint", sender, big.NewInt(1))},
-		testCall{to: out.TestToken, data: pack(t, token, "crosschainBurn", sender, big.NewInt(1))},
-		testCall{to: SuperchainTokenBridgeAddr, data: pack(t, bridge, "relayERC20", out.TestToken, sender, sender, big.NewInt(1))},
-		testCall{to: SuperchainTokenBridgeAddr, data: pack(t, bridge, "sendERC20", out.TestToken, recipient, big.NewInt(701), big.NewInt(902))},
+		testCall{to: tokenAddr, data: pack(t, token, "crosschainMint", sender, big.NewInt(1))},
+		testCall{to: tokenAddr, data: pack(t, token, "crosschainBurn", sender, big.NewInt(1))},
+		testCall{to: bridgeAddr, data: pack(t, bridge, "relayERC20", tokenAddr, sender, sender, big.NewInt(1))},
+		testCall{to: bridgeAddr, data: pack(t, bridge, "sendERC20", tokenAddr, recipient, big.NewInt(701), big.NewInt(902))},
 	)
 	for i, want := range []uint64{1, 1, 1, 0, 0, 0, 0} {
 		require.Equal(t, want, receipts[i].Status, "call %d on 901", i)
 	}
-	require.EqualValues(t, 700, from.number(token, out.TestToken, "balanceOf", sender))
-	require.EqualValues(t, 700, from.number(token, out.TestToken, "totalSupply"), "300 burned")
-	require.NotNil(t, find(receipts[1].Logs, out.TestToken, token.Events["CrosschainBurn"]))
-	require.NotNil(t, find(receipts[1].Logs, SuperchainTokenBridgeAddr, bridge.Events["SendERC20"]))
+	require.EqualValues(t, 700, from.number(token, tokenAddr, "balanceOf", sender))
+	require.EqualValues(t, 700, from.number(token, tokenAddr, "totalSupply"), "300 burned")
+	require.NotNil(t, find(receipts[1].Logs, tokenAddr, token.Events["CrosschainBurn"]))
+	require.NotNil(t, find(receipts[1].Logs, bridgeAddr, bridge.Events["SendERC20"]))
 	sentToken := find(receipts[1].Logs, predeploys.L2toL2CrossDomainMessengerAddr, messenger.Events["SentMessage"])
 	require.NotNil(t, sentToken)
 	sentETH := find(receipts[2].Logs, predeploys.L2toL2CrossDomainMessengerAddr, messenger.Events["SentMessage"])
@@ -181,10 +196,10 @@ func TestInteropContracts(t *testing.T) {
 	}
 	require.Equal(t, from.block.Time(), to.block.Time(), "sent and relayed in one slot")
 	require.NotNil(t, find(receipts[1].Logs, predeploys.CrossL2InboxAddr, inbox.Events["ExecutingMessage"]))
-	require.NotNil(t, find(receipts[1].Logs, SuperchainTokenBridgeAddr, bridge.Events["RelayERC20"]))
-	require.NotNil(t, find(receipts[1].Logs, out.TestToken, token.Events["CrosschainMint"]))
-	require.EqualValues(t, 300, to.number(token, out.TestToken, "balanceOf", recipient))
-	require.EqualValues(t, 300, to.number(token, out.TestToken, "totalSupply"))
+	require.NotNil(t, find(receipts[1].Logs, bridgeAddr, bridge.Events["RelayERC20"]))
+	require.NotNil(t, find(receipts[1].Logs, tokenAddr, token.Events["CrosschainMint"]))
+	require.EqualValues(t, 300, to.number(token, tokenAddr, "balanceOf", recipient))
+	require.EqualValues(t, 300, to.number(token, tokenAddr, "totalSupply"))
 	require.EqualValues(t, 77, to.state().GetBalance(recipient).Uint64())
 }
 
@@ -211,7 +226,9 @@ func TestInstallRefuses(t *testing.T) {
 	alloc[SuperchainTokenBridgeAddr] = proxy
 	require.ErrorContains(t, e.install(alloc), "is in use")
 	delete(alloc, tokenBridgeImpl)
-	require.ErrorContains(t, e.install(alloc), e.tokenAddr.String())
-	delete(alloc, e.tokenAddr)
+	for _, token := range []testToken{e.token, e.tokenV2} {
+		require.ErrorContains(t, e.install(alloc), token.addr.String())
+		delete(alloc, token.addr)
+	}
 	require.NoError(t, e.install(alloc))
 }

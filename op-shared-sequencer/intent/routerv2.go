@@ -16,6 +16,8 @@ var (
 	Entry = common.HexToAddress("0x7d90482677fb0C485CE954C0d1347536e0a12790")
 	// Account is SyncAccount, the EIP-7702 delegate through which Entry acts for a key's account.
 	Account = crypto.CreateAddress(Entry, 1)
+	// TokenBridge moves ERC-7802 tokens, by synchronous calls and by messages.
+	TokenBridge = common.HexToAddress("0x0D9fB865ABD13C14AED70D98a7726DEBc0b97daF")
 )
 
 // The second router's proxies stop if a call has no data, and else run ERC-1167's code.

@@ -158,7 +158,8 @@ func (b *builder) writeResult(in *inputs, bedrock, own string) (int, error) {
 			"CertificateVerifierV2.sol/CertificateVerifierV2", "OperatorRegistryV2.sol/OperatorRegistryV2",
 			"SubblockEvidence.sol/SubblockEvidence", "SwapPool.sol/SwapPool", "SyncRouter.sol/SyncRouter",
 			"SyncRouterV2.sol/SyncRouterV2", "SyncIntents.sol/SyncIntents",
-			"FlashLender.sol/FlashLender", "FlashTrader.sol/FlashTrader",
+			"FlashLender.sol/FlashLender", "FlashTrader.sol/FlashTrader", "FlashTraderV2.sol/FlashTraderV2",
+			"TokenBridge.sol/TokenBridge", "InteropTestTokenV2.sol/InteropTestTokenV2", "SwapPoolV2.sol/SwapPoolV2",
 		}},
 	} {
 		for _, name := range from.names {

@@ -314,6 +314,7 @@ contract SwapPool is ReentrancyGuard {
         uint256 _destination
     )
         internal
+        virtual
         returns (uint256 amountOut_)
     {
         if (_to == address(0)) revert ZeroRecipient();
