@@ -88,7 +88,7 @@ func (w *world) newLeader() *leader {
 	ids, now := slices.Sorted(maps.Keys(w.blocks)), clock.NewDeterministicClock(time.Unix(int64(slot), 0))
 	cfg := bundlepool.DefaultConfig(ids...)
 	cfg.Credit = credit.NewBook(func() time.Time { return time.Unix(int64(slot), 0) })
-	cfg.Storage = func(chain sequence.ChainID, of common.Address, keys []common.Hash) []common.Hash {
+	cfg.Storage = func(sequence.ChainID, common.Address, []common.Hash) []common.Hash {
 		return []common.Hash{{}, common.BigToHash(wide(funds))} // an unused nonce, and a deposit
 	}
 	cfg.Signed = func(in *intent.Intent, account common.Address, signature []byte) bool {
@@ -100,7 +100,7 @@ func (w *world) newLeader() *leader {
 	l.pool.SetSyncChains(ids)
 	l.Builder = builder.New(builder.Config{
 		Bundles: l.pool, Relayer: w.relayer, Relays: relay.DefaultPolicy(), Refunds: refund.Off{}, Fills: engine.Priority, Failsafe: func() bool { return false },
-		Clock: leaping{now}, Log: testflags.Log(w.t),
+		Clock: leaping{now}, Log: testflags.Log(w.t), Metrics: uncounted{},
 	})
 	l.Credit = cfg.Credit
 	return l

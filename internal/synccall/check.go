@@ -19,7 +19,8 @@ import (
 type Subject struct {
 	Intent *intent.Intent
 	// Tx needs its From and Gas also if it is signed.
-	Tx *engine.Call
+	Tx    *engine.Call
+	Nonce uint64 // of a signed one
 }
 
 // Part returns the transactions of a place, in their order. The carriers have no sender yet.
@@ -39,7 +40,7 @@ func Signed(chain sequence.ChainID, raw []byte) (Subject, error) {
 		return Subject{}, err
 	}
 	from, err := types.Sender(types.LatestSignerForChainID(chain.ID().ToBig()), tx)
-	return Subject{Tx: &engine.Call{From: from, Gas: tx.Gas(), Raw: raw}}, err
+	return Subject{Tx: &engine.Call{From: from, Gas: tx.Gas(), Raw: raw}, Nonce: tx.Nonce()}, err
 }
 
 // Check says whether the well-formed steps of an intent or of a bracket are exactly those of one plan. By one more declared

@@ -161,5 +161,8 @@ func (r *run) priceOne(ctx context.Context, l *lot, end time.Time) error {
 		l.wei = new(big.Int)
 		l.failed = outcome
 	}
+	if at.absent {
+		r.bills[l.Hash] = at.bill
+	}
 	return nil
 }

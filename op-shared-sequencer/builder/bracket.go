@@ -3,6 +3,7 @@ package builder
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/ethereum/go-ethereum/crypto"
@@ -16,6 +17,13 @@ import (
 func (a *attempt) bracket(ctx context.Context, index int, it *sequence.BundleItem) error {
 	subject, err := synccall.Signed(it.Chain, it.Transaction)
 	if err != nil || !a.Blocks[it.Chain].Synchronous {
+		return a.transaction(ctx, index, it, it.Transaction)
+	}
+	account, err := a.Blocks[it.Chain].Session.Account(ctx, subject.Tx.From)
+	if err != nil {
+		return &ChainError{it.Chain, fmt.Errorf("reading the nonce of %s: %w", subject.Tx.From, err)}
+	}
+	if account.Nonce != subject.Nonce { // the engine refuses it, for no gas
 		return a.transaction(ctx, index, it, it.Transaction)
 	}
 	from := synccall.Simulator

@@ -165,7 +165,7 @@ func (a *attempt) carrier(ctx context.Context, index int, chain sequence.ChainID
 	signer, _ := tipping(a.Relayer, a.carrierTip(uint64(chain))).(carrierSigner) // canCarry has checked that
 	raw, err := signer.Call(chain, session.Header(), before.Nonce, call)
 	if err != nil {
-		return r, waits(uint64(chain), "the operator's transaction cannot be signed")
+		return r, broken(err)
 	}
 	if r, err = a.billed(ctx, index, a.Blocks[chain], raw, true); err != nil {
 		return r, broken(err)

@@ -16,7 +16,6 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/params"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -90,11 +89,8 @@ func (p *Pool) Check(b *sequence.Bundle) (*Entry, error) {
 	if hash := b.Terms.Followed(); hash != (common.Hash{}) && !p.followers.Load() {
 		return nil, invalid(ErrFollows, "this operator takes no bundle that follows a transaction by its hash, such as %s: put the transaction in as its first item", hash)
 	}
-	if v := b.Terms.Version(); v > p.protocolVersion() {
-		return nil, invalid(ErrVersion, "required logs and intents need protocol version %d, which this set has not activated", v)
-	}
-	if b.Syncs() && p.protocolVersion() < protocol.V3 {
-		return nil, invalid(ErrVersion, "transactions that call other chains need protocol version %d, which this set has not activated", protocol.V3)
+	if v := b.Version(); v > p.protocolVersion() {
+		return nil, invalid(ErrVersion, "its required logs or calls to other chains need protocol version %d, which this set has not activated", v)
 	}
 	if err := p.checkOptedIn(b); err != nil {
 		return nil, err

@@ -20,7 +20,7 @@ func (p *Pool) Pending(slot sequence.Slot) []*Entry {
 	candidates := make([]*record, 0, len(p.waiting.byArrival))
 	for _, r := range p.waiting.byArrival {
 		known := p.followers.Load() || r.entry.Bundle.Terms.Followed() == common.Hash{} // it may have waited since before a restart
-		known = known && r.entry.Bundle.Terms.Version() <= p.protocolVersion()
+		known = known && r.entry.Bundle.Version() <= p.protocolVersion()
 		if known && r.entry.Bundle.First() <= slot && p.lastSlot(r) >= slot {
 			candidates = append(candidates, r)
 		}

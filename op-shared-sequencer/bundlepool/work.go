@@ -47,13 +47,16 @@ func (e *Entry) Declared() credit.Work {
 	return w
 }
 
-// Gas returns what an attempt at an item may use.
+// usualSearch is what a search declares at most. With its limit it would need a leader's whole allowance, and wait for any failure.
+const usualSearch = 10_000_000
+
+// Gas returns what an item declares.
 func (e *Entry) Gas(item int) uint64 {
 	switch tx := e.Transactions[item]; {
 	case tx == nil:
 		return envelope.RelayGas
 	case e.Bundle != nil && e.Bundle.Items[item].Sync:
-		return intent.Work(tx.Gas())
+		return max(tx.Gas(), min(intent.Work(tx.Gas()), usualSearch))
 	default:
 		return tx.Gas()
 	}

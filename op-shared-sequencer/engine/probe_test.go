@@ -98,6 +98,7 @@ func TestProbe(t *testing.T) {
 			r.step("storage", func(t *testing.T) { readStorage(t, r) })
 			r.step("any sender", func(t *testing.T) { probeAnySender(t, r) })
 			r.step("stops", func(t *testing.T) { probeStops(t, r) })
+			r.step("several calls", func(t *testing.T) { probeSeveral(t, r) })
 			r.step("limits", func(t *testing.T) { probeLimits(t, r) })
 			r.step("leaves no trace", func(t *testing.T) { probeLeavesNoTrace(t, r) })
 		})
@@ -216,6 +217,46 @@ func probeStops(t *testing.T, r *rig) {
 	require.Equal(t, stop(asks(vm.CALL), 1).GasUsed, stop(burner, 1).GasUsed)
 	require.False(t, r.probe(s, engine.Call{From: want, To: want, Gas: 100_000, StopAt: want}).Stopped, "the call itself is none of To's")
 	r.seal(s)
+}
+
+func probeSeveral(t *testing.T, r *rig) {
+	s, user := r.open(), r.chain.Accounts[2]
+	account, err := s.Account(ctxFor(t), user.Addr)
+	require.NoError(t, err)
+	raw, err := r.chain.Tx(2, &types.DynamicFeeTx{Nonce: account.Nonce, To: &counter, Gas: 100_000}).MarshalBinary()
+	require.NoError(t, err)
+	delegation, err := types.SignSetCode(user.Key, types.SetCodeAuthorization{Address: inspector, Nonce: account.Nonce + 2})
+	require.NoError(t, err)
+	count := engine.Call{From: common.Address{0xee}, To: counter, Gas: 100_000}
+	number := func(p engine.Probed) int64 { return new(big.Int).SetBytes(p.ReturnData).Int64() }
+	before := r.probe(s, count)
+
+	first := count
+	first.Value, first.Then = big.NewInt(params.Ether), []engine.Call{
+		{Raw: raw},
+		{From: user.Addr, User: true, To: user.Addr, Gas: 200_000, AuthList: []types.SetCodeAuthorization{delegation}},
+		{From: inspector, User: true, To: inspector, Gas: 100_000},
+		{From: user.Addr, User: true, Create: true, Value: big.NewInt(5), Data: common.FromHex("345f5260205ff3"), Gas: 100_000},
+		{From: common.Address{0xef}, User: true, To: counter, Value: common.Big1, Gas: 100_000},
+		count,
+	}
+	then := r.probe(s, first).Then
+	require.Len(t, then, 5)
+	require.Equal(t, number(before)+1, number(then[0]))
+	require.Equal(t, before.Logs[0].Index+1, then[0].Logs[0].Index)
+	require.Equal(t, []int64{23, 8, 5}, []int64{number(then[1]), number(then[2]), number(then[3])}, "the sizes of the origins' code, and the value")
+	require.ErrorContains(t, then[4].Err, "insufficient funds")
+
+	for _, raw := range [][]byte{{1}, {types.DepositTxType}} {
+		require.Error(t, r.probe(s, engine.Call{Raw: raw}).Err)
+	}
+	// Its own run has too little gas to get to want.
+	stops := engine.Call{From: count.From, To: stranger, Gas: params.TxGas, StopAt: want}
+	stops.Then = []engine.Call{count, {From: user.Addr, To: indirect, Data: []byte{7}, Gas: 100_000}, count}
+	then = r.probe(s, stops).Then
+	require.Len(t, then, 2)
+	require.Equal(t, []byte{7}, then[1].Input)
+	require.Equal(t, before, r.probe(s, count))
 }
 
 func probeLimits(t *testing.T, r *rig) {

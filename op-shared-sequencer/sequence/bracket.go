@@ -22,6 +22,14 @@ func (b *Bundle) Syncs() bool {
 	return slices.ContainsFunc(b.Items, func(it BundleItem) bool { return it.Sync })
 }
 
+// Version returns the first protocol version that has such a bundle.
+func (b *Bundle) Version() uint64 {
+	if b.Syncs() {
+		return protocol.V3
+	}
+	return b.Terms.Version()
+}
+
 // ChainsOf returns the chains of some steps, in the order in which they first appear.
 func ChainsOf(steps []Step) (out []ChainID) {
 	for i := range steps {
