@@ -19,6 +19,8 @@ type Abort struct {
 	Data []byte
 	// Needs is a chain that was called, and that the intent does not list; zero if there is none.
 	Needs uint64
+	// Reverted says that Data is a contract's own, as it would be on one chain.
+	Reverted bool
 }
 
 func (a *Abort) Error() string { return fmt.Sprintf("chain %d: %s (0x%x)", a.Chain, a.Reason, a.Data) }

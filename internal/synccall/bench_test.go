@@ -95,5 +95,7 @@ func TestGasDoesNotGrow(t *testing.T) {
 	one, many := w.gas(byCalls(w, 1, 1)), w.gas(byCalls(w, 16, 2))
 	require.LessOrEqual(t, one, uint64(200_000), "see docs/benchmarks.md")
 	require.LessOrEqual(t, (many-one)/15, uint64(30_000))
+	w = steady(t, byTransaction)
+	require.LessOrEqual(t, w.gas(byTransaction(w, 1, 0)), uint64(250_000))
 	require.LessOrEqual(t, w.proxyGas(), uint64(55_000))
 }

@@ -10,7 +10,9 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/core/vm"
 	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/ethereum/go-ethereum/params"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
@@ -380,4 +382,52 @@ func TestConstructorCallsAnotherChain(t *testing.T) {
 	raw := w.sign(user, chainA, &types.DynamicFeeTx{Gas: answer.Gas, Data: code})
 	_, steps := w.leadBundle(bundleOf(sequence.BundleItem{Chain: sequence.ChainID(chainA), Transaction: raw, Sync: true}))
 	require.Len(t, steps, 4)
+}
+
+// A check of slippage comes after the remote write, so it leaves no plan. Wallets still have to decode its error.
+func TestAnswerHasTheContractsOwnError(t *testing.T) {
+	w := newWorld(t)
+	for _, steps := range [][]step{{call(b, revert)}, {call(b, write), revert}, {call(b, call(c, write), revert)}} {
+		answer := w.ask(synccall.Query{Call: engine.Call{From: user.Addr, To: a.Address, Data: call(a, byProxies(chainA, steps...)...).input()}})
+		require.False(t, answer.Succeeded || answer.Aborted)
+		require.Len(t, answer.ReturnData, 32)
+	}
+}
+
+// A full block that it only calls into holds a bracket back, without an attempt in every subblock.
+func TestBracketsInFullBlocks(t *testing.T) {
+	w := newWorld(t)
+	l, there := w.newLeader(), w.blocks[sequence.ChainID(chainB)]
+	session := there.Session
+	there.Session = contested{session, 10_000 * params.GWei}
+	var last common.Hash
+	for nonce := range uint64(3) {
+		last = must(l.pool.Add(bundleOf(w.syncItem(nonce, call(b, write)))))
+	}
+	l.agree(rollups...)
+	require.Equal(t, bundlepool.Pending, l.status(last).State)
+	require.Empty(t, l.agree(chainA).Bundles, "it knows which chain they need")
+	there.Session = contested{session, 100}
+	steps := l.agree(rollups...).Steps
+	require.Equal(t, bundlepool.Executed, l.status(last).State)
+	require.EqualValues(t, 101, enginetest.Decode(t, steps[len(steps)-1].Transactions[0]).GasTipCap().Int64())
+}
+
+func TestTipPaysForCarriers(t *testing.T) {
+	w := newWorld(t)
+	l := w.newLeader()
+	l.Relays.SenderGas = 1
+	send := func(value uint64) bundlepool.State {
+		// pop(call(gas, router, callvalue, tip())); pop(call(gas, proxy, 0, state()))
+		invoke := func(to common.Address, data []byte, value vm.OpCode) []byte {
+			return slices.Concat([]byte{0x63}, data, common.FromHex("5f525f5f6004601c"), []byte{byte(value), 0x73}, to[:], common.FromHex("5af150"))
+		}
+		code := append(invoke(intent.RouterV2, crypto.Keccak256([]byte("tip()"))[:4], vm.CALLVALUE), invoke(intent.ProxyOfV2(chainB, b.Address), toActor("state"), vm.PUSH0)...)
+		raw := w.sign(user, chainA, &types.DynamicFeeTx{Gas: 300_000, GasTipCap: common.Big1, Value: wide(value), Data: code})
+		hash := must(l.pool.Add(bundleOf(sequence.BundleItem{Chain: sequence.ChainID(chainA), Transaction: raw, Sync: true})))
+		l.agree(rollups...)
+		return l.status(hash).State
+	}
+	require.Equal(t, bundlepool.Failed, send(1))
+	require.Equal(t, bundlepool.Executed, send(params.Ether/10))
 }

@@ -208,7 +208,7 @@ func (d *Discovery) checkClosed() error {
 		d.Plan.Places[0].LogIndex = uint32(d.closed.Logs[0].Index)
 		return nil
 	case !run.Succeeded():
-		return d.abort(0, run.ReturnData, "%s", run.Halt)
+		return &Abort{Chain: d.Plan.Places[0].Chain, Reason: run.Halt, Data: run.ReturnData, Reverted: true}
 	case d.closed.Stopped:
 		return d.abort(0, nil, "the ether that comes home cannot be relayed")
 	case len(d.closed.ReturnData) > 0 && !d.closed.Succeeded():
@@ -343,7 +343,9 @@ func (d *Discovery) answer(ok bool, result []byte) error {
 		inner := d.Plan.Tape[o.index+1:]
 		for i := range inner {
 			if inner[i].Kind <= Return || inner[i].To == o.from {
-				return d.abort(h.To, result, "a remote call reverted after it had written to another chain, or read its caller's")
+				a := d.abort(h.To, result, "a remote call reverted after it had written to another chain, or read its caller's")
+				a.Reverted = len(result) > 0
+				return a
 			}
 			inner[i].Depth++
 		}

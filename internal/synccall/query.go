@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/ethereum/go-ethereum/params"
 
@@ -31,7 +32,7 @@ type Answer struct {
 	// Remote says that it has called another chain, or tried to. Chains are those of its plan, its own first.
 	Remote bool
 	Chains []uint64
-	// Aborted says that it has no plan, so that a leader would run it alone or not at all.
+	// Aborted says that it has failed by a rule of synchronous calls, and by no contract's revert.
 	Succeeded, Aborted bool
 	ReturnData         []byte // or what it has reverted with
 	Reason             string // of a failure, in one line
@@ -60,7 +61,7 @@ func (d *Discovery) Answer(ctx context.Context, q Query, revertReason func([]byt
 	if err != nil && !aborted {
 		return nil, err
 	}
-	a := &Answer{Remote: aborted || len(d.Plan.Tape) > 0, Aborted: aborted}
+	a := &Answer{Remote: aborted || len(d.Plan.Tape) > 0, Aborted: aborted && !abort.Reverted}
 	for _, at := range d.Plan.Places {
 		a.Chains = append(a.Chains, at.Chain)
 	}
@@ -69,7 +70,7 @@ func (d *Discovery) Answer(ctx context.Context, q Query, revertReason func([]byt
 		abort = &Abort{Reason: run.Halt, Data: run.ReturnData}
 	}
 	if !a.Succeeded {
-		a.Reason, a.ReturnData = abort.Explain(revertReason), abort.Data
+		a.Reason, a.ReturnData = strings.TrimPrefix(abort.Explain(revertReason), "reverted: "), abort.Data
 	} else if q.EstimateGas {
 		if a.Gas, err = d.enoughGas(ctx, searched); err != nil {
 			return nil, err

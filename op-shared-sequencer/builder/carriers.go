@@ -74,7 +74,12 @@ func (a *attempt) place(chain sequence.ChainID) synccall.Place {
 
 // carrierTip is the same in every run of a carrier, as contracts can read it. So it cannot depend on the carrier's final size.
 func (a *attempt) carrierTip(chain uint64) *big.Int {
-	return a.tip(sequence.ChainID(chain), room.Claim{Size: usualRelay, Relays: 1})
+	var c room.Claim
+	if a.bill != nil {
+		c = a.bill.on(sequence.ChainID(chain)).Claim
+	}
+	c.Size, c.Relays = c.Plus(usualRelay), c.Relays+1
+	return a.tip(sequence.ChainID(chain), c)
 }
 
 func (a *attempt) probe(ctx context.Context, item int, chain uint64, call engine.Call) (engine.Probed, error) {

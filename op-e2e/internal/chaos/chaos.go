@@ -146,6 +146,7 @@ func users() []workload.User {
 		{Kind: history.Reverting, Account: 3, From: a, To: b, Pause: 5 * time.Second},
 		{Kind: history.Envelope, Account: 4, From: b, To: a, Pause: 2 * time.Second},
 		{Kind: history.Intent, Account: 5, From: a, To: b, Pause: 2 * time.Second},
+		{Kind: history.Call, Account: 5, From: b, To: a, Pause: 2 * time.Second},
 	}
 }
 

@@ -20,6 +20,7 @@ const (
 	Reverting   Kind = "reverting"   // the same, with a last transaction that reverts
 	Envelope    Kind = "envelope"    // an encrypted Bundle
 	Intent      Kind = "intent"      // mints tokens on both chains, in synchronous calls
+	Call        Kind = "call"        // a transaction that pays ether on the other chain, in a bracket
 )
 
 // Request is one thing that a user sent, or tried to send. It may take effect even if no operator answered.

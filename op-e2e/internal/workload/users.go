@@ -63,6 +63,8 @@ func (s *sender) send(ctx context.Context, _ int) error {
 		err = s.transact(ctx, r, s.bridge(r, payee))
 	case history.Intent:
 		err = s.submit(ctx, r, payee, s.intent)
+	case history.Call:
+		err = s.submit(ctx, r, payee, s.call)
 	default:
 		err = s.submit(ctx, r, payee, s.bundle)
 	}
@@ -177,6 +179,18 @@ func (s *sender) bundle(ctx context.Context, r *history.Request, payee devnet.Ac
 	}
 	s.w.begin(r)
 	return sequencer.SendEncryptedBundle(ctx, sealed)
+}
+
+func (s *sender) call(ctx context.Context, r *history.Request, payee devnet.Account) (*client.SendResult, error) {
+	r.Payments = append(r.Payments, history.Payment{Chain: s.To, To: payee.Address, Amount: amount})
+	raw, err := s.sign(ctx, r, s.account, devnet.There(s.From, devnet.Transfer(s.To, 0, payee.Address, big.NewInt(amount))))
+	if err != nil {
+		return nil, err
+	}
+	item := client.Transaction(s.From, raw)
+	item.Sync = true
+	s.w.begin(r)
+	return s.operator().Sequencer.SendBundle(ctx, client.BundleArgs{Items: []client.ItemArgs{item}, MaxSlots: new(hexutil.Uint64(bundleWait))})
 }
 
 func (s *sender) intent(ctx context.Context, r *history.Request, payee devnet.Account) (*client.SendResult, error) {
