@@ -17,6 +17,8 @@ import (
 const (
 	// ownerEvery is how often L1 is asked for a chain's gossip key, while followers send.
 	ownerEvery = time.Minute
+	// traceEvery is how often L1 is asked for the key before, while a follower signs with an unknown one.
+	traceEvery = Lasts / 3
 	// formerFor is how long a replaced key counts. Followers sign with it for another quarter of an hour.
 	formerFor = 20 * time.Minute
 )
@@ -27,6 +29,8 @@ type Receiver struct {
 	Chains []sequence.ChainID
 	// Owner reads the address of a chain's gossip key from L1.
 	Owner func(ctx context.Context, chain sequence.ChainID) (common.Address, error)
+	// Former reads the address before that one, and when it was replaced. Both may be zero if that was before since.
+	Former func(ctx context.Context, chain sequence.ChainID, since time.Time) (common.Address, time.Time, error)
 	// Apply has a chain's engine keep to limits for the time Lasts.
 	Apply func(ctx context.Context, chain sequence.ChainID, l Limits) error
 	Clock clock.Clock
@@ -53,6 +57,7 @@ type inbox struct {
 	// Only the chain's goroutine uses these.
 	owner, former  common.Address
 	read, replaced time.Time
+	traced         time.Time // when L1 was last asked for former
 	inForce        word
 }
 
@@ -120,7 +125,7 @@ func (r *Receiver) settle(ctx context.Context, chain sequence.ChainID) (refused 
 	before := in.inForce
 	for _, w := range words {
 		last := in.inForce
-		if w.signer != in.owner && (w.signer != in.former || r.Clock.Since(in.replaced) > formerFor) {
+		if !r.counts(ctx, chain, in, w.signer) {
 			refused = fmt.Errorf("follower %s signs with %s, and the unsafeBlockSigner on L1 is %s", w.node, w.signer, in.owner)
 		} else if w.node == last.node || w.since.After(last.since) || w.heard.Sub(last.heard) > silence {
 			in.inForce = w
@@ -136,6 +141,24 @@ func (r *Receiver) settle(ctx context.Context, chain sequence.ChainID) (refused 
 		r.Log.Info("A follower passes on its batcher's limits", "chain", chain, "follower", in.inForce.node, "tx", in.inForce.limits.Tx, "block", in.inForce.limits.Block)
 	}
 	return refused
+}
+
+// counts says whether a key is the chain's, or was a short while ago. L1 knows of a change that this process has not seen.
+func (r *Receiver) counts(ctx context.Context, chain sequence.ChainID, in *inbox, signer common.Address) bool {
+	now := r.Clock.Now()
+	known := func() bool { return signer == in.owner || signer == in.former && now.Sub(in.replaced) <= formerFor }
+	if known() || now.Sub(in.traced) < traceEvery {
+		return known()
+	}
+	in.traced = now
+	ctx, cancel := context.WithTimeout(ctx, callTimeout/3)
+	defer cancel()
+	if former, at, err := r.Former(ctx, chain, now.Add(-formerFor)); err != nil {
+		r.Log.Warn("L1 does not say which gossip key a chain had before", "chain", chain, "err", err)
+	} else if !at.IsZero() {
+		in.former, in.replaced = former, at
+	}
+	return known()
 }
 
 // readOwner keeps L1's last answer while there is no new one: an outage of L1 is when batchers throttle.

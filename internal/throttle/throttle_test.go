@@ -41,6 +41,9 @@ func newWorld(t *testing.T) *world {
 		Owner: func(_ context.Context, chain sequence.ChainID) (common.Address, error) {
 			return crypto.PubkeyToAddress(w.keys[chain].PublicKey), w.l1
 		},
+		Former: func(context.Context, sequence.ChainID, time.Time) (common.Address, time.Time, error) {
+			return common.Address{}, time.Time{}, w.l1
+		},
 		Apply: func(_ context.Context, _ sequence.ChainID, l Limits) error {
 			w.applied = append(w.applied, l)
 			return nil
@@ -144,4 +147,20 @@ func TestKeyChangesOnL1(t *testing.T) {
 	w.applies(200, w.follower("b", w.keys[901], 200))
 	w.clock.AdvanceTime(formerFor)
 	w.refuses(old)
+}
+
+func TestStartDuringRotation(t *testing.T) {
+	w, key := newWorld(t), newKey(t)
+	changed, failure := w.clock.Now().Add(-14*time.Minute), errors.New("busy")
+	w.Former = func(context.Context, sequence.ChainID, time.Time) (common.Address, time.Time, error) {
+		return crypto.PubkeyToAddress(key.PublicKey), changed, failure
+	}
+	old := w.follower("a", key, 100)
+	w.refuses(old)
+	failure = nil
+	w.clock.AdvanceTime(traceEvery)
+	w.applies(100, old)
+	w.refuses(w.follower("stranger", newKey(t), 1))
+	w.clock.AdvanceTime(6 * time.Minute)
+	w.refuses(old) // the restart has not given it more time
 }

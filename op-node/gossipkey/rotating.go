@@ -51,6 +51,7 @@ type Rotating struct {
 	current  keys.Key
 	next     keys.Key // named by L1; nil if no switch is planned
 	switchAt time.Time
+	compared bool // with L1, since the start
 }
 
 // keyFile remembers what a file gave, as opening a protected key takes a second and 256 MB.
@@ -97,11 +98,20 @@ func (r *Rotating) Keys() (current, next keys.Key) {
 	return r.current, r.next
 }
 
+// Outgoing returns the key in use, if it is about to be replaced, or may be (op-node/patches).
+func (r *Rotating) Outgoing() (common.Address, bool) {
+	current, _ := r.Keys()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return current.Address(), r.next != nil || !r.compared && len(r.offered) > 1
+}
+
 func (r *Rotating) plan(next keys.Key, at time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.next = next
 	r.switchAt = at
+	r.compared = true
 }
 
 // inFiles returns the keys that the files had last. The map is never changed.
@@ -201,16 +211,15 @@ func (r *Rotating) follow(ctx context.Context, l1 *ethclient.Client, systemConfi
 	if next != nil && named == next.Address() {
 		return nil
 	}
-	r.plan(nil, now)
+	key := r.inFiles()[named]
 	if named == current.Address() {
-		r.confirmed = now
+		r.confirmed, key = now, nil
+	}
+	if key == nil { // Check reports a key that no file has
+		r.plan(nil, now)
 		return nil
 	}
-	key := r.inFiles()[named]
-	if key == nil {
-		return nil // Check reports this
-	}
-	changed, err := changedSince(ctx, l1, systemConfig, now.Add(-switchAfter))
+	_, changed, err := changedSince(ctx, l1, systemConfig, now.Add(-switchAfter))
 	switch {
 	case err != nil:
 		l.Warn("L1 does not say when the gossip key changed: counting from now", "err", err)

@@ -16,6 +16,7 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/require"
 
@@ -27,6 +28,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remotekey/signertest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
 
@@ -43,6 +45,7 @@ type rotation struct {
 	mu      sync.Mutex
 	changed uint64 // the block that names the new key; 0: none
 	noLogs  bool
+	pruned  bool
 	logsErr error
 }
 
@@ -81,7 +84,15 @@ func (w *rotation) named(block uint64) common.Hash {
 	return common.BytesToHash(w.from[:])
 }
 
-func (w *rotation) GetStorageAt(_, _, _ string) common.Hash { return w.named(w.head()) }
+func (w *rotation) GetStorageAt(_, _ string, n rpc.BlockNumber) (common.Hash, error) {
+	if n < 0 {
+		return w.named(w.head()), nil
+	}
+	if w.pruned {
+		return common.Hash{}, errors.New("missing trie node")
+	}
+	return w.named(uint64(n)), nil
+}
 
 func (w *rotation) StorageAt(context.Context, common.Address, common.Hash, *big.Int) ([]byte, error) {
 	return w.named(w.head()).Bytes(), nil
@@ -102,6 +113,9 @@ func (w *rotation) GetBlockByNumber(n rpc.BlockNumber, _ bool) *types.Header {
 func (w *rotation) GetLogs(q struct{ FromBlock hexutil.Uint64 }) ([]types.Log, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if q.FromBlock == 0 {
+		return []types.Log{{Data: common.LeftPadBytes(w.from[:], 96), Topics: []common.Hash{}}}, nil
+	}
 	if w.noLogs || w.changed < uint64(q.FromBlock) {
 		return nil, w.logsErr
 	}
@@ -139,7 +153,16 @@ func TestNoReplicaIsLeftBehind(t *testing.T) {
 		w.clock.AdvanceTime(l1Slot * time.Second)
 		require.NoError(t, replicas[block%len(replicas)].Load(t.Context(), eth.L1BlockRef{}))
 		by := w.signs(running)
-		require.Equal(t, by, w.signs(w.operator()), "after a restart at block %d", block)
+		restarted, own := w.operator(), runcfg.NewRuntimeConfig(testflags.Log(t), w, &node.Rollup)
+		own.Own = restarted
+		require.NoError(t, own.Load(t.Context(), eth.L1BlockRef{}))
+		require.Equal(t, w.from, own.PreviousP2PSequencerAddress(), "before it has asked L1")
+		require.Equal(t, by, w.signs(restarted), "after a restart at block %d", block)
+		accepted := []common.Address{own.P2PSequencerAddress(), own.PreviousP2PSequencerAddress()}
+		require.Contains(t, accepted, by, "it cannot publish block %d", block)
+		if by == w.to {
+			require.NotContains(t, accepted, w.from)
+		}
 		for i, replica := range replicas {
 			if by == replica.P2PSequencerAddress() {
 				replica.ConfirmCurrentSigner()
@@ -193,4 +216,37 @@ func TestRotationWithMishaps(t *testing.T) {
 			require.Equal(t, want, w.signs(r))
 		})
 	}
+}
+
+func TestFormer(t *testing.T) {
+	for _, pruned := range []bool{false, true} {
+		w := newRotation(t)
+		w.to, w.pruned = common.Address{2}, pruned
+		w.changeAt(w.head() - 50)
+		changed := w.clock.Now().Add(-50 * l1Slot * time.Second)
+		l1, err := ethclient.Dial(w.url)
+		require.NoError(t, err)
+		former, at, err := Former(t.Context(), l1, common.Address{}, changed)
+		require.NoError(t, err)
+		require.Equal(t, w.from, former)
+		require.Equal(t, changed, at)
+		former, _, err = Former(t.Context(), l1, common.Address{}, changed.Add(time.Second))
+		require.NoError(t, err)
+		require.Zero(t, former)
+	}
+}
+
+// A node starts while the signer is away, and rotates from a file to it.
+func TestRotationToRemoteKey(t *testing.T) {
+	w, key := newRotation(t), crypto.ToECDSAUnsafe(common.Hash{1}.Bytes())
+	remote := signertest.OpSigner(t, key)
+	remote.Set(signertest.Down)
+	require.NoError(t, os.Rename(remote.File(t), w.file+".next"))
+	w.to = crypto.PubkeyToAddress(key.PublicKey)
+	w.changeAt(w.head())
+	r := w.operator()
+	require.Equal(t, w.from, w.signs(r))
+	remote.Set(signertest.Up)
+	w.clock.AdvanceTime(switchAfter)
+	require.Equal(t, w.to, w.signs(r))
 }

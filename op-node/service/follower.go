@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/big"
+	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 
@@ -27,6 +28,9 @@ func (sh *shared) openThrottling(ctx context.Context, cfg *config.Config) error 
 			Set: set, Chains: sh.cfg.Chains, Clock: sh.clock, Log: sh.log,
 			Owner: func(ctx context.Context, chain sequence.ChainID) (common.Address, error) {
 				return gossipkey.OnL1(ctx, sh.l1.rpc.Client(), cfg.Nodes[chain.ID()].Rollup.L1SystemConfigAddress)
+			},
+			Former: func(ctx context.Context, chain sequence.ChainID, since time.Time) (common.Address, time.Time, error) {
+				return gossipkey.Former(ctx, sh.l1.rpc.Client(), cfg.Nodes[chain.ID()].Rollup.L1SystemConfigAddress, since)
 			},
 			Apply: func(ctx context.Context, chain sequence.ChainID, l throttle.Limits) error {
 				return engine.Throttle(ctx, sh.engines[chain], l.Tx, l.Block, throttle.Lasts)

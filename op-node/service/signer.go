@@ -30,7 +30,7 @@ func (s *Service) rotateGossipKeys() {
 func withLastingSigners(nodes map[eth.ChainID]*opnodeconfig.Config) map[eth.ChainID]*opnodeconfig.Config {
 	out := maps.Clone(nodes)
 	for id, n := range nodes {
-		if n.P2PSigner != nil {
+		if _, lasts := n.P2PSigner.(*gossipkey.Rotating); n.P2PSigner != nil && !lasts {
 			c := *n
 			c.P2PSigner = lastingSigner{n.P2PSigner}
 			out[id] = &c
