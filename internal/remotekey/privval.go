@@ -3,9 +3,11 @@ package remotekey
 import (
 	"bytes"
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"net"
 	"net/url"
 	"os"
@@ -31,13 +33,18 @@ import (
 // pingEvery is well below the time after which signers give a silent connection up.
 const pingEvery = time.Second
 
+// smallExtension keeps a request within 1,024 bytes.
+const smallExtension = 800
+
 // Validator is a consensus key at a signer that dials this node, such as tmkms. CometBFT's own client would have consensus wait
 // seconds for each vote while no signer is connected, and checks neither who connects nor what it signs.
 type Validator struct {
 	PubKey ed25519.PubKey
+	// MaxExtension is the longest vote extension that the signer takes.
+	MaxExtension int
 
 	network, address string
-	peer             p2p.ID // empty: any
+	peer             string // the signer's node ID or identity key, in hex; empty: any
 	timeout          time.Duration
 	chainID          string
 	stop             func()
@@ -47,7 +54,7 @@ type Validator struct {
 	conn net.Conn
 }
 
-var signerID = regexp.MustCompile(`^([0-9a-fA-F]{40})?$`)
+var signerID = regexp.MustCompile(`^([0-9a-fA-F]{40}|[0-9a-fA-F]{64})?$`)
 
 // Validator checks the reference of a consensus key. It opens no port.
 func (r *Reference) Validator() (_ *Validator, err error) {
@@ -57,12 +64,15 @@ func (r *Reference) Validator() (_ *Validator, err error) {
 	if r.Address != "" || r.TLS != nil {
 		return nil, fmt.Errorf("%s takes neither address nor tls: expected url and publicKey", Privval)
 	}
-	v := &Validator{stop: func() {}}
+	v := &Validator{MaxExtension: smallExtension, stop: func() {}}
+	if r.LargeVotes {
+		v.MaxExtension = math.MaxInt
+	}
 	switch u, err := url.Parse(r.URL); {
 	case err == nil && u.Scheme == "unix" && u.Host == "" && u.Path != "":
 		v.network, v.address = u.Scheme, u.Path
 	case err == nil && u.Scheme == "tcp" && u.Port() != "" && u.Path == "" && signerID.MatchString(u.User.String()):
-		v.network, v.address, v.peer = u.Scheme, u.Host, p2p.ID(strings.ToLower(u.User.String()))
+		v.network, v.address, v.peer = u.Scheme, u.Host, strings.ToLower(u.User.String())
 	default:
 		return nil, errors.New("url: expected where op-node listens for the signer: tcp://[<signer's ID>@]<IP address>:<port>, or unix:///<path>")
 	}
@@ -161,7 +171,7 @@ func (v *Validator) admit(c net.Conn, identity crypto.PrivKey) (net.Conn, error)
 		if err != nil {
 			return nil, fmt.Errorf("handshake: %w", err)
 		}
-		if id := p2p.PubKeyToID(secret.RemotePubKey()); v.peer != "" && id != v.peer {
+		if id := p2p.PubKeyToID(secret.RemotePubKey()); v.peer != "" && v.peer != string(id) && v.peer != hex.EncodeToString(secret.RemotePubKey().Bytes()) {
 			return nil, fmt.Errorf("signer %s has connected, expected %s", id, v.peer)
 		}
 		c = secret
@@ -252,7 +262,7 @@ func (v *Validator) SignVote(vote *cmtproto.Vote) error {
 	if err == nil && len(vote.Extension) > 0 { // CometBFT panics without this signature
 		signed.ExtensionSignature = got.ExtensionSignature
 		if !v.PubKey.VerifySignature(types.VoteExtensionSignBytes(v.chainID, &signed), signed.ExtensionSignature) {
-			err = v.away(errors.New("it does not sign vote extensions: tmkms needs sign_extensions = true"))
+			err = v.away(errors.New("it does not sign vote extensions: tmkms needs sign_extensions = true, and another version than 0.15.0"))
 		}
 	}
 	if err != nil || len(vote.Extension) > 0 { // only a vote with an extension shows that all is well

@@ -41,6 +41,8 @@ type Reference struct {
 	PublicKey string `json:"publicKey,omitempty"` // for Privval, in place of Address
 	TLS       *TLS   `json:"tls,omitempty"`
 	Timeout   string `json:"timeout,omitempty"`
+	// LargeVotes says that a Privval signer reads requests above 1,024 bytes, on which tmkms 0.14 hangs up.
+	LargeVotes bool `json:"largeVotes,omitempty"`
 }
 
 // TLS names PEM files: the signer's authority, and this client's certificate and key.
@@ -87,8 +89,8 @@ func (r *Reference) checkHTTP() error {
 	switch u, err := url.Parse(r.URL); {
 	case r.Signer != Web3Signer && r.Signer != OpSigner:
 		return fmt.Errorf("signer %.40q: expected %s or %s for this key", r.Signer, Web3Signer, OpSigner)
-	case r.PublicKey != "":
-		return fmt.Errorf("publicKey is for %s: expected only the key's address", Privval)
+	case r.PublicKey != "" || r.LargeVotes:
+		return fmt.Errorf("publicKey and largeVotes are for %s: expected only the key's address", Privval)
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || u.RawQuery != "":
 		return errors.New("url: expected http[s]://<host>[:<port>][/<path>], without credentials or a query")
 	case r.TLS != nil && u.Scheme != "https":

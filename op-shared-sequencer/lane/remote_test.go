@@ -31,3 +31,24 @@ func TestRemoteOperatorsMakeAKey(t *testing.T) {
 	require.NotNil(t, s.state().Newest())
 	require.Len(t, s.state().Newest().Holders, 3)
 }
+
+// A set whose signers all take only short votes makes its key.
+func TestShortVotes(t *testing.T) {
+	for _, n := range []int{4, 7, 10, 16} {
+		s, cut := newSet(t, n), 0
+		s.says = func(_ int, vote []byte) []byte {
+			short := lane.Shorten(vote, 700)
+			require.LessOrEqual(t, len(short), 700)
+			if len(vote) <= 700 {
+				require.Equal(t, vote, short)
+			} else {
+				cut++
+			}
+			return short
+		}
+		s.run(12 + 2*n)
+		t.Log(n, cut, s.state().Newest() != nil)
+		require.NotNil(t, s.state().Newest())
+		require.Len(t, s.state().Newest().Holders, n)
+	}
+}

@@ -47,6 +47,25 @@ func (l *Lane) Vote() (wanted bool, data []byte) {
 	return false, encode(&v)
 }
 
+// Shorten cuts the data of a vote down to some bytes. Shares that are left out follow in later votes, and a message about a key
+// in this operator's own subblock.
+func Shorten(data []byte, room int) []byte {
+	var all, v Vote
+	if rlp.DecodeBytes(data, &all) != nil {
+		return nil
+	}
+	if len(encode(&Vote{Keygen: all.Keygen})) <= room {
+		v.Keygen = all.Keygen
+	}
+	for n := 1; n <= len(all.Shares) && len(encode(&Vote{v.Keygen, all.Shares[:n]})) <= room; n++ {
+		v.Shares = all.Shares[:n]
+	}
+	if len(v.Keygen)+len(v.Shares) == 0 {
+		return nil
+	}
+	return encode(&v)
+}
+
 // unopened returns this operator's shares of the closed envelopes, as far as they fit into some bytes.
 //
 // Only these shares leave an operator before a subblock opens them. s is the agreed state, so their envelopes' places are fixed.

@@ -19,7 +19,7 @@ import (
 )
 
 // Privval has a new consensus key for a set. It keeps dialling a node's host:port or socket, and answers with CometBFT's own
-// handler and sign state.
+// handler and sign state. Over TCP it reads only requests of one frame, as tmkms 0.14 does.
 func Privval(t testing.TB, set, node string) *Signer {
 	key, identity := privval.GenFilePV("", filepath.Join(t.TempDir(), "state")), ed25519.GenPrivKey()
 	url, dial := fmt.Sprintf("tcp://%s@%s", p2p.PubKeyToID(identity.PubKey()), node), privval.DialTCPFn(node, 5*time.Second, identity)
@@ -46,9 +46,13 @@ func Privval(t testing.TB, set, node string) *Signer {
 func (s *Signer) answer(ctx context.Context, c net.Conn, set string, key *privval.FilePV) {
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { _ = c.Close() })()
+	limit := 1022 // after their length
+	if c.RemoteAddr().Network() == "unix" {
+		limit = 2 << 20
+	}
 	for c.SetDeadline(time.Now().Add(10*time.Second)) == nil {
 		var request pb.Message
-		if _, err := protoio.NewDelimitedReader(c, 2<<20).ReadMsg(&request); err != nil || s.is(Down) {
+		if _, err := protoio.NewDelimitedReader(c, limit).ReadMsg(&request); err != nil || s.is(Down) {
 			return
 		}
 		if s.is(Forgetful) {

@@ -123,6 +123,14 @@ func (g *Guard) CheckVoter() error {
 	return g.key.remote.Check()
 }
 
+// MaxExtension is the longest vote extension that the consensus key signs.
+func (g *Guard) MaxExtension() int {
+	if g.key.remote == nil {
+		return math.MaxInt
+	}
+	return g.key.remote.MaxExtension
+}
+
 // repeating is a key that remembers its last signature, so that it can be asked ahead, and often.
 type repeating struct {
 	keys.Key

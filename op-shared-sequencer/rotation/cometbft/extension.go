@@ -11,6 +11,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/participant"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 )
 
 func (a *app) ExtendVote(context.Context, *abci.RequestExtendVote) (*abci.ResponseExtendVote, error) {
@@ -24,6 +25,9 @@ func (a *app) ExtendVote(context.Context, *abci.RequestExtendVote) (*abci.Respon
 	}
 	e := a.part.Extension()
 	e.Signature = signature
+	if over := len(e.Encode(s.NextVersion())) - a.keys.MaxExtension(); over > 0 {
+		e.Lane = lane.Shorten(e.Lane, len(e.Lane)-over)
+	}
 	return &abci.ResponseExtendVote{VoteExtension: e.Encode(s.NextVersion())}, nil
 }
 

@@ -11,11 +11,14 @@ import (
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/rlp"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remotekey"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remotekey/signertest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // remote is an operator whose two keys are at signers.
@@ -51,19 +54,33 @@ func (o *operator) votesWith(ref remotekey.Reference) {
 	}
 }
 
+func (c *cluster) configure(change func(*Config)) {
+	for _, o := range c.ops {
+		before := o.prepare
+		o.prepare = func(m *fakeMachine, cfg *Config) {
+			if change(cfg); before != nil {
+				before(m, cfg)
+			}
+		}
+	}
+}
+
+// talkative has more for each vote than tmkms reads.
+type talkative struct{ *lane.Lane }
+
+func (talkative) VoteBytes() int { return 1 << 16 }
+
+func (talkative) Vote() (bool, []byte) {
+	data, _ := rlp.EncodeToBytes(lane.Vote{Keygen: make([]byte, 2000), Shares: make([]sequence.Opened, 100)})
+	return false, data
+}
+
 // While a signer is away, also at the start, the set goes on and the operator's node follows. Then it leads again.
 func TestSignerAway(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 4, 4, atNewest, leisurely)
 	o := makeRemote(c.ops[3])
-	for _, each := range c.ops {
-		before := each.prepare
-		each.prepare = func(m *fakeMachine, cfg *Config) {
-			if cfg.Timeouts.Misses = 1000; before != nil { // it need not earn its turns back
-				before(m, cfg)
-			}
-		}
-	}
+	c.configure(func(cfg *Config) { cfg.Timeouts.Misses = 1000 }) // it need not earn its turns back
 	o.votes.Set(signertest.Down)
 	o.signs.Set(signertest.Hanging)
 	c.start()
@@ -124,9 +141,7 @@ func TestRemoteJoiner(t *testing.T) {
 		o.votesWith(startTmkms(program, o.operator))
 	}
 	view.set(operators.Entry{Operator: o.member(10), Node: o.keys.NodeID + "@" + o.addr})
-	for _, member := range c.ops[:3] {
-		member.prepare = func(_ *fakeMachine, cfg *Config) { cfg.Registry = view }
-	}
+	c.configure(func(cfg *Config) { cfg.Registry, cfg.Lane = view, talkative{lane.New(lane.Config{Log: cfg.Log})} })
 	c.start()
 	o.leads()
 	c.ops[0].stop() // now the set needs its votes
@@ -146,7 +161,7 @@ func startTmkms(program string, o *operator) remotekey.Reference {
 		"identity.key":  base64.StdEncoding.EncodeToString(common.Hash{1}.Bytes()),
 		"tmkms.toml": fmt.Sprintf(`chain = [{id = %[1]q, key_format = {type = "hex"}, sign_extensions = true, state_file = "./state.json"}]
 providers.softsign = [{chain_ids = [%[1]q], key_type = "consensus", path = "consensus.key"}]
-validator = [{chain_id = %[1]q, addr = "tcp://%s@%s", secret_key = "identity.key", reconnect = true}]`, o.genesis.Set, o.keys.NodeID, listen),
+validator = [{chain_id = %[1]q, addr = "tcp://%s@%s", secret_key = "identity.key", protocol_version = "v0.34", reconnect = true}]`, o.genesis.Set, o.keys.NodeID, listen),
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
 	}
