@@ -18,7 +18,7 @@ import (
 )
 
 // deployed are the contracts that package initcode carries.
-var deployed = []string{"SyncRouter", "SyncRouterV2", "SyncIntents", "CertificateVerifier", "OperatorRegistry", "CertificateVerifierV2", "OperatorRegistryV2"}
+var deployed = []string{"SyncRouter", "SyncRouterV2", "SyncIntents", "CertificateVerifier", "OperatorRegistry", "CertificateVerifierV2", "OperatorRegistryV2", "FeeDistributorV2", "StatementChecks"}
 
 func main() {
 	if len(os.Args) != 3 {

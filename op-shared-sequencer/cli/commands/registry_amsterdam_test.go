@@ -10,9 +10,10 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/core/vm"
 	evm "github.com/ethereum/go-ethereum/core/vm/program"
+	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/initcode"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testchain"
 )
 
@@ -23,18 +24,27 @@ func TestRegistryDeployAtAmsterdamPrices(t *testing.T) {
 		t.Run(version, func(t *testing.T) {
 			w := newRegistryWorld(t)
 			w.adopt(w.as(w.owner, "deploy", "--registry-version", version).ok(t))
-			r, err := stake.Open(t.Context(), w.l1.Client, common.HexToAddress(w.registry))
-			require.NoError(t, err)
-			size := func(c stake.Contract) int64 {
-				code, err := w.l1.Client.CodeAt(t.Context(), c.Address, nil)
-				require.NoError(t, err)
-				return int64(len(code))
-			}
 			surcharge := map[common.Hash]common.Hash{} // by the length of the calldata
-			for i, bytes := range []int64{size(r.Verifier), size(r.Contract) + size(r.Distributor)} {
-				block, err := w.l1.Client.BlockByNumber(t.Context(), big.NewInt(int64(i)+2))
+			var created []types.GenesisAlloc           // by each call
+			for i := range w.head().Number.Int64() - 1 {
+				block, err := w.l1.Client.BlockByNumber(t.Context(), big.NewInt(i+2))
 				require.NoError(t, err)
-				more := bytes * (1530 - 200)
+				contract := initcode.Code(block.Transactions()[0].Data()[common.HashLength:]).Address()
+				nonce, err := w.l1.Client.NonceAt(t.Context(), contract, nil)
+				require.NoError(t, err)
+				accounts, more := types.GenesisAlloc{}, int64(0)
+				for n := range nonce { // the contract, and those that its constructor has made
+					address := contract
+					if n > 0 {
+						address = crypto.CreateAddress(contract, n)
+					}
+					code, err := w.l1.Client.CodeAt(t.Context(), address, nil)
+					require.NoError(t, err)
+					require.NotEmpty(t, code, "the registry has not taken a part that was deployed ahead")
+					accounts[address] = types.Account{Balance: new(big.Int), Code: code}
+					more += int64(len(code)) * (1530 - 200)
+				}
+				created = append(created, accounts)
 				t.Logf("call %d takes at least %d gas", i, int64(block.GasUsed())+more)
 				surcharge[common.BigToHash(big.NewInt(int64(len(block.Transactions()[0].Data()))))] = common.BigToHash(big.NewInt(more))
 			}
@@ -44,8 +54,6 @@ func TestRegistryDeployAtAmsterdamPrices(t *testing.T) {
 			p := evm.New().Op(vm.PUSH0, vm.PUSH0, vm.PUSH0, vm.PUSH0).Push(burner).Op(vm.CALLDATASIZE, vm.SLOAD, vm.STATICCALL)
 			p.Op(vm.CALLDATASIZE, vm.PUSH0, vm.PUSH0, vm.CALLDATACOPY, vm.PUSH0, vm.PUSH0, vm.CALLDATASIZE, vm.PUSH0).Push(plain).Op(vm.GAS, vm.DELEGATECALL)
 			p.Push(p.Size()+6).Op(vm.JUMPI, vm.PUSH0, vm.PUSH0, vm.REVERT, vm.JUMPDEST)
-			verifier, err := w.l1.Client.CodeAt(t.Context(), r.Verifier.Address, nil)
-			require.NoError(t, err)
 			alloc := types.GenesisAlloc{
 				safeAddress: {Balance: wei(t, "100"), Code: safeCode}, plain: {Balance: new(big.Int), Code: create2},
 				burner: {Balance: new(big.Int), Code: []byte{byte(vm.INVALID)}},
@@ -53,19 +61,24 @@ func TestRegistryDeployAtAmsterdamPrices(t *testing.T) {
 			}
 			deploy := func() result {
 				w.l1 = testchain.New(t, maps.Clone(alloc))
-				return w.run("deploy", "--registry-version", version, "--safe", safeAddress.Hex())
+				return w.run("deploy", "--registry-version", version, "--owner", w.owner.address.Hex(), "--safe", safeAddress.Hex())
 			}
 			got := deploy()
 			got.ok(t)
 			require.Regexp(t, "deploy the registry .*not simulated", got.err)
 
-			// By itself the first registry fits the default cap, and the second does not.
-			alloc[r.Verifier.Address] = types.Account{Balance: new(big.Int), Code: verifier}
-			if version == "1" {
-				deploy().ok(t)
-			} else {
-				deploy().fails(t, ExitFailed, "a higher rpc.gascap")
+			// Each call fits the default cap by itself.
+			for _, accounts := range created[:len(created)-1] {
+				maps.Copy(alloc, accounts)
+				got = deploy()
+				got.ok(t)
 			}
+			require.NotContains(t, got.err, "not simulated")
+
+			for length := range surcharge {
+				surcharge[length] = common.BigToHash(big.NewInt(50_000_000))
+			}
+			deploy().fails(t, ExitFailed, "a higher rpc.gascap")
 		})
 	}
 }

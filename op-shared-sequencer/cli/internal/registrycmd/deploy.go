@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/urfave/cli/v2"
 
@@ -83,6 +84,11 @@ func deploy(r *run) (*plan, error) {
 	if err := r.create(p, "the verifier", verifier); err != nil {
 		return nil, err
 	}
+	if r.c.Uint64(versionFlag.Name) == protocol.RegistryV2 {
+		if err := r.createParts(p, registry.Address(), verifier.Address(), terms); err != nil {
+			return nil, err
+		}
+	}
 	if err := r.create(p, "the registry", registry); err != nil {
 		return nil, err
 	}
@@ -95,6 +101,29 @@ func deploy(r *run) (*plan, error) {
   op-shared-sequencer registry show --registry %[1]s
 One proposes to adopt it, and the others approve:
   op-shared-sequencer operators propose --key-file <operator key> params registry=%[1]s%[4]s`, registry.Address(), newest.Statement.Set, &signers, adoption), nil
+}
+
+// createParts deploys ahead what a second registry's constructor would, so that each call fits a node's default cap on gas.
+func (r *run) createParts(p *plan, registry, verifier common.Address, terms stake.Terms) error {
+	if has, err := r.hasCode(registry); has || err != nil {
+		return err
+	}
+	for _, part := range []struct {
+		name, contract string
+		argument       []byte // after the registry
+	}{
+		{"the distributor", "FeeDistributorV2", big.NewInt(int64(terms.PayPeriod)).Bytes()},
+		{"the checks of statements", "StatementChecks", verifier[:]},
+	} {
+		code, err := r.initCode(part.contract)
+		if err == nil {
+			err = r.create(p, part.name, code.With(common.LeftPadBytes(registry[:], 32)).With(common.LeftPadBytes(part.argument, 32)))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // deployVerifier comes after the set has adopted the registry: a verifier that bonds back takes only hand-overs with a time.

@@ -156,6 +156,7 @@ func (b *builder) writeResult(in *inputs, bedrock, own string) (int, error) {
 			"SuperchainTokenBridge.sol/SuperchainTokenBridge", "InteropTestToken.sol/InteropTestToken", "SyncActor.sol/SyncActor",
 			"CertificateVerifier.sol/CertificateVerifier", "OperatorRegistry.sol/OperatorRegistry",
 			"CertificateVerifierV2.sol/CertificateVerifierV2", "OperatorRegistryV2.sol/OperatorRegistryV2",
+			"FeeDistributorV2.sol/FeeDistributorV2", "StatementChecks.sol/StatementChecks",
 			"SubblockEvidence.sol/SubblockEvidence", "SwapPool.sol/SwapPool", "SyncRouter.sol/SyncRouter",
 			"SyncRouterV2.sol/SyncRouterV2", "SyncIntents.sol/SyncIntents",
 			"FlashLender.sol/FlashLender", "FlashTrader.sol/FlashTrader",

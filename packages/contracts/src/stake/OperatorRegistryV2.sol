@@ -3,6 +3,7 @@ pragma solidity 0.8.25;
 
 import { Ownable, Ownable2Step } from "@openzeppelin/contracts-v5/access/Ownable2Step.sol";
 import { Address } from "@openzeppelin/contracts-v5/utils/Address.sol";
+import { Create2 } from "@openzeppelin/contracts-v5/utils/Create2.sol";
 import { ECDSA } from "@openzeppelin/contracts-v5/utils/cryptography/ECDSA.sol";
 import { Math } from "@openzeppelin/contracts-v5/utils/math/Math.sol";
 import { SafeCast } from "@openzeppelin/contracts-v5/utils/math/SafeCast.sol";
@@ -50,6 +51,9 @@ contract OperatorRegistryV2 is Ownable2Step {
 
     /// @notice The last result of `terms`. It tells the two registries apart.
     uint8 internal constant VERSION = 2;
+
+    /// @notice The deterministic deployment proxy.
+    address internal constant DEPLOYER = 0x4e59b44847b379578588920cA78FbF26c0B4956C;
 
     /// @notice Keeps an operator's consent to a holder apart from everything else that its key signs.
     bytes32 public constant CONSENT_DOMAIN = keccak256("op-shared-sequencer/consent/1");
@@ -111,10 +115,18 @@ contract OperatorRegistryV2 is Ownable2Step {
         if (_terms.bondPerPower == 0 || _terms.maxPower == 0 || _terms.maxPower > type(uint16).max) revert V1.InvalidTerms();
         if (_terms.unbondingDelay == 0 || _terms.exitTimeout < _terms.unbondingDelay) revert V1.InvalidTerms();
         VERIFIER = _verifier;
-        DISTRIBUTOR = new FeeDistributorV2(this, _terms.payPeriod);
+        DISTRIBUTOR = FeeDistributorV2(payable(_part(type(FeeDistributorV2).creationCode, abi.encode(this, _terms.payPeriod))));
         SET_ID = _verifier.SET_ID();
-        STATEMENTS = new StatementChecks(_verifier);
+        STATEMENTS = StatementChecks(_part(type(StatementChecks).creationCode, abi.encode(this, _verifier)));
         _fixed = _terms;
+    }
+
+    /// @notice Creates a contract, unless the proxy has done so ahead: with EIP-8037, all together cost more gas than a
+    ///         node gives a call. The address proves the code and its arguments.
+    function _part(bytes memory _code, bytes memory _arguments) private returns (address part_) {
+        bytes memory init = bytes.concat(_code, _arguments);
+        part_ = Create2.computeAddress(0, keccak256(init), DEPLOYER);
+        if (part_.code.length == 0) part_ = Create2.deploy(0, 0, init);
     }
 
     /// @notice Lets an operator join, or no longer. One that is active has to leave, and keeps its bond.

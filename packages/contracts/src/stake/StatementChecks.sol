@@ -15,11 +15,12 @@ contract StatementChecks {
     /// @notice One history can have both statements.
     error NoContradiction();
 
-    address public immutable REGISTRY = msg.sender;
+    address public immutable REGISTRY;
     CertificateVerifier public immutable VERIFIER;
     bytes32 public immutable SET_ID;
 
-    constructor(CertificateVerifier _verifier) {
+    constructor(address _registry, CertificateVerifier _verifier) {
+        REGISTRY = _registry;
         VERIFIER = _verifier;
         SET_ID = _verifier.SET_ID();
     }
