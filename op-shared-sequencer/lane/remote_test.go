@@ -7,6 +7,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
 // reluctant is a remote key that signs a message at the second attempt.
@@ -32,10 +33,11 @@ func TestRemoteOperatorsMakeAKey(t *testing.T) {
 	require.Len(t, s.state().Newest().Holders, 3)
 }
 
-// A set whose signers all take only short votes makes its key.
+// A set whose signers all take only short votes makes its key: by gossip, or in version 2 as each operator leads.
 func TestShortVotes(t *testing.T) {
-	for _, n := range []int{4, 7, 10, 16} {
+	for version, n := range map[uint64]int{protocol.V2: 7, protocol.V3: 12} {
 		s, cut := newSet(t, n), 0
+		s.agreeAt(version, true)
 		s.says = func(_ int, vote []byte) []byte {
 			short := lane.Shorten(vote, 700)
 			require.LessOrEqual(t, len(short), 700)
@@ -46,8 +48,12 @@ func TestShortVotes(t *testing.T) {
 			}
 			return short
 		}
-		s.run(12 + 2*n)
-		t.Log(n, cut, s.state().Newest() != nil)
+		for height := range 20 {
+			if s.run(1); version == protocol.V2 {
+				s.leader = height % n
+			}
+		}
+		require.Positive(t, cut)
 		require.NotNil(t, s.state().Newest())
 		require.Len(t, s.state().Newest().Holders, n)
 	}

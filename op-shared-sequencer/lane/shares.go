@@ -20,6 +20,8 @@ type Sharing struct {
 	Height    uint64 // of the lane
 	Shares    []sequence.Opened
 	Signature []byte // with the operator key
+	// Keygen is a message about a key that is too long for the votes of some remote signers.
+	Keygen []byte `rlp:"optional"`
 }
 
 func (m Sharing) signed() []byte {
@@ -29,6 +31,7 @@ func (m Sharing) signed() []byte {
 
 const (
 	maxSharingBytes = 192 << 10
+	shortKeygen     = 600 // bytes that fit any vote
 	// sharingHeights is how far a Sharing may be from this node's height. An operator can have one flooded for each.
 	sharingHeights = 2
 )
@@ -44,8 +47,11 @@ func (l *Lane) Shares() []byte {
 	if !holds || l.operator == nil {
 		return nil
 	}
-	m := Sharing{Set: s.Set, Height: s.Height, Shares: l.unopened(s, maxSharingBytes)}
-	if len(m.Shares) == 0 {
+	m := Sharing{Set: s.Set, Height: s.Height}
+	if own := l.ownMessage(s); len(own) > shortKeygen && len(own) <= maxSharingBytes {
+		m.Keygen = own
+	}
+	if m.Shares = l.unopened(s, maxSharingBytes-len(m.Keygen)); len(m.Shares)+len(m.Keygen) == 0 {
 		return nil
 	}
 	var err error
@@ -77,7 +83,7 @@ func (l *Lane) TakeShares(data []byte) error {
 	case l.isSelf(from) || was != nil && was.height >= m.Height:
 		return ErrKnown
 	}
-	l.told[from] = &heard{height: m.Height, shares: byEnvelope(m.Shares)}
+	l.told[from] = &heard{height: m.Height, keygen: m.Keygen, shares: byEnvelope(m.Shares)}
 	close(l.news)
 	l.news = make(chan struct{})
 	return nil

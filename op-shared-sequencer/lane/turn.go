@@ -153,6 +153,9 @@ func (l *Lane) CompleteIf(sub *sequence.Subblock, fits func(*Entry) bool) {
 		} else if l.isSelf(member.Address) {
 			data = l.ownMessage(l.state)
 		}
+		if told := l.told[member.Address]; told != nil && len(data) == 0 && st.Run != nil {
+			data = told.keygen
+		}
 		if m, err := st.readMessage(data, said); err == nil {
 			said, section.Keygen = append(said, m), append(section.Keygen, data)
 		}

@@ -47,8 +47,8 @@ func (l *Lane) Vote() (wanted bool, data []byte) {
 	return false, encode(&v)
 }
 
-// Shorten cuts the data of a vote down to some bytes. Shares that are left out follow in later votes, and a message about a key
-// in this operator's own subblock.
+// Shorten cuts the data of a vote down to some bytes. What is left out travels in a Sharing, in later votes, or in this
+// operator's own subblock.
 func Shorten(data []byte, room int) []byte {
 	var all, v Vote
 	if rlp.DecodeBytes(data, &all) != nil {
