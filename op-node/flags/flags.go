@@ -185,7 +185,7 @@ var (
 	}
 	GossipKeyFile = &cli.StringSliceFlag{
 		Name:     "shared-sequencer.gossip-key-file",
-		Usage:    "File with the key that signs a chain's gossiped blocks, as <chainID>=<path>: the unsafeBlockSigner of its SystemConfig on L1. In hex, or protected by the operator's password. Replaces vn.<chainID>.p2p.sequencer.key, which all users of the machine can read.",
+		Usage:    "File with the key that signs a chain's gossiped blocks, as <chainID>=<path>: the unsafeBlockSigner of its SystemConfig on L1. In hex, or protected by the operator's password. Replaces vn.<chainID>.p2p.sequencer.key, which all users of the machine can read. The file may name a remote signer instead.",
 		EnvVars:  env("GOSSIP_KEY_FILE"),
 		Category: Category,
 	}
@@ -197,7 +197,7 @@ var (
 	}
 	RelayerKeyFile = &cli.PathFlag{
 		Name:      "shared-sequencer.relayer-key-file",
-		Usage:     "File with the relayer's private key in hex.",
+		Usage:     "File with the relayer's private key in hex. The file may name a remote signer instead.",
 		EnvVars:   env("RELAYER_KEY_FILE"),
 		TakesFile: true,
 		Category:  Category,
@@ -364,14 +364,14 @@ var (
 	}
 	OperatorKeyFile = &cli.PathFlag{
 		Name:      "shared-sequencer.operator-key-file",
-		Usage:     "File with the operator's private key: hex, or protected by a password.",
+		Usage:     "File with the operator's private key: hex, or protected by a password. The file may name a remote signer instead.",
 		EnvVars:   env("OPERATOR_KEY_FILE"),
 		TakesFile: true,
 		Category:  Category,
 	}
 	ProverKeyFile = &cli.PathFlag{
 		Name:      "shared-sequencer.prover-key-file",
-		Usage:     "File with the key of an L1 account with some ETH: hex, or protected by the operator's password. With it, this node submits evidence against other operators to the set's registry, and the account gets the reward.",
+		Usage:     "File with the key of an L1 account with some ETH: hex, or protected by the operator's password. With it, this node submits evidence against other operators to the set's registry, and the account gets the reward. The file may name a remote signer instead.",
 		EnvVars:   env("PROVER_KEY_FILE"),
 		TakesFile: true,
 		Category:  Category,

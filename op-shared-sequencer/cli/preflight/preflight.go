@@ -220,10 +220,10 @@ func (c *checker) directory(flag, path string) {
 // secrets warns about files with secrets that other users can read.
 func (c *checker) secrets(cc *cli.Context) {
 	check := func(flag, path string) {
-		if _, err := keyfile.Read(path, ""); errors.Is(err, keyfile.ErrRemote) {
-			return
-		}
 		if info, err := os.Stat(path); path != "" && err == nil && info.Mode().Perm()&0o077 != 0 {
+			if _, err := keyfile.Read(path, ""); errors.Is(err, keyfile.ErrRemote) {
+				return
+			}
 			c.warn("--%s: others can read %s (mode %04o): expected 0600", flag, path, info.Mode().Perm())
 		}
 	}
