@@ -99,7 +99,7 @@ func (a *app) checkConfig(c *cli.Context) error {
 
 // checkInstalled has the settings in --dir checked, unless the caller has given others. If their node runs, it has its ports.
 func checkInstalled(c *cli.Context) error {
-	s, err := readSettings(c)
+	s, err := readSettings(c.Path(dirFlag))
 	getenv := os.Getenv
 	if c.IsSet(dirFlag) { // the shell may have the variables of another node
 		getenv = func(string) string { return "" }

@@ -45,7 +45,7 @@ func (a *app) deployRouterCommand() *cli.Command {
 
 func (a *app) deployRouter(c *cli.Context) error {
 	urls := c.Args().Slice()
-	if s, err := readSettings(c); err == nil && len(urls) == 0 {
+	if s, err := readSettings(c.Path(dirFlag)); err == nil && len(urls) == 0 {
 		for _, entry := range s.clients() {
 			_, address, _ := strings.Cut(entry, "=")
 			urls = append(urls, address)

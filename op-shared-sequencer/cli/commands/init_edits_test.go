@@ -121,7 +121,7 @@ func TestInitOverTheRelease(t *testing.T) {
 	edit(t, dir, "op-node.env", "PEERS=", "PEERS="+shadow+",")
 	edit(t, dir, "op-node.env", "=7545", "=7000")
 	edit(t, dir, "op-node.env", "data/node", "data/node2")
-	edit(t, dir, "op-geth-10.env", "=30303", "=30305")
+	edit(t, dir, "op-geth-10.env", "=30303", "=30305\nGETH_HTTP_ADDR=10.0.0.5")
 	edit(t, dir, "op-geth-10.toml", "[Node.P2P]", "[Eth]\nRPCGasCap = 1\n[Node.P2P]")
 	save(t, dir, "genesis/p2p-10.key", keyOf("22"))
 	save(t, dir, "operator.password", "unused")
@@ -131,7 +131,7 @@ func TestInitOverTheRelease(t *testing.T) {
 		"--operators", released("operators.json"), released("alice.json"), released("bob.json")).ok(t)
 	for name, want := range map[string][]string{
 		"op-node.env":        {"CHAINS=10,130,480", "ETH_RPC=\"http://127.0.0.1:1", "RPC_PORT=7000", "10_L2_ENGINE_RPC=http://127.0.0.1:4100", "p2p-480.key", "PEERS=" + shadow + "\n"},
-		"op-geth-10.env":     {"GETH_PORT=30305", "AUTHRPC_PORT=4100", "MAXPEERS=9"},
+		"op-geth-10.env":     {"GETH_PORT=30305", "AUTHRPC_PORT=4100", "MAXPEERS=9", "WS_ADDR=10.0.0.5"},
 		"op-geth-10.toml":    {"RPCGasCap = 1", "alice.example"},
 		"card.json":          {keys["consensus key"], "carol.example:30305"},
 		"genesis/p2p-10.key": {keyOf("22")},

@@ -30,8 +30,8 @@ type settings struct {
 	env map[string]string
 }
 
-func readSettings(c *cli.Context) (s settings, err error) {
-	s.dir = c.Path(dirFlag)
+func readSettings(dir string) (s settings, err error) {
+	s.dir = dir
 	s.env, err = envfile.Read(s.file())
 	return s, err
 }
@@ -130,7 +130,7 @@ func addSettings(commands []*cli.Command, path string) {
 }
 
 func applySettings(c *cli.Context, command string) error {
-	s, err := readSettings(c)
+	s, err := readSettings(c.Path(dirFlag))
 	values, unless := s.defaults(command)
 	switch named := c.IsSet(dirFlag); {
 	case slices.ContainsFunc(unless, c.IsSet), !named && (err != nil || c.IsSet(rpcFlag.Name)):

@@ -52,8 +52,8 @@ func (a *app) fetchSnapshot(c *cli.Context) error {
 			return usageError("--%s: %w", fetchTrustFlag.Name, err)
 		}
 	}
-	node := fetcher{more: more, dataDir: c.Path(dataDirFlag.Name), operators: c.Path(fetchOperatorsFlag.Name), peers: c.String(fetchPeersFlag.Name)}
-	if err := node.complete(c); err != nil {
+	node := fetcher{more: strings.Join(more, " "), dataDir: c.Path(dataDirFlag.Name), operators: c.Path(fetchOperatorsFlag.Name), peers: c.String(fetchPeersFlag.Name)}
+	if err := node.complete(c.Path(dirFlag)); err != nil {
 		return usageError("%w: expected --%s with the settings of an operator of a set, or --%s, --%s and --%s",
 			err, dirFlag, dataDirFlag.Name, fetchOperatorsFlag.Name, fetchPeersFlag.Name)
 	}
@@ -89,19 +89,19 @@ func (a *app) explainFetch(err error) error {
 // fetcher has the settings of op-node that a fetch needs.
 type fetcher struct {
 	dataDir, operators, peers, peersFile string
-	more                                 []string // from cards and the registry
+	more                                 string // from cards and the registry, with spaces between them
 }
 
 func (f *fetcher) isComplete() bool {
-	return f.dataDir != "" && f.operators != "" && (cmp.Or(f.peers, f.peersFile) != "" || len(f.more) > 0)
+	return f.dataDir != "" && f.operators != "" && cmp.Or(f.peers, f.peersFile, f.more) != ""
 }
 
 // complete takes what is missing from the settings in a directory.
-func (f *fetcher) complete(c *cli.Context) error {
+func (f *fetcher) complete(dir string) error {
 	if f.isComplete() {
 		return nil
 	}
-	s, err := readSettings(c)
+	s, err := readSettings(dir)
 	if err != nil {
 		return err
 	}
@@ -125,7 +125,7 @@ func (f *fetcher) allPeers() ([]string, error) {
 	}
 	listed, err := named.AllPeers()
 	byNode := map[string]string{}
-	for _, p := range append(listed, f.more...) {
+	for _, p := range append(listed, strings.Fields(f.more)...) {
 		if id, _, dialed := strings.Cut(p, "@"); dialed {
 			byNode[id] = p
 		}

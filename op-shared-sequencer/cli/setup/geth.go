@@ -26,7 +26,7 @@ func (r *run) addEngines() error {
 			}
 			continue
 		}
-		err := r.addEnv(c.name(gethFile), append(r.gethSettings(i, c), r.gethForks(c)...).named(gethVariable).env("op-geth --help"), false)
+		err := r.addGeth(i, c)
 		if err == nil && r.sharesPools() {
 			err = r.addText(c.name(gethPeersFile), r.gethNetwork(i, c), mergeLines)
 		}
@@ -35,6 +35,24 @@ func (r *run) addEngines() error {
 		}
 	}
 	return nil
+}
+
+// addGeth serves subscriptions wherever HTTP is after the operator's edits.
+func (r *run) addGeth(i int, c Chain) error {
+	name, s := c.name(gethFile), append(r.gethSettings(i, c), r.gethForks(c)...)
+	trial := *r
+	trial.files, trial.notes = files{}, nil
+	if err := trial.addEnv(name, s.named(gethVariable).env(""), false); err != nil {
+		return err
+	}
+	edited := trial.files[name].env
+	if edited[gethVariable("ws")] == "" { // or else the operator has set that up itself
+		s.set("ws", true)
+		s.set("ws.addr", cmp.Or(edited[gethVariable("http.addr")], loopback))
+		s.set("ws.port", cmp.Or(edited[gethVariable("http.port")], strconv.Itoa(installed.Geth.Port)))
+		s.set("ws.api", "eth")
+	}
+	return r.addEnv(name, s.named(gethVariable).env("op-geth --help")+"# On one port, GETH_WS_ADDR replaces GETH_HTTP_ADDR: change both.\n", false)
 }
 
 // enodes are the other operators' clients of a chain.
@@ -86,9 +104,6 @@ func (r *run) gethSettings(i int, c Chain) (s settings) {
 		s.set("authrpc.vhosts", "*")
 	}
 	s.set("http.api", publicModules)
-	s.set("ws", true) // for subscriptions, at the same port
-	s.listen(r.at[gethHTTP].of(i), listener{ip: loopback}, "ws.addr", "ws.port")
-	s.set("ws.api", "eth")
 	s.listen(r.at[gethAuth].of(i), listener{}, "authrpc.addr", "authrpc.port")
 	s.set("authrpc.jwtsecret", r.config(jwtFile))
 	s.set("rollup.interoprpc", installed.Sequencer.URL(r.files[nodeFile].env))
