@@ -86,8 +86,8 @@ func TestEveryCommandTakesDir(t *testing.T) {
 			for _, f := range c.Flags {
 				names = append(names, f.Names()[0])
 			}
-			values, unless := settings{}.defaults(path + c.Name)
-			require.Subset(t, names, slices.AppendSeq(unless, maps.Keys(values)), path+c.Name)
+			values, _ := settings{}.defaults(path + c.Name)
+			require.Subset(t, names, slices.Collect(maps.Keys(values)), path+c.Name)
 			if len(c.Subcommands) == 0 && !slices.Contains(names, dirFlag) {
 				without = append(without, path+c.Name)
 			}

@@ -2,6 +2,7 @@ package setup
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -72,7 +73,8 @@ func (r *run) write(out io.Writer) error {
 	if len(differ) > 0 && !r.Force {
 		return fmt.Errorf("no settings are written, as these would change: %s: --force changes them, and keeps your edits", strings.Join(differ, ", "))
 	}
-	if err := r.makeData(r.nodeDir()); err != nil {
+	// The next run takes the chains' files from here, even if there are none.
+	if err := cmp.Or(makeDir(r.config(filepath.Dir(rollupFile))), r.makeData(r.nodeDir())); err != nil {
 		return err
 	}
 	for _, c := range r.ownEngines() {
