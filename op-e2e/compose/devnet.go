@@ -15,6 +15,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/gateway"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 )
 
@@ -249,6 +250,7 @@ func (d *Devnet) Describe() error {
 		row("  op-node: super roots; chains: /901 …", l.nodePort(m.Number))
 		row("  op-node: metrics", l.metricsPort(m.Number))
 		for i, id := range l.ChainIDs {
+			fmt.Fprintf(w, "    RPC of chain %d\t%s%s%[1]d\n", id, localURL(l.sequencerPort(m.Number)), gateway.Path)
 			row(fmt.Sprintf("  client of chain %d", id), l.enginePort(m.Number, i))
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/ioutil"
 	"github.com/ethereum-optimism/optimism/op-service/jsonutil"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/gateway"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 )
 
@@ -41,9 +42,11 @@ type OperatorEndpoints struct {
 
 // ChainEndpoints is where one rollup's services listen.
 type ChainEndpoints struct {
-	RPC  string `json:"rpc"`
-	WS   string `json:"ws"`
-	Node string `json:"node"`
+	// Gateway is the RPC for wallets and tools, over HTTP and WebSocket. RPC and WS are the client behind it.
+	Gateway string `json:"gateway"`
+	RPC     string `json:"rpc"`
+	WS      string `json:"ws"`
+	Node    string `json:"node"`
 	// Stream is the rollup's Subblocks stream.
 	Stream string `json:"stream,omitempty"`
 }
@@ -72,10 +75,18 @@ func (d *Devnet) Endpoints() Endpoints {
 	return e
 }
 
+// GatewayURL is a chain's RPC at which calls and transactions can reach other chains.
+func (o *Operator) GatewayURL(chain uint64) string {
+	return fmt.Sprint(o.SharedSequencerURL(), gateway.Path, chain)
+}
+
+// GatewayURL is the first operator's.
+func (d *Devnet) GatewayURL(chain uint64) string { return d.ops[0].GatewayURL(chain) }
+
 func (o *Operator) endpoints() map[uint64]ChainEndpoints {
 	out := map[uint64]ChainEndpoints{}
 	for _, id := range o.chains {
-		out[id] = ChainEndpoints{RPC: o.EngineRPC(id), WS: o.EngineWS(id), Node: o.NodeRPC(id), Stream: o.SubblocksURL(id)}
+		out[id] = ChainEndpoints{Gateway: o.GatewayURL(id), RPC: o.EngineRPC(id), WS: o.EngineWS(id), Node: o.NodeRPC(id), Stream: o.SubblocksURL(id)}
 	}
 	return out
 }

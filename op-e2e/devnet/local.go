@@ -6,6 +6,7 @@ import (
 	"crypto/ecdsa"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"sync"
 
@@ -127,6 +128,7 @@ func (o *localOperator) startNode(ctx context.Context) error {
 	for _, id := range p.Chains {
 		cfg.SharedSequencer.Wallets[sequence.ChainID(id)] = o.engines[id].HTTP()
 	}
+	cfg.SharedSequencer.Gateway = maps.Clone(cfg.SharedSequencer.Wallets)
 	if p.Mode != Embedded {
 		cfg.SharedSequencer.Engines = enginesOf(nc.Engines, devnetJWT())
 	}

@@ -132,6 +132,8 @@ func (s *SharedSequencer) read(ctx *cli.Context, host *snconfig.CLIConfig) (errs
 	for _, id := range (protocol.Params{SyncChains: list}).Synchronous() {
 		s.SyncChains = append(s.SyncChains, sequence.ChainID(id))
 	}
+	s.Gateway, err = byChain(ctx, flags.Gateway.Name, s.Chains)
+	errs = append(errs, join(err)...)
 	s.Wallets, err = byChain(ctx, flags.Wallets.Name, s.Chains)
 	errs = append(errs, join(err)...)
 	for _, a := range ctx.StringSlice(flags.RelayAllow.Name) {

@@ -3,6 +3,7 @@
 package config
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"errors"
 	"fmt"
@@ -84,6 +85,8 @@ type SharedSequencer struct {
 	Streams RPC
 	// RPCRate is the number of requests per second that the sharedseq RPC accepts from one IP address; 0: no limit.
 	RPCRate float64
+	// Gateway has the URLs of the clients' public RPCs. A chain without one has no gateway.
+	Gateway map[sequence.ChainID]string
 	// Wallets are the URLs of public RPCs, from which the RPCs of browser wallets read. A chain without one has none.
 	Wallets map[sequence.ChainID]string
 	// Engines are the chains' patched op-geths. A service that receives connected
@@ -353,10 +356,14 @@ func (s *SharedSequencer) checkEngines() error {
 }
 
 func (s *SharedSequencer) checkWallets() error {
-	for _, id := range slices.Sorted(maps.Keys(s.Wallets)) {
+	return cmp.Or(checkPublicRPCs(flags.Wallets.Name, s.Wallets, "http", "https"), checkPublicRPCs(flags.Gateway.Name, s.Gateway, "http", "https", "ws", "wss"))
+}
+
+func checkPublicRPCs(flag string, urls map[sequence.ChainID]string, schemes ...string) error {
+	for _, id := range slices.Sorted(maps.Keys(urls)) {
 		// The URL is not in the error, because it may contain credentials.
-		if u, err := url.Parse(s.Wallets[id]); err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
-			return fmt.Errorf("%s: chain %s: expected http or https://host of a public RPC", flags.Wallets.Name, id)
+		if u, err := url.Parse(urls[id]); err != nil || u.Host == "" || !slices.Contains(schemes, u.Scheme) {
+			return fmt.Errorf("%s: chain %s: expected http or https://host of a public RPC", flag, id)
 		}
 	}
 	return nil

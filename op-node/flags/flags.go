@@ -123,6 +123,12 @@ var (
 		Value:    100,
 		Category: Category,
 	}
+	Gateway = &cli.StringSliceFlag{
+		Name:     "shared-sequencer.gateway",
+		Usage:    "Public RPC of a chain's execution client, as <chainID>=<URL>, with HTTP and for subscriptions WebSocket at one address. The sharedseq RPC then serves the chain's gateway at /eth/<chainID>, where ordinary transactions can call other chains. Off without one.",
+		EnvVars:  env("GATEWAY"),
+		Category: Category,
+	}
 	Wallets = &cli.StringSliceFlag{
 		Name:     "shared-sequencer.wallets",
 		Usage:    "Public RPC of a chain, as <chainID>=<http URL>, with eth_simulateV1. Browser wallets can then make bundles: the sharedseq RPC has an address for them, which reads from there. Off without one.",
@@ -481,7 +487,7 @@ var (
 
 // SharedSequencer are the flags of the shared sequencer.
 var SharedSequencer = []cli.Flag{
-	Enabled, Chains, DataDir, RPCAddr, RPCPort, RPCRate, AdminAddr, AdminPort, AdminJWT, StatusAddr, StatusPort, SubblocksAddr, SubblocksPort, Wallets, Engines, EngineJWTs, EnginesPublic, SecondEngines, SecondEngineJWTs, SecondClient, Registry, LagoonBundle, GossipKeyFile, RelayerKey, RelayerKeyFile,
+	Enabled, Chains, DataDir, RPCAddr, RPCPort, RPCRate, AdminAddr, AdminPort, AdminJWT, StatusAddr, StatusPort, SubblocksAddr, SubblocksPort, Gateway, Wallets, Engines, EngineJWTs, EnginesPublic, SecondEngines, SecondEngineJWTs, SecondClient, Registry, LagoonBundle, GossipKeyFile, RelayerKey, RelayerKeyFile,
 	SameSlotMessages, MaxBatchDelay, ExternalMessages, RelayPolicy, RelayAllow, RelayGas, RelaySlotGas, RelaySenderGas,
 	ChainGrace, FillLead, SealLead, Subblocks, Order, Refunds, SyncChains, Arrivals,
 	Rotation, LeaveSet, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ProverKeyFile, EncryptionKeyFile, Follower, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,

@@ -25,6 +25,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/external"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/gateway"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/intake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/steadyclock"
@@ -104,6 +105,9 @@ type shared struct {
 	page      *statuspage.Page // nil: there is none
 	pageURL   string
 
+	gateway       *gateway.Gateway // nil until Serve
+	publicClients map[sequence.ChainID]*gateway.Client
+
 	feed         *stream.Feed
 	streamServer *httputil.HTTPServer
 	streamURL    string
@@ -147,6 +151,9 @@ func (sh *shared) open(ctx context.Context, cfg *config.Config, opts *Options) e
 		return err
 	}
 	sh.engines = engines
+	if err := sh.dialPublicClients(); err != nil {
+		return err
+	}
 	shortest := shortestBlockTime(cfg)
 	sh.gossip = newGossipWatch(cfg, sh.log)
 	sh.l1Watch = newL1Watch(cfg, sh.l1.poll, sh.troubles, sh.log)
@@ -217,6 +224,7 @@ func (sh *shared) openPool(engines map[sequence.ChainID]engine.Engine) (err erro
 	limits.Metrics, limits.Watcher = sh.metrics, sh.feed
 	known := newKnown(engines, sh.clock.Now, sh.log)
 	limits.Known, limits.Storage = known.ask, known.storage
+	limits.Pooled = sh.pooled(newKnown(engines, sh.clock.Now, sh.log)) // a slow public RPC does not pause the others
 	limits.Arrived = sh.ahead.arrived
 	limits.Credit = sh.credit
 	if sh.cfg.Arrivals != "" {
@@ -467,6 +475,9 @@ func (sh *shared) Serve(context.Context) (string, error) {
 	for _, a := range ingressAPIs(countedJudge{sh.executor, sh.metrics.Ingress}) {
 		server.AddAPI(a)
 	}
+	if err := sh.serveGateway(server, api); err != nil {
+		return "", fmt.Errorf("gateway: %w", err)
+	}
 	if err := sh.serveWallets(server, api); err != nil {
 		return "", fmt.Errorf("RPC for wallets: %w", err)
 	}
@@ -505,6 +516,9 @@ func (sh *shared) serveAdmin() error {
 
 func (sh *shared) Stop(ctx context.Context) error {
 	errs := []error{sh.stopStreams(ctx)}
+	if sh.gateway != nil {
+		sh.gateway.Stop()
+	}
 	for _, s := range sh.servers {
 		errs = append(errs, s.Stop())
 	}

@@ -35,6 +35,7 @@ func (p *Pool) add(b *sequence.Bundle, height *uint64) (common.Hash, error) {
 		return e.Hash, nil
 	}
 	cheap, never := p.askChains(e)
+	outbid := p.outbidInMempool(e)
 
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -63,6 +64,9 @@ func (p *Pool) add(b *sequence.Bundle, height *uint64) (common.Hash, error) {
 		return common.Hash{}, err
 	}
 	repeated := p.repeatedItems(e, cheap, r != nil)
+	if err := p.replaceLone(e, len(repeated) > 0); err != nil {
+		return common.Hash{}, err
+	}
 	if err := p.makeRoom(e, repeated); err != nil {
 		return common.Hash{}, err
 	}
@@ -74,7 +78,7 @@ func (p *Pool) add(b *sequence.Bundle, height *uint64) (common.Hash, error) {
 	}
 	p.arrivals++
 	e.Arrival = p.arrivals
-	r.entry, r.repeated = e, repeated
+	r.entry, r.repeated, r.outbid = e, repeated, outbid
 	r.attempts, r.putOff, r.timeouts, r.failure = 0, 0, 0, nil
 	r.since = since
 	p.setState(r, Pending)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/params"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
@@ -44,6 +45,8 @@ type Config struct {
 	Known func(txs []Sent) []Known
 	// Storage reads slots of an account at a chain's head, as Known does. nil is no answer. Optional.
 	Storage func(chain sequence.ChainID, account common.Address, keys []common.Hash) []common.Hash
+	// Pooled returns a sender's transaction in a chain's mempool, as Known does; nil if there is none. Optional.
+	Pooled func(chain sequence.ChainID, sender common.Address, nonce uint64) *types.Transaction
 
 	Metrics Metrics // optional
 	Watcher Watcher // optional

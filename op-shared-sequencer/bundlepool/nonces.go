@@ -113,6 +113,7 @@ const maxWeeded = 1024
 // theirs, or one of their transactions has become public that they may only follow. It is for after a slot whose outcomes are recorded: what newer blocks say is left for
 // later, as a bundle of this pool may be in them. Of very many bundles each call checks some.
 func (p *Pool) Weed(sealed sequence.Slot) {
+	p.recallOutbid()
 	if p.cfg.Known == nil {
 		return
 	}

@@ -124,12 +124,14 @@ func (e *Entry) chainTx(item int) chainTx {
 // remember counts the transactions of a bundle that the pool begins to know as seen.
 func (p *Pool) remember(e *Entry) {
 	p.countSeen(e, 1)
+	p.indexLone(e, true)
 	p.tags[e.tag] = e.Hash
 }
 
 // forget is for a bundle that the pool knows no longer.
 func (p *Pool) forget(e *Entry) {
 	p.countSeen(e, -1)
+	p.indexLone(e, false)
 	delete(p.tags, e.tag)
 	delete(p.awaited, e.Hash)
 }

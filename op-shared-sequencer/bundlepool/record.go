@@ -41,6 +41,7 @@ type record struct {
 	repeated []uint64         // items whose transactions were not new when it was sent, or not paid for
 	placesOf []common.Address // accounts whose places it takes while it waits
 	worth    *big.Int         // what those pay the sequencer at most, in wei
+	outbid   *common.Hash     // what it replaces in the mempool, or zero; nil after a restart
 
 	endedAt    sequence.Slot
 	endNumber  uint64 // its place in finishedBundles.queue

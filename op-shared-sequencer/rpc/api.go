@@ -202,10 +202,11 @@ func (m *methods) SendBundle(ctx context.Context, args BundleArgs) (*SendResult,
 	if err != nil {
 		return nil, err
 	}
-	return m.api.send(b)
+	return m.api.Send(b)
 }
 
-func (a *API) send(b *sequence.Bundle) (*SendResult, error) {
+// Send adds a bundle whose request was admitted.
+func (a *API) Send(b *sequence.Bundle) (*SendResult, error) {
 	hash, err := a.takeIn(b)
 	if err != nil {
 		return nil, toRPC(err)

@@ -30,7 +30,7 @@ func (m *methods) SendIntent(ctx context.Context, in intent.Intent) (*SendResult
 	if err := in.Check(); err != nil {
 		return nil, invalidParams("intent: %v", err)
 	}
-	return m.api.send(sequence.IntentBundle(&in))
+	return m.api.Send(sequence.IntentBundle(&in))
 }
 
 // SimulateIntent is sharedseq_simulateIntent: what an intent would do on the chains' present heads, and the chains, gas and

@@ -10,67 +10,32 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/ethrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// The RPC server serves every exported method of these types, and no others: what wallets need.
+// The RPC server serves every exported method of these types, and no others: what wallets need. Logs and receipts of the
+// bundle appear once it has run.
 type (
-	ethMethods     struct{ *server }
-	netMethods     struct{ *server }
-	web3Methods    struct{ *server }
+	ethMethods struct {
+		*server
+		ethrpc.Eth
+	}
 	sessionMethods struct{ *server }
 )
 
-// param is passed on as it is; nil if it was not given.
-type param = *json.RawMessage
+type param = ethrpc.Param
 
-// read passes a request on to the chain's public RPC, with the params that were given.
-func (s *server) read(ctx context.Context, method string, args ...any) (out json.RawMessage, _ error) {
-	if err := s.Admit(ctx, costRead); err != nil {
-		return nil, err
-	}
-	for len(args) > 0 && args[len(args)-1] == param(nil) { // a null before a given param keeps its place
-		args = args[:len(args)-1]
-	}
-	err := s.ask(ctx, at(ctx).chain, &out, method, args...)
-	return out, err
+func (s *server) chain(id sequence.ChainID) ethrpc.Chain {
+	return ethrpc.Chain{ID: id, RPC: s.Chains[id], Admit: s.Admit, Tips: s.Tips, Log: s.Log}
 }
 
-func (m *netMethods) Version(ctx context.Context) (json.RawMessage, error) {
-	return m.read(ctx, "net_version")
-}
-
-func (m *web3Methods) ClientVersion(ctx context.Context) (json.RawMessage, error) {
-	return m.read(ctx, "web3_clientVersion")
-}
-
-func (m *ethMethods) ChainId(ctx context.Context) (json.RawMessage, error) { //nolint:revive,staticcheck // the RPC's name
-	return m.read(ctx, "eth_chainId")
-}
-
-func (m *ethMethods) BlockNumber(ctx context.Context) (json.RawMessage, error) {
-	return m.read(ctx, "eth_blockNumber")
-}
-
-func (m *ethMethods) GetBlockByNumber(ctx context.Context, number, full param) (json.RawMessage, error) {
-	return m.read(ctx, "eth_getBlockByNumber", number, full)
-}
-
-func (m *ethMethods) GetBlockByHash(ctx context.Context, hash, full param) (json.RawMessage, error) {
-	return m.read(ctx, "eth_getBlockByHash", hash, full)
-}
-
-// GetLogs has the logs of blocks: like receipts, those of the bundle appear once it has run.
-func (m *ethMethods) GetLogs(ctx context.Context, filter param) (json.RawMessage, error) {
-	if err := m.Admit(ctx, costSimulate-costRead); err != nil {
-		return nil, err
-	}
-	return m.read(ctx, "eth_getLogs", filter)
-}
+// here is the chain whose RPC a request came to.
+func (s *server) here(ctx context.Context) ethrpc.Chain { return s.chain(at(ctx).chain) }
 
 func (m *ethMethods) GetTransactionReceipt(ctx context.Context, hash param) (json.RawMessage, error) {
-	return m.read(ctx, "eth_getTransactionReceipt", hash)
+	return m.here(ctx).Read(ctx, "eth_getTransactionReceipt", hash)
 }
 
 // GetTransactionByHash also finds the bundle's transactions: ethers waits for one that it has sent to be found.
@@ -78,57 +43,24 @@ func (m *ethMethods) GetTransactionByHash(ctx context.Context, hash common.Hash)
 	items, _ := m.sessions.items(at(ctx).secret)
 	for _, it := range items {
 		if it.tx != nil && it.chain == at(ctx).chain && it.tx.Hash() == hash {
-			known, err := m.read(ctx, "eth_getTransactionByHash", hash)
+			known, err := m.here(ctx).Read(ctx, "eth_getTransactionByHash", hash)
 			if err != nil || string(known) != "null" {
 				return known, err
 			}
-			return pending(it)
+			return ethrpc.Pending(it.from, it.tx)
 		}
 	}
-	return m.read(ctx, "eth_getTransactionByHash", hash)
-}
-
-// pending is a transaction that no block has, as eth_getTransactionByHash shows it.
-func pending(it item) (json.RawMessage, error) {
-	data, err := it.tx.MarshalJSON()
-	if err != nil {
-		return nil, err
-	}
-	var out map[string]any
-	if err := json.Unmarshal(data, &out); err != nil {
-		return nil, err
-	}
-	out["from"], out["gasPrice"] = it.from, (*hexutil.Big)(it.tx.GasFeeCap())
-	out["blockHash"], out["blockNumber"], out["transactionIndex"] = nil, nil, nil
-	return json.Marshal(out)
-}
-
-// nonce is the number of an account's transactions in a chain's state.
-func (s *server) nonce(ctx context.Context, chain sequence.ChainID, account common.Address, block string) (uint64, error) {
-	var n hexutil.Uint64
-	err := s.ask(ctx, chain, &n, "eth_getTransactionCount", account, block)
-	return uint64(n), err
+	return m.here(ctx).Read(ctx, "eth_getTransactionByHash", hash)
 }
 
 // next is the nonce of an account's next transaction on this chain: after those in the pool and in the bundle.
 func (s *server) next(ctx context.Context, account common.Address) (uint64, error) {
 	p := at(ctx)
-	next, err := s.nonce(ctx, p.chain, account, "pending")
+	next, err := s.chain(p.chain).Nonce(ctx, account, "pending")
 	items, _ := s.sessions.items(p.secret)
 	for _, it := range items {
-		if it.tx == nil || it.chain != p.chain {
-			continue
-		}
-		if it.from == account {
-			next = max(next, it.tx.Nonce()+1)
-		}
-		for _, a := range it.tx.SetCodeAuthorizations() { // a valid one uses a nonce too (EIP-7702)
-			if a.Nonce != next || !a.ChainID.IsZero() && a.ChainID.CmpUint64(uint64(p.chain)) != 0 {
-				continue
-			}
-			if authority, err := a.Authority(); err == nil && authority == account {
-				next++
-			}
+		if it.tx != nil && it.chain == p.chain {
+			next = ethrpc.NonceAfter(it.from, it.tx, account, next)
 		}
 	}
 	return next, err
@@ -145,7 +77,7 @@ func (s *server) waiting(ctx context.Context) ([]item, error) {
 		if it.tx == nil {
 			continue
 		}
-		n, err := s.nonce(ctx, it.chain, it.from, "latest")
+		n, err := s.chain(it.chain).Nonce(ctx, it.from, "latest")
 		if err != nil || it.tx.Nonce() < n {
 			return nil, err
 		}
@@ -157,10 +89,10 @@ func (s *server) waiting(ctx context.Context) ([]item, error) {
 // GetTransactionCount counts the bundle's transactions for the tag pending only. Wallets take one whose nonce is
 // below that of latest, and which has no receipt, for dropped.
 func (m *ethMethods) GetTransactionCount(ctx context.Context, account common.Address, block param) (any, error) {
-	if !names(block, gethrpc.PendingBlockNumber) {
-		return m.read(ctx, "eth_getTransactionCount", account, block)
+	if !ethrpc.Names(block, gethrpc.PendingBlockNumber) {
+		return m.here(ctx).Read(ctx, "eth_getTransactionCount", account, block)
 	}
-	if err := m.Admit(ctx, costRead); err != nil {
+	if err := m.Admit(ctx, ethrpc.CostRead); err != nil {
 		return nil, err
 	}
 	next, err := m.next(ctx, account)
@@ -169,7 +101,7 @@ func (m *ethMethods) GetTransactionCount(ctx context.Context, account common.Add
 
 // SendRawTransaction puts a transaction into the bundle. It is never sent alone.
 func (m *ethMethods) SendRawTransaction(ctx context.Context, data hexutil.Bytes) (hash common.Hash, _ error) {
-	if err := m.Admit(ctx, costSend); err != nil {
+	if err := m.Admit(ctx, ethrpc.CostSend); err != nil {
 		return hash, err
 	}
 	p, tx := at(ctx), new(types.Transaction)
@@ -189,7 +121,7 @@ func (m *ethMethods) SendRawTransaction(ctx context.Context, data hexutil.Bytes)
 // checkNonce refuses a transaction that cannot run in the bundle. Wallets know the beginnings of these errors, which are
 // op-geth's.
 func (s *server) checkNonce(ctx context.Context, from common.Address, nonce uint64) error {
-	used, err := s.nonce(ctx, at(ctx).chain, from, "latest")
+	used, err := s.here(ctx).Nonce(ctx, from, "latest")
 	if err != nil {
 		return err
 	}
@@ -231,7 +163,7 @@ func (s *server) add(ctx context.Context, it item) error {
 
 // Open is session_open: it begins a new, empty bundle.
 func (m *sessionMethods) Open(ctx context.Context) error {
-	if err := m.Admit(ctx, costSend); err != nil {
+	if err := m.Admit(ctx, ethrpc.CostSend); err != nil {
 		return err
 	}
 	return m.sessions.open(at(ctx).secret, gethrpc.PeerInfoFromContext(ctx).RemoteAddr)
@@ -239,7 +171,7 @@ func (m *sessionMethods) Open(ctx context.Context) error {
 
 // Relay is session_relay: it adds a step that executes, on this chain, the messages that were sent to it so far.
 func (m *sessionMethods) Relay(ctx context.Context) error {
-	if err := m.Admit(ctx, costSend); err != nil {
+	if err := m.Admit(ctx, ethrpc.CostSend); err != nil {
 		return err
 	}
 	return m.add(ctx, item{chain: at(ctx).chain})
@@ -247,7 +179,7 @@ func (m *sessionMethods) Relay(ctx context.Context) error {
 
 // Items is session_items: the bundle's items so far, as sharedseq_sendBundle takes them.
 func (m *sessionMethods) Items(ctx context.Context) ([]rpc.ItemArgs, error) {
-	if err := m.Admit(ctx, costRead); err != nil {
+	if err := m.Admit(ctx, ethrpc.CostRead); err != nil {
 		return nil, err
 	}
 	items, err := m.sessions.items(at(ctx).secret)

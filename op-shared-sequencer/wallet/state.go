@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/big"
-	"slices"
 	"strings"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -13,6 +12,7 @@ import (
 	"github.com/ethereum/go-ethereum/params"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/ethrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
 
@@ -28,17 +28,11 @@ const (
 // reader is where they are put if the address does not matter.
 var reader = common.HexToAddress("0xba1a0ce")
 
-// names says whether a block param is one of some tags, also in the form of EIP-1898.
-func names(number param, tags ...gethrpc.BlockNumber) bool {
-	var b gethrpc.BlockNumberOrHash
-	return number != nil && json.Unmarshal(*number, &b) == nil && b.BlockNumber != nil && slices.Contains(tags, *b.BlockNumber)
-}
-
 // answer has afterBundle answer from the bundle's calls on this chain. If there are none, or the request is about a certain
 // block, the public RPC answers the method.
 func (s *server) answer(ctx context.Context, number param, afterBundle func(calls []any) (any, error), method string, args ...any) (any, error) {
-	if number != nil && !names(number, gethrpc.LatestBlockNumber, gethrpc.PendingBlockNumber) {
-		return s.read(ctx, method, args...)
+	if number != nil && !ethrpc.Names(number, gethrpc.LatestBlockNumber, gethrpc.PendingBlockNumber) {
+		return s.here(ctx).Read(ctx, method, args...)
 	}
 	items, err := s.waiting(ctx)
 	if err != nil {
@@ -49,7 +43,7 @@ func (s *server) answer(ctx context.Context, number param, afterBundle func(call
 		return nil, err
 	}
 	if len(calls) == 0 {
-		return s.read(ctx, method, args...)
+		return s.here(ctx).Read(ctx, method, args...)
 	}
 	return afterBundle(calls)
 }
@@ -99,7 +93,7 @@ func (m *ethMethods) GetStorageAt(ctx context.Context, account common.Address, s
 
 func (m *ethMethods) Call(ctx context.Context, args map[string]json.RawMessage, number, state, header param) (any, error) {
 	return m.answer(ctx, number, func(calls []any) (any, error) {
-		r, err := m.query(ctx, calls, free(args), state, header)
+		r, err := m.query(ctx, calls, ethrpc.Free(args), state, header)
 		return r.ReturnData, err
 	}, "eth_call", args, number, state, header)
 }
@@ -107,7 +101,7 @@ func (m *ethMethods) Call(ctx context.Context, args map[string]json.RawMessage, 
 // EstimateGas returns a limit with which the transaction has run.
 func (m *ethMethods) EstimateGas(ctx context.Context, args map[string]json.RawMessage, number, state, header param) (any, error) {
 	return m.answer(ctx, number, func(calls []any) (any, error) {
-		tx := free(args)
+		tx := ethrpc.Free(args)
 		r, err := m.query(ctx, calls, tx, state, header)
 		if err != nil {
 			return nil, err
@@ -121,17 +115,4 @@ func (m *ethMethods) EstimateGas(ctx context.Context, args map[string]json.RawMe
 			}
 		}
 	}, "eth_estimateGas", args, number, state, header)
-}
-
-// free leaves out what a call would need the sender's money or nonce for.
-func free(args map[string]json.RawMessage) map[string]any {
-	out := map[string]any{}
-	for name, value := range args {
-		switch name {
-		case "nonce", "gasPrice", "maxFeePerGas", "maxPriorityFeePerGas":
-		default:
-			out[name] = value
-		}
-	}
-	return out
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/holiman/uint256"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/ethrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -81,7 +82,7 @@ func TestEstimateHasRun(t *testing.T) {
 	needs := func(least hexutil.Uint64) {
 		w.simulates(chainA, func(b block) any {
 			if gas, limited := b.Calls[1].(map[string]any)["gas"].(hexutil.Uint64); limited && gas < least {
-				return result{Error: &callError{3, "AA95 out of gas", "0x"}}
+				return result{Error: &ethrpc.CallError{3, "AA95 out of gas", "0x"}}
 			}
 			return result{GasUsed: 100_000}
 		})
@@ -112,11 +113,11 @@ func TestTransactionOfAnotherChain(t *testing.T) {
 
 func TestLargeAnswer(t *testing.T) {
 	public := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintf(w, `{"jsonrpc":"2.0","id":1,"result":"%s"}`, strings.Repeat("a", maxResponse))
+		fmt.Fprintf(w, `{"jsonrpc":"2.0","id":1,"result":"%s"}`, strings.Repeat("a", ethrpc.MaxResponse))
 	}))
 	defer public.Close()
 	c, err := Dial(public.URL)
 	require.NoError(t, err)
 	s := &server{Config: Config{Chains: map[sequence.ChainID]Chain{chainA: c}}}
-	require.ErrorContains(t, s.ask(t.Context(), chainA, new(string), "eth_getLogs"), "ask for less")
+	require.ErrorContains(t, s.chain(chainA).Ask(t.Context(), new(string), "eth_getLogs"), "ask for less")
 }

@@ -19,6 +19,7 @@ import (
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/ethrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
@@ -51,19 +52,11 @@ type Config struct {
 	Tips func([]sequence.ChainID) []client.Tips
 }
 
-// The costs of requests, as the sharedseq RPC counts them.
-const (
-	costRead     = 1
-	costSend     = 5
-	costSimulate = 20
-)
+// Dial makes a client of a chain's public RPC over HTTP. It does not connect yet.
+func Dial(url string) (*gethrpc.Client, error) { return ethrpc.Dial(url) }
 
-// What a request may make the server do.
-const (
-	maxBatch    = 100
-	maxResponse = 10 << 20
-	askTime     = 10 * time.Second // for each question to a public RPC
-)
+// maxBatch is how many calls a request may have.
+const maxBatch = 100
 
 // server has the methods of the RPCs.
 type server struct {
@@ -84,8 +77,8 @@ func New(cfg Config) (http.Handler, error) {
 	}
 	s := &server{cfg, newSessions(cfg.Now), relayer}
 	r := gethrpc.NewServer()
-	r.SetBatchLimits(maxBatch, maxResponse)
-	for name, service := range map[string]any{"eth": &ethMethods{s}, "net": &netMethods{s}, "web3": &web3Methods{s}, "session": &sessionMethods{s}} {
+	r.SetBatchLimits(maxBatch, ethrpc.MaxResponse)
+	for name, service := range map[string]any{"eth": &ethMethods{s, s.here}, "net": ethrpc.Net(s.here), "web3": ethrpc.Web3(s.here), "session": &sessionMethods{s}} {
 		if err := r.RegisterName(name, service); err != nil {
 			return nil, err
 		}

@@ -164,7 +164,8 @@ func printEndpoints(w io.Writer, d *devnet.Devnet, logFile string, noBatcher boo
 	fmt.Fprintln(w, "\nendpoints")
 	row(fmt.Sprintf("L1, chain %d", e.L1ChainID), e.L1)
 	for _, id := range d.Chains() {
-		row(fmt.Sprintf("rollup, chain %d", id), e.Chains[id].RPC)
+		row(fmt.Sprintf("rollup, chain %d", id), e.Chains[id].Gateway)
+		row(fmt.Sprintf("client of chain %d", id), e.Chains[id].RPC)
 		row(fmt.Sprintf("op-node of chain %d", id), e.Chains[id].Node)
 		if url := e.Chains[id].Stream; url != "" {
 			row(fmt.Sprintf("Subblocks of chain %d", id), url)
@@ -175,7 +176,7 @@ func printEndpoints(w io.Writer, d *devnet.Devnet, logFile string, noBatcher boo
 			continue // above and below
 		}
 		for _, id := range d.Chains() {
-			row(fmt.Sprintf("operator %d, chain %d", i, id), o.Chains[id].RPC)
+			row(fmt.Sprintf("operator %d, chain %d", i, id), o.Chains[id].Gateway)
 		}
 		row(fmt.Sprintf("operator %d, sharedseq", i), o.SharedSequencer)
 		row(fmt.Sprintf("operator %d, status page", i), o.StatusPage)

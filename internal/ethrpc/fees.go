@@ -1,4 +1,4 @@
-package wallet
+package ethrpc
 
 import (
 	"context"
@@ -13,9 +13,9 @@ import (
 // A chain's public RPC sees neither a minimum tip nor throttling. So every answer that wallets take their fees from is raised.
 
 // tip is what the sequencer suggests on this chain, or 0.
-func (s *server) tip(ctx context.Context) *big.Int {
-	if s.Tips != nil {
-		if tips := s.Tips([]sequence.ChainID{at(ctx).chain}); len(tips) > 0 {
+func (c Chain) tip() *big.Int {
+	if c.Tips != nil {
+		if tips := c.Tips([]sequence.ChainID{c.ID}); len(tips) > 0 {
 			return tips[0].Suggested.ToInt()
 		}
 	}
@@ -28,33 +28,33 @@ func raise(wei *hexutil.Big, least *big.Int) {
 	}
 }
 
-func (m *ethMethods) MaxPriorityFeePerGas(ctx context.Context) (*hexutil.Big, error) {
-	if err := m.Admit(ctx, costRead); err != nil {
+func (at Eth) MaxPriorityFeePerGas(ctx context.Context) (*hexutil.Big, error) {
+	if err := at(ctx).Admit(ctx, CostRead); err != nil {
 		return nil, err
 	}
 	tip := new(hexutil.Big)
-	err := m.ask(ctx, at(ctx).chain, tip, "eth_maxPriorityFeePerGas")
-	raise(tip, m.tip(ctx))
+	err := at(ctx).Ask(ctx, tip, "eth_maxPriorityFeePerGas")
+	raise(tip, at(ctx).tip())
 	return tip, err
 }
 
-func (m *ethMethods) GasPrice(ctx context.Context) (*hexutil.Big, error) {
-	if err := m.Admit(ctx, costRead); err != nil {
+func (at Eth) GasPrice(ctx context.Context) (*hexutil.Big, error) {
+	if err := at(ctx).Admit(ctx, CostRead); err != nil {
 		return nil, err
 	}
-	price, tip := new(hexutil.Big), m.tip(ctx)
-	if err := m.ask(ctx, at(ctx).chain, price, "eth_gasPrice"); err != nil || tip.Sign() == 0 {
+	price, tip := new(hexutil.Big), at(ctx).tip()
+	if err := at(ctx).Ask(ctx, price, "eth_gasPrice"); err != nil || tip.Sign() == 0 {
 		return price, err
 	}
 	var head struct{ BaseFeePerGas hexutil.Big }
-	err := m.ask(ctx, at(ctx).chain, &head, "eth_getBlockByNumber", "latest", false)
+	err := at(ctx).Ask(ctx, &head, "eth_getBlockByNumber", "latest", false)
 	baseFee := new(big.Int).Lsh(head.BaseFeePerGas.ToInt(), 1) // a rise would come out of the tip
 	raise(price, baseFee.Add(baseFee, tip))
 	return price, err
 }
 
-func (m *ethMethods) FeeHistory(ctx context.Context, blocks, newest, percentiles param) (map[string]json.RawMessage, error) {
-	raw, err := m.read(ctx, "eth_feeHistory", blocks, newest, percentiles)
+func (at Eth) FeeHistory(ctx context.Context, blocks, newest, percentiles Param) (map[string]json.RawMessage, error) {
+	raw, err := at(ctx).Read(ctx, "eth_feeHistory", blocks, newest, percentiles)
 	if err != nil {
 		return nil, err
 	}
@@ -66,7 +66,7 @@ func (m *ethMethods) FeeHistory(ctx context.Context, blocks, newest, percentiles
 	if err := json.Unmarshal(history["reward"], &rewards); err != nil {
 		return nil, err
 	}
-	tip := m.tip(ctx)
+	tip := at(ctx).tip()
 	for _, block := range rewards {
 		for i := range block {
 			raise(&block[i], tip)

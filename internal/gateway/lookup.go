@@ -1,0 +1,124 @@
+package gateway
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core/types"
+	gethrpc "github.com/ethereum/go-ethereum/rpc"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/ethrpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+)
+
+// codeRejected is EIP-1474's for a transaction that will not be included.
+const codeRejected = -32003
+
+func absent(answer json.RawMessage) bool { return string(answer) == "null" || string(answer) == `"0x"` }
+
+// lookUp adds the sequencer's transactions to an answer of the client.
+func (s *server) lookUp(ctx context.Context, method string, hash common.Hash, show func(*bundlepool.Lone) (any, error)) (any, error) {
+	known, err := s.chain.Read(ctx, method, hash)
+	if l := s.Pool.LoneByHash(s.chain.ID, hash); err == nil && absent(known) && l.Live() {
+		return show(l)
+	}
+	return known, err
+}
+
+func (m *eth) GetTransactionByHash(ctx context.Context, hash common.Hash) (any, error) {
+	return m.lookUp(ctx, "eth_getTransactionByHash", hash, func(l *bundlepool.Lone) (any, error) { return ethrpc.Pending(l.From, l.Tx) })
+}
+
+func (m *eth) GetRawTransactionByHash(ctx context.Context, hash common.Hash) (any, error) {
+	return m.lookUp(ctx, "eth_getRawTransactionByHash", hash, func(l *bundlepool.Lone) (any, error) {
+		raw, err := l.Tx.MarshalBinary()
+		return hexutil.Bytes(raw), err
+	})
+}
+
+// GetTransactionReceipt fails for a transaction that was dropped. With null a wallet would wait for ever.
+func (m *eth) GetTransactionReceipt(ctx context.Context, hash common.Hash) (json.RawMessage, error) {
+	if err := m.chain.Admit(ctx, ethrpc.CostRead); err != nil {
+		return nil, err
+	}
+	return m.receipt(ctx, hash)
+}
+
+func (s *server) receipt(ctx context.Context, hash common.Hash) (receipt json.RawMessage, _ error) {
+	if err := s.chain.Ask(ctx, &receipt, "eth_getTransactionReceipt", hash); err != nil || !absent(receipt) {
+		return receipt, err
+	}
+	l := s.Pool.LoneByHash(s.chain.ID, hash)
+	// Wallets find a replacement themselves, by its nonce.
+	if l == nil || s.Pool.LoneByNonce(s.chain.ID, l.From, l.Tx.Nonce()).Live() {
+		return receipt, nil
+	}
+	if l.State != bundlepool.Undone { // anybody can make a bundle of what waits in the mempool, and let it expire
+		var pooled json.RawMessage
+		if err := s.chain.Ask(ctx, &pooled, "eth_getTransactionByHash", hash); err != nil || !absent(pooled) {
+			return receipt, err
+		}
+	}
+	if used, err := s.chain.Nonce(ctx, l.From, "latest"); err != nil || used > l.Tx.Nonce() {
+		return receipt, err
+	}
+	return nil, dropped(l)
+}
+
+func dropped(l *bundlepool.Lone) error {
+	return &client.Error{Code: codeRejected, Message: fmt.Sprintf("transaction %s was dropped and cost nothing: %s", l.Tx.Hash(), l.Reason)}
+}
+
+// GetTransactionCount counts the sequencer's transactions for the tag pending.
+func (m *eth) GetTransactionCount(ctx context.Context, account common.Address, block param) (any, error) {
+	if !ethrpc.Names(block, gethrpc.PendingBlockNumber) {
+		return m.chain.Read(ctx, "eth_getTransactionCount", account, block)
+	}
+	if err := m.chain.Admit(ctx, ethrpc.CostRead); err != nil {
+		return nil, err
+	}
+	next, err := m.chain.Nonce(ctx, account, "pending")
+	undone := m.Pool.LoneUndone(m.chain.ID, account)
+	if err != nil || len(undone) == 0 && !m.Pool.LoneByNonce(m.chain.ID, account, next).Live() {
+		return hexutil.Uint64(next), err
+	}
+	pooled := m.mempool(ctx, account)
+	if next, err = m.chain.Nonce(ctx, account, "pending"); err != nil { // a block may have taken some out meanwhile
+		return nil, err
+	}
+	for _, l := range undone { // a reorg has put it into the mempool, from which no leader takes it
+		if tx := pooled[l.Tx.Nonce()]; tx != nil && tx.Hash() == l.Tx.Hash() {
+			delete(pooled, tx.Nonce())
+			next = min(next, tx.Nonce())
+		}
+	}
+	_, next = m.queue(account, pooled, next, math.MaxUint64)
+	return hexutil.Uint64(next), nil
+}
+
+func (s *server) mempool(ctx context.Context, from common.Address) map[uint64]*types.Transaction {
+	ctx, cancel := context.WithTimeout(ctx, trialTime)
+	defer cancel()
+	return s.Clients[s.chain.ID].Mempool(ctx, from)
+}
+
+// queue returns a sender's transactions in both pools from a nonce on, up to another or a gap, and the nonce after them.
+func (s *server) queue(from common.Address, pooled map[uint64]*types.Transaction, next, end uint64) (txs []*types.Transaction, _ uint64) {
+	for next < end {
+		tx := pooled[next]
+		if l := s.Pool.LoneByNonce(s.chain.ID, from, next); l.Live() {
+			tx = l.Tx
+		}
+		if tx == nil || tx.Nonce() != next {
+			break
+		}
+		txs = append(txs, tx)
+		next = ethrpc.NonceAfter(from, tx, from, next)
+	}
+	return txs, next
+}

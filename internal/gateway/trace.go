@@ -1,0 +1,66 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+
+	"github.com/ethereum/go-ethereum/common"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/ethrpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/synccall"
+)
+
+// traceOptions are all that a user may choose. Other tracers run the user's code in the client, or fill its memory.
+type traceOptions struct {
+	Tracer string `json:"tracer"`
+	Config struct {
+		OnlyTopCall bool `json:"onlyTopCall"`
+		WithLog     bool `json:"withLog"`
+	} `json:"tracerConfig"`
+	State  param `json:"stateOverrides,omitempty"`
+	Header param `json:"blockOverrides,omitempty"`
+}
+
+func (s *server) admitTrace(ctx context.Context, o *traceOptions) error {
+	if o == nil || o.Tracer != "callTracer" {
+		return ethrpc.Invalid(`expected the option {"tracer": "callTracer"}: the gateway runs no other tracer`)
+	}
+	return s.chain.Admit(ctx, ethrpc.CostSimulate)
+}
+
+// apply shapes a trace over several chains.
+func (o *traceOptions) apply(f client.Frame) (any, error) {
+	if o.Config.WithLog {
+		return nil, ethrpc.Invalid("the call reaches another chain, and such traces have no logs: leave out withLog")
+	}
+	if o.Config.OnlyTopCall {
+		f.Calls = nil
+	}
+	return f, nil
+}
+
+func (m *debug) TraceCall(ctx context.Context, call, block param, o *traceOptions) (any, error) {
+	if err := m.admitTrace(ctx, o); err != nil {
+		return nil, err
+	}
+	local, a, err := m.answer(ctx, question{call, block, o.State, o.Header}, synccall.Query{Trace: true}, "debug_traceCall", call, block, o)
+	if a == nil {
+		return local, err
+	}
+	if a.Trace == nil {
+		return nil, cmp.Or(reverted(a), errors.New("the engines have recorded no trace: upgrade op-geth"))
+	}
+	return o.apply(*a.Trace)
+}
+
+func (m *debug) TraceTransaction(ctx context.Context, hash common.Hash, o *traceOptions) (any, error) {
+	if err := m.admitTrace(ctx, o); err != nil {
+		return nil, err
+	}
+	var local json.RawMessage
+	err := m.chain.Ask(ctx, &local, "debug_traceTransaction", hash, o)
+	return local, err
+}

@@ -1,0 +1,199 @@
+package bundlepool
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// A wallet's transaction that may call other chains waits in a bundle of its own, without terms. Such lone transactions are found
+// and replaced as in a mempool, by sender and nonce. Every operator applies the rule to what it receives, in any order.
+
+// LoneBundle is the bundle of a lone transaction.
+func LoneBundle(chain sequence.ChainID, tx []byte, expiry sequence.Slot) *sequence.Bundle {
+	return &sequence.Bundle{Items: []sequence.BundleItem{{Chain: chain, Transaction: tx, Sync: true, MayRevert: true}}, Expiry: expiry}
+}
+
+// Lone is what became of a lone transaction.
+type Lone struct {
+	Tx     *types.Transaction
+	From   common.Address
+	State  State
+	Slot   sequence.Slot // of its execution
+	PutOff bool          // this operator has tried it, and it has to wait
+	Reason string        // why it has ended
+}
+
+// Live says that it waits, or is in agreed blocks. It may be nil.
+func (l *Lone) Live() bool {
+	return l != nil && (l.State == Pending || l.State == Executed || l.State == Safe)
+}
+
+type accountNonce struct {
+	chainAccount
+	nonce uint64
+}
+
+// lone returns the nonce that the bundle of a lone transaction uses; false for any other bundle.
+func (e *Entry) lone() (accountNonce, bool) {
+	b := e.Bundle
+	if len(b.Items) != 1 || b.Terms != nil || !b.Items[0].Sync || !b.Items[0].MayRevert {
+		return accountNonce{}, false
+	}
+	return accountNonce{chainAccount{b.Items[0].Chain, e.Senders[0]}, e.Transactions[0].Nonce()}, true
+}
+
+// bundlesBy has the hashes of bundles under some key.
+type bundlesBy[K comparable] map[K][]common.Hash
+
+func (m bundlesBy[K]) set(key K, bundle common.Hash, known bool) {
+	m[key] = slices.DeleteFunc(m[key], func(h common.Hash) bool { return h == bundle })
+	if known {
+		m[key] = append(m[key], bundle)
+	} else if len(m[key]) == 0 {
+		delete(m, key)
+	}
+}
+
+func (p *Pool) indexLone(e *Entry, known bool) {
+	if at, ok := e.lone(); ok {
+		p.loneByNonce.set(at, e.Hash, known)
+		p.loneByHash.set(e.chainTx(0), e.Hash, known)
+	}
+}
+
+// Brackets says whether a chain's transactions can call other chains.
+func (p *Pool) Brackets(chain sequence.ChainID) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.protocolVersion() >= protocol.V3 && slices.Contains(p.syncChains, chain)
+}
+
+// LoneByHash returns a lone transaction, nil if it is not known.
+func (p *Pool) LoneByHash(chain sequence.ChainID, hash common.Hash) *Lone {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.furthest(p.loneByHash[chainTx{chain, hash}])
+}
+
+// LoneByNonce returns the lone transaction with a nonce that has come furthest, nil if none is known.
+func (p *Pool) LoneByNonce(chain sequence.ChainID, from common.Address, nonce uint64) *Lone {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.furthest(p.loneByNonce[accountNonce{chainAccount{chain, from}, nonce}])
+}
+
+// LoneUndone returns a sender's lone transactions that have lost their blocks for good.
+func (p *Pool) LoneUndone(chain sequence.ChainID, from common.Address) (out []*Lone) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, r := range p.reserved.replaced {
+		if at, ok := r.entry.lone(); ok && r.state == Undone && at.chainAccount == (chainAccount{chain, from}) {
+			out = append(out, p.loneOf(r))
+		}
+	}
+	return out
+}
+
+var progress = map[State]int{Undone: 1, Pending: 2, Executed: 3, Safe: 3}
+
+// furthest picks among bundles, as anybody can put a transaction that he has seen into another. Of equals it is the last.
+func (p *Pool) furthest(bundles []common.Hash) (best *Lone) {
+	for _, hash := range bundles {
+		if r := p.find(hash); r != nil {
+			if l := p.loneOf(r); best == nil || progress[l.State] >= progress[best.State] {
+				best = l
+			}
+		}
+	}
+	return best
+}
+
+func (p *Pool) loneOf(r *record) *Lone {
+	l := &Lone{
+		Tx: r.entry.Transactions[0], From: r.entry.Senders[0], State: r.state, Slot: r.slot,
+		PutOff: r.state == Pending && r.failure != nil, Reason: "it was " + string(r.state),
+	}
+	if p.undecided(r) && r.state != Replaced {
+		l.State = Pending
+	}
+	if r.failure != nil && r.state != Replaced && r.state != Cancelled {
+		l.Reason = r.failure.Reason
+	}
+	return l
+}
+
+// Outbids says whether a transaction pays enough to replace another, by op-geth's rule.
+func Outbids(tx, old *types.Transaction) bool {
+	return tx.GasTipCapIntCmp(raised(old.GasTipCap())) >= 0 && tx.GasFeeCapIntCmp(raised(old.GasFeeCap())) >= 0
+}
+
+// replaceLone ends the lone transactions that a new one outbids. A repeat displaces none and keeps none out: a stranger may have
+// sent it, after its sender gave it up.
+func (p *Pool) replaceLone(e *Entry, repeat bool) error {
+	at, ok := e.lone()
+	if !ok {
+		return nil
+	}
+	var outbid []*record
+	for _, hash := range p.loneByNonce[at] {
+		r := p.find(hash)
+		if r == nil || r.state != Pending {
+			continue
+		}
+		switch tx, other := e.Transactions[0], r.entry.Transactions[0]; {
+		case !r.isRepeat() && Outbids(other, tx):
+			return fmt.Errorf("%w: transaction %s has the same nonce, and higher fees", ErrUnderpriced, other.Hash())
+		case !repeat && !r.half() && Outbids(tx, other):
+			outbid = append(outbid, r)
+		}
+	}
+	for _, r := range outbid {
+		r.replacedBy = e.Hash
+		p.end(r, Replaced)
+	}
+	return nil
+}
+
+// outbidInMempool returns the transaction there that a lone one replaces, or zero. It is called without the lock.
+func (p *Pool) outbidInMempool(e *Entry) *common.Hash {
+	if at, ok := e.lone(); ok && p.cfg.Pooled != nil {
+		if old := p.cfg.Pooled(at.chain, at.address, at.nonce); old != nil && Outbids(e.Transactions[0], old) {
+			return new(old.Hash())
+		}
+	}
+	return new(common.Hash)
+}
+
+// recallOutbid asks the mempools again after a restart. It takes the lock.
+func (p *Pool) recallOutbid() {
+	p.mu.Lock()
+	unasked := map[*record]*Entry{}
+	for _, r := range p.waiting.byArrival {
+		if r.outbid == nil {
+			unasked[r] = r.entry
+		}
+	}
+	p.mu.Unlock()
+	for r, e := range unasked {
+		outbid := p.outbidInMempool(e)
+		p.mu.Lock()
+		r.outbid = outbid
+		p.mu.Unlock()
+	}
+}
+
+// outbid lists the transactions of a chain's mempool whose replacements wait here.
+func (p *Pool) outbid(chain sequence.ChainID) (out []common.Hash) {
+	for _, r := range p.waiting.byArrival {
+		if r.outbid != nil && *r.outbid != (common.Hash{}) && !r.isRepeat() && r.entry.Bundle.Items[0].Chain == chain {
+			out = append(out, *r.outbid)
+		}
+	}
+	return out
+}
