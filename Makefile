@@ -86,7 +86,7 @@ test: bin/testrun ## run all tests and linters, with logs in build/test (ONLY="s
 bin/testrun: upstream
 	@$(GO) build -o $@ ./ops/testrun
 
-STAGES := $(addprefix test-,contracts unit alerts op-geth sdk clients system statuspage compose install)
+STAGES := $(addprefix test-,contracts unit alerts op-geth sdk gateway clients system statuspage compose install)
 .PHONY: $(STAGES) test-mixed test-reth test-upstream fuzz-smoke
 $(STAGES): test-%: bin/testrun
 	@bin/testrun $(ARGS) $*
@@ -95,6 +95,7 @@ test-unit: ## unit tests, ours with the race detector
 test-alerts: ## test the alerts with promtool
 test-op-geth: ## our tests of the patched op-geth, and upstream's of tries and pathdb
 test-sdk: ## tests of the TypeScript SDK, with a real devnet
+test-gateway: ## cast, forge, ethers, viem in Chromium, a Safe and an EntryPoint call another rollup
 test-clients: ## Go and TypeScript programs outside of the checkout, also of earlier releases, install and send bundles
 test-system: ## system tests: real L1, engines, contracts and op-supernode verification
 test-statuspage: ## the status page in Chromium, on a devnet of four operators (UPDATE_SCREENSHOT=1 writes docs/images)

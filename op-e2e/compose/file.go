@@ -271,7 +271,7 @@ func (l *layout) nodeArgs(number int) []string {
 	for _, id := range l.ChainIDs {
 		args = append(args,
 			fmt.Sprintf("--vn.%d.rollup.config=/genesis/%s", id, genesis.RollupFile(id)),
-			fmt.Sprintf("--shared-sequencer.gateway=%d=http://%s:%d", id, engineService(number, id), rpcPort),
+			fmt.Sprintf("--shared-sequencer.gateway=%d=http://%s:%d", id, engineService(l.behindGateway(number), id), rpcPort),
 			fmt.Sprintf("--vn.%d.l2=http://%s:%d", id, engineAlias(number, id), authPort))
 	}
 	args = slices.Concat(args, l.clientArgs(number), l.roleArgs(number))

@@ -70,6 +70,14 @@ func (l *layout) sources() []operator {
 // sharesPool says whether a node's clients exchange transactions with others.
 func (l *layout) sharesPool(number int) bool { return !l.alone() && !isFollower(number) }
 
+// behindGateway is the node whose clients a gateway uses. Those of followers forward no transactions.
+func (l *layout) behindGateway(number int) int {
+	if isFollower(number) {
+		return l.Members[0].Number
+	}
+	return number
+}
+
 func gossipKeyFile(chain uint64) string { return fmt.Sprintf("p2p-%d.key", chain) }
 
 // writeGossipKeys gives the chains' keys to the followers.

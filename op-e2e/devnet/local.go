@@ -129,6 +129,9 @@ func (o *localOperator) startNode(ctx context.Context) error {
 		cfg.SharedSequencer.Wallets[sequence.ChainID(id)] = o.engines[id].HTTP()
 	}
 	cfg.SharedSequencer.Gateway = maps.Clone(cfg.SharedSequencer.Wallets)
+	for id, port := range p.Mempools {
+		cfg.SharedSequencer.Gateway[sequence.ChainID(id)] = localURL(port)
+	}
 	if p.Mode != Embedded {
 		cfg.SharedSequencer.Engines = enginesOf(nc.Engines, devnetJWT())
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -74,12 +75,13 @@ type operatorPlan struct {
 	EngineP2P   map[uint64]int      `json:"engineP2PPorts,omitempty"`
 	EnginePeers map[uint64][]string `json:"enginePeers,omitempty"` // enode URLs
 
-	Operators string   `json:"operators,omitempty"` // genesis file of the set; empty: this operator is alone
-	Listen    string   `json:"consensus,omitempty"`
-	Peers     []string `json:"consensusPeers,omitempty"`
-	Prover    *int     `json:"prover,omitempty"` // the user that pays for its evidence
-	Follower  bool     `json:"follower,omitempty"`
-	Keyless   bool     `json:"keyless,omitempty"` // an operator that leaves the chains' keys to followers
+	Operators string         `json:"operators,omitempty"` // genesis file of the set; empty: this operator is alone
+	Listen    string         `json:"consensus,omitempty"`
+	Peers     []string       `json:"consensusPeers,omitempty"`
+	Prover    *int           `json:"prover,omitempty"` // the user that pays for its evidence
+	Follower  bool           `json:"follower,omitempty"`
+	Mempools  map[uint64]int `json:"mempools,omitempty"` // an operator's clients, for a follower's gateway: its own forward nothing
+	Keyless   bool           `json:"keyless,omitempty"`  // an operator that leaves the chains' keys to followers
 
 	ConfDepth uint64        `json:"confDepth"`
 	L1Poll    time.Duration `json:"l1Poll,omitempty"` // ns
@@ -226,6 +228,9 @@ func (d *Devnet) connect(plans []*operatorPlan, ports *ports, params protocol.Pa
 	}
 	for i, p := range plans {
 		p.Operators = file
+		if p.Follower {
+			p.Mempools = maps.Clone(plans[0].Engine)
+		}
 		for j, q := range plans {
 			if i == j || p.Follower && q.Follower {
 				continue

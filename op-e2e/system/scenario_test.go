@@ -15,6 +15,7 @@
 //	an L1 reorg takes all chains back together                    TestL1Reorg
 //	a bad block is replaced, lockstep resumes                     TestInvalidatedBlock
 //	half a synchronous call is invalid for op-supernode           TestInvalidatedBlock/carriers
+//	wallets send, replace and learn of failures at any gateway    TestGateway…
 //	a restart goes on where it was                                TestRestart
 //	data of an earlier version opens whole, and its set goes on   TestStored
 //	SIGKILL at any moment loses nothing that was announced        TestKill

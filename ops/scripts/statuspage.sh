@@ -5,18 +5,7 @@ set -euo pipefail
 kit=packages/statuspage-e2e
 work=build/statuspage-e2e
 
-find_browser() {
-  if [ -n "${CHROMIUM:-}" ]; then echo "$CHROMIUM"; return; fi
-  for name in chromium chromium-browser google-chrome google-chrome-stable; do
-    if command -v "$name"; then return; fi
-  done
-  return 1
-}
-
-if ! browser=$(find_browser); then
-  echo "statuspage: SKIPPED: there is no Chromium. Install it (Debian: apt-get install chromium), or set CHROMIUM to its path."
-  exit 0
-fi
+browser=$(ops/scripts/chromium.sh statuspage) || exit 0
 
 mkdir -p "$work"
 cp "$kit"/package.json "$kit"/package-lock.json "$kit"/.npmrc "$kit"/statuspage.test.mjs "$work"

@@ -1,0 +1,80 @@
+package bundlepool
+
+import (
+	"math/big"
+	"testing"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+func loneBy(name string, tip, feeCap int64, expiry sequence.Slot) *sequence.Bundle {
+	return LoneBundle(chainA, sign(name, chainA, &types.DynamicFeeTx{To: &common.Address{1}, Gas: 21000, GasTipCap: big.NewInt(tip), GasFeeCap: big.NewInt(feeCap)}), expiry)
+}
+
+func lonePool(cfg Config) *Pool {
+	p := newPool(cfg)
+	p.SetProtocol(protocol.V3)
+	return p
+}
+
+func TestLoneReplacementInAnyOrder(t *testing.T) {
+	fees := []int64{100, 110, 121}
+	for _, order := range [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}} {
+		p := lonePool(Config{MaxPerSender: 1})
+		for _, i := range order {
+			if _, err := p.Add(loneBy("alice", fees[i], fees[i], now)); err != nil {
+				require.ErrorIs(t, err, ErrUnderpriced)
+			}
+		}
+		require.Len(t, p.Pending(now), 1)
+		require.EqualValues(t, 121, p.LoneByNonce(chainA, alice, 0).Tx.GasTipCap().Int64())
+	}
+}
+
+func TestNoStrangerDisplacesALoneTransaction(t *testing.T) {
+	p := lonePool(Config{})
+	abandoned := add(t, p, loneBy("alice", 500, 5000, now))
+	require.NoError(t, p.Done(abandoned.Hash, failed(Fail, "no plan")))
+	add(t, p, loneBy("alice", 500, 5000, now+1))
+	own := add(t, p, loneBy("alice", 100, 1000, now+10))
+	postponed := loneBy("alice", 600, 6000, now+2)
+	postponed.Terms = &sequence.Terms{First: now + 2}
+	for _, b := range []*sequence.Bundle{
+		loneBy("alice", 500, 5000, now+2), loneBy("alice", 100, 1000, now), loneBy("bob", 900, 9000, now), postponed,
+		loneBy("alice", 109, 1100, now), loneBy("alice", 110, 1099, now),
+	} {
+		add(t, p, b)
+		require.Equal(t, Pending, state(t, p, own.Hash))
+	}
+	p.Advance(now + 3)
+	require.True(t, p.LoneByHash(chainA, own.Transactions[0].Hash()).Live(), "though its copy has expired")
+	require.Nil(t, p.LoneByHash(chainB, own.Transactions[0].Hash()))
+
+	p.Advance(now + 11)
+	p.Advance(now + 12 + p.cfg.Retention)
+	require.Empty(t, p.loneByHash)
+	require.Empty(t, p.loneByNonce)
+}
+
+func TestLoneKeepsWhatItOutbidsOutOfFills(t *testing.T) {
+	plain := types.NewTx(&types.LegacyTx{GasPrice: big.NewInt(100)})
+	cfg := Config{Pooled: func(sequence.ChainID, common.Address, uint64) *types.Transaction { return plain }}
+	p := lonePool(cfg)
+	add(t, p, loneBy("alice", 109, 109, now))
+	require.Empty(t, p.Reserved(chainA, now))
+	add(t, p, loneBy("alice", 110, 110, now))
+	restarted := lonePool(cfg)
+	require.NoError(t, restarted.Restore(p.Snapshot()))
+	restarted.Weed(now)
+	for _, p := range []*Pool{p, restarted} {
+		require.Equal(t, []common.Hash{plain.Hash()}, p.Reserved(chainA, now))
+		require.Empty(t, p.Reserved(chainB, now))
+		p.Advance(now + 1)
+		require.Empty(t, p.Reserved(chainA, now+1))
+	}
+}
