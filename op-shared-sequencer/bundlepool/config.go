@@ -8,6 +8,7 @@ import (
 	"github.com/ethereum/go-ethereum/params"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -47,6 +48,8 @@ type Config struct {
 	Storage func(chain sequence.ChainID, account common.Address, keys []common.Hash) []common.Hash
 	// Pooled returns a sender's transaction in a chain's mempool, as Known does; nil if there is none. Optional.
 	Pooled func(chain sequence.ChainID, sender common.Address, nonce uint64) *types.Transaction
+	// Signed says whether a contract accepts a signature of an intent by ERC-1271, as Known does. No answer is false. Optional.
+	Signed func(in *intent.Intent, account common.Address, signature []byte) bool
 
 	Metrics Metrics // optional
 	Watcher Watcher // optional
