@@ -31,7 +31,7 @@ func (sh *shared) dialPublicClients() error {
 }
 
 // serveGateway adds the chains' Ethereum RPCs to the server of the sharedseq API.
-func (sh *shared) serveGateway(server *oprpc.Server, api *rpc.API) (err error) {
+func (sh *shared) serveGateway(server *oprpc.Handler, api *rpc.API) (err error) {
 	sh.gateway, err = gateway.New(gateway.Config{
 		Clients: sh.publicClients, Sequencer: api, Pool: sh.pool, Tips: sh.core.Tips, Proxied: sh.cfg.RPCRate == 0, Log: sh.log,
 		Recorder: func(methods ...string) gethrpc.Recorder { return sh.metrics.Server("gateway", methods...) },

@@ -5,6 +5,7 @@ package overview
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/redact"
 )
 
 // Sequencer is an operator's sharedseq RPC. client.Client is one.
@@ -72,6 +74,8 @@ type Chain struct {
 	ChainID uint64 `json:"chainId"`
 	Ready   bool   `json:"ready"`
 	Reason  string `json:"reason,omitempty"` // why it is not sequenced
+	// Outside says that the chain has left the set, or has yet to join it. That is no problem of this operator.
+	Outside bool `json:"outside,omitempty"`
 	// Warnings are other problems of the chain at this operator.
 	Warnings []string `json:"warnings,omitempty"`
 	// LastSlot is the last slot with a block of the chain.
@@ -164,6 +168,9 @@ func (t *Taker) Take(ctx context.Context) (*Overview, error) {
 	}
 	heads.Wait()
 	if status.Agreement != nil && set != nil {
+		for i, c := range status.Chains {
+			o.Chains[i].Outside = len(set.Chains) > 0 && !slices.Contains(set.Chains, c.ChainID)
+		}
 		o.addAgreement(status.Agreement, set, evidence, names)
 	}
 	o.judge(t.Limits)
@@ -212,7 +219,7 @@ func (t *Taker) chain(ctx context.Context, now time.Time, c client.ChainStatus) 
 	}
 	s, err := t.Node.SyncStatus(ctx, out.ChainID)
 	if err != nil {
-		out.Error = err.Error()
+		out.Error = redact.URLs(err.Error())
 		return out
 	}
 	out.LocalSafe, out.CrossSafe, out.Finalized = block(s.LocalSafeL2), block(s.SafeL2), block(s.FinalizedL2)
