@@ -34,7 +34,7 @@ case $prefix in
 esac
 
 put 0755 "$here/files/init-op-geth" "$prefix/lib/op-shared-sequencer/init-op-geth"
-for unit in op-node.service op-geth@.service; do
+for unit in op-node.service op-geth@.service op-reth@.service; do
   put 0644 "$here/files/$unit" "$prefix/lib/systemd/system/$unit"
   sed -i "s|@PREFIX@|$prefix|g" "$root$prefix/lib/systemd/system/$unit"
 done

@@ -79,6 +79,8 @@ say "on Debian $(cat /etc/debian_version)"
 data='/srv/100% "my" chains'
 status_flags=()
 first_hour new.deb --state-dir "$data"
+systemd-analyze verify --man=no op-reth@901.service >$logs/verify 2>&1
+[ ! -s $logs/verify ]
 # Only gossip is open to others.
 [ "$(ss -Hltun | awk '$5 !~ /^127\./ { sub(/.*:/, "", $5); print $5 }' | sort | xargs)" = "9222 9223" ]
 devnet batcher >$logs/batcher 2>&1 &

@@ -81,10 +81,8 @@ func systemLayout(state string) (l Layout, err error) {
 	if l.State, err = absolute("state-dir", state); err != nil {
 		return l, err
 	}
-	for _, hidden := range []string{"/home/", "/root/", "/tmp/", "/var/tmp/"} {
-		if strings.HasPrefix(l.State+"/", hidden) {
-			return l, fmt.Errorf("--state-dir: the units cannot see %s: expected a directory elsewhere, such as in /srv", hidden)
-		}
+	if hidden := hiddenFromUnits(l.State); hidden != "" {
+		return l, fmt.Errorf("--state-dir: the units cannot see %s: expected a directory elsewhere, such as in /srv", hidden)
 	}
 	if os.Geteuid() != 0 {
 		return l, fmt.Errorf("only root may write %s: use sudo, or --dir for an operator without systemd", systemConfig)

@@ -103,13 +103,8 @@ func (r *run) startCommands() []string {
 		return []string{"op-shared-sequencer run" + r.dirFlag() + " &"}
 	}
 	restart := "systemctl restart op-node"
-	var own []string
 	for _, c := range r.ownEngines() {
-		if r.Reth == "" {
-			restart += c.name(" op-geth@%d")
-		} else {
-			own = append(own, fmt.Sprintf("# start a unit of yours with User=%s and ExecStart=/bin/sh %s", serviceUser, r.config(c.name(rethFile))))
-		}
+		restart += fmt.Sprintf(" %s@%d", r.clientName(), c.ID)
 	}
-	return append(own, "systemctl daemon-reload", "systemctl enable op-node", restart)
+	return []string{"systemctl daemon-reload", "systemctl enable op-node", restart}
 }

@@ -23,6 +23,9 @@ func (r *run) findReth() error {
 		return fmt.Errorf("--op-reth: %w: expected the path of an op-reth that you have installed", err)
 	}
 	r.Reth, err = absolute("op-reth", path)
+	if hidden := hiddenFromUnits(r.Reth); hidden != "" && r.units != "" {
+		r.warn("the unit op-reth@ cannot see %s: move op-reth to /usr/local/bin, and run init --force with that --op-reth", hidden)
+	}
 	return err
 }
 

@@ -17,14 +17,22 @@ func (r *run) unitFiles() map[string]file {
 	}
 	var wants strings.Builder
 	for _, c := range r.ownEngines() {
-		if r.Reth == "" {
-			wants.WriteString(c.name("Wants=op-geth@%d.service\n"))
-		}
+		fmt.Fprintf(&wants, "Wants=%s@%d.service\n", r.clientName(), c.ID)
 	}
-	for unit, more := range map[string]string{"op-node": wants.String(), "op-geth@": ""} {
+	for unit, more := range map[string]string{"op-node": wants.String(), r.clientName() + "@": ""} {
 		out[filepath.Join(r.units, unit+".service.d", "init.conf")] = file{data: fmt.Appendf(nil,
 			"# Made by op-shared-sequencer init.\n[Unit]\n%sRequiresMountsFor=\"%s\"\n\n[Service]\nReadWritePaths=\"%[2]s\"\n",
 			more, unitEscape.Replace(r.State))}
 	}
 	return out
+}
+
+// hiddenFromUnits returns the directory around a path that the units' sandbox hides, if there is one.
+func hiddenFromUnits(path string) string {
+	for _, hidden := range []string{"/home/", "/root/", "/tmp/", "/var/tmp/"} {
+		if strings.HasPrefix(path+"/", hidden) {
+			return hidden
+		}
+	}
+	return ""
 }
