@@ -22,7 +22,7 @@ const (
 
 // SampleLog returns a log whose size depends neither on the number of blocks nor on that of failed RPC calls. Upstream logs
 // a dozen lines at Info for each block, and a warning for each call. Of the lines of one kind, a few pass at once, and then
-// one in some minutes. At the level Debug all pass.
+// one in some minutes. At the level Debug all pass. Harmless warnings become Info.
 func SampleLog(l log.Logger) log.Logger {
 	budgets := &routineBudgets{of: lru.NewBasicLRU[routineKind, *routineBudget](routineKinds)}
 	return log.NewLogger(&routineHandler{Handler: l.Handler(), budgets: budgets})
@@ -50,12 +50,16 @@ func (h *routineHandler) WithGroup(name string) slog.Handler {
 }
 
 func (h *routineHandler) Handle(ctx context.Context, r slog.Record) error {
+	if isHarmless(&r) {
+		if r.Level = log.LevelInfo; !h.Enabled(ctx, r.Level) {
+			return nil
+		}
+	}
 	kind := routineKind{r.Message, h.chain}
-	call := r.Level == log.LevelWarn && strings.HasPrefix(r.Message, failedCall)
-	if (r.Level != log.LevelInfo && !call) || h.Enabled(ctx, log.LevelDebug) {
+	if r.Level != log.LevelInfo || h.Enabled(ctx, log.LevelDebug) {
 		return h.Handler.Handle(ctx, r)
 	}
-	if call {
+	if strings.HasPrefix(r.Message, failedCall) {
 		kind.message = failedCall
 	}
 	for a := range r.Attrs {

@@ -156,7 +156,7 @@ func (l *Lane) Commit(sub *sequence.Subblock, hash common.Hash, why Failures) er
 		return err
 	}
 	if l.state == nil && st.State != nil {
-		l.cfg.Log.Warn("The set takes encrypted bundles from now on: versions without them cannot follow", "slot", sub.Slot)
+		l.cfg.Log.Info("The set takes encrypted bundles from now on: versions without them cannot follow", "slot", sub.Slot)
 	}
 	if l.turn.starts { // unless it was agreed on, an operator tells each of the others something else
 		l.unanimous = -startPause

@@ -22,8 +22,9 @@ const (
 	maxOpen = 512
 )
 
-// subjects are the attributes by which trouble with the same message differs.
-var subjects = []string{"chain", "operator", "leader", "peer", "reason", "l1", "file", "subscriber"}
+// subjects are the attributes by which trouble with the same message differs. Upstream has one message for a reorg of L1
+// and for a missed head, which must not hide it.
+var subjects = []string{"chain", "operator", "leader", "peer", "reason", "l1", "file", "subscriber", "new_l1_head"}
 
 // Once returns a log that has repeated trouble once when it begins, then rarely, and once when it
 // is over, with the number of times. Trouble is a warning, or any record that names an error. It is
@@ -101,7 +102,7 @@ func (h *handler) key(r *slog.Record) (string, bool) {
 	key.WriteString(h.about)
 	r.Attrs(func(a slog.Attr) bool {
 		switch {
-		case a.Key == "err" && a.Value.Any() != nil:
+		case (a.Key == "err" || a.Key == "error") && a.Value.Any() != nil:
 			is = is || r.Level == log.LevelInfo
 			key.WriteString("\n" + withoutNumbers(a.Value.String()))
 		case slices.Contains(subjects, a.Key):

@@ -170,7 +170,7 @@ func (p *Participant) Commit(ctx context.Context, d *Decided) error {
 	t := rotation.Terms{Seal: p.cfg.Governance.Due(s)}
 	for i := range d.InForce {
 		c := &d.InForce[i]
-		p.cfg.Log.Warn("Change is in force", "height", s.Height, "slot", d.Signed.Subblock.Slot, "change", c)
+		p.cfg.Log.Info("Change is in force", "height", s.Height, "slot", d.Signed.Subblock.Slot, "change", c)
 		switch c.Kind {
 		case operators.JoinChain, operators.LeaveChain:
 			t.Chains = s.Set.Chains()

@@ -1,0 +1,66 @@
+package service
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+
+	"github.com/ethereum-optimism/optimism/op-service/eth"
+)
+
+// harmless has the warnings and errors that upstream logs at a healthy node, by message. Many also report real faults, so
+// each has a condition.
+var harmless = map[string]func(*slog.Record) bool{
+	// The verifier and the drivers each hear of L1's finality by themselves, and the lower head counts.
+	"super authority finalized a block ahead of local finalized; using local finalized": always,
+	// A poll has missed a block. If that hides a reorg, derivation warns of it.
+	"L1 head signal indicates a possible L1 re-org": func(r *slog.Record) bool {
+		before, known := attribute(r, "old_l1_head").(eth.L1BlockRef)
+		now, _ := attribute(r, "new_l1_head").(eth.L1BlockRef)
+		return known && now.Number > before.Number+1
+	},
+
+	// Every start.
+	"Deriver system is resetting":                says("err", "until Engine has been reset"),
+	"interop cold start step failed, will retry": says("err", "virtual node not"),
+	"SyncStatus: virtual node not initialized":   always,
+
+	// Every stop, of this node or of a peer.
+	"virtual node stopped due to context cancellation": always,
+	"virtual node exited with error":                   says("error", "context canceled"),
+	"Error stopping pool":                              says("err", "already stopped"),
+	"Stopped accept routine, as transport is closed":   always,
+	"Stopping peer for error":                          says("err", "EOF", "connection reset by peer", "broken pipe"),
+
+	// The owner's other follower has just published the same block.
+	"failed to publish newly created block": says("err", "validation ignored"),
+}
+
+// isHarmless says whether a warning or an error tells of no fault of this node. A caller's failed request is none.
+func isHarmless(r *slog.Record) bool {
+	if r.Level != slog.LevelWarn && r.Level != slog.LevelError {
+		return false
+	}
+	when, listed := harmless[r.Message]
+	return listed && when(r) || strings.HasPrefix(r.Message, failedCall)
+}
+
+func always(*slog.Record) bool { return true }
+
+// says is the condition that an attribute contains one of some texts.
+func says(key string, texts ...string) func(*slog.Record) bool {
+	return func(r *slog.Record) bool {
+		value := fmt.Sprint(attribute(r, key))
+		return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(value, text) })
+	}
+}
+
+func attribute(r *slog.Record, key string) any {
+	for a := range r.Attrs {
+		if a.Key == key {
+			return a.Value.Any()
+		}
+	}
+	return nil
+}
