@@ -1,6 +1,7 @@
 package service
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ethereum-optimism/optimism/op-node/rollup/async"
@@ -11,6 +12,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
 
 const (
@@ -42,16 +44,37 @@ func (sh *shared) Factory(chain sequence.ChainID) driver.SequencerFactory {
 			keyless.Gossip = async.NoOpGossiper{}
 			p = &keyless
 		}
-		return setSequencer{factory(p).(*chains.Driver), sh, chain}
+		s := setSequencer{factory(p).(*chains.Driver), sh, chain}
+		sh.sequencers.Store(chain, s)
+		return s
 	}
 }
 
+// active is the answer of admin_sequencerActive at a node of a set.
+func (sh *shared) active(chain sequence.ChainID) bool {
+	s, ok := sh.sequencers.Load(chain)
+	return ok && s.(setSequencer).Active()
+}
+
+// behind says whether the set has gone on without this node. Its own ledger cannot tell.
+func (sh *shared) behind() bool {
+	return isBehind(sh.comet.Lag()/uint64(sh.core.Rules().Subblocks), sh.troubles.Now())
+}
+
+// isBehind takes the lag in slots. That counts only the operators which the node knows, and one that needs a snapshot may know few.
+func isBehind(lag uint64, troubles []trouble.Trouble) bool {
+	return lag > activeLag || slices.ContainsFunc(troubles, func(t trouble.Trouble) bool { return t.Kind == trouble.Behind })
+}
+
 func (s setSequencer) Active() bool {
+	if s.sh.behind() {
+		return false
+	}
 	agreement := s.sh.comet.Status()
 	for _, c := range s.sh.core.Status() {
 		if c.Chain == s.chain {
 			agreed, _, _ := s.sh.ledger.Head(s.chain) // after the head, so that it is never the older one
-			if s.sh.cfg.Agreement.Follower && !current(&c, agreed, s.sh.ledger.Builds(s.chain, c.Head.Hash), s.sh.comet.Lag()/uint64(s.sh.core.Rules().Subblocks)) {
+			if s.sh.cfg.Agreement.Follower && !current(&c, agreed, s.sh.ledger.Builds(s.chain, c.Head.Hash)) {
 				return false
 			}
 			now := s.sh.clock.Now()
@@ -71,10 +94,10 @@ func keepsBatcher(underived time.Duration) bool {
 	return (underived-handOver)/time.Second%drainCycle < drainCycle-drainPause
 }
 
-// current says whether a follower keeps up with the set, and would hand its batcher nothing but agreed blocks. Its engine
-// may have brought others along. lag is in slots, and builtOn says that an agreed block has the head as its parent.
-func current(c *chains.Status, agreed eth.BlockID, builtOn bool, lag uint64) bool {
-	return lag <= activeLag && (c.Head.Hash == agreed.Hash || builtOn || c.Head.Hash == c.LocalSafe.Hash)
+// current says whether a follower would hand its batcher nothing but agreed blocks. Its engine
+// may have brought others along. builtOn says that an agreed block has the head as its parent.
+func current(c *chains.Status, agreed eth.BlockID, builtOn bool) bool {
+	return c.Head.Hash == agreed.Hash || builtOn || c.Head.Hash == c.LocalSafe.Hash
 }
 
 // servesBatchers says whether this node has a chain's agreed blocks, and will get the next ones or has some left to post.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
 
 func TestServesBatchers(t *testing.T) {
@@ -54,10 +55,15 @@ func TestServesBatchers(t *testing.T) {
 
 func TestFollowerIsCurrent(t *testing.T) {
 	agreed := eth.L2BlockRef{Hash: common.Hash{1}, Number: 100}
-	require.True(t, current(&chains.Status{Head: agreed}, agreed.ID(), false, activeLag))
-	require.False(t, current(&chains.Status{Head: agreed}, agreed.ID(), false, activeLag+1), "its own ledger is behind")
+	require.True(t, current(&chains.Status{Head: agreed}, agreed.ID(), false))
 	other := eth.L2BlockRef{Hash: common.Hash{2}, Number: 99}
-	require.True(t, current(&chains.Status{Head: other}, agreed.ID(), true, 0), "the next block is on its way")
-	require.False(t, current(&chains.Status{Head: other, LocalSafe: agreed}, agreed.ID(), false, 0), "nobody has agreed on its head")
-	require.True(t, current(&chains.Status{Head: other, LocalSafe: other}, agreed.ID(), false, 0), "L1 has decided")
+	require.True(t, current(&chains.Status{Head: other}, agreed.ID(), true), "the next block is on its way")
+	require.False(t, current(&chains.Status{Head: other, LocalSafe: agreed}, agreed.ID(), false), "nobody has agreed on its head")
+	require.True(t, current(&chains.Status{Head: other, LocalSafe: other}, agreed.ID(), false), "L1 has decided")
+}
+
+func TestIsBehind(t *testing.T) {
+	require.False(t, isBehind(activeLag, []trouble.Trouble{{Kind: trouble.L1}}))
+	require.True(t, isBehind(activeLag+1, nil))
+	require.True(t, isBehind(0, []trouble.Trouble{{Kind: trouble.L1}, {Kind: trouble.Behind}}), "it needs a snapshot")
 }

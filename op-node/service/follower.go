@@ -12,6 +12,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/gossipkey"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/metrics"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -28,9 +29,7 @@ func (sh *shared) openThrottling(ctx context.Context, cfg *config.Config) error 
 			Owner: func(ctx context.Context, chain sequence.ChainID) (common.Address, error) {
 				return gossipkey.OnL1(ctx, sh.l1.rpc.Client(), cfg.Nodes[chain.ID()].Rollup.L1SystemConfigAddress)
 			},
-			Apply: func(ctx context.Context, chain sequence.ChainID, l throttle.Limits) error {
-				return engine.Throttle(ctx, sh.engines[chain], l.Tx, l.Block, throttle.Lasts)
-			},
+			Apply: sh.applyThrottle,
 		}
 		return nil
 	}
@@ -43,10 +42,20 @@ func (sh *shared) openThrottling(ctx context.Context, cfg *config.Config) error 
 		sh.builders.owned[id] = &throttle.Sender{
 			Set: set, Node: sh.comet.Status().NodeID, Chain: id, Key: key, Send: sh.comet.SendThrottle, Clock: sh.clock, Log: sh.log,
 			Apply: func(ctx context.Context, l throttle.Limits) {
-				_ = engine.Throttle(ctx, sh.engines[id], l.Tx, l.Block, throttle.Lasts) // it is repeated, and no block depends on it
+				_ = sh.applyThrottle(ctx, id, l) // it is repeated, and no block depends on it
 			},
 		}
 	}
+	return nil
+}
+
+// applyThrottle has an engine keep to a follower's limits until they lapse.
+func (sh *shared) applyThrottle(ctx context.Context, chain sequence.ChainID, l throttle.Limits) error {
+	if err := engine.Throttle(ctx, sh.engines[chain], l.Tx, l.Block, throttle.Lasts); err != nil {
+		return err
+	}
+	at := sh.clock.Now()
+	sh.metrics.Throttled(chain, metrics.Throttle{Tx: l.Tx, Block: l.Block, Lapsed: func() bool { return sh.clock.Since(at) > throttle.Lasts }})
 	return nil
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 	"github.com/ethereum-optimism/optimism/op-service/eth/safety"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/metrics"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/tracing"
@@ -32,9 +33,15 @@ var (
 // watch gives the metrics the sources that they read at each scrape.
 func (sh *shared) watch(opts *Options, slot time.Duration) {
 	c := sh.cfg
+	var lastSlot uint64
+	for _, chain := range c.Chains {
+		_, at, _ := sh.ledger.Head(chain)
+		lastSlot = max(lastSlot, at)
+	}
 	sh.metrics.SetFixed(metrics.Fixed{
 		Version: opts.Version, Commit: opts.Commit, Rotation: string(c.Rotation), Start: sh.clock.Now(), LastFailure: sh.lastFailure(),
 		Slot: slot, SealLead: c.SealLead, Subblocks: sh.core.Rules().Subblocks, Peers: len(c.Agreement.Peers),
+		Follower: c.Agreement.Follower, LastSlot: lastSlot,
 	})
 	s := &metrics.Sources{
 		Chains: sh.core.Status, Bundles: sh.pool.Stats, Ledger: sh.ledger.Stats, History: sh.history, Failsafe: sh.executor.Failsafe, FillLead: sh.core.FillLead, Troubles: sh.troubles.Now,
@@ -45,6 +52,8 @@ func (sh *shared) watch(opts *Options, slot time.Duration) {
 	}
 	if sh.comet != nil {
 		s.Agreement, s.Evidence = sh.comet.Status, sh.comet.Evidence
+		s.Lag, s.Active = sh.comet.Lag, sh.active
+		s.Funds = func() *client.Funds { return sh.funds.Funds(sh.comet.Operators().Params().Registry) }
 	}
 	sh.metrics.Watch(s)
 }

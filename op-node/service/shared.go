@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -113,6 +114,7 @@ type shared struct {
 
 	sealed     chan sequence.Slot // a slot after which the bundle pool has to be saved
 	background sync.WaitGroup     // what runs until stop
+	sequencers sync.Map           // by chain, the setSequencer of its newest driver
 	ahead      *ahead
 	builders   blockBuilders
 	throttles  *throttle.Receiver // nil at a follower, and if the operator is alone
@@ -280,7 +282,7 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 	times := sequencer.DefaultConfig()
 	times.FillLead, times.SealLead, times.Grace, times.Subblocks = c.FillLead, c.SealLead, c.ChainGrace, c.Subblocks
 	times.Order, times.BundleOrder, times.BundleShare, times.Followers = c.Order, c.BundleOrder, c.BundleShare, c.TakesFollowers()
-	listener := listeners{sh.feed}
+	listener := listeners{sh.feed, sh.metrics.Intents(sh.pool.Get)}
 	watching := &observer{to: []slots.Observer{sh.metrics, sh.tracer}, sealed: sh.sealed}
 	if sh.page != nil {
 		watching.to, listener = append(watching.to, sh.page), append(listener, sh.page)
@@ -417,6 +419,7 @@ func (sh *shared) Start(ctx context.Context) error {
 		sh.background.Go(sh.keepReserve)
 	}
 	sh.startThrottling()
+	sh.watchBalances()
 	return sh.core.Start(ctx, sh.rotation)
 }
 
@@ -460,10 +463,13 @@ func (sh *shared) Serve(context.Context) (string, error) {
 	}
 	server := oprpc.NewServer(sh.cfg.RPC.ListenAddr, sh.cfg.RPC.ListenPort, sh.version, oprpc.WithLogger(sh.log), oprpc.WithWebsocketEnabled(),
 		oprpc.WithMiddleware(rpc.TooManyRequests), oprpc.WithMiddleware(api.LargeRequests),
+		oprpc.WithHealthzHandler(http.HandlerFunc(sh.serveHealthz)),
 		oprpc.WithRPCRecorder(sh.metrics.Server("sharedseq", publicMethods...)), oprpc.WithHTTPRecorder(sh.metrics.HTTP()))
 	for _, a := range api.Register() {
 		server.AddAPI(a)
 	}
+	server.AddHandler("/readyz", http.HandlerFunc(sh.serveReadyz))
+	server.AddHandler("/readyz/{chain}", http.HandlerFunc(sh.serveReadyz))
 	for _, a := range ingressAPIs(countedJudge{sh.executor, sh.metrics.Ingress}) {
 		server.AddAPI(a)
 	}

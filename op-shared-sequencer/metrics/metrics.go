@@ -5,17 +5,16 @@ package metrics
 
 import (
 	"errors"
-	"math/big"
 	"strconv"
 	"sync"
 	"time"
 
-	"github.com/ethereum/go-ethereum/params"
 	"github.com/prometheus/client_golang/prometheus"
 	dto "github.com/prometheus/client_model/go"
 
 	opmetrics "github.com/ethereum-optimism/optimism/op-service/metrics"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/second"
@@ -63,7 +62,7 @@ type Metrics struct {
 	redelivered, takenBack                 *prometheus.CounterVec
 	historyFailed, tidyFailed, poolBehind  *prometheus.CounterVec
 	passedOver, bundlesRefused, bundleEnds *prometheus.CounterVec
-	relayer                                *prometheus.GaugeVec
+	syncExecuted, syncAttempts             *prometheus.CounterVec
 	synced                                 prometheus.Histogram
 	envelopes                              *prometheus.CounterVec
 	syncFailed, saveFailed, notShared      prometheus.Counter
@@ -107,13 +106,13 @@ func New(ids []sequence.ChainID) *Metrics {
 		late: f.NewHistogram(prometheus.HistogramOpts{Namespace: Namespace, Name: "slot_late_seconds",
 			Help:    "When slots were delivered, after their timestamp (negative: before it).",
 			Buckets: []float64{-.3, -.2, -.1, -.05, 0, .05, .1, .2, .5, 1, 2, 5, 10}}),
-		lastSlot: f.NewGauge(prometheus.GaugeOpts{Namespace: Namespace, Name: "last_slot_timestamp_seconds", Help: "Timestamp of the newest slot that was sealed."}),
+		lastSlot: f.NewGauge(prometheus.GaugeOpts{Namespace: Namespace, Name: "last_slot_timestamp_seconds", Help: "Timestamp of the newest slot that was sealed, also before a restart. 0 before the first."}),
 		stages: f.NewHistogramVec(prometheus.HistogramOpts{Namespace: Namespace, Name: "slot_stage_seconds",
 			Help: "What the stages of a slot took: attributes, open, bundles, fill, relays, cut and seal of what this operator led; verify of what others led; agree, log, hand_over and index of all.", Buckets: buckets}, []string{"stage"}),
 		chainStages: f.NewHistogramVec(prometheus.HistogramOpts{Namespace: Namespace, Name: "chain_stage_seconds",
 			Help: "What a stage took on one chain: open, fill, verify, seal, insert (the engine stores the block) and deliver (the driver takes it).", Buckets: buckets}, []string{chainLabel, "stage"}),
-		relayed: counters("relayed_messages_total", "Messages of plain transactions that the relay policy is about: executed, reverted, refused by the policy, out of budget, late, or unfunded (the relayer does not pay for it).", "outcome"),
-		bundles: counters("bundles_total", "Bundles that were run in sealed slots: executed, failed, or put_off to a later slot.", "outcome"),
+		relayed: counters("relayed_messages_total", "Messages of plain transactions that the relay policy is about, in this operator's own turns: executed, reverted, refused by the policy, out of budget, late, or unfunded (the relayer does not pay for it).", "outcome"),
+		bundles: counters("bundles_total", "Bundles and intents in sealed slots: executed under any leader; failed, or put_off to a later slot, in this operator's own turns.", "outcome"),
 		head: f.NewGaugeVec(prometheus.GaugeOpts{Namespace: Namespace, Name: "head_number",
 			Help: "Number of the newest block that was sealed here."}, []string{chainLabel}),
 		transactions: counters("transactions_total", "Transactions in sealed blocks, deposits included.", chainLabel),
@@ -124,7 +123,7 @@ func New(ids []sequence.ChainID) *Metrics {
 		subblocksRefused: counters("subblocks_refused_total", "Subblocks of other leaders that this operator does not vote for. not_ready and history say nothing about the leader.", reasonLabel),
 		unverified:       counter("subblocks_unverified_total", "Subblocks that were agreed on without this operator having run them: it was behind, or had refused them."),
 		abandoned:        counter("slots_abandoned_total", "Slots of which only some subblocks were agreed on when L1 took back what they build on."),
-		messagesRefused:  counters("messages_refused_total", "Executing messages that were refused, by the rule of the interop specification and by place: ingress (op-geth's pool asked), fill, bundle, verify (another leader's subblock).", "place", chainLabel, "rule"),
+		messagesRefused:  counters("messages_refused_total", "Executing messages that were refused, by the rule of the interop specification and by place: ingress (op-geth's pool asked), fill, bundle, relay, verify (another leader's subblock).", "place", chainLabel, "rule"),
 		leftOut:          counters("chains_left_out_total", "Times that the set went on without a chain, by the reason why the chain could not be built on.", chainLabel, reasonLabel),
 		engineFaults:     counters("engine_faults_total", "Times that a chain's engine failed, by fault. It is repaired from the ledger.", chainLabel, "fault"),
 		judged:           counters("second_client_blocks_total", "Sealed blocks, by the verdict of the chain's second client: valid, invalid, or none, if it is gone or behind.", chainLabel, "verdict"),
@@ -138,8 +137,8 @@ func New(ids []sequence.ChainID) *Metrics {
 		envelopes:        counters("encrypted_bundles_total", "What happened to encrypted bundles: listed, opened, and in the end ran, failed, declined, rubbish or expired.", "event"),
 		bundlesRefused:   counters("bundles_refused_total", "Bundles that were not taken in. The reasons are the kinds of sharedseq_sendBundle's errors, and pool-full, sender-limit, cancelled and underpriced.", reasonLabel),
 		bundleEnds:       counters("bundle_transitions_total", "Times that bundles reached a state.", "state"),
-		relayer: f.NewGaugeVec(prometheus.GaugeOpts{Namespace: Namespace, Name: "relayer_balance_ether",
-			Help: "Balance of the relayer on the chain when it last paid for a relay there."}, []string{chainLabel}),
+		syncExecuted:     counters("sync_executions_total", "Intents, and transactions that may call other chains, in agreed subblocks of any leader.", "kind"),
+		syncAttempts:     counters("sync_attempts_total", "Intents, and bundles with such transactions, that this operator ran for subblocks which it led: executed, failed, or put_off to a later slot.", "kind", "outcome"),
 		synced: f.NewHistogram(prometheus.HistogramOpts{Namespace: Namespace, Name: "ledger_sync_seconds",
 			Help: "What the ledger's syncs to the disk took. Every slot waits for one.", Buckets: prometheus.ExponentialBuckets(.0005, 2, 13)}),
 		syncFailed: counter("ledger_sync_failures_total", "Syncs of the ledger that failed. The process ends and opens it again."),
@@ -154,14 +153,14 @@ func New(ids []sequence.ChainID) *Metrics {
 	for _, reason := range []string{"slow", "missed"} {
 		m.subscriptionsEnded.WithLabelValues(reason)
 	}
-	m.state = newState(f)
+	m.state = newState(f, m.rotation)
 	m.initSeries(ids)
 	return m
 }
 
 // initSeries sets the counters of the chains to 0. Otherwise Prometheus would not see their first increase.
 func (m *Metrics) initSeries(ids []sequence.ChainID) {
-	for _, reason := range []string{"message", "not_ready", "history", "out_of_place", "too_early", "omission", "attributes", "bundle", "place", "result", "transaction", "other"} {
+	for _, reason := range sequencer.RefusalReasons() {
 		m.subblocksRefused.WithLabelValues(reason)
 	}
 	for _, o := range []string{"executed", "failed", "put_off"} {
@@ -172,8 +171,8 @@ func (m *Metrics) initSeries(ids []sequence.ChainID) {
 		for _, v := range []*prometheus.CounterVec{m.transactions, m.gas, m.logs, m.executed, m.redelivered, m.takenBack, m.historyFailed, m.tidyFailed, m.poolBehind} {
 			v.WithLabelValues(chain)
 		}
-		for _, place := range []string{PlaceIngress, "fill", "bundle", sequencer.PlaceVerify} {
-			for r := executor.RuleDependencySet; r <= executor.RuleHistory; r++ {
+		for _, place := range []string{PlaceIngress, builder.PlaceFill, builder.PlaceBundle, builder.PlaceRelay, sequencer.PlaceVerify} {
+			for r := executor.RuleDependencySet; r <= executor.RuleDoomed; r++ {
 				m.messagesRefused.WithLabelValues(place, chain, ruleLabel(r))
 			}
 		}
@@ -337,11 +336,6 @@ func (m *Metrics) SecondClient(chain sequence.ChainID, v second.Verdict) {
 
 func (m *Metrics) PoolBehind(chain sequence.ChainID) {
 	m.poolBehind.WithLabelValues(chain.String()).Inc()
-}
-
-func (m *Metrics) RelayerBalance(chain sequence.ChainID, wei *big.Int) {
-	f, _ := new(big.Float).Quo(new(big.Float).SetInt(wei), big.NewFloat(params.Ether)).Float64()
-	m.relayer.WithLabelValues(chain.String()).Set(f)
 }
 
 func (m *Metrics) BundleRefused(reason string)     { m.bundlesRefused.WithLabelValues(reason).Inc() }

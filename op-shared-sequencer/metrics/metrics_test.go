@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/rpc"
 	dto "github.com/prometheus/client_model/go"
 	"github.com/stretchr/testify/require"
@@ -18,11 +19,14 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/contradiction"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor/history"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
@@ -73,6 +77,7 @@ func TestSlots(t *testing.T) {
 	m := New([]sequence.ChainID{901, 902})
 	require.Zero(t, values(t, m)["messages_refused_total{901,bundle,expiry}"], "it begins at 0")
 	require.Contains(t, values(t, m), "messages_refused_total{901,bundle,expiry}")
+	require.Contains(t, values(t, m), "subblocks_refused_total{encrypted}", "or its alert misses the first")
 	at := time.Unix(1000, 0)
 	m.SlotSealed(slots.Report{
 		Slot: 1001, Executed: 2, Failed: 1, PutOff: 3, Fill: time.Millisecond, Seal: time.Millisecond,
@@ -107,7 +112,7 @@ func TestState(t *testing.T) {
 	m := New([]sequence.ChainID{901})
 	set := []cometbft.OperatorStatus{{Operator: operators.Operator{Name: "alice", Power: 3}, Missed: 2, Shortened: true}}
 	failsafe := true
-	m.SetFixed(Fixed{Version: "v1", Rotation: "cometbft", Start: time.Unix(50, 0), LastFailure: time.Unix(40, 0), Slot: time.Second, Peers: 3})
+	m.SetFixed(Fixed{Version: "v1", Rotation: "cometbft", Start: time.Unix(50, 0), LastFailure: time.Unix(40, 0), Slot: time.Second, Peers: 3, LastSlot: 45})
 	m.Watch(&Sources{
 		Contradictions: func(sequence.ChainID) (contradiction.Summary, bool) {
 			return contradiction.Summary{Blocks: 7, Split: make([]common.Hash, 2)}, true
@@ -122,7 +127,7 @@ func TestState(t *testing.T) {
 		Ledger:  func() ledger.Stats { return ledger.Stats{Bytes: 9, Broken: true} },
 		History: fakeHistory{}, Failsafe: func() bool { return failsafe }, FillLead: func() time.Duration { return 300 * time.Millisecond },
 		Agreement: func() cometbft.Status {
-			return cometbft.Status{Running: true, Configured: 4, Operators: set, Removed: true, Quorum: cometbft.Quorum{Lost: true, Voting: 2, Missing: []cometbft.Missing{{Name: "bob"}}}}
+			return cometbft.Status{Running: true, Height: 6, Followers: 1, ConfiguredFollowers: 2, Configured: 4, Operators: set, Removed: true, Quorum: cometbft.Quorum{Lost: true, Voting: 2, Missing: []cometbft.Missing{{Name: "bob"}}}}
 		},
 		Evidence: func() operators.EvidenceList {
 			return operators.EvidenceList{Votes: make([]operators.VoteEvidence, 2)}
@@ -139,6 +144,9 @@ func TestState(t *testing.T) {
 		"fill_lead_seconds{}": 0.3, "ledger_bytes{}": 9, "ledger_broken{}": 1, "failsafe_enabled{}": 1, "history_behind_blocks{901}": 2, "history_complete{901}": 1, "history_complete{902}": 0,
 		"history_backfill_block{901}": 5, "history_bytes{901}": 12, "operator_missed_turns{alice}": 2, "operator_shortened{alice}": 1, "evidence{votes}": 2,
 		"operator_votes{alice}": 1, "operator_votes{bob}": 0, "rotation_quorum_lost{}": 1, "rotation_voting_power{}": 2, "rotation_removed{}": 1,
+		"rotation_followers{}": 1, "rotation_followers_configured{}": 2,
+		// Nothing has been committed since the start.
+		"last_slot_timestamp_seconds{}": 45, "rotation_height{}": 6, "rotation_shortened_operators{}": 1, "rotation_subblocks_total{alice}": 0,
 		"data_dir_free_bytes{}": 1, "start_time_seconds{}": 50, "last_failure_timestamp_seconds{}": 40, "rotation_peers_configured{}": 4, "trouble{l1,l1.example}": 1,
 	} {
 		require.Contains(t, v, name)
@@ -203,4 +211,54 @@ func TestServer(t *testing.T) {
 	for name := range v {
 		require.False(t, strings.HasPrefix(name, "rpc_server") && strings.Contains(name, "echo_1"), name)
 	}
+}
+
+func TestMoney(t *testing.T) {
+	m := New(nil)
+	require.NotContains(t, values(t, m), "prover_balance_ether{}", "there may be no prover")
+	m.ProverBalance(big.NewInt(25e16))
+	wei := func(n int64) *hexutil.Big { return (*hexutil.Big)(big.NewInt(n)) }
+	self, member, stranger := common.Address{1}, common.Address{2}, common.Address{3}
+	st := &cometbft.Status{Operator: self, Operators: []cometbft.OperatorStatus{{Operator: operators.Operator{Address: member}}}}
+	m.state.money.read(&client.Funds{ReadAt: 7, Pot: wei(3e18), Accounts: []client.Account{
+		{Name: "alice", Address: self, Status: client.BondLeaving, Bond: wei(1e18), Owed: wei(5e17)},
+		{Name: "bob", Address: member, Status: client.BondActive, Bond: wei(2e18), Owed: wei(0)},
+		{Name: "bob", Address: stranger, Status: client.BondActive, Bond: wei(9e18), Owed: wei(0)},
+	}}, st)
+	require.Subset(t, values(t, m), map[string]float64{
+		"registry_bond_ether{alice,true,leaving}": 1, "registry_bond_ether{bob,false,active}": 2, "registry_owed_ether{alice,true}": 0.5,
+		"registry_pot_ether{}": 3, "registry_funds_timestamp_seconds{}": 7, "prover_balance_ether{}": 0.25,
+	})
+	m.state.money.read(nil, st) // the set has left its registry
+	for name := range values(t, m) {
+		require.NotContains(t, name, "registry_")
+	}
+}
+
+func TestThrottling(t *testing.T) {
+	m, lapsed := New(nil), false
+	m.Throttled(901, Throttle{Tx: 150, Block: 2000, Lapsed: func() bool { return lapsed }})
+	m.Throttled(901, Throttle{Block: 9000})
+	m.state.throttling.read()
+	require.Subset(t, values(t, m), map[string]float64{"throttle_limit_bytes{901,tx,follower}": 150, "throttle_lapsed{901}": 0})
+	lapsed = true
+	m.state.throttling.read()
+	require.Subset(t, values(t, m), map[string]float64{
+		"throttle_limit_bytes{901,tx,follower}": 0, "throttle_limit_bytes{901,block,batcher}": 9000, "throttle_lapsed{901}": 1,
+	})
+}
+
+func TestIntents(t *testing.T) {
+	m, terms := New(nil), &sequence.Terms{Intent: new(intent.Intent)}
+	pool := map[common.Hash]*sequence.Bundle{{1}: {Terms: terms}, {2}: {}}
+	c := slots.Committed{Subblock: &sequence.Subblock{Steps: []sequence.Step{{Terms: terms}, {}}}}
+	for i := range byte(5) {
+		c.Tried = append(c.Tried, builder.Tried{Hash: common.Hash{i}, Outcome: &bundlepool.Outcome{Kind: bundlepool.Fail}})
+	}
+	m.Intents(func(h common.Hash) (*bundlepool.Entry, bool) {
+		return &bundlepool.Entry{Bundle: pool[h]}, pool[h] != nil
+	}).SubblockCommitted(c)
+	require.Subset(t, values(t, m), map[string]float64{
+		"sync_executions_total{intent}": 1, "sync_attempts_total{intent,failed}": 1, "sync_attempts_total{intent,executed}": 0,
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	opmetrics "github.com/ethereum-optimism/optimism/op-service/metrics"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/contradiction"
@@ -35,6 +36,10 @@ type Sources struct {
 	// Agreement and Evidence are nil if the operator sequences alone.
 	Agreement func() cometbft.Status
 	Evidence  func() operators.EvidenceList
+	// Lag in heights, the answer of admin_sequencerActive, and the registry's funds. Each may be nil.
+	Lag    func() uint64
+	Active func(sequence.ChainID) bool
+	Funds  func() *client.Funds
 	// Contradictions sums up what L1 has lately replaced of a chain. May be nil.
 	Contradictions func(sequence.ChainID) (contradiction.Summary, bool)
 	// Relays describes the messages that wait for relays. May be nil.
@@ -59,6 +64,8 @@ type Fixed struct {
 	SealLead        time.Duration
 	Subblocks       int
 	Peers           int // in the configuration, until Sources.Agreement is read
+	Follower        bool
+	LastSlot        uint64 // the ledger's newest at the start
 }
 
 // state has the gauges that are set at each scrape.
@@ -77,9 +84,17 @@ type state struct {
 	opPower, opMissed, opShort, opVotes, evidence, trouble        *prometheus.GaugeVec
 	running, syncing, durable, ownPower, peersNamed, pending      prometheus.Gauge
 	quorumLost, votingPower, removed                              prometheus.Gauge
+	follower, followers, followersNamed, lag                      prometheus.Gauge
+	active                                                        *prometheus.GaugeVec
+
+	money      money
+	throttling *throttling
+	rotation   cometbft.Metrics
 }
 
-func newState(f opmetrics.Factory) *state {
+type makeGauges func(name, help string, labels ...string) *prometheus.GaugeVec
+
+func newState(f opmetrics.Factory, rotation cometbft.Metrics) *state {
 	gauge := func(name, help string) prometheus.Gauge {
 		return f.NewGauge(prometheus.GaugeOpts{Namespace: Namespace, Name: name, Help: help})
 	}
@@ -87,6 +102,14 @@ func newState(f opmetrics.Factory) *state {
 		return f.NewGaugeVec(prometheus.GaugeOpts{Namespace: Namespace, Name: name, Help: help}, labels)
 	}
 	return &state{
+		money: newMoney(gauges), throttling: newThrottling(gauges), rotation: rotation,
+
+		follower:       gauge("follower", "1 if this node is a chain owner's follower."),
+		followers:      gauge("rotation_followers", "Followers that are connected to this node."),
+		followersNamed: gauge("rotation_followers_configured", "Followers in this node's list of peers."),
+		lag:            gauge("rotation_lag_heights", "Heights by which connected operators with more than a third of the power are ahead of this node."),
+		active:         gauges("chain_active", "1 while admin_sequencerActive is true, so that a batcher reads from this node. Only in a set.", chainLabel),
+
 		info:      gauges("info", "Always 1, with the version and how leaders are found.", "version", "commit", "rotation"),
 		start:     gauge("start_time_seconds", "When the shared sequencer was started."),
 		failure:   gauge("last_failure_timestamp_seconds", "When the process last ended by itself, as the watchdog has it do; 0 if it never did. The log at its next start has the reason."),
@@ -147,7 +170,7 @@ func newState(f opmetrics.Factory) *state {
 		syncing:    gauge("rotation_syncing", "1 while this node fetches what was agreed on, and does not vote."),
 		durable:    gauge("rotation_durable_height", "The height that the newest slot in the ledger ends with."),
 		ownPower:   gauge("rotation_own_power", "Power of this operator. 0 if it only follows."),
-		peersNamed: gauge("rotation_peers_configured", "Peers that are named in the configuration."),
+		peersNamed: gauge("rotation_peers_configured", "Peers that this node dials: those of its settings and of the registry, without followers."),
 		pending:    gauge("rotation_pending_changes", "Changes of the set that wait for approval."),
 
 		quorumLost:  gauge("rotation_quorum_lost", "1 while nothing can be agreed on, because no more than two thirds of the power take part as far as this operator hears."),
@@ -164,6 +187,8 @@ func (m *Metrics) SetFixed(f Fixed) {
 	if !f.LastFailure.IsZero() {
 		s.failure.Set(float64(f.LastFailure.Unix()))
 	}
+	s.follower.Set(number(f.Follower))
+	m.lastSlot.Set(float64(f.LastSlot))
 	s.slot.Set(f.Slot.Seconds())
 	s.sealLead.Set(f.SealLead.Seconds())
 	s.subblocks.Set(float64(f.Subblocks))
@@ -181,6 +206,9 @@ func (s *state) read(src *Sources) {
 	for _, c := range src.Chains() {
 		s.readChain(&c)
 		s.readHistory(&c, src.History)
+		if src.Active != nil {
+			s.active.WithLabelValues(c.Chain.String()).Set(number(src.Active(c.Chain)))
+		}
 		if src.Contradictions != nil {
 			recent, _ := src.Contradictions(c.Chain)
 			s.contradicted.WithLabelValues(c.Chain.String()).Set(float64(recent.Blocks))
@@ -207,8 +235,16 @@ func (s *state) read(src *Sources) {
 			s.diskSize.Set(float64(size))
 		}
 	}
+	s.throttling.read()
+	if src.Lag != nil {
+		s.lag.Set(float64(src.Lag()))
+	}
 	if src.Agreement != nil {
-		s.readAgreement(src.Agreement(), src.Evidence())
+		st := src.Agreement()
+		s.readAgreement(st, src.Evidence())
+		if src.Funds != nil {
+			s.money.read(src.Funds(), &st)
+		}
 	}
 }
 
@@ -242,6 +278,9 @@ func (s *state) readLedger(l ledger.Stats) {
 
 func (s *state) readAgreement(st cometbft.Status, e operators.EvidenceList) {
 	s.peersNamed.Set(float64(st.Configured))
+	s.followers.Set(float64(st.Followers))
+	s.followersNamed.Set(float64(st.ConfiguredFollowers))
+	cometbft.ReportStatus(s.rotation, &st)
 	s.running.Set(number(st.Running))
 	s.syncing.Set(number(st.Syncing))
 	s.durable.Set(float64(st.Durable))

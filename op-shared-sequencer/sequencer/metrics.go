@@ -74,11 +74,22 @@ func RefusalReason(err error) string {
 	if message, ok := errors.AsType[*executor.MessageError](err); ok && message.Rule != executor.RuleHistory {
 		return "message"
 	}
-	return named(err, []word{
-		{engine.ErrDiffers, "differs"}, {slots.ErrNotReady, "not_ready"}, {executor.RuleHistory, "history"}, {slots.ErrOutOfPlace, "out_of_place"}, {slots.ErrTooEarly, "too_early"},
-		{slots.ErrOmission, "omission"}, {slots.ErrAttributes, "attributes"}, {slots.ErrBundle, "bundle"}, {slots.ErrFollows, "follows"}, {slots.ErrPlace, "place"}, {slots.ErrRefund, "refund"},
-		{lane.ErrRefused, "encrypted"}, {slots.ErrResult, "result"}, {slots.ErrTransaction, "transaction"}, {budget.ErrExceeded, "size"}, {context.Canceled, "stopping"},
-	})
+	return named(err, refusals)
+}
+
+var refusals = []word{
+	{engine.ErrDiffers, "differs"}, {slots.ErrNotReady, "not_ready"}, {executor.RuleHistory, "history"}, {slots.ErrOutOfPlace, "out_of_place"}, {slots.ErrTooEarly, "too_early"},
+	{slots.ErrOmission, "omission"}, {slots.ErrAttributes, "attributes"}, {slots.ErrBundle, "bundle"}, {slots.ErrFollows, "follows"}, {slots.ErrPlace, "place"}, {slots.ErrRefund, "refund"},
+	{lane.ErrRefused, "encrypted"}, {slots.ErrResult, "result"}, {slots.ErrTransaction, "transaction"}, {budget.ErrExceeded, "size"}, {context.Canceled, "stopping"},
+}
+
+// RefusalReasons are all the words of RefusalReason.
+func RefusalReasons() []string {
+	all := []string{"message", "other"}
+	for _, w := range refusals {
+		all = append(all, w.name)
+	}
+	return all
 }
 
 // FailureReason names why a turn led to no slot, in one of a fixed set of words.

@@ -101,7 +101,7 @@ groups:
         # What is left without the strongest of those that vote is no more than two thirds.
         expr: |
           sum by (instance) (op_shared_sequencer_operator_power * op_shared_sequencer_operator_votes)
-            - max by (instance) (op_shared_sequencer_operator_power)
+            - max by (instance) (op_shared_sequencer_operator_power * op_shared_sequencer_operator_votes)
             <= 2 / 3 * sum by (instance) (op_shared_sequencer_operator_power)
             and min by (instance) (op_shared_sequencer_operator_votes) == 0
             unless on (instance) op_shared_sequencer_rotation_quorum_lost == 1
@@ -159,7 +159,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: {{ $value }} operators are connected, more are configured"
+          summary: "{{ $labels.instance }}: {{ $value }} peers are connected, more are configured"
           runbook_url: docs/runbook.md#peersmissing
       - alert: ClockSkew
         expr: abs(avg_over_time(op_shared_sequencer_rotation_clock_offset_seconds[2m])) > 0.25
@@ -214,6 +214,74 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the relayer has {{ $value }} ETH left on chain {{ $labels.chain_id }}"
           runbook_url: docs/runbook.md#relayerbalancelow
+      - alert: IntentsFail
+        expr: |
+          sum by (instance, kind) (increase(op_shared_sequencer_sync_attempts_total{outcome!="executed"}[15m])) > 20
+            unless sum by (instance, kind) (increase(op_shared_sequencer_sync_attempts_total{outcome="executed"}[15m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: no {{ $labels.kind }} with synchronous calls succeeds in this operator's turns"
+          runbook_url: docs/runbook.md#intentsfail
+
+  - name: money
+    rules:
+      - alert: BondLost
+        expr: op_shared_sequencer_registry_bond_ether{own="true", status=~"slashed|leaving"}
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: this operator's bond is {{ $labels.status }}"
+          runbook_url: docs/runbook.md#bondlost
+      - alert: FundsUnread
+        expr: time() - op_shared_sequencer_registry_funds_timestamp_seconds > 900
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: bonds and pay were last read {{ $value | humanizeDuration }} ago"
+          runbook_url: docs/runbook.md#fundsunread
+      - alert: PayUndivided
+        expr: op_shared_sequencer_registry_pot_ether > 0.1 and on (instance) op_shared_sequencer_rotation_own_power > 0
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: {{ $value }} ETH of pay waits for its distribution"
+          runbook_url: docs/runbook.md#payundivided
+      - alert: ProverBalanceLow
+        expr: op_shared_sequencer_prover_balance_ether < 0.05
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the prover has {{ $value }} ETH left on L1"
+          runbook_url: docs/runbook.md#proverbalancelow
+
+  - name: followers
+    rules:
+      - alert: FollowersMissing
+        expr: op_shared_sequencer_rotation_followers < op_shared_sequencer_rotation_followers_configured
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: {{ $value }} followers are connected, more are listed"
+          runbook_url: docs/runbook.md#followersmissing
+      - alert: FollowerInactive
+        expr: op_shared_sequencer_chain_active == 0 and op_shared_sequencer_chain_member == 1 and on (instance) op_shared_sequencer_follower == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: this follower serves no batcher of chain {{ $labels.chain_id }}"
+          runbook_url: docs/runbook.md#followerinactive
+      - alert: ChainThrottled
+        expr: op_shared_sequencer_throttle_limit_bytes{limit="tx"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the batcher limits transactions of chain {{ $labels.chain_id }} to {{ $value }} bytes"
+          runbook_url: docs/runbook.md#chainthrottled
+      - alert: ThrottlingLapsed
+        expr: op_shared_sequencer_throttle_lapsed == 1 and op_shared_sequencer_chain_member == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: no follower passes on the batcher's limits for chain {{ $labels.chain_id }}"
+          runbook_url: docs/runbook.md#throttlinglapsed
 
   - name: machine
     rules:

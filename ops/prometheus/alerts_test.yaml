@@ -212,6 +212,153 @@ tests:
             exp_annotations:
               summary: 'a:7300: one more operator that does not vote stops the set'
               runbook_url: docs/runbook.md#quorumatrisk
+  - name: BondLost
+    interval: 1m
+    input_series:
+      - {series: 'op_shared_sequencer_registry_bond_ether{instance="a:7300", operator="w", own="true", status="active"}', values: '32x9 stale'}
+      - {series: 'op_shared_sequencer_registry_bond_ether{instance="a:7300", operator="x", own="false", status="slashed"}', values: '0x40'}
+      - {series: 'op_shared_sequencer_registry_bond_ether{instance="a:7300", operator="w", own="true", status="slashed"}', values: '_x10 0x30'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: BondLost, exp_alerts: []}
+      - eval_time: 12m
+        alertname: BondLost
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: "a:7300", operator: w, own: "true", status: slashed}
+            exp_annotations:
+              summary: "a:7300: this operator's bond is slashed"
+              runbook_url: docs/runbook.md#bondlost
+  - name: FundsUnread
+    interval: 1m
+    input_series:
+      - {series: 'op_shared_sequencer_registry_funds_timestamp_seconds{instance="a:7300"}', values: '0+60x10 600x30'}
+    alert_rule_test:
+      - {eval_time: 24m, alertname: FundsUnread, exp_alerts: []}
+      - eval_time: 30m
+        alertname: FundsUnread
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: "a:7300"}
+            exp_annotations:
+              summary: "a:7300: bonds and pay were last read 20m 0s ago"
+              runbook_url: docs/runbook.md#fundsunread
+  - name: PayUndivided
+    interval: 1m
+    input_series:
+      - {series: 'op_shared_sequencer_registry_pot_ether{instance="a:7300"}', values: '2x1500'}
+      - {series: 'op_shared_sequencer_rotation_own_power{instance="a:7300"}', values: '1x1500'}
+    alert_rule_test:
+      - {eval_time: 23h, alertname: PayUndivided, exp_alerts: []}
+      - eval_time: 1441m
+        alertname: PayUndivided
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: "a:7300"}
+            exp_annotations:
+              summary: "a:7300: 2 ETH of pay waits for its distribution"
+              runbook_url: docs/runbook.md#payundivided
+  - name: ProverBalanceLow
+    interval: 1m
+    input_series:
+      - {series: 'op_shared_sequencer_prover_balance_ether{instance="a:7300"}', values: '0.05x10 0.01x10'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: ProverBalanceLow, exp_alerts: []}
+      - eval_time: 12m
+        alertname: ProverBalanceLow
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: "a:7300"}
+            exp_annotations:
+              summary: "a:7300: the prover has 0.01 ETH left on L1"
+              runbook_url: docs/runbook.md#proverbalancelow
+  - name: FollowersMissing
+    interval: 1m
+    input_series:
+      - {series: 'op_shared_sequencer_rotation_followers{instance="a:7300"}', values: '2x10 1x30'}
+      - {series: 'op_shared_sequencer_rotation_followers_configured{instance="a:7300"}', values: '2x40'}
+    alert_rule_test:
+      - {eval_time: 19m, alertname: FollowersMissing, exp_alerts: []}
+      - eval_time: 23m
+        alertname: FollowersMissing
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: "a:7300"}
+            exp_annotations:
+              summary: "a:7300: 1 followers are connected, more are listed"
+              runbook_url: docs/runbook.md#followersmissing
+  - name: FollowerInactive
+    interval: 1m
+    input_series:
+      - {series: 'op_shared_sequencer_chain_active{instance="a:7300", chain_id="901"}', values: '1x10 0x30'}
+      - {series: 'op_shared_sequencer_chain_member{instance="a:7300", chain_id="901"}', values: '1x40'}
+      - {series: 'op_shared_sequencer_chain_active{instance="a:7300", chain_id="902"}', values: '0x40'}
+      - {series: 'op_shared_sequencer_chain_member{instance="a:7300", chain_id="902"}', values: '0x40'}
+      - {series: 'op_shared_sequencer_follower{instance="a:7300"}', values: '1x40'}
+    alert_rule_test:
+      - {eval_time: 12m, alertname: FollowerInactive, exp_alerts: []}
+      - eval_time: 15m
+        alertname: FollowerInactive
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: "a:7300", chain_id: "901"}
+            exp_annotations:
+              summary: "a:7300: this follower serves no batcher of chain 901"
+              runbook_url: docs/runbook.md#followerinactive
+  - name: ChainThrottled
+    interval: 1m
+    input_series:
+      - {series: 'op_shared_sequencer_throttle_limit_bytes{instance="a:7300", chain_id="901", limit="tx", source="follower"}', values: '0x10 150x30'}
+      - {series: 'op_shared_sequencer_throttle_limit_bytes{instance="a:7300", chain_id="901", limit="block", source="follower"}', values: '130000x40'}
+    alert_rule_test:
+      - {eval_time: 24m, alertname: ChainThrottled, exp_alerts: []}
+      - eval_time: 28m
+        alertname: ChainThrottled
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: "a:7300", chain_id: "901", limit: tx, source: follower}
+            exp_annotations:
+              summary: "a:7300: the batcher limits transactions of chain 901 to 150 bytes"
+              runbook_url: docs/runbook.md#chainthrottled
+  - name: ThrottlingLapsed
+    interval: 1m
+    input_series:
+      - {series: 'op_shared_sequencer_throttle_lapsed{instance="a:7300", chain_id="901"}', values: '0x10 1x30'}
+      - {series: 'op_shared_sequencer_chain_member{instance="a:7300", chain_id="901"}', values: '1x40'}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: ThrottlingLapsed, exp_alerts: []}
+      - eval_time: 18m
+        alertname: ThrottlingLapsed
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: "a:7300", chain_id: "901"}
+            exp_annotations:
+              summary: "a:7300: no follower passes on the batcher's limits for chain 901"
+              runbook_url: docs/runbook.md#throttlinglapsed
+  - name: IntentsFail
+    interval: 1m
+    input_series:
+      - {series: 'op_shared_sequencer_sync_attempts_total{instance="a:7300", kind="intent", outcome="failed"}', values: '0+5x40'}
+      - {series: 'op_shared_sequencer_sync_attempts_total{instance="a:7300", kind="intent", outcome="executed"}', values: '0+1x10 10x30'}
+    alert_rule_test:
+      - {eval_time: 20m, alertname: IntentsFail, exp_alerts: []}
+      - eval_time: 35m
+        alertname: IntentsFail
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: "a:7300", kind: intent}
+            exp_annotations:
+              summary: "a:7300: no intent with synchronous calls succeeds in this operator's turns"
+              runbook_url: docs/runbook.md#intentsfail
+  - name: QuorumAtRisk does not count the missing operator twice
+    interval: 1m
+    input_series:
+      - {series: 'op_shared_sequencer_operator_power{instance="a:7300", operator="t"}', values: '4x9'}
+      - {series: 'op_shared_sequencer_operator_votes{instance="a:7300", operator="t"}', values: '1x9'}
+      - {series: 'op_shared_sequencer_operator_power{instance="a:7300", operator="u"}', values: '4x9'}
+      - {series: 'op_shared_sequencer_operator_votes{instance="a:7300", operator="u"}', values: '1x9'}
+      - {series: 'op_shared_sequencer_operator_power{instance="a:7300", operator="v"}', values: '4x9'}
+      - {series: 'op_shared_sequencer_operator_votes{instance="a:7300", operator="v"}', values: '1x9'}
+      - {series: 'op_shared_sequencer_operator_power{instance="a:7300", operator="w"}', values: '4x9'}
+      - {series: 'op_shared_sequencer_operator_votes{instance="a:7300", operator="w"}', values: '1x9'}
+      - {series: 'op_shared_sequencer_operator_power{instance="a:7300", operator="x"}', values: '4x9'}
+      - {series: 'op_shared_sequencer_operator_votes{instance="a:7300", operator="x"}', values: '1x9'}
+      - {series: 'op_shared_sequencer_operator_power{instance="a:7300", operator="y"}', values: '4x9'}
+      - {series: 'op_shared_sequencer_operator_votes{instance="a:7300", operator="y"}', values: '1x9'}
+      - {series: 'op_shared_sequencer_operator_power{instance="a:7300", operator="z"}', values: '5x9'}
+      - {series: 'op_shared_sequencer_operator_votes{instance="a:7300", operator="z"}', values: '0x9'}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: QuorumAtRisk, exp_alerts: []}
   - name: OperatorMissing
     interval: 15s
     input_series:
@@ -316,7 +463,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node"}
             exp_annotations:
-              summary: 'a:7300: 2 operators are connected, more are configured'
+              summary: 'a:7300: 2 peers are connected, more are configured'
               runbook_url: docs/runbook.md#peersmissing
   - name: ClockSkew
     interval: 15s

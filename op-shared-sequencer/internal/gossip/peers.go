@@ -70,6 +70,13 @@ func (l *Peers) IsFollower(id p2p.ID) bool {
 	return l.followers[id]
 }
 
+// Followers returns how many are listed.
+func (l *Peers) Followers() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.followers)
+}
+
 // CheckPeers says what is wrong with the form of a list.
 func CheckPeers(all []string) error {
 	peers, _, err := splitFollowers(all)

@@ -22,7 +22,7 @@ type Metrics interface {
 	Passed()
 	// Gossip reports the outcome of a message, one of Gossip….
 	Gossip(outcome string)
-	// Peers reports how many peers are connected.
+	// Peers reports how many peers are connected, without followers.
 	Peers(n int)
 	// Shortened reports how many operators have shortened turns.
 	Shortened(n int)
@@ -127,8 +127,8 @@ func NewMetrics(namespace string, f opmetrics.Factory) Metrics {
 			Help: "What a commit took in the machine.", Buckets: prometheus.ExponentialBuckets(.0005, 2.5, 10)}),
 		rejected:  counters("rejected_total", "Proposals that were rejected here.", "reason"),
 		passed:    counter("passed_total", "Turns of this operator in which it could not propose."),
-		gossip:    counters("gossip_total", "Bundles and changes that peers sent.", "outcome"),
-		peers:     gauge("peers", "Peers that are connected."),
+		gossip:    counters("gossip_total", "Gossip messages of any kind from peers and followers, by outcome. unsent counts those that this node could not send, and cutOff the peers that it disconnected.", "outcome"),
+		peers:     gauge("peers", "Peers that are connected, without followers."),
 		shortened: gauge("shortened_operators", "Operators whose turns are shortened because they did not deliver."),
 		subblocks: counters("subblocks_total", "Subblocks that were agreed on, by who led them.", "operator"),
 		missed:    counters("missed_turns_total", "Turns in which the operator's subblock was not agreed on, and another's was.", "operator"),
@@ -143,6 +143,27 @@ func NewMetrics(namespace string, f opmetrics.Factory) Metrics {
 		refused: counters("refused_total",
 			"What was refused beside proposals and gossip: votes that are not well formed, changes of the set that do not fit it any more, connections of nodes that are not peers.", "what"),
 	}
+}
+
+// ReportStatus gives metrics of NewMetrics what they would learn only from the next commit, which a halted set does not make.
+// It also starts each operator's counters at 0, or Prometheus would not see their first increase.
+func ReportStatus(to Metrics, st *Status) {
+	m, ok := to.(*promMetrics)
+	if !ok {
+		return
+	}
+	m.height.Set(float64(st.Height))
+	m.power.Set(float64(st.Quorum.Power))
+	shortened := 0
+	for _, o := range st.Operators {
+		for _, counter := range []*prometheus.CounterVec{m.subblocks, m.missed, m.missing} {
+			counter.WithLabelValues(o.Name)
+		}
+		if o.Shortened {
+			shortened++
+		}
+	}
+	m.Shortened(shortened)
 }
 
 func (m *promMetrics) Committed(height uint64, round int32, took time.Duration) {

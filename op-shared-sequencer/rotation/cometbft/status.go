@@ -1,6 +1,7 @@
 package cometbft
 
 import (
+	"github.com/cometbft/cometbft/node"
 	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
@@ -30,6 +31,9 @@ type Status struct {
 	Quorum  Quorum `json:"quorum"`
 	// Configured is how many peers the node has been given.
 	Configured int `json:"configured"`
+	// Followers are connected, of ConfiguredFollowers. Peers and Configured have none of them.
+	Followers           int `json:"followers"`
+	ConfiguredFollowers int `json:"configuredFollowers"`
 }
 
 // PeerStatus is a connected node.
@@ -75,11 +79,20 @@ func (r *Rotation) Status() Status {
 	}
 	if n := r.node.Load(); n != nil && r.app.turnCtx.Err() == nil {
 		st.Running = true
-		for _, p := range n.Switch().Peers().Copy() {
-			if !r.app.peers.IsFollower(p.ID()) { // it would hide that a configured peer is missing
-				st.Peers = append(st.Peers, PeerStatus{string(p.ID()), p.SocketAddr().String()})
-			}
+		st.Peers, st.Followers = r.connected(n)
+	}
+	st.ConfiguredFollowers = r.app.peers.Followers()
+	return st
+}
+
+// connected keeps followers apart: they would hide that a configured peer is missing.
+func (r *Rotation) connected(n *node.Node) (peers []PeerStatus, followers int) {
+	for _, p := range n.Switch().Peers().Copy() {
+		if r.app.peers.IsFollower(p.ID()) {
+			followers++
+		} else {
+			peers = append(peers, PeerStatus{string(p.ID()), p.SocketAddr().String()})
 		}
 	}
-	return st
+	return peers, followers
 }

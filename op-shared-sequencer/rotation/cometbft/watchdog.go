@@ -63,7 +63,8 @@ func (r *Rotation) watchdog(ctx context.Context, n *node.Node) {
 		if call, took := r.app.calls.current(); took > r.cfg.Timeouts.Call {
 			r.fail(fmt.Errorf("%s at height %d takes %s, at most %s is right", call, r.app.current().Height+1, took, r.cfg.Timeouts.Call))
 		}
-		r.cfg.Metrics.Peers(n.Switch().Peers().Size())
+		peers, _ := r.connected(n)
+		r.cfg.Metrics.Peers(len(peers))
 		if !waiting && r.phase() == voting {
 			waiting = true
 			ended.Go(func() {

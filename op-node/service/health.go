@@ -1,0 +1,95 @@
+package service
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
+)
+
+// readyLag is how long a ready chain's next block may be overdue.
+const readyLag = 30 * time.Second
+
+const agreementEnded = "its agreement with the other operators does not run"
+
+// health is the answer of /healthz and /readyz.
+type health struct {
+	Version string            `json:"version"`
+	Problem string            `json:"problem,omitempty"`
+	Chains  map[string]string `json:"chains,omitempty"`
+}
+
+func (h health) write(w http.ResponseWriter) {
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Cache-Control", "no-store")
+	if h.Problem != "" {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}
+	_ = json.NewEncoder(w).Encode(h) // the caller has gone
+}
+
+// serveHealthz fails only for what a restart can mend.
+func (sh *shared) serveHealthz(w http.ResponseWriter, _ *http.Request) {
+	h := health{Version: sh.version}
+	sh.core.Status() // so that a deadlock fails the probe
+	if sh.comet != nil && !sh.comet.Status().Running {
+		h.Problem = agreementEnded
+	}
+	h.write(w)
+}
+
+// serveReadyz says whether users should be sent here: for the chain in the path, or for any. One chain's failure must not
+// take the others off a load balancer.
+func (sh *shared) serveReadyz(w http.ResponseWriter, r *http.Request) {
+	var node string
+	if sh.comet != nil {
+		agreement := sh.comet.Status()
+		node = nodeProblem(&agreement, sh.behind())
+	}
+	h := health{Version: sh.version, Problem: cmp.Or(node, "no chain is ready"), Chains: map[string]string{}}
+	for _, c := range sh.core.Status() {
+		if only := r.PathValue("chain"); only != "" && only != c.Chain.String() {
+			continue
+		}
+		problem := cmp.Or(node, chainProblem(&c, sh.clock.Now()))
+		h.Chains[c.Chain.String()] = cmp.Or(problem, "ready")
+		if problem == "" {
+			h.Problem = ""
+		}
+	}
+	if len(h.Chains) == 0 {
+		http.Error(w, fmt.Sprint("this node sequences no such chain: expected one of ", sh.cfg.Chains), http.StatusNotFound)
+		return
+	}
+	h.write(w)
+}
+
+func nodeProblem(a *cometbft.Status, behind bool) string {
+	switch {
+	case !a.Running:
+		return agreementEnded
+	case behind:
+		return "it is behind the set"
+	case a.Quorum.Lost:
+		return "it hears no quorum"
+	case a.Syncing:
+		return "it is syncing"
+	}
+	return ""
+}
+
+// chainProblem goes by the head's age for the hindrances that usually pass within a slot.
+func chainProblem(c *chains.Status, now time.Time) string {
+	switch c.Reason.Cause {
+	case chains.NoDriver, chains.SwitchedOff, chains.NotMember, chains.Starting, chains.NoHead, chains.EngineFault:
+		return cmp.Or(c.Reason.String(), string(c.Reason.Cause))
+	}
+	if late := now.Sub(time.Unix(int64(c.Head.Time+c.BlockTime), 0)); late > readyLag {
+		return fmt.Sprintf("its next block is %s late", late.Round(time.Second))
+	}
+	return ""
+}
