@@ -29,6 +29,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/intake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/steadyclock"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/throttle"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
@@ -218,7 +219,7 @@ func (sh *shared) openPool(engines map[sequence.ChainID]engine.Engine) (err erro
 	limits := poolLimits(sh.cfg)
 	limits.Metrics, limits.Watcher = sh.metrics, sh.feed
 	known := newKnown(engines, sh.clock.Now, sh.log)
-	limits.Known, limits.Storage = known.ask, known.storage
+	limits.Known, limits.Storage, limits.Signed = known.ask, known.storage, sh.signed
 	limits.Arrived = sh.ahead.arrived
 	limits.Credit = sh.credit
 	if sh.cfg.Arrivals != "" {
@@ -536,7 +537,14 @@ func (sh *shared) Close() error {
 type simulator struct{ core *sequencer.Sequencer }
 
 func (s simulator) Simulate(ctx context.Context, b *sequence.Bundle) (*bundlepool.BundleResult, error) {
-	r, err := s.core.Simulate(ctx, b)
+	return simulated(s.core.Simulate(ctx, b))
+}
+
+func (s simulator) Query(ctx context.Context, q synccall.Query) (*synccall.Answer, error) {
+	return simulated(s.core.Query(ctx, q))
+}
+
+func simulated[T any](r *T, err error) (*T, error) {
 	if errors.Is(err, dryrun.ErrNoSlot) || errors.Is(err, engine.ErrUnavailable) {
 		return nil, fmt.Errorf("%w: %w", rpc.ErrUnavailable, err)
 	}
