@@ -36,6 +36,8 @@ func (n intents) SubblockCommitted(c slots.Committed) {
 	for _, step := range c.Subblock.Steps {
 		if step.Intent() != nil {
 			n.executed.WithLabelValues(syncIntent).Inc()
+		} else if step.Sync {
+			n.executed.WithLabelValues(syncTransaction).Inc()
 		}
 	}
 	for _, t := range c.Tried {
@@ -45,6 +47,8 @@ func (n intents) SubblockCommitted(c slots.Committed) {
 		case !ran || !known:
 		case e.Bundle.Intent() != nil:
 			n.attempts.WithLabelValues(syncIntent, outcome).Inc()
+		case e.Bundle.Syncs():
+			n.attempts.WithLabelValues(syncTransaction, outcome).Inc()
 		}
 	}
 }

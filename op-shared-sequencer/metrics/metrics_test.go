@@ -250,8 +250,8 @@ func TestThrottling(t *testing.T) {
 
 func TestIntents(t *testing.T) {
 	m, terms := New(nil), &sequence.Terms{Intent: new(intent.Intent)}
-	pool := map[common.Hash]*sequence.Bundle{{1}: {Terms: terms}, {2}: {}}
-	c := slots.Committed{Subblock: &sequence.Subblock{Steps: []sequence.Step{{Terms: terms}, {}}}}
+	pool := map[common.Hash]*sequence.Bundle{{1}: {Terms: terms}, {2}: {}, {3}: {Items: []sequence.BundleItem{{Sync: true}}}}
+	c := slots.Committed{Subblock: &sequence.Subblock{Steps: []sequence.Step{{Terms: terms}, {}, {Carrier: true}, {Sync: true}}}}
 	for i := range byte(5) {
 		c.Tried = append(c.Tried, builder.Tried{Hash: common.Hash{i}, Outcome: &bundlepool.Outcome{Kind: bundlepool.Fail}})
 	}
@@ -260,5 +260,6 @@ func TestIntents(t *testing.T) {
 	}).SubblockCommitted(c)
 	require.Subset(t, values(t, m), map[string]float64{
 		"sync_executions_total{intent}": 1, "sync_attempts_total{intent,failed}": 1, "sync_attempts_total{intent,executed}": 0,
+		"sync_executions_total{transaction}": 1, "sync_attempts_total{transaction,failed}": 1,
 	})
 }
