@@ -170,7 +170,7 @@ func newState(f opmetrics.Factory, rotation cometbft.Metrics) *state {
 		syncing:    gauge("rotation_syncing", "1 while this node fetches what was agreed on, and does not vote."),
 		durable:    gauge("rotation_durable_height", "The height that the newest slot in the ledger ends with."),
 		ownPower:   gauge("rotation_own_power", "Power of this operator. 0 if it only follows."),
-		peersNamed: gauge("rotation_peers_configured", "Peers that this node dials: those of its settings and of the registry, without followers."),
+		peersNamed: gauge("rotation_peers_configured", "Peers that should be connected: those of its settings and of the registry, without followers."),
 		pending:    gauge("rotation_pending_changes", "Changes of the set that wait for approval."),
 
 		quorumLost:  gauge("rotation_quorum_lost", "1 while nothing can be agreed on, because no more than two thirds of the power take part as far as this operator hears."),
