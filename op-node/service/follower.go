@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"math/big"
+	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 
@@ -28,6 +29,9 @@ func (sh *shared) openThrottling(ctx context.Context, cfg *config.Config) error 
 			Set: set, Chains: sh.cfg.Chains, Clock: sh.clock, Log: sh.log,
 			Owner: func(ctx context.Context, chain sequence.ChainID) (common.Address, error) {
 				return gossipkey.OnL1(ctx, sh.l1.rpc.Client(), cfg.Nodes[chain.ID()].Rollup.L1SystemConfigAddress)
+			},
+			Former: func(ctx context.Context, chain sequence.ChainID, since time.Time) (common.Address, time.Time, error) {
+				return gossipkey.Former(ctx, sh.l1.rpc.Client(), cfg.Nodes[chain.ID()].Rollup.L1SystemConfigAddress, since)
 			},
 			Apply: sh.applyThrottle,
 		}
@@ -82,12 +86,13 @@ func (b *blockBuilders) passOn(chain sequence.ChainID, tx, block *big.Int) error
 	if s == nil {
 		return fmt.Errorf("this follower cannot throttle chain %s: it does not have the chain's gossip key", chain)
 	}
-	size := func(n *big.Int) uint64 {
-		if n.IsUint64() {
-			return n.Uint64()
-		}
-		return math.MaxUint64
-	}
-	s.Limit(throttle.Limits{Tx: size(tx), Block: size(block)})
+	s.Limit(throttle.Limits{Tx: daSize(tx), Block: daSize(block)})
 	return nil
+}
+
+func daSize(n *big.Int) uint64 {
+	if n.IsUint64() {
+		return n.Uint64()
+	}
+	return math.MaxUint64
 }

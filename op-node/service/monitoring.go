@@ -55,6 +55,7 @@ func (sh *shared) watch(opts *Options, slot time.Duration) {
 		s.Lag, s.Active = sh.comet.Lag, sh.active
 		s.Funds = func() *client.Funds { return sh.funds.Funds(sh.comet.Operators().Params().Registry) }
 	}
+	sh.builders.metrics = sh.metrics
 	sh.metrics.Watch(s)
 }
 
