@@ -13,6 +13,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/gossipkey"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/metrics"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -32,9 +33,7 @@ func (sh *shared) openThrottling(ctx context.Context, cfg *config.Config) error 
 			Former: func(ctx context.Context, chain sequence.ChainID, since time.Time) (common.Address, time.Time, error) {
 				return gossipkey.Former(ctx, sh.l1.rpc.Client(), cfg.Nodes[chain.ID()].Rollup.L1SystemConfigAddress, since)
 			},
-			Apply: func(ctx context.Context, chain sequence.ChainID, l throttle.Limits) error {
-				return engine.Throttle(ctx, sh.engines[chain], l.Tx, l.Block, throttle.Lasts)
-			},
+			Apply: sh.applyThrottle,
 		}
 		return nil
 	}
@@ -47,10 +46,20 @@ func (sh *shared) openThrottling(ctx context.Context, cfg *config.Config) error 
 		sh.builders.owned[id] = &throttle.Sender{
 			Set: set, Node: sh.comet.Status().NodeID, Chain: id, Key: key, Send: sh.comet.SendThrottle, Clock: sh.clock, Log: sh.log,
 			Apply: func(ctx context.Context, l throttle.Limits) {
-				_ = engine.Throttle(ctx, sh.engines[id], l.Tx, l.Block, throttle.Lasts) // it is repeated, and no block depends on it
+				_ = sh.applyThrottle(ctx, id, l) // it is repeated, and no block depends on it
 			},
 		}
 	}
+	return nil
+}
+
+// applyThrottle has an engine keep to a follower's limits until they lapse.
+func (sh *shared) applyThrottle(ctx context.Context, chain sequence.ChainID, l throttle.Limits) error {
+	if err := engine.Throttle(ctx, sh.engines[chain], l.Tx, l.Block, throttle.Lasts); err != nil {
+		return err
+	}
+	at := sh.clock.Now()
+	sh.metrics.Throttled(chain, metrics.Throttle{Tx: l.Tx, Block: l.Block, Lapsed: func() bool { return sh.clock.Since(at) > throttle.Lasts }})
 	return nil
 }
 
@@ -77,12 +86,13 @@ func (b *blockBuilders) passOn(chain sequence.ChainID, tx, block *big.Int) error
 	if s == nil {
 		return fmt.Errorf("this follower cannot throttle chain %s: it does not have the chain's gossip key", chain)
 	}
-	size := func(n *big.Int) uint64 {
-		if n.IsUint64() {
-			return n.Uint64()
-		}
-		return math.MaxUint64
-	}
-	s.Limit(throttle.Limits{Tx: size(tx), Block: size(block)})
+	s.Limit(throttle.Limits{Tx: daSize(tx), Block: daSize(block)})
 	return nil
+}
+
+func daSize(n *big.Int) uint64 {
+	if n.IsUint64() {
+		return n.Uint64()
+	}
+	return math.MaxUint64
 }
