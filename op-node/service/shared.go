@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -23,6 +24,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/external"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/gateway"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/intake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/steadyclock"
@@ -103,6 +105,9 @@ type shared struct {
 	page      *statuspage.Page // nil: there is none
 	pageURL   string
 
+	gateway       *gateway.Gateway // nil until Serve
+	publicClients map[sequence.ChainID]*gateway.Client
+
 	feed      *stream.Feed
 	streamURL string
 
@@ -111,6 +116,7 @@ type shared struct {
 
 	sealed     chan sequence.Slot // a slot after which the bundle pool has to be saved
 	background sync.WaitGroup     // what runs until stop
+	sequencers sync.Map           // by chain, the setSequencer of its newest driver
 	ahead      *ahead
 	builders   blockBuilders
 	throttles  *throttle.Receiver // nil at a follower, and if the operator is alone
@@ -146,6 +152,9 @@ func (sh *shared) open(ctx context.Context, cfg *config.Config, opts *Options) e
 		return err
 	}
 	sh.engines = engines
+	if err := sh.dialPublicClients(); err != nil {
+		return err
+	}
 	shortest := shortestBlockTime(cfg)
 	sh.gossip = newGossipWatch(cfg, sh.log)
 	sh.l1Watch = newL1Watch(cfg, sh.l1.poll, sh.troubles, sh.log)
@@ -215,6 +224,7 @@ func (sh *shared) openPool(engines map[sequence.ChainID]engine.Engine) (err erro
 	limits := poolLimits(sh.cfg)
 	limits.Metrics, limits.Watcher = sh.metrics, sh.feed
 	known := newKnown(engines, sh.clock.Now, sh.log)
+	limits.Pooled = sh.pooled(newKnown(engines, sh.clock.Now, sh.log)) // a slow public RPC does not pause the others
 	limits.Known, limits.Storage, limits.Signed = known.ask, known.storage, sh.signed
 	limits.Arrived = sh.ahead.arrived
 	limits.Credit = sh.credit
@@ -279,7 +289,7 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 	times := sequencer.DefaultConfig()
 	times.FillLead, times.SealLead, times.Grace, times.Subblocks = c.FillLead, c.SealLead, c.ChainGrace, c.Subblocks
 	times.Order, times.BundleOrder, times.BundleShare, times.Followers = c.Order, c.BundleOrder, c.BundleShare, c.TakesFollowers()
-	listener := listeners{sh.feed}
+	listener := listeners{sh.feed, sh.metrics.Intents(sh.pool.Get)}
 	watching := &observer{to: []slots.Observer{sh.metrics, sh.tracer}, sealed: sh.sealed}
 	if sh.page != nil {
 		watching.to, listener = append(watching.to, sh.page), append(listener, sh.page)
@@ -416,6 +426,7 @@ func (sh *shared) Start(ctx context.Context) error {
 		sh.background.Go(sh.keepReserve)
 	}
 	sh.startThrottling()
+	sh.watchBalances()
 	return sh.core.Start(ctx, sh.rotation)
 }
 
@@ -459,11 +470,17 @@ func (sh *shared) Serve(context.Context) (string, error) {
 	}
 	server := sh.servers.handler(sh.version, oprpc.WithLogger(sh.log), oprpc.WithWebsocketEnabled(),
 		oprpc.WithMiddleware(rpc.TooManyRequests), oprpc.WithMiddleware(api.LargeRequests),
+		oprpc.WithHealthzHandler(http.HandlerFunc(sh.serveHealthz)),
 		oprpc.WithRPCRecorder(sh.metrics.Server("sharedseq", publicMethods...)), oprpc.WithHTTPRecorder(sh.metrics.HTTP()))
+	server.AddHandler("/readyz", http.HandlerFunc(sh.serveReadyz))
+	server.AddHandler("/readyz/{chain}", http.HandlerFunc(sh.serveReadyz))
 	for _, a := range append(api.Register(), ingressAPIs(countedJudge{sh.executor, sh.metrics.Ingress})...) {
 		if err := server.AddAPI(a); err != nil {
 			return "", err
 		}
+	}
+	if err := sh.serveGateway(server, api); err != nil {
+		return "", fmt.Errorf("gateway: %w", err)
 	}
 	if err := sh.serveWallets(server, api); err != nil {
 		return "", fmt.Errorf("RPC for wallets: %w", err)
@@ -487,6 +504,9 @@ func (sh *shared) Serve(context.Context) (string, error) {
 
 func (sh *shared) Stop(ctx context.Context) error {
 	sh.feed.Close() // ends the subscriptions
+	if sh.gateway != nil {
+		sh.gateway.Stop()
+	}
 	sh.servers.stop(ctx)
 	errs := []error{sh.stopPage(ctx), sh.core.Stop(ctx)}
 	sh.stop()

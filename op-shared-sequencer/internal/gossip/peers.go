@@ -107,6 +107,18 @@ func (l *Peers) Expected() int {
 // IsFollower says whether a node is listed as one.
 func (l *Peers) IsFollower(id p2p.ID) bool { return l.role(id) == FollowerPrefix }
 
+// Followers returns how many are listed.
+func (l *Peers) Followers() (n int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, role := range l.roles {
+		if role == FollowerPrefix {
+			n++
+		}
+	}
+	return n
+}
+
 // CheckPeers says what is wrong with the form of a list.
 func CheckPeers(all []string) error {
 	peers, _, err := splitRoles(all)
