@@ -147,7 +147,7 @@ func newSite(t *testing.T) *site {
 	ctx, cancel := context.WithTimeout(t.Context(), systemtest.Patience*3/2)
 	t.Cleanup(cancel)
 	s := &site{
-		t: t, ctx: ctx, dir: dir, page: string(page), env: append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "GETH_CACHE=32"),
+		t: t, ctx: ctx, dir: dir, page: string(page), env: append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "GETH_CACHE=32", "OP_NODE_SHARED_SEQUENCER_CONSENSUS_TIMEOUT_PROPOSE=2s"),
 		ports: map[string]map[string]int{}, signers: map[string]map[string]*signertest.Signer{}, programs: map[string]*exec.Cmd{},
 	}
 	s.log, err = os.Create(systemtest.LogFile(t))
@@ -157,10 +157,10 @@ func newSite(t *testing.T) *site {
 			os.RemoveAll(dir)
 		}
 	})
-	s.must("devnet genesis --out chains --l2.block-time 2 && rm chains/*.key && mkdir signers")
+	s.must("devnet genesis --out chains --l2.block-time 4 && rm chains/*.key && mkdir signers")
 	chains, err := genesis.Load(filepath.Join(dir, "chains"))
 	require.NoError(t, err)
-	l1, err := devnet.StartL1(devnet.L1Config{Dir: t.TempDir(), Genesis: chains.L1, Host: "127.0.0.1", BlockTime: 2, Finality: 2, Log: silent})
+	l1, err := devnet.StartL1(devnet.L1Config{Dir: t.TempDir(), Genesis: chains.L1, Host: "127.0.0.1", BlockTime: 4, Finality: 1, Log: silent})
 	require.NoError(t, err)
 	t.Cleanup(func() { l1.Close() })
 	s.env = append(s.env, "OP_SHARED_SEQUENCER_L1="+l1.HTTP(), "OP_SHARED_SEQUENCER_L1_BEACON="+l1.Beacon(), "OP_SUPERNODE_VN_ALL_L1_BEACON_SLOT_DURATION_OVERRIDE=2")
@@ -269,7 +269,7 @@ func (s *site) await(what, node string, holds func(*overview.Overview) bool) {
 	for last := ""; ; time.Sleep(time.Second) {
 		require.NoError(s.t, s.ctx.Err(), "waiting for %s at %s in %s: %s", what, node, s.dir, last)
 		var out bytes.Buffer
-		commands.Run(s.t.Context(), []string{"", "status", "--json", "--dir", filepath.Join(s.dir, node)}, commands.Env{Out: &out, Err: &out, Getenv: os.Getenv, Now: time.Now})
+		commands.Run(s.t.Context(), []string{"", "status", "--json", "--max-lag", "20s", "--dir", filepath.Join(s.dir, node)}, commands.Env{Out: &out, Err: &out, Getenv: os.Getenv, Now: time.Now})
 		if o := new(overview.Overview); json.Unmarshal(out.Bytes(), o) == nil && holds(o) {
 			return
 		}

@@ -78,7 +78,7 @@ say "on Debian $(cat /etc/debian_version)"
 [ -z "$(type -p go node git || true)" ]
 data='/srv/100% "my" chains'
 status_flags=()
-first_hour new.deb --state-dir "$data"
+first_hour new.deb --state-dir "$data" --listen batcher
 systemd-analyze verify --man=no op-reth@901.service >$logs/verify 2>&1
 [ ! -s $logs/verify ]
 # Only gossip is open to others.

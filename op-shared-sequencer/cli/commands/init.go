@@ -34,6 +34,7 @@ func (a *app) initCommand() *cli.Command {
 			&cli.StringSliceFlag{Name: "engine-public", Usage: "Public RPC of such a client, as <chain>=<URL>, if it is not this project's op-geth."},
 			&cli.Uint64Flag{Name: "port-offset", Usage: "Added to every default port. Use 100, 200, … for further operators on one machine."},
 			&cli.StringSliceFlag{Name: "listen", Usage: "Moves or enables a listener, as <name>=<IP address>:<port>, or with one of the two. Names: " + strings.Join(setup.ListenerNames(), ", ") + "."},
+			&cli.BoolFlag{Name: "gateway", Usage: "Serve the chains' Ethereum RPCs at /eth/<chain ID> of the sharedseq RPC."},
 			&cli.BoolFlag{Name: "encrypted-bundles", Usage: "Accept encrypted bundles. A set starts them when all its operators do."},
 			&cli.StringFlag{Name: protocol.SyncChains, Usage: "Chains whose contracts may call each other synchronously, as 901,902. A set agrees on them."},
 			&cli.StringFlag{Name: "host", Usage: "Name or IP address at which other operators reach this one. Without it, the operator sequences alone."},
@@ -82,6 +83,7 @@ func (a *app) initOperator(c *cli.Context) error {
 	plan.Force = c.Bool("force")
 	plan.Amend = amend
 	plan.TLS = c.StringSlice("tls")
+	plan.Gateway = c.Bool("gateway")
 	plan.Now = a.Now
 	plan.Signers = c.Path("signers")
 	plan.Reth = c.Path("op-reth")

@@ -149,7 +149,7 @@ func TestInitMistakes(t *testing.T) {
 
 func TestInitPortsAndAddresses(t *testing.T) {
 	dir := t.TempDir()
-	out := initIn(t, dir, "--from", gossipKeys(t, "11"), "--host", "carol.example", "--port-offset", "100", "--encrypted-bundles", "--sync-chains", "130, 10",
+	out := initIn(t, dir, "--from", gossipKeys(t, "11"), "--host", "carol.example", "--port-offset", "100", "--gateway", "--encrypted-bundles", "--sync-chains", "130, 10",
 		"--listen", "node-rpc=0.0.0.0,rpc=[::1]:4000,consensus=:4001,admin-rpc,gossip=127.0.0.2,geth-p2p=127.0.0.3,geth-auth=4100,status=1").ok(t)
 	require.Contains(t, out, "warning: node-rpc listens on 0.0.0.0")
 	require.Contains(t, out, "--param bundles.encrypted=true --param sync-chains=10,130 cards")
@@ -159,7 +159,7 @@ func TestInitPortsAndAddresses(t *testing.T) {
 		"op-node.env": {
 			"SUPERNODE_RPC_ADDR=0.0.0.0", "SUPERNODE_RPC_PORT=7645", "METRICS_PORT=7400", "SEQUENCER_RPC_ADDR=::1", "SEQUENCER_RPC_PORT=4000",
 			"ADMIN_ADDR=127.0.0.1", "ADMIN_PORT=8671", "STATUS_PORT=4002", "CONSENSUS_LISTEN=0.0.0.0:4001", "BUNDLES_ENCRYPTED=true", "SYNC_CHAINS=10,130",
-			"130_P2P_LISTEN_IP=127.0.0.2", "130_P2P_LISTEN_TCP_PORT=9323", "130_L2_ENGINE_RPC=http://127.0.0.1:4101",
+			"GATEWAY=10=http://127.0.0.1:9645,130=http://127.0.0.1:9646", "130_P2P_LISTEN_IP=127.0.0.2", "130_P2P_LISTEN_TCP_PORT=9323", "130_L2_ENGINE_RPC=http://127.0.0.1:4101",
 		},
 		"op-geth-130.env":    {"HTTP_PORT=9646", "AUTHRPC_PORT=4101", "INTEROPRPC='http://[::1]:4000'", "GETH_PORT=\n"},
 		"op-geth-130.toml":   {`ListenAddr = "127.0.0.3:30404"`},

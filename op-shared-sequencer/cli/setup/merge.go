@@ -69,7 +69,7 @@ func mergeLines(base, edited, fresh string) (string, []string, error) {
 }
 
 // listVariables are merged item by item, so that a new chain gets its key beside one that was rotated.
-var listVariables = slices.Concat(flags.GossipKeyFile.EnvVars, flags.EnginesPublic.EnvVars, flags.ConsensusPeers.EnvVars)
+var listVariables = slices.Concat(flags.GossipKeyFile.EnvVars, flags.EnginesPublic.EnvVars, flags.ConsensusPeers.EnvVars, flags.Gateway.EnvVars)
 
 func items(list string) []string {
 	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' })

@@ -95,6 +95,9 @@ func (r *run) nodeSettings() (s settings) {
 	s.set("metrics.enabled", true)
 	r.chainSettings(&s)
 	r.gossipSettings(&s)
+	if r.Gateway {
+		r.gatewaySettings(&s)
+	}
 	s.set(flags.Enabled.Name, true)
 	if r.leads() {
 		s.set(flags.RelayerKeyFile.Name, r.config(relayerFile))

@@ -116,6 +116,9 @@ func (r *run) flags() (s settings) {
 	for i := range r.sentries {
 		s.set("behind", source(r.Set.Behind[i], fmt.Sprintf(sentryFile, i+1)))
 	}
+	if r.Gateway {
+		s.set("gateway", true)
+	}
 	s.list("tls", r.TLS)
 	if r.files.has(setFile) {
 		s.set("operators", here+setFile)

@@ -33,6 +33,7 @@ type Plan struct {
 	Listen      []string         // each <name>=<IP address>:<port>, or with one of the two
 	L1BlockTime uint64           // seconds; 0: ask the beacon API
 	Reth        string           // path of the op-reth for chains without an Engine; empty: they get an op-geth
+	Gateway     bool             // serve the chains' Ethereum RPCs
 	Encrypted   bool             // accept encrypted bundles
 	SyncChains  string           // those that opt in to synchronous calls, as the parameter lists them
 	Signers     string           // file with references to remote keys, by name
@@ -113,6 +114,7 @@ func newRun(ctx context.Context, p Plan) (*run, error) {
 	r.next = record{L1BlockTime: r.l1BlockTime(ctx), Files: map[string]string{}}
 	maps.Copy(r.next.Files, last.Files)
 	r.warnOfOpenPorts()
+	r.warnOfGateway()
 	return r, ctx.Err() // Ctrl-C while L1 was awaited
 }
 
