@@ -31,7 +31,7 @@ func Names(number Param, tags ...gethrpc.BlockNumber) bool {
 type Call struct {
 	From common.Address  `json:"from"`
 	To   *common.Address `json:"to,omitempty"`
-	Gas  hexutil.Uint64  `json:"gas,omitempty"`
+	Gas  hexutil.Uint64  `json:"gas"`
 	// GasPrice is the fee cap: the sender has at least what is then left to him.
 	GasPrice       *hexutil.Big                 `json:"gasPrice,omitempty"`
 	Value          *hexutil.Big                 `json:"value"`

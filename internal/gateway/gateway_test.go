@@ -58,7 +58,7 @@ func TestCalls(t *testing.T) {
 	w.set("eth_createAccessList", errors.New("not supported"))
 	require.Equal(t, "0x01", w.ask("eth_call", object{}))
 
-	w.set("eth_createAccessList", touchesWant)
+	w.set(`eth_createAccessList "gas":"0x1000000"`, touchesWant)
 	require.EqualError(t, w.fails("eth_call", object{}), "busy", "and not what a catch has made of the miss")
 	w.locked(func() { w.answer = &synccall.Answer{Succeeded: true, ReturnData: []byte{2}, Gas: 3} })
 	require.Equal(t, "0x02", w.ask("eth_call", object{}, "pending", object{}))

@@ -128,7 +128,7 @@ func (m *eth) UninstallFilter(ctx context.Context, id param) (json.RawMessage, e
 }
 
 func (m *eth) CreateAccessList(ctx context.Context, call, block, state param) (json.RawMessage, error) {
-	return m.chain.Read(ctx, "eth_createAccessList", call, block, state)
+	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_createAccessList", call, block, state)
 }
 
 func (m *eth) SimulateV1(ctx context.Context, blocks, block param) (json.RawMessage, error) {

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -33,9 +34,9 @@ func (s *server) try(ctx context.Context, call ethrpc.Call, block any, state ove
 	ctx, cancel := context.WithTimeout(ctx, trialTime)
 	defer cancel()
 	call.GasPrice = nil
-	if call.Gas > 0 && uint64(call.Gas) < params.MaxTxGas { // the list itself costs gas
-		call.Gas = min(2*call.Gas+100_000, hexutil.Uint64(params.MaxTxGas))
-	}
+	// The list itself costs gas. Some versions of op-reth refuse more than a transaction may have, even as their own default.
+	const most = hexutil.Uint64(params.MaxTxGas)
+	call.Gas = min(2*min(cmp.Or(call.Gas, most), most)+100_000, most)
 	funded := overrides{}
 	maps.Copy(funded, state)
 	funded[call.From] = map[string]any{}
