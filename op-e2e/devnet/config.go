@@ -12,6 +12,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/log"
 
 	"github.com/ethereum-optimism/optimism/op-service/ioutil"
@@ -71,6 +73,8 @@ type Config struct {
 	// protocol's time.
 	MessageExpiry uint64
 
+	// State has further accounts for the genesis of a new Dir, by chain.
+	State map[uint64]types.GenesisAlloc
 	// GenesisAge dates the genesis of a new Dir back, which leaves time for blocks that are made beforehand.
 	GenesisAge time.Duration
 	// LeanGenesis gives a new Dir a genesis without most of the unused predeploy proxies, with which engines start sooner.
@@ -147,7 +151,7 @@ type Config struct {
 	Bare bool
 	// ProposalInterval is the time between the proposer's dispute games.
 	ProposalInterval time.Duration
-	// Archive has embedded engines write the state of every block, so that a crash loses none.
+	// Archive has op-geth keep the state of every block, as op-reth does. A crash then loses none.
 	Archive bool
 	// IngressFilter has the engines' pools ask their operator's executor before they take a
 	// transaction in that executes messages, as deployments do. Without it, invalid ones wait in
@@ -278,6 +282,11 @@ func (c *Config) Check() error {
 	case c.Log == nil:
 		return errors.New("no logger")
 	}
+	for id := range c.State {
+		if !slices.Contains(c.Chains, id) {
+			return fmt.Errorf("a state for chain %d: expected one of %v", id, c.Chains)
+		}
+	}
 	for _, mode := range c.engineModes() {
 		if err := c.checkEngines(mode); err != nil {
 			return err
@@ -343,6 +352,8 @@ type kept struct {
 	Operators     int               `json:"operators,omitempty"` // 0: one that is alone
 	KarstIn       time.Duration     `json:"karstIn,omitempty"`
 	LagoonIn      time.Duration     `json:"lagoonIn,omitempty"`
+	State         common.Hash       `json:"state,omitzero"`
+	Archive       bool              `json:"archive,omitempty"`
 }
 
 const keptFile = "devnet.json"
@@ -353,9 +364,13 @@ const maxSettings = 1 << 20
 // keep binds dir to the settings, or says which of them differs from what it is bound to.
 func (c *Config) keep(dir string) error {
 	chains := slices.Sorted(slices.Values(c.Chains))
-	now := kept{Chains: chains, L1BlockTime: c.L1BlockTime, L2BlockTime: c.L2BlockTime, BlockTimes: c.BlockTimes, MessageExpiry: c.MessageExpiry, KarstIn: c.KarstIn, LagoonIn: c.LagoonIn}
+	now := kept{Chains: chains, L1BlockTime: c.L1BlockTime, L2BlockTime: c.L2BlockTime, BlockTimes: c.BlockTimes, MessageExpiry: c.MessageExpiry, KarstIn: c.KarstIn, LagoonIn: c.LagoonIn, Archive: c.Archive}
 	if n := c.operators(); n > 1 {
 		now.Operators = n
+	}
+	var err error
+	if now.State, err = c.stateHash(); err != nil {
+		return err
 	}
 	path := filepath.Join(dir, keptFile)
 	data, err := input.File(path, maxSettings)
@@ -369,6 +384,7 @@ func (c *Config) keep(dir string) error {
 	if err := json.Unmarshal(data, &was); err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
+	c.Archive = c.Archive || was.Archive // its databases have an archive's scheme
 	differs := func(what string, is, was any) error {
 		return fmt.Errorf("%s is %v, but %s was made with %v: use that, or another directory", what, is, dir, was)
 	}
@@ -383,6 +399,8 @@ func (c *Config) keep(dir string) error {
 		return differs("the chains' block times", now.BlockTimes, was.BlockTimes)
 	case was.MessageExpiry != now.MessageExpiry:
 		return differs("the message expiry", now.MessageExpiry, was.MessageExpiry)
+	case len(c.State) > 0 && was.State != now.State:
+		return fmt.Errorf("%s was not made from these state files: leave them out, or use another directory", dir)
 	case was.Operators != now.Operators:
 		return differs("the number of operators", max(1, now.Operators), max(1, was.Operators))
 	case was.KarstIn != now.KarstIn || was.LagoonIn != now.LagoonIn:

@@ -142,6 +142,7 @@ func (d *Devnet) prepare(ctx context.Context) error {
 	if d.genesis, err = genesis.Build(ctx, gc); err != nil {
 		return err
 	}
+	d.addState()
 	return d.genesis.Write(dir)
 }
 

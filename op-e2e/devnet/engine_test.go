@@ -2,6 +2,7 @@ package devnet
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -9,11 +10,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/documented"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 )
 
@@ -93,4 +97,51 @@ func methods(ctx context.Context, t *testing.T, url string) []string {
 		}
 	}
 	return out
+}
+
+// An archive has states that are older than 128 blocks, also in a directory that was made for none.
+func TestArchive(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	for name, start := range map[string]func(engineConfig) (l2Engine, error){
+		"embedded": func(cfg engineConfig) (l2Engine, error) { return startEmbedded(cfg) },
+		"process":  func(cfg engineConfig) (l2Engine, error) { return startClient(ctx, opGeth{}, testGeth(t), cfg) },
+	} {
+		for _, fromStart := range []bool{true, false} {
+			t.Run(fmt.Sprint(name, "/", fromStart), func(t *testing.T) {
+				chain := enginetest.NewChain(901, 1)
+				cfg := engineConfig{Chain: 901, Genesis: chain.Genesis, Dir: t.TempDir(), JWT: devnetJWT(), Archive: fromStart, Log: log.NewLogger(log.DiscardHandler())}
+				node, err := start(cfg)
+				require.NoError(t, err)
+				require.NoError(t, node.Stop(ctx))
+				cfg.Archive = true
+				node, err = start(cfg)
+				require.NoError(t, err)
+				defer func() { require.NoError(t, node.Stop(ctx)) }()
+
+				e, err := engine.Dial(ctx, cfg.Log, chain.Rollup, node.Auth(), cfg.JWT, engine.Options{})
+				require.NoError(t, err)
+				defer e.Close()
+				for nonce := range uint64(140) {
+					head, err := e.Head(ctx)
+					require.NoError(t, err)
+					s, err := e.Open(ctx, head.ID(), chain.Attributes(head, chain.Transfer(0, nonce, enginetest.Recipient(0))))
+					require.NoError(t, err)
+					block, err := s.Seal(ctx)
+					require.NoError(t, err)
+					require.NoError(t, e.Insert(ctx, block.ExecutionPayload.BlockHash))
+					require.NoError(t, e.SetHead(ctx, block.ExecutionPayload.BlockHash, common.Hash{}, common.Hash{}))
+				}
+				public, err := ethclient.DialContext(ctx, node.HTTP())
+				require.NoError(t, err)
+				defer public.Close()
+				indexing, cancel := context.WithTimeout(ctx, time.Minute)
+				defer cancel()
+				require.NoError(t, WaitFor(indexing, "the state of block 2", func(ctx context.Context) (bool, error) {
+					nonce, err := public.NonceAt(ctx, chain.Accounts[0].Address, common.Big2)
+					return nonce == 2, err
+				}))
+			})
+		}
+	}
 }

@@ -41,9 +41,13 @@ func (o opGeth) init(ctx context.Context, g *Geth) error {
 	if err := g.writeGenesis(); err != nil {
 		return err
 	}
+	scheme := "path"
+	if g.cfg.Archive {
+		scheme = "hash"
+	}
 	var last string
 	p, err := StartChild(g.name()+" init", g.binary, []string{ // the database takes room on the disk in proportion to its cache
-		"--datadir", o.dataDir(g), "--state.scheme", "path", "--cache", "32", "init", g.genesisPath()}, func(s string) { last = s })
+		"--datadir", o.dataDir(g), "--state.scheme", scheme, "--cache", "32", "init", g.genesisPath()}, func(s string) { last = s })
 	if err != nil {
 		return err
 	}
@@ -80,10 +84,14 @@ func (o opGeth) args(g *Geth, port, authPort int) ([]string, error) {
 	if g.cfg.Small {
 		cache = 64
 	}
+	scheme, gcMode := "path", "full"
+	if g.cfg.Archive {
+		scheme, gcMode = "", "archive" // the database's own scheme
+	}
 	modules := strings.Join(embedded.PublicModules(), ",")
 	args := []string{
 		"--datadir", o.dataDir(g), "--networkid", strconv.FormatUint(g.cfg.Chain, 10),
-		"--state.scheme", "path", "--gcmode", "full", "--syncmode", "full",
+		"--state.scheme", scheme, "--gcmode", gcMode, "--syncmode", "full",
 		"--nodiscover", "--ipcdisable", "--nat", "none",
 		"--http", "--http.addr", "127.0.0.1", "--http.port", strconv.Itoa(port), "--http.api", modules, "--http.corsdomain", "*", "--http.vhosts", "*",
 		"--ws", "--ws.addr", "127.0.0.1", "--ws.port", strconv.Itoa(port), "--ws.api", modules, "--ws.origins", "*",

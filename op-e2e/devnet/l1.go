@@ -24,6 +24,7 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/ethereum/go-ethereum/miner"
 	"github.com/ethereum/go-ethereum/node"
+	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/ethereum-optimism/optimism/op-e2e/e2eutils/blobstore"
 	"github.com/ethereum-optimism/optimism/op-e2e/e2eutils/fakebeacon"
@@ -47,6 +48,7 @@ type L1 struct {
 	blockTime uint64
 	heads     event.Subscription
 	syncing   sync.WaitGroup
+	reorging  sync.Mutex
 }
 
 // minL1BlockTime: the fake proof of stake starts a block one second after the last one's
@@ -89,7 +91,7 @@ func StartL1(cfg L1Config) (*L1, error) {
 		nc.HTTPPort, nc.WSPort = cfg.HTTPPort, cfg.WSPort
 		nc.HTTPVirtualHosts, nc.HTTPCors, nc.WSOrigins = []string{"*"}, []string{"*"}, []string{"*"}
 		nc.IPCPath = ""
-		nc.HTTPModules = []string{"eth", "net", "web3", "debug", "txpool"}
+		nc.HTTPModules = []string{"eth", "net", "web3", "debug", "txpool", "devnet"}
 		nc.WSModules = nc.HTTPModules
 		nc.P2P.NoDiscovery, nc.P2P.NoDial, nc.P2P.ListenAddr = true, true, ""
 		nc.Logger = cfg.Log.New("service", "l1")
@@ -105,10 +107,11 @@ func StartL1(cfg L1Config) (*L1, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("L1 geth: %w", err), closeBeacon(beacon))
 	}
+	l := &L1{geth: g, pos: pos, beacon: beacon, api: catalyst.NewConsensusAPI(g.Backend), blockTime: cfg.BlockTime}
+	g.Node.RegisterAPIs([]rpc.API{{Namespace: "devnet", Service: l1Methods{l}}})
 	if err := g.Node.Start(); err != nil {
 		return nil, errors.Join(fmt.Errorf("L1 geth: %w", err), g.Close(), closeBeacon(beacon))
 	}
-	l := &L1{geth: g, pos: pos, beacon: beacon, api: catalyst.NewConsensusAPI(g.Backend), blockTime: cfg.BlockTime}
 	l.syncHeads(cfg.Log)
 	return l, nil
 }
@@ -163,12 +166,26 @@ func (l *L1) Reorg(ctx context.Context, depth, extra uint64) (from, to *types.He
 	return l.reorg(ctx, func(uint64) uint64 { return depth }, extra)
 }
 
+// l1Methods is the namespace devnet of L1's RPC.
+type l1Methods struct{ l1 *L1 }
+
+// Reorg is devnet_reorg. It returns the new head.
+func (m l1Methods) Reorg(ctx context.Context, depth uint64) (*types.Header, error) {
+	if depth == 0 {
+		return nil, errors.New("L1 reorg of 0 blocks: expected 1 or more")
+	}
+	_, head, err := m.l1.Reorg(ctx, depth, 0)
+	return head, err
+}
+
 // ReorgAfter is Reorg of all blocks after one, however many L1 has made meanwhile.
 func (l *L1) ReorgAfter(ctx context.Context, keep, extra uint64) (from, to *types.Header, err error) {
 	return l.reorg(ctx, func(head uint64) uint64 { return head - min(keep, head) }, extra)
 }
 
 func (l *L1) reorg(ctx context.Context, depthAt func(head uint64) uint64, extra uint64) (from, to *types.Header, err error) {
+	l.reorging.Lock()
+	defer l.reorging.Unlock()
 	if err := l.pos.Stop(); err != nil { // returns when no block is under way
 		return nil, nil, fmt.Errorf("pause L1: %w", err)
 	}
@@ -179,7 +196,7 @@ func (l *L1) reorg(ctx context.Context, depthAt func(head uint64) uint64, extra 
 	head, final := from.Number.Uint64(), bc.CurrentFinalBlock()
 	depth := depthAt(head)
 	if depth > head || (final != nil && head-depth < final.Number.Uint64()) {
-		return nil, nil, fmt.Errorf("L1 reorg of %d blocks from head %d would pass the finalized block", depth, head)
+		return nil, nil, fmt.Errorf("L1 reorg of %d blocks from head %d would pass the finalized block: expected fewer", depth, head)
 	}
 	parent := bc.GetHeaderByNumber(head - depth)
 	for i := uint64(0); i < depth+extra; i++ {

@@ -40,7 +40,7 @@ func main() {
 }
 
 // commands are those for people.
-const commands = "up, fund, demo, drill, judge, chaos, latency, abuse, bench, compose, l1, genesis, batcher or bundle"
+const commands = "up, fund, reorg, demo, drill, judge, chaos, latency, abuse, bench, compose, l1, genesis, batcher or bundle"
 
 func newApp(out io.Writer) *cli.App {
 	app := cli.NewApp()
@@ -61,6 +61,7 @@ func newApp(out io.Writer) *cli.App {
 	app.Commands = []*cli.Command{
 		{Name: "up", Usage: "run the devnet until it is interrupted", Flags: upFlags, Action: up, OnUsageError: usage},
 		fundCommand,
+		reorgCommand,
 		{Name: "demo", Usage: "run the devnet, show atomic bundles, report, and end", Flags: demoFlags, Action: demo, OnUsageError: usage},
 	}
 	// Not for people: `up --separate` starts it.

@@ -21,13 +21,17 @@ func TestBadArguments(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, nil, 0o644))
 	const someone = "0x00000000000000000000000000000000000000aa"
 	for args, want := range map[string]string{
-		"":                                      "expected up, fund, demo, drill, judge, chaos, latency, abuse, bench, compose, l1, genesis, batcher or bundle",
+		"":                                      "expected up, fund, reorg, demo, drill, judge, chaos, latency, abuse, bench, compose, l1, genesis, batcher or bundle",
 		"sideways":                              `"sideways" is not a command`,
 		"up now":                                `"now" is not a flag`,
 		"demo now":                              `"now" is not a flag`,
 		"fund 0x12":                             "whom to fund",
 		"fund --ether=-1 " + someone:            `--ether: "-1": expected more than 0`,
 		"fund --datadir=" + dir + " " + someone: "--datadir: ",
+		"reorg 3":                               `"3" is not a flag`,
+		"reorg --datadir=" + dir:                "--datadir: ",
+		"up --state=7=" + file:                  "--state: chain 7: expected one of [901 902]",
+		"up --state=" + file:                    "expected the output of anvil",
 		"up --bad":                              "flag provided but not defined: -bad",
 		"up --l1.block-time=1":                  "at least 2 s",
 		"up --l1.block-time=x":                  `invalid value "x" for flag -l1.block-time`,

@@ -58,6 +58,10 @@ func up(c *cli.Context) error {
 	if err := protocol.CheckBundleShare(share); err != nil {
 		return fmt.Errorf("--%s: %w", bundleShareFlag.Name, err)
 	}
+	state, err := readState(c, chains)
+	if err != nil {
+		return err
+	}
 	cfg, logFile, err := baseConfig(c)
 	if err != nil {
 		return err
@@ -66,6 +70,7 @@ func up(c *cli.Context) error {
 	cfg.Chains, cfg.Ports, cfg.P2P, cfg.StatusPage, cfg.NoBatcher = chains, ports, c.Bool(p2pFlag.Name), true, c.Bool(noBatcherFlag.Name)
 	cfg.Streams, cfg.Relays, cfg.Encrypted = c.Bool(streamsFlag.Name), relays, c.Bool(encryptedFlag.Name)
 	cfg.Order, cfg.BundleOrder, cfg.BundleShare, cfg.LeanGenesis = fills, order, share, c.Bool(leanGenesisFlag.Name)
+	cfg.State, cfg.Archive = state, true
 	out := c.App.Writer
 	fmt.Fprintln(out, "starting L1, execution clients, op-node, batchers and proposer; data in "+cfg.Dir)
 	return run(c.Context, cfg, func(ctx context.Context, d *devnet.Devnet) error {

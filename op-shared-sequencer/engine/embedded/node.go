@@ -213,6 +213,9 @@ func start(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	if cfg.DataDir != "" && rawdb.PreexistingDatabase(stack.ResolvePath("chaindata")) != "" {
+		ec.StateScheme = "" // a database keeps the one that it was made with
+	}
 	backend, err := gethEth.New(stack, ec)
 	if err != nil {
 		return nil, errors.Join(err, stack.Close())
