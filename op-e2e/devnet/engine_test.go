@@ -138,7 +138,7 @@ func TestArchive(t *testing.T) {
 				indexing, cancel := context.WithTimeout(ctx, time.Minute)
 				defer cancel()
 				require.NoError(t, WaitFor(indexing, "the state of block 2", func(ctx context.Context) (bool, error) {
-					nonce, err := public.NonceAt(ctx, chain.Accounts[0].Address, common.Big2)
+					nonce, err := public.NonceAt(ctx, chain.Accounts[0].Addr, common.Big2)
 					return nonce == 2, err
 				}))
 			})
