@@ -15,7 +15,7 @@ type SimulateOptions struct {
 
 // Frame is a call with the calls that it made, in the layout of geth's callTracer.
 type Frame struct {
-	// ChainID is set in an intent's trace, where a call arrives on a chain.
+	// ChainID is set in a trace over several chains, where a call arrives on a chain.
 	ChainID *hexutil.Uint64 `json:"chainId,omitempty"`
 	Type    string          `json:"type"` // the opcode, such as CALL or CREATE
 	From    common.Address  `json:"from"`
@@ -25,6 +25,8 @@ type Frame struct {
 	GasUsed hexutil.Uint64  `json:"gasUsed"`
 	Input   hexutil.Bytes   `json:"input"`
 	Output  hexutil.Bytes   `json:"output,omitempty"`
+	// Token is set in a hop of the first router whose Value is of a token.
+	Token *common.Address `json:"token,omitempty"`
 	// Error is the EVM's, such as "out of gas" or "execution reverted". RevertReason is the Output of a revert, readable.
 	Error        string  `json:"error,omitempty"`
 	RevertReason string  `json:"revertReason,omitempty"`

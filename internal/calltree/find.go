@@ -17,10 +17,10 @@ import (
 // part is a transaction in a sealed block.
 type part struct {
 	synccall.Carried // zero unless a router has accepted it
-	chain   uint64
-	block   engine.BlockInfo
-	tx      *types.Transaction
-	receipt *types.Receipt
+	chain            uint64
+	block            engine.BlockInfo
+	tx               *types.Transaction
+	receipt          *types.Receipt
 }
 
 // find returns the parts of the execution that a transaction belongs to, the home chain's first.

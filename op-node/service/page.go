@@ -2,23 +2,17 @@ package service
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"net"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/core/types"
-	"github.com/ethereum/go-ethereum/crypto"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/statuspage"
 )
 
@@ -26,10 +20,10 @@ import (
 const pageTurns = 8
 
 // makePage makes the status page, which then receives the reports of the sequencer.
-func (sh *shared) makePage(slotSeconds uint64, engines map[sequence.ChainID]engine.Engine) {
+func (sh *shared) makePage(slotSeconds uint64) {
 	cfg := statuspage.DefaultConfig()
 	cfg.SlotSeconds, cfg.Subblocks, cfg.Log = slotSeconds, sh.cfg.Subblocks, sh.log
-	sh.page = statuspage.New(cfg, pageSource{sh, engines})
+	sh.page = statuspage.New(cfg, pageSource{sh})
 }
 
 // servePage opens the status page, if there is to be one.
@@ -60,85 +54,12 @@ func (sh *shared) stopPage(ctx context.Context) error {
 }
 
 // pageSource has the data of the status page.
-type pageSource struct {
-	sh      *shared
-	engines map[sequence.ChainID]engine.Engine
-}
+type pageSource struct{ sh *shared }
 
-var (
-	_ statuspage.Finder       = pageSource{}
-	_ statuspage.IntentFinder = pageSource{}
-)
+var _ statuspage.Tracer = pageSource{}
 
-// Transaction asks all chains at once, so that one that hangs hides only its own transactions.
-func (s pageSource) Transaction(ctx context.Context, hash common.Hash) (*statuspage.Place, error) {
-	type answer struct {
-		at  *statuspage.Place
-		err error
-	}
-	answers := make(chan answer, len(s.engines))
-	for _, e := range s.engines {
-		go func() {
-			at, err := placeOf(ctx, e, hash)
-			answers <- answer{at, err}
-		}()
-	}
-	var errs []error
-	for range s.engines {
-		a := <-answers
-		if a.at != nil {
-			return a.at, nil
-		}
-		errs = append(errs, a.err)
-	}
-	return nil, errors.Join(errs...)
-}
-
-// placeOf returns the block of a chain that has a transaction, nil if none has.
-func placeOf(ctx context.Context, e engine.Engine, hash common.Hash) (*statuspage.Place, error) {
-	found, err := e.Find(ctx, []common.Hash{hash})
-	if err != nil || found[0].Block == 0 {
-		return nil, err
-	}
-	block, err := e.Block(ctx, found[0].Block)
-	if err != nil && !errors.Is(err, engine.ErrNotFound) { // an agreed block is not found until it is sealed
-		return nil, err
-	}
-	return &statuspage.Place{Chain: e.Chain(), Block: found[0].Block, Slot: sequence.Slot(block.Time)}, nil
-}
-
-func (s pageSource) Intent(bundle common.Hash) *intent.Intent {
-	e, ok := s.sh.pool.Get(bundle)
-	if !ok {
-		return nil
-	}
-	return e.Bundle.Intent()
-}
-
-func (s pageSource) Input(ctx context.Context, item bundlepool.ItemResult) ([]byte, error) {
-	e, ok := s.engines[item.Chain]
-	if !ok {
-		return nil, fmt.Errorf("chain %s has no engine here", item.Chain)
-	}
-	block, err := e.Block(ctx, item.BlockNumber)
-	if err != nil {
-		return nil, err
-	}
-	payload, err := e.Payload(ctx, block.Hash)
-	if err != nil {
-		return nil, err
-	}
-	for _, raw := range payload.ExecutionPayload.Transactions {
-		if crypto.Keccak256Hash(raw) != item.TxHash {
-			continue
-		}
-		var tx types.Transaction
-		if err := tx.UnmarshalBinary(raw); err != nil {
-			return nil, err
-		}
-		return tx.Data(), nil
-	}
-	return nil, fmt.Errorf("block %d of chain %s does not have transaction %s", item.BlockNumber, item.Chain, item.TxHash)
+func (s pageSource) Execution(ctx context.Context, hash common.Hash) (*client.Execution, error) {
+	return s.sh.callTrees.Execution(ctx, hash)
 }
 
 func (s pageSource) Bundle(hash common.Hash) (bundlepool.Status, error) {

@@ -107,6 +107,8 @@ type Config struct {
 	Registry func() *client.Registry
 	// Tips returns the result of sharedseq_suggestTips for Chains. Optional.
 	Tips func([]sequence.ChainID) []client.Tips
+	// Execution returns the result of sharedseq_traceTransaction. Optional.
+	Execution func(context.Context, common.Hash) (*client.Execution, error)
 	// Certificates is nil for an operator that is alone.
 	Certificates *Certificates
 }

@@ -1,10 +1,15 @@
 package rpc
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 
+	"github.com/ethereum/go-ethereum/common"
+
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/calltree"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 )
 
@@ -21,16 +26,36 @@ func addTraces(s *Simulation, r *bundlepool.BundleResult) error {
 		if err := json.Unmarshal(it.Trace, s.Items[i].Trace); err != nil {
 			return fmt.Errorf("the engine of chain %s gave a trace that cannot be read: %w", it.Chain, err)
 		}
-		explainReverts(s.Items[i].Trace)
+		calltree.ExplainReverts(s.Items[i].Trace)
 	}
 	return nil
 }
 
-func explainReverts(f *Frame) {
-	if f.Error != "" && len(f.Output) > 0 {
-		f.RevertReason = bundlepool.RevertReason(f.Output)
+// TraceTransaction is sharedseq_traceTransaction: the calls over all chains of a transaction in a block.
+//
+//	params: ["0x…"]           // the user's transaction, or any carrier
+//	result: client.Execution
+func (m *methods) TraceTransaction(ctx context.Context, hash hashParam) (*client.Execution, error) {
+	return m.api.Trace(ctx, common.Hash(hash))
+}
+
+// Trace returns the execution that a transaction belongs to. It counts as a simulation for the caller's rate.
+func (a *API) Trace(ctx context.Context, hash common.Hash) (*client.Execution, error) {
+	if err := a.Admit(ctx, costSimulate); err != nil {
+		return nil, err
 	}
-	for i := range f.Calls {
-		explainReverts(&f.Calls[i])
+	if a.cfg.Execution == nil {
+		return nil, toRPC(ErrUnavailable)
 	}
+	out, err := a.cfg.Execution(ctx, hash)
+	code := CodeUnavailable
+	switch {
+	case err == nil:
+		return out, nil
+	case errors.Is(err, calltree.ErrUnknown):
+		code = CodeUnknownBundle
+	case errors.Is(err, calltree.ErrBusy):
+		code = CodeBusy
+	}
+	return nil, &Error{Code: code, Message: fmt.Sprintf("tracing %s: %v", hash, err)}
 }

@@ -3,16 +3,25 @@ package statuspage
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/calltree"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// Finder is a Source that also looks transactions up.
+// Tracer is a Source that also looks transactions up, with their calls over all chains.
+type Tracer interface {
+	// Execution ends with ctx. Its errors are shown to anybody.
+	Execution(ctx context.Context, hash common.Hash) (*client.Execution, error)
+}
+
+// Finder is a Source that knows only the blocks of transactions.
 type Finder interface {
 	// Transaction returns the block that has a transaction, nil if none has. It ends with ctx.
 	Transaction(ctx context.Context, hash common.Hash) (*Place, error)
@@ -28,22 +37,23 @@ type Place struct {
 // Anybody can have the engines search, so few searches run at a time, and not for long.
 const (
 	maxSearches = 2
-	searchTime  = 2 * time.Second
+	searchTime  = 6 * time.Second
 )
 
-// found is the answer of /api/find: a bundle with its transactions, or one transaction.
+// found is the answer of /api/find: a bundle or an execution, with its transactions.
 type found struct {
-	Fate         string       `json:"fate,omitempty"` // of a bundle
-	Slot         uint64       `json:"slot,omitempty"`
-	Transactions []foundTx    `json:"transactions"`
-	Intent       *foundIntent `json:"intent,omitempty"`
+	Fate         string            `json:"fate,omitempty"` // of a bundle
+	Slot         uint64            `json:"slot,omitempty"`
+	Transactions []foundTx         `json:"transactions"`
+	Execution    *client.Execution `json:"execution,omitempty"`
+	Trouble      string            `json:"trouble,omitempty"` // why there is no execution
 }
 
 type foundTx struct {
 	Hash     common.Hash `json:"hash"`
 	Chain    string      `json:"chain"`
 	Block    uint64      `json:"block"`
-	Reverted bool        `json:"reverted,omitempty"` // known of a bundle's only
+	Reverted bool        `json:"reverted,omitempty"`
 }
 
 // find serves /api/find. It knows only what is public: nothing that waits or has failed.
@@ -81,7 +91,19 @@ func (p *Page) search(ctx context.Context, hash common.Hash) (found, error) {
 		for _, it := range st.Items {
 			f.Transactions = append(f.Transactions, foundTx{it.TxHash, it.Chain.String(), it.BlockNumber, it.Status == 0})
 		}
-		f.Intent = p.intentOf(ctx, hash, st)
+		if len(st.Items) > 0 {
+			p.trace(ctx, st.Items[0].TxHash, &f)
+		}
+		if f.Execution != nil && len(f.Execution.Transactions) != len(st.Items) {
+			f.Execution = nil // it has several, to which its transactions lead
+		}
+		return f, nil
+	}
+	if p.trace(ctx, hash, &f); f.Execution != nil {
+		f.Slot = uint64(f.Execution.Slot)
+		for _, tx := range f.Execution.Transactions {
+			f.Transactions = append(f.Transactions, foundTx{tx.Hash, sequence.ChainID(tx.ChainID).String(), uint64(tx.BlockNumber), !tx.Success})
+		}
 		return f, nil
 	}
 	finder, ok := p.source.(Finder)
@@ -94,4 +116,15 @@ func (p *Page) search(ctx context.Context, hash common.Hash) (found, error) {
 		f.Transactions = append(f.Transactions, foundTx{Hash: hash, Chain: at.Chain.String(), Block: at.Block})
 	}
 	return f, err
+}
+
+func (p *Page) trace(ctx context.Context, hash common.Hash, f *found) {
+	tracer, ok := p.source.(Tracer)
+	if !ok {
+		return
+	}
+	var err error
+	if f.Execution, err = tracer.Execution(ctx, hash); err != nil && !errors.Is(err, calltree.ErrUnknown) {
+		f.Trouble = err.Error()
+	}
 }

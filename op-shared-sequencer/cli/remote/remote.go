@@ -1,5 +1,5 @@
-// Package remote has the commands that need only an operator's public RPC: status, leaders, bundle, certificate, intent
-// and call. They are all of sharedseq, which `go install` builds, so nothing that this package imports may need
+// Package remote has the commands that need only an operator's public RPC: status, leaders, bundle, certificate, intent,
+// call and trace. They are all of sharedseq, which `go install` builds, so nothing that this package imports may need
 // op-geth or optimism.
 package remote
 
@@ -21,7 +21,7 @@ type app struct {
 // Commands returns the commands, for a command line that has more.
 func Commands(env program.Env, screen *program.Screen) []*cli.Command {
 	a := &app{env, screen}
-	return []*cli.Command{a.statusCommand(), a.leadersCommand(), a.bundleCommand(), a.certificateCommand(), a.intentCommand(), a.callCommand()}
+	return []*cli.Command{a.statusCommand(), a.leadersCommand(), a.bundleCommand(), a.certificateCommand(), a.intentCommand(), a.callCommand(), a.traceCommand()}
 }
 
 // Run runs sharedseq and returns its exit code.

@@ -78,6 +78,9 @@ func describeTarget(to common.Address, data hexutil.Bytes, wei *big.Int) string 
 	return line
 }
 
+// maxResult is how many bytes of a result are printed. --json has all.
+const maxResult = 64
+
 func describeCall(f *client.Frame) string {
 	data, wei := f.Input, f.Value.ToInt()
 	switch f.Type {
@@ -87,15 +90,24 @@ func describeCall(f *client.Frame) string {
 		wei = nil
 	}
 	line := f.Type + " " + describeTarget(f.To, data, wei)
+	if f.Token != nil {
+		line = fmt.Sprintf("%s %s  %d of token %s", f.Type, describeTarget(f.To, data, nil), wei, f.Token)
+	}
 	if f.ChainID != nil {
 		line = fmt.Sprintf("chain %d: %s", uint64(*f.ChainID), line)
 	}
-	line += fmt.Sprintf("  gas %d", f.GasUsed)
+	if f.Gas+f.GasUsed > 0 { // else it was not traced
+		line += fmt.Sprintf("  gas %d", f.GasUsed)
+	}
 	switch {
 	case f.RevertReason != "":
 		line += "  reverted: " + f.RevertReason
 	case f.Error != "":
 		line += "  " + f.Error
+	case len(f.Output) > maxResult:
+		line += fmt.Sprintf("  returns %s… (%d bytes)", f.Output[:maxResult], len(f.Output))
+	case len(f.Output) > 0:
+		line += "  returns " + f.Output.String()
 	}
 	return line
 }

@@ -509,44 +509,68 @@ function bundleTable(list, slots) {
   return h("div", { class: "wrap" }, h("table", { class: "list" }, cols("Bundle", ...(slots ? ["Slot"] : []), "Chains", "Fate"), h("tbody", {}, ...list.map((b) => h("tr", {}, h("td", { class: "mono", title: b.hash }, short(b.hash), b.encrypted && h("span", { class: "none" }, " encrypted")), slots && h("td", {}, clock(b.slot)), h("td", {}, b.chains.join(", ")), h("td", {}, fate(b.fate), b.reason && !["executed", "safe"].includes(b.fate) ? h("span", { class: "none" }, b.reason) : ""))))));
 }
 
-// callList shows calls one below the other, each indented within the call that made it.
-function callList(calls, label) {
+const note = (...text) => h("p", { class: "note" }, ...text);
+
+// callList shows a tree of frames, each indented within the call that made it.
+function callList(frames, label) {
   const account = (a) => h("span", { class: "mono", title: a }, short(a));
-  const bytes = (hex, n) => h("span", { class: "mono", title: hex }, hex.length > n ? `${hex.slice(0, n)}…` : hex);
-  return h("ol", { class: "calls", "aria-label": label }, ...calls.map((c) => h("li", { style: { "--depth": c.depth }, "aria-level": c.depth + 1 },
-    h("b", {}, c.from ? `${c.from} → ${c.chain}` : c.chain), ` ${c.kind} `, account(c.to), " ", c.data !== "0x" && bytes(c.data, 10),
-    c.amount ? h("span", {}, ` with ${c.amount} `, ...(c.token ? ["of ", account(c.token)] : ["wei"])) : null,
-    c.from ? h("span", { class: "none" }, " by ", account(c.sender)) : null,
-    c.failed && h("span", { class: "fail" }, " reverted"),
-    c.result && c.result !== "0x" ? h("span", { class: "none" }, c.failed ? " with " : " returns ", bytes(c.result, 66)) : null)));
+  const bytes = (hex, shown) => h("span", { class: "mono", title: hex.length > 1034 ? `${hex.slice(0, 1034)}…` : hex }, shown);
+  const result = (hex) => hex.length === 66 && BigInt(hex) < 1n << 128n ? String(BigInt(hex)) : hex.length > 22 ? `${hex.slice(0, 10)}…${hex.slice(-8)}` : hex;
+  const row = (depth, ...content) => h("li", { style: { "--depth": depth }, "aria-level": depth + 1 }, ...content);
+  const rows = (f, depth) => [
+    row(depth,
+      f.chainId ? h("b", {}, `${BigInt(f.chainId)} `) : null,
+      f.type === "STATICCALL" ? "read" : f.type.toLowerCase(), " ", account(f.to), " ", f.input !== "0x" && bytes(f.input, f.input.slice(0, 10)),
+      f.type !== "DELEGATECALL" && BigInt(f.value ?? 0) > 0n && h("span", {}, ` with ${BigInt(f.value)} `, ...(f.token ? ["of ", account(f.token)] : ["wei"])),
+      f.chainId ? h("span", { class: "none" }, " by ", account(f.from)) : null,
+      f.error ? h("span", { class: "fail" }, f.revertReason ? ` reverted: ${f.revertReason}` : ` ${f.error}`)
+        : f.output ? h("span", { class: "none" }, " returns ", bytes(f.output, result(f.output))) : null),
+    ...(f.calls ?? []).flatMap((c) => rows(c, depth + 1)),
+    ...(f.omitted ? [row(depth + 1, `${Number(f.omitted)} more calls`)] : []),
+  ];
+  return [note(label), h("ol", { class: "calls", "aria-label": label, tabindex: 0 }, ...frames.flatMap((f) => rows(f, 0)))];
 }
 
-function intentCalls({ user, calls, tree }) {
-  const note = (...text) => h("p", { class: "note" }, ...text);
-  const signed = [note("Signed by ", h("span", { class: "mono", title: user }, short(user))), callList(calls, "Signed calls")];
-  if (!tree) return [...signed, note("The calls between its chains cannot be read: its block is not sealed yet, or was replaced.")];
-  if (!tree.length) return [...signed, note("No call left its first chain.")];
-  return [...signed, note("Calls between chains"), callList(tree, "Calls between chains")];
-}
+const callTrees = ({ hops, calls, untraced }) => [
+  ...(hops ? callList(hops, "Calls between chains") : []),
+  ...callList(calls, untraced ? `Signed calls only (${untraced})` : "All calls"),
+];
 
 // find returns what to show for a hash, and picks its slot if the page still has that.
 async function find(hash) {
-  const note = (...text) => h("p", { class: "note" }, ...text);
   const r = await fetch(`api/find?hash=${encodeURIComponent(hash)}`);
   if (!r.ok) return [note(await r.text())];
   const f = await r.json();
-  if (!f.transactions.length) return [note("No executed bundle and no transaction in a block has this hash. For a bundle that waits or has failed, ask sharedseq_bundleStatus.")];
+  const trouble = f.trouble ? [note(`Its calls cannot be read: ${f.trouble}.`)] : [];
+  if (!f.transactions.length) return f.trouble ? trouble : [note("No executed bundle and no transaction in a block has this hash. For a bundle that waits or has failed, ask sharedseq_bundleStatus.")];
   if (S.slots.has(f.slot)) pick(f.slot, Math.max(0, rowKeys().indexOf(f.transactions[0].chain)), false);
-  const rows = f.transactions.map((t) => h("tr", {}, h("td", { class: "mono", title: t.hash }, short(t.hash), t.reverted && h("span", { class: "fail" }, " reverted")), h("td", {}, t.chain), h("td", { class: "n" }, t.block.toLocaleString("en"))));
+  const role = (t) => f.execution?.transactions.find((p) => p.hash === t.hash)?.role;
+  const rows = f.transactions.map((t) => h("tr", {},
+    h("td", { class: "mono", title: t.hash }, h("a", { href: `#${t.hash}` }, short(t.hash)), f.execution?.hops ? ` ${role(t)}` : null, t.reverted && h("span", { class: "fail" }, " reverted")),
+    h("td", {}, t.chain), h("td", { class: "n" }, t.block.toLocaleString("en"))));
   return [
-    note(f.intent ? "Intent" : f.fate ? "Bundle" : "Transaction", f.slot ? ` in slot ${clock(f.slot)} (${f.slot}) ` : " in a block under construction", f.fate && fate(f.fate)),
+    note(role(f.transactions[0]) === "start" ? "Intent" : f.fate ? "Bundle" : "Transaction", f.slot ? ` in slot ${clock(f.slot)} (${f.slot}) ` : " in a block under construction", f.fate && fate(f.fate)),
     h("div", { class: "wrap" }, h("table", { class: "list" }, cols("Transaction", "Chain", "#Block"), h("tbody", {}, ...rows))),
-    ...(f.intent ? intentCalls(f.intent) : []),
+    ...(f.execution ? callTrees(f.execution) : trouble),
   ];
 }
-$("find").addEventListener("submit", async (e) => {
+
+// The address has the hash, so that explorers and people can link to a search.
+async function search(hash) {
+  $("hash").value = hash;
+  history.replaceState(null, "", `#${hash}`);
+  const asked = location.hash;
+  const shown = await find(hash).catch(() => [note("The operator does not answer.")]);
+  if (location.hash === asked) $("found").replaceChildren(...shown);
+}
+$("find").addEventListener("submit", (e) => {
   e.preventDefault();
-  $("found").replaceChildren(...await find($("hash").value.trim()).catch(() => [h("p", { class: "note" }, "The operator does not answer.")]));
+  search($("hash").value.trim());
+});
+for (const event of ["load", "hashchange"]) addEventListener(event, async () => {
+  if (!location.hash.startsWith("#0x")) return;
+  await search(location.hash.slice(1));
+  $("found").scrollIntoView({ block: "nearest" });
 });
 
 // secrecy says whether encrypted bundles are taken, and from whom they are not hidden.

@@ -5,8 +5,12 @@ pragma solidity ^0.8.24;
 interface ICheats {
     function allowCheatcodes(address _account) external view;
     function chainId(uint256 _chainId) external view;
+    function deal(address _account, uint256 _balance) external view;
     function etch(address _account, bytes calldata _code) external view;
     function mockCall(address _callee, bytes calldata _data, bytes calldata _result) external view;
+    function prank(address _sender, address _origin) external view;
+    function rpc(string calldata _method, string calldata _params) external view returns (bytes memory);
+    function toString(bytes calldata _value) external view returns (string memory);
 }
 
 ICheats constant CHEATS = ICheats(address(uint160(uint256(keccak256("hevm cheat code")))));

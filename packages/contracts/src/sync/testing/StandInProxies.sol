@@ -2,26 +2,30 @@
 pragma solidity ^0.8.24;
 
 // Libraries
-import { Sync } from "../Sync.sol";
 import { CHEATS } from "./Cheats.sol";
 
 // Interfaces
 import { ISyncRouter } from "../ISyncRouter.sol";
 
-/// @notice The code of a proxy in tests. Its chain and account follow the code.
-contract StandInProxy {
-    fallback(bytes calldata _input) external payable returns (bytes memory result_) {
-        bool ok;
-        if (msg.value > 0 && _input.length == 0) {
-            return "";
-        } else if (msg.sender == address(Sync.ROUTER)) {
-            (address to, uint256 value, bytes memory data) = abi.decode(_input, (address, uint256, bytes));
-            (ok, result_) = to.call{ value: value }(data);
-        } else {
-            (ok, result_) = StandInProxies(address(Sync.ROUTER)).proxied(msg.sender, msg.value > 0, _input);
-        }
-        if (!ok) bubble(result_);
-    }
+/// @notice Replaces the code of a router, and the code that its proxies delegate to.
+function standIn(address _router, bytes memory _code, bytes memory _proxyCode) view {
+    CHEATS.etch(_router, _code);
+    CHEATS.etch(implementationOf(_router), _proxyCode);
+    CHEATS.allowCheatcodes(_router);
+}
+
+/// @notice The first contract that a router has created.
+function implementationOf(address _router) pure returns (address) {
+    return hashed(abi.encodePacked(hex"d694", _router, hex"01"));
+}
+
+function hashed(bytes memory _preimage) pure returns (address) {
+    return address(uint160(uint256(keccak256(_preimage))));
+}
+
+/// @notice Whether a selector is of a receiver hook of ERC-721 or ERC-1155.
+function isReceiverHook(bytes4 _selector) pure returns (bool) {
+    return _selector == 0x150b7a02 || _selector == 0xf23a6e61 || _selector == 0xbc197c81;
 }
 
 function bubble(bytes memory _data) pure {
@@ -31,10 +35,19 @@ function bubble(bytes memory _data) pure {
 }
 
 /// @title StandInProxies
-/// @notice The part of the stand-in that makes proxies, at the addresses that they have on real chains.
+/// @notice The part of both routers' stand-ins that makes proxies. They have the addresses and the code of real ones,
+///         so those of a fork work too.
 abstract contract StandInProxies {
+    /// @dev On a fork, the router's own storage is here.
+    uint256[1 << 17] private taken;
+
     mapping(address account => bool) private placed;
     mapping(address account => mapping(uint256 chainId => bool)) private placedOn;
+
+    modifier onlySelf() {
+        if (msg.sender != address(this)) revert ISyncRouter.Unauthorized();
+        _;
+    }
 
     /// @notice Says that a contract is on a chain, so that calls to it on others find no code. A contract that was never
     ///         placed is on all chains.
@@ -48,19 +61,9 @@ abstract contract StandInProxies {
         return block.chainid;
     }
 
-    /// @notice The entry for proxies.
-    function proxied(address _sender, bool _withValue, bytes calldata _data) external virtual returns (bool, bytes memory);
-
     /// @notice See ISyncRouter.
     function proxyOf(uint256 _chainId, address _account) public view returns (address) {
-        bytes memory clone = abi.encodePacked(
-            hex"6100493d81600a3d39f3363d3d373d3d3d363d73",
-            _address(abi.encodePacked(hex"d694", this, hex"01")),
-            hex"5af43d82803e903d91602b57fd5bf3",
-            uint64(_chainId),
-            _account
-        );
-        return _address(abi.encodePacked(hex"ff", this, bytes32(0), keccak256(clone)));
+        return hashed(abi.encodePacked(hex"ff", this, bytes32(0), keccak256(_initCode(_chainId, _account))));
     }
 
     /// @notice See ISyncRouter.
@@ -75,49 +78,46 @@ abstract contract StandInProxies {
     /// @notice See ISyncRouter.
     function originOf(address _candidate) public view returns (uint256 chainId_, address account_) {
         uint256 size = _candidate.code.length;
-        if (size > 64) {
-            bytes memory tail = new bytes(64);
+        if (size > 32) {
+            uint256 tail;
             assembly ("memory-safe") {
-                extcodecopy(_candidate, add(tail, 32), sub(size, 64), 64)
+                extcodecopy(_candidate, 0, sub(size, 32), 32)
+                tail := mload(0)
             }
-            (uint256 chainId, uint256 account) = abi.decode(tail, (uint256, uint256));
-            if (proxyOf(chainId, address(uint160(account))) == _candidate) return (chainId, address(uint160(account)));
+            (chainId_, account_) = (uint64(tail >> 160), address(uint160(tail)));
+            if (proxyOf(chainId_, account_) == _candidate) return (chainId_, account_);
         }
         return (block.chainid, _candidate);
     }
 
-    /// @notice See ISyncRouter.
-    function act(uint256 _chainId, address _to, uint256 _value, bytes calldata _data) external returns (bytes memory) {
-        (uint256 chainId, address account) = originOf(msg.sender);
-        if (account == msg.sender) {
-            if (_chainId != block.chainid && msg.sender != tx.origin) revert ISyncRouter.Unauthorized();
-            chainId = _chainId;
+    /// @notice Fails in a static call.
+    function write() external onlySelf {
+        assembly ("memory-safe") {
+            tstore(0, 0)
         }
-        (bool ok, bytes memory result) = _proxy(chainId, account).call(abi.encode(_to, _value, _data));
-        if (!ok) bubble(result);
-        return result;
     }
 
-    function _proxy(uint256 _chainId, address _account) internal view returns (address proxy_) {
+    /// @notice The router's init code of a proxy is a constructor, the code, the chain and the account.
+    function _clone() internal view virtual returns (bytes memory constructor_, bytes memory code_);
+
+    function _initCode(uint256 _chainId, address _account) internal view returns (bytes memory) {
+        (bytes memory head, bytes memory code) = _clone();
+        return abi.encodePacked(head, code, uint64(_chainId), _account);
+    }
+
+    function _isStatic() internal returns (bool) {
+        (bool writes,) = address(this).call{ gas: 3000 }(abi.encodeCall(this.write, ()));
+        return !writes;
+    }
+
+    function _proxy(uint256 _chainId, address _account) internal virtual returns (address proxy_) {
         proxy_ = proxyOf(_chainId, _account);
         if (proxy_.code.length > 0) return proxy_;
-        CHEATS.etch(proxy_, bytes.concat(type(StandInProxy).runtimeCode, abi.encode(_chainId, _account)));
+        (, bytes memory code) = _clone();
+        CHEATS.etch(proxy_, abi.encodePacked(code, uint64(_chainId), _account));
     }
 
     function _hasCode(uint256 _chainId, address _account) internal view returns (bool) {
         return _account.code.length > 0 && (!placed[_account] || placedOn[_account][_chainId]);
-    }
-
-    /// @notice Answers for an account without code, as the router does.
-    function _answerFor(uint256 _chainId, address _account, bytes memory _data) internal pure returns (bool, bytes memory) {
-        bytes4 selector = bytes4(_data);
-        // The receiver hooks of ERC-721 and ERC-1155.
-        if (selector == 0x150b7a02 || selector == 0xf23a6e61 || selector == 0xbc197c81) return (true, abi.encode(selector));
-        if (_data.length == 0) return (true, "");
-        return (false, abi.encodeWithSelector(ISyncRouter.NoCode.selector, _chainId, _account));
-    }
-
-    function _address(bytes memory _preimage) private pure returns (address) {
-        return address(uint160(uint256(keccak256(_preimage))));
     }
 }

@@ -11,7 +11,7 @@ import { Notes } from "./Cheats.sol";
 import { ISyncRouter } from "../ISyncRouter.sol";
 
 /// @title StandInRules
-/// @notice The part of the stand-in that aborts. It keeps notes, so that no catch hides an abort from it.
+/// @notice The part of both routers' stand-ins that aborts. It keeps notes, so that no catch hides an abort from it.
 abstract contract StandInRules {
     /// @notice A call between chains, with the counts that it began at.
     struct Hop {
@@ -72,7 +72,7 @@ abstract contract StandInRules {
         Notes.add(_key("gas", _home), int256(_gasUsed));
         for (uint256 i = uint256(Notes.count(_key("chains", 0))); i > 0; i--) {
             uint256 chainId = uint256(Notes.count(_key("chain", i)));
-            if (Notes.count(_key("gas", chainId)) >= int256(most)) return abi.encodePacked(ISyncRouter.OverBudget.selector);
+            if (Notes.count(_key("gas", chainId)) >= int256(most)) return _outOfGas();
         }
         if (_ok && lasting != Notes.count(_key("writes", 0))) return abi.encodePacked(ISyncRouter.TapeLeft.selector);
     }
@@ -111,7 +111,7 @@ abstract contract StandInRules {
         if (!_hop.repeated) {
             // What the callee's own remote calls have used is taken off already.
             if (Notes.add(_key("gas", _hop.to), spent) >= int256(budget)) {
-                _abort(abi.encodePacked(ISyncRouter.OverBudget.selector));
+                _abort(_outOfGas());
             }
             _carry(_result.length + (_ok && !_hop.reads ? HEADER_SIZE : 0));
         }
@@ -131,6 +131,10 @@ abstract contract StandInRules {
         if (budget == 0) revert ISyncRouter.NotInExecution();
         if (Notes.get(_key("abort", 0)).length == 0) Notes.put(_key("abort", 0), _error);
         bubble(_error);
+    }
+
+    function _outOfGas() internal pure virtual returns (bytes memory) {
+        return abi.encodePacked(ISyncRouter.OverBudget.selector);
     }
 
     function _reach(uint256 _chainId) private view {

@@ -2,7 +2,7 @@
 pragma solidity ^0.8.24;
 
 // Contracts
-import { StandInProxies, bubble } from "./StandInProxies.sol";
+import { StandInProxies, bubble, implementationOf, isReceiverHook, standIn } from "./StandInProxies.sol";
 import { StandInRules } from "./StandInRules.sol";
 
 // Libraries
@@ -14,13 +14,34 @@ import { ISyncRouter } from "../ISyncRouter.sol";
 
 /// @notice Puts the stand-in at the router's address. Call it in setUp, before you deploy your contracts.
 function installSyncStandIn() view returns (SyncStandIn) {
-    CHEATS.etch(address(Sync.ROUTER), type(SyncStandIn).runtimeCode);
-    CHEATS.allowCheatcodes(address(Sync.ROUTER));
+    standIn(address(Sync.ROUTER), type(SyncStandIn).runtimeCode, type(StandInProxy).runtimeCode);
     return SyncStandIn(address(Sync.ROUTER));
 }
 
+/// @notice The code behind all proxies in tests.
+contract StandInProxy {
+    fallback(bytes calldata _input) external payable returns (bytes memory result_) {
+        bool ok;
+        if (msg.value > 0 && _input.length == 0) {
+            return "";
+        } else if (msg.sender == address(Sync.ROUTER)) {
+            (address to, uint256 value, bytes memory data) = abi.decode(_input, (address, uint256, bytes));
+            (ok, result_) = to.call{ value: value }(data);
+        } else {
+            (ok, result_) = SyncStandIn(address(Sync.ROUTER)).proxied(msg.sender, msg.value > 0, _input);
+        }
+        if (!ok) bubble(result_);
+    }
+}
+
+/// @notice Comes first in storage, where a fork has the router's deposits.
+abstract contract StandInDeposits {
+    /// @notice See ISyncRouter.
+    mapping(address account => uint256) public deposits;
+}
+
 /// @title SyncStandIn
-/// @notice Stands in for the router in forge tests. Contracts of several chains run in one EVM and call each other through
+/// @notice Stands in for the first router in forge tests. Contracts of several chains run in one EVM and call each other through
 ///         proxies, each with its own block.chainid. An intent aborts where the router's does, whatever contracts catch.
 ///         It does not model:
 ///         - Separate state. An address has one code, storage and balance for all chains, and so has a token's holder.
@@ -28,7 +49,7 @@ function installSyncStandIn() view returns (SyncStandIn) {
 ///         - Signatures, nonces, deadlines, fees, tx.origin, and each chain's own block.
 ///         - The bridges. Any ERC-20 can be sent, and no supply moves.
 ///         - Exact gas. Its own overhead takes the place of the router's, and the limit on an operator's work is missing.
-contract SyncStandIn is StandInProxies, StandInRules {
+contract SyncStandIn is StandInDeposits, StandInProxies, StandInRules {
     /// @notice A call or a transfer, as it passes between chains.
     /// @custom:field calls False for a transfer.
     struct Request {
@@ -42,14 +63,6 @@ contract SyncStandIn is StandInProxies, StandInRules {
 
     /// @notice The most gas that an intent may have, which is the default here.
     uint256 public constant MAX_GAS = 4_500_000;
-
-    /// @notice See ISyncRouter.
-    mapping(address account => uint256) public deposits;
-
-    modifier onlySelf() {
-        if (msg.sender != address(this)) revert ISyncRouter.Unauthorized();
-        _;
-    }
 
     /// @notice Runs an intent of one call, whose chain is the user's. It reverts if the intent would not be executed.
     function execute(address _user, uint256 _chainId, address _to, bytes calldata _data) external returns (bytes memory) {
@@ -99,8 +112,8 @@ contract SyncStandIn is StandInProxies, StandInRules {
         if (!ok) bubble(why);
     }
 
-    /// @inheritdoc StandInProxies
-    function proxied(address _sender, bool _withValue, bytes calldata _data) external override returns (bool, bytes memory) {
+    /// @notice The entry for proxies.
+    function proxied(address _sender, bool _withValue, bytes calldata _data) external returns (bool, bytes memory) {
         (uint256 chainId, address target) = originOf(msg.sender);
         if (target == msg.sender) revert ISyncRouter.Unauthorized();
         if (_withValue) _abort(abi.encodePacked(ISyncRouter.ValueToProxy.selector));
@@ -152,26 +165,45 @@ contract SyncStandIn is StandInProxies, StandInRules {
         }
     }
 
-    /// @notice Fails in a static call.
-    function write() external onlySelf {
-        assembly ("memory-safe") {
-            tstore(0, 0)
+    /// @notice See ISyncRouter.
+    function act(uint256 _chainId, address _to, uint256 _value, bytes calldata _data) external returns (bytes memory) {
+        (uint256 chainId, address account) = originOf(msg.sender);
+        if (account == msg.sender) {
+            if (_chainId != block.chainid && msg.sender != tx.origin) revert ISyncRouter.Unauthorized();
+            chainId = _chainId;
         }
+        (bool ok, bytes memory result) = _proxy(chainId, account).call(abi.encode(_to, _value, _data));
+        if (!ok) bubble(result);
+        return result;
+    }
+
+    function _clone() internal view override returns (bytes memory, bytes memory) {
+        return (
+            hex"6100493d81600a3d39f3",
+            abi.encodePacked(hex"363d3d373d3d3d363d73", implementationOf(address(this)), hex"5af43d82803e903d91602b57fd5bf3")
+        );
+    }
+
+    /// @notice Answers for an account without code, as the router does.
+    function _answerFor(uint256 _chainId, address _account, bytes memory _data) private pure returns (bool, bytes memory) {
+        bytes4 selector = bytes4(_data);
+        if (isReceiverHook(selector)) return (true, abi.encode(selector));
+        if (_data.length == 0) return (true, "");
+        return (false, abi.encodeWithSelector(ISyncRouter.NoCode.selector, _chainId, _account));
     }
 
     function _call(uint256 _chainId, Request memory _request) private returns (bool ok_, bytes memory result_) {
         _checkRemote(_chainId);
-        (bool writes,) = address(this).call{ gas: 3000 }(abi.encodeCall(this.write, ()));
         Hop memory hop;
         hop.from = this.currentChain();
         hop.to = _chainId;
-        hop.reads = !writes;
+        hop.reads = _isStatic();
         _leave(hop, keccak256(abi.encode(_request)), _request.data.length);
         CHEATS.chainId(_chainId);
         // In a frame of its own, so that the chain ID is set back whatever happens there.
         (bool ran, bytes memory outcome) = address(this).call(abi.encodeCall(this.perform, (hop.from, _chainId, _request)));
         CHEATS.chainId(hop.from);
-        if (!ran) _abort(outcome.length > 0 ? outcome : abi.encodePacked(ISyncRouter.OverBudget.selector));
+        if (!ran) _abort(outcome.length > 0 ? outcome : _outOfGas());
         (ok_, result_) = abi.decode(outcome, (bool, bytes));
         _return(hop, ok_, result_);
     }
