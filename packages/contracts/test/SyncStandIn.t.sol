@@ -5,6 +5,7 @@ import { Test } from "forge-std/Test.sol";
 import { InteropTestToken } from "@shared-sequencer/src/InteropTestToken.sol";
 import { ISyncRouter } from "@shared-sequencer/src/sync/ISyncRouter.sol";
 import { Sync } from "@shared-sequencer/src/sync/Sync.sol";
+import { implementationOf } from "@shared-sequencer/src/sync/testing/StandInProxies.sol";
 import { StandInRules } from "@shared-sequencer/src/sync/testing/StandInRules.sol";
 import { SyncStandIn, installSyncStandIn } from "@shared-sequencer/src/sync/testing/SyncStandIn.sol";
 
@@ -140,13 +141,24 @@ contract SyncStandIn_Test is Test {
         out_[0] = ISyncRouter.Call(_chainId, _to, _value, _data);
     }
 
-    function test_proxyOf_isTheRouters() public {
+    function test_proxiesAndDeposits_areTheRouters() public {
+        vm.etch(implementationOf(address(Sync.ROUTER)), "");
         vm.etch(address(Sync.ROUTER), vm.getCode("SyncRouter.sol:SyncRouter"));
         vm.setNonce(address(Sync.ROUTER), 1);
         (bool ok, bytes memory code) = address(Sync.ROUTER).call("");
         assertTrue(ok);
         vm.etch(address(Sync.ROUTER), code);
         assertEq(Sync.ROUTER.proxyOf(B, address(b)), toB);
+
+        // As on a fork, the stand-in now replaces a router that has been used.
+        Puppet fresh = new Puppet();
+        address real = Sync.ROUTER.makeProxy(B, address(fresh));
+        Sync.ROUTER.deposit{ value: 5 }(USER);
+        vm.store(address(Sync.ROUTER), bytes32(uint256(2)), bytes32(uint256(1)));
+        installSyncStandIn();
+        _run(_pass(real, store));
+        assertEq(fresh.stored(), 7);
+        assertEq(sync.deposits(USER), 5);
     }
 
     function test_sender_ofUser() public {

@@ -30,7 +30,7 @@ contract StandInProxyV2 {
         } else if (isReceiverHook(msg.sig)) {
             return abi.encode(msg.sig);
         } else {
-            (ok, result_) = StandInRouterV2(address(Sync.ROUTER)).proxied{ value: msg.value }(msg.sender, _input);
+            (ok, result_) = address(Sync.ROUTER).call{ value: msg.value }(abi.encodeCall(ISyncRouterV2.proxied, (msg.sender, _input)));
         }
         if (!ok) bubble(result_);
     }
@@ -44,11 +44,15 @@ abstract contract StandInRouterV2 is StandInProxies {
     /// @notice See ISyncRouterV2.
     function tip() external payable { }
 
-    /// @notice The entry for proxies.
-    function proxied(address _sender, bytes memory _data) external payable returns (bool, bytes memory) {
+    /// @notice The entry for proxies. It ends with the raw result.
+    function proxied(address _sender, bytes memory _data) external payable {
         (uint256 chainId, address target) = originOf(msg.sender);
         if (target == msg.sender) revert ISyncRouterV2.Unauthorized();
-        return _call(chainId, _sender, target, _data);
+        (bool ok, bytes memory result) = _call(chainId, _sender, target, _data);
+        if (!ok) bubble(result);
+        assembly ("memory-safe") {
+            return(add(result, 32), mload(result))
+        }
     }
 
     /// @notice See ISyncRouterV2. The callee gets all gas.
@@ -65,7 +69,8 @@ abstract contract StandInRouterV2 is StandInProxies {
             (ok, result_) = MESSENGER.staticcall(abi.encodeWithSignature("crossDomainMessageContext()"));
             (account, source) = abi.decode(result_, (address, uint256));
         }
-        if (msg.sender != tx.origin && (account == msg.sender || source != _chainId)) revert ISyncRouterV2.Unauthorized();
+        if (msg.sender != tx.origin && source != _chainId) revert ISyncRouterV2.Unauthorized();
+        if (_data.length > 0 && _to.code.length == 0) revert ISyncRouterV2.NoCode(block.chainid, _to);
         (ok, result_) = _proxy(_chainId, account).call(_order(_to, _value, _data));
         if (!ok) bubble(result_);
     }

@@ -5,7 +5,7 @@ pragma solidity ^0.8.24;
 import { bubble } from "../../testing/StandInProxies.sol";
 import { Request, StandInRouterV2 } from "./StandInRouterV2.sol";
 
-/// @notice Has the encoded steps as its code, where every frame can read them.
+// Has the encoded steps as its code, where every frame can read them.
 address constant STEPS = address(uint160(uint256(keccak256("SyncReplay.steps"))));
 
 /// @title SyncReplay
