@@ -7,13 +7,14 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
 // SenderOf returns the sender of one of the bundle's own transactions; false for any other, such as a relay. An intent's
 // payer has paid for all its carriers.
 func (e *Entry) SenderOf(hash common.Hash) (common.Address, bool) {
-	if e.Bundle.Intent() != nil {
-		return e.Senders[0], e.signed(0)
+	if in := e.Bundle.Intent(); in != nil {
+		return in.Payer, true
 	}
 	for i, tx := range e.Transactions {
 		if tx != nil && tx.Hash() == hash {
@@ -25,6 +26,9 @@ func (e *Entry) SenderOf(hash common.Hash) (common.Address, bool) {
 
 // Payer returns the account that answers for an item's gas: its sender, or for a relay step that of the transaction before.
 func (e *Entry) Payer(item int) common.Address {
+	if e.copy {
+		return common.Address{}
+	}
 	for item > 0 && e.Transactions[item] == nil {
 		item--
 	}
@@ -34,17 +38,31 @@ func (e *Entry) Payer(item int) common.Address {
 // Declared returns the gas that the bundle says it may use.
 func (e *Entry) Declared() credit.Work {
 	if e.Bundle != nil && e.Bundle.Intent() != nil {
-		return credit.Work{e.Senders[0]: e.Bundle.Intent().Work()}
+		return credit.Work{e.Payer(0): e.Bundle.Intent().Work()}
 	}
 	w := credit.Work{}
-	for i, tx := range e.Transactions {
-		if tx == nil {
-			w[e.Payer(i)] += envelope.RelayGas
-		} else {
-			w[e.Senders[i]] += tx.Gas()
-		}
+	for i := range e.Transactions {
+		w[e.Payer(i)] += e.Gas(i)
 	}
 	return w
+}
+
+// Gas returns what an attempt at an item may use.
+func (e *Entry) Gas(item int) uint64 {
+	switch tx := e.Transactions[item]; {
+	case tx == nil:
+		return envelope.RelayGas
+	case e.Bundle != nil && e.Bundle.Items[item].Sync:
+		return intent.Work(tx.Gas())
+	default:
+		return tx.Gas()
+	}
+}
+
+// own says whether a result is that of its item's transaction, and not of a relay or a carrier.
+func (e *Entry) own(it *ItemResult) bool {
+	tx := e.Transactions[it.Item]
+	return tx != nil && tx.Hash() == it.TxHash
 }
 
 // risk is the order of magnitude of the gas that credit leaves uncovered, if the senders' waiting bundles are all like this one.
