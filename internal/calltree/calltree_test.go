@@ -67,7 +67,9 @@ func (c *chain) Payload(context.Context, common.Hash) (*eth.ExecutionPayloadEnve
 	return &eth.ExecutionPayloadEnvelope{ExecutionPayload: &eth.ExecutionPayload{Transactions: c.txs}}, nil
 }
 
-func (c *chain) Receipts(context.Context, common.Hash) (types.Receipts, error) { return c.receipts, c.err }
+func (c *chain) Receipts(context.Context, common.Hash) (types.Receipts, error) {
+	return c.receipts, c.err
+}
 
 func (c *chain) CallContext(_ context.Context, result any, _ string, _ ...any) error {
 	if c.trace == nil {

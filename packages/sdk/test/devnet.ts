@@ -18,13 +18,13 @@ export type Endpoints = {
 
 export type Devnet = { endpoints: Endpoints; fund(address: string, ether: string): Promise<unknown>; stop(): Promise<void> }
 
-export async function startDevnet(): Promise<Devnet> {
+export async function startDevnet(...flags: string[]): Promise<Devnet> {
   const binary = join(repository, 'bin', 'devnet')
   for (const [path, target] of [[binary, 'bin/devnet'], [join(repository, 'build', 'contracts'), 'contracts']] as const)
     if (!existsSync(path)) throw new Error(`${path} is missing: run "make ${target}" first`)
   const dir = mkdtempSync(join(tmpdir(), 'sdk-devnet-'))
   // It ends by itself if this process is killed.
-  const child = spawn(binary, ['up', '--free-ports', '--lean-genesis', '--for', '30m', '--subblocks', '5', '--datadir', dir], { cwd: repository, stdio: ['ignore', 'ignore', 'pipe'] })
+  const child = spawn(binary, ['up', '--free-ports', '--lean-genesis', '--for', '30m', '--subblocks', '5', '--datadir', dir, ...flags], { cwd: repository, stdio: ['ignore', 'ignore', 'pipe'] })
   let stderr = ''
   child.stderr.on('data', (data) => {
     stderr += data
