@@ -7,7 +7,7 @@ import { StandInRules } from "./StandInRules.sol";
 
 // Libraries
 import { Sync } from "../Sync.sol";
-import { CHEATS } from "./Cheats.sol";
+import { CHEATS, Notes } from "./Cheats.sol";
 
 // Interfaces
 import { ISyncRouter } from "../ISyncRouter.sol";
@@ -233,8 +233,9 @@ contract SyncStandIn is StandInDeposits, StandInProxies, StandInRules {
     /// @notice Sends ether as the bridge does, by a contract that destroys itself: no code of the recipient runs.
     function _force(address _to, uint256 _amount) private {
         bytes memory code = abi.encodePacked(hex"73", _to, hex"ff");
+        int256 salt = Notes.add("forced", 1); // by nonce, it would collide with the proxies' code
         assembly ("memory-safe") {
-            pop(create(_amount, add(code, 32), mload(code)))
+            pop(create2(_amount, add(code, 32), mload(code), salt))
         }
     }
 
