@@ -6,6 +6,7 @@ import (
 	"crypto/ecdsa"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"sync"
 
@@ -126,6 +127,10 @@ func (o *localOperator) startNode(ctx context.Context) error {
 	cfg.SharedSequencer.Wallets = map[sequence.ChainID]string{}
 	for _, id := range p.Chains {
 		cfg.SharedSequencer.Wallets[sequence.ChainID(id)] = o.engines[id].HTTP()
+	}
+	cfg.SharedSequencer.Gateway = maps.Clone(cfg.SharedSequencer.Wallets)
+	for id, port := range p.Mempools {
+		cfg.SharedSequencer.Gateway[sequence.ChainID(id)] = localURL(port)
 	}
 	if p.Mode != Embedded {
 		cfg.SharedSequencer.Engines = enginesOf(nc.Engines, devnetJWT())
