@@ -1,10 +1,13 @@
 package gateway
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 
@@ -62,5 +65,17 @@ func (m *debug) TraceTransaction(ctx context.Context, hash common.Hash, o *trace
 	}
 	var local json.RawMessage
 	err := m.chain.Ask(ctx, &local, "debug_traceTransaction", hash, o)
-	return local, err
+	if err != nil || !bytes.Contains(local, fmt.Appendf(nil, `"%#x"`, synccall.Second.Address())) {
+		return local, err
+	}
+	e, err := m.Sequencer.Trace(ctx, hash)
+	switch {
+	case err != nil:
+		return nil, err
+	case !slices.ContainsFunc(e.Transactions[1:], func(tx client.ExecutionTx) bool { return tx.Hash == hash && tx.Role == "user" }):
+		return local, nil // it has no bracket, or is a carrier: its trace begins with its own call
+	case e.Untraced != "":
+		return nil, errors.New(e.Untraced)
+	}
+	return o.apply(e.Calls[0])
 }

@@ -138,6 +138,10 @@ func (w *world) Admit(context.Context, int) (err error) {
 	return err
 }
 
+func (w *world) Trace(context.Context, common.Hash) (*client.Execution, error) {
+	return nil, errors.ErrUnsupported
+}
+
 func (w *world) Query(context.Context, synccall.Query) (a *synccall.Answer, _ error) {
 	if w.locked(func() { a = w.answer }); a == nil {
 		return nil, errors.New("busy")

@@ -4,9 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"math/big"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -131,7 +129,7 @@ func synchronousCalls(s *scenario) {
 	wei, err := s.Balance(s.ctx, chainB, friend)
 	require.NoError(s.t, err)
 	require.Equal(s.t, ether(1), wei)
-	require.Equal(s.t, []string{"0 read 901 902", "0 call 901 902", "1 transfer 902 901", "0 call 901 902"}, s.callTree(st.BundleHash))
+	require.Equal(s.t, []string{"0 STATICCALL 902", "0 CALL 902", "1 TRANSFER 901", "0 CALL 902"}, s.callTree(st))
 	s.awaitCrossSafe(txs[0].Timestamp)
 	require.Equal(s.t, txs, s.whole(st), "op-supernode has kept its blocks")
 }
@@ -203,37 +201,30 @@ func (s *scenario) intentByHand(u signer, calls ...intent.Call) *rpc.BundleStatu
 	return st
 }
 
-// callTree is what the status page shows of an intent's calls between chains.
-func (s *scenario) callTree(hash common.Hash) (lines []string) {
+// callTree checks that both carriers of an intent lead to its calls, and returns those between chains.
+func (s *scenario) callTree(st *rpc.BundleStatus) (lines []string) {
 	s.t.Helper()
-	url := strings.TrimSuffix(s.Operator(0).StatusPageURL(), "/") + "/api/find?hash=" + hash.Hex()
-	var found struct {
-		Intent struct {
-			Tree []struct {
-				Depth             int
-				Kind, From, Chain string
-			}
+	var e *client.Execution
+	for _, carrier := range st.Items {
+		s.until("a trace", func(ctx context.Context) (_ bool, err error) {
+			e, err = s.sequencer().TraceTransaction(ctx, carrier.TxHash)
+			return err == nil && e.Untraced == "", err // it may run out of time
+		})
+		require.Len(s.t, e.Transactions, 2)
+		require.Len(s.t, e.Calls, 3)
+	}
+	out, code := s.cli("", "trace", "--rpc", s.SharedSequencerURL(), st.Items[1].TxHash.Hex())
+	s.t.Log(out)
+	require.Zero(s.t, code)
+	require.Regexp(s.t, `calls between chains\n  ├─ chain 902: STATICCALL .* returns 0x`, out)
+	var walk func(depth int, hops []client.Frame)
+	walk = func(depth int, hops []client.Frame) {
+		for _, h := range hops {
+			lines = append(lines, fmt.Sprintf("%d %s %d", depth, h.Type, *h.ChainID))
+			walk(depth+1, h.Calls)
 		}
 	}
-	s.until("the status page to read the intent", func(ctx context.Context) (bool, error) {
-		req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-		require.NoError(s.t, err)
-		res, err := http.DefaultClient.Do(req)
-		if err != nil {
-			return false, err
-		}
-		defer res.Body.Close()
-		body, err := io.ReadAll(res.Body)
-		if err != nil {
-			return false, err
-		}
-		require.Contains(s.t, string(body), `"intent"`)
-		err = json.Unmarshal(body, &found)
-		return found.Intent.Tree != nil, err // a search may run out of time
-	})
-	for _, c := range found.Intent.Tree {
-		lines = append(lines, fmt.Sprint(c.Depth, " ", c.Kind, " ", c.From, " ", c.Chain))
-	}
+	walk(0, e.Hops)
 	return lines
 }
 

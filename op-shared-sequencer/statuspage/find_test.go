@@ -11,6 +11,8 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/calltree"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 )
 
@@ -48,4 +50,41 @@ func TestFind(t *testing.T) {
 	find("0x12", http.StatusBadRequest)
 	p.searches.Add(maxSearches)
 	find(common.Hash{1}, http.StatusTooManyRequests)
+}
+
+type fakeTracer struct {
+	*fakeSource
+	execution *client.Execution
+}
+
+func (f fakeTracer) Execution(_ context.Context, hash common.Hash) (*client.Execution, error) {
+	switch hash[0] {
+	case 9:
+		return f.execution, nil
+	case 6:
+		return nil, calltree.ErrBusy
+	}
+	return nil, calltree.ErrUnknown
+}
+
+func TestFindExecution(t *testing.T) {
+	item := bundlepool.ItemResult{Chain: chainA, TxHash: common.Hash{9}, BlockNumber: 7}
+	e := &client.Execution{Slot: 100, Transactions: []client.ExecutionTx{{ChainID: 901, Hash: item.TxHash, BlockNumber: 7}}}
+	p := New(Config{}, fakeTracer{&fakeSource{bundles: map[common.Hash]bundlepool.Status{
+		{1}: {State: bundlepool.Safe, Slot: 100, Items: []bundlepool.ItemResult{item}},
+		{2}: {State: bundlepool.Safe, Slot: 100, Items: []bundlepool.ItemResult{item, item}},
+		{3}: {State: bundlepool.Pending, Items: []bundlepool.ItemResult{item}},
+	}}, e})
+	row := foundTx{item.TxHash, "901", 7, true}
+	for hash, want := range map[common.Hash]found{
+		{9}: {Slot: 100, Transactions: []foundTx{row}, Execution: e},
+		{1}: {Fate: "safe", Slot: 100, Transactions: []foundTx{row}, Execution: e},
+		{2}: {Fate: "safe", Slot: 100, Transactions: []foundTx{row, row}},
+		{3}: {Transactions: []foundTx{}},
+		{6}: {Transactions: []foundTx{}, Trouble: calltree.ErrBusy.Error()},
+	} {
+		got, err := p.search(t.Context(), hash)
+		require.NoError(t, err)
+		require.Equal(t, want, got, hash)
+	}
 }
