@@ -163,6 +163,8 @@ func (a *BundleArgs) checkEncryptable() error {
 		return fmt.Errorf("the bundle has %d items, expected 1 to %d", len(a.Items), envelope.MaxItems)
 	case a.FirstSlot != nil || a.ReplacementID != nil || a.Rebate != nil || a.Follows != nil:
 		return errors.New("an encrypted bundle gets its place unread: expected no firstSlot, replacementId, rebate or follows")
+	case slices.ContainsFunc(a.Items, func(it ItemArgs) bool { return it.Sync }):
+		return errors.New("an encrypted bundle cannot call other chains: expected no item with sync")
 	case cost > envelope.MaxConditionCost:
 		return fmt.Errorf("the conditions cost %d, an encrypted bundle may have %d (each one, bound, account and slot is 1)", cost, envelope.MaxConditionCost)
 	}

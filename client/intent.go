@@ -15,7 +15,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
-// SyncRouter is the address of the router for synchronous calls, on every chain.
+// SyncRouter is the address of the first router for synchronous calls, on every chain.
 var SyncRouter = intent.Router
 
 // Code of sharedseq_call, which is eth_call's.
@@ -38,6 +38,8 @@ type IntentSimulation struct {
 	Failure  *Failure       `json:"failure,omitempty"`
 	// Trace has each of the intent's calls that has begun, with what it calls on all chains. The router's frames are left out.
 	Trace []Frame `json:"trace,omitempty"`
+	// Warnings name calls that have not left their chain: to a proxy that is not deployed, or through the other router.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Carrier is the transaction that an operator would send for an intent on one chain.
@@ -50,10 +52,12 @@ type Carrier struct {
 // CallArgs is the param of sharedseq_call.
 type CallArgs struct {
 	ChainID hexutil.Uint64 `json:"chainId"`
-	// From is the account of that chain whose proxy makes the call.
+	// From makes the call: itself with the second router, and by its proxy with the first.
 	From common.Address `json:"from"`
 	To   common.Address `json:"to"`
 	Data hexutil.Bytes  `json:"data"`
+	// Version is the router's, 1 or 2. Without it, the second is taken if the call asks that for another chain.
+	Version hexutil.Uint64 `json:"version,omitempty"`
 }
 
 // UnmarshalJSON also reads input, which is eth_call's other name for data.
@@ -64,6 +68,7 @@ func (a *CallArgs) UnmarshalJSON(data []byte) error {
 		To      *input.Address `json:"to"`
 		Data    hexutil.Bytes  `json:"data"`
 		Input   hexutil.Bytes  `json:"input"`
+		Version input.Number   `json:"version"`
 	}
 	if err := input.JSON(data, &v); err != nil {
 		return err
@@ -71,7 +76,7 @@ func (a *CallArgs) UnmarshalJSON(data []byte) error {
 	if v.ChainID == nil || v.To == nil || len(v.Data) > 0 && len(v.Input) > 0 {
 		return errors.New("expected chainId, to, and at most one of data and input")
 	}
-	*a = CallArgs{hexutil.Uint64(*v.ChainID), common.Address(v.From), common.Address(*v.To), append(v.Data, v.Input...)}
+	*a = CallArgs{hexutil.Uint64(*v.ChainID), common.Address(v.From), common.Address(*v.To), append(v.Data, v.Input...), hexutil.Uint64(v.Version)}
 	return nil
 }
 

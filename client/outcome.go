@@ -67,9 +67,11 @@ type Simulation struct {
 	// Items are the transactions that ran, up to the one that failed.
 	Items   []Item   `json:"items"`
 	Failure *Failure `json:"failure,omitempty"`
+	// Warnings are as for an intent. They are looked for if the bundle has a Sync item, or is traced.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
-// Item is one transaction of a bundle. A relay step has one for each message.
+// Item is one transaction of a bundle. A relay step has one for each message, and a Sync item has its carriers too.
 type Item struct {
 	Item         hexutil.Uint64 `json:"item"` // index in the bundle
 	ChainID      hexutil.Uint64 `json:"chainId"`

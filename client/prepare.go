@@ -7,9 +7,6 @@ import (
 	"math/big"
 	"slices"
 
-	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/crypto"
-
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
@@ -46,9 +43,4 @@ func (c *Client) PrepareIntent(ctx context.Context, in *intent.Intent) (*IntentS
 	}
 	*in = out
 	return sim, nil
-}
-
-// DepositData is the data of a transaction to SyncRouter, whose value then pays for an account's intents.
-func DepositData(account common.Address) []byte {
-	return slices.Concat(crypto.Keccak256([]byte("deposit(address)"))[:4], common.LeftPadBytes(account[:], 32))
 }

@@ -3,19 +3,25 @@ package bundlepool
 import (
 	"encoding/hex"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
 
 	"github.com/ethereum/go-ethereum/accounts/abi"
 	"github.com/ethereum/go-ethereum/crypto"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
 // maxReason bounds a revert reason: a contract chooses it, a log and a terminal show it.
 const maxReason = 256
 
+// remoteErrors are those that a transaction gets from a router. Other contracts have errors with the names of the rest.
+var remoteErrors = []string{"NotInExecution", "RemoteRevert", "NoCode", "ForeignProxy", "NotLocal", "TooLittleGas"}
+
 // RevertReason makes what a transaction reverted with readable, in one line: the text
 // of Error(string), the meaning of Panic(uint256), the name of a known error of the
-// interop predeploys, otherwise the error's selector and data in hex.
+// interop predeploys or the routers, otherwise the error's selector and data in hex.
 func RevertReason(data []byte) string {
 	if len(data) == 0 {
 		return "no reason given"
@@ -28,6 +34,10 @@ func RevertReason(data []byte) string {
 	}
 	if len(data) < 4 {
 		return "data 0x" + hex.EncodeToString(data)
+	}
+	text, _ := intent.Explain(data)
+	if name, _, _ := strings.Cut(text, ":"); slices.Contains(remoteErrors, name) {
+		return oneLine(text)
 	}
 	name, known := predeployErrors[[4]byte(data)]
 	if !known {

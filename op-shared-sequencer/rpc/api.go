@@ -280,7 +280,8 @@ func (m *methods) SimulateBundle(ctx context.Context, args BundleArgs, opts *cli
 	if err != nil {
 		return nil, err
 	}
-	if opts != nil && opts.Trace {
+	traced := opts != nil && opts.Trace
+	if traced || b.Syncs() {
 		ctx = engine.Traced(ctx)
 	}
 	res, err := m.api.simulate(ctx, b)
@@ -290,6 +291,12 @@ func (m *methods) SimulateBundle(ctx context.Context, args BundleArgs, opts *cli
 	out := newSimulation(res)
 	if err := addTraces(out, res); err != nil {
 		return nil, toRPC(err)
+	}
+	out.Warnings = warnings(out.Items)
+	if !traced {
+		for i := range out.Items {
+			out.Items[i].Trace = nil
+		}
 	}
 	return out, nil
 }

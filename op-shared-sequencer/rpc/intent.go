@@ -1,19 +1,15 @@
 package rpc
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"math/big"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
-	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/synccall"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -42,69 +38,117 @@ func (m *methods) SimulateIntent(ctx context.Context, in intent.Intent, opts *cl
 	if err := m.api.Admit(ctx, costSimulate); err != nil {
 		return nil, err
 	}
-	if opts != nil && opts.Trace {
-		ctx = engine.Traced(ctx)
-	}
-	res, err := m.api.estimate(ctx, &in)
+	t, items, err := m.api.estimate(ctx, &in)
 	if err != nil {
 		return nil, err
 	}
-	out, err := newIntentSimulation(&in, res)
+	out, err := newIntentSimulation(&in, t)
+	if err == nil && opts != nil && opts.Trace {
+		out.Trace, err = mergedTrace(&in, t.Estimate.Plan, items)
+	}
 	if err != nil {
 		return nil, toRPC(err)
 	}
-	return out, nil
+	if out.Warnings = warnings(items); !out.Success {
+		return out, nil
+	}
+	gas, err := m.api.trials(&in).lean(ctx, t)
+	out.Gas = hexutil.Uint64(gas)
+	return out, err
 }
 
 // Call is sharedseq_call: eth_call for a contract that calls other chains, all at the newest agreed slot.
 //
-//	params: [{"chainId": "0x385", "to": "0x…", "data": "0x…"}]   // optional: "from"
+//	params: [{"chainId": "0x385", "to": "0x…", "data": "0x…"}]   // optional: "from", "version"
 //	result: "0x…"
 func (m *methods) Call(ctx context.Context, args client.CallArgs) (hexutil.Bytes, error) {
-	call := intent.Call{ChainID: uint64(args.ChainID), To: args.To, Data: args.Data}
-	s, err := m.SimulateIntent(ctx, intent.Intent{User: args.From, Payer: args.From, Calls: []intent.Call{call}}, nil)
+	if args.Version == 2 {
+		return m.api.callAsAccount(ctx, args)
+	}
+	if err := m.api.Admit(ctx, costSimulate); err != nil {
+		return nil, err
+	}
+	if args.Version > 2 {
+		return nil, invalidParams("version is %d, expected 1 or 2", args.Version)
+	}
+	in := &intent.Intent{User: args.From, Payer: args.From, Calls: []intent.Call{{ChainID: uint64(args.ChainID), To: args.To, Data: args.Data}}}
+	t, items, err := m.api.estimate(ctx, in)
 	if err != nil {
 		return nil, err
 	}
-	if !s.Success {
-		return nil, &client.Reverted{Message: "execution reverted: " + s.Failure.Reason, Data: s.Failure.ReturnData}
+	second := t.revertsWith("NotInExecution()")
+	for _, f := range frames(items) { // the contract may have caught that
+		second = second || turnedAway(f, intent.RouterV2)
 	}
-	return s.Results[0], nil
+	if second && args.Version == 0 {
+		return m.api.callAsAccount(ctx, args)
+	}
+	if t.Failed != nil {
+		return nil, reverted(t.Failed.Reason, t.Failed.ReturnData)
+	}
+	results, err := synccall.Results(t.Items[0].ReturnData)
+	if err != nil {
+		return nil, toRPC(err)
+	}
+	return results[0], nil
 }
 
-// firstGas is tried for an intent that names none. Its transactions fit into blocks that are fairly full.
-const firstGas = 1_500_000
-
-// lacksGas says whether the router's error may pass with more gas. Calls that have used twice theirs are taken for capped.
-func lacksGas(data []byte) bool {
-	is := func(signature string) bool { return bytes.Equal(data, crypto.Keccak256([]byte(signature))[:4]) }
-	return is("OverBudget()") || is("GasCapped()")
+// callAsAccount is Call with the second router.
+func (a *API) callAsAccount(ctx context.Context, args client.CallArgs) (hexutil.Bytes, error) {
+	answer, err := a.Query(ctx, synccall.Query{Chain: uint64(args.ChainID), Call: engine.Call{From: args.From, To: args.To, Data: args.Data}})
+	switch {
+	case err != nil:
+		return nil, err
+	case answer.Refused != nil:
+		return nil, reverted(answer.Refused.Error(), nil)
+	case !answer.Succeeded:
+		return nil, reverted(answer.Reason, answer.ReturnData)
+	}
+	return answer.ReturnData, nil
 }
 
-// estimate simulates an intent, and completes it: with its chains, and with more gas if it has named none.
-func (a *API) estimate(ctx context.Context, in *intent.Intent) (*bundlepool.BundleResult, error) {
-	named := in.Gas != 0
-	in.Gas, in.Fee = cmp.Or(in.Gas, firstGas), nil
+func reverted(reason string, data []byte) error {
+	return &client.Reverted{Message: "execution reverted: " + reason, Data: data}
+}
+
+// estimate simulates an intent with its gas, or else with any that works. The items have the carriers' traces.
+func (a *API) estimate(ctx context.Context, in *intent.Intent) (t trial, _ []Item, err error) {
+	if ctx = engine.Traced(ctx); in.Gas != 0 {
+		t, err = a.trials(in)(ctx, in.Gas)
+	} else {
+		t, err = a.trials(in).working(ctx)
+	}
+	if err != nil {
+		return t, nil, err
+	}
+	traced := &Simulation{Items: newItems(t.Items)}
+	if err := addTraces(traced, t.BundleResult); err != nil {
+		return t, nil, toRPC(err)
+	}
+	return t, traced.Items, nil
+}
+
+// trials simulate an intent, and add the chains that it reaches.
+func (a *API) trials(in *intent.Intent) tryGas {
 	for _, c := range in.Calls {
 		in.Reach(c.ChainID)
 	}
-	for {
-		if err := in.Check(); err != nil {
-			return nil, invalidParams("intent: %v", err)
-		}
-		in.Deadline = uint64(a.pool.Slot()) + a.cfg.DefaultSlots*a.cfg.SlotSeconds
-		res, err := a.simulate(ctx, sequence.IntentBundle(in))
-		switch {
-		case err != nil:
-			return nil, err
-		case res.Estimate == nil:
-			return nil, toRPC(fmt.Errorf("%w: this node simulates no intents", ErrUnavailable))
-		case res.Estimate.Needs != 0:
+	return func(ctx context.Context, gas uint64) (trial, error) {
+		for in.Gas, in.Fee = gas, nil; ; {
+			if err := in.Check(); err != nil {
+				return trial{}, invalidParams("intent: %v", err)
+			}
+			in.Deadline = uint64(a.pool.Slot()) + a.cfg.DefaultSlots*a.cfg.SlotSeconds
+			res, err := a.simulate(ctx, sequence.IntentBundle(in))
+			switch {
+			case err != nil:
+				return trial{}, err
+			case res.Estimate == nil:
+				return trial{}, toRPC(fmt.Errorf("%w: this node simulates no intents", ErrUnavailable))
+			case res.Estimate.Needs == 0:
+				return trial{res, gas}, nil
+			}
 			in.Reach(uint64(res.Estimate.Needs))
-		case res.Failed != nil && !named && in.Gas < intent.MaxGas && lacksGas(res.Failed.ReturnData):
-			in.Gas = intent.MaxGas
-		default:
-			return res, nil
 		}
 	}
 }
@@ -112,14 +156,13 @@ func (a *API) estimate(ctx context.Context, in *intent.Intent) (*bundlepool.Bund
 // unsimulatedGas is more than paying the fee and checking a key's signature take, which a simulation leaves out.
 const unsimulatedGas = 25_000
 
-func newIntentSimulation(in *intent.Intent, res *bundlepool.BundleResult) (*client.IntentSimulation, error) {
+func newIntentSimulation(in *intent.Intent, res trial) (*client.IntentSimulation, error) {
 	out := &client.IntentSimulation{Success: res.Failed == nil, Slot: hexutil.Uint64(res.Slot), Failure: newFailure(res.Failed)}
 	for _, id := range in.Chains {
 		out.Chains = append(out.Chains, hexutil.Uint64(id))
 	}
-	var err error
-	if out.Trace, err = mergedTrace(in, res); err != nil || !out.Success {
-		return out, err
+	if !out.Success {
+		return out, nil
 	}
 	results, err := synccall.Results(res.Items[0].ReturnData)
 	if err != nil {
@@ -128,34 +171,28 @@ func newIntentSimulation(in *intent.Intent, res *bundlepool.BundleResult) (*clie
 	for _, r := range results {
 		out.Results = append(out.Results, r)
 	}
-	var most, all uint64
 	for _, it := range res.Items {
-		most, all = max(most, it.GasUsed), all+it.GasUsed
 		out.Carriers = append(out.Carriers, client.Carrier{ChainID: hexutil.Uint64(it.Chain), GasUsed: hexutil.Uint64(it.GasUsed), Logs: it.Logs})
 	}
-	// Refunds hide up to a fifth of the gas. State and prices may change until it is executed.
-	out.Gas = hexutil.Uint64(min(most*3/2, intent.MaxGas))
+	// State and prices may change until it is executed.
+	_, all := res.used()
 	fee := new(big.Int).Mul(res.Estimate.Cost, new(big.Int).SetUint64((all+unsimulatedGas)*3/2))
 	out.Fee = (*hexutil.Big)(fee.Div(fee, new(big.Int).SetUint64(all)).Add(fee, common.Big1))
 	return out, nil
 }
 
 // mergedTrace is nil if the engines have recorded nothing.
-func mergedTrace(in *intent.Intent, res *bundlepool.BundleResult) ([]Frame, error) {
-	traced := &Simulation{Items: make([]Item, len(res.Items))}
-	if err := addTraces(traced, res); err != nil {
-		return nil, err
-	}
+func mergedTrace(in *intent.Intent, encodedPlan []byte, items []Item) ([]Frame, error) {
 	carriers := map[uint64]*Frame{}
-	for i, it := range res.Items {
-		if trace := traced.Items[i].Trace; trace != nil {
-			carriers[uint64(it.Chain)] = trace
+	for _, it := range items {
+		if it.Trace != nil {
+			carriers[uint64(it.ChainID)] = it.Trace
 		}
 	}
 	if len(carriers) == 0 {
 		return nil, nil
 	}
-	plan, err := synccall.DecodePlan(res.Estimate.Plan)
+	plan, err := synccall.DecodePlan(encodedPlan)
 	if err != nil {
 		return nil, err
 	}

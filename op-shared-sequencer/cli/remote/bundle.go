@@ -112,6 +112,12 @@ func (a *app) warnUnmarked(ctx context.Context, operator *client.Client, items [
 	}
 }
 
+func (a *app) warn(warnings []string) {
+	for _, line := range warnings {
+		fmt.Fprintln(a.Err, "warning:", line)
+	}
+}
+
 func checkWait(c *cli.Context) error {
 	if c.Bool(safeFlag.Name) && !c.Bool(waitFlag.Name) {
 		return program.UsageError("--%s: only with --%s", safeFlag.Name, waitFlag.Name)
@@ -229,6 +235,7 @@ func (a *app) simulateBundle(c *cli.Context) error {
 		if err != nil {
 			return program.CallError(err)
 		}
+		a.warn(sim.Warnings)
 		err = a.Print(c, sim, func(w io.Writer) error {
 			result := "would fail"
 			if sim.Success {

@@ -14,7 +14,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 )
 
-var fromFlag = &cli.StringFlag{Name: "from", Usage: "The account whose proxy makes the call.", DefaultText: "the zero address"}
+var fromFlag = &cli.StringFlag{Name: "from", Usage: "The caller. Its proxy makes the call, unless that reaches the second router.", DefaultText: "the zero address"}
 
 func (a *app) callCommand() *cli.Command {
 	return &cli.Command{

@@ -39,19 +39,23 @@ func sender(c *cli.Context) (*ecdsa.PrivateKey, error) {
 }
 
 func readSenderKey(c *cli.Context) (*ecdsa.PrivateKey, error) {
+	return readKey(c, senderKeyFlag, senderPasswordFlag)
+}
+
+func readKey(c *cli.Context, keyFlag, passwordFlag *cli.PathFlag) (*ecdsa.PrivateKey, error) {
 	var password keyfile.Password
-	if path := c.Path(senderPasswordFlag.Name); path != "" {
+	if path := c.Path(passwordFlag.Name); path != "" {
 		var err error
 		if password, err = keyfile.ReadPassword(path); err != nil {
-			return nil, program.UsageError("--%s: %w", senderPasswordFlag.Name, err)
+			return nil, program.UsageError("--%s: %w", passwordFlag.Name, err)
 		}
 	}
-	key, err := keyfile.Read(c.Path(senderKeyFlag.Name), password)
+	key, err := keyfile.Read(c.Path(keyFlag.Name), password)
 	if errors.Is(err, keyfile.ErrProtected) {
-		err = fmt.Errorf("%w: give --%s", err, senderPasswordFlag.Name)
+		err = fmt.Errorf("%w: give --%s", err, passwordFlag.Name)
 	}
 	if err != nil {
-		return nil, program.UsageError("--%s: %w", senderKeyFlag.Name, err)
+		return nil, program.UsageError("--%s: %w", keyFlag.Name, err)
 	}
 	return key, nil
 }

@@ -32,6 +32,11 @@ func (a *app) intentCommand() *cli.Command {
 			{Name: "send", Usage: "send an intent; with a key, sign it first", ArgsUsage: file,
 				Description: "From then on it is a bundle. The exit codes are those of bundle send.",
 				Flags:       program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag, waitFlag, safeFlag, waitTimeFlag, signerKeyFlag, senderPasswordFlag), Action: a.sendIntent},
+			{Name: "enable", Usage: "have a key's account execute its intents of version 2, by EIP-7702",
+				Flags:  program.FlagSet(chainRPCFlag, minedTimeFlag, program.JSONFlag, signerKeyFlag, senderPasswordFlag, userKeyFlag, userPasswordFlag, replaceFlag),
+				Action: a.enableIntents},
+			{Name: "deposit", Usage: "add to the sender's deposit for the fees of intents of version 2", ArgsUsage: "<ether>",
+				Flags: program.FlagSet(chainRPCFlag, minedTimeFlag, program.JSONFlag, signerKeyFlag, senderPasswordFlag), Action: a.deposit},
 		},
 	}
 }
@@ -49,7 +54,7 @@ func (a *app) readIntent(c *cli.Context) (*intent.Intent, error) {
 		err = json.Unmarshal(data, &named)
 	}
 	if err != nil {
-		return nil, program.UsageError(`%s: not an intent: %w: expected {"user":"0x…","calls":[{"chainId":901,"to":"0x…","data":"0x…"}]}`, name, err)
+		return nil, program.UsageError(`%s: not an intent: %w: expected {"version":2,"user":"0x…","calls":[{"chainId":901,"to":"0x…","data":"0x…"}]}`, name, err)
 	}
 	if named.Fee == nil {
 		in.Fee = nil
@@ -70,6 +75,7 @@ func (a *app) simulateIntent(c *cli.Context) error {
 		if err != nil {
 			return program.CallError(err)
 		}
+		a.warn(sim.Warnings)
 		err = a.Print(c, sim, func(w io.Writer) error { return writeIntentSimulation(w, sim) })
 		if err == nil && !sim.Success {
 			return program.ExitWith(program.ExitFailed)
@@ -135,10 +141,10 @@ func (a *app) signedIntent(c *cli.Context) (*intent.Intent, error) {
 	if err != nil {
 		return nil, err
 	}
-	return in, sign(c, in, key)
+	return in, a.sign(c, in, key)
 }
 
-func sign(c *cli.Context, in *intent.Intent, key *ecdsa.PrivateKey) error {
+func (a *app) sign(c *cli.Context, in *intent.Intent, key *ecdsa.PrivateKey) error {
 	if signer := crypto.PubkeyToAddress(key.PublicKey); signer != in.User && signer != in.Payer {
 		return program.UsageError("--%s: the key is of %s: expected that of the intent's user %s, or of its payer", signerKeyFlag.Name, signer, in.User)
 	}
@@ -146,7 +152,10 @@ func sign(c *cli.Context, in *intent.Intent, key *ecdsa.PrivateKey) error {
 	// Any change would void the signature of the other party.
 	if !complete && len(in.Signature)+len(in.PayerSignature) == 0 {
 		if err := program.WithClient(c, client.Dial, func(ctx context.Context, operator *client.Client) error {
-			_, err := operator.PrepareIntent(ctx, in)
+			sim, err := operator.PrepareIntent(ctx, in)
+			if sim != nil {
+				a.warn(sim.Warnings)
+			}
 			return simulationError(err)
 		}); err != nil {
 			return err
@@ -166,6 +175,9 @@ func writeIntent(w io.Writer, in *intent.Intent) {
 	fmt.Fprintf(w, "  intent of %s  chains %d  gas %d  fee %d wei", in.User, in.Chains, in.Gas, in.Fee)
 	if in.Payer != in.User {
 		fmt.Fprintf(w, " from %s", in.Payer)
+	}
+	if in.Version != 0 {
+		fmt.Fprintf(w, "  version %d", in.Version)
 	}
 	fmt.Fprintf(w, "  nonce %d  deadline %d\n", in.Nonce, in.Deadline)
 	for i, call := range in.Calls {

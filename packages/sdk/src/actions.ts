@@ -1,7 +1,9 @@
 import { type Client, type Hash, type Hex, type LocalAccount, numberToHex, withRetry } from 'viem'
 import { verifyExecution } from './certificates.js'
 import { BundleFormError, BundleNotExecutedError, RateLimitError, WaitForBundleTimeoutError } from './errors.js'
+import { checkOptions } from './input.js'
 import type { Trust } from './proofs.js'
+import type { ErrorsAbi } from './revert.js'
 import {
   fromRpcBundleStatus,
   fromRpcOperators,
@@ -65,9 +67,10 @@ export async function sendBundle(client: Client, bundle: Bundle): Promise<SendBu
  * Errors: `InvalidBundleError`, `BundleExpiryError`, `SimulationBusyError`, `SequencerUnavailableError`.
  */
 export async function simulateBundle(client: Client, bundle: Bundle, options: SimulateOptions = {}): Promise<Simulation> {
+  checkOptions('simulateBundle', options, ['trace'])
   const wire = toRpcBundle(bundle)
   markShown(bundle)
-  return fromRpcSimulation(await request(client, 'sharedseq_simulateBundle', options.trace ? [wire, { trace: true }] : [wire]))
+  return fromRpcSimulation(await request(client, 'sharedseq_simulateBundle', options.trace ? [wire, { trace: true }] : [wire]), wire)
 }
 
 /** The text whose EIP-191 signature by a sender of the bundle cancels it. */
@@ -95,6 +98,7 @@ export type CancelBundleParameters = { bundleHash: Hash } & (
  * Errors: `UnknownBundleError`, `NotBundleSenderError`, `BundleNotPendingError`.
  */
 export async function cancelBundle(client: Client, parameters: CancelBundleParameters): Promise<BundleStatus> {
+  checkOptions('cancelBundle', parameters, ['bundleHash', 'account', 'signature'])
   const { bundleHash, account } = parameters
   const signature = account
     ? await account.signMessage({ message: cancelBundleMessage(bundleHash) })
@@ -125,6 +129,8 @@ export type WaitForBundleParameters = {
   until?: 'executed' | 'safe' | undefined
   /** Throws `BundleNotExecutedError` if the bundle ends in another state than `executed` or `safe`. */
   throwOnFailure?: boolean | undefined
+  /** An ABI by which that error decodes a revert. */
+  errors?: ErrorsAbi | undefined
   /**
    * Verifies an executed or safe bundle by its certificate, which takes until its slot is sealed, and up to 30 s more than
    * `timeout`. That it is safe, and every other state, remain the node's word.
@@ -147,6 +153,8 @@ export type WaitForBundleParameters = {
  */
 export async function waitForBundle(client: Client, parameters: WaitForBundleParameters): Promise<BundleStatus> {
   const { bundleHash, until = 'executed', throwOnFailure = false, signal } = parameters
+  checkOptions('waitForBundle', parameters, ['bundleHash', 'until', 'throwOnFailure', 'errors', 'trust', 'pollingInterval', 'timeout', 'signal'])
+  if (until !== 'executed' && until !== 'safe') throw new BundleFormError(`until is ${until}: expected executed or safe.`)
   const { pollingInterval = Math.min(client.pollingInterval, 500) } = parameters
   const { timeout = until === 'safe' ? 600_000 : 60_000 } = parameters
   let last: BundleStatus | undefined
@@ -190,7 +198,7 @@ export async function waitForBundle(client: Client, parameters: WaitForBundlePar
   } finally {
     end()
   }
-  if (throwOnFailure && final.state !== 'executed' && final.state !== 'safe') throw new BundleNotExecutedError(final)
+  if (throwOnFailure && final.state !== 'executed' && final.state !== 'safe') throw new BundleNotExecutedError(final, parameters.errors)
   const { trust } = parameters
   if (trust && (final.state === 'executed' || final.state === 'safe')) await verifyExecution(client, bundleHash, final, { trust, pollingInterval, signal })
   return final
@@ -241,8 +249,9 @@ export type GetLeaderScheduleParameters = {
  */
 export async function getLeaderSchedule(
   client: Client,
-  { turns = 8 }: GetLeaderScheduleParameters = {},
+  { turns = 8, ...rest }: GetLeaderScheduleParameters = {},
 ): Promise<Turn[]> {
+  checkOptions('getLeaderSchedule', rest, ['turns'])
   if (!Number.isInteger(turns) || turns < 1 || turns > 256)
     throw new BundleFormError(`${turns} turns: expected 1 to 256.`)
   return (await request(client, 'sharedseq_leaderSchedule', [numberToHex(turns)])).map(fromRpcTurn)

@@ -19,7 +19,7 @@ export function chainIdOf(chain: ChainOrId): number {
   return Number(id)
 }
 
-type ItemOptions = Pick<TransactionItem, 'mayRevert' | 'logs'>
+type ItemOptions = Pick<TransactionItem, 'mayRevert' | 'sync' | 'logs'>
 
 /** Makes bundles step by step. Builders do not change: each method returns a new one, which is a {@link Bundle}. */
 export type BundleBuilder = Bundle & {
@@ -62,8 +62,8 @@ function builder(b: Bundle): BundleBuilder {
   const { expirySlot: _, maxSlots: __, ...rest } = b
   const add = (item: BundleItem) => builder({ ...b, items: [...b.items, item] })
   const methods = {
-    transaction: (chain: ChainOrId, transaction: Hex, { mayRevert, logs }: ItemOptions = {}) =>
-      add({ chainId: chainIdOf(chain), transaction, mayRevert, ...(logs && { logs }) }),
+    transaction: (chain: ChainOrId, transaction: Hex, { mayRevert, ...options }: ItemOptions = {}) =>
+      add({ ...options, chainId: chainIdOf(chain), transaction, mayRevert }),
     relay: (chain: ChainOrId) => add({ chainId: chainIdOf(chain), relay: true }),
     from: (firstSlot: bigint) => builder({ ...b, firstSlot }),
     until: (expirySlot: bigint) => builder({ ...rest, expirySlot }),

@@ -1,6 +1,7 @@
 import { type Client, type Hash, numberToHex } from 'viem'
 import { RateLimitError, SequencerUnavailableError } from './errors.js'
-import { followHandOvers, type ProvenReceipt, proves, type Trust, type Verified, verifyCertified } from './proofs.js'
+import { checkOptions } from './input.js'
+import { type Certificate, type Certified, followHandOvers, type ProvenReceipt, proves, type Trust, type Verified, verifyCertified } from './proofs.js'
 import { request } from './rpc.js'
 import type { BundleStatus } from './types.js'
 
@@ -16,6 +17,11 @@ export type GetCertificateParameters = CertificateSubject & {
   signal?: AbortSignal | undefined
 }
 
+export type GetCertificateReturnType = Verified & {
+  /** What was verified, with all hand-overs since the given trust: for a verifier on chain. */
+  certified: Certified
+}
+
 /** An answer has at most this many. */
 const maxHandOvers = 64
 
@@ -24,18 +30,21 @@ const maxHandOvers = 64
  *
  * Errors: `CertificateError`, `SequencerUnavailableError`, `UnknownBundleError`.
  */
-export async function getCertificate(client: Client, parameters: GetCertificateParameters): Promise<Verified> {
+export async function getCertificate(client: Client, parameters: GetCertificateParameters): Promise<GetCertificateReturnType> {
+  checkOptions('getCertificate', parameters, ['trust', 'height', 'slot', 'bundleHash', 'transactionHash', 'chainId', 'pollingInterval', 'timeout', 'signal'])
   const { pollingInterval = 200, timeout = 30_000, signal } = parameters
   const { height, slot, bundleHash, transactionHash, chainId } = parameters as { height?: bigint; slot?: bigint; bundleHash?: Hash; transactionHash?: Hash; chainId?: number }
   const hex = (n: bigint | number | undefined) => (n === undefined ? undefined : numberToHex(n))
   const args = { height: hex(height), slot: hex(slot), bundleHash, txHash: transactionHash, chainId: hex(chainId) }
   const end = Date.now() + timeout
+  const handOvers: Certificate[] = []
   for (let trust = parameters.trust; ; ) {
     signal?.throwIfAborted()
     const answer = await request(client, 'sharedseq_certificate', [{ ...args, since: hex(BigInt(trust.epoch)) }]).catch((error) => {
       const soon = error instanceof RateLimitError || (error instanceof SequencerUnavailableError && error.kind === 'pending')
       if (!soon || Date.now() >= end) throw error
     })
+    handOvers.push(...(answer?.handOvers ?? []))
     if (!answer) await new Promise((resolve) => setTimeout(resolve, pollingInterval))
     else if (answer.handOvers.length >= maxHandOvers) trust = followHandOvers(trust, answer.handOvers)
     else {
@@ -46,7 +55,7 @@ export async function getCertificate(client: Client, parameters: GetCertificateP
       proves('C8', height === undefined || BigInt(statement.height) === BigInt(height), 'the certificate is of another height')
       proves('C8', slot === undefined || (BigInt(statement.slot) === BigInt(slot) && statement.blocks.some((b) => b.state !== 'open')), 'the certificate does not seal the slot')
       proves('C8', distinct && receipts.every(asked) && (receipts.length > 0 || !(bundleHash || transactionHash)), 'the receipts are not those that were asked for')
-      return verified
+      return { ...verified, certified: { ...answer, handOvers } }
     }
   }
 }

@@ -17,7 +17,7 @@ import {
   type WaitForBundleParameters,
   waitForBundle,
 } from './actions.js'
-import { type GetCertificateParameters, getCertificate } from './certificates.js'
+import { type GetCertificateParameters, type GetCertificateReturnType, getCertificate } from './certificates.js'
 import {
   type EncryptBundleParameters,
   type EncryptedBundle,
@@ -29,7 +29,6 @@ import {
   sendEncryptedBundle,
   sendEncryptedTransaction,
 } from './encrypted.js'
-import type { Verified } from './proofs.js'
 import { type SignBundleParameters, type SignBundleReturnType, signBundle } from './sign.js'
 import { type SyncCallActions, syncCallActions } from './sync/decorator.js'
 import type { Bundle, BundleStatus, EncryptionKey, Operators, SharedSequencerStatus, SimulateOptions, Simulation, StoredBundle, Turn } from './types.js'
@@ -78,7 +77,7 @@ export type PublicActionsSharedSequencer = SyncCallActions & {
   /** {@inheritDoc getLeaderSchedule} */
   getLeaderSchedule: (parameters?: GetLeaderScheduleParameters) => Promise<Turn[]>
   /** {@inheritDoc getCertificate} */
-  getCertificate: (parameters: GetCertificateParameters) => Promise<Verified>
+  getCertificate: (parameters: GetCertificateParameters) => Promise<GetCertificateReturnType>
   /** {@inheritDoc getOperators} */
   getOperators: () => Promise<Operators>
   /** {@inheritDoc getSharedSequencerStatus} */

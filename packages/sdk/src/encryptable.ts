@@ -18,6 +18,7 @@ export function encryptable(given: Bundle, key: EncryptionKey): Bundle & { expir
       throw new BundleFormError(`An encrypted bundle gets its place unread: expected no ${option}.`)
   if (given.items.length > maxItems)
     throw new BundleFormError(`The bundle has ${given.items.length} items: expected 1 to ${maxItems}.`)
+  if (given.items.some((item) => item.sync)) throw new BundleFormError('An encrypted bundle cannot call other chains: expected no item with sync.')
   const wire = toRpcBundle(given)
   if ((key.protocol ?? 1) < 2 && wire.items.some((item) => item.logs))
     throw new BundleFormError('Required logs need protocol version 2, which this set has not activated. User operations have them unless logs is [].')

@@ -1,4 +1,5 @@
 import { BaseError, type Hash, HttpRequestError } from 'viem'
+import { type DecodedError, decodeFailure, type ErrorsAbi } from './revert.js'
 import type { BundleFailure, BundleStatus, Simulation } from './types.js'
 
 /** What can be wrong with a bundle. */
@@ -276,8 +277,12 @@ export function toSharedSequencerError(error: unknown, method: string): unknown 
 export class BundleNotExecutedError extends BaseError {
   override name = 'BundleNotExecutedError'
   readonly status: BundleStatus
-  constructor(status: BundleStatus) {
-    super(`Bundle ${status.bundleHash} is ${status.state}${because(status.failure)}.`)
+  /** What it has reverted with. */
+  readonly data: DecodedError
+  constructor(status: BundleStatus, abi?: ErrorsAbi) {
+    const { reason, cause, metaMessages } = decodeFailure(status.failure, abi)
+    super(`Bundle ${status.bundleHash} is ${status.state}${because(status.failure && { ...status.failure, reason })}.`, { cause, metaMessages })
+    this.data = cause?.data
     this.status = status
   }
 }
@@ -298,8 +303,14 @@ export class WaitForBundleTimeoutError extends BaseError {
 export class BundleSimulationError extends BaseError {
   override name = 'BundleSimulationError'
   readonly simulation: Simulation
-  constructor(simulation: Simulation, metaMessages?: string[]) {
-    super(`The bundle would fail${because(simulation.failure)}.`, metaMessages ? { metaMessages } : {})
+  /** What it would revert with. */
+  readonly data: DecodedError
+  constructor(simulation: Simulation, hints: string[] = [], abi?: ErrorsAbi) {
+    const { failure, warnings = [] } = simulation
+    const { reason, cause, metaMessages = [] } = decodeFailure(failure, abi)
+    const notes = [...metaMessages, ...hints, ...warnings]
+    super(`The bundle would fail${because(failure && { ...failure, reason })}.`, { cause, metaMessages: notes.length > 0 ? notes : undefined })
+    this.data = cause?.data
     this.simulation = simulation
   }
 }

@@ -2,6 +2,7 @@
 // ERC-4337's EntryPoint, for one, reverts unless far more is left. So a limit counts only once the item has run with it.
 import { parseTransaction, size } from 'viem'
 import { BundleFormError, BundleSimulationError } from './errors.js'
+import type { ErrorsAbi } from './revert.js'
 import type { Simulation } from './types.js'
 import { type Item, isUnsigned, type UnsignedItem } from './unsigned.js'
 
@@ -9,12 +10,16 @@ import { type Item, isUnsigned, type UnsignedItem } from './unsigned.js'
 const maxTransactionGas = 16_777_216n
 const maxBundleGas = 30_000_000n
 
-type Ran = Simulation['items'][number]
+type Ran = Pick<Simulation['items'][number], 'status' | 'gasUsed' | 'logs'>
+
+/** Stands for the run of a `sync` item whose calls were not found, for which too little gas is one cause. */
+const aborted: Ran = { status: 'reverted', gasUsed: 0n, logs: [] }
 
 /** An item without a given limit. */
 type Search = {
   index: number
   mayRevert: boolean
+  sync: boolean
   /** At least its intrinsic gas: with less, operators refuse to simulate. */
   least: bigint
   /** Undefined until it has run. */
@@ -36,6 +41,13 @@ function leastGas({ data = '0x', accessList = [], authorizationList = [] }: Unsi
 /** A call keeps a 64th of its gas back, with which the caller may revert for a reason of its own, or even succeed. */
 const exhausted = (ran: Ran, limit: bigint) => ran.gasUsed * 20n >= limit * 19n
 
+function runOf({ index, sync }: Search, { items, failure }: Simulation): Ran | undefined {
+  const ran = items.find((it) => it.item === index && !it.carrier)
+  if (!sync || failure?.item !== index) return ran
+  if (ran?.status === 'reverted' || failure.reason.startsWith('cannot be included')) return ran
+  return aborted
+}
+
 export class GasLimits {
   private readonly given: (bigint | undefined)[]
   private readonly searches: Search[]
@@ -47,11 +59,12 @@ export class GasLimits {
     items: readonly Item[],
     private readonly start: bigint,
     mark = 0n,
+    private readonly errors: ErrorsAbi = [],
   ) {
     const marked = (gas: bigint | undefined) => gas && (gas > maxTransactionGas ? gas : min(gas + mark, maxTransactionGas))
     this.given = items.map((item) => (isUnsigned(item) ? marked(item.gas) : item.relay ? 0n : (parseTransaction(item.transaction).gas ?? 0n)))
     this.searches = items.flatMap((item, index) =>
-      isUnsigned(item) && item.gas === undefined ? [{ index, mayRevert: !!item.mayRevert, least: leastGas(item) + mark }] : [],
+      isUnsigned(item) && item.gas === undefined ? [{ index, mayRevert: !!item.mayRevert, sync: !!item.sync, least: leastGas(item) + mark }] : [],
     )
   }
 
@@ -73,18 +86,18 @@ export class GasLimits {
     const tried = this.searches.map((s) => this.of(s.index))
     for (const [i, s] of this.searches.entries()) {
       const limit = tried[i]!
-      const ran = simulation.items.find((it) => it.item === s.index)
+      const ran = runOf(s, simulation)
       if (!ran && simulation.success) throw new BundleFormError(`The simulation has no result for item ${s.index}: set its gas.`)
       if (!ran && simulation.failure?.item !== s.index) break
       if (ran && this.suffices(s, ran, limit)) {
         if (!s.measured) this.measure(s, ran, limit)
         continue
       }
-      if (ran && ran.status !== s.short?.ran.status) s.short = { ran, simulation }
+      if (ran && (ran.status !== s.short?.ran.status || s.short.ran === aborted)) s.short = { ran, simulation }
       if (!ran || !this.raise(s, limit)) this.giveUp(s, simulation, ran, limit)
       return false // what the later items did may depend on this one
     }
-    if (!simulation.success) throw new BundleSimulationError(simulation)
+    if (!simulation.success) throw new BundleSimulationError(simulation, [], this.errors)
     return this.searches.every((s, i) => s.limit === tried[i])
   }
 
@@ -127,12 +140,12 @@ export class GasLimits {
   private giveUp(s: Search, simulation: Simulation, ran: Ran | undefined, limit: bigint): void {
     const short = s.measured ? undefined : s.short
     // It may burn whatever it gets, so it gets no more than after its first run.
-    if (short && (s.mayRevert || short.ran.status === 'success')) return this.measure(s, short.ran, 0n)
+    if (short && short.ran !== aborted && (s.mayRevert || short.ran.status === 'success')) return this.measure(s, short.ran, 0n)
     if (simulation.success) throw new BundleFormError(`Item ${s.index} needs more gas than the bundle has room for: split the bundle.`)
     const hint = `It was simulated with a gas limit of ${limit}, as none was given: set gas, or simulationGas.`
     // That the account cannot pay for a raised limit must not hide why the item reverted.
-    if (short && !ran) throw new BundleSimulationError(short.simulation, [`With more gas: ${simulation.failure?.reason}.`, hint])
+    if (short && !ran) throw new BundleSimulationError(short.simulation, [`With more gas: ${simulation.failure?.reason}.`, hint], this.errors)
     const gasIsTheCause = ran ? exhausted(ran, limit) : /gas|funds/.test(simulation.failure!.reason)
-    throw new BundleSimulationError(simulation, gasIsTheCause ? [hint] : undefined)
+    throw new BundleSimulationError(simulation, gasIsTheCause ? [hint] : [], this.errors)
   }
 }

@@ -9,12 +9,12 @@ const maxTopics = 4
 
 const entryPoints = parseAbi([
   // Version 0.6.
-  'struct Op { address sender; uint256 nonce; bytes a; bytes b; uint256 c; uint256 d; uint256 e; uint256 f; uint256 g; bytes h; bytes i; }',
+  'struct Op { address sender; uint256 nonce; bytes a; bytes callData; uint256 c; uint256 d; uint256 e; uint256 f; uint256 g; bytes h; bytes i; }',
   'struct Ops { Op[] userOps; address aggregator; bytes signature; }',
   'function handleOps(Op[] ops, address beneficiary)',
   'function handleAggregatedOps(Ops[] ops, address beneficiary)',
   // From 0.7 on.
-  'struct Packed { address sender; uint256 nonce; bytes a; bytes b; bytes32 c; uint256 d; bytes32 e; bytes f; bytes g; }',
+  'struct Packed { address sender; uint256 nonce; bytes a; bytes callData; bytes32 c; uint256 d; bytes32 e; bytes f; bytes g; }',
   'struct PackedOps { Packed[] userOps; address aggregator; bytes signature; }',
   'function handleOps(Packed[] ops, address beneficiary)',
   'function handleAggregatedOps(PackedOps[] ops, address beneficiary)',
@@ -23,20 +23,30 @@ const entryPoints = parseAbi([
 // Its topics are the operation's hash, sender and paymaster. Its data begins with the nonce and the success.
 const operationEvent = toEventSelector('UserOperationEvent(bytes32,address,address,uint256,bool,uint256,uint256)')
 
+type Operation = { sender: Hex; nonce: bigint; callData: Hex }
+
+/** The user operations in a call's data; none if it is no call of an EntryPoint. */
+export function operationsIn(data: Hex): Operation[] {
+  try {
+    const [given] = decodeFunctionData({ abi: entryPoints, data: data.toLowerCase() as Hex }).args
+    return given.flatMap((op): readonly Operation[] => ('userOps' in op ? op.userOps : [op]))
+  } catch {
+    return []
+  }
+}
+
 /** The logs which say that the user operations of a transaction have succeeded; none if it is no call of an EntryPoint. */
 export function operationLogs(transaction: Hex): RequiredLog[] {
   try {
     const { to: address, data } = parseTransaction(transaction)
     if (!address || !data) return []
-    const [given] = decodeFunctionData({ abi: entryPoints, data }).args
-    const operations = given.flatMap((op): readonly { sender: Hex; nonce: bigint }[] => ('userOps' in op ? op.userOps : [op]))
-    return operations.map(({ sender, nonce }) => ({
+    return operationsIn(data).map(({ sender, nonce }) => ({
       address,
       topics: [operationEvent, null, pad(sender.toLowerCase() as Hex)],
       data: encodeAbiParameters([{ type: 'uint256' }, { type: 'bool' }], [nonce, true]),
     }))
   } catch {
-    return [] // another call, or a transaction that the operator will refuse
+    return [] // a transaction that the operator will refuse
   }
 }
 

@@ -89,14 +89,14 @@ export async function signAll(prepared: (Prepared | BundleItem)[], gasOf: (i: nu
       prepared.map(async (p, i): Promise<BundleItem> => {
         if (!('item' in p)) return p
         const { item, authorizationList, ...found } = p
-        const { chainId, to, value, data, mayRevert, logs } = item
+        const { chainId, to, value, data, mayRevert, sync, logs } = item
         const accessList = digest ? withMark(item.accessList, digest) : item.accessList
         const fields = { ...found, gas: gasOf(i), chainId, to, value, data, accessList }
         const transaction = await serialize(
           authorizationList.length > 0 ? { ...fields, type: 'eip7702', authorizationList } : { ...fields, type: 'eip1559' },
           item,
         )
-        return { chainId, transaction, mayRevert, ...(logs && { logs }) }
+        return { chainId, transaction, mayRevert, ...(sync && { sync }), ...(logs && { logs }) }
       }),
     )
   const senders = prepared.map((p) => ('item' in p ? p.item.account.address : undefined))

@@ -67,14 +67,23 @@ const hashWords = (...words: Hex[]) => keccak256(concat(words.map((w) => bytes(w
 const domain = (name: string) => keccak256(stringToHex(`op-shared-sequencer/${name}/1`))
 const pair = (a: Hash, b: Hash) => (a < b ? hashWords(a, b) : hashWords(b, a))
 
-function treeRoot(leaves: Hash[]): Hash {
-  if (leaves.length <= 1) return leaves[0] ?? zeroHash
+export function halves(leaves: Hash[]): [Hash[], Hash[]] {
   const left = 2 ** (31 - Math.clz32(leaves.length - 1))
-  return pair(treeRoot(leaves.slice(0, left)), treeRoot(leaves.slice(left)))
+  return [leaves.slice(0, left), leaves.slice(left)]
 }
 
-function blockLeaf(b: AgreedBlock): Hash {
-  const state = quantity(`0x${['open', 'sealed', 'deferred'].indexOf(b.state)}`)
+export function treeRoot(leaves: Hash[]): Hash {
+  if (leaves.length <= 1) return leaves[0] ?? zeroHash
+  const [left, right] = halves(leaves)
+  return pair(treeRoot(left), treeRoot(right))
+}
+
+export const membersOf = ({ members }: Certificate['signers']) => members.map((m) => concat([bytes(m.address, 20), quantity(m.power, 12)]))
+
+export const blockStates = ['open', 'sealed', 'deferred']
+
+export function blockLeaf(b: AgreedBlock): Hash {
+  const state = quantity(`0x${blockStates.indexOf(b.state)}`)
   const place = [quantity(b.chainId), quantity(b.number), state, b.hash, b.parentHash, b.l1Origin, quantity(b.l1OriginNumber)]
   return hashWords(...place, quantity(b.transactions), quantity(b.gasUsed), b.receiptsRoot, b.orderRoot)
 }
@@ -95,8 +104,7 @@ function signerOf(digest: Hash, signature: Hex): Address {
 
 function check(trust: Trust, { statement, signers, signatures }: Certificate): Hash {
   const at = `height ${statement.height}`
-  const members = signers.members.map((m) => concat([bytes(m.address, 20), quantity(m.power, 12)]))
-  const named = hashWords(domain('signers'), quantity(signers.epoch), signers.previous, ...members)
+  const named = hashWords(domain('signers'), quantity(signers.epoch), signers.previous, ...membersOf(signers))
   proves('C1', statement.set === trust.set.toLowerCase(), `${at} is of another set`)
   const trusted = named === trust.signers.toLowerCase() && statement.signers === named && BigInt(signers.epoch) === BigInt(trust.epoch)
   proves('C1', trusted, `${at} has other signers than the trusted ones of epoch ${BigInt(trust.epoch)}`)

@@ -7,12 +7,13 @@ import {
   type Hex,
   isAddress,
   isHex,
+  keccak256,
   numberToHex,
   type RpcLog,
   size,
 } from 'viem'
 import { BundleFormError, toSharedSequencerError } from './errors.js'
-import { noneMisspelt, onlyKnown, wholeNumber } from './input.js'
+import { checkCallOptions, checkOptions, onlyKnown, wholeNumber } from './input.js'
 import { operationLogs, requiredLogs } from './logs.js'
 import type { Certified } from './proofs.js'
 import type {
@@ -49,7 +50,7 @@ export type RpcConditions = {
   timestampMax?: Hex
   knownAccounts?: Record<Address, Hash | Record<Hash, Hash>>
 }
-export type RpcBundleItem = { chainId: Hex; tx?: Hex; relay?: boolean; mayRevert?: boolean; logs?: readonly RequiredLog[] }
+export type RpcBundleItem = { chainId: Hex; tx?: Hex; relay?: boolean; mayRevert?: boolean; sync?: boolean; logs?: readonly RequiredLog[] }
 export type RpcBundle = {
   items: RpcBundleItem[]
   firstSlot?: Hex
@@ -125,7 +126,7 @@ export type RpcEncryptionKey = {
   slotSeconds: Hex
   protocol?: Hex
 }
-export type RpcSimulation = { success: boolean; slot: Hex; items: RpcItem[]; failure?: RpcFailure }
+export type RpcSimulation = { success: boolean; slot: Hex; items: RpcItem[]; failure?: RpcFailure; warnings?: string[] }
 export type RpcStoredBundle = {
   bundleHash: Hash
   items: RpcBundleItem[]
@@ -150,6 +151,7 @@ export type RpcIntent = {
   deadline: Hex
   signature?: Hex
   payerSignature?: Hex
+  version?: Hex
 }
 export type RpcIntentSimulation = {
   success: boolean
@@ -161,6 +163,7 @@ export type RpcIntentSimulation = {
   carriers?: { chainId: Hex; gasUsed: Hex; logs: RpcLog[] | null }[]
   failure?: RpcFailure
   trace?: RpcFrame[]
+  warnings?: string[]
 }
 export type RpcTurn = { height: Hex; leader: Address; expected?: Hex }
 export type RpcChange = {
@@ -261,7 +264,7 @@ export type SharedSequencerRpcSchema = [
     Parameters: [Partial<RpcIntent>] | [Partial<RpcIntent>, { trace: boolean }]
     ReturnType: RpcIntentSimulation
   },
-  { Method: 'sharedseq_call'; Parameters: [{ chainId: Hex; from?: Address; to: Address; data: Hex }]; ReturnType: Hex },
+  { Method: 'sharedseq_call'; Parameters: [{ chainId: Hex; from?: Address; to: Address; data: Hex; version?: Hex }]; ReturnType: Hex },
   // At the addresses of a wallet's session only.
   { Method: 'session_open'; Parameters: []; ReturnType: null },
   { Method: 'session_relay'; Parameters: []; ReturnType: null },
@@ -321,7 +324,7 @@ const bundleOptions = [
   'rebate',
   'follows',
 ]
-const itemOptions = ['chainId', 'transaction', 'relay', 'mayRevert', 'logs']
+const itemOptions = ['chainId', 'transaction', 'relay', 'mayRevert', 'sync', 'logs']
 const conditionOptions = [
   'chainId',
   'blockNumberMin',
@@ -333,7 +336,7 @@ const conditionOptions = [
 
 export function toRpcBundle(bundle: Bundle): RpcBundle {
   const { items, firstSlot, expirySlot, maxSlots, replacementId, replacementSignature, conditions, follows } = bundle
-  noneMisspelt('The bundle', bundle, bundleOptions)
+  checkOptions('The bundle', bundle, bundleOptions)
   if (items.length === 0) throw new BundleFormError('The bundle has no items: expected at least one transaction.')
   if (expirySlot !== undefined && maxSlots !== undefined)
     throw new BundleFormError('The bundle has both expirySlot and maxSlots: expected at most one of them.')
@@ -370,15 +373,17 @@ function toRpcRebate({ rebate, items, replacementId, replacementSignature }: Bun
 
 function toRpcItem(item: BundleItem, i: number): RpcBundleItem {
   const chainId = quantity(item.chainId, `The chain ID of item ${i}`)
-  noneMisspelt(`Item ${i}`, item, itemOptions)
+  checkOptions(`Item ${i}`, item, itemOptions)
   if (item.relay) {
     if (item.transaction !== undefined)
       throw new BundleFormError(`Item ${i} has both a transaction and relay: expected one of them.`)
+    if (item.sync) throw new BundleFormError(`Item ${i} has both sync and relay: only a transaction can call other chains.`)
+    checkOptions(`The relay step ${i}`, { mayRevert: item.mayRevert || undefined }, ['chainId', 'relay'])
     return { chainId, relay: true }
   }
   if (!isHex(item.transaction) || item.transaction.length <= 2)
     throw new BundleFormError(`Item ${i} has no transaction: expected a signed one as hex, or relay.`)
-  return item.mayRevert ? { chainId, tx: item.transaction, mayRevert: true } : { chainId, tx: item.transaction }
+  return { chainId, tx: item.transaction, ...(item.mayRevert && { mayRevert: true }), ...(item.sync && { sync: true }) }
 }
 
 function toRpcConditions(c: BundleConditions, i: number): RpcConditions {
@@ -405,7 +410,8 @@ function checkKnownAccount(address: string, known: unknown) {
 }
 
 export function toRpcIntent(intent: Pick<Intent, 'user' | 'calls'> & Partial<Intent>): Partial<RpcIntent> {
-  return given<Partial<RpcIntent>>({
+  for (const [i, call] of intent.calls.entries()) checkCallOptions(`Call ${i}`, call, ['chainId', 'to', 'value', 'data'])
+  const wire = {
     user: intent.user,
     chains: intent.chains?.map((id) => quantity(id, 'A chain ID of the intent')),
     calls: intent.calls.map(({ chainId, to, value, data }, i) => ({
@@ -421,12 +427,16 @@ export function toRpcIntent(intent: Pick<Intent, 'user' | 'calls'> & Partial<Int
     deadline: optional(intent.deadline, 'deadline'),
     signature: intent.signature,
     payerSignature: intent.payerSignature,
-  })
+    version: intent.version === 1 ? undefined : optional(intent.version, 'version'),
+  }
+  checkCallOptions('The intent', intent, Object.keys(wire))
+  return given<Partial<RpcIntent>>(wire)
 }
 
-function fromRpcIntent(i: RpcIntent): Intent {
+function fromRpcIntent({ version, ...i }: RpcIntent): Intent {
   return {
     ...i,
+    ...(version && { version: Number(version) as Intent['version'] }),
     chains: i.chains.map(Number),
     calls: i.calls.map((call) => ({ ...call, chainId: Number(call.chainId), value: BigInt(call.value) })),
     gas: BigInt(i.gas),
@@ -504,11 +514,14 @@ function fromRpcSimulatedItem(i: RpcItem): SimulatedItem {
   }
 }
 
-export function fromRpcSimulation(s: RpcSimulation): Simulation {
+export function fromRpcSimulation(s: RpcSimulation, { items }: RpcBundle): Simulation {
+  const own = items.map(({ sync, tx }) => (sync && tx ? keccak256(tx) : undefined))
+  const isCarrier = ({ item, txHash }: RpcItem) => (own[Number(item)] ?? txHash) !== txHash
   return {
     success: s.success,
     slot: BigInt(s.slot),
-    items: s.items.map(fromRpcSimulatedItem),
+    items: s.items.map((item) => ({ ...fromRpcSimulatedItem(item), ...(isCarrier(item) && { carrier: true }) })),
+    ...(s.warnings && { warnings: s.warnings }),
     failure: fromRpcFailure(s.failure),
   }
 }
@@ -581,9 +594,9 @@ export function fromRpcBundle(b: RpcBundle): Omit<StoredBundle, 'bundleHash' | '
   }
 }
 
-function fromRpcBundleItem({ chainId, tx, relay, mayRevert = false, logs }: RpcBundleItem): BundleItem {
+function fromRpcBundleItem({ chainId, tx, relay, mayRevert = false, sync, logs }: RpcBundleItem): BundleItem {
   if (relay || tx === undefined) return { chainId: Number(chainId), relay: true }
-  const item = { chainId: Number(chainId), transaction: tx, mayRevert }
+  const item = { chainId: Number(chainId), transaction: tx, mayRevert, ...(sync && { sync }) }
   // User operations without logs must not get the default ones, which would make another bundle.
   return logs || operationLogs(tx).length > 0 ? { ...item, logs: logs ?? [] } : item
 }

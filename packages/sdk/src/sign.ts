@@ -8,6 +8,7 @@ import { type Marking, markGas, marksVersion, type Unmarked, unmarkedOf } from '
 import { clientsById, max, prepare, signAll } from './prepare.js'
 import { ownedTerms, type Payer, paidBy, payerOf } from './rebate.js'
 import { signReplacement } from './replacement.js'
+import type { ErrorsAbi } from './revert.js'
 import { request } from './rpc.js'
 import { costsOf, guessGas, hasOpenFees, withFeesFor } from './tips.js'
 import type { Bundle, BundleItem, BundleOptions, RelayItem, Simulation, TransactionItem } from './types.js'
@@ -32,6 +33,8 @@ export type SignBundleParameters = {
    * @default If the set is at protocol version 3.
    */
   mark?: boolean | undefined
+  /** An ABI with the errors of contracts that the items reach, besides those in their own `abi`. */
+  errors?: ErrorsAbi | undefined
 } & BundleOptions
 
 export type SignBundleReturnType = {
@@ -77,8 +80,9 @@ const defaultSimulationGas = 1_000_000n
  * })
  */
 export async function signBundle(client: Client, parameters: SignBundleParameters): Promise<SignBundleReturnType> {
-  const { chains, simulationGas = defaultSimulationGas, payer: named, owner: signing, mark, items: _items, ...given } = parameters
+  const { chains, simulationGas = defaultSimulationGas, payer: named, owner: signing, mark, errors = [], items: _items, ...given } = parameters
   const items = itemsOf(parameters)
+  const abi = [...items.flatMap((item) => (isUnsigned(item) && item.abi) || []), ...errors]
   const rebate = wholeNumber(given.rebate) ?? 0n
   const payer = rebate > 0n ? (named ?? payerOf(items)) : undefined
   const owner = payer ?? (given.replacementId && signing)
@@ -88,7 +92,7 @@ export async function signBundle(client: Client, parameters: SignBundleParameter
   const prepareAll = () => prepare(items, byId, Number(given.maxSlots ?? defaultSlots), tips)
   let prepared = await prepareAll()
   const { whyNot, ...options } = await planMarks(client, given, items, mark, !!owner)
-  const gas = new GasLimits(items, BigInt(simulationGas), whyNot ? 0n : markGas)
+  const gas = new GasLimits(items, BigInt(simulationGas), whyNot ? 0n : markGas, abi)
   // What the operator simulates it could also run, so that has marks too.
   const sign = async (terms: BundleOptions): Promise<Bundle> => {
     const { expirySlot } = terms
@@ -122,7 +126,7 @@ export async function signBundle(client: Client, parameters: SignBundleParameter
   else signed = signed && !raised ? { ...options, items: signed.items } : await sign(options)
   if ((owner || raised) && simulation) {
     simulation = await simulateBundle(client, signed)
-    if (!simulation.success) throw new BundleSimulationError(simulation)
+    if (!simulation.success) throw new BundleSimulationError(simulation, [], abi)
   }
   return { bundle: signed, hashes: hashesOf(signed), simulation, unmarked: unmarked(signed.items, items, whyNot) }
 }

@@ -4,7 +4,7 @@ import { max, type Prepared } from './prepare.js'
 import type { BundleItem } from './types.js'
 
 type Items = (Prepared | BundleItem)[]
-type Used = readonly { item: number; gasUsed: bigint }[]
+type Used = readonly { item: number; gasUsed: bigint; chainId?: number; carrier?: boolean | undefined }[]
 
 /** Tells items whose fees are left to the SDK. */
 export const hasOpenFees = (p: Prepared | BundleItem): p is Prepared =>
@@ -13,21 +13,25 @@ export const hasOpenFees = (p: Prepared | BundleItem): p is Prepared =>
 const chainOf = (p: Prepared | BundleItem) => ('item' in p ? p.item : p).chainId
 const isRelay = (p: Prepared | BundleItem) => !('item' in p) && !!p.relay
 
-/** For a bundle that is not simulated. Each item may send a message, and a bridged transfer's relay uses about half of this. */
+/**
+ * For a bundle that is not simulated. Each item may send a message, and a bridged transfer's relay uses about half of this.
+ * The carriers of a remote write use almost all of it.
+ */
 export function guessGas(prepared: Items, limitOf: (i: number) => bigint): Used {
-  return prepared.map((p, item) => {
+  return prepared.flatMap((p, item) => {
     const messages = prepared.slice(0, item).filter((before) => chainOf(before) !== chainOf(p)).length
-    return { item, gasUsed: isRelay(p) ? 250_000n * BigInt(messages) : max(21_000n, limitOf(item) / 3n) }
+    const own = { item, gasUsed: isRelay(p) ? 250_000n * BigInt(messages) : max(21_000n, limitOf(item) / 3n) }
+    return ('item' in p ? p.item : p).sync ? [own, { item, gasUsed: 250_000n, carrier: true }] : [own]
   })
 }
 
-/** The wei that a bundle's room costs, and that the operator tips for its relays in full blocks. The same fees count for both. */
+/** The wei that a bundle's room costs, and that the operator tips for its relays and carriers in full blocks. The same fees count for both. */
 export function costsOf(prepared: Items, used: Used, tips: readonly Tips[]): { room: bigint; relays: bigint } {
   const costs = { room: 0n, relays: 0n }
-  for (const { item, gasUsed } of used) {
+  for (const { item, gasUsed, chainId, carrier } of used) {
     const p = prepared[item]!
-    const { minimum = 0n, suggested = 0n } = tips.find((t) => t.chainId === chainOf(p)) ?? {}
-    if (!isRelay(p)) costs.room += gasUsed * suggested
+    const { minimum = 0n, suggested = 0n } = tips.find((t) => t.chainId === (chainId ?? chainOf(p))) ?? {}
+    if (!isRelay(p) && !carrier) costs.room += gasUsed * suggested
     else if (suggested > minimum) costs.relays += gasUsed * suggested
   }
   return costs
@@ -35,7 +39,7 @@ export function costsOf(prepared: Items, used: Used, tips: readonly Tips[]): { r
 
 /** Raises some items' priority fees until they pay an amount, and a tenth more: the bundle may use less gas when it runs. */
 export function withFeesFor(wei: bigint, pays: (p: Prepared | BundleItem, i: number) => p is Prepared, prepared: Items, used: Used): Items {
-  const gas = used.reduce((sum, { item, gasUsed }) => (pays(prepared[item]!, item) ? sum + gasUsed : sum), 0n)
+  const gas = used.reduce((sum, { item, gasUsed, carrier }) => (!carrier && pays(prepared[item]!, item) ? sum + gasUsed : sum), 0n)
   if (wei === 0n || gas === 0n) return prepared
   const needed = (wei * 11n) / (gas * 10n) + 1n
   return prepared.map((p, i) => {

@@ -8,6 +8,8 @@ export type TransactionItem = {
   transaction: Hex
   /** The bundle executes also if this transaction reverts. Without it, a revert fails the bundle. */
   mayRevert?: boolean | undefined
+  /** It may call contracts of other chains, through the second router. This needs protocol version 3. */
+  sync?: boolean | undefined
   /**
    * The bundle fails unless the transaction emits these. They need protocol version 2.
    * @default For `handleOps` of an ERC-4337 EntryPoint, the success of each user operation. `[]` requires nothing.
@@ -32,6 +34,7 @@ export type RelayItem = {
   relay: true
   transaction?: undefined
   mayRevert?: undefined
+  sync?: undefined
   logs?: undefined
 }
 
@@ -121,7 +124,7 @@ export type BundleState =
   | 'cancelled'
   | 'replaced'
 
-/** One transaction of a bundle as it ran. A relay step has one for each message. */
+/** One transaction of a bundle as it ran. A relay step has one for each message, and a `sync` item has its carriers too. */
 export type ExecutedItem = {
   /** Index of the bundle's item. */
   item: number
@@ -252,6 +255,8 @@ export type SimulatedMessage = Message & {
 
 /** One transaction of a simulated bundle. */
 export type SimulatedItem = ExecutedItem & {
+  /** It is the operator's, for a `sync` item. */
+  carrier?: boolean | undefined
   logs: Log[]
   /** What it returned or reverted with. */
   returnData: Hex
@@ -297,6 +302,8 @@ export type CallFrame = {
 
 /** What executing a bundle would come to. */
 export type Simulation = {
+  /** Calls that have done nothing, as to a proxy that is not deployed. Looked for with a `sync` item or a `trace`. */
+  warnings?: string[] | undefined
   success: boolean
   /** Slot it was simulated in. */
   slot: bigint
@@ -333,6 +340,8 @@ export type IntentCall = {
 
 /** What a user signs for synchronous calls. They happen in order, all or none. */
 export type Intent = {
+  /** Of the router that the contracts use. @default 1 */
+  version?: 1 | 2 | undefined
   user: Address
   /** All that the calls reach. The first is the user's home chain, which has the nonces and deposits. */
   chains: readonly number[]

@@ -61,6 +61,7 @@ export type UnsignedItem = {
   /** Wei per gas. @default The higher of what the chain's node and the operator suggest, or more with a `rebate` or relays to pay for. */
   maxPriorityFeePerGas?: bigint | undefined
   mayRevert?: boolean | undefined
+  sync?: TransactionItem['sync']
   logs?: TransactionItem['logs']
   relay?: undefined
   transaction?: undefined
@@ -95,7 +96,7 @@ function nothingToSign(what: string, given: Record<string, unknown>): void {
 type Implied = { from?: Address; chain?: { id: number }; type?: string }
 
 function resolve(what: string, { from, chain, type, relay: _, ...item }: UnsignedItem & Implied): UnsignedItem {
-  onlyKnown(what, item, ['chainId', 'account', 'mayRevert', 'logs', ...transactionFields])
+  onlyKnown(what, item, ['chainId', 'account', 'mayRevert', 'sync', 'logs', ...transactionFields])
   if (typeof item.account?.signTransaction !== 'function')
     throw new BundleFormError(`${what} cannot be signed: expected a local account, a signed transaction, or relay.`)
   const one = <T>(forms: Record<string, T | undefined>): T | undefined => {

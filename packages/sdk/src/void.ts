@@ -1,6 +1,7 @@
 import { type Address, BaseError, type Client, type Hash, type Hex, isAddressEqual, keccak256, type LocalAccount, parseTransaction } from 'viem'
 import { estimateFeesPerGas, getTransactionCount, sendRawTransaction, waitForTransactionReceipt } from 'viem/actions'
 import { chainIdOf } from './bundle.js'
+import { checkOptions } from './input.js'
 import { accountKey, type Use, usesOf } from './nonces.js'
 import { clientsById } from './prepare.js'
 import type { Bundle } from './types.js'
@@ -64,7 +65,8 @@ const more = (wei: bigint | undefined) => ((wei ?? 0n) * 5n) / 4n + 1n
  * const status = await client.waitForBundle({ bundleHash })
  * if (status.state === 'failed') await voidBundle({ bundle, chains: [rollupA, rollupB], accounts: [account] })
  */
-export async function voidBundle({ bundle, chains, accounts }: VoidBundleParameters): Promise<VoidBundleReturnType & { remaining: Unvoided[] }> {
+export async function voidBundle({ bundle, chains, accounts, ...rest }: VoidBundleParameters): Promise<VoidBundleReturnType & { remaining: Unvoided[] }> {
+  checkOptions('voidBundle', rest, ['bundle', 'chains', 'accounts'])
   const clientOf = await clientsById(chains)
   const voided: VoidBundleReturnType = []
   const remaining: Unvoided[] = []

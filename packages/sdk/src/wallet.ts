@@ -2,6 +2,7 @@
 import { bytesToHex, type Client, createClient, type Hash, http } from 'viem'
 import { type BundleBuilder, bundle, type ChainOrId, chainIdOf } from './bundle.js'
 import { BundleFormError } from './errors.js'
+import { checkOptions } from './input.js'
 import { request } from './rpc.js'
 import { markShown } from './shown.js'
 
@@ -49,6 +50,7 @@ export type WalletSession = {
  * const { bundleHash } = await client.sendBundle(await session.waitForTransactions(2))
  */
 export async function createWalletSession(parameters: CreateWalletSessionParameters): Promise<WalletSession> {
+  checkOptions('createWalletSession', parameters, ['url', 'chains', 'secret'])
   const { url, chains, secret = bytesToHex(crypto.getRandomValues(new Uint8Array(32))) } = parameters
   const urls = Object.fromEntries(
     chains.map(chainIdOf).map((id) => [id, `${url.replace(/\/+$/, '')}/wallet/${secret}/${id}`]),
@@ -77,7 +79,8 @@ export async function createWalletSession(parameters: CreateWalletSessionParamet
       await request(clientOf(chainIdOf(chain)), 'session_relay', [], { retryCount: 0 })
     },
     bundle: soFar,
-    async waitForTransactions(count, { pollingInterval = 500, signal } = {}) {
+    async waitForTransactions(count, { pollingInterval = 500, signal, ...rest } = {}) {
+      checkOptions('waitForTransactions', rest, ['pollingInterval', 'signal'])
       for (;;) {
         signal?.throwIfAborted()
         const made = await soFar()

@@ -14,6 +14,7 @@ import {
 } from 'viem'
 import { getBundleStatus } from './actions.js'
 import { toSharedSequencerError, WebSocketRequiredError } from './errors.js'
+import { checkOptions } from './input.js'
 import { fromRpcBundleStatus, fromRpcSubblock, type RpcBundleStatus, type RpcSubblock } from './rpc.js'
 import type { BundleStatus, Subblock } from './types.js'
 
@@ -31,6 +32,8 @@ export type WatchParameters = {
   retryDelay?: number | undefined
 }
 
+const watchOptions = ['onError', 'retryDelay']
+
 export type WatchSubblocksParameters = WatchParameters & { onSubblock: (subblock: Subblock) => void }
 
 /**
@@ -38,6 +41,7 @@ export type WatchSubblocksParameters = WatchParameters & { onSubblock: (subblock
  * Error: `WebSocketRequiredError`.
  */
 export function watchSubblocks(client: Client, parameters: WatchSubblocksParameters): Unwatch {
+  checkOptions('watchSubblocks', parameters, ['onSubblock', ...watchOptions])
   const { onSubblock } = parameters
   return subscribe(client, 'watchSubblocks', ['subblocks'], parameters, (s: RpcSubblock) =>
     onSubblock(fromRpcSubblock(s)),
@@ -59,6 +63,7 @@ export type AgreedReceipt = Omit<TransactionReceipt, 'blockHash'> & { blockHash:
  * is before its block is sealed. Needs a `webSocket` transport. Error: `WebSocketRequiredError`.
  */
 export function watchReceipts(client: Client, parameters: WatchReceiptsParameters): Unwatch {
+  checkOptions('watchReceipts', parameters, ['chainId', 'transactionHashes', 'onReceipt', ...watchOptions])
   const { chainId, transactionHashes, onReceipt } = parameters
   const filter = { chainId: numberToHex(chainId), ...(transactionHashes ? { transactionHashes } : {}) }
   // One at a time, or as many as a subblock has.
@@ -82,6 +87,7 @@ export type WatchBundlesParameters = WatchParameters & {
  * `bundleHash` over such a transport.
  */
 export function watchBundles(client: Client, parameters: WatchBundlesParameters): Unwatch {
+  checkOptions('watchBundles', parameters, ['bundleHash', 'onStatus', 'pollingInterval', ...watchOptions])
   const { bundleHash, onStatus } = parameters
   if (bundleHash && !socketTransport(client)) return pollBundle(client, { ...parameters, bundleHash })
   const filter = bundleHash ? [{ bundleHash }] : []

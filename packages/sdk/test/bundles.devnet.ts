@@ -59,6 +59,7 @@ import {
 import { entryPoint07Abi, entryPoint07Address, toPackedUserOperation } from 'viem/account-abstraction'
 import { generatePrivateKey, mnemonicToAccount, privateKeyToAccount } from 'viem/accounts'
 import { optimism } from 'viem/chains'
+import { apps } from './apps.js'
 import { browserWallet } from './browser.js'
 import { type Devnet, startDevnet } from './devnet.js'
 import { until } from './server.js'
@@ -711,6 +712,8 @@ describe('a devnet with two rollups', { timeout: 20 * 60_000 }, () => {
     const { blockNumber } = await receiptOf(A, hash)
     assert.deepEqual((await seen.getLogs({ address, fromBlock: blockNumber })).map((log) => log.transactionHash), [hash])
   })
+
+  test('apps', (t) => apps(t, devnet))
 
   test('synchronous calls', () => syncCalls(devnet))
 

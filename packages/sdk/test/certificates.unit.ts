@@ -26,7 +26,8 @@ test('a node that lies about a bundle is found out', async (t) => {
   const wait = (hash = bundleHash) => client.waitForBundle({ bundleHash: hash, trust, pollingInterval: 1 })
   assert.equal((await wait()).state, 'executed')
 
-  const { receipts, trust: later } = await client.getCertificate({ trust, bundleHash })
+  const { receipts, trust: later, certified } = await client.getCertificate({ trust, bundleHash })
+  assert.deepEqual(certified, answer)
   assert.equal(later.epoch, '0x2')
   assert.equal(receipts[0]!.logs[0]!.data, '0x64617461')
   for (const subject of [{ height: 5n }, { slot: 101n }, { transactionHash: items[0]!.txHash, chainId: 902 }])

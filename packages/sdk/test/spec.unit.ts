@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { type Hex, hexToBytes, keccak256, recoverMessageAddress, slice, toHex } from 'viem'
 import { privateKeyToAccount } from 'viem/accounts'
 import { encodeBundle, hashBundle } from '../dist/encoding.js'
-import { type Bundle, type EncryptionKey, encryptBundle, replacementMessage } from '../dist/index.js'
+import { type Bundle, type EncryptionKey, encryptBundle, intentBundleHash, replacementMessage } from '../dist/index.js'
 import { checkMarks, digestOf } from '../dist/marks.js'
 import { certified } from './spec/certificates.js'
 import * as consensus from './spec/consensus.js'
@@ -73,8 +73,8 @@ function forSdk(encoding: Hex): Bundle & { expirySlot: bigint } {
   const logsOf = (item: number) =>
     Terms?.Logs?.filter((l) => l.Item === BigInt(item)).map((l) => ({ address: l.Address, topics: l.Topics.map((t) => (t === '0x' ? null : t)), data: l.Data }))
   return {
-    items: Items.map(({ Chain, Transaction: transaction, MayRevert: mayRevert }, i) =>
-      transaction === '0x' ? { chainId: Number(Chain), relay: true } : { chainId: Number(Chain), transaction, mayRevert, logs: logsOf(i) },
+    items: Items.map(({ Chain, Transaction: transaction, MayRevert: mayRevert, Sync: sync }, i) =>
+      transaction === '0x' ? { chainId: Number(Chain), relay: true } : { chainId: Number(Chain), transaction, mayRevert, sync, logs: logsOf(i) },
     ),
     expirySlot: Expiry,
     firstSlot: Terms?.First,
@@ -95,8 +95,14 @@ function forSdk(encoding: Hex): Bundle & { expirySlot: bigint } {
   }
 }
 
-for (const { name, encoding, derived } of valid('Bundle').filter((v) => v.name !== 'intent'))
+for (const { name, encoding, derived } of valid('Bundle'))
   test(`the SDK hashes the bundle: ${name}`, async () => {
+    const i = decode<sequence.Bundle>('Bundle', encoding).Terms?.Intent
+    if (i) {
+      const calls = i.Calls.map((c) => ({ chainId: Number(c.ChainID), to: c.To, value: c.Value, data: c.Data }))
+      const signed = { user: i.User, chains: i.Chains.map(Number), calls, gas: i.Gas, fee: i.Fee, payer: i.Payer, nonce: i.Nonce, deadline: i.Deadline }
+      return assert.equal(intentBundleHash({ ...signed, signature: i.Signature, payerSignature: i.PayerSignature, version: i.Version ? 2 : 1 }), derived!.hash)
+    }
     const bundle = forSdk(encoding)
     if (!bundle.replacementId) return assert.equal(hashBundle(encodeBundle(bundle, bundle.expirySlot)), derived!.hash)
     const owner = await recoverMessageAddress({ message: replacementMessage(bundle), signature: bundle.replacementSignature! })

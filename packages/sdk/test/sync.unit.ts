@@ -129,6 +129,33 @@ describe('synchronous calls', () => {
     assert.deepEqual(sent(), [])
   })
 
+  test('no option is dropped in silence', async (t) => {
+    const warn = t.mock.method(console, 'warn', () => {})
+    const only = { chainId: 901, to: shop.address }
+    const list = (call: object) => client().writeSyncCalls({ account: user, calls: [{ ...only, ...call }] })
+    for (const name of ['deadline', 'expirySlot', 'payer', 'maxFeePerGas', 'gasLimit', 'blockNumber', 'stateOverride', 'authorizationList', 'mayRevert']) {
+      const refusal = { name: 'BundleFormError', message: new RegExp(`has ${name}, which is not known`) }
+      await assert.rejects(client().writeSyncContract({ ...buy, [name]: 1n }), refusal)
+      await assert.rejects(client().readSyncContract({ ...shop, functionName: 'price', [name]: 1n }), refusal)
+      await assert.rejects(list({ [name]: 1n }), refusal)
+    }
+    for (const wrong of [{ gas: 1n }, { functionName: 'price' }, { abi, functionName: 'price', data: '0x01' }, { bounds: [{ min: 1n }] }])
+      await assert.rejects(list(wrong), BundleFormError)
+    for (const wrong of [{ version: 3 }, { version: '2' }, { chain: { id: 902 } }, { version: 2, bounds: [{ minimum: 1n }] }, { version: 2, bounds: [{}] }])
+      await assert.rejects(client().writeSyncContract({ ...buy, ...wrong } as never), BundleFormError)
+    for (const wrong of [{ throwonfailure: true }, { until: 'finalized' }])
+      await assert.rejects(client().waitForBundle({ bundleHash: vector.bundleHash, ...wrong } as never), BundleFormError)
+    await assert.rejects(client().sendBundle({ items: [{ chainId: 901, relay: true, sync: true }] } as never), /both sync and relay/)
+    assert.deepEqual(server.calls, [])
+
+    assert.match((await client().writeSyncContract({ ...buy, dataSuffix: '0xc0de' })).intent.calls[0]!.data, /08c0de$/)
+    await client().readSyncContract({ ...shop, functionName: 'price', account: user, homeChainId: 902 })
+    assert.deepEqual(server.calls.at(-1)!.params[0].chains, ['0x386'])
+    // Programs that pass members of their own keep working.
+    await Promise.all([list({ label: 'a' }), list({ label: 'b' })])
+    assert.deepEqual(warn.mock.calls.map((c) => /Call 0 has label, which has no effect/.test(c.arguments[0])), [true])
+  })
+
   test('concurrent sends get different unused nonces, in the lowest word that has room', async () => {
     const account = privateKeyToAccount(generatePrivateKey())
     const full = 2n ** 256n - 1n

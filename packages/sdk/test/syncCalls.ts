@@ -1,6 +1,6 @@
 // Synchronous calls on a devnet. The contract that is called is the router itself; the tutorial has others.
 import assert from 'node:assert/strict'
-import { readFileSync } from 'node:fs'
+import { execFileSync } from 'node:child_process'
 import {
   actAsProxy,
   cancelIntentNonce,
@@ -16,21 +16,14 @@ import {
   syncRouterAddress,
   withdrawFromRouter,
 } from '@op-shared-sequencer/sdk'
-import { type Abi, createClient, createWalletClient, encodeFunctionData, type Hash, http, parseEther, publicActions } from 'viem'
+import { createClient, createWalletClient, encodeFunctionData, type Hash, http, parseEther, publicActions } from 'viem'
 import { generatePrivateKey, privateKeyToAccount } from 'viem/accounts'
 import type { Devnet } from './devnet.js'
 
 const [A, B] = [901, 902]
 
-/** An ABI without the names of parameters, and without what only the compiler writes. */
-const shapes = (abi: Abi) =>
-  abi.map((item) => JSON.stringify(item, ['type', 'name', 'stateMutability', 'inputs', 'outputs', 'components']).replace(/("type":"(?!function|event|error)[^"]*"),"name":"\w*"/g, '$1'))
-
 export async function syncCalls({ endpoints, fund }: Devnet): Promise<void> {
-  const artifact = new URL('../../../build/contracts/forge-artifacts/SyncRouter.sol/SyncRouter.json', import.meta.url)
-  const compiled = shapes(JSON.parse(readFileSync(artifact, 'utf8')).abi)
-  const ours = shapes(syncRouterAbi)
-  assert.deepEqual(ours.filter((item) => !compiled.includes(item)), [], 'syncRouterAbi has what the router lacks')
+  execFileSync(process.execPath, ['scripts/abis.js', '--check'], { cwd: new URL('..', import.meta.url) })
 
   const [sponsor, user] = [privateKeyToAccount(generatePrivateKey()), privateKeyToAccount(generatePrivateKey())]
   await fund(sponsor.address, '1')

@@ -1,7 +1,9 @@
 // What the router knows of a user, read through the operator, and the choice of a nonce.
-import { type Address, type Client, encodeFunctionData, type Hex } from 'viem'
+import { type Client, encodeFunctionData, type Hex } from 'viem'
+import { syncRouterAbi as abi } from '../abis.js'
+import type { Intent } from '../types.js'
 import { SyncCallError } from './errors.js'
-import { syncRouterAbi as abi, syncRouterAddress } from './router.js'
+import { routerOf } from './router.js'
 import { simulateIntent } from './send.js'
 
 /** A user's nonces on one chain, as far as this program knows them. */
@@ -22,14 +24,18 @@ const lag = 60n
 /** The words that one request reads, counted from the first that may have room. */
 const offsets = [0n, 1n, 2n, 4n, 16n, 128n, 1024n]
 
-async function readRouter(client: Client, chainId: number, user: Address, calls: Hex[]): Promise<bigint[]> {
-  const simulation = await simulateIntent(client, { user, calls: calls.map((data) => ({ chainId, to: syncRouterAddress, value: 0n, data })) })
+type Draft = Omit<Intent, 'nonce'>
+
+async function readRouter(client: Client, { version, user, chains }: Draft, calls: Hex[]): Promise<bigint[]> {
+  const [chainId, to] = [chains[0]!, routerOf({ version }).verifier]
+  const simulation = await simulateIntent(client, { version, user, calls: calls.map((data) => ({ chainId, to, value: 0n, data })) })
   if (!simulation.success) throw new SyncCallError(simulation.failure)
   return simulation.results.map(BigInt)
 }
 
-export async function readDeposit(client: Client, chainId: number, account: Address): Promise<bigint> {
-  const [deposit] = await readRouter(client, chainId, account, [encodeFunctionData({ abi, functionName: 'deposits', args: [account] })])
+/** The payer's. */
+export async function readDeposit(client: Client, intent: Draft): Promise<bigint> {
+  const [deposit] = await readRouter(client, intent, [encodeFunctionData({ abi, functionName: 'deposits', args: [intent.payer] })])
   return deposit!
 }
 
@@ -37,15 +43,16 @@ export async function readDeposit(client: Client, chainId: number, account: Addr
  * Draws an unused nonce, and does not draw it again until the deadline. It is in the lowest word of the bitmap that has
  * room, as a word's first nonce costs 17,100 more gas than the others.
  */
-export async function takeNonce(client: Client, chainId: number, user: Address, slot: bigint, deadline: bigint): Promise<bigint> {
-  const key = `${chainId} ${user.toLowerCase()}`
+export async function takeNonce(client: Client, intent: Draft, slot: bigint): Promise<bigint> {
+  const { chains, user, deadline } = intent
+  const key = `${routerOf(intent).name} ${chains[0]} ${user.toLowerCase()}`
   const state = known.get(key) ?? { word: 0n, taken: new Map<bigint, bigint>() }
   known.set(key, state)
   // Those that were executed are in the bitmap by now.
   for (const [nonce, until] of state.taken) if (until + lag < slot) state.taken.delete(nonce)
   for (let first = state.word; ; ) {
     const words = offsets.map((offset) => first + offset)
-    const bitmaps = await readRouter(client, chainId, user, words.map((word) => encodeFunctionData({ abi, functionName: 'nonces', args: [user, word] })))
+    const bitmaps = await readRouter(client, intent, words.map((word) => encodeFunctionData({ abi, functionName: 'nonces', args: [user, word] })))
     const free = words.map((word, i) => freeIn(word, bitmaps[i]!, state.taken))
     const roomy = free.findIndex((nonces) => nonces.length >= leastFree)
     if (roomy === 0) {

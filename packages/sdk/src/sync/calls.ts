@@ -14,23 +14,28 @@ import {
   type MulticallResults,
   type Narrow,
 } from 'viem'
+import { syncRouterAbi } from '../abis.js'
 import type { SendBundleReturnType } from '../actions.js'
 import { BundleFormError } from '../errors.js'
-import { noneMisspelt } from '../input.js'
+import { checkCallOptions } from '../input.js'
 import type { Intent, IntentCall, SimulateOptions } from '../types.js'
 import { readDeposit, takeNonce } from './account.js'
 import { FeeTooHighError, SyncCallError } from './errors.js'
-import { addressOf, type IntentAccount, type IntentSigner, signIntent } from './intent.js'
-import { syncRouterAbi } from './router.js'
+import { boundGuards, operationGuards, type ResultBound } from './guards.js'
+import { type AnySigner, addressOf, chainOf, type IntentAccount, type IntentSigner, signIntent } from './intent.js'
+import { type RouterOption, routerOf } from './router.js'
 import { type IntentSimulation, sendIntent, simulateIntent } from './send.js'
 
 /** Options of an intent. What is left out comes from a simulation. */
-export type IntentOptions<account = IntentSigner> = {
-  /** The user. Its proxy makes the calls. */
+export type IntentOptions<account = IntentSigner> = RouterOption & {
+  /** The user. With `version: 2` its own account makes the calls on the home chain. Its proxy makes all others. */
   account: account
   /** Pays the fee from its own deposit, and signs too. */
   sponsor?: account | undefined
-  /** The user's chain, which has the deposits and is part of the user's identity. @default That of the first call. */
+  /**
+   * The user's chain, which has the deposits and is part of the user's identity.
+   * @default That of the first call; with `version: 2`, the one that the account is connected to, if any.
+   */
   homeChainId?: number | undefined
   /** Chains to include even if the simulation does not reach them. */
   chains?: readonly number[] | undefined
@@ -47,11 +52,11 @@ export type IntentOptions<account = IntentSigner> = {
   errors?: Abi | readonly unknown[] | undefined
 }
 
-export const intentOptions = ['account', 'sponsor', 'homeChainId', 'chains', 'gas', 'fee', 'maxFee', 'nonce', 'validFor', 'errors', 'trace']
+export const intentOptions = ['version', 'account', 'sponsor', 'homeChainId', 'chains', 'gas', 'fee', 'maxFee', 'nonce', 'validFor', 'errors', 'trace']
 
 export type SyncCallsParameters<calls extends readonly unknown[] = readonly unknown[], account = IntentSigner> = IntentOptions<account> & {
-  /** As in viem's `sendCalls`, each with a `chainId`. Their `value` comes from the user's deposit. */
-  calls: Calls<Narrow<calls>, { chainId: number }>
+  /** As in viem's `sendCalls`, each with a `chainId`. Their `value` comes from the user's balance, or at the first router its deposit. */
+  calls: Calls<Narrow<calls>, { chainId: number; bounds?: readonly ResultBound[] | undefined }>
 }
 
 /** What a simulation that succeeds has found. */
@@ -65,35 +70,49 @@ export type SimulateSyncCallsReturnType<calls extends readonly unknown[] = reado
 export type WriteSyncReturnType = SendBundleReturnType & {
   /** As it was signed. */
   intent: Intent
+  /** Those of its simulation. */
+  warnings?: string[] | undefined
 }
 
 /** A call without its inferred types. */
-export type LooseCall = { chainId: number; to: Address; value?: bigint; data?: Hex; dataSuffix?: Hex } & (
+export type LooseCall = { chainId: number; to: Address; value?: bigint; data?: Hex; dataSuffix?: Hex; bounds?: readonly ResultBound[] } & (
   | { abi: Abi; functionName: string; args?: readonly unknown[] }
   | { abi?: undefined; functionName?: undefined }
 )
 type Loose = IntentOptions<IntentAccount> & SimulateOptions & { calls: readonly LooseCall[] }
 
-function encode(call: LooseCall): IntentCall {
+export function encode(call: LooseCall, i = 0): IntentCall {
+  checkCallOptions(`Call ${i}`, call, ['chainId', 'to', 'value', 'data', 'dataSuffix', 'bounds', 'abi', 'functionName', 'args'])
+  if (!call.abi && (call.functionName || (call as { args?: unknown }).args) && !call.data)
+    throw new BundleFormError(`Call ${i} cannot be encoded: expected abi with functionName.`)
   const data = call.abi ? encodeFunctionData(call) : (call.data ?? '0x')
+  if (call.data && call.data.toLowerCase() !== data.toLowerCase()) throw new BundleFormError(`Call ${i} has data and functionName, which differ: leave one out.`)
   return { chainId: call.chainId, to: call.to, value: call.value ?? 0n, data: concat([data, call.dataSuffix ?? '0x']) }
 }
 
 async function simulate(client: Client, parameters: Loose) {
-  const { account, calls, chains = [], gas, errors = [], trace } = parameters
-  noneMisspelt('The intent', parameters, [...intentOptions, 'calls'])
+  const { version, account, calls, chains = [], gas, errors = [], trace } = parameters
+  checkCallOptions('The intent', parameters, [...intentOptions, 'calls'])
+  routerOf(parameters)
   if (!account) throw new BundleFormError('The intent has no account: expected its user.')
   if (!calls[0]) throw new BundleFormError('The intent has no calls: expected at least one.')
-  const home = parameters.homeChainId ?? calls[0].chainId
-  const draft = { user: addressOf(account), calls: calls.map(encode), chains: [...new Set([home, ...chains])] }
+  const home = parameters.homeChainId ?? (version === 2 ? await chainOf(account) : undefined) ?? calls[0].chainId
+  const own = calls.map(encode)
+  const { guards, warnings } = operationGuards(own, parameters)
+  guards.push(...calls.flatMap(({ bounds = [] }, i) => boundGuards(bounds, i, home, parameters)))
+  const draft = { ...(version === 2 && { version }), user: addressOf(account), calls: [...own, ...guards], chains: [...new Set([home, ...chains])] }
   const simulation = await simulateIntent(client, { ...draft, gas }, { trace })
+  if (warnings.length > 0) simulation.warnings = [...warnings, ...(simulation.warnings ?? [])]
   if (simulation.success) return { draft, simulation }
   throw new SyncCallError(simulation.failure, {
     abi: [...calls.flatMap((call) => call.abi ?? []), ...errors],
     functionName: calls.map((call) => call.functionName ?? 'call').join(', '),
     trace: simulation.trace,
+    hints: simulation.failure.reason.startsWith('NoAccount') ? [`Call enableIntents on chain ${home}, ${otherHome}.`] : simulation.warnings,
   })
 }
+
+const otherHome = 'or set homeChainId if the user is of another chain'
 
 /** Runs calls on the newest agreed state, as one intent. It needs no signature and no deposit for the fee. Error: `SyncCallError`. */
 export async function simulateSyncCalls<const calls extends readonly unknown[]>(
@@ -115,29 +134,35 @@ export async function prepareIntent<const calls extends readonly unknown[]>(
   client: Client,
   parameters: SyncCallsParameters<calls, IntentAccount>,
 ): Promise<Intent> {
+  return (await prepare(client, parameters as Loose)).intent
+}
+
+async function prepare(client: Client, parameters: Loose): Promise<Pick<WriteSyncReturnType, 'intent' | 'warnings'>> {
   const { account, sponsor, maxFee } = parameters
-  const asksUser = [account, sponsor].some((signer) => signer instanceof Object && !('address' in signer))
+  const asksUser = [account, sponsor].some((signer) => signer instanceof Object && (!('address' in signer) || 'sendUncheckedTransaction' in signer))
   const { validFor = asksUser ? 120 : 30 } = parameters
   if (!Number.isInteger(validFor) || validFor < 1 || validFor > 600)
     throw new BundleFormError(`validFor is ${validFor}: expected 1 to 600 seconds.`)
-  const { draft, simulation } = await simulate(client, parameters as Loose)
+  const { draft, simulation } = await simulate(client, parameters)
   const { gas = simulation.gas, fee = simulation.fee } = parameters
   if (maxFee !== undefined && fee > maxFee) throw new FeeTooHighError(fee, maxFee)
   const deadline = simulation.slot + BigInt(validFor)
   const intent = { ...draft, chains: simulation.chains, gas, fee, payer: addressOf(sponsor ?? account), deadline }
   await checkDeposit(client, intent)
-  return { ...intent, nonce: parameters.nonce ?? (await takeNonce(client, intent.chains[0]!, intent.user, simulation.slot, deadline)) }
+  const nonce = parameters.nonce ?? (await takeNonce(client, intent, simulation.slot))
+  return { intent: { ...intent, nonce }, ...(simulation.warnings && { warnings: simulation.warnings }) }
 }
 
 /** A simulation leaves the fee out. This fails as the router would, before the user is asked to sign. */
-async function checkDeposit(client: Client, { user, payer, chains, calls, fee }: Omit<Intent, 'nonce'>): Promise<void> {
+async function checkDeposit(client: Client, intent: Omit<Intent, 'nonce'>): Promise<void> {
+  const { version, user, payer, chains, calls, fee } = intent
   const chainId = chains[0]!
-  const needed = isAddressEqual(user, payer) ? calls.reduce((sum, call) => sum + call.value, fee) : fee
-  const deposit = await readDeposit(client, chainId, payer)
+  const needed = version !== 2 && isAddressEqual(user, payer) ? calls.reduce((sum, call) => sum + call.value, fee) : fee
+  const deposit = await readDeposit(client, intent)
   if (deposit >= needed) return
   throw new SyncCallError({
     chainId,
-    reason: `${payer} has ${deposit} wei deposited at the router, and needs ${needed}: add to it with depositToRouter`,
+    reason: `${payer} has ${deposit} wei deposited at the router, and needs ${needed}: add to it with depositToRouter${version === 2 ? ' and version: 2' : ''}, ${otherHome}`,
     returnData: encodeErrorResult({ abi: syncRouterAbi, errorName: 'InsufficientDeposit', args: [payer, deposit, needed] }),
   })
 }
@@ -149,9 +174,10 @@ async function checkDeposit(client: Client, { user, payer, chains, calls, fee }:
  */
 export async function writeSyncCalls<const calls extends readonly unknown[]>(
   client: Client,
-  parameters: SyncCallsParameters<calls>,
+  parameters: SyncCallsParameters<calls, AnySigner>,
 ): Promise<WriteSyncReturnType> {
-  let intent = await signIntent(await prepareIntent(client, parameters), parameters.account)
+  const prepared = await prepare(client, parameters as Loose)
+  let intent = await signIntent(prepared.intent, parameters.account)
   if (parameters.sponsor && !isAddressEqual(intent.payer, intent.user)) intent = await signIntent(intent, parameters.sponsor)
-  return { ...(await sendIntent(client, intent)), intent }
+  return { ...(await sendIntent(client, intent)), ...prepared, intent }
 }

@@ -8,11 +8,14 @@ import {
   type ContractFunctionParameters,
   type ContractFunctionReturnType,
   decodeFunctionResult,
-  encodeFunctionData,
+  type Hex,
+  zeroAddress,
 } from 'viem'
-import { noneMisspelt } from '../input.js'
+import { BundleFormError } from '../errors.js'
+import { checkCallOptions } from '../input.js'
 import type { SimulateOptions } from '../types.js'
 import {
+  encode,
   type IntentOptions,
   intentOptions,
   type LooseCall,
@@ -22,7 +25,8 @@ import {
   writeSyncCalls,
 } from './calls.js'
 import { SyncCallError } from './errors.js'
-import { addressOf, type IntentAccount, type IntentSigner } from './intent.js'
+import type { ResultBound } from './guards.js'
+import { type AnySigner, addressOf, chainOf, type IntentAccount, type IntentSigner } from './intent.js'
 import { call } from './send.js'
 
 export type Reads = 'pure' | 'view'
@@ -35,9 +39,9 @@ export type ReadSyncContractParameters<
 > = ContractFunctionParameters<abi, Reads, name, args> & {
   /** The contract's chain. */
   chainId: number
-  /** An account of that chain, whose proxy makes the call. */
+  /** The caller, as in `writeSyncContract`. */
   account?: IntentAccount | undefined
-} & Pick<IntentOptions, 'errors'>
+} & Pick<IntentOptions, 'version' | 'errors' | 'homeChainId'>
 
 export type WriteSyncContractParameters<
   abi extends Abi | readonly unknown[] = Abi,
@@ -47,8 +51,11 @@ export type WriteSyncContractParameters<
 > = ContractFunctionParameters<abi, Writes, name, args> & {
   /** The contract's chain. */
   chainId: number
-  /** Wei for a payable function, from the user's deposit. */
+  /** Wei for a payable function, from the user's balance, or at the first router its deposit. */
   value?: bigint | undefined
+  dataSuffix?: Hex | undefined
+  /** The intent fails unless the result is within these. They need `version: 2`. */
+  bounds?: readonly ResultBound[] | undefined
 } & IntentOptions<account>
 
 export type SimulateSyncContractReturnType<
@@ -62,7 +69,9 @@ export type SimulateSyncContractReturnType<
   request: WriteSyncContractParameters<abi, name, args, account>
 }
 
-type Loose = ContractFunctionParameters<Abi, AbiStateMutability> & { chainId: number; value?: bigint } & IntentOptions & SimulateOptions
+type Loose = ContractFunctionParameters<Abi, AbiStateMutability> &
+  Pick<LooseCall, 'chainId' | 'value' | 'dataSuffix' | 'bounds'> & { chain?: { id: number } | null } & IntentOptions &
+  SimulateOptions
 
 /** Calls a view that reads other rollups, all at the newest agreed slot. Error: `SyncCallError`. */
 export async function readSyncContract<
@@ -70,9 +79,14 @@ export async function readSyncContract<
   name extends ContractFunctionName<abi, Reads>,
   const args extends ContractFunctionArgs<abi, Reads, name>,
 >(client: Client, parameters: ReadSyncContractParameters<abi, name, args>): Promise<ContractFunctionReturnType<abi, Reads, name, args>> {
-  const { chainId, address, abi, functionName, args, account, errors = [] } = parameters as unknown as Loose
-  const data = encodeFunctionData({ abi, functionName, args })
-  const outcome = await call(client, { chainId, from: account && addressOf(account), to: address, data })
+  const loose = parameters as unknown as Loose
+  const { version, chainId, abi, functionName, args, account, errors = [] } = loose
+  const list = asList(loose)
+  const home = account && (loose.homeChainId ?? (version === 2 ? await chainOf(account) : undefined))
+  // Only a simulation has these.
+  if ((home ?? chainId) !== chainId || loose.value || loose.gas || loose.bounds || loose.trace)
+    return (await simulateSyncCalls(client, { ...list, account: account ?? zeroAddress })).results[0] as never
+  const outcome = await call(client, { ...encode(list.calls[0] as LooseCall), version, from: account && addressOf(account) })
   if (typeof outcome !== 'string') throw new SyncCallError(outcome, { abi: [...abi, ...errors], functionName })
   return decodeFunctionResult({ abi, functionName, args, data: outcome }) as never
 }
@@ -103,13 +117,14 @@ export async function writeSyncContract<
   const abi extends Abi | readonly unknown[],
   name extends ContractFunctionName<abi, Writes>,
   const args extends ContractFunctionArgs<abi, Writes, name>,
->(client: Client, parameters: WriteSyncContractParameters<abi, name, args>): Promise<WriteSyncReturnType> {
+>(client: Client, parameters: WriteSyncContractParameters<abi, name, args, AnySigner>): Promise<WriteSyncReturnType> {
   return writeSyncCalls(client, asList(parameters as unknown as Loose))
 }
 
 function asList(parameters: Loose) {
-  noneMisspelt('The call', parameters, [...intentOptions, 'chainId', 'address', 'abi', 'functionName', 'args', 'value'])
-  const { chainId, address, abi, functionName, args, value, ...options } = parameters
-  const only: LooseCall = { chainId, to: address, abi, functionName, args, value }
+  const { chainId, chain, address, abi, functionName, args, value, dataSuffix, bounds, ...options } = parameters
+  checkCallOptions('The call', options, [...intentOptions, 'chainId', 'address', 'abi', 'functionName', 'args', 'value', 'dataSuffix', 'bounds'])
+  if (chain?.id && chain.id !== Number(chainId)) throw new BundleFormError('The call has chain and chainId, which differ: expected chainId, and perhaps homeChainId.')
+  const only: LooseCall = { chainId, to: address, abi, functionName, args, value, dataSuffix, bounds }
   return { ...options, calls: [only] as readonly unknown[] }
 }

@@ -19,7 +19,7 @@ import {
   type Writes,
   writeSyncContract,
 } from './contract.js'
-import type { IntentAccount } from './intent.js'
+import type { AnySigner, IntentAccount } from './intent.js'
 import { type IntentSimulation, sendIntent, simulateIntent } from './send.js'
 
 /** The actions for synchronous calls, as methods of a client. */
@@ -47,14 +47,14 @@ export type SyncCallActions = {
     name extends ContractFunctionName<abi, Writes>,
     const args extends ContractFunctionArgs<abi, Writes, name>,
   >(
-    parameters: WriteSyncContractParameters<abi, name, args>,
+    parameters: WriteSyncContractParameters<abi, name, args, AnySigner>,
   ) => Promise<WriteSyncReturnType>
   /** {@inheritDoc simulateSyncCalls} */
   simulateSyncCalls: <const calls extends readonly unknown[]>(
     parameters: SyncCallsParameters<calls, IntentAccount> & SimulateOptions,
   ) => Promise<SimulateSyncCallsReturnType<calls>>
   /** {@inheritDoc writeSyncCalls} */
-  writeSyncCalls: <const calls extends readonly unknown[]>(parameters: SyncCallsParameters<calls>) => Promise<WriteSyncReturnType>
+  writeSyncCalls: <const calls extends readonly unknown[]>(parameters: SyncCallsParameters<calls, AnySigner>) => Promise<WriteSyncReturnType>
   /** {@inheritDoc prepareIntent} */
   prepareIntent: <const calls extends readonly unknown[]>(parameters: SyncCallsParameters<calls, IntentAccount>) => Promise<Intent>
   /** {@inheritDoc simulateIntent} */

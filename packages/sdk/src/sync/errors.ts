@@ -1,10 +1,11 @@
-import { type Abi, BaseError, ContractFunctionRevertedError } from 'viem'
+import { BaseError } from 'viem'
+import { type DecodedError, decodeFailure, type ErrorsAbi } from '../revert.js'
 import type { BundleFailure, CallFrame } from '../types.js'
-import { syncRouterAbi } from './router.js'
 
 export type SyncCallErrorOptions = {
-  /** Has the errors of the contracts that were called, on any chain. The router's are always known. */
-  abi?: Abi | readonly unknown[] | undefined
+  abi?: ErrorsAbi | undefined
+  /** Further lines of the message. */
+  hints?: readonly string[] | undefined
   functionName?: string | undefined
   trace?: CallFrame[] | undefined
 }
@@ -17,25 +18,21 @@ export class SyncCallError extends BaseError {
   override name = 'SyncCallError'
   readonly failure: BundleFailure
   /** The decoded error, a contract's or the router's. */
-  readonly data: ContractFunctionRevertedError['data']
+  readonly data: DecodedError
+  /** The callee's error, if `data` is the router's `RemoteRevert` around it. */
+  readonly remote: DecodedError
   /** The calls up to the failure, with the option `trace`. */
   readonly trace: CallFrame[] | undefined
 
-  constructor(failure: BundleFailure, { abi = [], functionName = 'intent', trace }: SyncCallErrorOptions = {}) {
-    const cause = reverted(failure, [...(abi as Abi), ...syncRouterAbi], functionName)
+  constructor(failure: BundleFailure, { abi, functionName = 'intent', trace, hints = [] }: SyncCallErrorOptions = {}) {
+    const { reason, cause, remote, metaMessages = [] } = decodeFailure(failure, abi, functionName)
     const where = failure.chainId === undefined ? '' : ` on chain ${failure.chainId}`
-    // Operators do not know the names of custom errors.
-    const name = cause?.data?.errorName
-    const reason = name && cause.metaMessages ? failure.reason.replace(/reverted: .*$/, `reverted: ${name}`) : failure.reason
-    super(`The synchronous call fails${where}: ${reason}`, { cause, metaMessages: cause?.metaMessages })
+    super(`The synchronous call fails${where}: ${reason}`, { cause, metaMessages: [...metaMessages, ...hints] })
     this.failure = failure
     this.data = cause?.data
+    this.remote = remote
     this.trace = trace
   }
-}
-
-function reverted({ returnData: data }: BundleFailure, abi: Abi, functionName: string): ContractFunctionRevertedError | undefined {
-  return data && data !== '0x' ? new ContractFunctionRevertedError({ abi, data, functionName }) : undefined
 }
 
 /** An intent would cost more than `maxFee`, and was not signed. */

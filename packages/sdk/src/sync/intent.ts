@@ -16,7 +16,7 @@ import {
 import { hashBundle, integer } from '../encoding.js'
 import { BundleFormError } from '../errors.js'
 import type { Intent } from '../types.js'
-import { syncRouterAddress } from './router.js'
+import { routerOf } from './router.js'
 
 const types = {
   Intent: [
@@ -38,11 +38,12 @@ const types = {
 } as const
 
 /** What the user and a sponsor sign by EIP-712, for viem's `signTypedData` and `hashTypedData`. */
-export function intentTypedData({ user, chains, calls, gas, fee, payer, nonce, deadline }: Intent) {
+export function intentTypedData({ user, chains, calls, gas, fee, payer, nonce, deadline, version }: Intent) {
+  const { name, verifier } = routerOf({ version })
   const [home] = chains
   if (home === undefined) throw new BundleFormError('The intent has no chains: expected at least the home chain.')
   return {
-    domain: { name: 'SyncRouter', version: '1', chainId: home, verifyingContract: syncRouterAddress },
+    domain: { name, version: '1', chainId: home, verifyingContract: verifier },
     types,
     primaryType: 'Intent',
     message: {
@@ -63,16 +64,32 @@ export type IntentSigner = ({ address: Address } | { account: { address: Address
   signTypedData(parameters: ReturnType<typeof intentTypedData>): Promise<Hex>
 }
 
+/** A signer of ethers 6. */
+export type EthersSigner = { address: string; provider: unknown; signTypedData(domain: never, types: never, value: never): Promise<string> }
+
+export type AnySigner = IntentSigner | EthersSigner
+
+const isEthers = (signer: AnySigner): signer is EthersSigner => 'provider' in signer && signer.signTypedData.length === 3
+
 /** A signer, or only its address. */
-export type IntentAccount = Address | { address: Address } | { account: { address: Address } }
+export type IntentAccount = Address | { address: Address } | { account: { address: Address } } | EthersSigner
 
 export function addressOf(account: IntentAccount): Address {
   if (typeof account === 'string') return account
-  return 'address' in account ? account.address : account.account.address
+  const address = 'address' in account ? account.address : account.account?.address
+  if (!address) throw new BundleFormError('The account has no address: expected an account, or a wallet client that has one.')
+  return address as Address
+}
+
+/** The chain of a wallet client, of a smart account, or of an ethers signer with a provider. */
+export async function chainOf(account: IntentAccount): Promise<number | undefined> {
+  type Connected = { chain?: { id: number }; getChainId?(): Promise<number>; provider?: { getNetwork?(): Promise<{ chainId: bigint }> } }
+  const { chain, getChainId, provider } = (account as { client?: Connected }).client ?? (account as Connected)
+  return chain?.id ?? getChainId?.() ?? provider?.getNetwork?.().then(({ chainId }) => Number(chainId))
 }
 
 /** Adds the signature of the user or of the sponsor, whichever the signer is. */
-export async function signIntent(intent: Intent, signer: IntentSigner): Promise<Intent> {
+export async function signIntent(intent: Intent, signer: AnySigner): Promise<Intent> {
   if (typeof signer?.signTypedData !== 'function')
     throw new BundleFormError('The account cannot sign: expected a local account, a smart account, or a wallet client with an account.')
   const address = addressOf(signer)
@@ -80,7 +97,8 @@ export async function signIntent(intent: Intent, signer: IntentSigner): Promise<
   if (!isUser && !isAddressEqual(address, intent.payer))
     throw new BundleFormError(`The signer is ${address}: expected the intent's user ${intent.user} or its payer ${intent.payer}.`)
   const typedData = intentTypedData(intent)
-  const signed = await signer.signTypedData(typedData)
+  const apart = [typedData.domain, types, typedData.message] as [never, never, never]
+  const signed = (await (isEthers(signer) ? signer.signTypedData(...apart) : signer.signTypedData(typedData))) as Hex
   if (isErc6492Signature(signed))
     throw new BundleFormError(`The smart account ${address} is not deployed: deploy it on chain ${intent.chains[0]} first.`)
   const signature = await canonical(signed, hashTypedData(typedData), address)
@@ -107,6 +125,7 @@ export function intentBundleHash(intent: Intent): Hash {
     integer(intent.deadline),
     intent.signature ?? '0x',
     intent.payerSignature ?? '0x',
+    ...(intent.version === 2 ? [integer(2)] : []),
   ] as const
   const items = intent.chains.map((chainId) => [integer(chainId), '0x'] as const)
   return hashBundle(toRlp([items, integer(intent.deadline), ['0x', zeroHash, '0x', [], '0x', zeroHash, [], fields]]))

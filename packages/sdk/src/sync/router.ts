@@ -1,60 +1,49 @@
-// The router of synchronous calls, as in packages/contracts/src/sync.
-import { type Address, encodePacked, getContractAddress, parseAbi, zeroHash } from 'viem'
+// The routers of synchronous calls, as in packages/contracts/src/sync. Each contract has one address on all chains.
+import { type Address, encodePacked, getContractAddress, zeroHash } from 'viem'
 import { type ChainOrId, chainIdOf } from '../bundle.js'
+import { BundleFormError } from '../errors.js'
+import { checkOptions } from '../input.js'
+import type { Intent } from '../types.js'
 
-/** The router's address on every chain. */
 export const syncRouterAddress = '0x59EbB474e3eF07A63814Ae1a13d0125995a9Cce2' as const
+export const syncRouterV2Address = '0x27EEEc4693914f74FEbf3203582A16FB2392b168' as const
+/** Checks the intents of the second router, and has their deposits and nonces. */
+export const syncIntentsAddress = '0x7d90482677fb0C485CE954C0d1347536e0a12790' as const
+/** What a key's account delegates to by EIP-7702, so that it executes its intents. */
+export const syncAccountAddress: Address = /*#__PURE__*/ getContractAddress({ from: syncIntentsAddress, nonce: 1n })
 
-/** `ISyncRouter`. */
-export const syncRouterAbi = /*#__PURE__*/ parseAbi([
-  'struct Call { uint256 chainId; address to; uint256 value; bytes data; }',
-  'struct Intent { address user; uint256[] chains; Call[] calls; uint256 gas; uint256 fee; address payer; uint256 nonce; uint256 deadline; }',
-  'event Joined(bytes32 indexed intent, bytes32 indexed plan)',
-  'event ProxyCreated(uint256 indexed chainId, address indexed account, address proxy)',
-  'event Deposited(address indexed account, uint256 amount)',
-  'event Withdrawn(address indexed account, address to, uint256 amount)',
-  'event Cancelled(address indexed user, uint256 nonce)',
-  'error NotInExecution()',
-  'error RemoteRevert(bytes data)',
-  'error NoCode(uint256 chainId, address account)',
-  'error SameChain()',
-  'error ForeignProxy()',
-  'error SendFailed(bytes data)',
-  'error WrongValue()',
-  'error Unauthorized()',
-  'error InvalidSignature(address signer)',
-  'error NonceUsed(uint256 nonce)',
-  'error Expired(uint256 deadline)',
-  'error InsufficientDeposit(address account, uint256 deposit, uint256 needed)',
-  'error InvalidPlan()',
-  'error GasLimitTooLow()',
-  'error OverBudget()',
-  'error TapeLeft()',
-  'error GasCapped()',
-  'error ValueToProxy()',
-  'error Undelivered(bytes data)',
-  'function proxyOf(uint256 chainId, address account) view returns (address proxy)',
-  'function makeProxy(uint256 chainId, address account) returns (address proxy)',
-  'function originOf(address proxy) view returns (uint256 chainId, address account)',
-  'function tryCall(uint256 chainId, address target, bytes data) returns (bool ok, bytes result)',
-  'function callWithValue(uint256 chainId, address target, address token, uint256 amount, bytes data) payable returns (bytes result)',
-  'function transfer(uint256 chainId, address to, address token, uint256 amount) payable',
-  'function act(uint256 chainId, address to, uint256 value, bytes data) returns (bytes result)',
-  'function deposit(address account) payable',
-  'function withdraw(address to, uint256 amount)',
-  'function deposits(address account) view returns (uint256)',
-  'function cancel(uint256 nonce)',
-  'function nonces(address user, uint256 word) view returns (uint256)',
-  'function digestOf(Intent intent) view returns (bytes32)',
-])
+export type RouterOption = Pick<Intent, 'version'>
+
+// A proxy is a clone of the first contract that its router has created: head and tail are the code around that address.
+const routers = {
+  1: {
+    router: syncRouterAddress,
+    verifier: syncRouterAddress,
+    name: 'SyncRouter',
+    head: '0x6100493d81600a3d39f3363d3d373d3d3d363d73',
+    tail: '0x5af43d82803e903d91602b57fd5bf3',
+  },
+  2: {
+    router: syncRouterV2Address,
+    verifier: syncIntentsAddress,
+    name: 'SyncIntents',
+    head: '0x604f3d8160093d39f336600557005b363d3d373d3d3d363d73',
+    tail: '0x5af43d82803e903d91603157fd5bf3',
+  },
+} as const
+
+/** Error: `BundleFormError`. */
+export function routerOf({ version = 1 }: RouterOption) {
+  if (version !== 1 && version !== 2) throw new BundleFormError(`version is ${version}: expected the number 2, or 1 for the first router.`)
+  return routers[version]
+}
 
 /** The address that stands for an account of a chain. It is the same on all chains, and known before it is deployed. */
-export function proxyOf(chain: ChainOrId, account: Address): Address {
-  // An ERC-1167 clone of the first contract that the router has created.
-  const code = getContractAddress({ from: syncRouterAddress, nonce: 1n })
-  const bytecode = encodePacked(
-    ['bytes', 'address', 'bytes', 'uint64', 'address'],
-    ['0x6100493d81600a3d39f3363d3d373d3d3d363d73', code, '0x5af43d82803e903d91602b57fd5bf3', BigInt(chainIdOf(chain)), account],
-  )
-  return getContractAddress({ opcode: 'CREATE2', from: syncRouterAddress, salt: zeroHash, bytecode })
+export function proxyOf(chain: ChainOrId, account: Address, options: RouterOption = {}): Address {
+  if (typeof options !== 'object') throw new BundleFormError(`The options of proxyOf are ${options}: expected { version }.`)
+  checkOptions('proxyOf', options, ['version'])
+  const { router: from, head, tail } = routerOf(options)
+  const code = getContractAddress({ from, nonce: 1n })
+  const bytecode = encodePacked(['bytes', 'address', 'bytes', 'uint64', 'address'], [head, code, tail, BigInt(chainIdOf(chain)), account])
+  return getContractAddress({ opcode: 'CREATE2', from, salt: zeroHash, bytecode })
 }

@@ -1,6 +1,7 @@
 // The methods for intents, one action each.
 import { type Address, type Client, formatLog, type Hex, type Log } from 'viem'
 import type { SendBundleReturnType } from '../actions.js'
+import { checkCallOptions } from '../input.js'
 import { fromRpcFailure, fromRpcFrame, quantity, request, toRpcIntent } from '../rpc.js'
 import type { BundleFailure, CallFrame, Intent, SimulateOptions } from '../types.js'
 
@@ -12,6 +13,8 @@ export type IntentSimulation = {
   chains: number[]
   /** With the option `trace`: each call that has begun, with what it calls on all chains. */
   trace?: CallFrame[] | undefined
+  /** What may not do what it seems to, such as a call to a proxy that is not deployed. Absent if there is nothing. */
+  warnings?: string[] | undefined
 } & (
   | {
       success: true
@@ -33,9 +36,15 @@ export async function simulateIntent(
   intent: Pick<Intent, 'user' | 'calls'> & Partial<Intent>,
   options: SimulateOptions = {},
 ): Promise<IntentSimulation> {
+  checkCallOptions('simulateIntent', options, ['trace'])
   const wire = toRpcIntent(intent)
   const s = await request(client, 'sharedseq_simulateIntent', options.trace ? [wire, { trace: true }] : [wire])
-  const always = { slot: BigInt(s.slot), chains: s.chains.map(Number), ...(s.trace && { trace: s.trace.map(fromRpcFrame) }) }
+  const always = {
+    slot: BigInt(s.slot),
+    chains: s.chains.map(Number),
+    ...(s.trace && { trace: s.trace.map(fromRpcFrame) }),
+    ...(s.warnings && { warnings: s.warnings }),
+  }
   const failure = fromRpcFailure(s.failure)
   if (failure) return { ...always, success: false, failure }
   return {
@@ -61,10 +70,11 @@ export async function sendIntent(client: Client, intent: Intent): Promise<SendBu
 /** `sharedseq_call`: what the call returns, or why it fails. */
 export async function call(
   client: Client,
-  { chainId, from, to, data }: { chainId: number; from: Address | undefined; to: Address; data: Hex },
+  { chainId, from, to, data, version }: { chainId: number; from: Address | undefined; to: Address; data: Hex } & Pick<Intent, 'version'>,
 ): Promise<Hex | BundleFailure> {
+  const optional = { ...(from && { from }), ...(version !== undefined && { version: quantity(version, 'version') }) }
   try {
-    return await request(client, 'sharedseq_call', [{ chainId: quantity(chainId, 'chainId'), to, data, ...(from && { from }) }])
+    return await request(client, 'sharedseq_call', [{ chainId: quantity(chainId, 'chainId'), to, data, ...optional }])
   } catch (error) {
     for (let e = error; e instanceof Object; e = (e as { cause?: unknown }).cause) {
       const { code, details, message, data: returnData } = e as { code?: unknown; details?: string; message: string; data?: Hex }

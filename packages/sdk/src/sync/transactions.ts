@@ -1,41 +1,63 @@
-// What a user does at the router by a plain transaction. These take the client of a rollup, not the operator's.
-import type { Account, Address, Chain, Client, Hash, Hex, Transport } from 'viem'
-import { readContract, writeContract } from 'viem/actions'
+// What a user does by a plain transaction. These take the client of a rollup, not the operator's.
+import { type Account, type Address, type Chain, type Client, concat, type Hash, type Hex, hashTypedData, isAddressEqual, type Transport, zeroAddress } from 'viem'
+import { getChainId, getCode, readContract, sendTransaction, signAuthorization, writeContract } from 'viem/actions'
+import { syncIntentsAbi, syncRouterAbi } from '../abis.js'
 import { type ChainOrId, chainIdOf } from '../bundle.js'
-import { syncRouterAbi, syncRouterAddress } from './router.js'
+import { BundleFormError } from '../errors.js'
+import { checkCallOptions, onlyKnown } from '../input.js'
+import type { Intent } from '../types.js'
+import { intentTypedData } from './intent.js'
+import { type RouterOption, routerOf, syncAccountAddress, syncIntentsAddress } from './router.js'
 
 /** A wallet client of a rollup that has an account. */
 export type RollupWallet = Client<Transport, Chain | undefined, Account>
 
-const router = { address: syncRouterAddress, abi: syncRouterAbi } as const
-const at = (wallet: RollupWallet) => ({ ...router, chain: wallet.chain ?? null })
-
-/** An account's deposit on the client's chain, in wei. */
-export function getRouterDeposit(client: Client, { address }: { address: Address }): Promise<bigint> {
-  return readContract(client, { ...router, functionName: 'deposits', args: [address] })
+/** The second router and SyncIntents have these functions as the first router does. */
+function at(contract: 'router' | 'verifier', client: Client, parameters: RouterOption, ...known: string[]) {
+  checkCallOptions('The request', parameters, ['version', ...known])
+  return { address: routerOf(parameters)[contract], abi: syncRouterAbi, chain: client.chain ?? null }
 }
 
-/** Adds to the deposit from which intents pay fees and send value. It is the wallet's own, or that of `to`. */
-export function depositToRouter(wallet: RollupWallet, { value, to }: { value: bigint; to?: Address | undefined }): Promise<Hash> {
-  return writeContract(wallet, { ...at(wallet), functionName: 'deposit', args: [to ?? wallet.account.address], value })
+/** A transaction to an address without code succeeds, and its ether is lost. */
+async function requireCode(client: Client, address: Address): Promise<void> {
+  if (!(await getCode(client, { address }))) throw new BundleFormError(`The wallet's chain has no contract at ${address}: expected a rollup with the second router.`)
+}
+
+/** An account's deposit on the client's chain, in wei. */
+export async function getRouterDeposit(client: Client, parameters: { address: Address } & RouterOption): Promise<bigint> {
+  const { address, abi } = at('verifier', client, parameters, 'address')
+  return readContract(client, { address, abi, functionName: 'deposits', args: [parameters.address] })
+}
+
+type DepositParameters = { value: bigint; to?: Address | undefined } & RouterOption
+
+/** Adds to the deposit from which intents pay fees, and at the first router send value. It is the wallet's own, or that of `to`. */
+export async function depositToRouter(wallet: RollupWallet, parameters: DepositParameters): Promise<Hash> {
+  const { value, to } = parameters
+  const contract = at('verifier', wallet, parameters, 'value', 'to')
+  if (parameters.version === 2) await requireCode(wallet, contract.address)
+  return writeContract(wallet, { ...contract, functionName: 'deposit', args: [to ?? wallet.account.address], value })
 }
 
 /** Takes from the wallet's deposit, for itself or for `to`. */
-export function withdrawFromRouter(wallet: RollupWallet, { value, to }: { value: bigint; to?: Address | undefined }): Promise<Hash> {
-  return writeContract(wallet, { ...at(wallet), functionName: 'withdraw', args: [to ?? wallet.account.address, value] })
+export async function withdrawFromRouter(wallet: RollupWallet, parameters: DepositParameters): Promise<Hash> {
+  const { value, to } = parameters
+  return writeContract(wallet, { ...at('verifier', wallet, parameters, 'value', 'to'), functionName: 'withdraw', args: [to ?? wallet.account.address, value] })
 }
 
 /** Deploys on the wallet's chain the proxy of another chain's account, at `proxyOf(chainId, address)`. */
-export function makeProxy(wallet: RollupWallet, { chainId, address }: { chainId: ChainOrId; address: Address }): Promise<Hash> {
-  return writeContract(wallet, { ...at(wallet), functionName: 'makeProxy', args: [BigInt(chainIdOf(chainId)), address] })
+export async function makeProxy(wallet: RollupWallet, parameters: { chainId: ChainOrId; address: Address } & RouterOption): Promise<Hash> {
+  const args = [BigInt(chainIdOf(parameters.chainId)), parameters.address] as const
+  return writeContract(wallet, { ...at('router', wallet, parameters, 'chainId', 'address', 'errors'), functionName: 'makeProxy', args })
 }
 
-/** Uses up a nonce on the home chain, so that not even a dishonest operator can execute an intent with it. */
-export function cancelIntentNonce(wallet: RollupWallet, { nonce }: { nonce: bigint }): Promise<Hash> {
-  return writeContract(wallet, { ...at(wallet), functionName: 'cancel', args: [nonce] })
+/** Uses up a nonce on the home chain, so that not even a dishonest operator can execute an intent with it. It also takes the intent. */
+export async function cancelIntentNonce(wallet: RollupWallet, parameters: { nonce: bigint } & RouterOption): Promise<Hash> {
+  const known = 'calls' in parameters ? Object.keys(parameters) : ['nonce']
+  return writeContract(wallet, { ...at('verifier', wallet, parameters, ...known), functionName: 'cancel', args: [parameters.nonce] })
 }
 
-export type ActAsProxyParameters = {
+export type ActAsProxyParameters = RouterOption & {
   /** The home chain of the user whose proxy acts. */
   homeChainId: ChainOrId
   to: Address
@@ -45,6 +67,49 @@ export type ActAsProxyParameters = {
 }
 
 /** Has the user's proxy on the wallet's chain make a call, without an intent: say, to hand over what it holds. */
-export function actAsProxy(wallet: RollupWallet, { homeChainId, to, value = 0n, data = '0x' }: ActAsProxyParameters): Promise<Hash> {
-  return writeContract(wallet, { ...at(wallet), functionName: 'act', args: [BigInt(chainIdOf(homeChainId)), to, value, data] })
+export async function actAsProxy(wallet: RollupWallet, parameters: ActAsProxyParameters): Promise<Hash> {
+  const { homeChainId, to, value = 0n, data = '0x' } = parameters
+  const router = at('router', wallet, parameters, 'homeChainId', 'to', 'value', 'data')
+  return writeContract(wallet, { ...router, functionName: 'act', args: [BigInt(chainIdOf(homeChainId)), to, value, data] })
+}
+
+const intents = { address: syncIntentsAddress, abi: syncIntentsAbi } as const
+
+/** Takes back the sponsor's signature of an intent of version 2. */
+export async function revokeSponsorship(wallet: RollupWallet, parameters: { intent: Intent }): Promise<Hash> {
+  checkCallOptions('The request', parameters, ['intent'])
+  const { intent } = parameters
+  // Any other revocation would succeed, and stop nothing.
+  if (intent.version !== 2 || !isAddressEqual(wallet.account.address, intent.payer) || (await getChainId(wallet)) !== intent.chains[0])
+    throw new BundleFormError(`This revokes nothing: expected an intent of version 2, and the wallet of its payer ${intent.payer} on chain ${intent.chains[0]}.`)
+  return writeContract(wallet, { ...intents, chain: wallet.chain ?? null, functionName: 'revoke', args: [hashTypedData(intentTypedData(intent))] })
+}
+
+/** Whether an account of the client's chain executes intents of version 2. */
+export async function intentsEnabled(client: Client, parameters: { address: Address }): Promise<boolean> {
+  checkCallOptions('The request', parameters, ['address'])
+  return readContract(client, { ...intents, functionName: 'canActFor', args: [parameters.address] })
+}
+
+export type EnableIntentsParameters = {
+  /** A local account, which then needs no ether. @default The wallet's. */
+  account?: Account | undefined
+  /** Also if the account delegates to another contract, which it then no longer does. */
+  replace?: boolean | undefined
+}
+
+/** Has a key's account on the wallet's chain delegate to `syncAccountAddress` by EIP-7702. The wallet pays the gas. */
+export async function enableIntents(wallet: RollupWallet, parameters: EnableIntentsParameters = {}): Promise<Hash> {
+  onlyKnown('The request', parameters, ['account', 'replace'])
+  const { account = wallet.account, replace } = parameters
+  if (!account.signAuthorization)
+    throw new BundleFormError('The account cannot sign an EIP-7702 authorization: expected a local account. A smart account installs syncIntentsAddress as a module.')
+  await requireCode(wallet, syncAccountAddress)
+  const code = await getCode(wallet, { address: account.address })
+  if (code && code !== concat(['0xef0100', syncAccountAddress]).toLowerCase() && !replace)
+    throw new BundleFormError(`${account.address} delegates to 0x${code.slice(8)}: set replace to give that up.`)
+  const self = isAddressEqual(account.address, wallet.account.address)
+  const authorization = await signAuthorization(wallet, { account, address: syncAccountAddress, ...(self && { executor: 'self' }) })
+  // It does not call the account: if the authorization is stale, other code there would spend a sponsor's gas.
+  return sendTransaction(wallet, { chain: wallet.chain ?? null, to: zeroAddress, authorizationList: [authorization] })
 }

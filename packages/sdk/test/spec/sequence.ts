@@ -8,10 +8,11 @@ type Account = { Address: Hex; StorageRoot: Hex; Slots: { Key: Hex; Value: Hex }
 type Condition = OnChain & Record<'NumberMin' | 'NumberMax' | 'TimeMin' | 'TimeMax', bigint> & { Accounts: Account[] }
 type Log = { Item: bigint; Address: Hex; Topics: Hex[]; Data: Hex }
 type Terms = { First: bigint; ReplacementID: Hex; Signature: Hex; Conditions: Condition[]; Rebate?: bigint; Follows?: Hex; Logs?: Log[]; Intent?: Intent }
-type Intent = { User: Hex; Chains: bigint[]; Calls: { ChainID: bigint; Data: Hex }[]; Gas: bigint; Payer: Hex; Deadline: bigint; Signature: Hex; PayerSignature: Hex }
-type Item = OnChain & { Transaction: Hex; MayRevert?: boolean }
+type Call = { ChainID: bigint; To: Hex; Value: bigint; Data: Hex }
+type Intent = Record<'User' | 'Payer' | 'Signature' | 'PayerSignature', Hex> & Record<'Gas' | 'Fee' | 'Nonce' | 'Deadline', bigint> & { Chains: bigint[]; Calls: Call[]; Version?: bigint }
+type Item = OnChain & { Transaction: Hex; MayRevert?: boolean; Sync?: boolean }
 export type Bundle = { Items: Item[]; Expiry: bigint; Terms?: Terms }
-type Step = OnChain & { Bundle: Hex; Relay: boolean; Expiry: bigint; Transactions: Hex[]; MayRevert?: boolean; Terms?: Terms; Kind?: bigint }
+type Step = OnChain & { Bundle: Hex; Relay: boolean; Expiry: bigint; Transactions: Hex[]; MayRevert?: boolean; Terms?: Terms; Kind?: bigint; Sync?: boolean; Carrier?: boolean }
 type Run = [Step, ...Step[]]
 type Opening = OnChain & { ParentHash: Hex; L1Origin: { Hash: Hex }; EIP1559Params: Hex; MinBaseFee: bigint[] }
 type Ending = { Tag: Hex; Kind: bigint; Why: Hex }
@@ -53,9 +54,9 @@ function led([first, next]: Run): boolean {
 }
 
 function reconstruct(run: Run): Bundle {
-  const Items = run.slice(led(run) ? 1 : 0).flatMap(({ Chain, Relay, MayRevert, Transactions }, i, own): Item[] => {
-    if (!Relay) return Transactions.map((Transaction) => ({ Chain, Transaction, MayRevert }))
-    return own[i - 1]?.Relay && own[i - 1]?.Chain === Chain ? [] : [{ Chain, Transaction: '0x' }]
+  const Items = run.slice(led(run) ? 1 : 0).flatMap(({ Chain, Relay, MayRevert, Sync, Carrier, Transactions }, i, own): Item[] => {
+    if (!Relay) return Transactions.map((Transaction) => ({ Chain, Transaction, MayRevert, Sync }))
+    return Carrier || (own[i - 1]?.Relay && !own[i - 1]?.Carrier && own[i - 1]?.Chain === Chain) ? [] : [{ Chain, Transaction: '0x' }]
   })
   return { Items, Expiry: run[0].Expiry, Terms: run[0].Terms }
 }
@@ -63,6 +64,7 @@ function reconstruct(run: Run): Bundle {
 // spec/sync-calls.md.
 function carries(run: Run, Intent: Intent): void {
   const { Chains, Calls, Gas } = Intent
+  must('I', !Intent.Version || Intent.Version === 2n)
   must('I', Chains.length >= 1 && Chains.length <= 4 && new Set(Chains).size === Chains.length)
   must('I', Calls.length >= 1 && Calls.length <= 16 && Calls.every((call) => Chains.includes(call.ChainID)))
   must('I', Gas >= 50_000n && Gas <= 4_500_000n && (Intent.Payer !== Intent.User || Intent.PayerSignature === '0x'))
@@ -72,6 +74,21 @@ function carries(run: Run, Intent: Intent): void {
   must('S13', encode('Bundle', reconstruct(run)) === encode('Bundle', own))
 }
 
+function brackets(run: Run): void {
+  for (const [i, { Sync, Carrier, Relay, Transactions, Terms }] of run.entries()) {
+    if (!Sync && !Carrier) continue
+    must('S14', (Relay ? !Sync : !Carrier) && Transactions.length === 1)
+    must('S14', !run[0].Terms?.Intent && !Terms?.Rebate && !(i === 0 && led(run)))
+  }
+  const shape = run.map((step) => (step.Carrier ? 'C' : step.Sync ? 'S' : '-')).join('')
+  const rest = shape.replace(/CSCC(?:C(?!SCC))*/g, (bracket, at: number) => {
+    const [open, user, ...others] = chains(run.slice(at, at + bracket.length))
+    must('S14', open === user && open === others[0] && new Set(others).size === others.length)
+    return ''
+  })
+  must('S14', !rest.includes('C'))
+}
+
 export function wellFormed(s: Subblock): void {
   const open = chains(s.Results)
   must('S1', (s.Index === 0n) === s.Openings.length > 0)
@@ -79,7 +96,7 @@ export function wellFormed(s: Subblock): void {
   must('S3', s.Openings.every((o) => [0, 8].includes(size(o.EIP1559Params)) && o.MinBaseFee.length <= 1))
   for (const step of s.Steps) {
     must('S4', step.Transactions.length > 0 && open.includes(step.Chain))
-    must('S5', !isZero(step.Bundle) || [step.Relay, step.Expiry, step.MayRevert, step.Terms].every(isZero))
+    must('S5', !isZero(step.Bundle) || [step.Relay, step.Expiry, step.MayRevert, step.Terms, step.Sync, step.Carrier].every(isZero))
     must('S11', !step.Kind || step.Kind === (isZero(step.Bundle) ? 1n : 2n))
   }
   for (const run of runs(s.Steps)) {
@@ -90,6 +107,8 @@ export function wellFormed(s: Subblock): void {
     must('S7', logs.length <= 128 && logs.every((l, i) => l.Item >= (logs[i - 1]?.Item ?? 0n)))
     must('S7', logs.every((l) => l.Topics.length <= 4 && l.Topics.every((topic) => [0, 32].includes(size(topic)))))
     must('S10', (logs.length === 0 && !Terms?.Intent) || s.Version)
+    must('S10', s.Version === 3n || !(Terms?.Intent?.Version || run.some((step) => step.Sync || step.Carrier)))
+    brackets(run)
     if (Terms?.Intent) carries(run, Terms.Intent)
     must('S9', !led(run) || (MayRevert && Chain === next?.Chain))
   }
