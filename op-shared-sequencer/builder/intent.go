@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/big"
 	"slices"
+	"strings"
 
 	"github.com/ethereum/go-ethereum/common"
 
@@ -35,6 +36,9 @@ func (a *attempt) intent(ctx context.Context, in *intent.Intent) error {
 		return explained(in, err)
 	}
 	gained, err := a.carry(ctx, d, 0, nil)
+	for place := 0; place < len(a.steps) && err == nil; place++ {
+		err = synccall.CheckOperations(in.Chains[place], a.results[place][0].Logs)
+	}
 	if err != nil || gained.Sign() >= 0 {
 		return explained(in, err)
 	}
@@ -50,7 +54,11 @@ func (a *attempt) intent(ctx context.Context, in *intent.Intent) error {
 // explained makes a failure of an abort, and returns other errors as they are.
 func explained(in *intent.Intent, err error) error {
 	if abort, ok := errors.AsType[*synccall.Abort](err); ok {
-		return aborted(slices.Index(in.Chains, abort.Chain), abort)
+		f := aborted(slices.Index(in.Chains, abort.Chain), abort)
+		if cause, _, ok := strings.Cut(f.Reason, ": raise "); ok && len(abort.Data) == 4 && in.Gas == intent.MaxGas {
+			f.Reason = fmt.Sprintf("%s; %d is the most that an intent may have: split the work", cause, in.Gas)
+		}
+		return f
 	}
 	return err
 }
@@ -65,7 +73,9 @@ func (at *Attempt) Estimate(ctx context.Context, in *intent.Intent) (*bundlepool
 	d := (&attempt{Attempt: at}).discovery(synccall.Subject{Intent: in}, 0, synccall.Simulator, in.Chains...)
 	err := d.Run(ctx)
 	for place := 0; place < len(in.Chains) && err == nil; place++ {
-		err = d.Complete(ctx, uint8(place))
+		if err = d.Complete(ctx, uint8(place)); err == nil {
+			err = synccall.CheckOperations(in.Chains[place], d.Runs[place].Logs)
+		}
 	}
 	found := &bundlepool.Estimate{Plan: d.Plan.Encode(), Work: d.Work, Cost: new(big.Int)}
 	res := &bundlepool.BundleResult{Slot: at.Slot, Estimate: found}

@@ -10,7 +10,7 @@ import (
 
 // routerErrors say what the errors of both routers and of SyncIntents mean, with their arguments in order.
 var routerErrors = map[string]string{
-	"NotInExecution()":                             "a contract called another chain outside of an intent or a bracket: use the chain's gateway, send an intent, or read by sharedseq_call",
+	"NotInExecution()":                             "a contract called another chain outside of an intent or a bracket: use the chain's gateway, give a bundle's item sync, send an intent, or read by sharedseq_call",
 	"RemoteRevert(bytes)":                          "a call with value reverted on the other chain with 0x%x",
 	"NoCode(uint256,address)":                      "chain %d has no contract at %s",
 	"SameChain()":                                  "a remote call named its own chain, or an address that is no proxy",

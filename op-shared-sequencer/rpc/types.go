@@ -71,10 +71,11 @@ type BundleStatus struct {
 
 // Simulation is [client.Simulation] in the node's types.
 type Simulation struct {
-	Success bool           `json:"success"`
-	Slot    hexutil.Uint64 `json:"slot"`
-	Items   []Item         `json:"items"`
-	Failure *Failure       `json:"failure,omitempty"`
+	Success  bool           `json:"success"`
+	Slot     hexutil.Uint64 `json:"slot"`
+	Items    []Item         `json:"items"`
+	Failure  *Failure       `json:"failure,omitempty"`
+	Warnings []string       `json:"warnings,omitempty"`
 }
 
 // Item is [client.Item] in the node's types.

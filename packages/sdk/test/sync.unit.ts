@@ -146,7 +146,7 @@ describe('synchronous calls', () => {
     for (const wrong of [{ throwonfailure: true }, { until: 'finalized' }])
       await assert.rejects(client().waitForBundle({ bundleHash: vector.bundleHash, ...wrong } as never), BundleFormError)
     await assert.rejects(client().sendBundle({ items: [{ chainId: 901, relay: true, sync: true }] } as never), /both sync and relay/)
-    assert.deepEqual(server.calls, [])
+    assert.equal(server.calls.length, 0)
 
     assert.match((await client().writeSyncContract({ ...buy, dataSuffix: '0xc0de' })).intent.calls[0]!.data, /08c0de$/)
     await client().readSyncContract({ ...shop, functionName: 'price', account: user, homeChainId: 902 })
