@@ -405,7 +405,7 @@ var (
 	}
 	ConsensusPeers = &cli.StringSliceFlag{
 		Name:     "shared-sequencer.consensus.peers",
-		Usage:    "The other operators, as <node ID>@<host>:<port>, and the followers of chains' owners, as follower:<node ID>. Only they can connect. op-shared-sequencer keys show prints a node ID.",
+		Usage:    "The other operators, as <node ID>@<host>:<port>, and the followers of chains' owners, as follower:<node ID>. An operator puts sentry: before its sentries, which list it as private:<node ID>. Only they can connect. op-shared-sequencer keys show prints a node ID.",
 		EnvVars:  env("CONSENSUS_PEERS"),
 		Category: Category,
 	}
@@ -487,6 +487,7 @@ var SharedSequencer = []cli.Flag{
 	Rotation, LeaveSet, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ProverKeyFile, EncryptionKeyFile, Follower, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
 	BundleOrder, BundleShare, BundleFollowers, BundleEncrypted, BundleMaxItems, BundleMaxBytes, BundleMaxPending, BundleMaxPerSender,
 	TracingEndpoint, TracingSampleRatio,
+	RollupJWT, BatcherAddr, BatcherPort, TLSCert, TLSKey,
 }
 
 // listens are upstream's addresses of what administers and tells. Upstream opens them to all machines;
