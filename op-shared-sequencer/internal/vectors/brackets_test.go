@@ -95,5 +95,5 @@ func TestSpecSecondRouter(t *testing.T) {
 	b.Items[2].Sync = false
 	require.Error(t, must(bundlepool.Admissible(b)).CheckMarks(none))
 	made = append(made, Vector{Type: "marked bundle", Name: "sync was removed", Encoding: b.Encode(), Given: given, Breaks: "M"})
-	Require(t, "brackets3.json", made)
+	Require(t, "sync3.json", made)
 }

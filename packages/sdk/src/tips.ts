@@ -30,7 +30,7 @@ export function costsOf(prepared: Items, used: Used, tips: readonly Tips[]): { r
   const costs = { room: 0n, relays: 0n }
   for (const { item, gasUsed, chainId, carrier } of used) {
     const p = prepared[item]!
-    const { minimum = 0n, suggested = 0n } = tips.find((t) => t.chainId === (chainId ?? chainOf(p))) ?? {}
+    const { minimum = 0n, suggested = 0n } = tips.find((t) => t.chainId === (carrier && chainId ? chainId : chainOf(p))) ?? {}
     if (!isRelay(p) && !carrier) costs.room += gasUsed * suggested
     else if (suggested > minimum) costs.relays += gasUsed * suggested
   }
