@@ -123,6 +123,12 @@ var (
 		Value:    100,
 		Category: Category,
 	}
+	Gateway = &cli.StringSliceFlag{
+		Name:     "shared-sequencer.gateway",
+		Usage:    "Public RPC of a chain's execution client, as <chainID>=<URL>, with HTTP and for subscriptions WebSocket at one address. The sharedseq RPC then serves the chain's gateway at /eth/<chainID>, where ordinary transactions can call other chains. Off without one.",
+		EnvVars:  env("GATEWAY"),
+		Category: Category,
+	}
 	Wallets = &cli.StringSliceFlag{
 		Name:     "shared-sequencer.wallets",
 		Usage:    "Public RPC of a chain, as <chainID>=<http URL>, with eth_simulateV1. Browser wallets can then make bundles: the sharedseq RPC has an address for them, which reads from there. Off without one.",
@@ -185,7 +191,7 @@ var (
 	}
 	GossipKeyFile = &cli.StringSliceFlag{
 		Name:     "shared-sequencer.gossip-key-file",
-		Usage:    "File with the key that signs a chain's gossiped blocks, as <chainID>=<path>: the unsafeBlockSigner of its SystemConfig on L1. In hex, or protected by the operator's password. Replaces vn.<chainID>.p2p.sequencer.key, which all users of the machine can read.",
+		Usage:    "File with the key that signs a chain's gossiped blocks, as <chainID>=<path>: the unsafeBlockSigner of its SystemConfig on L1. In hex, or protected by the operator's password. Replaces vn.<chainID>.p2p.sequencer.key, which all users of the machine can read. The file may name a remote signer instead.",
 		EnvVars:  env("GOSSIP_KEY_FILE"),
 		Category: Category,
 	}
@@ -197,7 +203,7 @@ var (
 	}
 	RelayerKeyFile = &cli.PathFlag{
 		Name:      "shared-sequencer.relayer-key-file",
-		Usage:     "File with the relayer's private key in hex.",
+		Usage:     "File with the relayer's private key in hex. The file may name a remote signer instead.",
 		EnvVars:   env("RELAYER_KEY_FILE"),
 		TakesFile: true,
 		Category:  Category,
@@ -364,14 +370,14 @@ var (
 	}
 	OperatorKeyFile = &cli.PathFlag{
 		Name:      "shared-sequencer.operator-key-file",
-		Usage:     "File with the operator's private key: hex, or protected by a password.",
+		Usage:     "File with the operator's private key: hex, or protected by a password. The file may name a remote signer instead.",
 		EnvVars:   env("OPERATOR_KEY_FILE"),
 		TakesFile: true,
 		Category:  Category,
 	}
 	ProverKeyFile = &cli.PathFlag{
 		Name:      "shared-sequencer.prover-key-file",
-		Usage:     "File with the key of an L1 account with some ETH: hex, or protected by the operator's password. With it, this node submits evidence against other operators to the set's registry, and the account gets the reward.",
+		Usage:     "File with the key of an L1 account with some ETH: hex, or protected by the operator's password. With it, this node submits evidence against other operators to the set's registry, and the account gets the reward. The file may name a remote signer instead.",
 		EnvVars:   env("PROVER_KEY_FILE"),
 		TakesFile: true,
 		Category:  Category,
@@ -481,7 +487,7 @@ var (
 
 // SharedSequencer are the flags of the shared sequencer.
 var SharedSequencer = []cli.Flag{
-	Enabled, Chains, DataDir, RPCAddr, RPCPort, RPCRate, AdminAddr, AdminPort, AdminJWT, StatusAddr, StatusPort, SubblocksAddr, SubblocksPort, Wallets, Engines, EngineJWTs, EnginesPublic, SecondEngines, SecondEngineJWTs, SecondClient, Registry, LagoonBundle, GossipKeyFile, RelayerKey, RelayerKeyFile,
+	Enabled, Chains, DataDir, RPCAddr, RPCPort, RPCRate, AdminAddr, AdminPort, AdminJWT, StatusAddr, StatusPort, SubblocksAddr, SubblocksPort, Gateway, Wallets, Engines, EngineJWTs, EnginesPublic, SecondEngines, SecondEngineJWTs, SecondClient, Registry, LagoonBundle, GossipKeyFile, RelayerKey, RelayerKeyFile,
 	SameSlotMessages, MaxBatchDelay, ExternalMessages, RelayPolicy, RelayAllow, RelayGas, RelaySlotGas, RelaySenderGas,
 	ChainGrace, FillLead, SealLead, Subblocks, Order, Refunds, SyncChains, Arrivals,
 	Rotation, LeaveSet, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ProverKeyFile, EncryptionKeyFile, Follower, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
