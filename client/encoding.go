@@ -25,8 +25,8 @@ type (
 	bundleItem struct {
 		Chain       uint64
 		Transaction []byte
-		MayRevert   bool `rlp:"optional"`
-		Sync        bool `rlp:"optional"`
+		MayRevert   bool  `rlp:"optional"`
+		Sync        uint8 `rlp:"optional"` // a flag of the specification: 0 or 2
 	}
 	terms struct {
 		First         uint64
@@ -78,7 +78,10 @@ func (a *BundleArgs) Encode() ([]byte, error) {
 		case !it.Relay && len(it.Tx) == 0:
 			return nil, fmt.Errorf("item %d has neither tx nor relay, expected one of them", i)
 		}
-		b.Items[i] = bundleItem{Chain: uint64(*it.ChainID), Transaction: it.Tx, MayRevert: it.MayRevert, Sync: it.Sync}
+		b.Items[i] = bundleItem{Chain: uint64(*it.ChainID), Transaction: it.Tx, MayRevert: it.MayRevert}
+		if it.Sync {
+			b.Items[i].Sync = 2
+		}
 	}
 	var err error
 	if b.Terms, err = a.terms(); err != nil {

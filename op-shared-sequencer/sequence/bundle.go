@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"math/big"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -172,6 +173,38 @@ type BundleItem struct {
 	MayRevert bool `rlp:"optional"`
 	// Sync says that the transaction may call other chains. If it does, the leader brackets it: see Executions.
 	Sync bool `rlp:"optional"`
+}
+
+// encodedItem has Sync as syncFlag. Released versions and their vectors have made a 1 in that place invalid for good.
+type encodedItem struct {
+	Chain       ChainID
+	Transaction []byte
+	MayRevert   bool  `rlp:"optional"`
+	Sync        uint8 `rlp:"optional"`
+}
+
+const syncFlag = 2
+
+// EncodeRLP implements rlp.Encoder.
+func (i BundleItem) EncodeRLP(w io.Writer) error {
+	e := encodedItem{Chain: i.Chain, Transaction: i.Transaction, MayRevert: i.MayRevert}
+	if i.Sync {
+		e.Sync = syncFlag
+	}
+	return rlp.Encode(w, &e)
+}
+
+// DecodeRLP implements rlp.Decoder.
+func (i *BundleItem) DecodeRLP(s *rlp.Stream) error {
+	var e encodedItem
+	if err := s.Decode(&e); err != nil {
+		return err
+	}
+	if e.Sync != 0 && e.Sync != syncFlag {
+		return fmt.Errorf("an item's fourth field is %d, expected %d", e.Sync, syncFlag)
+	}
+	*i = BundleItem{e.Chain, e.Transaction, e.MayRevert, e.Sync == syncFlag}
+	return nil
 }
 
 // Relay says whether the item is a relay step.

@@ -34,7 +34,7 @@ export function integer(value: number | bigint): Hex {
 
 function rlpItem(item: BundleItem): Rlp {
   const fields: Rlp[] = [integer(item.chainId), item.transaction ?? '0x']
-  if (item.sync) return [...fields, item.mayRevert ? '0x01' : '0x', '0x01']
+  if (item.sync) return [...fields, item.mayRevert ? '0x01' : '0x', '0x02']
   return item.mayRevert ? [...fields, '0x01'] : fields
 }
 

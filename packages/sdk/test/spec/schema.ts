@@ -56,8 +56,8 @@ function read(type: string, item: Rlp): unknown {
     return value
   }
   must('E', typeof item === 'string')
-  const [, kind, width] = /^(bytes|bool|u)(\d*)$/.exec(type) ?? assert.fail(`${type} is not defined`)
-  if (kind === 'bool') return item !== '0x'
+  const [, kind, width] = /^(bytes|bool|flag|u)(\d*)$/.exec(type) ?? assert.fail(`${type} is not defined`)
+  if (kind === 'bool' || kind === 'flag') return item !== '0x'
   if (kind === 'bytes') {
     must('E', !width || size(item) === Number(width))
     return item
@@ -75,6 +75,7 @@ export function write(type: string, value: unknown): Rlp {
   if (Array.isArray(value)) return value.map((element) => write(type.slice(0, -1), element))
   if (!value && /^bytes\d/.test(type)) return `0x${'00'.repeat(Number(type.slice(5)))}`
   if (!value && type.endsWith('*')) return []
+  if (value && type === 'flag') return '0x02'
   if (!schema) return typeof value === 'string' ? (value as Hex) : value ? numberToHex(BigInt(value as bigint | boolean)) : '0x'
   if (!value) return []
   const fields = [...schema]
