@@ -22,6 +22,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/calltree"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/external"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/gateway"
@@ -72,6 +73,7 @@ type shared struct {
 
 	core      *sequencer.Sequencer
 	engines   map[sequence.ChainID]engine.Engine
+	callTrees *calltree.Reader
 	executor  *executor.Executor
 	history   *history.History
 	ledger    *ledger.Ledger
@@ -184,7 +186,7 @@ func (sh *shared) open(ctx context.Context, cfg *config.Config, opts *Options) e
 	sh.rpcConfig.Intake = intake.NewBundles(sh.credit, sh.clock.Now)
 	sh.rpcConfig.Chains, sh.rpcConfig.Rate, sh.rpcConfig.Burst = sh.cfg.Chains, sh.cfg.RPCRate, int(rpcBurst*sh.cfg.RPCRate)
 	if sh.cfg.Status.ListenAddr != "" {
-		sh.makePage(shortest, engines)
+		sh.makePage(shortest)
 	}
 	if err := sh.makeCore(cfg, opts, engines); err != nil {
 		return err
@@ -463,7 +465,8 @@ func (sh *shared) Serve(context.Context) (string, error) {
 		sh.rpcConfig.Certificates = &rpc.Certificates{Certifier: sh.comet, Ledger: sh.ledger, HeightOf: heightOf, Engines: sh.engines}
 	}
 	agreed := &agreement{sh: sh, nextCut: func() time.Time { return sh.core.Due(nil) }, interval: sh.subblockInterval, now: sh.clock.Now}
-	sh.rpcConfig.Tips = sh.core.Tips
+	sh.callTrees = sh.readCallTrees()
+	sh.rpcConfig.Tips, sh.rpcConfig.Execution = sh.core.Tips, sh.callTrees.Execution
 	api, err := rpc.NewAPI(sh.rpcConfig, sh.sendersPool(), simulator{sh.core}, statusSource{sh}, agreed, sh.feed)
 	if err != nil {
 		return "", err

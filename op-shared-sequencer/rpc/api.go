@@ -107,6 +107,8 @@ type Config struct {
 	Registry func() *client.Registry
 	// Tips returns the result of sharedseq_suggestTips for Chains. Optional.
 	Tips func([]sequence.ChainID) []client.Tips
+	// Execution returns the result of sharedseq_traceTransaction. Optional.
+	Execution func(context.Context, common.Hash) (*client.Execution, error)
 	// Certificates is nil for an operator that is alone.
 	Certificates *Certificates
 }
@@ -281,7 +283,8 @@ func (m *methods) SimulateBundle(ctx context.Context, args BundleArgs, opts *cli
 	if err != nil {
 		return nil, err
 	}
-	if opts != nil && opts.Trace {
+	traced := opts != nil && opts.Trace
+	if traced || b.Syncs() {
 		ctx = engine.Traced(ctx)
 	}
 	res, err := m.api.simulate(ctx, b)
@@ -291,6 +294,12 @@ func (m *methods) SimulateBundle(ctx context.Context, args BundleArgs, opts *cli
 	out := newSimulation(res)
 	if err := addTraces(out, res); err != nil {
 		return nil, toRPC(err)
+	}
+	out.Warnings = warnings(out.Items)
+	if !traced {
+		for i := range out.Items {
+			out.Items[i].Trace = nil
+		}
 	}
 	return out, nil
 }
