@@ -41,6 +41,7 @@ type bundleItem struct {
 	from  Account
 	tx    Tx
 	relay bool
+	sync  bool
 }
 
 // NewBundle starts an empty bundle.
@@ -52,6 +53,12 @@ func NewBundle(to BundleTarget) *Bundle { return &Bundle{to: to} }
 // Tx adds a transaction; its nonce follows the account's on that chain.
 func (b *Bundle) Tx(from Account, tx Tx) *Bundle {
 	b.items = append(b.items, bundleItem{from: from, tx: tx})
+	return b
+}
+
+// SyncTx adds a transaction that may call other chains.
+func (b *Bundle) SyncTx(from Account, tx Tx) *Bundle {
+	b.items = append(b.items, bundleItem{from: from, tx: tx, sync: true})
 	return b
 }
 
@@ -114,6 +121,7 @@ func (b *Bundle) Sign(ctx context.Context) (rpc.BundleArgs, []common.Hash, error
 		}
 		hashes[i] = tx.Hash()
 		args.Items = append(args.Items, rpc.Transaction(chain, raw))
+		args.Items[i].Sync = it.sync
 	}
 	if b.slots != 0 {
 		args.MaxSlots = (*hexutil.Uint64)(&b.slots)

@@ -13,6 +13,8 @@ import (
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 	"github.com/ethereum-optimism/optimism/op-service/txintent"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
 // Addresses of predeploys that upstream's release no longer names.
@@ -29,6 +31,7 @@ var callsABI = sync.OnceValue(func() abi.ABI {
 	a, err := abi.JSON(strings.NewReader(`[
 {"type":"function","name":"sendETH","inputs":[{"name":"to","type":"address"},{"name":"chain","type":"uint256"}]},
 {"type":"function","name":"sendERC20","inputs":[{"name":"token","type":"address"},{"name":"to","type":"address"},{"name":"amount","type":"uint256"},{"name":"chain","type":"uint256"}]},
+{"type":"function","name":"transferERC20","inputs":[{"name":"token","type":"address"},{"name":"to","type":"address"},{"name":"amount","type":"uint256"},{"name":"chain","type":"uint256"}]},
 {"type":"function","name":"mint","inputs":[{"name":"to","type":"address"},{"name":"amount","type":"uint256"}]},
 {"type":"function","name":"transfer","inputs":[{"name":"to","type":"address"},{"name":"amount","type":"uint256"}]},
 {"type":"function","name":"approve","inputs":[{"name":"spender","type":"address"},{"name":"amount","type":"uint256"}]},
@@ -66,7 +69,21 @@ func SendETH(chain, nonce uint64, to common.Address, dest uint64, wei *big.Int) 
 	}
 }
 
-// SendToken sends ERC-7802 tokens to an account of another chain, through SuperchainTokenBridge.
+// SendTokenV2 sends ERC-7802 tokens to an account of another chain, by a message of TokenBridge.
+func SendTokenV2(chain, nonce uint64, token, to common.Address, dest uint64, amount *big.Int) Tx {
+	tx := SendToken(chain, nonce, token, to, dest, amount)
+	tx.To = intent.TokenBridge
+	return tx
+}
+
+// MoveToken is SendTokenV2 by a synchronous call.
+func MoveToken(chain, nonce uint64, token, to common.Address, dest uint64, amount *big.Int) Tx {
+	tx := SendTokenV2(chain, nonce, token, to, dest, amount)
+	tx.Data = call("transferERC20", token, to, amount, new(big.Int).SetUint64(dest))
+	return tx
+}
+
+// SendToken is SendTokenV2 through SuperchainTokenBridge, which only devnets have.
 func SendToken(chain, nonce uint64, token, to common.Address, dest uint64, amount *big.Int) Tx {
 	return Tx{
 		Chain: chain, Nonce: nonce, Gas: gasSend, To: superchainTokenBridge,

@@ -75,6 +75,8 @@ type Config struct {
 	GenesisAge time.Duration
 	// LeanGenesis gives a new Dir a genesis without most of the unused predeploy proxies, with which engines start sooner.
 	LeanGenesis bool
+	// NoLegacyBridge gives a new Dir a genesis without SuperchainTokenBridge, which real chains do not have.
+	NoLegacyBridge bool
 
 	// KarstIn and LagoonIn are how long after L1's genesis the rollups' upgrades become active. 0: they have them from
 	// the start.

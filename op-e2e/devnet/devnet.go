@@ -136,7 +136,7 @@ func (d *Devnet) prepare(ctx context.Context) error {
 	for i := range gc.Chains {
 		gc.Chains[i].BlockTime = d.cfg.blockTime(gc.Chains[i].ID)
 	}
-	gc.MessageExpiry, gc.Lean = d.cfg.MessageExpiry, d.cfg.LeanGenesis
+	gc.MessageExpiry, gc.Lean, gc.NoLegacyBridge = d.cfg.MessageExpiry, d.cfg.LeanGenesis, d.cfg.NoLegacyBridge
 	gc.Karst, gc.Lagoon = uint64(d.cfg.KarstIn/time.Second), uint64(d.cfg.LagoonIn/time.Second)
 	gc.CacheDir = filepath.Join(filepath.Dir(filepath.Dir(artifacts)), "genesis")
 	if d.genesis, err = genesis.Build(ctx, gc); err != nil {

@@ -27,6 +27,8 @@ type Endpoints struct {
 	Chains          map[uint64]ChainEndpoints `json:"chains"`
 	TestToken       common.Address            `json:"testToken"` // ERC-7802, on every L2
 	Operators       []OperatorEndpoints       `json:"operators,omitempty"`
+	// TestTokenV2 moves through TokenBridge, and TestToken through SuperchainTokenBridge.
+	TestTokenV2 common.Address `json:"testTokenV2,omitzero"`
 }
 
 // OperatorEndpoints is where one operator of several listens.
@@ -57,7 +59,7 @@ func (d *Devnet) Endpoints() Endpoints {
 	e := Endpoints{
 		L1: d.l1.HTTP(), L1WS: d.l1.WS(), L1Beacon: d.l1.Beacon(), L1ChainID: d.genesis.L1.Config.ChainID.Uint64(),
 		Node: d.NodeURL(), SharedSequencer: d.SharedSequencerURL(), StatusPage: d.ops[0].StatusPageURL(),
-		Chains: d.ops[0].endpoints(), TestToken: d.genesis.TestToken,
+		Chains: d.ops[0].endpoints(), TestToken: d.genesis.TestToken, TestTokenV2: d.genesis.TestTokenV2,
 	}
 	if port := d.cfg.Ports.metrics(0); port != 0 {
 		e.Metrics = fmt.Sprintf("http://127.0.0.1:%d/metrics", port)

@@ -14,18 +14,24 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
-// FlashDesk is a FlashLender of a market's quote token and a FlashTrader, at the same addresses on two rollups.
+// FlashDesk is a FlashLender of a market's quote token and a FlashTrader that sells on a second rollup.
 type FlashDesk struct {
 	Lender, Trader common.Address
 
-	m      *Market
-	chains [2]uint64
-	trader abi.ABI
+	m        *Market
+	chains   [2]uint64
+	trader   abi.ABI
+	deposits common.Address // the contract that has them
 }
 
 // OpenFlashDesk creates the contracts for an owner, and gives the lender of the first chain its funds. maker pays.
 func (m *Market) OpenFlashDesk(ctx context.Context, maker Account, owner common.Address, chains [2]uint64, funds *big.Int) (*FlashDesk, error) {
-	f := &FlashDesk{m: m, chains: chains}
+	f := &FlashDesk{m: m, chains: chains, deposits: intent.Entry}
+	ids := [2]*big.Int{new(big.Int).SetUint64(chains[0]), new(big.Int).SetUint64(chains[1])}
+	hosts, reach := chains[:1], any(ids[1])
+	if m.version == "" { // the first router's trader has a twin
+		hosts, reach, f.deposits = chains[:], ids, intent.Router
+	}
 	b := m.d.NewBundle()
 	add := func(name string, args ...any) (common.Address, abi.ABI, error) {
 		contract, err := m.d.artifact(name)
@@ -34,7 +40,7 @@ func (m *Market) OpenFlashDesk(ctx context.Context, maker Account, owner common.
 		}
 		packed, err := contract.ABI.Pack("", args...)
 		code := slices.Concat([]byte(contract.Bytecode.Object), packed)
-		for _, id := range chains {
+		for _, id := range hosts {
 			b.Tx(maker, create(id, common.Hash{}, code))
 		}
 		return created(common.Hash{}, code), contract.ABI, err
@@ -43,8 +49,7 @@ func (m *Market) OpenFlashDesk(ctx context.Context, maker Account, owner common.
 	if f.Lender, _, err = add("FlashLender", owner, m.Quote); err != nil {
 		return nil, err
 	}
-	ids := [2]*big.Int{new(big.Int).SetUint64(chains[0]), new(big.Int).SetUint64(chains[1])}
-	if f.Trader, f.trader, err = add("FlashTrader", owner, f.Lender, m.Pool, m.Quote, ids); err != nil {
+	if f.Trader, f.trader, err = add("FlashTrader"+m.version, owner, f.Lender, m.Pool, m.Quote, reach); err != nil {
 		return nil, err
 	}
 	st, err := b.Tx(maker, MintToken(chains[0], 0, m.Quote, f.Lender, funds)).Run(ctx)
@@ -64,6 +69,11 @@ func (f *FlashDesk) Call(chain uint64, method string, args ...any) intent.Call {
 		panic(fmt.Sprintf("call data of FlashTrader.%s: %v", method, err)) // a mistake in the program
 	}
 	return intent.Call{ChainID: chain, To: f.Trader, Data: data}
+}
+
+// Tx is a transaction to the trader of the first chain.
+func (f *FlashDesk) Tx(method string, args ...any) Tx {
+	return Tx{Chain: f.chains[0], To: f.Trader, Data: f.Call(f.chains[0], method, args...).Data}
 }
 
 // Trade borrows and buys on the first chain, sells on the second, and repays.
@@ -107,7 +117,7 @@ func (f *FlashDesk) Holdings(ctx context.Context, owner common.Address) (map[str
 		if err != nil {
 			return nil, err
 		}
-		deposit, err := c.StorageAt(ctx, intent.Router, intent.DepositSlot(owner), nil)
+		deposit, err := c.StorageAt(ctx, f.deposits, intent.DepositSlot(owner), nil)
 		if err != nil {
 			return nil, fmt.Errorf("deposit of %s on chain %d: %w", owner, chain, err)
 		}

@@ -26,11 +26,20 @@ func (tx Tx) Call() intent.Call {
 
 // SignIntent simulates calls, and signs an intent for them. The user needs a deposit on the chain of the first.
 func (d *Devnet) SignIntent(ctx context.Context, user Account, calls ...intent.Call) (*intent.Intent, error) {
+	return d.signIntent(ctx, 0, user, calls)
+}
+
+// SignIntentV2 is SignIntent for the second router, after EnableIntents.
+func (d *Devnet) SignIntentV2(ctx context.Context, user Account, calls ...intent.Call) (*intent.Intent, error) {
+	return d.signIntent(ctx, 2, user, calls)
+}
+
+func (d *Devnet) signIntent(ctx context.Context, version uint64, user Account, calls []intent.Call) (*intent.Intent, error) {
 	c, err := d.Sequencer(ctx)
 	if err != nil {
 		return nil, err
 	}
-	in := &intent.Intent{User: user.Address, Calls: calls, Deadline: now() + intentSeconds}
+	in := &intent.Intent{Version: version, User: user.Address, Calls: calls, Deadline: now() + intentSeconds}
 	if _, err := c.PrepareIntent(ctx, in); err != nil {
 		return nil, err
 	}

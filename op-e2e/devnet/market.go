@@ -35,20 +35,31 @@ type Market struct {
 	Pool  common.Address
 
 	d         *Devnet
-	baseFirst bool // the order of the tokens in the pool
+	baseFirst bool   // the order of the tokens in the pool
+	version   string // what its contracts' names end with
 	pool      abi.ABI
 }
 
 // Liquidity is what a pool holds.
 type Liquidity struct{ Base, Quote *big.Int }
 
-// OpenMarket creates new tokens and pools, and fills the pools, in one bundle. maker pays.
+// OpenMarketV2 creates new tokens and pools, and fills the pools, in one bundle. maker pays.
+// Its tokens move through TokenBridge, and its flash desks use the second router.
+func (d *Devnet) OpenMarketV2(ctx context.Context, maker Account, pools map[uint64]Liquidity) (*Market, error) {
+	return d.openMarket(ctx, "V2", maker, pools)
+}
+
+// OpenMarket is OpenMarketV2 for the first router and SuperchainTokenBridge, which only devnets have.
 func (d *Devnet) OpenMarket(ctx context.Context, maker Account, pools map[uint64]Liquidity) (*Market, error) {
-	token, err := d.artifact("InteropTestToken")
+	return d.openMarket(ctx, "", maker, pools)
+}
+
+func (d *Devnet) openMarket(ctx context.Context, version string, maker Account, pools map[uint64]Liquidity) (*Market, error) {
+	token, err := d.artifact("InteropTestToken" + version)
 	if err != nil {
 		return nil, err
 	}
-	pool, err := d.artifact("SwapPool")
+	pool, err := d.artifact("SwapPool" + version)
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +72,7 @@ func (d *Devnet) OpenMarket(ctx context.Context, maker Account, pools map[uint64
 	salt := func(contract byte) common.Hash {
 		return crypto.Keccak256Hash(maker.Address[:], binary.BigEndian.AppendUint64(nil, nonce), []byte{contract})
 	}
-	m := &Market{d: d, pool: pool.ABI}
+	m := &Market{d: d, version: version, pool: pool.ABI}
 	m.Base, m.Quote = created(salt(0), token.Bytecode.Object), created(salt(1), token.Bytecode.Object)
 	first, second := m.Base, m.Quote
 	if m.baseFirst = bytes.Compare(first[:], second[:]) < 0; !m.baseFirst {

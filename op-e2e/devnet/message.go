@@ -6,7 +6,6 @@ import (
 	"math/big"
 
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/core/types"
 )
 
 // Relayed is a message that a plain transaction sent.
@@ -34,19 +33,9 @@ func (d *Devnet) SendMessage(ctx context.Context, from Account, tx Tx, to common
 	if err != nil {
 		return nil, err
 	}
-	if err := c.SendTransaction(ctx, signed); err != nil {
+	receipt, err := mine(ctx, c, signed)
+	if err != nil {
 		return nil, err
-	}
-	var receipt *types.Receipt
-	if err := WaitFor(ctx, fmt.Sprintf("transaction %s on chain %d", signed.Hash(), tx.Chain), func(ctx context.Context) (bool, error) {
-		r, err := c.TransactionReceipt(ctx, signed.Hash())
-		receipt = r
-		return err == nil && r.BlockHash != (common.Hash{}), nil
-	}); err != nil {
-		return nil, err
-	}
-	if receipt.Status != types.ReceiptStatusSuccessful {
-		return nil, fmt.Errorf("transaction %s reverted on chain %d", signed.Hash(), tx.Chain)
 	}
 	sent, err := c.HeaderByHash(ctx, receipt.BlockHash)
 	if err != nil {

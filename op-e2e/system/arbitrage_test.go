@@ -21,7 +21,7 @@ import (
 // with the same bundle would buy on A, but gets too little on B: nothing of it happens.
 func arbitrage(s *scenario) {
 	maker, first, second := s.user(0), s.user(1), s.user(8)
-	m, err := s.OpenMarket(s.ctx, maker, map[uint64]devnet.Liquidity{
+	m, err := s.OpenMarketV2(s.ctx, maker, map[uint64]devnet.Liquidity{
 		chainA: {Base: ether(1000), Quote: ether(1000)},
 		chainB: {Base: ether(1000), Quote: ether(2000)},
 	})

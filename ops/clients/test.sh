@@ -112,7 +112,7 @@ build_typescript() {
 # start_devnet sets urls: the operator's, and those of two chains.
 start_devnet() {
   local file=$work/devnet/endpoints.json deadline=$((SECONDS + 300))
-  bin/devnet up --free-ports --for 15m --datadir "$work/devnet" >"$work/devnet.log" 2>&1 &
+  bin/devnet up --free-ports --no-legacy-bridge --for 15m --datadir "$work/devnet" >"$work/devnet.log" 2>&1 &
   until [ -s "$file" ]; do
     kill -0 $! 2>/dev/null && [ $SECONDS -lt $deadline ] || fail "the devnet did not start: $(tail "$work/devnet.log")"
     sleep 0.2

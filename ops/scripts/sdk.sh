@@ -1,11 +1,10 @@
 #!/usr/bin/env bash
-# Runs a script of the TypeScript SDK, by default all its tests. Its npm packages are installed once for each lockfile;
-# `sdk.sh install` does only that.
+# Runs a script of the TypeScript SDK, by default all its tests. `sdk.sh install` only installs its npm packages.
 set -euo pipefail
+ops/scripts/npm.sh packages/sdk
+case ${1:-test} in
+install) exit ;;
+test | test:devnet) ops/scripts/npm.sh packages/gateway-e2e ;; # the tools and contracts that the docs' examples use
+esac
 cd packages/sdk
-lock=$(cat package.json package-lock.json .npmrc | git hash-object --stdin)
-if [ "$(cat node_modules/.lock 2>/dev/null)" != "$lock" ]; then
-  npm ci --ignore-scripts
-  echo "$lock" >node_modules/.lock
-fi
-[ "${1:-}" = install ] || npm run "${1:-test}"
+npm run "${1:-test}"

@@ -126,11 +126,11 @@ func systemStage(t test) stage {
 	return s
 }
 
-// demoStage runs the README's first command, which fails if a step of the demo does.
+// demoStage runs the README's first command, on the predeploys of real chains. It fails if a step of the demo does.
 func demoStage(operators int) stage {
 	return stage{
 		name: fmt.Sprint("demo/", operators), wide: operators > 1, needs: "build/devnet",
-		command: fmt.Sprintf("make -s -o contracts -o bin/devnet demo OPERATORS=%d ARGS=--report=build/test/demo-%[1]d.json", operators),
+		command: fmt.Sprintf("make -s -o contracts -o bin/devnet demo OPERATORS=%d ARGS='--no-legacy-bridge --report=build/test/demo-%[1]d.json'", operators),
 	}
 }
 

@@ -44,7 +44,9 @@ type report struct {
 	Arbitrage *arbitrageReport `json:"arbitrage,omitempty"`
 	// Encrypted: when the encrypted arbitrage had its place, and when it could be read.
 	Encrypted *rpc.Encrypted `json:"encrypted,omitempty"`
-	// FlashLoan: a synchronous call, which is among Bundles, and its losing variant.
+	// Wallet: a synchronous call by an ordinary transaction, which is among Bundles.
+	Wallet *walletReport `json:"wallet,omitempty"`
+	// FlashLoan: the same by an intent, which is among Bundles, and its losing variant.
 	FlashLoan *flashReport `json:"flashLoan,omitempty"`
 	// Relay: a message of a plain transaction, which the sequencer executed.
 	Relay *relayReport `json:"relay,omitempty"`
@@ -305,16 +307,16 @@ func (s *show) tokenBundle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	token, amount := s.d.Genesis().TestToken, big.NewInt(1000)
+	token, amount := s.d.Genesis().TestTokenV2, big.NewInt(1000)
 	half := new(big.Int).Div(amount, big.NewInt(2))
-	before, err := s.d.TokenBalance(ctx, chainB, s.user.Address)
+	before, err := s.d.BalanceOf(ctx, chainB, token, s.user.Address)
 	if err != nil {
 		return err
 	}
 	s.say("bundle 2: make 1000 ERC-7802 tokens on %d, send them, relay them to %d, pass half on there", chainA, chainB)
 	st, err := s.d.NewBundle().
 		Tx(s.user, devnet.MintToken(chainA, 0, token, s.user.Address, amount)).
-		Tx(s.user, devnet.SendToken(chainA, 0, token, s.user.Address, chainB, amount)).
+		Tx(s.user, devnet.SendTokenV2(chainA, 0, token, s.user.Address, chainB, amount)).
 		Relay(chainB).
 		Tx(s.user, devnet.TransferToken(chainB, 0, token, friend.Address, half)).
 		Run(ctx)
@@ -324,11 +326,11 @@ func (s *show) tokenBundle(ctx context.Context) error {
 	if err := s.executed(ctx, "bridge a token and spend it", st, 4); err != nil {
 		return err
 	}
-	after, err := s.d.TokenBalance(ctx, chainB, s.user.Address)
+	after, err := s.d.BalanceOf(ctx, chainB, token, s.user.Address)
 	if err != nil {
 		return err
 	}
-	got, err := s.d.TokenBalance(ctx, chainB, friend.Address)
+	got, err := s.d.BalanceOf(ctx, chainB, token, friend.Address)
 	if err != nil {
 		return err
 	}
@@ -415,7 +417,7 @@ func (s *show) accountStates(ctx context.Context, accounts ...common.Address) (m
 			if err != nil {
 				return nil, err
 			}
-			tokens, err := s.d.TokenBalance(ctx, chain, a)
+			tokens, err := s.d.BalanceOf(ctx, chain, s.d.Genesis().TestTokenV2, a)
 			if err != nil {
 				return nil, err
 			}
@@ -513,7 +515,7 @@ const askEvery = 10 * time.Millisecond
 // arbitrage: a token is twice as dear on B. The trader buys on A, sells on B what has
 // arrived there, and has the proceeds back on A, in one slot.
 func (s *show) arbitrage(ctx context.Context) error {
-	market, err := s.d.OpenMarket(ctx, s.maker, map[uint64]devnet.Liquidity{
+	market, err := s.d.OpenMarketV2(ctx, s.maker, map[uint64]devnet.Liquidity{
 		chainA: {Base: ether(1000), Quote: ether(1000)},
 		chainB: {Base: ether(1000), Quote: ether(2000)},
 	})
@@ -808,6 +810,9 @@ func (s *show) table() {
 	if r := s.rep.Arbitrage; r != nil {
 		fmt.Fprintf(s.out, "arbitrage: spent %s, received %s, profit %s; %d ms from send to committed confirmation\n",
 			tokens(r.Spent), tokens(r.Received), tokens(r.Profit), r.CommittedMs)
+	}
+	if r := s.rep.Wallet; r != nil {
+		fmt.Fprintf(s.out, "ordinary transaction: %s on %d traded on %d, profit %s\n", short(r.Transaction), chainA, chainB, tokens(r.Profit))
 	}
 	if r := s.rep.FlashLoan; r != nil {
 		fmt.Fprintf(s.out, "flash loan: borrowed %s, profit %s; verified by op-supernode: %s\n", tokens(r.Loan), tokens(r.Profit), yes(r.CrossVerified))

@@ -25,7 +25,8 @@ type flashReport struct {
 	CrossVerified bool `json:"crossVerified"`
 }
 
-// flashLoan: the prices still differ. Somebody without tokens borrows on A, buys there, sells on B and repays, in one call.
+// flashLoan: the prices still differ. Somebody without tokens borrows on A, buys there, sells on B and repays, in one call:
+// first by an ordinary transaction, then by an intent.
 func (s *show) flashLoan(ctx context.Context) error {
 	owner, err := devnet.FreshAccount()
 	if err != nil {
@@ -35,24 +36,29 @@ func (s *show) flashLoan(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	funded, err := s.d.NewBundle().Tx(s.maker, devnet.RouterDeposit(chainA, owner.Address, ether(1))).Run(ctx)
+	funded, err := s.d.NewBundle().Tx(s.maker, devnet.Transfer(chainA, 0, owner.Address, ether(2))).Run(ctx)
 	if err != nil {
 		return err
 	}
 	if err := devnet.CheckExecuted(funded); err != nil {
-		return fmt.Errorf("the deposit for fees: %w", err)
+		return fmt.Errorf("ether for gas: %w", err)
 	}
-	loan := ether(50)
+	if err := s.walletLoan(ctx, desk, owner); err != nil {
+		return err
+	}
+	if err := s.d.EnableIntents(ctx, chainA, owner, ether(1)); err != nil {
+		return err
+	}
+	loan := ether(30)
 	expected, err := desk.Expect(ctx, loan)
 	if err != nil {
 		return err
 	}
-	s.say("synchronous call: a view on %d reads the pool on %d, and says that a flash loan of %s tokens gains %s", chainA, chainB, tokens(loan), tokens(expected))
-	in, err := s.d.SignIntent(ctx, owner, desk.Trade(loan, expected))
+	in, err := s.d.SignIntentV2(ctx, owner, desk.Trade(loan, expected))
 	if err != nil {
 		return err
 	}
-	s.say("one signature: borrow and buy on %d, sell on %d, repay on %d before the lender's call returns", chainA, chainB, chainA)
+	s.say("the same with %s tokens as an intent, whose failure would cost nothing", tokens(loan))
 	st, err := s.d.RunIntent(ctx, in)
 	if err != nil {
 		return err
@@ -64,11 +70,12 @@ func (s *show) flashLoan(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	profit.Sub(profit, s.rep.Wallet.Profit)
 	s.rep.FlashLoan = &flashReport{Hash: st.BundleHash, Slot: uint64(*st.Slot), Loan: loan, Profit: profit}
 	if profit.Cmp(expected) != 0 {
-		return fmt.Errorf("the signer has %s of 10^-18 tokens on %d: expected %s", profit, chainA, expected)
+		return fmt.Errorf("the signer has gained %s of 10^-18 tokens on %d: expected %s", profit, chainA, expected)
 	}
-	s.say("the lender is repaid with its fee, and the signer, who had no tokens, has %s", tokens(profit))
+	s.say("the signer has %s more", tokens(profit))
 	return s.losingLoan(ctx, desk, owner, *in)
 }
 
@@ -107,7 +114,7 @@ func (s *show) losingLoan(ctx context.Context, desk *devnet.FlashDesk, owner dev
 	return nil
 }
 
-// flashLoanSafe waits until op-supernode has verified the trade's blocks, each of which is valid only beside the other.
+// flashLoanSafe waits until op-supernode has verified the trades' blocks, each of which is valid only beside the other.
 func (s *show) flashLoanSafe(ctx context.Context) error {
 	if err := s.awaitCrossSafe(ctx, s.rep.FlashLoan.Slot); err != nil {
 		return err
@@ -116,6 +123,6 @@ func (s *show) flashLoanSafe(ctx context.Context) error {
 		return err
 	}
 	s.rep.FlashLoan.CrossVerified = true
-	s.say("op-supernode has verified both halves of the flash loan, in slot %s", clockOf(s.rep.FlashLoan.Slot))
+	s.say("op-supernode has verified both halves of each flash loan, up to slot %s", clockOf(s.rep.FlashLoan.Slot))
 	return nil
 }

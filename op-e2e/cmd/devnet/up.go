@@ -12,12 +12,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 )
@@ -187,7 +189,11 @@ func printEndpoints(w io.Writer, d *devnet.Devnet, logFile string, noBatcher boo
 		row("op-node's metrics", e.Metrics)
 	}
 	row("L1 beacon API", e.L1Beacon)
-	row("ERC-7802 token, open mint", e.TestToken.Hex())
+	if e.TestTokenV2 != (common.Address{}) {
+		row("TokenBridge", intent.TokenBridge.Hex())
+		row("its ERC-7802 token, open mint", e.TestTokenV2.Hex())
+	}
+	row("the legacy bridge's token", e.TestToken.Hex())
 	row("chains' files, gossip keys", d.GenesisDir())
 	fmt.Fprintln(w, "\nfunded keys, on L1 and every rollup; everybody knows them")
 	account := func(key *ecdsa.PrivateKey, note string) {

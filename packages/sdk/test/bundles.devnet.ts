@@ -61,9 +61,9 @@ import { generatePrivateKey, mnemonicToAccount, privateKeyToAccount } from 'viem
 import { optimism } from 'viem/chains'
 import { browserWallet } from './browser.js'
 import { type Devnet, startDevnet } from './devnet.js'
+import { followPage } from './pages.js'
 import { until } from './server.js'
 import { syncCalls } from './syncCalls.js'
-import { followTutorial } from './tutorial.js'
 
 const [A, B] = [901, 902]
 /** The development keys that everybody knows. */
@@ -714,7 +714,9 @@ describe('a devnet with two rollups', { timeout: 20 * 60_000 }, () => {
 
   test('synchronous calls', () => syncCalls(devnet))
 
-  test('the tutorial', () => followTutorial(devnet.endpoints))
+  test('the tutorial', () => followPage('tutorial.md', devnet))
+
+  test('the guide to synchronous calls', () => followPage('sync-calls.md', devnet))
 
   test('the example page', async () => {
     const { ended, transferTogether } = await import(new URL('../examples/wallet.js', import.meta.url).href)

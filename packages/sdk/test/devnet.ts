@@ -24,7 +24,7 @@ export async function startDevnet(): Promise<Devnet> {
     if (!existsSync(path)) throw new Error(`${path} is missing: run "make ${target}" first`)
   const dir = mkdtempSync(join(tmpdir(), 'sdk-devnet-'))
   // It ends by itself if this process is killed.
-  const child = spawn(binary, ['up', '--free-ports', '--lean-genesis', '--for', '30m', '--subblocks', '5', '--datadir', dir], { cwd: repository, stdio: ['ignore', 'ignore', 'pipe'] })
+  const child = spawn(binary, ['up', '--free-ports', '--lean-genesis', '--no-legacy-bridge', '--for', '30m', '--subblocks', '5', '--datadir', dir], { cwd: repository, stdio: ['ignore', 'ignore', 'pipe'] })
   let stderr = ''
   child.stderr.on('data', (data) => {
     stderr += data
