@@ -8,6 +8,8 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
 
 type walletReport struct {
@@ -48,4 +50,25 @@ func (s *show) walletLoan(ctx context.Context, desk *devnet.FlashDesk, owner dev
 	}
 	s.say("the lender is repaid with its fee, and the sender, who had no tokens, has %s", tokens(profit))
 	return nil
+}
+
+// bundleOf lists the transactions of all chains that belong to one, as a bundle under its hash.
+func (s *show) bundleOf(ctx context.Context, tx common.Hash) (*rpc.BundleStatus, error) {
+	c, err := s.d.Sequencer(ctx)
+	if err != nil {
+		return nil, err
+	}
+	// The other chain's client may get its block a moment later.
+	if err := s.d.AwaitSlots(ctx, 1); err != nil {
+		return nil, err
+	}
+	found, err := c.TraceTransaction(ctx, tx)
+	if err != nil {
+		return nil, err
+	}
+	st := &rpc.BundleStatus{BundleHash: tx, State: bundlepool.Executed, Slot: &found.Slot}
+	for _, part := range found.Transactions {
+		st.Items = append(st.Items, rpc.Item{ChainID: part.ChainID, TxHash: part.Hash, BlockNumber: part.BlockNumber})
+	}
+	return st, nil
 }
