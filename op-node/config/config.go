@@ -3,6 +3,7 @@
 package config
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"errors"
 	"fmt"
@@ -44,6 +45,8 @@ type Config struct {
 	Nodes map[eth.ChainID]*opnodeconfig.Config
 	// LagoonBundle replaces upstream's file with the transactions of Lagoon's first block, unless it is empty.
 	LagoonBundle []byte
+	// Access says who may call op-node, and how.
+	Access Access
 	// Risks are what Inspect has found of settings with which op-node starts, and may leave a chain.
 	Risks []upgrades.Risk
 	// SharedSequencer is the shared sequencer's own part. Unless it is enabled,
@@ -82,8 +85,12 @@ type SharedSequencer struct {
 	Status RPC
 	// Streams is where the Subblocks streams of the chains are served. Without an address there are none.
 	Streams RPC
+	// Batcher is where op-batchers are served. Without an address they use the rollup RPC and the clients.
+	Batcher RPC
 	// RPCRate is the number of requests per second that the sharedseq RPC accepts from one IP address; 0: no limit.
 	RPCRate float64
+	// Gateway has the URLs of the clients' public RPCs. A chain without one has no gateway.
+	Gateway map[sequence.ChainID]string
 	// Wallets are the URLs of public RPCs, from which the RPCs of browser wallets read. A chain without one has none.
 	Wallets map[sequence.ChainID]string
 	// Engines are the chains' patched op-geths. A service that receives connected
@@ -246,6 +253,7 @@ func DefaultSharedSequencer() SharedSequencer {
 			MaxItems: flags.BundleMaxItems.Value, MaxBytes: flags.BundleMaxBytes.Value,
 			MaxPending: flags.BundleMaxPending.Value, MaxPerSender: flags.BundleMaxPerSender.Value,
 		},
+		Batcher:          RPC{ListenPort: flags.BatcherPort.Value},
 		SecondClient:     second.Mode(flags.SecondClient.Value),
 		ExternalMessages: flags.ExternalMessages.Value,
 	}
@@ -292,7 +300,7 @@ func (s *SharedSequencer) checkListen() error {
 		name string
 		port int
 	}{
-		{flags.RPCPort.Name, s.RPC.ListenPort}, {flags.AdminPort.Name, s.Admin.ListenPort},
+		{flags.RPCPort.Name, s.RPC.ListenPort}, {flags.AdminPort.Name, s.Admin.ListenPort}, {flags.BatcherPort.Name, s.Batcher.ListenPort},
 		{flags.StatusPort.Name, s.Status.ListenPort}, {flags.SubblocksPort.Name, s.Streams.ListenPort},
 	} {
 		if l.port < 0 || l.port > math.MaxUint16 {
@@ -353,10 +361,14 @@ func (s *SharedSequencer) checkEngines() error {
 }
 
 func (s *SharedSequencer) checkWallets() error {
-	for _, id := range slices.Sorted(maps.Keys(s.Wallets)) {
+	return cmp.Or(checkPublicRPCs(flags.Wallets.Name, s.Wallets, "http", "https"), checkPublicRPCs(flags.Gateway.Name, s.Gateway, "http", "https", "ws", "wss"))
+}
+
+func checkPublicRPCs(flag string, urls map[sequence.ChainID]string, schemes ...string) error {
+	for _, id := range slices.Sorted(maps.Keys(urls)) {
 		// The URL is not in the error, because it may contain credentials.
-		if u, err := url.Parse(s.Wallets[id]); err != nil || u.Host == "" || (u.Scheme != "http" && u.Scheme != "https") {
-			return fmt.Errorf("%s: chain %s: expected http or https://host of a public RPC", flags.Wallets.Name, id)
+		if u, err := url.Parse(urls[id]); err != nil || u.Host == "" || !slices.Contains(schemes, u.Scheme) {
+			return fmt.Errorf("%s: chain %s: expected http or https://host of a public RPC", flag, id)
 		}
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -14,17 +15,17 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/ethereum/go-ethereum/node"
-	gethrpc "github.com/ethereum/go-ethereum/rpc"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/depset"
 	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
-	"github.com/ethereum-optimism/optimism/op-service/httputil"
 	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/calltree"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/external"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/gateway"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/intake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/steadyclock"
@@ -72,6 +73,7 @@ type shared struct {
 
 	core      *sequencer.Sequencer
 	engines   map[sequence.ChainID]engine.Engine
+	callTrees *calltree.Reader
 	executor  *executor.Executor
 	history   *history.History
 	ledger    *ledger.Ledger
@@ -101,19 +103,22 @@ type shared struct {
 
 	rpcConfig rpc.Config
 	credit    *credit.Book
-	servers   []*oprpc.Server
+	servers   servers
 	page      *statuspage.Page // nil: there is none
 	pageURL   string
 
-	feed         *stream.Feed
-	streamServer *httputil.HTTPServer
-	streamURL    string
+	gateway       *gateway.Gateway // nil until Serve
+	publicClients map[sequence.ChainID]*gateway.Client
+
+	feed      *stream.Feed
+	streamURL string
 
 	// closers are what Close closes, the last first.
 	closers []func() error
 
 	sealed     chan sequence.Slot // a slot after which the bundle pool has to be saved
 	background sync.WaitGroup     // what runs until stop
+	sequencers sync.Map           // by chain, the setSequencer of its newest driver
 	ahead      *ahead
 	builders   blockBuilders
 	throttles  *throttle.Receiver // nil at a follower, and if the operator is alone
@@ -132,6 +137,7 @@ func (s *Service) newShared(ctx context.Context) (sequencerParts, error) {
 		log: s.log, cfg: cfg, version: s.opts.Version, clock: steady, metrics: metrics.New(cfg.Chains), troubles: trouble.NewBook(steady.Now),
 		l1: s.l1, sealed: make(chan sequence.Slot, 1), ahead: newAhead(), credit: credit.NewBook(steady.Now),
 	}
+	sh.servers.ports = s.servers.ports
 	sh.loadClock()
 	sh.running, sh.stop = context.WithCancel(context.Background())
 	sh.fatal = sh.keepReason(s.requestStop)
@@ -148,6 +154,9 @@ func (sh *shared) open(ctx context.Context, cfg *config.Config, opts *Options) e
 		return err
 	}
 	sh.engines = engines
+	if err := sh.dialPublicClients(); err != nil {
+		return err
+	}
 	shortest := shortestBlockTime(cfg)
 	sh.gossip = newGossipWatch(cfg, sh.log)
 	sh.l1Watch = newL1Watch(cfg, sh.l1.poll, sh.troubles, sh.log)
@@ -177,7 +186,7 @@ func (sh *shared) open(ctx context.Context, cfg *config.Config, opts *Options) e
 	sh.rpcConfig.Intake = intake.NewBundles(sh.credit, sh.clock.Now)
 	sh.rpcConfig.Chains, sh.rpcConfig.Rate, sh.rpcConfig.Burst = sh.cfg.Chains, sh.cfg.RPCRate, int(rpcBurst*sh.cfg.RPCRate)
 	if sh.cfg.Status.ListenAddr != "" {
-		sh.makePage(shortest, engines)
+		sh.makePage(shortest)
 	}
 	if err := sh.makeCore(cfg, opts, engines); err != nil {
 		return err
@@ -217,6 +226,7 @@ func (sh *shared) openPool(engines map[sequence.ChainID]engine.Engine) (err erro
 	limits := poolLimits(sh.cfg)
 	limits.Metrics, limits.Watcher = sh.metrics, sh.feed
 	known := newKnown(engines, sh.clock.Now, sh.log)
+	limits.Pooled = sh.pooled(newKnown(engines, sh.clock.Now, sh.log)) // a slow public RPC does not pause the others
 	limits.Known, limits.Storage, limits.Signed = known.ask, known.storage, sh.signed
 	limits.Arrived = sh.ahead.arrived
 	limits.Credit = sh.credit
@@ -281,7 +291,7 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 	times := sequencer.DefaultConfig()
 	times.FillLead, times.SealLead, times.Grace, times.Subblocks = c.FillLead, c.SealLead, c.ChainGrace, c.Subblocks
 	times.Order, times.BundleOrder, times.BundleShare, times.Followers = c.Order, c.BundleOrder, c.BundleShare, c.TakesFollowers()
-	listener := listeners{sh.feed}
+	listener := listeners{sh.feed, sh.metrics.Intents(sh.pool.Get)}
 	watching := &observer{to: []slots.Observer{sh.metrics, sh.tracer}, sealed: sh.sealed}
 	if sh.page != nil {
 		watching.to, listener = append(watching.to, sh.page), append(listener, sh.page)
@@ -418,6 +428,7 @@ func (sh *shared) Start(ctx context.Context) error {
 		sh.background.Go(sh.keepReserve)
 	}
 	sh.startThrottling()
+	sh.watchBalances()
 	return sh.core.Start(ctx, sh.rotation)
 }
 
@@ -454,28 +465,34 @@ func (sh *shared) Serve(context.Context) (string, error) {
 		sh.rpcConfig.Certificates = &rpc.Certificates{Certifier: sh.comet, Ledger: sh.ledger, HeightOf: heightOf, Engines: sh.engines}
 	}
 	agreed := &agreement{sh: sh, nextCut: func() time.Time { return sh.core.Due(nil) }, interval: sh.subblockInterval, now: sh.clock.Now}
-	sh.rpcConfig.Tips = sh.core.Tips
+	sh.callTrees = sh.readCallTrees()
+	sh.rpcConfig.Tips, sh.rpcConfig.Execution = sh.core.Tips, sh.callTrees.Execution
 	api, err := rpc.NewAPI(sh.rpcConfig, sh.sendersPool(), simulator{sh.core}, statusSource{sh}, agreed, sh.feed)
 	if err != nil {
 		return "", err
 	}
-	server := oprpc.NewServer(sh.cfg.RPC.ListenAddr, sh.cfg.RPC.ListenPort, sh.version, oprpc.WithLogger(sh.log), oprpc.WithWebsocketEnabled(),
+	server := sh.servers.handler(sh.version, oprpc.WithLogger(sh.log), oprpc.WithWebsocketEnabled(),
 		oprpc.WithMiddleware(rpc.TooManyRequests), oprpc.WithMiddleware(api.LargeRequests),
+		oprpc.WithHealthzHandler(http.HandlerFunc(sh.serveHealthz)),
 		oprpc.WithRPCRecorder(sh.metrics.Server("sharedseq", publicMethods...)), oprpc.WithHTTPRecorder(sh.metrics.HTTP()))
-	for _, a := range api.Register() {
-		server.AddAPI(a)
+	server.AddHandler("/readyz", http.HandlerFunc(sh.serveReadyz))
+	server.AddHandler("/readyz/{chain}", http.HandlerFunc(sh.serveReadyz))
+	for _, a := range append(api.Register(), ingressAPIs(countedJudge{sh.executor, sh.metrics.Ingress})...) {
+		if err := server.AddAPI(a); err != nil {
+			return "", err
+		}
 	}
-	for _, a := range ingressAPIs(countedJudge{sh.executor, sh.metrics.Ingress}) {
-		server.AddAPI(a)
+	if err := sh.serveGateway(server, api); err != nil {
+		return "", fmt.Errorf("gateway: %w", err)
 	}
 	if err := sh.serveWallets(server, api); err != nil {
 		return "", fmt.Errorf("RPC for wallets: %w", err)
 	}
 	server.SetBatchLimits(node.DefaultConfig.BatchRequestLimit, node.DefaultConfig.BatchResponseMaxSize)
-	if err := server.Start(); err != nil {
+	addr, err := sh.servers.serve(sh.cfg.RPC, server)
+	if err != nil {
 		return "", err
 	}
-	sh.servers = append(sh.servers, server)
 	if err := sh.serveAdmin(); err != nil {
 		return "", fmt.Errorf("admin RPC: %w", err)
 	}
@@ -485,31 +502,16 @@ func (sh *shared) Serve(context.Context) (string, error) {
 	if err := sh.serveStreams(); err != nil {
 		return "", fmt.Errorf("Subblocks streams: %w", err) //nolint:revive,staticcheck // a name
 	}
-	return "http://" + server.Endpoint(), nil
-}
-
-// serveAdmin opens the admin RPC, if there is to be one.
-func (sh *shared) serveAdmin() error {
-	if sh.cfg.Admin.ListenAddr == "" {
-		return nil
-	}
-	server := oprpc.NewServer(sh.cfg.Admin.ListenAddr, sh.cfg.Admin.ListenPort, sh.version, oprpc.WithLogger(sh.log), oprpc.WithJWTSecret(sh.cfg.Admin.JWT[:]),
-		oprpc.WithRPCRecorder(sh.metrics.Server("admin", adminMethods...)), oprpc.WithHTTPRecorder(sh.metrics.HTTP()))
-	server.AddAPI(gethrpc.API{Namespace: "admin", Service: &admin{publicAdmin{sh.executor}, sh.log}, Authenticated: true})
-	if err := server.Start(); err != nil {
-		return err
-	}
-	sh.servers = append(sh.servers, server)
-	sh.log.Info("Started admin RPC", "endpoint", server.Endpoint())
-	return nil
+	return "http://" + addr, nil
 }
 
 func (sh *shared) Stop(ctx context.Context) error {
-	errs := []error{sh.stopStreams(ctx)}
-	for _, s := range sh.servers {
-		errs = append(errs, s.Stop())
+	sh.feed.Close() // ends the subscriptions
+	if sh.gateway != nil {
+		sh.gateway.Stop()
 	}
-	errs = append(errs, sh.stopPage(ctx), sh.core.Stop(ctx))
+	sh.servers.stop(ctx)
+	errs := []error{sh.stopPage(ctx), sh.core.Stop(ctx)}
 	sh.stop()
 	sh.background.Wait()
 	sh.savePool()

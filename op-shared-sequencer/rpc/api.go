@@ -107,6 +107,8 @@ type Config struct {
 	Registry func() *client.Registry
 	// Tips returns the result of sharedseq_suggestTips for Chains. Optional.
 	Tips func([]sequence.ChainID) []client.Tips
+	// Execution returns the result of sharedseq_traceTransaction. Optional.
+	Execution func(context.Context, common.Hash) (*client.Execution, error)
 	// Certificates is nil for an operator that is alone.
 	Certificates *Certificates
 }
@@ -202,10 +204,11 @@ func (m *methods) SendBundle(ctx context.Context, args BundleArgs) (*SendResult,
 	if err != nil {
 		return nil, err
 	}
-	return m.api.send(b)
+	return m.api.Send(b)
 }
 
-func (a *API) send(b *sequence.Bundle) (*SendResult, error) {
+// Send adds a bundle whose request was admitted.
+func (a *API) Send(b *sequence.Bundle) (*SendResult, error) {
 	hash, err := a.takeIn(b)
 	if err != nil {
 		return nil, toRPC(err)
@@ -280,7 +283,8 @@ func (m *methods) SimulateBundle(ctx context.Context, args BundleArgs, opts *cli
 	if err != nil {
 		return nil, err
 	}
-	if opts != nil && opts.Trace {
+	traced := opts != nil && opts.Trace
+	if traced || b.Syncs() {
 		ctx = engine.Traced(ctx)
 	}
 	res, err := m.api.simulate(ctx, b)
@@ -290,6 +294,12 @@ func (m *methods) SimulateBundle(ctx context.Context, args BundleArgs, opts *cli
 	out := newSimulation(res)
 	if err := addTraces(out, res); err != nil {
 		return nil, toRPC(err)
+	}
+	out.Warnings = warnings(out.Items)
+	if !traced {
+		for i := range out.Items {
+			out.Items[i].Trace = nil
+		}
 	}
 	return out, nil
 }

@@ -70,6 +70,7 @@ func stages(tests []test) []stage {
 
 		{name: "contracts", after: "build/contracts", command: "GOWORK=off go run ./packages/contracts-bedrock/cmd/build -out build/contracts -test"},
 		{name: "alerts", needs: "tools", command: "ops/scripts/alerts.sh"},
+		{name: "gateway", needs: "build/devnet tools", command: "ops/scripts/gateway.sh"},
 		{name: "statuspage", needs: "build/devnet tools", command: "ops/scripts/statuspage.sh"},
 		{name: "unit/plain", needs: "build/contracts tools", after: "build/go", command: goTest + "-p 1 " + dirs(s.plain)},
 	}
@@ -116,7 +117,7 @@ var conformance = stage{name: "conformance", after: "build/go", command: goTest 
 // systemStage gives a test its own process: upstream's services have global state, and a panic ends no other test.
 func systemStage(t test) stage {
 	s := stage{
-		name: "system/" + t.name, wide: t.name == "TestChaosOfSet", needs: "build/system build/contracts tools", after: "build/programs",
+		name: "system/" + t.name, wide: t.name == "TestChaosOfSet" || t.name == "TestRecommendedLayout", needs: "build/system build/contracts tools", after: "build/programs",
 		command: fmt.Sprintf("cd %s && go tool test2json -p %s ../../build/test/system.test -test.v=test2json -test.timeout 20m -test.run '^%s$'", t.dir, t.pkg, t.name),
 	}
 	if t.usesRelease {

@@ -60,6 +60,10 @@ func up(c *cli.Context) error {
 	if err := protocol.CheckBundleShare(share); err != nil {
 		return fmt.Errorf("--%s: %w", bundleShareFlag.Name, err)
 	}
+	state, err := readState(c, chains)
+	if err != nil {
+		return err
+	}
 	cfg, logFile, err := baseConfig(c)
 	if err != nil {
 		return err
@@ -68,6 +72,7 @@ func up(c *cli.Context) error {
 	cfg.Chains, cfg.Ports, cfg.P2P, cfg.StatusPage, cfg.NoBatcher = chains, ports, c.Bool(p2pFlag.Name), true, c.Bool(noBatcherFlag.Name)
 	cfg.Streams, cfg.Relays, cfg.Encrypted = c.Bool(streamsFlag.Name), relays, c.Bool(encryptedFlag.Name)
 	cfg.Order, cfg.BundleOrder, cfg.BundleShare, cfg.LeanGenesis = fills, order, share, c.Bool(leanGenesisFlag.Name)
+	cfg.State, cfg.Archive = state, true
 	out := c.App.Writer
 	fmt.Fprintln(out, "starting L1, execution clients, op-node, batchers and proposer; data in "+cfg.Dir)
 	return run(c.Context, cfg, func(ctx context.Context, d *devnet.Devnet) error {
@@ -166,7 +171,8 @@ func printEndpoints(w io.Writer, d *devnet.Devnet, logFile string, noBatcher boo
 	fmt.Fprintln(w, "\nendpoints")
 	row(fmt.Sprintf("L1, chain %d", e.L1ChainID), e.L1)
 	for _, id := range d.Chains() {
-		row(fmt.Sprintf("rollup, chain %d", id), e.Chains[id].RPC)
+		row(fmt.Sprintf("rollup, chain %d", id), e.Chains[id].Gateway)
+		row(fmt.Sprintf("client of chain %d", id), e.Chains[id].RPC)
 		row(fmt.Sprintf("op-node of chain %d", id), e.Chains[id].Node)
 		if url := e.Chains[id].Stream; url != "" {
 			row(fmt.Sprintf("Subblocks of chain %d", id), url)
@@ -177,7 +183,7 @@ func printEndpoints(w io.Writer, d *devnet.Devnet, logFile string, noBatcher boo
 			continue // above and below
 		}
 		for _, id := range d.Chains() {
-			row(fmt.Sprintf("operator %d, chain %d", i, id), o.Chains[id].RPC)
+			row(fmt.Sprintf("operator %d, chain %d", i, id), o.Chains[id].Gateway)
 		}
 		row(fmt.Sprintf("operator %d, sharedseq", i), o.SharedSequencer)
 		row(fmt.Sprintf("operator %d, status page", i), o.StatusPage)

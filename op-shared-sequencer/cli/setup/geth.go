@@ -3,6 +3,7 @@ package setup
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -25,7 +26,7 @@ func (r *run) addEngines() error {
 			}
 			continue
 		}
-		err := r.addEnv(c.name(gethFile), append(r.gethSettings(i, c), r.gethForks(c)...).named(gethVariable).env("op-geth --help"), false)
+		err := r.addGeth(i, c)
 		if err == nil && r.sharesPools() {
 			err = r.addText(c.name(gethPeersFile), r.gethNetwork(i, c), mergeLines)
 		}
@@ -36,10 +37,28 @@ func (r *run) addEngines() error {
 	return nil
 }
 
+// addGeth serves subscriptions wherever HTTP is after the operator's edits.
+func (r *run) addGeth(i int, c Chain) error {
+	name, s := c.name(gethFile), append(r.gethSettings(i, c), r.gethForks(c)...)
+	trial := *r
+	trial.files, trial.notes = files{}, nil
+	if err := trial.addEnv(name, s.named(gethVariable).env(""), false); err != nil {
+		return err
+	}
+	edited := trial.files[name].env
+	if edited[gethVariable("ws")] == "" { // or else the operator has set that up itself
+		s.set("ws", true)
+		s.set("ws.addr", cmp.Or(edited[gethVariable("http.addr")], loopback))
+		s.set("ws.port", cmp.Or(edited[gethVariable("http.port")], strconv.Itoa(installed.Geth.Port)))
+		s.set("ws.api", "eth")
+	}
+	return r.addEnv(name, s.named(gethVariable).env("op-geth --help")+"# On one port, GETH_WS_ADDR replaces GETH_HTTP_ADDR: change both.\n", false)
+}
+
 // enodes are the other operators' clients of a chain.
 func (r *run) enodes(c Chain) (all []string) {
-	for _, p := range r.peers {
-		if e := p.Enodes[c.ID]; e != "" {
+	for _, p := range r.neighbours() {
+		if e := p.Enodes[c.ID]; e != "" && !slices.Contains(all, e) {
 			all = append(all, e)
 		}
 	}
@@ -77,6 +96,13 @@ func (r *run) gethSettings(i int, c Chain) (s settings) {
 	s.set("ipcdisable", true)
 	s.set("http", true)
 	s.listen(r.at[gethHTTP].of(i), listener{ip: loopback}, "http.addr", "http.port")
+	// op-geth refuses host names, so that no web page reaches miner_* on the loopback. At a follower that changes no block.
+	if r.at[gethHTTP].open() || r.follows() {
+		s.set("http.vhosts", "*")
+	}
+	if r.at[gethAuth].open() {
+		s.set("authrpc.vhosts", "*")
+	}
 	s.set("http.api", publicModules)
 	s.listen(r.at[gethAuth].of(i), listener{}, "authrpc.addr", "authrpc.port")
 	s.set("authrpc.jwtsecret", r.config(jwtFile))
@@ -89,7 +115,7 @@ func (r *run) gethSettings(i int, c Chain) (s settings) {
 		s.set("maxpeers", 0)
 		return s
 	}
-	s.set("maxpeers", 3*(len(r.peers)+1)) // op-geth dials a third of them
+	s.set("maxpeers", 3*(len(r.neighbours())+1)) // op-geth dials a third of them
 	if pool := r.at[gethPool].of(i); pool.ip == everywhere {
 		s.set("port", pool.port)
 	} else {

@@ -1,6 +1,7 @@
 package cometbft
 
 import (
+	"github.com/cometbft/cometbft/node"
 	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
@@ -30,6 +31,9 @@ type Status struct {
 	Quorum  Quorum `json:"quorum"`
 	// Configured is how many peers the node has been given.
 	Configured int `json:"configured"`
+	// Followers are connected, of ConfiguredFollowers. Peers and Configured have none of them.
+	Followers           int `json:"followers"`
+	ConfiguredFollowers int `json:"configuredFollowers"`
 }
 
 // PeerStatus is a connected node.
@@ -55,7 +59,7 @@ func (r *Rotation) Status() Status {
 	s, phase := r.app.current(), r.phase()
 	st := Status{
 		NodeID: string(r.app.keys.Node.ID()), Height: s.Height, Durable: r.app.durable.Load(), Syncing: phase != voting, PendingChanges: len(s.Set.Pending()),
-		Quorum: r.quorum(s, phase), Configured: len(r.app.peers.All()),
+		Quorum: r.quorum(s, phase), Configured: r.app.peers.Expected(),
 	}
 	if r.cfg.Operator != nil {
 		st.Operator = r.app.keys.Operator
@@ -70,16 +74,25 @@ func (r *Rotation) Status() Status {
 	for _, o := range s.Set.Operators() {
 		v := agreed.VoterOf(o.ConsensusKey)
 		t := s.Turns[v]
-		connected := o.Address == st.Operator || r.app.presence.Connected(o.Address)
+		connected := o.Address == st.Operator || r.app.presence.Reachable(o.Address)
 		st.Operators = append(st.Operators, OperatorStatus{o, t.Missed, t.Short, connected, r.app.tallies.get(v)})
 	}
 	if n := r.node.Load(); n != nil && r.app.turnCtx.Err() == nil {
 		st.Running = true
-		for _, p := range n.Switch().Peers().Copy() {
-			if !r.app.peers.IsFollower(p.ID()) { // it would hide that a configured peer is missing
-				st.Peers = append(st.Peers, PeerStatus{string(p.ID()), p.SocketAddr().String()})
-			}
+		st.Peers, st.Followers = r.connected(n)
+	}
+	st.ConfiguredFollowers = r.app.peers.Followers()
+	return st
+}
+
+// connected keeps followers apart: they would hide that a configured peer is missing.
+func (r *Rotation) connected(n *node.Node) (peers []PeerStatus, followers int) {
+	for _, p := range n.Switch().Peers().Copy() {
+		if r.app.peers.IsFollower(p.ID()) {
+			followers++
+		} else {
+			peers = append(peers, PeerStatus{string(p.ID()), p.SocketAddr().String()})
 		}
 	}
-	return st
+	return peers, followers
 }

@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"math"
 	"math/big"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/urfave/cli/v2"
 
@@ -34,15 +36,20 @@ var (
 	exitFlag      = &cli.StringFlag{Name: "exit-timeout", Usage: "From leaving to the withdrawal, if the set certifies no removal.", Value: "60d"}
 	periodFlag    = &cli.StringFlag{Name: "pay-period", Usage: "The least time between two distributions of the pot.", Value: "1d"}
 	versionFlag   = &cli.Uint64Flag{Name: "registry-version", Usage: "2 for a registry that backs certificates, pays by source and can replace keys. It takes protocol version 3.", Value: 1}
+	outFlag       = &cli.PathFlag{Name: "out", Usage: "A .json file to write the address to, for --registry."}
 	artifactsFlag = &cli.PathFlag{Name: "artifacts", Usage: "Directory with the contracts' forge artifacts.", DefaultText: "those that this program carries, or else the checkout's", EnvVars: program.EnvVars("artifacts")}
 
-	deployFlags = []cli.Flag{ownerFlag, perPowerFlag, maxPowerFlag, delayFlag, exitFlag, periodFlag, versionFlag, artifactsFlag}
+	deployFlags = []cli.Flag{ownerFlag, perPowerFlag, maxPowerFlag, delayFlag, exitFlag, periodFlag, versionFlag, artifactsFlag, outFlag}
 )
 
 func deploy(r *run) (*plan, error) {
 	terms, err := r.terms()
 	if err != nil {
 		return nil, err
+	}
+	out := r.c.Path(outFlag.Name)
+	if out != "" && filepath.Ext(out) != ".json" {
+		return nil, program.UsageError("--%s: expected a name that ends with .json", outFlag.Name)
 	}
 	owner, err := r.addressFlag(ownerFlag, r.from)
 	if err != nil {
@@ -83,8 +90,18 @@ func deploy(r *run) (*plan, error) {
 	if err := r.create(p, "the verifier", verifier); err != nil {
 		return nil, err
 	}
+	if r.c.Uint64(versionFlag.Name) == protocol.RegistryV2 {
+		if err := r.createParts(p, registry.Address(), verifier.Address(), terms); err != nil {
+			return nil, err
+		}
+	}
 	if err := r.create(p, "the registry", registry); err != nil {
 		return nil, err
+	}
+	if out != "" {
+		p.finish = func() error {
+			return os.WriteFile(out, fmt.Appendf(nil, "{\"address\": %q}\n", registry.Address().Hex()), 0o644)
+		}
 	}
 	var signers strings.Builder
 	for _, m := range newest.Signers.Members {
@@ -93,8 +110,31 @@ func deploy(r *run) (*plan, error) {
 	return p.then(`The registry is at %[1]s. It trusts these signers of set %[2]s:
 %[3]sEach operator checks it at its own node:
   op-shared-sequencer registry show --registry %[1]s
-One proposes to adopt it, and the others approve:
+Then each runs registry join --adopt. Or one proposes to adopt it, and the others approve:
   op-shared-sequencer operators propose --key-file <operator key> params registry=%[1]s%[4]s`, registry.Address(), newest.Statement.Set, &signers, adoption), nil
+}
+
+// createParts deploys ahead what a second registry's constructor would, so that each call fits a node's default cap on gas.
+func (r *run) createParts(p *plan, registry, verifier common.Address, terms stake.Terms) error {
+	if has, err := r.hasCode(registry); has || err != nil {
+		return err
+	}
+	for _, part := range []struct {
+		name, contract string
+		argument       []byte // after the registry
+	}{
+		{"the distributor", "FeeDistributorV2", big.NewInt(int64(terms.PayPeriod)).Bytes()},
+		{"the checks of statements", "StatementChecks", verifier[:]},
+	} {
+		code, err := r.initCode(part.contract)
+		if err == nil {
+			err = r.create(p, part.name, code.With(common.LeftPadBytes(registry[:], 32)).With(common.LeftPadBytes(part.argument, 32)))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // deployVerifier comes after the set has adopted the registry: a verifier that bonds back takes only hand-overs with a time.
