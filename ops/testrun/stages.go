@@ -70,7 +70,7 @@ func stages(tests []test) []stage {
 
 		{name: "contracts", after: "build/contracts", command: "GOWORK=off go run ./packages/contracts-bedrock/cmd/build -out build/contracts -test"},
 		{name: "alerts", needs: "tools", command: "ops/scripts/alerts.sh"},
-		{name: "gateway", needs: "build/devnet tools", command: "ops/scripts/gateway.sh"},
+		{name: "gateway", needs: "build/devnet tools", after: "sdk", command: "ops/scripts/gateway.sh"}, // both install its npm packages
 		{name: "statuspage", needs: "build/devnet tools", command: "ops/scripts/statuspage.sh"},
 		{name: "unit/plain", needs: "build/contracts tools", after: "build/go", command: goTest + "-p 1 " + dirs(s.plain)},
 	}

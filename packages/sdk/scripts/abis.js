@@ -1,7 +1,7 @@
 // Writes src/abis.ts from the result of `make contracts`, so that the package builds without a Solidity compiler. --check compares.
 import { readFileSync, writeFileSync } from 'node:fs'
 
-const contracts = ['SyncRouter', 'SyncRouterV2', 'SyncIntents', 'CertificateVerifier', 'CertificateVerifierV2']
+const contracts = ['SyncRouter', 'SyncRouterV2', 'SyncIntents', 'TokenBridge', 'CertificateVerifier', 'CertificateVerifierV2']
 const members = ['type', 'name', 'indexed', 'components', 'inputs', 'outputs', 'stateMutability']
 
 function declaration(name) {

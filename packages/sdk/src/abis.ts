@@ -129,6 +129,17 @@ export const syncIntentsAbi = [
   {type:"error",name:"Unauthorized",inputs:[]},
 ] as const
 
+export const tokenBridgeAbi = [
+  {type:"function",name:"relayERC20",inputs:[{type:"address",name:"_token"},{type:"address",name:"_from"},{type:"address",name:"_to"},{type:"uint256",name:"_amount"}],outputs:[],stateMutability:"nonpayable"},
+  {type:"function",name:"sendERC20",inputs:[{type:"address",name:"_token"},{type:"address",name:"_to"},{type:"uint256",name:"_amount"},{type:"uint256",name:"_chainId"}],outputs:[{type:"bytes32",name:""}],stateMutability:"nonpayable"},
+  {type:"function",name:"transferERC20",inputs:[{type:"address",name:"_token"},{type:"address",name:"_to"},{type:"uint256",name:"_amount"},{type:"uint256",name:"_chainId"}],outputs:[],stateMutability:"nonpayable"},
+  {type:"event",name:"RelayERC20",inputs:[{type:"address",name:"token",indexed:true},{type:"address",name:"from",indexed:true},{type:"address",name:"to",indexed:true},{type:"uint256",name:"amount",indexed:false},{type:"uint256",name:"source",indexed:false}]},
+  {type:"event",name:"SendERC20",inputs:[{type:"address",name:"token",indexed:true},{type:"address",name:"from",indexed:true},{type:"address",name:"to",indexed:true},{type:"uint256",name:"amount",indexed:false},{type:"uint256",name:"destination",indexed:false}]},
+  {type:"error",name:"InvalidERC7802",inputs:[]},
+  {type:"error",name:"Unauthorized",inputs:[]},
+  {type:"error",name:"ZeroAddress",inputs:[]},
+] as const
+
 export const certificateVerifierAbi = [
   {type:"constructor",inputs:[{type:"bytes32",name:"_setID"},{type:"uint64",name:"_epoch"},{type:"bytes32",name:"_signers"}],stateMutability:"nonpayable"},
   {type:"function",name:"SET_ID",inputs:[],outputs:[{type:"bytes32",name:""}],stateMutability:"view"},

@@ -1,7 +1,7 @@
 // Does what a page of docs/ says, in an empty folder outside the checkout.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { appendFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { appendFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -67,8 +67,7 @@ function install(folder: string, spec: string): void {
 
 /** Has Foundry on the path, with a compiler that it need not download. */
 function environment(folder: string): NodeJS.ProcessEnv {
-  const solc = join(folder, 'solc')
-  writeFileSync(solc, `#!/bin/sh\nexec node '${join(sdk, '../contracts-bedrock/solc.js')}' '${join(pinned, 'solc/soljson.js')}' "$@"\n`, { mode: 0o755 })
+  const solc = join(pinned, '../solc.sh')
   const foundry = ['forge', 'cast'].map((tool) => join(pinned, `@foundry-rs/${tool}-${process.platform}-${process.arch.replace('x64', 'amd64')}/bin`))
   return { PATH: [...foundry, process.env.PATH].join(':'), HOME: folder, FOUNDRY_SOLC: solc, FOUNDRY_OFFLINE: 'true', npm_config_update_notifier: 'false' }
 }
