@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	cmtcrypto "github.com/cometbft/cometbft/crypto"
 	"github.com/cometbft/cometbft/p2p"
@@ -93,6 +94,7 @@ type Guard struct {
 	subblocks *operators.Signer      // nil for a follower
 	recorded  atomic.Pointer[record] // can be read while a vote is written
 	held      atomic.Bool
+	greets    sync.Once
 	greeted   atomic.Bool
 	missed    atomic.Pointer[cmtproto.Vote] // the newest that a remote signer has not signed
 
@@ -115,7 +117,7 @@ func Open(cfg Config) (*Guard, error) {
 	if cfg.OperatorKey != nil {
 		g.Operator = cfg.OperatorKey.Address()
 		g.greetings.Key, g.statements.Key = cfg.OperatorKey, cfg.OperatorKey
-		g.Greeting()
+		g.greeted.Store(g.Greeting() != nil) // the answers come while it syncs
 	}
 	g.publish()
 	return g, nil
@@ -151,7 +153,7 @@ func (g *Guard) Greeting() [][]byte {
 	if err != nil {
 		return nil
 	}
-	g.greeted.Store(true)
+	g.greets.Do(func() { time.AfterFunc(answerTime, func() { g.greeted.Store(true) }) })
 	return [][]byte{signature}
 }
 

@@ -98,6 +98,9 @@ func (g *Guard) Missed(height int64, round int32) *types.Vote {
 // Peers tell a node its newest vote once they know whose node it is. So it signs nothing before it has greeted them.
 var errNotGreeted = fmt.Errorf("%w: the operator key has not signed since the start", keys.ErrAway)
 
+// answerTime is how long a node waits for that after a late greeting, when it has synced already.
+const answerTime = 2 * time.Second
+
 // ready says at once why an operator's signers would probably fail.
 func (g *Guard) ready() error {
 	if g.cfg.OperatorKey == nil {

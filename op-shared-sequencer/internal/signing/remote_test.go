@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
@@ -99,4 +100,30 @@ func TestRemoteClaim(t *testing.T) {
 			require.ErrorIs(t, set.CheckClaim(&c, height), operators.ErrClaim)
 		}
 	}
+}
+
+// awayAtFirst is a key whose signer misses the first request.
+type awayAtFirst struct {
+	keys.Key
+	asked bool
+}
+
+func (k *awayAtFirst) Sign(message []byte) ([]byte, error) {
+	if !k.asked {
+		k.asked = true
+		return nil, keys.ErrAway
+	}
+	return k.Key.Sign(message)
+}
+
+func TestPeersAnswerALateGreetingFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		n.config.OperatorKey = &awayAtFirst{Key: n.config.OperatorKey}
+		require.NoError(t, n.restart())
+		require.NotNil(t, n.Greeting())
+		require.ErrorIs(t, n.SignVote("test", precommit(5, 1)), errNotGreeted)
+		time.Sleep(answerTime + time.Second)
+		require.NotNil(t, n.Missed(5, 0))
+	})
 }
