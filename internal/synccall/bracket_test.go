@@ -431,3 +431,24 @@ func TestTipPaysForCarriers(t *testing.T) {
 	require.Equal(t, bundlepool.Failed, send(1))
 	require.Equal(t, bundlepool.Executed, send(params.Ether/10))
 }
+
+// What an operator lacks holds up no cancellation, and costs the sender no credit.
+func TestLeaderThatCannotBracket(t *testing.T) {
+	for reason, hinder := range map[string]func(*leader){
+		"the failsafe is on": func(l *leader) { l.Failsafe = func() bool { return true } },
+		"no relayer key":     func(l *leader) { l.Relayer = nil },
+		"insufficient funds": func(l *leader) { l.Relayer = must(relay.New(must(crypto.GenerateKey()), relay.Config{})) },
+	} {
+		w := newWorld(t)
+		l := w.newLeader()
+		hinder(l)
+		l.Credit.Earn(credit.Work{user.Addr: 30e6})
+		plain, remote := must(l.pool.Add(bundleOf(w.syncItem(0, write)))), must(l.pool.Add(bundleOf(w.syncItem(1, call(b)))))
+		l.agree(rollups...)
+		l.agree(rollups...)
+		require.Equal(t, bundlepool.Executed, l.status(plain).State)
+		require.Contains(t, l.status(remote).Failure.Reason, reason)
+		require.EqualValues(t, 1, l.status(remote).Attempts)
+		require.Zero(t, l.Credit.Uncovered(credit.Attempts, credit.Work{user.Addr: 60e6}))
+	}
+}

@@ -55,6 +55,7 @@ type Attempt struct {
 
 	budget    *budget.Budget       // into which the steps have to fit; may be nil
 	subsidize func(*attempt) error // may be nil
+	hindrance error                // is the failure of a transaction that calls another chain
 	trial     bool                 // Run takes back a bundle that was executed too
 	used      map[int]uint64       // gas of the last Run, by item
 	vain      map[int]uint64       // of that, what its blocks would not pay for
@@ -62,6 +63,7 @@ type Attempt struct {
 	crowded   bool                 // the last Run had no room
 	overdue   bool                 // or no time
 	absent    bool                 // or lacked a chain that it called
+	hindered  bool                 // see noteHindered
 }
 
 // Kept is a transaction of a bundle that is in an agreed block already, because the bundle was executed

@@ -143,7 +143,7 @@ func (r *run) priceOne(ctx context.Context, l *lot, end time.Time) error {
 	late := false
 	at := Attempt{
 		Slot: r.Slot, Blocks: r.blocks, Metered: true, Check: r.Check, Relayer: r.Relayer, Refunds: r.Refunds, Leading: r.leading(l.Bundle),
-		SyncChains: r.SyncChains, trial: true,
+		SyncChains: r.SyncChains, trial: true, hindrance: r.hindrance(l.Entry),
 		OutOfTime: func() bool {
 			late = r.Clock.Now().After(end)
 			return late
@@ -153,6 +153,7 @@ func (r *run) priceOne(ctx context.Context, l *lot, end time.Time) error {
 	if err != nil {
 		return err
 	}
+	r.noteHindered(l.Entry, &at, outcome.Result.Failed)
 	r.charge(l.Entry, &at, outcome)
 	l.priced = !late
 	if outcome.Kind == bundlepool.Execute {
@@ -160,9 +161,6 @@ func (r *run) priceOne(ctx context.Context, l *lot, end time.Time) error {
 	} else if !late {
 		l.wei = new(big.Int)
 		l.failed = outcome
-	}
-	if at.absent {
-		r.bills[l.Hash] = at.bill
 	}
 	return nil
 }

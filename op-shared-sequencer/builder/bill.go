@@ -27,6 +27,8 @@ type bill struct {
 	partial bool
 	// thrifty: it cannot bear its parts' dear tips.
 	thrifty bool
+	// hinderedIn is a slot in which it is not tried again.
+	hinderedIn sequence.Slot
 }
 
 // part is a bill's on one chain.

@@ -1,6 +1,7 @@
 package builder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,9 +62,6 @@ func (a *attempt) runBracket(ctx context.Context, d *synccall.Discovery, index i
 	if len(d.Plan.Tape) == 0 {
 		return a.transaction(ctx, index, it, it.Transaction)
 	}
-	if err := a.canCarry(); err != nil {
-		return err
-	}
 	first := len(a.steps)
 	gained, err := a.carry(ctx, d, index, it)
 	if err != nil {
@@ -100,6 +98,9 @@ func (a *attempt) reach(ctx context.Context, id uint64) (synccall.Place, error) 
 	if !slices.Contains(a.SyncChains, chain) {
 		return synccall.Place{}, synccall.ErrNotOptedIn
 	}
+	if err := cmp.Or(a.hindrance, a.canCarry()); err != nil {
+		return synccall.Place{}, err
+	}
 	if !slices.Contains(a.bill.chains(), chain) {
 		a.bill.parts = append(a.bill.parts, part{chain: chain})
 		if err := a.enter(ctx, chain); err != nil {
@@ -116,7 +117,7 @@ func (a *attempt) enter(ctx context.Context, chain sequence.ChainID) error {
 		}
 	}
 	if b := a.Blocks[chain]; b == nil || b.L1Origin != a.points[0].block.L1Origin {
-		a.absent, a.bill.partial = true, true
+		a.absent = true
 		return waits(uint64(chain), "it calls chain %s, which has no block in this slot, or one with another L1 origin", chain)
 	}
 	if f := a.atRisk(a.bill.chains()); f != nil {
@@ -140,4 +141,27 @@ func torn(b *sequence.Bundle, kept []Kept) bool {
 		}
 	}
 	return false
+}
+
+// hindrance says why the leader brackets none of a bundle's transactions now. Those that call nobody still run.
+func (r *run) hindrance(e *bundlepool.Entry) error {
+	switch {
+	case !e.Bundle.Syncs():
+	case r.Failsafe():
+		return waits(0, "it calls another chain, and the failsafe is on")
+	case r.lacksSubsidy(e):
+		return waits(0, "the slot's budget for relays is used up: raise its priority fees")
+	}
+	return nil
+}
+
+// noteHindered spares a bundle the same search in every subblock, if it has had to wait through no fault of its own.
+func (r *run) noteHindered(e *bundlepool.Entry, at *Attempt, f *bundlepool.Failure) {
+	if f == nil || !f.Blameless || at.crowded || !e.Bundle.Syncs() {
+		return
+	}
+	at.hindered, at.bill.partial, r.bills[e.Hash] = true, true, at.bill
+	if !at.absent {
+		at.bill.hinderedIn = r.Slot
+	}
 }

@@ -49,7 +49,7 @@ func (r *run) charge(e *bundlepool.Entry, at *Attempt, outcome *bundlepool.Outco
 	for item, gas := range unpaid {
 		wasted[e.Payer(max(item, 0))] += gas // the first sender has asked for the leading transaction
 	}
-	if (at.crowded || at.absent) && r.allowance.Spares(wasted.Total()) { // a full or missing block is not their fault
+	if (at.crowded || at.hindered) && r.allowance.Spares(wasted.Total()) { // that is not their fault
 		r.allowance.Spend(wasted.Total())
 		return
 	}

@@ -98,6 +98,7 @@ func (r *run) passes(e *bundlepool.Entry) bool {
 	case r.tried[e.Hash] || r.queue.crowded[e.Hash] || r.inBlocks[e.Hash] || r.replaced(e) || r.carried[e.Digest()].Chain != 0:
 		return true
 	case r.Ending != nil && r.Ending(e.Hash):
+	case r.bills[e.Hash] != nil && r.bills[e.Hash].hinderedIn == r.Slot:
 	case r.cost+e.Bundle.Terms.Cost() > sequence.MaxSubblockConditionCost:
 		r.passed.late++
 	case !r.open(r.chains(e)):
@@ -111,7 +112,7 @@ func (r *run) passes(e *bundlepool.Entry) bool {
 		r.passed.doubt++
 	case r.waits(e.Bundle):
 		r.passed.follows++
-	case r.lacksSubsidy(e):
+	case !e.Bundle.Syncs() && r.lacksSubsidy(e):
 		r.passed.relays++
 	case !r.affords(e):
 		r.passed.credit++
@@ -159,12 +160,13 @@ func (r *run) attempt(ctx context.Context, e *bundlepool.Entry, kept []Kept, unt
 		Slot: r.Slot, Blocks: r.blocks, Check: r.Check, Relayer: r.Relayer, Refunds: r.Refunds, Room: r.books, Metered: r.needsMeter(e),
 		OutOfTime: func() bool { return r.Clock.Now().After(now.Add(share)) }, Fair: share >= fairShare, Metrics: r.Metrics,
 		Leading: r.leading(e.Bundle), budget: r.Budget, subsidize: func(a *attempt) error { return r.subsidize(e, a) },
-		SyncChains: r.SyncChains, Enter: r.enter,
+		SyncChains: r.SyncChains, Enter: r.enter, hindrance: r.hindrance(e),
 	}
 	outcome, steps, err := at.Run(ctx, e.Bundle, kept)
 	if err != nil {
 		return err
 	}
+	r.noteHindered(e, &at, outcome.Result.Failed)
 	r.charge(e, &at, outcome)
 	if f := outcome.Result.Failed; lacksFunds(at.Refusal) && f.Item >= 0 && e.Bundle.Items[f.Item].Relay() {
 		r.noteUnfunded(ctx, r.blocks[f.Chain])
@@ -174,9 +176,6 @@ func (r *run) attempt(ctx context.Context, e *bundlepool.Entry, kept []Kept, unt
 	case at.crowded:
 		r.bills[e.Hash] = at.bill
 		r.queue.join(e, f.Chain)
-	case at.absent:
-		r.bills[e.Hash] = at.bill
-		r.queue.holdsUp(e)
 	case at.overdue && (len(at.used)+e.Bundle.Terms.Cost() == 0 || !at.Fair && len(r.order.Steps) > 0): // others have had the time
 		f.Blameless = true
 		r.queue.join(e, 0)

@@ -50,9 +50,9 @@ type Name struct {
 }
 
 // Executes says whether the bundle may execute messages: it relays some, or one of its
-// transactions declares some or calls another chain.
+// transactions declares some. A sync item shows that only when it runs.
 func (e *Entry) Executes() bool {
-	return e.Bundle.Syncs() || slices.ContainsFunc(e.Transactions, func(tx *types.Transaction) bool {
+	return slices.ContainsFunc(e.Transactions, func(tx *types.Transaction) bool {
 		return tx == nil || sequence.Executes(tx)
 	})
 }

@@ -75,8 +75,13 @@ func (t *query) run(ctx context.Context, q synccall.Query) (*synccall.Answer, er
 	if t.refused != nil {
 		return &synccall.Answer{Refused: t.refused, Work: t.d.Work}, nil
 	}
+	if errors.Is(err, ErrNoSlot) || errors.Is(err, engine.ErrUnavailable) { // the work so far has to be charged
+		return &synccall.Answer{Refused: errChainAway, Work: t.d.Work}, nil
+	}
 	return a, err
 }
+
+var errChainAway = errors.New("a chain that it calls does not answer at the moment: try again")
 
 func (t *query) reach(ctx context.Context, chain uint64) (at synccall.Place, _ error) {
 	id := sequence.ChainID(chain)

@@ -8,6 +8,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -26,7 +27,7 @@ func (a *API) simulate(ctx context.Context, b *sequence.Bundle) (*bundlepool.Bun
 	if in := b.Intent(); in != nil { // nobody signs it, and most need one run or two
 		declared = credit.Work{{}: in.Gas}
 	}
-	return limited(ctx, a, declared, func(ctx context.Context) (*bundlepool.BundleResult, error) { return a.simulator.Simulate(ctx, b) },
+	return limited(ctx, a, declared, declared, func(ctx context.Context) (*bundlepool.BundleResult, error) { return a.simulator.Simulate(ctx, b) },
 		func(res *bundlepool.BundleResult) credit.Work { return used(e, res) })
 }
 
@@ -47,12 +48,14 @@ func (a *API) Query(ctx context.Context, q synccall.Query) (*synccall.Answer, er
 	if err := a.Admit(ctx, costSimulate); err != nil {
 		return nil, err
 	}
-	return limited(ctx, a, credit.Work{{}: queryGas}, func(ctx context.Context) (*synccall.Answer, error) { return s.Query(ctx, q) },
+	return limited(ctx, a, credit.Work{{}: queryGas}, credit.Work{{}: intent.Work(intent.MaxGas)},
+		func(ctx context.Context) (*synccall.Answer, error) { return s.Query(ctx, q) },
 		func(res *synccall.Answer) credit.Work { return credit.Work{{}: res.Work} })
 }
 
 // limited waits for the allowance and a place, by the senders' credit, and runs a simulation. Waiting and running each get the SimulationTime.
-func limited[T any](ctx context.Context, a *API, declared credit.Work, run func(context.Context) (*T, error), used func(*T) credit.Work) (*T, error) {
+// One that is cut short is charged the most that it may have used in its time.
+func limited[T any](ctx context.Context, a *API, declared, most credit.Work, run func(context.Context) (*T, error), used func(*T) credit.Work) (*T, error) {
 	uncovered := a.cfg.Credit.Uncovered(credit.Simulations, declared)
 	waiting, cancel := context.WithTimeout(ctx, a.cfg.SimulationTime)
 	defer cancel()
@@ -74,7 +77,7 @@ func limited[T any](ctx context.Context, a *API, declared credit.Work, run func(
 	case err == nil:
 		work = used(res)
 	case ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded): // also if the caller has left
-		work = declared
+		work = most
 	}
 	settle(a.cfg.Credit.Spend(credit.Simulations, work), a.cfg.Now().Sub(began))
 	if errors.Is(err, context.DeadlineExceeded) {
