@@ -81,6 +81,10 @@ type Report struct {
 	Intents       Spread  `json:"intents"`
 	IntentRatio   float64 `json:"intentRatio"`
 	FailedIntents int     `json:"failedIntents"`
+	// Calls are transactions that write on another chain, from eth_sendRawTransaction at the gateway. CallRatio is their median over
+	// that of Transactions.
+	Calls     Spread  `json:"calls"`
+	CallRatio float64 `json:"callRatio"`
 	// Apart is the time between two subblocks, and Behind when a slot's last one is agreed on,
 	// after its timestamp, both as the first operator's subscribers see it.
 	Apart  Spread `json:"subblocksApart"`
@@ -96,6 +100,7 @@ func (r *Report) Print(w io.Writer) error {
 	_, err := fmt.Fprintf(w, "%d operators, %d chains, %d subblocks in %d s, %d transfers a second on each chain, %d s\n"+
 		"bundles       %4d   p50 %6.1f ms   p99 %6.1f ms   max %6.1f ms   %d not executed\n"+
 		"intents       %4d   p50 %6.1f ms   p99 %6.1f ms   max %6.1f ms   %d not executed; p50 is %.2f times that of bundles\n"+
+		"remote calls  %4d   p50 %6.1f ms   p99 %6.1f ms   max %6.1f ms   p50 is %.2f times that of transactions\n"+
 		"encrypted     %4d   p50 %6.1f ms   p99 %6.1f ms   max %6.1f ms\n"+
 		"transactions  %4d   p50 %6.1f ms   p99 %6.1f ms   max %6.1f ms\n"+
 		"subblocks     %4d   p50 %6.1f ms   p99 %6.1f ms   max %6.1f ms   apart\n"+
@@ -103,6 +108,7 @@ func (r *Report) Print(w io.Writer) error {
 		r.Operators, r.Chains, r.Subblocks, r.SlotSeconds, r.Load, r.Seconds,
 		r.Bundles.Samples, r.Bundles.P50, r.Bundles.P99, r.Bundles.Max, r.Failed,
 		r.Intents.Samples, r.Intents.P50, r.Intents.P99, r.Intents.Max, r.FailedIntents, r.IntentRatio,
+		r.Calls.Samples, r.Calls.P50, r.Calls.P99, r.Calls.Max, r.CallRatio,
 		r.Encrypted.Samples, r.Encrypted.P50, r.Encrypted.P99, r.Encrypted.Max,
 		r.Transactions.Samples, r.Transactions.P50, r.Transactions.P99, r.Transactions.Max,
 		r.Apart.Samples, r.Apart.P50, r.Apart.P99, r.Apart.Max, r.Behind.Samples, r.Behind.P50, r.Behind.P99, r.Behind.Max)
@@ -182,6 +188,8 @@ func (m *measurement) report(ctx context.Context) (_ *Report, err error) {
 	if rep.Bundles.Samples == 0 || rep.Transactions.Samples == 0 {
 		return nil, fmt.Errorf("nothing was measured: %d bundles, %d transactions", rep.Bundles.Samples, rep.Transactions.Samples)
 	}
+	rep.Calls = spread(m.calls)
+	rep.CallRatio = rep.Calls.P50 / rep.Transactions.P50
 	rep.IntentRatio = rep.Intents.P50 / rep.Bundles.P50
 	if cfg.Devnet.Encrypted {
 		return rep, m.envelopes(ctx, rep)
@@ -216,18 +224,19 @@ type measurement struct {
 	at        []*place
 	model     *intent.Intent // nil: no intents are sent
 
-	mu                                        sync.Mutex
-	bundles, intents, encrypted, transactions []time.Duration
-	failed, failedIntents                     int
+	mu                                               sync.Mutex
+	bundles, intents, calls, encrypted, transactions []time.Duration
+	failed, failedIntents                            int
 }
 
 // place is an operator as its users see it.
 type place struct {
-	ws     *gethrpc.Client
-	shared *rpc.Client
-	eth    map[uint64]*ethclient.Client
-	sub    *gethrpc.ClientSubscription
-	done   chan struct{}
+	ws      *gethrpc.Client
+	shared  *rpc.Client
+	eth     map[uint64]*ethclient.Client
+	gateway *ethclient.Client // of the first chain
+	sub     *gethrpc.ClientSubscription
+	done    chan struct{}
 
 	mu            sync.Mutex
 	seen          map[common.Hash]chan time.Time // what is waited for
@@ -247,6 +256,9 @@ func (m *measurement) connect(ctx context.Context, o *devnet.Operator) (*place, 
 		if p.eth[id], err = o.Eth(id); err != nil {
 			return nil, err
 		}
+	}
+	if p.gateway, err = ethclient.DialContext(ctx, o.GatewayURL(m.d.Chains()[0])); err != nil {
+		return nil, err
 	}
 	if p.ws, err = gethrpc.DialContext(ctx, strings.Replace(o.SharedSequencerURL(), "http", "ws", 1)); err != nil {
 		return nil, err
@@ -385,7 +397,7 @@ func (m *measurement) inTurn() sending {
 	if m.model != nil {
 		kinds = append(kinds, func(ctx context.Context, at *place, user devnet.Account, _ map[uint64]uint64) error {
 			return m.intent(ctx, at, user)
-		})
+		}, m.call)
 	}
 	if m.cfg.Devnet.Encrypted {
 		kinds = append(kinds, m.sendingBundles(true))
@@ -415,12 +427,26 @@ func await(ctx context.Context, from time.Time, seen chan time.Time) (time.Durat
 func (m *measurement) transaction(ctx context.Context, at *place, user devnet.Account, nonces map[uint64]uint64) error {
 	chains := m.d.Chains()
 	chain := chains[int(user.Address[19])%len(chains)]
-	tx, err := user.Sign(devnet.Transfer(chain, nonces[chain], common.Address{1}, common.Big1))
+	nonces[chain]++
+	return m.send(ctx, at, at.eth[chain], user, devnet.Transfer(chain, nonces[chain]-1, common.Address{1}, common.Big1), &m.transactions)
+}
+
+// call sends a transaction to the first chain that writes on the second.
+func (m *measurement) call(ctx context.Context, at *place, user devnet.Account, nonces map[uint64]uint64) error {
+	home, there := m.d.Chains()[0], m.d.Chains()[1]
+	nonces[home]++
+	mint := devnet.MintToken(there, nonces[home]-1, m.d.Genesis().TestToken, common.Address{1}, common.Big1)
+	return m.send(ctx, at, at.gateway, user, devnet.There(home, mint), &m.calls)
+}
+
+// send adds to some times how long a transaction takes.
+func (m *measurement) send(ctx context.Context, at *place, to *ethclient.Client, user devnet.Account, unsigned devnet.Tx, times *[]time.Duration) error {
+	tx, err := user.Sign(unsigned)
 	if err != nil {
 		return err
 	}
 	seen, from := at.expect(tx.Hash()), time.Now()
-	if err := at.eth[chain].SendTransaction(ctx, tx); err != nil {
+	if err := to.SendTransaction(ctx, tx); err != nil {
 		return err
 	}
 	took, ok, err := await(ctx, from, seen)
@@ -428,12 +454,14 @@ func (m *measurement) transaction(ctx context.Context, at *place, user devnet.Ac
 		return err
 	}
 	if !ok {
-		return fmt.Errorf("transaction %s of chain %d was not agreed on in %v", tx.Hash(), chain, oneTime)
+		return fmt.Errorf("transaction %s of chain %d was not agreed on in %v", tx.Hash(), unsigned.Chain, oneTime)
 	}
-	nonces[chain]++
+	if receipt, err := to.TransactionReceipt(ctx, tx.Hash()); err == nil && receipt.Status == 0 {
+		return fmt.Errorf("transaction %s of chain %d has reverted", tx.Hash(), unsigned.Chain)
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.transactions = append(m.transactions, took)
+	*times = append(*times, took)
 	return nil
 }
 
