@@ -163,6 +163,19 @@ func TestWaitingAndExpiry(t *testing.T) {
 	require.Nil(t, w.ask("eth_getTransactionReceipt", tx.Hash()), "the bundle was a stranger's copy of what the mempool has")
 }
 
+func TestWhileTheClientIndexes(t *testing.T) {
+	w, tx, indexing := newWorld(t), newTx(0, 100), errors.New("transaction indexing is in progress")
+	w.set("eth_getTransactionReceipt", indexing)
+	w.set("eth_getTransactionByHash", tx)
+	require.Nil(t, w.ask("eth_getTransactionReceipt", tx.Hash()))
+	w.set("eth_getTransactionByHash", indexing)
+	require.EqualError(t, w.fails("eth_getTransactionReceipt", tx.Hash()), indexing.Error(), "it may be an old one")
+	w.set("eth_createAccessList", touchesWant)
+	require.NoError(t, w.send(tx))
+	require.Nil(t, w.ask("eth_getTransactionReceipt", tx.Hash()))
+	require.NotNil(t, w.ask("eth_getTransactionByHash", tx.Hash()))
+}
+
 func TestReorgAfterWhichItFails(t *testing.T) {
 	w, tx := newWorld(t), newTx(0, 100)
 	w.set("eth_createAccessList", touchesWant)

@@ -21,9 +21,23 @@ const codeRejected = -32003
 
 func absent(answer json.RawMessage) bool { return string(answer) == "null" || string(answer) == `"0x"` }
 
+// find asks the client about a transaction. While op-geth indexes, as before a devnet's first block, it has an error for those
+// that no block has. Wallets would give up on one that only waits.
+func (s *server) find(ctx context.Context, method string, hash common.Hash) (answer json.RawMessage, _ error) {
+	err := s.chain.Ask(ctx, &answer, method, hash)
+	if err != nil && err.Error() == "transaction indexing is in progress" &&
+		(s.Pool.LoneByHash(s.chain.ID, hash) != nil || s.chain.Ask(ctx, &answer, "eth_getTransactionByHash", hash) == nil) {
+		return json.RawMessage("null"), nil
+	}
+	return answer, err
+}
+
 // lookUp adds the sequencer's transactions to an answer of the client.
 func (s *server) lookUp(ctx context.Context, method string, hash common.Hash, show func(*bundlepool.Lone) (any, error)) (any, error) {
-	known, err := s.chain.Read(ctx, method, hash)
+	if err := s.chain.Admit(ctx, ethrpc.CostRead); err != nil {
+		return nil, err
+	}
+	known, err := s.find(ctx, method, hash)
 	if l := s.Pool.LoneByHash(s.chain.ID, hash); err == nil && absent(known) && l.Live() {
 		return show(l)
 	}
@@ -49,8 +63,9 @@ func (m *eth) GetTransactionReceipt(ctx context.Context, hash common.Hash) (json
 	return m.receipt(ctx, hash)
 }
 
-func (s *server) receipt(ctx context.Context, hash common.Hash) (receipt json.RawMessage, _ error) {
-	if err := s.chain.Ask(ctx, &receipt, "eth_getTransactionReceipt", hash); err != nil || !absent(receipt) {
+func (s *server) receipt(ctx context.Context, hash common.Hash) (json.RawMessage, error) {
+	receipt, err := s.find(ctx, "eth_getTransactionReceipt", hash)
+	if err != nil || !absent(receipt) {
 		return receipt, err
 	}
 	l := s.Pool.LoneByHash(s.chain.ID, hash)
@@ -59,8 +74,7 @@ func (s *server) receipt(ctx context.Context, hash common.Hash) (receipt json.Ra
 		return receipt, nil
 	}
 	if l.State != bundlepool.Undone { // anybody can make a bundle of what waits in the mempool, and let it expire
-		var pooled json.RawMessage
-		if err := s.chain.Ask(ctx, &pooled, "eth_getTransactionByHash", hash); err != nil || !absent(pooled) {
+		if pooled, err := s.find(ctx, "eth_getTransactionByHash", hash); err != nil || !absent(pooled) {
 			return receipt, err
 		}
 	}

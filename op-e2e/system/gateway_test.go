@@ -112,6 +112,8 @@ func gatewayCalls(w tallyWallet) {
 	args := map[string]any{"to": call.To, "data": hexutil.Bytes(call.Data)}
 	require.NoError(t, w.eth.Client().CallContext(w.ctx, &trace, "debug_traceCall", args, "latest", options))
 	require.Contains(t, string(trace), fmt.Sprintf(`"to":"%#x"`, w.tally))
+	require.NoError(t, w.eth.Client().CallContext(w.ctx, &trace, "debug_traceTransaction", tx.Hash(), options))
+	require.Contains(t, string(trace), fmt.Sprintf(`"to":"%#x"`, w.tally))
 }
 
 // gatewayBurst: on the latest state, none of these transactions reaches the router or fails.
@@ -263,7 +265,7 @@ func (w tallyWallet) outcome(tx *types.Transaction) (r *types.Receipt, failure e
 	w.t.Helper()
 	w.until(fmt.Sprintf("the outcome of nonce %d", tx.Nonce()), func(ctx context.Context) (bool, error) {
 		r, failure = w.eth.TransactionReceipt(ctx, tx.Hash())
-		return !errors.Is(failure, ethereum.NotFound) && !strings.Contains(fmt.Sprint(failure), "indexing"), nil
+		return !errors.Is(failure, ethereum.NotFound), nil
 	})
 	return r, failure
 }
