@@ -39,6 +39,9 @@ func TestGateway(t *testing.T) {
 		n := f.settled()
 		f.adds(1, func() { f.succeed(f.send(n, 1, f.plain()), f.send(n+1, 1, f.add())) })
 		f.dropped(f.sign(n+2, 1, f.nowhere()))
+		out, err := f.eth.CallContract(f.ctx, callMsg(f.add().to, f.add().data), nil)
+		require.NoError(t, err)
+		require.Equal(t, f.count()+1, new(big.Int).SetBytes(out).Uint64())
 	})
 	t.Run("failure and restart", func(t *testing.T) {
 		first, second := first.in(t), second.in(t)

@@ -8,7 +8,9 @@ import { after, before, test } from 'node:test'
 import { promisify } from 'node:util'
 import { ethers } from 'ethers'
 import { chromium } from 'playwright-core'
+import { createPublicClient, http } from 'viem'
 import { startDevnet } from '../sdk/test/devnet.ts'
+import { until } from '../sdk/test/server.ts'
 
 const run = async (tool, ...args) => (await promisify(execFile)(`node_modules/.bin/${tool}`, args)).stdout.trim()
 const json = (path) => JSON.parse(readFileSync(path, 'utf8'))
@@ -26,7 +28,7 @@ async function takes(count, buy) {
   const left = await stock.left()
   await buy(left)
   const { timestamp } = await a.getBlock('latest')
-  while ((await b.getBlock('latest')).timestamp < timestamp) await new Promise((resolve) => setTimeout(resolve, 50))
+  await until(async () => (await b.getBlock('latest')).timestamp >= timestamp)
   assert.equal(await stock.left(), left - count)
 }
 
@@ -51,11 +53,24 @@ test('cast', () =>
     assert.equal(await run('cast', 'call', shop.target, 'left()(uint256)', '--rpc-url', url), `${left}`)
     assert.equal(JSON.parse(await send(shop.target, 'buy(uint256)', '2')).status, '0x1')
     assert.equal(await shop.bought(user(1)), 2n)
-
-    const nowhere = await deploy(user(0), own('Shop'), 999, stock)
-    await assert.rejects(send(nowhere.target, 'buy(uint256)', '1'), /chain 999/)
-    await assert.rejects(send(nowhere.target, 'buyOrNot()', '--gas-limit', '300000'), /was dropped.*chain 999/)
   }))
+
+test('cast and viem stop waiting for a transaction that is dropped', async () => {
+  const from = user(9)
+  const nowhere = await deploy(from, own('Shop'), 999, stock)
+  const args = ['--rpc-url', url, '--private-key', from.privateKey]
+  await assert.rejects(run('cast', 'send', nowhere.target, 'buy(uint256)', '1', ...args), /chain 999/)
+
+  // Behind a gap it is accepted, and fails only when that is filled.
+  const nonce = (await from.getNonce()) + 1
+  const doomed = [nowhere.target, 'buyOrNot()', '--nonce', nonce, '--gas-limit', 300_000, '--gas-price', '10gwei', '--priority-gas-price', '1gwei', ...args]
+  const hash = ethers.keccak256(await run('cast', 'mktx', ...doomed))
+  const waiting = [run('cast', 'send', ...doomed), createPublicClient({ transport: http(url), pollingInterval: 100 }).waitForTransactionReceipt({ hash })]
+  await Promise.all([
+    ...waiting.map((w) => assert.rejects(w, /was dropped.*chain 999/)),
+    until(() => a.getTransaction(hash)).then(() => from.sendTransaction({ to: from })),
+  ])
+})
 
 test('forge script --broadcast', () =>
   takes(5n, async () => {
