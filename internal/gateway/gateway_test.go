@@ -58,7 +58,7 @@ func TestCalls(t *testing.T) {
 	w.set("eth_createAccessList", errors.New("not supported"))
 	require.Equal(t, "0x01", w.ask("eth_call", object{}))
 
-	w.set("eth_createAccessList", touchesWant)
+	w.set(`eth_createAccessList "gas":"0x1000000"`, touchesWant)
 	require.EqualError(t, w.fails("eth_call", object{}), "busy", "and not what a catch has made of the miss")
 	w.locked(func() { w.answer = &synccall.Answer{Succeeded: true, ReturnData: []byte{2}, Gas: 3} })
 	require.Equal(t, "0x02", w.ask("eth_call", object{}, "pending", object{}))
@@ -161,6 +161,19 @@ func TestWaitingAndExpiry(t *testing.T) {
 
 	w.set("eth_getTransactionByHash", tx)
 	require.Nil(t, w.ask("eth_getTransactionReceipt", tx.Hash()), "the bundle was a stranger's copy of what the mempool has")
+}
+
+func TestWhileTheClientIndexes(t *testing.T) {
+	w, tx, indexing := newWorld(t), newTx(0, 100), errors.New("transaction indexing is in progress")
+	w.set("eth_getTransactionReceipt", indexing)
+	w.set("eth_getTransactionByHash", tx)
+	require.Nil(t, w.ask("eth_getTransactionReceipt", tx.Hash()))
+	w.set("eth_getTransactionByHash", indexing)
+	require.EqualError(t, w.fails("eth_getTransactionReceipt", tx.Hash()), indexing.Error(), "it may be an old one")
+	w.set("eth_createAccessList", touchesWant)
+	require.NoError(t, w.send(tx))
+	require.Nil(t, w.ask("eth_getTransactionReceipt", tx.Hash()))
+	require.NotNil(t, w.ask("eth_getTransactionByHash", tx.Hash()))
 }
 
 func TestReorgAfterWhichItFails(t *testing.T) {
