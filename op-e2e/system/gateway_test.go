@@ -39,6 +39,9 @@ func TestGateway(t *testing.T) {
 		n := f.settled()
 		f.adds(1, func() { f.succeed(f.send(n, 1, f.plain()), f.send(n+1, 1, f.add())) })
 		f.dropped(f.sign(n+2, 1, f.nowhere()))
+		out, err := f.eth.CallContract(f.ctx, callMsg(f.add().to, f.add().data), nil)
+		require.NoError(t, err)
+		require.Equal(t, f.count()+1, new(big.Int).SetBytes(out).Uint64())
 	})
 	t.Run("failure and restart", func(t *testing.T) {
 		first, second := first.in(t), second.in(t)
@@ -111,6 +114,8 @@ func gatewayCalls(w tallyWallet) {
 	options := map[string]any{"tracer": "callTracer"}
 	args := map[string]any{"to": call.To, "data": hexutil.Bytes(call.Data)}
 	require.NoError(t, w.eth.Client().CallContext(w.ctx, &trace, "debug_traceCall", args, "latest", options))
+	require.Contains(t, string(trace), fmt.Sprintf(`"to":"%#x"`, w.tally))
+	require.NoError(t, w.eth.Client().CallContext(w.ctx, &trace, "debug_traceTransaction", tx.Hash(), options))
 	require.Contains(t, string(trace), fmt.Sprintf(`"to":"%#x"`, w.tally))
 }
 
@@ -263,7 +268,7 @@ func (w tallyWallet) outcome(tx *types.Transaction) (r *types.Receipt, failure e
 	w.t.Helper()
 	w.until(fmt.Sprintf("the outcome of nonce %d", tx.Nonce()), func(ctx context.Context) (bool, error) {
 		r, failure = w.eth.TransactionReceipt(ctx, tx.Hash())
-		return !errors.Is(failure, ethereum.NotFound) && !strings.Contains(fmt.Sprint(failure), "indexing"), nil
+		return !errors.Is(failure, ethereum.NotFound), nil
 	})
 	return r, failure
 }
