@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"maps"
 	"slices"
 
@@ -27,33 +28,36 @@ const codeReverted = 3
 type question struct{ call, block, state, header param }
 
 // remote returns the call if it reaches another chain. Whatever is wrong with it is left to the client.
-func (s *server) remote(ctx context.Context, q question) *ethrpc.Call {
+func (s *server) remote(ctx context.Context, q question) (*ethrpc.Call, error) {
 	var args struct {
 		ethrpc.Call
 		Data hexutil.Bytes
 	}
 	var state overrides
 	if !s.Pool.Brackets(s.chain.ID) || q.call == nil || json.Unmarshal(*q.call, &args) != nil || q.state != nil && json.Unmarshal(*q.state, &state) != nil {
-		return nil
+		return nil, nil //nolint:nilerr // the client has the better error
 	}
 	if len(args.Input) == 0 {
 		args.Input = args.Data
 	}
-	if t, _ := s.try(ctx, args.Call, cmp.Or(q.block, new(json.RawMessage(`"latest"`))), state); !t.remote {
-		return nil
+	t, err := s.try(ctx, args.Call, cmp.Or(q.block, new(json.RawMessage(`"latest"`))), state)
+	switch {
+	case t.remote:
+		return &args.Call, nil
+	case errors.Is(err, errNoList):
+		return nil, nil
 	}
-	return &args.Call
+	return nil, err
 }
 
 // answer has the client answer a method, unless the call reaches another chain. Then it returns the answer to a query.
 func (s *server) answer(ctx context.Context, q question, query synccall.Query, method string, args ...any) (json.RawMessage, *synccall.Answer, error) {
-	remote := make(chan *ethrpc.Call, 1)
-	go func() { remote <- s.remote(ctx, q) }()
 	var local json.RawMessage
-	err := s.chain.Ask(ctx, &local, method, args...)
-	c := <-remote
-	if c == nil {
-		return local, nil, err
+	asked := make(chan error, 1)
+	go func() { asked <- s.chain.Ask(ctx, &local, method, args...) }()
+	c, err := s.remote(ctx, q)
+	if failure := <-asked; c == nil {
+		return local, nil, cmp.Or(err, failure)
 	}
 	if !empty(q.state) || !empty(q.header) {
 		return nil, nil, ethrpc.Invalid("the call reaches another chain, and such calls take no state or block overrides: leave them out")

@@ -12,6 +12,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/log"
@@ -51,6 +52,8 @@ type Config struct {
 	Sequencer Sequencer
 	Pool      Pool
 	Tips      func([]sequence.ChainID) []client.Tips
+	// ListTime is how long the client may take for the access list of a call. Optional.
+	ListTime time.Duration
 	// Proxied says that users share the address of a proxy, which limits them.
 	Proxied bool
 	// Recorder makes the metrics of some methods. Optional.

@@ -80,6 +80,17 @@ func TestCalls(t *testing.T) {
 	require.Equal(t, "no plan", reason)
 }
 
+func TestCallWhoseAccessListTakesTooLong(t *testing.T) {
+	w := newWorldWith(t, -1)
+	w.locked(func() { w.answer = &synccall.Answer{Succeeded: true, ReturnData: []byte{2}} })
+	require.ErrorContains(t, w.fails("eth_call", object{}), "has not told")
+	require.Equal(t, "0x02", w.ask("eth_call", touchesWant), "its own list says so")
+	w.set("eth_simulateV1", []any{object{"calls": []any{object{"gasUsed": "0x1"}}}})
+	require.Equal(t, "0x01", w.ask("eth_call", object{}))
+	w.set(`eth_simulateV1 "0xfe"`, []any{object{"calls": []any{object{"gasUsed": "0x2"}}}})
+	require.Equal(t, "0x02", w.ask("eth_call", object{}))
+}
+
 func TestRoutes(t *testing.T) {
 	used := func(gas string) any { return []any{object{"calls": []any{object{}, object{"gasUsed": gas}}}} }
 	for name, c := range map[string]struct {

@@ -116,7 +116,7 @@ func (m *eth) GetTransactionCount(ctx context.Context, account common.Address, b
 }
 
 func (s *server) mempool(ctx context.Context, from common.Address) map[uint64]*types.Transaction {
-	ctx, cancel := context.WithTimeout(ctx, trialTime)
+	ctx, cancel := context.WithTimeout(ctx, holdTime)
 	defer cancel()
 	return s.Clients[s.chain.ID].Mempool(ctx, from)
 }

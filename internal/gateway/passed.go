@@ -3,6 +3,7 @@ package gateway
 import (
 	"context"
 	"encoding/json"
+	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 
@@ -128,6 +129,8 @@ func (m *eth) UninstallFilter(ctx context.Context, id param) (json.RawMessage, e
 }
 
 func (m *eth) CreateAccessList(ctx context.Context, call, block, state param) (json.RawMessage, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // as a simulation: op-geth sets no limit
+	defer cancel()
 	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_createAccessList", call, block, state)
 }
 

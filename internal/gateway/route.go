@@ -75,8 +75,8 @@ func (s *server) route(ctx context.Context, tx *signed) (route, error) {
 // staysLocal says that a transaction is known to call no other chain after its sender's earlier ones, from the nonce next on.
 func (s *server) staysLocal(ctx context.Context, tx *signed, head hexutil.Uint64, next uint64) bool {
 	var earlier []*types.Transaction
-	complete := await(ctx, overtakeTime, func() bool {
-		var reached uint64
+	var reached uint64
+	await(ctx, overtakeTime, func() bool {
 		if earlier, reached = s.queue(tx.from, s.mempool(ctx, tx.from), next, tx.Nonce()); reached >= tx.Nonce() {
 			return true
 		}
@@ -86,9 +86,19 @@ func (s *server) staysLocal(ctx context.Context, tx *signed, head hexutil.Uint64
 				head, next = newer, nonce
 			}
 		}
-		return false
+		return s.chain.Admit(ctx, ethrpc.CostRead) != nil // each further look counts
 	})
-	return complete && s.allLocal(ctx, tx.from, append(earlier, tx.Transaction), head)
+	if reached < tx.Nonce() {
+		return false
+	}
+	var calls []ethrpc.Call
+	for _, each := range append(earlier, tx.Transaction) {
+		call := ethrpc.NewCall(tx.from, each)
+		call.GasPrice = nil
+		calls = append(calls, call)
+	}
+	t, err := s.rehearse(ctx, calls, head, nil)
+	return err == nil && !t.remote
 }
 
 func (s *server) callsNoCode(ctx context.Context, tx *signed, head hexutil.Uint64) bool {

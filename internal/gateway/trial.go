@@ -3,6 +3,7 @@ package gateway
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -12,7 +13,9 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/params"
+	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/ethrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/synccall"
 )
@@ -20,55 +23,75 @@ import (
 // The router calls synccall.Want before it reverts for want of a plan. The client can show that with standard methods, also if a
 // contract catches the revert.
 
-// trialTime is op-geth's limit for eth_call. It has none for access lists.
-const trialTime = 5 * time.Second
+// listTime is the default of Config.ListTime: about what one eth_call can take anyway.
+const listTime = 250 * time.Millisecond
+
+// errNoList says that the client has refused to try a call.
+var errNoList = errors.New("no access list")
 
 // overrides are those of eth_call.
 type overrides map[common.Address]map[string]any
 
-// trial is what a call did at the client.
+func (o overrides) with(account common.Address, field, value string) overrides {
+	out := overrides{}
+	maps.Copy(out, o)
+	out[account] = map[string]any{}
+	maps.Copy(out[account], o[account])
+	out[account][field] = value
+	return out
+}
+
+// trial is what calls did at the client.
 type trial struct{ remote, succeeded bool }
 
-// try runs a call at the client, and looks for synccall.Want in its access list.
+// try runs a call at the client, and looks for synccall.Want in its access list. op-geth repeats a call until that list
+// settles, which code can prevent. So a slow one is rehearsed instead.
 func (s *server) try(ctx context.Context, call ethrpc.Call, block any, state overrides) (trial, error) {
-	ctx, cancel := context.WithTimeout(ctx, trialTime)
-	defer cancel()
+	if wants(call.AccessList) {
+		return trial{remote: true}, nil
+	}
 	call.GasPrice = nil
 	// The list itself costs gas. Some versions of op-reth refuse more than a transaction may have, even as their own default.
 	const most = hexutil.Uint64(params.MaxTxGas)
 	call.Gas = min(2*min(cmp.Or(call.Gas, most), most)+100_000, most)
-	funded := overrides{}
-	maps.Copy(funded, state)
-	funded[call.From] = map[string]any{}
-	maps.Copy(funded[call.From], state[call.From])
-	funded[call.From]["balance"] = "0x1" + strings.Repeat("0", 40) // op-geth charges fees here
+	state = state.with(call.From, "balance", "0x1"+strings.Repeat("0", 40)) // op-geth charges fees here
 	var out struct {
-		AccessList []struct{ Address common.Address }
+		AccessList types.AccessList
 		Error      string
 	}
-	if err := s.chain.Ask(ctx, &out, "eth_createAccessList", call, block, funded); err != nil {
+	brief, cancel := context.WithTimeout(ctx, cmp.Or(s.ListTime, listTime))
+	defer cancel()
+	switch err := s.chain.RPC.CallContext(brief, &out, "eth_createAccessList", call, block, state); {
+	case err == nil:
+		return trial{wants(out.AccessList), out.Error == ""}, nil
+	case !errors.Is(err, context.DeadlineExceeded):
+		return trial{}, errNoList
+	}
+	if err := s.chain.Admit(ctx, ethrpc.CostSimulate); err != nil {
 		return trial{}, err
 	}
-	return trial{slices.Contains(out.AccessList, struct{ Address common.Address }{synccall.Want}), out.Error == ""}, nil
+	if tag, _ := block.(param); ethrpc.Names(tag, gethrpc.PendingBlockNumber) { // it cannot be built on
+		block = "latest"
+	}
+	return s.rehearse(ctx, []ethrpc.Call{call}, block, state)
 }
 
-// allLocal says that a sender's transactions, run in order, are known to call no other chain. Access lists are of single calls.
-// So it runs them twice, once with code at synccall.Want that burns its gas: any that gets there uses more.
-func (s *server) allLocal(ctx context.Context, from common.Address, txs []*types.Transaction, block hexutil.Uint64) bool {
-	calls := make([]ethrpc.Call, len(txs))
-	for i, tx := range txs {
-		calls[i] = ethrpc.NewCall(from, tx)
-		calls[i].GasPrice = nil
-	}
+func wants(list types.AccessList) bool {
+	return slices.ContainsFunc(list, func(entry types.AccessTuple) bool { return entry.Address == synccall.Want })
+}
+
+// rehearse runs calls in order, twice: once with code at synccall.Want that burns its gas, so that any which gets there uses more.
+func (s *server) rehearse(ctx context.Context, calls []ethrpc.Call, block any, state overrides) (trial, error) {
 	var runs [2][]struct {
-		Calls []struct{ GasUsed hexutil.Uint64 }
+		Calls []struct{ GasUsed, Status hexutil.Uint64 }
 	}
 	for i, code := range []string{"0x00", "0xfe"} {
-		blocks := []any{map[string]any{"calls": calls, "stateOverrides": overrides{synccall.Want: {"code": code}}}}
+		blocks := []any{map[string]any{"calls": calls, "stateOverrides": state.with(synccall.Want, "code", code)}}
 		err := s.chain.Ask(ctx, &runs[i], "eth_simulateV1", map[string]any{"blockStateCalls": blocks}, block)
-		if err != nil || len(runs[i]) != 1 || len(runs[i][0].Calls) != len(txs) {
-			return false
+		if err != nil || len(runs[i]) != 1 || len(runs[i][0].Calls) != len(calls) {
+			return trial{}, &client.Error{Code: client.CodeBusy, Message: "busy: the client has not told whether the call reaches another chain; try again"}
 		}
 	}
-	return slices.Equal(runs[0][0].Calls, runs[1][0].Calls)
+	ran := runs[0][0].Calls
+	return trial{!slices.Equal(ran, runs[1][0].Calls), ran[len(ran)-1].Status == 1}, nil
 }

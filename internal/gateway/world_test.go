@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -37,7 +38,7 @@ var (
 	key, _ = crypto.ToECDSA(common.Hash{1}.Bytes())
 	user   = crypto.PubkeyToAddress(key.PublicKey)
 
-	touchesWant = map[string]any{"accessList": []any{map[string]any{"address": synccall.Want}}}
+	touchesWant = map[string]any{"accessList": []any{map[string]any{"address": synccall.Want, "storageKeys": []any{}}}}
 )
 
 // world has a gateway with a real pool, before a client whose answers the test sets. It is the Sequencer too.
@@ -56,7 +57,9 @@ type world struct {
 	verdict string           // with which the leader fails a bundle at once
 }
 
-func newWorld(t *testing.T) *world {
+func newWorld(t *testing.T) *world { return newWorldWith(t, time.Hour) }
+
+func newWorldWith(t *testing.T, listTime time.Duration) *world {
 	quiet := log.NewLogger(log.DiscardHandler())
 	w := &world{t: t, pool: bundlepool.New(bundlepool.DefaultConfig(chainA), quiet), heads: gethrpc.NewServer(), asked: map[string]int{}, answers: map[string]any{
 		"eth_blockNumber": "0x64", "eth_getTransactionCount": "0x0", "eth_getBalance": "0xffffffffff", "eth_getCode": "0x00", "eth_call": "0x01",
@@ -73,7 +76,7 @@ func newWorld(t *testing.T) *world {
 	t.Cleanup(c.Close)
 	least := (*hexutil.Big)(big.NewInt(10))
 	g, err := New(Config{
-		Clients: map[sequence.ChainID]*Client{chainA: c}, Sequencer: w, Pool: w.pool, Log: quiet,
+		Clients: map[sequence.ChainID]*Client{chainA: c}, Sequencer: w, Pool: w.pool, Log: quiet, ListTime: listTime,
 		Tips: func([]sequence.ChainID) []client.Tips { return []client.Tips{{Minimum: least, Suggested: least}} },
 	})
 	require.NoError(t, err)

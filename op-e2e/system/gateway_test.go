@@ -104,6 +104,12 @@ func gatewayCalls(w tallyWallet) {
 	_, err = w.eth.EstimateGas(w.ctx, callMsg(w.nowhere().to, w.nowhere().data))
 	require.ErrorContains(t, err, "chain 999")
 
+	// It reads the slot gasleft(), so op-geth's access list never settles.
+	restless := program.New().Op(vm.GAS, vm.SLOAD).Call(nil, intent.ProxyOfV2(chainB, w.tally), 0, 0, 32, 0, 32).Return(0, 32).Bytes()
+	out, err := w.eth.PendingCallContract(w.ctx, ethereum.CallMsg{Data: restless})
+	require.NoError(t, err)
+	require.Equal(t, w.count()+1, new(big.Int).SetBytes(out).Uint64())
+
 	tx := w.sign(w.settled(), 1, w.add())
 	w.adds(1, func() {
 		receipt, err := w.eth.SendTransactionSync(w.ctx, tx, nil)

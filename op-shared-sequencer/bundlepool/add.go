@@ -67,10 +67,7 @@ func (p *Pool) add(b *sequence.Bundle, height *uint64) (common.Hash, error) {
 		e.Senders = r.entry.Senders
 	}
 	repeated := p.repeatedItems(e, cheap, r != nil)
-	if err := p.replaceLone(e, len(repeated) > 0); err != nil {
-		return common.Hash{}, err
-	}
-	if err := p.makeRoom(e, repeated); err != nil {
+	if err := p.takePlace(e, repeated); err != nil {
 		return common.Hash{}, err
 	}
 	if p.find(e.Hash) == nil { // new, or forgotten to make room

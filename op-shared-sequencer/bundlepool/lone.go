@@ -133,12 +133,12 @@ func Outbids(tx, old *types.Transaction) bool {
 	return tx.GasTipCapIntCmp(raised(old.GasTipCap())) >= 0 && tx.GasFeeCapIntCmp(raised(old.GasFeeCap())) >= 0
 }
 
-// replaceLone ends the lone transactions that a new one outbids. A repeat displaces none and keeps none out: a stranger may have
-// sent it, after its sender gave it up.
-func (p *Pool) replaceLone(e *Entry, repeat bool) error {
+// takePlace makes room for a bundle, and ends the lone transactions that it outbids. A repeat displaces none and keeps none out:
+// a stranger may have sent it, after its sender gave it up.
+func (p *Pool) takePlace(e *Entry, repeated []uint64) error {
 	at, ok := e.lone()
 	if !ok {
-		return nil
+		return p.makeRoom(e, repeated)
 	}
 	var outbid []*record
 	for _, hash := range p.loneByNonce[at] {
@@ -149,15 +149,21 @@ func (p *Pool) replaceLone(e *Entry, repeat bool) error {
 		switch tx, other := e.Transactions[0], r.entry.Transactions[0]; {
 		case !r.isRepeat() && Outbids(other, tx):
 			return fmt.Errorf("%w: transaction %s has the same nonce, and higher fees", ErrUnderpriced, other.Hash())
-		case !repeat && !r.half() && Outbids(tx, other):
+		case len(repeated) == 0 && !r.half() && Outbids(tx, other):
 			outbid = append(outbid, r)
 		}
 	}
-	for _, r := range outbid {
-		r.replacedBy = e.Hash
-		p.end(r, Replaced)
+	for _, r := range outbid { // it may have their room, but they stay if that is not enough
+		p.waiting.remove(r)
 	}
-	return nil
+	err := p.makeRoom(e, repeated)
+	for _, r := range outbid {
+		if p.waiting.add(r); err == nil {
+			r.replacedBy = e.Hash
+			p.end(r, Replaced)
+		}
+	}
+	return err
 }
 
 // outbidInMempool returns the transaction there that a lone one replaces, or zero. It is called without the lock.

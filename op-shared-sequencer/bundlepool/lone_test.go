@@ -36,6 +36,15 @@ func TestLoneReplacementInAnyOrder(t *testing.T) {
 	}
 }
 
+func TestLoneStaysIfItsReplacementHasNoRoom(t *testing.T) {
+	p := lonePool(Config{MaxBytes: 500})
+	old := add(t, p, loneBy("alice", 100, 100, now))
+	large := sign("alice", chainA, &types.LegacyTx{To: &alice, Gas: 100_000, GasPrice: big.NewInt(200), Data: make([]byte, 500)})
+	_, err := p.Add(LoneBundle(chainA, large, now))
+	require.ErrorIs(t, err, ErrPoolFull)
+	require.Equal(t, []*Entry{old}, p.Pending(now))
+}
+
 func TestNoStrangerDisplacesALoneTransaction(t *testing.T) {
 	p := lonePool(Config{})
 	abandoned := add(t, p, loneBy("alice", 500, 5000, now))
