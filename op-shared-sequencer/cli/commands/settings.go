@@ -134,7 +134,7 @@ func applySettings(c *cli.Context, command string) error {
 	values, unless := s.defaults(command)
 	switch named := c.IsSet(dirFlag); {
 	case slices.ContainsFunc(unless, c.IsSet), !named && (err != nil || c.IsSet(rpcFlag.Name)):
-		return nil
+		return nil //nolint:nilerr // most machines have no settings
 	case errors.Is(err, fs.ErrPermission) && c.IsSet(jwtSecretFlag.Name): // the endpoints are public
 		return nil
 	case err != nil:
