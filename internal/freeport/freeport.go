@@ -31,6 +31,17 @@ var own = pool{block: rand.IntN(blocks)}
 // Reserve returns a free TCP port. While this process runs, no call in any process returns it again.
 func Reserve() (int, error) { return own.reserve() }
 
+// ReserveTwo returns the first of two such ports in a row.
+func ReserveTwo() (first int, _ error) {
+	for {
+		next, err := Reserve()
+		if err != nil || next == first+1 {
+			return first, err
+		}
+		first = next
+	}
+}
+
 func (p *pool) reserve() (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

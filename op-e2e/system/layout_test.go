@@ -202,15 +202,10 @@ func (s *site) prepareNodes() {
 }
 
 // twoPorts returns the first of two in a row, one for each chain.
-func (s *site) twoPorts() (first int) {
-	for {
-		next, err := freeport.Reserve()
-		require.NoError(s.t, err)
-		if next == first+1 {
-			return first
-		}
-		first = next
-	}
+func (s *site) twoPorts() int {
+	first, err := freeport.ReserveTwo()
+	require.NoError(s.t, err)
+	return first
 }
 
 func (s *site) read(name string) string {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Gets the tools of tests from Debian. Prometheus is unpacked to bin/; the others are installed, and only with
+# Gets the tools of tests from Debian, and Kubernetes' from conda-forge. Prometheus is unpacked to bin/; the others are installed, and only with
 # INSTALL_TOOLS=1. A test that lacks its tool says so itself, so a failure here stops nothing.
 set -euo pipefail
 command -v apt-get >/dev/null || exit 0
@@ -20,6 +20,11 @@ fi
 if [ ${#missing[@]} -gt 0 ]; then
   apt update || true # the lists that it has may do
   apt install -y --no-install-recommends "${missing[@]}" || echo "SKIPPED: apt-get could not install ${missing[*]}"
+fi
+
+if [ -n "${INSTALL_TOOLS:-}" ] && [ ! -x build/kubernetes/bin/helm ] && command -v micromamba >/dev/null; then
+  micromamba create -qy -p "$PWD/build/kubernetes" -c conda-forge kubernetes-helm=4.2 kubernetes-server=1.34 kubernetes-client=1.34 etcd ||
+    echo "SKIPPED: micromamba could not install Helm and Kubernetes"
 fi
 
 if ! type promtool prometheus >/dev/null 2>&1; then

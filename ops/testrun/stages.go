@@ -76,7 +76,7 @@ func stages(tests []test) []stage {
 	}
 	for _, dir := range distinct(s.e2e, func(t test) string { return t.dir }) {
 		e2e := stage{name: "system" + strings.TrimPrefix(dir, "op-e2e"), needs: "build/contracts tools", after: "build/go", command: goTest + "-count 1 ./" + dir}
-		if dir == "op-e2e/devnet" {
+		if dir == "op-e2e/devnet" || dir == "op-e2e/kubernetes" {
 			e2e.after = "build/programs"
 		}
 		all = append(all, e2e)

@@ -48,6 +48,7 @@ func (a *app) keysCommand() *cli.Command {
 				Action: a.importKeys},
 			{Name: "protect", Usage: "put the keys of a stopped operator under a password, or another one",
 				Flags: flagSet(dataDirFlag, fromPassFlag, passwordFlag, lightFlag), Action: a.protectKeys},
+			a.prepareCommand(),
 		},
 	}
 }

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"crypto/ecdsa"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -76,7 +77,7 @@ func (r *run) addMember() error {
 		if err := r.put(r.config(name), r.files[name]); err != nil {
 			return err
 		}
-		r.card.Enodes[c.ID] = fmt.Sprintf("enode://%x@%s", crypto.FromECDSAPub(&key.PublicKey)[1:], net.JoinHostPort(r.Set.Host, r.poolPort(i, c)))
+		r.card.Enodes[c.ID] = r.enode(i, c, key)
 	}
 	if r.hidden() {
 		r.hideCard(keys.NodeID)
@@ -88,6 +89,10 @@ func (r *run) addMember() error {
 		r.warn("your card has changed: send %s to the other operators again", r.config(card.File))
 	}
 	return r.addPeers()
+}
+
+func (r *run) enode(i int, c Chain, key *ecdsa.PrivateKey) string {
+	return fmt.Sprintf("enode://%x@%s", crypto.FromECDSAPub(&key.PublicKey)[1:], net.JoinHostPort(r.Set.Host, r.poolPort(i, c)))
 }
 
 func (r *run) consensusPort() string {

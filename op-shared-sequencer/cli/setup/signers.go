@@ -72,14 +72,10 @@ func (r *run) addSigner(name string, ref remotekey.Reference) error {
 	if !ok {
 		return fmt.Errorf("this node has no such key: expected some of %s", strings.Join(slices.Sorted(maps.Keys(places)), ", "))
 	}
-	if err := checkSigner(name, &ref); err != nil {
-		return err
-	}
-	data, err := json.MarshalIndent(ref, "", "  ")
+	data, err := encodeSigner(name, ref)
 	if err != nil {
 		return err
 	}
-	data = append(data, '\n')
 	if old, err := input.File(path, maxFile); err == nil && !bytes.Equal(old, data) {
 		return fmt.Errorf("%s has a key or another signer already: edit that file instead (docs/signers.md)", path)
 	}
@@ -89,6 +85,15 @@ func (r *run) addSigner(name string, ref remotekey.Reference) error {
 		r.files[strings.TrimPrefix(path, r.Config+"/")] = file{data: data, secret: true, from: r.Signers}
 	}
 	return nil
+}
+
+// encodeSigner returns the content of a key's file.
+func encodeSigner(name string, ref remotekey.Reference) ([]byte, error) {
+	if err := checkSigner(name, &ref); err != nil {
+		return nil, err
+	}
+	data, err := json.MarshalIndent(ref, "", "  ")
+	return append(data, '\n'), err
 }
 
 func checkSigner(name string, ref *remotekey.Reference) error {

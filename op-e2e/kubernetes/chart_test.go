@@ -1,0 +1,144 @@
+// Package kubernetes tests the Helm chart: what it renders, on a control plane, and as processes.
+package kubernetes
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/netip"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"gopkg.in/yaml.v3"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/reth"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
+)
+
+const chart = "../../ops/helm/op-shared-sequencer"
+
+type values = map[string]any
+
+// tool finds what ops/scripts/tools.sh has installed, or else looks in PATH.
+func tool(t *testing.T, name string) string {
+	t.Helper()
+	for _, at := range []string{filepath.Join(systemtest.Root(t), "build", "kubernetes", "bin", name), name} {
+		if path, err := exec.LookPath(at); err == nil {
+			return path
+		}
+	}
+	t.Skipf("there is no %s: with micromamba, INSTALL_TOOLS=1 ops/scripts/tools.sh installs it", name)
+	return ""
+}
+
+func jsonFile(t *testing.T, v any) string {
+	data, err := json.Marshal(v)
+	require.NoError(t, err)
+	return write(t, t.TempDir(), "file.json", string(data))
+}
+
+// object has the members of all kinds that the tests read.
+type object struct {
+	Kind     string
+	Metadata struct{ Name string }
+	Data     map[string]string
+	Spec     struct {
+		Template struct{ Spec podSpec }
+		Ingress  []struct{ Ports []struct{ Port int } }
+	}
+}
+
+// render returns a release's objects by kind, the last of each.
+func render(t *testing.T, name string, v values, flags ...string) (map[string]object, error) {
+	text, err := output(exec.Command(tool(t, "helm"), append([]string{"template", name, chart, "--kubeconfig", os.DevNull, "-f", jsonFile(t, v)}, flags...)...))
+	if err != nil {
+		return nil, err
+	}
+	all := map[string]object{}
+	for documents := yaml.NewDecoder(strings.NewReader(text)); ; {
+		var o object
+		if err := documents.Decode(&o); errors.Is(err, io.EOF) {
+			return all, nil
+		} else if err != nil {
+			return nil, err
+		}
+		all[o.Kind] = o
+	}
+}
+
+func peerOf(digit string) string { return strings.Repeat(digit, 40) + "@" + digit + ".example:26656" }
+func enodeOf(digit string) string {
+	return "enode://" + strings.Repeat(digit, 128) + "@" + digit + ".example:30303"
+}
+
+func cardOf(digit string) string {
+	return fmt.Sprintf(`{"peer":%q,"enodes":{"11155420":%q}}`, peerOf(digit), enodeOf(digit))
+}
+
+// example is an operator that is never started. Helm would print its chain's ID with an exponent.
+func example() values {
+	return values{
+		"image": "op-node", "secret": "keys", "host": "a.example", "client": values{"kind": "op-reth", "image": "op-reth", "modules": "eth"},
+		"chains": []values{{"id": 11155420, "network": "op-sepolia", "rethChain": "optimism-sepolia", "gossip": true}},
+		"card":   cardOf("a"), "operators": "{}", "cards": values{"a": cardOf("a"), "b": cardOf("b")},
+	}
+}
+
+func TestRethHasTheFlagsOfInit(t *testing.T) {
+	for role, network := range map[string]*reth.Network{
+		"follower": nil,
+		"operator": {Listen: netip.MustParseAddrPort("0.0.0.0:30303"), KeyFile: "/pod/client-11155420.nodekey", Peers: []string{enodeOf("b")}},
+	} {
+		objects, err := render(t, "a", example(), "--set", "role="+role)
+		require.NoError(t, err)
+		want := reth.Node{
+			Chain: "optimism-sepolia", DataDir: "/data/", Public: reth.Loopback(10000), Modules: []string{"eth"}, Auth: reth.Loopback(11000),
+			JWTFile: "/pod/jwt.hex", Filter: "http://127.0.0.1:8570", Network: network,
+		}
+		require.ElementsMatch(t, append(want.Flags(), "node"), objects["StatefulSet"].Spec.Template.Spec.Init[1].Args, role)
+	}
+}
+
+func TestWhoIsAdmitted(t *testing.T) {
+	v, follower := example(), "follower:"+strings.Repeat("f", 40)
+	v["signers"] = values{"consensus": values{"url": "tcp://0.0.0.0:26659"}}
+	v["cards"] = values{
+		"hidden": fmt.Sprintf(`{"peer":%q,"behind":{"sentries":[%[1]q,%q]}}`, peerOf("b"), peerOf("c")),
+		"owner":  strings.Replace(cardOf("f"), peerOf("f"), follower, 1),
+	}
+	objects, err := render(t, "a", v, "--set", "networkPolicy.from.signer=null")
+	require.NoError(t, err)
+	require.Equal(t, []string{peerOf("b"), peerOf("c"), follower}, strings.Fields(objects["ConfigMap"].Data["peers"]))
+	require.NotContains(t, fmt.Sprint(objects), enodeOf("f"), "a follower sees no mempool")
+	var open []int
+	for _, rule := range objects["NetworkPolicy"].Spec.Ingress {
+		open = append(open, rule.Ports[0].Port)
+	}
+	require.ElementsMatch(t, []int{7300, 7545, 8570, 8572, 8573, 9222, 26656, 30303}, open, "neither the batcher's nor the signer's")
+}
+
+func TestRefusedValues(t *testing.T) {
+	for setting, want := range map[string]string{
+		"--set=replicas=2":                                             "replicas",
+		"--set=node.storage.dataSource.name=copy":                      "dataSource",
+		"--set=node.env.OP_SUPERNODE_DATA_DIR=/tmp":                    "a second pod",
+		"--set=node.env.OP_NODE_SHARED_SEQUENCER_OPERATOR_KEY_FILE=/k": "a second pod",
+		"--set=node.env.OP_NODE_SHARED_SEQUENCER_ROTATION=solo":        "a second pod",
+		"--set=card=":              "would stop the node",
+		"--set=card=nonsense":      "no node ID",
+		"--set=operators=":         "operators is missing",
+		"--set=host=":              "host is missing",
+		"--set=chains[0].network=": "chain 11155420 has no network",
+		"--set=role=follower,chains[0].gossip=false":                                      "its owner's chain",
+		"--set-literal=cards.b=" + strings.Replace(cardOf("b"), ":30303", `:1\n- --x`, 1): "expected enode",
+		"--set-literal=cards.b=" + strings.Replace(cardOf("b"), ":26656", `:1\nmore`, 1):  "expected <node ID>",
+	} {
+		_, err := render(t, "a", example(), setting)
+		require.ErrorContains(t, err, want, setting)
+	}
+}

@@ -1,0 +1,127 @@
+package setup
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"path/filepath"
+
+	"github.com/ethereum/go-ethereum/crypto"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remotekey"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/card"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
+)
+
+const (
+	// clientsDir is the part of Layout.Config that the execution clients' containers see.
+	clientsDir    = "clients"
+	clientKeyFile = "client-%d.nodekey"
+)
+
+// PrepareVolume is the part of init that a Helm chart cannot render. It keeps a node's keys in State, which is its volume, writes
+// the secrets of one pod to Config, and prints the card.
+//
+// With a node's ID it refuses every volume but that node's. So settings that are copied, or that outlive their volume, start nothing.
+func PrepareVolume(p Plan, node string, out io.Writer) error {
+	at, err := p.listeners()
+	if err != nil {
+		return err
+	}
+	r := &run{Plan: p, at: at, files: files{}}
+	if err := r.checkVolume(node); err != nil {
+		return err
+	}
+	create := r.createKeys
+	if r.follows() {
+		create = r.createNodeKey
+	}
+	if err := inOrder(r.moveSigners, r.readSigners, create, r.addVolumeCard); err != nil {
+		return err
+	}
+	if err := cmp.Or(r.addSecret(adminJWTFile), r.addSecret(filepath.Join(clientsDir, jwtFile))); err != nil {
+		return err
+	}
+	for name, f := range r.files {
+		if err := r.put(r.config(name), f); err != nil {
+			return err
+		}
+	}
+	return json.NewEncoder(out).Encode(r.card)
+}
+
+func (r *run) checkVolume(node string) error {
+	if r.follows() && exists(r.operatorKey()) {
+		return fmt.Errorf("--follower: %s is an operator's key: expected another volume", r.operatorKey())
+	}
+	if node == "" {
+		return nil
+	}
+	keys, err := cometbft.ReadKeys(r.consensusDir())
+	if err == nil && keys.NodeID != node {
+		err = fmt.Errorf("it is that of %s", keys.NodeID)
+	}
+	if err != nil {
+		return fmt.Errorf("%s is not the volume of node %s: %w. On any other volume that node could sign twice: see docs/kubernetes.md", r.State, node, err)
+	}
+	return nil
+}
+
+// moveSigners lets --signers change where a remote key is reached, as nobody can edit a file in a pod.
+func (r *run) moveSigners() error {
+	var given map[string]remotekey.Reference
+	data, _ := input.File(r.Signers, maxFile) // readSigners reports both
+	_ = input.JSON(data, &given)
+	for name, path := range r.signerPlaces() {
+		var old remotekey.Reference
+		data, _ := input.File(path, maxFile) // there may be none yet
+		ref, ok := given[name]
+		if ok && keyfile.Remote(data) && json.Unmarshal(data, &old) == nil && old.Address == ref.Address && old.PublicKey == ref.PublicKey {
+			data, err := encodeSigner(name, ref)
+			if err == nil {
+				err = keyfile.Replace(path, data)
+			}
+			if err != nil {
+				return fmt.Errorf("--signers: %s: %w", name, err)
+			}
+		}
+	}
+	return nil
+}
+
+// addVolumeCard also makes the lasting keys that init would keep among the settings.
+func (r *run) addVolumeCard() error {
+	keys, err := cometbft.ReadKeys(r.consensusDir())
+	if err != nil {
+		return err
+	}
+	if r.follows() {
+		r.card = &card.Card{Peer: cometbft.FollowerPrefix + keys.NodeID}
+		return nil
+	}
+	r.card = &card.Card{ConsensusKey: keys.ConsensusKey, Enodes: map[uint64]string{}}
+	r.card.Peer = keys.NodeID + "@" + net.JoinHostPort(r.Set.Host, fmt.Sprint(r.at[consensus].port))
+	if r.card.Address, err = keyfile.Address(r.operatorKey()); err != nil {
+		return err
+	}
+	volume := &run{Plan: Plan{Layout: Layout{Config: r.State}}, files: files{}}
+	for i, c := range r.Chains {
+		key, err := volume.addKey(c.name(clientKeyFile))
+		if err != nil {
+			return err
+		}
+		r.files[filepath.Join(clientsDir, c.name(clientKeyFile))] = file{data: fmt.Appendf(nil, "%x", crypto.FromECDSA(key)), secret: true}
+		r.card.Enodes[c.ID] = r.enode(i, c, key)
+	}
+	err = volume.addSecret(encryptionFile)
+	for name, f := range volume.files {
+		if f.from == "" { // it is new
+			err = cmp.Or(err, volume.put(volume.config(name), f))
+		}
+	}
+	return err
+}

@@ -1,0 +1,101 @@
+{{- /* The containers of the chains' clients. As sidecars they start before op-node, and stop after it. They have no probes, as one chain must not hold up the others. */}}
+{{- define "sequencer.clients" }}
+{{- $v := .Values }}
+{{- $enodes := (include "sequencer.neighbours" . | fromJson).enodes }}
+{{- range $i, $c := $v.chains }}
+{{- $id := int64 $c.id | toString }}
+{{- $at := dict "Values" $v "chain" $c "id" $id "enodes" (dig $id list $enodes) "genesis" (printf "/chains/l2-genesis-%s.json" $id) }}
+{{- range list "rpc" "auth" "p2p" }}{{ $_ := set $at . (add (get $v.ports (print "client-" .)) $i) }}{{ end }}
+{{- if and (eq $v.client.kind "op-geth") (not $c.network) }}
+- name: genesis-{{ $id }}
+  args: [init, --datadir=/data/, {{ $at.genesis }}]
+  {{- include "sequencer.client" $at | nindent 2 }}
+{{- end }}
+- name: client-{{ $id }}
+  restartPolicy: Always
+  args:
+    {{- include (print "sequencer." $v.client.kind) $at | nindent 4 }}
+    - --datadir=/data/
+    - --ipcdisable
+    - --nat=none
+    {{- range list "http" "ws" }}
+    - --{{ . }}
+    - --{{ . }}.addr=127.0.0.1
+    - --{{ . }}.port={{ $at.rpc }}
+    - --{{ . }}.api={{ $v.client.modules }}
+    {{- end }}
+    - --authrpc.addr=127.0.0.1
+    - --authrpc.port={{ $at.auth }}
+    - --authrpc.jwtsecret=/pod/jwt.hex
+    {{- range concat $v.client.args ($c.args | default list) }}
+    - {{ quote . }}
+    {{- end }}
+  {{- include "sequencer.client" $at | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{- define "sequencer.client" -}}
+image: {{ quote .Values.client.image }}
+env: [{name: HOME, value: /data/}]
+resources: {{ toJson .Values.client.resources }}
+{{ include "sequencer.confined" . }}
+volumeMounts:
+  - {name: client-{{ .id }}, mountPath: /data}
+  - {name: pod, mountPath: /pod, subPath: clients, readOnly: true}
+  - {name: settings, mountPath: /etc/op-shared-sequencer, readOnly: true}
+  {{- if .Values.chainFiles.volume }}
+  - {name: chains, mountPath: /chains, readOnly: true}
+  {{- end }}
+{{- end }}
+
+{{- define "sequencer.op-geth" -}}
+- {{ with .chain.network }}--op-network={{ . }}{{ else }}--networkid={{ .id }}{{ end }}
+- --syncmode=full
+- --verbosity=2
+- --nodiscover
+- --rollup.interoprpc=http://127.0.0.1:{{ .Values.ports.rpc }}
+- --rollup.interopmempoolfiltering
+{{- with .chain.forwardTo }}
+- --rollup.sequencerhttp={{ . }}
+{{- end }}
+{{- if eq .Values.role "operator" }}
+- --rollup.txpool.disable-gossip=false
+- --maxpeers={{ len .enodes | add1 | mul 3 }} {{- /* it dials a third of them */}}
+- --nodekey=/pod/client-{{ .id }}.nodekey
+- --config=/etc/op-shared-sequencer/op-geth-{{ .id }}.toml
+{{- else }}
+- --rollup.txpool.disable-gossip
+- --maxpeers=0
+{{- end }}
+{{- end }}
+
+{{- /* A test compares these with internal/reth. */}}
+{{- define "sequencer.op-reth" -}}
+- node
+- --chain={{ if .chain.network }}{{ required (printf "chain %s has no rethChain: expected op-reth's name for %s" .id .chain.network) .chain.rethChain }}{{ else }}{{ .genesis }}{{ end }}
+- --txpool.nolocals
+- --color=never
+- --log.file.max-files=0
+- -vv
+- --log.stdout.filter=reth::cli=info
+- --disable-discovery
+- --no-persist-peers
+- --rollup.interop-http=http://127.0.0.1:{{ .Values.ports.rpc }}
+{{- with .chain.forwardTo }}
+- --rollup.sequencer={{ . }}
+{{- end }}
+{{- if eq .Values.role "operator" }}
+- "--addr={{ .Values.listenAddress }}"
+- --port={{ .p2p }}
+- --p2p-secret-key=/pod/client-{{ .id }}.nodekey
+{{- with .enodes }}
+- --trusted-peers={{ join "," . }}
+{{- end }}
+{{- else }}
+- --addr=127.0.0.1
+- --port=0
+- --max-outbound-peers=0
+- --max-inbound-peers=0
+- --rollup.disable-tx-pool-gossip
+{{- end }}
+{{- end }}

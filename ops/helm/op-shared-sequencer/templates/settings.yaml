@@ -1,0 +1,28 @@
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ .Release.Name }}-settings
+  labels: {{- include "sequencer.labels" . | nindent 4 }}
+data:
+  signers.json: {{ toJson .Values.signers | quote }}
+  {{- /* For op-shared-sequencer in the pod. op-node has the same in its environment. */}}
+  op-node.env: |
+    {{- range $name, $value := include "sequencer.settings" . | fromJson }}
+    {{ $name }}={{ quote $value }}
+    {{- end }}
+  {{- if .Values.card }}
+  {{- $neighbours := include "sequencer.neighbours" . | fromJson }}
+  card.json: {{ quote .Values.card }}
+  operators.json: {{ required "operators is missing: expected --set-file operators=operators.json" .Values.operators | quote }}
+  peers: {{ join "\n" $neighbours.peers | quote }}
+  {{- if and (eq .Values.role "operator") (eq .Values.client.kind "op-geth") }}
+  {{- range $i, $c := .Values.chains }}
+  {{- $enodes := dig (int64 $c.id | toString) list $neighbours.enodes | toJson }}
+  op-geth-{{ int64 $c.id }}.toml: |
+    [Node.P2P]
+    ListenAddr = "{{ include "sequencer.listen" $ }}:{{ add (get $.Values.ports "client-p2p") $i }}"
+    StaticNodes = {{ $enodes }}
+    TrustedNodes = {{ $enodes }}
+  {{- end }}
+  {{- end }}
+  {{- end }}
