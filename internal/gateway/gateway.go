@@ -32,6 +32,7 @@ const Path = "/eth/"
 type Sequencer interface {
 	Admit(ctx context.Context, cost int) error
 	Query(ctx context.Context, q synccall.Query) (*synccall.Answer, error)
+	Trace(ctx context.Context, hash common.Hash) (*client.Execution, error)
 	Send(b *sequence.Bundle) (*client.SendResult, error)
 }
 
