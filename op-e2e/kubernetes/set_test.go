@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"cmp"
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
@@ -34,7 +35,7 @@ func newWorld(t *testing.T) *world {
 	for _, name := range []string{"devnet", "op-geth", "op-node", "op-shared-sequencer"} {
 		w.bin = filepath.Dir(systemtest.Program(t, name))
 	}
-	must(t, w.command("devnet", "genesis", "--out", w.chains, "--l2.block-time=2"))
+	must(t, w.command("devnet", "genesis", "--out", w.chains, "--l2.block-time=2", "--lean-genesis"))
 	port := freePort(t)
 	w.l1, w.beacon = "http://"+loopback(port), "http://"+loopback(port+1)
 	background(t, "l1", w.command("devnet", "l1", "--genesis", filepath.Join(w.chains, "l1-genesis.json"), "--datadir", t.TempDir(),
@@ -191,8 +192,22 @@ func (w *world) batchesFrom(r *release) (stop func()) {
 	return background(w.t, "batcher", w.command("devnet", "batcher", "--dir", dir), os.Kill)
 }
 
+var (
+	warning = regexp.MustCompile(`lvl=(?:warn|error) msg=("[^"]*"|\S+).*`)
+	// On a busy machine, the sequencer rightly warns of chains, slots, heights and L1, and blocks get too old for gossip.
+	ofLoad = regexp.MustCompile(` (chain|slot|height)=|deadline|timeout|Trouble with|L1 does not|too old|validation failed`)
+)
+
+// requireQuiet fails on a warning that is no accident, because two nodes have it.
 func requireQuiet(t *testing.T, all []*release) {
+	first := map[string]*release{}
 	for _, r := range all {
-		t.Log(len(read(t, logOf(t, r.name+"-op-node"))))
+		for _, line := range warning.FindAllStringSubmatch(read(t, logOf(t, r.name+"-op-node")), -1) {
+			t.Log(r.name, line[0])
+			if !ofLoad.MatchString(line[0]) {
+				first[line[1]] = cmp.Or(first[line[1]], r)
+				require.Equal(t, first[line[1]].name, r.name, "healthy nodes warn: %s", line[0])
+			}
+		}
 	}
 }

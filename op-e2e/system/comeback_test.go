@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -48,7 +49,7 @@ func TestComeBack(t *testing.T) {
 	safe, _ := s.bridge(s.user(1), chainA, chainB)
 	s.executes(safe)
 	// Operators prune at every 100th height.
-	pruned := ((left+30)/100 + 1) * 100
+	pruned := ((left+50)/100 + 1) * 100
 	s.until("the others to prune", func(context.Context) (bool, error) { return s.agreedHeight(0) > pruned, nil })
 
 	require.NoError(t, absent.StartNode(s.ctx))
@@ -56,6 +57,13 @@ func TestComeBack(t *testing.T) {
 		out, _ := s.cli("", "status", "--rpc", absent.SharedSequencerURL(), "--node-rpc", "")
 		return strings.Contains(out, "op-shared-sequencer snapshot fetch"), nil
 	})
+	for range 120 {
+		active, err := absent.Rollup(chainA).SequencerActive(s.ctx)
+		require.NoError(t, err)
+		require.False(t, active, "it would keep a batcher")
+		time.Sleep(50 * time.Millisecond)
+	}
+	require.Contains(t, s.fetchPage(absent.SharedSequencerURL()+"/readyz"), "it is behind the set")
 	require.NoError(t, absent.StopNode(s.ctx))
 	s.awaitCrossSafe(s.slotNow() + 2) // so the snapshot begins above its engines
 	require.NoError(t, s.StopBatchers())

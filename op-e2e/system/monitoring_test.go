@@ -2,6 +2,8 @@ package system
 
 import (
 	"encoding/json"
+	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -49,4 +51,20 @@ func monitoring(s *scenario) {
 	for _, a := range alerts.Alerts {
 		require.NotEqual(t, v1.AlertStateFiring, a.State, "%v", a)
 	}
+}
+
+func countsIntents(s *scenario) {
+	text := s.fetchPage(s.Endpoints().Metrics)
+	require.Regexp(s.t, `sync_executions_total{kind="intent"} [1-9]`, text)
+	require.Regexp(s.t, `sync_attempts_total{kind="intent",outcome="executed"} [1-9]`, text)
+}
+
+// fetchPage returns the body, whatever the status is.
+func (s *scenario) fetchPage(url string) string {
+	answer, err := http.Get(url)
+	require.NoError(s.t, err)
+	defer answer.Body.Close()
+	body, err := io.ReadAll(answer.Body)
+	require.NoError(s.t, err)
+	return string(body)
 }

@@ -43,7 +43,10 @@ func TestShared(t *testing.T) {
 	t.Run("default batcher", func(t *testing.T) { defaultBatcher(s.in(t)) })
 	t.Run("super root", func(t *testing.T) { superRoot(s.in(t)) })
 	t.Run("arbitrage", func(t *testing.T) { arbitrage(s.in(t)) })
-	t.Run("synchronous calls", func(t *testing.T) { synchronousCalls(s.in(t)) })
+	t.Run("synchronous calls", func(t *testing.T) {
+		synchronousCalls(s.in(t))
+		countsIntents(s.in(t))
+	})
 	t.Run("behind a transaction", func(t *testing.T) { behindTransaction(s.in(t)) })
 	t.Run("forged messages", func(t *testing.T) { forgedMessages(s.in(t)) })
 	t.Run("gossip replica", func(t *testing.T) { gossipReplica(s.in(t)) })

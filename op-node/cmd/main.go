@@ -69,7 +69,7 @@ func newApp(chains []uint64, start func(*cli.Context, *config.Config, log.Logger
 		for _, name := range flags.UnknownEnv(os.Environ()) {
 			l.Warn("Unknown environment variable", "name", name)
 		}
-		cfg, err := config.FromCLI(ctx, l)
+		cfg, err := config.FromCLI(ctx, service.SampleLog(l))
 		if err != nil {
 			return nil, err
 		}

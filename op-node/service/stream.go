@@ -25,6 +25,6 @@ func (sh *shared) serveStreams() error {
 		return err
 	}
 	sh.streamURL = "ws://" + addr
-	sh.log.Info("Started Subblocks streams", "url", sh.streamURL+"/<chain ID>")
+	sh.log.Info("Started Subblocks streams", "url", sh.streamURL, "path", "/<chain ID>")
 	return nil
 }

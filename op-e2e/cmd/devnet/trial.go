@@ -30,7 +30,7 @@ var (
 	trialCommands = []*cli.Command{
 		{
 			Name: "genesis", Usage: "write the genesis of an L1 and of rollups on it, with their configuration and keys",
-			Flags: []cli.Flag{genesisOutFlag, chainsFlag, l2BlockTimeFlag, artifactsFlag}, Action: writeGenesis,
+			Flags: []cli.Flag{genesisOutFlag, chainsFlag, l2BlockTimeFlag, leanGenesisFlag, artifactsFlag}, Action: writeGenesis,
 		},
 		{
 			Name: "batcher", Usage: "run stock op-batcher for the chains of devnet genesis, until it is interrupted",
@@ -62,6 +62,7 @@ func writeGenesis(c *cli.Context) error {
 		}
 	}
 	cfg := genesis.DevConfig(artifacts, uint64(time.Now().Unix()), chains...)
+	cfg.Lean = c.Bool(leanGenesisFlag.Name)
 	for i := range cfg.Chains {
 		cfg.Chains[i].BlockTime = c.Uint64(l2BlockTimeFlag.Name)
 	}
