@@ -20,7 +20,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
 )
 
-const chart = "../../ops/helm/op-shared-sequencer"
+const chart = "../../ops/helm"
 
 type values = map[string]any
 
