@@ -33,7 +33,7 @@ type Deployed struct {
 
 // Deploy creates the contracts that a chain lacks, and waits for them. After an error it returns those before it.
 func (c *InitCode) Deploy(ctx context.Context, chain *ethclient.Client, id *big.Int, key keys.Key) (done []Deployed, _ error) {
-	if err := CheckGasToken(ctx, chain.Client().CallContext); err != nil {
+	if err := checkGasToken(ctx, chain.Client().CallContext); err != nil {
 		return nil, err
 	}
 	for _, p := range c.parts {
@@ -46,8 +46,24 @@ func (c *InitCode) Deploy(ctx context.Context, chain *ethclient.Client, id *big.
 	return done, nil
 }
 
-// CheckGasToken asks a chain's RPC whether its native asset is ether. Errors: ErrCustomGasToken, and those of call.
-func CheckGasToken(ctx context.Context, call func(ctx context.Context, result any, method string, args ...any) error) error {
+// Caller calls a method of a chain's RPC.
+type Caller func(ctx context.Context, result any, method string, args ...any) error
+
+// Missing names the contracts that a chain lacks. Errors: ErrCustomGasToken, and those of call.
+func Missing(ctx context.Context, call Caller) (names []string, _ error) {
+	for _, c := range Contracts {
+		var code hexutil.Bytes
+		if err := call(ctx, &code, "eth_getCode", c.Address, "latest"); err != nil {
+			return nil, err
+		}
+		if len(code) == 0 {
+			names = append(names, c.Name)
+		}
+	}
+	return names, checkGasToken(ctx, call)
+}
+
+func checkGasToken(ctx context.Context, call Caller) error {
 	var custom hexutil.Bytes
 	question := map[string]any{"to": predeploys.L1BlockAddr, "data": hexutil.Bytes(crypto.Keccak256([]byte("isCustomGasToken()"))[:4])}
 	if err := call(ctx, &custom, "eth_call", question, "latest"); err != nil {

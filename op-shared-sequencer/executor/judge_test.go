@@ -7,161 +7,39 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"testing"
-	"time"
 
-	"github.com/ethereum/go-ethereum"
-	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
-	optypes "github.com/ethereum-optimism/optimism/op-core/types"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
-	"github.com/ethereum-optimism/optimism/op-service/testutils"
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode/activity/interop"
-	cc "github.com/ethereum-optimism/optimism/op-supernode/supernode/chain_container"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/interoptest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
 
-// judge runs upstream's own verification, op-supernode's interop activity, over chains
-// that a test makes.
-type judge struct {
-	activation, expiry uint64
-	chains             map[eth.ChainID]*judgedChain
-	last               uint64 // timestamp
-	// invalidated has the blocks that the verification refused, by timestamp.
-	invalidated map[uint64][]chainID
-	// unexpected is set when a refused block has no other form.
-	unexpected error
-	cancel     context.CancelFunc
-	mu         sync.Mutex
-}
-
-// judgedChain is a chain as op-supernode sees it. A block with another form has that form until
-// op-supernode invalidates it.
-type judgedChain struct {
-	cc.InteropChain // what is not implemented below is not called
-	judge           *judge
-	id              chainID
-	genesis         uint64 // timestamp
-	blockTime       uint64
-	blocks          []memoryBlock
-	forms           map[uint64]memoryBlock // by number
-}
-
-func newJudge(w *world) *judge {
-	j := &judge{activation: w.activation, expiry: w.expiry, chains: map[eth.ChainID]*judgedChain{}, invalidated: map[uint64][]chainID{}}
+func newJudge(w *world) *interoptest.Judge {
+	j := &interoptest.Judge{Activation: w.activation, Expiry: w.expiry, Chains: map[chainID]*interoptest.Chain{}}
 	for _, c := range w.chains {
-		j.chains[c.cfg.ID.ID()] = &judgedChain{judge: j, id: c.cfg.ID, genesis: c.cfg.GenesisTime, blockTime: c.cfg.BlockTime, forms: map[uint64]memoryBlock{}}
+		j.Chains[c.cfg.ID] = &interoptest.Chain{Genesis: c.cfg.GenesisTime, Interval: c.cfg.BlockTime, Forms: map[uint64]interoptest.Block{}}
 	}
 	return j
 }
 
-// run verifies every timestamp up to the last.
-func (j *judge) run(t *testing.T) *interop.Interop {
-	dir := t.TempDir()
-	for {
-		// The activity waits a second after each invalidation. To save that, it is ended then, and
-		// another one goes on.
-		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
-		j.cancel = cancel
-		chains := map[eth.ChainID]cc.InteropChain{}
-		for id, c := range j.chains {
-			chains[id] = c
-		}
-		activity := interop.New(testflags.Log(t), j.activation, j.expiry, chains, dir, j, 0, nil)
-		require.NotNil(t, activity)
-		err := activity.Start(ctx)
-		require.ErrorIs(t, err, context.Canceled)
-		done, err := activity.VerifiedAtTimestamp(j.last)
-		require.NoError(t, err)
-		if done {
-			return activity
-		}
-		require.NoError(t, activity.Stop(ctx))
-		require.NoError(t, j.unexpected)
-	}
-}
+func judged(b memoryBlock) interoptest.Block { return interoptest.Block{Ref: b.ref, Logs: b.logs} }
 
-func (j *judge) L1BlockRefByNumber(_ context.Context, n uint64) (eth.L1BlockRef, error) {
-	return eth.L1BlockRef{Hash: common.Hash{1}, Number: n}, nil
-}
-
-func (c *judgedChain) at(n uint64) memoryBlock {
-	c.judge.mu.Lock()
-	defer c.judge.mu.Unlock()
-	if b, ok := c.forms[n]; ok {
-		return b
-	}
-	return c.blocks[n]
-}
-
-func (c *judgedChain) byHash(h common.Hash) (memoryBlock, error) {
-	for n := range c.blocks {
-		if b := c.at(uint64(n)); b.ref.Hash == h {
-			return b, nil
+// verify has upstream verify all sealed blocks.
+func (w *world) verify(t *testing.T, j *interoptest.Judge) *interop.Interop {
+	for _, c := range w.chains {
+		for _, b := range c.blocks {
+			j.Chains[c.cfg.ID].Blocks = append(j.Chains[c.cfg.ID].Blocks, judged(b))
 		}
 	}
-	return memoryBlock{}, fmt.Errorf("chain %s: block %s: %w", c.id, h, ethereum.NotFound)
-}
-
-func (c *judgedChain) ID() eth.ChainID                      { return c.id.ID() }
-func (c *judgedChain) BlockTime() uint64                    { return c.blockTime }
-func (c *judgedChain) PauseAndStopVN(context.Context) error { return nil }
-func (c *judgedChain) Resume(context.Context) error         { return nil }
-func (c *judgedChain) WaitReady(context.Context) error      { return nil }
-func (c *judgedChain) SyncStatus(context.Context) (*eth.SyncStatus, error) {
-	return &eth.SyncStatus{}, nil
-}
-func (c *judgedChain) FirstSafeHeadTimestamp(context.Context) (uint64, error) { return c.genesis, nil }
-
-func (c *judgedChain) OptimisticAt(_ context.Context, ts uint64) (l2, l1 eth.BlockID, err error) {
-	if ts > c.judge.last {
-		c.judge.cancel()
-		return eth.BlockID{}, eth.BlockID{}, ethereum.NotFound
-	}
-	return c.at((ts - c.genesis) / c.blockTime).ref.ID(), eth.BlockID{Hash: common.Hash{1}, Number: 1}, nil
-}
-
-func (c *judgedChain) FetchReceipts(_ context.Context, id eth.BlockID) (eth.BlockInfo, optypes.Receipts, error) {
-	b, err := c.byHash(id.Hash)
-	if err != nil {
-		return nil, nil, err
-	}
-	info := &testutils.MockBlockInfo{InfoHash: b.ref.Hash, InfoParentHash: b.ref.ParentHash, InfoNum: b.ref.Number, InfoTime: b.ref.Time}
-	return info, optypes.FromGethReceipts(types.Receipts{{Logs: b.logs}}), nil
-}
-
-func (c *judgedChain) OutputV0AtBlockNumber(_ context.Context, n uint64) (*eth.OutputV0, error) {
-	return &eth.OutputV0{BlockHash: c.at(n).ref.Hash}, nil
-}
-
-func (c *judgedChain) PayloadByHash(_ context.Context, h common.Hash) (*eth.ExecutionPayloadEnvelope, error) {
-	b, err := c.byHash(h)
-	if err != nil {
-		return nil, err
-	}
-	return &eth.ExecutionPayloadEnvelope{ExecutionPayload: &eth.ExecutionPayload{
-		BlockHash: b.ref.Hash, ParentHash: b.ref.ParentHash, BlockNumber: eth.Uint64Quantity(b.ref.Number), Timestamp: eth.Uint64Quantity(b.ref.Time),
-	}}, nil
-}
-
-func (c *judgedChain) InvalidateBlock(_ context.Context, n uint64, h common.Hash, ts uint64, _, _ eth.Bytes32, _ *eth.ExecutionPayloadEnvelope) (bool, error) {
-	c.judge.mu.Lock()
-	defer c.judge.mu.Unlock()
-	c.judge.cancel()
-	c.judge.invalidated[ts] = append(c.judge.invalidated[ts], c.id)
-	if b, ok := c.forms[n]; !ok || b.ref.Hash != h {
-		c.judge.unexpected = fmt.Errorf("chain %s: block %d at %d has no other form", c.id, n, ts)
-		return false, c.judge.unexpected
-	}
-	delete(c.forms, n)
-	return true, nil
+	return j.Run(t, w.slot)
 }
 
 // Upstream's verification and the executor have the same verdicts. The executor builds slots. Into some
@@ -184,18 +62,14 @@ func TestAgainstUpstream(t *testing.T) {
 					want[w.slot] = append(want[w.slot], chain)
 				}
 			}
-			for _, c := range w.chains {
-				j.chains[c.cfg.ID.ID()].blocks = c.blocks
-			}
-			j.last = w.slot
-			activity := j.run(t)
+			activity := w.verify(t, j)
 			defer func() { require.NoError(t, activity.Stop(context.Background())) }()
-			for _, m := range []map[uint64][]chainID{want, j.invalidated} {
+			for _, m := range []map[uint64][]chainID{want, j.Invalidated} {
 				for _, chains := range m {
 					slices.Sort(chains)
 				}
 			}
-			require.Equal(t, want, j.invalidated)
+			require.Equal(t, want, j.Invalidated)
 			require.NotEmpty(t, want)
 			for _, c := range w.chains {
 				head, _, err := activity.LatestVerifiedL2Block(c.cfg.ID.ID())
@@ -209,7 +83,7 @@ func TestAgainstUpstream(t *testing.T) {
 
 // judgedSlot builds a slot, may force a bad transaction into it, and says which chains'
 // blocks the executor refuses for it.
-func (r *run) judgedSlot(j *judge) map[chainID]bool {
+func (r *run) judgedSlot(j *interoptest.Judge) map[chainID]bool {
 	w := r.w
 	parents := w.begin(r.d)
 	slot := r.x.Begin(sequence.Slot(w.slot), parents)
@@ -256,7 +130,7 @@ func (r *run) judgedSlot(j *judge) map[chainID]bool {
 		if !refused[c.cfg.ID] {
 			continue
 		}
-		j.chains[c.cfg.ID.ID()].forms[c.open.ref.Number] = *c.open
+		j.Chains[c.cfg.ID].Forms[c.open.ref.Number] = judged(*c.open)
 		w.salt++
 		c.open = &memoryBlock{ref: c.open.ref}
 		c.open.ref.Hash = blockHash(c.cfg.ID, c.open.ref.Number, w.salt)
@@ -371,17 +245,13 @@ func (c *orderCase) run(t *testing.T) {
 	require.Equal(t, c.valid, err == nil, "%v", err)
 	a.open.logs, b.open.logs = onA, onB
 	for _, chain := range w.chains { // so that both can be invalidated
-		forms := j.chains[chain.cfg.ID.ID()].forms
-		forms[chain.open.ref.Number] = *chain.open
+		forms := j.Chains[chain.cfg.ID].Forms
+		forms[chain.open.ref.Number] = judged(*chain.open)
 		chain.open = &memoryBlock{ref: chain.open.ref}
 		chain.open.ref.Hash[0]++
 	}
 	w.seal()
-	for _, chain := range w.chains {
-		j.chains[chain.cfg.ID.ID()].blocks = chain.blocks
-	}
-	j.last = w.slot
-	require.NoError(t, j.run(t).Stop(context.Background()))
-	slices.Sort(j.invalidated[w.slot])
-	require.Equal(t, c.invalidated, j.invalidated[w.slot])
+	require.NoError(t, w.verify(t, j).Stop(context.Background()))
+	slices.Sort(j.Invalidated[w.slot])
+	require.Equal(t, c.invalidated, j.Invalidated[w.slot])
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testchain"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
 // create2 does what the deployment proxy does: CREATE2 with the first word as salt, which has to succeed.
@@ -43,24 +44,30 @@ func TestDeployRouter(t *testing.T) {
 		alloc[a] = types.Account{Nonce: 1, Balance: new(big.Int), Storage: map[common.Hash]common.Hash{opgenesis.ImplementationSlot: {31: 1}}}
 	}
 	chain, good := chainWith(t, alloc)
+	withToken := maps.Clone(alloc)
+	withToken[predeploys.L1BlockAddr] = types.Account{Code: common.FromHex("60015f5260205ff3"), Balance: new(big.Int)} // returns true
+	_, customToken := chainWith(t, withToken)
 	gone := httptest.NewServer(nil)
 	gone.Close()
 
-	r := run(t, "deploy-router", "--key-file", pauper, gone.URL+"/secret", noProxy, noInterop, good)
+	r := run(t, "deploy-router", "--key-file", pauper, gone.URL+"/secret", noProxy, noInterop, customToken, good)
 	require.Equal(t, ExitFailed, r.code, r.err)
-	require.Regexp(t, "URL 1: it does not answer.*\n.*lacks the deterministic deployment proxy.*\n.*lacks the interop predeploy CrossL2Inbox.*\n.*too little ether", r.out)
+	require.Regexp(t, "URL 1: it does not answer.*\n.*lacks the deterministic deployment proxy.*\n.*lacks the interop predeploy CrossL2Inbox.*\n.*has a custom gas token.*\n.*too little ether", r.out)
 	require.NotContains(t, r.out, "secret")
 
+	const artifacts = "../../../build/contracts/forge-artifacts"
 	var done []deployment
-	require.NoError(t, json.Unmarshal([]byte(run(t, "deploy-router", "--json", "--key-file", payer, good).ok(t)), &done))
+	require.NoError(t, json.Unmarshal([]byte(run(t, "deploy-router", "--json", "--key-file", payer, "--artifact", artifacts+"/SyncRouter.sol/SyncRouter.json", good).ok(t)), &done))
 	require.NotNil(t, done[0].Transaction)
+	require.Len(t, done[0].Contracts, 1)
+	require.Regexp(t, "has SyncRouter at .* already\n.*has SyncRouterV2 at .* now", run(t, "deploy-router", "--key-file", payer, "--artifact", artifacts, good).ok(t))
 	require.Contains(t, run(t, "deploy-router", "--key-file", pauper, good).ok(t), "already")
 
 	// A devnet's genesis gets the same accounts.
 	code, err := routerCode("")
 	require.NoError(t, err)
 	require.NoError(t, code.Install(params.AllDevChainProtocolChanges.ChainID, alloc))
-	for _, a := range []common.Address{predeploys.DeterministicDeploymentProxyAddr, client.SyncRouter, crypto.CreateAddress(client.SyncRouter, 1)} {
+	for _, a := range []common.Address{predeploys.DeterministicDeploymentProxyAddr, client.SyncRouter, crypto.CreateAddress(client.SyncRouter, 1), intent.RouterV2, intent.Entry, intent.Account} {
 		deployed, err := chain.CodeAt(t.Context(), a, nil)
 		require.NoError(t, err)
 		require.NotEmpty(t, deployed)
@@ -69,6 +76,7 @@ func TestDeployRouter(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, nonce, alloc[a].Nonce)
 	}
+	require.ErrorContains(t, code.Install(common.Big1, withToken), "deploying SyncRouterV2: ", "the contract itself refuses")
 
 	other := crypto.CreateAddress2(predeploys.DeterministicDeploymentProxyAddr, common.Hash{}, crypto.Keccak256([]byte{0}))
 	run(t, "deploy-router", "--key-file", payer, "--artifact", write(t, `{"bytecode": {"object": "0x00"}}`), good).fails(t, ExitUsage, "creates a contract at "+other.Hex())

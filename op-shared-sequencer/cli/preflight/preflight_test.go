@@ -245,6 +245,9 @@ func TestOnlineStockClient(t *testing.T) {
 	g.Params, err = protocol.Default().With("sync-chains=10,130")
 	require.NoError(t, err)
 	require.NoError(t, g.Write(o.genesis))
+	public["eth_call"] = `"0x01"`
+	require.Regexp(t, "^(error: )?chain 10: it has a custom gas token", about(given)[3])
+	public["eth_call"] = `"0x00"`
 	require.Contains(t, about(given)[3], "warning: chain 10 has opted in to synchronous calls, and lacks the router")
 	public["eth_getCode"] = `"0x00"`
 	require.Contains(t, about(given), "ok: chain 10 has the router of synchronous calls")

@@ -154,6 +154,7 @@ func (b *builder) writeResult(in *inputs, bedrock, own string) (int, error) {
 		{bedrock, []string{keccakHarness}},
 		{own, []string{
 			"SuperchainTokenBridge.sol/SuperchainTokenBridge", "InteropTestToken.sol/InteropTestToken", "SyncActor.sol/SyncActor",
+			"SyncActorV2.sol/SyncActorV2",
 			"CertificateVerifier.sol/CertificateVerifier", "OperatorRegistry.sol/OperatorRegistry",
 			"CertificateVerifierV2.sol/CertificateVerifierV2", "OperatorRegistryV2.sol/OperatorRegistryV2",
 			"SubblockEvidence.sol/SubblockEvidence", "SwapPool.sol/SwapPool", "SyncRouter.sol/SyncRouter",

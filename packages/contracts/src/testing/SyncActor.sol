@@ -68,14 +68,14 @@ contract SyncActor {
             } else if (s.kind == Kind.Take) {
                 IERC20(s.token).transferFrom(msg.sender, address(this), s.amount);
             } else {
-                (ok_, result_) = s.chainId == block.chainid ? _plainly(s, s.to) : _remotely(s);
+                (ok_, result_) = _take(s);
                 if (!ok_ && s.catches == Catch.None) _bubble(result_);
                 seen_ = keccak256(abi.encode(seen_, ok_, result_));
             }
         }
     }
 
-    /// @notice Does on one chain what an intent with several calls does.
+    /// @notice Does what an intent with several calls does.
     function each(bytes calldata _steps) external returns (bytes[] memory results_) {
         results_ = new bytes[](16);
         uint256 n;
@@ -83,7 +83,7 @@ contract SyncActor {
             Step memory s;
             bool ok;
             (s, _steps) = _next(_steps);
-            (ok, results_[n]) = _plainly(s, s.to);
+            (ok, results_[n]) = _take(s);
             if (!ok) _bubble(results_[n]);
         }
         assembly ("memory-safe") {
@@ -114,7 +114,7 @@ contract SyncActor {
 
     function sender() external view returns (address proxy_, uint256 chainId_, address account_) {
         proxy_ = msg.sender;
-        (chainId_, account_) = Sync.sender();
+        (chainId_, account_) = _sender();
     }
 
     /// @notice Makes this a wallet of that key, by ERC-1271.
@@ -165,13 +165,21 @@ contract SyncActor {
     }
 
     function _look(bytes32 _seen, address _token) private view returns (bytes32) {
-        (, address caller) = Sync.sender();
+        (, address caller) = _sender();
         uint256 tokens = IERC20(_token).balanceOf(address(this));
         return keccak256(abi.encode(_seen, state, caller, msg.value, address(this).balance, tokens));
     }
 
+    function _sender() internal view virtual returns (uint256, address) {
+        return Sync.sender();
+    }
+
+    function _take(Step memory _s) private returns (bool, bytes memory) {
+        return _s.chainId == block.chainid ? _plainly(_s, _s.to) : _remotely(_s);
+    }
+
     /// @notice Takes a step as a contract does that knows of no other chains.
-    function _plainly(Step memory _s, address _to) private returns (bool ok_, bytes memory result_) {
+    function _plainly(Step memory _s, address _to) internal returns (bool ok_, bytes memory result_) {
         if (_s.kind == Kind.Read) return _to.staticcall(_s.data);
         if (_s.kind == Kind.Call) return _to.call{ gas: _s.amount == 0 ? gasleft() : _s.amount }(_s.data);
         if (_s.token == Sync.ETHER) return _to.call{ value: _s.amount }(_s.data);
@@ -181,7 +189,7 @@ contract SyncActor {
         IERC20(_s.token).approve(_to, 0);
     }
 
-    function _remotely(Step memory _s) private returns (bool ok_, bytes memory result_) {
+    function _remotely(Step memory _s) internal virtual returns (bool ok_, bytes memory result_) {
         if (_s.kind == Kind.Transfer) {
             Sync.transfer(_s.chainId, _s.to, _s.token, _s.amount);
             return (true, "");
@@ -195,7 +203,7 @@ contract SyncActor {
         return _s.kind == Kind.Read ? Sync.tryRead(proxy, _s.data) : Sync.tryCall(proxy, _s.data);
     }
 
-    function _bubble(bytes memory _data) private pure {
+    function _bubble(bytes memory _data) internal pure {
         assembly ("memory-safe") {
             revert(add(_data, 32), mload(_data))
         }
