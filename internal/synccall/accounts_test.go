@@ -14,14 +14,14 @@ import (
 )
 
 // with is a signed intent of a call from chain A to chain B, after a change.
-func with(change func(*intent.Intent)) *intent.Intent {
-	in := unsigned(call(a, call(b, write)))
+func (w *world) with(change func(*intent.Intent)) *intent.Intent {
+	in := w.unsigned(call(a, call(b, write)))
 	change(in)
 	return signed(in)
 }
 
-func numbered(nonce uint64) *intent.Intent {
-	return with(func(in *intent.Intent) { in.Nonce = wide(nonce) })
+func (w *world) numbered(nonce uint64) *intent.Intent {
+	return w.with(func(in *intent.Intent) { in.Nonce = wide(nonce) })
 }
 
 // rejects requires that neither a leader nor a quorum can execute an intent.
@@ -32,94 +32,102 @@ func (w *world) rejects(in *intent.Intent, name string) {
 }
 
 func TestNoncesAndDeadlines(t *testing.T) {
-	w := newWorld(t)
-	for _, nonce := range []uint64{300, 0, 44} {
-		w.executes(numbered(nonce))
-		w.rejects(numbered(nonce), "NonceUsed")
-	}
-	w.does(someone, chainA, intent.Router, 0, toRouter("cancel", wide(1)))
-	w.executes(numbered(1))
-	w.does(user, chainA, intent.Router, 0, toRouter("cancel", wide(2)))
-	w.rejects(numbered(2), "NonceUsed")
+	by(t, intents, func(_ *testing.T, w *world) {
+		for _, nonce := range []uint64{300, 0, 44} {
+			w.executes(w.numbered(nonce))
+			w.rejects(w.numbered(nonce), "NonceUsed")
+		}
+		w.does(someone, chainA, w.verifier(), 0, toRouter("cancel", wide(1)))
+		w.executes(w.numbered(1))
+		w.does(user, chainA, w.verifier(), 0, toRouter("cancel", wide(2)))
+		w.rejects(w.numbered(2), "NonceUsed")
 
-	w.rejects(with(func(in *intent.Intent) { in.Nonce, in.Deadline = wide(3), uint64(slot)-1 }), "Expired")
-	w.executes(with(func(in *intent.Intent) { in.Nonce, in.Deadline = wide(3), uint64(slot) }))
+		w.rejects(w.with(func(in *intent.Intent) { in.Nonce, in.Deadline = wide(3), uint64(slot)-1 }), "Expired")
+		w.executes(w.with(func(in *intent.Intent) { in.Nonce, in.Deadline = wide(3), uint64(slot) }))
+	})
 }
 
 func TestSignatureCoversEveryField(t *testing.T) {
-	w := newWorld(t)
-	for _, change := range []func(*intent.Intent){
-		func(in *intent.Intent) { in.User, in.Payer = sponsor.Addr, sponsor.Addr },
-		func(in *intent.Intent) { in.Reach(chainC) },
-		func(in *intent.Intent) { in.Calls[0].ChainID = chainB },
-		func(in *intent.Intent) { in.Calls[0].To = token },
-		func(in *intent.Intent) { in.Calls[0].Value = wide(1) },
-		func(in *intent.Intent) { in.Calls[0].Data = nil },
-		func(in *intent.Intent) { in.Gas++ },
-		func(in *intent.Intent) { in.Fee = wide(2e15) },
-		func(in *intent.Intent) { in.Payer = sponsor.Addr },
-		func(in *intent.Intent) { in.Nonce = wide(1) },
-		func(in *intent.Intent) { in.Deadline++ },
-		func(in *intent.Intent) { in.Signature = nil },
-	} {
-		in := numbered(0)
-		change(in)
-		w.rejects(in, "InvalidSignature")
-	}
+	by(t, intents, func(_ *testing.T, w *world) {
+		for _, change := range []func(*intent.Intent){
+			func(in *intent.Intent) { in.User, in.Payer = sponsor.Addr, sponsor.Addr },
+			func(in *intent.Intent) { in.Reach(chainC) },
+			func(in *intent.Intent) { in.Calls[0].ChainID = chainB },
+			func(in *intent.Intent) { in.Calls[0].To = token },
+			func(in *intent.Intent) { in.Calls[0].Value = wide(1) },
+			func(in *intent.Intent) { in.Calls[0].Data = nil },
+			func(in *intent.Intent) { in.Gas++ },
+			func(in *intent.Intent) { in.Fee = wide(2e15) },
+			func(in *intent.Intent) { in.Payer = sponsor.Addr },
+			func(in *intent.Intent) { in.Nonce = wide(1) },
+			func(in *intent.Intent) { in.Deadline++ },
+			func(in *intent.Intent) { in.Signature = nil },
+		} {
+			in := w.numbered(0)
+			change(in)
+			w.rejects(in, "InvalidSignature")
+		}
+	})
 }
 
 func TestFee(t *testing.T) {
-	w := newWorld(t)
-	operators := func() *big.Int {
-		return new(big.Int).Add(must(w.session(chainA).Account(w.ctx, operator.Addr)).Balance, must(w.session(chainB).Account(w.ctx, operator.Addr)).Balance)
-	}
-	paying := func(fee uint64) *intent.Intent { return with(func(in *intent.Intent) { in.Fee = wide(fee) }) }
-	before, undo := operators(), w.mark()
-	w.executes(paying(1e15))
-	require.Equal(t, uint64(funds-1e15), w.deposit(user.Addr))
-	cost := 1e15 - new(big.Int).Sub(operators(), before).Uint64()
-	undo()
-	w.fails(paying(cost*9/10), "more: raise it")
-	w.rejects(paying(funds+1), "InsufficientDeposit")
-	estimated := must(w.attempt().Estimate(w.ctx, paying(0))).Estimate.Cost
-	require.InEpsilon(t, cost, estimated.Uint64(), 0.2)
-	w.executes(paying(cost * 11 / 10))
+	by(t, intents, func(t *testing.T, w *world) {
+		operators := func() *big.Int {
+			return new(big.Int).Add(must(w.session(chainA).Account(w.ctx, operator.Addr)).Balance, must(w.session(chainB).Account(w.ctx, operator.Addr)).Balance)
+		}
+		paying := func(fee uint64) *intent.Intent { return w.with(func(in *intent.Intent) { in.Fee = wide(fee) }) }
+		before, undo := operators(), w.mark()
+		w.executes(paying(1e15))
+		require.Equal(t, uint64(funds-1e15), w.deposit(user.Addr))
+		cost := 1e15 - new(big.Int).Sub(operators(), before).Uint64()
+		undo()
+		w.fails(paying(cost*9/10), "more: raise it")
+		w.rejects(paying(funds+1), "InsufficientDeposit")
+		estimated := must(w.attempt().Estimate(w.ctx, paying(0))).Estimate.Cost
+		require.InEpsilon(t, cost, estimated.Uint64(), 0.2)
+		w.executes(paying(cost * 11 / 10))
+	})
 }
 
 func TestSponsor(t *testing.T) {
-	w := newWorld(t)
-	in := unsigned(pay(b, ether, 7))
-	in.Payer = sponsor.Addr
-	w.rejects(signed(in), "InvalidSignature")
-	require.NoError(t, in.Sign(sponsor.Key))
-	w.rejects(in, "InsufficientDeposit")
-	w.does(someone, chainA, intent.Router, 1e15, toRouter("deposit", sponsor.Addr))
-	w.executes(in)
-	require.Zero(t, w.deposit(sponsor.Addr))
-	require.Equal(t, uint64(funds-7), w.deposit(user.Addr), "a sponsor pays the fee, and no value")
+	by(t, intents, func(t *testing.T, w *world) {
+		in, had := w.unsigned(pay(b, ether, 7)), w.balance(actor{chainA, user.Addr}, ether)
+		in.Payer = sponsor.Addr
+		w.rejects(signed(in), "InvalidSignature")
+		require.NoError(t, in.Sign(sponsor.Key))
+		w.rejects(in, "InsufficientDeposit")
+		w.does(someone, chainA, w.verifier(), 1e15, toRouter("deposit", sponsor.Addr))
+		w.executes(in)
+		require.Zero(t, w.deposit(sponsor.Addr))
+		paid := []uint64{firstIntent: funds - w.deposit(user.Addr), secondIntent: had - w.balance(actor{chainA, user.Addr}, ether)}
+		require.EqualValues(t, 7, paid[w.way], "a sponsor pays the fee, and no value")
+		require.EqualValues(t, 7, paid[firstIntent]+paid[secondIntent])
+	})
 }
 
 func TestContractSigns(t *testing.T) {
-	w := newWorld(t)
-	w.does(someone, chainA, intent.Router, 1e15, toRouter("deposit", a.Address))
-	in := unsigned(raw(b, toActor("sender")))
-	in.User, in.Payer = a.Address, a.Address
-	in.Signature = must(crypto.Sign(in.Digest().Bytes(), user.Key))
-	in.Signature[crypto.RecoveryIDOffset] += 27
-	w.rejects(in, "InvalidSignature")
-	w.does(someone, chainA, a.Address, 0, toActor("own", user.Addr))
-	require.Equal(t, []any{a.proxy(), wide(chainA), a.Address}, must(actorContract().ABI.Unpack("sender", w.executes(in))))
+	by(t, intents, func(t *testing.T, w *world) {
+		w.does(someone, chainA, w.verifier(), 1e15, toRouter("deposit", a.Address))
+		in := w.unsigned(raw(b, toActor("sender")))
+		in.User, in.Payer = a.Address, a.Address
+		in.Signature = must(crypto.Sign(in.Digest().Bytes(), user.Key))
+		in.Signature[crypto.RecoveryIDOffset] += 27
+		w.rejects(in, "InvalidSignature")
+		w.does(someone, chainA, a.Address, 0, toActor("own", user.Addr))
+		require.Equal(t, []any{w.proxy(a), wide(chainA), a.Address}, must(actorContract().ABI.Unpack("sender", w.executes(in))))
+	})
 }
 
 func TestWithdrawal(t *testing.T) {
-	w := newWorld(t)
-	withdraw := func(to common.Address, wei uint64) []byte { return toRouter("withdraw", to, wide(wei)) }
-	require.Equal(t, "InsufficientDeposit", errorName(w.send(someone, chainA, intent.Router, 0, withdraw(someone.Addr, 1)).ReturnData))
-	for _, to := range []common.Address{enginetest.Recipient(0), b.proxy()} {
-		w.does(user, chainA, intent.Router, 0, withdraw(to, funds/2))
-		require.Equal(t, uint64(funds/2), w.balance(actor{chainA, to}, ether))
-	}
-	require.Equal(t, "InsufficientDeposit", errorName(w.send(user, chainA, intent.Router, 0, withdraw(user.Addr, 1)).ReturnData))
+	by(t, intents, func(t *testing.T, w *world) {
+		withdraw := func(to common.Address, wei uint64) []byte { return toRouter("withdraw", to, wide(wei)) }
+		require.Equal(t, "InsufficientDeposit", errorName(w.send(someone, chainA, w.verifier(), 0, withdraw(someone.Addr, 1)).ReturnData))
+		for _, to := range []common.Address{enginetest.Recipient(0), w.proxy(b)} {
+			w.does(user, chainA, w.verifier(), 0, withdraw(to, funds/2))
+			require.Equal(t, uint64(funds/2), w.balance(actor{chainA, to}, ether))
+		}
+		require.Equal(t, "InsufficientDeposit", errorName(w.send(user, chainA, w.verifier(), 0, withdraw(user.Addr, 1)).ReturnData))
+	})
 }
 
 // The deposits of all users are the router's ether. Nobody can send it along.
@@ -149,12 +157,14 @@ func TestUserHasOneProxy(t *testing.T) {
 	w.fails(signed(in), "ForeignProxy")
 }
 
+var tokenHooks = []string{
+	"onERC721Received(address,address,uint256,bytes)", "onERC1155Received(address,address,uint256,uint256,bytes)",
+	"onERC1155BatchReceived(address,address,uint256[],uint256[],bytes)",
+}
+
 func TestUsersProxyTakesTokens(t *testing.T) {
 	w := newWorld(t)
-	for _, hook := range []string{
-		"onERC721Received(address,address,uint256,bytes)", "onERC1155Received(address,address,uint256,uint256,bytes)",
-		"onERC1155BatchReceived(address,address,uint256[],uint256[],bytes)", "",
-	} {
+	for _, hook := range append([]string{""}, tokenHooks...) {
 		data, want := []byte{}, []byte{}
 		if hook != "" {
 			data = crypto.Keccak256([]byte(hook))[:4]

@@ -31,10 +31,12 @@ var examples = map[string][]step{
 func TestExamples(t *testing.T) {
 	for name, steps := range examples {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
-			results, failed := w.lead(intend(steps...))
-			require.Nil(t, failed, "%+v", failed)
-			w.requireAsOnOneChain(steps, results)
+			by(t, allWays, func(t *testing.T, w *world) {
+				steps := w.way.possible(steps)
+				results, failed := w.lead(w.intend(steps...))
+				require.Nil(t, failed, "%+v", failed)
+				w.requireAsOnOneChain(steps, results)
+			})
 		})
 	}
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/syncrouter"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
@@ -26,7 +27,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// The tests share six engines. Each has one block with the real contracts, on which tests open blocks that they never seal.
+// The tests share six engines for each router. Each has one block with the real contracts, on which tests open blocks that they never seal.
 const (
 	chainA, chainB, chainC, chainD uint64 = 901, 902, 903, 904
 	// single has the actors of all the others, to show what they do on one chain. The user is an actor there.
@@ -94,13 +95,20 @@ func contract(name string) func() *artifact {
 
 var routerContract, actorContract, tokenContract = contract("SyncRouter"), contract("SyncActor"), contract("InteropTestToken")
 
-var secondRouter = contract("SyncRouterV2")
+var secondRouter, entryContract, secondActor = contract("SyncRouterV2"), contract("SyncIntents"), contract("SyncActorV2")
+
+func toSecond(method string, args ...any) []byte {
+	return must(secondRouter().ABI.Pack(method, args...))
+}
+func toEntry(method string, args ...any) []byte {
+	return must(entryContract().ABI.Pack(method, args...))
+}
 
 func toRouter(method string, args ...any) []byte {
 	return must(routerContract().ABI.Pack(method, args...))
 }
 func toActor(method string, args ...any) []byte {
-	return must(actorContract().ABI.Pack(method, args...))
+	return must(secondActor().ABI.Pack(method, args...)) // which has all methods of the first
 }
 func toToken(method string, args ...any) []byte {
 	return must(tokenContract().ABI.Pack(method, args...))
@@ -112,8 +120,6 @@ var predeployed = sync.OnceValue(func() types.GenesisAlloc {
 	implementation := common.HexToHash("0x360894a13ba1a3210667c828492db98dca3e2076cc3735a920a3ca505d382bbc")
 	proxy := contract("Proxy")().DeployedBytecode.Object
 	alloc := types.GenesisAlloc{
-		token: {Code: tokenContract().DeployedBytecode.Object},
-
 		predeploys.DeterministicDeploymentProxyAddr: {Code: common.FromHex(
 			"7f" + "ffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffffe0" + "3601600081602082378035828234f58015156039578182fd5b8082525050506014600cf3")},
 	}
@@ -139,16 +145,22 @@ type chain struct {
 	head   engine.BlockInfo
 }
 
-var chains = sync.OnceValue(func() map[uint64]*chain {
+// Both have all contracts. They differ in the router that their actors use, and in their token's bridge.
+var (
+	chains       = sync.OnceValue(func() map[uint64]*chain { return startChains(actorContract(), tokenContract()) })
+	secondChains = sync.OnceValue(func() map[uint64]*chain { return startChains(secondActor(), contract("InteropTestTokenV2")()) })
+)
+
+func startChains(actorCode, tokenCode *artifact) map[uint64]*chain {
 	out := map[uint64]*chain{}
 	for _, id := range append(slices.Clone(rollups), single, routerless) {
-		out[id] = startChain(id)
+		out[id] = startChain(id, actorCode, tokenCode)
 	}
 	return out
-})
+}
 
 // startChain starts an engine, which runs until the process ends.
-func startChain(id uint64) *chain {
+func startChain(id uint64, actorCode, tokenCode *artifact) *chain {
 	ctx := context.Background()
 	ch := &chain{Chain: enginetest.NewChain(sequence.ChainID(id), len(accounts))}
 	for at, account := range predeployed() {
@@ -157,16 +169,18 @@ func startChain(id uint64) *chain {
 		}
 		ch.Genesis.Alloc[at] = account
 	}
+	ch.Genesis.Alloc[token] = types.Account{Code: tokenCode.DeployedBytecode.Object, Balance: new(big.Int)}
 	var setup [][]byte
 	send := func(to common.Address, value uint64, data []byte) {
 		tx := ch.Tx(3, &types.DynamicFeeTx{Nonce: uint64(len(setup)), To: &to, Value: wide(value), Gas: 8_000_000, Data: data})
 		setup = append(setup, must(tx.MarshalBinary()))
 	}
 	if id != routerless {
-		send(predeploys.DeterministicDeploymentProxyAddr, 0, slices.Concat(make([]byte, 32), routerContract().Bytecode.Object))
-		send(predeploys.DeterministicDeploymentProxyAddr, 0, slices.Concat(make([]byte, 32), secondRouter().Bytecode.Object))
+		for _, c := range syncrouter.Contracts {
+			send(predeploys.DeterministicDeploymentProxyAddr, 0, slices.Concat(make([]byte, 32), contract(c.Name)().Bytecode.Object))
+		}
 	}
-	anActor := types.Account{Code: actorContract().DeployedBytecode.Object, Balance: wide(funds)}
+	anActor := types.Account{Code: actorCode.DeployedBytecode.Object, Balance: wide(funds)}
 	for _, x := range actors {
 		if x.chain == id || id == single {
 			ch.Genesis.Alloc[x.Address] = anActor
@@ -181,6 +195,7 @@ func startChain(id uint64) *chain {
 		ch.Genesis.Alloc[user.Addr] = anActor
 	case chainA:
 		send(intent.Router, funds, toRouter("deposit", user.Addr))
+		send(intent.Entry, funds, toEntry("deposit", user.Addr))
 	}
 
 	ch.engine = must(embedded.Start(embedded.Config{

@@ -177,25 +177,34 @@ func (o *oracle) call(from uint64, s step, static bool) (ok bool) {
 }
 
 // roomy has enough gas for any random tree.
-func roomy(steps []step) *intent.Intent {
-	in := unsigned(steps...)
+func (w *world) roomy(steps []step) *intent.Intent {
+	in := w.unsigned(steps...)
 	in.Gas = 3_000_000
 	return signed(in)
 }
 
 func TestCallTreesAgainstOneChain(t *testing.T) {
+	for _, y := range allWays {
+		t.Run(y.String(), y.testCallTrees)
+	}
+}
+
+func (y way) testCallTrees(t *testing.T) {
 	counts, all := map[string]int{}, seeds(*trees, raceDetector)
 	for _, seed := range all {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			w, steps := newWorld(t), randomSteps(seed)
+			w, steps := y.world(t), y.possible(randomSteps(seed))
 			supply, want := w.supply(), predict(steps)
-			results, failed := w.lead(roomy(steps))
+			results, failed := w.lead(w.roomy(steps))
 			counts[want]++
 			if want == executed {
 				require.Nil(t, failed, "%+v", failed)
 				w.requireAsOnOneChain(steps, results)
 				require.Equal(t, supply, w.supply())
-				require.Equal(t, w.deposit(user.Addr), w.balance(actor{chainA, intent.Router}, ether), "the router has the deposits, and no more")
+				require.Equal(t, w.deposit(user.Addr), w.balance(actor{chainA, w.verifier()}, ether), "it has the deposits, and no more")
+				for _, id := range rollups {
+					require.Zero(t, w.balance(actor{id, intent.RouterV2}, ether))
+				}
 				return
 			}
 			require.NotNil(t, failed, "expected: %s", want)

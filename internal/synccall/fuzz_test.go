@@ -5,34 +5,43 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/synccall"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
 // sample has each kind of hop. It needs no contracts.
-func sample() (*intent.Intent, *synccall.Plan) {
+func (y way) sample() (*intent.Intent, *synccall.Plan) {
 	data := []byte{1, 2, 3, 4}
 	in := unsigned(raw(a, data), raw(b, data), raw(c, data))
+	in.Version = y.version()
 	paid := step{kind: opPay, to: b, token: token, amount: 5, data: data}
 	return in, &synccall.Plan{
-		Digest: in.Digest(), Time: 7, Gas: 50_000, Places: []synccall.Place{{Chain: chainA, Number: 1}, {Chain: chainB, LogIndex: 2}, {Chain: chainC}},
+		Router: y.router(), Digest: in.Digest(), Time: 7, Gas: 50_000, Places: []synccall.Place{{Chain: chainA, Number: 1}, {Chain: chainB, LogIndex: 2}, {Chain: chainC}},
 		Tape: []synccall.Hop{
-			{Kind: synccall.Fail, To: 1, Request: request(a.Address, raw(b, data)), Result: data},
-			{Kind: synccall.Read, Depth: 1, To: 2, Request: request(b.Address, raw(c, data)), Result: data},
-			{Kind: synccall.Call, To: 1, LogIndex: 3, Request: parcelRequest(a.Address, paid)},
-			{Kind: synccall.ReadFail, Request: request(b.Address, raw(a, data))},
+			{Kind: synccall.Fail, To: 1, Request: y.request(a.Address, raw(b, data)), Result: data},
+			{Kind: synccall.Read, Depth: 1, To: 2, Request: y.request(b.Address, raw(c, data)), Result: data},
+			{Kind: synccall.Call, To: 1, LogIndex: 3, Request: y.request(a.Address, paid)},
+			{Kind: synccall.ReadFail, Request: y.request(b.Address, raw(a, data))},
 			{Kind: synccall.Return, Result: data},
 		},
 	}
 }
 
+func (y way) sampleSubject() synccall.Subject {
+	if y == bracketed {
+		return synccall.Subject{Tx: &engine.Call{From: user.Addr}}
+	}
+	in, _ := y.sample()
+	return synccall.Subject{Intent: in}
+}
+
 func TestSources(t *testing.T) {
-	_, p := sample()
+	_, p := firstIntent.sample()
 	require.Equal(t, []uint8{0, 1, 0, 1, 1}, must(p.Sources()))
 	for name, change := range map[string]func(*synccall.Plan){
 		"no places":           func(p *synccall.Plan) { p.Places = nil },
@@ -46,7 +55,7 @@ func TestSources(t *testing.T) {
 		"return to another":   func(p *synccall.Plan) { p.Tape[4].To = 2 },
 		"return with no call": func(p *synccall.Plan) { p.Tape = p.Tape[4:] },
 	} {
-		_, p := sample()
+		_, p := firstIntent.sample()
 		change(p)
 		_, err := synccall.DecodePlan(p.Encode())
 		require.ErrorIs(t, err, synccall.ErrMalformed, name)
@@ -54,8 +63,10 @@ func TestSources(t *testing.T) {
 }
 
 func FuzzDecodePlan(f *testing.F) {
-	in, p := sample()
-	f.Add(p.Encode())
+	for _, y := range intents {
+		_, p := y.sample()
+		f.Add(p.Encode())
+	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		p, err := synccall.DecodePlan(data)
 		if err != nil {
@@ -63,18 +74,24 @@ func FuzzDecodePlan(f *testing.F) {
 			return
 		}
 		require.Equal(t, data, p.Encode())
-		for place := range p.Places {
-			if call, err := p.Carrier(in, place); err == nil {
-				require.Equal(t, data, must(synccall.PlanOf(call.Data)).Encode())
+		for _, y := range allWays {
+			p.Router = y.router()
+			for place := range p.Places {
+				if calls, err := p.Part(y.sampleSubject(), place); err == nil {
+					require.Equal(t, data, must(synccall.PlanOf(calls[0].Data)).Encode())
+				}
 			}
 		}
 	})
 }
 
 func FuzzPlanOf(f *testing.F) {
-	in, p := sample()
-	f.Add(must(p.Carrier(in, 0)).Data)
-	f.Add(must(p.Carrier(in, 1)).Data)
+	for _, y := range allWays {
+		_, p := y.sample()
+		for _, call := range append(part(y.sampleSubject(), p, 0), part(y.sampleSubject(), p, 1)...) {
+			f.Add(call.Data)
+		}
+	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		p, err := synccall.PlanOf(data)
 		if err != nil {
@@ -86,53 +103,70 @@ func FuzzPlanOf(f *testing.F) {
 }
 
 func FuzzDecodeRequest(f *testing.F) {
-	_, p := sample()
-	for _, h := range p.Tape {
-		f.Add(h.Request)
+	for _, y := range intents {
+		_, p := y.sample()
+		for _, h := range p.Tape {
+			f.Add(h.Request)
+		}
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		q, err := synccall.First.DecodeRequest(data)
-		if err != nil {
-			require.ErrorIs(t, err, synccall.ErrMalformed)
-			return
+		for router, mode := range map[synccall.Router]int{synccall.First: 0, synccall.Second: 44} {
+			q, err := router.DecodeRequest(data)
+			if err != nil {
+				require.ErrorIs(t, err, synccall.ErrMalformed)
+				continue
+			}
+			want := slices.Clone(data)
+			want[mode] = min(want[mode], 1)
+			require.Equal(t, want, encodeRequest(router, q))
 		}
-		var parcel []byte
-		if p := q.Parcel; p != nil {
-			parcel = slices.Concat(p.Token[:], common.BigToHash(p.Amount).Bytes(), p.Nonce[:])
-		}
-		require.Equal(t, data[1:], slices.Concat(q.Sender[:], q.Target[:], parcel, q.Data))
 	})
 }
 
-// Contracts choose what a trace has. Merge must end, with at most one tree for each call.
+// Contracts choose what a trace has. Merging must end, and with the first router give at most one tree for each call.
 func FuzzMerge(f *testing.F) {
-	in, p := sample()
-	data := in.Calls[0].Data
-	served := func(from common.Address, to actor, calls ...client.Frame) client.Frame {
-		made := client.Frame{From: from, To: to.Address, Input: data, Calls: calls}
-		return client.Frame{From: intent.Router, Input: crypto.Keccak256([]byte("SyncProxy.forward"))[:4], Calls: []client.Frame{{Calls: []client.Frame{made}}}}
+	data, home := []byte{1, 2, 3, 4}, actor{chainA, user.Addr}
+	served := func(rt synccall.Router, from, to actor, calls ...client.Frame) client.Frame {
+		made := client.Frame{From: rt.ProxyOf(from.chain, from.Address), To: to.Address, Input: data, Calls: calls}
+		return client.Frame{From: rt.Address(), Input: crypto.Keccak256([]byte("SyncProxy.forward"))[:4], Calls: []client.Frame{{Calls: []client.Frame{made}}}}
 	}
-	asks := func(from, to actor) client.Frame {
-		return client.Frame{From: from.Address, To: to.proxy(), Input: data}
+	for _, y := range intents {
+		in, p := y.sample()
+		rt := p.Router
+		asks := func(from, to actor) client.Frame {
+			return client.Frame{From: from.Address, To: rt.ProxyOf(to.chain, to.Address), Input: data}
+		}
+		first := served(rt, home, a, asks(a, b))
+		if y == secondIntent {
+			first = client.Frame{Type: "CALL", From: user.Addr, To: a.Address, Calls: []client.Frame{asks(a, b)}}
+		}
+		// Each of these asks the other, without end.
+		circle := map[uint64]*client.Frame{
+			chainA: {Calls: []client.Frame{first, served(rt, b, a, asks(a, b), asks(a, b))}},
+			chainB: {Calls: []client.Frame{served(rt, a, b, asks(b, a), asks(b, a))}},
+		}
+		require.Len(f, synccall.Merge(in, p, circle), 1)
+		for _, method := range []string{"", "tryCall(uint256,address,bytes)", "tryCall(uint256,address,uint32,bytes)"} {
+			f.Add(must(json.Marshal(circle)), append(crypto.Keccak256([]byte(method))[:4], make([]byte, 160)...))
+		}
 	}
-	// Each of these asks the other, without end.
-	circle := map[uint64]*client.Frame{
-		chainA: {Calls: []client.Frame{served(intent.ProxyOf(chainA, user.Addr), a, asks(a, b)), served(b.proxy(), a, asks(a, b), asks(a, b))}},
-		chainB: {Calls: []client.Frame{served(a.proxy(), b, asks(b, a), asks(b, a))}},
-	}
-	require.Len(f, synccall.Merge(in, p, circle), 1)
-	f.Add(must(json.Marshal(circle)), []byte{})
-	f.Add(must(json.Marshal(circle)), append(crypto.Keccak256([]byte("tryCall(uint256,address,bytes)"))[:4], make([]byte, 128)...))
 	f.Fuzz(func(t *testing.T, text, input []byte) {
 		var traces map[uint64]client.Frame
 		if json.Unmarshal(text, &traces) != nil {
 			return
 		}
-		carriers := map[uint64]*client.Frame{}
-		for chain, f := range traces {
-			f.Calls = append(f.Calls, served(intent.ProxyOf(chainA, user.Addr), b, client.Frame{To: intent.Router, Input: input}))
-			carriers[chain] = &f
+		for _, y := range intents {
+			in, p := y.sample()
+			parts := map[uint64]*client.Frame{}
+			for chain, f := range traces {
+				f.Calls = append(f.Calls, served(p.Router, home, b, client.Frame{To: p.Router.Address(), Input: input}))
+				parts[chain] = &f
+			}
+			if trees := synccall.Merge(in, p, parts); y == firstIntent {
+				require.LessOrEqual(t, len(trees), len(in.Calls))
+			} else {
+				require.Equal(t, parts[chainA] == nil, synccall.MergeCall(p, parts) == nil)
+			}
 		}
-		require.LessOrEqual(t, len(synccall.Merge(in, p, carriers)), len(in.Calls))
 	})
 }

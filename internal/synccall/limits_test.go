@@ -2,6 +2,7 @@ package synccall_test
 
 import (
 	"bytes"
+	"maps"
 	"math/big"
 	"slices"
 	"strings"
@@ -86,14 +87,14 @@ func TestTokenThatIsNotOnTheDestination(t *testing.T) {
 // A transaction to an account without code succeeds.
 func TestChainWithoutTheRouter(t *testing.T) {
 	w := newWorld(t)
-	called, listed := intend(call(a, call(actor{routerless, b.Address}))), with(func(in *intent.Intent) { in.Reach(routerless) })
+	called, listed := intend(call(a, call(actor{routerless, b.Address}))), w.with(func(in *intent.Intent) { in.Reach(routerless) })
 	for _, in := range []*intent.Intent{called, listed} {
 		require.EqualValues(t, routerless, w.fails(in, "has no router").Chain)
 	}
-	w.refused(listed, w.plan(listed, w.honestPlan(numbered(0)).Tape...), "")
+	w.refused(listed, w.plan(listed, w.honestPlan(w.numbered(0)).Tape...), "")
 
-	first := with(func(in *intent.Intent) { in.Chains, in.Calls[0].ChainID = []uint64{routerless}, routerless })
-	require.ErrorContains(t, w.follow(w.steps(first, w.plan(first), 0)), "found no router")
+	first := w.with(func(in *intent.Intent) { in.Chains, in.Calls[0].ChainID = []uint64{routerless}, routerless })
+	require.ErrorContains(t, w.follow(w.steps(first, w.plan(first))), "found no router")
 }
 
 func TestIntentWaits(t *testing.T) {
@@ -117,7 +118,7 @@ func TestIntentWaits(t *testing.T) {
 			at := w.attempt()
 			change(w, at)
 			before := w.results()
-			outcome, steps, err := at.Run(w.ctx, sequence.IntentBundle(numbered(0)), nil)
+			outcome, steps, err := at.Run(w.ctx, sequence.IntentBundle(w.numbered(0)), nil)
 			require.NoError(t, err)
 			require.Empty(t, steps)
 			require.Equal(t, bundlepool.Retry, outcome.Kind)
@@ -129,8 +130,8 @@ func TestIntentWaits(t *testing.T) {
 
 func TestFollowerChecksTheBlocks(t *testing.T) {
 	w := newWorld(t)
-	in := numbered(0)
-	steps, block := w.steps(in, w.honestPlan(in), 0), w.blocks[sequence.ChainID(chainB)]
+	in := w.numbered(0)
+	steps, block := w.steps(in, w.honestPlan(in)), w.blocks[sequence.ChainID(chainB)]
 	block.Synchronous = false
 	require.ErrorContains(t, w.follow(steps), "has not opted in")
 	block.Synchronous, block.L1Origin.Number = true, 1
@@ -139,29 +140,33 @@ func TestFollowerChecksTheBlocks(t *testing.T) {
 
 // Package intent computes what the router does.
 func TestGoAgreesWithTheRouter(t *testing.T) {
-	w := newWorld(t)
-	for _, chain := range []uint64{0, chainA, 1<<64 - 1} {
-		require.Equal(t, intent.ProxyOf(chain, user.Addr), common.BigToAddress(w.view(chainB, intent.Router, toRouter("proxyOf", wide(chain), user.Addr))))
-	}
-
-	nonce := new(big.Int).Sub(new(big.Int).Lsh(common.Big1, 256), wide(3))
-	w.executes(with(func(in *intent.Intent) { in.Nonce = nonce }))
-	at, bit := intent.NonceSlot(user.Addr, nonce)
-	require.NoError(t, w.session(chainA).Check(w.ctx, &types.TransactionConditional{KnownAccounts: types.KnownAccounts{intent.Router: {
-		StorageSlots: map[common.Hash]common.Hash{
-			at: common.BigToHash(new(big.Int).Lsh(common.Big1, uint(bit))), intent.DepositSlot(user.Addr): common.BigToHash(wide(funds - 1e15)),
-		},
-	}}}))
-
-	// Libraries have the others. Unauthorized is a common name, which would blame the router for a contract's error.
-	unexplained := []string{"ETHTransferFailed", "Overflow", "Unauthorized"}
-	for name, e := range routerContract().ABI.Errors {
-		text, ok := intent.Explain(slices.Concat(e.ID[:4], make([]byte, 32*len(e.Inputs))))
-		if ok {
-			require.True(t, strings.HasPrefix(text, name+": "))
-			require.NotContains(t, text, "%!")
-		} else {
-			require.Contains(t, unexplained, name)
+	by(t, intents, func(t *testing.T, w *world) {
+		for _, chain := range []uint64{0, chainA, 1<<64 - 1} {
+			require.Equal(t, w.proxy(actor{chain, user.Addr}), common.BigToAddress(w.view(chainB, w.way.router().Address(), toRouter("proxyOf", wide(chain), user.Addr))))
 		}
-	}
+
+		nonce := new(big.Int).Sub(new(big.Int).Lsh(common.Big1, 256), wide(3))
+		w.executes(w.with(func(in *intent.Intent) { in.Nonce = nonce }))
+		at, bit := intent.NonceSlot(user.Addr, nonce)
+		require.NoError(t, w.session(chainA).Check(w.ctx, &types.TransactionConditional{KnownAccounts: types.KnownAccounts{w.verifier(): {
+			StorageSlots: map[common.Hash]common.Hash{
+				at: common.BigToHash(new(big.Int).Lsh(common.Big1, uint(bit))), intent.DepositSlot(user.Addr): common.BigToHash(wide(funds - 1e15)),
+			},
+		}}}))
+
+		// Libraries have the others. Unauthorized is a common name, which would blame the router for a contract's error.
+		unexplained := []string{"ETHTransferFailed", "Overflow", "Unauthorized"}
+		all := maps.Clone(routerContract().ABI.Errors)
+		maps.Copy(all, secondRouter().ABI.Errors)
+		maps.Copy(all, entryContract().ABI.Errors)
+		for name, e := range all {
+			text, ok := intent.Explain(slices.Concat(e.ID[:4], make([]byte, 32*len(e.Inputs))))
+			if ok {
+				require.True(t, strings.HasPrefix(text, name+": "))
+				require.NotContains(t, text, "%!")
+			} else {
+				require.Contains(t, unexplained, name)
+			}
+		}
+	})
 }

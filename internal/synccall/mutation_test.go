@@ -13,8 +13,9 @@ import (
 )
 
 // mutated returns a plan with another tape, or by chance the same.
-func mutated(r *rand.Rand, honest *synccall.Plan) *synccall.Plan {
+func (y way) mutated(r *rand.Rand, honest *synccall.Plan) *synccall.Plan {
 	p := must(synccall.DecodePlan(honest.Encode()))
+	p.Router = honest.Router
 	flip := func(data []byte, within int) []byte {
 		if data = slices.Clone(data); len(data) > 0 {
 			data[r.Intn(min(within, len(data)))] ^= 1 << r.Intn(8)
@@ -46,45 +47,71 @@ func mutated(r *rand.Rand, honest *synccall.Plan) *synccall.Plan {
 		case 9:
 			h.LogIndex += uint32(r.Intn(3)) - 1
 		default:
-			p.Tape = slices.Insert(p.Tape, i, invented(r, p)...)
+			p.Tape = slices.Insert(p.Tape, i, y.invented(r, p)...)
 		}
 	}
 	return p
 }
 
 // invented are hops that their destination finds true.
-func invented(r *rand.Rand, p *synccall.Plan) []synccall.Hop {
+func (y way) invented(r *rand.Rand, p *synccall.Plan) []synccall.Hop {
 	to := uint8(r.Intn(len(p.Places)))
 	x := actorOf(p.Places[to].Chain, 0)
 	return [][]synccall.Hop{
-		{{Kind: synccall.Read, To: to, Request: request(a.Address, call(x)), Result: nothing()}},
-		{{Kind: synccall.Fail, To: to, Request: request(a.Address, call(x, write, revert)), Result: make([]byte, 32)}},
-		{{Kind: synccall.Fail, To: to, Request: parcelRequest(a.Address, pay(x, token, 7, revert)), Result: make([]byte, 32)}},
-		{{To: to, Request: request(a.Address, call(x, write))}, {Kind: synccall.Return, To: uint8(r.Intn(2)), Result: nothing()}},
+		{{Kind: synccall.Read, To: to, Request: y.request(a.Address, call(x)), Result: nothing()}},
+		{{Kind: synccall.Fail, To: to, Request: y.request(a.Address, call(x, write, revert)), Result: make([]byte, 32)}},
+		{{Kind: synccall.Fail, To: to, Request: y.request(a.Address, pay(x, y.payable()[0], 7, revert)), Result: make([]byte, 32)}},
+		{{To: to, Request: y.request(a.Address, call(x, write))}, {Kind: synccall.Return, To: uint8(r.Intn(2)), Result: nothing()}},
 	}[r.Intn(4)]
 }
 
 // Whatever a leader makes of an intent, followers refuse it or it has the honest result. If a quorum forces it, the blocks are
 // invalid, or have the honest result, or nothing of the intent.
 func TestMutatedCarriers(t *testing.T) {
+	for _, y := range allWays {
+		t.Run(y.String(), y.testMutations)
+	}
+}
+
+// careful returns the steps of a chain without the catches that a leader can force in a bracket: bare ones at home.
+func careful(chain uint64, steps []step) []step {
+	steps = slices.Clone(steps)
+	for i, s := range steps {
+		steps[i].inner = careful(s.to.chain, s.inner)
+		if chain == chainA && s.to.chain == chainA {
+			steps[i].catches = uncaught
+		} else if chain == chainA && s.catches == bare {
+			steps[i].catches = proved
+		}
+	}
+	return steps
+}
+
+func (y way) testMutations(t *testing.T) {
+	draw := func(seed int64) []step {
+		if y == bracketed {
+			return careful(chainA, y.possible(randomSteps(seed)))
+		}
+		return y.possible(randomSteps(seed))
+	}
 	var refused, accepted int
 	usable := slices.DeleteFunc(seeds(*trees/6, raceDetector), func(seed int64) bool {
-		steps := randomSteps(seed)
-		return predict(steps) != executed || len(roomy(steps).Chains) == 1
+		steps := draw(seed)
+		return predict(steps) != executed || len(unsigned(steps...).Chains) == 1
 	})
 	require.NotEmpty(t, usable, "no seed draws an intent that executes on several chains: raise -seeds, or take another -seed")
 	for _, seed := range usable {
-		in := roomy(randomSteps(seed))
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			w, r := newWorld(t), rand.New(rand.NewSource(seed))
+			w, r := y.world(t), rand.New(rand.NewSource(seed))
+			in := w.roomy(draw(seed))
 			before, honest, undo := w.everything(), w.honestPlan(in), w.mark()
-			whole := w.steps(in, honest, 0)
+			whole := w.steps(in, honest)
 			require.NoError(t, w.follow(whole))
 			want := w.everything()
 			undo()
 			try := func(steps []sequence.Step) (valid bool) {
 				defer undo()
-				if w.follow(steps) == nil {
+				if w.follow(w.renumbered(steps...)) == nil {
 					accepted++
 					require.Equal(t, want, w.everything())
 					return true
@@ -107,10 +134,13 @@ func TestMutatedCarriers(t *testing.T) {
 				require.False(t, try(some), "subset %b", subset)
 			}
 			place := r.Intn(len(whole))
-			require.False(t, try(append(slices.Clone(whole), w.steps(in, honest, 1)[place])), "a carrier twice")
+			if whole[place].Sync {
+				place++
+			}
+			require.False(t, try(append(slices.Clone(whole), whole[place])), "a carrier twice")
 			for range 15 {
-				p := mutated(r, honest)
-				changed := w.steps(in, p, 0)
+				p := w.fitted(in, y.mutated(r, honest))
+				changed := w.steps(in, p)
 				if try(changed) && !slices.Equal(p.Encode(), honest.Encode()) {
 					changed[place] = whole[place]
 					require.False(t, try(changed), "two plans, each of which would do")

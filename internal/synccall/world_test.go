@@ -37,6 +37,8 @@ type world struct {
 	blocks  map[sequence.ChainID]*builder.Block
 	check   *executor.Slot
 	relayer *relay.Relayer
+	way     way
+	logs    map[uint64][]*types.Log // of what execute has included
 }
 
 // noHistory has no messages before the slot.
@@ -46,12 +48,15 @@ func (noHistory) Contains(sequence.ChainID, eth.BlockID, messages.ContainsQuery)
 	return executor.ErrNoSuchMessage
 }
 
-func newWorld(t testing.TB) *world {
+func newWorld(t testing.TB) *world { return firstIntent.world(t) }
+
+func (y way) world(t testing.TB) *world {
 	w := &world{t: t, ctx: context.Background(), blocks: map[sequence.ChainID]*builder.Block{}, relayer: must(relay.New(operator.Key, relay.Config{}))}
+	w.way, w.logs = y, map[uint64][]*types.Log{}
 	deps := map[eth.ChainID]*depset.StaticConfigDependency{}
 	parents := map[sequence.ChainID]eth.BlockID{}
 	cfg := executor.Config{History: noHistory{}}
-	for _, ch := range chains() {
+	for _, ch := range y.chains() {
 		deps[ch.ID.ID()], parents[ch.ID] = &depset.StaticConfigDependency{}, ch.head.ID()
 		cfg.Chains = append(cfg.Chains, executor.ChainConfig{ID: ch.ID, BlockTime: 1, InteropTime: new(uint64), GenesisTime: enginetest.GenesisTime})
 		s, err := ch.engine.Open(w.ctx, ch.head.ID(), ch.Attributes(ch.head))
@@ -61,6 +66,7 @@ func newWorld(t testing.TB) *world {
 	}
 	cfg.DependencySet = must(depset.NewStaticConfigDependencySet(deps))
 	w.check = must(executor.New(cfg)).Begin(slot, parents)
+	w.prepareUser()
 	return w
 }
 
@@ -74,8 +80,9 @@ func (w *world) mark() (undo func()) {
 	for _, b := range w.blocks {
 		points[b.Session] = must(b.Session.Savepoint(w.ctx))
 	}
-	logs := w.check.Mark()
+	logs, own := w.check.Mark(), maps.Clone(w.logs)
 	return func() {
+		w.logs = maps.Clone(own)
 		for s, p := range points {
 			require.NoError(w.t, s.Rollback(w.ctx, p))
 			points[s] = must(s.Savepoint(w.ctx))
@@ -102,7 +109,7 @@ func (w *world) attempt() *builder.Attempt {
 func (w *world) lead(in *intent.Intent) ([][]byte, *bundlepool.Failure) {
 	w.t.Helper()
 	before, undo := w.results(), w.mark()
-	outcome, steps, err := w.attempt().Run(w.ctx, sequence.IntentBundle(in), nil)
+	outcome, steps, err := w.attempt().Run(w.ctx, bundleFor(w.subject(in), chainA), nil)
 	require.NoError(w.t, err)
 	if failed := outcome.Result.Failed; failed != nil {
 		require.Equal(w.t, before, w.results(), "a failure leaves no trace")
@@ -110,17 +117,26 @@ func (w *world) lead(in *intent.Intent) ([][]byte, *bundlepool.Failure) {
 	}
 	led := w.results()
 	undo()
-	returned := w.returned(steps[0])
+	returned := w.returned(in, steps[0])
 	require.NoError(w.t, w.follow(steps))
 	require.Equal(w.t, led, w.results(), "the follower has the leader's blocks, so probes leave no trace")
 	return must(synccall.Results(returned)), nil
 }
 
-// returned says what a step's transaction would return or revert with. Engines keep only the latter.
-func (w *world) returned(st sequence.Step) []byte {
-	tx := enginetest.Decode(w.t, st.Transactions[0])
-	call := engine.Call{From: operator.Addr, To: *tx.To(), Data: tx.Data(), Gas: tx.Gas(), AccessList: tx.AccessList()}
-	return must(engine.Probe(w.ctx, w.blocks[st.Chain].Session, call)).ReturnData
+// returned says what an intent's calls would return, given its first step. Engines do not keep that.
+func (w *world) returned(in *intent.Intent, first sequence.Step) []byte {
+	calls := []engine.Call{{Raw: first.Transactions[0]}}
+	if first.Carrier {
+		calls = append(calls, *w.subject(in).Tx)
+	}
+	return w.last(uint64(first.Chain), calls...).ReturnData
+}
+
+// last probes calls one after the other, and returns the run of the last.
+func (w *world) last(chain uint64, calls ...engine.Call) engine.Probed {
+	calls[0].Then = calls[1:]
+	run := must(engine.Probe(w.ctx, w.session(chain), calls[0]))
+	return append([]engine.Probed{run}, run.Then...)[len(run.Then)]
 }
 
 // follow checks steps as package slots does.
@@ -138,7 +154,7 @@ func (w *world) follow(steps []sequence.Step) error {
 	}
 	var results [][]engine.TxResult
 	for _, st := range steps {
-		res := must(w.blocks[st.Chain].Session.Execute(w.ctx, st.Transactions, false))
+		res := w.execute(uint64(st.Chain), st.Transactions...)
 		if res[0].Err != nil {
 			return res[0].Err
 		}
@@ -183,9 +199,17 @@ func (w *world) sign(from enginetest.Account, chain uint64, tx *types.DynamicFee
 	return must(chains()[chain].Tx(slices.Index(accounts, from), tx).MarshalBinary())
 }
 
+func (w *world) execute(chain uint64, txs ...[]byte) []engine.TxResult {
+	res := must(w.session(chain).Execute(w.ctx, txs, false))
+	for _, r := range res {
+		w.logs[chain] = slices.Concat(w.logs[chain], r.Logs)
+	}
+	return res
+}
+
 func (w *world) include(chain uint64, raw []byte) engine.TxResult {
 	w.t.Helper()
-	res := must(w.session(chain).Execute(w.ctx, [][]byte{raw}, false))
+	res := w.execute(chain, raw)
 	require.NoError(w.t, res[0].Err)
 	require.NoError(w.t, w.check.Apply(sequence.ChainID(chain), must(builder.Checked(res))))
 	return res[0]
@@ -220,5 +244,5 @@ func (w *world) balance(x actor, what common.Address) uint64 {
 func (w *world) state(x actor) *big.Int { return w.view(x.chain, x.Address, toActor("state")) }
 
 func (w *world) deposit(of common.Address) uint64 {
-	return w.view(chainA, intent.Router, toRouter("deposits", of)).Uint64()
+	return w.view(chainA, w.verifier(), toRouter("deposits", of)).Uint64()
 }

@@ -22,12 +22,16 @@ import (
 // carrierForger puts carriers into blocks past all checks, as a dishonest quorum could.
 type carrierForger struct{ next atomic.Pointer[forgery] }
 
-// forgery is an intent over A and B, and what each chain gets for it.
+// parts makes the transactions of A and B from the true plan.
+type parts func(honest *synccall.Plan, part partOf) [2][]engine.Call
+
+type partOf func(p *synccall.Plan, place int) []engine.Call
+
+// forgery is an execution over A and B, and what each chain gets for it.
 type forgery struct {
-	intent *intent.Intent
-	from   devnet.Account
-	// plans makes the plans of the carriers from the true one. A chain with nil gets no carrier.
-	plans func(honest *synccall.Plan) [2]*synccall.Plan
+	subject synccall.Subject
+	from    devnet.Account
+	parts   parts
 
 	done     chan error
 	carriers []devnet.Executed
@@ -51,60 +55,87 @@ func (f *carrierForger) tamper(ctx context.Context, slot sequence.Slot, blocks [
 
 // force needs blocks without logs.
 func (f *forgery) force(ctx context.Context, slot uint64, sessions map[uint64]engine.Session) error {
-	d := &synccall.Discovery{Subject: synccall.Subject{Intent: f.intent}, From: f.from.Address, Plan: synccall.Plan{Time: slot}}
+	d := &synccall.Discovery{Subject: f.subject, From: f.from.Address, Plan: synccall.Plan{Time: slot}}
 	d.Probe = func(ctx context.Context, chain uint64, call engine.Call) (engine.Probed, error) {
 		run, err := engine.Probe(ctx, sessions[chain], call)
 		return run, errors.Join(err, run.Err)
 	}
-	for _, id := range f.intent.Chains {
+	for _, id := range []uint64{chainA, chainB} {
 		d.Plan.Places = append(d.Plan.Places, synccall.Place{Chain: id, Number: sessions[id].Header().Number})
 	}
 	if err := d.Run(ctx); err != nil {
 		return err
 	}
-	for place, plan := range f.plans(&d.Plan) {
-		if plan == nil {
-			continue
+	var failed error
+	chosen := f.parts(&d.Plan, func(p *synccall.Plan, place int) []engine.Call {
+		calls, err := p.Part(f.subject, place)
+		failed = errors.Join(failed, err)
+		return calls
+	})
+	for place, at := range d.Plan.Places {
+		for _, call := range chosen[place] {
+			hash, err := f.include(ctx, sessions[at.Chain], at.Chain, call)
+			failed = errors.Join(failed, err)
+			f.carriers = append(f.carriers, devnet.Executed{Chain: at.Chain, BlockNumber: at.Number, Timestamp: slot, TxHash: hash})
 		}
-		at := plan.Places[place]
-		call, err := plan.Carrier(f.intent, place)
-		if err != nil {
-			return err
-		}
-		account, err := sessions[at.Chain].Account(ctx, f.from.Address)
-		if err != nil {
-			return err
-		}
-		tx, err := f.from.Sign(devnet.Tx{Chain: at.Chain, Nonce: account.Nonce, Gas: call.Gas, To: call.To, Data: call.Data, AccessList: call.AccessList})
-		if err != nil {
-			return err
-		}
-		raw, err := tx.MarshalBinary()
-		if err != nil {
-			return err
-		}
-		res, err := sessions[at.Chain].Execute(ctx, [][]byte{raw}, false)
-		if err != nil {
-			return err
-		}
-		if !res[0].Succeeded() {
-			return fmt.Errorf("the carrier on chain %d failed: %+v", at.Chain, res[0])
-		}
-		f.carriers = append(f.carriers, devnet.Executed{Chain: at.Chain, BlockNumber: at.Number, Timestamp: slot, TxHash: tx.Hash()})
 	}
-	return nil
+	return failed
 }
 
-// forceCarriers forges the execution of an intent that mints on both chains, and returns when blocks have its carriers.
-func (s *scenario) forceCarriers(f *carrierForger, plans func(*synccall.Plan) [2]*synccall.Plan) []devnet.Executed {
-	s.t.Helper()
+// include signs a call unless it is the user's. It must succeed.
+func (f *forgery) include(ctx context.Context, session engine.Session, chain uint64, call engine.Call) (common.Hash, error) {
+	if call.Raw == nil {
+		account, err := session.Account(ctx, f.from.Address)
+		if err != nil {
+			return common.Hash{}, err
+		}
+		tx, err := f.from.Sign(devnet.Tx{Chain: chain, Nonce: account.Nonce, Gas: call.Gas, To: call.To, Data: call.Data, AccessList: call.AccessList})
+		if err != nil {
+			return common.Hash{}, err
+		}
+		if call.Raw, err = tx.MarshalBinary(); err != nil {
+			return common.Hash{}, err
+		}
+	}
+	res, err := session.Execute(ctx, [][]byte{call.Raw}, false)
+	if err != nil {
+		return common.Hash{}, err
+	}
+	if !res[0].Succeeded() {
+		return common.Hash{}, fmt.Errorf("a transaction on chain %d failed: %+v", chain, res[0])
+	}
+	return res[0].Hash, nil
+}
+
+// mintingIntent is for the first router, and mints on both chains.
+func (s *scenario) mintingIntent() synccall.Subject {
 	u, token := s.fresh(), s.Genesis().TestToken
 	in := &intent.Intent{User: u.Address, Payer: u.Address, Chains: []uint64{chainA, chainB}, Gas: 500_000, Deadline: s.slotNow() + maxWait}
 	for _, id := range in.Chains {
 		in.Calls = append(in.Calls, devnet.MintToken(id, 0, token, u.Address, common.Big1).Call())
 	}
 	require.NoError(s.t, in.Sign(u.Key))
-	next := &forgery{intent: in, from: s.user(6), plans: plans, done: make(chan error, 1)}
+	return synccall.Subject{Intent: in}
+}
+
+// mintingTransaction is one of A that mints on B.
+func (s *scenario) mintingTransaction() synccall.Subject {
+	u := s.user(7)
+	nonce, err := s.Nonce(s.ctx, chainA, u.Address)
+	require.NoError(s.t, err)
+	tx, err := u.Sign(devnet.There(chainA, devnet.MintToken(chainB, nonce, s.Genesis().TestToken, u.Address, common.Big1)))
+	require.NoError(s.t, err)
+	raw, err := tx.MarshalBinary()
+	require.NoError(s.t, err)
+	subject, err := synccall.Signed(chainA, raw)
+	require.NoError(s.t, err)
+	return subject
+}
+
+// forceCarriers forges an execution, and returns when blocks have its transactions.
+func (s *scenario) forceCarriers(f *carrierForger, subject synccall.Subject, chosen parts) []devnet.Executed {
+	s.t.Helper()
+	next := &forgery{subject: subject, from: s.user(6), parts: chosen, done: make(chan error, 1)}
 	f.next.Store(next)
 	select {
 	case err := <-next.done:
@@ -121,11 +152,12 @@ func (s *scenario) forceCarriers(f *carrierForger, plans func(*synccall.Plan) [2
 // forcedCarriers: each of these carriers succeeds on its chain. Upstream's op-supernode, which knows nothing of the
 // router, keeps them only if they are all there, with one plan.
 func forcedCarriers(s *scenario, f *carrierForger) {
-	whole := s.forceCarriers(f, func(p *synccall.Plan) [2]*synccall.Plan { return [2]*synccall.Plan{p, p} })
-	replaced := func(name string, plans func(*synccall.Plan) [2]*synccall.Plan) {
+	all := func(p *synccall.Plan, part partOf) [2][]engine.Call { return [2][]engine.Call{part(p, 0), part(p, 1)} }
+	whole := append(s.forceCarriers(f, s.mintingIntent(), all), s.forceCarriers(f, s.mintingTransaction(), all)...)
+	replaced := func(name string, subject synccall.Subject, chosen parts) {
 		s.t.Run(name, func(t *testing.T) {
 			s := s.in(t)
-			carriers := s.forceCarriers(f, plans)
+			carriers := s.forceCarriers(f, subject, chosen)
 			s.awaitCrossSafe(carriers[0].Timestamp)
 			s.settle()
 			for _, c := range carriers {
@@ -133,12 +165,15 @@ func forcedCarriers(s *scenario, f *carrierForger) {
 			}
 		})
 	}
-	replaced("one alone", func(p *synccall.Plan) [2]*synccall.Plan { return [2]*synccall.Plan{p, nil} })
-	replaced("differing tapes", func(p *synccall.Plan) [2]*synccall.Plan {
+	replaced("one alone", s.mintingIntent(), func(p *synccall.Plan, part partOf) [2][]engine.Call { return [2][]engine.Call{part(p, 0)} })
+	replaced("differing tapes", s.mintingIntent(), func(p *synccall.Plan, part partOf) [2][]engine.Call {
 		lie := *p
 		lie.Tape = slices.Clone(p.Tape)
 		lie.Tape[len(lie.Tape)-1].Result = []byte("B has not returned this")
-		return [2]*synccall.Plan{&lie, p}
+		return [2][]engine.Call{part(&lie, 0), part(p, 1)}
+	})
+	replaced("a bracket that stays open", s.mintingTransaction(), func(p *synccall.Plan, part partOf) [2][]engine.Call {
+		return [2][]engine.Call{part(p, 0)[:sequence.BracketClose], part(p, 1)}
 	})
 	for _, c := range whole {
 		require.True(s.t, s.included(c.Chain, c.TxHash), "the whole execution has stayed on chain %d", c.Chain)
