@@ -185,7 +185,7 @@ var (
 	}
 	GossipKeyFile = &cli.StringSliceFlag{
 		Name:     "shared-sequencer.gossip-key-file",
-		Usage:    "File with the key that signs a chain's gossiped blocks, as <chainID>=<path>: the unsafeBlockSigner of its SystemConfig on L1. In hex, or protected by the operator's password. Replaces vn.<chainID>.p2p.sequencer.key, which all users of the machine can read.",
+		Usage:    "File with the key that signs a chain's gossiped blocks, as <chainID>=<path>: the unsafeBlockSigner of its SystemConfig on L1. In hex, or protected by the operator's password. Replaces vn.<chainID>.p2p.sequencer.key, which all users of the machine can read. The file may name a remote signer instead.",
 		EnvVars:  env("GOSSIP_KEY_FILE"),
 		Category: Category,
 	}
@@ -197,7 +197,7 @@ var (
 	}
 	RelayerKeyFile = &cli.PathFlag{
 		Name:      "shared-sequencer.relayer-key-file",
-		Usage:     "File with the relayer's private key in hex.",
+		Usage:     "File with the relayer's private key in hex. The file may name a remote signer instead.",
 		EnvVars:   env("RELAYER_KEY_FILE"),
 		TakesFile: true,
 		Category:  Category,
@@ -364,14 +364,14 @@ var (
 	}
 	OperatorKeyFile = &cli.PathFlag{
 		Name:      "shared-sequencer.operator-key-file",
-		Usage:     "File with the operator's private key: hex, or protected by a password.",
+		Usage:     "File with the operator's private key: hex, or protected by a password. The file may name a remote signer instead.",
 		EnvVars:   env("OPERATOR_KEY_FILE"),
 		TakesFile: true,
 		Category:  Category,
 	}
 	ProverKeyFile = &cli.PathFlag{
 		Name:      "shared-sequencer.prover-key-file",
-		Usage:     "File with the key of an L1 account with some ETH: hex, or protected by the operator's password. With it, this node submits evidence against other operators to the set's registry, and the account gets the reward.",
+		Usage:     "File with the key of an L1 account with some ETH: hex, or protected by the operator's password. With it, this node submits evidence against other operators to the set's registry, and the account gets the reward. The file may name a remote signer instead.",
 		EnvVars:   env("PROVER_KEY_FILE"),
 		TakesFile: true,
 		Category:  Category,
@@ -405,7 +405,7 @@ var (
 	}
 	ConsensusPeers = &cli.StringSliceFlag{
 		Name:     "shared-sequencer.consensus.peers",
-		Usage:    "The other operators, as <node ID>@<host>:<port>, and the followers of chains' owners, as follower:<node ID>. Only they can connect. op-shared-sequencer keys show prints a node ID.",
+		Usage:    "The other operators, as <node ID>@<host>:<port>, and the followers of chains' owners, as follower:<node ID>. An operator puts sentry: before its sentries, which list it as private:<node ID>. Only they can connect. op-shared-sequencer keys show prints a node ID.",
 		EnvVars:  env("CONSENSUS_PEERS"),
 		Category: Category,
 	}
@@ -487,6 +487,7 @@ var SharedSequencer = []cli.Flag{
 	Rotation, LeaveSet, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ProverKeyFile, EncryptionKeyFile, Follower, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
 	BundleOrder, BundleShare, BundleFollowers, BundleEncrypted, BundleMaxItems, BundleMaxBytes, BundleMaxPending, BundleMaxPerSender,
 	TracingEndpoint, TracingSampleRatio,
+	RollupJWT, BatcherAddr, BatcherPort, TLSCert, TLSKey,
 }
 
 // listens are upstream's addresses of what administers and tells. Upstream opens them to all machines;
