@@ -183,3 +183,30 @@ func TestBoundsOnResults(t *testing.T) {
 	w.fails(w.intend(call(b), raw(actor{chainB, intent.Entry}, bounded(0, 0, 0, 100).Calls[1].Data)), "NoResult")
 	w.executes(bounded(0, 0, 7, 7))
 }
+
+// What a key signs for its account on chain B must not move what its proxy has there.
+func TestSignatureDoesNotCountForAProxy(t *testing.T) {
+	by(t, intents, func(t *testing.T, w *world) {
+		w.delegate(intent.Account)
+		digest := common.Hash{1}
+		asks := step{kind: opRead, to: actor{chainA, user.Addr}, data: toActor("isValidSignature", digest, signature(user, digest[:]))}
+		results, failed := w.lead(w.intend(call(a, asks), call(b, asks)))
+		require.Nil(t, failed)
+		for i, want := range []string{"1626ba7e", "ffffffff"} {
+			_, answer := lastCall(results[i])
+			require.Equal(t, common.FromHex(want), answer[:4])
+		}
+	})
+}
+
+// Simulations skip signatures, so the gas that they propose cannot cover them.
+func TestSignaturesNeedNoneOfTheIntentsGas(t *testing.T) {
+	by(t, intents, func(_ *testing.T, w *world) {
+		// mstore(340_000, 0), which costs 250,000 gas; then it accepts.
+		w.include(chainA, w.sign(sponsor, chainA, &types.DynamicFeeTx{Gas: 200_000, Data: common.FromHex("60148060095f395ff3" + "5f6205302052" + "631626ba7e60e01b5f5260205ff3")}))
+		in := w.unsigned(call(a, spend(a, 900_000)))
+		in.Payer = crypto.CreateAddress(sponsor.Addr, 0)
+		w.does(sponsor, chainA, w.verifier(), 1e16, toEntry("deposit", in.Payer))
+		w.executes(signed(in))
+	})
+}

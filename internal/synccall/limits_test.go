@@ -22,7 +22,11 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-func TestLimits(t *testing.T) {
+func TestLimits(t *testing.T) { by(t, intents, testLimits) }
+
+func testLimits(t *testing.T, w *world) {
+	unsigned, intend := w.unsigned, w.intend
+	overBudget := []string{firstIntent: "the calls used up the intent's gas", secondIntent: "TooLittleGas"}[w.way]
 	gas := func(gas uint64, steps ...step) *intent.Intent {
 		in := unsigned(steps...)
 		in.Gas = gas
@@ -34,9 +38,9 @@ func TestLimits(t *testing.T) {
 		}
 		return s
 	}
-	// A hop has 11 bytes before its request, and that has 41 before its data.
+	// A hop has 11 bytes before its request, and that has 41 or 45 before its data.
 	echo := func(size int) step { return raw(actor{chainB, enginetest.Echo}, bytes.Repeat([]byte{1}, size)) }
-	const mostEchoed = (intent.MaxBytes - 2*11 - 41) / 2
+	mostEchoed := (intent.MaxBytes - 2*11 - len(w.way.request(user.Addr, echo(0)))) / 2
 	wasteful := func(calls int) step {
 		return call(a, append([]step{raw(a, toActor("waste", wide(3_000_000))).catching(bare)}, slices.Repeat([]step{call(b)}, calls)...)...)
 	}
@@ -51,21 +55,24 @@ func TestLimits(t *testing.T) {
 		"depth": {gas(3_000_000, nested(16)), gas(3_000_000, call(a, nested(17))), "more than 16 calls between chains"},
 		"bytes": {intend(echo(mostEchoed)), intend(echo(mostEchoed + 1)), "32769 bytes, expected at most 32768"},
 		"least gas": {
-			gas(intent.MinGas, call(a, write)), gas(intent.MinGas, call(a, write), call(actorOf(chainA, 1), write)), "the calls used up the intent's gas",
+			gas(intent.MinGas, call(a, write)), gas(intent.MinGas, call(a, write), call(actorOf(chainA, 1), write)), overBudget,
 		},
 		"most gas": {
 			gas(intent.MaxGas, call(b, raw(b, toActor("waste", wide(4_300_000))).catching(bare))),
-			gas(intent.MaxGas, call(b, raw(b, toActor("waste", wide(4_500_000))).catching(bare))), "the calls used up the intent's gas",
+			gas(intent.MaxGas, call(b, raw(b, toActor("waste", wide(4_500_000))).catching(bare))), overBudget,
 		},
 		"work":            {gas(intent.MaxGas, wasteful(6)), gas(intent.MaxGas, wasteful(10)), "took more than 30000000 gas"},
 		"chains":          {intend(call(a, call(b, call(c, call(d))))), signed(unlisted), "chain 902, which is not among the intent's chains [901]"},
-		"write in a read": {intend(call(a, read(b, look))), intend(call(a, read(b, write).catching(bare))), "the calls used up the intent's gas"},
+		"write in a read": {intend(call(a, read(b, look))), intend(call(a, read(b, write).catching(bare))), overBudget},
 		"ether to a proxy": {
 			intend(transfer(actor{chainA, b.proxy()}, ether, 1)), intend(call(a, pay(actor{chainA, b.proxy()}, ether, 1).catching(bare))), "ValueToProxy",
 		},
 	} {
+		if name == "ether to a proxy" && w.way != firstIntent {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
+			w := w.way.world(t)
 			if name == "least gas" { // a new proxy alone needs more
 				w.does(user, chainA, intent.Router, 0, toRouter("makeProxy", wide(chainA), user.Addr))
 			}
@@ -154,8 +161,8 @@ func TestGoAgreesWithTheRouter(t *testing.T) {
 			},
 		}}}))
 
-		// Libraries have the others. Unauthorized is a common name, which would blame the router for a contract's error.
-		unexplained := []string{"ETHTransferFailed", "Overflow", "Unauthorized"}
+		// Libraries have the others. The last three are common names, which would blame the router for a contract's error.
+		unexplained := []string{"ETHTransferFailed", "Overflow", "Unauthorized", "Busy", "Replayed"}
 		all := maps.Clone(routerContract().ABI.Errors)
 		maps.Copy(all, secondRouter().ABI.Errors)
 		maps.Copy(all, entryContract().ABI.Errors)

@@ -3,6 +3,8 @@ pragma solidity 0.8.25;
 
 // Libraries
 import { ECDSA } from "@openzeppelin/contracts-v5/utils/cryptography/ECDSA.sol";
+import { Sync as First } from "../Sync.sol";
+import { Sync } from "./Sync.sol";
 import { isTokenHook } from "./SyncProxyV2.sol";
 
 // Interfaces
@@ -49,7 +51,16 @@ contract SyncAccount is IModuleHost, IERC1271 {
     }
 
     /// @inheritdoc IERC1271
+    /// @dev This account's proxies pass the question on. Digests such as Permit2's do not name the owner, so an answer
+    ///      would make what the key has signed for its account on another chain count for its proxy there too.
     function isValidSignature(bytes32 _digest, bytes calldata _signature) external view returns (bytes4) {
-        return signedByKey(address(this), _digest, _signature) ? msg.sig : bytes4(0xffffffff);
+        bool remote = _calledByProxyOf(address(Sync.ROUTER)) || _calledByProxyOf(address(First.ROUTER));
+        return !remote && signedByKey(address(this), _digest, _signature) ? msg.sig : bytes4(0xffffffff);
+    }
+
+    function _calledByProxyOf(address _router) private view returns (bool) {
+        if (_router.code.length == 0) return false;
+        (, address account) = ISyncRouterV2(_router).originOf(msg.sender);
+        return account != msg.sender;
     }
 }
