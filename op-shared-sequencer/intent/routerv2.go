@@ -13,7 +13,7 @@ var (
 	// RouterV2 is SyncRouterV2, which serves ordinary transactions and intents of version 2.
 	RouterV2 = common.HexToAddress("0x27EEEc4693914f74FEbf3203582A16FB2392b168")
 	// Entry is SyncIntents, which checks those intents, and has their deposits and nonces.
-	Entry = common.HexToAddress("0x7d90482677fb0C485CE954C0d1347536e0a12790")
+	Entry = common.HexToAddress("0x440b3D3651351D22510a68d4F722B59889170Bc0")
 	// Account is SyncAccount, the EIP-7702 delegate through which Entry acts for a key's account.
 	Account = crypto.CreateAddress(Entry, 1)
 	// TokenBridge moves ERC-7802 tokens, by synchronous calls and by messages.
