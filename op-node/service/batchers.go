@@ -74,5 +74,8 @@ func (a *batcherAPI) SetMaxDASize(ctx context.Context, tx, block hexutil.Big) (s
 		return a.miner.SetMaxDASize(tx, block)
 	}
 	err = a.client.Call(ctx, &set, setMaxDASize, &tx, &block)
+	if set {
+		a.miner.report(tx, block)
+	}
 	return set, err
 }

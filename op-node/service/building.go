@@ -21,6 +21,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/throttle"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/metrics"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -35,6 +36,7 @@ type blockBuilder interface {
 type blockBuilders struct {
 	byChain sync.Map
 	owned   map[sequence.ChainID]*throttle.Sender // nil unless this node is a follower
+	metrics *metrics.Metrics                      // may be nil
 }
 
 func (b *blockBuilders) add(chain sequence.ChainID, e blockBuilder) { b.byChain.Store(chain, e) }
@@ -96,7 +98,15 @@ func (a *minerAPI) SetMaxDASize(tx, block hexutil.Big) (bool, error) {
 		return false, err
 	}
 	e.SetMaxDASize(tx.ToInt(), block.ToInt())
+	a.report(tx, block)
 	return true, nil
+}
+
+// report shows in the metrics the limits that an engine has taken.
+func (a *minerAPI) report(tx, block hexutil.Big) {
+	if m := a.builders.metrics; m != nil {
+		m.Throttled(a.chain, metrics.Throttle{Tx: daSize(tx.ToInt()), Block: daSize(block.ToInt())})
+	}
 }
 
 // SetGasPrice sets the least tip.

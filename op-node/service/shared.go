@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -21,6 +22,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/calltree"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/external"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/gateway"
@@ -71,6 +73,7 @@ type shared struct {
 
 	core      *sequencer.Sequencer
 	engines   map[sequence.ChainID]engine.Engine
+	callTrees *calltree.Reader
 	executor  *executor.Executor
 	history   *history.History
 	ledger    *ledger.Ledger
@@ -115,6 +118,7 @@ type shared struct {
 
 	sealed     chan sequence.Slot // a slot after which the bundle pool has to be saved
 	background sync.WaitGroup     // what runs until stop
+	sequencers sync.Map           // by chain, the setSequencer of its newest driver
 	ahead      *ahead
 	builders   blockBuilders
 	throttles  *throttle.Receiver // nil at a follower, and if the operator is alone
@@ -182,7 +186,7 @@ func (sh *shared) open(ctx context.Context, cfg *config.Config, opts *Options) e
 	sh.rpcConfig.Intake = intake.NewBundles(sh.credit, sh.clock.Now)
 	sh.rpcConfig.Chains, sh.rpcConfig.Rate, sh.rpcConfig.Burst = sh.cfg.Chains, sh.cfg.RPCRate, int(rpcBurst*sh.cfg.RPCRate)
 	if sh.cfg.Status.ListenAddr != "" {
-		sh.makePage(shortest, engines)
+		sh.makePage(shortest)
 	}
 	if err := sh.makeCore(cfg, opts, engines); err != nil {
 		return err
@@ -287,7 +291,7 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 	times := sequencer.DefaultConfig()
 	times.FillLead, times.SealLead, times.Grace, times.Subblocks = c.FillLead, c.SealLead, c.ChainGrace, c.Subblocks
 	times.Order, times.BundleOrder, times.BundleShare, times.Followers = c.Order, c.BundleOrder, c.BundleShare, c.TakesFollowers()
-	listener := listeners{sh.feed}
+	listener := listeners{sh.feed, sh.metrics.Intents(sh.pool.Get)}
 	watching := &observer{to: []slots.Observer{sh.metrics, sh.tracer}, sealed: sh.sealed}
 	if sh.page != nil {
 		watching.to, listener = append(watching.to, sh.page), append(listener, sh.page)
@@ -424,6 +428,7 @@ func (sh *shared) Start(ctx context.Context) error {
 		sh.background.Go(sh.keepReserve)
 	}
 	sh.startThrottling()
+	sh.watchBalances()
 	return sh.core.Start(ctx, sh.rotation)
 }
 
@@ -460,14 +465,18 @@ func (sh *shared) Serve(context.Context) (string, error) {
 		sh.rpcConfig.Certificates = &rpc.Certificates{Certifier: sh.comet, Ledger: sh.ledger, HeightOf: heightOf, Engines: sh.engines}
 	}
 	agreed := &agreement{sh: sh, nextCut: func() time.Time { return sh.core.Due(nil) }, interval: sh.subblockInterval, now: sh.clock.Now}
-	sh.rpcConfig.Tips = sh.core.Tips
+	sh.callTrees = sh.readCallTrees()
+	sh.rpcConfig.Tips, sh.rpcConfig.Execution = sh.core.Tips, sh.callTrees.Execution
 	api, err := rpc.NewAPI(sh.rpcConfig, sh.sendersPool(), simulator{sh.core}, statusSource{sh}, agreed, sh.feed)
 	if err != nil {
 		return "", err
 	}
 	server := sh.servers.handler(sh.version, oprpc.WithLogger(sh.log), oprpc.WithWebsocketEnabled(),
 		oprpc.WithMiddleware(rpc.TooManyRequests), oprpc.WithMiddleware(api.LargeRequests),
+		oprpc.WithHealthzHandler(http.HandlerFunc(sh.serveHealthz)),
 		oprpc.WithRPCRecorder(sh.metrics.Server("sharedseq", publicMethods...)), oprpc.WithHTTPRecorder(sh.metrics.HTTP()))
+	server.AddHandler("/readyz", http.HandlerFunc(sh.serveReadyz))
+	server.AddHandler("/readyz/{chain}", http.HandlerFunc(sh.serveReadyz))
 	for _, a := range append(api.Register(), ingressAPIs(countedJudge{sh.executor, sh.metrics.Ingress})...) {
 		if err := server.AddAPI(a); err != nil {
 			return "", err

@@ -432,10 +432,10 @@ func TestBundle(t *testing.T) {
 		require.NotContains(t, r.out, "CALL")
 		require.Contains(t, run(t, "bundle", "simulate", "--trace", "--rpc", url, file).out, strings.ReplaceAll(`
   └─ CALL SuperchainETHBridge  5 wei  gas 9
-     ├─ CALL zero transfer  gas 0
-     │  ├─ STATICCALL zero 0x01020304  gas 0  out of gas
+     ├─ CALL zero transfer
+     │  ├─ STATICCALL zero 0x01020304  out of gas
      │  └─ 2 more calls
-     └─ CREATE zero  gas 0  reverted: ZeroAddress()
+     └─ CREATE zero  reverted: ZeroAddress()
 `, "zero", common.Address{}.Hex()))
 	})
 
