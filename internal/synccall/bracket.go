@@ -54,11 +54,16 @@ func (p *Plan) Bracket(origin common.Address) (opening, closing engine.Call, _ e
 	if err := cmp.Or(err, err2); err != nil {
 		return opening, closing, fmt.Errorf("encoding a bracket: %w", err)
 	}
-	hops := uint64(len(p.Tape))
-	opening, err = p.call(first, p.others(encoded, 0), wordGas*(uint64(p.homeBytes())/32+3*hops)+hopGas*hops)
+	opening, err = p.call(first, p.others(encoded, 0), p.storingGas(wordGas))
 	opening.Value, opening.Gas = advance, min(opening.Gas, params.MaxTxGas)
-	closing, err2 = p.call(second, relayed, parcelGas*uint64(len(home))+hopGas*hops)
+	closing, err2 = p.call(second, relayed, parcelGas*uint64(len(home))+hopGas*uint64(len(p.Tape)))
 	return opening, closing, cmp.Or(err, err2)
+}
+
+// storingGas bounds what open uses for the tape, at a price for each word.
+func (p *Plan) storingGas(word uint64) uint64 {
+	hops := uint64(len(p.Tape))
+	return word*(uint64(p.homeBytes())/32+3*hops) + hopGas*hops
 }
 
 // homeBytes counts what arrives on the home chain, which open stores. The tape must have its Sources.

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"math/rand"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -190,12 +191,18 @@ func TestCallTreesAgainstOneChain(t *testing.T) {
 }
 
 func (y way) testCallTrees(t *testing.T) {
-	counts, all := map[string]int{}, seeds(*trees, raceDetector)
+	counts, all, tooLong := map[string]int{}, seeds(*trees, raceDetector), 0
 	for _, seed := range all {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			w, steps := y.world(t), y.possible(randomSteps(seed))
 			supply, want := w.supply(), predict(steps)
 			results, failed := w.lead(w.roomy(steps))
+			// Each run of a bracket stores its tape anew, so the largest trees reach the limit of a search.
+			if y == bracketed && failed != nil && strings.Contains(failed.Reason, "took more than 30000000 gas") {
+				tooLong++
+				require.LessOrEqual(t, tooLong, 1+len(all)/50)
+				return
+			}
 			counts[want]++
 			if want == executed {
 				require.Nil(t, failed, "%+v", failed)

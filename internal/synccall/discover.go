@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/params"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
@@ -175,7 +176,11 @@ func (d *Discovery) try(ctx context.Context, s Subject, place uint8) (runs []eng
 	run, err := d.Probe(ctx, chain, calls[0])
 	runs = append([]engine.Probed{run}, run.Then...)
 	for i := range runs {
-		d.Work += runs[i].GasUsed
+		work := runs[i].GasUsed
+		if i == sequence.BracketOpen && len(calls) > 1 { // new slots are dear for the state's growth, which a probe does not cause
+			work = min(work, baseGas+byteGas*uint64(len(calls[i].Data))+plan.storingGas(params.ColdSloadCostEIP2929))
+		}
+		d.Work += work
 	}
 	return runs, calls[0].Gas, err
 }

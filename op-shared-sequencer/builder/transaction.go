@@ -11,6 +11,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -68,8 +69,9 @@ func (a *attempt) execute(ctx context.Context, index int, it *sequence.BundleIte
 		return r, a.failed(index, id, &r, why, engine.MayFitLater(r.Err))
 	}
 	if !r.Succeeded() && !it.MayRevert {
-		a.items = append(a.items, a.itemResult(index, id, &r))
-		return r, a.failed(index, id, &r, "reverted: "+whyReverted(&r), false)
+		item := a.itemResult(index, stepOf(it), &r)
+		a.items = append(a.items, item)
+		return r, a.failed(index, id, &r, "reverted: "+item.RevertReason, false)
 	}
 	return r, nil
 }
@@ -80,13 +82,16 @@ func (a *attempt) failed(index int, chain sequence.ChainID, r *engine.TxResult, 
 	return &failure{bundlepool.Failure{Item: index, Chain: chain, TxHash: r.Hash, Reason: reason, ReturnData: r.ReturnData, Blameless: blameless}, retry}
 }
 
-func (a *attempt) itemResult(index int, chain sequence.ChainID, r *engine.TxResult) bundlepool.ItemResult {
+func (a *attempt) itemResult(index int, step sequence.Step, r *engine.TxResult) bundlepool.ItemResult {
 	item := bundlepool.ItemResult{
-		Item: index, Chain: chain, TxHash: r.Hash, BlockNumber: a.Blocks[chain].Session.Header().Number,
+		Item: index, Chain: step.Chain, TxHash: r.Hash, BlockNumber: a.Blocks[step.Chain].Session.Header().Number,
 		Status: r.Status, GasUsed: r.GasUsed, Logs: r.Logs, ReturnData: r.ReturnData, Trace: r.Trace,
 	}
 	if !r.Succeeded() {
 		item.RevertReason = whyReverted(r)
+		if reason, known := intent.Explain(r.ReturnData); known && step.Sync {
+			item.RevertReason = reason
+		}
 	}
 	return item
 }
@@ -99,7 +104,7 @@ func stepOf(it *sequence.BundleItem) sequence.Step {
 // record adds the step of a transaction that has run.
 func (a *attempt) record(index int, step sequence.Step, r engine.TxResult) {
 	if index != leading {
-		a.add(a.itemResult(index, step.Chain, &r), a.Slot)
+		a.add(a.itemResult(index, step, &r), a.Slot)
 	}
 	step.Transactions = [][]byte{r.Raw}
 	a.steps = append(a.steps, step)
