@@ -8,7 +8,7 @@ import type { Intent } from '../types.js'
 export const syncRouterAddress = '0x59EbB474e3eF07A63814Ae1a13d0125995a9Cce2' as const
 export const syncRouterV2Address = '0x27EEEc4693914f74FEbf3203582A16FB2392b168' as const
 /** Checks the intents of the second router, and has their deposits and nonces. */
-export const syncIntentsAddress = '0x7d90482677fb0C485CE954C0d1347536e0a12790' as const
+export const syncIntentsAddress = '0x440b3D3651351D22510a68d4F722B59889170Bc0' as const
 /** What a key's account delegates to by EIP-7702, so that it executes its intents. */
 export const syncAccountAddress: Address = /*#__PURE__*/ getContractAddress({ from: syncIntentsAddress, nonce: 1n })
 
