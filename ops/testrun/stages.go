@@ -70,7 +70,7 @@ func stages(tests []test) []stage {
 
 		{name: "contracts", after: "build/contracts", command: "GOWORK=off go run ./packages/contracts-bedrock/cmd/build -out build/contracts -test"},
 		{name: "alerts", needs: "tools", command: "ops/scripts/alerts.sh"},
-		{name: "gateway", needs: "build/devnet tools", command: "ops/scripts/gateway.sh"},
+		{name: "gateway", needs: "build/devnet tools", after: "sdk", command: "ops/scripts/gateway.sh"}, // both install its npm packages
 		{name: "statuspage", needs: "build/devnet tools", command: "ops/scripts/statuspage.sh"},
 		{name: "unit/plain", needs: "build/contracts tools", after: "build/go", command: goTest + "-p 1 " + dirs(s.plain)},
 	}
@@ -127,11 +127,11 @@ func systemStage(t test) stage {
 	return s
 }
 
-// demoStage runs the README's first command, which fails if a step of the demo does.
+// demoStage runs the README's first command, on the predeploys of real chains. It fails if a step of the demo does.
 func demoStage(operators int) stage {
 	return stage{
 		name: fmt.Sprint("demo/", operators), wide: operators > 1, needs: "build/devnet",
-		command: fmt.Sprintf("make -s -o contracts -o bin/devnet demo OPERATORS=%d ARGS=--report=build/test/demo-%[1]d.json", operators),
+		command: fmt.Sprintf("make -s -o contracts -o bin/devnet demo OPERATORS=%d ARGS='--no-legacy-bridge --report=build/test/demo-%[1]d.json'", operators),
 	}
 }
 
