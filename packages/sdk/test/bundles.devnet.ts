@@ -62,9 +62,9 @@ import { optimism } from 'viem/chains'
 import { apps } from './apps.js'
 import { browserWallet } from './browser.js'
 import { type Devnet, startDevnet } from './devnet.js'
+import { followPage } from './pages.js'
 import { until } from './server.js'
 import { syncCalls } from './syncCalls.js'
-import { followTutorial } from './tutorial.js'
 
 const [A, B] = [901, 902]
 /** The development keys that everybody knows. */
@@ -717,7 +717,9 @@ describe('a devnet with two rollups', { timeout: 20 * 60_000 }, () => {
 
   test('synchronous calls', () => syncCalls(devnet))
 
-  test('the tutorial', () => followTutorial(devnet.endpoints))
+  test('the tutorial', () => followPage('tutorial.md', devnet))
+
+  test('the guide to synchronous calls', () => followPage('sync-calls.md', devnet))
 
   test('the example page', async () => {
     const { ended, transferTogether } = await import(new URL('../examples/wallet.js', import.meta.url).href)
