@@ -143,7 +143,7 @@ func (m *mortal) start() *devnet.Child {
 	m.t.Helper()
 	_ = os.Remove(filepath.Join(m.dir, devnet.EndpointsFile))
 	p, err := devnet.StartChild("devnet", m.bin, []string{
-		"up", "--free-ports", "--lean-genesis", "--datadir", m.dir, "--load", "20", "--artifacts", artifacts(m.t),
+		"up", "--archive=false", "--free-ports", "--lean-genesis", "--datadir", m.dir, "--load", "20", "--artifacts", artifacts(m.t),
 		"--log.file", m.log, "--log.level", log.LevelString(systemtest.Level(log.LevelInfo)),
 	}, func(string) {})
 	require.NoError(m.t, err)

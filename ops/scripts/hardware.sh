@@ -9,7 +9,7 @@ trap '[ -z "$devnet" ] || stop || true; rm -rf "$work"' EXIT
 operator=$work/net/operators/1
 
 start() {
-  "$bin/devnet" up --datadir "$work/net" --operators 4 --separate --engines process --op-geth "$bin/op-geth" --free-ports --load "$load" >"$work/out" &
+  "$bin/devnet" up --archive=false --datadir "$work/net" --operators 4 --separate --engines process --op-geth "$bin/op-geth" --free-ports --load "$load" >"$work/out" &
   devnet=$!
   until sleep 1 && grep -q '^endpoints' "$work/out"; do kill -0 $devnet; done
 }

@@ -15,7 +15,8 @@ const stateFiles = 'op-e2e/internal/statefile/testdata'
 
 let devnet, chains, sequencer, player, passed, failed
 
-const trace = (hash) => sequencer.send('sharedseq_traceTransaction', [hash])
+/** On a slow machine, the client's trace may run out of time. */
+const trace = (hash) => until(() => sequencer.send('sharedseq_traceTransaction', [hash]).then((e) => !e.untraced && e))
 /** The frames that arrive on a chain, as lines. */
 const arrivals = (frames = [], indent = '') =>
   frames.filter((f) => f.chainId).flatMap((f) => [`${indent}${Number(f.chainId)} ${f.revertReason ?? Number(f.output)}`, ...arrivals(f.calls, `${indent} `)])
@@ -77,7 +78,10 @@ test('an L1 reorg replaces blocks of the rollups, which go on', async () => {
   await assert.rejects(reorg(22), /finalized/)
   const l1 = new ethers.JsonRpcProvider(devnet.endpoints.l1)
   await until(async () => (await l1.getBlockNumber()) > 12)
-  const { number, hash } = await chains[0].getBlock('latest')
+  const { number, hash } = await until(async () => {
+    const head = await chains[0].getBlock('latest') // one that is late has an older origin
+    return head.timestamp >= (await l1.getBlock('latest')).timestamp - 4 && head
+  })
   assert.match(await reorg(12), /^replaced L1 blocks \d+ to \d+/)
   await until(async () => ((await chains[0].getBlock(number))?.hash ?? hash) !== hash)
 })

@@ -90,7 +90,7 @@ func commonWithout(left ...cli.Flag) []cli.Flag {
 }
 
 var upFlags = slices.Concat(commonFlags, []cli.Flag{
-	chainsFlag, stateFlag, karstInFlag, lagoonInFlag, leanGenesisFlag, noBatcherFlag, p2pFlag, streamsFlag, encryptedFlag, relaysFlag, orderFlag, bundleOrderFlag, bundleShareFlag, loadFlag, forFlag, l1PortFlag, beaconPortFlag, l2PortFlag, nodePortFlag, sequencerPortFlag, statusPortFlag, metricsPortFlag, freePortsFlag, bundlesFlag,
+	chainsFlag, stateFlag, archiveFlag, karstInFlag, lagoonInFlag, leanGenesisFlag, noBatcherFlag, p2pFlag, streamsFlag, encryptedFlag, relaysFlag, orderFlag, bundleOrderFlag, bundleShareFlag, loadFlag, forFlag, l1PortFlag, beaconPortFlag, l2PortFlag, nodePortFlag, sequencerPortFlag, statusPortFlag, metricsPortFlag, freePortsFlag, bundlesFlag,
 })
 
 var indexFlag = &cli.IntFlag{Name: "index", Usage: "Which operator, from 0."}

@@ -12,6 +12,8 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/statefile"
 )
 
+var archiveFlag = &cli.BoolFlag{Name: "archive", EnvVars: env("ARCHIVE"), Value: true, Usage: "Keep the state of every block. With false, a new devnet's op-geths prune as an operator's do."}
+
 var stateFlag = &cli.StringSliceFlag{
 	Name: "state", EnvVars: env("STATE"),
 	Usage: "State file of anvil or forge that a new devnet starts from: <chain>=<file>, or <file> for all rollups.",

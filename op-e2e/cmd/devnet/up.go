@@ -70,7 +70,7 @@ func up(c *cli.Context) error {
 	cfg.Chains, cfg.Ports, cfg.P2P, cfg.StatusPage, cfg.NoBatcher = chains, ports, c.Bool(p2pFlag.Name), true, c.Bool(noBatcherFlag.Name)
 	cfg.Streams, cfg.Relays, cfg.Encrypted = c.Bool(streamsFlag.Name), relays, c.Bool(encryptedFlag.Name)
 	cfg.Order, cfg.BundleOrder, cfg.BundleShare, cfg.LeanGenesis = fills, order, share, c.Bool(leanGenesisFlag.Name)
-	cfg.State, cfg.Archive = state, true
+	cfg.State, cfg.Archive = state, c.Bool(archiveFlag.Name)
 	out := c.App.Writer
 	fmt.Fprintln(out, "starting L1, execution clients, op-node, batchers and proposer; data in "+cfg.Dir)
 	return run(c.Context, cfg, func(ctx context.Context, d *devnet.Devnet) error {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
 var traceFlag = &cli.BoolFlag{Name: "trace", Usage: "Print each transaction's calls as a tree.", EnvVars: program.EnvVars("trace")}
@@ -23,7 +24,10 @@ var predeploys = map[common.Address]string{
 	common.HexToAddress("0x4200000000000000000000000000000000000024"): "SuperchainETHBridge",
 	common.HexToAddress("0x4200000000000000000000000000000000000025"): "ETHLiquidity",
 	common.HexToAddress("0x4200000000000000000000000000000000000028"): "SuperchainTokenBridge",
-	client.SyncRouter: "SyncRouter",
+	client.SyncRouter:  "SyncRouter",
+	intent.RouterV2:    "SyncRouterV2",
+	intent.Entry:       "SyncIntents",
+	intent.TokenBridge: "TokenBridge",
 }
 
 // functions are those of the predeploys and of tokens, by selector.
