@@ -3,6 +3,7 @@ package devnet
 import (
 	"context"
 	"fmt"
+	"math/big"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -99,7 +100,7 @@ func methods(ctx context.Context, t *testing.T, url string) []string {
 	return out
 }
 
-// An archive has states that are older than 128 blocks, also in a directory that was made for none.
+// An archive has states that are older than 128 blocks. A directory that was made for none still opens.
 func TestArchive(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
@@ -135,12 +136,13 @@ func TestArchive(t *testing.T) {
 				public, err := ethclient.DialContext(ctx, node.HTTP())
 				require.NoError(t, err)
 				defer public.Close()
-				indexing, cancel := context.WithTimeout(ctx, time.Minute)
-				defer cancel()
-				require.NoError(t, WaitFor(indexing, "the state of block 2", func(ctx context.Context) (bool, error) {
-					nonce, err := public.NonceAt(ctx, chain.Accounts[0].Addr, common.Big2)
-					return nonce == 2, err
-				}))
+				number := int64(139)
+				if fromStart {
+					number = 2
+				}
+				nonce, err := public.NonceAt(ctx, chain.Accounts[0].Addr, big.NewInt(number))
+				require.NoError(t, err)
+				require.EqualValues(t, number, nonce)
 			})
 		}
 	}

@@ -130,6 +130,7 @@ func synchronousCalls(s *scenario) {
 	require.NoError(s.t, err)
 	require.Equal(s.t, ether(1), wei)
 	require.Equal(s.t, []string{"0 STATICCALL 902", "0 CALL 902", "1 TRANSFER 901", "0 CALL 902"}, s.callTree(st))
+	s.t.Run("the second router's call tree", func(t *testing.T) { secondCallTree(s.in(t)) })
 	s.awaitCrossSafe(txs[0].Timestamp)
 	require.Equal(s.t, txs, s.whole(st), "op-supernode has kept its blocks")
 }
@@ -201,6 +202,18 @@ func (s *scenario) intentByHand(u signer, calls ...intent.Call) *rpc.BundleStatu
 	return st
 }
 
+func secondCallTree(s *scenario) {
+	u, token := s.fresh(), s.Genesis().TestToken
+	s.executes(s.NewBundle().MaxSlots(maxWait).Tx(s.user(0), devnet.Transfer(chainA, 0, u.Address, ether(2))))
+	require.NoError(s.t, s.EnableIntents(s.ctx, chainA, u, ether(1)))
+	mint := func(chain uint64) intent.Call {
+		return devnet.MintToken(chain, 0, token, u.Address, common.Big1).Call()
+	}
+	in, err := s.SignIntentV2(s.ctx, u, mint(chainA), intent.Call{ChainID: chainB, To: token, Data: crypto.Keccak256([]byte("decimals()"))[:4]}, mint(chainB))
+	require.NoError(s.t, err)
+	require.Equal(s.t, []string{"0 CALL 902", "0 CALL 902"}, s.callTree(s.awaitBundle(s.sendIntent(in))))
+}
+
 // callTree checks that both carriers of an intent lead to its calls, and returns those between chains.
 func (s *scenario) callTree(st *rpc.BundleStatus) (lines []string) {
 	s.t.Helper()
@@ -216,7 +229,7 @@ func (s *scenario) callTree(st *rpc.BundleStatus) (lines []string) {
 	out, code := s.cli("", "trace", "--rpc", s.SharedSequencerURL(), st.Items[1].TxHash.Hex())
 	s.t.Log(out)
 	require.Zero(s.t, code)
-	require.Regexp(s.t, `calls between chains\n  ├─ chain 902: STATICCALL .* returns 0x`, out)
+	require.Regexp(s.t, `calls between chains\n  ├─ chain 902: \w*CALL .* returns 0x`, out)
 	var walk func(depth int, hops []client.Frame)
 	walk = func(depth int, hops []client.Frame) {
 		for _, h := range hops {

@@ -189,6 +189,7 @@ test("a hash finds a bundle, and a transaction", async () => {
   await find(tx, "Transaction in");
   assert.deepEqual((await texts("#found tbody td")).slice(1), row);
   await find(`0x${"12".repeat(32)}`, "No executed bundle");
+  await page.evaluate(() => history.replaceState(null, "", location.pathname)); // or a reload would search again
   await page.evaluate(() => document.getElementById("follow").click());
 });
 
