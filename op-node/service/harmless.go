@@ -29,6 +29,9 @@ var harmless = map[string]func(*slog.Record) bool{
 
 	"super authority safe head ahead of local safe head, using local safe": says("local_safe", eth.L2BlockRef{}.String()),
 
+	// op-node's own miner, over an unpatched client. The executor has the failsafe.
+	"Miner backend does not implement BackendWithInterop, skipping interop failsafe detection": always,
+
 	// A client that starts with the node. If it takes long, "Starting without an engine" follows.
 	"Waiting for engine":               says("err", "connection refused"),
 	"Waiting for the execution client": says("err", "connection refused"),
