@@ -31,6 +31,7 @@ func TestInterop(t *testing.T) {
 		c.Sequencer = func(s *config.SharedSequencer) { s.Admin = admin }
 	})
 	t.Run("block times", func(t *testing.T) { blockTimes(s.in(t)) })
+	t.Run("brackets", func(t *testing.T) { bracketsToAny(s.in(t), s.Operators()) })
 	t.Run("auction", func(t *testing.T) { auction(s.in(t)) })
 	t.Run("pool", func(t *testing.T) { executesFromPool(s.in(t)) })
 	t.Run("failsafe", func(t *testing.T) { failsafe(s.in(t), admin) })

@@ -44,6 +44,7 @@ func TestOperators(t *testing.T) {
 	require.NoError(t, err)
 	defer load.Stop()
 
+	t.Run("brackets", func(t *testing.T) { bracketsToAny(s.in(t), s.Operators()[:2]) })
 	t.Run("intents", func(t *testing.T) { intentsToAny(s.in(t), s.Operators()[:liar]) }) // "audit" reads them
 	t.Run("agree", func(t *testing.T) { agree(s.in(t)) })
 	t.Run("end together", func(t *testing.T) { endTogether(s.in(t)) })

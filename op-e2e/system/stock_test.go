@@ -68,6 +68,7 @@ func TestStockClientsOfTwo(t *testing.T) {
 	stop := sync.OnceFunc(func() { load.Stop() })
 	defer stop()
 	intentsToAny(s, s.Operators())
+	bracketsToAny(s, s.Operators())
 	agree(s)
 	refunded(s)
 	s.sameChains()
