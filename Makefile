@@ -72,7 +72,7 @@ devnet: contracts bin/devnet bin/op-geth $(if $(findstring stock,$(ARGS)),stock-
 	bin/devnet up --operators $(OPERATORS) $(RETH_FLAG) $(ARGS)
 
 .PHONY: demo
-demo: contracts bin/devnet $(if $(findstring stock,$(ARGS)),stock-geth) ## show atomic bundles over two rollups, up to safe blocks on L1 (OPERATORS=4 RETH=<path of op-reth>)
+demo: contracts bin/devnet $(if $(findstring stock,$(ARGS)),stock-geth) ## show atomic bundles and synchronous calls over two rollups, up to safe blocks on L1 (OPERATORS=4 RETH=<path of op-reth>)
 	bin/devnet demo --operators $(OPERATORS) $(RETH_FLAG) $(ARGS)
 
 .PHONY: check

@@ -15,7 +15,7 @@ import (
 func (d *Devnet) addState() {
 	for id, accounts := range d.cfg.State {
 		l2 := d.genesis.L2[id]
-		if ignored := statefile.Merge(l2.Alloc, accounts, predeploys.WETHAddr, predeploys.Permit2Addr, d.genesis.TestToken); len(ignored) > 0 {
+		if ignored := statefile.Merge(l2.Alloc, accounts, predeploys.WETHAddr, predeploys.Permit2Addr, d.genesis.TestToken, d.genesis.TestTokenV2); len(ignored) > 0 {
 			d.log.Warn("The devnet keeps its own contracts instead of the state file's", "chain", id, "addresses", ignored)
 		}
 		d.genesis.Rollup[id].Genesis.L2.Hash = l2.ToBlock().Hash()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
 var traceFlag = &cli.BoolFlag{Name: "trace", Usage: "Print each transaction's calls as a tree.", EnvVars: program.EnvVars("trace")}
@@ -23,7 +24,8 @@ var predeploys = map[common.Address]string{
 	common.HexToAddress("0x4200000000000000000000000000000000000024"): "SuperchainETHBridge",
 	common.HexToAddress("0x4200000000000000000000000000000000000025"): "ETHLiquidity",
 	common.HexToAddress("0x4200000000000000000000000000000000000028"): "SuperchainTokenBridge",
-	client.SyncRouter: "SyncRouter",
+	intent.TokenBridge: "TokenBridge",
+	client.SyncRouter:  "SyncRouter",
 }
 
 // functions are those of the predeploys and of tokens, by selector.
@@ -34,7 +36,7 @@ var functions = func() map[[4]byte]string {
 		"sendMessage": "uint256,address,bytes", "relayMessage": identifier + ",bytes", "validateMessage": identifier + ",bytes32",
 		"crossDomainMessageContext": "", "crossDomainMessageSender": "", "crossDomainMessageSource": "",
 		"sendETH": "address,uint256", "relayETH": "address,address,uint256", "burn": "", "mint": "uint256",
-		"sendERC20": "address,address,uint256,uint256", "relayERC20": "address,address,address,uint256",
+		"sendERC20": "address,address,uint256,uint256", "transferERC20": "address,address,uint256,uint256", "relayERC20": "address,address,address,uint256",
 		"crosschainMint": "address,uint256", "crosschainBurn": "address,uint256",
 		"transfer": "address,uint256", "transferFrom": "address,address,uint256", "approve": "address,uint256", "balanceOf": "address",
 		"originOf": "address", "makeProxy": "uint256,address", "tryCall": "uint256,address,bytes", "callWithValue": "uint256,address,address,uint256,bytes",
