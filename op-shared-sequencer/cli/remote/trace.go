@@ -26,6 +26,8 @@ var predeploys = map[common.Address]string{
 	common.HexToAddress("0x4200000000000000000000000000000000000028"): "SuperchainTokenBridge",
 	intent.TokenBridge: "TokenBridge",
 	client.SyncRouter:  "SyncRouter",
+	intent.RouterV2:    "SyncRouterV2",
+	intent.Entry:       "SyncIntents",
 }
 
 // functions are those of the predeploys and of tokens, by selector.
