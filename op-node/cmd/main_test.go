@@ -96,6 +96,7 @@ func TestDefaults(t *testing.T) {
 		want.Chains = []sequence.ChainID{10, 130}
 		want.DataDir = filepath.Join(c.Host.DataDir, "shared-sequencer")
 		jwt := eth.Bytes32([]byte(strings.Repeat("\x11", 32)))
+		want.Gateway = map[sequence.ChainID]string{}
 		want.Wallets = map[sequence.ChainID]string{}
 		want.Engines = map[sequence.ChainID]config.Engine{
 			10: {URL: "ws://127.0.0.1:3", JWT: jwt}, 130: {URL: "ws://127.0.0.1:4", JWT: jwt},
@@ -122,6 +123,8 @@ func TestSharedSequencerFlags(t *testing.T) {
 		"--shared-sequencer.admin.addr=127.0.0.2", "--shared-sequencer.admin.port=7", "--shared-sequencer.admin.jwt-secret="+jwt,
 		"--shared-sequencer.status.addr=127.0.0.3", "--shared-sequencer.status.port=8",
 		"--shared-sequencer.subblocks.addr=127.0.0.4", "--shared-sequencer.subblocks.port=9", "--shared-sequencer.rpc.rate-limit=2.5",
+		"--shared-sequencer.batcher.addr=127.0.0.5", "--shared-sequencer.batcher.port=10",
+		"--shared-sequencer.gateway=10=http://127.0.0.1:7,130=http://127.0.0.1:6", "--shared-sequencer.engines.public=10=http://127.0.0.1:7", // 10 has left
 		"--shared-sequencer.wallets=130=http://127.0.0.1:6", "--shared-sequencer.external-messages=finalized",
 		"--shared-sequencer.engines=130=http://user:pass@127.0.0.1:5", "--shared-sequencer.engines.jwt-secret=130="+jwt,
 		"--shared-sequencer.engines.second=130=http://127.0.0.1:6", "--shared-sequencer.second-client=require",
@@ -138,6 +141,8 @@ func TestSharedSequencerFlags(t *testing.T) {
 		RPC:    config.RPC{ListenAddr: "0.0.0.0"},
 		Admin:  config.Admin{ListenAddr: "127.0.0.2", ListenPort: 7, JWT: eth.Bytes32([]byte(strings.Repeat("\x22", 32)))},
 		Status: config.RPC{ListenAddr: "127.0.0.3", ListenPort: 8}, Streams: config.RPC{ListenAddr: "127.0.0.4", ListenPort: 9}, RPCRate: 2.5, MaxBatchDelay: 0.25,
+		Batcher: config.RPC{ListenAddr: "127.0.0.5", ListenPort: 10},
+		Gateway: map[sequence.ChainID]string{130: "http://127.0.0.1:6"},
 		Wallets: map[sequence.ChainID]string{130: "http://127.0.0.1:6"},
 		Engines: map[sequence.ChainID]config.Engine{
 			130: {URL: "http://user:pass@127.0.0.1:5", JWT: eth.Bytes32([]byte(strings.Repeat("\x22", 32)))},

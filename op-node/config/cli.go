@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -133,7 +134,7 @@ func (s *SharedSequencer) read(ctx *cli.Context, host *snconfig.CLIConfig) (errs
 	for _, id := range (protocol.Params{SyncChains: list}).Synchronous() {
 		s.SyncChains = append(s.SyncChains, sequence.ChainID(id))
 	}
-	s.Gateway, err = byChain(ctx, flags.Gateway.Name, s.Chains)
+	s.Gateway, err = s.clients(ctx, flags.Gateway.Name, host.Chains)
 	errs = append(errs, join(err)...)
 	s.Wallets, err = byChain(ctx, flags.Wallets.Name, s.Chains)
 	errs = append(errs, join(err)...)
@@ -243,7 +244,7 @@ func (s *SharedSequencer) readEngines(ctx *cli.Context, c *Config) (errs []error
 	errs = append(errs, join(err)...)
 	jwts, err := byChain(ctx, flags.EngineJWTs.Name, s.Chains)
 	errs = append(errs, join(err)...)
-	public, err := byChain(ctx, flags.EnginesPublic.Name, s.Chains)
+	public, err := s.clients(ctx, flags.EnginesPublic.Name, c.Host.Chains)
 	errs = append(errs, join(err)...)
 	s.Engines = map[sequence.ChainID]Engine{}
 	for _, id := range s.Chains {
@@ -298,6 +299,19 @@ func (s *SharedSequencer) readSecondEngines(ctx *cli.Context) (errs []error) {
 		s.SecondEngines[id] = e
 	}
 	return errs
+}
+
+// clients is byChain for the lists that init writes. A chain that has left keeps its client, and may keep its entry.
+func (s *SharedSequencer) clients(ctx *cli.Context, name string, hosted []uint64) (map[sequence.ChainID]string, error) {
+	known := slices.Clone(s.Chains)
+	for _, id := range hosted {
+		if !slices.Contains(known, sequence.ChainID(id)) {
+			known = append(known, sequence.ChainID(id))
+		}
+	}
+	urls, err := byChain(ctx, name, known)
+	maps.DeleteFunc(urls, func(id sequence.ChainID, _ string) bool { return !slices.Contains(s.Chains, id) })
+	return urls, err
 }
 
 // byChain reads a flag whose values have the form <chainID>=<value>. The chains have to be among the given ones.

@@ -88,14 +88,14 @@ func TestEveryCommandTakesDir(t *testing.T) {
 			}
 			values, _ := settings{}.defaults(path + c.Name)
 			require.Subset(t, names, slices.Collect(maps.Keys(values)), path+c.Name)
-			if len(c.Subcommands) == 0 && !slices.Contains(names, dirFlag) {
+			if len(c.Subcommands) == 0 && !slices.Contains(names, dirFlag) && path != "intent " { // those are for users
 				without = append(without, path+c.Name)
 			}
 			walk(c.Subcommands, path+c.Name+" ")
 		}
 	}
 	walk(newApp(Env{}).commandLine().Commands, "")
-	require.Subset(t, []string{"genesis", "completion", "certificate compare", "intent sign", "keys prepare"}, without)
+	require.Subset(t, []string{"genesis", "completion", "certificate compare", "keys prepare"}, without)
 }
 
 func TestErrorsHaveNoCredentials(t *testing.T) {
