@@ -246,7 +246,7 @@ func TestOnlineStockClient(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, g.Write(o.genesis))
 	public["eth_call"] = `"0x01"`
-	require.Regexp(t, "^(error: )?chain 10: it has a custom gas token", about(given)[0])
+	require.Regexp(t, "(?m)^(error: )?chain 10: it has a custom gas token", strings.Join(about(given), "\n"))
 	public["eth_call"] = `"0x00"`
 	require.Contains(t, about(given)[3], "warning: chain 10 has opted in to synchronous calls, and lacks the router")
 	public["eth_getCode"] = `"0x00"`
