@@ -248,7 +248,7 @@ func TestOnlineStockClient(t *testing.T) {
 	public["eth_call"] = `"0x01"`
 	require.Regexp(t, "(?m)^(error: )?chain 10: it has a custom gas token", strings.Join(about(given), "\n"))
 	public["eth_call"] = `"0x00"`
-	require.Contains(t, about(given)[3], "warning: chain 10 has opted in to synchronous calls, and lacks the router")
+	require.Contains(t, strings.Join(about(given), "\n"), "warning: chain 10 has opted in to synchronous calls, and lacks the router")
 	public["eth_getCode"] = `"0x00"`
 	require.Contains(t, about(given), "ok: chain 10 has the router of synchronous calls")
 	g.Params = protocol.Default()
