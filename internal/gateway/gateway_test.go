@@ -114,7 +114,7 @@ func TestRoutes(t *testing.T) {
 			w.pools(newTx(0, 10))
 			w.locked(func() { maps.Copy(w.answers, c.answers) })
 			require.NoError(t, w.send(tx))
-			require.Equal(t, c.mempool, w.count("eth_sendRawTransaction") == 1)
+			require.Equal(t, c.mempool, w.forwarded() == 1)
 			require.Equal(t, c.mempool, w.pool.LoneByHash(chainA, tx.Hash()) == nil)
 		})
 	}
@@ -128,10 +128,10 @@ func TestWithoutRoomOnlyPlainTransactionsGoToTheMempool(t *testing.T) {
 		require.NoError(t, w.send(newTx(nonce, 100)))
 	}
 	require.ErrorContains(t, w.send(newTx(most, 100)), "too many pending")
-	require.Zero(t, w.count("eth_sendRawTransaction"))
+	require.Zero(t, w.forwarded())
 	w.set("eth_createAccessList", object{})
 	require.NoError(t, w.send(newTx(most, 100)))
-	require.Equal(t, 1, w.count("eth_sendRawTransaction"))
+	require.Equal(t, 1, w.forwarded())
 }
 
 func TestRefusals(t *testing.T) {
@@ -147,7 +147,7 @@ func TestRefusals(t *testing.T) {
 	require.ErrorContains(t, w.fails("eth_sendRawTransactionConditional", hexutil.Bytes(raw), object{}), "without conditions")
 	w.locked(func() { w.verdict = "no plan" })
 	require.ErrorContains(t, w.send(newTx(1, 10)), "was dropped and cost nothing: no plan")
-	require.Zero(t, w.count("eth_sendRawTransaction"))
+	require.Zero(t, w.forwarded())
 }
 
 func TestWaitingAndExpiry(t *testing.T) {
@@ -207,7 +207,7 @@ func TestReorgAfterWhichItFails(t *testing.T) {
 
 	w.set("eth_createAccessList", object{})
 	require.NoError(t, w.send(newTx(0, 50)))
-	require.Zero(t, w.count("eth_sendRawTransaction"), "the mempool would call it underpriced")
+	require.Zero(t, w.forwarded(), "the mempool would call it underpriced")
 	require.Equal(t, "0x1", w.ask("eth_getTransactionCount", user, "pending"))
 }
 

@@ -131,8 +131,8 @@ func (w *world) locked(f func()) {
 
 func (w *world) set(method string, answer any) { w.locked(func() { w.answers[method] = answer }) }
 
-func (w *world) count(method string) (n int) {
-	w.locked(func() { n = w.asked[method] })
+func (w *world) forwarded() (n int) {
+	w.locked(func() { n = w.asked["eth_sendRawTransaction"] })
 	return n
 }
 

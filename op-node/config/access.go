@@ -21,7 +21,7 @@ type Access struct {
 func (a *Access) read(ctx *cli.Context) (errs flagErrors) {
 	if path := ctx.Path(flags.RollupJWT.Name); path != "" {
 		secret, err := keyfile.ReadJWTSecret(path)
-		a.JWT = (*[32]byte)(&secret)
+		a.JWT = &secret
 		errs.add(flags.RollupJWT.Name, err)
 	}
 	a.CertFile, a.KeyFile = ctx.Path(flags.TLSCert.Name), ctx.Path(flags.TLSKey.Name)

@@ -82,7 +82,7 @@ func TestEstimateHasRun(t *testing.T) {
 	needs := func(least hexutil.Uint64) {
 		w.simulates(chainA, func(b block) any {
 			if gas, limited := b.Calls[1].(map[string]any)["gas"].(hexutil.Uint64); limited && gas < least {
-				return result{Error: &ethrpc.CallError{3, "AA95 out of gas", "0x"}}
+				return result{Error: &ethrpc.CallError{Code: 3, Message: "AA95 out of gas", Data: "0x"}}
 			}
 			return result{GasUsed: 100_000}
 		})

@@ -199,7 +199,7 @@ func TestAnswersAfterTheBundle(t *testing.T) {
 	require.Equal(t, "0x1", calls[0]["value"], "the held transfer")
 	require.Equal(t, map[string]any{"from": strings.ToLower(w.user.Hex()), "to": strings.ToLower(common.Address{3}.Hex()), "data": "0x12"}, calls[1])
 
-	results(map[string]any{"error": ethrpc.CallError{3, "execution reverted: why", "0x08c379a0"}})
+	results(map[string]any{"error": ethrpc.CallError{Code: 3, Message: "execution reverted: why", Data: "0x08c379a0"}})
 	for _, method := range []string{"eth_call", "eth_estimateGas"} {
 		err := w.call(chainA, nil, method, call)
 		require.EqualError(t, err, "execution reverted: why")
@@ -221,13 +221,13 @@ func TestBundleThatFails(t *testing.T) {
 	w.ask(chainA, "session_open")
 	require.NoError(t, w.send(chainA, w.sign(chainA, 7, 10)))
 	w.chains[chainA].answers["eth_simulateV1"] = []any{map[string]any{"timestamp": "0x1", "calls": []any{
-		map[string]any{"error": ethrpc.CallError{3, "execution reverted: too late", "0x"}}, map[string]any{"returnData": "0x2a"},
+		map[string]any{"error": ethrpc.CallError{Code: 3, Message: "execution reverted: too late", Data: "0x"}}, map[string]any{"returnData": "0x2a"},
 	}}}
 	err := w.call(chainA, nil, "eth_estimateGas", map[string]any{"to": common.Address{3}})
 	require.EqualError(t, err, "transaction 1 of the bundle on chain 901 fails: execution reverted: too late")
 
 	w.ask(chainB, "session_relay")
-	w.simulates(chainA, func(block) any { return result{Error: &ethrpc.CallError{3, "execution reverted", "0x"}} })
+	w.simulates(chainA, func(block) any { return result{Error: &ethrpc.CallError{Code: 3, Message: "execution reverted", Data: "0x"}} })
 	require.ErrorContains(t, w.call(chainB, nil, "eth_getBalance", w.user), "on chain 901 fails", "the message to relay was never sent")
 }
 

@@ -48,7 +48,7 @@ func (a *app) administer(c *cli.Context) error {
 		if err != nil {
 			return usageError("--%s: %w", callJWTFlag.Name, err)
 		}
-		node.JWT = (*[32]byte)(&secret)
+		node.JWT = &secret
 	}
 	var params []any
 	for _, arg := range args[2:] {
