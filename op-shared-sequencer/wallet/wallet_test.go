@@ -227,7 +227,9 @@ func TestBundleThatFails(t *testing.T) {
 	require.EqualError(t, err, "transaction 1 of the bundle on chain 901 fails: execution reverted: too late")
 
 	w.ask(chainB, "session_relay")
-	w.simulates(chainA, func(block) any { return result{Error: &ethrpc.CallError{Code: 3, Message: "execution reverted", Data: "0x"}} })
+	w.simulates(chainA, func(block) any {
+		return result{Error: &ethrpc.CallError{Code: 3, Message: "execution reverted", Data: "0x"}}
+	})
 	require.ErrorContains(t, w.call(chainB, nil, "eth_getBalance", w.user), "on chain 901 fails", "the message to relay was never sent")
 }
 
