@@ -100,8 +100,8 @@ test-clients: ## Go and TypeScript programs outside of the checkout, also of ear
 test-system: ## system tests: real L1, engines, contracts and op-supernode verification
 test-statuspage: ## the status page in Chromium, on a devnet of four operators (UPDATE_SCREENSHOT=1 writes docs/images)
 test-compose: ## a devnet in containers, up, checked and down
-test-install: ## install, upgrade from the last release (or PREVIOUS=<commit>) and remove the package on plain Debian
-test-mixed: bin/testrun ## operators of the last release (or PREVIOUS=<commit>) and of this commit in one set
+test-install: ## install, upgrade from the last release (or PREVIOUS=<release or commit>) and remove the package on plain Debian
+test-mixed: bin/testrun ## operators of the last release (or PREVIOUS=<release or commit>) and of this commit in one set
 	@bin/testrun $(ARGS) system/TestMixedVersions
 test-reth: bin/testrun ## the engines' conformance suite, and system tests of unpatched clients, on your op-reth (RETH=<path>)
 	@bin/testrun -reth "$(or $(RETH),$(error make test-reth: expected RETH=<path of an op-reth>))" $(ARGS) $(ONLY)

@@ -6,7 +6,7 @@
 #   test.sh run       tries them, and removes the directory
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-previous=$(head -n 1 ops/releases) # the oldest clients that have to work
+read -r oldest previous <ops/releases # the oldest clients that have to work
 version=v0.99.0 # the tag in the test's repository
 root=$PWD data=$PWD/ops/clients/testdata upstream=$(cd build/upstream && pwd -P)
 sdk_packages=$root/packages/sdk/node_modules # with a compiler that is much quicker than the programs' own
@@ -134,7 +134,7 @@ if [ "$1" = prepare ]; then
   if git cat-file -e $previous 2>/dev/null; then
     git archive --prefix previous/ $previous | tar -x -C "$work"
   else
-    step "SKIPPED: the release $previous is not in this clone: git fetch --unshallow"
+    step "SKIPPED: the release $oldest is not in this clone: git fetch --unshallow"
   fi
 
   build_go >"$work/go.log" 2>&1 &

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the Debian package in a chroot of plain Debian, without Go, Node and this repository, and does there what an
-# operator does: trial.sh. It upgrades from the package of the last release, or of PREVIOUS: a commit or a .deb file.
+# operator does: trial.sh. It upgrades from the package of the last release, or of PREVIOUS: a release, a commit or a .deb file.
 #
 #   test.sh prepare   makes Debian and the packages, in build/test-install
 #   test.sh run       tries them

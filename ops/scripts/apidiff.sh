@@ -2,11 +2,11 @@
 # Fails if the Go API is incompatible with that of a release in ops/releases.
 set -euo pipefail
 commits=()
-while read -r commit; do
+while read -r name commit; do
   if git cat-file -e "$commit" 2>/dev/null; then
     commits+=("$commit")
   else
-    echo "SKIPPED: the release $commit is not in this clone: git fetch --unshallow" >&2
+    echo "SKIPPED: the release $name is not in this clone: git fetch --unshallow" >&2
   fi
 done <ops/releases
 [ ${#commits[@]} -eq 0 ] || "${GO:-go}" run ./ops/apidiff "${commits[@]}"

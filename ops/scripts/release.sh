@@ -1,19 +1,26 @@
 #!/usr/bin/env bash
 # Builds an earlier version for tests in build/releases, once, and prints the path of the result.
 #
-#   release.sh tree [commit]     its sources, with its build/upstream
-#   release.sh devnet [commit]   its bin/devnet
-#   release.sh deb [commit]      its Debian package; needs the result of make contracts
+#   release.sh commit [version]   only prints its commit
+#   release.sh tree [version]     its sources, with its build/upstream
+#   release.sh devnet [version]   its bin/devnet
+#   release.sh deb [version]      its Debian package; needs the result of make contracts
 #
-# The default is PREVIOUS, else the last line of ops/releases. Exit code 3 means that this clone lacks a released commit.
+# A version is a name in ops/releases, or any commit. The default is PREVIOUS, else the last release.
+# Exit code 3 means that this clone lacks a released commit.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
-name=${2:-${PREVIOUS:-$(tail -n 1 ops/releases)}}
-if ! commit=$(git rev-parse --verify --quiet "$name^{commit}"); then
-  grep -qxF "$name" ops/releases || { echo "release.sh: $name is no commit of this repository" >&2; exit 1; }
+name=${2:-${PREVIOUS:-$(tail -n 1 ops/releases | cut -d' ' -f1)}}
+released=$(awk -v name="$name" '$1 == name || $2 == name { print $2 }' ops/releases)
+if ! commit=$(git rev-parse --verify --quiet "${released:-$name}^{commit}"); then
+  if [ -z "$released" ]; then
+    echo "release.sh: $name: expected a commit, or one of the releases $(cut -d' ' -f1 ops/releases | xargs)" >&2
+    exit 1
+  fi
   echo "SKIPPED: the release $name is not in this clone: git fetch --unshallow" >&2
   exit 3
 fi
+[ "${1:-}" != commit ] || { echo "$commit" && exit; }
 tree=$PWD/build/releases/$commit
 if [ ! -d "$tree" ]; then
   mkdir -p build/releases
@@ -44,5 +51,5 @@ deb)
   fi
   ls "$tree"/build/dist/*.deb
   ;;
-*) echo "release.sh: expected tree, devnet or deb" >&2 && exit 2 ;;
+*) echo "release.sh: expected commit, tree, devnet or deb" >&2 && exit 2 ;;
 esac

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
 # Has an earlier commit store the data of a set, for TestStored in op-e2e/system. Needs the result of make contracts.
 #
-#   stored.sh <commit or tag>
+#   stored.sh <release or commit>
 set -euo pipefail
-name=${1:?stored.sh: expected a commit or a tag}
+name=${1:?stored.sh: expected a name in ops/releases, or a commit}
 out=$PWD/op-e2e/system/testdata/stored
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
