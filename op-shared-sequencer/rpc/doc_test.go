@@ -24,17 +24,17 @@ import (
 //   examples  params and result of each section are what the method takes and answers
 //   fields    each field of params and result is named in the section, or in that of a method
 //             that the section names
-//   errors    each code, and each kind of an error's data, is in the page
+//   errors    each code, and each kind of an error's data, is in docs/limits.md
 
-func page(t *testing.T) string {
-	text, err := os.ReadFile(filepath.Join("..", "..", "docs", "rpc.md"))
+func page(t *testing.T, name string) string {
+	text, err := os.ReadFile(filepath.Join("..", "..", "docs", name))
 	require.NoError(t, err)
 	return string(text)
 }
 
 func TestReferenceMethods(t *testing.T) {
 	sections := map[string]string{}
-	for _, s := range strings.Split(page(t), "\n### ")[1:] {
+	for _, s := range strings.Split(page(t, "rpc.md"), "\n### ")[1:] {
 		title, body, _ := strings.Cut(s, "\n")
 		if name, ok := strings.CutPrefix(title, Namespace+"_"); ok {
 			body, _, _ = strings.Cut(body, "\n## ")
@@ -183,7 +183,7 @@ func TestReferenceErrors(t *testing.T) {
 	require.Len(t, codes, len(regexp.MustCompile(`(?m)^\s+Code\w+\s`).FindAllString(string(text), -1)), "every constant is a code")
 	require.NotEmpty(t, codes)
 	for _, c := range codes {
-		require.Contains(t, page(t), "| "+c[1]+" |")
+		require.Contains(t, page(t, "limits.md"), "| "+c[1]+" |")
 	}
 	for _, err := range []error{
 		bundlepool.ErrEmpty, bundlepool.ErrTooManyItems, bundlepool.ErrTooLarge, bundlepool.ErrExpired, bundlepool.ErrTooFarAhead,
@@ -191,12 +191,12 @@ func TestReferenceErrors(t *testing.T) {
 		bundlepool.ErrDuplicate, bundlepool.ErrNonceOrder, bundlepool.ErrGas, bundlepool.ErrRelay, bundlepool.ErrInvalidTx, bundlepool.ErrTerms,
 		bundlepool.ErrNonceUsed, bundlepool.ErrEnvelope, bundlepool.ErrEpoch, bundlepool.ErrUnfunded,
 	} {
-		require.Contains(t, page(t), "`"+toRPC(&bundlepool.InvalidError{Kind: err}).Data.Kind+"`", "%v", err)
+		require.Contains(t, page(t, "limits.md"), "`"+toRPC(&bundlepool.InvalidError{Kind: err}).Data.Kind+"`", "%v", err)
 	}
 	for _, err := range []error{
 		operators.ErrMalformed, operators.ErrNotOperator, operators.ErrDuplicate, operators.ErrEnded, operators.ErrExpiry,
 		operators.ErrNotApplicable, operators.ErrLimit,
 	} {
-		require.Contains(t, page(t), "`"+toRPC(err).Data.Kind+"`", "%v", err)
+		require.Contains(t, page(t, "limits.md"), "`"+toRPC(err).Data.Kind+"`", "%v", err)
 	}
 }

@@ -24,7 +24,7 @@ func TestGenerated(t *testing.T) {
 		file, begin, end string // the lines around what is generated
 		make             func(*testing.T) string
 	}{
-		{"rpc.md", "<!-- errors: written by make docs -->\n", "<!-- end of errors -->\n", errorTable},
+		{"limits.md", "<!-- errors: written by make docs -->\n", "<!-- end of errors -->\n", errorTable},
 	} {
 		t.Run(c.file, func(t *testing.T) {
 			path := filepath.Join(root, "docs", c.file)
