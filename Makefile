@@ -245,7 +245,7 @@ stock: upstream ## build upstream's op-node and op-geth (with the rules of upgra
 
 # QUICK=1: few and short rounds, under five minutes once stock is built. ONLY names scenarios.
 .PHONY: bench
-bench: upstream contracts ## measure beside stock: build/reports/bench.json, and build/reports/bench with a page (QUICK=1 ROUNDS=3 ONLY=stock,scale RETH=<path>)
+bench: upstream contracts ## measure beside stock: build/reports/bench.json, and build/reports/bench with a page (QUICK=1 ROUNDS=3 ONLY=stock,scale RETH=<path> PROFILE=1)
 	@ops/scripts/bench.sh
 
 .PHONY: bench-page

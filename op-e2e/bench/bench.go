@@ -41,6 +41,8 @@ type Config struct {
 	Commit string        // of the project
 	Out    io.Writer     // progress
 	Log    log.Logger
+
+	Profiles string // directory for op-node's CPU profiles; empty: none are taken
 }
 
 // DefaultConfig measures everything.

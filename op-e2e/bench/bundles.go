@@ -149,7 +149,7 @@ func (c *Config) bundleRound(ctx context.Context, s *system, senders []*sender, 
 			return nil
 		})
 	}
-	w, err := s.during(ctx, func(ctx context.Context) error {
+	w, err := s.during(ctx, "bundles", out.Seconds, func(ctx context.Context) error {
 		return clock.SystemClock.SleepCtx(sending, time.Duration(out.Seconds)*time.Second)
 	})
 	stop()

@@ -61,7 +61,7 @@ func (c *Config) messages(ctx context.Context, s *system, senders []*sender, out
 	}()
 	sent := map[common.Hash]time.Time{}
 	var began time.Time
-	got, err := s.during(ctx, func(ctx context.Context) error {
+	got, err := s.during(ctx, "messages", out.Seconds, func(ctx context.Context) error {
 		began = time.Now()
 		for i := range messageRate * out.Seconds {
 			if err := clock.SystemClock.SleepCtx(ctx, time.Until(began.Add(time.Duration(i)*time.Second/messageRate))); err != nil {

@@ -102,7 +102,7 @@ func (t *traffic) measure(ctx context.Context, out *Mixed) error {
 		return err
 	}
 	var sent *offered
-	w, err := t.during(ctx, func(ctx context.Context) (err error) {
+	w, err := t.during(ctx, "mixed", out.Seconds, func(ctx context.Context) (err error) {
 		sent, err = t.offer(ctx, txs, out.Seconds)
 		return err
 	})

@@ -31,7 +31,7 @@ func (c *Config) overhead(ctx context.Context, s *system, from *sender, out *Ove
 	defer heads.stop()
 	sent := map[common.Hash]time.Time{}
 	var mu sync.Mutex
-	w, err := s.during(ctx, func(ctx context.Context) error {
+	w, err := s.during(ctx, "light", out.Seconds, func(ctx context.Context) error {
 		group, ctx := errgroup.WithContext(ctx)
 		for _, chain := range s.chains {
 			txs, err := sign([]*sender{from}, transfers(), chain, overheadRate*out.Seconds)
@@ -101,7 +101,7 @@ func (c *Config) empty(ctx context.Context, s *system, out *Overhead) error {
 	if err := s.awaitBlocks(ctx, 5); err != nil {
 		return err
 	}
-	w, err := s.during(ctx, func(ctx context.Context) error {
+	w, err := s.during(ctx, "empty", c.pick(8, 10), func(ctx context.Context) error {
 		return clock.SystemClock.SleepCtx(ctx, time.Duration(c.pick(8, 10))*time.Second)
 	})
 	if err != nil {

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -22,6 +23,7 @@ type deployment struct {
 	*devnet.Devnet // L1 and the genesis alone
 	cfg            devnet.Config
 	engines        map[uint64]*devnet.Geth
+	pprof          string // URL of the first node's profiler
 	nodes          []*devnet.Child
 }
 
@@ -58,6 +60,7 @@ func (c *Config) programs(name string, engines devnet.EngineMode) starter {
 		if err != nil {
 			return nil, err
 		}
+		s.pprof, s.profiles = d.pprof, c.Profiles
 		if err := s.connect(ctx, urls); err != nil {
 			return nil, err
 		}
@@ -121,7 +124,7 @@ func (d *deployment) startOurNode(binary string) error {
 
 // startNode runs an op-node, with the flags that stock's and ours share.
 func (d *deployment) startNode(binary string, args []string) error {
-	ports, err := devnet.FreePorts(2)
+	ports, err := devnet.FreePorts(3)
 	if err != nil {
 		return err
 	}
@@ -129,7 +132,9 @@ func (d *deployment) startNode(binary string, args []string) error {
 		"--l1", d.L1().HTTP(), "--l1.beacon", d.L1().Beacon(), "--l1.http-poll-interval", l1Poll.String(),
 		"--rpc.addr", "127.0.0.1", "--rpc.port", strconv.Itoa(ports[0]), "--log.level", "warn",
 		"--metrics.enabled", "--metrics.addr", "127.0.0.1", "--metrics.port", strconv.Itoa(ports[1]),
+		"--pprof.enabled", "--pprof.addr", "127.0.0.1", "--pprof.port", strconv.Itoa(ports[2]),
 	})
+	d.pprof = cmp.Or(d.pprof, fmt.Sprintf("http://127.0.0.1:%d", ports[2]))
 	n, err := devnet.StartChild(binary, binary, args, func(line string) { d.cfg.Log.Warn("Output", "program", binary, "line", line) })
 	if err == nil {
 		d.nodes = append(d.nodes, n)

@@ -56,7 +56,7 @@ func (c *Config) saturate(ctx context.Context, s *system, senders []*sender, w w
 	for _, f := range feeds {
 		f.least.Store(int64(f.depth))
 	}
-	got, err := s.during(ctx, func(ctx context.Context) error {
+	got, err := s.during(ctx, w.name, seconds, func(ctx context.Context) error {
 		return clock.SystemClock.SleepCtx(feeding, time.Duration(seconds)*time.Second)
 	})
 	stop()

@@ -54,7 +54,7 @@ func (c *Config) scaleRun(ctx context.Context, s *system, senders []*sender, r *
 		return err
 	}
 	seconds := c.pick(10, 15)
-	w, err := s.during(ctx, func(ctx context.Context) error {
+	w, err := s.during(ctx, "scale", seconds, func(ctx context.Context) error {
 		group, ctx := errgroup.WithContext(ctx)
 		for _, chain := range s.chains[:busyChains] {
 			txs, err := sign(senders, transfers(), chain, busyRate*seconds)

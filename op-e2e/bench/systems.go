@@ -13,6 +13,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/rpc"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
@@ -30,6 +31,8 @@ type system struct {
 	eth     map[uint64]*ethclient.Client
 	ws      map[uint64]string
 	pids    func() []int
+	// pprof is the URL of an op-node's profiler, and profiles the directory for its profiles. Empty: none are taken.
+	pprof, profiles string
 	// Only startDevnet sets these.
 	devnet  *devnet.Devnet
 	shared  *ssrpc.Client
@@ -249,8 +252,8 @@ type window struct {
 	txs      float64
 }
 
-// during measures a system while f runs.
-func (s *system) during(ctx context.Context, f func(ctx context.Context) error) (*window, error) {
+// during measures a system while f runs, which takes about so many seconds. name is that of the profile.
+func (s *system) during(ctx context.Context, name string, seconds int, f func(ctx context.Context) error) (*window, error) {
 	// From a head to a head: else there would be a block more or less in it by chance.
 	if err := s.awaitBlocks(ctx, 1); err != nil {
 		return nil, err
@@ -264,7 +267,9 @@ func (s *system) during(ctx context.Context, f func(ctx context.Context) error) 
 		return nil, fmt.Errorf("%s: %w", s.name, err)
 	}
 	start := time.Now()
-	if err := f(ctx); err != nil {
+	var profiling errgroup.Group
+	profiling.Go(func() error { return s.profile(ctx, name, seconds) })
+	if err := errors.Join(f(ctx), profiling.Wait()); err != nil {
 		return nil, err
 	}
 	if err := s.awaitBlocks(ctx, 1); err != nil {

@@ -30,6 +30,7 @@ quick=() flags=() heights=60 most=10
 [ -z "${QUICK:-}" ] || { quick=(-quick) flags=(--quick) heights=6 most=4; }
 [ -z "${ROUNDS:-}" ] || flags+=(--rounds "$ROUNDS")
 [ -z "${RETH:-}" ] || flags+=(--op-reth "$RETH")
+[ -z "${PROFILE:-}" ] || flags+=(--profiles "$reports/profiles")
 only=${ONLY:-all}
 wants() { [ "$only" = all ] || [[ ",$only," == *",$1,"* ]]; }
 

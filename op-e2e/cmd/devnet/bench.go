@@ -22,6 +22,7 @@ var (
 	onlyFlag        = &cli.StringFlag{Name: "only", EnvVars: env("ONLY"), Usage: "Scenarios to run, separated by commas: " + strings.Join(bench.Scenarios(), ", ") + ". Empty: all."}
 	stockFlag       = &cli.StringFlag{Name: "stock", EnvVars: env("STOCK"), Value: filepath.Join("build", "stock"), Usage: "Directory of stock's binaries, op-node and op-geth."}
 	benchNodeFlag   = &cli.StringFlag{Name: "op-node", EnvVars: env("OP_NODE"), Value: filepath.Join("bin", "op-node"), Usage: "Our op-node."}
+	profilesFlag    = &cli.StringFlag{Name: "profiles", Usage: "Directory for a CPU profile of op-node in each measurement. Empty: none."}
 	mergeFlag       = &cli.StringFlag{Name: "merge", EnvVars: env("MERGE"), Usage: "Files with parts of the report that were measured before, separated by commas."}
 	// benchOperatorsFlag is read by baseConfig. Each scenario has its own number.
 	benchOperatorsFlag = &cli.IntFlag{Name: operatorsFlag.Name, Value: 1, Hidden: true}
@@ -29,7 +30,7 @@ var (
 
 var benchFlags = slices.Concat(
 	commonWithout(operatorsFlag, separateFlag, dataDirFlag),
-	[]cli.Flag{benchOperatorsFlag, benchQuickFlag, roundsFlag, onlyFlag, stockFlag, benchNodeFlag, mergeFlag, benchReportFlag},
+	[]cli.Flag{benchOperatorsFlag, benchQuickFlag, roundsFlag, onlyFlag, stockFlag, benchNodeFlag, profilesFlag, mergeFlag, benchReportFlag},
 )
 
 var benchCommand = &cli.Command{
@@ -61,6 +62,7 @@ func measureAll(c *cli.Context) error {
 		return fmt.Errorf("--%s: %d: expected 0 to 100", roundsFlag.Name, cfg.Rounds)
 	}
 	cfg.Stock, cfg.Node = c.String(stockFlag.Name), c.String(benchNodeFlag.Name)
+	cfg.Profiles = c.String(profilesFlag.Name)
 	rep := new(bench.Report)
 	for _, path := range list(c.String(mergeFlag.Name)) {
 		if err := rep.Merge(path); err != nil {
