@@ -8,6 +8,7 @@ import (
 	"math/big"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -268,6 +269,18 @@ func TestRefusals(t *testing.T) {
 		require.Equal(t, http.StatusNotFound, r.Code)
 		require.Contains(t, r.Body.String(), want)
 	}
+}
+
+// docs/limits.md states this limit.
+func TestLimitOfBatches(t *testing.T) {
+	c, err := gethrpc.Dial(newWorld(t).url + Path + secret.Hex() + "/" + chainA.String())
+	require.NoError(t, err)
+	defer c.Close()
+	batch := slices.Repeat([]gethrpc.BatchElem{{Method: "eth_chainId", Result: new(string)}}, 101)
+	require.NoError(t, c.BatchCall(batch))
+	require.ErrorContains(t, batch[0].Error, "batch too large")
+	require.NoError(t, c.BatchCall(batch[1:]))
+	require.NoError(t, batch[100].Error)
 }
 
 func TestLimitOfSessions(t *testing.T) {

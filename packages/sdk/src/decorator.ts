@@ -86,7 +86,7 @@ export type PublicActionsSharedSequencer = SyncCallActions & {
 
 /**
  * Extends a viem client, whose transport leads to an operator's `sharedseq` RPC, with the
- * actions of the shared sequencer.
+ * actions of the shared sequencer. For tree shaking, they are also exported as functions.
  *
  * @example
  * import { createClient, http } from 'viem'

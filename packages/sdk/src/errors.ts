@@ -315,7 +315,11 @@ export class BundleSimulationError extends BaseError {
   }
 }
 
-/** A bundle that is not sent, as it cannot be right. */
+/**
+ * A request that the SDK refuses to send. That includes a field that it cannot sign, such as `gasPrice`, a misspelt option, and an
+ * unsupported one that would change a call, such as `deadline`, `blockNumber` or `stateOverride`. Any other unknown member may be
+ * your program's own, and gets one `console.warn`.
+ */
 export class BundleFormError extends BaseError {
   override name = 'BundleFormError'
 }

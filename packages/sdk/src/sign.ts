@@ -58,6 +58,9 @@ const defaultSimulationGas = 1_000_000n
  *
  * Each transaction gets a mark, which makes it valid only in this bundle, and 4,300 gas for that on top of a given `gas`.
  *
+ * Tips rise to pay for relays into full blocks. If every `gas` is given, nothing is simulated: a relay step then counts
+ * 250,000 gas for each earlier item on another chain, and a transaction a third of its limit.
+ *
  * With a `rebate`, the payer's priority fees that are not given are as high as it needs, and the
  * payer signs the bundle, under a random `replacementId` if there is none.
  *

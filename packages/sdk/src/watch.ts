@@ -74,7 +74,7 @@ export function watchReceipts(client: Client, parameters: WatchReceiptsParameter
 }
 
 export type WatchBundlesParameters = WatchParameters & {
-  /** Only this one. Without it, all that the operator has. */
+  /** Only this one. Without it, all executed bundles. */
   bundleHash?: Hash | undefined
   onStatus: (status: BundleStatus) => void
   /** Between two questions when the transport is not a `webSocket`, in ms. @default The client's, at most 500. */

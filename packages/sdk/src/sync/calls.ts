@@ -45,6 +45,7 @@ export type IntentOptions<account = IntentSigner> = RouterOption & {
   fee?: bigint | undefined
   /** A higher fee throws `FeeTooHighError` before anything is signed. */
   maxFee?: bigint | undefined
+  /** @default A random unused one. One program never draws a pending one again; two seldom do, and one intent then fails. */
   nonce?: bigint | undefined
   /** Seconds until the deadline, at most 600. @default 30, and 120 if a wallet client signs, whose user needs time. */
   validFor?: number | undefined

@@ -7,7 +7,7 @@ import { operationsIn } from '../logs.js'
 import type { IntentCall } from '../types.js'
 import { type RouterOption, syncIntentsAddress as to } from './router.js'
 
-/** Limits for a word of a call's result, as an unsigned number. They are inclusive. */
+/** Limits for a word of a call's result, as an unsigned number. They are inclusive, and count as one of an intent's 16 calls. */
 export type ResultBound = {
   /** Counts 32 bytes each. @default 0 */
   word?: number | undefined

@@ -98,7 +98,10 @@ export type EnableIntentsParameters = {
   replace?: boolean | undefined
 }
 
-/** Has a key's account on the wallet's chain delegate to `syncAccountAddress` by EIP-7702. The wallet pays the gas. */
+/**
+ * Delegates a key's account to `syncAccountAddress` by EIP-7702, on the wallet's chain. The wallet pays the gas, so it can be a
+ * sponsor's. A Safe or an ERC-7579 account installs `syncIntentsAddress` as a module instead.
+ */
 export async function enableIntents(wallet: RollupWallet, parameters: EnableIntentsParameters = {}): Promise<Hash> {
   onlyKnown('The request', parameters, ['account', 'replace'])
   const { account = wallet.account, replace } = parameters
