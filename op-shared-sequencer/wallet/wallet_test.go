@@ -276,7 +276,7 @@ func TestLimitOfBatches(t *testing.T) {
 	c, err := gethrpc.Dial(newWorld(t).url + Path + secret.Hex() + "/" + chainA.String())
 	require.NoError(t, err)
 	defer c.Close()
-	batch := slices.Repeat([]gethrpc.BatchElem{{Method: "eth_chainId", Result: new(string)}}, 101)
+	batch := slices.Repeat([]gethrpc.BatchElem{{Method: "eth_getTransactionCount", Args: []any{common.Address{1}, "latest"}, Result: new(string)}}, 101)
 	require.NoError(t, c.BatchCall(batch))
 	require.ErrorContains(t, batch[0].Error, "batch too large")
 	require.NoError(t, c.BatchCall(batch[1:]))
