@@ -61,7 +61,7 @@ func readChain(path string, hardforks map[string]any) (*Chain, error) {
 		return ok && at >= 0
 	})
 	if err != nil {
-		return nil, fmt.Errorf("%w: install a release that reads this registry", err)
+		return nil, fmt.Errorf("%w: install a release that reads this version of the Superchain Registry", err)
 	}
 	var network superchain.Superchain
 	dir := filepath.Dir(path)

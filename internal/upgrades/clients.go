@@ -97,7 +97,7 @@ func (s *Schedule) OfClient(r *rollup.Config, now time.Time) (out []Risk) {
 		})
 		if !known && at > r.Genesis.L2Time {
 			out = append(out, Riskf(unknownAt(at, now), r.L2ChainID,
-				"its execution client has an upgrade at %s, and op-node has none then: give op-node a newer registry or rollup config, or install a newer release", When(at)))
+				"its execution client has an upgrade at %s, and op-node has none then: give op-node a newer Superchain Registry or rollup config, or install a newer release", When(at)))
 		}
 	}
 	for _, fork := range forks.From(forks.Karst) { // clients from before Karst answer with Ethereum's forks alone

@@ -151,7 +151,7 @@ func TestRenderedSet(t *testing.T) {
 	require.ErrorContains(t, twin.prepare("StatefulSet"), "it is that of")
 
 	bob.stop()
-	await(t, "it hears no quorum", alice.main.Readiness.ask)
+	await(t, "it has no quorum", alice.main.Readiness.ask)
 	require.Contains(t, alice.main.Liveness.ask(), "200 OK")
 	require.Contains(t, bob.job("--set=task={keys,show}"), crypto.PubkeyToAddress(key.PublicKey).Hex())
 	signers["operator"] = signertest.Web3Signer(t, key) // at another URL

@@ -85,7 +85,7 @@ SystemConfigProxy = "0x00000000000000000000000000000000000000dd"
 
 func TestRegistryOfTheOperator(t *testing.T) {
 	dir := t.TempDir()
-	flag := "--shared-sequencer.registry=" + dir
+	flag := "--shared-sequencer.superchain-registry=" + dir
 	read := func(chain string) (*config.Config, error) {
 		writeIn(t, dir, "superchain/configs/mainnet/new.toml", chain)
 		c, _, err := parse(t, "--chains=77001", "--data-dir="+filepath.Join(dir, "data"), "--disable-p2p", "--l1=http://127.0.0.1:1", "--l1.beacon=http://127.0.0.1:2",
@@ -102,7 +102,7 @@ func TestRegistryOfTheOperator(t *testing.T) {
 	require.EqualValues(t, 3, n.Rollup.BlockTime)
 	require.EqualValues(t, 1900000000, *n.Rollup.LagoonTime)
 	require.True(t, n.DependencySet.HasChain(eth.ChainIDFromUInt64(77002)))
-	require.Equal(t, []upgrades.Risk{{Level: upgrades.Ahead, Text: "chain 77001: the Superchain registry has the upgrade mesa at 9000000000 (2255-03-14 16:00:00 UTC), " +
+	require.Equal(t, []upgrades.Risk{{Level: upgrades.Ahead, Text: "chain 77001: the Superchain Registry has the upgrade mesa at 9000000000 (2255-03-14 16:00:00 UTC), " +
 		"which this release does not know: install one that does"}}, risksWith(c, "mesa"))
 
 	_, _, err = parse(t, mainnets(t, flag)...)
@@ -118,7 +118,17 @@ func TestRegistryOfTheOperator(t *testing.T) {
 	}
 }
 
-// A checkout may be older than this release.
+func TestSuperchainRegistryVariables(t *testing.T) {
+	for _, name := range []string{"SUPERCHAIN_REGISTRY", "REGISTRY"} {
+		t.Run(name, func(t *testing.T) {
+			t.Setenv("OP_NODE_SHARED_SEQUENCER_"+name, t.TempDir())
+			_, _, err := parse(t, mainnets(t)...)
+			require.ErrorContains(t, err, "expected a checkout")
+		})
+	}
+}
+
+// A checkout may be older than this release. The flag has its released name here.
 func TestStaleRegistry(t *testing.T) {
 	dir := t.TempDir()
 	zora, err := registry.Find("", 999999999)

@@ -66,7 +66,7 @@ func (t *texts) withRegistry(args *snflags.VirtualCLI, id uint64, chain *registr
 			out.values[opflags.NetworkFlagName] = ""
 			files[opflags.RollupConfigFlagName] = chain.Rollup
 		case embedded != nil && embedded.ChainID == id:
-			return out, fmt.Errorf("--%s does not have %s: expected a registry with it, or its rollup config", flags.Registry.Name, network)
+			return out, fmt.Errorf("--%s does not have %s: expected a Superchain Registry checkout with it, or its rollup config", flags.Registry.Name, network)
 		}
 	}
 	if name := opnodeflags.InteropDependencySet.Name; chain != nil && !args.IsSet(name) {
@@ -77,7 +77,7 @@ func (t *texts) withRegistry(args *snflags.VirtualCLI, id uint64, chain *registr
 		if err != nil {
 			return out, err
 		}
-		if out.values[name], err = t.write(fmt.Sprintf("the registry's %s", name), text); err != nil {
+		if out.values[name], err = t.write(fmt.Sprintf("the Superchain Registry's %s", name), text); err != nil {
 			return out, err
 		}
 	}

@@ -84,8 +84,8 @@ func (r *review) registry() {
 	if r.listed == nil {
 		return
 	}
-	r.risks = append(r.risks, upgrades.Unknown(r.id, "the Superchain registry", r.listed.Unknown, r.now)...)
-	const text = "%s is %s, and %s in the Superchain registry: correct it, or give a newer --%s"
+	r.risks = append(r.risks, upgrades.Unknown(r.id, "the Superchain Registry", r.listed.Unknown, r.now)...)
+	const text = "%s is %s, and %s in the Superchain Registry: correct it, or give a newer --%s"
 	for _, d := range upgrades.Compare(&r.node.Rollup, r.listed.Rollup) {
 		if d.Ours == upgrades.Unset {
 			r.add(upgrades.Certain, text, d.Setting, d.Ours, d.Theirs, flags.Registry.Name)

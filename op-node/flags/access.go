@@ -8,14 +8,14 @@ import (
 var (
 	RollupJWT = &cli.PathFlag{
 		Name:      "shared-sequencer.rollup-rpc.jwt-secret",
-		Usage:     "File with the JWT secret (32 bytes in hex) that administration needs at --rpc.addr. Reading needs none. Also used if the shared sequencer is not enabled.",
+		Usage:     "File with the JWT secret (32 bytes in hex) that administration needs at --rpc.addr. Reading needs none. Applies even without the shared sequencer.",
 		EnvVars:   env("ROLLUP_RPC_JWT_SECRET"),
 		TakesFile: true,
 		Category:  Category,
 	}
 	BatcherAddr = &cli.StringFlag{
 		Name:     "shared-sequencer.batcher.addr",
-		Usage:    "Address of the RPC that serves all that op-batcher needs and nothing else, at /<chain ID>. Off without one.",
+		Usage:    "Address of the RPC for op-batcher, at /<chain ID>. Off if unset.",
 		EnvVars:  env("BATCHER_ADDR"),
 		Category: Category,
 	}
@@ -28,7 +28,7 @@ var (
 	}
 	TLSCert = &cli.PathFlag{
 		Name:      "shared-sequencer.tls.cert",
-		Usage:     "PEM file with a certificate chain. Callers from other machines then need TLS at all HTTP ports but that of profiles. A renewal needs no restart. Also used if the shared sequencer is not enabled.",
+		Usage:     "PEM file with a certificate chain. Callers from other machines then need TLS at all HTTP ports except pprof's. A renewal needs no restart. Applies even without the shared sequencer.",
 		EnvVars:   env("TLS_CERT"),
 		TakesFile: true,
 		Category:  Category,

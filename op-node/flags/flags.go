@@ -38,13 +38,13 @@ func env(name string) []string {
 var (
 	Enabled = &cli.BoolFlag{
 		Name:     "shared-sequencer.enabled",
-		Usage:    "Sequence the chains together. Without it op-node is upstream's op-supernode.",
+		Usage:    "Sequence the chains together. Without it, op-node is upstream's op-supernode.",
 		EnvVars:  env("ENABLED"),
 		Category: Category,
 	}
 	Chains = &cli.StringSliceFlag{
 		Name:        "shared-sequencer.chains",
-		Usage:       "IDs of the chains that are sequenced together. Their vn.<chainID>.sequencer.enabled is on by default. Others of --chains run as their vn.<chainID>.* flags say.",
+		Usage:       "IDs of the chains to sequence. This sets their vn.<chainID>.sequencer.enabled by default.",
 		EnvVars:     env("CHAINS"),
 		DefaultText: "all of --chains",
 		Category:    Category,
@@ -72,7 +72,7 @@ var (
 	}
 	AdminAddr = &cli.StringFlag{
 		Name:     "shared-sequencer.admin.addr",
-		Usage:    "Address of the admin RPC, which sets the failsafe. Off without one.",
+		Usage:    "Address of the admin RPC, which sets the failsafe. Off if unset.",
 		EnvVars:  env("ADMIN_ADDR"),
 		Category: Category,
 	}
@@ -92,7 +92,7 @@ var (
 	}
 	StatusAddr = &cli.StringFlag{
 		Name:     "shared-sequencer.status.addr",
-		Usage:    "Address of the status page, which only reads. Off without one.",
+		Usage:    "Address of the read-only status page. Off if unset.",
 		EnvVars:  env("STATUS_ADDR"),
 		Category: Category,
 	}
@@ -105,7 +105,7 @@ var (
 	}
 	SubblocksAddr = &cli.StringFlag{
 		Name:     "shared-sequencer.subblocks.addr",
-		Usage:    "Address of the Subblocks (formerly Flashblocks) streams: WebSocket, path /<chain ID>. Off without one.",
+		Usage:    "Address of the Subblocks (formerly Flashblocks) streams: WebSocket, path /<chain ID>. Off if unset.",
 		EnvVars:  env("SUBBLOCKS_ADDR"),
 		Category: Category,
 	}
@@ -118,26 +118,26 @@ var (
 	}
 	RPCRate = &cli.Float64Flag{
 		Name:     "shared-sequencer.rpc.rate-limit",
-		Usage:    "Requests a second of one IP address to the sharedseq RPC. Sending a bundle and subscribing count 5, simulating 20. Loopback has no limit. 0 is no limit: use it behind a proxy, whose address all users share, and limit them there.",
+		Usage:    "Requests per second and IP address, except loopback. Sending a bundle or subscribing counts 5, simulating 20. Behind a proxy, set 0 (unlimited) and limit users there.",
 		EnvVars:  env("RPC_RATE_LIMIT"),
 		Value:    100,
 		Category: Category,
 	}
 	Gateway = &cli.StringSliceFlag{
 		Name:     "shared-sequencer.gateway",
-		Usage:    "Public RPC of a chain's execution client, as <chainID>=<URL>, with HTTP and for subscriptions WebSocket at one address. The sharedseq RPC then serves the chain's gateway at /eth/<chainID>, where ordinary transactions can call other chains. Off without one.",
+		Usage:    "Serve a chain's gateway at /eth/<chainID>. Give <chainID>=<URL> of its client's public RPC, with HTTP and WebSocket at one address.",
 		EnvVars:  env("GATEWAY"),
 		Category: Category,
 	}
 	Wallets = &cli.StringSliceFlag{
 		Name:     "shared-sequencer.wallets",
-		Usage:    "Public RPC of a chain, as <chainID>=<http URL>, with eth_simulateV1. Browser wallets can then make bundles: the sharedseq RPC has an address for them, which reads from there. Off without one.",
+		Usage:    "Serve the RPC with which browser wallets make bundles. Give <chainID>=<http URL> of a public RPC that has eth_simulateV1.",
 		EnvVars:  env("WALLETS"),
 		Category: Category,
 	}
 	Engines = &cli.StringSliceFlag{
 		Name:        "shared-sequencer.engines",
-		Usage:       "A chain's op-geth for sessions, as <chainID>=<URL> of its authenticated RPC.",
+		Usage:       "Engine API of a chain's op-geth, as <chainID>=<URL>.",
 		EnvVars:     env("ENGINES"),
 		DefaultText: "each chain's vn.<chainID>.l2",
 		Category:    Category,
@@ -151,13 +151,13 @@ var (
 	}
 	EnginesPublic = &cli.StringSliceFlag{
 		Name:     "shared-sequencer.engines.public",
-		Usage:    "Public RPC of a chain's execution client, as <chainID>=<URL>, if that is not this project's op-geth. op-node then builds the blocks itself, over the client's state. WebSocket costs less than HTTP.",
+		Usage:    "Public RPC of a chain's unpatched client, as <chainID>=<URL>. op-node then builds the blocks itself. Prefer WebSocket.",
 		EnvVars:  env("ENGINES_PUBLIC"),
 		Category: Category,
 	}
 	SecondEngines = &cli.StringSliceFlag{
 		Name:     "shared-sequencer.engines.second",
-		Usage:    "Another execution client that judges each block of a chain before this operator votes for it, as <chainID>=<URL> of its authenticated RPC. Any client of the chain will do, best of another implementation.",
+		Usage:    "Engine API of a second client that validates a chain's blocks, as <chainID>=<URL>.",
 		EnvVars:  env("ENGINES_SECOND"),
 		Category: Category,
 	}
@@ -170,68 +170,69 @@ var (
 	}
 	SecondClient = &cli.StringFlag{
 		Name:     "shared-sequencer.second-client",
-		Usage:    "What second clients may hold back: warn (nothing; a difference is logged and counted) or require (this operator's vote for a block that its second client calls invalid, or has not judged).",
+		Usage:    "warn (log disagreements) or require (vote only for blocks that the second client has accepted).",
 		EnvVars:  env("SECOND_CLIENT"),
 		Value:    string(second.Warn),
 		Category: Category,
 	}
 	Registry = &cli.PathFlag{
-		Name:        "shared-sequencer.registry",
-		Usage:       "Checkout of ethereum-optimism/superchain-registry, read at the start. It gives the rollup configs of vn.<chainID>.network, and dependency sets. The same at every operator. Also used if the shared sequencer is not enabled.",
-		EnvVars:     env("REGISTRY"),
-		DefaultText: "the registry of this release",
+		Name:        "shared-sequencer.superchain-registry",
+		Aliases:     []string{"shared-sequencer.registry"},
+		Usage:       "Checkout of the Superchain Registry, read at startup for vn.<chainID>.network and dependency sets. The same at every operator. Applies even without the shared sequencer.",
+		EnvVars:     append(env("SUPERCHAIN_REGISTRY"), env("REGISTRY")...),
+		DefaultText: "the copy in this release",
 		Category:    Category,
 	}
 	LagoonBundle = &cli.PathFlag{
 		Name:        "shared-sequencer.lagoon-bundle",
-		Usage:       "File with the transactions of Lagoon's first block: op-core/nuts/bundles/lagoon_nut_bundle.json of the op-node version that the chain's other nodes run. The same at every operator. Also used if the shared sequencer is not enabled.",
+		Usage:       "Lagoon's upgrade transactions: op-core/nuts/bundles/lagoon_nut_bundle.json of the op-node that the chain's other nodes run. The same at every operator. Applies even without the shared sequencer.",
 		EnvVars:     env("LAGOON_BUNDLE"),
 		DefaultText: "the file of op-node v1.19.6",
 		Category:    Category,
 	}
 	GossipKeyFile = &cli.StringSliceFlag{
 		Name:     "shared-sequencer.gossip-key-file",
-		Usage:    "File with the key that signs a chain's gossiped blocks, as <chainID>=<path>: the unsafeBlockSigner of its SystemConfig on L1. In hex, or protected by the operator's password. Replaces vn.<chainID>.p2p.sequencer.key, which all users of the machine can read. The file may name a remote signer instead.",
+		Usage:    "Key of a chain's unsafeBlockSigner, as <chainID>=<path>: hex, keystore or remote signer. Replaces vn.<chainID>.p2p.sequencer.key.",
 		EnvVars:  env("GOSSIP_KEY_FILE"),
 		Category: Category,
 	}
 	RelayerKey = &cli.StringFlag{
 		Name:     "shared-sequencer.relayer-key",
-		Usage:    "Private key in hex of the account that pays relays. Prefer a file. Without a key, bundles with relay steps are refused.",
+		Usage:    "Private key in hex of the account that pays for relays. Prefer a file. Without a key, bundles with relay steps are accepted, but fail when this operator leads.",
 		EnvVars:  env("RELAYER_KEY"),
 		Category: Category,
 	}
 	RelayerKeyFile = &cli.PathFlag{
 		Name:      "shared-sequencer.relayer-key-file",
-		Usage:     "File with the relayer's private key in hex. The file may name a remote signer instead.",
+		Usage:     "File with the relayer key: hex or remote signer.",
 		EnvVars:   env("RELAYER_KEY_FILE"),
 		TakesFile: true,
 		Category:  Category,
 	}
 	RelayPolicy = &cli.StringFlag{
 		Name:     "shared-sequencer.relay.policy",
-		Usage:    "Which L2ToL2CrossDomainMessenger messages this operator relays when it leads, and at its cost: off; bundles (relay steps of bundles); allow-list (also messages of plain transactions, from or to the accounts of relay.allow); all. The last two relay a message in the slot that sends it if they can, and else later, until it expires.",
+		Usage:    "Messages that this operator relays at its own cost: off, bundles (their relay steps), allow-list (also those from or to relay.allow) or all.",
 		EnvVars:  env("RELAY_POLICY"),
 		Value:    string(relay.DefaultPolicy().Mode),
 		Category: Category,
 	}
 	SameSlotMessages = &cli.BoolFlag{
 		Name:     "shared-sequencer.same-slot-messages",
-		Usage:    "Execute messages in the slot that sends them, when this operator leads. Set it to false at every operator if any node of the dependency set uses upstream's op-interop-filter, which enters failsafe on such a message. Bundles that relay their own messages then fail, and so do encrypted bundles that execute any.",
+		Usage:    "Execute messages in the slot that sends them. Disable it at every operator if any node of the dependency set uses op-interop-filter. Bundles that relay their own messages then fail, as do encrypted bundles that execute any.",
 		EnvVars:  env("SAME_SLOT_MESSAGES"),
 		Value:    true,
 		Category: Category,
 	}
 	MaxBatchDelay = &cli.Float64Flag{
 		Name:     "shared-sequencer.max-batch-delay",
-		Usage:    "Share of the sequencing window after which a chain's batches are overdue. This operator then leads with no cross-chain bundle on that chain, and executes none of its messages that are not on L1. It must exceed the longest interval between any chain's batches. 0: no limit.",
+		Usage:    "Share of the sequencing window after which a chain's batches are overdue, which suspends its cross-chain work. It must exceed every chain's batch interval. 0: no limit.",
 		EnvVars:  env("MAX_BATCH_DELAY"),
 		Value:    0.25,
 		Category: Category,
 	}
 	ExternalMessages = &cli.StringFlag{
 		Name:     "shared-sequencer.external-messages",
-		Usage:    "Safety level from which to execute messages of the dependency set's chains that others sequence: unsafe, safe (cross-safe), finalized, or off. A reorg that removes an executed message also replaces the block that executed it. Set the same level at every operator. Needs protocol version 2.",
+		Usage:    "Safety level at which to execute messages of chains that others sequence: unsafe, safe (cross-safe), finalized or off. A reorg of such a message replaces the block that executed it. The same at every operator.",
 		EnvVars:  env("EXTERNAL_MESSAGES"),
 		Value:    "off",
 		Category: Category,
@@ -251,28 +252,28 @@ var (
 	}
 	RelaySlotGas = &cli.Uint64Flag{
 		Name:     "shared-sequencer.relay.slot-gas",
-		Usage:    "Gas limit of relays in a slot, on all chains together. What a bundle's priority fees pay for does not count.",
+		Usage:    "Gas budget for relays per slot, over all chains. Gas that a bundle's priority fees cover does not count.",
 		EnvVars:  env("RELAY_SLOT_GAS"),
 		Value:    relay.DefaultPolicy().SlotGas,
 		Category: Category,
 	}
 	RelaySenderGas = &cli.Uint64Flag{
 		Name:     "shared-sequencer.relay.sender-gas",
-		Usage:    "Gas limit of the relays of one sender's messages in a slot.",
+		Usage:    "Gas budget for relays per slot and sender.",
 		EnvVars:  env("RELAY_SENDER_GAS"),
 		Value:    relay.DefaultPolicy().SenderGas,
 		Category: Category,
 	}
 	ChainGrace = &cli.DurationFlag{
 		Name:     "shared-sequencer.chain-grace",
-		Usage:    "How long the other chains wait for one that is not ready, before they go on without it.",
+		Usage:    "How long the other chains wait for one that is not ready.",
 		EnvVars:  env("CHAIN_GRACE"),
 		Value:    sequencer.DefaultConfig().Grace,
 		Category: Category,
 	}
 	FillLead = &cli.DurationFlag{
 		Name:     "shared-sequencer.fill-lead",
-		Usage:    "How long before a slot's timestamp its blocks are filled from the transaction pools. If fills take longer, they begin earlier: at most half the time between two subblocks before the seal.",
+		Usage:    "How long before a slot's timestamp its blocks are filled from the mempools. Slow fills start earlier, up to half a subblock interval before the seal.",
 		EnvVars:  env("FILL_LEAD"),
 		Value:    sequencer.DefaultConfig().FillLead,
 		Category: Category,
@@ -286,46 +287,46 @@ var (
 	}
 	Order = &cli.StringFlag{
 		Name:     "shared-sequencer.order",
-		Usage:    "In which order this operator takes plain transactions when it leads: priority (highest effective tip first, as upstream) or fcfs (by arrival at its op-geth, ties by hash). In a set, the set's parameter applies from protocol version 3 on.",
+		Usage:    "Order of plain transactions: priority (highest effective tip first) or fcfs (by arrival, ties by hash). A set's parameter overrides it.",
 		EnvVars:  env("ORDER"),
 		Value:    string(sequencer.DefaultConfig().Order),
 		Category: Category,
 	}
 	BundleOrder = &cli.StringFlag{
 		Name:     "shared-sequencer.bundles.order",
-		Usage:    "Which of several bundles that cannot all run wins when this operator leads: the first that came (arrival), or the one that pays the sequencer most, by priority fees and by what it sends to the blocks' fee recipients (auction). In an auction, bundles run shortly before the fills and not as they come, and each is run twice. In a set, the set's parameter applies from protocol version 3 on.",
+		Usage:    "Which competing bundle wins: the first (arrival), or the one that pays most (auction). A set's parameter overrides it.",
 		EnvVars:  env("BUNDLES_ORDER"),
 		Value:    string(builder.Arrival),
 		Category: Category,
 	}
 	BundleShare = &cli.Uint64Flag{
 		Name:     "shared-sequencer.bundles.share",
-		Usage:    "Percentage of a block, 1 to 100, in which bundles, envelopes, intents and relays go before plain transactions when this operator leads. In a set, the set's parameter applies from protocol version 3 on.",
+		Usage:    "Percentage of a block, 1 to 100, in which bundles, envelopes, intents and relays go before plain transactions. A set's parameter overrides it.",
 		EnvVars:  env("BUNDLES_SHARE"),
 		Value:    protocol.DefaultBundleShare,
 		Category: Category,
 	}
 	BundleFollowers = &cli.BoolFlag{
 		Name:     "shared-sequencer.bundles.followers",
-		Usage:    "Take bundles that follow a transaction by its hash. An operator alone always does. A set at protocol version 1 needs it at more than two thirds of the power, and no operator on a release without it. From version 2 on, the set's parameter applies.",
+		Usage:    "Accept backruns by transaction hash, as a solo operator always does. A set's parameter overrides it.",
 		EnvVars:  env("BUNDLES_FOLLOWERS"),
 		Category: Category,
 	}
 	BundleEncrypted = &cli.BoolFlag{
 		Name:     "shared-sequencer.bundles.encrypted",
-		Usage:    "Take encrypted bundles, which get their place before any operator can read them. A set at protocol version 1 starts them when all its operators have this flag; releases without it can then neither follow the set nor read its ledger. From version 2 on, the set's parameter applies.",
+		Usage:    "Accept encrypted bundles. A set's parameter overrides it.",
 		EnvVars:  env("BUNDLES_ENCRYPTED"),
 		Category: Category,
 	}
 	SyncChains = &cli.StringFlag{
 		Name:     "shared-sequencer.sync-chains",
-		Usage:    "Chains whose contracts may call each other synchronously, as 901,902. If one of them loses blocks, so do those that it has called or that have called it. It needs protocol version 2 and a relayer key. In a set, the set's parameter applies.",
+		Usage:    "Chains whose contracts may call each other synchronously, as 901,902. A reorg of one spreads to those that shared a call with it. Needs a relayer key. A set's parameter overrides it.",
 		EnvVars:  env("SYNC_CHAINS"),
 		Category: Category,
 	}
 	Refunds = &cli.StringFlag{
 		Name:     "shared-sequencer.refunds",
-		Usage:    "Which transactions get gas back, from Lagoon on: none (off), or the public transaction that a bundle follows, out of the bundle's priority fees (backrun-rebate). In a set at protocol version 1, all operators need the same value. From version 2 on, the set's parameter applies.",
+		Usage:    "Gas refunds, from Lagoon on: off, or backrun-rebate for the targets of backruns. A set's parameter overrides it.",
 		EnvVars:  env("REFUNDS"),
 		Value:    refund.NameOff,
 		Category: Category,
@@ -344,7 +345,7 @@ var (
 	}
 	SoloVersion = &cli.Uint64Flag{
 		Name:     "shared-sequencer.protocol-version",
-		Usage:    "Protocol version of an operator that sequences alone. Needed once: without it the operator stays at the version of its ledger, and a new one starts at the newest. Earlier releases cannot read the slots of a later version.",
+		Usage:    "Raise a solo operator's protocol version. By default it keeps that of its ledger, and a new one starts at the newest. Earlier releases cannot read later versions.",
 		EnvVars:  env("PROTOCOL_VERSION"),
 		Category: Category,
 	}
@@ -357,7 +358,7 @@ var (
 	}
 	Operators = &cli.PathFlag{
 		Name:      "shared-sequencer.operators",
-		Usage:     "Genesis file of the set of operators, made by op-shared-sequencer genesis. The same at every operator. Needed with rotation cometbft.",
+		Usage:     "The set's genesis file. Required with rotation cometbft.",
 		EnvVars:   env("OPERATORS"),
 		TakesFile: true,
 		Category:  Category,
@@ -370,81 +371,81 @@ var (
 	}
 	OperatorKeyFile = &cli.PathFlag{
 		Name:      "shared-sequencer.operator-key-file",
-		Usage:     "File with the operator's private key: hex, or protected by a password. The file may name a remote signer instead.",
+		Usage:     "File with the operator key: hex, keystore or remote signer.",
 		EnvVars:   env("OPERATOR_KEY_FILE"),
 		TakesFile: true,
 		Category:  Category,
 	}
 	ProverKeyFile = &cli.PathFlag{
 		Name:      "shared-sequencer.prover-key-file",
-		Usage:     "File with the key of an L1 account with some ETH: hex, or protected by the operator's password. With it, this node submits evidence against other operators to the set's registry, and the account gets the reward. The file may name a remote signer instead.",
+		Usage:     "File with the key of a funded L1 account that submits evidence to the operator registry: hex, keystore or remote signer.",
 		EnvVars:   env("PROVER_KEY_FILE"),
 		TakesFile: true,
 		Category:  Category,
 	}
 	EncryptionKeyFile = &cli.PathFlag{
 		Name:      "shared-sequencer.encryption-key-file",
-		Usage:     "File with a private key that protects this operator's parts of the key for encrypted bundles: hex, or protected by the operator's password. Without it the operator key does.",
+		Usage:     "File with the key that protects this operator's parts of the threshold key: hex or keystore. Defaults to the operator key.",
 		EnvVars:   env("ENCRYPTION_KEY_FILE"),
 		TakesFile: true,
 		Category:  Category,
 	}
 	OperatorPasswordFile = &cli.PathFlag{
 		Name:      "shared-sequencer.operator-password-file",
-		Usage:     "File whose first line is the password of operator key and consensus key.",
+		Usage:     "File whose first line is the password of all encrypted key files.",
 		EnvVars:   env("OPERATOR_PASSWORD_FILE"),
 		TakesFile: true,
 		Category:  Category,
 	}
 	Follower = &cli.BoolFlag{
 		Name:     "shared-sequencer.follower",
-		Usage:    "Be a chain owner's follower, and no operator: sign the set's agreed blocks with the chain's gossip key, serve its op-batcher, and pass that one's throttling on to the operators.",
+		Usage:    "Run as a chain owner's follower, which gossips the set's blocks and serves op-batcher.",
 		EnvVars:  env("FOLLOWER"),
 		Category: Category,
 	}
 	ConsensusListen = &cli.StringFlag{
 		Name:     "shared-sequencer.consensus.listen",
-		Usage:    "Address of the agreement between operators.",
+		Usage:    "Address on which consensus listens for peers.",
 		EnvVars:  env("CONSENSUS_LISTEN"),
 		Value:    "127.0.0.1:26656",
 		Category: Category,
 	}
 	ConsensusPeers = &cli.StringSliceFlag{
 		Name:     "shared-sequencer.consensus.peers",
-		Usage:    "The other operators, as <node ID>@<host>:<port>, and the followers of chains' owners, as follower:<node ID>. An operator puts sentry: before its sentries, which list it as private:<node ID>. Only they can connect. op-shared-sequencer keys show prints a node ID.",
+		Usage:    "Nodes that may connect: <node ID>@<host>:<port> for an operator, the same after sentry: for your sentry, follower:<node ID>, or private:<node ID> for a sentry's operator.",
 		EnvVars:  env("CONSENSUS_PEERS"),
 		Category: Category,
 	}
 	ConsensusPeersFile = &cli.PathFlag{
 		Name:     "shared-sequencer.consensus.peers-file",
-		Usage:    "File with peers in addition to consensus.peers, one on each line. Changes apply within seconds, without a restart.",
+		Usage:    "File with further peers, one per line. Reloaded when it changes.",
 		EnvVars:  env("CONSENSUS_PEERS_FILE"),
 		Category: Category,
 	}
 	TimeoutPropose = &cli.DurationFlag{
 		Name:     "shared-sequencer.consensus.timeout-propose",
-		Usage:    "How long operators wait for a leader's subblock that is due, before the next leader's turn. The same at every operator.",
+		Usage:    "How long to wait for a due proposal before the next leader takes over. The same at every operator.",
 		EnvVars:  env("CONSENSUS_TIMEOUT_PROPOSE"),
 		Value:    250 * time.Millisecond,
 		Category: Category,
 	}
 	TimeoutVote = &cli.DurationFlag{
 		Name:     "shared-sequencer.consensus.timeout-vote",
-		Usage:    "How long operators wait for missing votes when two thirds have voted and do not agree. The same at every operator.",
+		Usage:    "How long to wait for the remaining votes after a split vote. The same at every operator.",
 		EnvVars:  env("CONSENSUS_TIMEOUT_VOTE"),
 		Value:    50 * time.Millisecond,
 		Category: Category,
 	}
 	Subblocks = &cli.IntFlag{
 		Name:     "shared-sequencer.subblocks-per-slot",
-		Usage:    "In how many parts operators agree on a slot. With more parts, transactions are confirmed sooner, and a dead leader delays less. Each part costs a round of votes: about three times the one-way delay between operators, plus 30 ms. Use 1 if operators are on different continents, up to 5 if they are near each other. In a set at protocol version 1, all operators need the same value. From version 2 on, the set's parameter applies.",
+		Usage:    "Subblocks in a slot. More confirm sooner, but each costs a round of votes. A set's parameter overrides it.",
 		EnvVars:  env("SUBBLOCKS_PER_SLOT"),
 		Value:    1,
 		Category: Category,
 	}
 	TracingEndpoint = &cli.StringFlag{
 		Name:     "shared-sequencer.tracing.endpoint",
-		Usage:    "URL of an OpenTelemetry collector (OTLP over HTTP) that receives a trace of each slot. Off without one. Put a URL with credentials into the environment variable.",
+		Usage:    "URL of an OpenTelemetry collector (OTLP over HTTP) that receives a trace of each slot. Off if unset. Put a URL with credentials into the environment variable.",
 		EnvVars:  env("TRACING_ENDPOINT"),
 		Category: Category,
 	}
@@ -457,28 +458,28 @@ var (
 	}
 	BundleMaxItems = &cli.IntFlag{
 		Name:     "shared-sequencer.bundles.max-items",
-		Usage:    "Transactions and relay steps of a bundle.",
+		Usage:    "Maximum transactions and relay steps in a bundle.",
 		EnvVars:  env("BUNDLES_MAX_ITEMS"),
 		Value:    bundlepool.DefaultConfig().MaxItems,
 		Category: Category,
 	}
 	BundleMaxBytes = &cli.IntFlag{
 		Name:     "shared-sequencer.bundles.max-bytes",
-		Usage:    "Bytes of an encoded bundle.",
+		Usage:    "Maximum size of an encoded bundle.",
 		EnvVars:  env("BUNDLES_MAX_BYTES"),
 		Value:    bundlepool.DefaultConfig().MaxBundleBytes,
 		Category: Category,
 	}
 	BundleMaxPending = &cli.IntFlag{
 		Name:     "shared-sequencer.bundles.max-pending",
-		Usage:    "Bundles that may wait for a slot.",
+		Usage:    "Capacity of the bundle pool.",
 		EnvVars:  env("BUNDLES_MAX_PENDING"),
 		Value:    bundlepool.DefaultConfig().MaxBundles,
 		Category: Category,
 	}
 	BundleMaxPerSender = &cli.IntFlag{
 		Name:     "shared-sequencer.bundles.max-per-sender",
-		Usage:    "Waiting bundles of one account. A bundle counts for the accounts that signed something new for it: a transaction that was neither public nor in another bundle, or the replacement ID.",
+		Usage:    "Maximum pending bundles per account. A bundle counts for the signers of its replacement ID, and of transactions that were neither public nor in another bundle.",
 		EnvVars:  env("BUNDLES_MAX_PER_SENDER"),
 		Value:    bundlepool.DefaultConfig().MaxPerSender,
 		Category: Category,

@@ -46,16 +46,21 @@ func reference(t *testing.T, all []cli.Flag) string {
 	fmt.Fprintf(&b, "| `--%s…` | default | meaning |\n|---|---|---|\n", prefix)
 	cell := strings.NewReplacer("|", `\|`, "<", "&lt;", "\n", " ")
 	for _, f := range all {
-		name, ok := strings.CutPrefix(f.Names()[0], prefix)
-		require.True(t, ok, "%s does not begin with %s", f.Names()[0], prefix)
+		var names, variables []string
+		for _, full := range f.Names() {
+			name, ok := strings.CutPrefix(full, prefix)
+			require.True(t, ok, "%s does not begin with %s", full, prefix)
+			names = append(names, name)
+			variables = append(variables, env(strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(name)))...)
+		}
 		d, ok := f.(cli.DocGenerationFlag)
 		require.True(t, ok, "%T", f)
-		require.Equal(t, env(strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(name))), d.GetEnvVars())
+		require.Equal(t, variables, d.GetEnvVars())
 		value := strings.Trim(d.GetDefaultText(), `"`)
 		if value != "" && !strings.Contains(value, " ") {
 			value = "`" + value + "`" // a value, not a sentence about it
 		}
-		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", name, cell.Replace(value), strings.TrimSuffix(cell.Replace(d.GetUsage()), "."))
+		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", strings.Join(names, "`, alias `"), cell.Replace(value), strings.TrimSuffix(cell.Replace(d.GetUsage()), "."))
 	}
 	return b.String()
 }

@@ -62,14 +62,14 @@ func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane, adjust func(
 		return r, nil
 	}
 	if a.Operator() == nil {
-		sh.log.Info("Without an operator key this node follows and never leads")
+		sh.log.Info("Without an operator key this node verifies subblocks and never leads")
 		return r, nil
 	}
 	sh.operator = a.Operator().Address()
 	if _, ok := r.Operators().Operator(sh.operator); !ok && r.Status().Removed {
-		sh.log.Warn("This operator was removed from the set: this node follows, and neither votes nor leads", "address", sh.operator)
+		sh.log.Warn("This operator was removed from the set: this node stays in sync, but neither votes nor leads", "address", sh.operator)
 	} else if !ok {
-		sh.log.Warn("The operator key is not of an operator of the set: this node follows until the set takes it in", "address", sh.operator)
+		sh.log.Warn("The operator key is not in the set: this node syncs without voting until the set adds it", "address", sh.operator)
 	}
 	return r, nil
 }

@@ -62,7 +62,7 @@ func clockTroubles(now time.Time, s steadyclock.Status, all []chains.Status) map
 		}
 	}
 	if newest != 0 {
-		texts["blocks"] = "the newest block is ahead of the clock: check NTP. If the clock is right, blocks go on by themselves at " + unixText(newest)
+		texts["blocks"] = "the newest block is ahead of the clock: check NTP. If the clock is right, blocks resume at " + unixText(newest)
 	}
 	return texts
 }

@@ -22,6 +22,6 @@ func TestClockTroubles(t *testing.T) {
 	texts := clockTroubles(now, steadyclock.Status{Step: -time.Hour, BehindL1: true}, ahead(5))
 	require.Contains(t, texts["step"], "jumped back by 1h0m0s")
 	require.Contains(t, texts["l1"], "behind the time of L1's newest block")
-	require.Contains(t, texts["blocks"], "go on by themselves at 2027-01-15 08:00:05 UTC")
+	require.Contains(t, texts["blocks"], "resume at 2027-01-15 08:00:05 UTC")
 	require.Contains(t, clockTroubles(now, steadyclock.Status{Step: time.Minute}, nil)["step"], "jumped ahead by 1m0s")
 }

@@ -14,7 +14,7 @@ import (
 // readyLag is how long a ready chain's next block may be overdue.
 const readyLag = 30 * time.Second
 
-const agreementEnded = "its agreement with the other operators does not run"
+const agreementEnded = "consensus is not running"
 
 // health is the answer of /healthz and /readyz.
 type health struct {
@@ -75,7 +75,7 @@ func nodeProblem(a *cometbft.Status, behind bool) string {
 	case behind:
 		return "it is behind the set"
 	case a.Quorum.Lost:
-		return "it hears no quorum"
+		return "it has no quorum"
 	case a.Syncing:
 		return "it is syncing"
 	}

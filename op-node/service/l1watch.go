@@ -122,7 +122,7 @@ func endpointFaults(found map[l1Fault]string, states []endpoints.State, kind tro
 		switch {
 		case s.Fault == "":
 		case served:
-			found[l1Fault{trouble.Endpoint, what}] = fmt.Sprintf("the endpoint %s of %s %s: another one serves in its place", s.Name, flag, s.Fault)
+			found[l1Fault{trouble.Endpoint, what}] = fmt.Sprintf("the endpoint %s of %s %s: op-node has failed over to another one", s.Name, flag, s.Fault)
 		case kind == trouble.Beacon:
 			found[l1Fault{kind, s.Name}] = fmt.Sprintf("L1's beacon API at %s %s: safe heads wait if batches are blobs. Repair it, or add another endpoint to %s", s.Name, s.Fault, flag)
 		case s.Fault == endpoints.Foreign:
@@ -161,7 +161,7 @@ func (w *l1Watch) originFaults(found map[l1Fault]string, seen *l1Seen) {
 	case behind:
 		found[headFault] = fmt.Sprintf("the L1 node is behind the chains' L1 origins: %s. Let it sync, or add another endpoint to --l1", outlook)
 	case stale:
-		found[headFault] = fmt.Sprintf("L1's head stands still here, at block %d of %s: %s. Check the L1 node and its consensus client, or add another endpoint to --l1",
+		found[headFault] = fmt.Sprintf("L1's head has stalled at block %d of %s: %s. Check the L1 node and its consensus client, or add another endpoint to --l1",
 			seen.newest.Number, unixText(seen.newest.Time), outlook)
 	case old:
 		found[l1Fault{trouble.L1, "origin"}] = fmt.Sprintf("the chains keep an old L1 origin although L1 has newer blocks: %s. Check that the operators' L1 nodes serve receipts", outlook)

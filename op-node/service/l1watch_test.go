@@ -70,7 +70,7 @@ func TestL1TroubleIsNamed(t *testing.T) {
 		"missed slots": {change: func(w *watchedL1) { w.chain.Head.Time += 72 }},
 		"head stands still": {
 			change: func(w *watchedL1) { w.chain.Head.Time += 73 }, underived: true,
-			want: "l1: L1's head stands still here, at block 300 of 1970-01-01 01:00:00 UTC: the sequencer drift will halt the chains at 1970-01-01 01:29:12 UTC",
+			want: "l1: L1's head has stalled at block 300 of 1970-01-01 01:00:00 UTC: the sequencer drift will halt the chains at 1970-01-01 01:29:12 UTC",
 		},
 		"last block within the drift": {change: func(w *watchedL1) { w.chain.Head.Time = 296*12 + 1798 }, want: "will halt", underived: true},
 		"drift is used up":            {change: func(w *watchedL1) { w.chain.Head.Time = 296*12 + 1800 }, want: "has halted", underived: true},

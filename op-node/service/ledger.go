@@ -22,7 +22,7 @@ func openLedger(dir string, l log.Logger, opts ...ledger.Option) (*ledger.Ledger
 	led, err := ledger.Open(dir, l, opts...)
 	if errors.Is(err, ledger.ErrCorrupt) {
 		return nil, fmt.Errorf("%w. Move %s away and start again: the blocks are still in op-geth, and what the operators agreed on is "+
-			"in the consensus directory (docs/operations.md, \"A corrupt ledger\")", err, dir)
+			"in the consensus directory (docs/backup.md, \"A corrupt ledger\")", err, dir)
 	}
 	return led, err
 }

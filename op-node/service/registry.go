@@ -58,7 +58,7 @@ func (sh *shared) reportRegistry(err error) {
 		why = "the L1 node does not answer eth_call at the finalized block"
 	}
 	if sh.troubles.ReadRegistry(why) && err != nil {
-		sh.log.Warn("Registry cannot be read: this operator votes for none of its entries", "err", err)
+		sh.log.Warn("Operator registry cannot be read: this operator votes for none of its entries", "err", err)
 	}
 }
 

@@ -66,7 +66,7 @@ func (w *upgradeWatch) ask(ctx context.Context, at upgrades.Endpoint) *upgrades.
 	defer cancel()
 	s, err := at.Schedule(ctx)
 	if err != nil {
-		w.log.Debug("A client does not tell its upgrades", "host", hostOf(at.URL), "err", err)
+		w.log.Debug("A client does not report its fork schedule", "host", hostOf(at.URL), "err", err)
 	}
 	return s
 }
@@ -85,7 +85,7 @@ func grave(risks []upgrades.Risk) string {
 func (w *upgradeWatch) announce(source string, risks []upgrades.Risk) {
 	text := grave(risks)
 	if text != "" && text != w.said[source] {
-		w.log.Warn("This operator would leave a chain at an upgrade", "reason", text)
+		w.log.Warn("This operator would diverge from a chain at a hard fork", "reason", text)
 	}
 	w.said[source] = text
 	w.troubles.Foresaw(source, text)

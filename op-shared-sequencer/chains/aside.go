@@ -13,7 +13,7 @@ const Slow Cause = "slow"
 // AllCauses are all there are.
 func AllCauses() []Cause { return append(Causes[:], Slow) }
 
-var slowReason = Because(Slow, "its execution client is too slow for the other chains to wait for, so it builds its blocks beside theirs")
+var slowReason = Because(Slow, "its execution client is too slow, so its blocks are built in the background")
 
 // Aside says whether the chain is set aside: nothing that other chains need waits for its client.
 func (c *Chain) Aside() bool { return c.watched.aside.Load() }

@@ -57,9 +57,9 @@ func (p *Position) SelectOrigin(ctx context.Context) (eth.L1BlockRef, error) {
 		d.requestReset(fmt.Errorf("cannot build on L2 head %s with L1 origin %s: %w", p.Head, p.Head.L1Origin, err))
 	case ctx.Err() == nil:
 		if errors.Is(err, sequencing.ErrNextL1OriginRequired) {
-			d.BackOffFor("its next block needs a newer L1 origin, and L1 gives none")
+			d.BackOffFor("waiting for a newer L1 origin")
 		} else {
-			d.BackOffFor("L1 does not give an origin for its next block")
+			d.BackOffFor("cannot fetch the next L1 origin")
 		}
 		d.emitter.Emit(d.parts.Ctx, rollup.L1TemporaryErrorEvent{Err: err})
 	}
@@ -97,7 +97,7 @@ func (p *Position) Attributes(ctx context.Context, origin eth.L1BlockRef) (*eth.
 		case errors.Is(err, derive.ErrReset):
 			d.requestReset(err)
 		case errors.Is(err, derive.ErrTemporary):
-			d.BackOffFor("L1 or its engine does not give what the attributes of its next block need")
+			d.BackOffFor("cannot fetch payload attributes from L1 or its engine")
 			d.emitter.Emit(d.parts.Ctx, rollup.EngineTemporaryErrorEvent{Err: err})
 		default:
 			d.emitter.Emit(d.parts.Ctx, rollup.CriticalErrorEvent{Err: err})

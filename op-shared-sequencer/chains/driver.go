@@ -240,7 +240,7 @@ func (d *Driver) Deliver(env *eth.ExecutionPayloadEnvelope, ref eth.L2BlockRef, 
 		d.parts.Metrics.RecordSequencingError()
 	default:
 		d.parts.Metrics.RecordSequencingError()
-		d.BackOffFor("its engine did not take its last block")
+		d.BackOffFor("its engine failed to import the last block")
 	}
 	return err
 }

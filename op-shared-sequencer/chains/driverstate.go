@@ -55,7 +55,7 @@ func (s *driverState) observe(ev event.Event, now time.Time, blockTime time.Dura
 		s.unsafe, s.localSafe, s.safe = x.LocalUnsafe, x.LocalSafe, x.CrossSafe
 		// As upstream's sequencer: one block's rest, so that a reset loop cannot run hot.
 		s.notBefore = now.Add(blockTime)
-		s.backoff = "its driver has just reset"
+		s.backoff = "its derivation pipeline has just reset"
 		return true
 	case derive.DeriverL1StatusEvent:
 		s.derivedFrom = x.Origin.ID()

@@ -45,7 +45,7 @@ func TestBlocked(t *testing.T) {
 		"ready":           {head: l2B},
 		"not running":     {change: func(s *driverState) { s.running = false }, head: l2B, want: "virtual node"},
 		"switched off":    {change: func(s *driverState) { s.active = false }, head: l2B, want: "switched off"},
-		"just started":    {change: func(s *driverState) { s.confirmed = false }, head: l2B, want: "first reset"},
+		"just started":    {change: func(s *driverState) { s.confirmed = false }, head: l2B, want: "initial engine reset"},
 		"resetting":       {change: func(s *driverState) { s.resetting = true }, head: l2B, want: "resetting"},
 		"deriving":        {change: func(s *driverState) { s.deriving = true }, head: l2B, want: "derivation is building"},
 		"backing off":     {change: func(s *driverState) { s.notBefore = start.Add(1) }, head: l2B, want: "backing off"},

@@ -41,15 +41,15 @@ const (
 var texts = map[Cause]string{
 	NoDriver:     "its virtual node is not running",
 	SwitchedOff:  "sequencing is switched off (admin_startSequencer turns it on)",
-	NotMember:    "it does not take part in the set (the operators decide that)",
-	Starting:     "its driver has not confirmed a first reset",
-	Resetting:    "its driver is resetting",
+	NotMember:    "it has not joined the set, or has left it",
+	Starting:     "waiting for the initial engine reset",
+	Resetting:    "its derivation pipeline is resetting",
 	Deriving:     "derivation is building a block",
 	BackingOff:   "it is backing off",
 	NoHead:       "its head is not known yet",
 	FewOperators: "too few operators can build on it",
-	FailedSlots:  "the last slots it was in failed or were not agreed on, it is tried alone",
-	CatchingUp:   "what is kept of it here is brought in line with its head",
+	FailedSlots:  "its last slots failed, so leaders retry it alone",
+	CatchingUp:   "resyncing the ledger with its head",
 }
 
 // Reason is why a chain cannot be built on. The zero value: it can.

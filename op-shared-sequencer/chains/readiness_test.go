@@ -17,11 +17,11 @@ func TestReasons(t *testing.T) {
 		change func(o *observation)
 	}{
 		{"", "", func(*observation) {}},
-		{NotMember, "operators decide", func(o *observation) { o.member, o.fault = false, broken }},
+		{NotMember, "not joined the set", func(o *observation) { o.member, o.fault = false, broken }},
 		{NoDriver, "virtual node", func(o *observation) { o.driver, o.fault = nil, broken }},
 		{NoDriver, "virtual node", func(o *observation) { o.driver.running, o.fault = false, broken }},
 		{SwitchedOff, "admin_startSequencer", func(o *observation) { o.driver.active, o.fault = false, broken }},
-		{Starting, "first reset", func(o *observation) { o.driver.confirmed = false }},
+		{Starting, "initial engine reset", func(o *observation) { o.driver.confirmed = false }},
 		{Resetting, "resetting", func(o *observation) { o.driver.resetting = true }},
 		{Deriving, "derivation", func(o *observation) { o.driver.deriving = true }},
 		{BackingOff, "backing off", func(o *observation) { o.driver.notBefore = start.Add(1) }},
@@ -30,11 +30,11 @@ func TestReasons(t *testing.T) {
 		{Invalidated, "block 11", func(o *observation) { o.denied = &eleven }},
 		{NoHead, "head is not known", func(o *observation) { o.head = l2A; o.head = o.driver.unsafe }},
 		{SafeLag, "the limit is 1", func(o *observation) { o.driver.maxSafeLag = 1 }},
-		{CatchingUp, "brought in line", func(o *observation) { o.inLine = false }},
+		{CatchingUp, "resyncing the ledger", func(o *observation) { o.inLine = false }},
 		{CatchingUp, "cannot be rewound", func(o *observation) { o.inLine, o.left = false, "its ledger cannot be rewound" }},
 		{EngineFault, "does not answer", func(o *observation) { o.inLine, o.silent, o.left = false, errNoAnswer, "else" }},
 		{FewOperators, "too few", func(o *observation) { o.quorum, o.failures = false, true }},
-		{FailedSlots, "tried alone", func(o *observation) { o.failures = true }},
+		{FailedSlots, "retry it alone", func(o *observation) { o.failures = true }},
 	} {
 		state := running()
 		o := observation{now: start, member: true, driver: &state, head: l2B, inLine: true, quorum: true}

@@ -171,7 +171,7 @@ func (p *Position) redeliver(ctx context.Context) error {
 			return p.Rewind(ctx, logged)
 		}
 		if done == Batch { // others may want to look at the chain
-			return fmt.Errorf("agreed blocks are delivered again: it is at %s", p.Head)
+			return fmt.Errorf("replaying agreed blocks from the ledger, now at %s", p.Head)
 		}
 		// The chain may have been stopped or reset since the last block.
 		if why := p.Driver.paused(); !why.Ready() {
@@ -250,7 +250,7 @@ func (p *Position) agreedBlock(ctx context.Context, r *ledger.Record) (env *eth.
 func (p *Position) noteDerived(ctx context.Context, logged eth.BlockID) (eth.BlockID, error) {
 	for done := 0; logged.Number < p.Head.Number; done++ {
 		if done == Batch {
-			return logged, fmt.Errorf("agreed blocks that derivation has made are noted: it is at %s", logged)
+			return logged, fmt.Errorf("recording derived blocks in the ledger, now at %s", logged)
 		}
 		r, err := p.env.Ledger.Following(p.ID, logged.Hash)
 		if errors.Is(err, ledger.ErrNotFound) {

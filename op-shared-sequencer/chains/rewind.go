@@ -78,7 +78,7 @@ func (p *Position) awaitDerivation(ctx context.Context, logged eth.BlockID) erro
 			return err
 		}
 	}
-	return p.orLost(ctx, fmt.Errorf("derivation has to make blocks again that neither its engine nor the ledger has: it is at %s, agreed is %s", p.Head, logged))
+	return p.orLost(ctx, fmt.Errorf("deriving blocks from L1 that its engine and the ledger lack: the head is %s, the agreed head %s", p.Head, logged))
 }
 
 // isValid says whether L1 and the deny list still allow an agreed block.

@@ -146,7 +146,7 @@ func TestReasonNamesL1(t *testing.T) {
 		w.a().resetTo(w.a().head().Number) // it forgets its origin
 		w.run(10 * time.Second)
 		require.Eventually(t, func() bool {
-			return w.seq.Status()[0].Reason.String() == "it is backing off: L1 does not give an origin for its next block"
+			return w.seq.Status()[0].Reason.String() == "it is backing off: cannot fetch the next L1 origin"
 		}, 5*time.Second, 50*time.Millisecond)
 	})
 }

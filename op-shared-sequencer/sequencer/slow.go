@@ -78,7 +78,7 @@ func (s *Sequencer) setAside(c *chains.Chain, aside bool, hold time.Duration) {
 	c.SetAside(aside)
 	why := ""
 	if aside {
-		why = fmt.Sprintf("it waits for chain %s, which is set aside until its execution client keeps time", c.ID)
+		why = fmt.Sprintf("it waits for chain %s, which is set aside until its execution client keeps up", c.ID)
 		s.log.Warn("Chain is set aside: its execution client is too slow for the others to wait for", "chain", c.ID, "returnsAfter", hold)
 		s.metrics.ChainLeftOut(c.ID, string(chains.Slow))
 		s.beside.add(c)
@@ -96,7 +96,7 @@ func (s *Sequencer) reportSlow(c *chains.Chain) {
 	text := ""
 	if c.Aside() && c.EngineReason().Ready() {
 		text = fmt.Sprintf("the execution client of chain %s is slow, so the other chains do not wait for it, and bundles that need it wait. "+
-			"Check that client's CPU, disk and RPC load. The chain returns by itself once it keeps time", c.ID)
+			"Check that client's CPU, disk and RPC load. The chain returns by itself once it keeps up", c.ID)
 	}
 	s.troubles.Report(trouble.SlowChain, c.ID.String(), text)
 }

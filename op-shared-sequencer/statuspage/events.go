@@ -88,7 +88,7 @@ func (p *Page) events(w http.ResponseWriter, r *http.Request) {
 	if p.clients.Add(1) > int64(p.cfg.Clients) {
 		p.clients.Add(-1)
 		w.Header().Set("Retry-After", "15")
-		http.Error(w, fmt.Sprintf("%d clients watch already: try again later, or read /api/snapshot.", p.cfg.Clients), http.StatusServiceUnavailable)
+		http.Error(w, fmt.Sprintf("%d clients are already connected: try again later, or read /api/snapshot.", p.cfg.Clients), http.StatusServiceUnavailable)
 		return
 	}
 	defer p.clients.Add(-1)

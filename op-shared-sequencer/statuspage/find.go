@@ -61,7 +61,7 @@ func (p *Page) find(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	var hash common.Hash
 	if hash.UnmarshalText([]byte(r.URL.Query().Get("hash"))) != nil {
-		http.Error(w, "That is no hash: expected 0x and 64 hex digits.", http.StatusBadRequest)
+		http.Error(w, "Invalid hash: expected 0x and 64 hex digits.", http.StatusBadRequest)
 		return
 	}
 	defer p.searches.Add(-1)

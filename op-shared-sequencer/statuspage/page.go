@@ -92,10 +92,10 @@ func (o *Operator) absence() string {
 	case o.Online && !o.Silent:
 		return ""
 	case o.Online:
-		text = "is connected and does not vote"
+		text = "is connected but not voting"
 	}
 	if !o.Since.IsZero() {
-		text += ". It was heard last at " + o.Since.UTC().Format("2006-01-02 15:04:05 UTC")
+		text += ". Last seen at " + o.Since.UTC().Format("2006-01-02 15:04:05 UTC")
 	}
 	return text
 }
@@ -272,7 +272,7 @@ func (p *Page) SlotFailed(s sequence.Slot, err error) {
 		if p.starting() {
 			return
 		}
-		p.reportFault(fault{Kind: "failed", Level: warn, Slot: uint64(s), Text: "A turn of this operator ended without a subblock, it is tried again: " + publicFailure(err)}, "")
+		p.reportFault(fault{Kind: "failed", Level: warn, Slot: uint64(s), Text: "This operator failed to propose a subblock, and will retry: " + publicFailure(err)}, "")
 	})
 }
 
@@ -286,9 +286,9 @@ func (p *Page) Rejected(t rotation.Turn, reason string, err error) {
 		if p.starting() && (reason == "pass" || errors.Is(err, slots.ErrNotReady) || errors.Is(err, executor.RuleHistory)) {
 			return
 		}
-		f := fault{Kind: "refused", Level: bad, Height: t.Height, Operator: &t.Leader, Text: "Refused the subblock of " + p.name(t.Leader) + " (" + reason + "): " + text}
+		f := fault{Kind: "refused", Level: bad, Height: t.Height, Operator: &t.Leader, Text: "Rejected the subblock of " + p.name(t.Leader) + " (" + reason + "): " + text}
 		if reason == "pass" {
-			f.Kind, f.Level, f.Text = "pass", warn, p.name(t.Leader)+" passed its turn on: it could not propose"
+			f.Kind, f.Level, f.Text = "pass", warn, p.name(t.Leader)+" skipped its turn: it could not propose"
 		}
 		p.reportFault(f, t.Leader.Hex()+reason)
 	})

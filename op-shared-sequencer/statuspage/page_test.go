@@ -193,7 +193,7 @@ func TestSlot(t *testing.T) {
 	require.Len(t, v.Bundles, 1, "bundles that failed or wait are secret")
 	require.Equal(t, [2]int{1, 1}, [2]int{s.Executed, s.Failed})
 	require.Equal(t, []string{"round"}, kinds(v))
-	require.Contains(t, v.Faults[0].Text, "operator-2 had the turn")
+	require.Contains(t, v.Faults[0].Text, "operator-2 missed its turn")
 
 	last := subblockOf(100, chainA, chainB)
 	last.Index, last.Openings = 1, nil
@@ -289,7 +289,7 @@ func TestLeftOutAndCaughtUp(t *testing.T) {
 	p.SubblockCommitted(committed(1, subblockOf(100, chainA)))
 	v := eventually(t, p, func(v view) bool { return len(v.Slots) == 1 })
 	require.Equal(t, map[string]string{"902": "its engine at (address) does not answer"}, v.Slots[0].Absent)
-	require.Equal(t, "Chain 902 cannot be built on: its engine at (address) does not answer", v.Faults[0].Text)
+	require.Equal(t, "Chain 902 is paused: its engine at (address) does not answer", v.Faults[0].Text)
 	require.True(t, v.Faults[0].Open)
 
 	src.set(func() { src.status.Chains = readyChains("") })
@@ -335,7 +335,7 @@ func TestFaults(t *testing.T) {
 		p.Rejected(rotation.Turn{Height: 3, Leader: two}, "verify", errors.New("wrong result"))
 	}
 	v := eventually(t, p, func(v view) bool { return len(v.Faults) == 1 && v.Faults[0].Count == 5 })
-	require.Equal(t, "Refused the subblock of operator-1 (verify): wrong result", v.Faults[0].Text)
+	require.Equal(t, "Rejected the subblock of operator-1 (verify): wrong result", v.Faults[0].Text)
 	p.Rejected(rotation.Turn{Height: 4, Leader: two}, "pass", nil)
 	p.SlotFailed(9, errors.New("dial tcp 10.1.2.3:8551: refused"))
 	v = eventually(t, p, func(v view) bool { return len(v.Faults) == 3 })
@@ -361,8 +361,8 @@ func TestFaults(t *testing.T) {
 	v = eventually(t, p, func(v view) bool {
 		return !v.Status.Agreement.Quorum && strings.Contains(texts(v), "operator-2 is connected")
 	})
-	require.Contains(t, texts(v), "operator-2 is connected and does not vote. It was heard last at 2023-11-14 22:13:20 UTC")
-	require.Contains(t, texts(v), "power take part")
+	require.Contains(t, texts(v), "operator-2 is connected but not voting. Last seen at 2023-11-14 22:13:20 UTC")
+	require.Contains(t, texts(v), "voting power is online")
 	require.EqualValues(t, 2, v.Status.Agreement.Online)
 	require.True(t, v.Status.Agreement.Operators[2].Silent)
 }

@@ -101,7 +101,7 @@ func (p *Page) openSlot(s *slot, n *subblock) {
 		s.Sealed = len(kept) > 0
 		s.Late, s.Costs = nil, nil
 		s.Overdue = false
-		p.reportFault(fault{Kind: "again", Level: warn, Slot: s.Slot, Text: fmt.Sprintf("Slot %d is agreed on anew: its blocks were taken back", s.Slot)}, "")
+		p.reportFault(fault{Kind: "again", Level: warn, Slot: s.Slot, Text: fmt.Sprintf("Slot %d was rebuilt after a reorg", s.Slot)}, "")
 	}
 	s.Subblocks = kept
 	for id := range n.Txs {
@@ -142,7 +142,7 @@ func (p *Page) reportMissed(a rotation.Agreed, slot uint64) {
 	for _, o := range a.Missed {
 		p.reportFault(fault{
 			Kind: "round", Level: warn, Slot: slot, Height: a.Height, Operator: &o,
-			Text: p.name(o) + " had the turn and its subblock was not agreed on; " + p.name(a.Leader) + " took it",
+			Text: p.name(o) + " missed its turn; " + p.name(a.Leader) + " took over",
 		}, o.Hex())
 	}
 }

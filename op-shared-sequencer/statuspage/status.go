@@ -66,7 +66,7 @@ func (p *Page) updateStatus(in Status) {
 			p.unreadyPolls[c.Chain] = 0
 		}
 		if n := p.unreadyPolls[c.Chain]; n == 0 || n >= lasting {
-			p.setLasting(n > 0 && !p.starting(), fault{Kind: "leftOut", Level: warn, Text: fmt.Sprintf("Chain %s cannot be built on: %s", c.Chain, public(c.Reason.String()))}, c.Chain.String())
+			p.setLasting(n > 0 && !p.starting(), fault{Kind: "leftOut", Level: warn, Text: fmt.Sprintf("Chain %s is paused: %s", c.Chain, public(c.Reason.String()))}, c.Chain.String())
 		}
 	}
 	if a := in.Agreement; a != nil {
@@ -143,7 +143,7 @@ func (p *Page) updateAgreement(a *Agreement) *agreement {
 	out.Quorum = 3*out.Online > 2*out.Power && !a.Lost
 	p.setLasting(!out.Quorum && !p.starting() && a.Self != (common.Address{}), fault{
 		Kind: "quorum", Level: bad,
-		Text: fmt.Sprintf("Operators with %d of %d power take part: nothing can be agreed on until more than two thirds do", out.Online, out.Power),
+		Text: fmt.Sprintf("The set is halted: %d of %d voting power is online, and a quorum needs more than two thirds", out.Online, out.Power),
 	}, "")
 	return out
 }

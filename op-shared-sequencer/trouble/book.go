@@ -91,7 +91,7 @@ func (t *Trouble) Text() string {
 	case t.Kind == External:
 		return fmt.Sprintf("messages of chain %s are refused since %s: %s", t.What, since, t.Reason)
 	case t.Kind == Registry:
-		return fmt.Sprintf("the set's registry cannot be read since %s: %s", since, t.Reason)
+		return fmt.Sprintf("the operator registry has been unreadable since %s: %s", since, t.Reason)
 	case t.Kind == L1 && cmp.Or(t.Reason, noAnswer) == noAnswer:
 		where := ""
 		if t.What != "" {

@@ -12,7 +12,7 @@ imagePullSecrets: []
 # All chains of the dependency set. Add new ones at the end, so that the others keep their ports.
 chains: []
 #  - id: 11155420
-#    network: op-sepolia            # in the Superchain registry; without it, chainFiles has the chain
+#    network: op-sepolia            # in the Superchain Registry; without it, chainFiles has the chain
 #    rethChain: optimism-sepolia    # op-reth's name for that network
 #    gossip: true                   # this node signs for its replicas, and serves its batcher
 #    forwardTo: https://…/eth/901   # at a follower: where transactions go. It then has a gateway too

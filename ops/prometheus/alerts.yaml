@@ -15,7 +15,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: op-node does not answer"
+          summary: "{{ $labels.instance }}: op-node is down or unreachable"
           runbook_url: docs/runbook.md#opnodedown
       - alert: SlotsLate
         expr: |
@@ -23,20 +23,20 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: one slot in ten is handed over more than {{ $value | humanizeDuration }} after its timestamp"
+          summary: "{{ $labels.instance }}: one slot in ten is delivered more than {{ $value | humanizeDuration }} after its timestamp"
           runbook_url: docs/runbook.md#slotslate
       - alert: SlotsFail
         expr: increase(op_shared_sequencer_slots_failed_total{reason!~"aborted|overtaken"}[10m]) > 5
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: turns of this operator come to nothing ({{ $labels.reason }})"
+          summary: "{{ $labels.instance }}: this operator fails to propose ({{ $labels.reason }})"
           runbook_url: docs/runbook.md#slotsfail
       - alert: ChainLeftOut
         expr: op_shared_sequencer_chain_left_out == 1
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: the others go on without chain {{ $labels.chain_id }}"
+          summary: "{{ $labels.instance }}: slots are being built without chain {{ $labels.chain_id }}"
           runbook_url: docs/runbook.md#chainleftout
       - alert: ChainLag
         expr: |
@@ -67,13 +67,13 @@ groups:
         expr: sum by (instance, chain_id, cause) (increase(op_shared_sequencer_blocks_delayed_total[10m])) > 10
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: chain {{ $labels.chain_id }} gets agreed blocks later ({{ $labels.cause }})"
+          summary: "{{ $labels.instance }}: chain {{ $labels.chain_id }} receives agreed blocks late ({{ $labels.cause }})"
           runbook_url: docs/runbook.md#blocksdelayed
       - alert: BlocksTakenBack
         expr: increase(op_shared_sequencer_blocks_taken_back_total[10m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: {{ $value | humanize }} agreed blocks of chain {{ $labels.chain_id }} were taken back"
+          summary: "{{ $labels.instance }}: {{ $value | humanize }} agreed blocks of chain {{ $labels.chain_id }} were reorged"
           runbook_url: docs/runbook.md#blockstakenback
       - alert: L1Contradicts
         expr: op_shared_sequencer_chain_split_bundles and op_shared_sequencer_chain_contradicted_blocks > 0
@@ -89,7 +89,7 @@ groups:
         for: 10s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: the quorum is lost, nothing is agreed on until missing operators are back"
+          summary: "{{ $labels.instance }}: the quorum is lost, and the set is halted"
           runbook_url: docs/runbook.md#quorumlost
       - alert: OperatorRemoved
         expr: op_shared_sequencer_rotation_removed == 1
@@ -108,14 +108,14 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: one more operator that does not vote stops the set"
+          summary: "{{ $labels.instance }}: one more operator failure halts the set"
           runbook_url: docs/runbook.md#quorumatrisk
       - alert: OperatorMissing
         expr: op_shared_sequencer_operator_votes == 0 or op_shared_sequencer_operator_shortened == 1
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: operator {{ $labels.operator }} does not {{ if eq $value 0.0 }}vote{{ else }}deliver, its turns are shortened{{ end }}"
+          summary: "{{ $labels.instance }}: operator {{ $labels.operator }} does not {{ if eq $value 0.0 }}vote{{ else }}propose, so its turns are shortened{{ end }}"
           runbook_url: docs/runbook.md#operatormissing
       - alert: OperatorMissesTurns
         expr: |
@@ -134,19 +134,19 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the subblocks were agreed on without this operator's vote"
+          summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the subblocks were committed without this operator's vote"
           runbook_url: docs/runbook.md#ownvotesmissing
       - alert: SubblocksRefused
         expr: increase(op_shared_sequencer_subblocks_refused_total{reason!~"not_ready|history|stopping"}[10m]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: a leader's subblock was refused ({{ $labels.reason }})"
+          summary: "{{ $labels.instance }}: a leader's subblock was rejected ({{ $labels.reason }})"
           runbook_url: docs/runbook.md#subblocksrefused
       - alert: NotReadyToVote
         expr: increase(op_shared_sequencer_subblocks_refused_total{reason=~"not_ready|history"}[10m]) > 60
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: this operator cannot run the others' subblocks ({{ $labels.reason }})"
+          summary: "{{ $labels.instance }}: this operator cannot verify subblocks ({{ $labels.reason }})"
           runbook_url: docs/runbook.md#notreadytovote
       - alert: Evidence
         expr: op_shared_sequencer_evidence > 0
@@ -191,7 +191,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: the message history of chain {{ $labels.chain_id }} is not complete, its messages are refused"
+          summary: "{{ $labels.instance }}: the message history of chain {{ $labels.chain_id }} is incomplete, so its messages are rejected"
           runbook_url: docs/runbook.md#historyincomplete
       - alert: Failsafe
         expr: op_shared_sequencer_failsafe_enabled == 1
@@ -298,7 +298,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: one sync of the ledger in ten takes longer than {{ $value | humanizeDuration }}"
+          summary: "{{ $labels.instance }}: one ledger fsync in ten takes longer than {{ $value | humanizeDuration }}"
           runbook_url: docs/runbook.md#ledgerslow
       - alert: LedgerFails
         expr: |
@@ -309,7 +309,7 @@ groups:
             or max by (instance) (op_shared_sequencer_trouble{kind="disk"}) == 1
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: what has to be on the disk cannot be written"
+          summary: "{{ $labels.instance }}: disk writes are failing"
           runbook_url: docs/runbook.md#ledgerfails
       - alert: L1Silent
         expr: op_shared_sequencer_trouble{kind="l1", what!~"head|origin"} == 1
@@ -330,7 +330,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: the endpoint {{ $labels.what }} fails, and another one serves"
+          summary: "{{ $labels.instance }}: the endpoint {{ $labels.what }} is unhealthy, and op-node has failed over"
           runbook_url: docs/runbook.md#endpointfails
       - alert: BeaconFails
         expr: op_shared_sequencer_trouble{kind="beacon"} == 1
@@ -386,14 +386,14 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: messages of chain {{ $labels.what }} are refused, because this operator cannot follow it"
+          summary: "{{ $labels.instance }}: messages of chain {{ $labels.what }} are rejected, because this operator cannot sync it"
           runbook_url: docs/runbook.md#externalchain
       - alert: RegistryUnread
         expr: op_shared_sequencer_trouble{kind="registry"} == 1
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: the set registry on L1 cannot be read"
+          summary: "{{ $labels.instance }}: the operator registry on L1 cannot be read"
           runbook_url: docs/runbook.md#registryunread
       - alert: SnapshotNeeded
         expr: op_shared_sequencer_trouble{kind="behind"} == 1
@@ -414,13 +414,13 @@ groups:
             or sum by (instance, chain_id) (increase(op_shared_sequencer_engine_faults_total{fault="differs"}[1h])) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: two clients execute a block of chain {{ $labels.chain_id }} in different ways"
+          summary: "{{ $labels.instance }}: two clients execute a block of chain {{ $labels.chain_id }} differently"
           runbook_url: docs/runbook.md#clientsdiffer
       - alert: SigningHeld
         expr: op_shared_sequencer_trouble{kind="signing"} == 1
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: it signs nothing, because its keys have signed elsewhere"
+          summary: "{{ $labels.instance }}: double-signing protection has stopped this node from signing"
           runbook_url: docs/runbook.md#signingheld
       - alert: SignerAway
         expr: op_shared_sequencer_trouble{kind="signer"} == 1
@@ -434,14 +434,14 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: it would leave a chain at an upgrade ({{ $labels.what }})"
+          summary: "{{ $labels.instance }}: this node would diverge from a chain at a hard fork ({{ $labels.what }})"
           runbook_url: docs/runbook.md#unknownupgrade
       - alert: SecondClient
         expr: op_shared_sequencer_trouble{kind="second_client"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: the second client of chain {{ $labels.what }} does not judge its blocks"
+          summary: "{{ $labels.instance }}: the second client of chain {{ $labels.what }} is not validating blocks"
           runbook_url: docs/runbook.md#secondclient
       - alert: EngineSlow
         expr: |
@@ -455,7 +455,7 @@ groups:
         expr: time() - op_shared_sequencer_last_failure_timestamp_seconds < 3600
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: op-node ended by itself and was started again"
+          summary: "{{ $labels.instance }}: op-node restarted after a fatal error"
           runbook_url: docs/runbook.md#processrestarted
       - alert: ProcessRestartsOften
         expr: changes(op_shared_sequencer_start_time_seconds[1h]) > 3

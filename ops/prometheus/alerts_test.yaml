@@ -27,7 +27,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "critical", instance: "a:7300", job: "op-node"}
             exp_annotations:
-              summary: 'a:7300: op-node does not answer'
+              summary: 'a:7300: op-node is down or unreachable'
               runbook_url: docs/runbook.md#opnodedown
   - name: SlotsLate
     interval: 15s
@@ -42,7 +42,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "warning", instance: "a:7300"}
             exp_annotations:
-              summary: 'a:7300: one slot in ten is handed over more than 1.786s after its timestamp'
+              summary: 'a:7300: one slot in ten is delivered more than 1.786s after its timestamp'
               runbook_url: docs/runbook.md#slotslate
   - name: SlotsFail
     interval: 15s
@@ -56,7 +56,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", reason: "engine"}
             exp_annotations:
-              summary: 'a:7300: turns of this operator come to nothing (engine)'
+              summary: 'a:7300: this operator fails to propose (engine)'
               runbook_url: docs/runbook.md#slotsfail
   - name: ChainLeftOut
     interval: 15s
@@ -70,7 +70,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "critical", instance: "a:7300", job: "op-node", chain_id: "901"}
             exp_annotations:
-              summary: 'a:7300: the others go on without chain 901'
+              summary: 'a:7300: slots are being built without chain 901'
               runbook_url: docs/runbook.md#chainleftout
   - name: ChainLag
     interval: 15s
@@ -127,7 +127,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "warning", instance: "a:7300", chain_id: "901", cause: "run"}
             exp_annotations:
-              summary: 'a:7300: chain 901 gets agreed blocks later (run)'
+              summary: 'a:7300: chain 901 receives agreed blocks late (run)'
               runbook_url: docs/runbook.md#blocksdelayed
   - name: BlocksTakenBack
     interval: 15s
@@ -140,7 +140,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", chain_id: "901"}
             exp_annotations:
-              summary: 'a:7300: 4 agreed blocks of chain 901 were taken back'
+              summary: 'a:7300: 4 agreed blocks of chain 901 were reorged'
               runbook_url: docs/runbook.md#blockstakenback
   - name: L1Contradicts
     interval: 15s
@@ -169,7 +169,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "critical", instance: "a:7300", job: "op-node"}
             exp_annotations:
-              summary: 'a:7300: the quorum is lost, nothing is agreed on until missing operators are back'
+              summary: 'a:7300: the quorum is lost, and the set is halted'
               runbook_url: docs/runbook.md#quorumlost
       - {eval_time: 13m, alertname: QuorumAtRisk, exp_alerts: []}
       - eval_time: 13m
@@ -210,7 +210,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "critical", instance: "a:7300"}
             exp_annotations:
-              summary: 'a:7300: one more operator that does not vote stops the set'
+              summary: 'a:7300: one more operator failure halts the set'
               runbook_url: docs/runbook.md#quorumatrisk
   - name: BondLost
     interval: 1m
@@ -377,7 +377,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", operator: "z"}
             exp_annotations:
-              summary: 'a:7300: operator z does not deliver, its turns are shortened'
+              summary: 'a:7300: operator z does not propose, so its turns are shortened'
               runbook_url: docs/runbook.md#operatormissing
   - name: OperatorMissesTurns
     interval: 15s
@@ -408,7 +408,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "warning", instance: "a:7300"}
             exp_annotations:
-              summary: 'a:7300: 86.67% of the subblocks were agreed on without this operator''s vote'
+              summary: 'a:7300: 86.67% of the subblocks were committed without this operator''s vote'
               runbook_url: docs/runbook.md#ownvotesmissing
   - name: SubblocksRefused
     interval: 15s
@@ -422,7 +422,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "critical", instance: "a:7300", job: "op-node", reason: "message"}
             exp_annotations:
-              summary: 'a:7300: a leader''s subblock was refused (message)'
+              summary: 'a:7300: a leader''s subblock was rejected (message)'
               runbook_url: docs/runbook.md#subblocksrefused
   - name: NotReadyToVote
     interval: 15s
@@ -435,7 +435,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", reason: "not_ready"}
             exp_annotations:
-              summary: 'a:7300: this operator cannot run the others'' subblocks (not_ready)'
+              summary: 'a:7300: this operator cannot verify subblocks (not_ready)'
               runbook_url: docs/runbook.md#notreadytovote
   - name: Evidence
     interval: 15s
@@ -517,7 +517,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", chain_id: "901"}
             exp_annotations:
-              summary: 'a:7300: the message history of chain 901 is not complete, its messages are refused'
+              summary: 'a:7300: the message history of chain 901 is incomplete, so its messages are rejected'
               runbook_url: docs/runbook.md#historyincomplete
   - name: Failsafe
     interval: 15s
@@ -588,7 +588,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "warning", instance: "a:7300"}
             exp_annotations:
-              summary: 'a:7300: one sync of the ledger in ten takes longer than 178.6ms'
+              summary: 'a:7300: one ledger fsync in ten takes longer than 178.6ms'
               runbook_url: docs/runbook.md#ledgerslow
   - name: LedgerFails
     interval: 15s
@@ -602,7 +602,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "critical", instance: "a:7300", job: "op-node"}
             exp_annotations:
-              summary: 'a:7300: what has to be on the disk cannot be written'
+              summary: 'a:7300: disk writes are failing'
               runbook_url: docs/runbook.md#ledgerfails
   - name: LedgerFails, a disk that cannot be written
     interval: 15s
@@ -615,7 +615,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "critical", instance: "a:7300"}
             exp_annotations:
-              summary: 'a:7300: what has to be on the disk cannot be written'
+              summary: 'a:7300: disk writes are failing'
               runbook_url: docs/runbook.md#ledgerfails
   - name: L1Silent
     interval: 15s
@@ -655,7 +655,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", kind: "endpoint", what: "--l1 l1:8545"}
             exp_annotations:
-              summary: 'a:7300: the endpoint --l1 l1:8545 fails, and another one serves'
+              summary: 'a:7300: the endpoint --l1 l1:8545 is unhealthy, and op-node has failed over'
               runbook_url: docs/runbook.md#endpointfails
   - name: BeaconFails
     interval: 15s
@@ -759,7 +759,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", kind: "external", what: "10"}
             exp_annotations:
-              summary: 'a:7300: messages of chain 10 are refused, because this operator cannot follow it'
+              summary: 'a:7300: messages of chain 10 are rejected, because this operator cannot sync it'
               runbook_url: docs/runbook.md#externalchain
   - name: RegistryUnread
     interval: 15s
@@ -772,7 +772,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", kind: "registry"}
             exp_annotations:
-              summary: 'a:7300: the set registry on L1 cannot be read'
+              summary: 'a:7300: the operator registry on L1 cannot be read'
               runbook_url: docs/runbook.md#registryunread
   - name: SnapshotNeeded
     interval: 15s
@@ -812,7 +812,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "critical", instance: "a:7300", chain_id: "901"}
             exp_annotations:
-              summary: 'a:7300: two clients execute a block of chain 901 in different ways'
+              summary: 'a:7300: two clients execute a block of chain 901 differently'
               runbook_url: docs/runbook.md#clientsdiffer
   - name: SigningHeld
     interval: 15s
@@ -825,7 +825,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "critical", instance: "a:7300", job: "op-node", kind: "signing"}
             exp_annotations:
-              summary: 'a:7300: it signs nothing, because its keys have signed elsewhere'
+              summary: 'a:7300: double-signing protection has stopped this node from signing'
               runbook_url: docs/runbook.md#signingheld
   - name: SignerAway
     interval: 15s
@@ -851,7 +851,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", kind: "upgrade", what: "client of 901"}
             exp_annotations:
-              summary: 'a:7300: it would leave a chain at an upgrade (client of 901)'
+              summary: 'a:7300: this node would diverge from a chain at a hard fork (client of 901)'
               runbook_url: docs/runbook.md#unknownupgrade
   - name: SecondClient
     interval: 15s
@@ -864,7 +864,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", kind: "second_client", what: "901"}
             exp_annotations:
-              summary: 'a:7300: the second client of chain 901 does not judge its blocks'
+              summary: 'a:7300: the second client of chain 901 is not validating blocks'
               runbook_url: docs/runbook.md#secondclient
   - name: EngineSlow
     interval: 15s
@@ -894,7 +894,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node"}
             exp_annotations:
-              summary: 'a:7300: op-node ended by itself and was started again'
+              summary: 'a:7300: op-node restarted after a fatal error'
               runbook_url: docs/runbook.md#processrestarted
   - name: ProcessRestartsOften
     interval: 15s

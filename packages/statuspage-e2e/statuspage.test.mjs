@@ -299,7 +299,7 @@ test("a fault: an operator dies, and the others go on", { skip: operators < 4 &&
   await page.waitForSelector(`#faults .fault.open:has-text("operator-${last} is not connected")`);
   await until("the announcement", async () => (await page.locator("#announce").textContent()).includes(`operator-${last} is not connected`));
   assert.match((await texts("#legend li"))[last], /not connected/);
-  await until("the verdict", async () => new RegExp(`without operator-${last}|Behind|Standing still`).test(await page.locator("#verdict").textContent()));
+  await until("the verdict", async () => new RegExp(`without operator-${last}|Behind|Stalled`).test(await page.locator("#verdict").textContent()));
   await page.waitForSelector(`#faults .fault:has-text("operator-${last} had the turn")`);
   const was = (await slots()).at(-1);
   await until("slots without it", async () => (await slots()).at(-1) > was + 3);

@@ -31,7 +31,7 @@ const reconnectAfter = time.Second
 
 func (a *app) arrivalsCommand() *cli.Command {
 	return &cli.Command{
-		Name: "arrivals", Usage: "record when the pools of chains first see transactions, for audit",
+		Name: "arrivals", Usage: "record when transactions reach the chains' mempools, for audit",
 		Description: "It runs until it is interrupted. It misses transactions that arrive while a pool is not connected.",
 		Flags:       flagSet(poolsFlag, arrivalsOutFlag, fileBytesFlag),
 		Action:      a.recordArrivals,

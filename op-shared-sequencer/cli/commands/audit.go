@@ -41,8 +41,8 @@ const noOrder = "none"
 
 func (a *app) auditCommand() *cli.Command {
 	return &cli.Command{
-		Name: "audit", Usage: "check afterwards what a ledger says was agreed on: votes, leaders, blocks and the order of transactions",
-		Description: "It reads the ledger of an operator, which may run, and changes nothing. Exit code 0 if nothing is wrong, 4 if something is.",
+		Name: "audit", Usage: "verify a ledger's votes, leaders, blocks and transaction order",
+		Description: "It only reads the ledger, so op-node can keep running. Exit code 4 if a rule was violated.",
 		Flags:       flagSet(auditDirFlag, auditSetFlag, fromFlag, toFlag, orderFlag, auctionFlag, prioFlag, arrivalsInFlag, toleranceFlag, jsonFlag),
 		Action:      a.audit,
 	}

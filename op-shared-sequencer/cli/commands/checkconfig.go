@@ -22,16 +22,16 @@ import (
 )
 
 var (
-	onlineFlag   = &cli.BoolFlag{Name: "online", Usage: "Also ask L1 and the engines whether they are of the right chains, which upgrades they expect, and what works with each engine.", EnvVars: envVars("online")}
+	onlineFlag   = &cli.BoolFlag{Name: "online", Usage: "Also query L1 and the execution clients for their chain IDs, fork schedules and capabilities.", EnvVars: envVars("online")}
 	replacesFlag = &cli.StringSliceFlag{Name: "replaces", Usage: "RPC of an op-node that this one replaces, one for each chain. --online compares their rollup configs and dependency sets."}
 	portsFlag    = &cli.BoolFlag{Name: "ports", Usage: "Also check that the ports are free. Switch it off if op-node runs.", Value: true, EnvVars: envVars("ports")}
 	envFileFlag  = &cli.PathFlag{Name: "env-file", Usage: "File with op-node's environment, as its systemd unit reads it.", TakesFile: true}
-	pidFlag      = &cli.IntFlag{Name: "pid", Usage: "Check the flags and the environment of this process, an op-node that runs. In its container it is 1. Ports are not checked."}
+	pidFlag      = &cli.IntFlag{Name: "pid", Usage: "Check the flags and environment of the running op-node with this process ID. In its container it is 1. Ports are not checked."}
 )
 
 func (a *app) checkConfigCommand() *cli.Command {
 	return &cli.Command{
-		Name: "check-config", Usage: "find mistakes in op-node's flags and environment, without starting it", ArgsUsage: "-- <op-node's flags>",
+		Name: "check-config", Usage: "validate op-node's flags and environment without starting it", ArgsUsage: "-- <op-node's flags>",
 		Description: "It prints a line for each mistake, and for each warning. It writes nothing to the disk. Exit code 1 if there are mistakes.",
 		Flags:       flagSet(onlineFlag, replacesFlag, portsFlag, program.DirFlag(), envFileFlag, pidFlag, timeoutFlag, jsonFlag), Action: a.checkConfig,
 	}

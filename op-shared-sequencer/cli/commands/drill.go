@@ -25,14 +25,14 @@ var (
 	startFlag    = &cli.StringFlag{Name: "start-cmd", Usage: "Shell command that starts the part again. It runs even if the drill is interrupted, and has to return.", EnvVars: envVars("start-cmd")}
 	downFlag     = &cli.DurationFlag{Name: "down", Usage: "How long the part stays stopped.", Value: 10 * time.Second, EnvVars: envVars("down")}
 	recoveryFlag = &cli.DurationFlag{Name: "recovery", Usage: "How long the set may need to recover after the start.", Value: 2 * time.Minute, EnvVars: envVars("recovery")}
-	pollFlag     = &cli.DurationFlag{Name: "poll", Usage: "How often the operator is asked. The measured times are as exact as this.", Value: 50 * time.Millisecond, EnvVars: envVars("poll")}
+	pollFlag     = &cli.DurationFlag{Name: "poll", Usage: "Polling interval, and so the resolution of the measured times.", Value: 50 * time.Millisecond, EnvVars: envVars("poll")}
 	reportFlag   = &cli.PathFlag{Name: "report", Usage: "File to write the report to, as JSON. It must not exist.", EnvVars: envVars("report")}
 )
 
 func (a *app) drillCommand() *cli.Command {
 	return &cli.Command{
 		Name: "drill", Usage: "watch a running set, stop and start a part of it with your own commands, and report gaps, turns, votes and recovery",
-		Description: "Without --stop-cmd it only watches. Exit code 0 if all was well at the end, 4 if something was wrong then, 1 if the set did not recover or a command failed.",
+		Description: "Without --stop-cmd it only watches. Exit code 0 if the set ends healthy, 4 if it ends degraded, 1 if the set did not recover or a command failed.",
 		Flags:       flagSet(rpcFlag, nodeRPCFlag, timeoutFlag, remote.MaxLagFlag, remote.MaxSafeFlag, jsonFlag, slotsFlag, stopFlag, startFlag, downFlag, recoveryFlag, pollFlag, reportFlag),
 		Action:      a.drill,
 	}

@@ -23,7 +23,7 @@ var (
 	setFlag     = &cli.StringFlag{Name: "set", Usage: "Name of the set.", EnvVars: envVars("set")}
 	entryFlag   = &cli.StringSliceFlag{Name: "operator", Usage: "An operator without a card, as <name>=<address>,<consensus key>,<power> (repeatable). keys show prints the address and the consensus key.", EnvVars: envVars("operator")}
 	entryChains = &cli.StringSliceFlag{Name: "chains", Usage: "IDs of the chains that the set sequences (repeatable or comma-separated).", EnvVars: envVars("chains")}
-	timeFlag    = &cli.TimestampFlag{Name: "time", Layout: time.RFC3339, Usage: "When the set begins to agree, as 2006-01-02T15:04:05Z. Default: now.", EnvVars: envVars("time")}
+	timeFlag    = &cli.TimestampFlag{Name: "time", Layout: time.RFC3339, Usage: "Genesis time, as 2006-01-02T15:04:05Z. Default: now.", EnvVars: envVars("time")}
 )
 
 func (a *app) genesisCommand() *cli.Command {

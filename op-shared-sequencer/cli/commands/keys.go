@@ -26,7 +26,7 @@ import (
 const maxKeyFile = 1 << 20
 
 var (
-	plainFlag     = &cli.BoolFlag{Name: "plain", Usage: "Do not protect the keys by a password. Whoever can read the files has the keys."}
+	plainFlag     = &cli.BoolFlag{Name: "plain", Usage: "Do not encrypt the keys. Whoever can read the files has the keys."}
 	lightFlag     = &cli.BoolFlag{Name: "lightkdf", Usage: "For tests: make the password cheaper to use, and also to guess."}
 	fromKeyFlag   = &cli.PathFlag{Name: "operator-key", Usage: "File with the operator key: hex, or op-geth's keystore format.", TakesFile: true}
 	fromVoteFlag  = &cli.PathFlag{Name: "consensus-key", Usage: "A priv_validator_key.json.", TakesFile: true}
@@ -39,14 +39,14 @@ func (a *app) keysCommand() *cli.Command {
 	return &cli.Command{
 		Name: "keys", Usage: "manage an operator's keys: one signs subblocks and changes of the set, one votes",
 		Subcommands: []*cli.Command{
-			{Name: "make", Usage: "make keys, protected by a password, and print what other operators need to know",
+			{Name: "make", Usage: "generate password-protected keys, and print their public parts",
 				Flags: flagSet(dataDirFlag, passwordFlag, plainFlag, lightFlag), Action: a.makeKeys},
-			{Name: "show", Usage: "print what other operators need to know of the keys",
+			{Name: "show", Usage: "print the operator's address, consensus key and node ID",
 				Flags: flagSet(dataDirFlag, passwordFlag, jsonFlag), Action: a.showKeys},
 			{Name: "import", Usage: "copy existing keys into a new data directory",
 				Flags:  flagSet(dataDirFlag, fromKeyFlag, fromVoteFlag, fromStateFlag, unusedFlag, fromPassFlag, passwordFlag, plainFlag, lightFlag),
 				Action: a.importKeys},
-			{Name: "protect", Usage: "put the keys of a stopped operator under a password, or another one",
+			{Name: "protect", Usage: "set or change the password of a stopped operator's keys",
 				Flags: flagSet(dataDirFlag, fromPassFlag, passwordFlag, lightFlag), Action: a.protectKeys},
 			a.prepareCommand(),
 		},

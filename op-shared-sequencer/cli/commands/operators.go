@@ -36,13 +36,13 @@ func (a *app) operatorsCommand() *cli.Command {
 	return &cli.Command{
 		Name: "operators", Usage: "show the set of operators, and change it",
 		Subcommands: []*cli.Command{
-			{Name: "list", Usage: "show the set, and the changes that wait for approval",
+			{Name: "list", Usage: "show the set and its pending changes",
 				Flags: flagSet(rpcFlag, timeoutFlag), Action: a.listOperators},
-			{Name: "params", Usage: "show the protocol's version and parameters, what each operator runs, and the amendments that wait",
+			{Name: "params", Usage: "show the protocol's version and parameters, what each operator runs, and pending amendments",
 				Flags: flagSet(rpcFlag, timeoutFlag), Action: a.showParams},
 			{Name: "propose", Usage: "propose a change: " + changes, ArgsUsage: "<change>",
 				Flags: flagSet(rpcFlag, timeoutFlag, keyFileFlag, passwordFlag, genesisFlag, expiryFlag, nonceFlag, forceVersionFlag), Action: a.proposeChange},
-			{Name: "approve", Usage: "approve a change that waits", ArgsUsage: "<ID>",
+			{Name: "approve", Usage: "approve a pending change", ArgsUsage: "<ID>",
 				Flags: flagSet(rpcFlag, timeoutFlag, keyFileFlag, passwordFlag, genesisFlag), Action: a.approveChange},
 		},
 	}

@@ -11,7 +11,7 @@ var runDirFlag = &cli.PathFlag{Name: "dir", Usage: "Directory that init --dir wr
 func (a *app) runCommand() *cli.Command {
 	return &cli.Command{
 		Name: "run", Usage: "run an operator without systemd: its execution clients and its op-node, until it is interrupted",
-		Description: "If one of the programs ends, it stops the others. Exit code 1 then.",
+		Description: "If one program exits, it stops the others and exits with code 1.",
 		Flags:       flagSet(runDirFlag), Action: a.runOperator,
 	}
 }

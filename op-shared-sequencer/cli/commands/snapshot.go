@@ -25,12 +25,12 @@ var (
 
 func (a *app) snapshotCommand() *cli.Command {
 	return &cli.Command{
-		Name: "snapshot", Usage: "copy what was agreed on to a new or returning operator, never keys",
+		Name: "snapshot", Usage: "bootstrap a new or returning operator from the set's history",
 		Subcommands: []*cli.Command{
 			a.fetchCommand(),
 			{Name: "create", Usage: "write a snapshot of an operator to a file",
 				Flags: flagSet(snapshotFromFlag, snapshotOutFlag), Action: a.createSnapshot},
-			{Name: "restore", Usage: "begin a new operator with the file of a snapshot",
+			{Name: "restore", Usage: "initialise a new operator from a snapshot file",
 				Flags: flagSet(snapshotInFlag, snapshotToFlag, maxBytesFlag), Action: a.restoreSnapshot},
 		},
 	}

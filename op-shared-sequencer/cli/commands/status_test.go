@@ -172,7 +172,7 @@ func TestStatus(t *testing.T) {
 	require.Empty(t, r.err, "the problems are in the output")
 	for _, want := range []string{
 		"degraded", "chain 901 is not sequenced: engine gone", "chain 901 is 1m1s behind", "chain 902: op-node does not answer", "no key signs its gossiped blocks",
-		"does not vote: last at height 30 of 50", "catches up", "power 1 of 2 votes", "its cross-safe head is 12s behind",
+		"does not vote: last at height 30 of 50", ", syncing,", "1 of 2 voting power is online", "its cross-safe head is 12s behind",
 	} {
 		require.Contains(t, r.out, want)
 	}
@@ -211,10 +211,10 @@ func TestStatusWithoutQuorum(t *testing.T) {
 	require.Equal(t, ExitDegraded, r.code)
 	problems, rest, _ := strings.Cut(r.out, "\nslot ")
 	require.Equal(t, `degraded
-  the quorum is lost: power 2 of 4 takes part, more than two thirds have to; nothing is agreed on since 2023-11-14 22:12:22 UTC. Start the missing operators
-  operator carol does not take part since 2023-11-14 22:12:22 UTC: its node is not connected here
-  operator dave does not take part: its node is connected and does not vote`, problems)
-	require.Contains(t, rest, "waits for a quorum")
+  the quorum is lost: 2 of 4 voting power is online, and more than two thirds is needed; halted since 2023-11-14 22:12:22 UTC. Start the missing operators
+  operator carol is missing since 2023-11-14 22:12:22 UTC: its node is not connected here
+  operator dave is missing: its node is connected but not voting`, problems)
+	require.Contains(t, rest, "waiting for a quorum")
 	require.Regexp(t, `bob +1 +yes`, rest)
 	require.Regexp(t, `carol +1 +not since 2023-11-14 22:12:22 UTC`, rest)
 	require.Contains(t, run(t, "leaders", "--rpc", url).ok(t), "nobody's turn comes: the quorum is lost")
@@ -228,14 +228,14 @@ func TestStatusWithoutQuorum(t *testing.T) {
 	o.mu.Lock()
 	o.set.Quorum.Voting = 1
 	o.mu.Unlock()
-	require.Contains(t, run(t, "status", "--rpc", url, "--node-rpc", "").out, "if they do, this one is cut off")
+	require.Contains(t, run(t, "status", "--rpc", url, "--node-rpc", "").out, "this one may be cut off")
 
 	// All operators vote, and still agree on nothing.
 	o.mu.Lock()
 	*o.set.Quorum = rpc.Quorum{Voting: 4, Power: 4, AgreedAt: at(time.Minute), Round: 7}
 	o.mu.Unlock()
 	out := run(t, "status", "--rpc", url, "--node-rpc", "").out
-	require.Contains(t, out, "although enough operators vote: 7 leaders had their turn in vain")
+	require.Contains(t, out, "although enough operators vote: 7 rounds have failed")
 	require.Contains(t, out, "chain 901 is 1m1s behind")
 }
 
@@ -246,7 +246,7 @@ func TestStatusRemoved(t *testing.T) {
 	r := run(t, "status", "--rpc", o.serve(t), "--node-rpc", "")
 	require.Equal(t, ExitRemoved, r.code)
 	require.Contains(t, r.out, "this operator was removed from the set")
-	require.Contains(t, r.out, "height 50, follows")
+	require.Contains(t, r.out, "height 50, observing")
 }
 
 func TestStatusFailsafe(t *testing.T) {

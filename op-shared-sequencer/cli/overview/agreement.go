@@ -49,7 +49,7 @@ type Missing struct {
 	Power   uint64         `json:"power"`
 	// Since is when it was last heard. It is absent if no message from it is known.
 	Since     *time.Time `json:"since,omitempty"`
-	Connected bool       `json:"connected"` // its node is connected and does not vote
+	Connected bool       `json:"connected"` // its node is connected but not voting
 }
 
 // Operator is a member of the set, with its counters over the last Agreement.Counted heights.
@@ -126,13 +126,13 @@ func (q *Quorum) Loss() string {
 	if q == nil || !q.Lost {
 		return ""
 	}
-	text := fmt.Sprintf("the quorum is lost: power %d of %d takes part, more than two thirds have to", q.Voting, q.Power)
+	text := fmt.Sprintf("the quorum is lost: %d of %d voting power is online, and more than two thirds is needed", q.Voting, q.Power)
 	if q.AgreedAt != nil {
-		text += "; nothing is agreed on since " + at(q.AgreedAt)
+		text += "; halted since " + at(q.AgreedAt)
 	}
 	if missing := q.Power - q.Voting; 3*missing > 2*q.Power {
 		// The other side of a partition may have a quorum.
-		return text + ". The missing operators are enough to go on by themselves: if they do, this one is cut off"
+		return text + ". The missing operators form a quorum, so this one may be cut off from them"
 	}
 	if slices.ContainsFunc(q.Missing, func(m Missing) bool { return !m.Connected }) {
 		return text + ". Start the missing operators"
@@ -142,12 +142,12 @@ func (q *Quorum) Loss() string {
 
 // Absence explains how an operator is missing.
 func (m *Missing) Absence() string {
-	text := fmt.Sprintf("operator %s does not take part", m.Name)
+	text := fmt.Sprintf("operator %s is missing", m.Name)
 	if m.Since != nil {
 		text += " since " + at(m.Since)
 	}
 	if m.Connected {
-		return text + ": its node is connected and does not vote"
+		return text + ": its node is connected but not voting"
 	}
 	return text + ": its node is not connected here"
 }

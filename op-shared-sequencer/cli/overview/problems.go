@@ -66,7 +66,7 @@ func (o *Overview) judge(l Limits) {
 		o.problem("", "the failsafe is on: blocks that this operator leads execute no messages until it is switched off (op-shared-sequencer failsafe off)")
 	}
 	if a := o.Agreement; a != nil && a.Evidence > 0 {
-		o.problem(a.Evidence, "%d proofs that operators were dishonest: see sharedseq_evidence", a.Evidence)
+		o.problem(a.Evidence, "%d proofs of double-signing: see sharedseq_evidence", a.Evidence)
 	}
 	o.Healthy = len(o.Problems) == 0
 }
@@ -112,16 +112,16 @@ func (o *Overview) judgeSafeHead(c *Chain, limit time.Duration) {
 func (o *Overview) judgeAgreement(l Limits) {
 	a := o.Agreement
 	if a.Removed {
-		o.problem("", "this operator was removed from the set: its node follows, and neither votes nor leads")
+		o.problem("", "this operator was removed from the set: its node stays in sync, but neither votes nor leads")
 	}
 	if !a.Running {
-		o.problem("", "this operator's agreement does not run")
+		o.problem("", "consensus is not running at this operator")
 	}
 	q := a.Quorum
 	if loss := q.Loss(); loss != "" {
 		o.problem("quorum", "%s", loss)
 	} else if a.Syncing {
-		o.problem("", "this operator fetches what the others have agreed on, and does not vote")
+		o.problem("", "this operator is syncing from its peers, and does not vote yet")
 	}
 	if q == nil {
 		o.judgeVotes()
@@ -141,7 +141,7 @@ func (o *Overview) judgeAgreement(l Limits) {
 		}
 	}
 	if !q.Lost && !a.Syncing && q.AgreedAt != nil && l.Lag > 0 && o.Time.Sub(*q.AgreedAt) > l.Lag {
-		o.problem("", "nothing is agreed on since %s, although enough operators vote: %d leaders had their turn in vain. Their logs say why (\"Turn is passed on\", \"Proposal is rejected\")",
+		o.problem("", "consensus has stalled since %s, although enough operators vote: %d rounds have failed. Their logs say why (\"Turn is passed on\", \"Proposal is rejected\")",
 			at(q.AgreedAt), q.Round)
 	}
 }
@@ -163,10 +163,10 @@ func (o *Overview) judgeVotes() {
 		case enough && !op.Votes:
 			o.problem(op.Address, "operator %s does not vote: last at height %d of %d", op.Name, op.LastVoted, a.Height)
 		case op.Shortened:
-			o.problem(op.Address, "operator %s does not deliver: its turns are shortened until it has voted for a while", op.Name)
+			o.problem(op.Address, "operator %s is not proposing: its turns are shortened until it has voted for a while", op.Name)
 		}
 	}
 	if enough && 3*voting <= 2*a.TotalPower {
-		o.problem("", "power %d of %d votes: more than two thirds have to", voting, a.TotalPower)
+		o.problem("", "%d of %d voting power is online, and more than two thirds is needed", voting, a.TotalPower)
 	}
 }

@@ -32,7 +32,7 @@ func (t *Taker) registry(ctx context.Context) (*client.Registry, error) {
 }
 
 func writeRegistry(b *strings.Builder, r *client.Registry, s Style) {
-	fmt.Fprintf(b, "\nregistry  %s, %d of %d final entries taken\n", r.Address, r.Entries, max(r.Entries, r.Final))
+	fmt.Fprintf(b, "\nregistry  %s, %d of %d finalized entries applied\n", r.Address, r.Entries, max(r.Entries, r.Final))
 	for _, seat := range r.Seats {
 		if seat.Waits != "" {
 			fmt.Fprintf(b, "  %s has power %d, and is due %d: %s\n", seat.Name, seat.Power, seat.Bonded, seat.Waits)

@@ -97,8 +97,8 @@ func (o *Overview) writeChains(b *strings.Builder) {
 }
 
 func (a *Agreement) write(b *strings.Builder, s Style) {
-	fmt.Fprintf(b, "\nagreement  height %d, %s, %d peers connected, %d changes of the set wait\n", a.Height, a.part(), len(a.Connected), a.Pending)
-	fmt.Fprintf(b, "%s\n", styled(s.Faint, fmt.Sprintf("set %s; the numbers below are of the last %d heights that this operator has seen", a.Set, a.Counted)))
+	fmt.Fprintf(b, "\nagreement  height %d, %s, %d peers connected, %d set changes pending\n", a.Height, a.part(), len(a.Connected), a.Pending)
+	fmt.Fprintf(b, "%s\n", styled(s.Faint, fmt.Sprintf("set %s; counts cover the last %d heights that this operator has seen", a.Set, a.Counted)))
 	w := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "OPERATOR\tPOWER\tVOTES\tVOTED\tLED\tPASSED\tADDRESS")
 	for _, op := range a.Operators {
@@ -115,15 +115,15 @@ func (a *Agreement) write(b *strings.Builder, s Style) {
 func (a *Agreement) part() string {
 	switch {
 	case !a.Running:
-		return "does not run"
+		return "stopped"
 	case a.Quorum.Loss() != "":
-		return "waits for a quorum"
+		return "waiting for a quorum"
 	case a.Syncing:
-		return "catches up"
+		return "syncing"
 	case !slices.ContainsFunc(a.Operators, func(o Operator) bool { return o.Self }):
-		return "follows"
+		return "observing"
 	}
-	return "votes"
+	return "voting"
 }
 
 // votes says whether an operator takes part, and since when it does not.

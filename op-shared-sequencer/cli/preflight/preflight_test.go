@@ -160,7 +160,7 @@ func TestMistakes(t *testing.T) {
 		"port in use":         {[]string{"--shared-sequencer.rpc.port=" + port}, []string{"cannot listen on 127.0.0.1:" + port}},
 		"one port twice":      {[]string{"--shared-sequencer.rpc.port=18571", "--shared-sequencer.admin.addr=127.0.0.1", "--shared-sequencer.admin.port=18571", "--shared-sequencer.admin.jwt-secret=" + filepath.Join(o.dir, "jwt")}, []string{"port 18571 is --shared-sequencer.rpc.port's too"}},
 		"status page":         {[]string{"--shared-sequencer.status.addr=127.0.0.1", "--shared-sequencer.status.port=" + port}, []string{"status.port: cannot listen"}},
-		"dependency left out": {[]string{"--dependency-set=" + wider}, []string{"in the Superchain registry", "chain 480 of its dependency set", "in the Superchain registry", "chain 480 of its dependency set"}},
+		"dependency left out": {[]string{"--dependency-set=" + wider}, []string{"in the Superchain Registry", "chain 480 of its dependency set", "in the Superchain Registry", "chain 480 of its dependency set"}},
 		"relays too early":    {[]string{"--shared-sequencer.same-slot-messages=false", "--shared-sequencer.relay.policy=all"}, []string{"all relays messages in their own slot"}},
 		"off":                 {[]string{"--shared-sequencer.enabled=false"}, []string{"warning: --shared-sequencer.enabled is not set"}},
 		"lagoon":              {[]string{"--vn.all.override.lagoon=9999999999", "--dependency-set=" + set}, []string{"warning: chain 10: lagoon_time is 9999999999", "warning: chain 130: lagoon_time"}},

@@ -28,9 +28,9 @@ var (
 
 func (a *app) certificateCommand() *cli.Command {
 	return &cli.Command{
-		Name: "certificate", Usage: "check what the operators have agreed on, without trust in the one that answers",
+		Name: "certificate", Usage: "verify confirmations without trusting the operator that serves them",
 		Subcommands: []*cli.Command{
-			{Name: "trust", Usage: "print the present signers for --trust, on this operator's word",
+			{Name: "trust", Usage: "print the current signers for --trust, as this operator reports them",
 				Flags: program.FlagSet(program.RPCFlag, program.TimeoutFlag), Action: a.printTrust},
 			{Name: "verify", Usage: "verify the newest certificate, or that of a height, slot, bundle or transaction",
 				Description: "Exit code 0 if the answer is proven, also for a transaction that reverted; 1 if it is not, or if there is no certificate.",

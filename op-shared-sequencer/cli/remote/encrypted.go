@@ -15,11 +15,11 @@ import (
 )
 
 var (
-	encryptedFlag      = &cli.BoolFlag{Name: "encrypted", Usage: "Encrypt the bundle, so that it has its place before an operator can read it. Needs --sender-key-file.", EnvVars: program.EnvVars("encrypted")}
+	encryptedFlag      = &cli.BoolFlag{Name: "encrypted", Usage: "Encrypt the bundle, so that it is ordered before an operator can read it. Needs --sender-key-file.", EnvVars: program.EnvVars("encrypted")}
 	senderKeyFlag      = &cli.PathFlag{Name: "sender-key-file", Usage: "With --encrypted: file with the private key of an account that owns some ether, hex or protected. It signs the envelope, and pays nothing.", TakesFile: true, EnvVars: program.EnvVars("sender-key-file")}
 	senderPasswordFlag = &cli.PathFlag{Name: "sender-password-file", Usage: "File whose first line is the password of that key.", TakesFile: true, EnvVars: program.EnvVars("sender-password-file")}
 	compareFlag        = &cli.StringSliceFlag{Name: "compare-key", Usage: "With --encrypted: sharedseq RPCs of other operators, which must give the same key. One operator alone could give a key of its own.", EnvVars: program.EnvVars("compare-key")}
-	gasFlag            = &cli.Uint64Flag{Name: "gas", Usage: "With --encrypted: the least gas that the envelope shows. Each relayed message needs 1000000.", DefaultText: "that of the transactions, and of one message for each relay step"}
+	gasFlag            = &cli.Uint64Flag{Name: "gas", Usage: "With --encrypted: the minimum gas that the envelope declares. Each relayed message needs 1000000.", DefaultText: "that of the transactions, and of one message for each relay step"}
 )
 
 // sender returns the key that signs the envelope, nil if the bundle is sent as it is.

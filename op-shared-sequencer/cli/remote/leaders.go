@@ -17,7 +17,7 @@ var countFlag = &cli.Uint64Flag{Name: "count", Usage: "How many turns are shown.
 
 func (a *app) leadersCommand() *cli.Command {
 	return &cli.Command{
-		Name: "leaders", Usage: "show who makes the next subblocks, and when",
+		Name: "leaders", Usage: "show the leader schedule",
 		Flags: program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag, countFlag), Action: a.leaders,
 	}
 }

@@ -26,8 +26,8 @@ var (
 
 func (a *app) statusCommand() *cli.Command {
 	return &cli.Command{
-		Name: "status", Usage: "show slots, leaders, chains, bundles and operators, and what is wrong",
-		Description: "Exit code 0 if all is well, 3 if the operator does not answer, 4 if something is wrong, 9 if the operator was removed from the set.",
+		Name: "status", Usage: "show slots, leaders, chains, bundles, operators and problems",
+		Description: "Exit code 0 if healthy, 3 if the operator is unreachable, 4 if degraded, 9 if the operator was removed from the set.",
 		Flags:       program.FlagSet(program.RPCFlag, program.NodeRPCFlag, program.TimeoutFlag, program.JSONFlag, watchFlag, intervalFlag, MaxLagFlag, MaxSafeFlag, turnsFlag),
 		Action:      a.status,
 	}

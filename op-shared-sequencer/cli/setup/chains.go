@@ -102,7 +102,7 @@ func (r *run) readChain(c Chain) error {
 	rollup, genesis, gossip := c.name(rollupFile), c.name(genesisFile), c.name(gossipFile)
 	switch {
 	case !r.files.has(rollup) && c.network() == "":
-		return fmt.Errorf("%s is missing: expected its rollup config, as the superchain registry does not have the chain", r.given(rollup))
+		return fmt.Errorf("%s is missing: expected its rollup config, as the Superchain Registry does not have the chain", r.given(rollup))
 	case r.Set == nil && !r.owns(c) && r.gossips():
 		return fmt.Errorf("%s is missing: expected the key of its unsafeBlockSigner, as other chains have one", r.given(gossip))
 	case c.Engine != "":

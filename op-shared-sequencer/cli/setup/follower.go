@@ -71,7 +71,7 @@ func (r *run) explainFollower(w io.Writer) {
 	for _, line := range r.startCommands() {
 		fmt.Fprintln(w, "     "+line)
 	}
-	fmt.Fprintf(w, `3. Some seconds later these say whether all is well:
+	fmt.Fprintf(w, `3. After a few seconds, check its health:
      op-shared-sequencer check-config --online%s
      op-shared-sequencer status%[1]s
 4. Set up a second follower. Run one op-batcher for your chain, and give it the endpoints in op-batcher-<chain>.env

@@ -80,7 +80,7 @@ func (r *run) explainStart(w io.Writer) {
 	for _, line := range r.startCommands() {
 		fmt.Fprintln(w, "  "+line)
 	}
-	fmt.Fprintf(w, `Some seconds later these say whether all is well:
+	fmt.Fprintf(w, `After a few seconds, check its health:
   op-shared-sequencer check-config --online%s
   op-shared-sequencer status%[1]s
 `, r.dirFlag())

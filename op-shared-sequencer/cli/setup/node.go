@@ -62,8 +62,15 @@ func nodeFlags(chains []Chain) map[string]cli.DocGenerationFlag {
 
 func (r *run) nodeVariable(flag string) string { return r.nodeFlags[flag].GetEnvVars()[0] }
 
-// nodeValue is that of a flag after the operator's edits.
-func (r *run) nodeValue(flag string) string { return r.files[nodeFile].env[r.nodeVariable(flag)] }
+// nodeValue is that of a flag after the operator's edits. As in op-node, the first of its variables that is set counts.
+func (r *run) nodeValue(flag string) string {
+	for _, variable := range r.nodeFlags[flag].GetEnvVars() {
+		if value, ok := r.files[nodeFile].env[variable]; ok {
+			return value
+		}
+	}
+	return ""
+}
 
 func (r *run) addNode() error {
 	text := r.nodeSettings().named(r.nodeVariable).env("op-node --chains " + r.chainList() + " --help")

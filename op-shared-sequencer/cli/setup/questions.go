@@ -152,7 +152,7 @@ func parseChains(s string, found []uint64) (chains []Chain, _ error) {
 		ids = found
 	}
 	if len(ids) == 0 {
-		return nil, errors.New("the directory has no rollup-<chain>.json: expected such files, or IDs of chains in the superchain registry")
+		return nil, errors.New("the directory has no rollup-<chain>.json: expected such files, or IDs of chains in the Superchain Registry")
 	}
 	for i, id := range ids {
 		if slices.Contains(ids[:i], id) {

@@ -79,7 +79,7 @@ const (
 	Unfunded Reason = "the relayer cannot pay for it. Fund the relayer"
 	Unsigned Reason = "the relayer's remote signer does not sign. See op-node's log"
 	Withheld Reason = "its block may be replaced, or the message history lacks it. Check its chain's batcher and message history"
-	Unagreed Reason = "its relay was in no block that the chain kept"
+	Unagreed Reason = "its relay is in no canonical block"
 )
 
 // Backlog may be used concurrently.

@@ -113,15 +113,15 @@ function condition(st) {
   const quiet = (now() - S.last) / 1000;
   const stuck = S.last ? quiet > Math.max(3, 3 * S.every) : false;
   const off = operators().filter((o) => !o.online);
-  if (a && !a.quorum && (stuck || !S.last)) return ["bad", "No quorum", `Without ${off.map((o) => o.name).join(", ")}, power ${a.online} of ${a.power} takes part, and ${needed(a)} is needed. No slot is agreed on, and nothing forks.`];
-  if (a?.syncing) return ["warn", "Catching up", "This operator fetches what the others have agreed on."];
+  if (a && !a.quorum && (stuck || !S.last)) return ["bad", "No quorum", `Without ${off.map((o) => o.name).join(", ")}, ${a.online} of ${a.power} voting power is online, and ${needed(a)} is needed. The chains are halted, and do not fork.`];
+  if (a?.syncing) return ["warn", "Catching up", "This operator is syncing from its peers."];
   if (!newest) return ["wait", "Waiting for the first slot", st.chains.map((c) => c.reason && `chain ${c.id}: ${c.reason}`).filter(Boolean).join("; ")];
-  if (stuck) return ["bad", "Standing still", `Nothing was agreed on for ${Math.round(quiet)} s.`];
+  if (stuck) return ["bad", "Stalled", `No subblock was committed for ${Math.round(quiet)} s.`];
   const out = st.chains.filter((c) => c.reason && c.id in (newest.absent ?? {}));
-  if (out.length) return ["warn", `${out.length === 1 ? "Chain" : "Chains"} ${out.map((c) => c.id).join(", ")} left out`, `${out[0].reason}. The other chains go on.`];
+  if (out.length) return ["warn", `${out.length === 1 ? "Chain" : "Chains"} ${out.map((c) => c.id).join(", ")} left out`, `${out[0].reason}. The other chains continue.`];
   const behind = Math.round(now() / 1000 - newest.slot);
-  if (behind > 2 + S.every) return ["warn", "Behind", `The newest slot is ${behind} s old; slots are caught up one by one.`];
-  if (off.length) return ["warn", "In lockstep", `without ${off.map((o) => o.name).join(", ")}: power ${a.online} of ${a.power} takes part, ${needed(a)} is needed.`];
+  if (behind > 2 + S.every) return ["warn", "Behind", `The newest slot is ${behind} s old; the sequencer is catching up.`];
+  if (off.length) return ["warn", "In lockstep", `without ${off.map((o) => o.name).join(", ")}: ${a.online} of ${a.power} voting power is online, ${needed(a)} is needed.`];
   const n = Object.keys(newest.subblocks[0]?.txs ?? {}).length;
   return ["ok", "In lockstep", `${plural(chains().length, "chain")}, one order, every ${S.every} s${n ? "" : ""}.`];
 }
@@ -138,7 +138,7 @@ function drawVerdict() {
   if ($("verdict-text").textContent !== text) $("verdict-text").textContent = text;
   const a = S.status?.agreement;
   const me = a?.operators.find((o) => o.address === a.self);
-  const who = !S.status ? "" : a ? (me ? `seen by ${me.name}` : "seen by a follower") : "one operator";
+  const who = !S.status ? "" : a ? (me ? `seen by ${me.name}` : "seen from outside the set") : "one operator";
   if ($("who").textContent !== who) $("who").textContent = who;
 }
 
@@ -158,11 +158,11 @@ function drawTiles() {
   const a = S.status?.agreement;
   const tiles = [
     tile("Slot", newest ? clock(newest.slot) : "–", "", height ? `height ${height.toLocaleString("en")}` : newest ? `${newest.slot}` : "none yet"),
-    tile("Handed over", median === undefined ? "–" : span(median), median === undefined ? "" : median > 0 ? "late" : "early", late.length ? `median; worst ${lateness(ordered.at(-1))}` : "no slot yet", { after: spark(delivered) }, true),
+    tile("Delivered", median === undefined ? "–" : span(median), median === undefined ? "" : median > 0 ? "late" : "early", late.length ? `median; worst ${lateness(ordered.at(-1))}` : "no slot yet", { after: spark(delivered) }, true),
     tile("Transactions", (txs / secs).toFixed(txs / secs < 10 ? 1 : 0), "a second", `${txs.toLocaleString("en")} in ${plural(list.length, "slot")}`),
     tile("Messages", total.toLocaleString("en"), "", total ? `${Math.round((100 * same) / total)} % in the same slot` : "between chains"),
     tile("Bundles", sum(list.map((s) => s.executed)).toLocaleString("en"), "executed", `${sum(list.map((s) => s.failed))} failed, ${S.status?.pending ?? 0} waiting`),
-    a ? tile("Operators", `${a.operators.filter((o) => o.online).length} of ${a.operators.length}`, "take part", `power ${a.online} of ${a.power}, needs ${needed(a)}`, { after: power(a) }, true)
+    a ? tile("Operators", `${a.operators.filter((o) => o.online).length} of ${a.operators.length}`, "online", `power ${a.online} of ${a.power}, needs ${needed(a)}`, { after: power(a) }, true)
       : tile("Operators", "1", "alone", "agrees with nobody"),
   ];
   $("tiles").replaceChildren(...tiles);
@@ -182,7 +182,7 @@ function spark(slots) {
   const late = slots.map((s) => s.late);
   const W = 240, H = 48, n = Math.max(late.length, 40);
   const cap = Math.max(50_000, ...late.map((v) => Math.min(Math.abs(v), 2_000_000)));
-  const s = svg("svg", { class: "spark", viewBox: `0 0 ${W} ${H}`, preserveAspectRatio: "none", role: "img", "aria-label": late.length ? `How early each of ${late.length} slots was handed over. Newest: ${lateness(late.at(-1))}` : "No slot yet" });
+  const s = svg("svg", { class: "spark", viewBox: `0 0 ${W} ${H}`, preserveAspectRatio: "none", role: "img", "aria-label": late.length ? `How early each of ${late.length} slots was delivered. Newest: ${lateness(late.at(-1))}` : "No slot yet" });
   const over = Math.min(cap, Math.max(0, ...late)), under = Math.min(cap, Math.max(0, ...late.map((v) => -v)));
   const zero = H * Math.min(0.95, Math.max(0.05, over / (over + under || 1)));
   const w = W / n;
@@ -210,7 +210,7 @@ function drawLegend() {
 
 // The grid. It follows the newest slot until somebody picks one.
 const view = { end: null, slot: null, row: 0, columns: [], cells: new Map(), shape: "" };
-const FOOT = [["late", "Handed over"], ["bundles", "Bundles"]];
+const FOOT = [["late", "Delivered"], ["bundles", "Bundles"]];
 const rowKeys = () => [...chains(), ...FOOT.map((f) => f[0])];
 
 function width() {
@@ -295,7 +295,7 @@ function drawRowHead(id) {
 function content(key, s, before) {
   if (key === "head") {
     const r = rounds(s);
-    return [h("b", {}, clock(s.slot)), r > 0 && " ", r > 0 && h("span", { class: "badge", title: `round ${r}: a leader before did not deliver` }, h("span", { "aria-hidden": "true" }, `R${r}`), hidden(`round ${r}`)), s.again && " ", s.again && h("span", { class: "badge" }, "again")].filter(Boolean);
+    return [h("b", {}, clock(s.slot)), r > 0 && " ", r > 0 && h("span", { class: "badge", title: `round ${r}: an earlier leader missed its turn` }, h("span", { "aria-hidden": "true" }, `R${r}`), hidden(`round ${r}`)), s.again && " ", s.again && h("span", { class: "badge" }, "again")].filter(Boolean);
   }
   if (key === "late") return [s.late === undefined ? h("span", { class: "none" }, "–") : h("span", { class: s.overdue ? "fail" : "" }, lateness(s.late))];
   if (key === "bundles") {
@@ -575,10 +575,10 @@ for (const event of ["load", "hashchange"]) addEventListener(event, async () => 
 
 // secrecy says whether encrypted bundles are taken, and from whom they are not hidden.
 function secrecy({ off, epoch, holders, readers }) {
-  if (off) return `Encrypted bundles are not taken: ${off}.`;
-  const taken = `Encrypted bundles are taken (epoch ${epoch}).`;
+  if (off) return `Encrypted bundles are not accepted: ${off}.`;
+  const taken = `Encrypted bundles are accepted (epoch ${epoch}).`;
   if (readers === 1) return `${taken} One operator can decrypt alone: encryption hides nothing from it.`;
-  return `${taken} It takes ${readers} of ${holders} operators to read one. Together they can do so before it has its place, and nobody would see it.`;
+  return `${taken} It takes ${readers} of ${holders} operators to read one. If they collude, they can decrypt it undetected before it is ordered.`;
 }
 
 function precedence({ order, bundleOrder, bundleShare, agreed }) {

@@ -44,7 +44,7 @@ func expected(f schedule.Fault, node, operators int) symptom {
 	case f.Kind == schedule.SlowChain:
 		return symptom{within: 30 * time.Second, troubles: []string{"slow_chain"}, hiddenBy: ofNodes}
 	case f.Kind == schedule.Partition:
-		return symptom{within: 20 * time.Second, words: "take part"}
+		return symptom{within: 20 * time.Second, words: "is missing"}
 	case f.Kind == schedule.L1Fail:
 		return symptom{within: 25 * time.Second, troubles: []string{"l1"}}
 	case f.Kind == schedule.L1Stall:

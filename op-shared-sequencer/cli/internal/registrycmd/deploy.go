@@ -31,10 +31,10 @@ const day = 24 * time.Hour
 var (
 	ownerFlag     = &cli.StringFlag{Name: "owner", Usage: "Who keeps the allow-list, and lists chains.", DefaultText: "the sender"}
 	perPowerFlag  = &cli.StringFlag{Name: "bond-per-power", Usage: "The bond for one unit of voting power, and the smallest bond.", Value: "32eth"}
-	maxPowerFlag  = &cli.Uint64Flag{Name: "max-power", Usage: "The most voting power of one operator, whatever its bond.", Value: 1}
+	maxPowerFlag  = &cli.Uint64Flag{Name: "max-power", Usage: "The maximum voting power of one operator, whatever its bond.", Value: 1}
 	delayFlag     = &cli.StringFlag{Name: "unbonding-delay", Usage: "From an operator's certified removal to its withdrawal: the time for evidence.", Value: "14d"}
 	exitFlag      = &cli.StringFlag{Name: "exit-timeout", Usage: "From leaving to the withdrawal, if the set certifies no removal.", Value: "60d"}
-	periodFlag    = &cli.StringFlag{Name: "pay-period", Usage: "The least time between two distributions of the pot.", Value: "1d"}
+	periodFlag    = &cli.StringFlag{Name: "pay-period", Usage: "The minimum time between two distributions of the pot.", Value: "1d"}
 	versionFlag   = &cli.Uint64Flag{Name: "registry-version", Usage: "2 for a registry that backs certificates, pays by source and can replace keys. It takes protocol version 3.", Value: 1}
 	outFlag       = &cli.PathFlag{Name: "out", Usage: "A .json file to write the address to, for --registry."}
 	artifactsFlag = &cli.PathFlag{Name: "artifacts", Usage: "Directory with the contracts' forge artifacts.", DefaultText: "those that this program carries, or else the checkout's", EnvVars: program.EnvVars("artifacts")}
