@@ -24,7 +24,7 @@ import (
 )
 
 // TestOperatorKeys is one of four operators that changes its keys, step by step and with the
-// commands of docs/operations.md: its op-geths and what it knows of the past stay.
+// commands of docs/keys.md: its op-geths and what it knows of the past stay.
 func TestOperatorKeys(t *testing.T) {
 	const members, leaving = 4, 2
 	joined := &recording{proposed: map[common.Hash]bool{}}

@@ -32,7 +32,7 @@
 //	in full blocks, tips count and bundles keep their order       TestRoom…
 //	an operator joins, from genesis or from a snapshot            TestJoin
 //	an operator posts a bond, is paid, leaves; a liar is slashed  TestJoin
-//	an operator changes its keys, as docs/operations.md says      TestOperatorKeys
+//	an operator changes its keys, as docs/keys.md says            TestOperatorKeys
 //	agreed subblocks are published at once: pending,              TestConfirmations
 //	    subscriptions, stream; plain messages are relayed in-slot
 //	Karst and Lagoon become active on a running set               TestUpgrades

@@ -15,7 +15,7 @@ import (
 	"github.com/urfave/cli/v2"
 )
 
-// listenRow is a row of docs/operations.md's table of ports.
+// listenRow is a row of docs/access.md's table of ports.
 type listenRow struct {
 	program  string
 	flags    []string // without dashes
@@ -23,7 +23,7 @@ type listenRow struct {
 }
 
 func listenTable(t *testing.T) (rows []listenRow) {
-	text, err := os.ReadFile(filepath.Join("..", "..", "docs", "operations.md"))
+	text, err := os.ReadFile(filepath.Join("..", "..", "docs", "access.md"))
 	require.NoError(t, err)
 	_, section, ok := strings.Cut(string(text), "\n## Ports\n")
 	require.True(t, ok)

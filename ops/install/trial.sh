@@ -1,6 +1,6 @@
 #!/bin/bash
 # Runs on a Debian that has nothing but /root/new.deb, and perhaps /root/old.deb of the version before, and does what
-# docs/operations.md says: an operator's first hour, an upgrade, the way back, and the removal. See test.sh.
+# docs/install.md says: an operator's first hour, an upgrade, the way back, and the removal. See test.sh.
 set -Eeuo pipefail
 etc=/etc/op-shared-sequencer
 logs=/var/log/trial

@@ -140,7 +140,7 @@ func TestStatus(t *testing.T) {
 
 	// Everything is well.
 	out := run(t, "status", "--rpc", url, "--node-rpc", node).ok(t)
-	for _, want := range []string{"healthy", "bob, height 49", "alice, bob", "3 pending", "901    yes        119     1s   115         110         90", "alice (this)", "height 50, votes, 1 peers"} {
+	for _, want := range []string{"healthy", "bob, height 49", "alice, bob", "3 pending", "901    yes        119     1s   115         110         90", "alice (this)", "height 50, voting, 1 peers"} {
 		require.Contains(t, out, want)
 	}
 	require.NotContains(t, out, "\x1b", "colours are for terminals")
