@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -12,8 +11,11 @@ import (
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/node"
 	"github.com/ethereum/go-ethereum/rpc"
+	"github.com/segmentio/encoding/json"
 
 	"github.com/ethereum-optimism/optimism/op-service/client"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/jsonrpc"
 )
 
 // Error codes of the session methods, which are part of op-geth's interface
@@ -44,14 +46,10 @@ const (
 	codeInvalidAttributes = -38003
 )
 
-// maxMessage bounds a WebSocket message from the engine. It is the engine's own limit for the
-// answers to a batch.
-const maxMessage = 256 << 20
-
 // transport makes the calls. It adds the timeout, and converts failures to the errors of this
 // package. It is a client.RPC, so upstream's clients can use it.
 type transport struct {
-	rpc     *rpc.Client
+	rpc     jsonrpc.Client
 	http    *http.Transport // own, so that Close can give its connections back
 	auth    *authProbe
 	timeout time.Duration
@@ -64,11 +62,7 @@ func connect(ctx context.Context, addr string, jwtSecret [32]byte, opts *Options
 	probe := newAuthProbe(addr, jwtSecret, &http.Client{Transport: ht, Timeout: opts.CallTimeout})
 	dialCtx, cancel := context.WithTimeout(ctx, opts.CallTimeout)
 	defer cancel()
-	c, err := rpc.DialOptions(dialCtx, addr,
-		rpc.WithHTTPAuth(node.NewJWTAuth(jwtSecret)),
-		rpc.WithHTTPClient(&http.Client{Transport: ht}),
-		rpc.WithWebsocketMessageSizeLimit(maxMessage),
-		rpc.WithRecorder(opts.Recorder))
+	c, err := jsonrpc.Dial(dialCtx, addr, jsonrpc.Options{Auth: node.NewJWTAuth(jwtSecret), HTTP: &http.Client{Transport: ht}, Recorder: opts.Recorder})
 	if err != nil {
 		defer ht.CloseIdleConnections()
 		return nil, probe.explain(ctx, classify(ctx, dialCtx, "connect", err))
@@ -123,8 +117,8 @@ func (t *transport) BatchCallContext(ctx context.Context, batch []rpc.BatchElem)
 	return nil
 }
 
-func (t *transport) Subscribe(ctx context.Context, namespace string, channel any, args ...any) (ethereum.Subscription, error) {
-	return t.rpc.Subscribe(ctx, namespace, channel, args...)
+func (t *transport) Subscribe(context.Context, string, any, ...any) (ethereum.Subscription, error) {
+	return nil, rpc.ErrNotificationsUnsupported
 }
 
 func decode(method string, raw json.RawMessage, result any) error {
@@ -168,7 +162,7 @@ func classify(ctx, callCtx context.Context, method string, err error) error {
 	case isHTTP && status.StatusCode < 500:
 		return fmt.Errorf("%s: %w", method, err)
 	case !isHTTP && (strings.Contains(err.Error(), "HTTP status 401") || strings.Contains(err.Error(), "HTTP status 403")):
-		return fmt.Errorf("%s: %w: %w", method, errRefused, err) // go-ethereum's handshake error has no type
+		return fmt.Errorf("%s: %w: %w", method, errRefused, err) // a WebSocket's handshake
 	}
 	return fmt.Errorf("%s: %w: %w", method, ErrUnavailable, err)
 }
