@@ -31,13 +31,14 @@ func (s *Sequencer) watchPace() {
 	samples := make([]slowness.Sample, len(all))
 	last := s.clock.Now()
 	pinged := last
-	for s.clock.SleepCtx(s.rootCtx, slowness.Tick) == nil {
+	for rest := time.Duration(0); s.clock.SleepCtx(s.rootCtx, rest+slowness.Tick) == nil; rest = untilLate(all, s.clock.Now()) {
 		if s.patient.Load() {
 			continue
 		}
 		now := s.clock.Now()
 		sample(all, now, samples)
-		judge.Observe(now.Sub(last), samples)
+		judge.Pass(rest)
+		judge.Observe(now.Sub(last)-rest, samples)
 		last = now
 		ping := now.Sub(pinged) >= pingEvery
 		if ping {
@@ -55,13 +56,32 @@ func (s *Sequencer) watchPace() {
 	}
 }
 
+// overdue is when a chain's next block is late.
+func overdue(c *chains.Chain, d *chains.Driver) time.Time {
+	return time.Unix(int64(d.Head().Time+c.Rollup.BlockTime), 0).Add(lateBy)
+}
+
+// untilLate is for how long there is nothing to sample. It is a second at most, since heads can go back.
+func untilLate(all []*chains.Chain, now time.Time) time.Duration {
+	rest := time.Second
+	for _, c := range all {
+		if c.Aside() {
+			return 0
+		}
+		if d := c.Driver(); d != nil && c.Member.Load() {
+			rest = min(rest, overdue(c, d).Sub(now))
+		}
+	}
+	return max(rest, 0)
+}
+
 // sample looks at the chains. Readiness reads the deny lists, so it asks for that only while something is amiss.
 func sample(all []*chains.Chain, now time.Time, into []slowness.Sample) {
 	amiss := false
 	for i, c := range all {
 		d := c.Driver()
 		runs := d != nil && c.Member.Load()
-		late := runs && now.After(time.Unix(int64(d.Head().Time+c.Rollup.BlockTime), 0).Add(lateBy))
+		late := runs && now.After(overdue(c, d))
 		into[i] = slowness.Sample{Working: runs, Late: late, Waiting: c.Waited() > slowness.Allowance}
 		amiss = amiss || late || c.Aside()
 	}

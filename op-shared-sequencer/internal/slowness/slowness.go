@@ -69,13 +69,21 @@ func (j *Judge) Counts(chain int, samples []Sample) bool {
 	return !others && samples[chain].Late
 }
 
-// Observe takes a sample of all chains, some time after the last.
-func (j *Judge) Observe(elapsed time.Duration, samples []Sample) {
-	elapsed = min(elapsed, 2*Tick)
-	for i, s := range samples {
+// Pass lets time go by in which no chain was late.
+func (j *Judge) Pass(elapsed time.Duration) {
+	for i := range j.chains {
 		r := &j.chains[i]
 		r.delay = max(r.delay-elapsed/forgiven, 0)
 		r.calm += elapsed
+	}
+}
+
+// Observe takes a sample of all chains, some time after the last.
+func (j *Judge) Observe(elapsed time.Duration, samples []Sample) {
+	elapsed = min(elapsed, 2*Tick)
+	j.Pass(elapsed)
+	for i, s := range samples {
+		r := &j.chains[i]
 		if !s.Waiting || !j.Counts(i, samples) {
 			continue
 		}
