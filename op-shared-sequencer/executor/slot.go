@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/ethereum/go-ethereum/common"
+
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
@@ -271,4 +273,10 @@ func (s *Slot) Logs(chain sequence.ChainID) (logs, executing int) {
 		}
 	}
 	return len(b.logs), executing
+}
+
+// HasLogOf says whether a contract has emitted a log in the chain's block so far.
+func (s *Slot) HasLogOf(chain sequence.ChainID, contract common.Address) bool {
+	b := s.open[chain]
+	return b != nil && slices.ContainsFunc(b.logs, func(l Log) bool { return l.log.Address == contract })
 }

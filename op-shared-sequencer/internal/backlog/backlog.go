@@ -14,10 +14,12 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/lru"
 	"github.com/ethereum/go-ethereum/log"
 
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
 	"github.com/ethereum-optimism/optimism/op-service/clock"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -97,6 +99,7 @@ func New(cfg Config) *Backlog {
 	for _, c := range cfg.Chains {
 		s := &source{Backlog: b, Chain: c, id: c.Engine.Chain(), deliveries: map[sequence.ChainID]*deliveries{}}
 		s.stats.Chain = s.id
+		s.plain = lru.NewCache[common.Hash, common.Hash](roundBlocks)
 		b.sources = append(b.sources, s)
 		b.byID[s.id] = s
 	}
@@ -111,6 +114,14 @@ func (b *Backlog) Run(ctx context.Context) {
 		wg.Go(func() { s.run(ctx) })
 	}
 	wg.Wait()
+}
+
+// NoMessages notes that this operator has run a block, and that it sends no message. Reading its receipts would cost more
+// than running it.
+func (b *Backlog) NoMessages(chain sequence.ChainID, block eth.BlockRef) {
+	if s := b.byID[chain]; s != nil {
+		s.plain.Add(block.Hash, block.ParentHash)
+	}
 }
 
 // Due returns the messages to try in a slot, in order: chains and senders take turns, each with its oldest first. retries are

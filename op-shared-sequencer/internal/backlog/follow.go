@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/lru"
 
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
@@ -39,6 +40,8 @@ type source struct {
 	Chain
 	id sequence.ChainID
 
+	plain *lru.Cache[common.Hash, common.Hash] // the parents of recent blocks without messages
+
 	round      uint64
 	tip        eth.BlockID // the newest block that is known; zero before the first round
 	final      uint64      // no block up to it is replaced any more
@@ -51,6 +54,7 @@ type source struct {
 	// Guarded by mu. Only the source's goroutine changes the list, so it reads it without.
 	waiting []*Message
 	stats   Stats
+	fundsIn int      // rounds until the relayer's balance is read
 	lacked  *big.Int // the relayer's balance when it last could not pay on this chain
 }
 
@@ -117,10 +121,7 @@ func (s *source) follow(ctx context.Context) error {
 func (s *source) advance(ctx context.Context, at *chains.Status) error {
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
-	head, err := s.Engine.Head(ctx)
-	if err == nil && head.Number > at.Head.Number {
-		head, err = s.Engine.Block(ctx, at.Head.Number)
-	}
+	head, err := s.head(ctx, at.Head)
 	if err != nil {
 		return err
 	}
@@ -149,6 +150,22 @@ func (s *source) advance(ctx context.Context, at *chains.Status) error {
 	defer s.mu.Unlock()
 	s.waiting = slices.DeleteFunc(s.waiting, func(m *Message) bool { return m.BlockNumber < oldest || m.BlockNumber > known })
 	return nil
+}
+
+// head returns the engine's newest block, up to the driver's. If only blocks without messages lead from the tip to the
+// driver's, the tip moves there, and the engine is not asked.
+func (s *source) head(ctx context.Context, driver eth.L2BlockRef) (engine.BlockInfo, error) {
+	for at, plain := driver.Hash, s.tip != (eth.BlockID{}); plain; at, plain = s.plain.Peek(at) {
+		if at == s.tip.Hash {
+			s.tip = driver.ID()
+			return engine.BlockInfo{Hash: driver.Hash, Number: driver.Number, ParentHash: driver.ParentHash, Time: driver.Time}, nil
+		}
+	}
+	head, err := s.Engine.Head(ctx)
+	if err == nil && head.Number > driver.Number {
+		return s.Engine.Block(ctx, driver.Number)
+	}
+	return head, err
 }
 
 // oldest is the first block with messages that can still be executed.
@@ -223,7 +240,7 @@ func (s *source) sentIn(ctx context.Context, number, origin uint64) (sent []*Mes
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
 	block, err := s.Engine.Block(ctx, number)
-	if err != nil {
+	if err != nil || s.plain.Contains(block.Hash) {
 		return nil, err
 	}
 	receipts, err := s.Engine.Receipts(ctx, block.Hash)

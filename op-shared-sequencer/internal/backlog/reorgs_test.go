@@ -30,6 +30,7 @@ type restless struct {
 	moves    int // that are still to come
 	serial   int64
 	src, dst *restlessChain
+	backlog  *Backlog
 }
 
 type restlessBlock struct {
@@ -63,9 +64,12 @@ func (r *restless) enter() (leave func()) {
 	b := restlessBlock{BlockInfo: engine.BlockInfo{
 		Hash: common.BigToHash(big.NewInt(r.serial)), ParentHash: parent.Hash, Number: parent.Number + 1, Time: parent.Time + 1,
 	}}
-	if c == r.src {
+	switch {
+	case c == r.src && r.rng.Intn(3) == 0:
+		r.backlog.NoMessages(from, eth.BlockRef{Hash: b.Hash, ParentHash: b.ParentHash})
+	case c == r.src:
 		b.sent = []*types.Log{sentMessage(r.serial, make([]byte, 128))}
-	} else {
+	default:
 		b.executed = slices.DeleteFunc(r.owed(), func(common.Hash) bool { return r.rng.Intn(2) == 0 })
 	}
 	c.blocks = append(c.blocks, b)
@@ -123,7 +127,7 @@ func (c *restlessChain) Storage(_ context.Context, _ common.Address, keys []comm
 func (c *restlessChain) status() chains.Status {
 	defer c.enter()()
 	head := c.blocks[len(c.blocks)-1]
-	return chains.Status{Member: true, Head: eth.L2BlockRef{Hash: head.Hash, Number: head.Number}}
+	return chains.Status{Member: true, Head: eth.L2BlockRef{Hash: head.Hash, Number: head.Number, ParentHash: head.ParentHash, Time: head.Time}}
 }
 
 // Once the chains stand still, just those messages wait that are owed, whenever they have lost blocks.
@@ -140,6 +144,7 @@ func TestReorgsBetweenAnyTwoCalls(t *testing.T) {
 			cfg.Chains = append(cfg.Chains, Chain{Engine: c, Rollup: &rollup.Config{BlockTime: 1, LagoonTime: new(uint64)}, Status: c.status})
 		}
 		b := New(cfg)
+		r.backlog = b
 		round := func(after time.Duration) error {
 			now.AdvanceTime(after)
 			b.byID[from].round++
@@ -157,5 +162,27 @@ func TestReorgsBetweenAnyTwoCalls(t *testing.T) {
 			waiting = append(waiting, relay.ExecutedSlot(m.Log))
 		}
 		require.ElementsMatch(t, r.owed(), waiting, "seed %d", seed)
+	}
+}
+
+func TestOwnBlocksWithoutMessagesCostNoCall(t *testing.T) {
+	client := &fakeChain{id: from}
+	first, err := client.Head(t.Context())
+	require.NoError(t, err)
+	head := eth.L2BlockRef{Hash: first.Hash, Number: first.Number, Time: first.Time}
+	b := New(Config{Policy: relay.Policy{Mode: relay.All}, Expiry: 10, Clock: clock.SystemClock, Chains: []Chain{{
+		Engine: client, Rollup: &rollup.Config{BlockTime: 1, LagoonTime: new(uint64)},
+		Status: func() chains.Status { return chains.Status{Member: true, Head: head} },
+	}}})
+	s := b.byID[from]
+	require.NoError(t, s.follow(t.Context()))
+	s.Engine = nil
+	for blocks := range 4 {
+		for range blocks {
+			head = eth.L2BlockRef{Hash: common.Hash{1, byte(head.Number)}, ParentHash: head.Hash, Number: head.Number + 1, Time: head.Time + 1}
+			b.NoMessages(from, head.BlockRef())
+		}
+		require.NoError(t, s.follow(t.Context()))
+		require.Equal(t, head.ID(), s.tip)
 	}
 }
