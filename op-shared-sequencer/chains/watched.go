@@ -258,6 +258,12 @@ func (s *watchedSession) Seal(ctx context.Context) (*eth.ExecutionPayloadEnvelop
 	return ask(ctx, s.w, 0, s.Session.Seal)
 }
 
+func (s *watchedSession) SealAs(ctx context.Context, stated sequence.Seal) (*eth.ExecutionPayloadEnvelope, error) {
+	return ask(ctx, s.w, 0, func(ctx context.Context) (*eth.ExecutionPayloadEnvelope, error) {
+		return engine.SealAs(ctx, s.Session, stated)
+	})
+}
+
 func (s *watchedSession) Discard(ctx context.Context) error {
 	return s.w.call(ctx, 0, func(ctx context.Context) error { return s.Session.Discard(ctx) })
 }

@@ -40,6 +40,7 @@ type poolRig struct {
 	noContent atomic.Bool // txpool_content fails, so only news can help
 
 	sawBodies, sawHashes atomic.Bool
+	last                 atomic.Pointer[websocket.Conn]
 	polls, copies        atomic.Int64
 }
 
@@ -98,6 +99,7 @@ func (p *poolRig) proxy(t *testing.T, client string) string {
 			return
 		}
 		defer near.CloseNow()
+		p.last.Store(near)
 		far, _, err := websocket.Dial(req.Context(), client, nil) //nolint:bodyclose // the connection owns it
 		if err != nil {
 			return
@@ -410,4 +412,28 @@ func TestStockPoolReorg(t *testing.T) {
 	p.await(false, tx)
 	p.seal(p.openOn(p.e, fork))
 	p.block(tx)
+}
+
+// The first transaction after a quiet time ends the rest, and so does a lost connection.
+func TestStockPoolIdleIsNotPolled(t *testing.T) {
+	p := newPoolRig(t)
+	rest := func() (polls int64) {
+		for attempt := 0; ; attempt++ {
+			require.Less(t, attempt, 20, "the polls do not end")
+			polls = p.polls.Load()
+			p.block()
+			time.Sleep(1500 * time.Millisecond)
+			if p.polls.Load() == polls {
+				return polls
+			}
+		}
+	}
+	tx := p.transfer(0, 0, 1)
+	hangUp := func() { p.last.Load().CloseNow() } // the subscription has the newest connection
+	for _, wake := range []func(){hangUp, func() { p.send(tx) }} {
+		polls := rest()
+		wake()
+		require.Eventually(t, func() bool { return p.polls.Load() > polls+1 }, 20*time.Second, 5*time.Millisecond)
+	}
+	p.fills(p.open(), engine.FillOptions{}, tx)
 }

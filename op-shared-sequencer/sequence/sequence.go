@@ -127,6 +127,15 @@ type Seal struct {
 	// The opening of the chain's next block has it.
 	BlockHash common.Hash
 	Number    uint64
+	// The roots are all of the header that does not follow from running the block without its tries. With them a voter's
+	// client validates the block, and need not build it. A leader states them from protocol version 3 on.
+	StateRoot       common.Hash `rlp:"optional"`
+	WithdrawalsRoot common.Hash `rlp:"optional"` // zero before Isthmus
+}
+
+// HasRoots says whether the seal states its block's roots.
+func (s *Seal) HasRoots() bool {
+	return s.StateRoot != (common.Hash{}) || s.WithdrawalsRoot != (common.Hash{})
 }
 
 // Deferred says whether the seal leaves the block's hash open.
@@ -158,6 +167,11 @@ func (s *Subblock) Check() error {
 	}
 	if s.Last() && len(s.Seals) != len(s.Results) {
 		return fail("%d seals for %d open blocks", len(s.Seals), len(s.Results))
+	}
+	for _, seal := range s.Seals {
+		if seal.HasRoots() && (s.Protocol() < protocol.V3 || seal.Deferred()) {
+			return fail("the seal of chain %s has roots, which need a block hash and protocol version %d", seal.Chain, protocol.V3)
+		}
 	}
 	open := make(map[ChainID]bool, len(s.Results))
 	for i, r := range s.Results {

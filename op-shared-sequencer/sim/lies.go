@@ -60,13 +60,15 @@ var tricks = []trick{
 			return false
 		}
 		seal := &sub.Seals[l.rng.Intn(len(sub.Seals))]
-		switch l.rng.Intn(3) {
+		switch l.rng.Intn(4) {
 		case 0:
 			seal.BlockHash[7]++
 		case 1:
 			seal.Number++
+		case 2:
+			seal.StateRoot[7]++
 		default:
-			seal.BlockHash = common.Hash{}
+			*seal = sequence.Seal{Chain: seal.Chain, Number: seal.Number}
 		}
 		return true
 	}},
@@ -195,7 +197,8 @@ var tricks = []trick{
 		if !sub.Last() || sub.Index == 0 {
 			return false
 		}
-		sub.Seals[l.rng.Intn(len(sub.Seals))].BlockHash = common.Hash{}
+		seal := &sub.Seals[l.rng.Intn(len(sub.Seals))]
+		*seal = sequence.Seal{Chain: seal.Chain, Number: seal.Number}
 		return true
 	}},
 	{"other slot", true, func(l *liar, sub *sequence.Subblock) bool {

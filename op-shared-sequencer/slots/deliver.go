@@ -10,6 +10,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/log"
 
+	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
@@ -115,6 +116,15 @@ func (d *delivery) deliverBlock(sl *Slot, b *block) error {
 
 // logsKnown says whether the slot has the logs of the sealed block. If not, the chain's reconciler reads them from the engine.
 func (b *block) logsKnown() bool { return b.envelope != nil && !b.overruled }
+
+// spareBacklog names the blocks whose receipts the backlog of relays need not read.
+func (sl *Slot) spareBacklog() {
+	for _, b := range sl.blocks {
+		if b.logsKnown() && !sl.logs.HasLogOf(b.ID, predeploys.L2toL2CrossDomainMessengerAddr) {
+			sl.env.Builder.Backlog.NoMessages(b.ID, b.ref.BlockRef())
+		}
+	}
+}
 
 // holdHistories keeps the reconcilers from syncing the chains' histories until the slot is indexed.
 func (sl *Slot) holdHistories() (release func()) {

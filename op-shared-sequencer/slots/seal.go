@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -39,7 +40,7 @@ func (sl *Slot) state(ctx context.Context, sub, before *sequence.Subblock, last 
 	for _, b := range sl.blocks {
 		seal := sequence.Seal{Chain: b.ID, Number: b.opening.ParentNumber + 1}
 		if b.err == nil {
-			seal.BlockHash = b.ref.Hash
+			seal = b.ownSeal(sl.rules.Version >= protocol.V3)
 		}
 		sub.Seals = append(sub.Seals, seal)
 	}
@@ -50,7 +51,7 @@ func (sl *Slot) state(ctx context.Context, sub, before *sequence.Subblock, last 
 // them may be why two clients differ, and a leader has to try without them first.
 func (sl *Slot) sealWith(ctx context.Context, b *block, sub *sequence.Subblock) error {
 	final := sl.rules.Agreed() && !hasSteps(sub, b.ID)
-	return sl.timed(StageSeal, b, sub.Index, func() error { return b.seal(ctx, final) })
+	return sl.timed(StageSeal, b, sub.Index, func() error { return b.seal(ctx, sub, final) })
 }
 
 func hasSteps(sub *sequence.Subblock, chain sequence.ChainID) bool {
@@ -87,8 +88,12 @@ func (sl *Slot) compare(ctx context.Context, sub, before *sequence.Subblock) err
 		if have := b.sealedResult(); have != want {
 			return fmt.Errorf("%w: %+v, execution gives %+v", ErrResult, want, have)
 		}
-		if seal, _ := sub.Seal(b.ID); seal.BlockHash != b.ref.Hash || seal.Number != b.ref.Number {
+		seal, _ := sub.Seal(b.ID)
+		if seal.BlockHash != b.ref.Hash || seal.Number != b.ref.Number {
 			return fmt.Errorf("%w: block %d %s, execution gives %s", ErrResult, seal.Number, seal.BlockHash, b.ref)
+		}
+		if have := b.ownSeal(seal.HasRoots()); have != seal {
+			return fmt.Errorf("%w: %+v, execution gives %+v", ErrResult, seal, have)
 		}
 		return nil
 	})

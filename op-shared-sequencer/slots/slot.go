@@ -181,7 +181,7 @@ func (b *block) execute(ctx context.Context, st *sequence.Step) ([]engine.TxResu
 }
 
 // seal ends the chain's block. final: nothing can be left out of it, so its client decides if op-node's results differ.
-func (b *block) seal(ctx context.Context, final bool) (err error) {
+func (b *block) seal(ctx context.Context, last *sequence.Subblock, final bool) (err error) {
 	b.overruled = false
 	if final {
 		ctx = engine.ClientDecides(ctx, func(difference error) {
@@ -189,11 +189,26 @@ func (b *block) seal(ctx context.Context, final bool) (err error) {
 			b.Overruled(b.opening.ParentNumber+1, difference)
 		})
 	}
-	if b.envelope, err = b.session.Seal(ctx); err != nil {
+	stated, _ := last.Seal(b.ID) // a leader has none yet
+	if b.envelope, err = engine.SealAs(ctx, b.session, stated); err != nil {
 		return err
 	}
 	b.ref, err = derive.PayloadToBlockRef(b.Rollup, b.envelope.ExecutionPayload)
 	return err
+}
+
+// ownSeal names a sealed block.
+func (b *block) ownSeal(withRoots bool) sequence.Seal {
+	seal := sequence.Seal{Chain: b.ID, BlockHash: b.ref.Hash, Number: b.ref.Number}
+	if !withRoots {
+		return seal
+	}
+	p := b.envelope.ExecutionPayload
+	seal.StateRoot = common.Hash(p.StateRoot)
+	if p.WithdrawalsRoot != nil && b.Rollup.IsIsthmus(b.ref.Time) { // clients differ in what they give before
+		seal.WithdrawalsRoot = *p.WithdrawalsRoot
+	}
+	return seal
 }
 
 // sealedResult is the result of a sealed block.

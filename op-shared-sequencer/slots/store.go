@@ -50,6 +50,7 @@ func (c *Candidate) Finish(ctx context.Context, agreement []byte) error {
 	// From here on the slot is durable. A chain that fails does not hold back the others:
 	// its reconciler gives it its block later.
 	d := sl.env.delivery()
+	sl.spareBacklog()
 	releaseHistories := sl.holdHistories()
 	d.deliver(sl)
 	watch.lap(StageHandOver, &sl.report.HandOver)
@@ -102,7 +103,7 @@ func (sl *Slot) finishBlock(ctx context.Context, b *block) error {
 	if err := sl.bring(ctx, b); err != nil {
 		return err
 	}
-	if err := b.seal(ctx, sl.Last().Protocol() >= protocol.V2); err != nil {
+	if err := b.seal(ctx, sl.Last(), sl.Last().Protocol() >= protocol.V2); err != nil {
 		return err
 	}
 	err := b.checkSeal(sl.Last())

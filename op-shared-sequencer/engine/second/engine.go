@@ -16,6 +16,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // Mode says what the second client may hold back.
@@ -230,7 +231,12 @@ func (s *session) Market(ctx context.Context, opts engine.FillOptions) (*engine.
 }
 
 func (s *session) Seal(ctx context.Context) (*eth.ExecutionPayloadEnvelope, error) {
-	payload, err := s.Session.Seal(ctx)
+	return s.SealAs(ctx, sequence.Seal{})
+}
+
+// SealAs implements engine.SealChecker.
+func (s *session) SealAs(ctx context.Context, stated sequence.Seal) (*eth.ExecutionPayloadEnvelope, error) {
+	payload, err := engine.SealAs(ctx, s.Session, stated)
 	if err != nil {
 		return nil, err
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
-	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 )
@@ -72,12 +71,14 @@ func (e *Engine) audit(ctx context.Context, b *sealed) error {
 	defer cancel()
 	p := b.payload.ExecutionPayload
 	var found findings
-	err := found.auditAccounts(ctx, e.public, p.BlockHash, b.changed)
-	if _, answered := errors.AsType[rpc.Error](err); err != nil && !answered {
-		return err
-	}
-	// If the client does not run our program, the sample has to do.
-	if err := found.auditSample(ctx, e.public, p.BlockHash, b.changed, err == nil); err != nil {
+	wanted := readsAt(p.BlockHash)
+	found.auditAccounts(wanted, b.changed.accounts)
+	wanted.slots(sample(b.changed.slots), func(at slot, value common.Hash) {
+		if value != b.changed.slots[at] {
+			found.check(fmt.Sprintf("slot %s of %s", at.key, at.account), value, b.changed.slots[at])
+		}
+	})
+	if err := wanted.read(ctx, e.public); err != nil {
 		return err
 	}
 	if len(found) == 0 {
@@ -88,56 +89,31 @@ func (e *Engine) audit(ctx context.Context, b *sealed) error {
 	return fmt.Errorf("%w: state after block %s: %s", engine.ErrDiffers, p.ID(), strings.Join(found[:min(len(found), maxFindings)], "; "))
 }
 
-// changedBySurvey is true for a survey's program, and for its caller.
-func changedBySurvey(a common.Address) bool { return a == surveyor || a == common.Address{} }
-
-// auditAccounts compares all balances and code.
-func (f *findings) auditAccounts(ctx context.Context, c *rpc.Client, block common.Hash, changed values) error {
-	accounts := slices.DeleteFunc(slices.Collect(maps.Keys(changed.accounts)), changedBySurvey)
-	for part := range slices.Chunk(accounts, maxSurveyed) {
-		theirs, err := survey(ctx, c, block, part)
-		if err != nil {
-			return err
-		}
-		for i, addr := range part {
-			ours := cmp.Or(changed.accounts[addr], types.NewEmptyStateAccount())
-			if code := cmp.Or(theirs[i].codeHash, types.EmptyCodeHash); code != common.BytesToHash(ours.CodeHash) {
-				f.check("code of "+addr.Hex(), code, common.BytesToHash(ours.CodeHash))
+// auditAccounts compares all balances and code, and some nonces. If the client does not run our program, some balances
+// have to do.
+func (f *findings) auditAccounts(wanted *reads, changed map[common.Address]*types.StateAccount) {
+	empty := types.NewEmptyStateAccount()
+	sampled := sample(changed)
+	for _, addr := range sampled {
+		needValue(wanted, func(nonce hexutil.Uint64) {
+			f.check("nonce of "+addr.Hex(), uint64(nonce), cmp.Or(changed[addr], empty).Nonce)
+		}, "eth_getTransactionCount", addr)
+	}
+	wanted.survey(slices.Collect(maps.Keys(changed)), func(addr common.Address, theirs *surveyed) {
+		ours := cmp.Or(changed[addr], empty)
+		if theirs == nil {
+			if slices.Contains(sampled, addr) {
+				needValue(wanted, func(balance hexutil.Big) {
+					f.check("balance of "+addr.Hex(), balance.ToInt().String(), ours.Balance.Dec())
+				}, "eth_getBalance", addr)
 			}
-			if !theirs[i].balance.Eq(ours.Balance) {
-				f.check("balance of "+addr.Hex(), theirs[i].balance.Dec(), ours.Balance.Dec())
-			}
+			return
 		}
-	}
-	return nil
-}
-
-// auditSample compares some of the nonces and slots, and the balances of those accounts unless all were compared.
-func (f *findings) auditSample(ctx context.Context, c *rpc.Client, block common.Hash, changed values, surveyed bool) error {
-	wanted := reads{at: rpc.BlockNumberOrHashWithHash(block, false)}
-	for _, addr := range sample(changed.accounts) {
-		var (
-			balance hexutil.Big
-			nonce   hexutil.Uint64
-			ours    = cmp.Or(changed.accounts[addr], types.NewEmptyStateAccount())
-		)
-		wanted.add(rpc.BatchElem{Method: "eth_getTransactionCount", Args: []any{addr, wanted.at}, Result: &nonce})
-		wanted.then(func() error { f.check("nonce of "+addr.Hex(), uint64(nonce), ours.Nonce); return nil })
-		if surveyed && !changedBySurvey(addr) {
-			continue
+		if code := cmp.Or(theirs.codeHash, types.EmptyCodeHash); code != common.BytesToHash(ours.CodeHash) {
+			f.check("code of "+addr.Hex(), code, common.BytesToHash(ours.CodeHash))
 		}
-		wanted.add(rpc.BatchElem{Method: "eth_getBalance", Args: []any{addr, wanted.at}, Result: &balance})
-		wanted.then(func() error {
-			f.check("balance of "+addr.Hex(), balance.ToInt().String(), ours.Balance.Dec())
-			return nil
-		})
-	}
-	if err := wanted.read(ctx, c); err != nil {
-		return err
-	}
-	return readSlots(ctx, c, block, sample(changed.slots), func(at slot, value common.Hash) {
-		if value != changed.slots[at] {
-			f.check(fmt.Sprintf("slot %s of %s", at.key, at.account), value, changed.slots[at])
+		if !theirs.balance.Eq(ours.Balance) {
+			f.check("balance of "+addr.Hex(), theirs.balance.Dec(), ours.Balance.Dec())
 		}
 	})
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/jsonrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 )
 
@@ -113,7 +114,7 @@ func Examine(ctx context.Context, cfg Config) (*Report, error) {
 
 // connect returns a connection to the public RPC of a client that has all that is needed. It waits for the client as
 // engine.Dial does.
-func (e *Engine) connect(ctx context.Context, cfg Config) (*rpc.Client, error) {
+func (e *Engine) connect(ctx context.Context, cfg Config) (jsonrpc.Client, error) {
 	refused := false
 	for attempt := 1; ; attempt++ {
 		x := examine(ctx, e.Client, cfg)
@@ -148,7 +149,7 @@ type examination struct {
 	Report
 	cfg    Config
 	auth   *engine.Client
-	public *rpc.Client // nil: there is no connection
+	public jsonrpc.Client // nil: there is no connection
 	head   engine.BlockInfo
 	has    []string // methods of the Engine API; nil: it does not say
 	silent bool     // something needed got no answer: it may get one later
@@ -199,7 +200,7 @@ func examine(ctx context.Context, auth *engine.Client, cfg Config) *examination 
 }
 
 // nameOf is the client's name and version.
-func nameOf(ctx context.Context, auth *engine.Client, public *rpc.Client) string {
+func nameOf(ctx context.Context, auth *engine.Client, public jsonrpc.Client) string {
 	var name string
 	if public.CallContext(ctx, &name, "web3_clientVersion") == nil && name != "" {
 		return name
@@ -269,7 +270,7 @@ func (x *examination) receipts(ctx context.Context) error {
 
 // sameClient connects to the public RPC.
 func (x *examination) sameClient(ctx context.Context) (err error) {
-	if x.public, err = rpc.DialOptions(ctx, x.cfg.Public, rpc.WithWebsocketMessageSizeLimit(256<<20)); err != nil {
+	if x.public, err = jsonrpc.Dial(ctx, x.cfg.Public, jsonrpc.Options{}); err != nil {
 		return err
 	}
 	var chain hexutil.Big

@@ -8,8 +8,6 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
-	"github.com/ethereum/go-ethereum/miner"
-	"github.com/ethereum/go-ethereum/trie"
 	"github.com/holiman/uint256"
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
@@ -27,21 +25,21 @@ func (f *findings) check(what string, theirs, ours any) {
 
 // compare says what differs between a block of the client and what was run here. Clients leave out transactions that
 // they cannot include, without an error. The roots of state and withdrawals are not known here: see audit.go.
-func compare(f *miner.Finished, txs []eth.Data, p *eth.ExecutionPayload) (found findings) {
+func compare(ours *types.Block, txs []eth.Data, p *eth.ExecutionPayload) (found findings) {
 	if len(p.Transactions) != len(txs) {
 		found.check("transactions", len(p.Transactions), len(txs))
 	} else {
 		for i := range txs {
 			if !bytes.Equal(txs[i], p.Transactions[i]) {
-				found = append(found, fmt.Sprintf("transaction %d: another, here %s", i, f.Txs[i].Hash()))
+				found = append(found, fmt.Sprintf("transaction %d: another, here %s", i, ours.Transactions()[i].Hash()))
 				break
 			}
 		}
 	}
-	h := f.Header
+	h := ours.Header()
 	found.check("gas used", uint64(p.GasUsed), h.GasUsed)
-	found.check("receipts root", common.Hash(p.ReceiptsRoot), types.DeriveSha(f.Receipts, trie.NewStackTrie(nil)))
-	if types.Bloom(p.LogsBloom) != types.MergeBloom(f.Receipts) {
+	found.check("receipts root", common.Hash(p.ReceiptsRoot), h.ReceiptHash)
+	if types.Bloom(p.LogsBloom) != h.Bloom {
 		found = append(found, "logs bloom: another, here of the receipts")
 	}
 	if p.BlobGasUsed != nil && h.BlobGasUsed != nil {

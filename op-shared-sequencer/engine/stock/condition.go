@@ -31,7 +31,7 @@ func (s *session) Check(ctx context.Context, cond *types.TransactionConditional)
 		return err
 	}
 	for addr, want := range roots {
-		if err := s.e.checkRoot(ctx, s.parent, addr, want); err != nil {
+		if err := s.e.checkRoot(ctx, s.host.runner.header.ParentHash, addr, want); err != nil {
 			return s.e.Wrap("check a condition", err)
 		}
 	}

@@ -33,6 +33,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/jsonrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/local"
 )
@@ -55,7 +56,7 @@ type Config struct {
 type Engine struct {
 	*engine.Client
 	log    log.Logger
-	public *rpc.Client
+	public jsonrpc.Client
 	config *params.ChainConfig
 	states *states
 	chain  *core.BlockChain
@@ -87,7 +88,8 @@ type sealed struct {
 	payload *eth.ExecutionPayloadEnvelope
 	on      *layer // the state that it was run on here; nil: the client has other results
 	changed values
-	txs     types.Transactions
+	block   *types.Block // nil if on is
+	stored  atomic.Bool  // the client has validated it, and so has it for the first Insert
 }
 
 // maxSealed is how many sealed blocks are kept for Insert. A slot seals one.
@@ -148,7 +150,7 @@ func (e *Engine) start(ctx context.Context, cfg Config) (err error) {
 	e.miner = miner.New(backend{e}, miner.Config{GasPrice: new(big.Int)}, consensus.New(nil)) // the client's pool sets the least tip
 	running, stop := context.WithCancel(context.Background())
 	e.stop = stop
-	e.done.Go(func() { e.watchNews(running) })
+	e.done.Go(func() { e.watchNews(running, cfg.Public) })
 	e.done.Go(func() { e.watchPool(running) })
 	e.done.Go(func() { e.watchRoots(running) })
 	e.done.Go(func() { e.watchUnread(running) })
@@ -212,16 +214,11 @@ func (e *Engine) follow(ctx context.Context, hash common.Hash) error {
 		e.states.canonical(head.Root, hash)
 		return nil
 	}
-	payload, err := e.payload(ctx, hash)
+	b, err := e.block(ctx, hash)
 	if err != nil {
 		return err
 	}
-	p := payload.ExecutionPayload
-	if err := e.ancestors(ctx, p); err != nil {
-		return err
-	}
-	b, err := beacon.ExecutableDataToBlock(local.ExecutableData(p), []common.Hash{}, payload.ParentBeaconBlockRoot, requestsOf(e.config, uint64(p.Timestamp)), e.config)
-	if err != nil {
+	if err := e.ancestors(ctx, b); err != nil {
 		return err
 	}
 	e.headMu.Lock() // not while the client is asked, which may hang
@@ -232,15 +229,20 @@ func (e *Engine) follow(ctx context.Context, hash common.Hash) error {
 	return nil
 }
 
-// payload asks the client only for blocks that were not made here.
-func (e *Engine) payload(ctx context.Context, hash common.Hash) (*eth.ExecutionPayloadEnvelope, error) {
+// block asks the client only for blocks that were not run here.
+func (e *Engine) block(ctx context.Context, hash common.Hash) (*types.Block, error) {
 	e.mu.Lock()
 	b, ok := e.sealed.Get(hash)
 	e.mu.Unlock()
-	if ok {
-		return b.payload, nil
+	if ok && b.block != nil && b.block.Hash() == hash {
+		return b.block, nil
 	}
-	return e.Payload(ctx, hash)
+	payload, err := e.Payload(ctx, hash)
+	if err != nil {
+		return nil, err
+	}
+	p := payload.ExecutionPayload
+	return beacon.ExecutableDataToBlock(local.ExecutableData(p), []common.Hash{}, payload.ParentBeaconBlockRoot, requestsOf(e.config, uint64(p.Timestamp)), e.config)
 }
 
 // requestsOf has the consensus layer requests of an OP Stack block: none, and since Isthmus an empty list.
@@ -253,8 +255,8 @@ func requestsOf(c *params.ChainConfig, time uint64) [][]byte {
 
 // ancestors reads the headers that BLOCKHASH can ask for in the block after this one, as far as they are not known.
 // Without them it would give zero.
-func (e *Engine) ancestors(ctx context.Context, p *eth.ExecutionPayload) error {
-	want, number := p.ParentHash, uint64(p.BlockNumber) // of the block above the next one
+func (e *Engine) ancestors(ctx context.Context, b *types.Block) error {
+	want, number := b.ParentHash(), b.NumberU64() // of the block above the next one
 	last := number - min(number, 256)
 	for ; number > last; number-- {
 		h := e.chain.GetHeader(want, number-1)
@@ -307,10 +309,10 @@ func (e *Engine) Open(ctx context.Context, parent eth.BlockID, attrs *eth.Payloa
 	if err != nil {
 		return nil, e.Wrap(fmt.Sprintf("open on %s", parent), err)
 	}
-	return &session{s, e, parent.Hash}, nil
+	return s, nil
 }
 
-func (e *Engine) openSession(ctx context.Context, parent eth.BlockID, attrs *eth.PayloadAttributes) (*local.Session, error) {
+func (e *Engine) openSession(ctx context.Context, parent eth.BlockID, attrs *eth.PayloadAttributes) (*session, error) {
 	if err := e.readable(ctx, parent); err != nil {
 		return nil, err
 	}
@@ -326,7 +328,7 @@ func (e *Engine) openSession(ctx context.Context, parent eth.BlockID, attrs *eth
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.open[s] = attrs
-	return s, nil
+	return &session{s, e, h}, nil
 }
 
 // readable makes the parent canonical, if it is not: clients do not give the state of other blocks.
@@ -355,11 +357,13 @@ func (e *Engine) Insert(ctx context.Context, hash common.Hash) error {
 		_, err := e.BlockByHash(ctx, hash)
 		return err
 	}
-	if err := e.Import(ctx, b.payload); err != nil {
-		return err
+	if !b.stored.Swap(false) {
+		if err := e.Import(ctx, b.payload); err != nil {
+			return err
+		}
 	}
-	e.news.inserted.Store(&b.txs)
 	if b.on != nil {
+		e.news.inserted.Store(new(b.block.Transactions()))
 		e.states.grow(b.on, common.Hash(b.payload.ExecutionPayload.StateRoot), b.changed)
 	}
 	return nil

@@ -16,9 +16,9 @@ import (
 // News of the client's pool are polled from two filters: one with whole transactions, and one with hashes, because op-reth
 // gives no more of a transaction that had to wait for a nonce or a lower base fee. Subscriptions would cost a message and a
 // wake-up of both processes for each transaction, which is more than running it. A fill asks for the news and waits
-// briefly for them, so no transaction waits for the next regular poll.
+// briefly for them, so no transaction waits for the next regular poll. An idle chain is not polled: see idle.go.
 const (
-	pollQuiet = 500 * time.Millisecond
+	pollQuiet = 600 * time.Millisecond
 	// pollBusy holds for busyFor after news that are worth reading ahead. op-reth buffers 1,024 transactions.
 	pollBusy = 200 * time.Millisecond
 	busyFor  = 5 * time.Second
@@ -28,6 +28,8 @@ const (
 type news struct {
 	wanted     chan chan struct{} // each is closed after a poll that began later
 	incomplete chan struct{}      // full if the mirror needs the pool's content
+
+	idle atomic.Bool // the pool is empty, and a subscription will tell of its first transaction
 
 	// inserted are the transactions of the newest block. The client's pool drops them when that becomes its head, and the
 	// mirror only when the next block is opened.
@@ -61,16 +63,21 @@ func (n *news) await(ctx context.Context, most time.Duration) {
 func (n *news) needContent() { nudge(n.incomplete) }
 
 // watchNews polls until ctx ends.
-func (e *Engine) watchNews(ctx context.Context) {
+func (e *Engine) watchNews(ctx context.Context, public string) {
 	var busy time.Time
+	bell := &doorbell{addr: public, quiet: time.Now()}
+	defer bell.remove()
 	for pause := time.Duration(0); ; {
 		done := make(chan struct{})
 		select {
 		case done = <-e.news.wanted:
 		case <-time.After(pause):
+		case <-bell.rung:
+			bell.remove()
 		case <-ctx.Done():
 			return
 		}
+		e.news.idle.Store(false)
 		txs, err := e.poll(ctx)
 		close(done)
 		if err != nil {
@@ -84,6 +91,10 @@ func (e *Engine) watchNews(ctx context.Context) {
 			pause = pollBusy
 		}
 		e.unread.wakeIfDue()
+		if pending, _ := e.mirror.Stats(); bell.watches(ctx, err == nil && len(txs) == 0 && pending == 0 && e.news.differs.IsZero()) {
+			e.news.idle.Store(true)
+			pause = copyEvery // keeps the filters from expiring
+		}
 	}
 }
 

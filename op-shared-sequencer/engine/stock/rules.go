@@ -18,6 +18,8 @@ import (
 	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/jsonrpc"
 )
 
 // rule is a rule of execution in which versions of op-reth differ, as op-node has it.
@@ -25,7 +27,7 @@ type rule struct {
 	name   string
 	active func(r *rollup.Config, time uint64) bool
 	// probe says whether the client follows the rule after a block. After an error that is not known.
-	probe func(ctx context.Context, c *rpc.Client, block common.Hash) (bool, error)
+	probe func(ctx context.Context, c jsonrpc.Client, block common.Hash) (bool, error)
 }
 
 // inputLimit is the most input that a precompile takes, in bytes. It takes whole elements.
@@ -82,7 +84,7 @@ func (x *examination) probeRules(ctx context.Context) {
 }
 
 // probe calls the precompile with points at infinity. The call at the limit shows that nothing else makes the other fail.
-func (l inputLimit) probe(ctx context.Context, c *rpc.Client, block common.Hash) (bool, error) {
+func (l inputLimit) probe(ctx context.Context, c jsonrpc.Client, block common.Hash) (bool, error) {
 	call := func(size uint64) error {
 		args := map[string]any{"to": common.Address{19: l.precompile}, "input": make(hexutil.Bytes, size), "gas": hexutil.Uint64(params.MaxTxGas)}
 		return c.CallContext(ctx, new(hexutil.Bytes), "eth_call", args, rpc.BlockNumberOrHashWithHash(block, false))
@@ -97,18 +99,18 @@ func (l inputLimit) probe(ctx context.Context, c *rpc.Client, block common.Hash)
 	return false, failed("eth_call", err)
 }
 
-func probeInitCode(ctx context.Context, c *rpc.Client, block common.Hash) (bool, error) {
+func probeInitCode(ctx context.Context, c jsonrpc.Client, block common.Hash) (bool, error) {
 	return creates(ctx, c, block, make([]byte, params.MaxInitCodeSize+1), 1_000_000)
 }
 
-func probeDepositGas(ctx context.Context, c *rpc.Client, block common.Hash) (bool, error) {
+func probeDepositGas(ctx context.Context, c jsonrpc.Client, block common.Hash) (bool, error) {
 	// Memory of 3 MB costs 17.4 million gas.
 	return creates(ctx, c, block, program.New().Push(3_000_000).Op(vm.MLOAD).Bytes(), params.MaxTxGas+1_000_000)
 }
 
 // creates says whether a deposit's init code runs to its end. No call can be a deposit, and a build could move the client's
 // head, so the client traces a block that is made up.
-func creates(ctx context.Context, c *rpc.Client, block common.Hash, code []byte, gas uint64) (bool, error) {
+func creates(ctx context.Context, c jsonrpc.Client, block common.Hash, code []byte, gas uint64) (bool, error) {
 	var h *types.Header
 	if err := c.CallContext(ctx, &h, "eth_getBlockByHash", block, false); err != nil || h == nil {
 		return false, failed("eth_getBlockByHash", cmp.Or(err, errors.New("the head is gone")))

@@ -3,18 +3,27 @@ package stock
 import (
 	"context"
 	"errors"
+	"sync"
 
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/miner"
 	"github.com/ethereum/go-ethereum/rpc"
+	"github.com/ethereum/go-ethereum/trie"
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/local"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // Seal has the client make the block of the session's transactions, and compares it with what was run here.
 func (e *Engine) Seal(ctx context.Context, s *local.Session) (*eth.ExecutionPayloadEnvelope, error) {
+	return e.seal(ctx, s, sequence.Seal{})
+}
+
+func (e *Engine) seal(ctx context.Context, s *local.Session, stated sequence.Seal) (*eth.ExecutionPayloadEnvelope, error) {
 	e.mu.Lock()
 	opened := e.open[s]
 	e.mu.Unlock()
@@ -25,6 +34,18 @@ func (e *Engine) Seal(ctx context.Context, s *local.Session) (*eth.ExecutionPayl
 	if err != nil {
 		return nil, err
 	}
+	ours := sync.OnceValue(func() *types.Block { return e.assemble(f) })
+	if stated.HasRoots() {
+		b, err := e.validate(ctx, e.withRoots(ours(), stated.StateRoot, &stated.WithdrawalsRoot), stated.BlockHash)
+		if err == nil {
+			return b.payload, e.keepRun(b, f)
+		}
+		if errors.Is(err, engine.ErrUnavailable) {
+			return nil, err
+		}
+		// The client's own block will show who is wrong: the leader, or one of the two implementations.
+	}
+	go ours() // while the client builds
 	txs := make([]eth.Data, len(f.Txs))
 	for i, tx := range f.Txs {
 		if txs[i], err = tx.MarshalBinary(); err != nil {
@@ -33,6 +54,7 @@ func (e *Engine) Seal(ctx context.Context, s *local.Session) (*eth.ExecutionPayl
 	}
 	attrs := withOnly(opened, txs)
 	payload, err := e.build(ctx, f, attrs)
+	run := ours()
 	var found findings
 	switch {
 	case refuses(err):
@@ -40,10 +62,11 @@ func (e *Engine) Seal(ctx context.Context, s *local.Session) (*eth.ExecutionPayl
 	case err != nil:
 		return nil, err
 	default:
-		found = compare(f, txs, payload.ExecutionPayload)
+		found = compare(run, txs, payload.ExecutionPayload)
 	}
 	if len(found) == 0 {
-		return payload, e.keepRun(payload, f)
+		p := payload.ExecutionPayload
+		return payload, e.keepRun(&sealed{payload: payload, block: e.withRoots(run, common.Hash(p.StateRoot), p.WithdrawalsRoot)}, f)
 	}
 
 	difference := e.differs(found, f, attrs, payload)
@@ -66,6 +89,39 @@ func (e *Engine) Seal(ctx context.Context, s *local.Session) (*eth.ExecutionPayl
 	differs(difference)
 	e.keep(&sealed{payload: payload})
 	return payload, nil
+}
+
+// assemble makes the block that was run here, but for two roots.
+func (e *Engine) assemble(f *miner.Finished) *types.Block {
+	return types.NewBlock(f.Header, &types.Body{Transactions: f.Txs, Withdrawals: types.Withdrawals{}}, f.Receipts, trie.NewStackTrie(nil), e.config)
+}
+
+// withRoots completes a block that was run here with what only tries can tell.
+func (e *Engine) withRoots(b *types.Block, state common.Hash, withdrawals *common.Hash) *types.Block {
+	h := b.Header()
+	h.Root = state
+	if e.config.IsIsthmus(h.Time) {
+		h.WithdrawalsHash = withdrawals
+		h.RequestsHash = &types.EmptyRequestsHash
+	}
+	return b.WithSeal(h)
+}
+
+// validate has the client execute a block, which checks all of its header.
+func (e *Engine) validate(ctx context.Context, block *types.Block, hash common.Hash) (*sealed, error) {
+	if block.Hash() != hash {
+		return nil, engine.ErrInvalidBlock
+	}
+	payload, err := eth.BlockAsPayloadEnv(block, e.config)
+	if err != nil {
+		return nil, err
+	}
+	if err := e.Import(ctx, payload); err != nil {
+		return nil, err
+	}
+	b := &sealed{payload: payload, block: block}
+	b.stored.Store(true)
+	return b, nil
 }
 
 // withOnly returns the attributes of a block with exactly these transactions.
@@ -98,7 +154,7 @@ func refuses(err error) bool {
 }
 
 // keepRun keeps a block with what its session has changed.
-func (e *Engine) keepRun(payload *eth.ExecutionPayloadEnvelope, f *miner.Finished) error {
+func (e *Engine) keepRun(b *sealed, f *miner.Finished) error {
 	changed, codes, err := changesOf(f.State)
 	if err != nil {
 		return err
@@ -106,7 +162,9 @@ func (e *Engine) keepRun(payload *eth.ExecutionPayloadEnvelope, f *miner.Finishe
 	for hash, code := range codes {
 		e.states.codes.Add(hash, code)
 	}
-	e.keep(&sealed{payload: payload, on: runnerOf(f.State.Reader()).layer, changed: changed, txs: f.Txs})
+	b.on = runnerOf(f.State.Reader()).layer
+	b.changed = changed
+	e.keep(b)
 	return nil
 }
 

@@ -162,11 +162,11 @@ func TestHeaderDiffers(t *testing.T) {
 	attrs := withOnly(b.open[s.Session], b.open[s.Session].Transactions)
 	p, err := b.build(t.Context(), f, attrs)
 	require.NoError(t, err)
-	require.Empty(t, compare(f, attrs.Transactions, p.ExecutionPayload))
+	require.Empty(t, compare(b.assemble(f), attrs.Transactions, p.ExecutionPayload))
 	f.Header.BaseFee = big.NewInt(7)
 	f.Header.Extra = bytes.Repeat([]byte{1}, 2)
 	require.Equal(t, findings{"base fee: 996, here 7", "extra data: 0x01000000fa000000060000000000000000, here 0x0101"},
-		compare(f, attrs.Transactions, p.ExecutionPayload))
+		compare(b.assemble(f), attrs.Transactions, p.ExecutionPayload))
 }
 
 // A wrong balance leaves the receipts alone. It does not outlast the block that changes it, although the next one is
@@ -177,8 +177,8 @@ func TestAudit(t *testing.T) {
 	cfg := startClient(t, chain)
 	found, opened := make(chan error, maxSealed), make(chan struct{})
 	cfg.Differs = func(err error) { found <- err }
-	cfg.Public = answering(t, cfg.Public, func(method string, _ []byte) string {
-		if method == "eth_call" {
+	cfg.Public = answering(t, cfg.Public, func(_ string, request []byte) string {
+		if bytes.Contains(request, []byte("eth_call")) {
 			select {
 			case <-opened:
 			case <-t.Context().Done():

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/local"
@@ -14,14 +14,15 @@ import (
 // session is a block under construction.
 type session struct {
 	*local.Session
-	e      *Engine
-	parent common.Hash
+	e    *Engine
+	host *host
 }
 
 // host is the engine of one session. Calls run one after the other, and read the state within their contexts.
 type host struct {
 	*Engine
 	runner *runner
+	stated sequence.Seal // by the leader; zero: this operator leads
 }
 
 func (h *host) Enter(ctx context.Context) (func(), error) { return h.EnterFor(ctx, local.Obliged) }
@@ -42,6 +43,26 @@ func (h *host) EnterFor(ctx context.Context, p local.Purpose) (leave func(), err
 	return leave, err
 }
 
+func (h *host) Seal(ctx context.Context, s *local.Session) (*eth.ExecutionPayloadEnvelope, error) {
+	return h.seal(ctx, s, h.stated)
+}
+
+// SealAs implements engine.SealChecker.
+func (s *session) SealAs(ctx context.Context, stated sequence.Seal) (*eth.ExecutionPayloadEnvelope, error) {
+	s.host.stated = stated
+	return s.Seal(ctx)
+}
+
+// manyTxs is from how many transactions on it costs more to recover their senders than to poll the client, which knows them.
+const manyTxs = 32
+
+func (s *session) Execute(ctx context.Context, txs [][]byte, atomic bool) ([]engine.TxResult, error) {
+	if len(txs) >= manyTxs {
+		s.e.news.await(ctx, newsWait/5)
+	}
+	return s.Session.Execute(ctx, txs, atomic)
+}
+
 // Result pins the state that the session runs on.
 func (s *session) Result(ctx context.Context) (sequence.Result, error) {
 	runnerOf(s.Miner.Reader()).layer.pinned.Store(true)
@@ -56,7 +77,9 @@ func (s *session) Fill(ctx context.Context, opts engine.FillOptions) ([]engine.T
 	if opts.MaxTime > 0 {
 		wait = min(wait, opts.MaxTime/3)
 	}
-	s.e.news.await(ctx, wait)
+	if !s.e.news.idle.Load() {
+		s.e.news.await(ctx, wait)
+	}
 	if txs := s.e.unread.list(); !worthReading(txs) {
 		s.e.read(ctx, func(sc *scout) { sc.noteParties(s.e.mirror.signer, txs) })
 	}

@@ -16,12 +16,13 @@ import (
 	"github.com/ethereum/go-ethereum/rpc"
 	"github.com/holiman/uint256"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/jsonrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 )
 
 // states reads the states of the client's blocks, and keeps what it has read or what blocks made here have changed.
 type states struct {
-	rpc *rpc.Client
+	rpc jsonrpc.Client
 	db  *noTries
 
 	mu     sync.Mutex
@@ -35,7 +36,7 @@ const (
 	readTime   = 5 * time.Second
 )
 
-func newStates(c *rpc.Client) *states {
+func newStates(c jsonrpc.Client) *states {
 	return &states{
 		rpc: c, db: newNoTries(),
 		layers: lru.NewBasicLRU[common.Hash, *layer](keptStates), codes: lru.NewSizeConstrainedCache[common.Hash, []byte](keptCode),
@@ -161,10 +162,14 @@ func (r *reader) readAccount(addr common.Address, ask common.Hash) (*types.State
 }
 
 // batch makes calls at once, and returns the first error of any.
-func batch(ctx context.Context, c *rpc.Client, calls []rpc.BatchElem) error {
+func batch(ctx context.Context, c jsonrpc.Client, calls []rpc.BatchElem) error {
 	if err := c.BatchCallContext(ctx, calls); err != nil {
 		return err
 	}
+	return firstError(calls)
+}
+
+func firstError(calls []rpc.BatchElem) error {
 	for _, c := range calls {
 		if c.Error != nil {
 			return failed(c.Method, c.Error)

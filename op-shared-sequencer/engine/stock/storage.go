@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 )
@@ -18,10 +17,10 @@ func (e *Engine) Storage(ctx context.Context, account common.Address, keys []com
 	}
 	ctx, cancel := context.WithTimeout(ctx, readTime)
 	defer cancel()
-	wanted := reads{at: rpc.BlockNumberOrHashWithHash(head.Hash, false)}
+	wanted := readsAt(head.Hash)
 	values := make([]common.Hash, len(keys))
 	for i, key := range keys {
-		wanted.add(rpc.BatchElem{Method: "eth_getStorageAt", Args: []any{account, key, wanted.at}, Result: &values[i]})
+		needValue(wanted, func(v common.Hash) { values[i] = v }, "eth_getStorageAt", account, key)
 	}
 	if err := wanted.read(ctx, e.public); err != nil {
 		return nil, e.Wrap(fmt.Sprintf("read storage of %s", account), fmt.Errorf("%w: %w", engine.ErrUnavailable, err))

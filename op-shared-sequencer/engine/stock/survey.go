@@ -1,8 +1,8 @@
 package stock
 
 import (
-	"context"
 	"fmt"
+	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -44,26 +44,39 @@ var surveyCode = func() hexutil.Bytes {
 	return out
 }()
 
-// survey asks for many accounts in one call.
-func survey(ctx context.Context, c *rpc.Client, block common.Hash, accounts []common.Address) ([]surveyed, error) {
-	input := make(hexutil.Bytes, 0, 32*len(accounts))
+// survey asks for many accounts in one call. take gets nil if the client does not run our program, and for the accounts
+// that a survey changes: its program's and its caller's.
+func (r *reads) survey(accounts []common.Address, take func(common.Address, *surveyed)) {
+	others := make([]common.Address, 0, len(accounts))
 	for _, a := range accounts {
-		input = append(input, common.LeftPadBytes(a[:], 32)...)
+		if a == surveyor || a == (common.Address{}) {
+			take(a, nil)
+		} else {
+			others = append(others, a)
+		}
 	}
-	var found hexutil.Bytes
-	err := c.CallContext(ctx, &found, "eth_call", map[string]any{"to": surveyor, "input": input},
-		rpc.BlockNumberOrHashWithHash(block, false), map[common.Address]any{surveyor: map[string]any{"code": surveyCode}})
-	if err != nil {
-		return nil, err
+	for part := range slices.Chunk(others, maxSurveyed) {
+		input := make(hexutil.Bytes, 32*len(part))
+		for i, a := range part {
+			copy(input[32*i+12:], a[:])
+		}
+		var found hexutil.Bytes
+		args := []any{map[string]any{"to": surveyor, "input": input}, r.at, map[common.Address]any{surveyor: map[string]any{"code": surveyCode}}}
+		r.try(rpc.BatchElem{Method: "eth_call", Args: args, Result: &found}, func() error {
+			if len(found) != 2*len(input) {
+				return fmt.Errorf("eth_call with another code at an address: got %d bytes, expected %d", len(found), 2*len(input))
+			}
+			for i, a := range part {
+				at := found[64*i:]
+				s := &surveyed{codeHash: common.BytesToHash(at[:32])}
+				s.balance.SetBytes(at[32:64])
+				take(a, s)
+			}
+			return nil
+		}, func() {
+			for _, a := range part {
+				take(a, nil)
+			}
+		})
 	}
-	if len(found) != 2*len(input) {
-		return nil, fmt.Errorf("eth_call with another code at an address: got %d bytes, expected %d", len(found), 2*len(input))
-	}
-	out := make([]surveyed, len(accounts))
-	for i := range out {
-		at := found[64*i:]
-		out[i].codeHash = common.BytesToHash(at[:32])
-		out[i].balance.SetBytes(at[32:64])
-	}
-	return out, nil
 }

@@ -66,7 +66,7 @@ func TestSurvey(t *testing.T) {
 		s.noteAccount(addr)
 	}
 	require.NoError(t, s.fetch(t.Context()))
-	require.EqualValues(t, 3, requests.Load(), "two surveys, and one batch for the accounts that there are")
+	require.EqualValues(t, 2, requests.Load(), "one batch for both surveys, and one for the accounts that there are")
 	one := &reader{states: single, layer: single.layer(head.Hash), ctx: t.Context()}
 	for _, addr := range all {
 		want, err := one.Account(addr)

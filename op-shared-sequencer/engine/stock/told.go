@@ -1,11 +1,12 @@
 package stock
 
 import (
-	"bytes"
 	"math/big"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/segmentio/encoding/json"
 )
 
 // told is a transaction as the client tells of it. The client has recovered the sender, which costs more than running a
@@ -13,18 +14,54 @@ import (
 type told struct{ *types.Transaction }
 
 func (t *told) UnmarshalJSON(text []byte) error {
-	t.Transaction = new(types.Transaction)
-	if err := t.Transaction.UnmarshalJSON(text); err != nil {
+	var m members
+	if err := json.Unmarshal(text, &m); err != nil {
 		return err
 	}
-	// A search saves parsing all of it again. Values are hex, and no inner object has this member.
-	_, rest, _ := bytes.Cut(text, []byte(`"from":"`))
-	hex, _, _ := bytes.Cut(rest, []byte(`"`))
-	var from common.Address
-	if len(hex) > 0 && from.UnmarshalText(hex) == nil {
-		_, _ = types.Sender(&knownSender{t.ChainId(), from}, t.Transaction) // the transaction keeps it
+	t.Transaction = m.transaction()
+	if t.Hash() != m.Hash { // a rarer type: op-geth reads them all, in several times as long
+		t.Transaction = new(types.Transaction)
+		if err := t.Transaction.UnmarshalJSON(text); err != nil {
+			return err
+		}
+	}
+	if m.From != nil {
+		_, _ = types.Sender(&knownSender{t.ChainId(), *m.From}, t.Transaction) // the transaction keeps it
 	}
 	return nil
+}
+
+// members are those of the two common types of transactions.
+type members struct {
+	Hash       common.Hash      `json:"hash"`
+	From       *common.Address  `json:"from"`
+	ChainID    *hexutil.Big     `json:"chainId"`
+	Nonce      hexutil.Uint64   `json:"nonce"`
+	Gas        hexutil.Uint64   `json:"gas"`
+	GasPrice   *hexutil.Big     `json:"gasPrice"`
+	FeeCap     *hexutil.Big     `json:"maxFeePerGas"`
+	TipCap     *hexutil.Big     `json:"maxPriorityFeePerGas"`
+	To         *common.Address  `json:"to"`
+	Value      *hexutil.Big     `json:"value"`
+	Input      hexutil.Bytes    `json:"input"`
+	AccessList types.AccessList `json:"accessList"`
+	V          *hexutil.Big     `json:"v"`
+	R          *hexutil.Big     `json:"r"`
+	S          *hexutil.Big     `json:"s"`
+}
+
+// transaction is the client's only if it has the same hash.
+func (m *members) transaction() *types.Transaction {
+	if m.FeeCap == nil {
+		return types.NewTx(&types.LegacyTx{
+			Nonce: uint64(m.Nonce), Gas: uint64(m.Gas), GasPrice: m.GasPrice.ToInt(),
+			To: m.To, Value: m.Value.ToInt(), Data: m.Input, V: m.V.ToInt(), R: m.R.ToInt(), S: m.S.ToInt(),
+		})
+	}
+	return types.NewTx(&types.DynamicFeeTx{
+		ChainID: m.ChainID.ToInt(), Nonce: uint64(m.Nonce), Gas: uint64(m.Gas), GasFeeCap: m.FeeCap.ToInt(), GasTipCap: m.TipCap.ToInt(),
+		To: m.To, Value: m.Value.ToInt(), Data: m.Input, AccessList: m.AccessList, V: m.V.ToInt(), R: m.R.ToInt(), S: m.S.ToInt(),
+	})
 }
 
 // knownSender is a types.Signer that does not recover the sender. It stands for all signers of its chain.

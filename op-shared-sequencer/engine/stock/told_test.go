@@ -5,7 +5,9 @@ import (
 	"math/big"
 	"testing"
 
+	"github.com/holiman/uint256"
 	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
@@ -39,4 +41,33 @@ func TestToldSender(t *testing.T) {
 		_, err = types.Sender(types.LatestSignerForChainID(big.NewInt(902)), got.Transaction)
 		require.ErrorIs(t, err, types.ErrInvalidChainId)
 	}
+}
+
+func TestToldTransactionsOfEveryType(t *testing.T) {
+	key, err := crypto.ToECDSA(common.Hash{7}.Bytes())
+	require.NoError(t, err)
+	id := big.NewInt(901)
+	rapid.Check(t, func(t *rapid.T) {
+		number := func() uint64 { return rapid.Uint64().Draw(t, "number") }
+		wei := func() *big.Int { return new(big.Int).SetBytes(rapid.SliceOfN(rapid.Byte(), 0, 32).Draw(t, "wei")) }
+		to := rapid.SampledFrom([]*common.Address{nil, {}, {1}}).Draw(t, "to")
+		data := rapid.SliceOf(rapid.Byte()).Draw(t, "data")
+		list := types.AccessList{{StorageKeys: []common.Hash{}}, {Address: common.Address{2}, StorageKeys: []common.Hash{{}, {3}}}}[:number()%3]
+		for inner, quick := range map[types.TxData]bool{
+			&types.LegacyTx{Nonce: number(), Gas: number(), GasPrice: wei(), To: to, Value: wei(), Data: data}:                                                       true,
+			&types.DynamicFeeTx{ChainID: id, Nonce: number(), Gas: number(), GasFeeCap: wei(), GasTipCap: wei(), To: to, Value: wei(), Data: data, AccessList: list}: true,
+			&types.AccessListTx{ChainID: id, GasPrice: wei(), To: to, Data: data, AccessList: list}:                                                                  false,
+			&types.SetCodeTx{ChainID: uint256.NewInt(901), Data: data, AuthList: []types.SetCodeAuthorization{{Nonce: number()}}}:                                    false,
+		} {
+			tx := types.MustSignNewTx(key, types.LatestSignerForChainID(id), inner)
+			text, err := tx.MarshalJSON()
+			require.NoError(t, err)
+			var got told
+			require.NoError(t, got.UnmarshalJSON(text))
+			require.Equal(t, tx.Hash(), got.Hash())
+			var m members
+			require.NoError(t, json.Unmarshal(text, &m))
+			require.Equal(t, quick, m.transaction().Hash() == tx.Hash())
+		}
+	})
 }
