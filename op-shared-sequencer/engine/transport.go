@@ -59,6 +59,7 @@ var _ client.RPC = (*transport)(nil)
 
 func connect(ctx context.Context, addr string, jwtSecret [32]byte, opts *Options) (*transport, error) {
 	ht := http.DefaultTransport.(*http.Transport).Clone()
+	ht.DisableCompression = true // clients are near, and would spend more on gzip than on the call
 	probe := newAuthProbe(addr, jwtSecret, &http.Client{Transport: ht, Timeout: opts.CallTimeout})
 	dialCtx, cancel := context.WithTimeout(ctx, opts.CallTimeout)
 	defer cancel()

@@ -113,7 +113,7 @@ func TestOneEncoding(t *testing.T) {
 	statement, err := (&certify.State{}).Encode()
 	require.NoError(t, err)
 	samples := map[string][][]byte{"statement": {statement}}
-	for _, file := range []string{"bundles", "consensus", "endings2", "intents2", "lane", "lane2", "logs2", "registry2", "set", "signatures", "subblocks", "sync3", "version2"} {
+	for _, file := range []string{"bundles", "consensus", "endings2", "intents2", "lane", "lane2", "logs2", "registry2", "roots3", "set", "signatures", "subblocks", "sync3", "version2"} {
 		for _, v := range vectors.Load(t, file+".json") {
 			samples[v.Type] = append(samples[v.Type], v.Encoding)
 		}

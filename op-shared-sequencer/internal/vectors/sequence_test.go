@@ -218,3 +218,33 @@ func TestSpecSubblocks(t *testing.T) {
 	}
 	Require(t, "subblocks.json", made)
 }
+
+func TestSpecRoots(t *testing.T) {
+	var made []Vector
+	for _, c := range []struct {
+		breaks, name string
+		change       func(*sequence.Subblock)
+	}{
+		{"", "roots", func(*sequence.Subblock) {}},
+		{"", "roots before Isthmus", func(s *sequence.Subblock) { s.Seals[0].WithdrawalsRoot = common.Hash{} }},
+		{"S15", "roots in version 2", func(s *sequence.Subblock) { s.Version = 2 }},
+		{"S15", "a deferred seal with a root", func(s *sequence.Subblock) { s.Seals[1].WithdrawalsRoot = hashOf("withdrawals") }},
+	} {
+		sub := sealing()
+		sub.Version = 3
+		sub.Seals[0].StateRoot = hashOf("state")
+		sub.Seals[0].WithdrawalsRoot = hashOf("withdrawals")
+		c.change(sub)
+		v := Vector{Type: "Subblock", Name: c.name, Encoding: sub.Encode(), Breaks: c.breaks}
+		read, err := sequence.DecodeSubblock(v.Encoding)
+		if c.breaks == "" {
+			require.NoError(t, err)
+			v.Value = Fields(read)
+			v.Derived = Values{"hash": read.Hash().Bytes()}
+		} else {
+			require.ErrorIs(t, err, sequence.ErrMalformed, c.name)
+		}
+		made = append(made, v)
+	}
+	Require(t, "roots3.json", made)
+}

@@ -16,7 +16,8 @@ type Step = OnChain & { Bundle: Hex; Relay: boolean; Expiry: bigint; Transaction
 type Run = [Step, ...Step[]]
 type Opening = OnChain & { ParentHash: Hex; L1Origin: { Hash: Hex }; EIP1559Params: Hex; MinBaseFee: bigint[] }
 type Ending = { Tag: Hex; Kind: bigint; Why: Hex }
-export type Subblock = { Index: bigint; Parent: Hex; Openings: Opening[]; Steps: Step[]; Results: OnChain[]; Seals: OnChain[]; Version?: bigint; Endings?: Ending[] }
+type Seal = OnChain & { BlockHash: Hex; StateRoot?: Hex; WithdrawalsRoot?: Hex }
+export type Subblock = { Index: bigint; Parent: Hex; Openings: Opening[]; Steps: Step[]; Results: OnChain[]; Seals: Seal[]; Version?: bigint; Endings?: Ending[] }
 
 const bundleHash = (b: Bundle) => keccak(domain('bundle'), encode('Bundle', b))
 export const subblockHash = (s: Subblock) => keccak(domain('subblock'), encode('Subblock', s))
@@ -114,6 +115,7 @@ export function wellFormed(s: Subblock): void {
   }
   must('S8', sum(s.Steps.map((step) => cost(step.Terms))) <= 4000)
   must('S10', !s.Version || s.Version === 2n || s.Version === 3n)
+  for (const seal of s.Seals) must('S15', [seal.StateRoot, seal.WithdrawalsRoot].every(isZero) || (s.Version === 3n && !isZero(seal.BlockHash)))
   const endings = s.Endings ?? []
   must('S12', endings.length === 0 || s.Version)
   must('S12', endings.length <= 1024 && ascending(endings.map((e) => BigInt(e.Tag))) && sum(endings.map((e) => size(e.Why))) <= 65536)
