@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"regexp"
+	"strconv"
 	"sync"
 	"testing"
 
@@ -61,6 +63,7 @@ func TestStockClientsOfTwo(t *testing.T) {
 	s := start(t, func(c *devnet.Config) {
 		mode := unpatched(t, c)
 		c.Operators = 4
+		c.Ports.Metrics = freePort(t)
 		c.EnginesOf = map[int]devnet.EngineMode{0: mode, 1: mode}
 	})
 	load, err := s.StartLoad(10)
@@ -72,8 +75,25 @@ func TestStockClientsOfTwo(t *testing.T) {
 	agree(s)
 	refunded(s)
 	s.sameChains()
+	votersDoNotBuild(s)
 	stop()
 	poolsGossip(s)
+}
+
+// votersDoNotBuild: the first operator's client gets each block once, and has built only those that it has led.
+func votersDoNotBuild(s *scenario) {
+	text := s.fetchPage(s.Endpoints().Metrics)
+	calls := func(method string) (n int) {
+		for _, m := range regexp.MustCompile(`sequencer_rpc_client_requests_total{method="`+method+`.*} (\d+)`).FindAllStringSubmatch(text, -1) {
+			count, err := strconv.Atoi(m[1])
+			require.NoError(s.t, err)
+			n += count
+		}
+		return n
+	}
+	built, validated := calls("engine_getPayload"), calls("engine_newPayload")
+	s.t.Logf("built %d blocks, validated %d", built, validated)
+	require.Less(s.t, built, validated)
 }
 
 // poolsGossip: a transaction that one operator's client takes reaches all others. It stops the op-nodes, so that no block
