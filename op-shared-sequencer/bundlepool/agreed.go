@@ -62,7 +62,7 @@ func (p *Pool) Results(ran map[common.Hash]Ran) {
 				r.items = slices.Clone(r.items) // statuses and the pool's file share them
 				r.items[i].GasUsed = result.GasUsed
 				r.items[i].Status = result.Status
-				p.version++
+				p.touch(r)
 			}
 		}
 	}

@@ -15,7 +15,7 @@ import (
 const perSubblock = 50
 
 // What a committed subblock costs when so many bundles over three chains are executed and not
-// safe yet: some more are, the pool is saved, and each chain's fill asks what to leave out.
+// safe yet: some more are, the pool is saved, and each chain asks what to leave out and which blocks to confirm.
 func BenchmarkUnsafeBundles(b *testing.B) {
 	for _, n := range []int{100, 1000, 10000} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
@@ -41,6 +41,7 @@ func BenchmarkUnsafeBundles(b *testing.B) {
 				require.NoError(b, p.Save(file))
 				for _, chain := range []sequence.ChainID{chainA, chainB, chainC} {
 					p.Reserved(chain, now+sequence.Slot(i)+2)
+					p.Unsettled(chain)
 				}
 			}
 		})

@@ -11,6 +11,34 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
+// blockIndex finds bundles by the blocks of their last execution, also by those that were replaced. While a batcher is
+// behind, very many bundles are unsafe, and a slot must not go through them all.
+type blockIndex map[chainBlock]map[*record]bool
+
+type chainBlock struct {
+	chain  sequence.ChainID
+	number uint64
+}
+
+func (x blockIndex) add(r *record) {
+	for _, it := range r.items {
+		b := chainBlock{it.Chain, it.BlockNumber}
+		if x[b] == nil {
+			x[b] = map[*record]bool{}
+		}
+		x[b][r] = true
+	}
+}
+
+func (x blockIndex) remove(r *record) {
+	for _, it := range r.items {
+		b := chainBlock{it.Chain, it.BlockNumber}
+		if delete(x[b], r); len(x[b]) == 0 {
+			delete(x, b)
+		}
+	}
+}
+
 // Latest says that the chain's engine has a block as its head. A block gets there a moment after it
 // was agreed on, and when the slot is over if that has several subblocks.
 func (p *Pool) Latest(chain sequence.ChainID, number uint64) {
@@ -30,9 +58,14 @@ func (p *Pool) Settled(chain sequence.ChainID, number uint64) {
 	}
 	p.settled[chain] = number
 	p.version++
-	for _, r := range p.active {
-		if r.state == Executed {
-			p.settle(r)
+	for b, records := range p.byBlock {
+		if b.chain != chain || b.number > number {
+			continue
+		}
+		for r := range records {
+			if r.state == Executed {
+				p.settle(r)
+			}
 		}
 	}
 }
@@ -74,15 +107,19 @@ func (p *Pool) Unsettled(chain sequence.ChainID) []uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var out []uint64
-	for _, r := range p.active {
-		for _, it := range r.items {
-			if it.Chain == chain && it.BlockNumber > p.settled[chain] && !slices.Contains(r.replacedOn, chain) {
-				out = append(out, it.BlockNumber)
+	for b, records := range p.byBlock {
+		if b.chain != chain || b.number <= p.settled[chain] {
+			continue
+		}
+		for r := range records {
+			if !slices.Contains(r.replacedOn, chain) {
+				out = append(out, b.number)
+				break
 			}
 		}
 	}
 	slices.Sort(out)
-	return slices.Compact(out)
+	return out
 }
 
 // Confirm takes the status of each transaction in the chain's canonical block of a number. A bundle that was executed at
@@ -91,7 +128,7 @@ func (p *Pool) Confirm(chain sequence.ChainID, number uint64, statuses map[commo
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var hit []*record
-	for _, r := range p.active {
+	for r := range p.byBlock[chainBlock{chain, number}] {
 		missing := func(it ItemResult) bool {
 			if it.Chain != chain || it.BlockNumber != number {
 				return false
@@ -110,7 +147,7 @@ func (p *Pool) Confirm(chain sequence.ChainID, number uint64, statuses map[commo
 func (p *Pool) undo(hit []*record, chain sequence.ChainID, number uint64) (again, undone []common.Hash) {
 	slices.SortFunc(hit, func(a, b *record) int { return cmp.Compare(a.entry.Arrival, b.entry.Arrival) })
 	for _, r := range hit {
-		p.version++
+		p.touch(r)
 		if r.inBlocks() {
 			r.keepRelays()
 			r.undone++

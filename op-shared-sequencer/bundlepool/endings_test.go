@@ -73,6 +73,9 @@ func (s *set) commit(leader int, endings []sequence.Ending) *sequence.Subblock {
 	for i, p := range s.pools {
 		if p.Count(sub, Turn{Height: s.height, Leader: common.Address{byte(leader)}, Power: 1, Total: 4, Own: i == leader}) {
 			require.NoError(s.t, p.Save(s.file(i)))
+			data, err := os.ReadFile(s.file(i))
+			require.NoError(s.t, err)
+			requireStored(s.t, p, data)
 			p.Announce()
 		}
 	}

@@ -45,6 +45,7 @@ var (
 
 // model has the pool, what the pool must answer, and the actions that change both.
 type model struct {
+	stored  map[common.Hash]storedRecord // after the last action
 	pool    *Pool
 	all     []*sequence.Bundle // that may be sent
 	slot    sequence.Slot
@@ -96,6 +97,8 @@ func TestAgainstModel(t *testing.T) {
 				m.checkStatuses(t)
 				m.checkPending(t)
 				m.checkStats(t)
+				m.checkBlocks(t)
+				m.checkTouched(t)
 			},
 		})
 	})
@@ -307,6 +310,41 @@ func (m *model) restart(t *rapid.T) {
 }
 
 // Checks after each action.
+
+func (m *model) checkBlocks(t *rapid.T) {
+	for _, chain := range modelChains {
+		want := map[uint64]bool{}
+		for _, b := range m.executedIn(chain, 0) {
+			for _, it := range b.runs[0].Result.Items {
+				if it.Chain == chain && int64(it.BlockNumber) > max(m.settled[chain], 0) {
+					want[it.BlockNumber] = true
+				}
+			}
+		}
+		require.Equal(t, slices.Sorted(maps.Keys(want)), m.pool.Unsettled(chain))
+	}
+	anew := blockIndex{}
+	for _, r := range m.pool.active {
+		anew.add(r)
+	}
+	require.Equal(t, anew, m.pool.byBlock)
+}
+
+// checkTouched: a write leaves out only bundles that have not changed.
+func (m *model) checkTouched(t *rapid.T) {
+	stored := map[common.Hash]storedRecord{}
+	for h, r := range m.pool.copyStored().byHash() {
+		stored[h] = r.storedState()
+	}
+	for _, known := range []map[common.Hash]storedRecord{m.stored, stored} {
+		for h := range known {
+			if m.pool.touched != nil && !m.pool.touched[h] {
+				require.Equal(t, m.stored[h], stored[h])
+			}
+		}
+	}
+	m.stored, m.pool.touched = stored, map[common.Hash]bool{}
+}
 
 func (m *model) checkStatuses(t *rapid.T) {
 	for h, b := range m.known {

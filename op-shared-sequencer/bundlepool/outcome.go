@@ -116,6 +116,7 @@ func (p *Pool) recordExecution(r *record, res *BundleResult) error {
 		r.keepRelays()
 	}
 	p.reserved.remove(r) // it is found there by its slot
+	p.byBlock.remove(r)  // and there by its items
 	r.attempts++
 	r.slot, r.items, r.failure = res.Slot, withoutData(res.Items), nil
 	r.putOff, r.timeouts, r.replacedOn, r.undoneAt, r.replacedBy = 0, 0, nil, 0, common.Hash{}
@@ -143,12 +144,12 @@ func (p *Pool) recordFailure(r *record, o Outcome) error {
 	}
 	if o.Kind == Wait {
 		if r.failure == nil || r.failure.Reason != o.Result.Failed.Reason {
-			p.version++
+			p.touch(r)
 			r.failure = o.Result.Failed.Shortened()
 		}
 		return nil
 	}
-	p.version++
+	p.touch(r)
 	r.attempts++
 	r.failure = o.Result.Failed.Shortened()
 	if o.Kind == Retry {

@@ -130,6 +130,7 @@ func (p *Pool) remember(e *Entry) {
 
 // forget is for a bundle that the pool knows no longer.
 func (p *Pool) forget(e *Entry) {
+	p.outdate(e.Hash)
 	p.countSeen(e, -1)
 	p.indexLone(e, false)
 	delete(p.tags, e.tag)

@@ -30,7 +30,6 @@ type Pool struct {
 	heads   map[sequence.ChainID]uint64 // number of the newest block that the chain's engine has
 	changed chan struct{}               // closed when a bundle becomes pending, then made anew
 	shared  bool                        // see ShareEndings
-	touched map[common.Hash]bool        // bundles whose state has changed since the last write; nil before the first
 
 	syncChains []sequence.ChainID          // see SetSyncChains
 	held       map[sequence.ChainID]string // see SetWaiting
@@ -47,6 +46,7 @@ type contents struct {
 	finished     finishedBundles         // all others, but for
 	endedRepeats finishedBundles         // the repeats of them, which push out none of the others
 	reserved     reservations
+	byBlock      blockIndex       // the active ones
 	named        map[Name]*record // pending and executed bundles by replacement ID
 	// withdrawn are bundles that were cancelled or replaced, and when they expire: until then they are
 	// not taken again, whatever else is forgotten of them. So one that arrives late over another way
@@ -65,6 +65,8 @@ type contents struct {
 	tags        map[sequence.Tag]common.Hash // of all known bundles
 	awaited     map[common.Hash]*record      // finished bundles that the set has not ended yet
 	unannounced map[common.Hash]bool         // those that it has ended, until that is on disk
+
+	touched map[common.Hash]bool // bundles that have changed since the last write; nil before the first
 }
 
 func newContents() contents {
@@ -74,7 +76,7 @@ func newContents() contents {
 		finished: finishedBundles{byHash: map[common.Hash]*record{}}, endedRepeats: finishedBundles{byHash: map[common.Hash]*record{}},
 		reserved: newReservations(), named: map[Name]*record{}, withdrawn: map[common.Hash]sequence.Slot{}, seen: map[chainTx]int{},
 		tags: map[sequence.Tag]common.Hash{}, awaited: map[common.Hash]*record{}, unannounced: map[common.Hash]bool{},
-		loneByHash: bundlesBy[chainTx]{}, loneByNonce: bundlesBy[accountNonce]{},
+		loneByHash: bundlesBy[chainTx]{}, loneByNonce: bundlesBy[accountNonce]{}, byBlock: blockIndex{},
 	}
 }
 
@@ -146,6 +148,7 @@ func (p *Pool) leave(r *record) {
 	p.finished.remove(r)
 	p.endedRepeats.remove(r)
 	p.reserved.remove(r)
+	p.byBlock.remove(r)
 	if n, ok := r.entry.Name(); ok && p.named[n] == r {
 		delete(p.named, n)
 	}
@@ -175,6 +178,7 @@ func (p *Pool) enter(r *record, s State) {
 	case Pending, Executed, Undone:
 		p.active[r.entry.Hash] = r
 		p.reserved.add(r)
+		p.byBlock.add(r)
 	default:
 		if s != Safe && len(r.entry.newSigners(r.repeated)) == 0 {
 			p.endedRepeats.add(r)

@@ -3,8 +3,6 @@ package bundlepool
 import (
 	"errors"
 	"fmt"
-	"iter"
-	"maps"
 	"os"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -19,29 +17,29 @@ import (
 // called every slot.
 func (p *Pool) Save(path string) error { return p.write(path, false) }
 
-// Sync makes every change of a bundle's state durable, as Save does, in a time that does not grow with the pool. It is
-// for answering a sender. Calls that wait for one write share the next one.
+// Sync is Save for answering a sender: it only adds to a file that is intact, so its time does not grow with the pool.
+// Calls that wait for one write share the next one.
 func (p *Pool) Sync(path string) error { return p.write(path, true) }
 
-// write brings the file up to date, with all bundles or with those whose states have changed.
-func (p *Pool) write(path string, onlyTouched bool) (err error) {
+// write brings the file up to date.
+func (p *Pool) write(path string, forSender bool) (err error) {
 	p.mu.Lock()
 	wanted := p.version
 	p.mu.Unlock()
 	p.saveMu.Lock()
 	defer p.saveMu.Unlock()
 	d := p.disk
-	appends := d != nil && d.path == path && d.intact()
-	onlyTouched = onlyTouched && appends
+	appends := d != nil && d.path == path && d.intact() && (forSender || d.size-d.snapshotSize <= max(d.snapshotSize, minCompact))
 
 	p.mu.Lock()
 	touched, version := p.touched, p.version
-	if version == p.savedVersion || onlyTouched && (len(touched) == 0 || d.version >= wanted) {
+	appends = appends && touched != nil
+	if version == p.savedVersion || appends && forSender && (len(touched) == 0 || d.version >= wanted) {
 		p.mu.Unlock()
 		return nil
 	}
 	var c *storedCopy
-	if onlyTouched {
+	if appends {
 		c = p.copyOf(touched)
 	} else {
 		c = p.copyStored()
@@ -50,35 +48,38 @@ func (p *Pool) write(path string, onlyTouched bool) (err error) {
 	p.mu.Unlock()
 
 	p.disk = nil // if this fails, what is in the file is not known
-	switch {
-	case onlyTouched:
-		err = d.append(d.changeTo(c, maps.Keys(touched)))
-	case appends && d.size-d.snapshotSize <= max(d.snapshotSize, minCompact):
-		err = d.append(d.changeTo(c, maps.Keys(d.records), maps.Keys(d.withdrawn)))
-	default:
+	if appends {
+		err = d.append(d.changeTo(c, touched))
+	} else {
 		d, err = newDisk(path, c)
 	}
 	if err != nil {
 		return fmt.Errorf("saving the bundle pool: %w", err)
 	}
 	d.version, p.disk = version, d
-	if !onlyTouched {
+	if !appends || !forSender {
 		p.savedVersion = version
 	}
 	return nil
 }
 
-// touch notes that a record has changed.
+// touch notes that a record has changed. Without that, the change does not reach the file.
 func (p *Pool) touch(r *record) {
 	p.version++
+	p.outdate(r.entry.Hash)
+}
+
+// outdate has the next write include a bundle, but is no reason for one.
+func (p *Pool) outdate(hash common.Hash) {
 	if p.touched != nil {
-		p.touched[r.entry.Hash] = true
+		p.touched[hash] = true
 	}
 }
 
 // copyOf is copyStored for some bundles.
 func (p *Pool) copyOf(hashes map[common.Hash]bool) *storedCopy {
 	c := p.copyHead()
+	c.records = make([]record, 0, len(hashes))
 	for hash := range hashes {
 		if r := p.find(hash); r != nil {
 			c.records = append(c.records, *r)
@@ -115,8 +116,8 @@ type disk struct {
 	snapshotSize int64 // without the changes
 	key          frameKey
 	height       uint64 // of its tally
-	version      uint64 // of the pool, up to which it has every change of a state
-	records      map[common.Hash]*record
+	version      uint64 // of the pool, up to which it has every change
+	entries      map[common.Hash]*Entry
 	withdrawn    map[common.Hash]sequence.Slot
 }
 
@@ -125,7 +126,11 @@ func newDisk(path string, c *storedCopy) (*disk, error) {
 	data := c.encode()
 	_, _, key, _ := frameKey(nil).cut(data[len(magic5):])
 	size := int64(len(data))
-	d := &disk{path: path, size: size, snapshotSize: size, key: key, records: c.byHash(), withdrawn: c.withdrawn}
+	d := &disk{path: path, size: size, snapshotSize: size, key: key, entries: make(map[common.Hash]*Entry, len(c.records)), withdrawn: c.withdrawn}
+	for i := range c.records {
+		e := c.records[i].entry
+		d.entries[e.Hash] = e
+	}
 	if c.tally != nil {
 		d.height = c.tally.Height
 	}
@@ -155,10 +160,10 @@ func (d *disk) append(c *change) (err error) {
 	return f.Sync()
 }
 
-// replace takes a bundle from the record that the file has to another. Either may be nil.
-func (c *change) replace(before, r *record) {
-	if before != nil && (r == nil || r.entry.Arrival != before.entry.Arrival) { // the file knows bundles by arrival
-		c.Removed = append(c.Removed, before.entry.Arrival)
+// replace takes a bundle from the entry that the file has to a record. Either may be nil.
+func (c *change) replace(before *Entry, r *record) {
+	if before != nil && (r == nil || r.entry.Arrival != before.Arrival) { // the file knows bundles by arrival
+		c.Removed = append(c.Removed, before.Arrival)
 	}
 	if r == nil {
 		return
@@ -166,55 +171,33 @@ func (c *change) replace(before, r *record) {
 	t := r.storedState()
 	// A bundle that the file has is left out, or one that waits would be written again after each attempt. Only a file of
 	// protocol version 2 may lack it: earlier releases read the others.
-	if before == nil || before.entry != r.entry || c.Tally == nil {
+	if before != r.entry || c.Tally == nil {
 		t.Bundle = r.entry.Bundle.Encode()
 	}
 	c.Bundles = append(c.Bundles, t)
 }
 
-// changeTo returns what the file lacks of a copy, and d takes it on. Of the given bundles, those that the copy lacks are forgotten.
-func (d *disk) changeTo(c *storedCopy, compared ...iter.Seq[common.Hash]) *change {
+// changeTo returns what the file lacks of a copy of some bundles, and d takes it on. Those that the copy lacks are forgotten.
+func (d *disk) changeTo(c *storedCopy, hashes map[common.Hash]bool) *change {
 	out := &change{Slot: c.slot, Arrivals: c.arrivals, Settled: c.settled, Tally: c.tally.stored(d.height)}
 	records := c.byHash()
-	for _, hashes := range compared {
-		for hash := range hashes {
-			if before := d.records[hash]; before != nil && records[hash] == nil {
-				out.replace(before, nil)
-				delete(d.records, hash)
-			}
-			_, was := d.withdrawn[hash]
-			if _, is := c.withdrawn[hash]; was && !is {
-				out.NotWithdrawn = append(out.NotWithdrawn, hash)
-				delete(d.withdrawn, hash)
-			}
+	for hash := range hashes {
+		r := records[hash]
+		out.replace(d.entries[hash], r)
+		if r == nil {
+			delete(d.entries, hash)
+		} else {
+			d.entries[hash] = r.entry
 		}
-	}
-	for hash, r := range records {
-		if before := d.records[hash]; before == nil || !before.sameStored(r) {
-			out.replace(before, r)
-		}
-	}
-	for hash, expiry := range c.withdrawn {
-		if _, ok := d.withdrawn[hash]; !ok { // the hash covers the expiry too
+		_, was := d.withdrawn[hash]
+		switch expiry, is := c.withdrawn[hash]; { // the hash covers the expiry too
+		case is && !was:
 			out.Withdrawn = append(out.Withdrawn, withdrawnRecord{hash, expiry})
+			d.withdrawn[hash] = expiry
+		case was && !is:
+			out.NotWithdrawn = append(out.NotWithdrawn, hash)
+			delete(d.withdrawn, hash)
 		}
 	}
-	maps.Copy(d.records, records)
-	maps.Copy(d.withdrawn, c.withdrawn)
 	return out
-}
-
-// sameStored says whether two copies of a record would be stored in the same way. What they point to is
-// never changed in place, so comparing pointers is enough.
-func (r *record) sameStored(o *record) bool {
-	return r.entry == o.entry && r.state == o.state && r.attempts == o.attempts && r.undone == o.undone &&
-		r.slot == o.slot && r.endedAt == o.endedAt && r.failure == o.failure && r.putOff == o.putOff &&
-		r.timeouts == o.timeouts && r.undoneAt == o.undoneAt && r.replacedBy == o.replacedBy &&
-		r.standing == o.standing && r.since == o.since &&
-		sameSlice(r.items, o.items) && sameSlice(r.formerRelays, o.formerRelays) && sameSlice(r.replacedOn, o.replacedOn) &&
-		sameSlice(r.repeated, o.repeated)
-}
-
-func sameSlice[T any](a, b []T) bool {
-	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0])
 }

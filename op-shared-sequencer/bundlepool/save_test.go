@@ -3,7 +3,6 @@ package bundlepool
 import (
 	"bytes"
 	"fmt"
-	"maps"
 	"math"
 	"math/rand/v2"
 	"os"
@@ -349,10 +348,45 @@ func TestForgottenLeavesTheFile(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, file.Bundles, 1, name)
 		require.Equal(t, cancelled.Arrival, file.Bundles[0].Arrival, name)
-		c := p.copyStored()
-		lacks := p.disk.changeTo(c, maps.Keys(p.disk.records), maps.Keys(p.disk.withdrawn))
-		require.Zero(t, len(lacks.Bundles)+len(lacks.Removed)+len(lacks.Withdrawn)+len(lacks.NotWithdrawn), name)
+		require.Empty(t, p.touched, name)
+		require.Len(t, p.disk.entries, 1, name)
 	}
+}
+
+// requireStored checks that a file has the pool's bundles. It does not load it, which would forget old ones.
+func requireStored(t require.TestingT, p *Pool, data []byte) {
+	file, _, err := parse(data)
+	require.NoError(t, err)
+	pool, _, err := parse(p.Snapshot())
+	require.NoError(t, err)
+	require.Equal(t, pool.Bundles, file.Bundles)
+	require.ElementsMatch(t, pool.Withdrawn, file.Withdrawn)
+}
+
+// Changes that leave a bundle's state as it is reach the file too.
+func TestSaveWithoutNewState(t *testing.T) {
+	t.Parallel()
+	p := newPool(Config{})
+	path := filepath.Join(t.TempDir(), "bundles")
+	e := add(t, p, bundle(now+9, transfer("alice", chainA, 0)))
+	earlier := p.Snapshot()
+	unmeasured := executed(e, now, 3, "")
+	unmeasured.Result.Items[0].GasUsed = 0
+	saved := func(err error) {
+		t.Helper()
+		require.NoError(t, err)
+		require.NoError(t, p.Save(path))
+		data, err := os.ReadFile(path)
+		require.NoError(t, err)
+		requireStored(t, p, data)
+	}
+	saved(nil)
+	saved(p.Done(e.Hash, failed(Wait, "no room")))
+	saved(p.Done(e.Hash, failed(Retry, "later")))
+	saved(p.Done(e.Hash, unmeasured))
+	p.Results(map[common.Hash]Ran{e.Transactions[0].Hash(): {GasUsed: 7, Status: 1}})
+	saved(nil)
+	saved(p.Restore(earlier))
 }
 
 // The file does not grow for ever.

@@ -2,7 +2,6 @@ package bundlepool
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -33,7 +32,12 @@ func (p *Pool) Advance(slot sequence.Slot) {
 			p.forget(r.entry)
 		}
 	}
-	maps.DeleteFunc(p.withdrawn, func(_ common.Hash, expiry sequence.Slot) bool { return expiry < slot })
+	for hash, expiry := range p.withdrawn {
+		if expiry < slot {
+			delete(p.withdrawn, hash)
+			p.outdate(hash)
+		}
+	}
 	p.forgetFinished()
 }
 
