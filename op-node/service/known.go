@@ -22,6 +22,9 @@ const (
 	knownPause = 2 * time.Second
 )
 
+// maxShared is how many transactions a shared look asks about at most, so that sharing does not make it run out of time.
+const maxShared = 16
+
 // known asks the engines what they know of the transactions of bundles, for the bundle pool.
 type known struct {
 	engines map[sequence.ChainID]engine.Engine
@@ -30,43 +33,79 @@ type known struct {
 
 	mu     sync.Mutex
 	silent map[sequence.ChainID]time.Time // when an engine has not answered
+	newest map[sequence.ChainID]*look     // of the shared ones
+}
+
+// look is one call to an engine. Bundles that arrive during one share the next: a call costs far more than a transaction in it.
+type look struct {
+	sent   []engine.Sent
+	begun  bool // then sent is final
+	done   chan struct{}
+	looked *engine.Looked // nil if the engine has not answered
 }
 
 func newKnown(engines map[sequence.ChainID]engine.Engine, now func() time.Time, l log.Logger) *known {
-	return &known{engines: engines, now: now, log: l, silent: map[sequence.ChainID]time.Time{}}
+	return &known{engines: engines, now: now, log: l, silent: map[sequence.ChainID]time.Time{}, newest: map[sequence.ChainID]*look{}}
 }
 
 // ask is bundlepool.Config.Known. The chains are asked at the same time.
 func (k *known) ask(txs []bundlepool.Sent) []bundlepool.Known {
+	sent := map[sequence.ChainID][]engine.Sent{}
+	for _, tx := range txs {
+		sent[tx.Chain] = append(sent[tx.Chain], engine.Sent{Hash: tx.Hash, Sender: tx.Sender})
+	}
+	looks, next := map[sequence.ChainID]*look{}, map[sequence.ChainID]int{}
+	for chain, own := range sent {
+		looks[chain], next[chain] = k.join(chain, own)
+	}
 	out := make([]bundlepool.Known, len(txs))
-	places := map[sequence.ChainID][]int{}
 	for i, tx := range txs {
-		places[tx.Chain] = append(places[tx.Chain], i)
+		l := looks[tx.Chain]
+		if <-l.done; l.looked != nil {
+			seen := l.looked.Transactions[next[tx.Chain]]
+			out[i] = bundlepool.Known{Nonce: seen.Nonce, Balance: seen.Balance, At: sequence.Slot(l.looked.Time), Public: seen.Pooled}
+		}
+		next[tx.Chain]++
 	}
-	var wg sync.WaitGroup
-	for chain, of := range places {
-		wg.Go(func() { k.askOne(chain, of, txs, out) })
-	}
-	wg.Wait()
 	return out
 }
 
-// askOne fills in the answers of one chain's engine. places are those of its transactions.
-func (k *known) askOne(chain sequence.ChainID, places []int, txs []bundlepool.Sent, out []bundlepool.Known) {
-	sent := make([]engine.Sent, len(places))
-	for i, at := range places {
-		sent[i] = engine.Sent{Hash: txs[at].Hash, Sender: txs[at].Sender}
+// join adds transactions to a look that has not begun, so no answer is older than its question. first is their place in it.
+// Nobody waits for more than one other look: what does not fit is asked at once.
+func (k *known) join(chain sequence.ChainID, sent []engine.Sent) (l *look, first int) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	newest := k.newest[chain]
+	open := newest != nil && !newest.begun
+	if open && len(newest.sent)+len(sent) <= maxShared {
+		first = len(newest.sent)
+		newest.sent = append(newest.sent, sent...)
+		return newest, first
 	}
+	l = &look{sent: sent, done: make(chan struct{})}
+	var after *look
+	if !open && len(sent) <= maxShared {
+		after, k.newest[chain] = newest, l
+	}
+	go k.run(chain, l, after)
+	return l, 0
+}
+
+// run makes a look's call after another look, which may be nil.
+func (k *known) run(chain sequence.ChainID, l, after *look) {
+	defer close(l.done)
+	if after != nil {
+		<-after.done
+	}
+	k.mu.Lock()
+	l.begun = true
+	k.mu.Unlock()
 	k.briefly(chain, func(ctx context.Context, e engine.Engine) error {
-		looked, err := e.Look(ctx, sent)
-		if err != nil {
-			return err
+		looked, err := e.Look(ctx, l.sent)
+		if err == nil {
+			l.looked = looked
 		}
-		for i, at := range places {
-			seen := looked.Transactions[i]
-			out[at] = bundlepool.Known{Nonce: seen.Nonce, Balance: seen.Balance, At: sequence.Slot(looked.Time), Public: seen.Pooled}
-		}
-		return nil
+		return err
 	})
 }
 

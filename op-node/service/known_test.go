@@ -1,9 +1,13 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"math/big"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -49,6 +53,59 @@ func TestKnown(t *testing.T) {
 	a.SetHook(nil)
 	now = now.Add(knownPause)
 	require.Equal(t, []bundlepool.Known{{At: 8, Balance: rich, Public: true}, {At: 7, Balance: rich}, {}}, k.ask(txs))
+}
+
+// slowLooker answers after a delay. A sender's nonce is the first byte of its address, and the block's time is the call's number.
+type slowLooker struct {
+	engine.Engine
+	delay time.Duration
+	calls atomic.Uint64
+}
+
+func (e *slowLooker) Look(ctx context.Context, txs []engine.Sent) (*engine.Looked, error) {
+	out := &engine.Looked{Time: e.calls.Add(1)}
+	for _, tx := range txs {
+		out.Transactions = append(out.Transactions, engine.Seen{Nonce: uint64(tx.Sender[0])})
+	}
+	select {
+	case <-time.After(e.delay):
+		return out, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// Bundles that arrive during a call share the next one, and each gets its own answers. One more does not fit, and does not wait.
+func TestKnownSharesCalls(t *testing.T) {
+	const bundles = 1 + maxShared/2 + 1
+	arrive := func(e *slowLooker) (got [bundles][]bundlepool.Known, took time.Duration) {
+		k := newKnown(map[sequence.ChainID]engine.Engine{901: e}, time.Now, log.NewLogger(log.DiscardHandler()))
+		start := time.Now()
+		var wg sync.WaitGroup
+		for i := range byte(bundles) {
+			wg.Go(func() {
+				got[i] = k.ask([]bundlepool.Sent{{Chain: 901, Sender: common.Address{i}}, {Chain: 902}, {Chain: 901, Sender: common.Address{100 + i}}})
+			})
+			synctest.Wait()
+		}
+		wg.Wait()
+		return got, time.Since(start)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		slow := &slowLooker{delay: knownTime - 1}
+		got, took := arrive(slow)
+		require.Equal(t, 2*slow.delay, took)
+		for i := range uint64(bundles) {
+			call := cmp.Or(map[uint64]sequence.Slot{0: 1, bundles - 1: 2}[i], 3)
+			require.Equal(t, []bundlepool.Known{{Nonce: i, At: call}, {}, {Nonce: 100 + i, At: call}}, got[i])
+		}
+
+		got, took = arrive(&slowLooker{delay: time.Hour})
+		require.Equal(t, knownTime, took, "those who have waited do not ask an engine that hangs")
+		for _, answers := range got {
+			require.Equal(t, make([]bundlepool.Known, 3), answers)
+		}
+	})
 }
 
 // What an operator refuses because of its own newest block says nothing about the peer that passed it on.
