@@ -126,7 +126,7 @@ func (at *Attempt) Run(ctx context.Context, b *sequence.Bundle, kept []Kept) (*b
 		err = a.settle(b)
 	}
 	if err == nil {
-		err = a.finish(ctx, b)
+		err = a.finish(b)
 	}
 	if err == nil {
 		if at.trial {
@@ -196,7 +196,7 @@ func (a *attempt) settle(b *sequence.Bundle) error {
 }
 
 // finish keeps a bundle that was executed, if its steps fit. Only now is the size of its relays known.
-func (a *attempt) finish(ctx context.Context, b *sequence.Bundle) error {
+func (a *attempt) finish(b *sequence.Bundle) error {
 	hash := b.Hash()
 	for i := range a.steps {
 		a.steps[i].Bundle, a.steps[i].Expiry = hash, b.Expiry
@@ -218,11 +218,6 @@ func (a *attempt) finish(ctx context.Context, b *sequence.Bundle) error {
 	if a.trial {
 		return nil
 	}
-	for _, p := range a.points {
-		if err := p.block.Session.Release(ctx, p.savepoint); err != nil {
-			return &ChainError{p.block.Chain, fmt.Errorf("releasing a savepoint: %w", err)}
-		}
-	}
 	for _, p := range a.bill.parts {
 		if book := a.Room[p.chain]; book != nil {
 			book.Take(p.Claim)
@@ -232,7 +227,8 @@ func (a *attempt) finish(ctx context.Context, b *sequence.Bundle) error {
 	return nil
 }
 
-// point is a savepoint on one of a bundle's chains.
+// point is a savepoint on one of a bundle's chains. Those of a bundle that is kept stay open until the block is sealed, like
+// the subblock's own: releasing one would cost a round trip, and the block's gas bounds what they hold.
 type point struct {
 	block     *Block
 	savepoint engine.Savepoint

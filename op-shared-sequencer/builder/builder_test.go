@@ -500,7 +500,7 @@ func TestSessionLost(t *testing.T) {
 	conditional := bundle(item(chainB, log1(0, chainB, 0)))
 	conditional.Terms = &sequence.Terms{Conditions: []sequence.Condition{{Chain: chainB, NumberMin: 1}}}
 	for call, b := range map[string]*sequence.Bundle{
-		"savepoint": good, "execute": good, "account": good, "release": good, "fill": good, "rollback": reverts, "check": conditional,
+		"savepoint": good, "execute": good, "account": good, "fill": good, "rollback": reverts, "check": conditional,
 	} {
 		t.Run(call, func(t *testing.T) {
 			t.Parallel()
@@ -514,6 +514,26 @@ func TestSessionLost(t *testing.T) {
 			require.Nil(t, w.order)
 		})
 	}
+}
+
+// A bundle takes two round trips on each chain. The savepoints that it leaves open disturb no later rollback.
+func TestCallsOfBundles(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, chainA, chainB)
+	calls := map[string]int{}
+	w.engines[chainB].SetHook(func(_ context.Context, call string) error {
+		calls[call]++
+		return nil
+	})
+	pending := new(list).
+		add(bundle(item(chainB, log1(0, chainB, 0)))).
+		add(bundle(item(chainB, log1(0, chainB, 1)), item(chainA, enginefake.Tx(users[0], chainA, 0, enginefake.Revert("no"))))).
+		add(bundle(item(chainB, log1(0, chainB, 1))))
+	require.NoError(t, w.build(bg, pending, newLeaping()))
+	require.Len(t, w.order.Steps, 2)
+	require.Equal(t, 3, calls["execute"])
+	require.Equal(t, 1, calls["rollback"])
+	require.Zero(t, calls["release"])
 }
 
 func TestEngineRestartsInTheSlot(t *testing.T) {
