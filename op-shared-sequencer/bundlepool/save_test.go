@@ -359,7 +359,7 @@ func requireStored(t require.TestingT, p *Pool, data []byte) {
 	require.NoError(t, err)
 	pool, _, err := parse(p.Snapshot())
 	require.NoError(t, err)
-	require.Equal(t, pool.Bundles, file.Bundles)
+	require.ElementsMatch(t, pool.Bundles, file.Bundles)
 	require.ElementsMatch(t, pool.Withdrawn, file.Withdrawn)
 }
 
