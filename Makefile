@@ -243,14 +243,14 @@ stock-geth: upstream
 stock: upstream ## build upstream's op-node and op-geth (with the rules of upgrades only) to build/stock, for benchmarks
 	@ops/scripts/stock.sh
 
-# QUICK=1: few and short rounds, under five minutes once stock is built. ONLY names scenarios.
+# docs/benchmarks.md explains the variables.
 .PHONY: bench
-bench: upstream contracts ## measure beside stock: build/reports/bench.json, and build/reports/bench with a page (QUICK=1 ROUNDS=3 ONLY=stock,scale RETH=<path> PROFILE=1)
+bench: upstream contracts ## measure beside stock: build/reports/bench.json (RETH=<path> RETH_BUILD=<text> PREVIOUS=<release> ONLY=client ROUNDS=3 QUICK=1 PROFILE=1)
 	@ops/scripts/bench.sh
 
 .PHONY: bench-page
-bench-page: ## write docs/benchmarks.md from build/reports/bench.json
-	@ops/scripts/bench.sh page docs
+bench-page: upstream ## write its figures to README.md, docs/benchmarks.md and docs/scaling.md
+	@. ops/install/goenv.sh && $(GO) run ./op-e2e/bench/page -write .
 
 .PHONY: bench-session
 bench-session: upstream contracts ## small benchmarks of sessions against stock, as ratios of one run

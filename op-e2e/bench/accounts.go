@@ -39,29 +39,51 @@ func newSenders(n int) ([]*sender, error) {
 	return out, nil
 }
 
-// fund gives the senders money on every chain, and waits until they have it.
-func fund(ctx context.Context, s *system, senders []*sender) error {
-	from, err := devnet.User(0)
+// fund makes n senders, and waits until they have money on every chain.
+func fund(ctx context.Context, s *system, n int) ([]*sender, error) {
+	senders, err := newSenders(n)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	for _, chain := range s.chains {
-		var txs []*types.Transaction
-		for i, to := range senders {
-			tx, err := from.Sign(devnet.Transfer(chain, uint64(i), to.Address, funds))
-			if err != nil {
-				return err
-			}
-			txs = append(txs, tx)
-		}
-		if err := send(ctx, s.clients[chain], txs); err != nil {
-			return fmt.Errorf("chain %d: fund senders: %w", chain, err)
-		}
-		if err := s.awaitMined(ctx, chain, txs[len(txs)-1].Hash()); err != nil {
-			return err
+	user, err := devnet.User(0)
+	if err != nil {
+		return nil, err
+	}
+	from := []*sender{{user, map[uint64]uint64{}}}
+	if err := s.renumber(ctx, from); err != nil {
+		return nil, err
+	}
+	txs, err := signLoad(from, s.chains, n, func(chain uint64, _ common.Address, i int) devnet.Tx {
+		return devnet.Transfer(chain, 0, senders[i].Address, funds)
+	})
+	if err != nil {
+		return nil, err
+	}
+	for chain, list := range txs {
+		if err := send(ctx, s.clients[chain], list); err != nil {
+			return nil, fmt.Errorf("chain %d: fund senders: %w", chain, err)
 		}
 	}
-	return nil
+	for chain, list := range txs {
+		if err := s.awaitMined(ctx, chain, list[n-1].Hash()); err != nil {
+			return nil, err
+		}
+	}
+	return senders, s.renumber(ctx, senders)
+}
+
+// load is signed transactions, by chain.
+type load map[uint64][]*types.Transaction
+
+// signLoad signs n transactions for each chain.
+func signLoad(senders []*sender, chains []uint64, n int, w workload) (_ load, err error) {
+	out := load{}
+	for _, chain := range chains {
+		if out[chain], err = sign(senders, w, chain, n); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
 }
 
 // renumber sets the senders' nonces to those of the chains, when nothing of theirs is under way.
@@ -116,7 +138,9 @@ func sign(senders []*sender, w workload, chain uint64, n int) ([]*types.Transact
 		first := s.nonces[chain]
 		group.Go(func() (err error) {
 			for j, nonce := i, first; j < n; j, nonce = j+len(senders), nonce+1 {
-				if out[j], err = s.Sign(w.tx(chain, nonce, j)); err != nil {
+				tx := w(chain, s.Address, j)
+				tx.Nonce = nonce
+				if out[j], err = s.Sign(tx); err != nil {
 					return err
 				}
 			}

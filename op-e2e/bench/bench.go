@@ -1,18 +1,16 @@
-// Package bench measures the shared sequencer beside stock upstream, in the same run on the same
-// machine: what is sealed at saturation and for how much processor time, what is paid when nothing
-// crosses chains, what crossing costs, and how all of it grows with the number of chains.
-//
-// Stock is upstream's op-node and op-geth of the module versions that ours is built from, each chain
-// sequencing alone; of our patches op-geth has the rules of Karst, without which it cannot follow. Rounds are interleaved, stock and ours in turn, each on fresh
-// chains and an L1 of its own, so that a machine that changes its speed does so for both.
+// Package bench measures the shared sequencer beside stock upstream and an earlier release, in one run on one machine.
+// docs/benchmarks.md describes the scenarios. Systems take turns, each on fresh chains and an L1 of its own, so that a
+// machine that changes its speed does so for all.
 package bench
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"os"
 	"os/exec"
@@ -36,13 +34,17 @@ type Config struct {
 	Stock  string        // directory of stock's binaries, op-node and op-geth
 	Node   string        // our op-node; Devnet.Geth is our op-geth
 	Quick  bool          // short rounds, and fewer
-	Rounds int           // beside stock; 0: 3, or 1 if quick
+	Rounds int           // beside stock; 0: 2, or 1 if quick
 	Only   []string      // names of scenarios; empty: all
 	Commit string        // of the project
 	Out    io.Writer     // progress
 	Log    log.Logger
 
-	Profiles string // directory for op-node's CPU profiles; empty: none are taken
+	Profiles  string // directory for op-node's CPU profiles; empty: none are taken
+	RethBuild string // how Devnet.Reth was compiled
+	// Previous is the directory of an earlier release's op-node and op-geth, and PreviousName its name. Empty: none.
+	Previous, PreviousName string
+	Save                   func(*Report) error // called after each measurement; may be nil
 }
 
 // DefaultConfig measures everything.
@@ -64,7 +66,7 @@ func (c *Config) unpatched() devnet.EngineMode {
 }
 
 // engineNames are those in reports.
-var engineNames = map[devnet.EngineMode]string{devnet.Process: "our op-geth", devnet.Stock: "stock op-geth", devnet.Reth: "op-reth"}
+var engineNames = map[devnet.EngineMode]string{devnet.Process: OurGeth, devnet.Stock: StockGeth, devnet.Reth: Reth}
 
 // on is base with a kind of engine.
 func (c *Config) on(engines devnet.EngineMode, chains []uint64) devnet.Config {
@@ -86,22 +88,45 @@ func (c *Config) pick(quick, full int) int {
 
 // scenario is a part of the report.
 type scenario struct {
-	name string
-	run  func(c *Config, ctx context.Context, r *Report) error
-	part bool // of another one: it runs when it is named
+	name  string
+	run   func(c *Config, ctx context.Context, r *Report)
+	extra bool // it runs only when it is named
 }
 
 func scenarios() []scenario {
 	return []scenario{
 		{name: "mixed", run: (*Config).mixed},
-		{name: "stock", run: (*Config).againstStock},
-		{name: "overhead", run: (*Config).overheadAlone, part: true},
-		{name: "client", run: (*Config).onStockClient},
+		{name: "client", run: (*Config).onClient},
+		{name: "stock", run: (*Config).onGeth},
 		{name: "latency", run: (*Config).latency},
-		{name: "bundles", run: (*Config).bundles},
 		{name: "scale", run: (*Config).scale},
-		{name: "catch-up", run: (*Config).catchUp},
+		{name: "overhead", run: (*Config).lightAlone, extra: true},
+		{name: "bundles", run: (*Config).bundlesAlone, extra: true},
+		{name: "catch-up", run: (*Config).catchUp, extra: true},
 	}
+}
+
+// attempt runs one measurement within a time, and saves the report. A failure is noted there, and the run goes on.
+func (c *Config) attempt(ctx context.Context, r *Report, what string, limit time.Duration, f func(context.Context) error) bool {
+	if ctx.Err() != nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	fmt.Fprintf(c.Out, "%6v  %s\n", time.Since(r.When).Round(time.Second), what)
+	delete(r.Failed, what)
+	err := f(ctx)
+	if err != nil {
+		r.Failed[what] = err.Error()
+		fmt.Fprintf(c.Out, "  FAILED: %v\n", err)
+	}
+	r.Minutes = round(time.Since(r.When).Minutes())
+	if c.Save != nil {
+		if err := c.Save(r); err != nil {
+			fmt.Fprintf(c.Out, "  not saved: %v\n", err)
+		}
+	}
+	return err == nil
 }
 
 // Scenarios are the names that Config.Only takes.
@@ -112,16 +137,18 @@ func Scenarios() (out []string) {
 	return out
 }
 
-// Run measures, and adds what it found to the report.
+// Run measures, and adds what it found to the report. It goes on after a measurement that fails, and names those in its error.
 func Run(ctx context.Context, cfg Config, r *Report) error {
 	for _, path := range []string{cfg.stockNode(), cfg.stockGeth()} {
 		if _, err := os.Stat(path); err != nil {
 			return fmt.Errorf("stock's binary %s: %w: `make stock` makes it", path, err)
 		}
 	}
-	for _, path := range []string{cfg.Node, cfg.Devnet.Geth} {
-		if _, err := exec.LookPath(path); err != nil {
-			return fmt.Errorf("our program: %w: `make bench` builds it as it is released", err)
+	for _, p := range cfg.sharedOn(devnet.Process) {
+		_, noNode := exec.LookPath(p.node)
+		_, noGeth := exec.LookPath(p.geth)
+		if err := cmp.Or(noNode, noGeth); err != nil {
+			return fmt.Errorf("our program: %w: `make bench` builds it", err)
 		}
 	}
 	start := time.Now()
@@ -149,22 +176,36 @@ func Run(ctx context.Context, cfg Config, r *Report) error {
 			return fmt.Errorf("version of %s: %w", cfg.Devnet.Reth, err)
 		}
 		r.Versions.OpReth = strings.TrimSpace(string(out))
+		r.Versions.OpRethBuild = cfg.RethBuild
 	}
+	if cfg.Previous != "" {
+		r.Command += " PREVIOUS=" + cfg.PreviousName
+		r.Versions.Previous = cfg.PreviousName
+	}
+	r.Client = engineNames[cfg.unpatched()]
 	r.When, r.Quick, r.Machine = start.UTC().Truncate(time.Second), cfg.Quick, m
 	if m.Load > float64(m.CPUs) {
 		fmt.Fprintf(cfg.Out, "the machine has other work (load %.1f): figures will not be those of the software\n", m.Load)
 	}
-	defer func() { r.Minutes = round(time.Since(start).Minutes()) }()
+	r.Failed = orEmpty(r.Failed)
+	r.Figures = orEmpty(r.Figures)
+	r.Ramps = orEmpty(r.Ramps)
 	for _, s := range scenarios() {
-		if !slices.Contains(cfg.Only, s.name) && (s.part || len(cfg.Only) > 0) {
-			continue
-		}
-		fmt.Fprintf(cfg.Out, "%s\n", s.name)
-		if err := s.run(&cfg, ctx, r); err != nil {
-			return fmt.Errorf("%s: %w", s.name, err)
+		if slices.Contains(cfg.Only, s.name) || !s.extra && len(cfg.Only) == 0 {
+			s.run(&cfg, ctx, r)
 		}
 	}
-	return nil
+	if len(r.Failed) > 0 {
+		return fmt.Errorf("failed: %s", strings.Join(slices.Sorted(maps.Keys(r.Failed)), "; "))
+	}
+	return ctx.Err()
+}
+
+func orEmpty[V any](m map[string]V) map[string]V {
+	if m == nil {
+		return map[string]V{}
+	}
+	return m
 }
 
 // round keeps three places behind the point.
@@ -222,23 +263,6 @@ func versions(commit, file string) (Versions, error) {
 		}
 	}
 	return v, nil
-}
-
-// add adds a value to the side it belongs to.
-func (p *Pair) add(name string, v float64) {
-	to := map[string]*Values{nameStock: &p.Stock, nameOurs: &p.Ours}[name]
-	*to = append(*to, sig(v))
-	p.Ratio = ratio(p.Ours, p.Stock)
-}
-
-// ratio of medians, nil where it says nothing.
-func ratio(a, b Values) *float64 {
-	x, y := a.Median(), b.Median()
-	if len(a) == 0 || y <= 0 || x < 0 {
-		return nil
-	}
-	r := round(x / y)
-	return &r
 }
 
 // sig keeps four significant digits.

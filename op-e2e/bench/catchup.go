@@ -9,16 +9,14 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 )
 
-// catchUp stops one of four operators for a while, and measures how fast it comes back. A quick run
-// of everything has no time for it.
-func (c *Config) catchUp(ctx context.Context, r *Report) (err error) {
+// catchUp stops one of four operators for a while, and measures how fast it comes back.
+func (c *Config) catchUp(ctx context.Context, r *Report) {
+	c.attempt(ctx, r, "catching up", 2*roundTime, func(ctx context.Context) error { return c.catchUpRun(ctx, r) })
+}
+
+func (c *Config) catchUpRun(ctx context.Context, r *Report) (err error) {
 	const operators, rate = 4, 10
 	const away = 60 // slots
-	if c.Quick && len(c.Only) == 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, roundTime+4*time.Duration(away)*time.Second)
-	defer cancel()
 	dc := c.base(chainIDs(2))
 	dc.Operators, dc.Separate, dc.LogLevel = operators, true, "warn"
 	d, err := devnet.Start(ctx, dc)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"flag"
-	"math/rand/v2"
 	"os"
 	"runtime"
 	"syscall"
@@ -12,7 +11,8 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/core/types"
-	"github.com/ethereum/go-ethereum/params"
+	"github.com/ethereum/go-ethereum/core/vm"
+	"github.com/ethereum/go-ethereum/core/vm/program"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
@@ -42,10 +42,7 @@ func TestFollowerReport(t *testing.T) {
 			r.Follower = append(r.Follower, measureFollower(t, w, known))
 		}
 	}
-	r.BigSlot = measureBigSlot(t)
-	data, err := json.MarshalIndent(map[string]any{"follower": r.Follower, "bigSlot": map[string]any{
-		"bytes": r.BigSlot.Bytes, "buildMs": r.BigSlot.Build, "verifyMs": r.BigSlot.Verify, "encodeMs": r.BigSlot.Encode,
-	}}, "", "  ")
+	data, err := json.MarshalIndent(map[string]any{"follower": r.Follower}, "", "  ")
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(*reportPath, append(data, '\n'), 0o644))
 	t.Logf("%s", data)
@@ -100,7 +97,7 @@ func rounds() int {
 	if *quick {
 		return 3
 	}
-	return 15
+	return 9
 }
 
 func measureFollower(t *testing.T, w engineWorkload, known bool) Follower {
@@ -217,52 +214,15 @@ func sealAndStore(t *testing.T, ctx context.Context, e engine.Engine, s engine.S
 	return env
 }
 
-// A slot of 10 MB is one of five chains, as a block of one chain with this gas limit takes some 24
-// transactions of 100 KB each.
-const (
-	bigChains = 5
-	bigTxs    = 21
-	bigData   = 100 << 10
-)
+// writes is how many new storage slots a transaction of the storage workload writes.
+const writes = 40
 
-// measureBigSlot builds and verifies a slot of 10 MB, one chain after the other.
-func measureBigSlot(t *testing.T) *BigSlot {
-	out := &BigSlot{}
-	var chains []*couple
-	random := rand.NewChaCha8([32]byte{1})
-	for range bigChains {
-		p := newCouple(t)
-		chains = append(chains, p)
-		var txs []*types.Transaction
-		for i := range bigTxs {
-			data := make([]byte, bigData)
-			random.Read(data)
-			txs = append(txs, enginetest.Decode(t, p.chain.Call(i, 0, enginetest.Recipient(0), data, 4_000_000+params.TxGas+100_000)))
-		}
-		for _, err := range p.leader.Backend().TxPool().Add(txs, true) {
-			require.NoError(t, err)
-		}
+// writer is a contract that keeps how many slots it has written in slot 0, and writes the next ones.
+func writer() []byte {
+	p := program.New().Push0().Op(vm.SLOAD) // [n]
+	for range writes {
+		// n+1: the slot, and what is written to it
+		p.Push(1).Op(vm.ADD).Op(vm.DUP1).Op(vm.DUP1).Op(vm.SSTORE)
 	}
-	for i := range rounds() + 1 {
-		whole := &sequence.Subblock{}
-		build, _ := timed(t, func() {
-			for _, p := range chains {
-				sub := p.build(t, bigTxs, byte(i))
-				whole.Steps, whole.Results = append(whole.Steps, sub.Steps...), append(whole.Results, sub.Results...)
-			}
-		})
-		var enc []byte
-		encode, _ := timed(t, func() { enc = whole.Encode() })
-		verify, _ := timed(t, func() {
-			for j, p := range chains {
-				p.verify(t, &sequence.Subblock{Steps: whole.Steps[j : j+1], Results: whole.Results[j : j+1]}, byte(i))
-			}
-		})
-		if i == 0 {
-			continue
-		}
-		out.Bytes = len(enc)
-		out.Build, out.Verify, out.Encode = append(out.Build, build), append(out.Verify, verify), append(out.Encode, encode)
-	}
-	return out
+	return p.Push0().Op(vm.SSTORE).Op(vm.STOP).Bytes()
 }

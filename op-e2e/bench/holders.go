@@ -5,12 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"time"
 
+	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/core/vm"
@@ -76,40 +75,69 @@ func heldTokenCode(token common.Address) []byte {
 	return p.Bytes()
 }
 
-// issue gives each operator of a devnet that has not run yet engines with so many holders on each chain, and with money for
-// the senders. The engines' files are in no cache afterwards.
-func issue(ctx context.Context, dc devnet.Config, holders int, senders []*sender) (err error) {
+// issue makes chains in dc.Dir with so many holders on each, and with a market at which the traders can buy.
+func issue(ctx context.Context, dc devnet.Config, holders int, traders []*sender) (_ *devnet.Market, err error) {
 	dc.Bare = true
-	dc.GenesisAge = time.Duration(flushBlocks+1+holders/holdersPerIssue/issuesPerBlock) * time.Second // a block time each
+	dc.GenesisAge = time.Duration(flushBlocks+2+holders/holdersPerIssue/issuesPerBlock) * blockTime
 	d, err := devnet.Start(ctx, dc)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer func() { err = errors.Join(err, d.Stop(context.WithoutCancel(ctx))) }()
+	market, opening, err := marketBlock(d, traders)
+	if err != nil {
+		return nil, err
+	}
+	blocks := slices.Insert(issueBlocks(d.Genesis().TestToken, holders, traders), 1, opening)
 	var group errgroup.Group
 	for _, chain := range d.Chains() {
 		group.Go(func() error {
-			first := d.EngineDir(0, chain)
-			g, err := d.StartClient(ctx, chain, first)
+			g, err := d.StartClient(ctx, chain, d.EngineDir(0, chain))
 			if err != nil {
 				return err
 			}
-			if err := errors.Join(issueOn(ctx, d, dc, g, chain, holders, senders), g.Stop(ctx)); err != nil {
+			if err := errors.Join(issueOn(ctx, d, dc, g, chain, blocks), g.Stop(ctx)); err != nil {
 				return fmt.Errorf("state of chain %d: %w", chain, err)
 			}
-			for i := 1; i < dc.Operators; i++ {
-				if err := errors.Join(copyDir(ctx, first, d.EngineDir(i, chain)), uncache(d.EngineDir(i, chain))); err != nil {
-					return err
-				}
-			}
-			return uncache(first)
+			return nil
 		})
 	}
-	return group.Wait()
+	return market, group.Wait()
+}
+
+// marketBlock has the deposits that open a market on any chain, and give the traders tokens.
+func marketBlock(d *devnet.Devnet, traders []*sender) (_ *devnet.Market, block []*types.DepositTx, _ error) {
+	chain, maker, plenty := d.Chains()[0], common.Address{1}, new(big.Int).Lsh(common.Big1, 80)
+	m, opening, err := d.PlanMarket(maker, map[uint64]devnet.Liquidity{chain: {Base: plenty, Quote: plenty}})
+	if err != nil {
+		return nil, nil, err
+	}
+	add := func(from common.Address, txs ...devnet.Tx) {
+		for _, tx := range txs {
+			block = append(block, &types.DepositTx{From: from, To: &tx.To, Gas: tx.Gas, Data: tx.Data})
+		}
+	}
+	add(maker, opening...)
+	for _, t := range traders {
+		add(t.Address, devnet.MintToken(chain, 0, heldToken, t.Address, plenty), devnet.MintToken(chain, 0, m.Quote, t.Address, plenty), m.Approve(chain, m.Quote, plenty))
+	}
+	return m, block, nil
+}
+
+// checkHolders fails unless the last holder has its balance on every chain.
+func (s *system) checkHolders(ctx context.Context, holders int) error {
+	data := append(crypto.Keccak256([]byte("balanceOf(address)"))[:4], common.LeftPadBytes(holder(holders-1).Bytes(), 32)...)
+	for chain, c := range s.eth {
+		out, err := c.CallContract(ctx, ethereum.CallMsg{To: &heldToken, Data: data}, nil)
+		if has := new(big.Int).SetBytes(out); err != nil || has.Int64() != holderBalance {
+			return errors.Join(fmt.Errorf("the last holder on chain %d has %v, expected %d", chain, has, holderBalance), err)
+		}
+	}
+	return nil
 }
 
 // issueOn makes the blocks as a sequencer would, but with larger gas limits, and without waiting for their time.
-func issueOn(ctx context.Context, d *devnet.Devnet, dc devnet.Config, g *devnet.Geth, chain uint64, holders int, senders []*sender) error {
+func issueOn(ctx context.Context, d *devnet.Devnet, dc devnet.Config, g *devnet.Geth, chain uint64, blocks [][]*types.DepositTx) error {
 	rollup := d.Genesis().Rollup[chain]
 	client, err := engine.Dial(ctx, dc.Log, rollup, g.Auth(), g.JWT(), engine.Options{Standard: true, CallTimeout: roundTime})
 	if err != nil {
@@ -118,7 +146,6 @@ func issueOn(ctx context.Context, d *devnet.Devnet, dc devnet.Config, g *devnet.
 	defer client.Close()
 	origin := eth.BlockToInfo(d.Genesis().L1.ToBlock())
 	sys, head := rollup.Genesis.SystemConfig, rollup.Genesis.L2
-	blocks := issueBlocks(d.Genesis().TestToken, holders, senders)
 	for number := uint64(1); ; number++ {
 		at := rollup.TimestampForBlock(number)
 		var deposits []*types.DepositTx
@@ -131,15 +158,16 @@ func issueOn(ctx context.Context, d *devnet.Devnet, dc devnet.Config, g *devnet.
 		if err != nil {
 			return err
 		}
-		limit := eth.Uint64Quantity(sys.GasLimit) // op-node goes on with that of the last block
+		limit := eth.Uint64Quantity(mixedGasLimit) // op-node goes on with that of the last block
 		attrs := &eth.PayloadAttributes{
 			Timestamp: eth.Uint64Quantity(at), PrevRandao: eth.Bytes32(origin.MixDigest()), SuggestedFeeRecipient: predeploys.SequencerFeeVaultAddr,
 			Withdrawals: &types.Withdrawals{}, ParentBeaconBlockRoot: new(common.Hash), Transactions: []eth.Data{info}, NoTxPool: true,
 			GasLimit: &limit, EIP1559Params: &sys.EIP1559Params, MinBaseFee: &sys.MinBaseFee,
 		}
-		for i, tx := range deposits {
+		for i, shared := range deposits {
+			tx := *shared
 			tx.SourceHash = crypto.Keccak256Hash(head.Hash[:], big.NewInt(int64(i)).Bytes())
-			raw, err := types.NewTx(tx).MarshalBinary()
+			raw, err := types.NewTx(&tx).MarshalBinary()
 			if err != nil {
 				return err
 			}
@@ -188,9 +216,6 @@ func addBlock(ctx context.Context, c *engine.Client, sessions bool, parent eth.B
 
 // copyDir keeps files sparse, as op-reth's database is.
 func copyDir(ctx context.Context, from, to string) error {
-	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
-		return err
-	}
 	if out, err := exec.CommandContext(ctx, "cp", "--archive", "--sparse=always", from, to).CombinedOutput(); err != nil {
 		return fmt.Errorf("copy %s: %w: %s", from, err, out)
 	}

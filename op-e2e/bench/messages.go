@@ -3,7 +3,7 @@ package bench
 import (
 	"context"
 	"fmt"
-	"math/big"
+	"sync"
 	"time"
 
 	"github.com/ethereum/go-ethereum"
@@ -11,19 +11,15 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/ethclient"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
-	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	"github.com/ethereum-optimism/optimism/op-service/txintent"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/report"
 )
-
-// messageRate is how many messages a second are sent.
-const messageRate = 20
 
 // Events of the L2ToL2CrossDomainMessenger. Of the first the topics are destination, target and
 // nonce, of the second source, nonce and message hash.
@@ -35,84 +31,40 @@ var (
 // messages sends plain transactions on the first chain, each with a message to the second. Ours
 // relays them itself. Stock has a relayer beside it, which hears of each head at once, and is the
 // only one there is: nothing is faster that goes by what is in blocks.
-func (c *Config) messages(ctx context.Context, s *system, senders []*sender, out *Messages) (err error) {
+func (c *Config) messages(ctx context.Context, s *system, senders []*sender) (figures, error) {
 	from, to := s.chains[0], s.chains[1]
-	heads, err := watchHeads(ctx, s)
-	if err != nil {
-		return err
+	ctx, fail := context.WithCancelCause(ctx)
+	var relaying sync.WaitGroup
+	defer relaying.Wait()
+	defer fail(nil)
+	if s.shared == "" {
+		r := &relayer{from: from, to: to, on: s, account: senders[0]}
+		relaying.Go(func() { fail(fmt.Errorf("relayer: %w", devnet.FollowHeads(ctx, s.ws[from], r.relay))) })
 	}
-	defer heads.stop()
-	relaying, cancel := context.WithCancel(ctx)
-	group, relaying := errgroup.WithContext(relaying)
-	if s.name == nameStock {
-		r := &relayer{from: from, to: to, on: s, account: senders[len(senders)-1]}
-		group.Go(func() error {
-			if err := devnet.FollowHeads(relaying, s.ws[from], r.relay); err != nil && relaying.Err() == nil {
-				return fmt.Errorf("relayer: %w", err)
-			}
-			return nil
-		})
-	}
-	defer func() {
-		cancel()
-		if ended := group.Wait(); err == nil {
-			err = ended
-		}
-	}()
-	sent := map[common.Hash]time.Time{}
-	var began time.Time
-	got, err := s.during(ctx, "messages", out.Seconds, func(ctx context.Context) error {
-		began = time.Now()
-		for i := range messageRate * out.Seconds {
-			if err := clock.SystemClock.SleepCtx(ctx, time.Until(began.Add(time.Duration(i)*time.Second/messageRate))); err != nil {
-				return err
-			}
-			by := senders[i%(len(senders)-1)]
-			tx, err := by.Sign(devnet.SendETH(from, by.nonces[from], recipient(i), to, common.Big1))
-			if err != nil {
-				return err
-			}
-			by.nonces[from]++
-			at := time.Now()
-			if err := send(ctx, s.clients[from], []*types.Transaction{tx}); err != nil {
-				return err
-			}
-			sent[tx.Hash()] = at
-		}
-		return nil
+	txs, err := signLoad(senders[1:], s.chains[:1], lightRate*c.pick(2, 4), func(chain uint64, _ common.Address, i int) devnet.Tx {
+		return devnet.SendETH(chain, 0, recipient(i), to, common.Big1)
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if len(got.blocks[from]) == 0 {
-		return fmt.Errorf("chain %d of %s has no block in %d s", from, s.name, out.Seconds)
-	}
-	first := got.blocks[from][0].NumberU64()
-	done, err := s.awaitRelayed(relaying, from, to, first, len(sent))
+	sent, err := s.trickle(ctx, txs)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	var slots []time.Duration // seconds between the two blocks
-	var latency []time.Duration
-	within := 0
+	done, err := s.awaitRelayed(ctx, from, to, len(sent))
+	if err != nil {
+		return nil, err
+	}
+	var apart, latency []time.Duration
 	for _, m := range done {
-		slots = append(slots, time.Duration(m.executed-m.initiated)*time.Second)
-		if err := heads.wait(ctx, []common.Hash{m.by}); err != nil {
-			return err
+		seen, err := s.heads.await(ctx, m.by)
+		if err != nil {
+			return nil, err
 		}
-		seen, _, _ := heads.seen(m.by) // it has been
+		apart = append(apart, time.Duration(m.executed-m.initiated)*time.Second)
 		latency = append(latency, seen.Sub(sent[m.tx]))
-		if seen.Before(began.Add(time.Duration(out.Seconds) * time.Second)) {
-			within++
-		}
 	}
-	out.PerSecond.add(s.name, float64(within)/float64(out.Seconds))
-	out.Slots.add(s.name, percentile(slots, 50)/1000)
-	out.SlotsMax.add(s.name, percentile(slots, 100)/1000)
-	out.LatencyP50.add(s.name, percentile(latency, 50))
-	fmt.Fprintf(c.Out, "  %-5s messages  %d executed, %.0f slots after the one they were sent in (%.0f at most), p50 %.0f ms\n",
-		s.name, len(done), percentile(slots, 50)/1000, percentile(slots, 100)/1000, percentile(latency, 50))
-	return nil
+	return figures{MessageP50: report.SpreadOf(latency).P50, MessageSlots: float64(report.Percentile(apart, 50) / blockTime)}, nil
 }
 
 // relayedOnce is a message that was executed.
@@ -121,15 +73,15 @@ type relayedOnce struct {
 	initiated, executed uint64      // timestamps of their blocks
 }
 
-// awaitRelayed waits until n messages that were sent from a block on have been executed.
-func (s *system) awaitRelayed(ctx context.Context, from, to, first uint64, n int) ([]relayedOnce, error) {
+// awaitRelayed waits until n messages have been executed.
+func (s *system) awaitRelayed(ctx context.Context, from, to uint64, n int) ([]relayedOnce, error) {
 	var out []relayedOnce
 	err := devnet.WaitFor(ctx, fmt.Sprintf("%d messages to be executed on chain %d of %s", n, to, s.name), func(ctx context.Context) (bool, error) {
-		sends, err := s.logs(ctx, from, first, sentMessage)
+		sends, err := s.logs(ctx, from, sentMessage)
 		if err != nil {
 			return false, err
 		}
-		relays, err := s.logs(ctx, to, 0, relayedMessage)
+		relays, err := s.logs(ctx, to, relayedMessage)
 		if err != nil {
 			return false, err
 		}
@@ -148,9 +100,9 @@ func (s *system) awaitRelayed(ctx context.Context, from, to, first uint64, n int
 	return out, err
 }
 
-func (s *system) logs(ctx context.Context, chain, first uint64, event common.Hash) ([]types.Log, error) {
+func (s *system) logs(ctx context.Context, chain uint64, event common.Hash) ([]types.Log, error) {
 	return s.eth[chain].FilterLogs(ctx, ethereum.FilterQuery{
-		FromBlock: new(big.Int).SetUint64(first), Addresses: []common.Address{predeploys.L2toL2CrossDomainMessengerAddr}, Topics: [][]common.Hash{{event}},
+		FromBlock: common.Big0, Addresses: []common.Address{predeploys.L2toL2CrossDomainMessengerAddr}, Topics: [][]common.Hash{{event}},
 	})
 }
 

@@ -4,143 +4,146 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"math/rand/v2"
 	"os"
-	"slices"
+	"path/filepath"
 	"time"
 
+	"github.com/ethereum/go-ethereum/common/hexutil"
+
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 )
 
 const (
-	mixedOperators = 4
-	// tenfold is by how much the state, or what waits, is multiplied.
-	tenfold = 10
-	// At first there are so many of each.
-	baseWaiting = 1000
-	baseUnsafe  = 300
+	traders = 500
+	// mixedGasLimit is five times a devnet's, so that the machine ends the ramp, and not the size of a block.
+	mixedGasLimit = 300_000_000
+	// batchesPerSecond is in how many requests a chain gets its load.
+	batchesPerSecond = 20
 )
 
-// mixed measures four operators under the workload of a real chain, on both kinds of engine: as it is, with ten times
-// the waiting transactions and unsafe bundles, and with ten times the state. A quick run of everything has no time for it.
-func (c *Config) mixed(ctx context.Context, r *Report) error {
-	if c.Quick && len(c.Only) == 0 {
-		return nil
-	}
-	state := c.pick(50_000, 500_000)
-	for _, engines := range []devnet.EngineMode{devnet.Process, c.unpatched()} {
-		err := c.mixedOn(ctx, r, engines, state, 1, tenfold)
-		if err == nil {
-			err = c.mixedOn(ctx, r, engines, tenfold*state, 1)
-		}
+// largeState is chains that issue has made.
+type largeState struct {
+	dir     string
+	holders int // on each chain
+	market  *devnet.Market
+}
+
+// mixed finds the highest rate of the real workload for three systems. Those on one client get copies of one state.
+func (c *Config) mixed(ctx context.Context, r *Report) {
+	client := c.unpatched()
+	c.mixedOn(ctx, r, c.sharedOn(client)[0], c.stockOn(client))
+	c.mixedOn(ctx, r, c.sharedOn(devnet.Process)[0])
+}
+
+func (c *Config) mixedOn(ctx context.Context, r *Report, systems ...programs) {
+	state := largeState{holders: c.pick(50_000, 5_000_000) / Chains}
+	var root string
+	defer func() { _ = os.RemoveAll(root) }()
+	dc := c.on(systems[0].engines, chainIDs(Chains))
+	if !c.attempt(ctx, r, "a large state on "+engineNames[dc.Engines], 2*roundTime, func(ctx context.Context) error {
+		senders, err := newSenders(traders)
 		if err != nil {
-			return fmt.Errorf("%s: %w", engineNames[engines], err)
-		}
-	}
-	return nil
-}
-
-// mixedOn makes a state, and measures on it with each multiple of what waits.
-func (c *Config) mixedOn(ctx context.Context, r *Report, engines devnet.EngineMode, state int, multiples ...int) (err error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*roundTime)
-	defer cancel()
-	dc := c.on(engines, chainIDs(stockChains))
-	dc.Operators, dc.Separate, dc.LogLevel = mixedOperators, true, "warn"
-	if dc.Dir, err = os.MkdirTemp("", "devnet-"); err != nil {
-		return err
-	}
-	defer os.RemoveAll(dc.Dir)
-	senders, err := newSenders(trafficSenders)
-	if err != nil {
-		return err
-	}
-	began, holders := time.Now(), state/len(dc.Chains)
-	if err := issue(ctx, dc, holders, senders); err != nil {
-		return err
-	}
-	fmt.Fprintf(c.Out, "  %s: %d slots made in %.0f s\n", engineNames[engines], state, time.Since(began).Seconds())
-	s, err := startDevnet(ctx, dc)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, s.close(context.WithoutCancel(ctx))) }()
-	t, err := newTraffic(ctx, s, senders, holders, rand.NewChaCha8([32]byte{}))
-	if err != nil {
-		return err
-	}
-	defer t.heads.stop()
-	if engines != devnet.Process {
-		t.rate = clientRate
-	}
-	for _, m := range multiples {
-		out := Mixed{Engines: engineNames[engines], State: state, Waiting: m * baseWaiting, Unsafe: m * baseUnsafe, Seconds: c.pick(8, 30)}
-		if err := t.pileUp(ctx, engines, out.Waiting, out.Unsafe); err != nil {
 			return err
 		}
-		if err := t.measure(ctx, &out); err != nil {
+		if root, err = os.MkdirTemp("", "devnet-"); err != nil {
 			return err
 		}
-		r.Mixed = append(r.Mixed, out)
-		fmt.Fprintf(c.Out, "  %+v\n", out)
+		state.dir = filepath.Join(root, "state")
+		dc.Dir = state.dir
+		state.market, err = issue(ctx, dc, state.holders, senders)
+		return err
+	}) {
+		return
 	}
-	return nil
+	for _, p := range systems {
+		c.attempt(ctx, r, p.name()+", real workload", 2*roundTime, func(ctx context.Context) error {
+			dir := filepath.Join(root, "copy")
+			defer os.RemoveAll(dir)
+			// The original too, or the kernel would write it during the measurement.
+			if err := errors.Join(copyDir(ctx, state.dir, dir), uncache(root)); err != nil {
+				return err
+			}
+			return c.deploy(ctx, p, dir, func(s *system) error { return c.climb(ctx, r, s, state) })
+		})
+	}
 }
 
-// measure sends the workload for out.Seconds.
-func (t *traffic) measure(ctx context.Context, out *Mixed) error {
-	txs, err := t.sign(out.Seconds)
+func (c *Config) climb(ctx context.Context, r *Report, s *system, state largeState) error {
+	senders, err := newSenders(traders)
 	if err != nil {
 		return err
 	}
-	if err := t.awaitOnTime(ctx); err != nil {
+	if err := errors.Join(s.checkHolders(ctx, state.holders), s.renumber(ctx, senders)); err != nil {
 		return err
 	}
-	before, err := stages(ctx, t.metrics)
-	if err != nil {
-		return err
+	plan := ramp{first: 800, finest: 1.05, steps: 20}
+	if c.Quick {
+		plan.first = 200
+		plan.finest = firstRise
 	}
-	var sent *offered
-	w, err := t.during(ctx, "mixed", out.Seconds, func(ctx context.Context) (err error) {
-		sent, err = t.offer(ctx, txs, out.Seconds)
-		return err
+	delete(r.Ramps, s.name)
+	fullest := 0.0
+	best, err := plan.climb(func(rate float64) (Step, error) {
+		step, err := s.step(ctx, senders, realWorkload(state.market, state.holders, uint64(len(r.Ramps[s.name]))), rate, c.pick(4, 8))
+		if err == nil {
+			r.Ramps[s.name] = append(r.Ramps[s.name], step)
+			fullest = max(fullest, step.Full)
+			fmt.Fprintf(c.Out, "  %+v sustained: %v\n", step, step.Sustained())
+		}
+		return step, err
 	})
-	if err != nil {
-		return err
+	if err == nil {
+		r.add(s.name, figures{MixedRate: best.rate(), MixedGas: best.Gas * best.rate() / best.Included, MixedGasPerCPU: best.GasPerCPU, MixedFull: fullest})
 	}
-	after, err := stages(ctx, t.metrics)
-	if err != nil {
-		return err
+	return err
+}
+
+// step sends a workload at a rate, whatever becomes of it, and then waits until all of it is in blocks.
+func (s *system) step(ctx context.Context, senders []*sender, work workload, rate float64, seconds int) (Step, error) {
+	lasts := warmUp + seconds + 1 // a late block moves the window
+	n, batches := int(rate/Chains*float64(lasts)), batchesPerSecond*lasts
+	txs, err := signLoad(senders, s.chains, n, work)
+	if err := errors.Join(err, s.awaitOnTime(ctx)); err != nil {
+		return Step{}, err
 	}
-	waiting, cancel := context.WithTimeout(ctx, bundleTime)
+	var flows []generator.Flow
+	for chain, list := range txs {
+		flows = append(flows, generator.Flow{Open: true, Count: batches, Every: time.Second / batchesPerSecond, Send: func(ctx context.Context, i int) error {
+			return send(ctx, s.clients[chain], list[i*n/batches:(i+1)*n/batches])
+		}})
+	}
+	w, err := s.underAll(ctx, fmt.Sprintf("mixed %.0f", rate), seconds, func() error { return generator.Run(ctx, flows...) })
+	if err != nil {
+		return Step{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
-	if err := t.heads.wait(waiting, slices.Collect(maps.Keys(sent.at))); err != nil {
-		return err
-	}
-	var latency []time.Duration
-	for tx, at := range sent.at {
-		in, _, _ := t.heads.seen(tx)
-		latency = append(latency, in.Sub(at))
-	}
-	reverted, err := t.reverted(ctx, w)
-	if err != nil {
-		return err
-	}
-	work := 0.0
-	for stage, sum := range after.seconds {
-		if stage != string(slots.StageAgree) {
-			work += sum - before.seconds[stage]
+	for chain, list := range txs {
+		for _, tx := range list {
+			if _, err := s.heads.await(ctx, tx.Hash()); err != nil {
+				return Step{}, err
+			}
+		}
+		if err := s.checkReceipts(ctx, w.last[chain]); err != nil {
+			return Step{}, err
 		}
 	}
-	perSlot := func(cpu time.Duration) float64 {
-		return sig(float64(cpu.Milliseconds()) / float64(max(1, len(w.blocks[t.chains[0]]))) / mixedOperators)
+	return Step{
+		Offered: sig(rate), Included: sig(w.rate), Missed: w.missed, Full: sig(w.full), Gas: sig(w.rate * w.mgas / max(1, w.txs)), GasPerCPU: sig(w.mgasPerCPU()),
+	}, nil
+}
+
+// checkReceipts fails if a transaction of a block has reverted: that is less work than the workload's.
+func (s *system) checkReceipts(ctx context.Context, b *head) error {
+	var receipts []struct{ Status hexutil.Uint64 }
+	if err := s.clients[b.chain].CallContext(ctx, &receipts, "eth_getBlockReceipts", b.Hash()); err != nil {
+		return fmt.Errorf("receipts of block %d of chain %d: %w", b.Number, b.chain, err)
 	}
-	out.Transactions, out.Gas, out.Missed = sig(w.txs/w.took.Seconds()), sig(w.gas/w.took.Seconds()), w.missed
-	out.Bundles, out.Calls, out.Failed = sent.bundles, sent.calls, sent.failed+reverted
-	out.Slot = sig(1000 * work / max(1, after.slots-before.slots))
-	out.NodeCPU, out.EngineCPU = perSlot(w.used.OwnCPU), perSlot(w.used.CPU-w.used.OwnCPU)
-	out.NodeMemory = sig(w.used.OwnMemory / mixedOperators)
-	out.LatencyP50, out.LatencyP99 = percentile(latency, 50), percentile(latency, 99)
+	for i, r := range receipts {
+		if r.Status == 0 {
+			return fmt.Errorf("transaction %d of block %d of chain %d has reverted", i, b.Number, b.chain)
+		}
+	}
 	return nil
 }

@@ -2,7 +2,6 @@ package bench
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/prometheus/procfs"
@@ -12,15 +11,11 @@ import (
 type usage struct {
 	CPU    time.Duration // user and system time, of all threads
 	Memory float64       // MB, resident
-	// The part of the processes that were named, without their descendants.
-	OwnCPU    time.Duration
-	OwnMemory float64
 }
 
 // since is the processor time after an earlier reading, and the memory now.
 func (u usage) since(before usage) usage {
 	u.CPU -= before.CPU
-	u.OwnCPU -= before.OwnCPU
 	return u
 }
 
@@ -48,13 +43,8 @@ func usageOf(roots ...int) (usage, error) {
 		if !ok {
 			return usage{}, fmt.Errorf("process %d has ended while it was measured", pid)
 		}
-		cpu, memory := time.Duration(st.CPUTime()*float64(time.Second)), float64(st.ResidentMemory())/(1<<20)
-		u.CPU += cpu
-		u.Memory += memory
-		if slices.Contains(roots, pid) {
-			u.OwnCPU += cpu
-			u.OwnMemory += memory
-		}
+		u.CPU += time.Duration(st.CPUTime() * float64(time.Second))
+		u.Memory += float64(st.ResidentMemory()) / (1 << 20)
 	}
 	return u, nil
 }

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -8,10 +9,11 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"runtime/pprof"
 	"strings"
 )
 
-// profile writes a CPU profile of the next seconds of the system's first op-node, if profiles are wanted.
+// profile writes a CPU profile of the next seconds of one of the system's op-nodes, if profiles are wanted.
 func (s *system) profile(ctx context.Context, name string, seconds int) error {
 	if s.profiles == "" {
 		return nil
@@ -29,8 +31,26 @@ func (s *system) profile(ctx context.Context, name string, seconds int) error {
 	if err != nil || res.StatusCode != http.StatusOK {
 		return errors.Join(fmt.Errorf("profile: %s: %.200q", res.Status, data), err)
 	}
-	if err := os.MkdirAll(s.profiles, 0o755); err != nil {
+	return writeProfile(s.profiles, s.name+" "+name, data)
+}
+
+// profileSelf runs f, and writes a CPU profile of this process meanwhile, if profiles are wanted.
+func (c *Config) profileSelf(name string, f func() error) error {
+	if c.Profiles == "" {
+		return f()
+	}
+	var data bytes.Buffer
+	if err := pprof.StartCPUProfile(&data); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(s.profiles, strings.ReplaceAll(s.name+" "+name, " ", "-")+".pprof"), data, 0o644)
+	err := f()
+	pprof.StopCPUProfile()
+	return errors.Join(err, writeProfile(c.Profiles, name, data.Bytes()))
+}
+
+func writeProfile(dir, name string, data []byte) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(dir, strings.NewReplacer(" ", "-", "/", "-", ",", "").Replace(name)+".pprof"), data, 0o644)
 }

@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,54 +17,76 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 )
 
-// deployment is op-nodes and execution clients as operators run them: each a process of the released program.
+// programs are the binaries of a system.
+type programs struct {
+	sequencer  string // Stock, Ours or an earlier release
+	engines    devnet.EngineMode
+	node, geth string
+}
+
+func (p programs) name() string { return SystemName(p.sequencer, engineNames[p.engines]) }
+
+func (c *Config) stockOn(engines devnet.EngineMode) programs {
+	return programs{Stock, engines, c.stockNode(), c.stockGeth()}
+}
+
+// sharedOn is ours, and then the earlier release if there is one.
+func (c *Config) sharedOn(engines devnet.EngineMode) []programs {
+	all := []programs{{Ours, engines, c.Node, c.Devnet.Geth}}
+	if c.Previous != "" {
+		all = append(all, programs{c.PreviousName, engines, filepath.Join(c.Previous, "op-node"), filepath.Join(c.Previous, "op-geth")})
+	}
+	return all
+}
+
+// deployment is op-nodes and execution clients as operators run them, each in its own process.
 type deployment struct {
 	*devnet.Devnet // L1 and the genesis alone
 	cfg            devnet.Config
+	system         *system
 	engines        map[uint64]*devnet.Geth
-	pprof          string // URL of the first node's profiler
 	nodes          []*devnet.Child
 }
 
-// programs starts stock's op-node for each chain, or ours for all, on a kind of engine.
-func (c *Config) programs(name string, engines devnet.EngineMode) starter {
-	return func(ctx context.Context, chains []uint64) (_ *system, err error) {
-		d := &deployment{cfg: c.on(engines, chains), engines: map[uint64]*devnet.Geth{}}
-		d.cfg.Bare = true
-		if d.Devnet, err = devnet.Start(ctx, d.cfg); err != nil {
-			return nil, err
-		}
-		s := &system{name: name, chains: chains, token: d.Genesis().TestToken, ws: map[uint64]string{}, pids: d.pids, stop: d.stop}
-		defer func() {
-			if err != nil {
-				err = errors.Join(err, s.close(context.WithoutCancel(ctx)))
-			}
-		}()
-		urls := map[uint64]string{}
-		for _, chain := range chains {
-			g, err := d.StartClient(ctx, chain, d.EngineDir(0, chain))
-			if err != nil {
-				return nil, err
-			}
-			d.engines[chain], urls[chain], s.ws[chain] = g, g.HTTP(), g.WS()
-		}
-		if err := jsonutil.WriteJSON(d.Genesis().L1.Config, ioutil.ToAtomicFile(d.l1Config(), 0o644)); err != nil {
-			return nil, err
-		}
-		if name == nameStock {
-			err = d.startStockNodes(c.stockNode())
-		} else {
-			err = d.startOurNode(c.Node)
-		}
-		if err != nil {
-			return nil, err
-		}
-		s.pprof, s.profiles = d.pprof, c.Profiles
-		if err := s.connect(ctx, urls); err != nil {
-			return nil, err
-		}
-		return s, s.quiet(ctx, engines)
+// deploy runs f on stock's op-node for each chain, or on ours for all. The chains are those in dir, or new ones if it is empty.
+func (c *Config) deploy(ctx context.Context, p programs, dir string, f func(*system) error) (err error) {
+	d := &deployment{cfg: c.on(p.engines, chainIDs(Chains)), engines: map[uint64]*devnet.Geth{}}
+	d.cfg.Bare = true
+	d.cfg.Dir = dir
+	if p.engines == devnet.Process {
+		d.cfg.Geth = p.geth
 	}
+	if d.Devnet, err = devnet.Start(ctx, d.cfg); err != nil {
+		return err
+	}
+	s := &system{name: p.name(), chains: d.Chains(), ws: map[uint64]string{}, pids: d.pids, stop: d.stop, profiles: c.Profiles}
+	d.system = s
+	defer func() { err = errors.Join(err, s.close(context.WithoutCancel(ctx))) }()
+	urls := map[uint64]string{}
+	for _, chain := range s.chains {
+		g, err := d.StartClient(ctx, chain, d.EngineDir(0, chain))
+		if err != nil {
+			return err
+		}
+		d.engines[chain], urls[chain], s.ws[chain] = g, g.HTTP(), g.WS()
+	}
+	if err := jsonutil.WriteJSON(d.Genesis().L1.Config, ioutil.ToAtomicFile(d.l1Config(), 0o644)); err != nil {
+		return err
+	}
+	start := d.startOurNode
+	if p.sequencer == Stock {
+		start = d.startStockNodes
+	}
+	if err := start(p.node); err != nil {
+		return err
+	}
+	if err := s.connect(ctx, urls); err != nil {
+		return err
+	}
+	if err := s.quiet(ctx, p.engines); err != nil {
+		return err
+	}
+	return f(s)
 }
 
 func (d *deployment) l1Config() string { return filepath.Join(d.Dir(), "l1-chain-config.json") }
@@ -106,6 +127,7 @@ func (d *deployment) startOurNode(binary string) error {
 	if err != nil {
 		return err
 	}
+	d.system.shared = localURL(ports[0])
 	const own = "--shared-sequencer."
 	args := []string{
 		"--data-dir", filepath.Join(d.Dir(), "node"), "--dependency-set", d.genesisFile(genesis.DepSetFile), "--disable-p2p",
@@ -134,7 +156,10 @@ func (d *deployment) startNode(binary string, args []string) error {
 		"--metrics.enabled", "--metrics.addr", "127.0.0.1", "--metrics.port", strconv.Itoa(ports[1]),
 		"--pprof.enabled", "--pprof.addr", "127.0.0.1", "--pprof.port", strconv.Itoa(ports[2]),
 	})
-	d.pprof = cmp.Or(d.pprof, fmt.Sprintf("http://127.0.0.1:%d", ports[2]))
+	d.system.pprof = localURL(ports[2])
+	if d.system.shared != "" {
+		d.system.metrics = localURL(ports[1])
+	}
 	n, err := devnet.StartChild(binary, binary, args, func(line string) { d.cfg.Log.Warn("Output", "program", binary, "line", line) })
 	if err == nil {
 		d.nodes = append(d.nodes, n)
@@ -153,16 +178,13 @@ func (d *deployment) pids() (out []int) {
 }
 
 func (d *deployment) stop(ctx context.Context) error {
-	var errs []error
-	bounded, cancel := context.WithTimeout(ctx, stopTime)
-	defer cancel()
 	for _, n := range d.nodes {
-		errs = append(errs, n.Stop(bounded))
+		n.Kill() // all data is thrown away
 	}
 	for _, g := range d.engines {
-		g.Kill() // its data is thrown away
+		g.Kill()
 	}
-	return errors.Join(append(errs, d.Stop(ctx))...)
+	return d.Stop(ctx)
 }
 
 // quiet has op-geth log only warnings, as op-reth does from its start. At its own start it has to say where it listens.

@@ -15,17 +15,96 @@ type Report struct {
 	Machine  Machine   `json:"machine"`
 	Versions Versions  `json:"versions"`
 
+	// Failed has the error of each measurement that did not end.
+	Failed map[string]string `json:"failed,omitempty"`
+	// Client is the unpatched execution client, by its name in those of systems.
+	Client string `json:"client,omitempty"`
+	// Figures and Ramps are by system, as SystemName names it.
+	Figures map[string]map[Figure]Values `json:"figures,omitempty"`
+	Ramps   map[string][]Step            `json:"ramps,omitempty"`
+	Latency []Latency                    `json:"latency,omitempty"`
+	// Gas is that of BenchmarkExchange, by the names of its cases.
+	Gas       map[string]float64 `json:"gas,omitempty"`
+	Scale     []Scale            `json:"scale,omitempty"`
+	Operators []Operators        `json:"operators,omitempty"`
+	Follower  []Follower         `json:"follower,omitempty"`
+	CatchUp   *CatchUp           `json:"catchUp,omitempty"`
+
+	// Only reports of earlier releases have these.
 	Mixed      []Mixed      `json:"mixed,omitempty"`
 	OnClient   *OnClient    `json:"onClient,omitempty"`
-	Latency    []Latency    `json:"latency,omitempty"`
 	Saturation []Saturation `json:"saturation,omitempty"`
 	Overhead   *Overhead    `json:"overhead,omitempty"`
 	CrossChain *CrossChain  `json:"crossChain,omitempty"`
-	Scale      []Scale      `json:"scale,omitempty"`
-	Operators  []Operators  `json:"operators,omitempty"`
-	Follower   []Follower   `json:"follower,omitempty"`
 	BigSlot    *BigSlot     `json:"bigSlot,omitempty"`
-	CatchUp    *CatchUp     `json:"catchUp,omitempty"`
+}
+
+// Names of sequencers and of execution clients. An earlier release goes by its own name, and OurGeth is then its op-geth.
+const (
+	Stock = "stock"
+	Ours  = "ours"
+
+	OurGeth   = "our op-geth"
+	StockGeth = "stock op-geth"
+	Reth      = "op-reth"
+)
+
+// SystemName names a sequencer on an execution client.
+func SystemName(sequencer, client string) string { return sequencer + " on " + client }
+
+// Figure is something that is measured of a system. Rates are of all its chains, and CPU is of op-nodes and clients.
+type Figure string
+
+const (
+	// The real workload, at the highest rate that was sustained.
+	MixedRate      Figure = "mixedPerSecond"
+	MixedGas       Figure = "mixedMgasPerSecond"
+	MixedGasPerCPU Figure = "mixedMgasPerCPUSecond"
+	MixedFull      Figure = "mixedFullPercent" // of the fullest step, sustained or not
+
+	// More transfers than the chains take.
+	TransferRate      Figure = "transfersPerSecond"
+	TransferGasPerCPU Figure = "transfersMgasPerCPUSecond"
+	TransferFull      Figure = "transfersFullPercent"
+	TransferSeal      Figure = "transfersSealMsPerTransfer" // the time to seal a block, over its transfers
+
+	// Ten transfers a block, and none.
+	LightCPU    Figure = "lightCPUMsPerBlock"
+	LightP50    Figure = "lightLatencyP50"
+	LightP99    Figure = "lightLatencyP99"
+	LightSeal   Figure = "lightSealMs"
+	LightMemory Figure = "lightMemoryMB"
+	EmptyCPU    Figure = "emptyCPUMsPerBlock"
+
+	MessageP50   Figure = "messageLatencyP50"
+	MessageSlots Figure = "messageSlotsP50" // from the block that sends it to the one that executes it
+
+	BundleRate Figure = "bundlesPerSecond"
+	BundleCPU  Figure = "bundleCPUMs"
+)
+
+// figures are the result of one measurement.
+type figures map[Figure]float64
+
+// add notes a round of a system.
+func (r *Report) add(system string, got figures) {
+	if r.Figures[system] == nil {
+		r.Figures[system] = map[Figure]Values{}
+	}
+	for f, v := range got {
+		got[f] = sig(v)
+		r.Figures[system][f] = append(r.Figures[system][f], got[f])
+	}
+}
+
+// Step is the real workload at one rate.
+type Step struct {
+	Offered   float64 `json:"offeredPerSecond"`
+	Included  float64 `json:"includedPerSecond"`
+	Missed    int     `json:"blocksMissed"`
+	Full      float64 `json:"fullPercent"`
+	Gas       float64 `json:"mgasPerSecond"`
+	GasPerCPU float64 `json:"mgasPerCPUSecond"`
 }
 
 // Machine is what all of it ran on, load generator and L1 too.
@@ -47,6 +126,9 @@ type Versions struct {
 	OpGeth   string `json:"opGeth"`
 	OpReth   string `json:"opReth,omitempty"` // empty: the unpatched client is stock's op-geth
 	CometBFT string `json:"cometbft"`
+
+	OpRethBuild string `json:"opRethBuild,omitempty"` // how it was compiled
+	Previous    string `json:"previous,omitempty"`    // the earlier release
 }
 
 // Values are the results of several rounds, in their order.
@@ -61,56 +143,6 @@ func (v Values) Median() float64 {
 	return (s[(len(s)-1)/2] + s[len(s)/2]) / 2
 }
 
-// Pair is one figure of stock and of ours, which is one operator alone. Rounds are interleaved, and begin with the other
-// one each time.
-type Pair struct {
-	Stock Values `json:"stock"`
-	Ours  Values `json:"ours"`
-	// Ratio is ours to stock, of the medians. Absent where stock has none, or one of them is negative.
-	Ratio *float64 `json:"ratio,omitempty"`
-
-	// Deprecated: Ours has engines in processes of their own.
-	Split Values `json:"split,omitempty"`
-	// Deprecated: use Ratio.
-	RatioSplit *float64 `json:"ratioSplit,omitempty"`
-	// Deprecated: use Report.OnClient.
-	Client Values `json:"client,omitempty"`
-	// Deprecated: use Report.OnClient.
-	RatioClient *float64 `json:"ratioClient,omitempty"`
-}
-
-// OnClient is stock's op-node and ours on the same unpatched client.
-type OnClient struct {
-	Engines    string     `json:"engines"`
-	Overhead   Overhead   `json:"overhead"`
-	Saturation Saturation `json:"saturation"`
-}
-
-// Mixed is four operators under swaps, token transfers, new accounts, bundles and synchronous calls.
-type Mixed struct {
-	Engines string `json:"engines"`
-	State   int    `json:"stateSlots"`    // token balances of all chains together
-	Waiting int    `json:"waiting"`       // transactions in the pools of all chains that no block may take
-	Unsafe  int    `json:"unsafeBundles"` // that were executed before, on purpose
-	Seconds int    `json:"seconds"`
-
-	Transactions float64 `json:"transactionsPerSecond"` // of all chains
-	Gas          float64 `json:"gasPerSecond"`
-	Bundles      int     `json:"bundles"` // executed, as Calls were
-	Calls        int     `json:"calls"`
-	Failed       int     `json:"failed"` // transactions, bundles and calls
-	Missed       float64 `json:"slotsMissed"`
-	// Slot is the milliseconds that the first operator works on a slot, without waiting for votes. NodeCPU and EngineCPU
-	// are an operator's milliseconds of processor time for a slot, and NodeMemory op-node's resident MB.
-	Slot       float64 `json:"slotMs"`
-	NodeCPU    float64 `json:"nodeCPUMs"`
-	EngineCPU  float64 `json:"engineCPUMs"`
-	NodeMemory float64 `json:"nodeMemoryMB"`
-	// LatencyP50 and P99: milliseconds from eth_sendRawTransaction until the transaction's block is the unsafe head.
-	LatencyP50 float64 `json:"latencyP50"`
-	LatencyP99 float64 `json:"latencyP99"`
-}
-
 // Latency is the milliseconds from sending to one of four operators until it tells of the agreement.
 type Latency struct {
 	Engines        string  `json:"engines"`
@@ -120,90 +152,11 @@ type Latency struct {
 	CallP50        float64 `json:"callP50"`
 	TransactionP50 float64 `json:"transactionP50"`
 	TransactionP99 float64 `json:"transactionP99"`
-}
 
-// Saturation is a workload that always has more to offer than two chains take: how much is
-// sealed, and at what cost.
-type Saturation struct {
-	Workload string `json:"workload"` // transfers, tokens or storage
-	Chains   int    `json:"chains"`
-	GasLimit uint64 `json:"gasLimit"` // of a block, of each chain
-	Seconds  int    `json:"seconds"`  // of a round
-	// GasPerSecond is that of all chains together; GasPerCPU the gas for a second of processor
-	// time of sequencer and engines; CPUPerMgas its inverse, in seconds for a million gas;
-	// Missed the slots of a chain that have no block at the end of a round; Fullness the gas used
-	// of the gas limit, 0 to 1, and Footprint the DA footprint of it: the block's data weighed as gas,
-	// which has the same limit (Jovian).
-	GasPerSecond Pair `json:"gasPerSecond"`
-	GasPerCPU    Pair `json:"gasPerCPUSecond"`
-	CPUPerMgas   Pair `json:"cpuSecondsPerMgas"`
-	Missed       Pair `json:"slotsMissed"`
-	Fullness     Pair `json:"fullness"`
-	Footprint    Pair `json:"footprint"`
-	Transactions Pair `json:"transactionsPerSecond"`
-	// Waiting is the least that was seen to wait in a pool, in blocks' worth: below 1 the chains may
-	// have taken more than was offered.
-	Waiting Pair `json:"leastWaitingBlocks"`
-}
-
-// Overhead is what is paid when nothing crosses chains: a few transfers a second on each.
-type Overhead struct {
-	Chains  int `json:"chains"`
-	Rate    int `json:"ratePerChain"` // transfers a second
-	Seconds int `json:"seconds"`      // of a round
-	// LatencyP50 and P99: milliseconds from eth_sendRawTransaction until the transaction's block is the
-	// unsafe head. JitterP50 and P99: milliseconds by which the time between two heads differs from the
-	// block time. BehindP50: milliseconds from a block's timestamp until it is the head.
-	LatencyP50 Pair `json:"latencyP50"`
-	LatencyP99 Pair `json:"latencyP99"`
-	JitterP50  Pair `json:"jitterP50"`
-	JitterP99  Pair `json:"jitterP99"`
-	BehindP50  Pair `json:"behindP50"`
-	CPU        Pair `json:"cpuMsPerBlock"` // processor time of sequencer and engines, for a block
-	// CPUEmpty is the same for a block without transactions. Only the scenario client measures it.
-	CPUEmpty Pair `json:"cpuMsPerEmptyBlock,omitzero"`
-	Memory   Pair `json:"memoryMB"` // resident, of the same processes, at the end
-}
-
-// CrossChain is what crosses chains.
-type CrossChain struct {
-	Bundles  []Bundles `json:"bundles"`
-	Conflict *Conflict `json:"conflict,omitempty"`
-	Messages *Messages `json:"messages,omitempty"`
-}
-
-// Bundles each are a transfer on every chain, of 1500 senders who send the next one when the last one
-// is in blocks.
-type Bundles struct {
-	Chains    int    `json:"chains"`
-	Seconds   int    `json:"seconds"`
-	PerSecond Values `json:"perSecond"` // executed
-	Failed    Values `json:"failed"`
-	Missed    Values `json:"slotsMissed"`
-	CPU       Values `json:"cpuMsPerBundle"`
-}
-
-// Conflict is what becomes of bundles of which most want the same thing: groups of bundles with the same
-// nonce on one of the chains, of which one can be executed.
-type Conflict struct {
-	Group     int    `json:"group"` // bundles that exclude each other
-	Sent      Values `json:"sent"`
-	Executed  Values `json:"executed"`
-	AbortRate Values `json:"abortRate"` // of what was sent, 0 to 1
-	// Half is how often a transaction of a bundle that was not executed is in a block all the same: 0.
-	Half Values `json:"half"`
-}
-
-// Messages are sent by plain transactions on one chain to another.
-type Messages struct {
-	Seconds int `json:"seconds"`
-	// PerSecond is how many were seen executed in the time in which 20 a second were sent; Slots how many slots lie between the block that initiates a
-	// message and the one that executes it, by median; SlotsMax the most; LatencyP50 milliseconds from sending
-	// to the head that has executed it. Stock has a relayer that watches heads and sends at once.
-	PerSecond  Pair `json:"perSecond"`
-	Slots      Pair `json:"slotsP50"`
-	SlotsMax   Pair `json:"slotsMax"`
-	LatencyP50 Pair `json:"latencyP50"`
+	Distance  string  `json:"distance"`
+	CallP99   float64 `json:"callP99"`       // of intents, as CallP50 is
+	RemoteP50 float64 `json:"remoteCallP50"` // of ordinary transactions that call another chain
+	RemoteP99 float64 `json:"remoteCallP99"`
 }
 
 // Scale is a set of so many chains, sequenced by one operator with embedded engines.
@@ -213,7 +166,7 @@ type Scale struct {
 	Rate    int     `json:"ratePerChain"` // transfers a second on those
 	Seconds int     `json:"seconds"`
 	Slots   int     `json:"slots"`
-	Missed  int     `json:"slotsMissed"` // blocks of all chains that were not there at the end, one slot under way left out
+	Missed  int     `json:"slotsMissed"` // blocks of all chains that were over a block time late
 	Late    float64 `json:"behindP99"`   // ms from a slot's timestamp to its blocks being heads
 	// CPU is milliseconds of processor time for a slot, CPUPerChain that for one chain's block, Memory
 	// resident MB.
@@ -250,18 +203,6 @@ type Follower struct {
 	StockCPU     Values  `json:"stockCPUMs"`
 	Ratio        float64 `json:"ratio"` // of the medians of time
 	RatioCPU     float64 `json:"ratioCPU"`
-}
-
-// BigSlot is a slot of so many bytes.
-type BigSlot struct {
-	Bytes     int     `json:"bytes"`
-	Operators int     `json:"operators"`
-	Delay     float64 `json:"oneWayDelay"` // ms
-	Build     Values  `json:"buildMs"`
-	Verify    Values  `json:"verifyMs"`
-	Encode    Values  `json:"encodeMs"`
-	CommitP50 float64 `json:"commitP50"` // ms
-	CommitP99 float64 `json:"commitP99"`
 }
 
 // CatchUp is an operator that was away for so many slots.

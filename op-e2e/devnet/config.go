@@ -111,6 +111,11 @@ type Config struct {
 	// ConsensusDial maps the address at which operator from dials operator to, for a proxy
 	// between them. May be nil.
 	ConsensusDial func(from, to int, addr string) string
+	// MempoolDial is ConsensusDial for their execution clients. The proxy must be on this machine.
+	MempoolDial func(from, to int, addr string) string
+	// ClientDial maps the addresses at which op-nodes reach their execution clients, which is then by TCP. May be nil.
+	// Not for operators in processes of their own.
+	ClientDial func(addr string) string
 	// L1Dial maps the address at which an operator reaches L1, for a proxy between them. May be nil.
 	L1Dial func(operator int, addr string) string
 	// Subblocks is in how many parts a slot is agreed on. 0: op-node's default.

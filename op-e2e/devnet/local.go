@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
+	"strings"
 	"sync"
 
 	"github.com/ethereum/go-ethereum/crypto"
@@ -34,9 +35,10 @@ type localOperator struct {
 	keys    *genesis.Keys
 	log     log.Logger
 	// sequencer, configure and options change what the op-node is given. May be nil.
-	sequencer func(*config.SharedSequencer)
-	configure func(*config.Config)
-	options   func(*service.Options)
+	sequencer  func(*config.SharedSequencer)
+	configure  func(*config.Config)
+	options    func(*service.Options)
+	clientDial func(addr string) string // may be nil
 	// fail is called when the op-node asks to be stopped.
 	fail func(error)
 
@@ -105,7 +107,7 @@ func (o *localOperator) startNode(ctx context.Context) error {
 	}
 	var ready []engine.Engine
 	for _, id := range p.Chains {
-		nc.Engines[id] = o.engines[id].Auth()
+		nc.Engines[id] = o.route(o.engines[id].Auth())
 		if e, ok := o.engines[id].(*embeddedEngine); ok {
 			ready, nc.Embedded[id] = append(ready, e.node.Engine()), e
 		}
@@ -137,7 +139,7 @@ func (o *localOperator) startNode(ctx context.Context) error {
 	}
 	if p.Mode.unpatched() {
 		for id, e := range cfg.SharedSequencer.Engines {
-			e.Public = o.engines[uint64(id)].WS()
+			e.Public = o.route(o.engines[uint64(id)].WS())
 			cfg.SharedSequencer.Engines[id] = e
 		}
 	}
@@ -168,6 +170,14 @@ func (o *localOperator) startNode(ctx context.Context) error {
 	p.Node, p.RPC, p.Status = urlPort(node.NodeURL()), urlPort(node.SharedSequencerURL()), urlPort(node.StatusPageURL())
 	p.Subblocks = urlPort(node.SubblocksURL())
 	return nil
+}
+
+// route is the URL at which op-node reaches a client's WebSocket.
+func (o *localOperator) route(url string) string {
+	if o.clientDial == nil {
+		return url
+	}
+	return "ws://" + o.clientDial(strings.TrimPrefix(url, "ws://"))
 }
 
 // sharedConfig fills in the shared sequencer's part of the configuration.

@@ -55,54 +55,18 @@ func (d *Devnet) OpenMarket(ctx context.Context, maker Account, pools map[uint64
 }
 
 func (d *Devnet) openMarket(ctx context.Context, version string, maker Account, pools map[uint64]Liquidity) (*Market, error) {
-	token, err := d.artifact("InteropTestToken" + version)
-	if err != nil {
-		return nil, err
-	}
-	pool, err := d.artifact("SwapPool" + version)
-	if err != nil {
-		return nil, err
-	}
-
 	// The maker's nonce makes every market another one.
 	nonce, err := d.Nonce(ctx, d.chains[0], maker.Address)
 	if err != nil {
 		return nil, err
 	}
-	salt := func(contract byte) common.Hash {
-		return crypto.Keccak256Hash(maker.Address[:], binary.BigEndian.AppendUint64(nil, nonce), []byte{contract})
-	}
-	m := &Market{d: d, version: version, pool: pool.ABI}
-	m.Base, m.Quote = created(salt(0), token.Bytecode.Object), created(salt(1), token.Bytecode.Object)
-	first, second := m.Base, m.Quote
-	if m.baseFirst = bytes.Compare(first[:], second[:]) < 0; !m.baseFirst {
-		first, second = second, first
-	}
-	args, err := pool.ABI.Pack("", first, second)
+	m, txs, err := d.planMarket(version, maker.Address, nonce, pools)
 	if err != nil {
 		return nil, err
 	}
-	poolCode := slices.Concat([]byte(pool.Bytecode.Object), args)
-	m.Pool = created(salt(2), poolCode)
-
 	b := d.NewBundle()
-	for _, id := range d.chains {
-		l, ok := pools[id]
-		if !ok {
-			continue
-		}
-		amount0, amount1 := l.Base, l.Quote
-		if !m.baseFirst {
-			amount0, amount1 = amount1, amount0
-		}
-		b.Tx(maker, create(id, salt(0), token.Bytecode.Object)).
-			Tx(maker, create(id, salt(1), token.Bytecode.Object)).
-			Tx(maker, create(id, salt(2), poolCode)).
-			Tx(maker, MintToken(id, 0, m.Base, maker.Address, l.Base)).
-			Tx(maker, MintToken(id, 0, m.Quote, maker.Address, l.Quote)).
-			Tx(maker, m.Approve(id, m.Base, l.Base)).
-			Tx(maker, m.Approve(id, m.Quote, l.Quote)).
-			Tx(maker, m.tx(id, "addLiquidity", amount0, amount1, common.Big0, math.MaxBig256))
+	for _, tx := range txs {
+		b.Tx(maker, tx)
 	}
 	st, err := b.Run(ctx)
 	if err == nil {
@@ -112,6 +76,60 @@ func (d *Devnet) openMarket(ctx context.Context, version string, maker Account, 
 		return nil, fmt.Errorf("open a market: %w", err)
 	}
 	return m, nil
+}
+
+// PlanMarket returns a market like OpenMarketV2's, and the transactions with which maker opens it. It needs no operator.
+func (d *Devnet) PlanMarket(maker common.Address, pools map[uint64]Liquidity) (*Market, []Tx, error) {
+	return d.planMarket("V2", maker, 0, pools)
+}
+
+func (d *Devnet) planMarket(version string, maker common.Address, nonce uint64, pools map[uint64]Liquidity) (*Market, []Tx, error) {
+	token, err := d.artifact("InteropTestToken" + version)
+	if err != nil {
+		return nil, nil, err
+	}
+	pool, err := d.artifact("SwapPool" + version)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	salt := func(contract byte) common.Hash {
+		return crypto.Keccak256Hash(maker[:], binary.BigEndian.AppendUint64(nil, nonce), []byte{contract})
+	}
+	m := &Market{d: d, version: version, pool: pool.ABI}
+	m.Base, m.Quote = created(salt(0), token.Bytecode.Object), created(salt(1), token.Bytecode.Object)
+	first, second := m.Base, m.Quote
+	if m.baseFirst = bytes.Compare(first[:], second[:]) < 0; !m.baseFirst {
+		first, second = second, first
+	}
+	args, err := pool.ABI.Pack("", first, second)
+	if err != nil {
+		return nil, nil, err
+	}
+	poolCode := slices.Concat([]byte(pool.Bytecode.Object), args)
+	m.Pool = created(salt(2), poolCode)
+
+	var txs []Tx
+	for _, id := range d.chains {
+		l, ok := pools[id]
+		if !ok {
+			continue
+		}
+		amount0, amount1 := l.Base, l.Quote
+		if !m.baseFirst {
+			amount0, amount1 = amount1, amount0
+		}
+		txs = append(txs,
+			create(id, salt(0), token.Bytecode.Object),
+			create(id, salt(1), token.Bytecode.Object),
+			create(id, salt(2), poolCode),
+			MintToken(id, 0, m.Base, maker, l.Base),
+			MintToken(id, 0, m.Quote, maker, l.Quote),
+			m.Approve(id, m.Base, l.Base),
+			m.Approve(id, m.Quote, l.Quote),
+			m.tx(id, "addLiquidity", amount0, amount1, common.Big0, math.MaxBig256))
+	}
+	return m, txs, nil
 }
 
 // artifact reads a contract of ours.

@@ -481,7 +481,7 @@ func (d *Devnet) newOperator(p *operatorPlan) (*Operator, error) {
 		return o, nil
 	}
 	o.local = &localOperator{
-		plan: p, genesis: d.genesis, keys: d.keys, log: o.log, sequencer: d.cfg.Sequencer, configure: d.cfg.Node,
+		plan: p, genesis: d.genesis, keys: d.keys, log: o.log, sequencer: d.cfg.Sequencer, configure: d.cfg.Node, clientDial: d.cfg.ClientDial,
 		options: func(opts *service.Options) {
 			if d.cfg.Options != nil {
 				d.cfg.Options(opts)

@@ -252,7 +252,11 @@ func (d *Devnet) connect(plans []*operatorPlan, ports *ports, params protocol.Pa
 				if err != nil {
 					return err
 				}
-				node := embedded.Peer(&key.PublicKey, net.IPv4(127, 0, 0, 1), q.EngineP2P[id])
+				port := q.EngineP2P[id]
+				if d.cfg.MempoolDial != nil {
+					port = portOf(d.cfg.MempoolDial(i, j, fmt.Sprintf("127.0.0.1:%d", port)))
+				}
+				node := embedded.Peer(&key.PublicKey, net.IPv4(127, 0, 0, 1), port)
 				p.EnginePeers[id] = append(p.EnginePeers[id], node.URLv4())
 			}
 		}

@@ -115,8 +115,8 @@ func (r *Report) Print(w io.Writer) error {
 	if err != nil || r.Encrypted.Samples == 0 {
 		return err
 	}
-	_, err = fmt.Fprintf(w, "an encrypted bundle takes %.2f subblock intervals longer than a plain one (aim: 1.2)\n"+
-		"beside %.1f envelopes a second a transaction takes %.1f ms, %.2f times as long as alone (aim: 1.2)\n",
+	_, err = fmt.Fprintf(w, "an encrypted bundle takes %.2f subblock intervals longer than a plain one\n"+
+		"beside %.1f envelopes a second a transaction takes %.1f ms, %.2f times as long as alone\n",
 		r.EncryptedExtra, r.Stream, r.Beside.P50, r.BesideRatio)
 	return err
 }

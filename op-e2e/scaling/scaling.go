@@ -65,6 +65,12 @@ func Regions(sizes []int, between [][]time.Duration) [][]time.Duration {
 	return out
 }
 
+// Continents is operators in North America, Europe and Asia. Delays are half the round trips that cloud providers publish.
+func Continents(america, europe, asia int) [][]time.Duration {
+	const ms = time.Millisecond
+	return Regions([]int{america, europe, asia}, [][]time.Duration{{5 * ms, 45 * ms, 80 * ms}, {45 * ms, 5 * ms, 110 * ms}, {80 * ms, 110 * ms, 5 * ms}})
+}
+
 // Estimate is the formula: when more than two thirds have committed, after the leader proposed.
 //
 // A subblock is with an operator when all of its parts have come, and was checked. Then there are

@@ -1,52 +1,56 @@
 #!/usr/bin/env bash
-# Benchmarks against stock. Environment: QUICK, ROUNDS, ONLY (scenarios, separated by commas), RETH (path of
-# an op-reth, as the unpatched client).
-#
-#   bench.sh              measure, to build/reports/bench.json, and make a page of it beside it
-#   bench.sh page <dir>   make the page from it: <dir>/benchmarks.md, <dir>/images
+# Measures to build/reports/bench.json, and prints its tables. docs/benchmarks.md explains the environment: QUICK, ROUNDS,
+# ONLY, RETH, RETH_BUILD, PREVIOUS and PROFILE.
 set -euo pipefail
 go=${GO:-go}
-root=$PWD reports=$PWD/build/reports
+reports=$PWD/build/reports
 
-page() {
-  mkdir -p "$1/images"
-  (cd op-e2e/bench/page && GOWORK=off "$go" run . -in "$reports/bench.json" -out "$1/benchmarks.md" -images "$1/images")
-}
-
-if [ "${1:-}" = page ]; then
-  page "$root/${2:?bench.sh page: expected a directory}"
-  exit
-fi
-
-# Ours and stock are compiled as a release is.
+# All programs are compiled as a release is.
 . ops/install/goenv.sh
-make -s stock bin/op-node bin/op-geth bin/devnet
-
-mkdir -p "$reports"
-parts=$reports/bench.parts
-rm -rf "$parts"
-mkdir -p "$parts"
-quick=() flags=() heights=60 most=10
+quick=() flags=() heights=25 most=10
 [ -z "${QUICK:-}" ] || { quick=(-quick) flags=(--quick) heights=6 most=4; }
 [ -z "${ROUNDS:-}" ] || flags+=(--rounds "$ROUNDS")
-[ -z "${RETH:-}" ] || flags+=(--op-reth "$RETH")
+[ -z "${RETH:-}" ] || flags+=(--op-reth "$RETH" --op-reth-build "${RETH_BUILD:-}")
 [ -z "${PROFILE:-}" ] || flags+=(--profiles "$reports/profiles")
-only=${ONLY:-all}
-wants() { [ "$only" = all ] || [[ ",$only," == *",$1,"* ]]; }
+if [ -n "${PREVIOUS:-}" ]; then
+  programs=$(ops/scripts/release.sh programs "$PREVIOUS")
+  name=$(awk -v commit="$PREVIOUS" 'index(commit, $2) == 1 { print $1 }' ops/releases)
+  flags+=(--previous "${name:-$PREVIOUS}=$programs")
+fi
+make -s stock bin/op-node bin/op-geth bin/devnet
 
-devnet=$only
-if wants follower; then
-  echo "follower and a slot of 10 MB"
-  "$go" test -count 1 -timeout 30m -run TestFollowerReport ./op-e2e/bench -args -report "$parts/follower.json" "${quick[@]}"
-fi
-if wants operators; then
-  echo "operators"
-  "$go" test -count 1 -timeout 60m -run TestOperatorsReport ./op-shared-sequencer/rotation/cometbft -args -report "$parts/operators.json" -heights $heights -most $most
-fi
+parts=$reports/bench.parts
+rm -rf "$parts" "$reports/bench.log"
+mkdir -p "$parts"
+[ ! -e "$reports/bench.json" ] || mv "$reports/bench.json" "$reports/bench.old.json"
+only=${ONLY:-all}
+
+# measure <scenario> <file> runs one that Go's tests have.
+measure() {
+  local test=("$go" test -vet=off -count 1 -timeout 5m)
+  case $1 in
+  follower) "${test[@]}" -run TestFollowerReport ./op-e2e/bench -args -report "$2" "${quick[@]}" ;;
+  operators) "${test[@]}" -run TestOperatorsReport ./op-shared-sequencer/rotation/cometbft -args -report "$2" -heights $heights -most $most ;;
+  gas)
+    "${test[@]}" -run '^$' -bench BenchmarkExchange -benchtime 1x -cpu 1 ./internal/synccall | awk -v file="$2" '
+      { print }
+      $NF == "gas" { sub(".*/", "", $1); all = all comma "\"" $1 "\":" $(NF - 1); comma = "," }
+      END { print "{\"gas\":{" all "}}" >file; exit all == "" }'
+    ;;
+  esac
+}
+
+for part in gas follower operators; do
+  [ "$only" = all ] || [[ ",$only," == *",$part,"* ]] || continue
+  echo "$part"
+  measure $part "$parts/$part.json" || echo "{\"failed\":{\"$part\":\"go test has failed\"}}" >"$parts/$part.json"
+done
+
 # The other scenarios, on devnets.
-devnet=$(tr , '\n' <<<"$only" | grep -vx -e all -e follower -e operators | paste -sd, || true)
+devnet=$(tr , '\n' <<<"$only" | grep -vx -e all -e gas -e follower -e operators | paste -sd, || true)
 files=$(find "$parts" -name '*.json' | sort | paste -sd,)
 [ "$only" = all ] || [ -n "$devnet" ] || devnet=none
-bin/devnet bench "${flags[@]}" --only "$devnet" --merge "$files" --report "$reports/bench.json"
-page "$reports/bench"
-echo "page: $reports/bench/benchmarks.md"
+status=0
+bin/devnet bench "${flags[@]}" --only "$devnet" --merge "$files" --report "$reports/bench.json" --log-file "$reports/bench.log" || status=$?
+[ ! -e "$reports/bench.json" ] || "$go" run ./op-e2e/bench/page
+exit $status

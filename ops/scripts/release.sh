@@ -4,6 +4,7 @@
 #   release.sh commit [version]   only prints its commit
 #   release.sh tree [version]     its sources, with its build/upstream
 #   release.sh devnet [version]   its bin/devnet
+#   release.sh programs [version] a directory with its op-node and op-geth, optimised, for benchmarks
 #   release.sh deb [version]      its Debian package; needs the result of make contracts
 #
 # A version is a name in ops/releases, or any commit. The default is PREVIOUS, else the last release.
@@ -44,6 +45,13 @@ devnet)
   [ -x "$tree/bin/devnet" ] || (cd "$tree" && . ops/install/goenv.sh && make -s bin/devnet >&2)
   echo "$tree/bin/devnet"
   ;;
+programs)
+  . ops/install/goenv.sh # not the tree's, which turns the optimiser off
+  build() { [ -x "$tree/programs/$1" ] || "${GO:-go}" -C "$tree" build -ldflags=-w -o "programs/$1" "$2"; }
+  build op-node ./op-node/cmd
+  build op-geth github.com/ethereum/go-ethereum/cmd/geth
+  echo "$tree/programs"
+  ;;
 deb)
   if [ ! -s "$tree/build/dist/SHA256SUMS" ]; then
     cp -rL build/contracts "$tree/build/"
@@ -51,5 +59,5 @@ deb)
   fi
   ls "$tree"/build/dist/*.deb
   ;;
-*) echo "release.sh: expected commit, tree, devnet or deb" >&2 && exit 2 ;;
+*) echo "release.sh: expected commit, tree, devnet, programs or deb" >&2 && exit 2 ;;
 esac

@@ -1,109 +1,81 @@
-// Command page makes docs/benchmarks.md and its plots of what a run of the benchmarks measured.
-// The defaults of its flags are for this directory:
-//
-//	GOWORK=off go -C op-e2e/bench/page run .
+// Command page prints the tables of a benchmark's report. With -write it puts them into the documentation, where each has
+// its place between <!-- bench:name --> and <!-- /bench -->.
 package main
 
 import (
-	"encoding/json"
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
-	"io"
-	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
-	"strings"
+	"regexp"
+	"slices"
 )
 
+// pages have the tables.
+var pages = []string{"README.md", "docs/benchmarks.md", "docs/scaling.md"}
+
 func main() {
-	var f files
-	flag.StringVar(&f.in, "in", "../../../build/reports/bench.json", "what was measured")
-	flag.StringVar(&f.out, "out", "../../../docs/benchmarks.md", "the page to write")
-	flag.StringVar(&f.images, "images", "../../../docs/images", "directory for the plots")
-	flag.StringVar(&f.notes, "notes", "notes.md", "Markdown for the end of the page; none if empty")
+	in := flag.String("in", "build/reports/bench.json", "the report")
+	root := flag.String("write", "", "the repository whose pages to write; empty: print")
 	flag.Parse()
-	if err := write(f, os.Stdout); err != nil {
+	if err := run(*in, *root); err != nil {
 		fmt.Fprintln(os.Stderr, "page:", err)
 		os.Exit(1)
 	}
 }
 
-type files struct{ in, out, images, notes string }
-
-// write makes the page, and prints the aims.
-func write(f files, out io.Writer) error {
-	r, err := readReport(f.in)
-	if err != nil {
-		return err
+func run(in, root string) error {
+	var r results
+	if err := r.Merge(in); err != nil {
+		return fmt.Errorf("%w: `make bench` writes the report", err)
 	}
-	notes, err := readNotes(f.notes)
-	if err != nil {
-		return err
+	if root != "" {
+		return write(&r, root)
 	}
-	images, err := link(f.out, f.images)
-	if err != nil {
-		return err
-	}
-	p := render(r, notes, images)
-	if err := os.MkdirAll(f.images, 0o755); err != nil {
-		return fmt.Errorf("directory for the plots: %w", err)
-	}
-	// Plots first: a page is not to link to what could not be drawn.
-	if err := drawAll(f.images, p.charts); err != nil {
-		return err
-	}
-	if err := os.WriteFile(f.out, []byte(strings.TrimSpace(p.String())+"\n"), 0o644); err != nil {
-		return fmt.Errorf("write the page: %w", err)
-	}
-	for _, e := range expectations(r) {
-		fmt.Fprintf(out, "%-12s  %s: %s (%s)\n", strings.Trim(string(e.verdict), "*"), e.what, e.measured, e.expected)
+	for _, s := range r.sections() {
+		if s.text != "" {
+			fmt.Printf("\n## %s\n\n%s", s.name, s.text)
+		}
 	}
 	return nil
 }
 
-func readReport(path string) (*Report, error) {
-	data, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("nothing was measured yet, run make bench first: %w", err)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("read what was measured: %w", err)
-	}
-	r := new(Report)
-	if err := json.Unmarshal(data, r); err != nil {
-		return nil, fmt.Errorf("%s is no report of the benchmarks, run make bench again: %w", path, err)
-	}
-	if len(notRun(r)) == len(sections) {
-		return nil, fmt.Errorf("%s has no results, run make bench again", path)
-	}
-	return r, nil
-}
+var marked = regexp.MustCompile(`(?s)<!-- bench:(\S+) -->.*?<!-- /bench -->`)
 
-func readNotes(path string) (string, error) {
-	if path == "" {
-		return "", nil
+// write changes no page unless every section has exactly one place.
+func write(r *results, root string) error {
+	if r.Quick || len(r.Figures) == 0 {
+		return errors.New("the report is of a quick run, or compares no systems: run `make bench` without QUICK")
 	}
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return "", fmt.Errorf("notes for the end of the page (leave them out with -notes ''): %w", err)
+	left, texts := map[string]string{}, map[string]string{}
+	for _, s := range r.sections() {
+		left[s.name] = cmp.Or(s.text, "Not measured in this run.\n")
 	}
-	return strings.TrimSpace(string(data)), nil
-}
-
-// link is how the page names the directory of its plots.
-func link(page, images string) (string, error) {
-	from, err := filepath.Abs(filepath.Dir(page))
-	if err != nil {
-		return "", err
+	for _, page := range pages {
+		data, err := os.ReadFile(filepath.Join(root, page))
+		texts[page] = marked.ReplaceAllStringFunc(string(data), func(old string) string {
+			name := marked.FindStringSubmatch(old)[1]
+			text, ok := left[name]
+			if !ok {
+				err = fmt.Errorf("%s: the marker bench:%s is unknown, or comes twice", page, name)
+			}
+			delete(left, name)
+			return fmt.Sprintf("<!-- bench:%s -->\n\n%s\n<!-- /bench -->", name, text)
+		})
+		if err != nil {
+			return err
+		}
 	}
-	to, err := filepath.Abs(images)
-	if err != nil {
-		return "", err
+	if len(left) > 0 {
+		return fmt.Errorf("none of %v has a marker for %v", pages, slices.Sorted(maps.Keys(left)))
 	}
-	rel, err := filepath.Rel(from, to)
-	if err != nil {
-		return "", fmt.Errorf("the page cannot link to its plots: %w", err)
+	for page, text := range texts {
+		if err := os.WriteFile(filepath.Join(root, page), []byte(text), 0o644); err != nil {
+			return err
+		}
 	}
-	return filepath.ToSlash(rel), nil
+	return nil
 }

@@ -18,11 +18,13 @@ import (
 var (
 	benchReportFlag = reportFlagFor("BENCH_REPORT", "bench.json")
 	benchQuickFlag  = &cli.BoolFlag{Name: "quick", EnvVars: env("QUICK"), Usage: "Few and short rounds."}
-	roundsFlag      = &cli.IntFlag{Name: "rounds", EnvVars: env("ROUNDS"), Usage: "Rounds beside stock. 0: 3, or 1 with --quick."}
-	onlyFlag        = &cli.StringFlag{Name: "only", EnvVars: env("ONLY"), Usage: "Scenarios to run, separated by commas: " + strings.Join(bench.Scenarios(), ", ") + ". Empty: all."}
+	roundsFlag      = &cli.IntFlag{Name: "rounds", EnvVars: env("ROUNDS"), Usage: "Rounds beside stock. 0: 2, or 1 with --quick."}
+	onlyFlag        = &cli.StringFlag{Name: "only", EnvVars: env("ONLY"), Usage: "Scenarios to run, separated by commas: " + strings.Join(bench.Scenarios(), ", ") + ". Empty: all but the last three."}
 	stockFlag       = &cli.StringFlag{Name: "stock", EnvVars: env("STOCK"), Value: filepath.Join("build", "stock"), Usage: "Directory of stock's binaries, op-node and op-geth."}
 	benchNodeFlag   = &cli.StringFlag{Name: "op-node", EnvVars: env("OP_NODE"), Value: filepath.Join("bin", "op-node"), Usage: "Our op-node."}
 	profilesFlag    = &cli.StringFlag{Name: "profiles", Usage: "Directory for a CPU profile of op-node in each measurement. Empty: none."}
+	previousFlag    = &cli.StringFlag{Name: "previous", Usage: "An earlier release to compare with, as <name>=<directory of its op-node and op-geth>."}
+	rethBuildFlag   = &cli.StringFlag{Name: "op-reth-build", Usage: "How op-reth was compiled, for the report."}
 	mergeFlag       = &cli.StringFlag{Name: "merge", EnvVars: env("MERGE"), Usage: "Files with parts of the report that were measured before, separated by commas."}
 	// benchOperatorsFlag is read by baseConfig. Each scenario has its own number.
 	benchOperatorsFlag = &cli.IntFlag{Name: operatorsFlag.Name, Value: 1, Hidden: true}
@@ -30,7 +32,7 @@ var (
 
 var benchFlags = slices.Concat(
 	commonWithout(operatorsFlag, separateFlag, dataDirFlag),
-	[]cli.Flag{benchOperatorsFlag, benchQuickFlag, roundsFlag, onlyFlag, stockFlag, benchNodeFlag, profilesFlag, mergeFlag, benchReportFlag},
+	[]cli.Flag{benchOperatorsFlag, benchQuickFlag, roundsFlag, onlyFlag, stockFlag, benchNodeFlag, profilesFlag, previousFlag, rethBuildFlag, mergeFlag, benchReportFlag},
 )
 
 var benchCommand = &cli.Command{
@@ -63,6 +65,13 @@ func measureAll(c *cli.Context) error {
 	}
 	cfg.Stock, cfg.Node = c.String(stockFlag.Name), c.String(benchNodeFlag.Name)
 	cfg.Profiles = c.String(profilesFlag.Name)
+	cfg.RethBuild = c.String(rethBuildFlag.Name)
+	if previous := c.String(previousFlag.Name); previous != "" {
+		cfg.PreviousName, cfg.Previous, _ = strings.Cut(previous, "=")
+		if cfg.Previous == "" || slices.Contains([]string{"", bench.Stock, bench.Ours}, cfg.PreviousName) {
+			return fmt.Errorf("--%s: %q: expected <name of the release>=<directory>", previousFlag.Name, previous)
+		}
+	}
 	rep := new(bench.Report)
 	for _, path := range list(c.String(mergeFlag.Name)) {
 		if err := rep.Merge(path); err != nil {
@@ -70,11 +79,12 @@ func measureAll(c *cli.Context) error {
 		}
 	}
 	path := c.String(benchReportFlag.Name)
+	cfg.Save = func(r *bench.Report) error { return writeReport(path, r) }
 	if err := bench.Run(c.Context, cfg, rep); err != nil {
 		if rep.When.IsZero() { // nothing has run
 			return err
 		}
-		return errors.Join(fmt.Errorf("%w. What was measured before is in %s", err, path), writeReport(path, rep))
+		return errors.Join(fmt.Errorf("%w. The errors, and all that was measured, are in %s", err, path), writeReport(path, rep))
 	}
 	if err := writeReport(path, rep); err != nil {
 		return err

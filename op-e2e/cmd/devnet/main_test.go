@@ -79,6 +79,7 @@ func TestBadArguments(t *testing.T) {
 		"operator now":                          `"now" is not a flag`,
 		"operator --datadir=" + dir:             "operator 0: open",
 		"bench --only=sideways":                 `--only: "sideways": expected some of`,
+		"bench --previous=v0.1.2":               "expected <name of the release>=<directory>",
 		"bench --merge=" + dir + "/none":        "--merge: open",
 		"bench --stock=" + dir:                  "`make stock` makes it",
 		"demo --report":                         "flag needs an argument",

@@ -182,14 +182,11 @@ func TestOperatorsReport(t *testing.T) {
 		})
 		return r
 	}
-	for n := 1; n <= *reportMost; n += 3 {
+	for n := 4; n <= *reportMost; n += 3 {
 		rows = append(rows, row(n, *reportSize, *reportHeights))
 	}
-	big := row(4, 10<<20, max(5, *reportHeights/4))
-	data, err := json.MarshalIndent(map[string]any{
-		"operators": rows,
-		"bigSlot":   map[string]any{"operators": big.Operators, "oneWayDelay": big.OneWayDelay, "commitP50": big.P50, "commitP99": big.P99},
-	}, "", "  ")
+	rows = append(rows, row(4, 10<<20, max(5, *reportHeights/4)))
+	data, err := json.MarshalIndent(map[string]any{"operators": rows}, "", "  ")
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(*reportPath, append(data, '\n'), 0o644))
 	t.Logf("%s", data)

@@ -1,0 +1,193 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/bench"
+)
+
+type results struct{ bench.Report }
+
+// section is Markdown, or empty if the report has nothing for it.
+type section struct{ name, text string }
+
+func (r *results) sections() []section {
+	return []section{
+		{"run", r.circumstances()},
+		{"headline", r.headline()},
+		{"workload", r.workload()},
+		{"client", r.comparison(r.Client, r.Client)},
+		{"op-geth", r.comparison(bench.StockGeth, bench.OurGeth)},
+		{"latency", r.latencies()},
+		{"gas", r.gas()},
+		{"chains", r.chains()},
+		{"operators", r.operators()},
+		{"inputs", r.inputs()},
+		{"model", r.model()},
+	}
+}
+
+func (r *results) of(sequencer, client string, f bench.Figure) bench.Values {
+	return r.Figures[bench.SystemName(sequencer, client)][f]
+}
+
+func (r *results) circumstances() string {
+	m, v := r.Machine, r.Versions
+	text := fmt.Sprintf("- Run: `%s` at commit %s, on %s.\n", r.Command, cmp.Or(v.Commit, "unknown"), r.When.Format(time.DateOnly))
+	text += fmt.Sprintf("- Machine: %s, %d cores, %.0f GB of memory, Linux %s, load average %.1f at the start.\n", m.CPU, m.CPUs, m.MemoryGB, m.Kernel, m.Load)
+	text += fmt.Sprintf("- Software: %s, optimism %s, op-geth %s, CometBFT %s.%s\n", m.Go, v.Optimism, v.OpGeth, v.CometBFT, r.rethBuild())
+	if v.OpReth != "" {
+		text += fmt.Sprintf("  It reports its version as %q.\n", v.OpReth)
+	}
+	if len(r.Failed) > 0 {
+		text += "- Failed, and missing below in whole or in part: " + strings.Join(slices.Sorted(maps.Keys(r.Failed)), "; ") + ".\n"
+	}
+	return text
+}
+
+func (r *results) rethBuild() string {
+	if r.Client != bench.Reth {
+		return ""
+	}
+	return " op-reth was built with " + cmp.Or(r.Versions.OpRethBuild, "unrecorded settings") + "."
+}
+
+// line is a figure, and its name in a table.
+type line struct {
+	figure bench.Figure
+	name   string
+}
+
+var (
+	lightCPU   = line{bench.LightCPU, "CPU time for a block of ten transfers, ms"}
+	lightP50   = line{bench.LightP50, "From sending a transaction to its block, p50, ms"}
+	messageP50 = line{bench.MessageP50, "From sending a message to its execution, p50, ms"}
+)
+
+// three are the systems that run the real workload.
+func (r *results) three() []string {
+	return []string{bench.SystemName(bench.Stock, r.Client), bench.SystemName(bench.Ours, r.Client), bench.SystemName(bench.Ours, bench.OurGeth)}
+}
+
+func (r *results) ofThree(name string, cell func(system string) string) []string {
+	row := []string{name}
+	for _, system := range r.three() {
+		row = append(row, cell(system))
+	}
+	return row
+}
+
+func (r *results) spreads(l line) []string {
+	return r.ofThree(l.name, func(system string) string { return spread(r.Figures[system][l.figure]) })
+}
+
+// nearlyFull is the percentage from which the size of blocks may be what has limited a rate.
+const nearlyFull = 90
+
+func (r *results) headline() string {
+	var rows [][]string
+	for _, l := range []line{
+		{bench.MixedRate, "Real workload: most transactions a second"}, {bench.MixedGasPerCPU, "Real workload: Mgas per CPU second"},
+		lightCPU, lightP50, messageP50,
+	} {
+		rows = append(rows, r.spreads(l))
+	}
+	text := table(rows, append([]string{"two chains"}, r.three()...)...)
+	if text == "" {
+		return ""
+	}
+	text += fmt.Sprintf("\nMeasured on %d cores (%s).%s\n", r.Machine.CPUs, r.Machine.CPU, r.rethBuild())
+	for _, system := range r.three() {
+		if r.Figures[system][bench.MixedFull].Median() >= nearlyFull {
+			text += fmt.Sprintf("The blocks of %s were full, so its rate is a lower bound.\n", system)
+		}
+	}
+	return text
+}
+
+func (r *results) workload() string {
+	var rows [][]string
+	for _, l := range []line{{bench.MixedRate, "Transactions a second"}, {bench.MixedGas, "Mgas a second"}, {bench.MixedGasPerCPU, "Mgas per CPU second"}} {
+		rows = append(rows, append(r.spreads(l), ratio(r.of(bench.Ours, r.Client, l.figure), r.of(bench.Stock, r.Client, l.figure))))
+	}
+	rows = append(rows,
+		append(r.ofThree("The last rate tried", r.lastStep), none),
+		append(r.spreads(line{bench.MixedFull, "Fullest step, % of the gas or DA limit"}), none))
+	return table(rows, slices.Concat([]string{"at the highest sustained rate"}, r.three(), []string{"ours / stock on " + r.Client})...)
+}
+
+// lastStep says what has ended a ramp.
+func (r *results) lastStep(system string) string {
+	steps := r.Ramps[system]
+	if len(steps) == 0 {
+		return none
+	}
+	last := steps[len(steps)-1]
+	if last.Missed > 0 {
+		return number(last.Offered) + ": missed a slot"
+	}
+	return number(last.Offered) + ": included " + number(last.Included)
+}
+
+func (r *results) comparison(stockClient, ourClient string) string {
+	header, previous := []string{"figure", bench.SystemName(bench.Stock, stockClient), bench.SystemName(bench.Ours, ourClient), "ours / stock"}, r.Versions.Previous
+	if previous != "" {
+		header = append(header, previous, "ours / "+previous)
+	}
+	var rows [][]string
+	for _, l := range []line{
+		{bench.TransferRate, "Saturation: transfers a second"}, {bench.TransferGasPerCPU, "Saturation: Mgas per CPU second"},
+		{bench.TransferFull, "Saturation: % of the DA limit"},
+		lightCPU, {bench.EmptyCPU, "CPU time for an empty block, ms"}, {bench.LightMemory, "Memory under light load, MB"},
+		lightP50, {bench.LightP99, "The same, p99"}, messageP50, {bench.MessageSlots, "Slots between its two blocks"},
+		{bench.BundleRate, "Bundles a second"}, {bench.BundleCPU, "CPU time for a bundle, ms"},
+	} {
+		stock, ours, earlier := r.of(bench.Stock, stockClient, l.figure), r.of(bench.Ours, ourClient, l.figure), r.of(previous, ourClient, l.figure)
+		rows = append(rows, []string{l.name, spread(stock), spread(ours), ratio(ours, stock), spread(earlier), ratio(ours, earlier)}[:len(header)])
+	}
+	return table(rows, header...)
+}
+
+func (r *results) latencies() string {
+	var rows [][]string
+	for _, l := range r.Latency {
+		rows = append(rows, []string{
+			l.Engines, l.Distance, percentiles(l.TransactionP50, l.TransactionP99), percentiles(l.RemoteP50, l.RemoteP99), percentiles(l.CallP50, l.CallP99),
+			percentiles(l.BundleP50, l.BundleP99), ratio(bench.Values{l.BundleP99}, bench.Values{l.BundleP50}), strconv.Itoa(l.Bundles),
+		})
+	}
+	return table(rows, "client", "one-way delay", "plain transaction", "remote call", "intent", "bundle", "its p99 over p50", "bundles sent")
+}
+
+func (r *results) gas() string {
+	if len(r.Gas) == 0 {
+		return ""
+	}
+	var rows [][]string
+	for _, calls := range []string{"1", "4", "16"} {
+		rows = append(rows, []string{calls, grouped(r.Gas["transaction="+calls]), grouped(r.Gas["intent="+calls]), grouped(r.Gas["messages="+calls])})
+	}
+	return table(rows, "calls", "in an ordinary transaction", "in an intent", "by messages") + "\nCreating a proxy costs " + number(r.Gas["proxy"]) + " gas more.\n"
+}
+
+func (r *results) chains() string {
+	var rows [][]string
+	for _, s := range r.Scale {
+		rows = append(rows, []string{strconv.Itoa(s.Chains), number(s.CPU), number(s.Memory), fmt.Sprintf("%d of %d", s.Missed, s.Slots*s.Chains)})
+	}
+	return table(rows, "chains", "CPU time for a slot, ms", "memory, MB", "blocks that missed their slot")
+}
+
+func (r *results) operators() string {
+	var rows [][]string
+	for _, o := range r.Operators {
+		rows = append(rows, []string{strconv.Itoa(o.Operators), grouped(float64(o.Bytes >> 10)), percentiles(o.P50, o.P99), number(o.Sent / 1024), number(o.CPU)})
+	}
+	return table(rows, "operators", "subblock, KiB", "commit p50 / p99, ms", "sent, KiB", "CPU time, ms")
+}

@@ -1,0 +1,132 @@
+package bench
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
+)
+
+// warmUp is for how many seconds a load runs before it is measured: stock includes a transaction up to two seconds later.
+const warmUp = 3
+
+// window is what a system did from one block of each chain to a later one.
+type window struct {
+	used   usage              // CPU of the window, memory at its end
+	stages map[string]float64 // mean ms for a slot
+	last   map[uint64]*head   // by chain
+	late   []time.Duration    // of each block
+	missed int                // blocks that came over a block time after their timestamp
+
+	blocks, txs, mgas float64
+	rate              float64 // transactions a second
+	full              float64 // mean percentage of the gas limit, in gas or in DA footprint, whichever is more
+}
+
+// cpuPer is in milliseconds.
+func (w *window) cpuPer(n float64) float64 { return w.used.CPU.Seconds() * 1000 / max(1, n) }
+
+func (w *window) mgasPerCPU() float64 { return w.mgas / max(w.used.CPU, time.Millisecond).Seconds() }
+
+// tally sums up the heads that followed some others.
+func tally(before, within []*head) *window {
+	w := &window{last: map[uint64]*head{}, stages: map[string]float64{}, blocks: float64(len(within))}
+	from, txs := map[uint64]*head{}, map[uint64]float64{}
+	for _, b := range before {
+		from[b.chain] = b
+	}
+	for _, b := range within {
+		w.last[b.chain] = b
+		txs[b.chain] += float64(b.txs)
+		w.mgas += float64(b.GasUsed) / 1e6
+		w.full += 100 * float64(max(b.GasUsed, *b.BlobGasUsed)) / float64(b.GasLimit) / w.blocks // the field's use since Jovian
+		w.late = append(w.late, b.late())
+		if b.late() > blockTime {
+			w.missed++
+		}
+	}
+	for chain, last := range w.last {
+		// Neither falling behind the clock nor catching up with it raises the rate.
+		seconds := max(last.seen.Sub(from[chain].seen).Seconds(), float64(last.Time-from[chain].Time))
+		w.txs += txs[chain]
+		w.rate += txs[chain] / seconds
+	}
+	return w
+}
+
+// during measures a system for some seconds, from its next blocks on. name is that of the profile.
+func (s *system) during(ctx context.Context, name string, seconds int) (*window, error) {
+	staged, err := stages(ctx, s.metrics)
+	if err != nil {
+		return nil, err
+	}
+	before, used, err := s.usageAfter(ctx, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	var profiling errgroup.Group
+	profiling.Go(func() error { return s.profile(ctx, name, seconds) })
+	all, usedNow, err := s.usageAfter(ctx, time.Now().Add(time.Duration(seconds)*time.Second-blockTime/2))
+	if err := errors.Join(err, profiling.Wait()); err != nil {
+		return nil, err
+	}
+	stagedNow, err := stages(ctx, s.metrics)
+	if err := errors.Join(err, s.heads.read(ctx, all)); err != nil {
+		return nil, err
+	}
+	w := tally(before, all[len(before):])
+	w.used = usedNow.since(used)
+	for stage, sum := range stagedNow.seconds {
+		w.stages[stage] = sig(1000 * (sum - staged.seconds[stage]) / max(1, stagedNow.slots-staged.slots))
+	}
+	return w, nil
+}
+
+// usageAfter reads the usage at the first blocks after a moment.
+func (s *system) usageAfter(ctx context.Context, moment time.Time) ([]*head, usage, error) {
+	all, err := s.heads.after(ctx, moment)
+	if err != nil {
+		return nil, usage{}, err
+	}
+	used, err := usageOf(s.pids()...)
+	return all, used, err
+}
+
+// under measures a system while some senders run, after a warm-up. Their context ends with the window.
+func (s *system) under(ctx context.Context, name string, seconds int, senders []func(context.Context) error) (*window, error) {
+	ctx, fail := context.WithCancelCause(ctx)
+	var group sync.WaitGroup
+	defer group.Wait()
+	defer fail(nil)
+	for _, run := range senders {
+		group.Go(func() {
+			if err := run(ctx); err != nil {
+				fail(err)
+			}
+		})
+	}
+	generator.Sleep(ctx, warmUp*time.Second-blockTime/2)
+	w, err := s.during(ctx, name, seconds)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, cmp.Or(context.Cause(ctx), err))
+	}
+	return w, nil
+}
+
+// underAll is under for a load that lasts for the warm-up and the window, and is sent to its end. It starts at a block, so
+// that the window ends when the load does.
+func (s *system) underAll(ctx context.Context, name string, seconds int, sendAll func() error) (*window, error) {
+	if _, err := s.heads.after(ctx, time.Now()); err != nil {
+		return nil, err
+	}
+	var sending errgroup.Group
+	sending.Go(sendAll)
+	w, err := s.under(ctx, name, seconds, nil)
+	return w, errors.Join(err, sending.Wait())
+}
