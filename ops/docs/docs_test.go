@@ -39,8 +39,7 @@ func pages(t *testing.T) []page {
 	t.Helper()
 	var out []page
 	for _, path := range tree(t) {
-		// notes.md is put into docs/benchmarks.md, with links from there.
-		if filepath.Ext(path) != ".md" || path == "op-e2e/bench/page/notes.md" {
+		if filepath.Ext(path) != ".md" {
 			continue
 		}
 		text, err := os.ReadFile(filepath.Join(root, path))

@@ -51,6 +51,6 @@ devnet=$(tr , '\n' <<<"$only" | grep -vx -e all -e gas -e follower -e operators 
 files=$(find "$parts" -name '*.json' | sort | paste -sd,)
 [ "$only" = all ] || [ -n "$devnet" ] || devnet=none
 status=0
-bin/devnet bench "${flags[@]}" --only "$devnet" --merge "$files" --report "$reports/bench.json" --log-file "$reports/bench.log" || status=$?
+bin/devnet bench "${flags[@]}" --only "$devnet" --merge "$files" --report "$reports/bench.json" --log.file "$reports/bench.log" || status=$?
 [ ! -e "$reports/bench.json" ] || "$go" run ./op-e2e/bench/page
 exit $status
