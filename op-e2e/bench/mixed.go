@@ -22,6 +22,9 @@ const (
 	batchesPerSecond = 20
 )
 
+// RampName is the key of a system's ramp in Report.Failed.
+func RampName(system string) string { return system + ", real workload" }
+
 // largeState is chains that issue has made.
 type largeState struct {
 	dir     string
@@ -57,7 +60,7 @@ func (c *Config) mixedOn(ctx context.Context, r *Report, systems ...programs) {
 		return
 	}
 	for _, p := range systems {
-		c.attempt(ctx, r, p.name()+", real workload", 2*roundTime, func(ctx context.Context) error {
+		c.attempt(ctx, r, RampName(p.name()), 2*roundTime, func(ctx context.Context) error {
 			dir := filepath.Join(root, "copy")
 			defer os.RemoveAll(dir)
 			// The original too, or the kernel would write it during the measurement.
@@ -93,7 +96,7 @@ func (c *Config) climb(ctx context.Context, r *Report, s *system, state largeSta
 		}
 		return step, err
 	})
-	if err == nil {
+	if best.Included > 0 { // after an error it is a lower bound
 		r.add(s.name, figures{MixedRate: best.rate(), MixedGas: best.Gas * best.rate() / best.Included, MixedGasPerCPU: best.GasPerCPU, MixedFull: fullest})
 	}
 	return err

@@ -107,6 +107,9 @@ func (r *results) headline() string {
 		if r.Figures[system][bench.MixedFull].Median() >= nearlyFull {
 			text += fmt.Sprintf("The blocks of %s were full, so its rate is a lower bound.\n", system)
 		}
+		if r.Failed[bench.RampName(system)] != "" {
+			text += fmt.Sprintf("The real workload of %s ended with an error, so its rate is a lower bound.\n", system)
+		}
 	}
 	return text
 }
