@@ -34,7 +34,7 @@ type Config struct {
 	Stock  string        // directory of stock's binaries, op-node and op-geth
 	Node   string        // our op-node; Devnet.Geth is our op-geth
 	Quick  bool          // short rounds, and fewer
-	Rounds int           // beside stock; 0: 2, or 1 if quick
+	Rounds int           // beside stock; 0: 2, or 1 on op-geth or if quick
 	Only   []string      // names of scenarios; empty: all
 	Commit string        // of the project
 	Out    io.Writer     // progress

@@ -2,6 +2,7 @@ package bench
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math/big"
@@ -35,20 +36,20 @@ var (
 
 const (
 	firstHolder     = 1 << 40
+	balanceSeed     = 0x87a211a2 // of Solady's ERC20: a balance is at the hash of its owner, eight zero bytes and this
 	holderBalance   = 1000
 	holdersPerIssue = 625 // of one deposit, which stays below the gas limit of a transaction
 	issuesPerBlock  = 80
-	issueGas        = holdersPerIssue*22_300 + 100_000
+	issueGas        = holdersPerIssue*22_400 + 100_000
 	// flushBlocks are empty, and follow the last issue. op-geth keeps the changes of 128 blocks in memory.
 	flushBlocks = 132
 )
 
 func holder(i int) common.Address { return common.BigToAddress(big.NewInt(firstHolder + int64(i))) }
 
-// heldTokenCode passes calls on to a token. A call of the issuer instead gives a balance to the holders from the one that it
-// names on, without the logs that every operator would have to index.
+// heldTokenCode passes calls on to a token. A call of the issuer instead gives a balance to the holders whose indices it
+// lists, in four bytes each, without the logs that every operator would have to index.
 func heldTokenCode(token common.Address) []byte {
-	const balanceSeed = 0x87a211a2 // of Solady's ERC20: a balance is at the hash of its owner, eight zero bytes and this
 	assemble := func(issueAt, returnAt uint64) (p *program.Program, _, _ uint64) {
 		jumpIf := func(to uint64) { p.Append([]byte{byte(vm.PUSH1), byte(to), byte(vm.JUMPI)}) }
 		p = program.New().Op(vm.CALLER).Push(issuer).Op(vm.EQ)
@@ -65,7 +66,7 @@ func heldTokenCode(token common.Address) []byte {
 		p.Push(balanceSeed).Push(12).Op(vm.MSTORE).Push(holdersPerIssue)
 		_, loop := p.Jumpdest()
 		p.Push(1).Op(vm.SWAP1, vm.SUB) // how many are left after this one
-		p.Op(vm.DUP1).Push0().Op(vm.CALLDATALOAD, vm.ADD).Push0().Op(vm.MSTORE)
+		p.Op(vm.DUP1).Push(4).Op(vm.MUL, vm.CALLDATALOAD).Push(224).Op(vm.SHR).Push(uint64(firstHolder)).Op(vm.ADD).Push0().Op(vm.MSTORE)
 		p.Push(holderBalance).Push(32).Push(12).Op(vm.KECCAK256, vm.SSTORE, vm.DUP1)
 		jumpIf(loop)
 		return p, issueAt, returnAt
@@ -187,10 +188,25 @@ func issueBlocks(token common.Address, holders int, senders []*sender) [][]*type
 		first = append(first, &types.DepositTx{From: common.Address{1}, To: &s.Address, Mint: funds, Value: funds, Gas: 30_000})
 	}
 	var issues []*types.DepositTx
-	for i := 0; i < holders; i += holdersPerIssue {
-		issues = append(issues, &types.DepositTx{From: issuer, To: &heldToken, Gas: issueGas, Data: common.LeftPadBytes(holder(i).Bytes(), 32)})
+	for data := range slices.Chunk(inTrieOrder(holders), 4*holdersPerIssue) {
+		issues = append(issues, &types.DepositTx{From: issuer, To: &heldToken, Gas: issueGas, Data: data})
 	}
 	return slices.Concat([][]*types.DepositTx{first}, slices.Collect(slices.Chunk(issues, issuesPerBlock)), make([][]*types.DepositTx, flushBlocks))
+}
+
+// inTrieOrder lists the holders' indices by the place of their balances in the storage trie. A block then rewrites a
+// small part of the trie, and the state is made much sooner.
+func inTrieOrder(holders int) (indices []byte) {
+	places := make([]uint64, holders)
+	for i := range places {
+		slot := crypto.Keccak256(holder(i).Bytes(), binary.BigEndian.AppendUint32(make([]byte, 8), balanceSeed))
+		places[i] = uint64(binary.BigEndian.Uint32(crypto.Keccak256(slot)))<<32 | uint64(i)
+	}
+	slices.Sort(places)
+	for _, place := range places {
+		indices = binary.BigEndian.AppendUint32(indices, uint32(place))
+	}
+	return indices
 }
 
 // addBlock makes a block the head. With sessions it runs only once.

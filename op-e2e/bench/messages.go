@@ -21,6 +21,9 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/report"
 )
 
+// messageTime bounds the wait for a message that is never relayed.
+const messageTime = 20 * time.Second
+
 // Events of the L2ToL2CrossDomainMessenger. Of the first the topics are destination, target and
 // nonce, of the second source, nonce and message hash.
 var (
@@ -33,6 +36,8 @@ var (
 // only one there is: nothing is faster that goes by what is in blocks.
 func (c *Config) messages(ctx context.Context, s *system, senders []*sender) (figures, error) {
 	from, to := s.chains[0], s.chains[1]
+	ctx, cancel := context.WithTimeout(ctx, messageTime)
+	defer cancel()
 	ctx, fail := context.WithCancelCause(ctx)
 	var relaying sync.WaitGroup
 	defer relaying.Wait()

@@ -80,7 +80,7 @@ func (c *Config) climb(ctx context.Context, r *Report, s *system, state largeSta
 	if err := errors.Join(s.checkHolders(ctx, state.holders), s.renumber(ctx, senders)); err != nil {
 		return err
 	}
-	plan := ramp{first: 800, finest: 1.05, steps: 20}
+	plan := ramp{first: 1000, finest: 1.05, steps: 20}
 	if c.Quick {
 		plan.first = 200
 		plan.finest = firstRise

@@ -83,7 +83,7 @@ func (c *Config) deploy(ctx context.Context, p programs, dir string, f func(*sys
 	if err := s.connect(ctx, urls); err != nil {
 		return err
 	}
-	if err := s.quiet(ctx, p.engines); err != nil {
+	if err := errors.Join(s.quiet(ctx, p.engines), s.settle(ctx)); err != nil {
 		return err
 	}
 	return f(s)

@@ -3,6 +3,7 @@ package bench
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -29,25 +30,25 @@ type measurement func(ctx context.Context, s *system, senders []*sender) (figure
 // onClient compares op-nodes on the same unpatched client.
 func (c *Config) onClient(ctx context.Context, r *Report) {
 	client := c.unpatched()
-	c.inTurn(ctx, r, append(c.sharedOn(client), c.stockOn(client)), c.messages, c.empty, c.light, c.saturate, c.bundles)
+	c.inTurn(ctx, r, 2, append(c.sharedOn(client), c.stockOn(client)), c.messages, c.empty, c.light, c.saturate, c.bundles)
 }
 
 // onGeth compares systems that each have their own op-geth.
 func (c *Config) onGeth(ctx context.Context, r *Report) {
-	c.inTurn(ctx, r, append(c.sharedOn(devnet.Process), c.stockOn(devnet.Stock)), c.messages, c.light, c.saturate, c.bundles)
+	c.inTurn(ctx, r, 1, append(c.sharedOn(devnet.Process), c.stockOn(devnet.Stock)), c.messages, c.light, c.saturate, c.bundles)
 }
 
 func (c *Config) lightAlone(ctx context.Context, r *Report) {
-	c.inTurn(ctx, r, append(c.sharedOn(devnet.Process), c.stockOn(devnet.Stock)), c.light)
+	c.inTurn(ctx, r, 2, append(c.sharedOn(devnet.Process), c.stockOn(devnet.Stock)), c.light)
 }
 
 func (c *Config) bundlesAlone(ctx context.Context, r *Report) {
-	c.inTurn(ctx, r, c.sharedOn(devnet.Process), c.bundles)
+	c.inTurn(ctx, r, 2, c.sharedOn(devnet.Process), c.bundles)
 }
 
 // inTurn reverses the order of the systems after each round, so that a machine that slows down favours none.
-func (c *Config) inTurn(ctx context.Context, r *Report, systems []programs, all ...measurement) {
-	for round := range cmp.Or(c.Rounds, c.pick(1, 2)) {
+func (c *Config) inTurn(ctx context.Context, r *Report, rounds int, systems []programs, all ...measurement) {
+	for round := range cmp.Or(c.Rounds, c.pick(1, rounds)) {
 		for _, p := range systems {
 			c.attempt(ctx, r, fmt.Sprintf("%s, round %d", p.name(), round+1), roundTime, func(ctx context.Context) error {
 				return c.deploy(ctx, p, "", func(s *system) error { return c.measure(ctx, r, s, all) })
@@ -62,15 +63,14 @@ func (c *Config) measure(ctx context.Context, r *Report, s *system, all []measur
 	if err != nil {
 		return err
 	}
+	var failed []error
 	for _, m := range all {
 		got, err := m(ctx, s, senders)
-		if err != nil {
-			return err
-		}
+		failed = append(failed, err)
 		if got != nil {
 			r.add(s.name, got)
 			fmt.Fprintf(c.Out, "  %s\n", strings.TrimPrefix(fmt.Sprint(got), "map"))
 		}
 	}
-	return nil
+	return errors.Join(failed...)
 }

@@ -88,6 +88,20 @@ func (s *system) during(ctx context.Context, name string, seconds int) (*window,
 	return w, nil
 }
 
+// settle gives the processes some time for what they do once after their start, such as loading KZG parameters.
+func (s *system) settle(ctx context.Context) error {
+	const idle, patience = 300 * time.Millisecond, 20 // CPU time in a slot; slots
+	var before usage
+	for range patience {
+		_, now, err := s.usageAfter(ctx, time.Now())
+		if err != nil || now.since(before).CPU < idle {
+			return err
+		}
+		before = now
+	}
+	return nil
+}
+
 // usageAfter reads the usage at the first blocks after a moment.
 func (s *system) usageAfter(ctx context.Context, moment time.Time) ([]*head, usage, error) {
 	all, err := s.heads.after(ctx, moment)

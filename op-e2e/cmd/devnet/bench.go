@@ -18,7 +18,7 @@ import (
 var (
 	benchReportFlag = reportFlagFor("BENCH_REPORT", "bench.json")
 	benchQuickFlag  = &cli.BoolFlag{Name: "quick", EnvVars: env("QUICK"), Usage: "Few and short rounds."}
-	roundsFlag      = &cli.IntFlag{Name: "rounds", EnvVars: env("ROUNDS"), Usage: "Rounds beside stock. 0: 2, or 1 with --quick."}
+	roundsFlag      = &cli.IntFlag{Name: "rounds", EnvVars: env("ROUNDS"), Usage: "Rounds beside stock. 0: 2, or 1 for the scenario stock and with --quick."}
 	onlyFlag        = &cli.StringFlag{Name: "only", EnvVars: env("ONLY"), Usage: "Scenarios to run, separated by commas: " + strings.Join(bench.Scenarios(), ", ") + ". Empty: all but the last three."}
 	stockFlag       = &cli.StringFlag{Name: "stock", EnvVars: env("STOCK"), Value: filepath.Join("build", "stock"), Usage: "Directory of stock's binaries, op-node and op-geth."}
 	benchNodeFlag   = &cli.StringFlag{Name: "op-node", EnvVars: env("OP_NODE"), Value: filepath.Join("bin", "op-node"), Usage: "Our op-node."}
