@@ -43,7 +43,7 @@ measure() {
 for part in gas follower operators; do
   [ "$only" = all ] || [[ ",$only," == *",$part,"* ]] || continue
   echo "$part"
-  measure $part "$parts/$part.json" || echo "{\"failed\":{\"$part\":\"go test has failed\"}}" >"$parts/$part.json"
+  measure "$part" "$parts/$part.json" || echo "{\"failed\":{\"$part\":\"go test has failed\"}}" >"$parts/$part.json"
 done
 
 # The other scenarios, on devnets.
@@ -53,4 +53,4 @@ files=$(find "$parts" -name '*.json' | sort | paste -sd,)
 status=0
 bin/devnet bench "${flags[@]}" --only "$devnet" --merge "$files" --report "$reports/bench.json" --log.file "$reports/bench.log" || status=$?
 [ ! -e "$reports/bench.json" ] || "$go" run ./op-e2e/bench/page
-exit $status
+exit "$status"
