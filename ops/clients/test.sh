@@ -3,7 +3,8 @@
 # devnet. They install from a git repository with the files of this tree, committed or not.
 #
 #   test.sh prepare   builds them in a temporary directory, which build/test-clients names
-#   test.sh run       tries them, and removes the directory
+#   test.sh run       tries them and the examples of the guides, and removes the directory
+#   test.sh examples  only installs the SDK and tries the examples
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 read -r oldest previous <ops/releases # the oldest clients that have to work
@@ -12,9 +13,9 @@ root=$PWD data=$PWD/ops/clients/testdata upstream=$(cd build/upstream && pwd -P)
 sdk_packages=$root/packages/sdk/node_modules # with a compiler that is much quicker than the programs' own
 go=${GO:-go} module=github.com/op-shared-sequencer/op-shared-sequencer
 case ${1:-} in
-prepare) work=$(mktemp -d) ;;
+prepare | examples) work=$(mktemp -d) ;;
 run) work=$(<build/test-clients) && rm build/test-clients ;;
-*) echo "test.sh: expected prepare or run" >&2 && exit 2 ;;
+*) echo "test.sh: expected prepare, run or examples" >&2 && exit 2 ;;
 esac
 trap 'kill $(jobs -p) 2>/dev/null || true; wait; rm -rf "$work"' EXIT
 # With only file URLs, git cannot fetch a published version by mistake.
@@ -96,8 +97,10 @@ build_go() {
   go_previous built-again "$root" "$upstream/optimism"
 }
 
+sdk_from_git() { app esm-from-git module "git+file://$work/repository#$version"; }
+
 build_typescript() {
-  app esm-from-git module "git+file://$work/repository#$version"
+  sdk_from_git
   (cd "$work/esm-from-git" && node_modules/.bin/esbuild send.ts --bundle --platform=browser --global-name=app --outfile=out/browser.js)
   git clone -q "$work/repository" "$work/clone"
   ops/scripts/sdk.sh install
@@ -128,6 +131,22 @@ sends() {
 }
 
 sharedseq_send() { "$work/bin/example" -print "$@" | "$work/bin/sharedseq" bundle send --wait --rpc "$1"; }
+
+follow_guides() {
+  local modules=$work/esm-from-git/node_modules
+  step "the examples of the guides"
+  ops/scripts/npm.sh packages/gateway-e2e # their tools and contracts
+  "$modules/.bin/esbuild" packages/sdk/test/pages.ts --bundle --platform=node --log-level=warning --outfile="$work/pages.cjs"
+  node --test-reporter=spec "$work/pages.cjs" "$modules" "${urls[0]}"
+}
+
+if [ "$1" = examples ]; then
+  make_repository
+  sdk_from_git
+  start_devnet
+  follow_guides
+  exit
+fi
 
 if [ "$1" = prepare ]; then
   make_repository
@@ -166,6 +185,7 @@ if browser=${CHROMIUM:-$(command -v chromium || command -v chromium-browser || c
 else
   step "SKIPPED: the browser bundle was built and not run: install Chromium, or set CHROMIUM to its path"
 fi
+follow_guides
 # Last, and with an account each: these do not wait until the chains have their blocks.
 if [ -d "$work/previous" ]; then
   PRIVATE_KEY=0x59c6995e998f97a5a0044966f0945389dc9e86dae88c7a8412f4603b6b78690d sends "Go client of the release before" "$work/bin/as-built-then"

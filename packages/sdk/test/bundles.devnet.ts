@@ -62,7 +62,6 @@ import { optimism } from 'viem/chains'
 import { apps } from './apps.js'
 import { browserWallet } from './browser.js'
 import { type Devnet, startDevnet } from './devnet.js'
-import { followPage } from './pages.js'
 import { until } from './server.js'
 import { syncCalls } from './syncCalls.js'
 
@@ -716,10 +715,6 @@ describe('a devnet with two rollups', { timeout: 20 * 60_000 }, () => {
   test('apps', (t) => apps(t, devnet))
 
   test('synchronous calls', () => syncCalls(devnet))
-
-  test('the tutorial', () => followPage('tutorial.md', devnet))
-
-  test('the guide to synchronous calls', () => followPage('sync-calls.md', devnet))
 
   test('the example page', async () => {
     const { ended, transferTogether } = await import(new URL('../examples/wallet.js', import.meta.url).href)

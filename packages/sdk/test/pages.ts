@@ -1,44 +1,28 @@
-// Does what a page of docs/ says, in an empty folder outside the checkout.
+// Does what the guides say, each in an empty folder outside the checkout. ops/clients/test.sh runs this in the checkout's root,
+// with a node_modules into which npm has installed the SDK from git, and the URL of a devnet.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { appendFileSync, cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { dirname, join, resolve } from 'node:path'
+import { test } from 'node:test'
 import { promisify } from 'node:util'
-import { generatePrivateKey, privateKeyToAddress } from 'viem/accounts'
-import type { Devnet } from './devnet.js'
+import { scriptOf } from './examples.js'
 
-const sdk = fileURLToPath(new URL('..', import.meta.url))
-const pinned = join(sdk, '../gateway-e2e/node_modules')
+const [fromGit, devnet] = process.argv.slice(2) as [string, string]
+const pinned = resolve('packages/gateway-e2e/node_modules')
 
-/**
- * A block after a file's name in bold is appended to that file. Then the `sh` blocks run in one shell. One that is followed
- * by a `text` block must print that.
- */
-export async function followPage(name: string, { endpoints, fund }: Pick<Devnet, 'endpoints' | 'fund'>): Promise<void> {
-  const key = generatePrivateKey() // other tests use the page's
-  await fund(privateKeyToAddress(key), '10')
-  const page = readFileSync(join(sdk, '../../docs', name), 'utf8')
-    .replaceAll('http://127.0.0.1:7546', endpoints.sharedSequencer)
-    .replace(/KEY=0x\w+/, `KEY=${key}`)
-  const cwd = mkdtempSync(join(tmpdir(), 'page-'))
-  try {
-    for (const [, file, code] of page.matchAll(/\*\*([\w/]+(?:\.\w+)+)\*\*[^`]*```\w+\n(.*?)```/gs)) appendFileSync(place(cwd, file!), code!)
-    let [script, expected] = ['', '']
-    for (const [, commands, output] of page.matchAll(/```sh\n(.*?)```(?:\s*```text\n(.*?)```)?/gs)) {
-      script += output ? commands : `{\n${commands}} >&2\n`
-      expected += output ?? ''
-    }
+for (const page of ['docs/tutorial.md', 'docs/sync-calls.md']) {
+  test(page, async (t) => {
+    const { script, output } = scriptOf(page, readFileSync(page, 'utf8').replaceAll('http://127.0.0.1:7546', devnet))
+    const cwd = mkdtempSync(join(tmpdir(), 'page-'))
+    t.after(() => rmSync(cwd, { recursive: true }))
     const installs = /^npm install (.*)$/gm
     for (const [, specs] of script.matchAll(installs)) for (const spec of specs!.split(' ')) install(cwd, spec)
-    const { stdout, stderr } = await promisify(execFile)('bash', ['-euc', script.replace(installs, '')], { cwd, env: environment(cwd) })
-    assert.notEqual(expected, '')
+    const { stdout, stderr } = await promisify(execFile)('bash', ['-euc', script.replace(installs, ':')], { cwd, env: environment(cwd) })
     // On a slow machine a bundle can be safe by the time that its state is read.
-    assert.equal(stdout.replaceAll(': safe', ': executed'), expected, `${stderr}\nprinted:\n${stdout}\nexpected:\n${expected}`)
-  } finally {
-    rmSync(cwd, { recursive: true })
-  }
+    assert.equal(stdout.replaceAll(': safe', ': executed'), output, `${stderr}\nprinted:\n${stdout}\nexpected:\n${output}`)
+  })
 }
 
 /** A path whose directory exists. */
@@ -48,14 +32,15 @@ function place(...parts: string[]): string {
   return path
 }
 
-/** Takes a package from our lockfiles. Installing from a git URL compiles the SDK again, and ops/clients/test.sh tests that. */
+/** Takes the SDK as npm has installed it from git, and other packages from our lockfile, so that their new versions break no run. */
 function install(folder: string, spec: string): void {
   const modules = join(folder, 'node_modules')
   const manifest = (dir: string) => JSON.parse(readFileSync(join(dir, 'package.json'), 'utf8'))
   if (spec.startsWith('git+file:')) {
-    const { name, files, dependencies } = manifest(sdk)
-    for (const part of ['package.json', ...files]) cpSync(join(sdk, part), place(modules, name, part), { recursive: true })
-    for (const dependency of Object.keys(dependencies)) symlinkSync(join(sdk, 'node_modules', dependency), place(modules, dependency))
+    const sdk = '@op-shared-sequencer/sdk'
+    const { dependencies } = manifest(join(fromGit, sdk))
+    cpSync(join(fromGit, sdk), place(modules, sdk), { recursive: true })
+    for (const dependency of Object.keys(dependencies)) symlinkSync(join(fromGit, dependency), place(modules, dependency))
     return
   }
   const [name, version] = spec.split(/(?!^)@/) as [string, string?]
