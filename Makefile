@@ -9,6 +9,8 @@ TOOL := GOWORK=off $(GO) run ./ops/upstream
 export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
 # The version of all programs.
 LDFLAGS = $(shell ops/scripts/version.sh ldflags)
+PROGRESS := ops/scripts/progress.sh
+COMPILE = $(PROGRESS) "compiling $@, which takes minutes the first time" $(GO) build -v -ldflags "$(LDFLAGS)" -o $@
 
 .PHONY: help
 help: ## list the targets
@@ -16,7 +18,7 @@ help: ## list the targets
 
 .PHONY: upstream
 upstream: ## make build/upstream: op-geth, optimism and CometBFT with our patch queues
-	@$(TOOL) apply
+	@$(PROGRESS) "downloading, verifying and patching op-geth, optimism and CometBFT" env $(TOOL) apply
 
 .PHONY: patches
 patches: ## write the patch queues from edited trees in build/upstream
@@ -30,22 +32,22 @@ tidy: ## go mod tidy, with op-geth in go-ethereum's place
 
 .PHONY: contracts
 contracts: ## compile upstream's contracts and ours to build/contracts
-	@GOWORK=off $(GO) run ./packages/contracts-bedrock/cmd/build -out build/contracts
+	@GOWORK=off $(PROGRESS) "contracts: downloading compilers and sources, and compiling" $(GO) run ./packages/contracts-bedrock/cmd/build -out build/contracts
 
 .PHONY: build
 build: $(if $(shell command -v npm),contracts) bin/op-node bin/op-geth bin/devnet bin/op-shared-sequencer ## build bin/op-node, bin/op-geth, bin/devnet and bin/op-shared-sequencer
 
 .PHONY: bin/op-node bin/op-geth bin/devnet bin/op-shared-sequencer
 bin/op-node: upstream
-	$(GO) build -ldflags "$(LDFLAGS)" -o $@ ./op-node/cmd
+	@$(COMPILE) ./op-node/cmd
 bin/op-geth: upstream
-	$(GO) build -ldflags "$(LDFLAGS)" -o $@ github.com/ethereum/go-ethereum/cmd/geth
+	@$(COMPILE) github.com/ethereum/go-ethereum/cmd/geth
 bin/devnet: upstream # with the contracts, if they are built: then it needs no checkout
-	carried=$$(GOWORK=off $(GO) run ./op-e2e/genesis/carry build/contracts build/carried); \
-	$(GO) build $$carried -ldflags "$(LDFLAGS)" -o $@ ./op-e2e/cmd/devnet
+	@carried=$$(GOWORK=off $(GO) run ./op-e2e/genesis/carry build/contracts build/carried); \
+	$(COMPILE) $$carried ./op-e2e/cmd/devnet
 bin/op-shared-sequencer: upstream # likewise, with the contracts that its commands deploy
-	carried=$$(GOWORK=off $(GO) run ./op-e2e/genesis/carry build/contracts build/carried/cli); \
-	$(GO) build $$carried -ldflags "$(LDFLAGS)" -o $@ ./op-shared-sequencer/cmd
+	@carried=$$(GOWORK=off $(GO) run ./op-e2e/genesis/carry build/contracts build/carried/cli); \
+	$(COMPILE) $$carried ./op-shared-sequencer/cmd
 
 PREFIX ?= /usr/local
 
@@ -79,6 +81,10 @@ demo: contracts bin/devnet $(if $(findstring stock,$(ARGS)),stock-geth) ## show 
 check: upstream contracts ## before a commit: build, vet, lint what changed, quick tests (BASE=HEAD)
 	@ops/scripts/check.sh $(BASE)
 
+.PHONY: test-quick
+test-quick: upstream ## test the core in a few minutes: slots, consensus, signing and storage
+	@ops/scripts/quick.sh
+
 # The stages are in ops/testrun/stages.go.
 .PHONY: test bin/testrun
 test: bin/testrun ## run all tests and linters, with logs in build/test (ONLY="sdk system/TestKill"; ARGS=-list names the stages)
@@ -86,7 +92,7 @@ test: bin/testrun ## run all tests and linters, with logs in build/test (ONLY="s
 bin/testrun: upstream
 	@$(GO) build -o $@ ./ops/testrun
 
-STAGES := $(addprefix test-,contracts unit alerts op-geth sdk gateway clients system statuspage compose install)
+STAGES := $(addprefix test-,contracts unit alerts op-geth sdk gateway clients system statuspage site compose install)
 .PHONY: $(STAGES) test-mixed test-reth test-upstream fuzz-smoke
 $(STAGES): test-%: bin/testrun
 	@bin/testrun $(ARGS) $*
@@ -99,6 +105,7 @@ test-gateway: ## cast, forge, ethers, viem in Chromium, a Safe and an EntryPoint
 test-clients: ## Go and TypeScript programs outside of the checkout, also of earlier releases, install and send bundles
 test-system: ## system tests: real L1, engines, contracts and op-supernode verification
 test-statuspage: ## the status page in Chromium, on a devnet of four operators (UPDATE_SCREENSHOT=1 writes docs/images)
+test-site: ## build the site, test its checks, and try its diagrams and search in Chromium
 test-compose: ## a devnet in containers, up, checked and down
 test-install: ## install, upgrade from the last release (or PREVIOUS=<release or commit>) and remove the package on plain Debian
 test-mixed: bin/testrun ## operators of the last release (or PREVIOUS=<release or commit>) and of this commit in one set
@@ -114,6 +121,14 @@ test-upstream: upstream
 docs: upstream ## write the tables of docs/*.md that come from the code
 	$(GO) test -count 1 -run TestGenerated ./ops/docs -args -update
 	$(GO) test -count 1 -run TestDocument ./op-node/flags -args -update
+
+.PHONY: site site-serve test-examples
+site: ## build the manual as a website in build/site (SITE_BASE=/path/ to host it below a path)
+	@ops/scripts/site.sh
+site-serve: site ## build it, and serve it on this machine
+	@node packages/site/dist/main.js serve
+test-examples: contracts bin/devnet ## only that part of test-clients which follows the tutorial and the guide to synchronous calls
+	@ops/clients/test.sh examples
 
 # A devnet in containers. CHAINS and OPERATORS are how many; four operators go on without any
 # one of them, three only without the third.
@@ -268,4 +283,4 @@ lint: upstream ## check all code: golangci-lint with .golangci.yaml, gofmt, go v
 
 .PHONY: clean
 clean: ## remove what was built
-	rm -rf bin build packages/sdk/{node_modules,contracts,dist,dist-test}
+	rm -rf bin build packages/sdk/{node_modules,contracts,dist,dist-test} packages/site/{node_modules,dist}

@@ -72,6 +72,7 @@ func stages(tests []test) []stage {
 		{name: "alerts", needs: "tools", command: "ops/scripts/alerts.sh"},
 		{name: "gateway", needs: "build/devnet tools", after: "sdk", command: "ops/scripts/gateway.sh"}, // both install its npm packages
 		{name: "statuspage", needs: "build/devnet tools", command: "ops/scripts/statuspage.sh"},
+		{name: "site", needs: "tools", after: "sdk build/contracts", command: "ops/scripts/site.sh test"},
 		{name: "unit/plain", needs: "build/contracts tools", after: "build/go", command: goTest + "-p 1 " + dirs(s.plain)},
 	}
 	for _, dir := range distinct(s.e2e, func(t test) string { return t.dir }) {

@@ -315,7 +315,7 @@ func (b *builder) runForge(ctx context.Context, what, project, npm, command stri
 	if err := b.installCompilers(home, npm); err != nil {
 		return err
 	}
-	cmd := exec.CommandContext(ctx, forge, append([]string{command, "--offline", "--color", "never"}, args...)...)
+	cmd := exec.CommandContext(ctx, forge, append([]string{command, "--color", "never"}, args...)...)
 	cmd.Dir = project
 	cmd.Env = []string{"HOME=" + home, "PATH=" + os.Getenv("PATH"), "TMPDIR=" + os.TempDir()}
 	b.log.step("%s", what)

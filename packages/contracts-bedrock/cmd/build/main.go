@@ -2,7 +2,7 @@
 //
 //	GOWORK=off go run ./packages/contracts-bedrock/cmd/build -out build/contracts
 //
-// With -test it runs the forge tests of our contracts instead.
+// With -test it runs the forge tests of our contracts instead, and with -doc it writes their reference pages.
 //
 // Upstream's sources come from the pinned Go modules, compilers and libraries from the npm lockfile beside this kit.
 // The result is kept as long as no input changes; see inputs.go.
@@ -57,6 +57,7 @@ func run(ctx context.Context, args []string, stderr io.Writer) error {
 	work := flags.String("work", "", "directory for npm packages and intermediate files (default <out>.work)")
 	forge := flags.String("forge", "", "forge "+forgeVersion+" to use instead of the npm package's (platforms without one)")
 	test := flags.Bool("test", false, "run the forge tests of our contracts, and leave the result as it is")
+	doc := flags.String("doc", "", "write the reference pages of our contracts to this new directory, and leave the result as it is")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -103,6 +104,9 @@ func run(ctx context.Context, args []string, stderr io.Writer) error {
 	}
 	if *test {
 		return b.test(ctx, in)
+	}
+	if *doc != "" {
+		return b.reference(ctx, in, *doc)
 	}
 	if upToDate(b.out, in.hash) {
 		b.log.step("up to date (%s)", *out)
