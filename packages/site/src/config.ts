@@ -34,7 +34,7 @@ export const config = ({ outDir, base, sidebar, nav }: Settings) =>
         provider: 'local',
         options: {
           detailedView: true,
-          miniSearch: { searchOptions: { combineWith: 'AND', boostDocument: (id: string) => (id.includes('/reference/') ? 0.3 : 1) } },
+          miniSearch: { searchOptions: { combineWith: 'AND', fuzzy: 0.15, boostDocument: (id: string) => (id.includes('/reference/') ? 0.3 : 1) } },
         },
       },
     },

@@ -3,6 +3,7 @@ import { posix } from 'node:path'
 import mermaid from 'mermaid'
 
 const themes = { light: 'default', dark: 'dark' } as const
+const sequence = { mirrorActors: false, noteMargin: 20 } // room for fonts that are wider than Arial
 
 /** Returns the page with images in place of its Mermaid blocks, and saves those beside it. */
 export async function drawDiagrams(path: string, page: string, save: (path: string, svg: string) => void): Promise<string> {
@@ -11,7 +12,7 @@ export async function drawDiagrams(path: string, page: string, save: (path: stri
     const line = page.slice(0, index).split('\n').length
     let images = ''
     for (const [background, theme] of Object.entries(themes)) {
-      const { svg, width, diagramType } = await mermaid.render('diagram', source!, { config: { theme } }).catch((error: Error) => {
+      const { svg, width, diagramType } = await mermaid.render('diagram', source!, { config: { theme, sequence } }).catch((error: Error) => {
         throw new Error(`${path}:${line}: the diagram does not render: ${error.message}`)
       })
       const image = `${path}.${line}.${background}.svg`
