@@ -76,7 +76,7 @@ func tree(t *testing.T) []string {
 			return err
 		}
 		if d.IsDir() {
-			if slices.Contains([]string{"build", "bin", ".git"}, rel) || slices.Contains([]string{"node_modules", "dist", "dist-test"}, d.Name()) {
+			if slices.Contains([]string{"build", "bin", ".git", "packages/sdk/contracts"}, rel) || slices.Contains([]string{"node_modules", "dist", "dist-test"}, d.Name()) {
 				return filepath.SkipDir
 			}
 			return nil
