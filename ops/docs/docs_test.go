@@ -39,8 +39,7 @@ func pages(t *testing.T) []page {
 	t.Helper()
 	var out []page
 	for _, path := range tree(t) {
-		// notes.md is put into docs/benchmarks.md, with links from there.
-		if filepath.Ext(path) != ".md" || path == "op-e2e/bench/page/notes.md" {
+		if filepath.Ext(path) != ".md" {
 			continue
 		}
 		text, err := os.ReadFile(filepath.Join(root, path))
@@ -76,7 +75,7 @@ func tree(t *testing.T) []string {
 			return err
 		}
 		if d.IsDir() {
-			if slices.Contains([]string{"build", "bin", ".git"}, rel) || slices.Contains([]string{"node_modules", "dist", "dist-test"}, d.Name()) {
+			if slices.Contains([]string{"build", "bin", ".git", "packages/sdk/contracts"}, rel) || slices.Contains([]string{"node_modules", "dist", "dist-test"}, d.Name()) {
 				return filepath.SkipDir
 			}
 			return nil
