@@ -6,11 +6,9 @@ import { buildSite } from './build.js'
 import { base, outDir, root, serve } from './checkout.js'
 import { contractsReference, sdkReference } from './reference.js'
 
-const fragment = 'op-e2e/bench/page/notes.md' // a part of docs/benchmarks.md
-
 async function build(): Promise<void> {
   const listed = execFileSync('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard'], { cwd: root, encoding: 'utf8' })
-  const files = listed.split('\0').filter((path) => path && path !== fragment && existsSync(join(root, path)))
+  const files = listed.split('\0').filter((path) => path && existsSync(join(root, path)))
   console.log('site: generating the reference pages')
   const references = [await sdkReference(join(root, 'packages/sdk'), `${outDir}.work/sdk`), contractsReference(`${outDir}.work/contracts`)]
   await buildSite({ root, files }, references, outDir, base)
