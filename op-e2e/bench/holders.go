@@ -2,15 +2,15 @@ package bench
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math/big"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"time"
 
+	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/core/vm"
@@ -36,20 +36,20 @@ var (
 
 const (
 	firstHolder     = 1 << 40
+	balanceSeed     = 0x87a211a2 // of Solady's ERC20: a balance is at the hash of its owner, eight zero bytes and this
 	holderBalance   = 1000
 	holdersPerIssue = 625 // of one deposit, which stays below the gas limit of a transaction
 	issuesPerBlock  = 80
-	issueGas        = holdersPerIssue*22_300 + 100_000
+	issueGas        = holdersPerIssue*22_400 + 100_000
 	// flushBlocks are empty, and follow the last issue. op-geth keeps the changes of 128 blocks in memory.
 	flushBlocks = 132
 )
 
 func holder(i int) common.Address { return common.BigToAddress(big.NewInt(firstHolder + int64(i))) }
 
-// heldTokenCode passes calls on to a token. A call of the issuer instead gives a balance to the holders from the one that it
-// names on, without the logs that every operator would have to index.
+// heldTokenCode passes calls on to a token. A call of the issuer instead gives a balance to the holders whose indices it
+// lists, in four bytes each, without the logs that every operator would have to index.
 func heldTokenCode(token common.Address) []byte {
-	const balanceSeed = 0x87a211a2 // of Solady's ERC20: a balance is at the hash of its owner, eight zero bytes and this
 	assemble := func(issueAt, returnAt uint64) (p *program.Program, _, _ uint64) {
 		jumpIf := func(to uint64) { p.Append([]byte{byte(vm.PUSH1), byte(to), byte(vm.JUMPI)}) }
 		p = program.New().Op(vm.CALLER).Push(issuer).Op(vm.EQ)
@@ -66,7 +66,7 @@ func heldTokenCode(token common.Address) []byte {
 		p.Push(balanceSeed).Push(12).Op(vm.MSTORE).Push(holdersPerIssue)
 		_, loop := p.Jumpdest()
 		p.Push(1).Op(vm.SWAP1, vm.SUB) // how many are left after this one
-		p.Op(vm.DUP1).Push0().Op(vm.CALLDATALOAD, vm.ADD).Push0().Op(vm.MSTORE)
+		p.Op(vm.DUP1).Push(4).Op(vm.MUL, vm.CALLDATALOAD).Push(224).Op(vm.SHR).Push(uint64(firstHolder)).Op(vm.ADD).Push0().Op(vm.MSTORE)
 		p.Push(holderBalance).Push(32).Push(12).Op(vm.KECCAK256, vm.SSTORE, vm.DUP1)
 		jumpIf(loop)
 		return p, issueAt, returnAt
@@ -76,40 +76,69 @@ func heldTokenCode(token common.Address) []byte {
 	return p.Bytes()
 }
 
-// issue gives each operator of a devnet that has not run yet engines with so many holders on each chain, and with money for
-// the senders. The engines' files are in no cache afterwards.
-func issue(ctx context.Context, dc devnet.Config, holders int, senders []*sender) (err error) {
+// issue makes chains in dc.Dir with so many holders on each, and with a market at which the traders can buy.
+func issue(ctx context.Context, dc devnet.Config, holders int, traders []*sender) (_ *devnet.Market, err error) {
 	dc.Bare = true
-	dc.GenesisAge = time.Duration(flushBlocks+1+holders/holdersPerIssue/issuesPerBlock) * time.Second // a block time each
+	dc.GenesisAge = time.Duration(flushBlocks+2+holders/holdersPerIssue/issuesPerBlock) * blockTime
 	d, err := devnet.Start(ctx, dc)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer func() { err = errors.Join(err, d.Stop(context.WithoutCancel(ctx))) }()
+	market, opening, err := marketBlock(d, traders)
+	if err != nil {
+		return nil, err
+	}
+	blocks := slices.Insert(issueBlocks(d.Genesis().TestToken, holders, traders), 1, opening)
 	var group errgroup.Group
 	for _, chain := range d.Chains() {
 		group.Go(func() error {
-			first := d.EngineDir(0, chain)
-			g, err := d.StartClient(ctx, chain, first)
+			g, err := d.StartClient(ctx, chain, d.EngineDir(0, chain))
 			if err != nil {
 				return err
 			}
-			if err := errors.Join(issueOn(ctx, d, dc, g, chain, holders, senders), g.Stop(ctx)); err != nil {
+			if err := errors.Join(issueOn(ctx, d, dc, g, chain, blocks), g.Stop(ctx)); err != nil {
 				return fmt.Errorf("state of chain %d: %w", chain, err)
 			}
-			for i := 1; i < dc.Operators; i++ {
-				if err := errors.Join(copyDir(ctx, first, d.EngineDir(i, chain)), uncache(d.EngineDir(i, chain))); err != nil {
-					return err
-				}
-			}
-			return uncache(first)
+			return nil
 		})
 	}
-	return group.Wait()
+	return market, group.Wait()
+}
+
+// marketBlock has the deposits that open a market on any chain, and give the traders tokens.
+func marketBlock(d *devnet.Devnet, traders []*sender) (_ *devnet.Market, block []*types.DepositTx, _ error) {
+	chain, maker, plenty := d.Chains()[0], common.Address{1}, new(big.Int).Lsh(common.Big1, 80)
+	m, opening, err := d.PlanMarket(maker, map[uint64]devnet.Liquidity{chain: {Base: plenty, Quote: plenty}})
+	if err != nil {
+		return nil, nil, err
+	}
+	add := func(from common.Address, txs ...devnet.Tx) {
+		for _, tx := range txs {
+			block = append(block, &types.DepositTx{From: from, To: &tx.To, Gas: tx.Gas, Data: tx.Data})
+		}
+	}
+	add(maker, opening...)
+	for _, t := range traders {
+		add(t.Address, devnet.MintToken(chain, 0, heldToken, t.Address, plenty), devnet.MintToken(chain, 0, m.Quote, t.Address, plenty), m.Approve(chain, m.Quote, plenty))
+	}
+	return m, block, nil
+}
+
+// checkHolders fails unless the last holder has its balance on every chain.
+func (s *system) checkHolders(ctx context.Context, holders int) error {
+	data := append(crypto.Keccak256([]byte("balanceOf(address)"))[:4], common.LeftPadBytes(holder(holders-1).Bytes(), 32)...)
+	for chain, c := range s.eth {
+		out, err := c.CallContract(ctx, ethereum.CallMsg{To: &heldToken, Data: data}, nil)
+		if has := new(big.Int).SetBytes(out); err != nil || has.Int64() != holderBalance {
+			return errors.Join(fmt.Errorf("the last holder on chain %d has %v, expected %d", chain, has, holderBalance), err)
+		}
+	}
+	return nil
 }
 
 // issueOn makes the blocks as a sequencer would, but with larger gas limits, and without waiting for their time.
-func issueOn(ctx context.Context, d *devnet.Devnet, dc devnet.Config, g *devnet.Geth, chain uint64, holders int, senders []*sender) error {
+func issueOn(ctx context.Context, d *devnet.Devnet, dc devnet.Config, g *devnet.Geth, chain uint64, blocks [][]*types.DepositTx) error {
 	rollup := d.Genesis().Rollup[chain]
 	client, err := engine.Dial(ctx, dc.Log, rollup, g.Auth(), g.JWT(), engine.Options{Standard: true, CallTimeout: roundTime})
 	if err != nil {
@@ -118,7 +147,6 @@ func issueOn(ctx context.Context, d *devnet.Devnet, dc devnet.Config, g *devnet.
 	defer client.Close()
 	origin := eth.BlockToInfo(d.Genesis().L1.ToBlock())
 	sys, head := rollup.Genesis.SystemConfig, rollup.Genesis.L2
-	blocks := issueBlocks(d.Genesis().TestToken, holders, senders)
 	for number := uint64(1); ; number++ {
 		at := rollup.TimestampForBlock(number)
 		var deposits []*types.DepositTx
@@ -131,15 +159,16 @@ func issueOn(ctx context.Context, d *devnet.Devnet, dc devnet.Config, g *devnet.
 		if err != nil {
 			return err
 		}
-		limit := eth.Uint64Quantity(sys.GasLimit) // op-node goes on with that of the last block
+		limit := eth.Uint64Quantity(mixedGasLimit) // op-node goes on with that of the last block
 		attrs := &eth.PayloadAttributes{
 			Timestamp: eth.Uint64Quantity(at), PrevRandao: eth.Bytes32(origin.MixDigest()), SuggestedFeeRecipient: predeploys.SequencerFeeVaultAddr,
 			Withdrawals: &types.Withdrawals{}, ParentBeaconBlockRoot: new(common.Hash), Transactions: []eth.Data{info}, NoTxPool: true,
 			GasLimit: &limit, EIP1559Params: &sys.EIP1559Params, MinBaseFee: &sys.MinBaseFee,
 		}
-		for i, tx := range deposits {
+		for i, shared := range deposits {
+			tx := *shared
 			tx.SourceHash = crypto.Keccak256Hash(head.Hash[:], big.NewInt(int64(i)).Bytes())
-			raw, err := types.NewTx(tx).MarshalBinary()
+			raw, err := types.NewTx(&tx).MarshalBinary()
 			if err != nil {
 				return err
 			}
@@ -159,10 +188,25 @@ func issueBlocks(token common.Address, holders int, senders []*sender) [][]*type
 		first = append(first, &types.DepositTx{From: common.Address{1}, To: &s.Address, Mint: funds, Value: funds, Gas: 30_000})
 	}
 	var issues []*types.DepositTx
-	for i := 0; i < holders; i += holdersPerIssue {
-		issues = append(issues, &types.DepositTx{From: issuer, To: &heldToken, Gas: issueGas, Data: common.LeftPadBytes(holder(i).Bytes(), 32)})
+	for data := range slices.Chunk(inTrieOrder(holders), 4*holdersPerIssue) {
+		issues = append(issues, &types.DepositTx{From: issuer, To: &heldToken, Gas: issueGas, Data: data})
 	}
 	return slices.Concat([][]*types.DepositTx{first}, slices.Collect(slices.Chunk(issues, issuesPerBlock)), make([][]*types.DepositTx, flushBlocks))
+}
+
+// inTrieOrder lists the holders' indices by the place of their balances in the storage trie. A block then rewrites a
+// small part of the trie, and the state is made much sooner.
+func inTrieOrder(holders int) (indices []byte) {
+	places := make([]uint64, holders)
+	for i := range places {
+		slot := crypto.Keccak256(holder(i).Bytes(), binary.BigEndian.AppendUint32(make([]byte, 8), balanceSeed))
+		places[i] = uint64(binary.BigEndian.Uint32(crypto.Keccak256(slot)))<<32 | uint64(i)
+	}
+	slices.Sort(places)
+	for _, place := range places {
+		indices = binary.BigEndian.AppendUint32(indices, uint32(place))
+	}
+	return indices
 }
 
 // addBlock makes a block the head. With sessions it runs only once.
@@ -188,9 +232,6 @@ func addBlock(ctx context.Context, c *engine.Client, sessions bool, parent eth.B
 
 // copyDir keeps files sparse, as op-reth's database is.
 func copyDir(ctx context.Context, from, to string) error {
-	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
-		return err
-	}
 	if out, err := exec.CommandContext(ctx, "cp", "--archive", "--sparse=always", from, to).CombinedOutput(); err != nil {
 		return fmt.Errorf("copy %s: %w: %s", from, err, out)
 	}
