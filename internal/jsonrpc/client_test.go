@@ -70,7 +70,7 @@ func serve(t testing.TB, transport string) *server {
 		s.addr = "ws" + strings.TrimPrefix(web.URL, "http")
 		return s
 	}
-	dir, err := os.MkdirTemp("", "ipc") // a test's own directory can be too long for a socket
+	dir, err := os.MkdirTemp("", "ipc") //nolint:usetesting // a test's own directory can be too long for a socket
 	require.NoError(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	s.addr = filepath.Join(dir, "s")

@@ -129,7 +129,7 @@ test("a message is an arc to the chain that executed it", async () => {
 });
 
 test("it says who can read encrypted bundles", async () => {
-  await page.waitForSelector('#encryption:has-text("are taken")');
+  await page.waitForSelector('#encryption:has-text("are accepted")');
   assert.match((await texts("#encryption"))[0], operators === 1 ? /hides nothing/ : /It takes \d+ of \d+ operators/);
   assert.match((await texts("#ordering"))[0], /orders bundles by arrival, and transactions by tip\. Bundles go first in 50% of a block/);
 });
@@ -300,7 +300,7 @@ test("a fault: an operator dies, and the others go on", { skip: operators < 4 &&
   await until("the announcement", async () => (await page.locator("#announce").textContent()).includes(`operator-${last} is not connected`));
   assert.match((await texts("#legend li"))[last], /not connected/);
   await until("the verdict", async () => new RegExp(`without operator-${last}|Behind|Stalled`).test(await page.locator("#verdict").textContent()));
-  await page.waitForSelector(`#faults .fault:has-text("operator-${last} had the turn")`);
+  await page.waitForSelector(`#faults .fault:has-text("operator-${last} missed its turn")`);
   const was = (await slots()).at(-1);
   await until("slots without it", async () => (await slots()).at(-1) > was + 3);
   await accessible("an operator is gone");
