@@ -99,7 +99,7 @@ func Dial(ctx context.Context, logger log.Logger, cfg *rollup.Config, addr strin
 					chain:  chain,
 					log:    logger,
 					rpc:    t,
-					api:    sources.NewEngineAPIClient(t, logger, cfg),
+					api:    sources.NewEngineAPIClient(t, log.NewLogger(log.DiscardHandler()), cfg), // it would format all transactions, at any level
 					maxTxs: maxCallTxs,
 				}, nil
 			}
