@@ -47,6 +47,12 @@ type PurposeHost interface {
 	EnterFor(ctx context.Context, p Purpose) (leave func(), err error)
 }
 
+// senderHost is a Host that has seen some transactions before.
+type senderHost interface {
+	// RecallSender gives a transaction its sender, if that has been recovered already.
+	RecallSender(tx *types.Transaction)
+}
+
 // Session is an engine.Session on a session of op-geth's miner.
 type Session struct {
 	Miner  *miner.Session
@@ -111,6 +117,17 @@ func (s *Session) end(what string, err error) error {
 	return s.wrap(what, err)
 }
 
+func (s *Session) decode(raw []byte) (*types.Transaction, error) {
+	tx := new(types.Transaction)
+	if err := tx.UnmarshalBinary(raw); err != nil {
+		return nil, err
+	}
+	if host, ok := s.host.(senderHost); ok {
+		host.RecallSender(tx)
+	}
+	return tx, nil
+}
+
 func (s *Session) Execute(ctx context.Context, raw [][]byte, atomic bool) ([]engine.TxResult, error) {
 	const what = "execute"
 	if len(raw) == 0 {
@@ -125,8 +142,8 @@ func (s *Session) Execute(ctx context.Context, raw [][]byte, atomic bool) ([]eng
 	txs := make([]*types.Transaction, 0, len(raw))
 	var malformed error // of the transaction after txs
 	for _, b := range raw {
-		tx := new(types.Transaction)
-		if malformed = tx.UnmarshalBinary(b); malformed != nil {
+		var tx *types.Transaction
+		if tx, malformed = s.decode(b); malformed != nil {
 			break
 		}
 		txs = append(txs, tx)
@@ -185,8 +202,8 @@ func (s *Session) one(ctx context.Context, what string, p Purpose, raw []byte, r
 		return engine.TxResult{}, err
 	}
 	defer leave()
-	tx := new(types.Transaction)
-	if err := tx.UnmarshalBinary(raw); err != nil {
+	tx, err := s.decode(raw)
+	if err != nil {
 		return engine.MalformedTx(raw, err), nil
 	}
 	result, err := run(ctx, tx)

@@ -25,6 +25,7 @@ const manyValues = 256
 func (e *Engine) ReadAhead(ctx context.Context, txs []*types.Transaction) {
 	ctx, cancel := context.WithTimeout(ctx, readTime)
 	defer cancel()
+	e.senders.remember(txs)
 	e.runAhead(ctx, local.Named, txs)
 }
 

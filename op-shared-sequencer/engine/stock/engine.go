@@ -71,6 +71,7 @@ type Engine struct {
 	done   sync.WaitGroup
 
 	rollup      *rollup.Config
+	senders     senders
 	differences *differences
 	unaudited   chan *sealed
 

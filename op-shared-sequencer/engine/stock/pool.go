@@ -24,6 +24,7 @@ const (
 // openPool makes the pool that the miner fills blocks from.
 func (e *Engine) openPool() (err error) {
 	e.mirror = newMirror(types.LatestSignerForChainID(e.config.ChainID), e)
+	e.senders = newSenders(e.mirror.signer)
 	e.pool, err = txpool.New(0, e.chain, []txpool.SubPool{e.mirror}, nil)
 	return err
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/ethereum/go-ethereum/core/types"
+
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -42,6 +44,8 @@ func (h *host) EnterFor(ctx context.Context, p local.Purpose) (leave func(), err
 	}
 	return leave, err
 }
+
+func (h *host) RecallSender(tx *types.Transaction) { h.senders.recall(tx) }
 
 func (h *host) Seal(ctx context.Context, s *local.Session) (*eth.ExecutionPayloadEnvelope, error) {
 	return h.seal(ctx, s, h.stated)

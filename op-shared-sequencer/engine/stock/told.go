@@ -1,8 +1,6 @@
 package stock
 
 import (
-	"math/big"
-
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
@@ -62,26 +60,4 @@ func (m *members) transaction() *types.Transaction {
 		ChainID: m.ChainID.ToInt(), Nonce: uint64(m.Nonce), Gas: uint64(m.Gas), GasFeeCap: m.FeeCap.ToInt(), GasTipCap: m.TipCap.ToInt(),
 		To: m.To, Value: m.Value.ToInt(), Data: m.Input, AccessList: m.AccessList, V: m.V.ToInt(), R: m.R.ToInt(), S: m.S.ToInt(),
 	})
-}
-
-// knownSender is a types.Signer that does not recover the sender. It stands for all signers of its chain.
-type knownSender struct {
-	chain  *big.Int
-	sender common.Address
-}
-
-func (s *knownSender) Sender(*types.Transaction) (common.Address, error) { return s.sender, nil }
-func (s *knownSender) ChainID() *big.Int                                 { return s.chain }
-
-func (s *knownSender) Equal(other types.Signer) bool {
-	chain := other.ChainID()
-	return chain != nil && chain.Cmp(s.chain) == 0
-}
-
-func (s *knownSender) SignatureValues(*types.Transaction, []byte) (r, v, w *big.Int, err error) {
-	return nil, nil, nil, types.ErrInvalidSig
-}
-
-func (s *knownSender) Hash(tx *types.Transaction) common.Hash {
-	return types.LatestSignerForChainID(s.chain).Hash(tx)
 }
