@@ -23,10 +23,33 @@ const manyValues = 256
 // ReadAhead reads what transactions will need when they come in, so that no slot waits for it. It runs them in their order
 // in the next block, as a session would. Whatever fails here is read again then.
 func (e *Engine) ReadAhead(ctx context.Context, txs []*types.Transaction) {
+	e.senders.remember(txs)
+	e.readPooled(ctx, txs)
+}
+
+// readPooled is ReadAhead for transactions whose senders the mirror knows.
+func (e *Engine) readPooled(ctx context.Context, txs []*types.Transaction) {
 	ctx, cancel := context.WithTimeout(ctx, readTime)
 	defer cancel()
-	e.senders.remember(txs)
 	e.runAhead(ctx, local.Named, txs)
+}
+
+// enoughRuns show that rehearsals find all that a function reads. Further light calls of it in the same batch are only
+// rehearsed. If one reads more after all, the block that takes it does.
+const enoughRuns = 16
+
+// callee is a function of a contract. Creations have the zero value.
+type callee struct {
+	contract common.Address
+	selector [4]byte
+}
+
+func calleeOf(tx *types.Transaction) (c callee) {
+	if to := tx.To(); to != nil {
+		c.contract = *to
+		copy(c.selector[:], tx.Data())
+	}
+	return c
 }
 
 // runAhead runs transactions in a block that is thrown away, and returns how many values it has read in batches.
@@ -50,9 +73,15 @@ func (e *Engine) runAhead(ctx context.Context, p local.Purpose, txs []*types.Tra
 	}
 	r.Expect(calls)
 	evm := e.newEVM(header, db)
+	foreseen := map[callee]int{} // runs in a row that have missed nothing after their rehearsal
 	for _, tx := range calls {
 		if ctx.Err() != nil || db.Error() != nil {
 			break
+		}
+		to, rehearsed, misses := calleeOf(tx), r.rehearsed[tx] > 0, r.misses
+		if rehearsed && foreseen[to] >= enoughRuns && mostReads([]*types.Transaction{tx}) < manyValues {
+			r.ran(tx)
+			continue
 		}
 		var (
 			before  int
@@ -71,6 +100,11 @@ func (e *Engine) runAhead(ctx context.Context, p local.Purpose, txs []*types.Tra
 			db.RevertToSnapshot(before)
 		}
 		db.Finalise(true)
+		if r.misses > misses {
+			foreseen[to] = 0
+		} else if rehearsed {
+			foreseen[to]++
+		}
 		if min(r.fetched, db.AccountLoaded+db.StorageLoaded-loaded) >= manyValues {
 			e.cold.watch(tx, header.Number.Uint64())
 		}

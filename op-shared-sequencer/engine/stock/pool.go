@@ -67,7 +67,7 @@ func (e *Engine) copyPool(ctx context.Context) time.Duration {
 	}
 	e.mirror.keepOnly(hashes, mark)
 	if txs := e.decodeNew(all); len(txs) > 0 {
-		e.ReadAhead(ctx, txs) // here, where no fill waits for it: there may be a whole pool of them
+		e.readPooled(ctx, txs) // here, where no fill waits for it: there may be a whole pool of them
 		e.mirror.put(txs, mark)
 	}
 	return cost

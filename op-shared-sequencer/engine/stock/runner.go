@@ -26,6 +26,7 @@ type runner struct {
 	header  *types.Header // of the block, once a transaction has run
 	running bool          // a transaction may be interrupted
 	singles int           // misses that are still read one by one
+	misses  int           // of runs
 	fetched int           // values that were read in batches
 
 	expected  []*types.Transaction
@@ -164,6 +165,7 @@ func (r *runner) miss() {
 	if !r.running || r.failed.Load() != nil {
 		return
 	}
+	r.misses++
 	if r.singles == 0 {
 		panic(interruption{})
 	}

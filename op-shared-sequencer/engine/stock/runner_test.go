@@ -305,3 +305,26 @@ func TestColdPauses(t *testing.T) {
 	c.done(c.next(3), 3, 0)
 	require.False(t, c.waits(tx, true, 4), "its keys stay the same")
 }
+
+// Reading ahead trusts the rehearsals of a function only while they find all.
+func TestManyCallsAreReadAhead(t *testing.T) {
+	t.Parallel()
+	b := newColdBench(t)
+	var raw [][]byte
+	var txs []*types.Transaction
+	call := func(to common.Address, key int, gas uint64) {
+		raw = append(raw, b.chain.Call(1, uint64(len(raw)), to, word(key).Bytes(), gas))
+		txs = append(txs, new(types.Transaction))
+		require.NoError(t, txs[len(txs)-1].UnmarshalBinary(raw[len(raw)-1]))
+	}
+	for i := range 100 {
+		call(shallow, 1+4*i, 100_000)
+	}
+	for i := range 100 {
+		call(shallow, 2000+i, 100_000) // an empty slot: a rehearsal is exact
+	}
+	call(deep, 0, params.MaxTxGas)
+	call(deepByTime, 0, 300_000)
+	b.ReadAhead(t.Context(), txs)
+	b.atMost(0, b.execute(b.run(nil), raw...), "all were read ahead")
+}
