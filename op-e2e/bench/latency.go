@@ -47,6 +47,7 @@ func (c *Config) latencyAt(ctx context.Context, r *Report, engines devnet.Engine
 	defer network.Close()
 	d.apply(&dc, network)
 	cfg.Devnet, cfg.Duration = dc, time.Duration(seconds)*time.Second
+	cfg.WarmUp = warmUp * time.Second
 	cfg.Senders *= 2 // a p99 takes many bundles
 	got, err := latency.Run(ctx, cfg)
 	if err := errors.Join(err, network.Err()); err != nil {

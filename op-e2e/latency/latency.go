@@ -38,8 +38,9 @@ import (
 type Config struct {
 	Devnet   devnet.Config
 	Duration time.Duration
-	Rate     int // transfers a second to each chain, beside what is measured
-	Senders  int // of each kind: each has one thing under way
+	WarmUp   time.Duration // of the same load before it, in which only failures count
+	Rate     int           // transfers a second to each chain, beside what is measured
+	Senders  int           // of each kind: each has one thing under way
 	Seed     uint64
 	Out      io.Writer
 	Log      log.Logger
@@ -166,6 +167,12 @@ func (m *measurement) report(ctx context.Context) (_ *Report, err error) {
 	}
 	if err := m.prepareIntents(start); err != nil {
 		return nil, fmt.Errorf("preparing intents: %w", err)
+	}
+	if cfg.WarmUp > 0 {
+		if err := m.run(ctx, cfg.WarmUp, m.inTurn, true); err != nil {
+			return nil, err
+		}
+		m.bundles, m.intents, m.calls, m.encrypted, m.transactions = nil, nil, nil, nil, nil
 	}
 	fmt.Fprintln(cfg.Out, "measuring for", cfg.Duration)
 	if err := m.run(ctx, cfg.Duration, m.inTurn, true); err != nil {
