@@ -280,7 +280,7 @@ var (
 	}
 	SealLead = &cli.DurationFlag{
 		Name:     "shared-sequencer.seal-lead",
-		Usage:    "How long before a slot's timestamp its blocks are sealed.",
+		Usage:    "How long before a slot's timestamp its blocks are sealed. Slow seals start earlier, by up to half a subblock interval.",
 		EnvVars:  env("SEAL_LEAD"),
 		Value:    sequencer.DefaultConfig().SealLead,
 		Category: Category,

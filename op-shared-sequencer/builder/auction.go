@@ -36,7 +36,7 @@ func (o BundleOrder) Check() error {
 // gather waits for the bundles of an auction, until there is only the time left that bundles take.
 func (r *run) gather(ctx context.Context) {
 	if r.Ordering.Bundles == Auction {
-		_ = r.Clock.SleepCtx(ctx, r.Times.Fill.Add(-r.Times.Rest).Sub(r.Clock.Now()))
+		_ = r.Clock.SleepCtx(ctx, r.Times.Fill.Add(-r.Times.Rest-r.Times.Ahead).Sub(r.Clock.Now()))
 	}
 }
 

@@ -176,6 +176,8 @@ type Task struct {
 	Blocks []*Block // the open blocks, ascending by chain
 	Check  Checker
 	Times  Times
+	// Pressed says that the proposal would come too late if bundles took overtime. May be nil.
+	Pressed func() bool
 	// Ahead are bundles that are in the blocks already, and are not tried: they may still wait in the pool, because
 	// they are not agreed on yet.
 	Ahead []common.Hash
@@ -206,15 +208,6 @@ type Ordering struct {
 	Bundles BundleOrder
 	// Share is the part of a block, in percent, in which bundles and relays go before plain transactions.
 	Share uint64
-}
-
-// Times says when the parts of a slot are built.
-type Times struct {
-	Fill time.Time     // when the fills begin; bundles run before and after them
-	Cut  time.Time     // the end: nothing is added any more
-	Rest time.Duration // what the fills leave of the time until the cut, for relays and bundles
-	// MinFill is the least time that a fill gets, also when the slot is late.
-	MinFill time.Duration
 }
 
 // Order is the result of a build.
@@ -253,22 +246,22 @@ type Tried struct {
 type run struct {
 	*Builder
 	Task
+	timing
 	blocks map[sequence.ChainID]*Block // those that take user transactions
 	list   []*Block                    // the same, ascending by chain
 	kind   sequence.StepKind           // that is being built
 
-	inBlocks   map[common.Hash]bool                  // bundles that are in the blocks already
-	tried      map[common.Hash]bool                  // bundles
-	outcomes   map[common.Hash]*bundlepool.Outcome   // of those that have run
-	carried    map[common.Hash]bundlepool.ItemResult // intents that the order has executed
-	leastUntil time.Time                             // bundles begin until then, however late the slot is
-	names      map[bundlepool.Name]bool              // of bundles that were executed
-	cost       int                                   // of the conditions of bundles that were executed
-	sent       []relay.Log                           // messages that may still be relayed
-	relaying   relaying
-	queue      queue
-	books      books
-	served     map[sequence.ChainID]bool // chains whose fills have taken all that they could
+	inBlocks map[common.Hash]bool                  // bundles that are in the blocks already
+	tried    map[common.Hash]bool                  // bundles
+	outcomes map[common.Hash]*bundlepool.Outcome   // of those that have run
+	carried  map[common.Hash]bundlepool.ItemResult // intents that the order has executed
+	names    map[bundlepool.Name]bool              // of bundles that were executed
+	cost     int                                   // of the conditions of bundles that were executed
+	sent     []relay.Log                           // messages that may still be relayed
+	relaying relaying
+	queue    queue
+	books    books
+	served   map[sequence.ChainID]bool // chains whose fills have taken all that they could
 	// What bundles follow: when the chains were asked for it, and what they have; what the blocks have, with so many steps
 	// of the order.
 	sought   map[followed]time.Time

@@ -304,7 +304,7 @@ func TestDeadlineInsideABundle(t *testing.T) {
 	})
 }
 
-// When a slot is late, one bundle is tried for as long as a fill gets, and there is still a fill.
+// When a slot is late, one bundle is tried for 150 ms, and there is still a fill.
 func TestLateSlot(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -312,8 +312,8 @@ func TestLateSlot(t *testing.T) {
 		want bundlepool.OutcomeKind
 		in   int
 	}{
-		"fits":         {20 * time.Millisecond, bundlepool.Execute, 3},
-		"does not fit": {60 * time.Millisecond, bundlepool.Retry, 1},
+		"fits":         {149 * time.Millisecond, bundlepool.Execute, 3},
+		"does not fit": {151 * time.Millisecond, bundlepool.Retry, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -337,12 +337,12 @@ func TestLateSlotTakesSeveralQuickBundles(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w, bundles := newWorld(t, chainA), new(list)
-		w.slow(10 * time.Millisecond)
+		w.slow(30 * time.Millisecond)
 		for user := range 4 {
 			bundles.add(bundle(item(chainA, log1(user, chainA, 0))))
 		}
 		require.NoError(t, w.buildBy(bg, bundles, clock.SystemClock, slotTimes(time.Now().Add(-time.Minute))))
-		require.Len(t, w.order.Bundles, 3, "those that begin within 25 ms")
+		require.Len(t, w.order.Bundles, 3, "those that begin within 75 ms")
 	})
 }
 

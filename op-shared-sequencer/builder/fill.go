@@ -32,7 +32,8 @@ func (fills) build(ctx context.Context, r *run, _ sequence.Place) error {
 	r.order.FillBegan = start
 	r.order.Fills = make([]Filled, len(r.list))
 	defer func() { r.order.Fill += r.Clock.Since(start) }()
-	maxTime := max(r.Times.Cut.Sub(start)-r.Times.Rest, r.Times.MinFill)
+	// One that begins ahead gets no more time: a larger block would take the next slot's time to seal.
+	maxTime := max(min(r.Times.Cut.Sub(start), r.Times.Cut.Sub(r.Times.Fill))-r.Times.Rest, r.Times.MinFill)
 	all := make([]filled, len(r.list))
 	steps := make([]sequence.Step, len(r.list))
 	if err := r.each(func(i int, b *Block) error {

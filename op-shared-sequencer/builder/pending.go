@@ -14,14 +14,14 @@ import (
 )
 
 // runBundlesUntil runs bundles as they come, until a time. If that has passed, it still tries the bundles that
-// wait already.
+// wait already. If none waits, it ends Times.Ahead earlier.
 func (r *run) runBundlesUntil(ctx context.Context, until time.Time) error {
 	for {
 		changed := r.Bundles.Changed()
 		if err := r.runPending(ctx, until); err != nil {
 			return err
 		}
-		left := until.Sub(r.Clock.Now())
+		left := until.Sub(r.Clock.Now()) - r.Times.Ahead
 		if left <= 0 {
 			return ctx.Err()
 		}
@@ -37,9 +37,6 @@ func (r *run) runBundlesUntil(ctx context.Context, until time.Time) error {
 		}
 	}
 }
-
-// fairShare is how much time a bundle must get. One that runs out of less time is not to blame.
-const fairShare = 150 * time.Millisecond
 
 // runPending tries every waiting bundle once. When the slot is late, bundles still begin for half as long as a fill
 // gets: with only one in each subblock, a few a second would make all others queue.
@@ -58,6 +55,9 @@ func (r *run) runPending(ctx context.Context, until time.Time) error {
 	if tried == 0 || r.leastUntil.IsZero() {
 		r.leastUntil = start.Add(r.Times.MinFill / 2)
 	}
+	if r.firstPass = r.overtime.IsZero(); r.firstPass {
+		r.overtime = start.Add(fairShare)
+	}
 	pending := r.Bundles.Pending(r.Slot)
 	r.seek(ctx, pending)
 	r.passed = passed{unreadable: r.passed.unreadable} // for the others, only the last call counts
@@ -74,7 +74,7 @@ func (r *run) runInOrder(ctx context.Context, pending []*bundlepool.Entry, until
 		if r.passes(e) {
 			continue
 		}
-		if now := r.Clock.Now(); len(r.tried) > 0 && !now.Before(until) && !now.Before(r.leastUntil) {
+		if len(r.tried) > 0 && !r.mayBegin(until) && !r.inOvertime(fairShare/2) {
 			for _, e := range pending[i:] { // they wait for the next slot
 				if !r.tried[e.Hash] && !r.queue.crowded[e.Hash] && !r.inBlocks[e.Hash] {
 					r.passed.late++
@@ -156,9 +156,12 @@ func (r *run) runBundle(ctx context.Context, e *bundlepool.Entry, until time.Tim
 func (r *run) attempt(ctx context.Context, e *bundlepool.Entry, kept []Kept, until time.Time) error {
 	now := r.Clock.Now()
 	share := max(until.Sub(now), r.Times.MinFill)
+	if len(r.tried) > 1 && !r.mayBegin(until) && r.beforeFills() {
+		share = 0 // it has only the overtime
+	}
 	at := Attempt{
 		Slot: r.Slot, Blocks: r.blocks, Check: r.Check, Relayer: r.Relayer, Refunds: r.Refunds, Room: r.books, Metered: r.needsMeter(e),
-		OutOfTime: func() bool { return r.Clock.Now().After(now.Add(share)) }, Fair: share >= fairShare, Metrics: r.Metrics,
+		OutOfTime: func() bool { return r.Clock.Now().After(now.Add(share)) && !r.inOvertime(0) }, Fair: share >= fairShare, Metrics: r.Metrics,
 		Leading: r.leading(e.Bundle), budget: r.Budget, subsidize: func(a *attempt) error { return r.subsidize(e, a) },
 		SyncChains: r.SyncChains, Enter: r.enter, hindrance: r.hindrance(e),
 	}
@@ -166,6 +169,8 @@ func (r *run) attempt(ctx context.Context, e *bundlepool.Entry, kept []Kept, unt
 	if err != nil {
 		return err
 	}
+	ended := r.Clock.Now()
+	r.tookOvertime = r.tookOvertime || r.beforeFills() && ended.After(now.Add(share)) && r.overtime.After(now.Add(share))
 	r.noteHindered(e, &at, outcome.Result.Failed)
 	r.charge(e, &at, outcome)
 	if f := outcome.Result.Failed; lacksFunds(at.Refusal) && f.Item >= 0 && e.Bundle.Items[f.Item].Relay() {
@@ -179,6 +184,10 @@ func (r *run) attempt(ctx context.Context, e *bundlepool.Entry, kept []Kept, unt
 	case at.overdue && (len(at.used)+e.Bundle.Terms.Cost() == 0 || !at.Fair && len(r.order.Steps) > 0): // others have had the time
 		f.Blameless = true
 		r.queue.join(e, 0)
+	case at.overdue && !at.Fair && r.firstPass && len(r.tried) == 1 && ended.After(r.overtime):
+		// It has had all the overtime. It makes one subblock of a slot late, and not each.
+		at.bill.partial, at.bill.hinderedIn, r.bills[e.Hash] = true, r.Slot, at.bill
+		f.Timeout = now.Before(until) // else the leader was slow before
 	case f != nil:
 		if f.Blameless {
 			r.queue.holdsUp(e)

@@ -32,7 +32,9 @@ type sender struct {
 func (r *run) openQueue() {
 	for hash := range r.queue.crowded {
 		delete(r.tried, hash)
-		r.leastUntil = time.Time{} // a late slot still has time for what the fills leave
+		if !r.tookOvertime {
+			r.leastUntil = time.Time{} // a late slot still has time for what the fills leave
+		}
 	}
 	r.queue = queue{crowded: map[common.Hash]bool{}, chains: map[sequence.ChainID]bool{}, senders: map[sender]*uint64{}}
 	r.books = books{}

@@ -12,6 +12,7 @@ import (
 type FillWindow struct {
 	least  time.Duration // the configured fill lead, without the seal lead
 	length atomic.Int64
+	seal   atomic.Int64
 }
 
 // NewFillWindow makes a window that is never shorter than least.
@@ -37,6 +38,15 @@ func (w *FillWindow) Filled(took, most time.Duration) {
 		want = have - (have-want)/8
 	}
 	w.length.Store(int64(want))
+}
+
+// Sealed notes how long the leader took to seal a slot's blocks.
+func (w *FillWindow) Sealed(took time.Duration) { w.seal.Store((w.seal.Load() + int64(took)) / 2) }
+
+// Ahead is how much earlier a slot's last subblock is built, because sealing takes longer than its lead. An unpatched client runs
+// the whole block then. A leader that waited for the cut would rest first, and then seal in the time of the next fill.
+func (w *FillWindow) Ahead(lead time.Duration) time.Duration {
+	return max(0, time.Duration(w.seal.Load())-lead)
 }
 
 // Lost notes that what was filled was not agreed on. Perhaps it came too late: what follows a fill takes the

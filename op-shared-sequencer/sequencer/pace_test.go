@@ -3,12 +3,16 @@ package sequencer
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -98,4 +102,61 @@ func TestLongFillsBeginEarlier(t *testing.T) {
 		lead, _ = fills.newest()
 		require.InDelta(t, w.cfg.FillLead, lead, float64(5*time.Millisecond))
 	})
+}
+
+// An unpatched client runs the whole block to seal it.
+func TestLongSealsBeginEarlier(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		var takes atomic.Int64
+		w.a().engine.SetHook(func(_ context.Context, call string) error {
+			if call == "seal" {
+				time.Sleep(time.Duration(takes.Load()))
+			}
+			return nil
+		})
+		w.start()
+		const ms = time.Millisecond
+		for _, want := range []struct{ seal, late time.Duration }{{400 * ms, 0}, {800 * ms, 200 * ms}, {0, -w.cfg.SealLead}} {
+			takes.Store(int64(want.seal))
+			w.run(15 * time.Second)
+			from := sequence.Slot(w.a().head().Time)
+			w.run(3 * time.Second)
+			require.NotEmpty(t, w.sealed(from))
+			for _, r := range w.sealed(from) {
+				require.InDelta(t, want.late, r.Late, float64(5*ms), "seals of %v", want.seal)
+			}
+		}
+	})
+}
+
+// A late leader has a bundle of 140 ms, and a fill that takes all its time.
+func TestOvertimeDoesNotCostTheRound(t *testing.T) {
+	const ms = time.Millisecond
+	for limit, bundles := range map[time.Duration]int{120 * ms: 0, 190 * ms: 0, 250 * ms: 1} {
+		for _, drafts := range []bool{false, true} {
+			t.Run(fmt.Sprint(limit, drafts), func(t *testing.T) {
+				inSet(t, 1, 5, func(t *testing.T, s *set) {
+					w := s.ops[0]
+					var items []sequence.BundleItem
+					for nonce := range uint64(14) {
+						items = append(items, item(w.a(), enginefake.Tx(accounts[0], chainA, nonce)))
+					}
+					w.bundle(w.now()+20, items...)
+					w.a().engine.SetHook(func(_ context.Context, call string) error {
+						time.Sleep(map[string]time.Duration{"execute": 10 * ms, "fill": w.cfg.MinFill}[call])
+						return nil
+					})
+					w.run(time.Until(w.seq.Due(nil)))
+					if drafts {
+						w.seq.Lead(nil)
+					}
+					ctx, cancel := context.WithTimeout(bg, limit)
+					defer cancel()
+					sub, err := w.seq.Propose(ctx, nil)
+					require.NoError(t, err)
+					require.Len(t, slices.Collect(sub.Bundles()), bundles)
+				})
+			})
+		}
+	}
 }

@@ -212,6 +212,10 @@ func (s *Sequencer) dropCandidate() {
 
 // Propose returns the draft when it is there, or builds the subblock now.
 func (s *Sequencer) Propose(ctx context.Context, ready []sequence.ChainID) (*sequence.Subblock, error) {
+	if deadline, ok := ctx.Deadline(); ok { // a draft has another context
+		s.deadline.Store(new(s.clock.Now().Add(time.Until(deadline))))
+		defer s.deadline.Store(nil)
+	}
 	if sub := s.offerDuringDraft(ctx, ready); sub != nil {
 		return sub, nil
 	}
@@ -318,7 +322,7 @@ func (s *Sequencer) build(ctx context.Context, base common.Hash, ready []sequenc
 func (s *Sequencer) leadFrom(base common.Hash) (*slots.Slot, slots.Lead, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	from := slots.Lead{Base: base, KeepOrigins: s.advance != (common.Hash{}), Seal: s.sealAtOnce.Load()}
+	from := slots.Lead{Base: base, KeepOrigins: s.advance != (common.Hash{}), Seal: s.sealAtOnce.Load(), Deadline: &s.deadline}
 	switch c := s.candidate; {
 	case c != nil && c.Hash == base:
 		from.Before, from.OnCandidate = c.Subblock, true

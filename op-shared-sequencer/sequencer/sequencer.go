@@ -43,6 +43,7 @@ type Sequencer struct {
 	cfg         Config
 	next        atomic.Pointer[slots.Rules]
 	sealAtOnce  atomic.Bool
+	deadline    atomic.Pointer[time.Time] // of the call of Propose in progress
 	log         log.Logger
 	clock       clock.Clock
 	ledger      Ledger

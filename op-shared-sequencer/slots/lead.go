@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
+	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 
@@ -35,6 +37,8 @@ type Lead struct {
 	Bounded bool
 	// Seal: the subblock is the slot's last, whatever its index.
 	Seal bool
+	// Deadline holds when the rotation stops waiting, once it has asked. May be nil.
+	Deadline *atomic.Pointer[time.Time]
 }
 
 // Lead makes the slot's next subblock as its leader.
@@ -152,6 +156,7 @@ func (l *leading) order(ctx context.Context, c *Candidate) error {
 		Slot: sl.Time, Blocks: blocks, Check: check, Times: sl.times(sub.Index), Skip: append(sl.env.Doubts.Skip(), check.Waiting()...), Surviving: sl.survivingItems,
 		Ahead: append(ahead, front.bundles...), Ending: l.mayEnd, Cost: front.cost, Contents: l.contents(c), SyncChains: sl.rules.SyncChains,
 		Budget: sl.env.Pacer.Budget(sub, len(blocks), c.earlier()), Version: sl.rules.Version, Ordering: sl.rules.Ordering, Earlier: sl.steps(l.Before, sub),
+		Pressed: func() bool { return l.pressed(sl, sub.Index) },
 	})
 	if err != nil {
 		return fmt.Errorf("building slot %d: %w", sl.Time, err)
@@ -189,7 +194,27 @@ func (sl *Slot) openBlocks() (out []*builder.Block) {
 func (sl *Slot) times(index uint64) builder.Times {
 	window, longest := sl.env.Window, sl.plan.LongestFill(sl.interval())
 	cut := sl.plan.Cut(sl.Time, sl.interval(), index)
-	return builder.Times{Fill: cut.Add(-min(window.Length(), longest)), Rest: min(window.Rest(), longest/3), Cut: cut, MinFill: sl.env.MinFill}
+	t := builder.Times{Fill: cut.Add(-min(window.Length(), longest)), Rest: min(window.Rest(), longest/3), Cut: cut, MinFill: sl.env.MinFill}
+	if sl.plan.IsLast(cut, sl.Time, sl.interval(), index) {
+		t.Ahead = min(window.Ahead(sl.plan.SealLead), longest)
+	}
+	return t
+}
+
+// pressed says whether the subblock has only the time left for its least fill, and to be completed.
+func (l *leading) pressed(sl *Slot, index uint64) bool {
+	if l.Bounded || l.Deadline == nil {
+		return l.Bounded
+	}
+	deadline := l.Deadline.Load()
+	if deadline == nil {
+		return false
+	}
+	done := sl.env.Clock.Now().Add(sl.env.MinFill * 3 / 2) // the calls around a fill take time too
+	if l.Seal || sl.plan.IsLast(done, sl.Time, sl.interval(), index) {
+		done = done.Add(sl.env.Window.Ahead(0))
+	}
+	return done.After(*deadline)
 }
 
 // seal states the results of the steps. If the slot has as many subblocks as it may, or no time for more, it seals the

@@ -1,0 +1,39 @@
+package builder
+
+import "time"
+
+// Times says when the parts of a slot are built.
+type Times struct {
+	Fill time.Time     // when the fills begin; bundles run before and after them
+	Cut  time.Time     // the end: nothing is added any more
+	Rest time.Duration // what the fills leave of the time until the cut, for relays and bundles
+	// MinFill is the least time that a fill gets, also when the slot is late.
+	MinFill time.Duration
+	// Ahead is how much earlier the fills begin and the subblock ends, unless there is work for that time.
+	Ahead time.Duration
+}
+
+// fairShare is how much time a bundle must get. One that runs out of less time is not to blame. The bundles before the fills have
+// it together, even if that makes the subblock late: short subblocks would otherwise interrupt the same bundle again and again.
+const fairShare = 150 * time.Millisecond
+
+// timing is what a subblock's bundles get beyond its Times.
+type timing struct {
+	leastUntil   time.Time // bundles begin until then, however late the slot is
+	overtime     time.Time // the end of their fairShare
+	firstPass    bool      // over the waiting bundles
+	tookOvertime bool
+}
+
+func (r *run) beforeFills() bool { return r.order.FillBegan.IsZero() }
+
+// mayBegin says whether another bundle may, without overtime.
+func (r *run) mayBegin(until time.Time) bool {
+	now := r.Clock.Now()
+	return now.Before(until) || now.Before(r.leastUntil)
+}
+
+// inOvertime says whether so much of it is left.
+func (r *run) inOvertime(left time.Duration) bool {
+	return r.beforeFills() && r.overtime.Sub(r.Clock.Now()) >= left && (r.Pressed == nil || !r.Pressed())
+}
