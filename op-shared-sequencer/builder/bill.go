@@ -27,6 +27,8 @@ type bill struct {
 	partial bool
 	// thrifty: it cannot bear its parts' dear tips.
 	thrifty bool
+	// long: it has taken overtime in vain, and gets more only as the first in line.
+	long bool
 	// hinderedIn is a slot in which it is not tried again.
 	hinderedIn sequence.Slot
 }

@@ -118,10 +118,11 @@ type Config struct {
 // Builder makes the order of slots.
 type Builder struct {
 	Config
-	spent     *spending
-	allowance credit.Allowance
-	starved   int                   // see maxStarved
-	bills     map[common.Hash]*bill // of bundles that have run, and lacked room or a chain
+	spent      *spending
+	allowance  credit.Allowance
+	lastRelays time.Duration         // that the last subblock has spent on them
+	starved    int                   // see maxStarved
+	bills      map[common.Hash]*bill // of bundles that have run, and lacked room or a chain
 }
 
 // Metrics counts what is left out. Its methods must not block.
@@ -176,8 +177,8 @@ type Task struct {
 	Blocks []*Block // the open blocks, ascending by chain
 	Check  Checker
 	Times  Times
-	// Pressed says that the proposal would come too late if bundles took overtime. May be nil.
-	Pressed func() bool
+	// Pressed says that the proposal would come too late if the order took so much longer. May be nil.
+	Pressed func(rest time.Duration) bool
 	// Ahead are bundles that are in the blocks already, and are not tried: they may still wait in the pool, because
 	// they are not agreed on yet.
 	Ahead []common.Hash
@@ -287,6 +288,7 @@ func (b *Builder) Build(ctx context.Context, task Task) (*Order, error) {
 		outcomes: map[common.Hash]*bundlepool.Outcome{}, carried: map[common.Hash]bundlepool.ItemResult{},
 	}
 	r.Ordering = b.ordering(&task)
+	defer func() { b.lastRelays = r.order.Relays }()
 	r.openQueue()
 	r.forgetBills()
 	for _, bl := range task.Blocks {

@@ -56,7 +56,7 @@ func (r *run) runPending(ctx context.Context, until time.Time) error {
 		r.leastUntil = start.Add(r.Times.MinFill / 2)
 	}
 	if r.firstPass = r.overtime.IsZero(); r.firstPass {
-		r.overtime = start.Add(fairShare)
+		r.lastBegin, r.overtime = start.Add(fairShare/2), start.Add(fairShare)
 	}
 	pending := r.Bundles.Pending(r.Slot)
 	r.seek(ctx, pending)
@@ -74,7 +74,7 @@ func (r *run) runInOrder(ctx context.Context, pending []*bundlepool.Entry, until
 		if r.passes(e) {
 			continue
 		}
-		if len(r.tried) > 0 && !r.mayBegin(until) && !r.inOvertime(fairShare/2) {
+		if len(r.tried) > 0 && !r.mayBegin(until) && !r.inOvertime(r.lastBegin) {
 			for _, e := range pending[i:] { // they wait for the next slot
 				if !r.tried[e.Hash] && !r.queue.crowded[e.Hash] && !r.inBlocks[e.Hash] {
 					r.passed.late++
@@ -159,9 +159,14 @@ func (r *run) attempt(ctx context.Context, e *bundlepool.Entry, kept []Kept, unt
 	if len(r.tried) > 1 && !r.mayBegin(until) && r.beforeFills() {
 		share = 0 // it has only the overtime
 	}
+	first := r.firstPass && len(r.tried) == 1
+	if first { // an auction has taken some time
+		r.overtime = now.Add(fairShare)
+	}
+	extends := first || r.bills[e.Hash] == nil || !r.bills[e.Hash].long
 	at := Attempt{
 		Slot: r.Slot, Blocks: r.blocks, Check: r.Check, Relayer: r.Relayer, Refunds: r.Refunds, Room: r.books, Metered: r.needsMeter(e),
-		OutOfTime: func() bool { return r.Clock.Now().After(now.Add(share)) && !r.inOvertime(0) }, Fair: share >= fairShare, Metrics: r.Metrics,
+		OutOfTime: func() bool { return r.Clock.Now().After(now.Add(share)) && (!extends || !r.inOvertime(r.overtime)) }, Fair: share >= fairShare, Metrics: r.Metrics,
 		Leading: r.leading(e.Bundle), budget: r.Budget, subsidize: func(a *attempt) error { return r.subsidize(e, a) },
 		SyncChains: r.SyncChains, Enter: r.enter, hindrance: r.hindrance(e),
 	}
@@ -170,7 +175,12 @@ func (r *run) attempt(ctx context.Context, e *bundlepool.Entry, kept []Kept, unt
 		return err
 	}
 	ended := r.Clock.Now()
-	r.tookOvertime = r.tookOvertime || r.beforeFills() && ended.After(now.Add(share)) && r.overtime.After(now.Add(share))
+	if r.beforeFills() && ended.After(now.Add(share)) && r.overtime.After(now.Add(share)) {
+		if r.tookOvertime = true; at.overdue {
+			at.bill.partial, at.bill.long, r.bills[e.Hash] = true, true, at.bill
+			at.hindered = share == 0
+		}
+	}
 	r.noteHindered(e, &at, outcome.Result.Failed)
 	r.charge(e, &at, outcome)
 	if f := outcome.Result.Failed; lacksFunds(at.Refusal) && f.Item >= 0 && e.Bundle.Items[f.Item].Relay() {
@@ -181,12 +191,12 @@ func (r *run) attempt(ctx context.Context, e *bundlepool.Entry, kept []Kept, unt
 	case at.crowded:
 		r.bills[e.Hash] = at.bill
 		r.queue.join(e, f.Chain)
-	case at.overdue && (len(at.used)+e.Bundle.Terms.Cost() == 0 || !at.Fair && len(r.order.Steps) > 0): // others have had the time
+	case at.overdue && (len(at.used)+e.Bundle.Terms.Cost() == 0 || share == 0 || !at.Fair && len(r.order.Steps) > 0): // others have had the time
 		f.Blameless = true
 		r.queue.join(e, 0)
-	case at.overdue && !at.Fair && r.firstPass && len(r.tried) == 1 && ended.After(r.overtime):
-		// It has had all the overtime. It makes one subblock of a slot late, and not each.
-		at.bill.partial, at.bill.hinderedIn, r.bills[e.Hash] = true, r.Slot, at.bill
+	case at.overdue && !at.Fair && first && ended.After(r.overtime):
+		// It has had all the overtime. This leader's other subblocks of the slot are spared.
+		at.bill.hinderedIn = r.Slot
 		f.Timeout = now.Before(until) // else the leader was slow before
 	case f != nil:
 		if f.Blameless {

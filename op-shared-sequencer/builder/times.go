@@ -21,6 +21,7 @@ const fairShare = 150 * time.Millisecond
 type timing struct {
 	leastUntil   time.Time // bundles begin until then, however late the slot is
 	overtime     time.Time // the end of their fairShare
+	lastBegin    time.Time // of a bundle in overtime
 	firstPass    bool      // over the waiting bundles
 	tookOvertime bool
 }
@@ -33,7 +34,8 @@ func (r *run) mayBegin(until time.Time) bool {
 	return now.Before(until) || now.Before(r.leastUntil)
 }
 
-// inOvertime says whether so much of it is left.
-func (r *run) inOvertime(left time.Duration) bool {
-	return r.beforeFills() && r.overtime.Sub(r.Clock.Now()) >= left && (r.Pressed == nil || !r.Pressed())
+// inOvertime says whether bundles may take it, up to a moment.
+func (r *run) inOvertime(until time.Time) bool {
+	rest := r.Times.MinFill*3/2 + min(r.lastRelays, r.Times.MinFill) // the calls around a fill take time too
+	return r.beforeFills() && !r.Clock.Now().After(until) && (r.Pressed == nil || !r.Pressed(rest))
 }

@@ -114,3 +114,33 @@ func TestBuildingAheadTakesNoTimeFromBundles(t *testing.T) {
 		})
 	}
 }
+
+func TestLongBundleBehindOthersTakesOvertimeOnce(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, chainA)
+		w.slow(10 * ms)
+		failing := bundle(item(chainA, log1(0, chainA, 0)), item(chainA, log1(0, chainA, 1)), item(chainA, log1(0, chainA, 7)))
+		b := w.builder(new(list).add(failing, bundleOfSize(1, 30)), clock.SystemClock)
+		for _, takes := range []time.Duration{160 * ms, 40 * ms} {
+			began := time.Now()
+			order, err := b.Build(bg, w.task(shortTimes(0)))
+			require.NoError(t, err)
+			require.Equal(t, takes, time.Since(began))
+			require.True(t, order.Bundles[1].Outcome.Result.Failed.Blameless)
+		}
+	})
+}
+
+func TestAuctionLeavesItsWinnerAllOvertime(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, chainA)
+		w.slow(10 * ms)
+		b := w.builder(new(list).add(bundleOfSize(0, 16), bundleOfSize(1, 16)), clock.SystemClock)
+		b.BundleOrder = builder.Auction
+		order, err := b.Build(bg, w.task(shortTimes(200*ms)))
+		require.NoError(t, err)
+		require.True(t, order.Executed())
+	})
+}

@@ -114,7 +114,7 @@ func newState(f opmetrics.Factory, rotation cometbft.Metrics) *state {
 		start:     gauge("start_time_seconds", "When the shared sequencer was started."),
 		failure:   gauge("last_failure_timestamp_seconds", "When the process last ended by itself, as the watchdog has it do; 0 if it never did. The log at its next start has the reason."),
 		slot:      gauge("slot_seconds", "The time between two slots."),
-		fillLead:  gauge("fill_lead_seconds", "How long before a slot's timestamp this operator fills its blocks: fill-lead, or more where fills take longer."),
+		fillLead:  gauge("fill_lead_seconds", "How long before a slot's timestamp this operator fills its blocks: fill-lead, or more where fills take longer. Slow seals do not count."),
 		sealLead:  gauge("seal_lead_seconds", "How long before a slot's timestamp its blocks are sealed."),
 		protocol:  gauge("protocol_version", "The protocol version that this operator follows."),
 		subblocks: gauge("subblocks_per_slot", "In how many parts a slot is agreed on."),

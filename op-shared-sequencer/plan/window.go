@@ -12,7 +12,8 @@ import (
 type FillWindow struct {
 	least  time.Duration // the configured fill lead, without the seal lead
 	length atomic.Int64
-	seal   atomic.Int64
+
+	seal, lastSeal atomic.Int64 // a moving average, and its newest value
 }
 
 // NewFillWindow makes a window that is never shorter than least.
@@ -41,7 +42,15 @@ func (w *FillWindow) Filled(took, most time.Duration) {
 }
 
 // Sealed notes how long the leader took to seal a slot's blocks.
-func (w *FillWindow) Sealed(took time.Duration) { w.seal.Store((w.seal.Load() + int64(took)) / 2) }
+func (w *FillWindow) Sealed(took time.Duration) {
+	w.seal.Store((w.seal.Load() + int64(took)) / 2)
+	w.lastSeal.Store(int64(took))
+}
+
+// Seal is how long the next one may well take.
+func (w *FillWindow) Seal() time.Duration {
+	return time.Duration(max(w.seal.Load(), w.lastSeal.Load()))
+}
 
 // Ahead is how much earlier a slot's last subblock is built, because sealing takes longer than its lead. An unpatched client runs
 // the whole block then. A leader that waited for the cut would rest first, and then seal in the time of the next fill.

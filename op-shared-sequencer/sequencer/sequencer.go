@@ -266,5 +266,5 @@ func (s *Sequencer) Signed(ctx context.Context, in *intent.Intent, account commo
 // Tips returns what bundles should tip on some chains.
 func (s *Sequencer) Tips(ids []sequence.ChainID) []client.Tips { return s.slots.DryRuns.Tips(ids) }
 
-// FillLead is how long before a slot's timestamp this operator's next fill begins, if nothing is late.
+// FillLead is how long before a slot's timestamp this operator's next fill begins, if nothing is late. Slow seals do not count.
 func (s *Sequencer) FillLead() time.Duration { return s.cfg.SealLead + s.slots.Window.Length() }

@@ -144,9 +144,6 @@ func (c *Candidate) Commit(how rotation.Agreed, at time.Time) {
 	}
 	if c.order != nil {
 		sl.env.Window.Filled(c.order.Fill, sl.plan.LongestFill(sl.interval()))
-		if c.Subblock.Last() {
-			sl.env.Window.Sealed(min(sl.report.Seal, sl.interval()))
-		}
 		sl.reportOrder(c.Subblock.Index, c.order)
 	}
 	sl.env.DryRuns.Agreed(c.Subblock)

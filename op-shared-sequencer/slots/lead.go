@@ -156,7 +156,7 @@ func (l *leading) order(ctx context.Context, c *Candidate) error {
 		Slot: sl.Time, Blocks: blocks, Check: check, Times: sl.times(sub.Index), Skip: append(sl.env.Doubts.Skip(), check.Waiting()...), Surviving: sl.survivingItems,
 		Ahead: append(ahead, front.bundles...), Ending: l.mayEnd, Cost: front.cost, Contents: l.contents(c), SyncChains: sl.rules.SyncChains,
 		Budget: sl.env.Pacer.Budget(sub, len(blocks), c.earlier()), Version: sl.rules.Version, Ordering: sl.rules.Ordering, Earlier: sl.steps(l.Before, sub),
-		Pressed: func() bool { return l.pressed(sl, sub.Index) },
+		Pressed: func(rest time.Duration) bool { return l.pressed(sl, sub.Index, rest) },
 	})
 	if err != nil {
 		return fmt.Errorf("building slot %d: %w", sl.Time, err)
@@ -201,8 +201,8 @@ func (sl *Slot) times(index uint64) builder.Times {
 	return t
 }
 
-// pressed says whether the subblock has only the time left for its least fill, and to be completed.
-func (l *leading) pressed(sl *Slot, index uint64) bool {
+// pressed is builder.Task.Pressed.
+func (l *leading) pressed(sl *Slot, index uint64, rest time.Duration) bool {
 	if l.Bounded || l.Deadline == nil {
 		return l.Bounded
 	}
@@ -210,9 +210,9 @@ func (l *leading) pressed(sl *Slot, index uint64) bool {
 	if deadline == nil {
 		return false
 	}
-	done := sl.env.Clock.Now().Add(sl.env.MinFill * 3 / 2) // the calls around a fill take time too
+	done := sl.env.Clock.Now().Add(rest)
 	if l.Seal || sl.plan.IsLast(done, sl.Time, sl.interval(), index) {
-		done = done.Add(sl.env.Window.Ahead(0))
+		done = done.Add(sl.env.Window.Seal())
 	}
 	return done.After(*deadline)
 }
@@ -227,7 +227,11 @@ func (l *leading) seal(ctx context.Context, c *Candidate) error {
 		sl.env.Tamper(ctx, sl.Time, sl.openBlocks())
 	}
 	watch := sl.watch(sub.Index)
-	if err := sl.state(ctx, sub, l.Before, last); err != nil {
+	err := sl.state(ctx, sub, l.Before, last)
+	if last { // also if it took too long
+		sl.env.Window.Sealed(min(sl.env.Clock.Since(watch.last), sl.interval()))
+	}
+	if err != nil {
 		return err
 	}
 	if last {
