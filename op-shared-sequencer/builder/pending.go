@@ -154,19 +154,10 @@ func (r *run) runBundle(ctx context.Context, e *bundlepool.Entry, until time.Tim
 
 // attempt runs a bundle, and notes what came of it.
 func (r *run) attempt(ctx context.Context, e *bundlepool.Entry, kept []Kept, until time.Time) error {
-	now := r.Clock.Now()
-	share := max(until.Sub(now), r.Times.MinFill)
-	if len(r.tried) > 1 && !r.mayBegin(until) && r.beforeFills() {
-		share = 0 // it has only the overtime
-	}
-	first := r.firstPass && len(r.tried) == 1
-	if first { // an auction has taken some time
-		r.overtime = now.Add(fairShare)
-	}
-	extends := first || r.bills[e.Hash] == nil || !r.bills[e.Hash].long
+	turn := r.beginTurn(r.bills[e.Hash], until)
 	at := Attempt{
 		Slot: r.Slot, Blocks: r.blocks, Check: r.Check, Relayer: r.Relayer, Refunds: r.Refunds, Room: r.books, Metered: r.needsMeter(e),
-		OutOfTime: func() bool { return r.Clock.Now().After(now.Add(share)) && (!extends || !r.inOvertime(r.overtime)) }, Fair: share >= fairShare, Metrics: r.Metrics,
+		OutOfTime: func() bool { return r.isOver(turn) }, Fair: turn.share >= fairShare, Metrics: r.Metrics,
 		Leading: r.leading(e.Bundle), budget: r.Budget, subsidize: func(a *attempt) error { return r.subsidize(e, a) },
 		SyncChains: r.SyncChains, Enter: r.enter, hindrance: r.hindrance(e),
 	}
@@ -175,11 +166,9 @@ func (r *run) attempt(ctx context.Context, e *bundlepool.Entry, kept []Kept, unt
 		return err
 	}
 	ended := r.Clock.Now()
-	if r.beforeFills() && ended.After(now.Add(share)) && r.overtime.After(now.Add(share)) {
-		if r.tookOvertime = true; at.overdue {
-			at.bill.partial, at.bill.long, r.bills[e.Hash] = true, true, at.bill
-			at.hindered = share == 0
-		}
+	if r.endTurn(turn, ended) && at.overdue {
+		at.bill.partial, at.bill.long, r.bills[e.Hash] = true, true, at.bill
+		at.hindered = turn.share == 0
 	}
 	r.noteHindered(e, &at, outcome.Result.Failed)
 	r.charge(e, &at, outcome)
@@ -191,13 +180,13 @@ func (r *run) attempt(ctx context.Context, e *bundlepool.Entry, kept []Kept, unt
 	case at.crowded:
 		r.bills[e.Hash] = at.bill
 		r.queue.join(e, f.Chain)
-	case at.overdue && (len(at.used)+e.Bundle.Terms.Cost() == 0 || share == 0 || !at.Fair && len(r.order.Steps) > 0): // others have had the time
+	case at.overdue && (len(at.used)+e.Bundle.Terms.Cost() == 0 || turn.share == 0 || !at.Fair && len(r.order.Steps) > 0): // others have had the time
 		f.Blameless = true
 		r.queue.join(e, 0)
-	case at.overdue && !at.Fair && first && ended.After(r.overtime):
+	case at.overdue && !at.Fair && turn.first && ended.After(r.overtime):
 		// It has had all the overtime. This leader's other subblocks of the slot are spared.
 		at.bill.hinderedIn = r.Slot
-		f.Timeout = now.Before(until) // else the leader was slow before
+		f.Timeout = turn.began.Before(until) // else the leader was slow before
 	case f != nil:
 		if f.Blameless {
 			r.queue.holdsUp(e)

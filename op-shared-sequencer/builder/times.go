@@ -39,3 +39,37 @@ func (r *run) inOvertime(until time.Time) bool {
 	rest := r.Times.MinFill*3/2 + min(r.lastRelays, r.Times.MinFill) // the calls around a fill take time too
 	return r.beforeFills() && !r.Clock.Now().After(until) && (r.Pressed == nil || !r.Pressed(rest))
 }
+
+// turn is the time of one attempt.
+type turn struct {
+	began   time.Time
+	share   time.Duration // without overtime
+	first   bool          // of the subblock
+	extends bool          // into overtime
+}
+
+// beginTurn gives a bundle its time. It has a bill if an earlier attempt has left one.
+func (r *run) beginTurn(earlier *bill, until time.Time) turn {
+	now := r.Clock.Now()
+	t := turn{began: now, share: max(until.Sub(now), r.Times.MinFill), first: r.firstPass && len(r.tried) == 1}
+	if len(r.tried) > 1 && !r.mayBegin(until) && r.beforeFills() {
+		t.share = 0
+	}
+	if t.first { // an auction has taken some time
+		r.overtime = now.Add(fairShare)
+	}
+	t.extends = t.first || earlier == nil || !earlier.long
+	return t
+}
+
+func (r *run) isOver(t turn) bool {
+	return r.Clock.Now().After(t.began.Add(t.share)) && (!t.extends || !r.inOvertime(r.overtime))
+}
+
+// endTurn says whether it has taken overtime.
+func (r *run) endTurn(t turn, ended time.Time) bool {
+	due := t.began.Add(t.share)
+	took := r.beforeFills() && ended.After(due) && r.overtime.After(due)
+	r.tookOvertime = r.tookOvertime || took
+	return took
+}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
@@ -143,4 +144,33 @@ func TestAuctionLeavesItsWinnerAllOvertime(t *testing.T) {
 		require.NoError(t, err)
 		require.True(t, order.Executed())
 	})
+}
+
+func TestOvertimeLeavesTimeForRelays(t *testing.T) {
+	t.Parallel()
+	for relays, want := range map[int]time.Duration{0: 75 * ms, 2: 95 * ms, 9: 125 * ms} {
+		synctest.Test(t, func(t *testing.T) {
+			w, bundles := newWorld(t, chainA, chainB), new(list)
+			w.policy = all()
+			w.slow(10 * ms)
+			for nonce := range uint64(relays) {
+				w.engines[chainA].AddToPool(enginefake.Tx(users[1], chainA, nonce, enginefake.Send(chainB)))
+			}
+			b := w.builder(bundles, clock.SystemClock)
+			order, err := b.Build(bg, w.task(slotTimes(time.Now())))
+			require.NoError(t, err)
+			require.Equal(t, relays, order.Relayed.Executed)
+
+			bundles.add(bundleOfSize(0, 10))
+			task, left := w.task(shortTimes(0)), time.Duration(0)
+			task.Pressed = func(rest time.Duration) bool {
+				left = rest
+				return true
+			}
+			order, err = b.Build(bg, task)
+			require.NoError(t, err)
+			require.False(t, order.Executed())
+			require.Equal(t, want, left, "after %d relays", relays)
+		})
+	}
 }
