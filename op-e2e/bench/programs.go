@@ -59,7 +59,10 @@ func (c *Config) deploy(ctx context.Context, p programs, dir string, f func(*sys
 	if d.Devnet, err = devnet.Start(ctx, d.cfg); err != nil {
 		return err
 	}
-	s := &system{name: p.name(), chains: d.Chains(), ws: map[uint64]string{}, pids: d.pids, stop: d.stop, profiles: c.Profiles}
+	s := &system{name: p.name(), chains: d.Chains(), ws: map[uint64]string{}, pids: d.pids, stop: d.stop}
+	if p.sequencer != c.PreviousName { // v0.1.2 takes the profiler's flags, but serves no profiles
+		s.profiles = c.Profiles
+	}
 	d.system = s
 	defer func() { err = errors.Join(err, s.close(context.WithoutCancel(ctx))) }()
 	urls := map[uint64]string{}
