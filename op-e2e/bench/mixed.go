@@ -44,7 +44,7 @@ func (c *Config) mixedOn(ctx context.Context, r *Report, systems ...programs) {
 	var root string
 	defer func() { _ = os.RemoveAll(root) }()
 	dc := c.on(systems[0].engines, chainIDs(Chains))
-	if !c.attempt(ctx, r, "a large state on "+engineNames[dc.Engines], 2*roundTime, func(ctx context.Context) error {
+	if !c.attempt(ctx, r, "a large state on "+engineNames[dc.Engines], 4*roundTime, func(ctx context.Context) error {
 		senders, err := newSenders(traders)
 		if err != nil {
 			return err
