@@ -18,7 +18,7 @@ const lightRate = 10
 
 // light measures blocks with a few transfers.
 func (c *Config) light(ctx context.Context, s *system, senders []*sender) (figures, error) {
-	w, latency, err := s.lightly(ctx, senders[:1], c.pick(6, 12))
+	w, latency, err := s.lightly(ctx, senders[:1], c.pick(6, 40))
 	if err != nil {
 		return nil, err
 	}
@@ -31,7 +31,7 @@ func (c *Config) light(ctx context.Context, s *system, senders []*sender) (figur
 
 // empty measures blocks without transactions.
 func (c *Config) empty(ctx context.Context, s *system, _ []*sender) (figures, error) {
-	w, err := s.during(ctx, "empty", 6)
+	w, err := s.during(ctx, "empty", c.pick(6, 20))
 	if err != nil {
 		return nil, err
 	}
