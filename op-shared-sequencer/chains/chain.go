@@ -136,6 +136,7 @@ type Chain struct {
 	lease      *Lease         // nil: nobody works on the chain
 	unsettled  obstacle       // what the reconciler could not bring in line
 	derived    []derivedBlock // to be compared with agreed ones
+	still      standstill
 	trouble    engineTrouble
 	failures   int           // slots that failed because of the chain, since it was last in one that did not
 	retryAfter time.Time     // when it is tried again after a failure

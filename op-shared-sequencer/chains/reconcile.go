@@ -47,6 +47,7 @@ func (c *Chain) Reconcile(ctx context.Context) (settled bool) {
 		return true
 	}
 	c.compareDerived(ctx, d)
+	c.resetIfOrphaned(ctx, d)
 	o := c.observe(d)
 	if !o.reason().Ready() {
 		c.mendEngine()

@@ -309,3 +309,44 @@ func TestDerivedBeforeAgreed(t *testing.T) {
 		s.same()
 	})
 }
+
+// Derivation misses a reorg if it passes the fork while it reads L1 again after a reset. The origin selector would notice
+// after the next block, but nobody votes for one on an orphaned origin.
+func TestReorgThatDerivationMisses(t *testing.T) {
+	for name, c := range map[string]struct{ operators, notice, slots int }{
+		"at one of two":              {2, 1, 0},
+		"at all of four":             {4, 0, 0},
+		"at one, while others go on": {4, 3, 3},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inSet(t, c.operators, 1, func(t *testing.T, s *set) {
+				w := s.ops[0]
+				for w.a().head().L1Origin.Number == l1Start {
+					s.slot(0)
+				}
+				s.slot(0)
+				resets := w.a().node.seq.Resets()
+				w.run(5 * time.Second)
+				require.Equal(t, resets, w.a().node.seq.Resets(), "standing still is no reason to reset")
+
+				w.reorgL1(w.a().head())
+				for _, op := range s.ops[:c.notice] {
+					op.a().reset()
+					op.b().reset()
+				}
+				for range c.slots {
+					w.run(1100 * time.Millisecond)
+					sub := s.propose(0)
+					s.verify(sub, c.notice)
+					s.commit(sub)
+				}
+				w.run(5 * time.Second)
+				for _, chain := range s.everyChain() {
+					require.True(t, w.l1.canonical(chain.head().L1Origin))
+				}
+				s.slot(c.notice)
+				s.same()
+			}, func(w *world) { w.rechecks = true })
+		})
+	}
+}

@@ -115,6 +115,8 @@ type world struct {
 	metrics   Metrics
 	// saveErr and appendErr are the errors of saving bundles and of writing to the ledger.
 	saveErr, appendErr error
+
+	rechecks bool // reconcilers also wake by themselves, as in production
 }
 
 // testChain is a rollup, its engine, and its virtual node if one runs.
@@ -253,7 +255,9 @@ func (w *world) startSequencer() {
 	})
 	require.NoError(w.t, err)
 	w.exec.SetAtRisk(w.seq.AtRisk)
-	w.seq.recheck = time.Hour // so that reconcilers only work when something wakes them
+	if !w.rechecks {
+		w.seq.recheck = time.Hour // so that reconcilers only work when something wakes them
+	}
 	r, err := w.makeRotation(w.seq)
 	require.NoError(w.t, err)
 	require.NoError(w.t, w.seq.Start(bg, r))
