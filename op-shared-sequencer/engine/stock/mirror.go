@@ -12,6 +12,8 @@ import (
 	"github.com/ethereum/go-ethereum/core/txpool"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/holiman/uint256"
+
+	bundlemark "github.com/op-shared-sequencer/op-shared-sequencer/internal/mark"
 )
 
 // mirror has the executable transactions of the client's pool, as a txpool.SubPool for op-geth's miner. It has no rules
@@ -47,7 +49,8 @@ type mirrored struct {
 	mark uint64
 	held *held // nil: it is the client's
 
-	offer func() *txpool.LazyTransaction // made once: every fill goes through all that wait
+	bundled bool                           // it is marked for a bundle, and runs only there. The client does not know that rule
+	offer   func() *txpool.LazyTransaction // made once: every fill goes through all that wait
 }
 
 // retryRejected is how long a transaction that a fill has rejected stays out of blocks. Its sender cannot send it again
@@ -113,6 +116,7 @@ func (m *mirror) insert(t *mirrored) {
 	if m.bySender[t.from] == nil {
 		m.bySender[t.from] = map[uint64]*mirrored{}
 	}
+	t.bundled = bundlemark.Has(t.tx)
 	t.offer = sync.OnceValue(func() *txpool.LazyTransaction {
 		return &txpool.LazyTransaction{
 			Pool: m, Hash: t.tx.Hash(), Tx: t.tx, Time: t.tx.Time(), Gas: t.tx.Gas(), DABytes: t.tx.RollupCostData().EstimatedDASize(),
@@ -189,7 +193,7 @@ func (m *mirror) runnable(from common.Address) iter.Seq[*mirrored] {
 
 // ready says whether a fill may try a transaction, which may be nil. It needs the lock.
 func (m *mirror) ready(t *mirrored) bool {
-	return t != nil && !t.tx.Rejected() && !t.held.waits(m.head)
+	return t != nil && !t.bundled && !t.tx.Rejected() && !t.held.waits(m.head)
 }
 
 func (m *mirror) Pending(filter txpool.PendingFilter) (map[common.Address][]*txpool.LazyTransaction, int) {

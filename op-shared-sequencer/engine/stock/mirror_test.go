@@ -12,6 +12,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/txpool"
 	"github.com/ethereum/go-ethereum/core/types"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/mark"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 )
 
@@ -99,4 +100,14 @@ func TestMirrorRetriesRejected(t *testing.T) {
 	require.True(t, m.wants(txs[0].Hash()))
 	m.put(m.tx(0, 1), m.mark())
 	require.Equal(t, []uint64{0}, m.offered(txpool.PendingFilter{}))
+}
+
+func TestMirrorOffersNoMarkedTransaction(t *testing.T) {
+	m := newMirrorTest()
+	marked := m.chain.Tx(0, &types.DynamicFeeTx{Nonce: 1, Gas: 30_000, AccessList: types.AccessList{{Address: mark.Address}}})
+	m.put(types.Transactions{m.tx(0, 1)[0], marked, m.tx(2, 1)[0]}, m.mark())
+	require.Equal(t, []uint64{0}, m.offered(txpool.PendingFilter{}))
+	require.False(t, m.wants(marked.Hash()), "it is not fetched again")
+	m.put(m.tx(1, 2), m.mark())
+	require.Equal(t, []uint64{0, 1, 2}, m.offered(txpool.PendingFilter{}), "its sender has replaced it")
 }
