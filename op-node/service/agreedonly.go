@@ -15,6 +15,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 )
 
 // withAgreedBlocksOnly returns copies of the nodes' configurations, in which the chains of a set have none of the
@@ -69,4 +70,13 @@ func (sh *shared) checkSolo() error {
 	}
 	return fmt.Errorf("%s has the data of a set, and the rotation %s would fork its chains: start with --%s %s, or, if all operators have stopped for good, once with --%s",
 		sh.cfg.DataDir, config.Solo, flags.Rotation.Name, config.CometBFT, flags.LeaveSet.Name)
+}
+
+// endHeight is sequencer.Deps.EndHeight. The ledger may still have slots of a set that this operator has left.
+func (sh *shared) endHeight(agreement []byte) uint64 {
+	a, err := cometbft.DecodeAgreement(agreement)
+	if err != nil || sh.cfg.Rotation == config.Solo || a.Set.ID() != sh.cfg.Agreement.Operators.ID() {
+		return 0
+	}
+	return a.Height
 }

@@ -301,7 +301,7 @@ func (sh *shared) makeCore(cfg *config.Config, opts *Options, engines map[sequen
 		Bundles: sh.pool, Relayer: relayer, Relays: relays, Refunds: refunds, Tamper: opts.Tamper,
 		RelayDir: filepath.Join(c.DataDir, "relays"), MessageExpiry: set.MessageExpiryWindow(),
 		Lane: sh.lane, LaneRelayer: laneRelayer, Credit: sh.credit,
-		SaveBundles: sh.saveBundles, Troubles: sh.troubles, L1: sh.l1.name,
+		SaveBundles: sh.saveBundles, EndHeight: sh.endHeight, Troubles: sh.troubles, L1: sh.l1.name,
 		Fatal:    sh.fatal,
 		Observer: watching, Listener: listener, Balances: c.Streams.ListenAddr != "",
 		Metrics: sh.metrics,

@@ -250,15 +250,20 @@ func (p *Pool) Announce() {
 
 // Recall takes the ledger's newest subblocks after Load. Endings in them that the pool has not counted mean that the ledger
 // is from a snapshot, or that the pool's file was lost. The pool then runs nothing that they may have ended.
-func (p *Pool) Recall(subblocks []*sequence.Subblock) {
+func (p *Pool) Recall(subblocks []*sequence.Subblock) { p.RecallAt(0, subblocks) }
+
+// RecallAt is Recall with the height of the last subblock in the pool's set, 0 if it has none. Its slot alone does not tell
+// whether a subblock was counted: slots go back after an L1 reorg, and for a chain that catches up.
+func (p *Pool) RecallAt(end uint64, subblocks []*sequence.Subblock) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, sub := range subblocks {
+	for i, sub := range subblocks {
 		if sub.Version == 0 {
 			continue
 		}
 		p.tally.Highest = max(p.tally.Highest, sub.Slot)
-		if len(sub.Endings) == 0 || sub.Slot <= p.loaded {
+		later := uint64(len(subblocks) - 1 - i)
+		if len(sub.Endings) == 0 || sub.Slot <= p.loaded && end <= p.tally.Height+later {
 			continue
 		}
 		p.version++

@@ -267,6 +267,25 @@ func TestSkippedHeights(t *testing.T) {
 	require.Empty(t, away.Pending(now))
 }
 
+// The skipped heights may be in the slot that the pool was saved in, or in an earlier one.
+func TestSkippedHeightsOfKnownSlots(t *testing.T) {
+	for back := range sequence.Slot(2) {
+		s := newSet(t, Config{})
+		hash, _ := s.send(bundle(now+50, transfer("alice", chainA, 0)), 1, 2, 3)
+		s.slot -= back
+		subs := []*sequence.Subblock{s.lead(0, hash), s.lead(2)}
+		s.restart(3)
+		away := s.pools[3]
+		away.RecallAt(s.height, subs)
+		require.Len(t, away.Pending(now), 1, "it has counted the one listing")
+
+		s.pools[3] = newPool(Config{})
+		subs = append(subs, s.lead(1, hash))
+		away.RecallAt(s.height, subs)
+		require.Empty(t, away.Pending(now))
+	}
+}
+
 // After Sync the file has what Save would have written.
 func TestSync(t *testing.T) {
 	for name, writes := range map[string][]func(*Pool, string) error{

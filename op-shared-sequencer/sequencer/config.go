@@ -150,6 +150,8 @@ type Deps struct {
 	LaneRelayer builder.Relayer
 	// SaveBundles makes the bundle pool durable. May be nil.
 	SaveBundles func() error
+	// EndHeight reads the height of a slot's last subblock from its agreement, 0 unless this set has agreed on it. May be nil.
+	EndHeight func(agreement []byte) uint64
 	// Troubles notes when the disk does not take what is written, or L1 does not answer. nil: nobody asks.
 	Troubles *trouble.Book
 	// L1 names L1 for people, without credentials. Empty: "L1".

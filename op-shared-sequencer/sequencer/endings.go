@@ -20,6 +20,13 @@ type endings interface {
 	Recall(subblocks []*sequence.Subblock)
 }
 
+// heightRecaller is apart from endings, which a program's own pool may implement.
+type heightRecaller interface {
+	RecallAt(end uint64, subblocks []*sequence.Subblock)
+}
+
+var _ heightRecaller = (*bundlepool.Pool)(nil)
+
 // commitEndings gives an agreed subblock to the pool. The ledger does not keep a slot that is given up, so the pool's file
 // has to keep what that slot has ended or executed.
 func (s *Sequencer) commitEndings(sub *sequence.Subblock, hash common.Hash, how rotation.Agreed) error {

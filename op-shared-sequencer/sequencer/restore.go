@@ -24,7 +24,9 @@ func (s *Sequencer) restoreBundles() error {
 		if s.isValid(r) {
 			s.bundles.Agreed(r.Subblocks, nil)
 		}
-		if s.endings != nil {
+		if pool, ok := s.endings.(heightRecaller); ok && s.endHeight != nil {
+			pool.RecallAt(s.endHeight(r.Agreement), r.Subblocks)
+		} else if s.endings != nil {
 			s.endings.Recall(r.Subblocks)
 		}
 	}

@@ -49,6 +49,7 @@ type Sequencer struct {
 	ledger      Ledger
 	bundles     Bundles
 	endings     endings // the same pool, nil if it has none
+	endHeight   func(agreement []byte) uint64
 	lane        *lane.Lane
 	observer    slots.Observer
 	metrics     Metrics
@@ -104,7 +105,7 @@ func New(cfg Config, d Deps) (*Sequencer, error) {
 	d.complete()
 	s := &Sequencer{
 		cfg: cfg, log: d.Log, clock: d.Clock, ledger: notedLedger{d.Ledger, d.Troubles}, bundles: d.Bundles, lane: d.Lane,
-		observer: d.Observer, metrics: d.Metrics, fatal: d.Fatal, troubles: d.Troubles,
+		observer: d.Observer, metrics: d.Metrics, fatal: d.Fatal, troubles: d.Troubles, endHeight: d.EndHeight,
 		run: d.Go, reconcilers: !d.NoReconcilers, recheck: chains.Recheck,
 	}
 	s.next.Store(&slots.Rules{Version: protocol.V1, Subblocks: cfg.Subblocks, Limits: cmp.Or(d.Limits, budget.Protocol), Followers: cfg.Followers, Refunds: d.Refunds})

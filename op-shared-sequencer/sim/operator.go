@@ -16,6 +16,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/participant"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
@@ -190,7 +191,7 @@ func (o *operator) boot() {
 		Log: s.logOf(o), Clock: o.clock, Chains: configs, Executor: exec, Dependencies: exec, History: o.history, Ledger: dyingLedger{o.log, o},
 		Bundles: o.bundlesOfCore(), Relayer: relayer, Refunds: o.settings.refunds, SaveBundles: o.save, Lane: o.lane, LaneRelayer: laneRelayer,
 		Fatal: func(err error) { s.fail("operator %d: fatal: %v", o.index, err) },
-		Go:    func(f func()) { f() }, NoReconcilers: true, Limits: limits,
+		Go:    func(f func()) { f() }, NoReconcilers: true, Limits: limits, EndHeight: agreed.EndHeight,
 	})
 	fail("sequencer", err)
 	o.part = participant.New(participant.Config{
