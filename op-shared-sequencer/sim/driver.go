@@ -132,7 +132,7 @@ func (d *driver) reset() {
 		return
 	}
 	d.resetting = false
-	d.head, d.safe = head, safe
+	d.head, d.safe, d.traversed = head, safe, safe.L1Origin
 	d.o.s.trace(d.o, "chain %s was reset to %s", d.id, head)
 	d.on(opengine.EngineResetConfirmedEvent{LocalUnsafe: head, LocalSafe: safe, CrossSafe: d.crossSafe(), Finalized: d.genesis()})
 	d.forkchoice()
@@ -180,18 +180,19 @@ func (d *driver) crossSafe() eth.L2BlockRef {
 	return d.safe
 }
 
-// derive is what derivation does now and then: it finds L1 reorgs, and new safe blocks.
+// derive is what derivation does now and then: it finds reorgs of the L1 blocks that it has read, and new safe blocks.
 func (d *driver) derive() {
 	if d.resetting || d.head == (eth.L2BlockRef{}) {
 		return
 	}
 	ctx := context.Background()
-	for _, id := range []eth.BlockID{d.head.L1Origin, d.traversed} {
-		if at, err := d.o.view.L1BlockRefByNumber(ctx, id.Number); err == nil && at.Hash != id.Hash {
-			d.traversed = eth.BlockID{}
-			d.on(rollup.ResetEvent{Err: fmt.Errorf("L1 block %s is gone", id)})
+	if at, err := d.o.view.L1BlockRefByNumber(ctx, d.traversed.Number); err == nil && at.Hash != d.traversed.Hash {
+		// A reset that reads a cache of the old branch keeps an orphaned head.
+		if d.o.s.l1.canonical(d.head.L1Origin) || !d.o.s.chance(25) {
+			d.on(rollup.ResetEvent{Err: fmt.Errorf("L1 block %s is gone", d.traversed)})
 			return
 		}
+		d.o.s.count["L1 reorgs that derivation misses"]++
 	}
 	newest, err := d.o.view.L1BlockRefByLabel(ctx, eth.Unsafe)
 	if err == nil {

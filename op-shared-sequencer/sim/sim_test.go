@@ -43,7 +43,7 @@ func TestSim(t *testing.T) {
 		"crashes", "crash at point 1", "crash at point 2", "crash at point 3", "crash at point 4", "crash at point 5", "crash at point 6",
 		"messages lost", "messages delayed", "messages doubled", "messages cut off", "network splits", "eclipses",
 		"engines down", "engines that failed a call", "engines that lost blocks", "chains down everywhere",
-		"L1 reorgs", "slots abandoned", "driver resets", "driver resets within a call", "chains switched off", "changes of the chains",
+		"L1 reorgs", "L1 reorgs that derivation misses", "slots abandoned", "driver resets", "driver resets within a call", "chains switched off", "changes of the chains",
 		"heights replayed", "ledgers lost", "snapshots restored", "clocks stepped", "heights caught up", "later rounds", "taken for its polka", "double votes seen",
 		"lie: silence", "lie: garbage", "lie: two proposals", "lie: wrong result", "lie: wrong seal", "lie: wrong attributes", "lie: other parent",
 		"lie: invalid message", "lie: half bundle", "lie: unbundled", "lie: omission", "lie: missing steps", "lie: other slot", "lie: out of place", "lie: prevote", "lie: precommit",
@@ -76,7 +76,7 @@ func (w testWriter) Write(p []byte) (int, error) {
 // Without rotation.Vouched these seeds stop for good: some operators are locked on a subblock that
 // is not valid any more for the others. About one seed in 250 does.
 func TestSeedsFindLockHalt(t *testing.T) {
-	for _, seed := range []int64{184, 301, 312} {
+	for _, seed := range []int64{301, 312, 511} {
 		s := newSim(seed, nil)
 		s.plan.amendment = never
 		s.vouched = func(common.Hash, int, func(int) (common.Hash, bool)) bool { return false }
