@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand"
 	"slices"
@@ -243,12 +244,15 @@ func (l *liar) propose(c *consensus, p *proposal) (lied bool, own *proposal) {
 	case 2:
 		return l.proposeTwo(p, say)
 	}
-	t := among[l.rng.Intn(len(among))]
-	v := l.lie(p.value, t.name)
+	name := among[l.rng.Intn(len(among))].name
+	if kind >= 0 && bytes.Contains(p.value.raw, mark.Address[:]) { // too rare to leave to chance
+		name = "unbundled"
+	}
+	v := l.lie(p.value, name)
 	if v == nil {
 		return false, nil
 	}
-	say(t.name)
+	say(name)
 	l.o.broadcast(&proposal{p.from, p.height, p.round, -1, v})
 	if l.rng.Intn(2) == 0 {
 		own = &proposal{p.from, p.height, p.round, -1, v}
