@@ -13,7 +13,7 @@ type lane int
 const (
 	timed    lane = 0  // has timeouts, or has to keep up with the clock
 	building lane = 8  // one at a time, as two would compile the same packages
-	idle     lane = 19 // nothing waits for it, and it may take any time
+	idle     lane = 19 // nothing waits for it, and it has no timeouts: beside a devnet it hardly runs
 )
 
 type stage struct {

@@ -62,6 +62,17 @@ func TestStagesOfThisRepository(t *testing.T) {
 	}
 }
 
+// Tests wait for clients, peers and goroutines, and no timeout is long enough for a lane that others can starve.
+func TestSuitesAreTimed(t *testing.T) {
+	tests, err := findTests(os.DirFS("../.."))
+	require.NoError(t, err)
+	for _, s := range stages(tests) {
+		if strings.Contains(s.command, goTest) || strings.Contains(s.command, "test2json") {
+			require.Equal(t, timed, s.lane, s.name)
+		}
+	}
+}
+
 func TestSchedule(t *testing.T) {
 	all := []stage{
 		{name: "broken", lane: building},
