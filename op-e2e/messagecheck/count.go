@@ -106,6 +106,8 @@ func (c *Counts) countTraffic(attempts []*attempt, in map[placed][]executedMessa
 			c.find(&c.WronglyRefused, a.messages, "wrongly refused", "%s: %s", a, a.why)
 		case a.verdict == refused && a.rule == a.forged.refusedBy():
 			c.Refused[a.rule] += a.messages
+		case a.verdict == refused && a.rule == executor.RuleExpiry.String() && a.answered.After(a.expires):
+			c.Late += a.messages
 		default:
 			c.find(&c.Unknown, a.messages, "unknown", "%s is %s by rule %q: %s", a, a.verdict, a.rule, a.why)
 		}

@@ -76,14 +76,16 @@ func TestCounts(t *testing.T) {
 		"valid, expired":        {attempt{verdict: refused, rule: executor.RuleExpiry.String()}, nil, Counts{Late: 1}},
 		"unknown":               {attempt{verdict: unknown}, nil, Counts{Unknown: 1}},
 		"invalid, refused":      {attempt{forged: exists, verdict: refused, rule: exists.refusedBy()}, nil, Counts{Refused: map[string]int{exists.refusedBy(): 1}}},
-		"by another rule":       {attempt{forged: exists, verdict: refused, rule: executor.RuleExpiry.String()}, nil, Counts{Unknown: 1}},
+		"by another rule":       {attempt{forged: exists, verdict: refused, rule: executor.RuleOrder.String(), answered: time.Unix(13, 0)}, nil, Counts{Unknown: 1}},
+		"invalid, and expired":  {attempt{forged: exists, verdict: refused, rule: executor.RuleExpiry.String(), answered: time.Unix(13, 0)}, nil, Counts{Late: 1}},
+		"expired too soon":      {attempt{forged: exists, verdict: refused, rule: executor.RuleExpiry.String(), answered: time.Unix(12, 0)}, nil, Counts{Unknown: 1}},
 		"invalid, executed":     {attempt{forged: exists, verdict: executed}, nil, Counts{WronglyExecuted: 1}},
 		"invalid, in the chain": {attempt{forged: exists, verdict: refused, rule: exists.refusedBy()}, map[placed][]executedMessage{tx(1): at(5, 6)}, Counts{WronglyExecuted: 1}},
 		"of nobody":             {attempt{verdict: late}, map[placed][]executedMessage{tx(9): at(5, 6)}, Counts{Late: 1, WronglyExecuted: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, got := c.attempt, Counts{}
-			a.messages, a.txs = 1, []placed{tx(1)}
+			a.messages, a.txs, a.expires = 1, []placed{tx(1)}, time.Unix(12, 0)
 			got.countTraffic([]*attempt{&a}, c.in)
 			bad := got.WronglyExecuted + got.WronglyRefused + got.Unknown
 			require.Len(t, got.Findings, bad)

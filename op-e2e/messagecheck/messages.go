@@ -114,7 +114,7 @@ func refuser(why string) string {
 
 // book is the messages that were sent, in their order.
 type book struct {
-	expiry time.Duration
+	expiry, blockTime time.Duration
 
 	mu   sync.Mutex
 	sent []messages.Message
@@ -129,6 +129,11 @@ func (b *book) add(m messages.Message) {
 // age of a message, as blocks that are built now count it, within a second or two.
 func age(m *messages.Message) time.Duration {
 	return time.Since(time.Unix(int64(m.Identifier.Timestamp), 0))
+}
+
+// expires is from when on a block that is built may be too late for a message: its timestamp is ahead of the clock.
+func (b *book) expires(m *messages.Message) time.Time {
+	return time.Unix(int64(m.Identifier.Timestamp), 0).Add(b.expiry - b.blockTime)
 }
 
 // expiredBy is added to a message's expiry before it counts as expired here: the clock of a

@@ -55,6 +55,8 @@ type attempt struct {
 	verdict  verdict
 	rule     string // that refused it, see refuser
 	why      string // the answer to the user
+	// expires is when the message of a forgery does: from then on two rules may refuse it.
+	expires, answered time.Time
 }
 
 func (a *attempt) String() string {
@@ -93,6 +95,9 @@ type traffic struct {
 
 func newTraffic(ctx context.Context, d *devnet.Devnet, expiry time.Duration, seed uint64, l log.Logger) (*traffic, error) {
 	t := &traffic{d: d, log: l, book: &book{expiry: expiry}, seed: seed}
+	for _, r := range d.Genesis().Rollup {
+		t.book.blockTime = max(t.book.blockTime, time.Duration(r.BlockTime)*time.Second)
+	}
 	for _, o := range d.Operators() {
 		c, err := gethrpc.DialContext(ctx, o.SharedSequencerURL())
 		if err != nil {
@@ -137,6 +142,7 @@ func (t *traffic) send(ctx context.Context) error {
 func (t *traffic) add(a *attempt) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	a.answered = time.Now()
 	t.attempts = append(t.attempts, a)
 	t.log.Info("Attempt", "what", a, "verdict", a.verdict, "rule", a.rule, "why", a.why)
 }
@@ -269,7 +275,7 @@ func (s *sender) forgedBundle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	a.forged, a.messages = f, 1 // the relay is not counted: it is nothing without the rest
+	a.forged, a.expires, a.messages = f, s.t.book.expires(&m), 1 // the relay is not counted: it is nothing without the rest
 	return s.bundle(ctx, a, b.Tx(s.account, tx))
 }
 
@@ -288,7 +294,7 @@ func (s *sender) forgedTransaction(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.transaction(ctx, &attempt{way: "pool: execution", forged: f, messages: 1}, m, tx)
+	return s.transaction(ctx, &attempt{way: "pool: execution", forged: f, expires: s.t.book.expires(&m), messages: 1}, m, tx)
 }
 
 // bundle sends a bundle to an operator and follows it to its end.
