@@ -92,6 +92,8 @@ func TestMain(m *testing.M) {
 	log.SetDefault(log.NewLogger(log.DiscardHandler()))
 	// All services are on loopback, where gzip only costs time.
 	http.DefaultTransport.(*http.Transport).DisableCompression = true
+	// No test here evaluates a point, and loading the trusted setup is half of the work of an engine's process.
+	os.Setenv("OP_GETH_LAZY_KZG", "1")
 	os.Exit(m.Run())
 }
 
