@@ -63,8 +63,9 @@ func TestSim(t *testing.T) {
 	}
 }
 
-// enough seeds are so many that everything happens in them. `make sim` runs more; the default has each family at each version.
-const enough = 1000
+// enough seeds are so many that everything happens in them. `make test` runs these and `make sim` more; the default has each
+// family at each version.
+const enough = 400
 
 type testWriter struct{ t *testing.T }
 

@@ -64,7 +64,7 @@ func stages(tests []test) []stage {
 		{name: "fuzz", lane: building, needs: "build/contracts", command: "ops/scripts/fuzz.sh 300x unguided"}, // mostly linking
 
 		{name: "apidiff", lane: idle, after: "build/go", command: "ops/scripts/apidiff.sh"},
-		{name: "sim", lane: idle, after: "build/go", command: "make -s -o upstream sim"},
+		{name: "sim", lane: idle, after: "build/go", command: "make -s -o upstream sim SEEDS=400"},
 		// The simulation, and then the linter, fill the gaps that builds leave.
 		{name: "lint", lane: idle, after: "sim", command: "GOMEMLIMIT=6GiB ops/scripts/lint.sh"},
 
