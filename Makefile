@@ -97,7 +97,7 @@ STAGES := $(addprefix test-,contracts unit alerts op-geth sdk gateway clients sy
 $(STAGES): test-%: bin/testrun
 	@bin/testrun $(ARGS) $*
 test-contracts: ## forge tests of our contracts
-test-unit: ## unit tests, ours with the race detector
+test-unit: ## unit tests, our concurrent ones with the race detector
 test-alerts: ## test the alerts with promtool
 test-op-geth: ## our tests of the patched op-geth, and upstream's of tries and pathdb
 test-sdk: ## tests of the TypeScript SDK, with a real devnet

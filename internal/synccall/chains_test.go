@@ -49,9 +49,6 @@ var (
 // funds is what each actor has of ether and of the token, and the user as a deposit on chain A.
 const funds = params.Ether
 
-// raceDetector says whether this test binary has it.
-var raceDetector bool
-
 // actor is a SyncActor. Each chain has two.
 type actor struct {
 	chain uint64

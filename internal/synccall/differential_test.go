@@ -18,14 +18,6 @@ import (
 
 var trees = flag.Int("seeds", 300, "how many random call trees a test runs")
 
-// seeds are a tenth of n if the test is to be short.
-func seeds(n int, short bool) []int64 {
-	if short || testing.Short() {
-		n /= 10
-	}
-	return testflags.Seeds(n)
-}
-
 // grower draws call trees.
 type grower struct {
 	*rand.Rand
@@ -191,7 +183,7 @@ func TestCallTreesAgainstOneChain(t *testing.T) {
 }
 
 func (y way) testCallTrees(t *testing.T) {
-	counts, all, tooLong := map[string]int{}, seeds(*trees, raceDetector), 0
+	counts, all, tooLong := map[string]int{}, testflags.Seeds(*trees), 0
 	for _, seed := range all {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			w, steps := y.world(t), y.possible(randomSteps(seed))

@@ -10,6 +10,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
 
 // mutated returns a plan with another tape, or by chance the same.
@@ -95,7 +96,7 @@ func (y way) testMutations(t *testing.T) {
 		return y.possible(randomSteps(seed))
 	}
 	var refused, accepted int
-	usable := slices.DeleteFunc(seeds(*trees/6, raceDetector), func(seed int64) bool {
+	usable := slices.DeleteFunc(testflags.Seeds(*trees/6), func(seed int64) bool {
 		steps := draw(seed)
 		return predict(steps) != executed || len(unsigned(steps...).Chains) == 1
 	})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
 
 func TestOpen(t *testing.T) {
@@ -78,6 +79,7 @@ func TestOpenRefused(t *testing.T) {
 
 // A state is gone once 128 blocks were stored on top of it.
 func TestOpenOnLostState(t *testing.T) {
+	testflags.Long(t)
 	t.Parallel()
 	each(t, func(t *testing.T, r *rig) {
 		if r.process {

@@ -7,6 +7,3 @@ import (
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-// raceDetector says whether this test binary has it.
-var raceDetector bool

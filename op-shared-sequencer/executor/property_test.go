@@ -319,7 +319,7 @@ func TestRuleNames(t *testing.T) {
 // seeds are fixed, so a failure can be repeated: a failing seed with -args -seed.
 func TestAgainstModelAMillion(t *testing.T) {
 	want := 1_000_000
-	if testing.Short() || raceDetector {
+	if testing.Short() {
 		want = 50_000
 	}
 	if testflags.OneSeed() {

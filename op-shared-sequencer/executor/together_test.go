@@ -91,7 +91,7 @@ func TestApplyTogetherRefusesExactlyCycles(t *testing.T) {
 		}
 		requireLogs(0)
 	}
-	if !testflags.OneSeed() {
+	if !testflags.OneSeed() && !testing.Short() {
 		require.Greater(t, min(verdicts[true], verdicts[false]), 50)
 	}
 }

@@ -12,11 +12,13 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
 
 // The clients of some operators differ from op-node about a transaction. Whoever leads, both chains get their blocks, and
 // all other transactions are in them soon.
 func TestDiffers(t *testing.T) {
+	testflags.Long(t)
 	for name, differs := range map[string]func(operator int) bool{
 		"all":        func(int) bool { return true },
 		"only one":   func(operator int) bool { return operator == 1 },
@@ -112,6 +114,7 @@ func TestDiffersAlways(t *testing.T) {
 // The clients differ about a transaction that is agreed on already, as its slot has several subblocks. Its chain stands until
 // somebody mends the clients, and the other one goes on.
 func TestDiffersAboutWhatIsAgreed(t *testing.T) {
+	testflags.Long(t)
 	for _, subblocks := range []int{2, 5} {
 		t.Run(fmt.Sprint(subblocks), func(t *testing.T) {
 			inSet(t, 3, subblocks, func(t *testing.T, s *set) {

@@ -15,6 +15,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/slowness"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
 
@@ -90,6 +91,7 @@ func plainTx(c *testChain, account int) []byte {
 // With one operator, no block of the healthy chain is late. The slow chain goes on with its users' transactions, a bundle that
 // needs it says why it waits, and status names that chain alone. All is as before once the client is cured.
 func TestSlowChainSlowsNoOther(t *testing.T) {
+	testflags.Long(t)
 	for name, delay := range ailments {
 		for _, c := range []struct {
 			subblocks        int
@@ -213,6 +215,7 @@ func (r *paced) run(d time.Duration) {
 
 // Whether the clients of a chain are slow at all four operators, at two or at one, the other chain keeps time.
 func TestSlowChainInSet(t *testing.T) {
+	testflags.Long(t)
 	for _, name := range []string{"600 ms", "stalls"} {
 		for _, c := range []struct{ subblocks, slow int }{{1, 4}, {3, 4}, {1, 2}, {1, 1}} {
 			t.Run(fmt.Sprintf("%s %+v", name, c), func(t *testing.T) {

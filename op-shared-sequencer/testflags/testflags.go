@@ -76,10 +76,13 @@ func Seed(t testing.TB, def int64) int64 {
 	return def
 }
 
-// Seeds returns the seeds of a test that runs several: 0 to n-1, or only that of -seed.
+// Seeds returns the seeds of a test that runs several: 0 to n-1, the first tenth of them with -short, or only that of -seed.
 func Seeds(n int) []int64 {
 	if seed != nil {
 		return []int64{*seed}
+	}
+	if testing.Short() {
+		n = (n + 9) / 10
 	}
 	all := make([]int64, n)
 	for i := range all {
@@ -91,3 +94,11 @@ func Seeds(n int) []int64 {
 // OneSeed reports whether -seed is set. What a test expects of all its seeds together, it does not
 // expect of one.
 func OneSeed() bool { return seed != nil }
+
+// Long skips a test with -short, and so under the race detector of `make test`. It is for those that take long and
+// whose goroutines meet in other tests too.
+func Long(t testing.TB) {
+	if testing.Short() {
+		t.Skip("takes long")
+	}
+}

@@ -2,6 +2,7 @@ package testflags
 
 import (
 	"flag"
+	"strconv"
 	"testing"
 
 	"github.com/ethereum/go-ethereum/log"
@@ -9,8 +10,8 @@ import (
 )
 
 func TestWithoutFlags(t *testing.T) {
-	if OneSeed() {
-		t.Skip("-seed is set")
+	if OneSeed() || testing.Short() {
+		t.Skip("-seed or -short is set")
 	}
 	require.Equal(t, int64(3), Seed(t, 3))
 	require.Equal(t, []int64{0, 1, 2}, Seeds(3))
@@ -38,3 +39,26 @@ func TestLogAfterTheEnd(t *testing.T) {
 	t.Run("ends", func(t *testing.T) { l = Log(t) })
 	l.Log(log.LevelCrit, "nobody reads this, and it does not panic")
 }
+
+func TestShort(t *testing.T) {
+	before, beforeSeed := testing.Short(), seed
+	t.Cleanup(func() {
+		seed = beforeSeed
+		require.NoError(t, flag.Set("test.short", strconv.FormatBool(before)))
+	})
+	seed = nil
+	for short, want := range map[bool][]int{false: {0, 1, 10, 11}, true: {0, 1, 1, 2}} {
+		require.NoError(t, flag.Set("test.short", strconv.FormatBool(short)))
+		require.Equal(t, want, []int{len(Seeds(0)), len(Seeds(1)), len(Seeds(10)), len(Seeds(11))})
+		skips := &skipping{TB: t}
+		Long(skips)
+		require.Equal(t, short, skips.skipped)
+	}
+}
+
+type skipping struct {
+	testing.TB
+	skipped bool
+}
+
+func (s *skipping) Skip(...any) { s.skipped = true }

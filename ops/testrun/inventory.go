@@ -30,7 +30,8 @@ type test struct {
 	dir    string
 	module string // directory of its go.mod
 
-	raceAware   bool // it reads raceDetector, to do less under it
+	concurrent  bool // its package or the package's tests start goroutines
+	shortened   bool // it, or a helper in its file, does less with -short or under the race detector
 	usesRelease bool // its file reads DEVNET_PREVIOUS
 	usesClient  bool // its file asks for an unpatched execution client
 }
@@ -41,30 +42,45 @@ func within(name, parent string) bool { return name == parent || strings.HasPref
 
 var testName = regexp.MustCompile(`^(Test|Fuzz)($|[^a-z])`)
 
+var (
+	startsGoroutine = regexp.MustCompile(`(?m)^\s*go \w|\.Go\(|AfterFunc\(|"net/http/httptest"`)
+	doesLess        = regexp.MustCompile(`testing\.Short\(|testflags\.(Long|Seeds)\(|raceDetector`)
+)
+
 // findTests reads the sources rather than ask Go, so that no build tag and no module hides a test.
 func findTests(repo fs.FS) ([]test, error) {
 	var all []test
+	concurrent := map[string]bool{}
 	err := fs.WalkDir(repo, ".", func(file string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
 		case d.IsDir() && (file == "build" || slices.Contains([]string{".git", "node_modules", "testdata"}, d.Name())):
 			return fs.SkipDir
-		case !strings.HasSuffix(file, "_test.go"):
+		case !strings.HasSuffix(file, ".go"):
 			return nil
 		}
-		found, err := testsOf(repo, file)
+		source, err := fs.ReadFile(repo, file)
+		if err != nil {
+			return err
+		}
+		if dir := path.Dir(file); !concurrent[dir] {
+			concurrent[dir] = startsGoroutine.Match(source)
+		}
+		if !strings.HasSuffix(file, "_test.go") {
+			return nil
+		}
+		found, err := testsOf(repo, file, source)
 		all = append(all, found...)
 		return err
 	})
+	for i := range all {
+		all[i].concurrent = concurrent[all[i].dir]
+	}
 	return all, err
 }
 
-func testsOf(repo fs.FS, file string) ([]test, error) {
-	source, err := fs.ReadFile(repo, file)
-	if err != nil {
-		return nil, err
-	}
+func testsOf(repo fs.FS, file string, source []byte) ([]test, error) {
 	parsed, err := parser.ParseFile(token.NewFileSet(), file, source, parser.SkipObjectResolution)
 	if err != nil {
 		return nil, err
@@ -76,14 +92,19 @@ func testsOf(repo fs.FS, file string) ([]test, error) {
 		return nil, err
 	}
 	var found []test
+	byHelper := false
 	for _, decl := range parsed.Decls {
+		less := doesLess.Match(source[decl.Pos()-parsed.FileStart : decl.End()-parsed.FileStart])
 		f, ok := decl.(*ast.FuncDecl)
 		if !ok || f.Recv != nil || !testName.MatchString(f.Name.Name) || f.Name.Name == "TestMain" {
+			byHelper = byHelper || ok && less
 			continue
 		}
-		t.name = f.Name.Name
-		t.raceAware = bytes.Contains(source[f.Pos()-parsed.FileStart:f.End()-parsed.FileStart], []byte("raceDetector"))
+		t.name, t.shortened = f.Name.Name, less
 		found = append(found, t)
+	}
+	for i := range found {
+		found[i].shortened = found[i].shortened || byHelper
 	}
 	return found, nil
 }

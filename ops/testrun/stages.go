@@ -17,7 +17,7 @@ type suites struct {
 func sortTests(tests []test) (s suites) {
 	for _, t := range tests {
 		switch {
-		case sequential(t):
+		case sequential(t) && (t.concurrent || t.module != "."):
 			s.noRace = append(s.noRace, t)
 			if t.module == "." {
 				s.sequential = append(s.sequential, t)
@@ -32,9 +32,11 @@ func sortTests(tests []test) (s suites) {
 			s.e2e = append(s.e2e, t)
 		case t.in("op-node") || t.in("ops") || t.in("packages"): // upstream's op-node has races of its own
 			s.plain = append(s.plain, t)
+		case !t.concurrent:
+			s.plain = append(s.plain, t)
 		default:
 			s.race = append(s.race, t)
-			if t.raceAware {
+			if t.shortened {
 				s.noRace = append(s.noRace, t)
 			}
 		}
@@ -90,7 +92,7 @@ func stages(tests []test) []stage {
 		all = append(all, stage{name: "unit/" + path.Base(dir), after: "build/go", command: "cd " + dir + " && GOWORK=off " + goTest + "./..."})
 	}
 	return append(all, []stage{
-		{name: "unit/race", wide: true, needs: "build/contracts tools", after: "build/race", command: raceTest + "-skip " + names(s.sequential) + dirs(s.race)},
+		{name: "unit/race", wide: true, needs: "build/contracts tools", after: "build/race", command: raceTest + "-short -skip " + names(s.sequential) + dirs(s.race)},
 		{name: "install", needs: "build/packages", command: "ops/install/test.sh run"},
 		{name: "clients", needs: "build/clients build/devnet tools", command: "ops/clients/test.sh run"},
 		{name: "unit/norace", needs: "build/contracts", after: "build/go", command: goTest + "-p 1 -run " + names(s.noRace) + imports(s.noRace)},

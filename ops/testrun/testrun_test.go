@@ -19,7 +19,10 @@ func file(text string) *fstest.MapFile { return &fstest.MapFile{Data: []byte(tex
 func TestNewTestsGetAStage(t *testing.T) {
 	tests, err := findTests(fstest.MapFS{
 		"go.mod":                            file("module m\r\n"),
-		"new/a_test.go":                     file("package a\nfunc TestA() {}\nfunc TestLess() { _ = raceDetector }\nfunc TestSim() {}\nfunc TestMain() {}\nfunc Testify() {}"),
+		"new/a_test.go":                     file("package a\nfunc TestA() {}\nfunc TestSim() {}\nfunc TestMain() {}\nfunc Testify() {}"),
+		"new/b_test.go":                     file("package a\nfunc TestLess() { less() }\nfunc less() { testflags.Seeds(9) }"),
+		"new/z.go":                          file("package a\nfunc f() {\n\tgo f()\n}"),
+		"pure/a_test.go":                    file("package a\n// They go on.\nfunc TestModel() { testflags.Long(t) }"),
 		"new/testdata/a_test.go":            file("no Go"),
 		"ops/build/a_test.go":               file("package a\nfunc TestB() {}"),
 		"op-e2e/new/a_test.go":              file("package a\nfunc TestC() {}"),
@@ -30,11 +33,11 @@ func TestNewTestsGetAStage(t *testing.T) {
 		"other/a/a_test.go":                 file("package a\nfunc TestF() {}"),
 	})
 	require.NoError(t, err)
-	require.Len(t, tests, 9)
+	require.Len(t, tests, 10)
 	for name, want := range map[string]string{
-		"unit/race":    withRace(goTest) + "-skip '^(TestSim)$' ./new",
+		"unit/race":    withRace(goTest) + "-short -skip '^(TestSim)$' ./new",
 		"unit/norace":  "'^(TestG|TestLess|TestSim)$' " + geth + "/core/vm m/new",
-		"unit/plain":   "./ops/build",
+		"unit/plain":   "./ops/build ./pure",
 		"unit/other":   "cd other",
 		"system/new":   "./op-e2e/new",
 		"system/TestD": "-p m/op-e2e/system",

@@ -25,6 +25,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
 
 // Contracts that read what no cache has.
@@ -161,6 +162,7 @@ func (b *coldBench) atMost(most, trips int, what string) {
 // However a transaction gets into a block, its reads cost few round trips there. The client makes each block, and so checks
 // the results.
 func TestColdReads(t *testing.T) {
+	testflags.Long(t)
 	t.Parallel()
 	b := newColdBench(t)
 	require.NoError(t, (&examination{public: b.public, head: b.head()}).traces(t.Context()))

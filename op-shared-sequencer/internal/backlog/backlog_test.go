@@ -255,6 +255,7 @@ func TestPolicyApplies(t *testing.T) {
 // One sender floods the chain with more than memory holds. Another one's message is among the first two, and none is lost, also
 // if most of the flood reverts.
 func TestFlood(t *testing.T) {
+	testflags.Long(t)
 	for name, flood := range map[string]struct{ blocks, size int }{"many": {25, 0}, "large": {3, 16_000}} {
 		t.Run(name, func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {

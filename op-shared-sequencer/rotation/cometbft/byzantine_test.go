@@ -34,6 +34,7 @@ var (
 // two of them as twins. A seed draws the protocol version, the order of the tactics, which ones overlap, and who gets which lie.
 // It does not fix the timing.
 func TestDishonestOperator(t *testing.T) {
+	testflags.Long(t)
 	t.Parallel()
 	for _, seed := range testflags.Seeds(*wireSeeds) {
 		seed += *wireFirst

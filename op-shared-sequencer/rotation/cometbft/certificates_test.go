@@ -22,6 +22,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
 
 func (c *cluster) firstTrust() client.Trust {
@@ -55,6 +56,7 @@ func (o *operator) certified(from int) client.Trust {
 // Every height has a certificate at every node, while an operator joins by block sync, leaves, and comes back with
 // another key. An operator that returns by a snapshot ends a halt at once, and gets the hand-overs that it has lost.
 func TestCertificatesAcrossChanges(t *testing.T) {
+	testflags.Long(t)
 	c := newCluster(t, 4, 3, atVersion2, leisurely)
 	members, joiner := c.ops[:3], c.ops[3]
 	for _, o := range members {

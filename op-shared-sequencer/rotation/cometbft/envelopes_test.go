@@ -167,6 +167,7 @@ func (m *laneMachine) Commit(ctx context.Context, sub *sequence.Subblock, agreem
 
 // The operator of TestDishonestOperator front-runs whatever it has read, or splits a marked bundle, while its tactics on the wire make rounds fail.
 func TestDishonestOperatorAndEnvelopes(t *testing.T) {
+	testflags.Long(t)
 	t.Parallel()
 	for _, seed := range testflags.Seeds((*wireSeeds + 1) / 2) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

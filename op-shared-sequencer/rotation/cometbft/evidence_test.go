@@ -9,6 +9,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
 
 // One honest operator has started from a snapshot. A faulty one stops, and publishes its own double vote from before that.
@@ -46,6 +47,7 @@ func TestEvidenceBeforeTheSnapshot(t *testing.T) {
 // An operator with a bond, whose node keeps running, loses its seat by approvals and then by evidence. It stays out until a quorum
 // readmits it, and the ledger proves all that.
 func TestBarredUntilReadmitted(t *testing.T) {
+	testflags.Long(t)
 	t.Parallel()
 	c := newCluster(t, 4, 4, atNewest, func(c *cluster) { c.genesis.Params.Registry = common.Address{0x1e} })
 	witness, offender, view := c.ops[0], c.ops[3], new(listed)

@@ -91,6 +91,7 @@ func (o *operator) fetch(cfg FetchConfig, l1 *operator) error {
 // An operator comes back after the others have pruned. One of them forges the lane, which no app hash
 // covers, and then halts the set by leaving.
 func TestComeBack(t *testing.T) {
+	testflags.Long(t)
 	c := newCluster(t, 4, 4)
 	c.patient = 3 * patience
 	liar, a, b, absent := c.ops[0], c.ops[1], c.ops[2], c.ops[3]

@@ -11,6 +11,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/signing"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
 
@@ -71,6 +72,7 @@ func (c *cluster) noEvidence() {
 
 // An operator on an old copy signs nothing, and takes part again after a restart. In protocol version 1 only agreed blocks tell it.
 func TestOldCopy(t *testing.T) {
+	testflags.Long(t)
 	t.Parallel()
 	for name, options := range map[string][]func(*cluster){"version 1": nil, "version 2": {atVersion2}} {
 		t.Run(name, func(t *testing.T) {
@@ -128,6 +130,7 @@ func TestOldCopyInHaltedSet(t *testing.T) {
 
 // The second process with an operator's keys signs nothing, and the first goes on.
 func TestStartedTwice(t *testing.T) {
+	testflags.Long(t)
 	t.Parallel()
 	for _, name := range []string{"they are peers", "they are not"} {
 		t.Run(name, func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
 
 // misses says whether an operator reports that the quorum is lost and that exactly these are missing.
@@ -32,6 +33,7 @@ func (o *operator) names(who ...*operator) bool {
 // quorum is lost. The remaining operators report that, who is missing, and since when, also after a
 // restart.
 func TestQuorumLost(t *testing.T) {
+	testflags.Long(t)
 	c := newCluster(t, 4, 4, leisurely)
 	c.start()
 	c.advance(3)

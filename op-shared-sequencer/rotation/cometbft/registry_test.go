@@ -14,6 +14,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stamp"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
 
 // listed is one node's view of a registry.
@@ -110,6 +111,7 @@ func TestRegistry(t *testing.T) {
 
 // A set of four moves to a second registry, and replaces an operator's keys, while another operator is down.
 func TestMoveAndReplaceKeysWithOneDown(t *testing.T) {
+	testflags.Long(t)
 	c := newCluster(t, 5, 4, atNewest, leisurely)
 	members, successor := c.ops[:4], c.ops[4]
 	old, view := members[2], new(listed)

@@ -19,6 +19,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
 
 // remote is an operator whose two keys are at signers.
@@ -77,6 +78,7 @@ func (talkative) Vote() (bool, []byte) {
 
 // While a signer is away, also at the start, the set goes on and the operator's node follows. Then it leads again.
 func TestSignerAway(t *testing.T) {
+	testflags.Long(t)
 	t.Parallel()
 	c := newCluster(t, 4, 4, atNewest, leisurely)
 	o := makeRemote(c.ops[3])

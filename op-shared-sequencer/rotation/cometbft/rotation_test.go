@@ -12,6 +12,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
 
 // Four operators agree on one sequence and lead in turn as the schedule says. All receive which chains
@@ -67,6 +68,7 @@ func TestProgress(t *testing.T) {
 // turns of the one that is gone are shortened, and cost next to nothing. When it is back, they have
 // their full length again.
 func TestLeaderGone(t *testing.T) {
+	testflags.Long(t)
 	c := newCluster(t, 4, 4)
 	c.pace.interval = 200 * time.Millisecond
 	for _, o := range c.ops {

@@ -42,7 +42,7 @@ func TestSimulationVotesAsLibrary(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { newTwins(t, seed, seen).run(250) })
 	}
 	t.Log(seen)
-	if testflags.OneSeed() {
+	if testflags.OneSeed() || testing.Short() {
 		return
 	}
 	for _, what := range []string{"vouched", "locked", "unlocked", "agreed", "voted against", "voted twice", "rounds"} {

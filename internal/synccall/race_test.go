@@ -1,5 +1,0 @@
-//go:build race
-
-package synccall_test
-
-func init() { raceDetector = true }
