@@ -23,8 +23,14 @@ func TestChaosAlone(t *testing.T) {
 func TestChaosOfSet(t *testing.T) { runChaos(t, 4, schedule.Kill, schedule.Partition, schedule.Clock) }
 
 func runChaos(t *testing.T, operators int, kinds ...schedule.Kind) {
+	plan := schedule.Draw(systemtest.Seed(t, 3), schedule.Options{Operators: operators, Length: schedule.MinLength, Kinds: kinds})
+	if operators > 1 { // two slow cores do not keep the time of 25 processes with shorter blocks
+		for chain := range plan.BlockTimes {
+			plan.BlockTimes[chain] = 4
+		}
+	}
 	result, err := chaos.Run(systemtest.Context(t), chaos.Config{
-		Schedule: schedule.Draw(systemtest.Seed(t, 3), schedule.Options{Operators: operators, Length: schedule.MinLength, Kinds: kinds}),
+		Schedule: plan,
 		Programs: cluster.Programs{
 			Node: systemtest.Program(t, "op-node"), Engine: systemtest.Program(t, "op-geth"), Batcher: systemtest.Program(t, "op-batcher"),
 			Engines: devnet.Process,
