@@ -93,9 +93,9 @@ func stages(tests []test) []stage {
 	}
 	return append(all, []stage{
 		{name: "unit/race", wide: true, needs: "build/contracts tools", after: "build/race", command: raceTest + "-short -skip " + names(s.sequential) + dirs(s.race)},
+		{name: "unit/norace", needs: "build/contracts", after: "build/go", command: goTest + "-p 1 -run " + names(s.noRace) + imports(s.noRace)},
 		{name: "install", needs: "build/packages", command: "ops/install/test.sh run"},
 		{name: "clients", needs: "build/clients build/devnet tools", command: "ops/clients/test.sh run"},
-		{name: "unit/norace", needs: "build/contracts", after: "build/go", command: goTest + "-p 1 -run " + names(s.noRace) + imports(s.noRace)},
 		{name: "op-geth/ours", after: "build/race", command: raceTest + "-p 1 -run " + names(s.patches) + imports(s.patches)},
 		{name: "op-geth/upstream", after: "build/go", command: goTest + geth + "/trie/... " + geth + "/triedb/pathdb"},
 		{name: "unit/mends", after: "build/race", command: raceTest + "-run Verified -skip 'Memory$' ./op-node/mends"}, // that one is sequential
