@@ -32,7 +32,7 @@ func sortTests(tests []test) (s suites) {
 			s.e2e = append(s.e2e, t)
 		case t.in("op-node") || t.in("ops") || t.in("packages"): // upstream's op-node has races of its own
 			s.plain = append(s.plain, t)
-		case !t.concurrent || t.in("op-shared-sequencer/cli"): // what the commands call is watched in its own tests
+		case !t.concurrent:
 			s.plain = append(s.plain, t)
 		default:
 			s.race = append(s.race, t)
