@@ -30,9 +30,7 @@ func sortTests(tests []test) (s suites) {
 			s.system = append(s.system, t)
 		case t.in("op-e2e"):
 			s.e2e = append(s.e2e, t)
-		case t.in("op-node") || t.in("ops") || t.in("packages"): // upstream's op-node has races of its own
-			s.plain = append(s.plain, t)
-		case !t.concurrent:
+		case !t.concurrent || t.in("op-node") || t.in("ops") || t.in("packages"): // upstream's op-node has races of its own
 			s.plain = append(s.plain, t)
 		default:
 			s.race = append(s.race, t)
