@@ -158,7 +158,12 @@ func (s *scenario) whileBundlesRun(at *devnet.Operator, change func()) {
 // proposeParams has the first operator propose an amendment, and returns its ID.
 func (s *scenario) proposeParams(assignments ...string) string {
 	s.t.Helper()
-	out, code := s.cli("", slices.Concat([]string{"operators", "propose", "--rpc", s.SharedSequencerURL(), "--key-file", s.keyFile(0), "params"}, assignments)...)
+	return s.propose(append([]string{"params"}, assignments...)...)
+}
+
+func (s *scenario) propose(args ...string) string {
+	s.t.Helper()
+	out, code := s.cli("", slices.Concat([]string{"operators", "propose", "--rpc", s.SharedSequencerURL(), "--key-file", s.keyFile(0)}, args)...)
 	require.Zero(s.t, code)
 	id, _, _ := strings.Cut(out, "\n")
 	return id

@@ -33,7 +33,8 @@ func TestOrderingIsAgreed(t *testing.T) {
 	shows(client.Ordering{Order: "fcfs", BundleOrder: "arrival", BundleShare: 30})
 	s.approveAmendment(s.proposeParams("version=3"), 1)
 	shows(client.Ordering{Order: "fcfs", BundleOrder: "arrival", BundleShare: 30, Agreed: true})
-	s.approveAmendment(s.proposeParams("order=priority", "bundles.order="+string(builder.Auction)), 1)
+	const longest = "--expires-in=168h"
+	s.approveAmendment(s.propose(longest, "params", "order=priority", "bundles.order="+string(builder.Auction)), 1)
 	shows(client.Ordering{Order: "priority", BundleOrder: "auction", BundleShare: 30, Agreed: true})
 	auction(s)
 

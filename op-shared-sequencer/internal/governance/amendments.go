@@ -30,9 +30,9 @@ type Amendment struct {
 	signatures []operators.Signature // of Approvals
 }
 
-// add takes an approval. Errors wrap gossip.ErrKnown, or the set's.
-func (p *amendmentPool) add(set *operators.Set, c *operators.SignedChange) error {
-	if err := set.Check(c, set.Slot()); err != nil {
+// add takes an approval that is valid in a slot. Errors wrap gossip.ErrKnown, or the set's.
+func (p *amendmentPool) add(set *operators.Set, c *operators.SignedChange, slot sequence.Slot) error {
+	if err := set.Check(c, slot); err != nil {
 		return err
 	}
 	signer, err := c.Signer(set.ID())
@@ -62,12 +62,12 @@ func (p *amendmentPool) add(set *operators.Set, c *operators.SignedChange) error
 func (p *amendmentPool) prune(set *operators.Set) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.waiting = slices.DeleteFunc(p.waiting, func(w waitingChange) bool { return !stillCounts(w, set, set.Slot()) })
+	p.waiting = slices.DeleteFunc(p.waiting, func(w waitingChange) bool { return !stillCounts(w, set) })
 }
 
-func stillCounts(w waitingChange, set *operators.Set, slot sequence.Slot) bool {
+func stillCounts(w waitingChange, set *operators.Set) bool {
 	_, member := set.Operator(w.signer)
-	return member && set.CanAmend(&w.Change, slot) == nil
+	return member && set.CanAmend(&w.Change, w.Change.Expiry) == nil
 }
 
 func (p *amendmentPool) all() []waitingChange {
@@ -84,11 +84,11 @@ func (p *amendmentPool) messages() (msgs [][]byte) {
 	return msgs
 }
 
-// list returns the amendments that can come into force at the end of a slot, oldest first.
-func (p *amendmentPool) list(set *operators.Set, slot sequence.Slot, heard func() Announcements) (out []Amendment) {
+// list returns the amendments that can still come into force, oldest first.
+func (p *amendmentPool) list(set *operators.Set, heard func() Announcements) (out []Amendment) {
 	approvals := map[operators.Change]map[common.Address]operators.Signature{}
 	for _, w := range p.all() {
-		if !stillCounts(w, set, slot) {
+		if !stillCounts(w, set) {
 			continue
 		}
 		if approvals[w.Change] == nil {
@@ -126,8 +126,8 @@ func (a *Amendment) count(set *operators.Set, approvals map[common.Address]opera
 
 // ratify returns what a leader adds to the subblock that seals a slot, nil if no amendment is due.
 func (p *amendmentPool) ratify(set *operators.Set, slot sequence.Slot, heard func() Announcements) *operators.Ratification {
-	for _, a := range p.list(set, slot, heard) {
-		if a.Power >= a.Needed && len(a.Unready) == 0 {
+	for _, a := range p.list(set, heard) {
+		if a.Power >= a.Needed && len(a.Unready) == 0 && set.CanAmend(&a.Change, slot) == nil {
 			return &operators.Ratification{Change: a.Change, Signatures: a.signatures}
 		}
 	}

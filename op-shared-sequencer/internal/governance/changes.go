@@ -20,7 +20,6 @@ const maxWaitingPerSigner = 64
 type changePool struct {
 	mu      sync.Mutex
 	set     *operators.Set
-	slot    sequence.Slot // about the current one
 	waiting []waitingChange
 }
 
@@ -31,18 +30,18 @@ type waitingChange struct {
 }
 
 func newChangePool(set *operators.Set) *changePool {
-	return &changePool{set: set.Clone(), slot: set.Slot()}
+	return &changePool{set: set.Clone()}
 }
 
-// add takes an approval. Errors wrap gossip.ErrKnown, or the set's.
-func (p *changePool) add(c *operators.SignedChange) error {
+// add takes an approval that is valid in a slot. Errors wrap gossip.ErrKnown, or the set's.
+func (p *changePool) add(c *operators.SignedChange, slot sequence.Slot) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	hash := c.Hash()
 	if slices.ContainsFunc(p.waiting, func(w waitingChange) bool { return w.hash == hash }) {
 		return fmt.Errorf("%w: the approval waits", gossip.ErrKnown)
 	}
-	if err := p.set.Check(c, p.slot); err != nil {
+	if err := p.set.Check(c, slot); err != nil {
 		return err
 	}
 	signer, err := c.Signer(p.set.ID())
@@ -83,10 +82,10 @@ func (p *changePool) valid(set *operators.Set, slot sequence.Slot, n int) []*ope
 }
 
 // committed drops the approvals that were agreed on, and those that the set refuses now.
-func (p *changePool) committed(set *operators.Set, slot sequence.Slot, agreed []*operators.SignedChange) {
+func (p *changePool) committed(set *operators.Set, agreed []*operators.SignedChange) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.set, p.slot = set, slot // the set of a state is never changed
+	p.set = set // the set of a state is never changed
 	if len(p.waiting) == 0 {
 		return
 	}
@@ -95,8 +94,8 @@ func (p *changePool) committed(set *operators.Set, slot sequence.Slot, agreed []
 		done[c.Hash()] = true
 	}
 	p.waiting = slices.DeleteFunc(p.waiting, func(w waitingChange) bool {
-		// An approval that is over a limit now may fit later, until it expires.
-		err := set.Check(w.SignedChange, slot)
+		// An approval that is early, or over a limit, may fit later, until it expires.
+		err := set.Check(w.SignedChange, w.Change.Expiry)
 		return done[w.hash] || err != nil && !errors.Is(err, operators.ErrLimit)
 	})
 }

@@ -26,26 +26,26 @@ func TestChangePool(t *testing.T) {
 		require.NoError(t, err)
 		return c
 	}
-	require.NoError(t, pool.add(sign(2, 100)))
-	require.ErrorIs(t, pool.add(sign(2, 100)), gossip.ErrKnown)
-	require.ErrorIs(t, pool.add(sign(1, 100)), operators.ErrNotApplicable)
+	require.NoError(t, pool.add(sign(2, 100), 0))
+	require.ErrorIs(t, pool.add(sign(2, 100), 0), gossip.ErrKnown)
+	require.ErrorIs(t, pool.add(sign(1, 100), 0), operators.ErrNotApplicable)
 	stranger, _ := crypto.GenerateKey()
 	c, err := operators.SignChange(g.ID(), operators.Change{Kind: operators.JoinChain, Chain: 9, Expiry: 100}, stranger)
 	require.NoError(t, err)
-	require.ErrorIs(t, pool.add(c), operators.ErrNotOperator)
+	require.ErrorIs(t, pool.add(c, 0), operators.ErrNotOperator)
 	for i := range maxWaitingPerSigner - 1 {
-		require.NoError(t, pool.add(sign(3+i, 10)))
+		require.NoError(t, pool.add(sign(3+i, 10), 0))
 	}
-	require.ErrorIs(t, pool.add(sign(900, 100)), operators.ErrLimit)
+	require.ErrorIs(t, pool.add(sign(900, 100), 0), operators.ErrLimit)
 	require.Len(t, pool.all(), maxWaitingPerSigner)
 
 	valid := pool.valid(set, 5, agreed.MaxCarried)
 	require.Len(t, valid, operators.MaxPendingPerOperator, "as many as the set takes")
 	require.NoError(t, set.Apply(valid[0], 5))
-	pool.committed(set, 5, valid[:1])
+	pool.committed(set, valid[:1])
 	require.Len(t, pool.all(), maxWaitingPerSigner-1)
 	set = set.Clone()
 	set.Boundary(11)
-	pool.committed(set, 11, nil)
+	pool.committed(set, nil)
 	require.Empty(t, pool.all(), "expired")
 }

@@ -5,6 +5,7 @@ package governance
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/cometbft/cometbft/p2p"
 	"github.com/ethereum/go-ethereum/common"
@@ -25,6 +26,7 @@ type Config struct {
 	Registry  Registry
 	Announced func() Announcements
 	Broadcast func(kind gossip.Kind, data []byte) error
+	Now       func() time.Time
 }
 
 // Pool is safe for concurrent use, except that Carry and Due must not overlap.
@@ -81,11 +83,18 @@ func kindOf(c *operators.SignedChange) gossip.Kind {
 	return gossip.Change
 }
 
+// slotLead bounds how far the slot that a proposer counts an expiry from is ahead of this node's clock.
+const slotLead = time.Minute
+
+// add takes an approval that is valid in any slot up to the present. The set's own slot is the last sealed one, which is
+// behind the proposer's, and zero in a new set. A leader checks again, with its block's slot.
 func (p *Pool) add(c *operators.SignedChange) error {
+	set, present := p.cfg.State().Set, sequence.Slot(p.cfg.Now().Add(slotLead).Unix())
+	slot := max(set.Slot(), min(present, c.Change.Expiry))
 	if c.Change.Kind == operators.Amend {
-		return p.amendments.add(p.cfg.State().Set, c)
+		return p.amendments.add(set, c, slot)
 	}
-	return p.changes.add(c)
+	return p.changes.add(c, slot)
 }
 
 // Submit takes an approval, and sends it to the peers. Errors: those of operators.Set, and gossip.ErrKnown.
@@ -98,7 +107,7 @@ func (p *Pool) Submit(c *operators.SignedChange) error {
 
 // Amendments returns those that wait, oldest first.
 func (p *Pool) Amendments(set *operators.Set, heard Announcements) []Amendment {
-	return p.amendments.list(set, set.Slot(), func() Announcements { return heard })
+	return p.amendments.list(set, func() Announcements { return heard })
 }
 
 // Due says whether something waits that only a sealing subblock can carry.
@@ -129,7 +138,7 @@ func (p *Pool) Carry(s *agreed.State, sub *sequence.Subblock, round int32) (txs 
 
 // Advance drops what a block has carried, or has made void. s is the state after it.
 func (p *Pool) Advance(s *agreed.State, b *agreed.Block, e *agreed.Effects) {
-	p.changes.committed(s.Set, s.Set.Slot(), e.Approvals)
+	p.changes.committed(s.Set, e.Approvals)
 	p.amendments.prune(s.Set)
 	if b.Signed.Subblock.Last() {
 		p.cfg.Registry.Follow(s.Set.Params().Registry, s.Set.Taken())

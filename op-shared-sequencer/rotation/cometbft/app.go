@@ -102,7 +102,9 @@ func (a *app) open(s *agreed.State) (err error) {
 	if a.witness, err = signing.OpenWitness(a.certificates, a.gossip, a.presence); err != nil {
 		return err
 	}
-	a.governance = governance.New(governance.Config{State: a.current, Registry: cfg.Registry, Announced: a.announcements, Broadcast: a.gossip.Broadcast}, s)
+	a.governance = governance.New(governance.Config{
+		State: a.current, Registry: cfg.Registry, Announced: a.announcements, Broadcast: a.gossip.Broadcast, Now: cfg.Clock.Now,
+	}, s)
 	a.part = participant.New(participant.Config{
 		Machine: a.machine, Lane: cfg.Lane, Governance: a.governance, Self: a.keys.Self, Gone: a.presence.Gone, Followed: a.followed, Log: cfg.Log,
 	}, s)
