@@ -8,6 +8,7 @@ import (
 	"math/big"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -118,69 +119,92 @@ func plainMessage(s *scenario) {
 	s.awaitCrossSafe(r.Sent)
 }
 
-// subscriptions: subblocks come in the order of the agreement, and nothing is left out.
+// subscriptions: subblocks come in the order of the agreement, and nothing is left out, whether a subscription begins
+// between two slots or within one.
 func subscriptions(s *scenario) {
+	for _, after := range []hexutil.Uint64{4, 0} {
+		watch := subscribeSubblocks(s)
+		s.until(fmt.Sprintf("subblock %d of a slot", after), func(context.Context) (bool, error) { return watch().Index == after, nil })
+		hearsOfBundle(s, subscribeSubblocks(s))
+	}
+}
+
+// subblockNote is a notification of sharedseq_subscribe("subblocks").
+type subblockNote struct {
+	Slot, Index hexutil.Uint64
+	Last        bool
+	Chains      []struct {
+		ChainID, BlockNumber hexutil.Uint64
+		Transactions         []common.Hash
+		BlockHash            *common.Hash
+	}
+}
+
+// subscribeSubblocks returns a function that waits for the next notification.
+func subscribeSubblocks(s *scenario) func() subblockNote {
 	c, err := gethrpc.DialContext(s.ctx, strings.Replace(s.SharedSequencerURL(), "http", "ws", 1))
 	require.NoError(s.t, err)
-	defer c.Close()
-	notes := make(chan json.RawMessage, 1024)
+	s.t.Cleanup(c.Close)
+	notes := make(chan subblockNote, 1024)
 	sub, err := c.Subscribe(s.ctx, "sharedseq", notes, "subblocks")
 	require.NoError(s.t, err)
-	defer sub.Unsubscribe()
+	return func() (n subblockNote) {
+		select {
+		case n = <-notes:
+		case err := <-sub.Err():
+			s.t.Fatalf("the subscription has ended: %v", err)
+		case <-s.ctx.Done():
+			s.t.Fatal("no subblock came")
+		}
+		return n
+	}
+}
+
+// hearsOfBundle sends a bundle, and compares all notifications with the blocks, up to a later slot of five subblocks.
+func hearsOfBundle(s *scenario, next func() subblockNote) {
 	from := s.user(3)
 	txs := s.executes(s.NewBundle().Tx(from, devnet.Transfer(chainA, 0, common.Address{1}, ether(1))).Tx(from, devnet.Transfer(chainB, 0, common.Address{1}, ether(1))))
-	want := map[common.Hash]uint64{txs[0].TxHash: chainA, txs[1].TxHash: chainB}
-	var slot, index uint64
-	blocks := map[uint64][]common.Hash{} // transactions so far, by chain
-	for len(want) > 0 || index != 0 {
-		var n struct {
-			Slot, Index hexutil.Uint64
-			Last        bool
-			Chains      []struct {
-				ChainID, BlockNumber hexutil.Uint64
-				Transactions         []common.Hash
-				BlockHash            *common.Hash
-			}
+	executedIn := txs[0].Timestamp
+	n := next()
+	slot, index := n.Slot, n.Index
+	whole := index == 0
+	told := map[uint64][]common.Hash{} // the slot's transactions so far, by chain
+	for ; ; n = next() {
+		if index == 0 {
+			slot = n.Slot
 		}
-		select {
-		case raw := <-notes:
-			require.NoError(s.t, json.Unmarshal(raw, &n), "%s", raw)
-		case <-s.ctx.Done():
-			s.t.Fatal("nothing came")
-		}
-		if slot == 0 && n.Index != 0 {
-			continue // the subscription began in the middle of a slot
-		}
-		if n.Index == 0 {
-			slot, index, blocks = uint64(n.Slot), 0, map[uint64][]common.Hash{}
-		}
-		require.Equal(s.t, []uint64{slot, index}, []uint64{uint64(n.Slot), uint64(n.Index)})
+		require.Equal(s.t, []hexutil.Uint64{slot, index}, []hexutil.Uint64{n.Slot, n.Index})
+		require.Less(s.t, int(index), 5)
 		index++
 		for _, p := range n.Chains {
 			id := uint64(p.ChainID)
-			blocks[id] = append(blocks[id], p.Transactions...)
-			for _, tx := range p.Transactions {
-				if want[tx] == id {
-					delete(want, tx)
-				}
-			}
+			told[id] = append(told[id], p.Transactions...)
 			require.Equal(s.t, n.Last, p.BlockHash != nil)
-			if n.Last {
-				s.until(fmt.Sprintf("block %d of chain %d", p.BlockNumber, id), func(ctx context.Context) (bool, error) {
-					return s.head(id) >= uint64(p.BlockNumber), nil
-				})
-				b := s.block(id, uint64(p.BlockNumber))
-				require.Equal(s.t, *p.BlockHash, b.Hash)
-				require.Len(s.t, blocks[id], len(b.Txs))
-				for i, tx := range b.Txs {
-					require.Equal(s.t, tx.Hash(), blocks[id][i])
-				}
+			if !n.Last {
+				continue
+			}
+			require.NoError(s.t, s.AwaitBlock(s.ctx, id, uint64(p.BlockNumber)))
+			b := s.block(id, uint64(p.BlockNumber))
+			require.Equal(s.t, *p.BlockHash, b.Hash)
+			want := b.Txs
+			if !whole {
+				want = want[max(0, len(want)-len(told[id])):]
+			}
+			require.Len(s.t, told[id], len(want))
+			for i, tx := range want {
+				require.Equal(s.t, tx.Hash(), told[id][i])
 			}
 		}
-		if n.Last {
-			require.EqualValues(s.t, 5, index)
-			index = 0
+		if !n.Last {
+			continue
 		}
+		txs = slices.DeleteFunc(txs, func(tx devnet.Executed) bool { return slices.Contains(told[tx.Chain], tx.TxHash) })
+		if uint64(slot) > executedIn && index == 5 { // a late slot has fewer
+			require.Empty(s.t, txs, "no subblock named these transactions of the bundle")
+			return
+		}
+		index, whole = 0, true
+		clear(told)
 	}
 }
 
