@@ -52,6 +52,9 @@ func (s *system) lightly(ctx context.Context, senders []*sender, seconds int) (_
 	if err != nil {
 		return nil, latency, err
 	}
+	if err := s.flush(ctx, senders, txs); err != nil {
+		return nil, latency, err
+	}
 	var took []time.Duration
 	for tx, at := range sent {
 		seen, err := s.heads.await(ctx, tx)

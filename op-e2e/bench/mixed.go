@@ -122,6 +122,9 @@ func (s *system) step(ctx context.Context, senders []*sender, work workload, rat
 	}
 	ctx, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
+	if err := s.flush(ctx, senders, txs); err != nil {
+		return Step{}, err
+	}
 	for chain, list := range txs {
 		for _, tx := range list {
 			if _, err := s.heads.await(ctx, tx.Hash()); err != nil {

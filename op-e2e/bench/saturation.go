@@ -2,14 +2,11 @@ package bench
 
 import (
 	"context"
-	"fmt"
 	"time"
 
-	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/rpc"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
@@ -50,35 +47,15 @@ const poolTick = 250 * time.Millisecond
 // feed keeps a pool filled, until the context ends or all is sent.
 func feed(ctx context.Context, c *rpc.Client, txs []*types.Transaction) error {
 	for len(txs) > 0 && generator.Sleep(ctx, poolTick) {
-		waiting, err := pending(ctx, c)
+		pool, err := readPool(ctx, c)
 		if err != nil {
 			return err
 		}
-		n := min(max(0, backlog*fullBlock-waiting), len(txs))
+		n := min(max(0, backlog*fullBlock-int(pool.Pending)), len(txs))
 		if err := send(ctx, c, txs[:n]); err != nil {
 			return err
 		}
 		txs = txs[n:]
 	}
 	return nil
-}
-
-// pending is how many transactions of a pool can be executed now.
-func pending(ctx context.Context, c *rpc.Client) (int, error) {
-	var st struct{ Pending hexutil.Uint }
-	err := c.CallContext(ctx, &st, "txpool_status")
-	return int(st.Pending), err
-}
-
-// drain waits until the pools are empty and the chains on time again.
-func (s *system) drain(ctx context.Context) error {
-	for _, chain := range s.chains {
-		if err := devnet.WaitFor(ctx, fmt.Sprintf("the pool of chain %d of %s to be empty", chain, s.name), func(ctx context.Context) (bool, error) {
-			n, err := pending(ctx, s.clients[chain])
-			return n == 0, err
-		}); err != nil {
-			return err
-		}
-	}
-	return s.awaitOnTime(ctx)
 }
