@@ -17,6 +17,7 @@ package miner
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -834,6 +835,18 @@ func (s *Session) Account(addr common.Address) (nonce uint64, balance *uint256.I
 	nonce, balance = s.env.state.GetNonce(addr), s.env.state.GetBalance(addr).Clone()
 	s.checkState()
 	return nonce, balance, s.broken
+}
+
+// CodeHash reads that of an account in the block so far. It is never zero.
+func (s *Session) CodeHash(addr common.Address) (common.Hash, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.usable(); err != nil {
+		return common.Hash{}, err
+	}
+	hash := cmp.Or(s.env.state.GetCodeHash(addr), types.EmptyCodeHash)
+	s.checkState()
+	return hash, s.broken
 }
 
 // Check returns ErrCondition if a condition does not hold for the block so far. Storage roots are

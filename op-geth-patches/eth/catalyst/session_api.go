@@ -225,8 +225,9 @@ type SessionCommitment struct {
 
 // SessionAccount answers sessionAccount.
 type SessionAccount struct {
-	Nonce   hexutil.Uint64 `json:"nonce"`
-	Balance *hexutil.Big   `json:"balance"` // wei
+	Nonce    hexutil.Uint64 `json:"nonce"`
+	Balance  *hexutil.Big   `json:"balance"` // wei
+	CodeHash common.Hash    `json:"codeHash"`
 }
 
 // SessionAPI serves miner sessions as engine_session*, on the authenticated port.
@@ -625,7 +626,11 @@ func (api *SessionAPI) SessionAccount(id SessionID, addr common.Address) (*Sessi
 	if err != nil {
 		return nil, coded(err)
 	}
-	return &SessionAccount{Nonce: hexutil.Uint64(nonce), Balance: (*hexutil.Big)(balance.ToBig())}, nil
+	code, err := s.CodeHash(addr)
+	if err != nil {
+		return nil, coded(err)
+	}
+	return &SessionAccount{Nonce: hexutil.Uint64(nonce), Balance: (*hexutil.Big)(balance.ToBig()), CodeHash: code}, nil
 }
 
 // SessionCheck fails with CodeCondition if a condition does not hold for the block under construction.

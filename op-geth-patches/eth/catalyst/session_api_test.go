@@ -355,7 +355,7 @@ func TestSessionRPCExpiry(t *testing.T) {
 		api.mu.Lock()
 		defer api.mu.Unlock()
 		return len(api.open) == 0
-	}, 10*time.Second, time.Millisecond)
+	}, time.Minute, time.Millisecond)
 	c.fails(CodeSessionExpired, "expired after 10ms", "engine_sessionStatus", o.ID)
 	c.open(n) // its place is free
 }

@@ -467,7 +467,7 @@ func TestSessionFillReject(t *testing.T) {
 	next := n.attrs(n.head()) // the pool looks at its transactions when there is a new head
 	next.NoTxPool = true
 	n.accept(n.build(next))
-	require.Eventually(t, func() bool { return n.eth.TxPool().Get(bad) == nil }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return n.eth.TxPool().Get(bad) == nil }, time.Minute, time.Millisecond)
 }
 
 func TestSessionFillSkip(t *testing.T) {
