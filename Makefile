@@ -5,12 +5,23 @@ SHELL := bash
 
 GO ?= go
 TOOL := GOWORK=off $(GO) run ./ops/upstream
-# Without paths in what is compiled, Go's cache also serves the trees of releases and of stock programs.
-export GOFLAGS := $(filter-out -trimpath,$(shell $(GO) env GOFLAGS)) -trimpath
+# Go compiles all dependencies anew for other flags, so every target has those of a release. Yours come after them.
+released = $(shell . ops/install/goenv.sh 2>/dev/null; echo "$${$1:-}")
+RELEASED_GOFLAGS := $(call released,GOFLAGS)
+export GOFLAGS := $(RELEASED_GOFLAGS) $(filter-out $(RELEASED_GOFLAGS),$(shell $(GO) env GOFLAGS))
+ifeq ($(origin CC) $(call released,CGO_ENABLED),default 1)
+export CC := $(call released,CC)
+export CGO_LDFLAGS ?= -static
+endif
+ifndef CGO_CFLAGS
+export CGO_CFLAGS := $(call released,CGO_CFLAGS)
+endif
 # The version of all programs.
 LDFLAGS = $(shell ops/scripts/version.sh ldflags)
 PROGRESS := ops/scripts/progress.sh
-COMPILE = $(PROGRESS) "compiling $@, which takes minutes the first time" $(GO) build -v -ldflags "$(LDFLAGS)" -o $@
+# Compilers are short-lived, and by default spend a quarter of their time collecting garbage.
+COMPILER = GOGC=400 GOMEMLIMIT=2GiB $(PROGRESS) "compiling $(if $(filter devnet-packages,$@),Go,$@), which takes minutes the first time" $(GO)
+COMPILE = $(COMPILER) build -v -ldflags "$(LDFLAGS)" -o $@
 
 .PHONY: help
 help: ## list the targets
@@ -34,8 +45,16 @@ tidy: ## go mod tidy, with op-geth in go-ethereum's place
 contracts: ## compile upstream's contracts and ours to build/contracts
 	@GOWORK=off $(PROGRESS) "contracts: downloading compilers and sources, and compiling" $(GO) run ./packages/contracts-bedrock/cmd/build -out build/contracts
 
+# solc keeps one core busy for minutes, so Go compiles beside it. Programs that carry the contracts are linked afterwards.
+BESIDE_CONTRACTS = $(MAKE) --no-print-directory $(if $(findstring jobserver,$(MAKEFLAGS)),,-j 2) contracts
+.PHONY: contracts-and-go devnet-packages
+contracts-and-go:
+	+@$(BESIDE_CONTRACTS) devnet-packages
+devnet-packages: upstream
+	@$(COMPILER) list -v -export ./op-e2e/cmd/devnet >/dev/null
+
 .PHONY: build
-build: $(if $(shell command -v npm),contracts) bin/op-node bin/op-geth bin/devnet bin/op-shared-sequencer ## build bin/op-node, bin/op-geth, bin/devnet and bin/op-shared-sequencer
+build: $(if $(shell command -v npm),contracts-and-go) bin/op-node bin/op-geth bin/devnet bin/op-shared-sequencer ## build bin/op-node, bin/op-geth, bin/devnet and bin/op-shared-sequencer
 
 .PHONY: bin/op-node bin/op-geth bin/devnet bin/op-shared-sequencer
 bin/op-node: upstream
@@ -56,13 +75,16 @@ install: build ## install the programs in PREFIX=/usr/local, as root also system
 	@ops/install/licences.sh build/licences
 	@PROGRAMS=$(CURDIR)/bin LICENCES=$(CURDIR)/build/licences ops/install/install.sh $(abspath $(PREFIX))
 
+# Earlier versions have CVE-2026-111943, a fault with certificates. Go downloads this one if yours is older.
+RELEASE_GO ?= $(shell printf '%s\n' go1.26.10 $(firstword $(shell $(GO) env GOVERSION)) | sort -V | tail -1)
+
 .PHONY: dist
 dist: upstream contracts ## make build/dist: archives and Debian packages for amd64 and arm64, with their sums (ARCH=amd64)
-	@ops/install/dist.sh $(ARCH)
+	@GOTOOLCHAIN=$(RELEASE_GO) ops/install/dist.sh $(ARCH)
 
 .PHONY: dist-check
 dist-check: upstream contracts ## make it twice, the second time in another folder, and compare (ARCH=amd64)
-	@ops/install/check.sh $(ARCH)
+	@GOTOOLCHAIN=$(RELEASE_GO) ops/install/check.sh $(ARCH)
 
 # How many operators agree on the slots of a devnet; 1 sequences alone.
 OPERATORS ?= 1
@@ -70,12 +92,16 @@ OPERATORS ?= 1
 RETH_FLAG = $(if $(RETH),--op-reth $(RETH))
 
 .PHONY: devnet
-devnet: contracts bin/devnet bin/op-geth $(if $(findstring stock,$(ARGS)),stock-geth) ## run L1 and two rollups with the shared sequencer (OPERATORS=4 RETH=<path of op-reth>; ARGS="--help" for options)
+devnet: contracts-and-go bin/devnet bin/op-geth $(if $(findstring stock,$(ARGS)),stock-geth) ## run L1 and two rollups with the shared sequencer (OPERATORS=4 RETH=<path of op-reth>; ARGS="--help" for options)
 	bin/devnet up --operators $(OPERATORS) $(RETH_FLAG) $(ARGS)
 
-.PHONY: demo
-demo: contracts bin/devnet $(if $(findstring stock,$(ARGS)),stock-geth) ## show atomic bundles and synchronous calls over two rollups, up to safe blocks on L1 (OPERATORS=4 RETH=<path of op-reth>)
-	bin/devnet demo --operators $(OPERATORS) $(RETH_FLAG) $(ARGS)
+.PHONY: demo build/demo
+demo: ## show atomic bundles and synchronous calls over two rollups, up to safe blocks on L1 (OPERATORS=4 RETH=<path of op-reth>)
+	+@$(BESIDE_CONTRACTS) build/demo
+	$(if $(findstring stock,$(ARGS)),+@$(MAKE) --no-print-directory stock-geth)
+	build/demo demo --operators $(OPERATORS) $(RETH_FLAG) $(ARGS)
+build/demo: upstream # bin/devnet without its benchmarks and drills
+	@$(COMPILE) $(lastword $(filter -tags=%,$(GOFLAGS))),demo ./op-e2e/cmd/devnet
 
 .PHONY: check
 check: upstream contracts ## before a commit: build, vet, lint what changed, quick tests (BASE=HEAD)
@@ -86,9 +112,11 @@ test-quick: upstream ## test the core in a few minutes: slots, consensus, signin
 	@ops/scripts/quick.sh
 
 # The stages are in ops/testrun/stages.go.
-.PHONY: test bin/testrun
-test: bin/testrun ## run all tests and linters, with logs in build/test (ONLY="sdk system/TestKill"; ARGS=-list names the stages)
+.PHONY: test test-all bin/testrun
+test: bin/testrun ## lint, and test every feature, with logs in build/test (ONLY="sdk system/TestKill"; TEST_PACE=2 on a slow machine)
 	@bin/testrun $(ARGS) $(ONLY)
+test-all: bin/testrun ## also packages, containers, browsers, earlier releases and chaos (ARGS=-list names the stages)
+	@bin/testrun -all $(ARGS) $(ONLY)
 bin/testrun: upstream
 	@$(GO) build -o $@ ./ops/testrun
 
@@ -97,7 +125,7 @@ STAGES := $(addprefix test-,contracts unit alerts op-geth sdk gateway clients sy
 $(STAGES): test-%: bin/testrun
 	@bin/testrun $(ARGS) $*
 test-contracts: ## forge tests of our contracts
-test-unit: ## unit tests, our concurrent ones with the race detector
+test-unit: ## unit tests in full, the concurrent ones also with the race detector
 test-alerts: ## test the alerts with promtool
 test-op-geth: ## our tests of the patched op-geth, and upstream's of tries and pathdb
 test-sdk: ## tests of the TypeScript SDK, with a real devnet
@@ -130,16 +158,11 @@ site-serve: site ## build it, and serve it on this machine
 test-examples: contracts bin/devnet ## only that part of test-clients which follows the tutorial and the guide to synchronous calls
 	@ops/clients/test.sh examples
 
-# A devnet in containers. CHAINS and OPERATORS are how many; four operators go on without any
-# one of them, three only without the third.
-CHAINS ?= 2
-COMPOSE_OPERATORS = $(if $(filter file,$(origin OPERATORS)),4,$(OPERATORS))
-COMPOSE = bin/devnet compose
-export DEVNET_COMPOSE_PROJECT ?= $(or $(PROJECT),sharedseq)
-export DEVNET_COMPOSE_PORT_BASE ?= $(or $(PORT_BASE),18500)
-export DEVNET_COMPOSE_TAG ?= $(or $(TAG),dev)
-export DEVNET_COMPOSE_FOLLOWERS ?= $(or $(FOLLOWERS),2)
-export DEVNET_COMPOSE_OP_RETH_IMAGE ?= $(RETH_IMAGE)
+# A devnet in containers. Only the settings that are given are passed on: the others are those of the devnet that is there,
+# or the defaults of `bin/devnet compose up --help`.
+compose_setting = $(if $(and $($2),$(filter-out file,$(origin $2))),DEVNET_COMPOSE_$1='$($2)')
+COMPOSE = $(foreach name,CHAINS OPERATORS FOLLOWERS BLOCK_TIME PORT_BASE PROJECT TAG,$(call compose_setting,$(name),$(name))) \
+	$(call compose_setting,OP_RETH_IMAGE,RETH_IMAGE) bin/devnet compose
 
 .PHONY: images
 images: upstream ## build the images op-shared-sequencer/{op-node,op-geth,op-batcher,op-proposer,devnet}:dev
@@ -151,11 +174,11 @@ images-check: upstream ## build everything in the images twice, and compare
 
 .PHONY: devnet-check
 devnet-check: bin/devnet
-	@$(COMPOSE) check --chains $(CHAINS) --operators $(COMPOSE_OPERATORS) $(ARGS)
+	@$(COMPOSE) check $(ARGS)
 
 .PHONY: devnet-up
-devnet-up: devnet-check contracts images ## run a devnet in containers (CHAINS=2 OPERATORS=4 FOLLOWERS=2 PORT_BASE=18500 PROJECT=sharedseq RETH_IMAGE=<image> ARGS="--help")
-	@$(COMPOSE) up --chains $(CHAINS) --operators $(COMPOSE_OPERATORS) $(ARGS)
+devnet-up: devnet-check contracts images ## run a devnet in containers, or resume it (CHAINS=2 OPERATORS=4 FOLLOWERS=2 BLOCK_TIME=2 PORT_BASE=18500 PROJECT=sharedseq RETH_IMAGE=<image> ARGS="--help")
+	@$(COMPOSE) up $(ARGS)
 
 .PHONY: devnet-status
 devnet-status: bin/devnet ## its containers, operators, heads and next leaders
@@ -166,12 +189,12 @@ devnet-logs: bin/devnet ## what its containers log (SERVICES="op1-node l1" ARGS=
 	@$(COMPOSE) logs $(ARGS) $(SERVICES)
 
 .PHONY: devnet-smoke
-devnet-smoke: bin/devnet ## check it: bundles, an operator killed and back: build/reports/compose.json
+devnet-smoke: bin/devnet ## check it: heads on time, bundles, an operator killed and back: build/reports/compose.json
 	@$(COMPOSE) smoke $(ARGS)
 
 .PHONY: devnet-bundle
 devnet-bundle: bin/devnet bin/op-shared-sequencer ## send it a bundle over its chains, and wait until it is executed
-	@bundle=$$($(COMPOSE) bundle) && bin/op-shared-sequencer bundle send --wait --rpc http://127.0.0.1:$$(($(DEVNET_COMPOSE_PORT_BASE) + 21)) <<<"$$bundle"
+	@bundle=$$($(COMPOSE) bundle) && bin/op-shared-sequencer bundle send --wait --rpc "$$($(COMPOSE) rpc)" <<<"$$bundle"
 
 .PHONY: devnet-add-operator
 devnet-add-operator: bin/devnet ## take another operator into its set while it runs

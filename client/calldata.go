@@ -7,7 +7,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/merkle"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/merkle"
 )
 
 // The ABI types of the structs in Certificates.sol.

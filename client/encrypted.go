@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -91,10 +92,21 @@ const (
 	minEncryptedSlots = 4
 )
 
+// Seconds by which a slot may be ahead of this machine's clock, and that it may last. An operator could otherwise keep signatures
+// valid for a year.
+const (
+	mostEarly   = 120
+	longestSlot = 12
+)
+
 // fixExpiry replaces MaxSlots, which is not 0, by the last of so many slots from the first on.
-func (a *BundleArgs) fixExpiry(first, slotSeconds hexutil.Uint64) {
+func (a *BundleArgs) fixExpiry(first, slotSeconds hexutil.Uint64) error {
+	if now := hexutil.Uint64(time.Now().Unix()); first > now+mostEarly {
+		return fmt.Errorf("the operator's slot is %d s ahead of this machine's clock: set the clock, ask another operator, or give ExpirySlot", uint64(first-now))
+	}
 	slots := *cmp.Or(a.MaxSlots, new(hexutil.Uint64(defaultSlots)))
-	a.ExpirySlot, a.MaxSlots = new(first+min(slots-1, 1<<32)*slotSeconds), nil
+	a.ExpirySlot, a.MaxSlots = new(first+min(slots-1, 1<<32)*min(slotSeconds, longestSlot)), nil
+	return nil
 }
 
 // Encrypt puts a bundle into an envelope, which a sender signs who owns some ether. Without ExpirySlot its slots count from
@@ -114,7 +126,9 @@ func (k *EncryptionKey) Encrypt(args BundleArgs, sender *ecdsa.PrivateKey, minGa
 		if slots := args.MaxSlots; slots != nil && *slots < minEncryptedSlots {
 			return nil, fmt.Errorf("maxSlots is %d: an encrypted bundle needs at least %d", uint64(*slots), minEncryptedSlots)
 		}
-		args.fixExpiry(k.Slot, k.SlotSeconds)
+		if err := args.fixExpiry(k.Slot, k.SlotSeconds); err != nil {
+			return nil, err
+		}
 	}
 	encoded, err := args.Encode()
 	if err != nil {

@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -66,7 +67,8 @@ func (atSlot) Protocol() *Protocol { return &Protocol{Version: 3} }
 func (s atSlot) Status() *Status   { return &Status{Slot: hexutil.Uint64(s), SlotSeconds: 2} }
 
 func TestExpiryOfEnvelopes(t *testing.T) {
-	const behind, ahead = 1000, 1 << 40 // of any clock
+	const behind = 1000 // any clock
+	ahead := uint64(time.Now().Unix()) + mostEarly
 	sender := crypto.ToECDSAUnsafe(crypto.Keccak256(nil))
 	for name, c := range map[string]struct {
 		slot   hexutil.Uint64
@@ -77,7 +79,7 @@ func TestExpiryOfEnvelopes(t *testing.T) {
 		"default":               {behind, BundleArgs{}, false, behind + 48},
 		"fewest slots":          {behind, BundleArgs{MaxSlots: new(hexutil.Uint64(4))}, false, behind + 6},
 		"given":                 {behind, BundleArgs{ExpirySlot: new(hexutil.Uint64(1234))}, true, 1234},
-		"signed":                {ahead, BundleArgs{}, true, ahead + 48},
+		"signed":                {hexutil.Uint64(ahead), BundleArgs{}, true, ahead + 48},
 		"signed for a late set": {behind, BundleArgs{}, true, behind + 120 + 48},
 		"signed with slots":     {behind, BundleArgs{MaxSlots: new(hexutil.Uint64(4))}, true, behind + 6},
 	} {

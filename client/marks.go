@@ -14,7 +14,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/mark"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/mark"
 )
 
 // MarkGas is what signing adds to the gas limit of a transaction that it marks.
@@ -57,6 +57,8 @@ type MarkOptions struct {
 	Envelope common.Address
 	// Off signs without marks.
 	Off bool
+	// CompareWith is another operator, which SignBundle asks before it signs without marks. Optional.
+	CompareWith *Client
 }
 
 // Unmarked is a transaction of a bundle that a dishonest leader could run alone.
@@ -68,12 +70,15 @@ type Unmarked struct {
 // SignBundle signs the Unsigned items of a bundle, with marks if the set is at protocol version 3. It then fixes the last slot,
 // and nothing but ReplacementSignature may be set afterwards. It shows the operator nothing of the bundle.
 //
-// The version is the operator's word. Do not send the bundle if you rely on a mark that it lacks.
+// Without CompareWith the version is the operator's word. Do not send the bundle if you rely on a mark that it lacks.
 func (c *Client) SignBundle(ctx context.Context, a *BundleArgs, o MarkOptions) ([]Unmarked, error) {
 	if o.Off {
 		return a.Sign(o)
 	}
 	p, err := c.Protocol(ctx)
+	if o.CompareWith != nil && (TooOld(err) || err == nil && p.Version < mark.Version) {
+		p, err = o.CompareWith.Protocol(ctx)
+	}
 	if err != nil && !TooOld(err) {
 		return nil, err
 	}
@@ -91,7 +96,9 @@ func (c *Client) SignBundle(ctx context.Context, a *BundleArgs, o MarkOptions) (
 		if a.MaxSlots == nil { // a set that catches up passes its slots in moments
 			s.Slot += hexutil.Uint64(min(max(time.Now().Unix()-int64(s.Slot), 0), mostLate))
 		}
-		a.fixExpiry(s.Slot, s.SlotSeconds)
+		if err := a.fixExpiry(s.Slot, s.SlotSeconds); err != nil {
+			return nil, err
+		}
 	}
 	return a.Sign(o)
 }

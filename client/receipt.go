@@ -10,7 +10,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/rlp"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/merkle"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/merkle"
 )
 
 // ReceiptProof connects a transaction and its receipt with a statement.

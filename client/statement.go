@@ -9,7 +9,7 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/crypto"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/merkle"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/merkle"
 )
 
 // spec/certificates.md defines the hashes of this file.

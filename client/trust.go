@@ -8,7 +8,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/strictsig"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/strictsig"
 )
 
 // ErrUnproven wraps every reason why a certificate or a proof does not show what it claims.

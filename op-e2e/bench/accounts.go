@@ -65,8 +65,8 @@ func fund(ctx context.Context, s *system, n int) ([]*sender, error) {
 		}
 	}
 	for chain, list := range txs {
-		if err := s.awaitMined(ctx, chain, list[n-1].Hash()); err != nil {
-			return nil, err
+		if _, err := devnet.AwaitSuccess(ctx, s.eth[chain], list[n-1]); err != nil {
+			return nil, fmt.Errorf("%s: %w", s.name, err)
 		}
 	}
 	return senders, s.renumber(ctx, senders)

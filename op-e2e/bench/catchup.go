@@ -57,11 +57,7 @@ func (c *Config) catchUpRun(ctx context.Context, r *Report) (err error) {
 	// Back is when all its chains are where the first operator's are, within a slot.
 	if err := devnet.WaitFor(ctx, "the operator to be where the others are", func(ctx context.Context) (bool, error) {
 		for _, chain := range d.Chains() {
-			mine, err := last.Eth(chain)
-			if err != nil {
-				return false, err
-			}
-			m, err := mine.HeaderByNumber(ctx, nil)
+			m, err := last.Header(ctx, chain, nil)
 			if err != nil {
 				return false, err
 			}

@@ -44,6 +44,8 @@ type coldRun struct {
 // idle, and while one chain gets a call with 7,800 cold reads for each block. Without RETH it runs on the op-geth of `make stock`.
 //
 //	RETH=<path> go test -run TestColdReport ./op-e2e/bench -args -report cold.json
+//
+// Stage: all
 func TestColdReport(t *testing.T) {
 	if *reportPath == "" {
 		t.Skip("needs -args -report FILE")

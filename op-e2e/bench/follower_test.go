@@ -32,6 +32,8 @@ var (
 // follower, on two engines in this process:
 //
 //	go test -run TestFollowerReport ./op-e2e/bench -args -report follower.json
+//
+// Stage: all
 func TestFollowerReport(t *testing.T) {
 	if *reportPath == "" {
 		t.Skip("needs -args -report FILE")

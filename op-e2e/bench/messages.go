@@ -14,7 +14,6 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
-	"github.com/ethereum-optimism/optimism/op-service/eth"
 	"github.com/ethereum-optimism/optimism/op-service/txintent"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
@@ -130,15 +129,9 @@ func (r *relayer) relay(ctx context.Context, c *ethclient.Client, h *types.Heade
 	}
 	var txs []*types.Transaction
 	for _, l := range logs {
-		payload := messages.LogToMessagePayload(&l)
-		t := &txintent.RelayTrigger{Payload: payload, ExecTrigger: txintent.ExecTrigger{
+		t := &txintent.RelayTrigger{Payload: messages.LogToMessagePayload(&l), ExecTrigger: txintent.ExecTrigger{
 			Executor: predeploys.L2toL2CrossDomainMessengerAddr,
-			Msg: messages.Message{
-				Identifier: messages.Identifier{
-					Origin: l.Address, BlockNumber: l.BlockNumber, LogIndex: uint32(l.Index), Timestamp: h.Time, ChainID: eth.ChainIDFromUInt64(r.from),
-				},
-				PayloadHash: crypto.Keccak256Hash(payload),
-			},
+			Msg:      devnet.MessageOf(&l, r.from, h.Time),
 		}}
 		data, err := t.EncodeInput()
 		if err != nil {

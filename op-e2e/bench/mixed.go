@@ -12,6 +12,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
 )
 
 const (
@@ -141,14 +142,14 @@ func (s *system) step(ctx context.Context, senders []*sender, work workload, rat
 }
 
 // checkReceipts fails if a transaction of a block has reverted: that is less work than the workload's.
-func (s *system) checkReceipts(ctx context.Context, b *head) error {
+func (s *system) checkReceipts(ctx context.Context, b history.Head) error {
 	var receipts []struct{ Status hexutil.Uint64 }
-	if err := s.clients[b.chain].CallContext(ctx, &receipts, "eth_getBlockReceipts", b.Hash()); err != nil {
-		return fmt.Errorf("receipts of block %d of chain %d: %w", b.Number, b.chain, err)
+	if err := s.clients[b.Chain].CallContext(ctx, &receipts, "eth_getBlockReceipts", b.Hash); err != nil {
+		return fmt.Errorf("receipts of block %d of chain %d: %w", b.Number, b.Chain, err)
 	}
 	for i, r := range receipts {
 		if r.Status == 0 {
-			return fmt.Errorf("transaction %d of block %d of chain %d has reverted", i, b.Number, b.chain)
+			return fmt.Errorf("transaction %d of block %d of chain %d has reverted", i, b.Number, b.Chain)
 		}
 	}
 	return nil

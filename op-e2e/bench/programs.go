@@ -4,17 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 
-	"github.com/ethereum/go-ethereum/crypto"
-
-	"github.com/ethereum-optimism/optimism/op-service/ioutil"
-	"github.com/ethereum-optimism/optimism/op-service/jsonutil"
+	"github.com/ethereum/go-ethereum/ethclient"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/network"
 )
 
 // programs are the binaries of a system.
@@ -39,23 +36,22 @@ func (c *Config) sharedOn(engines devnet.EngineMode) []programs {
 	return all
 }
 
-// deployment is op-nodes and execution clients as operators run them, each in its own process.
+// deployment is op-nodes and execution clients as init sets them up, each in its own process.
 type deployment struct {
 	*devnet.Devnet // L1 and the genesis alone
-	cfg            devnet.Config
-	system         *system
-	engines        map[uint64]*devnet.Geth
-	nodes          []*devnet.Child
+	programs
+	cfg      devnet.Config
+	system   *system
+	home     *network.Home
+	children []*devnet.Child
 }
 
-// deploy runs f on stock's op-node for each chain, or on ours for all. The chains are those in dir, or new ones if it is empty.
+// deploy runs f on stock's op-node for each chain, or on ours for all. The chains are the large ones in dir, or new ones
+// if it is empty.
 func (c *Config) deploy(ctx context.Context, p programs, dir string, f func(*system) error) (err error) {
-	d := &deployment{cfg: c.on(p.engines, chainIDs(Chains)), engines: map[uint64]*devnet.Geth{}}
+	d := &deployment{programs: p, cfg: c.on(p.engines, chainIDs(Chains))}
 	d.cfg.Bare = true
 	d.cfg.Dir = dir
-	if p.engines == devnet.Process {
-		d.cfg.Geth = p.geth
-	}
 	if d.Devnet, err = devnet.Start(ctx, d.cfg); err != nil {
 		return err
 	}
@@ -65,140 +61,159 @@ func (c *Config) deploy(ctx context.Context, p programs, dir string, f func(*sys
 	}
 	d.system = s
 	defer func() { err = errors.Join(err, s.close(context.WithoutCancel(ctx))) }()
+	if err := d.setUp(ctx); err != nil {
+		return err
+	}
 	urls := map[uint64]string{}
 	for _, chain := range s.chains {
-		g, err := d.StartClient(ctx, chain, d.EngineDir(0, chain))
-		if err != nil {
+		urls[chain], s.ws[chain] = d.home.URL(network.Public, chain), "ws://"+d.home.Addr(network.Public, chain)
+		if err := d.startClient(ctx, chain, dir != ""); err != nil {
 			return err
 		}
-		d.engines[chain], urls[chain], s.ws[chain] = g, g.HTTP(), g.WS()
-	}
-	if err := jsonutil.WriteJSON(d.Genesis().L1.Config, ioutil.ToAtomicFile(d.l1Config(), 0o644)); err != nil {
-		return err
 	}
 	start := d.startOurNode
 	if p.sequencer == Stock {
 		start = d.startStockNodes
 	}
-	if err := start(p.node); err != nil {
+	if err := start(ctx); err != nil {
 		return err
 	}
 	if err := s.connect(ctx, urls); err != nil {
 		return err
 	}
-	if err := errors.Join(s.quiet(ctx, p.engines), s.settle(ctx)); err != nil {
+	if err := s.settle(ctx); err != nil {
 		return err
 	}
 	return f(s)
 }
 
-func (d *deployment) l1Config() string { return filepath.Join(d.Dir(), "l1-chain-config.json") }
-
-func (d *deployment) genesisFile(name string) string { return filepath.Join(d.GenesisDir(), name) }
-
-// chainArgs are the flags of a chain's rollup node, each with a prefix.
-func (d *deployment) chainArgs(prefix string, chain uint64) []string {
-	g := d.engines[chain]
-	return []string{
-		prefix + "l2", g.Auth(), prefix + "l2.jwt-secret", g.JWTPath(), prefix + "rollup.config", d.genesisFile(genesis.RollupFile(chain)),
-		prefix + "rollup.l1-chain-config", d.l1Config(), prefix + "l1.epoch-poll-interval", "2s",
-		prefix + "sequencer.l1-confs", strconv.FormatUint(d.cfg.ConfDepth, 10),
+func (d *deployment) setUp(ctx context.Context) error {
+	listen, err := network.Loopback(Chains)
+	if err != nil {
+		return err
 	}
+	n, err := network.Make(ctx, network.Manifest{
+		Genesis: d.GenesisDir(), Chains: d.Chains(), L1BlockTime: d.cfg.L1BlockTime, Client: d.engines,
+		Nodes: []network.Node{{Dir: filepath.Join(d.Dir(), "operator"), L1: d.L1().HTTP(), Beacon: d.L1().Beacon(), Listen: listen}},
+	})
+	if err != nil {
+		return err
+	}
+	d.home = n.Homes[0]
+	if d.sequencer == Stock {
+		d.home.WithoutSharedSequencer()
+	}
+	return nil
 }
 
-func (d *deployment) startStockNodes(binary string) error {
+// startClient returns when the client answers. A large state gets a large pool: its load exceeds the capacity on purpose,
+// and none of it may be dropped.
+func (d *deployment) startClient(ctx context.Context, chain uint64, large bool) error {
+	const perAccount, inAll = 20_000, 40_000 // transactions
+	c, program, data := d.home.Clients[chain], d.geth, "geth"
+	if d.engines == devnet.Stock {
+		program = d.cfg.Geth
+	}
+	switch {
+	case d.engines == devnet.Reth:
+		program, data = d.cfg.Reth, "reth"
+		c.Set("txpool.max-account-slots", perAccount) // it refuses a sender's 17th, where op-geth takes it while there is room
+		for _, pool := range []string{"txpool.pending", "txpool.basefee", "txpool.queued"} {
+			if large {
+				c.Set(pool+"-max-count", inAll).Set(pool+"-max-size", 100)
+			}
+		}
+	case large:
+		c.Set("txpool.globalslots", inAll).Set("txpool.globalqueue", inAll).Set("txpool.accountqueue", perAccount)
+	}
+	if d.engines == devnet.Process && d.sequencer != Ours { // that of an earlier release listens for peers in any case
+		c.ForAnyGeth().Set("port", 0)
+	}
+	if large {
+		c.Set("datadir", filepath.Join(d.EngineDir(0, chain), data))
+	}
+	if err := c.RunPrepare(ctx, program); err != nil {
+		return err
+	}
+	if err := d.start(c.Cmd(ctx, program)); err != nil {
+		return err
+	}
+	client, err := ethclient.DialContext(ctx, d.home.URL(network.Public, chain))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	return devnet.WaitFor(ctx, fmt.Sprintf("%s to serve chain %d", program, chain), func(ctx context.Context) (bool, error) {
+		_, err := client.ChainID(ctx)
+		return err == nil, err
+	})
+}
+
+// startStockNodes gives each chain's op-node what init has given that chain's virtual node.
+func (d *deployment) startStockNodes(ctx context.Context) error {
 	for _, chain := range d.Chains() {
-		args := append(d.chainArgs("--", chain),
-			"--l1.rpckind", "standard", "--interop.dependency-set", d.genesisFile(genesis.DepSetFile), "--sequencer.enabled", "--p2p.disable")
-		if err := d.startNode(binary, args); err != nil {
+		ports, err := devnet.FreePorts(2)
+		if err != nil {
+			return err
+		}
+		args := []string{
+			"--sequencer.enabled", "--p2p.disable", "--l1.rpckind=standard", "--interop.dependency-set=" + d.home.Node.Get("dependency-set"),
+			"--rpc.addr=127.0.0.1", "--rpc.port=" + strconv.Itoa(ports[0]),
+			"--metrics.enabled", "--metrics.addr=127.0.0.1", "--metrics.port=" + strconv.Itoa(ports[1]),
+		}
+		for prefix, flags := range map[string][]string{
+			"":                           {"l1", "l1.beacon", "l1.http-poll-interval"},
+			"vn.all.":                    {"l1.epoch-poll-interval", "rollup.l1-chain-config"},
+			fmt.Sprintf("vn.%d.", chain): {"rollup.config", "l2", "l2.jwt-secret", "l2.enginekind"},
+		} {
+			for _, flag := range flags {
+				if value := d.home.Node.Get(prefix + flag); value != "" {
+					args = append(args, "--"+flag+"="+value)
+				}
+			}
+		}
+		if err := d.startNode(exec.CommandContext(ctx, d.node, args...)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (d *deployment) startOurNode(binary string) error {
-	key, err := d.Keys().Relayer()
-	if err != nil {
-		return err
-	}
-	relayer := filepath.Join(d.Dir(), "relayer.key")
-	if err := crypto.SaveECDSA(relayer, key); err != nil {
-		return err
-	}
+func (d *deployment) startOurNode(ctx context.Context) error {
+	d.system.shared, d.system.metrics = d.home.URL(network.SequencerRPC, 0), d.home.URL(network.Metrics, 0)
+	const relay = "shared-sequencer.relay."
+	return d.startNode(d.home.Node.Set(relay+"policy", "all").Set(relay+"slot-gas", relayGas).Set(relay+"sender-gas", relayGas).Cmd(ctx, d.node))
+}
+
+// startNode adds the flags that stock's op-node and ours share.
+func (d *deployment) startNode(cmd *exec.Cmd) error {
 	ports, err := devnet.FreePorts(1)
 	if err != nil {
 		return err
 	}
-	d.system.shared = localURL(ports[0])
-	const own = "--shared-sequencer."
-	args := []string{
-		"--data-dir", filepath.Join(d.Dir(), "node"), "--dependency-set", d.genesisFile(genesis.DepSetFile), "--disable-p2p",
-		own + "enabled", own + "rpc.port", strconv.Itoa(ports[0]), own + "relayer-key-file", relayer,
-		own + "relay.policy", "all", own + "relay.slot-gas", strconv.Itoa(relayGas), own + "relay.sender-gas", strconv.Itoa(relayGas),
-	}
-	for _, chain := range d.Chains() {
-		args = append(args, "--chains", strconv.FormatUint(chain, 10))
-		args = append(args, d.chainArgs(fmt.Sprintf("--vn.%d.", chain), chain)...)
-		if d.cfg.Engines != devnet.Process {
-			args = append(args, own+"engines.public", fmt.Sprintf("%d=%s", chain, d.engines[chain].WS()))
-		}
-	}
-	return d.startNode(binary, args)
+	d.system.pprof = localURL(ports[0])
+	cmd.Args = append(cmd.Args, "--log.level=warn", "--pprof.enabled", "--pprof.addr=127.0.0.1", "--pprof.port="+strconv.Itoa(ports[0]))
+	return d.start(cmd)
 }
 
-// startNode runs an op-node, with the flags that stock's and ours share.
-func (d *deployment) startNode(binary string, args []string) error {
-	ports, err := devnet.FreePorts(3)
-	if err != nil {
-		return err
-	}
-	args = slices.Concat(args, []string{
-		"--l1", d.L1().HTTP(), "--l1.beacon", d.L1().Beacon(), "--l1.http-poll-interval", l1Poll.String(),
-		"--rpc.addr", "127.0.0.1", "--rpc.port", strconv.Itoa(ports[0]), "--log.level", "warn",
-		"--metrics.enabled", "--metrics.addr", "127.0.0.1", "--metrics.port", strconv.Itoa(ports[1]),
-		"--pprof.enabled", "--pprof.addr", "127.0.0.1", "--pprof.port", strconv.Itoa(ports[2]),
-	})
-	d.system.pprof = localURL(ports[2])
-	if d.system.shared != "" {
-		d.system.metrics = localURL(ports[1])
-	}
-	n, err := devnet.StartChild(binary, binary, args, func(line string) { d.cfg.Log.Warn("Output", "program", binary, "line", line) })
+func (d *deployment) start(cmd *exec.Cmd) error {
+	child, err := devnet.StartCommand(cmd.Path, cmd, func(line string) { d.cfg.Log.Warn("Output", "program", cmd.Path, "line", line) })
 	if err == nil {
-		d.nodes = append(d.nodes, n)
+		d.children = append(d.children, child)
 	}
 	return err
 }
 
 func (d *deployment) pids() (out []int) {
-	for _, g := range d.engines {
-		out = append(out, g.PID())
-	}
-	for _, n := range d.nodes {
-		out = append(out, n.PID())
+	for _, child := range d.children {
+		out = append(out, child.PID())
 	}
 	return out
 }
 
 func (d *deployment) stop(ctx context.Context) error {
-	for _, n := range d.nodes {
-		n.Kill() // all data is thrown away
-	}
-	for _, g := range d.engines {
-		g.Kill()
+	for _, child := range d.children {
+		child.Kill() // all data is thrown away
 	}
 	return d.Stop(ctx)
-}
-
-// quiet has op-geth log only warnings, as op-reth does from its start. At its own start it has to say where it listens.
-func (s *system) quiet(ctx context.Context, engines devnet.EngineMode) error {
-	if engines == devnet.Reth {
-		return nil
-	}
-	for _, c := range s.clients {
-		if err := c.CallContext(ctx, nil, "debug_verbosity", 2); err != nil {
-			return err
-		}
-	}
-	return nil
 }

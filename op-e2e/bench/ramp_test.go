@@ -8,6 +8,8 @@ import (
 
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
 )
 
 // Whether overload shows as late blocks or as small ones, the ramp ends within a step of the capacity, and never above it.
@@ -34,12 +36,12 @@ func TestRampFindsCapacity(t *testing.T) {
 }
 
 func TestTally(t *testing.T) {
-	block := func(chain, timestamp uint64, seenMs int64) *head {
-		header := &types.Header{Time: timestamp, GasLimit: 100, GasUsed: 20, BlobGasUsed: new(uint64(40))}
-		return &head{Header: header, chain: chain, seen: time.UnixMilli(seenMs), txs: 100}
+	block := func(chain, timestamp uint64, seenMs int64) history.Head {
+		header := &types.Header{GasLimit: 100, GasUsed: 20, BlobGasUsed: new(uint64(40))}
+		return history.Head{Header: header, Chain: chain, Time: timestamp, Seen: time.UnixMilli(seenMs)}
 	}
 	// Chain 1 falls behind, and chain 2 catches up.
-	w := tally([]*head{block(1, 1, 1000), block(2, 1, 2900)}, []*head{block(1, 2, 3000), block(1, 3, 5000), block(2, 2, 3001), block(2, 3, 3100)})
+	w := tally(history.Heads{block(1, 1, 1000), block(2, 1, 2900)}, history.Heads{block(1, 2, 3000), block(1, 3, 5000), block(2, 2, 3001), block(2, 3, 3100)}, []int{100, 100, 100, 100})
 	require.Equal(t, 50.0+100, w.rate)
 	require.Equal(t, 2, w.missed)
 	require.Equal(t, 40.0, w.full)

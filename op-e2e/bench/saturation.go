@@ -12,8 +12,8 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
 )
 
-// backlog is for how many full blocks transactions wait in a pool.
-const backlog = 4
+// backlog is for how many full blocks transactions wait in a pool. op-geth's has room for 5,120.
+const backlog = 3
 
 // fullBlock is how many transfers a block takes: each has the least DA footprint, 100 bytes of 400 gas.
 const fullBlock = genesis.DefaultGasLimit / 40_000

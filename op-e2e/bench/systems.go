@@ -13,6 +13,8 @@ import (
 	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/recorder"
 )
 
 // system is rollups that are sequenced, by stock or by ours, on an L1 of their own. L1 and what
@@ -113,7 +115,8 @@ func (s *system) connect(ctx context.Context, urls map[uint64]string) (err error
 	if err := s.awaitOnTime(starting); err != nil {
 		return err
 	}
-	s.heads = watchHeads(ctx, s)
+	seen := recorder.Start(ctx, recorder.Config{Nodes: []history.Node{{Engines: urls}}, Steady: true})
+	s.heads = &heads{Recorder: seen, clients: s.clients, included: map[common.Hash]time.Time{}}
 	return nil
 }
 
@@ -133,22 +136,6 @@ func (s *system) awaitOnTime(ctx context.Context) error {
 // behind is how long ago a block's timestamp is.
 func behind(h *types.Header) time.Duration { return time.Since(time.Unix(int64(h.Time), 0)) }
 
-// awaitMined waits until a transaction has been executed in a block.
-func (s *system) awaitMined(ctx context.Context, chain uint64, tx common.Hash) error {
-	var r *types.Receipt
-	if err := devnet.WaitFor(ctx, fmt.Sprintf("transaction %s on chain %d of %s", tx, chain, s.name), func(ctx context.Context) (bool, error) {
-		var err error
-		r, err = s.eth[chain].TransactionReceipt(ctx, tx)
-		return err == nil, nil
-	}); err != nil {
-		return err
-	}
-	if r.Status != types.ReceiptStatusSuccessful {
-		return fmt.Errorf("transaction %s reverted on chain %d of %s", tx, chain, s.name)
-	}
-	return nil
-}
-
 // close ends it, and all that was opened to it.
 func (s *system) close(ctx context.Context) error {
 	s.hangUp()
@@ -158,7 +145,7 @@ func (s *system) close(ctx context.Context) error {
 // hangUp closes what connect has opened.
 func (s *system) hangUp() {
 	if s.heads != nil {
-		s.heads.stop()
+		s.heads.Stop()
 	}
 	for _, c := range s.clients {
 		c.Close()

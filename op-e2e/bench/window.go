@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
 )
 
 // warmUp is for how many seconds a load runs before it is measured: stock includes a transaction up to two seconds later.
@@ -18,11 +19,11 @@ const warmUp = 3
 
 // window is what a system did from one block of each chain to a later one.
 type window struct {
-	used   usage              // CPU of the window, memory at its end
-	stages map[string]float64 // mean ms for a slot
-	last   map[uint64]*head   // by chain
-	late   []time.Duration    // of each block
-	missed int                // blocks that came over a block time after their timestamp
+	used   usage                   // CPU of the window, memory at its end
+	stages map[string]float64      // mean ms for a slot
+	last   map[uint64]history.Head // by chain
+	late   []time.Duration         // of each block
+	missed int                     // blocks that came over a block time after their timestamp
 
 	blocks, txs, mgas float64
 	rate              float64 // transactions a second
@@ -34,26 +35,26 @@ func (w *window) cpuPer(n float64) float64 { return w.used.CPU.Seconds() * 1000 
 
 func (w *window) mgasPerCPU() float64 { return w.mgas / max(w.used.CPU, time.Millisecond).Seconds() }
 
-// tally sums up the heads that followed some others.
-func tally(before, within []*head) *window {
-	w := &window{last: map[uint64]*head{}, stages: map[string]float64{}, blocks: float64(len(within))}
-	from, txs := map[uint64]*head{}, map[uint64]float64{}
+// tally sums up the heads that followed some others. counts are their transactions.
+func tally(before, within history.Heads, counts []int) *window {
+	w := &window{last: map[uint64]history.Head{}, stages: map[string]float64{}, blocks: float64(len(within))}
+	from, txs := map[uint64]history.Head{}, map[uint64]float64{}
 	for _, b := range before {
-		from[b.chain] = b
+		from[b.Chain] = b
 	}
-	for _, b := range within {
-		w.last[b.chain] = b
-		txs[b.chain] += float64(b.txs)
-		w.mgas += float64(b.GasUsed) / 1e6
-		w.full += 100 * float64(max(b.GasUsed, *b.BlobGasUsed)) / float64(b.GasLimit) / w.blocks // the field's use since Jovian
-		w.late = append(w.late, b.late())
-		if b.late() > blockTime {
+	for i, b := range within {
+		w.last[b.Chain] = b
+		txs[b.Chain] += float64(counts[i])
+		w.mgas += float64(b.Header.GasUsed) / 1e6
+		w.full += 100 * float64(max(b.Header.GasUsed, *b.Header.BlobGasUsed)) / float64(b.Header.GasLimit) / w.blocks // the field's use since Jovian
+		w.late = append(w.late, b.Late())
+		if b.Late() > blockTime {
 			w.missed++
 		}
 	}
 	for chain, last := range w.last {
 		// Neither falling behind the clock nor catching up with it raises the rate.
-		seconds := max(last.seen.Sub(from[chain].seen).Seconds(), float64(last.Time-from[chain].Time))
+		seconds := max(last.Seen.Sub(from[chain].Seen).Seconds(), float64(last.Time-from[chain].Time))
 		w.txs += txs[chain]
 		w.rate += txs[chain] / seconds
 	}
@@ -77,10 +78,11 @@ func (s *system) during(ctx context.Context, name string, seconds int) (*window,
 		return nil, err
 	}
 	stagedNow, err := stages(ctx, s.metrics)
-	if err := errors.Join(err, s.heads.read(ctx, all)); err != nil {
+	counts, unread := s.heads.read(ctx, all)
+	if err := errors.Join(err, unread); err != nil {
 		return nil, err
 	}
-	w := tally(before, all[len(before):])
+	w := tally(before, all[len(before):], counts[len(before):])
 	w.used = usedNow.since(used)
 	for stage, sum := range stagedNow.seconds {
 		w.stages[stage] = sig(1000 * (sum - staged.seconds[stage]) / max(1, stagedNow.slots-staged.slots))
@@ -103,7 +105,7 @@ func (s *system) settle(ctx context.Context) error {
 }
 
 // usageAfter reads the usage at the first blocks after a moment.
-func (s *system) usageAfter(ctx context.Context, moment time.Time) ([]*head, usage, error) {
+func (s *system) usageAfter(ctx context.Context, moment time.Time) (history.Heads, usage, error) {
 	all, err := s.heads.after(ctx, moment)
 	if err != nil {
 		return nil, usage{}, err

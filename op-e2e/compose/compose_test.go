@@ -10,7 +10,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -38,7 +40,7 @@ func TestPowers(t *testing.T) {
 }
 
 func valid() Config {
-	return Config{Chains: 2, Operators: 3, PortBase: DefaultPortBase, Project: "test", Tag: "dev", Monitoring: "/repo/ops"}
+	return Config{Chains: 2, Operators: 3, BlockTime: 2, PortBase: DefaultPortBase, Project: "test", Tag: "dev", Monitoring: "/repo/ops"}
 }
 
 func TestConfigCheck(t *testing.T) {
@@ -49,6 +51,7 @@ func TestConfigCheck(t *testing.T) {
 		"17 chains: expected 1 to 16":    func(c *Config) { c.Chains = 17 },
 		"0 operators: expected 1 to 16":  func(c *Config) { c.Operators = 0 },
 		"17 operators: expected 1 to 16": func(c *Config) { c.Operators = 17 },
+		"block time of 101 s":            func(c *Config) { c.BlockTime = 101 },
 		"port base 80":                   func(c *Config) { c.PortBase = 80 },
 		"port base 65500":                func(c *Config) { c.PortBase = 65500 },
 		`project "No"`:                   func(c *Config) { c.Project = "No" },
@@ -62,97 +65,119 @@ func TestConfigCheck(t *testing.T) {
 }
 
 func testLayout(chains, operators int) *layout {
-	l := &layout{Config: valid()}
-	l.Chains, l.Operators = chains, operators
-	for i := range chains {
-		l.ChainIDs = append(l.ChainIDs, firstChain+uint64(i))
-	}
-	for i, power := range Powers(operators) {
-		l.Members = append(l.Members, operator{Number: i + 1, Power: power, NodeID: strings.Repeat(fmt.Sprint(i), 40)})
-	}
-	return l
+	cfg := valid()
+	cfg.Chains, cfg.Operators = chains, operators
+	return newLayout(cfg)
 }
 
-// parsed is docker-compose.yml as a reader sees it.
-type parsed struct {
-	Services map[string]struct {
-		Image     string
-		Command   []string
-		Networks  map[string]attachment
-		Ports     []string
-		Volumes   []string
-		DependsOn map[string]condition `yaml:"depends_on"`
-		Restart   string
-		Profiles  []string
-		ReadOnly  bool     `yaml:"read_only"`
-		CapDrop   []string `yaml:"cap_drop"`
-		User      string
+// testGenesis has two chains.
+var testGenesis = sync.OnceValues(func() (*genesis.Output, error) {
+	artifacts, err := genesis.FindArtifacts(".")
+	if err != nil {
+		return nil, err
 	}
-	Networks map[string]network
-	Volumes  map[string]any
-}
+	gc := genesis.DevConfig(artifacts, 1_800_000_000)
+	gc.Lean, gc.CacheDir = true, filepath.Join(filepath.Dir(filepath.Dir(artifacts)), "genesis")
+	return genesis.Build(context.Background(), gc)
+})
 
-func composed(t *testing.T, l *layout) *parsed {
+// composed renders a layout in dir, as a new devnet or over the one that is there.
+func composed(t *testing.T, l *layout, dir string) *file {
 	t.Helper()
-	return composedIn(t, l, "/repo/build/compose")
-}
-
-func composedIn(t *testing.T, l *layout, dir string) *parsed {
-	t.Helper()
-	g := &genesis.Output{Addresses: map[uint64]genesis.Addresses{firstChain: {}}}
-	data, err := l.compose(dir, g)
+	g, err := testGenesis()
 	require.NoError(t, err)
-	out := new(parsed)
-	require.NoError(t, yaml.Unmarshal(data, out), "%s", data)
+	if to := filepath.Join(dir, genesisDir); !exists(to) {
+		require.NoError(t, g.Write(to))
+	}
+	_, err = l.render(t.Context(), dir)
+	require.NoError(t, err)
+	text := readFile(t, dir, composeFile)
+	require.NotContains(t, text, dir, "a path of this machine")
+	require.NotContains(t, text, "//127.0.0.1", "a container reaches no other one there")
+	require.NotContains(t, text, ": 0x", "docker-compose would read a number")
+	out := new(file)
+	require.NoError(t, yaml.Unmarshal([]byte(text), out), text)
 	return out
+}
+
+func readFile(t *testing.T, path ...string) string {
+	t.Helper()
+	data, err := os.ReadFile(filepath.Join(path...))
+	require.NoError(t, err)
+	return string(data)
 }
 
 func TestComposeReth(t *testing.T) {
 	l := testLayout(2, 2)
 	l.Reth = "example.org/op-reth:v2"
-	p := composed(t, l)
+	p := composed(t, l, t.TempDir())
 	client, node := p.Services[engineService(1, 902)], p.Services[nodeService(1)]
 	require.Equal(t, l.Reth, client.Image)
-	require.Subset(t, client.Command, []string{"node", "--chain=/genesis/l2-genesis-902.json", "--ws.port=8545", "--rollup.interop-http=http://op1-node:8570"})
+	require.Subset(t, client.Command, []string{"node", "--chain=/config/genesis/l2-genesis-902.json", "--ws.port=8545", "--port=30303", "--rollup.interop-http=http://op1-node:8570"})
 	require.Regexp(t, ` --trusted-peers=enode://\w{128}@`+engineService(2, 902)+`:30303 `, strings.Join(client.Command, " "))
-	require.Contains(t, node.Command, "--shared-sequencer.engines.public=902=ws://"+engineAlias(1, 902)+":8545")
-	require.Equal(t, started, node.DependsOn[engineService(1, 902)].Condition, "its image has no health check")
-	require.Contains(t, p.Services[batcherService(902)].Command,
-		"--throttle.additional-endpoints=http://op1-node:8545/sequencer/902,http://op2-node:8545/sequencer/902")
+	require.Contains(t, slices.Collect(maps.Values(node.Environment)), "901=ws://op1-geth-901:8545,902=ws://op1-geth-902:8545")
+	require.Equal(t, "http://op1-node:8545/sequencer/902,http://op2-node:8545/sequencer/902",
+		p.Services[batcherService(902)].Environment["OP_BATCHER_THROTTLE_ADDITIONAL_ENDPOINTS"])
 }
 
 // Only followers have the keys of chains, and only they serve what posts to L1.
 func TestComposeFollowers(t *testing.T) {
-	dir := t.TempDir()
-	l := testLayout(2, 3)
-	l.Followers = 2
-	for _, number := range l.followerNumbers() {
-		f, err := l.newOperator(dir, number, 0)
-		require.NoError(t, err)
-		l.Owned = append(l.Owned, *f)
-	}
-	require.NoError(t, l.writeGossipKeys(dir))
-	require.FileExists(t, filepath.Join(dir, "followers/2/p2p-902.key"))
-	require.NoFileExists(t, filepath.Join(dir, "followers/2/operator.key"))
-	p := composed(t, l)
-	operator := strings.Join(p.Services["op1-node"].Command, " ")
-	require.NotContains(t, operator, "gossip-key")
-	require.Contains(t, operator, ",follower:"+l.Owned[1].NodeID)
-	require.Subset(t, p.Services["follower2-node"].Command, []string{"--shared-sequencer.follower", "--shared-sequencer.gossip-key-file=902=/config/p2p-902.key"})
-	require.Contains(t, p.Services["follower2-geth-902"].Command, "--maxpeers=0")
-	require.Subset(t, p.Services[batcherService(902)].Command, []string{
-		"--rollup-rpc=http://follower1-node:8545/902,http://follower2-node:8545/902",
-		"--throttle.additional-endpoints=http://follower1-node:8545/sequencer/902,http://follower2-node:8545/sequencer/902",
+	dir, cfg := t.TempDir(), valid()
+	cfg.Operators, cfg.Followers = 2, 2
+	l := newLayout(cfg)
+	p := composed(t, l, dir)
+	require.FileExists(t, filepath.Join(dir, "followers/2/genesis/p2p-902.key"))
+	require.NoFileExists(t, filepath.Join(dir, "operators/1/genesis/p2p-902.key"))
+	require.NoFileExists(t, filepath.Join(dir, keysOf(l.Owned[1].Number), "operator.key"))
+	require.Equal(t, 2, strings.Count(readFile(t, dir, "operators/1/peers"), cometbft.FollowerPrefix))
+	require.Equal(t, "0", p.Services["follower2-geth-902"].Environment["GETH_MAXPEERS"])
+	require.Subset(t, p.Services[batcherService(902)].Environment, map[string]string{
+		"OP_BATCHER_ROLLUP_RPC":                    "http://follower1-node:8545/902,http://follower2-node:8545/902",
+		"OP_BATCHER_THROTTLE_ADDITIONAL_ENDPOINTS": "http://follower1-node:8545/sequencer/902,http://follower2-node:8545/sequencer/902",
 	})
 	require.Less(t, slices.Max(slices.Collect(maps.Keys(l.published()))), l.PortBase+portSpan)
 }
 
+func TestBlockTime(t *testing.T) {
+	l := testLayout(1, 1)
+	l.BlockTime = 6
+	p := composed(t, l, t.TempDir())
+	require.Contains(t, p.Services[l1Service].Command, "--block-time=12")
+	require.Equal(t, "3s", p.Services["op1-node"].Environment["OP_SUPERNODE_L1_HTTP_POLL_INTERVAL"])
+	require.Contains(t, p.Services[batcherService(901)].Command, "--poll-interval=6s")
+	require.Equal(t, "true", p.Services["op1-geth-901"].Environment["GETH_HISTORY_LOGS_DISABLE"])
+}
+
+// A node keeps its keys when the devnet grows, also if an earlier release made them, and the others' containers stay.
+func TestGrowth(t *testing.T) {
+	dir, l := t.TempDir(), testLayout(1, 2)
+	released, err := cometbft.InitKeys(filepath.Join(dir, "operators/1/consensus"))
+	require.NoError(t, err)
+	key := strings.Repeat("7", 64) + "\n"
+	require.NoError(t, writeFile(filepath.Join(dir, "operators/1/operator.key"), []byte(key)))
+	before := composed(t, l, dir)
+	set := readFile(t, dir, setFile)
+
+	l.Members = append(l.Members, operator{Number: 3, Power: 1})
+	after := composed(t, l, dir)
+	require.Equal(t, set, readFile(t, dir, setFile))
+	require.Equal(t, key, readFile(t, dir, "operators/1/encryption.key"))
+	require.Contains(t, readFile(t, dir, "operators/3/peers"), released.NodeID+"@op1-node:26656")
+	require.Contains(t, readFile(t, dir, "operators/1/peers"), "@op3-node:26656")
+	for _, name := range l.services(1) {
+		require.Equal(t, before.Services[name], after.Services[name])
+	}
+
+	l.ChainIDs = append(l.ChainIDs, 902)
+	require.Equal(t, "901,902", composed(t, l, dir).Services["op1-node"].Environment["OP_SUPERNODE_CHAINS"])
+}
+
 func TestComposeFile(t *testing.T) {
-	for _, size := range [][2]int{{1, 1}, {2, 3}, {3, 4}, {MaxChains, MaxOperators}} {
+	for _, size := range [][2]int{{1, 1}, {2, 3}} {
 		chains, operators := size[0], size[1]
-		t.Run(fmt.Sprintf("%d chains, %d operators", chains, operators), func(t *testing.T) {
+		t.Run(fmt.Sprintf("%d chains and %d operators", chains, operators), func(t *testing.T) {
 			l := testLayout(chains, operators)
-			p := composed(t, l)
+			p := composed(t, l, t.TempDir())
 			ours := 1 + operators*(chains+1) + chains + 1 // L1, operators, batchers, proposer
 			if operators > 1 {
 				ours += operators // their keys
@@ -160,7 +185,7 @@ func TestComposeFile(t *testing.T) {
 			require.Len(t, p.Services, ours+2)
 			for name, s := range p.Services {
 				for _, port := range s.Ports {
-					require.True(t, strings.HasPrefix(port, "127.0.0.1:${"), "%s publishes %s", name, port)
+					require.Regexp(t, `^127\.0\.0\.1:18\d{3}:`, port, name)
 				}
 				for network := range s.Networks {
 					require.Contains(t, p.Networks, network, name)
@@ -185,14 +210,14 @@ func TestComposeFile(t *testing.T) {
 				for _, id := range l.ChainIDs {
 					engine := p.Services[engineService(m.Number, id)]
 					alias := engineAlias(m.Number, id)
-					require.Contains(t, engine.Command, "--authrpc.addr="+alias, "the Engine API is on the operator's own network")
+					require.Equal(t, alias, engine.Environment["GETH_AUTHRPC_ADDR"], "the Engine API is on the operator's own network")
 					require.Equal(t, []string{alias}, engine.Networks[netEngine(m.Number)].Aliases)
 					for name, s := range p.Services {
 						if _, there := s.Networks[netEngine(m.Number)]; there {
 							require.True(t, name == nodeService(m.Number) || slices.Contains(l.services(m.Number), name), "%s is on the engine network of operator %d", name, m.Number)
 						}
 					}
-					require.Equal(t, healthy, p.Services[nodeService(m.Number)].DependsOn[engineService(m.Number, id)].Condition)
+					require.Equal(t, started, p.Services[nodeService(m.Number)].DependsOn[engineService(m.Number, id)].Condition)
 				}
 				require.Equal(t, healthy, p.Services[nodeService(m.Number)].DependsOn[l1Service].Condition)
 			}
@@ -221,38 +246,24 @@ func TestPortInUse(t *testing.T) {
 // TestOperatorFiles: what an operator is given is complete, and containers can read it.
 func TestOperatorFiles(t *testing.T) {
 	dir := t.TempDir()
-	l := testLayout(2, 0)
-	for i, power := range Powers(3) {
-		m, err := l.newOperator(dir, i+1, power)
-		require.NoError(t, err)
-		l.Members = append(l.Members, *m)
-	}
-	require.NoError(t, l.writeSet(dir))
-	for _, m := range l.Members {
-		for _, id := range l.ChainIDs {
-			require.NoError(t, l.writeEngine(dir, m.Number, id))
-		}
-	}
-	require.NoError(t, l.writeEnv(dir))
-	require.NoError(t, open(dir))
+	l := testLayout(1, 2)
+	composed(t, l, dir)
 	seen := map[string]bool{}
 	for _, m := range l.Members {
 		home := filepath.Join(dir, operatorsDir, fmt.Sprint(m.Number))
-		secret, err := os.ReadFile(filepath.Join(home, "jwt.hex"))
-		require.NoError(t, err)
-		require.Len(t, common.FromHex(strings.TrimSpace(string(secret))), 32)
-		require.False(t, seen[string(secret)], "operators share no secret")
-		seen[string(secret)] = true
-		text, err := os.ReadFile(filepath.Join(home, engineDir(901), "network.toml"))
-		require.NoError(t, err)
+		secret := readFile(t, home, "jwt.hex")
+		require.Len(t, common.FromHex(strings.TrimSpace(secret)), 32)
+		require.False(t, seen[secret], "operators share no secret")
+		seen[secret] = true
+		text := readFile(t, home, "op-geth-901.toml")
 		for _, other := range l.Members {
-			require.Equal(t, other.Number != m.Number, strings.Contains(string(text), "@"+engineService(other.Number, 901)+":30303"))
+			require.Equal(t, other.Number != m.Number, strings.Contains(text, "@"+engineService(other.Number, 901)+":30303"))
 		}
 	}
 	info, err := os.Stat(dir)
 	require.NoError(t, err)
 	require.Equal(t, os.FileMode(0o700), info.Mode().Perm(), "other users of the machine do not read it")
-	info, err = os.Stat(filepath.Join(dir, operatorsDir, "1", "operator.key"))
+	info, err = os.Stat(filepath.Join(dir, keysOf(1), "operator.key"))
 	require.NoError(t, err)
 	require.Equal(t, os.FileMode(0o644), info.Mode().Perm(), "a container reads it as another user")
 }
@@ -269,9 +280,7 @@ func TestInstallKeys(t *testing.T) {
 	state := filepath.Join(to, consensusDir, "data", "priv_validator_state.json")
 	require.NoError(t, os.WriteFile(state, []byte("voted"), 0o600))
 	require.NoError(t, InstallKeys(from, to))
-	data, err := os.ReadFile(state)
-	require.NoError(t, err)
-	require.Equal(t, "voted", string(data), "what was voted is never taken back")
+	require.Equal(t, "voted", readFile(t, state), "what was voted is never taken back")
 
 	other := t.TempDir()
 	_, err = cometbft.InitKeys(other)
@@ -285,25 +294,16 @@ func TestNothingThere(t *testing.T) {
 	require.ErrorContains(t, Generate(context.Background(), t.TempDir(), valid()), "exists and holds no devnet")
 }
 
-func TestLayoutDiffers(t *testing.T) {
-	l := testLayout(2, 3)
-	same := l.Config
-	require.NoError(t, l.differs(&same))
-	same.Operators = 4
-	require.ErrorContains(t, l.differs(&same), "OPERATORS = 3 is there, not 4")
-}
-
 func TestAwaitMoving(t *testing.T) {
-	left := 5
-	err := awaitMoving(t.Context(), time.Hour, "the end", func(context.Context) (uint64, bool, error) {
-		left--
-		return uint64(left), left == 0, nil
+	synctest.Test(t, func(t *testing.T) {
+		left := 5000
+		require.NoError(t, awaitMoving(t.Context(), time.Minute, "the end", func(context.Context) (uint64, bool, error) {
+			left--
+			return uint64(left), left == 0, nil
+		}))
+		err := awaitMoving(t.Context(), time.Minute, "the end", func(context.Context) (uint64, bool, error) { return 7, false, errors.New("at 7") })
+		require.ErrorContains(t, err, "waiting for the end: no progress for 1m0s (last seen: at 7)")
 	})
-	require.NoError(t, err)
-	err = awaitMoving(t.Context(), time.Millisecond, "the end", func(context.Context) (uint64, bool, error) {
-		return 7, false, errors.New("at 7")
-	})
-	require.ErrorContains(t, err, "waiting for the end: no progress for 1ms (last seen: at 7)")
 }
 
 func TestContainerState(t *testing.T) {

@@ -4,6 +4,8 @@
 package compose
 
 import (
+	"cmp"
+	"crypto/ecdsa"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,10 +14,15 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/ethereum-optimism/optimism/op-service/ioutil"
 	"github.com/ethereum-optimism/optimism/op-service/jsonutil"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 )
 
@@ -31,6 +38,12 @@ const (
 // DefaultPortBase is the first of the ports that are published, all on 127.0.0.1.
 const DefaultPortBase = 18500
 
+// DefaultBlockTime, in seconds, leaves room on two slow cores for the default devnet to grow and to catch up.
+const DefaultBlockTime = 2
+
+// maxBlockTime keeps the L1 blocks that a sequencer waits for within the sequencer drift.
+const maxBlockTime = 100
+
 // Config says what a devnet is made of.
 type Config struct {
 	// Chains and Operators are how many there are. One operator is alone and agrees with nobody.
@@ -39,6 +52,8 @@ type Config struct {
 	// Followers are nodes of the chains' owner, which sign gossiped blocks and serve batchers and the proposer. With 0,
 	// those read the operators. An operator that is alone has none.
 	Followers int `json:",omitempty"`
+	// BlockTime is that of the rollups, in seconds. L1's is twice that. 0: DefaultBlockTime.
+	BlockTime uint64
 	// Blobs makes the batchers post blobs instead of calldata.
 	Blobs bool
 	// PortBase is the first of the published ports.
@@ -68,6 +83,8 @@ func (c *Config) Check() error {
 		return fmt.Errorf("%d operators: expected 1 to %d", c.Operators, MaxOperators)
 	case c.Followers < 0 || c.Followers > maxFollowers:
 		return fmt.Errorf("%d followers: expected 0 to %d", c.Followers, maxFollowers)
+	case c.BlockTime > maxBlockTime:
+		return fmt.Errorf("block time of %d s: expected 1 to %d", c.BlockTime, maxBlockTime)
 	case c.PortBase < 1024 || c.PortBase+portSpan > 65536:
 		return fmt.Errorf("port base %d: expected 1024 to %d, %d ports follow it", c.PortBase, 65536-portSpan, portSpan)
 	case !projectName.MatchString(c.Project):
@@ -144,7 +161,23 @@ type layout struct {
 type operator struct {
 	Number int    `json:"number"` // from 1
 	Power  uint64 `json:"power"`
-	NodeID string `json:"nodeId"` // in the agreement; empty if it is alone
+}
+
+// address is that of its key in the development mnemonic.
+func (m operator) address() (common.Address, error) {
+	key, err := m.key()
+	if err != nil {
+		return common.Address{}, err
+	}
+	return crypto.PubkeyToAddress(key.PublicKey), nil
+}
+
+func (m operator) key() (*ecdsa.PrivateKey, error) {
+	keys, err := genesis.DevKeys()
+	if err != nil {
+		return nil, err
+	}
+	return keys.Operator(m.Number - 1)
 }
 
 const layoutFile = "layout.json"
@@ -161,6 +194,24 @@ func (l *layout) powers() []uint64 {
 
 func (l *layout) alone() bool { return len(l.Members) == 1 }
 
+func (l *layout) slot() time.Duration { return time.Duration(l.BlockTime) * time.Second }
+
+func (l *layout) l1BlockTime() uint64 { return 2 * l.BlockTime }
+
+// Existing returns the Config with which Up resumes the devnet in dir, with the chains and operators that were added to it.
+// It returns nil if there is no devnet.
+func Existing(dir string) (*Config, error) {
+	l, err := readLayout(dir)
+	if errors.Is(err, errNone) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	l.Chains, l.Operators, l.Followers = len(l.ChainIDs), len(l.Members), len(l.Owned)
+	return &l.Config, nil
+}
+
 // errNone: there is no devnet in the directory.
 var errNone = errors.New("there is no devnet")
 
@@ -176,6 +227,7 @@ func readLayout(dir string) (*layout, error) {
 	if err := json.Unmarshal(data, l); err != nil {
 		return nil, fmt.Errorf("%s in %s: %w", layoutFile, dir, err)
 	}
+	l.BlockTime = cmp.Or(l.BlockTime, 1) // earlier releases had no other
 	return l, nil
 }
 
@@ -184,11 +236,13 @@ func (l *layout) write(dir string) error {
 }
 
 // writeFile writes a file that is either as it was or whole.
-func writeFile(path string, data []byte) error {
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+func writeFile(path string, data []byte) error { return writeAs(path, data, 0o755, 0o644) }
+
+func writeAs(path string, data []byte, dirMode, fileMode os.FileMode) error {
+	if err := os.MkdirAll(filepath.Dir(path), dirMode); err != nil {
 		return err
 	}
-	if err := os.WriteFile(path+".tmp", data, 0o644); err != nil {
+	if err := os.WriteFile(path+".tmp", data, fileMode); err != nil {
 		return err
 	}
 	return os.Rename(path+".tmp", path)

@@ -1,10 +1,6 @@
 package compose
 
-import (
-	"encoding/json"
-	"os"
-	"path/filepath"
-)
+import "encoding/json"
 
 // Write writes the report to a file.
 //
@@ -12,9 +8,6 @@ import (
 func (r *Report) Write(path string) error {
 	data, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
-		return err
-	}
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
 	return writeFile(path, append(data, '\n'))

@@ -15,7 +15,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/gateway"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/gateway"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 )
 
@@ -24,7 +24,9 @@ type Devnet struct {
 	dir    string
 	layout *layout
 	docker *docker
+	reach  *reach
 	out    io.Writer
+	slot   time.Duration // by which heads are judged
 }
 
 // Open opens the devnet in a directory. Its containers need not run.
@@ -41,14 +43,14 @@ func Open(ctx context.Context, dir string, out io.Writer) (*Devnet, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Devnet{dir: dir, layout: l, docker: d, out: out}, nil
+	return &Devnet{dir: dir, layout: l, docker: d, reach: &reach{l}, out: out, slot: l.slot()}, nil
 }
 
 func (d *Devnet) say(format string, args ...any) { fmt.Fprintf(d.out, format+"\n", args...) }
 
 // Up brings a devnet up, and makes it if there is none in dir. It returns when all operators
-// take part and all chains make blocks. A devnet that is there goes on as it is: cfg has to be the one it was made
-// with.
+// take part and all heads are on time, and fails if those do not catch up. A devnet that is there goes on as it is:
+// cfg has to agree with what Existing returns.
 func Up(ctx context.Context, dir string, cfg Config, out io.Writer) (*Devnet, error) {
 	if err := cfg.Check(); err != nil {
 		return nil, err
@@ -115,17 +117,7 @@ func create(ctx context.Context, dir string, cfg Config, out io.Writer) (*Devnet
 	if len(volumes) > 0 {
 		return nil, fmt.Errorf("project %s has volumes (%s and others) of a devnet whose files are gone: make devnet-down PROJECT=%s removes them", cfg.Project, volumes[0], cfg.Project)
 	}
-	plan := &layout{Config: cfg}
-	for i := range cfg.Operators {
-		plan.Members = append(plan.Members, operator{Number: i + 1})
-	}
-	for _, number := range cfg.followerNumbers() {
-		plan.Owned = append(plan.Owned, operator{Number: number})
-	}
-	for i := range cfg.Chains {
-		plan.ChainIDs = append(plan.ChainIDs, firstChain+uint64(i))
-	}
-	if err := portsFree(plan.published()); err != nil {
+	if err := portsFree(newLayout(cfg).published()); err != nil {
 		return nil, err
 	}
 	fmt.Fprintf(out, "making genesis, keys and docker-compose.yml in %s\n", dir)
@@ -137,47 +129,53 @@ func create(ctx context.Context, dir string, cfg Config, out io.Writer) (*Devnet
 
 // differs says what a devnet that is there does not have in common with what is asked for.
 func (l *layout) differs(cfg *Config) error {
-	differ := func(what string, asked, is any) error {
-		return fmt.Errorf("a devnet with %s %v is there, not %v: make devnet-down removes it; make devnet-add-operator and devnet-add-chain add to it", what, is, asked)
-	}
-	switch {
-	case cfg.Chains != len(l.ChainIDs):
-		return differ("CHAINS =", cfg.Chains, len(l.ChainIDs))
-	case cfg.Operators != len(l.Members):
-		return differ("OPERATORS =", cfg.Operators, len(l.Members))
-	case len(l.Owned) > 0 && cfg.Followers != len(l.Owned): // earlier releases made none
-		return differ("FOLLOWERS =", cfg.Followers, len(l.Owned))
-	case cfg.PortBase != l.PortBase:
-		return differ("PORT_BASE =", cfg.PortBase, l.PortBase)
-	case cfg.Project != l.Project:
-		return differ("PROJECT =", cfg.Project, l.Project)
-	case cfg.Reth != l.Reth:
-		return differ("RETH_IMAGE =", cmp.Or(cfg.Reth, "none"), cmp.Or(l.Reth, "none"))
-	case cfg.Blobs != l.Blobs:
-		return differ("blobs =", cfg.Blobs, l.Blobs)
+	for _, s := range []struct {
+		name      string
+		is, asked any
+	}{
+		{"CHAINS", len(l.ChainIDs), cfg.Chains},
+		{"OPERATORS", len(l.Members), cfg.Operators},
+		{"FOLLOWERS", len(l.Owned), len(cfg.followerNumbers())},
+		{"BLOCK_TIME", l.BlockTime, cmp.Or(cfg.BlockTime, l.BlockTime)},
+		{"PORT_BASE", l.PortBase, cfg.PortBase},
+		{"PROJECT", l.Project, cfg.Project},
+		{"RETH_IMAGE", cmp.Or(l.Reth, "none"), cmp.Or(cfg.Reth, "none")},
+		{"blobs", l.Blobs, cfg.Blobs},
+	} {
+		if s.is != s.asked {
+			return fmt.Errorf("a devnet with %s = %v is there, not %v: a plain make devnet-up resumes it, "+
+				"make devnet-add-operator and devnet-add-chain add to it, and make devnet-down removes it", s.name, s.is, s.asked)
+		}
 	}
 	return nil
 }
 
-// awaitRunning waits until all operators take part, and all chains make blocks.
+// awaitRunning waits until all nodes take part, and their heads are on time. An operator or a chain that an interrupted
+// command has left outside of the set is not waited for.
 func (d *Devnet) awaitRunning(ctx context.Context) error {
-	r := newReach(d.layout)
-	defer r.close()
-	for _, m := range d.layout.nodes() {
-		if err := r.awaitVoting(ctx, m.Number, !isFollower(m.Number), 0); err != nil {
+	l := d.layout
+	var joining uint64
+	if len(l.ChainIDs) > l.Chains {
+		last := l.ChainIDs[len(l.ChainIDs)-1]
+		if err := awaitMoving(ctx, stallTime, "the chains of the set", func(ctx context.Context) (uint64, bool, error) {
+			joined, err := d.sequenced(ctx, last)
+			if err == nil && !joined {
+				joining = last
+				d.say("chain %d has not joined yet: make devnet-add-chain goes on with it", last)
+			}
+			return 0, true, err
+		}); err != nil {
 			return err
 		}
 	}
-	first := d.layout.Members[0].Number
-	if err := r.awaitLevel(ctx, first); err != nil {
-		return err
+	for _, m := range l.nodes() {
+		if err := d.reach.awaitVoting(ctx, m.Number, m.Number <= l.Operators, joining); err != nil {
+			return err
+		}
 	}
-	behind, err := r.behind(ctx, first)
-	if err != nil {
-		return err
-	}
-	d.say("all operators take part, and all chains make blocks; their heads are %v old", behind)
-	return nil
+	d.say("all operators take part")
+	_, err := d.timekeeper(l.nodes(), joining).await(ctx)
+	return err
 }
 
 // Stop stops the containers; Up goes on with them.
@@ -215,7 +213,7 @@ func Down(ctx context.Context, dir, project string, out io.Writer) error {
 		fmt.Fprintf(out, "there is no devnet in %s, and nothing of project %s\n", dir, project)
 		return nil
 	}
-	if err := d.remove(ctx, true); err != nil {
+	if err := d.remove(ctx); err != nil {
 		return err
 	}
 	if known { // else it is not ours to remove
@@ -273,10 +271,13 @@ func (d *Devnet) Describe() error {
 	return nil
 }
 
+// RPC is the URL of the first operator's sharedseq RPC.
+func (d *Devnet) RPC() string { return localURL(d.layout.sequencerPort(d.layout.Members[0].Number)) }
+
 // askTime bounds what one operator is asked for a status.
 const askTime = 3 * time.Second
 
-// Status prints what runs, how the operators take part, and the chains' heads.
+// Status prints what runs, how the operators take part, and whether the chains' heads are on time.
 func (d *Devnet) Status(ctx context.Context) error {
 	containers, err := d.docker.containers(ctx)
 	if err != nil {
@@ -293,31 +294,41 @@ func (d *Devnet) Status(ctx context.Context) error {
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	r := newReach(d.layout)
-	defer r.close()
 	head := "\nOPERATOR\tPOWER\tVOTES\tLEADS\tHEIGHT\tPEERS"
 	for _, id := range d.layout.ChainIDs {
 		head += fmt.Sprintf("\tCHAIN %d", id)
 	}
 	fmt.Fprintln(w, head)
+	var answering []operator
 	for _, m := range d.layout.nodes() {
-		fmt.Fprintln(w, d.statusOf(ctx, r, m.Number))
+		line, answers := d.statusOf(ctx, m.Number)
+		fmt.Fprintln(w, line)
+		if answers {
+			answering = append(answering, m)
+		}
 	}
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	fmt.Fprintln(d.out, "\n"+d.next(ctx, r))
+	fmt.Fprintln(d.out, "\n"+d.next(ctx))
+	if len(answering) > 0 {
+		line, err := d.timekeeper(answering, 0).glance(ctx)
+		if err != nil {
+			line = "warning: " + err.Error()
+		}
+		d.say("%s", line)
+	}
 	return nil
 }
 
 // statusOf is an operator's line.
-func (d *Devnet) statusOf(ctx context.Context, r *reach, number int) string {
+func (d *Devnet) statusOf(ctx context.Context, number int) (line string, answers bool) {
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
-	line := strings.TrimPrefix(title(number), "operator ") + "\t"
-	st, err := r.status(ctx, number)
+	line = strings.TrimPrefix(title(number), "operator ") + "\t"
+	st, err := d.reach.status(ctx, number)
 	if err != nil {
-		return line + "\tdoes not answer"
+		return line + "\tdoes not answer", false
 	}
 	yes := map[bool]string{true: "yes", false: "no"}
 	if a := st.Agreement; a != nil {
@@ -340,15 +351,15 @@ func (d *Devnet) statusOf(ctx context.Context, r *reach, number int) string {
 			line += ", " + c.Reason
 		}
 	}
-	return line
+	return line, true
 }
 
 // next says who leads next, by the first operator that answers.
-func (d *Devnet) next(ctx context.Context, r *reach) string {
+func (d *Devnet) next(ctx context.Context) string {
 	for _, m := range d.layout.Members {
 		ctx, cancel := context.WithTimeout(ctx, askTime)
 		defer cancel()
-		c, err := r.sequencer(ctx, m.Number)
+		c, err := d.reach.sequencer(ctx, m.Number)
 		if err != nil {
 			continue
 		}
@@ -357,9 +368,9 @@ func (d *Devnet) next(ctx context.Context, r *reach) string {
 			continue
 		}
 		names := map[common.Address]string{{}: "the operator, which is alone"}
-		for i := range d.layout.Members {
-			if o, err := d.layout.Members[i].record(d.dir); err == nil {
-				names[o.Address] = fmt.Sprint(d.layout.Members[i].Number)
+		for _, o := range d.layout.Members {
+			if address, err := o.address(); err == nil {
+				names[address] = fmt.Sprint(o.Number)
 			}
 		}
 		var out []string

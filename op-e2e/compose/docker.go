@@ -134,7 +134,7 @@ func (d *docker) volumes(ctx context.Context) ([]string, error) {
 }
 
 // remove removes all of the project, by its label: it needs no files.
-func (d *docker) remove(ctx context.Context, volumes bool) error {
+func (d *docker) remove(ctx context.Context) error {
 	filter := "label=com.docker.compose.project=" + d.project
 	text, err := d.run(ctx, nil, "docker", "ps", "--all", "--quiet", "--filter", filter)
 	if err != nil {
@@ -152,9 +152,6 @@ func (d *docker) remove(ctx context.Context, volumes bool) error {
 		if err := d.removeNetwork(ctx, id); err != nil {
 			return err
 		}
-	}
-	if !volumes {
-		return nil
 	}
 	names, err := d.volumes(ctx)
 	if err != nil || len(names) == 0 {

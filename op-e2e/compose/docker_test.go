@@ -25,9 +25,8 @@ func TestStaleEndpoint(t *testing.T) {
 	require.NoError(t, os.WriteFile(program, []byte(staleEndpoint), 0o755))
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 	d := &docker{dir: dir, project: "p"}
-	require.NoError(t, d.remove(t.Context(), false))
-	calls, err := os.ReadFile(program + ".calls")
-	require.NoError(t, err)
-	require.Contains(t, string(calls), "network rm one\n")
-	require.Regexp(t, `(?s)network rm two\n.*disconnect --force two op3-node\n.*network rm two\n`, string(calls))
+	require.NoError(t, d.remove(t.Context()))
+	calls := readFile(t, program+".calls")
+	require.Contains(t, calls, "network rm one\n")
+	require.Regexp(t, `(?s)network rm two\n.*disconnect --force two op3-node\n.*network rm two\n`, calls)
 }

@@ -3,20 +3,12 @@ package compose
 import (
 	"fmt"
 	"path"
-	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
-
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 )
 
-const (
-	// maxFollowers is as many as an owner needs.
-	maxFollowers = 2
-	// gossipPort is where a follower serves replicas of the first chain. Those of the others come after it.
-	gossipPort = 9222
-)
+// maxFollowers is as many as an owner needs.
+const maxFollowers = 2
 
 // A follower has containers, files and ports as an operator has, under a number above those of all operators.
 func isFollower(number int) bool { return number > MaxOperators }
@@ -29,9 +21,6 @@ func prefix(number int) string {
 	return fmt.Sprintf("op%d", number)
 }
 
-// variable is the name of one of a node's variables in .env.
-func variable(number int, name string) string { return strings.ToUpper(prefix(number)) + "_" + name }
-
 // title names a node to people.
 func title(number int) string {
 	if isFollower(number) {
@@ -40,7 +29,13 @@ func title(number int) string {
 	return fmt.Sprintf("operator %d", number)
 }
 
-// homeOf is the directory that only a node's own containers see.
+// stateOf is init's --state-dir. It has only keys: the data are in volumes.
+func stateOf(number int) string { return path.Join("keys", prefix(number)) }
+
+// keysOf is where init keeps a node's keys.
+func keysOf(number int) string { return path.Join(stateOf(number), "node", "shared-sequencer") }
+
+// homeOf is init's --dir.
 func homeOf(number int) string {
 	if isFollower(number) {
 		return path.Join(followersDir, strconv.Itoa(number-MaxOperators))
@@ -65,55 +60,4 @@ func (l *layout) sources() []operator {
 		return l.Owned
 	}
 	return l.Members
-}
-
-// sharesPool says whether a node's clients exchange transactions with others.
-func (l *layout) sharesPool(number int) bool { return !l.alone() && !isFollower(number) }
-
-// behindGateway is the node whose clients a gateway uses. Those of followers forward no transactions.
-func (l *layout) behindGateway(number int) int {
-	if isFollower(number) {
-		return l.Members[0].Number
-	}
-	return number
-}
-
-func gossipKeyFile(chain uint64) string { return fmt.Sprintf("p2p-%d.key", chain) }
-
-// writeGossipKeys gives the chains' keys to the followers.
-func (l *layout) writeGossipKeys(dir string) error {
-	keys, err := genesis.DevKeys()
-	if err != nil {
-		return err
-	}
-	for _, id := range l.ChainIDs {
-		key, err := keys.SequencerP2P(id)
-		if err != nil {
-			return err
-		}
-		for _, f := range l.Owned {
-			if err := writeFile(filepath.Join(dir, homeOf(f.Number), gossipKeyFile(id)), hexKey(key)); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// roleArgs are the flags in which an operator's op-node and a follower differ.
-func (l *layout) roleArgs(number int) []string {
-	if !isFollower(number) {
-		args := []string{"--disable-p2p", "--shared-sequencer.relayer-key-file=/config/relayer.key"}
-		if !l.alone() {
-			args = append(args, "--shared-sequencer.operator-key-file=/config/operator.key")
-		}
-		return args
-	}
-	args := []string{"--shared-sequencer.follower", "--vn.all.p2p.no-discovery", "--vn.all.p2p.bootnodes="}
-	for i, id := range l.ChainIDs {
-		args = append(args,
-			fmt.Sprintf("--shared-sequencer.gossip-key-file=%d=/config/%s", id, gossipKeyFile(id)),
-			fmt.Sprintf("--vn.%d.p2p.listen.tcp=%d", id, gossipPort+i))
-	}
-	return args
 }

@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -17,6 +18,8 @@ import (
 
 // The profile's Prometheus starts with the files it is given, has all rules, and scrapes
 // services that there are, at the ports that they serve metrics at.
+//
+// Stage: all
 func TestMonitoring(t *testing.T) {
 	t.Parallel()
 	l := testLayout(2, 2)
@@ -24,8 +27,7 @@ func TestMonitoring(t *testing.T) {
 	l.Monitoring, err = filepath.Abs(filepath.Join("..", "..", "ops"))
 	require.NoError(t, err)
 	dir := t.TempDir()
-	require.NoError(t, l.writeMonitoring(dir))
-	services := composedIn(t, l, dir).Services
+	services := composed(t, l, dir).Services
 
 	// Every service that serves metrics is here, under its name and port.
 	targets := map[string]string{}
@@ -37,7 +39,14 @@ func TestMonitoring(t *testing.T) {
 		if strings.HasSuffix(s.Image, "/op-geth:${TAG}") {
 			metrics = "/debug/metrics/prometheus"
 		}
-		for _, arg := range s.Command {
+		args := s.Command
+		if port := s.Environment["GETH_METRICS_PORT"]; port != "" {
+			args = append(args, "--metrics.port="+port)
+		}
+		if s.Environment["OP_SUPERNODE_METRICS_ENABLED"] == "true" {
+			args = append(args, "--metrics.port="+cmp.Or(s.Environment["OP_SUPERNODE_METRICS_PORT"], "7300"))
+		}
+		for _, arg := range args {
 			port, ok := strings.CutPrefix(arg, "--metrics.port=")
 			if !ok {
 				continue

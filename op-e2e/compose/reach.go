@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/big"
-	"sync"
+	"slices"
 	"time"
 
-	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/ethclient"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
@@ -17,66 +17,22 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
 
-// reach reaches a devnet's containers through the ports that are published.
-type reach struct {
-	layout *layout
-
-	mu         sync.Mutex
-	eth        map[string]*ethclient.Client
-	sequencers map[int]*rpc.Client
-}
-
-func newReach(l *layout) *reach {
-	return &reach{layout: l, eth: map[string]*ethclient.Client{}, sequencers: map[int]*rpc.Client{}}
-}
-
-func (n *reach) close() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	for _, c := range n.eth {
-		c.Close()
-	}
-	for _, c := range n.sequencers {
-		c.Close()
-	}
-}
+// reach reaches a devnet's containers through the ports that are published. Its clients share Go's pool of HTTP
+// connections, and need no closing.
+type reach struct{ layout *layout }
 
 func localURL(port int) string { return fmt.Sprintf("http://127.0.0.1:%d", port) }
 
-// dial makes a client, which connects when it is used.
-func (n *reach) dial(url string) (*ethclient.Client, error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if c := n.eth[url]; c != nil {
-		return c, nil
-	}
-	c, err := ethclient.Dial(url)
-	if err == nil {
-		n.eth[url] = c
-	}
-	return c, err
-}
-
 func (n *reach) engine(number int, chain uint64) (*ethclient.Client, error) {
-	for i, id := range n.layout.ChainIDs {
-		if id == chain {
-			return n.dial(localURL(n.layout.enginePort(number, i)))
-		}
+	nth := slices.Index(n.layout.ChainIDs, chain)
+	if nth < 0 {
+		return nil, fmt.Errorf("no chain %d", chain)
 	}
-	return nil, fmt.Errorf("no chain %d", chain)
+	return ethclient.Dial(localURL(n.layout.enginePort(number, nth)))
 }
 
 func (n *reach) sequencer(ctx context.Context, number int) (*rpc.Client, error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if c := n.sequencers[number]; c != nil {
-		return c, nil
-	}
-	c, err := rpc.Dial(ctx, localURL(n.layout.sequencerPort(number)))
-	if err == nil {
-		n.sequencers[number] = c
-	}
-	return c, err
+	return rpc.Dial(ctx, localURL(n.layout.sequencerPort(number)))
 }
 
 func (n *reach) status(ctx context.Context, number int) (*rpc.Status, error) {
@@ -91,15 +47,15 @@ func (n *reach) status(ctx context.Context, number int) (*rpc.Status, error) {
 	return st, nil
 }
 
-// head is a chain's head at an operator.
-func (n *reach) head(ctx context.Context, number int, chain uint64) (*types.Header, error) {
+// header is that of a block at a node.
+func (n *reach) header(ctx context.Context, number int, chain uint64, block gethrpc.BlockNumber) (*types.Header, error) {
 	c, err := n.engine(number, chain)
 	if err != nil {
 		return nil, err
 	}
-	h, err := c.HeaderByNumber(ctx, nil)
+	h, err := c.HeaderByNumber(ctx, big.NewInt(block.Int64()))
 	if err != nil {
-		return nil, fmt.Errorf("head of chain %d at operator %d: %w", chain, number, err)
+		return nil, fmt.Errorf("block %v of chain %d at %s: %w", block, chain, title(number), err)
 	}
 	return h, nil
 }
@@ -108,7 +64,7 @@ func (n *reach) head(ctx context.Context, number int, chain uint64) (*types.Head
 func (n *reach) heads(ctx context.Context, number int) (map[uint64]*types.Header, error) {
 	out := map[uint64]*types.Header{}
 	for _, id := range n.layout.ChainIDs {
-		h, err := n.head(ctx, number, id)
+		h, err := n.header(ctx, number, id, gethrpc.LatestBlockNumber)
 		if err != nil {
 			return nil, err
 		}
@@ -139,46 +95,20 @@ func awaitMoving(ctx context.Context, stall time.Duration, what string, cond fun
 	})
 }
 
-// apart is how far the chains' heads may be from each other when they are level, in seconds.
-const apart = 2
-
-// awaitLevel waits until all chains make blocks at an operator and their heads are level: a
-// chain that was behind the others has caught up.
-func (n *reach) awaitLevel(ctx context.Context, number int) error {
-	return awaitMoving(ctx, stallTime, fmt.Sprintf("all chains to be level at operator %d", number), func(ctx context.Context) (uint64, bool, error) {
-		heads, err := n.heads(ctx, number)
+// oldestHead is the timestamp of the oldest head at some nodes, but for a chain that has yet to join (0: none).
+func (n *reach) oldestHead(ctx context.Context, nodes []operator, joining uint64) (time.Time, error) {
+	oldest := uint64(math.MaxInt64)
+	for _, m := range nodes {
+		heads, err := n.heads(ctx, m.Number)
 		if err != nil {
-			return 0, false, err
+			return time.Time{}, err
 		}
-		var least, most uint64
-		for id, h := range heads {
-			if h.Number.Sign() == 0 {
-				return 0, false, fmt.Errorf("chain %d has no block yet", id)
-			}
-			if least == 0 || h.Time < least {
-				least = h.Time
-			}
-			most = max(most, h.Time)
+		delete(heads, joining)
+		for _, h := range heads {
+			oldest = min(oldest, h.Time)
 		}
-		if most-least > apart {
-			return least, false, fmt.Errorf("their heads are %d s apart", most-least)
-		}
-		return least, true, nil
-	})
-}
-
-// behind is how old an operator's oldest head is: what a slow machine cannot keep up with, or
-// what is caught up after a start.
-func (n *reach) behind(ctx context.Context, number int) (time.Duration, error) {
-	heads, err := n.heads(ctx, number)
-	if err != nil {
-		return 0, err
 	}
-	var out time.Duration
-	for _, h := range heads {
-		out = max(out, time.Since(time.Unix(int64(h.Time), 0)))
-	}
-	return out.Truncate(time.Second), nil
+	return time.Unix(int64(oldest), 0), nil
 }
 
 // errWaiting is for conditions that have nothing more to say.
@@ -238,80 +168,14 @@ func (n *reach) awaitCaughtUp(ctx context.Context, number, other int) error {
 }
 
 // through is the devnet as a bundle that is sent to one operator sees it.
-type through struct {
-	*reach
-	number int
+func (n *reach) through(number int) devnet.Remote {
+	return devnet.Remote{URL: localURL(n.layout.sequencerPort(number)), Eth: func(chain uint64) (*ethclient.Client, error) { return n.engine(number, chain) }}
 }
 
-var _ devnet.BundleTarget = through{}
-
-func (t through) Nonce(ctx context.Context, chain uint64, addr common.Address) (uint64, error) {
-	c, err := t.engine(t.number, chain)
-	if err != nil {
-		return 0, err
-	}
-	nonce, err := c.PendingNonceAt(ctx, addr)
-	if err != nil {
-		return 0, fmt.Errorf("nonce of %s on chain %d: %w", addr, chain, err)
-	}
-	return nonce, nil
-}
-
-func (t through) Sequencer(ctx context.Context) (*rpc.Client, error) {
-	return t.sequencer(ctx, t.number)
-}
-
-func (t through) AwaitBundle(ctx context.Context, hash common.Hash) (*rpc.BundleStatus, error) {
-	c, err := t.Sequencer(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return devnet.AwaitBundle(ctx, c, hash, func(ctx context.Context, chain, number uint64) error {
-		return t.awaitBlock(ctx, t.number, chain, number)
-	})
-}
-
-// awaitBlock waits until a chain's head at an operator is at or past a number.
-func (n *reach) awaitBlock(ctx context.Context, number int, chain, block uint64) error {
-	return devnet.WaitFor(ctx, fmt.Sprintf("block %d of chain %d at operator %d", block, chain, number), func(ctx context.Context) (bool, error) {
-		h, err := n.head(ctx, number, chain)
+// awaitBlock waits until a chain's latest or safe block at an operator is at or past a number.
+func (n *reach) awaitBlock(ctx context.Context, number int, chain uint64, head gethrpc.BlockNumber, block uint64) error {
+	return devnet.WaitFor(ctx, fmt.Sprintf("block %d of chain %d to be %v at operator %d", block, chain, head, number), func(ctx context.Context) (bool, error) {
+		h, err := n.header(ctx, number, chain, head)
 		return err == nil && h.Number.Uint64() >= block, err
 	})
-}
-
-// awaitSafe waits until an operator has derived a block from L1, and verified its messages.
-func (n *reach) awaitSafe(ctx context.Context, number int, chain, block uint64) error {
-	c, err := n.engine(number, chain)
-	if err != nil {
-		return err
-	}
-	return devnet.WaitFor(ctx, fmt.Sprintf("block %d of chain %d to be safe at operator %d", block, chain, number), func(ctx context.Context) (bool, error) {
-		h, err := c.HeaderByNumber(ctx, big.NewInt(gethrpc.SafeBlockNumber.Int64()))
-		return err == nil && h.Number.Uint64() >= block, err
-	})
-}
-
-// executed is a bundle's transaction as its chain shows it.
-func (n *reach) executed(ctx context.Context, number int, st *rpc.BundleStatus) ([]devnet.Executed, error) {
-	return devnet.ReadExecuted(ctx, st, func(chain uint64) (*ethclient.Client, error) { return n.engine(number, chain) })
-}
-
-// sameBlock says whether two operators have the same block of a chain.
-func (n *reach) sameBlock(ctx context.Context, a, b int, chain, block uint64) error {
-	var hashes [2]common.Hash
-	for i, number := range []int{a, b} {
-		c, err := n.engine(number, chain)
-		if err != nil {
-			return err
-		}
-		h, err := c.HeaderByNumber(ctx, new(big.Int).SetUint64(block))
-		if err != nil {
-			return fmt.Errorf("block %d of chain %d at operator %d: %w", block, chain, number, err)
-		}
-		hashes[i] = h.Hash()
-	}
-	if hashes[0] != hashes[1] {
-		return fmt.Errorf("block %d of chain %d is %s at operator %d and %s at operator %d", block, chain, hashes[0], a, hashes[1], b)
-	}
-	return nil
 }

@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
+	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 )
 
@@ -19,8 +21,7 @@ type Report struct {
 	Powers    []uint64 `json:"powers"`
 	Tolerance string   `json:"tolerance"`
 	Healthy   int      `json:"healthyContainers"`
-	// BehindSeconds is how old the heads were at the beginning and at the end. It is not a failure: a
-	// busy machine does not keep up, and a devnet catches up after its start.
+	// BehindSeconds is how old the heads were at the beginning and at the end, after any catching up.
 	BehindSeconds [2]int64 `json:"behindSeconds"`
 	// Bundles are those that were executed, the last two while an operator was down and after.
 	Bundles []BundleReport `json:"bundles"`
@@ -57,8 +58,8 @@ type Outage struct {
 }
 
 const (
-	// smokeStep bounds each step: many times what it takes.
-	smokeStep = 5 * time.Minute
+	// stepSlots bounds each step: many times what it takes.
+	stepSlots = 300
 	// slotsWithout is how many slots an operator is down for, at least.
 	slotsWithout = 8
 )
@@ -72,16 +73,15 @@ type smoke struct {
 	users uint64 // that bundles were sent from
 }
 
-// Smoke checks a devnet that runs: bundles over all chains in one slot, and that slots go on
+// Smoke checks a devnet that runs: heads on time, bundles over all chains in one slot, and that slots go on
 // when an operator's containers are killed, which then comes back and leads. The report is
 // whole as far as it got, also with an error.
 func (d *Devnet) Smoke(ctx context.Context) (*Report, error) {
 	l := d.layout
-	s := &smoke{d: d, r: newReach(l), begin: time.Now(), rep: &Report{
+	s := &smoke{d: d, r: d.reach, begin: time.Now(), rep: &Report{
 		Chains: l.ChainIDs, Operators: len(l.Members), Powers: l.powers(), Tolerance: Tolerance(l.powers()),
 		Bundles: []BundleReport{}, Timings: map[string]int64{}, Failures: []string{},
 	}}
-	defer s.r.close()
 	err := s.run(ctx)
 	s.rep.Timings["all"] = time.Since(s.begin).Milliseconds()
 	if err != nil {
@@ -96,9 +96,7 @@ func (s *smoke) say(format string, args ...any) {
 
 func (s *smoke) step(ctx context.Context, what string, f func(context.Context) error) error {
 	start := time.Now()
-	bounded, cancel := context.WithTimeout(ctx, smokeStep)
-	defer cancel()
-	err := f(bounded)
+	err := devnet.Within(ctx, stepSlots*s.d.layout.slot(), f)
 	s.rep.Timings[what] = time.Since(start).Milliseconds()
 	if err != nil {
 		return fmt.Errorf("%s: %w", what, err)
@@ -111,10 +109,7 @@ func (s *smoke) run(ctx context.Context) error {
 	if err := s.step(ctx, "containers", s.containers); err != nil {
 		return err
 	}
-	if err := s.step(ctx, "level", func(ctx context.Context) error { return s.r.awaitLevel(ctx, first) }); err != nil {
-		return err
-	}
-	if err := s.noteBehind(ctx, 0, first); err != nil {
+	if err := s.onTime(ctx, 0); err != nil {
 		return err
 	}
 	for _, m := range s.d.layout.Members {
@@ -138,13 +133,13 @@ func (s *smoke) run(ctx context.Context) error {
 	if err := s.step(ctx, "safe", func(ctx context.Context) error { return s.safe(ctx, first) }); err != nil {
 		return err
 	}
-	return s.noteBehind(ctx, 1, first)
+	return s.onTime(ctx, 1)
 }
 
 // safe waits until the batchers have brought the first bundle to L1.
 func (s *smoke) safe(ctx context.Context, number int) error {
 	for _, tx := range s.rep.Bundles[0].Transactions {
-		if err := s.r.awaitSafe(ctx, number, tx.Chain, tx.BlockNumber); err != nil {
+		if err := s.r.awaitBlock(ctx, number, tx.Chain, gethrpc.SafeBlockNumber, tx.BlockNumber); err != nil {
 			return err
 		}
 	}
@@ -152,14 +147,13 @@ func (s *smoke) safe(ctx context.Context, number int) error {
 	return nil
 }
 
-func (s *smoke) noteBehind(ctx context.Context, at, number int) error {
-	behind, err := s.r.behind(ctx, number)
-	if err != nil {
-		return err
-	}
-	s.rep.BehindSeconds[at] = int64(behind.Seconds())
-	s.say("heads are %v old", behind)
-	return nil
+// onTime fails unless the heads of all nodes are on time, or catch up.
+func (s *smoke) onTime(ctx context.Context, at int) error {
+	k := s.d.timekeeper(s.d.layout.nodes(), 0)
+	k.say = s.say
+	age, err := k.await(ctx)
+	s.rep.BehindSeconds[at] = int64(age.Seconds())
+	return err
 }
 
 // containers waits until all of them are healthy.
@@ -178,7 +172,7 @@ func (s *smoke) containers(ctx context.Context) error {
 			case c.Healthy():
 				s.rep.Healthy++
 			case !c.Done():
-				return false, fmt.Errorf("%s: %s", c.Service, c.Status)
+				return false, errors.Join(fmt.Errorf("%s: %s", c.Service, c.Status), sleep(ctx, time.Second)) // each look starts docker
 			}
 		}
 		return true, nil
@@ -199,22 +193,25 @@ func (d *Devnet) running(ctx context.Context) error {
 	return errors.New("the devnet does not run: make devnet-up starts it")
 }
 
-// Bundle prints a signed bundle over all chains, as sharedseq_sendBundle takes it.
+// Bundle prints a signed bundle over all chains, with marks, as sharedseq_sendBundle takes it.
 func (d *Devnet) Bundle(ctx context.Context) error {
 	if err := d.running(ctx); err != nil {
 		return err
 	}
-	r := newReach(d.layout)
-	defer r.close()
 	user, err := devnet.User(0)
 	if err != nil {
 		return err
 	}
-	b, _, err := devnet.Crossing(through{r, d.layout.Members[0].Number}, user, d.layout.ChainIDs)
+	b, _, err := devnet.Crossing(d.reach.through(d.layout.Members[0].Number), user, d.layout.ChainIDs)
 	if err != nil {
 		return err
 	}
-	args, _, err := b.Sign(ctx)
+	operator, err := client.Dial(ctx, d.RPC())
+	if err != nil {
+		return err
+	}
+	defer operator.Close()
+	args, err := b.SignMarked(ctx, operator)
 	if err != nil {
 		return err
 	}
@@ -229,19 +226,16 @@ func (s *smoke) bundle(ctx context.Context, name string, number int) error {
 		return err
 	}
 	s.users++
-	b, want, err := devnet.Crossing(through{s.r, number}, user, s.d.layout.ChainIDs)
+	b, want, err := devnet.Crossing(s.r.through(number), user, s.d.layout.ChainIDs)
 	if err != nil {
 		return err
 	}
 	chains := s.d.layout.ChainIDs
-	st, err := b.Run(ctx)
+	st, err := b.Execute(ctx)
 	if err != nil {
 		return err
 	}
-	if err := devnet.CheckExecuted(st); err != nil {
-		return err
-	}
-	txs, err := s.r.executed(ctx, number, st)
+	txs, err := devnet.ReadExecuted(ctx, st, s.r.through(number).Eth)
 	if err != nil {
 		return err
 	}
@@ -321,11 +315,15 @@ func (s *smoke) outage(ctx context.Context, victim, witness int) error {
 			return err
 		}
 		for _, tx := range s.rep.Bundles[len(s.rep.Bundles)-1].Transactions {
-			if err := s.r.awaitBlock(ctx, witness, tx.Chain, tx.BlockNumber); err != nil {
+			if err := s.r.awaitBlock(ctx, witness, tx.Chain, gethrpc.LatestBlockNumber, tx.BlockNumber); err != nil {
 				return err
 			}
-			if err := s.r.sameBlock(ctx, witness, victim, tx.Chain, tx.BlockNumber); err != nil {
+			h, err := s.r.header(ctx, witness, tx.Chain, gethrpc.BlockNumber(tx.BlockNumber))
+			if err != nil {
 				return err
+			}
+			if h.Hash() != tx.BlockHash {
+				return fmt.Errorf("block %d of chain %d is %s at operator %d and %s at operator %d", tx.BlockNumber, tx.Chain, h.Hash(), witness, tx.BlockHash, victim)
 			}
 		}
 		return nil
@@ -364,31 +362,18 @@ func (s *smoke) slotsWithout(ctx context.Context, o *Outage, witness int) error 
 
 // missed is how many turns in a row an operator has missed, by another one's count.
 func (s *smoke) missed(ctx context.Context, witness, number int) (uint64, error) {
-	record, err := s.d.layout.member(number).record(s.d.dir)
+	address, err := operator{Number: number}.address()
 	if err != nil {
 		return 0, err
 	}
-	c, err := s.r.sequencer(ctx, witness)
-	if err != nil {
-		return 0, err
-	}
-	set, err := c.Operators(ctx)
+	set, err := s.r.set(ctx, witness)
 	if err != nil {
 		return 0, err
 	}
 	for _, o := range set.Operators {
-		if o.Address == record.Address {
+		if o.Address == address {
 			return uint64(o.Missed), nil
 		}
 	}
 	return 0, fmt.Errorf("operator %d is not in the set", number)
-}
-
-func (l *layout) member(number int) *operator {
-	for i := range l.Members {
-		if l.Members[i].Number == number {
-			return &l.Members[i]
-		}
-	}
-	return nil
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/testlog"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
 )
 
@@ -36,11 +37,13 @@ func TestMain(m *testing.M) {
 }
 
 // Leaders die and others take over; the measurement ends by itself and leaves no process.
+//
+// Stage: all
 func TestMeasure(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts three operators")
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), pace.Of(10*time.Minute))
 	defer cancel()
 	self, err := os.Executable()
 	require.NoError(t, err)
@@ -57,8 +60,7 @@ func TestMeasure(t *testing.T) {
 		require.Less(t, time.Duration(0), k.Elected)
 		require.LessOrEqual(t, k.Elected, k.Outage)
 		require.Less(t, k.Outage, k.Recovered)
-		// The first block was due at most two block times after the kill.
-		require.LessOrEqual(t, k.Outage-k.Gap, 2*blockTime)
+		require.LessOrEqual(t, k.Outage-k.Gap, time.Duration(k.Blocks)*blockTime, "when the successor's first block was due")
 	}
 	require.Equal(t, res.P50, min(res.Gaps[0], res.Gaps[1]))
 	require.Equal(t, res.P99, max(res.Gaps[0], res.Gaps[1]))

@@ -69,6 +69,8 @@ type Kill struct {
 	Elected time.Duration
 	// Outage is the time from the kill until the successor's first block is announced.
 	Outage time.Duration
+	// Blocks is how many were announced in the outage, up to and with that one.
+	Blocks int
 	// Recovered is the time from the kill until the dead operator is back and all is well.
 	Recovered time.Duration
 }
@@ -214,6 +216,11 @@ func (c *cluster) round(ctx context.Context, rng *rand.Rand) (*Kill, error) {
 	heads := headsOf(survivors)
 	k.Gap, err = CommitGap(at, start.Number+1, heads, blockTime)
 	first, _ := announced(start.Number+1, heads)
+	for n := start.Number + 1; n > 0; n-- {
+		if seen, _ := announced(n, heads); seen.After(at) {
+			k.Blocks++
+		}
+	}
 	c.mu.Unlock()
 	if err != nil {
 		return nil, err

@@ -47,6 +47,14 @@ type bundleItem struct {
 // NewBundle starts an empty bundle.
 func (d *Devnet) NewBundle() *Bundle { return NewBundle(d) }
 
+// longestWait is how many seconds the devnet's own bundles may wait: nearly all that a pool allows.
+const longestWait = 500
+
+// patientBundle starts one that does not expire on a slow machine.
+func (d *Devnet) patientBundle() *Bundle {
+	return NewBundle(d).MaxSlots(max(1, longestWait/d.cfg.L1BlockTime)) // no L2 block time is longer
+}
+
 // NewBundle starts an empty bundle.
 func NewBundle(to BundleTarget) *Bundle { return &Bundle{to: to} }
 
@@ -111,15 +119,11 @@ func (b *Bundle) Sign(ctx context.Context) (rpc.BundleArgs, []common.Hash, error
 		}
 		it.tx.Nonce = next[at]
 		next[at]++
-		tx, err := it.from.Sign(it.tx)
+		raw, hash, err := it.from.SignRaw(it.tx)
 		if err != nil {
 			return args, nil, err
 		}
-		raw, err := tx.MarshalBinary()
-		if err != nil {
-			return args, nil, err
-		}
-		hashes[i] = tx.Hash()
+		hashes[i] = hash
 		args.Items = append(args.Items, rpc.Transaction(chain, raw))
 		args.Items[i].Sync = it.sync
 	}
@@ -159,6 +163,15 @@ func (b *Bundle) Run(ctx context.Context) (*rpc.BundleStatus, error) {
 		return nil, err
 	}
 	return b.to.AwaitBundle(ctx, hash)
+}
+
+// Execute is Run for a bundle that has to be executed.
+func (b *Bundle) Execute(ctx context.Context) (*rpc.BundleStatus, error) {
+	st, err := b.Run(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return st, CheckExecuted(st)
 }
 
 // AwaitBundle waits until a bundle that was sent is no longer pending; if it was
@@ -240,15 +253,7 @@ func ReadExecuted(ctx context.Context, st *rpc.BundleStatus, eth func(chain uint
 
 // Nonce is the account's next nonce on a chain, pending transactions included.
 func (d *Devnet) Nonce(ctx context.Context, chain uint64, addr common.Address) (uint64, error) {
-	c, err := d.Eth(chain)
-	if err != nil {
-		return 0, err
-	}
-	n, err := c.PendingNonceAt(ctx, addr)
-	if err != nil {
-		return 0, fmt.Errorf("nonce of %s on chain %d: %w", addr, chain, err)
-	}
-	return n, nil
+	return Remote{Eth: d.Eth}.Nonce(ctx, chain, addr)
 }
 
 // Balance is an account's ETH on a chain, at its head.
@@ -284,11 +289,7 @@ func (d *Devnet) BalanceOf(ctx context.Context, chain uint64, token, addr common
 
 // Head is the head of a chain.
 func (d *Devnet) Head(ctx context.Context, chain uint64) (*types.Header, error) {
-	c, err := d.Eth(chain)
-	if err != nil {
-		return nil, err
-	}
-	h, err := c.HeaderByNumber(ctx, nil)
+	h, err := d.ops[0].Header(ctx, chain, nil)
 	if err != nil {
 		return nil, fmt.Errorf("head of chain %d: %w", chain, err)
 	}
@@ -297,10 +298,7 @@ func (d *Devnet) Head(ctx context.Context, chain uint64) (*types.Header, error) 
 
 // AwaitBlock waits until a chain's head is at or past a number.
 func (d *Devnet) AwaitBlock(ctx context.Context, chain, number uint64) error {
-	return WaitFor(ctx, fmt.Sprintf("block %d of chain %d", number, chain), func(ctx context.Context) (bool, error) {
-		h, err := d.Head(ctx, chain)
-		return err == nil && h.Number.Uint64() >= number, err
-	})
+	return Remote{Eth: d.Eth}.AwaitBlock(ctx, chain, number)
 }
 
 // AwaitUpgrade waits for the block after the first one with an upgrade, and returns the first one's transactions. They
@@ -367,4 +365,46 @@ func (d *Devnet) AwaitOnTime(ctx context.Context) error {
 // and with blocks that op-supernode has verified together with the other chains' (cross).
 func (d *Devnet) Safety(ctx context.Context, chain, timestamp uint64) (local, cross bool, err error) {
 	return safeAt(ctx, d.Rollup(chain), timestamp)
+}
+
+// Remote is the BundleTarget of an operator that no Devnet runs.
+type Remote struct {
+	// URL serves sharedseq.
+	URL string
+	// Eth returns a client of a chain's public RPC, which Remote does not close.
+	Eth func(chain uint64) (*ethclient.Client, error)
+}
+
+func (r Remote) Sequencer(ctx context.Context) (*rpc.Client, error) { return rpc.Dial(ctx, r.URL) }
+
+func (r Remote) Nonce(ctx context.Context, chain uint64, addr common.Address) (uint64, error) {
+	c, err := r.Eth(chain)
+	if err != nil {
+		return 0, err
+	}
+	n, err := c.PendingNonceAt(ctx, addr)
+	if err != nil {
+		return 0, fmt.Errorf("nonce of %s on chain %d: %w", addr, chain, err)
+	}
+	return n, nil
+}
+
+func (r Remote) AwaitBundle(ctx context.Context, hash common.Hash) (*rpc.BundleStatus, error) {
+	c, err := r.Sequencer(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return AwaitBundle(ctx, c, hash, r.AwaitBlock)
+}
+
+// AwaitBlock waits until a chain's head is at or past a number.
+func (r Remote) AwaitBlock(ctx context.Context, chain, number uint64) error {
+	return WaitFor(ctx, fmt.Sprintf("block %d of chain %d", number, chain), func(ctx context.Context) (bool, error) {
+		c, err := r.Eth(chain)
+		if err != nil {
+			return false, err
+		}
+		h, err := c.HeaderByNumber(ctx, nil)
+		return err == nil && h.Number.Uint64() >= number, err
+	})
 }

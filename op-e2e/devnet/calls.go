@@ -9,9 +9,11 @@ import (
 	"github.com/ethereum/go-ethereum/accounts/abi"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
 	"github.com/ethereum-optimism/optimism/op-service/txintent"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
@@ -100,6 +102,14 @@ func MintToken(chain, nonce uint64, token, to common.Address, amount *big.Int) T
 // TransferToken sends tokens on one chain.
 func TransferToken(chain, nonce uint64, token, to common.Address, amount *big.Int) Tx {
 	return Tx{Chain: chain, Nonce: nonce, Gas: gasToken, To: token, Data: call("transfer", to, amount)}
+}
+
+// MessageOf is a log as what executes it names it. timestamp is that of its block.
+func MessageOf(l *types.Log, chain, timestamp uint64) messages.Message {
+	return messages.Message{
+		Identifier:  messages.Identifier{Origin: l.Address, BlockNumber: l.BlockNumber, LogIndex: uint32(l.Index), Timestamp: timestamp, ChainID: eth.ChainIDFromUInt64(chain)},
+		PayloadHash: crypto.Keccak256Hash(messages.LogToMessagePayload(l)),
+	}
 }
 
 // ValidateMessage executes a message and does nothing with it. declared says whether the

@@ -7,30 +7,20 @@ import (
 	"math/big"
 
 	"github.com/ethereum/go-ethereum"
-	"github.com/ethereum/go-ethereum/accounts/abi/bind"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/ethclient"
 
-	"github.com/ethereum-optimism/optimism/op-chain-ops/foundry"
-
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 )
 
 // VerifyOnL1 deploys a CertificateVerifier on L1 that begins with trust, and has it check an answer: the hand-overs, the
 // certificate, and that each transaction succeeded. It returns the receipt of the transaction that checked the certificate.
-func (d *Devnet) VerifyOnL1(ctx context.Context, payer Account, trust client.Trust, answer *client.Certified) (_ *types.Receipt, err error) {
-	dir := d.cfg.Artifacts
-	if dir == "" {
-		if dir, err = genesis.FindArtifacts("."); err != nil {
-			return nil, err
-		}
-	}
-	artifact, err := foundry.OpenArtifactsDir(dir).ReadArtifact("CertificateVerifier.sol", "CertificateVerifier")
+func (d *Devnet) VerifyOnL1(ctx context.Context, payer Account, trust client.Trust, answer *client.Certified) (*types.Receipt, error) {
+	artifact, err := d.artifact("CertificateVerifier")
 	if err != nil {
-		return nil, fmt.Errorf("%w: run `make contracts`", err)
+		return nil, err
 	}
 	l1, err := ethclient.DialContext(ctx, d.l1.HTTP())
 	if err != nil {
@@ -87,11 +77,8 @@ func deployAndCall(ctx context.Context, eth *ethclient.Client, payer Account, ca
 		txs = append(txs, tx)
 	}
 	for i, tx := range txs {
-		if last, err = bind.WaitMined(ctx, eth, tx); err != nil {
-			return contract, nil, err
-		}
-		if last.Status != types.ReceiptStatusSuccessful {
-			return contract, nil, fmt.Errorf("transaction %d of %d reverts", i+1, len(txs))
+		if last, err = AwaitSuccess(ctx, eth, tx); err != nil {
+			return contract, nil, fmt.Errorf("step %d of %d: %w", i+1, len(txs), err)
 		}
 	}
 	return contract, last, nil

@@ -23,7 +23,12 @@ type Child struct {
 // StartChild runs a program. Each line it writes to stderr or stdout goes to onLine,
 // one after the other.
 func StartChild(name, bin string, args []string, onLine func(string)) (*Child, error) {
-	p := &Child{name: name, cmd: exec.Command(bin, args...), done: make(chan struct{})}
+	return StartCommand(name, exec.Command(bin, args...), onLine)
+}
+
+// StartCommand is StartChild for a program that needs more than arguments.
+func StartCommand(name string, cmd *exec.Cmd, onLine func(string)) (*Child, error) {
+	p := &Child{name: name, cmd: cmd, done: make(chan struct{})}
 	output := logpipe.NewLineBuffer(func(line []byte) { onLine(string(line)) })
 	p.cmd.Stdout, p.cmd.Stderr = output, output
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{

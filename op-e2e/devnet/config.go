@@ -185,6 +185,9 @@ type Config struct {
 	// cannot go on either.
 	OperatorFailed func(operator int, err error)
 
+	// Progress is told what Start is doing. May be nil.
+	Progress func(step string)
+
 	Log log.Logger
 	// LogLevel is that of operators in processes of their own, which log to files. Empty: info.
 	LogLevel string

@@ -58,9 +58,7 @@ func Start(ctx context.Context, cfg Config) (_ *Devnet, err error) {
 	}
 	defer func() {
 		if err != nil {
-			stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
-			defer cancel()
-			err = errors.Join(err, d.Stop(stop))
+			err = errors.Join(err, Within(context.WithoutCancel(ctx), time.Minute, d.Stop))
 		}
 	}()
 	if d.dir == "" {
@@ -74,6 +72,9 @@ func Start(ctx context.Context, cfg Config) (_ *Devnet, err error) {
 	}
 	if err := d.prepare(ctx); err != nil {
 		return nil, err
+	}
+	if cfg.Progress != nil {
+		cfg.Progress("starting the services")
 	}
 	if err := d.startL1(); err != nil {
 		return nil, err
@@ -139,6 +140,7 @@ func (d *Devnet) prepare(ctx context.Context) error {
 	gc.MessageExpiry, gc.Lean, gc.NoLegacyBridge = d.cfg.MessageExpiry, d.cfg.LeanGenesis, d.cfg.NoLegacyBridge
 	gc.Karst, gc.Lagoon = uint64(d.cfg.KarstIn/time.Second), uint64(d.cfg.LagoonIn/time.Second)
 	gc.CacheDir = filepath.Join(filepath.Dir(filepath.Dir(artifacts)), "genesis")
+	gc.Progress = d.cfg.Progress
 	if d.genesis, err = genesis.Build(ctx, gc); err != nil {
 		return err
 	}
@@ -304,4 +306,19 @@ func urlPort(s string) int {
 	}
 	n, _ := strconv.Atoi(u.Port())
 	return n
+}
+
+// WhileRunning returns a context that also ends, with the reason, when the devnet cannot go on. It takes that from Failed,
+// until end is called.
+func (d *Devnet) WhileRunning(ctx context.Context) (_ context.Context, end func()) {
+	ctx, fail := context.WithCancelCause(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		select {
+		case err := <-d.failed:
+			fail(err)
+		case <-ctx.Done():
+		}
+	})
+	return ctx, func() { fail(nil); watching.Wait() }
 }

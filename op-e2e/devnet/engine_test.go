@@ -9,7 +9,6 @@ import (
 	"regexp"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/ethclient"
@@ -17,6 +16,7 @@ import (
 	"github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/documented"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
@@ -27,7 +27,7 @@ import (
 func TestEnginesAsDocumented(t *testing.T) {
 	t.Parallel()
 	bin := testGeth(t)
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), pace.Hung())
 	defer cancel()
 	cfg := engineConfig{
 		Chain: 901, Genesis: enginetest.NewChain(901, 1).Genesis, Dir: t.TempDir(), JWT: devnetJWT(), Log: log.NewLogger(log.DiscardHandler()),

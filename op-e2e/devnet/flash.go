@@ -32,7 +32,7 @@ func (m *Market) OpenFlashDesk(ctx context.Context, maker Account, owner common.
 	if m.version == "" { // the first router's trader has a twin
 		hosts, reach, f.deposits = chains[:], ids, intent.Router
 	}
-	b := m.d.NewBundle()
+	b := m.d.patientBundle()
 	add := func(name string, args ...any) (common.Address, abi.ABI, error) {
 		contract, err := m.d.artifact(name)
 		if err != nil {
@@ -52,11 +52,7 @@ func (m *Market) OpenFlashDesk(ctx context.Context, maker Account, owner common.
 	if f.Trader, f.trader, err = add("FlashTrader"+m.version, owner, f.Lender, m.Pool, m.Quote, reach); err != nil {
 		return nil, err
 	}
-	st, err := b.Tx(maker, MintToken(chains[0], 0, m.Quote, f.Lender, funds)).Run(ctx)
-	if err == nil {
-		err = CheckExecuted(st)
-	}
-	if err != nil {
+	if _, err := b.Tx(maker, MintToken(chains[0], 0, m.Quote, f.Lender, funds)).Execute(ctx); err != nil {
 		return nil, fmt.Errorf("open a flash desk: %w", err)
 	}
 	return f, nil

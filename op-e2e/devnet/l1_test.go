@@ -25,6 +25,8 @@ import (
 	"github.com/ethereum-optimism/optimism/op-e2e/e2eutils/fakebeacon"
 	opservice "github.com/ethereum-optimism/optimism/op-service/eth"
 	"github.com/ethereum-optimism/optimism/op-service/testlog"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 )
 
 func testL1Genesis(t *testing.T) *core.Genesis {
@@ -50,7 +52,7 @@ func testL1Genesis(t *testing.T) *core.Genesis {
 // blocks without losing their transactions.
 func TestL1(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), pace.Hung())
 	defer cancel()
 	cfg := L1Config{Dir: t.TempDir(), Genesis: testL1Genesis(t), BlockTime: 2, Log: testlog.Logger(t, log.LevelWarn)}
 	l1, err := StartL1(cfg)
@@ -82,8 +84,7 @@ func TestL1(t *testing.T) {
 		before, err = client.TransactionReceipt(ctx, tx.Hash())
 		return err == nil, err
 	}))
-	depth := l1.Head().Number.Uint64() - before.BlockNumber.Uint64() + 2
-	from, to, err := l1.Reorg(ctx, depth, 1)
+	from, to, err := l1.ReorgAfter(ctx, before.BlockNumber.Uint64()-2, 1)
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, to.Number.Uint64(), from.Number.Uint64())
 	require.NotEqual(t, before.BlockHash, l1.Header(before.BlockNumber.Uint64()).Hash(), "the block is replaced")
@@ -93,7 +94,7 @@ func TestL1(t *testing.T) {
 	}))
 	headAbove(to.Number.Uint64())
 
-	_, _, err = l1.Reorg(ctx, l1.Head().Number.Uint64()+1, 0)
+	_, _, err = l1.Reorg(ctx, 1<<32, 0)
 	require.ErrorContains(t, err, "finalized")
 }
 

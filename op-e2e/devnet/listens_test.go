@@ -4,20 +4,23 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 )
 
 // op-geth that is started for a single operator, as op-node/README.md says, has no port for peers: --port 0
-// alone would be a random one, on all interfaces.
+// alone would be a random one, on all interfaces. Its subscriptions are wherever HTTP is.
 func TestGethWithoutPeersListensNowhere(t *testing.T) {
 	t.Parallel()
 	bin, dir := testGeth(t), t.TempDir()
@@ -39,15 +42,22 @@ func TestGethWithoutPeersListensNowhere(t *testing.T) {
 			"--datadir=" + data, "--networkid=901", "--override.genesis=" + file, "--syncmode=full", "--gcmode=full", "--state.scheme=path", "--cache=16",
 			"--ipcdisable", "--http", "--http.port=0", "--authrpc.port=0", "--authrpc.jwtsecret=" + jwt,
 		}, c.args...)...)
+		cmd.Env = append(os.Environ(), "GETH_HTTP_WS=true")
 		log, err := cmd.StderrPipe()
 		require.NoError(t, err)
 		require.NoError(t, cmd.Start())
 		lines := bufio.NewScanner(log)
-		for served := 0; served < 2 && lines.Scan(); { // HTTP, and the Engine API by HTTP or WebSocket
-			if strings.Contains(lines.Text(), "server started") || strings.Contains(lines.Text(), "WebSocket enabled") {
-				served++
+		var public string
+		for lines.Scan() && !strings.Contains(lines.Text(), "auth=true") { // the Engine API comes last
+			if m := regexp.MustCompile(`endpoint=(\S+) +auth=false`).FindStringSubmatch(lines.Text()); m != nil {
+				public = m[1]
 			}
 		}
+		socket, err := rpc.Dial("ws://" + public)
+		require.NoError(t, err)
+		require.NoError(t, socket.Call(nil, "eth_chainId"))
+		require.ErrorContains(t, socket.Call(nil, "web3_clientVersion"), "does not exist")
+		socket.Close()
 		open := openTo(t, cmd.Process.Pid)
 		cancel()
 		for lines.Scan() { //nolint:revive // until it has ended
@@ -72,8 +82,8 @@ func openTo(t *testing.T, pid int) bool {
 	listens := false
 	for _, name := range []string{"tcp", "tcp6"} {
 		text, err := os.ReadFile(filepath.Join(proc, "net", name))
-		if err != nil {
-			t.Skipf("no list of sockets here: %s", err)
+		if !errors.Is(err, os.ErrNotExist) { // a kernel may lack IPv6
+			require.NoError(t, err)
 		}
 		for line := range strings.Lines(string(text)) {
 			f := strings.Fields(line)

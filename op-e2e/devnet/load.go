@@ -103,11 +103,7 @@ func sendTransfers(ctx context.Context, c *rpc.Client, t LoadTarget, n, rate int
 	}
 	batch := make([]rpc.BatchElem, n)
 	for i := range batch {
-		tx, err := t.From.Sign(Tx{Chain: t.Chain, Nonce: uint64(pending) + uint64(i), To: loadSink, Value: big.NewInt(1)})
-		if err != nil {
-			return 0, err
-		}
-		raw, err := tx.MarshalBinary()
+		raw, _, err := t.From.SignRaw(Tx{Chain: t.Chain, Nonce: uint64(pending) + uint64(i), To: loadSink, Value: big.NewInt(1)})
 		if err != nil {
 			return 0, err
 		}

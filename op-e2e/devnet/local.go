@@ -240,11 +240,9 @@ func (o *localOperator) stop(ctx context.Context) error {
 		if e == nil {
 			continue
 		}
-		bounded, cancel := context.WithTimeout(ctx, engineStopTime)
-		if err := e.Stop(bounded); err != nil {
+		if err := Within(ctx, engineStopTime, e.Stop); err != nil {
 			errs = append(errs, fmt.Errorf("stop the engine of chain %d: %w", id, err))
 		}
-		cancel()
 	}
 	o.engines = nil
 	return errors.Join(errs...)

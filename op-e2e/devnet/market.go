@@ -64,15 +64,11 @@ func (d *Devnet) openMarket(ctx context.Context, version string, maker Account, 
 	if err != nil {
 		return nil, err
 	}
-	b := d.NewBundle()
+	b := d.patientBundle()
 	for _, tx := range txs {
 		b.Tx(maker, tx)
 	}
-	st, err := b.Run(ctx)
-	if err == nil {
-		err = CheckExecuted(st)
-	}
-	if err != nil {
+	if _, err := b.Execute(ctx); err != nil {
 		return nil, fmt.Errorf("open a market: %w", err)
 	}
 	return m, nil
@@ -201,7 +197,7 @@ const ArbitrageSale = 4
 func (m *Market) Bundle(a Arbitrage) *Bundle {
 	to, deadline := a.Trader.Address, new(big.Int).SetUint64(a.Deadline)
 	buy, sell := new(big.Int).SetUint64(a.Buy), new(big.Int).SetUint64(a.Sell)
-	return m.d.NewBundle().
+	return m.d.patientBundle().
 		Tx(a.Trader, m.Approve(a.Buy, m.Quote, a.Spend)).
 		Tx(a.Trader, m.tx(a.Buy, "swapAndSend", m.Quote, a.Spend, a.MinBought, to, sell, deadline)).
 		Relay(a.Sell).

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"math/big"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -11,6 +13,7 @@ import (
 	"syscall"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/log"
@@ -115,10 +118,7 @@ func (o *Operator) where() operatorPorts {
 
 // note keeps where it listens.
 func (o *Operator) note() {
-	p := operatorPorts{node: o.plan.Node, rpc: o.plan.RPC, status: o.plan.Status, streams: o.plan.Subblocks, engines: map[uint64]int{}}
-	for id, port := range o.plan.Engine {
-		p.engines[id] = port
-	}
+	p := operatorPorts{node: o.plan.Node, rpc: o.plan.RPC, status: o.plan.Status, streams: o.plan.Subblocks, engines: maps.Clone(o.plan.Engine)}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.ports = p
@@ -193,6 +193,24 @@ func (o *Operator) Sequencer(ctx context.Context) (*rpc.Client, error) {
 		o.sequencer = c
 	}
 	return o.sequencer, nil
+}
+
+// Status is that of its shared sequencer.
+func (o *Operator) Status(ctx context.Context) (*rpc.Status, error) {
+	c, err := o.Sequencer(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return c.Status(ctx)
+}
+
+// Header is a block of one of its chains, the head without a number.
+func (o *Operator) Header(ctx context.Context, chain uint64, number *big.Int) (*types.Header, error) {
+	c, err := o.Eth(chain)
+	if err != nil {
+		return nil, err
+	}
+	return c.HeaderByNumber(ctx, number)
 }
 
 // Start runs the operator and returns when it answers.
@@ -406,11 +424,7 @@ func (o *Operator) await(ctx context.Context) error {
 		o.mu.Unlock()
 	}
 	return WaitFor(ctx, "sharedseq", func(ctx context.Context) (bool, error) {
-		c, err := o.Sequencer(ctx)
-		if err != nil {
-			return false, err
-		}
-		_, err = c.Status(ctx)
+		_, err := o.Status(ctx)
 		return err == nil, err
 	})
 }
@@ -419,11 +433,7 @@ func (o *Operator) await(ctx context.Context) error {
 // delivers those again while it already answers.
 func (o *Operator) awaitAgreedBlocks(ctx context.Context) error {
 	return o.wrap(WaitFor(ctx, "the engines to have the agreed blocks", func(ctx context.Context) (bool, error) {
-		c, err := o.Sequencer(ctx)
-		if err != nil {
-			return false, err
-		}
-		st, err := c.Status(ctx)
+		st, err := o.Status(ctx)
 		if err != nil {
 			return false, err
 		}

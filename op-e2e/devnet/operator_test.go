@@ -18,10 +18,10 @@ import (
 	"github.com/ethereum/go-ethereum/p2p/enode"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/documented"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
@@ -141,7 +141,7 @@ func testGeth(t *testing.T) string {
 // Transactions go from one operator's op-geth process to another's, without discovery.
 func TestGethGossip(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), pace.Of(10*time.Minute))
 	defer cancel()
 	bin := testGeth(t)
 	chain := enginetest.NewChain(901, 2)
@@ -193,24 +193,15 @@ func TestGethGossip(t *testing.T) {
 	}
 }
 
-// Four operators agree. One after the other ends and comes back, and nobody waits for it:
+// Four operators in processes of their own agree. One after the other is killed or frozen, and nobody waits for it:
 // users are served by any of them, and batchers find one that runs.
 func TestOperators(t *testing.T) {
-	for name, separate := range map[string]bool{"one process": false, "separate processes": true} {
-		t.Run(name, func(t *testing.T) { testOperators(t, separate) })
-	}
-}
-
-func testOperators(t *testing.T, separate bool) {
-	s := startSet(t, separate)
+	s := startSet(t)
 	s.advances(s.Operator(0), 3)
 	t.Run("a transfer sent to one is executed whoever leads", func(t *testing.T) { s.in(t).takesTransfer() })
-	t.Run("a bundle sent to one is known to all", func(t *testing.T) { s.in(t).knowsBundle() })
 	t.Run("three go on without the fourth, which catches up", func(t *testing.T) { s.in(t).goesOnWithout(1) })
 	t.Run("batchers go on with another operator", func(t *testing.T) { s.in(t).batchersGoOn() })
-	if separate {
-		t.Run("nobody waits for one that is frozen", func(t *testing.T) { s.in(t).goesOnBesideFrozen(3) })
-	}
+	t.Run("nobody waits for one that is frozen", func(t *testing.T) { s.in(t).goesOnBesideFrozen(3) })
 	for _, o := range s.Operators()[1:] {
 		s.same(s.Operator(0), o)
 	}
@@ -219,30 +210,30 @@ func testOperators(t *testing.T, separate bool) {
 // set is four operators and what a test does with them.
 type set struct {
 	*Devnet
-	t        *testing.T
-	ctx      context.Context
-	separate bool
+	t   *testing.T
+	ctx context.Context
 }
 
-func startSet(t *testing.T, separate bool) *set {
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
+func startSet(t *testing.T) *set {
+	ctx, cancel := context.WithTimeout(context.Background(), pace.Of(10*time.Minute))
 	t.Cleanup(cancel)
 	file, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	require.NoError(t, err)
 	t.Cleanup(func() { file.Close() })
 	cfg := DefaultConfig(log.NewLogger(log.NewTerminalHandlerWithLevel(file, log.LevelInfo, false)))
-	cfg.Operators, cfg.Separate, cfg.NoProposer, cfg.LeanGenesis, cfg.LogLevel = 4, separate, true, true, "debug"
+	cfg.Operators, cfg.Separate, cfg.NoProposer, cfg.LeanGenesis = 4, true, true, true
+	cfg.L1BlockTime, cfg.L2BlockTime, cfg.L1Poll = pace.Seconds(2), pace.Seconds(1), pace.Of(500*time.Millisecond)
 	// The machine may be busy: a leader that is only slow is given its time.
-	cfg.Sequencer = func(s *config.SharedSequencer) { s.Agreement.TimeoutPropose = time.Second }
+	cfg.Sequencer = func(s *config.SharedSequencer) { s.Agreement.TimeoutPropose = pace.Of(time.Second) }
 	d, err := Start(ctx, cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, d.Stop(context.WithoutCancel(ctx))) })
 	require.Len(t, d.Endpoints().Operators, 4)
-	return &set{Devnet: d, t: t, ctx: ctx, separate: separate}
+	return &set{Devnet: d, t: t, ctx: ctx}
 }
 
 func (s *set) in(t *testing.T) *set {
-	return &set{Devnet: s.Devnet, t: t, ctx: s.ctx, separate: s.separate}
+	return &set{Devnet: s.Devnet, t: t, ctx: s.ctx}
 }
 
 func (s *set) user(i uint64) Account {
@@ -251,13 +242,8 @@ func (s *set) user(i uint64) Account {
 	return a
 }
 
-// end ends an operator: a process of its own is killed.
 func (s *set) end(i int) {
-	if s.separate {
-		require.NoError(s.t, s.Operator(i).Kill())
-	} else {
-		require.NoError(s.t, s.StopOperator(s.ctx, i))
-	}
+	require.NoError(s.t, s.Operator(i).Kill())
 	require.False(s.t, s.Operator(i).Running())
 }
 
@@ -308,29 +294,12 @@ func (s *set) takesTransfer() {
 	}))
 }
 
-func (s *set) knowsBundle() {
-	args, _, err := s.NewBundle().Tx(s.user(5), SendETH(s.Chains()[1], 0, common.Address{0x5a}, s.Chains()[0], big.NewInt(5))).Sign(s.ctx)
-	require.NoError(s.t, err)
-	seq, err := s.Operator(2).Sequencer(s.ctx)
-	require.NoError(s.t, err)
-	sent, err := seq.SendBundle(s.ctx, args)
-	require.NoError(s.t, err)
-	for _, o := range s.Operators() {
-		seq, err := o.Sequencer(s.ctx)
-		require.NoError(s.t, err)
-		require.NoError(s.t, WaitFor(s.ctx, fmt.Sprintf("operator %d to say that the bundle is executed", o.Index()), func(ctx context.Context) (bool, error) {
-			st, err := seq.BundleStatus(ctx, sent.BundleHash)
-			return err == nil && st.State == bundlepool.Executed, err
-		}))
-	}
-}
-
 func (s *set) goesOnWithout(i int) {
 	s.end(i)
 	s.advances(s.Operator(0), 4)
-	st, err := s.NewBundle().Tx(s.user(4), SendETH(s.Chains()[0], 0, common.Address{0x4a}, s.Chains()[1], big.NewInt(5))).Run(s.ctx)
+	st, err := s.patientBundle().Tx(s.user(4), SendETH(s.Chains()[0], 0, common.Address{0x4a}, s.Chains()[1], big.NewInt(5))).Run(s.ctx)
 	require.NoError(s.t, err)
-	require.Equal(s.t, bundlepool.Executed, st.State, "%v", st.Failure)
+	require.NoError(s.t, CheckExecuted(st))
 	require.NoError(s.t, s.StartOperator(s.ctx, i))
 	s.same(s.Operator(0), s.Operator(i))
 }

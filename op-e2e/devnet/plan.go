@@ -19,7 +19,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/ioutil"
 	"github.com/ethereum-optimism/optimism/op-service/jsonutil"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/freeport"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/freeport"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
@@ -102,16 +102,17 @@ type tuning struct {
 	RPCRate        float64        `json:"rpcRate"`
 	RelaySlotGas   uint64         `json:"relaySlotGas"`
 	RelaySenderGas uint64         `json:"relaySenderGas"`
+	RelayBudget    float64        `json:"relayBudget,omitempty"`
 }
 
 func tuningOf(s *config.SharedSequencer) tuning {
-	return tuning{s.ChainGrace, s.FillLead, s.SealLead, s.Subblocks, s.Bundles, s.Agreement.TimeoutPropose, s.Agreement.TimeoutVote, s.RPCRate, s.Relays.SlotGas, s.Relays.SenderGas}
+	return tuning{s.ChainGrace, s.FillLead, s.SealLead, s.Subblocks, s.Bundles, s.Agreement.TimeoutPropose, s.Agreement.TimeoutVote, s.RPCRate, s.Relays.SlotGas, s.Relays.SenderGas, s.RelayBudget}
 }
 
 func (t *tuning) apply(s *config.SharedSequencer) {
 	s.ChainGrace, s.FillLead, s.SealLead, s.Subblocks, s.Bundles = t.ChainGrace, t.FillLead, t.SealLead, t.Subblocks, t.Bundles
 	s.Agreement.TimeoutPropose, s.Agreement.TimeoutVote = t.TimeoutPropose, t.TimeoutVote
-	s.RPCRate, s.Relays.SlotGas, s.Relays.SenderGas = t.RPCRate, t.RelaySlotGas, t.RelaySenderGas
+	s.RPCRate, s.Relays.SlotGas, s.Relays.SenderGas, s.RelayBudget = t.RPCRate, t.RelaySlotGas, t.RelaySenderGas, t.RelayBudget
 }
 
 // plans lays out all operators, then those that join, then followers: directories, ports, keys, who knows whom.
@@ -124,6 +125,7 @@ func (d *Devnet) plans() ([]*operatorPlan, error) {
 	if d.cfg.Subblocks != 0 {
 		ss.Subblocks = d.cfg.Subblocks
 	}
+	ss.RelayBudget = 0 // its ether is free
 	if d.cfg.Sequencer != nil {
 		d.cfg.Sequencer(&ss)
 	}

@@ -78,9 +78,7 @@ func (p *operatorPlan) run(ctx context.Context, l log.Logger) error {
 	if err == nil {
 		<-running.Done()
 	}
-	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), engineStopTime)
-	defer cancel()
-	stopped := o.stop(stopping)
+	stopped := Within(context.WithoutCancel(ctx), engineStopTime, o.stop)
 	if ctx.Err() != nil { // asked to end, perhaps while it started
 		return stopped
 	}

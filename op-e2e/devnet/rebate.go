@@ -2,30 +2,25 @@ package devnet
 
 import (
 	"context"
-	"fmt"
-	"strings"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// Followed is a public transaction that a bundle followed, with the gas that its sender got back.
+// Followed is a transaction that a bundle followed, with the gas that its sender got back.
 type Followed struct {
 	Receipt *types.Receipt
 	Bundle  *rpc.BundleStatus
 }
 
-// followTries bounds how often a bundle comes too late: after the block has taken the public transaction.
-const followTries = 10
-
-// Follow sends a public transaction, and a bundle of somebody else that follows it with a transaction of his own and
-// gives gas back, up to rebate wei.
+// Follow has a searcher follow a user's transaction with one of his own, and give gas back, up to rebate wei. He gets it
+// from the user's app, and it goes to no pool: there a block could take it before the bundle is tried, and a bundle with
+// a rebate cannot wait for it by hash.
 func (d *Devnet) Follow(ctx context.Context, user Account, public Tx, searcher Account, own Tx, rebate uint64) (*Followed, error) {
 	c, err := d.Eth(public.Chain)
 	if err != nil {
@@ -35,49 +30,36 @@ func (d *Devnet) Follow(ctx context.Context, user Account, public Tx, searcher A
 	if err != nil {
 		return nil, err
 	}
-	for range followTries {
-		args, hashes, err := d.NewBundle().Tx(user, public).Tx(searcher, own).Sign(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if err := d.payRebate(ctx, &args, searcher, rebate); err != nil {
-			return nil, err
-		}
-		tx := new(types.Transaction)
-		if err := tx.UnmarshalBinary(args.Items[0].Tx); err != nil {
-			return nil, err
-		}
-		if err := d.AwaitSlots(ctx, 1); err != nil { // most of a slot is left then
-			return nil, err
-		}
-		if err := c.SendTransaction(ctx, tx); err != nil {
-			return nil, err
-		}
-		sent, err := s.SendBundle(ctx, args)
-		if err != nil && cameLate(err.Error()) {
-			continue
-		} else if err != nil {
-			return nil, err
-		}
-		st, err := d.AwaitBundle(ctx, sent.BundleHash)
-		if err != nil {
-			return nil, err
-		}
-		if st.State == bundlepool.Failed && st.Failure != nil && cameLate(st.Failure.Reason) {
-			continue
-		}
-		if err := CheckExecuted(st); err != nil {
-			return nil, err
-		}
-		r, err := c.TransactionReceipt(ctx, hashes[0])
-		return &Followed{r, st}, err
+	args, tx, err := d.SignRebate(ctx, user, public, searcher, own, rebate)
+	if err != nil {
+		return nil, err
 	}
-	return nil, fmt.Errorf("%d bundles came after the blocks had their public transactions: is the machine busy?", followTries)
+	sent, err := s.SendBundle(ctx, args)
+	if err != nil {
+		return nil, err
+	}
+	st, err := d.AwaitBundle(ctx, sent.BundleHash)
+	if err != nil {
+		return nil, err
+	}
+	if err := CheckExecuted(st); err != nil {
+		return nil, err
+	}
+	r, err := c.TransactionReceipt(ctx, tx.Hash())
+	return &Followed{r, st}, err
 }
 
-// cameLate knows both wordings for a used nonce: the engine's, and that of the pool, which may notice first.
-func cameLate(reason string) bool {
-	return strings.Contains(reason, "nonce too low") || strings.Contains(reason, bundlepool.ErrNonceUsed.Error())
+// SignRebate makes the bundle that Follow sends, and returns the user's transaction with which it begins.
+func (d *Devnet) SignRebate(ctx context.Context, user Account, public Tx, searcher Account, own Tx, rebate uint64) (rpc.BundleArgs, *types.Transaction, error) {
+	args, _, err := d.NewBundle().Tx(user, public).Tx(searcher, own).Sign(ctx)
+	if err != nil {
+		return args, nil, err
+	}
+	if err := d.payRebate(ctx, &args, searcher, rebate); err != nil {
+		return args, nil, err
+	}
+	tx := new(types.Transaction)
+	return args, tx, tx.UnmarshalBinary(args.Items[0].Tx)
 }
 
 // payRebate has an account sign that it pays for a rebate.
@@ -86,7 +68,7 @@ func (d *Devnet) payRebate(ctx context.Context, args *rpc.BundleArgs, payer Acco
 	if err != nil {
 		return err
 	}
-	b := &sequence.Bundle{Expiry: sequence.Slot(head.Time + rebateWait), Terms: &sequence.Terms{Rebate: rebate, ReplacementID: crypto.Keccak256Hash(args.Items[0].Tx)}}
+	b := &sequence.Bundle{Expiry: sequence.Slot(head.Time + longestWait), Terms: &sequence.Terms{Rebate: rebate, ReplacementID: crypto.Keccak256Hash(args.Items[0].Tx)}}
 	for _, it := range args.Items {
 		b.Items = append(b.Items, sequence.BundleItem{Chain: sequence.ChainID(*it.ChainID), Transaction: it.Tx})
 	}
@@ -97,9 +79,6 @@ func (d *Devnet) payRebate(ctx context.Context, args *rpc.BundleArgs, payer Acco
 	args.ReplacementID, args.ReplacementSignature = &b.Terms.ReplacementID, b.Terms.Signature
 	return nil
 }
-
-// rebateWait is how long a bundle that follows a transaction may wait, in seconds.
-const rebateWait = 30
 
 // EndsWithRefunds says whether a block ends with the transaction that has its gas refunds.
 func (d *Devnet) EndsWithRefunds(ctx context.Context, chain uint64, hash common.Hash) (bool, error) {

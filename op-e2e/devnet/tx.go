@@ -92,3 +92,13 @@ func (a Account) Sign(tx Tx) (*types.Transaction, error) {
 	}
 	return signed, nil
 }
+
+// SignRaw is Sign for those who need the transaction's encoding.
+func (a Account) SignRaw(tx Tx) (raw []byte, hash common.Hash, _ error) {
+	signed, err := a.Sign(tx)
+	if err != nil {
+		return nil, hash, err
+	}
+	raw, err = signed.MarshalBinary()
+	return raw, signed.Hash(), err
+}

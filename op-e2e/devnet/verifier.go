@@ -59,19 +59,16 @@ func (d *Devnet) StartVerifier(ctx context.Context, cfg VerifierConfig) (_ *Veri
 	}
 	for _, id := range d.chains {
 		ec := engineConfig{Chain: id, Genesis: d.genesis.L2[id], Dir: filepath.Join(dir, strconv.FormatUint(id, 10)), JWT: devnetJWT(), Log: l}
+		var e l2Engine
 		if cfg.Geth != "" {
-			g, err := startClient(ctx, opGeth{}, cfg.Geth, ec)
-			if err != nil {
-				return nil, err
-			}
-			v.engines[id] = g
+			e, err = startClient(ctx, opGeth{}, cfg.Geth, ec)
 		} else {
-			e, err := startEmbedded(ec)
-			if err != nil {
-				return nil, err
-			}
-			v.engines[id] = e
+			e, err = startEmbedded(ec)
 		}
+		if err != nil {
+			return nil, err
+		}
+		v.engines[id] = e
 		nc.Engines[id] = v.engines[id].Auth()
 		if v.eth[id], err = ethclient.DialContext(ctx, v.engines[id].HTTP()); err != nil {
 			return nil, err
@@ -152,9 +149,7 @@ func (v *Verifier) Stop(ctx context.Context) error {
 		errs = append(errs, v.node.Stop(ctx))
 	}
 	for _, e := range v.engines {
-		stop, cancel := context.WithTimeout(ctx, engineStopTime)
-		errs = append(errs, e.Stop(stop))
-		cancel()
+		errs = append(errs, Within(ctx, engineStopTime, e.Stop))
 	}
 	return errors.Join(errs...)
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 )
 
 // pollInterval is how often a condition is checked. Conditions are local calls.
@@ -39,9 +41,16 @@ func WaitFor(ctx context.Context, what string, cond func(context.Context) (bool,
 
 // once checks a condition with a bound: a service that is being restarted may never answer.
 func once(ctx context.Context, cond func(context.Context) (bool, error)) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookTime)
+	ctx, cancel := context.WithTimeout(ctx, pace.Of(lookTime))
 	defer cancel()
 	return cond(ctx)
+}
+
+// Within gives f some time.
+func Within(ctx context.Context, limit time.Duration, f func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return f(ctx)
 }
 
 // now is the present second. L1 and the chains live in real time.

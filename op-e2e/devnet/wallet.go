@@ -83,6 +83,11 @@ func mine(ctx context.Context, c *ethclient.Client, tx *types.Transaction) (*typ
 	if err := c.SendTransaction(ctx, tx); err != nil {
 		return nil, err
 	}
+	return AwaitSuccess(ctx, c, tx)
+}
+
+// AwaitSuccess waits until a transaction is in a sealed block. A revert is an error.
+func AwaitSuccess(ctx context.Context, c *ethclient.Client, tx *types.Transaction) (*types.Receipt, error) {
 	var receipt *types.Receipt
 	if err := WaitFor(ctx, fmt.Sprintf("transaction %s on chain %d", tx.Hash(), tx.ChainId()), func(ctx context.Context) (bool, error) {
 		r, err := c.TransactionReceipt(ctx, tx.Hash())

@@ -16,15 +16,17 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/log"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/conductor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/faultnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/recorder"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/workload"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/report"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 )
 
 // Config says which faults there are. Start with DefaultConfig.
@@ -81,6 +83,7 @@ const (
 	settleTime = 3 * time.Minute // all operators, until they vote and are on time
 	blockTime  = time.Minute     // the next blocks after a fault
 	stopTime   = time.Minute
+	callTime   = 3 * time.Second // of an operator, which may be frozen
 )
 
 // Run does the drill. The report says whether it is passed. An error means that there is no report.
@@ -134,8 +137,9 @@ type run struct {
 
 	net    *faultnet.Network
 	d      *devnet.Devnet
-	heads  *heads
-	users  *users
+	seen   *recorder.Recorder
+	users  *workload.Workload
+	loads  []*devnet.Load
 	faults []returned
 }
 
@@ -154,34 +158,24 @@ func (r *run) operators(ctx context.Context) (err error) {
 	dc := r.cfg.Devnet
 	dc.Separate, dc.ConsensusDial = true, r.net.Link
 	r.Say("starting L1, %d operators in processes of their own, batchers", dc.Operators)
-	starting, cancel := context.WithTimeout(ctx, startTime)
+	starting, cancel := context.WithTimeout(ctx, pace.Of(startTime))
 	defer cancel()
 	if r.d, err = devnet.Start(starting, dc); err != nil {
 		return fmt.Errorf("start: %w", err)
 	}
-	running := true
-	stop := func() error {
-		if !running {
-			return nil
-		}
-		running = false
-		stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTime)
-		defer cancel()
-		return r.d.Stop(stopping)
-	}
-	defer func() { err = errors.Join(err, stop()) }()
+	defer func() { err = errors.Join(err, devnet.Within(context.WithoutCancel(ctx), pace.Of(stopTime), r.d.Stop)) }()
 	if err := r.net.Err(); err != nil {
 		return fmt.Errorf("network between the operators: %w", err)
 	}
-	r.heads = watchHeads(r.d, r.cfg.Log)
-	defer r.heads.close()
+	r.seen = recorder.Start(ctx, recorder.Config{Nodes: recorder.Nodes(r.d)})
+	defer r.seen.Stop()
 	if err := r.settled(ctx); err != nil {
 		return err
 	}
-	if r.users, err = startUsers(ctx, r.d, r.cfg.Rate, r.cfg.Seed, r.cfg.Log); err != nil {
+	defer r.stopUsers()
+	if err := r.startUsers(ctx); err != nil {
 		return err
 	}
-	defer r.users.stop()
 	if err := r.calm(ctx); err != nil {
 		return err
 	}
@@ -193,7 +187,7 @@ func (r *run) operators(ctx context.Context) (err error) {
 		return context.Cause(ctx)
 	}
 	r.Say("traffic ends; reading all operators' chains")
-	r.users.stop()
+	r.stopUsers()
 	r.users.Finish(ctx)
 	if err := r.everybodyBack(ctx); err != nil {
 		return err
@@ -201,29 +195,31 @@ func (r *run) operators(ctx context.Context) (err error) {
 	if err := r.settled(ctx); err != nil {
 		return err
 	}
-	e, err := r.readChains(ctx)
+	rec, err := r.seen.Record(ctx, r.lastWords(ctx))
 	if err != nil {
 		return err
+	}
+	rec.Steady = true
+	for _, blocks := range rec.Outcome.Chains[0] {
+		for _, b := range blocks {
+			r.rep.Transactions += len(b.Txs)
+		}
 	}
 	r.Say("stopping; reading all operators' ledgers")
 	// The ledgers are read before the devnet ends, which may remove its directory.
 	for _, o := range r.d.Operators() {
-		stopping, cancel := context.WithTimeout(ctx, stopTime)
-		err := o.Stop(stopping)
-		cancel()
-		if err != nil {
+		if err := devnet.Within(ctx, pace.Of(stopTime), o.Stop); err != nil {
 			r.Fail("%v", err)
 		}
-		l, err := readLedger(o, r.cfg.Log)
+		l, err := recorder.Ledger(o.LedgerDir(), r.cfg.Log)
 		if err != nil {
 			return fmt.Errorf("ledger of operator %d: %w", o.Index(), err)
 		}
-		e.ledgers = append(e.ledgers, l)
+		rec.Ledgers = append(rec.Ledgers, l)
 		r.rep.Slots = max(r.rep.Slots, len(l))
 	}
-	r.rep.Counts = e.compare()
-	r.votes(e.ledgers)
-	return nil
+	r.rep.Counts = count(rec.Safety())
+	return r.votes(rec.Ledgers)
 }
 
 // everybodyBack starts operators that do not run, after a fault that went wrong.
@@ -232,10 +228,7 @@ func (r *run) everybodyBack(ctx context.Context) error {
 		if o.Running() {
 			continue
 		}
-		starting, cancel := context.WithTimeout(ctx, startTime)
-		err := o.Start(starting)
-		cancel()
-		if err != nil {
+		if err := devnet.Within(ctx, pace.Of(startTime), o.Start); err != nil {
 			return err
 		}
 	}
@@ -244,7 +237,7 @@ func (r *run) everybodyBack(ctx context.Context) error {
 
 // settled waits until all operators vote and are on time.
 func (r *run) settled(ctx context.Context) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, settleTime, fmt.Errorf("it took more than %s", settleTime))
+	ctx, cancel := context.WithTimeoutCause(ctx, pace.Of(settleTime), fmt.Errorf("it took more than %s", pace.Of(settleTime)))
 	defer cancel()
 	return devnet.WaitFor(ctx, "all operators to vote and be on time", func(ctx context.Context) (bool, error) {
 		var height uint64
@@ -271,13 +264,9 @@ func votes(ctx context.Context, o *devnet.Operator) (uint64, error) {
 	if !o.Running() {
 		return 0, fmt.Errorf("the process of operator %d has ended", o.Index())
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTime)
+	ctx, cancel := context.WithTimeout(ctx, pace.Of(callTime))
 	defer cancel()
-	c, err := o.Sequencer(ctx)
-	if err != nil {
-		return 0, err
-	}
-	st, err := c.Status(ctx)
+	st, err := o.Status(ctx)
 	if err != nil {
 		return 0, fmt.Errorf("operator %d: %w", o.Index(), err)
 	}
@@ -292,7 +281,7 @@ func votes(ctx context.Context, o *devnet.Operator) (uint64, error) {
 func (r *run) onTime() error {
 	for _, chain := range r.d.Chains() {
 		for i := range r.d.Operators() {
-			b, ok := last(r.heads.of(chain, []int{i}), time.Now())
+			b, ok := last(r.heads(chain, []int{i}), time.Now())
 			if !ok {
 				return fmt.Errorf("operator %d has announced no block of chain %d", i, chain)
 			}
@@ -310,17 +299,17 @@ func (r *run) calm(ctx context.Context) error {
 	everybody := r.but(-1)
 	from := map[uint64]uint64{}
 	for _, chain := range r.d.Chains() {
-		b, _ := last(r.heads.of(chain, everybody), time.Now())
+		b, _ := last(r.heads(chain, everybody), time.Now())
 		from[chain] = b.Number
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Duration(r.cfg.Calm)*r.slot+settleTime)
+	ctx, cancel := context.WithTimeout(ctx, time.Duration(r.cfg.Calm)*r.slot+pace.Of(settleTime))
 	defer cancel()
 	if err := r.announced(ctx, everybody, from, uint64(r.cfg.Calm)); err != nil {
 		return fmt.Errorf("waiting for calm slots: %w", err)
 	}
 	var gaps, late []time.Duration
 	for _, chain := range r.d.Chains() {
-		seen := r.heads.of(chain, everybody)
+		seen := r.heads(chain, everybody)
 		for n := from[chain] + 1; n <= from[chain]+uint64(r.cfg.Calm); n++ {
 			before, ok := first(seen, n-1)
 			if !ok {
@@ -338,6 +327,27 @@ func (r *run) calm(ctx context.Context) error {
 	r.Say("calm: gap between blocks p50 %.0f ms, max %.0f ms; announced p50 %.0f ms, max %.0f ms after the slot's timestamp",
 		r.rep.Calm.Gap.P50, r.rep.Calm.Gap.Max, r.rep.Calm.Lateness.P50, r.rep.Calm.Lateness.Max)
 	return nil
+}
+
+// heads are those of one chain, for each of some operators.
+func (r *run) heads(chain uint64, operators []int) [][]conductor.Head {
+	out := make([][]conductor.Head, len(operators))
+	for _, h := range r.seen.Heads() {
+		if i := slices.Index(operators, h.Node); i >= 0 && h.Chain == chain {
+			out[i] = append(out[i], conductor.Head{Number: h.Number, Hash: h.Hash, Time: h.Time, At: h.Seen})
+		}
+	}
+	return out
+}
+
+// last is the highest block of a chain that any of the operators had announced by a time.
+func last(seen [][]conductor.Head, at time.Time) (out conductor.Head, found bool) {
+	for _, b := range slices.Concat(seen...) {
+		if !b.At.After(at) && (!found || b.Number > out.Number) {
+			out, found = b, true
+		}
+	}
+	return out, found
 }
 
 // first is the announcement of a block that came first.
@@ -367,15 +377,16 @@ func (r *run) but(operator int) []int {
 // announced waits until any of the operators has announced the block n after the given one, of
 // every chain.
 func (r *run) announced(ctx context.Context, operators []int, from map[uint64]uint64, n uint64) error {
-	return r.heads.await(ctx, func() bool {
+	_, err := r.seen.Until(ctx, func(history.Heads) bool {
 		for _, chain := range r.d.Chains() {
-			b, ok := last(r.heads.of(chain, operators), time.Now())
+			b, ok := last(r.heads(chain, operators), time.Now())
 			if !ok || b.Number < from[chain]+n {
 				return false
 			}
 		}
 		return true
 	})
+	return err
 }
 
 // commitGap is the worse of the chains' gaps after a fault, over the next blocks up to the
@@ -383,7 +394,7 @@ func (r *run) announced(ctx context.Context, operators []int, from map[uint64]ui
 func (r *run) commitGap(at, until time.Time, survivors []int) (time.Duration, error) {
 	var worst time.Duration
 	for _, chain := range r.d.Chains() {
-		seen := r.heads.of(chain, survivors)
+		seen := r.heads(chain, survivors)
 		before, ok := last(seen, at)
 		if !ok {
 			return 0, fmt.Errorf("chain %d had no block", chain)
@@ -405,7 +416,7 @@ func (r *run) commitGap(at, until time.Time, survivors []int) (time.Duration, er
 func (r *run) lateness(from, to time.Time, operators []int) []time.Duration {
 	var out []time.Duration
 	for _, chain := range r.d.Chains() {
-		seen := r.heads.of(chain, operators)
+		seen := r.heads(chain, operators)
 		a, _ := last(seen, from)
 		b, _ := last(seen, to)
 		for n := a.Number + 1; n <= b.Number; n++ {
@@ -415,126 +426,6 @@ func (r *run) lateness(from, to time.Time, operators []int) []time.Duration {
 		}
 	}
 	return out
-}
-
-// readChains collects what there is while the operators run.
-func (r *run) readChains(ctx context.Context) (*evidence, error) {
-	bundles := r.lastWords(ctx)
-	e := &evidence{announced: r.heads.everything(), chains: map[uint64][][]block{}, bundles: bundles, statuses: map[placed]uint64{}, remains: map[placed]bool{}}
-	for _, chain := range r.d.Chains() {
-		// All of them have what was announced up to now, or soon will.
-		b, _ := last(r.heads.of(chain, r.but(-1)), time.Now())
-		for _, o := range r.d.Operators() {
-			waiting, cancel := context.WithTimeout(ctx, settleTime)
-			err := devnet.WaitFor(waiting, fmt.Sprintf("block %d of chain %d at operator %d", b.Number, chain, o.Index()), func(ctx context.Context) (bool, error) {
-				c, err := o.Eth(chain)
-				if err != nil {
-					return false, err
-				}
-				h, err := c.HeaderByNumber(ctx, nil)
-				return err == nil && h.Number.Uint64() >= b.Number, err
-			})
-			cancel()
-			if err != nil {
-				return nil, err
-			}
-			blocks, err := readChain(ctx, o.EngineRPC(chain), b.Number)
-			if err != nil {
-				return nil, fmt.Errorf("chain %d of operator %d: %w", chain, o.Index(), err)
-			}
-			e.chains[chain] = append(e.chains[chain], blocks)
-		}
-		for i, list := range e.announced[chain] { // later ones were not read
-			e.announced[chain][i] = slices.DeleteFunc(list, func(h conductor.Head) bool { return h.Number > b.Number })
-		}
-		for _, b := range e.chains[chain][0] {
-			r.rep.Transactions += len(b.Txs)
-		}
-		if err := r.readUsers(ctx, chain, e); err != nil {
-			return nil, err
-		}
-	}
-	r.rep.Transfers = r.users.transfers(r.d.Chains())
-	return e, nil
-}
-
-// readUsers reads what bundles did on a chain, from each operator.
-func (r *run) readUsers(ctx context.Context, chain uint64, e *evidence) error {
-	var txs []common.Hash
-	for _, b := range e.bundles {
-		for _, tx := range b.all() {
-			if tx.chain == chain {
-				txs = append(txs, tx.hash)
-			}
-		}
-	}
-	for i, o := range r.d.Operators() {
-		statuses, err := readStatuses(ctx, o.EngineRPC(chain), txs)
-		if err != nil {
-			return fmt.Errorf("chain %d of operator %d: %w", chain, i, err)
-		}
-		for tx, status := range statuses {
-			if p := (placed{chain, tx}); status != 1 || i == 0 {
-				e.statuses[p] = status
-			}
-		}
-	}
-	c, err := r.d.Eth(chain)
-	if err != nil {
-		return err
-	}
-	// Who sent only bundles that fail has done nothing, and who was to be paid has nothing.
-	for _, b := range e.bundles {
-		if b.good {
-			continue
-		}
-		balance, err := c.BalanceAt(ctx, b.fresh, nil)
-		if err != nil {
-			return err
-		}
-		nonce, err := c.NonceAt(ctx, b.from, nil)
-		if err != nil {
-			return err
-		}
-		if balance.Sign() != 0 || nonce != 0 {
-			e.remains[placed{chain, b.hash}] = true
-		}
-	}
-	return nil
-}
-
-// lastWords asks every operator for the result of each bundle, and counts the results.
-func (r *run) lastWords(ctx context.Context) []*sent {
-	asked := time.Now()
-	r.users.AskAll(ctx)
-	known := map[common.Hash]bool{}
-	for _, req := range r.users.History() {
-		known[req.Bundle] = len(req.Answers) > 0 && req.Answers[len(req.Answers)-1].At.After(asked)
-	}
-	bundles := r.users.bundles()
-	for _, b := range bundles {
-		in := func(states ...bundlepool.State) bool {
-			return slices.ContainsFunc(states, func(s bundlepool.State) bool { _, ok := b.states[s]; return ok })
-		}
-		n := &r.rep.Bundles
-		switch {
-		case in(bundlepool.Executed, bundlepool.Safe):
-			n.Executed++
-		case in(bundlepool.Failed):
-			n.Failed++
-			if b.good {
-				n.GoodFailed++
-				r.cfg.Log.Warn("Bundle that was to be executed failed", "bundle", b.hash, "why", b.states[bundlepool.Failed])
-			}
-		case in(bundlepool.Expired):
-			n.Expired++
-		case !known[b.hash]:
-			n.Forgotten++
-		default:
-			n.Open++
-		}
-	}
-	return bundles
 }
 
 // conductor measures op-conductor, when the machine is free for it.

@@ -4,12 +4,15 @@ import (
 	"bytes"
 	"os"
 	"testing"
+	"time"
 
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 )
 
 func TestMain(m *testing.M) {
@@ -20,6 +23,8 @@ func TestMain(m *testing.M) {
 
 // Three leaders are killed while users send transfers and bundles. Nothing is lost,
 // changed or done twice, and everybody votes again.
+//
+// Stage: all
 func TestFailover(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs four operators in processes of their own")
@@ -29,6 +34,10 @@ func TestFailover(t *testing.T) {
 	level := systemtest.Level(log.LevelInfo)
 	cfg := DefaultConfig(out, systemtest.Logger(t, level))
 	cfg.Devnet.LeanGenesis = true
+	cfg.Devnet.L1BlockTime, cfg.Devnet.L2BlockTime = pace.Seconds(4), pace.Seconds(2)
+	cfg.Devnet.Sequencer = func(s *config.SharedSequencer) {
+		s.ChainGrace, s.Agreement.TimeoutPropose, s.Agreement.TimeoutVote = pace.Of(s.ChainGrace), pace.Of(time.Second), pace.Of(s.Agreement.TimeoutVote)
+	}
 	cfg.Devnet.Dir, cfg.Devnet.LogLevel, cfg.Seed = t.TempDir(), log.LevelString(level), systemtest.Seed(t, cfg.Seed)
 	cfg.Kills, cfg.Calm, cfg.Stop, cfg.Cut, cfg.Freeze = kills, 5, 0, 0, 0
 	rep, err := Run(systemtest.Context(t), cfg)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"syscall"
 	"time"
 
@@ -13,8 +14,11 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/check"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/report"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 )
 
 // allFaults are the kills, then the other faults, one at a time.
@@ -25,7 +29,10 @@ func (r *run) allFaults(ctx context.Context) error {
 		}
 	}
 	if r.cfg.Stop > 0 {
-		if err := r.stopped(ctx); err != nil {
+		f, err := r.absent(ctx, "stopped", r.cfg.Stop,
+			func(o *devnet.Operator) error { return devnet.Within(ctx, pace.Of(stopTime), o.Stop) },
+			func(o *devnet.Operator) error { return devnet.Within(ctx, pace.Of(startTime), o.Start) })
+		if r.rep.Stopped = f; err != nil {
 			return fmt.Errorf("operator stopped: %w", err)
 		}
 	}
@@ -107,12 +114,10 @@ func (r *run) kill(ctx context.Context, i int) error {
 		return err
 	}
 	k.GapMs = report.Milliseconds(gap)
-	before, _ := last(r.heads.of(r.d.Chains()[0], others), at)
+	before, _ := last(r.heads(r.d.Chains()[0], others), at)
 	k.Block = before.Number
 	start := time.Now()
-	starting, cancel := context.WithTimeout(ctx, startTime)
-	defer cancel()
-	if err := o.Start(starting); err != nil {
+	if err := devnet.Within(ctx, pace.Of(startTime), o.Start); err != nil {
 		return err
 	}
 	k.StartMs = report.Milliseconds(time.Since(start))
@@ -148,10 +153,10 @@ func (r *run) summarize() {
 func (r *run) next(ctx context.Context, at time.Time, others []int) (time.Duration, error) {
 	from := map[uint64]uint64{}
 	for _, chain := range r.d.Chains() {
-		b, _ := last(r.heads.of(chain, others), at)
+		b, _ := last(r.heads(chain, others), at)
 		from[chain] = b.Number
 	}
-	waiting, cancel := context.WithTimeoutCause(ctx, blockTime, fmt.Errorf("it took more than %s", blockTime))
+	waiting, cancel := context.WithTimeoutCause(ctx, pace.Of(blockTime), fmt.Errorf("it took more than %s", pace.Of(blockTime)))
 	defer cancel()
 	if err := r.announced(waiting, others, from, 2); err != nil {
 		return 0, fmt.Errorf("waiting for the next two blocks: %w", err)
@@ -162,7 +167,7 @@ func (r *run) next(ctx context.Context, at time.Time, others []int) (time.Durati
 // voting waits until an operator votes again: it says so, it is where the others are, and
 // its height goes on. It returns when it was seen there first.
 func (r *run) voting(ctx context.Context, o *devnet.Operator) (time.Time, error) {
-	waiting, cancel := context.WithTimeoutCause(ctx, settleTime, fmt.Errorf("it took more than %s", settleTime))
+	waiting, cancel := context.WithTimeoutCause(ctx, pace.Of(settleTime), fmt.Errorf("it took more than %s", pace.Of(settleTime)))
 	defer cancel()
 	var at time.Time
 	var from uint64
@@ -191,23 +196,6 @@ func (r *run) voting(ctx context.Context, o *devnet.Operator) (time.Time, error)
 
 // somebody is whom a fault meets.
 func (r *run) somebody() *devnet.Operator { return r.d.Operator(r.rng.IntN(len(r.d.Operators()))) }
-
-// stopped stops an operator cleanly for a while.
-func (r *run) stopped(ctx context.Context) error {
-	f, err := r.absent(ctx, "stopped", r.cfg.Stop,
-		func(o *devnet.Operator) error {
-			stopping, cancel := context.WithTimeout(ctx, stopTime)
-			defer cancel()
-			return o.Stop(stopping)
-		},
-		func(o *devnet.Operator) error {
-			starting, cancel := context.WithTimeout(ctx, startTime)
-			defer cancel()
-			return o.Start(starting)
-		})
-	r.rep.Stopped = f
-	return err
-}
 
 // absent takes an operator away for a while and brings it back.
 func (r *run) absent(ctx context.Context, what string, long time.Duration, away, back func(*devnet.Operator) error) (*Fault, error) {
@@ -249,41 +237,48 @@ func (r *run) absent(ctx context.Context, what string, long time.Duration, away,
 
 // votes puts the moments of the first votes after each fault in, as the ledgers have them.
 // What is seen from outside is not as exact.
-func (r *run) votes(ledgers [][]slot) {
+func (r *run) votes(ledgers [][]check.Slot) error {
+	var agreements []*cometbft.Agreement
+	for _, s := range slices.Concat(ledgers...) {
+		a, err := cometbft.DecodeAgreement(s.Agreement)
+		if err != nil {
+			return fmt.Errorf("votes of slot %d: %w", s.Slot, err)
+		}
+		agreements = append(agreements, a)
+	}
 	for _, f := range r.faults {
-		if at, ok := firstVote(ledgers, r.d.Operator(f.operator).Address(), f.back, r.slot/2); ok {
+		if at, ok := firstVote(agreements, r.d.Operator(f.operator).Address(), f.back, r.slot/2); ok {
 			f.set(report.Milliseconds(at.Sub(f.back)))
 		}
 	}
 	r.summarize()
+	return nil
 }
 
 // firstVote is the first vote of an operator after a time, by its own clock, that came
 // together with those of the others: what it votes for while it catches up does not count.
 // All operators' ledgers are looked at, as one has only the votes that came in time.
-func firstVote(ledgers [][]slot, operator common.Address, after time.Time, together time.Duration) (time.Time, bool) {
+func firstVote(agreements []*cometbft.Agreement, operator common.Address, after time.Time, together time.Duration) (time.Time, bool) {
 	var first time.Time
-	for _, l := range ledgers {
-		for _, s := range l {
-			o, ok := s.Agreement.Set.Operator(operator)
-			if !ok {
-				continue
+	for _, a := range agreements {
+		o, ok := a.Set.Operator(operator)
+		if !ok {
+			continue
+		}
+		voter := ed25519.PubKey(o.ConsensusKey[:]).Address()
+		for _, c := range a.Votes {
+			var own, others time.Time // the others' latest
+			for _, sig := range c.Signatures {
+				switch {
+				case sig.BlockIDFlag != cmttypes.BlockIDFlagCommit:
+				case bytes.Equal(sig.ValidatorAddress, voter):
+					own = sig.Timestamp
+				case sig.Timestamp.After(others):
+					others = sig.Timestamp
+				}
 			}
-			voter := ed25519.PubKey(o.ConsensusKey[:]).Address()
-			for _, c := range s.Agreement.Votes {
-				var own, others time.Time // the others' latest
-				for _, sig := range c.Signatures {
-					switch {
-					case sig.BlockIDFlag != cmttypes.BlockIDFlagCommit:
-					case bytes.Equal(sig.ValidatorAddress, voter):
-						own = sig.Timestamp
-					case sig.Timestamp.After(others):
-						others = sig.Timestamp
-					}
-				}
-				if own.After(after) && own.Before(others.Add(together)) && (first.IsZero() || own.Before(first)) {
-					first = own
-				}
+			if own.After(after) && own.Before(others.Add(together)) && (first.IsZero() || own.Before(first)) {
+				first = own
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package failover
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/conductor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/check"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/report"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
@@ -24,7 +26,7 @@ func TestFirstVote(t *testing.T) {
 		g.Operators = append(g.Operators, operators.Operator{Address: addr(i), ConsensusKey: key(i), Power: 1})
 	}
 	set := operators.NewSet(g)
-	zero := time.Unix(begin, 0)
+	zero := time.Unix(1000, 0)
 	at := func(ms int) time.Time { return zero.Add(time.Duration(ms) * time.Millisecond) }
 	// height has the votes of all operators at the given times; 0: absent.
 	height := func(times ...int) *cmttypes.Commit {
@@ -39,23 +41,23 @@ func TestFirstVote(t *testing.T) {
 		}
 		return c
 	}
-	ledgerOf := func(heights ...*cmttypes.Commit) []slot {
-		return []slot{{Agreement: &cometbft.Agreement{Set: set, Votes: heights}}}
+	ledgerOf := func(heights ...*cmttypes.Commit) *cometbft.Agreement {
+		return &cometbft.Agreement{Set: set, Votes: heights}
 	}
 	late := height(1000, 1001, 1002, 5500) // of a height that the others agreed on long before
 	together := height(6000, 6003, 0, 6001)
 	later := height(7000, 7001, 7002, 7003)
 	others := height(4000, 4001, 4002, 0)
 
-	got, ok := firstVote([][]slot{ledgerOf(others, later), ledgerOf(late, together)}, addr(3), at(5000), time.Second/2)
+	got, ok := firstVote([]*cometbft.Agreement{ledgerOf(others, later), ledgerOf(late, together)}, addr(3), at(5000), time.Second/2)
 	require.True(t, ok)
 	require.Equal(t, at(6001), got)
-	got, ok = firstVote([][]slot{ledgerOf(others, later), ledgerOf(late, together)}, addr(3), at(6500), time.Second/2)
+	got, ok = firstVote([]*cometbft.Agreement{ledgerOf(others, later), ledgerOf(late, together)}, addr(3), at(6500), time.Second/2)
 	require.True(t, ok)
 	require.Equal(t, at(7003), got)
-	_, ok = firstVote([][]slot{ledgerOf(others, late)}, addr(3), at(0), time.Second/2)
+	_, ok = firstVote([]*cometbft.Agreement{ledgerOf(others, late)}, addr(3), at(0), time.Second/2)
 	require.False(t, ok)
-	_, ok = firstVote([][]slot{ledgerOf(together)}, common.Address{9}, at(0), time.Second/2)
+	_, ok = firstVote([]*cometbft.Agreement{ledgerOf(together)}, common.Address{9}, at(0), time.Second/2)
 	require.False(t, ok)
 }
 
@@ -84,4 +86,11 @@ func TestDistribution(t *testing.T) {
 	d := distribution([]time.Duration{30 * time.Millisecond, -time.Millisecond, 10*time.Millisecond + 250*time.Microsecond})
 	require.Equal(t, Distribution{report.Spread{P50: 10.3, P99: 30, Max: 30}, []float64{30, -1, 10.3}}, d)
 	require.Equal(t, Distribution{report.Spread{}, []float64{}}, distribution(nil))
+}
+
+func TestViolationsAreCounted(t *testing.T) {
+	require.Empty(t, (&Report{Counts: count(nil)}).Failed())
+	c := count(append(slices.Repeat([]check.Violation{{Rule: check.Duplicated}}, 60), check.Violation{Rule: check.Lost}, check.Violation{Rule: check.Forked}))
+	require.Equal(t, "1 lost, 1 changed, 60 doubled", (&Report{Counts: c}).Failed())
+	require.Len(t, c.Findings, maxFindings)
 }

@@ -7,6 +7,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/check"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/report"
 )
 
@@ -46,6 +47,37 @@ type Report struct {
 	Bundles          Bundles  `json:"bundles"`
 	Machine          Machine  `json:"machine"`
 	Errors           []string `json:"errors,omitempty"` // why the drill is not complete
+}
+
+// Counts is what must not happen to subblocks, blocks, bundles and transactions that
+// were agreed on or announced. All must be 0.
+type Counts struct {
+	Lost    int `json:"lost"`
+	Changed int `json:"changed"`
+	Doubled int `json:"doubled"`
+	// Findings says what was counted, the first of them.
+	Findings []string `json:"findings"`
+}
+
+// maxFindings bounds the report, not the counts.
+const maxFindings = 50
+
+func count(violations []check.Violation) Counts {
+	c := Counts{Findings: []string{}}
+	for i, v := range violations {
+		switch v.Rule {
+		case check.Lost, check.Undelivered, check.Unrecovered:
+			c.Lost++
+		case check.Duplicated:
+			c.Doubled++
+		default:
+			c.Changed++
+		}
+		if i < maxFindings {
+			c.Findings = append(c.Findings, fmt.Sprintf("%s: %s", v.Rule, v.Text))
+		}
+	}
+	return c
 }
 
 // Machine is what it ran on.
@@ -133,7 +165,7 @@ func (c *Conductor) against(ours Distribution) {
 // Failed says why the drill is not passed, "" if it is.
 func (r *Report) Failed() string {
 	var why []string
-	if r.any() {
+	if r.Lost+r.Changed+r.Doubled > 0 {
 		why = append(why, fmt.Sprintf("%d lost, %d changed, %d doubled", r.Lost, r.Changed, r.Doubled))
 	}
 	why = append(why, r.Errors...)

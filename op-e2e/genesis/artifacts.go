@@ -8,17 +8,19 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/carried"
 )
 
 // FindArtifacts returns the directory of the contract artifacts that this program carries. If it has none, it is the one
 // `make contracts` writes to in the repository that dir is in.
 func FindArtifacts(dir string) (string, error) {
-	if len(carried) > 0 {
+	if len(carried.Contracts) > 0 {
 		cache, err := os.UserCacheDir()
 		if err != nil {
 			return "", fmt.Errorf("genesis: no directory to unpack the contracts to: set HOME or XDG_CACHE_HOME: %w", err)
 		}
-		return unpack(carried, filepath.Join(cache, "op-shared-sequencer"))
+		return unpack(carried.Contracts, filepath.Join(cache, "op-shared-sequencer"))
 	}
 	return findBuilt(dir)
 }

@@ -55,6 +55,14 @@ type Config struct {
 	CacheDir string
 	// Log gets op-deployer's logs. Nil: nowhere.
 	Log log.Logger
+	// Progress is told how far Build has come: it takes seconds for each chain. May be nil.
+	Progress func(step string)
+}
+
+func (c *Config) report(what string, done int) {
+	if c.Progress != nil {
+		c.Progress(fmt.Sprintf("genesis: %d of %d chains %s", done, len(c.Chains), what))
+	}
 }
 
 // ChainConfig is one L2 chain.

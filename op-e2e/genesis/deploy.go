@@ -228,7 +228,7 @@ func runPipeline(ctx context.Context, cfg *Config, intent *state.Intent) (*state
 		return nil, err
 	}
 	defer os.RemoveAll(scratch)
-	var writer lastState
+	writer := lastState{cfg: cfg}
 	err = deployer.ApplyPipeline(ctx, deployer.ApplyPipelineOpts{
 		DeploymentTarget:   deployer.DeploymentTargetGenesis,
 		DeployerPrivateKey: deployerKey,
@@ -245,10 +245,20 @@ func runPipeline(ctx context.Context, cfg *Config, intent *state.Intent) (*state
 }
 
 // lastState takes the state that the pipeline would write to a file after each stage.
-type lastState struct{ st *state.State }
+type lastState struct {
+	cfg *Config
+	st  *state.State
+}
 
 func (w *lastState) WriteState(st *state.State) error {
 	w.st = st
+	deployed := 0
+	for _, chain := range st.Chains {
+		if chain.Allocs != nil {
+			deployed++
+		}
+	}
+	w.cfg.report("have their contracts", deployed)
 	return nil
 }
 

@@ -86,6 +86,7 @@ func render(cfg *Config, st *state.State) (*Output, error) {
 			out.Rollup[id].Genesis.L2.Hash = out.L2[id].ToBlock().Hash()
 		}
 		out.Addresses[id] = chain.OpChainContracts
+		cfg.report("have their first block", len(out.L2))
 	}
 	if out.DepSet, err = dependencySet(cfg); err != nil {
 		return nil, err

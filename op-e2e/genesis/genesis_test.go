@@ -96,7 +96,13 @@ func TestReproducible(t *testing.T) {
 	cfg := DevConfig(testArtifacts(t), testTime)
 	first := buildShared(t, cfg)
 	cfg.Chains[0], cfg.Chains[1] = cfg.Chains[1], cfg.Chains[0]
+	var steps []string
+	cfg.Progress = func(step string) { steps = append(steps, strings.TrimPrefix(step, "genesis: ")) }
 	requireEqual(t, first, build(t, cfg))
+	require.Equal(t, []string{
+		"0 of 2 chains have their contracts", "1 of 2 chains have their contracts", "2 of 2 chains have their contracts",
+		"1 of 2 chains have their first block", "2 of 2 chains have their first block",
+	}, slices.Compact(steps))
 }
 
 // A deployment from the cache, made for another time, must give what a whole pipeline run at that time gives: every field,

@@ -12,7 +12,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/syncrouter"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/syncrouter"
 )
 
 // SuperchainTokenBridgeAddr is the predeploy that upstream had here up to v1.16 and specifies for interop.

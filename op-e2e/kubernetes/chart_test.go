@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"gopkg.in/yaml.v3"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/reth"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/reth"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
 )
 
@@ -89,6 +89,7 @@ func example() values {
 	}
 }
 
+// Stage: all
 func TestRethHasTheFlagsOfInit(t *testing.T) {
 	for role, network := range map[string]*reth.Network{
 		"follower": nil,
@@ -104,6 +105,7 @@ func TestRethHasTheFlagsOfInit(t *testing.T) {
 	}
 }
 
+// Stage: all
 func TestWhoIsAdmitted(t *testing.T) {
 	v, follower := example(), "follower:"+strings.Repeat("f", 40)
 	v["signers"] = values{"consensus": values{"url": "tcp://0.0.0.0:26659"}}
@@ -122,6 +124,7 @@ func TestWhoIsAdmitted(t *testing.T) {
 	require.ElementsMatch(t, []int{7300, 7545, 8570, 8572, 8573, 9222, 26656, 30303}, open, "neither the batcher's nor the signer's")
 }
 
+// Stage: all
 func TestRefusedValues(t *testing.T) {
 	for setting, want := range map[string]string{
 		"--set=replicas=2":                                             "replicas",

@@ -113,6 +113,7 @@ func (c *cluster) eviction(pod string) string {
 	return "create --raw /api/v1/namespaces/default/pods/" + pod + "/eviction -f " + body
 }
 
+// Stage: all
 func TestOnControlPlane(t *testing.T) {
 	const (
 		job       = " -l op-shared-sequencer/job=alice"

@@ -18,8 +18,8 @@ import (
 	"github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remotekey/signertest"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/reth"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/remotekey/signertest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/reth"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
 )
 
@@ -107,6 +107,8 @@ func call(t *testing.T, url, method string) func() string {
 }
 
 // Two operators and a follower run on what the chart renders. With RETH, one of the operators is on that op-reth.
+//
+// Stage: all
 func TestRenderedSet(t *testing.T) {
 	w := newWorld(t)
 	key, err := crypto.GenerateKey()
@@ -114,7 +116,7 @@ func TestRenderedSet(t *testing.T) {
 	signers := values{"operator": signertest.Web3Signer(t, key), "consensus": signertest.Privval(t, "charted", loopback(freePort(t)))}
 	alice, bob := w.release("alice", values{"prover": true}), w.release("bob", values{"signers": signers})
 	owner := w.release("owner", values{"role": "follower", "chains": []values{
-		{"id": 901, "gossip": true, "forwardTo": alice.url("rpc", "/eth/901")}, {"id": 902, "gossip": true},
+		{"id": 901, "gossip": true, "replicas": true, "forwardTo": alice.url("rpc", "/eth/901")}, {"id": 902, "gossip": true},
 	}})
 	bob.addCertificate()
 	if path := os.Getenv("RETH"); path != "" {
@@ -139,6 +141,7 @@ func TestRenderedSet(t *testing.T) {
 	must(t, send)
 	must(t, bob.exec("check-config", "--online"))
 	await(t, "0x1", call(t, alice.url("client-rpc", ""), "net_peerCount"))
+	await(t, "0x0", call(t, owner.url("client-rpc", ""), "net_peerCount"))
 	alice.shows("rotation_followers 1\n", "rotation_followers_configured 1\n", "rotation_peers 1\n", "rotation_peers_configured 1\n",
 		"prover_balance_ether 0\n", `relayer_balance_ether{chain_id="901"}`, `throttle_lapsed{chain_id="901"} 0`)
 	owner.shows("follower 1\n", "rotation_peers 2\n", `chain_active{chain_id="902"} 1`)

@@ -7,31 +7,18 @@ package latency
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"runtime"
-	"strings"
-	"sync"
 	"time"
 
-	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/common/hexutil"
-	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/log"
-	gethrpc "github.com/ethereum/go-ethereum/rpc"
-	"golang.org/x/sync/errgroup"
-
-	"github.com/ethereum-optimism/optimism/op-service/clock"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/recorder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/report"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // Config says what is measured. Start with DefaultConfig.
@@ -68,7 +55,7 @@ type Report struct {
 	Load         int    `json:"loadPerChain"` // transfers a second
 	Seconds      int    `json:"seconds"`
 	Bundles      Spread `json:"bundles"`      // from sharedseq_sendBundle
-	Transactions Spread `json:"transactions"` // from eth_sendRawTransaction
+	Transactions Spread `json:"transactions"` // from eth_sendRawTransactionSync
 	Encrypted    Spread `json:"encrypted"`    // from asking for the key; no samples without Config.Devnet.Encrypted
 	// EncryptedExtra is by how many subblock intervals their median is above that of Bundles.
 	EncryptedExtra float64 `json:"encryptedExtra"`
@@ -82,7 +69,7 @@ type Report struct {
 	Intents       Spread  `json:"intents"`
 	IntentRatio   float64 `json:"intentRatio"`
 	FailedIntents int     `json:"failedIntents"`
-	// Calls are transactions that write on another chain, from eth_sendRawTransaction at the gateway. CallRatio is their median over
+	// Calls are transactions that write on another chain, from eth_sendRawTransactionSync at the gateway. CallRatio is their median over
 	// that of Transactions.
 	Calls     Spread  `json:"calls"`
 	CallRatio float64 `json:"callRatio"`
@@ -122,11 +109,8 @@ func (r *Report) Print(w io.Writer) error {
 	return err
 }
 
-// How long things may take. All are many times what they take when nothing is wrong.
-const (
-	startTime = 5 * time.Minute
-	oneTime   = 30 * time.Second // for one thing that was sent
-)
+// startTime is many times what a start takes.
+const startTime = 5 * time.Minute
 
 // Run measures.
 func Run(ctx context.Context, cfg Config) (*Report, error) {
@@ -152,368 +136,76 @@ func (m *measurement) report(ctx context.Context) (_ *Report, err error) {
 	}
 	defer load.Stop()
 	m.d = d
-	defer m.close()
-	for _, o := range d.Operators() {
-		at, err := m.connect(ctx, o)
-		if err != nil {
-			return nil, err
-		}
-		m.at = append(m.at, at)
-		if cfg.Devnet.Encrypted {
-			if _, err := devnet.AwaitKey(start, at.shared); err != nil {
-				return nil, err
-			}
-		}
-	}
-	if err := m.prepareIntents(start); err != nil {
-		return nil, fmt.Errorf("preparing intents: %w", err)
-	}
-	if cfg.WarmUp > 0 {
-		if err := m.run(ctx, cfg.WarmUp, m.inTurn, true); err != nil {
-			return nil, err
-		}
-		m.bundles, m.intents, m.calls, m.encrypted, m.transactions = nil, nil, nil, nil, nil
-	}
-	fmt.Fprintln(cfg.Out, "measuring for", cfg.Duration)
-	if err := m.run(ctx, cfg.Duration, m.inTurn, true); err != nil {
-		return nil, err
-	}
-	rep := &Report{
-		Operators: cfg.Devnet.Operators, Chains: len(d.Chains()), Subblocks: cfg.Devnet.Subblocks, SlotSeconds: cfg.Devnet.L2BlockTime, Load: cfg.Rate,
-		Seconds: int(cfg.Duration.Seconds()), Bundles: spread(m.bundles), Transactions: spread(m.transactions), Failed: m.failed,
-		Encrypted: spread(m.encrypted), Intents: spread(m.intents), FailedIntents: m.failedIntents, CPUs: runtime.NumCPU(), Go: runtime.Version(),
-	}
-	head, err := d.Head(ctx, d.Chains()[0])
+	m.seen = recorder.Start(ctx, recorder.Config{Nodes: recorder.Nodes(d), Subblocks: true, Steady: true})
+	defer m.seen.Stop()
+	kinds, err := m.prepare(start)
 	if err != nil {
 		return nil, err
 	}
-	rep.Late = max(0, int(time.Now().Unix()-int64(head.Time)))
-	first := m.at[0]
-	first.mu.Lock()
-	rep.Apart, rep.Behind = spread(first.apart), spread(first.behind)
-	first.mu.Unlock()
+	if cfg.WarmUp > 0 {
+		if _, err := m.run(ctx, cfg.WarmUp, kinds, pause); err != nil {
+			return nil, err
+		}
+	}
+	fmt.Fprintln(cfg.Out, "measuring for", cfg.Duration)
+	took, err := m.run(ctx, cfg.Duration, kinds, pause)
+	if err != nil {
+		return nil, err
+	}
+	m.bundles = took[history.Transfers]
+	rep := &Report{
+		Operators: cfg.Devnet.Operators, Chains: len(d.Chains()), Subblocks: cfg.Devnet.Subblocks, SlotSeconds: cfg.Devnet.L2BlockTime, Load: cfg.Rate,
+		Seconds: int(cfg.Duration.Seconds()), Bundles: spread(m.bundles), Transactions: spread(took[history.Transaction]),
+		Encrypted: spread(took[history.Encrypted]), Intents: spread(took[history.Intent]), Calls: spread(took[history.Remote]),
+		CPUs: runtime.NumCPU(), Go: runtime.Version(),
+	}
+	rep.Late = max(0, int(time.Now().Unix()-int64(m.seen.Heads().Latest(0, d.Chains()[0]).Time)))
+	rep.Apart, rep.Behind = pacing(m.seen.Subblocks())
 	if rep.Bundles.Samples == 0 || rep.Transactions.Samples == 0 {
 		return nil, fmt.Errorf("nothing was measured: %d bundles, %d transactions", rep.Bundles.Samples, rep.Transactions.Samples)
 	}
-	rep.Calls = spread(m.calls)
 	rep.CallRatio = rep.Calls.P50 / rep.Transactions.P50
 	rep.IntentRatio = rep.Intents.P50 / rep.Bundles.P50
 	if cfg.Devnet.Encrypted {
-		return rep, m.envelopes(ctx, rep)
+		err = m.envelopes(ctx, rep)
 	}
-	return rep, nil
+	rep.Failed, rep.FailedIntents = m.failed, m.failedIntents
+	return rep, err
+}
+
+// pacing is the time between the first operator's subblocks, and from each slot's timestamp to its last one.
+func pacing(all []history.Subblock) (Spread, Spread) {
+	var apart, behind []time.Duration
+	var last time.Time
+	for _, s := range all {
+		if s.Node != 0 {
+			continue
+		}
+		if !last.IsZero() {
+			apart = append(apart, s.Seen.Sub(last))
+		}
+		if last = s.Seen; s.Last {
+			behind = append(behind, s.Seen.Sub(time.Unix(int64(s.Slot), 0)))
+		}
+	}
+	return spread(apart), spread(behind)
 }
 
 // envelopes measures what they cost their senders, and plain transactions.
 func (m *measurement) envelopes(ctx context.Context, rep *Report) error {
 	rep.EncryptedExtra = (rep.Encrypted.P50 - rep.Bundles.P50) * float64(rep.Subblocks) / float64(1000*rep.SlotSeconds)
 	half := m.cfg.Duration / 2
-	m.transactions = nil
-	if err := m.run(ctx, half, nil, false); err != nil {
+	alone, err := m.run(ctx, half, nil, 0)
+	if err != nil {
 		return err
 	}
-	rep.Alone = spread(m.transactions)
-	m.transactions, m.encrypted = nil, nil
-	if err := m.run(ctx, half, func() sending { return m.sendingBundles(true) }, false); err != nil {
+	beside, err := m.run(ctx, half, []history.Kind{history.Encrypted}, 0)
+	if err != nil {
 		return err
 	}
-	rep.Beside, rep.Stream, rep.Failed = spread(m.transactions), float64(len(m.encrypted))/half.Seconds(), m.failed
-	rep.BesideRatio = rep.Beside.P50 / rep.Alone.P50
+	rep.Alone, rep.Beside = spread(alone[history.Transaction]), spread(beside[history.Transaction])
+	rep.Stream, rep.BesideRatio = float64(len(beside[history.Encrypted]))/half.Seconds(), rep.Beside.P50/rep.Alone.P50
 	return nil
 }
 
 func spread(values []time.Duration) Spread { return Spread{len(values), report.SpreadOf(values)} }
-
-type measurement struct {
-	cfg       Config
-	noIntents bool
-	d         *devnet.Devnet
-	at        []*place
-	model     *intent.Intent // nil: no intents are sent
-
-	mu                                               sync.Mutex
-	bundles, intents, calls, encrypted, transactions []time.Duration
-	failed, failedIntents                            int
-}
-
-// place is an operator as its users see it.
-type place struct {
-	ws      *gethrpc.Client
-	shared  *rpc.Client
-	eth     map[uint64]*ethclient.Client
-	gateway *ethclient.Client // of the first chain
-	sub     *gethrpc.ClientSubscription
-	done    chan struct{}
-
-	mu            sync.Mutex
-	seen          map[common.Hash]chan time.Time // what is waited for
-	last          time.Time                      // subblock
-	apart, behind []time.Duration
-	notices       []notice // the newest
-}
-
-// connect subscribes to an operator's subblocks.
-func (m *measurement) connect(ctx context.Context, o *devnet.Operator) (*place, error) {
-	p := &place{eth: map[uint64]*ethclient.Client{}, done: make(chan struct{}), seen: map[common.Hash]chan time.Time{}}
-	var err error
-	if p.shared, err = o.Sequencer(ctx); err != nil {
-		return nil, err
-	}
-	for _, id := range m.d.Chains() {
-		if p.eth[id], err = o.Eth(id); err != nil {
-			return nil, err
-		}
-	}
-	if p.gateway, err = ethclient.DialContext(ctx, o.GatewayURL(m.d.Chains()[0])); err != nil {
-		return nil, err
-	}
-	if p.ws, err = gethrpc.DialContext(ctx, strings.Replace(o.SharedSequencerURL(), "http", "ws", 1)); err != nil {
-		return nil, err
-	}
-	notes := make(chan json.RawMessage, 4096)
-	if p.sub, err = p.ws.Subscribe(ctx, rpc.Namespace, notes, "subblocks"); err != nil {
-		p.ws.Close()
-		return nil, err
-	}
-	go p.listen(notes)
-	return p, nil
-}
-
-func (p *place) listen(notes chan json.RawMessage) {
-	defer close(p.done)
-	for {
-		select {
-		case raw := <-notes:
-			now := time.Now()
-			var n struct {
-				Slot   hexutil.Uint64
-				Last   bool
-				Chains []struct{ Transactions []common.Hash }
-			}
-			if json.Unmarshal(raw, &n) != nil {
-				continue
-			}
-			p.mu.Lock()
-			if !p.last.IsZero() {
-				p.apart = append(p.apart, now.Sub(p.last))
-			}
-			if p.last = now; n.Last {
-				p.behind = append(p.behind, now.Sub(time.Unix(int64(n.Slot), 0)))
-			}
-			told := notice{at: now}
-			for _, c := range n.Chains {
-				told.txs = append(told.txs, c.Transactions...)
-				for _, tx := range c.Transactions {
-					if waiting := p.seen[tx]; waiting != nil {
-						waiting <- now
-						delete(p.seen, tx)
-					}
-				}
-			}
-			p.notices = append(p.notices[max(0, len(p.notices)-maxNotices):], told)
-			p.mu.Unlock()
-		case <-p.sub.Err(): //nolint:errcheck // whoever waits then runs out of time
-			return
-		}
-	}
-}
-
-// expect returns a channel that receives the time at which a transaction is agreed on.
-func (p *place) expect(tx common.Hash) chan time.Time {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	c := make(chan time.Time, 1)
-	p.seen[tx] = c
-	return c
-}
-
-func (m *measurement) close() {
-	for _, p := range m.at {
-		p.sub.Unsubscribe()
-		<-p.done
-		p.ws.Close()
-	}
-}
-
-// sender is the account of one of them.
-func sender(i int) (devnet.Account, error) {
-	if i >= genesis.Users-1 { // the last user sends the load; upstream's genesis funds ten more
-		i++
-	}
-	return devnet.User(uint64(i))
-}
-
-// run has all senders send for a time. Half of them send transactions. The others send what bundles gives, unless that is nil,
-// and with no pauses unless they are paced.
-func (m *measurement) run(outer context.Context, d time.Duration, bundles func() sending, paced bool) error {
-	ends := time.Now().Add(d)
-	group, ctx := errgroup.WithContext(outer)
-	for i := range 2 * m.cfg.Senders {
-		user, err := sender(i)
-		if err != nil {
-			return err
-		}
-		rng := rand.New(rand.NewPCG(m.cfg.Seed, uint64(i)))
-		once, pause := m.transaction, time.Second
-		if i%2 == 0 {
-			if bundles == nil {
-				continue
-			}
-			if once = bundles(); !paced {
-				pause = time.Millisecond
-			}
-		}
-		// An operator may tell of what another one does not know yet: nonces are counted here.
-		nonces := map[uint64]uint64{}
-		for _, chain := range m.d.Chains() {
-			if nonces[chain], err = m.d.Nonce(ctx, chain, user.Address); err != nil {
-				return err
-			}
-		}
-		group.Go(func() error {
-			for n := i; time.Now().Before(ends); n++ {
-				// Anywhere in a slot, so that nothing is measured in step with it.
-				if err := clock.SystemClock.SleepCtx(ctx, time.Duration(rng.Int64N(int64(pause)))); err != nil {
-					return err
-				}
-				if err := once(ctx, m.at[n/2%len(m.at)], user, nonces); err != nil {
-					return err
-				}
-			}
-			return nil
-		})
-	}
-	if err := group.Wait(); err != nil {
-		return err
-	}
-	return m.d.AwaitSlots(outer, 2) // then all nonces are in blocks
-}
-
-// sending sends one thing, and waits for it.
-type sending func(ctx context.Context, at *place, user devnet.Account, nonces map[uint64]uint64) error
-
-func (m *measurement) sendingBundles(encrypted bool) sending {
-	return func(ctx context.Context, at *place, user devnet.Account, nonces map[uint64]uint64) error {
-		return m.bundle(ctx, at, user, nonces, encrypted)
-	}
-}
-
-// inTurn sends all kinds of bundles one after the other, so that they meet the same load.
-func (m *measurement) inTurn() sending {
-	kinds := []sending{m.sendingBundles(false)}
-	if m.model != nil {
-		kinds = append(kinds, func(ctx context.Context, at *place, user devnet.Account, _ map[uint64]uint64) error {
-			return m.intent(ctx, at, user)
-		}, m.call)
-	}
-	if m.cfg.Devnet.Encrypted {
-		kinds = append(kinds, m.sendingBundles(true))
-	}
-	turn := -1
-	return func(ctx context.Context, at *place, user devnet.Account, nonces map[uint64]uint64) error {
-		turn++
-		return kinds[turn%len(kinds)](ctx, at, user, nonces)
-	}
-}
-
-// await is how long it took from a moment on; false if it did not come.
-func await(ctx context.Context, from time.Time, seen chan time.Time) (time.Duration, bool, error) {
-	timer := time.NewTimer(oneTime)
-	defer timer.Stop()
-	select {
-	case at := <-seen:
-		return at.Sub(from), true, nil
-	case <-timer.C:
-		return 0, false, nil
-	case <-ctx.Done():
-		return 0, false, ctx.Err()
-	}
-}
-
-// transaction sends a transfer to one chain, in turn.
-func (m *measurement) transaction(ctx context.Context, at *place, user devnet.Account, nonces map[uint64]uint64) error {
-	chains := m.d.Chains()
-	chain := chains[int(user.Address[19])%len(chains)]
-	nonces[chain]++
-	return m.send(ctx, at, at.eth[chain], user, devnet.Transfer(chain, nonces[chain]-1, common.Address{1}, common.Big1), &m.transactions)
-}
-
-// call sends a transaction to the first chain that writes on the second.
-func (m *measurement) call(ctx context.Context, at *place, user devnet.Account, nonces map[uint64]uint64) error {
-	home, there := m.d.Chains()[0], m.d.Chains()[1]
-	nonces[home]++
-	mint := devnet.MintToken(there, nonces[home]-1, m.d.Genesis().TestToken, common.Address{1}, common.Big1)
-	return m.send(ctx, at, at.gateway, user, devnet.There(home, mint), &m.calls)
-}
-
-// send adds to some times how long a transaction takes.
-func (m *measurement) send(ctx context.Context, at *place, to *ethclient.Client, user devnet.Account, unsigned devnet.Tx, times *[]time.Duration) error {
-	tx, err := user.Sign(unsigned)
-	if err != nil {
-		return err
-	}
-	seen, from := at.expect(tx.Hash()), time.Now()
-	if err := to.SendTransaction(ctx, tx); err != nil {
-		return err
-	}
-	took, ok, err := await(ctx, from, seen)
-	if err != nil {
-		return err
-	}
-	if !ok {
-		return fmt.Errorf("transaction %s of chain %d was not agreed on in %v", tx.Hash(), unsigned.Chain, oneTime)
-	}
-	if receipt, err := to.TransactionReceipt(ctx, tx.Hash()); err == nil && receipt.Status == 0 {
-		return fmt.Errorf("transaction %s of chain %d has reverted", tx.Hash(), unsigned.Chain)
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	*times = append(*times, took)
-	return nil
-}
-
-// bundle sends a transfer on each chain, as one.
-func (m *measurement) bundle(ctx context.Context, at *place, user devnet.Account, nonces map[uint64]uint64, encrypted bool) (err error) {
-	var args rpc.BundleArgs
-	var last common.Hash
-	for _, chain := range m.d.Chains() {
-		tx, err := user.Sign(devnet.Transfer(chain, nonces[chain], common.Address{1}, common.Big1))
-		if err != nil {
-			return err
-		}
-		raw, err := tx.MarshalBinary()
-		if err != nil {
-			return err
-		}
-		args.Items, last = append(args.Items, rpc.Transaction(sequence.ChainID(chain), raw)), tx.Hash()
-	}
-	seen, from := at.expect(last), time.Now()
-	var sent *rpc.SendResult
-	times := &m.bundles
-	if encrypted {
-		times = &m.encrypted
-		sent, err = devnet.SendEncrypted(ctx, at.shared, args, user)
-	} else {
-		sent, err = at.shared.SendBundle(ctx, args)
-	}
-	if err != nil {
-		return err
-	}
-	took, ok, err := await(ctx, from, seen)
-	if err != nil {
-		return err
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if !ok {
-		m.failed++
-		st, err := at.shared.BundleStatus(ctx, sent.BundleHash)
-		m.cfg.Log.Warn("Bundle was not executed", "bundle", sent.BundleHash, "status", st, "err", err)
-		return nil
-	}
-	*times = append(*times, took)
-	for chain := range nonces {
-		nonces[chain]++
-	}
-	return nil
-}

@@ -1,92 +1,21 @@
 package messagecheck
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/big"
-	"slices"
-	"sync"
 	"time"
 
-	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 	cc "github.com/ethereum-optimism/optimism/op-supernode/supernode/chain_container"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 )
-
-// announcement is a block that an operator's public RPC has named as the new head.
-type announcement struct {
-	chain, number uint64
-	hash          common.Hash
-}
-
-// heads are the blocks that the operators have announced.
-type heads struct {
-	d       *devnet.Devnet
-	watches []*devnet.Watch
-	cancel  context.CancelFunc
-	all     sync.WaitGroup
-
-	mu   sync.Mutex
-	seen map[announcement]bool
-}
-
-// watchHeads begins to watch all chains at all operators, until close.
-func watchHeads(d *devnet.Devnet) *heads {
-	ctx, cancel := context.WithCancel(context.Background())
-	h := &heads{d: d, cancel: cancel, seen: map[announcement]bool{}}
-	for _, o := range d.Operators() {
-		w := o.Watch()
-		h.watches = append(h.watches, w)
-		h.all.Go(func() {
-			for {
-				select {
-				case s := <-w.Slots():
-					h.add(s)
-				case <-ctx.Done():
-					return
-				}
-			}
-		})
-	}
-	return h
-}
-
-func (h *heads) add(s devnet.SlotSeen) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for _, b := range s.Blocks {
-		h.seen[announcement{b.Chain, b.Number, b.Hash}] = true
-	}
-}
-
-// announced are all of them, ascending.
-func (h *heads) announced() []announcement {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	var out []announcement
-	for a := range h.seen {
-		out = append(out, a)
-	}
-	slices.SortFunc(out, func(a, b announcement) int {
-		return cmp.Or(cmp.Compare(a.chain, b.chain), cmp.Compare(a.number, b.number), a.hash.Cmp(b.hash))
-	})
-	return out
-}
-
-func (h *heads) close() {
-	h.cancel()
-	for _, w := range h.watches {
-		w.Stop()
-	}
-	h.all.Wait()
-}
 
 // each does something for every chain at every operator, one after the other.
 func (r *run) each(f func(o *devnet.Operator, chain uint64) error) error {
@@ -100,26 +29,17 @@ func (r *run) each(f func(o *devnet.Operator, chain uint64) error) error {
 	return nil
 }
 
-// header is a block of an operator's chain, its head without a number.
-func header(ctx context.Context, o *devnet.Operator, chain uint64, number *big.Int) (*types.Header, error) {
-	c, err := o.Eth(chain)
-	if err != nil {
-		return nil, err
-	}
-	return c.HeaderByNumber(ctx, number)
-}
-
 // verified waits until op-supernode of every operator has verified what is announced now, and
 // returns the numbers of those blocks. Blocks that executed messages of an invalidated one are
 // replaced in turn. If a head was replaced meanwhile, the wait begins again.
 func (r *run) verified(ctx context.Context) (upTo map[uint64]uint64, err error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, settleTime, fmt.Errorf("it took more than %s", settleTime))
+	ctx, cancel := context.WithTimeoutCause(ctx, pace.Of(settleTime), fmt.Errorf("it took more than %s", pace.Of(settleTime)))
 	defer cancel()
 	for {
 		at := map[uint64]*types.Header{}
 		upTo = map[uint64]uint64{}
 		for _, chain := range r.d.Chains() {
-			if at[chain], err = header(ctx, r.d.Operator(0), chain, nil); err != nil {
+			if at[chain], err = r.d.Operator(0).Header(ctx, chain, nil); err != nil {
 				return nil, fmt.Errorf("head of chain %d: %w", chain, err)
 			}
 			upTo[chain] = at[chain].Number.Uint64()
@@ -137,7 +57,7 @@ func (r *run) verified(ctx context.Context) (upTo map[uint64]uint64, err error) 
 		}
 		stayed := true
 		if err := r.each(func(o *devnet.Operator, chain uint64) error {
-			h, err := header(ctx, o, chain, at[chain].Number)
+			h, err := o.Header(ctx, chain, at[chain].Number)
 			stayed = stayed && err == nil && h.Hash() == at[chain].Hash()
 			return err
 		}); err != nil {
@@ -149,24 +69,17 @@ func (r *run) verified(ctx context.Context) (upTo map[uint64]uint64, err error) 
 	}
 }
 
-// compare counts the announced blocks up to the given ones that are not in every operator's
-// chain.
-func (r *run) compare(ctx context.Context, upTo map[uint64]uint64) error {
-	for _, a := range r.heads.announced() {
-		if a.number == 0 || a.number > upTo[a.chain] {
-			continue
-		}
-		for _, o := range r.d.Operators() {
-			h, err := header(ctx, o, a.chain, new(big.Int).SetUint64(a.number))
-			if err != nil {
-				return fmt.Errorf("block %d of chain %d at operator %d: %w", a.number, a.chain, o.Index(), err)
-			}
-			if h.Hash() != a.hash {
-				r.rep.find(&r.rep.Replaced, 1, "replaced", "block %d of chain %d was announced as %s and is %s at operator %d", a.number, a.chain, a.hash, h.Hash(), o.Index())
-				break
-			}
-		}
-		r.rep.Blocks++
+// compare counts the announced blocks that are not in every operator's chain.
+func (r *run) compare(ctx context.Context) error {
+	rec, err := r.seen.Record(ctx, nil)
+	if err != nil {
+		return err
+	}
+	for _, v := range rec.Safety() {
+		r.rep.find(&r.rep.Replaced, 1, "replaced", "%s", v.Text)
+	}
+	for _, blocks := range rec.Outcome.Chains[0] {
+		r.rep.Blocks += len(blocks) - 1
 	}
 	return nil
 }
@@ -208,7 +121,7 @@ const lockstepTime = 3 * time.Second
 // lockstep waits until every chain is on time at every operator, with the same blocks, and
 // stays so for some slots.
 func (r *run) lockstep(ctx context.Context) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, settleTime, fmt.Errorf("it took more than %s", settleTime))
+	ctx, cancel := context.WithTimeoutCause(ctx, pace.Of(settleTime), fmt.Errorf("it took more than %s", pace.Of(settleTime)))
 	defer cancel()
 	var since time.Time
 	return devnet.WaitFor(ctx, "all chains to be on time", func(ctx context.Context) (bool, error) {
@@ -226,7 +139,7 @@ func (r *run) lockstep(ctx context.Context) error {
 // onTime says which chain has no block of this moment, or another one than elsewhere.
 func (r *run) onTime(ctx context.Context) error {
 	return r.each(func(o *devnet.Operator, chain uint64) error {
-		h, err := header(ctx, o, chain, nil)
+		h, err := o.Header(ctx, chain, nil)
 		if err != nil {
 			return err
 		}
@@ -238,11 +151,11 @@ func (r *run) onTime(ctx context.Context) error {
 			return errors.New("it has no block yet")
 		}
 		last := new(big.Int).Sub(h.Number, big.NewInt(1)) // the head may be new to the others
-		mine, err := header(ctx, o, chain, last)
+		mine, err := o.Header(ctx, chain, last)
 		if err != nil {
 			return err
 		}
-		theirs, err := header(ctx, r.d.Operator(0), chain, last)
+		theirs, err := r.d.Operator(0).Header(ctx, chain, last)
 		if err == nil && mine.Hash() != theirs.Hash() {
 			err = fmt.Errorf("block %d is %s, and %s at operator 0", last, mine.Hash(), theirs.Hash())
 		}

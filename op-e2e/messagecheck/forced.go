@@ -12,6 +12,7 @@ import (
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
@@ -223,7 +224,7 @@ func (f *forger) Ready() []sequence.ChainID {
 	f.voted = common.Hash{}
 	f.mu.Unlock()
 	if sub != (common.Hash{}) {
-		ctx, cancel := context.WithTimeout(context.Background(), verdictTime)
+		ctx, cancel := context.WithTimeout(context.Background(), pace.Of(verdictTime))
 		defer cancel()
 		f.other.await(ctx, sub)
 	}
@@ -272,13 +273,13 @@ func (r *run) force(ctx context.Context, kind *forgery, chain uint64) error {
 	defer r.forger.force(nil)
 	select {
 	case <-f.agreed:
-	case <-time.After(agreeTime):
-		return fmt.Errorf("%s on chain %d: no block with it was agreed on in %s", kind.name, chain, agreeTime)
+	case <-time.After(pace.Of(agreeTime)):
+		return fmt.Errorf("%s on chain %d: no block with it was agreed on in %s", kind.name, chain, pace.Of(agreeTime))
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
 	r.forced = append(r.forced, f)
-	waiting, cancel := context.WithTimeoutCause(ctx, replaceTime, fmt.Errorf("it took more than %s", replaceTime))
+	waiting, cancel := context.WithTimeoutCause(ctx, pace.Of(replaceTime), fmt.Errorf("it took more than %s", pace.Of(replaceTime)))
 	defer cancel()
 	number := new(big.Int).SetUint64(f.block.number)
 	for _, o := range r.d.Operators() {
@@ -324,7 +325,7 @@ func (r *run) forge(ctx context.Context, kind *forgery, chain uint64) (*forced, 
 	}
 	m, ok := r.traffic.book.pick(s.rng, chain, true)
 	if !kind.old {
-		making, cancel := context.WithTimeout(ctx, attemptTime)
+		making, cancel := context.WithTimeout(ctx, pace.Of(attemptTime))
 		defer cancel()
 		chains := r.d.Chains()
 		if m, err = s.initiate(making, chains[(slices.Index(chains, chain)+1)%len(chains)], chain); err != nil {
@@ -341,22 +342,14 @@ func (r *run) forge(ctx context.Context, kind *forgery, chain uint64) (*forced, 
 	if err != nil {
 		return nil, err
 	}
-	c, err := r.d.Eth(chain)
+	if tx.Nonce, err = (onHeads{r.d}).Nonce(ctx, chain, from.Address); err != nil {
+		return nil, err
+	}
+	raw, hash, err := from.SignRaw(tx)
 	if err != nil {
 		return nil, err
 	}
-	if tx.Nonce, err = c.NonceAt(ctx, from.Address, nil); err != nil {
-		return nil, fmt.Errorf("nonce of %s on chain %d: %w", from.Address, chain, err)
-	}
-	signed, err := from.Sign(tx)
-	if err != nil {
-		return nil, err
-	}
-	raw, err := signed.MarshalBinary()
-	if err != nil {
-		return nil, err
-	}
-	return &forced{forgery: kind, chain: chain, raw: raw, tx: signed.Hash(), agreed: make(chan struct{})}, nil
+	return &forced{forgery: kind, chain: chain, raw: raw, tx: hash, agreed: make(chan struct{})}, nil
 }
 
 // gone counts forced messages that are still in a chain.

@@ -18,7 +18,9 @@ import (
 
 	"github.com/ethereum/go-ethereum/log"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/recorder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/report"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
@@ -65,7 +67,9 @@ func Prepare(dc devnet.Config) devnet.Config {
 	// Short, so that messages expire; valid ones are executed within a slot or two.
 	dc.MessageExpiry = 30
 	// The machine may be busy: a leader that is only slow is given its time.
-	dc.Sequencer = func(s *config.SharedSequencer) { s.Agreement.TimeoutPropose = time.Second }
+	dc.Sequencer = func(s *config.SharedSequencer) {
+		s.ChainGrace, s.Agreement.TimeoutPropose, s.Agreement.TimeoutVote = pace.Of(s.ChainGrace), pace.Of(time.Second), pace.Of(s.Agreement.TimeoutVote)
+	}
 	return dc
 }
 
@@ -120,7 +124,7 @@ type run struct {
 	d         *devnet.Devnet
 	witnesses [operatorsInAll]*witness
 	forger    *forger
-	heads     *heads
+	seen      *recorder.Recorder
 	traffic   *traffic
 	forced    []*forced
 }
@@ -139,28 +143,15 @@ func (r *run) all(ctx context.Context) (err error) {
 		}
 	}
 	r.Say("starting L1, %d rollups, %d operators, batchers", len(dc.Chains), dc.Operators)
-	starting, cancel := context.WithTimeout(ctx, startTime)
+	starting, cancel := context.WithTimeout(ctx, pace.Of(startTime))
 	defer cancel()
 	if r.d, err = devnet.Start(starting, dc); err != nil {
 		return fmt.Errorf("start: %w", err)
 	}
-	defer func() {
-		stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTime)
-		defer cancel()
-		err = errors.Join(err, r.d.Stop(stopping))
-	}()
+	defer func() { err = errors.Join(err, devnet.Within(context.WithoutCancel(ctx), pace.Of(stopTime), r.d.Stop)) }()
 	// If a part of the devnet ends by itself, everything ends.
-	running, fail := context.WithCancelCause(ctx)
-	watched := make(chan struct{})
-	go func() {
-		defer close(watched)
-		select {
-		case err := <-r.d.Failed():
-			fail(err)
-		case <-running.Done():
-		}
-	}()
-	defer func() { fail(nil); <-watched }()
+	running, end := r.d.WhileRunning(ctx)
+	defer end()
 
 	// A failure is reported, and what there is by then is checked all the same.
 	if err := r.phases(running); err != nil {
@@ -175,8 +166,8 @@ func (r *run) all(ctx context.Context) (err error) {
 
 // phases runs the traffic, and then forces blocks.
 func (r *run) phases(ctx context.Context) (err error) {
-	r.heads = watchHeads(r.d)
-	defer r.heads.close()
+	r.seen = recorder.Start(ctx, recorder.Config{Nodes: recorder.Nodes(r.d)})
+	defer r.seen.Stop()
 	if r.traffic, err = newTraffic(ctx, r.d, time.Duration(r.cfg.Devnet.MessageExpiry)*time.Second, r.cfg.Seed, r.cfg.Log); err != nil {
 		return err
 	}
@@ -224,7 +215,7 @@ func (r *run) honestly(ctx context.Context, d time.Duration) error {
 	if err != nil {
 		return err
 	}
-	if err := r.compare(ctx, upTo); err != nil {
+	if err := r.compare(ctx); err != nil {
 		return err
 	}
 	in, err := r.executedMessages(ctx, upTo)
@@ -272,10 +263,7 @@ func (r *run) dishonestly(ctx context.Context, end time.Time) error {
 func (r *run) verdict(ctx context.Context) error {
 	lists := make([][]deniedBlock, len(r.d.Operators()))
 	for i, o := range r.d.Operators() {
-		stopping, cancel := context.WithTimeout(ctx, stopTime)
-		err := o.Stop(stopping)
-		cancel()
-		if err != nil {
+		if err := devnet.Within(ctx, pace.Of(stopTime), o.Stop); err != nil {
 			r.Fail("%v", err)
 		}
 		for _, chain := range r.d.Chains() {

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 )
@@ -30,6 +31,8 @@ func TestMain(m *testing.M) {
 
 // Messages are executed and refused as they must be, op-supernode invalidates nothing, and what
 // is forced into blocks both we and op-supernode catch.
+//
+// Stage: all
 func TestMessages(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs three rollups with two operators")
@@ -38,8 +41,9 @@ func TestMessages(t *testing.T) {
 	out := new(bytes.Buffer)
 	cfg := DefaultConfig(out, systemtest.Logger(t, log.LevelDebug))
 	cfg.Devnet.LeanGenesis = true
-	cfg.Devnet.Dir, cfg.Devnet.MessageExpiry = t.TempDir(), 12
-	cfg.Duration, cfg.Forced, cfg.Seed = 50*time.Second, forced, systemtest.Seed(t, cfg.Seed)
+	cfg.Devnet.Dir, cfg.Devnet.MessageExpiry = t.TempDir(), pace.Seconds(12)
+	cfg.Devnet.L1BlockTime, cfg.Devnet.L2BlockTime = pace.Seconds(cfg.Devnet.L1BlockTime), pace.Seconds(cfg.Devnet.L2BlockTime)
+	cfg.Duration, cfg.Forced, cfg.Seed = pace.Of(50*time.Second), forced, systemtest.Seed(t, cfg.Seed)
 	rep, err := Run(systemtest.Context(t), cfg)
 	require.NoError(t, err)
 	require.NoError(t, rep.Print(out))

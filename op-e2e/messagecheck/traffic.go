@@ -12,7 +12,6 @@ import (
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
-	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/log"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
@@ -21,6 +20,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	"github.com/ethereum-optimism/optimism/op-service/eth/safety"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
@@ -129,7 +129,7 @@ func (t *traffic) send(ctx context.Context) error {
 		}
 		flows = append(flows, generator.Flow{Every: pollTime, Send: func(ctx context.Context, _ int) error {
 			// What was sent is followed to its end, also when the time is over.
-			one, cancel := context.WithTimeout(context.WithoutCancel(ctx), attemptTime)
+			one, cancel := context.WithTimeout(context.WithoutCancel(ctx), pace.Of(attemptTime))
 			defer cancel()
 			return way(s, one)
 		}})
@@ -359,7 +359,7 @@ func (s *sender) transaction(ctx context.Context, a *attempt, m messages.Message
 	o := s.operator()
 	if a.forged == nil {
 		// Right after its block the message is not in every operator's history yet.
-		waiting, cancel := context.WithTimeout(ctx, acceptTime)
+		waiting, cancel := context.WithTimeout(ctx, pace.Of(acceptTime))
 		defer cancel()
 		if err := devnet.WaitFor(waiting, fmt.Sprintf("the ingress check of operator %d", o.Index()), func(ctx context.Context) (bool, error) {
 			err := s.t.check(ctx, o, tx)
@@ -414,11 +414,7 @@ func (s *sender) transaction(ctx context.Context, a *attempt, m messages.Message
 // check asks an operator what an engine's pool asks about a transaction that executes
 // messages (op-geth: --rollup.interoprpc).
 func (t *traffic) check(ctx context.Context, o *devnet.Operator, tx devnet.Tx) error {
-	c, err := o.Eth(tx.Chain)
-	if err != nil {
-		return err
-	}
-	head, err := c.HeaderByNumber(ctx, nil)
+	head, err := o.Header(ctx, tx.Chain, nil)
 	if err != nil {
 		return err
 	}
@@ -472,7 +468,7 @@ func (t *traffic) mined(ctx context.Context, p placed) (*types.Receipt, error) {
 		case nowhere.IsZero():
 			nowhere = time.Now()
 		}
-		return in == len(t.d.Operators()) || !nowhere.IsZero() && time.Since(nowhere) > dropTime, nil
+		return in == len(t.d.Operators()) || !nowhere.IsZero() && time.Since(nowhere) > pace.Of(dropTime), nil
 	})
 	if err == nil && !nowhere.IsZero() {
 		return nil, errDropped
@@ -510,13 +506,7 @@ func (s *sender) initiate(ctx context.Context, source, dest uint64) (messages.Me
 		if l.Address != predeploys.L2toL2CrossDomainMessengerAddr {
 			continue
 		}
-		m := messages.Message{
-			Identifier: messages.Identifier{
-				Origin: l.Address, BlockNumber: l.BlockNumber, LogIndex: uint32(l.Index), ChainID: eth.ChainIDFromUInt64(source),
-				Timestamp: slotOf(s.t.d, source, l.BlockNumber),
-			},
-			PayloadHash: crypto.Keccak256Hash(messages.LogToMessagePayload(l)),
-		}
+		m := devnet.MessageOf(l, source, slotOf(s.t.d, source, l.BlockNumber))
 		s.t.book.add(m)
 		return m, nil
 	}

@@ -22,11 +22,12 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/commands"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
 
 // TestAdopting takes the steps of docs/adopting.md with the programs that an operator has: our op-node takes over one
 // chain and then a second, on the clients with which upstream's op-nodes sequence them, and gives them back.
+//
+// Stage: all
 func TestAdopting(t *testing.T) {
 	a := newAdoption(t)
 	stopStock := a.startStockNodes()
@@ -44,11 +45,10 @@ func TestAdopting(t *testing.T) {
 		_, code := a.cli("", "status", "--rpc", a.shared, "--node-rpc", a.node)
 		return code == commands.ExitOK, nil
 	})
-	b, _ := a.bridgeBy(devnet.NewBundle(a), a.user(2), chainA, chainB)
-	st, err := b.Run(a.ctx)
+	b, _ := a.bridgeBy(devnet.NewBundle(a.remote()), a.user(2), chainA, chainB)
+	st, err := b.Execute(a.ctx)
 	require.NoError(t, err)
-	require.NoError(t, devnet.CheckExecuted(st))
-	txs, err := devnet.ReadExecuted(a.ctx, st, func(chain uint64) (*ethclient.Client, error) { return a.eth[chain], nil })
+	txs, err := devnet.ReadExecuted(a.ctx, st, a.remote().Eth)
 	require.NoError(t, err)
 	a.together(txs)
 	a.awaitSafe(txs[0].BlockNumber)
@@ -81,14 +81,13 @@ type adoption struct {
 	node, shared         string
 }
 
-var _ devnet.BundleTarget = (*adoption)(nil)
-
 func newAdoption(t *testing.T) *adoption {
 	programs := map[string]string{}
 	for _, name := range []string{"op-node", "stock-op-node", "op-batcher"} {
 		programs[name] = systemtest.Program(t, name)
 	}
-	cfg := devnetConfig(t)
+	cfg := devnetConfig(t, logger(t))
+	fund(&cfg)
 	cfg.Engines = unpatched(t, &cfg)
 	ctx, fail := context.WithCancelCause(systemtest.Context(t))
 	cfg.Bare = true
@@ -106,11 +105,14 @@ func newAdoption(t *testing.T) *adoption {
 		require.NoError(t, err)
 		t.Cleanup(g.Kill)
 		a.clients[id] = g
-		a.eth[id], err = ethclient.DialContext(ctx, g.HTTP())
-		require.NoError(t, err)
-		t.Cleanup(a.eth[id].Close)
+		a.eth[id] = a.dial(g.HTTP())
 	}
 	return a
+}
+
+// remote is our op-node with the chains' clients.
+func (a *adoption) remote() devnet.Remote {
+	return devnet.Remote{URL: a.shared, Eth: func(chain uint64) (*ethclient.Client, error) { return a.eth[chain], nil }}
 }
 
 func localURL(port int) string { return fmt.Sprintf("http://127.0.0.1:%d", port) }
@@ -164,13 +166,11 @@ func (a *adoption) startStockNodes() (stop map[uint64]func()) {
 func (a *adoption) ownArgs(clients map[uint64]*devnet.Geth) []string {
 	key, err := a.Keys().Relayer()
 	require.NoError(a.t, err)
-	relayer := filepath.Join(a.Dir(), "relayer.key")
-	require.NoError(a.t, crypto.SaveECDSA(relayer, key))
 	args := append(a.commonArgs(a.nodePort),
 		"--chains=901,902", "--data-dir", filepath.Join(a.Dir(), "node"),
 		"--vn.all.rollup.l1-chain-config", a.genesisFile(genesis.L1File), "--dependency-set", a.genesisFile(genesis.DepSetFile),
 		"--vn.all.l1.epoch-poll-interval=2s", "--vn.all.sequencer.l1-confs=2", "--disable-p2p",
-		"--shared-sequencer.enabled", "--shared-sequencer.rpc.port", strconv.Itoa(a.sharedPort), "--shared-sequencer.relayer-key-file", relayer,
+		"--shared-sequencer.enabled", "--shared-sequencer.rpc.port", strconv.Itoa(a.sharedPort), "--shared-sequencer.relayer-key-file", a.saveKey(key),
 		"--shared-sequencer.engines.public=901="+clients[chainA].WS())
 	for id, g := range clients {
 		vn := fmt.Sprintf("--vn.%d.", id)
@@ -244,7 +244,7 @@ func (a *adoption) goesOn(last map[uint64]common.Hash) {
 		h, err := a.eth[id].HeaderByHash(a.ctx, hash)
 		require.NoError(a.t, err)
 		next := h.Number.Uint64() + 1
-		require.NoError(a.t, a.awaitBlock(a.ctx, id, next))
+		require.NoError(a.t, a.remote().AwaitBlock(a.ctx, id, next))
 		h, err = a.eth[id].HeaderByNumber(a.ctx, bigInt(next))
 		require.NoError(a.t, err)
 		require.Equal(a.t, hash, h.ParentHash, "chain %d goes on from its last block", id)
@@ -266,28 +266,4 @@ func (a *adoption) safeHead(chain uint64) eth.L2BlockRef {
 	var st eth.SyncStatus
 	a.ask(chain, &st, "optimism_syncStatus")
 	return st.SafeL2
-}
-
-func (a *adoption) awaitBlock(ctx context.Context, chain, number uint64) error {
-	return devnet.WaitFor(ctx, fmt.Sprintf("block %d of chain %d", number, chain), func(ctx context.Context) (bool, error) {
-		n, err := a.eth[chain].BlockNumber(ctx)
-		return n >= number, err
-	})
-}
-
-// Nonce, Sequencer and AwaitBundle are those of a devnet.BundleTarget.
-func (a *adoption) Nonce(ctx context.Context, chain uint64, addr common.Address) (uint64, error) {
-	return a.eth[chain].PendingNonceAt(ctx, addr)
-}
-
-func (a *adoption) Sequencer(ctx context.Context) (*rpc.Client, error) {
-	return rpc.Dial(ctx, a.shared)
-}
-
-func (a *adoption) AwaitBundle(ctx context.Context, hash common.Hash) (*rpc.BundleStatus, error) {
-	c, err := a.Sequencer(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return devnet.AwaitBundle(ctx, c, hash, a.awaitBlock)
 }

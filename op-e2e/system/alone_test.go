@@ -7,15 +7,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
-	"github.com/ethereum/go-ethereum/crypto"
-	"github.com/ethereum/go-ethereum/ethclient"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/require"
-
-	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
-	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/commands"
@@ -49,21 +43,14 @@ func (a *adoption) adoptAlone(stopStock func()) (stop func()) {
 
 	block, err := a.eth[chainB].HeaderByHash(a.ctx, sent.BlockHash)
 	require.NoError(a.t, err)
-	l := sent.Logs[0]
-	execute, err := devnet.ValidateMessage(chainA, 0, messages.Message{
-		Identifier:  messages.Identifier{Origin: l.Address, BlockNumber: l.BlockNumber, LogIndex: uint32(l.Index), Timestamp: block.Time, ChainID: eth.ChainIDFromUInt64(chainB)},
-		PayloadHash: crypto.Keccak256Hash(messages.LogToMessagePayload(l)),
-	}, true)
+	execute, err := devnet.ValidateMessage(chainA, 0, devnet.MessageOf(sent.Logs[0], chainB, block.Time), true)
 	require.NoError(a.t, err)
 	a.until("chain A to pass the message's timestamp", func(ctx context.Context) (bool, error) {
 		head, err := a.eth[chainA].HeaderByNumber(ctx, nil)
 		return err == nil && head.Time >= block.Time, err
 	})
 	executed := a.include(sender, execute) // the pool has no filter, so it waits there
-	followed, err := ethclient.DialContext(a.ctx, replica.HTTP())
-	require.NoError(a.t, err)
-	defer followed.Close()
-	safe, err := followed.HeaderByNumber(a.ctx, big.NewInt(int64(gethrpc.SafeBlockNumber)))
+	safe, err := a.dial(replica.HTTP()).HeaderByNumber(a.ctx, big.NewInt(int64(gethrpc.SafeBlockNumber)))
 	require.NoError(a.t, err)
 	require.GreaterOrEqual(a.t, safe.Time, block.Time, "the message is safe")
 	a.until("the executing block to be cross-safe", func(context.Context) (bool, error) {
@@ -79,15 +66,11 @@ func (a *adoption) adoptAlone(stopStock func()) (stop func()) {
 }
 
 // include sends a transaction to its chain's client, and waits until it has succeeded.
-func (a *adoption) include(from devnet.Account, tx devnet.Tx) (receipt *types.Receipt) {
+func (a *adoption) include(from devnet.Account, tx devnet.Tx) *types.Receipt {
 	a.t.Helper()
-	signed, err := from.Sign(tx)
-	require.NoError(a.t, err)
+	signed := a.signed(from, tx)
 	require.NoError(a.t, a.eth[tx.Chain].SendTransaction(a.ctx, signed))
-	a.until("transaction "+signed.Hash().Hex(), func(ctx context.Context) (bool, error) {
-		receipt, err = a.eth[tx.Chain].TransactionReceipt(ctx, signed.Hash())
-		return err == nil && receipt.BlockHash != (common.Hash{}), nil
-	})
-	require.Equal(a.t, types.ReceiptStatusSuccessful, receipt.Status)
+	receipt, err := devnet.AwaitSuccess(a.ctx, a.eth[tx.Chain], signed)
+	require.NoError(a.t, err)
 	return receipt
 }

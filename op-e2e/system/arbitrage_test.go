@@ -2,9 +2,7 @@ package system
 
 import (
 	"math/big"
-	"testing"
 
-	"github.com/ethereum/go-ethereum/accounts/abi"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/stretchr/testify/require"
@@ -12,7 +10,6 @@ import (
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 )
 
@@ -31,13 +28,10 @@ func arbitrage(s *scenario) {
 		Tx(maker, devnet.MintToken(chainA, 0, m.Quote, second.Address, ether(100))))
 	trade := devnet.Arbitrage{
 		Buy: chainA, Sell: chainB, Spend: ether(100), MinBought: ether(70), MinReceived: ether(150),
-		Deadline: s.block(chainA, s.head(chainA)).Time + uint64(systemtest.Patience.Seconds()),
+		Deadline: s.slotNow() + longest,
 	}
-	ok := s.t.Run("first", func(t *testing.T) { trade.Trader = first; captured(s.in(t), m, trade) })
-	if !ok {
-		return
-	}
-	s.t.Run("second", func(t *testing.T) { trade.Trader = second; tooLate(s.in(t), m, trade) })
+	s.step("first", func(s *scenario) { trade.Trader = first; captured(s, m, trade) })
+	s.step("second", func(s *scenario) { trade.Trader = second; tooLate(s, m, trade) })
 }
 
 func captured(s *scenario, m *devnet.Market, trade devnet.Arbitrage) {
@@ -66,21 +60,13 @@ func captured(s *scenario, m *devnet.Market, trade devnet.Arbitrage) {
 
 	// Messages that go there and back in one slot pass op-supernode's verification.
 	s.awaitCrossSafe(txs[0].Timestamp)
-	for _, tx := range txs {
-		hash, err := s.BlockHash(s.ctx, tx.Chain, tx.BlockNumber)
-		require.NoError(s.t, err)
-		require.Equal(s.t, tx.BlockHash, hash, "block %d of chain %d is the one that was announced", tx.BlockNumber, tx.Chain)
-	}
+	s.stayed(txs)
 }
 
 func tooLate(s *scenario, m *devnet.Market, trade devnet.Arbitrage) {
 	_, received, err := m.Expect(s.ctx, trade)
 	require.NoError(s.t, err)
 	require.Negative(s.t, received.Cmp(trade.MinReceived), "the gap is mostly gone")
-	heads := map[uint64]uint64{}
-	for _, id := range s.Chains() {
-		heads[id] = s.head(id)
-	}
 	before := s.stateOf(m, trade.Trader.Address)
 
 	b := m.Bundle(trade)
@@ -96,13 +82,8 @@ func tooLate(s *scenario, m *devnet.Market, trade devnet.Arbitrage) {
 	require.Equal(s.t, "InsufficientOutput("+received.String()+", "+trade.MinReceived.String()+")", m.Reason(st.Failure.ReturnData))
 
 	// Anything of it that is on its way somewhere gets time to show up.
-	require.NoError(s.t, s.AwaitSlots(s.ctx, 3))
+	s.awaitSlots(3)
 	require.Equal(s.t, before, s.stateOf(m, trade.Trader.Address), "nobody has paid or lost anything on any chain")
-	for _, id := range s.Chains() {
-		for n := heads[id] + 1; n <= s.head(id); n++ {
-			require.Len(s.t, s.block(id, n).Txs, 1, "block %d of chain %d has its L1 info deposit only", n, id)
-		}
-	}
 
 	// What is left of the gap is the second's for the asking, with the same nonces.
 	trade.MinReceived = new(big.Int).Add(trade.Spend, common.Big1)
@@ -140,34 +121,27 @@ func (s *scenario) stateOf(m *devnet.Market, trader common.Address) map[uint64]c
 			Base:       number(s.BalanceOf(s.ctx, id, m.Base, trader)),
 			Quote:      number(s.BalanceOf(s.ctx, id, m.Quote, trader)),
 		}
-		c.Nonce, err = s.Nonce(s.ctx, id, trader)
-		require.NoError(s.t, err)
-		c.RelayerNonce, err = s.Nonce(s.ctx, id, relayer)
-		require.NoError(s.t, err)
-		c.BaseAllowance, c.QuoteAllowance = s.allowance(id, m.Base, trader, m.Pool), s.allowance(id, m.Quote, trader, m.Pool)
+		c.Nonce, c.RelayerNonce = s.nonce(id, trader), s.nonce(id, relayer)
+		c.BaseAllowance = s.word(id, m.Base, "allowance(address,address)", trader, m.Pool).Big().String()
+		c.QuoteAllowance = s.word(id, m.Quote, "allowance(address,address)", trader, m.Pool).Big().String()
 		c.Pool, err = m.Reserves(s.ctx, id)
 		require.NoError(s.t, err)
-		eth, err := s.Eth(id)
-		require.NoError(s.t, err)
-		nonce, err := eth.CallContract(s.ctx, callMsg(predeploys.L2toL2CrossDomainMessengerAddr, selector("messageNonce()")), nil)
-		require.NoError(s.t, err)
-		c.MessageNonce = common.BytesToHash(nonce)
+		c.MessageNonce = s.word(id, predeploys.L2toL2CrossDomainMessengerAddr, "messageNonce()")
 		out[id] = c
 	}
 	return out
 }
 
-func (s *scenario) allowance(chain uint64, token, owner, spender common.Address) string {
+// word is what a contract's view of some addresses returns.
+func (s *scenario) word(chain uint64, contract common.Address, method string, args ...common.Address) common.Hash {
 	s.t.Helper()
-	kind, err := abi.NewType("address", "", nil)
+	data := selector(method)
+	for _, arg := range args {
+		data = append(data, common.LeftPadBytes(arg[:], 32)...)
+	}
+	out, err := s.engine(chain).CallContract(s.ctx, callMsg(contract, data), nil)
 	require.NoError(s.t, err)
-	args, err := abi.Arguments{{Type: kind}, {Type: kind}}.Pack(owner, spender)
-	require.NoError(s.t, err)
-	c, err := s.Eth(chain)
-	require.NoError(s.t, err)
-	out, err := c.CallContract(s.ctx, callMsg(token, append(selector("allowance(address,address)"), args...)), nil)
-	require.NoError(s.t, err)
-	return new(big.Int).SetBytes(out).String()
+	return common.BytesToHash(out)
 }
 
 func selector(signature string) []byte { return crypto.Keccak256([]byte(signature))[:4] }

@@ -1,10 +1,11 @@
 package system
 
 import (
+	"context"
 	"math/big"
 
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
@@ -12,38 +13,15 @@ import (
 
 // auction: of two bundles with one nonce, the one with the higher tip wins although it comes later.
 func auction(s *scenario) {
-	bidder, operator := s.user(9), s.sequencer()
-	slot := func() hexutil.Uint64 {
-		st, err := operator.Status(s.ctx)
-		require.NoError(s.t, err)
-		return st.Slot
+	c := s.crowd(chainA)
+	c.hold()
+	var bids []*types.Transaction
+	for _, tip := range []int64{1e6, 1e9} {
+		bids = append(bids, c.bundled(s.user(0), devnet.Tx{Chain: chainA, To: common.Address{1}, Tip: big.NewInt(tip)}))
 	}
-	for ahead := hexutil.Uint64(2); ; ahead *= 2 {
-		nonce, err := s.Nonce(s.ctx, chainA, bidder.Address)
-		require.NoError(s.t, err)
-		first := slot() + ahead
-		var last common.Hash
-		for _, tip := range []int64{1e6, 1e9} {
-			args, _, err := s.NewBundle().Tx(bidder, devnet.Tx{Chain: chainA, To: bidder.Address, Tip: big.NewInt(tip)}).Sign(s.ctx)
-			require.NoError(s.t, err)
-			args.FirstSlot, args.ExpirySlot = &first, new(first+100)
-			sent, err := operator.SendBundle(s.ctx, args)
-			if err != nil && slot() >= first { // the lower bid has used the nonce
-				break
-			}
-			require.NoError(s.t, err)
-			last = sent.BundleHash
-		}
-		inTime := slot() < first
-		st, err := s.AwaitBundle(s.ctx, last)
-		require.NoError(s.t, err)
-		if inTime { // else the machine was busy, and the bids were not in one auction
-			require.Contains(s.t, executedStates, st.State, "%+v", st.Failure)
-			used, err := s.Nonce(s.ctx, chainA, bidder.Address)
-			require.NoError(s.t, err)
-			require.Equal(s.t, nonce+1, used, "the lower bid has not run")
-			return
-		}
-		require.NoError(s.t, s.AwaitSlots(s.ctx, 2))
-	}
+	c.throttle(0)
+	s.until("a bid to win", func(context.Context) (bool, error) {
+		return s.included(chainA, bids[0].Hash()) || s.included(chainA, bids[1].Hash()), nil
+	})
+	require.True(s.t, s.included(chainA, bids[1].Hash()), "the lower bid has won")
 }

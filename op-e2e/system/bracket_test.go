@@ -5,7 +5,6 @@ import (
 
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
@@ -19,19 +18,16 @@ func bracketsToAny(s *scenario, operators []*devnet.Operator) {
 		home, there := chains[i%2], chains[1-i%2]
 		user, payee, friend := s.user(0), s.fresh(), s.fresh().Address
 		pay := devnet.There(home, devnet.Transfer(there, 0, payee.Address, ether(1)))
-		gateway, err := ethclient.Dial(o.GatewayURL(home))
-		require.NoError(s.t, err)
-		s.t.Cleanup(gateway.Close)
+		gateway := s.dial(o.GatewayURL(home))
 		for range 2 { // with unequal block times, one of these slots lacks a chain
-			pay.Gas, err = gateway.EstimateGas(s.ctx, ethereum.CallMsg{From: user.Address, To: &pay.To, Value: pay.Value, Data: pay.Data})
+			gas, err := gateway.EstimateGas(s.ctx, ethereum.CallMsg{From: user.Address, To: &pay.To, Value: pay.Value, Data: pay.Data})
 			require.NoError(s.t, err)
+			pay.Gas = gas
 			s.awaitBlocks(chainA, 1)
 		}
-		st := s.runAt(o, s.NewBundle().MaxSlots(maxWait).SyncTx(user, pay).Tx(payee, devnet.Transfer(there, 0, friend, common.Big3)))
+		st := s.runAt(o, s.NewBundle().SyncTx(user, pay).Tx(payee, devnet.Transfer(there, 0, friend, common.Big3)))
 		txs := s.whole(st)
 		require.Len(s.t, txs, 5)
-		wei, err := s.Balance(s.ctx, there, friend)
-		require.NoError(s.t, err)
-		require.Equal(s.t, big.NewInt(3), wei)
+		require.Equal(s.t, big.NewInt(3), s.wei(there, friend))
 	}
 }

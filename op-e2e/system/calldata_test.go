@@ -12,6 +12,8 @@ import (
 
 // TestFullBlocks: three chains each get a block's worth of calldata at once, which together is more than a subblock
 // may hold. The set includes all of it.
+//
+// Stage: all
 func TestFullBlocks(t *testing.T) {
 	const (
 		size = 130_000 // just below the pool's limit
@@ -22,16 +24,12 @@ func TestFullBlocks(t *testing.T) {
 		c.Chains = []uint64{chainA, chainB, 903}
 		c.Operators = 2
 		c.NoBatcher = true
-		c.NoProposer = true
 	})
 	user := s.user(1)
 	sendToAll := func(tx devnet.Tx) {
-		signed, err := user.Sign(tx)
-		require.NoError(t, err)
+		signed := s.signed(user, tx)
 		for _, o := range s.Operators() {
-			engine, err := o.Eth(tx.Chain)
-			require.NoError(t, err)
-			err = engine.SendTransaction(s.ctx, signed)
+			err := s.engineOf(o, tx.Chain).SendTransaction(s.ctx, signed)
 			if o.Index() == 0 { // the others may have it from there
 				require.NoError(t, err)
 			}
@@ -47,8 +45,7 @@ func TestFullBlocks(t *testing.T) {
 	}
 	for _, o := range s.Operators() {
 		for _, chain := range s.Chains() {
-			engine, err := o.Eth(chain)
-			require.NoError(t, err)
+			engine := s.engineOf(o, chain)
 			s.until("all transactions to be included", func(ctx context.Context) (bool, error) {
 				nonce, err := engine.NonceAt(ctx, user.Address, nil)
 				return nonce > each, err

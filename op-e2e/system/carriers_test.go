@@ -11,7 +11,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/synccall"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -37,7 +37,7 @@ type forgery struct {
 	carriers []devnet.Executed
 }
 
-// tamper is service.Options.Tamper.
+// tamper is a tamperFunc.
 func (f *carrierForger) tamper(ctx context.Context, slot sequence.Slot, blocks []*builder.Block) {
 	if len(blocks) < 2 {
 		return
@@ -89,11 +89,8 @@ func (f *forgery) include(ctx context.Context, session engine.Session, chain uin
 		if err != nil {
 			return common.Hash{}, err
 		}
-		tx, err := f.from.Sign(devnet.Tx{Chain: chain, Nonce: account.Nonce, Gas: call.Gas, To: call.To, Data: call.Data, AccessList: call.AccessList})
+		call.Raw, _, err = f.from.SignRaw(devnet.Tx{Chain: chain, Nonce: account.Nonce, Gas: call.Gas, To: call.To, Data: call.Data, AccessList: call.AccessList})
 		if err != nil {
-			return common.Hash{}, err
-		}
-		if call.Raw, err = tx.MarshalBinary(); err != nil {
 			return common.Hash{}, err
 		}
 	}
@@ -110,7 +107,7 @@ func (f *forgery) include(ctx context.Context, session engine.Session, chain uin
 // mintingIntent is for the first router, and mints on both chains.
 func (s *scenario) mintingIntent() synccall.Subject {
 	u, token := s.fresh(), s.Genesis().TestToken
-	in := &intent.Intent{User: u.Address, Payer: u.Address, Chains: []uint64{chainA, chainB}, Gas: 500_000, Deadline: s.slotNow() + maxWait}
+	in := &intent.Intent{User: u.Address, Payer: u.Address, Chains: []uint64{chainA, chainB}, Gas: 500_000, Deadline: s.slotNow() + longest}
 	for _, id := range in.Chains {
 		in.Calls = append(in.Calls, devnet.MintToken(id, 0, token, u.Address, common.Big1).Call())
 	}
@@ -121,11 +118,7 @@ func (s *scenario) mintingIntent() synccall.Subject {
 // mintingTransaction is one of A that mints on B.
 func (s *scenario) mintingTransaction() synccall.Subject {
 	u := s.user(7)
-	nonce, err := s.Nonce(s.ctx, chainA, u.Address)
-	require.NoError(s.t, err)
-	tx, err := u.Sign(devnet.There(chainA, devnet.MintToken(chainB, nonce, s.Genesis().TestToken, u.Address, common.Big1)))
-	require.NoError(s.t, err)
-	raw, err := tx.MarshalBinary()
+	raw, _, err := u.SignRaw(devnet.There(chainA, devnet.MintToken(chainB, s.nonce(chainA, u.Address), s.Genesis().TestToken, u.Address, common.Big1)))
 	require.NoError(s.t, err)
 	subject, err := synccall.Signed(chainA, raw)
 	require.NoError(s.t, err)
@@ -135,6 +128,7 @@ func (s *scenario) mintingTransaction() synccall.Subject {
 // forceCarriers forges an execution, and returns when blocks have its transactions.
 func (s *scenario) forceCarriers(f *carrierForger, subject synccall.Subject, chosen parts) []devnet.Executed {
 	s.t.Helper()
+	defer s.pauseBatchers()() // or the blocks might be replaced before they are seen
 	next := &forgery{subject: subject, from: s.user(6), parts: chosen, done: make(chan error, 1)}
 	f.next.Store(next)
 	select {
@@ -151,7 +145,9 @@ func (s *scenario) forceCarriers(f *carrierForger, subject synccall.Subject, cho
 
 // forcedCarriers: each of these carriers succeeds on its chain. Upstream's op-supernode, which knows nothing of the
 // router, keeps them only if they are all there, with one plan.
-func forcedCarriers(s *scenario, f *carrierForger) {
+func forcedCarriers(s *scenario) {
+	f := new(carrierForger)
+	s.tampers(f.tamper)
 	all := func(p *synccall.Plan, part partOf) [2][]engine.Call { return [2][]engine.Call{part(p, 0), part(p, 1)} }
 	whole := append(s.forceCarriers(f, s.mintingIntent(), all), s.forceCarriers(f, s.mintingTransaction(), all)...)
 	replaced := func(name string, subject synccall.Subject, chosen parts) {

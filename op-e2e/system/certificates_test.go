@@ -29,14 +29,7 @@ func certified(s *scenario) {
 	change := operators.Change{
 		Kind: operators.SetPower, Expiry: sequence.Slot(s.slotNow() + 600), Operator: operators.Operator{Address: s.Operator(0).Address(), Power: 2},
 	}
-	for i := range 3 {
-		key, err := s.Keys().Operator(i)
-		require.NoError(t, err)
-		signed, err := operators.SignChange(trust.Set, change, key)
-		require.NoError(t, err)
-		_, err = operator.SubmitChange(s.ctx, signed)
-		require.NoError(t, err)
-	}
+	require.NoError(t, s.approveBy(trust.Set, change, 0, 3))
 	var later client.Trust
 	s.until("other signers", func(ctx context.Context) (bool, error) {
 		v, err := operator.VerifiedCertificate(ctx, trust, client.CertificateArgs{})
@@ -58,9 +51,7 @@ func certified(s *scenario) {
 		require.NoError(t, err)
 		require.Contains(t, v.Receipts, one.Receipts[0])
 		require.True(t, one.Receipts[0].Success)
-		eth, err := s.Eth(uint64(item.ChainID))
-		require.NoError(t, err)
-		receipt, err := eth.TransactionReceipt(s.ctx, item.TxHash)
+		receipt, err := s.engine(uint64(item.ChainID)).TransactionReceipt(s.ctx, item.TxHash)
 		require.NoError(t, err)
 		require.Len(t, one.Receipts[0].Logs, len(receipt.Logs))
 		for i, l := range receipt.Logs {
@@ -83,7 +74,7 @@ func certified(s *scenario) {
 	answer, err := operator.Certificate(s.ctx, args)
 	require.NoError(t, err)
 	require.Len(t, answer.HandOvers, 1)
-	_, err = s.VerifyOnL1(s.ctx, s.user(2), trust, answer)
+	_, err = s.VerifyOnL1(s.ctx, s.l1User(2), trust, answer)
 	require.NoError(t, err)
 }
 

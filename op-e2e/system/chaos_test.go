@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/check"
@@ -14,34 +15,59 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
 )
 
-// The clock jumps, op-node is killed after a confirmation, and a client is cut off.
+// L1 reorgs, a client is cut off, and op-node is killed after a confirmation.
+//
+// Stage: all
 func TestChaosAlone(t *testing.T) {
-	runChaos(t, 1, schedule.KillConfirmed, schedule.Kill, schedule.Reorg, schedule.Clock, schedule.BeaconFail, schedule.CutEngine)
+	kinds := []schedule.Kind{schedule.KillConfirmed, schedule.Kill, schedule.Reorg, schedule.Clock, schedule.BeaconFail, schedule.CutEngine}
+	runChaos(t, 24, 1, kinds, check.FewerBlocks, check.Unnamed)
+}
+
+// One chain runs out of gas, and the other of DA bytes.
+//
+// Stage: all
+func TestChaosOfRoom(t *testing.T) {
+	runChaos(t, 3, 1, []schedule.Kind{schedule.Overload, schedule.Throttle}, check.FewerBlocks, check.CrowdedOut)
 }
 
 // The clocks of all four operators are an hour ahead, while one of them and a follower are cut off.
-func TestChaosOfSet(t *testing.T) { runChaos(t, 4, schedule.Kill, schedule.Partition, schedule.Clock) }
+//
+// Stage: all
+func TestChaosOfSet(t *testing.T) {
+	runChaos(t, 3, 4, []schedule.Kind{schedule.Kill, schedule.Partition, schedule.Clock}, check.Unnamed)
+}
 
-func runChaos(t *testing.T, operators int, kinds ...schedule.Kind) {
-	plan := schedule.Draw(systemtest.Seed(t, 3), schedule.Options{Operators: operators, Length: schedule.MinLength, Kinds: kinds})
-	if operators > 1 { // two slow cores do not keep the time of 25 processes with shorter blocks
-		for chain := range plan.BlockTimes {
-			plan.BlockTimes[chain] = 4
-		}
+// runChaos fails at any violation. Rules of liveness say nothing while the machine is overloaded, so each that the
+// schedule is meant to try has a subtest, which is skipped if that was so throughout.
+func runChaos(t *testing.T, seed uint64, operators int, kinds []schedule.Kind, tried ...check.Rule) {
+	plan := schedule.Draw(systemtest.Seed(t, seed), schedule.Options{Operators: operators, Length: schedule.MinLength, Kinds: kinds})
+	for chain := range plan.BlockTimes { // two slow cores do not keep time with shorter blocks, and a set has 25 processes
+		plan.BlockTimes[chain] = map[int]uint64{1: 2, 4: 4}[operators]
 	}
-	result, err := chaos.Run(systemtest.Context(t), chaos.Config{
+	result, err := chaos.Run(t.Context(), chaos.Config{
 		Schedule: plan,
 		Programs: cluster.Programs{
 			Node: systemtest.Program(t, "op-node"), Engine: systemtest.Program(t, "op-geth"), Batcher: systemtest.Program(t, "op-batcher"),
 			Engines: devnet.Process,
 		},
 		Logs: filepath.Join(systemtest.Dir(t), t.Name()), Out: t.Output(),
+		Overload: 2, // threads wait for as long as they run
 	})
 	require.NoError(t, err)
 	require.NoError(t, result.Print(t.Output()))
-	for _, v := range result.Violations {
-		if v.Rule != check.FewerBlocks && v.Rule != check.Unnamed { // these depend on what else the machine does
-			t.Errorf("%s: %s", v.Rule, v.Text)
+	require.Empty(t, result.Violations)
+	t.Run("all faults are injected", func(t *testing.T) {
+		if len(result.LeftOut) > 0 {
+			t.Skip(result.LeftOut)
 		}
+	})
+	for _, rule := range tried {
+		t.Run(string(rule), func(t *testing.T) {
+			why := result.Unjudged[rule]
+			if why != "" && (result.Overloads > 0 || len(result.LeftOut) > 0) {
+				t.Skipf("%s; the machine was overloaded for %v: free it, or raise %s", why, result.Overloads, pace.Variable)
+			}
+			require.Empty(t, why, "the schedule does not try this rule")
+		})
 	}
 }

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
@@ -21,15 +21,16 @@ import (
 
 // TestComeBack: one of four operators returns after the others have pruned its heights. None of them stops for
 // its snapshot. Its engines get the safe blocks from L1, and the others from the snapshot.
+//
+// Stage: all
 func TestComeBack(t *testing.T) {
 	var keepFrom atomic.Uint64
 	var peers [4][]string
 	s := start(t, func(c *devnet.Config) {
 		c.Operators = 4
-		c.L2BlockTime = 2
+		c.L2BlockTime = pace.Seconds(2)
 		c.Subblocks = 4
 		c.Encrypted = true
-		c.NoProposer = true
 		c.OperatorOptions = func(i int, o *service.Options) {
 			o.Consensus = func(cfg *cometbft.Config) {
 				cfg.KeepHeights = 20
@@ -39,15 +40,11 @@ func TestComeBack(t *testing.T) {
 		}
 	})
 	absent := s.Operator(3)
-	s.until("all to have their parts of a key", func(ctx context.Context) (bool, error) {
-		key, err := s.sequencer().EncryptionKey(ctx)
-		return err == nil && len(key.Holders) == 4, err
-	})
+	s.awaitHolders(4)
 	require.NoError(t, absent.StopNode(s.ctx))
 	left := s.agreedHeight(0)
 	keepFrom.Store(left + 10)
-	safe, _ := s.bridge(s.user(1), chainA, chainB)
-	s.executes(safe)
+	s.bridges(s.user(1), chainA, chainB) // it will be safe
 	// Operators prune at every 100th height.
 	pruned := ((left+50)/100 + 1) * 100
 	s.until("the others to prune", func(context.Context) (bool, error) { return s.agreedHeight(0) > pruned, nil })
@@ -57,18 +54,18 @@ func TestComeBack(t *testing.T) {
 		out, _ := s.cli("", "status", "--rpc", absent.SharedSequencerURL(), "--node-rpc", "")
 		return strings.Contains(out, "op-shared-sequencer snapshot fetch"), nil
 	})
-	for range 120 {
+	later := s.head(chainA) + 3
+	s.until("three more slots", func(context.Context) (bool, error) {
 		active, err := absent.Rollup(chainA).SequencerActive(s.ctx)
 		require.NoError(t, err)
 		require.False(t, active, "it would keep a batcher")
-		time.Sleep(50 * time.Millisecond)
-	}
+		return s.head(chainA) >= later, nil
+	})
 	require.Contains(t, s.fetchPage(absent.SharedSequencerURL()+"/readyz"), "it is behind the set")
 	require.NoError(t, absent.StopNode(s.ctx))
 	s.awaitCrossSafe(s.slotNow() + 2) // so the snapshot begins above its engines
 	require.NoError(t, s.StopBatchers())
-	unsafe, _ := s.bridge(s.user(2), chainA, chainB)
-	s.executes(unsafe)
+	s.bridges(s.user(2), chainA, chainB) // it stays unsafe
 
 	signed := s.signState(absent)
 	_, code := s.cli("", "snapshot", "fetch", "--dir", s.settingsOf(absent, peers[3]))

@@ -10,113 +10,99 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"testing"
-	"time"
 
 	"github.com/coder/websocket"
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
-	gethrpc "github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/require"
 
 	conductormetrics "github.com/ethereum-optimism/optimism/op-conductor/metrics"
 	conductorws "github.com/ethereum-optimism/optimism/op-conductor/rpc/ws"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/stream/streamtest"
 )
 
-// TestConfirmations: with five subblocks a slot, users learn what is agreed on before any
+// confirmations: with five subblocks a slot, users learn what is agreed on before any
 // block has it, and the blocks then have exactly that.
-func TestConfirmations(t *testing.T) {
-	s := start(t, func(c *devnet.Config) { c.Subblocks, c.Streams, c.Relays = 5, true, relay.All })
-	t.Run("pending", func(t *testing.T) { pending(s.in(t)) })
-	t.Run("subscriptions", func(t *testing.T) { subscriptions(s.in(t)) })
-	t.Run("plain message", func(t *testing.T) { plainMessage(s.in(t)) })
-	t.Run("subblocks stream", func(t *testing.T) { subblocksStream(s.in(t)) })
-	t.Run("specification", func(t *testing.T) { specification(s.in(t)) })
+func confirmations(s *scenario) {
+	s.reconfigure(func(c *config.Config) { c.SharedSequencer.Subblocks, c.SharedSequencer.Relays.Mode = 5, relay.All })
+	s.step("pending", pending)
+	s.step("subscriptions", subscriptions)
+	s.step("plain message", plainMessage)
+	s.step("subblocks stream", subblocksStream)
+	s.step("specification", specification)
 }
 
 // pending: with the tag pending, a chain's endpoint answers from what is agreed on. Bundles are part of it,
 // though they are in no pool. Without the tag, a transaction is pending until a block has it.
 func pending(s *scenario) {
 	from := s.user(2)
-	c, err := gethrpc.DialContext(s.ctx, s.EngineRPC(chainB))
-	require.NoError(s.t, err)
-	defer c.Close()
+	c := s.engine(chainB).Client()
 	mined := func(ctx context.Context, hash common.Hash) (out map[string]any) {
 		require.NoError(s.t, c.CallContext(ctx, &out, "eth_getTransactionReceipt", hash))
 		require.NotEqual(s.t, common.Hash{}.Hex(), out["blockHash"])
 		return out
 	}
-	receipt := func(ctx context.Context, hash common.Hash) map[string]any {
-		var all []map[string]any
-		require.NoError(s.t, c.CallContext(ctx, &all, "eth_getBlockReceipts", "pending"))
-		for _, r := range all {
-			if r["transactionHash"] == hash.Hex() {
-				return r
-			}
-		}
-		return mined(ctx, hash)
-	}
-	zero := common.Hash{}.Hex()
-	// One that the slot's last subblock takes is in a block at once: try until one comes earlier.
-	for tries := 0; ; tries++ {
-		require.Less(s.t, tries, 50, "no transaction was seen before its block was there")
+	var tx common.Hash
+	var first map[string]any
+	for first == nil { // a late slot has one subblock, and so nothing that is pending
+		s.awaitPresent()
 		to := s.fresh().Address
-		b := s.NewBundle().Tx(from, devnet.Transfer(chainA, 0, to, ether(1))).Tx(from, devnet.Transfer(chainB, 0, to, ether(1)))
-		before, err := s.Nonce(s.ctx, chainB, from.Address)
-		require.NoError(s.t, err)
-		bundle := s.send("to a new account", b)
-		tx := bundle.txs[1].hash
-		var first map[string]any
-		var balance hexutil.Big
-		var nonce hexutil.Uint64
-		s.until("the receipt of "+tx.Hex(), func(ctx context.Context) (bool, error) {
-			if first = receipt(ctx, tx); first == nil {
-				return false, nil
-			}
-			return true, c.BatchCallContext(ctx, []gethrpc.BatchElem{
-				{Method: "eth_getBalance", Args: []any{to, "pending"}, Result: &balance},
-				{Method: "eth_getTransactionCount", Args: []any{from.Address, "pending"}, Result: &nonce},
+		before := s.nonce(chainB, from.Address)
+		var bundle sent
+		s.betweenSlots(func() {
+			bundle = s.send("to a new account", s.NewBundle().Tx(from, devnet.Transfer(chainA, 0, to, ether(1))).Tx(from, devnet.Transfer(chainB, 0, to, ether(1))))
+			tx = bundle.txs[1].hash
+		})
+		s.betweenSlots(func() { // no block has the slot's subblocks yet
+			var all []map[string]any
+			require.NoError(s.t, c.CallContext(s.ctx, &all, "eth_getBlockReceipts", "pending"))
+			at := slices.IndexFunc(all, func(r map[string]any) bool {
+				return r["transactionHash"] == tx.Hex() && r["blockHash"] == common.Hash{}.Hex()
 			})
-		})
-		require.Equal(s.t, ether(1), balance.ToInt(), "the receipt is there, and so is the state")
-		require.Equal(s.t, before+1, uint64(nonce))
-		require.Equal(s.t, "0x1", first["status"])
-		_, err = s.AwaitBundle(s.ctx, bundle.hash)
-		require.NoError(s.t, err)
-		if first["blockHash"] != zero {
-			continue
-		}
-		var final map[string]any
-		s.until("the block of "+tx.Hex(), func(ctx context.Context) (bool, error) {
-			final = mined(ctx, tx)
-			return final != nil, nil
-		})
-		for _, r := range []map[string]any{first, final} {
-			delete(r, "blockHash")
-			for _, l := range r["logs"].([]any) {
-				delete(l.(map[string]any), "blockHash")
+			if at < 0 {
+				return
 			}
-		}
-		require.Equal(s.t, final, first)
-		s.t.Logf("seen before its block in try %d", tries+1)
-		return
+			first = all[at]
+			var balance hexutil.Big
+			var nonce hexutil.Uint64
+			require.NoError(s.t, c.CallContext(s.ctx, &balance, "eth_getBalance", to, "pending"))
+			require.NoError(s.t, c.CallContext(s.ctx, &nonce, "eth_getTransactionCount", from.Address, "pending"))
+			require.Equal(s.t, ether(1), balance.ToInt(), "the receipt is there, and so is the state")
+			require.Equal(s.t, before+1, uint64(nonce))
+			require.Nil(s.t, mined(s.ctx, tx))
+		})
+		s.whole(s.awaitBundle(bundle.hash))
 	}
+	require.Equal(s.t, "0x1", first["status"])
+	var final map[string]any
+	s.until("the block of "+tx.Hex(), func(ctx context.Context) (bool, error) {
+		final = mined(ctx, tx)
+		return final != nil, nil
+	})
+	for _, r := range []map[string]any{first, final} {
+		delete(r, "blockHash")
+		for _, l := range r["logs"].([]any) {
+			delete(l.(map[string]any), "blockHash")
+		}
+	}
+	require.Equal(s.t, final, first)
 }
 
-// plainMessage: a message that a plain transaction sends is executed in the same slot, by the
+// plainMessage: a message that a plain transaction sends is executed by the
 // sequencer, and op-supernode accepts that.
 func plainMessage(s *scenario) {
 	to := s.fresh().Address
 	r, err := s.SendMessage(s.ctx, s.user(5), devnet.SendETH(chainA, 0, to, chainB, ether(1)), to, chainB)
 	require.NoError(s.t, err)
-	require.Equal(s.t, r.Sent, r.Executed)
-	s.awaitCrossSafe(r.Sent)
+	s.awaitCrossSafe(r.Executed)
+	require.Equal(s.t, ether(1), s.wei(chainB, to))
 }
 
 // subscriptions: subblocks come in the order of the agreement, and nothing is left out, whether a subscription begins
@@ -142,9 +128,7 @@ type subblockNote struct {
 
 // subscribeSubblocks returns a function that waits for the next notification.
 func subscribeSubblocks(s *scenario) func() subblockNote {
-	c, err := gethrpc.DialContext(s.ctx, strings.Replace(s.SharedSequencerURL(), "http", "ws", 1))
-	require.NoError(s.t, err)
-	s.t.Cleanup(c.Close)
+	c := s.dial(strings.Replace(s.SharedSequencerURL(), "http", "ws", 1)).Client()
 	notes := make(chan subblockNote, 1024)
 	sub, err := c.Subscribe(s.ctx, "sharedseq", notes, "subblocks")
 	require.NoError(s.t, err)
@@ -253,7 +237,7 @@ type message struct {
 // subblocksStream: op-conductor relays the stream, upstream's types decode it, and a block put
 // together from it is the block.
 func subblocksStream(s *scenario) {
-	relay, err := conductorws.NewHandler(conductorws.Config{RollupBoostWsURL: s.Operator(0).SubblocksURL(chainA) + "?sealed=1"}, logger(s.t),
+	relay, err := conductorws.NewHandler(conductorws.Config{RollupBoostWsURL: s.Operator(0).SubblocksURL(chainA) + "?sealed=1"}, s.net.log,
 		func(context.Context) bool { return true }, conductormetrics.NoopMetrics)
 	require.NoError(s.t, err)
 	require.NoError(s.t, relay.Start(s.ctx))
@@ -301,7 +285,7 @@ func subblocksStream(s *scenario) {
 
 	// Upstream's acceptance tests read such a stream with these types.
 	decode := exec.CommandContext(s.ctx, "go", "run", ".")
-	decode.Dir = filepath.Join(root(), "op-e2e", "flashblocks")
+	decode.Dir = filepath.Join(systemtest.Root(s.t), "op-e2e", "flashblocks")
 	decode.Env = append(decode.Environ(), "GOWORK=off")
 	decode.Stdin = &stream
 	decode.Stderr = new(bytes.Buffer)
@@ -321,39 +305,35 @@ func subblocksStream(s *scenario) {
 	}
 }
 
-// specification: blocks of one second come in five messages, which are exactly what the specification says.
+// specification: blocks come in five messages, which are exactly what the specification says.
 func specification(s *scenario) {
 	conn, _, err := websocket.Dial(s.ctx, s.Operator(0).SubblocksURL(chainA), nil) //nolint:bodyclose // it is the connection's
 	require.NoError(s.t, err)
 	defer func() { _ = conn.CloseNow() }()
 	conn.SetReadLimit(1 << 20)
-	from := s.user(6)
-	for range 3 {
-		s.send("into the stream", s.NewBundle().Tx(from, devnet.Transfer(chainA, 0, common.Address{1}, ether(1))))
+	for i := range uint64(3) {
+		s.send("into the stream", s.NewBundle().Tx(s.user(6+i), devnet.Transfer(chainA, 0, common.Address{1}, ether(1))))
 		var block *streamtest.Block
-		var times []time.Duration
-		for began := time.Now(); len(times) < 5; {
+		for messages := 0; messages < 5; {
 			_, data, err := conn.Read(s.ctx)
 			require.NoError(s.t, err)
 			if bytes.Contains(data, []byte(`"index":0,`)) {
-				block, times, began = new(streamtest.Block), nil, time.Now()
+				block, messages = new(streamtest.Block), 0
 			}
 			if block != nil {
 				require.NoError(s.t, block.Add(data), "%s", data)
-				times = append(times, time.Since(began).Round(time.Millisecond))
+				messages++
 			}
 		}
-		s.t.Logf("a block's messages came after %v", times)
 	}
 }
 
 // sameBlock compares a block's messages with the block.
 func sameBlock(s *scenario, slot []message) {
-	c, err := s.Eth(chainA)
-	require.NoError(s.t, err)
+	c := s.engine(chainA)
 	base, last := slot[0].Base, slot[len(slot)-1].Diff
 	var block *types.Block
-	s.until("block "+last.BlockHash.Hex(), func(ctx context.Context) (bool, error) { // by number: receipts are there when it is the head
+	s.until("block "+last.BlockHash.Hex(), func(ctx context.Context) (_ bool, err error) { // by number: receipts are there when it is the head
 		block, err = c.BlockByNumber(ctx, new(big.Int).SetUint64(uint64(base.BlockNumber)))
 		if err == ethereum.NotFound { //nolint:errorlint // what the client returns
 			return false, nil

@@ -14,9 +14,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
-	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/log"
-	gethrpc "github.com/ethereum/go-ethereum/rpc"
 	"github.com/libp2p/go-libp2p"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/stretchr/testify/require"
@@ -28,33 +26,27 @@ import (
 	opsigner "github.com/ethereum-optimism/optimism/op-service/signer"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 )
 
-// TestFollowers has the keys of the chains at their owner's two followers. An operator that leaves the set, gossips its
-// own blocks and posts them to L1 moves neither a replica nor a safe head. Both go on when a follower ends.
-func TestFollowers(t *testing.T) {
-	var alone bool // how the next op-node starts
-	heard := new(heardLines)
-	s := start(t, func(c *devnet.Config) {
-		c.Operators = 2
-		c.Powers = []uint64{3, 1}
-		c.Followers = 2
-		c.P2P = true
-		c.NoProposer = true
-		c.L1Poll = 500 * time.Millisecond
+// TestOwnersFollowers has two operators, and the keys of the chains at their owner's two followers.
+func TestOwnersFollowers(t *testing.T) {
+	var heard *heardLines
+	part := share(t, func(c *devnet.Config) {
+		heard = new(heardLines)
+		c.Operators, c.Powers, c.Followers, c.P2P = 2, []uint64{3, 1}, 2, true
 		c.Log = log.NewLogger(overhearing{c.Log.Handler(), heard})
 		if os.Getenv("RETH") != "" { // op-geth in processes would only cost time
 			c.Engines = unpatched(t, c)
 		}
-		c.Sequencer = func(seq *config.SharedSequencer) {
-			if alone {
-				seq.Rotation = config.Solo
-				seq.Agreement = config.Agreement{}
-				seq.LeaveSet = true
-			}
-		}
-	})
+	}).part
+	part("Gateway", gateway)
+	part("Followers", func(s *scenario) { rogueWithoutKeys(s, heard) })
+}
+
+// rogueWithoutKeys: an operator that leaves the set, gossips its own blocks and posts them to L1 moves neither a replica nor
+// a safe head. Both go on when a follower ends.
+func rogueWithoutKeys(s *scenario, heard *heardLines) {
+	t := s.t
 	honest, rogue, followers := s.Operator(0), s.Operator(1), s.Followers()
 	accepted := new(acceptedBlocks)
 	replica, err := s.StartVerifier(s.ctx, devnet.VerifierConfig{Name: "replica", P2P: true, Tracer: accepted, Traced: chainB})
@@ -65,9 +57,7 @@ func TestFollowers(t *testing.T) {
 	}
 	accepted.receives(s)
 	for _, o := range s.Operators() {
-		client, err := o.Sequencer(s.ctx)
-		require.NoError(t, err)
-		st, err := client.Status(s.ctx)
+		st, err := o.Status(s.ctx)
 		require.NoError(t, err)
 		for _, c := range st.Chains {
 			require.Empty(t, c.Warnings, "operators need no key")
@@ -79,15 +69,11 @@ func TestFollowers(t *testing.T) {
 	require.NoError(t, s.StopBatchers())
 	batched := max(s.headsAt(followers[0]).UnsafeL2.Number, s.headsAt(followers[1]).UnsafeL2.Number)
 	s.until("the rogue to have all batched blocks", func(context.Context) (bool, error) { return s.headsAt(rogue).UnsafeL2.Number >= batched, nil })
-	require.NoError(t, rogue.StopNode(s.ctx))
-	alone = true
-	require.NoError(t, rogue.StartNode(s.ctx))
-	alone = false
+	require.NoError(t, s.restartNode(rogue, alone(true)))
 	fork := s.forks(rogue)
 	s.until("the rogue's block", func(context.Context) (bool, error) { return s.headsAt(rogue).UnsafeL2.Number >= fork, nil })
 	own := s.payloadAt(rogue, fork).ExecutionPayload.BlockHash
-	key, err := s.Keys().Operator(rogue.Index())
-	require.NoError(t, err)
+	key := s.operatorKey(rogue.Index())
 	publish := s.gossipsTo(replica, key)
 	s.until("the replica to refuse the rogue's block", func(context.Context) (bool, error) {
 		err := publish(s.payloadAt(rogue, s.headsAt(rogue).UnsafeL2.Number))
@@ -119,15 +105,9 @@ func TestFollowers(t *testing.T) {
 	}
 
 	// A follower that has lost the set sends its batcher on.
-	active := func(want bool) {
-		s.until(fmt.Sprintf("admin_sequencerActive to be %t", want), func(ctx context.Context) (bool, error) {
-			is, err := followers[1].Rollup(chainB).SequencerActive(ctx)
-			return err == nil && is == want, err
-		})
-	}
-	active(true)
+	s.awaitActive(followers[1], chainB, true)
 	require.NoError(t, honest.StopNode(s.ctx))
-	active(false)
+	s.awaitActive(followers[1], chainB, false)
 }
 
 // safeAt waits until a replica has derived the agreed block of chain B from L1.
@@ -144,44 +124,38 @@ func (s *scenario) safeAt(replica *devnet.Verifier, number uint64) {
 
 // throttles calls a follower as op-batcher does, and returns a transaction that the leader therefore holds back.
 func (s *scenario) throttles(follower *devnet.Operator) common.Hash {
-	node, err := gethrpc.DialContext(s.ctx, fmt.Sprintf("%s/sequencer/%d", follower.NodeURL(), chainB))
-	require.NoError(s.t, err)
-	defer node.Close()
-	chain, err := s.Eth(chainB)
-	require.NoError(s.t, err)
+	node := s.dial(fmt.Sprintf("%s/sequencer/%d", follower.NodeURL(), chainB)).Client()
+	chain := s.engine(chainB)
 	send := func(from devnet.Account, nonce uint64, size int) common.Hash {
 		data := make([]byte, size)
 		_, _ = rand.Read(data)
-		tx, err := from.Sign(devnet.Tx{Chain: chainB, Nonce: nonce, To: from.Address, Gas: 100_000, Data: data})
-		require.NoError(s.t, err)
+		tx := s.signed(from, devnet.Tx{Chain: chainB, Nonce: nonce, To: from.Address, Gas: 100_000, Data: data})
 		require.NoError(s.t, chain.SendTransaction(s.ctx, tx))
 		return tx.Hash()
 	}
-	// Until the limit has arrived, a large transaction is included no later than the small one after it.
-	for nonce := uint64(0); ; nonce++ {
+	// The limit has arrived when a large transaction stays behind three small ones, each sent after the last was included.
+	var large common.Hash
+	for sent, passed, nonce := uint64(0), 0, uint64(0); passed < 3; nonce++ {
 		require.NoError(s.t, node.CallContext(s.ctx, nil, "miner_setMaxDASize", hexutil.Uint64(300), hexutil.Uint64(0)))
-		large, small := send(s.user(4), nonce, 1000), send(s.user(5), nonce, 0)
+		if passed == 0 {
+			large = send(s.user(4), sent, 1000)
+			sent++
+		}
+		small := send(s.user(5), nonce, 0)
 		s.until("a small transaction", func(context.Context) (bool, error) { return s.included(chainB, small), nil })
-		if !s.included(chainB, large) {
-			return large
+		if passed++; s.included(chainB, large) {
+			passed = 0
 		}
 	}
+	return large
 }
 
 // postsBatch has op-batcher post an operator's blocks of chain B with a key, and returns a block of L1 that is not before the batch.
 func (s *scenario) postsBatch(o *devnet.Operator, key *ecdsa.PrivateKey) uint64 {
-	l1, err := ethclient.DialContext(s.ctx, s.L1().HTTP())
-	require.NoError(s.t, err)
-	defer l1.Close()
+	l1 := s.dial(s.L1().HTTP())
 	from := devnet.NewAccount(key).Address
-	tx, err := s.user(3).Sign(devnet.Transfer(s.Genesis().L1.Config.ChainID.Uint64(), 0, from, ether(10)))
-	require.NoError(s.t, err)
-	require.NoError(s.t, l1.SendTransaction(s.ctx, tx))
-	s.until("the rogue to have ether", func(ctx context.Context) (bool, error) {
-		balance, err := l1.BalanceAt(ctx, from, nil)
-		return err == nil && balance.Sign() > 0, err
-	})
-	defer s.batchesFrom(o, key)()
+	s.onL1(s.l1User(3), devnet.Tx{To: from, Value: ether(10)})
+	defer s.batches(chainB, o, key)()
 	s.until("the rogue's batch", func(ctx context.Context) (bool, error) {
 		nonce, err := l1.NonceAt(ctx, from, nil)
 		return nonce > 0, err
@@ -216,9 +190,7 @@ func (s *scenario) gossipsTo(replica *devnet.Verifier, key *ecdsa.PrivateKey) (p
 	require.NoError(s.t, err)
 	out, err := p2p.JoinGossip(host.ID(), topics, quiet, rollup, signer, signer, conf, clock.SystemClock)
 	require.NoError(s.t, err)
-	node, err := gethrpc.DialContext(s.ctx, replica.NodeRPC(chainB))
-	require.NoError(s.t, err)
-	defer node.Close()
+	node := s.dial(replica.NodeRPC(chainB)).Client()
 	var self apis.PeerInfo
 	require.NoError(s.t, node.CallContext(s.ctx, &self, "opp2p_self"))
 	at, err := peer.AddrInfoFromString(self.Addresses[0])

@@ -21,16 +21,14 @@ import (
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
-// TestGateway has a wallet behind a balancer over two operators and a follower. packages/gateway-e2e has real tools.
-func TestGateway(t *testing.T) {
-	s := start(t, func(c *devnet.Config) {
-		c.Operators, c.Followers = 2, 1
-		c.NoBatcher, c.NoProposer = true, true
-	})
+// gateway has a wallet behind a balancer over two operators and a follower. packages/gateway-e2e has real tools.
+func gateway(s *scenario) {
+	t := s.t
 	w := s.tallyWallet()
 	first, second := w, w.at(s.Operator(1))
 	t.Run("replacement", func(t *testing.T) { replacements(first.in(t), second.in(t)) })
@@ -38,7 +36,8 @@ func TestGateway(t *testing.T) {
 		f := w.in(t).at(s.Followers()[0])
 		n := f.settled()
 		f.adds(1, func() { f.succeed(f.send(n, 1, f.plain()), f.send(n+1, 1, f.add())) })
-		f.dropped(f.sign(n+2, 1, f.nowhere()))
+		f.dropped(f.insisting().sign(n+2, 1, f.nowhere()))
+		f.succeed(f.send(n+2, 1, f.nowhere()))
 		out, err := f.eth.CallContract(f.ctx, callMsg(f.add().to, f.add().data), nil)
 		require.NoError(t, err)
 		require.Equal(t, f.count()+1, new(big.Int).SetBytes(out).Uint64())
@@ -46,7 +45,7 @@ func TestGateway(t *testing.T) {
 	t.Run("failure and restart", func(t *testing.T) {
 		first, second := first.in(t), second.in(t)
 		n := first.settled()
-		failing, waiting := first.send(n+1, 1, w.nowhere()), first.send(n+2, 1, w.add())
+		failing, waiting := first.insisting().send(n+1, 1, w.nowhere()), first.send(n+2, 1, w.add())
 		first.succeed(first.send(n, 1, w.plain()))
 		first.awaitDropped(failing)
 		second.awaitDropped(failing)
@@ -60,24 +59,19 @@ func TestGateway(t *testing.T) {
 	t.Run("L1 reorg", func(t *testing.T) {
 		w := w.in(t)
 		n := w.settled()
-		keep := w.block(chainA, w.head(chainA)).Origin.Number
-		w.until("a newer L1 origin", func(context.Context) (bool, error) { return w.block(chainA, w.head(chainA)).Origin.Number > keep, nil })
+		reorg := w.prepareReorg(3)
 		w.adds(1, func() {
 			tx := w.send(n, 1, w.add())
 			lost := w.receipt(tx).BlockHash
-			_, _, err := s.L1().ReorgAfter(s.ctx, keep, 1)
-			require.NoError(t, err)
+			reorg()
 			w.until("another block with it", func(context.Context) (bool, error) { return w.receipt(tx).BlockHash != lost, nil })
 		})
 	})
 }
 
-// TestGatewayOnUnpatchedClients has what depends on the client's RPC.
-func TestGatewayOnUnpatchedClients(t *testing.T) {
-	s := start(t, func(c *devnet.Config) {
-		c.Engines = unpatched(t, c)
-		c.NoBatcher, c.NoProposer = true, true
-	})
+// gatewayOnClient has what depends on the client's RPC.
+func gatewayOnClient(s *scenario) {
+	t := s.t
 	w := s.tallyWallet()
 	t.Run("calls", func(t *testing.T) { gatewayCalls(w.in(t)) })
 	t.Run("burst", func(t *testing.T) { gatewayBurst(w.in(t)) })
@@ -86,22 +80,25 @@ func TestGatewayOnUnpatchedClients(t *testing.T) {
 
 func gatewayCalls(w tallyWallet) {
 	t := w.t
-	socket, err := ethclient.Dial(strings.Replace(w.GatewayURL(chainA), "http", "ws", 1))
-	require.NoError(t, err)
-	defer socket.Close()
+	socket := w.dial(strings.Replace(w.GatewayURL(chainA), "http", "ws", 1))
 	heads := make(chan *types.Header, 1)
 	sub, err := socket.SubscribeNewHead(w.ctx, heads)
 	require.NoError(t, err)
 	call := callMsg(w.add().to, w.add().data) // from an account without ether
 	select {
 	case head := <-heads:
+		count := w.count() // chain B has the block of that time then
 		out, err := socket.CallContract(w.ctx, call, head.Number)
 		require.NoError(t, err)
-		require.Equal(t, w.count()+1, new(big.Int).SetBytes(out).Uint64())
+		require.Equal(t, count+1, new(big.Int).SetBytes(out).Uint64())
 	case err := <-sub.Err():
 		require.Fail(t, "the subscription has ended", "%v", err)
 	}
-	_, err = w.eth.EstimateGas(w.ctx, callMsg(w.nowhere().to, w.nowhere().data))
+	aborts := callMsg(w.nowhere().to, w.nowhere().data)
+	_, err = w.eth.EstimateGas(w.ctx, aborts)
+	require.NoError(t, err, "it runs alone")
+	aborts.AccessList = w.insisting().list
+	_, err = w.eth.EstimateGas(w.ctx, aborts)
 	require.ErrorContains(t, err, "chain 999")
 
 	// It reads the slot gasleft(), so op-geth's access list never settles.
@@ -172,6 +169,7 @@ type tallyWallet struct {
 	chain          uint64
 	from           devnet.Account
 	tally, catcher common.Address
+	list           types.AccessList
 }
 
 // walletCall is a creation if it is to nobody.
@@ -219,6 +217,12 @@ func (w tallyWallet) in(t *testing.T) tallyWallet {
 	return w
 }
 
+// insisting has its transactions dropped rather than succeed alone.
+func (w tallyWallet) insisting() tallyWallet {
+	w.list = types.AccessList{{Address: synccall.Want, StorageKeys: []common.Hash{}}}
+	return w
+}
+
 func (w tallyWallet) plain() walletCall   { return walletCall{to: w.from.Address} }
 func (w tallyWallet) add() walletCall     { return w.addOn(chainB) }
 func (w tallyWallet) nowhere() walletCall { return w.addOn(unknownChain) }
@@ -228,7 +232,7 @@ func (w tallyWallet) addOn(chain uint64) walletCall {
 }
 
 func (w tallyWallet) sign(nonce, price uint64, c walletCall) *types.Transaction {
-	tx := &types.DynamicFeeTx{Nonce: nonce, Gas: params.TxGas, GasTipCap: bigInt(price * 1e6), GasFeeCap: bigInt(price * 1e10), Data: c.data}
+	tx := &types.DynamicFeeTx{Nonce: nonce, Gas: params.TxGas, GasTipCap: bigInt(price * 1e6), GasFeeCap: bigInt(price * 1e10), Data: c.data, AccessList: w.list}
 	if c.to != (common.Address{}) {
 		tx.To = &c.to
 	}
@@ -294,8 +298,9 @@ func (w tallyWallet) succeed(txs ...*types.Transaction) {
 }
 
 func (w tallyWallet) dropped(tx *types.Transaction) {
-	if err := w.eth.SendTransaction(w.ctx, tx); err != nil { // if the set was quick
-		require.ErrorContains(w.t, err, "was dropped")
+	if err := w.eth.SendTransaction(w.ctx, tx); err != nil { // unless the gateway was too busy to tell
+		require.Regexp(w.t, "was dropped.*chain 999", err)
+		return
 	}
 	w.awaitDropped(tx)
 }
@@ -311,9 +316,7 @@ func (w tallyWallet) count() uint64 {
 	head, err := w.eth.BlockNumber(w.ctx)
 	require.NoError(w.t, err)
 	require.NoError(w.t, w.AwaitBlock(w.ctx, chainB, head))
-	c, err := w.Eth(chainB)
-	require.NoError(w.t, err)
-	word, err := c.StorageAt(w.ctx, w.tally, common.Hash{}, nil)
+	word, err := w.engine(chainB).StorageAt(w.ctx, w.tally, common.Hash{}, nil)
 	require.NoError(w.t, err)
 	return new(big.Int).SetBytes(word).Uint64()
 }

@@ -33,10 +33,8 @@ func (s *scenario) hang(operator int) (goOn func()) {
 // awaitStatus waits until an operator says something of a chain, and of itself.
 func (s *scenario) awaitStatus(what string, operator int, ok func(*rpc.Status) bool) {
 	s.t.Helper()
-	c, err := s.Operator(operator).Sequencer(s.ctx)
-	require.NoError(s.t, err)
 	s.until(what, func(ctx context.Context) (bool, error) {
-		st, err := c.Status(ctx)
+		st, err := s.Operator(operator).Status(ctx)
 		return err == nil && ok(st), err
 	})
 }
@@ -45,14 +43,6 @@ func (s *scenario) awaitStatus(what string, operator int, ok func(*rpc.Status) b
 func (s *scenario) awaitBlocks(chain, more uint64) {
 	s.t.Helper()
 	require.NoError(s.t, s.AwaitBlock(s.ctx, chain, s.head(chain)+more))
-}
-
-// sameTimes checks that the chains have missed no slot.
-func (s *scenario) sameTimes(from uint64) {
-	s.t.Helper()
-	for n := from; n < min(s.head(chainA), s.head(chainB)); n++ {
-		require.Equal(s.t, s.block(chainA, n).Time, s.block(chainB, n).Time, "timestamps of block %d", n)
-	}
 }
 
 func reasonOf(st *rpc.Status, chain uint64) string {
@@ -64,72 +54,71 @@ func reasonOf(st *rpc.Status, chain uint64) string {
 	return "there is no such chain"
 }
 
-func TestEngineHangs(t *testing.T) {
-	s := start(t, processes(t))
-	engineFails(s, func() (back func()) { return s.hang(0) })
-}
+func engineHangs(s *scenario) { engineFails(s, func() (back func()) { return s.hang(0) }) }
 
 // engineFails: while an engine of chain B does not answer, it holds up its own chain alone, and nobody who
 // asks. When it is back, its chain catches up, and has lost nothing.
 func engineFails(s *scenario, fail func() (back func())) {
-	first := s.head(chainA)
-	before := s.hashes(chainB)
+	before := s.heads()
 	back := fail()
 	s.awaitStatus("status to name the engine", 0, func(st *rpc.Status) bool { return strings.Contains(reasonOf(st, chainB), "its engine failed") })
 	s.awaitBlocks(chainA, 15)
 	s.awaitStatus("the other chain to be ready", 0, func(st *rpc.Status) bool { return reasonOf(st, chainA) == "" })
 	back()
-	require.NoError(s.t, s.AwaitOnTime(s.ctx))
+	s.catchUp()
 	s.awaitStatus("both chains to be ready", 0, func(st *rpc.Status) bool { return reasonOf(st, chainA)+reasonOf(st, chainB) == "" })
-	s.sameTimes(first)
-	require.Equal(s.t, before, s.hashes(chainB)[:len(before)], "no block has changed")
+	s.keeps(before)
 }
 
-// Of four operators, two have an op-geth that hangs: too few can build on its chain, and all go on with
+// twoEnginesHang: of four operators, two have a client that hangs. Too few can build on its chain, and all go on with
 // the other one.
-func TestEnginesOfTwoOperatorsHang(t *testing.T) {
-	s := start(t, processes(t), func(c *devnet.Config) { c.Operators, c.NoBatcher, c.NoProposer = 4, true, true })
-	first := s.head(chainA)
-	goOn := []func(){s.hang(2), s.hang(3)}
-	s.awaitStatus("too few operators for the chain", 0, func(st *rpc.Status) bool { return strings.Contains(reasonOf(st, chainB), "too few operators") })
-	s.awaitStatus("status to name the engine", 3, func(st *rpc.Status) bool { return strings.Contains(reasonOf(st, chainB), "its engine failed") })
+func twoEnginesHang(s *scenario) {
+	goOn := []func(){s.hang(0), s.hang(1)}
+	s.awaitStatus("too few operators for the chain", 2, func(st *rpc.Status) bool { return strings.Contains(reasonOf(st, chainB), "too few operators") })
+	s.awaitStatus("status to name the engine", 1, func(st *rpc.Status) bool { return strings.Contains(reasonOf(st, chainB), "its engine failed") })
 	s.awaitBlocks(chainA, 15)
 	for _, f := range goOn {
 		f()
 	}
-	require.NoError(t, s.AwaitOnTime(s.ctx))
+	s.catchUp()
 	s.sameChains()
-	s.sameTimes(first)
 }
 
-// An L1 that takes every call and answers none holds up no slot. Status names it.
-func TestL1Hangs(t *testing.T) {
-	const l1 = -1
-	net := faultnet.New()
-	t.Cleanup(net.Close)
-	host := ""
-	s := start(t, func(c *devnet.Config) {
+// l1Link is an operator's way to L1.
+type l1Link struct {
+	net  *faultnet.Network
+	host string
+}
+
+const l1Node = -1
+
+func (l *l1Link) proxy(t *testing.T) func(*devnet.Config) {
+	return func(c *devnet.Config) {
+		l.net = proxies(t)
 		c.L1Dial = func(operator int, addr string) string {
-			host = net.Link(operator, l1, addr)
-			return host
+			l.host = l.net.Link(operator, l1Node, addr)
+			return l.host
 		}
-	})
-	require.NoError(t, net.Err())
+	}
+}
+
+// hangs: an L1 that takes every call and answers none holds up no slot. Status names it.
+func (l *l1Link) hangs(s *scenario) {
 	first := s.head(chainA)
 	named := func(st *rpc.Status) bool {
-		return slices.ContainsFunc(st.Troubles, func(t rpc.Trouble) bool { return t.Kind == "l1" && t.What == host })
+		return slices.ContainsFunc(st.Troubles, func(t rpc.Trouble) bool { return t.Kind == "l1" && t.What == l.host })
 	}
-	net.Set(l1, true)
+	l.net.Set(l1Node, true)
 	s.awaitStatus("status to name L1", 0, named)
 	s.awaitBlocks(chainA, 15)
 	s.awaitStatus("both chains to be ready, and L1 to be silent", 0, func(st *rpc.Status) bool {
 		return named(st) && reasonOf(st, chainA)+reasonOf(st, chainB) == ""
 	})
-	net.Set(l1, false)
+	l.net.Set(l1Node, false)
 	s.awaitStatus("L1 to answer", 0, func(st *rpc.Status) bool { return !named(st) })
 	at := s.L1().Head().Number.Uint64()
 	s.until("the chains to follow L1 again", func(context.Context) (bool, error) {
 		return s.block(chainA, s.head(chainA)).Origin.Number >= at, nil
 	})
-	s.lockstep(first, min(s.head(chainA), s.head(chainB))-1)
+	s.lockstep(first)
 }

@@ -35,7 +35,7 @@ type signer struct {
 func (s *scenario) signer() signer {
 	s.t.Helper()
 	a := s.fresh()
-	return signer{a, s.executes(s.NewBundle().MaxSlots(maxWait).Tx(s.user(0), devnet.RouterDeposit(chainA, a.Address, ether(10))))[0]}
+	return signer{a, s.executes(s.NewBundle().Tx(s.user(0), devnet.RouterDeposit(chainA, a.Address, ether(10))))[0]}
 }
 
 // sign makes an intent without a simulation, so that it may fail. Its fee is enough whatever prices do meanwhile.
@@ -43,7 +43,7 @@ func (s *scenario) sign(u signer, calls ...intent.Call) *intent.Intent {
 	s.t.Helper()
 	in := &intent.Intent{
 		User: u.Address, Payer: u.Address, Chains: []uint64{chainA, chainB}, Calls: calls, Gas: 1_500_000, Fee: big.NewInt(1e17),
-		Nonce: s.fresh().Address.Big(), Deadline: s.slotNow() + maxWait,
+		Nonce: s.fresh().Address.Big(), Deadline: s.slotNow() + longest,
 	}
 	require.NoError(s.t, in.Sign(u.Key))
 	return in
@@ -76,9 +76,7 @@ func (s *scenario) given(g gift, times int64) {
 		require.NoError(s.t, err)
 		require.Equal(s.t, times, tokens.Int64(), "tokens on chain %d", id)
 	}
-	wei, err := s.Balance(s.ctx, chainB, g.to)
-	require.NoError(s.t, err)
-	require.Equal(s.t, times, wei.Int64(), "wei")
+	require.Equal(s.t, times, s.wei(chainB, g.to).Int64(), "wei")
 }
 
 func (s *scenario) sendIntent(in *intent.Intent) common.Hash {
@@ -86,13 +84,6 @@ func (s *scenario) sendIntent(in *intent.Intent) common.Hash {
 	hash, err := s.SendIntent(s.ctx, in)
 	require.NoError(s.t, err)
 	return hash
-}
-
-func (s *scenario) awaitBundle(hash common.Hash) *rpc.BundleStatus {
-	s.t.Helper()
-	st, err := s.AwaitBundle(s.ctx, hash)
-	require.NoError(s.t, err)
-	return st
 }
 
 // synchronousCalls: one intent reads B, trades there with a flash loan of A, and sends ether there.
@@ -126,9 +117,7 @@ func synchronousCalls(s *scenario) {
 	require.Equal(s.t, profit.String(), holdings["quote of the owner on 901"])
 	require.Equal(s.t, new(big.Int).Add(ether(1000), lenderFee).String(), holdings["quote of the lender on 901"])
 	require.Equal(s.t, new(big.Int).Sub(ether(2000), proceeds).String(), holdings["quote of the pool on 902"])
-	wei, err := s.Balance(s.ctx, chainB, friend)
-	require.NoError(s.t, err)
-	require.Equal(s.t, ether(1), wei)
+	require.Equal(s.t, ether(1), s.wei(chainB, friend))
 	require.Equal(s.t, []string{"0 STATICCALL 902", "0 CALL 902", "1 TRANSFER 901", "0 CALL 902"}, s.callTree(st))
 	s.t.Run("the second router's call tree", func(t *testing.T) { secondCallTree(s.in(t)) })
 	s.awaitCrossSafe(txs[0].Timestamp)
@@ -171,7 +160,7 @@ func losingTrade(s *scenario, desk *devnet.FlashDesk, u signer) {
 	require.Equal(s.t, bundlepool.Failed, st.State)
 	require.Equal(s.t, new(true), st.Final)
 	require.Contains(s.t, st.Failure.Reason, "too little profit")
-	require.NoError(s.t, s.AwaitSlots(s.ctx, 1))
+	s.awaitSlots(1)
 	after, err := desk.Holdings(s.ctx, u.Address)
 	require.NoError(s.t, err)
 	require.Equal(s.t, before, after)
@@ -204,7 +193,7 @@ func (s *scenario) intentByHand(u signer, calls ...intent.Call) *rpc.BundleStatu
 
 func secondCallTree(s *scenario) {
 	u, token := s.fresh(), s.Genesis().TestToken
-	s.executes(s.NewBundle().MaxSlots(maxWait).Tx(s.user(0), devnet.Transfer(chainA, 0, u.Address, ether(2))))
+	s.executes(s.NewBundle().Tx(s.user(0), devnet.Transfer(chainA, 0, u.Address, ether(2))))
 	require.NoError(s.t, s.EnableIntents(s.ctx, chainA, u, ether(1)))
 	mint := func(chain uint64) intent.Call {
 		return devnet.MintToken(chain, 0, token, u.Address, common.Big1).Call()
@@ -248,13 +237,9 @@ func intentsToAny(s *scenario, witnesses []*devnet.Operator) {
 	failing := s.sendIntent(s.sign(u, devnet.SendETH(chainB, 0, common.Address{}, chainA, ether(1)).Call()))
 	for _, o := range s.Operators() {
 		g := s.gift(u)
-		c, err := o.Sequencer(s.ctx)
+		_, err := s.sequencerOf(o).SendIntent(s.ctx, g.Intent)
 		require.NoError(s.t, err)
-		_, err = c.SendIntent(s.ctx, g.Intent)
-		require.NoError(s.t, err)
-		st, err := devnet.AwaitBundle(s.ctx, c, g.hash, s.AwaitBlock)
-		require.NoError(s.t, err)
-		require.Len(s.t, s.whole(st), 2)
+		require.Len(s.t, s.whole(s.awaitAt(o, g.hash)), 2)
 		s.given(g, 1)
 	}
 	for _, o := range witnesses {
@@ -263,12 +248,12 @@ func intentsToAny(s *scenario, witnesses []*devnet.Operator) {
 }
 
 // setFailsafe: while it is on, intents wait.
-func (s *scenario) setFailsafe(at config.Admin, on bool) {
+func (s *scenario) setFailsafe(at config.Admin, on bool) error {
 	s.t.Helper()
 	c, err := gethrpc.DialOptions(s.ctx, fmt.Sprintf("http://%s:%d", at.ListenAddr, at.ListenPort), gethrpc.WithHTTPAuth(node.NewJWTAuth(at.JWT)))
 	require.NoError(s.t, err)
 	defer c.Close()
-	require.NoError(s.t, c.CallContext(s.ctx, nil, "admin_setFailsafeEnabled", on))
+	return c.CallContext(s.ctx, nil, "admin_setFailsafeEnabled", on)
 }
 
 // heldIntents are an intent that waits and one that is cancelled, for a test that restarts their operator.
@@ -282,10 +267,10 @@ type heldIntents struct {
 func (h *heldIntents) hold(s *scenario) {
 	u := s.signer()
 	h.pending, h.cancelled = s.gift(u), s.gift(u)
-	s.setFailsafe(h.admin, true)
+	require.NoError(s.t, s.setFailsafe(h.admin, true))
 	s.sendIntent(h.pending.Intent)
 	s.sendIntent(h.cancelled.Intent)
-	require.NoError(s.t, s.AwaitSlots(s.ctx, 1))
+	s.awaitSlots(1)
 	signature, err := client.SignText(client.CancelText(h.cancelled.hash), u.Key)
 	require.NoError(s.t, err)
 	_, err = s.sequencer().CancelBundle(s.ctx, h.cancelled.hash, signature)
@@ -298,7 +283,7 @@ func (h *heldIntents) hold(s *scenario) {
 
 // release has the one that waited executed.
 func (h *heldIntents) release(s *scenario) {
-	s.setFailsafe(h.admin, false)
+	require.NoError(s.t, s.setFailsafe(h.admin, false))
 	h.carriers = s.whole(s.awaitBundle(h.pending.hash))
 }
 

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/stretchr/testify/require"
 
@@ -23,48 +23,43 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// TestJoin is a set of four that takes in a fifth operator, which starts from genesis, and
-// then a sixth, which starts from a snapshot of another one's data and posts a bond. That one is paid and leaves.
-func TestJoin(t *testing.T) {
-	const members = 4
-	joined := []*recording{{proposed: map[common.Hash]bool{}}, {proposed: map[common.Hash]bool{}}}
-	cheat := &devnet.Equivocator{Operator: 3}
-	s := start(t, func(c *devnet.Config) {
-		c.Operators, c.Joiners, c.Encrypted = members, len(joined), true
-		c.L1Finality, c.Provers = 2, map[int]int{0: prover}
-		c.OperatorOptions = func(i int, o *service.Options) {
-			cheat.Options(i, o)
-			if i >= members {
-				o.Machine = func(m rotation.Machine) rotation.Machine {
-					r := joined[i-members]
-					r.Machine = m
-					return r
-				}
-			}
-		}
-	})
-	load, err := s.StartLoad(20)
-	require.NoError(t, err)
-	defer load.Stop()
+// members is how many operators a set has before others join.
+const members = 4
 
-	t.Run("from genesis", func(t *testing.T) { joinsFromGenesis(s.in(t), s.Joiner(0), joined[0]) })
-	load.Stop() // six operators are enough work for one machine
+// joining are the operators that join a set, and a member that signs twice.
+type joining struct {
+	joined []*recording
+	cheat  *devnet.Equivocator
+}
+
+func newJoining() *joining {
+	return &joining{[]*recording{newRecording(), newRecording()}, &devnet.Equivocator{Operator: 3}}
+}
+
+// options is for Config.OperatorOptions.
+func (j *joining) options(operator int, o *service.Options) {
+	j.cheat.Options(operator, o)
+	if operator >= members {
+		o.Machine = j.joined[operator-members].wrap
+	}
+}
+
+// join: the set takes in a fifth operator, which starts from genesis, and then a sixth, which starts from a snapshot
+// of another one's data and posts a bond. That one is paid and leaves.
+func join(s *scenario, j *joining) {
+	s.step("from genesis", func(s *scenario) { joinsFromGenesis(s, s.Joiner(0), j.joined[0]) })
 	registry := s.adoptsRegistry("2")
-	defer registry.l1.Close()
-	t.Run("from a snapshot", func(t *testing.T) { joinsFromSnapshot(registry.with(s.in(t)), s.Joiner(1), joined[1]) })
+	s.step("from a snapshot", func(s *scenario) { joinsFromSnapshot(registry.with(s), s.Joiner(1), j.joined[1]) })
 	decrypts := func(holders int) {
-		s.until(fmt.Sprint(holders, " operators to have their parts of a key"), func(ctx context.Context) (bool, error) {
-			key, err := s.sequencer().EncryptionKey(ctx)
-			return err == nil && len(key.Holders) == holders, err
-		})
+		s.awaitHolders(holders)
 		b, _ := s.bridge(s.user(5), chainA, chainB)
 		s.executes(b.Encrypted(s.user(5)))
 	}
-	decrypts(members + len(joined))
-	t.Run("pay", func(t *testing.T) { registry.with(s.in(t)).pays(s.Joiner(1)) })
-	t.Run("exit and slashing", func(t *testing.T) { registry.with(s.in(t)).loses(s.Joiner(1), cheat) })
+	decrypts(members + len(j.joined))
+	s.step("pay", func(s *scenario) { registry.with(s).pays(s.Joiner(1)) })
+	s.step("exit and slashing", func(s *scenario) { registry.with(s).loses(s.Joiner(1), j.cheat) })
 	decrypts(members)
-	t.Run("a chain opts out", func(t *testing.T) { registry.with(s.in(t)).optsOut(chainB) })
+	s.step("a chain opts out", func(s *scenario) { registry.with(s).optsOut(chainB) })
 }
 
 // recording notes what an operator led, and what it was given.
@@ -74,6 +69,13 @@ type recording struct {
 	proposed map[common.Hash]bool
 	led      int           // subblocks of its own that were agreed on
 	first    sequence.Slot // that was committed
+}
+
+func newRecording() *recording { return &recording{proposed: map[common.Hash]bool{}} }
+
+func (r *recording) wrap(m rotation.Machine) rotation.Machine {
+	r.Machine = m
+	return r
 }
 
 func (r *recording) Propose(ctx context.Context, ready []sequence.ChainID) (*sequence.Subblock, error) {
@@ -98,27 +100,18 @@ func (r *recording) Commit(ctx context.Context, sub *sequence.Subblock, agreemen
 	return r.Machine.Commit(ctx, sub, agreement)
 }
 
-// has waits until an operator has the block that the first one has now, and checks that it
-// and all below it are the first one's.
+// has waits until an operator has the blocks that the first one has now, and checks that they are the same: so are
+// those below them.
 func (s *scenario) has(o *devnet.Operator) {
 	s.t.Helper()
-	for _, id := range s.Chains() {
-		ours, err := s.Eth(id)
-		require.NoError(s.t, err)
-		theirs, err := o.Eth(id)
-		require.NoError(s.t, err)
-		head := s.head(id)
-		s.until(fmt.Sprintf("block %d of chain %d at operator %d", head, id, o.Index()), func(ctx context.Context) (bool, error) {
-			h, err := theirs.HeaderByNumber(ctx, nil)
-			return err == nil && h.Number.Uint64() >= head, err
+	for id, want := range s.heads() {
+		theirs := s.engineOf(o, id)
+		var got *types.Header
+		s.until(fmt.Sprintf("block %d of chain %d at operator %d", want.Number, id, o.Index()), func(ctx context.Context) (_ bool, err error) {
+			got, err = theirs.HeaderByNumber(ctx, bigInt(want.Number))
+			return true, err
 		})
-		for n := uint64(1); n <= head; n++ {
-			want, err := ours.HeaderByNumber(s.ctx, bigInt(n))
-			require.NoError(s.t, err)
-			got, err := theirs.HeaderByNumber(s.ctx, bigInt(n))
-			require.NoError(s.t, err)
-			require.Equal(s.t, want.Hash(), got.Hash(), "block %d of chain %d at operator %d", n, id, o.Index())
-		}
+		require.Equal(s.t, want.Hash, got.Hash(), "block %d of chain %d at operator %d", want.Number, id, o.Index())
 	}
 }
 
@@ -127,11 +120,7 @@ func (s *scenario) follows(o *devnet.Operator) {
 	s.t.Helper()
 	var at *rpc.AgreementStatus
 	s.until(fmt.Sprintf("operator %d to follow", o.Index()), func(ctx context.Context) (bool, error) {
-		client, err := o.Sequencer(ctx)
-		if err != nil {
-			return false, err
-		}
-		st, err := client.Status(ctx)
+		st, err := o.Status(ctx)
 		if err != nil || st.Agreement == nil {
 			return false, err
 		}
@@ -150,10 +139,7 @@ func (s *scenario) follows(o *devnet.Operator) {
 // the set and leads.
 func (s *scenario) takesIn(o *devnet.Operator, r *recording) {
 	s.t.Helper()
-	client, err := s.Sequencer(s.ctx)
-	require.NoError(s.t, err)
-	set, err := client.Operators(s.ctx)
-	require.NoError(s.t, err)
+	set := s.set()
 	keys, err := cometbft.InitKeys(config.ConsensusDir(o.SequencerDir()))
 	require.NoError(s.t, err)
 	change := operators.Change{
@@ -164,28 +150,14 @@ func (s *scenario) takesIn(o *devnet.Operator, r *recording) {
 			Name: fmt.Sprintf("operator-%d", o.Index()), Address: o.Address(), ConsensusKey: keys.ConsensusKey, Power: 1,
 		},
 	}
-	for _, by := range s.Operators()[:uint64(set.TotalPower)*2/3+1] { // each has power 1
-		key, err := s.Keys().Operator(by.Index())
-		require.NoError(s.t, err)
-		signed, err := operators.SignChange(set.Set, change, key)
-		require.NoError(s.t, err)
-		_, err = client.SubmitChange(s.ctx, signed)
-		require.NoError(s.t, err)
-	}
+	require.NoError(s.t, s.approveBy(set.Set, change, 0, int(set.TotalPower)*2/3+1)) // each has power 1
 	s.leads(o, r)
 }
 
 // leads waits until an operator is in the set, and has led a subblock.
 func (s *scenario) leads(o *devnet.Operator, r *recording) {
 	s.t.Helper()
-	theirs, err := o.Sequencer(s.ctx)
-	require.NoError(s.t, err)
-	for _, c := range []*rpc.Client{s.sequencer(), theirs} {
-		s.until(fmt.Sprintf("operator %d to be in the set", o.Index()), func(ctx context.Context) (bool, error) {
-			set, err := c.Operators(ctx)
-			return err == nil && slices.ContainsFunc(set.Operators, func(x rpc.OperatorInfo) bool { return x.Address == o.Address() }), err
-		})
-	}
+	s.inSet(o, o.Address(), true)
 	s.until("a subblock that it leads", func(context.Context) (bool, error) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -203,8 +175,8 @@ func (s *scenario) takesBundles(o *devnet.Operator, user uint64) {
 // joinsFromGenesis: an operator with nothing but keys and the set's genesis file fetches all
 // that was agreed on, runs it, and is then taken in.
 func joinsFromGenesis(s *scenario, o *devnet.Operator, r *recording) {
-	b, _ := s.bridge(s.user(2), chainA, chainB)
-	s.executes(b)
+	s.load(10)
+	s.bridges(s.user(2), chainA, chainB)
 	require.NoError(s.t, o.Start(s.ctx))
 	s.follows(o)
 	s.has(o)
@@ -226,7 +198,7 @@ func joinsFromSnapshot(s *bonded, o *devnet.Operator, r *recording) {
 	require.NoError(s.t, source.Stop(s.ctx))
 	made, err := snapshot.Create(s.ctx, source.SequencerDir(), &file, quiet)
 	require.NoError(s.t, err)
-	require.NoError(s.t, s.AwaitSlots(s.ctx, 2)) // without it
+	s.awaitSlots(2) // without it
 	require.NoError(s.t, source.Start(s.ctx))
 
 	got, err := snapshot.Restore(s.ctx, &file, o.SequencerDir(), snapshot.DefaultLimits, quiet)
@@ -237,10 +209,7 @@ func joinsFromSnapshot(s *bonded, o *devnet.Operator, r *recording) {
 	for _, h := range got.Chains {
 		require.Equal(s.t, s.block(uint64(h.Chain), h.Number).Hash, h.Hash)
 	}
-	client, err := s.Sequencer(s.ctx)
-	require.NoError(s.t, err)
-	set, err := client.Operators(s.ctx)
-	require.NoError(s.t, err)
+	set := s.set()
 	require.Equal(s.t, set.Set, got.Set)
 
 	require.Len(s.t, set.Operators, 5, "a bond alone gives no power")

@@ -2,13 +2,11 @@ package system
 
 import (
 	"context"
-	"encoding/hex"
+	"crypto/ecdsa"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
-	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
@@ -16,29 +14,17 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/commands"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
 
-// TestOperatorKeys is one of four operators that changes its keys, step by step and with the
-// commands of docs/keys.md: its op-geths and what it knows of the past stay.
-func TestOperatorKeys(t *testing.T) {
-	const members, leaving = 4, 2
-	joined := &recording{proposed: map[common.Hash]bool{}}
-	s := start(t, func(c *devnet.Config) {
-		c.Operators, c.Joiners = members, 1
-		c.OperatorOptions = func(i int, o *service.Options) {
-			if i >= members {
-				o.Machine = func(m rotation.Machine) rotation.Machine { joined.Machine = m; return joined }
-			}
-		}
-	})
-	load, err := s.StartLoad(20)
-	require.NoError(t, err)
-	defer load.Stop()
+// operatorKeys: one of four operators changes its keys, step by step and with the commands of docs/keys.md. Its op-geths and
+// what it knows of the past stay. The devnet's joiner has the new keys.
+func operatorKeys(s *scenario, joined *recording) {
+	const leaving = 2
+	t := s.t
+	s.load(10)
 	before, after := s.Operator(leaving), s.Joiner(0)
 	others := []int{0, 1, 3}
 
@@ -64,14 +50,8 @@ func TestOperatorKeys(t *testing.T) {
 	s.agreeTo(append(others, members), "remove", before.Address().Hex())
 	s.inSet(after, before.Address(), false)
 
-	s.until("a subblock that the new keys signed", func(context.Context) (bool, error) {
-		joined.mu.Lock()
-		defer joined.mu.Unlock()
-		return joined.led > 0, nil
-	})
-	client, err := s.Sequencer(s.ctx)
-	require.NoError(t, err)
-	turns, err := client.LeaderSchedule(s.ctx, 8)
+	s.leads(after, joined)
+	turns, err := s.sequencer().LeaderSchedule(s.ctx, 8)
 	require.NoError(t, err)
 	leaders := map[common.Address]bool{}
 	for _, turn := range turns {
@@ -89,13 +69,19 @@ func TestOperatorKeys(t *testing.T) {
 	s.has(after)
 }
 
-// keyFile has an operator's key, as operators propose and approve take it.
-func (s *scenario) keyFile(operator int) string {
-	s.t.Helper()
+func (s *scenario) operatorKey(operator int) *ecdsa.PrivateKey {
 	key, err := s.Keys().Operator(operator)
 	require.NoError(s.t, err)
-	path := filepath.Join(s.t.TempDir(), "operator.key")
-	require.NoError(s.t, os.WriteFile(path, []byte(hex.EncodeToString(crypto.FromECDSA(key))), 0o600))
+	return key
+}
+
+// keyFile has an operator's key, as operators propose and approve take it.
+func (s *scenario) keyFile(operator int) string { return s.saveKey(s.operatorKey(operator)) }
+
+// saveKey returns a new file with a key.
+func (s *scenario) saveKey(key *ecdsa.PrivateKey) string {
+	path := filepath.Join(s.t.TempDir(), "key")
+	require.NoError(s.t, crypto.SaveECDSA(path, key))
 	return path
 }
 
@@ -103,31 +89,23 @@ func (s *scenario) keyFile(operator int) string {
 // the command line. Without the last one it must not come in force.
 func (s *scenario) agreeTo(by []int, change ...string) {
 	s.t.Helper()
-	at := []string{"--rpc", s.SharedSequencerURL()}
-	out, code := s.cli("", slices.Concat([]string{"operators", "propose"}, at, []string{"--key-file", s.keyFile(by[0])}, change)...)
-	require.Zero(s.t, code)
-	id, _, _ := strings.Cut(out, "\n")
+	id := s.propose(by[0], change...)
 	for i, operator := range by[1:] {
 		s.until("the change to wait for approval", func(ctx context.Context) (bool, error) {
 			p, err := s.pendingChange(ctx, id)
 			return p != nil && len(p.Approvals) == i+1, err
 		})
-		require.NoError(s.t, s.AwaitSlots(s.ctx, 2))
+		s.awaitSlots(2)
 		p, err := s.pendingChange(s.ctx, id)
 		require.NoError(s.t, err)
 		require.NotNil(s.t, p, "approved by %d of the operators needed", i+1)
-		_, code := s.cli("", slices.Concat([]string{"operators", "approve"}, at, []string{"--key-file", s.keyFile(operator), id})...)
-		require.Zero(s.t, code)
+		s.approveAmendment(id, operator)
 	}
 }
 
 // pendingChange is a change that waits, nil if it does not.
 func (s *scenario) pendingChange(ctx context.Context, id string) (*rpc.PendingChange, error) {
-	client, err := s.Sequencer(ctx)
-	if err != nil {
-		return nil, err
-	}
-	set, err := client.Operators(ctx)
+	set, err := s.sequencer().Operators(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -144,11 +122,7 @@ func (s *scenario) inSet(o *devnet.Operator, address common.Address, want bool) 
 	s.t.Helper()
 	for _, at := range []*devnet.Operator{s.Operator(0), o} {
 		s.until(fmt.Sprintf("%s to be in the set: %t", address, want), func(ctx context.Context) (bool, error) {
-			client, err := at.Sequencer(ctx)
-			if err != nil {
-				return false, err
-			}
-			set, err := client.Operators(ctx)
+			set, err := s.sequencerOf(at).Operators(ctx)
 			return err == nil && want == slices.ContainsFunc(set.Operators, func(x rpc.OperatorInfo) bool { return x.Address == address }), err
 		})
 	}

@@ -24,8 +24,9 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/freeport"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remotekey/signertest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/remotekey/signertest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/freeport"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
@@ -61,6 +62,9 @@ devnet() { echo "devnet $*" >>background; }
 : >background
 `
 
+// TestRecommendedLayout follows docs/layout.md: five operators and two followers, with remote signers.
+//
+// Stage: all
 func TestRecommendedLayout(t *testing.T) {
 	s := newSite(t)
 	s.follow("Start the nodes")
@@ -76,6 +80,8 @@ func TestRecommendedLayout(t *testing.T) {
 		return !slices.ContainsFunc(o.Chains, func(c overview.Chain) bool { return c.CrossSafe == nil || c.CrossSafe.Number == 0 })
 	})
 	require.Contains(t, s.read("op0/data/node.log"), "A follower passes on its batcher's limits")
+
+	s.servesReplica("follower5")
 
 	s.follow("Replace an operator's keys")
 	s.await("the old keys to be removed", "op3", func(o *overview.Overview) bool { return o.Agreement.Removed })
@@ -95,7 +101,7 @@ func TestRecommendedLayout(t *testing.T) {
 	s.must(fmt.Sprintf("devnet bundle --rpc 901=http://127.0.0.1:%d,902=http://127.0.0.1:%d | op-shared-sequencer bundle send --dir op1 --wait",
 		s.ports["op1"]["geth-http"], s.ports["op1"]["geth-http"]+1))
 	s.must("op-shared-sequencer audit --dir op0")
-	require.Positive(t, s.signers["follower5"]["p2p-901"].Signed())
+	require.Greater(t, s.signers["follower5"]["p2p-901"].Signed(), 1, "one is check-config's trial")
 	for _, node := range []string{"op0", "op1", "op4"} {
 		found := s.must("cd " + node + ` && find . -type f -name '*key*' -exec grep -L '"signer"' {} + | sed 's,.*/,,'`)
 		require.ElementsMatch(t, []string{"node_key.json", "op-geth-901.nodekey", "op-geth-902.nodekey", "encryption.key"}, strings.Fields(found), "the keys on its disk")
@@ -136,7 +142,7 @@ func (s *site) guardsPorts() {
 
 func newSite(t *testing.T) *site {
 	var bin string
-	for _, name := range []string{"devnet", "op-geth", "op-node", "op-shared-sequencer"} {
+	for _, name := range []string{"devnet", "op-geth", "op-node", "stock-op-geth", "stock-op-node", "op-shared-sequencer"} {
 		bin = filepath.Dir(systemtest.Program(t, name))
 	}
 	page, err := os.ReadFile(filepath.Join(systemtest.Root(t), "docs", "layout.md"))
@@ -144,10 +150,10 @@ func newSite(t *testing.T) *site {
 	// In the checkout, where the programs find the contracts, and the nodes' logs outlive a failure.
 	dir, err := os.MkdirTemp(systemtest.Dir(t), "layout") //nolint:usetesting // see above
 	require.NoError(t, err)
-	ctx, cancel := context.WithTimeout(t.Context(), systemtest.Patience*3/2)
+	ctx, cancel := context.WithTimeout(t.Context(), pace.Of(systemtest.Patience*3/2))
 	t.Cleanup(cancel)
 	s := &site{
-		t: t, ctx: ctx, dir: dir, page: string(page), env: append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "GETH_CACHE=32", "OP_NODE_SHARED_SEQUENCER_CONSENSUS_TIMEOUT_PROPOSE=2s"),
+		t: t, ctx: ctx, dir: dir, page: string(page), env: append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "GETH_CACHE=32", "OP_NODE_SHARED_SEQUENCER_CONSENSUS_TIMEOUT_PROPOSE="+pace.Of(2*time.Second).String()),
 		ports: map[string]map[string]int{}, signers: map[string]map[string]*signertest.Signer{}, programs: map[string]*exec.Cmd{},
 	}
 	s.log, err = os.Create(systemtest.LogFile(t))
@@ -157,14 +163,15 @@ func newSite(t *testing.T) *site {
 			os.RemoveAll(dir)
 		}
 	})
-	s.must("devnet genesis --out chains --l2.block-time 4 && rm chains/*.key && mkdir signers")
+	s.must(fmt.Sprintf("devnet genesis --out chains --l2.block-time %d && rm chains/*.key && mkdir signers", pace.Seconds(4)))
 	chains, err := genesis.Load(filepath.Join(dir, "chains"))
 	require.NoError(t, err)
-	l1, err := devnet.StartL1(devnet.L1Config{Dir: t.TempDir(), Genesis: chains.L1, Host: "127.0.0.1", BlockTime: 4, Finality: 1, Log: silent})
+	l1, err := devnet.StartL1(devnet.L1Config{Dir: t.TempDir(), Genesis: chains.L1, Host: "127.0.0.1", BlockTime: pace.Seconds(4), Finality: 1, Log: silent})
 	require.NoError(t, err)
 	t.Cleanup(func() { l1.Close() })
 	s.env = append(s.env, "OP_SHARED_SEQUENCER_L1="+l1.HTTP(), "OP_SHARED_SEQUENCER_L1_BEACON="+l1.Beacon(), "OP_SUPERNODE_VN_ALL_L1_BEACON_SLOT_DURATION_OVERRIDE=2")
 	s.prepareNodes()
+	s.env = append(s.env, "GATEWAY="+localURL(s.ports["op0"]["rpc"])+"/eth")
 	t.Cleanup(func() { s.stop(slices.Collect(maps.Keys(s.programs))...) })
 	return s
 }
@@ -241,11 +248,13 @@ func (s *site) follow(heading string) {
 	}
 }
 
-func (s *site) start(command string) {
+func (s *site) start(command string) { s.startAs(strings.Fields(command)[3], command) }
+
+func (s *site) startAs(name, command string) {
 	cmd := s.shell(context.WithoutCancel(s.ctx), "exec "+command)
 	cmd.Stdout = s.log
 	require.NoError(s.t, cmd.Start())
-	s.programs[strings.Fields(command)[3]] = cmd
+	s.programs[name] = cmd
 }
 
 func (s *site) stop(nodes ...string) {
@@ -264,7 +273,7 @@ func (s *site) await(what, node string, holds func(*overview.Overview) bool) {
 	for last := ""; ; time.Sleep(time.Second) {
 		require.NoError(s.t, s.ctx.Err(), "waiting for %s at %s in %s: %s", what, node, s.dir, last)
 		var out bytes.Buffer
-		commands.Run(s.t.Context(), []string{"", "status", "--json", "--max-lag", "20s", "--dir", filepath.Join(s.dir, node)}, commands.Env{Out: &out, Err: &out, Getenv: os.Getenv, Now: time.Now})
+		commands.Run(s.t.Context(), []string{"", "status", "--json", "--max-lag", pace.Of(20 * time.Second).String(), "--dir", filepath.Join(s.dir, node)}, commands.Env{Out: &out, Err: &out, Getenv: os.Getenv, Now: time.Now})
 		if o := new(overview.Overview); json.Unmarshal(out.Bytes(), o) == nil && holds(o) {
 			return
 		}

@@ -12,20 +12,21 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ethereum/go-ethereum/common"
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/audit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/commands"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
 // TestMixedVersions upgrades four operators of the release one by one, under load and with a registry. One goes back in between. Then they
-// activate the newest protocol version and change a parameter. It runs programs that `make test-mixed` builds.
+// activate the newest protocol version, if the release lacks it, and change a parameter. It runs programs that `make test-mixed` builds.
+//
+// Stage: all
 func TestMixedVersions(t *testing.T) {
-	previous, current := os.Getenv("DEVNET_PREVIOUS"), filepath.Join(root(), "bin", "devnet")
+	previous, current := os.Getenv("DEVNET_PREVIOUS"), filepath.Join(systemtest.Root(t), "bin", "devnet")
 	if previous == "" {
 		t.Skip("DEVNET_PREVIOUS names no program of the release: make test-mixed")
 	}
@@ -35,7 +36,7 @@ func TestMixedVersions(t *testing.T) {
 		c.Operators, c.Separate, c.Protocol = len(old), true, spoken
 		// With these, the two versions of CometBFT compute different block times.
 		c.Powers = []uint64{1, 1, 1, 1}
-		c.Encrypted, c.L1Finality = true, 2
+		c.Encrypted, c.L1Finality, c.NoProposer = true, 2, false
 		c.OperatorCommand = func(i int) []string {
 			if old[i] {
 				return []string{previous, "operator"}
@@ -43,9 +44,7 @@ func TestMixedVersions(t *testing.T) {
 			return []string{current, "operator"}
 		}
 	})
-	load, err := s.StartLoad(10)
-	require.NoError(t, err)
-	defer load.Stop()
+	s.load(10)
 	first := s.head(chainA)
 	status, _ := s.cli("", "status", "--rpc", s.SharedSequencerURL(), "--node-rpc", s.NodeURL())
 	require.Contains(t, status, "operator-3", "today's command reads an operator of the release")
@@ -59,24 +58,29 @@ func TestMixedVersions(t *testing.T) {
 			require.NoError(t, s.Operator(i).Start(s.ctx))
 			s.sameChains()
 			s.until("the operator to lead with its other version", func(ctx context.Context) (bool, error) { return s.led(ctx, i) })
-			require.NoError(t, s.AwaitOnTime(s.ctx))
+			s.catchUp()
 		})
 	}
 	for _, i := range []int{0, 1, 1, 1, 2} {
 		exchange(i)
 	}
 
-	// The three upgraded operators are a quorum. The last one has to accept what each of them proposes, and they wait for it.
-	raise := s.proposeParams(fmt.Sprint("version=", protocol.Highest()))
-	for i := 1; i < len(old); i++ {
-		s.approveAmendment(raise, i)
+	// The three upgraded operators are a quorum. The last one has to accept what each of them proposes.
+	newer := spoken < protocol.Highest()
+	if newer {
+		raise := s.proposeParams(fmt.Sprint("version=", protocol.Highest()))
+		for i := 1; i < len(old); i++ {
+			s.approveAmendment(raise, i)
+		}
 	}
-	require.NoError(t, s.AwaitSlots(s.ctx, 4))
+	s.awaitSlots(4)
 	s.has(s.Operator(3))
 	status, _ = s.cli("", "status", "--rpc", s.SharedSequencerURL(), "--node-rpc", s.NodeURL())
 	require.Contains(t, status, fmt.Sprint("protocol version ", spoken))
-	require.Contains(t, status, fmt.Sprintf("(up to version %d): operator-3\n", spoken))
-	require.Contains(t, status, "not upgraded, or not connected: operator-3\n")
+	if newer { // they wait for it
+		require.Contains(t, status, fmt.Sprintf("(up to version %d): operator-3\n", spoken))
+		require.Contains(t, status, "not upgraded, or not connected: operator-3\n")
+	}
 	exchange(3)
 	s.awaitParams("version", fmt.Sprint(protocol.Highest()))
 
@@ -101,7 +105,7 @@ func TestMixedVersions(t *testing.T) {
 		return since.Subblocks > 2*since.Slots, nil
 	})
 	s.sameChains()
-	s.lockstep(first, s.head(chainA)-1)
+	s.lockstep(first)
 	s.awaitCrossSafe(from)
 	for i, o := range s.Operators() {
 		var r audit.Report
@@ -119,51 +123,34 @@ func newestVersionOf(t *testing.T, program string) uint64 {
 		return protocol.V1
 	}
 	require.NoError(t, err)
-	version, err := strconv.ParseUint(string(regexp.MustCompile(`Newest = V(\d+)`).FindSubmatch(source)[1]), 10, 64)
+	declared := regexp.MustCompile(`\bV\d+ uint64 = (\d+)`).FindAllSubmatch(source, -1)
+	version, err := strconv.ParseUint(string(declared[len(declared)-1][1]), 10, 64)
 	require.NoError(t, err)
-	return min(version, protocol.Highest()-1)
+	return version
 }
 
 // whileBundlesRun sends an operator a plain and an encrypted bundle just before a change. Both have to be executed.
 func (s *scenario) whileBundlesRun(at *devnet.Operator, change func()) {
 	s.t.Helper()
-	operator, err := at.Sequencer(s.ctx)
+	b, _ := s.bridge(s.user(7), chainA, chainB)
+	encrypted, err := devnet.SendEncrypted(s.ctx, s.sequencerOf(at), s.args(b), s.user(7))
 	require.NoError(s.t, err)
-	var hashes []common.Hash
-	for _, encrypted := range []bool{true, false} {
-		user := s.user(uint64(7 + len(hashes)))
-		b, _ := s.bridge(user, chainA, chainB)
-		args, _, err := b.Sign(s.ctx)
-		require.NoError(s.t, err)
-		var sent *client.SendResult
-		if encrypted {
-			sent, err = devnet.SendEncrypted(s.ctx, operator, args, user)
-		} else {
-			sent, err = operator.SendBundle(s.ctx, args)
-		}
-		require.NoError(s.t, err)
-		hashes = append(hashes, sent.BundleHash)
-	}
+	b, _ = s.bridge(s.user(8), chainA, chainB)
+	plain := s.sendTo(at, s.args(b))
 	change()
-	for _, hash := range hashes {
-		st, err := operator.WaitBundle(s.ctx, hash)
-		require.NoError(s.t, err)
-		for _, it := range st.Items {
-			require.NoError(s.t, s.AwaitBlock(s.ctx, uint64(it.ChainID), uint64(it.BlockNumber)))
-		}
-		s.whole(st)
-	}
+	s.whole(s.awaitAt(at, encrypted.BundleHash))
+	s.whole(s.awaitAt(at, plain))
 }
 
 // proposeParams has the first operator propose an amendment, and returns its ID.
 func (s *scenario) proposeParams(assignments ...string) string {
 	s.t.Helper()
-	return s.propose(append([]string{"params"}, assignments...)...)
+	return s.propose(0, append([]string{"params"}, assignments...)...)
 }
 
-func (s *scenario) propose(args ...string) string {
+func (s *scenario) propose(operator int, args ...string) string {
 	s.t.Helper()
-	out, code := s.cli("", slices.Concat([]string{"operators", "propose", "--rpc", s.SharedSequencerURL(), "--key-file", s.keyFile(0)}, args)...)
+	out, code := s.cli("", slices.Concat([]string{"operators", "propose", "--rpc", s.SharedSequencerURL(), "--key-file", s.keyFile(operator)}, args)...)
 	require.Zero(s.t, code)
 	id, _, _ := strings.Cut(out, "\n")
 	return id
@@ -179,8 +166,7 @@ func (s *scenario) approveAmendment(id string, operator int) {
 func (s *scenario) awaitParams(name, value string) {
 	s.t.Helper()
 	for _, o := range s.Operators() {
-		operator, err := o.Sequencer(s.ctx)
-		require.NoError(s.t, err)
+		operator := s.sequencerOf(o)
 		s.until(name+" to be "+value, func(ctx context.Context) (bool, error) {
 			p, err := operator.Protocol(ctx)
 			return err == nil && p.Parameters[name] == value, err
@@ -190,11 +176,7 @@ func (s *scenario) awaitParams(name, value string) {
 
 // led says whether the operator led the subblock that was agreed on last.
 func (s *scenario) led(ctx context.Context, operator int) (bool, error) {
-	sequencer, err := s.Sequencer(ctx)
-	if err != nil {
-		return false, err
-	}
-	st, err := sequencer.Status(ctx)
+	st, err := s.Operator(0).Status(ctx)
 	if err != nil || st.Agreement == nil {
 		return false, err
 	}

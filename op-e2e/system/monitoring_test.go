@@ -7,29 +7,36 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"testing"
 	"time"
 
 	"github.com/prometheus/client_golang/api/prometheus/v1"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/ops/prometheus/prometheustest"
 )
 
 // documentedMetrics is where ops/prometheus/prometheus.yaml finds the op-node of the manual.
 const documentedMetrics = "127.0.0.1:7300"
 
-// monitoring: Prometheus with the project's configuration scrapes an op-node and has nothing to
+// TestMonitoring: Prometheus with the project's configuration scrapes an op-node and has nothing to
 // alert about, and the dashboard's queries are answered.
-func monitoring(s *scenario) {
-	t := s.t
-	dir := filepath.Join(root(), "ops", "prometheus")
+//
+// Stage: all
+func TestMonitoring(t *testing.T) {
+	s := start(t, func(c *devnet.Config) { c.Ports.Metrics = freePort(t) })
+	s.awaitPresent()
+	lockstep(s, 5, 20)
+	dir := filepath.Join(systemtest.Root(t), "ops", "prometheus")
 	config, err := os.ReadFile(filepath.Join(dir, "prometheus.yaml"))
 	require.NoError(t, err)
 	at := strings.TrimSuffix(strings.TrimPrefix(s.Endpoints().Metrics, "http://"), "/metrics")
 	server := prometheustest.Start(t, prometheustest.Relocate(t, config,
 		map[string]string{documentedMetrics: at}, map[string]string{"alerts.yaml": filepath.Join(dir, "alerts.yaml")}))
 
-	data, err := os.ReadFile(filepath.Join(root(), "ops", "grafana", "dashboards", "shared-sequencer.json"))
+	data, err := os.ReadFile(filepath.Join(systemtest.Root(t), "ops", "grafana", "dashboards", "shared-sequencer.json"))
 	require.NoError(t, err)
 	var dashboard struct {
 		Panels []struct {

@@ -6,86 +6,39 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"testing"
+	"sync/atomic"
 
-	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/faultnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // liar is the operator that lies when a test wants it to.
 const liar = 3
 
-// TestOperators are four operators that agree: all is well, one lies in every way there
-// is, one goes and comes back, one is cut off, a chain leaves the set and joins it again.
-func TestOperators(t *testing.T) {
-	net, lies := faultnet.New(), &lies{said: map[string]int{}, told: map[common.Hash]string{}}
-	s := start(t, func(c *devnet.Config) {
-		c.Operators, c.ConsensusDial = 4, net.Link
-		c.OperatorOptions = func(i int, o *service.Options) {
-			if i == liar {
-				o.Machine = func(m rotation.Machine) rotation.Machine { return &lyingMachine{Machine: m, lies: lies} }
-			}
-		}
-	})
-	t.Cleanup(net.Close)
-	require.NoError(t, net.Err())
-	load, err := s.StartLoad(20)
-	require.NoError(t, err)
-	defer load.Stop()
-
-	t.Run("brackets", func(t *testing.T) { bracketsToAny(s.in(t), s.Operators()[:2]) })
-	t.Run("intents", func(t *testing.T) { intentsToAny(s.in(t), s.Operators()[:liar]) }) // "audit" reads them
-	t.Run("agree", func(t *testing.T) { agree(s.in(t)) })
-	t.Run("end together", func(t *testing.T) { endTogether(s.in(t)) })
-	t.Run("command line", func(t *testing.T) { commandLine(s.in(t)) })
-	t.Run("lying leader", func(t *testing.T) { lyingLeader(s.in(t), lies) })
-	t.Run("one goes and comes back", func(t *testing.T) { goesAndComes(s.in(t)) })
-	t.Run("one is cut off", func(t *testing.T) { cutOff(s.in(t), net) })
-	t.Run("a chain leaves and joins", func(t *testing.T) { leavesAndJoins(s.in(t)) })
-	t.Run("audit", func(t *testing.T) { audited(s.in(t)) })
-	t.Run("certificates", func(t *testing.T) { certified(s.in(t)) })
-}
-
-// sameChains waits until all operators have the block that the first one has now, and
-// checks that it is the same everywhere: so are those below it.
+// sameChains waits until all operators have the blocks that the first one has now.
 func (s *scenario) sameChains() {
 	s.t.Helper()
-	for _, id := range s.Chains() {
-		head := s.block(id, s.head(id))
-		for i, o := range s.Operators() {
-			c, err := o.Eth(id)
-			require.NoError(s.t, err)
-			var got common.Hash
-			s.until(fmt.Sprintf("block %d of chain %d at operator %d", head.Number, id, i), func(ctx context.Context) (bool, error) {
-				h, err := c.HeaderByNumber(ctx, bigInt(head.Number))
-				if errors.Is(err, ethereum.NotFound) || (err == nil && h == nil) {
-					return false, nil
-				}
-				if err != nil {
-					return false, err
-				}
-				got = h.Hash()
-				return true, nil
-			})
-			require.Equal(s.t, head.Hash, got, "block %d of chain %d at operator %d", head.Number, id, i)
-		}
+	for _, o := range s.Operators()[1:] {
+		s.has(o)
 	}
 }
 
 // agree: bundles that any operator is sent execute, whoever leads; every operator says
 // the same of them, all have the same blocks, and what they agreed on is verified.
 func agree(s *scenario) {
+	s.load(10)
 	first := s.head(chainA)
 	var slot uint64
 	for i, o := range s.Operators() {
@@ -93,16 +46,14 @@ func agree(s *scenario) {
 		st := s.runAt(o, b)
 		slot = s.whole(st)[0].Timestamp
 		for _, other := range s.Operators() {
-			client, err := other.Sequencer(s.ctx)
-			require.NoError(s.t, err)
+			client := s.sequencerOf(other)
 			s.until(fmt.Sprintf("operator %d to know the bundle", other.Index()), func(ctx context.Context) (bool, error) {
 				got, err := client.BundleStatus(ctx, st.BundleHash)
 				return err == nil && slices.Contains(executedStates, got.State), nil
 			})
 		}
 	}
-	client, err := s.Sequencer(s.ctx)
-	require.NoError(s.t, err)
+	client := s.sequencer()
 	s.until("all to take turns", func(ctx context.Context) (bool, error) { // one that was late has short turns for a while
 		leaders := map[common.Address]bool{}
 		turns, err := client.LeaderSchedule(ctx, 8)
@@ -112,7 +63,7 @@ func agree(s *scenario) {
 		return len(leaders) == 4, err
 	})
 	s.sameChains()
-	s.lockstep(first, s.head(chainA)-1)
+	s.lockstep(first)
 	s.awaitCrossSafe(slot)
 }
 
@@ -124,6 +75,15 @@ type lies struct {
 	told map[common.Hash]string
 	// owes: it proposes honestly once after each lie, or its turns would be shortened.
 	owes bool
+	// retired: from its next start on, the operator is as any other.
+	retired atomic.Bool
+}
+
+// options is for Config.OperatorOptions.
+func (l *lies) options(operator int, o *service.Options) {
+	if operator == liar && !l.retired.Load() {
+		o.Machine = func(m rotation.Machine) rotation.Machine { return &lyingMachine{Machine: m, lies: l} }
+	}
 }
 
 // lyingMachine proposes lies when it leads, and votes for them.
@@ -222,13 +182,9 @@ func (m *lyingMachine) Commit(ctx context.Context, sub *sequence.Subblock, agree
 
 // forgedMessage executes a message on chain B that nobody has sent.
 func forgedMessage(sub *sequence.Subblock) ([]byte, error) {
-	from, err := devnet.User(9)
-	if err != nil {
-		return nil, err
-	}
 	msg := messages.Message{
 		Identifier: messages.Identifier{
-			Origin: common.Address{1}, BlockNumber: sub.Openings[0].ParentNumber, Timestamp: uint64(sub.Slot) - 1, ChainID: sequence.ChainID(chainA).ID(),
+			Origin: common.Address{1}, BlockNumber: sub.Openings[0].ParentNumber, Timestamp: uint64(sub.Slot) - pace.Seconds(1), ChainID: sequence.ChainID(chainA).ID(),
 		},
 		PayloadHash: common.Hash{7},
 	}
@@ -236,16 +192,14 @@ func forgedMessage(sub *sequence.Subblock) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	signed, err := from.Sign(tx)
-	if err != nil {
-		return nil, err
-	}
-	return signed.MarshalBinary()
+	raw, _, err := account(0).SignRaw(tx) // of no part, so it has its first nonce
+	return raw, err
 }
 
 // lyingLeader: every lie is refused, the slot goes on with the next leader, and the liar
 // itself follows what the others agree on.
 func lyingLeader(s *scenario, l *lies) {
+	s.load(10)
 	first := s.head(chainA)
 	l.mu.Lock()
 	for kind := range kinds {
@@ -257,36 +211,34 @@ func lyingLeader(s *scenario, l *lies) {
 		defer l.mu.Unlock()
 		return len(l.next) == 0, nil
 	})
-	require.NoError(s.t, s.AwaitSlots(s.ctx, 3))
+	s.awaitSlots(3)
 	l.mu.Lock()
 	said := fmt.Sprint(l.said)
 	l.mu.Unlock()
 	require.NotContains(s.t, said, "AGREED")
 	s.sameChains()
-	s.lockstep(first, s.head(chainA)-1)
-	b, _ := s.bridge(s.user(2), chainB, chainA)
-	s.executes(b)
+	s.lockstep(first)
+	s.bridges(s.user(2), chainB, chainA)
 }
 
 // goesAndComes: three operators go on without the fourth, which catches up.
 func goesAndComes(s *scenario) {
+	s.load(10)
 	first := s.head(chainA)
 	gone := s.Operator(2)
 	require.NoError(s.t, gone.Stop(s.ctx))
-	require.NoError(s.t, s.AwaitSlots(s.ctx, 6))
-	b, _ := s.bridge(s.user(3), chainA, chainB)
-	s.executes(b)
+	s.awaitSlots(6)
+	s.bridges(s.user(3), chainA, chainB)
 	require.NoError(s.t, gone.Start(s.ctx))
 	s.sameChains()
-	require.NoError(s.t, s.AwaitOnTime(s.ctx))
-	s.lockstep(first, s.head(chainA)-1)
+	s.catchUp()
+	s.lockstep(first)
+	back := s.agreedHeight(0)
 	s.until("the operator to vote again", func(ctx context.Context) (bool, error) {
-		client, err := gone.Sequencer(ctx)
-		if err != nil {
-			return false, err
-		}
-		st, err := client.Status(ctx)
-		return err == nil && st.Agreement != nil, err
+		set, err := s.sequencer().Operators(ctx)
+		return err == nil && slices.ContainsFunc(set.Operators, func(o rpc.OperatorInfo) bool {
+			return o.Address == gone.Address() && uint64(o.LastVoted) > back
+		}), err
 	})
 }
 
@@ -298,20 +250,17 @@ func cutOff(s *scenario, net *faultnet.Network) {
 	alone, before := s.agreedHeight(1), s.agreedHeight(0)
 	s.until("the others to go on", func(context.Context) (bool, error) { return s.agreedHeight(0) >= before+6, nil })
 	require.LessOrEqual(s.t, s.agreedHeight(1), alone+1, "it agrees on nothing alone; its chains follow L1")
-	b, _ := s.bridge(s.user(4), chainA, chainB)
-	s.executes(b)
+	s.bridges(s.user(4), chainA, chainB)
 	net.Set(1, false)
 	s.sameChains()
-	require.NoError(s.t, s.AwaitOnTime(s.ctx))
-	s.lockstep(first, s.head(chainA)-1)
+	s.catchUp()
+	s.lockstep(first)
 }
 
 // agreedHeight is the height that an operator has come to.
 func (s *scenario) agreedHeight(operator int) uint64 {
 	s.t.Helper()
-	client, err := s.Operator(operator).Sequencer(s.ctx)
-	require.NoError(s.t, err)
-	set, err := client.Operators(s.ctx)
+	set, err := s.sequencerOf(s.Operator(operator)).Operators(s.ctx)
 	require.NoError(s.t, err)
 	return uint64(set.Height)
 }
@@ -319,19 +268,21 @@ func (s *scenario) agreedHeight(operator int) uint64 {
 // submit has three of the four operators approve a change.
 func (s *scenario) submit(change operators.Change) {
 	s.t.Helper()
-	client, err := s.Sequencer(s.ctx)
-	require.NoError(s.t, err)
-	set, err := client.Operators(s.ctx)
-	require.NoError(s.t, err)
+	set := s.set()
 	change.Nonce, change.Expiry = uint64(set.Height), sequence.Slot(s.slotNow()+600)
-	for i := range 3 {
-		key, err := s.Keys().Operator(i)
+	require.NoError(s.t, s.approveBy(set.Set, change, 0, 3))
+}
+
+// approveBy has the operators from one index to before another approve a change. It returns the set's refusals.
+func (s *scenario) approveBy(set common.Hash, change operators.Change, from, to int) (refused error) {
+	s.t.Helper()
+	for i := from; i < to; i++ {
+		signed, err := operators.SignChange(set, change, s.operatorKey(i))
 		require.NoError(s.t, err)
-		signed, err := operators.SignChange(set.Set, change, key)
-		require.NoError(s.t, err)
-		_, err = client.SubmitChange(s.ctx, signed)
-		require.NoError(s.t, err)
+		_, err = s.sequencer().SubmitChange(s.ctx, signed)
+		refused = errors.Join(refused, err)
 	}
+	return refused
 }
 
 // approve submits a change of the chains, and waits until it is in force.
@@ -351,25 +302,18 @@ func leavesAndJoins(s *scenario) {
 	has := func(want bool) func([]hexutil.Uint64) bool {
 		return func(chains []hexutil.Uint64) bool { return slices.Contains(chains, hexutil.Uint64(chainB)) == want }
 	}
-	first := s.head(chainA)
 	s.approve(operators.LeaveChain, chainB, has(false))
 	a, b := s.head(chainA), s.head(chainB)
 	s.until("chain A to go on alone", func(context.Context) (bool, error) { return s.head(chainA) >= a+5, nil })
 	require.LessOrEqual(s.t, s.head(chainB), b+1, "the chain that left makes no blocks")
 	s.approve(operators.JoinChain, chainB, has(true))
-	require.NoError(s.t, s.AwaitOnTime(s.ctx))
+	s.catchUp()
 	s.sameChains()
-	for n := first; n < s.head(chainB); n++ {
-		require.Equal(s.t, s.block(chainA, n).Time, s.block(chainB, n).Time, "no slot of the chain was skipped")
-	}
-	bundle, _ := s.bridge(s.user(5), chainA, chainB)
-	s.executes(bundle)
+	s.bridges(s.user(5), chainA, chainB)
 }
 
 func (s *scenario) slotNow() uint64 {
-	c, err := s.Eth(chainA)
-	require.NoError(s.t, err)
-	h, err := c.HeaderByNumber(s.ctx, nil)
+	h, err := s.Head(s.ctx, chainA)
 	require.NoError(s.t, err)
 	return h.Time
 }

@@ -7,13 +7,11 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/log"
-	gethrpc "github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/require"
 	"github.com/urfave/cli/v2"
 
@@ -28,23 +26,20 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/commands"
 )
 
-// TestOverride has one of four operators restart alone on its data, with the keys of a chain. The gossip key and the
+// alone has an op-node of a set sequence by itself.
+func alone(leaveSet bool) func(*config.Config) {
+	return func(c *config.Config) {
+		s := &c.SharedSequencer
+		s.Rotation, s.Agreement, s.LeaveSet = config.Solo, config.Agreement{}, leaveSet
+	}
+}
+
+// override has one of four operators restart alone on its data, with the keys of a chain. The gossip key and the
 // admin RPC get none of its blocks into another operator. The batcher key does, and all others report it.
-func TestOverride(t *testing.T) {
-	var alone, leave bool // how the next op-node starts
-	s := start(t, func(c *devnet.Config) {
-		c.Operators = 4
-		c.P2P = true
-		c.NoBatcher = true
-		c.NoProposer = true
-		c.Sequencer = func(seq *config.SharedSequencer) {
-			if alone {
-				seq.Rotation = config.Solo
-				seq.Agreement = config.Agreement{}
-				seq.LeaveSet = leave
-			}
-		}
-	})
+func override(s *scenario) {
+	t := s.t
+	s.awaitPresent() // gossip refuses old blocks
+	require.NoError(t, s.StopBatchers())
 	honest, rogue := s.Operators()[:3], s.Operator(3)
 
 	// While the set is halted, the rogue's blocks fit on the agreed head, and nothing competes with them.
@@ -55,12 +50,8 @@ func TestOverride(t *testing.T) {
 		st, err := s.sequencer().Status(ctx)
 		return err == nil && st.Agreement.Quorum.Lost && s.headsAt(rogue).UnsafeL2 == s.headsAt(honest[0]).UnsafeL2, err
 	})
-	require.NoError(t, rogue.StopNode(s.ctx))
-	alone = true
-	require.ErrorContains(t, rogue.StartNode(s.ctx), "--shared-sequencer.leave-set")
-	leave = true
-	require.NoError(t, rogue.StartNode(s.ctx))
-	alone = false
+	require.ErrorContains(t, s.restartNode(rogue, alone(false)), "--shared-sequencer.leave-set")
+	require.NoError(t, s.restartNode(rogue, alone(true)))
 	last := s.offersBlocks(rogue, honest[0])
 
 	// A restart ends the peering. Otherwise the rogue, whose gossip is open, would follow the set again.
@@ -76,7 +67,7 @@ func TestOverride(t *testing.T) {
 
 	key, err := s.Keys().Batcher(chainB)
 	require.NoError(t, err)
-	s.batchesFrom(rogue, key)
+	s.batches(chainB, rogue, key)
 	for _, o := range honest {
 		s.until(fmt.Sprintf("operator %d to follow L1", o.Index()), func(context.Context) (bool, error) {
 			return s.headsAt(o).LocalSafeL2 == last, nil
@@ -109,7 +100,11 @@ func (s *scenario) offersBlocks(rogue, target *devnet.Operator) eth.L2BlockRef {
 	require.NoError(s.t, devnet.ConnectPeers(s.ctx, target, replica, []uint64{chainB}, quiet))
 
 	own := s.forks(rogue)
-	posted := uint64(0)
+	s.until("the replica to derive what L1 has", func(ctx context.Context) (bool, error) {
+		st, err := replica.SyncStatus(ctx, chainB)
+		return err == nil && st.LocalSafeL2 == s.headsAt(target).LocalSafeL2, err
+	})
+	posted := s.headsAt(target).LocalSafeL2.Number
 	s.until("the replica to get a block by gossip alone", func(ctx context.Context) (bool, error) {
 		for ; posted+2 < s.headsAt(rogue).UnsafeL2.Number; posted++ {
 			s.postBlock(rogue, posted+1, target.NodeRPC(chainB), replica.NodeRPC(chainB))
@@ -127,13 +122,8 @@ func (s *scenario) offersBlocks(rogue, target *devnet.Operator) eth.L2BlockRef {
 
 // forks returns a block of chain B in which the rogue has a transaction of its own. Without one, the set might build the same blocks.
 func (s *scenario) forks(rogue *devnet.Operator) uint64 {
-	args, _, err := s.NewBundle().MaxSlots(maxWait).Tx(s.user(2), devnet.Transfer(chainB, 0, common.Address{1}, ether(1))).Sign(s.ctx)
-	require.NoError(s.t, err)
-	client, err := rogue.Sequencer(s.ctx)
-	require.NoError(s.t, err)
-	sent, err := client.SendBundle(s.ctx, args)
-	require.NoError(s.t, err)
-	own, err := client.WaitBundle(s.ctx, sent.BundleHash)
+	hash := s.sendTo(rogue, s.args(s.NewBundle().Tx(s.user(2), devnet.Transfer(chainB, 0, common.Address{1}, ether(1)))))
+	own, err := s.sequencerOf(rogue).WaitBundle(s.ctx, hash)
 	require.NoError(s.t, err)
 	require.NoError(s.t, devnet.CheckExecuted(own))
 	return uint64(own.Items[0].BlockNumber)
@@ -141,8 +131,7 @@ func (s *scenario) forks(rogue *devnet.Operator) uint64 {
 
 // payloadAt is an operator's block of chain B.
 func (s *scenario) payloadAt(of *devnet.Operator, number uint64) *eth.ExecutionPayloadEnvelope {
-	engine, err := of.Eth(chainB)
-	require.NoError(s.t, err)
+	engine := s.engineOf(of, chainB)
 	var block sources.RPCBlock
 	require.NoError(s.t, engine.Client().CallContext(s.ctx, &block, "eth_getBlockByNumber", hexutil.Uint64(number), true))
 	env, err := block.ExecutionPayloadEnvelope(true)
@@ -154,15 +143,12 @@ func (s *scenario) payloadAt(of *devnet.Operator, number uint64) *eth.ExecutionP
 func (s *scenario) postBlock(of *devnet.Operator, number uint64, nodes ...string) {
 	env := s.payloadAt(of, number)
 	for _, url := range nodes {
-		node, err := gethrpc.DialContext(s.ctx, url)
-		require.NoError(s.t, err)
-		require.NoError(s.t, node.CallContext(s.ctx, nil, "admin_postUnsafePayload", env))
-		node.Close()
+		require.NoError(s.t, s.dial(url).Client().CallContext(s.ctx, nil, "admin_postUnsafePayload", env))
 	}
 }
 
-// batchesFrom runs chain B's op-batcher on one operator's blocks.
-func (s *scenario) batchesFrom(o *devnet.Operator, key *ecdsa.PrivateKey) (stop func()) {
+// batches runs a chain's op-batcher on one operator's blocks.
+func (s *scenario) batches(chain uint64, o *devnet.Operator, key *ecdsa.PrivateKey) (stop func()) {
 	app := cli.NewApp()
 	app.Flags = batcherflags.Flags
 	app.Action = func(c *cli.Context) error {
@@ -175,9 +161,9 @@ func (s *scenario) batchesFrom(o *devnet.Operator, key *ecdsa.PrivateKey) (stop 
 		return b.Start(s.ctx)
 	}
 	require.NoError(s.t, app.Run([]string{
-		"op-batcher", "--l1-eth-rpc", s.L1().HTTP(), "--l2-eth-rpc", o.EngineRPC(chainB), "--rollup-rpc", o.NodeRPC(chainB),
+		"op-batcher", "--l1-eth-rpc", s.L1().HTTP(), "--l2-eth-rpc", o.EngineRPC(chain), "--rollup-rpc", o.NodeRPC(chain),
 		"--private-key", hexutil.Encode(crypto.FromECDSA(key)), "--rpc.addr=127.0.0.1", "--rpc.port=0",
-		"--max-channel-duration=1", "--poll-interval=500ms", "--num-confirmations=1", "--txmgr.receipt-query-interval=200ms",
+		"--compression-algo=zlib", "--max-channel-duration=1", "--poll-interval=500ms", "--num-confirmations=1", "--txmgr.receipt-query-interval=200ms",
 	}))
 	return stop
 }

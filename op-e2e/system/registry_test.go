@@ -14,7 +14,6 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
-	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/params"
@@ -75,14 +74,10 @@ func (b *bonded) balance(a common.Address) *big.Int {
 	return wei
 }
 
-func ethers(n int64) *big.Int { return new(big.Int).Mul(big.NewInt(n), big.NewInt(params.Ether)) }
-
 // adoptsRegistry deploys a registry of a version, and has the set follow it.
 func (s *scenario) adoptsRegistry(version string) *bonded {
-	l1, err := ethclient.DialContext(s.ctx, s.L1().HTTP())
-	require.NoError(s.t, err)
-	b := &bonded{scenario: s, l1: l1, since: s.slotNow()}
-	b.address = b.addressAfter("The registry is at", b.must(s.user(registryOwner).Key, "deploy", "--registry-version", version, "--bond-per-power", "20", "--unbonding-delay", "2s", "--pay-period", "1s"))
+	b := &bonded{scenario: s, l1: s.dial(s.L1().HTTP()), since: s.slotNow()}
+	b.address = b.addressAfter("The registry is at", b.must(s.l1User(registryOwner).Key, "deploy", "--registry-version", version, "--bond-per-power", "20", "--unbonding-delay", "2s", "--pay-period", "1s"))
 	id := s.proposeParams("registry="+b.address, "registry-version="+version)
 	for i := 1; i < len(s.Operators()); i++ {
 		s.approveAmendment(id, i)
@@ -95,8 +90,8 @@ func (s *scenario) adoptsRegistry(version string) *bonded {
 func (b *bonded) with(s *scenario) *bonded { return &bonded{s, b.address, b.l1, b.since} }
 
 func (b *bonded) joins(o *devnet.Operator) {
-	b.must(b.user(registryOwner).Key, "allow", o.Address().Hex())
-	b.must(b.user(bondHolder).Key, "join", "--bond", "20", "--data-dir", o.SequencerDir(), "--operator-key", b.keyFile(o.Index()),
+	b.must(b.l1User(registryOwner).Key, "allow", o.Address().Hex())
+	b.must(b.l1User(bondHolder).Key, "join", "--bond", "20", "--data-dir", o.SequencerDir(), "--operator-key", b.keyFile(o.Index()),
 		"--name", fmt.Sprint("operator-", o.Index()), "--endpoint", o.ConsensusAddr())
 }
 
@@ -110,31 +105,23 @@ func (b *bonded) pays(joiner *devnet.Operator) {
 		r, err := b.sequencer().Registry(ctx)
 		return err == nil && hasAccount(r.Funds, joiner, client.BondActive), err
 	})
-	owner, holder, chain := b.user(registryOwner), b.user(bondHolder).Address, b.fresh().Address
+	owner, holder, chain := b.l1User(registryOwner), b.l1User(bondHolder).Address, b.fresh().Address
 	share := common.HexToAddress(b.addressAfter("The fee share is at", b.must(owner.Key, "share", "--recipient", chain.Hex(), "--percent", "50")))
-	nonce, err := b.l1.PendingNonceAt(b.ctx, owner.Address)
-	require.NoError(b.t, err)
-	fees, err := owner.Sign(devnet.Tx{Chain: b.Genesis().L1.Config.ChainID.Uint64(), Nonce: nonce, To: share, Value: ethers(12), Gas: 400_000})
-	require.NoError(b.t, err)
-	require.NoError(b.t, b.l1.SendTransaction(b.ctx, fees))
-	b.until("the fees", func(ctx context.Context) (bool, error) {
-		r, err := b.l1.TransactionReceipt(ctx, fees.Hash())
-		return err == nil && r.Status == types.ReceiptStatusSuccessful, err
-	})
+	b.onL1(owner, devnet.Tx{To: share, Value: ether(12), Gas: 400_000})
 
 	before := b.balance(holder)
 	b.must(owner.Key, "claim", "--payee", holder.Hex())
 	pay := new(big.Int).Sub(b.balance(holder), before)
 	require.Positive(b.t, pay.Sign())
-	require.Negative(b.t, pay.Cmp(ethers(1)), "it came last of six")
+	require.Negative(b.t, pay.Cmp(ether(1)), "it came last of six")
 	b.must(owner.Key, "claim", "--payee", chain.Hex())
-	require.Equal(b.t, ethers(6), b.balance(chain))
+	require.Equal(b.t, ether(6), b.balance(chain))
 }
 
 // loses: one operator leaves and gets its bond back; another signs twice, and loses its bond and its seat to no one's command.
 func (b *bonded) loses(leaver *devnet.Operator, cheat *devnet.Equivocator) {
-	liar, holder, home := b.Operator(cheat.Operator), b.user(bondHolder), b.fresh().Address
-	before := b.balance(b.user(prover).Address)
+	liar, holder, home := b.Operator(cheat.Operator), b.l1User(bondHolder), b.fresh().Address
+	before := b.balance(b.l1User(prover).Address)
 	b.joins(liar)
 	cheat.Lying.Store(true)
 	b.must(holder.Key, "leave", leaver.Address().Hex())
@@ -152,8 +139,7 @@ func (b *bonded) loses(leaver *devnet.Operator, cheat *devnet.Equivocator) {
 		}
 		return len(left) == 0, nil
 	})
-	removed, err := b.sequencer().Operators(b.ctx)
-	require.NoError(b.t, err)
+	removed := b.set()
 	b.until("their last votes", func(ctx context.Context) (bool, error) { // they are a third, and vote for one more height
 		set, err := b.sequencer().Operators(ctx)
 		return err == nil && set.Height > removed.Height+2, err
@@ -162,14 +148,14 @@ func (b *bonded) loses(leaver *devnet.Operator, cheat *devnet.Equivocator) {
 	var shown struct{ Funds *client.Funds }
 	require.Zero(b.t, b.cliJSON(&shown, "", "registry", "show", "--l1", b.L1().HTTP(), "--rpc", b.SharedSequencerURL()))
 	require.True(b.t, hasAccount(shown.Funds, liar, client.BondSlashed), "%+v", shown.Funds)
-	reward := new(big.Int).Sub(b.balance(b.user(prover).Address), before)
+	reward := new(big.Int).Sub(b.balance(b.l1User(prover).Address), before)
 	require.InEpsilon(b.t, params.Ether, reward.Uint64(), 0.05, "a twentieth, less gas")
 
 	b.until("the bond", func(context.Context) (bool, error) {
 		b.try(holder.Key, "withdraw", "--to", home.Hex(), leaver.Address().Hex()) // it takes one step at a time, or says to wait
 		return b.balance(home).Sign() > 0, nil
 	})
-	require.Equal(b.t, ethers(20), b.balance(home))
+	require.Equal(b.t, ether(20), b.balance(home))
 	_, code := b.try(holder.Key, "withdraw", liar.Address().Hex())
 	require.NotZero(b.t, code)
 }
@@ -179,20 +165,14 @@ const day = 24 * 60 * 60
 // removes has all operators approve a removal. It may come too late, so the caller checks the result.
 func (b *bonded) removes(set common.Hash, operator common.Address) {
 	change := operators.Change{Kind: operators.RemoveOperator, Operator: operators.Operator{Address: operator}, Expiry: sequence.Slot(b.slotNow() + 600)}
-	for i := range len(b.Operators()) + 1 { // with the first joiner
-		key, err := b.Keys().Operator(i)
-		require.NoError(b.t, err)
-		signed, err := operators.SignChange(set, change, key)
-		require.NoError(b.t, err)
-		_, _ = b.sequencer().SubmitChange(b.ctx, signed)
-	}
+	_ = b.approveBy(set, change, 0, len(b.Operators())+1) // with the first joiner
 }
 
 // optsOut: the owner of a chain's SystemConfig takes the chain out of the set.
 func (b *bonded) optsOut(chain uint64) {
 	id := fmt.Sprint(chain)
-	b.must(b.user(registryOwner).Key, "list-chain", "--yes", id, b.Genesis().Rollup[chain].L1SystemConfigAddress.Hex())
-	_, code := b.try(b.user(registryOwner).Key, "opt-out", id)
+	b.must(b.l1User(registryOwner).Key, "list-chain", "--yes", id, b.Genesis().Rollup[chain].L1SystemConfigAddress.Hex())
+	_, code := b.try(b.l1User(registryOwner).Key, "opt-out", id)
 	require.NotZero(b.t, code)
 	key, err := b.Keys().SystemConfigOwner(chain)
 	require.NoError(b.t, err)

@@ -4,10 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/big"
-	"sync"
 	"sync/atomic"
-	"testing"
-	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
@@ -19,7 +16,6 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
@@ -31,9 +27,7 @@ func (s *scenario) hashes(chain uint64) []common.Hash {
 	s.t.Helper()
 	out := make([]common.Hash, s.head(chain)+1)
 	for n := range out {
-		var err error
-		out[n], err = s.BlockHash(s.ctx, chain, uint64(n))
-		require.NoError(s.t, err)
+		out[n] = s.blockHash(chain, uint64(n))
 	}
 	return out
 }
@@ -44,8 +38,7 @@ func (s *scenario) hashes(chain uint64) []common.Hash {
 // was replaced and the other is still valid, it is completed in a later slot.
 func (s *scenario) wholeOrUndone(b sent, oneSlot bool) bundlepool.State {
 	s.t.Helper()
-	client, err := s.Sequencer(s.ctx)
-	require.NoError(s.t, err)
+	client := s.sequencer()
 	var st *rpc.BundleStatus
 	s.until(fmt.Sprintf("the end of bundle %s", b.hash), func(ctx context.Context) (_ bool, err error) {
 		st, err = client.BundleStatus(ctx, b.hash)
@@ -72,13 +65,13 @@ func (s *scenario) wholeOrUndone(b sent, oneSlot bool) bundlepool.State {
 	return st.State
 }
 
-// settle waits until the chains are on time, and every block that was announced until
+// settle waits until the chains have caught up, and every block that was announced until
 // then has been verified and stayed. Blocks that executed messages of a replaced one are
 // replaced in turn: until that is over a head says little.
 func (s *scenario) settle() {
 	s.t.Helper()
 	for {
-		require.NoError(s.t, s.AwaitOnTime(s.ctx))
+		s.catchUp()
 		heads, stayed := map[uint64]*types.Header{}, true
 		for _, id := range s.Chains() {
 			var err error
@@ -89,12 +82,10 @@ func (s *scenario) settle() {
 			s.awaitCrossSafe(h.Time)
 		}
 		for id, h := range heads {
-			hash, err := s.BlockHash(s.ctx, id, h.Number.Uint64())
-			require.NoError(s.t, err)
-			stayed = stayed && hash == h.Hash()
+			stayed = s.blockHash(id, h.Number.Uint64()) == h.Hash() && stayed
 		}
 		if stayed {
-			require.NoError(s.t, s.AwaitOnTime(s.ctx))
+			s.catchUp()
 			return
 		}
 	}
@@ -103,34 +94,24 @@ func (s *scenario) settle() {
 // watchSafe follows the cross-safe heads that op-node and the engines name, until it is stopped. It gives
 // their numbers, as they followed each other.
 func (s *scenario) watchSafe() (stop func() map[string][]uint64) {
-	heads := map[string][]uint64{}
-	ctx, cancel := context.WithCancel(s.ctx)
-	var watching sync.WaitGroup
-	watching.Go(func() {
+	return s.watchHeads(func(ctx context.Context, heads map[string][]uint64) {
 		note := func(who string, n uint64) {
 			if h := heads[who]; len(h) == 0 || h[len(h)-1] != n {
 				heads[who] = append(h, n)
 			}
 		}
-		for ; ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
-			for _, id := range s.Chains() {
-				// While a driver resets it names none.
-				if st, err := s.Rollup(id).SyncStatus(ctx); err == nil && st.SafeL2 != (eth.L2BlockRef{}) {
-					note(fmt.Sprintf("op-node of chain %d", id), st.SafeL2.Number)
-				}
-				if c, err := s.Eth(id); err == nil {
-					if h, err := c.HeaderByNumber(ctx, big.NewInt(gethrpc.SafeBlockNumber.Int64())); err == nil {
-						note(fmt.Sprintf("engine of chain %d", id), h.Number.Uint64())
-					}
+		for _, id := range s.Chains() {
+			// While a driver resets it names none.
+			if st, err := s.Rollup(id).SyncStatus(ctx); err == nil && st.SafeL2 != (eth.L2BlockRef{}) {
+				note(fmt.Sprintf("op-node of chain %d", id), st.SafeL2.Number)
+			}
+			if c, err := s.Eth(id); err == nil {
+				if h, err := c.HeaderByNumber(ctx, big.NewInt(gethrpc.SafeBlockNumber.Int64())); err == nil {
+					note(fmt.Sprintf("engine of chain %d", id), h.Number.Uint64())
 				}
 			}
 		}
 	})
-	return func() map[string][]uint64 {
-		cancel()
-		watching.Wait()
-		return heads
-	}
 }
 
 // dips counts how often a head went back after it had not.
@@ -147,45 +128,41 @@ func dips(heads []uint64) (n int) {
 	return n
 }
 
-func TestL1Reorg(t *testing.T) {
-	s := start(t)
-	l1Reorg(s, s.signer())
+// prepareReorg stops L1, and waits until the chains build on one of its newest blocks. reorg replaces those, and L1 goes on.
+func (s *scenario) prepareReorg(depth uint64) (reorg func()) {
+	s.t.Helper()
+	from := s.block(chainA, s.head(chainA)).Origin.Number // what the chains have now stays
+	s.until("enough L1 blocks", func(context.Context) (bool, error) { return s.L1().Head().Number.Uint64() >= from+depth, nil })
+	require.NoError(s.t, s.L1().Pause()) // or it might finalize them
+	keep := s.L1().Head().Number.Uint64() - depth
+	s.until("the L1 origins to be young", func(context.Context) (bool, error) {
+		heads := s.heads()
+		return min(heads[chainA].Origin.Number, heads[chainB].Origin.Number) > keep, nil
+	})
+	return func() {
+		require.NoError(s.t, s.L1().Resume())
+		_, _, err := s.L1().ReorgAfter(s.ctx, keep, 1)
+		require.NoError(s.t, err)
+	}
 }
 
 // l1Reorg: an L1 reorg under the unsafe chains takes both of them back to the same slot, and they
 // go on from there in lockstep. A bundle in the lost slots is executed again as a whole,
 // or is undone. An intent there is discovered anew, and has happened once.
-func l1Reorg(s *scenario, u signer) {
-	const depth = 5
-	t := s.t
-	load, err := s.StartLoad(20)
-	require.NoError(t, err)
-	defer load.Stop()
-	funded := s.block(chainA, u.deposited.BlockNumber).Origin.Number // the reorg has to leave the deposit
-	s.until("enough L1 blocks", func(context.Context) (bool, error) {
-		return s.L1().Head().Number.Uint64() > max(funded, depth)+depth && s.block(chainA, s.head(chainA)).Origin.Number > funded, nil
-	})
+func l1Reorg(s *scenario) {
+	t, u := s.t, s.signer()
+	s.load(20)
+	reorg := s.prepareReorg(5)
 	g := s.gift(u)
 	s.sendIntent(g.Intent)
 	b, _ := s.bridge(s.user(2), chainA, chainB)
 	lost := s.send("before the reorg", b)
-	st, err := s.AwaitBundle(s.ctx, lost.hash)
-	require.NoError(t, err)
-	require.Contains(t, executedStates, st.State)
+	require.Contains(t, executedStates, s.awaitBundle(lost.hash).State)
 	carriers := s.whole(s.awaitBundle(g.hash))
-	// The head must build on an L1 block that will be replaced.
-	var keep uint64
-	s.until("the L1 origins to be young", func(context.Context) (bool, error) {
-		keep = s.L1().Head().Number.Uint64() - depth
-		return s.block(chainA, min(s.head(chainA), s.head(chainB))).Origin.Number > keep, nil
-	})
-	keep = min(keep, s.block(chainA, carriers[0].BlockNumber).Origin.Number-1)
 
 	before := map[uint64][]common.Hash{chainA: s.hashes(chainA), chainB: s.hashes(chainB)}
 	safe := s.watchSafe()
-	from, to, err := s.L1().ReorgAfter(s.ctx, keep, 1)
-	require.NoError(t, err)
-	t.Logf("L1 went from block %d to %d over %d", from.Number, to.Number, keep)
+	reorg()
 
 	first := map[uint64]uint64{}
 	for id, old := range before {
@@ -199,9 +176,7 @@ func l1Reorg(s *scenario, u signer) {
 			return err == nil && hash != old[last], err
 		})
 		for n, hash := range old {
-			now, err := s.BlockHash(s.ctx, id, uint64(n))
-			require.NoError(t, err)
-			if now != hash {
+			if s.blockHash(id, uint64(n)) != hash {
 				first[id] = uint64(n)
 				break
 			}
@@ -210,12 +185,13 @@ func l1Reorg(s *scenario, u signer) {
 	require.Equal(t, first[chainA], first[chainB], "both chains went back to the same slot")
 	t.Logf("%d of %d blocks were built anew", uint64(len(before[chainA]))-first[chainA], len(before[chainA]))
 
-	require.NoError(t, s.AwaitOnTime(s.ctx))
-	good, _ := s.bridge(s.user(3), chainB, chainA)
-	slot := s.executes(good)[0].Timestamp
-	s.lockstep(first[chainA], s.head(chainA)-1)
+	s.catchUp()
+	slot := s.bridges(s.user(3), chainB, chainA)[0].Timestamp
+	s.lockstep(first[chainA])
 	s.awaitCrossSafe(slot)
-	for who, heads := range safe() {
+	named := safe()
+	require.Len(t, named, 4)
+	for who, heads := range named {
 		t.Logf("safe heads that the %s named: %v", who, heads)
 		require.LessOrEqual(t, dips(heads), 1, "the %s: a safe head goes back once for a reorg, and not again when it is over: %v", who, heads)
 	}
@@ -239,7 +215,7 @@ type forger struct {
 	slot atomic.Uint64          // of that block; 0: there is none yet
 }
 
-// tamper is service.Options.Tamper.
+// tamper is a tamperFunc.
 func (f *forger) tamper(ctx context.Context, slot sequence.Slot, blocks []*builder.Block) {
 	raw := f.next.Load()
 	if raw == nil {
@@ -268,13 +244,9 @@ func (s *scenario) forceBadBlock(f *forger) (block, common.Hash) {
 		},
 		PayloadHash: crypto.Keccak256Hash([]byte("nobody sent this")),
 	}
-	nonce, err := s.Nonce(s.ctx, chainB, villain.Address)
+	call, err := devnet.ValidateMessage(chainB, s.nonce(chainB, villain.Address), lie, true)
 	require.NoError(s.t, err)
-	call, err := devnet.ValidateMessage(chainB, nonce, lie, true)
-	require.NoError(s.t, err)
-	tx, err := villain.Sign(call)
-	require.NoError(s.t, err)
-	raw, err := tx.MarshalBinary()
+	raw, tx, err := villain.SignRaw(call)
 	require.NoError(s.t, err)
 	f.next.Store(&raw)
 	s.until("the bad block", func(context.Context) (bool, error) { return f.slot.Load() != 0, nil })
@@ -282,43 +254,20 @@ func (s *scenario) forceBadBlock(f *forger) (block, common.Hash) {
 	number := (f.slot.Load() - rollup.Genesis.L2Time) / rollup.BlockTime
 	require.NoError(s.t, s.AwaitBlock(s.ctx, chainB, number))
 	bad := s.block(chainB, number)
-	require.True(s.t, s.included(chainB, tx.Hash()), "the bad message is in block %d", number)
-	return bad, tx.Hash()
+	require.True(s.t, s.included(chainB, tx), "the bad message is in block %d", number)
+	return bad, tx
 }
 
-// nextSlots watches n slots.
-func (s *scenario) nextSlots(n int) []devnet.SlotSeen {
-	s.t.Helper()
-	watch := s.Watch()
-	defer watch.Stop()
-	var out []devnet.SlotSeen
-	for range n {
-		select {
-		case slot := <-watch.Slots():
-			out = append(out, slot)
-		case <-s.ctx.Done():
-			require.NoError(s.t, s.ctx.Err())
-		}
-	}
-	return out
-}
-
-// A bad message gets into a block of B, past the executor. op-supernode finds it and replaces
+// invalidatedBlock: a bad message gets into a block of B, past the executor. op-supernode finds it and replaces
 // the block. Lockstep resumes without anybody's help. Bundles in blocks that were replaced too
 // run again, and do not make the chains invalidate each other in turns.
-func TestInvalidatedBlock(t *testing.T) {
-	f, carriers := new(forger), new(carrierForger)
-	tamper := func(ctx context.Context, slot sequence.Slot, blocks []*builder.Block) {
-		f.tamper(ctx, slot, blocks)
-		carriers.tamper(ctx, slot, blocks)
-	}
-	s := start(t, func(c *devnet.Config) { c.Options = func(o *service.Options) { o.Tamper = tamper } })
-	// op-supernode cannot go back to genesis.
-	require.NoError(t, s.AwaitSlots(s.ctx, 5))
-	t.Run("carriers", func(t *testing.T) { forcedCarriers(s.in(t), carriers) })
-	load, err := s.StartLoad(20)
-	require.NoError(t, err)
-	defer load.Stop()
+func invalidatedBlock(s *scenario) {
+	t, f := s.t, new(forger)
+	require.NoError(t, s.AwaitBlock(s.ctx, chainB, 5)) // op-supernode cannot go back to genesis
+	s.step("carriers", forcedCarriers)
+	s.load(20)
+	s.tampers(f.tamper)
+	resume := s.pauseBatchers() // until the bundles are on top of the bad block
 	bad, message := s.forceBadBlock(f)
 
 	// Bundles on top of the bad block, in both directions: one sends from a chain that
@@ -327,9 +276,9 @@ func TestInvalidatedBlock(t *testing.T) {
 	ba, _ := s.bridge(s.user(3), chainB, chainA)
 	bundles := []sent{s.send("A to B", ab), s.send("B to A", ba)}
 	for _, b := range bundles {
-		_, err := s.AwaitBundle(s.ctx, b.hash)
-		require.NoError(t, err)
+		s.awaitBundle(b.hash)
 	}
+	resume()
 
 	s.until("the bad block to be replaced", func(ctx context.Context) (bool, error) {
 		hash, err := s.BlockHash(ctx, chainB, bad.Number)
@@ -339,9 +288,9 @@ func TestInvalidatedBlock(t *testing.T) {
 	require.False(t, s.included(chainB, message), "the bad message is gone")
 	s.settle()
 
-	s.missesNoSlot(s.nextSlots(10))
-	after, _ := s.bridge(s.user(4), chainA, chainB)
-	s.awaitCrossSafe(s.executes(after)[0].Timestamp)
+	settled := s.head(chainA)
+	s.awaitCrossSafe(s.bridges(s.user(4), chainA, chainB)[0].Timestamp)
+	s.lockstep(settled)
 	require.Len(t, s.block(chainB, bad.Number).Txs, 1, "the replacement has only its deposit")
 	for _, b := range bundles {
 		require.Equal(t, bundlepool.Safe, s.wholeOrUndone(b, false), b.name)

@@ -18,64 +18,49 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
-	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
-// A devnet that is stopped and started again goes on where it was, and so does a node
+// restart: a devnet that is stopped and started again goes on where it was, and so does a node
 // that is restarted under a running devnet. An intent waits through the first, and stays executed through the second.
-func TestRestart(t *testing.T) {
-	ctx := systemtest.Context(t)
-	cfg := devnetConfig(t)
-	intents := &heldIntents{admin: config.Admin{ListenAddr: "127.0.0.1", ListenPort: freePort(t), JWT: eth.Bytes32{5}}}
-	cfg.Sequencer = func(s *config.SharedSequencer) { s.Admin = intents.admin }
-	var before map[uint64][]common.Hash
-	same := func(s *scenario) {
-		for id, old := range before {
-			now := s.hashes(id)
-			require.GreaterOrEqual(t, len(now), len(old), "no block of chain %d is lost", id)
-			require.Equal(t, old, now[:len(old)], "no block of chain %d has changed", id)
-		}
-	}
+func restart(s *scenario, admin config.Admin) {
+	t, first, intents := s.t, s.head(chainA), &heldIntents{admin: admin}
 	var bridged []devnet.Executed
-	for round := range 2 {
-		d, err := devnet.Start(ctx, cfg)
-		require.NoError(t, err)
-		s := &scenario{t: t, ctx: ctx, Devnet: d}
-		same(s)
-		_, err = devnet.Start(ctx, cfg)
-		require.ErrorContains(t, err, "another devnet runs in")
-		require.NoError(t, d.AwaitOnTime(ctx))
-		if round == 1 {
-			intents.release(s)
-		}
-		b, _ := s.bridge(s.user(2), chainA, chainB)
-		bridged = append(bridged, s.executes(b)...)
-		if round == 0 {
-			intents.hold(s)
-		} else {
-			require.NoError(t, d.StopNode(ctx))
-			before = map[uint64][]common.Hash{chainA: s.hashes(chainA), chainB: s.hashes(chainB)}
-			require.NoError(t, d.StartNode(ctx))
-			same(s)
-			require.NoError(t, d.AwaitOnTime(ctx))
-			b, _ := s.bridge(s.user(3), chainB, chainA)
-			bridged = append(bridged, s.executes(b)...)
-			s.awaitCrossSafe(bridged[len(bridged)-1].Timestamp)
-			for _, tx := range bridged {
-				require.True(t, s.included(tx.Chain, tx.TxHash))
-			}
-			intents.stay(s)
-			s.lockstep(1, s.head(chainA)-1)
-		}
-		require.NoError(t, d.StopNode(ctx))
-		before = map[uint64][]common.Hash{chainA: s.hashes(chainA), chainB: s.hashes(chainB)}
-		require.NoError(t, d.Stop(ctx))
+	bridge := func(source, dest uint64) {
+		bridged = append(bridged, s.bridges(s.user(2), source, dest)...)
 	}
+	bridge(chainA, chainB)
+	intents.hold(s)
+	_, err := devnet.Start(s.ctx, s.net.cfg)
+	require.ErrorContains(t, err, "another devnet runs in")
+	require.NoError(t, s.StopNode(s.ctx))
+	before := s.heads()
+	require.NoError(t, s.Stop(s.ctx))
+	s.Devnet, err = devnet.Start(s.ctx, s.net.cfg)
+	s.net.Devnet = s.Devnet
+	require.NoError(t, err)
+	s.keeps(before)
+	s.catchUp()
+	intents.release(s)
+	bridge(chainA, chainB)
+
+	require.NoError(t, s.StopNode(s.ctx))
+	before = s.heads()
+	require.NoError(t, s.StartNode(s.ctx))
+	s.keeps(before)
+	s.catchUp()
+	bridge(chainB, chainA)
+	s.awaitCrossSafe(bridged[len(bridged)-1].Timestamp)
+	for _, tx := range bridged {
+		require.True(t, s.included(tx.Chain, tx.TxHash))
+	}
+	intents.stay(s)
+	s.lockstep(first)
 }
 
 // announced are the heads that a chain's RPC has told, by number.
@@ -144,6 +129,7 @@ func (m *mortal) start() *devnet.Child {
 	_ = os.Remove(filepath.Join(m.dir, devnet.EndpointsFile))
 	p, err := devnet.StartChild("devnet", m.bin, []string{
 		"up", "--archive=false", "--free-ports", "--lean-genesis", "--datadir", m.dir, "--load", "20", "--artifacts", artifacts(m.t),
+		"--l1.block-time", fmt.Sprint(pace.Seconds(2)), "--l2.block-time", fmt.Sprint(pace.Seconds(1)),
 		"--log.file", m.log, "--log.level", log.LevelString(systemtest.Level(log.LevelInfo)),
 	}, func(string) {})
 	require.NoError(m.t, err)
@@ -187,21 +173,24 @@ func (m *mortal) awaitUp(p *devnet.Child) (e *devnet.Endpoints) {
 	return e
 }
 
-// `devnet up` is killed at random moments. Every time it comes back with all the blocks that it
+func TestKill(t *testing.T) { kill(t, 5) }
+
+// TestKillOften meets more moments.
+//
+// Stage: all
+func TestKillOften(t *testing.T) { kill(t, 20) }
+
+// kill ends `devnet up` at random moments. Every time it comes back with all the blocks that it
 // had announced, on both chains.
-func TestKill(t *testing.T) {
-	kills := 20
-	if testing.Short() {
-		kills = 4
-	}
+func kill(t *testing.T, kills int) {
 	rng := rand.New(rand.NewPCG(systemtest.Seed(t, uint64(time.Now().UnixNano())), 0))
 	m := newMortal(t)
 	pause := func(most time.Duration) {
-		_ = clock.SystemClock.SleepCtx(m.ctx, time.Duration(rng.Int64N(int64(most))))
+		_ = clock.SystemClock.SleepCtx(m.ctx, time.Duration(rng.Int64N(int64(pace.Of(most)))))
 	}
 	for i := range kills {
 		p := m.start()
-		if i%5 == 4 { // while it starts
+		if i%5 == 3 { // while it starts
 			pause(3 * time.Second)
 			p.Kill()
 			continue
@@ -218,56 +207,41 @@ func TestKill(t *testing.T) {
 	}
 	p := m.start()
 	m.awaitUp(p)
-	stopping, cancel := context.WithTimeout(m.ctx, time.Minute)
-	defer cancel()
-	require.NoError(t, p.Stop(stopping))
+	require.NoError(t, devnet.Within(m.ctx, pace.Hung(), p.Stop))
 }
 
-// An engine of its own process is killed and comes back: the slots go on, in lockstep,
+// engineRestart: an engine of its own process is killed and comes back. The slots go on, in lockstep,
 // and no block is lost or changed.
-func TestEngineRestart(t *testing.T) {
-	s := start(t, processes(t))
-	load, err := s.StartLoad(20)
-	require.NoError(t, err)
-	defer load.Stop()
-	first := s.head(chainA)
-	for name, end := range map[string]func(g *devnet.Geth){
-		"killed":  func(g *devnet.Geth) { g.Kill() },
-		"stopped": func(g *devnet.Geth) { require.NoError(t, g.Stop(s.ctx)) },
+func engineRestart(s *scenario) {
+	t := s.t
+	s.load(20)
+	for _, end := range []func(g *devnet.Geth){
+		(*devnet.Geth).Kill,
+		func(g *devnet.Geth) { require.NoError(t, g.Stop(s.ctx)) },
 	} {
-		b, _ := s.bridge(s.user(2), chainA, chainB)
-		s.executes(b)
-		before := map[uint64][]common.Hash{chainA: s.hashes(chainA), chainB: s.hashes(chainB)}
+		s.bridges(s.user(2), chainA, chainB)
+		before := s.heads()
 		g := s.EngineProcess(chainB)
 		pid := g.PID()
 		end(g)
 		require.ErrorIs(t, syscall.Kill(pid, 0), syscall.ESRCH, "the engine is gone")
 		require.NoError(t, g.Start(s.ctx))
-		require.NoError(t, s.AwaitOnTime(s.ctx), "after the engine was %s", name)
-		for id, old := range before {
-			now := s.hashes(id)
-			require.Equal(t, old, now[:len(old)], "no block of chain %d has changed after the engine was %s", id, name)
-		}
-		b, _ = s.bridge(s.user(3), chainB, chainA)
-		slot := s.executes(b)[0].Timestamp
+		s.catchUp()
+		first := s.head(chainA) + 1
+		s.awaitSlots(1)
+		s.keeps(before)
+		slot := s.bridges(s.user(3), chainB, chainA)[0].Timestamp
 		s.awaitCrossSafe(slot)
+		s.lockstep(first)
 	}
-	s.lockstep(first, s.head(chainA)-1)
 }
 
 // An operator that sequences alone leaves its protocol version only when it is told to.
 func TestSoloVersion(t *testing.T) {
-	asked := protocol.V1
-	s := start(t, func(c *devnet.Config) {
-		c.NoBatcher, c.NoProposer = true, true
-		c.Sequencer = func(ss *config.SharedSequencer) { ss.SoloVersion = asked }
-	})
+	s := start(t, func(c *devnet.Config) { c.NoBatcher, c.Protocol = true, protocol.V1 })
 	for i, restart := range []struct{ asked, want uint64 }{{0, protocol.V1}, {protocol.V2, protocol.V2}, {0, protocol.V2}} {
-		require.NoError(t, s.StopNode(s.ctx))
-		asked = restart.asked
-		require.NoError(t, s.StartNode(s.ctx))
-		b, _ := s.bridge(s.user(uint64(i)), chainA, chainB)
-		s.executes(b)
+		require.NoError(t, s.restartNode(s.Operator(0), func(c *config.Config) { c.SharedSequencer.SoloVersion = restart.asked }))
+		s.bridges(s.user(uint64(i)), chainA, chainB)
 		s.awaitParams("version", fmt.Sprint(restart.want))
 		s.awaitParams("sync-chains", map[uint64]string{protocol.V1: "", protocol.V2: "901,902"}[restart.want])
 	}

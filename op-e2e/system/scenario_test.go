@@ -2,49 +2,12 @@
 // real contracts and engines, op-node with the shared sequencer, batchers, a proposer,
 // and op-supernode's verification. Nothing on the path is a mock.
 //
-// What is promised, and where it is tested:
+// A devnet is expensive, so most tests are parts that share one: devnets_test.go, stock_test.go and followers_test.go list them.
+// docs/testing.md says how to write one.
 //
-//	slots in lockstep under load, bundles whole or not at all     TestShared/lockstep
-//	super roots served, safe heads keep up                        TestShared/super_root
-//	a price gap over two rollups is captured whole or not at all   TestShared/arbitrage
-//	a bundle comes right behind a public transaction              TestShared/behind_a_transaction
-//	a flash loan is traded on another rollup, within one call     TestShared/synchronous_calls
-//	forged messages never get into a block, senders learn why     TestShared/forged_messages
-//	a stranger to our block building derives the same blocks      TestShared/independent_verifier
-//	a replica follows the gossiped unsafe heads                   TestShared/gossip_replica
-//	an L1 reorg takes all chains back together                    TestL1Reorg
-//	a bad block is replaced, lockstep resumes                     TestInvalidatedBlock
-//	half a synchronous call is invalid for op-supernode           TestInvalidatedBlock/carriers
-//	wallets send, replace and learn of failures at any gateway    TestGateway…
-//	a restart goes on where it was                                TestRestart
-//	data of an earlier version opens whole, and its set goes on   TestStored
-//	SIGKILL at any moment loses nothing that was announced        TestKill
-//	an engine's restart does not stop the slots                   TestEngineRestart
-//	an engine that hangs holds up its own chain alone             TestEngineHangs, TestEnginesOfTwoOperatorsHang
-//	an L1 that does not answer holds up no slot                   TestL1Hangs
-//	most of this with unpatched execution clients                 TestStockClients, TestStockClientsOfTwo
-//	a chain is taken over on its client, and given back           TestAdopting
-//	operators agree; a lying, stopped or cut-off one costs no slot TestOperators
-//	op-shared-sequencer shows, sends and drills                   TestOperators/command_line
-//	one operator overrides nobody; a batcher that does is seen    TestOverride
-//	without a chain's keys it moves no replica and no safe head   TestFollowers
-//	full blocks of calldata on three chains halt no set           TestFullBlocks
-//	in full blocks, tips count and bundles keep their order       TestRoom…
-//	an operator joins, from genesis or from a snapshot            TestJoin
-//	an operator posts a bond, is paid, leaves; a liar is slashed  TestJoin
-//	an operator changes its keys, as docs/keys.md says            TestOperatorKeys
-//	agreed subblocks are published at once: pending,              TestConfirmations
-//	    subscriptions, stream; plain messages are relayed in-slot
-//	Karst and Lagoon become active on a running set               TestUpgrades
-//	executing messages through pools, chains of 1 s and of 2 s    TestInterop
-//	Prometheus scrapes and alerts with ops/prometheus             TestShared/monitoring
-//	op-batcher runs with its default flags                        TestShared/default_batcher
+// The logs of all services are in build/system, by test. How to run one part again:
 //
-// op-e2e/failover kills leaders while users send, op-e2e/messagecheck sends valid and invalid messages.
-//
-// The logs of all services are in build/system, by test. How to run one test again:
-//
-//	go test ./op-e2e/system -run 'TestShared/lockstep' -args -log trace -seed 7 -slots 300
+//	go test ./op-e2e/system -run TestShared/Lockstep -args -log trace -seed 7 -slots 300
 package system
 
 import (
@@ -53,22 +16,22 @@ import (
 	"math/big"
 	"net/http"
 	"os"
-	"path/filepath"
-	"sync"
 	"testing"
+	"time"
 
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum-optimism/optimism/op-node/rollup/derive"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
@@ -77,15 +40,6 @@ const (
 	chainA = 901
 	chainB = 902
 )
-
-// root is the repository.
-var root = sync.OnceValue(func() string {
-	dir, err := filepath.Abs(filepath.Join("..", ".."))
-	if err != nil {
-		panic(err)
-	}
-	return dir
-})
 
 func TestMain(m *testing.M) {
 	// L1's fake proof of stake and some of geth log to the default logger.
@@ -102,38 +56,32 @@ type scenario struct {
 	t   *testing.T
 	ctx context.Context
 	*devnet.Devnet
-}
-
-// logger writes to a file of the test, which stays when the test has ended.
-func logger(t *testing.T) log.Logger { return systemtest.Logger(t, log.LevelDebug) }
-
-// devnetConfig has a lean genesis. The tests of compose, install and clients have the whole one.
-func devnetConfig(t *testing.T) devnet.Config {
-	cfg := devnet.DefaultConfig(logger(t))
-	cfg.Dir, cfg.LeanGenesis = t.TempDir(), true
-	return cfg
-}
-
-// start runs a devnet until the test ends, and returns when its chains are on time.
-func start(t *testing.T, change ...func(*devnet.Config)) *scenario {
-	ctx := systemtest.Context(t)
-	cfg := devnetConfig(t)
-	for _, f := range change {
-		f(&cfg)
-	}
-	d, err := devnet.Start(ctx, cfg)
-	require.NoError(t, err)
-	s := &scenario{t: t, ctx: ctx, Devnet: d}
-	t.Cleanup(func() { require.NoError(t, d.Stop(context.WithoutCancel(ctx))) })
-	require.NoError(t, d.AwaitOnTime(ctx))
-	return s
+	net   *shared
+	users uint64 // the first of its accounts
 }
 
 // in is the scenario for a subtest.
-func (s *scenario) in(t *testing.T) *scenario { return &scenario{t: t, ctx: s.ctx, Devnet: s.Devnet} }
+func (s *scenario) in(t *testing.T) *scenario {
+	sub := *s
+	sub.t = t
+	return &sub
+}
 
-// user is an account with money everywhere; every part of a test takes its own.
+// step runs a subtest that the following ones build on.
+func (s *scenario) step(name string, test func(*scenario)) {
+	if !s.t.Run(name, func(t *testing.T) { test(s.in(t)) }) {
+		s.t.FailNow()
+	}
+}
+
+// user is one of the part's own accounts, which have money on every rollup.
 func (s *scenario) user(i uint64) devnet.Account {
+	require.Less(s.t, i, uint64(usersOfPart))
+	return account(s.users + i)
+}
+
+// l1User is an account with money on L1. All parts have the same ones.
+func (s *scenario) l1User(i uint64) devnet.Account {
 	a, err := devnet.User(i)
 	require.NoError(s.t, err)
 	return a
@@ -148,8 +96,66 @@ func (s *scenario) fresh() devnet.Account {
 // until waits for a condition.
 func (s *scenario) until(what string, cond func(context.Context) (bool, error)) {
 	s.t.Helper()
-	require.NoError(s.t, devnet.WaitFor(s.ctx, what, cond))
+	ctx, cancel := context.WithTimeout(s.ctx, pace.Hung())
+	defer cancel()
+	require.NoError(s.t, devnet.WaitFor(ctx, what, cond))
 }
+
+// awaitSlots waits for so many more blocks of each chain.
+func (s *scenario) awaitSlots(n uint64) {
+	s.t.Helper()
+	require.NoError(s.t, s.AwaitSlots(s.ctx, n))
+}
+
+// catchUp waits until all chains have passed the one that is furthest now, and share an L1 origin. One that has caught up
+// alone may have had another.
+func (s *scenario) catchUp() {
+	s.t.Helper()
+	var furthest uint64
+	s.until("the heads", func(ctx context.Context) (bool, error) {
+		for _, id := range s.Chains() {
+			h, err := s.Head(ctx, id)
+			if err != nil {
+				return false, err
+			}
+			furthest = max(furthest, h.Time)
+		}
+		return true, nil
+	})
+	s.awaitTime(furthest + 1)
+	s.until("the chains to have one L1 origin", func(context.Context) (bool, error) {
+		heads := s.heads()
+		return heads[chainA].Origin == heads[chainB].Origin, nil
+	})
+}
+
+// awaitTime waits until each chain has a block of a timestamp, or a later one.
+func (s *scenario) awaitTime(timestamp uint64) {
+	s.t.Helper()
+	for _, id := range s.Chains() {
+		for at := uint64(0); at < timestamp; { // a chain that makes blocks has not hung, however far it has to go
+			s.until(fmt.Sprintf("chain %d to reach %d", id, timestamp), func(ctx context.Context) (bool, error) {
+				h, err := s.Head(ctx, id)
+				if err != nil || h.Time <= at {
+					return false, err
+				}
+				at = h.Time
+				return true, nil
+			})
+		}
+	}
+}
+
+// awaitPresent waits for the blocks that are due now. A slow machine may be late again by then, so no check relies on it.
+func (s *scenario) awaitPresent() { s.awaitTime(uint64(time.Now().Unix())) }
+
+// longest is how many seconds a bundle or an intent may wait: nearly all that a pool allows.
+const longest = 500
+
+// NewBundle starts a bundle that does not expire on a slow machine.
+func (s *scenario) NewBundle() *devnet.Bundle { return devnet.NewBundle(s).MaxSlots(s.longestSlots()) }
+
+func (s *scenario) longestSlots() uint64 { return longest / s.Genesis().Rollup[chainA].BlockTime }
 
 // run sends a bundle and returns its result.
 func (s *scenario) run(b *devnet.Bundle) *rpc.BundleStatus {
@@ -162,18 +168,35 @@ func (s *scenario) run(b *devnet.Bundle) *rpc.BundleStatus {
 // runAt is run with one operator of several.
 func (s *scenario) runAt(o *devnet.Operator, b *devnet.Bundle) *rpc.BundleStatus {
 	s.t.Helper()
+	return s.awaitAt(o, s.sendTo(o, s.args(b)))
+}
+
+// args signs a bundle.
+func (s *scenario) args(b *devnet.Bundle) rpc.BundleArgs {
+	s.t.Helper()
 	args, _, err := b.Sign(s.ctx)
 	require.NoError(s.t, err)
-	client, err := o.Sequencer(s.ctx)
+	return args
+}
+
+func (s *scenario) sendTo(o *devnet.Operator, args rpc.BundleArgs) common.Hash {
+	s.t.Helper()
+	sent, err := s.sequencerOf(o).SendBundle(s.ctx, args)
 	require.NoError(s.t, err)
-	sent, err := client.SendBundle(s.ctx, args)
+	return sent.BundleHash
+}
+
+// awaitAt waits for a bundle's result at an operator, and for its blocks at the first.
+func (s *scenario) awaitAt(o *devnet.Operator, hash common.Hash) *rpc.BundleStatus {
+	s.t.Helper()
+	st, err := devnet.AwaitBundle(s.ctx, s.sequencerOf(o), hash, s.AwaitBlock)
 	require.NoError(s.t, err)
-	st, err := client.WaitBundle(s.ctx, sent.BundleHash)
-	require.NoError(s.t, err)
-	for _, it := range st.Items {
-		require.NoError(s.t, s.AwaitBlock(s.ctx, uint64(it.ChainID), uint64(it.BlockNumber)))
-	}
 	return st
+}
+
+func (s *scenario) awaitBundle(hash common.Hash) *rpc.BundleStatus {
+	s.t.Helper()
+	return s.awaitAt(s.Operator(0), hash)
 }
 
 // executes runs a bundle that must be executed whole, in blocks of one timestamp, and
@@ -222,11 +245,7 @@ func (s *scenario) send(name string, b *devnet.Bundle) sent {
 	s.t.Helper()
 	args, hashes, err := b.Sign(s.ctx)
 	require.NoError(s.t, err)
-	client, err := s.Sequencer(s.ctx)
-	require.NoError(s.t, err)
-	res, err := client.SendBundle(s.ctx, args)
-	require.NoError(s.t, err)
-	out := sent{name: name, hash: res.BundleHash}
+	out := sent{name: name, hash: s.sendTo(s.Operator(0), args)}
 	for i, h := range hashes {
 		if h != (common.Hash{}) { // else it is a relay step
 			out.txs = append(out.txs, sentTx{uint64(*args.Items[i].ChainID), h})
@@ -251,13 +270,17 @@ func (s *scenario) bridge(from devnet.Account, source, dest uint64) (*devnet.Bun
 	return s.bridgeBy(s.NewBundle(), from, source, dest)
 }
 
-// maxWait is how many slots a bundle may wait on a slow machine.
-const maxWait = 300
+// bridges executes such a bundle.
+func (s *scenario) bridges(from devnet.Account, source, dest uint64) []devnet.Executed {
+	s.t.Helper()
+	b, _ := s.bridge(from, source, dest)
+	return s.executes(b)
+}
 
 // bridgeBy is bridge for any bundle that is empty.
 func (s *scenario) bridgeBy(b *devnet.Bundle, from devnet.Account, source, dest uint64) (*devnet.Bundle, devnet.Account) {
 	to := s.fresh()
-	return b.MaxSlots(maxWait).
+	return b.MaxSlots(s.longestSlots()).
 		Tx(from, devnet.SendETH(source, 0, to.Address, dest, ether(1))).
 		Relay(dest).
 		Tx(to, devnet.Transfer(dest, 0, from.Address, new(big.Int).Div(ether(1), big.NewInt(2)))), to
@@ -280,9 +303,7 @@ type block struct {
 
 func (s *scenario) block(chain, number uint64) block {
 	s.t.Helper()
-	c, err := s.Eth(chain)
-	require.NoError(s.t, err)
-	b, err := c.BlockByNumber(s.ctx, new(big.Int).SetUint64(number))
+	b, err := s.engine(chain).BlockByNumber(s.ctx, new(big.Int).SetUint64(number))
 	require.NoError(s.t, err, "block %d of chain %d", number, chain)
 	out := block{Number: number, Hash: b.Hash(), Time: b.Time(), Txs: b.Transactions()}
 	require.NotEmpty(s.t, out.Txs, "block %d of chain %d has its L1 info deposit", number, chain)
@@ -299,25 +320,46 @@ func (s *scenario) head(chain uint64) uint64 {
 	return h.Number.Uint64()
 }
 
-// missesNoSlot checks slots that followed each other: both chains took part in each.
-func (s *scenario) missesNoSlot(slots []devnet.SlotSeen) {
+// heads are the chains' newest blocks.
+func (s *scenario) heads() map[uint64]block {
 	s.t.Helper()
-	require.NotEmpty(s.t, slots)
-	for i, slot := range slots[1:] { // the first one may have been under way
-		require.Equal(s.t, slots[i].Slot+1, slot.Slot, "no slot is missed")
-		require.Len(s.t, slot.Blocks, 2, "both chains take part in slot %d", slot.Slot)
+	heads := map[uint64]block{}
+	for _, id := range s.Chains() {
+		heads[id] = s.block(id, s.head(id))
+	}
+	return heads
+}
+
+// keeps checks that the chains still have blocks, and so all below them.
+func (s *scenario) keeps(blocks map[uint64]block) {
+	s.t.Helper()
+	for id, b := range blocks {
+		require.Equal(s.t, b.Hash, s.block(id, b.Number).Hash, "block %d of chain %d has changed", b.Number, id)
 	}
 }
 
-// lockstep checks a range of blocks: both chains have them at the same timestamps, on
-// the same L1 origins.
-func (s *scenario) lockstep(from, to uint64) {
+// stayed checks that transactions are still in the blocks that were announced.
+func (s *scenario) stayed(txs []devnet.Executed) {
 	s.t.Helper()
-	for n := from; n <= to; n++ {
-		a, b := s.block(chainA, n), s.block(chainB, n)
-		require.Equal(s.t, a.Time, b.Time, "timestamps of block %d", n)
-		require.Equal(s.t, a.Origin, b.Origin, "L1 origins of block %d", n)
+	for _, tx := range txs {
+		require.Equal(s.t, tx.BlockHash, s.blockHash(tx.Chain, tx.BlockNumber), "block %d of chain %d is the one that was announced", tx.BlockNumber, tx.Chain)
 	}
+}
+
+// lockstep checks the slots from a block of chain A on: where chain B has a block too, both have the same L1 origin.
+func (s *scenario) lockstep(from uint64) {
+	s.t.Helper()
+	rollup, heads, compared := s.Genesis().Rollup[chainB], s.heads(), 0
+	for n := from; n <= heads[chainA].Number; n++ {
+		a := s.block(chainA, n)
+		if since := a.Time - rollup.Genesis.L2Time; since%rollup.BlockTime == 0 && a.Time <= heads[chainB].Time {
+			b := s.block(chainB, since/rollup.BlockTime)
+			require.Equal(s.t, a.Time, b.Time, "timestamps at block %d of chain A", n)
+			require.Equal(s.t, a.Origin, b.Origin, "L1 origins at block %d of chain A", n)
+			compared++
+		}
+	}
+	require.Positive(s.t, compared)
 }
 
 // awaitCrossSafe waits until every chain has passed a timestamp with blocks that
@@ -335,9 +377,7 @@ func (s *scenario) awaitCrossSafe(timestamp uint64) {
 // included says whether a chain has a transaction in a block.
 func (s *scenario) included(chain uint64, tx common.Hash) bool {
 	s.t.Helper()
-	c, err := s.Eth(chain)
-	require.NoError(s.t, err)
-	r, err := c.TransactionReceipt(s.ctx, tx)
+	r, err := s.engine(chain).TransactionReceipt(s.ctx, tx)
 	return err == nil && r != nil
 }
 
@@ -355,4 +395,79 @@ func artifacts(t *testing.T) string {
 	dir, err := genesis.FindArtifacts(".")
 	require.NoError(t, err)
 	return dir
+}
+
+// sequencer and engine are clients of the first operator.
+func (s *scenario) sequencer() *rpc.Client                { return s.sequencerOf(s.Operator(0)) }
+func (s *scenario) engine(chain uint64) *ethclient.Client { return s.engineOf(s.Operator(0), chain) }
+
+func (s *scenario) sequencerOf(o *devnet.Operator) *rpc.Client {
+	c, err := o.Sequencer(s.ctx)
+	require.NoError(s.t, err)
+	return c
+}
+
+func (s *scenario) engineOf(o *devnet.Operator, chain uint64) *ethclient.Client {
+	c, err := o.Eth(chain)
+	require.NoError(s.t, err)
+	return c
+}
+
+// dial returns a client of any RPC, until the test ends.
+func (s *scenario) dial(url string) *ethclient.Client {
+	c, err := ethclient.DialContext(s.ctx, url)
+	require.NoError(s.t, err)
+	s.t.Cleanup(c.Close)
+	return c
+}
+
+// set is as the first operator knows it.
+func (s *scenario) set() *rpc.Operators {
+	set, err := s.sequencer().Operators(s.ctx)
+	require.NoError(s.t, err)
+	return set
+}
+
+func (s *scenario) wei(chain uint64, of common.Address) *big.Int {
+	balance, err := s.Balance(s.ctx, chain, of)
+	require.NoError(s.t, err)
+	return balance
+}
+
+func (s *scenario) nonce(chain uint64, of common.Address) uint64 {
+	nonce, err := s.Nonce(s.ctx, chain, of)
+	require.NoError(s.t, err)
+	return nonce
+}
+
+func (s *scenario) blockHash(chain, number uint64) common.Hash {
+	hash, err := s.BlockHash(s.ctx, chain, number)
+	require.NoError(s.t, err)
+	return hash
+}
+
+func (s *scenario) signed(from devnet.Account, tx devnet.Tx) *types.Transaction {
+	signed, err := from.Sign(tx)
+	require.NoError(s.t, err)
+	return signed
+}
+
+// signNext gives a transaction its sender's next nonce.
+func (s *scenario) signNext(from devnet.Account, tx devnet.Tx) *types.Transaction {
+	tx.Nonce = s.nonce(tx.Chain, from.Address)
+	return s.signed(from, tx)
+}
+
+// onL1 sends a transaction there, and waits until it has succeeded.
+func (s *scenario) onL1(from devnet.Account, tx devnet.Tx) *types.Receipt {
+	s.t.Helper()
+	l1 := s.dial(s.L1().HTTP())
+	nonce, err := l1.PendingNonceAt(s.ctx, from.Address)
+	require.NoError(s.t, err)
+	tx.Chain, tx.Nonce = s.Genesis().L1.Config.ChainID.Uint64(), nonce
+	signed := s.signed(from, tx)
+	require.NoError(s.t, l1.SendTransaction(s.ctx, signed))
+	receipt, err := devnet.AwaitSuccess(s.ctx, l1, signed)
+	require.NoError(s.t, err)
+	return receipt
 }

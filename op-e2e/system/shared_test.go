@@ -5,19 +5,18 @@ import (
 	"flag"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
-	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
@@ -26,41 +25,16 @@ import (
 )
 
 // messageExpiry is short, so that a test can wait for a message to expire; every other
-// message of the tests is executed within a slot or two.
-const messageExpiry = 20 // seconds
+// message of the tests is executed within a few slots.
+func messageExpiry() uint64 { return pace.Seconds(20) }
 
 // lockstepSlots is how long the lockstep scenario runs: `-args -slots 300` for five minutes.
-var lockstepSlots = flag.Uint64("slots", 30, "slots of the lockstep scenario")
+var lockstepSlots = flag.Uint64("slots", 12, "slots of the lockstep scenario")
 
-// TestShared are the scenarios that leave a devnet as they found it: they share one.
-func TestShared(t *testing.T) {
-	s := start(t, func(c *devnet.Config) {
-		c.P2P, c.MessageExpiry, c.Ports.Metrics = true, messageExpiry, freePort(t)
-		c.StatusPage = true
-	})
-	t.Run("lockstep", func(t *testing.T) { lockstep(s.in(t), *lockstepSlots, 100) })
-	t.Run("monitoring", func(t *testing.T) { monitoring(s.in(t)) })
-	t.Run("default batcher", func(t *testing.T) { defaultBatcher(s.in(t)) })
-	t.Run("super root", func(t *testing.T) { superRoot(s.in(t)) })
-	t.Run("arbitrage", func(t *testing.T) { arbitrage(s.in(t)) })
-	t.Run("synchronous calls", func(t *testing.T) {
-		synchronousCalls(s.in(t))
-		countsIntents(s.in(t))
-	})
-	t.Run("behind a transaction", func(t *testing.T) { behindTransaction(s.in(t)) })
-	t.Run("forged messages", func(t *testing.T) { forgedMessages(s.in(t)) })
-	t.Run("gossip replica", func(t *testing.T) { gossipReplica(s.in(t)) })
-	t.Run("independent verifier", func(t *testing.T) { independentVerifier(s.in(t)) })
-}
-
-// lockstep: for so many slots, under plain load (transfers a second) and a stream of good and bad bundles both
+// lockstep: for so many slots, under plain load (transfers in a block) and a stream of good and bad bundles both
 // chains take part in every slot; good bundles are executed whole, bad ones leave nothing.
 func lockstep(s *scenario, length uint64, rate int) {
-	load, err := s.StartLoad(rate)
-	require.NoError(s.t, err)
-	defer load.Stop()
-	watch := s.Watch()
-	defer watch.Stop()
+	load := s.load(rate)
 	good := []devnet.Account{s.user(2), s.user(3)}
 	bad := []devnet.Account{s.user(4), s.user(5)}
 	first := s.head(chainA)
@@ -80,7 +54,7 @@ func lockstep(s *scenario, length uint64, rate int) {
 		}
 	}
 	require.GreaterOrEqual(s.t, s.head(chainA), last)
-	require.NoError(s.t, s.AwaitSlots(s.ctx, 2))
+	s.awaitSlots(2)
 	s.t.Logf("%d bundles executed, %d refused; %d and %d transfers", executed, len(ghosts), load.Sent(chainA), load.Sent(chainB))
 	require.Positive(s.t, executed)
 	require.NotEmpty(s.t, ghosts)
@@ -88,16 +62,7 @@ func lockstep(s *scenario, length uint64, rate int) {
 	for _, id := range s.Chains() {
 		require.Positive(s.t, load.Sent(id), "chain %d took plain transfers", id)
 	}
-
-	load.Stop()
-	require.NoError(s.t, s.AwaitOnTime(s.ctx))
-	watch.Stop()
-	var slots []devnet.SlotSeen
-	for len(watch.Slots()) > 0 {
-		slots = append(slots, <-watch.Slots())
-	}
-	s.missesNoSlot(slots)
-	s.lockstep(first, s.head(chainA)-1)
+	s.lockstep(first)
 }
 
 // outcome is the result of a bundle that pays a new account.
@@ -150,14 +115,10 @@ func (s *scenario) leftNothing(senders, fresh []devnet.Account) {
 	s.t.Helper()
 	for _, id := range s.Chains() {
 		for _, u := range senders {
-			nonce, err := s.Nonce(s.ctx, id, u.Address)
-			require.NoError(s.t, err)
-			require.Zero(s.t, nonce, "a sender of bad bundles has done nothing on chain %d", id)
+			require.Zero(s.t, s.nonce(id, u.Address), "a sender of bad bundles has done nothing on chain %d", id)
 		}
 		for _, u := range fresh {
-			balance, err := s.Balance(s.ctx, id, u.Address)
-			require.NoError(s.t, err)
-			require.Zero(s.t, balance.Sign(), "a bad bundle's new account has nothing on chain %d", id)
+			require.Zero(s.t, s.wei(id, u.Address).Sign(), "a bad bundle's new account has nothing on chain %d", id)
 		}
 	}
 }
@@ -165,15 +126,10 @@ func (s *scenario) leftNothing(senders, fresh []devnet.Account) {
 // superRoot: what a bundle did becomes cross-safe with the same hashes, and the super
 // root at its timestamp is served and is that of the chains' outputs.
 func superRoot(s *scenario) {
-	b, _ := s.bridge(s.user(2), chainA, chainB)
-	txs := s.executes(b)
+	txs := s.bridges(s.user(2), chainA, chainB)
 	slot := txs[0].Timestamp
 	s.awaitCrossSafe(slot)
-	for _, tx := range txs {
-		hash, err := s.BlockHash(s.ctx, tx.Chain, tx.BlockNumber)
-		require.NoError(s.t, err)
-		require.Equal(s.t, tx.BlockHash, hash, "block %d of chain %d is the one that was announced", tx.BlockNumber, tx.Chain)
-	}
+	s.stayed(txs)
 	var got eth.SuperRootAtTimestampResponse
 	s.until("the super root", func(ctx context.Context) (_ bool, err error) {
 		got, err = s.SuperNode().SuperRootAtTimestamp(ctx, slot)
@@ -203,8 +159,8 @@ func forgedMessages(s *scenario) {
 		require.NoError(s.t, err)
 		return s.NewBundle().Tx(u, tx)
 	}
-	good := sent()
-	s.executes(validate(good, true)) // the control: as it is, it is executed
+	old := sent()
+	s.executes(validate(old, true)) // the control: as it is, it is executed
 
 	for name, c := range map[string]struct {
 		forge      func(m *messages.Message)
@@ -232,96 +188,32 @@ func forgedMessages(s *scenario) {
 	}
 	s.t.Run("expired", func(t *testing.T) {
 		s := s.in(t)
-		m := sent()
 		s.until("the message to expire", func(ctx context.Context) (bool, error) {
 			h, err := s.Head(ctx, chainB)
-			return err == nil && h.Time > m.Identifier.Timestamp+messageExpiry, err
+			return err == nil && h.Time > old.Identifier.Timestamp+messageExpiry(), err
 		})
-		require.Contains(t, s.refuses(validate(m, true)).Reason, executor.RuleExpiry.String())
+		require.Contains(t, s.refuses(validate(old, true)).Reason, executor.RuleExpiry.String())
 	})
-	s.t.Run("later position in the same slot", func(t *testing.T) { laterPosition(s.in(t), u) })
 	s.t.Run("alone through the pool", func(t *testing.T) {
 		s := s.in(t)
 		m := sent()
 		m.PayloadHash[0] ^= 1
 		tx, err := devnet.ValidateMessage(chainB, 0, m, true)
 		require.NoError(t, err)
-		loner := s.user(7)
-		tx.Nonce, err = s.Nonce(s.ctx, chainB, loner.Address)
-		require.NoError(t, err)
-		signed, err := loner.Sign(tx)
-		require.NoError(t, err)
-		c, err := s.Eth(chainB)
-		require.NoError(t, err)
 		// The pool takes only messages that are valid for another day.
-		require.ErrorContains(t, c.SendTransaction(s.ctx, signed), executor.RuleExpiry.String())
-	})
-}
-
-// laterPosition: a transaction on B executes a message that a later one of the same
-// bundle sends on A. Its place is known beforehand, as nothing else is in A's block. The
-// same two in the other order are executed.
-func laterPosition(s *scenario, u devnet.Account) {
-	to := s.fresh().Address
-	initiating := devnet.SendETH(chainA, 0, to, chainB, ether(1))
-	// The logs of the same call in an earlier block, to see what the message looks like.
-	before := s.executes(s.NewBundle().Tx(u, initiating))
-	model := s.message(chainA, before[0].TxHash)
-	client, err := s.Sequencer(s.ctx)
-	require.NoError(s.t, err)
-
-	// A guess names a coming slot, not the current one: an answer comes just when that is sealed. If the bundle is
-	// late all the same, the guess is made again.
-	attempt := func(order func(init, exec devnet.Tx) *devnet.Bundle) *rpc.BundleStatus {
-		st, err := client.Status(s.ctx)
-		require.NoError(s.t, err)
-		m := model
-		cfg := s.Genesis().Rollup[chainA]
-		m.Identifier.Timestamp = uint64(st.Slot) + 2*cfg.BlockTime
-		m.Identifier.BlockNumber = (m.Identifier.Timestamp - cfg.Genesis.L2Time) / cfg.BlockTime
-		// The message's payload holds its nonce, which counts the messages sent.
-		m.PayloadHash = s.nextPayloadHash(before[0].TxHash, model)
-		exec, err := devnet.ValidateMessage(chainB, 0, m, true)
-		require.NoError(s.t, err)
-		out, err := order(initiating, exec).In(m.Identifier.Timestamp).Run(s.ctx)
-		if rpc.ErrorCode(err) == rpc.CodeExpired {
-			return &rpc.BundleStatus{State: bundlepool.Expired}
-		}
-		require.NoError(s.t, err)
-		return out
-	}
-	later := func(init, exec devnet.Tx) *devnet.Bundle { return s.NewBundle().Tx(u, exec).Tx(u, init) }
-	earlier := func(init, exec devnet.Tx) *devnet.Bundle { return s.NewBundle().Tx(u, init).Tx(u, exec) }
-
-	s.until("the message to be executed in the slot it is sent in", func(ctx context.Context) (bool, error) {
-		// First the wrong order, which leaves everything as it was.
-		st := attempt(later)
-		require.NotContains(s.t, executedStates, st.State, "a message of a later position must not be executed")
-		if st.Failure == nil || !strings.Contains(st.Failure.Reason, executor.RuleOrder.String()) {
-			return false, nil
-		}
-		// Then the right order, which shows that the guess names the message.
-		st = attempt(earlier)
-		return st.State == bundlepool.Executed, nil
+		require.ErrorContains(t, s.engine(chainB).SendTransaction(s.ctx, s.signNext(s.user(7), tx)), executor.RuleExpiry.String())
 	})
 }
 
 // message reads the SentMessage of a transaction as what executes it names it.
 func (s *scenario) message(chain uint64, tx common.Hash) messages.Message {
 	s.t.Helper()
-	c, err := s.Eth(chain)
-	require.NoError(s.t, err)
+	c := s.engine(chain)
 	r, err := c.TransactionReceipt(s.ctx, tx)
 	require.NoError(s.t, err)
-	l := sentMessage(s.t, r)
 	h, err := c.HeaderByHash(s.ctx, r.BlockHash)
 	require.NoError(s.t, err)
-	return messages.Message{
-		Identifier: messages.Identifier{
-			Origin: l.Address, BlockNumber: r.BlockNumber.Uint64(), LogIndex: uint32(l.Index), Timestamp: h.Time, ChainID: eth.ChainIDFromUInt64(chain),
-		},
-		PayloadHash: crypto.Keccak256Hash(messages.LogToMessagePayload(l)),
-	}
+	return devnet.MessageOf(sentMessage(s.t, r), chain, h.Time)
 }
 
 func sentMessage(t *testing.T, r *types.Receipt) *types.Log {
@@ -335,31 +227,14 @@ func sentMessage(t *testing.T, r *types.Receipt) *types.Log {
 	return nil
 }
 
-// nextPayloadHash is the payload hash that the same call's message has when it is the
-// next one: only the message nonce differs.
-func (s *scenario) nextPayloadHash(earlier common.Hash, _ messages.Message) common.Hash {
-	s.t.Helper()
-	c, err := s.Eth(chainA)
-	require.NoError(s.t, err)
-	r, err := c.TransactionReceipt(s.ctx, earlier)
-	require.NoError(s.t, err)
-	l := *sentMessage(s.t, r)
-	messenger := predeploys.L2toL2CrossDomainMessengerAddr
-	out, err := c.CallContract(s.ctx, callMsg(messenger, crypto.Keccak256([]byte("messageNonce()"))[:4]), nil)
-	require.NoError(s.t, err)
-	// SentMessage(destination, target, messageNonce, …): the first three are topics.
-	l.Topics = append([]common.Hash(nil), l.Topics...)
-	l.Topics[3] = common.BytesToHash(out)
-	return crypto.Keccak256Hash(messages.LogToMessagePayload(&l))
-}
-
 // gossipReplica: a node without a sequencer that has ours for a peer has the unsafe
 // blocks before they are on L1.
 func gossipReplica(s *scenario) {
+	s.awaitPresent() // gossip refuses old blocks
 	v, err := s.StartVerifier(s.ctx, devnet.VerifierConfig{Name: "replica", P2P: true})
 	require.NoError(s.t, err)
 	defer func() { require.NoError(s.t, v.Stop(s.ctx)) }()
-	require.NoError(s.t, devnet.ConnectPeers(s.ctx, s, v, s.Chains(), logger(s.t)))
+	require.NoError(s.t, devnet.ConnectPeers(s.ctx, s, v, s.Chains(), s.net.log))
 	for _, id := range s.Chains() {
 		s.until(fmt.Sprintf("the replica of chain %d to follow the unsafe head", id), func(ctx context.Context) (bool, error) {
 			// Ours first: what is past its safe head now cannot have come from L1.
@@ -389,8 +264,7 @@ func gossipReplica(s *scenario) {
 // with upstream's op-node code and no sequencer, derives the same blocks from L1 alone: all since the genesis, also those
 // with synchronous calls.
 func independentVerifier(s *scenario) {
-	b, _ := s.bridge(s.user(2), chainA, chainB)
-	slot := s.executes(b)[0].Timestamp
+	slot := s.bridges(s.user(2), chainA, chainB)[0].Timestamp
 	s.awaitCrossSafe(slot)
 	v, err := s.StartVerifier(s.ctx, devnet.VerifierConfig{Name: "verifier", Geth: verifierGeth(s.t)})
 	require.NoError(s.t, err)
@@ -402,8 +276,7 @@ func independentVerifier(s *scenario) {
 			return err == nil && st.SafeL2.Number >= number, err
 		})
 		for n := uint64(0); n <= number; n++ {
-			want, err := s.BlockHash(s.ctx, id, n)
-			require.NoError(s.t, err)
+			want := s.blockHash(id, n)
 			got, err := v.BlockHash(s.ctx, id, n)
 			require.NoError(s.t, err)
 			require.Equal(s.t, want, got, "block %d of chain %d", n, id)

@@ -4,14 +4,16 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strconv"
-	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/faultnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
 )
 
 // unpatched gives a devnet the client of a chain that exists: the op-reth whose path is in RETH, else an op-geth with
@@ -26,58 +28,77 @@ func unpatched(t *testing.T, c *devnet.Config) devnet.EngineMode {
 	return devnet.Stock
 }
 
-// TestStockClients: an operator has execution clients without anything of this project but the rules of upgrades.
+// TestStockClients has an operator whose execution clients have nothing of this project but the rules of upgrades.
 func TestStockClients(t *testing.T) {
-	s := start(t, func(c *devnet.Config) {
-		c.Engines = unpatched(t, c)
-		c.StatusPage = true
-	})
-	u := s.signer()
-	t.Run("lockstep", func(t *testing.T) { lockstep(s.in(t), 15, 20) })
-	t.Run("messages in the slot", func(t *testing.T) { laterPosition(s.in(t), s.user(6)) })
-	t.Run("synchronous calls", func(t *testing.T) { synchronousCalls(s.in(t)) })
-	t.Run("L1 reorg", func(t *testing.T) { l1Reorg(s.in(t), u) })
-	t.Run("one is restarted and killed", func(t *testing.T) {
-		s := s.in(t)
-		g := s.EngineProcess(chainB)
-		// A stock op-geth that has never stopped cleanly has no state but that of genesis on its disk. If it is killed, it
-		// waits for a snap sync, and takes no block.
-		require.NoError(t, g.Stop(s.ctx))
-		require.NoError(t, g.Start(s.ctx))
-		require.NoError(t, s.AwaitOnTime(s.ctx))
-		s.awaitBlocks(chainB, 3) // which the crash takes
-		engineFails(s, func() (back func()) {
-			g.Kill()
-			return func() { require.NoError(t, g.Start(s.ctx)) }
-		})
-	})
-	t.Run("one hangs", func(t *testing.T) {
-		s := s.in(t)
-		engineFails(s, func() (back func()) { return s.hang(0) })
+	part := share(t, func(c *devnet.Config) { c.Engines, c.StatusPage = unpatched(t, c), true }).part
+	part("StockL1Reorg", l1Reorg)
+	part("StockLockstep", func(s *scenario) { lockstep(s, 8, 20) })
+	part("StockSynchronousCalls", synchronousCalls)
+	part("GatewayOnUnpatchedClients", gatewayOnClient)
+	part("StockClientIsKilled", clientIsKilled)
+	part("StockClientHangs", engineHangs)
+	part("TakeOver", takeOver)
+	part("RoomAloneOnStock", roomAndFees)
+}
+
+func clientIsKilled(s *scenario) {
+	g := s.EngineProcess(chainB)
+	// A stock op-geth that has never stopped cleanly has no state but that of genesis on its disk. If it is killed, it
+	// waits for a snap sync, and takes no block.
+	require.NoError(s.t, g.Stop(s.ctx))
+	require.NoError(s.t, g.Start(s.ctx))
+	s.catchUp()
+	s.awaitBlocks(chainB, 3) // which the crash takes
+	engineFails(s, func() (back func()) {
+		g.Kill()
+		return func() { require.NoError(s.t, g.Start(s.ctx)) }
 	})
 }
 
-// TestStockClientsOfTwo: two of four operators have such clients, the others have ours. They lead in turn and agree
-// on the same blocks.
-func TestStockClientsOfTwo(t *testing.T) {
-	s := start(t, func(c *devnet.Config) {
+// takeOver: an op-node without any data goes on with the chains that the clients have. TestAdopting gets them from upstream's.
+func takeOver(s *scenario) {
+	s.awaitSlots(3)
+	resume := s.pauseBatchers()
+	require.NoError(s.t, s.StopNode(s.ctx))
+	before := s.heads()
+	for _, dir := range []string{s.Operator(0).SequencerDir(), filepath.Join(s.Dir(), "node")} {
+		require.DirExists(s.t, dir)
+		require.NoError(s.t, os.RemoveAll(dir))
+	}
+	require.NoError(s.t, s.StartNode(s.ctx))
+	resume()
+	s.awaitCrossSafe(s.bridges(s.user(0), chainA, chainB)[0].Timestamp)
+	s.keeps(before)
+}
+
+// TestMixedClients has four operators. The first two have such clients, and the others have ours.
+func TestMixedClients(t *testing.T) {
+	var net *faultnet.Network
+	var successor *recording
+	part := share(t, func(c *devnet.Config) {
 		mode := unpatched(t, c)
-		c.Operators = 4
-		c.Ports.Metrics = freePort(t)
-		c.EnginesOf = map[int]devnet.EngineMode{0: mode, 1: mode}
+		net, successor = proxies(t), newRecording()
+		c.Operators, c.Joiners, c.EnginesOf = members, 1, map[int]devnet.EngineMode{0: mode, 1: mode}
+		c.ConsensusDial, c.Ports.Metrics, c.L1Finality = net.Link, freePort(t), 4
+		c.OperatorOptions = func(i int, o *service.Options) {
+			if i == members {
+				o.Machine = successor.wrap
+			}
+		}
+	}).part
+	part("StockClientsOfTwo", func(s *scenario) {
+		intentsToAny(s, s.Operators())
+		bracketsToAny(s, s.Operators()[1:3])
+		s.step("agree", agree)
+		refunded(s)
+		s.sameChains()
+		votersDoNotBuild(s)
 	})
-	load, err := s.StartLoad(10)
-	require.NoError(t, err)
-	stop := sync.OnceFunc(func() { load.Stop() })
-	defer stop()
-	intentsToAny(s, s.Operators())
-	bracketsToAny(s, s.Operators())
-	agree(s)
-	refunded(s)
-	s.sameChains()
-	votersDoNotBuild(s)
-	stop()
-	poolsGossip(s)
+	part("RoomOfSetOnStock", scarceRoom)
+	part("EnginesOfTwoOperatorsHang", twoEnginesHang)
+	part("SafeHeads", func(s *scenario) { safeHeads(s, net) })
+	part("PoolsGossip", poolsGossip)
+	part("OperatorKeys", func(s *scenario) { operatorKeys(s, successor) })
 }
 
 // votersDoNotBuild: the first operator's client gets each block once, and has built only those that it has led.
@@ -93,28 +114,27 @@ func votersDoNotBuild(s *scenario) {
 	}
 	built, validated := calls("engine_getPayload"), calls("engine_newPayload")
 	s.t.Logf("built %d blocks, validated %d", built, validated)
+	require.Positive(s.t, built)
 	require.Less(s.t, built, validated)
 }
 
 // poolsGossip: a transaction that one operator's client takes reaches all others. It stops the op-nodes, so that no block
 // can carry it there.
 func poolsGossip(s *scenario) {
-	require.NoError(s.t, s.StopBatchers())
+	s.pauseBatchers()
 	for _, o := range s.Operators() {
 		require.NoError(s.t, o.StopNode(s.ctx))
+		s.afterwards(func() { require.NoError(s.t, o.StartNode(s.ctx)) })
 	}
 	for _, from := range s.Operators() {
-		c, err := from.Eth(chainA)
-		require.NoError(s.t, err)
+		c := s.engineOf(from, chainA)
 		sender := s.user(uint64(from.Index()))
 		nonce, err := c.PendingNonceAt(s.ctx, sender.Address)
 		require.NoError(s.t, err)
-		tx, err := sender.Sign(devnet.Tx{Chain: chainA, Nonce: nonce, To: sender.Address})
-		require.NoError(s.t, err)
+		tx := s.signed(sender, devnet.Tx{Chain: chainA, Nonce: nonce, To: sender.Address})
 		require.NoError(s.t, c.SendTransaction(s.ctx, tx))
 		for _, to := range s.Operators() {
-			c, err := to.Eth(chainA)
-			require.NoError(s.t, err)
+			c := s.engineOf(to, chainA)
 			s.until(fmt.Sprintf("operator %d to have the transaction of operator %d", to.Index(), from.Index()), func(ctx context.Context) (bool, error) {
 				_, pending, err := c.TransactionByHash(ctx, tx.Hash())
 				return pending, err

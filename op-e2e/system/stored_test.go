@@ -161,12 +161,9 @@ func (old *stored) goesOn(t *testing.T) {
 	require.NoError(t, err)
 	defer d.Stop(context.WithoutCancel(ctx))
 	s := &scenario{t: t, ctx: ctx, Devnet: d}
-	client, err := s.Sequencer(ctx)
-	require.NoError(t, err)
+	client := s.sequencer()
 
-	waited, err := s.AwaitBundle(ctx, old.Bundles["pending"].BundleHash)
-	require.NoError(t, err)
-	require.Equal(t, bundlepool.Expired, waited.State, "by the clock")
+	require.Equal(t, bundlepool.Expired, s.awaitBundle(old.Bundles["pending"].BundleHash).State, "by the clock")
 	executed, err := client.BundleStatus(ctx, old.Bundles["executed"].BundleHash)
 	require.NoError(t, err)
 	require.Equal(t, old.Bundles["executed"].Items, executed.Items)
@@ -180,12 +177,7 @@ func (old *stored) goesOn(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, old.Set.TotalPower, set.TotalPower)
 	require.Equal(t, old.Set.Pending, set.Pending)
-	key, err := s.Keys().Operator(2)
-	require.NoError(t, err)
-	last, err := operators.SignChange(old.Set.Set, old.Change, key)
-	require.NoError(t, err)
-	_, err = client.SubmitChange(ctx, last)
-	require.NoError(t, err)
+	require.NoError(t, s.approveBy(old.Set.Set, old.Change, 2, 3))
 	s.until("the change to be in force, and every operator to vote", func(ctx context.Context) (bool, error) {
 		now, err := client.Operators(ctx)
 		if err != nil {

@@ -2,7 +2,6 @@ package system
 
 import (
 	"math/big"
-	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
@@ -16,11 +15,10 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
-// TestTokenBridge runs on the predeploys of a real chain.
-func TestTokenBridge(t *testing.T) {
-	s := start(t, func(c *devnet.Config) { c.NoLegacyBridge, c.NoBatcher, c.NoProposer = true, true, true })
+// tokenBridge runs on the predeploys of a real chain.
+func tokenBridge(s *scenario) {
+	t := s.t
 	user, friend, token, one := s.user(1), s.fresh().Address, s.Genesis().TestTokenV2, common.Big1
-	bundle := func() *devnet.Bundle { return s.NewBundle().MaxSlots(maxWait) }
 	call := func(contract string, to common.Address, method string, args ...any) devnet.Tx {
 		artifact, err := foundry.OpenArtifactsDir(artifacts(t)).ReadArtifact(contract+".sol", contract)
 		require.NoError(t, err)
@@ -35,7 +33,7 @@ func TestTokenBridge(t *testing.T) {
 	}
 
 	// Out by a call and by a message, and home both ways. Each step spends what the ones before have brought.
-	s.executes(bundle().
+	s.executes(s.NewBundle().
 		Tx(user, devnet.MintToken(chainA, 0, token, user.Address, big.NewInt(1000))).
 		SyncTx(user, devnet.MoveToken(chainA, 0, token, user.Address, chainB, big.NewInt(300))).
 		Tx(user, devnet.SendTokenV2(chainA, 0, token, user.Address, chainB, big.NewInt(200))).Relay(chainB).
@@ -47,7 +45,7 @@ func TestTokenBridge(t *testing.T) {
 	require.NoError(t, err)
 	desk, err := onlyA.OpenFlashDesk(s.ctx, user, friend, [2]uint64{chainA, chainB}, ether(1))
 	require.NoError(t, err)
-	s.executes(bundle().
+	s.executes(s.NewBundle().
 		Tx(user, devnet.MintToken(chainA, 0, onlyA.Base, user.Address, one)).
 		Tx(user, devnet.MintToken(chainA, 0, s.Genesis().TestToken, user.Address, one)).
 		Tx(user, call("SyncRouterV2", intent.RouterV2, "makeProxy", bigInt(chainB), intent.TokenBridge)))
@@ -77,9 +75,9 @@ func TestTokenBridge(t *testing.T) {
 	}
 
 	forged := call("L2ToL2CrossDomainMessenger", predeploys.L2toL2CrossDomainMessengerAddr, "sendMessage", bigInt(chainB), intent.TokenBridge, mint.Data)
-	require.Contains(t, s.refuses(bundle().Tx(user, forged).Relay(chainB)).Reason, "Unauthorized()")
+	require.Contains(t, s.refuses(s.NewBundle().Tx(user, forged).Relay(chainB)).Reason, "Unauthorized()")
 	legacy := devnet.SendToken(chainA, 0, s.Genesis().TestToken, friend, chainB, one)
-	require.Contains(t, s.refuses(bundle().Tx(user, legacy)).Reason, "implementation not initialized")
+	require.Contains(t, s.refuses(s.NewBundle().Tx(user, legacy)).Reason, "implementation not initialized")
 	// Without its bracket a transfer reverts, and so burns nothing.
-	require.Contains(t, s.refuses(bundle().Tx(user, devnet.MoveToken(chainA, 0, token, friend, chainB, one))).Reason, "revert")
+	require.Contains(t, s.refuses(s.NewBundle().Tx(user, devnet.MoveToken(chainA, 0, token, friend, chainB, one))).Reason, "revert")
 }

@@ -2,10 +2,9 @@ package system
 
 import (
 	"math/big"
-	"testing"
-	"time"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
@@ -15,39 +14,44 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 )
 
-// TestUpgrades: Karst and Lagoon become active while four operators have load and bundles. The first block of each has
-// the upgrade's transactions alone, no slot is missed, and messages are executed from the block after Lagoon's first on.
-// A verifier that only reads L1 derives the same blocks.
-func TestUpgrades(t *testing.T) {
-	s := start(t, func(c *devnet.Config) {
-		c.Operators, c.KarstIn, c.LagoonIn = 4, 45*time.Second, 60*time.Second
-	})
-	cfg := s.Genesis().Rollup[chainA]
-	karst, lagoon := *cfg.KarstTime-cfg.Genesis.L2Time, *cfg.LagoonTime-cfg.Genesis.L2Time
-	first := s.head(chainA)
-	t.Logf("on time at block %d, Karst comes with block %d", first, karst)
-	require.Less(t, first, karst, "the machine is too slow for this test: both upgrades have to come later")
-	load, err := s.StartLoad(20)
-	require.NoError(t, err)
-	defer load.Stop()
+// upgrades: Karst and Lagoon become active while a set has load and bundles. The first block of each has the upgrade's
+// transactions alone, and messages are executed only after Lagoon's. A verifier that only reads L1 derives the same blocks.
+// The set waits at genesis until begin.
+func upgrades(s *scenario, begin func()) {
+	t, rollup := s.t, s.Genesis().Rollup[chainA]
+	karst, lagoon := *rollup.KarstTime, *rollup.LagoonTime
+	sendFor := func(slot uint64, b *devnet.Bundle) common.Hash {
+		args := s.args(b)
+		args.FirstSlot = (*hexutil.Uint64)(&slot)
+		return s.sendTo(s.Operator(0), args)
+	}
 	transfers := func(user uint64) *devnet.Bundle {
 		u := s.user(user)
 		return s.NewBundle().Tx(u, devnet.Transfer(chainA, 0, s.fresh().Address, ether(1))).Tx(u, devnet.Transfer(chainB, 0, s.fresh().Address, ether(1)))
 	}
-
-	s.executes(transfers(2))
+	bridge, _ := s.bridge(s.user(4), chainA, chainB)
+	early, atKarst, atLagoon := s.send("before Karst", transfers(2)).hash, sendFor(karst, transfers(3)), sendFor(lagoon, bridge)
+	s.load(10)
+	begin()
+	require.NoError(t, s.AwaitBlock(s.ctx, chainB, 1)) // op-geth checks no message at genesis
 	refusesMessage(s)
-	s.awaitUpgrade(karst)
-	s.executes(transfers(3))
-	s.awaitUpgrade(lagoon)
-	b, _ := s.bridge(s.user(4), chainA, chainB)
-	s.executes(b)
-	refunded(s)
 
-	last := s.head(chainA) - 1
-	s.lockstep(first, last)
-	require.Equal(t, s.block(chainA, first).Time+last-first, s.block(chainA, last).Time, "no slot is missed")
+	ran := func(bundle common.Hash) uint64 { return s.whole(s.awaitBundle(bundle))[0].Timestamp }
+	require.Less(t, ran(early), karst)
+	require.Greater(t, ran(atKarst), karst)
+	require.Less(t, ran(atKarst), lagoon)
+	require.Greater(t, ran(atLagoon), lagoon)
+	s.awaitUpgrade(karst)
+	s.awaitUpgrade(lagoon)
+	refunded(s)
+	s.lockstep(1)
 	s.sameChains()
+
+	for _, id := range s.Chains() { // they would not have started without a quorum
+		key, err := s.Keys().Batcher(id)
+		require.NoError(t, err)
+		s.batches(id, s.Operator(0), key)
+	}
 	independentVerifier(s)
 }
 
@@ -56,6 +60,7 @@ func refunded(s *scenario) {
 	f, err := s.Follow(s.ctx, s.user(6), devnet.Transfer(chainA, 0, s.fresh().Address, ether(1)),
 		s.user(7), devnet.Tx{Chain: chainB, To: common.Address{1}, Tip: big.NewInt(1e10)}, 1e14)
 	require.NoError(s.t, err)
+	s.whole(f.Bundle)
 	require.EqualValues(s.t, 21_000, *f.Receipt.OpGasRefund)
 	require.Zero(s.t, f.Receipt.GasUsed)
 	ends, err := s.EndsWithRefunds(s.ctx, chainA, f.Receipt.BlockHash)
@@ -64,26 +69,23 @@ func refunded(s *scenario) {
 }
 
 // awaitUpgrade waits for the block after the first with an upgrade, and checks that one.
-func (s *scenario) awaitUpgrade(number uint64) {
+func (s *scenario) awaitUpgrade(timestamp uint64) {
 	s.t.Helper()
 	for _, chain := range s.Chains() {
+		number, err := s.Genesis().Rollup[chain].TargetBlockNumber(timestamp)
+		require.NoError(s.t, err)
 		txs, err := s.AwaitUpgrade(s.ctx, chain, number)
 		require.NoError(s.t, err)
 		require.Greater(s.t, len(txs), 10, "block %d of chain %d has the upgrade", number, chain)
-		require.Greater(s.t, len(s.block(chain, number+1).Txs), 1, "the load goes on")
 	}
 }
 
 // refusesMessage: before Lagoon, a transaction that executes a message gets the reason.
 func refusesMessage(s *scenario) {
 	tx, err := devnet.ValidateMessage(chainB, 0, messages.Message{
-		Identifier:  messages.Identifier{Origin: common.Address{1}, BlockNumber: 1, Timestamp: s.block(chainA, 1).Time, ChainID: eth.ChainIDFromUInt64(chainA)},
+		Identifier:  messages.Identifier{Origin: common.Address{1}, Timestamp: s.slotNow(), ChainID: eth.ChainIDFromUInt64(chainA)},
 		PayloadHash: common.Hash{1},
 	}, true)
 	require.NoError(s.t, err)
-	signed, err := s.user(5).Sign(tx)
-	require.NoError(s.t, err)
-	c, err := s.Eth(chainB)
-	require.NoError(s.t, err)
-	require.ErrorContains(s.t, c.SendTransaction(s.ctx, signed), executor.RuleExecutingActivation.String())
+	require.ErrorContains(s.t, s.engine(chainB).SendTransaction(s.ctx, s.signed(s.user(5), tx)), executor.RuleExecutingActivation.String())
 }

@@ -18,6 +18,8 @@ import (
 	"go.uber.org/goleak"
 
 	oplog "github.com/ethereum-optimism/optimism/op-service/log"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 )
 
 var (
@@ -94,12 +96,12 @@ func Logger(t *testing.T, own slog.Level) log.Logger {
 	return log.NewLogger(log.NewTerminalHandlerWithLevel(f, Level(own), false))
 }
 
-// Patience bounds a test, so that a system that makes no progress fails it.
+// Patience bounds a test, so that a system that makes no progress fails it. Context scales it by the pace.
 const Patience = 10 * time.Minute
 
 // Context ends when the test's time is over.
 func Context(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), pace.Of(Patience))
 	t.Cleanup(cancel)
 	return ctx
 }

@@ -1,3 +1,5 @@
+//go:build linux
+
 package main
 
 import (
@@ -7,9 +9,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 )
 
 // listening are the local addresses of this process's TCP listeners, as /proc writes them.
@@ -26,8 +29,8 @@ func listening(t *testing.T) map[string]bool {
 	out := map[string]bool{}
 	for _, file := range []string{"/proc/self/net/tcp", "/proc/self/net/tcp6"} {
 		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Skipf("no %s here: %s", file, err)
+		if !os.IsNotExist(err) { // a kernel may lack IPv6
+			require.NoError(t, err)
 		}
 		for line := range strings.Lines(string(text)) {
 			f := strings.Fields(line)
@@ -61,7 +64,7 @@ func TestOpenToThisMachine(t *testing.T) {
 			}
 			return out
 		}
-		require.Eventually(t, func() bool { return len(opened()) >= 3 }, time.Minute, 10*time.Millisecond, "RPC, metrics and profiles")
+		wait.Until(t, func() bool { return len(opened()) >= 3 }, "RPC, metrics and profiles")
 		for _, at := range opened() {
 			if !strings.HasPrefix(at, want) && !strings.HasPrefix(at, strings.Repeat("0", 32)) {
 				t.Errorf("%q: it listens on %s", address, at)

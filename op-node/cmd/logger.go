@@ -6,7 +6,7 @@ import (
 
 	oplog "github.com/ethereum-optimism/optimism/op-service/log"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/redact"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/redact"
 )
 
 func newLogger(ctx *cli.Context) log.Logger {

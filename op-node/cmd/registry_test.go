@@ -12,8 +12,8 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/registry"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/upgrades"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/registry"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/upgrades"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 )
 
@@ -168,7 +168,7 @@ func TestNewerL1Config(t *testing.T) {
 		func(c *params.ChainConfig) { c.ChainID = nil },
 	} {
 		got, risks = read(change)
-		require.Same(t, params.MainnetChainConfig, got)
+		require.Equal(t, registry.CorrectedL1(params.MainnetChainConfig), got)
 		require.Len(t, risks, 1)
 	}
 }

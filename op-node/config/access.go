@@ -3,6 +3,8 @@ package config
 import (
 	"crypto/tls"
 	"fmt"
+	"net/netip"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -34,11 +36,26 @@ func (a *Access) read(ctx *cli.Context) (errs flagErrors) {
 	return errs
 }
 
+// parseRanges reads IP addresses and CIDR ranges.
+func parseRanges(values []string) (ranges []netip.Prefix, _ error) {
+	for text := range strings.FieldsSeq(strings.Join(values, " ")) {
+		r, err := netip.ParsePrefix(text)
+		if ip, notOne := netip.ParseAddr(text); notOne == nil {
+			r, err = ip.Unmap().Prefix(ip.Unmap().BitLen())
+		}
+		if err != nil || r.Addr().Is4In6() {
+			return nil, fmt.Errorf("%.100q: expected an IP address without a port, or a range such as 10.0.0.0/24", text)
+		}
+		ranges = append(ranges, r)
+	}
+	return ranges, nil
+}
+
 // OpenAdministration explains that everybody may administer. It is empty if that is not so.
 func (c *Config) OpenAdministration() string {
 	if !c.Host.RPCConfig.EnableAdmin || c.Access.JWT != nil {
 		return ""
 	}
-	return fmt.Sprintf("whoever reaches port %d on %s can stop chains with admin_*: set --%s, as op-shared-sequencer init --force does",
+	return fmt.Sprintf("whoever reaches port %d on %s can stop chains with admin_*: set --%s to a file with a secret, such as the admin.jwt of op-shared-sequencer init",
 		c.Host.RPCConfig.ListenPort, c.Host.RPCConfig.ListenAddr, flags.RollupJWT.Name)
 }

@@ -16,8 +16,8 @@ import (
 	snconfig "github.com/ethereum-optimism/optimism/op-supernode/config"
 	snflags "github.com/ethereum-optimism/optimism/op-supernode/flags"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remotekey"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/keys"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/remotekey"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -138,6 +138,8 @@ func (s *SharedSequencer) read(ctx *cli.Context, host *snconfig.CLIConfig) (errs
 	errs = append(errs, join(err)...)
 	s.Wallets, err = byChain(ctx, flags.Wallets.Name, s.Chains)
 	errs = append(errs, join(err)...)
+	s.RPCTrusted, err = parseRanges(ctx.StringSlice(flags.RPCTrusted.Name))
+	errs.add(flags.RPCTrusted.Name, err)
 	for _, a := range ctx.StringSlice(flags.RelayAllow.Name) {
 		address, err := input.ParseAddress(a)
 		if err != nil {
@@ -162,7 +164,9 @@ func (s *SharedSequencer) readValues(ctx *cli.Context) {
 		RPCRate: ctx.Float64(flags.RPCRate.Name),
 		Relays: relay.Policy{
 			Mode: relay.Mode(ctx.String(flags.RelayPolicy.Name)), SlotGas: ctx.Uint64(flags.RelaySlotGas.Name), SenderGas: ctx.Uint64(flags.RelaySenderGas.Name),
+			CapsCarriers: ctx.IsSet(flags.RelaySlotGas.Name) || ctx.IsSet(flags.RelaySenderGas.Name),
 		},
+		RelayBudget: ctx.Float64(flags.RelayBudget.Name), FeeCap: ctx.Float64(flags.GatewayFeeCap.Name),
 		RelayGas:    ctx.Uint64(flags.RelayGas.Name),
 		ChainGrace:  ctx.Duration(flags.ChainGrace.Name),
 		FillLead:    ctx.Duration(flags.FillLead.Name),

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"math"
 	"net"
+	"net/netip"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -21,8 +22,8 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	snconfig "github.com/ethereum-optimism/optimism/op-supernode/config"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/upgrades"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/keys"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/upgrades"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -89,8 +90,12 @@ type SharedSequencer struct {
 	Batcher RPC
 	// RPCRate is the number of requests per second that the sharedseq RPC accepts from one IP address; 0: no limit.
 	RPCRate float64
+	// RPCTrusted are the callers to which no limit per address applies.
+	RPCTrusted []netip.Prefix
 	// Gateway has the URLs of the clients' public RPCs. A chain without one has no gateway.
 	Gateway map[sequence.ChainID]string
+	// FeeCap is the most ether that a remote transaction may offer for its gas there. 0: any amount.
+	FeeCap float64
 	// Wallets are the URLs of public RPCs, from which the RPCs of browser wallets read. A chain without one has none.
 	Wallets map[sequence.ChainID]string
 	// Engines are the chains' patched op-geths. A service that receives connected
@@ -104,6 +109,8 @@ type SharedSequencer struct {
 	RelayerKey *ecdsa.PrivateKey
 	// RemoteRelayer takes its place if a remote signer has the key.
 	RemoteRelayer keys.Key
+	// RelayBudget is how much ether a day relayers may lose for each home chain. 0: any amount.
+	RelayBudget float64
 	// Relays says which messages are relayed, RelayGas how much gas each may use.
 	Relays   relay.Policy
 	RelayGas uint64
@@ -234,6 +241,7 @@ func DefaultSharedSequencer() SharedSequencer {
 		Relays: relay.Policy{
 			Mode: relay.Mode(flags.RelayPolicy.Value), SlotGas: flags.RelaySlotGas.Value, SenderGas: flags.RelaySenderGas.Value,
 		},
+		RelayBudget: flags.RelayBudget.Value, FeeCap: flags.GatewayFeeCap.Value,
 		RelayGas:    flags.RelayGas.Value,
 		Tracing:     tracing.Config{SampleRatio: flags.TracingSampleRatio.Value},
 		ChainGrace:  flags.ChainGrace.Value,
@@ -265,7 +273,8 @@ func (s *SharedSequencer) Check() error { return first(s.problems()) }
 
 // problems returns the first mistake of each kind.
 func (s *SharedSequencer) problems() []error {
-	return join(s.checkChains(), s.checkListen(), s.checkRelays(), s.checkExternal(), s.checkEngines(), s.checkWallets(), s.checkTimes(), s.checkAgreement(), s.checkBundles(), s.checkSyncChains())
+	return join(s.checkChains(), s.checkListen(), s.checkRelays(), s.checkExternal(), s.checkEngines(), s.checkWallets(), s.checkTimes(), s.checkAgreement(), s.checkBundles(),
+		checkEther(flags.RelayBudget.Name, s.RelayBudget), checkEther(flags.GatewayFeeCap.Name, s.FeeCap), s.checkSyncChains())
 }
 
 // join returns the errors that are not nil.
@@ -317,6 +326,14 @@ func (s *SharedSequencer) checkListen() error {
 		return fmt.Errorf("%s: missing: callers of the admin RPC have to prove who they are", flags.AdminJWT.Name)
 	}
 	return nil
+}
+
+// checkEther also catches an amount in wei.
+func checkEther(flag string, amount float64) error {
+	if amount >= 0 && amount <= 1e6 {
+		return nil
+	}
+	return fmt.Errorf("%s: %v: expected an amount of ether, such as 0.5, or 0 for no limit", flag, amount)
 }
 
 func (s *SharedSequencer) checkRelays() error {
@@ -530,6 +547,9 @@ func (c *Config) checkChain(id sequence.ChainID, n, model *opnodeconfig.Config) 
 		return fail("its rollup config does not schedule Ecotone")
 	case n.Rollup.LagoonTime != nil && (n.DependencySet == nil || !n.DependencySet.HasChain(id.ID())):
 		return fail("it is not in its dependency set: expected it in the file of --dependency-set")
+	case n.DependencySet != nil && n.DependencySet.MessageExpiryWindow() > depset.MessageExpiryTimeSecondsInterop:
+		return fail("its dependency set's overrideMessageExpiryWindow is %d s: expected at most %d (7 days), or refunded ether could still be delivered",
+			n.DependencySet.MessageExpiryWindow(), depset.MessageExpiryTimeSecondsInterop)
 	case c.SharedSequencer.FillLead >= time.Duration(n.Rollup.BlockTime)*time.Second:
 		return fail("%s (%s) is not shorter than its block time (%d s)", flags.FillLead.Name, c.SharedSequencer.FillLead, n.Rollup.BlockTime)
 	case model == nil:

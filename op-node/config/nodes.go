@@ -18,7 +18,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	snflags "github.com/ethereum-optimism/optimism/op-supernode/flags"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/registry"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/registry"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 )
 
@@ -147,4 +147,14 @@ func isolateP2P(args *snflags.VirtualCLI, dir string) error {
 		}
 	}
 	return nil
+}
+
+// L1SlotOverride is the length of L1's slots in seconds, if a chain's flags give it, and else 0. All chains have the same L1.
+func (c *Config) L1SlotOverride() (seconds uint64) {
+	for _, n := range c.Nodes {
+		if b, ok := n.Beacon.(*opnodeconfig.L1BeaconEndpointConfig); ok {
+			seconds = max(seconds, b.BeaconSlotDurationOverride)
+		}
+	}
+	return seconds
 }

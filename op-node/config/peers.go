@@ -61,7 +61,7 @@ func readPeers(path string) (peerSet, error) {
 	peers := peerSet{}
 	// A line may be the flag's value, pasted with its commas and quotes.
 	separates := func(c rune) bool { return unicode.IsSpace(c) || strings.ContainsRune(`,"'`, c) }
-	for i, line := range strings.Split(string(text), "\n") {
+	for i, line := range strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)), "\n") {
 		line, _, _ = strings.Cut(line, "#")
 		for p := range strings.FieldsFuncSeq(line, separates) {
 			if err := peers.add(p); err != nil {

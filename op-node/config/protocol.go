@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -28,6 +29,12 @@ func (s *SharedSequencer) Params(version uint64) protocol.Params {
 	}
 	if version >= protocol.V3 {
 		p = p.WithOrdering(s.Ordering())
+	}
+	if fees := (protocol.Fees{SlotGas: s.Relays.SlotGas, SenderGas: s.Relays.SenderGas}); version >= protocol.V4 {
+		if min(fees.SlotGas, fees.SenderGas) == 0 { // which lifts both limits
+			fees.SlotGas, fees.SenderGas = math.MaxUint32, math.MaxUint32
+		}
+		p = p.WithFees(fees)
 	}
 	return p
 }

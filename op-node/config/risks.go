@@ -16,8 +16,8 @@ import (
 	opflags "github.com/ethereum-optimism/optimism/op-service/flags"
 	snflags "github.com/ethereum-optimism/optimism/op-supernode/flags"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/registry"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/upgrades"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/registry"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/upgrades"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"

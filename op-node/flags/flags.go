@@ -123,10 +123,23 @@ var (
 		Value:    100,
 		Category: Category,
 	}
+	RPCTrusted = &cli.StringSliceFlag{
+		Name:     "shared-sequencer.rpc.trusted",
+		Usage:    "IP addresses or CIDR ranges of replicas and providers that forward for many users. No limit per address applies to them.",
+		EnvVars:  env("RPC_TRUSTED"),
+		Category: Category,
+	}
 	Gateway = &cli.StringSliceFlag{
 		Name:     "shared-sequencer.gateway",
 		Usage:    "Serve a chain's gateway at /eth/<chainID>. Give <chainID>=<URL> of its client's public RPC, with HTTP and WebSocket at one address.",
 		EnvVars:  env("GATEWAY"),
+		Category: Category,
+	}
+	GatewayFeeCap = &cli.Float64Flag{
+		Name:     "shared-sequencer.gateway.fee-cap",
+		Usage:    "Most ether that a remote transaction may offer for its gas, as op-geth's rpc.txfeecap. 0: no cap.",
+		EnvVars:  env("GATEWAY_FEE_CAP"),
+		Value:    1,
 		Category: Category,
 	}
 	Wallets = &cli.StringSliceFlag{
@@ -252,7 +265,7 @@ var (
 	}
 	RelaySlotGas = &cli.Uint64Flag{
 		Name:     "shared-sequencer.relay.slot-gas",
-		Usage:    "Gas budget for relays per slot, over all chains. Gas that a bundle's priority fees cover does not count.",
+		Usage:    "Gas budget for relays per slot, over all chains. Gas that a bundle's priority fees cover does not count. If this or sender-gas is set, both also cap the carriers of remote transactions.",
 		EnvVars:  env("RELAY_SLOT_GAS"),
 		Value:    relay.DefaultPolicy().SlotGas,
 		Category: Category,
@@ -262,6 +275,13 @@ var (
 		Usage:    "Gas budget for relays per slot and sender.",
 		EnvVars:  env("RELAY_SENDER_GAS"),
 		Value:    relay.DefaultPolicy().SenderGas,
+		Category: Category,
+	}
+	RelayBudget = &cli.Float64Flag{
+		Name:     "shared-sequencer.relay.budget",
+		Usage:    "Ether a day that the set's relayers may lose on the carriers and relay steps of each home chain. Use one value on all nodes. 0: no limit.",
+		EnvVars:  env("RELAY_BUDGET"),
+		Value:    1,
 		Category: Category,
 	}
 	ChainGrace = &cli.DurationFlag{
@@ -488,8 +508,8 @@ var (
 
 // SharedSequencer are the flags of the shared sequencer.
 var SharedSequencer = []cli.Flag{
-	Enabled, Chains, DataDir, RPCAddr, RPCPort, RPCRate, AdminAddr, AdminPort, AdminJWT, StatusAddr, StatusPort, SubblocksAddr, SubblocksPort, Gateway, Wallets, Engines, EngineJWTs, EnginesPublic, SecondEngines, SecondEngineJWTs, SecondClient, Registry, LagoonBundle, GossipKeyFile, RelayerKey, RelayerKeyFile,
-	SameSlotMessages, MaxBatchDelay, ExternalMessages, RelayPolicy, RelayAllow, RelayGas, RelaySlotGas, RelaySenderGas,
+	Enabled, Chains, DataDir, RPCAddr, RPCPort, RPCRate, RPCTrusted, AdminAddr, AdminPort, AdminJWT, StatusAddr, StatusPort, SubblocksAddr, SubblocksPort, Gateway, GatewayFeeCap, Wallets, Engines, EngineJWTs, EnginesPublic, SecondEngines, SecondEngineJWTs, SecondClient, Registry, LagoonBundle, GossipKeyFile, RelayerKey, RelayerKeyFile,
+	SameSlotMessages, MaxBatchDelay, ExternalMessages, RelayPolicy, RelayAllow, RelayGas, RelaySlotGas, RelaySenderGas, RelayBudget,
 	ChainGrace, FillLead, SealLead, Subblocks, Order, Refunds, SyncChains, Arrivals,
 	Rotation, LeaveSet, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ProverKeyFile, EncryptionKeyFile, Follower, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
 	BundleOrder, BundleShare, BundleFollowers, BundleEncrypted, BundleMaxItems, BundleMaxBytes, BundleMaxPending, BundleMaxPerSender,

@@ -16,6 +16,8 @@ import (
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode/activity/interop"
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode/activity/interop/raftwallogdb"
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode/chain_container"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/bubble"
 )
 
 // migratedChain begins after block 0, as OP Mainnet does, and its client has pruned the receipts before a block.
@@ -47,7 +49,9 @@ func (c migratedChain) FetchReceipts(ctx context.Context, id eth.BlockID) (eth.B
 }
 
 // A verifier that starts long after Lagoon continues from the logs that op-node read-messages has left.
-func TestColdStartAfterActivation(t *testing.T) {
+func TestColdStartAfterActivation(t *testing.T) { bubble.Test(t, coldStartAfterActivation) }
+
+func coldStartAfterActivation(t *testing.T) {
 	const activation, read = firstSafe - 20, firstSafe - 5
 	v := &verifier{t: t, l1: &forkingL1{head: 100}, dir: t.TempDir()}
 	v.safe.Store(firstSafe + 2)

@@ -4,13 +4,14 @@ import (
 	"reflect"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode/chain_container"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 )
 
 // The highest denied height can be read while the list is being written, and is always that of the list.
@@ -32,12 +33,7 @@ func TestMaxDeniedHeightWaitsForNothing(t *testing.T) {
 				told <- height
 			}
 		}()
-		select {
-		case height := <-told:
-			require.Equal(t, want, height)
-		case <-time.After(10 * time.Second):
-			t.Fatal("no answer while the list is written")
-		}
+		require.Equal(t, want, wait.Next(t, told, "an answer while the list is written"))
 	}
 	deny := func(height, at uint64) {
 		t.Helper()

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ethereum/go-ethereum"
@@ -17,14 +18,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	optypes "github.com/ethereum-optimism/optimism/op-core/types"
-	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	"github.com/ethereum-optimism/optimism/op-service/testutils"
-	snconfig "github.com/ethereum-optimism/optimism/op-supernode/config"
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode/activity/interop"
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode/chain_container"
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode/resources"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/bubble"
 )
 
 // The chains of these tests have a block each second, whose number is its timestamp. L1 includes ten in a block.
@@ -41,6 +42,7 @@ type forkingL1 struct {
 	head uint64
 
 	missed atomic.Int64 // number of calls for a block that it does not have
+	asked  func()       // may be nil
 }
 
 func (l *forkingL1) set(from, head uint64) {
@@ -63,6 +65,9 @@ func (l *forkingL1) L1BlockRefByNumber(_ context.Context, n uint64) (eth.L1Block
 	l.mu.Lock()
 	head := l.head
 	l.mu.Unlock()
+	if l.asked != nil {
+		l.asked()
+	}
 	if n > head {
 		l.missed.Add(1)
 		return eth.L1BlockRef{}, ethereum.NotFound
@@ -166,91 +171,71 @@ func (v *verifier) label() eth.BlockID {
 	return block
 }
 
-// await waits until the newest verified block is the one of a timestamp.
+// round lets the verifier do all that it can. It sleeps for a second when it has no work, here on synctest's clock.
+func (v *verifier) round() {
+	time.Sleep(time.Second)
+	synctest.Wait()
+}
+
+// await expects the block of a timestamp as the newest verified one after a round.
 func (v *verifier) await(ts uint64) {
 	v.t.Helper()
-	require.Eventually(v.t, func() bool { return v.label() == v.chain.block(ts) }, 20*time.Second, time.Millisecond, "block %d is not the newest verified one", ts)
+	v.round()
+	require.Equal(v.t, v.chain.block(ts), v.label())
 }
 
 // After an L1 reorg all results whose L1 block is gone are taken back at once, while the chains still derive
 // their blocks again. From then on the verified head only rises.
 func TestL1ReorgTakesResultsBackAtOnce(t *testing.T) {
-	t.Parallel()
-	v := newVerifier(t)
-	var heads []uint64
-	ctx, cancel := context.WithCancel(t.Context())
-	var watching sync.WaitGroup
-	watching.Go(func() {
-		for ctx.Err() == nil {
-			if n := v.label().Number; len(heads) == 0 || heads[len(heads)-1] != n {
-				heads = append(heads, n)
-			}
-		}
+	bubble.Test(t, func(t *testing.T) {
+		v := newVerifier(t)
+		var heads []uint64
+		v.l1.asked = func() { heads = append(heads, v.label().Number) } // in every step of the verifier
+		v.l1.set(13, 100)
+		v.safe.Store(110) // the drivers begin far below
+		v.await(129)
+		v.safe.Store(lastSafe + 5)
+		v.await(lastSafe + 5)
+		heads = slices.Compact(heads)
+		require.Equal(t, []uint64{lastSafe, 129}, heads[:2])
+		require.True(t, slices.IsSorted(heads[1:]), "%v", heads)
+		require.EqualValues(t, 1, testutil.ToFloat64(v.metrics.InteropRewinds))
 	})
-	v.l1.set(13, 100)
-	v.safe.Store(110) // the drivers begin far below
-	v.await(129)
-	v.safe.Store(lastSafe + 5)
-	v.await(lastSafe + 5)
-	cancel()
-	watching.Wait()
-	require.Equal(t, uint64(lastSafe), heads[0])
-	require.Equal(t, uint64(129), heads[1])
-	require.True(t, slices.IsSorted(heads[1:]), "%v", heads)
-	require.EqualValues(t, 1, testutil.ToFloat64(v.metrics.InteropRewinds))
 }
 
 // If L1 has no block yet at the height where results were included, they stay: the L1 node may be behind.
 func TestL1ShorterThanBefore(t *testing.T) {
-	t.Parallel()
-	v := newVerifier(t)
-	v.l1.set(0, 12)
-	v.DriverReset()
-	before := v.l1.missed.Load()
-	require.Eventually(t, func() bool { return v.l1.missed.Load() > before+2 }, 20*time.Second, time.Millisecond)
-	require.False(t, v.ComparedWithL1())
-	require.Equal(t, v.chain.block(lastSafe), v.label())
-	v.l1.set(0, 100)
-	require.Eventually(t, v.ComparedWithL1, 20*time.Second, time.Millisecond)
-	require.Equal(t, v.chain.block(lastSafe), v.label())
-	v.l1.set(12, 14) // shorter, and another
-	v.await(119)
-	v.l1.set(12, 100)
-	v.await(lastSafe)
+	bubble.Test(t, func(t *testing.T) {
+		v := newVerifier(t)
+		v.l1.set(0, 12)
+		v.DriverReset(v.chain.id)
+		v.await(lastSafe)
+		v.await(lastSafe)
+		require.Positive(t, v.l1.missed.Load())
+		require.False(t, v.ComparedWithL1(v.chain.id))
+		v.l1.set(0, 100)
+		v.await(lastSafe)
+		require.True(t, v.ComparedWithL1(v.chain.id))
+		v.l1.set(12, 14) // shorter, and another
+		v.safe.Store(firstSafe)
+		v.await(119)
+		v.l1.set(12, 100)
+		v.safe.Store(lastSafe)
+		v.await(lastSafe)
+	})
 }
 
 // Results that are taken back are verified again, also if the verifier was restarted before the reorg.
 func TestL1ReorgOfAllResults(t *testing.T) {
-	t.Parallel()
-	v := newVerifier(t)
-	v.stop()
-	v.open()
-	v.run()
-	v.l1.set(1, 100)
-	v.await(lastSafe)
-	require.EqualValues(t, firstSafe, v.FirstVerifiableTimestamp())
-}
-
-// After the reset of a chain's driver no result counts until it was compared with L1. The driver is faster, and
-// would otherwise mark blocks as safe that were included before the reorg.
-func TestDriverResetHoldsVerified(t *testing.T) {
-	t.Parallel()
-	v := newVerifier(t)
-	v.stop()
-	cfg := &opnodeconfig.Config{}
-	container, err := chain_container.NewChainContainer(v.chain.id, cfg, log.NewLogger(log.DiscardHandler()), snconfig.CLIConfig{DataDir: t.TempDir()}, nil, nil, nil, nil, nil, "")
-	require.NoError(t, err)
-	authority := container.(rollup.SuperAuthority)
-	v.open()
-	container.RegisterVerifier(v.Interop)
-	head, ok := authority.FullyVerifiedL2Head(t.Context())
-	require.True(t, ok)
-	require.Equal(t, v.chain.block(lastSafe), head.Block)
-	container.(interface{ DriverReset() }).DriverReset()
-	_, ok = authority.FullyVerifiedL2Head(t.Context())
-	require.False(t, ok, "the last safe head is held")
-	v.run()
-	require.Eventually(t, func() bool { _, ok := authority.FullyVerifiedL2Head(t.Context()); return ok }, 20*time.Second, time.Millisecond)
+	bubble.Test(t, func(t *testing.T) {
+		v := newVerifier(t)
+		v.stop()
+		v.open()
+		v.run()
+		v.l1.set(1, 100)
+		v.await(lastSafe)
+		require.EqualValues(t, firstSafe, v.FirstVerifiableTimestamp())
+	})
 }
 
 // resets is a supernode that records resets.

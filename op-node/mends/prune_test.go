@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/core/types"
@@ -21,7 +20,8 @@ import (
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode/activity/interop/raftwallogdb"
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode/chain_container"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/growth"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/bubble"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/growth"
 )
 
 const verifiedFile = "VerifiedAtTimestamp.db"
@@ -41,7 +41,9 @@ func (v *verifier) oldest() []uint64 {
 	return []uint64{result, block.Timestamp}
 }
 
-func TestVerifierPrunes(t *testing.T) {
+func TestVerifierPrunes(t *testing.T) { bubble.Test(t, verifierPrunes) }
+
+func verifierPrunes(t *testing.T) {
 	v := newVerifier(t)
 	v.expiry = 14
 	const kept = 14 + 3
@@ -93,7 +95,9 @@ func TestVerifierPrunes(t *testing.T) {
 	failures := v.metrics.ActivityErrors.WithLabelValues("interop", "progress")
 	failed := testutil.ToFloat64(failures)
 	v.l1.set(28, 100)
-	require.Eventually(t, func() bool { return testutil.ToFloat64(failures) > failed }, time.Minute, time.Millisecond)
+	v.round()
+	v.round() // it sleeps for two after a failure
+	require.Greater(t, testutil.ToFloat64(failures), failed)
 	require.EqualValues(t, 299, v.label().Number)
 }
 

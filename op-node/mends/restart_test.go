@@ -90,10 +90,13 @@ type host struct {
 	rollup.SuperAuthority
 	safe, finalized rollup.VerifierHead
 	verifiedAt      eth.BlockID
+	silent          bool // about the safe head
 }
 
-func (h *host) FullyVerifiedL2Head(context.Context) (rollup.VerifierHead, bool) { return h.safe, true }
-func (h *host) FinalizedL2Head(context.Context) (rollup.VerifierHead, bool)     { return h.finalized, true }
+func (h *host) FullyVerifiedL2Head(context.Context) (rollup.VerifierHead, bool) {
+	return h.safe, !h.silent
+}
+func (h *host) FinalizedL2Head(context.Context) (rollup.VerifierHead, bool) { return h.finalized, true }
 
 func (h *host) LastVerified() (rollup.VerifierHead, eth.BlockID, error) {
 	return h.safe, h.verifiedAt, nil

@@ -14,6 +14,8 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode/activity/interop"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
 
 // verifiedAt makes a result of some chains that L1 includes at a block.
@@ -68,7 +70,7 @@ func (v *verifiedResults) want(l1, lowest uint64) uint64 {
 // are taken back and replaced, also by results with lower L1 blocks.
 func TestVerifiedMemory(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(4) {
+	for _, seed := range testflags.Cases([]uint64{1, 0, 2, 3}) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		v := newVerifiedResults(t)
 		activation := v.lowest - seed // results may begin later
@@ -154,7 +156,7 @@ func TestVerifiedMemoryConcurrent(t *testing.T) {
 			}
 		})
 	}
-	for round := range uint64(20) {
+	for round := range uint64(2 * len(testflags.Seeds(10))) {
 		for v.next() < 160 {
 			v.commit(v.next() - round)
 		}

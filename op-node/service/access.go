@@ -7,14 +7,13 @@ import (
 	"slices"
 	"sync"
 
-	gethrpc "github.com/ethereum/go-ethereum/rpc"
-
 	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/listen"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/listen"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/stream"
 )
 
 const setMaxDASize = "miner_setMaxDASize"
@@ -25,6 +24,9 @@ var unauthenticated = []string{
 	"opp2p_self", "opp2p_peers", "opp2p_peerStats", "eth_sendRawTransactionConditional",
 }
 
+// exempt are the methods of execution clients, administrators and health checks, which a full port still serves.
+var exempt = []string{"supervisor_", "interop_", "admin_", "health_", "sharedseq_status", "optimism_syncStatus"}
+
 // servers are listeners that stop together.
 type servers struct {
 	ports listen.Ports
@@ -33,8 +35,8 @@ type servers struct {
 }
 
 // serve returns the address.
-func (s *servers) serve(at config.RPC, h http.Handler) (string, error) {
-	server, err := s.ports.Serve(at.ListenAddr, at.ListenPort, h)
+func (s *servers) serve(at config.RPC, share listen.Share, h http.Handler) (string, error) {
+	server, err := s.ports.Serve(at.ListenAddr, at.ListenPort, share, h)
 	if err != nil {
 		return "", err
 	}
@@ -60,11 +62,15 @@ func (s *servers) stop(ctx context.Context) {
 	}
 }
 
-func (s *Service) loadCertificate() (err error) {
+func (s *Service) preparePorts() (err error) {
 	if a := s.cfg.Access; a.CertFile != "" {
 		if s.servers.ports, err = listen.WithTLS(a.CertFile, a.KeyFile, s.log); err != nil {
 			return fmt.Errorf("--%s: %w", flags.TLSCert.Name, err)
 		}
+	}
+	s.servers.ports.Callers = listen.Callers{Trusted: s.cfg.SharedSequencer.RPCTrusted, Exempt: exempt}
+	if s.cfg.SharedSequencer.RPCRate > 0 { // or else a proxy limits its users
+		s.servers.ports.Source = stream.Source
 	}
 	return nil
 }
@@ -92,19 +98,19 @@ func (s *Service) startHost(ctx context.Context, host *supernode.Supernode) (str
 		return addr, nil
 	}
 	if m := s.cfg.Host.MetricsConfig; m.Enabled {
-		if _, err := s.servers.serve(config.RPC{ListenAddr: m.ListenAddr, ListenPort: m.ListenPort}, metrics); err != nil {
+		if _, err := s.servers.serve(config.RPC{ListenAddr: m.ListenAddr, ListenPort: m.ListenPort}, listen.Private, metrics); err != nil {
 			return "", fmt.Errorf("starting the metrics: %w", err)
 		}
 	}
 	if sh, ok := s.sequencer.(*shared); ok && s.cfg.Access.JWT != nil {
-		failsafe, err := sh.adminHandler()
+		failsafe, err := sh.api.adminHandler()
 		if err != nil {
 			return "", err
 		}
 		host.AddRoute("admin", failsafe)
 	}
 	at := s.cfg.Host.RPCConfig
-	addr, err := s.servers.serve(config.RPC{ListenAddr: at.ListenAddr, ListenPort: at.ListenPort}, guardRollupRPC(s.cfg, rollup))
+	addr, err := s.servers.serve(config.RPC{ListenAddr: at.ListenAddr, ListenPort: at.ListenPort}, listen.Private, guardRollupRPC(s.cfg, rollup))
 	if err != nil {
 		return "", fmt.Errorf("starting the RPC: %w", err)
 	}
@@ -121,28 +127,4 @@ func guardRollupRPC(cfg *config.Config, h http.Handler) http.Handler {
 	}
 	advice := fmt.Sprintf("this request needs a JWT of the secret in --%s: op-shared-sequencer admin sends one", flags.RollupJWT.Name)
 	return listen.ByMethod(open, h, listen.Authenticated(*cfg.Access.JWT, advice, h))
-}
-
-// adminHandler sets the failsafe for whoever reaches it.
-func (sh *shared) adminHandler(opts ...oprpc.Option) (http.Handler, error) {
-	h := sh.servers.handler(sh.version, append(opts, oprpc.WithLogger(sh.log),
-		oprpc.WithRPCRecorder(sh.metrics.Server("admin", adminMethods...)), oprpc.WithHTTPRecorder(sh.metrics.HTTP()))...)
-	return h, h.AddAPI(gethrpc.API{Namespace: "admin", Service: &admin{publicAdmin{sh.executor}, sh.log}})
-}
-
-// serveAdmin opens the admin RPC, if there is to be one.
-func (sh *shared) serveAdmin() error {
-	at := sh.cfg.Admin
-	if at.ListenAddr == "" {
-		return nil
-	}
-	h, err := sh.adminHandler(oprpc.WithJWTSecret(at.JWT[:]))
-	if err != nil {
-		return err
-	}
-	addr, err := sh.servers.serve(config.RPC{ListenAddr: at.ListenAddr, ListenPort: at.ListenPort}, h)
-	if err == nil {
-		sh.log.Info("Started admin RPC", "endpoint", addr)
-	}
-	return err
 }

@@ -2,6 +2,8 @@ package service
 
 import (
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ethereum-optimism/optimism/op-node/rollup/async"
@@ -10,8 +12,10 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequencer"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
 
@@ -25,40 +29,51 @@ const (
 	handOver = 2 * time.Minute
 )
 
+// drivers makes the sequencers of the chains' drivers, and knows which of them batchers should use.
+type drivers struct {
+	*env
+	core       *sequencer.Sequencer
+	comet      *cometbft.Rotation // nil if the operator is alone
+	ledger     *ledger.Ledger
+	l1Watch    *l1Watch
+	sequencers sync.Map // by chain, the setSequencer of its newest driver
+	stopping   atomic.Bool
+}
+
 // setSequencer is a chain's sequencer at a node of a set. Upstream calls Active only for admin_sequencerActive, by
 // which batchers and proposers choose among their nodes: they have to leave one that the set goes on without.
 type setSequencer struct {
 	*chains.Driver
-	sh    *shared
+	node  *drivers
 	chain sequence.ChainID
 }
 
-func (sh *shared) Factory(chain sequence.ChainID) driver.SequencerFactory {
-	factory := sh.core.Factory(chain)
-	if sh.comet == nil {
+func (d *drivers) Factory(chain sequence.ChainID) driver.SequencerFactory {
+	factory := d.core.Factory(chain)
+	if d.comet == nil {
 		return factory
 	}
 	return func(p *driver.SequencerParts) sequencing.SequencerIface {
-		if n := sh.gossip.cfg.Nodes[chain.ID()]; n.P2PEnabled() && n.P2PSigner == nil { // the owner's followers gossip
+		if n := d.all.Nodes[chain.ID()]; n.P2PEnabled() && n.P2PSigner == nil { // the owner's followers gossip
 			keyless := *p
 			keyless.Gossip = async.NoOpGossiper{}
 			p = &keyless
 		}
-		s := setSequencer{factory(p).(*chains.Driver), sh, chain}
-		sh.sequencers.Store(chain, s)
+		s := setSequencer{factory(p).(*chains.Driver), d, chain}
+		d.sequencers.Store(chain, s)
 		return s
 	}
 }
 
 // active is the answer of admin_sequencerActive at a node of a set.
-func (sh *shared) active(chain sequence.ChainID) bool {
-	s, ok := sh.sequencers.Load(chain)
+func (d *drivers) active(chain sequence.ChainID) bool {
+	s, ok := d.sequencers.Load(chain)
 	return ok && s.(setSequencer).Active()
 }
 
 // behind says whether the set has gone on without this node. Its own ledger cannot tell.
-func (sh *shared) behind() bool {
-	return isBehind(sh.comet.Lag()/uint64(sh.core.Rules().Subblocks), sh.troubles.Now())
+func (d *drivers) behind() bool {
+	return isBehind(d.comet.Lag()/uint64(d.core.Rules().Subblocks), d.troubles.Now())
 }
 
 // isBehind takes the lag in slots. That counts only the operators which the node knows, and one that needs a snapshot may know few.
@@ -67,18 +82,18 @@ func isBehind(lag uint64, troubles []trouble.Trouble) bool {
 }
 
 func (s setSequencer) Active() bool {
-	if s.sh.behind() {
+	if s.node.behind() {
 		return false
 	}
-	agreement := s.sh.comet.Status()
-	for _, c := range s.sh.core.Status() {
+	agreement := s.node.comet.Status()
+	for _, c := range s.node.core.Status() {
 		if c.Chain == s.chain {
-			agreed, _, _ := s.sh.ledger.Head(s.chain) // after the head, so that it is never the older one
-			if s.sh.cfg.Agreement.Follower && !current(&c, agreed, s.sh.ledger.Builds(s.chain, c.Head.Hash)) {
+			agreed, _, _ := s.node.ledger.Head(s.chain) // after the head, so that it is never the older one
+			if s.node.cfg.Agreement.Follower && !current(&c, agreed, s.node.ledger.Builds(s.chain, c.Head.Hash)) {
 				return false
 			}
-			now := s.sh.clock.Now()
-			return s.Driver.Active() && servesBatchers(&agreement, &c, agreed.Number, now) && keepsBatcher(s.sh.l1Watch.underived(s.chain, now))
+			now := s.node.clock.Now()
+			return s.Driver.Active() && servesBatchers(&agreement, &c, agreed.Number, now) && keepsBatcher(s.node.l1Watch.underived(s.chain, now))
 		}
 	}
 	return false

@@ -38,7 +38,7 @@ func TestSoloOnTheDataOfASet(t *testing.T) {
 	led, err := openLedger(filepath.Join(cfg.DataDir, "ledger"), log.NewLogger(log.DiscardHandler()))
 	require.NoError(t, err)
 	defer led.Close()
-	sh := &shared{cfg: cfg, ledger: led}
+	sh := &records{env: &env{cfg: cfg}, ledger: led}
 	store := func(votes []byte) {
 		slot, parent, _ := led.Last()
 		require.NoError(t, led.Append(t.Context(), &ledger.Record{Agreement: votes, Subblocks: []*sequence.Subblock{{

@@ -1,15 +1,17 @@
 package service
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/bundlegossip"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/stake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
@@ -18,60 +20,77 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// makeRotation makes the rotation that the configuration names.
-func (sh *shared) makeRotation(m rotation.Machine, l cometbft.Lane, adjust func(*cometbft.Config)) (rotation.Rotation, error) {
-	if sh.cfg.Rotation == config.Solo {
-		return sh.makeSolo(m)
-	}
-	if err := sh.checkNoOpenSlot(); err != nil {
-		return nil, err
-	}
-	a := &sh.cfg.Agreement
-	needed := &retention{log: sh.log, safe: sh.core.SafeSlot, slots: sh.ledger.Slots, heightOf: heightOf}
-	peers, err := a.Admitted()
+// agreement is the rotation, and what a set needs around it. It implements rpc.Agreement.
+type agreement struct {
+	*env
+	rotation rotation.Rotation
+	comet    *cometbft.Rotation // the rotation, nil if the operator is alone
+	registry *stake.Watch       // likewise
+	funds    *stake.FundsWatch  // likewise
+	peers    *peersWatch        // nil without a peers file
+	operator common.Address     // of this operator's key, zero if there is none
+	// nextCut is when the next subblock is proposed; later ones follow at this interval.
+	nextCut  func() time.Time
+	interval func() time.Duration
+	now      func() time.Time
+}
+
+// join makes the rotation of a set. wire adds the other parts to its configuration.
+func (a *agreement) join(m rotation.Machine, wire func(*cometbft.Config)) error {
+	set := &a.cfg.Agreement
+	peers, err := set.Admitted()
 	if err != nil {
-		return nil, err
+		return err
 	}
+	a.registry, a.funds = a.newRegistryWatch(), a.newFundsWatch()
 	cfg := cometbft.Config{
-		Dir: config.ConsensusDir(sh.cfg.DataDir), Genesis: a.Operators, OperatorKey: a.OperatorKey, Operator: a.RemoteOperator, Password: a.Password, Listen: a.Listen, Peers: peers,
-		OnThrottle: sh.takeThrottle, Lane: l, Registry: sh.registry,
-		OnParams: sh.followParams, Program: sh.version, Settings: sh.settings,
-		Ledger: sh.ledger, SafeSlot: sh.core.SafeSlot, OnBehind: sh.troubles.FellBehind,
-		Fatal: sh.fatal, Retain: needed.height, Log: sh.log, Metrics: sh.metrics.Rotation(),
-		Timeouts: cometbft.Timeouts{Propose: a.TimeoutPropose, Vote: a.TimeoutVote},
+		Dir: config.ConsensusDir(a.cfg.DataDir), Genesis: set.Operators, OperatorKey: set.OperatorKey, Operator: set.RemoteOperator, Password: set.Password,
+		Listen: set.Listen, Peers: peers, Registry: a.registry, Program: a.version, OnBehind: a.troubles.FellBehind, OnHeld: a.troubles.Held,
+		Fatal: a.fatal, Clock: a.clock, Log: a.log, Metrics: a.metrics.Rotation(), Timeouts: cometbft.Timeouts{Propose: set.TimeoutPropose, Vote: set.TimeoutVote},
 	}
-	bundlegossip.Receiver{Pool: sh.pool, MaxBytes: sh.cfg.Bundles.MaxBytes, Refunds: sh.rpcConfig.Refunds, Intake: sh.rpcConfig.Intake, Lane: sh.lane}.Attach(&cfg)
-	cfg.OnHeld = sh.troubles.Held
-	cfg.Clock = sh.clock
-	if sh.page != nil {
-		cfg.OnRejected = sh.page.Rejected
-	}
-	if adjust != nil {
-		adjust(&cfg)
-	}
+	wire(&cfg)
 	r, err := cometbft.New(cfg, m)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	sh.comet = r
-	if a.PeersFile != "" {
-		sh.peers = &peersWatch{log: sh.log, read: a.Admitted, apply: r.SetPeers, inForce: peers, lastRead: peers}
+	a.rotation, a.comet = r, r
+	if set.PeersFile != "" {
+		a.peers = &peersWatch{log: a.log, read: set.Admitted, apply: r.SetPeers, inForce: peers, lastRead: peers}
 	}
-	if a.Follower {
-		sh.log.Info("This node is a chain owner's follower: each operator has to list it", "peer", cometbft.FollowerPrefix+r.Status().NodeID)
-		return r, nil
+	if set.Follower {
+		a.log.Info("This node is a chain owner's follower: each operator has to list it", "peer", cometbft.FollowerPrefix+r.Status().NodeID)
+		return nil
 	}
-	if a.Operator() == nil {
-		sh.log.Info("Without an operator key this node verifies subblocks and never leads")
-		return r, nil
+	if set.Operator() == nil {
+		a.log.Info("Without an operator key this node verifies subblocks and never leads")
+		return nil
 	}
-	sh.operator = a.Operator().Address()
-	if _, ok := r.Operators().Operator(sh.operator); !ok && r.Status().Removed {
-		sh.log.Warn("This operator was removed from the set: this node stays in sync, but neither votes nor leads", "address", sh.operator)
+	a.operator = set.Operator().Address()
+	if _, ok := r.Operators().Operator(a.operator); !ok && r.Status().Removed {
+		a.log.Warn("This operator was removed from the set: this node stays in sync, but neither votes nor leads", "address", a.operator)
 	} else if !ok {
-		sh.log.Warn("The operator key is not in the set: this node syncs without voting until the set adds it", "address", sh.operator)
+		a.log.Warn("The operator key is not in the set: this node syncs without voting until the set adds it", "address", a.operator)
 	}
-	return r, nil
+	return nil
+}
+
+// run follows the registry and the peers file, and submits evidence, until ctx ends.
+func (a *agreement) run(ctx context.Context, l1 *l1Access) {
+	if a.comet == nil {
+		return
+	}
+	var running sync.WaitGroup
+	running.Go(func() { a.registry.Run(ctx, l1.rpc.Client()) })
+	running.Go(func() { a.funds.Run(ctx, l1.rpc.Client()) })
+	if a.peers != nil {
+		running.Go(func() { a.peers.run(ctx, a.clock) })
+	}
+	if key := a.cfg.Agreement.Prover(); key != nil {
+		newProver(l1.rpc.URL, key, a.log, func() (common.Address, []stake.Proof) {
+			return a.comet.Operators().Params().Registry, proofs(a.comet.Evidence().Subblocks, a.operator)
+		}).run(ctx, a.clock)
+	}
+	running.Wait()
 }
 
 // intercepted is the sequencer behind Options.Machine. What a Machine has no call for goes past that one.
@@ -95,19 +114,10 @@ func (i interceptedCalls) Follow(t rotation.Terms) error {
 	return errors.Join(i.Driven.Follow(t), i.core.Follow(rotation.Terms{Params: t.Params, Seal: t.Seal}))
 }
 
-// agreement implements rpc.Agreement on the rotation.
-type agreement struct {
-	sh *shared
-	// nextCut is when the next subblock is proposed; later ones follow at this interval.
-	nextCut  func() time.Time
-	interval func() time.Duration
-	now      func() time.Time
-}
-
 var _ rpc.Agreement = (*agreement)(nil)
 
 func (a *agreement) LeaderSchedule(n int) []rpc.Turn {
-	turns := a.sh.rotation.Schedule(n)
+	turns := a.rotation.Schedule(n)
 	out := make([]rpc.Turn, len(turns))
 	next, interval := a.nextCut(), a.interval()
 	// When the next subblock is overdue by more than the interval, no time can be foretold.
@@ -126,7 +136,7 @@ func (a *agreement) LeaderSchedule(n int) []rpc.Turn {
 var errAlone = fmt.Errorf("%w: this operator is alone (rotation %s)", rpc.ErrUnavailable, config.Solo)
 
 func (a *agreement) Operators() (*rpc.Operators, error) {
-	r := a.sh.comet
+	r := a.comet
 	if r == nil {
 		return nil, errAlone
 	}
@@ -172,29 +182,29 @@ func seconds(t time.Time) *hexutil.Uint64 {
 }
 
 func (a *agreement) Evidence() (*rpc.Evidence, error) {
-	if a.sh.comet == nil {
+	if a.comet == nil {
 		return nil, errAlone
 	}
-	return rpc.NewEvidence(a.sh.comet.Evidence()), nil
+	return rpc.NewEvidence(a.comet.Evidence()), nil
 }
 
 func (a *agreement) SubmitChange(c *operators.SignedChange) error {
-	if a.sh.comet == nil {
+	if a.comet == nil {
 		return errAlone
 	}
-	if err := a.sh.comet.SubmitChange(c); err != nil && !errors.Is(err, cometbft.ErrKnown) {
+	if err := a.comet.SubmitChange(c); err != nil && !errors.Is(err, cometbft.ErrKnown) {
 		return err
 	}
-	a.sh.log.Info("Took an approval of a change of the set", "change", &c.Change, "id", c.ID())
+	a.log.Info("Took an approval of a change of the set", "change", &c.Change, "id", c.ID())
 	return nil
 }
 
 // agreementStatus describes how this operator takes part in the agreement. It is nil if the operator is alone.
-func (sh *shared) agreementStatus() *rpc.AgreementStatus {
-	if sh.comet == nil {
+func (a *agreement) agreementStatus() *rpc.AgreementStatus {
+	if a.comet == nil {
 		return nil
 	}
-	st := sh.comet.Status()
+	st := a.comet.Status()
 	return agreementOf(&st)
 }
 
@@ -212,10 +222,10 @@ func agreementOf(st *cometbft.Status) *rpc.AgreementStatus {
 }
 
 // leads says whether this operator proposes the next subblock.
-func (sh *shared) leads() bool {
-	if sh.comet == nil {
+func (a *agreement) leads() bool {
+	if a.comet == nil {
 		return true
 	}
-	turns := sh.comet.Schedule(1)
-	return sh.operator != (common.Address{}) && len(turns) > 0 && turns[0].Leader == sh.operator
+	turns := a.comet.Schedule(1)
+	return a.operator != (common.Address{}) && len(turns) > 0 && turns[0].Leader == a.operator
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
@@ -41,7 +42,7 @@ func (fixedTurns) Schedule(n int) []rotation.Turn {
 func TestLeaderScheduleTimes(t *testing.T) {
 	now := time.UnixMilli(1_000_000)
 	due := now.Add(100 * time.Millisecond)
-	a := &agreement{sh: &shared{rotation: fixedTurns{}}, nextCut: func() time.Time { return due }, interval: func() time.Duration { return 200 * time.Millisecond }, now: func() time.Time { return now }}
+	a := &agreement{rotation: fixedTurns{}, nextCut: func() time.Time { return due }, interval: func() time.Duration { return 200 * time.Millisecond }, now: func() time.Time { return now }}
 	turns := a.LeaderSchedule(3)
 	for i, want := range []uint64{1_000_100, 1_000_300, 1_000_500} {
 		require.EqualValues(t, want, *turns[i].Expected)
@@ -69,7 +70,7 @@ func TestOperator(t *testing.T) {
 	}
 	ss.Rotation = config.CometBFT
 	ss.Agreement.Operators, ss.Agreement.OperatorKey, ss.Agreement.Listen = genesis, key, "127.0.0.1:0"
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), pace.Hung())
 	defer cancel()
 	for password, want := range map[keyfile.Password]error{"": keyfile.ErrProtected, "wrong": keyfile.ErrWrongPassword} {
 		ss.Agreement.Password = password

@@ -22,16 +22,16 @@ var errDiskSlow = errors.New("the disk does not keep up")
 
 // recordArrivals returns a function that records the arrival of a bundle in a file. Bundles are accepted even if
 // that fails.
-func (sh *shared) recordArrivals(path string) (func(common.Hash), error) {
+func (b *bundleStore) recordArrivals(path string) (func(common.Hash), error) {
 	file, err := arrivals.Record(path, arrivalsBytes)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", flags.Arrivals.Name, err)
 	}
-	write := func(a arrivals.Arrival) error { return sh.troubles.Written("arrivals", file.Note(a)) }
+	write := func(a arrivals.Arrival) error { return b.troubles.Written("arrivals", file.Note(a)) }
 	note, stop := inBackground(write, func(bundle common.Hash, err error) {
-		sh.log.Warn("The arrival of a bundle is not kept", "bundle", bundle, "err", err)
+		b.log.Warn("The arrival of a bundle is not kept", "bundle", bundle, "err", err)
 	})
-	sh.closers = append(sh.closers, func() error {
+	b.closers = append(b.closers, func() error {
 		stop()
 		return file.Close()
 	})

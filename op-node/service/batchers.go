@@ -12,8 +12,8 @@ import (
 
 	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/listen"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/upgrades"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/upgrades"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/listen"
 )
 
 // What a stock op-batcher calls at its --rollup-rpc, and at its --l2-eth-rpc.
@@ -34,7 +34,7 @@ func (s *Service) serveBatchers(rollup http.Handler) error {
 		if err != nil {
 			return err
 		}
-		route, api := "/"+chain.String(), &batcherAPI{minerAPI{&sh.builders, chain}, upgrades.Endpoint{URL: at.URL, JWT: (*[32]byte)(&at.JWT)}}
+		route, api := "/"+chain.String(), &batcherAPI{minerAPI{&sh.engines.builders, chain}, upgrades.Endpoint{URL: at.URL, JWT: (*[32]byte)(&at.JWT)}}
 		if err := errors.Join(
 			clients.AddRPC(route),
 			clients.AddAPIToRPC(route, gethrpc.API{Namespace: "eth", Service: api}),
@@ -46,7 +46,7 @@ func (s *Service) serveBatchers(rollup http.Handler) error {
 	refuse := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, fmt.Sprintf("this port serves only op-batcher: expected HTTP requests at /<chain ID> for %v, or for %v", batcherNodeMethods, batcherClientMethods), http.StatusForbidden)
 	})
-	addr, err := s.servers.serve(sh.cfg.Batcher, listen.ByMethod(batcherClientMethods, clients, listen.ByMethod(batcherNodeMethods, rollup, refuse)))
+	addr, err := s.servers.serve(sh.cfg.Batcher, listen.Private, listen.ByMethod(batcherClientMethods, clients, listen.ByMethod(batcherNodeMethods, rollup, refuse)))
 	if err == nil {
 		s.log.Info("Started the RPC for batchers", "endpoint", addr)
 	}

@@ -19,7 +19,7 @@ import (
 	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/throttle"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/throttle"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/metrics"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -73,11 +73,11 @@ func (s *Service) serveBuilding(host *supernode.Supernode) error {
 	if !ok || !s.cfg.Host.RPCConfig.EnableAdmin {
 		return nil
 	}
-	h, err := sh.builders.handler(sh.cfg.Chains, sh.version, s.log)
+	h, err := sh.engines.builders.handler(sh.cfg.Chains, sh.version, s.log)
 	if err != nil {
 		return fmt.Errorf("setting up the RPC for block building: %w", err)
 	}
-	sh.closers = append(sh.closers, func() error { h.Stop(); return nil })
+	sh.api.onClose(h.Stop)
 	host.AddRoute("sequencer", h)
 	return nil
 }

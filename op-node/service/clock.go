@@ -1,11 +1,12 @@
 package service
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
 	"time"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/steadyclock"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/steadyclock"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
@@ -16,27 +17,33 @@ const (
 	maxBlockLead = 2 * time.Second
 )
 
-// loadClock continues the time of the last run.
-func (sh *shared) loadClock() {
-	sh.clockFile = steadyclock.NewFile(sh.clock, filepath.Join(sh.cfg.DataDir, clockFile))
-	if err := sh.clockFile.Load(); err != nil {
-		sh.log.Warn("Starting with the wall clock's time", "err", err)
-	}
+// clockWatch keeps the clock's file, shows it L1's heads, and reports its troubles.
+type clockWatch struct {
+	*env
+	file *steadyclock.File
 }
 
-// watchClock shows the clock L1's heads, and reports its troubles.
-func (sh *shared) watchClock() {
-	for sh.clock.SleepCtx(sh.running, time.Second) == nil {
-		if head := sh.l1.rpc.Head(); head != nil {
-			sh.clock.SawL1(time.Unix(int64(head.Time), 0))
+// loadClock continues the time of the last run.
+func loadClock(e *env) *clockWatch {
+	w := &clockWatch{e, steadyclock.NewFile(e.clock, filepath.Join(e.cfg.DataDir, clockFile))}
+	if err := w.file.Load(); err != nil {
+		w.log.Warn("Starting with the wall clock's time", "err", err)
+	}
+	return w
+}
+
+func (w *clockWatch) run(ctx context.Context, l1 *l1Access, status func() []chains.Status) {
+	for w.clock.SleepCtx(ctx, time.Second) == nil {
+		if head := l1.rpc.Head(); head != nil {
+			w.clock.SawL1(time.Unix(int64(head.Time), 0))
 		}
-		_ = sh.troubles.Written(clockFile, sh.clockFile.Save())
-		for what, text := range clockTroubles(sh.clock.Now(), sh.clock.Status(), sh.core.Status()) {
-			switch changed := sh.troubles.Report(trouble.Clock, what, text); {
+		_ = w.troubles.Written(clockFile, w.file.Save())
+		for what, text := range clockTroubles(w.clock.Now(), w.clock.Status(), status()) {
+			switch changed := w.troubles.Report(trouble.Clock, what, text); {
 			case changed && text != "":
-				sh.log.Warn("Trouble with the clock", "reason", text)
+				w.log.Warn("Trouble with the clock", "reason", text)
 			case changed:
-				sh.log.Info("Trouble with the clock is over", "what", what)
+				w.log.Info("Trouble with the clock is over", "what", what)
 			}
 		}
 	}

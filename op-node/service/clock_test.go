@@ -8,7 +8,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/steadyclock"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/steadyclock"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 )
 

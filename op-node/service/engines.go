@@ -9,6 +9,8 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/calltree"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/gateway"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -17,87 +19,110 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
+// engineSet has the execution clients of the sequenced chains.
+type engineSet struct {
+	*env
+	closers
+	byChain  map[sequence.ChainID]engine.Engine
+	public   map[sequence.ChainID]*gateway.Client // behind the gateway
+	ahead    *ahead
+	builders blockBuilders
+}
+
+func (s *engineSet) open(ctx context.Context, ready []engine.Engine) error {
+	s.byChain, s.public = map[sequence.ChainID]engine.Engine{}, map[sequence.ChainID]*gateway.Client{}
+	s.ahead, s.builders.metrics = newAhead(), s.metrics
+	for id, address := range s.cfg.Gateway {
+		c, err := gateway.Dial(address)
+		if err != nil {
+			return fmt.Errorf("gateway of chain %s: the client's address is no URL", id) // it may contain credentials
+		}
+		s.onClose(c.Close)
+		s.public[id] = c
+	}
+	return s.connect(ctx, ready)
+}
+
 // engineWait is how long the start waits for engines that do not answer. After that their
 // chains are left out until they answer.
 const engineWait = 10 * time.Second
 
-// connectEngines returns the given engines, or dials those of the configuration. An engine that does
+// connect takes the given engines, or dials those of the configuration. An engine that does
 // not answer yet holds back neither the start nor the other chains.
-func (sh *shared) connectEngines(ctx context.Context, cfg *config.Config, ready []engine.Engine) (map[sequence.ChainID]engine.Engine, error) {
-	out := map[sequence.ChainID]engine.Engine{}
+func (s *engineSet) connect(ctx context.Context, ready []engine.Engine) error {
 	for _, e := range ready {
-		out[e.Chain()] = e
+		s.byChain[e.Chain()] = e
 	}
 	late := map[sequence.ChainID]*engine.Later{}
 	if ready == nil {
-		late = sh.dialEngines(cfg, out)
+		late = s.dialEngines()
 	}
-	judged := sh.addSecondEngines(cfg, out)
+	judged := s.addSecondEngines()
 	wait, cancel := context.WithTimeout(ctx, engineWait)
 	defer cancel()
 	for id, l := range late {
 		switch err := l.Await(wait); {
 		case err == nil:
 		case ctx.Err() != nil:
-			return nil, fmt.Errorf("engine of chain %s: %w", id, err)
+			return fmt.Errorf("engine of chain %s: %w", id, err)
 		case wait.Err() != nil:
-			sh.log.Warn("Starting without an engine; its chain is left out until it answers", "chain", id, "waited", engineWait)
+			s.log.Warn("Starting without an engine; its chain is left out until it answers", "chain", id, "waited", engineWait)
 		default:
-			return nil, err
+			return err
 		}
 	}
-	if cfg.SharedSequencer.SecondClient != second.Require {
-		return out, nil
+	if s.cfg.SecondClient != second.Require {
+		return nil
 	}
 	for _, e := range judged {
 		switch err := e.Await(wait); {
 		case err == nil:
 		case ctx.Err() != nil:
-			return nil, fmt.Errorf("second client of chain %s: %w", e.Chain(), err)
+			return fmt.Errorf("second client of chain %s: %w", e.Chain(), err)
 		default:
-			sh.log.Warn("Starting without a second client; its chain is left out until that has caught up", "chain", e.Chain(), "waited", engineWait)
+			s.log.Warn("Starting without a second client; its chain is left out until that has caught up", "chain", e.Chain(), "waited", engineWait)
 		}
 	}
-	return out, nil
+	return nil
 }
 
-// dialEngines begins to dial the engines of the configuration, and adds them to out.
-func (sh *shared) dialEngines(cfg *config.Config, out map[sequence.ChainID]engine.Engine) map[sequence.ChainID]*engine.Later {
+// dialEngines begins to dial the engines of the configuration.
+func (s *engineSet) dialEngines() map[sequence.ChainID]*engine.Later {
 	late := map[sequence.ChainID]*engine.Later{}
-	for id, at := range cfg.SharedSequencer.Engines {
+	for id, at := range s.cfg.Engines {
 		l := engine.Connect(id, func(ctx context.Context, waiting func(error)) (engine.Engine, error) {
-			return sh.dialEngine(ctx, &cfg.Nodes[id.ID()].Rollup, at, engine.Options{Recorder: sh.metrics.Engine(id), Waiting: waiting})
-		}, sh.fatal)
-		out[id], late[id] = l, l
-		sh.closers = append(sh.closers, func() error { l.Close(); return nil })
+			return s.dialEngine(ctx, &s.all.Nodes[id.ID()].Rollup, at, engine.Options{Recorder: s.metrics.Engine(id), Waiting: waiting})
+		}, s.fatal)
+		s.byChain[id], late[id] = l, l
+		s.onClose(l.Close)
 	}
 	return late
 }
 
 // addSecondEngines has the second clients of the configuration judge the blocks of their chains' engines.
-func (sh *shared) addSecondEngines(cfg *config.Config, engines map[sequence.ChainID]engine.Engine) (added []*second.Engine) {
-	for id, at := range cfg.SharedSequencer.SecondEngines {
-		chain := &cfg.Nodes[id.ID()].Rollup
-		e := second.New(engines[id], second.Config{
-			Mode: cfg.SharedSequencer.SecondClient, Clock: sh.clock, Log: sh.log,
+func (s *engineSet) addSecondEngines() (added []*second.Engine) {
+	for id, at := range s.cfg.SecondEngines {
+		chain := &s.all.Nodes[id.ID()].Rollup
+		e := second.New(s.byChain[id], second.Config{
+			Mode: s.cfg.SecondClient, Clock: s.clock, Log: s.log,
 			Patience: time.Duration(chain.BlockTime) * time.Second, // one that needs longer cannot keep up
 			Dial: func(ctx context.Context, waiting func(error)) (second.Client, error) {
-				opts := engine.Options{Standard: true, Recorder: sh.metrics.SecondEngine(id), Waiting: waiting}
-				return engine.Dial(ctx, sh.log.New("client", "second"), chain, at.URL, at.JWT, opts)
+				opts := engine.Options{Standard: true, Recorder: s.metrics.SecondEngine(id), Waiting: waiting}
+				return engine.Dial(ctx, s.log.New("client", "second"), chain, at.URL, at.JWT, opts)
 			},
-			Judged:  func(v second.Verdict) { sh.metrics.SecondClient(id, v) },
-			Trouble: func(why string) { sh.troubles.Judged(id.String(), why) },
+			Judged:  func(v second.Verdict) { s.metrics.SecondClient(id, v) },
+			Trouble: func(why string) { s.troubles.Judged(id.String(), why) },
 		})
-		engines[id] = e
+		s.byChain[id] = e
 		added = append(added, e)
-		sh.closers = append(sh.closers, func() error { e.Stop(); return nil })
+		s.onClose(e.Stop)
 	}
 	return added
 }
 
 // dialEngine connects to a chain's execution client. One without sessions is used by its public RPC.
-func (sh *shared) dialEngine(ctx context.Context, cfg *rollup.Config, at config.Engine, opts engine.Options) (engine.Engine, error) {
-	e, err := engine.Dial(ctx, sh.log, cfg, at.URL, at.JWT, opts)
+func (s *engineSet) dialEngine(ctx context.Context, cfg *rollup.Config, at config.Engine, opts engine.Options) (engine.Engine, error) {
+	e, err := engine.Dial(ctx, s.log, cfg, at.URL, at.JWT, opts)
 	if err == nil {
 		return e, nil
 	}
@@ -105,16 +130,29 @@ func (sh *shared) dialEngine(ctx context.Context, cfg *rollup.Config, at config.
 		return nil, err // not a nil *Client in the interface
 	}
 	own, err := stock.Dial(ctx, stock.Config{
-		Rollup: cfg, Auth: at.URL, JWT: at.JWT, Public: at.Public, Log: sh.log, Differences: filepath.Join(sh.cfg.DataDir, "differences"), Options: opts,
+		Rollup: cfg, Auth: at.URL, JWT: at.JWT, Public: at.Public, Log: s.log, Differences: filepath.Join(s.cfg.DataDir, "differences"), Options: opts,
 		Differs: func(err error) {
-			sh.metrics.EngineFailed(sequence.ChainID(cfg.L2ChainID.Uint64()), chains.NameEngineFault(err))
+			s.metrics.EngineFailed(sequence.ChainID(cfg.L2ChainID.Uint64()), chains.NameEngineFault(err))
 		},
 	})
 	if err != nil {
 		return nil, err
 	}
-	sh.ahead.add(own.Chain(), own)
-	sh.builders.add(own.Chain(), own)
-	sh.log.Info("Building blocks over the state of the chain's client", "chain", own.Chain())
+	s.ahead.add(own.Chain(), own)
+	s.builders.add(own.Chain(), own)
+	s.log.Info("Building blocks over the state of the chain's client", "chain", own.Chain())
 	return own, nil
+}
+
+// readCallTrees makes the one reader that the RPC, the gateways and the status page use.
+func (s *engineSet) readCallTrees() *calltree.Reader {
+	chains := map[uint64]calltree.Chain{}
+	for id, e := range s.byChain {
+		c := calltree.Chain{Blocks: e}
+		if public, ok := s.public[id]; ok {
+			c.Public = public
+		}
+		chains[uint64(id)] = c
+	}
+	return calltree.NewReader(chains, s.clock.Now, s.log)
 }

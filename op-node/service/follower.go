@@ -5,48 +5,52 @@ import (
 	"fmt"
 	"math"
 	"math/big"
+	"sync"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/throttle"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/throttle"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/gossipkey"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/metrics"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// openThrottling connects batchers with leaders: a follower sends its chains' limits, and any other node of a set
-// applies those of the followers among its peers.
-func (sh *shared) openThrottling(ctx context.Context, cfg *config.Config) error {
-	if sh.comet == nil {
-		return nil
-	}
-	set := sh.cfg.Agreement.Operators.ID()
-	if !sh.cfg.Agreement.Follower {
-		sh.throttles = &throttle.Receiver{
-			Set: set, Chains: sh.cfg.Chains, Clock: sh.clock, Log: sh.log,
+// throttling connects batchers with leaders: a follower sends its chains' limits, and any other node of a set applies those of
+// the followers among its peers.
+type throttling struct {
+	*env
+	engines  *engineSet
+	receiver *throttle.Receiver // nil at a follower, and if the operator is alone
+}
+
+func (t *throttling) open(ctx context.Context, comet *cometbft.Rotation, l1 *l1Access) error {
+	set := t.cfg.Agreement.Operators.ID()
+	if !t.cfg.Agreement.Follower {
+		t.receiver = &throttle.Receiver{
+			Set: set, Chains: t.cfg.Chains, Clock: t.clock, Log: t.log,
 			Owner: func(ctx context.Context, chain sequence.ChainID) (common.Address, error) {
-				return gossipkey.OnL1(ctx, sh.l1.rpc.Client(), cfg.Nodes[chain.ID()].Rollup.L1SystemConfigAddress)
+				return gossipkey.OnL1(ctx, l1.rpc.Client(), t.all.Nodes[chain.ID()].Rollup.L1SystemConfigAddress)
 			},
 			Former: func(ctx context.Context, chain sequence.ChainID, since time.Time) (common.Address, time.Time, error) {
-				return gossipkey.Former(ctx, sh.l1.rpc.Client(), cfg.Nodes[chain.ID()].Rollup.L1SystemConfigAddress, since)
+				return gossipkey.Former(ctx, l1.rpc.Client(), t.all.Nodes[chain.ID()].Rollup.L1SystemConfigAddress, since)
 			},
-			Apply: sh.applyThrottle,
+			Apply: t.applyThrottle,
 		}
 		return nil
 	}
-	sh.builders.owned = map[sequence.ChainID]*throttle.Sender{}
-	for _, id := range cfg.Signs() {
-		key, err := cfg.Nodes[id.ID()].P2PSigner.SetupSigner(ctx)
+	t.engines.builders.owned = map[sequence.ChainID]*throttle.Sender{}
+	for _, id := range t.all.Signs() {
+		key, err := t.all.Nodes[id.ID()].P2PSigner.SetupSigner(ctx)
 		if err != nil {
 			return fmt.Errorf("the gossip key of chain %s: %w", id, err)
 		}
-		sh.builders.owned[id] = &throttle.Sender{
-			Set: set, Node: sh.comet.Status().NodeID, Chain: id, Key: key, Send: sh.comet.SendThrottle, Clock: sh.clock, Log: sh.log,
+		t.engines.builders.owned[id] = &throttle.Sender{
+			Set: set, Node: comet.Status().NodeID, Chain: id, Key: key, Send: comet.SendThrottle, Clock: t.clock, Log: t.log,
 			Apply: func(ctx context.Context, l throttle.Limits) {
-				_ = sh.applyThrottle(ctx, id, l) // it is repeated, and no block depends on it
+				_ = t.applyThrottle(ctx, id, l) // it is repeated, and no block depends on it
 			},
 		}
 	}
@@ -54,30 +58,32 @@ func (sh *shared) openThrottling(ctx context.Context, cfg *config.Config) error 
 }
 
 // applyThrottle has an engine keep to a follower's limits until they lapse.
-func (sh *shared) applyThrottle(ctx context.Context, chain sequence.ChainID, l throttle.Limits) error {
-	if err := engine.Throttle(ctx, sh.engines[chain], l.Tx, l.Block, throttle.Lasts); err != nil {
+func (t *throttling) applyThrottle(ctx context.Context, chain sequence.ChainID, l throttle.Limits) error {
+	if err := engine.Throttle(ctx, t.engines.byChain[chain], l.Tx, l.Block, throttle.Lasts); err != nil {
 		return err
 	}
-	at := sh.clock.Now()
-	sh.metrics.Throttled(chain, metrics.Throttle{Tx: l.Tx, Block: l.Block, Lapsed: func() bool { return sh.clock.Since(at) > throttle.Lasts }})
+	at := t.clock.Now()
+	t.metrics.Throttled(chain, metrics.Throttle{Tx: l.Tx, Block: l.Block, Lapsed: func() bool { return t.clock.Since(at) > throttle.Lasts }})
 	return nil
 }
 
-func (sh *shared) startThrottling() {
-	if sh.throttles != nil {
-		sh.background.Go(func() { sh.throttles.Run(sh.running) })
+func (t *throttling) run(ctx context.Context) {
+	var running sync.WaitGroup
+	if t.receiver != nil {
+		running.Go(func() { t.receiver.Run(ctx) })
 	}
-	for _, s := range sh.builders.owned {
-		sh.background.Go(func() { s.Run(sh.running) })
+	for _, s := range t.engines.builders.owned {
+		running.Go(func() { s.Run(ctx) })
 	}
+	running.Wait()
 }
 
 // takeThrottle accepts a follower's limits.
-func (sh *shared) takeThrottle(node string, data []byte) error {
-	if sh.throttles == nil {
+func (t *throttling) takeThrottle(node string, data []byte) error {
+	if t.receiver == nil {
 		return nil
 	}
-	return sh.throttles.Take(node, data)
+	return t.receiver.Take(node, data)
 }
 
 // passOn is miner_setMaxDASize at a follower, which builds no blocks itself.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // readyLag is how long a ready chain's next block may be overdue.
@@ -33,10 +34,10 @@ func (h health) write(w http.ResponseWriter) {
 }
 
 // serveHealthz fails only for what a restart can mend.
-func (sh *shared) serveHealthz(w http.ResponseWriter, _ *http.Request) {
-	h := health{Version: sh.version}
-	sh.core.Status() // so that a deadlock fails the probe
-	if sh.comet != nil && !sh.comet.Status().Running {
+func (d *drivers) serveHealthz(w http.ResponseWriter, _ *http.Request) {
+	h := health{Version: d.version}
+	d.core.Status() // so that a deadlock fails the probe
+	if d.comet != nil && !d.comet.Status().Running {
 		h.Problem = agreementEnded
 	}
 	h.write(w)
@@ -44,28 +45,39 @@ func (sh *shared) serveHealthz(w http.ResponseWriter, _ *http.Request) {
 
 // serveReadyz says whether users should be sent here: for the chain in the path, or for any. One chain's failure must not
 // take the others off a load balancer.
-func (sh *shared) serveReadyz(w http.ResponseWriter, r *http.Request) {
+func (d *drivers) serveReadyz(w http.ResponseWriter, r *http.Request) {
 	var node string
-	if sh.comet != nil {
-		agreement := sh.comet.Status()
-		node = nodeProblem(&agreement, sh.behind())
+	if d.stopping.Load() {
+		node = "it is stopping"
+	} else if d.comet != nil {
+		agreement := d.comet.Status()
+		node = nodeProblem(&agreement, d.behind())
 	}
-	h := health{Version: sh.version, Problem: cmp.Or(node, "no chain is ready"), Chains: map[string]string{}}
-	for _, c := range sh.core.Status() {
+	h := health{Version: d.version, Problem: cmp.Or(node, "no chain is ready"), Chains: map[string]string{}}
+	for _, c := range d.core.Status() {
 		if only := r.PathValue("chain"); only != "" && only != c.Chain.String() {
 			continue
 		}
-		problem := cmp.Or(node, chainProblem(&c, sh.clock.Now()))
+		problem := cmp.Or(node, chainProblem(&c, d.clock.Now()))
 		h.Chains[c.Chain.String()] = cmp.Or(problem, "ready")
 		if problem == "" {
 			h.Problem = ""
 		}
 	}
 	if len(h.Chains) == 0 {
-		http.Error(w, fmt.Sprint("this node sequences no such chain: expected one of ", sh.cfg.Chains), http.StatusNotFound)
+		http.Error(w, fmt.Sprint("this node sequences no such chain: expected one of ", d.cfg.Chains), http.StatusNotFound)
 		return
 	}
 	h.write(w)
+}
+
+// leftBehind says why the set may be far beyond this node's slot, or "". If the whole set is late, nothing expires early.
+func (d *drivers) leftBehind(slot sequence.Slot) string {
+	if d.comet == nil || d.clock.Now().Sub(time.Unix(int64(slot), 0)) <= readyLag {
+		return ""
+	}
+	agreement := d.comet.Status()
+	return nodeProblem(&agreement, d.behind())
 }
 
 func nodeProblem(a *cometbft.Status, behind bool) string {

@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/log"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/gateway"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -149,9 +150,20 @@ func (k *known) pauses(chain sequence.ChainID) bool {
 	return ok
 }
 
-// signed is bundlepool.Config.Signed.
-func (sh *shared) signed(in *intent.Intent, account common.Address, signature []byte) bool {
-	ctx, cancel := context.WithTimeout(context.Background(), knownTime)
-	defer cancel()
-	return sh.core.Signed(ctx, in, account, signature)
+// pooled makes bundlepool.Config.Pooled. Only a public RPC also shows what waits behind a gap in the nonces.
+func (k *known) pooled(public map[sequence.ChainID]*gateway.Client) func(sequence.ChainID, common.Address, uint64) *types.Transaction {
+	return func(chain sequence.ChainID, sender common.Address, nonce uint64) (found *types.Transaction) {
+		k.briefly(chain, func(ctx context.Context, e engine.Engine) error {
+			if c := public[chain]; c != nil {
+				found = c.Mempool(ctx, sender)[nonce]
+				return ctx.Err()
+			}
+			txs, err := e.PoolBefore(ctx, sender, nonce+1)
+			if last := new(types.Transaction); len(txs) > 0 && last.UnmarshalBinary(txs[len(txs)-1]) == nil && last.Nonce() == nonce {
+				found = last
+			}
+			return err
+		})
+		return found
+	}
 }

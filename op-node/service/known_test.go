@@ -15,7 +15,8 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/bundlegossip"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/bundlegossip"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/bubble"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
@@ -91,7 +92,7 @@ func TestKnownSharesCalls(t *testing.T) {
 		wg.Wait()
 		return got, time.Since(start)
 	}
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		slow := &slowLooker{delay: knownTime - 1}
 		got, took := arrive(slow)
 		require.Equal(t, 2*slow.delay, took)

@@ -17,8 +17,8 @@ import (
 	snconfig "github.com/ethereum-optimism/optimism/op-supernode/config"
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode/resources"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/endpoints"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1source"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/endpoints"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/l1source"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 )
 
@@ -70,7 +70,8 @@ func openL1(cfg *config.Config, l log.Logger) (*l1Access, error) {
 	a.source = l1source.Open(client, a.rpc, file, l)
 	if host.L1BeaconAddr != "" {
 		a.beacon = endpoints.NewBeacon(endpoints.BeaconConfig{
-			URLs: endpoints.Split(host.L1BeaconAddr), Archives: host.L1BeaconFallbackAddrs, ChainID: l1.ChainID, Clock: clock.SystemClock, Log: l,
+			URLs: endpoints.Split(host.L1BeaconAddr), Archives: host.L1BeaconFallbackAddrs, ChainID: l1.ChainID, SlotSeconds: cfg.L1SlotOverride(),
+			Clock: clock.SystemClock, Log: l,
 		})
 	}
 	return a, nil

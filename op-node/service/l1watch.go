@@ -14,7 +14,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/endpoints"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/endpoints"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"

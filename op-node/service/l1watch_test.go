@@ -12,7 +12,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/endpoints"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/endpoints"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"

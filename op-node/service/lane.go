@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"path/filepath"
 
 	"github.com/ethereum/go-ethereum/crypto"
@@ -17,31 +16,32 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/keygen"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // openLane makes the lane of encrypted bundles. It is there also while they are off: the set may have started them.
-func (sh *shared) openLane(known func([]bundlepool.Sent) []bundlepool.Known) (err error) {
+func (b *bundleStore) openLane(known func([]bundlepool.Sent) []bundlepool.Known, atRisk func(sequence.ChainID) error) (err error) {
 	cfg := lane.Config{
-		Enabled: sh.cfg.Encrypted, Chains: sh.cfg.Chains, Bundles: sh.pool, Known: known, Watcher: sh.feed, Count: sh.metrics.Envelope, Log: sh.log,
+		Enabled: b.cfg.Encrypted, Chains: b.cfg.Chains, Bundles: b.pool, Known: known, Watcher: b.feed, Count: b.metrics.Envelope, Log: b.log,
+		AtRisk: atRisk,
 	}
-	cfg.AtRisk = func(chain sequence.ChainID) error { return sh.core.AtRisk(chain, math.MaxUint64) }
-	alone := sh.cfg.Rotation == config.Solo
+	alone := b.cfg.Rotation == config.Solo
 	if !alone {
-		cfg.Set, cfg.Operator = sh.cfg.Agreement.Operators.ID(), sh.cfg.Agreement.Operator()
-		cfg.EncryptionKey = sh.cfg.Agreement.EncryptionKey
-	} else if cfg.Key, err = soloKey(filepath.Join(sh.cfg.DataDir, "encryption.key"), cfg.Enabled); err != nil {
+		cfg.Set, cfg.Operator = b.cfg.Agreement.Operators.ID(), b.cfg.Agreement.Operator()
+		cfg.EncryptionKey = b.cfg.Agreement.EncryptionKey
+	} else if cfg.Key, err = soloKey(filepath.Join(b.cfg.DataDir, "encryption.key"), cfg.Enabled); err != nil {
 		return fmt.Errorf("the key for encrypted bundles (delete its file to get a new one): %w", err)
 	}
-	sh.envelopes = durable.NewJournal[lane.Note](filepath.Join(sh.cfg.DataDir, "envelopes"), envelopeNoteBytes)
-	sh.closers = append(sh.closers, sh.envelopes.Close)
-	cfg.Ended = func(n lane.Note) { sh.savedForSender("envelopes", sh.envelopes.Add(n)) }
-	sh.lane = lane.New(cfg)
-	if err := sh.envelopes.Read(sh.lane.Recall); err != nil {
+	b.envelopes = durable.NewJournal[lane.Note](filepath.Join(b.cfg.DataDir, "envelopes"), envelopeNoteBytes)
+	b.closers = append(b.closers, b.envelopes.Close)
+	cfg.Ended = func(n lane.Note) { b.savedForSender("envelopes", b.envelopes.Add(n)) }
+	b.lane = lane.New(cfg)
+	if err := b.envelopes.Read(b.lane.Recall); err != nil {
 		return fmt.Errorf("reading what became of encrypted bundles (move the file away to start without it): %w", err)
 	}
 	if alone && cfg.Key != nil {
-		sh.lane.SetOperators([]keygen.Member{{Address: crypto.PubkeyToAddress(cfg.Key.PublicKey), Power: 1}})
+		b.lane.SetOperators([]keygen.Member{{Address: crypto.PubkeyToAddress(cfg.Key.PublicKey), Power: 1}})
 	}
 	return nil
 }
@@ -71,7 +71,8 @@ func soloKey(path string, needed bool) (*ecdsa.PrivateKey, error) {
 // sharingLane sends each envelope that it accepts to the other operators, and has a note of it on disk before its sender learns so.
 type sharingLane struct {
 	*lane.Lane
-	sh *shared
+	store *bundleStore
+	comet *cometbft.Rotation // nil if the operator is alone
 }
 
 func (l sharingLane) Add(data []byte) (*envelope.Header, error) {
@@ -80,14 +81,14 @@ func (l sharingLane) Add(data []byte) (*envelope.Header, error) {
 		return h, err
 	}
 	defer func() {
-		l.sh.savedForSender("envelopes", errors.Join(l.sh.envelopes.Add(lane.Accepted(h)), l.sh.envelopes.Sync()))
+		l.store.savedForSender("envelopes", errors.Join(l.store.envelopes.Add(lane.Accepted(h)), l.store.envelopes.Sync()))
 	}()
-	if l.sh.comet == nil {
+	if l.comet == nil {
 		return h, nil
 	}
-	if err := l.sh.comet.BroadcastEnvelope(data); err != nil { // this operator still lists it in its turn
-		l.sh.metrics.BundleNotShared()
-		l.sh.log.Warn("Encrypted bundle is not passed on to the other operators", "bundle", h.Bundle, "err", err)
+	if err := l.comet.BroadcastEnvelope(data); err != nil { // this operator still lists it in its turn
+		l.store.metrics.BundleNotShared()
+		l.store.log.Warn("Encrypted bundle is not passed on to the other operators", "bundle", h.Bundle, "err", err)
 	}
 	return h, nil
 }

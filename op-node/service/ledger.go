@@ -3,13 +3,38 @@ package service
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 
 	"github.com/ethereum/go-ethereum/log"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/contradiction"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/durable"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 )
+
+// records are the ledger, and what L1 has contradicted of it.
+type records struct {
+	*env
+	closers
+	ledger  *ledger.Ledger
+	journal *contradiction.Journal
+}
+
+func (r *records) open() (err error) {
+	if r.ledger, err = openLedger(filepath.Join(r.cfg.DataDir, "ledger"), r.log, ledger.WithMetrics(r.metrics, r.clock.Now)); err != nil {
+		return err
+	}
+	r.closers = append(r.closers, r.ledger.Close)
+	if err := r.checkSolo(); err != nil {
+		return err
+	}
+	r.journal, err = contradiction.Open(r.cfg.DataDir, r.ledger.Slots, r.clock.Now)
+	return err
+}
 
 // openLedger opens the ledger in a directory. If the ledger is corrupt, the error says what to do.
 func openLedger(dir string, l log.Logger, opts ...ledger.Option) (*ledger.Ledger, error) {
@@ -25,4 +50,35 @@ func openLedger(dir string, l log.Logger, opts ...ledger.Option) (*ledger.Ledger
 			"in the consensus directory (docs/backup.md, \"A corrupt ledger\")", err, dir)
 	}
 	return led, err
+}
+
+// checkSolo refuses to sequence alone on the data of a set, unless the operator asks for it: solo is the default, so
+// forgetting the set's flags would fork the chains. After its first slot alone the data is no longer a set's.
+func (r *records) checkSolo() error {
+	if r.cfg.Rotation != config.Solo || r.cfg.LeaveSet {
+		return nil
+	}
+	votes, err := r.ledger.Agreement()
+	if err != nil {
+		return fmt.Errorf("reading the newest slot of the ledger: %w", err)
+	}
+	inSet := len(votes) > 0
+	if _, _, ok := r.ledger.Last(); !ok { // a corrupt ledger is moved away
+		_, err := os.Stat(filepath.Join(config.ConsensusDir(r.cfg.DataDir), "data", "blockstore.db"))
+		inSet = err == nil
+	}
+	if !inSet {
+		return nil
+	}
+	return fmt.Errorf("%s has the data of a set, and the rotation %s would fork its chains: start with --%s %s, or, if all operators have stopped for good, once with --%s",
+		r.cfg.DataDir, config.Solo, flags.Rotation.Name, config.CometBFT, flags.LeaveSet.Name)
+}
+
+// endHeight is sequencer.Deps.EndHeight. The ledger may still have slots of a set that this operator has left.
+func (r *records) endHeight(agreement []byte) uint64 {
+	a, err := cometbft.DecodeAgreement(agreement)
+	if err != nil || r.cfg.Rotation == config.Solo || a.Set.ID() != r.cfg.Agreement.Operators.ID() {
+		return 0
+	}
+	return a.Height
 }

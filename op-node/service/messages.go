@@ -9,9 +9,10 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/depset"
+	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/external"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/external"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
@@ -19,38 +20,50 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// openMessages opens the message history, and makes the executor that checks messages with it.
-func (sh *shared) openMessages(cfg *config.Config) error {
-	c := sh.cfg
+// messageCheck is the executor, with the histories of the sequenced chains and of the external ones.
+type messageCheck struct {
+	*env
+	closers
+	history   *history.History
+	executor  *executor.Executor
+	expiry    uint64             // of messages, in seconds
+	external  []sequence.ChainID // whose messages are executed
+	followers []*external.Follower
+}
+
+// open opens the message history, and makes the executor that checks messages with it.
+func (m *messageCheck) open() error {
+	cfg, c := m.all, m.cfg
 	set, err := dependencySet(cfg.Nodes, c.Chains)
 	if err != nil {
 		return err
 	}
 	level, follows := c.ExternalLevel()
 	if follows {
-		sh.external = cfg.External()
+		m.external = cfg.External()
 	}
-	own, others := messageRules(cfg, c.Chains), messageRules(cfg, sh.external)
-	if sh.history, err = history.Open(historyConfig(cfg, slices.Concat(own, others), set, sh.log)); err != nil {
+	own, others := messageRules(cfg, c.Chains), messageRules(cfg, m.external)
+	if m.history, err = history.Open(historyConfig(cfg, slices.Concat(own, others), set, m.log)); err != nil {
 		return err
 	}
-	sh.closers = append(sh.closers, sh.history.Close)
-	sh.executor, err = executor.New(executor.Config{DependencySet: set, Chains: own, External: others, History: sh.history})
+	m.closers = append(m.closers, m.history.Close)
+	m.executor, err = executor.New(executor.Config{DependencySet: set, Chains: own, External: others, History: m.history})
 	if err != nil {
 		return err
 	}
-	sh.executor.SetLaterOnly(c.LaterMessagesOnly)
-	for _, id := range sh.external {
+	m.expiry = set.MessageExpiryWindow()
+	m.executor.SetLaterOnly(c.LaterMessagesOnly)
+	for _, id := range m.external {
 		at, err := cfg.Client(id)
 		if err != nil {
 			return err
 		}
-		sh.followers = append(sh.followers, &external.Follower{
-			Chain: id, Level: level, Settle: settleTime(cfg, id, level), History: sh.history, SetView: sh.executor.SetView, Log: sh.log,
+		m.followers = append(m.followers, &external.Follower{
+			Chain: id, Level: level, Settle: settleTime(cfg, id, level), History: m.history, SetView: m.executor.SetView, Log: m.log,
 			Dial: func(ctx context.Context) (external.Client, error) {
-				return engine.Dial(ctx, sh.log, &cfg.Nodes[id.ID()].Rollup, at.URL, at.JWT, engine.Options{Standard: true})
+				return engine.Dial(ctx, m.log, &cfg.Nodes[id.ID()].Rollup, at.URL, at.JWT, engine.Options{Standard: true})
 			},
-			Trouble: func(why string) { sh.troubles.Followed(id.String(), why) },
+			Trouble: func(why string) { m.troubles.Followed(id.String(), why) },
 		})
 	}
 	return nil
@@ -91,3 +104,27 @@ func historyConfig(cfg *config.Config, rules []executor.ChainConfig, set depset.
 
 // liveReaders is how many blocks a running op-node reads at a time into its history. Slots need the same client.
 const liveReaders = 4
+
+// dependencySet returns the dependency set of the chains. config has checked that all have the same.
+// Before interop is scheduled no message is valid, and the content of the set does not matter.
+func dependencySet(nodes map[eth.ChainID]*opnodeconfig.Config, chains []sequence.ChainID) (depset.DependencySet, error) {
+	deps := map[eth.ChainID]*depset.StaticConfigDependency{}
+	for _, id := range chains {
+		if n := nodes[id.ID()]; n.Rollup.LagoonTime != nil {
+			return n.DependencySet, nil
+		}
+		deps[id.ID()] = &depset.StaticConfigDependency{}
+	}
+	return depset.NewStaticConfigDependencySet(deps)
+}
+
+// replaceableFor is how long after its timestamp a block may still be replaced, in seconds: the longest of
+// the chains' sequencing windows. A message is needed for that long on all of them.
+func replaceableFor(nodes map[eth.ChainID]*opnodeconfig.Config, chains []sequence.ChainID) uint64 {
+	longest := uint64(0)
+	for _, id := range chains {
+		n := nodes[id.ID()]
+		longest = max(longest, n.Rollup.SeqWindowSize*l1Slot(n))
+	}
+	return longest
+}

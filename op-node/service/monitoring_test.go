@@ -20,7 +20,7 @@ import (
 // Why the process ended by itself is there at its next start.
 func TestLastFailure(t *testing.T) {
 	c := &config.SharedSequencer{DataDir: t.TempDir()}
-	sh := &shared{log: log.NewLogger(log.DiscardHandler()), cfg: c}
+	sh := &env{log: log.NewLogger(log.DiscardHandler()), cfg: c}
 	require.True(t, sh.lastFailure().IsZero())
 	var asked error
 	sh.keepReason(func(err error) { asked = err })(errors.New("consensus has ended"))

@@ -21,30 +21,30 @@ type osDisk struct{ durable.OS }
 
 func (osDisk) Open(path string) (io.ReadCloser, error) { return os.Open(path) }
 
-func (sh *shared) readOpenSlot() (*solo.Log, error) {
-	_, last, _ := sh.ledger.Last()
-	written := func(err error) error { return sh.troubles.Written(openSlotDir, err) }
-	return solo.OpenLog(osDisk{}, filepath.Join(sh.cfg.DataDir, openSlotDir), last, written)
+func (r *records) readOpenSlot() (*solo.Log, error) {
+	_, last, _ := r.ledger.Last()
+	written := func(err error) error { return r.troubles.Written(openSlotDir, err) }
+	return solo.OpenLog(osDisk{}, filepath.Join(r.cfg.DataDir, openSlotDir), last, written)
 }
 
 // makeSolo makes the rotation of an operator that is alone.
-func (sh *shared) makeSolo(m rotation.Machine) (rotation.Rotation, error) {
-	if err := errors.Join(os.MkdirAll(filepath.Join(sh.cfg.DataDir, openSlotDir), 0o700), durable.OS{}.SyncDir(sh.cfg.DataDir)); err != nil {
+func (r *records) makeSolo(m rotation.Machine) (rotation.Rotation, error) {
+	if err := errors.Join(os.MkdirAll(filepath.Join(r.cfg.DataDir, openSlotDir), 0o700), durable.OS{}.SyncDir(r.cfg.DataDir)); err != nil {
 		return nil, fmt.Errorf("making the directory for unsealed slots: %w", err)
 	}
-	wal, err := sh.readOpenSlot()
+	wal, err := r.readOpenSlot()
 	if err != nil {
 		return nil, err
 	}
-	return solo.NewDurable(m, wal, sh.clock, sh.log), sh.followSoloVersion()
+	return solo.NewDurable(m, wal, r.clock, r.log), nil
 }
 
 // checkNoOpenSlot refuses to join a set with subblocks that this operator has confirmed alone: the set would drop them.
-func (sh *shared) checkNoOpenSlot() error {
-	wal, err := sh.readOpenSlot()
+func (r *records) checkNoOpenSlot() error {
+	wal, err := r.readOpenSlot()
 	if err != nil || wal.Len() == 0 {
 		return err
 	}
 	return fmt.Errorf("%s has confirmed subblocks that are in no block yet: start once with --%s %s, or move that directory away to give them up",
-		filepath.Join(sh.cfg.DataDir, openSlotDir), flags.Rotation.Name, config.Solo)
+		filepath.Join(r.cfg.DataDir, openSlotDir), flags.Rotation.Name, config.Solo)
 }

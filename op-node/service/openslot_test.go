@@ -46,7 +46,7 @@ func (m unsealing) Commit(_ context.Context, sub *sequence.Subblock, _ []byte) e
 // A set does not begin on the data of an operator that has confirmed subblocks alone, and not stored their slot.
 func TestSetOnAnOpenSlot(t *testing.T) {
 	cfg := &config.SharedSequencer{Rotation: config.Solo, DataDir: t.TempDir(), SoloVersion: 1}
-	sh := &shared{cfg: cfg, log: testflags.Log(t), troubles: trouble.NewBook(clock.SystemClock.Now)}
+	sh := &records{env: &env{cfg: cfg, log: testflags.Log(t), troubles: trouble.NewBook(clock.SystemClock.Now)}}
 	var err error
 	sh.ledger, err = ledger.Open(filepath.Join(cfg.DataDir, "ledger"), sh.log)
 	require.NoError(t, err)
@@ -54,13 +54,13 @@ func TestSetOnAnOpenSlot(t *testing.T) {
 	require.NoError(t, sh.checkNoOpenSlot())
 
 	m := unsealing{committed: make(chan struct{})}
-	r, err := sh.makeRotation(m, nil, nil)
+	r, err := sh.makeSolo(m)
 	require.NoError(t, err)
 	require.NoError(t, r.Start(t.Context()))
 	<-m.committed
 	require.NoError(t, r.Stop(t.Context()))
 
 	cfg.Rotation = config.CometBFT
-	_, err = sh.makeRotation(m, nil, nil)
+	err = (&shared{env: sh.env, records: sh, agreement: &agreement{}}).makeRotation(t.Context(), &rules{}, &Options{})
 	require.ErrorContains(t, err, "start once with --shared-sequencer.rotation solo")
 }

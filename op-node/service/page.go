@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 	"strings"
-	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 
@@ -17,56 +16,31 @@ import (
 // pageTurns is how many of the next turns the status page shows.
 const pageTurns = 8
 
-// makePage makes the status page, which then receives the reports of the sequencer.
-func (sh *shared) makePage(slotSeconds uint64) {
+// newPage makes the status page, nil if there is to be none.
+func newPage(status *statusSource) *statuspage.Page {
+	if status.cfg.Status.ListenAddr == "" {
+		return nil
+	}
 	cfg := statuspage.DefaultConfig()
-	cfg.SlotSeconds, cfg.Subblocks, cfg.Log = slotSeconds, sh.cfg.Subblocks, sh.log
-	sh.page = statuspage.New(cfg, pageSource{sh})
-}
-
-// servePage opens the status page, if there is to be one.
-func (sh *shared) servePage() error {
-	if sh.page == nil {
-		return nil
-	}
-	l, err := sh.servers.ports.Listen(sh.cfg.Status.ListenAddr, sh.cfg.Status.ListenPort)
-	if err != nil {
-		return err
-	}
-	url := sh.page.Serve(l)
-	sh.page.Start()
-	sh.pageURL = url
-	sh.log.Info("Started status page", "url", url)
-	return nil
-}
-
-// pageStopTime is how long the stop waits for the page: the sequencer is stopped after it.
-const pageStopTime = time.Second
-
-func (sh *shared) stopPage(ctx context.Context) error {
-	if sh.page == nil {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, pageStopTime)
-	defer cancel()
-	return sh.page.Stop(ctx)
+	cfg.SlotSeconds, cfg.Subblocks, cfg.Log = shortestBlockTime(status.all), status.cfg.Subblocks, status.log
+	return statuspage.New(cfg, pageSource{status})
 }
 
 // pageSource has the data of the status page.
-type pageSource struct{ sh *shared }
+type pageSource struct{ *statusSource }
 
 var _ statuspage.Tracer = pageSource{}
 
 func (s pageSource) Execution(ctx context.Context, hash common.Hash) (*client.Execution, error) {
-	return s.sh.callTrees.Execution(ctx, hash)
+	return s.callTrees.Execution(ctx, hash)
 }
 
 func (s pageSource) Bundle(hash common.Hash) (bundlepool.Status, error) {
-	return s.sh.pool.Status(hash)
+	return s.bundles.pool.Status(hash)
 }
 
 func (s pageSource) encryption() statuspage.Encryption {
-	k, _, err := s.sh.lane.Key()
+	k, _, err := s.bundles.lane.Key()
 	if err != nil {
 		return statuspage.Encryption{Off: strings.TrimPrefix(err.Error(), lane.ErrOff.Error()+": ")}
 	}
@@ -78,14 +52,14 @@ func (s pageSource) encryption() statuspage.Encryption {
 }
 
 func (s pageSource) Status() statuspage.Status {
-	out := statuspage.Status{Chains: s.sh.core.Status(), Pending: s.sh.pool.Stats().Pending, Troubles: s.sh.troubles.Now(), Encryption: s.encryption()}
-	out.Ordering = s.sh.ordering()
-	r := s.sh.comet
+	out := statuspage.Status{Chains: s.core.Status(), Pending: s.bundles.pool.Stats().Pending, Troubles: s.troubles.Now(), Encryption: s.encryption()}
+	out.Ordering = s.rules.ordering()
+	r := s.agreement.comet
 	if r == nil {
 		return out
 	}
 	st := r.Status()
-	a := &statuspage.Agreement{Self: s.sh.operator, Height: st.Height, Syncing: st.Syncing, Lost: st.Quorum.Lost, Next: r.Schedule(pageTurns)}
+	a := &statuspage.Agreement{Self: s.agreement.operator, Height: st.Height, Syncing: st.Syncing, Lost: st.Quorum.Lost, Next: r.Schedule(pageTurns)}
 	missing := map[common.Address]cometbft.Missing{}
 	for _, m := range st.Quorum.Missing {
 		missing[m.Operator] = m
@@ -97,6 +71,6 @@ func (s pageSource) Status() statuspage.Status {
 		})
 	}
 	out.Agreement = a
-	out.Funds = s.sh.funds.Funds(r.Operators().Params().Registry)
+	out.Funds = s.agreement.funds.Funds(r.Operators().Params().Registry)
 	return out
 }

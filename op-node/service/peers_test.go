@@ -11,7 +11,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/freeport"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/freeport"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
@@ -36,6 +36,7 @@ func TestPeersFile(t *testing.T) {
 	for _, text := range []string{
 		b + "\n" + c,
 		"\ufeff# the others\r\n" + c + " # carol\r\n\r\n\t" + b + "\r\n",
+		"# the others\r" + c + " # carol\r" + b + "\r",
 		"", // caught in the middle of a save
 		`"` + b + "," + c + `"`,
 		b + ",\n" + c + ",\n",
@@ -44,6 +45,7 @@ func TestPeersFile(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		b + "\n" + c[:30]:         "line 2",
+		"# ours\r" + c[:30]:       "line 2",
 		b + "\n\n" + b:            "line 3: node " + b[:40] + " is named twice",
 		peer("b", "65536"):        "65535",
 		"\xff\xfeb\x00b\x00b\x00": "UTF-16",

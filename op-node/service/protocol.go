@@ -8,79 +8,95 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequencer"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/statuspage"
 )
 
+// rules hands the protocol's parameters to the parts that go by them.
+type rules struct {
+	*env
+	settings protocol.Settings // that this operator announces
+	core     *sequencer.Sequencer
+	executor *executor.Executor
+	pool     *bundlepool.Pool
+	page     *statuspage.Page // nil: there is none
+}
+
 // followParams has the other parts follow the parameters that the sequencer has, from the next slot on.
-func (sh *shared) followParams(p protocol.Params) {
-	sh.executor.AllowExternal(p.Agreed())
-	sh.pool.SetFollowers(p.Followers)
-	sh.pool.SetSyncChains(sh.core.Rules().SyncChains)
-	sh.pool.SetProtocol(p.Version)
-	sh.metrics.SetProtocol(p.Version, p.Subblocks)
-	if sh.page != nil {
-		sh.page.SetSubblocks(int(p.Subblocks))
+func (r *rules) followParams(p protocol.Params) {
+	r.executor.AllowExternal(p.Agreed())
+	r.pool.SetFollowers(p.Followers)
+	r.pool.SetSyncChains(r.core.Rules().SyncChains)
+	r.pool.SetProtocol(p.Version)
+	r.metrics.SetProtocol(p.Version, p.Subblocks)
+	if r.page != nil {
+		r.page.SetSubblocks(int(p.Subblocks))
 	}
-	for _, flag := range sh.cfg.Overridden(p.InForce()) {
-		sh.log.Warn("Flag is ignored", "why", flag)
+	for _, flag := range r.cfg.Overridden(p.InForce()) {
+		r.log.Warn("Flag is ignored", "why", flag)
 	}
-	for _, why := range sh.cfg.SyncObstacles(p.Synchronous()) {
-		sh.log.Warn("Synchronous calls are hindered", "why", why)
+	for _, why := range r.cfg.SyncObstacles(p.Synchronous()) {
+		r.log.Warn("Synchronous calls are hindered", "why", why)
 	}
 }
 
 // followSoloVersion keeps an operator that is alone at the version of its ledger, unless it asks for another. So
 // installing a release never closes the way back.
-func (sh *shared) followSoloVersion() error {
+func (r *rules) followSoloVersion(led *ledger.Ledger) error {
 	version := protocol.Highest()
-	if slot, hash, ok := sh.ledger.Last(); ok {
-		for r, err := range sh.ledger.Slots(slot) {
+	if slot, hash, ok := led.Last(); ok {
+		for record, err := range led.Slots(slot) {
 			if err != nil {
 				return fmt.Errorf("reading the newest slot of the ledger: %w", err)
 			}
-			if last := r.Subblocks[len(r.Subblocks)-1]; last.Hash() == hash {
+			if last := record.Subblocks[len(record.Subblocks)-1]; last.Hash() == hash {
 				version = last.Protocol()
 			}
 		}
 	}
-	if p := sh.cfg.Params(cmp.Or(sh.cfg.SoloVersion, version)); p.Agreed() {
-		if err := sh.core.SetParams(p); err != nil {
+	if p := r.cfg.Params(cmp.Or(r.cfg.SoloVersion, version)); p.Agreed() {
+		if err := r.core.SetParams(p); err != nil {
 			return fmt.Errorf("the parameters %s: %w", p, err)
 		}
-		sh.followParams(p)
-	} else if len(sh.cfg.SyncChains) > 0 {
-		sh.log.Warn("Flag is ignored", "why", fmt.Sprintf("--%s has no effect, as the ledger is at protocol version 1: set --%s=%d", flags.SyncChains.Name, flags.SoloVersion.Name, protocol.Highest()))
+		r.followParams(p)
+	} else if len(r.cfg.SyncChains) > 0 {
+		r.log.Warn("Flag is ignored", "why", fmt.Sprintf("--%s has no effect, as the ledger is at protocol version 1: set --%s=%d", flags.SyncChains.Name, flags.SoloVersion.Name, protocol.Highest()))
 	}
 	return nil
 }
 
 // subblockInterval is the time between two subblocks.
-func (sh *shared) subblockInterval() time.Duration {
-	return time.Duration(sh.rpcConfig.SlotSeconds) * time.Second / time.Duration(sh.core.Rules().Subblocks)
+func (r *rules) subblockInterval() time.Duration {
+	return time.Duration(shortestBlockTime(r.all)) * time.Second / time.Duration(r.core.Rules().Subblocks)
 }
 
 // ordering is the one with which this operator leads.
-func (sh *shared) ordering() *client.Ordering {
-	if o := sh.core.Rules().Ordering; o != nil {
-		return &client.Ordering{Order: string(o.Fills), BundleOrder: string(o.Bundles), BundleShare: hexutil.Uint64(o.Share), Agreed: sh.comet != nil}
+func (r *rules) ordering() *client.Ordering {
+	if o := r.core.Rules().Ordering; o != nil {
+		return &client.Ordering{Order: string(o.Fills), BundleOrder: string(o.Bundles), BundleShare: hexutil.Uint64(o.Share), Agreed: r.cfg.Rotation != config.Solo}
 	}
-	o := sh.cfg.Ordering()
+	o := r.cfg.Ordering()
 	return &client.Ordering{Order: o.Order, BundleOrder: o.BundleOrder, BundleShare: hexutil.Uint64(o.BundleShare)}
 }
 
 // protocolStatus is the answer of sharedseq_protocol.
-func (sh *shared) protocolStatus() *client.Protocol {
-	state := cometbft.Protocol{Params: sh.cfg.Params(sh.core.Rules().Version)}
-	if sh.comet != nil {
-		state = sh.comet.Protocol()
+func (r *rules) protocolStatus(comet *cometbft.Rotation) *client.Protocol {
+	state := cometbft.Protocol{Params: r.cfg.Params(r.core.Rules().Version)}
+	if comet != nil {
+		state = comet.Protocol()
 	}
 	if !state.Params.Agreed() {
-		state.Params = sh.cfg.Params(protocol.V1)
+		state.Params = r.cfg.Params(protocol.V1)
 	}
-	return protocolOf(&state, sh.settings)
+	return protocolOf(&state, r.settings)
 }
 
 func protocolOf(p *cometbft.Protocol, own protocol.Settings) *client.Protocol {

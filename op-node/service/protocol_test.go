@@ -10,7 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/freeport"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/freeport"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/overview"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
@@ -54,7 +55,7 @@ func TestStatusNamesOperatorsThatDiffer(t *testing.T) {
 		c, err := client.Dial(t.Context(), alice.SharedSequencerURL())
 		require.NoError(t, err)
 		var got []string
-		require.Eventually(t, func() bool {
+		wait.Until(t, func() bool {
 			o, err := (&overview.Taker{Sequencer: c, Now: time.Now}).Take(t.Context())
 			if err != nil {
 				return false
@@ -65,7 +66,7 @@ func TestStatusNamesOperatorsThatDiffer(t *testing.T) {
 				}
 			}
 			return len(got) > 0
-		}, time.Minute, 10*time.Millisecond)
+		})
 		require.Len(t, got, len(want))
 		for i := range want {
 			require.Contains(t, got[i], want[i])

@@ -15,8 +15,8 @@ import (
 	txmetrics "github.com/ethereum-optimism/optimism/op-service/txmgr/metrics"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 )
 
@@ -39,17 +39,6 @@ func newProver(l1 func(context.Context) string, key keys.Key, l log.Logger, foun
 	p := &prover{l1: l1, key: key, found: found}
 	p.Prover = stake.Prover{From: key.Address(), Send: p.send, Log: l}
 	return p
-}
-
-// prove runs the prover until the node stops, if there is to be one.
-func (sh *shared) prove() {
-	key := sh.cfg.Agreement.Prover()
-	if key == nil || sh.comet == nil {
-		return
-	}
-	newProver(sh.l1.rpc.URL, key, sh.log, func() (common.Address, []stake.Proof) {
-		return sh.comet.Operators().Params().Registry, proofs(sh.comet.Evidence().Subblocks, sh.operator)
-	}).run(sh.running, sh.clock)
 }
 
 // proofs returns the evidence against others than this node's operator.

@@ -29,10 +29,11 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remotekey/signertest"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testchain"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/keys"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/remotekey/signertest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/testchain"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
@@ -109,7 +110,7 @@ func (l *bondsL1) mined(tx *types.Transaction, err error) {
 
 func (l *bondsL1) until(cond func() bool) {
 	l.t.Helper()
-	require.Eventually(l.t, cond, 2*time.Minute, 20*time.Millisecond)
+	wait.Until(l.t, cond)
 }
 
 func (l *bondsL1) view(method string, args ...any) (out []any) {

@@ -16,7 +16,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode/activity/interop"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/external"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/external"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"

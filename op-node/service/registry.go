@@ -1,35 +1,32 @@
 package service
 
 import (
-	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/stake"
 )
 
 // newRegistryWatch makes the view of the set's registry. It reads once in each L1 slot.
-func (sh *shared) newRegistryWatch(cfg *config.Config) *stake.Watch {
+func (a *agreement) newRegistryWatch() *stake.Watch {
 	return stake.NewWatch(stake.WatchConfig{
-		Set: sh.cfg.Agreement.Operators.ID(), Clock: sh.clock, Report: sh.reportRegistry,
-		Interval: time.Duration(l1Slot(cfg.Nodes[sh.cfg.Chains[0].ID()])) * time.Second,
+		Set: a.cfg.Agreement.Operators.ID(), Clock: a.clock, Report: a.reportRegistry,
+		Interval: time.Duration(l1Slot(a.all.Nodes[a.cfg.Chains[0].ID()])) * time.Second,
 	})
 }
 
 // fundsSlots is how many L1 slots pass between two reads of bonds and pay, which take two calls for each operator.
 const fundsSlots = 5
 
-func (sh *shared) newFundsWatch(cfg *config.Config) *stake.FundsWatch {
+func (a *agreement) newFundsWatch() *stake.FundsWatch {
 	return &stake.FundsWatch{
-		Clock: sh.clock, Log: sh.log, Interval: fundsSlots * time.Duration(l1Slot(cfg.Nodes[sh.cfg.Chains[0].ID()])) * time.Second,
+		Clock: a.clock, Log: a.log, Interval: fundsSlots * time.Duration(l1Slot(a.all.Nodes[a.cfg.Chains[0].ID()])) * time.Second,
 		Set: func() (_ common.Address, members []stake.Listed) {
-			set := sh.comet.Operators()
+			set := a.comet.Operators()
 			for _, o := range set.Operators() {
 				members = append(members, stake.Listed{Address: o.Address, Name: o.Name})
 			}
@@ -38,16 +35,8 @@ func (sh *shared) newFundsWatch(cfg *config.Config) *stake.FundsWatch {
 	}
 }
 
-func (sh *shared) watchRegistry(ctx context.Context) {
-	l1 := sh.l1.rpc.Client()
-	var readers sync.WaitGroup
-	readers.Go(func() { sh.funds.Run(ctx, l1) })
-	sh.registry.Run(ctx, l1)
-	readers.Wait()
-}
-
 // reportRegistry keeps the error out of the trouble, which everybody can read: it may have L1's URL.
-func (sh *shared) reportRegistry(err error) {
+func (a *agreement) reportRegistry(err error) {
 	why := ""
 	switch {
 	case errors.Is(err, stake.ErrOtherSet):
@@ -57,15 +46,15 @@ func (sh *shared) reportRegistry(err error) {
 	case err != nil:
 		why = "the L1 node does not answer eth_call at the finalized block"
 	}
-	if sh.troubles.ReadRegistry(why) && err != nil {
-		sh.log.Warn("Operator registry cannot be read: this operator votes for none of its entries", "err", err)
+	if a.troubles.ReadRegistry(why) && err != nil {
+		a.log.Warn("Operator registry cannot be read: this operator votes for none of its entries", "err", err)
 	}
 }
 
 // registryStatus is the result of sharedseq_registry.
-func (sh *shared) registryStatus() *client.Registry {
-	out := sh.comet.Registry()
-	out.Final = hexutil.Uint64(sh.registry.Count())
-	out.Funds = sh.funds.Funds(out.Address)
+func (a *agreement) registryStatus() *client.Registry {
+	out := a.comet.Registry()
+	out.Final = hexutil.Uint64(a.registry.Count())
+	out.Funds = a.funds.Funds(out.Address)
 	return out
 }

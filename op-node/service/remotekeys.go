@@ -1,30 +1,31 @@
 package service
 
 import (
+	"context"
 	"fmt"
 	"time"
 
 	"github.com/ethereum/go-ethereum/log"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
 
 const signersEvery = 3 * time.Second
 
-// watchSigners reports the remote signers that are away, also those of idle keys, until the node stops.
-func (sh *shared) watchSigners(cfg *config.Config) {
-	w := signerWatch{troubles: sh.troubles, log: sh.log}
-	for sh.clock.SleepCtx(sh.running, signersEvery) == nil {
+// watchSigners reports the remote signers that are away, also those of idle keys, until ctx ends.
+func watchSigners(ctx context.Context, e *env, comet *cometbft.Rotation) {
+	w := signerWatch{troubles: e.troubles, log: e.log}
+	for e.clock.SleepCtx(ctx, signersEvery) == nil {
 		found := map[string]error{}
-		for name, key := range cfg.RemoteKeys() {
-			if sh.running.Err() != nil {
+		for name, key := range e.all.RemoteKeys() {
+			if ctx.Err() != nil {
 				return
 			}
 			found[name] = key.Check()
 		}
-		if sh.comet != nil {
-			found["consensus key"] = sh.comet.CheckSigner()
+		if comet != nil {
+			found["consensus key"] = comet.CheckSigner()
 		}
 		w.report(found)
 	}

@@ -5,7 +5,8 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/bundlegossip"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/bundlegossip"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -16,18 +17,18 @@ const gossipTime = 500 * time.Millisecond
 // sendersPool is the pool as the RPC has it. What it accepts is on disk before the sender learns so.
 type sendersPool struct {
 	rpc.Pool
-	sh *shared
+	store *bundleStore
 }
 
-func (sh *shared) sendersPool() rpc.Pool {
-	if sh.comet == nil {
-		return sendersPool{sh.pool, sh}
+func (b *bundleStore) sendersPool(comet *cometbft.Rotation) rpc.Pool {
+	if comet == nil {
+		return sendersPool{b.pool, b}
 	}
-	return sendersPool{&bundlegossip.Sender{Pool: sh.pool, Log: sh.log, Unshared: sh.metrics.BundleNotShared, Others: sh.comet}, sh}
+	return sendersPool{&bundlegossip.Sender{Pool: b.pool, Log: b.log, Unshared: b.metrics.BundleNotShared, Others: comet}, b}
 }
 
 // Slot is what an expiry is counted from.
-func (p sendersPool) Slot() sequence.Slot { return p.sh.pool.Earliest() }
+func (p sendersPool) Slot() sequence.Slot { return p.store.pool.Earliest() }
 
 func (p sendersPool) Add(b *sequence.Bundle) (common.Hash, error) {
 	hash, err := p.Pool.Add(b)
@@ -45,11 +46,4 @@ func (p sendersPool) Cancel(hash common.Hash, signature []byte) error {
 	return err
 }
 
-func (p sendersPool) sync() { p.sh.savedForSender("bundles", p.sh.pool.Sync(p.sh.poolFile)) }
-
-// savedForSender reports a failure to the operator only. The bundle may run by now, so an error would mislead its sender.
-func (sh *shared) savedForSender(file string, err error) {
-	if sh.troubles.Written(file, err) != nil {
-		sh.metrics.BundlesNotSaved()
-	}
-}
+func (p sendersPool) sync() { p.store.savedForSender("bundles", p.store.pool.Sync(p.store.poolFile)) }

@@ -177,7 +177,7 @@ func (s *Service) start(ctx context.Context) error {
 	// If the host fails, nothing waits for it any longer.
 	defer context.AfterFunc(s.failed, func() { cancel(context.Cause(s.failed)) })()
 
-	if err := s.loadCertificate(); err != nil {
+	if err := s.preparePorts(); err != nil {
 		return err
 	}
 	p := s.cfg.Host.PprofConfig
@@ -373,7 +373,7 @@ func (s *Service) StatusPageURL() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if sh, ok := s.sequencer.(*shared); ok && s.sharedURL != "" {
-		return sh.pageURL
+		return sh.api.pageURL
 	}
 	return ""
 }
@@ -384,7 +384,7 @@ func (s *Service) SubblocksURL() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if sh, ok := s.sequencer.(*shared); ok && s.sharedURL != "" {
-		return sh.streamURL
+		return sh.api.streamURL
 	}
 	return ""
 }

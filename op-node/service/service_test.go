@@ -35,6 +35,7 @@ import (
 	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
 	snconfig "github.com/ethereum-optimism/optimism/op-supernode/config"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -163,9 +164,7 @@ func TestOrder(t *testing.T) {
 	var status any
 	require.NoError(t, c.Call(&status, "health_status"))
 
-	begin := time.Now()
 	require.NoError(t, s.Stop(context.Background()))
-	require.Less(t, time.Since(begin), stopTime)
 	require.True(t, s.Stopped())
 	require.Nil(t, s.Host())
 	require.Empty(t, s.NodeURL())
@@ -213,6 +212,7 @@ func TestFailedStart(t *testing.T) {
 
 // A part that hangs does not keep the next ones from closing.
 func TestStopIsBounded(t *testing.T) {
+	require.Less(t, stopTime, 10*time.Second, "SIGTERM is answered within 10 s")
 	f := &fakeParts{hang: make(chan struct{})}
 	s, _ := withFake(t, f)
 	require.NoError(t, s.Start(context.Background()))
@@ -235,9 +235,17 @@ func TestStopBeforeStart(t *testing.T) {
 // An interrupt while engines are awaited ends the start.
 func TestInterruptedStart(t *testing.T) {
 	s, cfg := withFake(t, &fakeParts{})
-	s.newSequencer = s.newShared // its engines do not exist
 	ctx, cancel := context.WithCancel(context.Background())
-	time.AfterFunc(50*time.Millisecond, cancel)
+	defer cancel()
+	away := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusServiceUnavailable)
+		cancel()
+	}))
+	defer away.Close()
+	for chain := range cfg.SharedSequencer.Engines {
+		cfg.SharedSequencer.Engines[chain] = config.Engine{URL: away.URL}
+	}
+	s.newSequencer = s.newShared
 	err := s.Start(ctx)
 	require.ErrorIs(t, err, context.Canceled)
 	require.ErrorContains(t, err, "setting up the shared sequencer: engine of chain 90")
@@ -248,13 +256,13 @@ func TestInterruptedStart(t *testing.T) {
 		s.newSequencer = s.newShared
 		done := make(chan error, 1)
 		go func() { done <- s.Start(context.Background()) }()
-		require.Eventually(t, func() bool {
+		wait.Until(t, func() bool {
 			if s.lifecycle.TryLock() {
 				s.lifecycle.Unlock()
 				return false
 			}
 			return true
-		}, 5*time.Second, time.Millisecond)
+		})
 		require.NoError(t, s.Stop(context.Background()))
 		require.ErrorIs(t, <-done, ErrStopped)
 	})

@@ -3,13 +3,11 @@ package service
 import (
 	"context"
 	"io"
-	"net"
 	"net/http"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -25,6 +23,8 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth/safety"
 	opmetrics "github.com/ethereum-optimism/optimism/op-service/metrics"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/freeport"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -80,9 +80,7 @@ func running(t *testing.T, cfg *config.Config, opts Options) *Service {
 
 func stop(t *testing.T, s *Service) {
 	t.Helper()
-	begin := time.Now()
-	require.NoError(t, s.Stop(context.Background()))
-	require.Less(t, time.Since(begin), 10*time.Second, "SIGTERM is answered within 10 s")
+	require.NoError(t, s.Stop(context.Background())) // fails if a part takes longer than stopTime
 }
 
 // The whole host with real parts: it starts with given and with dialed engines, serves
@@ -220,7 +218,7 @@ func TestShared(t *testing.T) {
 		}
 		require.Empty(t, troubles())
 		require.NoError(t, nodes[902].Close())
-		require.Eventually(t, func() bool { return len(troubles()) == 1 }, 30*time.Second, 10*time.Millisecond)
+		wait.Until(t, func() bool { return len(troubles()) == 1 })
 		require.Equal(t, "902", troubles()[0].What)
 		require.Equal(t, "gives no verdict", troubles()[0].Reason)
 	})
@@ -246,10 +244,9 @@ func keysOf(m map[string]string) []string {
 
 func freePort(t *testing.T) int {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	port, err := freeport.Reserve()
 	require.NoError(t, err)
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
+	return port
 }
 
 // httpGet reads the host's metrics once they are served.
@@ -257,7 +254,7 @@ func httpGet(t *testing.T, cfg *config.Config) string {
 	t.Helper()
 	url := "http://127.0.0.1:" + strconv.Itoa(cfg.Host.MetricsConfig.ListenPort) + "/metrics"
 	var body []byte
-	require.Eventually(t, func() bool {
+	wait.Until(t, func() bool {
 		r, err := http.Get(url)
 		if err != nil {
 			return false
@@ -265,6 +262,6 @@ func httpGet(t *testing.T, cfg *config.Config) string {
 		defer r.Body.Close()
 		body, err = io.ReadAll(r.Body)
 		return err == nil
-	}, 30*time.Second, 10*time.Millisecond)
+	})
 	return string(body)
 }

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
@@ -27,6 +26,7 @@ import (
 	opmetrics "github.com/ethereum-optimism/optimism/op-service/metrics"
 	opsigner "github.com/ethereum-optimism/optimism/op-service/signer"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
@@ -83,9 +83,7 @@ func observe(t *testing.T, cfg *config.Config, opts Options) *observed {
 // status asks for the status, which waits for nothing.
 func (o *observed) status() *rpc.Status {
 	o.t.Helper()
-	ctx, cancel := context.WithTimeout(o.t.Context(), 5*time.Second)
-	defer cancel()
-	st, err := o.client.Status(ctx)
+	st, err := o.client.Status(wait.Context(o.t))
 	require.NoError(o.t, err)
 	return st
 }
@@ -93,13 +91,9 @@ func (o *observed) status() *rpc.Status {
 // says waits until the status is as expected, and returns it.
 func (o *observed) says(expected func(*rpc.Status) bool) *rpc.Status {
 	o.t.Helper()
-	for end := time.Now().Add(30 * time.Second); ; time.Sleep(10 * time.Millisecond) {
-		st := o.status()
-		if expected(st) {
-			return st
-		}
-		require.True(o.t, time.Now().Before(end), "status: %+v", st)
-	}
+	last := new(rpc.Status)
+	wait.Until(o.t, func() bool { *last = *o.status(); return expected(last) }, "status: %+v", last)
+	return last
 }
 
 // silentL1 is an L1 whose connection breaks when it is asked for a sign of life. It takes other calls and never answers.
@@ -148,7 +142,7 @@ func TestSilentL1(t *testing.T) {
 	t.Cleanup(func() { cancel(); driver.Wait() }) // before the process stops
 
 	said := func() []string { return o.log.with("L1 does not answer") }
-	require.Eventually(t, func() bool { return len(said()) > 0 }, 30*time.Second, time.Millisecond)
+	wait.Until(t, func() bool { return len(said()) > 0 })
 	host := strings.TrimPrefix(cfg.Host.L1NodeAddr, "http://")
 	require.Contains(t, said()[0], " l1="+host+" ")
 	st := o.status()
@@ -162,7 +156,7 @@ func TestSilentL1(t *testing.T) {
 func TestDiskTrouble(t *testing.T) {
 	cfg, engines := realConfig(t)
 	o := observe(t, cfg, Options{Engines: engines})
-	sh := o.sequencer.(*shared)
+	sh := o.sequencer.(*shared).bundles
 	require.NoError(t, os.Mkdir(sh.poolFile, 0o700), "a directory is in the way")
 	_, err := sh.pool.Add(testBundle(0, sh.pool.Slot()+5))
 	require.NoError(t, err)
@@ -198,7 +192,7 @@ func TestWrongGossipKey(t *testing.T) {
 func TestTooManyRequests(t *testing.T) {
 	cfg, engines := realConfig(t)
 	cfg.SharedSequencer.RPCRate = 0.01
-	server := observe(t, cfg, Options{Engines: engines}).sequencer.(*shared).servers.rpcs[0]
+	server := observe(t, cfg, Options{Engines: engines}).sequencer.(*shared).api.servers.rpcs[0]
 	ask := func() *httptest.ResponseRecorder {
 		r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(`{"jsonrpc":"2.0","id":1,"method":"sharedseq_status"}`))
 		r.Header.Set("Content-Type", "application/json")

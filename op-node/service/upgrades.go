@@ -7,7 +7,8 @@ import (
 
 	"github.com/ethereum/go-ethereum/log"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/upgrades"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/upgrades"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
@@ -57,7 +58,16 @@ func (w *upgradeWatch) compare(ctx context.Context, now time.Time) {
 			if client := w.ask(ctx, at); client != nil {
 				w.announce("client of "+id.String(), client.OfClient(&n.Rollup, now))
 			}
+			w.checkVaults(ctx, id.String(), at)
 		}
+	}
+}
+
+func (w *upgradeWatch) checkVaults(ctx context.Context, chain string, client upgrades.Endpoint) {
+	ctx, cancel := context.WithTimeout(ctx, upgradesTimeout)
+	defer cancel()
+	if text, err := stake.VaultsAtRisk(ctx, chain, client, upgrades.Endpoint{URL: w.l1(ctx)}); err == nil {
+		w.troubles.Foresaw("fee vaults of "+chain, text)
 	}
 }
 

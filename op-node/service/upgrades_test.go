@@ -18,7 +18,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	snconfig "github.com/ethereum-optimism/optimism/op-supernode/config"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/upgrades"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/upgrades"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
@@ -54,4 +54,24 @@ func TestUpgradesAreAnnounced(t *testing.T) {
 	require.Contains(t, got[1], "chain 901: L1 has an upgrade at 1900000000")
 	require.Equal(t, got, after("broken"))
 	require.Equal(t, []string{"in a file"}, after("null"))
+}
+
+// Every contract answers zero, so the vaults pay an address on L1 that a distributor with sources calls its share.
+func TestOldFeeShareIsAnnounced(t *testing.T) {
+	t.Parallel()
+	var answer atomic.Value
+	clients := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, `{"id":1,%s}`, answer.Load()) }))
+	defer clients.Close()
+	book := trouble.NewBook(time.Now)
+	w := newUpgradeWatch(&config.Config{
+		SharedSequencer: config.SharedSequencer{Chains: []sequence.ChainID{901}, Engines: map[sequence.ChainID]config.Engine{901: {URL: clients.URL}}},
+	}, fixedURL(clients.URL), book, log.NewLogger(log.DiscardHandler()))
+	after := func(text string) []trouble.Trouble {
+		answer.Store(text)
+		w.compare(t.Context(), time.Now())
+		return book.Now()
+	}
+	require.Regexp(t, "chain 901: its fee vaults 0x42.*11, .* run registry share again", after(fmt.Sprintf(`"result":"0x%064d"`, 0))[0].Text())
+	require.Len(t, after(`"error":{"code":-32005,"message":"slow down"}`), 1)
+	require.Empty(t, after(`"error":{"code":3,"message":"execution reverted"}`))
 }

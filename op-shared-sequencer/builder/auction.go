@@ -3,42 +3,15 @@ package builder
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"math/big"
 	"slices"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/outcome"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 )
-
-// BundleOrder is the rule for which waiting bundle runs first. It decides among those that cannot all run.
-type BundleOrder string
-
-const (
-	// Arrival: each runs when it comes.
-	Arrival BundleOrder = "arrival"
-	// Auction: the bundle first that pays the sequencer most, on all its chains together: by priority fees, and by
-	// what it sends to the blocks' fee recipients. Public transactions in it do not count. Those that came before the fills are compared with one another, and
-	// then those that came later.
-	Auction BundleOrder = "auction"
-)
-
-// Check says whether there is such an order.
-func (o BundleOrder) Check() error {
-	if o != Arrival && o != Auction {
-		return fmt.Errorf("%q: expected %s or %s", string(o), Arrival, Auction)
-	}
-	return nil
-}
-
-// gather waits for the bundles of an auction, until there is only the time left that bundles take.
-func (r *run) gather(ctx context.Context) {
-	if r.Ordering.Bundles == Auction {
-		_ = r.Clock.SleepCtx(ctx, r.Times.Fill.Add(-r.Times.Rest-r.Times.Ahead).Sub(r.Clock.Now()))
-	}
-}
 
 // lot is a bundle in an auction.
 type lot struct {
@@ -54,45 +27,52 @@ type lot struct {
 const maxStarved = 3
 
 // auction tries the waiting bundles in the order of their payments.
-func (r *run) auction(ctx context.Context, waiting []*bundlepool.Entry, until time.Time) error {
-	waiting = slices.DeleteFunc(slices.Clone(waiting), r.passes)
+func (b *bundling) auction(ctx context.Context, waiting []*bundlepool.Entry, until time.Time) error {
+	waiting = slices.DeleteFunc(slices.Clone(waiting), b.passes)
 	if len(waiting) < 2 {
-		return r.runInOrder(ctx, waiting, until)
+		return b.runInOrder(ctx, waiting, until)
 	}
 	lots := make([]*lot, len(waiting))
 	for i, e := range waiting {
-		lots[i] = r.newLot(e)
+		lots[i] = &lot{Entry: e, wei: b.surePayment(e)}
+		if in := e.Bundle.Intent(); in != nil {
+			lots[i].gas = in.Work()
+		}
+		for item, tx := range e.Transactions {
+			if tx != nil {
+				lots[i].gas += e.Gas(item)
+			}
+		}
 	}
-	if err := r.price(ctx, lots, until); err != nil {
+	if err := b.price(ctx, lots, until); err != nil {
 		return err
 	}
 	rank := func(l *lot) int {
 		switch {
 		case l.failed != nil: // it may succeed after another
 			return 2
-		case !l.priced && r.starved >= maxStarved:
+		case !l.priced && b.starved >= maxStarved:
 			return 1
 		}
 		return 0
 	}
-	slices.SortStableFunc(lots, func(a, b *lot) int { return cmp.Or(rank(a)-rank(b), b.wei.Cmp(a.wei)) })
-	ranked := make([]*bundlepool.Entry, len(lots))
+	slices.SortStableFunc(lots, func(x, y *lot) int { return cmp.Or(rank(x)-rank(y), y.wei.Cmp(x.wei)) })
 	for i, l := range lots {
-		ranked[i] = l.Entry
+		waiting[i] = l.Entry
 	}
-	steps := len(r.order.Steps)
-	if err := r.runInOrder(ctx, ranked, until); err != nil {
+	steps := len(b.order.Steps)
+	if err := b.runInOrder(ctx, waiting, until); err != nil {
 		return err
 	}
-	if len(r.order.Steps) > steps {
-		r.starved = 0
-	} else if r.passed.late > 0 {
-		r.starved++
+	if len(b.order.Steps) > steps {
+		b.starved = 0
+	} else if b.passed[PassedTime] > 0 {
+		b.starved++
 	}
 	for _, l := range lots { // else it would take the time of every auction until it expires
-		if l.failed != nil && !r.tried[l.Hash] && !r.queue.crowded[l.Hash] {
-			r.tried[l.Hash] = true
-			r.order.Bundles = append(r.order.Bundles, Tried{l.Hash, l.failed})
+		if l.failed != nil && !b.tried[l.Hash] && !b.queue.members[l.Hash] {
+			b.tried[l.Hash] = true
+			b.order.Bundles = append(b.order.Bundles, Tried{l.Hash, l.failed})
 		}
 	}
 	return nil
@@ -100,67 +80,58 @@ func (r *run) auction(ctx context.Context, waiting []*bundlepool.Entry, until ti
 
 // price runs bundles on the present state and takes them back, as only that shows what they pay. Half the time until a moment
 // goes into this. Those that declare the least gas are first, so that a slow one delays only those that may be slower.
-func (r *run) price(ctx context.Context, lots []*lot, until time.Time) error {
-	now := r.Clock.Now()
-	end := now.Add(max(until.Sub(now), r.Times.MinFill) / 2)
-	for _, l := range slices.SortedStableFunc(slices.Values(lots), func(a, b *lot) int { return cmp.Compare(a.gas, b.gas) }) {
-		if !r.Clock.Now().Before(end) {
+func (b *bundling) price(ctx context.Context, lots []*lot, until time.Time) error {
+	now := b.Clock.Now()
+	end := now.Add(max(until.Sub(now), b.Times.MinFill) / 2)
+	for _, l := range slices.SortedStableFunc(slices.Values(lots), func(x, y *lot) int { return cmp.Compare(x.gas, y.gas) }) {
+		if !b.Clock.Now().Before(end) {
 			break
 		}
-		if !r.affords(l.Entry) {
+		if !b.credit.affords(l.Entry) {
 			continue
 		}
-		if err := r.priceOne(ctx, l, end); err != nil {
+		if err := b.priceOne(ctx, l, end); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// most is more than anybody pays.
-var most = new(big.Int).Lsh(common.Big1, 256)
-
-func (r *run) priceOne(ctx context.Context, l *lot, end time.Time) error {
-	kept, err := r.Surviving(ctx, l.Hash)
+func (b *bundling) priceOne(ctx context.Context, l *lot, end time.Time) error {
+	kept, err := b.Surviving(ctx, l.Hash)
 	if err != nil {
 		return nil //nolint:nilerr // the real attempt says what is wrong
 	}
-	if len(kept) > 0 { // a half bundle has won before
-		l.wei = most
-		l.priced = true
+	if len(kept) > 0 { // half a bundle has won before, so nobody pays more
+		l.wei, l.priced = new(big.Int).Lsh(common.Big1, 256), true
 		return nil
 	}
-	if err := r.readRoom(ctx, r.chains(l.Entry)...); err != nil {
+	if err := b.readRoom(ctx, b.chains(l.Entry)...); err != nil {
 		return err
 	}
-	if known := r.bills[l.Hash]; known != nil && !known.hasRoom(r.books) {
-		l.wei, l.priced = known.paid, true
-		return nil
+	if known, ok := b.waits[l.Hash]; ok && known.Unmet(b.books) != nil {
+		l.wei, l.priced = cmp.Or(known.Offer, common.Big0), true
+		return nil //nolint:nilerr // it waits for room
 	}
-	if _, least := r.declared(l.Entry); !least.hasRoom(r.books) {
-		return nil
+	if _, least := b.declared(l.Entry); least.Unmet(b.books) != nil {
+		return nil //nolint:nilerr // likewise
 	}
 	late := false
-	at := Attempt{
-		Slot: r.Slot, Blocks: r.blocks, Metered: true, Check: r.Check, Relayer: r.Relayer, Refunds: r.Refunds, Leading: r.leading(l.Bundle),
-		SyncChains: r.SyncChains, trial: true, hindrance: r.hindrance(l.Entry),
-		OutOfTime: func() bool {
-			late = r.Clock.Now().After(end)
-			return late
-		},
-	}
-	outcome, _, err := at.Run(ctx, l.Bundle, nil)
+	x := b.begin(l.Entry, nil, Attempt{Metered: true, OutOfTime: func() bool {
+		late = b.Clock.Now().After(end)
+		return late
+	}})
+	o, err := x.try(ctx, limits{})
 	if err != nil {
 		return err
 	}
-	r.noteHindered(l.Entry, &at, outcome.Result.Failed)
-	r.charge(l.Entry, &at, outcome)
-	l.priced = !late
-	if outcome.Kind == bundlepool.Execute {
-		l.wei, r.bills[l.Hash] = at.bill.paid, at.bill
-	} else if !late {
-		l.wei = new(big.Int)
-		l.failed = outcome
+	b.credit.charge(l.Entry, x, o.Cause, b.spareSearch(l.Entry, x, o))
+	if l.priced = !late; o.Cause == outcome.Included {
+		l.wei, b.waits[l.Hash] = o.Offer, wait{chains: x.work.Chains, Needs: o.Needs}
+		return x.undo(ctx)
+	}
+	if !late && (!x.broken || !runsAlone(l.Bundle, l.Transactions[0])) {
+		l.wei, l.failed = common.Big0, o.Report(b.Slot, x.items)
 	}
 	return nil
 }

@@ -12,7 +12,6 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -21,6 +20,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/bubble"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -49,7 +49,7 @@ func included(w *world) map[chainID]int {
 
 func TestFillsRunInParallel(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, chainA, chainB, chainC)
 		filling, all := make(chan struct{}), make(chan struct{})
 		for _, e := range w.engines {
@@ -215,7 +215,7 @@ func TestL1OriginsDiffer(t *testing.T) {
 // A bundle is run when it comes, before and after the fill, until the cut.
 func TestBundlesThatArrive(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, chainA, chainB)
 		pool := bundlepool.New(bundlepool.DefaultConfig(chainA, chainB), testflags.Log(t))
 		pool.Advance(slot)
@@ -287,7 +287,7 @@ func (w *world) slow(d time.Duration) {
 
 func TestDeadlineInsideABundle(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, chainA, chainB)
 		w.slow(400 * time.Millisecond)
 		long := bundle(item(chainA, log1(0, chainA, 0)), item(chainB, log1(0, chainB, 0)), item(chainA, log1(0, chainA, 1)))
@@ -317,7 +317,7 @@ func TestLateSlot(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				w := newWorld(t, chainA)
 				w.slow(test.slow)
 				w.engines[chainA].AddToPool(log1(4, chainA, 0))
@@ -335,7 +335,7 @@ func TestLateSlot(t *testing.T) {
 
 func TestLateSlotTakesSeveralQuickBundles(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w, bundles := newWorld(t, chainA), new(list)
 		w.slow(30 * time.Millisecond)
 		for user := range 4 {
@@ -573,7 +573,7 @@ func TestCancelled(t *testing.T) {
 	for name, call := range map[string]string{"waiting": "", "in a bundle": "execute", "in a fill": "fill"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				w := newWorld(t, chainA, chainB)
 				ctx, cancel := context.WithCancel(bg)
 				begin := time.Now()

@@ -1,19 +1,24 @@
 package builder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math/big"
+	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/synccall"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/outcome"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/room"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/relays"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/room"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -28,105 +33,108 @@ type (
 	}
 )
 
-// waits is the failure of calls that another slot, or another leader, may execute.
-func waits(chain uint64, format string, args ...any) *failure {
-	return blameless(bundlepool.Failure{Item: -1, Chain: sequence.ChainID(chain), Reason: fmt.Sprintf(format, args...)})
-}
+// usualRelay is the claim of a relay or a carrier that has not been made yet.
+var usualRelay = room.Claim{Size: room.Size{room.Gas: envelope.RelayGas, room.DA: 500}, Relays: 1}
 
-// tornApart is why carriers that have lost their fellows are not completed: they execute messages that are gone.
-const tornApart = "its remaining blocks have yet to be replaced"
-
-func aborted(item int, abort *synccall.Abort) *failure {
-	return &failure{Failure: bundlepool.Failure{
-		Item: item, Chain: sequence.ChainID(abort.Chain), Reason: abort.Explain(bundlepool.RevertReason), ReturnData: abort.Data,
-	}}
-}
-
-func (a *attempt) canCarry() error {
-	_, signs := a.Relayer.(carrierSigner)
-	if _, checks := a.Check.(carrierChecker); !signs || !checks {
-		return waits(0, "this operator has no relayer key")
+func (x *execution) canCarry() error {
+	_, signs := x.Relayer.(carrierSigner)
+	if _, checks := x.Check.(carrierChecker); x.Relayer == nil {
+		return outcome.New(outcome.Hindered, 0, "this operator has no relayer key")
+	} else if !signs || !checks {
+		return outcome.New(outcome.Hindered, 0, "this operator runs no calls between chains here")
+	} else if policy, ok := x.Check.(interface{ LaterOnly() bool }); ok && policy.LaterOnly() {
+		return outcome.New(outcome.Hindered, 0, "this operator executes no messages in their own slot")
 	}
 	return nil
 }
 
 // discovery begins the search for a plan on some chains. An item's payer answers for its gas.
-func (a *attempt) discovery(s synccall.Subject, item int, from common.Address, chains ...uint64) *synccall.Discovery {
-	d := &synccall.Discovery{Subject: s, From: from, Reach: a.reach, Plan: synccall.Plan{Time: uint64(a.Slot)}}
+func (x *execution) discovery(s synccall.Subject, item int, from common.Address, chains ...uint64) *synccall.Discovery {
+	d := &synccall.Discovery{Subject: s, From: from, Reach: x.reach, Ceiling: x.ceiling, Plan: synccall.Plan{Time: uint64(x.Slot)}}
 	d.Probe = func(ctx context.Context, chain uint64, call engine.Call) (engine.Probed, error) {
-		return a.probe(ctx, item, chain, call)
+		return x.probe(ctx, item, sequence.ChainID(chain), call)
 	}
 	for _, id := range chains {
-		d.Plan.Places = append(d.Plan.Places, a.place(sequence.ChainID(id)))
+		d.Plan.Places = append(d.Plan.Places, x.place(sequence.ChainID(id)))
 	}
 	return d
 }
 
 // place is that of a chain's next log.
-func (a *attempt) place(chain sequence.ChainID) synccall.Place {
-	at := synccall.Place{Chain: uint64(chain), Number: a.Blocks[chain].Session.Header().Number}
-	if checker, ok := a.Check.(carrierChecker); ok {
+func (x *execution) place(chain sequence.ChainID) synccall.Place {
+	at := synccall.Place{Chain: uint64(chain), Number: x.Blocks[chain].Session.Header().Number}
+	if checker, ok := x.Check.(carrierChecker); ok {
 		logs, _ := checker.Logs(chain)
 		at.LogIndex = uint32(logs)
 	}
 	return at
 }
 
-// carrierTip is the same in every run of a carrier, as contracts can read it. So it cannot depend on the carrier's final size.
-func (a *attempt) carrierTip(chain uint64) *big.Int {
-	var c room.Claim
-	if a.bill != nil {
-		c = a.bill.on(sequence.ChainID(chain)).Claim
+// reach makes a chain that a transaction calls one of the bundle's.
+func (x *execution) reach(ctx context.Context, id uint64) (none synccall.Place, _ error) {
+	chain := sequence.ChainID(id)
+	if !slices.Contains(x.SyncChains, chain) {
+		return none, synccall.ErrNotOptedIn
 	}
-	c.Size, c.Relays = c.Plus(usualRelay), c.Relays+1
-	return a.tip(sequence.ChainID(chain), c)
+	if err := cmp.Or(x.hindrance, x.canCarry()); err != nil {
+		return none, err
+	}
+	if slices.Contains(x.work.Chains, chain) {
+		return x.place(chain), nil
+	}
+	x.work.Chains = append(x.work.Chains, chain)
+	if x.Enter != nil {
+		if err := x.Enter(ctx, chain); err != nil {
+			return none, err
+		}
+	}
+	if b := x.Blocks[chain]; b == nil || b.L1Origin != x.Blocks[x.work.Chains[0]].L1Origin {
+		return none, outcome.New(outcome.NoChain, chain, "it calls chain %s, which has no block in this slot, or one with another L1 origin", chain)
+	}
+	return x.place(chain), x.enter(ctx, true)
 }
 
-func (a *attempt) probe(ctx context.Context, item int, chain uint64, call engine.Call) (engine.Probed, error) {
-	if err := a.late(-1, sequence.ChainID(chain), "its calls did"); err != nil {
+func (x *execution) probe(ctx context.Context, item int, chain sequence.ChainID, call engine.Call) (engine.Probed, error) {
+	if err := x.late(-1, chain, "its calls did"); err != nil {
 		return engine.Probed{}, err
 	}
-	if a.OutOfTime != nil {
-		ctx = engine.Hurried(ctx, a.OutOfTime)
-	}
-	call.Tip = a.carrierTip(chain)
-	run, err := engine.Probe(ctx, a.Blocks[sequence.ChainID(chain)].Session, call)
+	// It is the same in every run of a carrier, as contracts can read it. So it cannot depend on the carrier's final size.
+	call.Tip = x.tip(chain, usualRelay)
+	run, err := engine.Probe(engine.Hurried(ctx, x.OutOfTime), x.Blocks[chain].Session, call)
 	if errors.Is(err, engine.ErrCannotProbe) {
-		return run, waits(chain, "%v", err)
+		x.unable = true
+		return run, outcome.New(outcome.Hindered, chain, "%v", err)
 	} else if err != nil {
-		return run, &ChainError{sequence.ChainID(chain), fmt.Errorf("finding calls between chains: %w", err)}
+		return run, &ChainError{chain, fmt.Errorf("finding calls between chains: %w", err)}
 	}
 	calls := append([]engine.Call{call}, call.Then...)
 	for i, r := range append([]engine.Probed{run}, run.Then...) {
-		if a.used[item] += r.GasUsed; r.Err != nil {
-			return run, a.refused(item, chain, calls[min(i, len(calls)-1)], r.Err)
+		if x.used[item] += r.GasUsed; r.Err != nil {
+			return run, x.refused(item, chain, calls[min(i, len(calls)-1)], r.Err)
 		}
 	}
 	return run, nil
 }
 
-// refused is the failure of a probe that its block does not take.
-func (a *attempt) refused(item int, chain uint64, call engine.Call, why error) *failure {
-	f := waits(chain, "its transaction of %d gas cannot be included: %v", call.Gas, why)
+// refused is the outcome of a probe that its block does not take.
+func (x *execution) refused(item int, chain sequence.ChainID, call engine.Call, why error) *outcome.Outcome {
+	x.Refusal = why
+	if call.Raw != nil {
+		tx := decoded(call.Raw)
+		return outcome.New(x.refusal(chain, tx, why), chain, "cannot be included: %v", why).At(item, tx.Hash(), nil)
+	}
 	tx := types.NewTx(&types.DynamicFeeTx{Gas: call.Gas, Data: call.Data, AccessList: call.AccessList})
-	if call.Raw != nil && tx.UnmarshalBinary(call.Raw) == nil {
-		f.Item, f.TxHash, f.Reason = item, tx.Hash(), fmt.Sprintf("cannot be included: %v", why)
-	}
-	if engine.NoRoom(why) && a.bill != nil {
-		a.crowdedBy(f.Chain, tx)
-	}
-	a.Refusal, f.retry, f.Blameless = why, engine.MayFitLater(why), a.crowded
-	return f
+	return outcome.New(x.refusal(chain, tx, why), chain, "its transaction of %d gas cannot be included: %v", call.Gas, why)
 }
 
-// carry runs all transactions of a plan, for a bracketed item or else for an intent, and returns what the relayer has gained.
-// Its error may be a *synccall.Abort.
-func (a *attempt) carry(ctx context.Context, d *synccall.Discovery, index int, it *sequence.BundleItem) (gained *big.Int, _ error) {
-	first, gained := len(a.steps), new(big.Int)
+// carry runs all transactions of a plan, for a bracketed item or else for an intent. Its error may be a *synccall.Abort.
+func (x *execution) carry(ctx context.Context, d *synccall.Discovery, index int, it *sequence.BundleItem) error {
+	first := len(x.steps)
+	var parts []executor.Part
 	for place, at := range d.Plan.Places {
 		calls, err := d.Plan.Part(d.Subject, place)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		if it == nil {
 			index = place
@@ -136,141 +144,79 @@ func (a *attempt) carry(ctx context.Context, d *synccall.Discovery, index int, i
 			step := sequence.Step{Chain: sequence.ChainID(at.Chain), Relay: true, Carrier: it != nil}
 			if call.Raw != nil {
 				step = stepOf(it)
-				r, err = a.execute(ctx, index, it, call.Raw)
+				r, err = x.execute(ctx, index, it, call.Raw)
 			} else {
-				r, err = a.carrier(ctx, index, step.Chain, call, gained)
+				r, err = x.carrier(ctx, index, step.Chain, call)
 			}
 			if err != nil {
-				return nil, err
+				return err
 			}
-			a.record(index, step, r)
+			x.record(index, step, r)
+			parts = append(parts, executor.Part{Chain: step.Chain, Tx: executor.NewTx(x.last().Signed, r.Logs)})
 		}
 	}
-	steps, results := a.steps[first:], a.results[first:]
+	steps, results := x.steps[first:], x.Results[first:]
 	if i := d.Plan.Ran(steps, results); i >= 0 {
-		return nil, &synccall.Abort{
+		return &synccall.Abort{
 			Chain: uint64(steps[i].Chain), Reason: "the chain has no router, or its part ran differently than when it was tried", Data: results[i][0].ReturnData,
 		}
 	}
-	return gained, a.checkTogether(steps, results)
+	return x.checkTogether(parts, it != nil)
 }
 
-// carrier signs and runs one, and adds what the relayer gains by it. Its balance tells that whole: L1 data, the operator fee,
-// and what the router pays.
-func (a *attempt) carrier(ctx context.Context, index int, chain sequence.ChainID, call engine.Call, gained *big.Int) (r engine.TxResult, _ error) {
-	session := a.Blocks[chain].Session
-	broken := func(err error) error { return &ChainError{chain, fmt.Errorf("executing a carrier: %w", err)} }
-	if err := a.late(-1, chain, "its calls did"); err != nil {
+// carrier signs and runs one, and reads from the relayer's balance what the router has repaid.
+func (x *execution) carrier(ctx context.Context, index int, chain sequence.ChainID, call engine.Call) (r engine.TxResult, _ error) {
+	if err := x.late(-1, chain, "its calls did"); err != nil {
 		return r, err
 	}
-	before, err := session.Account(ctx, a.Relayer.Address())
+	before, err := x.relayerOn(ctx, chain)
 	if err != nil {
-		return r, broken(err)
+		return r, err
 	}
-	signer, _ := tipping(a.Relayer, a.carrierTip(uint64(chain))).(carrierSigner) // canCarry has checked that
-	raw, err := signer.Call(chain, session.Header(), before.Nonce, call)
-	if err != nil {
-		return r, broken(err)
+	if x.unable = before.HasCode(); x.unable {
+		return r, outcome.New(outcome.Hindered, chain, "this operator's relayer has code on chain %s, and cannot send carriers until it clears its delegation", chain)
 	}
-	if r, err = a.billed(ctx, index, a.Blocks[chain], raw, true); err != nil {
-		return r, broken(err)
+	signer, _ := relays.Tipping(x.Relayer, x.tip(chain, usualRelay)).(carrierSigner) // canCarry has checked that
+	raw, err := signer.Call(chain, x.Blocks[chain].Session.Header(), before.Nonce, call)
+	if err == nil {
+		r, err = x.metered(ctx, index, x.Blocks[chain], fees.Carrier, raw)
 	}
-	a.used[index] += r.GasUsed
-	if call.Value != nil && call.Value.Cmp(before.Balance) > 0 {
-		f := waits(uint64(chain), "%d wei come home, which is more than the operator can advance: bring less, or send an intent", call.Value)
-		f.Blameless = false
-		return r, f
+	switch {
+	case err != nil:
+		return r, &ChainError{chain, fmt.Errorf("executing a carrier: %w", err)}
+	case call.Value != nil && call.Value.Cmp(before.Balance) > 0:
+		return r, outcome.New(outcome.Deferred, chain, "%d wei come home, which is more than the operator can advance: bring less, or send an intent", call.Value)
+	case x.cannotTip(chain, r.Err):
+		return r, outcome.TipTooHigh(chain, x.tipped)
+	case r.Err != nil: // the probes have fitted, so mostly the relayer lacks ether
+		cause := outcome.Hindered
+		if x.unable = errors.Is(r.Err, engine.ErrCold); x.refusal(chain, decoded(raw), r.Err) == outcome.NoRoom {
+			cause = outcome.NoRoom
+		}
+		return r, outcome.New(cause, chain, "the operator's transaction cannot be included: %v", r.Err)
 	}
-	if f := a.cannotTip(chain, r.Err); f != nil {
-		return r, f
+	after, err := x.relayerOn(ctx, chain)
+	if tx := x.last(); err == nil {
+		tx.Repaid = new(big.Int).Add(after.Balance, tx.Total)
+		tx.Repaid.Sub(tx.Repaid, before.Balance)
 	}
-	if r.Err != nil { // the probes have fitted, so the relayer lacks ether
-		return r, waits(uint64(chain), "the operator's transaction cannot be included: %v", r.Err)
-	}
-	after, err := session.Account(ctx, a.Relayer.Address())
-	if err != nil {
-		return r, broken(err)
-	}
-	if a.Metrics != nil {
-		a.Metrics.RelayerBalance(chain, after.Balance)
-	}
-	gained.Add(gained, after.Balance).Sub(gained, before.Balance)
-	return r, nil
+	return r, err
 }
 
-// checkTogether checks the messages of a plan's steps.
-func (a *attempt) checkTogether(steps []sequence.Step, results [][]engine.TxResult) error {
-	parts := make([]executor.Part, len(steps))
-	for i, st := range steps {
-		txs, err := Checked(results[i])
-		if err != nil {
-			return &ChainError{st.Chain, err}
-		}
-		parts[i] = executor.Part{Chain: st.Chain, Tx: txs[0]}
-	}
-	checker, _ := a.Check.(carrierChecker) // canCarry has checked that
+// checkTogether checks the messages of a bracket's transactions, or else of an intent's.
+func (x *execution) checkTogether(parts []executor.Part, bracket bool) error {
+	checker, _ := x.Check.(carrierChecker) // canCarry has checked that
 	err := checker.ApplyTogether(parts)
 	if bad, ok := errors.AsType[*executor.MessageError](err); ok {
 		// A contract can execute a declared message too early, or one of a failing call, and a bracketed transaction any. Other objections pass.
-		f := waits(0, "%v", bad)
-		f.retry = bad.Rule != executor.RuleExists && bad.Rule != executor.RuleOrder
-		if steps[0].Carrier && bad.Tx == results[sequence.BracketUser][0].Hash {
-			f.retry = passing(bad)
+		cause := outcome.Hindered
+		if bracket && bad.Tx == parts[sequence.BracketUser].Tx.Hash {
+			cause = causeOf(bad)
+		} else if bad.Rule == executor.RuleExists || bad.Rule == executor.RuleOrder {
+			cause = outcome.Failed
 		}
-		return f
+		x.unable = cause == outcome.Hindered
+		return outcome.New(cause, 0, "%v", bad)
 	}
 	return err
-}
-
-// CheckMessages checks those of a piece of work that another operator has led. Only the steps of one plan may execute messages
-// of later steps.
-func CheckMessages(logs *executor.Slot, work []sequence.Step, txs [][]executor.Tx) (err error) {
-	for first, steps := range sequence.Executions(work) {
-		if !planned(steps) {
-			err = logs.Apply(steps[0].Chain, txs[first])
-		} else {
-			parts := make([]executor.Part, len(steps))
-			for i, st := range steps {
-				parts[i] = executor.Part{Chain: st.Chain, Tx: txs[first+i][0]}
-			}
-			err = logs.ApplyTogether(parts)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// planned says whether one of sequence.Executions is an intent or a bracket.
-func planned(steps []sequence.Step) bool { return steps[0].Carrier || steps[0].Intent() != nil }
-
-// admitPlans checks the intent or the brackets in a bundle's well-formed steps, and returns the check of their results.
-func (v *Review) admitPlans(work []sequence.Step) (func([][]engine.TxResult) error, error) {
-	hash, plans := work[0].Bundle, map[int]*synccall.Plan{}
-	for first, steps := range sequence.Executions(work) {
-		if !planned(steps) {
-			continue
-		}
-		for _, st := range steps {
-			if !v.Blocks[st.Chain].Synchronous {
-				return nil, fmt.Errorf("%w: bundle %s has carriers, and chain %s has not opted in to synchronous calls", ErrBundle, hash, st.Chain)
-			}
-		}
-		var err error
-		if plans[first], err = synccall.Check(steps); err != nil {
-			return nil, fmt.Errorf("%w: bundle %s: %w", ErrBundle, hash, err)
-		}
-	}
-	return func(results [][]engine.TxResult) error {
-		for first, steps := range sequence.Executions(work) {
-			if plans[first] == nil {
-				continue
-			}
-			if i := plans[first].Ran(steps, results[first:]); i >= 0 {
-				return fmt.Errorf("%w: the carrier %s of bundle %s failed on chain %s, or found no router", ErrBundle, results[first+i][0].Hash, hash, steps[i].Chain)
-			}
-		}
-		return nil
-	}, nil
 }

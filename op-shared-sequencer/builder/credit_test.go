@@ -1,6 +1,7 @@
 package builder_test
 
 import (
+	"context"
 	"math/big"
 	"strings"
 	"testing"
@@ -9,7 +10,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
@@ -37,8 +38,14 @@ func TestFailuresHaveAnAllowance(t *testing.T) {
 		b.Credit.Earn(credit.Work{address(users[1]): heavy / 2})
 		turn := func() (executed []common.Hash, wasted uint64) {
 			w.again()
-			o, err := b.Build(bg, w.task(slotTimes(clk.Now())))
+			task, reads := w.task(slotTimes(clk.Now())), 0
+			task.Surviving = func(context.Context, common.Hash) ([]builder.Kept, error) {
+				reads++
+				return nil, nil
+			}
+			o, err := b.Build(bg, task)
 			require.NoError(t, err)
+			require.Less(t, reads, len(flood)/2, "%s: nothing is read for bundles that the leader cannot afford", order)
 			for _, tried := range o.Bundles {
 				if tried.Outcome.Kind == bundlepool.Execute {
 					executed = append(executed, tried.Hash)

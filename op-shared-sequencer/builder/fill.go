@@ -1,6 +1,7 @@
 package builder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,9 +10,12 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-core/interop"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/budget"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/mark"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/room"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -19,74 +23,64 @@ import (
 // message.
 const maxRefills = 3
 
-// fills is the kind sequence.FillStep.
-type fills struct{ plain }
-
-// build has all engines add transactions from their pools, in parallel. Relays of earlier slots' messages head the fills.
-func (fills) build(ctx context.Context, r *run, _ sequence.Place) error {
-	relayed, err := r.relayBeforeFills(ctx)
-	if err != nil {
+// fill has all engines add transactions from their pools, in parallel. Relays of earlier slots' messages head the fills.
+func (d *draft) fill(ctx context.Context) error {
+	if err := d.relay(ctx); err != nil {
 		return err
 	}
-	start := r.Clock.Now()
-	r.order.FillBegan = start
-	r.order.Fills = make([]Filled, len(r.list))
-	defer func() { r.order.Fill += r.Clock.Since(start) }()
+	start := d.Clock.Now()
+	d.order.FillBegan = start
+	d.order.Fills = make([]Filled, len(d.list))
+	defer func() { d.order.Fill += d.Clock.Since(start) }()
 	// One that begins ahead gets no more time: a larger block would take the next slot's time to seal.
-	maxTime := max(min(r.Times.Cut.Sub(start), r.Times.Cut.Sub(r.Times.Fill))-r.Times.Rest, r.Times.MinFill)
-	all := make([]filled, len(r.list))
-	steps := make([]sequence.Step, len(r.list))
-	if err := r.each(func(i int, b *Block) error {
-		all[i] = filled{Block: b, opts: r.fillOptions(&r.Task, b.Chain)}
-		all[i].opts.MaxTime, all[i].opts.MaxBytes = maxTime, r.Budget.FillBytes(b.Chain)
-		err := r.fillBlock(ctx, &all[i])
+	maxTime := max(min(d.Times.Cut.Sub(start), d.Times.Cut.Sub(d.Times.Fill))-d.Times.Rest, d.Times.MinFill)
+	all := make([]filled, len(d.list))
+	steps := make([]sequence.Step, len(d.list))
+	if err := d.each(func(i int, b *Block) error {
+		all[i] = filled{Block: b, opts: d.fillOptions(&d.Task, b.Chain)}
+		all[i].opts.MaxTime, all[i].opts.MaxBytes = maxTime, d.Budget.FillBytes(b.Chain)
+		err := d.fillBlock(ctx, &all[i])
 		steps[i] = all[i].step()
-		r.order.Fills[i] = Filled{b.Chain, start, r.Clock.Now()}
+		d.order.Fills[i] = Filled{b.Chain, start, d.Clock.Now()}
 		return err
 	}); err != nil {
 		return err
 	}
-	for i, part := range r.Budget.Share(steps) {
-		all[i].part = part
-	}
-	if err := r.each(func(i int, _ *Block) error { return all[i].trim(ctx) }); err != nil {
+	parts := d.Budget.Share(steps)
+	if err := d.each(func(i int, _ *Block) error {
+		all[i].part = parts[i]
+		return all[i].shorten(ctx, budget.Prefix(steps[i].Transactions, parts[i]))
+	}); err != nil {
 		return err
 	}
 	for i := range all {
-		if err := r.addFill(ctx, &all[i], relayed[all[i].Chain]); err != nil {
+		if err := d.addFill(ctx, &all[i], d.heads[all[i].Chain]); err != nil {
 			return err
 		}
-		r.served[all[i].Chain] = all[i].complete
+		d.served[all[i].Chain] = all[i].complete
 	}
-	r.openQueue()
+	d.books = room.Books{}
 	return nil
 }
 
-// fillOptions say what a chain's fill may take, and in which order.
-func (b *Builder) fillOptions(t *Task, chain sequence.ChainID) engine.FillOptions {
-	return engine.FillOptions{Order: b.ordering(t).Fills, Skip: append(b.Bundles.Reserved(chain, t.Slot), t.Skip...), Interop: !b.Failsafe()}
-}
-
 // addFill adds a chain's step to the order: its relays, and what applyFill leaves of its pool's transactions.
-func (r *run) addFill(ctx context.Context, f *filled, relayed []engine.TxResult) error {
-	txs, err := Checked(relayed)
-	if err == nil && len(txs) > 0 {
-		err = r.Check.Apply(f.Chain, txs)
+func (d *draft) addFill(ctx context.Context, f *filled, relayed []engine.TxResult) error {
+	if len(relayed) > 0 {
+		if err := apply(d.Check, f.Chain, relayed); err != nil {
+			return &ChainError{f.Chain, err}
+		}
 	}
-	if err != nil {
-		return &ChainError{f.Chain, err}
-	}
-	if err := r.applyFill(ctx, f); err != nil {
+	if err := d.applyFill(ctx, f); err != nil {
 		return err
 	}
 	if len(f.txs) > 0 {
-		r.Budget.Spend(f.step())
+		d.Budget.Spend(f.step())
 	}
 	f.txs = append(relayed, f.txs...)
 	if len(f.txs) > 0 {
-		r.place([][]engine.TxResult{f.txs}, f.step())
+		d.place([][]engine.TxResult{f.txs}, f.step())
 	}
-	r.recordSent(f.Chain, f.txs)
+	d.relays.Sent(f.Chain, f.txs)
 	return nil
 }
 
@@ -94,7 +88,7 @@ func (r *run) addFill(ctx context.Context, f *filled, relayed []engine.TxResult)
 type filled struct {
 	*Block
 	opts  engine.FillOptions
-	point engine.Savepoint // before the fill. It ends with the session: a release would cost another call
+	point *engine.Savepoint // before the fill. It ends with the session: a release would cost another call
 	txs   []engine.TxResult
 	part  budget.Size // of the subblock
 	// complete: it has ended before its time did, far from its bytes, and was not shortened.
@@ -109,33 +103,33 @@ func (f *filled) step() sequence.Step {
 	return step
 }
 
-func (f *filled) mark(ctx context.Context) (err error) {
-	if f.point, err = f.Session.Savepoint(ctx); err != nil {
+// reset takes back what the fill has, if anything, and takes a new savepoint.
+func (f *filled) reset(ctx context.Context) error {
+	if f.point != nil {
+		if err := f.Session.Rollback(ctx, *f.point); err != nil {
+			return fmt.Errorf("rolling a fill back: %w", err)
+		}
+	}
+	point, err := f.Session.Savepoint(ctx)
+	if f.point, f.txs, f.complete = &point, nil, false; err != nil {
 		return fmt.Errorf("taking a savepoint: %w", err)
 	}
 	return nil
 }
 
-func (f *filled) undo(ctx context.Context) error {
-	if err := f.Session.Rollback(ctx, f.point); err != nil {
-		return fmt.Errorf("rolling a fill back: %w", err)
-	}
-	return nil
-}
-
-func (r *run) fillBlock(ctx context.Context, f *filled) error {
-	if err := f.mark(ctx); err != nil {
+func (d *draft) fillBlock(ctx context.Context, f *filled) error {
+	if err := f.reset(ctx); err != nil {
 		return err
 	}
-	began := r.Clock.Now()
+	began := d.Clock.Now()
 	res, _, err := f.Session.Fill(ctx, f.opts)
 	var bytes uint64
 	for i := range res {
 		bytes += uint64(len(res[i].Raw))
 	}
-	f.complete = err == nil && r.Clock.Since(began) < f.opts.MaxTime && bytes <= f.opts.MaxBytes/2
+	f.complete = err == nil && d.Clock.Since(began) < f.opts.MaxTime && bytes <= f.opts.MaxBytes/2
 	if errors.Is(err, engine.ErrPoolBehind) { // a block without plain transactions is better than none
-		r.Metrics.PoolBehind(f.Chain)
+		d.Metrics.PoolBehind(f.Chain)
 	} else if err != nil {
 		return fmt.Errorf("filling from the pool: %w", err)
 	}
@@ -143,21 +137,12 @@ func (r *run) fillBlock(ctx context.Context, f *filled) error {
 	return nil
 }
 
-// trim shortens the fill to its part. The other transactions stay in the pool.
-func (f *filled) trim(ctx context.Context) error {
-	return f.shorten(ctx, budget.Prefix(f.step().Transactions, f.part))
-}
-
-// shorten leaves the first transactions of the fill.
+// shorten leaves the first transactions of the fill. The others stay in the pool.
 func (f *filled) shorten(ctx context.Context, keep [][]byte) (err error) {
 	if len(keep) == len(f.txs) {
 		return nil
 	}
-	f.complete = false
-	if err := f.undo(ctx); err != nil {
-		return err
-	}
-	if err := f.mark(ctx); err != nil {
+	if err := f.reset(ctx); err != nil {
 		return err
 	}
 	if f.txs, err = f.Session.Execute(ctx, keep, false); err != nil {
@@ -173,39 +158,24 @@ func (f *filled) shorten(ctx context.Context, keep [][]byte) (err error) {
 // accepted the transactions. A message may have become invalid since: it has expired, or a reorg took it back.
 // Then the whole fill is rolled back and repeated without the transaction. If that happens again, the next
 // fill has no transactions that execute messages.
-func (r *run) applyFill(ctx context.Context, f *filled) error {
-	b := f.Block
-	for try := 0; ; try++ {
-		if err := r.dropMarked(ctx, f); err != nil {
-			return &ChainError{b.Chain, err}
+func (d *draft) applyFill(ctx context.Context, f *filled) error {
+	for try := range maxRefills + 1 {
+		if err := d.dropMarked(ctx, f); err != nil {
+			return &ChainError{f.Chain, err}
 		}
-		txs, err := Checked(f.txs)
-		if err != nil {
-			return &ChainError{b.Chain, err}
-		}
-		if err = r.Check.Apply(b.Chain, txs); err == nil {
-			return nil
-		}
+		err := apply(d.Check, f.Chain, f.txs)
 		bad, ok := errors.AsType[*executor.MessageError](err)
 		if !ok {
-			return fmt.Errorf("checking messages of chain %s: %w", b.Chain, err)
+			return err
 		}
-		r.Metrics.MessageRefused(PlaceFill, b.Chain, bad.Rule)
+		d.Metrics.MessageRefused(PlaceFill, f.Chain, bad.Rule)
 		later, postponed := errors.AsType[*executor.Postponed](err)
 		if postponed {
-			r.Log.Debug("Pool transactions wait for their messages", "chain", b.Chain, "slot", r.Slot, "txs", len(later.Txs), "err", err)
+			d.Log.Debug("Pool transactions wait for their messages", "chain", f.Chain, "slot", d.Slot, "txs", len(later.Txs), "err", err)
 		} else {
-			r.Log.Warn("A pool transaction executes an invalid message, it is left out", "chain", b.Chain, "slot", r.Slot, "tx", bad.Tx, "err", err)
-		}
-		if err := f.undo(ctx); err != nil {
-			return &ChainError{b.Chain, err}
-		}
-		if try == maxRefills {
-			f.txs, f.complete = nil, false // the block has no plain transactions
-			return nil
+			d.Log.Warn("A pool transaction executes an invalid message, it is left out", "chain", f.Chain, "slot", d.Slot, "tx", bad.Tx, "err", err)
 		}
 		opts := &f.opts
-		opts.MaxTime = max(r.Times.Cut.Sub(r.Clock.Now())/2, r.Times.MinFill)
 		opts.Interop = opts.Interop && try == 0 && (postponed || bad.Rule != executor.RuleHistory)
 		switch {
 		case postponed:
@@ -215,27 +185,57 @@ func (r *run) applyFill(ctx context.Context, f *filled) error {
 		default:
 			opts.Reject = append(opts.Reject, bad.Tx)
 		}
-		if err := r.fillBlock(ctx, f); err != nil {
-			return &ChainError{b.Chain, err}
+		if try == maxRefills { // the block has no plain transactions
+			err = f.reset(ctx)
+		} else {
+			err = d.refill(ctx, f, func([]byte) bool { return false })
 		}
-		if err := f.trim(ctx); err != nil {
-			return &ChainError{b.Chain, err}
-		}
-	}
-}
-
-// each runs f on all blocks in parallel. The error names the chain of the first one that failed.
-func (r *run) each(f func(i int, b *Block) error) error {
-	errs := make([]error, len(r.list))
-	var wg sync.WaitGroup
-	for i, b := range r.list {
-		wg.Go(func() { errs[i] = f(i, b) })
-	}
-	wg.Wait()
-	for i, b := range r.list {
-		if errs[i] != nil {
-			return &ChainError{b.Chain, errs[i]}
+		if err != nil {
+			return &ChainError{f.Chain, err}
 		}
 	}
 	return nil
+}
+
+// refill repeats a fill, and shortens it to its part and to what comes before an unwanted transaction.
+func (d *draft) refill(ctx context.Context, f *filled, unwanted func([]byte) bool) error {
+	f.opts.MaxTime = max(d.Times.Cut.Sub(d.Clock.Now())/2, d.Times.MinFill)
+	if err := d.fillBlock(ctx, f); err != nil {
+		return err
+	}
+	keep := budget.Prefix(f.step().Transactions, f.part)
+	if i := slices.IndexFunc(keep, unwanted); i >= 0 {
+		keep = keep[:i]
+	}
+	return f.shorten(ctx, keep)
+}
+
+// each runs f on all blocks in parallel. The error names the chain of the first one that failed.
+func (d *draft) each(f func(i int, b *Block) error) error {
+	errs := make([]error, len(d.list))
+	var wg sync.WaitGroup
+	for i, b := range d.list {
+		wg.Go(func() {
+			if err := f(i, b); err != nil {
+				errs[i] = &ChainError{b.Chain, err}
+			}
+		})
+	}
+	wg.Wait()
+	return cmp.Or(errs...)
+}
+
+// dropMarked takes marked transactions out of a fill. Our pools refuse them, but not an op-geth of an earlier release, which
+// is told to drop them.
+func (d *draft) dropMarked(ctx context.Context, f *filled) error {
+	rejected := len(f.opts.Reject)
+	for i := range f.txs {
+		if d.Version >= protocol.V3 && mark.In(f.txs[i].Raw) {
+			f.opts.Reject = append(f.opts.Reject, f.txs[i].Hash)
+		}
+	}
+	if len(f.opts.Reject) == rejected {
+		return nil
+	}
+	return d.refill(ctx, f, mark.In) // another may have come meanwhile
 }

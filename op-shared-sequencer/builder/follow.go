@@ -2,22 +2,25 @@ package builder
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/mark"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/mark"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// Public finds public transactions of a chain by their hashes. engine.Engine implements it.
-type Public interface {
-	Find(ctx context.Context, hashes []common.Hash) ([]engine.Found, error)
+// targets are the transactions that waiting bundles follow.
+type targets struct {
+	*draft
+	sought   map[followed]time.Time // when the chains were asked
+	found    map[followed]engine.Found
+	contents *sequence.Contents // of the blocks
+	counted  int                // steps of the order in contents
 }
 
 // followed is a transaction that waiting bundles follow.
@@ -41,78 +44,62 @@ const (
 
 // seek asks the chains for what the bundles follow, unless the blocks have it. A chain that does not answer has nothing to
 // follow.
-func (r *run) seek(ctx context.Context, pending []*bundlepool.Entry) {
-	now := r.Clock.Now()
+func (t *targets) seek(ctx context.Context, pending []*bundlepool.Entry, tried map[common.Hash]bool) {
+	now := t.Clock.Now()
 	sought := map[sequence.ChainID][]common.Hash{}
 	for _, e := range pending {
 		f, ok := follows(e.Bundle)
-		if !ok || r.tried[e.Hash] || r.blocks[f.chain] == nil || r.blocks[f.chain].Public == nil || len(sought[f.chain]) == maxSought {
+		if !ok || tried[e.Hash] || t.blocks[f.chain] == nil || t.blocks[f.chain].Public == nil || len(sought[f.chain]) == maxSought {
 			continue
 		}
-		if at, asked := r.sought[f]; r.found[f].Raw == nil && (!asked || now.Sub(at) >= seekAgain) && !r.has(f) {
-			r.sought[f] = now
+		if at, asked := t.sought[f]; t.found[f].Raw == nil && (!asked || now.Sub(at) >= seekAgain) && !t.has(f) {
+			t.sought[f] = now
 			sought[f.chain] = append(sought[f.chain], f.hash)
 		}
 	}
 	for id, hashes := range sought {
-		found, err := r.blocks[id].Public.Find(ctx, hashes)
+		found, err := t.blocks[id].Public.Find(ctx, hashes)
 		if err != nil {
-			r.Log.Warn("Transactions that bundles follow cannot be read", "chain", id, "slot", r.Slot, "err", err)
+			t.Log.Warn("Transactions that bundles follow cannot be read", "chain", id, "slot", t.Slot, "err", err)
 			continue
 		}
 		for i, tx := range found {
-			r.found[followed{id, hashes[i]}] = tx
+			t.found[followed{id, hashes[i]}] = tx
 		}
 	}
 }
 
 // has says whether the chain's block has the transaction already.
-func (r *run) has(f followed) bool {
-	if r.contents == nil {
-		if r.contents = new(sequence.Contents); r.Contents != nil {
-			r.contents = r.Contents()
+func (t *targets) has(f followed) bool {
+	if t.contents == nil {
+		if t.contents = new(sequence.Contents); t.Contents != nil {
+			t.contents = t.Contents()
 		}
 	}
-	r.contents.Run(r.order.Steps[r.counted:]...)
-	r.counted = len(r.order.Steps)
-	return r.contents.Has(f.chain, f.hash)
+	t.contents.Run(t.order.Steps[t.counted:]...)
+	t.counted = len(t.order.Steps)
+	return t.contents.Has(f.chain, f.hash)
 }
 
 // waits says whether a bundle has nothing to follow yet.
-func (r *run) waits(b *sequence.Bundle) bool {
+func (t *targets) waits(b *sequence.Bundle) bool {
 	f, ok := follows(b)
-	return ok && !r.has(f) && (r.found[f].Raw == nil || r.keptBack(f))
+	return ok && !t.has(f) && (t.found[f].Raw == nil || t.keptBack(f))
 }
 
 // keptBack says whether the transaction may not be taken from the pool now.
-func (r *run) keptBack(f followed) bool {
-	if slices.Contains(r.Skip, f.hash) || slices.Contains(r.Bundles.Reserved(f.chain, r.Slot), f.hash) || mark.In(r.found[f].Raw) {
+func (t *targets) keptBack(f followed) bool {
+	if slices.Contains(t.Skip, f.hash) || slices.Contains(t.Bundles.Reserved(f.chain, t.Slot), f.hash) || mark.In(t.found[f].Raw) {
 		return true
 	}
 	tx := new(types.Transaction)
-	return r.Failsafe() && (tx.UnmarshalBinary(r.found[f].Raw) != nil || sequence.Executes(tx))
+	return t.Failsafe() && (tx.UnmarshalBinary(t.found[f].Raw) != nil || sequence.Executes(tx))
 }
 
 // leading returns the transaction that has to run before a bundle, nil if there is none.
-func (r *run) leading(b *sequence.Bundle) *engine.Found {
-	if f, ok := follows(b); ok && !r.has(f) {
-		tx := r.found[f]
-		return &tx
+func (t *targets) leading(b *sequence.Bundle) *engine.Found {
+	if f, ok := follows(b); ok && !t.has(f) {
+		return new(t.found[f])
 	}
 	return nil
 }
-
-// lead runs the transaction that the bundle follows, if its block does not have it yet.
-func (a *attempt) lead(ctx context.Context, b *sequence.Bundle) error {
-	if a.Leading == nil {
-		return nil
-	}
-	id, hash := b.Items[0].Chain, b.Terms.Followed()
-	if at := a.Leading.Block; at > 0 && at < a.Blocks[id].Session.Header().Number {
-		return &failure{Failure: bundlepool.Failure{Item: -1, Chain: id, TxHash: hash, Reason: fmt.Sprintf("it came too late: transaction %s, which it follows, is in block %d", hash, at)}}
-	}
-	return a.transaction(ctx, leading, &sequence.BundleItem{Chain: id, Transaction: a.Leading.Raw, MayRevert: true}, a.Leading.Raw)
-}
-
-// leading is the index of the transaction that a bundle follows, which is no item of it.
-const leading = -1

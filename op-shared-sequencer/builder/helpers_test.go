@@ -151,7 +151,7 @@ func attributes(id chainID) *eth.PayloadAttributes {
 	}
 	return &eth.PayloadAttributes{
 		Timestamp: eth.Uint64Quantity(slot), GasLimit: &gasLimit, EIP1559Params: &fees, MinBaseFee: &minBaseFee,
-		ParentBeaconBlockRoot: &common.Hash{}, Withdrawals: &types.Withdrawals{}, Transactions: []eth.Data{deposit},
+		ParentBeaconBlockRoot: &common.Hash{}, Withdrawals: &types.Withdrawals{}, Transactions: []eth.Data{deposit}, SuggestedFeeRecipient: vault,
 	}
 }
 

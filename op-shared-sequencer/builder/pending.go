@@ -2,82 +2,34 @@ package builder
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/outcome"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// runBundlesUntil runs bundles as they come, until a time. If that has passed, it still tries the bundles that
-// wait already. If none waits, it ends Times.Ahead earlier.
-func (r *run) runBundlesUntil(ctx context.Context, until time.Time) error {
-	for {
-		changed := r.Bundles.Changed()
-		if err := r.runPending(ctx, until); err != nil {
-			return err
-		}
-		left := until.Sub(r.Clock.Now()) - r.Times.Ahead
-		if left <= 0 {
-			return ctx.Err()
-		}
-		timer := r.Clock.NewTimer(left)
-		select {
-		case <-changed:
-		case <-timer.Ch():
-		case <-ctx.Done():
-		}
-		timer.Stop()
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-	}
-}
-
-// runPending tries every waiting bundle once. When the slot is late, bundles still begin for half as long as a fill
-// gets: with only one in each subblock, a few a second would make all others queue.
-func (r *run) runPending(ctx context.Context, until time.Time) error {
-	start, tried := r.Clock.Now(), len(r.tried)
-	defer func() {
-		now := r.Clock.Now()
-		r.order.Bundled += now.Sub(start)
-		if len(r.tried) == tried {
-			return
-		}
-		if r.order.BundlesEnded = now; r.order.BundlesBegan.IsZero() {
-			r.order.BundlesBegan = start
-		}
-	}()
-	if tried == 0 || r.leastUntil.IsZero() {
-		r.leastUntil = start.Add(r.Times.MinFill / 2)
-	}
-	if r.firstPass = r.overtime.IsZero(); r.firstPass {
-		r.lastBegin, r.overtime = start.Add(fairShare/2), start.Add(fairShare)
-	}
-	pending := r.Bundles.Pending(r.Slot)
-	r.seek(ctx, pending)
-	r.passed = passed{unreadable: r.passed.unreadable} // for the others, only the last call counts
-	r.order.Waiting = nil
-	if r.Ordering.Bundles == Auction {
-		return r.auction(ctx, pending, until)
-	}
-	return r.runInOrder(ctx, r.byCredit(pending), until)
-}
-
 // runInOrder tries bundles until the time is over.
-func (r *run) runInOrder(ctx context.Context, pending []*bundlepool.Entry, until time.Time) error {
+func (b *bundling) runInOrder(ctx context.Context, pending []*bundlepool.Entry, until time.Time) error {
+	yield, yielded := until.Add(-min(b.bidding.left, until.Sub(b.Clock.Now())/biddersShare)), false
 	for i, e := range pending {
-		if r.passes(e) {
+		if !yielded && len(b.tried) > 0 && !b.time.mayBegin(yield) && b.time.mayBegin(until) { // bundles get back what bidders leave
+			if err := b.runBidders(ctx, until); err != nil {
+				return err
+			}
+			yielded = true
+		}
+		if b.passes(e) {
 			continue
 		}
-		if len(r.tried) > 0 && !r.mayBegin(until) && !r.inOvertime(r.lastBegin) {
+		if len(b.tried) > 0 && !b.time.mayBegin(until) && !b.time.inOvertime(b.time.lastBegin) {
 			for _, e := range pending[i:] { // they wait for the next slot
-				if !r.tried[e.Hash] && !r.queue.crowded[e.Hash] && !r.inBlocks[e.Hash] {
-					r.passed.late++
+				if !b.dealtWith(e) {
+					b.passed[PassedTime]++
 				}
 			}
 			return nil
@@ -85,182 +37,128 @@ func (r *run) runInOrder(ctx context.Context, pending []*bundlepool.Entry, until
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if err := r.runBundle(ctx, e, until); err != nil {
+		if err := b.runBundle(ctx, e, until); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (b *bundling) dealtWith(e *bundlepool.Entry) bool {
+	return b.tried[e.Hash] || b.queue.members[e.Hash] || b.inBlocks[e.Hash]
 }
 
 // passes says whether a bundle is not tried, and counts the reason.
-func (r *run) passes(e *bundlepool.Entry) bool {
-	switch {
-	case r.tried[e.Hash] || r.queue.crowded[e.Hash] || r.inBlocks[e.Hash] || r.replaced(e) || r.carried[e.Digest()].Chain != 0:
+func (b *bundling) passes(e *bundlepool.Entry) bool {
+	switch name, named := e.Name(); {
+	case b.dealtWith(e) || named && b.names[name] || b.carried[e.Digest()].Chain != 0:
 		return true
-	case r.Ending != nil && r.Ending(e.Hash):
-	case r.bills[e.Hash] != nil && r.bills[e.Hash].hinderedIn == r.Slot:
-	case r.cost+e.Bundle.Terms.Cost() > sequence.MaxSubblockConditionCost:
-		r.passed.late++
-	case !r.open(r.chains(e)):
-		r.passed.chains++
-		r.noteOrigins(e)
-	case !r.Budget.Admits(r.chains(e)):
-		r.passed.size++
-	case r.Failsafe() && e.Executes():
-		r.passed.failsafe++
-	case slices.Contains(r.Skip, e.Hash):
-		r.passed.doubt++
-	case r.waits(e.Bundle):
-		r.passed.follows++
-	case !e.Bundle.Syncs() && r.lacksSubsidy(e):
-		r.passed.relays++
-	case !r.affords(e):
-		r.passed.credit++
+	case b.Ending != nil && b.Ending(e.Hash), b.waits[e.Hash].sitsOut == b.Slot:
+	case b.Cost+e.Bundle.Terms.Cost() > sequence.MaxSubblockConditionCost:
+		b.passed[PassedTime]++
+	case !b.open(e, b.chains(e)):
+		b.passed[PassedChains]++
+	case !b.Budget.Admits(b.chains(e)):
+		b.passed[PassedSize]++
+	case b.Failsafe() && e.Executes():
+		b.passed[PassedFailsafe]++
+	case slices.Contains(b.Skip, e.Hash):
+		b.passed[PassedDoubt]++
+	case b.targets.waits(e.Bundle):
+		b.passed[PassedFollows]++
+	case !e.Bundle.Syncs() && b.lacksSubsidy(e):
+		b.passed[PassedRelays]++
+	case !b.credit.affords(e):
+		b.passed[PassedCredit]++
 	default:
 		return false
 	}
-	r.queue.holdsUp(e)
+	b.queue.holdsUp(e)
 	return true
 }
 
-// runBundle tries a bundle.
-func (r *run) runBundle(ctx context.Context, e *bundlepool.Entry, until time.Time) error {
-	kept, err := r.Surviving(ctx, e.Hash)
+// runBundle tries a bundle, unless it would wait anyway.
+func (b *bundling) runBundle(ctx context.Context, e *bundlepool.Entry, until time.Time) error {
+	kept, err := b.Surviving(ctx, e.Hash)
 	if err != nil {
-		r.tried[e.Hash] = true
-		r.passed.unreadable++
-		r.Log.Warn("Bundle waits: its transactions in earlier blocks cannot be read", "bundle", e.Hash, "slot", r.Slot, "err", err)
+		b.tried[e.Hash] = true
+		b.passed[PassedUnreadable]++
+		b.Log.Warn("Bundle waits: its transactions in earlier blocks cannot be read", "bundle", e.Hash, "slot", b.Slot, "err", err)
 		return nil
 	}
-	if err := r.readRoom(ctx, r.chains(e)...); err != nil {
+	if err := b.readRoom(ctx, b.chains(e)...); err != nil {
 		return err
 	}
 	if len(kept) == 0 {
-		if waits, err := r.queues(ctx, e); waits || err != nil {
+		if waits, err := b.queues(ctx, e); waits || err != nil {
 			return err
 		}
 	}
-	r.tried[e.Hash] = true
-	if len(kept) == 0 && r.Version >= protocol.V3 {
+	b.tried[e.Hash] = true
+	if len(kept) == 0 && b.Version >= protocol.V3 {
 		// The pool has checked those that were sent to it, but also has decrypted bundles that a reorg has undone.
 		if err := e.CheckMarks(common.Address{}); err != nil {
-			f := failure{Failure: bundlepool.Failure{Item: -1, Reason: err.Error()}}
-			r.order.Bundles = append(r.order.Bundles, Tried{e.Hash, f.outcome(r.Slot, nil)})
-			return nil //nolint:nilerr // the bundle has failed, not the subblock
+			b.order.Bundles = append(b.order.Bundles, Tried{e.Hash, outcome.New(outcome.Failed, 0, "%v", err).Report(b.Slot, nil)})
+			return nil
 		}
 	}
-	return r.attempt(ctx, e, kept, until)
+	return b.takeTurn(ctx, e, kept, until)
 }
 
-// attempt runs a bundle, and notes what came of it.
-func (r *run) attempt(ctx context.Context, e *bundlepool.Entry, kept []Kept, until time.Time) error {
-	turn := r.beginTurn(r.bills[e.Hash], until)
-	at := Attempt{
-		Slot: r.Slot, Blocks: r.blocks, Check: r.Check, Relayer: r.Relayer, Refunds: r.Refunds, Room: r.books, Metered: r.needsMeter(e),
-		OutOfTime: func() bool { return r.isOver(turn) }, Fair: turn.share >= fairShare, Metrics: r.Metrics,
-		Leading: r.leading(e.Bundle), budget: r.Budget, subsidize: func(a *attempt) error { return r.subsidize(e, a) },
-		SyncChains: r.SyncChains, Enter: r.enter, hindrance: r.hindrance(e),
-	}
-	outcome, steps, err := at.Run(ctx, e.Bundle, kept)
-	if err != nil {
-		return err
-	}
-	ended := r.Clock.Now()
-	if r.endTurn(turn, ended) && at.overdue {
-		at.bill.partial, at.bill.long, r.bills[e.Hash] = true, true, at.bill
-		at.hindered = turn.share == 0
-	}
-	r.noteHindered(e, &at, outcome.Result.Failed)
-	r.charge(e, &at, outcome)
-	if f := outcome.Result.Failed; lacksFunds(at.Refusal) && f.Item >= 0 && e.Bundle.Items[f.Item].Relay() {
-		r.noteUnfunded(ctx, r.blocks[f.Chain])
-	}
-	r.noteOutcome(e, outcome)
-	switch f := outcome.Result.Failed; {
-	case at.crowded:
-		r.bills[e.Hash] = at.bill
-		r.queue.join(e, f.Chain)
-	case at.overdue && (len(at.used)+e.Bundle.Terms.Cost() == 0 || turn.share == 0 || !at.Fair && len(r.order.Steps) > 0): // others have had the time
-		f.Blameless = true
-		r.queue.join(e, 0)
-	case at.overdue && !at.Fair && turn.first && ended.After(r.overtime):
-		// It has had all the overtime. This leader's other subblocks of the slot are spared.
-		at.bill.hinderedIn = r.Slot
-		f.Timeout = turn.began.Before(until) // else the leader was slow before
-	case f != nil:
-		if f.Blameless {
-			r.queue.holdsUp(e)
+// queues says whether a bundle waits without an attempt, and notes why.
+func (b *bundling) queues(ctx context.Context, e *bundlepool.Entry) (bool, error) {
+	why := b.inVain(e)
+	if why == nil {
+		if held, err := b.queue.heldUp(ctx, e, b.blocks); !held {
+			return false, err
 		}
-	default:
-		r.queue.executed(e)
-		r.cost += e.Bundle.Terms.Cost()
-		r.recordExecuted(e)
-		if _, led := sequence.Own(steps); led { // it stays a plain transaction, whose messages may be relayed
-			r.recordSent(steps[0].Chain, at.Results[0])
-		}
+		why = outcome.New(outcome.Hindered, 0, "its nonce is too high, while an earlier bundle of its sender waits")
 	}
-	r.add(at.Results, steps...)
-	return nil
+	b.queue.join(e, why.Chain)
+	b.queue.waiting = append(b.queue.waiting, b.untried(e, why))
+	return true, nil
 }
 
-// noteOutcome replaces that of an attempt before the fills.
-func (r *run) noteOutcome(e *bundlepool.Entry, o *bundlepool.Outcome) {
-	if earlier := r.outcomes[e.Hash]; earlier != nil {
-		*earlier = *o
-		return
-	}
-	r.outcomes[e.Hash] = o
-	r.order.Bundles = append(r.order.Bundles, Tried{e.Hash, o})
+func (b *bundling) untried(e *bundlepool.Entry, why *outcome.Outcome) Tried {
+	return Tried{e.Hash, &bundlepool.Outcome{Kind: bundlepool.Wait, Result: bundlepool.BundleResult{Slot: b.Slot, Failed: &why.Failure}}}
 }
 
-// recordExecuted records that no other bundle can replace this one any more.
-func (r *run) recordExecuted(e *bundlepool.Entry) {
-	if n, ok := e.Name(); ok {
-		r.names[n] = true
+// inVain says why an attempt would find no room. A bundle may use less gas than it declares, and pay more than its tips. The first in
+// the queue always gets to show that, and the others while little is wasted.
+func (b *bundling) inVain(e *bundlepool.Entry) *outcome.Outcome {
+	if known, ok := b.waits[e.Hash]; ok {
+		return known.Unmet(b.books)
 	}
-}
-
-// replaced says whether a bundle came too late to replace one that was executed.
-func (r *run) replaced(e *bundlepool.Entry) bool {
-	n, ok := e.Name()
-	return ok && r.names[n]
+	most, least := b.declared(e)
+	if least.Outgrow(b.books) {
+		return nil
+	}
+	if why := most.Unmet(b.books); why == nil || b.queue.chains[why.Chain] && !b.credit.Spares(e.Declared().Total()) {
+		return why
+	}
+	return least.Unmet(b.books)
 }
 
 // chains are a bundle's, with those that its transactions have called when it had to wait.
-func (r *run) chains(e *bundlepool.Entry) []sequence.ChainID {
-	if known := r.bills[e.Hash]; known != nil {
-		return known.chains()
+func (b *bundling) chains(e *bundlepool.Entry) []sequence.ChainID {
+	if w, ok := b.waits[e.Hash]; ok {
+		return w.chains
 	}
 	return e.Bundle.Chains()
 }
 
-// enter is Attempt.Enter.
-func (r *run) enter(ctx context.Context, chain sequence.ChainID) error {
-	if r.blocks[chain] == nil {
-		return nil
-	}
-	return r.readRoom(ctx, chain)
-}
-
-// open says whether some chains take transactions in this slot, in blocks with the same L1 origin.
-func (r *run) open(chains []sequence.ChainID) bool {
+// open says whether a bundle's chains take transactions in this slot, in blocks with the same L1 origin. If it waits for
+// the origins to meet, its sender is told so.
+func (b *bundling) open(e *bundlepool.Entry, chains []sequence.ChainID) bool {
+	open := true
 	for _, id := range chains {
-		if r.blocks[id] == nil || r.blocks[id].L1Origin != r.blocks[chains[0]].L1Origin {
+		if first, other := b.blocks[chains[0]], b.blocks[id]; first == nil || other == nil {
+			open = false
+		} else if other.L1Origin != first.L1Origin {
+			why := outcome.New(outcome.NoChain, id, "not tried while chains %s and %s have different L1 origins: an L1 reorg could split it", first.Chain, id)
+			b.order.Waiting = append(b.order.Waiting, b.untried(e, why))
 			return false
 		}
 	}
-	return true
-}
-
-// noteOrigins gives a bundle its reason, if it waits for the L1 origins of its chains to meet.
-func (r *run) noteOrigins(e *bundlepool.Entry) {
-	chains := r.chains(e)
-	for _, id := range chains[1:] {
-		if first, b := r.blocks[chains[0]], r.blocks[id]; first != nil && b != nil && b.L1Origin != first.L1Origin {
-			why := &bundlepool.Failure{Item: -1, Chain: id, Reason: fmt.Sprintf(
-				"not tried while chains %s and %s have different L1 origins: an L1 reorg could split it", first.Chain, id)}
-			r.order.Waiting = append(r.order.Waiting, Tried{e.Hash, &bundlepool.Outcome{Kind: bundlepool.Wait, Result: bundlepool.BundleResult{Slot: r.Slot, Failed: why}}})
-			return
-		}
-	}
+	return open
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -127,7 +127,7 @@ func TestMinimumTip(t *testing.T) {
 		"below it":                  {10, []sequence.BundleItem{item(chainA, toVault(0, chainA, 0, 9, 0))}, 189_000},
 		"by a payment":              {10, []sequence.BundleItem{item(chainA, toVault(0, chainA, 0, 0, 210_000))}, -1},
 		"a wei short":               {10, []sequence.BundleItem{item(chainA, toVault(0, chainA, 0, 0, 209_999))}, 209_999},
-		"on another chain":          {10, []sequence.BundleItem{item(chainA, toVault(0, chainA, 0, 0, 0)), item(chainB, toVault(0, chainB, 0, 10, 0))}, -1},
+		"on another chain":          {10, []sequence.BundleItem{item(chainA, toVault(0, chainA, 0, 0, 0)), item(chainB, toVault(0, chainB, 0, 10, 0))}, 0},
 		"by way of the mempool":     {10, []sequence.BundleItem{item(chainA, stuck)}, 21_000},
 		"by a stranger's tip":       {10, []sequence.BundleItem{item(chainA, public), item(chainA, toVault(0, chainA, 0, 0, 0))}, 0},
 	} {

@@ -4,13 +4,13 @@ import (
 	"context"
 	"math/rand"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/bubble"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
@@ -38,7 +38,7 @@ func bundleOfSize(user, n int) *sequence.Bundle {
 func TestBundleLongerThanItsSubblock(t *testing.T) {
 	t.Parallel()
 	for _, untilCut := range []time.Duration{200 * ms, 120 * ms, 30 * ms, -time.Minute} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			w := newWorld(t, chainA)
 			w.slow(10 * ms)
 			require.NoError(t, w.buildBy(bg, new(list).add(bundleOfSize(0, 16)), clock.SystemClock, shortTimes(untilCut)))
@@ -61,7 +61,7 @@ func TestBundleLongerThanItsSubblock(t *testing.T) {
 
 func TestInterruptedBundleGoesFirstInTheNextSubblock(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, chainA)
 		w.slow(10 * ms)
 		quick := bundleOfSize(0, 6)
@@ -82,7 +82,7 @@ func TestOvertimeIsBounded(t *testing.T) {
 	t.Parallel()
 	rng := rand.New(rand.NewSource(testflags.Seed(t, 1)))
 	for range 60 {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			const each = 7 * ms
 			w, bundles := newWorld(t, chainA), new(list)
 			takes := map[string]time.Duration{"execute": each, "fill": time.Duration(rng.Intn(3)) * 25 * ms}
@@ -103,7 +103,7 @@ func TestOvertimeIsBounded(t *testing.T) {
 func TestBuildingAheadTakesNoTimeFromBundles(t *testing.T) {
 	t.Parallel()
 	for size, want := range map[int]struct{ fill, end time.Duration }{1: {400 * ms, 600 * ms}, 13: {650 * ms, 650 * ms}} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			w, began := newWorld(t, chainA), time.Now()
 			w.slow(50 * ms)
 			times := slotTimes(began)
@@ -118,7 +118,7 @@ func TestBuildingAheadTakesNoTimeFromBundles(t *testing.T) {
 
 func TestLongBundleBehindOthersTakesOvertimeOnce(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, chainA)
 		w.slow(10 * ms)
 		failing := bundle(item(chainA, log1(0, chainA, 0)), item(chainA, log1(0, chainA, 1)), item(chainA, log1(0, chainA, 7)))
@@ -135,7 +135,7 @@ func TestLongBundleBehindOthersTakesOvertimeOnce(t *testing.T) {
 
 func TestAuctionLeavesItsWinnerAllOvertime(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, chainA)
 		w.slow(10 * ms)
 		b := w.builder(new(list).add(bundleOfSize(0, 16), bundleOfSize(1, 16)), clock.SystemClock)
@@ -149,7 +149,7 @@ func TestAuctionLeavesItsWinnerAllOvertime(t *testing.T) {
 func TestOvertimeLeavesTimeForRelays(t *testing.T) {
 	t.Parallel()
 	for relays, want := range map[int]time.Duration{0: 75 * ms, 2: 95 * ms, 9: 125 * ms} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			w, bundles := newWorld(t, chainA, chainB), new(list)
 			w.policy = all()
 			w.slow(10 * ms)

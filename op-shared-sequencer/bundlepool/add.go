@@ -34,6 +34,7 @@ func (p *Pool) add(b *sequence.Bundle, height *uint64) (common.Hash, error) {
 	if accepted {
 		return e.Hash, nil
 	}
+	p.takeMeasure(e)
 	cheap, never := p.askChains(e)
 	outbid := p.outbidInMempool(e)
 
@@ -80,7 +81,7 @@ func (p *Pool) add(b *sequence.Bundle, height *uint64) (common.Hash, error) {
 	e.Arrival = p.arrivals
 	r.entry, r.repeated, r.outbid = e, repeated, outbid
 	r.attempts, r.putOff, r.timeouts, r.failure = 0, 0, 0, nil
-	r.since = since
+	r.since, r.arrivedIn = since, p.slot
 	p.setState(r, Pending)
 	if p.cfg.Arrived != nil {
 		p.cfg.Arrived(e.Hash)

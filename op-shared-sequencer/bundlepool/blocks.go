@@ -91,6 +91,7 @@ func (p *Pool) Replaced(chain sequence.ChainID, number uint64) (again, undone []
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.dropBlocks(chain, number)
+	p.beforeReorg = p.arrivals
 	var hit []*record
 	for _, known := range []map[common.Hash]*record{p.active, p.finished.byHash} {
 		for _, r := range known {

@@ -16,6 +16,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/params"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -35,6 +36,9 @@ type Entry struct {
 	name Name
 	risk int // when it arrived; see Pool.risk
 	tag  sequence.Tag
+
+	measure *fees.Measure // of a lone transaction; it is not stored
+	next    bool          // it had its sender's next nonce when it arrived
 
 	digest common.Hash // of its intent
 	copy   bool        // the pool knew that digest already

@@ -36,6 +36,7 @@
 //	marks.go     whether its transactions are marked for it
 //	add.go       Add, and replacement by a bundle with the same replacement ID
 //	lone.go      wallets' transactions: lookup and replacement by sender and nonce
+//	measured.go  those of them that may bid for the leader's time, and their part of the pool
 //	places.go    whose places a waiting bundle takes, and which bundle makes room for another
 //	offer.go     what a builder is offered, and in which order
 //	outcome.go   what an attempt at a bundle results in

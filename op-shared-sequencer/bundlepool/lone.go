@@ -2,11 +2,13 @@ package bundlepool
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -19,14 +21,20 @@ func LoneBundle(chain sequence.ChainID, tx []byte, expiry sequence.Slot) *sequen
 	return &sequence.Bundle{Items: []sequence.BundleItem{{Chain: chain, Transaction: tx, Sync: true, MayRevert: true}}, Expiry: expiry}
 }
 
+// IsLone says whether a bundle is that of a lone transaction.
+func IsLone(b *sequence.Bundle) bool {
+	return len(b.Items) == 1 && b.Terms == nil && b.Items[0].Sync && b.Items[0].MayRevert
+}
+
 // Lone is what became of a lone transaction.
 type Lone struct {
-	Tx     *types.Transaction
-	From   common.Address
-	State  State
-	Slot   sequence.Slot // of its execution
-	PutOff bool          // this operator has tried it, and it has to wait
-	Reason string        // why it has ended
+	Tx      *types.Transaction
+	From    common.Address
+	State   State
+	Slot    sequence.Slot // of its execution
+	PutOff  bool          // this operator has tried it, and it has to wait
+	Reason  string        // why it has ended
+	Measure *fees.Measure // may be nil
 }
 
 // Live says that it waits, or is in agreed blocks. It may be nil.
@@ -42,7 +50,7 @@ type accountNonce struct {
 // lone returns the nonce that the bundle of a lone transaction uses; false for any other bundle.
 func (e *Entry) lone() (accountNonce, bool) {
 	b := e.Bundle
-	if len(b.Items) != 1 || b.Terms != nil || !b.Items[0].Sync || !b.Items[0].MayRevert {
+	if !IsLone(b) {
 		return accountNonce{}, false
 	}
 	return accountNonce{chainAccount{b.Items[0].Chain, e.Senders[0]}, e.Transactions[0].Nonce()}, true
@@ -100,6 +108,60 @@ func (p *Pool) LoneUndone(chain sequence.ChainID, from common.Address) (out []*L
 	return out
 }
 
+// LoneWaits says whether a sender has lone transactions that wait. A stranger's copies do not count.
+func (p *Pool) LoneWaits(chain sequence.ChainID, from common.Address) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return len(p.waiting.nonces[chainAccount{chain, from}]) > 0
+}
+
+// Reorged says whether blocks were replaced since a bundle arrived.
+func (p *Pool) Reorged(e *Entry) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r := p.find(e.Hash)
+	return e.Arrival <= p.beforeReorg || r != nil && r.undone > 0
+}
+
+// placesFor is how many places a bundle's senders may have. What waits behind a gap must not lock out what fills it.
+func (p *Pool) placesFor(e *Entry) int {
+	at, ok := e.lone()
+	switch waiting := p.waiting.nonces[at.chainAccount]; {
+	case !ok || slices.Contains(waiting, at.nonce):
+	case e.next:
+		return math.MaxInt
+	case len(waiting) > 0 && at.nonce < slices.Max(waiting):
+		return 2 * p.cfg.MaxPerSender
+	}
+	return p.cfg.MaxPerSender
+}
+
+// inNonceOrder moves each lone transaction behind that with its sender's nonce before. None moves forward.
+func inNonceOrder(offered []*record) []*Entry {
+	out, ahead, behind := make([]*Entry, 0, len(offered)), map[accountNonce]bool{}, map[accountNonce][]*Entry{}
+	for _, r := range offered {
+		if at, ok := r.entry.lone(); ok {
+			ahead[at] = true
+		}
+	}
+	var offer func(*Entry)
+	offer = func(e *Entry) {
+		at, ok := e.lone()
+		if before := (accountNonce{at.chainAccount, at.nonce - 1}); ok && at.nonce > 0 && ahead[before] {
+			behind[before] = append(behind[before], e)
+		} else if out = append(out, e); ahead[at] {
+			delete(ahead, at)
+			for _, later := range behind[at] {
+				offer(later)
+			}
+		}
+	}
+	for _, r := range offered {
+		offer(r.entry)
+	}
+	return out
+}
+
 var progress = map[State]int{Undone: 1, Pending: 2, Executed: 3, Safe: 3}
 
 // furthest picks among bundles, as anybody can put a transaction that he has seen into another. Of equals it is the last.
@@ -116,7 +178,7 @@ func (p *Pool) furthest(bundles []common.Hash) (best *Lone) {
 
 func (p *Pool) loneOf(r *record) *Lone {
 	l := &Lone{
-		Tx: r.entry.Transactions[0], From: r.entry.Senders[0], State: r.state, Slot: r.slot,
+		Tx: r.entry.Transactions[0], From: r.entry.Senders[0], State: r.state, Slot: r.slot, Measure: r.entry.measure,
 		PutOff: r.state == Pending && r.failure != nil, Reason: "it was " + string(r.state),
 	}
 	if p.undecided(r) && r.state != Replaced {

@@ -1,6 +1,7 @@
 package bundlepool
 
 import (
+	"fmt"
 	"math/big"
 	"testing"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -86,4 +88,49 @@ func TestLoneKeepsWhatItOutbidsOutOfFills(t *testing.T) {
 		p.Advance(now + 1)
 		require.Empty(t, p.Reserved(chainA, now+1))
 	}
+}
+
+func TestWhatFillsAGapHasAPlace(t *testing.T) {
+	p := lonePool(Config{MaxPerSender: 2, Known: func([]Sent) []Known { return []Known{{Balance: big.NewInt(1e18)}} }})
+	for _, c := range []struct {
+		nonce uint64
+		want  error
+	}{{5, nil}, {4, nil}, {6, ErrSenderLimit}, {3, nil}, {2, nil}, {1, ErrSenderLimit}, {0, nil}} {
+		_, err := p.Add(LoneBundle(chainA, transfer("alice", chainA, c.nonce).Transaction, now))
+		require.ErrorIs(t, err, c.want, "nonce %d", c.nonce)
+	}
+	_, err := p.Add(loneBy("alice", 1, 1e9+1, now))
+	require.ErrorIs(t, err, ErrSenderLimit, "the next nonce has only one")
+	var offered []uint64
+	for _, e := range p.Pending(now) {
+		offered = append(offered, e.Transactions[0].Nonce())
+	}
+	require.Equal(t, []uint64{2, 3, 4, 5, 0}, offered)
+	p.Advance(now + 1)
+	require.False(t, p.LoneWaits(chainA, alice))
+}
+
+func TestMeasuredTransactionsHaveAQuarterOfThePool(t *testing.T) {
+	p := lonePool(Config{MaxBundles: 8})
+	measured := func(name string, tip int64) *sequence.Bundle {
+		b := loneBy(name, tip, tip, now+100)
+		p.Measured(b.Hash(), fees.Alone(fees.Measured{}))
+		return b
+	}
+	flood := func(tip int64) {
+		for i := range 8 {
+			_, _ = p.Add(loneBy(fmt.Sprint(tip, i), tip, tip, now+100))
+		}
+	}
+	flood(1e6)
+	high, low := add(t, p, measured("a", 1000)), add(t, p, measured("b", 100))
+	flood(1e9)
+	_, err := p.Add(measured("c", 109))
+	require.ErrorContains(t, err, "tip 110 wei per gas or more")
+	p.Advance(now + staleAfter)
+	add(t, p, measured("c", 110))
+	require.Equal(t, []State{Pending, Failed}, []State{state(t, p, high.Hash), state(t, p, low.Hash)})
+	p.Advance(now + staleAfter + 1)
+	add(t, p, measured("d", 1))
+	require.Equal(t, Failed, state(t, p, high.Hash), "a tip that is never paid holds no place")
 }

@@ -5,7 +5,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/mark"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/mark"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -33,7 +33,8 @@ func (e *Entry) CheckMarks(envelope common.Address) error {
 		if !slices.Contains(own, mark.Of(e.Transactions[i])) {
 			return &InvalidError{
 				Item: i, Chain: e.Bundle.Items[i].Chain, Kind: ErrMark,
-				Detail: "it is valid only with the items, expiry and terms that it was signed with, and in the envelope that it was signed for: sign the bundle again",
+				Detail: "it is valid only with the items, expiry and terms that it was signed with, and in the envelope that it was signed for: " +
+					"sign the bundle again, or without marks (mark: false in the SDK)",
 			}
 		}
 	}

@@ -93,7 +93,9 @@ func (p *Pool) askChains(e *Entry) (cheap []uint64, never *InvalidError) {
 		cost[a].Add(cost[a], e.Transactions[items[i]].Cost())
 	}
 	for i, k := range known {
-		if k.Balance != nil && k.Balance.Cmp(cost[chainAccount{txs[i].Chain, txs[i].Sender}]) < 0 {
+		e.next = k.Balance != nil && k.Nonce == e.Transactions[items[i]].Nonce()
+		// A gateway that has measured it has seen the agreed balance, which is newer.
+		if k.Balance != nil && e.measure == nil && k.Balance.Cmp(cost[chainAccount{txs[i].Chain, txs[i].Sender}]) < 0 {
 			cheap = append(cheap, uint64(items[i]))
 		}
 		if k.Public || items[i] == 0 && e.followsItem() { // bundles may be faster than what they follow

@@ -26,11 +26,7 @@ func (p *Pool) Pending(slot sequence.Slot) []*Entry {
 		}
 	}
 	slices.SortStableFunc(candidates, func(a, b *record) int { return cmp.Compare(a.putOff, b.putOff) })
-	out := make([]*Entry, len(candidates))
-	for i, r := range candidates {
-		out[i] = r.entry
-	}
-	return out
+	return inNonceOrder(candidates)
 }
 
 // lastSlot is the last one in which a pending bundle may be executed.

@@ -162,7 +162,7 @@ func (p *Pool) recordFailure(r *record, o Outcome) error {
 		if r.timeouts < maxTimeouts {
 			return nil
 		}
-		r.failure.Reason += fmt.Sprintf(" (%d attempts ran out of time, there are no more; send a smaller bundle)", r.timeouts)
+		r.failure.Reason += fmt.Sprintf(" (%d attempts ran out of time, there are no more; split its work)", r.timeouts)
 	}
 	p.end(r, Failed)
 	p.log.Debug("Bundle failed", "bundle", hash, "slot", o.Result.Slot, "item", r.failure.Item, "chain", r.failure.Chain, "reason", r.failure.Reason)

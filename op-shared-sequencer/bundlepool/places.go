@@ -31,7 +31,8 @@ const repeatBytes = 8
 type waitingBundles struct {
 	byArrival []*record
 	bytes     int
-	places    map[common.Address]int // how many each account has taken
+	places    map[common.Address]int    // how many each account has taken
+	nonces    map[chainAccount][]uint64 // of the lone transactions among them
 }
 
 func compareArrival(r *record, arrival uint64) int { return cmp.Compare(r.entry.Arrival, arrival) }
@@ -46,6 +47,9 @@ func (w *waitingBundles) add(r *record) {
 	r.placesOf, r.worth = r.entry.newSigners(r.repeated), r.entry.worth(r.repeated)
 	for _, account := range r.placesOf {
 		w.places[account]++
+		if at, ok := r.entry.lone(); ok {
+			w.nonces[at.chainAccount] = append(w.nonces[at.chainAccount], at.nonce)
+		}
 	}
 }
 
@@ -56,6 +60,12 @@ func (w *waitingBundles) remove(r *record) {
 	for _, account := range r.placesOf {
 		if w.places[account]--; w.places[account] == 0 {
 			delete(w.places, account)
+		}
+		if at, ok := r.entry.lone(); ok {
+			i := slices.Index(w.nonces[at.chainAccount], at.nonce)
+			if w.nonces[at.chainAccount] = slices.Delete(w.nonces[at.chainAccount], i, i+1); len(w.nonces[at.chainAccount]) == 0 {
+				delete(w.nonces, at.chainAccount)
+			}
 		}
 	}
 	r.placesOf = nil
@@ -153,7 +163,7 @@ func (p *Pool) countSeen(e *Entry, by int) {
 func (p *Pool) makeRoom(e *Entry, repeated []uint64) error {
 	accounts := e.newSigners(repeated)
 	for _, a := range accounts {
-		if p.waiting.places[a] >= p.cfg.MaxPerSender {
+		if p.waiting.places[a] >= p.placesFor(e) {
 			return fmt.Errorf("%w: %s has %d, at most %d may wait; send it again later", ErrSenderLimit, a, p.waiting.places[a], p.cfg.MaxPerSender)
 		}
 	}
@@ -169,10 +179,10 @@ func (p *Pool) makeRoom(e *Entry, repeated []uint64) error {
 			left.without(repeats.last, repeatGaveWay)
 			continue
 		}
-		least := leastWorth(left.bundles)
-		if least == nil || len(accounts) == 0 || cmp.Or(least.entry.risk-e.risk, e.worth(repeated).Cmp(raised(least.worth))) < 0 {
+		least, advice := p.givesWay(e, e.worth(repeated), left.bundles)
+		if least == nil || len(accounts) == 0 {
 			return fmt.Errorf("%w: %d bundles with %d bytes wait, at most %d with %d bytes may; %s", ErrPoolFull,
-				len(p.waiting.byArrival), p.waiting.bytes, p.cfg.MaxBundles, p.cfg.MaxBytes, howToGetIn(e, least))
+				len(p.waiting.byArrival), p.waiting.bytes, p.cfg.MaxBundles, p.cfg.MaxBytes, advice)
 		}
 		left.without(least, "it gave way to another bundle, as the pool is full: raise the priority fees, or send it again later")
 	}
@@ -201,10 +211,26 @@ func (l *remaining) without(r *record, reason string) {
 	l.gaveWay = append(l.gaveWay, gaveWay{r, reason})
 }
 
+// givesWay returns the bundle that makes room for another in a full pool, or nil and what its sender can do.
+func (p *Pool) givesWay(e *Entry, worth *big.Int, waiting []*record) (_ *record, advice string) {
+	q := p.quarterOf(waiting)
+	least := leastWorth(waiting, func(r *record) bool { return r.entry.measure == nil || r == q.weakest && !q.holds(0, 0) })
+	advice = howToGetIn(e, least)
+	switch {
+	case least != nil && cmp.Or(least.entry.risk-e.risk, worth.Cmp(raised(least.worth))) >= 0, e.measure != nil && q.holds(1, e.Size):
+		return least, advice
+	case e.measure == nil || q.weakest == nil:
+		return nil, advice
+	case p.stale(q.weakest) || e.tip().Cmp(raised(q.weakest.entry.tip())) >= 0:
+		return q.weakest, advice
+	}
+	return nil, fmt.Sprintf("tip %d wei per gas or more, or send it again later", raised(q.weakest.entry.tip()))
+}
+
 // leastWorth is the waiting bundle that gives way first, nil if none does: not those that were executed once.
-func leastWorth(waiting []*record) (least *record) {
+func leastWorth(waiting []*record, among func(*record) bool) (least *record) {
 	for _, r := range waiting {
-		if r.undone == 0 && (least == nil || cmp.Or(least.entry.risk-r.entry.risk, r.worth.Cmp(least.worth)) <= 0) {
+		if r.undone == 0 && among(r) && (least == nil || cmp.Or(least.entry.risk-r.entry.risk, r.worth.Cmp(least.worth)) <= 0) {
 			least = r
 		}
 	}

@@ -6,8 +6,10 @@ import (
 	"sync/atomic"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/lru"
 	"github.com/ethereum/go-ethereum/log"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -31,15 +33,17 @@ type Pool struct {
 	changed chan struct{}               // closed when a bundle becomes pending, then made anew
 	shared  bool                        // see ShareEndings
 
-	syncChains []sequence.ChainID          // see SetSyncChains
-	held       map[sequence.ChainID]string // see SetWaiting
+	measures   *lru.Cache[common.Hash, *fees.Measure] // of bundles that are about to arrive
+	syncChains []sequence.ChainID                     // see SetSyncChains
+	held       map[sequence.ChainID]string            // see SetWaiting
 }
 
 // contents are the bundles and what they are found by. Restore replaces them as a whole.
 type contents struct {
-	slot     sequence.Slot
-	arrivals uint64                      // how many bundles have arrived; each has its number
-	settled  map[sequence.ChainID]uint64 // number of the newest settled block
+	slot        sequence.Slot
+	arrivals    uint64                      // how many bundles have arrived; each has its number
+	beforeReorg uint64                      // how many had when blocks were last replaced
+	settled     map[sequence.ChainID]uint64 // number of the newest settled block
 
 	active       map[common.Hash]*record // pending, executed and undone
 	waiting      waitingBundles          // the pending ones of them
@@ -72,7 +76,7 @@ type contents struct {
 func newContents() contents {
 	return contents{
 		settled: map[sequence.ChainID]uint64{}, active: map[common.Hash]*record{},
-		waiting:  waitingBundles{places: map[common.Address]int{}},
+		waiting:  waitingBundles{places: map[common.Address]int{}, nonces: map[chainAccount][]uint64{}},
 		finished: finishedBundles{byHash: map[common.Hash]*record{}}, endedRepeats: finishedBundles{byHash: map[common.Hash]*record{}},
 		reserved: newReservations(), named: map[Name]*record{}, withdrawn: map[common.Hash]sequence.Slot{}, seen: map[chainTx]int{},
 		tags: map[sequence.Tag]common.Hash{}, awaited: map[common.Hash]*record{}, unannounced: map[common.Hash]bool{},
@@ -85,6 +89,7 @@ func New(cfg Config, logger log.Logger) *Pool {
 	p := &Pool{
 		cfg: cfg.withDefaults(), log: logger, chains: map[sequence.ChainID]*rules{},
 		contents: newContents(), heads: map[sequence.ChainID]uint64{}, changed: make(chan struct{}),
+		measures:     lru.NewCache[common.Hash, *fees.Measure](maxMeasures),
 		savedVersion: math.MaxUint64, // so that the first Save writes
 	}
 	for _, c := range cfg.Chains {

@@ -106,7 +106,7 @@ func TestTimeouts(t *testing.T) {
 	s, err := p.Status(e.Hash)
 	require.NoError(t, err)
 	require.True(t, s.Failure.Timeout)
-	require.Equal(t, "the slot ended before the bundle did (3 attempts ran out of time, there are no more; send a smaller bundle)", s.Failure.Reason)
+	require.Equal(t, "the slot ended before the bundle did (3 attempts ran out of time, there are no more; split its work)", s.Failure.Reason)
 	require.EqualValues(t, 8, s.Attempts)
 	require.Equal(t, "the slot ended before the bundle did", timeout.Result.Failed.Reason, "the caller's is left alone")
 

@@ -38,10 +38,11 @@ type record struct {
 	putOff   uint64 // attempts that were put off by its own fault
 	timeouts uint64 // those of them that ran out of time
 
-	repeated []uint64         // items whose transactions were not new when it was sent, or not paid for
-	placesOf []common.Address // accounts whose places it takes while it waits
-	worth    *big.Int         // what those pay the sequencer at most, in wei
-	outbid   *common.Hash     // what it replaces in the mempool, or zero; nil after a restart
+	arrivedIn sequence.Slot    // 0 after a restart
+	repeated  []uint64         // items whose transactions were not new when it was sent, or not paid for
+	placesOf  []common.Address // accounts whose places it takes while it waits
+	worth     *big.Int         // what those pay the sequencer at most, in wei
+	outbid    *common.Hash     // what it replaces in the mempool, or zero; nil after a restart
 
 	endedAt    sequence.Slot
 	endNumber  uint64 // its place in finishedBundles.queue

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
 
 // filledPool has bundles in several states.
@@ -276,8 +277,8 @@ func busy(t *testing.T, p *Pool, rng *rand.Rand, round int) {
 // often it was written anew; and whatever a crash leaves of the last change, what was saved before.
 func TestSaveChanges(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(6) {
-		rng := rand.New(rand.NewPCG(seed, 0))
+	for _, seed := range testflags.Seeds(6) {
+		rng := rand.New(rand.NewPCG(uint64(seed), 0))
 		p := newPool(Config{UndoneRetention: 20, MaxPerSender: 1000})
 		path, torn := filepath.Join(t.TempDir(), "bundles"), filepath.Join(t.TempDir(), "torn")
 		var before []byte // the file

@@ -11,8 +11,10 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
 	"github.com/ethereum-optimism/optimism/op-node/rollup/derive"
+	opengine "github.com/ethereum-optimism/optimism/op-node/rollup/engine"
 	"github.com/ethereum-optimism/optimism/op-node/rollup/sequencing"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
+	"github.com/ethereum-optimism/optimism/op-service/event"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/l1"
@@ -20,6 +22,10 @@ import (
 
 // attributesTimeout is upstream's bound for preparing payload attributes.
 const attributesTimeout = 20 * time.Second
+
+// halfL1Slot is in seconds. The selector fetches the next origin only when the driver tells it of a new head, which may be too
+// late for the next block. Origins then advance in every other block, so a chain with longer blocks has to tell it first.
+const halfL1Slot = 6
 
 // SelectOrigin asks the driver's own selector for the next block's L1 origin, and tells the driver what
 // upstream's sequencer would tell it when there is none.
@@ -30,6 +36,9 @@ func (p *Position) SelectOrigin(ctx context.Context) (eth.L1BlockRef, error) {
 		_, _ = d.L1.At(ctx, p.Head.L1Origin.Number)
 	}
 	origin, err := l1.Ask(ctx, d.L1.Watch, p.Rollup.BlockTime, func(ctx context.Context) (eth.L1BlockRef, error) {
+		if selector, ok := d.parts.Origins.(event.Deriver); ok && p.Rollup.BlockTime > halfL1Slot {
+			selector.OnEvent(ctx, opengine.ForkchoiceUpdateEvent{UnsafeL2Head: p.Head})
+		}
 		return d.parts.Origins.FindL1Origin(ctx, p.Head)
 	})
 	if err == nil && origin.Hash != p.Head.L1Origin.Hash {

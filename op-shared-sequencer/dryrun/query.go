@@ -10,7 +10,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/params"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/synccall"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -46,7 +46,6 @@ type query struct {
 	syncChains []sequence.ChainID
 
 	d       *synccall.Discovery
-	signed  sequence.Bundle // has the call, if that is signed
 	blocks  map[sequence.ChainID]*builder.Block
 	refused error
 }
@@ -54,12 +53,6 @@ type query struct {
 func (t *query) run(ctx context.Context, q synccall.Query) (*synccall.Answer, error) {
 	home := sequence.ChainID(q.Chain)
 	t.d = &synccall.Discovery{Subject: synccall.Subject{Tx: &q.Call}, From: synccall.Simulator, Probe: t.probe, Reach: t.reach, Times: map[uint64]uint64{}}
-	if raw := q.Call.Raw; len(raw) > 0 {
-		if t.d.Subject, t.refused = synccall.Signed(home, raw); t.refused != nil {
-			return &synccall.Answer{Refused: t.refused}, nil
-		}
-		t.signed.Items = []sequence.BundleItem{{Chain: home, Transaction: raw}}
-	}
 	t.blocks = map[sequence.ChainID]*builder.Block{}
 	defer discardAll(t.blocks)
 	at, err := t.reach(ctx, q.Chain)
@@ -71,14 +64,46 @@ func (t *query) run(ctx context.Context, q synccall.Query) (*synccall.Answer, er
 	t.d.Plan.Places = []synccall.Place{at}
 	most := min(params.MaxTxGas, t.blocks[home].Session.Header().GasLimit/4*3)
 	q.Call.User, q.Call.Gas = true, min(cmp.Or(q.Call.Gas, most), most)
+	sender, earlier, err := runEarlier(ctx, t.blocks[home].Session, &q)
+	if err != nil {
+		return nil, fmt.Errorf("running what %s has sent before: %w", q.Call.From, err)
+	}
 	a, err := t.d.Answer(ctx, q, bundlepool.RevertReason)
-	if t.refused != nil {
-		return &synccall.Answer{Refused: t.refused, Work: t.d.Work}, nil
-	}
 	if errors.Is(err, ErrNoSlot) || errors.Is(err, engine.ErrUnavailable) { // the work so far has to be charged
-		return &synccall.Answer{Refused: errChainAway, Work: t.d.Work}, nil
+		t.refused = errChainAway
 	}
-	return a, err
+	if t.refused != nil {
+		a = &synccall.Answer{Refused: t.refused, Work: t.d.Work}
+	} else if err != nil {
+		return nil, err
+	}
+	a.Sender, a.Work = sender, a.Work+earlier
+	return a, nil
+}
+
+// runEarlier runs those of a query's earlier transactions that the block lacks, up to the gas of a single one.
+func runEarlier(ctx context.Context, s engine.Session, q *synccall.Query) (sender engine.Account, used uint64, err error) {
+	if !q.Sent {
+		return sender, 0, nil
+	}
+	if sender, err = s.Account(ctx, q.Call.From); err != nil {
+		return sender, 0, err
+	}
+	var txs [][]byte
+	left := params.MaxTxGas
+	for _, tx := range q.Earlier {
+		if raw, err := tx.MarshalBinary(); err == nil && tx.Nonce() >= sender.Nonce && tx.Gas() <= left {
+			txs, left = append(txs, raw), left-tx.Gas()
+		}
+	}
+	if len(txs) == 0 {
+		return sender, 0, nil
+	}
+	results, err := s.Execute(ctx, txs, false)
+	for i := range results {
+		used += results[i].GasUsed
+	}
+	return sender, used, err
 }
 
 var errChainAway = errors.New("a chain that it calls does not answer at the moment: try again")
@@ -99,7 +124,7 @@ func (t *query) reach(ctx context.Context, chain uint64) (at synccall.Place, _ e
 	}
 	t.blocks[id], t.d.Times[chain] = &builder.Block{Session: session}, uint64(s.Slot)
 	logs := t.executor.Begin(s.Slot, parents)
-	_, err = s.prepare(ctx, id, session, logs, &t.signed)
+	_, err = s.prepare(ctx, id, session, logs, new(sequence.Bundle))
 	count, _ := logs.Logs(id)
 	return synccall.Place{Chain: chain, Number: session.Header().Number, LogIndex: uint32(count)}, err
 }

@@ -14,9 +14,10 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/room"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/room"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -30,6 +31,7 @@ const (
 type quote struct {
 	empty     room.Book // of that block, if nothing else wanted it
 	suggested *big.Int
+	prices    fees.Prices
 }
 
 // markets has a quote for each chain. It is read on demand, once for each block.
@@ -112,6 +114,12 @@ func (r *Runner) Tips(ids []sequence.ChainID) []client.Tips {
 	return out
 }
 
+// Prices returns those of a chain's next block, false if its client has not answered yet.
+func (r *Runner) Prices(id sequence.ChainID) (fees.Prices, bool) {
+	q, ok := r.markets.quotes([]sequence.ChainID{id})[id]
+	return cmp.Or(q, new(quote)).prices, ok
+}
+
 // readQuote returns nil if the engine does not answer. All callers share the result, so none of them can cancel it.
 func readQuote(next Block, recent []sealed) *quote {
 	if !next.Chain.EngineReason().Ready() || next.Chain.Aside() {
@@ -134,7 +142,7 @@ func readQuote(next Block, recent []sealed) *quote {
 		with.Waiting = waiting
 		return room.Open(&with, room.Terms{Share: next.Share}, nil)
 	}
-	q := &quote{empty: *book(nil)}
+	q := &quote{empty: *book(nil), prices: fees.PricesOf(session)}
 	q.suggested = q.empty.MinTip()
 	// The pool alone would mislead: gas limits cost nothing, it lacks its best transactions just after a block, and a follower has none.
 	for _, b := range recent {

@@ -57,6 +57,7 @@ func TestSealAndStore(t *testing.T) {
 		r.step("it is found before it is the head", func(t *testing.T) {
 			if r.process {
 				differs(t, "Blocks outside the canonical chain")
+				return
 			}
 			got, err := r.e.BlockByHash(ctx, p.BlockHash)
 			require.NoError(t, err)
@@ -76,6 +77,7 @@ func TestSealAndStore(t *testing.T) {
 		r.step("it is stored there before it is the head", func(t *testing.T) {
 			if r.process {
 				differs(t, "Blocks outside the canonical chain")
+				return
 			}
 			requireStored(t, other.e, payload, results)
 		})
@@ -169,6 +171,7 @@ func TestSetHead(t *testing.T) {
 		r.step("the first branch is still stored", func(t *testing.T) {
 			if r.process {
 				differs(t, "Blocks outside the canonical chain")
+				return
 			}
 			info, err := r.e.BlockByHash(ctx, second.Hash)
 			require.NoError(t, err)

@@ -29,6 +29,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
@@ -401,7 +402,7 @@ func FuzzGarbage(f *testing.F) {
 	c := srv.dial(f)
 	f.Fuzz(func(t *testing.T, a string) {
 		answer.Store(&a)
-		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), pace.Hung())
 		defer cancel()
 		for _, call := range calls(c) {
 			call(ctx)

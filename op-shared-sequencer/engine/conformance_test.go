@@ -16,7 +16,6 @@ import (
 	"encoding/json"
 	"errors"
 	"maps"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -35,6 +34,9 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/freeport"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
@@ -95,13 +97,12 @@ func (r *rig) local() bool {
 	return ok
 }
 
-// differs skips what holds only for our op-geth. The manual's table of differences must have a row of that name.
+// differs stands for a test of what holds only for our op-geth. The manual's table of differences must have a row of that name.
 func differs(t *testing.T, row string) {
 	t.Helper()
 	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "engines.md"))
 	require.NoError(t, err)
 	require.Contains(t, string(page), "\n| "+row+" |", "docs/engines.md has no row %q", row)
-	t.Skipf("docs/engines.md has the difference: %s", row)
 }
 
 // stock uses only what every client has.
@@ -150,8 +151,10 @@ func (r *rig) dial(addr string) *engine.Client {
 }
 
 // each runs a scenario against every implementation.
-func each(t *testing.T, test func(t *testing.T, r *rig)) {
-	for _, f := range fronts {
+func each(t *testing.T, test func(t *testing.T, r *rig)) { eachOf(t, fronts, test) }
+
+func eachOf(t *testing.T, some []front, test func(t *testing.T, r *rig)) {
+	for _, f := range some {
 		t.Run(f.name, func(t *testing.T) {
 			t.Parallel()
 			test(t, newRig(t, enginetest.NewChain(901, 20), f.new))
@@ -191,11 +194,7 @@ func (r *rig) start() {
 }
 
 // ctxFor ends with the test, or when it hangs.
-func ctxFor(t testing.TB) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
-	t.Cleanup(cancel)
-	return ctx
-}
+func ctxFor(t testing.TB) context.Context { return wait.Context(t) }
 
 func (r *rig) head() engine.BlockInfo {
 	r.t.Helper()
@@ -215,7 +214,7 @@ func (r *rig) openOn(e engine.Engine, parent engine.BlockInfo, forced ...[]byte)
 	s, err := e.Open(ctxFor(r.t), parent.ID(), r.chain.Attributes(parent, forced...))
 	require.NoError(r.t, err)
 	r.test.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), pace.Hung())
 		defer cancel()
 		s.Discard(ctx) // the node may have stopped
 	})
@@ -281,7 +280,7 @@ func (r *rig) submit(txs ...*types.Transaction) {
 
 // call asks the client's public RPC.
 func (r *rig) call(result any, method string, args ...any) error {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), pace.Hung())
 	defer cancel()
 	c, err := rpc.DialContext(ctx, r.public)
 	if err != nil {
@@ -310,19 +309,18 @@ func (r *rig) awaitPool() {
 	if !ok {
 		return
 	}
-	require.Eventually(r.t, func() bool {
+	wait.Until(r.t, func() bool {
 		txs, err := r.executable() // each time: a new head takes some away
 		return err == nil && !slices.ContainsFunc(txs, func(tx *types.Transaction) bool { return !e.Pooled(tx.Hash()) })
-	}, 20*time.Second, 5*time.Millisecond)
+	})
 }
 
 func to(i int) common.Address { return enginetest.Recipient(i) }
 
 func freePort(t testing.TB) int {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	port, err := freeport.Reserve()
 	require.NoError(t, err)
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
+	return port
 }
 
 func asJSON(t testing.TB, v any) string {

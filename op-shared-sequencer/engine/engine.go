@@ -233,6 +233,13 @@ type Header struct {
 type Account struct {
 	Nonce   uint64
 	Balance *big.Int // wei
+	// CodeHash is zero if the engine is too old to tell.
+	CodeHash common.Hash
+}
+
+// HasCode says whether the account is known to have code, as by EIP-7702.
+func (a Account) HasCode() bool {
+	return a.CodeHash != common.Hash{} && a.CodeHash != types.EmptyCodeHash
 }
 
 // FillOptions bound a fill.

@@ -12,7 +12,8 @@ import (
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/mark"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/mark"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/stock"
@@ -41,7 +42,7 @@ func TestFill(t *testing.T) {
 		})
 		r.step("bytes for one transfer", func(t *testing.T) {
 			s, first := r.open(), r.chain.Transfer(0, 0, to(1))
-			opts := engine.FillOptions{MaxBytes: uint64(len(first) - 1), MaxTime: 10 * time.Second, Skip: skip}
+			opts := engine.FillOptions{MaxBytes: uint64(len(first) - 1), MaxTime: time.Minute, Skip: skip}
 			res, _, err := s.Fill(ctx, opts)
 			require.NoError(t, err)
 			require.Empty(t, res)
@@ -58,7 +59,7 @@ func TestFill(t *testing.T) {
 		})
 		s := r.open()
 		r.step("gas for one transfer", func(t *testing.T) {
-			res, _, err := s.Fill(ctx, engine.FillOptions{MaxGas: params.TxGas, MaxTime: 10 * time.Second, Skip: skip})
+			res, _, err := s.Fill(ctx, engine.FillOptions{MaxGas: params.TxGas, MaxTime: time.Minute, Skip: skip})
 			require.NoError(t, err)
 			require.Len(t, res, 1)
 			require.Equal(t, r.chain.Transfer(0, 0, to(1)), res[0].Raw)
@@ -139,7 +140,7 @@ func TestFillWaitsForPool(t *testing.T) {
 		for slot := range uint64(10) {
 			r.addToPool(r.chain.Transfer(0, slot, to(1)))
 			s := r.open()
-			res, _, err := s.Fill(ctxFor(t), engine.FillOptions{MaxTime: 20 * time.Second})
+			res, _, err := s.Fill(ctxFor(t), engine.FillOptions{MaxTime: time.Minute})
 			require.NoError(t, err)
 			require.Len(t, res, 1)
 			r.seal(s)
@@ -147,6 +148,7 @@ func TestFillWaitsForPool(t *testing.T) {
 		r.step("the session stays usable if the pool has passed its parent already", func(t *testing.T) {
 			if r.local() {
 				differs(t, "A fill on a block below the head")
+				return
 			}
 			parent, err := r.e.Block(ctxFor(t), 5)
 			require.NoError(t, err)
@@ -171,11 +173,11 @@ func TestPoolTakesNoMarkedTransaction(t *testing.T) {
 		r.addToPool(r.chain.Transfer(2, 0, to(1))) // by then the pool has the new head
 		r.seal(r.openOn(r.e, fork))
 
-		require.Eventually(t, func() bool {
+		wait.Until(t, func() bool {
 			txs, err := r.executable()
 			return err == nil && len(txs) > 1
-		}, 20*time.Second, 5*time.Millisecond, "the plain one returns")
-		res, _, err := r.open().Fill(ctxFor(t), engine.FillOptions{MaxTime: 10 * time.Second})
+		}, "the plain one returns")
+		res, _, err := r.open().Fill(ctxFor(t), engine.FillOptions{MaxTime: time.Minute})
 		require.NoError(t, err)
 		require.False(t, slices.ContainsFunc(res, func(tx engine.TxResult) bool { return tx.Hash == marked.Hash() }))
 		if _, unpatched := r.e.(*stock.Engine); !unpatched {

@@ -8,13 +8,13 @@ import (
 	"strconv"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 )
@@ -89,10 +89,10 @@ func TestCancelledCall(t *testing.T) {
 				}
 				done <- err
 			}()
-			require.Eventually(t, func() bool { // the first round has begun
+			wait.Until(t, func() bool { // the first round has begun
 				a, err := s.Account(ctxFor(t), r.chain.Accounts[0].Addr)
 				return err == nil && a.Nonce > 0
-			}, time.Minute, time.Millisecond)
+			})
 			cancel()
 			require.ErrorIs(t, <-done, context.Canceled)
 		})
@@ -105,6 +105,7 @@ func TestEngineRestart(t *testing.T) {
 	each(t, func(t *testing.T, r *rig) {
 		if r.local() {
 			differs(t, "The client restarts mid-slot") // see TestStockRestart
+			return
 		}
 		ctx := ctxFor(t)
 		require.NoError(t, r.node.Close())
@@ -158,6 +159,7 @@ func TestEngineRestartUnnoticed(t *testing.T) {
 			r := newRig(t, enginetest.NewChain(901, 1), f.new)
 			if r.local() {
 				differs(t, "The client restarts mid-slot") // see TestStockRestart
+				return
 			}
 			u, err := url.Parse(r.node.AuthEndpoint())
 			require.NoError(t, err)
@@ -178,6 +180,7 @@ func TestConcurrency(t *testing.T) {
 	each(t, func(t *testing.T, r *rig) {
 		if r.process {
 			differs(t, "Concurrent seals of equal blocks")
+			return
 		}
 		second := newRig(t, enginetest.NewChain(902, 20), r.front)
 		var wg sync.WaitGroup

@@ -3,13 +3,13 @@ package engine_test
 import (
 	"math/big"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 )
@@ -70,10 +70,10 @@ func TestLook(t *testing.T) {
 		r.execute(s, false, txs[0])
 		look(enginetest.GenesisTime, 0, true, true, true)
 		r.seal(s)
-		require.Eventually(t, func() bool {
+		wait.Until(t, func() bool {
 			left, err := r.executable()
 			return err == nil && len(left) == 2
-		}, time.Minute, 5*time.Millisecond)
+		})
 		look(enginetest.GenesisTime+1, 1, false, true, true)
 		find(engine.Found{Raw: txs[0], Block: 1}, engine.Found{Raw: txs[1]}, engine.Found{Raw: txs[2]})
 		before(9, txs[1:]...)

@@ -11,9 +11,10 @@ import (
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/fees"
 )
 
 func TestMarket(t *testing.T) {
@@ -35,7 +36,7 @@ func TestMarket(t *testing.T) {
 			require.NoError(t, err)
 			return m
 		}
-		require.Eventually(t, func() bool { return len(read().Waiting) == 3 }, time.Minute, 10*time.Millisecond)
+		wait.Until(t, func() bool { return len(read().Waiting) == 3 })
 		m := read()
 		require.Equal(t, []engine.Bid{bid(50_000, 300), bid(50_000, 200), bid(50_000, 200)}, m.Waiting, "a later nonce bids no more than an earlier one")
 		require.Equal(t, []uint64{enginetest.GasLimit, enginetest.GasLimit / 10, math.MaxUint64}, []uint64{m.Gas, m.DA, m.TxDA}, "the DA footprint is 10 gas a byte")
@@ -43,7 +44,7 @@ func TestMarket(t *testing.T) {
 		before := r.account(s, r.chain.Accounts[0].Addr).Balance
 		res, err := s.Include(ctx, tx(0, 0, 7))
 		require.NoError(t, err)
-		paid, err := fees.Of(&res, s.Header().BaseFee)
+		paid, err := fees.Ran(r.chain.ID, fees.Own, &res, s.Header().BaseFee)
 		require.NoError(t, err)
 		require.Positive(t, res.RollupFee.Sign())
 		require.Equal(t, before.Sub(before, r.account(s, r.chain.Accounts[0].Addr).Balance).String(), paid.Total.String())

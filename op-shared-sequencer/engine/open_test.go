@@ -79,11 +79,11 @@ func TestOpenRefused(t *testing.T) {
 
 // A state is gone once 128 blocks were stored on top of it.
 func TestOpenOnLostState(t *testing.T) {
-	testflags.Long(t)
 	t.Parallel()
-	each(t, func(t *testing.T, r *rig) {
+	eachOf(t, testflags.Cases(fronts), func(t *testing.T, r *rig) {
 		if r.process {
 			differs(t, "Old states")
+			return
 		}
 		genesis := r.head()
 		for range 130 {

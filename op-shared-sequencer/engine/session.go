@@ -265,7 +265,7 @@ func (s *clientSession) Account(ctx context.Context, addr common.Address) (Accou
 	if a.Balance == nil {
 		return Account{}, s.wrap("engine_sessionAccount", errors.New("engine gave no balance"))
 	}
-	return Account{Nonce: uint64(a.Nonce), Balance: a.Balance.ToInt()}, nil
+	return Account{Nonce: uint64(a.Nonce), Balance: a.Balance.ToInt(), CodeHash: a.CodeHash}, nil
 }
 
 func (s *clientSession) Check(ctx context.Context, cond *types.TransactionConditional) error {

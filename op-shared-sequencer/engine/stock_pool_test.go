@@ -23,6 +23,7 @@ import (
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/ethereum/go-ethereum/rpc"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/stock"
@@ -149,18 +150,15 @@ func (p *poolRig) send(txs ...*types.Transaction) {
 	}
 }
 
-// await waits until the engine has the transactions, or no longer has them. It gives up before the engine would read the
-// whole pool without a reason.
+// await waits until the engine has the transactions, or no longer has them. It gives up after fewer polls than it makes
+// before the engine reads the whole pool without a reason.
 func (p *poolRig) await(pooled bool, txs ...*types.Transaction) {
 	p.t.Helper()
-	require.Eventually(p.t, func() bool {
-		for _, tx := range txs {
-			if p.engine.Pooled(tx.Hash()) != pooled {
-				return false
-			}
-		}
-		return true
-	}, 25*time.Second, 5*time.Millisecond)
+	most := p.polls.Load() + 1000*int64(len(txs))
+	wait.Until(p.t, func() bool {
+		require.LessOrEqual(p.t, p.polls.Load(), most, "the polls do not bring it")
+		return !slices.ContainsFunc(txs, func(tx *types.Transaction) bool { return p.engine.Pooled(tx.Hash()) != pooled })
+	})
 }
 
 // awaitNews returns when the client has begun to send news. From then on the engine has no other source.
@@ -226,33 +224,39 @@ func TestStockPoolSpendAfterFunding(t *testing.T) {
 	spend := types.MustSignNewTx(key, types.LatestSigner(p.chain.Genesis.Config), &types.DynamicFeeTx{
 		ChainID: p.chain.Rollup.L2ChainID, To: new(to(1)), Gas: params.TxGas, GasTipCap: big.NewInt(1), GasFeeCap: big.NewInt(params.GWei),
 	})
-	require.Eventually(t, func() bool { return p.submit(spend) == nil }, time.Minute, time.Millisecond, "the client's pool follows its head")
+	wait.Until(t, func() bool { return p.submit(spend) == nil }, "the client's pool follows its head")
 	p.block(spend)
 }
 
-// A fill takes what the client has accepted just before, although nothing has polled for it.
+// untimed disables the first timeout that is derived from it: package context sets no timer if the parent ends earlier.
+type untimed struct {
+	context.Context
+	asked atomic.Bool
+}
+
+func (u *untimed) Deadline() (time.Time, bool) { return time.Time{}, !u.asked.Swap(true) }
+
+// A fill takes what the client has accepted just before, although nothing has polled for it. Here its short wait for the
+// news has no end.
 func TestStockPoolFillAsksForNews(t *testing.T) {
 	p := newPoolRig(t)
 	p.awaitNews()
-	// The wait for the news is short, and a busy machine may miss it. Without it, each of these succeeds once in fifty.
+	stays := p.transfer(1, 0, 1) // an empty pool may be idle, and is then not asked
+	require.NoError(t, p.engine.SetMinTip(big.NewInt(2)))
+	p.send(stays)
+	p.await(true, stays)
 	var filter string
 	require.NoError(t, p.client.Call(&filter, "eth_newPendingTransactionFilter"))
-	inARow := 0
-	for nonce := uint64(0); inARow < 3; nonce++ {
-		require.Less(t, nonce, uint64(60), "fills do not find new transactions")
-		s, tx := p.open(), p.transfer(0, nonce, 1)
+	for nonce := range uint64(3) { // a regular poll happens to bring one in fifty
+		s, tx := p.open(), p.transfer(0, nonce, 2)
 		p.send(tx)
-		require.Eventually(t, func() bool {
+		wait.Until(t, func() bool {
 			var told []common.Hash
 			return p.client.Call(&told, "eth_getFilterChanges", filter) == nil && slices.Contains(told, tx.Hash())
-		}, time.Minute, time.Millisecond, "op-geth announces in the background")
-		res, _, err := s.Fill(ctxFor(t), engine.FillOptions{})
+		}, "op-geth announces in the background")
+		res, _, err := s.Fill(&untimed{Context: ctxFor(t)}, engine.FillOptions{})
 		require.NoError(t, err)
-		if inARow++; len(res) == 0 {
-			inARow = 0
-			p.await(true, tx)
-			p.fills(s, engine.FillOptions{}, tx)
-		}
+		require.Len(t, res, 1)
 		p.seal(s)
 	}
 }
@@ -271,12 +275,12 @@ func TestStockPoolIsNotCopiedAfterEachBlock(t *testing.T) {
 	require.NoError(t, p.engine.Insert(ctx, block.ExecutionPayload.BlockHash))
 	require.NoError(t, p.engine.Client.SetHead(ctx, block.ExecutionPayload.BlockHash, common.Hash{}, common.Hash{}))
 	polls, copies := p.polls.Load(), p.copies.Load()
-	require.Eventually(t, func() bool {
+	wait.Until(t, func() bool {
 		if now := p.copies.Load(); now != copies {
 			polls, copies = p.polls.Load(), now
 		}
 		return p.polls.Load() >= polls+6
-	}, time.Minute, 10*time.Millisecond, "six polls in a row without a copy")
+	}, "six polls in a row without a copy")
 }
 
 // op-reth announces only the hashes of transactions that have waited for a nonce.
@@ -418,22 +422,20 @@ func TestStockPoolReorg(t *testing.T) {
 func TestStockPoolIdleIsNotPolled(t *testing.T) {
 	p := newPoolRig(t)
 	rest := func() (polls int64) {
-		for attempt := 0; ; attempt++ {
-			require.Less(t, attempt, 20, "the polls do not end")
+		wait.Until(t, func() bool {
 			polls = p.polls.Load()
 			p.block()
-			time.Sleep(1500 * time.Millisecond)
-			if p.polls.Load() == polls {
-				return polls
-			}
-		}
+			time.Sleep(1500 * time.Millisecond) // of more than two polls
+			return p.polls.Load() == polls
+		}, "the polls end")
+		return polls
 	}
 	tx := p.transfer(0, 0, 1)
 	hangUp := func() { p.last.Load().CloseNow() } // the subscription has the newest connection
 	for _, wake := range []func(){hangUp, func() { p.send(tx) }} {
 		polls := rest()
 		wake()
-		require.Eventually(t, func() bool { return p.polls.Load() > polls+1 }, 20*time.Second, 5*time.Millisecond)
+		require.Eventually(t, func() bool { return p.polls.Load() > polls+1 }, 50*time.Second, 5*time.Millisecond, "at rest, two polls take a minute")
 	}
 	p.fills(p.open(), engine.FillOptions{}, tx)
 }

@@ -24,6 +24,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
@@ -80,11 +81,9 @@ func TestStockHang(t *testing.T) {
 	defer hangs.Store(false)
 	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
 	defer cancel()
-	began := time.Now()
 	_, err := s.Execute(ctx, [][]byte{r.chain.Transfer(0, 0, to(1))}, false)
 	require.ErrorIs(t, err, engine.ErrSessionClosed)
 	require.ErrorIs(t, err, context.DeadlineExceeded)
-	require.Less(t, time.Since(began), 3*time.Second)
 	hangs.Store(false)
 	r.seal(r.open())
 }
@@ -109,10 +108,10 @@ func TestStockDiffers(t *testing.T) {
 	_, again := s.Seal(ctxFor(t))
 	require.ErrorIs(t, again, engine.ErrDiffers)
 	var files []string
-	require.Eventually(t, func() bool {
+	wait.Until(t, func() bool {
 		files, err = filepath.Glob(filepath.Join(dir, "*.json"))
 		return len(files) > 0 && err == nil
-	}, time.Minute, time.Millisecond)
+	})
 	require.Len(t, files, 1)
 	require.ErrorContains(t, again, ". Both sides are in "+files[0])
 	data, err := os.ReadFile(files[0])

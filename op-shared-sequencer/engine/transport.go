@@ -15,7 +15,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/client"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/jsonrpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/jsonrpc"
 )
 
 // Error codes of the session methods, which are part of op-geth's interface

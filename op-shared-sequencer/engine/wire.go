@@ -90,8 +90,9 @@ type (
 	}
 
 	wireAccount struct {
-		Nonce   hexutil.Uint64 `json:"nonce"`
-		Balance *hexutil.Big   `json:"balance"`
+		Nonce    hexutil.Uint64 `json:"nonce"`
+		Balance  *hexutil.Big   `json:"balance"`
+		CodeHash common.Hash    `json:"codeHash"`
 	}
 )
 

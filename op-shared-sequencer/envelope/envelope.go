@@ -17,7 +17,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/rlp"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/strictsig"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/strictsig"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/threshold"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/threshold/p256"
 )

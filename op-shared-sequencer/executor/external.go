@@ -8,7 +8,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/backoff"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/backoff"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 

@@ -31,7 +31,7 @@ import (
 )
 
 var (
-	reportPath = flag.String("report", "", "file for TestReport to write to; without it the test is skipped")
+	reportPath = flag.String("report", "", "file for TestReport to write to; without it the index is small")
 	reportLogs = flag.Int("logs", 10_000_000, "logs in the index")
 	reportDir  = flag.String("dir", "", "directory for the index; default a temporary one")
 )
@@ -115,9 +115,11 @@ func heapMB() float64 {
 // TestReport measures the executor over a large index:
 //
 //	go test -run TestReport ./op-shared-sequencer/executor -args -report executor.json
+//
+// Stage: all
 func TestReport(t *testing.T) {
 	if *reportPath == "" {
-		t.Skip("needs -args -report FILE")
+		*reportPath, *reportLogs = filepath.Join(t.TempDir(), "executor.json"), 20_000
 	}
 	cores := runtime.GOMAXPROCS(1)
 	defer runtime.GOMAXPROCS(cores)

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"reflect"
 	"regexp"
 	"strings"
@@ -16,6 +17,12 @@ import (
 func explain(err error) error {
 	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 		return fmt.Errorf("%sexpected %s, and not %s", member(wrong.Field), expectation(wrong.Type), found(wrong.Value))
+	}
+	if errors.Is(err, io.EOF) {
+		return errors.New("it is empty: expected JSON")
+	}
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		return errors.New("it ends in the middle of its JSON value")
 	}
 	if text, ok := strings.CutPrefix(err.Error(), "json: "); ok { // such as an unknown field
 		return errors.New(text)

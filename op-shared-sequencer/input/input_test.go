@@ -172,7 +172,7 @@ func TestJSON(t *testing.T) {
 	for text, says := range map[string]string{
 		`{"a":[],"a":[]}`: `"a" is there twice`, `{"a":[],"A":[]}`: `"A" is there twice`, `{"c":{"s":1,"ſ":1}}`: `"ſ" is there twice`, `{"a":[{"b":{"0xAB":1,"0xab":2}}]}`: `"0xab" is there twice`,
 		"{\"c\":{\n\"a\":1,\n\"a\":1\n}}": `line 3: "a" is there twice`,
-		`{"c":[[{"a":1,"a":1}]]}`:         "twice", `{"d":1}`: `unknown field "d"`, `{"a":[{"d":1}]}`: `unknown field "d"`, `{} {}`: "follows", `{}]`: "follows", ``: "EOF", `{"a":`: "EOF",
+		`{"c":[[{"a":1,"a":1}]]}`:         "twice", `{"d":1}`: `unknown field "d"`, `{"a":[{"d":1}]}`: `unknown field "d"`, `{} {}`: "follows", `{}]`: "follows", ``: "it is empty", `{"a":`: "ends in the middle",
 	} {
 		require.ErrorContains(t, JSON([]byte(text), &v), says, text)
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/strictsig"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/strictsig"
 )
 
 // Limits of an intent, and of its execution.
@@ -139,7 +139,15 @@ func (in *Intent) Digest() common.Hash {
 	return crypto.Keccak256Hash([]byte{0x19, 0x01}, domain, message)
 }
 
-// Sign adds the signature of the user or of the sponsor, whichever has the key.
+// Sponsor adds the payer's signature, which risks Fee and nothing else. It refuses an intent whose user has that key.
+func (in *Intent) Sponsor(key *ecdsa.PrivateKey) error {
+	if crypto.PubkeyToAddress(key.PublicKey) == in.User {
+		return fmt.Errorf("the intent names its sponsor %s as the user too, so its calls could spend all that the sponsor owns: refuse it", in.User)
+	}
+	return in.Sign(key)
+}
+
+// Sign adds the signature of the user or of the sponsor, whichever has the key. For somebody else's intent, use Sponsor.
 func (in *Intent) Sign(key *ecdsa.PrivateKey) error {
 	if err := in.Check(); err != nil {
 		return fmt.Errorf("signing an intent: %w", err)

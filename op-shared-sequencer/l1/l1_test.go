@@ -16,6 +16,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	"github.com/ethereum-optimism/optimism/op-service/testutils"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/bubble"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
@@ -65,7 +66,7 @@ func (s *source) FetchReceipts(ctx context.Context, hash common.Hash) (eth.Block
 
 // inBubble runs a test with a watch, whose clock is the bubble's.
 func inBubble(t *testing.T, test func(t *testing.T, w *Watch, s *source)) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		test(t, NewWatch("l1.example", clock.SystemClock, testflags.Log(t), trouble.NewBook(time.Now), false), &source{})
 	})
 }

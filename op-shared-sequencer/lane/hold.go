@@ -21,10 +21,6 @@ const (
 	// maxTurns ends a hold also while chains catch up, when Now stands still.
 	maxTurns = 100
 
-	// debtOfWait subblocks without a wait make up for one with. So holds take a third of the subblocks at most, which is more than
-	// dishonest leaders have.
-	debtOfWait = 2
-
 	minPause      = 4
 	maxPause      = 1024
 	pauseHalfLife = 600
@@ -85,15 +81,6 @@ func (st *Step) hold(e *Entry, v sequence.Verdict, after []sequence.Step) error 
 // dishonest is how many leaders in a row may leave an entry waiting on purpose.
 func (s *State) dishonest() uint64 { return uint64(len(s.Members) / 3) }
 
-// owe notes whether one of the subblock's chains is held.
-func (st *Step) owe(held map[uint64]bool) {
-	if slices.ContainsFunc(st.sub.Results, func(r sequence.Result) bool { return held[uint64(r.Chain)] }) {
-		st.Debt += debtOfWait
-	} else if st.Debt > 0 {
-		st.Debt--
-	}
-}
-
 func (st *Step) hasBlocks(e *envelope.Envelope) bool {
 	return !slices.ContainsFunc(e.Chains, func(c uint64) bool { return st.sub.Result(sequence.ChainID(c)).Chain == 0 })
 }
@@ -142,8 +129,8 @@ func (st *Step) mayHold(id common.Hash, e *envelope.Envelope) error {
 		return errors.New("it was listed before")
 	case st.Now < st.Resume:
 		return fmt.Errorf("listing is paused until slot %d", st.Resume)
-	case st.Debt > debtOfWait*st.dishonest():
-		return fmt.Errorf("%w: holds owe other transactions %d subblocks", errNoRoom, st.Debt)
+	case st.debtOn(e) > debtOfWait*st.dishonest():
+		return fmt.Errorf("%w: holds owe other transactions %d subblocks", errNoRoom, st.debtOn(e))
 	case slices.ContainsFunc(st.Queue, func(o Entry) bool { return !o.settled && o.Height < st.Height && o.meets(e) }):
 		return fmt.Errorf("%w: one of its chains is held", errNoRoom)
 	case life > MaxAhead:

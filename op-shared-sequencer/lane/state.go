@@ -51,6 +51,8 @@ type State struct {
 	Resume sequence.Slot `rlp:"optional"` // when it ends
 	Debt   uint64        `rlp:"optional"` // subblocks that are owed to plain transactions
 	Spent  []Spent       `rlp:"optional"` // ascending by tag
+	// Debts take the place of Debt from protocol version 4 on. They are ascending by chain.
+	Debts []Debt `rlp:"optional"`
 
 	listed []listing // in the open slot
 }
@@ -159,6 +161,9 @@ func DecodeState(data []byte) (*State, error) {
 	if s.Pause+s.Resume > 0 || s.Debt > 0 || s.Spent != nil { // for these an empty list was written, which must be omitted without them
 		s.setAccounts(s.Accounts)
 	}
+	if s.Debts != nil && len(s.Spent) == 0 { // likewise
+		s.Spent = nil
+	}
 	return s, nil
 }
 
@@ -182,6 +187,11 @@ func (s *State) check() error {
 	for i := 1; i < len(s.Spent); i++ {
 		if s.Spent[i-1].Tag >= s.Spent[i].Tag {
 			return errors.New("the envelopes that were listed are out of order")
+		}
+	}
+	for i, d := range s.Debts {
+		if d.Subblocks == 0 || i > 0 && s.Debts[i-1].Chain >= d.Chain {
+			return fmt.Errorf("the debt of chain %s is empty, or out of order", d.Chain)
 		}
 	}
 	if len(s.Asked) != len(s.Members) {

@@ -115,7 +115,7 @@ func (s *State) begin(r *Reader, sub *sequence.Subblock) *Step {
 		st.age()
 		st.forget()
 	}
-	st.Keys, st.Queue, st.listed = slices.Clone(s.Keys), nil, slices.Clip(s.listed)
+	st.Keys, st.Debts, st.Queue, st.listed = slices.Clone(s.Keys), slices.Clone(s.Debts), nil, slices.Clip(s.listed)
 	if sub.Index == 0 {
 		st.listed = nil
 	}
@@ -129,9 +129,7 @@ func (s *State) begin(r *Reader, sub *sequence.Subblock) *Step {
 			continue
 		}
 		st.Events = append(st.Events, Event{Entry: e, Kind: Expired})
-		if e.Turns > st.dishonest() {
-			st.pause()
-		}
+		st.expire(&e)
 	}
 	return st
 }

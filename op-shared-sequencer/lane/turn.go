@@ -183,6 +183,11 @@ func (l *Lane) Check(sub *sequence.Subblock) (Work, error) {
 		if first >= 0 {
 			work.Listed = st.Queue[first:]
 		}
+		for i := range work.Listed {
+			if err := l.withinBudget(st, st.Queue[:first+i], work.Listed[i].Envelope); err != nil {
+				return Work{}, fmt.Errorf("%w: %w", ErrRefused, err)
+			}
+		}
 		return work, nil
 	case l.lenient():
 		return Work{Due: st.Due, Decline: true}, nil

@@ -82,7 +82,7 @@ func (l *Lane) listWaiting(st *Step, fits func(*Entry) bool) (listed [][]byte) {
 			continue
 		}
 		err := errNoRoom
-		if l.hasTimeFor(st, e) {
+		if l.hasTimeFor(st, e) && l.withinBudget(st, st.Queue, e) == nil {
 			err = st.list(entry.ID, e, fits)
 		}
 		if err == nil {

@@ -18,12 +18,8 @@ import (
 
 const childEnv = "LEDGER_TEST_DIR"
 
-// TestKillChild is the process that TestKill kills: it appends and prints each slot the log took.
-func TestKillChild(t *testing.T) {
-	dir := os.Getenv(childEnv)
-	if dir == "" {
-		t.Skip("run by TestKill")
-	}
+// appendUntilKilled is the process that TestKill kills: it appends and prints each slot the log took.
+func appendUntilKilled(t *testing.T, dir string) {
 	l, err := Open(dir, quiet, WithSegmentSize(30_000))
 	require.NoError(t, err)
 	slot, _, ok := l.Last()
@@ -40,13 +36,16 @@ func TestKillChild(t *testing.T) {
 // TestKill: SIGKILL at any moment loses and changes no slot that an Append returned for,
 // and frees the directory for the next process.
 func TestKill(t *testing.T) {
+	if dir := os.Getenv(childEnv); dir != "" {
+		appendUntilKilled(t, dir)
+	}
 	t.Parallel()
 	dir := t.TempDir()
 	rng := rand.New(rand.NewSource(11))
 	acked := sequence.Slot(1000)
 	hashes := map[sequence.Slot]common.Hash{}
 	for range 20 {
-		cmd := exec.Command(os.Args[0], "-test.run", "^TestKillChild$")
+		cmd := exec.Command(os.Args[0], "-test.run", "^TestKill$")
 		cmd.Env = append(os.Environ(), childEnv+"="+dir)
 		out, err := cmd.StdoutPipe()
 		require.NoError(t, err)

@@ -62,6 +62,7 @@ type Metrics struct {
 	redelivered, takenBack                 *prometheus.CounterVec
 	historyFailed, tidyFailed, poolBehind  *prometheus.CounterVec
 	passedOver, bundlesRefused, bundleEnds *prometheus.CounterVec
+	subsidyFees, subsidyCosts              *prometheus.CounterVec
 	syncExecuted, syncAttempts             *prometheus.CounterVec
 	synced                                 prometheus.Histogram
 	envelopes                              *prometheus.CounterVec
@@ -137,6 +138,8 @@ func New(ids []sequence.ChainID) *Metrics {
 		envelopes:        counters("encrypted_bundles_total", "What happened to encrypted bundles: listed, opened, and in the end ran, failed, declined, rubbish or expired.", "event"),
 		bundlesRefused:   counters("bundles_refused_total", "Bundles that were not taken in. The reasons are the kinds of sharedseq_sendBundle's errors, and pool-full, sender-limit, cancelled and underpriced.", reasonLabel),
 		bundleEnds:       counters("bundle_transitions_total", "Times that bundles reached a state.", "state"),
+		subsidyFees:      counters("subsidy_fees_ether_total", "Fees that work with carriers or relay steps has paid on its home chain.", chainLabel),
+		subsidyCosts:     counters("subsidy_costs_ether_total", "What such work has cost the relayers of all leaders on all chains, less the router's tips, by its home chain.", chainLabel),
 		syncExecuted:     counters("sync_executions_total", "Intents, and transactions that may call other chains, in agreed subblocks of any leader.", "kind"),
 		syncAttempts:     counters("sync_attempts_total", "Intents, and bundles with such transactions, that this operator ran for subblocks which it led: executed, failed, or put_off to a later slot.", "kind", "outcome"),
 		synced: f.NewHistogram(prometheus.HistogramOpts{Namespace: Namespace, Name: "ledger_sync_seconds",

@@ -16,13 +16,14 @@ import (
 
 // money has the gauges of ether. What is not known has no series, because 0 would say that it is gone.
 type money struct {
-	relayer, prover         *prometheus.GaugeVec
-	bond, owed, pot, readAt *prometheus.GaugeVec
+	relayer, prover, subsidy *prometheus.GaugeVec
+	bond, owed, pot, readAt  *prometheus.GaugeVec
 }
 
 func newMoney(gauges makeGauges) money {
 	return money{
 		relayer: gauges("relayer_balance_ether", "Balance of the relayer on the chain, when it was last read: twice a minute, and at each relay.", chainLabel),
+		subsidy: gauges("subsidy_left_ratio", "Part of the home chain's budget for carriers and relay steps that is left. 1 without a limit.", chainLabel),
 		prover:  gauges("prover_balance_ether", "Balance of the prover on L1, when it was last read: twice a minute. No series without a prover."),
 		bond:    gauges("registry_bond_ether", "Bonds of the set's operators, and of this node's (own). The status is none, active, leaving, withdrawn, slashed or replaced.", "operator", "own", "status"),
 		owed:    gauges("registry_owed_ether", "Pay that the holder of the operator's bond can claim, for all its operators together.", "operator", "own"),
@@ -34,6 +35,12 @@ func newMoney(gauges makeGauges) money {
 // RelayerBalance reports the relayer's ether on a chain.
 func (m *Metrics) RelayerBalance(chain sequence.ChainID, wei *big.Int) {
 	m.state.money.relayer.WithLabelValues(chain.String()).Set(ether(wei))
+}
+
+// Subsidized reports agreed work with carriers or relay steps: what its senders have paid at home, and what its leader has lost.
+func (m *Metrics) Subsidized(home sequence.ChainID, fees, loss *big.Int) {
+	m.subsidyFees.WithLabelValues(home.String()).Add(ether(fees))
+	m.subsidyCosts.WithLabelValues(home.String()).Add(ether(loss))
 }
 
 // ProverBalance reports the prover's ether on L1.

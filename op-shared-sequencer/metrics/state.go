@@ -9,11 +9,11 @@ import (
 	opmetrics "github.com/ethereum-optimism/optimism/op-service/metrics"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/backlog"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/contradiction"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor/history"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/backlog"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
@@ -44,6 +44,8 @@ type Sources struct {
 	Contradictions func(sequence.ChainID) (contradiction.Summary, bool)
 	// Relays describes the messages that wait for relays. May be nil.
 	Relays func() []backlog.Stats
+	// Subsidy returns the fraction of a chain's budget for carriers and relay steps that is left. May be nil.
+	Subsidy func(sequence.ChainID) float64
 	// Disk returns the room in the file system of the ledger, false if it is not known. May be nil.
 	Disk func() (free, size uint64, ok bool)
 }
@@ -74,7 +76,7 @@ type state struct {
 	start, failure, slot, fillLead, sealLead, subblocks, protocol prometheus.Gauge
 	ready, leftOut, member, hindrance, number, timestamp          *prometheus.GaugeVec
 	contradicted, split, windowUsed, overdue                      *prometheus.GaugeVec
-	relayBacklog, relayAge, relayUnread                           *prometheus.GaugeVec
+	relayBacklog, relayAge, relayUnread, relayExpiry              *prometheus.GaugeVec
 	poolBundles                                                   *prometheus.GaugeVec
 	poolBytes, poolLimit, poolLimitBytes                          prometheus.Gauge
 	ledgerBytes, ledgerSegments, ledgerSlots, ledgerOldest        prometheus.Gauge
@@ -132,6 +134,7 @@ func newState(f opmetrics.Factory, rotation cometbft.Metrics) *state {
 		overdue:      gauges("chain_batches_overdue", "1 while that share is above max-batch-delay: this operator leads with nothing that makes another chain depend on this one.", chainLabel),
 
 		relayBacklog: gauges("relay_backlog_messages", "Messages that the chain has sent, that the relay policy takes and that are not executed, as far as memory holds them: waiting, or failed (their relay reverts).", chainLabel, "state"),
+		relayExpiry:  gauges("relay_expiry_messages", "Messages of the chain's backlog: expiring (in the last seventh of their lifetime), or expired since op-node started.", chainLabel, "state"),
 		relayAge:     gauges("relay_oldest_waiting_seconds", "Age of the chain's oldest message that waits for its relay, without failed ones. 0 if none waits.", chainLabel),
 		relayUnread:  gauges("relay_unread_blocks", "Blocks of the chain that have yet to be searched for messages to relay.", chainLabel),
 
@@ -221,6 +224,11 @@ func (s *state) read(src *Sources) {
 	if src.Relays != nil {
 		s.readRelays(src.Relays())
 	}
+	if src.Subsidy != nil {
+		for _, c := range src.Chains() {
+			s.money.subsidy.WithLabelValues(c.Chain.String()).Set(src.Subsidy(c.Chain))
+		}
+	}
 	s.readPool(src.Bundles())
 	s.readLedger(src.Ledger())
 	s.failsafe.Set(number(src.Failsafe()))
@@ -253,6 +261,8 @@ func (s *state) readRelays(all []backlog.Stats) {
 		chain := r.Chain.String()
 		s.relayBacklog.WithLabelValues(chain, "waiting").Set(float64(r.Waiting))
 		s.relayBacklog.WithLabelValues(chain, "failed").Set(float64(r.Failed))
+		s.relayExpiry.WithLabelValues(chain, "expiring").Set(float64(r.Expiring))
+		s.relayExpiry.WithLabelValues(chain, "expired").Set(float64(r.Expired))
 		s.relayAge.WithLabelValues(chain).Set(r.Age.Seconds())
 		s.relayUnread.WithLabelValues(chain).Set(float64(r.Unread))
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/ethereum/go-ethereum/rlp"
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/vectors"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/vectors"
 )
 
 func TestSpecContract(t *testing.T) {

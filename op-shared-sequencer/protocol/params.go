@@ -25,6 +25,9 @@ const (
 	// V3 bars operators that were removed or voted twice, bounds how a registry moves power, can follow a second registry,
 	// and agrees on the [Ordering].
 	V3 uint64 = 3
+	// V4 has envelopes pay their [Fees] and owe each chain for their holds, keeps code out of the sender of a bracket's close, and
+	// lets a step state why it ran alone.
+	V4 uint64 = 4
 	// Newest is V2.
 	//
 	// Deprecated: use Highest. Programs rely on a constant's value, so this one cannot follow new versions.
@@ -32,7 +35,7 @@ const (
 )
 
 // Highest returns the highest version that this program speaks.
-func Highest() uint64 { return V3 }
+func Highest() uint64 { return V4 }
 
 // Params are the rules that all operators of a set must share.
 type Params struct {
@@ -60,6 +63,10 @@ type Params struct {
 	Order       string `json:"order,omitempty" rlp:"optional"`
 	BundleOrder string `json:"bundleOrder,omitempty" rlp:"optional"`
 	BundleShare uint64 `json:"bundleShare,omitempty" rlp:"optional"`
+	// MinTips, SlotGas and SenderGas are zero for their defaults. Use [Params.Fees].
+	MinTips   string `json:"minTips,omitempty" rlp:"optional"`
+	SlotGas   uint64 `json:"slotGas,omitempty" rlp:"optional"`
+	SenderGas uint64 `json:"senderGas,omitempty" rlp:"optional"`
 }
 
 // RegistryV2 is the version of OperatorRegistryV2. Statements have a time with it, and operators can replace their keys.
@@ -117,7 +124,7 @@ func (p Params) Check() error {
 	if p.RegistryVersion != 0 && (p.RegistryVersion != RegistryV2 || p.Version < V3 || p.Registry == common.Address{}) {
 		return fmt.Errorf("registry-version is %d: expected 1, or %d with a registry and protocol version %d or later", p.RegistryVersion, RegistryV2, V3)
 	}
-	return cmp.Or(p.checkOrdering(), p.checkSyncChains())
+	return cmp.Or(p.checkOrdering(), p.checkSyncChains(), p.checkFees())
 }
 
 // field is a parameter as people name it: by its flag, if version 1 has one.
@@ -146,6 +153,8 @@ func (p *Params) fields() []field {
 		{name: "order", value: (*laterText)(&p.Order)},
 		{name: "bundles.order", value: (*laterText)(&p.BundleOrder)},
 		{name: "bundles.share", value: (*laterShare)(&p.BundleShare)},
+		{name: "encrypted.slot-gas", value: (*laterGas)(&p.SlotGas)},
+		{name: "encrypted.sender-gas", value: (*laterGas)(&p.SenderGas)},
 	}
 }
 
@@ -172,10 +181,11 @@ func (v laterVersion) String() string {
 	return strconv.FormatUint(uint64(v), 10)
 }
 
-// laterText and laterShare are zero for their defaults.
+// laterText, laterShare and laterGas are zero for their defaults.
 type (
 	laterText  string
 	laterShare uint64
+	laterGas   uint64
 )
 
 // rejoin puts a list of chains together again that a shell has split at spaces, or a flag at commas.
@@ -196,6 +206,12 @@ func (p Params) With(assignments ...string) (Params, error) {
 	fields := p.fields()
 	for _, a := range rejoin(assignments) {
 		name, text, ok := strings.Cut(a, "=")
+		if chain, is := strings.CutPrefix(name, MinTip); is && ok {
+			if err := p.setMinTip(chain, text); err != nil {
+				return Params{}, fmt.Errorf("%.80s: %w", name, err)
+			}
+			continue
+		}
 		i := slices.IndexFunc(fields, func(f field) bool { return f.name == name })
 		if !ok || i < 0 {
 			return Params{}, fmt.Errorf("%.80q: expected <name>=<value>, as in %s", a, Default())
@@ -204,7 +220,7 @@ func (p Params) With(assignments ...string) (Params, error) {
 			return Params{}, fmt.Errorf("%s: %w", name, err)
 		}
 	}
-	return p.WithOrdering(p.Ordering()), nil
+	return p.WithOrdering(p.Ordering()).WithFees(p.Fees()), nil
 }
 
 // ParamsOf reads parameters by name, as the RPC lists them.
@@ -252,6 +268,12 @@ func (f field) parse(text string) (err error) {
 		n, err := input.ParseNumber(text)
 		*v = laterShare(n)
 		return cmp.Or(err, CheckBundleShare(n)) // Check would take 0 for the default
+	case *laterGas:
+		n, err := input.ParseNumber(text)
+		if *v = laterGas(n); err == nil && n == 0 {
+			return errors.New("0: expected an amount of gas")
+		}
+		return err
 	}
 	return err
 }
@@ -262,14 +284,14 @@ func (p Params) Settings() (out Settings) {
 	for _, f := range p.fields() {
 		value := reflect.ValueOf(f.value).Elem()
 		switch f.value.(type) {
-		case *laterVersion, *laterText, *laterShare:
+		case *laterVersion, *laterText, *laterShare, *laterGas:
 			if value.IsZero() {
 				continue
 			}
 		}
 		out = append(out, Setting{f.name, fmt.Sprint(value)})
 	}
-	return out
+	return append(out, p.minTips()...)
 }
 
 // InForce lists the parameters of a set that has agreed on them, except empty ones. At version 1 it lists nothing.

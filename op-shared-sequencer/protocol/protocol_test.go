@@ -19,7 +19,7 @@ func TestParamsAtTheirLimits(t *testing.T) {
 		"sync-chains=901,op":                                                          "whole number",
 		"sync-chains=0":                                                               "0 is no chain",
 		"version=1":                                                                   "no agreed parameters",
-		"version=4":                                                                   "upgrade this program",
+		"version=5":                                                                   "upgrade this program",
 		"subblocks-per-slot=0":                                                        "expected 1 to 20",
 		"subblocks-per-slot=21":                                                       "expected 1 to 20",
 		"max-subblock-bytes=8388607":                                                  "max-subblock-bytes is",

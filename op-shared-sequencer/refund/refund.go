@@ -13,8 +13,8 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -100,23 +100,23 @@ func Settle(p Policy, b *sequence.Bundle, steps []sequence.Step, results [][]eng
 
 // paidBy returns the priority fees, in wei, of a payer's transactions after the first of a bundle.
 func paidBy(payer common.Address, steps []sequence.Step, results [][]engine.TxResult, baseFee func(sequence.ChainID) *big.Int) (*big.Int, error) {
-	paid := new(big.Int)
+	var work fees.Work
 	for i := range steps {
 		signer := types.LatestSignerForChainID(steps[i].Chain.ID().ToBig())
 		for j := range results[i] {
 			if i == 0 && j == 0 {
 				continue
 			}
-			p, err := fees.Of(&results[i][j], baseFee(steps[i].Chain))
+			tx, err := fees.Ran(steps[i].Chain, fees.Own, &results[i][j], baseFee(steps[i].Chain))
 			if err != nil {
 				return nil, err
 			}
-			if from, err := types.Sender(signer, p.Tx); err == nil && from == payer { // strangers do not pay, though they may be in the bundle
-				paid.Add(paid, p.Tip)
+			if from, err := types.Sender(signer, tx.Signed); err == nil && from == payer { // strangers do not pay, though they may be in the bundle
+				work.Txs = append(work.Txs, tx)
 			}
 		}
 	}
-	return paid, nil
+	return fees.Price(&work, nil).Paid, nil
 }
 
 // Execute runs a step of a subblock, with the refund that its bundle asks for.

@@ -37,6 +37,8 @@ type Policy struct {
 	// buy. In mode Bundles, 0 lifts both limits.
 	SlotGas   uint64
 	SenderGas uint64
+	// CapsCarriers holds the carriers of brackets to both limits, too.
+	CapsCarriers bool
 }
 
 // DefaultPolicy relays for bundles only.

@@ -16,8 +16,8 @@ import (
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/intake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/intake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
@@ -131,6 +131,7 @@ type API struct {
 	slotReads   chan struct{}
 	unpaid      *credit.Shared // simulations
 	requests    *intake.Requests
+	inFlight    inFlight
 }
 
 // NewAPI makes the namespace.

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/certify"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/certify"
 )
 
 // changingSet has the heights 5 to 100, each in an epoch of that number, and the hand-overs from epoch 2 on.

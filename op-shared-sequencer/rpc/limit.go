@@ -60,6 +60,9 @@ func (a *API) Admit(ctx context.Context, cost int) error {
 		v.refused.Store(err != nil && !v.admitted.Load())
 		v.admitted.Store(v.admitted.Load() || err == nil)
 	}
+	if err == nil && cost > costRead {
+		return a.inFlight.admit(ctx)
+	}
 	return err
 }
 

@@ -4,12 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/synccall"
+	"github.com/ethereum/go-ethereum/common"
+	gethrpc "github.com/ethereum/go-ethereum/rpc"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/stream"
 )
 
 // waitingSimulations is how many may wait for each that runs.
@@ -23,17 +28,16 @@ func (a *API) simulate(ctx context.Context, b *sequence.Bundle) (*bundlepool.Bun
 	if e == nil { // a Pool need not name the senders
 		e = new(bundlepool.Entry)
 	}
-	declared := e.Declared()
-	if in := b.Intent(); in != nil { // nobody signs it, and most need one run or two
-		declared = credit.Work{{}: in.Gas}
+	job := simulation{declared: e.Declared(), patience: a.cfg.SimulationTime}
+	if len(e.Senders) > 0 {
+		job.from = e.Senders[0]
 	}
-	return limited(ctx, a, declared, declared, func(ctx context.Context) (*bundlepool.BundleResult, error) { return a.simulator.Simulate(ctx, b) },
+	if in := b.Intent(); in != nil { // nobody signs it, and most need one run or two
+		job.from, job.declared = in.User, credit.Work{{}: in.Gas}
+	}
+	job.most = job.declared
+	return limited(ctx, a, job, func(ctx context.Context) (*bundlepool.BundleResult, error) { return a.simulator.Simulate(ctx, b) },
 		func(res *bundlepool.BundleResult) credit.Work { return used(e, res) })
-}
-
-// querier is a Simulator that answers queries.
-type querier interface {
-	Query(ctx context.Context, q synccall.Query) (*synccall.Answer, error)
 }
 
 // queryGas is what a query declares. Wallets name no gas, or far more than they need.
@@ -41,25 +45,50 @@ const queryGas = 1_000_000
 
 // Query runs a call that may reach other chains, under the limits of simulations.
 func (a *API) Query(ctx context.Context, q synccall.Query) (*synccall.Answer, error) {
-	s, ok := a.simulator.(querier)
-	if !ok {
+	s, ok := a.simulator.(synccall.Querier)
+	if q.On != nil {
+		s = q.On
+	} else if !ok {
 		return nil, toRPC(fmt.Errorf("%w: this node follows no calls to other chains", ErrUnavailable))
 	}
-	if err := a.Admit(ctx, costSimulate); err != nil {
+	var payer common.Address // anybody can name a sender
+	job := simulation{from: q.Call.From, sent: q.Sent, patience: a.cfg.SimulationTime}
+	if q.Sent { // its request is counted, and goes on without an answer
+		payer, job.patience = q.Call.From, job.patience/40
+	} else if err := a.Admit(ctx, costSimulate); err != nil {
 		return nil, err
 	}
-	return limited(ctx, a, credit.Work{{}: queryGas}, credit.Work{{}: intent.Work(intent.MaxGas)},
+	job.declared, job.most = credit.Work{payer: queryGas}, credit.Work{payer: intent.Work(intent.MaxGas)}
+	return limited(ctx, a, job,
 		func(ctx context.Context) (*synccall.Answer, error) { return s.Query(ctx, q) },
-		func(res *synccall.Answer) credit.Work { return credit.Work{{}: res.Work} })
+		func(res *synccall.Answer) credit.Work { return credit.Work{payer: res.Work} })
+}
+
+// simulation describes one that has yet to run.
+type simulation struct {
+	from           common.Address
+	sent           bool // its turns are apart from those that anybody can take in its sender's name
+	declared, most credit.Work
+	patience       time.Duration // for the allowance
+}
+
+// user is who takes turns with others: the IP address, or the account where users share one.
+func (a *API) user(ctx context.Context, from common.Address) string {
+	if source, ok := stream.Source(gethrpc.PeerInfoFromContext(ctx).RemoteAddr); ok && a.limits != nil {
+		return source.String()
+	}
+	return from.Hex()
 }
 
 // limited waits for the allowance and a place, by the senders' credit, and runs a simulation. Waiting and running each get the SimulationTime.
 // One that is cut short is charged the most that it may have used in its time.
-func limited[T any](ctx context.Context, a *API, declared, most credit.Work, run func(context.Context) (*T, error), used func(*T) credit.Work) (*T, error) {
-	uncovered := a.cfg.Credit.Uncovered(credit.Simulations, declared)
+func limited[T any](ctx context.Context, a *API, job simulation, run func(context.Context) (*T, error), used func(*T) credit.Work) (*T, error) {
+	uncovered := a.cfg.Credit.Uncovered(credit.Simulations, job.declared)
 	waiting, cancel := context.WithTimeout(ctx, a.cfg.SimulationTime)
 	defer cancel()
-	settle, err := a.unpaid.Reserve(waiting, uncovered)
+	patient, cancel := context.WithTimeout(waiting, job.patience)
+	defer cancel()
+	settle, err := a.unpaid.Reserve(patient, fmt.Sprint(a.user(ctx, job.from), job.sent), uncovered)
 	if err != nil {
 		return nil, &Error{Code: CodeBusy, Message: "busy: simulations that no credit covers have used up their allowance; try again, or with lower gas limits"}
 	}
@@ -77,7 +106,7 @@ func limited[T any](ctx context.Context, a *API, declared, most credit.Work, run
 	case err == nil:
 		work = used(res)
 	case ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded): // also if the caller has left
-		work = most
+		work = job.most
 	}
 	settle(a.cfg.Credit.Spend(credit.Simulations, work), a.cfg.Now().Sub(began))
 	if errors.Is(err, context.DeadlineExceeded) {

@@ -19,6 +19,7 @@ import (
 
 	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -65,12 +66,8 @@ func (s *streaming) listen(args ...any) chan json.RawMessage {
 // next decodes the next notification.
 func next[T any](t *testing.T, notes chan json.RawMessage) (out T) {
 	t.Helper()
-	select {
-	case n := <-notes:
-		require.NoError(t, json.Unmarshal(n, &out), "%s", n)
-	case <-time.After(10 * time.Second):
-		t.Fatal("nothing came")
-	}
+	n := wait.Next(t, notes)
+	require.NoError(t, json.Unmarshal(n, &out), "%s", n)
 	return out
 }
 

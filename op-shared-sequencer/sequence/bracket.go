@@ -17,6 +17,16 @@ const (
 	BracketJoins
 )
 
+// Reason is why a transaction's remote calls have aborted, so that it ran alone. It is the leader's word, which nobody verifies.
+type Reason struct {
+	Chain ChainID // on which they did
+	Text  string  // may be empty, and need not be printable
+	Data  []byte  // of a revert
+}
+
+// MaxReasonBytes bounds a reason's text and data together.
+const MaxReasonBytes = 256
+
 // Syncs says whether a transaction of the bundle may call other chains.
 func (b *Bundle) Syncs() bool {
 	return slices.ContainsFunc(b.Items, func(it BundleItem) bool { return it.Sync })
@@ -67,7 +77,7 @@ func Executions(steps []Step) iter.Seq2[int, []Step] {
 
 // checkBrackets says whether all carriers of a bundle's steps are in well-formed brackets.
 func checkBrackets(run []Step, version uint64) error {
-	if !slices.ContainsFunc(run, func(st Step) bool { return st.Sync || st.Carrier }) {
+	if !slices.ContainsFunc(run, func(st Step) bool { return st.Sync || st.Carrier || st.Reason != nil }) {
 		return nil
 	}
 	if version < protocol.V3 {
@@ -82,6 +92,11 @@ func checkBrackets(run []Step, version uint64) error {
 		}
 	}
 	for first, steps := range Executions(run) {
+		for _, st := range steps {
+			if r := st.Reason; r != nil && (version < protocol.V4 || len(steps) > 1 || !st.Sync || len(r.Text)+len(r.Data) > MaxReasonBytes) {
+				return fmt.Errorf("step %d has a reason: expected one of up to %d bytes, for a transaction that ran alone, from protocol version %d on", first, MaxReasonBytes, protocol.V4)
+			}
+		}
 		if !steps[0].Carrier {
 			continue
 		}

@@ -101,6 +101,8 @@ type Step struct {
 	// Sync is the bundle item's. Carrier says that a relay step belongs to such an item's bracket, and to no item of its own.
 	Sync    bool `rlp:"optional"`
 	Carrier bool `rlp:"optional"`
+	// Reason says why a Sync step has no bracket, from protocol version 4 on.
+	Reason *Reason `rlp:"nil,optional"`
 }
 
 // Rebate is what the sender of the step's first transaction gets back at most, in wei: see Terms.
@@ -204,7 +206,7 @@ func (s *Subblock) Check() error {
 		if err := st.checkKind(); err != nil {
 			return fail("step %d: %v", i, err)
 		}
-		if st.Bundle == (common.Hash{}) && (st.Relay || st.Expiry != 0 || st.MayRevert || st.Terms != nil || st.Sync || st.Carrier) {
+		if st.Bundle == (common.Hash{}) && (st.Relay || st.Expiry != 0 || st.MayRevert || st.Terms != nil || st.Sync || st.Carrier || st.Reason != nil) {
 			return fail("step %d belongs to no bundle, and has fields that only a bundle's steps have", i)
 		}
 	}

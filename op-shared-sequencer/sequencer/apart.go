@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/backoff"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/backoff"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 

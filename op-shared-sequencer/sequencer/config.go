@@ -11,11 +11,12 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/credit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/budget"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/subsidy"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/plan"
@@ -166,6 +167,8 @@ type Deps struct {
 	NoReconcilers bool
 	// Credit decides whose bundles are tried while many fail. nil: all are.
 	Credit *credit.Book
+	// Subsidy bounds what operators lose on carriers and relay steps. nil: only their senders' fees do.
+	Subsidy *subsidy.Budget
 	// Limits of subblocks. Zero: the protocol's. A simulation has smaller ones.
 	Limits budget.Limits
 	// Tamper, if set, changes a slot's blocks behind the executor's back. Tests use it

@@ -260,7 +260,6 @@ func TestConfirmedAloneAndReorged(t *testing.T) {
 
 // The faults of TestChaos but for L1's, and a machine that dies in any operation of the log's disk.
 func TestConfirmedAloneInChaos(t *testing.T) {
-	testflags.Long(t)
 	for _, seed := range testflags.Seeds(4) {
 		t.Run(fmt.Sprintf("seed %d", seed), func(t *testing.T) {
 			inWorld(t, func(t *testing.T, w *world) {

@@ -18,12 +18,12 @@ import (
 // The clients of some operators differ from op-node about a transaction. Whoever leads, both chains get their blocks, and
 // all other transactions are in them soon.
 func TestDiffers(t *testing.T) {
-	testflags.Long(t)
-	for name, differs := range map[string]func(operator int) bool{
+	clients := map[string]func(operator int) bool{
 		"all":        func(int) bool { return true },
 		"only one":   func(operator int) bool { return operator == 1 },
 		"all but it": func(operator int) bool { return operator != 1 },
-	} {
+	}
+	for _, name := range testflags.Cases([]string{"all but it", "only one", "all"}) {
 		t.Run(name, func(t *testing.T) {
 			inSet(t, 3, 1, func(t *testing.T, s *set) {
 				var txs [][]byte
@@ -35,7 +35,7 @@ func TestDiffers(t *testing.T) {
 					for _, tx := range txs {
 						w.b().engine.AddToPool(tx)
 					}
-					if differs(i) {
+					if clients[name](i) {
 						w.b().engine.SetDiffers(bad)
 					}
 				}
@@ -114,8 +114,7 @@ func TestDiffersAlways(t *testing.T) {
 // The clients differ about a transaction that is agreed on already, as its slot has several subblocks. Its chain stands until
 // somebody mends the clients, and the other one goes on.
 func TestDiffersAboutWhatIsAgreed(t *testing.T) {
-	testflags.Long(t)
-	for _, subblocks := range []int{2, 5} {
+	for _, subblocks := range testflags.Cases([]int{2, 5}) {
 		t.Run(fmt.Sprint(subblocks), func(t *testing.T) {
 			inSet(t, 3, subblocks, func(t *testing.T, s *set) {
 				s.slot(0)

@@ -283,3 +283,25 @@ func TestOriginsMeetInASet(t *testing.T) {
 		require.Greater(t, w.a().head().L1Origin.Number, held.Number)
 	})
 }
+
+// Long blocks need a new origin in most slots, also if the selector hears of each head only after the next slot has opened.
+func TestOriginsOfLongBlocksFollowL1(t *testing.T) {
+	for _, blockTime := range []uint64{7, 12} {
+		t.Run(fmt.Sprint(blockTime), func(t *testing.T) {
+			inWorld(t, func(t *testing.T, w *world) {
+				for _, c := range w.chains {
+					c.rollup.BlockTime = blockTime
+				}
+				w.originsApart(12, 0, w.a())
+				w.start()
+				for _, c := range w.chains {
+					c.node.do(func() { c.node.sys.Unregister("origin-selector") })
+				}
+				w.run(4 * time.Minute)
+				head := w.a().head()
+				require.GreaterOrEqual(t, head.Time+blockTime, uint64(w.now()))
+				require.LessOrEqual(t, head.Time-w.l1.time(head.L1Origin.Number), uint64(24))
+			})
+		})
+	}
+}

@@ -7,9 +7,9 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/depset"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/backlog"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/backlog"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 

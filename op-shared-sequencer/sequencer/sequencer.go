@@ -17,7 +17,9 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/synccall"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/budget"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
@@ -25,7 +27,6 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/dryrun"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/l1"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/plan"
@@ -135,7 +136,7 @@ func New(cfg Config, d Deps) (*Sequencer, error) {
 	}
 	s.slots.Builder = builder.New(builder.Config{
 		Bundles: d.Bundles, Relayer: d.Relayer, Relays: d.Relays, Backlog: s.newBacklog(&d), Stands: s.stands, Refunds: s.slots.Refunds, Fills: cmp.Or(cfg.Order, engine.Priority), BundleOrder: cfg.BundleOrder, Failsafe: d.Executor.Failsafe,
-		Clock: d.Clock, Metrics: d.Metrics, Log: d.Log, Credit: d.Credit, Share: cfg.BundleShare,
+		Clock: d.Clock, Metrics: d.Metrics, Log: d.Log, Credit: d.Credit, Subsidy: d.Subsidy, Share: cfg.BundleShare,
 	})
 	env := &chains.Env{
 		Ctx: s.rootCtx, Clock: d.Clock, Log: d.Log, Go: s.run, L1: s.l1, Ledger: s.ledger, History: d.History,
@@ -266,6 +267,11 @@ func (s *Sequencer) Signed(ctx context.Context, in *intent.Intent, account commo
 
 // Tips returns what bundles should tip on some chains.
 func (s *Sequencer) Tips(ids []sequence.ChainID) []client.Tips { return s.slots.DryRuns.Tips(ids) }
+
+// Prices returns those of a chain's next block, false if they are not known yet.
+func (s *Sequencer) Prices(id sequence.ChainID) (fees.Prices, bool) {
+	return s.slots.DryRuns.Prices(id)
+}
 
 // FillLead is how long before a slot's timestamp this operator's next fill begins, if nothing is late. Slow seals do not count.
 func (s *Sequencer) FillLead() time.Duration { return s.cfg.SealLead + s.slots.Window.Length() }

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/slowness"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/slowness"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )

@@ -9,10 +9,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/slowness"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/slowness"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
@@ -91,12 +91,12 @@ func plainTx(c *testChain, account int) []byte {
 // With one operator, no block of the healthy chain is late. The slow chain goes on with its users' transactions, a bundle that
 // needs it says why it waits, and status names that chain alone. All is as before once the client is cured.
 func TestSlowChainSlowsNoOther(t *testing.T) {
-	testflags.Long(t)
-	for name, delay := range ailments {
-		for _, c := range []struct {
+	for _, name := range testflags.Cases([]string{"600 ms", "250 ms", "stalls"}) {
+		delay := ailments[name]
+		for _, c := range testflags.Cases([]struct {
 			subblocks        int
 			slowTime, others uint64
-		}{{1, 1, 1}, {5, 1, 1}, {1, 1, 2}, {3, 2, 1}} {
+		}{{1, 1, 1}, {5, 1, 1}, {1, 1, 2}, {3, 2, 1}}) {
 			t.Run(fmt.Sprintf("%s %+v", name, c), func(t *testing.T) {
 				inWorld(t, func(t *testing.T, w *world) {
 					a, b := w.a(), w.b()
@@ -215,9 +215,8 @@ func (r *paced) run(d time.Duration) {
 
 // Whether the clients of a chain are slow at all four operators, at two or at one, the other chain keeps time.
 func TestSlowChainInSet(t *testing.T) {
-	testflags.Long(t)
-	for _, name := range []string{"600 ms", "stalls"} {
-		for _, c := range []struct{ subblocks, slow int }{{1, 4}, {3, 4}, {1, 2}, {1, 1}} {
+	for _, name := range testflags.Cases([]string{"stalls", "600 ms"}) {
+		for _, c := range testflags.Cases([]struct{ subblocks, slow int }{{1, 2}, {1, 4}, {3, 4}, {1, 1}}) {
 			t.Run(fmt.Sprintf("%s %+v", name, c), func(t *testing.T) {
 				inSet(t, 4, c.subblocks, func(t *testing.T, s *set) {
 					r := &paced{rounds{set: s}}

@@ -8,8 +8,8 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/participant"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/participant"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sim/voting"
 )
 

@@ -19,6 +19,7 @@ type lanePlan struct {
 	change uint64
 	leaves bool // instead, the last one leaves the set
 	misses bool // an operator is down while the first key is made, so that it is shared anew
+	fees   protocol.Fees
 }
 
 // drawLane switches the lane on for one seed in four. Their storms are longer: the first key takes a dozen heights.

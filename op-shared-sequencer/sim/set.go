@@ -12,7 +12,7 @@ import (
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/ethereum/go-ethereum/common"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -61,6 +61,9 @@ func (s *sim) params() protocol.Params {
 		if p.Version >= protocol.V3 {
 			p.RegistryVersion = protocol.RegistryV2
 		}
+	}
+	if p.Version >= protocol.V4 {
+		p = p.WithFees(s.plan.lane.fees)
 	}
 	return p
 }

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"errors"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stamp"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/certify"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/participant"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/certify"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/participant"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/stamp"
 )
 
 // derived is the state after a height, with the one that it was derived from.

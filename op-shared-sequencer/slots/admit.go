@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/budget"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/budget"
 )
 
 // measure notes the size of the candidate, whose subblock is complete.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/big"
 	"slices"
 	"time"
 
@@ -13,6 +14,8 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/room"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/relays"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/doubt"
@@ -20,6 +23,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -34,6 +38,8 @@ type front struct {
 	failsafe func() bool
 	clock    clock.Clock
 
+	fees    *protocol.Fees // may be nil
+	books   room.Books
 	doubted []common.Hash
 	closed  []sequence.ChainID // on which a bundle waits for room
 	steps   []sequence.Step
@@ -44,7 +50,7 @@ type front struct {
 
 func (f *front) begin(work lane.Work) {
 	if len(work.Due) > 0 {
-		f.doubted = f.doubts.Skip()
+		f.doubted, f.fees, f.books = f.doubts.Skip(), f.lane.Fees(), room.Books{}
 		f.Failures = lane.Failures{}
 	}
 }
@@ -195,7 +201,7 @@ func (f *front) try(ctx context.Context, d *lane.Decrypted, relayer builder.Rela
 		if b.err != nil {
 			objection = fmt.Sprintf("chain %s cannot be built on", id)
 		}
-		blocks[id] = &builder.Block{Chain: id, Session: b.session}
+		blocks[id] = &builder.Block{Chain: id, Session: b.session, FeeRecipient: b.opening.FeeRecipient}
 	}
 	switch {
 	case slices.ContainsFunc(chains, func(id sequence.ChainID) bool { return slices.Contains(f.closed, id) }):
@@ -213,6 +219,10 @@ func (f *front) try(ctx context.Context, d *lane.Decrypted, relayer builder.Rela
 
 func (f *front) attempt(ctx context.Context, d *lane.Decrypted, blocks map[sequence.ChainID]*builder.Block, relayer *meteredRelayer) (sequence.Verdict, error) {
 	at := builder.Attempt{Slot: f.slot.Time, Blocks: blocks, Check: executor.Repeatable{Slot: f.slot.logs}, Relayer: relayer, Obliged: true}
+	if err := f.charge(ctx, &at); err != nil {
+		return sequence.Verdict{}, err
+	}
+	relayer.books = at.Room
 	began := f.clock.Now()
 	outcome, steps, err := at.Run(ctx, d.Bundle, nil)
 	if took := f.clock.Since(began); len(steps) > 0 {
@@ -243,6 +253,29 @@ func (f *front) attempt(ctx context.Context, d *lane.Decrypted, blocks map[seque
 	return sequence.Verdict{Kind: sequence.Failed, Relays: relayer.made}, nil
 }
 
+// charge holds an attempt to the minimum tips and the relayer's budget. Its room was found when it was listed.
+func (f *front) charge(ctx context.Context, at *builder.Attempt) error {
+	if f.fees == nil {
+		return nil
+	}
+	at.Room, at.RelayGas = f.books, f.fees.SenderGas
+	for id, b := range at.Blocks {
+		switch {
+		case f.books[id] != nil:
+		case f.fees.MinTips != nil:
+			f.books[id] = room.Unbounded(new(big.Int).SetUint64(f.fees.MinTips[uint64(id)]))
+		default:
+			market, err := engine.ReadMarket(ctx, b.Session, engine.FillOptions{})
+			if err != nil {
+				return &builder.ChainError{Chain: id, Err: fmt.Errorf("asking for the minimum tip: %w", err)}
+			}
+			f.books[id] = room.Unbounded(market.MinTip)
+		}
+		at.Metered = at.Metered || f.books.MinTip(id).Sign() > 0
+	}
+	return nil
+}
+
 // paid returns the gas that a bundle's sender has paid for. Others' transactions do not count: anybody can wrap public ones.
 func (f *front) paid(d *lane.Decrypted, results []engine.TxResult) (gas uint64) {
 	if !f.slot.rules.Agreed() {
@@ -260,7 +293,8 @@ func (f *front) paid(d *lane.Decrypted, results []engine.TxResult) (gas uint64) 
 type meteredRelayer struct {
 	of     builder.Relayer // may be nil
 	limit  int
-	bytes  int // of the messages so far
+	books  room.Books // for the minimum tips; may be nil
+	bytes  int        // of the messages so far
 	made   [][]byte
 	broken bool // it has failed, and the bundle is not to blame
 }
@@ -282,7 +316,7 @@ func (m *meteredRelayer) Transaction(dest sequence.ChainID, header engine.Header
 	if m.broken = m.of == nil; m.broken {
 		return nil, builder.ErrNoRelayer
 	}
-	tx, err := m.of.Transaction(dest, header, nonce, src, slot, sent)
+	tx, err := relays.Tipping(m.of, m.books.MinTip(dest)).Transaction(dest, header, nonce, src, slot, sent)
 	m.made, m.broken = append(m.made, tx), err != nil
 	return tx, err
 }

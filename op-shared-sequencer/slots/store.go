@@ -192,7 +192,10 @@ func (c *Candidate) recordOutcomes() {
 	}
 	agreed := builder.Agreed{
 		Subblock: c.Subblock, Slot: sl.agreed, Order: c.order, Ran: ran, Bundles: sl.env.Bundles, Log: sl.env.Log,
-		Results: c.results, Credit: sl.env.Builder.Credit,
+		Results: c.results, Credit: sl.env.Builder.Credit, Subsidy: sl.env.Builder.Subsidy, Sessions: map[sequence.ChainID]engine.Session{},
+	}
+	for _, r := range c.ran {
+		agreed.Sessions[r.chain] = r.session
 	}
 	counts := agreed.Report()
 	sl.report.Executed += counts.Executed

@@ -26,6 +26,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
@@ -151,7 +152,7 @@ func snapshot(t *testing.T, p *Page) view {
 func eventually(t *testing.T, p *Page, want func(view) bool) view {
 	t.Helper()
 	var v view
-	require.Eventually(t, func() bool { v = snapshot(t, p); return want(v) }, 10*time.Second, time.Millisecond)
+	wait.Until(t, func() bool { v = snapshot(t, p); return want(v) })
 	return v
 }
 
@@ -579,7 +580,7 @@ func TestClientLimit(t *testing.T) {
 	require.Equal(t, http.StatusServiceUnavailable, code())
 	snapshot(t, p)
 	require.NoError(t, first.body.Close())
-	require.Eventually(t, func() bool { return code() == http.StatusOK }, 10*time.Second, time.Millisecond, "a client that has left makes room")
+	wait.Until(t, func() bool { return code() == http.StatusOK }, "a client that has left makes room")
 }
 
 // A client that does not read is disconnected, and does not hold up others.
@@ -592,7 +593,7 @@ func TestSlowClient(t *testing.T) {
 	require.NoError(t, conn.(*net.TCPConn).SetReadBuffer(4096))
 	_, err = io.WriteString(conn, "GET /api/events HTTP/1.1\r\nHost: page\r\n\r\n")
 	require.NoError(t, err)
-	require.Eventually(t, func() bool { return p.clients.Load() == 1 }, 10*time.Second, time.Millisecond)
+	wait.Until(t, func() bool { return p.clients.Load() == 1 })
 	// This is much more than the kernel buffers for a connection.
 	reason := strings.Repeat("x", maxText)
 	var tried []builder.Tried
@@ -605,7 +606,7 @@ func TestSlowClient(t *testing.T) {
 		c := committed(uint64(slot), subblockOf(slot, chainA))
 		c.Led, c.Tried = true, tried
 		p.SubblockCommitted(c)
-		require.Eventually(t, func() bool { return len(p.queue) == 0 }, 10*time.Second, time.Millisecond)
+		wait.Until(t, func() bool { return len(p.queue) == 0 })
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/coder/websocket"
 	"github.com/ethereum/go-ethereum/common"
@@ -22,6 +21,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
@@ -456,7 +456,7 @@ func TestSocket(t *testing.T) {
 	conn, _, err := websocket.Dial(t.Context(), server.URL+"/901", nil) //nolint:bodyclose // it is the connection's
 	require.NoError(t, err)
 	conn.SetReadLimit(1 << 20)
-	require.Eventually(t, func() bool { f.mu.Lock(); defer f.mu.Unlock(); return len(f.subs) == 1 }, 10*time.Second, time.Millisecond)
+	wait.Until(t, func() bool { f.mu.Lock(); defer f.mu.Unlock(); return len(f.subs) == 1 })
 	for i, c := range made(t) {
 		f.SubblockCommitted(c)
 		kind, data, err := conn.Read(t.Context())

@@ -91,12 +91,20 @@ func Seeds(n int) []int64 {
 	return all
 }
 
+// Cases returns the cases of a long test: all of them, or with -short the first.
+func Cases[T any](all []T) []T {
+	if testing.Short() {
+		return all[:1]
+	}
+	return all
+}
+
 // OneSeed reports whether -seed is set. What a test expects of all its seeds together, it does not
 // expect of one.
 func OneSeed() bool { return seed != nil }
 
-// Long skips a test with -short, and so under the race detector of `make test`. It is for those that take long and
-// whose goroutines meet in other tests too.
+// Long skips a test with -short, and so leaves it to `make test-all`. It is for a long test whose promise a quicker one
+// also shows.
 func Long(t testing.TB) {
 	if testing.Short() {
 		t.Skip("takes long")

@@ -9,14 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestWithoutFlags(t *testing.T) {
-	if OneSeed() || testing.Short() {
-		t.Skip("-seed or -short is set")
-	}
-	require.Equal(t, int64(3), Seed(t, 3))
-	require.Equal(t, []int64{0, 1, 2}, Seeds(3))
-}
-
 func TestFlags(t *testing.T) {
 	beforeLevel, beforeSeed := level, seed
 	t.Cleanup(func() { level, seed = beforeLevel, beforeSeed })
@@ -47,9 +39,13 @@ func TestShort(t *testing.T) {
 		require.NoError(t, flag.Set("test.short", strconv.FormatBool(before)))
 	})
 	seed = nil
+	require.Equal(t, int64(3), Seed(t, 3))
+	require.NoError(t, flag.Set("test.short", "false"))
+	require.Equal(t, []int64{0, 1, 2}, Seeds(3))
 	for short, want := range map[bool][]int{false: {0, 1, 10, 11}, true: {0, 1, 1, 2}} {
 		require.NoError(t, flag.Set("test.short", strconv.FormatBool(short)))
 		require.Equal(t, want, []int{len(Seeds(0)), len(Seeds(1)), len(Seeds(10)), len(Seeds(11))})
+		require.Equal(t, short, len(Cases([]int{1, 2})) == 1)
 		skips := &skipping{TB: t}
 		Long(skips)
 		require.Equal(t, short, skips.skipped)

@@ -126,7 +126,11 @@ func (t *tree) Import(name string) (*types.Package, error) {
 		return p, nil
 	}
 	t.checked[name] = nil
-	p, err := (&types.Config{Importer: t, IgnoreFuncBodies: true}).Check(name, t.positions, t.files[name], nil)
+	known := name
+	if strings.Contains(name, "/internal/") { // no program can import it, so it may move
+		known = module + "internal/" + path.Base(name)
+	}
+	p, err := (&types.Config{Importer: t, IgnoreFuncBodies: true}).Check(known, t.positions, t.files[name], nil)
 	t.checked[name] = p
 	return p, err
 }

@@ -20,19 +20,23 @@ func TestBreaks(t *testing.T) {
 	old := version(map[string]string{
 		"a/a.go":            `package a; import "io"; type I interface{ io.Closer }; func F(io.Reader) {}; func Gone() {}; func Known() {}`,
 		"a/a_test.go":       `package a; func Helper() {}`,
-		"a/internal/b/b.go": `package b`,
+		"a/internal/b/b.go": `package b; type T int`,
+		"a/uses.go":         `package a; import "` + module + `a/internal/b"; var Moved, Replaced b.T`,
 		"cmd/main.go":       `package main`,
 		"gone/gone.go":      `package gone`,
 		"other/go.mod":      `module other`,
 		"other/other.go":    `package other`,
 	})
 	now := version(map[string]string{
-		"a/a.go": `package a; import "io"; type I interface{ io.Closer; More() }; func F(io.Writer) {}; func New() {}`,
+		"a/a.go":                `package a; import "io"; type I interface{ io.Closer; More() }; func F(io.Writer) {}; func New() {}`,
+		"a/uses.go":             `package a; import "` + module + `internal/group/b"; var Moved b.T; var Replaced b.U`,
+		"internal/group/b/b.go": `package b; type T int; type U int`,
 	})
 	require.NoError(t, link(old, now))
 	found, err := breaks(old, now, "a: Known: removed\n")
 	require.NoError(t, err)
 	require.Equal(t, []string{
-		"a: F: changed from func(io.Reader) to func(io.Writer)", "a: Gone: removed", "a: I.More: added", "gone: package removed",
+		"a: F: changed from func(io.Reader) to func(io.Writer)", "a: Gone: removed", "a: I.More: added",
+		"a: Replaced: changed from internal/b.T to internal/b.U", "gone: package removed",
 	}, found)
 }

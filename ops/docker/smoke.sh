@@ -5,6 +5,8 @@ set -euo pipefail
 export TAG=${TAG:-test} DEVNET_COMPOSE_TAG=${TAG:-test}
 export DEVNET_COMPOSE_DIR=build/compose.test DEVNET_COMPOSE_PROJECT=${PROJECT:-sharedseq-test} DEVNET_COMPOSE_PORT_BASE=${PORT_BASE:-19500}
 chains=${CHAINS:-2} operators=${OPERATORS:-3}
+# Long blocks leave room for a slow machine that also builds. Every wait of up and smoke counts them.
+export DEVNET_COMPOSE_BLOCK_TIME=${BLOCK_TIME:-$((4 * ${TEST_PACE:-1}))}
 report=$PWD/build/reports/compose.json
 rm -f "$report"
 ops/docker/images.sh build

@@ -26,8 +26,7 @@ func TestArchitectureLists(t *testing.T) {
 		name    string // matches a line of source, and captures a name that the column must have
 	}{
 		{"The stages of a subblock", 4, read("op-shared-sequencer/slots/timeline.go"), `\tStage\w+ +Stage = "(\w+)".*`},
-		{"The sequencer", 0, files, `op-shared-sequencer/(?:internal/)?(\w+)/.*\.go`},
-		{"Shared packages", 0, files, `internal/(\w+)/.*\.go`},
+		{"Folders", 0, files, `((?:internal/)?[\w-]+/).*\.go`},
 		{"Patches to CometBFT", 0, files + "\n" + read("cometbft-patches/queue.patch"), `(?:cometbft-patches/|--- a/)(\w+)/.*\.go`},
 	} {
 		t.Run(list.heading, func(t *testing.T) {
@@ -45,6 +44,22 @@ func TestArchitectureLists(t *testing.T) {
 			}
 			require.Equal(t, want, distinctCaptures(inline, column.String()), "update this table in ARCHITECTURE.md")
 		})
+	}
+}
+
+// A group's doc.go lists the packages in it, and no others.
+func TestGroupsListTheirPackages(t *testing.T) {
+	files := strings.Join(tree(t), "\n")
+	groups := distinctCaptures(regexp.MustCompile(`(?m)^(internal/\w+|op-shared-sequencer)/`), files)
+	require.Greater(t, len(groups), 1)
+	for _, group := range groups {
+		doc, err := os.ReadFile(filepath.Join(root, group, "doc.go"))
+		require.NoError(t, err)
+		var listed []string
+		for _, item := range distinctCaptures(regexp.MustCompile(`(?m)^//   - ([\w, ]+):`), string(doc)) {
+			listed = append(listed, strings.Split(item, ", ")...)
+		}
+		require.ElementsMatch(t, distinctCaptures(regexp.MustCompile(`(?m)^`+group+`/(\w+)/.*\.go$`), files), listed, "update %s/doc.go", group)
 	}
 }
 

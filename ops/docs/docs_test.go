@@ -297,6 +297,9 @@ func TestFiles(t *testing.T) {
 	require.Greater(t, seen, 150)
 }
 
+// systemPart finds a part of a system test, which is a stage under the name that it would have as a test.
+var systemPart = regexp.MustCompile(`\bpart\("(\w+)",`)
+
 func TestTests(t *testing.T) {
 	names := regexp.MustCompile(`\b(?:Test|Benchmark|Fuzz)[A-Z]\w+`)
 	var defined []string
@@ -306,6 +309,9 @@ func TestTests(t *testing.T) {
 			require.NoError(t, err)
 			for _, m := range regexp.MustCompile(`(?m)^func ((?:Test|Benchmark|Fuzz)\w+)\(`).FindAllStringSubmatch(string(text), -1) {
 				defined = append(defined, m[1])
+			}
+			for _, m := range systemPart.FindAllStringSubmatch(string(text), -1) {
+				defined = append(defined, "Test"+m[1])
 			}
 		}
 	}

@@ -34,6 +34,9 @@ func TestEveryCannotIsTried(t *testing.T) {
 			for _, m := range definition.FindAllStringSubmatch(read(f), -1) {
 				defined[owner+"."+m[1]] = true
 			}
+			for _, m := range systemPart.FindAllStringSubmatch(read(f), -1) {
+				defined[owner+".Test"+m[1]] = true
+			}
 		}
 	}
 	claims, inTable := 0, false

@@ -46,10 +46,8 @@ for arch in "$@"; do
   tree=$work/$name
   mkdir -p "$tree/bin"
   ops/scripts/link.sh "$tree/bin/op-node" ./op-node/cmd
-  # shellcheck disable=SC2086 # two flags
-  ops/scripts/link.sh "$tree/bin/op-shared-sequencer" $carried ./op-shared-sequencer/cmd
-  # shellcheck disable=SC2086 # two flags
-  ops/scripts/link.sh "$tree/bin/devnet" $carried ./op-e2e/cmd/devnet
+  ops/scripts/link.sh "$tree/bin/op-shared-sequencer" "$carried" ./op-shared-sequencer/cmd
+  ops/scripts/link.sh "$tree/bin/devnet" "$carried" ./op-e2e/cmd/devnet
   ops/scripts/link.sh "$tree/bin/op-geth" github.com/ethereum/go-ethereum/cmd/geth
   cp -r "$work/licences" "$tree/licences"
   cp -r ops/install/install.sh ops/install/files "$tree/"

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# How released programs are compiled. Earlier commits are compiled so too: without paths in it, Go's cache serves trees in
-# all folders. The linker would drop the debugging information.
+# How released programs are compiled. All targets of make, and earlier commits, are compiled so too: without paths in it,
+# Go's cache serves trees in all folders. The linker would drop the debugging information.
 #
 # cgo brings libsecp256k1, which recovers a sender in a quarter of the time. Programs are still static, and resolve
 # names in Go: a static C library would load the machine's own for that.

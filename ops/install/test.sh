@@ -50,7 +50,7 @@ tar -C "$root" -xf "$base"
 cp ops/install/{trial,nosystemd}.sh "$work"/*.deb "$root/root/"
 cp ops/install/trial.service "$root/etc/systemd/system/"
 # Everything that is started and mounted ends with the namespaces. Their network has only a loopback of its own.
-limit=(timeout --kill-after 30 600)
+limit=(timeout --kill-after 30 $((900 * ${TEST_PACE:-1})))
 if [ "${SYSTEMD:-1}" = 1 ] && command -v systemd-nspawn >/dev/null; then
   echo "install: starting Debian with systemd"
   scope=()

@@ -214,6 +214,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the relayer has {{ $value }} ETH left on chain {{ $labels.chain_id }}"
           runbook_url: docs/runbook.md#relayerbalancelow
+      - alert: SubsidyLow
+        expr: op_shared_sequencer_subsidy_left_ratio < 0.5
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the budget for the remote calls of chain {{ $labels.chain_id }} is left"
+          runbook_url: docs/runbook.md#subsidylow
       - alert: IntentsFail
         expr: |
           sum by (instance, kind) (increase(op_shared_sequencer_sync_attempts_total{outcome!="executed"}[15m])) > 20
@@ -434,7 +440,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: this node would diverge from a chain at a hard fork ({{ $labels.what }})"
+          summary: "{{ $labels.instance }}: this node would diverge from a chain, or the chain lose fees, at a hard fork ({{ $labels.what }})"
           runbook_url: docs/runbook.md#unknownupgrade
       - alert: SecondClient
         expr: op_shared_sequencer_trouble{kind="second_client"} == 1

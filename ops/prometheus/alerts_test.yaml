@@ -548,6 +548,19 @@ tests:
             exp_annotations:
               summary: 'a:7300: the bundle pool is nearly full'
               runbook_url: docs/runbook.md#bundlepoolfull
+  - name: SubsidyLow
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_subsidy_left_ratio{instance="a:7300", job="op-node", chain_id="901"}', values: '0.5x40 0.4x40'}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: SubsidyLow, exp_alerts: []}
+      - eval_time: 12m
+        alertname: SubsidyLow
+        exp_alerts:
+          - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", chain_id: "901"}
+            exp_annotations:
+              summary: 'a:7300: 40% of the budget for the remote calls of chain 901 is left'
+              runbook_url: docs/runbook.md#subsidylow
   - name: RelayerBalanceLow
     interval: 15s
     input_series:
@@ -851,7 +864,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", kind: "upgrade", what: "client of 901"}
             exp_annotations:
-              summary: 'a:7300: this node would diverge from a chain at a hard fork (client of 901)'
+              summary: 'a:7300: this node would diverge from a chain, or the chain lose fees, at a hard fork (client of 901)'
               runbook_url: docs/runbook.md#unknownupgrade
   - name: SecondClient
     interval: 15s

@@ -32,7 +32,7 @@ measure() {
   follower) "${test[@]}" -run TestFollowerReport ./op-e2e/bench -args -report "$2" "${quick[@]}" ;;
   operators) "${test[@]}" -run TestOperatorsReport ./op-shared-sequencer/rotation/cometbft -args -report "$2" -heights $heights -most $most ;;
   gas)
-    "${test[@]}" -run '^$' -bench BenchmarkExchange -benchtime 1x -cpu 1 ./internal/synccall | awk -v file="$2" '
+    "${test[@]}" -run '^$' -bench BenchmarkExchange -benchtime 1x -cpu 1 ./internal/remote/synccall | awk -v file="$2" '
       { print }
       $NF == "gas" { sub(".*/", "", $1); all = all comma "\"" $1 "\":" $(NF - 1); comma = "," }
       END { print "{\"gas\":{" all "}}" >file; exit all == "" }'

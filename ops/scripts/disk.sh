@@ -9,7 +9,7 @@ stores() {
   local memory=/dev/shm
   [ -w $memory ] || memory=${TMPDIR:-/tmp}
   "${GO:-go}" test -exec "env TMPDIR=$memory" -run '^$' -bench Growth -benchtime 1x -timeout 60m \
-    ./op-shared-sequencer/{internal/blockstore,ledger,executor/history} ./op-node/mends |
+    ./internal/consensus/blockstore ./op-shared-sequencer/{ledger,executor/history} ./op-node/mends |
     sed -E '/^(goos|goarch|pkg|cpu|PASS|ok|Benchmark)/d; s/^growth: //'
 }
 

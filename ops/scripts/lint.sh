@@ -30,5 +30,5 @@ done
 
 # Our files in upstream's packages: golangci-lint would find hundreds of things beside them.
 packages() { git -C "$1" ls-files '*.go' | xargs -n1 dirname | sort -u | sed "s|^|$2/|"; }
-go run ./ops/vet $(packages op-geth-patches github.com/ethereum/go-ethereum) $(packages op-node/patches github.com/ethereum-optimism/optimism) \
-  $(packages cometbft-patches github.com/cometbft/cometbft)
+go run ./ops/vet $(packages op-geth-patches github.com/ethereum/go-ethereum) $(packages op-node/patches github.com/ethereum-optimism/optimism)
+go run ./ops/vet -test=false $(packages cometbft-patches github.com/cometbft/cometbft) # the tests there are all upstream's

@@ -3,7 +3,7 @@
 set -euo pipefail
 progress=$PWD/ops/scripts/progress.sh
 cd op-shared-sequencer
-core=(./{sequencer,sim,slots,builder,executor,bundlepool,ledger,lane,operators,protocol,sequence,rotation/solo} ./internal/{agreed,certify,governance,signing})
+core=(./{sequencer,sim,slots,builder,executor,bundlepool,ledger,lane,operators,protocol,sequence,rotation/solo} ../internal/consensus/{agreed,certify,governance,signing})
 need_contracts='Contract|^TestGas$' # which take minutes to compile
 # Real CometBFT nodes mostly wait for timeouts, so these are one test for each kind of fault.
 consensus='^Test(Progress|Bundles|LeaderDies|Partition|Lies|Equivocation|SplitProposals|BackdatedVotes|CrashWindows|RestartMidSlot|Changes|Join|CertificatesAcrossRestarts|SimulationVotesAsLibrary)$'

@@ -8,8 +8,8 @@ set -euo pipefail
 out=build/race
 rm -rf "$out"
 mkdir -p "$out"
-GORACE="log_path=$PWD/$out/report exitcode=0 halt_on_error=0" \
-  go test -race -timeout 40m "${@:--run=TestShared/lockstep|TestL1Reorg}" ./op-e2e/system
+CGO_LDFLAGS='' GORACE="log_path=$PWD/$out/report exitcode=0 halt_on_error=0" \
+  go test -race -timeout 40m "${@:--run=TestShared/Lockstep|TestFaults/L1Reorg}" ./op-e2e/system
 cat "$out"/report.* 2>/dev/null >"$out/all" || true
 # The first frame below each "… at 0x… by …" line is where the access is.
 awk '

@@ -4,7 +4,7 @@
 #   release.sh commit [version]   only prints its commit
 #   release.sh tree [version]     its sources, with its build/upstream
 #   release.sh devnet [version]   its bin/devnet
-#   release.sh programs [version] a directory with its op-node and op-geth, optimised, for benchmarks
+#   release.sh programs [version] a directory with its op-node and op-geth, for benchmarks
 #   release.sh deb [version]      its Debian package; needs the result of make contracts
 #
 # A version is a name in ops/releases, or any commit. The default is PREVIOUS, else the last release.
@@ -29,7 +29,6 @@ if [ ! -d "$tree" ]; then
   trap 'rm -rf "$new"' EXIT
   git archive "$commit" | tar -x -C "$new"
   install -D ops/install/goenv.sh "$new/ops/install/goenv.sh" # the same flags, to share Go's cache
-  echo "GOFLAGS+=\" $(ops/scripts/unoptimized.sh "$(GOWORK=off "${GO:-go}" list -m)" github.com/ethereum-optimism/optimism)\"" >>"$new/ops/install/goenv.sh"
   sed -i.orig 's/"-tags=carried /"-tags=carried,netgo,osusergo /' "$new/op-e2e/genesis/carry/main.go" # or it drops goenv.sh's tags
   # Its op-geth takes the libraries of its op-node, which are compiled already. Its package is unpacked once.
   sed -i.orig -E -e 's|^  \(cd build/upstream/op-geth && GOWORK=off (.*) \./cmd/geth\)$|  \1 github.com/ethereum/go-ethereum/cmd/geth|' \
@@ -46,7 +45,7 @@ devnet)
   echo "$tree/bin/devnet"
   ;;
 programs)
-  . ops/install/goenv.sh # not the tree's, which turns the optimiser off
+  . ops/install/goenv.sh
   build() { [ -x "$tree/programs/$1" ] || "${GO:-go}" -C "$tree" build -ldflags=-w -o "programs/$1" "$2"; }
   build op-node ./op-node/cmd
   build op-geth github.com/ethereum/go-ethereum/cmd/geth

@@ -10,14 +10,17 @@ import (
 	"strconv"
 	"syscall"
 	"time"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 )
 
 // patience ends a timed stage that hangs. It is longer than the timeout of Go's tests, which says where they hang.
-const patience = 25 * time.Minute
+const patience = 30 * time.Minute
 
 type result struct {
 	stage     string
 	err       error
+	left      bool   // it was too late to start it
 	log       string // path; empty if it did not run
 	took, cpu time.Duration
 	findings
@@ -37,7 +40,7 @@ func execute(ctx context.Context, s stage, dir string) result {
 
 	if s.lane == timed {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, patience, fmt.Errorf("stopped after %s", patience))
+		ctx, cancel = context.WithTimeoutCause(ctx, pace.Of(patience), fmt.Errorf("stopped after %s", pace.Of(patience)))
 		defer cancel()
 	}
 	out := newOutput(log)

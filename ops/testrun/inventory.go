@@ -30,6 +30,9 @@ type test struct {
 	dir    string
 	module string // directory of its go.mod
 
+	parts []string // the subtests that share its devnet
+
+	extra       bool // only `make test-all` runs it
 	concurrent  bool // its package or the package's tests start goroutines
 	shortened   bool // it, or a helper in its file, does less with -short or under the race detector
 	usesRelease bool // its file reads DEVNET_PREVIOUS
@@ -38,13 +41,17 @@ type test struct {
 
 func (t test) in(dir string) bool { return within(t.dir, dir) }
 
+// isShort says whether `make test` runs it.
+func (t test) isShort() bool { return !t.extra && (t.module == "." || patched[t.module] != "") }
+
 func within(name, parent string) bool { return name == parent || strings.HasPrefix(name, parent+"/") }
 
 var testName = regexp.MustCompile(`^(Test|Fuzz)($|[^a-z])`)
 
 var (
 	startsGoroutine = regexp.MustCompile(`(?m)^\s*go \w|\.Go\(|AfterFunc\(|"net/http/httptest"`)
-	doesLess        = regexp.MustCompile(`testing\.Short\(|testflags\.(Long|Seeds)\(|raceDetector`)
+	declaresPart    = regexp.MustCompile(`\bpart\("(\w+)"`)
+	doesLess        = regexp.MustCompile(`testing\.Short\(|testflags\.(Long|Seeds|Cases)\(|raceDetector`)
 )
 
 // findTests reads the sources rather than ask Go, so that no build tag and no module hides a test.
@@ -81,7 +88,7 @@ func findTests(repo fs.FS) ([]test, error) {
 }
 
 func testsOf(repo fs.FS, file string, source []byte) ([]test, error) {
-	parsed, err := parser.ParseFile(token.NewFileSet(), file, source, parser.SkipObjectResolution)
+	parsed, err := parser.ParseFile(token.NewFileSet(), file, source, parser.SkipObjectResolution|parser.ParseComments)
 	if err != nil {
 		return nil, err
 	}
@@ -94,13 +101,18 @@ func testsOf(repo fs.FS, file string, source []byte) ([]test, error) {
 	var found []test
 	byHelper := false
 	for _, decl := range parsed.Decls {
-		less := doesLess.Match(source[decl.Pos()-parsed.FileStart : decl.End()-parsed.FileStart])
+		text := source[decl.Pos()-parsed.FileStart : decl.End()-parsed.FileStart]
+		less := doesLess.Match(text)
 		f, ok := decl.(*ast.FuncDecl)
 		if !ok || f.Recv != nil || !testName.MatchString(f.Name.Name) || f.Name.Name == "TestMain" {
 			byHelper = byHelper || ok && less
 			continue
 		}
-		t.name, t.shortened = f.Name.Name, less
+		t.name, t.shortened, t.parts = f.Name.Name, less, nil
+		t.extra = t.usesRelease || strings.HasSuffix("\n"+f.Doc.Text(), "\nStage: all\n")
+		for _, m := range declaresPart.FindAllSubmatch(text, -1) {
+			t.parts = append(t.parts, string(m[1]))
+		}
 		found = append(found, t)
 	}
 	for i := range found {

@@ -1,8 +1,9 @@
 // Command testrun runs the stages of `make test` side by side, and reports their times, what was skipped and what failed.
 //
-//	testrun [-strict] [-jobs N] [-list] [-reth PATH] [STAGE…]
+//	testrun [-all] [-strict] [-jobs N] [-list] [-reth PATH] [STAGE…]
+//	testrun -rest COMMIT [-start-before TIME] [-strict]
 //
-// A name selects a stage (system/TestKill) or a group (system), and the stages that it needs. The default is all.
+// A name selects a stage (system/TestKill) or a group (system), and the stages that it needs.
 // It runs in the repository's root, and writes each stage's output to build/test.
 package main
 
@@ -16,8 +17,11 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"syscall"
 	"time"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 )
 
 func main() {
@@ -32,7 +36,13 @@ func run() error {
 	jobs := flag.Int("jobs", min(runtime.GOMAXPROCS(0), 8), "how many devnets run at a time")
 	list := flag.Bool("list", false, "print the stages with their commands, and run nothing")
 	reth := flag.String("reth", "", "`path` of an op-reth: run the tests of unpatched clients on it")
+	everything := flag.Bool("all", false, "also run the stages that need more tools or time")
+	commit := flag.String("rest", "", "run only what -all adds, in an order that turns with this `commit`")
+	startBefore := flag.Int64("start-before", 0, "start no stage after this Unix `time`, and list those that are left")
 	flag.Parse()
+	if _, err := pace.Parse(os.Getenv(pace.Variable)); err != nil {
+		return err
+	}
 	if *jobs < 1 {
 		return fmt.Errorf("-jobs %d: expected 1 or more", *jobs)
 	}
@@ -45,14 +55,23 @@ func run() error {
 		if err := exportReth(*reth); err != nil {
 			return fmt.Errorf("-reth: %w: expected the path of an op-reth that you have installed", err)
 		}
-		all = append(all, conformance)
 		if len(names) == 0 {
 			names = rethStages(tests)
 		}
 	}
-	chosen, err := choose(all, names)
-	if err != nil {
-		return err
+	var chosen []stage
+	want := expectation{strict: *strict}
+	switch {
+	case len(names) > 0:
+		if chosen, err = choose(all, names); err != nil {
+			return err
+		}
+	case *commit != "":
+		chosen, want.tests = rest(all, *commit), slices.DeleteFunc(tests, test.isShort)
+	case *everything:
+		chosen, want.tests, want.long = ofTiers(all, short, extra), tests, true
+	default:
+		chosen, want.tests = ofTiers(all, short), slices.DeleteFunc(tests, func(t test) bool { return !t.isShort() })
 	}
 	if *list {
 		for _, s := range chosen {
@@ -70,16 +89,14 @@ func run() error {
 	}
 	fmt.Printf(row, "at", "stage", "took", "CPU", "")
 	results := schedule(chosen, *jobs,
+		func() bool { return *startBefore != 0 && time.Now().Unix() > *startBefore },
 		func(s stage) result { return execute(ctx, s, "build/test") },
 		func(r result) { r.print(os.Stdout, time.Since(began)) },
 	)
 	if ctx.Err() != nil {
 		return errors.New("interrupted")
 	}
-	if len(names) > 0 {
-		tests = nil // only a whole run has to reach them all
-	}
-	return summarize(os.Stdout, results, tests, *strict)
+	return summarize(os.Stdout, results, want)
 }
 
 // exportReth gives tests the absolute path, as each runs in its own directory.

@@ -1,6 +1,27 @@
 package main
 
-import "slices"
+import (
+	"cmp"
+	"os"
+	"os/exec"
+	"slices"
+)
+
+// core is where the goroutines of a node meet. `make test` runs these directories under the race detector.
+var core = []string{
+	"op-shared-sequencer/sequencer", "op-shared-sequencer/slots", "op-shared-sequencer/chains", "op-shared-sequencer/builder",
+	"op-shared-sequencer/bundlepool", "op-shared-sequencer/executor", "op-shared-sequencer/ledger", "op-shared-sequencer/rotation",
+	"op-shared-sequencer/rpc", "op-shared-sequencer/stream", "op-shared-sequencer/l1",
+	"internal/consensus", "internal/market/bundlegossip", "internal/market/intake", "internal/messages/backlog",
+	"internal/remote/gateway", "internal/wire/jsonrpc",
+}
+
+// bystanders are libraries that tests link, but hardly run. They compile sooner without the optimiser.
+var bystanders = []string{
+	"github.com/andybalholm/brotli/...", "github.com/dop251/goja/...", "github.com/getsentry/...", "github.com/huin/...",
+	"github.com/influxdata/...", "github.com/libp2p/...", "github.com/miekg/...", "github.com/pion/...", "github.com/quic-go/...",
+	"go.opentelemetry.io/...", "go.uber.org/...", "golang.org/x/net/...", "golang.org/x/text/...", "google.golang.org/...",
+}
 
 // arithmetic are the libraries that the race detector does not watch: they would take much of the time.
 var arithmetic = []string{
@@ -21,6 +42,9 @@ var busy = []string{
 
 // withRace is a go command with the race detector, which needs cgo. Its reports need no debugging information.
 func withRace(command string) string {
+	if _, err := exec.LookPath(cmp.Or(os.Getenv("CC"), "cc")); err != nil {
+		return "echo 'SKIPPED: the race detector, which needs a C compiler' && " + command
+	}
 	command = "CGO_ENABLED=1 CGO_CFLAGS='-O1 -DZSTD_NO_INLINE' CGO_LDFLAGS= GORACE=atexit_sleep_ms=0 " + command + "-race "
 	compile := func(flags string, patterns ...string) { // the last one that matches a package counts
 		for _, pattern := range patterns {
@@ -29,6 +53,7 @@ func withRace(command string) string {
 	}
 	compile(" -l", "all")
 	compile("", busy...)
+	compile(" -N -l", bystanders...)
 	compile(" -race=false", arithmetic...)
 	compile(" -race=false -l", codecs...)
 	return command

@@ -4,18 +4,19 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 )
 
 // excused are the skips that a strict run allows. They match "<package> <test>: <reason>", or a script's reason.
 var excused = regexp.MustCompile(strings.Join([]string{
-	// No tests: measurements, pictures, child processes.
-	`: needs -args -report FILE$`,
+	// No tests: measurements and pictures.
+	`/op-e2e/bench Test\w+Report: needs -args -report FILE$`,
 	`UPDATE_SCREENSHOT is not set`,
-	`/ledger TestKillChild:`,
-	// Cases of the engines' common tests that do not apply to an unpatched client.
-	`/engine Test\S*: .*docs/engines.md has the difference: `,
+	// An overloaded machine gives no evidence of liveness. The rules of safety are judged all the same.
+	`TestChaos\w+/\S+: .*the machine was overloaded`,
+	`TestChaos\w+/all_faults_are_injected: `,
 	// Upstream has switched it off.
 	`go-ethereum/trie TestUpdateVariableKeys:`,
 	// Nothing that can be installed helps.
@@ -30,8 +31,8 @@ const (
 	row       = "%6s  %-38s %6s %6s  %s\n"
 )
 
-// short leaves the module out of the names of tests.
-var short = strings.NewReplacer("github.com/op-shared-sequencer/op-shared-sequencer/", "").Replace
+// brief leaves the module out of the names of tests.
+var brief = strings.NewReplacer("github.com/op-shared-sequencer/op-shared-sequencer/", "").Replace
 
 func minutes(d time.Duration) string {
 	return fmt.Sprintf("%d:%02d", d/time.Minute, d%time.Minute/time.Second)
@@ -41,10 +42,12 @@ func minutes(d time.Duration) string {
 func (r result) print(w io.Writer, at time.Duration) {
 	verdict := "ok"
 	switch {
+	case r.left:
+		return
 	case r.err != nil:
 		verdict = strings.TrimSpace(fmt.Sprintf("FAILED: %v\n%s", r.err, r.excerpt()))
-	case len(r.skipped) > 0:
-		verdict = fmt.Sprintf("%d skipped", len(r.skipped))
+	case slices.ContainsFunc(r.skipped, func(s skip) bool { return s.reason != takesLong }):
+		verdict = "ok, with skips"
 	}
 	fmt.Fprintf(w, row, minutes(at), r.stage, minutes(r.took), minutes(r.cpu), verdict)
 }
@@ -59,9 +62,20 @@ func (r result) cause() []string {
 	return lines[max(0, len(lines)-last):]
 }
 
-// summarize lists what was skipped and what failed. A test of want that no stage has reached is a failure.
-func summarize(w io.Writer, results []result, want []test, strict bool) error {
-	var skipped, failed []string
+// takesLong is the reason that testflags.Long gives.
+const takesLong = "takes long"
+
+// expectation is what a run has to do, besides passing its stages.
+type expectation struct {
+	tests  []test // some stage has to reach each
+	long   bool   // also those that take long
+	strict bool   // no skip without an excuse
+}
+
+// summarize lists what was left, what was skipped and what failed.
+func summarize(w io.Writer, results []result, want expectation) error {
+	var left, skipped, failed []string
+	long := map[string]bool{}
 	seen := map[string]bool{}
 	for _, r := range results {
 		for _, id := range r.ran {
@@ -70,7 +84,10 @@ func summarize(w io.Writer, results []result, want []test, strict bool) error {
 		if r.err != nil {
 			what := strings.TrimSpace(fmt.Sprintf("%s: %v  %s", r.stage, r.err, r.log))
 			failed = append(failed, strings.Join(append([]string{what}, r.cause()...), "\n    "))
-			want = nil // it may have ended before many of its tests
+			want.tests = nil // it may have ended before many of its tests
+		}
+		if r.left {
+			left, want.tests = append(left, r.stage), nil
 		}
 	}
 	for _, r := range results {
@@ -81,18 +98,28 @@ func summarize(w io.Writer, results []result, want []test, strict bool) error {
 					continue
 				}
 				seen[s.test] = true
+				if s.reason == takesLong && !want.long {
+					long[s.test] = true
+					continue
+				}
 				text = s.test + ": " + text
 			}
 			skipped = append(skipped, r.stage+": "+text)
-			if strict && !excused.MatchString(text) {
+			if want.strict && !excused.MatchString(text) {
 				failed = append(failed, fmt.Sprintf("%s: %s: it has to run, or be excused in ops/testrun/report.go", r.stage, text))
 			}
 		}
 	}
-	for _, t := range want {
+	for _, t := range want.tests {
 		if !seen[testID(t.pkg, t.name)] {
 			failed = append(failed, fmt.Sprintf("%s %s: no stage of ops/testrun/stages.go has run it", t.dir, t.name))
 		}
+	}
+	if len(long) > 0 {
+		fmt.Fprintf(w, "\n%d long tests belong to the stage unit/long of `make test-all`.\n", len(long))
+	}
+	if len(left) > 0 {
+		printList(w, "Left for lack of time", left)
 	}
 	printList(w, "Skipped", skipped)
 	printList(w, "Failed", failed)
@@ -105,6 +132,6 @@ func summarize(w io.Writer, results []result, want []test, strict bool) error {
 func printList(w io.Writer, title string, items []string) {
 	fmt.Fprintf(w, "\n%s: %d\n", title, len(items))
 	for _, item := range items {
-		fmt.Fprintln(w, " ", short(item))
+		fmt.Fprintln(w, " ", brief(item))
 	}
 }

@@ -16,42 +16,28 @@ const (
 	idle     lane = 19 // nothing waits for it, and it has no timeouts: beside a devnet it hardly runs
 )
 
+// tier says which runs have a stage.
+type tier int
+
+const (
+	short  tier = iota // `make test`, and `make test-all`
+	extra              // `make test-all`
+	byName             // a run that names it
+)
+
 type stage struct {
 	name    string
 	command string // for bash
+	tier    tier
 	lane    lane
 	wide    bool   // it counts as two
 	needs   string // stages that have to pass first, separated by spaces
 	after   string // stages that have to end first if they run at all: they fill Go's cache
 }
 
-// choose returns the named stages and groups with all that they need, in their order. No names select all.
-func choose(all []stage, names []string) ([]stage, error) {
-	if len(names) == 0 {
-		return all, nil
-	}
-	chosen := map[string]bool{}
-	for queue := slices.Clone(names); len(queue) > 0; queue = queue[1:] {
-		found := false
-		for _, s := range all {
-			if !within(s.name, queue[0]) {
-				continue
-			}
-			found = true
-			if !chosen[s.name] {
-				chosen[s.name] = true
-				queue = append(queue, strings.Fields(s.needs)...)
-			}
-		}
-		if !found {
-			return nil, fmt.Errorf("there is no stage %q: `make test ARGS=-list` names them", queue[0])
-		}
-	}
-	return slices.DeleteFunc(slices.Clone(all), func(s stage) bool { return !chosen[s.name] }), nil
-}
-
 // schedule runs each stage when those before it have ended and its lane has room. A failure stops only what needs that stage.
-func schedule(all []stage, jobs int, execute func(stage) result, ended func(result)) []result {
+// Once it is late, the stages that have not started are left.
+func schedule(all []stage, jobs int, late func() bool, execute func(stage) result, ended func(result)) []result {
 	room := map[lane]int{timed: jobs, building: 1, idle: 3}
 	width := func(s stage) int {
 		if s.wide {
@@ -79,8 +65,8 @@ func schedule(all []stage, jobs int, execute func(stage) result, ended func(resu
 			}
 			started[s.name] = true
 			room[s.lane] -= width(s)
-			if err := unmet(s, results); err != nil {
-				done <- result{stage: s.name, err: err}
+			if err := unmet(s, results); err != nil || late() {
+				done <- result{stage: s.name, err: err, left: err == nil}
 				continue
 			}
 			go func() { done <- execute(s) }()

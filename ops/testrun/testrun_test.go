@@ -4,14 +4,19 @@ import (
 	"context"
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/fstest"
-	"testing/synctest"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/bubble"
 )
 
 func file(text string) *fstest.MapFile { return &fstest.MapFile{Data: []byte(text)} }
@@ -22,41 +27,104 @@ func TestNewTestsGetAStage(t *testing.T) {
 		"new/a_test.go":                     file("package a\nfunc TestA() {}\nfunc TestSim() {}\nfunc TestMain() {}\nfunc Testify() {}"),
 		"new/b_test.go":                     file("package a\nfunc TestLess() { less() }\nfunc less() { testflags.Seeds(9) }"),
 		"new/z.go":                          file("package a\nfunc f() {\n\tgo f()\n}"),
-		"pure/a_test.go":                    file("package a\n// They go on.\nfunc TestModel() { testflags.Long(t) }"),
+		"internal/market/intake/a_test.go":  file("package a\nfunc TestI() { wg.Go(f) }\nfunc TestModel() {}"),
+		"pure/a_test.go":                    file("package a\n// They go on.\nfunc TestP() {}\n// It needs a tool.\n//\n// Stage: all\nfunc TestTool() {}"),
 		"new/testdata/a_test.go":            file("no Go"),
 		"ops/build/a_test.go":               file("package a\nfunc TestB() {}"),
-		"op-e2e/new/a_test.go":              file("package a\nfunc TestC() {}"),
-		"op-e2e/system/a_test.go":           file("package a\nfunc TestD() {}"),
+		"op-e2e/new/a_test.go":              file("package a\nfunc TestC() {}\n// Stage: all\nfunc TestHeavy() {}"),
+		"op-e2e/system/a_test.go":           file("package a\nfunc TestD() { share(part(\"Kill\", f)) }\n// Stage: all\nfunc TestChaos() {}"),
 		"op-geth-patches/core/a_test.go":    file("package a\nfunc FuzzE() {}"),
 		"op-geth-patches/core/vm/a_test.go": file("package a\nfunc TestG() {}"),
 		"other/go.mod":                      file("module other"),
 		"other/a/a_test.go":                 file("package a\nfunc TestF() {}"),
 	})
 	require.NoError(t, err)
-	require.Len(t, tests, 10)
-	for name, want := range map[string]string{
-		"unit/race":    withRace(goTest) + "-short -skip '^(TestSim)$' ./new",
-		"unit/norace":  "'^(TestG|TestLess|TestSim)$' " + geth + "/core/vm m/new",
-		"unit/plain":   "./ops/build ./pure",
-		"unit/other":   "cd other",
-		"system/new":   "./op-e2e/new",
-		"system/TestD": "-p m/op-e2e/system",
-		"op-geth/ours": "'^(FuzzE)$' " + geth + "/core",
+	require.Len(t, tests, 15)
+	all := stages(tests)
+	for name, want := range map[string]struct {
+		tier tier
+		ends string
+	}{
+		"unit/race":         {short, withRace(goTest()) + "-p 1 -short -skip '^(TestModel)$' m/internal/market/intake"},
+		"unit/norace":       {short, "-short -run '^(TestModel)$' m/internal/market/intake"},
+		"unit/plain":        {short, "-short -skip '^(TestTool)$' m/new m/ops/build m/pure"},
+		"unit/long":         {extra, goTest() + "-p 1 -run '^(TestLess|TestTool)$' m/new m/pure"},
+		"unit/race/others":  {extra, "-skip '^(TestSim)$' m/new"},
+		"unit/other":        {extra, "cd other && GOWORK=off " + goTest() + "./..."},
+		"system/new":        {short, "'^(TestC)$' m/op-e2e/new"},
+		"system/new/others": {extra, "'^(TestHeavy)$' m/op-e2e/new"},
+		"system/TestD":      {short, "-test.run '^TestD$'"},
+		"system/TestKill":   {byName, "-test.run '^TestD$''/^Kill$'"},
+		"system/TestChaos":  {extra, "-test.run '^TestChaos$'"},
+		"op-geth/ours":      {short, "'^(FuzzE|TestG)$' " + geth + "/core " + geth + "/core/vm"},
+		"op-geth/ours/race": {extra, "'^(FuzzE)$' " + geth + "/core"},
 	} {
-		chosen, err := choose(stages(tests), []string{name})
-		require.NoError(t, err)
-		require.Contains(t, chosen[len(chosen)-1].command, want)
+		i := slices.IndexFunc(all, func(s stage) bool { return s.name == name })
+		require.GreaterOrEqual(t, i, 0, name)
+		require.Equal(t, want.tier, all[i].tier, name)
+		require.True(t, strings.HasSuffix(all[i].command, want.ends), "%s: %s", name, all[i].command)
 	}
-	_, err = choose(stages(tests), []string{"system/Test"})
+	_, err = choose(all, []string{"system/Test"})
 	require.ErrorContains(t, err, `no stage "system/Test"`)
+	group, err := choose(all, []string{"system"})
+	require.NoError(t, err)
+	require.Empty(t, ofTiers(group, byName), "a group would run them twice")
 }
 
-// Stages that wait for earlier ones only cannot wait for each other.
-func TestStagesOfThisRepository(t *testing.T) {
+func repositoryStages(t *testing.T) []stage {
 	tests, err := findTests(os.DirFS("../.."))
 	require.NoError(t, err)
+	return stages(tests)
+}
+
+// Scripts of users name these.
+func TestNamesakesAreNotSkipped(t *testing.T) {
+	wanted := []test{{pkg: "a", name: "TestA"}, {pkg: "b", name: "TestReport"}, {pkg: "c", name: "TestC"}}
+	command := allBut("go ", wanted, []test{{pkg: "a", name: "TestReport"}})
+	for failing, ok := range map[string]bool{"none": true, "b": false, "c": false} {
+		out, err := exec.Command("bash", "-euc", `go() { echo "${@:5}"; [ "${!#}" != `+failing+` ]; }; `+command).Output()
+		require.Equal(t, "^()$ b\n^(TestReport)$ a c\n", string(out))
+		require.Equal(t, ok, err == nil, failing)
+	}
+}
+
+func TestReleasedNamesWork(t *testing.T) {
+	released, err := os.ReadFile("testdata/released.txt")
+	require.NoError(t, err)
+	all := repositoryStages(t)
+	for name := range strings.FieldsSeq(string(released)) {
+		_, err = choose(all, []string{name})
+		assert.NoError(t, err)
+	}
+}
+
+// Every extra stage is the first at some commit, and none is lost or comes before what it needs.
+func TestRestTurns(t *testing.T) {
+	all := repositoryStages(t)
+	first := map[string]bool{}
+	for commit := range 1000 {
+		turned, earlier := rest(all, strconv.Itoa(commit)), map[string]bool{}
+		require.Len(t, ofTiers(turned, extra), len(ofTiers(all, extra)))
+		leading := true
+		for _, s := range turned {
+			for name := range strings.FieldsSeq(s.needs) {
+				require.True(t, earlier[name], "%s needs %s", s.name, name)
+			}
+			earlier[s.name] = true
+			require.True(t, s.tier == extra || within(s.name, "build"), "%s runs again", s.name)
+			first[s.name] = first[s.name] || leading
+			leading = leading && (within(s.name, "build") || s.name == "tools")
+		}
+	}
+	for _, s := range ofTiers(all, extra) {
+		require.True(t, first[s.name], s.name)
+	}
+}
+
+// Stages that wait for earlier ones only cannot wait for each other. So the short ones need no tools either.
+func TestStagesOfThisRepository(t *testing.T) {
 	earlier := map[string]bool{}
-	for _, s := range stages(tests) {
+	for _, s := range repositoryStages(t) {
 		for name := range strings.FieldsSeq(s.needs + " " + s.after) {
 			require.True(t, earlier[name], "%s waits for %s", s.name, name)
 		}
@@ -67,13 +135,26 @@ func TestStagesOfThisRepository(t *testing.T) {
 
 // Tests wait for clients, peers and goroutines, and no timeout is long enough for a lane that others can starve.
 func TestSuitesAreTimed(t *testing.T) {
-	tests, err := findTests(os.DirFS("../.."))
-	require.NoError(t, err)
-	for _, s := range stages(tests) {
-		if strings.Contains(s.command, goTest) || strings.Contains(s.command, "test2json") {
+	for _, s := range repositoryStages(t) {
+		if strings.Contains(s.command, goTest()) || strings.Contains(s.command, "test2json") {
 			require.Equal(t, timed, s.lane, s.name)
 		}
 	}
+}
+
+func TestNothingStartsLate(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		began := time.Now()
+		all := []stage{{name: "first"}, {name: "second"}, {name: "third"}, {name: "fourth", needs: "third"}}
+		results := schedule(all, 1, func() bool { return time.Since(began) > 90*time.Second }, func(s stage) result {
+			time.Sleep(time.Minute)
+			return result{stage: s.name}
+		}, func(result) {})
+		require.Equal(t, 2*time.Minute, time.Since(began), "what has started goes on")
+		var out strings.Builder
+		require.NoError(t, summarize(&out, results, expectation{tests: []test{{name: "TestOfThird"}}, strict: true}))
+		require.Contains(t, out.String(), "Left for lack of time: 2\n  third\n  fourth\n")
+	})
 }
 
 func TestSchedule(t *testing.T) {
@@ -91,10 +172,10 @@ func TestSchedule(t *testing.T) {
 		1: {"broken": 1, "build": 2, "first": 1, "wide": 2, "after": 3, "beside": 4, "idle": 3},
 		2: {"broken": 1, "build": 2, "first": 1, "wide": 2, "after": 3, "beside": 3, "idle": 3},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			began := time.Now()
 			ends := map[string]int{}
-			results := schedule(all, jobs, func(s stage) result {
+			results := schedule(all, jobs, func() bool { return false }, func(s stage) result {
 				time.Sleep(time.Second)
 				if s.name == "broken" {
 					return result{stage: s.name, err: errors.New("broken")}
@@ -122,7 +203,8 @@ func TestSummary(t *testing.T) {
 		"m_test.go": file(`package m
 import ("os"; "testing")
 func TestQuiet(t *testing.T) { t.Log("SKIPPED: chatter") }
-func TestReport(t *testing.T) { t.Skip("needs -args -report FILE") }
+func TestPicture(t *testing.T) { t.Skip("UPDATE_SCREENSHOT is not set") }
+func TestLong(t *testing.T) { t.Skip("takes long") }
 func TestTool(t *testing.T) {
 	switch os.Getenv("TOOL") {
 	case "": t.Skip("there is no tool")
@@ -138,28 +220,30 @@ func TestTool(t *testing.T) {
 	run := func(name, command string) result {
 		return execute(t.Context(), stage{name: name, command: command}, "logs")
 	}
-	without := run("without", goTest)
-	with := run("with", "TOOL=1 "+goTest)
-	broken := run("group/broken", "TOOL=broken "+goTest)
+	without := run("without", goTest())
+	with := run("with", "TOOL=1 "+goTest())
+	broken := run("group/broken", "TOOL=broken "+goTest())
 	failing := run("failing", "seq 20; false")
 	script := run("script", "echo '  ﹣ a fault # no operators'; printf 'x: SKIPPED: no docker' >&2")
 
 	for name, c := range map[string]struct {
-		results       []result
-		tests         []test
-		strict, fails bool
-		says          string
+		results             []result
+		tests               []test
+		strict, long, fails bool
+		says                string
 	}{
 		"a skip is listed":    {results: []result{without}, says: "without: m TestTool: there is no tool\n"},
 		"strict":              {results: []result{without}, strict: true, fails: true, says: "Failed: 1\n  without: m TestTool"},
-		"it ran elsewhere":    {results: []result{without, with}, strict: true, says: "Skipped: 1\n  without: m TestReport"},
+		"it ran elsewhere":    {results: []result{without, with}, strict: true, says: "Skipped: 1\n  without: m TestPicture"},
+		"a long test is left": {results: []result{with}, strict: true, says: "1 long tests belong to"},
+		"but not by all":      {results: []result{with}, strict: true, long: true, fails: true, says: "Failed: 1\n  with: m TestLong"},
 		"scripts":             {results: []result{script}, strict: true, fails: true, says: "a fault # no operators\n  script: no docker\n\nFailed: 2"},
 		"a test is forgotten": {results: []result{with}, tests: tests, fails: true, says: "Failed: 1\n  . TestHidden: no stage"},
 		"a script fails":      {results: []result{failing}, fails: true, says: "failing.log\n    15\n    16\n"},
 		"a failure":           {results: []result{broken}, fails: true, says: "logs/group/broken.log\n    m TestTool"},
 	} {
 		var out strings.Builder
-		err := summarize(&out, c.results, c.tests, c.strict)
+		err := summarize(&out, c.results, expectation{tests: c.tests, strict: c.strict, long: c.long})
 		require.Equal(t, c.fails, err != nil, "%s: %s", name, &out)
 		require.Contains(t, out.String(), c.says, name)
 	}

@@ -61,7 +61,8 @@ test('cast and viem stop waiting for a transaction that is dropped', async () =>
   const args = ['--rpc-url', url, '--private-key', from.privateKey]
   await assert.rejects(run('cast', 'send', nowhere.target, 'buy(uint256)', '1', ...args), /chain 999/)
 
-  // Behind a gap it is accepted, and fails only when that is filled.
+  // It insists on its remote call. Behind a gap it is accepted, and fails only when that is filled.
+  args.push('--access-list', JSON.stringify([{ address: '0xaa154ac023955bf0e95f78592cae12e17f957e1d', storageKeys: [] }]))
   const nonce = (await from.getNonce()) + 1
   const doomed = [nowhere.target, 'buyOrNot()', '--nonce', nonce, '--gas-limit', 300_000, '--gas-price', '10gwei', '--priority-gas-price', '1gwei', ...args]
   const hash = ethers.keccak256(await run('cast', 'mktx', ...doomed))

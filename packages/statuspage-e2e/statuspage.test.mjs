@@ -17,7 +17,8 @@ import { chromium } from "playwright-core";
 
 const root = process.env.ROOT ?? join(import.meta.dirname, "../..");
 const operators = Number(process.env.OPERATORS ?? 4);
-const patience = 240_000; // many times what anything here takes on a machine with nothing else to do
+const pace = Number(process.env.TEST_PACE || 1);
+const patience = pace * 240_000; // many times what anything here takes on a machine with nothing else to do
 
 let dir, devnet, endpoints, browser, page;
 const problems = []; // that the browser reports
@@ -37,6 +38,7 @@ before(async () => {
   dir = mkdtempSync(join(tmpdir(), "statuspage-"));
   // A page counts the failures of its operator's own turns. Every fourth bundle fails: at this rate, in another turn each time.
   const args = ["up", "--free-ports", "--lean-genesis", "--datadir", join(dir, "net"), "--operators", String(operators), "--subblocks", "2", "--load", "10", "--bundles", "37"];
+  args.push(`--l2.block-time=${pace}`, `--l1.block-time=${2 * pace}`);
   if (operators > 1) args.push("--separate");
   devnet = spawn(join(root, "bin/devnet"), args, { cwd: root, stdio: ["ignore", "pipe", "pipe"] });
   let said = "";

@@ -21,9 +21,10 @@ import (
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
 	oplog "github.com/ethereum-optimism/optimism/op-service/log"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/redact"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/redact"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/envfile"
 )
 
@@ -36,9 +37,6 @@ var operatorDirsFlag = &cli.StringSliceFlag{
 }
 
 func runBatchers(c *cli.Context) error {
-	if c.NArg() > 0 {
-		return fmt.Errorf("%q is not a flag: expected only flags", c.Args().First())
-	}
 	level, err := oplog.LevelFromString(c.String(logLevelFlag.Name))
 	if err != nil {
 		return fmt.Errorf("--%s: %w", logLevelFlag.Name, err)
@@ -157,10 +155,8 @@ func awaitSequencer(ctx context.Context, cfg devnet.BatcherConfig) (*rollup.Conf
 		if try%30 == 0 {
 			cfg.Log.Warn("Waiting for an operator that sequences", "chain", cfg.Chain, "err", err)
 		}
-		select {
-		case <-ctx.Done():
+		if !generator.Sleep(ctx, time.Second) {
 			return nil, ctx.Err()
-		case <-time.After(time.Second):
 		}
 	}
 }

@@ -1,3 +1,5 @@
+//go:build !demo
+
 package main
 
 import (
@@ -95,13 +97,3 @@ func measureAll(c *cli.Context) error {
 
 // none names no scenario: only the parts that were measured before are put together.
 const none = "none"
-
-// list splits what is separated by commas.
-func list(s string) (out []string) {
-	for _, part := range strings.Split(s, ",") {
-		if part = strings.TrimSpace(part); part != "" {
-			out = append(out, part)
-		}
-	}
-	return out
-}

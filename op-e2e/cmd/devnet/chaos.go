@@ -1,3 +1,5 @@
+//go:build !demo
+
 package main
 
 import (
@@ -40,9 +42,6 @@ var chaosCommand = &cli.Command{
 }
 
 func runChaos(c *cli.Context) error {
-	if c.NArg() > 0 {
-		return fmt.Errorf("%q is not a flag: expected only flags", c.Args().First())
-	}
 	options := schedule.Options{Operators: c.Int(operatorsFlag.Name), Length: c.Duration(chaosLengthFlag.Name)}
 	for _, kind := range c.StringSlice(chaosFaultsFlag.Name) {
 		options.Kinds = append(options.Kinds, schedule.Kind(kind))

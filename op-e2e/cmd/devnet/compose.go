@@ -1,3 +1,5 @@
+//go:build !demo
+
 package main
 
 import (
@@ -24,6 +26,7 @@ var (
 	countFlag      = &cli.IntFlag{Name: "chains", EnvVars: composeEnv("CHAINS"), Value: 2, Usage: "How many rollups; their chain IDs are 901 and what follows."}
 	membersFlag    = &cli.IntFlag{Name: "operators", EnvVars: composeEnv("OPERATORS"), Value: 4, Usage: "How many operators; 1 sequences alone."}
 	followersFlag  = &cli.IntFlag{Name: "followers", EnvVars: composeEnv("FOLLOWERS"), Value: 2, Usage: "How many followers of a set have the chains' keys, and serve batchers and proposer."}
+	blockTimeFlag  = &cli.Uint64Flag{Name: "block-time", EnvVars: composeEnv("BLOCK_TIME"), Value: compose.DefaultBlockTime, Usage: "Seconds between the rollups' blocks; L1 takes twice as long. A slower machine needs more."}
 	portBaseFlag   = &cli.IntFlag{Name: "port-base", EnvVars: composeEnv("PORT_BASE"), Value: compose.DefaultPortBase, Usage: "First of the ports that are published on 127.0.0.1."}
 	tagFlag        = &cli.StringFlag{Name: "tag", EnvVars: composeEnv("TAG"), Value: "dev", Usage: "Tag of the images."}
 	rethImageFlag  = &cli.StringFlag{Name: "op-reth-image", EnvVars: composeEnv("OP_RETH_IMAGE"), Usage: "Image of op-reth, which all operators then run instead of our op-geth."}
@@ -36,7 +39,7 @@ var (
 var composeCommand = &cli.Command{
 	Name: "compose", Usage: "a devnet whose components are containers",
 	Action: func(c *cli.Context) error {
-		expected := "expected check, generate, up, status, logs, bundle, smoke, add-operator, add-chain, stop or down"
+		expected := "expected check, generate, up, status, logs, bundle, rpc, smoke, add-operator, add-chain, stop or down"
 		if c.NArg() > 0 {
 			return fmt.Errorf("%q is not a command of compose: %s", c.Args().First(), expected)
 		}
@@ -45,18 +48,21 @@ var composeCommand = &cli.Command{
 	Subcommands: []*cli.Command{
 		{Name: "check", Usage: "only say what is wrong with the flags", Action: composeCheck, Flags: composeFlags},
 		{Name: "generate", Usage: "only write the files: genesis, keys, docker-compose.yml, .env", Action: composeGenerate, Flags: composeFlags},
-		{Name: "up", Usage: "make a devnet, or go on with the one that is there, and wait until all operators take part", Action: composeUp, Flags: composeFlags},
+		{Name: "up", Usage: "make a devnet, or go on with the one that is there, and wait until its heads are on time", Action: composeUp, Flags: composeFlags},
 		{Name: "status", Usage: "show containers, operators, heads and leaders", Flags: []cli.Flag{composeDirFlag}, Action: composeDo((*compose.Devnet).Status, composeTime)},
 		{Name: "logs", Usage: "show what containers log", ArgsUsage: "[service]…", Flags: []cli.Flag{composeDirFlag, followFlag, tailFlag}, Action: composeLogs},
 		{Name: "bundle", Usage: "print a signed bundle over all chains, for op-shared-sequencer bundle send", Flags: []cli.Flag{composeDirFlag}, Action: composeDo((*compose.Devnet).Bundle, composeTime)},
-		{Name: "smoke", Usage: "bundles over all chains, and an operator that is killed and comes back", Flags: []cli.Flag{composeDirFlag, smokeFlag}, Action: composeSmoke},
+		{Name: "rpc", Usage: "print the URL of the first operator's sharedseq RPC", Flags: []cli.Flag{composeDirFlag}, Action: func(c *cli.Context) error {
+			return composeDo(func(d *compose.Devnet, _ context.Context) error {
+				_, err := fmt.Fprintln(c.App.Writer, d.RPC())
+				return err
+			}, composeTime)(c)
+		}},
+		{Name: "smoke", Usage: "heads on time, bundles over all chains, and an operator that is killed and comes back", Flags: []cli.Flag{composeDirFlag, smokeFlag}, Action: composeSmoke},
 		{Name: "add-operator", Usage: "start another operator and have the others take it into the set", Flags: []cli.Flag{composeDirFlag}, Action: composeDo((*compose.Devnet).AddOperator, 0)},
 		{Name: "add-chain", Usage: "start another chain at all operators and have it join", Flags: []cli.Flag{composeDirFlag}, Action: composeDo((*compose.Devnet).AddChain, 0)},
 		{Name: "stop", Usage: "stop the containers; up goes on with them", Flags: []cli.Flag{composeDirFlag}, Action: composeDo((*compose.Devnet).Stop, composeTime)},
 		{Name: "down", Usage: "remove containers, volumes and files", Flags: []cli.Flag{composeDirFlag, projectFlag}, Action: func(c *cli.Context) error {
-			if err := noArguments(c); err != nil {
-				return err
-			}
 			return compose.Down(c.Context, c.Path(composeDirFlag.Name), c.String(projectFlag.Name), c.App.Writer)
 		}},
 		{Name: "install-keys", Hidden: true, Usage: "put an operator's keys into its volume", Flags: []cli.Flag{fromFlag, toFlag}, Action: func(c *cli.Context) error {
@@ -70,35 +76,44 @@ var (
 	toFlag   = &cli.PathFlag{Name: "to", Required: true}
 
 	blobsFlag    = &cli.StringFlag{Name: daFlag.Name, EnvVars: composeEnv("DA"), Value: daFlag.Value, Usage: daFlag.Usage}
-	composeFlags = []cli.Flag{composeDirFlag, projectFlag, countFlag, membersFlag, followersFlag, blobsFlag, portBaseFlag, tagFlag, rethImageFlag, artifactsFlag, monitoringFlag}
+	composeFlags = []cli.Flag{composeDirFlag, projectFlag, countFlag, membersFlag, followersFlag, blockTimeFlag, blobsFlag, portBaseFlag, tagFlag, rethImageFlag, artifactsFlag, monitoringFlag}
 )
 
-func noArguments(c *cli.Context) error {
-	if c.NArg() > 0 {
-		return fmt.Errorf("%q is not a flag: expected only flags", c.Args().First())
-	}
-	return nil
-}
-
 func composeConfig(c *cli.Context) (compose.Config, error) {
-	if err := noArguments(c); err != nil {
-		return compose.Config{}, err
-	}
 	monitoring, err := filepath.Abs(c.Path(monitoringFlag.Name))
 	if err != nil {
 		return compose.Config{}, err
 	}
-	cfg := compose.Config{
-		Chains: c.Int(countFlag.Name), Operators: c.Int(membersFlag.Name), PortBase: c.Int(portBaseFlag.Name),
-		Project: c.String(projectFlag.Name), Tag: c.String(tagFlag.Name), Artifacts: c.String(artifactsFlag.Name), Monitoring: monitoring,
-		Reth: c.String(rethImageFlag.Name), Followers: c.Int(followersFlag.Name),
+	// What is not given is that of the devnet that is there, or else the default.
+	var cfg compose.Config
+	there, err := compose.Existing(c.Path(composeDirFlag.Name))
+	if err != nil {
+		return cfg, err
 	}
-	switch da := c.String(blobsFlag.Name); da {
-	case "calldata":
-	case "blobs":
-		cfg.Blobs = true
-	default:
+	if there != nil {
+		cfg = *there
+	}
+	for name, take := range map[string]func(name string){
+		countFlag.Name:     func(name string) { cfg.Chains = c.Int(name) },
+		membersFlag.Name:   func(name string) { cfg.Operators = c.Int(name) },
+		followersFlag.Name: func(name string) { cfg.Followers = c.Int(name) },
+		blockTimeFlag.Name: func(name string) { cfg.BlockTime = c.Uint64(name) },
+		portBaseFlag.Name:  func(name string) { cfg.PortBase = c.Int(name) },
+		projectFlag.Name:   func(name string) { cfg.Project = c.String(name) },
+		tagFlag.Name:       func(name string) { cfg.Tag = c.String(name) },
+		rethImageFlag.Name: func(name string) { cfg.Reth = c.String(name) },
+		blobsFlag.Name:     func(name string) { cfg.Blobs = c.String(name) == "blobs" },
+	} {
+		if there == nil || c.IsSet(name) {
+			take(name)
+		}
+	}
+	cfg.Artifacts, cfg.Monitoring = c.String(artifactsFlag.Name), monitoring
+	if da := c.String(blobsFlag.Name); da != "calldata" && da != "blobs" {
 		return cfg, fmt.Errorf("--%s: %q: expected calldata or blobs", blobsFlag.Name, da)
+	}
+	if cfg.BlockTime == 0 {
+		return cfg, fmt.Errorf("--%s: 0: expected 1 or more seconds", blockTimeFlag.Name)
 	}
 	return cfg, cfg.Check()
 }
@@ -132,9 +147,6 @@ func composeUp(c *cli.Context) error {
 // composeDo is a command without arguments on a devnet that is there, within a time if that is not 0.
 func composeDo(f func(*compose.Devnet, context.Context) error, within time.Duration) cli.ActionFunc {
 	return func(c *cli.Context) error {
-		if err := noArguments(c); err != nil {
-			return err
-		}
 		ctx := c.Context
 		if within > 0 {
 			var cancel context.CancelFunc
@@ -166,5 +178,5 @@ func composeSmoke(c *cli.Context) error {
 		}
 		fmt.Fprintln(c.App.Writer, "report: "+path)
 		return nil
-	}, composeTime)(c)
+	}, 0)(c)
 }

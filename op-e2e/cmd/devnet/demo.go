@@ -183,9 +183,7 @@ func (s *show) all(ctx context.Context) error {
 	var errs []error
 	step := func(what string, f func(context.Context) error) bool {
 		start := time.Now()
-		bounded, cancel := context.WithTimeout(ctx, stepTime)
-		defer cancel()
-		err := f(bounded)
+		err := devnet.Within(ctx, stepTime, f)
 		s.took(what, start)
 		if err != nil {
 			s.say("FAILED %s: %s", what, oneLine(err))
@@ -443,19 +441,11 @@ func (s *show) revertingBundle(ctx context.Context) error {
 		Relay(chainB).
 		Tx(fresh, devnet.Transfer(chainB, 0, s.shy.Address, ether(1))).
 		Tx(s.shy, devnet.SendETH(chainB, 0, common.Address{}, chainA, ether(1)))
-	args, hashes, err := b.Sign(ctx)
+	_, hashes, err := b.Sign(ctx)
 	if err != nil {
 		return err
 	}
-	client, err := s.d.Sequencer(ctx)
-	if err != nil {
-		return err
-	}
-	sent, err := client.SendBundle(ctx, args)
-	if err != nil {
-		return err
-	}
-	st, err := s.d.AwaitBundle(ctx, sent.BundleHash)
+	st, err := b.Run(ctx)
 	if err != nil {
 		return err
 	}
@@ -467,7 +457,7 @@ func (s *show) revertingBundle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r := &revertedReport{Name: "last transaction reverts", Hash: sent.BundleHash, State: st.State, Unchanged: true}
+	r := &revertedReport{Name: "last transaction reverts", Hash: st.BundleHash, State: st.State, Unchanged: true}
 	s.rep.Reverted = r
 	if st.Failure != nil {
 		r.Reason = st.Failure.Reason
@@ -523,11 +513,7 @@ func (s *show) arbitrage(ctx context.Context) error {
 		return err
 	}
 	s.market = market
-	funded, err := s.d.NewBundle().Tx(s.maker, devnet.MintToken(chainA, 0, market.Quote, s.trader.Address, ether(100))).Run(ctx)
-	if err != nil {
-		return err
-	}
-	if err := devnet.CheckExecuted(funded); err != nil {
+	if _, err := s.d.NewBundle().Tx(s.maker, devnet.MintToken(chainA, 0, market.Quote, s.trader.Address, ether(100))).Execute(ctx); err != nil {
 		return fmt.Errorf("the trader's tokens: %w", err)
 	}
 	head, err := s.d.Head(ctx, chainA)
@@ -582,14 +568,14 @@ func (s *show) arbitrage(ctx context.Context) error {
 	return nil
 }
 
-// refund: the user makes a public transaction on A. The trader's bundle follows it with one on B, and pays for the user's
+// refund: the user signs a transaction on A. The trader's bundle follows it with one on B, and pays for the user's
 // gas.
 func (s *show) refund(ctx context.Context) error {
 	friend, err := devnet.FreshAccount()
 	if err != nil {
 		return err
 	}
-	s.say("bundle 5: follow a public transaction on %d with one on %d, and give its sender the gas back", chainA, chainB)
+	s.say("bundle 5: follow a user's transaction on %d with one on %d, and give its sender the gas back", chainA, chainB)
 	f, err := s.d.Follow(ctx, s.user, devnet.Transfer(chainA, 0, friend.Address, ether(1)),
 		s.trader, devnet.Tx{Chain: chainB, To: friend.Address, Tip: new(big.Int).Div(ether(1), big.NewInt(1e8))}, 1e14)
 	if err != nil {
@@ -659,15 +645,7 @@ func (s *show) privacy(ctx context.Context) error {
 func (s *show) safe(ctx context.Context) error {
 	ts := s.rep.Bundles[0].Transactions[0].Timestamp
 	s.say("waiting until the batchers have brought slot %s to L1", clockOf(ts))
-	for _, id := range []uint64{chainA, chainB} {
-		if err := devnet.WaitFor(ctx, fmt.Sprintf("chain %d to be derived from L1", id), func(ctx context.Context) (bool, error) {
-			local, _, err := s.d.Safety(ctx, id, ts)
-			return local, err
-		}); err != nil {
-			return err
-		}
-	}
-	if err := s.sameBlocks(ctx); err != nil {
+	if err := s.awaitSafe(ctx, ts, false); err != nil {
 		return err
 	}
 	s.rep.Safe = true
@@ -675,23 +653,28 @@ func (s *show) safe(ctx context.Context) error {
 	return nil
 }
 
-// awaitCrossSafe waits until op-supernode has verified both rollups up to a timestamp.
-func (s *show) awaitCrossSafe(ctx context.Context, ts uint64) error {
+// awaitSafe waits until both rollups are derived from L1 up to a timestamp, or else verified by op-supernode.
+// The executed bundles must still be in their blocks then.
+func (s *show) awaitSafe(ctx context.Context, ts uint64, verified bool) error {
+	what := "derived from L1"
+	if verified {
+		what = "verified by op-supernode"
+	}
 	for _, id := range []uint64{chainA, chainB} {
-		if err := devnet.WaitFor(ctx, fmt.Sprintf("chain %d to be verified by op-supernode", id), func(ctx context.Context) (bool, error) {
-			_, cross, err := s.d.Safety(ctx, id, ts)
-			return cross, err
+		if err := devnet.WaitFor(ctx, fmt.Sprintf("chain %d to be %s", id, what), func(ctx context.Context) (bool, error) {
+			local, cross, err := s.d.Safety(ctx, id, ts)
+			return verified && cross || !verified && local, err
 		}); err != nil {
 			return err
 		}
 	}
-	return nil
+	return s.sameBlocks(ctx)
 }
 
 // crossVerified waits until op-supernode has verified the messages of the first bundle.
 func (s *show) crossVerified(ctx context.Context) error {
 	ts := s.rep.Bundles[0].Transactions[0].Timestamp
-	if err := s.awaitCrossSafe(ctx, ts); err != nil {
+	if err := s.awaitSafe(ctx, ts, true); err != nil {
 		return err
 	}
 	if err := devnet.WaitFor(ctx, "the super root", func(ctx context.Context) (bool, error) {
@@ -704,9 +687,6 @@ func (s *show) crossVerified(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	if err := s.sameBlocks(ctx); err != nil {
-		return err
-	}
 	s.rep.CrossVerified = true
 	s.say("op-supernode has verified its messages; super root %s", s.rep.SuperRoot)
 	return nil
@@ -716,16 +696,12 @@ func (s *show) crossVerified(ctx context.Context) error {
 func (s *show) sameBlocks(ctx context.Context) error {
 	for _, b := range s.rep.Bundles {
 		for _, tx := range b.Transactions {
-			c, err := s.d.Eth(tx.Chain)
+			hash, err := s.d.BlockHash(ctx, tx.Chain, tx.BlockNumber)
 			if err != nil {
 				return err
 			}
-			h, err := c.HeaderByNumber(ctx, new(big.Int).SetUint64(tx.BlockNumber))
-			if err != nil {
-				return err
-			}
-			if h.Hash() != tx.BlockHash {
-				return fmt.Errorf("block %d of chain %d was %s and is now %s", tx.BlockNumber, tx.Chain, tx.BlockHash, h.Hash())
+			if hash != tx.BlockHash {
+				return fmt.Errorf("block %d of chain %d was %s and is now %s", tx.BlockNumber, tx.Chain, tx.BlockHash, hash)
 			}
 		}
 	}

@@ -36,11 +36,7 @@ func (s *show) flashLoan(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	funded, err := s.d.NewBundle().Tx(s.maker, devnet.Transfer(chainA, 0, owner.Address, ether(2))).Run(ctx)
-	if err != nil {
-		return err
-	}
-	if err := devnet.CheckExecuted(funded); err != nil {
+	if _, err := s.d.NewBundle().Tx(s.maker, devnet.Transfer(chainA, 0, owner.Address, ether(2))).Execute(ctx); err != nil {
 		return fmt.Errorf("ether for gas: %w", err)
 	}
 	if err := s.walletLoan(ctx, desk, owner); err != nil {
@@ -116,10 +112,7 @@ func (s *show) losingLoan(ctx context.Context, desk *devnet.FlashDesk, owner dev
 
 // flashLoanSafe waits until op-supernode has verified the trades' blocks, each of which is valid only beside the other.
 func (s *show) flashLoanSafe(ctx context.Context) error {
-	if err := s.awaitCrossSafe(ctx, s.rep.FlashLoan.Slot); err != nil {
-		return err
-	}
-	if err := s.sameBlocks(ctx); err != nil {
+	if err := s.awaitSafe(ctx, s.rep.FlashLoan.Slot, true); err != nil {
 		return err
 	}
 	s.rep.FlashLoan.CrossVerified = true

@@ -1,3 +1,5 @@
+//go:build !demo
+
 package main
 
 import (
@@ -31,7 +33,7 @@ var drillFlags = slices.Concat(
 // drillCommands are drill, and a command that drill starts as a process.
 var drillCommands = []*cli.Command{
 	{Name: "drill", Usage: "kill leaders of four operators, and report what users notice", Flags: drillFlags, Action: drill},
-	{Name: conductorUnit, Hidden: true, Usage: "be one operator of an op-conductor cluster", Action: func(c *cli.Context) error {
+	{Name: conductorUnit, Hidden: true, Usage: "be one operator of an op-conductor cluster", ArgsUsage: "<configuration>", Action: func(c *cli.Context) error {
 		return conductor.RunUnit(c.Context, c.Args().First(), os.Stdout)
 	}},
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/urfave/cli/v2"
@@ -104,9 +105,6 @@ var demoFlags = slices.Concat(commonFlags, []cli.Flag{karstInFlag, lagoonInFlag,
 // baseConfig reads the common flags. The file is the log.
 func baseConfig(c *cli.Context) (devnet.Config, *os.File, error) {
 	fail := func(err error) (devnet.Config, *os.File, error) { return devnet.Config{}, nil, err }
-	if c.NArg() > 0 {
-		return fail(fmt.Errorf("%q is not a flag: expected only flags", c.Args().First()))
-	}
 	if n := c.Int(loadFlag.Name); n < 0 || n > 5000 {
 		return fail(fmt.Errorf("--%s: %d: expected 0 to 5000 transfers per second", loadFlag.Name, n))
 	}
@@ -272,4 +270,14 @@ func parsePorts(c *cli.Context, chains []uint64) (devnet.Ports, error) {
 		p.Engines[id] = port
 	}
 	return p, nil
+}
+
+// list splits what is separated by commas.
+func list(s string) (out []string) {
+	for _, part := range strings.Split(s, ",") {
+		if part = strings.TrimSpace(part); part != "" {
+			out = append(out, part)
+		}
+	}
+	return out
 }

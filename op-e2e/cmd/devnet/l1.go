@@ -34,9 +34,6 @@ const maxGenesis = 256 << 20
 
 // l1 logs to the standard output: it is a container's.
 func l1(c *cli.Context) error {
-	if c.NArg() > 0 {
-		return fmt.Errorf("%q is not a flag: expected only flags", c.Args().First())
-	}
 	for _, f := range []*cli.PathFlag{l1GenesisFlag, l1DataFlag} {
 		if c.Path(f.Name) == "" {
 			return fmt.Errorf("--%s: missing", f.Name)

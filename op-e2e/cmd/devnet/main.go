@@ -39,8 +39,19 @@ func main() {
 	}
 }
 
-// commands are those for people.
-const commands = "up, fund, reorg, demo, drill, judge, chaos, latency, abuse, bench, compose, l1, genesis, batcher or bundle"
+// tools are the commands that do more than run a devnet.
+var tools []*cli.Command
+
+// expected lists the commands for people.
+func expected(app *cli.App) string {
+	var names []string
+	for _, c := range app.VisibleCommands() {
+		if c.Name != "help" {
+			names = append(names, c.Name)
+		}
+	}
+	return "expected " + strings.Join(names[:len(names)-1], ", ") + " or " + names[len(names)-1]
+}
 
 func newApp(out io.Writer) *cli.App {
 	app := cli.NewApp()
@@ -54,9 +65,9 @@ func newApp(out io.Writer) *cli.App {
 	app.ExitErrHandler = func(*cli.Context, error) {}
 	app.Action = func(c *cli.Context) error {
 		if c.NArg() > 0 {
-			return fmt.Errorf("%q is not a command: expected %s", c.Args().First(), commands)
+			return fmt.Errorf("%q is not a command: %s", c.Args().First(), expected(app))
 		}
-		return errors.New("no command: expected " + commands)
+		return errors.New("no command: " + expected(app))
 	}
 	app.Commands = []*cli.Command{
 		{Name: "up", Usage: "run the devnet until it is interrupted", Flags: upFlags, Action: up, OnUsageError: usage},
@@ -66,13 +77,23 @@ func newApp(out io.Writer) *cli.App {
 	}
 	// Not for people: `up --separate` starts it.
 	app.Commands = append(app.Commands, &cli.Command{Name: "operator", Hidden: true, Usage: "be one operator of a devnet that runs", Flags: operatorFlags, Action: operator, OnUsageError: usage})
-	app.Commands = append(app.Commands, drillCommands...)
-	app.Commands = append(app.Commands, trialCommands...)
-	app.Commands = append(app.Commands, judgeCommand, chaosCommand, latencyCommand, abuseCommand, benchCommand, composeCommand, l1Command)
-	for _, c := range slices.Concat(app.Commands, composeCommand.Subcommands) {
-		c.HideHelpCommand, c.OnUsageError, c.Flags = true, usage, numberflag.Wrap(c.Flags)
+	app.Commands = slices.Concat(app.Commands, tools, []*cli.Command{l1Command}, trialCommands)
+	for _, top := range app.Commands {
+		for _, c := range append([]*cli.Command{top}, top.Subcommands...) {
+			c.HideHelpCommand, c.OnUsageError, c.Flags = true, usage, numberflag.Wrap(c.Flags)
+			if c.ArgsUsage == "" && len(c.Subcommands) == 0 {
+				c.Before = noArguments
+			}
+		}
 	}
 	return app
+}
+
+func noArguments(c *cli.Context) error {
+	if c.NArg() > 0 {
+		return fmt.Errorf("%q is not a flag: expected only flags", c.Args().First())
+	}
+	return nil
 }
 
 // oneLine puts joined errors into one line.

@@ -10,9 +10,6 @@ import (
 
 // operator is one operator's process. What it prints is for the devnet that started it.
 func operator(c *cli.Context) error {
-	if c.NArg() > 0 {
-		return fmt.Errorf("%q is not a flag: expected only flags", c.Args().First())
-	}
 	dir, index := c.String(dataDirFlag.Name), c.Int(indexFlag.Name)
 	if dir == "" {
 		return fmt.Errorf("--%s: missing: expected the directory of a devnet that runs", dataDirFlag.Name)

@@ -23,9 +23,6 @@ var (
 )
 
 func reorg(c *cli.Context) error {
-	if c.NArg() > 0 {
-		return fmt.Errorf("%q is not a flag: expected only flags", c.Args().First())
-	}
 	url := fmt.Sprintf("http://127.0.0.1:%d", c.Int(l1PortFlag.Name))
 	if dir := c.String(fundDirFlag.Name); dir != "" {
 		e, err := devnet.ReadEndpoints(dir)

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"crypto/ecdsa"
 	"encoding/hex"
 	"encoding/json"
@@ -12,13 +11,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/progress"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/envfile"
 )
 
@@ -45,10 +44,7 @@ var (
 
 func writeGenesis(c *cli.Context) error {
 	out := c.Path(genesisOutFlag.Name)
-	switch {
-	case c.NArg() > 0:
-		return fmt.Errorf("%q is not a flag: expected only flags", c.Args().First())
-	case out == "":
+	if out == "" {
 		return fmt.Errorf("--%s: missing", genesisOutFlag.Name)
 	}
 	chains, err := parseChains(c.String(chainsFlag.Name))
@@ -66,6 +62,9 @@ func writeGenesis(c *cli.Context) error {
 	for i := range cfg.Chains {
 		cfg.Chains[i].BlockTime = c.Uint64(l2BlockTimeFlag.Name)
 	}
+	var stop func()
+	cfg.Progress, stop = progress.Show(os.Stderr)
+	defer stop()
 	made, err := genesis.Build(c.Context, cfg)
 	if err != nil {
 		return err
@@ -110,18 +109,15 @@ func writeKeys(dir string, chains []uint64) error {
 }
 
 func printBundle(c *cli.Context) error {
-	if c.NArg() > 0 {
-		return fmt.Errorf("%q is not a flag: expected only flags", c.Args().First())
-	}
 	var chains []uint64
-	at := signer{urls: map[uint64]string{}}
+	urls := map[uint64]string{}
 	for _, given := range c.StringSlice(chainRPCFlag.Name) {
 		id, url, ok := strings.Cut(given, "=")
 		chain, err := strconv.ParseUint(id, 10, 64)
-		if !ok || err != nil || at.urls[chain] != "" {
+		if !ok || err != nil || urls[chain] != "" {
 			return fmt.Errorf("--%s: %q: expected <chain>=<URL>, once for each chain", chainRPCFlag.Name, given)
 		}
-		at.urls[chain], chains = url, append(chains, chain)
+		urls[chain], chains = url, append(chains, chain)
 	}
 	if len(chains) == 0 {
 		return fmt.Errorf("--%s: missing", chainRPCFlag.Name)
@@ -130,6 +126,13 @@ func printBundle(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	at := devnet.Remote{Eth: func(chain uint64) (*ethclient.Client, error) {
+		client, err := ethclient.DialContext(c.Context, urls[chain])
+		if err != nil {
+			return nil, fmt.Errorf("chain %d: %w", chain, err)
+		}
+		return client, nil
+	}}
 	b, _, err := devnet.Crossing(at, user, chains)
 	if err != nil {
 		return err
@@ -139,23 +142,4 @@ func printBundle(c *cli.Context) error {
 		return err
 	}
 	return json.NewEncoder(c.App.Writer).Encode(args)
-}
-
-// signer is all of a devnet that signing a bundle asks for.
-type signer struct {
-	devnet.BundleTarget
-	urls map[uint64]string
-}
-
-func (s signer) Nonce(ctx context.Context, chain uint64, addr common.Address) (uint64, error) {
-	client, err := ethclient.DialContext(ctx, s.urls[chain])
-	if err != nil {
-		return 0, fmt.Errorf("chain %d: %w", chain, err)
-	}
-	defer client.Close()
-	nonce, err := client.PendingNonceAt(ctx, addr)
-	if err != nil {
-		return 0, fmt.Errorf("nonce of %s on chain %d: %w", addr, chain, err)
-	}
-	return nonce, nil
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/progress"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
@@ -24,9 +25,10 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 )
 
-// startTime and stopTime bound how long the devnet may take to start and to stop.
+// These bound how long the devnet may take to start, with more for each chain's genesis, and to stop.
 const (
 	startTime = 4 * time.Minute
+	chainTime = 30 * time.Second
 	stopTime  = time.Minute
 )
 
@@ -119,46 +121,32 @@ func up(c *cli.Context) error {
 // run starts a devnet, does f, and stops it. f's context ends at an interrupt, or when
 // the devnet cannot go on.
 func run(ctx context.Context, cfg devnet.Config, f func(context.Context, *devnet.Devnet) error) error {
-	starting, cancel := context.WithTimeout(ctx, startTime)
+	starting, cancel := context.WithTimeout(ctx, startTime+chainTime*time.Duration(len(cfg.Chains)))
 	defer cancel()
+	var started func()
+	cfg.Progress, started = progress.Show(os.Stderr)
 	d, err := devnet.Start(starting, cfg)
+	started()
 	if err != nil {
 		if ctx.Err() != nil {
 			return errors.New("interrupted while starting")
 		}
 		return fmt.Errorf("start: %w", err)
 	}
-	running, end := context.WithCancelCause(ctx)
-	defer end(nil)
-	watched := make(chan struct{})
-	go func() {
-		defer close(watched)
-		select {
-		case err := <-d.Failed():
-			end(err)
-		case <-running.Done():
-		}
-	}()
+	running, end := d.WhileRunning(ctx)
 	err = f(running, d)
-	end(nil)
-	<-watched
+	end()
 	if cause := context.Cause(running); err == nil && ctx.Err() == nil && !errors.Is(cause, context.Canceled) {
 		err = cause
 	}
-	stopping, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTime)
-	defer cancel()
-	return errors.Join(err, d.Stop(stopping))
+	return errors.Join(err, devnet.Within(context.WithoutCancel(ctx), stopTime, d.Stop))
 }
 
 // waiting is how many bundles wait for a slot, -1 if the sequencer does not say.
 func waiting(ctx context.Context, d *devnet.Devnet) int {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	client, err := d.Sequencer(ctx)
-	if err != nil {
-		return -1
-	}
-	st, err := client.Status(ctx)
+	st, err := d.Operator(0).Status(ctx)
 	if err != nil {
 		return -1
 	}

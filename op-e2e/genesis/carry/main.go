@@ -8,17 +8,17 @@ package main
 
 import (
 	"archive/zip"
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 )
 
-// deployed are the contracts that package initcode carries.
-var deployed = []string{"SyncRouter", "SyncRouterV2", "SyncIntents", "TokenBridge", "CertificateVerifier", "OperatorRegistry", "CertificateVerifierV2", "OperatorRegistryV2", "FeeDistributorV2", "StatementChecks"}
+// deployed are the contracts that commands deploy.
+var deployed = []string{"SyncRouter", "SyncRouterV2", "SyncIntents", "TokenBridge", "CertificateVerifier", "OperatorRegistry", "CertificateVerifierV2", "OperatorRegistryV2", "FeeDistributorV2", "StatementChecks", "FeeShares", "FeeShareV3"}
 
 func main() {
 	if len(os.Args) != 3 {
@@ -33,6 +33,21 @@ func main() {
 	fmt.Println(flags)
 }
 
+// embedding is the file that the overlay adds to a main package.
+const embedding = `package main
+
+import (
+	_ "embed"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/carried"
+)
+
+//go:embed contracts.zip
+var carriedContracts []byte
+
+func init() { carried.Contracts = carriedContracts }
+`
+
 func carry(contracts, out string) (flags string, err error) {
 	if _, err := os.Stat(contracts); errors.Is(err, fs.ErrNotExist) {
 		return "", nil
@@ -40,59 +55,47 @@ func carry(contracts, out string) (flags string, err error) {
 	if out, err = filepath.Abs(out); err != nil {
 		return "", err
 	}
-	if err := os.MkdirAll(out, 0o755); err != nil {
-		return "", err
-	}
-	archive, overlay := filepath.Join(out, "contracts.zip"), filepath.Join(out, "overlay.json")
-	if err := pack(contracts, archive); err != nil {
-		return "", fmt.Errorf("pack %s: %w", contracts, err)
-	}
 	root, err := os.Getwd()
 	if err != nil {
 		return "", err
 	}
-	// The files that packages embed are never in the source tree.
-	files := map[string]string{filepath.Join(root, "op-e2e", "genesis", "contracts.zip"): archive}
+	var few, all []string
 	for _, name := range deployed {
-		artifact, err := filepath.Abs(filepath.Join(contracts, "forge-artifacts", name+".sol", name+".json"))
-		if err != nil {
-			return "", err
+		few = append(few, "forge-artifacts/"+name+".sol/"+name+".json")
+	}
+	built := os.DirFS(contracts)
+	err = fs.WalkDir(built, ".", func(name string, d fs.DirEntry, err error) error {
+		if err == nil && !d.IsDir() {
+			all = append(all, name)
 		}
-		if _, err := os.Stat(artifact); err != nil {
-			return "", fmt.Errorf("%w: run `make contracts`", err)
+		return err
+	})
+	if err := errors.Join(err, os.MkdirAll(out, 0o755)); err != nil {
+		return "", err
+	}
+	// What programs embed is never in the source tree.
+	source, overlay := filepath.Join(out, "carried.go.txt"), filepath.Join(out, "overlay.json")
+	files := map[string]string{}
+	for program, names := range map[string][]string{"op-e2e/cmd/devnet": all, "op-shared-sequencer/cmd": few} {
+		archive := filepath.Join(out, filepath.Base(program)+".zip")
+		if err := pack(built, names, archive); err != nil {
+			return "", fmt.Errorf("pack %s: %w: run `make contracts`", contracts, err)
 		}
-		files[filepath.Join(root, "internal", "initcode", name+".json")] = artifact
+		files[filepath.Join(root, program, "contracts.zip")] = archive
+		files[filepath.Join(root, program, "carried.go")] = source
 	}
 	data, err := json.Marshal(map[string]any{"Replace": files})
 	if err != nil {
 		return "", err
 	}
-	return tagsFlag(os.Getenv("GOFLAGS")) + " -overlay=" + overlay, os.WriteFile(overlay, data, 0o644)
+	return "-overlay=" + overlay, errors.Join(os.WriteFile(source, []byte(embedding), 0o644), os.WriteFile(overlay, data, 0o644))
 }
 
-// tagsFlag repeats the tags of GOFLAGS, because one on the command line replaces them.
-func tagsFlag(goflags string) string {
-	tags := "-tags=carried"
-	for flag := range strings.FieldsSeq(goflags) {
-		if strings.HasPrefix(flag, "-tags=") {
-			tags = flag + ",carried"
-		}
-	}
-	return tags
-}
-
-// pack writes a directory's files without their times and modes, so that equal contents give equal bytes.
-func pack(dir, file string) error {
-	f, err := os.Create(file)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	w, files := zip.NewWriter(f), os.DirFS(dir)
-	err = fs.WalkDir(files, ".", func(name string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
-		}
+// pack writes files without their times and modes, so that equal contents give equal bytes.
+func pack(files fs.FS, names []string, archive string) error {
+	var packed bytes.Buffer
+	w := zip.NewWriter(&packed)
+	for _, name := range names {
 		data, err := fs.ReadFile(files, name)
 		if err != nil {
 			return err
@@ -101,8 +104,12 @@ func pack(dir, file string) error {
 		if err != nil {
 			return err
 		}
-		_, err = to.Write(data)
+		if _, err := to.Write(data); err != nil {
+			return err
+		}
+	}
+	if err := w.Close(); err != nil {
 		return err
-	})
-	return errors.Join(err, w.Close(), f.Close())
+	}
+	return os.WriteFile(archive, packed.Bytes(), 0o644)
 }

@@ -2,6 +2,7 @@
 package abuse
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,15 +10,20 @@ import (
 	"math/big"
 	"runtime"
 	"slices"
-	"sync"
 	"time"
 
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/params"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/ethereum-optimism/optimism/op-service/clock"
-
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/recorder"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/workload"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/report"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
 
@@ -25,6 +31,10 @@ const (
 	strangers = 200
 	payers    = 4 // of plain bundles, and as many of encrypted ones
 	startTime = 10 * time.Minute
+
+	pause   = 750 * time.Millisecond // with it, a payer sends about one bundle a slot
+	poll    = 20 * time.Millisecond
+	agePoll = 137 * time.Millisecond // no multiple of a subblock's length
 )
 
 // Config says what is measured.
@@ -38,10 +48,12 @@ type Config struct {
 type bench struct {
 	Config
 	d                 *devnet.Devnet
+	seen              *recorder.Recorder
 	operators         []*rpc.Client
 	chain, other      uint64
 	plain, encrypting []devnet.Account
 	strangers         []devnet.Account
+	burner            common.Address
 }
 
 // Run starts a devnet, and measures without abuse and then with each.
@@ -53,6 +65,12 @@ func Run(ctx context.Context, cfg Config) (_ *Report, err error) {
 	start, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
 	cfg.Devnet.Encrypted = true
+	tuned, daily := cfg.Devnet.Sequencer, config.DefaultSharedSequencer().RelayBudget
+	cfg.Devnet.Sequencer = func(s *config.SharedSequencer) {
+		if s.RelayBudget = daily; tuned != nil {
+			tuned(s)
+		}
+	}
 	fmt.Fprintln(cfg.Out, "starting", cfg.Devnet.Operators, "operators")
 	d, err := devnet.Start(start, cfg.Devnet)
 	if err != nil {
@@ -60,10 +78,17 @@ func Run(ctx context.Context, cfg Config) (_ *Report, err error) {
 	}
 	defer func() { err = errors.Join(err, d.Stop(context.WithoutCancel(ctx))) }()
 	b := &bench{Config: cfg, d: d, chain: d.Chains()[0], other: d.Chains()[1]}
+	b.seen = recorder.Start(ctx, recorder.Config{Nodes: recorder.Nodes(d), Steady: true})
+	defer b.seen.Stop()
 	if err := b.prepare(start); err != nil {
 		return nil, err
 	}
 	rep := &Report{Operators: len(b.operators), Strangers: strangers, Seconds: int(cfg.Each.Seconds()), CPUs: runtime.NumCPU()}
+	began := time.Now()
+	had, err := b.relayersEther(ctx)
+	if err != nil {
+		return nil, err
+	}
 	for _, a := range chosen {
 		fmt.Fprintln(cfg.Out, "measuring:", a.name)
 		row, err := b.measure(ctx, a)
@@ -72,7 +97,27 @@ func Run(ctx context.Context, cfg Config) (_ *Report, err error) {
 		}
 		rep.Rows = append(rep.Rows, row)
 	}
+	has, err := b.relayersEther(ctx)
+	if err != nil {
+		return nil, err
+	}
+	rep.Loss, _ = new(big.Rat).SetFrac(had.Sub(had, has), big.NewInt(params.Ether)).Float64()
+	rep.Budget = daily * (1 + time.Since(began).Hours()) / 24
 	return rep, nil
+}
+
+// relayersEther is what the operators' one relayer has on both chains.
+func (b *bench) relayersEther(ctx context.Context) (*big.Int, error) {
+	key, err := b.d.Keys().Relayer()
+	if err != nil {
+		return nil, err
+	}
+	home, err := b.d.Balance(ctx, b.chain, crypto.PubkeyToAddress(key.PublicKey))
+	there, err2 := b.d.Balance(ctx, b.other, crypto.PubkeyToAddress(key.PublicKey))
+	if err := cmp.Or(err, err2); err != nil {
+		return nil, err
+	}
+	return home.Add(home, there), nil
 }
 
 func (b *bench) prepare(ctx context.Context) (err error) {
@@ -84,7 +129,17 @@ func (b *bench) prepare(ctx context.Context) (err error) {
 		if err != nil {
 			return err
 		}
+		if _, err := devnet.AwaitKey(ctx, c); err != nil {
+			return err
+		}
 		b.operators = append(b.operators, c)
+	}
+	rich, err := devnet.User(0)
+	if err == nil {
+		err = b.deployBurner(ctx, rich)
+	}
+	if err != nil {
+		return err
 	}
 	all, err := b.funded(ctx, strangers+2*payers)
 	if err != nil {
@@ -109,11 +164,7 @@ func (b *bench) funded(ctx context.Context, n int) ([]devnet.Account, error) {
 			}
 			bundle.Tx(rich, devnet.Transfer(b.chain, 0, some[i].Address, new(big.Int).Mul(big.NewInt(10), big.NewInt(params.Ether))))
 		}
-		st, err := bundle.Run(ctx)
-		if err != nil {
-			return nil, err
-		}
-		if err := devnet.CheckExecuted(st); err != nil {
+		if _, err := bundle.Execute(ctx); err != nil {
 			return nil, fmt.Errorf("funding accounts: %w", err)
 		}
 	}
@@ -122,77 +173,63 @@ func (b *bench) funded(ctx context.Context, n int) ([]devnet.Account, error) {
 
 // measure lets honest senders and strangers work side by side. The payers' first run earns them their credit.
 func (b *bench) measure(ctx context.Context, a abuse) (Row, error) {
-	newcomers, err := b.funded(ctx, 1+int(b.Each/(2*time.Second)))
+	newcomers, err := b.funded(ctx, 3*(1+int(b.Each/(2*time.Second))))
 	if err != nil {
 		return Row{}, err
 	}
-	if err := b.d.AwaitOnTime(ctx); err != nil {
+	if err := errors.Join(b.d.AwaitOnTime(ctx), b.seen.Settle(ctx)); err != nil {
 		return Row{}, err
+	}
+	cfg := workload.Config{Nodes: recorder.Nodes(b.d), Steady: true, Poll: poll, Log: b.Devnet.Log}
+	for i := range payers {
+		cfg.Users = append(cfg.Users,
+			workload.User{Kind: history.Simulation, Then: []history.Kind{history.Transfers}, Own: &b.plain[i], From: b.chain, Pause: pause / 2},
+			workload.User{Kind: history.Encrypted, Own: &b.encrypting[i], From: b.chain, Pause: pause})
+	}
+	for i := range newcomers {
+		u := []workload.User{{Kind: history.Transfers}, {Kind: history.Remote, To: b.other}, {Kind: history.Transaction}}[i%3]
+		u.Own, u.From, u.Pause, u.Count = &newcomers[i], b.chain, b.Each/2, 1
+		cfg.Users = append(cfg.Users, u)
 	}
 	end := time.Now().Add(b.Each)
-	var plain, encrypted, simulated, newcomer, late samples
-	g, ctx := errgroup.WithContext(ctx)
-	for i := range payers {
-		g.Go(func() error {
-			return repeat(ctx, end, func() error { return b.pay(ctx, i, b.plain[i], false, &plain, &simulated) })
-		})
-		g.Go(func() error {
-			return repeat(ctx, end, func() error { return b.pay(ctx, i, b.encrypting[i], true, &encrypted, nil) })
-		})
-	}
-	g.Go(func() error { return repeat(ctx, end, func() error { return b.sampleHead(ctx, &late) }) })
-	spread(ctx, g, b.Each, newcomers, func(i int, from devnet.Account) error { return b.pay(ctx, i, from, false, &newcomer, nil) })
+	var ages []time.Duration
+	flows := []generator.Flow{{Every: agePoll, Count: 1 + int(b.Each/agePoll), Send: func(context.Context, int) error {
+		ages = append(ages, time.Since(time.Unix(int64(b.seen.Heads().Latest(0, b.chain).Time), 0)))
+		return nil
+	}}}
 	if a.do != nil {
-		spread(ctx, g, b.Each, b.strangers, func(i int, from devnet.Account) error {
-			return a.do(ctx, stranger{b, from, b.operators[i%len(b.operators)], uint64(end.Unix()) + lingers})
-		})
+		flows = append(flows, generator.Flow{Open: true, Every: b.Each / strangers, Count: strangers, Send: func(ctx context.Context, i int) error {
+			return a.do(ctx, stranger{b, b.strangers[i], b.operators[i%len(b.operators)], uint64(end.Unix()) + lingers})
+		}})
 	}
-	if err := g.Wait(); err != nil {
+	var beside errgroup.Group
+	beside.Go(func() error { return generator.Run(ctx, flows...) })
+	requests, err := workload.Run(ctx, cfg, b.Each)
+	if err := errors.Join(err, beside.Wait()); err != nil {
 		return Row{}, err
 	}
-	row := Row{a.name, plain.result(), encrypted.result(), simulated.result(), newcomer.result(), late.result()}
-	time.Sleep(time.Until(end.Add((lingers + 1) * time.Second)))
-	return row, nil
+	generator.Sleep(ctx, time.Until(end.Add((lingers+1)*time.Second)))
+	return Row{
+		Abuse: a.name, Plain: waits(requests, history.Transfers, b.plain), Encrypted: waits(requests, history.Encrypted, b.encrypting),
+		Simulated: waits(requests, history.Simulation, b.plain), Newcomer: waits(requests, history.Transfers, newcomers),
+		Remote: waits(requests, history.Remote, newcomers), Transaction: waits(requests, history.Transaction, newcomers),
+		HeadAge: Waits{Spread: report.SpreadOf(ages), Samples: len(ages)},
+	}, b.seen.Judge(ctx, requests)
 }
 
-// repeat calls f until a time, with pauses that are no multiple of a subblock's length.
-func repeat(ctx context.Context, end time.Time, f func() error) error {
-	for time.Now().Before(end) {
-		if err := f(); err != nil {
-			return err
+// waits are from sending until the operator's confirmation, for some senders' requests of a kind. A refusal is a result.
+func waits(requests []history.Request, kind history.Kind, senders []devnet.Account) (w Waits) {
+	var took []time.Duration
+	for _, r := range requests {
+		if r.Kind != kind || !slices.ContainsFunc(senders, func(a devnet.Account) bool { return a.Address == r.Sender }) {
+			continue
 		}
-		if err := clock.SystemClock.SleepCtx(ctx, 137*time.Millisecond); err != nil {
-			return err
+		if told := r.Confirmation(); told != nil {
+			took = append(took, told.At.Sub(r.Sent))
+		} else {
+			w.Lost++
 		}
 	}
-	return nil
-}
-
-// spread calls f for each account, at even intervals.
-func spread(ctx context.Context, g *errgroup.Group, over time.Duration, accounts []devnet.Account, f func(int, devnet.Account) error) {
-	for i, a := range accounts {
-		g.Go(func() error {
-			if err := clock.SystemClock.SleepCtx(ctx, over*time.Duration(i)/time.Duration(len(accounts))); err != nil {
-				return err
-			}
-			return f(i, a)
-		})
-	}
-}
-
-// samples are waits that ended well, and a count of the others.
-type samples struct {
-	mu    sync.Mutex
-	waits []time.Duration
-	lost  int
-}
-
-func (s *samples) add(since time.Time, ok bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if ok {
-		s.waits = append(s.waits, time.Since(since))
-	} else {
-		s.lost++
-	}
+	w.Spread, w.Samples = report.SpreadOf(took), len(took)
+	return w
 }

@@ -16,16 +16,21 @@ type Report struct {
 	Seconds   int   `json:"seconds"` // of each row
 	CPUs      int   `json:"cpus"`
 	Rows      []Row `json:"rows"`
+	// Loss is the relayer's over all rows, and Budget what the default allows in that time, in ether.
+	Loss   float64 `json:"loss"`
+	Budget float64 `json:"budget"`
 }
 
 // Row has what honest senders waited for during one abuse.
 type Row struct {
-	Abuse     string `json:"abuse"`
-	Plain     Waits  `json:"plain"`     // bundles of paying senders
-	Encrypted Waits  `json:"encrypted"` // the same in envelopes
-	Simulated Waits  `json:"simulated"`
-	Newcomer  Waits  `json:"newcomer"` // an account's first bundle
-	HeadAge   Waits  `json:"headAge"`  // up to a block time is on time
+	Abuse       string `json:"abuse"`
+	Plain       Waits  `json:"plain"`     // bundles of paying senders
+	Encrypted   Waits  `json:"encrypted"` // the same in envelopes
+	Simulated   Waits  `json:"simulated"`
+	Newcomer    Waits  `json:"newcomer"`    // an account's first bundle
+	Remote      Waits  `json:"remote"`      // its first remote call
+	Transaction Waits  `json:"transaction"` // or plain transaction
+	HeadAge     Waits  `json:"headAge"`     // up to a block time is on time
 }
 
 // Waits are in milliseconds.
@@ -34,8 +39,6 @@ type Waits struct {
 	Samples int `json:"samples"`
 	Lost    int `json:"lost"` // refused, failed or expired
 }
-
-func (s *samples) result() Waits { return Waits{report.SpreadOf(s.waits), len(s.waits), s.lost} }
 
 func (w Waits) beside(quiet Waits) string {
 	text := fmt.Sprintf("%.0f (%.1f×)", w.P99, w.P99/quiet.P99)
@@ -58,6 +61,11 @@ func (r *Report) Err() error {
 		judge("plain bundles", row.Plain)
 		judge("encrypted bundles", row.Encrypted)
 		judge("bundles of newcomers", row.Newcomer)
+		judge("remote calls of newcomers", row.Remote)
+		judge("plain transactions", row.Transaction)
+	}
+	if r.Loss > r.Budget {
+		errs = append(errs, fmt.Errorf("the relayer has lost %g ether: expected at most its budget of %g", r.Loss, r.Budget))
 	}
 	return errors.Join(errs...)
 }
@@ -66,11 +74,13 @@ func (r *Report) Err() error {
 func (r *Report) Print(out io.Writer) error {
 	fmt.Fprintf(out, "%d operators on %d cores, %d strangers in %d s. p99 in ms, and its ratio to the first row:\n", r.Operators, r.CPUs, r.Strangers, r.Seconds)
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "abuse\tplain bundle\tencrypted bundle\tsimulation\tnewcomer\tage of the head")
+	fmt.Fprintln(t, "abuse\tplain bundle\tencrypted bundle\tsimulation\tnewcomer\tits remote call\tits transaction\tage of the head")
 	for _, row := range r.Rows {
 		quiet := r.Rows[0]
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", row.Abuse, row.Plain.beside(quiet.Plain), row.Encrypted.beside(quiet.Encrypted),
-			row.Simulated.beside(quiet.Simulated), row.Newcomer.beside(quiet.Newcomer), row.HeadAge.beside(quiet.HeadAge))
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", row.Abuse, row.Plain.beside(quiet.Plain), row.Encrypted.beside(quiet.Encrypted),
+			row.Simulated.beside(quiet.Simulated), row.Newcomer.beside(quiet.Newcomer), row.Remote.beside(quiet.Remote),
+			row.Transaction.beside(quiet.Transaction), row.HeadAge.beside(quiet.HeadAge))
 	}
+	fmt.Fprintf(t, "The relayer has lost %.4f ether, of a budget of %.4f.\n", r.Loss, r.Budget)
 	return t.Flush()
 }

@@ -10,7 +10,13 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core/vm"
+	"github.com/ethereum/go-ethereum/core/vm/program"
+	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/params"
+
+	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
@@ -43,7 +49,8 @@ var abuses = []abuse{
 		})
 	}},
 	{"batches of bad calls", badCalls},
-	{"unpaid relays", func(ctx context.Context, s stranger) error { // last, as it uses the strangers' nonces
+	{"remote junk", remoteJunk},
+	{"unpaid relays", func(ctx context.Context, s stranger) error {
 		send := devnet.SendETH(s.chain, 0, s.Address, s.other, common.Big1)
 		send.Tip = new(big.Int)
 		return s.with(ctx, s.d.NewBundle().Tx(s.Account, send).Relay(s.other), func(args rpc.BundleArgs) { _, _ = s.operator.SendBundle(ctx, args) })
@@ -115,4 +122,46 @@ func badCalls(ctx context.Context, s stranger) error {
 		return err
 	}
 	return res.Body.Close()
+}
+
+// remoteJunk draws from the stranger's address: an abort that is dropped, one that pays, heavy remote work, or a bid that is replaced.
+func remoteJunk(ctx context.Context, s stranger) (err error) {
+	gateway, err := ethclient.DialContext(ctx, s.d.GatewayURL(s.chain))
+	if err != nil {
+		return err
+	}
+	defer gateway.Close()
+	tx := devnet.There(s.chain, devnet.Tx{Chain: s.other, To: s.burner}) // it burns as much gas as its input says, or all
+	switch s.Address[0] % 4 {
+	case 0:
+		return s.with(ctx, s.d.NewBundle().SyncTx(s.Account, tx), func(args rpc.BundleArgs) { _, _ = s.operator.SendBundle(ctx, args) })
+	case 1:
+		tx = devnet.There(s.chain, devnet.Tx{Chain: s.other, To: s.burner, Data: common.BigToHash(big.NewInt(10_000 * int64(s.Address[1]))).Bytes()})
+	}
+	if tx.Nonce, err = gateway.PendingNonceAt(ctx, s.Address); err != nil {
+		return err
+	}
+	txs := []devnet.Tx{tx}
+	if s.Address[0]%4 == 2 {
+		txs[0].Tip = big.NewInt(params.GWei)
+		txs = append(txs, devnet.Tx{Chain: s.chain, Nonce: tx.Nonce, To: s.Address, Tip: big.NewInt(2 * params.GWei), FeeCap: big.NewInt(40 * params.GWei)})
+	}
+	for _, tx := range txs {
+		signed, err := s.Sign(tx)
+		if err != nil {
+			return err
+		}
+		_ = gateway.SendTransaction(ctx, signed)
+	}
+	return nil
+}
+
+// deployBurner makes the contract that remoteJunk calls. It gives BLAKE2 a bad input, which takes all the gas of that call.
+func (b *bench) deployBurner(ctx context.Context, from devnet.Account) error {
+	code := program.New().Op(vm.CALLDATASIZE).Push(5).Op(vm.JUMPI, vm.INVALID, vm.JUMPDEST).
+		Op(vm.PUSH0, vm.PUSH0, vm.PUSH0, vm.PUSH0).Push(9).Op(vm.PUSH0, vm.CALLDATALOAD, vm.STATICCALL)
+	creation, factory := program.New().ReturnViaCodeCopy(code.Bytes()).Bytes(), predeploys.DeterministicDeploymentProxyAddr
+	b.burner = crypto.CreateAddress2(factory, common.Hash{}, crypto.Keccak256(creation))
+	_, err := b.d.Transact(ctx, from, devnet.Tx{Chain: b.other, To: factory, Data: append(make([]byte, common.HashLength), creation...)})
+	return err
 }

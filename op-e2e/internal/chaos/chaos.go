@@ -3,6 +3,7 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -18,6 +19,7 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/check"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/cluster"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/schedule"
@@ -41,6 +43,8 @@ type Config struct {
 	// Logs is the directory in which the run makes one for its logs and its record. That stays if the run fails.
 	Logs string
 	Out  io.Writer
+	// Overload is from how many runnable threads for each core liveness is not judged. 0: five.
+	Overload int
 }
 
 type run struct {
@@ -56,9 +60,10 @@ type run struct {
 // Run returns an error if the run could not be made. What it has found is in the result.
 func Run(ctx context.Context, cfg Config) (*Result, error) {
 	began := time.Now()
-	r := &run{Config: cfg}
+	r := &run{Config: cfg, machine: machine{limit: cmp.Or(cfg.Overload, overload)}}
+	r.Schedule = cfg.Schedule.Slowed(pace.Seconds(1))
 	fmt.Fprint(r.Out, r.Schedule.String())
-	r.leaveOutImpossible()
+	leftOut := r.leaveOutImpossible()
 	if err := os.MkdirAll(cfg.Logs, 0o755); err != nil {
 		return nil, err
 	}
@@ -70,6 +75,7 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 		return nil, fmt.Errorf("seed %d: %w; the logs are in %s", r.Schedule.Seed, err, logs)
 	}
 	result := newResult(&r.record, time.Since(began))
+	result.LeftOut = leftOut
 	if len(result.Violations) == 0 {
 		return result, os.RemoveAll(logs)
 	}
@@ -81,14 +87,16 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 	return result, os.WriteFile(filepath.Join(logs, "record.json"), data, 0o644)
 }
 
-func (r *run) leaveOutImpossible() {
+func (r *run) leaveOutImpossible() (leftOut []string) {
 	r.Schedule.Faults = slices.DeleteFunc(slices.Clone(r.Schedule.Faults), func(f schedule.Fault) bool {
 		err := cluster.Unable(f.Kind, r.Programs)
 		if err != nil {
+			leftOut = append(leftOut, fmt.Sprintf("%v: %v", f, err))
 			fmt.Fprintf(r.Out, "  left out on this machine: %v: %v\n", f, err)
 		}
 		return err != nil
 	})
+	return leftOut
 }
 
 func (r *run) say(format string, args ...any) {
@@ -179,7 +187,7 @@ func (r *run) warmUp(ctx context.Context) error {
 		})
 	}
 	if len(missing) > 0 {
-		return errors.Join(context.Cause(ctx), fmt.Errorf("before any fault, %s", strings.Join(missing, ", and ")))
+		return errors.Join(context.Cause(ctx), fmt.Errorf("before any fault, %s: on a slow machine, raise %s", strings.Join(missing, ", and "), pace.Variable))
 	}
 	return nil
 }
@@ -197,7 +205,7 @@ func (r *run) faults(ctx context.Context) error {
 			if f.Kind == schedule.KillConfirmed {
 				select {
 				case <-r.ours.users.Early():
-				case <-time.After(confirmationTime):
+				case <-time.After(pace.Of(confirmationTime)):
 				}
 			}
 			began := time.Now()
@@ -259,6 +267,11 @@ func (r *run) conclude(ctx context.Context) error {
 		rec.Unrecovered = append(rec.Unrecovered, r.ours.unhealthy(ctx, time.Time{})...)
 	}
 	r.ours.users.AskAll(ctx)
+	if len(rec.Unrecovered) == 0 {
+		if err := r.ours.Settle(ctx); err != nil {
+			rec.Unrecovered = []string{err.Error()}
+		}
+	}
 	for _, e := range r.ours.Exits() {
 		if e.Panic != "" && strings.HasPrefix(e.Process, string(schedule.Node)) {
 			rec.Panics = append(rec.Panics, fmt.Sprintf("%s at %s: %s", e.Process, e.At.Format(time.TimeOnly), e.Panic))
@@ -266,13 +279,13 @@ func (r *run) conclude(ctx context.Context) error {
 	}
 	var err error
 	r.machine.await(ctx, deliveryTime, func() []string {
-		reading, cancel := context.WithTimeout(ctx, time.Minute)
+		reading, cancel := context.WithTimeout(ctx, pace.Hung())
 		defer cancel()
 		rec.Read = time.Now()
 		rec.Overloaded = r.machine.overloads()
 		rec.Control, _ = r.control.seen()
 		rec.Ours, rec.Statuses = r.ours.seen()
-		rec.Outcome, err = r.ours.outcome(reading)
+		rec.Outcome, err = r.ours.Outcome(reading, rec.Ours.Requests)
 		if err != nil || slices.ContainsFunc(rec.Violations(), func(v check.Violation) bool { return v.Rule == check.Undelivered }) {
 			return []string{"messages"}
 		}
@@ -281,6 +294,9 @@ func (r *run) conclude(ctx context.Context) error {
 	if err != nil {
 		rec.Outcome = check.Outcome{}
 		rec.Unrecovered = append(rec.Unrecovered, "the chains cannot be read: "+err.Error())
+	}
+	if rec.Ledgers, err = r.ours.ledgers(r.log); err != nil {
+		rec.Unrecovered = append(rec.Unrecovered, "the ledgers cannot be read: "+err.Error())
 	}
 	return context.Cause(ctx)
 }

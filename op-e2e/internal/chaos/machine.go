@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 )
 
@@ -24,7 +25,7 @@ func scratch() string {
 	return os.TempDir()
 }
 
-// The machine is overloaded while it has on average this many runnable threads for each core, over loadSamples.
+// The machine is overloaded while it has on average so many runnable threads for each core, over loadSamples.
 const (
 	overload    = 5
 	loadSamples = 20
@@ -33,6 +34,8 @@ const (
 
 // machine notes when it is too busy for any sequencer to keep time.
 type machine struct {
+	limit int // of runnable threads for each core
+
 	mu         sync.Mutex
 	overloaded []time.Time // the ends of such spans of loadSamples
 }
@@ -55,7 +58,7 @@ func (m *machine) watch() generator.Flow {
 		}
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		if sum >= overload*loadSamples*runtime.NumCPU() {
+		if sum >= m.limit*loadSamples*runtime.NumCPU() {
 			m.overloaded = append(m.overloaded, time.Now())
 		}
 		sum = 0
@@ -72,6 +75,7 @@ func (m *machine) overloads() []time.Time {
 // await polls until nothing is missing, or the time is over. It returns what is missing then. Time in which the machine
 // is overloaded does not count, up to twice the limit.
 func (m *machine) await(ctx context.Context, limit time.Duration, missing func() []string) []string {
+	limit = pace.Of(limit)
 	began, before := time.Now(), len(m.overloads())
 	for {
 		out := missing()

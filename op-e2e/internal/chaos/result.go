@@ -23,7 +23,9 @@ type Result struct {
 	Requests   map[history.Kind]Count
 	Namings    []check.Naming // of the schedule's faults
 	Violations []check.Violation
-	Logs       string `json:",omitempty"`
+	Unjudged   map[check.Rule]string // why, for rules of which the run shows nothing
+	LeftOut    []string              `json:",omitempty"` // faults that this machine cannot inject
+	Logs       string                `json:",omitempty"`
 }
 
 // Chain is how one chain fared under one sequencer, during the faults.
@@ -47,7 +49,7 @@ func (c *Chain) sequencer() string {
 type Count struct{ Sent, Confirmed int }
 
 func newResult(rec *check.Record, took time.Duration) *Result {
-	r := &Result{Schedule: rec.Schedule, Took: took, Requests: map[history.Kind]Count{}, Violations: rec.Violations()}
+	r := &Result{Schedule: rec.Schedule, Took: took, Requests: map[history.Kind]Count{}, Violations: rec.Violations(), Unjudged: rec.Unjudged()}
 	r.Overloads = time.Duration(len(rec.Overloaded)) * loadSamples * loadPoll
 	for _, chain := range schedule.Chains {
 		for _, side := range []*check.Side{&rec.Ours, &rec.Control} {
@@ -88,7 +90,7 @@ func (r *Result) Print(out io.Writer) error {
 			c.Chain, c.sequencer(), c.Due, c.Made, c.OnTime, c.Compared, c.MostLag.Seconds(), c.Receipts, c.Latency.P50, c.Latency.P99)
 	}
 	fmt.Fprintf(w, "A block is on time within %v of its timestamp. Margin: %d %% of the blocks and %v for each fault; no head %v and a block behind the control's.\n\n",
-		check.Punctual, check.MarginPercent, check.MarginPerFault, check.MarginBehind)
+		r.Schedule.Paced(check.Punctual), check.MarginPercent, r.Schedule.Paced(check.MarginPerFault), r.Schedule.Paced(check.MarginBehind))
 	for _, c := range r.Chains {
 		if t := c.BestTip; t.Sent > 0 {
 			fmt.Fprintf(w, "best tip in full blocks of %d, %s:\t%d sent, longest wait %d blocks;\t%d compared, longest %d\n",
@@ -105,6 +107,9 @@ func (r *Result) Print(out io.Writer) error {
 	fmt.Fprintln(w)
 	for i, naming := range r.Namings {
 		fmt.Fprintf(w, "status: %s\t%v\n", naming, r.Schedule.Faults[i])
+	}
+	for _, rule := range slices.Sorted(maps.Keys(r.Unjudged)) {
+		fmt.Fprintf(w, "not judged: %s, as %s\n", rule, r.Unjudged[rule])
 	}
 	counts := map[check.Rule]int{}
 	for _, v := range r.Violations {

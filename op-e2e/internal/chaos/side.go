@@ -4,43 +4,43 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/log"
 
-	"github.com/ethereum-optimism/optimism/op-node/rollup/derive"
-
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/check"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/cluster"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/schedule"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/network"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/recorder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/workload"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/overview"
 )
 
 const (
 	callTime   = 3 * time.Second
-	headPoll   = 500 * time.Millisecond
 	statusPoll = 1500 * time.Millisecond
 )
 
 // side is a cluster with its users, and with what is seen of it from outside.
 type side struct {
 	*cluster.Cluster
-	nodes   []workload.Operator // followers too
-	users   *workload.Workload
-	crowds  map[uint64]*workload.Crowd // by chain
-	control bool
-	watcher *generator.Generator
+	*recorder.Recorder
+	nodes      []history.Node // followers too
+	sequencers []*client.Client
+	users      *workload.Workload
+	crowds     map[uint64]*workload.Crowd // by chain
+	control    bool
+	watcher    *generator.Generator
 
 	mu       sync.Mutex
-	heads    []check.Head
 	statuses []check.Status
 }
 
@@ -52,22 +52,20 @@ func startSide(ctx context.Context, cfg cluster.Config) (*side, error) {
 	s := &side{Cluster: c, control: cfg.Control, crowds: map[uint64]*workload.Crowd{}}
 	var looks []generator.Flow
 	for i, n := range c.Nodes {
-		node := workload.Operator{Engines: map[uint64]*ethclient.Client{}}
-		node.Sequencer, err = client.Dial(ctx, n.SequencerURL())
+		node := history.Node{Sequencer: n.URL(network.SequencerRPC, 0), Engines: map[uint64]string{}}
 		for _, chain := range schedule.Chains {
-			engine, dialErr := ethclient.DialContext(ctx, n.EngineURL(chain))
-			err = errors.Join(err, dialErr)
-			node.Engines[chain] = engine
-			looks = append(looks, generator.Flow{Every: headPoll, Send: s.watchHead(i, chain)})
+			node.Engines[chain] = n.URL(network.Public, chain)
 		}
+		sequencer, err := client.Dial(ctx, node.Sequencer)
 		if err != nil {
 			return nil, errors.Join(err, c.Close())
 		}
-		s.nodes = append(s.nodes, node)
+		s.nodes, s.sequencers = append(s.nodes, node), append(s.sequencers, sequencer)
 		if !cfg.Control {
 			looks = append(looks, generator.Flow{Every: statusPoll, Send: s.watchStatus(i)})
 		}
 	}
+	s.Recorder = recorder.Start(ctx, recorder.Config{Nodes: s.nodes, Rollups: c.Genesis().Rollup})
 	s.watcher = generator.Start(ctx, func(err error) { cfg.Log.Debug("A node does not answer", "err", err) }, looks...)
 	return s, nil
 }
@@ -82,9 +80,9 @@ func (s *side) startUsers(ctx context.Context, users []workload.User, plan *sche
 		}
 	}
 	s.users, err = workload.Start(ctx, workload.Config{
-		Operators: s.nodes[:len(s.Operators())], Users: users, Token: s.Genesis().TestToken, Seed: plan.Seed, Log: l,
+		Nodes: s.nodes[:len(s.Operators())], Users: users, Token: s.Genesis().TestToken, Seed: plan.Seed, Log: l,
 	})
-	funding, cancel := context.WithTimeout(ctx, startTime)
+	funding, cancel := context.WithTimeout(ctx, pace.Of(startTime))
 	defer cancel()
 	for _, chain := range crowded {
 		if err == nil {
@@ -107,43 +105,17 @@ func (s *side) close() error {
 		s.users.Stop()
 	}
 	s.watcher.Stop()
+	s.Stop()
 	return s.Close()
-}
-
-func (s *side) watchHead(node int, chain uint64) func(context.Context, int) error {
-	var last common.Hash
-	return func(ctx context.Context, _ int) error {
-		ctx, cancel := context.WithTimeout(ctx, callTime)
-		defer cancel()
-		engine := s.nodes[node].Engines[chain]
-		header, err := engine.HeaderByNumber(ctx, nil)
-		if err != nil || header.Hash() == last {
-			return err
-		}
-		seen := time.Now()
-		block, err := engine.BlockByHash(ctx, header.Hash())
-		if err != nil {
-			return err
-		}
-		ref, err := derive.L2BlockToBlockRef(s.Genesis().Rollup[chain], block)
-		if err != nil {
-			return err
-		}
-		last = ref.Hash
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.heads = append(s.heads, check.Head{Seen: seen, Node: node, Chain: chain, Number: ref.Number, Time: ref.Time, Hash: ref.Hash, Origin: ref.L1Origin.Hash})
-		return nil
-	}
 }
 
 // status does what the command does.
 func (s *side) status(ctx context.Context, node int) (*overview.Overview, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTime)
+	ctx, cancel := context.WithTimeout(ctx, pace.Of(callTime))
 	defer cancel()
 	taker := overview.Taker{
-		Sequencer: s.nodes[node].Sequencer, Node: overview.NewRPC(s.Nodes[node].URL(), callTime),
-		Limits: overview.Limits{Lag: 10 * time.Second, SafeLag: check.SafeLag}, Now: time.Now,
+		Sequencer: s.sequencers[node], Node: overview.NewRPC(s.Nodes[node].URL(network.NodeRPC, 0), pace.Of(callTime)),
+		Limits: overview.Limits{Lag: pace.Of(10 * time.Second), SafeLag: pace.Of(check.SafeLag)}, Now: time.Now,
 	}
 	return taker.Take(ctx)
 }
@@ -169,21 +141,14 @@ func (s *side) watchStatus(node int) func(context.Context, int) error {
 
 // late describes each chain whose head at some node is not of the present.
 func (s *side) late() (out []string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	heads := s.Heads()
 	for node := range s.nodes {
 		for _, chain := range schedule.Chains {
-			var head check.Head
-			for _, h := range slices.Backward(s.heads) {
-				if h.Node == node && h.Chain == chain {
-					head = h
-					break
-				}
-			}
+			head := heads.Latest(node, chain)
 			lag := time.Since(time.Unix(int64(head.Time), 0))
 			if head.Number == 0 {
 				out = append(out, fmt.Sprintf("chain %d has no block at node %d", chain, node))
-			} else if lag.Abs() > check.Punctual+time.Second {
+			} else if lag.Abs() > pace.Of(check.Punctual+time.Second) {
 				out = append(out, fmt.Sprintf("the head of chain %d at node %d is %v old", chain, node, lag.Round(time.Second)))
 			}
 		}
@@ -214,5 +179,18 @@ func (s *side) unhealthy(ctx context.Context, safe time.Time) (out []string) {
 func (s *side) seen() (check.Side, []check.Status) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return check.Side{Requests: s.users.History(), Heads: slices.Clone(s.heads)}, slices.Clone(s.statuses)
+	return check.Side{Requests: s.users.History(), Heads: s.Heads()}, slices.Clone(s.statuses)
+}
+
+// ledgers ends all processes, and reads what they have written.
+func (s *side) ledgers(l log.Logger) (all [][]check.Slot, _ error) {
+	s.Halt()
+	for _, n := range s.Nodes {
+		slots, err := recorder.Ledger(filepath.Join(n.SequencerDir(), "ledger"), l)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, slots)
+	}
+	return all, nil
 }

@@ -2,6 +2,7 @@
 package history
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -21,7 +22,17 @@ const (
 	Envelope    Kind = "envelope"    // an encrypted Bundle
 	Intent      Kind = "intent"      // mints tokens on both chains, in synchronous calls
 	Call        Kind = "call"        // a transaction that pays ether on the other chain, in a bracket
+	Remote      Kind = "remote"      // a Call, sent to the gateway as any transaction is
+	Transfers   Kind = "transfers"   // a bundle with a transfer on each of the user's chains
+	Encrypted   Kind = "encrypted"   // the same in an envelope
+	Simulation  Kind = "simulation"  // of Transfers; it has no effects
 )
+
+// Node has the HTTP URLs at which users reach an operator or a follower.
+type Node struct {
+	Sequencer string
+	Engines   map[uint64]string // by chain
+}
 
 // Request is one thing that a user sent, or tried to send. It may take effect even if no operator answered.
 type Request struct {
@@ -79,4 +90,17 @@ func (r *Request) Confirmation() *Answer {
 		}
 	}
 	return nil
+}
+
+// Known are the transactions that users signed, and those that the first confirmation adds, such as relays.
+func (r *Request) Known() []Tx {
+	txs := slices.Clone(r.Txs)
+	if told := r.Confirmation(); told != nil {
+		for _, p := range told.Places {
+			if !slices.Contains(txs, p.Tx) {
+				txs = append(txs, p.Tx)
+			}
+		}
+	}
+	return txs
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ethereum/go-ethereum/params"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 )
@@ -49,7 +50,7 @@ func (w *Workload) NewCrowd(ctx context.Context, chain, funder uint64) (*Crowd, 
 	if err != nil {
 		return nil, err
 	}
-	operator := w.cfg.Operators[0]
+	operator := w.operators[0]
 	funds := new(big.Int).Mul(big.NewInt(500), big.NewInt(params.Ether))
 	for i := range c.members {
 		if c.members[i], err = devnet.FreshAccount(); err != nil {
@@ -60,7 +61,7 @@ func (w *Workload) NewCrowd(ctx context.Context, chain, funder uint64) (*Crowd, 
 		}
 	}
 	return c, devnet.WaitFor(ctx, "a crowd's funds", func(ctx context.Context) (bool, error) {
-		nonce, err := operator.Engines[chain].NonceAt(ctx, from.Address, nil)
+		nonce, err := operator.engines[chain].NonceAt(ctx, from.Address, nil)
 		return nonce == crowdSize, err
 	})
 }
@@ -69,7 +70,7 @@ func (w *Workload) NewCrowd(ctx context.Context, chain, funder uint64) (*Crowd, 
 func (c *Crowd) Press(ctx context.Context, gas, bundles bool) *generator.Generator {
 	var flows []generator.Flow
 	for i, member := range c.members {
-		operator := c.w.cfg.Operators[i%len(c.w.cfg.Operators)]
+		operator := c.w.operators[i%len(c.w.operators)]
 		tx := devnet.Burn(c.chain, crowdGas)
 		if !gas {
 			tx = bulky(devnet.Tx{Chain: c.chain, To: member.Address}, crowdBytes)
@@ -77,10 +78,10 @@ func (c *Crowd) Press(ctx context.Context, gas, bundles bool) *generator.Generat
 		tx.Tip, tx.FeeCap = big.NewInt(1e6*int64(1+i%3)), big.NewInt(crowdFeeCap) // each side outbids some of the other
 		var sent time.Time
 		flows = append(flows, generator.Flow{Every: crowdPoll, Send: func(ctx context.Context, _ int) error {
-			ctx, cancel := context.WithTimeout(ctx, callTime)
+			ctx, cancel := context.WithTimeout(ctx, c.w.callTime())
 			defer cancel()
-			nonce, err := operator.Engines[c.chain].NonceAt(ctx, member.Address, nil)
-			if err != nil || nonce == tx.Nonce && time.Since(sent) < crowdResend {
+			nonce, err := operator.engines[c.chain].NonceAt(ctx, member.Address, nil)
+			if err != nil || nonce == tx.Nonce && time.Since(sent) < pace.Of(crowdResend) {
 				return err
 			}
 			tx.Nonce, sent = nonce, time.Now()
@@ -91,13 +92,13 @@ func (c *Crowd) Press(ctx context.Context, gas, bundles bool) *generator.Generat
 }
 
 // post sends a transaction, and does not follow it.
-func (o Operator) post(ctx context.Context, from devnet.Account, tx devnet.Tx, bundled bool) error {
+func (o operator) post(ctx context.Context, from devnet.Account, tx devnet.Tx, bundled bool) error {
 	signed, err := from.Sign(tx)
 	if err != nil {
 		return err
 	}
 	if !bundled {
-		return o.Engines[tx.Chain].SendTransaction(ctx, signed)
+		return o.engines[tx.Chain].SendTransaction(ctx, signed)
 	}
 	raw, err := signed.MarshalBinary()
 	if err != nil {
@@ -105,6 +106,6 @@ func (o Operator) post(ctx context.Context, from devnet.Account, tx devnet.Tx, b
 	}
 	item := client.Transaction(tx.Chain, raw)
 	item.MayRevert = true
-	_, err = o.Sequencer.SendBundle(ctx, client.BundleArgs{Items: []client.ItemArgs{item}, MaxSlots: new(hexutil.Uint64(bundleWait))})
+	_, err = o.sequencer.SendBundle(ctx, client.BundleArgs{Items: []client.ItemArgs{item}, MaxSlots: new(hexutil.Uint64(bundleWait))})
 	return err
 }

@@ -1,11 +1,14 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/big"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,6 +16,7 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core"
 	"github.com/ethereum/go-ethereum/params"
+	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
@@ -26,6 +30,7 @@ const (
 	bundleWait = 20                 // slots
 	// receiptTime bounds eth_sendRawTransactionSync, after which the user polls.
 	receiptTime = 10 * time.Second
+	codeTimeout = 4 // of that method, by EIP-7966
 )
 
 // sender is a user at work.
@@ -37,24 +42,35 @@ type sender struct {
 	node    int // the operator of the present request
 	// undone says that the mempool has transactions of undone bundles. They never run, and the pending nonce counts them.
 	undone bool
+	begun  bool              // the present request is in the history
+	nonces map[uint64]uint64 // the next ones of a steady user, by chain
 }
 
-func (s *sender) operator() Operator { return s.w.cfg.Operators[s.node] }
+func (s *sender) begin(r *history.Request) {
+	s.begun = true
+	s.w.begin(r)
+}
+
+func (s *sender) operator() operator { return s.w.operators[s.node] }
 
 // send makes one request at any operator, and follows it to its end.
-func (s *sender) send(ctx context.Context, _ int) error {
+func (s *sender) send(ctx context.Context, i int) error {
 	if !generator.Sleep(ctx, time.Duration(2*s.rng.Float64()*float64(s.Pause))) {
 		return ctx.Err()
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, s.w.patience())
 	defer cancel()
-	s.node = s.rng.IntN(len(s.w.cfg.Operators))
+	s.node = s.rng.IntN(len(s.w.operators))
 	payee, err := devnet.FreshAccount()
 	if err != nil {
 		return err
 	}
 	r := &history.Request{Kind: s.Kind, Chain: s.From, Sender: s.account.Address}
-	switch s.Kind {
+	if turn := i % (1 + len(s.Then)); turn > 0 {
+		r.Kind = s.Then[turn-1]
+	}
+	before := maps.Clone(s.nonces)
+	switch r.Kind {
 	case history.Transaction:
 		err = s.transact(ctx, r, devnet.Transfer(s.From, 0, payee.Address, common.Big1))
 	case history.Urgent:
@@ -65,11 +81,20 @@ func (s *sender) send(ctx context.Context, _ int) error {
 		err = s.submit(ctx, r, payee, s.intent)
 	case history.Call:
 		err = s.submit(ctx, r, payee, s.call)
+	case history.Remote:
+		err = s.transact(ctx, r, s.there(r, payee))
+	case history.Transfers, history.Encrypted:
+		err = s.submit(ctx, r, payee, s.transfers)
+	case history.Simulation:
+		err = s.simulate(ctx, r, payee)
 	default:
 		err = s.submit(ctx, r, payee, s.bundle)
 	}
+	if r.Confirmation() == nil || r.Kind == history.Simulation {
+		s.nonces = before
+	}
 	if err != nil {
-		return fmt.Errorf("%s on chain %d at operator %d: %w", s.Kind, s.From, s.node, err)
+		return fmt.Errorf("%s on chain %d at operator %d: %w", r.Kind, s.From, s.node, err)
 	}
 	return nil
 }
@@ -80,18 +105,36 @@ func (s *sender) bridge(r *history.Request, payee devnet.Account) devnet.Tx {
 	return devnet.SendETH(s.From, 0, payee.Address, s.To, big.NewInt(amount))
 }
 
-// sign adds a transaction to a request. It asks for the nonce each time, as faults take transactions back.
-func (s *sender) sign(ctx context.Context, r *history.Request, by devnet.Account, tx devnet.Tx) (hexutil.Bytes, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTime)
+// there pays ether on the other chain, in a synchronous call.
+func (s *sender) there(r *history.Request, payee devnet.Account) devnet.Tx {
+	r.Payments = append(r.Payments, history.Payment{Chain: s.To, To: payee.Address, Amount: amount})
+	return devnet.There(s.From, devnet.Transfer(s.To, 0, payee.Address, big.NewInt(amount)))
+}
+
+// nonce is the user's next one. Unless the run is steady it asks each time, as faults take transactions back.
+func (s *sender) nonce(ctx context.Context, chain uint64) (nonce uint64, err error) {
+	ctx, cancel := context.WithTimeout(ctx, s.w.callTime())
 	defer cancel()
-	var err error
-	if engine := s.operator().Engines[tx.Chain]; s.undone {
-		tx.Nonce, err = engine.NonceAt(ctx, by.Address, nil)
-	} else {
-		tx.Nonce, err = engine.PendingNonceAt(ctx, by.Address)
+	nonce, counted := s.nonces[chain]
+	switch engine := s.operator().engines[chain]; {
+	case counted:
+	case s.undone:
+		nonce, err = engine.NonceAt(ctx, s.account.Address, nil)
+	default:
+		nonce, err = engine.PendingNonceAt(ctx, s.account.Address)
 	}
-	if err != nil {
-		return nil, err
+	if s.w.cfg.Steady {
+		s.nonces[chain] = nonce + 1
+	}
+	return nonce, err
+}
+
+// sign adds a transaction to a request: the user's, or a new account's first.
+func (s *sender) sign(ctx context.Context, r *history.Request, by devnet.Account, tx devnet.Tx) (_ hexutil.Bytes, err error) {
+	if by.Address == s.account.Address {
+		if tx.Nonce, err = s.nonce(ctx, tx.Chain); err != nil {
+			return nil, err
+		}
 	}
 	signed, err := by.Sign(tx)
 	if err != nil {
@@ -107,8 +150,11 @@ func (s *sender) transact(ctx context.Context, r *history.Request, tx devnet.Tx)
 	if err != nil {
 		return err
 	}
-	s.w.begin(r)
-	engine := s.operator().Engines[tx.Chain].Client()
+	s.begin(r)
+	engine := s.operator().engines[tx.Chain].Client()
+	if r.Kind == history.Remote {
+		engine = s.operator().gateways[tx.Chain].Client()
+	}
 	var receipt *struct{ BlockNumber, TransactionIndex hexutil.Uint64 }
 	call := func(limit time.Duration, method string, arg any) error {
 		ctx, cancel := context.WithTimeout(ctx, limit)
@@ -116,14 +162,14 @@ func (s *sender) transact(ctx context.Context, r *history.Request, tx devnet.Tx)
 		return engine.CallContext(ctx, &receipt, method, arg)
 	}
 	err = call(receiptTime, "eth_sendRawTransactionSync", raw)
-	if err != nil && !errors.Is(err, context.DeadlineExceeded) {
+	if late, ok := errors.AsType[rpc.Error](err); err != nil && !errors.Is(err, context.DeadlineExceeded) && (!ok || late.ErrorCode() != codeTimeout) {
 		return err
 	}
 	for receipt == nil {
 		if !generator.Sleep(ctx, 3*pollTime) {
 			return errors.Join(fmt.Errorf("transaction %s has no receipt", r.Txs[0].Hash), err)
 		}
-		err = call(callTime, "eth_getTransactionReceipt", r.Txs[0].Hash)
+		err = call(s.w.callTime(), "eth_getTransactionReceipt", r.Txs[0].Hash)
 	}
 	place := history.Place{Tx: r.Txs[0], Block: uint64(receipt.BlockNumber), Index: (*uint64)(&receipt.TransactionIndex)}
 	s.w.told(r, history.Answer{Node: s.node, State: client.Executed, Places: []history.Place{place}})
@@ -134,7 +180,7 @@ func (s *sender) transact(ctx context.Context, r *history.Request, tx devnet.Tx)
 func (s *sender) submit(ctx context.Context, r *history.Request, payee devnet.Account,
 	send func(context.Context, *history.Request, devnet.Account) (*client.SendResult, error),
 ) error {
-	sending, cancel := context.WithTimeout(ctx, 2*callTime)
+	sending, cancel := context.WithTimeout(ctx, 2*s.w.callTime())
 	defer cancel()
 	sent, err := send(sending, r, payee)
 	if err != nil {
@@ -159,14 +205,52 @@ func (s *sender) bundle(ctx context.Context, r *history.Request, payee devnet.Ac
 	if err := add(payee, devnet.Transfer(s.To, 0, s.account.Address, big.NewInt(amount/2))); err != nil {
 		return nil, err
 	}
-	if s.Kind == history.Reverting { // the bridge pays nobody at the zero address
+	if r.Kind == history.Reverting { // the bridge pays nobody at the zero address
 		if err := add(s.account, devnet.SendETH(s.To, 0, common.Address{}, s.From, big.NewInt(amount))); err != nil {
 			return nil, err
 		}
 	}
-	sequencer := s.operator().Sequencer
-	if s.Kind != history.Envelope {
-		s.w.begin(r)
+	return s.post(ctx, r, args)
+}
+
+// signTransfers adds a transfer on each of the user's chains to a request.
+func (s *sender) signTransfers(ctx context.Context, r *history.Request, payee devnet.Account) (args client.BundleArgs, _ error) {
+	for _, chain := range slices.Compact([]uint64{s.From, cmp.Or(s.To, s.From)}) {
+		raw, err := s.sign(ctx, r, s.account, devnet.Transfer(chain, 0, payee.Address, common.Big1))
+		if err != nil {
+			return args, err
+		}
+		args.Items = append(args.Items, client.Transaction(chain, raw))
+	}
+	return args, nil
+}
+
+func (s *sender) transfers(ctx context.Context, r *history.Request, payee devnet.Account) (*client.SendResult, error) {
+	args, err := s.signTransfers(ctx, r, payee)
+	if err != nil {
+		return nil, err
+	}
+	return s.post(ctx, r, args)
+}
+
+// simulate records a simulation that was answered as executed.
+func (s *sender) simulate(ctx context.Context, r *history.Request, payee devnet.Account) error {
+	args, err := s.signTransfers(ctx, new(history.Request), payee)
+	if err != nil {
+		return err
+	}
+	s.begin(r)
+	if _, err = s.operator().sequencer.SimulateBundle(ctx, args); err == nil {
+		s.w.told(r, history.Answer{Node: s.node, State: client.Executed})
+	}
+	return err
+}
+
+// post sends a bundle, in an envelope if its kind says so. Asking for the key is part of such a request.
+func (s *sender) post(ctx context.Context, r *history.Request, args client.BundleArgs) (*client.SendResult, error) {
+	sequencer := s.operator().sequencer
+	s.begin(r)
+	if r.Kind != history.Envelope && r.Kind != history.Encrypted {
 		return sequencer.SendBundle(ctx, args)
 	}
 	key, err := sequencer.EncryptionKey(ctx)
@@ -177,20 +261,17 @@ func (s *sender) bundle(ctx context.Context, r *history.Request, payee devnet.Ac
 	if err != nil {
 		return nil, err
 	}
-	s.w.begin(r)
 	return sequencer.SendEncryptedBundle(ctx, sealed)
 }
 
 func (s *sender) call(ctx context.Context, r *history.Request, payee devnet.Account) (*client.SendResult, error) {
-	r.Payments = append(r.Payments, history.Payment{Chain: s.To, To: payee.Address, Amount: amount})
-	raw, err := s.sign(ctx, r, s.account, devnet.There(s.From, devnet.Transfer(s.To, 0, payee.Address, big.NewInt(amount))))
+	raw, err := s.sign(ctx, r, s.account, s.there(r, payee))
 	if err != nil {
 		return nil, err
 	}
 	item := client.Transaction(s.From, raw)
 	item.Sync = true
-	s.w.begin(r)
-	return s.operator().Sequencer.SendBundle(ctx, client.BundleArgs{Items: []client.ItemArgs{item}, MaxSlots: new(hexutil.Uint64(bundleWait))})
+	return s.post(ctx, r, client.BundleArgs{Items: []client.ItemArgs{item}, MaxSlots: new(hexutil.Uint64(bundleWait))})
 }
 
 func (s *sender) intent(ctx context.Context, r *history.Request, payee devnet.Account) (*client.SendResult, error) {
@@ -202,20 +283,23 @@ func (s *sender) intent(ctx context.Context, r *history.Request, payee devnet.Ac
 	if err := s.deposit(ctx); err != nil {
 		return nil, fmt.Errorf("deposit: %w", err)
 	}
-	sequencer := s.operator().Sequencer
+	sequencer := s.operator().sequencer
 	if _, err := sequencer.PrepareIntent(ctx, in); err != nil {
 		return nil, err
 	}
 	if err := in.Sign(s.account.Key); err != nil {
 		return nil, err
 	}
-	s.w.begin(r)
+	s.begin(r)
 	return sequencer.SendIntent(ctx, in)
 }
 
 // deposit pays for the user's intents, unless its first transaction has done so. A reorg may take that back.
 func (s *sender) deposit(ctx context.Context) error {
-	engine := s.operator().Engines[s.From]
+	if s.w.cfg.Steady {
+		return nil
+	}
+	engine := s.operator().engines[s.From]
 	nonce, err := engine.NonceAt(ctx, s.account.Address, nil)
 	if err != nil || nonce > 0 {
 		return err

@@ -3,6 +3,7 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,46 +15,64 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/log"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/gateway"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
 )
 
-const (
-	callTime = 3 * time.Second  // of one call to an operator, which may be frozen
-	patience = 30 * time.Second // after which a user gives a request up, and sends the next
-	pollTime = 100 * time.Millisecond
-)
+const pollTime = 100 * time.Millisecond
 
-// Operator is where users reach one operator.
-type Operator struct {
-	Sequencer *client.Client
-	Engines   map[uint64]*ethclient.Client
+// callTime bounds one call to an operator, which may be frozen.
+func (w *Workload) callTime() time.Duration {
+	if w.cfg.Steady {
+		return pace.Hung()
+	}
+	return pace.Of(3 * time.Second)
 }
 
-// User sends one kind of request, one at a time. Users who sign for the same chain need different accounts.
+// patience is when a user gives a request up, and sends the next.
+func (w *Workload) patience() time.Duration { return max(w.callTime(), pace.Of(30*time.Second)) }
+
+// operator is a user's connections to one.
+type operator struct {
+	sequencer         *client.Client
+	engines, gateways map[uint64]*ethclient.Client
+}
+
+// User sends one request at a time. Users who sign for the same chain need different accounts.
 type User struct {
 	Kind     history.Kind
-	Account  uint64 // of the development mnemonic
-	From, To uint64 // chains
+	Then     []history.Kind  // further kinds, which take turns with Kind
+	Account  uint64          // of the development mnemonic
+	Own      *devnet.Account // in place of that
+	From, To uint64          // chains. Transfers and their like stay on From if To is 0.
 	// Pause is the mean time between two requests. It varies, so that requests arrive in all phases of a slot.
 	Pause time.Duration
+	Count int // of requests; 0: no limit
 }
 
 // Config says who sends what, and where.
 type Config struct {
-	Operators []Operator
-	Users     []User
-	Token     common.Address // that intents mint
-	Seed      uint64
-	Log       log.Logger
+	Nodes []history.Node // operators: each request goes to any of them
+	Users []User
+	Token common.Address // that intents mint
+	// Steady says that nothing fails. Users then count their nonces, as an operator's client may be a block behind
+	// another operator's word. They give no request up, and those with intents must have a deposit.
+	Steady bool
+	Poll   time.Duration // between two questions for a bundle's status; 0: 100 ms
+	Seed   uint64
+	Log    log.Logger
 }
 
 // Workload is users at work. It is safe for concurrent use.
 type Workload struct {
 	cfg       Config
+	operators []operator
 	generator *generator.Generator
 	early     chan struct{}
 
@@ -61,20 +80,75 @@ type Workload struct {
 	requests []*history.Request
 }
 
+func prepare(ctx context.Context, cfg Config) (w *Workload, senders []*sender, err error) {
+	w = &Workload{cfg: cfg, early: make(chan struct{})}
+	for _, n := range cfg.Nodes { // over HTTP, so there is nothing to close
+		o := operator{engines: map[uint64]*ethclient.Client{}, gateways: map[uint64]*ethclient.Client{}}
+		if o.sequencer, err = client.Dial(ctx, n.Sequencer); err != nil {
+			return nil, nil, err
+		}
+		for chain, url := range n.Engines {
+			if o.engines[chain], err = ethclient.DialContext(ctx, url); err != nil {
+				return nil, nil, err
+			}
+			if o.gateways[chain], err = ethclient.DialContext(ctx, fmt.Sprint(n.Sequencer, gateway.Path, chain)); err != nil {
+				return nil, nil, err
+			}
+		}
+		w.operators = append(w.operators, o)
+	}
+	for i, u := range cfg.Users {
+		s := &sender{User: u, w: w, rng: rand.New(rand.NewPCG(cfg.Seed, uint64(i))), nonces: map[uint64]uint64{}}
+		if u.Own != nil {
+			s.account = *u.Own
+		} else if s.account, err = devnet.User(u.Account); err != nil {
+			return nil, nil, err
+		}
+		senders = append(senders, s)
+	}
+	return w, senders, nil
+}
+
+func (w *Workload) failed(err error) { w.cfg.Log.Info("Request failed", "err", err) }
+
 // Start sets the users to work, until Stop.
 func Start(ctx context.Context, cfg Config) (*Workload, error) {
-	w := &Workload{cfg: cfg, early: make(chan struct{})}
-	var flows []generator.Flow
-	for i, u := range cfg.Users {
-		account, err := devnet.User(u.Account)
-		if err != nil {
-			return nil, err
-		}
-		s := &sender{User: u, w: w, account: account, rng: rand.New(rand.NewPCG(cfg.Seed, uint64(i)))}
-		flows = append(flows, generator.Flow{Send: s.send})
+	w, senders, err := prepare(ctx, cfg)
+	if err != nil {
+		return nil, err
 	}
-	w.generator = generator.Start(ctx, func(err error) { cfg.Log.Info("Request failed", "err", err) }, flows...)
+	var flows []generator.Flow
+	for _, s := range senders {
+		flows = append(flows, generator.Flow{Send: s.send, Count: s.Count})
+	}
+	w.generator = generator.Start(ctx, w.failed, flows...)
 	return w, nil
+}
+
+// Run has each user begin requests for some time, at least one of each kind, and follow them to their ends. A request
+// that failed has no confirmation in the history.
+func Run(ctx context.Context, cfg Config, d time.Duration) ([]history.Request, error) {
+	w, senders, err := prepare(ctx, cfg)
+	if err != nil {
+		return nil, err
+	}
+	end := time.Now().Add(d)
+	all, ctx := errgroup.WithContext(ctx)
+	for _, s := range senders {
+		all.Go(func() error {
+			for i := 0; i <= len(s.Then) || i != s.Count && time.Now().Before(end); i++ {
+				s.begun = false
+				if err := s.send(ctx, i); err != nil && (!s.begun || ctx.Err() != nil) {
+					return err
+				} else if err != nil {
+					w.failed(err)
+				}
+			}
+			return nil
+		})
+	}
+	err = all.Wait()
+	return w.History(), err
 }
 
 // Stop returns when nothing is sent any more.
@@ -97,12 +171,12 @@ func (w *Workload) History() []history.Request {
 
 // Finish follows each user's last bundle to its end. Call it after Stop.
 func (w *Workload) Finish(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, w.patience())
 	defer cancel()
 	var all sync.WaitGroup
 	for _, r := range w.requests {
 		open := len(r.Answers) == 0 || r.Answers[len(r.Answers)-1].State == client.Pending
-		if open && r.Bundle != (common.Hash{}) && time.Since(r.Sent) < patience {
+		if open && r.Bundle != (common.Hash{}) && time.Since(r.Sent) < w.patience() {
 			all.Go(func() { _ = w.follow(ctx, 0, r, func(string) {}) }) // the history shows one that does not end
 		}
 	}
@@ -112,7 +186,7 @@ func (w *Workload) Finish(ctx context.Context) {
 // AskAll records what every operator says of every bundle now. Call it after Stop.
 func (w *Workload) AskAll(ctx context.Context) {
 	var all sync.WaitGroup
-	for node := range w.cfg.Operators {
+	for node := range w.operators {
 		all.Go(func() {
 			for _, r := range w.requests {
 				if r.Bundle == (common.Hash{}) {
@@ -153,9 +227,9 @@ func (w *Workload) told(r *history.Request, a history.Answer) {
 
 // ask records what an operator says of a bundle.
 func (w *Workload) ask(ctx context.Context, node int, r *history.Request) (*client.BundleStatus, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTime)
+	ctx, cancel := context.WithTimeout(ctx, w.callTime())
 	defer cancel()
-	st, err := w.cfg.Operators[node].Sequencer.BundleStatus(ctx, r.Bundle)
+	st, err := w.operators[node].sequencer.BundleStatus(ctx, r.Bundle)
 	if err != nil {
 		return nil, fmt.Errorf("operator %d: %w", node, err)
 	}
@@ -174,10 +248,10 @@ func (w *Workload) ask(ctx context.Context, node int, r *history.Request) (*clie
 
 // follow asks for a bundle until it is no longer pending. It turns to the next operator when one fails.
 func (w *Workload) follow(ctx context.Context, node int, r *history.Request, failed func(reason string)) error {
-	for generator.Sleep(ctx, pollTime) {
+	for generator.Sleep(ctx, cmp.Or(w.cfg.Poll, pollTime)) {
 		st, err := w.ask(ctx, node, r)
 		if err != nil {
-			node = (node + 1) % len(w.cfg.Operators)
+			node = (node + 1) % len(w.operators)
 			continue
 		}
 		if st.State == client.Executed && st.Latest != nil && !*st.Latest {

@@ -12,6 +12,7 @@ import (
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/holiman/uint256"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -96,7 +97,7 @@ func (a *auditor) compare(at location, first, second *payment) {
 
 // payment adds up a bundle's steps; nil if the ledger does not have all its blocks, which have the base fees.
 func (a *auditor) payment(r *ledger.Record, run []sequence.Step) *payment {
-	p := &payment{run[0].Bundle, new(big.Int), new(big.Int)}
+	var least, most fees.Work
 	payer := lastSender(run)
 	_, led := sequence.Own(run)
 	for i := range run {
@@ -107,27 +108,23 @@ func (a *auditor) payment(r *ledger.Record, run []sequence.Step) *payment {
 		baseFee := (*uint256.Int)(&env.ExecutionPayload.BaseFeePerGas).ToBig()
 		for j, raw := range run[i].Transactions {
 			tx := new(types.Transaction)
-			if tx.UnmarshalBinary(raw) != nil {
+			if tx.UnmarshalBinary(raw) != nil || tx.GasFeeCapIntCmp(baseFee) < 0 {
 				return nil
 			}
-			tip, err := tx.EffectiveGasTip(baseFee)
-			if err != nil {
-				return nil
-			}
-			// A transaction of another account may be a public one, whose payment is no bid.
-			bids := senderOf(tx) == payer && (i > 0 || j > 0 || run[0].Rebate() == 0 && !led)
-			if bids {
-				p.least.Add(p.least, new(big.Int).Mul(tip, new(big.Int).SetUint64(params.TxGas)))
-			}
-			p.most.Add(p.most, new(big.Int).Mul(tip, new(big.Int).SetUint64(tx.Gas())))
+			sure, possible := fees.Declared(run[i].Chain, fees.Own, tx, params.TxGas, baseFee), fees.Declared(run[i].Chain, fees.Own, tx, tx.Gas(), baseFee)
 			if to := tx.To(); to != nil && *to == env.ExecutionPayload.FeeRecipient {
-				if p.most.Add(p.most, tx.Value()); bids && !run[i].MayRevert {
-					p.least.Add(p.least, tx.Value())
+				if possible.Transfer = tx.Value(); !run[i].MayRevert {
+					sure.Transfer = tx.Value()
 				}
 			}
+			// A transaction of another account may be a public one, whose payment is no bid.
+			if senderOf(tx) == payer && (i > 0 || j > 0 || run[0].Rebate() == 0 && !led) {
+				least.Txs = append(least.Txs, sure)
+			}
+			most.Txs = append(most.Txs, possible)
 		}
 	}
-	return p
+	return &payment{bundle: run[0].Bundle, least: fees.Price(&least, nil).Paid, most: fees.Price(&most, nil).Paid}
 }
 
 // lastSender is the sender of a bundle's last signed transaction.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/audit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -157,10 +158,10 @@ func TestArrivals(t *testing.T) {
 			t.Fatalf("the command has ended with %d", code)
 		}
 	}
-	require.Eventually(t, func() bool {
+	wait.Until(t, func() bool {
 		seen := audit.Seen{}
 		return seen.Load(out) == nil && len(seen) == 2 && seen.Transaction(901, common.Hash{2}).Equal(now)
-	}, 10*time.Second, 5*time.Millisecond)
+	})
 	cancel()
 	require.Zero(t, <-done)
 

@@ -6,9 +6,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 )
 
 // With --pid the command checks the flags and the environment of a process.
@@ -32,10 +33,10 @@ func TestCheckConfigOfProcess(t *testing.T) {
 		require.NoError(t, p.Wait())
 	})
 	pid := strconv.Itoa(p.Process.Pid)
-	require.Eventually(t, func() bool { // Linux ends Start a moment before the process has its arguments
+	wait.Until(t, func() bool { // Linux ends Start a moment before the process has its arguments
 		line, err := os.ReadFile("/proc/" + pid + "/cmdline")
 		return err == nil && len(line) > 0
-	}, time.Minute, time.Millisecond)
+	})
 
 	run(t, "check-config", "--pid", pid, "--", "--chains=901").fails(t, ExitUsage, "only one of them")
 	r := run(t, "check-config", "--pid", pid)

@@ -39,6 +39,7 @@ func (a *app) initCommand() *cli.Command {
 			&cli.StringFlag{Name: protocol.SyncChains, Usage: "Chains whose contracts may call each other synchronously, as 901,902. A set agrees on them."},
 			&cli.StringFlag{Name: "host", Usage: "Name or IP address at which other operators reach this one. Without it, the operator sequences alone."},
 			&cli.BoolFlag{Name: "follower", Usage: "Set up a chain owner's follower instead of an operator. It needs --operators, the operators' cards, and your chain's p2p-<chain>.key in --from."},
+			&cli.StringSliceFlag{Name: "forward-to", Usage: "With --follower: an operator's gateway or client, to which a chain's client forwards transactions, as <chain>=<URL>."},
 			&cli.BoolFlag{Name: "sentry", Usage: "Set up a sentry instead of an operator. It needs --host."},
 			&cli.StringSliceFlag{Name: "behind", Usage: "Instead of --host: the card of a sentry (repeatable). The operator then connects only to these.", TakesFile: true},
 			&cli.StringSliceFlag{Name: "tls", Usage: "Serve TLS, for these host names or IP addresses. Makes a self-signed tls.crt and tls.key, unless they exist."},
@@ -84,6 +85,7 @@ func (a *app) initOperator(c *cli.Context) error {
 	plan.Amend = amend
 	plan.TLS = c.StringSlice("tls")
 	plan.Gateway = c.Bool("gateway")
+	plan.ForwardTo = c.StringSlice("forward-to")
 	plan.Now = a.Now
 	plan.Signers = c.Path("signers")
 	plan.Reth = c.Path("op-reth")
@@ -112,7 +114,7 @@ func (a *app) initOperator(c *cli.Context) error {
 }
 
 // keyedFlags have values of the form <key>=<value>, which are recalled one by one.
-var keyedFlags = []string{"listen", "engine", "engine-jwt-secret", "engine-public"}
+var keyedFlags = []string{"listen", "engine", "engine-jwt-secret", "engine-public", "forward-to"}
 
 // recallFlags completes a command line with the flags of the last run, and says whether it did. A complete one means
 // the same on every machine, as scripts expect.

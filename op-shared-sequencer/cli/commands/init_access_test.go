@@ -111,3 +111,66 @@ func TestErrorsHaveNoCredentials(t *testing.T) {
 		require.NotContains(t, r.out+r.err, "secret")
 	}
 }
+
+// A rollback removes the settings that the old release does not know.
+func TestInitRestoresTheAdminSecret(t *testing.T) {
+	const name = "OP_NODE_SHARED_SEQUENCER_ROLLUP_RPC_JWT_SECRET"
+	dir := t.TempDir()
+	line := name + "=" + filepath.Join(dir, "admin.jwt") + "\n"
+	initIn(t, dir).ok(t)
+	edit(t, dir, "op-node.env", line, "")
+	require.Contains(t, run(t, "init", "--dir", dir, "--force").ok(t), "is set again")
+	require.Contains(t, content(t, dir, "op-node.env"), line)
+
+	edit(t, dir, "op-node.env", line, name+"=\n")
+	require.Contains(t, run(t, "init", "--dir", dir, "--force").ok(t), "can stop chains")
+	require.NotContains(t, content(t, dir, "op-node.env"), line)
+}
+
+func TestInitGivesOpGethOneAddress(t *testing.T) {
+	const now, released = "GETH_HTTP_WS=true\n", "GETH_WS=true\nGETH_WS_ADDR=127.0.0.1\nGETH_WS_PORT=9545\nGETH_WS_API=eth\n"
+	for _, moved := range []bool{false, true} {
+		dir := t.TempDir()
+		initIn(t, dir).ok(t)
+		require.NotContains(t, content(t, dir, "op-geth-10.env"), "GETH_WS")
+		inJSON := strings.NewReplacer("\n", `\n`).Replace
+		edit(t, dir, "op-geth-10.env", now, released)
+		edit(t, dir, "init.json", inJSON(now), inJSON(released))
+		if moved {
+			edit(t, dir, "op-geth-10.env", "WS_PORT=9545", "WS_PORT=4000")
+		}
+		run(t, "init", "--dir", dir, "--force").ok(t)
+		if got := content(t, dir, "op-geth-10.env"); moved {
+			require.Contains(t, got, strings.Replace(released, "9545", "4000", 1))
+		} else {
+			require.NotContains(t, got, "GETH_WS")
+			require.Contains(t, got, now)
+		}
+	}
+}
+
+func TestInitForwards(t *testing.T) {
+	const to = "https://alice.example/eth/10"
+	t.Chdir(t.TempDir())
+	initIn(t, "alice", "--forward-to", "10="+to).fails(t, ExitFailed, "expected --follower")
+	initIn(t, "alice", "--host", "alice.example").ok(t)
+	run(t, "genesis", "--set", "ours", "--chains", "10,130", "alice/card.json").ok(t)
+	follow := func(forward string) result {
+		return initIn(t, "owner", "--follower", "--forward-to", forward, "--from", gossipKeys(t, "11"), "--operators", "operators.json", "alice/card.json")
+	}
+	for _, bad := range []string{to, "10=alice.example:8570", "10=https://me:secret@alice.example"} {
+		follow(bad).fails(t, ExitFailed, "expected <chain>=<HTTP URL")
+	}
+	follow("11="+to).fails(t, ExitFailed, "no client for chain 11")
+	follow("10=" + to).ok(t)
+	require.Contains(t, content(t, "owner", "op-geth-10.env"), "GETH_ROLLUP_SEQUENCERHTTP="+to+"\nGETH_ROLLUP_TXPOOL_ENABLE_ADMISSION=true\n")
+	require.NotContains(t, content(t, "owner", "op-geth-130.env"), "SEQUENCERHTTP")
+	require.Contains(t, content(t, "owner", "op-geth-10.env"), "GETH_MAXPEERS=0\n")
+
+	run(t, "init", "--dir", "owner", "--force", "--listen", "geth-p2p=0.0.0.0").ok(t)
+	require.Regexp(t, "(?s)DISABLE_GOSSIP=true\n.*GETH_MAXPEERS=50\n", content(t, "owner", "op-geth-10.env"))
+	require.NotContains(t, content(t, "owner", "op-geth-10.toml"), "enode", "it stays out of the operators' mempools")
+	require.Regexp(t, `enode://\w+@127.0.0.1:30304`, content(t, "owner", "card.json"))
+	run(t, "init", "--dir", "owner", "--force", "--op-reth", printingReth(t)).ok(t)
+	require.Subset(t, rethArgs(t, "owner", "op-reth-10.sh"), []string{"--rollup.sequencer=" + to, "--rollup.retain-forwarded-txs", "--port=30303", "--rollup.disable-tx-pool-gossip"})
+}

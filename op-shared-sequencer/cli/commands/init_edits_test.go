@@ -131,7 +131,7 @@ func TestInitOverTheRelease(t *testing.T) {
 		"--operators", released("operators.json"), released("alice.json"), released("bob.json")).ok(t)
 	for name, want := range map[string][]string{
 		"op-node.env":        {"CHAINS=10,130,480", "ETH_RPC=\"http://127.0.0.1:1", "RPC_PORT=7000", "10_L2_ENGINE_RPC=http://127.0.0.1:4100", "p2p-480.key", "PEERS=" + shadow + "\n"},
-		"op-geth-10.env":     {"GETH_PORT=30305", "AUTHRPC_PORT=4100", "MAXPEERS=9", "WS_ADDR=10.0.0.5"},
+		"op-geth-10.env":     {"GETH_PORT=30305", "AUTHRPC_PORT=4100", "MAXPEERS=9", "HTTP_ADDR=10.0.0.5", "HTTP_WS=true"},
 		"op-geth-10.toml":    {"RPCGasCap = 1", "alice.example"},
 		"card.json":          {keys["consensus key"], "carol.example:30305"},
 		"genesis/p2p-10.key": {keyOf("22")},

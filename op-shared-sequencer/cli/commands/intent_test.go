@@ -35,6 +35,8 @@ func TestIntent(t *testing.T) {
 	require.Zero(t, in.Fee.Sign())
 	out := runWith(t, signed, "intent", "send", "--rpc", url, "--sender-key-file", payerKey).ok(t)
 	require.Contains(t, out, o.sent.Hash().Hex())
+	require.Contains(t, runWith(t, signed, "intent", "sign", "--sponsor", "--sender-key-file", payerKey).ok(t), "payerSignature")
+	runWith(t, strings.ReplaceAll(file, user, payer), "intent", "sign", "--sponsor", "--sender-key-file", payerKey).fails(t, ExitUsage, "as the user too")
 	require.True(t, o.sent.Intent().SignedByPayer())
 	require.Equal(t, in.Signature, o.sent.Intent().Signature)
 	require.Equal(t, in.Digest(), o.sent.Intent().Digest())

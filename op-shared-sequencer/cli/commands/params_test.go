@@ -91,7 +91,7 @@ func TestActivationKeepsTheOrdering(t *testing.T) {
 	require.Contains(t, r.err, "flags with order=priority:")
 
 	require.NotContains(t, at(flags, "propose", "params", "subblocks-per-slot=2").out, "order")
-	require.Contains(t, at(flags, "approve", waiting.ID().Hex()).err, "propose params version=3 order=fcfs bundles.order=auction bundles.share=30")
+	require.Contains(t, at(flags, "approve", waiting.ID().Hex()).err, "propose params version=4 order=fcfs bundles.order=auction bundles.share=30")
 	require.Contains(t, at(nil, "propose", "params", "version=3").err, "too old to tell")
 }
 

@@ -13,8 +13,8 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/initcode"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testchain"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/initcode"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/testchain"
 )
 
 // With EIP-8037 a byte of code costs 1,530 gas instead of 200, and the deployments together exceed what a node simulates

@@ -30,11 +30,24 @@ func TestSecondRegistry(t *testing.T) {
 	share := regexp.MustCompile(`is at (0x\w+)`).FindStringSubmatch(w.as(w.owner, "share", "--recipient", erin.hex, "--percent", "50").ok(t))[1]
 	w.send(common.HexToAddress(share), "4", nil)
 	w.send(w.show().Distributor, "1wei", nil)
+	for i := range byte(8) { // nor do larger holdings that share nothing hide it
+		decoy := regexp.MustCompile(`is at (0x\w+)`).FindStringSubmatch(w.as(w.owner, "share", "--recipient", common.Address{1, i}.Hex(), "--percent", "0").ok(t))[1]
+		w.send(common.HexToAddress(decoy), "5", nil)
+	}
+	require.Contains(t, w.run("show").ok(t), "2 ETH more at fee shares")
 	w.as(w.holder, "claim").fails(t, ExitFailed, "a pot of 2 ETH waits until")
 	require.NoError(t, w.l1.Advance(oneDay))
 	w.work(1)
 	require.Regexp(t, "(?s)distribute 2 ETH of source.*pay "+w.holder.address.Hex(), w.as(w.holder, "claim").ok(t))
 	require.Equal(t, "1", w.show().Funds.Pot.ToInt().String())
+
+	// While the set stands still, a claim begins the wait after which an old certificate will do.
+	require.NoError(t, w.l1.Advance(oneDay))
+	w.work(1)
+	require.NoError(t, w.l1.Advance(oneDay))
+	w.send(common.HexToAddress(share), "4", nil)
+	require.Contains(t, w.as(w.holder, "claim").ok(t), "distribute 0.000000000000000001 ETH")
+	require.Regexp(t, "(?s)forward 4 ETH.*Nothing is paid yet", w.as(w.holder, "claim").ok(t))
 
 	w.as(w.holder, "replace", next.flags(erin.hex)...).fails(t, ExitFailed, "is not on the allow-list")
 	w.as(w.owner, "allow", next.hex).ok(t)

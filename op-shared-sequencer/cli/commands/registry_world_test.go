@@ -23,10 +23,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stamp"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testchain"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/transact"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/stamp"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/transact"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/keys"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/testchain"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 )
 

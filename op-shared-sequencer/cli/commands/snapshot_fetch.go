@@ -80,6 +80,8 @@ func (a *app) explainFetch(err error) error {
 	switch {
 	case errors.Is(err, cometbft.ErrUntrusted):
 		line += ". Compare the operators above with `operators list` at a node that you trust. If they are the same, pass their hash as --" + fetchTrustFlag.Name
+	case errors.Is(err, cometbft.ErrTooFew):
+		line += ". To ask more operators, give their cards as arguments, or --" + fetchRegistryFlag.Name + ". Each must have this node among its peers"
 	case errors.Is(err, cometbft.ErrTooLarge):
 		line += ": raise --" + maxBytesFlag.Name
 	}

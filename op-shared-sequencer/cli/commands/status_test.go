@@ -17,6 +17,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/overview"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -309,7 +310,7 @@ func (l *lines) Write(p []byte) (int, error) {
 
 func watching(t *testing.T, enough func(string) bool, fancy bool, args ...string) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), pace.Hung())
 	defer cancel()
 	out := &lines{enough: enough, end: cancel}
 	env := Env{In: strings.NewReader(""), Out: out, Err: out, Getenv: func(string) string { return "" }, Now: func() time.Time { return now }}

@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/redact"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/redact"
 )
 
 // Sequencer is an operator's sharedseq RPC. client.Client is one.

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/urfave/cli/v2"
@@ -14,9 +15,9 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // follower says what a chain owner's follower does, and what it lacks for that.
@@ -60,8 +61,9 @@ func (c *checker) agreement(cc *cli.Context, s *config.SharedSequencer) {
 func (c *checker) set(file string, s *config.SharedSequencer) {
 	genesis := s.Agreement.Operators
 	chains := genesis.Chains
-	if now, ok := c.agreedChains(s); ok {
-		chains, file = now, "the set, by this node's ledger"
+	agreed := sync.OnceValue(func() *operators.Set { return c.agreedSet(s) }) // read only where the genesis file does not fit
+	if protocol.ChainList(s.Chains) != protocol.ChainList(chains) && agreed() != nil {
+		chains, file = agreed().Chains(), "the set, by this node's ledger"
 	}
 	for _, id := range chains {
 		if !slices.Contains(s.Chains, id) {
@@ -80,30 +82,27 @@ func (c *checker) set(file string, s *config.SharedSequencer) {
 	if !s.Agreement.Follower {
 		others--
 	}
-	if err == nil && len(peers) < others && !hidden {
-		c.warn("--%s: %d peers, %d other operators: expected all of them", flags.ConsensusPeers.Name, len(peers), others)
+	if err == nil && len(peers) < others && !hidden && (agreed() == nil || len(agreed().Seats()) == 0) {
+		c.warn("--%s: %d peers, %d other operators: expected all of them, unless an operator registry names them", flags.ConsensusPeers.Name, len(peers), others)
 	}
 }
 
-// agreedChains returns those of the set now: chains join and leave. It reads the ledger only if the genesis file has others.
-func (c *checker) agreedChains(s *config.SharedSequencer) ([]sequence.ChainID, bool) {
-	if protocol.ChainList(s.Chains) == protocol.ChainList(s.Agreement.Operators.Chains) {
-		return nil, false
-	}
+// agreedSet returns the set by this node's ledger, or nil: chains join and leave, and a registry supplies peers.
+func (c *checker) agreedSet(s *config.SharedSequencer) *operators.Set {
 	led, err := ledger.OpenReadOnly(filepath.Join(s.DataDir, "ledger"), c.log)
 	if err != nil {
-		return nil, false
+		return nil
 	}
 	defer led.Close()
 	data, err := led.Agreement()
 	if err != nil {
-		return nil, false
+		return nil
 	}
 	last, err := cometbft.DecodeAgreement(data)
 	if err != nil {
-		return nil, false
+		return nil
 	}
-	return last.Set.Chains(), true
+	return last.Set
 }
 
 // consensusKey checks that op-node can use its consensus key. It returns nil if there is no key to compare

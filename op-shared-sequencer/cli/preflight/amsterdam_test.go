@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/stretchr/testify/require"
@@ -30,12 +29,13 @@ func TestAmsterdam(t *testing.T) {
 		fork int
 		want []string
 	}{
-		"no file":          {"", amsterdam, nil},
-		"published":        {genesis(retired + `"amsterdamTime": 1791294816,`), amsterdam, nil},
-		"an older file":    {genesis(retired), amsterdam, nil},
-		"the file's time":  {config(retired + `"amsterdamTime": 1791294817,`), amsterdam + 1, nil},
-		"another upgrade":  {"", 1700000000, []string{"chain 1301: L1 has an upgrade"}},
-		"an unknown field": {genesis(retired + `"bpo9Time": 1,`), amsterdam, []string{"warning: chain 1301: its rollup.l1-chain-config is ignored"}},
+		"no file":           {"", amsterdam, nil},
+		"published":         {genesis(retired + `"amsterdamTime": 1791294816,`), amsterdam, nil},
+		"an older file":     {genesis(retired), amsterdam, nil},
+		"the file's time":   {config(retired + `"amsterdamTime": 1791294817,`), amsterdam + 1, nil},
+		"another upgrade":   {"", amsterdam + 9, []string{"warning: chain 1301: L1 has an upgrade"}},
+		"other blob prices": {"", 1700000000, []string{"chain 1301: from 1700000000"}},
+		"an unknown field":  {genesis(retired + `"bpo9Time": 1,`), amsterdam, []string{"warning: chain 1301: its rollup.l1-chain-config is ignored"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l1 := httptest.NewServer(enginetest.Answers{
@@ -51,7 +51,7 @@ func TestAmsterdam(t *testing.T) {
 			if tt.file != "" {
 				o.args = append(o.args, "--vn.all.rollup.l1-chain-config="+o.write(t, "l1", tt.file))
 			}
-			got := o.check(t, Options{Online: true, Timeout: time.Minute})
+			got := o.check(t, Options{Online: true})
 			requireBeginnings(t, tt.want, slices.DeleteFunc(got, func(f string) bool { return !strings.Contains(f, "l1-chain-config") }))
 		})
 	}

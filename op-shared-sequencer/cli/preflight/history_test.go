@@ -14,7 +14,7 @@ import (
 
 	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/registry"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/registry"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"

@@ -7,7 +7,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	snflags "github.com/ethereum-optimism/optimism/op-supernode/flags"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/endpoints"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/endpoints"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 )
 
@@ -54,7 +54,7 @@ func (c *checker) beacons(ctx context.Context, cfg *config.Config) {
 	if len(urls) == 1 {
 		return
 	}
-	list := endpoints.BeaconConfig{URLs: urls, Log: c.log}
+	list := endpoints.BeaconConfig{URLs: urls, SlotSeconds: cfg.L1SlotOverride(), Log: c.log}
 	for _, n := range cfg.Nodes {
 		list.ChainID = n.Rollup.L1ChainID
 	}

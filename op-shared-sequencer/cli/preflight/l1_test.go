@@ -15,7 +15,7 @@ func TestEndpointLists(t *testing.T) {
 	serves := func(answer string) string {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, answer) }))
 		t.Cleanup(server.Close)
-		return server.URL + "/secret"
+		return server.URL + "/key-of-a-provider"
 	}
 	l1 := serves(`{"id":1,"result":"0x1"}`) + "," + serves(`{"id":1,"result":"0x5"}`) + "," + serves("")
 	beacon := serves("") + "," + serves(`{"data":{"DEPOSIT_CHAIN_ID":"1"}}`) + "," + serves(`{"data":{"DEPOSIT_CHAIN_ID":"5"}}`)
@@ -25,7 +25,7 @@ func TestEndpointLists(t *testing.T) {
 	} {
 		require.Contains(t, got, want)
 	}
-	for _, not := range []string{"--l1: URL 1", "--l1.beacon: URL 2", "secret"} {
+	for _, not := range []string{"--l1: URL 1", "--l1.beacon: URL 2", "of-a-provider"} {
 		require.NotContains(t, got, not)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -18,7 +17,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
 	"github.com/ethereum-optimism/optimism/op-node/rollup/derive"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/registry"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/registry"
 )
 
 // crossing is the client of a chain whose first block of Lagoon upstream has made, with its own bundle.
@@ -97,7 +96,7 @@ func TestCrossedLagoon(t *testing.T) {
 			if tt.bundle != "" {
 				o.args = append(o.args, "--shared-sequencer.lagoon-bundle="+o.write(t, "bundle", tt.bundle))
 			}
-			requireBeginnings(t, tt.want, slices.DeleteFunc(o.check(t, Options{Online: true, Timeout: time.Minute}), func(f string) bool {
+			requireBeginnings(t, tt.want, slices.DeleteFunc(o.check(t, Options{Online: true}), func(f string) bool {
 				return !strings.Contains(f, "Lagoon") || strings.Contains(f, "is not set")
 			}))
 		})

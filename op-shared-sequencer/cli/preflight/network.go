@@ -18,7 +18,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
 	snflags "github.com/ethereum-optimism/optimism/op-supernode/flags"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/upgrades"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/upgrades"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"

@@ -17,7 +17,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/freeport"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/freeport"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
@@ -35,7 +37,7 @@ func (idleMachine) Lead([]sequence.ChainID)            {}
 
 // aboutPeers returns the findings about other operators and the set's parameters.
 func (o *operator) aboutPeers(t *testing.T, online bool, args ...string) (texts []string) {
-	for _, f := range Check(t.Context(), slices.Concat(o.args, args), Options{Online: online, Timeout: 3 * time.Second, Getenv: func(string) string { return "" }}) {
+	for _, f := range Check(t.Context(), slices.Concat(o.args, args), Options{Online: online, Timeout: pace.Hung(), Getenv: func(string) string { return "" }}) {
 		if strings.HasPrefix(f.Text, "operator ") || strings.Contains(f.Text, "agreed on") || strings.Contains(f.Text, "not compared") {
 			texts = append(texts, f.Text)
 		}
@@ -44,7 +46,7 @@ func (o *operator) aboutPeers(t *testing.T, online bool, args ...string) (texts 
 }
 
 func TestPeersThatDifferAreNamed(t *testing.T) {
-	t.Parallel() // it waits for engines that are not there
+	t.Parallel()
 	o, dir := newOperator(t), t.TempDir()
 	g, err := operators.LoadGenesis(o.genesis)
 	require.NoError(t, err)
@@ -68,10 +70,10 @@ func TestPeersThatDifferAreNamed(t *testing.T) {
 	require.NoError(t, bob.Start(context.Background()))
 	defer bob.Stop(context.Background())
 	var found []string
-	require.Eventually(t, func() bool {
+	wait.Until(t, func() bool {
 		found = o.aboutPeers(t, true, peers)
 		return len(found) == 2
-	}, time.Minute, 10*time.Millisecond)
+	})
 	require.Contains(t, found[0], "operator bob has rollup-config.130=0x01, expected 0x")
 	require.Contains(t, found[1], "operator bob has subblocks-per-slot=5, expected 1")
 }
@@ -87,16 +89,16 @@ func (runningNode) Protocol() *client.Protocol {
 	return &client.Protocol{
 		Version: 2, Parameters: protocol.Default().Settings().Map(), Settings: map[string]string{"refunds": "backrun-rebate"},
 		Operators: []client.OperatorProgram{
-			{Name: "self", Address: common.Address{1}, Newest: 3},
-			{Name: "bob", Program: "v1", Newest: 3},
-			{Name: "carol", Program: "v1", Newest: 3, Differences: []client.Difference{{Setting: "rollup-config.10", Value: "0x02"}}},
-			{Name: "dave", Program: "v9", Newest: 4},
+			{Name: "self", Address: common.Address{1}, Newest: 4},
+			{Name: "bob", Program: "v1", Newest: 4},
+			{Name: "carol", Program: "v1", Newest: 4, Differences: []client.Difference{{Setting: "rollup-config.10", Value: "0x02"}}},
+			{Name: "dave", Program: "v9", Newest: 5},
 		},
 	}
 }
 
 func TestPeersAreComparedThroughTheRunningNode(t *testing.T) {
-	t.Parallel() // it waits for engines that are not there
+	t.Parallel()
 	server := gethrpc.NewServer()
 	require.NoError(t, server.RegisterName(client.Namespace, runningNode{}))
 	node := httptest.NewServer(server)
@@ -106,8 +108,8 @@ func TestPeersAreComparedThroughTheRunningNode(t *testing.T) {
 	found := newOperator(t).aboutPeers(t, true, "--shared-sequencer.rpc.port="+at.Port(), "--shared-sequencer.subblocks-per-slot=4")
 	require.Len(t, found, 4)
 	for i, want := range []string{
-		"--shared-sequencer.subblocks-per-slot has no effect, as the set has agreed on 1", "bob runs v1 (up to version 3) with the same settings",
-		"carol has rollup-config.10=0x02", "dave runs v9 (up to version 4), this is",
+		"--shared-sequencer.subblocks-per-slot has no effect, as the set has agreed on 1", "bob runs v1 (up to version 4) with the same settings",
+		"carol has rollup-config.10=0x02", "dave runs v9 (up to version 5), this is",
 	} {
 		require.Contains(t, found[i], want)
 	}

@@ -18,7 +18,7 @@ import (
 	opnodeflags "github.com/ethereum-optimism/optimism/op-node/flags"
 	snflags "github.com/ethereum-optimism/optimism/op-supernode/flags"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/redact"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/redact"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/stock"

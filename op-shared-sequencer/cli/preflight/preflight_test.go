@@ -1,7 +1,6 @@
 package preflight
 
 import (
-	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
@@ -20,6 +19,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
@@ -57,10 +57,13 @@ func newOperator(t *testing.T) *operator {
 	keys, err := cometbft.CreateKeys(config.ConsensusDir(filepath.Join(o.data, "shared-sequencer")), cometbft.Protection{Password: "correct horse", Cost: cheap})
 	require.NoError(t, err)
 	o.set(t, crypto.PubkeyToAddress(key.PublicKey), keys.ConsensusKey, 10, 130)
+	// A check would wait for an engine that is not there until its timeout.
+	refusing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }))
+	t.Cleanup(refusing.Close)
 	o.args = []string{
 		"--chains=10,130", "--data-dir=" + o.data, "--disable-p2p", "--rpc.port=0",
 		"--l1=http://127.0.0.1:1", "--l1.beacon=http://127.0.0.1:2", "--vn.all.l2.jwt-secret=" + jwt,
-		"--vn.10.network=op-mainnet", "--vn.10.l2=http://127.0.0.1:3", "--vn.130.network=unichain-mainnet", "--vn.130.l2=http://127.0.0.1:4",
+		"--vn.10.network=op-mainnet", "--vn.10.l2=" + refusing.URL, "--vn.130.network=unichain-mainnet", "--vn.130.l2=" + refusing.URL + "/130",
 		"--shared-sequencer.enabled", "--shared-sequencer.rpc.port=0", "--shared-sequencer.rotation=cometbft",
 		"--shared-sequencer.operators=" + o.genesis, "--shared-sequencer.operator-key-file=" + o.keyFile,
 		"--shared-sequencer.operator-password-file=" + o.password, "--shared-sequencer.consensus.listen=127.0.0.1:0",
@@ -88,7 +91,7 @@ func (o *operator) set(t *testing.T, address common.Address, key operators.Conse
 // check returns the findings. Warnings begin with "warning: ".
 func (o *operator) check(t *testing.T, opts Options, more ...string) []string {
 	t.Helper()
-	opts.Getenv, opts.Timeout = os.Getenv, cmp.Or(opts.Timeout, time.Second)
+	opts.Getenv, opts.Timeout = os.Getenv, pace.Hung()
 	out := []string{}
 	for _, f := range Check(t.Context(), append(o.args[:len(o.args):len(o.args)], more...), opts) {
 		require.NotContains(t, f.Text, "\n")
@@ -258,6 +261,10 @@ func TestOnlineStockClient(t *testing.T) {
 	got = about(given)
 	require.Contains(t, got[len(got)-1], "chain 10: op-node has lagoon at 1799683201")
 
+	public["eth_call"] = `"` + common.Hash{}.Hex() + `"` // every contract answers, as a vault and an old share's distributor do
+	all := o.check(t, Options{Online: true}, given, "--l1="+publicServer.URL, "--vn.10.l2="+authServer.URL)
+	require.Regexp(t, "chain 10: its fee vaults .* run registry share again", strings.Join(all, "\n"))
+
 	delete(public, "txpool_content")
 	got = about(given)
 	require.Contains(t, got[0], "chain 10: op-node cannot read its transaction pool: txpool_content: Method not found: expected txpool in")
@@ -317,5 +324,14 @@ func TestGossipKeys(t *testing.T) {
 				require.Contains(t, got[i], want)
 			}
 		})
+	}
+}
+
+func TestLongestExpiryWindow(t *testing.T) {
+	o := newOperator(t)
+	for window, refused := range map[string]bool{"604800": false, "604801": true} {
+		set := o.write(t, "set", `{"dependencies": {"10": {}, "130": {}}, "overrideMessageExpiryWindow": `+window+`}`)
+		got := strings.Join(o.check(t, Options{}, "--dependency-set="+set), "\n")
+		require.Equal(t, refused, strings.Contains(got, "expected at most 604800 (7 days)"), got)
 	}
 }

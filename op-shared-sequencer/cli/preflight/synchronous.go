@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/syncrouter"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/syncrouter"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 )
 

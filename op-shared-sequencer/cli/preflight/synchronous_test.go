@@ -30,7 +30,7 @@ func TestObstaclesToSynchronousCalls(t *testing.T) {
 		g.Params.SyncChains = chains
 		require.NoError(t, g.Write(o.genesis))
 	}
-	finds([]string{flag + "130,10"}, "^warning: .*propose params version=3 sync-chains=10,130")
+	finds([]string{flag + "130,10"}, "^warning: .*propose params version=4 sync-chains=10,130")
 	agree("")
 	finds([]string{flag + "130,10"}, "^warning: .*agreed on no chains.*propose params sync-chains=10,130")
 	agree("10,130")

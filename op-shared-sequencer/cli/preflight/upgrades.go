@@ -9,7 +9,9 @@ import (
 	"github.com/ethereum-optimism/optimism/op-core/interop/depset"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/upgrades"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/endpoints"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/upgrades"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -44,6 +46,12 @@ func (c *checker) clientUpgrades(ctx context.Context, cfg *config.Config, id seq
 	at, _ := cfg.SharedSequencer.Scheduler(id)
 	if s := c.schedule(ctx, "the client of chain "+id.String(), at); s != nil {
 		c.risks(s.OfClient(&cfg.Nodes[id.ID()].Rollup, time.Now())...)
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
+	defer cancel()
+	// Other checks name a client that does not answer.
+	if text, _ := stake.VaultsAtRisk(ctx, id, at, upgrades.Endpoint{URL: endpoints.Best(ctx, cfg.Host.L1NodeAddr)}); text != "" {
+		c.add(Finding{Starts: true}, "%s", text)
 	}
 }
 

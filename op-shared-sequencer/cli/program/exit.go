@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/redact"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/redact"
 )
 
 // Exit codes. Scripts depend on them, so they never change.

@@ -18,6 +18,8 @@ import (
 
 var signerKeyFlag = &cli.PathFlag{Name: senderKeyFlag.Name, Usage: "File with the private key of the intent's user or payer, hex or protected.", TakesFile: true, EnvVars: senderKeyFlag.EnvVars}
 
+var sponsorFlag = &cli.BoolFlag{Name: "sponsor", Usage: "Sign only as the payer: refuse an intent that names the key as its user."}
+
 func (a *app) intentCommand() *cli.Command {
 	const file = "[<file>|-]"
 	return &cli.Command{
@@ -28,10 +30,10 @@ func (a *app) intentCommand() *cli.Command {
 				Flags:       program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag), Action: a.simulateIntent},
 			{Name: "sign", Usage: "fill in what an intent lacks, sign it, and print it as JSON", ArgsUsage: file,
 				Description: "Missing chains, gas, fee, nonce and deadline come from a simulation. An intent that has them all needs no operator.",
-				Flags:       program.FlagSet(program.RPCFlag, program.TimeoutFlag, signerKeyFlag, senderPasswordFlag), Action: a.signIntent},
+				Flags:       program.FlagSet(program.RPCFlag, program.TimeoutFlag, signerKeyFlag, senderPasswordFlag, sponsorFlag), Action: a.signIntent},
 			{Name: "send", Usage: "send an intent; with a key, sign it first", ArgsUsage: file,
 				Description: "From then on it is a bundle. The exit codes are those of bundle send.",
-				Flags:       program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag, waitFlag, safeFlag, waitTimeFlag, signerKeyFlag, senderPasswordFlag), Action: a.sendIntent},
+				Flags:       program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag, waitFlag, safeFlag, waitTimeFlag, signerKeyFlag, senderPasswordFlag, sponsorFlag), Action: a.sendIntent},
 			{Name: "enable", Usage: "have a key's account execute its intents of version 2, by EIP-7702",
 				Flags:  program.FlagSet(chainRPCFlag, minedTimeFlag, program.JSONFlag, signerKeyFlag, senderPasswordFlag, userKeyFlag, userPasswordFlag, replaceFlag),
 				Action: a.enableIntents},
@@ -161,7 +163,11 @@ func (a *app) sign(c *cli.Context, in *intent.Intent, key *ecdsa.PrivateKey) err
 			return err
 		}
 	}
-	if err := in.Sign(key); err != nil {
+	sign := in.Sign
+	if c.Bool(sponsorFlag.Name) {
+		sign = in.Sponsor
+	}
+	if err := sign(key); err != nil {
 		return program.UsageError("%w", err)
 	}
 	return nil

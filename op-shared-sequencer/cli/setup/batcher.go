@@ -8,7 +8,7 @@ import (
 
 	opservice "github.com/ethereum-optimism/optimism/op-service"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/endpoints"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/endpoints"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/installed"
 )
 

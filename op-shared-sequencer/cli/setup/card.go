@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"encoding/json"
 	"fmt"
@@ -60,8 +61,33 @@ func (r *run) addMember() error {
 	if err := r.addEngines(); err != nil {
 		return err
 	}
-	r.card = &card.Card{Address: address, ConsensusKey: keys.ConsensusKey, Enodes: map[uint64]string{}}
+	r.card = &card.Card{Address: address, ConsensusKey: keys.ConsensusKey}
 	r.card.Peer = keys.NodeID + "@" + net.JoinHostPort(r.Set.Host, r.consensusPort())
+	if err := r.addEnodes(); err != nil {
+		return err
+	}
+	if r.hidden() {
+		r.hideCard(keys.NodeID)
+	}
+	if handedOut == nil {
+		handedOut, _ = card.Read(r.config(card.File)) // there may be none yet
+	}
+	if handedOut != nil && !reflect.DeepEqual(handedOut, r.card) {
+		r.warn("your card has changed: send %s to the other operators again", r.config(card.File))
+	}
+	return r.addPeers()
+}
+
+func (r *run) enode(i int, c Chain, key *ecdsa.PrivateKey) string {
+	return fmt.Sprintf("enode://%x@%s", crypto.FromECDSAPub(&key.PublicKey)[1:], net.JoinHostPort(cmp.Or(r.Set.Host, loopback), r.poolPort(i, c)))
+}
+
+// addEnodes gives the clients their keys for devp2p, and the card their addresses.
+func (r *run) addEnodes() error {
+	if !r.hasPeers() {
+		return nil
+	}
+	r.card.Enodes = map[uint64]string{}
 	for i, c := range r.ownEngines() {
 		name := c.name(gethKeyFile)
 		if r.Reth != "" {
@@ -79,20 +105,7 @@ func (r *run) addMember() error {
 		}
 		r.card.Enodes[c.ID] = r.enode(i, c, key)
 	}
-	if r.hidden() {
-		r.hideCard(keys.NodeID)
-	}
-	if handedOut == nil {
-		handedOut, _ = card.Read(r.config(card.File)) // there may be none yet
-	}
-	if handedOut != nil && !reflect.DeepEqual(handedOut, r.card) {
-		r.warn("your card has changed: send %s to the other operators again", r.config(card.File))
-	}
-	return r.addPeers()
-}
-
-func (r *run) enode(i int, c Chain, key *ecdsa.PrivateKey) string {
-	return fmt.Sprintf("enode://%x@%s", crypto.FromECDSAPub(&key.PublicKey)[1:], net.JoinHostPort(r.Set.Host, r.poolPort(i, c)))
+	return nil
 }
 
 func (r *run) consensusPort() string {

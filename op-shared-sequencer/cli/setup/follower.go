@@ -5,9 +5,13 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net/url"
+	"slices"
+	"strings"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/card"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 )
 
@@ -16,8 +20,36 @@ func (p *Plan) follows() bool { return p.Set != nil && p.Set.Follower }
 // sharesPools says whether the clients exchange transactions with those of operators. A follower's do not.
 func (p *Plan) sharesPools() bool { return p.Set != nil && !p.Set.Follower }
 
+// hasPeers says whether the clients take part in devp2p. A follower's do so on request, to give replicas the blocks that gossip no longer has.
+func (p *Plan) hasPeers() bool {
+	return p.sharesPools() || p.follows() && slices.ContainsFunc(p.Listen, func(given string) bool { return strings.HasPrefix(input.Unquote(given), gethPool) })
+}
+
+// maxReplicas is op-geth's default number of peers.
+const maxReplicas = 50
+
 // owns says whether a chain's gossip key was given.
 func (r *run) owns(c Chain) bool { return r.files.has(c.name(gossipFile)) }
+
+func (r *run) readForwarding() error {
+	r.forward = map[uint64]string{}
+	for _, given := range r.ForwardTo {
+		if !r.follows() {
+			return errors.New("--forward-to: an operator's clients keep their transactions: expected --follower too")
+		}
+		chain, to, _ := strings.Cut(strings.TrimSpace(given), "=")
+		id, notID := input.ParseNumber(chain)
+		u, notURL := url.Parse(to)
+		if notID != nil || notURL != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil {
+			return errors.New("--forward-to: expected <chain>=<HTTP URL without a password>, as 901=https://operator.example:8570/eth/901")
+		}
+		if !slices.ContainsFunc(r.Chains, func(c Chain) bool { return c.ID == id && c.Engine == "" }) {
+			return fmt.Errorf("--forward-to: init sets up no client for chain %d: expected one of --chains that has no --engine", id)
+		}
+		r.forward[id] = to
+	}
+	return nil
+}
 
 // addFollower adds what a chain owner's follower has in place of an operator's keys.
 func (r *run) addFollower() error {
@@ -32,7 +64,10 @@ func (r *run) addFollower() error {
 		return err
 	}
 	r.card = &card.Card{Peer: cometbft.FollowerPrefix + node}
-	return inOrder(r.addEngines, r.addPeers)
+	if !r.hasPeers() {
+		r.note("a replica that misses a minute of gossip waits for batches: --listen %s=0.0.0.0 lets it sync from this follower", gethPool)
+	}
+	return inOrder(r.addEngines, r.addEnodes, r.addPeers)
 }
 
 // nodeID is that of a node that a flag has made no operator.
@@ -77,4 +112,7 @@ func (r *run) explainFollower(w io.Writer) {
 4. Set up a second follower. Run one op-batcher for your chain, and give it the endpoints in op-batcher-<chain>.env
    of both, separated by commas.
 `, r.dirFlag())
+	if r.hasPeers() {
+		fmt.Fprintln(w, "5. Make the card's enodes, with this machine's address, static peers of your replicas' clients.")
+	}
 }

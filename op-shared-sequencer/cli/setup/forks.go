@@ -9,8 +9,8 @@ import (
 	embedded "github.com/ethereum-optimism/optimism/op-node/superchain"
 	opflags "github.com/ethereum-optimism/optimism/op-service/flags"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/registry"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/upgrades"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/registry"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/upgrades"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 )

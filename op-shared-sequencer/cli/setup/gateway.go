@@ -22,8 +22,8 @@ func (r *run) warnOfGateway() {
 	if !r.Gateway {
 		return
 	}
-	if r.follows() {
-		r.warn("--gateway: plain transactions stay at this follower, unless its clients forward them with --rollup.sequencerhttp")
+	if r.follows() && len(r.ForwardTo) < len(r.Chains) {
+		r.warn("--gateway: plain transactions stay at this follower, unless its clients forward them: give --forward-to for each chain")
 	}
 	for _, c := range r.Chains {
 		if c.Engine != "" && !strings.HasPrefix(c.Public, "http") {

@@ -27,7 +27,7 @@ func (r *run) addEngines() error {
 			continue
 		}
 		err := r.addGeth(i, c)
-		if err == nil && r.sharesPools() {
+		if err == nil && r.hasPeers() {
 			err = r.addText(c.name(gethPeersFile), r.gethNetwork(i, c), mergeLines)
 		}
 		if err != nil {
@@ -37,7 +37,7 @@ func (r *run) addEngines() error {
 	return nil
 }
 
-// addGeth serves subscriptions wherever HTTP is after the operator's edits.
+// addGeth keeps a WebSocket listener to which the operator has given an address of its own.
 func (r *run) addGeth(i int, c Chain) error {
 	name, s := c.name(gethFile), append(r.gethSettings(i, c), r.gethForks(c)...)
 	trial := *r
@@ -45,20 +45,23 @@ func (r *run) addGeth(i int, c Chain) error {
 	if err := trial.addEnv(name, s.named(gethVariable).env(""), false); err != nil {
 		return err
 	}
-	edited := trial.files[name].env
-	if edited[gethVariable("ws")] == "" { // or else the operator has set that up itself
+	edited := func(flag string) string { return trial.files[name].env[gethVariable(flag)] }
+	if edited("ws") == "" && edited("ws.addr")+edited("ws.port") != "" { // the operator has moved what v0.1.3 wrote
 		s.set("ws", true)
-		s.set("ws.addr", cmp.Or(edited[gethVariable("http.addr")], loopback))
-		s.set("ws.port", cmp.Or(edited[gethVariable("http.port")], strconv.Itoa(installed.Geth.Port)))
+		s.set("ws.addr", cmp.Or(edited("http.addr"), loopback))
+		s.set("ws.port", cmp.Or(edited("http.port"), strconv.Itoa(installed.Geth.Port)))
 		s.set("ws.api", "eth")
+		if cmp.Or(edited("ws.port"), edited("http.port")) == edited("http.port") {
+			r.warn("%s: on one port, your GETH_WS_ADDR replaces GETH_HTTP_ADDR: delete the lines with GETH_WS, and subscriptions follow HTTP", r.config(name))
+		}
 	}
-	return r.addEnv(name, s.named(gethVariable).env("op-geth --help")+"# On one port, GETH_WS_ADDR replaces GETH_HTTP_ADDR: change both.\n", false)
+	return r.addEnv(name, s.named(gethVariable).env("op-geth --help"), false)
 }
 
 // enodes are the other operators' clients of a chain.
 func (r *run) enodes(c Chain) (all []string) {
 	for _, p := range r.neighbours() {
-		if e := p.Enodes[c.ID]; e != "" && !slices.Contains(all, e) {
+		if e := p.Enodes[c.ID]; e != "" && r.sharesPools() && !slices.Contains(all, e) {
 			all = append(all, e)
 		}
 	}
@@ -95,6 +98,7 @@ func (r *run) gethSettings(i int, c Chain) (s settings) {
 	s.set("verbosity", 2)     // warnings and errors: at info, op-geth logs every block
 	s.set("ipcdisable", true)
 	s.set("http", true)
+	s.set("http.ws", true)
 	s.listen(r.at[gethHTTP].of(i), listener{ip: loopback}, "http.addr", "http.port")
 	// op-geth refuses host names, so that no web page reaches miner_* on the loopback. At a follower that changes no block.
 	if r.at[gethHTTP].open() || r.follows() {
@@ -109,13 +113,21 @@ func (r *run) gethSettings(i int, c Chain) (s settings) {
 	s.set("rollup.interoprpc", installed.Sequencer.URL(r.files[nodeFile].env))
 	s.set("rollup.interopmempoolfiltering", true)
 	s.set("rollup.txpool.disable-gossip", !r.sharesPools())
+	if to := r.forward[c.ID]; to != "" {
+		s.set("rollup.sequencerhttp", to)
+		s.set("rollup.txpool.enable-admission", true) // or pending nonces and replacements would miss what it has forwarded
+	}
 	s.set("nodiscover", true)
 	s.set("nat", "none")
-	if !r.sharesPools() {
+	switch {
+	case r.sharesPools():
+		s.set("maxpeers", 3*(len(r.neighbours())+1)) // op-geth dials a third of them
+	case r.hasPeers():
+		s.set("maxpeers", maxReplicas)
+	default:
 		s.set("maxpeers", 0)
 		return s
 	}
-	s.set("maxpeers", 3*(len(r.neighbours())+1)) // op-geth dials a third of them
 	if pool := r.at[gethPool].of(i); pool.ip == everywhere {
 		s.set("port", pool.port)
 	} else {

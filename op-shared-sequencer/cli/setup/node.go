@@ -72,7 +72,21 @@ func (r *run) nodeValue(flag string) string {
 	return ""
 }
 
+// restoreAdminSecret does not count a missing setting as an edit: a rollback removes it, and admin_* is open without it.
+func (r *run) restoreAdminSecret() {
+	name := r.nodeVariable(flags.RollupJWT.Name)
+	edited, unread := envfile.Read(r.config(nodeFile))
+	base, damaged := envfile.Parse(r.last.Files[nodeFile])
+	if _, set := edited[name]; set || !r.Force || r.exchanging() || unread != nil || damaged != nil || !lookUp(base, name).set {
+		return
+	}
+	base.Unset(name)
+	r.last.Files[nodeFile] = base.String()
+	r.warn("%s was missing, and is set again: admin_* needs a token. To go without, leave its value empty", name)
+}
+
 func (r *run) addNode() error {
+	r.restoreAdminSecret()
 	text := r.nodeSettings().named(r.nodeVariable).env("op-node --chains " + r.chainList() + " --help")
 	if err := r.addEnv(nodeFile, text, true); err != nil {
 		return err

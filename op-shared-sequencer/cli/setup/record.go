@@ -95,6 +95,9 @@ func (r *run) flags() (s settings) {
 			s.set("engine", c.name("%d=")+c.Engine)
 			s.set("engine-jwt-secret", c.name("%d=")+source(c.JWT, c.name(clientJWTFile)))
 		}
+		if to := r.forward[c.ID]; to != "" {
+			s.set("forward-to", c.name("%d=")+to)
+		}
 		if c.Public != "" {
 			s.set("engine-public", c.name("%d=")+c.Public)
 		}

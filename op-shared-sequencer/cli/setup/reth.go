@@ -8,7 +8,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-core/superchain"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/reth"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/reth"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/envfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/installed"
 )
@@ -34,9 +34,10 @@ func (r *run) rethScript(i int, c Chain) string {
 	node := reth.Node{
 		Chain: r.rethChain(c), DataDir: r.clientDir(c), Public: r.at[gethHTTP].of(i).addrPort(), Modules: strings.Split(publicModules, ","),
 		Auth: r.at[gethAuth].of(i).addrPort(), JWTFile: r.config(jwtFile), Filter: installed.Sequencer.URL(r.files[nodeFile].env),
+		Forward: r.forward[c.ID],
 	}
-	if r.sharesPools() {
-		node.Network = &reth.Network{Listen: r.at[gethPool].of(i).addrPort(), KeyFile: r.config(c.name(rethKeyFile)), Peers: r.enodes(c)}
+	if r.hasPeers() {
+		node.Network = &reth.Network{Listen: r.at[gethPool].of(i).addrPort(), KeyFile: r.config(c.name(rethKeyFile)), Peers: r.enodes(c), BlocksOnly: r.follows()}
 	}
 	var text strings.Builder
 	text.WriteString("# Made by op-shared-sequencer init, and yours to change. Move ports with init --listen, so that op-node follows.\n")

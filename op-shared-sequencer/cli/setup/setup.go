@@ -34,6 +34,7 @@ type Plan struct {
 	L1BlockTime uint64           // seconds; 0: ask the beacon API
 	Reth        string           // path of the op-reth for chains without an Engine; empty: they get an op-geth
 	Gateway     bool             // serve the chains' Ethereum RPCs
+	ForwardTo   []string         // each <chain>=<URL> to which a follower's client sends its transactions
 	Encrypted   bool             // accept encrypted bundles
 	SyncChains  string           // those that opt in to synchronous calls, as the parameter lists them
 	Signers     string           // file with references to remote keys, by name
@@ -65,6 +66,7 @@ type run struct {
 	card       *card.Card                       // nil if it is alone
 	peers      []*card.Card
 	remote     map[string][]byte // references that take the place of new keys in the data
+	forward    map[uint64]string // ForwardTo by chain
 	sentries   []*card.Card      // its own
 }
 
@@ -75,7 +77,7 @@ func Run(ctx context.Context, p Plan, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if err := inOrder(r.findReth, r.readSigners, r.readChains, r.readSet, r.readSentries, r.addCertificate, r.addNode, r.addRole); err != nil {
+	if err := inOrder(r.findReth, r.readForwarding, r.readSigners, r.readChains, r.readSet, r.readSentries, r.addCertificate, r.addNode, r.addRole); err != nil {
 		return err
 	}
 	if p.exchanging() {

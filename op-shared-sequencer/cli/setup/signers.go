@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remotekey"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/signing"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/remotekey"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/signing"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 )

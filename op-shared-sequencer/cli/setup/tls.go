@@ -5,7 +5,7 @@ import (
 	"crypto/tls"
 	"fmt"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/listen"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/listen"
 )
 
 // addCertificate keeps one that is there: callers trust it, or an authority has issued it.

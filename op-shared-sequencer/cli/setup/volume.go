@@ -10,7 +10,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/crypto"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remotekey"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/remotekey"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/card"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
@@ -99,16 +99,18 @@ func (r *run) addVolumeCard() error {
 	if err != nil {
 		return err
 	}
-	if r.follows() {
-		r.card = &card.Card{Peer: cometbft.FollowerPrefix + keys.NodeID}
+	r.card = &card.Card{Peer: cometbft.FollowerPrefix + keys.NodeID}
+	if !r.hasPeers() {
 		return nil
 	}
-	r.card = &card.Card{ConsensusKey: keys.ConsensusKey, Enodes: map[uint64]string{}}
-	r.card.Peer = keys.NodeID + "@" + net.JoinHostPort(r.Set.Host, fmt.Sprint(r.at[consensus].port))
-	if r.card.Address, err = keyfile.Address(r.operatorKey()); err != nil {
-		return err
-	}
 	volume := &run{Plan: Plan{Layout: Layout{Config: r.State}}, files: files{}}
+	if r.card.Enodes = map[uint64]string{}; !r.follows() {
+		r.card.ConsensusKey, r.card.Peer = keys.ConsensusKey, keys.NodeID+"@"+net.JoinHostPort(r.Set.Host, fmt.Sprint(r.at[consensus].port))
+		if r.card.Address, err = keyfile.Address(r.operatorKey()); err != nil {
+			return err
+		}
+		err = volume.addSecret(encryptionFile)
+	}
 	for i, c := range r.Chains {
 		key, err := volume.addKey(c.name(clientKeyFile))
 		if err != nil {
@@ -117,7 +119,6 @@ func (r *run) addVolumeCard() error {
 		r.files[filepath.Join(clientsDir, c.name(clientKeyFile))] = file{data: fmt.Appendf(nil, "%x", crypto.FromECDSA(key)), secret: true}
 		r.card.Enodes[c.ID] = r.enode(i, c, key)
 	}
-	err = volume.addSecret(encryptionFile)
 	for name, f := range volume.files {
 		if f.from == "" { // it is new
 			err = cmp.Or(err, volume.put(volume.config(name), f))

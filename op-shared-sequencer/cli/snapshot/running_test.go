@@ -7,10 +7,10 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/durable"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
@@ -29,7 +29,7 @@ func (o *operator) run() (r *cometbft.Rotation, stop func()) {
 }
 
 func passes(t *testing.T, r *cometbft.Rotation, height uint64) {
-	require.Eventually(t, func() bool { return r.Height() > height+2 }, time.Minute, time.Millisecond)
+	wait.Until(t, func() bool { return r.Height() > height+2 })
 }
 
 func TestCreateLive(t *testing.T) {
@@ -52,7 +52,7 @@ func TestCreateLive(t *testing.T) {
 	require.Equal(t, made, got)
 	r, stop = n.run()
 	defer stop()
-	require.Eventually(t, func() bool { return r.Status().Running }, time.Minute, time.Millisecond)
+	wait.Until(t, func() bool { return r.Status().Running })
 	require.Equal(t, made.Height, r.Height())
 }
 

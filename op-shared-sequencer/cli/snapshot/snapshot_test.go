@@ -26,6 +26,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
@@ -128,11 +129,7 @@ func newOperator(t *testing.T) *operator {
 	m := &machine{ledger: led, full: make(chan struct{})}
 	r := o.rotation(m)
 	require.NoError(t, r.Start(context.Background()))
-	select {
-	case <-m.full:
-	case <-time.After(time.Minute):
-		t.Fatal("no slots")
-	}
+	wait.Next(t, m.full, "slots")
 	require.NoError(t, r.Stop(context.Background()))
 	for _, name := range []string{"messages/chain-901/db", "messages/chain-901/LOCK", "messages/LOCK", "messages/chain-902.damaged/db", "bundles", "ledger/x.tmp"} {
 		path := filepath.Join(o.dir, filepath.FromSlash(name))

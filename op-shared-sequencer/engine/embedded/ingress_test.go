@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http/httptest"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/rpc"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 )
@@ -54,7 +54,7 @@ func TestRefusedMessage(t *testing.T) {
 	n, err := embedded.Start(embedded.Config{Chain: 901, Genesis: chain.Genesis, HTTP: &embedded.Listen{}, Ingress: checker.URL})
 	require.NoError(t, err)
 	defer n.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), pace.Hung())
 	defer cancel()
 	extend(ctx, t, n, chain)
 	c, err := rpc.DialContext(ctx, n.HTTPEndpoint())

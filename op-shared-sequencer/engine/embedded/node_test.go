@@ -5,8 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
@@ -15,6 +13,8 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/rpc"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/bubble"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
@@ -57,7 +57,7 @@ func startPublic(t *testing.T) (context.Context, *enginetest.Chain, *embedded.No
 	n, err := embedded.Start(embedded.Config{Chain: 901, Genesis: chain.Genesis, HTTP: &embedded.Listen{}})
 	require.NoError(t, err)
 	t.Cleanup(func() { n.Close() })
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), pace.Hung())
 	t.Cleanup(cancel)
 	c, err := rpc.DialContext(ctx, n.HTTPEndpoint())
 	require.NoError(t, err)
@@ -76,7 +76,7 @@ func TestPublicRPC(t *testing.T) {
 	require.NoError(t, err)
 	defer n.Close()
 	require.NotZero(t, n.Enode().TCP())
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), pace.Hung())
 	defer cancel()
 	for _, url := range []string{n.HTTPEndpoint(), n.WSEndpoint()} {
 		c, err := rpc.DialContext(ctx, url)
@@ -132,7 +132,7 @@ func TestPublishedUntilHeadChanges(t *testing.T) {
 	require.NoError(t, err)
 	have, err := s.Result(ctx)
 	require.NoError(t, err)
-	synctest.Test(t, func(t *testing.T) { // where it is the year 2000
+	bubble.Test(t, func(t *testing.T) { // where it is the year 2000
 		require.NoError(t, s.Publish(t.Context(), have.Transactions))
 	})
 

@@ -15,6 +15,9 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/freeport"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
@@ -30,7 +33,7 @@ type operators struct {
 }
 
 func newOperators(t *testing.T, n int) *operators {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), pace.Hung())
 	t.Cleanup(cancel)
 	o := &operators{t: t, ctx: ctx, chain: enginetest.NewChain(901, 16), nodes: make([]*embedded.Node, n)}
 	var peers []*enode.Node
@@ -67,10 +70,9 @@ func nodeKey(t *testing.T, seed byte) *ecdsa.PrivateKey {
 }
 
 func freePort(t *testing.T) int {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	port, err := freeport.Reserve()
 	require.NoError(t, err)
-	defer l.Close()
-	return l.Addr().(*net.TCPAddr).Port
+	return port
 }
 
 func (o *operators) start(i int) {
@@ -88,7 +90,7 @@ func (o *operators) stop(i int) {
 
 func (o *operators) meet() {
 	for i, n := range o.nodes {
-		require.Eventually(o.t, func() bool { return n.Peers() == len(o.nodes)-1 }, 30*time.Second, 5*time.Millisecond, "operator %d has %d peers", i, n.Peers())
+		wait.Until(o.t, func() bool { return n.Peers() == len(o.nodes)-1 }, "operator %d has %d peers", i, n.Peers())
 	}
 }
 
@@ -113,7 +115,7 @@ func (o *operators) spreads(from int, raw []byte) {
 	begin := time.Now()
 	require.NoError(o.t, o.nodes[from].Backend().APIBackend.SendTx(o.ctx, tx))
 	for i, n := range o.nodes {
-		require.Eventually(o.t, func() bool { return n.Backend().TxPool().Has(tx.Hash()) }, 20*time.Second, time.Millisecond, "operator %d", i)
+		wait.Until(o.t, func() bool { return n.Backend().TxPool().Has(tx.Hash()) }, "operator %d", i)
 	}
 	o.t.Logf("from operator %d to all %d pools in %v", from, len(o.nodes), time.Since(begin))
 }
@@ -194,6 +196,6 @@ func TestUnknownHeadWithPeers(t *testing.T) {
 	o.build(0)
 	ahead := o.build(0)
 	require.Error(t, follower.SetHead(o.ctx, ahead, common.Hash{}, common.Hash{}))
-	require.Eventually(t, func() bool { return at(follower) == ahead }, 30*time.Second, 10*time.Millisecond, "op-geth fetches what it was sent to")
+	wait.Until(t, func() bool { return at(follower) == ahead }, "op-geth fetches what it was sent to")
 	require.Equal(t, o.build(0), o.build(1))
 }

@@ -135,6 +135,8 @@ func (b *building) apply(raw []byte) engine.TxResult {
 		}
 		acc := b.state.account(from)
 		cost := new(big.Int).Add(tx.Value(), new(big.Int).Mul(big.NewInt(BaseFee), new(big.Int).SetUint64(res.GasUsed)))
+		tip, _ := tx.EffectiveGasTip(big.NewInt(BaseFee)) // a fee cap that is too low is refused below
+		tip = new(big.Int).Mul(tip, new(big.Int).SetUint64(res.GasUsed))
 		switch {
 		case tx.Nonce() < acc.nonce:
 			return refuse(core.ErrNonceTooLow, "address %s, tx: %d state: %d", from, tx.Nonce(), acc.nonce)
@@ -144,12 +146,15 @@ func (b *building) apply(raw []byte) engine.TxResult {
 			return refuse(core.ErrFeeCapTooLow, "address %s, maxFeePerGas: %s, baseFee: %d", from, tx.GasFeeCap(), BaseFee)
 		case res.GasUsed > tx.Gas():
 			return refuse(core.ErrIntrinsicGas, "have %d, want %d", tx.Gas(), res.GasUsed)
-		case acc.balance.Cmp(cost) < 0:
+		case acc.balance.Cmp(new(big.Int).Add(cost, tip)) < 0:
 			return refuse(core.ErrInsufficientFunds, "address %s have %s want %s", from, acc.balance, cost)
 		}
 		acc.nonce++
 		b.state.accounts[from] = acc
 		b.state.move(from, predeploys.BaseFeeVaultAddr, new(big.Int).Sub(cost, tx.Value()))
+		if tip.Sign() > 0 {
+			b.state.move(from, b.attrs.SuggestedFeeRecipient, tip)
+		}
 		if out = run(tx, b.state, uint64(b.attrs.Timestamp)); !out.reverted && tx.To() != nil {
 			b.state.move(from, *tx.To(), tx.Value())
 			b.state.sent = out.sent

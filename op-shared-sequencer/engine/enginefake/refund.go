@@ -44,6 +44,9 @@ func (b *building) giveBack(gas uint64) error {
 		return err
 	}
 	b.state.move(predeploys.BaseFeeVaultAddr, from, new(big.Int).SetUint64(gas*BaseFee))
+	if tip, _ := tx.EffectiveGasTip(big.NewInt(BaseFee)); tip.Sign() > 0 {
+		b.state.move(b.attrs.SuggestedFeeRecipient, from, tip.Mul(tip, new(big.Int).SetUint64(gas)))
+	}
 	r := *b.receipts[last]
 	r.GasUsed, r.CumulativeGasUsed = r.GasUsed-gas, r.CumulativeGasUsed-gas
 	b.gasUsed -= gas

@@ -196,7 +196,7 @@ func (s *session) Account(ctx context.Context, addr common.Address) (engine.Acco
 	}
 	defer s.e.mu.Unlock()
 	a := s.b.state.account(addr)
-	return engine.Account{Nonce: a.nonce, Balance: a.balance}, nil
+	return engine.Account{Nonce: a.nonce, Balance: a.balance, CodeHash: types.EmptyCodeHash}, nil
 }
 
 func (s *session) Balances(ctx context.Context, since *engine.Savepoint) (map[common.Address]*uint256.Int, error) {

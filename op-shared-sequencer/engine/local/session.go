@@ -285,7 +285,11 @@ func (s *Session) Account(ctx context.Context, addr common.Address) (engine.Acco
 	if err != nil {
 		return engine.Account{}, s.wrap(what, err)
 	}
-	return engine.Account{Nonce: nonce, Balance: balance.ToBig()}, nil
+	code, err := s.Miner.CodeHash(addr)
+	if err != nil {
+		return engine.Account{}, s.wrap(what, err)
+	}
+	return engine.Account{Nonce: nonce, Balance: balance.ToBig(), CodeHash: code}, nil
 }
 
 func (s *Session) Check(ctx context.Context, cond *types.TransactionConditional) error {

@@ -16,6 +16,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/bubble"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
@@ -59,7 +60,7 @@ func eachOf(t *testing.T, prepare func(*rig), test func(t *testing.T, r *rig)) {
 
 func inMode(t *testing.T, mode Mode, prepare func(*rig), test func(t *testing.T, r *rig)) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := &rig{t: t, own: enginefake.New(901, 1000, user), other: enginefake.New(901, 1000, user), verdicts: map[Verdict]int{}}
 		prepare(r)
 		r.Engine = New(r.own, Config{

@@ -15,7 +15,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -23,8 +22,9 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/freeport"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/reth"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/reth"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/freeport"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
@@ -81,10 +81,10 @@ func startReth(t *testing.T, path string, chain *enginetest.Chain, flags []strin
 		}
 	})
 	for _, addr := range at {
-		require.Eventually(t, func() bool {
+		wait.Until(t, func() bool {
 			c, err := net.Dial("tcp", addr.String())
 			return err == nil && c.Close() == nil
-		}, time.Minute, 20*time.Millisecond, "op-reth does not listen")
+		}, "op-reth does not listen")
 	}
 	return "http://" + at[0].String(), "http://" + at[1].String()
 }

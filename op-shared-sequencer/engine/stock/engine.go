@@ -33,7 +33,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/jsonrpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/jsonrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/local"
 )
@@ -110,7 +110,7 @@ func Dial(ctx context.Context, cfg Config) (*Engine, error) {
 		return nil, err
 	}
 	e := &Engine{
-		Client: c, log: cfg.Log.New("chain", c.Chain()), config: chainConfig(cfg.Rollup),
+		Client: c, log: cfg.Log.New("chain", c.Chain()), config: ChainConfig(cfg.Rollup),
 		open: map[*local.Session]*eth.PayloadAttributes{}, sealed: lru.NewBasicLRU[common.Hash, *sealed](maxSealed), news: newNews(), unread: newUnread(),
 		rollup: cfg.Rollup, differences: newDifferences(cfg.Differences, cfg.Log.New("chain", c.Chain())),
 		unaudited: make(chan *sealed, maxSealed), cold: newCold(),
@@ -182,8 +182,8 @@ func (e *Engine) Close() {
 	e.Client.Close()
 }
 
-// chainConfig has the rules of a rollup for execution.
-func chainConfig(r *rollup.Config) *params.ChainConfig {
+// ChainConfig has the rules of a rollup for execution.
+func ChainConfig(r *rollup.Config) *params.ChainConfig {
 	c := *params.OptimismTestConfig
 	c.ChainID = r.L2ChainID
 	c.RegolithTime, c.CanyonTime, c.ShanghaiTime = r.RegolithTime, r.CanyonTime, r.CanyonTime

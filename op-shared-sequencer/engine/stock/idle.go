@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/rpc"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/tcp"
 )
 
 // idleAfter is how long a pool has to be empty before a subscription takes the place of the polls.
@@ -64,7 +66,7 @@ func (d *doorbell) remove() {
 func awaitTransaction(ctx context.Context, addr string, listens func()) {
 	setup, cancel := context.WithTimeout(ctx, readTime)
 	defer cancel()
-	c, err := rpc.DialContext(setup, addr)
+	c, err := rpc.DialOptions(setup, addr, tcp.WebSocket())
 	if err != nil {
 		return
 	}

@@ -14,6 +14,8 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/holiman/uint256"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
 
 // history is a chain with branches that keeps the whole state after each block, as a client with an archive does.
@@ -141,7 +143,7 @@ func (h *history) reads(block common.Hash) func() error {
 // Whatever blocks are made, and whenever a value is read, it is the one of its block.
 func TestLayers(t *testing.T) {
 	t.Parallel()
-	for seed := range int64(20) {
+	for _, seed := range testflags.Seeds(20) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			h := newHistory(t, seed)

@@ -13,7 +13,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/holiman/uint256"
 
-	bundlemark "github.com/op-shared-sequencer/op-shared-sequencer/internal/mark"
+	bundlemark "github.com/op-shared-sequencer/op-shared-sequencer/internal/market/mark"
 )
 
 // mirror has the executable transactions of the client's pool, as a txpool.SubPool for op-geth's miner. It has no rules

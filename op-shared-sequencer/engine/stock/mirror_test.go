@@ -12,7 +12,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/txpool"
 	"github.com/ethereum/go-ethereum/core/types"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/mark"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/mark"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 )
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
@@ -98,7 +99,7 @@ func TestPrunedClient(t *testing.T) {
 			raw := hexutil.Bytes(chain.Transfer(1, round*burst+i, enginetest.Echo))
 			require.EventuallyWithT(t, func(c *assert.CollectT) {
 				require.NoError(c, b.public.CallContext(ctx, nil, "eth_sendRawTransaction", raw))
-			}, time.Minute, 10*time.Millisecond)
+			}, pace.Hung(), 10*time.Millisecond)
 		}
 		s, included := b.run(nil), 0
 		require.EventuallyWithT(t, func(c *assert.CollectT) {
@@ -106,7 +107,7 @@ func TestPrunedClient(t *testing.T) {
 			require.NoError(c, err)
 			included += len(res)
 			require.Equal(c, burst, included)
-		}, time.Minute, 10*time.Millisecond)
+		}, pace.Hung(), 10*time.Millisecond)
 		b.seal(s)
 	}
 

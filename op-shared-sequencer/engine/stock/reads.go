@@ -8,7 +8,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/rpc"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/jsonrpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/jsonrpc"
 )
 
 // reads collects calls for the state after a block, and makes them in one round trip. An answer may add calls, which

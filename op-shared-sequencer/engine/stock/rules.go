@@ -19,7 +19,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/jsonrpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/jsonrpc"
 )
 
 // rule is a rule of execution in which versions of op-reth differ, as op-node has it.

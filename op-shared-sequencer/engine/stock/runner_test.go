@@ -12,7 +12,6 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -23,9 +22,9 @@ import (
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/ethereum/go-ethereum/rpc"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
 
 // Contracts that read what no cache has.
@@ -149,7 +148,7 @@ func (b *coldBench) send(tx []byte) {
 }
 
 func (b *coldBench) await(done func() bool) {
-	require.Eventually(b.t, done, time.Minute, 5*time.Millisecond)
+	wait.Until(b.t, done)
 }
 
 // atMost logs a count of round trips, and bounds it.
@@ -162,7 +161,6 @@ func (b *coldBench) atMost(most, trips int, what string) {
 // However a transaction gets into a block, its reads cost few round trips there. The client makes each block, and so checks
 // the results.
 func TestColdReads(t *testing.T) {
-	testflags.Long(t)
 	t.Parallel()
 	b := newColdBench(t)
 	require.NoError(t, (&examination{public: b.public, head: b.head()}).traces(t.Context()))

@@ -5,7 +5,6 @@ import (
 	"math/big"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -17,6 +16,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 )
@@ -191,13 +191,9 @@ func TestAudit(t *testing.T) {
 	b.seal(b.run(nil, chain.Transfer(0, 0, depositor)))
 	s := b.run(nil, chain.Transfer(0, 1, depositor))
 	close(opened)
-	select {
-	case err := <-found:
-		require.ErrorIs(t, err, engine.ErrDiffers)
-		require.ErrorContains(t, err, ":1: balance of "+depositor.Hex()+": 1, here 101")
-	case <-time.After(time.Minute):
-		t.Fatal("the difference is not found")
-	}
+	err := wait.Next(t, found, "the difference")
+	require.ErrorIs(t, err, engine.ErrDiffers)
+	require.ErrorContains(t, err, ":1: balance of "+depositor.Hex()+": 1, here 101")
 	b.seal(s)
 	require.EqualValues(t, 2, b.balance(depositor).Uint64())
 }

@@ -13,7 +13,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/growth"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/growth"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor/history"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"

@@ -14,7 +14,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/threshold"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/threshold/p256"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/gossip"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/gossip"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -47,6 +47,7 @@ func (c *cluster) awaitRevision(n uint64) {
 // A new version waits for every operator's approval and program. Later amendments need a quorum. An operator that was away
 // follows both from the blocks.
 func TestAmendments(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 4, 4, leisurely)
 	for _, o := range c.ops {
 		o.prepare = func(_ *fakeMachine, cfg *Config) {
@@ -120,6 +121,7 @@ func TestAmendments(t *testing.T) {
 
 // With as many subblocks as operators, one of them can seal every slot.
 func TestOneOperatorCannotWithholdAnAmendment(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 4, 4, atVersion2)
 	c.perSlot = 100
 	for _, o := range c.ops[:3] {
@@ -149,6 +151,7 @@ func TestOneOperatorCannotWithholdAnAmendment(t *testing.T) {
 
 // In version 1 the set halts for good when every leader has signed something that the others refuse.
 func TestRefusedLeadersBuildAnew(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 4, 4, atVersion2)
 	const height = 5
 	for _, o := range c.ops {
@@ -180,6 +183,7 @@ func TestRefusedLeadersBuildAnew(t *testing.T) {
 }
 
 func TestLiesAboutVersion2(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 4, 4, atVersion2)
 	liar := c.ops[3]
 	var lie atomic.Pointer[func(*operators.SignedSubblock)]
@@ -227,6 +231,7 @@ func TestLiesAboutVersion2(t *testing.T) {
 }
 
 func TestApprovalsOfAmendmentsAreBounded(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2, 2)
 	o := c.ops[0]
 	o.open()

@@ -1,7 +1,7 @@
 package cometbft
 
 import (
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/governance"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/governance"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )

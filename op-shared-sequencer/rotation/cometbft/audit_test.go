@@ -10,13 +10,14 @@ import (
 	"github.com/ethereum/go-ethereum/rlp"
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // An honest ledger passes the audit, and one in which anything was changed does not.
 func TestAudit(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 4, 4)
 	c.start()
 	c.advance(15)

@@ -8,6 +8,9 @@ import (
 	"github.com/cometbft/cometbft/blocksync"
 	"github.com/cometbft/cometbft/types"
 	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/bubble"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 )
 
 // The reactor peeks at a block, verifies it, and pops it.
@@ -27,7 +30,7 @@ func TestPeerLeavesDuringBlockSync(t *testing.T) {
 	require.True(t, peeked())
 
 	pool.RemovePeer("peer")
-	require.Eventually(t, func() bool { return !peeked() }, time.Minute, time.Millisecond)
+	wait.Until(t, func() bool { return !peeked() })
 	pool.PopRequest()
 	height, pending, _ := pool.GetStatus()
 	require.EqualValues(t, 2, height)
@@ -41,7 +44,7 @@ func TestPeerAnswersAfterItHasReturned(t *testing.T) {
 	require.NoError(t, pool.Start())
 	defer func() { require.NoError(t, pool.Stop()) }()
 	pool.SetPeerRange("peer", 1, 1)
-	require.Eventually(t, func() bool { return pool.HasPendingRequestFrom("peer") }, time.Minute, time.Millisecond)
+	wait.Until(t, func() bool { return pool.HasPendingRequestFrom("peer") })
 	pool.RemovePeer("peer")
 	pool.SetPeerRange("peer", 1, 1)
 	require.NoError(t, pool.AddBlock("peer", &types.Block{Header: types.Header{Height: 1}}, nil, 1))
@@ -50,7 +53,7 @@ func TestPeerAnswersAfterItHasReturned(t *testing.T) {
 // Two peers answer for a height, and the first one leaves before its block is used.
 func TestPeerTakesItsBlockAlong(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		requests := make(chan blocksync.BlockRequest, 10)
 		pool := blocksync.NewBlockPool(1, requests, nil, time.Minute)
 		pool.SetPeerRange("leaves", 1, 1)

@@ -32,9 +32,8 @@ var (
 
 // TestDishonestOperator has one of four operators lie on the wire, with its own keys. Behind wiretaps it runs an honest node, or
 // two of them as twins. A seed draws the protocol version, the order of the tactics, which ones overlap, and who gets which lie.
-// It does not fix the timing.
+// It does not fix the timing. With -short it has only the tactics that no quicker test stands for.
 func TestDishonestOperator(t *testing.T) {
-	testflags.Long(t)
 	t.Parallel()
 	for _, seed := range testflags.Seeds(*wireSeeds) {
 		seed += *wireFirst
@@ -65,7 +64,10 @@ type attack struct {
 func newAttack(t *testing.T, seed uint64) *attack {
 	a := &attack{seed: seed, valid: map[int64]bool{}}
 	a.cluster = newCluster(t, 5, 4, func(c *cluster) {
-		c.pace.relaxed, c.pace.interval = true, 80*time.Millisecond
+		c.pace.interval, c.timeouts.Propose = 80*time.Millisecond, wireTimeout
+		if testing.Short() { // no proposal is withheld then, and who was away would earn its turns back for most of the run
+			c.timeouts.Propose, c.timeouts.Misses = 3*wireTimeout, 1000
+		}
 		switch seed % 4 {
 		case 0:
 			atVersion2(c)
@@ -85,7 +87,7 @@ func newAttack(t *testing.T, seed uint64) *attack {
 	for _, o := range []*operator{a.liar, twin} {
 		o.peers = nil
 		o.prepare = func(m *fakeMachine, cfg *Config) {
-			cfg.Public, cfg.unguarded, cfg.Timeouts.Propose = true, true, wireTimeout
+			cfg.Public, cfg.unguarded = true, true
 			m.content = []byte(o.name)
 		}
 	}
@@ -100,7 +102,6 @@ func newAttack(t *testing.T, seed uint64) *attack {
 		serve := o.prepare
 		o.prepare = func(m *fakeMachine, cfg *Config) {
 			serve(m, cfg)
-			cfg.Timeouts.Propose = wireTimeout
 			take := func([]byte) error { return nil }
 			cfg.OnBundle, cfg.OnSubmission, cfg.OnCancel, cfg.OnEnvelope = take, take, take, take
 		}
@@ -109,7 +110,7 @@ func newAttack(t *testing.T, seed uint64) *attack {
 }
 
 // wireTimeout is long enough that honest leaders keep their turns on a busy machine.
-const wireTimeout = 700 * time.Millisecond
+const wireTimeout = time.Second
 
 func (a *attack) run() {
 	full, away, restored := a.honest[0], a.honest[1], a.honest[2]
@@ -137,6 +138,11 @@ func (a *attack) run() {
 		if !only.MatchString(now[0].name) {
 			continue
 		}
+		if testing.Short() {
+			if now = now[:1]; !now[0].returning && now[0].name != lateJunk {
+				continue
+			}
+		}
 		if now[0].returning { // two faults at once may halt a set: the liar behaves meanwhile, unless it has a twin
 			a.use(0)
 			away.stop()
@@ -144,9 +150,10 @@ func (a *attack) run() {
 			a.wait("heights without it", func() bool { return a.top() > top+12 || time.Now().After(end) })
 			a.use(7, now...)
 			away.start()
-			began := time.Now()
+			began := a.top()
 			a.wait("the end of its sync", func() bool { return !away.rotation.Status().Syncing })
-			require.Less(a.t, time.Since(began), 25*time.Second, "CometBFT gives up on a lying peer after 33 s")
+			a.t.Logf("it has synced within %d heights", a.top()-began)
+			require.Less(a.t, a.top()-began, 200, "CometBFT gives up on a lying peer after 33 s, which is up to 400 heights")
 			absent += a.top() - top
 		} else {
 			a.use(chosen, now...)

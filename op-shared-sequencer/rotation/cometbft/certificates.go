@@ -2,7 +2,7 @@ package cometbft
 
 import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/certify"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/certify"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 

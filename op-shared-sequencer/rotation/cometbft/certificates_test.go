@@ -9,16 +9,18 @@ import (
 	"testing"
 
 	abci "github.com/cometbft/cometbft/abci/types"
+	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/rlp"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/certify"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/gossip"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/signing"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/certify"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/gossip"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/signing"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/stamp"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -57,6 +59,7 @@ func (o *operator) certified(from int) client.Trust {
 // another key. An operator that returns by a snapshot ends a halt at once, and gets the hand-overs that it has lost.
 func TestCertificatesAcrossChanges(t *testing.T) {
 	testflags.Long(t)
+	t.Parallel()
 	c := newCluster(t, 4, 3, atVersion2, leisurely)
 	members, joiner := c.ops[:3], c.ops[3]
 	for _, o := range members {
@@ -107,6 +110,7 @@ func TestCertificatesAcrossChanges(t *testing.T) {
 
 // A set of one needs its own signature for every height, so any statement that a restart lost would halt it.
 func TestCertificatesAcrossRestarts(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, 1)
 	o := c.ops[0]
 	o.start()
@@ -147,6 +151,7 @@ func TestCertificatesAcrossRestarts(t *testing.T) {
 
 // A node without its operator key stays out of the votes, and neither ends nor hinders the others.
 func TestVoterWithoutOperatorKey(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 4, 4, atVersion2)
 	keyless := c.ops[3]
 	keyless.prepare = func(_ *fakeMachine, cfg *Config) { cfg.OperatorKey = nil }
@@ -157,6 +162,7 @@ func TestVoterWithoutOperatorKey(t *testing.T) {
 }
 
 func TestSignaturesInVotes(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 4, 4, atVersion2)
 	o, peer := c.ops[0], c.ops[1]
 	o.open()
@@ -203,6 +209,7 @@ func TestSignaturesInVotes(t *testing.T) {
 }
 
 func TestForgedHandOvers(t *testing.T) {
+	t.Parallel()
 	c, other := newCluster(t, 1, 1, atVersion2), newCluster(t, 1, 1, atVersion2)
 	o := c.ops[0]
 	o.open()
@@ -229,4 +236,57 @@ func TestForgedHandOvers(t *testing.T) {
 	require.ErrorContains(t, o.handle(gossip.HandOver, message(elsewhere, o)), "other signers")
 	require.NoError(t, o.handle(gossip.HandOver, message(last, o)))
 	require.ErrorIs(t, o.handle(gossip.HandOver, message(last, o)), ErrKnown)
+}
+
+// Three of four signatures are too few for the second verifier if one of them has no bond.
+func TestLateSignatures(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 4, 4, atNewest)
+	after := operators.NewSet(newCluster(t, 1, 1, atNewest).genesis)
+	var stated *certify.State
+	for _, o := range c.ops {
+		o.open()
+		s := o.rotation.app.current()
+		if stated == nil {
+			stated = stated.Next(1, &operators.SignedSubblock{Subblock: o.machine.make(0)}, s.Set, after)
+			stated.Statement.Extension = stamp.Make(1, common.Hash{1})
+		}
+		s.Height, s.Stated = 1, stated
+	}
+	hear := func(o *operator, voters ...*operator) {
+		for _, by := range voters {
+			signature, err := certify.NewCollector(stated).Sign(keys.Local(by.key))
+			require.NoError(t, err)
+			require.NoError(t, o.rotation.app.certificates.Take(o.rotation.app.current(), agreed.VoterOf(by.keys.ConsensusKey), signature))
+		}
+	}
+	commit := func(o *operator) []byte {
+		hear(o, c.ops[:3]...)
+		return o.rotation.app.certificates.Certify(o.rotation.app.current())
+	}
+	signatures := func(cert *client.Certificate, err error) int {
+		require.NoError(t, err)
+		require.NoError(t, c.firstTrust().Check(cert))
+		return len(cert.Signatures)
+	}
+	hears, misses, slow, absent := c.ops[0], c.ops[1], c.ops[2], c.ops[3]
+
+	three := commit(hears)
+	require.Equal(t, 3, signatures(hears.rotation.Certificate(1)))
+	hear(hears, absent)
+	require.Equal(t, 4, signatures(hears.rotation.Certificate(1)))
+	require.Equal(t, 4, signatures(hears.rotation.HandOver(0)))
+	require.Equal(t, 4, signatures(&hears.rotation.app.certificates.Standing().Certificate, nil))
+
+	commit(misses)
+	four := commit(absent) // as by a block sync
+	forged := slices.Clone(four)
+	forged[len(forged)-10]++
+	require.ErrorIs(t, misses.handle(gossip.HandOver, forged), client.ErrUnproven)
+	for _, o := range []*operator{misses, slow} {
+		require.NoError(t, o.handle(gossip.HandOver, four))
+		require.ErrorIs(t, o.handle(gossip.HandOver, three), ErrKnown)
+		commit(o)
+		require.Equal(t, 4, signatures(o.rotation.HandOver(0)), "its own commit, or a replay, loses none")
+	}
 }

@@ -23,6 +23,8 @@ func (c shiftedClock) Now() time.Time {
 	return time.Now()
 }
 
+func (c shiftedClock) Since(t time.Time) time.Duration { return c.Now().Sub(t) }
+
 // All clocks are an hour ahead for some heights. Then they are right, and the whole set restarts.
 func TestAgreedTimeInTheFuture(t *testing.T) {
 	t.Parallel()

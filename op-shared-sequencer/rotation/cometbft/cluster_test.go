@@ -15,9 +15,11 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/freeport"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/gossip"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/signing"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/gossip"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/signing"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/freeport"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
@@ -29,7 +31,7 @@ import (
 //
 //	all agree on one sequence and lead in turn                     TestProgress
 //	a leader that stops costs one turn, then next to nothing       TestLeaderGone, TestLeaderDies
-//	a leader with nothing to propose costs little, without blame   TestPass
+//	nobody waits for a leader with nothing to propose              TestPass
 //	a leader that lies is refused, and the set goes on             TestLies
 //	nothing runs before an envelope that a leader has read         TestDishonestOperatorAndEnvelopes
 //	a block or message in a second encoding harms nobody           TestBlockInTwoForms, TestOneEncoding
@@ -39,7 +41,7 @@ import (
 //	an operator on an old copy, or started twice, does not sign    TestOldCopy, TestStartedTwice
 //	a subblock that becomes invalid does not halt the set          TestLockedOnWhatL1TookBack
 //	half of the power agrees on nothing; healed, the set goes on   TestPartition
-//	operators say who is missing when the quorum is lost           TestQuorumLost, TestQuorumOnBothSides
+//	operators say who is missing when the quorum is lost           TestQuorumLost, TestPartition
 //	a process that ends at any moment loses and doubles nothing    TestKill, TestCrashWindows, TestRestartMidSlot
 //	without the records of its votes an operator does not start    TestLostVotes, TestWrongData
 //	a call or a consensus that hangs or ends is reported           TestWatchdogHungCall, TestWatchdogConsensusFailure
@@ -68,8 +70,8 @@ func TestMain(m *testing.M) {
 		goleak.IgnoreTopFunction("github.com/syndtr/goleveldb/leveldb.(*DB).mpoolDrain"))
 }
 
-// patience is how long a test waits for a condition before it fails.
-const patience = 60 * time.Second
+// never is a timeout that no test outlives.
+const never = time.Hour
 
 // operator is one node of a cluster, also over restarts.
 type operator struct {
@@ -97,18 +99,18 @@ func (o *operator) member(power uint64) operators.Operator {
 
 // cluster is a set of operators in this process.
 type cluster struct {
-	t       *testing.T
-	genesis *operators.Genesis
-	pace    *pacer
-	perSlot uint64
-	ops     []*operator
-	link    func(from, to *operator) string // returns the address at which from reaches to
-	patient time.Duration                   // the limit of wait
+	t        *testing.T
+	genesis  *operators.Genesis
+	pace     *pacer
+	perSlot  uint64
+	ops      []*operator
+	link     func(from, to *operator) string // returns the address at which from reaches to
+	timeouts Timeouts                        // unless an operator prepares others
 }
 
 // newCluster makes n operators with their keys and files. The first members of them are in the set.
 func newCluster(t *testing.T, n, members int, options ...func(*cluster)) *cluster {
-	c := &cluster{t: t, pace: &pacer{interval: 60 * time.Millisecond}, perSlot: 3, patient: patience, link: func(_, to *operator) string { return to.addr }}
+	c := &cluster{t: t, pace: &pacer{interval: 60 * time.Millisecond}, perSlot: 3, timeouts: Timeouts{Call: never}, link: func(_, to *operator) string { return to.addr }}
 	c.genesis = &operators.Genesis{Set: "test-set", Time: time.Now().Add(-time.Second).UTC(), Chains: []sequence.ChainID{901, 902}}
 	for _, o := range options {
 		o(c)
@@ -139,6 +141,12 @@ const leisure = 250 * time.Millisecond
 
 // leisurely saves work in a test that waits for restarts or timeouts.
 func leisurely(c *cluster) { c.pace.interval = leisure }
+
+// steady has operators wait for a leader however slow the host is. Only a leader that passes, lies or is gone loses its turn.
+func steady(c *cluster) { c.timeouts.Propose = never }
+
+// stopAfter keeps leaders from proposing above a height. 0 lets them go on.
+func (c *cluster) stopAfter(height int) { c.pace.last.Store(int64(height)) }
 
 // slowDown makes a running cluster leisurely, from a height for which no operator waits yet.
 func (c *cluster) slowDown() {
@@ -175,12 +183,14 @@ func (o *operator) tryOpen() error {
 	cfg := Config{
 		Dir: o.dir, Genesis: o.genesis, OperatorKey: o.key, Listen: o.addr, Peers: o.peers,
 		Fatal: func(err error) { fatal <- err }, Log: testflags.Log(o.t).With("node", o.name),
+		Timeouts: o.timeouts,
 	}
 	machine := o.machine
 	cfg.OnParams = func(p protocol.Params) { machine.params.Store(&p) }
 	if o.prepare != nil {
 		o.prepare(o.machine, &cfg)
 	}
+	cfg.Timeouts = paced(cfg)
 	var m rotation.Machine = o.machine
 	if o.wrap != nil {
 		m = o.wrap(o.machine)
@@ -192,14 +202,22 @@ func (o *operator) tryOpen() error {
 	return err
 }
 
+// paced returns the timeouts of a configuration at the pace of the tests.
+func paced(cfg Config) Timeouts {
+	cfg.setDefaults()
+	t := cfg.Timeouts
+	for _, d := range []*time.Duration{&t.Propose, &t.Vote, &t.Short, &t.Margin} {
+		*d = pace.Of(*d)
+	}
+	return t
+}
+
 // stop stops an operator's rotation, unless it is stopped already.
 func (o *operator) stop() {
 	if o.rotation == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	require.NoError(o.t, o.rotation.Stop(ctx))
+	require.NoError(o.t, o.rotation.Stop(wait.Context(o.t)))
 	o.rotation = nil
 	require.Empty(o.t, o.machine.wrong, "%s: the rotation breaks the machine's contract", o.name)
 }
@@ -211,24 +229,27 @@ func (c *cluster) start() {
 	}
 }
 
-// wait waits until cond holds.
+// mostHeights is more than any condition needs.
+const mostHeights = 500
+
+// wait waits until cond holds. It counts heights: time runs only since the last one, or after mostHeights.
 func (c *cluster) wait(what string, cond func() bool) {
 	c.t.Helper()
-	deadline := time.After(c.patient)
-	tick := time.NewTicker(2 * time.Millisecond)
-	defer tick.Stop()
-	for !cond() {
-		select {
-		case <-deadline:
-			for _, o := range c.ops {
-				if o.rotation != nil {
-					c.t.Logf("%s: height %d, %d peers, syncing %t", o.name, o.machine.height(), len(o.rotation.Status().Peers), o.rotation.Status().Syncing)
-				}
-			}
-			c.t.Fatalf("waited %s for: %s", c.patient, what)
-		case <-tick.C:
-		}
+	last := c.pace.top.Load() + mostHeights
+	for holds := false; !holds; {
+		top := c.pace.top.Load()
+		wait.Until(c.t, func() bool {
+			holds = cond()
+			return holds || top < last && c.pace.top.Load() > top
+		}, "%s; %s", what, c)
 	}
+}
+
+func (c *cluster) String() (text string) {
+	for _, o := range c.running() {
+		text += fmt.Sprintf("%s: height %d, %d peers, syncing %t. ", o.name, o.machine.height(), len(o.rotation.Status().Peers), o.rotation.Status().Syncing)
+	}
+	return text
 }
 
 // running returns the operators that run.
@@ -240,13 +261,20 @@ func (c *cluster) running() []*operator {
 func (c *cluster) reach(height int) {
 	c.t.Helper()
 	c.wait(fmt.Sprintf("height %d", height), func() bool {
-		for _, o := range c.running() {
-			if o.machine.height() < height {
-				return false
-			}
-		}
-		return true
+		return !slices.ContainsFunc(c.running(), func(o *operator) bool { return o.machine.height() < height })
 	})
+}
+
+// awaitTurns waits until each of some operators has led a height above the present top.
+func (c *cluster) awaitTurns(of ...*operator) {
+	c.t.Helper()
+	from := c.top()
+	for _, o := range of {
+		c.wait("a turn of "+o.name, func() bool {
+			order, _ := o.machine.history()
+			return slices.ContainsFunc(order[min(from, len(order)):], func(s *sequence.Subblock) bool { return leaderOf(s) == o.address() })
+		})
+	}
 }
 
 // advance waits until all running operators are n heights above the top, and returns that height.

@@ -11,8 +11,9 @@ import (
 	abci "github.com/cometbft/cometbft/abci/types"
 	"github.com/cometbft/cometbft/types"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/participant"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/gossip"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/participant"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
@@ -61,7 +62,9 @@ func (a *app) Commit(context.Context, *abci.RequestCommit) (*abci.ResponseCommit
 	s, sub := d.After, d.Signed.Subblock
 	a.before = a.voteRules()
 	votes := a.storedVotes(s)
-	a.certificates.Certify(a.current()) // first: a height that the ledger has is not repeated after a crash
+	if handOver := a.certificates.Certify(a.current()); handOver != nil { // first: a height that the ledger has is not repeated after a crash
+		_ = a.gossip.Broadcast(gossip.HandOver, handOver) // it fails only for long messages
+	}
 	seen, err := a.commit(d)
 	if err != nil {
 		err = fmt.Errorf("commit of height %d (subblock %d of slot %d): %w", s.Height, sub.Index, sub.Slot, err)

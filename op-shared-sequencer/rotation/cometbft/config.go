@@ -15,9 +15,9 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/gossip"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/gossip"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/keyfile"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/keygen"
@@ -55,6 +55,9 @@ type Config struct {
 	OnBundle func(data []byte) error
 	// OnSubmission receives the submissions that peers send in place of bundles from protocol version 2 on, as OnBundle does.
 	OnSubmission func(data []byte) error
+	// OnMeasure receives what peers send with BroadcastMeasure, as OnBundle does. Measures returns those for a peer that connects. Optional.
+	OnMeasure func(data []byte) error
+	Measures  func() [][]byte
 	// OnCancel receives the cancellations of bundles that peers send, as OnBundle does.
 	OnCancel func(data []byte) error
 	// OnEnvelope receives the encrypted bundles that peers send, as OnBundle does.

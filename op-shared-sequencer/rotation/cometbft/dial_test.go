@@ -8,13 +8,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/gossip"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/signing"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/gossip"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/signing"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 )
 
 // An operator comes back with another node key and address, and is later cut off. The other three never restart.
 func TestPeersChange(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 4, 4, leisurely)
 	stay, moved := c.ops[:3], c.ops[3]
 	list := func(ops []*operator) {
@@ -64,4 +65,27 @@ func TestBadPeersChangeNothing(t *testing.T) {
 	require.ErrorContains(t, l.Set([]string{many[0], many[0]}), "there already")
 	require.ErrorContains(t, l.Set([]string{many[0], "127.0.0.1:1"}), "nodeID@host:port")
 	require.Len(t, l.All(), 4*operators.MaxOperators)
+}
+
+// An operator's machine is lost without a word to its peers, and it returns at another address.
+func TestLostMachineReturns(t *testing.T) {
+	t.Parallel()
+	w, proxies := through(t, 0)
+	c := newCluster(t, 4, 4, leisurely, proxies)
+	lost := c.ops[3]
+	connected := func() bool { return len(lost.rotation.Status().Peers) == 3 }
+	c.start()
+	c.reach(3)
+	c.wait("all connections", connected)
+	for pair, p := range w.proxies {
+		if pair[0] == lost || pair[1] == lost {
+			p.lose()
+		}
+	}
+	lost.stop()
+	lost.addr = freeAddresses(t, 1)[0]
+	lost.start()
+	c.advance(3)
+	c.wait("all connections again", connected)
+	c.same()
 }

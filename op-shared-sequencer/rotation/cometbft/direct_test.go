@@ -3,24 +3,26 @@ package cometbft
 import (
 	"context"
 	"crypto/rand"
+	"net"
 	"slices"
+	"sync/atomic"
 	"testing"
-	"time"
 
+	"github.com/cometbft/cometbft/consensus"
 	"github.com/cometbft/cometbft/p2p"
+	"github.com/cometbft/cometbft/types"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/gossip"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/gossip"
 )
 
-// withContent gives subblocks a size that does not compress, and leaders the time for it.
+// withContent gives subblocks a size that does not compress.
 func (c *cluster) withContent(size int) {
 	content := make([]byte, size)
 	_, _ = rand.Read(content)
 	for _, o := range c.ops {
-		o.prepare = func(m *fakeMachine, cfg *Config) { m.content, cfg.Timeouts.Propose = content, 2*time.Second }
+		o.prepare = func(m *fakeMachine, _ *Config) { m.content = content }
 	}
 }
 
@@ -34,38 +36,65 @@ func (o *operator) seesDirect(n int) bool {
 	return len(slices.DeleteFunc(node.Switch().Peers().Copy(), relayed)) == n
 }
 
-// With relays, four operators send a subblock nine times: three from the leader, and two from each of the others.
+// Without the patch, each operator passes a leader's parts on to the others. On a slow host a peer would ask for them, so
+// a wiretap between two operators drops such requests.
 func TestOnlyTheLeaderSendsParts(t *testing.T) {
-	const size, heights = 200 << 10, 4
-	w, proxied := through(t, 20*time.Millisecond)
-	c := newCluster(t, 4, 4, proxied)
-	c.withContent(size)
+	t.Parallel()
+	const first, last = 2, 7
+	c := newCluster(t, 3, 3, steady)
+	c.withContent(200 << 10)
+	c.configure(func(cfg *Config) { cfg.Public = true })
+	sender, receiver := c.ops[0], c.ops[1]
+	var sent [last + 1]atomic.Bool
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	tap := &wiretap{honest: sender, inner: receiver, listener: listener}
+	tap.heard = func(m message) {
+		if part := m.consensus().GetBlockPart(); part != nil {
+			sent[part.Height].Store(true)
+		}
+	}
+	tap.said = func(m message) {
+		if m.consensus().GetNewValidBlock() == nil {
+			tap.send(m)
+		}
+	}
+	tap.serve(t)
+	sender.peers[0], receiver.peers = receiver.keys.NodeID+"@"+listener.Addr().String(), receiver.peers[1:]
+
+	c.stopAfter(first - 1)
 	c.start()
-	total := func() (sum int64) {
-		for _, n := range w.sent() {
-			sum += n
-		}
-		return sum
+	for height := first; height <= last; height++ {
+		c.reach(height - 1)
+		c.wait("the sender to know that its peer needs no relay, and is not behind", func() bool {
+			if !sender.seesDirect(2) {
+				return false
+			}
+			peer := sender.rotation.node.Load().Switch().Peers().Get(p2p.ID(receiver.keys.NodeID))
+			return peer != nil && peer.Get(types.PeerStateKey).(*consensus.PeerState).GetHeight() == int64(height)
+		})
+		c.stopAfter(height)
 	}
-	// On a busy machine some heights stall, and are relayed.
-	for deadline := time.Now().Add(patience); ; {
-		from, before := c.advance(1), total()
-		c.advance(heights)
-		copies := float64(total()-before) / float64((c.top()-from)*size)
-		if copies < 4.5 {
-			break
+	c.reach(last)
+	order, _ := sender.machine.history()
+	own := 0
+	for height := first; height <= last; height++ {
+		if sent[height].Load() {
+			require.Equal(t, sender.address(), leaderOf(order[height-1]), "it has passed on parts of height %d", height)
+			own++
 		}
-		require.True(t, time.Now().Before(deadline), "a subblock is sent %.1f times", copies)
 	}
+	require.Positive(t, own, "the wiretap has seen no parts")
 	c.same()
 }
 
 // Each of the three is needed for a quorum, and two have no connection to each other.
 func TestBlocksReachWhoHasNoLinkToTheLeader(t *testing.T) {
+	t.Parallel()
 	for name, misleads := range map[string]bool{"by relays": false, "on request": true} {
 		t.Run(name, func(t *testing.T) {
 			w, proxied := through(t, 0)
-			c := newCluster(t, 3, 3, proxied)
+			c := newCluster(t, 3, 3, proxied, steady)
 			c.withContent(200 << 10)
 			left, middle, right := c.ops[0], c.ops[1], c.ops[2]
 			w.proxies[[2]*operator{left, right}].setCut(true)
@@ -80,13 +109,8 @@ func TestBlocksReachWhoHasNoLinkToTheLeader(t *testing.T) {
 				require.NoError(t, o.rotation.Start(context.Background()))
 			}
 			c.wait("what the nodes say of their links", func() bool { return left.seesDirect(1) && (!misleads || middle.seesDirect(2)) })
-			from := c.advance(1)
-			for _, o := range []*operator{left, right} {
-				c.wait("a subblock of "+o.name, func() bool {
-					order, _ := middle.machine.history()
-					return slices.ContainsFunc(order[from:], func(s *sequence.Subblock) bool { return leaderOf(s) == o.address() })
-				})
-			}
+			c.advance(1)
+			c.awaitTurns(left, right)
 			c.same()
 		})
 	}

@@ -15,11 +15,11 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/mark"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/mark"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/marktest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/marktest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/lanetest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"

@@ -7,7 +7,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
@@ -31,9 +31,7 @@ func TestEvidenceBeforeTheSnapshot(t *testing.T) {
 	require.NoError(t, restored.rotation.node.Load().EvidencePool().AddEvidence(twice), "an error disconnects the peer that sent it")
 	require.NoError(t, a.rotation.node.Load().EvidencePool().AddEvidence(twice))
 	c.wait("the evidence to be agreed on", func() bool { return len(restored.rotation.Evidence().Votes) > 0 })
-	for _, o := range c.running() {
-		c.wait("a turn of "+o.name, (&ballot{cluster: c}).leadsAgain(o))
-	}
+	c.awaitTurns(c.running()...)
 
 	s := restored.rotation.app.current()
 	require.NoError(t, s.CheckEvidence(c.genesis.Set, types.EvidenceList{twice}))

@@ -12,7 +12,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/signing"
+	"github.com/ethereum-optimism/optimism/op-service/clock"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/signing"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -27,25 +30,20 @@ func alone(t *testing.T, prepare func(*fakeMachine, *Config)) (*cluster, *operat
 
 func (o *operator) waitFatal() error {
 	o.t.Helper()
-	select {
-	case err := <-o.fatal:
-		return err
-	case <-time.After(patience):
-		o.t.Fatal("Fatal was not called")
-		return nil
-	}
+	return wait.Next(o.t, o.fatal, "Fatal is called")
 }
 
 // An operator that stops in the middle of a slot receives the slot's subblocks again when it starts, and
 // goes on after them.
 func TestRestartMidSlot(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 4, 4)
+	c.stopAfter(5) // two of the second slot's three
 	c.start()
-	c.advance(4)
+	c.reach(5)
 	o := c.ops[1]
-	var cut int
-	c.wait("the middle of a slot", func() bool { cut = o.machine.height(); return cut%3 == 2 })
 	o.stop()
+	c.stopAfter(0)
 	stopped := o.machine.height()
 	c.advance(2)
 	o.start()
@@ -66,6 +64,7 @@ func TestRestartMidSlot(t *testing.T) {
 // The process may end between any two writes of a commit. Here it ends in the ways that
 // leave the ledger and CometBFT's stores at different heights.
 func TestCrashWindows(t *testing.T) {
+	t.Parallel()
 	boom := errors.New("killed here")
 	for name, tt := range map[string]struct {
 		prepare func(m *fakeMachine)
@@ -122,6 +121,7 @@ func failAt(here bool, err error) error {
 
 // A ledger that does not belong to the consensus data is refused, with what to do.
 func TestWrongData(t *testing.T) {
+	t.Parallel()
 	c, o := alone(t, nil)
 	o.start()
 	c.reach(10)
@@ -145,6 +145,7 @@ func TestWrongData(t *testing.T) {
 // An operator does not start without the records of its votes and signatures. The mend that the error
 // names works, and the operator signs no height twice.
 func TestLostVotes(t *testing.T) {
+	t.Parallel()
 	for name, lose := range map[string]struct {
 		files func(o *operator) []string
 		want  string
@@ -188,6 +189,7 @@ func TestLostVotes(t *testing.T) {
 // CometBFT renames the file of its log when it is long, and makes the next one seconds later. An operator
 // that ended in between has lost nothing.
 func TestStopWhileLogIsRotated(t *testing.T) {
+	t.Parallel()
 	c, o := alone(t, nil)
 	o.start()
 	c.reach(5)
@@ -211,6 +213,7 @@ func (o *operator) signed() string { return filepath.Join(o.dir, signing.SignerS
 // An operator whose keys have voted with another directory can start here, also when it is killed before
 // it votes. One that has voted without an operator key can add one.
 func TestVotesFromElsewhere(t *testing.T) {
+	t.Parallel()
 	c, o := alone(t, nil)
 	key, err := os.ReadFile(filepath.Join(o.dir, signing.VoteKeyFile))
 	require.NoError(t, err)
@@ -232,13 +235,15 @@ func TestVotesFromElsewhere(t *testing.T) {
 
 // A call into the machine that does not return is fatal. A stop waits for it only until its context ends.
 func TestWatchdogHungCall(t *testing.T) {
-	var released atomic.Bool
+	t.Parallel()
+	var hung, released atomic.Bool
 	_, o := alone(t, func(m *fakeMachine, cfg *Config) {
-		cfg.Timeouts.Call = 200 * time.Millisecond
+		cfg.Clock = shiftedClock{clock.SystemClock, &hung}
 		m.onCommit = func(ctx context.Context, _ *sequence.Subblock, h int) error {
 			if h < 5 {
 				return nil
 			}
+			hung.Store(true) // an hour passes
 			<-ctx.Done()
 			released.Store(true)
 			return ctx.Err()
@@ -255,9 +260,10 @@ func TestWatchdogHungCall(t *testing.T) {
 
 // A stop cancels a turn that hangs at once.
 func TestStopDuringTurn(t *testing.T) {
+	t.Parallel()
 	entered := make(chan struct{}, 1)
 	_, o := alone(t, func(m *fakeMachine, cfg *Config) {
-		cfg.Timeouts.Propose = time.Hour
+		cfg.Timeouts.Propose = never
 		m.onPropose = func(ctx context.Context, h int) error {
 			if h < 5 {
 				return nil
@@ -275,6 +281,7 @@ func TestStopDuringTurn(t *testing.T) {
 
 // When CometBFT's consensus ends, the reason is reported.
 func TestWatchdogConsensusFailure(t *testing.T) {
+	t.Parallel()
 	_, o := alone(t, func(m *fakeMachine, _ *Config) {
 		m.onVerify = func(_ context.Context, s *sequence.Subblock) error {
 			if s.Slot > 2 {
@@ -289,6 +296,7 @@ func TestWatchdogConsensusFailure(t *testing.T) {
 
 // The error says when the address is in use.
 func TestPortInUse(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2, 1)
 	c.ops[1].addr = c.ops[0].addr
 	c.ops[0].start()
@@ -299,6 +307,7 @@ func TestPortInUse(t *testing.T) {
 
 // Old heights are deleted, but none that a restart needs.
 func TestPruning(t *testing.T) {
+	t.Parallel()
 	var needed atomic.Uint64
 	needed.Store(1 << 40)
 	c, o := alone(t, func(_ *fakeMachine, cfg *Config) {
@@ -306,12 +315,14 @@ func TestPruning(t *testing.T) {
 		cfg.Retain = needed.Load
 	})
 	c.pace.interval = time.Microsecond
+	c.stopAfter(retainEvery + 1)
 	o.start()
+	c.reach(retainEvery + 1)
 	base := func() int64 { return o.rotation.node.Load().BlockStore().Base() }
-	c.wait("heights are deleted", func() bool { return o.rotation.node.Load() != nil && base() > 1 })
 	require.EqualValues(t, 80, base())
 	needed.Store(130)
-	c.reach(301)
+	c.stopAfter(0)
+	c.reach(2*retainEvery + 1)
 	require.EqualValues(t, 130, base(), "heights that others need are kept")
 	o.stop()
 	o.start()
@@ -325,6 +336,7 @@ func TestPruning(t *testing.T) {
 
 // A node sweeps what it finds at its start, and goes on from swept stores.
 func TestSweepAtStart(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 1, 1)
 	c.pace.interval = time.Microsecond
 	o := c.ops[0]

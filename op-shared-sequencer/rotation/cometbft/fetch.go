@@ -10,10 +10,10 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/gossip"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/signing"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/snapshot"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/snapshot/attest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/gossip"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/signing"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/snapshot"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/snapshot/attest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"

@@ -92,8 +92,8 @@ func (o *operator) fetch(cfg FetchConfig, l1 *operator) error {
 // covers, and then halts the set by leaving.
 func TestComeBack(t *testing.T) {
 	testflags.Long(t)
+	t.Parallel()
 	c := newCluster(t, 4, 4)
-	c.patient = 3 * patience
 	liar, a, b, absent := c.ops[0], c.ops[1], c.ops[2], c.ops[3]
 	liar.serves(bytes.ToUpper(trueLane))
 	current := a.serves(trueLane)
@@ -142,6 +142,7 @@ func TestComeBack(t *testing.T) {
 
 // A new operator knows the genesis only, and none of its peers is a founder.
 func TestFetchAfterChanges(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 4, 1, leisurely)
 	founder, a, b, fresh := c.ops[0], c.ops[1], c.ops[2], c.ops[3]
 	for _, o := range c.ops[:3] {

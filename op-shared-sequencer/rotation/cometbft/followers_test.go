@@ -30,6 +30,7 @@ func (in *inbox) all() []string {
 
 // A follower that would take everything gets nothing that waits, and a shadow node does. Only the follower throttles.
 func TestFollowerGetsNoBundles(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, 1)
 	op, shadow, follower := c.ops[0], c.ops[1], c.ops[2]
 	op.peers = []string{op.peers[0], FollowerPrefix + follower.keys.NodeID}

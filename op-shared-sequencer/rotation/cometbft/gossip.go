@@ -7,8 +7,8 @@ import (
 
 	"github.com/cometbft/cometbft/p2p"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/gossip"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/gossip"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 )
@@ -54,6 +54,7 @@ func (a *app) rows() []gossip.Row {
 		{Kind: gossip.Shares, Inline: true, Flooded: true, Handle: gossip.Content(a.takeShares), Welcome: a.shares},
 		waitingRow(gossip.Envelope, cfg.OnEnvelope, cfg.Lane.Waiting),
 		waitingRow(gossip.Bundle, cfg.OnBundle, cfg.Bundles),
+		waitingRow(gossip.Measure, cfg.OnMeasure, cfg.Measures),
 		waitingRow(gossip.Submission, cfg.OnSubmission, cfg.Submissions),
 		waitingRow(gossip.Cancel, cfg.OnCancel, nil),
 	})
@@ -129,6 +130,11 @@ func (r *Rotation) Broadcast(bundle []byte) error {
 // BroadcastSubmission is Broadcast from protocol version 2 on.
 func (r *Rotation) BroadcastSubmission(submission []byte) error {
 	return r.app.gossip.Broadcast(gossip.Submission, submission)
+}
+
+// BroadcastMeasure sends what a wallet's transaction needs, ahead of its submission.
+func (r *Rotation) BroadcastMeasure(measure []byte) error {
+	return r.app.gossip.Broadcast(gossip.Measure, measure)
 }
 
 // BroadcastCancel sends a cancellation of a bundle to the other operators.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/signing"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/signing"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
@@ -50,16 +50,7 @@ func (w *watched) signed() bool {
 // leads waits until the operator, which does not refuse, has led an agreed subblock.
 func (w *watched) leads() {
 	w.t.Helper()
-	from := w.top()
-	w.wait("it leads", func() bool {
-		order, _ := w.machine.history()
-		for _, sub := range order[min(from, len(order)):] {
-			if leaderOf(sub) == w.address() {
-				return true
-			}
-		}
-		return false
-	})
+	w.awaitTurns(w.operator)
 	require.Nil(w.t, w.reason.Load())
 }
 
@@ -72,9 +63,9 @@ func (c *cluster) noEvidence() {
 
 // An operator on an old copy signs nothing, and takes part again after a restart. In protocol version 1 only agreed blocks tell it.
 func TestOldCopy(t *testing.T) {
-	testflags.Long(t)
 	t.Parallel()
-	for name, options := range map[string][]func(*cluster){"version 1": nil, "version 2": {atVersion2}} {
+	for _, name := range testflags.Cases([]string{"version 1", "version 2"}) {
+		options := map[string][]func(*cluster){"version 2": {atVersion2}}[name]
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, 4, 4, append(options, leisurely)...)
@@ -106,6 +97,7 @@ func TestOldCopy(t *testing.T) {
 
 // In a halted set, a copy has all blocks. It lacks only a vote of the present height, which a peer tells it.
 func TestOldCopyInHaltedSet(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 4, 4, atVersion2, leisurely)
 	o, peer := watch(c.ops[0]), c.ops[1]
 	dir := t.TempDir()
@@ -130,9 +122,8 @@ func TestOldCopyInHaltedSet(t *testing.T) {
 
 // The second process with an operator's keys signs nothing, and the first goes on.
 func TestStartedTwice(t *testing.T) {
-	testflags.Long(t)
 	t.Parallel()
-	for _, name := range []string{"they are peers", "they are not"} {
+	for _, name := range testflags.Cases([]string{"they are not", "they are peers"}) {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, 5, 4, atVersion2, leisurely)
 			one, two := watch(c.ops[3]), watch(c.ops[4])

@@ -2,18 +2,20 @@ package cometbft
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // Every leader's first subblock of a height is too large. None has spent its signature on it.
 func TestOversizedSubblocksAreNotSigned(t *testing.T) {
-	c := newCluster(t, 4, 4)
+	t.Parallel()
+	c := newCluster(t, 4, 4, steady)
 	var oversized atomic.Int64
 	for _, o := range c.ops {
 		var done atomic.Bool
@@ -36,13 +38,15 @@ func TestOversizedSubblocksAreNotSigned(t *testing.T) {
 
 // One operator cannot build on a chain. Whichever three votes make a commit, leaders go on with that chain.
 func TestOneOperatorKeepsNoChainOut(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 4, 4)
 	c.ops[0].prepare = func(m *fakeMachine, _ *Config) {
 		m.readyFor = func() []sequence.ChainID { return []sequence.ChainID{901} }
 	}
 	c.start()
-	c.reach(10) // at the start, connections come and go
-	for range 30 {
+	c.wait("all to be connected", func() bool { return !slices.ContainsFunc(c.ops, func(o *operator) bool { return online(o) < 4 }) })
+	c.advance(3)
+	for range 20 {
 		c.advance(1)
 		for _, o := range c.ops {
 			require.Equal(t, []sequence.ChainID{901, 902}, o.rotation.app.part.Ready(), o.name)

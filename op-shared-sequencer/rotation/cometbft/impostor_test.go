@@ -8,6 +8,7 @@ import (
 
 // The network routes a peer's address to a node with another key, which also dials in. It gets no connection.
 func TestImpostor(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3, 1)
 	member, peer, impostor := c.ops[0], c.ops[1], c.ops[2]
 	out, in := newProxy(t, impostor.addr, 0), newProxy(t, member.addr, 0)

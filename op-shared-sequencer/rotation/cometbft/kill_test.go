@@ -29,6 +29,7 @@ const killedEnv = "COMETBFT_TEST_KILLED"
 // A process that is killed at any moment has the same subblocks when it starts again, and signs no height
 // twice. Each process builds other subblocks, so a difference would show.
 func TestKill(t *testing.T) {
+	t.Parallel()
 	lives := 12
 	if testing.Short() {
 		lives = 3

@@ -16,7 +16,7 @@ import (
 )
 
 var (
-	reportPath    = flag.String("report", "", "file for TestLatencyReport to write to; without it the test is skipped")
+	reportPath    = flag.String("report", "", "file for TestLatencyReport to write to; without it the reports are small, and are only logged")
 	reportSize    = flag.Int("size", 200<<10, "bytes of a subblock")
 	reportDelay   = flag.Duration("delay", 25*time.Millisecond, "one-way delay between any two operators")
 	reportHeights = flag.Int("heights", 100, "heights to measure")
@@ -52,15 +52,14 @@ const inMemory = "/dev/shm"
 // operators' Commit, over a network that delays:
 //
 //	go test -run TestLatencyReport ./op-shared-sequencer/rotation/cometbft -args -report latency.json
+//
+// Stage: all
 func TestLatencyReport(t *testing.T) {
-	if *reportPath == "" {
-		t.Skip("needs -args -report FILE")
-	}
 	if _, err := os.Stat(inMemory); err != nil {
 		t.Fatalf("the report needs files in memory: %v", err)
 	}
 	r := latencyReport{
-		Operators: 4, Bytes: *reportSize, OneWayDelay: ms(*reportDelay), Heights: *reportHeights, Readiness: *reportReady,
+		Operators: 4, Bytes: *reportSize, OneWayDelay: ms(*reportDelay), Heights: sized(*reportHeights, 3), Readiness: *reportReady,
 		ThreeHops: 3 * ms(*reportDelay),
 	}
 	t.Run("one disk", func(t *testing.T) { r.OneDisk = measure(t, r.Operators, r.Bytes, r.Heights).latency(r.ThreeHops) })
@@ -68,10 +67,7 @@ func TestLatencyReport(t *testing.T) {
 		t.Setenv("TMPDIR", inMemory)
 		r.latency = measure(t, r.Operators, r.Bytes, r.Heights).latency(r.ThreeHops)
 	})
-	data, err := json.MarshalIndent(r, "", "  ")
-	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(*reportPath, append(data, '\n'), 0o644))
-	t.Logf("%s", data)
+	report(t, r)
 }
 
 // measurement is the result of a run of a cluster.
@@ -94,7 +90,6 @@ func measure(t *testing.T, n, size, heights int) *measurement {
 	w, proxied := through(t, *reportDelay)
 	c := newCluster(t, n, n, proxied, atVersion2)
 	c.pace.interval = 400 * time.Millisecond // so that heights do not wait for each other
-	c.patient = patience + 4*time.Duration(heights)*c.pace.interval
 	content := make([]byte, size)
 	_, err := rand.Read(content)
 	require.NoError(t, err)
@@ -162,10 +157,9 @@ type operatorsReport struct {
 // TestOperatorsReport measures sets of several sizes, and four operators with subblocks of 10 MB:
 //
 //	go test -run TestOperatorsReport ./op-shared-sequencer/rotation/cometbft -args -report operators.json -heights 40
+//
+// Stage: all
 func TestOperatorsReport(t *testing.T) {
-	if *reportPath == "" {
-		t.Skip("needs -args -report FILE")
-	}
 	var rows []operatorsReport
 	row := func(n, size, heights int) (r operatorsReport) {
 		t.Run(fmt.Sprintf("%d operators, %d bytes", n, size), func(t *testing.T) {
@@ -182,14 +176,28 @@ func TestOperatorsReport(t *testing.T) {
 		})
 		return r
 	}
-	for n := 4; n <= *reportMost; n += 3 {
-		rows = append(rows, row(n, *reportSize, *reportHeights))
+	for n := 4; n <= sized(*reportMost, 4); n += 3 {
+		rows = append(rows, row(n, *reportSize, sized(*reportHeights, 3)))
 	}
-	rows = append(rows, row(4, 10<<20, max(5, *reportHeights/4)))
-	data, err := json.MarshalIndent(map[string]any{"operators": rows}, "", "  ")
+	rows = append(rows, row(4, sized(10<<20, 1<<20), sized(max(5, *reportHeights/4), 3)))
+	report(t, map[string]any{"operators": rows})
+}
+
+// sized returns a setting of a report, or a small one if the report is only tried out.
+func sized(wanted, small int) int {
+	if *reportPath == "" {
+		return small
+	}
+	return wanted
+}
+
+func report(t *testing.T, r any) {
+	data, err := json.MarshalIndent(r, "", "  ")
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(*reportPath, append(data, '\n'), 0o644))
 	t.Logf("%s", data)
+	if *reportPath != "" {
+		require.NoError(t, os.WriteFile(*reportPath, append(data, '\n'), 0o644))
+	}
 }
 
 func ms(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }

@@ -16,15 +16,12 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/signing"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/signing"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
-
-// raceDetector says whether this test binary has it.
-var raceDetector bool
 
 // counts counts what a rotation reports to its metrics.
 type counts struct {
@@ -145,7 +142,8 @@ func (l *liar) intercept(height uint64, txs [][]byte) [][]byte {
 
 // A leader that lies is rejected by the others, with the reason, and the set goes on.
 func TestLies(t *testing.T) {
-	c := newCluster(t, 4, 4)
+	t.Parallel()
+	c := newCluster(t, 4, 4, steady)
 	l := &liar{operator: c.ops[3], told: map[string][]uint64{}}
 	seen := make([]*counts, 3)
 	for i, o := range c.ops[:3] {
@@ -175,10 +173,7 @@ func TestLies(t *testing.T) {
 		order, _ := c.ops[0].machine.history()
 		require.NotEqual(t, l.address(), leaderOf(order[at-1]), "%s at height %d", kind, at)
 	}
-	c.wait("it leads again when it says the truth", func() bool {
-		order, _ := c.ops[0].machine.history()
-		return leaderOf(order[len(order)-1]) == l.address()
-	})
+	c.awaitTurns(l.operator)
 	c.same()
 	for _, o := range c.ops[:3] {
 		require.Empty(t, o.rotation.Evidence().Subblocks, "it never signed two for one height and view")
@@ -188,6 +183,7 @@ func TestLies(t *testing.T) {
 // A leader that signs two subblocks for one height is found out by every operator that sees
 // both, and the evidence outlives a restart.
 func TestEquivocation(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 4, 4)
 	e := c.ops[3]
 	var at atomic.Uint64 // the height it equivocates at
@@ -247,10 +243,7 @@ func TestEquivocation(t *testing.T) {
 // An operator that runs twice with the same keys votes twice. The others prove it to each
 // other, agree on it, and keep it over a restart.
 func TestVotesTwice(t *testing.T) {
-	if raceDetector {
-		// prepareEvidenceMessage copies the reactor, which may be stopped meanwhile.
-		t.Skip("CometBFT's evidence reactor has a data race of its own")
-	}
+	t.Parallel()
 	c := newCluster(t, 5, 4)
 	one, two := c.ops[3], c.ops[4]
 	two.key = one.key
@@ -291,6 +284,12 @@ func TestVotesTwice(t *testing.T) {
 		}
 		require.Empty(t, o.rotation.Evidence().Subblocks)
 	}
+	// CometBFT's evidence reactor has a data race if it is stopped while it has evidence to send.
+	two.rotation.app.consensus.Load().SetPrivValidator(nil)
+	c.advance(3)
+	c.wait("all evidence to be agreed on", func() bool {
+		return !slices.ContainsFunc(c.ops, func(o *operator) bool { return o.rotation.node.Load().EvidencePool().Size() > 0 })
+	})
 	two.stop()
 	c.advance(3)
 	c.same()

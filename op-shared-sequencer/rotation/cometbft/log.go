@@ -11,8 +11,8 @@ import (
 	cmtlog "github.com/cometbft/cometbft/libs/log"
 	"github.com/ethereum/go-ethereum/log"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/signing"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/signing"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/keys"
 )
 
 // consensusFailure begins the line that CometBFT logs when its consensus goroutine ends

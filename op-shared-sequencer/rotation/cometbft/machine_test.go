@@ -16,14 +16,14 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// pacer says to all machines of a cluster when subblocks are due: one per interval, counted
-// from the first commit anywhere.
+// pacer says to all machines of a cluster when subblocks are due: an interval after the first commit of the
+// height before. Lost time is not made up for, as that would load a busy host further.
 type pacer struct {
 	interval time.Duration
 	base     atomic.Int64 // Unix nanoseconds
-	relaxed  bool         // the set does not make up for lost time
 	top      atomic.Int64
 	slow     atomic.Pointer[paceChange]
+	last     atomic.Int64 // the highest height that is proposed; 0: any
 }
 
 // paceChange makes the heights after one that is due at a time leisurely.
@@ -43,12 +43,19 @@ func (p *pacer) due(height int) time.Time {
 	return time.Unix(0, base).Add(time.Duration(height) * p.interval)
 }
 
-func (p *pacer) committed(height int) {
-	if base := time.Now().Add(-time.Duration(height) * p.interval).UnixNano(); p.relaxed && int64(height) > p.top.Load() {
-		p.top.Store(int64(height))
-		p.base.Store(base)
+// untilDue returns how long a leader has yet to wait before it asks again.
+func (p *pacer) untilDue(height int) time.Duration {
+	if last := p.last.Load(); last != 0 && int64(height) > last {
+		return 5 * time.Millisecond
 	}
-	p.base.CompareAndSwap(0, time.Now().Add(-time.Duration(height)*p.interval).UnixNano())
+	return time.Until(p.due(height))
+}
+
+func (p *pacer) committed(height int) {
+	if int64(height) > p.top.Load() {
+		p.top.Store(int64(height))
+		p.base.Store(time.Now().Add(-time.Duration(height) * p.interval).UnixNano())
+	}
 }
 
 // memLedger has the slots and their agreements. It outlives a machine.
@@ -214,7 +221,7 @@ func (m *fakeMachine) Propose(ctx context.Context, ready []sequence.ChainID) (*s
 			return nil, err
 		}
 	}
-	if wait := time.Until(m.Due(ready)); wait > 0 {
+	for wait := m.pace.untilDue(m.height() + 1); wait > 0; wait = m.pace.untilDue(m.height() + 1) {
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():

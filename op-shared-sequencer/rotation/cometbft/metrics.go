@@ -7,8 +7,8 @@ import (
 
 	opmetrics "github.com/ethereum-optimism/optimism/op-service/metrics"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/gossip"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/gossip"
 )
 
 // Metrics receives what happens. Its methods must not block.

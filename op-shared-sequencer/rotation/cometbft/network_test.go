@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -16,41 +15,37 @@ import (
 
 func (o *operator) peersAre(n int) bool { return len(o.rotation.Status().Peers) == n }
 
-// Without a quorum on either side nothing is agreed on. When the network heals, the set goes on. One
-// operator that is cut off does not stop the others, and catches up when it is back.
+// Without a quorum on either side nothing is agreed on, and each side reports that the other one is missing. When the
+// network heals, the set goes on. One operator that is cut off does not stop the others, and catches up when it is back.
 func TestPartition(t *testing.T) {
+	t.Parallel()
 	w, proxied := through(t, 0)
-	c := newCluster(t, 4, 4, proxied)
+	c := newCluster(t, 4, 4, proxied, leisurely)
 	c.start()
 	c.advance(3)
+	a, b, x, y := c.ops[0], c.ops[1], c.ops[2], c.ops[3]
 
-	w.split(true, c.ops[0], c.ops[1])
+	w.split(true, a, b)
 	c.wait("two halves", func() bool {
 		return !slices.ContainsFunc(c.ops, func(o *operator) bool { return !o.peersAre(1) })
 	})
 	top := c.top()
-	time.Sleep(time.Second) // nothing must happen in it
+	c.wait("both halves to miss the other", func() bool { return a.misses(x, y) && b.misses(x, y) && x.misses(a, b) && y.misses(a, b) })
 	require.LessOrEqual(t, c.top(), top+1, "half of the power agreed on something")
-	w.split(false, c.ops[0], c.ops[1])
-	c.advance(5)
-	c.same()
+	w.split(false, a, b)
+	c.advance(3)
+	c.wait("nobody to miss anybody", func() bool {
+		return !slices.ContainsFunc(c.ops, func(o *operator) bool { return !o.names() || o.rotation.Status().Quorum.Lost })
+	})
 
-	alone := c.ops[2]
-	w.split(true, alone)
-	c.wait("one cut off", func() bool { return alone.peersAre(0) })
-	alone.rotation.Height()
-	stuck := alone.machine.height()
-	others := []*operator{c.ops[0], c.ops[1], c.ops[3]}
-	c.wait("the others go on", func() bool {
-		return !slices.ContainsFunc(others, func(o *operator) bool { return o.machine.height() < stuck+10 })
-	})
-	require.LessOrEqual(t, alone.machine.height(), stuck+1)
-	w.split(false, alone)
-	c.advance(5)
-	c.wait("it leads again", func() bool {
-		order, _ := others[0].machine.history()
-		return leaderOf(order[len(order)-1]) == alone.address()
-	})
+	w.split(true, a)
+	c.wait("one cut off", func() bool { return a.peersAre(0) })
+	stuck := a.machine.height()
+	c.wait("it to miss all others, and these it", func() bool { return a.misses(b, x, y) && b.names(a) && !b.rotation.Status().Quorum.Lost })
+	c.wait("the others to go on", func() bool { return min(b.machine.height(), x.machine.height(), y.machine.height()) >= stuck+10 })
+	require.LessOrEqual(t, a.machine.height(), stuck+1)
+	w.split(false, a)
+	c.awaitTurns(a)
 	c.same()
 }
 
@@ -78,18 +73,10 @@ func (b *ballot) await(what string, cond func(s *operators.Set) bool) {
 	})
 }
 
-// leadsAgain returns a condition: an operator has led a height after the present top.
-func (b *ballot) leadsAgain(o *operator) func() bool {
-	from := b.top()
-	return func() bool {
-		order, _ := b.ops[1].machine.history()
-		return slices.ContainsFunc(order[min(from, len(order)):], func(s *sequence.Subblock) bool { return leaderOf(s) == o.address() })
-	}
-}
-
 // Changes that two thirds approve come in force at a slot boundary, at all operators: an
 // operator joins and leads, another leaves and does not lead any more, powers change, a chain joins.
 func TestChanges(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 5, 4)
 	c.start()
 	c.advance(3)
@@ -99,7 +86,7 @@ func TestChanges(t *testing.T) {
 	b.approve(operators.Change{Kind: operators.JoinChain, Chain: 777}, leaver, member) // two of four are not enough
 	b.approve(operators.Change{Kind: operators.AddOperator, Operator: joiner.member(10)}, leaver, member, restarted)
 	b.await("an operator joins", func(s *operators.Set) bool { _, ok := s.Operator(joiner.address()); return ok })
-	c.wait("it leads", b.leadsAgain(joiner))
+	c.awaitTurns(joiner)
 	require.NotContains(t, leaver.rotation.Operators().Chains(), sequence.ChainID(777))
 
 	b.approve(operators.Change{Kind: operators.JoinChain, Chain: 903}, leaver, restarted, other, joiner)
@@ -158,6 +145,7 @@ func (o *operator) sameVotersAsLibrary() {
 
 // A node without votes follows from genesis, and one from a copy of another's data and ledger.
 func TestJoin(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 6, 4, leisurely)
 	for _, o := range c.ops[4:] {
 		o.prepare = func(_ *fakeMachine, cfg *Config) { cfg.OperatorKey = nil }
@@ -210,6 +198,7 @@ func (b *bundles) has(data string) int {
 // All other operators receive a bundle once, also those that are not connected to its sender, and one
 // that connects later.
 func TestBundles(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 4, 4)
 	pools := make([]*bundles, 4)
 	for i, o := range c.ops {

@@ -5,7 +5,7 @@ import (
 
 	cstypes "github.com/cometbft/cometbft/consensus/types"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
 )
 
 // maxWait is the longest time between two heights, however late the next is due: the clock may be corrected meanwhile.

@@ -2,6 +2,8 @@ package cometbft
 
 import (
 	"math/rand/v2"
+	"net"
+	"os"
 	"testing"
 	"time"
 
@@ -10,11 +12,14 @@ import (
 	abci "github.com/cometbft/cometbft/abci/types"
 	"github.com/cometbft/cometbft/crypto/ed25519"
 	cmtlog "github.com/cometbft/cometbft/libs/log"
+	p2pconn "github.com/cometbft/cometbft/p2p/conn"
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	cmtproxy "github.com/cometbft/cometbft/proxy"
 	sm "github.com/cometbft/cometbft/state"
 	"github.com/cometbft/cometbft/types"
 	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 )
 
 // firstState returns CometBFT's state at the genesis of a set with these powers.
@@ -87,6 +92,7 @@ func (b backdater) SignVote(chain string, v *cmtproto.Vote) error {
 
 // One of four operators of power 1 is away, and another backdates its votes.
 func TestBackdatedVotes(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 4, 4)
 	for i := range c.genesis.Operators {
 		c.genesis.Operators[i].Power = 1
@@ -131,4 +137,26 @@ func TestVotersWithoutPriorities(t *testing.T) {
 	accepted, err := executor.ProcessProposal(block, s)
 	require.NoError(t, err)
 	require.True(t, accepted)
+}
+
+// hastyConn turns each deadline for reading into one that has passed.
+type hastyConn struct {
+	net.Conn
+	allowed chan time.Duration
+}
+
+func (c hastyConn) SetReadDeadline(at time.Time) error {
+	c.allowed <- time.Until(at)
+	return c.Conn.SetReadDeadline(time.Now())
+}
+
+// Nobody reads the pipe, so writes block, and CometBFT's own pong timeout never fires.
+func TestSilentPeerIsDropped(t *testing.T) {
+	near, far := net.Pipe()
+	defer far.Close()
+	c, ended := hastyConn{near, make(chan time.Duration, 1)}, make(chan any, 1)
+	m := p2pconn.NewMConnection(c, []*p2pconn.ChannelDescriptor{{ID: 1, Priority: 1}}, func(byte, []byte) {}, func(err any) { ended <- err })
+	require.NoError(t, m.Start())
+	require.LessOrEqual(t, wait.Next(t, c.allowed), 10*time.Second)
+	require.ErrorIs(t, wait.Next(t, ended).(error), os.ErrDeadlineExceeded)
 }

@@ -3,7 +3,6 @@ package cometbft
 import (
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -13,32 +12,23 @@ import (
 // Nobody waits for a leader whose process has ended: the others see that their connections to it have
 // ended.
 func TestLeaderDies(t *testing.T) {
-	c := newCluster(t, 4, 4)
-	c.pace.interval = 300 * time.Millisecond
-	const wait = 20 * time.Second // the test would take longer if anybody waited
-	for _, o := range c.ops {
-		o.prepare = func(_ *fakeMachine, cfg *Config) {
-			cfg.Timeouts.Propose, cfg.Timeouts.Vote, cfg.Timeouts.Misses = wait, wait, 1000
-		}
-	}
+	t.Parallel()
+	c := newCluster(t, 4, 4, steady)
+	c.configure(func(cfg *Config) { cfg.Timeouts.Vote, cfg.Timeouts.Misses = never, 1000 }) // the test would hang if anybody waited
+	c.stopAfter(2)
 	c.start()
-	c.advance(5)
+	c.reach(2)
 	for _, o := range c.ops {
-		c.wait("the operators know each other", func() bool {
-			return online(o) == 4
-		})
+		c.wait("the operators know each other", func() bool { return online(o) == 4 })
 	}
 	// Not the next leader: if its turn has begun when it dies, the others wait for it.
-	gone := c.byAddress(c.ops[0].rotation.Schedule(4)[3].Leader)
-	began := time.Now()
+	gone := c.byAddress(c.ops[0].rotation.Schedule(3)[2].Leader)
 	gone.stop()
-	c.advance(9) // every other operator leads, and its turn comes up twice
-	require.Less(t, time.Since(began), wait)
 	for _, o := range c.running() {
-		late := o.lateness()
-		t.Logf("late with one gone: %v", late[len(late)-8:])
-		require.True(t, o.rotation.app.presence.Gone(gone.address()))
+		c.wait("the end of its connection", func() bool { return o.rotation.app.presence.Gone(gone.address()) })
 	}
+	c.stopAfter(0)
+	c.advance(9) // every other operator leads, and its turn comes up twice
 	// The machines receive who led each height, and who missed a turn before.
 	for _, o := range c.running() {
 		o.machine.mu.Lock()
@@ -56,11 +46,11 @@ func TestLeaderDies(t *testing.T) {
 		require.Positive(t, missed)
 		require.Equal(t, 3, online(o))
 	}
-	gone.start()
-	c.wait("it leads again", func() bool {
-		order, _ := c.ops[0].machine.history()
-		return leaderOf(order[len(order)-1]) == gone.address()
-	})
+	c.stopAfter(c.top())
+	gone.start() // TestLeaderGone has it lead again
+	for _, o := range c.running() {
+		c.wait("it to count as back", func() bool { return online(o) == 4 && !o.rotation.app.presence.Gone(gone.address()) })
+	}
 	c.same()
 }
 

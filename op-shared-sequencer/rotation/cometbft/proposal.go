@@ -10,7 +10,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/log"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 )

@@ -2,7 +2,6 @@ package cometbft
 
 import (
 	"bytes"
-	"context"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -23,7 +22,7 @@ type tcpProxy struct {
 
 	mu    sync.Mutex
 	cut   bool
-	conns map[net.Conn]bool
+	conns map[net.Conn]bool // false: lost
 }
 
 func newProxy(t *testing.T, target string, delay time.Duration) *tcpProxy {
@@ -64,7 +63,26 @@ func (p *tcpProxy) keep(c net.Conn) bool {
 	return true
 }
 
+// lose has the present connections carry nothing any more, not even their end.
+func (p *tcpProxy) lose() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for c := range p.conns {
+		p.conns[c] = false
+	}
+}
+
+func (p *tcpProxy) lost(c net.Conn) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	carried, known := p.conns[c]
+	return known && !carried
+}
+
 func (p *tcpProxy) drop(c net.Conn) {
+	if p.lost(c) {
+		return
+	}
 	c.Close()
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -77,7 +95,7 @@ func (p *tcpProxy) accept() {
 		if err != nil {
 			return
 		}
-		to, err := (&net.Dialer{Timeout: time.Second}).DialContext(context.Background(), "tcp", p.target)
+		to, err := net.Dial("tcp", p.target)
 		if err != nil {
 			from.Close()
 			continue
@@ -112,6 +130,9 @@ func (p *tcpProxy) pipe(dst, src net.Conn, count *atomic.Int64) {
 	buf := make([]byte, 65536)
 	for {
 		n, err := src.Read(buf)
+		if p.lost(src) {
+			return
+		}
 		if n > 0 {
 			count.Add(int64(n))
 			chunks <- chunk{bytes.Clone(buf[:n]), time.Now().Add(p.delay)}

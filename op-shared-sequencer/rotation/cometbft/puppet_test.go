@@ -10,9 +10,9 @@ import (
 	"github.com/cometbft/cometbft/types"
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/certify"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/certify"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -29,7 +29,7 @@ type puppet struct {
 // newPuppet takes an operator's keys, and starts the honest nodes. They wait for a proposal for the given time.
 func newPuppet(o *operator, wait time.Duration, honest ...*operator) *puppet {
 	for _, h := range honest {
-		h.prepare = func(_ *fakeMachine, cfg *Config) { cfg.Timeouts.Propose = wait }
+		h.prepare = func(_ *fakeMachine, cfg *Config) { cfg.Timeouts.Propose, cfg.Timeouts.Misses = wait, 1000 }
 		h.start()
 	}
 	return &puppet{operator: o, votes: o.consensusKey(), honest: honest}

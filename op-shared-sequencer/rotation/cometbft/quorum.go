@@ -11,7 +11,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
 )
 
 // Without the votes of more than two thirds of the power a round does not end. CometBFT has no timeout

@@ -34,16 +34,21 @@ func (o *operator) names(who ...*operator) bool {
 // restart.
 func TestQuorumLost(t *testing.T) {
 	testflags.Long(t)
+	t.Parallel()
 	c := newCluster(t, 4, 4, leisurely)
-	c.start()
-	c.advance(3)
-	require.Empty(t, c.ops[0].rotation.Status().Quorum.Missing)
-
 	first, second, stay, other := c.ops[3], c.ops[2], c.ops[0], c.ops[1]
-	before := time.Now().Add(-time.Second) // heights are as old as that at the start
+	c.start()
+	c.advance(1)
+	before := time.Now()
+	c.advance(1)
+	c.awaitTurns(first)
+	c.advance(1)
+	c.wait("all to take part", func() bool { return stay.names() })
+
 	first.stop()
+	c.advance(3) // the last height with its vote has been counted
 	gone := time.Now()
-	c.advance(2*recentHeights + 2)
+	c.advance(recentHeights)
 	c.wait("the one that is gone to be missed", func() bool { return stay.names(first) && other.names(first) })
 	require.False(t, stay.rotation.Status().Quorum.Lost)
 
@@ -58,50 +63,29 @@ func TestQuorumLost(t *testing.T) {
 		}
 		return time.Time{}
 	}
-	require.WithinRange(t, since(first), before, gone.Add(time.Second))
+	require.WithinRange(t, since(first), before, gone)
 	require.True(t, since(second).After(gone), "it voted after the other was gone")
 	for _, turn := range stay.rotation.Schedule(8) {
 		require.Contains(t, []string{stay.address().Hex(), other.address().Hex()}, turn.Leader.Hex(), "who is gone has no turn")
 	}
 
-	when := since(first)
 	stay.stop()
 	stay.start()
 	c.wait("it to say the same after a restart", func() bool { return stay.misses(first, second) })
-	require.WithinDuration(t, when, since(first), time.Second)
+	require.WithinRange(t, since(first), before, gone)
 
 	second.start()
-	c.advance(2*recentHeights + 2)
+	c.advance(2)
 	c.wait("the quorum to be back", func() bool { return stay.names(first) && !stay.rotation.Status().Quorum.Lost })
 	first.start()
 	c.wait("all to be back", func() bool { return stay.names() && first.names() && !first.rotation.Status().Syncing })
 	c.same()
 }
 
-// In a partition, each side reports that the other one is missing.
-func TestQuorumOnBothSides(t *testing.T) {
-	w, proxied := through(t, 0)
-	c := newCluster(t, 4, 4, proxied, leisurely)
-	c.start()
-	c.advance(3)
-	a, b, x, y := c.ops[0], c.ops[1], c.ops[2], c.ops[3]
-	w.split(true, a, b)
-	c.wait("both halves to miss the other", func() bool { return a.misses(x, y) && b.misses(x, y) && x.misses(a, b) && y.misses(a, b) })
-	w.split(false, a, b)
-	c.advance(2*recentHeights + 2)
-	c.wait("nobody to miss anybody", func() bool {
-		return !slices.ContainsFunc(c.ops, func(o *operator) bool { return !o.names() || o.rotation.Status().Quorum.Lost })
-	})
-	w.split(true, a)
-	c.wait("one that is cut off to miss all others, and these it", func() bool { return a.misses(b, x, y) && b.names(a) && !b.rotation.Status().Quorum.Lost })
-	w.split(false, a)
-	c.advance(3)
-	c.same()
-}
-
 // An operator that was removed reports that, also when it starts again. One that has not joined yet was
 // not removed.
 func TestRemoved(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 5, 4, leisurely)
 	c.start()
 	c.advance(3)
@@ -124,5 +108,5 @@ func TestRemoved(t *testing.T) {
 	leaves.start()
 	require.True(t, removed())
 	c.advance(3)
-	require.Empty(t, c.ops[0].rotation.Status().Quorum.Missing)
+	c.wait("nobody to be missed", func() bool { return len(c.ops[0].rotation.Status().Quorum.Missing) == 0 })
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stamp"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/stamp"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
@@ -43,6 +43,7 @@ func (l *listed) set(entries ...operators.Entry) {
 // A set adopts a registry. An operator cannot make up entries, and L1 nodes that lag stop nothing. A joiner that no configuration
 // names gets in, and gets power once it is ready. A node without L1 follows it all from the blocks.
 func TestRegistry(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 5, 4, atVersion2, leisurely)
 	members, joiner := c.ops[:4], c.ops[4]
 	views, seen := make([]listed, len(members)), newCounts()
@@ -87,7 +88,7 @@ func TestRegistry(t *testing.T) {
 
 	ready.Store(true)
 	b.await("the seat", func(s *operators.Set) bool { return s.TotalPower() == 50 })
-	c.wait("the joiner leads", b.leadsAgain(joiner))
+	c.awaitTurns(joiner)
 	members[3].stop() // the standing survives a restart, or its votes would be refused
 	members[3].start()
 
@@ -112,6 +113,7 @@ func TestRegistry(t *testing.T) {
 // A set of four moves to a second registry, and replaces an operator's keys, while another operator is down.
 func TestMoveAndReplaceKeysWithOneDown(t *testing.T) {
 	testflags.Long(t)
+	t.Parallel()
 	c := newCluster(t, 5, 4, atNewest, leisurely)
 	members, successor := c.ops[:4], c.ops[4]
 	old, view := members[2], new(listed)

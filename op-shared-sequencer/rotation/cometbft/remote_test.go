@@ -9,13 +9,15 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/rlp"
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remotekey"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remotekey/signertest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/remotekey"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/remotekey/signertest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -30,7 +32,7 @@ type remote struct {
 
 func makeRemote(o *operator) *remote {
 	r := &remote{watch(o), signertest.Privval(o.t, o.genesis.Set, freeAddresses(o.t, 1)[0]), signertest.Web3Signer(o.t, o.key)}
-	r.votes.Reference.Timeout, r.signs.Reference.Timeout = "1s", "1s"
+	r.votes.Reference.Timeout, r.signs.Reference.Timeout = pace.Of(time.Second).String(), pace.Of(time.Second).String()
 	o.votesWith(r.votes.Reference)
 	watching := o.prepare
 	o.prepare = func(m *fakeMachine, cfg *Config) {
@@ -137,6 +139,7 @@ func TestRemoteJoiner(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 4, 3, atNewest, leisurely)
 	c.genesis.Params.Registry = common.Address{0x1e}
+	c.timeouts.Propose, c.timeouts.Misses = 2*time.Second, 1000 // a signer takes its time
 	o, view := makeRemote(c.ops[3]), new(listed)
 	if program := os.Getenv("TMKMS"); program != "" {
 		o.votes.Set(signertest.Down)

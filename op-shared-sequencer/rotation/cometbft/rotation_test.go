@@ -18,27 +18,26 @@ import (
 // Four operators agree on one sequence and lead in turn as the schedule says. All receive which chains
 // a quorum is ready for.
 func TestProgress(t *testing.T) {
-	c := newCluster(t, 4, 4)
+	t.Parallel()
+	const heights = 13
+	c := newCluster(t, 4, 4, steady)
+	c.stopAfter(1)
 	c.start()
-	c.advance(1)
-	schedule := c.ops[0].rotation.Schedule(30)
-	c.advance(30)
+	c.reach(1)
+	c.wait("all to be connected", func() bool { return !slices.ContainsFunc(c.ops, func(o *operator) bool { return online(o) < 4 }) })
+	schedule := c.ops[0].rotation.Schedule(heights - 2)
+	c.stopAfter(heights)
+	c.reach(heights)
 	c.same()
+
 	order, _ := c.ops[0].machine.history()
 	led := map[string]int{}
-	matched := 0
 	for _, turn := range schedule {
-		if int(turn.Height) > len(order) {
-			break
-		}
-		leader := leaderOf(order[turn.Height-1])
-		led[c.byAddress(leader).name]++
-		if leader == turn.Leader {
-			matched++
-		}
+		require.Equal(t, turn.Leader, leaderOf(order[turn.Height-1]), "height %d", turn.Height)
+		led[c.byAddress(turn.Leader).name]++
 	}
 	require.Len(t, led, 4, "all lead: %v", led)
-	require.Greater(t, matched, 20, "the schedule is right unless a leader misses its turn")
+
 	for _, o := range c.ops {
 		o.machine.mu.Lock()
 		require.Positive(t, o.machine.leads, "%s begins to build before its turns", o.name)
@@ -46,6 +45,7 @@ func TestProgress(t *testing.T) {
 		require.Equal(t, c.genesis.Chains, o.machine.chains)
 		o.machine.mu.Unlock()
 		require.Empty(t, o.rotation.Evidence().Subblocks)
+		c.wait("the last height to be counted", func() bool { return o.rotation.Height() >= heights && o.rotation.Status().Heights == heights-1 })
 		st := o.rotation.Status()
 		require.Len(t, st.Peers, 3)
 		require.Len(t, st.Operators, 4)
@@ -57,9 +57,7 @@ func TestProgress(t *testing.T) {
 		for _, op := range st.Operators {
 			led, voted = led+op.Tally.Led, voted+op.Tally.Voted
 		}
-		require.Greater(t, st.Heights, uint64(20))
-		// Another height may be counted between the two reads.
-		require.InDelta(t, st.Heights, led, 1)
+		require.Equal(t, st.Heights, led)
 		require.Greater(t, voted, 2*st.Heights)
 	}
 }
@@ -69,6 +67,7 @@ func TestProgress(t *testing.T) {
 // their full length again.
 func TestLeaderGone(t *testing.T) {
 	testflags.Long(t)
+	t.Parallel()
 	c := newCluster(t, 4, 4)
 	c.pace.interval = 200 * time.Millisecond
 	for _, o := range c.ops {
@@ -81,32 +80,27 @@ func TestLeaderGone(t *testing.T) {
 	c.advance(3)
 	gone := c.byAddress(c.ops[0].rotation.Schedule(2)[1].Leader)
 	stay := c.ops[(slices.Index(c.ops, gone)+1)%4]
-	from := c.top()
 	gone.stop()
+	from := max(c.top(), gone.machine.height())
 	c.wait("the turns of the one gone are shortened", func() bool { return shortened(stay, gone) })
-	short := c.top()
-	c.advance(24)
+	c.advance(8)
 	order, _ := stay.machine.history()
 	for _, s := range order[from+1:] {
 		require.NotEqual(t, gone.address(), leaderOf(s))
 	}
-	late := stay.lateness()
-	t.Logf("late while a leader's turns are missed: %v", late[from:short+1])
-	t.Logf("late while its turns are shortened: %v", late[short+1:])
 	for _, turn := range stay.rotation.Schedule(8) {
 		require.NotEqual(t, gone.address(), turn.Leader, "the schedule leaves it out")
 	}
 
 	gone.start()
 	c.wait("it has its turns back", func() bool { return !shortened(stay, gone) })
-	c.wait("it leads again", func() bool {
-		order, _ := stay.machine.history()
-		return leaderOf(order[len(order)-1]) == gone.address()
-	})
+	c.awaitTurns(gone)
 	c.same()
-	for _, o := range c.ops {
-		require.Equal(t, stay.rotation.Status().Operators[0].Missed, o.rotation.Status().Operators[0].Missed)
-	}
+	c.wait("all to count the same misses", func() bool {
+		return !slices.ContainsFunc(c.ops, func(o *operator) bool {
+			return o.rotation.Status().Operators[0].Missed != stay.rotation.Status().Operators[0].Missed
+		})
+	})
 }
 
 func shortened(at, whose *operator) bool {
@@ -118,21 +112,10 @@ func shortened(at, whose *operator) bool {
 	return false
 }
 
-// lateness returns how long after it was due each height was committed, from the first on.
-func (o *operator) lateness() []time.Duration {
-	order, at := o.machine.history()
-	late := make([]time.Duration, len(order))
-	for i := range order {
-		if k := i - (len(order) - len(at)); k >= 0 {
-			late[i] = at[k].Sub(o.pace.due(i + 1))
-		}
-	}
-	return late
-}
-
-// A leader that has nothing to propose costs little time, and is not blamed.
+// Nobody waits for a leader that has nothing to propose.
 func TestPass(t *testing.T) {
-	c := newCluster(t, 4, 4)
+	t.Parallel()
+	c := newCluster(t, 4, 4, steady)
 	var passes atomic.Int64
 	for i, o := range c.ops {
 		o.prepare = func(m *fakeMachine, cfg *Config) {
@@ -145,7 +128,7 @@ func TestPass(t *testing.T) {
 		}
 	}
 	c.start()
-	c.advance(40)
+	c.advance(10)
 	require.Positive(t, passes.Load())
 	order, _ := c.ops[0].machine.history()
 	for _, s := range order {

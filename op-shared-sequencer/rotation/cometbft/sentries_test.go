@@ -10,6 +10,7 @@ import (
 
 // Two operators, each behind a sentry: neither has a connection to the other, or to the follower.
 func TestBehindSentries(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 6, 2, leisurely)
 	hidden, sentries, follower, joiner := c.ops[:2], c.ops[2:4], c.ops[4], c.ops[5]
 	follower.peers = c.from(sentries...).Peers

@@ -14,10 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/certify"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/gossip"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/certify"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/gossip"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -32,6 +32,7 @@ const (
 
 // A leader shows two operators a subblock each, and neither is agreed on. All get the evidence, also one that comes later.
 func TestSplitProposals(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 5, 4, atVersion2)
 	cheat, late := c.ops[3], c.ops[4]
 	var show atomic.Bool
@@ -75,6 +76,7 @@ func TestSplitProposals(t *testing.T) {
 
 // Peers can neither fill the pool, nor make a node forget or ignore what proves an equivocation.
 func TestSightingsAreBounded(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2, 2, atVersion2)
 	o, cheat := c.ops[0], c.ops[1]
 	o.open()
@@ -122,6 +124,7 @@ func TestSightingsAreBounded(t *testing.T) {
 
 // An operator signs another statement than the set's. Its peers notice, and keep evidence if it has signed theirs too.
 func TestTwoStatementsAreNoticed(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2, 2, atVersion2)
 	o, cheat := c.ops[0], c.ops[1]
 	c.start()
@@ -147,6 +150,7 @@ func TestTwoStatementsAreNoticed(t *testing.T) {
 
 // Two operators derive different statements, as after a faulty upgrade. Each logs both.
 func TestDifferentStatementsAreLogged(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 2, 2, atVersion2)
 	var logged [2]atomic.Bool
 	for i, o := range c.ops {

@@ -4,7 +4,7 @@ import (
 	"github.com/cometbft/cometbft/node"
 	"github.com/ethereum/go-ethereum/common"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 )
 

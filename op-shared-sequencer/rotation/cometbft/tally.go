@@ -9,8 +9,8 @@ import (
 	cmtproto "github.com/cometbft/cometbft/proto/tendermint/types"
 	"github.com/cometbft/cometbft/types"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/blockstore"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/blockstore"
 )
 
 // Tally counts what an operator has done at the heights that were agreed on since this process

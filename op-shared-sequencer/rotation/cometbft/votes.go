@@ -5,7 +5,7 @@ import (
 
 	"github.com/cometbft/cometbft/types"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
 )
 
 // reportVotes reports to the metrics who voted for a block, and who missed its turn at the height before.

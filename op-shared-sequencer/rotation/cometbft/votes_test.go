@@ -35,6 +35,7 @@ func (m *voteMetrics) TurnMissed(operator string) {
 // The metrics receive who votes, who does not, and who misses its turn. The machine receives whose
 // turn it was.
 func TestVotesAreReported(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 4, 4)
 	m := new(voteMetrics)
 	o := c.ops[0]
@@ -55,7 +56,9 @@ func TestVotesAreReported(t *testing.T) {
 		p.prepare = func(_ *fakeMachine, cfg *Config) { cfg.Timeouts.Misses = 1000 }
 	}
 	c.start()
-	c.advance(12)
+	c.advance(1)
+	c.awaitTurns(c.ops...)
+	c.advance(2)
 	gone := c.ops[3]
 	gone.stop()
 	c.wait("its votes are missing, and its turns", func() bool {

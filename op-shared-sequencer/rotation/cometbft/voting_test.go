@@ -24,8 +24,8 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/agreed"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/signing"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/signing"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
@@ -42,7 +42,11 @@ func TestSimulationVotesAsLibrary(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { newTwins(t, seed, seen).run(250) })
 	}
 	t.Log(seen)
-	if testflags.OneSeed() || testing.Short() {
+	if testflags.OneSeed() {
+		return
+	}
+	if testing.Short() {
+		require.NotZero(t, seen["rounds"])
 		return
 	}
 	for _, what := range []string{"vouched", "locked", "unlocked", "agreed", "voted against", "voted twice", "rounds"} {

@@ -16,7 +16,7 @@ import (
 	cmtcons "github.com/cometbft/cometbft/proto/tendermint/consensus"
 	tmp2p "github.com/cometbft/cometbft/proto/tendermint/p2p"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/internal/signing"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/signing"
 )
 
 // message is one of any channel, as it is on the wire.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/bubble"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/solo"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -89,7 +89,7 @@ func newRotation(m *machine) *solo.Rotation {
 }
 
 func TestTurns(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		m := newMachine(t)
 		r := newRotation(m)
 		require.NoError(t, r.Start(bg))
@@ -111,7 +111,7 @@ func TestRetry(t *testing.T) {
 		"commit": func(m *machine, err func() error) { m.commit = func(sequence.Slot) error { return err() } },
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				m := newMachine(t)
 				failures := 0
 				fail(m, func() error {
@@ -137,7 +137,7 @@ func TestRetry(t *testing.T) {
 }
 
 func TestStopWaitsForTheTurn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		m := newMachine(t)
 		cancelled := make(chan struct{})
 		m.propose = func(ctx context.Context, _ sequence.Slot) error {
@@ -164,7 +164,7 @@ func TestStopWaitsForTheTurn(t *testing.T) {
 }
 
 func TestEndsWithItsContext(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		m := newMachine(t)
 		r := newRotation(m)
 		ctx, cancel := context.WithCancel(bg)
@@ -177,7 +177,7 @@ func TestEndsWithItsContext(t *testing.T) {
 }
 
 func TestStartOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRotation(newMachine(t))
 		require.NoError(t, r.Stop(bg), "not started yet")
 		require.NoError(t, r.Start(bg))

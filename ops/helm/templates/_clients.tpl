@@ -57,19 +57,24 @@ volumeMounts:
 - --rollup.interopmempoolfiltering
 {{- with .chain.forwardTo }}
 - --rollup.sequencerhttp={{ . }}
+{{- if not (regexMatch "enable(txpool|-)admission" (toJson (list $.Values.client.args $.chain.args))) }}
+- --rollup.txpool.enable-admission
+{{- end }}
 {{- end }}
 {{- if eq .Values.role "operator" }}
 - --rollup.txpool.disable-gossip=false
 - --maxpeers={{ len .enodes | add1 | mul 3 }} {{- /* it dials a third of them */}}
-- --nodekey=/pod/client-{{ .id }}.nodekey
-- --config=/etc/op-shared-sequencer/op-geth-{{ .id }}.toml
 {{- else }}
 - --rollup.txpool.disable-gossip
-- --maxpeers=0
+- --maxpeers={{ if .chain.replicas }}50{{ else }}0{{ end }}
+{{- end }}
+{{- if or (eq .Values.role "operator") .chain.replicas }}
+- --nodekey=/pod/client-{{ .id }}.nodekey
+- --config=/etc/op-shared-sequencer/op-geth-{{ .id }}.toml
 {{- end }}
 {{- end }}
 
-{{- /* A test compares these with internal/reth. */}}
+{{- /* A test compares these with internal/superchain/reth. */}}
 {{- define "sequencer.op-reth" -}}
 - node
 - --chain={{ if .chain.network }}{{ required (printf "chain %s has no rethChain: expected op-reth's name for %s" .id .chain.network) .chain.rethChain }}{{ else }}{{ .genesis }}{{ end }}
@@ -83,8 +88,11 @@ volumeMounts:
 - --rollup.interop-http=http://127.0.0.1:{{ .Values.ports.rpc }}
 {{- with .chain.forwardTo }}
 - --rollup.sequencer={{ . }}
+{{- if not (contains "retain-forwarded-txs" (toJson (list $.Values.client.args $.chain.args))) }} {{- /* it refuses a flag twice */}}
+- --rollup.retain-forwarded-txs
 {{- end }}
-{{- if eq .Values.role "operator" }}
+{{- end }}
+{{- if or (eq .Values.role "operator") .chain.replicas }}
 - "--addr={{ .Values.listenAddress }}"
 - --port={{ .p2p }}
 - --p2p-secret-key=/pod/client-{{ .id }}.nodekey
@@ -96,6 +104,8 @@ volumeMounts:
 - --port=0
 - --max-outbound-peers=0
 - --max-inbound-peers=0
+{{- end }}
+{{- if ne .Values.role "operator" }}
 - --rollup.disable-tx-pool-gossip
 {{- end }}
 {{- end }}

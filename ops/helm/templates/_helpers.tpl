@@ -45,7 +45,7 @@ op-shared-sequencer/group: {{ .Values.disruptionBudget.group | default .Release.
 {{- if $c.gossip }}
 - {name: gossip-{{ $i }}, key: gossip, service: peers, port: {{ add $.Values.ports.gossip $i }}}
 {{- end }}
-{{- if eq $.Values.role "operator" }}
+{{- if or (eq $.Values.role "operator") $c.replicas }}
 - {name: client-p2p-{{ $i }}, key: client-p2p, service: peers, port: {{ add (get $.Values.ports "client-p2p") $i }}}
 {{- end }}
 {{- end }}
@@ -72,5 +72,5 @@ op-shared-sequencer/group: {{ .Values.disruptionBudget.group | default .Release.
     {{- end }}
   {{- end }}
 {{- end }}
-{{- dict "peers" (concat $peers .Values.peers | uniq) "enodes" $enodes | toJson }}
+{{- dict "peers" (concat $peers .Values.peers | uniq) "enodes" (ternary $enodes dict (eq .Values.role "operator")) | toJson }}
 {{- end }}

@@ -72,6 +72,7 @@ env:
     - --listen=consensus={{ .Values.ports.consensus }},geth-p2p={{ get .Values.ports "client-p2p" }}
     {{- else }}
     - --follower
+    - --listen=geth-p2p={{ get .Values.ports "client-p2p" }}
     {{- end }}
     {{- if .Values.card }}
     - --node={{ include "sequencer.nodeID" . }}

@@ -15,8 +15,8 @@ data:
   card.json: {{ quote .Values.card }}
   operators.json: {{ required "operators is missing: expected --set-file operators=operators.json" .Values.operators | quote }}
   peers: {{ join "\n" $neighbours.peers | quote }}
-  {{- if and (eq .Values.role "operator") (eq .Values.client.kind "op-geth") }}
   {{- range $i, $c := .Values.chains }}
+  {{- if and (or (eq $.Values.role "operator") $c.replicas) (eq $.Values.client.kind "op-geth") }}
   {{- $enodes := dig (int64 $c.id | toString) list $neighbours.enodes | toJson }}
   op-geth-{{ int64 $c.id }}.toml: |
     [Node.P2P]

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/schedule"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
 )
 
 // The margin for noise. Two sequencers on one busy machine restart at different speeds, and a fault meets them in
@@ -32,11 +33,11 @@ type Blocks struct {
 }
 
 // timeline is the heads of a chain at all operators, in the order of time.
-type timeline []Head
+type timeline history.Heads
 
 func (s *Side) timeline(chain uint64, operators int) timeline {
-	t := slices.DeleteFunc(slices.Clone(s.Heads), func(h Head) bool { return h.Chain != chain || h.Node >= operators })
-	slices.SortStableFunc(t, func(a, b Head) int { return a.Seen.Compare(b.Seen) })
+	t := slices.DeleteFunc(timeline(slices.Clone(s.Heads)), func(h history.Head) bool { return h.Chain != chain || h.Node >= operators })
+	slices.SortStableFunc(t, func(a, b history.Head) int { return a.Seen.Compare(b.Seen) })
 	return t
 }
 
@@ -55,8 +56,8 @@ func (t timeline) reached(by time.Time) time.Time {
 func (t timeline) lag(at time.Time) time.Duration { return max(0, at.Sub(t.reached(at))) }
 
 // onTime is false for a block from the future too, which a wrong clock has made.
-func (t timeline) onTime(slot time.Time) bool {
-	return t.reached(slot.Add(-Punctual)).Before(slot) && !t.reached(slot.Add(Punctual)).Before(slot)
+func (t timeline) onTime(slot time.Time, within time.Duration) bool {
+	return t.reached(slot.Add(-within)).Before(slot) && !t.reached(slot.Add(within)).Before(slot)
 }
 
 // slots are the timestamps of a chain's blocks during the faults.
@@ -81,10 +82,10 @@ func (r *Record) Blocks(side *Side, chain uint64) (b Blocks) {
 	t := side.timeline(chain, r.Schedule.Operators)
 	for _, slot := range r.slots(t, chain) {
 		b.Due++
-		if !t.reached(r.Ended.Add(Punctual)).Before(slot) {
+		if !t.reached(r.Ended.Add(r.Schedule.Paced(Punctual))).Before(slot) {
 			b.Made++
 		}
-		if t.onTime(slot) {
+		if t.onTime(slot, r.Schedule.Paced(Punctual)) {
 			b.OnTime++
 		}
 		if r.alike(chain, slot) {
@@ -112,7 +113,7 @@ func (r *Record) fewerBlocks() (v violations) {
 			for _, slot := range r.slots(t, chain) {
 				if r.alike(chain, slot) {
 					due++
-					if t.onTime(slot) {
+					if t.onTime(slot, r.Schedule.Paced(Punctual)) {
 						onTime++
 					}
 				}
@@ -121,16 +122,16 @@ func (r *Record) fewerBlocks() (v violations) {
 		}
 		due, got := punctual(ours)
 		_, want := punctual(control)
-		margin := due*MarginPercent/100 + int(time.Duration(len(r.Faults))*MarginPerFault/r.blockTime(chain))
+		margin := due*MarginPercent/100 + int(time.Duration(len(r.Faults))*r.Schedule.Paced(MarginPerFault)/r.blockTime(chain))
 		if got+margin < want {
 			v.add(FewerBlocks, "chain %d: %d of %d blocks were on time, and %d of the control's; the margin is %d", chain, got, due, want, margin)
 		}
-		for at := r.Began; at.Before(r.Ended.Add(aftermath)) && at.Add(MarginBehind).Before(r.Read); at = at.Add(time.Second) {
-			then := at.Add(MarginBehind)
+		for at := r.Began; at.Before(r.Ended.Add(r.Schedule.Paced(aftermath))) && at.Add(r.Schedule.Paced(MarginBehind)).Before(r.Read); at = at.Add(time.Second) {
+			then := at.Add(r.Schedule.Paced(MarginBehind))
 			theirs := at.Add(-control.lag(at) - r.blockTime(chain)) // a fault that stops both may fall between their blocks
 			if ours.reached(then).Before(theirs.Truncate(time.Second)) && r.alike(chain, at) && r.alike(chain, then) {
 				v.add(FewerBlocks, "chain %d: at %s our head was %v old, and short of where the control had been %v before",
-					chain, r.clock(then), ours.lag(then).Round(time.Second), MarginBehind)
+					chain, r.clock(then), ours.lag(then).Round(time.Second), r.Schedule.Paced(MarginBehind))
 				break
 			}
 		}

@@ -2,6 +2,7 @@ package check
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -46,13 +47,22 @@ func payment(chain uint64, of int) history.Payment {
 func sound() *Record {
 	r := &Record{
 		Schedule: schedule.Schedule{Operators: 1, BlockTimes: map[uint64]uint64{a: 1, b: 1}},
-		Began:    at(0), Ended: at(120), Read: at(length), Outcome: Outcome{Blocks: map[uint64][]Block{}},
+		Began:    at(0), Ended: at(120), Read: at(length), Outcome: Outcome{Chains: []map[uint64][]Block{{}, {}}}, Ledgers: make([][]Slot, 2),
 	}
 	for n := range length {
 		for _, chain := range schedule.Chains {
-			head := Head{Seen: at(n), Chain: chain, Number: uint64(n), Time: genesis + uint64(n), Hash: hash(chain, n), Origin: hash("l1", n/4)}
+			head := history.Head{Seen: at(n), Chain: chain, Number: uint64(n), Time: genesis + uint64(n), Hash: hash(chain, n), Origin: hash("l1", n/4)}
 			r.Ours.Heads = append(r.Ours.Heads, head)
-			r.Outcome.Blocks[chain] = append(r.Outcome.Blocks[chain], Block{Hash: head.Hash, Time: head.Time})
+			for _, chains := range r.Outcome.Chains {
+				chains[chain] = append(chains[chain], Block{Number: head.Number, Hash: head.Hash, Parent: hash(chain, n-1), Time: head.Time})
+			}
+		}
+		for node := range r.Ledgers {
+			s := Slot{Slot: genesis + uint64(n), Parent: hash("last", n-1), Subblocks: []common.Hash{hash("first", n), hash("last", n)}, Bundles: []common.Hash{hash(n)}}
+			s.Seals = []Seal{{a, uint64(n), hash(a, n)}, {b, uint64(n), hash(b, n)}}
+			if n >= 10*node { // the second ledger begins later
+				r.Ledgers[node] = append(r.Ledgers[node], s)
+			}
 		}
 		r.Statuses = append(r.Statuses, Status{At: at(n)})
 	}
@@ -73,7 +83,7 @@ func sound() *Record {
 		}
 		told := history.Answer{At: at(sentIn), State: client.Executed}
 		for _, t := range req.Txs {
-			index := uint64(len(r.Outcome.Blocks[t.Chain][sentIn].Txs))
+			index := uint64(len(r.Outcome.Chains[0][t.Chain][sentIn].Txs))
 			told.Places = append(told.Places, history.Place{Tx: t, Block: sentIn, Index: &index})
 			r.put(t, sentIn)
 		}
@@ -86,15 +96,18 @@ func sound() *Record {
 }
 
 func (r *Record) put(t history.Tx, number int) {
-	block := &r.Outcome.Blocks[t.Chain][number]
+	block := &r.Outcome.Chains[0][t.Chain][number]
 	block.Txs = append(block.Txs, t.Hash)
 }
 
 // drop leaves the other transactions at their indices.
 func (r *Record) drop(t history.Tx) {
-	txs := r.Outcome.Blocks[t.Chain][sentIn].Txs
-	txs[slices.Index(txs, t.Hash)] = common.Hash{}
+	txs := r.Outcome.Chains[0][t.Chain][sentIn].Txs
+	txs[slices.Index(txs, t.Hash)] = hash("other", t)
 }
+
+// announce has a node name a block that the chain does not have in the end.
+func (r *Record) announce(number int) { r.Ours.Heads[2*number].Hash = hash() }
 
 func (r *Record) pay(p history.Payment, has uint64) {
 	r.Outcome.Balances = append(r.Outcome.Balances, Balance{p, has})
@@ -103,6 +116,13 @@ func (r *Record) pay(p history.Payment, has uint64) {
 func (r *Record) tell(request int, answer history.Answer) {
 	req := &r.Ours.Requests[request]
 	req.Answers = append(req.Answers, answer)
+}
+
+// relay adds a transaction to the bundle's confirmation.
+func (r *Record) relay(block uint64) history.Tx {
+	told := r.Ours.Requests[bundle].Confirmation()
+	told.Places = append(told.Places, history.Place{Tx: tx(b, -1), Block: block})
+	return tx(b, -1)
 }
 
 // reorg removes the L1 blocks between two seconds.
@@ -161,7 +181,7 @@ func TestViolations(t *testing.T) {
 			r.drop(tx(a, transaction))
 			r.put(tx(a, transaction), sentIn)
 		}, []Rule{Lost}},
-		"a block is replaced":    {func(r *Record) { r.Outcome.Blocks[a][60].Hash = hash() }, []Rule{Lost}},
+		"a block is replaced":    {func(r *Record) { r.announce(60) }, []Rule{Replaced}},
 		"a bundle is undone":     {func(r *Record) { r.tell(bundle, history.Answer{State: client.Undone}) }, []Rule{Lost}},
 		"half a bundle is gone":  {loseHalf, []Rule{Split, Lost}},
 		"half an intent is gone": {func(r *Record) { r.pay(payment(a, intent), 0) }, []Rule{Split}},
@@ -175,7 +195,9 @@ func TestViolations(t *testing.T) {
 		}, []Rule{Split, Lost}},
 		"L1 took it back": {func(r *Record) {
 			loseHalf(r)
-			r.Outcome.Blocks[a][sentIn].Hash = hash()
+			r.announce(sentIn)
+			r.Ledgers[0][sentIn].Seals[0].Hash = hash()
+			r.Ledgers[0][70].Bundles = r.Ledgers[0][sentIn].Bundles
 			r.reorg(44, 60)
 		}, nil},
 		"L1 took later blocks back": {func(r *Record) {
@@ -199,8 +221,34 @@ func TestViolations(t *testing.T) {
 			r.drop(tx(a, message))
 			r.reorg(44, 60)
 		}, []Rule{Duplicated}},
-		"nodes differ":        {func(r *Record) { r.Outcome.Tips = []Head{{Node: 1, Chain: a, Number: length - 1}} }, []Rule{Forked}},
-		"it does not recover": {func(r *Record) { r.Unrecovered = []string{"late"} }, []Rule{Unrecovered}},
+		"nodes differ":                        {func(r *Record) { r.Outcome.Chains[1][a][length-1].Hash = hash() }, []Rule{Forked}},
+		"a node lacks a block":                {func(r *Record) { r.Outcome.Chains[1][a] = r.Outcome.Chains[1][a][:length-1] }, []Rule{Forked}},
+		"a chain has a hole":                  {func(r *Record) { r.Outcome.Chains[1][a][3].Parent = hash() }, []Rule{Lost}},
+		"a transaction is there twice":        {func(r *Record) { r.put(tx(a, transaction), sentIn-1) }, []Rule{Duplicated}},
+		"a bundle's transaction has reverted": {func(r *Record) { r.Outcome.Reverted = []history.Tx{tx(b, bundle)} }, []Rule{Split}},
+		"a relay is missing":                  {func(r *Record) { r.relay(sentIn) }, []Rule{Lost}},
+		"a relay is in another slot":          {func(r *Record) { r.put(r.relay(sentIn+1), sentIn+1) }, []Rule{Split}},
+		"a confirmed block is never made":     {func(r *Record) { r.relay(length) }, []Rule{Lost}},
+		"a reverting bundle has paid": {func(r *Record) {
+			r.Ours.Requests[reverting].Payments = []history.Payment{payment(b, reverting)}
+			r.pay(payment(b, reverting), 5)
+		}, []Rule{Revived}},
+		"in a steady run, all ends are final": {func(r *Record) {
+			r.Steady = true
+			r.tell(bundle, history.Answer{State: client.Failed})
+		}, []Rule{Revived}},
+		"a slot was abandoned":             {func(r *Record) { r.Ledgers[0][20].Parent = hash() }, nil},
+		"but not in a steady run":          {func(r *Record) { r.Steady, r.Ledgers[0][20].Parent = true, hash() }, []Rule{Lost}},
+		"a ledger is empty":                {func(r *Record) { r.Ledgers[1] = nil }, []Rule{Lost}},
+		"a ledger lacks a slot":            {func(r *Record) { r.Ledgers[1] = slices.Delete(r.Ledgers[1], 3, 4) }, []Rule{Lost, Forked}},
+		"a ledger lacks the newest block":  {func(r *Record) { r.Ledgers[0] = r.Ledgers[0][:length-1] }, []Rule{Lost}},
+		"a ledger leaves a block open":     {func(r *Record) { r.Ledgers[1][4].Seals[0].Hash = common.Hash{} }, nil},
+		"a ledger has another block":       {func(r *Record) { r.Ledgers[1][4].Seals[0].Hash = hash() }, []Rule{Forked, Lost}},
+		"ledgers have different subblocks": {func(r *Record) { r.Ledgers[1][2].Subblocks[0] = hash() }, []Rule{Forked}},
+		"a ledger is of another history":   {func(r *Record) { r.Ledgers[1][0].Parent = hash() }, []Rule{Lost}},
+		"a subblock is agreed on twice":    {func(r *Record) { r.Ledgers[0][5].Subblocks[0] = hash("first", 1) }, []Rule{Duplicated}},
+		"a bundle is executed twice":       {func(r *Record) { r.Ledgers[0][5].Bundles = r.Ledgers[0][2].Bundles }, []Rule{Duplicated}},
+		"it does not recover":              {func(r *Record) { r.Unrecovered = []string{"late"} }, []Rule{Unrecovered}},
 		"a bundle never ends": {func(r *Record) {
 			r.tell(reverting, history.Answer{At: at(length), State: client.Pending, Expiry: genesis + 70})
 		}, []Rule{Unrecovered}},
@@ -279,4 +327,27 @@ func TestBlocks(t *testing.T) {
 		r.Control.Heads[200+i].Seen = at(100)
 	}
 	require.Equal(t, Blocks{Due: 120, Compared: 120, Made: 120, OnTime: 104}, r.Blocks(&r.Control, a))
+}
+
+func TestUnjudged(t *testing.T) {
+	r := sound()
+	unjudged := func() []Rule { return slices.Sorted(maps.Keys(r.Unjudged())) }
+	require.Equal(t, []Rule{CrowdedOut, Unnamed}, unjudged())
+	r.crowd(1, 1)
+	r.fault(schedule.Fault{Kind: schedule.L1Fail}, 10, 40)
+	require.Empty(t, unjudged())
+
+	r.Control.stall(a, 60, 90)
+	for second := 0; second < length; second += 5 {
+		r.Overloaded = append(r.Overloaded, at(second))
+	}
+	require.Equal(t, []Rule{CrowdedOut, FewerBlocks, Unnamed}, unjudged())
+}
+
+func TestMarginsFollowThePace(t *testing.T) {
+	r := sound()
+	r.Ours.stall(b, 60, 79)
+	require.NotEmpty(t, r.Violations())
+	r.Schedule.Pace = 2
+	require.Empty(t, r.Violations())
 }

@@ -1,4 +1,4 @@
-// Package check judges the record of a chaos run. It does no I/O.
+// Package check judges the record of a run: a chaos run as a whole, and the safety of any other. It does no I/O.
 package check
 
 import (
@@ -29,6 +29,9 @@ type Record struct {
 	Unrecovered []string // what was still wrong when the time for recovery was over
 	Panics      []string // of op-nodes
 	Outcome     Outcome
+	Ledgers     [][]Slot // by node; empty if they were not read
+	// Steady says that no fault can have a slot abandoned, or a bundle end at one operator alone.
+	Steady bool
 }
 
 // Fault is one of the schedule, with its real times.
@@ -40,16 +43,7 @@ type Fault struct {
 // Side is what users saw of one sequencer.
 type Side struct {
 	Requests []history.Request
-	Heads    []Head // in the order of time, for each node and chain
-}
-
-// Head is a new latest block of a node's execution client.
-type Head struct {
-	Seen         time.Time
-	Node         int
-	Chain        uint64
-	Number, Time uint64
-	Hash, Origin common.Hash
+	Heads    history.Heads
 }
 
 // Reorg is one of L1.
@@ -73,18 +67,17 @@ type Trouble struct{ Kind, What string }
 
 // Outcome is the chains at the end, up to one timestamp.
 type Outcome struct {
-	Blocks map[uint64][]Block // of node 0, by chain and number
-	// Tips are each other node's blocks at the numbers of the last of Blocks.
-	Tips []Head
+	Chains []map[uint64][]Block // by node and chain, ascending
 	// Balances are those of the accounts that payments go to.
 	Balances []Balance
+	Reverted []history.Tx // of the requests
 }
 
 // Block is one of a chain.
 type Block struct {
-	Hash common.Hash
-	Time uint64
-	Txs  []common.Hash
+	Number, Time uint64
+	Hash, Parent common.Hash
+	Txs          []common.Hash
 }
 
 // Balance is what the payee of a payment has.
@@ -98,11 +91,12 @@ type Rule string
 
 const (
 	Lost        Rule = "lost"         // what was confirmed is where it was confirmed, unless L1 took it back
+	Replaced    Rule = "replaced"     // so is a block that was announced
 	Split       Rule = "split"        // a request takes effect as a whole and in one slot, or not at all
 	Revived     Rule = "revived"      // what has finally ended, or must revert, takes no effect
 	Undelivered Rule = "undelivered"  // every message arrives
-	Duplicated  Rule = "duplicated"   // and only once
-	Forked      Rule = "forked"       // all nodes have the same chains
+	Duplicated  Rule = "duplicated"   // nothing happens twice
+	Forked      Rule = "forked"       // all nodes have the same chains and ledgers
 	Unrecovered Rule = "unrecovered"  // all works again by itself
 	Panicked    Rule = "panicked"     // no op-node panics
 	Unnamed     Rule = "unnamed"      // status names each fault that lasts
@@ -131,12 +125,37 @@ func (r *Record) Violations() []Violation {
 	for _, text := range r.Panics {
 		v.add(Panicked, "%s", text)
 	}
-	return slices.Concat(v, r.safety(), r.unnamed(), r.fewerBlocks(), r.crowdedOut())
+	return slices.Concat(v, r.Safety(), r.unnamed(), r.fewerBlocks(), r.crowdedOut())
+}
+
+// Unjudged says why the record shows nothing of a rule that needs times in which the machine keeps up. It has no entry
+// for a rule that was applied.
+func (r *Record) Unjudged() map[Rule]string {
+	why := map[Rule]string{Unnamed: "no fault was due in any status"}
+	for i, f := range r.Faults {
+		if naming, _ := r.Naming(i); naming != NotDue {
+			delete(why, Unnamed)
+		}
+		if f.Kind.OfRoom() && min(r.Waits(&r.Ours, f.Chain).Compared, r.Waits(&r.Control, f.Chain).Compared) == 0 {
+			why[CrowdedOut] = fmt.Sprintf("no wait on chain %d was compared", f.Chain)
+		}
+	}
+	if !slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Kind.OfRoom() }) {
+		why[CrowdedOut] = "room was never scarce"
+	}
+	for _, chain := range schedule.Chains {
+		if r.Blocks(&r.Ours, chain).Compared == 0 {
+			why[FewerBlocks] = fmt.Sprintf("no block of chain %d was compared", chain)
+		}
+	}
+	return why
 }
 
 // overloaded says whether the machine was so around some time, or shortly before.
 func (r *Record) overloaded(at time.Time) bool {
-	return slices.ContainsFunc(r.Overloaded, func(t time.Time) bool { return at.After(t.Add(-2*Punctual)) && at.Before(t.Add(aftermath)) })
+	return slices.ContainsFunc(r.Overloaded, func(t time.Time) bool {
+		return at.After(t.Add(-2*r.Schedule.Paced(Punctual))) && at.Before(t.Add(r.Schedule.Paced(aftermath)))
+	})
 }
 
 // clock is a moment in the schedule's time, with the time of the logs.

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ethereum/go-ethereum/common"
+
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
 )
@@ -26,12 +28,17 @@ type audit struct {
 
 type position struct{ block, index, time uint64 }
 
-func (r *Record) safety() violations {
+// Safety compares what users were told with the chains and the ledgers. It needs no schedule and no control.
+func (r *Record) Safety() []Violation {
 	a := &audit{Record: r, places: map[history.Tx]position{}, has: map[history.Payment]uint64{}}
-	for chain, blocks := range r.Outcome.Blocks {
-		for number, b := range blocks {
+	for chain, blocks := range a.chains() {
+		for _, b := range blocks {
 			for i, hash := range b.Txs {
-				a.places[history.Tx{Chain: chain, Hash: hash}] = position{uint64(number), uint64(i), b.Time}
+				tx := history.Tx{Chain: chain, Hash: hash}
+				if before, ok := a.places[tx]; ok {
+					a.add(Duplicated, "transaction %s of chain %d is in blocks %d and %d", hash, chain, before.block, b.Number)
+				}
+				a.places[tx] = position{b.Number, uint64(i), b.Time}
 			}
 		}
 	}
@@ -39,6 +46,8 @@ func (r *Record) safety() violations {
 		a.has[b.Payment] = b.Has
 	}
 	a.blocks()
+	a.heads()
+	a.ledgers()
 	for i := range r.Ours.Requests {
 		req := &r.Ours.Requests[i]
 		a.answers(req, a.effects(req))
@@ -46,24 +55,47 @@ func (r *Record) safety() violations {
 	return a.violations
 }
 
-// block is nil if the outcome ends before it. That happens only in a run that has not recovered.
+// chains are those of node 0, and none if they could not be read.
+func (a *audit) chains() map[uint64][]Block {
+	if len(a.Outcome.Chains) == 0 {
+		return nil
+	}
+	return a.Outcome.Chains[0]
+}
+
+// block is nil if the outcome does not reach it.
 func (a *audit) block(chain, number uint64) *Block {
-	if blocks := a.Outcome.Blocks[chain]; number < uint64(len(blocks)) {
-		return &blocks[number]
+	if blocks := a.chains()[chain]; len(blocks) > 0 && number-blocks[0].Number < uint64(len(blocks)) {
+		return &blocks[number-blocks[0].Number]
 	}
 	return nil
 }
 
 func (a *audit) blocks() {
-	for _, tip := range a.Outcome.Tips {
-		if b := a.block(tip.Chain, tip.Number); b != nil && b.Hash != tip.Hash {
-			a.add(Forked, "block %d of chain %d is %s at node 0, and %s at node %d", tip.Number, tip.Chain, b.Hash, tip.Hash, tip.Node)
+	for node, chains := range a.Outcome.Chains {
+		for chain, blocks := range chains {
+			if want := len(a.chains()[chain]); len(blocks) != want {
+				a.add(Forked, "chain %d has %d blocks at node 0, and %d at node %d", chain, want, len(blocks), node)
+			}
+			for i, b := range blocks {
+				if i > 0 && b.Parent != blocks[i-1].Hash {
+					a.add(Lost, "block %d of chain %d does not follow the one before it, at node %d", b.Number, chain, node)
+				}
+				if first := a.block(chain, b.Number); first != nil && first.Hash != b.Hash {
+					a.add(Forked, "block %d of chain %d is %s at node 0, and %s at node %d", b.Number, chain, first.Hash, b.Hash, node)
+				}
+			}
 		}
 	}
+}
+
+func (a *audit) heads() {
+	named := map[common.Hash]bool{}
 	for _, h := range a.Ours.Heads {
 		orphan := slices.ContainsFunc(a.Reorgs, func(r Reorg) bool { return slices.Contains(r.Removed, h.Origin) })
-		if b := a.block(h.Chain, h.Number); b != nil && b.Hash != h.Hash && !orphan {
-			a.add(Lost, "block %d of chain %d was %s at node %d at %s, and is now %s", h.Number, h.Chain, h.Hash, h.Node, a.clock(h.Seen), b.Hash)
+		if b := a.block(h.Chain, h.Number); b != nil && b.Hash != h.Hash && !orphan && !named[h.Hash] {
+			named[h.Hash] = true
+			a.add(Replaced, "block %d of chain %d was %s at node %d at %s, and is now %s", h.Number, h.Chain, h.Hash, h.Node, a.clock(h.Seen), b.Hash)
 		}
 	}
 }
@@ -81,7 +113,7 @@ func (a *audit) noticed(r Reorg, node int) time.Time {
 		}
 		orphaned[h.Chain] = slices.Contains(r.Removed, h.Origin)
 	}
-	return at.Add(reorgSlack)
+	return at.Add(a.Schedule.Paced(reorgSlack))
 }
 
 // takenBack says whether a block of that timestamp, of which a node spoke at some time, may have had an L1 origin that is gone.
@@ -108,7 +140,7 @@ func (a *audit) exposed(req *history.Request) bool {
 
 func (a *audit) name(req *history.Request) string {
 	hash := req.Bundle
-	if req.Kind == history.Transaction || req.Kind == history.Urgent || req.Kind == history.Message || len(req.Answers) == 0 && len(req.Txs) > 0 {
+	if hash == (common.Hash{}) && len(req.Txs) > 0 {
 		hash = req.Txs[0].Hash
 	}
 	return fmt.Sprintf("%s %s of chain %d, sent at %s,", req.Kind, hash, req.Chain, a.clock(req.Sent))
@@ -118,9 +150,16 @@ func (a *audit) name(req *history.Request) string {
 func (a *audit) effects(req *history.Request) bool {
 	done, slots := 0, map[uint64]bool{}
 	for _, tx := range req.Txs {
-		if p, ok := a.places[tx]; ok {
+		if _, ok := a.places[tx]; ok {
 			done++
+		}
+	}
+	for _, tx := range req.Known() {
+		if p, ok := a.places[tx]; ok {
 			slots[p.time] = true
+		}
+		if slices.Contains(a.Outcome.Reverted, tx) && !a.exposed(req) {
+			a.add(Split, "%s has transaction %s on chain %d, which has reverted", a.name(req), tx.Hash, tx.Chain)
 		}
 	}
 	included := done
@@ -160,14 +199,14 @@ func (a *audit) answers(req *history.Request, tookEffect bool) {
 		case answer.State == client.Undone && !a.exposed(req):
 			a.add(Lost, "%s, and L1 took nothing of it back: %s", said, answer.Reason)
 			return
-		case answer.Final && tookEffect && !a.exposed(req):
+		case (answer.Final || a.Steady && answer.State != client.Pending) && tookEffect && !a.exposed(req):
 			a.add(Revived, "%s, finally, and is on the chains: %s", said, answer.Reason)
 			return
 		}
 	}
 	if n := len(req.Answers); n > 0 && len(a.Unrecovered) == 0 {
 		last := req.Answers[n-1]
-		if last.State == client.Pending && last.At.After(a.Ended.Add(endingTime)) && last.At.After(time.Unix(int64(last.Expiry), 0).Add(endingTime)) {
+		if last.State == client.Pending && last.At.After(a.Ended.Add(a.Schedule.Paced(endingTime))) && last.At.After(time.Unix(int64(last.Expiry), 0).Add(a.Schedule.Paced(endingTime))) {
 			a.add(Unrecovered, "%s is still pending at node %d, long after its last slot: %s", a.name(req), last.Node, last.Reason)
 		}
 	}
@@ -177,6 +216,9 @@ func (a *audit) answers(req *history.Request, tookEffect bool) {
 func (a *audit) moved(answer history.Answer) string {
 	for _, told := range answer.Places {
 		b := a.block(told.Chain, told.Block)
+		if b == nil && len(a.Unrecovered) == 0 {
+			return fmt.Sprintf("%s was in block %d of chain %d, which there is not", told.Hash, told.Block, told.Chain)
+		}
 		if b == nil || a.takenBack(b.Time, answer.Node, answer.At) {
 			continue
 		}

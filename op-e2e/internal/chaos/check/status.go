@@ -94,7 +94,7 @@ func (r *Record) Naming(i int) (Naming, Status) {
 				since = time.Time{}
 			case since.IsZero():
 				since = st.At
-			case st.At.Sub(since) >= s.within:
+			case st.At.Sub(since) >= r.Schedule.Paced(s.within):
 				overdue = &st
 			}
 		}
@@ -109,7 +109,7 @@ func (r *Record) Naming(i int) (Naming, Status) {
 
 func (r *Record) hidden(i int, s symptom, at time.Time) bool {
 	for k, g := range r.Faults {
-		if k != i && s.hiddenBy != nil && s.hiddenBy(g.Fault) && at.After(g.Began) && at.Before(g.Ended.Add(Punctual)) {
+		if k != i && s.hiddenBy != nil && s.hiddenBy(g.Fault) && at.After(g.Began) && at.Before(g.Ended.Add(r.Schedule.Paced(Punctual))) {
 			return true
 		}
 	}

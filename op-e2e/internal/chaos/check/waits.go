@@ -41,7 +41,7 @@ func (r *Record) Waits(side *Side, chain uint64) (w Waits) {
 		w.Sent++
 		w.Longest = max(w.Longest, blocks)
 		// A late chain makes many blocks at once. Even with one operator, a fault may lose one side's transaction and not the other's.
-		if max(t.lag(req.Sent), t.lag(end)) <= Punctual && !r.disturbed(chain, req.Sent, end) {
+		if max(t.lag(req.Sent), t.lag(end)) <= r.Schedule.Paced(Punctual) && !r.disturbed(chain, req.Sent, end) {
 			w.Compared++
 			w.LongestCompared = max(w.LongestCompared, blocks)
 		}
@@ -53,7 +53,7 @@ func (r *Record) Waits(side *Side, chain uint64) (w Waits) {
 func (r *Record) disturbed(chain uint64, from, to time.Time) bool {
 	return slices.ContainsFunc(r.Faults, func(f Fault) bool {
 		shared := f.Kind.OfBeacon() || f.Kind.OfL1() || f.Kind.OfRoom() || f.Program == schedule.Batcher || f.Kind == schedule.SlowChain && f.Chain != chain
-		return !shared && to.After(f.Began.Add(-Punctual)) && from.Before(f.Ended.Add(aftermath+f.Ended.Sub(f.Began)))
+		return !shared && to.After(f.Began.Add(-r.Schedule.Paced(Punctual))) && from.Before(f.Ended.Add(r.Schedule.Paced(aftermath)+f.Ended.Sub(f.Began)))
 	})
 }
 

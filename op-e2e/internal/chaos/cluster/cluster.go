@@ -17,6 +17,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/faultnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/schedule"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/network"
 )
 
 // Programs are the paths of what a cluster runs.
@@ -43,10 +44,11 @@ type Cluster struct {
 	Nodes []*Node
 
 	cfg      Config
+	network  *network.Network
 	batchers map[uint64]*unit
 	clocks   map[string]clock  // by program
 	peers    *faultnet.Network // between nodes, by their indices
-	links    *faultnet.Network // from nodes to their engines, by the engines' ports
+	links    *faultnet.Network // from nodes to their engines, by linkOf
 	undo     []func() error
 	stop     context.CancelFunc
 	units    sync.WaitGroup
@@ -57,36 +59,16 @@ type Cluster struct {
 
 // Node is an op-node with its execution clients.
 type Node struct {
-	index         int
-	dir           string
-	rpc           int // ports
-	sequencer     int
-	consensus     int
-	unit          *unit
-	engines       map[uint64]*engine
-	l1, beacon    *provider
-	consensusPeer string // its node ID
+	*network.Home
+	index      int
+	dir        string
+	unit       *unit
+	engines    map[uint64]*unit
+	l1, beacon *provider
 }
-
-type engine struct {
-	public, auth, p2p int // ports
-	unit              *unit
-}
-
-// URL serves each chain's op-node under /<chain>.
-func (n *Node) URL() string { return httpURL(n.rpc) }
-
-// SequencerURL serves sharedseq.
-func (n *Node) SequencerURL() string { return httpURL(n.sequencer) }
-
-// EngineURL is a chain's public RPC.
-func (n *Node) EngineURL(chain uint64) string { return httpURL(n.engines[chain].public) }
 
 // OperatorName is that of an operator in its set.
 func OperatorName(node int) string { return "op" + strconv.Itoa(node) }
-
-func address(port int) string { return "127.0.0.1:" + strconv.Itoa(port) }
-func httpURL(port int) string { return "http://" + address(port) }
 
 // Start returns once all processes have been started. They need some seconds more before they answer.
 func Start(ctx context.Context, cfg Config) (_ *Cluster, err error) {
@@ -102,7 +84,7 @@ func Start(ctx context.Context, cfg Config) (_ *Cluster, err error) {
 	dc.Bare = true
 	dc.LeanGenesis = true
 	dc.Chains = schedule.Chains
-	dc.L1BlockTime = schedule.L1BlockTime
+	dc.L1BlockTime = cfg.Schedule.L1BlockTime()
 	dc.BlockTimes = cfg.Schedule.BlockTimes
 	c.Devnet, err = devnet.Start(ctx, dc)
 	if err != nil {
@@ -112,7 +94,7 @@ func Start(ctx context.Context, cfg Config) (_ *Cluster, err error) {
 	if err := errors.Join(c.addClocks(), c.layOut(), os.MkdirAll(cfg.Logs, 0o755)); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(c.writeFiles(), c.initEngines(ctx)); err != nil {
+	if err := c.setUp(ctx); err != nil {
 		return nil, err
 	}
 	if err := c.startAll(ctx); err != nil {
@@ -138,22 +120,14 @@ func (c *Cluster) addClocks() error {
 	return nil
 }
 
-// layOut gives each node its ports, providers and disk.
-func (c *Cluster) layOut() error {
+// layOut gives each node its providers and disk.
+func (c *Cluster) layOut() (err error) {
 	count := c.cfg.Schedule.Operators + c.cfg.Schedule.Followers
 	if c.cfg.Control {
 		count = 1
 	}
 	for i := range count {
-		ports, err := devnet.FreePorts(3 + 3*len(schedule.Chains))
-		if err != nil {
-			return err
-		}
-		n := &Node{index: i, dir: c.file(fmt.Sprint("node-", i)), rpc: ports[0], sequencer: ports[1], consensus: ports[2], engines: map[uint64]*engine{}}
-		for k, chain := range schedule.Chains {
-			own := ports[3+3*k:]
-			n.engines[chain] = &engine{public: own[0], auth: own[1], p2p: own[2]}
-		}
+		n := &Node{index: i, dir: c.file(fmt.Sprint("node-", i)), engines: map[uint64]*unit{}}
 		if n.l1, err = c.provide(c.L1().HTTP()); err != nil {
 			return err
 		}
@@ -182,16 +156,15 @@ func (c *Cluster) provide(target string) (*provider, error) {
 
 func (c *Cluster) startAll(ctx context.Context) (err error) {
 	for _, n := range c.Nodes {
-		for chain, e := range n.engines {
-			args, err := c.engineArgs(n, chain)
-			if err != nil {
+		for chain, client := range n.Clients {
+			if err := client.RunPrepare(ctx, c.cfg.Programs.Engine); err != nil {
 				return err
 			}
-			if e.unit, err = c.start(ctx, fmt.Sprintf("engine-%d-%d", n.index, chain), c.cfg.Programs.Engine, args); err != nil {
+			if n.engines[chain], err = c.start(ctx, fmt.Sprintf("engine-%d-%d", n.index, chain), c.cfg.Programs.Engine, client.ForAnyGeth()); err != nil {
 				return err
 			}
 		}
-		if n.unit, err = c.start(ctx, fmt.Sprint("op-node-", n.index), c.cfg.Programs.Node, c.nodeArgs(n)); err != nil {
+		if n.unit, err = c.start(ctx, fmt.Sprint("op-node-", n.index), c.cfg.Programs.Node, n.Node); err != nil {
 			return err
 		}
 	}
@@ -204,23 +177,23 @@ func (c *Cluster) StartBatchers(ctx context.Context) error {
 	before := c.stop
 	c.stop = func() { stop(); before() }
 	for _, chain := range schedule.Chains {
-		args, err := c.batcherArgs(chain)
+		b, err := c.batcher(chain)
 		if err != nil {
 			return err
 		}
-		if c.batchers[chain], err = c.start(ctx, fmt.Sprint("op-batcher-", chain), c.cfg.Programs.Batcher, args); err != nil {
+		if c.batchers[chain], err = c.start(ctx, fmt.Sprint("op-batcher-", chain), c.cfg.Programs.Batcher, b); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (c *Cluster) start(ctx context.Context, name, program string, args []string) (*unit, error) {
+func (c *Cluster) start(ctx context.Context, name, program string, command *network.Command) (*unit, error) {
 	file, err := os.Create(filepath.Join(c.cfg.Logs, name+".log"))
 	if err != nil {
 		return nil, err
 	}
-	u := &unit{name: name, program: program, args: args, log: file, exited: func(e Exit) {
+	u := &unit{name: name, program: program, command: command, log: file, exited: func(e Exit) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.exits = append(c.exits, e)
@@ -236,10 +209,15 @@ func (c *Cluster) Exits() []Exit {
 	return slices.Clone(c.exits)
 }
 
-// Close kills all processes. The directories stay.
-func (c *Cluster) Close() error {
+// Halt kills all processes.
+func (c *Cluster) Halt() {
 	c.stop()
 	c.units.Wait()
+}
+
+// Close halts, and ends L1, the proxies and the mounts. The directories stay.
+func (c *Cluster) Close() error {
+	c.Halt()
 	c.peers.Close()
 	c.links.Close()
 	var errs []error

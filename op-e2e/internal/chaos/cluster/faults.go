@@ -50,7 +50,7 @@ func (c *Cluster) Inject(ctx context.Context, f schedule.Fault) error {
 		return nil
 	}
 	if f.Kind == schedule.Throttle { // the upper limit holds without any backlog
-		c.batchers[f.Chain].restartWith(flags("--throttle.block-size-upper-limit 2000 --throttle.block-size-lower-limit 1999"))
+		c.batchers[f.Chain].restartWith([]string{"--throttle.block-size-upper-limit=2000", "--throttle.block-size-lower-limit=1999"})
 		defer c.batchers[f.Chain].restartWith(nil)
 	}
 	if f.Kind.OfRoom() { // the traffic is the caller's
@@ -87,13 +87,13 @@ func (c *Cluster) inject(ctx context.Context, f schedule.Fault, n *Node) error {
 	head := func() uint64 { return c.L1().Head().Number.Uint64() }
 	switch f.Kind {
 	case schedule.SlowChain:
-		c.links.Delay(n.engines[f.Chain].auth, milliseconds)
+		c.links.Delay(linkOf(n.index, f.Chain), milliseconds)
 		<-ctx.Done()
-		c.links.Delay(n.engines[f.Chain].auth, 0)
+		c.links.Delay(linkOf(n.index, f.Chain), 0)
 	case schedule.CutEngine:
-		c.links.Set(n.engines[f.Chain].auth, true)
+		c.links.Set(linkOf(n.index, f.Chain), true)
 		<-ctx.Done()
-		c.links.Set(n.engines[f.Chain].auth, false)
+		c.links.Set(linkOf(n.index, f.Chain), false)
 	case schedule.Partition:
 		c.peers.Set(n.index, true)
 		<-ctx.Done()
@@ -120,7 +120,7 @@ func (c *Cluster) inject(ctx context.Context, f schedule.Fault, n *Node) error {
 	default:
 		u := n.unit
 		if f.Program == schedule.Engine {
-			u = n.engines[f.Chain].unit
+			u = n.engines[f.Chain]
 		}
 		u.suffer(ctx, f.Kind)
 	}
@@ -131,7 +131,7 @@ func (c *Cluster) inject(ctx context.Context, f schedule.Fault, n *Node) error {
 func (c *Cluster) setClocks(n *Node, seconds int) error {
 	units := []*unit{n.unit}
 	for _, e := range n.engines {
-		units = append(units, e.unit)
+		units = append(units, e)
 	}
 	for _, u := range units {
 		child := u.process()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/network"
 )
 
 const (
@@ -30,7 +30,7 @@ type Exit struct {
 type unit struct {
 	name    string
 	program string
-	args    []string
+	command *network.Command
 	log     *os.File
 	exited  func(Exit)
 
@@ -45,7 +45,7 @@ func (u *unit) run(ctx context.Context) {
 	defer u.log.Close()
 	for ctx.Err() == nil {
 		var panicked string
-		child, err := u.start(func(line string) {
+		child, err := u.start(ctx, func(line string) {
 			fmt.Fprintln(u.log, line)
 			if panicked == "" && (strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal error: ")) {
 				panicked = line
@@ -64,7 +64,7 @@ func (u *unit) run(ctx context.Context) {
 			child.Kill()
 			return
 		}
-		if expected := u.ended(); !expected || panicked != "" {
+		if expected := u.ended(); !expected && ctx.Err() == nil || panicked != "" {
 			u.exited(Exit{At: time.Now(), Process: u.name, Panic: panicked})
 			generator.Sleep(ctx, restartDelay)
 		}
@@ -72,14 +72,14 @@ func (u *unit) run(ctx context.Context) {
 }
 
 // start returns no child while the unit is held.
-func (u *unit) start(onLine func(string)) (_ *devnet.Child, err error) {
+func (u *unit) start(ctx context.Context, onLine func(string)) (_ *devnet.Child, err error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.held {
 		return nil, nil
 	}
 	fmt.Fprintln(u.log, "chaos: starts at", time.Now().Format(time.TimeOnly))
-	u.child, err = devnet.StartChild(u.name, u.program, slices.Concat(u.args, u.extra), onLine)
+	u.child, err = devnet.StartCommand(u.name, u.command.Cmd(ctx, u.program, u.extra...), onLine)
 	return u.child, err
 }
 

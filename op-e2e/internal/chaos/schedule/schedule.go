@@ -12,9 +12,6 @@ import (
 // Chains are the rollups of every run.
 var Chains = []uint64{901, 902}
 
-// L1BlockTime is in seconds.
-const L1BlockTime = 4
-
 // Options limit what a seed draws. The same seed and options give the same schedule.
 type Options struct {
 	Operators int
@@ -34,7 +31,32 @@ type Schedule struct {
 	Subblocks            int
 	Length               time.Duration
 	Faults               []Fault // by their start
+	Pace                 uint64  `json:",omitempty"` // see Slowed; 0: 1
 }
+
+// Slowed is the same schedule for a slower machine: blocks and faults take some times as long.
+func (s *Schedule) Slowed(factor uint64) Schedule {
+	out := *s
+	out.Pace, out.BlockTimes, out.Faults = max(s.Pace, 1)*factor, map[uint64]uint64{}, slices.Clone(s.Faults)
+	out.Length *= time.Duration(factor)
+	for chain, seconds := range s.BlockTimes {
+		out.BlockTimes[chain] = seconds * factor
+	}
+	for i := range out.Faults {
+		f := &out.Faults[i]
+		f.At, f.For = f.At*time.Duration(factor), f.For*time.Duration(factor)
+		if f.Kind == SlowChain { // a share of the block time
+			f.Amount *= int(factor)
+		}
+	}
+	return out
+}
+
+// Paced scales a limit as Slowed has scaled the schedule.
+func (s *Schedule) Paced(d time.Duration) time.Duration { return d * time.Duration(max(s.Pace, 1)) }
+
+// L1BlockTime is in seconds.
+func (s *Schedule) L1BlockTime() uint64 { return 4 * max(s.Pace, 1) }
 
 // Check says what is wrong with the options.
 func (o Options) Check() error {

@@ -61,3 +61,14 @@ func TestBadOptions(t *testing.T) {
 		require.ErrorContains(t, o.Check(), want)
 	}
 }
+
+func TestSlowed(t *testing.T) {
+	s := Schedule{BlockTimes: map[uint64]uint64{1: 2}, Length: 9, Faults: []Fault{{Kind: SlowChain, At: 1, For: 2, Amount: 600}, {Kind: Reorg, At: 3, Amount: 4}}}
+	slow := s.Slowed(3)
+	require.Equal(t, Schedule{
+		Pace: 3, BlockTimes: map[uint64]uint64{1: 6}, Length: 27, Faults: []Fault{{Kind: SlowChain, At: 3, For: 6, Amount: 1800}, {Kind: Reorg, At: 9, Amount: 4}},
+	}, slow)
+	require.Equal(t, 3*s.L1BlockTime(), slow.L1BlockTime())
+	require.Equal(t, 3*s.Paced(time.Second), slow.Paced(time.Second))
+	require.Equal(t, 600, s.Faults[0].Amount)
+}

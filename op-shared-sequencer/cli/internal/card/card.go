@@ -119,7 +119,10 @@ func Address(text string) (common.Address, error) {
 		return common.Address{}, err
 	}
 	var file struct{ Address *input.Address }
-	if json.Unmarshal(data, &file) != nil || file.Address == nil {
+	if err := json.Unmarshal(data, &file); err != nil {
+		return common.Address{}, fmt.Errorf("%s cannot be read as JSON: %w", text, err)
+	}
+	if file.Address == nil {
 		return common.Address{}, fmt.Errorf("%s has no address: expected an operator's card, or the file of registry deploy --out", text)
 	}
 	return common.Address(*file.Address), nil

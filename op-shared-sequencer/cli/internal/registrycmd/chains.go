@@ -10,7 +10,8 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/urfave/cli/v2"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/initcode"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/stake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 )
@@ -101,7 +102,8 @@ func share(r *run) (*plan, error) {
 	if err := r.connect(); err != nil {
 		return nil, err
 	}
-	address, err := r.registry.Share(r.ctx, recipient, bps)
+	p := planOf()
+	factory, address, err := r.findShare(p, recipient, bps)
 	if err != nil {
 		return nil, err
 	}
@@ -109,9 +111,8 @@ func share(r *run) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := planOf()
 	if !exists {
-		p = planOf(r.registry.CreateShare(recipient, bps))
+		p.calls = append(p.calls, factory.CreateShare(recipient, bps))
 	}
 	return p.then(`The fee share is at %[1]s on L1.
 On the chain, the owner of the L2 ProxyAdmin calls setWithdrawalNetwork(0), which is L1, and then setRecipient(%[1]s) of each vault that it shares:
@@ -122,6 +123,30 @@ On the chain, the owner of the L2 ProxyAdmin calls setWithdrawalNetwork(0), whic
 Send both calls together, or use setWithdrawalRoute where the vault has it: a withdrawal in between goes to the old recipient's address on L1.
 Fees arrive when a vault's withdrawal is finalized on L1. The recipient gets its part with: op-shared-sequencer registry claim --payee %s`,
 		address, predeploys.SequencerFeeVaultAddr, predeploys.BaseFeeVaultAddr, predeploys.L1FeeVaultAddr, predeploys.OperatorFeeVaultAddr, recipient), nil
+}
+
+// findShare returns the address of a share, and who creates it. A second distributor's own shares need more gas than a
+// vault's withdrawal is promised, so the plan deploys a FeeShares for it.
+func (r *run) findShare(p *plan, recipient common.Address, bps uint16) (factory stake.Contract, address common.Address, err error) {
+	if !r.registry.Second {
+		address, err = r.registry.Share(r.ctx, recipient, bps)
+		return r.registry.Distributor, address, err
+	}
+	shares, err := r.sharesCode()
+	if err != nil {
+		return factory, address, err
+	}
+	code, err := r.initCode("FeeShareV3")
+	if err != nil {
+		return factory, address, err
+	}
+	factory = stake.Contract{L1: r.l1, Address: shares.Address()}
+	return factory, r.registry.HoldingShare(factory.Address, code, recipient, bps), r.create(p, "the list of fee shares", shares)
+}
+
+func (r *run) sharesCode() (initcode.Code, error) {
+	code, err := r.initCode("FeeShares")
+	return code.With(common.LeftPadBytes(r.registry.Distributor.Address[:], common.HashLength)), err
 }
 
 // parsePercent returns hundredths of a percent.

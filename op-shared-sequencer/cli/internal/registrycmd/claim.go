@@ -1,6 +1,7 @@
 package registrycmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/big"
@@ -9,9 +10,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stamp"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/transact"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/stamp"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/transact"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 )
@@ -40,14 +41,30 @@ func claim(r *run) (*plan, error) {
 	if to != payee {
 		pay = r.registry.ClaimTo(to)
 	}
-	calls, why := r.distribution()
+	held := r.holdings()
+	shared := largest(held, func(h *stake.Holding) *big.Int { return h.Shared })
+	own := largest(slices.DeleteFunc(held, func(h *stake.Holding) bool { return h.Recipient != payee }), func(h *stake.Holding) *big.Int { return h.Kept })
+	calls, why := r.distribution(shared)
+	// The set has halted. Earlier payments can still be divided, and the wait of those that are held begins when they are forwarded.
+	halted := len(shared) > 0 && stake.OlderThanPayment(why)
+	if halted {
+		if earlier, err := r.distribution(nil); err == nil {
+			calls, why = earlier, nil
+		}
+	}
 	if why == nil {
-		return planOf(append(calls, pay)...), nil
+		return planOf(append(forward(calls, own...), pay)...), nil
+	}
+	if len(own) > 0 {
+		return planOf(append(forward(nil, own...), pay)...).then("No distribution was possible: %s.", explain(why)), nil
 	}
 	// What is owed already does not depend on the set.
 	owed, err := r.registry.Owed(r.ctx, payee)
 	if err != nil {
 		return nil, err
+	}
+	if owed.Sign() == 0 && halted {
+		return planOf(forward(nil, shared...)...).then("Nothing is paid yet: %s.", explain(why)), nil
 	}
 	if owed.Sign() == 0 {
 		return nil, fmt.Errorf("nothing is owed to %s, and no distribution is possible: %w", payee, stake.Explain(why))
@@ -56,16 +73,16 @@ func claim(r *run) (*plan, error) {
 }
 
 // distribution returns the calls that divide the pot, or why there are none.
-func (r *run) distribution() ([]transact.Call, error) {
+func (r *run) distribution(held []*stake.Holding) ([]transact.Call, error) {
+	if r.registry.Second {
+		return r.distributionBySource(held)
+	}
 	pot, err := r.registry.Pot(r.ctx)
 	if err != nil {
 		return nil, err
 	}
 	if pot.Sign() == 0 {
-		return nil, errors.New("the pot is empty")
-	}
-	if r.registry.Second {
-		return r.distributionBySource()
+		return nil, errEmptyPot
 	}
 	due, err := r.registry.NextDistribution(r.ctx)
 	if err != nil {
@@ -92,11 +109,17 @@ const (
 	leastFraction = 100 // of the largest source
 )
 
-// distributionBySource returns the calls that divide the largest pots that are due.
-func (r *run) distributionBySource() ([]transact.Call, error) {
-	sources, err := r.registry.Sources(r.ctx)
-	if err != nil {
-		return nil, err
+func negligible(amount, largest *big.Int) bool {
+	return new(big.Int).Mul(amount, big.NewInt(leastFraction)).Cmp(largest) < 0
+}
+
+var errEmptyPot = errors.New("the pot is empty")
+
+// distributionBySource returns the calls that forward holdings, and divide the largest pots that are due.
+func (r *run) distributionBySource(held []*stake.Holding) ([]transact.Call, error) {
+	sources, err := r.registry.SourcesAfter(r.ctx, held)
+	if len(sources) == 0 {
+		return nil, cmp.Or(err, errEmptyPot)
 	}
 	certified, err := r.standing()
 	if err != nil {
@@ -107,16 +130,16 @@ func (r *run) distributionBySource() ([]transact.Call, error) {
 		return nil, err
 	}
 	now, _ := stamp.Time(certified.Certificate.Statement.Extension)
-	why, chosen := errors.New("the pot is empty"), 0
+	why, chosen := errEmptyPot, 0
 	for _, s := range sources {
-		if chosen == maxSources || new(big.Int).Mul(s.Pot, big.NewInt(leastFraction)).Cmp(sources[0].Pot) < 0 {
+		if chosen == maxSources || negligible(s.Pot, sources[0].Pot) {
 			break
 		}
 		if now > 0 && int64(now) < s.Due.Unix() {
 			why = fmt.Errorf("a pot of %s waits until %s", input.FormatEther(s.Pot), stake.Date(s.Due))
 			continue
 		}
-		more := append(slices.Clone(calls), r.registry.DistributeSource(s, certified))
+		more := append(forward(slices.Clone(calls), s.Held), r.registry.DistributeSource(s, certified))
 		if why = r.try(more); why == nil {
 			calls = more
 			chosen++

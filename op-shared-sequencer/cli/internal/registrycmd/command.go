@@ -9,7 +9,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/urfave/cli/v2"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/keys"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 )
 
@@ -44,7 +44,7 @@ func New(env program.Env, readKey KeyReader, support Supporter) *cli.Command {
 		Name: "registry", Usage: "manage bonds, pay and chains in the operator registry on L1",
 		Description: "An operator's card can stand for its address.",
 		Subcommands: []*cli.Command{
-			a.command("show", "show the terms, the chains, and each operator's bond and pay", "", show, program.JSONFlag),
+			a.command("show", "show the terms, the chains, and each operator's bond and pay", "", show, program.JSONFlag, artifactsFlag),
 			a.sending("deploy", "deploy a registry for the set that --rpc belongs to", "", deploy, deployFlags...),
 			a.sending("deploy-verifier", "deploy a verifier that accepts only certificates that bonds back", "", deployVerifier, artifactsFlag),
 			a.sending("allow", "let operators join (for the registry's owner)", operator+"...", allow),
@@ -53,7 +53,7 @@ func New(env program.Env, readKey KeyReader, support Supporter) *cli.Command {
 			a.sending("list-chain", "name a chain's SystemConfig; once it is listed, only its owner can name another", chain+" <SystemConfig's address>", listChain, yesFlag),
 			a.sending("opt-in", "ask the set to sequence a chain (for the owner of its SystemConfig)", chain, setChain(true)),
 			a.sending("opt-out", "ask the set to stop sequencing a chain", chain, setChain(false)),
-			a.sending("share", "create or print the address that shares a chain's fees with the operators", "", share, recipientFlag, percentFlag),
+			a.sending("share", "create or print the address that shares a chain's fees with the operators", "", share, recipientFlag, percentFlag, artifactsFlag),
 			a.command("consent", "print an operator's consent to a holder, for join on another machine", "", printConsent, append([]cli.Flag{holderFlag}, operatorFlags...)...),
 			a.sending("join", "post an operator's bond; the sender becomes its holder", "", join, append([]cli.Flag{bondFlag, adoptFlag, consentFlag}, operatorFlags...)...),
 			a.sending("update", "add to an operator's bond, or change where its node is (for the holder)", operator, update, addFlag, movedFlag),
@@ -61,7 +61,7 @@ func New(env program.Env, readKey KeyReader, support Supporter) *cli.Command {
 			a.sending("leave", "ask the set to remove an operator", operator, leave),
 			a.sending("revoke", "end an operator's consent to a holder, for good (with the operator key)", "<holder's address>", revoke, yesFlag),
 			a.sending("withdraw", "take the next step towards a bond's return, or say how long to wait", operator, withdraw, toFlag),
-			a.sending("claim", "distribute the pot if that is due, and pay out what is owed", "", claim, payeeFlag, payToFlag),
+			a.sending("claim", "distribute the pot if that is due, and pay out what is owed", "", claim, payeeFlag, payToFlag, artifactsFlag),
 			a.sending("slash", "submit evidence that operators have signed twice", "", slash, evidenceFlag, calldataFlag, yesFlag),
 		},
 	}

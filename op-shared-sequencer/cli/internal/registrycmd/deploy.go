@@ -18,10 +18,10 @@ import (
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/initcode"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stamp"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/transact"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/stamp"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/initcode"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/transact"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )

@@ -7,8 +7,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/transact"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/transact"
 )
 
 var toFlag = &cli.StringFlag{Name: "to", Usage: "Who gets the bond.", DefaultText: "the holder"}

@@ -9,10 +9,11 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/stake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/card"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/funds"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
@@ -34,6 +35,7 @@ type shown struct {
 	NextDistribution time.Time       `json:"nextDistribution"`
 	Chains           map[uint64]bool `json:"chains"` // whether each has opted in
 	Funds            *client.Funds   `json:"funds"`
+	Held             hexutil.Big     `json:"held"` // for the operators, at fee shares
 }
 
 func show(r *run) (err error) {
@@ -65,6 +67,9 @@ func show(r *run) (err error) {
 	}
 	if s.Funds, err = g.Funds(r.ctx, r.Now(), members, roster.Operators); err != nil {
 		return err
+	}
+	for _, h := range r.holdings() {
+		s.Held.ToInt().Add(s.Held.ToInt(), h.Shared)
 	}
 	return r.Print(r.c, s, s.write)
 }
@@ -112,6 +117,9 @@ func (s *shown) write(w io.Writer) error {
 	}
 	line("distributor", "%s; every %s, next %s", s.Distributor, seconds(t.PayPeriod), next)
 	line("pot", "%s", input.FormatEther(s.Funds.Pot.ToInt()))
+	if s.Held.ToInt().Sign() > 0 {
+		line("", "%s more at fee shares, which claim forwards", input.FormatEther(s.Held.ToInt()))
+	}
 	for _, chain := range slices.Sorted(maps.Keys(s.Chains)) {
 		line("chain", "%d has opted %s", chain, map[bool]string{true: "in", false: "out"}[s.Chains[chain]])
 	}

@@ -311,13 +311,9 @@ func (b *builder) runForge(ctx context.Context, what, project, npm, command stri
 			return err
 		}
 	}
-	home := filepath.Join(b.work, "home")
-	if err := b.installCompilers(home, npm); err != nil {
-		return err
-	}
 	cmd := exec.CommandContext(ctx, forge, append([]string{command, "--color", "never"}, args...)...)
 	cmd.Dir = project
-	cmd.Env = []string{"HOME=" + home, "PATH=" + os.Getenv("PATH"), "TMPDIR=" + os.TempDir()}
+	cmd.Env = []string{"HOME=" + b.home(), "PATH=" + os.Getenv("PATH"), "TMPDIR=" + os.TempDir()}
 	b.log.step("%s", what)
 	return b.command(ctx, what, b.forgeLog(project), cmd)
 }

@@ -21,6 +21,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 func main() {
@@ -122,12 +124,18 @@ func (b *builder) build(ctx context.Context, in *inputs) error {
 		return err
 	}
 	b.log.step("upstream's sources: optimism %s and %s", in.optimism.Version.Version, in.tokenBridge.Version.Version)
-	bedrock, err := b.compileBedrock(ctx, in.optimism, append([]string{keccakHarness}, in.artifacts...), npm)
-	if err != nil {
+	// Each keeps one core busy.
+	var bedrock, own string
+	projects, ctx := errgroup.WithContext(ctx)
+	projects.Go(func() (err error) {
+		bedrock, err = b.compileBedrock(ctx, in.optimism, append([]string{keccakHarness}, in.artifacts...), npm)
 		return err
-	}
-	own, err := b.compileOwn(ctx, in.tokenBridge, npm)
-	if err != nil {
+	})
+	projects.Go(func() (err error) {
+		own, err = b.compileOwn(ctx, in.tokenBridge, npm)
+		return err
+	})
+	if err := projects.Wait(); err != nil {
 		return err
 	}
 	written, err := b.writeResult(in, bedrock, own)
@@ -161,7 +169,7 @@ func (b *builder) writeResult(in *inputs, bedrock, own string) (int, error) {
 			"SyncActorV2.sol/SyncActorV2",
 			"CertificateVerifier.sol/CertificateVerifier", "OperatorRegistry.sol/OperatorRegistry",
 			"CertificateVerifierV2.sol/CertificateVerifierV2", "OperatorRegistryV2.sol/OperatorRegistryV2",
-			"FeeDistributorV2.sol/FeeDistributorV2", "StatementChecks.sol/StatementChecks",
+			"FeeDistributorV2.sol/FeeDistributorV2", "StatementChecks.sol/StatementChecks", "FeeShares.sol/FeeShares", "FeeShareV3.sol/FeeShareV3",
 			"SubblockEvidence.sol/SubblockEvidence", "SwapPool.sol/SwapPool", "SyncRouter.sol/SyncRouter",
 			"SyncRouterV2.sol/SyncRouterV2", "SyncIntents.sol/SyncIntents",
 			"FlashLender.sol/FlashLender", "FlashTrader.sol/FlashTrader", "FlashTraderV2.sol/FlashTraderV2",
@@ -200,8 +208,15 @@ func (b *builder) installTools(ctx context.Context) (string, error) {
 	if err := b.findTools(); err != nil {
 		return "", err
 	}
-	return b.installPackages(ctx)
+	npm, err := b.installPackages(ctx)
+	if err != nil {
+		return "", err
+	}
+	return npm, b.installCompilers(b.home(), npm)
 }
+
+// home is that of forge.
+func (b *builder) home() string { return filepath.Join(b.work, "home") }
 
 func (b *builder) findTools() error {
 	var err error

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -22,21 +23,23 @@ const l1Timeout = 10 * time.Second
 
 // l1View records when the results were last compared with L1.
 type l1View struct {
-	resets   atomic.Uint64 // number of resets of the chains' drivers
-	compared atomic.Uint64 // number of resets before the last comparison
-	at       time.Time     // of the last comparison; only used by the goroutine of the rounds
+	resets    atomic.Uint64 // number of resets of the chains' drivers
+	lastReset sync.Map      // for each chain, the number of its last one
+	compared  atomic.Uint64 // number of resets before the last comparison
+	at        time.Time     // of the last comparison; only used by the goroutine of the rounds
 }
 
 // DriverReset is called when a chain's driver resets. L1 may have reorganised, and the driver may derive blocks
-// before the next round. So no result counts until the next comparison.
-func (i *Interop) DriverReset() { i.l1.resets.Add(1) }
+// before the next round. So no result counts for this chain until the next comparison.
+func (i *Interop) DriverReset(chain eth.ChainID) { i.l1.lastReset.Store(chain, i.l1.resets.Add(1)) }
 
-// ComparedWithL1 says whether the results were compared with L1 after the last reset of a driver.
-func (i *Interop) ComparedWithL1() bool {
+// ComparedWithL1 says whether the results were compared with L1 after the last reset of a chain's driver.
+func (i *Interop) ComparedWithL1(chain eth.ChainID) bool {
 	if _, some := i.verifiedDB.LastTimestamp(); !some {
 		return true
 	}
-	return i.l1.compared.Load() == i.l1.resets.Load()
+	last, reset := i.l1.lastReset.Load(chain)
+	return !reset || last.(uint64) <= i.l1.compared.Load()
 }
 
 // L1Inclusion returns the L1 block without which the result of a timestamp is void.

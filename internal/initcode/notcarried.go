@@ -1,7 +1,0 @@
-//go:build !carried
-
-package initcode
-
-import "embed"
-
-var carried embed.FS

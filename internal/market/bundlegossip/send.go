@@ -1,0 +1,68 @@
+package bundlegossip
+
+import (
+	"errors"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/log"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// Sender sends each bundle and each cancellation that it accepts to the other operators.
+type Sender struct {
+	*bundlepool.Pool
+	Log      log.Logger
+	Unshared func() // called when a bundle could not be sent
+	Others   interface {
+		Broadcast(bundle []byte) error
+		BroadcastSubmission(submission []byte) error
+		BroadcastMeasure(measure []byte) error
+		BroadcastCancel(cancel []byte) error
+	}
+}
+
+// Add accepts a bundle. It does not fail if the bundle cannot be sent to the others, because this
+// operator can still execute it when it leads.
+func (p *Sender) Add(b *sequence.Bundle) (common.Hash, error) {
+	hash, err := p.Pool.Add(b)
+	if err != nil {
+		return hash, err
+	}
+	if err := p.share(hash, b); err != nil {
+		p.Unshared()
+		p.Log.Warn("Bundle is not passed on to the other operators", "bundle", hash, "err", err)
+	}
+	return hash, nil
+}
+
+func (p *Sender) share(hash common.Hash, b *sequence.Bundle) error {
+	waits, shared := p.Submissions(hash)
+	switch {
+	case !shared:
+		return p.Others.Broadcast(b.Encode())
+	case len(waits) == 0: // it is executed, which the others see
+		return nil
+	}
+	var err error
+	if e, ok := p.Get(hash); ok && e.Measure() != nil {
+		err = p.Others.BroadcastMeasure(encodeMeasure(e))
+	}
+	return errors.Join(err, p.Others.BroadcastSubmission(waits[0].Encode()))
+}
+
+// Cancel cancels a bundle. Operators that do not receive the cancellation may still execute the bundle.
+func (p *Sender) Cancel(hash common.Hash, signature []byte) error {
+	if s, err := p.Status(hash); err == nil && s.State == bundlepool.Cancelled {
+		return nil // the others have received the first cancellation
+	}
+	if err := p.Pool.Cancel(hash, signature); err != nil {
+		return err
+	}
+	if err := p.Others.BroadcastCancel(append(hash.Bytes(), signature...)); err != nil {
+		p.Unshared()
+		p.Log.Warn("Cancellation is not passed on to the other operators", "bundle", hash, "err", err)
+	}
+	return nil
+}

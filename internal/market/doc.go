@@ -1,0 +1,13 @@
+// Package market has who gets room in a block, who pays for it, and what is done for free. The code is in the packages below it:
+//
+//   - room: who gets the gas and DA bytes of a full block, and at what tip. No I/O.
+//   - fees: what work needs, pays and costs. No I/O.
+//   - subsidy: how much ether operators may lose on carriers and relay steps. No I/O.
+//   - outcome: whether work that is priced is included, waits or has failed. No I/O.
+//   - budget: size limits of subblocks and slots, the leader's target size, and each chain's share of it.
+//   - credit: who may have unpaid work done.
+//   - intake: the allowances for large requests and bundles.
+//   - throttle: the batcher's limits, from followers to leaders.
+//   - bundlegossip: how operators pass bundles on.
+//   - mark: how transactions commit to their bundle.
+package market

@@ -1,0 +1,154 @@
+// Package subsidy bounds the ether that operators lose on carriers and relay steps. docs/fees.md#the-subsidy states the rule.
+// It does no I/O.
+//
+// Tips do not reduce the loss: they go to a vault, whose owner could otherwise drain the relayers for free.
+package subsidy
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math/big"
+	"sync"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/params"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+const (
+	// multiple is how many times its senders' fees work may cost while the budget is full. It falls with the budget: if it
+	// were fixed, a 64th of the budget in fees would shut everybody out, at any tip.
+	multiple = 64
+	// held is how many seconds' worth a budget holds.
+	held = 3600
+)
+
+// Purse has what is left of each home chain's budget in a slot. The zero value has no limit but the multiple.
+type Purse struct {
+	size  *big.Int
+	spent map[sequence.ChainID]*big.Int // the numbers are replaced, never changed
+}
+
+// level is 1 of 1 without a limit.
+func (p *Purse) level(home sequence.ChainID) (left, size *big.Int) {
+	if p.size == nil {
+		return common.Big1, common.Big1
+	}
+	if left = new(big.Int).Sub(p.size, cmp.Or(p.spent[home], common.Big0)); left.Sign() < 0 {
+		left = common.Big0
+	}
+	return left, p.size
+}
+
+// Filled returns the fraction of a chain's budget that is left.
+func (p *Purse) Filled(home sequence.ChainID) float64 {
+	f, _ := new(big.Rat).SetFrac(p.level(home)).Float64()
+	return f
+}
+
+// Allows returns the most that a bill's work may cost the operators. Only fees at home count, or another chain's owner could
+// pay them to itself.
+func (p *Purse) Allows(b *fees.Bill) *big.Int {
+	left, size := p.level(b.Home)
+	// Relay steps have their gas budgets. They need no fees while they leave nine tenths, which hardly raises anybody's price.
+	if !b.Carried && (p.size == nil || fees.For(10, new(big.Int).Sub(left, b.Loss)).Cmp(fees.For(9, size)) >= 0) {
+		return b.Loss
+	}
+	wei := fees.For(multiple, b.Fees)
+	if wei.Div(wei.Mul(wei, left), size); p.size != nil && wei.Cmp(left) > 0 {
+		return left
+	}
+	return wei
+}
+
+// ErrSpent says that no tip is enough.
+var ErrSpent = errors.New("that is more than the operators' budget for this chain has left: try later, or pay for it by the router's tip()")
+
+// Raise returns by how much the senders' tip per gas must rise for the operators to bear a bill's loss: at least, and with a
+// margin for the next blocks. Error: ErrSpent.
+func (p *Purse) Raise(b *fees.Bill) (least, enough *big.Int, _ error) {
+	if b.Loss.Sign() <= 0 {
+		return new(big.Int), new(big.Int), nil
+	}
+	left, size := p.level(b.Home)
+	if p.size != nil && b.Loss.Cmp(left) > 0 {
+		return nil, nil, fmt.Errorf("its carriers and relays cost %d wei, and %w", b.Loss, ErrSpent)
+	}
+	raise := func(quarters uint64) *big.Int {
+		lacks := fees.CeilDiv(new(big.Int).Mul(b.Loss, fees.For(quarters, size)), fees.For(4*multiple, left))
+		if lacks.Sub(lacks, b.Fees).Sign() <= 0 {
+			return new(big.Int)
+		}
+		return fees.CeilDiv(lacks, new(big.Int).SetUint64(max(b.On(b.Home).Own, params.TxGas)))
+	}
+	return raise(4), raise(5), nil
+}
+
+// Draw takes a loss from a chain's budget.
+func (p *Purse) Draw(home sequence.ChainID, wei *big.Int) {
+	if p.size != nil && wei.Sign() > 0 {
+		p.spent[home] = new(big.Int).Add(cmp.Or(p.spent[home], common.Big0), wei)
+	}
+}
+
+// Budget follows the agreed subblocks, so that all nodes quote alike. It is safe for concurrent use. A nil one has no limit.
+type Budget struct {
+	counted func(home sequence.ChainID, fees, loss *big.Int)
+
+	mu    sync.Mutex
+	slot  sequence.Slot
+	purse Purse
+}
+
+// New makes a full budget of so much ether a day for each chain; 0 is no limit. counted hears of all work that draws on it.
+func New(daily float64, counted func(home sequence.ChainID, fees, loss *big.Int)) *Budget {
+	b := &Budget{counted: counted, purse: Purse{spent: map[sequence.ChainID]*big.Int{}}}
+	if daily > 0 {
+		b.purse.size, _ = big.NewFloat(max(daily*params.Ether*held/(24*3600), 1)).Int(nil)
+	}
+	return b
+}
+
+// At returns what is left in a slot, for the caller to draw on.
+func (b *Budget) At(slot sequence.Slot) *Purse {
+	if b == nil {
+		return new(Purse)
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.at(slot)
+}
+
+func (b *Budget) at(slot sequence.Slot) *Purse {
+	p := &Purse{size: b.purse.size, spent: map[sequence.ChainID]*big.Int{}}
+	for home, spent := range b.purse.spent {
+		refill := fees.For(uint64(max(slot, b.slot)-b.slot), p.size) // slots go back after an L1 reorg
+		p.Draw(home, refill.Sub(spent, refill.Div(refill, big.NewInt(held))))
+	}
+	return p
+}
+
+// Count takes agreed work. Another leader's counts only as far as the rule allows, so that none drains the budget cheaply. This
+// operator's own counts in full: it may have been built before the subblock before it was counted.
+func (b *Budget) Count(slot sequence.Slot, bill *fees.Bill, own bool) {
+	if b == nil || bill.Home == 0 {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if slot > b.slot {
+		b.purse, b.slot = *b.at(slot), slot
+	}
+	loss := bill.Loss
+	if loss.Sign() < 0 {
+		loss = common.Big0
+	}
+	b.counted(bill.Home, bill.Fees, loss)
+	if most := b.purse.Allows(bill); !own && loss.Cmp(most) > 0 {
+		loss = most
+	}
+	b.purse.Draw(bill.Home, loss)
+}

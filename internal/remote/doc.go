@@ -1,0 +1,10 @@
+// Package remote has synchronous calls between rollups. The code is in the packages below it:
+//
+//   - synccall: finding and checking plans, and their carriers.
+//   - syncrouter: deploying the routers.
+//   - calltree: a transaction's calls over all chains.
+//   - gateway: each chain's Ethereum RPC.
+//   - pinned: remote calls at a named block, or with overrides.
+//   - callfree: which functions of a contract can call nobody.
+//   - ethrpc: the proxy that the gateway shares with package wallet.
+package remote

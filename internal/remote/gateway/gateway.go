@@ -1,0 +1,184 @@
+// Package gateway is an Ethereum RPC for each chain, at which ordinary calls and transactions may reach other chains.
+//
+// The chain's client says whether one does (trial.go). Only those take the sequencer's time: calls as queries, transactions as
+// bundles. The gateway stores nothing but caches, so every operator gives the same answers, also after a restart.
+package gateway
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/log"
+	"github.com/ethereum/go-ethereum/node"
+	"github.com/ethereum/go-ethereum/params"
+	gethrpc "github.com/ethereum/go-ethereum/rpc"
+
+	"github.com/ethereum-optimism/optimism/op-node/rollup"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/subsidy"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// Path begins the paths of the RPCs: <Path><chain ID>.
+const Path = "/eth/"
+
+// Sequencer takes what reaches other chains, under its limits. rpc.API implements it.
+type Sequencer interface {
+	Admit(ctx context.Context, cost int) error
+	Query(ctx context.Context, q synccall.Query) (*synccall.Answer, error)
+	Trace(ctx context.Context, hash common.Hash) (*client.Execution, error)
+	Send(b *sequence.Bundle) (*client.SendResult, error)
+}
+
+// Pool knows the transactions that went to the sequencer. bundlepool.Pool implements it.
+type Pool interface {
+	Earliest() sequence.Slot
+	Brackets(chain sequence.ChainID) bool
+	LoneByHash(chain sequence.ChainID, hash common.Hash) *bundlepool.Lone
+	LoneByNonce(chain sequence.ChainID, from common.Address, nonce uint64) *bundlepool.Lone
+	LoneUndone(chain sequence.ChainID, from common.Address) []*bundlepool.Lone
+	LoneWaits(chain sequence.ChainID, from common.Address) bool
+	Measured(bundle common.Hash, m *fees.Measure) bool
+}
+
+// Config has what the gateway uses.
+type Config struct {
+	Clients   map[sequence.ChainID]*Client
+	Sequencer Sequencer
+	Pool      Pool
+	Tips      func([]sequence.ChainID) []client.Tips
+	// Prices returns those of a chain's next block, false if they are not known.
+	Prices  func(sequence.ChainID) (fees.Prices, bool)
+	Subsidy *subsidy.Budget
+	// FeeCap is the most ether that a transaction may offer for its gas. 0: any amount.
+	FeeCap float64
+	// Behind says why this node's newest slot is too old to count an expiry from, or "".
+	Behind func() string
+	// Rollups has those of the Clients, and Rules returns the rules of their EVMs.
+	Rollups map[sequence.ChainID]*rollup.Config
+	Rules   func(*rollup.Config) *params.ChainConfig
+	Now     func() time.Time
+	// MeasureAgain is the first pause before another try at a transaction that went without a measure. 0: there is none.
+	MeasureAgain time.Duration
+	// ListTime is how long the client may take for the access list of a call. Optional.
+	ListTime time.Duration
+	// Proxied says that users share the address of a proxy, which limits them.
+	Proxied bool
+	// Recorder makes the metrics of some methods. Optional.
+	Recorder func(methods ...string) gethrpc.Recorder
+	Log      log.Logger
+}
+
+// Gateway handles all paths that begin with Path.
+type Gateway struct {
+	handlers map[string]http.Handler // by chain ID
+	servers  []*gethrpc.Server
+	stop     func()
+}
+
+// server is the gateway of one chain.
+type server struct {
+	Config
+	chain       ethrpc.Chain
+	subscribers subscribers
+	stopped     <-chan struct{}
+	unmeasured  atomic.Int64
+	callFree    *memo[function, bool]
+	estimates   *memo[common.Hash, estimated]
+	charges     atomic.Bool // the client takes fees in eth_createAccessList
+}
+
+// The RPC server serves every exported method of these types, and no others.
+type (
+	eth struct {
+		*server
+		ethrpc.Eth
+	}
+	debug     struct{ *server }
+	sharedseq struct{ *server }
+)
+
+type param = ethrpc.Param
+
+// New makes the RPCs.
+func New(cfg Config) (*Gateway, error) {
+	stopped := make(chan struct{})
+	g := &Gateway{handlers: map[string]http.Handler{}, stop: sync.OnceFunc(func() { close(stopped) })}
+	for id := range cfg.Clients {
+		s := &server{Config: cfg, chain: cfg.chainOf(id), stopped: stopped}
+		s.callFree, s.estimates = newMemo[function, bool](cfg.Now, codeTime), newMemo[common.Hash, estimated](cfg.Now, estimateTime)
+		r, err := s.register()
+		if err != nil {
+			return nil, err
+		}
+		all := []string{"*"} // wallets and apps are in browsers
+		plain, socket := node.NewHTTPHandlerStack(r, all, all, nil), r.WebsocketHandler(all)
+		g.servers = append(g.servers, r)
+		g.handlers[id.String()] = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if strings.EqualFold(r.Header.Get("Upgrade"), "websocket") {
+				socket.ServeHTTP(w, r)
+			} else {
+				plain.ServeHTTP(w, r)
+			}
+		})
+	}
+	return g, nil
+}
+
+func (c *Config) chainOf(id sequence.ChainID) ethrpc.Chain {
+	return ethrpc.Chain{ID: id, RPC: c.Clients[id], Admit: c.Sequencer.Admit, Tips: c.Tips, Log: c.Log}
+}
+
+func (s *server) register() (*gethrpc.Server, error) {
+	r := gethrpc.NewServer()
+	r.SetBatchLimits(node.DefaultConfig.BatchRequestLimit, node.DefaultConfig.BatchResponseMaxSize)
+	here := func(context.Context) ethrpc.Chain { return s.chain }
+	names := []string{"eth_subscribe", "eth_unsubscribe", "eth_subscription"}
+	for namespace, service := range map[string]any{
+		"eth": &eth{s, here}, "net": ethrpc.Net(here), "web3": ethrpc.Web3(here), "debug": &debug{s}, client.Namespace: &sharedseq{s},
+	} {
+		if err := r.RegisterName(namespace, service); err != nil {
+			return nil, err
+		}
+		for m := range reflect.TypeOf(service).Methods() {
+			names = append(names, namespace+"_"+strings.ToLower(m.Name[:1])+m.Name[1:])
+		}
+	}
+	if s.Recorder != nil {
+		r.SetRecorder(s.Recorder(names...))
+	}
+	return r, nil
+}
+
+func (g *Gateway) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	switch h := g.handlers[strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, Path), "/")]; {
+	case h != nil:
+		h.ServeHTTP(w, r)
+	case len(g.handlers) == 0:
+		http.Error(w, "this op-node has no gateway: it needs --shared-sequencer.gateway", http.StatusNotFound)
+	default:
+		http.Error(w, fmt.Sprintf("expected the path %s<chain ID>, with one of %v", Path, slices.Sorted(maps.Keys(g.handlers))), http.StatusNotFound)
+	}
+}
+
+// Stop ends the WebSockets, which an HTTP server leaves open, and the later measures.
+func (g *Gateway) Stop() {
+	g.stop()
+	for _, r := range g.servers {
+		r.Stop()
+	}
+}

@@ -1,0 +1,268 @@
+package gateway
+
+import (
+	"errors"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/ethereum/go-ethereum/accounts/abi"
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/ethclient"
+	gethrpc "github.com/ethereum/go-ethereum/rpc"
+	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+)
+
+type object = map[string]any
+
+func TestOnlyPublicMethodsReachTheClient(t *testing.T) {
+	w := newWorld(t)
+	for _, method := range strings.Fields(`miner_setMaxDASize admin_addPeer debug_setHead txpool_content txpool_contentFrom engine_sessionOpen
+		eth_sign eth_sendTransaction eth_pendingTransactions eth_newPendingTransactionFilter`) {
+		require.ErrorContains(t, w.fails(method), "does not exist")
+	}
+	for _, options := range []object{nil, {}, {"tracer": "{step(){}}"}} {
+		require.ErrorContains(t, w.fails("debug_traceTransaction", common.Hash{}, options), "no other tracer")
+		require.ErrorContains(t, w.fails("debug_traceCall", object{}, "latest", options), "no other tracer")
+	}
+	require.Empty(t, w.ask("eth_accounts"))
+	require.ErrorContains(t, w.fails("sharedseq_callOn", "0x1", object{}), "expected one of [901]")
+	w.locked(func() { require.Empty(t, w.asked) })
+}
+
+func TestEveryMethodHasTheRateLimit(t *testing.T) {
+	w := newWorld(t)
+	w.locked(func() { w.refusal = errors.New("slow down") })
+	for m := range reflect.TypeFor[*eth]().Methods() {
+		if m.Name == "Accounts" || m.Type.Out(0) == reflect.TypeFor[*gethrpc.Subscription]() {
+			continue
+		}
+		var args []any
+		for i := 2; i < m.Type.NumIn(); i++ {
+			args = append(args, reflect.Zero(m.Type.In(i)).Interface())
+		}
+		require.EqualError(t, w.fails("eth_"+strings.ToLower(m.Name[:1])+m.Name[1:], args...), "slow down", m.Name)
+	}
+	w.locked(func() { require.Empty(t, w.asked) })
+}
+
+func TestCalls(t *testing.T) {
+	w := newWorld(t)
+	require.Equal(t, "0x01", w.ask("eth_call", object{}), "a plain call needs no sequencer")
+	w.set("eth_createAccessList", errors.New("not supported"))
+	require.Equal(t, "0x01", w.ask("eth_call", object{}))
+
+	w.set(`eth_createAccessList "gas":"0x1000000"`, touchesWant)
+	require.EqualError(t, w.fails("eth_call", object{}), "busy", "and not what a catch has made of the miss")
+	w.locked(func() { w.answer = &synccall.Answer{Succeeded: true, ReturnData: []byte{2}, Gas: 3} })
+	require.Equal(t, "0x02", w.ask("eth_call", object{}, "pending", object{}))
+	require.Equal(t, "0x3", w.ask("eth_estimateGas", object{}))
+	require.Equal(t, "0x02", w.ask("eth_call", object{"from": nil, "gas": nil, "input": nil, "value": nil, "gasPrice": nil}))
+	require.ErrorContains(t, w.fails("eth_call", object{}, "latest", nil, object{"time": "0x1"}), "no block overrides")
+	require.ErrorContains(t, w.fails("eth_call", object{}, "latest", object{user.Hex(): object{"state": object{}, "stateDiff": object{}}}), "both state and stateDiff")
+
+	w.locked(func() { w.answer = &synccall.Answer{Aborted: true, Reason: "no plan"} })
+	data, _ := ethclient.RevertErrorData(w.fails("eth_call", object{}))
+	reason, err := abi.UnpackRevert(data)
+	require.NoError(t, err)
+	require.Equal(t, "no plan", reason)
+}
+
+func TestCallWhoseAccessListTakesTooLong(t *testing.T) {
+	w := newWorldWith(t, -1)
+	w.locked(func() { w.answer = &synccall.Answer{Succeeded: true, ReturnData: []byte{2}} })
+	require.ErrorContains(t, w.fails("eth_call", object{}), "has not told")
+	require.Equal(t, "0x02", w.ask("eth_call", touchesWant), "its own list says so")
+	w.set("eth_simulateV1", []any{object{"calls": []any{object{"gasUsed": "0x1"}}}})
+	require.Equal(t, "0x01", w.ask("eth_call", object{}))
+	w.set(`eth_simulateV1 "0xfe"`, []any{object{"calls": []any{object{"gasUsed": "0x2"}}}})
+	require.Equal(t, "0x02", w.ask("eth_call", object{}))
+}
+
+func TestRoutes(t *testing.T) {
+	used := func(gas string) any { return []any{object{"calls": []any{object{}, object{"gasUsed": gas}}}} }
+	for name, c := range map[string]struct {
+		nonce   uint64
+		answers object
+		mempool bool
+	}{
+		"plain":                      {0, nil, true},
+		"plain and reverting":        {0, object{"eth_createAccessList": object{"error": "reverted"}}, true},
+		"remote":                     {0, object{"eth_createAccessList": touchesWant}, false},
+		"cannot be tried":            {0, object{"eth_createAccessList": errors.New("no")}, false},
+		"plain after another":        {1, object{"eth_simulateV1": used("0x1"), "eth_getCode": "0x"}, true},
+		"remote after another":       {1, object{"eth_simulateV1": used("0x1"), `eth_simulateV1 "0xfe"`: used("0x2")}, false},
+		"after an unknown one":       {maxRehearsed, nil, false},
+		"far ahead":                  {maxRehearsed + 1, nil, true},
+		"far ahead of its contract":  {maxRehearsed + 1, object{"eth_getCode": "0x"}, false},
+		"far ahead of what it needs": {maxRehearsed + 1, object{"eth_createAccessList": object{"error": "reverted"}}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w, tx := newWorld(t), newTx(c.nonce, 100)
+			w.pools(newTx(0, 10))
+			w.locked(func() { maps.Copy(w.answers, c.answers) })
+			require.NoError(t, w.send(tx))
+			require.Equal(t, c.mempool, w.forwarded() == 1)
+			require.Equal(t, c.mempool, w.pool.LoneByHash(chainA, tx.Hash()) == nil)
+		})
+	}
+}
+
+func TestWhatSparesATrial(t *testing.T) {
+	w := newWorld(t)
+	asks := func(tx *types.Transaction) (methods []string) {
+		w.locked(func() { clear(w.asked) })
+		require.NoError(t, w.send(tx))
+		w.locked(func() { methods = slices.Sorted(maps.Keys(w.asked)) })
+		return methods
+	}
+	only := []string{"eth_sendRawTransaction"}
+	w.ask("eth_estimateGas", object{"from": user, "to": common.Address{1}, "data": "0x01"})
+	require.Equal(t, only, asks(newTx(0, 10)))
+	require.Contains(t, asks(newTx(maxRehearsed+1, 10)), "eth_simulateV1", "the estimate was for another nonce")
+	w.clock.AdvanceTime(codeTime)
+	require.Contains(t, asks(newTx(0, 10)), "eth_simulateV1")
+
+	w.set("eth_getCode", "0x00")
+	w.clock.AdvanceTime(codeTime)
+	asks(newTx(0, 10))
+	require.Equal(t, only, asks(newTx(5, 10)))
+}
+
+func TestWhatWaitsIsMeasuredLater(t *testing.T) {
+	w, tx := newWorld(t), newTx(0, 100)
+	w.set("eth_createAccessList", touchesWant)
+	require.NoError(t, w.send(tx))
+	require.Nil(t, w.pool.Pending(now)[0].Measure(), "the sequencer is busy")
+	w.locked(func() { w.answer = &synccall.Answer{Succeeded: true, Needs: fees.Alone(fees.Measured{})} })
+	wait.Until(t, func() bool { return w.pool.Pending(now)[0].Measure() != nil })
+}
+
+func TestWithoutRoomOnlyPlainTransactionsGoToTheMempool(t *testing.T) {
+	w := newWorld(t)
+	w.set("eth_createAccessList", touchesWant)
+	most := uint64(bundlepool.DefaultConfig().MaxPerSender)
+	for nonce := range most {
+		require.NoError(t, w.send(newTx(nonce, 100)))
+	}
+	require.ErrorContains(t, w.send(newTx(most, 100)), "too many pending")
+	require.Zero(t, w.forwarded())
+	w.set("eth_createAccessList", object{})
+	require.NoError(t, w.send(newTx(most, 100)))
+	require.Equal(t, 1, w.forwarded())
+}
+
+func TestRefusals(t *testing.T) {
+	w := newWorld(t)
+	w.set("eth_createAccessList", touchesWant)
+	w.set("eth_getTransactionCount", "0x1")
+	w.set("eth_maxPriorityFeePerGas", "0x1")
+	require.ErrorContains(t, w.send(newTx(0, 100)), "nonce too low")
+	require.ErrorContains(t, w.send(newTx(1, 1e12)), "insufficient funds")
+	require.ErrorContains(t, w.send(newTx(1, 9)), "minimum needed 10")
+	require.Equal(t, "0xa", w.ask("eth_maxPriorityFeePerGas"))
+	raw, _ := newTx(1, 10).MarshalBinary()
+	require.ErrorContains(t, w.fails("eth_sendRawTransactionConditional", hexutil.Bytes(raw), object{}), "without conditions")
+	require.Zero(t, w.forwarded())
+}
+
+func TestWaitingAndExpiry(t *testing.T) {
+	w, tx := newWorld(t), newTx(0, 100)
+	w.set("eth_createAccessList", touchesWant)
+	w.pools(newTx(1, 100), newTx(4, 100))
+	for _, tx := range []*types.Transaction{tx, tx, newTx(2, 100)} {
+		require.NoError(t, w.send(tx))
+	}
+	w.pool.Advance(now + lifetime)
+	require.Equal(t, "0x3", w.ask("eth_getTransactionCount", user, "pending"))
+	require.Equal(t, "0x0", w.ask("eth_getTransactionCount", user, "latest"))
+	require.Subset(t, w.ask("eth_getTransactionByHash", tx.Hash()), object{"hash": tx.Hash().Hex(), "blockNumber": nil})
+	require.Nil(t, w.ask("eth_getTransactionReceipt", tx.Hash()))
+	raw := w.ask("eth_getRawTransactionByHash", tx.Hash())
+	require.ErrorContains(t, w.fails("eth_sendRawTransactionSync", raw, 1), "still waits")
+
+	w.pool.Advance(now + lifetime + 1)
+	require.ErrorContains(t, w.fails("eth_getTransactionReceipt", tx.Hash()), "was dropped and cost nothing: the block is full")
+	require.Nil(t, w.ask("eth_getTransactionByHash", tx.Hash()))
+	require.Equal(t, "0x0", w.ask("eth_getTransactionCount", user, "pending"))
+
+	w.set("eth_getTransactionByHash", tx)
+	require.Nil(t, w.ask("eth_getTransactionReceipt", tx.Hash()), "the bundle was a stranger's copy of what the mempool has")
+}
+
+func TestWhileTheClientIndexes(t *testing.T) {
+	w, tx, indexing := newWorld(t), newTx(0, 100), errors.New("transaction indexing is in progress")
+	w.set("eth_getTransactionReceipt", indexing)
+	w.set("eth_getTransactionByHash", tx)
+	require.Nil(t, w.ask("eth_getTransactionReceipt", tx.Hash()))
+	w.set("eth_getTransactionByHash", indexing)
+	require.EqualError(t, w.fails("eth_getTransactionReceipt", tx.Hash()), indexing.Error(), "it may be an old one")
+	w.set("eth_createAccessList", touchesWant)
+	require.NoError(t, w.send(tx))
+	require.Nil(t, w.ask("eth_getTransactionReceipt", tx.Hash()))
+	require.NotNil(t, w.ask("eth_getTransactionByHash", tx.Hash()))
+}
+
+func TestReorgAfterWhichItFails(t *testing.T) {
+	w, tx := newWorld(t), newTx(0, 100)
+	w.set("eth_createAccessList", touchesWant)
+	require.NoError(t, w.send(tx))
+	bundle := w.pool.Pending(now)[0].Hash
+	ran := bundlepool.BundleResult{Slot: now, Items: []bundlepool.ItemResult{{Chain: chainA, TxHash: tx.Hash(), BlockNumber: 5}}}
+	require.NoError(t, w.pool.Done(bundle, bundlepool.Outcome{Kind: bundlepool.Execute, Result: ran}))
+	require.ErrorContains(t, w.send(newTx(0, 200)), "nonce too low", "though the client does not have the block yet")
+
+	w.pool.Advance(now + lifetime + 1)
+	w.pool.Replaced(chainA, 5)
+	w.pools(tx)
+	w.set("eth_getTransactionByHash", tx)
+	w.set("eth_getTransactionCount pending", "0x1")
+	require.Contains(t, w.pool.Reserved(chainA, w.pool.Slot()), tx.Hash())
+	require.ErrorContains(t, w.fails("eth_getTransactionReceipt", tx.Hash()), "block 5 of chain 901 was replaced")
+	require.Equal(t, "0x0", w.ask("eth_getTransactionCount", user, "pending"))
+
+	w.set("eth_createAccessList", object{})
+	require.NoError(t, w.send(newTx(0, 50)))
+	require.Zero(t, w.forwarded(), "the mempool would call it underpriced")
+	require.Equal(t, "0x1", w.ask("eth_getTransactionCount", user, "pending"))
+}
+
+func TestSubscriptionEndsWithTheClients(t *testing.T) {
+	w, heads := newWorld(t), make(chan string)
+	socket, err := gethrpc.Dial(strings.Replace(w.url, "http", "ws", 1))
+	require.NoError(t, err)
+	defer socket.Close()
+	_, err = socket.EthSubscribe(t.Context(), heads, "newPendingTransactions")
+	require.Error(t, err)
+	sub, err := socket.EthSubscribe(t.Context(), heads, "newHeads")
+	require.NoError(t, err)
+	require.Equal(t, "head", <-heads)
+	w.heads.Stop()
+	require.Error(t, <-sub.Err())
+}
+
+func TestSubscriptionLimits(t *testing.T) {
+	var s subscribers
+	fill := func(remote string, n int) (leave func()) {
+		var err error
+		for range n {
+			leave, err = s.enter(remote)
+			require.NoError(t, err)
+		}
+		_, err = s.enter(remote)
+		require.ErrorContains(t, err, "too many subscriptions")
+		return leave
+	}
+	fill("192.0.2.1:1", maxPerSource)()
+	fill("192.0.2.1:2", 1)
+	fill("", maxSubscriptions-maxPerSource)
+}

@@ -1,0 +1,143 @@
+package gateway
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"math"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core/types"
+	gethrpc "github.com/ethereum/go-ethereum/rpc"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+)
+
+// codeRejected is EIP-1474's for a transaction that will not be included.
+const codeRejected = -32003
+
+func absent(answer json.RawMessage) bool { return string(answer) == "null" || string(answer) == `"0x"` }
+
+// find asks the client about a transaction. While op-geth indexes, as before a devnet's first block, it has an error for those
+// that no block has. Wallets would give up on one that only waits.
+func (s *server) find(ctx context.Context, method string, hash common.Hash) (answer json.RawMessage, _ error) {
+	err := s.chain.Ask(ctx, &answer, method, hash)
+	if err != nil && err.Error() == "transaction indexing is in progress" &&
+		(s.Pool.LoneByHash(s.chain.ID, hash) != nil || s.chain.Ask(ctx, &answer, "eth_getTransactionByHash", hash) == nil) {
+		return json.RawMessage("null"), nil
+	}
+	return answer, err
+}
+
+// lookUp adds the sequencer's transactions to an answer of the client.
+func (s *server) lookUp(ctx context.Context, method string, hash common.Hash, show func(*bundlepool.Lone) (any, error)) (any, error) {
+	if err := s.chain.Admit(ctx, ethrpc.CostRead); err != nil {
+		return nil, err
+	}
+	known, err := s.find(ctx, method, hash)
+	if l := s.Pool.LoneByHash(s.chain.ID, hash); err == nil && absent(known) && l.Live() {
+		return show(l)
+	}
+	return known, err
+}
+
+func (m *eth) GetTransactionByHash(ctx context.Context, hash common.Hash) (any, error) {
+	return m.lookUp(ctx, "eth_getTransactionByHash", hash, func(l *bundlepool.Lone) (any, error) { return ethrpc.Pending(l.From, l.Tx) })
+}
+
+func (m *eth) GetRawTransactionByHash(ctx context.Context, hash common.Hash) (any, error) {
+	return m.lookUp(ctx, "eth_getRawTransactionByHash", hash, func(l *bundlepool.Lone) (any, error) {
+		raw, err := l.Tx.MarshalBinary()
+		return hexutil.Bytes(raw), err
+	})
+}
+
+// GetTransactionReceipt fails for a transaction that was dropped. With null a wallet would wait for ever.
+func (m *eth) GetTransactionReceipt(ctx context.Context, hash common.Hash) (json.RawMessage, error) {
+	if err := m.chain.Admit(ctx, ethrpc.CostRead); err != nil {
+		return nil, err
+	}
+	return m.receipt(ctx, hash)
+}
+
+func (s *server) receipt(ctx context.Context, hash common.Hash) (json.RawMessage, error) {
+	receipt, err := s.find(ctx, "eth_getTransactionReceipt", hash)
+	if err != nil || !absent(receipt) {
+		return receipt, err
+	}
+	l := s.Pool.LoneByHash(s.chain.ID, hash)
+	// Wallets find a replacement themselves, by its nonce.
+	if l == nil || s.Pool.LoneByNonce(s.chain.ID, l.From, l.Tx.Nonce()).Live() {
+		return receipt, nil
+	}
+	if l.State != bundlepool.Undone { // anybody can make a bundle of what waits in the mempool, and let it expire
+		if pooled, err := s.find(ctx, "eth_getTransactionByHash", hash); err != nil || !absent(pooled) {
+			return receipt, err
+		}
+	}
+	if used, err := s.chain.Nonce(ctx, l.From, "latest"); err != nil || used > l.Tx.Nonce() {
+		return receipt, err
+	}
+	return nil, dropped(l)
+}
+
+func dropped(l *bundlepool.Lone) error {
+	return &client.Error{Code: codeRejected, Message: fmt.Sprintf("transaction %s was dropped and cost nothing: %s", l.Tx.Hash(), l.Reason)}
+}
+
+// GetTransactionCount counts the sequencer's transactions for the tag pending.
+func (m *eth) GetTransactionCount(ctx context.Context, account common.Address, block param) (any, error) {
+	if !ethrpc.Names(block, gethrpc.PendingBlockNumber) {
+		return m.chain.Read(ctx, "eth_getTransactionCount", account, block)
+	}
+	if err := m.chain.Admit(ctx, ethrpc.CostRead); err != nil {
+		return nil, err
+	}
+	next, err := m.pendingNonce(ctx, account)
+	return hexutil.Uint64(next), err
+}
+
+func (s *server) pendingNonce(ctx context.Context, account common.Address) (uint64, error) {
+	next, err := s.chain.Nonce(ctx, account, "pending")
+	undone := s.Pool.LoneUndone(s.chain.ID, account)
+	if err != nil || len(undone) == 0 && !s.Pool.LoneByNonce(s.chain.ID, account, next).Live() {
+		return next, err
+	}
+	pooled := s.mempool(ctx, account)
+	if next, err = s.chain.Nonce(ctx, account, "pending"); err != nil { // a block may have taken some out meanwhile
+		return 0, err
+	}
+	for _, l := range undone { // a reorg has put it into the mempool, from which no leader takes it
+		if tx := pooled[l.Tx.Nonce()]; tx != nil && tx.Hash() == l.Tx.Hash() {
+			delete(pooled, tx.Nonce())
+			next = min(next, tx.Nonce())
+		}
+	}
+	_, next = s.queue(account, pooled, next, math.MaxUint64)
+	return next, nil
+}
+
+func (s *server) mempool(ctx context.Context, from common.Address) map[uint64]*types.Transaction {
+	ctx, cancel := context.WithTimeout(ctx, holdTime)
+	defer cancel()
+	return s.Clients[s.chain.ID].Mempool(ctx, from)
+}
+
+// queue returns a sender's transactions in both pools from a nonce on, up to another or a gap, and the nonce after them.
+func (s *server) queue(from common.Address, pooled map[uint64]*types.Transaction, next, end uint64) (txs []*types.Transaction, _ uint64) {
+	for next < end {
+		tx := pooled[next]
+		if l := s.Pool.LoneByNonce(s.chain.ID, from, next); l.Live() {
+			tx = l.Tx
+		}
+		if tx == nil || tx.Nonce() != next {
+			break
+		}
+		txs = append(txs, tx)
+		next = ethrpc.NonceAfter(from, tx, from, next)
+	}
+	return txs, next
+}

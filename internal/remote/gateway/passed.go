@@ -1,0 +1,151 @@
+package gateway
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
+)
+
+// The methods of this file are the client's. They are listed, because its namespace eth also signs with its accounts, and
+// shows a mempool that chains keep private.
+
+// Accounts is empty. Tools ask for it when they connect.
+func (m *eth) Accounts() []common.Address { return []common.Address{} }
+
+func (m *eth) Syncing(ctx context.Context) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_syncing")
+}
+
+func (m *eth) Config(ctx context.Context) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_config")
+}
+
+func (m *eth) BlobBaseFee(ctx context.Context) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_blobBaseFee")
+}
+
+func (m *eth) GetBalance(ctx context.Context, account, block param) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_getBalance", account, block)
+}
+
+func (m *eth) GetCode(ctx context.Context, account, block param) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_getCode", account, block)
+}
+
+func (m *eth) GetStorageAt(ctx context.Context, account, slot, block param) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_getStorageAt", account, slot, block)
+}
+
+func (m *eth) GetStorageValues(ctx context.Context, slots, block param) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_getStorageValues", slots, block)
+}
+
+func (m *eth) GetAccount(ctx context.Context, account, block param) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_getAccount", account, block)
+}
+
+func (m *eth) GetAccountInfo(ctx context.Context, account, block param) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_getAccountInfo", account, block)
+}
+
+func (m *eth) GetProof(ctx context.Context, account, slots, block param) (json.RawMessage, error) {
+	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_getProof", account, slots, block)
+}
+
+func (m *eth) GetHeaderByNumber(ctx context.Context, number param) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_getHeaderByNumber", number)
+}
+
+func (m *eth) GetHeaderByHash(ctx context.Context, hash param) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_getHeaderByHash", hash)
+}
+
+func (m *eth) GetBlockReceipts(ctx context.Context, block param) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_getBlockReceipts", block)
+}
+
+func (m *eth) GetBlockTransactionCountByNumber(ctx context.Context, number param) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_getBlockTransactionCountByNumber", number)
+}
+
+func (m *eth) GetBlockTransactionCountByHash(ctx context.Context, hash param) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_getBlockTransactionCountByHash", hash)
+}
+
+func (m *eth) GetTransactionByBlockNumberAndIndex(ctx context.Context, number, index param) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_getTransactionByBlockNumberAndIndex", number, index)
+}
+
+func (m *eth) GetTransactionByBlockHashAndIndex(ctx context.Context, hash, index param) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_getTransactionByBlockHashAndIndex", hash, index)
+}
+
+func (m *eth) GetRawTransactionByBlockNumberAndIndex(ctx context.Context, number, index param) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_getRawTransactionByBlockNumberAndIndex", number, index)
+}
+
+func (m *eth) GetRawTransactionByBlockHashAndIndex(ctx context.Context, hash, index param) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_getRawTransactionByBlockHashAndIndex", hash, index)
+}
+
+func (m *eth) GetUncleCountByBlockNumber(ctx context.Context, number param) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_getUncleCountByBlockNumber", number)
+}
+
+func (m *eth) GetUncleCountByBlockHash(ctx context.Context, hash param) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_getUncleCountByBlockHash", hash)
+}
+
+func (m *eth) GetUncleByBlockNumberAndIndex(ctx context.Context, number, index param) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_getUncleByBlockNumberAndIndex", number, index)
+}
+
+func (m *eth) GetUncleByBlockHashAndIndex(ctx context.Context, hash, index param) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_getUncleByBlockHashAndIndex", hash, index)
+}
+
+func (m *eth) NewFilter(ctx context.Context, filter param) (json.RawMessage, error) {
+	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_newFilter", filter)
+}
+
+func (m *eth) NewBlockFilter(ctx context.Context) (json.RawMessage, error) {
+	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_newBlockFilter")
+}
+
+func (m *eth) GetFilterChanges(ctx context.Context, id param) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_getFilterChanges", id)
+}
+
+func (m *eth) GetFilterLogs(ctx context.Context, id param) (json.RawMessage, error) {
+	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_getFilterLogs", id)
+}
+
+func (m *eth) UninstallFilter(ctx context.Context, id param) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_uninstallFilter", id)
+}
+
+func (m *eth) CreateAccessList(ctx context.Context, call, block, state param) (json.RawMessage, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // as a simulation: op-geth sets no limit
+	defer cancel()
+	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_createAccessList", call, block, state)
+}
+
+func (m *eth) BaseFee(ctx context.Context) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_baseFee")
+}
+
+func (m *eth) Capabilities(ctx context.Context) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_capabilities")
+}
+
+func (m *eth) ProtocolVersion(ctx context.Context) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_protocolVersion")
+}
+
+func (m *eth) CallMany(ctx context.Context, bundles, at, state param) (json.RawMessage, error) {
+	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_callMany", bundles, at, state)
+}

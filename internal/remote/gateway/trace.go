@@ -1,0 +1,82 @@
+package gateway
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/ethereum/go-ethereum/common"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
+)
+
+// traceOptions are all that a user may choose. Other tracers run the user's code in the client, or fill its memory.
+type traceOptions struct {
+	Tracer string `json:"tracer"`
+	Config struct {
+		OnlyTopCall bool `json:"onlyTopCall"`
+		WithLog     bool `json:"withLog"`
+	} `json:"tracerConfig"`
+	State  param `json:"stateOverrides,omitempty"`
+	Header param `json:"blockOverrides,omitempty"`
+}
+
+func (s *server) admitTrace(ctx context.Context, o *traceOptions) error {
+	if o == nil || o.Tracer != "callTracer" {
+		return ethrpc.Invalid(`expected the option {"tracer": "callTracer"}: the gateway runs no other tracer`)
+	}
+	return s.chain.Admit(ctx, ethrpc.CostSimulate)
+}
+
+// apply shapes a trace over several chains.
+func (o *traceOptions) apply(f client.Frame) (any, error) {
+	if o.Config.WithLog {
+		return nil, ethrpc.Invalid("the call reaches another chain, and such traces have no logs: leave out withLog")
+	}
+	if o.Config.OnlyTopCall {
+		f.Calls = nil
+	}
+	return f, nil
+}
+
+func (m *debug) TraceCall(ctx context.Context, call, block param, o *traceOptions) (any, error) {
+	if err := m.admitTrace(ctx, o); err != nil {
+		return nil, err
+	}
+	args, _ := readCall(call)
+	local, a, err := m.answer(ctx, question{call, block, o.State, o.Header}, args, synccall.Query{Trace: true}, "debug_traceCall", call, block, o)
+	if a == nil {
+		return local, err
+	}
+	if a.Trace == nil {
+		return nil, cmp.Or(reverted(a), errors.New("the engines have recorded no trace: upgrade op-geth"))
+	}
+	return o.apply(*a.Trace)
+}
+
+func (m *debug) TraceTransaction(ctx context.Context, hash common.Hash, o *traceOptions) (any, error) {
+	if err := m.admitTrace(ctx, o); err != nil {
+		return nil, err
+	}
+	var local json.RawMessage
+	err := m.chain.Ask(ctx, &local, "debug_traceTransaction", hash, o)
+	if err != nil || !bytes.Contains(local, fmt.Appendf(nil, `"%#x"`, synccall.Second.Address())) {
+		return local, err
+	}
+	e, err := m.Sequencer.Trace(ctx, hash)
+	switch {
+	case err != nil:
+		return nil, err
+	case !slices.ContainsFunc(e.Transactions[1:], func(tx client.ExecutionTx) bool { return tx.Hash == hash && tx.Role == "user" }):
+		return local, nil // it has no bracket, or is a carrier: its trace begins with its own call
+	case e.Untraced != "":
+		return nil, errors.New(e.Untraced)
+	}
+	return o.apply(e.Calls[0])
+}

@@ -1,0 +1,198 @@
+package gateway
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"math/big"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/ethereum/go-ethereum/ethclient"
+	"github.com/ethereum/go-ethereum/log"
+	gethrpc "github.com/ethereum/go-ethereum/rpc"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ethereum-optimism/optimism/op-node/rollup"
+	"github.com/ethereum-optimism/optimism/op-service/clock"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+const (
+	chainA = sequence.ChainID(901)
+	now    = sequence.Slot(1000)
+)
+
+var (
+	key, _ = crypto.ToECDSA(common.Hash{1}.Bytes())
+	user   = crypto.PubkeyToAddress(key.PublicKey)
+
+	touchesWant = map[string]any{"accessList": []any{map[string]any{"address": synccall.Want, "storageKeys": []any{}}}}
+)
+
+// world has a gateway with a real pool, before a client whose answers the test sets. It is the Sequencer too.
+type world struct {
+	t     *testing.T
+	pool  *bundlepool.Pool
+	url   string
+	clock *clock.DeterministicClock
+	user  *gethrpc.Client
+	heads *gethrpc.Server // the client's WebSocket
+
+	mu      sync.Mutex
+	answers map[string]any // by method, or by method and a part of its params
+	asked   map[string]int
+	answer  *synccall.Answer // nil: the sequencer is busy
+	refusal error            // of Admit
+}
+
+func newWorld(t *testing.T) *world { return newWorldWith(t, time.Hour) }
+
+func newWorldWith(t *testing.T, listTime time.Duration) *world {
+	quiet := log.NewLogger(log.DiscardHandler())
+	w := &world{t: t, pool: bundlepool.New(bundlepool.DefaultConfig(chainA), quiet), heads: gethrpc.NewServer(), asked: map[string]int{}, answers: map[string]any{
+		"eth_blockNumber": "0x64", "eth_getTransactionCount": "0x0", "eth_getBalance": "0xffffffffff", "eth_getCode": "0xf1", "eth_call": "0x01",
+		"eth_createAccessList": map[string]any{}, "eth_sendRawTransaction": common.Hash{},
+	}}
+	w.clock = clock.NewDeterministicClock(time.Unix(int64(now), 0))
+	w.pool.Advance(now)
+	w.pool.SetProtocol(protocol.V3)
+	w.pool.SetSyncChains([]sequence.ChainID{chainA})
+	require.NoError(t, w.heads.RegisterName("eth", oneHead{}))
+	behind := httptest.NewServer(w)
+	t.Cleanup(behind.Close)
+	c, err := Dial(behind.URL)
+	require.NoError(t, err)
+	t.Cleanup(c.Close)
+	least := (*hexutil.Big)(big.NewInt(10))
+	g, err := New(Config{
+		Clients: map[sequence.ChainID]*Client{chainA: c}, Sequencer: w, Pool: w.pool, Log: quiet, ListTime: listTime, Now: w.clock.Now, MeasureAgain: 10 * time.Millisecond,
+		Prices: func(sequence.ChainID) (fees.Prices, bool) { return fees.Prices{}, false }, Behind: func() string { return "" },
+		Rollups: map[sequence.ChainID]*rollup.Config{chainA: {BlockTime: 1}},
+		Tips:    func([]sequence.ChainID) []client.Tips { return []client.Tips{{Minimum: least, Suggested: least}} },
+	})
+	require.NoError(t, err)
+	t.Cleanup(g.Stop)
+	front := httptest.NewServer(g)
+	t.Cleanup(front.Close)
+	w.url = front.URL + Path + chainA.String()
+	w.user, err = gethrpc.Dial(w.url)
+	require.NoError(t, err)
+	return w
+}
+
+type oneHead struct{}
+
+func (oneHead) NewHeads(ctx context.Context) (*gethrpc.Subscription, error) {
+	notifier, _ := gethrpc.NotifierFromContext(ctx)
+	sub := notifier.CreateSubscription()
+	return sub, notifier.Notify(sub.ID, "head")
+}
+
+func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
+	if r.Method == http.MethodGet {
+		w.heads.WebsocketHandler(nil).ServeHTTP(out, r)
+		return
+	}
+	var request struct {
+		ID, Params json.RawMessage
+		Method     string
+	}
+	json.NewDecoder(r.Body).Decode(&request)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.asked[request.Method]++
+	result := w.answers[request.Method]
+	for name, special := range w.answers {
+		if part, ok := strings.CutPrefix(name, request.Method+" "); ok && bytes.Contains(request.Params, []byte(part)) {
+			result = special
+		}
+	}
+	answer := map[string]any{"jsonrpc": "2.0", "id": request.ID, "result": result}
+	if err, ok := result.(error); ok {
+		answer["error"] = map[string]any{"code": -32000, "message": err.Error()}
+	}
+	json.NewEncoder(out).Encode(answer)
+}
+
+func (w *world) locked(f func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	f()
+}
+
+func (w *world) set(method string, answer any) { w.locked(func() { w.answers[method] = answer }) }
+
+func (w *world) forwarded() (n int) {
+	w.locked(func() { n = w.asked["eth_sendRawTransaction"] })
+	return n
+}
+
+func (w *world) Admit(context.Context, int) (err error) {
+	w.locked(func() { err = w.refusal })
+	return err
+}
+
+func (w *world) Trace(context.Context, common.Hash) (*client.Execution, error) {
+	return nil, errors.ErrUnsupported
+}
+
+func (w *world) Query(context.Context, synccall.Query) (a *synccall.Answer, _ error) {
+	if w.locked(func() { a = w.answer }); a == nil {
+		return nil, errors.New("busy")
+	}
+	return a, nil
+}
+
+func (w *world) Send(b *sequence.Bundle) (*client.SendResult, error) {
+	hash, err := w.pool.Add(b)
+	if err != nil {
+		return nil, err
+	}
+	o := bundlepool.Outcome{Kind: bundlepool.Retry, Result: bundlepool.BundleResult{Failed: &bundlepool.Failure{Reason: "the block is full"}}}
+	return nil, w.pool.Done(hash, o)
+}
+
+func (w *world) fails(method string, args ...any) error {
+	return w.user.CallContext(w.t.Context(), nil, method, args...)
+}
+
+func (w *world) ask(method string, args ...any) (out any) {
+	w.t.Helper()
+	require.NoError(w.t, w.user.CallContext(w.t.Context(), &out, method, args...))
+	return out
+}
+
+func (w *world) send(tx *types.Transaction) error {
+	return ethclient.NewClient(w.user).SendTransaction(w.t.Context(), tx)
+}
+
+// pools puts transactions into the client's mempool.
+func (w *world) pools(txs ...*types.Transaction) {
+	byNonce := map[uint64]*types.Transaction{}
+	for _, tx := range txs {
+		byNonce[tx.Nonce()] = tx
+	}
+	w.set("txpool_contentFrom", map[string]any{"queued": byNonce})
+}
+
+func newTx(nonce uint64, price int64) *types.Transaction {
+	return types.MustSignNewTx(key, types.LatestSignerForChainID(chainA.ID().ToBig()), &types.DynamicFeeTx{
+		Nonce: nonce, To: &common.Address{1}, Data: []byte{1}, Gas: 100_000, GasTipCap: big.NewInt(price), GasFeeCap: big.NewInt(price),
+	})
+}

@@ -1,0 +1,121 @@
+// Package pinned answers a remote call at a named block, or with state overrides. It runs the EVM itself, and reads state from the
+// clients' public RPCs. So it goes as far back as they have state, works with any client, and displaces nothing that builds blocks.
+package pinned
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/params"
+	gethrpc "github.com/ethereum/go-ethereum/rpc"
+
+	"github.com/ethereum-optimism/optimism/op-node/rollup"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+)
+
+// Chain is one whose client can be asked.
+type Chain struct {
+	Rollup *rollup.Config
+	Rules  *params.ChainConfig
+	Ask    func(ctx context.Context, out any, method string, args ...any) error
+}
+
+// View is the chains at the time of one chain's block.
+type View struct {
+	// Chain finds one. Its error may be synccall.ErrNotOptedIn.
+	Chain func(id uint64) (Chain, error)
+	// Block is of the home chain. With latest or pending, each chain has its newest.
+	Block     gethrpc.BlockNumberOrHash
+	Overrides Overrides // on the home chain
+}
+
+// firstLog is above the index of any log in a block, as the router wants of a plan that comes after the block's own.
+const firstLog = 1 << 23
+
+// readGas takes about as long as a question to a client.
+const readGas = 10_000
+
+// Query runs a call. What the clients refuse is in the answer.
+func (v View) Query(ctx context.Context, q synccall.Query) (*synccall.Answer, error) {
+	blocks := map[uint64]*block{}
+	d := &synccall.Discovery{Subject: synccall.Subject{Tx: &q.Call}, From: synccall.Simulator, Times: map[uint64]uint64{}}
+	d.Probe = func(ctx context.Context, chain uint64, call engine.Call) (engine.Probed, error) {
+		return blocks[chain].probe(ctx, call)
+	}
+	d.Reach = func(ctx context.Context, id uint64) (synccall.Place, error) {
+		b, err := v.open(ctx, id, blocks[q.Chain])
+		if err != nil {
+			return synccall.Place{}, err
+		}
+		blocks[id], d.Times[id] = b, b.header.Time
+		return synccall.Place{Chain: id, Number: b.header.Number.Uint64(), LogIndex: firstLog}, nil
+	}
+	q.Call.User, q.Call.Gas = true, min(cmp.Or(q.Call.Gas, params.MaxTxGas), params.MaxTxGas)
+	home, err := d.Reach(ctx, q.Chain)
+	var a *synccall.Answer
+	if d.Plan.Places = []synccall.Place{home}; err == nil {
+		a, err = d.Answer(ctx, q, bundlepool.RevertReason)
+	}
+	if err != nil {
+		a = &synccall.Answer{Refused: err, Work: d.Work}
+	}
+	for _, b := range blocks {
+		a.Work += readGas * b.reads
+	}
+	return a, ctx.Err()
+}
+
+// A slot's blocks reach their clients one after the other.
+const (
+	looks     = 10
+	lookAgain = 50 * time.Millisecond
+)
+
+// open finds the home chain's block, or else another chain's newest at that time.
+func (v View) open(ctx context.Context, id uint64, home *block) (*block, error) {
+	chain, err := v.Chain(id)
+	if err != nil {
+		return nil, err
+	}
+	b := &block{rules: chain.Rules, reader: reader{
+		ctx: ctx, ask: chain.Ask, accounts: map[common.Address]*Override{}, slots: map[slot]common.Hash{}, hashes: map[uint64]common.Hash{},
+	}}
+	method, at := "eth_getBlockByNumber", any(v.Block.BlockNumber)
+	switch n, numbered := v.Block.Number(); {
+	case numbered && (n == gethrpc.LatestBlockNumber || n == gethrpc.PendingBlockNumber):
+		at = "latest"
+	case home != nil:
+		number, err := chain.Rollup.TargetBlockNumber(home.header.Time)
+		if at = hexutil.Uint64(number); err != nil {
+			return nil, fmt.Errorf("chain %d did not exist at the time of that block", id)
+		}
+	case !numbered:
+		method, at = "eth_getBlockByHash", v.Block.BlockHash
+	}
+	for range looks {
+		if err := chain.Ask(ctx, &b.header, method, at, false); err != nil {
+			return nil, err
+		} else if b.header != nil || home == nil {
+			break
+		}
+		time.Sleep(lookAgain)
+	}
+	if b.header == nil {
+		return nil, fmt.Errorf("chain %d has no block %v yet: try again, or ask for latest", id, at)
+	}
+	if b.chain, b.hash = id, b.header.Hash(); home == nil {
+		b.overrides = v.Overrides
+	}
+	// The other chains' blocks of its time have been replaced too.
+	if v.Block.BlockHash != nil && b.hashOf(b.header.Number.Uint64()) != b.hash {
+		return nil, cmp.Or(b.err, fmt.Errorf("block %s is not canonical", b.hash))
+	}
+	return b, nil
+}

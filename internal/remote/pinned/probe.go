@@ -1,0 +1,176 @@
+package pinned
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"math/big"
+	"sync"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core"
+	"github.com/ethereum/go-ethereum/core/rawdb"
+	"github.com/ethereum/go-ethereum/core/state"
+	"github.com/ethereum/go-ethereum/core/tracing"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/core/vm"
+	"github.com/ethereum/go-ethereum/params"
+	"github.com/ethereum/go-ethereum/triedb"
+	"github.com/holiman/uint256"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+)
+
+// block runs calls as eth_call does: on the state after it, with its header, and at no cost to their senders.
+type block struct {
+	reader
+	header *types.Header
+	rules  *params.ChainConfig
+}
+
+// noTries stands in for a database: no root is ever computed.
+var noTries = sync.OnceValue(func() state.Database {
+	return state.NewDatabase(triedb.NewDatabase(rawdb.NewMemoryDatabase(), nil), nil)
+})
+
+// probe is engine.Prober's, for calls that are not signed. One that no block would take is its error.
+func (b *block) probe(ctx context.Context, first engine.Call) (engine.Probed, error) {
+	db, err := state.NewWithReader(b.header.Root, noTries(), &b.reader)
+	if err != nil {
+		return engine.Probed{}, err
+	}
+	var runs []engine.Probed
+	for i, call := range append([]engine.Call{first}, first.Then...) {
+		id := common.Hash{byte(i)}
+		db.SetTxContext(id, i)
+		run, err := b.run(ctx, db, &watcher{caller: first.To, stopAt: first.StopAt, traced: engine.IsTraced(ctx)}, call)
+		if err = cmp.Or(ctx.Err(), b.err, db.Error(), err); err != nil {
+			return run, err
+		}
+		run.Logs = db.GetLogs(id, b.header.Number.Uint64(), common.Hash{}, b.header.Time)
+		for _, l := range run.Logs {
+			l.Index += firstLog
+		}
+		if runs = append(runs, run); run.Stopped {
+			break
+		}
+		db.Finalise(true)
+	}
+	runs[0].Then = runs[1:]
+	return runs[0], nil
+}
+
+func (b *block) run(ctx context.Context, db *state.StateDB, w *watcher, call engine.Call) (run engine.Probed, err error) {
+	header := *b.header
+	header.ExcessBlobGas = nil // rollups have no blobs, and a blob base fee of 1
+	env := core.NewEVMBlockContext(&header, nil, &header.Coinbase, b.rules, db)
+	env.GetHash, env.BlobBaseFee = b.hashOf, common.Big1
+	evm := vm.NewEVM(env, db, b.rules, vm.Config{Tracer: &tracing.Hooks{OnEnter: w.enter, OnExit: w.exit, OnOpcode: w.step}})
+	w.stop = evm.Cancel
+	defer context.AfterFunc(ctx, evm.Cancel)()
+	value, gift := cmp.Or(call.Value, common.Big0), fees.For(call.Gas, header.BaseFee) // CrossL2Inbox takes a price of 0 for a deposit's
+	if !call.User {
+		gift.Add(gift, value)
+	}
+	wei, _ := uint256.FromBig(gift)                                                // after an overflow the message is refused
+	if _, overflows := wei.AddOverflow(wei, db.GetBalance(call.From)); overflows { // overrides often have the largest balance
+		wei.SetAllOne()
+	}
+	db.SetBalance(call.From, wei, tracing.BalanceChangeUnspecified)
+	result, err := core.ApplyMessage(evm, &core.Message{
+		From: call.From, To: call.Recipient(), Value: value, Data: call.Data, GasLimit: call.Gas, AccessList: call.AccessList, SetCodeAuthorizations: call.AuthList,
+		GasPrice: header.BaseFee, GasFeeCap: header.BaseFee, GasTipCap: new(big.Int), SkipNonceChecks: true, SkipTransactionChecks: true,
+	}, nil)
+	switch {
+	case err != nil:
+		return run, err
+	case w.stopped:
+		run.Stopped, run.Input, run.GasUsed = true, w.input, call.Gas-min(call.Gas, w.gasLeft)
+	default:
+		if run.GasUsed, run.ReturnData = result.UsedGas, result.ReturnData; !result.Failed() {
+			run.Status = types.ReceiptStatusSuccessful
+		} else if !errors.Is(result.Err, vm.ErrExecutionReverted) {
+			run.Halt = result.Err.Error()
+		}
+	}
+	if w.traced {
+		run.Trace, err = json.Marshal(w.root)
+	}
+	return run, err
+}
+
+// Limits of a trace.
+const (
+	maxFrames = 1024
+	maxData   = 1024 // of each input and output
+)
+
+// watcher stops a run when one address calls another, and may record its calls.
+type watcher struct {
+	caller, stopAt common.Address
+	traced         bool
+	stop           func()
+
+	stopped bool
+	input   []byte
+	kept    []uint64 // the gas of each running frame, without what it has passed on
+	gasLeft uint64   // in all of them, at the stop
+
+	root   client.Frame
+	open   []*client.Frame // by depth, as far as they are recorded
+	frames int
+}
+
+func (w *watcher) step(_ uint64, op byte, gas, cost uint64, _ tracing.OpContext, _ []byte, depth int, _ error) {
+	if w.kept[depth-1] = gas - min(gas, cost); vm.OpCode(op) == vm.CREATE || vm.OpCode(op) == vm.CREATE2 { // whose cost lacks that
+		w.kept[depth-1] /= 64
+	}
+}
+
+func (w *watcher) enter(depth int, kind byte, from, to common.Address, input []byte, gas uint64, value *big.Int) {
+	if w.kept = append(w.kept[:depth], gas); w.stopped {
+		return
+	}
+	if w.traced && depth == len(w.open) {
+		w.record(client.Frame{Type: vm.OpCode(kind).String(), From: from, To: to, Gas: hexutil.Uint64(gas), Value: (*hexutil.Big)(value)}, input)
+	}
+	if depth > 0 && from == w.caller && to == w.stopAt && to != (common.Address{}) {
+		for _, gas := range w.kept {
+			w.gasLeft += gas
+		}
+		w.stopped, w.input = true, bytes.Clone(input)
+		w.stop()
+	}
+}
+
+func (w *watcher) record(f client.Frame, input []byte) {
+	f.Input = shortened(&f, input)
+	if w.frames++; len(w.open) == 0 {
+		w.root, w.open = f, []*client.Frame{&w.root}
+	} else if parent := w.open[len(w.open)-1]; w.frames > maxFrames {
+		parent.Omitted++
+	} else {
+		parent.Calls = append(parent.Calls, f)
+		w.open = append(w.open, &parent.Calls[len(parent.Calls)-1])
+	}
+}
+
+func (w *watcher) exit(depth int, output []byte, used uint64, err error, _ bool) {
+	if w.stopped || depth >= len(w.open) {
+		return
+	}
+	f := w.open[depth]
+	if f.Output, f.GasUsed, w.open = shortened(f, output), hexutil.Uint64(used), w.open[:depth]; err != nil {
+		f.Error = err.Error()
+	}
+}
+
+func shortened(f *client.Frame, data []byte) []byte {
+	f.Truncated = f.Truncated || len(data) > maxData
+	return bytes.Clone(data[:min(len(data), maxData)])
+}

@@ -1,0 +1,56 @@
+package synccall
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ethereum/go-ethereum/core/types"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
+)
+
+// ErrNotOptedIn is an error of Discovery.Reach, for a chain that no later slot offers either.
+var ErrNotOptedIn = errors.New("has not opted in to synchronous calls, or is not in this set")
+
+// Abort says why the subject cannot be executed on the present state.
+type Abort struct {
+	Chain uint64
+	// Reason is empty if Data says it all.
+	Reason string
+	// Data is what a contract or the router reverted with.
+	Data []byte
+	// Needs is a chain that was called, and that the intent does not list; zero if there is none.
+	Needs uint64
+	// Reverted says that Data is a contract's own, as it would be on one chain.
+	Reverted bool
+
+	limit  bool   // it is too much for one execution
+	advice string // in place of that of the router's error
+}
+
+func (a *Abort) Error() string { return fmt.Sprintf("chain %d: %s (0x%x)", a.Chain, a.Reason, a.Data) }
+
+// Explain says it in one line. revertReason reads the errors that are not the routers'.
+func (a *Abort) Explain(revertReason func([]byte) string) string {
+	if a.Reason != "" && len(a.Data) == 0 {
+		return a.Reason
+	}
+	reason, known := intent.Explain(a.Data)
+	if !known {
+		reason = "reverted: " + revertReason(a.Data)
+	}
+	if cause, _, ok := strings.Cut(reason, ": raise "); ok && a.advice != "" {
+		reason = cause + "; " + a.advice
+	}
+	if a.Reason != "" {
+		return a.Reason + "; " + reason
+	}
+	return reason
+}
+
+// Insists says whether an access list names Want. Its transaction is then dropped rather than succeed without its remote calls.
+func Insists(list types.AccessList) bool {
+	return slices.ContainsFunc(list, func(entry types.AccessTuple) bool { return entry.Address == Want })
+}

@@ -1,0 +1,410 @@
+package synccall
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/big"
+	"slices"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/params"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// Discovery finds a plan. It runs a chain's part until the router says what the tape lacks, adds that, and goes on with the
+// chain that this hop arrives on. So n calls take 2n+1 runs.
+type Discovery struct {
+	Subject
+	// From sends the carriers.
+	From common.Address
+	// Probe runs a call in the open block of a chain. A call that the block cannot take is its error.
+	Probe func(ctx context.Context, chain uint64, call engine.Call) (engine.Probed, error)
+	// Reach returns the place on a chain that a transaction calls. An intent lists its chains.
+	Reach func(ctx context.Context, chain uint64) (Place, error)
+	// Times may give each chain's block another time than the plan's, for a plan that is only tried.
+	Times map[uint64]uint64
+	// Ceiling, if set, is the gas that Work cannot pass: no run begins whose gas limits could take it further.
+	Ceiling uint64
+
+	// Plan needs its Time, and the Places that are known. Run adds the rest. A transaction that calls nobody gets no tape.
+	Plan Plan
+	// Runs has the last run of each place so far, also after a failure. That of a bracket is its transaction's.
+	Runs []*engine.Probed
+	// Work is the gas of all runs.
+	Work uint64
+
+	alone          bool           // its transaction gets no bracket
+	reading        bool           // the plan is for eth_call, and for no block
+	opened, closed *engine.Probed // the last runs of open and close
+	open           []openHop      // that have no outcome yet, the innermost last
+}
+
+type openHop struct {
+	index int
+	from  uint8
+}
+
+const (
+	// usualGas is a bracket's on the other chains, unless that proves too little. Its carriers fit into blocks that are fairly full.
+	usualGas = 1_500_000
+	// MaxHomeBytes bounds what arrives in a bracket, so that one transaction can store it.
+	MaxHomeBytes = 16 << 10
+)
+
+var (
+	overBudget   = selector("OverBudget()")
+	tapeLeft     = selector("TapeLeft()")
+	tooLittleGas = selector("TooLittleGas()")
+)
+
+// Kinds of what the router wants.
+const (
+	wantWrite = iota
+	wantRead
+	wantReturned
+	wantReverted
+	wantAbort
+)
+
+// Run completes the plan. Errors: *Abort, and those of Probe and Reach.
+func (d *Discovery) Run(ctx context.Context) error {
+	d.Plan.Router, d.Plan.Digest = d.identity()
+	if d.Plan.Gas = usualGas; d.Intent != nil {
+		d.Plan.Gas = uint32(d.Intent.Gas)
+	}
+	d.Runs = make([]*engine.Probed, len(d.Plan.Places))
+	for {
+		run, err := d.probe(ctx, d.active())
+		if err != nil {
+			return err
+		}
+		if d.Tx != nil && d.active() > 0 && d.Plan.Gas == usualGas && (run.GasUsed > usualGas || bytes.HasSuffix(run.Input, tooLittleGas)) {
+			d.Plan.Gas = intent.MaxGas
+			continue
+		}
+		if !run.Stopped {
+			if err := d.checkEnded(d.active()); err != nil {
+				return err
+			}
+			if d.reading {
+				return nil
+			}
+			return d.locateParcels(ctx)
+		}
+		before := slices.Clone(d.Plan.Tape)
+		if err := d.supply(ctx, run.Input); err != nil {
+			d.Plan.Tape = before // what is too long has no encoding
+			return err
+		}
+	}
+}
+
+// Complete has a place's entry in Runs be of its whole part.
+func (d *Discovery) Complete(ctx context.Context, place uint8) error {
+	if run := d.Runs[place]; run != nil && !run.Stopped {
+		return nil
+	}
+	if _, err := d.probe(ctx, place); err != nil {
+		return err
+	}
+	return d.checkEnded(place)
+}
+
+// active is the place whose code runs after the tape so far.
+func (d *Discovery) active() uint8 {
+	if len(d.open) == 0 {
+		return 0
+	}
+	return d.Plan.Tape[d.open[len(d.open)-1].index].To
+}
+
+func (d *Discovery) abort(place uint8, data []byte, format string, args ...any) *Abort {
+	a := &Abort{Chain: d.Plan.Places[place].Chain, Reason: fmt.Sprintf(format, args...), Data: data}
+	if d.Tx != nil && place > 0 && bytes.Equal(data, tooLittleGas) { // the transaction's own gas does not count there
+		a.advice = fmt.Sprintf("its calls have %d gas on chain %d, whatever its own limit: split the work", intent.MaxGas, a.Chain)
+	} else if d.Intent != nil && d.Intent.Gas == intent.MaxGas && len(data) == len(tooLittleGas) {
+		a.advice = fmt.Sprintf("%d is the most that an intent may have: split the work", intent.MaxGas)
+	}
+	return a
+}
+
+// MaxWork is the gas after which no further run begins.
+func (s Subject) MaxWork() uint64 { return intent.Work(s.gas()) }
+
+func (s Subject) gas() uint64 {
+	if s.Intent != nil {
+		return s.Intent.Gas
+	}
+	return s.Tx.Gas
+}
+
+func (d *Discovery) exhausted(place uint8) *Abort {
+	advice := "make fewer calls between chains"
+	if d.MaxWork() < intent.Work(intent.MaxGas) {
+		advice += ", or raise its gas"
+	}
+	return d.beyondLimit(place, "finding its calls took more than %d gas, the limit for a gas of %d: %s", d.MaxWork(), d.gas(), advice)
+}
+
+func (d *Discovery) beyondLimit(place uint8, format string, args ...any) *Abort {
+	a := d.abort(place, nil, format, args...)
+	a.limit = true
+	return a
+}
+
+func (d *Discovery) probe(ctx context.Context, place uint8) (*engine.Probed, error) {
+	if d.Work >= d.MaxWork() {
+		return nil, d.exhausted(place)
+	}
+	runs, limit, err := d.try(ctx, d.Subject, place)
+	if err != nil {
+		return nil, err
+	}
+	run := &runs[0]
+	if d.Tx != nil && place == 0 {
+		if !run.Succeeded() || len(runs) == 1 {
+			return nil, d.abort(0, run.ReturnData, "the router does not open its bracket")
+		}
+		d.opened, d.Runs[0], d.closed = run, &runs[sequence.BracketUser], &runs[len(runs)-1]
+		return d.Runs[0], nil
+	}
+	d.Runs[place] = run
+	// The router would say so only at the end, after many more such runs.
+	spent := run.GasUsed > limit-2*uint64(d.Plan.Gas) && (d.Intent != nil || d.Plan.Gas == intent.MaxGas)
+	if spent && len(run.Input) > 0 && run.Input[0] <= wantReturned {
+		return nil, d.abort(place, [...][]byte{First: overBudget, Second: tooLittleGas}[d.Plan.Router], "")
+	}
+	return run, nil
+}
+
+// try runs the part of a place, as far as it gets. limit is the gas of its first carrier.
+func (d *Discovery) try(ctx context.Context, s Subject, place uint8) (runs []engine.Probed, limit uint64, _ error) {
+	chain := d.Plan.Places[place].Chain
+	d.Plan.Time = cmp.Or(d.Times[chain], d.Plan.Time)
+	plan := d.Plan
+	if s.Tx != nil && len(plan.Places) == 1 { // a bracket needs two, and nobody checks the messages of a probe
+		plan.Places = []Place{plan.Places[0], {}}
+	}
+	calls, err := plan.Part(s, int(place))
+	if err != nil {
+		return nil, 0, err
+	}
+	most := d.Work
+	for _, call := range calls {
+		most += call.Gas
+	}
+	if d.Ceiling > 0 && most > d.Ceiling {
+		return nil, 0, d.beyondLimit(place, "finding its calls needs more gas than when it was sent: send it again")
+	}
+	calls[0].From, calls[len(calls)-1].From = d.From, d.From
+	calls[0].StopAt, calls[0].Then = Want, calls[1:]
+	run, err := d.Probe(ctx, chain, calls[0])
+	runs = append([]engine.Probed{run}, run.Then...)
+	for i := range runs {
+		work := runs[i].GasUsed
+		if i == sequence.BracketOpen && len(calls) > 1 { // new slots are dear for the state's growth, which a probe does not cause
+			work = min(work, baseGas+byteGas*uint64(len(calls[i].Data))+plan.storingGas(params.ColdSloadCostEIP2929))
+		}
+		d.Work += work
+	}
+	return runs, calls[0].Gas, err
+}
+
+const unsteady = "its calls differ from one run to the next: results must not depend on the gas that is left"
+
+// checkEnded says whether a place's last run was that of a valid carrier.
+func (d *Discovery) checkEnded(place uint8) error {
+	switch run := d.Runs[place]; {
+	case run.Stopped:
+		return d.abort(place, nil, unsteady)
+	case d.Tx != nil && place == 0:
+		return d.checkClosed()
+	case !run.Succeeded():
+		return d.abort(place, run.ReturnData, "%s", run.Halt)
+	case !d.Plan.Joined(run.Logs):
+		return d.abort(place, nil, "the chain has no router at %s: its owner has to deploy it", d.Plan.Router.Address())
+	case len(d.open) > 0:
+		return d.abort(place, nil, unsteady)
+	}
+	return nil
+}
+
+// checkClosed is checkEnded for a bracket. Its transaction may revert, unless it has written to another chain.
+func (d *Discovery) checkClosed() error {
+	switch run := d.Runs[0]; {
+	case len(d.Plan.Tape) == 0:
+		return nil
+	case len(d.open) == 0 && d.closed.Succeeded() && d.Plan.Joined(d.closed.Logs):
+		d.Plan.Places[0].LogIndex = uint32(d.closed.Logs[0].Index)
+		return nil
+	case !run.Succeeded():
+		return &Abort{Chain: d.Plan.Places[0].Chain, Reason: run.Halt, Data: run.ReturnData, Reverted: true}
+	case d.reading && len(d.open) == 0 && bytes.Equal(d.closed.ReturnData, tapeLeft): // it has undone a write, as quoters do
+		return nil
+	case d.closed.Stopped:
+		return d.abort(0, nil, "the ether that comes home cannot be relayed")
+	case len(d.closed.ReturnData) > 0 && !d.closed.Succeeded():
+		return d.abort(0, d.closed.ReturnData, "")
+	}
+	return d.abort(0, nil, unsteady)
+}
+
+// supply adds to the tape what the router wants.
+func (d *Discovery) supply(ctx context.Context, wanted []byte) error {
+	r, here := reader{rest: wanted}, d.active()
+	kind, within, chain := r.number(1), new(big.Int).SetBytes(r.take(32)), new(big.Int).SetBytes(r.take(32))
+	var err error
+	switch {
+	case r.short || kind > wantAbort:
+		// Anybody can have the router call an address: as a token, a signer, or the recipient of a withdrawal.
+		return d.abort(here, nil, "it has the router call %s, which is reserved", Want)
+	case kind == wantAbort:
+		return d.abort(here, r.rest, "")
+	case kind != wantReverted && within.Cmp(wide(d.context())) != 0:
+		return d.abort(here, nil, "a contract caught a revert around a remote call that had succeeded, which cannot be undone; or %s", unsteady)
+	case kind <= wantRead:
+		err = d.ask(ctx, kind == wantRead, chain, r.rest)
+	default:
+		err = d.answer(kind == wantReturned, r.rest)
+	}
+	if err != nil {
+		return err
+	}
+	size := 0
+	for _, h := range d.Plan.Tape {
+		size += hopHeader + len(h.Request) + len(h.Result)
+	}
+	if size > intent.MaxBytes {
+		return d.beyondLimit(here, "its calls between chains and their results have %d bytes, expected at most %d", size, intent.MaxBytes)
+	}
+	if size := d.Plan.homeBytes(); d.Tx != nil && size > MaxHomeBytes {
+		return d.beyondLimit(here, "the results and callbacks that it gets from other chains have %d bytes, expected at most %d", size, MaxHomeBytes)
+	}
+	return nil
+}
+
+// context is the number of the hop in whose context the active chain must have stopped. The second router only says whether
+// some of the tape is left.
+func (d *Discovery) context() uint64 {
+	if d.Plan.Router == Second {
+		return 0
+	}
+	for i, h := range slices.Backward(d.Plan.Tape) {
+		if h.Kind <= Return || h.Kind == Unanswered {
+			return uint64(i + 1)
+		}
+	}
+	return 0
+}
+
+// ask adds a call of the active chain.
+func (d *Discovery) ask(ctx context.Context, static bool, chain *big.Int, request []byte) error {
+	here := d.active()
+	to, err := d.placeOf(ctx, chain)
+	if err != nil {
+		return err
+	}
+	h, calls := Hop{Kind: Call, To: uint8(to), Request: request}, 1
+	if static {
+		h.Kind = Unanswered
+	}
+	for _, o := range d.open {
+		if d.Plan.Tape[o.index].Kind != Unanswered {
+			continue
+		}
+		if h.Depth++; o.from == h.To {
+			return d.abort(here, nil, "a remote read calls back to chain %s, which waits for it: pass what it needs as an argument", chain)
+		}
+	}
+	for _, before := range d.Plan.Tape {
+		if before.Kind != Return {
+			calls++
+		}
+	}
+	if calls > intent.MaxCalls && !d.reading {
+		return d.abort(here, nil, "it makes more than %d calls between chains", intent.MaxCalls)
+	}
+	d.open = append(d.open, openHop{len(d.Plan.Tape), here})
+	d.Plan.Tape = append(d.Plan.Tape, h)
+	return nil
+}
+
+// placeOf returns the index of the place on a chain that is called.
+func (d *Discovery) placeOf(ctx context.Context, chain *big.Int) (int, error) {
+	switch i := slices.IndexFunc(d.Plan.Places, func(p Place) bool { return chain.Cmp(wide(p.Chain)) == 0 }); {
+	case i >= 0:
+		return i, nil
+	case d.Intent != nil:
+		a := d.abort(d.active(), nil, "it calls chain %s, which is not among the intent's chains %d", chain, d.Intent.Chains)
+		if chain.IsUint64() {
+			a.Needs = chain.Uint64()
+		}
+		return 0, a
+	case len(d.Plan.Places) == intent.MaxChains:
+		return 0, d.beyondLimit(d.active(), "it reaches more than %d chains", intent.MaxChains)
+	}
+	at, err := Place{}, ErrNotOptedIn
+	if chain.IsUint64() {
+		at, err = d.Reach(ctx, chain.Uint64())
+	}
+	if errors.Is(err, ErrNotOptedIn) {
+		return 0, d.abort(d.active(), nil, "it calls chain %s, which %v", chain, err)
+	} else if err != nil {
+		return 0, err
+	}
+	d.Plan.Places, d.Runs = append(d.Plan.Places, at), append(d.Runs, nil)
+	return len(d.Runs) - 1, nil
+}
+
+// answer records the outcome of the innermost open hop.
+func (d *Discovery) answer(ok bool, result []byte) error {
+	if len(d.open) == 0 {
+		return d.abort(0, nil, unsteady)
+	}
+	o := d.open[len(d.open)-1]
+	d.open = d.open[:len(d.open)-1]
+	h := &d.Plan.Tape[o.index]
+	switch {
+	case h.Kind == Unanswered && ok:
+		h.Kind, h.Result = Read, result
+	case h.Kind == Unanswered:
+		h.Kind, h.Result = ReadFail, result
+	case ok:
+		d.Plan.Tape = append(d.Plan.Tape, Hop{Kind: Return, To: o.from, Result: result})
+	default:
+		inner := d.Plan.Tape[o.index+1:]
+		for i := range inner {
+			if inner[i].Kind <= Return || inner[i].To == o.from {
+				a := d.abort(h.To, result, "a remote call reverted after it had written to another chain, or read its caller's")
+				a.Reverted = len(result) > 0
+				return a
+			}
+			inner[i].Depth++
+		}
+		h.Kind, h.Result = Fail, result
+	}
+	return nil
+}
+
+// locateParcels finds the log indices of messages, which are known only when their source has run to its end.
+func (d *Discovery) locateParcels(ctx context.Context) error {
+	all, err := d.Plan.parcels()
+	for _, s := range all {
+		if s.Kind != Call {
+			continue
+		}
+		if err := d.Complete(ctx, s.from); err != nil {
+			return err
+		}
+		if !s.locate(d.Runs[s.from].Logs) {
+			return d.abort(s.from, nil, "its bridge has sent another message than the router expects")
+		}
+	}
+	return err
+}

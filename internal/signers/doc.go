@@ -1,0 +1,6 @@
+// Package signers has keys and signatures. The code is in the packages below it:
+//
+//   - keys: signing in memory.
+//   - remotekey: signing at remote signers.
+//   - strictsig: signatures as contracts read them.
+package signers

@@ -1,0 +1,6 @@
+// Package superchain has what we know of the rest of the OP Stack. The code is in the packages below it:
+//
+//   - registry: the Superchain Registry, with corrections.
+//   - upgrades: comparing forks with it, with clients and with other op-nodes.
+//   - reth: op-reth's command line, for init, devnets and tests alike.
+package superchain

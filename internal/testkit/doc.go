@@ -1,0 +1,12 @@
+// Package testkit has what only tests and devnets use. The code is in the packages below it:
+//
+//   - testchain: a chain.
+//   - interoptest: upstream's verifier.
+//   - marktest: marks for bundles.
+//   - vectors: checks against the specification's vectors.
+//   - bubble: a fake clock that the race detector survives.
+//   - freeport: reserved ports.
+//   - growth: how stores grow.
+//   - pace: the scale of time.
+//   - wait: waits without deadlines.
+package testkit

@@ -1,0 +1,7 @@
+// Package wire has connections and ports. The code is in the packages below it:
+//
+//   - listen: TLS, limits on connections, and who may call what.
+//   - tcp: connections that notice a lost machine.
+//   - jsonrpc: the connection to execution clients, over WebSocket or IPC.
+//   - redact: URLs without credentials.
+package wire

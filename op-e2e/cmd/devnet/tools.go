@@ -1,0 +1,8 @@
+//go:build !demo
+
+package main
+
+// The demo runs none of these, so `make demo` leaves them and their dependencies out.
+func init() {
+	tools = append(drillCommands, judgeCommand, chaosCommand, latencyCommand, abuseCommand, benchCommand, composeCommand)
+}

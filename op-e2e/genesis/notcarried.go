@@ -1,5 +1,0 @@
-//go:build !carried
-
-package genesis
-
-var carried []byte

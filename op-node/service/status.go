@@ -1,0 +1,69 @@
+package service
+
+import (
+	"context"
+
+	"github.com/ethereum/go-ethereum/common/hexutil"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/calltree"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequencer"
+)
+
+// statusSource reads the other parts for sharedseq_status, the status page and the metrics.
+type statusSource struct {
+	*env
+	core      *sequencer.Sequencer
+	records   *records
+	messages  *messageCheck
+	bundles   *bundleStore
+	agreement *agreement
+	rules     *rules
+	gossip    *gossipWatch
+	tips      tipWatch
+	callTrees *calltree.Reader
+}
+
+func (s *statusSource) Status(context.Context) (*rpc.Status, error) {
+	bundles := s.bundles.pool.Stats()
+	out := &rpc.Status{
+		Slot:           hexutil.Uint64(s.bundles.pool.Slot()),
+		Leader:         s.agreement.leads(),
+		PendingBundles: hexutil.Uint64(bundles.Pending),
+		Bundles: rpc.BundleCounts{
+			Pending: hexutil.Uint64(bundles.Pending), PendingBytes: hexutil.Uint64(bundles.PendingBytes), Executed: hexutil.Uint64(bundles.Executed),
+			Undone: hexutil.Uint64(bundles.Undone), Ended: hexutil.Uint64(bundles.Finished),
+		},
+		Failsafe:  s.messages.executor.Failsafe(),
+		Agreement: s.agreement.agreementStatus(),
+		Ordering:  s.rules.ordering(),
+	}
+	for _, t := range s.troubles.Now() {
+		out.Troubles = append(out.Troubles, rpc.Trouble{
+			Kind: string(t.Kind), What: t.What, Reason: t.Reason, Since: hexutil.Uint64(t.Since.Unix()), Times: hexutil.Uint64(t.Times),
+		})
+	}
+	for _, c := range s.core.Status() {
+		st := rpc.ChainStatus{
+			ChainID: hexutil.Uint64(c.Chain), Ready: c.Reason.Ready(), Reason: c.Reason.String(),
+			Head: rpc.Block{Hash: c.Head.Hash, Number: hexutil.Uint64(c.Head.Number), Timestamp: hexutil.Uint64(c.Head.Time)},
+		}
+		if _, time, ok := s.records.ledger.Head(c.Chain); ok {
+			st.LastSlot = hexutil.Uint64(time)
+		}
+		if wrong := s.gossip.of(c.Chain); wrong != "" {
+			st.Warnings = append(st.Warnings, wrong)
+		}
+		if wrong, ok := s.tips.wrong.Load(c.Chain); ok {
+			st.Warnings = append(st.Warnings, wrong.(string))
+		}
+		if c.Overdue != "" {
+			st.Warnings = append(st.Warnings, c.Overdue)
+		}
+		if recent, ok := s.records.journal.Recent(c.Chain); ok {
+			st.Warnings = append(st.Warnings, recent.String())
+		}
+		out.Chains = append(out.Chains, st)
+	}
+	return out, nil
+}

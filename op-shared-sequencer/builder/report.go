@@ -1,0 +1,155 @@
+package builder
+
+import (
+	"errors"
+	"math/big"
+	"slices"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/log"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/subsidy"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// Agreed is a subblock that operators have agreed on, with those who are to learn of it.
+type Agreed struct {
+	Subblock *sequence.Subblock
+	Slot     []*sequence.Subblock // all of its slot so far
+	Order    *Order               // nil if another operator led
+	// Ran returns the results of the slot's transactions, as far as this operator has them.
+	Ran     func() map[common.Hash]bundlepool.Ran
+	Bundles Outcomes
+	Results [][]engine.TxResult // of each step; nil if this operator has not run the subblock
+	Credit  *credit.Book
+	Subsidy *subsidy.Budget
+	// Sessions are those that have given the Results. They may have ended.
+	Sessions map[sequence.ChainID]engine.Session
+	Log      log.Logger
+}
+
+// Counts says what came of the work that senders wait for. What is put off is tried again.
+type Counts struct{ Executed, Failed, PutOff int }
+
+// Outcomes is the bundle pool, as far as it learns what was agreed on.
+type Outcomes interface {
+	// Agreed tells which bundles were executed in a slot by others.
+	Agreed(subblocks []*sequence.Subblock, ran map[common.Hash]bundlepool.Ran) []common.Hash
+	// Done tells what became of a bundle that this operator executed, or tried to.
+	Done(hash common.Hash, o bundlepool.Outcome) error
+	Get(hash common.Hash) (*bundlepool.Entry, bool)
+}
+
+func (a *Agreed) reportBundles(counts *Counts) {
+	others := a.Subblock.Steps // whose bundles this operator has not taken from its pool
+	var tried []Tried
+	if a.Order != nil {
+		others = others[:a.Subblock.Decrypted()]
+		tried = slices.Concat(a.Order.Waiting, a.Order.Bundles)
+	}
+	for _, t := range tried {
+		err := a.Bundles.Done(t.Hash, *t.Outcome)
+		if errors.Is(err, bundlepool.ErrNotPending) { // it was cancelled, or could not run any more
+			a.Log.Debug("Bundle ended while it was tried", "bundle", t.Hash, "slot", a.Subblock.Slot, "err", err)
+		} else if err != nil {
+			a.Log.Warn("Outcome of a bundle was not taken", "bundle", t.Hash, "slot", a.Subblock.Slot, "err", err)
+		}
+		switch t.Outcome.Kind {
+		case bundlepool.Execute:
+			counts.Executed++
+		case bundlepool.Retry:
+			counts.PutOff++
+		case bundlepool.Fail:
+			counts.Failed++
+		}
+	}
+	if executed := len(slices.Collect((&sequence.Subblock{Steps: others}).Bundles())); executed > 0 {
+		a.Bundles.Agreed(a.Slot, a.Ran())
+		counts.Executed += executed
+	}
+	a.reportCarried()
+	a.earn()
+	a.subsidize()
+}
+
+// reportCarried tells the pool of all intents that were executed, whoever has carried them.
+func (a *Agreed) reportCarried() {
+	pool, ok := a.Bundles.(interface {
+		Carried(slot sequence.Slot, by map[common.Hash]bundlepool.ItemResult)
+	})
+	carried := map[common.Hash]bundlepool.ItemResult{}
+	if noteCarried(carried, a.Subblock.Steps, a.Results); ok && len(carried) > 0 {
+		pool.Carried(a.Subblock.Slot, carried)
+	}
+}
+
+// earn gives the senders of the subblock's bundles credit for the gas that these have used.
+func (a *Agreed) earn() {
+	if a.Credit == nil || a.Results == nil {
+		return
+	}
+	for w := range sequence.Works(a.Subblock.Steps) {
+		e, ok := a.Bundles.Get(w.Steps[0].Bundle)
+		if !ok || w.Kind != sequence.BundleStep {
+			continue
+		}
+		paid := credit.Work{}
+		for _, r := range slices.Concat(a.Results[w.First : w.First+len(w.Steps)]...) {
+			if sender, ok := e.SenderOf(r.Hash); ok { // the operator has paid for relays
+				paid[sender] += r.GasUsed
+			}
+		}
+		a.Credit.Earn(paid)
+	}
+}
+
+// subsidize counts what the subblock's bundles have cost its leader. Intents pay for themselves, and envelopes have their own limits.
+func (a *Agreed) subsidize() {
+	if a.Subsidy == nil || a.Results == nil {
+		return
+	}
+	for w := range sequence.Works(a.Subblock.Steps) {
+		own, _ := sequence.Own(w.Steps)
+		if w.First < a.Subblock.Decrypted() || w.Steps[0].Intent() != nil || !slices.ContainsFunc(own, func(st sequence.Step) bool { return st.Relay }) {
+			continue
+		}
+		var work fees.Work
+		for i := range own {
+			work.Txs = append(work.Txs, a.priced(&own[i], a.Results[w.First+len(w.Steps)-len(own)+i])...)
+		}
+		a.Subsidy.Count(a.Subblock.Slot, fees.Price(&work, nil), a.Order != nil)
+	}
+}
+
+// priced returns the transactions of a step as a voter knows them.
+func (a *Agreed) priced(st *sequence.Step, results []engine.TxResult) (out []fees.Tx) {
+	if a.Sessions[st.Chain] == nil {
+		return nil
+	}
+	prices, role := fees.PricesOf(a.Sessions[st.Chain]), fees.Own
+	if st.Carrier {
+		role = fees.Carrier
+	} else if st.Relay {
+		role = fees.Operator
+	}
+	for _, r := range results {
+		if r.RollupFee == nil {
+			r.RollupFee = prices.Rollup(types.NewRollupCostData(r.Raw), r.GasUsed)
+		}
+		tx, err := fees.Ran(st.Chain, role, &r, prices.BaseFee)
+		if err != nil { // no block has such a transaction
+			continue
+		}
+		if st.Carrier {
+			tx.Repaid = new(big.Int).Sub(synccall.PaidOut(r.ReturnData), tx.Signed.Value())
+		}
+		out = append(out, tx)
+	}
+	return out
+}

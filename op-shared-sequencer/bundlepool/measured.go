@@ -1,0 +1,70 @@
+package bundlepool
+
+import (
+	"math/big"
+
+	"github.com/ethereum/go-ethereum/common"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
+)
+
+// A lone transaction that a gateway has measured can bid for the leader's time, and then pays. So such transactions have a
+// quarter of a full pool, whatever their senders' credit.
+
+const (
+	maxMeasures = 4096
+	// staleAfter is how many seconds a measured transaction holds its place by its tip. If it still waits then, it is outbid, or
+	// its needs cannot be met, and then any tip is free.
+	staleAfter = 6
+)
+
+// Measure is what a gateway has found that a lone transaction needs, or nil.
+func (e *Entry) Measure() *fees.Measure { return e.measure }
+
+// Measured takes the measure of a bundle that is about to arrive, or waits without one, and says whether it is news.
+func (p *Pool) Measured(bundle common.Hash, m *fees.Measure) bool {
+	if p.measures.Contains(bundle) {
+		return false
+	}
+	p.measures.Add(bundle, m)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if r := p.active[bundle]; r != nil && r.entry.measure == nil { // as after a restart
+		r.entry = new(*r.entry)
+		p.takeMeasure(r.entry)
+	}
+	return true
+}
+
+// takeMeasure needs no lock.
+func (p *Pool) takeMeasure(e *Entry) {
+	if m, ok := p.measures.Peek(e.Hash); ok && IsLone(e.Bundle) {
+		e.measure = m.Of(e.Bundle.Items[0].Chain, e.Transactions[0])
+	}
+}
+
+func (e *Entry) tip() *big.Int { return e.Transactions[0].GasTipCap() }
+
+func (p *Pool) stale(r *record) bool { return r.arrivedIn+staleAfter < p.slot }
+
+// quarter is what measured transactions leave of theirs.
+type quarter struct {
+	bundles, bytes int
+	weakest        *record // that gives way first
+}
+
+func (q quarter) holds(bundles, bytes int) bool { return bundles <= q.bundles && bytes <= q.bytes }
+
+func (p *Pool) quarterOf(waiting []*record) quarter {
+	q := quarter{bundles: p.cfg.MaxBundles / 4, bytes: p.cfg.MaxBytes / 4}
+	for _, r := range waiting {
+		if r.entry.measure == nil || r.undone > 0 {
+			continue
+		}
+		q.bundles, q.bytes = q.bundles-1, q.bytes-r.entry.Size
+		if w := q.weakest; w == nil || p.stale(r) && !p.stale(w) || p.stale(r) == p.stale(w) && r.entry.tip().Cmp(w.entry.tip()) <= 0 {
+			q.weakest = r
+		}
+	}
+	return q
+}

@@ -1,5 +1,0 @@
-//go:build race
-
-package cometbft
-
-func init() { raceDetector = true }
