@@ -1,6 +1,8 @@
 import { type Client, type Hash, type Hex, type LocalAccount, numberToHex, withRetry } from 'viem'
+import { hashesOf, signedAgain, signingOf } from './again.js'
 import { verifyExecution } from './certificates.js'
-import { BundleFormError, BundleNotExecutedError, RateLimitError, WaitForBundleTimeoutError } from './errors.js'
+import { BundleExpiryError, BundleFormError, BundleNotExecutedError, RateLimitError, WaitForBundleTimeoutError } from './errors.js'
+import { expiryOf } from './expiry.js'
 import { checkOptions } from './input.js'
 import type { Trust } from './proofs.js'
 import type { ErrorsAbi } from './revert.js'
@@ -23,6 +25,7 @@ import type {
   SimulateOptions,
   Simulation,
   StoredBundle,
+  Tips,
   Turn,
 } from './types.js'
 
@@ -44,6 +47,30 @@ export type SendBundleReturnType = {
  * `BundleUnderpricedError`, `BundleCancelledError`.
  */
 export async function sendBundle(client: Client, bundle: Bundle): Promise<SendBundleReturnType> {
+  const signing = signingOf(bundle)
+  if (!signing) return sendAsItIs(client, bundle)
+  markShown(bundle)
+  const { counted } = signing
+  const send = async (changed: Bundle) => {
+    const marked = await signedAgain(changed, (slots) => expiryOf(client, slots))
+    // Once an operator may have it, a new last slot would bring it back after it has failed or was cancelled.
+    Object.assign(signing, { counted: undefined, sentUntil: marked.expirySlot })
+    const sent = await sendAsItIs(client, marked)
+    Object.assign(signing.hashes, hashesOf(marked).slice(0, signing.hashes.length))
+    return sent
+  }
+  const asSigned = bundle.expirySlot === signing.bundle.expirySlot && bundle.maxSlots === undefined
+  try {
+    return await send(asSigned ? ({ ...bundle, expirySlot: signing.sentUntil ?? bundle.expirySlot } as Bundle) : bundle)
+  } catch (error) {
+    // Slots that the program has only counted begin when it sends.
+    if (!(error instanceof BundleExpiryError) || !counted || !asSigned) throw error
+    signing.counted = counted
+    return send({ ...bundle, expirySlot: undefined, ...counted })
+  }
+}
+
+async function sendAsItIs(client: Client, bundle: Bundle): Promise<SendBundleReturnType> {
   const args = [toRpcBundle(bundle)] satisfies [unknown]
   markShown(bundle)
   const { retryCount = 3, retryDelay = 150 } = client.transport
@@ -68,7 +95,7 @@ export async function sendBundle(client: Client, bundle: Bundle): Promise<SendBu
  */
 export async function simulateBundle(client: Client, bundle: Bundle, options: SimulateOptions = {}): Promise<Simulation> {
   checkOptions('simulateBundle', options, ['trace'])
-  const wire = toRpcBundle(bundle)
+  const wire = toRpcBundle(await signedAgain(bundle, (slots) => expiryOf(client, slots)))
   markShown(bundle)
   return fromRpcSimulation(await request(client, 'sharedseq_simulateBundle', options.trace ? [wire, { trace: true }] : [wire]), wire)
 }
@@ -222,15 +249,6 @@ async function underConstruction(client: Client, slot: bigint | undefined): Prom
 }
 
 const pause = (ms: number) => new Promise<void>((resolve) => setTimeout(resolve, ms))
-
-/** A chain's priority fees for bundles, in wei per gas. */
-export type Tips = {
-  chainId: number
-  /** A bundle that pays less fails. */
-  minimum: bigint
-  /** Above `minimum` while room is scarce. A bundle's priority fees should then cover it for the gas of its relays too. */
-  suggested: bigint
-}
 
 /** Asks for the tips with which a bundle gets in. A chain's own node sees neither a minimum tip nor throttling. */
 export async function suggestTips(client: Client): Promise<Tips[]> {

@@ -13,7 +13,6 @@ import {
   sendBundle,
   simulateBundle,
   suggestTips,
-  type Tips,
   type WaitForBundleParameters,
   waitForBundle,
 } from './actions.js'
@@ -31,7 +30,7 @@ import {
 } from './encrypted.js'
 import { type SignBundleParameters, type SignBundleReturnType, signBundle } from './sign.js'
 import { type SyncCallActions, syncCallActions } from './sync/decorator.js'
-import type { Bundle, BundleStatus, EncryptionKey, Operators, SharedSequencerStatus, SimulateOptions, Simulation, StoredBundle, Turn } from './types.js'
+import type { Bundle, BundleStatus, EncryptionKey, Operators, SharedSequencerStatus, SimulateOptions, Simulation, StoredBundle, Tips, Turn } from './types.js'
 import {
   type Unwatch,
   type WatchBundlesParameters,

@@ -2,6 +2,7 @@
 import { parseTransaction, zeroHash } from 'viem'
 import { defaultSlots } from './bundle.js'
 import { BundleFormError } from './errors.js'
+import { slotsFrom } from './expiry.js'
 import { fromRpcBundle, quantity, toRpcBundle } from './rpc.js'
 import type { Bundle, BundleConditions, BundleItem, BundleOptions, EncryptionKey } from './types.js'
 
@@ -32,7 +33,7 @@ export function lastSlot({ expirySlot, maxSlots = defaultSlots }: BundleOptions,
   if (expirySlot !== undefined) return BigInt(quantity(expirySlot, 'expirySlot'))
   const slots = BigInt(quantity(maxSlots, 'maxSlots'))
   if (slots < minSlots) throw new BundleFormError(`maxSlots is ${slots}: an encrypted bundle needs at least ${minSlots}.`)
-  return key.slot + (slots - 1n) * BigInt(key.slotSeconds)
+  return slotsFrom(key.slot, slots, key.slotSeconds)
 }
 
 function checkConditions(conditions: BundleConditions[], items: BundleItem[]): void {

@@ -2,6 +2,7 @@
 // the plain way.
 import type { Client, Hash, Hex } from 'viem'
 import type { SendBundleReturnType } from './actions.js'
+import { hashesOf, signedAgain } from './again.js'
 import { encodeBundle, hashBundle } from './encoding.js'
 import { encryptable, gasOf, lastSlot } from './encryptable.js'
 import { type EnvelopeSender, seal, addressOf } from './envelope.js'
@@ -10,7 +11,7 @@ import { onlyKnown, wholeNumber } from './input.js'
 import { checkMarks, type Unmarked } from './marks.js'
 import { fromRpcEncryptionKey, request } from './rpc.js'
 import { wasShown } from './shown.js'
-import { hashesOf, signUnseen } from './sign.js'
+import { type SignBundleParameters, signUnseen } from './sign.js'
 import type { Bundle, BundleItem, BundleOptions, EncryptionKey } from './types.js'
 import type { UnsignedItem } from './unsigned.js'
 
@@ -34,7 +35,8 @@ export async function getEncryptionKey(client: Client, parameters: GetEncryption
         `The operators have different keys, ${key.publicKey} of epoch ${key.epoch} and ${other.publicKey} of epoch ${other.epoch}: ` +
           'try again in a moment. If it stays so, they are of different sets, or one lies.',
       )
-  return key
+  // A version that is too low would turn marks off.
+  return others.reduce((best, { protocol }) => ((protocol ?? 1) > (best.protocol ?? 1) ? { ...best, protocol } : best), key)
 }
 
 /** A transaction that is not signed yet. It needs `gas`: finding that out would show it to an operator. */
@@ -58,6 +60,7 @@ export type EncryptBundleParameters = {
   allowShown?: boolean | undefined
   /** As with `signBundle`. The marks also name `account`: once decrypted, the bundle can run only from its envelope. */
   mark?: boolean | undefined
+  onUnmarked?: SignBundleParameters['onUnmarked']
 }
 
 export type EncryptedBundle = SendBundleReturnType & {
@@ -77,8 +80,8 @@ export type EncryptedBundle = SendBundleReturnType & {
  * Errors: `BundleFormError`, `EncryptionKeyError`.
  */
 export async function encryptBundle(parameters: EncryptBundleParameters): Promise<EncryptedBundle> {
-  onlyKnown('The request to encrypt', parameters, ['key', 'bundle', 'account', 'chains', 'minGas', 'allowShown', 'mark'])
-  const { key, bundle: given, account, chains = [], allowShown, mark } = parameters
+  onlyKnown('The request to encrypt', parameters, ['key', 'bundle', 'account', 'chains', 'minGas', 'allowShown', 'mark', 'onUnmarked'])
+  const { key, bundle: given, account, chains = [], allowShown, mark, onUnmarked } = parameters
   const minGas = wholeNumber(parameters.minGas ?? 0n)
   if (minGas === undefined) throw new BundleFormError(`minGas is ${parameters.minGas}: expected a whole number, 0 or more.`)
   const shown = given.items.findIndex(wasShown)
@@ -89,8 +92,8 @@ export async function encryptBundle(parameters: EncryptBundleParameters): Promis
     )
   const sender = addressOf(account)
   const options = { conditions: given.conditions, expirySlot: lastSlot(given, key) }
-  const { unmarked, ...signed } = await signUnseen({ ...given, chains, mark }, key.protocol ?? 1, { options, envelope: sender })
-  const bundle = encryptable({ ...given, ...signed }, key)
+  const { unmarked, ...signed } = await signUnseen({ ...given, chains, mark, onUnmarked }, key.protocol ?? 1, { options, envelope: sender })
+  const bundle = encryptable(await signedAgain({ ...given, ...signed }, () => options.expirySlot, sender), key)
   const { items, expirySlot } = bundle
   const gas = items.map(gasOf).reduce((sum, g) => sum + g)
   await checkMarks(bundle, sender)
@@ -117,7 +120,7 @@ export async function sendEncryptedBundle(client: Client, parameters: SendEncryp
     return parameters
   }
   // A misspelt compareWith, or a key that is not used, would leave the caller trusting this operator unawares.
-  onlyKnown('The request to send', parameters, ['bundle', 'account', 'compareWith', 'chains', 'minGas', 'allowShown', 'mark'])
+  onlyKnown('The request to send', parameters, ['bundle', 'account', 'compareWith', 'chains', 'minGas', 'allowShown', 'mark', 'onUnmarked'])
   const { compareWith, ...rest } = parameters
   return sendEncryptedBundle(client, await encryptBundle({ ...rest, key: await getEncryptionKey(client, { compareWith }) }))
 }

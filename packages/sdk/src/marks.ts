@@ -95,5 +95,5 @@ export async function checkMarks({ items, ...options }: Bundle & { expirySlot: b
   if (marks.every((keys) => keys.length === 0)) return
   const own = await Promise.all([zeroAddress, envelope].map((from) => digestOf(items, [], { options, envelope: from })))
   const other = marks.findIndex((keys) => keys.length > 1 || keys.some(([key, more]) => more || !own.includes(key!)))
-  if (other >= 0) throw new BundleFormError(`Item ${other} is marked for another bundle, or another sender's envelope: pass it unsigned.`)
+  if (other >= 0) throw new BundleFormError(`Item ${other} is marked for another bundle, or another sender's envelope: pass it unsigned, or sign it with mark: false.`)
 }

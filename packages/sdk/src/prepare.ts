@@ -1,13 +1,12 @@
 // Nonces, authorizations and fees of unsigned items, and their signatures.
 import { type Client, type Hash, type Hex, serializeTransaction, type SignedAuthorization, size, slice, type TransactionSerializable } from 'viem'
 import { estimateMaxPriorityFeePerGas, getBlock, getTransactionCount } from 'viem/actions'
-import type { Tips } from './actions.js'
 import { defaultSlots } from './bundle.js'
 import { BundleFormError } from './errors.js'
 import { onlyKnown } from './input.js'
 import { digestOf, type Marking, withMark } from './marks.js'
 import { Nonces, useOf, usesOf } from './nonces.js'
-import type { BundleItem } from './types.js'
+import type { BundleItem, Tips } from './types.js'
 import { type Item, isUnsigned, type UnsignedAuthorization, type UnsignedItem } from './unsigned.js'
 
 /** Fees of a transaction, in wei per gas. */

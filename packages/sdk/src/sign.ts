@@ -1,11 +1,13 @@
-import { type BaseError, type Client, type Hash, keccak256 } from 'viem'
-import { getSharedSequencerStatus, simulateBundle, suggestTips } from './actions.js'
+import type { BaseError, Client, Hash } from 'viem'
+import { simulateBundle, suggestTips } from './actions.js'
+import { hashesOf, remember } from './again.js'
 import { defaultSlots } from './bundle.js'
 import { BundleFormError, BundleSimulationError, SequencerUnavailableError } from './errors.js'
+import { expiryOf } from './expiry.js'
 import { GasLimits } from './gas.js'
 import { wholeNumber } from './input.js'
 import { type Marking, markGas, marksVersion, type Unmarked, unmarkedOf } from './marks.js'
-import { clientsById, max, prepare, signAll } from './prepare.js'
+import { clientsById, max, type Prepared, prepare, signAll } from './prepare.js'
 import { ownedTerms, type Payer, paidBy, payerOf } from './rebate.js'
 import { signReplacement } from './replacement.js'
 import type { ErrorsAbi } from './revert.js'
@@ -28,11 +30,18 @@ export type SignBundleParameters = {
   /** Signs the `replacementId` of a bundle without a `rebate`. Marks commit to who that is, so such a bundle has none without it. */
   owner?: Payer | undefined
   /**
-   * Marks the transactions, so that no leader can run one without the bundle. The last slot is then fixed, and the bundle cannot be
-   * changed any more. `true` fails rather than leave a transaction that it signs unmarked.
+   * Marks the transactions, so that no leader can run one without the bundle. If you add terms or items afterwards, or send it
+   * after its `maxSlots`, `sendBundle` signs them again. `true` fails rather than leave a transaction that it signs unmarked.
    * @default If the set is at protocol version 3.
    */
   mark?: boolean | undefined
+  /** Clients of other operators. The transactions are marked if any of them is at protocol version 3. */
+  compareWith?: readonly Client[] | undefined
+  /**
+   * Is called before an operator sees transactions that lack marks by its word alone. Throw to stop that.
+   * @default A warning on the console, once.
+   */
+  onUnmarked?: ((reason: string) => void) | undefined
   /** An ABI with the errors of contracts that the items reach, besides those in their own `abi`. */
   errors?: ErrorsAbi | undefined
 } & BundleOptions
@@ -40,7 +49,7 @@ export type SignBundleParameters = {
 export type SignBundleReturnType = {
   /** What `sendBundle` takes. */
   bundle: Bundle
-  /** Hash of each item's transaction; undefined for a relay step. */
+  /** Hash of each item's transaction; undefined for a relay step. If `sendBundle` signs again, it updates them. */
   hashes: (Hash | undefined)[]
   /** How the bundle ran as it is signed; absent if nothing had to be found out with it. */
   simulation?: Simulation | undefined
@@ -83,7 +92,7 @@ const defaultSimulationGas = 1_000_000n
  * })
  */
 export async function signBundle(client: Client, parameters: SignBundleParameters): Promise<SignBundleReturnType> {
-  const { chains, simulationGas = defaultSimulationGas, payer: named, owner: signing, mark, errors = [], items: _items, ...given } = parameters
+  const { chains, simulationGas = defaultSimulationGas, payer: named, owner: signing, mark, compareWith = [], onUnmarked = warnOnce, errors = [], items: _items, ...given } = parameters
   const items = itemsOf(parameters)
   const abi = [...items.flatMap((item) => (isUnsigned(item) && item.abi) || []), ...errors]
   const rebate = wholeNumber(given.rebate) ?? 0n
@@ -94,7 +103,8 @@ export async function signBundle(client: Client, parameters: SignBundleParameter
   const tips = items.some((item) => isUnsigned(item) && item.maxPriorityFeePerGas === undefined) ? await suggestTips(client).catch(() => []) : []
   const prepareAll = () => prepare(items, byId, Number(given.maxSlots ?? defaultSlots), tips)
   let prepared = await prepareAll()
-  const { whyNot, ...options } = await planMarks(client, given, items, mark, !!owner)
+  const { whyNot, ...options } = await planMarks([client, ...compareWith], given, items, mark, !!owner)
+  if (!mark && (whyNot === tooOld || whyNot === notSaid)) onUnmarked(whyNot)
   const gas = new GasLimits(items, BigInt(simulationGas), whyNot ? 0n : markGas, abi)
   // What the operator simulates it could also run, so that has marks too.
   const sign = async (terms: BundleOptions): Promise<Bundle> => {
@@ -122,7 +132,15 @@ export async function signBundle(client: Client, parameters: SignBundleParameter
   }
   const used = simulation?.items ?? guessGas(prepared, (i) => gas.of(i))
   const { room, relays } = costsOf(prepared, used, tips)
-  const paying = payer ? withFeesFor(rebate + max(room, relays), paidBy(payer), prepared, used) : withFeesFor(relays, hasOpenFees, prepared, used)
+  // The rebate comes out of one chain's vault, and only tips on that chain pay for its room.
+  const home = items[0]?.chainId
+  const atHome = costsOf(prepared, used, tips.filter((t) => t.chainId === home)).room
+  const pays = payer ? paidBy(payer) : hasOpenFees
+  const paysAtHome = (p: Prepared | BundleItem, i: number): p is Prepared => pays(p, i) && p.item.chainId === home
+  const paying =
+    payer && atHome > 0n && prepared.some(paysAtHome)
+      ? withFeesFor(rebate + max(atHome, relays), paysAtHome, prepared, used)
+      : withFeesFor(payer ? rebate + max(room, relays) : relays, pays, prepared, used)
   const raised = paying.some((p, i) => p !== prepared[i])
   prepared = paying
   if (owner) signed = await signReplacement(await sign(await ownedTerms(client, options, chains)), owner)
@@ -131,12 +149,15 @@ export async function signBundle(client: Client, parameters: SignBundleParameter
     simulation = await simulateBundle(client, signed)
     if (!simulation.success) throw new BundleSimulationError(simulation, [], abi)
   }
-  return { bundle: signed, hashes: hashesOf(signed), simulation, unmarked: unmarked(signed.items, items, whyNot) }
+  const hashes = hashesOf(signed)
+  const counted = given.expirySlot === undefined ? { maxSlots: given.maxSlots } : undefined
+  if (!whyNot) remember({ bundle: signed, prepared, gasOf: (i) => gas.of(i), counted, hashes })
+  return { bundle: signed, hashes, simulation, unmarked: unmarked(signed.items, items, whyNot) }
 }
 
 /** Returns a bundle's options with the last slot, which marks commit to, or why it gets none. */
 async function planMarks(
-  client: Client,
+  [client, ...others]: [Client, ...Client[]],
   given: BundleOptions,
   items: readonly Item[],
   mark: boolean | undefined,
@@ -145,26 +166,40 @@ async function planMarks(
   if (mark === false) return { ...given, whyNot: 'marks are turned off' }
   if (!items.some(isUnsigned)) return { ...given, whyNot: signedBefore }
   if (given.replacementId && !hasOwner) return { ...given, whyNot: 'who signs the replacementId is not known: set owner' }
+  // Those to compare with must answer, unless one knows of marks.
+  const answers = await Promise.allSettled(others.map(takesMarks))
+  const othersMark = answers.some((a) => a.status === 'fulfilled' && a.value)
+  const silent = answers.find((a) => a.status === 'rejected')
+  if (silent && !othersMark && !(await takesMarks(client))) throw silent.reason
   try {
-    if (Number((await request(client, 'sharedseq_protocol', [])).version) < marksVersion) return { ...given, whyNot: tooOld }
+    if (!othersMark && !(await takesMarks(client))) return { ...given, whyNot: tooOld }
   } catch (error) {
-    if ((error as BaseError).walk?.((e) => (e as { code?: unknown }).code === methodNotFound)) return { ...given, whyNot: tooOld }
     // With all gas given, a bundle can be signed where no operator is reachable.
     if (!(error instanceof SequencerUnavailableError) && items.some((item) => isUnsigned(item) && item.gas === undefined)) throw error
-    return { ...given, whyNot: 'the operator has not said which protocol version the set is at' }
+    return { ...given, whyNot: notSaid }
   }
   if (given.expirySlot !== undefined) return given
-  const { maxSlots = defaultSlots, ...rest } = given
-  const slots = wholeNumber(maxSlots)
-  if (!slots) throw new BundleFormError(`maxSlots is ${maxSlots}: expected a whole number, 1 or more.`)
-  const { slot, slotSeconds = 1 } = await getSharedSequencerStatus(client)
-  const late = given.maxSlots === undefined ? Math.min(Math.max(Math.floor(Date.now() / 1000) - Number(slot), 0), mostLate) : 0
-  return { ...rest, expirySlot: slot + BigInt(late) + (slots - 1n) * BigInt(slotSeconds) }
+  const { maxSlots, ...rest } = given
+  return { ...rest, expirySlot: await expiryOf(client, maxSlots) }
 }
 
-/** A set that catches up passes its slots in moments, so the default counts from this machine's clock, up to so many seconds later. */
-const mostLate = 120
+async function takesMarks(operator: Client): Promise<boolean> {
+  try {
+    return Number((await request(operator, 'sharedseq_protocol', [])).version) >= marksVersion
+  } catch (error) {
+    if ((error as BaseError).walk?.((e) => (e as { code?: unknown }).code === methodNotFound)) return false
+    throw error
+  }
+}
 
+let warned = false
+
+function warnOnce(reason: string): void {
+  if (!warned) console.warn(`A bundle is signed without marks, as ${reason}: a leader could run its transactions alone. Set mark: true to refuse that, or mark: false to accept it.`)
+  warned = true
+}
+
+const notSaid = 'the operator has not said which protocol version the set is at'
 const methodNotFound = -32601
 const tooOld = `the set has not activated protocol version ${marksVersion}`
 const signedBefore = 'it was signed before, without a mark'
@@ -177,10 +212,6 @@ function unmarked(signed: readonly BundleItem[], items: readonly Item[], whyNot:
   return all
 }
 
-export function hashesOf({ items }: Bundle): (Hash | undefined)[] {
-  return items.map((it) => (it.transaction === undefined ? undefined : keccak256(it.transaction)))
-}
-
 /** Signs as {@link signBundle} does, without an operator that could be shown anything. It marks if `protocol` allows it. */
 export async function signUnseen(
   parameters: SignBundleParameters,
@@ -188,7 +219,7 @@ export async function signUnseen(
   marking: Marking,
 ): Promise<{ items: BundleItem[]; unmarked: Unmarked[] }> {
   const items = itemsOf(parameters)
-  const { chains, maxSlots = defaultSlots, mark } = parameters
+  const { chains, maxSlots = defaultSlots, mark, onUnmarked = warnOnce } = parameters
   const whyNot = mark === false ? 'marks are turned off' : protocol < marksVersion ? tooOld : undefined
   for (const [i, item] of items.entries())
     if (isUnsigned(item) && !item.gas)
@@ -196,7 +227,11 @@ export async function signUnseen(
   let signed = items as BundleItem[]
   if (items.some(isUnsigned)) {
     const gas = (i: number) => (items[i] as UnsignedItem).gas! + (whyNot ? 0n : markGas)
-    signed = await signAll(await prepare(items, await clientsById(chains), Number(maxSlots)), gas, whyNot ? undefined : marking)
+    if (whyNot && mark === undefined) onUnmarked(whyNot)
+    const prepared = await prepare(items, await clientsById(chains), Number(maxSlots))
+    signed = await signAll(prepared, gas, whyNot ? undefined : marking)
+    const counted = parameters.expirySlot === undefined ? {} : undefined
+    if (!whyNot) remember({ bundle: { ...marking.options, items: signed }, prepared, gasOf: gas, counted, envelope: marking.envelope, hashes: [] })
   }
   return { items: signed, unmarked: unmarked(signed, items, whyNot, mark) }
 }

@@ -1,7 +1,6 @@
 // Priority fees that pay for more than their own transaction.
-import type { Tips } from './actions.js'
 import { max, type Prepared } from './prepare.js'
-import type { BundleItem } from './types.js'
+import type { BundleItem, Tips } from './types.js'
 
 type Items = (Prepared | BundleItem)[]
 type Used = readonly { item: number; gasUsed: bigint; chainId?: number; carrier?: boolean | undefined }[]

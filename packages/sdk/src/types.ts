@@ -551,3 +551,12 @@ export type Subblock = {
     blockHash?: Hash | undefined
   }[]
 }
+
+/** A chain's priority fees for bundles, in wei per gas. */
+export type Tips = {
+  chainId: number
+  /** A bundle that pays less fails. */
+  minimum: bigint
+  /** Above `minimum` while room is scarce. A bundle's priority fees should then cover it for the gas of its relays too. */
+  suggested: bigint
+}

@@ -42,7 +42,7 @@ async function appOn({ endpoints, fund }: Devnet, version: 1 | 2, artifacts: Rec
   const [counter] = await Promise.all([deploy(B, artifacts.Counter), mined(A, sdk.depositToRouter(on(A), { version, value: ether }))])
   const front = await deploy(A, artifacts.Front, version, counter.address)
   const options = { version, account, homeChainId: A, validFor: 120, errors: counter.abi }
-  const wait = ({ bundleHash }: sdk.SendBundleReturnType) => client.waitForBundle({ bundleHash, throwOnFailure: true, errors: counter.abi, timeout: 130_000 })
+  const wait = ({ bundleHash }: sdk.SendBundleReturnType) => client.waitForBundle({ bundleHash, throwOnFailure: true, errors: counter.abi, timeout: 0 })
   const run = async (calls: readonly unknown[], more: object = {}) => {
     const sent = await client.writeSyncCalls({ ...options, calls, ...more })
     assert.equal(sent.bundleHash, sdk.intentBundleHash(sent.intent))

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { until } from './server.js'
+import { pace, until } from './server.js'
 
 const repository = fileURLToPath(new URL('../../../', import.meta.url))
 
@@ -24,7 +24,8 @@ export async function startDevnet(...flags: string[]): Promise<Devnet> {
     if (!existsSync(path)) throw new Error(`${path} is missing: run "make ${target}" first`)
   const dir = mkdtempSync(join(tmpdir(), 'sdk-devnet-'))
   // It ends by itself if this process is killed.
-  const child = spawn(binary, ['up', '--free-ports', '--lean-genesis', '--no-legacy-bridge', '--for', '30m', '--subblocks', '5', '--datadir', dir, ...flags], { cwd: repository, stdio: ['ignore', 'ignore', 'pipe'] })
+  const times = [`--for=${30 * pace}m`, `--l2.block-time=${pace}`, `--l1.block-time=${2 * pace}`]
+  const child = spawn(binary, ['up', '--free-ports', '--lean-genesis', '--no-legacy-bridge', ...times, '--subblocks', '5', '--datadir', dir, ...flags], { cwd: repository, stdio: ['ignore', 'ignore', 'pipe'] })
   let stderr = ''
   child.stderr.on('data', (data) => {
     stderr += data

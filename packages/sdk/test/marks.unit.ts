@@ -1,8 +1,8 @@
 // What the SDK signs, against the decoder of the specification.
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, test } from 'node:test'
-import { type Bundle, encryptBundle, markGas, type SignBundleParameters, signBundle, type TransactionItem } from '@op-shared-sequencer/sdk'
-import { createClient, type Hex, http, parseTransaction, zeroAddress } from 'viem'
+import { type Bundle, bundle as builder, encryptBundle, markGas, sendBundle, type SignBundleParameters, signBundle, type TransactionItem } from '@op-shared-sequencer/sdk'
+import { createClient, custom, type Hex, http, keccak256, parseTransaction, toHex, zeroAddress } from 'viem'
 import { generatePrivateKey, privateKeyToAccount } from 'viem/accounts'
 import { encodeBundle } from '../dist/encoding.js'
 import { fromRpcBundle } from '../dist/rpc.js'
@@ -97,5 +97,58 @@ describe('marks', () => {
     assert.throws(() => check(bundle))
     await assert.rejects(encryptBundle({ key, account: bob, bundle }), /Item 0 is marked for another bundle/)
     await encryptBundle({ key, account: bob, bundle: (await sign()).bundle })
+    const again = await encryptBundle({ key, account: alice, bundle: { items: bundle.items, maxSlots: 60 } })
+    assert.equal(again.expirySlot, 159n)
+    check(again.bundle, alice.address)
+  })
+
+  /** An operator at version 3 that keeps what it is sent. */
+  const another = (slot: number) => {
+    const sent: Bundle[] = []
+    const request = async ({ method, params }: any) => {
+      if (method !== 'sharedseq_sendBundle') return { version: '0x3', slot: toHex(slot), pendingBundles: '0x0', bundles: {}, chains: [] }
+      const { expirySlot } = params[0]
+      if (Number(expirySlot) < slot) throw Object.assign(new Error('expired'), { code: -38101 })
+      sent.push({ ...fromRpcBundle(params[0]), expirySlot: BigInt(expirySlot) } as Bundle)
+      return { bundleHash: replacementId, expirySlot }
+    }
+    return { sent, client: createClient({ transport: custom({ request }, { retryCount: 0 }) }) }
+  }
+
+  test("one operator's word weakens no bundle unnoticed", async () => {
+    version = '0x2'
+    check((await sign({ compareWith: [another(100).client] })).bundle)
+    await assert.rejects(sign({ items: [{ ...items[0], gas: undefined }], onUnmarked: assert.fail }), /has not activated/)
+    assert.ok(!operator.calls.some((c) => c.method === 'sharedseq_simulateBundle'))
+    await assert.rejects(signBundle(another(Math.floor(Date.now() / 1000) + 86_400).client, { chains: [], items }), /ahead of this machine's clock/)
+  })
+
+  test('a bundle that is sent later, or with more terms, is signed again', async () => {
+    const { bundle } = await sign({ maxSlots: 3 })
+    const [a, , b] = bundle.items.map((it) => it.transaction!)
+    for (const [slot, changed, expirySlot] of [
+      [100, { ...bundle, conditions: [{ chainId: 901, blockNumberMin: 1n }] }, 104n],
+      [100, builder().transaction(901, a!).relay(902).transaction(902, b!).relay(901).within(9), 108n],
+      [105, bundle, 107n],
+    ] as const) {
+      const { hashes } = await sign({ maxSlots: 3 }) // the same, not sent yet
+      const { sent, client } = another(slot)
+      assert.equal((await sendBundle(client, changed)).expirySlot, expirySlot)
+      check(sent[0]!)
+      assert.equal(hashes[0], keccak256(sent[0]!.items[0]!.transaction!))
+      assert.equal((await sendBundle(another(slot + 1).client, changed)).expirySlot, expirySlot, 'the same bundle at another operator')
+      await assert.rejects(sendBundle(another(200).client, changed), { name: 'BundleExpiryError' })
+    }
+  })
+
+  test('but not for less than it was signed for', async () => {
+    const { bundle } = await sign({ expirySlot: 104n, conditions: [{ chainId: 901, blockNumberMin: 1n }] })
+    const [a, relay, b] = bundle.items
+    const { sent, client } = another(100)
+    for (const less of [{ expirySlot: 500n }, {}, { conditions: [] }, { items: [a] }, { items: [b, relay, a] }, { items: [a, relay, { ...b, mayRevert: true }] }]) {
+      await sendBundle(client, { ...bundle, ...less } as Bundle)
+      assert.ok(sent.at(-1)!.items.some((it) => it.transaction === a!.transaction))
+    }
+    await assert.rejects(sendBundle(another(105).client, bundle), { name: 'BundleExpiryError' })
   })
 })

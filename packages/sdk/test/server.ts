@@ -73,6 +73,9 @@ export async function serve(handlers: Record<string, Handler>, more: object = {}
   }
 }
 
+/** By how much block times and timeouts are stretched. */
+export const pace = Number(process.env.TEST_PACE || 1)
+
 /** Resolves when what is checked holds; the test's own timeout bounds it. */
 export async function until<T>(check: () => T | undefined | false | Promise<T | undefined | false>): Promise<T> {
   for (;;) {

@@ -10,6 +10,7 @@ import {
   publicActionsSharedSequencer,
   SyncCallError,
   signIntent,
+  sponsorIntent,
   syncRouterAbi,
   syncRouterAddress,
 } from '@op-shared-sequencer/sdk'
@@ -72,6 +73,14 @@ describe('synchronous calls', () => {
     server.calls.length = 0
   })
   after(() => server.close())
+
+  test('a sponsor signs only as a sponsor', async () => {
+    const { intent } = await client().writeSyncContract({ ...buy, sponsor })
+    assert.deepEqual(await sponsorIntent({ ...intent, payerSignature: undefined }, sponsor), intent)
+    for (const payer of [sponsor.address, user.address])
+      await assert.rejects(sponsorIntent({ ...intent, user: sponsor.address.toLowerCase() as Hex, payer }, sponsor), /as the user too/)
+    await assert.rejects(sponsorIntent({ ...intent, payer: user.address }, sponsor), /or its payer/)
+  })
 
   const unsigned = async (): Promise<Intent> => {
     const { signature: _, payerSignature: __, ...intent } = (await client().getBundle(vector)).intent!

@@ -66,11 +66,23 @@ describe('waitForBundle', () => {
     assert.deepEqual(told, ['executed'])
   })
 
-  test('for blocks that are late no longer than its caller has time', async () => {
-    const late = await wait(['agreed'], { timeout: 2_000 })
+  test('for blocks that are late no longer than its caller has time', async (t) => {
+    // The time is up once the last state has been told twice, so the first of these answers has been read.
+    t.mock.timers.enable({ apis: ['Date'] })
+    const timers = t.mock.method(globalThis, 'setTimeout')
+    t.after(() => (answered = () => {}))
+    const timeout = 3_600_000
+    const runsOut = (told: string[], more: object = {}) => {
+      let answers = told.length + 1
+      answered = () => {
+        if (--answers === 0) timers.mock.calls.slice().reverse().find((call) => call.arguments[1] === timeout)!.arguments[0]!()
+      }
+      return wait(told, { timeout, ...more })
+    }
+    const late = await runsOut(['agreed'])
     assert.deepEqual([late.state, late.latest], ['executed', false])
-    await assert.rejects(wait(['agreed'], { timeout: 100, until: 'safe' }), WaitForBundleTimeoutError)
-    await assert.rejects(wait(['agreed', 'pending'], { timeout: 2_000 }), WaitForBundleTimeoutError)
+    await assert.rejects(runsOut(['agreed'], { until: 'safe' }), WaitForBundleTimeoutError)
+    await assert.rejects(runsOut(['agreed', 'pending']), WaitForBundleTimeoutError)
   })
 
   test('until it is safe, also when it was put back meanwhile', async () => {

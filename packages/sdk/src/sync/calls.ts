@@ -127,7 +127,7 @@ export async function simulateSyncCalls<const calls extends readonly unknown[]>(
 }
 
 /**
- * Completes calls to an intent, for `signIntent` and `sendIntent`: use it if the user and a sponsor sign in different places.
+ * Completes calls to an intent, for `signIntent`, `sponsorIntent` and `sendIntent`: use it if the user and a sponsor sign in different places.
  *
  * Errors: `SyncCallError`, also for a deposit that is too low; `FeeTooHighError`.
  */

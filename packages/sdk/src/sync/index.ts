@@ -19,7 +19,7 @@ export {
 export type { SyncCallActions } from './decorator.js'
 export * from './errors.js'
 export { operationMark, type ResultBound } from './guards.js'
-export { type EthersSigner, type IntentAccount, type IntentSigner, intentBundleHash, intentTypedData, signIntent } from './intent.js'
+export { type EthersSigner, type IntentAccount, type IntentSigner, intentBundleHash, intentTypedData, signIntent, sponsorIntent } from './intent.js'
 export { proxyOf, type RouterOption, syncAccountAddress, syncIntentsAddress, syncRouterAddress, syncRouterV2Address } from './router.js'
 export { type IntentSimulation, sendIntent, simulateIntent } from './send.js'
 export * from './transactions.js'

@@ -88,7 +88,7 @@ export async function chainOf(account: IntentAccount): Promise<number | undefine
   return chain?.id ?? getChainId?.() ?? provider?.getNetwork?.().then(({ chainId }) => Number(chainId))
 }
 
-/** Adds the signature of the user or of the sponsor, whichever the signer is. */
+/** Adds the signature of the user or of the sponsor, whichever the signer is. For an intent that somebody else has made, use `sponsorIntent`. */
 export async function signIntent(intent: Intent, signer: AnySigner): Promise<Intent> {
   if (typeof signer?.signTypedData !== 'function')
     throw new BundleFormError('The account cannot sign: expected a local account, a smart account, or a wallet client with an account.')
@@ -103,6 +103,16 @@ export async function signIntent(intent: Intent, signer: AnySigner): Promise<Int
     throw new BundleFormError(`The smart account ${address} is not deployed: deploy it on chain ${intent.chains[0]} first.`)
   const signature = await canonical(signed, hashTypedData(typedData), address)
   return isUser ? { ...intent, signature } : { ...intent, payerSignature: signature }
+}
+
+/**
+ * Adds a sponsor's signature, which risks the intent's `fee` and nothing else. Error: `BundleFormError` if the sponsor is also
+ * its user: that signature would run the calls from the sponsor's account.
+ */
+export async function sponsorIntent(intent: Intent, sponsor: AnySigner): Promise<Intent> {
+  if (isAddressEqual(addressOf(sponsor), intent.user))
+    throw new BundleFormError(`The intent names its sponsor ${intent.user} as the user too, so its calls could spend all that the sponsor owns: refuse it.`)
+  return signIntent(intent, sponsor)
 }
 
 /** Some wallets end a key's signature with 0 or 1, which the router refuses. A contract's signature stays as it is. */

@@ -107,12 +107,13 @@ type Holding = {
   Pause?: bigint
   Resume?: bigint
   Debt?: bigint
+  Debts?: { Chain: bigint; Subblocks: bigint; Held: bigint }[]
   Spent?: { Tag: bigint; Expiry: bigint }[]
 }
-type Listing = { Slot: bigint; Version?: bigint; Lane: { Listed: Hex[] } }
+type Listing = { Slot: bigint; Version?: bigint; Lane: { Listed: Hex[] }; Results: { Chain: bigint }[] }
 
 /** Checks the holds after a subblock of a later slot that has all chains, and settles nothing. */
-function checkHolds(after: Holding, before: Holding, { Slot, Lane }: Listing): void {
+function checkHolds(after: Holding, before: Holding, { Slot, Lane, Version, Results }: Listing): void {
   const lasts = (e: Envelope) => min(e.Header.Expiry, Slot + (Slot - before.Now > 1n ? 2n * (Slot - before.Now) : 3n))
   let pause = (before.Pause ?? 0n) >> (Slot / 600n - before.Now / 600n)
   let resume = (before.Resume ?? 0n) > Slot ? before.Resume : 0n
@@ -129,7 +130,17 @@ function checkHolds(after: Holding, before: Holding, { Slot, Lane }: Listing): v
     spent.push({ Tag: BigInt(after.Queue[waiting.length + i]!.ID) >> 192n, Expiry: e.Header.Expiry })
   }
   spent.sort((a, b) => (a.Tag < b.Tag ? -1 : 1))
-  assert.equal(after.Debt ?? 0n, (before.Debt ?? 0n) + (waiting.length > 0 ? 2n : -min(1n, before.Debt ?? 0n)))
+  assert.equal(after.Debt ?? 0n, (before.Debt ?? 0n) + (waiting.length > 0 && Version === 3n ? 2n : -min(1n, before.Debt ?? 0n)))
+  const brief = before.Queue.filter((e) => !waiting.includes(e) && e.Turns && 3n * e.Turns <= before.Members.length)
+  const chains = new Set([...Results, ...(before.Debts ?? [])].map((of) => of.Chain).sort((a, b) => Number(a - b)))
+  const debts = [...chains].map((Chain) => {
+    const on = (e: { Envelope: Envelope }) => e.Envelope.Header.Chains.includes(Chain)
+    let { Subblocks, Held } = before.Debts?.find((d) => d.Chain === Chain) ?? { Subblocks: 0n, Held: 0n }
+    if (brief.some(on)) [Subblocks, Held] = [Subblocks + 30n * Held, 0n]
+    if (!Results.some((r) => r.Chain === Chain)) return { Chain, Subblocks, Held }
+    return waiting.some(on) ? { Chain, Subblocks: Subblocks + 2n, Held: Held + 1n } : { Chain, Subblocks: Subblocks - 1n, Held: 0n }
+  })
+  assert.deepEqual(after.Debts ?? [], Version === 3n ? [] : debts.filter((d) => d.Subblocks > 0n))
   assert.deepEqual([after.Queue.map((e) => [e.Until, e.Turns ?? 0n]), after.Pause ?? 0n, after.Resume ?? 0n, after.Spent ?? []], [holds, pause, resume, spent])
 }
 
@@ -141,7 +152,7 @@ export const sharing: Derive = (encoding) => {
 export const laneState: Derive = (encoding, given): Values => {
   if (given.before) {
     const sub = decode<Listing & Settling>('Subblock', given.subblock!)
-    if (sub.Version === 3n) checkHolds(decode('LaneState', encoding), decode('LaneState', given.before), sub)
+    if ((sub.Version ?? 1n) >= 3n) checkHolds(decode('LaneState', encoding), decode('LaneState', given.before), sub)
     else checkCredit(decode('LaneState', encoding), decode('LaneState', given.before), sub)
   }
   const s = decode<{ Set: Hex; Height: bigint; Run: { Committee: object } | null }>('LaneState', encoding)

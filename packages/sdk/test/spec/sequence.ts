@@ -12,7 +12,7 @@ type Call = { ChainID: bigint; To: Hex; Value: bigint; Data: Hex }
 type Intent = Record<'User' | 'Payer' | 'Signature' | 'PayerSignature', Hex> & Record<'Gas' | 'Fee' | 'Nonce' | 'Deadline', bigint> & { Chains: bigint[]; Calls: Call[]; Version?: bigint }
 type Item = OnChain & { Transaction: Hex; MayRevert?: boolean; Sync?: boolean }
 export type Bundle = { Items: Item[]; Expiry: bigint; Terms?: Terms }
-type Step = OnChain & { Bundle: Hex; Relay: boolean; Expiry: bigint; Transactions: Hex[]; MayRevert?: boolean; Terms?: Terms; Kind?: bigint; Sync?: boolean; Carrier?: boolean }
+type Step = OnChain & { Bundle: Hex; Relay: boolean; Expiry: bigint; Transactions: Hex[]; MayRevert?: boolean; Terms?: Terms; Kind?: bigint; Sync?: boolean; Carrier?: boolean; Reason?: { Text: Hex; Data: Hex } }
 type Run = [Step, ...Step[]]
 type Opening = OnChain & { ParentHash: Hex; L1Origin: { Hash: Hex }; EIP1559Params: Hex; MinBaseFee: bigint[] }
 type Ending = { Tag: Hex; Kind: bigint; Why: Hex }
@@ -85,6 +85,7 @@ function brackets(run: Run): void {
   const rest = shape.replace(/CSCC(?:C(?!SCC))*/g, (bracket, at: number) => {
     const [open, user, ...others] = chains(run.slice(at, at + bracket.length))
     must('S14', open === user && open === others[0] && new Set(others).size === others.length)
+    must('S16', !run[at + 1]!.Reason)
     return ''
   })
   must('S14', !rest.includes('C'))
@@ -97,7 +98,7 @@ export function wellFormed(s: Subblock): void {
   must('S3', s.Openings.every((o) => [0, 8].includes(size(o.EIP1559Params)) && o.MinBaseFee.length <= 1))
   for (const step of s.Steps) {
     must('S4', step.Transactions.length > 0 && open.includes(step.Chain))
-    must('S5', !isZero(step.Bundle) || [step.Relay, step.Expiry, step.MayRevert, step.Terms, step.Sync, step.Carrier].every(isZero))
+    must('S5', !isZero(step.Bundle) || [step.Relay, step.Expiry, step.MayRevert, step.Terms, step.Sync, step.Carrier, step.Reason].every(isZero))
     must('S11', !step.Kind || step.Kind === (isZero(step.Bundle) ? 1n : 2n))
   }
   for (const run of runs(s.Steps)) {
@@ -108,14 +109,15 @@ export function wellFormed(s: Subblock): void {
     must('S7', logs.length <= 128 && logs.every((l, i) => l.Item >= (logs[i - 1]?.Item ?? 0n)))
     must('S7', logs.every((l) => l.Topics.length <= 4 && l.Topics.every((topic) => [0, 32].includes(size(topic)))))
     must('S10', (logs.length === 0 && !Terms?.Intent) || s.Version)
-    must('S10', s.Version === 3n || !(Terms?.Intent?.Version || run.some((step) => step.Sync || step.Carrier)))
+    must('S10', (s.Version ?? 1n) >= 3n || !(Terms?.Intent?.Version || run.some((step) => step.Sync || step.Carrier)))
     brackets(run)
+    for (const { Reason, Sync } of run) must('S16', !Reason || (s.Version === 4n && Sync && size(Reason.Text) + size(Reason.Data) <= 256))
     if (Terms?.Intent) carries(run, Terms.Intent)
     must('S9', !led(run) || (MayRevert && Chain === next?.Chain))
   }
   must('S8', sum(s.Steps.map((step) => cost(step.Terms))) <= 4000)
-  must('S10', !s.Version || s.Version === 2n || s.Version === 3n)
-  for (const seal of s.Seals) must('S15', [seal.StateRoot, seal.WithdrawalsRoot].every(isZero) || (s.Version === 3n && !isZero(seal.BlockHash)))
+  must('S10', !s.Version || (s.Version >= 2n && s.Version <= 4n))
+  for (const seal of s.Seals) must('S15', [seal.StateRoot, seal.WithdrawalsRoot].every(isZero) || ((s.Version ?? 1n) >= 3n && !isZero(seal.BlockHash)))
   const endings = s.Endings ?? []
   must('S12', endings.length === 0 || s.Version)
   must('S12', endings.length <= 1024 && ascending(endings.map((e) => BigInt(e.Tag))) && sum(endings.map((e) => size(e.Why))) <= 65536)

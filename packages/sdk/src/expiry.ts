@@ -1,0 +1,34 @@
+// The last slot that marks commit to.
+import type { Client } from 'viem'
+import { defaultSlots } from './bundle.js'
+import { BundleFormError } from './errors.js'
+import { wholeNumber } from './input.js'
+import { fromRpcStatus, request } from './rpc.js'
+import type { BundleOptions } from './types.js'
+
+/** A set that catches up passes its slots in moments, so the default counts from this machine's clock, up to so many seconds later. */
+const mostLate = 120
+/** Seconds by which a slot may be ahead of that clock, and that it may last. */
+const mostEarly = 120
+const longestSlot = 12
+
+const now = () => Math.floor(Date.now() / 1000)
+
+/** No operator takes a bundle that lasts longer. */
+export const furthestSlot = (): bigint => BigInt(now() + 600)
+
+/** Counts slots from an operator's, which could otherwise keep signatures valid for a year. Error: `BundleFormError`. */
+export function slotsFrom(slot: bigint, slots: bigint, slotSeconds: number): bigint {
+  if (slot > now() + mostEarly)
+    throw new BundleFormError(`The operator's slot is ${Number(slot) - now()} s ahead of this machine's clock: set the clock, ask another operator, or give expirySlot.`)
+  return slot + (slots - 1n) * BigInt(Math.min(slotSeconds, longestSlot))
+}
+
+/** Turns `maxSlots` into the last slot. */
+export async function expiryOf(client: Client, maxSlots: BundleOptions['maxSlots']): Promise<bigint> {
+  const slots = wholeNumber(maxSlots ?? defaultSlots)
+  if (!slots) throw new BundleFormError(`maxSlots is ${maxSlots}: expected a whole number, 1 or more.`)
+  const { slot, slotSeconds = 1 } = fromRpcStatus(await request(client, 'sharedseq_status', []))
+  const late = maxSlots === undefined ? Math.min(Math.max(now() - Number(slot), 0), mostLate) : 0
+  return slotsFrom(slot + BigInt(late), slots, slotSeconds)
+}
