@@ -9,6 +9,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/outcome"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 )
@@ -17,10 +18,12 @@ import (
 type lot struct {
 	*bundlepool.Entry
 	gas    uint64              // that it declares
-	wei    *big.Int            // what it pays, or until it is priced what it pays at least
+	bid    fees.Bid            // what it pays, or until it is priced what it pays at least
 	priced bool                // it has run to its end
 	failed *bundlepool.Outcome // of that run, nil if it succeeded
 }
+
+var noBid = fees.BidOf(nil, 0)
 
 // maxStarved is how many auctions in a row may run out of time before a bundle is executed. Bids that were not priced may be
 // of bundles that are slow and fail, which costs nothing. So the next auction puts those bids last.
@@ -34,7 +37,7 @@ func (b *bundling) auction(ctx context.Context, waiting []*bundlepool.Entry, unt
 	}
 	lots := make([]*lot, len(waiting))
 	for i, e := range waiting {
-		lots[i] = &lot{Entry: e, wei: b.surePayment(e)}
+		lots[i] = &lot{Entry: e, bid: b.sureBid(e)}
 		if in := e.Bundle.Intent(); in != nil {
 			lots[i].gas = in.Work()
 		}
@@ -56,7 +59,7 @@ func (b *bundling) auction(ctx context.Context, waiting []*bundlepool.Entry, unt
 		}
 		return 0
 	}
-	slices.SortStableFunc(lots, func(x, y *lot) int { return cmp.Or(rank(x)-rank(y), y.wei.Cmp(x.wei)) })
+	slices.SortStableFunc(lots, func(x, y *lot) int { return cmp.Or(rank(x)-rank(y), y.bid.Cmp(x.bid)) })
 	for i, l := range lots {
 		waiting[i] = l.Entry
 	}
@@ -103,14 +106,17 @@ func (b *bundling) priceOne(ctx context.Context, l *lot, end time.Time) error {
 		return nil //nolint:nilerr // the real attempt says what is wrong
 	}
 	if len(kept) > 0 { // half a bundle has won before, so nobody pays more
-		l.wei, l.priced = new(big.Int).Lsh(common.Big1, 256), true
+		l.bid.Each, l.priced = new(big.Int).Lsh(common.Big1, 256), true
+		l.bid.Sum = l.bid.Each
 		return nil
 	}
 	if err := b.readRoom(ctx, b.chains(l.Entry)...); err != nil {
 		return err
 	}
 	if known, ok := b.waits[l.Hash]; ok && known.Unmet(b.books) != nil {
-		l.wei, l.priced = cmp.Or(known.Offer, common.Big0), true
+		if l.bid, l.priced = noBid, true; known.Offer != nil {
+			l.bid = fees.BidOf(known.Parts, b.Version)
+		}
 		return nil //nolint:nilerr // it waits for room
 	}
 	if _, least := b.declared(l.Entry); least.Unmet(b.books) != nil {
@@ -127,11 +133,11 @@ func (b *bundling) priceOne(ctx context.Context, l *lot, end time.Time) error {
 	}
 	b.credit.charge(l.Entry, x, o.Cause, b.spareSearch(l.Entry, x, o))
 	if l.priced = !late; o.Cause == outcome.Included {
-		l.wei, b.waits[l.Hash] = o.Offer, wait{chains: x.work.Chains, Needs: o.Needs}
+		l.bid, b.waits[l.Hash] = fees.BidOf(o.Parts, b.Version), wait{chains: x.work.Chains, Needs: o.Needs}
 		return x.undo(ctx)
 	}
 	if !late && (!x.broken || !runsAlone(l.Bundle, l.Transactions[0])) {
-		l.wei, l.failed = common.Big0, o.Report(b.Slot, x.items)
+		l.bid, l.failed = noBid, o.Report(b.Slot, x.items)
 	}
 	return nil
 }

@@ -51,13 +51,13 @@ func (d *draft) declared(e *bundlepool.Entry) (most, least outcome.Needs) {
 	return most, outcome.Needs{Parts: fees.Price(&small, d.books).Parts}
 }
 
-// surePayment is what a bundle pays at least if it is executed. Only the sender of its last transaction counts: one before
+// sureBid is what a bundle pays at least if it is executed. Only the sender of its last transaction counts: one before
 // that may be a stranger.
-func (d *draft) surePayment(e *bundlepool.Entry) *big.Int {
+func (d *draft) sureBid(e *bundlepool.Entry) fees.Bid {
 	var work fees.Work
 	var payer *common.Address
 	for i, signed := range slices.Backward(e.Transactions) {
-		if signed == nil {
+		if work.Chains = append(work.Chains, e.Bundle.Items[i].Chain); signed == nil {
 			continue
 		}
 		if payer = cmp.Or(payer, &e.Senders[i]); e.Senders[i] == *payer {
@@ -69,11 +69,12 @@ func (d *draft) surePayment(e *bundlepool.Entry) *big.Int {
 			work.Txs = append(work.Txs, tx)
 		}
 	}
-	wei := fees.Price(&work, nil).Paid
-	if t := e.Bundle.Terms; t != nil {
+	bill := fees.Price(&work, nil)
+	if t := e.Bundle.Terms; t != nil && t.Rebate > 0 {
+		wei := bill.On(e.Bundle.Items[0].Chain).Paid
 		wei.Sub(wei, new(big.Int).SetUint64(t.Rebate))
 	}
-	return wei
+	return fees.BidOf(bill.Parts, d.Version)
 }
 
 // needsMeter says whether more than a bundle's priority fees may decide about it. It may have waited before.

@@ -12,6 +12,8 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 func transfer(user int, chain chainID, nonce uint64, to common.Address, wei int64) []byte {
@@ -48,5 +50,21 @@ func TestAuctionCountsWhatTheVaultKeeps(t *testing.T) {
 		if b.Outcome.Kind == bundlepool.Execute {
 			require.Equal(t, honest.Hash(), b.Hash, "a bundle that leaves nothing in the vault has beaten one that pays 1,000 wei")
 		}
+	}
+}
+
+// User 1 owns chain B, and so its vault.
+func TestAuctionIsPaidToTheChainThatHoldsIt(t *testing.T) {
+	wanted, vaultOfB := item(chainA, log1(0, chainA, 0)), common.Address{8}
+	owners := bundle(wanted, item(chainA, transfer(1, chainA, 0, vault, 999)), item(chainB, transfer(1, chainB, 0, vaultOfB, 100_000)))
+	honest := bundle(wanted, item(chainA, transfer(2, chainA, 0, vault, 1000)))
+	for version, want := range map[uint64]*sequence.Bundle{protocol.V3: owners, protocol.V4: honest} {
+		w, bl, clk := auctioned(t, new(list).add(owners, honest))
+		w.block(chainB).FeeRecipient = vaultOfB
+		task := w.task(slotTimes(clk.Now()))
+		task.Version = version
+		order, err := bl.Build(bg, task)
+		require.NoError(t, err)
+		require.Equal(t, want.Hash(), order.Steps[0].Bundle, "version %d", version)
 	}
 }

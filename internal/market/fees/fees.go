@@ -147,6 +147,9 @@ func Price(w *Work, in room.Books) *Bill {
 		case tx.Role != Own && tx.TipPerGas.Cmp(minTip) >= 0: // a mempool may keep what pays too little for a fill
 			p.Others += gas
 			p.Paid.Add(p.Paid, tx.Tip).Sub(p.Paid, For(gas, tx.TipPerGas)) // less its refund
+			if tx.Transfer.Sign() < 0 {                                    // anybody can make a withdrawal public
+				p.Paid.Add(p.Paid, tx.Transfer)
+			}
 		default:
 			p.Own += gas
 			p.Paid.Add(p.Paid, tx.Tip).Add(p.Paid, tx.Transfer)

@@ -192,7 +192,7 @@ func (t Terms) withinSubsidy(b *fees.Bill) *Outcome {
 func (t Terms) paysMinimum(b *fees.Bill) *Outcome {
 	for _, p := range b.Parts {
 		tip := t.Books.MinTip(p.Chain)
-		if least := fees.For(p.Own, tip); least.Sign() > 0 && p.Paid.Cmp(least) < 0 {
+		if least := fees.For(p.Own, tip); tip.Sign() > 0 && p.Paid.Cmp(least) < 0 { // a rebate can take a public tip back
 			return New(Failed, p.Chain, "it pays the sequencer %d wei, and the minimum tip asks for %d wei (%d wei per gas on chain %s): raise its priority fees there",
 				p.Paid, least, tip, p.Chain)
 		}

@@ -52,6 +52,7 @@ func ran(role fees.Role, tenths uint64, tip int64, with ...func(*fees.Tx)) fees.
 }
 
 func onB(tx *fees.Tx)                        { tx.Chain = chainB }
+func refunded(tx *fees.Tx)                   { tx.Tip = common.Big0 }
 func pays(wei int64) func(*fees.Tx)          { return func(tx *fees.Tx) { tx.Transfer = big.NewInt(wei) } }
 func repaid(wei int64) func(*fees.Tx)        { return func(tx *fees.Tx) { tx.Repaid = big.NewInt(wei) } }
 func work(txs ...fees.Tx) []fees.Tx          { return txs }
@@ -83,6 +84,7 @@ func TestDecide(t *testing.T) {
 		{name: "a wei less", block: shared, txs: work(ran(fees.Own, 1, 0, pays(11*tenth-1))), want: NoRoom},
 		{name: "a payment on another chain", block: shared, txs: work(ran(fees.Own, 1, 0), ran(fees.Own, 1, 11, onB)), want: NoRoom},
 		{name: "a payment that is taken back", block: shared, txs: work(ran(fees.Own, 1, 22), ran(fees.Own, 1, 0, pays(-1))), want: NoRoom},
+		{name: "also by a public transaction", block: shared, txs: work(ran(fees.Own, 1, 22), ran(fees.Public, 1, 0, pays(-1))), want: NoRoom},
 		{name: "a public transaction's tip is no payment", block: shared, txs: work(ran(fees.Public, 1, 100), ran(fees.Own, 1, 11)), want: NoRoom},
 		{name: "nor is the operator's", block: shared, txs: work(ran(fees.Own, 1, 0), ran(fees.Operator, 1, 100)), want: NoRoom},
 		{name: "no price buys room that is not there", block: block{taken: 8}, txs: own(3, 1000), want: NoRoom, why: "too little gas left"},
@@ -103,6 +105,7 @@ func TestDecide(t *testing.T) {
 		{name: "below it", block: block{minTip: 5}, txs: own(1, 4), want: Failed, why: "pays the sequencer 400000 wei, and the minimum tip asks for 500000 wei"},
 		{name: "paid on another chain", block: block{minTip: 5}, txs: work(ran(fees.Own, 1, 4), ran(fees.Own, 1, 100, onB)), want: Failed, why: "on chain 901"},
 		{name: "a public transaction has paid its own", block: block{minTip: 5}, txs: work(ran(fees.Public, 1, 5), ran(fees.Own, 1, 5))},
+		{name: "unless a rebate takes it back", block: block{minTip: 5}, txs: work(ran(fees.Public, 1, 5, refunded), ran(fees.Own, 1, 100, onB)), want: Failed},
 		{name: "unless it has not", block: block{minTip: 5}, txs: work(ran(fees.Public, 1, 4), ran(fees.Own, 1, 5)), want: Failed},
 
 		// The relayer's budget.

@@ -43,7 +43,7 @@ func (n *Auctions) String() string {
 	return fmt.Sprintf("%d of %d", n.Outbid, n.Later)
 }
 
-// payment is what the fee recipients got from a bundle by priority fees and plain transfers. How much gas a transaction
+// payment is what a bundle has bid by priority fees and plain transfers. How much gas a transaction
 // has used is not in the ledger.
 type payment struct {
 	bundle      common.Hash
@@ -66,7 +66,7 @@ func (a *auditor) auctions(r *ledger.Record, at func(subblock int) location) {
 			if run[0].Bundle == (common.Hash{}) {
 				continue
 			}
-			p := a.payment(r, run)
+			p := a.payment(r, run, sub.Protocol())
 			if p == nil {
 				continue
 			}
@@ -96,7 +96,7 @@ func (a *auditor) compare(at location, first, second *payment) {
 }
 
 // payment adds up a bundle's steps; nil if the ledger does not have all its blocks, which have the base fees.
-func (a *auditor) payment(r *ledger.Record, run []sequence.Step) *payment {
+func (a *auditor) payment(r *ledger.Record, run []sequence.Step, version uint64) *payment {
 	var least, most fees.Work
 	payer := lastSender(run)
 	_, led := sequence.Own(run)
@@ -105,6 +105,7 @@ func (a *auditor) payment(r *ledger.Record, run []sequence.Step) *payment {
 		if env == nil {
 			return nil
 		}
+		least.Chains = append(least.Chains, run[i].Chain)
 		baseFee := (*uint256.Int)(&env.ExecutionPayload.BaseFeePerGas).ToBig()
 		for j, raw := range run[i].Transactions {
 			tx := new(types.Transaction)
@@ -124,7 +125,8 @@ func (a *auditor) payment(r *ledger.Record, run []sequence.Step) *payment {
 			most.Txs = append(most.Txs, possible)
 		}
 	}
-	return &payment{bundle: run[0].Bundle, least: fees.Price(&least, nil).Paid, most: fees.Price(&most, nil).Paid}
+	bid := func(w *fees.Work) *big.Int { return fees.BidOf(fees.Price(w, nil).Parts, version).Each }
+	return &payment{bundle: run[0].Bundle, least: bid(&least), most: bid(&most)}
 }
 
 // lastSender is the sender of a bundle's last signed transaction.
