@@ -13,7 +13,7 @@ const (
 	// debtOfWait subblocks without a wait make up for one with. So holds take a third of the subblocks at most, which is more than
 	// dishonest leaders have.
 	debtOfWait = 2
-	// debtOfExpiry is owed besides for each subblock of a hold that expires in so few turns that dishonest leaders may be the cause.
+	// debtOfExpiry is owed besides for each subblock of a hold that fails, or expires in so few turns that dishonest leaders may be the cause.
 	// If that paused the lane, one of them could close it on all chains.
 	debtOfExpiry = 30
 )
@@ -71,6 +71,11 @@ func (st *Step) expire(e *Entry) {
 		st.pause()
 		return
 	}
+	st.heldInVain(e)
+}
+
+// heldInVain charges for the hold of an entry that has paid nothing in the end.
+func (st *Step) heldInVain(e *Entry) {
 	for i, d := range st.Debts {
 		if e.Turns > 0 && e.on(d.Chain) {
 			st.Debts[i] = Debt{Chain: d.Chain, Subblocks: d.Subblocks + debtOfExpiry*d.Held}

@@ -225,6 +225,9 @@ func (st *Step) settle(verdicts []sequence.Verdict) error {
 		if v.Paid > 0 && (kind != sequence.Ran || !st.credited() || v.Paid > e.Envelope.Gas) {
 			return fmt.Errorf("the sender of bundle %s cannot have paid for %d gas", e.Envelope.Bundle, v.Paid)
 		}
+		if kind == sequence.Failed {
+			st.heldInVain(e)
+		}
 		if ending, ok := endings[kind]; ok {
 			e.settled = true
 			e.verdict = sequence.Verdict{Kind: kind, Paid: v.Paid}

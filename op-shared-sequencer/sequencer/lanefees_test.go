@@ -8,6 +8,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
@@ -27,10 +28,12 @@ func TestShortLivedEnvelopesCannotStarveAChain(t *testing.T) {
 		blockTime uint64 // of B; A has 1 s
 		onlyB     bool
 		life      sequence.Slot
+		valid     uint64 // seconds after which its condition fails
 	}{
-		{"4 operators, 1 s and 2 s, no relayer", 4, 2, false, 2},
-		{"4 operators, 1 s and 2 s, same-slot messages off", 4, 2, true, 2},
-		{"7 operators, 1 s and 1 s, no relayer", 7, 1, false, 2},
+		{"4 operators, 1 s and 2 s, no relayer", 4, 2, false, 2, 0},
+		{"4 operators, 1 s and 2 s, same-slot messages off", 4, 2, true, 2, 0},
+		{"7 operators, 1 s and 1 s, no relayer", 7, 1, false, 2, 0},
+		{"4 operators, it waits once and then fails", 4, 1, false, 10, 2},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			withKeyOf(t, c.operators, 1, func(t *testing.T, s *set) {
@@ -53,8 +56,13 @@ func TestShortLivedEnvelopesCannotStarveAChain(t *testing.T) {
 						m := messages.Message{Identifier: messages.Identifier{ChainID: chainA.ID()}}
 						b.Items = []sequence.BundleItem{item(w.b(), enginefake.Tx(accounts[0], chainB, 0, enginefake.Execute(m)))}
 					}
+					sender := accounts[0]
+					if c.valid > 0 {
+						b.Terms = &sequence.Terms{Conditions: []sequence.Condition{{Chain: chainA, TimeMax: uint64(state.Now) + c.valid}}}
+						sender = crypto.ToECDSAUnsafe(crypto.Keccak256([]byte{byte(height)})) // a new one has no back-off
+					}
 					leader := height % len(s.ops)
-					_, _ = s.ops[leader].lane.Add(lanetest.Seal(state, b, accounts[0])) // refused while the lane is paused
+					_, _ = s.ops[leader].lane.Add(lanetest.Seal(state, b, sender)) // refused while the lane is paused
 					for _, op := range s.ops {
 						op.b().sendPlain(1)
 					}
