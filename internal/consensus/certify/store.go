@@ -122,7 +122,13 @@ func (s *Store) prune(below, now uint64) error {
 }
 
 // At returns the certificate of a height. Error: ErrMissing.
-func (s *Store) At(height uint64) (*client.Certificate, error) { return s.get(byHeight, height) }
+func (s *Store) At(height uint64) (*client.Certificate, error) {
+	c, err := s.get(byHeight, height)
+	if err == nil && c.Statement.HandsOver() { // gossip may have added signatures
+		return s.HandOver(uint64(c.Signers.Epoch))
+	}
+	return c, err
+}
 
 // HandOver returns the last certificate of an epoch. Error: ErrMissing.
 func (s *Store) HandOver(epoch uint64) (*client.Certificate, error) { return s.get(byEpoch, epoch) }

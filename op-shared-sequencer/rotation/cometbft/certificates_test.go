@@ -288,5 +288,6 @@ func TestLateSignatures(t *testing.T) {
 		require.ErrorIs(t, o.handle(gossip.HandOver, three), ErrKnown)
 		commit(o)
 		require.Equal(t, 4, signatures(o.rotation.HandOver(0)), "its own commit, or a replay, loses none")
+		require.Equal(t, 4, signatures(o.rotation.Certificate(1)))
 	}
 }
