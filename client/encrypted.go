@@ -39,6 +39,8 @@ type EncryptionKey struct {
 	SlotSeconds hexutil.Uint64 `json:"slotSeconds"`
 	// Protocol is the set's protocol version; 0 if the operator does not say.
 	Protocol hexutil.Uint64 `json:"protocol,omitempty"`
+	// MinTips are the wei per gas below which a decrypted bundle fails, for the chains that ask for any.
+	MinTips map[uint64]*hexutil.Big `json:"minTips,omitempty"`
 }
 
 // KeyHolder is an operator with its number of a key's parts.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/big"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -12,6 +13,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -39,7 +41,29 @@ func (m *methods) EncryptionKey(ctx context.Context) (*client.EncryptionKey, err
 	if m.api.cfg.Protocol != nil {
 		out.Protocol = m.api.cfg.Protocol().Version
 	}
+	if l, ok := m.api.cfg.Lane.(interface{ Fees() *protocol.Fees }); ok {
+		out.MinTips = m.api.minTips(l.Fees())
+	}
 	return out, nil
+}
+
+// minTips are the agreed ones, or those of a solo operator's engines.
+func (a *API) minTips(fees *protocol.Fees) map[uint64]*hexutil.Big {
+	if fees == nil {
+		return nil
+	}
+	tips := map[uint64]*hexutil.Big{}
+	for chain, wei := range fees.MinTips {
+		tips[chain] = (*hexutil.Big)(new(big.Int).SetUint64(wei))
+	}
+	if fees.MinTips == nil && a.cfg.Tips != nil {
+		for _, t := range a.cfg.Tips(a.cfg.Chains) {
+			if t.Minimum.ToInt().Sign() > 0 {
+				tips[uint64(t.ChainID)] = t.Minimum
+			}
+		}
+	}
+	return tips
 }
 
 // NewEncryptionKey describes a key of a state, without the slot.

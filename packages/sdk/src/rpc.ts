@@ -125,6 +125,7 @@ export type RpcEncryptionKey = {
   slot: Hex
   slotSeconds: Hex
   protocol?: Hex
+  minTips?: Record<string, Hex>
 }
 export type RpcSimulation = { success: boolean; slot: Hex; items: RpcItem[]; failure?: RpcFailure; warnings?: string[] }
 export type RpcStoredBundle = {
@@ -562,6 +563,7 @@ export function fromRpcEncryptionKey(k: RpcEncryptionKey): EncryptionKey {
     slot: BigInt(k.slot),
     slotSeconds: Number(k.slotSeconds),
     ...(k.protocol && { protocol: Number(k.protocol) }),
+    ...(k.minTips && { minTips: Object.fromEntries(Object.entries(k.minTips).map(([chain, wei]) => [chain, BigInt(wei)])) }),
   }
 }
 

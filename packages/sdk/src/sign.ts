@@ -13,7 +13,7 @@ import { signReplacement } from './replacement.js'
 import type { ErrorsAbi } from './revert.js'
 import { request } from './rpc.js'
 import { costsOf, guessGas, hasOpenFees, withFeesFor } from './tips.js'
-import type { Bundle, BundleItem, BundleOptions, RelayItem, Simulation, TransactionItem } from './types.js'
+import type { Bundle, BundleItem, BundleOptions, EncryptionKey, RelayItem, Simulation, TransactionItem } from './types.js'
 import { type Item, isUnsigned, itemsOf, type UnsignedItem } from './unsigned.js'
 
 export type SignBundleParameters = {
@@ -170,9 +170,10 @@ async function planMarks(
   const answers = await Promise.allSettled(others.map(takesMarks))
   const othersMark = answers.some((a) => a.status === 'fulfilled' && a.value)
   const silent = answers.find((a) => a.status === 'rejected')
-  if (silent && !othersMark && !(await takesMarks(client))) throw silent.reason
+  const marks = othersMark || takesMarks(client)
+  if (silent && !(await marks)) throw silent.reason
   try {
-    if (!othersMark && !(await takesMarks(client))) return { ...given, whyNot: tooOld }
+    if (!(await marks)) return { ...given, whyNot: tooOld }
   } catch (error) {
     // With all gas given, a bundle can be signed where no operator is reachable.
     if (!(error instanceof SequencerUnavailableError) && items.some((item) => isUnsigned(item) && item.gas === undefined)) throw error
@@ -215,7 +216,7 @@ function unmarked(signed: readonly BundleItem[], items: readonly Item[], whyNot:
 /** Signs as {@link signBundle} does, without an operator that could be shown anything. It marks if `protocol` allows it. */
 export async function signUnseen(
   parameters: SignBundleParameters,
-  protocol: number,
+  { protocol = 1, minTips = {} }: EncryptionKey,
   marking: Marking,
 ): Promise<{ items: BundleItem[]; unmarked: Unmarked[] }> {
   const items = itemsOf(parameters)
@@ -228,7 +229,8 @@ export async function signUnseen(
   if (items.some(isUnsigned)) {
     const gas = (i: number) => (items[i] as UnsignedItem).gas! + (whyNot ? 0n : markGas)
     if (whyNot && mark === undefined) onUnmarked(whyNot)
-    const prepared = await prepare(items, await clientsById(chains), Number(maxSlots))
+    const tips = Object.entries(minTips).map(([chain, minimum]) => ({ chainId: Number(chain), minimum, suggested: minimum }))
+    const prepared = await prepare(items, await clientsById(chains), Number(maxSlots), tips)
     signed = await signAll(prepared, gas, whyNot ? undefined : marking)
     const counted = parameters.expirySlot === undefined ? {} : undefined
     if (!whyNot) remember({ bundle: { ...marking.options, items: signed }, prepared, gasOf: gas, counted, envelope: marking.envelope, hashes: [] })

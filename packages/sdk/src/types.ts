@@ -224,6 +224,8 @@ export type EncryptionKey = {
   slotSeconds: number
   /** The set's protocol version, if the operator says. */
   protocol?: number | undefined
+  /** The wei per gas below which a decrypted bundle fails, for the chains that ask for any. */
+  minTips?: Record<number, bigint> | undefined
 }
 
 /** Names a log on a chain, as the OP Stack's interop specification does. */

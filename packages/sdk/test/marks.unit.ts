@@ -100,6 +100,12 @@ describe('marks', () => {
     const again = await encryptBundle({ key, account: alice, bundle: { items: bundle.items, maxSlots: 60 } })
     assert.equal(again.expirySlot, 159n)
     check(again.bundle, alice.address)
+
+    const answers: any = { eth_chainId: '0x385', eth_maxPriorityFeePerGas: '0x1', eth_getBlockByNumber: { baseFeePerGas: '0x1' } }
+    const chains = [createClient({ transport: custom({ request: async ({ method }) => answers[method] }) })]
+    const open = { ...items[0], maxFeePerGas: undefined, maxPriorityFeePerGas: undefined }
+    const tipped = await encryptBundle({ key: { ...(key as any), minTips: { 901: 77n } }, chains, account: alice, bundle: { items: [open] } })
+    assert.equal(parseTransaction(tipped.bundle.items[0]!.transaction!).maxPriorityFeePerGas, 77n, 'it pays the minimum tip')
   })
 
   /** An operator at version 3 that keeps what it is sent. */
