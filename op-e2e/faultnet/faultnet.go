@@ -3,6 +3,7 @@
 package faultnet
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -24,14 +25,15 @@ type Network struct {
 	conns     map[net.Conn]struct{}
 	cut       map[int]bool
 	delays    map[int]time.Duration
-	changed   chan struct{} // closed and made anew when cut changes
+	moved     map[int]string // addresses
+	changed   chan struct{}  // closed and made anew when cut changes
 	err       error
 }
 
 // New makes a network without cuts. Close ends it.
 func New() *Network {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &Network{ctx: ctx, cancel: cancel, conns: map[net.Conn]struct{}{}, cut: map[int]bool{}, delays: map[int]time.Duration{}, changed: make(chan struct{})}
+	return &Network{ctx: ctx, cancel: cancel, conns: map[net.Conn]struct{}{}, cut: map[int]bool{}, delays: map[int]time.Duration{}, moved: map[int]string{}, changed: make(chan struct{})}
 }
 
 // Link is for devnet.Config.ConsensusDial. Without a free port it returns the address itself,
@@ -78,6 +80,20 @@ func (n *Network) Delay(operator int, by time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.delays[operator] = by
+}
+
+// Move is the loss of an operator's machine: its connections carry nothing any more, not even their end. New ones go to another address.
+func (n *Network) Move(operator int, addr string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.moved[operator] = addr
+}
+
+// places are the addresses to which two operators have moved.
+func (n *Network) places(from, to int) [2]string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return [2]string{n.moved[from], n.moved[to]}
 }
 
 // due is when something that is sent to an operator now arrives.
@@ -133,14 +149,16 @@ func (n *Network) carry(near net.Conn, from, to int, addr string) {
 	if !n.pass(from, to) {
 		return
 	}
-	far, err := (&net.Dialer{}).DialContext(n.ctx, "tcp", addr)
+	places := n.places(from, to)
+	lost := func() bool { return n.places(from, to) != places }
+	far, err := (&net.Dialer{}).DialContext(n.ctx, "tcp", cmp.Or(places[1], addr))
 	if err != nil || !n.keep(far) {
 		return
 	}
 	defer n.drop(far)
 	var back sync.WaitGroup
-	back.Go(func() { n.copy(near, far, to, from) })
-	n.copy(far, near, from, to)
+	back.Go(func() { n.copy(near, far, to, from, lost) })
+	n.copy(far, near, from, to, lost)
 	back.Wait()
 }
 
@@ -153,8 +171,8 @@ type packet struct {
 // inFlight is how many packets may be on their way. Reading goes on meanwhile, so delays do not add up.
 const inFlight = 64
 
-// copy ends both connections when one of them ends.
-func (n *Network) copy(dst, src net.Conn, from, to int) {
+// copy ends both connections when one of them ends, unless a machine is lost.
+func (n *Network) copy(dst, src net.Conn, from, to int, lost func() bool) {
 	packets := make(chan packet, inFlight)
 	n.all.Go(func() {
 		defer close(packets)
@@ -170,12 +188,14 @@ func (n *Network) copy(dst, src net.Conn, from, to int) {
 		}
 	})
 	for p := range packets {
-		if !n.deliver(dst, p, from, to) {
+		if !lost() && !n.deliver(dst, p, from, to) {
 			_ = src.Close() // which ends the reader
 		}
 	}
 	_ = src.Close()
-	_ = dst.Close()
+	if !lost() {
+		_ = dst.Close()
+	}
 }
 
 func (n *Network) deliver(dst net.Conn, p packet, from, to int) bool {

@@ -77,6 +77,16 @@ func TestNetworkCut(t *testing.T) {
 	require.NoError(t, served.SetReadDeadline(time.Now().Add(10*time.Second)))
 	_, err = served.Read(make([]byte, 1))
 	require.ErrorIs(t, err, io.EOF)
+
+	// Unless its machine is lost.
+	server, err = net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer server.Close()
+	n.Move(1, server.Addr().String())
+	require.NoError(t, os.Close())
+	silent(oc)
+	oc, os = connect(other)
+	says(oc, os, "elsewhere")
 }
 
 // A delay holds back what is sent to an operator, and keeps its order.

@@ -209,8 +209,8 @@ func (r *run) faults(ctx context.Context) error {
 				}
 			}
 			began := time.Now()
-			err := r.inject(ctx, f)
-			r.record.Faults[i] = check.Fault{Fault: f, Began: began, Ended: time.Now()}
+			harm, err := r.inject(ctx, f)
+			r.record.Faults[i] = check.Fault{Fault: f, Began: began, Ended: time.Now(), Harm: harm}
 			return err
 		})
 	}
@@ -219,20 +219,20 @@ func (r *run) faults(ctx context.Context) error {
 	return err
 }
 
-func (r *run) inject(ctx context.Context, f schedule.Fault) error {
+func (r *run) inject(ctx context.Context, f schedule.Fault) (harm string, _ error) {
 	r.say("begins: %v", f)
 	if f.Kind == schedule.Reorg {
-		return r.reorg(ctx, uint64(f.Amount))
+		return "", r.reorg(ctx, uint64(f.Amount))
 	}
 	defer r.say("ends:   %v", f)
 	ctx, cancel := context.WithTimeout(ctx, f.For)
 	defer cancel()
 	var both errgroup.Group
-	both.Go(func() error { return r.ours.inject(ctx, f) })
-	both.Go(func() error { return r.control.inject(ctx, f) })
+	both.Go(func() (err error) { harm, err = r.ours.inject(ctx, f); return err })
+	both.Go(func() error { _, err := r.control.inject(ctx, f); return err })
 	err := both.Wait()
 	<-ctx.Done()
-	return err
+	return harm, err
 }
 
 func (r *run) reorg(ctx context.Context, depth uint64) error {

@@ -53,7 +53,7 @@ func startSide(ctx context.Context, cfg cluster.Config) (*side, error) {
 	var looks []generator.Flow
 	for i, n := range c.Nodes {
 		node := history.Node{Sequencer: n.URL(network.SequencerRPC, 0), Engines: map[uint64]string{}}
-		for _, chain := range schedule.Chains {
+		for _, chain := range s.Chains() {
 			node.Engines[chain] = n.URL(network.Public, chain)
 		}
 		sequencer, err := client.Dial(ctx, node.Sequencer)
@@ -82,6 +82,9 @@ func (s *side) startUsers(ctx context.Context, users []workload.User, plan *sche
 	s.users, err = workload.Start(ctx, workload.Config{
 		Nodes: s.nodes[:len(s.Operators())], Users: users, Token: s.Genesis().TestToken, Seed: plan.Seed, Log: l,
 	})
+	if first := schedule.Chains[0]; plan.Has(schedule.Drain) && !slices.Contains(crowded, first) {
+		crowded = append(crowded, first)
+	}
 	funding, cancel := context.WithTimeout(ctx, pace.Of(startTime))
 	defer cancel()
 	for _, chain := range crowded {
@@ -92,12 +95,21 @@ func (s *side) startUsers(ctx context.Context, users []workload.User, plan *sche
 	return err
 }
 
-// inject is the cluster's Inject, with a crowd where room has to be scarce.
-func (s *side) inject(ctx context.Context, f schedule.Fault) error {
-	if f.Kind.OfRoom() {
+// inject is the cluster's Inject, with a crowd where room has to be scarce or a stop has to drain. It returns check.Fault.Harm.
+func (s *side) inject(ctx context.Context, f schedule.Fault) (harm string, _ error) {
+	switch {
+	case f.Kind == schedule.Flood && s.control: // it has no port for users
+		return "", nil
+	case f.Kind == schedule.Flood:
+		return s.Nodes[f.Nodes[0]].Flood(ctx)
+	case f.Kind == schedule.Drain && !s.control:
+		answers := s.crowds[schedule.Chains[0]].AwaitReceipts(context.WithoutCancel(ctx), f.Nodes[0])
+		err := s.Inject(ctx, f)
+		return answers(), err
+	case f.Kind.OfRoom():
 		defer s.crowds[f.Chain].Press(ctx, f.Kind == schedule.Overload, !s.control).Stop()
 	}
-	return s.Inject(ctx, f)
+	return "", s.Inject(ctx, f)
 }
 
 func (s *side) close() error {
@@ -143,7 +155,7 @@ func (s *side) watchStatus(node int) func(context.Context, int) error {
 func (s *side) late() (out []string) {
 	heads := s.Heads()
 	for node := range s.nodes {
-		for _, chain := range schedule.Chains {
+		for _, chain := range s.Chains() {
 			head := heads.Latest(node, chain)
 			lag := time.Since(time.Unix(int64(head.Time), 0))
 			if head.Number == 0 {

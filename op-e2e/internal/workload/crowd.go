@@ -5,10 +5,13 @@ import (
 	"crypto/rand"
 	"fmt"
 	"math/big"
+	"sync"
 	"time"
 
+	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/params"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
@@ -89,6 +92,42 @@ func (c *Crowd) Press(ctx context.Context, gas, bundles bool) *generator.Generat
 		}})
 	}
 	return generator.Start(ctx, func(err error) { c.w.cfg.Log.Info("A crowd's request failed", "err", err) }, flows...)
+}
+
+// AwaitReceipts has each member send a transfer to an operator's gateway, and returns when its client has them. The result waits
+// for the answers, and describes one that is no receipt.
+func (c *Crowd) AwaitReceipts(ctx context.Context, node int) (answers func() string) {
+	engine, gateway := c.w.operators[node].engines[c.chain], c.w.operators[node].gateways[c.chain]
+	ctx, cancel := context.WithTimeout(ctx, c.w.patience())
+	var sent sync.WaitGroup
+	var answered errgroup.Group
+	for _, member := range c.members {
+		sent.Go(func() {
+			sending, stop := context.WithTimeout(ctx, c.w.callTime())
+			defer stop()
+			nonce, err := engine.PendingNonceAt(sending, member.Address)
+			tx, unsigned := member.Sign(devnet.Transfer(c.chain, nonce, member.Address, common.Big1))
+			if err != nil || unsigned != nil {
+				return
+			}
+			answer := make(chan error, 1)
+			go func() { _, err := gateway.SendTransactionSync(ctx, tx, nil); answer <- err }()
+			for generator.Sleep(sending, pollTime/10) {
+				if _, _, err := engine.TransactionByHash(sending, tx.Hash()); err == nil {
+					answered.Go(func() error { return <-answer })
+					return
+				}
+			}
+		})
+	}
+	sent.Wait()
+	return func() string {
+		defer cancel()
+		if err := answered.Wait(); err != nil {
+			return "a wallet whose transaction was taken got no receipt: " + err.Error()
+		}
+		return ""
+	}
 }
 
 // post sends a transaction, and does not follow it.

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/schedule"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
 )
 
@@ -106,7 +105,7 @@ func (r *Record) alike(chain uint64, at time.Time) bool {
 }
 
 func (r *Record) fewerBlocks() (v violations) {
-	for _, chain := range schedule.Chains {
+	for _, chain := range r.Schedule.AllChains() {
 		ours := r.Ours.timeline(chain, r.Schedule.Operators)
 		control := r.Control.timeline(chain, 1)
 		punctual := func(t timeline) (due, onTime int) {

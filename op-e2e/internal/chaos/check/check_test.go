@@ -144,7 +144,7 @@ func (s *Side) stall(chain uint64, from, to int) {
 }
 
 func (r *Record) fault(f schedule.Fault, from, to int) {
-	r.Faults = append(r.Faults, Fault{f, at(from), at(to)})
+	r.Faults = append(r.Faults, Fault{f, at(from), at(to), ""})
 }
 
 // crowd overloads chain a, where each side's best tip waits for some blocks. 0: it gets no receipt.
@@ -157,6 +157,15 @@ func (r *Record) crowd(ours, control int) {
 		}
 		side.Requests = append(side.Requests, req)
 	}
+}
+
+func (r *Record) harm(kind schedule.Kind) {
+	r.Faults = append(r.Faults, Fault{schedule.Fault{Kind: kind, Nodes: []int{0}}, at(10), at(12), "harm"})
+}
+
+func (r *Record) deadClients(stallFrom, to int) {
+	r.fault(schedule.Fault{Kind: schedule.DeadClients, Nodes: []int{1, 2}}, 10, 70)
+	r.Ours.stall(b, stallFrom, to)
 }
 
 func TestViolations(t *testing.T) {
@@ -293,6 +302,17 @@ func TestViolations(t *testing.T) {
 			r.crowd(0, 2)
 			r.fault(schedule.Fault{Kind: schedule.Kill, Program: schedule.Engine, Nodes: node0, Chain: a}, 77, 78)
 		}, nil},
+		"a flood takes all descriptors": {func(r *Record) { r.harm(schedule.Flood) }, []Rule{Exhausted}},
+		"a stop cuts wallets off":       {func(r *Record) { r.harm(schedule.Drain) }, []Rule{Unanswered}},
+		"as their client is dead too": {func(r *Record) {
+			r.harm(schedule.Drain)
+			r.fault(schedule.Fault{Kind: schedule.Kill, Program: schedule.Engine, Nodes: node0, Chain: a}, 9, 12)
+		}, nil},
+		"a lost machine is back":      {func(r *Record) { r.fault(schedule.Fault{Kind: schedule.Vanish, Nodes: node0}, 10, 12) }, nil},
+		"another is not":              {func(r *Record) { r.fault(schedule.Fault{Kind: schedule.Vanish, Nodes: []int{1}}, 10, 12) }, []Rule{Absent}},
+		"dead clients cost the grace": {func(r *Record) { r.deadClients(10, 20) }, nil},
+		"they cost more":              {func(r *Record) { r.deadClients(10, 21) }, []Rule{Behind}},
+		"they cost it again":          {func(r *Record) { r.deadClients(40, 46) }, []Rule{Behind}},
 		"a set without a quorum": {func(r *Record) {
 			r.Schedule.Operators = 4
 			r.fault(schedule.Fault{Kind: schedule.Slow, Program: schedule.Node, Nodes: []int{1, 2}}, 60, 90)

@@ -38,6 +38,7 @@ type Record struct {
 type Fault struct {
 	schedule.Fault
 	Began, Ended time.Time
+	Harm         string `json:",omitempty"` // what a flood or a stop was seen to do, and must not
 }
 
 // Side is what users saw of one sequencer.
@@ -102,6 +103,10 @@ const (
 	Unnamed     Rule = "unnamed"      // status names each fault that lasts
 	FewerBlocks Rule = "fewer-blocks" // than the control, beyond the margin
 	CrowdedOut  Rule = "crowded-out"  // the best tip waits no longer than at the control, beyond the margin
+	Exhausted   Rule = "exhausted"    // strangers cannot use up an op-node's descriptors
+	Unanswered  Rule = "unanswered"   // a node that stops gives receipts for what it has taken
+	Absent      Rule = "absent"       // a lost machine is back in seconds
+	Behind      Rule = "behind"       // chains with a quorum lose the grace and a few rounds, once
 )
 
 // Violation is a broken promise.
@@ -125,7 +130,7 @@ func (r *Record) Violations() []Violation {
 	for _, text := range r.Panics {
 		v.add(Panicked, "%s", text)
 	}
-	return slices.Concat(v, r.Safety(), r.unnamed(), r.fewerBlocks(), r.crowdedOut())
+	return slices.Concat(v, r.Safety(), r.unnamed(), r.fewerBlocks(), r.crowdedOut(), r.broken())
 }
 
 // Unjudged says why the record shows nothing of a rule that needs times in which the machine keeps up. It has no entry
@@ -146,6 +151,17 @@ func (r *Record) Unjudged() map[Rule]string {
 	for _, chain := range schedule.Chains {
 		if r.Blocks(&r.Ours, chain).Compared == 0 {
 			why[FewerBlocks] = fmt.Sprintf("no block of chain %d was compared", chain)
+		}
+	}
+	judged := map[Rule]bool{}
+	for i := range r.Faults {
+		if p := r.promise(i); p.rule != "" {
+			judged[p.rule] = judged[p.rule] || p.judged
+		}
+	}
+	for rule, once := range judged {
+		if !once {
+			why[rule] = "its fault always met other trouble"
 		}
 	}
 	return why

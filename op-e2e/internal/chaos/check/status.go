@@ -24,12 +24,12 @@ type symptom struct {
 // expected is the symptom of a fault at a node. It has no time if the node need not say anything: a process that does not
 // answer speaks for itself, a reorg is over at once, and slow answers may do no harm.
 func expected(f schedule.Fault, node, operators int) symptom {
-	chain := fmt.Sprint("chain ", f.Chain)
+	chain := fmt.Sprint("chain ", f.ChainAt(node))
 	ofL1 := func(g schedule.Fault) bool { return g.Kind.OfL1() || g.Kind == schedule.Clock }
 	ofNodes := func(g schedule.Fault) bool {
 		return !g.Kind.OfL1() && !g.Kind.OfBeacon() && g.Program != schedule.Batcher
 	}
-	away := f.Kind == schedule.CutEngine || f.Program != "" && f.Kind != schedule.Slow
+	away := f.Kind == schedule.CutEngine || f.Program != "" && f.Kind != schedule.Slow && f.Kind != schedule.Flood
 	if !f.Hits(node) {
 		if f.Nodes[0] < operators && (f.Kind == schedule.Partition || away && f.Program == schedule.Node) {
 			return symptom{within: 20 * time.Second, words: fmt.Sprint("op", f.Nodes[0])}

@@ -83,7 +83,7 @@ func Start(ctx context.Context, cfg Config) (_ *Cluster, err error) {
 	dc.Dir = cfg.Dir
 	dc.Bare = true
 	dc.LeanGenesis = true
-	dc.Chains = schedule.Chains
+	dc.Chains = c.cfg.Schedule.AllChains()
 	dc.L1BlockTime = cfg.Schedule.L1BlockTime()
 	dc.BlockTimes = cfg.Schedule.BlockTimes
 	c.Devnet, err = devnet.Start(ctx, dc)
@@ -176,7 +176,7 @@ func (c *Cluster) StartBatchers(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	before := c.stop
 	c.stop = func() { stop(); before() }
-	for _, chain := range schedule.Chains {
+	for _, chain := range c.cfg.Schedule.AllChains() {
 		b, err := c.batcher(chain)
 		if err != nil {
 			return err

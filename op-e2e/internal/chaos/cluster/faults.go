@@ -43,7 +43,7 @@ func Unable(kind schedule.Kind, p Programs) error {
 	return nil
 }
 
-// Inject keeps a fault up until ctx ends, and returns when its cause is gone. Reorgs have their own method.
+// Inject keeps a fault up until ctx ends, and returns when its cause is gone. Reorgs and floods have their own methods.
 func (c *Cluster) Inject(ctx context.Context, f schedule.Fault) error {
 	if f.Program == schedule.Batcher {
 		c.batchers[f.Chain].suffer(ctx, f.Kind)
@@ -68,7 +68,7 @@ func (c *Cluster) Inject(ctx context.Context, f schedule.Fault) error {
 
 func (u *unit) suffer(ctx context.Context, kind schedule.Kind) {
 	switch kind {
-	case schedule.Stop:
+	case schedule.Stop, schedule.Drain:
 		u.down(ctx, syscall.SIGTERM)
 	case schedule.Pause:
 		u.freeze(ctx, time.Second)
@@ -98,6 +98,8 @@ func (c *Cluster) inject(ctx context.Context, f schedule.Fault, n *Node) error {
 		c.peers.Set(n.index, true)
 		<-ctx.Done()
 		c.peers.Set(n.index, false)
+	case schedule.Vanish:
+		return c.vanish(ctx, n)
 	case schedule.L1Fail:
 		n.l1.spoil(ctx, defect{status: http.StatusServiceUnavailable})
 	case schedule.L1Slow:
@@ -120,7 +122,7 @@ func (c *Cluster) inject(ctx context.Context, f schedule.Fault, n *Node) error {
 	default:
 		u := n.unit
 		if f.Program == schedule.Engine {
-			u = n.engines[f.Chain]
+			u = n.engines[f.ChainAt(n.index)]
 		}
 		u.suffer(ctx, f.Kind)
 	}

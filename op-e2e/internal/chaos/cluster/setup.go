@@ -26,11 +26,12 @@ func (c *Cluster) setUp(ctx context.Context) (err error) {
 		settings.SyncChains = append(settings.SyncChains, sequence.ChainID(chain))
 	}
 	m := network.Manifest{
-		Genesis: c.GenesisDir(), Chains: schedule.Chains, L1BlockTime: c.cfg.Schedule.L1BlockTime(), Client: c.cfg.Programs.Engines, Small: true,
+		Genesis: c.GenesisDir(), Chains: c.Chains(), L1BlockTime: c.cfg.Schedule.L1BlockTime(), Client: c.cfg.Programs.Engines, Small: true,
 		Set: "chaos", SetFile: c.file("operators.json"), Params: settings.Params(protocol.Highest()), Route: c.route,
+		Gateway: c.cfg.Schedule.Has(schedule.Drain),
 	}
 	for _, n := range c.Nodes {
-		listen, err := network.Loopback(len(schedule.Chains))
+		listen, err := network.Loopback(len(c.Chains()))
 		if err != nil {
 			return err
 		}

@@ -31,6 +31,10 @@ const (
 	DiskFull      Kind = "disk-full"      // the disk of an op-node and its clients is full
 	Overload      Kind = "overload"       // plain transactions and bundles ask for four times the gas of a chain's blocks
 	Throttle      Kind = "throttle"       // the same with DA bytes, of which the chain's batcher allows few
+	DeadClients   Kind = "dead-clients"   // Kill of the first chain's client at one operator, and of the second's at another
+	Vanish        Kind = "vanish"         // Kill of an op-node whose peers get no FIN. It returns at another address
+	Flood         Kind = "flood"          // more idle WebSockets than an op-node has descriptors
+	Drain         Kind = "drain"          // Stop of an op-node at whose gateway wallets wait for receipts
 )
 
 // durations are the least and the most seconds that a fault lasts.
@@ -39,6 +43,7 @@ var durations = map[Kind][2]int{
 	SlowChain: {40, 70}, CutEngine: {5, 30}, Partition: {5, 30},
 	L1Fail: {20, 70}, L1Slow: {20, 50}, L1Lag: {20, 70}, L1Stall: {30, 100}, BeaconFail: {45, 80}, BeaconHang: {45, 80},
 	Reorg: {0, 0}, Clock: {5, 15}, DiskFull: {10, 25}, Overload: {20, 40}, Throttle: {25, 45},
+	DeadClients: {45, 90}, Vanish: {1, 8}, Flood: {10, 25}, Drain: {3, 10},
 }
 
 // Kinds are all kinds of faults.
@@ -52,6 +57,9 @@ func (k Kind) OfBeacon() bool { return strings.HasPrefix(string(k), "beacon-") }
 
 // OfRoom says whether it makes the room in a chain's blocks scarce.
 func (k Kind) OfRoom() bool { return k == Overload || k == Throttle }
+
+// needsSet says whether it is between operators.
+func (k Kind) needsSet() bool { return k == Partition || k == DeadClients || k == Vanish }
 
 // Program is what a process runs.
 type Program string
@@ -75,6 +83,14 @@ type Fault struct {
 // Hits says whether the fault concerns a node.
 func (f Fault) Hits(node int) bool { return len(f.Nodes) == 0 || slices.Contains(f.Nodes, node) }
 
+// ChainAt is the chain that it concerns at a node that it hits.
+func (f Fault) ChainAt(node int) uint64 {
+	if i := slices.Index(f.Nodes, node); f.Kind == DeadClients && i >= 0 {
+		return Chains[i]
+	}
+	return f.Chain
+}
+
 // lever names what the fault takes hold of at each of its nodes.
 func (f Fault) lever() string {
 	switch {
@@ -95,6 +111,9 @@ const gap = 8 * time.Second
 
 func (f Fault) conflicts(g Fault) bool {
 	apart := f.At >= g.At+g.For+gap || g.At >= f.At+f.For+gap
+	if f.Program == g.Program && (f.Kind == DeadClients || g.Kind == DeadClients) { // each chain keeps a quorum of clients
+		return !apart
+	}
 	return !apart && f.lever() == g.lever() && (len(f.Nodes) == 0 || slices.ContainsFunc(f.Nodes, g.Hits))
 }
 

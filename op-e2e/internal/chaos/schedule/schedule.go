@@ -3,6 +3,7 @@ package schedule
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -11,6 +12,12 @@ import (
 
 // Chains are the rollups of every run.
 var Chains = []uint64{901, 902}
+
+// bystander is a third rollup in runs with DeadClients, all of whose clients live.
+const bystander = 903
+
+// AllChains are those of the run.
+func (s *Schedule) AllChains() []uint64 { return slices.Sorted(maps.Keys(s.BlockTimes)) }
 
 // Options limit what a seed draws. The same seed and options give the same schedule.
 type Options struct {
@@ -70,7 +77,7 @@ func (o Options) Check() error {
 		if !slices.Contains(Kinds(), k) {
 			return fmt.Errorf("fault %q: expected one of %v", k, Kinds())
 		}
-		if k == Partition && o.Operators == 1 {
+		if k.needsSet() && o.Operators == 1 {
 			return fmt.Errorf("fault %q: expected 4 operators", k)
 		}
 	}
@@ -94,7 +101,7 @@ func Draw(seed uint64, o Options) Schedule {
 	s.BlockTimes = map[uint64]uint64{Chains[0]: times[0], Chains[1]: times[1]}
 	kinds := o.Kinds
 	if len(kinds) == 0 {
-		kinds = slices.DeleteFunc(Kinds(), func(k Kind) bool { return k == Partition && o.Operators == 1 })
+		kinds = slices.DeleteFunc(Kinds(), func(k Kind) bool { return k.needsSet() && o.Operators == 1 })
 		kinds = append(kinds, Stop, Kill, Kill, Pause, Reorg) // they have more targets and cases than the others
 	}
 	want := max(3, int(o.Length.Seconds())/secondsPerFault)
@@ -103,6 +110,9 @@ func Draw(seed uint64, o Options) Schedule {
 		if !slices.ContainsFunc(s.Faults, f.conflicts) {
 			s.Faults = append(s.Faults, f)
 		}
+	}
+	if s.Has(DeadClients) {
+		s.BlockTimes[bystander] = times[0]
 	}
 	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return int(a.At - b.At) })
 	return s
@@ -128,6 +138,12 @@ func (s *Schedule) draw(d dice, kind Kind) Fault {
 	case KillConfirmed:
 		f.Program = Node
 		f.Nodes = operators
+	case Vanish, Flood, Drain:
+		f.Program = Node
+		f.Nodes = []int{pick(d, operators...)}
+	case DeadClients:
+		f.Program = Engine
+		f.Nodes = d.Perm(s.Operators)[:len(Chains)]
 	case SlowChain:
 		f.Chain = pick(d, Chains...)
 		f.Nodes = operators

@@ -36,7 +36,7 @@ func TestDraw(t *testing.T) {
 		}
 		require.Greater(t, overlaps, seeds)
 		for _, kind := range Kinds() {
-			require.Equal(t, kind != Partition || operators > 1, drawn[kind], "%s with %d operators", kind, operators)
+			require.Equal(t, !kind.needsSet() || operators > 1, drawn[kind], "%s with %d operators", kind, operators)
 		}
 	}
 }
@@ -55,7 +55,7 @@ func TestBadOptions(t *testing.T) {
 	for want, o := range map[string]Options{
 		"2 operators: expected 1 or 4": {Operators: 2, Length: MinLength},
 		"expected at least 45s":        {Operators: 1, Length: MinLength - 1},
-		`fault "flood": expected one`:  {Operators: 1, Length: MinLength, Kinds: []Kind{"flood"}},
+		`fault "flame": expected one`:  {Operators: 1, Length: MinLength, Kinds: []Kind{"flame"}},
 		"expected 4 operators":         {Operators: 1, Length: MinLength, Kinds: []Kind{Partition}},
 	} {
 		require.ErrorContains(t, o.Check(), want)

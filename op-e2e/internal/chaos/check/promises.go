@@ -1,0 +1,86 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/schedule"
+)
+
+const (
+	// rejoinTime covers a start of op-node, the silence after which peers drop a connection, and catching up.
+	rejoinTime = 30 * time.Second
+	// mostBehind is the default chain-grace and a few rounds.
+	mostBehind = 9 * time.Second
+)
+
+// promise is what must hold for one fault, if it meets no other trouble.
+type promise struct {
+	rule   Rule
+	judged bool
+	broken string
+}
+
+func (r *Record) promise(i int) promise {
+	switch f := r.Faults[i]; f.Kind {
+	case schedule.Flood:
+		return promise{Exhausted, true, f.Harm}
+	case schedule.Drain: // op-node waits for 4 s, and a transaction may miss one block
+		crowded := slices.ContainsFunc(r.Faults, func(g Fault) bool { return g.Kind.OfRoom() && g.Began.Before(f.Ended) })
+		return promise{Unanswered, r.blockTime(schedule.Chains[0]) <= 2*time.Second && !crowded && r.alone(i, f.Began.Add(Punctual)), f.Harm}
+	case schedule.Vanish:
+		by := f.Ended.Add(r.Schedule.Paced(rejoinTime))
+		for _, h := range r.Ours.Heads {
+			if f.Hits(h.Node) && h.Seen.Before(by) && int64(h.Time) > f.Ended.Unix() && h.Seen.After(f.Ended) && h.Late() < r.Schedule.Paced(Punctual) {
+				return promise{Absent, true, ""}
+			}
+		}
+		return promise{Absent, r.alone(i, by), "it had no block on time by " + r.clock(by)}
+	case schedule.DeadClients:
+		late := r.behind(f)
+		return promise{Behind, late == "" || r.alone(i, f.Ended), late}
+	}
+	return promise{}
+}
+
+// behind describes the first block that is later than a fault explains.
+func (r *Record) behind(f Fault) string {
+	for _, chain := range r.Schedule.AllChains() {
+		t := r.Ours.timeline(chain, r.Schedule.Operators)
+		for _, slot := range r.slots(t, chain) {
+			most := r.Schedule.Paced(Punctual)
+			if slot.Sub(f.Began) < r.Schedule.Paced(aftermath) {
+				most = r.Schedule.Paced(mostBehind)
+			}
+			if slot.After(f.Began) && slot.Add(most).Before(f.Ended) && !t.onTime(slot, most) {
+				return fmt.Sprintf("chain %d's block of %s was over %v late", chain, r.clock(slot), most)
+			}
+		}
+	}
+	return ""
+}
+
+// alone says whether nothing else delays blocks from a fault's beginning until some time.
+func (r *Record) alone(i int, until time.Time) bool {
+	others, from := *r, r.Faults[i].Began
+	others.Faults = slices.Delete(slices.Clone(r.Faults), i, i+1)
+	for at := from; at.Before(until); at = at.Add(time.Second) {
+		if r.overloaded(at) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(schedule.Chains, func(chain uint64) bool { return others.disturbed(chain, from, until) }) &&
+		!slices.ContainsFunc(others.Faults, func(f Fault) bool { // a node needs both to start
+			return (f.Kind.OfL1() || f.Kind.OfBeacon()) && f.Began.Before(until) && f.Ended.After(from)
+		})
+}
+
+func (r *Record) broken() (v violations) {
+	for i, f := range r.Faults {
+		if p := r.promise(i); p.judged && p.broken != "" {
+			v.add(p.rule, "%v: %s", f.Fault, p.broken)
+		}
+	}
+	return v
+}
