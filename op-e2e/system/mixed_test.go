@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -61,9 +62,21 @@ func TestMixedVersions(t *testing.T) {
 			s.catchUp()
 		})
 	}
-	for _, i := range []int{0, 1, 1, 1, 2} {
+	for _, i := range []int{0, 1, 1, 1} {
 		exchange(i)
 	}
+	s.keepsTime()
+	for _, o := range s.Operators()[1:3] { // one of each version, so that the quorum for chain B needs all others
+		_, err := o.Rollup(chainB).StopSequencer(s.ctx)
+		require.NoError(t, err)
+		s.keepsTime()
+		s.until("the chain to be resumed at its head", func(ctx context.Context) (bool, error) {
+			err := o.Rollup(chainB).StartSequencer(ctx, s.headsAt(o).UnsafeL2.Hash)
+			return err == nil, err
+		})
+		s.sameChains()
+	}
+	exchange(2)
 
 	// The three upgraded operators are a quorum. The last one has to accept what each of them proposes.
 	newer := spoken < protocol.Highest()
@@ -114,6 +127,16 @@ func TestMixedVersions(t *testing.T) {
 		require.Greater(t, r.Slots, s.head(chainA)/2, "operator %d", i)
 		require.NotEmpty(t, r.Encrypted.Bundles)
 	}
+}
+
+// keepsTime waits until each operator has had some turns, and the heads have then reached the clock.
+func (s *scenario) keepsTime() {
+	s.t.Helper()
+	s.awaitSlots(10)
+	s.until("the heads to be on time", func(context.Context) (bool, error) {
+		heads := s.heads()
+		return int64(min(heads[chainA].Time, heads[chainB].Time)) >= time.Now().Unix(), nil
+	})
 }
 
 // newestVersionOf returns the highest protocol version of a release, by the sources that its bin/devnet was built from.
