@@ -28,7 +28,7 @@ func (r *Record) promise(i int) promise {
 		return promise{Exhausted, true, f.Harm}
 	case schedule.Drain: // op-node waits for 4 s, and a transaction may miss one block
 		crowded := slices.ContainsFunc(r.Faults, func(g Fault) bool { return g.Kind.OfRoom() && g.Began.Before(f.Ended) })
-		return promise{Unanswered, r.blockTime(schedule.Chains[0]) <= 2*time.Second && !crowded && r.alone(i, f.Began.Add(Punctual)), f.Harm}
+		return promise{Unanswered, f.Harm == "" || r.blockTime(schedule.Chains[0]) <= 2*time.Second && !crowded && r.alone(i, f.Began.Add(Punctual)), f.Harm}
 	case schedule.Vanish:
 		by := f.Ended.Add(r.Schedule.Paced(rejoinTime))
 		for _, h := range r.Ours.Heads {
