@@ -28,7 +28,8 @@ func (r *Record) promise(i int) promise {
 		return promise{Exhausted, true, f.Harm}
 	case schedule.Drain: // op-node waits for 4 s, and a transaction may miss one block
 		crowded := slices.ContainsFunc(r.Faults, func(g Fault) bool { return g.Kind.OfRoom() && g.Began.Before(f.Ended) })
-		return promise{Unanswered, f.Harm == "" || r.blockTime(schedule.Chains[0]) <= 2*time.Second && !crowded && r.alone(i, f.Began.Add(Punctual)), f.Harm}
+		by, short := f.Began.Add(Punctual), r.blockTime(schedule.Chains[0]) <= 2*time.Second
+		return promise{Unanswered, f.Harm == "" || short && !crowded && r.keepsUp(f.Began, by) && r.alone(i, by), f.Harm}
 	case schedule.Vanish:
 		by := f.Ended.Add(r.Schedule.Paced(rejoinTime))
 		for _, h := range r.Ours.Heads {
@@ -36,10 +37,15 @@ func (r *Record) promise(i int) promise {
 				return promise{Absent, true, ""}
 			}
 		}
-		return promise{Absent, r.alone(i, by), "it had no block on time by " + r.clock(by)}
+		// If it has started in time, and the others keep time, a busy machine is no excuse.
+		started := slices.ContainsFunc(r.Statuses, func(st Status) bool {
+			return f.Hits(st.Node) && !st.Silent && st.At.After(f.Ended) && st.At.Sub(f.Ended) < r.Schedule.Paced(rejoinTime/3)
+		})
+		able := r.keepsUp(f.Began, by) || started && r.Ours.timeline(schedule.Chains[0], r.Schedule.Operators).lag(by) < r.Schedule.Paced(Punctual)
+		return promise{Absent, able && r.alone(i, by), "it had no block on time by " + r.clock(by)}
 	case schedule.DeadClients:
 		late := r.behind(f)
-		return promise{Behind, late == "" || r.alone(i, f.Ended), late}
+		return promise{Behind, late == "" || r.keepsUp(f.Began, f.Ended) && r.alone(i, f.Ended), late}
 	}
 	return promise{}
 }
@@ -61,15 +67,20 @@ func (r *Record) behind(f Fault) string {
 	return ""
 }
 
-// alone says whether nothing else delays blocks from a fault's beginning until some time.
-func (r *Record) alone(i int, until time.Time) bool {
-	others, from := *r, r.Faults[i].Began
-	others.Faults = slices.Delete(slices.Clone(r.Faults), i, i+1)
+// keepsUp says whether the machine does between two times.
+func (r *Record) keepsUp(from, until time.Time) bool {
 	for at := from; at.Before(until); at = at.Add(time.Second) {
 		if r.overloaded(at) {
 			return false
 		}
 	}
+	return true
+}
+
+// alone says whether no other fault delays blocks from a fault's beginning until some time.
+func (r *Record) alone(i int, until time.Time) bool {
+	others, from := *r, r.Faults[i].Began
+	others.Faults = slices.Delete(slices.Clone(r.Faults), i, i+1)
 	return !slices.ContainsFunc(schedule.Chains, func(chain uint64) bool { return others.disturbed(chain, from, until) }) &&
 		!slices.ContainsFunc(others.Faults, func(f Fault) bool { // a node needs both to start
 			return (f.Kind.OfL1() || f.Kind.OfBeacon()) && f.Began.Before(until) && f.Ended.After(from)
