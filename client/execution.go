@@ -19,6 +19,15 @@ type Execution struct {
 	// Hops are only the calls between chains, with their results. They need no state, as the carriers have them.
 	// Their From is the caller itself, not its proxy, and they have no gas.
 	Hops []Frame `json:"hops,omitempty"`
+	// Abort is set if the transaction ran without its remote calls.
+	Abort *Abort `json:"abort,omitempty"`
+}
+
+// Abort is why a transaction's remote calls were not made. It is the leader's word, which nobody verifies.
+type Abort struct {
+	ChainID hexutil.Uint64 `json:"chainId"`
+	Reason  string         `json:"reason"`
+	Data    hexutil.Bytes  `json:"data,omitempty"` // of a revert
 }
 
 // ExecutionTx is a transaction of an Execution.

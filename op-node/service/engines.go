@@ -145,7 +145,7 @@ func (s *engineSet) dialEngine(ctx context.Context, cfg *rollup.Config, at confi
 }
 
 // readCallTrees makes the one reader that the RPC, the gateways and the status page use.
-func (s *engineSet) readCallTrees() *calltree.Reader {
+func (s *engineSet) readCallTrees(slots calltree.Ledger) *calltree.Reader {
 	chains := map[uint64]calltree.Chain{}
 	for id, e := range s.byChain {
 		c := calltree.Chain{Blocks: e}
@@ -154,5 +154,5 @@ func (s *engineSet) readCallTrees() *calltree.Reader {
 		}
 		chains[uint64(id)] = c
 	}
-	return calltree.NewReader(chains, s.clock.Now, s.log)
+	return calltree.NewReader(chains, slots, s.clock.Now, s.log)
 }

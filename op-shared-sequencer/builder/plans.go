@@ -93,7 +93,11 @@ func (x *execution) runAlone(ctx context.Context, index int, it *sequence.Bundle
 	if err := x.transaction(ctx, index, it, it.Transaction); err != nil {
 		return err
 	}
-	if item := &x.items[len(x.items)-1]; item.Status != types.ReceiptStatusSuccessful {
+	item := &x.items[len(x.items)-1]
+	if len(item.Trace) > 0 {
+		item.Abort = reasonOf(abort)
+	}
+	if item.Status != types.ReceiptStatusSuccessful {
 		item.RevertReason, item.ReturnData = abort.Explain(bundlepool.RevertReason), abort.Data
 	} else if !runsAlone(x.bundle, x.last().Signed) {
 		return abort

@@ -7,6 +7,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -62,6 +63,7 @@ func (p *Pool) Results(ran map[common.Hash]Ran) {
 				r.items = slices.Clone(r.items) // statuses and the pool's file share them
 				r.items[i].GasUsed = result.GasUsed
 				r.items[i].Status = result.Status
+				r.explain(&r.items[i])
 				p.touch(r)
 			}
 		}
@@ -122,6 +124,10 @@ func (p *Pool) recordAgreed(b *executedBundle) bool {
 	if r.slot == b.slot {
 		r.recallResults(b.txs)
 	}
+	r.aborts = aborts(b.steps)
+	for i := range b.txs {
+		r.explain(&b.txs[i])
+	}
 	if err := p.recordExecution(r, &BundleResult{Slot: b.slot, Items: r.assignItems(b.txs, bracketed(b.steps))}); err != nil {
 		p.log.Error("Agreed bundle is not what its hash says", "bundle", b.hash, "slot", b.slot, "err", err)
 		return false
@@ -130,6 +136,27 @@ func (p *Pool) recordAgreed(b *executedBundle) bool {
 		p.remember(r.entry)
 	}
 	return true
+}
+
+// aborts returns the reasons that steps name, by transaction.
+func aborts(steps []sequence.Step) (out map[common.Hash]string) {
+	for _, st := range steps {
+		if st.Reason == nil {
+			continue
+		}
+		if out == nil {
+			out = map[common.Hash]string{}
+		}
+		out[crypto.Keccak256Hash(st.Transactions[0])] = synccall.Recorded(st.Reason).Explain(RevertReason)
+	}
+	return out
+}
+
+// explain gives a transaction that has failed alone the reason that its leader reports.
+func (r *record) explain(it *ItemResult) {
+	if it.Status == 0 {
+		it.RevertReason = cmp.Or(r.aborts[it.TxHash], it.RevertReason)
+	}
 }
 
 // recallResults gives transactions without a result the one that they had in the same block before a restart.

@@ -72,3 +72,23 @@ func TestAgreedAfterCrash(t *testing.T) {
 	require.Equal(t, Pending, state(t, q, other.Hash))
 	require.Empty(t, q.Agreed(nil, nil))
 }
+
+func TestVoterReportsTheLeadersReason(t *testing.T) {
+	t.Parallel()
+	raw := transfer("alice", chainA, 0).Transaction
+	step := sequence.Step{
+		Chain: chainA, Transactions: [][]byte{raw}, Expiry: now + 9, Sync: true, MayRevert: true, Reason: &sequence.Reason{Chain: chainB, Text: "slippage\x1b"},
+	}
+	step.Bundle = sequence.BundleOf([]sequence.Step{step}).Hash()
+	for status, want := range []string{"slippage\ufffd", ""} {
+		ran := map[common.Hash]Ran{crypto.Keccak256Hash(raw): {GasUsed: 1, Status: uint64(status)}}
+		for _, atOnce := range []map[common.Hash]Ran{ran, nil} {
+			p := newPool(Config{})
+			p.Agreed(agreedSlot(now+1, 7, step), atOnce)
+			p.Results(ran)
+			s, err := p.Status(step.Bundle)
+			require.NoError(t, err)
+			require.Equal(t, want, s.Items[0].RevertReason)
+		}
+	}
+}

@@ -60,6 +60,8 @@ type ItemResult struct {
 	Position     uint64       // in its block; of a simulation only
 	Trace        []byte       // its calls, as JSON; of a simulation that asked for them only
 	RevertReason string       // readable, empty if it did not revert
+	// Abort is why it ran without its remote calls; only beside a Trace.
+	Abort *sequence.Reason
 }
 
 // Failure says why a bundle did not execute.

@@ -26,6 +26,8 @@ type record struct {
 	// The last execution:
 	slot  sequence.Slot
 	items []ItemResult
+	// aborts are another leader's reasons for the transactions that ran alone.
+	aborts map[common.Hash]string
 	// replacedOn are the chains whose block of it was replaced, the first of them in slot undoneAt.
 	replacedOn []sequence.ChainID
 	undoneAt   sequence.Slot

@@ -10,6 +10,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/calltree"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 )
 
@@ -26,7 +27,9 @@ func addTraces(s *Simulation, r *bundlepool.BundleResult) error {
 		if err := json.Unmarshal(it.Trace, s.Items[i].Trace); err != nil {
 			return fmt.Errorf("the engine of chain %s gave a trace that cannot be read: %w", it.Chain, err)
 		}
-		calltree.ExplainReverts(s.Items[i].Trace)
+		if calltree.ExplainReverts(s.Items[i].Trace); it.Abort != nil {
+			calltree.ExplainAbort(s.Items[i].Trace, synccall.Recorded(it.Abort))
+		}
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-// Package calltree leads from a transaction's hash to its calls over all chains. It reads only the chains, so it needs
+// Package calltree leads from a transaction's hash to its calls over all chains. It finds them in the blocks, so it needs
 // no index, and knows a transaction for as long as their clients do.
 package calltree
 
@@ -57,6 +57,7 @@ const (
 // Reader reads executions. All its users share its limits.
 type Reader struct {
 	chains    map[uint64]Chain
+	ledger    Ledger
 	queue     *credit.Queue
 	allowance *credit.Shared
 	now       func() time.Time
@@ -64,8 +65,8 @@ type Reader struct {
 }
 
 // NewReader makes a reader of chains, by their IDs.
-func NewReader(chains map[uint64]Chain, now func() time.Time, l log.Logger) *Reader {
-	return &Reader{chains, credit.NewQueue(maxRunning, maxWaiting), credit.NewShared(now), now, l}
+func NewReader(chains map[uint64]Chain, slots Ledger, now func() time.Time, l log.Logger) *Reader {
+	return &Reader{chains, slots, credit.NewQueue(maxRunning, maxWaiting), credit.NewShared(now), now, l}
 }
 
 // Execution returns the one that a transaction belongs to. It waits for blocks to be sealed, as receipts come earlier.
@@ -119,6 +120,9 @@ func (r *Reader) read(ctx context.Context, hash common.Hash) (*client.Execution,
 			left.fit(&frames[i])
 			ExplainReverts(&frames[i])
 		}
+	}
+	if len(out.Transactions) == 1 && parts[0].Method == "" {
+		out.Abort = r.explainAlone(&parts[0], &out.Calls[0])
 	}
 	return out, nil
 }

@@ -23,6 +23,8 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/bubble"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // chain has block 1, and none of its states.
@@ -33,6 +35,15 @@ type chain struct {
 	err      error
 	hangs    bool
 	trace    *client.Frame
+	step     *sequence.Step // nil: the ledger has pruned it
+}
+
+func (c *chain) Following(sequence.ChainID, common.Hash) (*ledger.Record, error) {
+	if c.step == nil {
+		return nil, ledger.ErrNotFound
+	}
+	c.step.Chain, c.step.Transactions = 901, [][]byte{c.txs[0]}
+	return &ledger.Record{Subblocks: []*sequence.Subblock{{Steps: []sequence.Step{*c.step}}}}, nil
 }
 
 func (c *chain) add(call engine.Call, succeeds bool) common.Hash {
@@ -82,7 +93,7 @@ func (c *chain) CallContext(_ context.Context, result any, _ string, _ ...any) e
 
 func twoChains() (a, b *chain, _ *Reader) {
 	a, b = new(chain), new(chain)
-	return a, b, NewReader(map[uint64]Chain{901: {a, a}, 902: {b, b}}, time.Now, log.NewLogger(log.DiscardHandler()))
+	return a, b, NewReader(map[uint64]Chain{901: {a, a}, 902: {b, b}}, a, time.Now, log.NewLogger(log.DiscardHandler()))
 }
 
 var sender, target = common.Address{1}, common.Address{2}
@@ -241,4 +252,26 @@ func TestHops(t *testing.T) {
 		require.NoError(t, err, seed)
 		require.Equal(t, want, got, seed)
 	}
+}
+
+func TestOnlyWhoBypassedTheGatewayIsSentThere(t *testing.T) {
+	slipped := &sequence.Step{Sync: true, Reason: &sequence.Reason{Chain: 901, Data: ErrorData("slippage")}}
+	a, _, r := twoChains()
+	hash := a.add(engine.Call{}, false)
+	for step, want := range map[*sequence.Step]string{
+		slipped: "slippage$", {}: "use the chain's gateway", {Sync: true}: "no record of why", nil: "no record of why",
+	} {
+		refused := client.Frame{Type: "CALL", To: intent.RouterV2, Error: "execution reverted", Output: notInExecution}
+		a.step, a.trace = step, new(refused)
+		a.trace.To, a.trace.Calls = target, []client.Frame{refused}
+		e, err := r.Execution(t.Context(), hash)
+		require.NoError(t, err)
+		require.Regexp(t, want, e.Calls[0].RevertReason)
+		require.Regexp(t, want, e.Calls[0].Calls[0].RevertReason)
+		require.Equal(t, step == slipped, e.Abort != nil)
+	}
+	a.step, a.trace = slipped, nil
+	e, err := r.Execution(t.Context(), hash)
+	require.NoError(t, err)
+	require.Equal(t, "slippage", e.Calls[0].RevertReason, "also without the block's state")
 }

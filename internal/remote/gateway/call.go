@@ -8,12 +8,11 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/ethereum/go-ethereum/accounts/abi"
 	"github.com/ethereum/go-ethereum/common/hexutil"
-	"github.com/ethereum/go-ethereum/crypto"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/calltree"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/pinned"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
@@ -166,12 +165,8 @@ func reverted(a *synccall.Answer) error {
 		return nil
 	}
 	data := a.ReturnData
-	if a.Aborted { // tools show the data rather than the message, and know none of the router's errors
-		text, err := abi.Arguments{{Type: abi.Type{T: abi.StringTy}}}.Pack(a.Reason)
-		if err != nil {
-			return err
-		}
-		data = slices.Concat(crypto.Keccak256([]byte("Error(string)"))[:4], text)
+	if a.Aborted {
+		data = calltree.ErrorData(a.Reason)
 	}
 	return &ethrpc.CallError{Code: codeReverted, Message: "execution reverted: " + a.Reason, Data: hexutil.Encode(data)}
 }

@@ -10,8 +10,10 @@ import (
 	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/vm"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/calltree"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 )
@@ -57,6 +59,12 @@ func (m *debug) TraceCall(ctx context.Context, call, block param, o *traceOption
 	if a.Trace == nil {
 		return nil, cmp.Or(reverted(a), errors.New("the engines have recorded no trace: upgrade op-geth"))
 	}
+	if calltree.ExplainReverts(a.Trace); a.Abort != nil {
+		if !a.Succeeded { // the search may have stopped it before its end
+			a.Trace.Error = cmp.Or(a.Trace.Error, vm.ErrExecutionReverted.Error())
+		}
+		calltree.ExplainAbort(a.Trace, a.Abort)
+	}
 	return o.apply(*a.Trace)
 }
 
@@ -66,17 +74,39 @@ func (m *debug) TraceTransaction(ctx context.Context, hash common.Hash, o *trace
 	}
 	var local json.RawMessage
 	err := m.chain.Ask(ctx, &local, "debug_traceTransaction", hash, o)
-	if err != nil || !bytes.Contains(local, fmt.Appendf(nil, `"%#x"`, synccall.Second.Address())) {
+	whole := local
+	if err == nil && o.Config.OnlyTopCall && bytes.Contains(local, []byte(`"error"`)) { // its reason may lie deeper
+		whole = nil
+		err = m.chain.Ask(ctx, &whole, "debug_traceTransaction", hash, traceOptions{Tracer: o.Tracer})
+	}
+	if err != nil || !bytes.Contains(whole, fmt.Appendf(nil, `"%#x"`, synccall.Second.Address())) {
 		return local, err
 	}
 	e, err := m.Sequencer.Trace(ctx, hash)
 	switch {
 	case err != nil:
 		return nil, err
+	case e.Abort != nil:
+		return withAbort(local, e)
 	case !slices.ContainsFunc(e.Transactions[1:], func(tx client.ExecutionTx) bool { return tx.Hash == hash && tx.Role == "user" }):
 		return local, nil // it has no bracket, or is a carrier: its trace begins with its own call
+	case o.Config.OnlyTopCall && o.Config.WithLog && e.Calls[0].Error != "":
+		return local, nil // a failure has no logs
 	case e.Untraced != "":
 		return nil, errors.New(e.Untraced)
 	}
 	return o.apply(e.Calls[0])
+}
+
+// withAbort puts the true reason into the client's trace of a transaction that ran alone.
+func withAbort(local json.RawMessage, e *client.Execution) (any, error) {
+	var fields map[string]param
+	if err := json.Unmarshal(local, &fields); err != nil {
+		return nil, err
+	}
+	fields["abort"] = encoded(e.Abort)
+	if root := e.Calls[0]; root.Error != "" {
+		fields["output"], fields["revertReason"] = encoded(root.Output), encoded(root.RevertReason)
+	}
+	return fields, nil
 }

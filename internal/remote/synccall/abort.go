@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // ErrNotOptedIn is an error of Discovery.Reach, for a chain that no later slot offers either.
@@ -48,6 +50,17 @@ func (a *Abort) Explain(revertReason func([]byte) string) string {
 		return a.Reason + "; " + reason
 	}
 	return reason
+}
+
+// Recorded is the abort that a step of the ledger names.
+func Recorded(r *sequence.Reason) *Abort {
+	text := strings.Map(func(c rune) rune { // any leader can write it, and terminals show it
+		if !unicode.IsPrint(c) {
+			return unicode.ReplacementChar
+		}
+		return c
+	}, r.Text)
+	return &Abort{Chain: uint64(r.Chain), Reason: text, Data: r.Data}
 }
 
 // Insists says whether an access list names Want. Its transaction is then dropped rather than succeed without its remote calls.

@@ -32,6 +32,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/subsidy"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/calltree"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/gateway"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
@@ -44,6 +45,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/stock"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
@@ -64,11 +66,13 @@ type node struct {
 	lost    *big.Int // by the relayer, as voters count it
 	behind  atomic.Bool
 	reorgs  byte
+	records records
 
 	// Anew after a restart.
 	pool    *watchedPool
 	leader  *builder.Builder
 	runner  *dryrun.Runner
+	api     *rpc.API
 	gateway *ethclient.Client
 
 	slot   sequence.Slot
@@ -83,6 +87,13 @@ type rollup struct {
 	watched *watched.Chain
 	head    engine.BlockInfo
 	session engine.Session
+}
+
+// records has the slots by the parents of their blocks.
+type records map[common.Hash]*ledger.Record
+
+func (r records) Following(_ sequence.ChainID, parent common.Hash) (*ledger.Record, error) {
+	return r[parent], nil
 }
 
 var nodeChains = []uint64{chainA, chainB, single}
@@ -186,7 +197,7 @@ var wallets = enginetest.Accounts(400)[len(accounts):]
 const l1BaseFee, l1Scalar, operatorScalar, operatorConstant = params.GWei, 1e6, 3, 7000
 
 func newNode(t *testing.T, dailyEther float64) *node {
-	n := &node{t: t, ctx: context.Background(), rollups: map[uint64]*rollup{}, lost: new(big.Int)}
+	n := &node{t: t, ctx: context.Background(), rollups: map[uint64]*rollup{}, lost: new(big.Int), records: records{}}
 	n.clock = leaping{clock.NewDeterministicClock(time.Unix(int64(enginetest.GenesisTime), 0))}
 	n.subsidy = subsidy.New(dailyEther, func(_ sequence.ChainID, _, loss *big.Int) { n.lost.Add(n.lost, loss) })
 	deps, cfg := map[eth.ChainID]*depset.StaticConfigDependency{}, executor.Config{History: noHistory{}}
@@ -220,6 +231,10 @@ func (n *node) startRollup(id uint64) *rollup {
 	}
 	for at, code := range apps(id) {
 		alloc[at] = types.Account{Code: code.Bytes(), Balance: common.Big0}
+	}
+	alloc[token] = types.Account{Code: contract("InteropTestTokenV2")().DeployedBytecode.Object, Balance: common.Big0}
+	for _, x := range actors {
+		alloc[x.Address] = types.Account{Code: secondActor().DeployedBytecode.Object, Balance: wide(funds)}
 	}
 	for _, w := range wallets {
 		alloc[w.Addr] = types.Account{Balance: wide(3.5 * params.Ether)}
@@ -279,10 +294,15 @@ func (n *node) restart() {
 		Bundles: pool, Relayer: relayer, Relays: relay.DefaultPolicy(), Refunds: refund.Off{}, Fills: engine.Priority, Failsafe: func() bool { return false },
 		Clock: n.clock, Log: quiet, Metrics: uncounted{}, Credit: cfg.Credit, Subsidy: n.subsidy,
 	})
-	api := must(rpc.NewAPI(rpc.Config{SlotSeconds: 1, SimulationTime: time.Hour, Credit: cfg.Credit, Now: n.clock.Now}, pool, simulating{n.runner}, nil, nil, nil))
+	traced := map[uint64]calltree.Chain{}
+	for id, r := range n.rollups {
+		traced[id] = calltree.Chain{Blocks: r.Engine(), Public: r.client.Client()}
+	}
+	trees := calltree.NewReader(traced, n.records, n.clock.Now, quiet)
+	n.api = must(rpc.NewAPI(rpc.Config{Execution: trees.Execution, SlotSeconds: 1, SimulationTime: time.Hour, Credit: cfg.Credit, Now: n.clock.Now}, pool, simulating{n.runner}, nil, nil, nil))
 	server := httptest.NewServer(must(gateway.New(gateway.Config{
 		Clients:   map[sequence.ChainID]*gateway.Client{home: client, there.ID: must(gateway.Dial(there.HTTPEndpoint()))},
-		Sequencer: api, Pool: pool, Tips: n.runner.Tips, Prices: n.runner.Prices, Subsidy: n.subsidy,
+		Sequencer: n.api, Pool: pool, Tips: n.runner.Tips, Prices: n.runner.Prices, Subsidy: n.subsidy,
 		FeeCap: 1, ListTime: time.Hour, Now: n.clock.Now, Log: quiet,
 		Rollups: map[sequence.ChainID]*oprollup.Config{home: n.rollups[chainA].Rollup, there.ID: there.Rollup}, Rules: stock.ChainConfig,
 		Behind: func() string { return map[bool]string{true: "it is behind the set"}[n.behind.Load()] },
@@ -349,6 +369,7 @@ func (n *node) subblock() *builder.Order {
 
 func (n *node) seal() {
 	for _, r := range n.rollups {
+		n.records[r.head.Hash] = &ledger.Record{Subblocks: n.agreed}
 		hash := must(r.session.Seal(n.ctx)).ExecutionPayload.BlockHash
 		require.NoError(n.t, r.Engine().Insert(n.ctx, hash))
 		require.NoError(n.t, r.Engine().SetHead(n.ctx, hash, common.Hash{}, common.Hash{}))

@@ -50,6 +50,8 @@ type Answer struct {
 	ReturnData         []byte // or what it has reverted with
 	Reason             string // of a failure, in one line
 	GasUsed            uint64
+	// Abort is why a transaction would run alone, whatever comes of that.
+	Abort *Abort
 	// Gas is a limit with which it succeeds, and with which a leader searches for long enough.
 	Gas uint64
 	// Needs are those of a transaction that makes the call, if it was held to such rules.
@@ -92,6 +94,7 @@ func (d *Discovery) Answer(ctx context.Context, q Query, revertReason func([]byt
 		}
 		a.Dropped = aborted && run.Succeeded() && Insists(d.Tx.AccessList)
 	}
+	a.Abort = abort
 	// A read that is only too large for one call would get what its catches make of that.
 	if !aborted || run.Succeeded() && !a.Dropped && !abort.Reverted && (!d.reading || !abort.limit) {
 		a.Succeeded, a.ReturnData, a.GasUsed = run.Succeeded(), run.ReturnData, run.GasUsed

@@ -46,6 +46,9 @@ func writeExecution(w io.Writer, e *client.Execution) {
 		}
 		fmt.Fprintln(w)
 	}
+	if a := e.Abort; a != nil {
+		fmt.Fprintf(w, "ran without its remote calls, which aborted on chain %d: %s\n", uint64(a.ChainID), a.Reason)
+	}
 	if len(e.Hops) > 0 {
 		fmt.Fprintln(w, "calls between chains")
 		writeCalls(w, "  ", e.Hops, 0)

@@ -531,7 +531,8 @@ function callList(frames, label) {
   return [note(label), h("ol", { class: "calls", "aria-label": label, tabindex: 0 }, ...frames.flatMap((f) => rows(f, 0)))];
 }
 
-const callTrees = ({ hops, calls, untraced }) => [
+const callTrees = ({ hops, calls, untraced, abort }) => [
+  ...(abort ? [note(`It ran without its remote calls, which aborted on chain ${BigInt(abort.chainId)}: `, h("span", { class: "fail" }, abort.reason))] : []),
   ...(hops ? callList(hops, "Calls between chains") : []),
   ...callList(calls, untraced ? `Signed calls only (${untraced})` : "All calls"),
 ];
