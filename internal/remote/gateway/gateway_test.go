@@ -266,3 +266,23 @@ func TestSubscriptionLimits(t *testing.T) {
 	fill("192.0.2.1:2", 1)
 	fill("", maxSubscriptions-maxPerSource)
 }
+
+func TestReadsOfOpReth(t *testing.T) {
+	w := newWorld(t)
+	for _, method := range strings.Fields("eth_baseFee eth_callMany eth_coinbase eth_getAccountInfo eth_getBlockAccessList") {
+		w.set(method, method)
+		require.Equal(t, method, w.ask(method))
+	}
+
+	const byNonce = "eth_getTransactionBySenderAndNonce"
+	w.set(byNonce, object{"blockNumber": "0x1"})
+	require.Equal(t, object{"blockNumber": "0x1"}, w.ask(byNonce, user, "0x0"))
+	w.set(byNonce, object{"blockNumber": nil})
+	require.Nil(t, w.ask(byNonce, user, "0x0"), "the mempool is private")
+
+	bundles := []object{{"transactions": []object{{"to": user}}}}
+	w.set("eth_simulateV1", []object{{"number": "0x1", "calls": []object{{"gasUsed": "0x1"}}}})
+	require.Equal(t, "eth_callMany", w.ask("eth_callMany", bundles))
+	w.set(`eth_simulateV1 "0xfe"`, []object{{"number": "0x1", "calls": []object{{"gasUsed": "0x2"}}}})
+	require.ErrorContains(t, w.fails("eth_callMany", bundles), "does not follow")
+}

@@ -146,6 +146,40 @@ func (m *eth) ProtocolVersion(ctx context.Context) (json.RawMessage, error) {
 	return m.chain.Read(ctx, "eth_protocolVersion")
 }
 
-func (m *eth) CallMany(ctx context.Context, bundles, at, state param) (json.RawMessage, error) {
-	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_callMany", bundles, at, state)
+func (m *eth) Coinbase(ctx context.Context) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_coinbase")
+}
+
+func (m *eth) Mining(ctx context.Context) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_mining")
+}
+
+func (m *eth) Hashrate(ctx context.Context) (json.RawMessage, error) {
+	return m.chain.Read(ctx, "eth_hashrate")
+}
+
+func (m *eth) GetBlockAccessList(ctx context.Context, block param) (json.RawMessage, error) {
+	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_getBlockAccessList", block)
+}
+
+func (m *eth) GetBlockAccessListRaw(ctx context.Context, block param) (json.RawMessage, error) {
+	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_getBlockAccessListRaw", block)
+}
+
+func (m *eth) GetBlockAccessListByBlockHash(ctx context.Context, hash param) (json.RawMessage, error) {
+	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_getBlockAccessListByBlockHash", hash)
+}
+
+func (m *eth) GetBlockAccessListByBlockNumber(ctx context.Context, number param) (json.RawMessage, error) {
+	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_getBlockAccessListByBlockNumber", number)
+}
+
+// GetTransactionBySenderAndNonce hides what is in no block yet: anybody could list the mempool with it.
+func (m *eth) GetTransactionBySenderAndNonce(ctx context.Context, sender, nonce param) (json.RawMessage, error) {
+	out, err := m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_getTransactionBySenderAndNonce", sender, nonce)
+	var tx struct{ BlockNumber param }
+	if !decodes(&out, &tx) || tx.BlockNumber == nil {
+		return nil, err
+	}
+	return out, err
 }

@@ -3,12 +3,14 @@ package gateway
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"reflect"
 	"strings"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 )
@@ -17,6 +19,8 @@ func encoded(decoded any) param {
 	data, _ := json.Marshal(decoded) // it came from JSON
 	return new(json.RawMessage(data))
 }
+
+var errNotFollowed = ethrpc.Invalid("a call reaches another chain, which this method does not follow: use eth_call or debug_traceCall for it")
 
 // SimulateV1 refuses calls that reach another chain, for which the client reports a revert. It finds them as rehearse does.
 func (m *eth) SimulateV1(ctx context.Context, options, block param) (json.RawMessage, error) {
@@ -44,7 +48,31 @@ func (m *eth) SimulateV1(ctx context.Context, options, block param) (json.RawMes
 	if err != nil && !strings.Contains(err.Error(), "gas") {
 		return nil, err
 	} else if !reflect.DeepEqual(usual, burnt) { // also if the later calls have no gas left
-		return nil, ethrpc.Invalid("a call reaches another chain, which %s does not follow: use eth_call or debug_traceCall for it", method)
+		return nil, errNotFollowed
+	}
+	return out, nil
+}
+
+// CallMany is op-reth's. Its results have no gas, so SimulateV1 finds the remote calls whose reverts a contract hides.
+func (m *eth) CallMany(ctx context.Context, bundles, at, state param) (json.RawMessage, error) {
+	out, err := m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_callMany", bundles, at, state)
+	var (
+		given []struct{ Transactions []param }
+		where struct{ BlockNumber param }
+		calls []param
+	)
+	if err != nil || !m.Pool.Brackets(m.chain.ID) || !decodes(bundles, &given) {
+		return out, err
+	}
+	for _, b := range given {
+		calls = append(calls, b.Transactions...)
+	}
+	if decodes(at, &where); ethrpc.Names(where.BlockNumber, gethrpc.PendingBlockNumber) { // it cannot be built on
+		where.BlockNumber = nil
+	}
+	_, err = m.SimulateV1(ctx, encoded(map[string]any{"blockStateCalls": []any{map[string]any{"calls": calls, "stateOverrides": state}}}), where.BlockNumber)
+	if _, ours := errors.AsType[*client.Error](err); ours { // what the client refuses to try counts as plain, as for eth_call
+		return nil, err
 	}
 	return out, nil
 }

@@ -5,11 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"math/rand"
+	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/eth/filters"
 	"github.com/ethereum/go-ethereum/ethclient"
+	gethrpc "github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
@@ -88,4 +92,23 @@ func TestSimulationOfSeveralCallsSaysWhatItCannotFollow(t *testing.T) {
 	require.NoError(t, simulate(staysPut))
 	require.ErrorContains(t, simulate(counts), "does not follow")
 	require.ErrorContains(t, simulate(strays), "does not follow", "though it catches the revert")
+}
+
+// A newer op-geth may bring methods, which the gateway has to list.
+func TestGatewayHasEveryReadOfTheClient(t *testing.T) {
+	n := newNode(t, 0)
+	backend := n.rollups[chainA].Backend()
+	var withheld []string
+	for _, api := range append(backend.APIs(), gethrpc.API{Namespace: "eth", Service: new(filters.FilterAPI)}) {
+		for m := range reflect.TypeOf(api.Service).Methods() {
+			if api.Namespace != "eth" || m.Type.NumOut() > 0 && m.Type.Out(0) == reflect.TypeFor[*gethrpc.Subscription]() {
+				continue
+			}
+			err := n.gateway.Client().Call(nil, "eth_"+strings.ToLower(m.Name[:1])+m.Name[1:], make([]any, 9)...) // too many params to run
+			if strings.Contains(err.Error(), "does not exist") {
+				withheld = append(withheld, m.Name)
+			}
+		}
+	}
+	require.ElementsMatch(t, strings.Fields("Sign SignTransaction SendTransaction Resend PendingTransactions NewPendingTransactionFilter SubscribeSyncStatus"), withheld)
 }
