@@ -34,6 +34,20 @@ type Frame struct {
 	// Truncated says that Input or Output is cut short. Omitted counts the calls that are missing below this one.
 	Truncated bool           `json:"truncated,omitempty"`
 	Omitted   hexutil.Uint64 `json:"omitted,omitempty"`
+	// Logs are the call's own, in the trace of a transaction in a block.
+	Logs []FrameLog `json:"logs,omitempty"`
+	// Function and Result are Input and Output in words, where a tool has decoded them with an ABI.
+	Function string `json:"function,omitempty"`
+	Result   string `json:"result,omitempty"`
+}
+
+// FrameLog is a log of a Frame.
+type FrameLog struct {
+	Address  common.Address `json:"address"`
+	Topics   []common.Hash  `json:"topics"`
+	Data     hexutil.Bytes  `json:"data"`
+	Position hexutil.Uint64 `json:"position"`        // how many of the frame's calls come before it
+	Event    string         `json:"event,omitempty"` // as Frame.Function
 }
 
 // TraceBundle is SimulateBundle with each item's Trace.

@@ -3,6 +3,7 @@
 //   - synccall: finding and checking plans, and their carriers.
 //   - syncrouter: deploying the routers.
 //   - calltree: a transaction's calls over all chains.
+//   - abis: such calls in words, by an app's ABIs, and console.log.
 //   - gateway: each chain's Ethereum RPC.
 //   - pinned: remote calls at a named block, or with overrides.
 //   - callfree: which functions of a contract can call nobody.

@@ -137,6 +137,8 @@ type Config struct {
 
 	// StatusPage has every operator serve its status page.
 	StatusPage bool
+	// ABIs are the build folders with which that page decodes calls.
+	ABIs []string
 	// Streams has every operator serve the Subblocks streams.
 	Streams bool
 

@@ -153,7 +153,7 @@ func (o *localOperator) startNode(ctx context.Context) error {
 		optIn(s, o.plan.Chains)
 	}
 	opts := service.Options{
-		Version: "devnet", Engines: ready,
+		Version: "devnet", Engines: ready, ABIs: p.ABIs,
 		RequestStop: func(err error) { o.fail(fmt.Errorf("op-node asks to stop: %w", err)) },
 	}
 	if o.options != nil {

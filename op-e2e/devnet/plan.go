@@ -61,6 +61,7 @@ type operatorPlan struct {
 	Node        int                 `json:"nodePort"` // 0: any free one, which it then keeps
 	RPC         int                 `json:"sharedSequencerPort"`
 	StatusPage  bool                `json:"statusPage"`
+	ABIs        []string            `json:"abis,omitempty"`
 	Status      int                 `json:"statusPort"`
 	Protocol    uint64              `json:"protocol,omitempty"` // of an operator that is alone
 	Encrypted   bool                `json:"encrypted,omitempty"`
@@ -140,6 +141,7 @@ func (d *Devnet) plans() ([]*operatorPlan, error) {
 			p.L1 = "http://" + d.cfg.L1Dial(i, strings.TrimPrefix(p.L1, "http://"))
 		}
 		p.Node, p.RPC, p.Status, p.Engine = d.cfg.Ports.of(i)
+		p.ABIs = d.cfg.ABIs
 		p.StatusPage, p.Streams, p.Relays, p.Encrypted = d.cfg.StatusPage, d.cfg.Streams, d.cfg.Relays, d.cfg.Encrypted
 		p.Order, p.BundleOrder, p.BundleShare = d.cfg.Order, d.cfg.BundleOrder, d.cfg.BundleShare
 		p.Metrics = d.cfg.Ports.metrics(i)

@@ -7,6 +7,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/abis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
@@ -32,7 +33,16 @@ type pageSource struct{ *statusSource }
 var _ statuspage.Tracer = pageSource{}
 
 func (s pageSource) Execution(ctx context.Context, hash common.Hash) (*client.Execution, error) {
-	return s.callTrees.Execution(ctx, hash)
+	e, err := s.callTrees.Execution(ctx, hash)
+	if err != nil {
+		return nil, err
+	}
+	known, err := abis.Read(s.abis...)
+	if err != nil { // as during a build
+		s.log.Warn("The status page lacks ABIs", "err", err)
+	}
+	known.Decode(e)
+	return e, nil
 }
 
 func (s pageSource) Bundle(hash common.Hash) (bundlepool.Status, error) {

@@ -50,6 +50,8 @@ type Options struct {
 	// Engines are connected engines, one for each sequenced chain. The service does not
 	// close them. If nil, it dials the engines of the configuration.
 	Engines []engine.Engine
+	// ABIs are an app's build folders, with which a devnet's status page decodes calls. Each search reads them anew.
+	ABIs []string
 	// Machine wraps the machine that the rotation drives, for tests of operators that lie.
 	// May be nil.
 	Machine func(m rotation.Machine) rotation.Machine

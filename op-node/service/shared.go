@@ -94,7 +94,7 @@ func (sh *shared) open(ctx context.Context, opts *Options) (err error) {
 	sh.metrics.SetProtocol(protocol.V1, uint64(sh.cfg.Subblocks))
 	status := &statusSource{
 		env: sh.env, records: sh.records, messages: sh.messages, bundles: sh.bundles, agreement: sh.agreement, rules: r,
-		gossip: newGossipWatch(sh.all, sh.log), callTrees: sh.engines.readCallTrees(sh.records.ledger),
+		gossip: newGossipWatch(sh.all, sh.log), callTrees: sh.engines.readCallTrees(sh.records.ledger), abis: opts.ABIs,
 	}
 	sh.api.status, sh.api.page = status, newPage(status)
 	if err := sh.makeCore(opts); err != nil {

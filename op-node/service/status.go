@@ -22,6 +22,7 @@ type statusSource struct {
 	gossip    *gossipWatch
 	tips      tipWatch
 	callTrees *calltree.Reader
+	abis      []string
 }
 
 func (s *statusSource) Status(context.Context) (*rpc.Status, error) {

@@ -73,6 +73,8 @@ type tried struct {
 	Fate   string      `json:"fate"` // executed, or what became of it afterwards
 	Reason string      `json:"reason,omitempty"`
 	Chains []string    `json:"chains"`
+	// Transaction is set for a wallet's, whose sender knows no other hash.
+	Transaction common.Hash `json:"transaction,omitzero"`
 	// Encrypted says that it got its place unread.
 	Encrypted bool `json:"encrypted,omitempty"`
 }

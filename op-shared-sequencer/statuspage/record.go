@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ethereum/go-ethereum/crypto"
+
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
@@ -188,6 +190,9 @@ func bundlesOf(sub *sequence.Subblock) []tried {
 			chains[st.Chain] = true
 		}
 		out = append(out, tried{Hash: run[0].Bundle, Fate: "executed", Chains: names(chains), Encrypted: decrypted > 0})
+		if b := sequence.BundleOf(run); bundlepool.IsLone(b) {
+			out[len(out)-1].Transaction = crypto.Keccak256Hash(b.Items[0].Transaction)
+		}
 		decrypted -= len(run)
 	}
 	return out[:min(len(out), maxTried)]

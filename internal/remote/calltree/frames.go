@@ -34,10 +34,11 @@ func (r *Reader) traced(ctx context.Context, plan *synccall.Plan, parts []part) 
 	began := r.now()
 	defer func() { settle(gas, r.now().Sub(began)) }()
 
+	options := map[string]any{"tracer": "callTracer", "tracerConfig": map[string]bool{"withLog": true}, "timeout": traceTime.String()}
 	traces := map[uint64]*client.Frame{}
 	for _, p := range parts {
 		f := new(client.Frame)
-		err := r.chains[p.chain].Public.CallContext(ctx, f, "debug_traceTransaction", p.tx.Hash(), map[string]string{"tracer": "callTracer", "timeout": traceTime.String()})
+		err := r.chains[p.chain].Public.CallContext(ctx, f, "debug_traceTransaction", p.tx.Hash(), options)
 		if err != nil || f.Type == "" {
 			r.log.Debug("A transaction cannot be traced", "chain", p.chain, "tx", p.tx.Hash(), "err", err)
 			return nil, fmt.Errorf("the client of chain %d gave no trace: it needs the debug API, and the state of block %d", p.chain, p.block.Number-1)
@@ -145,7 +146,7 @@ func ExplainReverts(f *client.Frame) {
 	}
 }
 
-// Limits of an answer. Past maxBytes, inputs and outputs keep their selectors.
+// Limits of an answer. Past maxBytes, inputs and outputs keep their selectors, and logs are left out.
 const (
 	maxFrames = 2048
 	maxBytes  = 1 << 20
@@ -161,6 +162,12 @@ func (r *room) fit(f *client.Frame) {
 			*data, f.Truncated = (*data)[:most], true
 		}
 		r.bytes -= len(*data)
+	}
+	for i, l := range f.Logs {
+		if r.bytes -= len(l.Data) + common.HashLength*(len(l.Topics)+1); r.bytes < 0 {
+			f.Logs, f.Truncated = f.Logs[:i], true
+			break
+		}
 	}
 	for i := range f.Calls {
 		if r.frames <= 0 {

@@ -44,7 +44,15 @@ func (o *traceOptions) apply(f client.Frame) (any, error) {
 	if o.Config.OnlyTopCall {
 		f.Calls = nil
 	}
+	dropLogs(&f)
 	return f, nil
+}
+
+func dropLogs(f *client.Frame) {
+	f.Logs = nil
+	for i := range f.Calls {
+		dropLogs(&f.Calls[i])
+	}
 }
 
 func (m *debug) TraceCall(ctx context.Context, call, block param, o *traceOptions) (any, error) {

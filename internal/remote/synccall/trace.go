@@ -144,7 +144,9 @@ func (m *merger) remote(from, to account, input []byte, outer *client.Frame) (cl
 // frame copies a frame of a chain, with remote calls in place of the router's work.
 func (m *merger) frame(chain uint64, f *client.Frame) client.Frame {
 	out := *f
-	out.Calls = nil
+	if out.Calls = nil; f.To == m.router.Address() {
+		out.Logs = nil
+	}
 	if m.frames++; m.frames > maxFrames {
 		out.Omitted += hexutil.Uint64(len(f.Calls))
 		return out

@@ -16,6 +16,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/urfave/cli/v2"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/abis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/progress"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
@@ -66,6 +67,9 @@ func up(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	if _, err := abis.Read(c.StringSlice(abiFlag.Name)...); err != nil {
+		return fmt.Errorf("--%s: %w", abiFlag.Name, err)
+	}
 	cfg, logFile, err := baseConfig(c)
 	if err != nil {
 		return err
@@ -74,7 +78,7 @@ func up(c *cli.Context) error {
 	cfg.Chains, cfg.Ports, cfg.P2P, cfg.StatusPage, cfg.NoBatcher = chains, ports, c.Bool(p2pFlag.Name), true, c.Bool(noBatcherFlag.Name)
 	cfg.Streams, cfg.Relays, cfg.Encrypted = c.Bool(streamsFlag.Name), relays, c.Bool(encryptedFlag.Name)
 	cfg.Order, cfg.BundleOrder, cfg.BundleShare, cfg.LeanGenesis = fills, order, share, c.Bool(leanGenesisFlag.Name)
-	cfg.State, cfg.Archive = state, c.Bool(archiveFlag.Name)
+	cfg.State, cfg.Archive, cfg.ABIs = state, c.Bool(archiveFlag.Name), c.StringSlice(abiFlag.Name)
 	out := c.App.Writer
 	fmt.Fprintln(out, "starting L1, execution clients, op-node, batchers and proposer; data in "+cfg.Dir)
 	return run(c.Context, cfg, func(ctx context.Context, d *devnet.Devnet) error {
@@ -112,6 +116,9 @@ func up(c *cli.Context) error {
 			case <-ctx.Done():
 				return nil
 			case s := <-watch.Slots():
+				if c.Bool(consoleFlag.Name) {
+					printConsole(ctx, d, s, line)
+				}
 				line.show(s, d.Chains(), waiting(ctx, d))
 			}
 		}
@@ -261,6 +268,14 @@ func (s *statusLine) show(slot devnet.SlotSeen, chains []uint64, bundles int) {
 		fmt.Fprintln(s.w, line)
 	}
 	s.shown = true
+}
+
+// keep prints a line that the next slot does not overwrite.
+func (s *statusLine) keep(line string) {
+	if s.terminal {
+		line = "\r\033[K" + line
+	}
+	fmt.Fprintln(s.w, line)
 }
 
 func (s *statusLine) end() {

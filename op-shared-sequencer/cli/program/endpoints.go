@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"strconv"
-	"time"
 
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 	"github.com/urfave/cli/v2"
@@ -34,7 +33,15 @@ func addDir(command *cli.Command) {
 	}
 	if len(names) > 0 {
 		command.Flags = append(command.Flags, DirFlag())
-		command.Before = func(c *cli.Context) error { return findEndpoints(c, slices.DeleteFunc(slices.Clone(names), c.IsSet)) }
+		own := command.Before
+		command.Before = func(c *cli.Context) error {
+			if own != nil {
+				if err := own(c); err != nil {
+					return err
+				}
+			}
+			return findEndpoints(c, slices.DeleteFunc(slices.Clone(names), c.IsSet))
+		}
 	}
 }
 
@@ -51,8 +58,9 @@ func findEndpoints(c *cli.Context, missing []string) error {
 	for _, name := range missing {
 		url := endpoints[name].URL(settings)
 		if settings == nil && name == NodeRPCFlag.Name {
-			answers := func(url string) bool { return isNode(c.Context, url, c.Duration(TimeoutFlag.Name)) }
-			url = usualNodes[max(0, slices.IndexFunc(usualNodes, answers))]
+			// An execution client has the same default port.
+			isNode := func(url string) bool { return answers(c, url, "heartbeat_check") }
+			url = usualNodes[max(0, slices.IndexFunc(usualNodes, isNode))]
 		}
 		if err := c.Set(name, url); err != nil {
 			return err
@@ -61,14 +69,26 @@ func findEndpoints(c *cli.Context, missing []string) error {
 	return nil
 }
 
-// isNode tells op-node from an execution client, which has the same default port.
-func isNode(ctx context.Context, url string, timeout time.Duration) bool {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+// The default sharedseq RPCs.
+var usualOperator, usualDevnet = RPCFlag.Value, "http://127.0.0.1:7546"
+
+// FindDevnet is the Before of a command for developers. It points --rpc at a running devnet, unless there is an operator.
+func FindDevnet(c *cli.Context) error {
+	const method = "sharedseq_status"
+	settings, _ := installed.Read(c.Path(dirFlag.Name)) // findEndpoints reports the error
+	if settings != nil || c.IsSet(RPCFlag.Name) || c.IsSet(dirFlag.Name) || answers(c, usualOperator, method) || !answers(c, usualDevnet, method) {
+		return nil
+	}
+	return c.Set(RPCFlag.Name, usualDevnet)
+}
+
+func answers(c *cli.Context, url, method string) bool {
+	ctx, cancel := context.WithTimeout(c.Context, c.Duration(TimeoutFlag.Name))
 	defer cancel()
 	node, err := gethrpc.DialContext(ctx, url)
 	if err != nil {
 		return false
 	}
 	defer node.Close()
-	return node.CallContext(ctx, nil, "heartbeat_check") == nil
+	return node.CallContext(ctx, nil, method) == nil
 }

@@ -26,9 +26,10 @@ func TestFindsEndpoints(t *testing.T) {
 		t.Cleanup(s.Close)
 		return s.URL
 	}
+	var before cli.BeforeFunc
 	found := func(args ...string) (urls []string) {
 		app := New("test", "", Env{Out: io.Discard, Err: io.Discard}, &cli.Command{
-			Name: "show", Flags: FlagSet(RPCFlag, NodeRPCFlag, TimeoutFlag), Action: func(c *cli.Context) error {
+			Name: "show", Flags: FlagSet(RPCFlag, NodeRPCFlag, TimeoutFlag), Before: before, Action: func(c *cli.Context) error {
 				urls = []string{c.String(RPCFlag.Name), c.String(NodeRPCFlag.Name)}
 				return nil
 			},
@@ -41,6 +42,16 @@ func TestFindsEndpoints(t *testing.T) {
 	replace(t, &dirFlag.Value, t.TempDir())
 	replace(t, &usualNodes, []string{l1, node})
 	require.Equal(t, []string{RPCFlag.Value, node}, found(), "no settings, and L1 has op-node's default port")
+
+	replace(t, &usualOperator, l1)
+	replace(t, &usualDevnet, node)
+	require.Equal(t, RPCFlag.Value, found()[0], "an operator's command never turns to a devnet")
+	before = FindDevnet
+	require.Equal(t, node, found()[0])
+	require.Equal(t, l1, found("--rpc", l1)[0])
+	usualOperator = node
+	require.Equal(t, RPCFlag.Value, found()[0], "an operator comes first")
+	usualOperator = l1
 
 	settings := "OP_SUPERNODE_RPC_PORT=7645\r\nOP_NODE_SHARED_SEQUENCER_RPC_PORT=8670\r\n"
 	require.NoError(t, os.WriteFile(filepath.Join(dirFlag.Value, "op-node.env"), []byte(settings), 0o600))

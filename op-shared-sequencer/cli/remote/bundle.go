@@ -266,7 +266,7 @@ func writeItems(w io.Writer, items []client.Item, failure *client.Failure) error
 			return err
 		}
 		if it.Trace != nil {
-			writeCalls(w, "  ", []client.Frame{*it.Trace}, 0)
+			writeCalls(w, []client.Frame{*it.Trace})
 		}
 	}
 	if failure == nil {

@@ -9,14 +9,31 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/abis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 )
+
+var abiFlag = &cli.StringSliceFlag{
+	Name: "abi", Usage: "Output folder of forge or Hardhat, whose ABIs decode functions, errors and events.", DefaultText: "out or artifacts, if it is here",
+	TakesFile: true, EnvVars: program.EnvVars("abi"),
+}
+
+func readABIs(c *cli.Context) (*abis.Set, error) {
+	if !c.IsSet(abiFlag.Name) {
+		for _, usual := range []string{"out", "artifacts"} {
+			if known, err := abis.Read(usual); err == nil {
+				return known, nil
+			}
+		}
+	}
+	return abis.Read(c.StringSlice(abiFlag.Name)...)
+}
 
 func (a *app) traceCommand() *cli.Command {
 	return &cli.Command{
 		Name: "trace", Usage: "show a transaction's calls over all chains, with their results", ArgsUsage: "<hash>",
-		Description: "The transaction is the user's or any carrier, in a block of any chain.",
-		Flags:       program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag), Action: a.trace,
+		Description: "The transaction is the user's or any carrier, in a block of any chain. Without --rpc or an operator on this machine, it asks a running devnet.",
+		Flags:       program.FlagSet(program.RPCFlag, program.TimeoutFlag, program.JSONFlag, abiFlag), Before: program.FindDevnet, Action: a.trace,
 	}
 }
 
@@ -25,12 +42,17 @@ func (a *app) trace(c *cli.Context) error {
 	if c.NArg() != 1 || hash.UnmarshalText([]byte(c.Args().First())) != nil {
 		return program.UsageError("expected one transaction's hash, 0x and 64 hex digits; flags come before it")
 	}
+	known, err := readABIs(c)
+	if err != nil {
+		return program.UsageError("--%s: %w", abiFlag.Name, err)
+	}
 	return program.WithClient(c, client.Dial, func(ctx context.Context, operator *client.Client) error {
 		e, err := operator.TraceTransaction(ctx, hash)
 		if err != nil {
 			return program.CallError(err)
 		}
 		return a.Print(c, e, func(w io.Writer) error {
+			known.Decode(e)
 			writeExecution(w, e)
 			return nil
 		})
@@ -51,12 +73,12 @@ func writeExecution(w io.Writer, e *client.Execution) {
 	}
 	if len(e.Hops) > 0 {
 		fmt.Fprintln(w, "calls between chains")
-		writeCalls(w, "  ", e.Hops, 0)
+		writeCalls(w, e.Hops)
 	}
 	if e.Untraced == "" {
 		fmt.Fprintln(w, "all calls")
 	} else {
 		fmt.Fprintf(w, "signed calls only (%s)\n", e.Untraced)
 	}
-	writeCalls(w, "  ", e.Calls, 0)
+	writeCalls(w, e.Calls)
 }

@@ -95,7 +95,7 @@ func writeIntentSimulation(w io.Writer, sim *client.IntentSimulation) error {
 	for i, result := range sim.Results {
 		fmt.Fprintf(w, "  call %d returns %s\n", i, result)
 	}
-	writeCalls(w, "  ", sim.Trace, 0)
+	writeCalls(w, sim.Trace)
 	return writeItems(w, nil, sim.Failure)
 }
 

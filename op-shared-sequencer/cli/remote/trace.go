@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"math/big"
@@ -11,6 +12,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/abis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
@@ -48,23 +50,42 @@ var functions = func() map[[4]byte]string {
 	return out
 }()
 
-// writeCalls writes calls as the branches of a tree, and then how many are missing.
-func writeCalls(w io.Writer, indent string, calls []client.Frame, omitted uint64) {
-	for i := range calls {
-		branch, below := "├─ ", "│  "
-		if i == len(calls)-1 && omitted == 0 {
-			branch, below = "└─ ", "   "
+// writeCalls writes calls as the branches of a tree.
+func writeCalls(w io.Writer, calls []client.Frame) {
+	writeBelow(w, "  ", &client.Frame{Calls: calls})
+}
+
+// writeBelow writes a frame's calls and logs in their order, and then how many calls are missing.
+func writeBelow(w io.Writer, indent string, f *client.Frame) {
+	left, logs := len(f.Calls)+len(f.Logs), f.Logs
+	branch := func(text string) (below string) {
+		if left--; left == 0 && f.Omitted == 0 {
+			fmt.Fprintln(w, indent+"└─ "+text)
+			return indent + "   "
 		}
-		fmt.Fprintln(w, indent+branch+describeCall(&calls[i]))
-		writeCalls(w, indent+below, calls[i].Calls, uint64(calls[i].Omitted))
+		fmt.Fprintln(w, indent+"├─ "+text)
+		return indent + "│  "
 	}
-	if omitted > 0 {
-		fmt.Fprintf(w, "%s└─ %d more calls\n", indent, omitted)
+	for i := 0; left > 0; {
+		if len(logs) > 0 && (i == len(f.Calls) || uint64(logs[0].Position) <= uint64(i)) {
+			branch("emit " + cmp.Or(logs[0].Event, fmt.Sprint(logs[0].Topics[:min(1, len(logs[0].Topics))])))
+			logs = logs[1:]
+		} else {
+			writeBelow(w, branch(describeCall(&f.Calls[i])), &f.Calls[i])
+			i++
+		}
+	}
+	if f.Omitted > 0 {
+		fmt.Fprintf(w, "%s└─ %d more calls\n", indent, uint64(f.Omitted))
 	}
 }
 
 // describeTarget names what is called, and the ether that it gets.
 func describeTarget(to common.Address, data hexutil.Bytes, wei *big.Int) string {
+	return describeDecoded(to, data, "", wei)
+}
+
+func describeDecoded(to common.Address, data hexutil.Bytes, function string, wei *big.Int) string {
 	line, known := predeploys[to]
 	if !known {
 		line = to.Hex()
@@ -74,7 +95,7 @@ func describeTarget(to common.Address, data hexutil.Bytes, wei *big.Int) string 
 		if !known {
 			name = data[:4].String()
 		}
-		line += " " + name
+		line += " " + cmp.Or(function, name)
 	}
 	if wei != nil && wei.Sign() > 0 {
 		line += fmt.Sprintf("  %d wei", wei)
@@ -86,6 +107,9 @@ func describeTarget(to common.Address, data hexutil.Bytes, wei *big.Int) string 
 const maxResult = 64
 
 func describeCall(f *client.Frame) string {
+	if line, ok := abis.Console(f); ok {
+		return "console.log: " + line
+	}
 	data, wei := f.Input, f.Value.ToInt()
 	switch f.Type {
 	case "CREATE", "CREATE2":
@@ -93,9 +117,9 @@ func describeCall(f *client.Frame) string {
 	case "DELEGATECALL":
 		wei = nil
 	}
-	line := f.Type + " " + describeTarget(f.To, data, wei)
+	line := f.Type + " " + describeDecoded(f.To, data, f.Function, wei)
 	if f.Token != nil {
-		line = fmt.Sprintf("%s %s  %d of token %s", f.Type, describeTarget(f.To, data, nil), wei, f.Token)
+		line = fmt.Sprintf("%s %s  %d of token %s", f.Type, describeDecoded(f.To, data, f.Function, nil), wei, f.Token)
 	}
 	if f.ChainID != nil {
 		line = fmt.Sprintf("chain %d: %s", uint64(*f.ChainID), line)
@@ -108,6 +132,8 @@ func describeCall(f *client.Frame) string {
 		line += "  reverted: " + f.RevertReason
 	case f.Error != "":
 		line += "  " + f.Error
+	case f.Result != "":
+		line += "  returns " + f.Result
 	case len(f.Output) > maxResult:
 		line += fmt.Sprintf("  returns %s… (%d bytes)", f.Output[:maxResult], len(f.Output))
 	case len(f.Output) > 0:

@@ -506,7 +506,7 @@ function drawDetail() {
 }
 
 function bundleTable(list, slots) {
-  return h("div", { class: "wrap" }, h("table", { class: "list" }, cols("Bundle", ...(slots ? ["Slot"] : []), "Chains", "Fate"), h("tbody", {}, ...list.map((b) => h("tr", {}, h("td", { class: "mono", title: b.hash }, short(b.hash), b.encrypted && h("span", { class: "none" }, " encrypted")), slots && h("td", {}, clock(b.slot)), h("td", {}, b.chains.join(", ")), h("td", {}, fate(b.fate), b.reason && !["executed", "safe"].includes(b.fate) ? h("span", { class: "none" }, b.reason) : ""))))));
+  return h("div", { class: "wrap" }, h("table", { class: "list" }, cols("Bundle", ...(slots ? ["Slot"] : []), "Chains", "Fate"), h("tbody", {}, ...list.map((b) => h("tr", {}, h("td", { class: "mono", title: b.transaction ?? b.hash }, b.transaction ? h("a", { href: `#${b.transaction}` }, short(b.transaction)) : short(b.hash), b.encrypted && h("span", { class: "none" }, " encrypted")), slots && h("td", {}, clock(b.slot)), h("td", {}, b.chains.join(", ")), h("td", {}, fate(b.fate), b.reason && !["executed", "safe"].includes(b.fate) ? h("span", { class: "none" }, b.reason) : ""))))));
 }
 
 const note = (...text) => h("p", { class: "note" }, ...text);
@@ -517,15 +517,19 @@ function callList(frames, label) {
   const bytes = (hex, shown) => h("span", { class: "mono", title: hex.length > 1034 ? `${hex.slice(0, 1034)}…` : hex }, shown);
   const result = (hex) => hex.length === 66 && BigInt(hex) < 1n << 128n ? String(BigInt(hex)) : hex.length > 22 ? `${hex.slice(0, 10)}…${hex.slice(-8)}` : hex;
   const row = (depth, ...content) => h("li", { style: { "--depth": depth }, "aria-level": depth + 1 }, ...content);
+  // The logs before a frame's call, or after its last one.
+  const logs = (f, call, depth) => (f.logs ?? []).filter((l) => Math.min(Number(l.position), f.calls?.length ?? 0) === call)
+    .map((l) => row(depth, "emit ", bytes(l.data, l.event ?? short(l.topics?.[0]))));
   const rows = (f, depth) => [
     row(depth,
       f.chainId ? h("b", {}, `${BigInt(f.chainId)} `) : null,
-      f.type === "STATICCALL" ? "read" : f.type.toLowerCase(), " ", account(f.to), " ", f.input !== "0x" && bytes(f.input, f.input.slice(0, 10)),
+      f.type === "STATICCALL" ? "read" : f.type.toLowerCase(), " ", account(f.to), " ", f.input !== "0x" && bytes(f.input, f.function ?? f.input.slice(0, 10)),
       f.type !== "DELEGATECALL" && BigInt(f.value ?? 0) > 0n && h("span", {}, ` with ${BigInt(f.value)} `, ...(f.token ? ["of ", account(f.token)] : ["wei"])),
       f.chainId ? h("span", { class: "none" }, " by ", account(f.from)) : null,
       f.error ? h("span", { class: "fail" }, f.revertReason ? ` reverted: ${f.revertReason}` : ` ${f.error}`)
-        : f.output ? h("span", { class: "none" }, " returns ", bytes(f.output, result(f.output))) : null),
-    ...(f.calls ?? []).flatMap((c) => rows(c, depth + 1)),
+        : f.output ? h("span", { class: "none" }, " returns ", bytes(f.output, f.result ?? result(f.output))) : null),
+    ...(f.calls ?? []).flatMap((c, i) => [...logs(f, i, depth + 1), ...rows(c, depth + 1)]),
+    ...logs(f, f.calls?.length ?? 0, depth + 1),
     ...(f.omitted ? [row(depth + 1, `${Number(f.omitted)} more calls`)] : []),
   ];
   return [note(label), h("ol", { class: "calls", "aria-label": label, tabindex: 0 }, ...frames.flatMap((f) => rows(f, 0)))];
