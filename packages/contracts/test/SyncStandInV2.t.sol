@@ -7,6 +7,7 @@ import { StandInRules } from "@shared-sequencer/src/sync/testing/StandInRules.so
 import { ISyncRouterV2 } from "@shared-sequencer/src/sync/v2/ISyncRouterV2.sol";
 import { Sync } from "@shared-sequencer/src/sync/v2/Sync.sol";
 import { SyncStandInV2, installSyncStandIn } from "@shared-sequencer/src/sync/v2/testing/SyncStandInV2.sol";
+import { Tokens } from "@shared-sequencer/src/sync/v2/Tokens.sol";
 import { Puppet } from "./SyncStandIn.t.sol";
 
 contract Witness {
@@ -80,6 +81,14 @@ contract SyncStandInV2_Test is Test {
         vm.prank(USER, USER);
         sync.act(B, USER, 5, "");
         assertEq(USER.balance, 5);
+    }
+
+    function test_ether_comesHome() public {
+        address proxy = sync.makeProxy(A, address(this));
+        vm.deal(proxy, 5);
+        Tokens.bringEtherHome(USER, 3, B);
+        assertEq(USER.balance, 3);
+        assertEq(proxy.balance, 2);
     }
 
     function test_wrongChain_fails() public {

@@ -18,6 +18,7 @@ export {
 } from './contract.js'
 export type { SyncCallActions } from './decorator.js'
 export * from './errors.js'
+export { bringEtherHome } from './ether.js'
 export { operationMark, type ResultBound } from './guards.js'
 export { type EthersSigner, type IntentAccount, type IntentSigner, intentBundleHash, intentTypedData, signIntent, sponsorIntent } from './intent.js'
 export { proxyOf, type RouterOption, syncAccountAddress, syncIntentsAddress, syncRouterAddress, syncRouterV2Address } from './router.js'

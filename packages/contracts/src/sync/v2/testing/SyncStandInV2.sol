@@ -9,6 +9,7 @@ import { Request, StandInProxyV2, StandInRouterV2 } from "./StandInRouterV2.sol"
 // Libraries
 import { CHEATS, Notes } from "../../testing/Cheats.sol";
 import { Sync } from "../Sync.sol";
+import { IValueMulticall, Tokens } from "../Tokens.sol";
 
 // Interfaces
 import { ISyncRouterV2 } from "../ISyncRouterV2.sol";
@@ -16,7 +17,18 @@ import { ISyncRouterV2 } from "../ISyncRouterV2.sol";
 /// @notice Puts the stand-in at the router's address. Call it in setUp, before you deploy your contracts.
 function installSyncStandIn() view returns (SyncStandInV2) {
     standIn(address(Sync.ROUTER), type(SyncStandInV2).runtimeCode, type(StandInProxyV2).runtimeCode);
+    if (Tokens.MULTICALL.code.length == 0) CHEATS.etch(Tokens.MULTICALL, type(StandInMulticall).runtimeCode);
     return SyncStandInV2(address(Sync.ROUTER));
+}
+
+/// @notice What Tokens.bringEtherHome needs of Multicall3, which forge's EVM lacks.
+contract StandInMulticall is IValueMulticall {
+    function aggregate3Value(Call[] calldata _calls) external payable {
+        for (uint256 i; i < _calls.length; i++) {
+            (bool ok,) = _calls[i].target.call{ value: _calls[i].value }(_calls[i].data);
+            require(ok || _calls[i].allowFailure, "Multicall3: call failed");
+        }
+    }
 }
 
 /// @title SyncStandInV2
