@@ -73,6 +73,7 @@ func extraStages(s suites) []stage {
 		{name: "amsterdam", needs: "build/contracts", command: "ops/scripts/l1.sh"},
 		{name: "alerts", needs: "tools", command: "ops/scripts/alerts.sh"},
 		{name: "gateway", needs: "build/devnet tools", after: "sdk", command: "ops/scripts/gateway.sh"}, // both install its npm packages
+		{name: "apps", needs: "build/devnet tools", command: "ops/scripts/apps.sh"},
 		{name: "unit/long", needs: "build/contracts tools", after: "build/programs", command: goTest() + "-p 1 -run " + names(s.long, s.extra) + imports(s.long, s.extra)},
 		{name: "statuspage", needs: "build/devnet tools", command: "ops/scripts/statuspage.sh"},
 		{name: "site", needs: "tools", after: "sdk build/contracts", command: "ops/scripts/site.sh test"},

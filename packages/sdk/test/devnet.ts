@@ -16,7 +16,7 @@ export type Endpoints = {
   chains: Record<number, { rpc: string; ws: string; node: string }>
 }
 
-export type Devnet = { endpoints: Endpoints; fund(address: string, ether: string): Promise<unknown>; stop(): Promise<void> }
+export type Devnet = { endpoints: Endpoints; fund(address: string, ether: string): Promise<unknown>; output(): string; stop(): Promise<void> }
 
 export async function startDevnet(...flags: string[]): Promise<Devnet> {
   const binary = join(repository, 'bin', 'devnet')
@@ -25,7 +25,11 @@ export async function startDevnet(...flags: string[]): Promise<Devnet> {
   const dir = mkdtempSync(join(tmpdir(), 'sdk-devnet-'))
   // It ends by itself if this process is killed.
   const times = [`--for=${30 * pace}m`, `--l2.block-time=${pace}`, `--l1.block-time=${2 * pace}`]
-  const child = spawn(binary, ['up', '--free-ports', '--lean-genesis', '--no-legacy-bridge', ...times, '--subblocks', '5', '--datadir', dir, ...flags], { cwd: repository, stdio: ['ignore', 'ignore', 'pipe'] })
+  const child = spawn(binary, ['up', '--free-ports', '--lean-genesis', '--no-legacy-bridge', ...times, '--subblocks', '5', '--datadir', dir, ...flags], { cwd: repository, stdio: ['ignore', 'pipe', 'pipe'] })
+  let stdout = ''
+  child.stdout.on('data', (data) => {
+    stdout += data
+  })
   let stderr = ''
   child.stderr.on('data', (data) => {
     stderr += data
@@ -47,7 +51,7 @@ export async function startDevnet(...flags: string[]): Promise<Devnet> {
       return existsSync(file) && readFileSync(file, 'utf8')
     })
     const fund = (address: string, ether: string) => promisify(execFile)(binary, ['fund', '--datadir', dir, '--ether', ether, address])
-    return { endpoints: JSON.parse(text), fund, stop }
+    return { endpoints: JSON.parse(text), fund, output: () => stdout, stop }
   } catch (error) {
     await stop()
     throw error
