@@ -37,7 +37,15 @@ func gateway(s *scenario) {
 		n := f.settled()
 		f.adds(1, func() { f.succeed(f.send(n, 1, f.plain()), f.send(n+1, 1, f.add())) })
 		f.dropped(f.insisting().sign(n+2, 1, f.nowhere()))
-		f.succeed(f.send(n+2, 1, f.nowhere()))
+		alone := f.send(n+2, 1, f.nowhere())
+		f.succeed(alone)
+		for _, o := range slices.Concat(s.Operators(), s.Followers()[:1]) {
+			var trace struct{ Abort struct{ Reason string } }
+			f.until("a trace at every node", func(ctx context.Context) (bool, error) {
+				return f.at(o).eth.Client().CallContext(ctx, &trace, "debug_traceTransaction", alone.Hash(), map[string]any{"tracer": "callTracer"}) == nil, nil
+			})
+			require.Contains(t, trace.Abort.Reason, "chain 999")
+		}
 		out, err := f.eth.CallContract(f.ctx, callMsg(f.add().to, f.add().data), nil)
 		require.NoError(t, err)
 		require.Equal(t, f.count()+1, new(big.Int).SetBytes(out).Uint64())

@@ -155,12 +155,11 @@ test('a developer debugs', async (t) => {
   const { transactionHash: passed } = await mined(a, front.write.add([77n, 0n]))
   const { transactionHash: failed } = await mined(a, front.write.add([11n, 99n], { gas: 300_000n }), 'reverted')
 
-  await t.test('with trace, at every operator', async () => {
-    for (const { sharedSequencer } of devnet.endpoints.operators ?? [devnet.endpoints]) {
-      const run = async (hash) => (await promisify(execFile)('./sharedseq', ['trace', '--rpc', sharedSequencer, hash], { cwd: 'dist' })).stdout
-      // On a slow machine, the client's trace may run out of time.
-      const trace = (hash) => until(async () => (await run(hash)).match(/.*^all calls.*/ms)?.[0].replace(/ 0x\w{40}\b| {2}gas \d+/g, ''))
-      assert.equal((await trace(passed)).split('all calls')[1], `
+  await t.test('with trace', async () => {
+    const run = async (hash) => (await promisify(execFile)('./sharedseq', ['trace', '--rpc', devnet.endpoints.sharedSequencer, hash], { cwd: 'dist' })).stdout
+    // On a slow machine, the client's trace may run out of time.
+    const trace = (hash) => until(async () => (await run(hash)).match(/.*^all calls.*/ms)?.[0].replace(/ 0x\w{40}\b| {2}gas \d+/g, ''))
+    assert.equal((await trace(passed)).split('all calls')[1], `
   └─ chain 901: CALL add(77, 0)  returns 77
      ├─ emit Added(77)
      ├─ chain 902: CALL add(77)  returns 77
@@ -168,10 +167,9 @@ test('a developer debugs', async (t) => {
      │  └─ emit Counted(77, 77)
      └─ console.log: got 77
 `)
-      const failure = await trace(failed)
-      assert.match(failure, /aborted on chain 901: Slippage\(88, 99\)\nall calls\n.*add\(11, 99\) {2}reverted: Slippage\(88, 99\)/)
-      assert.doesNotMatch(failure, /NotInExecution|gateway/)
-    }
+    const failure = await trace(failed)
+    assert.match(failure, /aborted on chain 901: Slippage\(88, 99\)\nall calls\n.*add\(11, 99\) {2}reverted: Slippage\(88, 99\)/)
+    assert.doesNotMatch(failure, /NotInExecution|gateway/)
   })
 
   await t.test('with console.log', async () => {
