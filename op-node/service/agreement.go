@@ -12,6 +12,7 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/lineup"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
@@ -100,11 +101,12 @@ type intercepted struct {
 }
 
 func (i intercepted) Driven(rotation.Machine) rotation.Driven {
-	return interceptedCalls{rotation.Adapt(i.Machine), i.core}
+	return interceptedCalls{rotation.Adapt(i.Machine), i.core.(lineup.Listener), i.core}
 }
 
 type interceptedCalls struct {
 	rotation.Driven
+	lineup.Listener
 	core rotation.Driven
 }
 

@@ -58,6 +58,9 @@ func (s *statusSource) Status(context.Context) (*rpc.Status, error) {
 		if wrong, ok := s.tips.wrong.Load(c.Chain); ok {
 			st.Warnings = append(st.Warnings, wrong.(string))
 		}
+		if c.Lacking != "" {
+			st.Warnings = append(st.Warnings, c.Lacking)
+		}
 		if c.Overdue != "" {
 			st.Warnings = append(st.Warnings, c.Overdue)
 		}

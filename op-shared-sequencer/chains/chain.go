@@ -171,42 +171,6 @@ func (c *Chain) Driver() *Driver {
 	return c.driver
 }
 
-// probationDelay is how long a chain rests that made a slot fail.
-const probationDelay = time.Second
-
-// Failed notes that a slot failed because of the chain.
-func (c *Chain) Failed() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.failures++
-	c.retryAfter = c.env.Clock.Now().Add(probationDelay)
-}
-
-// Isolate puts the chain on probation at once, and has no other chain wait for it.
-func (c *Chain) Isolate() {
-	c.LeftOut.Store(true)
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.failures = max(c.failures, 2)
-}
-
-// maxBackoff is the longest time between two attempts at a chain on probation. Each costs the other chains a round.
-const maxBackoff = 16 * time.Second
-
-// NextBackoff is the pause after another attempt that operators did not agree on. last is the one before, or 0.
-func NextBackoff(last time.Duration) time.Duration {
-	return min(max(2*last, probationDelay), maxBackoff)
-}
-
-// Postpone has a chain on probation rest, twice as long as the last time, and returns for how long.
-func (c *Chain) Postpone() time.Duration {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.backoff = NextBackoff(c.backoff)
-	c.retryAfter = c.env.Clock.Now().Add(c.backoff)
-	return c.backoff
-}
-
 // Succeeded notes that the chain was in a slot that did not fail.
 func (c *Chain) Succeeded() {
 	c.mu.Lock()
@@ -215,22 +179,6 @@ func (c *Chain) Succeeded() {
 	c.rest = 0
 	c.backoff = 0
 	c.retryAfter = time.Time{}
-}
-
-// OnProbation says whether the last slots the chain was in failed because of it; one
-// failure is tried again as it was. It then has to make a block alone before it takes
-// part again: the others must not fail with it.
-func (c *Chain) OnProbation() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.failures > 1
-}
-
-// Resting says whether the chain made a slot fail a moment ago, and is not tried yet.
-func (c *Chain) Resting() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.env.Clock.Now().Before(c.retryAfter)
 }
 
 // wake has the reconciler look at the chain. It does not wait.

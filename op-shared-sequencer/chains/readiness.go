@@ -197,6 +197,8 @@ type Status struct {
 	WindowUsed float64
 	// Overdue explains that this is too much, "" if it is not.
 	Overdue string
+	// Lacking names the operators that cannot build a chain that is behind, and what each lacks. "" if there are none.
+	Lacking string
 }
 
 // Status says how the chain is doing. why is why it is not built on.

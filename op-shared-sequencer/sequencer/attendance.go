@@ -2,11 +2,10 @@ package sequencer
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
-	"time"
 
 	"github.com/ethereum/go-ethereum/log"
 
@@ -14,38 +13,37 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/lineup"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
 )
 
-// attendance knows the chains of the set, which of them can be built on, and how long the others
-// have been waited for.
+// attendance knows the chains of the set. It shows them to the rule of package lineup, and reports what that decides.
 type attendance struct {
 	chains  []*chains.Chain // ascending by ID
 	byID    map[sequence.ChainID]*chains.Chain
-	grace   time.Duration
 	clock   clock.Clock
 	log     log.Logger
 	ledger  Ledger
 	metrics Metrics
-	reunion reunion
 
-	// Guarded by the sequencer's buildMu.
-	waitingSince   time.Time // that ready chains wait for one that is not
-	lastWaitReason string    // as last logged
-
-	mu              sync.Mutex
-	lastCommittedAt time.Time                 // when the last subblock was committed: how long this one takes
-	quorum          []sequence.ChainID        // that enough operators said they can build on, with the votes for it; nil if not known
-	refused         map[sequence.ChainID]bool // see wasRefused
+	mu      sync.Mutex
+	table   *lineup.Table
+	ready   []chains.Position // as the table has last seen them
+	why     map[sequence.ChainID]chains.Reason
+	told    bool   // the rotation reports each operator's votes
+	waitFor string // as last logged
 }
 
-var _ slots.Attendance = (*attendance)(nil)
+var _ slots.Lineup = (*attendance)(nil)
 
-func newAttendance(all []*chains.Chain, grace time.Duration, clk clock.Clock, l log.Logger, led Ledger, m Metrics) *attendance {
-	a := &attendance{chains: all, byID: map[sequence.ChainID]*chains.Chain{}, grace: grace, clock: clk, log: l, ledger: led, metrics: m}
-	a.refused = map[sequence.ChainID]bool{}
+func newAttendance(all []*chains.Chain, cfg *Config, clk clock.Clock, l log.Logger, led Ledger, m Metrics) *attendance {
+	a := &attendance{
+		chains: all, byID: map[sequence.ChainID]*chains.Chain{}, clock: clk, log: l, ledger: led, metrics: m,
+		table: lineup.New(clk.Now(), cfg.Grace, cfg.FillLead), why: map[sequence.ChainID]chains.Reason{},
+	}
 	slices.SortFunc(all, func(a, b *chains.Chain) int { return cmp.Compare(a.ID, b.ID) })
 	for _, c := range all {
 		a.byID[c.ID] = c
@@ -53,40 +51,73 @@ func newAttendance(all []*chains.Chain, grace time.Duration, clk clock.Clock, l 
 	return a
 }
 
-// begin: from now on chains are waited for.
-func (a *attendance) begin() {
-	a.committed()
-	a.waitingSince = a.clock.Now()
-}
-
-// committed notes that a subblock was committed.
-func (a *attendance) committed() {
+// look locks the table and brings it up to date. It waits for no client.
+func (a *attendance) look() (unlock func()) {
 	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.lastCommittedAt = a.clock.Now()
+	members := make([]lineup.Chain, 0, len(a.chains))
+	a.ready = nil
+	for _, c := range a.chains {
+		at, why := c.JointReadiness(nil)
+		if a.why[c.ID] = why; why.Cause == chains.NotMember {
+			continue
+		}
+		m := lineup.Chain{ID: c.ID, Head: at.Head.Time, BlockTime: c.Rollup.BlockTime, Ready: why.Ready()}
+		if m.Ready {
+			a.ready = append(a.ready, at)
+		} else {
+			_, logged, _ := a.ledger.Head(c.ID)
+			m.Head = cmp.Or(logged, m.Head, c.Rollup.Genesis.L2Time)
+			m.Off = c.Aside() || why.Cause == chains.SwitchedOff || why.Cause == chains.SafeLag
+			m.Busy = why == chains.Reason{Cause: chains.CatchingUp}
+		}
+		members = append(members, m)
+	}
+	a.table.Observe(a.clock.Now(), members)
+	return a.mu.Unlock
 }
 
-// heard notes what the operators said they can build on.
+// Hear implements lineup.Listener, as does Ended.
+func (a *attendance) Hear(reports []lineup.Report) {
+	defer a.look()()
+	a.told = true
+	a.table.Hear(reports)
+}
+
+func (a *attendance) Ended(r lineup.Round) {
+	defer a.look()()
+	a.table.Ended(r)
+}
+
+// heard is Hear for a rotation that reports only a quorum's chains, nil if it knows none. They make one row.
 func (a *attendance) heard(quorum []sequence.ChainID) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.quorum = quorum
+	if !a.told {
+		a.table.Hear([]lineup.Report{{Power: 1, Self: quorum == nil, Chains: quorum, Known: quorum != nil, Fresh: true}})
+	}
 }
 
-// lastQuorum is what the operators said last, nil if that is not known or too old.
-func (a *attendance) lastQuorum() []sequence.ChainID {
-	a.mu.Lock()
-	quorum := a.quorum
-	a.mu.Unlock()
-	return a.fresh(quorum)
+// repeats says whether the rule still picks the chains of an own subblock that was not agreed on.
+func (a *attendance) repeats(sub *sequence.Subblock) bool {
+	defer a.look()()
+	if !a.told {
+		a.table.Ended(lineup.Round{Own: sub})
+	}
+	same := func(id sequence.ChainID, o sequence.Opening) bool { return id == o.Chain }
+	return sub.Index > 0 || slices.EqualFunc(a.table.Choose(true).Chains, sub.Openings, same)
 }
 
-// hasQuorum and lacksQuorum say what the operators' votes have told of a chain. Both are false if they have told nothing.
-func (a *attendance) hasQuorum(id sequence.ChainID) bool { return slices.Contains(a.lastQuorum(), id) }
-
-func (a *attendance) lacksQuorum(id sequence.ChainID) bool {
-	quorum := a.lastQuorum()
-	return quorum != nil && !slices.Contains(quorum, id)
+// agreed takes in a committed subblock. refusal is why this operator has voted against it, if it has.
+func (a *attendance) agreed(sub *sequence.Subblock, refusal error) {
+	defer a.look()()
+	a.table.Agreed(sub)
+	if e, ok := errors.AsType[*builder.ChainError](refusal); ok && errors.Is(e.Err, slots.ErrAttributes) {
+		a.table.Outvoted(e.Chain)
+	}
+	if sub.Index == 0 {
+		a.reportApart(sub)
+	}
+	a.reportLeftOut()
 }
 
 // Chain implements slots.Attendance.
@@ -102,173 +133,83 @@ func (a *attendance) l1Source() sequencing.L1Blocks {
 	return nil
 }
 
-// absence is a chain that cannot be built on, or not with others, and why.
-type absence struct {
-	*chains.Chain
-	why  chains.Reason
-	next sequence.Slot // of its next block
-}
-
-// awaited says whether the ready chains wait for this one. They do not if a setting holds it back, or if it loses
-// its quorum again while it catches up: that can go on for hours.
-// One that is set aside is waited for only while the others build it in their slots: then this operator passes its turns.
-func (c absence) awaited(ready []chains.Position, quorum []sequence.ChainID) bool {
-	if c.Aside() {
-		return !c.LeftOut.Load() && slices.Contains(quorum, c.ID)
-	}
-	switch c.why.Cause {
-	case chains.SwitchedOff, chains.SafeLag:
-		return false
-	case chains.FewOperators:
-		return !c.LeftOut.Load() && !slots.CatchesUp(c.next, ready)
-	}
-	return !c.LeftOut.Load()
-}
-
-// readyChains looks at all chains of the set: those that can be built on, and why the others
-// cannot, or not with others. It waits for nothing.
-func (a *attendance) readyChains(quorum []sequence.ChainID) (ready []chains.Position, absent []absence) {
-	quorum = a.fresh(quorum)
+// Ready implements slots.Lineup, as do the next ones. It also has the other chains mended.
+func (a *attendance) Ready() (ready []chains.Position) {
 	for _, c := range a.chains {
-		if !c.Member.Load() {
-			continue
-		}
-		at, why := c.JointReadiness(quorum)
-		switch {
-		case why.Buildable():
+		switch at, why := c.JointReadiness(nil); {
+		case why.Ready():
 			ready = append(ready, at)
-		case why.Cause != chains.FewOperators && why.Cause != chains.Slow:
+		case why.Cause != chains.NotMember && why.Cause != chains.Slow:
 			c.NeedsHelp()
 		}
-		if !why.Ready() {
-			absent = append(absent, absence{c, why, at.Next()})
-		}
 	}
-	return ready, absent
-}
-
-// Ready implements slots.Attendance.
-func (a *attendance) Ready() []chains.Position {
-	ready, _ := a.readyChains(nil)
 	return ready
 }
 
-// readyPatience is how much longer than a slot what operators said they can build on counts.
-const readyPatience = time.Second
-
-// fresh is what a quorum said it can build on, nil when that is not known any more: it came
-// with the votes for the subblock committed last. If too little was ready then, nothing may
-// be proposed, and so nothing voted for; what has become ready since is not to wait for
-// that for ever.
-func (a *attendance) fresh(quorum []sequence.ChainID) []sequence.ChainID {
-	longest := uint64(0)
-	for _, c := range a.chains {
-		longest = max(longest, c.Rollup.BlockTime)
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.clock.Now().Sub(a.lastCommittedAt) > time.Duration(longest)*time.Second+readyPatience {
-		return nil
-	}
-	return quorum
-}
-
-// awaitChains is readyChains for whoever is about to propose. wait is set while chains that are not
-// ready are waited for; those that were waited for long enough are left out from here on. The caller holds buildMu.
-func (a *attendance) awaitChains(quorum []sequence.ChainID) (ready []chains.Position, wait bool) {
-	ready, absent := a.readyChains(quorum)
-	for _, m := range ready {
-		if !m.OnProbation() {
-			m.LeftOut.Store(false)
-		}
-	}
-	var reasons []string
-	for _, c := range absent {
-		reasons = append(reasons, fmt.Sprintf("%s: %s", c.ID, c.why))
-	}
-	absent = slices.DeleteFunc(absent, func(c absence) bool { return !c.awaited(ready, a.fresh(quorum)) })
-	if len(absent) == 0 || len(ready) == 0 {
-		a.waitingSince = a.clock.Now() // nobody waits
-	}
-	wait = len(absent) > 0 && a.clock.Now().Sub(a.waitingSince) < a.grace
-	why := strings.Join(reasons, "; ")
-	a.logWait(why)
-	if !wait {
-		for _, c := range absent {
-			c.LeftOut.Store(true)
-			a.metrics.ChainLeftOut(c.ID, string(c.why.Cause))
-			a.log.Warn("Going on without a chain that is not ready; it catches up when it is", "chain", c.ID, "waited", a.grace, "why", why)
-		}
-	}
-	return ready, wait
-}
-
-func (a *attendance) logWait(why string) {
-	if why == a.lastWaitReason {
-		return
-	}
-	if why == "" {
-		a.log.Info("All chains are ready")
-	} else {
-		a.log.Info("Chains are not ready", "why", why)
-	}
-	a.lastWaitReason = why
-}
-
-// GraceOver says whether a chain that is not ready has been waited for long enough.
 func (a *attendance) GraceOver(c *chains.Chain) bool {
-	if d := c.Driver(); d != nil && !d.Active() {
-		return true // by an operator's will
-	}
-	return c.Aside() || a.stalled()
+	defer a.look()()
+	return a.why[c.ID].Cause == chains.SwitchedOff || c.Aside() || a.table.Stalled()
 }
 
-// stalled says whether nothing was agreed on for the grace time.
-func (a *attendance) stalled() bool {
+func (a *attendance) Omitted(slot sequence.Slot, group []sequence.ChainID) (sequence.ChainID, bool) {
+	defer a.look()()
+	return a.table.Omitted(slot, group)
+}
+
+func (a *attendance) Together(group []sequence.ChainID) bool {
+	defer a.look()()
+	return a.table.Together(group)
+}
+
+func (a *attendance) Failed(id sequence.ChainID, certain bool) {
+	defer a.look()()
+	a.table.Failed(id, certain)
+}
+
+func (a *attendance) Bare(id sequence.ChainID) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.clock.Now().Sub(a.lastCommittedAt) >= a.grace
+	return a.table.Standing(id).Bare
 }
 
-// Stored notes that a slot was agreed on and stored. No leader waits for the chains again that the operators have gone on
-// without, also one that could build on them.
-func (a *attendance) Stored(sl *slots.Slot) {
-	if sl.Beside() {
-		sl.Chains()[0].Succeeded()
-		return
-	}
-	a.waitingSince = a.clock.Now()
+func (*attendance) Stored(sl *slots.Slot) {
 	for _, c := range sl.Chains() {
-		c.LeftOut.Store(false)
 		c.Succeeded()
 	}
-	for _, c := range a.chains {
-		if sl.Has(c.ID) || !c.Member.Load() {
-			continue
-		}
-		if _, newest, ok := a.ledger.Head(c.ID); ok && sequence.Slot(newest+c.Rollup.BlockTime) <= sl.Time {
-			c.LeftOut.Store(true)
-		}
-	}
 }
 
-// reason is why a chain is not built on, as planning has it, with the operators' last word. That
-// its last block is being delivered is none, as long as the others wait for it.
-func (a *attendance) reason(c *chains.Chain) chains.Reason {
-	_, why := c.JointReadiness(a.lastQuorum())
-	if why == (chains.Reason{Cause: chains.CatchingUp}) && c.LeasedFor() < slots.DeliveryPatience {
-		return chains.Reason{}
-	}
-	return why
+func (a *attendance) standing(id sequence.ChainID) lineup.Standing {
+	defer a.look()()
+	return a.table.Standing(id)
 }
 
-// Status says how each chain is doing, ascending by chain. It waits for nothing.
-func (s *Sequencer) Status() []chains.Status {
-	var out []chains.Status
-	for _, c := range s.attendance.chains {
-		out = append(out, c.Status(s.attendance.reason(c)))
+func (a *attendance) goingOn(sl *slots.Slot) (going []sequence.ChainID, seal bool) {
+	defer a.look()()
+	going, seal = a.table.Continue(sl.IDs())
+	return append([]sequence.ChainID{}, going...), seal // nil would stand for all
+}
+
+// nextSlot is the rule's choice.
+type nextSlot struct {
+	lineup.Choice
+	at      []chains.Position // of its chains
+	newest  sequence.Slot     // that any chain builds next
+	waitFor string            // the chains that are not ready, for people
+}
+
+func (a *attendance) choose(leads bool) nextSlot {
+	unlock := a.look()
+	next := nextSlot{Choice: a.table.Choose(leads), waitFor: a.reportLeftOut()}
+	for _, p := range a.ready {
+		if next.newest = max(next.newest, p.Next()); slices.Contains(next.Chains, p.ID) {
+			next.at = append(next.at, p)
+		}
 	}
-	return out
+	amiss := len(a.ready) < len(a.chains)
+	if unlock(); amiss {
+		a.Ready() // has them mended
+	}
+	return next
 }
 
 // SetChains names the chains that take part from the next slot on.

@@ -116,7 +116,7 @@ func TestOldVotesOnReadiness(t *testing.T) {
 		s.ops[0].run(time.Until(s.ops[0].seq.Due(nil)))
 		_, err := s.ops[0].seq.Propose(bg, nothing)
 		require.ErrorIs(t, err, rotation.ErrPass)
-		s.ops[0].run(time.Second + readyPatience)
+		s.ops[0].run(2 * time.Second)
 		sub, err := s.ops[0].seq.Propose(bg, nothing)
 		require.NoError(t, err)
 		require.Len(t, sub.Openings, 2)

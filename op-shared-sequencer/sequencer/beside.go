@@ -11,7 +11,6 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/plan"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
 )
@@ -63,7 +62,6 @@ type sidelines struct {
 	mu        sync.Mutex
 	lines     []*sideline
 	owedUntil time.Time
-	leads     bool // this operator has the next turn, and no other subblock is in the way
 }
 
 func (b *sidelines) add(c *chains.Chain) {
@@ -113,7 +111,10 @@ func (b *sidelines) tend(l *sideline) {
 	}
 	l.job = nil
 	at, why := l.chain.Readiness(nil)
-	if !why.Buildable() || at.Resting() || b.env.Clock.Now().Before(time.Unix(int64(at.Head.Time), 0)) || b.attendance.hasQuorum(at.ID) {
+	if !why.Buildable() || b.env.Clock.Now().Before(time.Unix(int64(at.Head.Time), 0)) {
+		return
+	}
+	if standing := b.attendance.standing(at.ID); standing.Resting || !standing.LeftOut {
 		return
 	}
 	b.begin(l, common.Hash{}, func(ctx context.Context) (*slots.Candidate, error) { return slots.LeadBeside(ctx, l.env, at) })
@@ -267,7 +268,6 @@ func (b *sidelines) jobFor(content *sequence.Subblock) *job {
 func (b *sidelines) committed(sub *sequence.Subblock, made bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.leads = false
 	b.owedUntil = time.Time{}
 	if !made && sub.Last() {
 		b.owedUntil = b.env.Clock.Now().Add(owedFor)
@@ -280,28 +280,21 @@ func (b *sidelines) committed(sub *sequence.Subblock, made bool) {
 	}
 }
 
-// willLead notes that this operator has the next turn.
-func (b *sidelines) willLead() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.leads = true
-}
-
 // eager says whether this operator's turn is to begin at once, with an offer. The others follow its proposal.
 func (b *sidelines) eager() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.leads && b.ripe(false) != nil
+	return b.ripe(false) != nil
 }
 
 // spareUntil is when the chains that build together need the rotation again. The leader after a lost round has no draft,
 // and needs the time of a fill.
 func (s *Sequencer) spareUntil() time.Time {
-	ready, _ := s.attendance.readyChains(s.attendance.lastQuorum())
-	if len(ready) == 0 {
+	next := s.attendance.choose(false)
+	if next.Slot == 0 {
 		return s.clock.Now().Add(plan.Poll)
 	}
-	due := s.plan().Due(s.clock.Now(), s.planned(ready))
+	due := s.plan().Cut(next.Slot, next.Interval, 0)
 	if s.alone() {
 		return due
 	}
@@ -351,11 +344,11 @@ func (s *Sequencer) offer(ctx context.Context) *sequence.Subblock {
 
 // offerDuringDraft lets a lone operator commit blocks of chains that are set aside while the others' subblock waits for its cut.
 // It returns nil when the draft is done, or cannot begin.
-func (s *Sequencer) offerDuringDraft(ctx context.Context, ready []sequence.ChainID) *sequence.Subblock {
+func (s *Sequencer) offerDuringDraft(ctx context.Context) *sequence.Subblock {
 	if sub := s.offer(ctx); sub != nil || !s.beside.any() || !s.alone() {
 		return sub
 	}
-	s.beginDraft(ready)
+	s.beginDraft()
 	s.mu.Lock()
 	d, last := s.draft, s.lastCommitted
 	s.mu.Unlock()
@@ -377,39 +370,4 @@ func (s *Sequencer) offerDuringDraft(ctx context.Context, ready []sequence.Chain
 			return sub
 		}
 	}
-}
-
-// madeBeside returns the candidate if it has the hash, was made beside, and replaces no slot.
-func (s *Sequencer) madeBeside(hash common.Hash) *slots.Candidate {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if c := s.candidate; c != nil && c.Hash == hash && c.Beside() && s.current == nil {
-		return c
-	}
-	return nil
-}
-
-// commitBeside commits a candidate that was made beside. It says nothing about the other chains, so their grace time and
-// their disputes go on. So does a lone operator's draft, unless the lane has work.
-func (s *Sequencer) commitBeside(ctx context.Context, c *slots.Candidate, in rotation.Committed, began time.Time) error {
-	keep := s.alone() && s.lane.Idle(c.Subblock)
-	if !keep {
-		s.lockBuild()
-		defer s.buildMu.Unlock()
-	}
-	s.mu.Lock()
-	c.Commit(in.How, began)
-	if d := s.draft; d != nil && d.base == s.lastCommitted {
-		d.base = c.Hash
-	}
-	s.candidate = nil
-	s.own = nil
-	s.lastCommitted = c.Hash
-	s.mu.Unlock()
-	if err := c.Finish(ctx, in.Agreement); err != nil {
-		s.lost(c.Slot(), err)
-		return err
-	}
-	s.finished(c.Slot())
-	return nil
 }

@@ -28,13 +28,13 @@ func (s *Sequencer) verify(ctx context.Context, p rotation.Proposed) error {
 	defer s.buildMu.Unlock()
 	s.dropCandidate()
 	c, err := s.check(ctx, sub, hash)
-	if err != nil {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.refused, s.refusal = hash, err; err != nil {
 		s.countRefusal(err)
 		return fmt.Errorf("subblock %d of slot %d: %w", sub.Index, sub.Slot, err)
 	}
-	s.mu.Lock()
 	s.candidate = c
-	s.mu.Unlock()
 	return nil
 }
 
@@ -107,67 +107,50 @@ func (s *Sequencer) Agreed() []byte {
 // commit takes an agreed subblock.
 func (s *Sequencer) commit(ctx context.Context, in rotation.Committed) error {
 	sub, hash, began := in.Subblock, s.hashOf(in.Proposed), s.clock.Now()
-	s.mu.Lock()
-	s.voted = in.How.Height > 0
-	s.mu.Unlock()
 	if err := s.commitEndings(sub, hash, in.How); err != nil {
 		return fmt.Errorf("committing subblock %d of slot %d: %w", sub.Index, sub.Slot, err)
 	}
 	if err := s.commitLane(sub, hash); err != nil {
 		return fmt.Errorf("committing subblock %d of slot %d: %w", sub.Index, sub.Slot, err)
 	}
-	if c := s.madeBeside(hash); c != nil {
-		defer s.beside.committed(sub, true)
-		return s.commitBeside(ctx, c, in, began)
-	}
-	defer s.beside.committed(sub, false)
+	idle := s.lane.Idle(sub)
 	s.mu.Lock()
-	own := s.own
-	s.own = nil
-	s.mu.Unlock()
-	if own != nil {
-		s.outvoted(own, sub)
+	s.voted, s.leads = in.How.Height > 0, false
+	c, d, refusal := s.candidate, s.draft, s.refusal
+	if s.refused != hash {
+		refusal = nil
 	}
-	s.attendance.decided(sub)
-	s.mu.Lock()
-	c, d := s.candidate, s.draft
 	var replaced *slots.Slot // that the subblock takes the place of
 	if sub.Index == 0 {
 		replaced = s.current
 	}
-	if c != nil && c.Hash == hash && !sub.Last() && d != nil && d.base == hash && replaced == nil {
-		// The draft of the next subblock is built on it already, and goes on.
-		s.committed(c, in.How, began)
-		s.mu.Unlock()
-		c.Announce()
-		return nil
-	}
+	verified := c != nil && c.Hash == hash
+	// The draft goes on if it is built on the subblock, or if it is a lone operator's and shares nothing with it.
+	drafts := verified && replaced == nil && d != nil && (d.base == hash && !sub.Last() || c.Beside() && !s.voted && idle)
 	s.mu.Unlock()
-	s.lockBuild()
-	defer s.buildMu.Unlock()
+	if !drafts {
+		s.lockBuild()
+		defer s.buildMu.Unlock()
+	}
 	if replaced != nil {
 		s.metrics.SlotAbandoned()
 		replaced.Abandon(ctx)
 	}
-	if c == nil || c.Hash != hash {
+	if !verified {
 		s.metrics.SubblockUnverified()
 		var err error
 		if c, err = s.unverified(sub, hash); err != nil {
 			return fmt.Errorf("committing subblock %d of slot %d: %w", sub.Index, sub.Slot, err)
 		}
 	}
-	s.mu.Lock()
+	defer s.beside.committed(sub, c.Beside())
 	s.committed(c, in.How, began)
-	s.mu.Unlock()
 	if !sub.Last() {
 		c.Announce()
-		return nil
-	}
-	if err := c.Finish(ctx, in.Agreement); err != nil {
-		s.lost(c.Slot(), err)
+	} else if err := s.finish(ctx, c, in.Agreement); err != nil {
 		return err
 	}
-	s.finished(c.Slot())
+	s.attendance.agreed(sub, refusal)
 	return nil
 }
 
@@ -203,10 +186,14 @@ func (s *Sequencer) unverified(sub *sequence.Subblock, hash common.Hash) (*slots
 	return slots.Unverified(s.slots, current, sub, hash), nil
 }
 
-// committed makes the candidate the newest of what is agreed. The caller holds mu.
+// committed makes the candidate the newest of what is agreed.
 func (s *Sequencer) committed(c *slots.Candidate, how rotation.Agreed, at time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	c.Commit(how, at)
-	s.attendance.committed()
+	if d := s.draft; d != nil && c.Beside() && d.base == s.lastCommitted {
+		d.base = c.Hash
+	}
 	s.candidate, s.lastCommitted = nil, c.Hash
 	if s.advance == c.Hash {
 		s.advance = common.Hash{}
@@ -236,8 +223,13 @@ const (
 	pruneEvery = 256
 )
 
-// finished reports a slot that is durable and delivered.
-func (s *Sequencer) finished(sl *slots.Slot) {
+// finish stores, delivers and reports the slot that a committed candidate seals.
+func (s *Sequencer) finish(ctx context.Context, c *slots.Candidate, agreement []byte) error {
+	sl := c.Slot()
+	if err := c.Finish(ctx, agreement); err != nil {
+		s.lost(sl, err)
+		return err
+	}
 	s.lane.Stored()
 	if n := sl.Height(); n%finalEvery == 0 {
 		prune := n%pruneEvery == 0
@@ -252,4 +244,5 @@ func (s *Sequencer) finished(sl *slots.Slot) {
 	if s.observer != nil {
 		s.observer.SlotSealed(report)
 	}
+	return nil
 }

@@ -16,11 +16,13 @@
 //	lastCommitted ───────▶ draft ───────────▶ candidate ───────────▶ lastCommitted
 //	     └────── Verify, or Propose without a draft ──────▲
 //
+// The client of a slow chain would outlast a round, so its block is run in the background (beside.go). Propose or Verify
+// then makes it the candidate, and it is committed like any other.
+//
 // # Where to read
 //
-// A subblock's stages, from opening blocks to delivering them, are in package slots. Package plan decides when a slot
-// is built and by which chains, package chains whether a chain can be built on. Which chains are waited for is decided
-// in attendance.go.
+// A subblock's stages, from opening blocks to delivering them, are in package slots. Package chains decides whether a chain
+// can be built on here, package lineup which chains build the next slot (attendance.go feeds it), and package plan when.
 //
 // # Calls and locks
 //
@@ -28,8 +30,7 @@
 // time and wait for nothing. Next waits for buildMu.
 //
 //   - buildMu guards the slot under construction. Propose, Verify, Commit, Next, Stop and the draft's goroutine take
-//     it, and may hold it for as long as a slot takes. Only the Commit of a candidate on which a draft is built
-//     already does without.
+//     it, and may hold it for as long as a slot takes. Only a Commit after which the draft goes on does without.
 //   - mu guards the fields of the state above, and is held for moments only. It may be taken under buildMu, not the
 //     other way round.
 //   - Propose, Verify, Commit and Stop take buildMu with lockBuild, which ends the draft first: its goroutine would

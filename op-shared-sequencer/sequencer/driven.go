@@ -6,6 +6,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/lineup"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -15,10 +16,13 @@ func (s *Sequencer) Driven(outer rotation.Machine) rotation.Driven {
 	if own, ok := outer.(*Sequencer); !ok || own != s {
 		return nil
 	}
-	return driven{s}
+	return driven{s, s.attendance}
 }
 
-type driven struct{ *Sequencer }
+type driven struct {
+	*Sequencer
+	lineup.Listener
+}
 
 func (d driven) Verify(ctx context.Context, p rotation.Proposed) error  { return d.verify(ctx, p) }
 func (d driven) Commit(ctx context.Context, c rotation.Committed) error { return d.commit(ctx, c) }

@@ -1,6 +1,7 @@
 package sequencer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,19 +25,14 @@ var errNotBegun = errors.New("no slot could be begun yet")
 // errOvertaken: what was to be built on is not what the sessions hold any more.
 var errOvertaken = fmt.Errorf("%w: another subblock was verified or committed meanwhile", rotation.ErrPass)
 
-// planSlot plans the next slot of the chains that are ready.
-func (s *Sequencer) planSlot(ready []chains.Position, wait bool) plan.Slot {
-	return s.plan().Next(s.clock.Now(), s.planned(ready), wait)
-}
-
-// planned are chains as planning looks at them.
-func (s *Sequencer) planned(ready []chains.Position) []plan.Chain {
-	out := make([]plan.Chain, len(ready))
-	for i := range ready {
-		p := &ready[i]
-		out[i] = plan.Chain{Head: p.Head.Time, BlockTime: p.Rollup.BlockTime, Probation: p.OnProbation(), Resting: p.Resting() || s.attendance.wasRefused(p.ID)}
+// planSlot returns the slot that this operator would lead, and how long to wait if it cannot begin now.
+func (s *Sequencer) planSlot() (next nextSlot, pause time.Duration) {
+	if next = s.attendance.choose(true); len(next.at) == 0 {
+		return next, plan.Poll
 	}
-	return out
+	// No block is started more than its block time ahead, as upstream.
+	begin := time.Unix(int64(next.Slot), 0).Add(-next.Interval - s.plan().Early())
+	return next, min(max(0, begin.Sub(s.clock.Now())), plan.Poll)
 }
 
 // Next waits until there is a subblock to propose.
@@ -53,12 +49,12 @@ func (s *Sequencer) Next(ctx context.Context) error {
 			s.buildMu.Unlock()
 			return nil
 		}
-		next := s.planSlot(s.attendance.awaitChains(nil))
 		s.buildMu.Unlock()
-		if len(next.Chains) > 0 {
+		_, pause := s.planSlot()
+		if pause == 0 {
 			return nil
 		}
-		_ = s.clock.SleepCtx(ctx, next.Pause)
+		_ = s.clock.SleepCtx(ctx, pause)
 	}
 }
 
@@ -77,11 +73,17 @@ func (s *Sequencer) Due(ready []sequence.ChainID) time.Time {
 	if due, ok := s.nextOfSlot(); ok {
 		return due
 	}
-	if s.beside.eager() {
+	s.mu.Lock()
+	leads := s.leads
+	s.mu.Unlock()
+	if leads && s.beside.eager() {
 		return s.clock.Now()
 	}
-	at, _ := s.attendance.readyChains(ready)
-	return s.plan().Due(s.clock.Now(), s.planned(at))
+	next := s.attendance.choose(leads)
+	if next.Slot == 0 {
+		return s.clock.Now().Add(plan.Poll)
+	}
+	return s.plan().Cut(next.Slot, next.Interval, 0)
 }
 
 // nextOfSlot is when the next subblock of the slot under construction is complete; false if there is no such slot.
@@ -106,7 +108,7 @@ func (s *Sequencer) Ready() []sequence.ChainID {
 // draft is this operator's next subblock, which is built while it is not asked for yet:
 // while the operators vote on the one before, and until the cut.
 type draft struct {
-	base   common.Hash // the subblock it follows; see commitBeside
+	base   common.Hash // the subblock it follows; see committed
 	cancel context.CancelFunc
 	asked  chan struct{} // closed when the subblock is asked for
 	ask    func()        // closes asked
@@ -119,15 +121,13 @@ type draft struct {
 // Lead begins to build the subblock after the newest one that was verified or committed.
 func (s *Sequencer) Lead(ready []sequence.ChainID) {
 	s.mu.Lock()
-	next := s.candidate == nil
+	s.leads = s.leads || s.candidate == nil
 	s.mu.Unlock()
-	if next {
-		s.beside.willLead()
-	}
-	s.beginDraft(ready)
+	s.attendance.heard(ready)
+	s.beginDraft()
 }
 
-func (s *Sequencer) beginDraft(ready []sequence.ChainID) {
+func (s *Sequencer) beginDraft() {
 	d, ctx := s.newDraft()
 	if d == nil {
 		return
@@ -138,7 +138,7 @@ func (s *Sequencer) beginDraft(ready []sequence.ChainID) {
 		defer d.cancel()
 		s.buildMu.Lock()
 		defer s.buildMu.Unlock()
-		d.candidate, d.err = s.build(ctx, base, ready, d.asked)
+		d.candidate, d.err = s.build(ctx, base, d.asked)
 	})
 }
 
@@ -216,7 +216,8 @@ func (s *Sequencer) Propose(ctx context.Context, ready []sequence.ChainID) (*seq
 		s.deadline.Store(new(s.clock.Now().Add(time.Until(deadline))))
 		defer s.deadline.Store(nil)
 	}
-	if sub := s.offerDuringDraft(ctx, ready); sub != nil {
+	s.attendance.heard(ready)
+	if sub := s.offerDuringDraft(ctx); sub != nil {
 		return sub, nil
 	}
 	s.mu.Lock()
@@ -236,7 +237,7 @@ func (s *Sequencer) Propose(ctx context.Context, ready []sequence.ChainID) (*seq
 	s.dropCandidate()
 	asked := make(chan struct{})
 	close(asked)
-	c, err := s.build(ctx, last, ready, asked)
+	c, err := s.build(ctx, last, asked)
 	if err != nil {
 		return nil, err
 	}
@@ -283,23 +284,21 @@ func (s *Sequencer) finishDraft(ctx context.Context, d *draft) (*slots.Candidate
 // subblock was built: it would be built in the same sessions.
 func (s *Sequencer) proposed(c *slots.Candidate) {
 	s.candidate = c
-	s.own = c.Subblock
 	s.noteOrigins(c)
 }
 
 // build makes the subblock after base. Until it is asked for, chains that are not ready
 // are waited for. Nothing is left of it when it fails. The caller holds buildMu.
-func (s *Sequencer) build(ctx context.Context, base common.Hash, ready []sequence.ChainID, asked <-chan struct{}) (*slots.Candidate, error) {
+func (s *Sequencer) build(ctx context.Context, base common.Hash, asked <-chan struct{}) (*slots.Candidate, error) {
 	sl, from, err := s.leadFrom(base)
 	if err != nil {
 		return nil, err
 	}
-	from.Ready = ready
 	if sl != nil && !from.OnCandidate && sl.Troubled() && sl.Void(ctx) != "" {
 		sl, from.Before = nil, nil // its chains begin anew; Commit says so
 	}
 	if sl == nil {
-		next, at, err := s.awaitSlot(ctx, ready, asked)
+		next, err := s.awaitSlot(ctx, asked)
 		if err != nil {
 			return nil, err
 		}
@@ -308,9 +307,12 @@ func (s *Sequencer) build(ctx context.Context, base common.Hash, ready []sequenc
 			ctx, cancel = context.WithTimeout(ctx, next.Until.Sub(s.clock.Now()))
 			defer cancel()
 		}
-		s.bundles.Advance(next.Newest) // a chain that catches up does not take the set back in time
-		sl = slots.New(s.slots, at)
+		s.bundles.Advance(next.newest) // a chain that catches up does not take the set back in time
+		sl = slots.New(s.slots, next.at)
+		from.Seal = from.Seal || next.Try
 	}
+	going, seal := s.attendance.goingOn(sl)
+	from.Ready, from.Seal = going, from.Seal || seal
 	c, err := sl.Lead(ctx, from)
 	if err != nil && s.observer != nil && !errors.Is(err, rotation.ErrPass) && s.rootCtx.Err() == nil {
 		s.observer.SlotFailed(sl.Time, err)
@@ -337,17 +339,12 @@ func (s *Sequencer) leadFrom(base common.Hash) (*slots.Slot, slots.Lead, error) 
 
 // awaitSlot waits for the next slot to begin, and says where its chains are. Once the subblock is asked for there is
 // little patience left.
-func (s *Sequencer) awaitSlot(ctx context.Context, quorum []sequence.ChainID, asked <-chan struct{}) (plan.Slot, []chains.Position, error) {
+func (s *Sequencer) awaitSlot(ctx context.Context, asked <-chan struct{}) (nextSlot, error) {
 	var deadline time.Time
 	for {
-		ready, wait := s.attendance.awaitChains(quorum)
-		next := s.planSlot(ready, wait)
-		if len(next.Chains) > 0 {
-			at := make([]chains.Position, len(next.Chains))
-			for i, n := range next.Chains {
-				at[i] = ready[n]
-			}
-			return next, s.attendance.together(at), nil
+		next, pause := s.planSlot()
+		if pause == 0 {
+			return next, nil
 		}
 		select {
 		case <-asked:
@@ -356,19 +353,15 @@ func (s *Sequencer) awaitSlot(ctx context.Context, quorum []sequence.ChainID, as
 			}
 		default:
 			if !s.reconcilers {
-				return next, nil, errNotBegun
+				return next, errNotBegun
 			}
 		}
 		if err := ctx.Err(); err != nil {
-			return next, nil, err
+			return next, err
 		}
-		if !deadline.IsZero() && !s.clock.Now().Before(deadline) {
-			why := s.attendance.lastWaitReason
-			if why == "" {
-				why = "no slot is due"
-			}
-			return next, nil, fmt.Errorf("%w: %s", rotation.ErrPass, why)
+		if hopeless := len(next.at) == 0 && !next.Wait; !deadline.IsZero() && (hopeless || !s.clock.Now().Before(deadline)) {
+			return next, fmt.Errorf("%w: %s", rotation.ErrPass, cmp.Or(next.waitFor, "no slot is due that this operator can build"))
 		}
-		_ = s.clock.SleepCtx(ctx, min(next.Pause, plan.Poll/2))
+		_ = s.clock.SleepCtx(ctx, min(pause, plan.Poll/2))
 	}
 }

@@ -75,14 +75,16 @@ type Sequencer struct {
 
 	mu            sync.Mutex
 	lastCommitted common.Hash
-	current       *slots.Slot        // of which some subblocks are committed, but not the last
-	candidate     *slots.Candidate   // the subblock that was run on top of it
-	draft         *draft             // of this operator's next subblock
-	locking       bool               // a call waits for buildMu, and no draft begins
-	voted         bool               // the newest subblock needed votes
-	witnessed     rotation.Agreed    // see Witness
-	own           *sequence.Subblock // the newest that was proposed here at the present height
-	advance       common.Hash        // the last opening proposed here, if it has new L1 origins and is not agreed on
+	current       *slots.Slot      // of which some subblocks are committed, but not the last
+	candidate     *slots.Candidate // the subblock that was run on top of it
+	draft         *draft           // of this operator's next subblock
+	locking       bool             // a call waits for buildMu, and no draft begins
+	voted         bool             // the newest subblock needed votes
+	witnessed     rotation.Agreed  // see Witness
+	leads         bool             // this operator has the next turn, and no other subblock is in the way
+	refused       common.Hash      // the subblock that this operator has last voted against
+	refusal       error            // and why
+	advance       common.Hash      // the last opening proposed here, if it has new L1 origins and is not agreed on
 }
 
 var (
@@ -146,10 +148,9 @@ func New(cfg Config, d Deps) (*Sequencer, error) {
 	for id, c := range d.Chains {
 		all = append(all, chains.New(id, c, env))
 	}
-	s.attendance = newAttendance(all, cfg.Grace, d.Clock, d.Log, s.ledger, d.Metrics)
+	s.attendance = newAttendance(all, &cfg, d.Clock, d.Log, s.ledger, d.Metrics)
 	s.slots.Attendance = s.attendance
 	s.slots.Rooms = slots.NewRooms(all)
-	s.slots.LacksQuorum = s.attendance.lacksQuorum
 	s.beside = &sidelines{env: s.slots, attendance: s.attendance, spawn: s.run}
 	return s, nil
 }
@@ -207,7 +208,6 @@ func (s *Sequencer) Start(ctx context.Context, r rotation.Rotation) error {
 		wg.Go(func() { c.Start(ctx) })
 	}
 	wg.Wait()
-	s.attendance.begin()
 	if s.reconcilers {
 		for _, c := range s.attendance.chains {
 			s.background.Go(func() { c.Run(s.recheck) })

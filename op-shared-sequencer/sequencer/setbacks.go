@@ -11,7 +11,7 @@ import (
 )
 
 // Votes do not say why they refuse. So after a lost round a leader holds back whatever may have been the cause, and this file
-// says what. The only other case is outside the subblock: the registry's entries, which package governance pauses.
+// says what. Package lineup does so for chains, and package governance for the registry's entries.
 
 func (s *Sequencer) setback(b slots.Setback) {
 	env, anew := b.Env, b.Rules.Agreed() // in protocol version 1 a leader cannot replace what it has signed
@@ -44,34 +44,16 @@ func (s *Sequencer) setback(b slots.Setback) {
 
 var _ rotation.Retrier = (*Sequencer)(nil)
 
-// Retry implements rotation.Retrier. The chains of the subblock are built apart (apart.go), or one at a time (disputes.go).
+// Retry implements rotation.Retrier.
 func (s *Sequencer) Retry(sub *sequence.Subblock) bool {
 	if s.beside.takes(sub) { // voters may need longer than a round for it
 		return false
 	}
-	a, anew := s.attendance, s.Rules().Agreed()
+	anew := s.Rules().Agreed()
 	if anew { // a whole cycle of leaders has failed
 		s.slots.Pacer.Refused()
 	}
-	switch {
-	case a.reunites(sub) && !a.stalled():
-		a.postponeReunion()
-	case a.disputed(sub):
-		a.isolate(sub)
-	default:
-		return !anew
-	}
-	return false
-}
-
-// outvoted is Retry for a height at which the set has agreed on a subblock, after this operator has proposed its own.
-func (s *Sequencer) outvoted(own, agreed *sequence.Subblock) {
-	switch a := s.attendance; {
-	case a.reunites(own) && !a.reunites(agreed):
-		a.postponeReunion()
-	case !slices.ContainsFunc(own.Openings, func(o sequence.Opening) bool { return goesOn(agreed, o.Chain) }) && a.disputed(own):
-		a.isolate(own)
-	}
+	return s.attendance.repeats(sub) && !anew
 }
 
 // noteOrigins holds back new L1 origins from the time that they are proposed, until they are agreed on or a slot is proposed

@@ -10,6 +10,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/participant"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/budget"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/lineup"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sim/voting"
 )
 
@@ -81,8 +82,8 @@ func (c *consensus) next(votes []*vote) {
 	later := c.later
 	c.later = nil
 	c.enter(c.height + 1)
-	c.due = max(c.o.part.Due().Sub(c.o.clock.Now())-lead, 0)
 	c.o.part.MayLead(c.height)
+	c.due = max(c.o.part.Due().Sub(c.o.clock.Now())-lead, 0)
 	c.rules.Begin()
 	for _, m := range later {
 		c.on(m)
@@ -97,6 +98,7 @@ func (c *consensus) Wait(t voting.Timeout) {
 	case voting.StepPropose:
 		if t.Round > 0 {
 			c.o.s.count["later rounds"]++
+			c.o.part.Enter(c.enterRound())
 		}
 		c.o.s.mix(uint64(c.o.index), c.height, uint64(t.Round))
 		d = proposeTimeout + time.Duration(t.Round)*40*time.Millisecond
@@ -266,7 +268,7 @@ func (c *consensus) verify(v *value) bool {
 }
 
 func (c *consensus) enterRound() participant.Round {
-	return participant.Round{Number: int32(c.round()), Empty: func(round int) bool {
+	return participant.Round{Number: int32(c.round()), Prevotes: c.prevotes, Empty: func(round int) bool {
 		none := 0
 		for _, v := range c.votes[voteAt{round, prevote}] {
 			if v.id == (common.Hash{}) {
@@ -275,6 +277,14 @@ func (c *consensus) enterRound() participant.Round {
 		}
 		return 3*none > 2*c.n()
 	}}
+}
+
+func (c *consensus) prevotes(round int32) map[lineup.Voter]bool {
+	out := map[lineup.Voter]bool{}
+	for _, v := range slices.Backward(c.votes[voteAt{int(round), prevote}]) { // the first of two counts
+		out[c.o.s.voters[v.from]] = v.id != (common.Hash{})
+	}
+	return out
 }
 
 // know remembers a value, also after a crash.

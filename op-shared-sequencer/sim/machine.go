@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/lineup"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -33,8 +34,13 @@ func (m machine) Propose(ctx context.Context, ready []sequence.ChainID) (*sequen
 	return sub, err
 }
 
-func (m machine) Retry(sub *sequence.Subblock) bool {
-	return m.o.s.without.isolation || m.Driven.Retry(sub)
+func (m machine) Hear(reports []lineup.Report) { m.Driven.(lineup.Listener).Hear(reports) }
+
+func (m machine) Ended(r lineup.Round) {
+	if m.o.s.without.isolation {
+		r.Own = nil
+	}
+	m.Driven.(lineup.Listener).Ended(r)
 }
 
 // Follow scales the limits down, further than a set could agree on.

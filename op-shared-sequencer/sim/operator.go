@@ -263,7 +263,7 @@ func (o *operator) commit(d *decision) {
 		o.s.fail("operator %d: height %d was decided and is garbage", o.index, d.height)
 	}
 	decided := o.advance(d, b)
-	decided.Block, decided.Round = b, int32(d.round)
+	decided.Block, decided.Round, decided.Prevotes = b, int32(d.round), o.c.prevotes
 	if err := o.part.Commit(bg, &decided); err != nil {
 		o.s.fail("operator %d: commit of height %d (%s): %v", o.index, d.height, describe(d.value), err)
 	}

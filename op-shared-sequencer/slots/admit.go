@@ -81,10 +81,7 @@ func (sl *Slot) fitOpenings() error {
 		if total.Within(room) {
 			continue
 		}
-		b.Isolate()
-		if !sizes[b].Within(room) {
-			b.Postpone()
-		}
+		sl.env.lineup().Failed(b.ID, true)
 		err = fmt.Errorf("%w: with chain %s, the deposits of slot %d have %d bytes in %d items, at most %d in %d fit",
 			budget.ErrExceeded, b.ID, sl.Time, total.Bytes, total.Items, room.Bytes, room.Items)
 	}

@@ -103,27 +103,17 @@ func (*checking) openings(ctx context.Context, sl *Slot) error {
 	return nil
 }
 
-// checkOmissions: no chain is left out that could be in the slot. Chains that are behind or apart may have to be built one by one.
+// checkOmissions: no chain is left out that could be in the slot.
 func (sl *Slot) checkOmissions() error {
-	ready := sl.env.Attendance.Ready()
-	if CatchesUp(sl.Time, ready) || !slices.ContainsFunc(sl.blocks, func(b *block) bool { return !b.Apart.Load() }) {
-		return nil
-	}
-	for i := range ready {
-		m := &ready[i]
-		if lacks := sl.env.LacksQuorum; lacks != nil && lacks(m.ID) {
-			continue
-		}
-		if m.Next() == sl.Time && !sl.Has(m.ID) && !m.OnProbation() && !m.Apart.Load() && !sl.env.Attendance.GraceOver(m.Chain) {
-			return fmt.Errorf("%w: chain %s is ready to be built on at %s", ErrOmission, m.ID, m.Head)
-		}
+	if id, ok := sl.env.lineup().Omitted(sl.Time, sl.IDs()); ok {
+		return fmt.Errorf("%w: a quorum can build chain %s with those of slot %d", ErrOmission, id, sl.Time)
 	}
 	return nil
 }
 
-// CatchesUp says whether a slot is of chains that are behind: another chain has passed it.
-func CatchesUp(slot sequence.Slot, ready []chains.Position) bool {
-	return slices.ContainsFunc(ready, func(p chains.Position) bool { return p.Head.Time >= uint64(slot) })
+// mayDefer says whether the slot may go on without one of its chains.
+func (sl *Slot) mayDefer(b *block) bool {
+	return sl.env.lineup().GraceOver(b.Chain) || !sl.env.lineup().Together(sl.IDs())
 }
 
 // newest is the slot that the chain furthest ahead builds next.
@@ -137,7 +127,7 @@ func newest(ready []chains.Position) (newest sequence.Slot) {
 // absences: no chain is left unsealed that can be worked on here.
 func (r *checking) absences(sl *Slot) error {
 	for _, seal := range r.sub.Seals {
-		if b := sl.block(seal.Chain); b != nil && seal.Deferred() && b.err == nil && !sl.env.Attendance.GraceOver(b.Chain) {
+		if b := sl.block(seal.Chain); b != nil && seal.Deferred() && b.err == nil && !sl.mayDefer(b) {
 			return fmt.Errorf("%w: chain %s is left unsealed and can be built on here", ErrOmission, seal.Chain)
 		}
 	}

@@ -20,6 +20,5 @@
 // One goroutine at a time works on a Slot's blocks, with its chains in parallel; Slot.mu guards what they share.
 // Meanwhile another goroutine may commit the subblock before (Candidate.Commit, Announce).
 //
-// There are other slots: sequence.Slot is a timestamp, plan.Slot says which chains build next and when, and
-// executor.Slot has the logs.
+// There are other slots: sequence.Slot is a timestamp, and executor.Slot has the logs.
 package slots

@@ -74,6 +74,19 @@ type Attendance interface {
 	Stored(sl *Slot)
 }
 
+// Lineup is an Attendance that knows which chains a quorum builds together. Any other is taken to need all that are ready.
+type Lineup interface {
+	Attendance
+	// Omitted returns a chain for whose absence a slot is refused.
+	Omitted(slot sequence.Slot, group []sequence.ChainID) (sequence.ChainID, bool)
+	// Together says whether chains fit into one slot.
+	Together(group []sequence.ChainID) bool
+	// Bare says whether this operator leads a chain without users' transactions.
+	Bare(id sequence.ChainID) bool
+	// Failed notes that this operator could not lead because of a chain. certain: it cannot with the same chains again.
+	Failed(id sequence.ChainID, certain bool)
+}
+
 // Env is what all slots of an operator are made with. It hands each stage what that uses: see its methods, builder.Task
 // and builder.Review.
 type Env struct {
@@ -119,7 +132,7 @@ type Env struct {
 	HistoryWritten func(error) error
 	// Tamper, if set, changes a slot's blocks after the executor has checked them. Tests use it.
 	Tamper func(ctx context.Context, slot sequence.Slot, blocks []*builder.Block)
-	// LacksQuorum says whether a third of the power has voted that it cannot build on a chain. May be nil.
+	// LacksQuorum says whether a third of the power has voted that it cannot build on a chain. May be nil, and a Lineup needs none.
 	LacksQuorum func(chain sequence.ChainID) bool
 	// Setback receives what has come to nothing. May be nil.
 	Setback func(Setback)

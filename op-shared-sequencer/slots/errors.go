@@ -52,7 +52,7 @@ var errDiverged = errors.New("its engine differs from what was agreed: compare i
 func (sl *Slot) blame(ctx context.Context, err error, bounded bool) error {
 	outOfTime := bounded && errors.Is(ctx.Err(), context.DeadlineExceeded)
 	if outOfTime {
-		sl.blocks[0].Failed()
+		sl.env.lineup().Failed(sl.blocks[0].ID, false)
 	} else if why := ctx.Err(); errors.Is(why, context.DeadlineExceeded) {
 		return fmt.Errorf("slot not finished in the time of the turn: %w", why)
 	} else if why != nil {
@@ -64,7 +64,7 @@ func (sl *Slot) blame(ctx context.Context, err error, bounded bool) error {
 	}
 	b := sl.block(broken.Chain)
 	if !outOfTime {
-		b.Failed()
+		sl.env.lineup().Failed(b.ID, false)
 	}
 	switch {
 	case chains.IsEngineFailure(broken.Err):

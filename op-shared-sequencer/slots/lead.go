@@ -99,11 +99,10 @@ func (l *leading) absences(sl *Slot) error {
 		return fmt.Errorf("%w: this operator does not serve all chains of slot %d", rotation.ErrPass, sl.Time)
 	}
 	for _, b := range sl.blocks {
-		over := sl.env.Attendance.GraceOver(b.Chain)
-		if b.err == nil && l.Ready != nil && !slices.Contains(l.Ready, b.ID) && over {
+		if b.err == nil && l.Ready != nil && !slices.Contains(l.Ready, b.ID) && sl.mayDefer(b) {
 			b.err = errFewOperators
 		}
-		if b.err != nil && !over {
+		if b.err != nil && !sl.mayDefer(b) {
 			return fmt.Errorf("%w: chain %s: %w", rotation.ErrPass, b.ID, b.err)
 		}
 	}
@@ -148,8 +147,7 @@ func (l *leading) order(ctx context.Context, c *Candidate) error {
 	sub.Steps = front.steps
 	bare := l.bare(sl) || sl.Beside() && sl.env.main.Lane.Holds(sl.blocks[0].ID)
 	blocks := slices.DeleteFunc(sl.openBlocks(), func(b *builder.Block) bool {
-		// What users sent may be why a chain is on probation. It does not expire while the chain stands still.
-		return bare || slices.Contains(front.closed, b.Chain) || sl.block(b.Chain).OnProbation()
+		return bare || slices.Contains(front.closed, b.Chain) || sl.env.lineup().Bare(b.Chain)
 	})
 	check, external := executor.Leading{Slot: sl.logs}, sl.logs.External()
 	order, err := sl.env.Builder.Build(ctx, builder.Task{

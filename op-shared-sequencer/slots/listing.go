@@ -71,10 +71,13 @@ func (c *Candidate) checkListed(listed []lane.Entry) (err error) {
 
 // lists is the leader's rule, which also heeds what only it knows. quorum is as Lead.Ready.
 func (o outlook) lists(e *lane.Entry, quorum []sequence.ChainID) bool {
-	return o.meet(e) == nil && !slices.ContainsFunc(e.Envelope.Chains, func(id uint64) bool {
-		chain := sequence.ChainID(id)
+	var group []sequence.ChainID
+	for _, id := range e.Envelope.Chains {
+		group = append(group, sequence.ChainID(id))
+	}
+	return o.meet(e) == nil && o.slot.env.lineup().Together(group) && !slices.ContainsFunc(group, func(chain sequence.ChainID) bool {
 		b, c := o.slot.block(chain), o.slot.env.Attendance.Chain(chain)
-		return b != nil && b.err != nil || c.Aside() || c.OnProbation() || o.slot.env.Doubts.Bare(chain) || quorum != nil && !slices.Contains(quorum, chain)
+		return b != nil && b.err != nil || c.Aside() || o.slot.env.lineup().Bare(chain) || o.slot.env.Doubts.Bare(chain) || quorum != nil && !slices.Contains(quorum, chain)
 	})
 }
 

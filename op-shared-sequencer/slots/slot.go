@@ -245,3 +245,11 @@ func (sl *Slot) Chains() (out []*chains.Chain) {
 	}
 	return out
 }
+
+// IDs are those of Chains.
+func (sl *Slot) IDs() (out []sequence.ChainID) {
+	for _, b := range sl.blocks {
+		out = append(out, b.ID)
+	}
+	return out
+}

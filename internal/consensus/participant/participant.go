@@ -11,7 +11,7 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/readiness"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/lineup"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/keygen"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
@@ -54,14 +54,17 @@ type Config struct {
 	Log      log.Logger
 }
 
-// Participant is one node. Propose, Judge, Commit and Hear must not overlap; any goroutine may make the other calls.
+// Participant is one node. Enter, Propose, Judge, Commit and Hear must not overlap; any goroutine may make the other calls.
 type Participant struct {
 	cfg   Config
 	state atomic.Pointer[agreed.State]
 	ready atomic.Pointer[[]sequence.ChainID]
 
-	proposed  *operators.SignedSubblock // this operator's newest
-	readiness readiness.Tally[agreed.Voter]
+	proposed *operators.SignedSubblock // this operator's newest
+	listener lineup.Listener           // the machine, nil if it is none
+	lists    map[agreed.Voter]list
+	round    int32              // of the next height: the listener knows how those before it ended
+	own      *sequence.Subblock // proposed in that round
 }
 
 // Round is one of the next height.
@@ -69,11 +72,14 @@ type Round struct {
 	Number int32
 	// Empty says whether two thirds have prevoted for no block in an earlier round.
 	Empty func(round int) bool
+	// Prevotes returns those that have come for a round: true for a block, false for none. May be nil.
+	Prevotes func(round int32) map[lineup.Voter]bool
 }
 
 // New makes a participant that goes on after a state.
 func New(cfg Config, s *agreed.State) *Participant {
-	p := &Participant{cfg: cfg}
+	p := &Participant{cfg: cfg, lists: map[agreed.Voter]list{}}
+	p.listener, _ = cfg.Machine.(lineup.Listener)
 	p.state.Store(s)
 	p.ready.Store(new([]sequence.ChainID))
 	return p
@@ -91,6 +97,7 @@ func (p *Participant) Begin() {
 	}
 	p.setOperators(s)
 	p.follow(t)
+	p.Hear()
 }
 
 // Propose returns a new subblock, signed for the round. Protocol version 1 allows one signature for a height and view,
@@ -98,8 +105,10 @@ func (p *Participant) Begin() {
 func (p *Participant) Propose(ctx context.Context, signer Signer, r Round) (*operators.SignedSubblock, error) {
 	s, m := p.State(), p.cfg.Machine
 	height, byRound := s.Height+1, s.NextVersion() >= protocol.V2
+	p.Enter(r)
 	p.cfg.Lane.Round(int(r.Number), r.Empty)
 	if lost := p.proposed; lost != nil && lost.Height == height && m.Retry(lost.Subblock) && !byRound && m.Verify(ctx, proposed(lost)) == nil {
+		p.own = lost.Subblock
 		return lost, nil
 	}
 	sub, err := m.Propose(ctx, p.Ready())
@@ -122,7 +131,7 @@ func (p *Participant) Propose(ctx context.Context, signer Signer, r Round) (*ope
 			return nil, fmt.Errorf("another subblock is signed for this height, and is not valid now: %w", err)
 		}
 	}
-	p.proposed = signed
+	p.proposed, p.own = signed, signed.Subblock
 	return signed, nil
 }
 
@@ -142,6 +151,7 @@ func (p *Participant) Judge(ctx context.Context, b *agreed.Block, r Round) *agre
 			return &agreed.Rejection{Reason: agreed.RejectChange, Err: err}
 		}
 	}
+	p.Enter(r)
 	p.cfg.Lane.Round(int(r.Number), r.Empty)
 	if err := p.cfg.Machine.Verify(ctx, proposed(b.Signed)); err != nil {
 		return &agreed.Rejection{Reason: agreed.RejectVerify, Err: err}
@@ -156,6 +166,8 @@ type Decided struct {
 	After     *agreed.State
 	Round     int32
 	Agreement []byte // if it seals a slot
+	// Prevotes is as in Round, nil if this node has not seen the height's rounds.
+	Prevotes func(round int32) map[lineup.Voter]bool
 }
 
 // Commit hands an agreed block's subblock to the machine, and then its effects.
@@ -163,6 +175,7 @@ func (p *Participant) Commit(ctx context.Context, d *Decided) error {
 	before, s := p.State(), d.After
 	how := rotation.Agreed{Turn: rotation.Turn{Height: s.Height, Leader: d.Leader}, Round: int(d.Round), Missed: before.Missed(d.Round)}
 	how.Power, how.Total = before.PowerOf(d.Leader)
+	p.decide(d)
 	if err := p.cfg.Machine.Commit(ctx, rotation.Committed{Proposed: proposed(d.Signed), How: how, Agreement: d.Agreement}); err != nil {
 		return err
 	}

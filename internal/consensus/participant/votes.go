@@ -1,10 +1,11 @@
 package participant
 
 import (
+	"maps"
 	"time"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/readiness"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/lineup"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -21,19 +22,62 @@ type Vote struct {
 	agreed.Extension
 }
 
+// list has the chains in an operator's newest precommit. Those of one commit are not enough to go by: in its bare quorum, a
+// single operator could keep a chain out.
+type list struct {
+	height uint64
+	chains []sequence.ChainID
+}
+
+// lifetime is for how many heights a list counts. A distant operator's votes may never come in time.
+const lifetime = 32
+
 // Hear takes in votes. They may come again.
 func (p *Participant) Hear(votes ...Vote) {
 	s := p.State()
 	for _, v := range votes {
-		p.readiness.Heard(v.From, s.Height, v.Ready)
+		p.lists[v.From] = list{s.Height, v.Ready}
 		p.cfg.Lane.Heard(s.Operator(v.From), v.Wanted, v.Lane)
 	}
-	voters := make([]readiness.Voter[agreed.Voter], s.Now.Size())
+	maps.DeleteFunc(p.lists, func(_ agreed.Voter, l list) bool { return l.height+lifetime < s.Height })
+	reports := make([]lineup.Report, s.Now.Size())
 	for i, v := range s.Now.Validators {
 		id := agreed.Voter(v.Address)
-		voters[i] = readiness.Voter[agreed.Voter]{ID: id, Power: v.VotingPower, Gone: p.Gone(id)}
+		l, known := p.lists[id]
+		fresh := known && l.height == s.Height // such a vote counts even if it has come through other peers
+		reports[i] = lineup.Report{
+			Voter: id, Name: s.Name(id), Power: v.VotingPower, Self: id == p.cfg.Self, Gone: !fresh && p.Gone(id),
+			Chains: l.chains, Known: known, Fresh: fresh,
+		}
 	}
-	p.ready.Store(new(p.readiness.Quorum(s.Height, voters)))
+	p.ready.Store(new(lineup.Quorum(reports)))
+	if p.listener != nil {
+		p.listener.Hear(reports)
+	}
+}
+
+// Enter notes that a round has begun, so the one that this node was in is lost. It may be repeated.
+func (p *Participant) Enter(r Round) {
+	if r.Number <= p.round {
+		return
+	}
+	if p.listener != nil && r.Prevotes != nil {
+		p.listener.Ended(lineup.Round{Leader: p.State().LeaderOf(p.round), Prevotes: r.Prevotes(p.round), Own: p.own})
+	}
+	p.round, p.own = r.Number, nil
+}
+
+// decide ends the last round of a height.
+func (p *Participant) decide(d *Decided) {
+	p.round, p.own = 0, nil
+	if p.listener == nil {
+		return
+	}
+	r := lineup.Round{Leader: d.Creator, Agreed: true}
+	if d.Prevotes != nil {
+		r.Prevotes = d.Prevotes(d.Round)
+	}
+	p.listener.Ended(r)
 }
 
 // Ready returns the chains that a quorum is ready for, by each operator's newest vote. nil: that is not known.

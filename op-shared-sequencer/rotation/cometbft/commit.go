@@ -122,7 +122,9 @@ func (a *app) commit(d *decided) (*types.Commit, error) {
 		}
 		a.slotVotes = nil
 	}
-	d.Round = seen.Round
+	if d.Round = seen.Round; a.phase() == voting {
+		d.Prevotes = a.prevotes
+	}
 	a.governance.Advance(d.After, d.Block, d.Effects)
 	return seen, a.part.Commit(a.commitCtx, &d.Decided)
 }

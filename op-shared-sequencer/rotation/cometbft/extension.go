@@ -11,6 +11,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/participant"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/keys"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/lineup"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 )
 
@@ -115,8 +116,23 @@ func (a *app) enterRound(s *agreed.State) participant.Round {
 	if s.Last != nil {
 		a.part.Hear(votes...)
 	}
-	return participant.Round{Number: cs.Round, Empty: func(round int) bool {
+	return participant.Round{Number: cs.Round, Prevotes: a.prevotes, Empty: func(round int) bool {
 		id, ok := cs.Votes.Prevotes(int32(round)).TwoThirdsMajority()
 		return ok && id.IsZero()
 	}}
+}
+
+// prevotes is participant.Round.Prevotes. The caller has the lock of CometBFT's state.
+func (a *app) prevotes(round int32) map[lineup.Voter]bool {
+	cs := a.consensus.Load()
+	if cs == nil || uint64(cs.Height) != a.current().Height+1 {
+		return nil
+	}
+	votes, out := cs.Votes.Prevotes(round), map[lineup.Voter]bool{}
+	for i := range votes.Size() {
+		if v := votes.GetByIndex(int32(i)); v != nil {
+			out[lineup.Voter(v.ValidatorAddress)] = !v.BlockID.IsZero()
+		}
+	}
+	return out
 }

@@ -6,6 +6,7 @@ import (
 	cstypes "github.com/cometbft/cometbft/consensus/types"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/participant"
 )
 
 // maxWait is the longest time between two heights, however late the next is due: the clock may be corrected meanwhile.
@@ -28,6 +29,9 @@ func (a *app) pace(s *agreed.State, began time.Time) {
 // Timeout returns how long a step of a round may take. CometBFT asks as it enters the step (cometbft-patches).
 func (a *app) Timeout(step cstypes.RoundStepType, round int32) time.Duration {
 	s, t := a.current(), a.cfg.Timeouts
+	if step == cstypes.RoundStepPropose && round > 0 { // no other call comes in a round without a proposal
+		a.part.Enter(participant.Round{Number: round, Prevotes: a.prevotes})
+	}
 	leader := s.LeaderOf(round)
 	switch {
 	case step != cstypes.RoundStepPrevoteWait && a.part.Gone(leader):

@@ -30,6 +30,7 @@ func main() {
 	flag.Int64Var(&o.seed, "seed", -1, "run this seed only")
 	flag.BoolVar(&o.verbose, "v", false, "with -seed: write what happens")
 	flag.IntVar(&o.batch.Workers, "workers", runtime.GOMAXPROCS(0), "seeds that run at a time")
+	flag.IntVar(&o.batch.Failures, "failures", 5, "stop after so many seeds have failed")
 	flag.StringVar(&o.profile, "cpuprofile", "", "write a CPU profile to this file")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)

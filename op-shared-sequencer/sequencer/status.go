@@ -1,0 +1,90 @@
+package sequencer
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
+)
+
+// Status says how each chain is doing, ascending by chain. It waits for nothing.
+func (s *Sequencer) Status() (out []chains.Status) {
+	a := s.attendance
+	defer a.look()()
+	for _, c := range a.chains {
+		status, standing := c.Status(a.reason(c)), a.table.Standing(c.ID)
+		status.LeftOut = status.LeftOut && standing.LeftOut
+		if who := a.table.Lacking(c.ID, status.Reason.String()); who != "" && standing.Behind {
+			status.Lacking = fmt.Sprintf("chain %s is behind: %s", c.ID, who)
+		}
+		out = append(out, status)
+	}
+	return out
+}
+
+// reason is why a chain is not built on. That its last block is being delivered is none, as long as the others wait for it.
+// The caller has called look, as for the next ones.
+func (a *attendance) reason(c *chains.Chain) chains.Reason {
+	switch why, standing := a.why[c.ID], a.table.Standing(c.ID); {
+	case why == chains.Reason{Cause: chains.CatchingUp} && c.LeasedFor() < slots.DeliveryPatience:
+	case !why.Ready():
+		return why
+	case standing.Few:
+		return chains.Reason{Cause: chains.FewOperators}
+	case standing.Bare:
+		return chains.Reason{Cause: chains.FailedSlots}
+	}
+	return chains.Reason{}
+}
+
+// reportLeftOut logs and counts what has changed, and returns why chains are not built on.
+func (a *attendance) reportLeftOut() string {
+	var reasons []string
+	for _, c := range a.chains {
+		why := a.reason(c)
+		if !why.Ready() && why.Cause != chains.NotMember {
+			reasons = append(reasons, fmt.Sprintf("%s: %s", c.ID, why))
+		}
+		if !a.table.Standing(c.ID).LeftOut {
+			c.LeftOut.Store(false)
+			continue
+		}
+		if why.Ready() || c.LeftOut.Swap(true) || why.Cause == chains.SwitchedOff {
+			continue
+		}
+		a.metrics.ChainLeftOut(c.ID, string(why.Cause))
+		if who := a.table.Lacking(c.ID, ""); why.Cause == chains.FailedSlots && who != "" {
+			a.log.Warn("Operators do not agree on a chain, the others go on: compare its settings and recover mode at all operators", "chain", c.ID, "operators", who)
+		} else {
+			a.log.Warn("Going on without a chain that is not ready; it catches up when it is", "chain", c.ID, "why", why, "operators", who)
+		}
+	}
+	was := a.waitFor
+	switch a.waitFor = strings.Join(reasons, "; "); a.waitFor {
+	case was:
+	case "":
+		a.log.Info("All chains are ready")
+	default:
+		a.log.Info("Chains are not ready", "why", a.waitFor)
+	}
+	return a.waitFor
+}
+
+// reportApart warns once of a chain that goes on, and that an agreed slot omits.
+func (a *attendance) reportApart(sub *sequence.Subblock) {
+	omitted := func(c *chains.Chain) bool {
+		return c.Member.Load() && sub.Result(c.ID).Chain != c.ID && !a.table.Standing(c.ID).LeftOut
+	}
+	whole := !slices.ContainsFunc(a.chains, omitted)
+	for _, p := range a.ready {
+		if whole {
+			p.Apart.Store(false)
+		} else if p.Next() == sub.Slot && omitted(p.Chain) && !p.Apart.Swap(true) {
+			a.log.Warn("Chain is built apart from others: bundles over them wait until a quorum can build them together",
+				"chain", p.ID, "operators", a.table.Lacking(p.ID, ""))
+		}
+	}
+}
