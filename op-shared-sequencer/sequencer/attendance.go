@@ -101,10 +101,15 @@ func (a *attendance) heard(quorum []sequence.ChainID) {
 func (a *attendance) repeats(sub *sequence.Subblock) bool {
 	defer a.look()()
 	if !a.told {
-		a.table.Ended(lineup.Round{Own: sub})
+		a.table.Ended(lineup.Round{Lost: sub, Own: true})
 	}
 	same := func(id sequence.ChainID, o sequence.Opening) bool { return id == o.Chain }
 	return sub.Index > 0 || slices.EqualFunc(a.table.Choose(true).Chains, sub.Openings, same)
+}
+
+// tries says whether an own subblock only tests a chain. To lose it is no reason to hold anything else back.
+func (a *attendance) tries(sub *sequence.Subblock) bool {
+	return len(sub.Openings) == 1 && len(sub.Steps) == 0 && sub.Lane == nil && a.Bare(sub.Openings[0].Chain)
 }
 
 // agreed takes in a committed subblock. refusal is why this operator has voted against it, if it has.

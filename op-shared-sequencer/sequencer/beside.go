@@ -44,6 +44,15 @@ type job struct {
 	offers  int
 }
 
+func (j *job) ended() bool {
+	select {
+	case <-j.done:
+		return true
+	default:
+		return false
+	}
+}
+
 // sideline is a chain that is set aside.
 type sideline struct {
 	chain *chains.Chain
@@ -58,6 +67,7 @@ type sidelines struct {
 	env        *slots.Env
 	attendance *attendance
 	spawn      func(f func())
+	polls      bool // otherwise Reconcile tends the chains, and nothing changes while a job waits
 
 	mu        sync.Mutex
 	lines     []*sideline
@@ -69,7 +79,9 @@ func (b *sidelines) add(c *chains.Chain) {
 	l.ctx, l.stop = context.WithCancel(b.env.Ctx)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.lines = append(b.lines, l)
+	if b.lines = append(b.lines, l); !b.polls {
+		return
+	}
 	b.spawn(func() {
 		for b.env.Clock.SleepCtx(l.ctx, pollBeside) == nil {
 			b.tend(l)
@@ -96,11 +108,13 @@ func (b *sidelines) line(id sequence.ChainID) *sideline {
 	return nil
 }
 
-func (b *sidelines) any() bool {
+func (b *sidelines) all() []*sideline {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return len(b.lines) > 0
+	return slices.Clone(b.lines)
 }
+
+func (b *sidelines) any() bool { return len(b.all()) > 0 }
 
 // tend begins the chain's next block when that is due. While a quorum can build on the chain, other leaders do.
 func (b *sidelines) tend(l *sideline) {
@@ -215,16 +229,16 @@ func (b *sidelines) check(ctx context.Context, sub *sequence.Subblock, hash comm
 	if j == nil {
 		return nil, unfinished
 	}
-	timer := b.env.Clock.NewTimer(max(0, until.Sub(b.env.Clock.Now())))
-	defer timer.Stop()
-	select {
-	case <-j.done:
-	case <-timer.Ch():
-	case <-ctx.Done():
+	if !j.ended() {
+		timer := b.env.Clock.NewTimer(max(0, until.Sub(b.env.Clock.Now())))
+		defer timer.Stop()
+		select {
+		case <-j.done:
+		case <-timer.Ch():
+		case <-ctx.Done():
+		}
 	}
-	select {
-	case <-j.done:
-	default:
+	if !j.ended() {
 		return nil, unfinished
 	}
 	if j.err != nil {
@@ -253,7 +267,7 @@ func (b *sidelines) jobFor(content *sequence.Subblock) *job {
 	}
 	b.begin(l, hash, func(ctx context.Context) (*slots.Candidate, error) {
 		for { // its last block may still be delivered
-			if _, why := l.chain.Readiness(nil); why.Cause != chains.CatchingUp && l.chain.LeasedFor() == 0 {
+			if _, why := l.chain.Readiness(nil); !b.polls || why.Cause != chains.CatchingUp && l.chain.LeasedFor() == 0 {
 				return slots.Check(ctx, l.env, nil, content, hash)
 			}
 			if err := b.env.Clock.SleepCtx(ctx, pollBeside); err != nil {
@@ -345,7 +359,7 @@ func (s *Sequencer) offer(ctx context.Context) *sequence.Subblock {
 // offerDuringDraft lets a lone operator commit blocks of chains that are set aside while the others' subblock waits for its cut.
 // It returns nil when the draft is done, or cannot begin.
 func (s *Sequencer) offerDuringDraft(ctx context.Context) *sequence.Subblock {
-	if sub := s.offer(ctx); sub != nil || !s.beside.any() || !s.alone() {
+	if sub := s.offer(ctx); sub != nil || !s.beside.any() || !s.alone() || !s.reconcilers {
 		return sub
 	}
 	s.beginDraft()

@@ -151,7 +151,7 @@ func New(cfg Config, d Deps) (*Sequencer, error) {
 	s.attendance = newAttendance(all, &cfg, d.Clock, d.Log, s.ledger, d.Metrics)
 	s.slots.Attendance = s.attendance
 	s.slots.Rooms = slots.NewRooms(all)
-	s.beside = &sidelines{env: s.slots, attendance: s.attendance, spawn: s.run}
+	s.beside = &sidelines{env: s.slots, attendance: s.attendance, spawn: s.run, polls: s.reconcilers}
 	return s, nil
 }
 
@@ -247,6 +247,9 @@ func (s *Sequencer) Stop(ctx context.Context) error {
 func (s *Sequencer) Reconcile(ctx context.Context) {
 	for _, c := range s.attendance.chains {
 		c.Reconcile(ctx)
+	}
+	for _, l := range s.beside.all() {
+		s.beside.tend(l)
 	}
 }
 

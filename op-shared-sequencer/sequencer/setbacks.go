@@ -15,6 +15,9 @@ import (
 
 func (s *Sequencer) setback(b slots.Setback) {
 	env, anew := b.Env, b.Rules.Agreed() // in protocol version 1 a leader cannot replace what it has signed
+	if (b.Cause == slots.Lost || b.Cause == slots.Dropped) && s.attendance.tries(b.Subblock) {
+		return
+	}
 	switch b.Cause {
 	case slots.Lost:
 		env.Doubts.Lost(b.Subblock) // its transactions, each for another time
@@ -50,7 +53,7 @@ func (s *Sequencer) Retry(sub *sequence.Subblock) bool {
 		return false
 	}
 	anew := s.Rules().Agreed()
-	if anew { // a whole cycle of leaders has failed
+	if anew && !s.attendance.tries(sub) { // a whole cycle of leaders has failed
 		s.slots.Pacer.Refused()
 	}
 	return s.attendance.repeats(sub) && !anew

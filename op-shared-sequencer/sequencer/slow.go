@@ -94,6 +94,14 @@ func sample(all []*chains.Chain, now time.Time, into []slowness.Sample) {
 	}
 }
 
+// SetAside takes the place of watchPace in a simulation, which has no reconcilers. run must run its functions later, in order.
+func (d driven) SetAside(id sequence.ChainID, aside bool, run func(f func())) {
+	if c := d.attendance.Chain(id); c.Aside() != aside {
+		d.beside.spawn = run
+		d.setAside(c, aside, 0)
+	}
+}
+
 func (s *Sequencer) setAside(c *chains.Chain, aside bool, hold time.Duration) {
 	c.SetAside(aside)
 	why := ""

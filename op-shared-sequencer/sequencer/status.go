@@ -17,7 +17,7 @@ func (s *Sequencer) Status() (out []chains.Status) {
 	for _, c := range a.chains {
 		status, standing := c.Status(a.reason(c)), a.table.Standing(c.ID)
 		status.LeftOut = status.LeftOut && standing.LeftOut
-		if who := a.table.Lacking(c.ID, status.Reason.String()); who != "" && standing.Behind {
+		if who := a.table.Lacking(c.ID, string(status.Reason.Cause)); who != "" && standing.Behind {
 			status.Lacking = fmt.Sprintf("chain %s is behind: %s", c.ID, who)
 		}
 		out = append(out, status)

@@ -38,7 +38,7 @@ func (m machine) Hear(reports []lineup.Report) { m.Driven.(lineup.Listener).Hear
 
 func (m machine) Ended(r lineup.Round) {
 	if m.o.s.without.isolation {
-		r.Own = nil
+		r.Lost = nil
 	}
 	m.Driven.(lineup.Listener).Ended(r)
 }

@@ -64,7 +64,8 @@ type Participant struct {
 	listener lineup.Listener           // the machine, nil if it is none
 	lists    map[agreed.Voter]list
 	round    int32              // of the next height: the listener knows how those before it ended
-	own      *sequence.Subblock // proposed in that round
+	seen     *sequence.Subblock // proposed in that round
+	own      bool               // by this operator, and not for an earlier round's votes
 }
 
 // Round is one of the next height.
@@ -108,7 +109,7 @@ func (p *Participant) Propose(ctx context.Context, signer Signer, r Round) (*ope
 	p.Enter(r)
 	p.cfg.Lane.Round(int(r.Number), r.Empty)
 	if lost := p.proposed; lost != nil && lost.Height == height && m.Retry(lost.Subblock) && !byRound && m.Verify(ctx, proposed(lost)) == nil {
-		p.own = lost.Subblock
+		p.seen, p.own = lost.Subblock, true
 		return lost, nil
 	}
 	sub, err := m.Propose(ctx, p.Ready())
@@ -131,7 +132,7 @@ func (p *Participant) Propose(ctx context.Context, signer Signer, r Round) (*ope
 			return nil, fmt.Errorf("another subblock is signed for this height, and is not valid now: %w", err)
 		}
 	}
-	p.proposed, p.own = signed, signed.Subblock
+	p.proposed, p.seen, p.own = signed, signed.Subblock, true
 	return signed, nil
 }
 
@@ -153,6 +154,9 @@ func (p *Participant) Judge(ctx context.Context, b *agreed.Block, r Round) *agre
 	}
 	p.Enter(r)
 	p.cfg.Lane.Round(int(r.Number), r.Empty)
+	if !p.own {
+		p.seen = b.Signed.Subblock
+	}
 	if err := p.cfg.Machine.Verify(ctx, proposed(b.Signed)); err != nil {
 		return &agreed.Rejection{Reason: agreed.RejectVerify, Err: err}
 	}

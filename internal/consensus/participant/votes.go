@@ -62,14 +62,14 @@ func (p *Participant) Enter(r Round) {
 		return
 	}
 	if p.listener != nil && r.Prevotes != nil {
-		p.listener.Ended(lineup.Round{Leader: p.State().LeaderOf(p.round), Prevotes: r.Prevotes(p.round), Own: p.own})
+		p.listener.Ended(lineup.Round{Leader: p.State().LeaderOf(p.round), Prevotes: r.Prevotes(p.round), Lost: p.seen, Own: p.own})
 	}
-	p.round, p.own = r.Number, nil
+	p.round, p.seen, p.own = r.Number, nil, false
 }
 
 // decide ends the last round of a height.
 func (p *Participant) decide(d *Decided) {
-	p.round, p.own = 0, nil
+	p.round, p.seen, p.own = 0, nil, false
 	if p.listener == nil {
 		return
 	}

@@ -1,6 +1,7 @@
 package lineup
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -12,6 +13,8 @@ const (
 	lateBy = 2
 	// starvedAfter is how long a late chain or a try waits for spare time before it takes a turn anyway.
 	starvedAfter = 3 * time.Second
+	// retryAfter is how often some leader spends spare time on a try: nothing else shows that operators agree again.
+	retryAfter = 2500 * time.Millisecond
 )
 
 func (c *chain) lateBeside(other *chain) bool { return c.next()+lateBy <= other.Head }
@@ -178,27 +181,27 @@ func (t *Table) Choose(leads bool) Choice {
 }
 
 // extra returns the late chain or the try that goes before the next slot, nil if none does.
-func (t *Table) extra(near, late []*chain, leads bool) (oldest *chain) {
-	since := func(c *chain) time.Time { return later(c.built, c.tried) }
-	for _, c := range t.chains {
-		from := since(c)
+func (t *Table) extra(near, late []*chain, leads bool) *chain {
+	waiting := t.where(func(c *chain) bool {
+		mine, anyone := t.now.Sub(later(c.built, c.tried)), t.now.Sub(later(c.built, later(c.tried, c.proposed)))
 		switch {
 		case slices.Contains(late, c) && t.own(c):
-		case !leads || !t.triable(c) || len(near) > 0 && c.next() > near[0].next():
-			continue
+			return t.spare(near) || anyone >= starvedAfter
+		case !leads || !t.triable(c):
+			return false
 		case len(near) == 0: // a lost round delays nobody
-			from = from.Add(min(c.rest, firstRest))
-		default:
-			from = from.Add(c.rest)
+			return mine >= min(c.rest, firstRest)
+		case t.spare(near): // each leader has a rest of its own, or a liar could keep the chain out by losing tries
+			return mine >= c.rest || anyone >= retryAfter
 		}
-		if !t.spare(near) {
-			from = from.Add(starvedAfter)
-		}
-		if !t.now.Before(from) && (oldest == nil || since(c).Before(since(oldest))) {
-			oldest = c
-		}
+		return c.next() <= near[0].next() && anyone >= c.rest+starvedAfter
+	})
+	if len(waiting) == 0 {
+		return nil
 	}
-	return oldest
+	return slices.MinFunc(waiting, func(c, d *chain) int {
+		return cmp.Or(later(c.built, c.tried).Compare(later(d.built, d.tried)), c.proposed.Compare(d.proposed))
+	})
 }
 
 func (t *Table) triable(c *chain) bool {

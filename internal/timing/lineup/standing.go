@@ -42,7 +42,7 @@ func (t *Table) Lacking(id sequence.ChainID, own string) string {
 		switch {
 		case r.Name == "":
 		case r.Self && !c.Ready && own != "":
-			out = append(out, fmt.Sprintf("%s (this operator) is not ready for it: %s", r.Name, own))
+			out = append(out, fmt.Sprintf("%s (this operator) is not ready for it (%s)", r.Name, own))
 		case r.Gone:
 			out = append(out, r.Name+" is offline")
 		case !r.Self && !listed(r, c):

@@ -41,7 +41,8 @@ type chain struct {
 	covered  bool      // the others have built it since
 	failed   loss      // in all rows, by this operator's own builds
 	failures int
-	tried    time.Time // in vain
+	tried    time.Time // by this operator, in vain
+	proposed time.Time // by any leader, in vain
 	rest     time.Duration
 }
 
@@ -249,10 +250,16 @@ func (t *Table) Ended(round Round) {
 			r.missed = true
 		}
 	}
-	if round.Own == nil {
+	if round.Lost == nil {
 		return
 	}
-	group := t.needs(round.Own)
+	group := t.needs(round.Lost)
+	for _, c := range group {
+		c.proposed = t.now
+	}
+	if !round.Own {
+		return
+	}
 	for _, c := range group {
 		if c.Ready && !t.alive(c) {
 			c.backOff(t.now)
@@ -267,7 +274,7 @@ func (t *Table) Ended(round Round) {
 			if r.pending = t.lose(c); t.now.Before(r.suspect) {
 				r.pending = t.now
 			}
-			r.struck[c.ID] = strike{r.pending, round.Own.Index == 0}
+			r.struck[c.ID] = strike{r.pending, round.Lost.Index == 0}
 		}
 	}
 }

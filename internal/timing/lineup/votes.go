@@ -32,7 +32,8 @@ type Round struct {
 	Leader   Voter
 	Agreed   bool
 	Prevotes map[Voter]bool     // true for a block, false for none
-	Own      *sequence.Subblock // that this operator has proposed in it, if it was lost
+	Lost     *sequence.Subblock // that was proposed in vain, if this operator has seen one
+	Own      bool               // this operator has proposed it
 }
 
 // Listener is a machine that learns each operator's votes, and not only their Quorum.
