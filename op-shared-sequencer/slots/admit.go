@@ -53,13 +53,13 @@ func (l *leading) admit(ctx context.Context, c *Candidate) error {
 		}
 	}
 	if sub.Lane != nil {
-		if _, err := sl.env.Lane.Check(sub); err != nil {
+		if _, err := l.lane.Check(sub); err != nil {
 			return err
 		}
 	}
 	rest := *sub
 	rest.Steps = c.order.Steps
-	review, err := sl.review(ctx, &rest, l.contents(c))
+	review, err := l.review(ctx, sl, &rest, l.contents(c))
 	if err != nil {
 		return err
 	}
@@ -67,7 +67,7 @@ func (l *leading) admit(ctx context.Context, c *Candidate) error {
 }
 
 // fitOpenings fails if the blocks' deposits do not fit into one subblock. The chains with the most then build alone.
-func (sl *Slot) fitOpenings() error {
+func (l *leading) fitOpenings(sl *Slot) error {
 	sizes := map[*block]budget.Size{}
 	for _, b := range sl.blocks {
 		sizes[b] = budget.Of(&b.opening)
@@ -81,7 +81,7 @@ func (sl *Slot) fitOpenings() error {
 		if total.Within(room) {
 			continue
 		}
-		sl.env.lineup().Failed(b.ID, true)
+		l.lineup.Failed(b.ID, true)
 		err = fmt.Errorf("%w: with chain %s, the deposits of slot %d have %d bytes in %d items, at most %d in %d fit",
 			budget.ErrExceeded, b.ID, sl.Time, total.Bytes, total.Items, room.Bytes, room.Items)
 	}

@@ -12,8 +12,8 @@ const balancesTime = 100 * time.Millisecond
 
 // readBalances notes the balances that the subblock has changed on each chain, for the listener. Those that an engine
 // does not give are left out: the operators do not need them.
-func (sl *Slot) readBalances(ctx context.Context, index uint64) {
-	if !sl.env.Balances {
+func (r *running) readBalances(ctx context.Context, sl *Slot, index uint64) {
+	if !r.balances {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, balancesTime)
@@ -28,7 +28,7 @@ func (sl *Slot) readBalances(ctx context.Context, index uint64) {
 			since = &b.point
 		}
 		if b.balances, err = b.session.Balances(ctx, since); err != nil {
-			sl.env.Log.Debug("Subblocks stream lacks balances", "chain", b.ID, "slot", sl.Time, "subblock", index, "err", err)
+			r.log.Debug("Subblocks stream lacks balances", "chain", b.ID, "slot", sl.Time, "subblock", index, "err", err)
 		}
 		return nil
 	})

@@ -83,7 +83,7 @@ func (c *Candidate) Stale() bool {
 }
 
 // Omits says whether a slot of the candidate's chain alone would pass over chains that have a block at its timestamp.
-func (c *Candidate) Omits() bool { return c.slot.checkOmissions() != nil }
+func (c *Candidate) Omits() bool { return c.slot.checkOmissions(c.slot.env.lineup()) != nil }
 
 // Offer gives a candidate that was made beside its place after an agreed subblock, with this operator as its leader.
 func (c *Candidate) Offer(ctx context.Context, parent common.Hash) (*Candidate, error) {
@@ -96,7 +96,7 @@ func (c *Candidate) Offer(ctx context.Context, parent common.Hash) (*Candidate, 
 		if len(sub.Steps) > 0 && slices.Contains(f.closed, c.slot.blocks[0].ID) {
 			return fmt.Errorf("%w: an envelope holds chain %s", ErrNotReady, c.slot.blocks[0].ID)
 		}
-		f.list(nil)
+		f.list(f.Candidate, nil)
 		if sub.Lane == nil {
 			return nil
 		}
@@ -129,7 +129,7 @@ func (c *Candidate) place(ctx context.Context, sub *sequence.Subblock, runLane f
 		session: made.session, held: made.held, envelope: made.envelope, overruled: made.overruled, ref: made.ref,
 	}
 	sl := &Slot{
-		Time: c.slot.Time, env: &env, rules: c.slot.rules, plan: c.slot.plan, blocks: []*block{b}, report: c.slot.report,
+		Time: c.slot.Time, env: &env, clock: env.Clock, rules: c.slot.rules, plan: c.slot.plan, blocks: []*block{b}, report: c.slot.report,
 		ran: c.slot.ran, spans: slices.Clone(c.slot.spans),
 	}
 	if _, why := b.Readiness(nil); !why.Buildable() || c.Stale() {
@@ -138,7 +138,7 @@ func (c *Candidate) place(ctx context.Context, sub *sequence.Subblock, runLane f
 	if why := sl.Void(ctx); why != "" {
 		return nil, fmt.Errorf("%w: %s", ErrNotReady, why)
 	}
-	if err := errors.Join(sl.mayOpen(sub), sl.checkOmissions()); err != nil {
+	if err := errors.Join(env.checking(sub).mayOpen(sl), sl.checkOmissions(env.lineup())); err != nil {
 		return nil, err
 	}
 	if err := sl.reindex(c); err != nil {
@@ -146,7 +146,7 @@ func (c *Candidate) place(ctx context.Context, sub *sequence.Subblock, runLane f
 	}
 	placed := &Candidate{Subblock: sub, slot: sl, order: c.order, results: c.results, ran: c.ran, ranAt: env.Clock.Now()}
 	b.err = errAside
-	if err := runLane(env.front(placed)); err != nil {
+	if err := runLane(env.running().front(placed)); err != nil {
 		return nil, err
 	}
 	b.err = nil
@@ -155,7 +155,7 @@ func (c *Candidate) place(ctx context.Context, sub *sequence.Subblock, runLane f
 
 // reindex checks the messages of a candidate's only block again: other chains may have lost blocks since.
 func (sl *Slot) reindex(c *Candidate) error {
-	sl.begin()
+	sl.env.opening().begin(sl)
 	b := sl.blocks[0]
 	forced, err := builder.Checked(b.session.Forced())
 	if err == nil {

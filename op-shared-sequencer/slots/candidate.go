@@ -65,7 +65,7 @@ func (c *Candidate) mark() {
 
 // done notes when the candidate was run, and on which chains.
 func (c *Candidate) done() {
-	c.ranAt = c.slot.env.Clock.Now()
+	c.ranAt = c.slot.clock.Now()
 	for _, b := range c.slot.blocks {
 		if b.err == nil {
 			b.held = c.Subblock.Index + 1
@@ -90,7 +90,8 @@ const undoTime = 2 * time.Second
 
 // Undo takes the candidate back.
 func (c *Candidate) Undo() {
-	c.slot.env.Lane.Wasted(c.frontTime)
+	v := c.slot.env.voted()
+	v.lane.Wasted(c.frontTime)
 	if c.order != nil {
 		c.slot.setback(Setback{Cause: Dropped, Subblock: c.Subblock})
 	}
@@ -117,7 +118,7 @@ func (c *Candidate) Undo() {
 		return nil
 	})
 	if err := c.slot.logs.Rollback(c.logs); err != nil { // marks are kept in order here
-		c.slot.env.Log.Error("Slot has to be run again", "slot", c.slot.Time, "err", err)
+		v.log.Error("Slot has to be run again", "slot", c.slot.Time, "err", err)
 		c.slot.Discard()
 	}
 }
@@ -125,13 +126,13 @@ func (c *Candidate) Undo() {
 // Commit makes the candidate part of what is agreed. It leaves the blocks alone: this operator may be at work on
 // them for its next subblock. The rotation decided at the given time.
 func (c *Candidate) Commit(how rotation.Agreed, at time.Time) {
-	sl := c.slot
+	sl, v := c.slot, c.slot.env.voted()
 	c.agreed = how
 	sl.mu.Lock() // for contents
 	sl.agreed = append(sl.agreed, c.Subblock)
 	sl.mu.Unlock()
-	sl.env.Pacer.Agreed(c.Subblock, c.size, how.Round)
-	sl.env.Doubts.Agreed(c.Subblock, c.order != nil)
+	v.pacer.Agreed(c.Subblock, c.size, how.Round)
+	v.doubts.Agreed(c.Subblock, c.order != nil)
 	if c.external != nil {
 		c.external.ExternalAgreed()
 	}
@@ -143,10 +144,10 @@ func (c *Candidate) Commit(how rotation.Agreed, at time.Time) {
 		sl.addSpan(Span{StageAgree, 0, c.Subblock.Index, c.ranAt, at})
 	}
 	if c.order != nil {
-		sl.env.Window.Filled(c.order.Fill, sl.plan.LongestFill(sl.interval()))
+		v.window.Filled(c.order.Fill, sl.plan.LongestFill(sl.interval()))
 		sl.reportOrder(c.Subblock.Index, c.order)
 	}
-	sl.env.DryRuns.Agreed(c.Subblock)
+	v.dryRuns.Agreed(c.Subblock)
 }
 
 // Advances says whether the candidate opens a block with another L1 origin than its parent has.
@@ -167,7 +168,7 @@ func (c *Candidate) Advances() bool {
 func Unverified(env *Env, current *Slot, sub *sequence.Subblock, hash common.Hash) *Candidate {
 	if sub.Index == 0 {
 		current = proposed(env, sub)
-		current.begin()
+		env.opening().begin(current)
 		env.Bundles.Advance(max(current.Time, newest(env.Attendance.Ready())))
 	}
 	c := &Candidate{Subblock: sub, Hash: hash, slot: current}

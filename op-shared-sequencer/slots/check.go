@@ -22,19 +22,18 @@ import (
 // Check runs a subblock that another operator proposed, on top of what is agreed, and checks everything that can be
 // checked of it. current is the slot under construction, which a later subblock is of.
 func Check(ctx context.Context, env *Env, current *Slot, sub *sequence.Subblock, hash common.Hash) (*Candidate, error) {
-	sl := current
+	sl, by := current, env.checking(sub)
 	if sub.Index == 0 {
 		sl = proposed(env, sub)
-		if err := sl.mayOpen(sub); err != nil {
+		if err := by.mayOpen(sl); err != nil {
 			return nil, err
 		}
 	}
 	if sub.Protocol() != sl.rules.Version {
 		return nil, fmt.Errorf("%w: it has protocol version %d, its slot %d", ErrOutOfPlace, sub.Protocol(), sl.rules.Version)
 	}
-	leased, release := sl.lease(ctx)
+	leased, release := env.leasing().lease(ctx, sl)
 	defer release()
-	by := &checking{sub: sub}
 	c, err := sl.make(leased, by, sub, false)
 	if err == nil {
 		c.Hash = hash
@@ -56,22 +55,16 @@ func Check(ctx context.Context, env *Env, current *Slot, sub *sequence.Subblock,
 }
 
 // mayOpen says whether the set may begin the proposed slot now.
-func (sl *Slot) mayOpen(sub *sequence.Subblock) error {
-	for _, o := range sub.Openings {
-		if c := sl.env.Attendance.Chain(o.Chain); c == nil || !c.Member.Load() {
+func (r *checking) mayOpen(sl *Slot) error {
+	for _, o := range r.sub.Openings {
+		if c := r.lineup.Chain(o.Chain); c == nil || !c.Member.Load() {
 			return fmt.Errorf("%w: chain %s does not take part in the set", ErrOutOfPlace, o.Chain)
 		}
 	}
-	if ahead := time.Unix(int64(sl.Time), 0).Sub(sl.env.Clock.Now()); ahead > sl.interval()+sl.env.MaxSkew+sl.plan.Early() {
+	if ahead := time.Unix(int64(sl.Time), 0).Sub(sl.clock.Now()); ahead > sl.interval()+r.maxSkew+sl.plan.Early() {
 		return fmt.Errorf("%w: it is %v ahead of this operator's clock", ErrTooEarly, ahead)
 	}
 	return nil
-}
-
-// checking is the role of operators who do not lead.
-type checking struct {
-	sub   *sequence.Subblock
-	watch *stopwatch // since the steps began
 }
 
 var _ role = (*checking)(nil)
@@ -80,13 +73,13 @@ func (*checking) unready() error { return ErrNotReady }
 
 // openings: the slot is the next one of each chain, on this operator's own heads, with
 // attributes from its own view of L1, and no chain is left out that could be in it.
-func (*checking) openings(ctx context.Context, sl *Slot) error {
+func (r *checking) openings(ctx context.Context, sl *Slot) error {
 	for _, b := range sl.blocks {
 		if want := b.Next(); want != sl.Time {
 			return fmt.Errorf("%w: the next block of chain %s on %s is in slot %d", ErrOutOfPlace, b.ID, b.Head, want)
 		}
 	}
-	if err := sl.checkOmissions(); err != nil {
+	if err := sl.checkOmissions(r.lineup); err != nil {
 		return err
 	}
 	if err := each(sl.blocks, func(b *block) error { return b.checkOpening(ctx, sl.Time) }); err != nil {
@@ -99,21 +92,21 @@ func (*checking) openings(ctx context.Context, sl *Slot) error {
 			return &builder.ChainError{Chain: b.ID, Err: fmt.Errorf("%w: L1 origin %s, where it could have %s as the other chains", ErrAttributes, b.origin, oldest)}
 		}
 	}
-	sl.env.Bundles.Advance(max(sl.Time, newest(sl.env.Attendance.Ready())))
+	r.bundles.Advance(max(sl.Time, newest(r.lineup.Ready())))
 	return nil
 }
 
 // checkOmissions: no chain is left out that could be in the slot.
-func (sl *Slot) checkOmissions() error {
-	if id, ok := sl.env.lineup().Omitted(sl.Time, sl.IDs()); ok {
+func (sl *Slot) checkOmissions(lineup Lineup) error {
+	if id, ok := lineup.Omitted(sl.Time, sl.IDs()); ok {
 		return fmt.Errorf("%w: a quorum can build chain %s with those of slot %d", ErrOmission, id, sl.Time)
 	}
 	return nil
 }
 
 // mayDefer says whether the slot may go on without one of its chains.
-func (sl *Slot) mayDefer(b *block) bool {
-	return sl.env.lineup().GraceOver(b.Chain) || !sl.env.lineup().Together(sl.IDs())
+func (sl *Slot) mayDefer(lineup Lineup, b *block) bool {
+	return lineup.GraceOver(b.Chain) || !lineup.Together(sl.IDs())
 }
 
 // newest is the slot that the chain furthest ahead builds next.
@@ -127,7 +120,7 @@ func newest(ready []chains.Position) (newest sequence.Slot) {
 // absences: no chain is left unsealed that can be worked on here.
 func (r *checking) absences(sl *Slot) error {
 	for _, seal := range r.sub.Seals {
-		if b := sl.block(seal.Chain); b != nil && seal.Deferred() && b.err == nil && !sl.mayDefer(b) {
+		if b := sl.block(seal.Chain); b != nil && seal.Deferred() && b.err == nil && !sl.mayDefer(r.lineup, b) {
 			return fmt.Errorf("%w: chain %s is left unsealed and can be built on here", ErrOmission, seal.Chain)
 		}
 	}
@@ -140,13 +133,13 @@ func (r *checking) order(ctx context.Context, c *Candidate) (err error) {
 	if err := c.checkSize(); err != nil {
 		return err
 	}
-	front := c.slot.env.front(c)
+	front := r.front(c)
 	if err := front.check(ctx); err != nil {
 		return err
 	}
 	rest := *r.sub
 	rest.Steps = rest.Steps[len(front.steps):]
-	c.results, err = c.slot.execute(ctx, &rest)
+	c.results, err = r.execute(ctx, c.slot, &rest)
 	c.results = slices.Insert(c.results, 0, front.results...)
 	return err
 }
@@ -154,7 +147,7 @@ func (r *checking) order(ctx context.Context, c *Candidate) (err error) {
 // seal compares the results. The place of cross-chain work comes last: what is also wrong otherwise is reported as that.
 func (r *checking) seal(ctx context.Context, c *Candidate) error {
 	if r.sub.Last() {
-		c.readRooms(ctx, c.slot.Last(), true)
+		r.readRooms(ctx, c, c.slot.Last(), true)
 	}
 	if err := c.slot.compare(ctx, r.sub, c.slot.Last()); err != nil {
 		return err

@@ -12,13 +12,10 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 
-	"github.com/ethereum-optimism/optimism/op-service/clock"
-
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/room"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/relays"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/doubt"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
@@ -32,20 +29,16 @@ import (
 // after the other. Nothing in an attempt depends on time or on an operator's settings, so they come to the same verdicts.
 type front struct {
 	*Candidate
-	lane     *lane.Lane
-	relayer  builder.Relayer // may be nil
-	doubts   *doubt.List
-	failsafe func() bool
-	clock    clock.Clock
+	*running
 
-	fees    *protocol.Fees // may be nil
-	books   room.Books
-	doubted []common.Hash
-	closed  []sequence.ChainID // on which a bundle waits for room
-	steps   []sequence.Step
-	results [][]engine.TxResult
-	bundles []common.Hash // that ran
-	cost    int           // of their conditions
+	fees     *protocol.Fees // may be nil
+	books    room.Books
+	doubted  []common.Hash
+	closed   []sequence.ChainID // on which a bundle waits for room
+	steps    []sequence.Step
+	results  [][]engine.TxResult
+	executed []common.Hash // bundles
+	cost     int           // of their conditions
 }
 
 func (f *front) begin(work lane.Work) {
@@ -64,7 +57,7 @@ func (f *front) awaitShares(ctx context.Context, until time.Time) {
 	if news == nil {
 		return
 	}
-	timer := f.clock.NewTimer(max(until.Sub(f.clock.Now()), sharesTake))
+	timer := f.slot.clock.NewTimer(max(until.Sub(f.slot.clock.Now()), sharesTake))
 	defer timer.Stop()
 	for ; news != nil; news = f.lane.Awaited() {
 		select {
@@ -116,7 +109,7 @@ func (f *front) check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := f.checkListed(work.Listed); err != nil {
+	if err := f.checkListed(f.Candidate, work.Listed); err != nil {
 		return err
 	}
 	f.begin(work)
@@ -180,7 +173,7 @@ func (f *front) mayDecline(ctx context.Context, d *lane.Decrypted) error {
 // objection says why this operator would not lead with a bundle, "" if it would.
 func (f *front) objection(d *lane.Decrypted) string {
 	switch {
-	case d.Executes() && f.failsafe():
+	case d.Executes() && f.builder.Failsafe():
 		return "it executes messages, and the failsafe is on"
 	case d.Executes() && f.slot.logs.LaterOnly(): // others repeat the attempt, so it cannot follow the policy message by message
 		return "it executes messages, and same-slot messages are off"
@@ -223,9 +216,9 @@ func (f *front) attempt(ctx context.Context, d *lane.Decrypted, blocks map[seque
 		return sequence.Verdict{}, err
 	}
 	relayer.books = at.Room
-	began := f.clock.Now()
+	began := f.slot.clock.Now()
 	outcome, steps, err := at.Run(ctx, d.Bundle, nil)
-	if took := f.clock.Since(began); len(steps) > 0 {
+	if took := f.slot.clock.Since(began); len(steps) > 0 {
 		f.frontTime += took
 	} else {
 		f.lane.Wasted(took)
@@ -236,7 +229,7 @@ func (f *front) attempt(ctx context.Context, d *lane.Decrypted, blocks map[seque
 	if outcome.Kind == bundlepool.Execute {
 		sequence.SetKind(steps, sequence.BundleStep, f.slot.rules.Version)
 		f.steps, f.results = append(f.steps, steps...), append(f.results, at.Results...)
-		f.bundles, f.cost = append(f.bundles, d.Hash), f.cost+d.Bundle.Terms.Cost()
+		f.executed, f.cost = append(f.executed, d.Hash), f.cost+d.Bundle.Terms.Cost()
 		f.slot.record(slices.Concat(at.Results...))
 		return sequence.Verdict{Kind: sequence.Ran, Paid: f.paid(d, slices.Concat(at.Results...))}, nil
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/dryrun"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -32,6 +33,7 @@ type delivery struct {
 	executor       Executor
 	historyWritten func(error) error
 	dryRuns        *dryrun.Runner
+	builder        *builder.Builder
 	bundles        Bundles
 	metrics        Metrics
 	log            log.Logger
@@ -118,10 +120,10 @@ func (d *delivery) deliverBlock(sl *Slot, b *block) error {
 func (b *block) logsKnown() bool { return b.envelope != nil && !b.overruled }
 
 // spareBacklog names the blocks whose receipts the backlog of relays need not read.
-func (sl *Slot) spareBacklog() {
+func (d *delivery) spareBacklog(sl *Slot) {
 	for _, b := range sl.blocks {
 		if b.logsKnown() && !sl.logs.HasLogOf(b.ID, predeploys.L2toL2CrossDomainMessengerAddr) {
-			sl.env.Builder.Backlog.NoMessages(b.ID, b.ref.BlockRef())
+			d.builder.Backlog.NoMessages(b.ID, b.ref.BlockRef())
 		}
 	}
 }
@@ -167,7 +169,7 @@ func (d *delivery) showDelivered(sl *Slot) {
 		attrs := *b.attrs
 		attrs.Timestamp = eth.Uint64Quantity(at)
 		attrs.Transactions = slices.Clip(attrs.Transactions[:min(1, len(attrs.Transactions))]) // what L1 says, and no deposit twice
-		start := dryrun.Block{Chain: b.Chain, Parent: b.ref.ID(), Attributes: &attrs, Share: sl.env.Builder.ShareUnder(sl.rules.Ordering)}
+		start := dryrun.Block{Chain: b.Chain, Parent: b.ref.ID(), Attributes: &attrs, Share: d.builder.ShareUnder(sl.rules.Ordering)}
 		d.dryRuns.Sealed(start, sl.agreed, uint64(b.envelope.ExecutionPayload.GasUsed))
 		if next.Slot = cmp.Or(next.Slot, at); next.Slot == at {
 			next.Blocks[b.ID] = start

@@ -17,6 +17,8 @@
 // not agreed on is a Candidate: undoing it leaves no trace. A chain that cannot follow does not hold up the others;
 // its reconciler (package chains) makes the block from the ledger later.
 //
+// stages.go says what each stage works with.
+//
 // One goroutine at a time works on a Slot's blocks, with its chains in parallel; Slot.mu guards what they share.
 // Meanwhile another goroutine may commit the subblock before (Candidate.Commit, Announce).
 //

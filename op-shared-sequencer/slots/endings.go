@@ -17,7 +17,7 @@ func (l *leading) mayEnd(bundle common.Hash) bool { return l.OnCandidate && l.Be
 // endings are those that the leader lists in its subblock, whose steps are complete.
 func (l *leading) endings(c *Candidate) []sequence.Ending {
 	sl := c.slot
-	if sl.env.Endings == nil || !sl.rules.Agreed() || l.bare(sl) {
+	if l.ended == nil || !sl.rules.Agreed() || l.bare(sl) {
 		return nil
 	}
 	runs := map[common.Hash]bool{} // the pool does not know that yet
@@ -30,7 +30,7 @@ func (l *leading) endings(c *Candidate) []sequence.Ending {
 		}
 	}
 	limit := sl.rules.Limits.Subblock
-	return sl.env.Endings(bundlepool.Listing{
+	return l.ended(bundlepool.Listing{
 		Failed: c.FailedBundles(),
 		Omit:   func(bundle common.Hash) bool { return runs[bundle] || l.mayEnd(bundle) },
 		Most:   limit.Items / endingsShare,

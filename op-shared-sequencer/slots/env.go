@@ -87,8 +87,7 @@ type Lineup interface {
 	Failed(id sequence.ChainID, certain bool)
 }
 
-// Env is what all slots of an operator are made with. It hands each stage what that uses: see its methods, builder.Task
-// and builder.Review.
+// Env is what all slots of an operator are made with. No stage works with it: each gets what it uses (stages.go).
 type Env struct {
 	Ctx   context.Context // ends when the operator's process does
 	Clock clock.Clock
@@ -138,19 +137,4 @@ type Env struct {
 	Setback func(Setback)
 
 	main *Env // see Beside; nil in the operator's own
-}
-
-func (e *Env) front(c *Candidate) *front {
-	return &front{Candidate: c, lane: e.Lane, relayer: e.LaneRelayer, doubts: e.Doubts, failsafe: func() bool { return e.Builder.Failsafe() }, clock: e.Clock}
-}
-
-func (e *Env) storage() *storage {
-	return &storage{ledger: e.Ledger, lane: e.Lane, saveBundles: e.SaveBundles, metrics: e.Metrics, log: e.Log}
-}
-
-func (e *Env) delivery() *delivery {
-	return &delivery{
-		process: e.Ctx, run: e.Go, clock: e.Clock, executor: e.Executor, historyWritten: e.HistoryWritten,
-		dryRuns: e.DryRuns, bundles: e.Bundles, metrics: e.Metrics, log: e.Log,
-	}
 }

@@ -47,12 +47,11 @@ var (
 // errDiverged: this operator's engine has other results than the operators agreed on.
 var errDiverged = errors.New("its engine differs from what was agreed: compare its version and genesis with the other operators', then rebuild its data directory")
 
-// blame finds out which chain made the leader's work on the slot fail, if one did. bounded: other chains
-// need the time, and the work was limited to it. ctx is the work's.
-func (sl *Slot) blame(ctx context.Context, err error, bounded bool) error {
-	outOfTime := bounded && errors.Is(ctx.Err(), context.DeadlineExceeded)
+// blame finds out which chain made the leader's work on the slot fail, if one did. ctx is the work's.
+func (l *leading) blame(ctx context.Context, sl *Slot, err error) error {
+	outOfTime := l.Bounded && errors.Is(ctx.Err(), context.DeadlineExceeded)
 	if outOfTime {
-		sl.env.lineup().Failed(sl.blocks[0].ID, false)
+		l.lineup.Failed(sl.blocks[0].ID, false)
 	} else if why := ctx.Err(); errors.Is(why, context.DeadlineExceeded) {
 		return fmt.Errorf("slot not finished in the time of the turn: %w", why)
 	} else if why != nil {
@@ -64,7 +63,7 @@ func (sl *Slot) blame(ctx context.Context, err error, bounded bool) error {
 	}
 	b := sl.block(broken.Chain)
 	if !outOfTime {
-		sl.env.lineup().Failed(b.ID, false)
+		l.lineup.Failed(b.ID, false)
 	}
 	switch {
 	case chains.IsEngineFailure(broken.Err):

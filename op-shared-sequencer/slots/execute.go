@@ -20,8 +20,8 @@ import (
 // CrossL2Inbox looks at nothing else (predeploys.md, "validateMessage"). What depends on the
 // order over all chains is whether the messages are valid: that is checked afterwards, in
 // that order.
-func (sl *Slot) execute(ctx context.Context, sub *sequence.Subblock) ([][]engine.TxResult, error) {
-	review, err := sl.review(ctx, sub, func() *sequence.Contents { return sl.contents(&sequence.Subblock{Openings: sub.Openings}) })
+func (r *running) execute(ctx context.Context, sl *Slot, sub *sequence.Subblock) ([][]engine.TxResult, error) {
+	review, err := r.review(ctx, sl, sub, func() *sequence.Contents { return sl.contents(&sequence.Subblock{Openings: sub.Openings}) })
 	if err != nil {
 		return nil, err
 	}
@@ -41,16 +41,16 @@ func (sl *Slot) execute(ctx context.Context, sub *sequence.Subblock) ([][]engine
 }
 
 // review begins to check steps by the rules of their kinds. contents returns what the blocks have before them.
-func (sl *Slot) review(ctx context.Context, sub *sequence.Subblock, contents func() *sequence.Contents) (*builder.Review, error) {
+func (r *running) review(ctx context.Context, sl *Slot, sub *sequence.Subblock, contents func() *sequence.Contents) (*builder.Review, error) {
 	if err := sl.mayRun(sub); err != nil {
 		return nil, err
 	}
 	v := &builder.Review{
 		Slot: sl.Time, Steps: sub.Steps, Blocks: map[sequence.ChainID]*builder.Block{}, Contents: contents,
-		Surviving: sl.survivingItems, Bundle: sl.env.Bundles.Get, Refunds: sl.rules.Refunds, Followers: sl.rules.Followers,
+		Surviving: r.surviving(sl), Bundle: r.bundles.Get, Refunds: sl.rules.Refunds, Followers: sl.rules.Followers,
 		Version: sl.rules.Version,
 	}
-	for _, b := range sl.openBlocks() {
+	for _, b := range r.openBlocks(sl) {
 		v.Blocks[b.Chain] = b
 	}
 	return v, v.Admit(ctx)

@@ -26,15 +26,21 @@ func (sl *Slot) contents(more ...*sequence.Subblock) *sequence.Contents {
 	return c
 }
 
+func (r *running) surviving(sl *Slot) func(context.Context, common.Hash) ([]builder.Kept, error) {
+	return func(ctx context.Context, hash common.Hash) ([]builder.Kept, error) {
+		return r.survivingItems(ctx, sl, hash)
+	}
+}
+
 // survivingItems are the transactions of a bundle that are in valid blocks below the slot, although others of
 // its blocks were replaced. An invalidation leaves such halves of a bundle; after an L1 reorg
 // the chains go back together, one milliseconds after the other.
-func (sl *Slot) survivingItems(ctx context.Context, hash common.Hash) ([]builder.Kept, error) {
-	st, err := sl.env.Bundles.Status(hash)
+func (r *running) survivingItems(ctx context.Context, sl *Slot, hash common.Hash) ([]builder.Kept, error) {
+	st, err := r.bundles.Status(hash)
 	if err != nil || st.Undone == 0 {
 		return nil, err
 	}
-	e, ok := sl.env.Bundles.Get(hash)
+	e, ok := r.bundles.Get(hash)
 	if !ok {
 		return nil, fmt.Errorf("%w %s", bundlepool.ErrUnknownBundle, hash)
 	}
@@ -55,9 +61,9 @@ func (sl *Slot) survivingItems(ctx context.Context, hash common.Hash) ([]builder
 		if err != nil {
 			return nil, fmt.Errorf("receipts of block %s of chain %s: %w", block.ID(), it.Chain, err)
 		}
-		for _, r := range receipts {
-			if r.TxHash == it.TxHash && (r.Status == types.ReceiptStatusSuccessful || e.Bundle.Items[it.Item].MayRevert) {
-				it.Logs, it.Status = r.Logs, r.Status
+		for _, got := range receipts {
+			if got.TxHash == it.TxHash && (got.Status == types.ReceiptStatusSuccessful || e.Bundle.Items[it.Item].MayRevert) {
+				it.Logs, it.Status = got.Logs, got.Status
 				kept = append(kept, builder.Kept{ItemResult: it, Slot: sequence.Slot(block.Time)})
 			}
 		}

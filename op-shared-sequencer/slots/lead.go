@@ -43,25 +43,23 @@ type Lead struct {
 
 // Lead makes the slot's next subblock as its leader.
 func (sl *Slot) Lead(ctx context.Context, from Lead) (*Candidate, error) {
-	ctx, release := sl.lease(ctx)
+	ctx, release := sl.env.leasing().lease(ctx, sl)
 	defer release()
 	sub := &sequence.Subblock{Slot: sl.Time, Parent: from.Base, Version: sl.rules.stated()}
 	if from.Before != nil {
 		sub.Index = from.Before.Index + 1
 	}
-	c, err := sl.make(ctx, &leading{from}, sub, from.OnCandidate)
+	l := sl.env.leading(from)
+	c, err := sl.make(ctx, l, sub, from.OnCandidate)
 	if err != nil {
-		late := sl.env.Clock.Now().After(sl.times(sub.Index).Cut)
+		late := sl.clock.Now().After(l.times(sl, sub.Index).Cut)
 		if late && !from.Bounded && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 			sl.setback(Setback{Cause: Overran, Subblock: sub})
 		}
-		return nil, sl.blame(ctx, err, from.Bounded)
+		return nil, l.blame(ctx, sl, err)
 	}
 	return c, nil
 }
-
-// leading is the leader's role.
-type leading struct{ Lead }
 
 var _ role = (*leading)(nil)
 
@@ -71,7 +69,7 @@ func (*leading) unready() error { return rotation.ErrPass }
 // origin needs, the blocks stay on those that they have. They also do once after new ones were
 // not agreed on: L1 may be silent for too many of the others.
 func (l *leading) openings(ctx context.Context, sl *Slot) error {
-	if err := sl.chooseOrigins(ctx); err != nil {
+	if err := l.chooseOrigins(ctx, sl); err != nil {
 		return err
 	}
 	if l.KeepOrigins {
@@ -90,7 +88,7 @@ func (l *leading) openings(ctx context.Context, sl *Slot) error {
 	if err != nil {
 		return err
 	}
-	return sl.fitOpenings()
+	return l.fitOpenings(sl)
 }
 
 // absences: a chain that too few operators can build on is left out when that is due; until then, the leader passes.
@@ -99,10 +97,10 @@ func (l *leading) absences(sl *Slot) error {
 		return fmt.Errorf("%w: this operator does not serve all chains of slot %d", rotation.ErrPass, sl.Time)
 	}
 	for _, b := range sl.blocks {
-		if b.err == nil && l.Ready != nil && !slices.Contains(l.Ready, b.ID) && sl.mayDefer(b) {
+		if b.err == nil && l.Ready != nil && !slices.Contains(l.Ready, b.ID) && sl.mayDefer(l.lineup, b) {
 			b.err = errFewOperators
 		}
-		if b.err != nil && !sl.mayDefer(b) {
+		if b.err != nil && !sl.mayDefer(l.lineup, b) {
 			return fmt.Errorf("%w: chain %s: %w", rotation.ErrPass, b.ID, b.err)
 		}
 	}
@@ -116,7 +114,7 @@ func (l *leading) absences(sl *Slot) error {
 }
 
 // bare says whether the subblock is to have only what the rules force into it. A draft on a candidate is for the next height.
-func (l *leading) bare(sl *Slot) bool { return !l.OnCandidate && sl.env.Pacer.Bare() }
+func (l *leading) bare(sl *Slot) bool { return !l.OnCandidate && l.pacer.Bare() }
 
 // lacksChain says whether one of the blocks cannot be worked on here.
 func (sl *Slot) lacksChain() bool {
@@ -139,21 +137,21 @@ func (l *leading) order(ctx context.Context, c *Candidate) error {
 			sub.Openings = append(sub.Openings, b.opening)
 		}
 	}
-	front := sl.env.front(c)
-	front.awaitShares(ctx, sl.times(sub.Index).Fill)
+	front := l.front(c)
+	front.awaitShares(ctx, l.times(sl, sub.Index).Fill)
 	if err := front.lead(ctx); err != nil {
 		return fmt.Errorf("running the decrypted bundles of slot %d: %w", sl.Time, err)
 	}
 	sub.Steps = front.steps
-	bare := l.bare(sl) || sl.Beside() && sl.env.main.Lane.Holds(sl.blocks[0].ID)
-	blocks := slices.DeleteFunc(sl.openBlocks(), func(b *builder.Block) bool {
-		return bare || slices.Contains(front.closed, b.Chain) || sl.env.lineup().Bare(b.Chain)
+	bare := l.bare(sl) || sl.Beside() && l.holds(sl.blocks[0].ID)
+	blocks := slices.DeleteFunc(l.openBlocks(sl), func(b *builder.Block) bool {
+		return bare || slices.Contains(front.closed, b.Chain) || l.lineup.Bare(b.Chain)
 	})
 	check, external := executor.Leading{Slot: sl.logs}, sl.logs.External()
-	order, err := sl.env.Builder.Build(ctx, builder.Task{
-		Slot: sl.Time, Blocks: blocks, Check: check, Times: sl.times(sub.Index), Skip: append(sl.env.Doubts.Skip(), check.Waiting()...), Surviving: sl.survivingItems,
-		Ahead: append(ahead, front.bundles...), Ending: l.mayEnd, Cost: front.cost, Contents: l.contents(c), SyncChains: sl.rules.SyncChains,
-		Budget: sl.env.Pacer.Budget(sub, len(blocks), c.earlier()), Version: sl.rules.Version, Ordering: sl.rules.Ordering, Earlier: sl.steps(l.Before, sub),
+	order, err := l.builder.Build(ctx, builder.Task{
+		Slot: sl.Time, Blocks: blocks, Check: check, Times: l.times(sl, sub.Index), Skip: append(l.doubts.Skip(), check.Waiting()...), Surviving: l.surviving(sl),
+		Ahead: append(ahead, front.executed...), Ending: l.mayEnd, Cost: front.cost, Contents: l.contents(c), SyncChains: sl.rules.SyncChains,
+		Budget: l.pacer.Budget(sub, len(blocks), c.earlier()), Version: sl.rules.Version, Ordering: sl.rules.Ordering, Earlier: sl.steps(l.Before, sub),
 		Pressed: func(rest time.Duration) bool { return l.pressed(sl, sub.Index, rest) },
 	})
 	if err != nil {
@@ -175,13 +173,13 @@ func (l *leading) contents(c *Candidate) func() *sequence.Contents {
 }
 
 // openBlocks are the blocks that can be worked on, as the builder has them.
-func (sl *Slot) openBlocks() (out []*builder.Block) {
+func (r *running) openBlocks(sl *Slot) (out []*builder.Block) {
 	for _, b := range sl.blocks {
 		if b.err == nil {
 			out = append(out, &builder.Block{
-				Chain: b.ID, Session: b.session, NoTxPool: b.attrs.NoTxPool || sl.env.Doubts.Bare(b.ID), L1Origin: b.opening.L1Origin,
+				Chain: b.ID, Session: b.session, NoTxPool: b.attrs.NoTxPool || r.doubts.Bare(b.ID), L1Origin: b.opening.L1Origin,
 				FeeRecipient: b.opening.FeeRecipient, Public: b.Engine, AtRisk: b.Overdue(), Synchronous: slices.Contains(sl.rules.SyncChains, b.ID),
-				Stretch: room.Stretches(uint64(sl.Time), sl.env.Rooms.origin, b.Rollup.BlockTime),
+				Stretch: room.Stretches(uint64(sl.Time), r.rooms.origin, b.Rollup.BlockTime),
 			})
 		}
 	}
@@ -189,10 +187,10 @@ func (sl *Slot) openBlocks() (out []*builder.Block) {
 }
 
 // times are when a subblock is filled and cut.
-func (sl *Slot) times(index uint64) builder.Times {
-	window, longest := sl.env.Window, sl.plan.LongestFill(sl.interval())
+func (l *leading) times(sl *Slot, index uint64) builder.Times {
+	window, longest := l.window, sl.plan.LongestFill(sl.interval())
 	cut := sl.plan.Cut(sl.Time, sl.interval(), index)
-	t := builder.Times{Fill: cut.Add(-min(window.Length(), longest)), Rest: min(window.Rest(), longest/3), Cut: cut, MinFill: sl.env.MinFill}
+	t := builder.Times{Fill: cut.Add(-min(window.Length(), longest)), Rest: min(window.Rest(), longest/3), Cut: cut, MinFill: l.minFill}
 	if sl.plan.IsLast(cut, sl.Time, sl.interval(), index) {
 		t.Ahead = min(window.Ahead(sl.plan.SealLead), longest)
 	}
@@ -208,9 +206,9 @@ func (l *leading) pressed(sl *Slot, index uint64, rest time.Duration) bool {
 	if deadline == nil {
 		return false
 	}
-	done := sl.env.Clock.Now().Add(rest)
+	done := sl.clock.Now().Add(rest)
 	if l.Seal || sl.plan.IsLast(done, sl.Time, sl.interval(), index) {
-		done = done.Add(sl.env.Window.Seal())
+		done = done.Add(l.window.Seal())
 	}
 	return done.After(*deadline)
 }
@@ -219,15 +217,15 @@ func (l *leading) pressed(sl *Slot, index uint64, rest time.Duration) bool {
 // blocks.
 func (l *leading) seal(ctx context.Context, c *Candidate) error {
 	sl, sub := c.slot, c.Subblock
-	last := l.Seal || sl.plan.IsLast(sl.env.Clock.Now(), sl.Time, sl.interval(), sub.Index)
-	c.readRooms(ctx, l.Before, last)
-	if sl.env.Tamper != nil && last {
-		sl.env.Tamper(ctx, sl.Time, sl.openBlocks())
+	last := l.Seal || sl.plan.IsLast(sl.clock.Now(), sl.Time, sl.interval(), sub.Index)
+	l.readRooms(ctx, c, l.Before, last)
+	if l.tamper != nil && last {
+		l.tamper(ctx, sl.Time, l.openBlocks(sl))
 	}
 	watch := sl.watch(sub.Index)
 	err := sl.state(ctx, sub, l.Before, last)
 	if last { // also if it took too long
-		sl.env.Window.Sealed(min(sl.env.Clock.Since(watch.last), sl.interval()))
+		l.window.Sealed(min(sl.clock.Since(watch.last), sl.interval()))
 	}
 	if err != nil {
 		return err
@@ -237,7 +235,7 @@ func (l *leading) seal(ctx context.Context, c *Candidate) error {
 	} else {
 		watch.lap(StageCut, &sl.report.Cut)
 	}
-	c.list(l.Ready)
+	l.list(c, l.Ready)
 	if err := l.admit(ctx, c); err != nil {
 		sl.setback(Setback{Cause: Inadmissible, Subblock: sub, Contested: ctx.Err() == nil && !l.OnCandidate})
 		return fmt.Errorf("operators would refuse subblock %d of slot %d: %w", sub.Index, sl.Time, err)
@@ -258,14 +256,14 @@ func (b *block) prepare(ctx context.Context) (err error) {
 // chooseOrigins picks the L1 origin of every block: the same for all wherever the
 // rules allow, so that an L1 reorg takes the chains back together. Each chain's own
 // selector proposes; chains that are ahead wait, and the oldest proposal wins on every chain that may still use it.
-func (sl *Slot) chooseOrigins(ctx context.Context) error {
+func (l *leading) chooseOrigins(ctx context.Context, sl *Slot) error {
 	if err := each(sl.blocks, func(b *block) (err error) {
 		b.origin, err = b.SelectOrigin(ctx)
 		return err
 	}); err != nil {
 		return fmt.Errorf("L1 origin of slot %d: %w", sl.Time, err)
 	}
-	sl.holdOrigins()
+	sl.holdOrigins(l.lineup.Ready())
 	oldest := sl.oldestOrigin()
 	for _, b := range sl.blocks {
 		if b.origin.Hash != oldest.Hash && b.MayKeep(oldest) {

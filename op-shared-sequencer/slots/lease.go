@@ -15,9 +15,9 @@ const pollBusy = 2 * time.Millisecond
 // lease takes the slot's chains for a piece of work, until release. Each block's err says why its chain cannot be worked
 // on; one that is about to be ready is waited for. The context that is returned ends when a chain of the work is
 // stopped or reset: the others' slots are not to suffer from a chain in trouble.
-func (sl *Slot) lease(ctx context.Context) (_ context.Context, release func()) {
+func (l leasing) lease(ctx context.Context, sl *Slot) (_ context.Context, release func()) {
 	ctx, cancel := context.WithCancel(chains.Awaited(ctx))
-	stop := context.AfterFunc(sl.env.Ctx, cancel)
+	stop := context.AfterFunc(l.process, cancel)
 	release = func() {
 		for _, b := range sl.blocks {
 			if b.lease != nil {
@@ -28,8 +28,8 @@ func (sl *Slot) lease(ctx context.Context) (_ context.Context, release func()) {
 		stop()
 		cancel()
 	}
-	clock := sl.env.Clock
-	for deadline := clock.Now().Add(sl.env.Patience); ; _ = clock.SleepCtx(ctx, pollBusy) {
+	clock := sl.clock
+	for deadline := clock.Now().Add(l.patience); ; _ = clock.SleepCtx(ctx, pollBusy) {
 		waits := false
 		for _, b := range sl.blocks {
 			if b.lease == nil {

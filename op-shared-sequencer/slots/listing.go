@@ -14,10 +14,11 @@ import (
 // it is listed only if the next subblock with one of them has them all.
 type outlook struct {
 	*Candidate
+	*running
 	ready []chains.Position
 }
 
-func (c *Candidate) outlook() outlook { return outlook{c, c.slot.env.Attendance.Ready()} }
+func (r *running) outlook(c *Candidate) outlook { return outlook{c, r, r.lineup.Ready()} }
 
 // upcoming is the next subblock that has a chain.
 type upcoming struct {
@@ -58,11 +59,11 @@ func (o outlook) meet(e *lane.Entry) error {
 	return nil
 }
 
-func (c *Candidate) checkListed(listed []lane.Entry) (err error) {
+func (r *running) checkListed(c *Candidate, listed []lane.Entry) (err error) {
 	if len(listed) == 0 {
 		return nil
 	}
-	o := c.outlook()
+	o := r.outlook(c)
 	for i := 0; i < len(listed) && err == nil; i++ {
 		err = o.meet(&listed[i])
 	}
@@ -75,19 +76,19 @@ func (o outlook) lists(e *lane.Entry, quorum []sequence.ChainID) bool {
 	for _, id := range e.Envelope.Chains {
 		group = append(group, sequence.ChainID(id))
 	}
-	return o.meet(e) == nil && o.slot.env.lineup().Together(group) && !slices.ContainsFunc(group, func(chain sequence.ChainID) bool {
-		b, c := o.slot.block(chain), o.slot.env.Attendance.Chain(chain)
-		return b != nil && b.err != nil || c.Aside() || o.slot.env.lineup().Bare(chain) || o.slot.env.Doubts.Bare(chain) || quorum != nil && !slices.Contains(quorum, chain)
+	return o.meet(e) == nil && o.lineup.Together(group) && !slices.ContainsFunc(group, func(chain sequence.ChainID) bool {
+		b, c := o.slot.block(chain), o.lineup.Chain(chain)
+		return b != nil && b.err != nil || c.Aside() || o.lineup.Bare(chain) || o.doubts.Bare(chain) || quorum != nil && !slices.Contains(quorum, chain)
 	})
 }
 
 // list has a leader add envelopes to its complete subblock.
-func (c *Candidate) list(quorum []sequence.ChainID) {
+func (r *running) list(c *Candidate, quorum []sequence.ChainID) {
 	var o *outlook // most subblocks need none
-	seats := c.seats()
-	c.slot.env.Lane.CompleteIf(c.Subblock, func(e *lane.Entry) bool {
+	seats := r.seats(c)
+	r.lane.CompleteIf(c.Subblock, func(e *lane.Entry) bool {
 		if o == nil {
-			o = new(c.outlook())
+			o = new(r.outlook(c))
 		}
 		return (c.slot.rules.Version < protocol.V3 || o.lists(e, quorum)) && seats.take(e.Envelope)
 	})

@@ -28,11 +28,11 @@ type role interface {
 // make takes the slot's next subblock through all stages up to the vote. ctx is that of the slot's lease. onCandidate:
 // the subblock before is still a candidate, and the sessions contain it. After an error nothing is left of the new one.
 func (sl *Slot) make(ctx context.Context, by role, sub *sequence.Subblock, onCandidate bool) (_ *Candidate, err error) {
-	c := &Candidate{Subblock: sub, slot: sl}
+	c, run := &Candidate{Subblock: sub, slot: sl}, sl.env.running()
 	defer func() {
 		if err != nil {
 			c.Undo()
-			sl.doubt(sub, err)
+			run.doubt(sl, sub, err)
 		}
 	}()
 	if sub.Index == 0 {
@@ -49,7 +49,7 @@ func (sl *Slot) make(ctx context.Context, by role, sub *sequence.Subblock, onCan
 	if err := by.order(ctx, c); err != nil {
 		return nil, err
 	}
-	sl.readBalances(ctx, sub.Index)
+	run.readBalances(ctx, sl, sub.Index)
 	if err := by.seal(ctx, c); err != nil {
 		return nil, err
 	}
@@ -69,7 +69,7 @@ func (sl *Slot) open(ctx context.Context, by role) error {
 		return err
 	}
 	watch.lap(StageAttributes, &sl.report.Attributes)
-	if err := sl.openSessions(ctx); err != nil {
+	if err := sl.env.opening().openSessions(ctx, sl); err != nil {
 		return err
 	}
 	watch.lap(StageOpen, &sl.report.Open)
@@ -78,7 +78,7 @@ func (sl *Slot) open(ctx context.Context, by role) error {
 
 // doubt notes that a chain's client differs from op-node about the block with the subblock: this operator does not lead
 // with the same content again.
-func (sl *Slot) doubt(sub *sequence.Subblock, err error) {
+func (r *running) doubt(sl *Slot, sub *sequence.Subblock, err error) {
 	broken, ok := errors.AsType[*builder.ChainError](err)
 	if !ok || !errors.Is(err, engine.ErrDiffers) {
 		return
@@ -89,5 +89,5 @@ func (sl *Slot) doubt(sub *sequence.Subblock, err error) {
 		b.disputed = broken.Err
 	}
 	b.Differs(broken.Err, empty && sub.Index == 0)
-	sl.env.Doubts.Differs(broken.Chain, sub)
+	r.doubts.Differs(broken.Chain, sub)
 }

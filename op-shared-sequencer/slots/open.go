@@ -17,18 +17,18 @@ import (
 )
 
 // begin starts the executor's slot on the blocks' parents.
-func (sl *Slot) begin() {
+func (o opening) begin(sl *Slot) {
 	parents := make(map[sequence.ChainID]eth.BlockID, len(sl.blocks))
 	for _, b := range sl.blocks {
 		parents[b.ID] = b.opening.Parent()
 	}
-	sl.logs = sl.env.Executor.Begin(sl.Time, parents)
+	sl.logs = o.executor.Begin(sl.Time, parents)
 }
 
 // openSessions opens the blocks' sessions and starts the executor's slot with their forced
 // transactions.
-func (sl *Slot) openSessions(ctx context.Context) error {
-	sl.begin()
+func (o opening) openSessions(ctx context.Context, sl *Slot) error {
+	o.begin(sl)
 	if err := each(sl.blocks, func(b *block) error {
 		return sl.timed(StageOpen, b, 0, func() error { return b.open(ctx, sl.Time) })
 	}); err != nil {
@@ -47,9 +47,9 @@ func (sl *Slot) openSessions(ctx context.Context) error {
 	}
 	opened := dryrun.State{Slot: sl.Time, Blocks: map[sequence.ChainID]dryrun.Block{}, SyncChains: sl.rules.SyncChains}
 	for _, b := range sl.blocks { // the engines are where the slot begins
-		opened.Blocks[b.ID] = dryrun.Block{Chain: b.Chain, Parent: b.opening.Parent(), Attributes: b.attrs, Share: sl.env.Builder.ShareUnder(sl.rules.Ordering)}
+		opened.Blocks[b.ID] = dryrun.Block{Chain: b.Chain, Parent: b.opening.Parent(), Attributes: b.attrs, Share: o.builder.ShareUnder(sl.rules.Ordering)}
 	}
-	sl.env.DryRuns.Opened(opened)
+	o.dryRuns.Opened(opened)
 	return nil
 }
 

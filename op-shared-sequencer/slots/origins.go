@@ -10,9 +10,9 @@ import (
 // in each L2 block. So unless L1 is much slower than L2, a chain that is behind gains only if the others wait.
 //
 // The rules let a chain keep its origin up to the sequencer drift, so voters need not know why it does.
-func (sl *Slot) holdOrigins() {
+func (sl *Slot) holdOrigins(ready []chains.Position) {
 	limit := sl.oldestOrigin().Number
-	for _, other := range sl.env.Attendance.Ready() {
+	for _, other := range ready {
 		if sl.Has(other.ID) || other.Next() < sl.Time { // one whose blocks are late must not delay the others' deposits
 			continue
 		}

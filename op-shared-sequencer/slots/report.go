@@ -99,19 +99,18 @@ type Listener interface {
 }
 
 // reportSubblock tells the listener of a committed subblock.
-func (c *Candidate) reportSubblock() {
-	env := c.slot.env
-	if env.Listener == nil {
+func (a announcing) reportSubblock(c *Candidate) {
+	if a.listener == nil {
 		return
 	}
-	out := Committed{Subblock: c.Subblock, Hash: c.Hash, Agreed: c.agreed, At: env.Clock.Now(), Results: c.results, Led: c.order != nil}
+	out := Committed{Subblock: c.Subblock, Hash: c.Hash, Agreed: c.agreed, At: c.slot.clock.Now(), Results: c.results, Led: c.order != nil}
 	for _, r := range c.ran {
 		out.Blocks = append(out.Blocks, CommittedBlock{Chain: r.chain, Header: r.session.Header(), Forced: r.session.Forced(), Sealed: r.sealed, Balances: r.balances})
 	}
 	if c.order != nil {
 		out.Tried = c.order.Bundles
 	}
-	env.Listener.SubblockCommitted(out)
+	a.listener.SubblockCommitted(out)
 }
 
 // reportOrder notes what the builder did for an agreed subblock, on the chains and on all of them.
@@ -134,7 +133,7 @@ func (sl *Slot) reportOrder(subblock uint64, o *builder.Order) {
 // Report is that of a finished slot.
 func (sl *Slot) Report() Report {
 	r := sl.report
-	r.Late = sl.env.Clock.Now().Sub(time.Unix(int64(sl.Time), 0))
+	r.Late = sl.clock.Now().Sub(time.Unix(int64(sl.Time), 0))
 	for _, b := range sl.blocks {
 		if b.envelope == nil {
 			continue

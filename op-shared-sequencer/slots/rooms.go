@@ -52,21 +52,21 @@ func (sl *Slot) steps(before, sub *sequence.Subblock) (steps []sequence.Step) {
 
 // readRooms notes the room that a complete subblock leaves, while there are envelopes. Voters do that at the end of a slot: they may
 // lead one without some of its chains.
-func (c *Candidate) readRooms(ctx context.Context, before *sequence.Subblock, last bool) {
+func (r *running) readRooms(ctx context.Context, c *Candidate, before *sequence.Subblock, last bool) {
 	sl := c.slot
-	if sl.env.Rooms.next == nil || sl.Beside() || !sl.env.Lane.HasEnvelopes() {
+	if r.rooms.next == nil || sl.Beside() || !r.lane.HasEnvelopes() {
 		return
 	}
 	task := &builder.Task{Slot: sl.Time, Ordering: sl.rules.Ordering}
 	steps := sl.steps(before, c.Subblock)
-	for _, b := range sl.openBlocks() {
-		book, err := sl.env.Builder.Room(ctx, task, b, steps)
+	for _, b := range r.openBlocks(sl) {
+		book, err := r.builder.Room(ctx, task, b, steps)
 		switch {
 		case err != nil: // the session's next call fails too
 		case last:
-			sl.env.Rooms.next.Store(b.Chain, nextRoom{sl.Time + sequence.Slot(sl.block(b.Chain).Rollup.BlockTime), *book.Next()})
+			r.rooms.next.Store(b.Chain, nextRoom{sl.Time + sequence.Slot(sl.block(b.Chain).Rollup.BlockTime), *book.Next()})
 		default:
-			sl.env.Rooms.next.Store(b.Chain, nextRoom{sl.Time, *book})
+			r.rooms.next.Store(b.Chain, nextRoom{sl.Time, *book})
 		}
 	}
 }
@@ -77,9 +77,9 @@ type seats struct {
 	behind map[common.Address]bool // senders, whose later envelopes may have later nonces
 }
 
-func (c *Candidate) seats() *seats {
+func (r *running) seats(c *Candidate) *seats {
 	s := &seats{books: map[uint64]*room.Book{}, behind: map[common.Address]bool{}}
-	if next := c.slot.env.Rooms.next; next != nil {
+	if next := r.rooms.next; next != nil {
 		for chain, value := range next.Range {
 			if n := value.(nextRoom); n.slot > c.slot.Time || n.slot == c.slot.Time && !c.Subblock.Last() {
 				s.books[uint64(chain.(sequence.ChainID))] = &n.book

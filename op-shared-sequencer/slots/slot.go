@@ -11,6 +11,7 @@ import (
 	"github.com/holiman/uint256"
 
 	"github.com/ethereum-optimism/optimism/op-node/rollup/derive"
+	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/budget"
@@ -28,7 +29,8 @@ import (
 type Slot struct {
 	Time sequence.Slot
 
-	env    *Env
+	env    *Env // only makes the stages (stages.go)
+	clock  clock.Clock
 	rules  Rules
 	plan   plan.Config
 	blocks []*block             // ascending by chain
@@ -74,7 +76,7 @@ type block struct {
 }
 
 func newSlot(env *Env, at sequence.Slot) *Slot {
-	sl := &Slot{Time: at, env: env, rules: env.rules(), plan: env.Plan, report: Report{Slot: at}}
+	sl := &Slot{Time: at, env: env, clock: env.Clock, rules: env.rules(), plan: env.Plan, report: Report{Slot: at}}
 	sl.plan.Subblocks = sl.rules.Subblocks
 	if env.Pacer == nil {
 		env.Pacer = budget.NewPacer(sl.rules.Limits, 1)

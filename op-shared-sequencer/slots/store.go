@@ -16,6 +16,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/doubt"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
@@ -28,29 +29,30 @@ import (
 // slot again, so its bundles stay executed.
 func (c *Candidate) Finish(ctx context.Context, agreement []byte) error {
 	sl := c.slot
-	ctx, release := sl.lease(ctx)
+	ctx, release := sl.env.leasing().lease(ctx, sl)
 	defer release()
 	watch := sl.watch(c.Subblock.Index)
-	sl.complete(ctx)
-	sl.doubtOverruled()
+	s := sl.env.storage()
+	s.complete(ctx, sl)
+	s.doubtOverruled(sl)
 	if c.ranAt.IsZero() { // it was not run before it was agreed on
 		watch.lap(StageVerify, &sl.report.Verify)
 	} else {
 		watch.restart()
 	}
-	if err := sl.env.storage().store(ctx, c, agreement); err != nil {
+	if err := s.store(ctx, c, agreement); err != nil {
 		sl.Discard()
 		return err
 	}
 	c.Announce()
-	sl.passResults()
-	sl.env.Attendance.Stored(sl)
+	sl.env.announcing().passResults(sl)
+	s.attendance.Stored(sl)
 	watch.lap(StageLog, &sl.report.Log)
 
 	// From here on the slot is durable. A chain that fails does not hold back the others:
 	// its reconciler gives it its block later.
 	d := sl.env.delivery()
-	sl.spareBacklog()
+	d.spareBacklog(sl)
 	releaseHistories := sl.holdHistories()
 	d.deliver(sl)
 	watch.lap(StageHandOver, &sl.report.HandOver)
@@ -63,7 +65,7 @@ func (c *Candidate) Finish(ctx context.Context, agreement []byte) error {
 }
 
 // complete brings every chain that can be worked on to the end of the slot, and seals its block.
-func (sl *Slot) complete(ctx context.Context) {
+func (s *storage) complete(ctx context.Context, sl *Slot) {
 	_ = each(sl.blocks, func(b *block) error {
 		if b.envelope != nil {
 			return nil
@@ -74,8 +76,8 @@ func (sl *Slot) complete(ctx context.Context) {
 		if b.err == nil {
 			return nil
 		}
-		sl.env.Log.Warn("Chain cannot follow what was agreed now, it does so later", "chain", b.ID, "slot", sl.Time, "why", b.err)
-		sl.env.Metrics.BlockDelayed(b.ID, DelayRun)
+		s.log.Warn("Chain cannot follow what was agreed now, it does so later", "chain", b.ID, "slot", sl.Time, "why", b.err)
+		s.metrics.BlockDelayed(b.ID, DelayRun)
 		if chains.IsEngineFailure(b.err) {
 			b.EngineFailed(b.err)
 		}
@@ -86,13 +88,13 @@ func (sl *Slot) complete(ctx context.Context) {
 
 // doubtOverruled has leaders put off the transactions of blocks that their clients have decided. Those that a client has
 // not taken are still in the pools, and would cost the next block its transactions too.
-func (sl *Slot) doubtOverruled() {
+func (s *storage) doubtOverruled(sl *Slot) {
 	for _, b := range sl.blocks {
 		if b.envelope == nil || !b.overruled {
 			continue
 		}
 		for _, sub := range sl.agreed {
-			sl.env.Doubts.Differs(b.ID, sub)
+			s.doubts.Differs(b.ID, sub)
 		}
 	}
 }
@@ -118,6 +120,8 @@ type storage struct {
 	ledger      Ledger
 	lane        *lane.Lane
 	saveBundles func() error
+	doubts      *doubt.List
+	attendance  Attendance
 	metrics     Metrics
 	log         log.Logger
 }
@@ -177,13 +181,14 @@ func (sl *Slot) Abandon(ctx context.Context) {
 // Announce tells engines, the bundle pool and the listener what was agreed on: after a subblock is committed, or with
 // the last one when the slot is durable.
 func (c *Candidate) Announce() {
-	c.publish()
-	c.recordOutcomes()
-	c.reportSubblock()
+	a := c.slot.env.announcing()
+	a.publish(c)
+	a.recordOutcomes(c)
+	a.reportSubblock(c)
 }
 
 // recordOutcomes has the kinds of work report what became of theirs.
-func (c *Candidate) recordOutcomes() {
+func (a announcing) recordOutcomes(c *Candidate) {
 	sl := c.slot
 	ran := func() map[common.Hash]bundlepool.Ran {
 		sl.mu.Lock()
@@ -191,8 +196,8 @@ func (c *Candidate) recordOutcomes() {
 		return maps.Clone(sl.ran) // this operator may be at work on the slot's next subblock
 	}
 	agreed := builder.Agreed{
-		Subblock: c.Subblock, Slot: sl.agreed, Order: c.order, Ran: ran, Bundles: sl.env.Bundles, Log: sl.env.Log,
-		Results: c.results, Credit: sl.env.Builder.Credit, Subsidy: sl.env.Builder.Subsidy, Sessions: map[sequence.ChainID]engine.Session{},
+		Subblock: c.Subblock, Slot: sl.agreed, Order: c.order, Ran: ran, Bundles: a.bundles, Log: a.log,
+		Results: c.results, Credit: a.builder.Credit, Subsidy: a.builder.Subsidy, Sessions: map[sequence.ChainID]engine.Session{},
 	}
 	for _, r := range c.ran {
 		agreed.Sessions[r.chain] = r.session
@@ -209,18 +214,18 @@ func (c *Candidate) recordOutcomes() {
 
 // publish has the engines answer from what is agreed on now. Nothing waits for it. Blocks that
 // are sealed become the engines' heads in a moment.
-func (c *Candidate) publish() {
+func (a announcing) publish(c *Candidate) {
 	if c.Subblock.Last() {
 		return
 	}
-	env, sub := c.slot.env, c.Subblock
+	sub := c.Subblock
 	for _, r := range c.ran {
-		env.Go(func() {
-			ctx, cancel := context.WithTimeout(env.Ctx, publishTime)
+		a.run(func() {
+			ctx, cancel := context.WithTimeout(a.process, publishTime)
 			defer cancel()
 			err := r.session.Publish(ctx, sub.Result(r.chain).Transactions)
 			if err != nil && !errors.Is(err, engine.ErrNotFound) && !errors.Is(err, engine.ErrSessionClosed) {
-				env.Log.Debug("Engine does not answer from what is agreed on", "chain", r.chain, "slot", sub.Slot, "subblock", sub.Index, "err", err)
+				a.log.Debug("Engine does not answer from what is agreed on", "chain", r.chain, "slot", sub.Slot, "subblock", sub.Index, "err", err)
 			}
 		})
 	}
@@ -229,8 +234,8 @@ func (c *Candidate) publish() {
 // Replay makes a chain's block of an agreed slot from the slot's subblocks, and stores it in the engine.
 func (e *Env) Replay(ctx context.Context, at chains.Position, r *ledger.Record) (*eth.ExecutionPayloadEnvelope, error) {
 	b := &block{Position: at, opening: r.Subblocks[0].Opening(at.ID), resets: at.Driver.Resets()}
-	sl := &Slot{env: e, Time: r.Slot(), blocks: []*block{b}, agreed: r.Subblocks}
-	sl.begin()
+	sl := &Slot{env: e, clock: e.Clock, Time: r.Slot(), blocks: []*block{b}, agreed: r.Subblocks}
+	e.opening().begin(sl)
 	defer sl.Discard()
 	if err := sl.finishBlock(ctx, b); err != nil {
 		return nil, err
@@ -238,13 +243,13 @@ func (e *Env) Replay(ctx context.Context, at chains.Position, r *ledger.Record) 
 	if err := b.Engine.Insert(ctx, b.ref.Hash); err != nil && !errors.Is(err, engine.ErrNotFound) {
 		return nil, fmt.Errorf("storing it: %w", err)
 	}
-	sl.passResults()
+	sl.env.announcing().passResults(sl)
 	return b.envelope, nil
 }
 
 // passResults tells the pool how the transactions ended that were committed before they had run here.
-func (sl *Slot) passResults() {
-	if pool, ok := sl.env.Bundles.(resultTaker); ok && len(sl.ran) > 0 {
+func (a announcing) passResults(sl *Slot) {
+	if pool, ok := a.bundles.(resultTaker); ok && len(sl.ran) > 0 {
 		pool.Results(sl.ran)
 	}
 }

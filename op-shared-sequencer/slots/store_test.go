@@ -34,6 +34,6 @@ func TestResultsWhileTheSlotGoesOn(t *testing.T) {
 	}}}
 	sl.record([]engine.TxResult{{Hash: common.Hash{1}}})
 	c := &Candidate{slot: sl, Subblock: &sequence.Subblock{Steps: []sequence.Step{{Chain: 901, Bundle: common.Hash{3}}}}}
-	c.recordOutcomes()
+	sl.env.announcing().recordOutcomes(c)
 	require.Equal(t, 1, calls)
 }

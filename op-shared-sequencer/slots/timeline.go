@@ -50,9 +50,9 @@ func (sl *Slot) addSpan(s Span) {
 
 // timed runs a stage of one chain. Stages that fail are noted too.
 func (sl *Slot) timed(stage Stage, b *block, subblock uint64, f func() error) error {
-	start := sl.env.Clock.Now()
+	start := sl.clock.Now()
 	err := f()
-	sl.addSpan(Span{stage, b.ID, subblock, start, sl.env.Clock.Now()})
+	sl.addSpan(Span{stage, b.ID, subblock, start, sl.clock.Now()})
 	return err
 }
 
@@ -64,14 +64,14 @@ type stopwatch struct {
 }
 
 func (sl *Slot) watch(subblock uint64) *stopwatch {
-	return &stopwatch{slot: sl, subblock: subblock, last: sl.env.Clock.Now()}
+	return &stopwatch{slot: sl, subblock: subblock, last: sl.clock.Now()}
 }
 
-func (w *stopwatch) restart() { w.last = w.slot.env.Clock.Now() }
+func (w *stopwatch) restart() { w.last = w.slot.clock.Now() }
 
 // lap ends a stage, and adds its time to the report.
 func (w *stopwatch) lap(stage Stage, d *time.Duration) {
-	now := w.slot.env.Clock.Now()
+	now := w.slot.clock.Now()
 	*d += now.Sub(w.last)
 	w.slot.addSpan(Span{stage, 0, w.subblock, w.last, now})
 	w.last = now
