@@ -12,7 +12,7 @@
 //   - bundlepool, relay, refund: the life cycle of bundles; relay transactions; the policy for gas refunds.
 //   - lane: the order, shares and status of encrypted bundles. keygen generates and reshares keys. No I/O.
 //   - builder, doubt: building, checking and reporting each kind of step; what a leader holds back after a rejection.
-//   - l1, plan: the view of L1; which chains build the next slot, and when.
+//   - l1, plan: the view of L1; when the parts of a slot are made.
 //   - chains: each rollup's driver, engine, lease, readiness and reconciler.
 //   - slots, dryrun: the stages of a subblock; bundle simulation.
 //   - sequencer: the state machine that a rotation drives. Its doc.go has its states, locks and call order.
