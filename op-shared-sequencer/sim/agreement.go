@@ -41,7 +41,6 @@ func compareVotes(a, b voteAt) int {
 
 func newConsensus(o *operator) *consensus { return &consensus{o: o} }
 
-func (c *consensus) n() int     { return c.o.part.State().Now.Size() }
 func (c *consensus) round() int { return c.rules.Round }
 
 // proposer returns who leads a round of the present height.
@@ -66,7 +65,7 @@ func (c *consensus) resume() {
 func (c *consensus) enter(height uint64) {
 	c.o.disk.begin(height)
 	c.height, c.due, c.began = height, 0, c.o.s.now
-	c.rules = voting.New(c.o.index, c.n(), c)
+	c.rules = voting.Weighted(c.o.index, c.o.s.powers(c.o.part.State()), c)
 	c.proposals, c.values, c.votes = map[int]*proposal{}, maps.Clone(c.o.disk.values), map[voteAt][]*vote{}
 }
 
@@ -269,13 +268,9 @@ func (c *consensus) verify(v *value) bool {
 
 func (c *consensus) enterRound() participant.Round {
 	return participant.Round{Number: int32(c.round()), Prevotes: c.prevotes, Empty: func(round int) bool {
-		none := 0
-		for _, v := range c.votes[voteAt{round, prevote}] {
-			if v.id == (common.Hash{}) {
-				none++
-			}
-		}
-		return 3*none > 2*c.n()
+		return c.o.s.isQuorum(c.o.part.State(), func(o *operator) bool {
+			return slices.ContainsFunc(c.votes[voteAt{round, prevote}], func(v *vote) bool { return v.from == o.index && v.id == common.Hash{} })
+		})
 	}}
 }
 

@@ -103,6 +103,9 @@ func (s *sim) checkDecision(o *operator, d *decision) {
 	if sub.Index == 0 {
 		s.checkAbandoned(d.height)
 		s.checkOpenings(d.height, sub)
+		if s.discordant() && s.ops[d.value.leader].settings.chains[sub.Openings[0].Chain] == slowClient && len(sub.Openings) == 1 {
+			s.count["blocks of slow clients"]++
+		}
 		k.open = &agreedSlot{}
 	}
 	if k.open == nil || uint64(len(k.open.subs)) != sub.Index || (sub.Index > 0 && k.open.subs[sub.Index-1].Hash() != sub.Parent) {

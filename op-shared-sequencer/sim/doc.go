@@ -1,7 +1,7 @@
 // Package sim runs a set of operators in one thread, on a clock of its own, from a seed. The consensus core, sequencer,
 // executor, builder, bundle pool, lane, relayer and ledger are those of production. Engines, drivers, L1 and CometBFT are
 // simulated, over a network that loses and delays messages and splits. Operators crash and lie. Everything that may go
-// wrong goes wrong at random, and what must hold is checked all the time (check.go) and at the end (end.go). The same
+// wrong goes wrong at random, and what must hold is checked all the time (check.go, timely.go) and at the end (end.go). The same
 // seed gives the same run, event by event.
 //
 // # Time
@@ -18,6 +18,9 @@
 // About one seed in four has encrypted bundles (lane.go, lanecheck.go). Others have loads past the limits of a subblock
 // (sizes.go), or operators whose settings differ for long (settings.go). Sets are at protocol version 1, at the newest, or
 // change over (versions.go). From version 2 on, senders cancel bundles, send them again, and ask for their ends (endings.go).
+//
+// Sequencers have the product's defaults. Some seeds draw other timings, uneven powers or other block times, and have lasting
+// differences meet liars, envelopes and slow clients (variety.go).
 //
 // No honest operator may do what the registry slashes: sign two subblocks for a height and view (checkSigned), or two
 // statements for a height, also after a replay, or one with an earlier time or of a past epoch (states.go).

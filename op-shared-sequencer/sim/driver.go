@@ -39,6 +39,7 @@ type driver struct {
 	head, safe eth.L2BlockRef
 	traversed  eth.BlockID // how far derivation has read L1
 	resetting  bool
+	rested     time.Duration // when the block time is over for which a sequencer rests after a reset
 
 	mu      sync.Mutex // the core works on chains in parallel
 	emitted []event.Event
@@ -131,7 +132,7 @@ func (d *driver) reset() {
 		d.o.after(d.o.s.between(100, 400), d.reset)
 		return
 	}
-	d.resetting = false
+	d.resetting, d.rested = false, d.o.s.now+time.Duration(d.rollup.BlockTime)*time.Second
 	d.head, d.safe, d.traversed = head, safe, safe.L1Origin
 	d.o.s.trace(d.o, "chain %s was reset to %s", d.id, head)
 	d.on(opengine.EngineResetConfirmedEvent{LocalUnsafe: head, LocalSafe: safe, CrossSafe: d.crossSafe(), Finalized: d.genesis()})

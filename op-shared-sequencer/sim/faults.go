@@ -17,6 +17,7 @@ import (
 // plan is what a seed is about.
 type plan struct {
 	operators  int
+	uneven     bool // their powers
 	chains     int
 	subblocks  int
 	blockTimes []uint64
@@ -86,8 +87,11 @@ func (f *faults) skew(s *sim) time.Duration {
 // begin schedules the storm.
 func (f *faults) begin(s *sim) {
 	if f.lies > 0 {
-		for _, i := range s.rng.Perm(len(s.ops))[:f.lies] {
-			s.ops[i].lies = newLiar(s.ops[i])
+		var liars []*operator
+		for _, i := range s.rng.Perm(len(s.ops)) {
+			if o := s.ops[i]; len(liars) < f.lies && 3*(s.power(liars)+o.power) < s.power(s.ops) {
+				o.lies, liars = newLiar(o), append(liars, o)
+			}
 		}
 	}
 	if f.network {
@@ -124,7 +128,11 @@ func (s *sim) stepClock() {
 	s.count["clocks stepped"]++
 	s.trace(o, "its clock is stepped by %v", step)
 	o.clock.skew += step
-	s.schedule(s.now+s.between(200, 1500), nil, func() { o.clock.skew -= step })
+	o.stepped++
+	s.schedule(s.now+s.between(200, 1500), nil, func() {
+		o.clock.skew -= step
+		o.stepped--
+	})
 }
 
 // disturbed is what may happen to an operator while a call of its core waits: its process dies, or a driver resets.
@@ -191,9 +199,11 @@ func (s *sim) breakEngine() {
 		s.count["engines down"]++
 		s.trace(o, "engine of chain %s is down", id)
 		e.SetDown(true)
+		o.hurt[id]++
 		s.schedule(s.now+s.between(200, 6000), nil, func() {
 			e.Crash(s.rng.Intn(6))
 			e.SetDown(false)
+			o.hurt[id]--
 			s.trace(o, "engine of chain %s is up", id)
 		})
 	case 1:
@@ -223,8 +233,9 @@ func (s *sim) outage() {
 	s.trace(nil, "all engines of chain %s are down", id)
 	for _, o := range s.ops {
 		o.engines[id].SetDown(true)
+		o.hurt[id]++
 	}
-	d := s.between(3000, 9000)
+	d := max(time.Second, s.core.Grace+s.between(-2000, 6000))
 	if f := s.plan.faults; f == (faults{outage: true, allAtOne: f.allAtOne}) && s.plan.discord.until == 0 && s.plan.sizes.last == nil {
 		s.schedule(s.now+d, nil, func() { s.checkOthers(id, d) })
 	}
@@ -232,6 +243,7 @@ func (s *sim) outage() {
 		s.trace(nil, "all engines of chain %s are up", id)
 		for _, o := range s.ops {
 			o.engines[id].Crash(s.rng.Intn(4))
+			o.hurt[id]--
 			o.engines[id].SetDown(false)
 		}
 	})

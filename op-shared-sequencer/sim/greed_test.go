@@ -125,7 +125,7 @@ var errGains = errors.New("the senders gain")
 
 // runGreed has only the tactic's traffic, in the first set from a seed on whose chains have unequal block times.
 func runGreed(seed int64, version uint64, sealed bool, tactic greed) error {
-	s := newSim(seed*families, nil)
+	s := drawSim(seed*families, nil, variety{})
 	a, b := s.ids[0], s.ids[len(s.ids)-1]
 	if s.rollups[a].BlockTime+s.rollups[b].BlockTime != 3 || s.plan.subblocks > 1 || len(s.ops) > 4 {
 		return runGreed(seed+1, version, sealed, tactic)

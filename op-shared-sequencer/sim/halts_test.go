@@ -13,10 +13,10 @@ func TestSeedsFindHalts(t *testing.T) {
 		first   int64 // a seed that finds it; after a change of the simulation, a later one of its family
 		without safeguards
 	}{
-		"a subblock that nobody accepts":    {sizesSeed + 10*families, safeguards{budget: true}},
-		"a chain that operators dispute":    {discordSeed + 8*families, safeguards{isolation: true}},
-		"max-safe-lag with a batcher away":  {discordSeed + families, safeguards{localSafe: true}},
-		"one dead engine, in a bare quorum": {discordSeed + 7*families, safeguards{lateVotes: true}},
+		"a subblock that nobody accepts":    {sizesSeed + 13*families, safeguards{budget: true}},
+		"a chain that operators dispute":    {discordSeed + 9*families, safeguards{isolation: true}},
+		"max-safe-lag with a batcher away":  {discordSeed + 3*families, safeguards{localSafe: true}},
+		"one dead engine, in a bare quorum": {discordSeed + 14*families, safeguards{lateVotes: true}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := tt.first; seed < 2000; seed += families {

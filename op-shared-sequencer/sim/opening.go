@@ -23,7 +23,7 @@ func (s *sim) wrongOpening(o *sequence.Opening, slot sequence.Slot) string {
 		return "there is no such L1 origin"
 	case uint64(slot) < origin.InfoTime:
 		return "its L1 origin is younger"
-	case o.GasLimit != cfg.Genesis.SystemConfig.GasLimit, o.FeeRecipient != predeploys.SequencerFeeVaultAddr, o.NoTxPool && s.quorumWith(o.Chain, recovering) == nil,
+	case o.GasLimit != cfg.Genesis.SystemConfig.GasLimit, o.FeeRecipient != predeploys.SequencerFeeVaultAddr, o.NoTxPool && !s.mayRecover(o.Chain),
 		o.PrevRandao != origin.InfoMixDigest, o.ParentBeaconRoot != *origin.InfoParentBeaconRoot,
 		!bytes.Equal(o.EIP1559Params, cfg.Genesis.SystemConfig.EIP1559Params[:]), len(o.MinBaseFee) != 1 || o.MinBaseFee[0] != 0:
 		return "its attributes are wrong"

@@ -36,6 +36,9 @@ type operator struct {
 	lies  *liar      // nil: an honest one
 
 	settings settings
+	power    uint64                   // as a founder
+	hurt     map[sequence.ChainID]int // faults of each engine that last
+	stepped  int                      // steps of its clock that last
 
 	// What outlives a crash of the process.
 	engines map[sequence.ChainID]*enginefake.Engine
@@ -57,6 +60,7 @@ type operator struct {
 	part    *participant.Participant
 	c       *consensus
 	drafted time.Duration // when the draft is ready
+	jobs    []func()      // that wait for a slow client
 	dieAt   crashPoint    // at which it dies next
 }
 
@@ -124,6 +128,7 @@ func (o *operator) start() {
 	o.life++
 	o.busy = 0
 	o.drafted = 0
+	o.jobs = nil
 	if o.s.plan.faults.crashes {
 		if len(o.disk.decided) > 0 && o.s.chance(5) { // it was corrupt, and was deleted
 			o.s.count["ledgers lost"]++

@@ -21,7 +21,7 @@ import (
 // founderPower is so large that the votes still count alike when each operator gets one more.
 const founderPower = 10
 
-// found makes the set. Its operators lead in the order of their indexes, from the second on.
+// found makes the set. With even powers, its operators lead in the order of their indexes, from the second on.
 func (s *sim) found() {
 	s.genesis = &operators.Genesis{Set: "sim", Time: epoch, Chains: s.ids}
 	if s.plan.amendment.after == 0 {
@@ -35,10 +35,37 @@ func (s *sim) found() {
 	for i := range s.ops {
 		key := keys[(i+len(keys)-1)%len(keys)]
 		s.voters = append(s.voters, agreed.VoterOf(key))
-		s.genesis.Operators = append(s.genesis.Operators, operators.Operator{Name: fmt.Sprint(i), Address: accounts()[i].addr, ConsensusKey: key, Power: founderPower})
+		s.genesis.Operators = append(s.genesis.Operators, operators.Operator{Name: fmt.Sprint(i), Address: accounts()[i].addr, ConsensusKey: key, Power: s.ops[i].power})
 	}
 	s.first = agreed.Genesis(s.genesis)
 	s.carried = map[common.Hash]*carried{}
+}
+
+// power is that of some founders.
+func (s *sim) power(ops []*operator) (sum uint64) {
+	for _, o := range ops {
+		sum += o.power
+	}
+	return sum
+}
+
+// powers are those of the height after a state, by operator.
+func (s *sim) powers(state *agreed.State) []int64 {
+	out := make([]int64, len(s.ops))
+	for _, v := range state.Now.Validators {
+		out[slices.Index(s.voters, agreed.Voter(v.Address))] = v.VotingPower
+	}
+	return out
+}
+
+func (s *sim) isQuorum(state *agreed.State, counts func(*operator) bool) bool {
+	var sum int64
+	for i, power := range s.powers(state) {
+		if counts(s.ops[i]) {
+			sum += power
+		}
+	}
+	return 3*sum > 2*state.Now.TotalVotingPower()
 }
 
 var consensusKeys = sync.OnceValue(func() (keys []operators.ConsensusKey) {
@@ -118,9 +145,17 @@ func (s *sim) carry(state *agreed.State, sub *sequence.Subblock) *carried {
 		}
 	}
 	quorum := 2*len(members)/3 + 1
+	if s.plan.uneven {
+		quorum = len(members)
+	}
 	for i, c := range s.dueChanges(state, sub.Slot) {
+		var power uint64
 		for j := 0; j < quorum && (i+1)*quorum <= agreed.MaxCarried; j++ {
-			with.approvals = append(with.approvals, approve(c, members[(i+j)%len(members)]).Encode())
+			by := members[(i+j)%len(members)]
+			with.approvals = append(with.approvals, approve(c, by).Encode())
+			if power += by.Power; s.plan.uneven && 3*power > 2*s.power(s.ops) {
+				break
+			}
 		}
 	}
 	return with

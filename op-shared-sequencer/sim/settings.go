@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequencer"
 )
@@ -26,22 +27,31 @@ const (
 	stopped     condition = "sequencer stopped"
 	deadEngine  condition = "dead engine"
 	lowSafeLag  condition = "low max-safe-lag"
+	slowClient  condition = "slow client"
 	otherConfig condition = "other rollup config"
 )
 
 // discord is the part of a plan in which operators differ.
 type discord struct {
 	from, until time.Duration
+	slowBlock   time.Duration    // how long a slow client takes for a block
 	batcherAway sequence.ChainID // 0: none is
 }
 
 // safeLag is a max-safe-lag that only a chain without a batcher reaches.
 const safeLag = 20
 
-// drawDiscord gives each operator other settings. Nobody lies: that would take a chain's quorum at will.
-func (s *sim) drawDiscord() {
+// drawDiscord gives each operator other settings.
+func (s *sim) drawDiscord(v variety) {
 	p := &s.plan
-	p.faults.lies = 0
+	if p.faults.lies = 0; v.liars {
+		s.count["lasting differences with liars"]++
+		p.faults.lies = (p.operators - 1) / 3
+	}
+	if p.lane.on = v.envelopes; p.lane.on {
+		s.count["lasting differences with envelopes"]++
+		p.storm += 15 * time.Second / time.Duration(p.subblocks)
+	}
 	p.faults.joins = false // a chain joins again at a slot that the others may never reach
 	p.discord = discord{from: s.between(1000, 6000), until: p.storm + 25*time.Second}
 	p.calm = 45 * time.Second
@@ -51,10 +61,20 @@ func (s *sim) drawDiscord() {
 	}
 	for _, id := range s.ids {
 		c, n := pick(s, recovering, recovering, stopped, deadEngine, deadEngine, lowSafeLag, otherConfig), pick(s, 0, 0, 1, 1, 2, 2, 3)
+		if v.slow && id == s.ids[0] {
+			c, n, p.discord.slowBlock = slowClient, 1+v.rng.Intn(len(s.ops)), v.millis(300, 3000)
+		}
 		if c == otherConfig {
-			n = min(n, 2) // a quorum with it would agree on blocks that derivation drops
+			n = min(n, 2)
+		}
+		var power uint64
+		if v.liars {
+			power = (s.power(s.ops) - 1) / 3
 		}
 		for _, i := range s.rng.Perm(len(s.ops))[:n] {
+			if power += s.ops[i].power; c == otherConfig && 3*power > 2*s.power(s.ops) {
+				break // a quorum with it would agree on blocks that derivation drops
+			}
 			s.count["lasting: "+string(c)]++
 			s.trace(s.ops[i], "will have chain %s with: %s", id, c)
 			s.ops[i].settings.chains[id] = c
@@ -64,7 +84,7 @@ func (s *sim) drawDiscord() {
 		s.count["lasting: other flags"]++
 		for _, o := range s.ops {
 			o.settings.core.Subblocks = pick(s, p.subblocks, p.subblocks, 1, 2, 5)
-			o.settings.core.Grace = s.between(500, 2500)
+			o.settings.core.Grace = s.between(500, 2500) * 3
 			o.settings.refunds = pick[refund.Policy](s, refund.Off{}, refund.Backrun{})
 			o.settings.failsafe = s.chance(25)
 		}
@@ -103,6 +123,8 @@ func (d *driver) applyCondition() {
 	}
 	_ = d.node.SetMaxSafeLag(bg, lag) // it cannot fail
 	switch {
+	case drawn == slowClient:
+		rotation.Adapt(d.o.seq).(pacedByHand).SetAside(d.id, now == slowClient, d.o.slowly)
 	case drawn == deadEngine:
 		d.engine.SetDown(now == deadEngine)
 	case now == stopped:
@@ -112,13 +134,34 @@ func (d *driver) applyCondition() {
 	}
 }
 
-// quorumWith returns the operators that have a chain in a condition, if they are more than two thirds.
+// pacedByHand is a sequencer that is told which chains are slow. It cannot measure that here, where no calls overlap.
+type pacedByHand interface {
+	SetAside(id sequence.ChainID, aside bool, run func(f func()))
+}
+
+// slowly runs a slow client's block in the background: late, and without keeping the operator busy.
+func (o *operator) slowly(job func()) {
+	o.jobs = append(o.jobs, job)
+	o.after(o.s.plan.discord.slowBlock, func() {
+		first := o.jobs[0]
+		o.jobs = o.jobs[1:]
+		first()
+		o.clock.ahead = 0
+	})
+}
+
+// quorumWith returns the honest operators that have a chain in a condition, if they are more than two thirds.
 func (s *sim) quorumWith(id sequence.ChainID, c condition) []*operator {
-	ops := slices.DeleteFunc(slices.Clone(s.ops), func(o *operator) bool { return o.settings.chains[id] != c })
-	if 3*len(ops) <= 2*len(s.ops) {
+	ops := slices.DeleteFunc(slices.Clone(s.ops), func(o *operator) bool { return o.lies != nil || o.settings.chains[id] != c })
+	if 3*s.power(ops) <= 2*s.power(s.ops) {
 		return nil
 	}
 	return ops
+}
+
+// mayRecover says whether the operators that have a chain in recover mode are a quorum, with the liars.
+func (s *sim) mayRecover(id sequence.ChainID) bool {
+	return s.isQuorum(s.first, func(o *operator) bool { return o.lies != nil || o.settings.chains[id] == recovering })
 }
 
 // checkHealthyChains: a chain that a quorum runs alike is on time, whatever the matter is with the others. But an

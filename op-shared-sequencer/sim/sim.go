@@ -112,7 +112,9 @@ const (
 	discordSeed = 10
 )
 
-func newSim(seed int64, trace io.Writer) *sim {
+func newSim(seed int64, trace io.Writer) *sim { return drawSim(seed, trace, drawVariety(seed)) }
+
+func drawSim(seed int64, trace io.Writer, v variety) *sim {
 	s := &sim{seed: seed, rng: rand.New(rand.NewSource(seed ^ 0x5DEECE66D*(seed+11))), out: trace, log: log.NewLogger(log.DiscardHandler())}
 	s.count, s.refs, s.vouched = newCounts(), map[common.Hash]eth.L2BlockRef{}, rotation.Vouched
 	s.plan = s.draw()
@@ -126,7 +128,8 @@ func newSim(seed int64, trace io.Writer) *sim {
 	p.amendment = s.drawAmendment()
 	s.lane.made = map[common.Hash]uint64{}
 	s.core = sequencer.DefaultConfig()
-	s.core.Subblocks, s.core.Patience, s.core.Grace = p.subblocks, 0, 1500*time.Millisecond
+	s.core.Subblocks = p.subblocks
+	v.apply(s)
 	if seed%auctionEvery == auctionEvery-1 {
 		s.core.BundleOrder = builder.Auction
 		s.count["runs with auctions"]++
@@ -137,6 +140,7 @@ func newSim(seed int64, trace io.Writer) *sim {
 		o.clock = &opClock{s: s, skew: p.faults.skew(s)}
 		o.view = &l1View{s: s, lag: s.between(0, 200)}
 		o.settings = settings{core: s.core, refunds: refund.Backrun{}, chains: map[sequence.ChainID]condition{}}
+		o.power, o.hurt = v.power(p), map[sequence.ChainID]int{}
 		s.ops = append(s.ops, o)
 	}
 	s.addChains()
@@ -150,7 +154,7 @@ func newSim(seed int64, trace io.Writer) *sim {
 	case sizesSeed:
 		s.drawSizes()
 	case discordSeed:
-		s.drawDiscord()
+		s.drawDiscord(v)
 	}
 	return s
 }
@@ -211,6 +215,7 @@ func (s *sim) run() (err error) {
 	s.schedule(2*time.Second, nil, s.traffic.plain)
 	s.schedule(2*time.Second, nil, s.traffic.bundle)
 	s.plan.faults.begin(s)
+	s.watchTime(map[sequence.ChainID]time.Duration{})
 	s.schedule(s.plan.storm, nil, s.calmDown)
 	end := s.plan.storm + s.plan.calm
 	for len(s.events) > 0 && s.events[0].at <= end {

@@ -54,6 +54,8 @@ func TestSim(t *testing.T) {
 		"lie: reordered envelopes", "lie: listed again", "envelopes ran after a hold", "refused: encrypted",
 		"near the limit of bytes", "near the limit of items", "near the limit of a slot", "floods included",
 		"lasting: recover mode", "lasting: sequencer stopped", "lasting: dead engine", "lasting: batcher away", "lasting: other flags",
+		"lasting: slow client", "blocks of slow clients", "lasting differences with liars", "lasting differences with envelopes",
+		"runs with other timings", "runs with uneven powers", "runs with other block times", "moments up to 1 s beyond the grace",
 		"chains with a healthy quorum", "chains without a healthy quorum",
 		"statements", "statements with a time whose slot goes back", "statements derived again", "subblocks signed", "runs with auctions", "amendments followed", "built anew in a later turn",
 		"told failed", "told cancelled", "told expired", "bundles executed when sent again", "lie: false endings",
@@ -75,9 +77,9 @@ func (w testWriter) Write(p []byte) (int, error) {
 }
 
 // Without rotation.Vouched these seeds stop for good: some operators are locked on a subblock that
-// is not valid any more for the others. About one seed in 250 does.
+// is not valid any more for the others. A few seeds in a thousand do.
 func TestSeedsFindLockHalt(t *testing.T) {
-	for _, seed := range []int64{301, 312, 511} {
+	for _, seed := range []int64{985, 1022, 1048} {
 		s := newSim(seed, nil)
 		s.plan.amendment = never
 		s.vouched = func(common.Hash, int, func(int) (common.Hash, bool)) bool { return false }

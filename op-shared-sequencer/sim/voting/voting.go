@@ -1,6 +1,6 @@
 // Package voting is how an operator votes on one height, for the simulation: CometBFT's rules
-// as consensus/state.go has them, with its names for the steps, for operators with one vote
-// each. Messages go in, votes come out; there is no clock, network or disk.
+// as consensus/state.go has them, with its names for the steps.
+// Messages go in, votes come out; there is no clock, network or disk.
 //
 // The simulation needs the library's own rules, and not those of a paper: a set can stop for
 // good between what the library votes for by itself, once it is locked, and what it asks
@@ -13,7 +13,11 @@
 // counts the second one only after others have said that it matters.
 package voting
 
-import "github.com/ethereum/go-ethereum/common"
+import (
+	"slices"
+
+	"github.com/ethereum/go-ethereum/common"
+)
 
 // ID names a block. The zero one stands for none: a vote for nothing.
 type ID = common.Hash
@@ -88,8 +92,9 @@ type Operator interface {
 
 // Voter is an operator's part in the agreement on one height.
 type Voter struct {
-	self, n int
-	op      Operator
+	self   int
+	powers []int64
+	op     Operator
 
 	Round int
 	Step  Step
@@ -118,9 +123,12 @@ type at struct {
 	kind  Kind
 }
 
-// New begins a height, for operator self of n.
-func New(self, n int, op Operator) *Voter {
-	return &Voter{self: self, n: n, op: op, Step: StepNewHeight, LockedRound: -1, ValidRound: -1, votes: map[at]*tally{}}
+// New begins a height, for operator self of n with one vote each.
+func New(self, n int, op Operator) *Voter { return Weighted(self, slices.Repeat([]int64{1}, n), op) }
+
+// Weighted is New for operators with the given powers.
+func Weighted(self int, powers []int64, op Operator) *Voter {
+	return &Voter{self: self, powers: powers, op: op, Step: StepNewHeight, LockedRound: -1, ValidRound: -1, votes: map[at]*tally{}}
 }
 
 // Begin asks for the time at which round 0 begins, unless a later one is waited for.
@@ -384,7 +392,7 @@ func (v *Voter) vote(kind Kind, id ID) {
 func (v *Voter) addVote(x Vote) {
 	t := v.votes[at{x.Round, x.Kind}]
 	if t == nil {
-		t = &tally{n: v.n, all: map[int]bool{}, by: map[ID]map[int]bool{}}
+		t = &tally{powers: v.powers, all: map[int]bool{}, by: map[ID]map[int]bool{}}
 		v.votes[at{x.Round, x.Kind}] = t
 	}
 	if !t.add(x) {
@@ -457,10 +465,10 @@ func (v *Voter) majority(round int, kind Kind) (ID, bool) {
 
 // tally has the votes of a kind in a round.
 type tally struct {
-	n     int
-	all   map[int]bool // who has voted
-	by    map[ID]map[int]bool
-	first *ID // that had more than two thirds
+	powers []int64
+	all    map[int]bool // who has voted
+	by     map[ID]map[int]bool
+	first  *ID // that had more than two thirds
 }
 
 // add is false for a vote that is there.
@@ -472,14 +480,24 @@ func (t *tally) add(x Vote) bool {
 		t.by[x.Block] = map[int]bool{}
 	}
 	t.by[x.Block][x.From], t.all[x.From] = true, true
-	if t.first == nil && 3*len(t.by[x.Block]) > 2*t.n {
+	if t.first == nil && t.quorum(t.by[x.Block]) {
 		t.first = &x.Block
 	}
 	return true
 }
 
 // any says whether more than two thirds have voted, for whatever it was.
-func (t *tally) any() bool { return 3*len(t.all) > 2*t.n }
+func (t *tally) any() bool { return t.quorum(t.all) }
+
+func (t *tally) quorum(voted map[int]bool) bool {
+	var sum, total int64
+	for i, power := range t.powers {
+		if total += power; voted[i] {
+			sum += power
+		}
+	}
+	return 3*sum > 2*total
+}
 
 func (t *tally) majority() (ID, bool) {
 	if t.first == nil {

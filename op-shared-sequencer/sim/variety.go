@@ -1,0 +1,53 @@
+package sim
+
+import (
+	"math/rand"
+	"slices"
+	"time"
+)
+
+// variety is how a seed's set differs from the usual one, which has even powers and the product's defaults. It has a generator
+// of its own, so that a test can run a seed's plan without it.
+type variety struct {
+	rng                         *rand.Rand
+	timings, powers, blockTimes bool
+	// What lasting differences meet.
+	liars, envelopes, slow bool
+}
+
+func drawVariety(seed int64) variety {
+	rng := rand.New(rand.NewSource(seed*0x9E3779B9 + 1))
+	one := func(in int) bool { return rng.Intn(in) == 0 }
+	return variety{rng: rng, timings: one(4), powers: one(3), blockTimes: one(4), liars: one(2), envelopes: one(3), slow: one(3)}
+}
+
+func (v variety) millis(low, high int) time.Duration {
+	return time.Duration(low+v.rng.Intn(high-low)) * time.Millisecond
+}
+
+func (v variety) apply(s *sim) {
+	p := &s.plan
+	if v.timings {
+		s.count["runs with other timings"]++
+		s.core.Grace, s.core.Patience = v.millis(500, 7000), v.millis(0, 200)
+		s.core.FillLead, s.core.SealLead = v.millis(200, 400), v.millis(50, 150)
+	}
+	if p.uneven = v.powers && p.lane.change == 0; p.uneven { // a change could give the liars a third
+		s.count["runs with uneven powers"]++
+	}
+	if v.blockTimes {
+		s.count["runs with other block times"]++
+		for i := range p.blockTimes {
+			p.blockTimes[i] = 1 + uint64(v.rng.Intn(int(min(4, p.l1Interval))))
+		}
+		// A driver takes two block times to notice a reorg that derivation has missed, and then rests for one.
+		p.calm += 3 * time.Duration(max(2, slices.Max(p.blockTimes))-2) * time.Second
+	}
+}
+
+func (v variety) power(p *plan) uint64 {
+	if !p.uneven {
+		return founderPower
+	}
+	return founderPower * uint64(1+v.rng.Intn(3))
+}
