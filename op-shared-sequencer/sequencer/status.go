@@ -48,11 +48,13 @@ func (a *attendance) reportLeftOut() string {
 		if !why.Ready() && why.Cause != chains.NotMember {
 			reasons = append(reasons, fmt.Sprintf("%s: %s", c.ID, why))
 		}
-		if !a.table.Standing(c.ID).LeftOut {
+		standing := a.table.Standing(c.ID)
+		if !standing.LeftOut {
 			c.LeftOut.Store(false)
 			continue
 		}
-		if why.Ready() || c.LeftOut.Swap(true) || why.Cause == chains.SwitchedOff {
+		untried := why.Cause == chains.FailedSlots && !standing.Resting // one late round can cause that
+		if why.Ready() || untried || c.LeftOut.Swap(true) || why.Cause == chains.SwitchedOff {
 			continue
 		}
 		a.metrics.ChainLeftOut(c.ID, string(why.Cause))

@@ -11,7 +11,7 @@ import (
 const (
 	// lateBy is how many seconds a chain's next block is behind another's head when that one stops waiting for it.
 	lateBy = 2
-	// starvedAfter is how long a late chain or a try waits for spare time before it takes a turn anyway.
+	// starvedAfter is how long a try waits for spare time before it takes a turn anyway.
 	starvedAfter = 3 * time.Second
 	// retryAfter is how often some leader spends spare time on a try: nothing else shows that operators agree again.
 	retryAfter = 2500 * time.Millisecond
@@ -186,7 +186,8 @@ func (t *Table) extra(near, late []*chain, leads bool) *chain {
 		mine, anyone := t.now.Sub(later(c.built, c.tried)), t.now.Sub(later(c.built, later(c.tried, c.proposed)))
 		switch {
 		case slices.Contains(late, c) && t.own(c):
-			return t.spare(near) || anyone >= starvedAfter
+			// Without spare time it does not catch up, but takes turns with the others so as to fall no further behind.
+			return t.spare(near) || anyone >= time.Duration(c.BlockTime)*time.Second && near[0].built.After(c.built)
 		case !leads || !t.triable(c):
 			return false
 		case len(near) == 0: // a lost round delays nobody

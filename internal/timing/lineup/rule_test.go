@@ -216,6 +216,8 @@ func TestNobodyWaitsForAChainHoursBehind(t *testing.T) {
 	s.wait(0)
 	require.Equal(t, group{1}, s.leads(), "in spare time")
 	s.wait(4 * time.Second)
+	require.Equal(t, group{2, 3}, s.leads())
+	s.agree(0, group{2, 3})
 	require.Equal(t, group{1}, s.leads(), "it does not starve")
 	s.agree(0, group{1})
 	require.Equal(t, group{2, 3}, s.leads())
