@@ -17,7 +17,7 @@ func (l *leading) mayEnd(bundle common.Hash) bool { return l.OnCandidate && l.Be
 // endings are those that the leader lists in its subblock, whose steps are complete.
 func (l *leading) endings(c *Candidate) []sequence.Ending {
 	sl := c.slot
-	if l.ended == nil || !sl.rules.Agreed() || l.bare(sl) {
+	if l.ended == nil || !sl.rules.Agreed() || l.bare() {
 		return nil
 	}
 	runs := map[common.Hash]bool{} // the pool does not know that yet

@@ -104,7 +104,7 @@ func (l *leading) absences(sl *Slot) error {
 			return fmt.Errorf("%w: chain %s: %w", rotation.ErrPass, b.ID, b.err)
 		}
 	}
-	if l.bare(sl) && sl.lacksChain() {
+	if l.bare() && sl.lacksChain() {
 		// Other operators may lack other chains. All of them can vote for a subblock that leaves every block as it is.
 		for _, b := range sl.blocks {
 			b.err = cmp.Or(b.err, errFewOperators)
@@ -114,7 +114,7 @@ func (l *leading) absences(sl *Slot) error {
 }
 
 // bare says whether the subblock is to have only what the rules force into it. A draft on a candidate is for the next height.
-func (l *leading) bare(sl *Slot) bool { return !l.OnCandidate && l.pacer.Bare() }
+func (l *leading) bare() bool { return !l.OnCandidate && l.pacer.Bare() }
 
 // lacksChain says whether one of the blocks cannot be worked on here.
 func (sl *Slot) lacksChain() bool {
@@ -143,7 +143,7 @@ func (l *leading) order(ctx context.Context, c *Candidate) error {
 		return fmt.Errorf("running the decrypted bundles of slot %d: %w", sl.Time, err)
 	}
 	sub.Steps = front.steps
-	bare := l.bare(sl) || sl.Beside() && l.holds(sl.blocks[0].ID)
+	bare := l.bare() || sl.Beside() && l.holds(sl.blocks[0].ID)
 	blocks := slices.DeleteFunc(l.openBlocks(sl), func(b *builder.Block) bool {
 		return bare || slices.Contains(front.closed, b.Chain) || l.lineup.Bare(b.Chain)
 	})
