@@ -12,9 +12,11 @@ import { scriptOf } from './examples.js'
 const [fromGit, devnet] = process.argv.slice(2) as [string, string]
 const pinned = resolve('packages/gateway-e2e/node_modules')
 
-for (const page of ['docs/tutorial.md', 'docs/sync-calls.md']) {
+for (const page of ['README.md', 'docs/tutorial.md', 'docs/sync-calls.md']) {
   test(page, async (t) => {
-    const { script, output } = scriptOf(page, readFileSync(page, 'utf8').replaceAll('http://127.0.0.1:7546', devnet))
+    const text = readFileSync(page, 'utf8').replaceAll('http://127.0.0.1:7546', devnet)
+    // The README's example precedes its sections, whose commands build and test the project.
+    const { script, output } = scriptOf(page, page === 'README.md' ? text.split('\n## ')[0]! : text)
     const cwd = mkdtempSync(join(tmpdir(), 'page-'))
     t.after(() => rmSync(cwd, { recursive: true }))
     const installs = /^npm install (.*)$/gm

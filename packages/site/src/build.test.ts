@@ -1,17 +1,18 @@
 // A faulty manual must not build.
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { buildSite } from './build.js'
 
-const readme = '# Home\n\n## Documentation\n\n| reader | task | pages |\n|---|---|---|\n| Everyone | Read | [Guide](guide.md) |\n'
+const contents = '| reader | task | pages |\n|---|---|---|\n| Everyone | Read | [Guide](../guide.md) |\n'
 
 async function build(more: Record<string, string>): Promise<void> {
   const root = mkdtempSync(join(tmpdir(), 'site-'))
-  const files = { 'README.md': readme, ...more }
+  const files = { 'README.md': '# Home\n\n## Documentation\n', 'docs/README.md': contents, ...more }
   try {
+    mkdirSync(join(root, 'docs'))
     for (const [path, text] of Object.entries(files)) writeFileSync(join(root, path), text)
     await buildSite({ root, files: Object.keys(files) }, [], join(root, 'site'), '/manual/')
   } finally {
@@ -19,7 +20,7 @@ async function build(more: Record<string, string>): Promise<void> {
   }
 }
 
-test('a page that the README does not list', () => assert.rejects(build({ 'guide.md': '', 'lost.md': '' }), /add these pages.*: lost\.md$/))
+test('a page that the manual does not list', () => assert.rejects(build({ 'guide.md': '', 'lost.md': '' }), /add these pages.*: lost\.md$/))
 
 for (const diagram of ['flowchart LR\n  A[open --> B', 'sequenceDiagram\n  A->>', 'flowchat LR\n  A --> B']) {
   test(`the diagram ${JSON.stringify(diagram)}`, () =>
