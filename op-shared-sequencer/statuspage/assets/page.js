@@ -160,7 +160,7 @@ function drawTiles() {
     tile("Slot", newest ? clock(newest.slot) : "–", "", height ? `height ${height.toLocaleString("en")}` : newest ? `${newest.slot}` : "none yet"),
     tile("Delivered", median === undefined ? "–" : span(median), median === undefined ? "" : median > 0 ? "late" : "early", late.length ? `median; worst ${lateness(ordered.at(-1))}` : "no slot yet", { after: spark(delivered) }, true),
     tile("Transactions", (txs / secs).toFixed(txs / secs < 10 ? 1 : 0), "a second", `${txs.toLocaleString("en")} in ${plural(list.length, "slot")}`),
-    tile("Messages", total.toLocaleString("en"), "", total ? `${Math.round((100 * same) / total)} % in the same slot` : "between chains"),
+    tile("Messages", total.toLocaleString("en"), "", total ? `${Math.round((100 * same) / total)} % same-slot` : "between chains"),
     tile("Bundles", sum(list.map((s) => s.executed)).toLocaleString("en"), "executed", `${sum(list.map((s) => s.failed))} failed, ${S.status?.pending ?? 0} waiting`),
     a ? tile("Operators", `${a.operators.filter((o) => o.online).length} of ${a.operators.length}`, "online", `power ${a.online} of ${a.power}, needs ${needed(a)}`, { after: power(a) }, true)
       : tile("Operators", "1", "alone", "agrees with nobody"),
