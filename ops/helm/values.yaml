@@ -44,7 +44,7 @@ peers: []
 # A .key may name a remote signer instead of holding the key.
 secret: ""
 prover: false
-# Remote `operator` and `consensus` keys, as in docs/signers.md. Put the files of their `tls` into the Secret.
+# Remote `operator` and `consensus` keys, as in docs/keys.md#remote-signers. Put the files of their `tls` into the Secret.
 signers: {}
 # A Secret of the type kubernetes.io/tls. With it, op-node's HTTP ports need TLS.
 tlsSecret: ""

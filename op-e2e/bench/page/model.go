@@ -12,7 +12,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
-// The assumptions of docs/scaling.md.
+// The assumptions of docs/hardware.md.
 const (
 	transferGas  = 21_000
 	transferSize = 109 // bytes in a subblock (TestBytesPerSubblock)

@@ -71,7 +71,7 @@ func TestWriteRefuses(t *testing.T) {
 	quick.Quick = true
 	require.ErrorContains(t, write(quick, root), "without QUICK")
 	for text, want := range map[string]string{"": "marker for [inputs model]", "<!-- bench:gas --><!-- /bench -->": "comes twice"} {
-		require.NoError(t, os.WriteFile(filepath.Join(root, "docs/scaling.md"), []byte(text), 0o644))
+		require.NoError(t, os.WriteFile(filepath.Join(root, "docs/hardware.md"), []byte(text), 0o644))
 		before := readPages(t, root)
 		require.ErrorContains(t, write(example(), root), want)
 		require.Equal(t, before, readPages(t, root))

@@ -1,6 +1,6 @@
 // Package audit checks afterwards what a ledger says was agreed on: who led and voted, whether the
 // blocks contain it, and whether each subblock follows the stated rules for the order. It does not
-// see everything that a leader saw, and docs/audit.md lists what remains open.
+// see everything that a leader saw, and docs/cli.md#audit lists what remains open.
 package audit
 
 import (

@@ -77,7 +77,7 @@ func (r *run) addSigner(name string, ref remotekey.Reference) error {
 		return err
 	}
 	if old, err := input.File(path, maxFile); err == nil && !bytes.Equal(old, data) {
-		return fmt.Errorf("%s has a key or another signer already: edit that file instead (docs/signers.md)", path)
+		return fmt.Errorf("%s has a key or another signer already: edit that file instead (docs/keys.md#remote-signers)", path)
 	}
 	if name == operatorSigner || name == consensusSigner {
 		r.remote[name] = data

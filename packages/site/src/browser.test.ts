@@ -26,6 +26,13 @@ test('the site in a browser', async (t) => {
     }
   })
 
+  await t.test('redirects a former page, and keeps the anchor', async () => {
+    for (const [from, to] of Object.entries({ 'signers.html': 'keys.html#remote-signers', 'l1.html#several-endpoints': 'operations.html#several-endpoints' })) {
+      await page.goto(`docs/${from}`, { waitUntil: 'commit' })
+      await page.waitForURL((url) => url.href.endsWith(`/docs/${to}`))
+    }
+  })
+
   await t.test('searches the manual and both references', async () => {
     await page.goto('.')
     await page.waitForFunction(() => '__vue_app__' in document.querySelector('#app')!) // until then, buttons do nothing

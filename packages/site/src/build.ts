@@ -7,9 +7,10 @@ import { drawDiagrams } from './diagrams.js'
 import { checkLinks } from './links.js'
 import { sidebar } from './navigation.js'
 import { mapLinks, type Pages, resolve, route } from './pages.js'
+import { writeRedirects } from './redirects.js'
 import type { Reference } from './reference.js'
 
-type Repository = { root: string; files: string[] }
+type Repository = { root: string; files: string[]; moved?: Record<string, string> }
 
 export async function buildSite(repository: Repository, references: Reference[], outDir: string, base: string): Promise<void> {
   const manual = repository.files.filter((path) => path.endsWith('.md'))
@@ -29,6 +30,7 @@ export async function buildSite(repository: Repository, references: Reference[],
   } finally {
     rmSync(work, { recursive: true })
   }
+  writeRedirects(outDir, repository.moved ?? {})
   checkLinks(outDir, base)
 }
 

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { buildSite } from './build.js'
 import { base, outDir, root, serve } from './checkout.js'
+import { moved } from './redirects.js'
 import { contractsReference, sdkReference } from './reference.js'
 
 async function build(): Promise<void> {
@@ -11,7 +12,7 @@ async function build(): Promise<void> {
   const files = listed.split('\0').filter((path) => path && existsSync(join(root, path)))
   console.log('site: generating the reference pages')
   const references = [await sdkReference(join(root, 'packages/sdk'), `${outDir}.work/sdk`), contractsReference(`${outDir}.work/contracts`)]
-  await buildSite({ root, files }, references, outDir, base)
+  await buildSite({ root, files, moved }, references, outDir, base)
   console.log('site: wrote build/site; `make site-serve` serves it')
 }
 
