@@ -57,7 +57,7 @@ func TestWrite(t *testing.T) {
 		"| Transactions a second | 2,000 | 1,800 | 1,800 | 0.90 |",
 		"| Bundles a second | – | 500 (400 to 600) | – | 1,000 | 0.50 |",
 		"| 200 / 300 | 1.50 |",
-		"op-reth was built with no LTO.", "The blocks of stock on op-reth were full", "in part: 29 chains.", "Not measured in this run.",
+		"op-reth was built with no LTO.", "stock on op-reth used 95 % of the gas or DA limit", "in part: 29 chains.", "Not measured in this run.",
 		// Nine commits of 95 ms and two seals of 60 ms. With one commit, 905 ms are left, and a transfer on each chain takes 0.262.
 		"| regional, 1 Gbit/s | op-reth | 9 | 72 |",
 		"would occupy | 30 | 30 |",

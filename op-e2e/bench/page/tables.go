@@ -104,8 +104,8 @@ func (r *results) headline() string {
 	}
 	text += fmt.Sprintf("\nMeasured on %d cores (%s).%s\n", r.Machine.CPUs, r.Machine.CPU, r.rethBuild())
 	for _, system := range r.three() {
-		if r.Figures[system][bench.MixedFull].Median() >= nearlyFull {
-			text += fmt.Sprintf("The blocks of %s were full, so its rate is a lower bound.\n", system)
+		if full := r.Figures[system][bench.MixedFull].Median(); full >= nearlyFull {
+			text += fmt.Sprintf("At its fullest step, %s used %.0f %% of the gas or DA limit.\n", system, full)
 		}
 		if r.Failed[bench.RampName(system)] != "" {
 			text += fmt.Sprintf("The real workload of %s ended with an error, so its rate is a lower bound.\n", system)
