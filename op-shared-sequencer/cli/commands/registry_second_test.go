@@ -13,7 +13,9 @@ import (
 func TestSecondRegistry(t *testing.T) {
 	w, erin, next := newRegistryWorld(t), newJoiner(t), newJoiner(t)
 	w.set.handOver(erin.key)
-	w.adopt(w.as(w.owner, "deploy").ok(t))
+	byDefault := w.as(w.owner, "deploy")
+	require.Contains(t, byDefault.err, "Prefer --registry-version 2")
+	w.adopt(byDefault.ok(t))
 	w.as(w.holder, "replace", next.flags(erin.hex)...).fails(t, ExitFailed, "is of version 1, and cannot replace keys")
 	w.as(w.owner, "deploy-verifier").fails(t, ExitFailed, "is of version 1")
 	w.as(w.owner, "deploy", "--registry-version", "3").fails(t, ExitUsage, "expected 1 or 2")
