@@ -1,9 +1,3 @@
-// Package builder has the kinds of work in a slot: fills from the engines' pools, relays and bundles. For each kind it
-// has how a leader puts it into the open blocks ([Builder]), how operators check it ([Review]), and who learns its outcome
-// ([Agreed]). kinds.go lists them.
-//
-// An [Attempt] at a bundle, an intent or an envelope has three steps: it runs the work, has package fees price it, and has
-// package outcome decide. Wallets' transactions get a second chance, by their tips (bidders.go). Package relays takes the same steps for the messages of plain transactions.
 package builder
 
 import (

@@ -99,4 +99,17 @@
 //
 // The pool reads no clock: the caller says which slot it is with Advance. After an L1 reorg slots are
 // built again, so slots may go back. The only I/O is that of Save, Sync, Load and Config.Known.
+//
+// # How the set ends a bundle
+//
+//   - Leaders list failures, cancellations and replacements in their subblocks (slots/endings.go). Nobody can check them, so an
+//     ending takes leaders with more than a third of the power: one of them is honest. Expiry follows the highest agreed slot.
+//     Eviction ends nothing.
+//   - Subblocks are public, and failed bundles are not. A tag stands for the bundle's hash, and the reason is encrypted with the
+//     hash.
+//   - The pool counts the last 256 heights (tally.go). The count is in the pool's file, because the ledger drops abandoned slots.
+//     That file is synced before a sender sees an ending, or an acceptance. After a snapshot, the pool runs nothing that skipped
+//     heights may have ended.
+//   - A draft skips the bundles that the subblock before it lists, as that one may end them.
+//   - Gossip carries a height with each bundle (submission.go), which tells a resent bundle from a late copy.
 package bundlepool

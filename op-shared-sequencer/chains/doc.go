@@ -16,4 +16,27 @@
 //
 // Locks: Driver.mu guards what the driver said, Chain.mu all other state of a chain. Driver.mu may be held
 // when Chain.mu is taken, not the other way round, and neither is held over I/O.
+//
+// # Failures
+//
+//   - An L1 reorg removes an origin: drivers reset, and drop the blocks on that origin. Their bundles run again in full, or are
+//     reported undone (reconcile.go, rewind.go; bundlepool/blocks.go).
+//   - Derivation misses a reorg: a chain that stands still for two block times compares its head's origin with L1, and resets its
+//     driver (orphaned.go).
+//   - An L1 reorg affects cross-safe blocks: the verifier drops all affected results at once. A chain that resets holds its safe
+//     head until the results were compared with L1 (op-node/patches, interop/l1_reorg.go).
+//   - L1 contradicts agreed blocks: the chain follows L1, and operators report the split bundles. A bundle becomes safe only on
+//     the newest agreed block's branch (contradicted.go, confirm.go).
+//   - A block is invalidated: op-supernode stops the virtual nodes, rewinds, and replaces it. Nothing is built below the denied
+//     height (driverstate.go).
+//   - Message history is behind, damaged or pruned: the operator rejects the messages that it lacks, and resyncs as much as the
+//     engine has (history.go, executor/history).
+//   - A driver stops or resets mid-slot: it interrupts its chain's lease. The slot is abandoned before delivery, and rebuilt
+//     (driver.go, lease.go).
+//   - An engine hangs: a call that others wait for times out after two block times and a second. The engine then counts as down
+//     (watched.go).
+//   - An engine is down or has lost blocks: only its chain waits. The ledger refills the engine, and derivation supplies pruned
+//     blocks (engine.go, ledger/refill.go).
+//   - A delivery fails, or the operator is behind: the reconciler redelivers the agreed block, or reconstructs it from its
+//     subblocks (reconcile.go).
 package chains

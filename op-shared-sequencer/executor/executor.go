@@ -1,11 +1,3 @@
-// Package executor decides whether executing messages are valid. It has the logs of the slot
-// under construction in their order over all chains, and reads older logs from the chains'
-// history. It applies the rules of the OP Stack interop specification (see Rule). The leader and
-// the followers run the same code on the same order. The verdicts equal those of upstream's
-// op-supernode on the resulting blocks, and are stricter where RuleDeclared and RuleOrder say so.
-//
-// The executor reads no clock, starts no goroutine that outlives a call, and keeps nothing in
-// memory that grows with the cross-safe history.
 package executor
 
 import (

@@ -30,4 +30,17 @@
 //	status.go   what senders are told
 //
 // Running the bundles is left to package slots. This package does no I/O and reads no clock.
+//
+// # Invariants
+//
+//   - Operators compute shares only from agreed state (votes.go), so no share exists before an envelope's position is fixed.
+//   - Every quorum contains enough honest key holders to decrypt (keygen.Apportion), provided all took part in key generation.
+//   - A listed envelope holds its chains (hold.go). The rule follows from agreed state alone, so it is the same in every round.
+//   - The lane cannot halt the set. A leader may always leave a bundle waiting, and does so after lost rounds. A hold ends within
+//     seconds, holds take a third of the subblocks at most, and one that honest leaders could not end pauses listing. Voters
+//     accept a listing only if its chains' next blocks come together (slots/listing.go).
+//   - Failing uses up credit. Verdicts state the gas that an envelope's sender paid for, which earns it agreed credit
+//     (credit.go). What credit does not cover shares a small allowance (allowance.go), and a leader's time (waste.go).
+//   - Voters verify failures too. A verdict includes the leader's relay transactions, and an attempt is subject to no time limit
+//     or local limit, so every operator can reproduce it.
 package lane

@@ -1,7 +1,3 @@
-// Package operators knows who takes part in a set: its genesis file, the governed state
-// that agreed changes make of it, the signatures of leaders under subblocks, the durable
-// state that keeps a leader from signing twice, and the evidence against one that did.
-// It knows nothing of the agreement protocol. Keys and times are passed in.
 package operators
 
 import (

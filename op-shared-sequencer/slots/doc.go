@@ -23,4 +23,21 @@
 // Meanwhile another goroutine may commit the subblock before (Candidate.Commit, Announce).
 //
 // There are other slots: sequence.Slot is a timestamp, and executor.Slot has the logs.
+//
+// # Origins and checks
+//
+// Upstream's selectors propose an L1 origin for each chain. Every chain that can still use the oldest of them does, so that an L1
+// reorg reverts the chains together. A chain whose origin is ahead keeps it, within the sequencer drift, until the other chains
+// that are on time have reached it (origins.go). Upstream's builder makes the payload attributes.
+//
+// Voters execute the steps in their own sessions, under savepoints. The chains run in parallel, because only the validity of
+// messages depends on other chains; voters check that afterwards, in the global order. To compare block hashes, every operator
+// seals its blocks before it votes. The leader applies the voters' rules to its own subblock before signing it (admit.go).
+//
+// # Failures
+//
+//   - An L1 reorg affects an unsealed slot: all operators abandon its subblocks, and restart the slot at a later height
+//     (Slot.Void, Slot.Abandon).
+//   - Only some of a bundle's blocks are replaced: the leader reruns the items that are not in valid blocks (history.go
+//     survivingItems).
 package slots

@@ -1,6 +1,3 @@
-// Package gossip carries the messages between nodes that are not CometBFT's: a table of their kinds, the reactor that
-// applies it, the list of peers, and who is connected. CometBFT's mempool takes several times as long, and gives messages an
-// order that nobody needs.
 package gossip
 
 import (

@@ -1,5 +1,3 @@
-// Package signing owns a node's keys, the records of what they have signed, and what it has seen others sign: certificates of
-// statements (certificates.go), and evidence (sightings.go).
 package signing
 
 import (

@@ -1,5 +1,3 @@
-// Package throttle carries op-batcher's limits (miner_setMaxDASize) from a chain owner's follower to the operators.
-// The limits bind only what a leader chooses, so they never bear on whether a subblock is valid.
 package throttle
 
 import (

@@ -1,7 +1,3 @@
-// Package gateway is an Ethereum RPC for each chain, at which ordinary calls and transactions may reach other chains.
-//
-// The chain's client says whether one does (trial.go). Only those take the sequencer's time: calls as queries, transactions as
-// bundles. The gateway stores nothing but caches, so every operator gives the same answers, also after a restart.
 package gateway
 
 import (

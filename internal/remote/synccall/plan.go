@@ -1,5 +1,3 @@
-// Package synccall has the leader's transactions that execute an intent, or bracket a transaction which calls other chains:
-// the carriers. It has how a leader finds the plan that they share, and how others read it. spec/sync-calls.md is its specification.
 package synccall
 
 import (

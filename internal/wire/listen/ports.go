@@ -1,4 +1,3 @@
-// Package listen opens op-node's HTTP ports, with TLS if it has a certificate, and decides who may call what there.
 package listen
 
 import (

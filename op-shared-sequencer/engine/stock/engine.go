@@ -1,9 +1,3 @@
-// Package stock builds blocks in this process, on op-geth's EVM, over the state of an unpatched execution client. The
-// client is used by its specifications alone: the JSON-RPC to read, the Engine API to make and store blocks. It makes the
-// block of the list of transactions that was run here, so two implementations judge each block.
-//
-// The client's pool decides which transactions there are. The settings of its miner do not hold for these blocks, because it
-// is only given complete lists: see SetMaxDASize, SetMinTip and SendConditional.
 package stock
 
 import (

@@ -1,15 +1,3 @@
-// Package cometbft is the rotation of a set of operators that need not trust each other. CometBFT
-// runs in this process and agrees on the subblocks, one at each height. The leader of a height signs
-// and proposes a subblock, the others verify it, and it is committed when operators with more than
-// two thirds of the power have voted for it.
-//
-// This package adapts CometBFT to the packages under internal/: agreed has the rules, participant drives the machine, and
-// gossip, signing, governance, snapshot and blockstore own their state. Its files are CometBFT's calls (app.go, proposal.go,
-// extension.go, evidence.go, commit.go, pace.go), what is observed (status.go, quorum.go, tally.go, watchdog.go), and the exported API.
-//
-// This package executes nothing: the machine does. The state follows from agreed blocks alone. So a
-// node that starts again repeats the heights after the last slot in its ledger, and has the same state
-// as before.
 package cometbft
 
 import (

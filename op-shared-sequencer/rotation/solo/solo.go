@@ -1,5 +1,3 @@
-// Package solo is the rotation of a set with one operator. The operator always leads, and its
-// subblocks are agreed on once they are on its disk.
 package solo
 
 import (

@@ -1,0 +1,28 @@
+// Package builder has the kinds of work in a slot: fills from the engines' pools, relays and bundles. For each kind it
+// has how a leader puts it into the open blocks ([Builder]), how operators check it ([Review]), and who learns its outcome
+// ([Agreed]). kinds.go lists them.
+//
+// An [Attempt] at a bundle, an intent or an envelope has three steps: it runs the work, has package fees price it, and has
+// package outcome decide. Package relays takes the same steps for the messages of plain transactions.
+//
+// # Order
+//
+// Bundles run one at a time in order of arrival, except those deferred by their own fault. While many fail, their senders' credit
+// decides (credit.go). In an auction (auction.go), the highest payer runs first. A bundle takes a savepoint on each of its
+// chains, and is kept or rolled back on all of them. It runs only in blocks that share an L1 origin. A backrun either starts with
+// its target transaction or runs later in the same block (sequence/follow.go). A bundle also fails without its required logs
+// (sequence/logs.go), and waits if its relays exceed the relayer's budgets. Wallets' transactions that are left out get a second
+// pass, by their tips, in which every search is paid for (bidders.go).
+//
+// Fills run on all chains in parallel. Relays of earlier slots' messages head each fill, so that full blocks have room for them.
+//
+// # Room and time
+//
+// A full block is divided by one book (room.Book), which the leader opens from the engine's limits and mempool (engine.Market). A
+// bundle runs once to show its bill, and then waits for room without running (queue.go). Envelopes get their room when they are
+// listed (slots/rooms.go).
+//
+// Fills start late to keep latency low, and earlier if recent fills or seals were slow (plan/window.go). Bundles may overrun a
+// short subblock, as long as the proposal stays in time (turns.go). The leader also caps a subblock at a size that the set has
+// recently agreed on within one round.
+package builder
