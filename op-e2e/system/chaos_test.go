@@ -37,6 +37,13 @@ func TestChaosOfSet(t *testing.T) {
 	runChaos(t, 3, 4, []schedule.Kind{schedule.Kill, schedule.Partition, schedule.Clock}, check.Unnamed)
 }
 
+// Two operators lose the clients of different chains, and a third chain has all of its own.
+//
+// Stage: all
+func TestChaosOfDeadClients(t *testing.T) {
+	runChaos(t, 1, 4, []schedule.Kind{schedule.DeadClients}, check.Behind)
+}
+
 // runChaos fails at any violation. Rules of liveness say nothing while the machine is overloaded, so each that the
 // schedule is meant to try has a subtest, which is skipped if that was so throughout.
 func runChaos(t *testing.T, seed uint64, operators int, kinds []schedule.Kind, tried ...check.Rule) {
