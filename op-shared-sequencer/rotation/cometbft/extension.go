@@ -128,11 +128,25 @@ func (a *app) prevotes(round int32) map[lineup.Voter]bool {
 	if cs == nil || uint64(cs.Height) != a.current().Height+1 {
 		return nil
 	}
-	votes, out := cs.Votes.Prevotes(round), map[lineup.Voter]bool{}
+	return forProposal(cs.Votes.Prevotes(round), a.keys.Self)
+}
+
+// forProposal says which votes are for the block of a quorum, or else for that of this operator. CometBFT also takes a prevote for
+// a made-up hash, with which a liar would escape its strikes.
+func forProposal(votes *types.VoteSet, self lineup.Voter) map[lineup.Voter]bool {
+	cast := map[lineup.Voter]types.BlockID{}
 	for i := range votes.Size() {
 		if v := votes.GetByIndex(int32(i)); v != nil {
-			out[lineup.Voter(v.ValidatorAddress)] = !v.BlockID.IsZero()
+			cast[lineup.Voter(v.ValidatorAddress)] = v.BlockID
 		}
+	}
+	block, _ := votes.TwoThirdsMajority()
+	if block.IsZero() {
+		block = cast[self]
+	}
+	out := map[lineup.Voter]bool{}
+	for voter, id := range cast {
+		out[voter] = !id.IsZero() && (block.IsZero() || id.Equals(block))
 	}
 	return out
 }
