@@ -247,7 +247,9 @@ func (t *Table) Omitted(slot sequence.Slot, chains []sequence.ChainID) (sequence
 	group := t.group(chains)
 	for _, c := range t.chains {
 		// The clock counts too, or a leader could leave a chain behind by building another one early.
-		passed := !t.now.Before(timeOf(c.next())) && slices.ContainsFunc(t.chains, func(d *chain) bool { return d.Head >= c.next() })
+		passed := !t.now.Before(timeOf(c.next())) && slices.ContainsFunc(t.chains, func(d *chain) bool {
+			return d.Head >= c.next() && (d.Ready || t.alive(d)) // a dead chain keeps its head in a reorg
+		})
 		if c.next() <= uint64(slot) && !passed && t.joins(group, c) && !t.lenient() {
 			return c.ID, true
 		}

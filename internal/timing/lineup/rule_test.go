@@ -283,3 +283,21 @@ func TestQuorum(t *testing.T) {
 	require.Equal(t, group{1, 2}, Quorum([]Report{both, first, both, silent}))
 	require.Equal(t, group{1}, Quorum([]Report{both, first, both, {Power: 1, Gone: true}}))
 }
+
+func TestStrikesLeaveWithTheirChain(t *testing.T) {
+	s := newScript(4)
+	s.loses(group{3}, 1, 2)
+	s.wait(grace)
+	require.False(t, s.Together(all))
+	s.Observe(s.now, s.here[:2])
+	s.wait(0)
+	require.True(t, s.Together(all))
+}
+
+func TestDeadChainExcusesNoSplitAfterAReorg(t *testing.T) {
+	s := newScript(4)
+	s.here[2].Ready, s.here[2].Off = false, true
+	s.here[0].Head, s.here[1].Head = start-60, start-60
+	s.wait(0)
+	require.True(t, s.refuses(group{1}))
+}

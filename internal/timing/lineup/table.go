@@ -151,6 +151,12 @@ func (t *Table) Observe(now time.Time, members []Chain) {
 		c.Ready, c.Off, c.Busy, c.located = m.Ready, m.Off, m.Busy, c.located || m.Ready
 		chains[i] = c
 	}
+	for _, left := range t.where(func(c *chain) bool { return !slices.Contains(chains, c) }) { // no vote could lift its strikes
+		for _, r := range t.rows {
+			delete(r.struck, left.ID)
+			delete(r.dropped, left.ID)
+		}
+	}
 	t.chains = chains
 	for _, c := range chains {
 		switch {
