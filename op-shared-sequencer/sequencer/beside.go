@@ -305,7 +305,7 @@ func (b *sidelines) eager() bool {
 // and needs the time of a fill.
 func (s *Sequencer) spareUntil() time.Time {
 	next := s.attendance.choose(false)
-	if next.Slot == 0 {
+	if next.Slot == 0 || next.newest == 0 { // none is due, or none is ready
 		return s.clock.Now().Add(plan.Poll)
 	}
 	due := s.plan().Cut(next.Slot, next.Interval, 0)

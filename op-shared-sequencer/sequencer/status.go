@@ -54,7 +54,7 @@ func (a *attendance) reportLeftOut() string {
 			continue
 		}
 		untried := why.Cause == chains.FailedSlots && !standing.Resting // one late round can cause that
-		if why.Ready() || untried || c.LeftOut.Swap(true) || why.Cause == chains.SwitchedOff {
+		if why.Ready() || untried || c.LeftOut.Swap(true) || why.Cause == chains.SwitchedOff || why.Cause == chains.SafeLag {
 			continue
 		}
 		a.metrics.ChainLeftOut(c.ID, string(why.Cause))
