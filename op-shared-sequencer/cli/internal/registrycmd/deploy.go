@@ -86,9 +86,6 @@ func deploy(r *run) (*plan, error) {
 	}
 	verifier = verifier.With(newest.Signers.Trust(newest.Statement.Set).VerifierArgs())
 	registry = registry.With(stake.RegistryArgs(owner, verifier.Address(), terms))
-	if !r.c.IsSet(versionFlag.Name) { // the default stays, so that an earlier release's command finds the same address
-		fmt.Fprintln(r.Err, "warning: this registry is of version 1, which cannot replace keys or back certificates. Prefer --registry-version 2: see docs/registry.md#adopt-a-registry")
-	}
 	p := planOf()
 	if err := r.create(p, "the verifier", verifier); err != nil {
 		return nil, err
@@ -100,6 +97,9 @@ func deploy(r *run) (*plan, error) {
 	}
 	if err := r.create(p, "the registry", registry); err != nil {
 		return nil, err
+	}
+	if len(p.calls) > 0 && !r.c.IsSet(versionFlag.Name) { // the default stays, so that an earlier release's command finds the same address
+		fmt.Fprintln(r.Err, "warning: this registry is of version 1, which cannot replace keys or back certificates. Prefer --registry-version 2: see docs/registry.md#adopt-a-registry")
 	}
 	if out != "" {
 		p.finish = func() error {
