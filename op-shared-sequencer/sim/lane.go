@@ -128,6 +128,12 @@ func (l *liar) opens(v *value) bool {
 	return sub != nil && sub.Lane != nil && len(sub.Lane.Opened) > 0
 }
 
+// opensSeveral says whether more than one decrypted bundle runs in such a value.
+func (l *liar) opensSeveral(v *value) bool {
+	sub := l.o.decode(v)
+	return sub.Decrypted() > 0 && sub.Decrypted() > len(sequence.FirstBundle(sub.Steps))
+}
+
 // laneTricks are for subblocks that open envelopes.
 var laneTricks = []trick{
 	{"front-running", true, func(l *liar, sub *sequence.Subblock) bool {

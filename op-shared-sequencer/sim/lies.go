@@ -247,6 +247,8 @@ func (l *liar) propose(c *consensus, p *proposal) (lied bool, own *proposal) {
 	name := among[l.rng.Intn(len(among))].name
 	if kind >= 0 && bytes.Contains(p.value.raw, mark.Address[:]) { // too rare to leave to chance
 		name = "unbundled"
+	} else if kind < 0 && l.opensSeveral(p.value) { // likewise
+		name = "reordered envelopes"
 	}
 	v := l.lie(p.value, name)
 	if v == nil {
