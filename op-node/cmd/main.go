@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ethereum/go-ethereum/log"
+	"github.com/ethereum/go-ethereum/miner"
 	"github.com/urfave/cli/v2"
 
 	opservice "github.com/ethereum-optimism/optimism/op-service"
@@ -31,6 +32,7 @@ import (
 func main() {
 	oplog.SetupDefaults()
 	service.KeepConnections()
+	go miner.PaceCollector(256 << 20)
 	ctx := ctxinterrupt.WithSignalWaiterMain(context.Background())
 	if err := run(ctx, os.Args); err != nil {
 		fmt.Fprintln(os.Stderr, "op-node:", redact.URLs(oneLine(err)))

@@ -158,6 +158,9 @@ type SessionTx struct {
 	RollupFee             *hexutil.Big       `json:"rollupFee,omitempty"`   // sessionInclude and sessionTrace only
 	Halt                  string             `json:"halt,omitempty"`
 	Trace                 *miner.SessionCall `json:"trace,omitempty"` // sessionTrace and sessionProbe only
+	// From and Sender, its account afterwards, spare the caller a sessionAccount. sessionInclude only.
+	From   *common.Address `json:"from,omitempty"`
+	Sender *SessionAccount `json:"sender,omitempty"`
 }
 
 // SessionStatus describes the block under construction (miner.SessionStatus).
@@ -202,6 +205,9 @@ type SessionFilledTx struct {
 	TxIndex  uint64
 	FirstLog uint64
 	Logs     []*types.Log
+	// sessionReplay only.
+	ReturnData []byte `rlp:"optional"`
+	Halt       string `rlp:"optional"`
 }
 
 // SessionFillArgs bounds sessionFill. Zero or absent: no bound.
@@ -492,6 +498,14 @@ func (api *SessionAPI) lookup(id SessionID) (*openSession, error) {
 // an error if the list is not included as a whole. With atomic, none of its transactions
 // is included then.
 func (api *SessionAPI) SessionExecute(ctx context.Context, id SessionID, raw []hexutil.Bytes, atomic bool) ([]SessionTx, error) {
+	results, err := api.execute(ctx, id, raw, atomic)
+	if err != nil {
+		return nil, err
+	}
+	return toSessionTxs(results), nil
+}
+
+func (api *SessionAPI) execute(ctx context.Context, id SessionID, raw []hexutil.Bytes, atomic bool) ([]miner.SessionResult, error) {
 	s, err := api.get(id)
 	if err != nil {
 		return nil, err
@@ -504,10 +518,7 @@ func (api *SessionAPI) SessionExecute(ctx context.Context, id SessionID, raw []h
 		return nil, &SessionError{CodeBadTransaction, err}
 	}
 	results, err := s.Execute(ctx, txs, atomic)
-	if err != nil {
-		return nil, coded(err)
-	}
-	return toSessionTxs(results), nil
+	return results, coded(err)
 }
 
 // SessionInclude runs one raw transaction within the limits that are set for this node's blocks: see
@@ -525,7 +536,12 @@ func (api *SessionAPI) SessionInclude(ctx context.Context, id SessionID, raw hex
 	if err != nil {
 		return nil, coded(err)
 	}
-	return &toSessionTxs([]miner.SessionResult{result})[0], nil
+	out := &toSessionTxs([]miner.SessionResult{result})[0]
+	if from, err := types.Sender(types.LatestSigner(api.eth.BlockChain().Config()), result.Tx); err == nil {
+		out.From = &from
+		out.Sender, _ = api.SessionAccount(id, from) // the next call has that error too
+	}
+	return out, nil
 }
 
 // SessionVersion returns the version of these methods.
@@ -552,21 +568,25 @@ func (api *SessionAPI) SessionFill(ctx context.Context, id SessionID, args Sessi
 	if err != nil {
 		return nil, coded(err)
 	}
-	txs, err := encodeFilled(results)
+	txs, err := encodeFilled(results, true)
 	if err != nil {
 		return nil, err
 	}
 	return &SessionFilled{Transactions: txs, Savepoint: (*hexutil.Uint64)(savepoint)}, nil
 }
 
-func encodeFilled(results []miner.SessionResult) ([]byte, error) {
+func encodeFilled(results []miner.SessionResult, withRaw bool) (_ []byte, err error) {
 	txs := make([]SessionFilledTx, len(results))
 	for i, r := range results {
-		raw, err := r.Tx.MarshalBinary()
-		if err != nil {
-			return nil, err
+		txs[i] = SessionFilledTx{
+			Status: r.Receipt.Status, GasUsed: r.Receipt.GasUsed, TxIndex: uint64(r.Receipt.TransactionIndex), Logs: r.Receipt.Logs,
+			ReturnData: r.ReturnData, Halt: r.Halt,
 		}
-		txs[i] = SessionFilledTx{Raw: raw, Status: r.Receipt.Status, GasUsed: r.Receipt.GasUsed, TxIndex: uint64(r.Receipt.TransactionIndex), Logs: r.Receipt.Logs}
+		if withRaw {
+			if txs[i].Raw, err = r.Tx.MarshalBinary(); err != nil {
+				return nil, err
+			}
+		}
 		if len(r.Receipt.Logs) > 0 {
 			txs[i].FirstLog = uint64(r.Receipt.Logs[0].Index)
 		}
