@@ -122,6 +122,7 @@ func (s *engineSet) addSecondEngines() (added []*second.Engine) {
 
 // dialEngine connects to a chain's execution client. One without sessions is used by its public RPC.
 func (s *engineSet) dialEngine(ctx context.Context, cfg *rollup.Config, at config.Engine, opts engine.Options) (engine.Engine, error) {
+	opts.Upgrade = true
 	e, err := engine.Dial(ctx, s.log, cfg, at.URL, at.JWT, opts)
 	if err == nil {
 		return e, nil

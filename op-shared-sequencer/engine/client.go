@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"strings"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -33,6 +34,8 @@ type Options struct {
 	Recorder rpc.Recorder
 	// Standard also takes engines without sessions, for which Open and Insert of the Client do not work.
 	Standard bool
+	// Upgrade tries WebSocket at an http or https address, on which calls cost far less.
+	Upgrade bool
 	// Waiting receives the reason of each attempt of Dial that failed and is followed by another. May be nil.
 	Waiting func(why error)
 }
@@ -94,6 +97,9 @@ func Dial(ctx context.Context, logger log.Logger, cfg *rollup.Config, addr strin
 		t, err := connect(ctx, addr, jwtSecret, &opts)
 		if err == nil {
 			if err = t.identify(ctx, chain, opts.Standard); err == nil {
+				if opts.Upgrade {
+					t = t.upgraded(ctx, *u, chain, jwtSecret, &opts)
+				}
 				logger.Info("Connected to engine", "addr", u.Redacted(), "attempts", attempt)
 				return &Client{
 					chain:  chain,
@@ -123,6 +129,30 @@ func Dial(ctx context.Context, logger log.Logger, cfg *rollup.Config, addr strin
 				chain, u.Redacted(), ErrUnavailable, attempt, context.Cause(ctx), last)
 		}
 	}
+}
+
+// upgradeTime bounds the attempt: a proxy may leave it unanswered.
+const upgradeTime = 2 * time.Second
+
+// upgraded replaces a connection over HTTP, if the same engine answers over WebSocket.
+func (t *transport) upgraded(ctx context.Context, u url.URL, chain sequence.ChainID, jwtSecret [32]byte, opts *Options) *transport {
+	secure, ok := strings.CutPrefix(u.Scheme, "http")
+	if !ok {
+		return t
+	}
+	ctx, cancel := context.WithTimeout(ctx, upgradeTime)
+	defer cancel()
+	u.Scheme = "ws" + secure
+	socket, err := connect(ctx, u.String(), jwtSecret, opts)
+	if err != nil {
+		return t
+	}
+	if socket.identify(ctx, chain, opts.Standard) != nil {
+		socket.Close()
+		return t
+	}
+	t.Close()
+	return socket
 }
 
 // identify checks that the engine serves the chain and, unless any will do, has sessions.

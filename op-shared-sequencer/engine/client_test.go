@@ -584,7 +584,19 @@ func (p *sessionPair) mark(i, n int) engine.Savepoint {
 
 // step does the same random thing to both sessions.
 func (p *sessionPair) step(ctx context.Context) {
-	switch rapid.IntRange(0, 5).Draw(p.rt, "step") {
+	for _, a := range enginetest.Accounts(2) {
+		p.both("account", func(i int) (any, error) {
+			account, err := p.sessions[i].Account(ctx, a.Addr)
+			return fmt.Sprint(account), err
+		})
+	}
+	switch rapid.IntRange(0, 7).Draw(p.rt, "step") {
+	case 6, 7:
+		tx := p.transaction(p.rt)
+		p.both("include", func(i int) (any, error) {
+			res, err := p.sessions[i].Include(ctx, tx)
+			return described([]engine.TxResult{res}), err
+		})
 	case 0:
 		for i, s := range p.sessions {
 			m, err := s.Savepoint(ctx)

@@ -287,7 +287,7 @@ type TxResult struct {
 	// Logs have address, topics, data, block number and the final index in the
 	// block. Their block hash is zero, as it is not known yet.
 	Logs []*types.Log
-	// ReturnData is what a transaction run by Execute returned or reverted with.
+	// ReturnData is what a transaction run by Execute returned or reverted with. A long list may have only its first 4 MiB.
 	ReturnData []byte
 	// Halt is why the EVM ended such a transaction, such as "out of gas". It is empty if the transaction returned or reverted,
 	// and with an op-geth of an earlier release.

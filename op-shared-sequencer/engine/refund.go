@@ -24,6 +24,7 @@ func (s *clientSession) Include(ctx context.Context, tx []byte) (TxResult, error
 // one runs one transaction by a method of its own.
 func (s *clientSession) one(ctx context.Context, tx []byte, method string, args ...any) (TxResult, error) {
 	var wire wireTx
+	alone := s.changes.Load() + 2
 	if err := s.call(ctx, &wire, method, append([]any{hexutil.Bytes(tx)}, args...)...); err != nil {
 		if errorCode(err) == codeBadTransaction {
 			if cause := new(types.Transaction).UnmarshalBinary(tx); cause != nil {
@@ -37,5 +38,8 @@ func (s *clientSession) one(ctx context.Context, tx []byte, method string, args 
 		return TxResult{}, s.fail(method, err, false)
 	}
 	s.seen.add(results)
+	if wire.Sender != nil && wire.Sender.Balance != nil {
+		s.sender.Store(&knownAccount{wire.From, *wire.Sender, alone})
+	}
 	return results[0], nil
 }

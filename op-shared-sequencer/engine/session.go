@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/big"
 	"sync/atomic"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/ethereum/go-ethereum/rlp"
 	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
@@ -33,6 +35,16 @@ type clientSession struct {
 	header Header
 	closed atomic.Bool
 	seen   seenTxs
+
+	changes atomic.Uint64 // counts the beginnings and the ends of calls that may change the block
+	sender  atomic.Pointer[knownAccount]
+}
+
+// knownAccount is that of the last sender. A leader reads its relayer's before and after each carrier.
+type knownAccount struct {
+	address common.Address
+	wireAccount
+	at uint64 // it holds while changes is this
 }
 
 var _ Session = (*clientSession)(nil)
@@ -44,7 +56,7 @@ func (s *clientSession) Header() Header     { return s.header }
 // block is then as it was.
 func refused(err error) bool {
 	switch errorCode(err) {
-	case codeBadTransaction, codeTooManyTransactions, codePoolBehind, codeUnknownSavepoint, codeUnknownOrder:
+	case codeBadTransaction, codeTooManyTransactions, codePoolBehind, codeUnknownSavepoint, codeUnknownOrder, codeMethodNotFound:
 		return true
 	}
 	return false
@@ -58,6 +70,10 @@ func (s *clientSession) call(ctx context.Context, result any, method string, arg
 func (s *clientSession) callLonger(ctx context.Context, extra time.Duration, result any, method string, args ...any) error {
 	if s.closed.Load() {
 		return s.wrap(method, ErrSessionClosed)
+	}
+	if method != savepointMethod {
+		s.changes.Add(1)
+		defer s.changes.Add(1)
 	}
 	err := s.c.rpc.callLonger(ctx, extra, result, method, append([]any{s.id}, args...)...)
 	return s.fail(method, err, refused(err))
@@ -95,8 +111,31 @@ func (s *clientSession) Execute(ctx context.Context, txs [][]byte, atomic bool) 
 	return s.executeParts(ctx, txs, atomic)
 }
 
-// execute makes one call.
+// replayFrom is the length of a list from which on it is sent in binary.
+const replayFrom = 8
+
+// execute runs a list that fits into one call.
 func (s *clientSession) execute(ctx context.Context, txs [][]byte, atomic bool) ([]TxResult, error) {
+	if atomic || len(txs) < replayFrom {
+		return s.executeJSON(ctx, txs, atomic)
+	}
+	const method = "engine_sessionReplay"
+	var wire wireFilled
+	list, _ := rlp.EncodeToBytes(txs)                                                  // bytes always encode
+	if err := s.call(ctx, &wire, method, list); errorCode(err) == codeMethodNotFound { // an op-geth of an earlier release
+		return s.executeJSON(ctx, txs, false)
+	} else if err != nil {
+		return nil, err
+	}
+	results, err := wire.results(s.header, txs...)
+	if s.seen.add(results); err != nil || len(results) == len(txs) {
+		return results, s.fail(method, err, false)
+	}
+	rest, err := s.executeJSON(ctx, txs[len(results):], false) // which says why the next one is refused
+	return append(results, rest...), s.fail(method, err, false)
+}
+
+func (s *clientSession) executeJSON(ctx context.Context, txs [][]byte, atomic bool) ([]TxResult, error) {
 	const method = "engine_sessionExecute"
 	raw := make([]hexutil.Bytes, len(txs))
 	for i, tx := range txs {
@@ -221,9 +260,11 @@ func (s *clientSession) Fill(ctx context.Context, opts FillOptions) ([]TxResult,
 	return results, before, nil
 }
 
+const savepointMethod = "engine_sessionSavepoint"
+
 func (s *clientSession) Savepoint(ctx context.Context) (Savepoint, error) {
 	var id hexutil.Uint64
-	if err := s.call(ctx, &id, "engine_sessionSavepoint"); err != nil {
+	if err := s.call(ctx, &id, savepointMethod); err != nil {
 		return 0, err
 	}
 	s.seen.mark(Savepoint(id), 0)
@@ -259,7 +300,10 @@ func engineLost(err error) bool {
 
 func (s *clientSession) Account(ctx context.Context, addr common.Address) (Account, error) {
 	var a wireAccount
-	if err := s.read(ctx, &a, "engine_sessionAccount", addr); err != nil {
+	if known := s.sender.Load(); known != nil && known.address == addr && known.at == s.changes.Load() && !s.closed.Load() {
+		a = known.wireAccount
+		a.Balance = (*hexutil.Big)(new(big.Int).Set(a.Balance.ToInt()))
+	} else if err := s.read(ctx, &a, "engine_sessionAccount", addr); err != nil {
 		return Account{}, err
 	}
 	if a.Balance == nil {

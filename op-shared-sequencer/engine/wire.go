@@ -15,7 +15,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 )
 
-// maxFilled bounds the decompressed size of a fill's answer. A block of 60 Mgas that is full of data or
+// maxFilled bounds the decompressed size of the answer to a fill or a replay. A block of 60 Mgas that is full of data or
 // of logs has a fraction of it.
 const maxFilled = 64 << 20
 
@@ -38,6 +38,9 @@ type (
 		DepositReceiptVersion *hexutil.Uint64 `json:"depositReceiptVersion"`
 		OpGasRefund           *hexutil.Uint64 `json:"opGasRefund"`
 		RollupFee             *hexutil.Big    `json:"rollupFee"`
+
+		From   common.Address `json:"from"`
+		Sender *wireAccount   `json:"sender"`
 	}
 
 	wireStatus struct {
@@ -77,6 +80,8 @@ type (
 		Status, GasUsed   uint64
 		TxIndex, FirstLog uint64
 		Logs              []*types.Log
+		ReturnData        []byte `rlp:"optional"`
+		Halt              string `rlp:"optional"`
 	}
 
 	wireSealed struct {
@@ -148,8 +153,8 @@ func toResults(wire []wireTx, raw [][]byte) ([]TxResult, error) {
 	return out, nil
 }
 
-// results converts the transactions that a fill has put into the block with this header.
-func (f *wireFilled) results(header Header) ([]TxResult, error) {
+// results converts the transactions that a fill has put into the block with this header, or a replay of the given ones.
+func (f *wireFilled) results(header Header, given ...[]byte) ([]TxResult, error) {
 	if n, err := snappy.DecodedLen(f.Transactions); err == nil && n > maxFilled {
 		return nil, fmt.Errorf("engine gave %d bytes of transactions, at most %d are taken", n, maxFilled)
 	}
@@ -164,10 +169,16 @@ func (f *wireFilled) results(header Header) ([]TxResult, error) {
 	}
 	out := make([]TxResult, len(txs))
 	for i, tx := range txs {
-		if len(tx.Raw) == 0 {
+		if i < len(given) {
+			tx.Raw = given[i]
+		}
+		if len(tx.Raw) == 0 || given != nil && i >= len(given) {
 			return nil, fmt.Errorf("engine gave result %d without its transaction", i)
 		}
-		out[i] = TxResult{Hash: crypto.Keccak256Hash(tx.Raw), Raw: tx.Raw, Status: tx.Status, GasUsed: tx.GasUsed, Logs: tx.Logs}
+		out[i] = TxResult{Hash: crypto.Keccak256Hash(tx.Raw), Raw: tx.Raw, Status: tx.Status, GasUsed: tx.GasUsed, Logs: tx.Logs, Halt: tx.Halt}
+		if len(tx.ReturnData) > 0 {
+			out[i].ReturnData = tx.ReturnData
+		}
 		for j, l := range tx.Logs {
 			l.BlockNumber, l.BlockTimestamp, l.TxHash = header.Number, header.Time, out[i].Hash
 			l.TxIndex, l.Index = uint(tx.TxIndex), uint(tx.FirstLog)+uint(j)
