@@ -293,7 +293,7 @@ var (
 	}
 	FillLead = &cli.DurationFlag{
 		Name:     "shared-sequencer.fill-lead",
-		Usage:    "How long before a slot's timestamp its blocks are filled from the mempools. Slow fills start earlier, up to half a subblock interval before the seal.",
+		Usage:    "How long before a slot's timestamp its blocks are filled from the mempools. Slow fills start earlier: in a set, by up to half a subblock interval.",
 		EnvVars:  env("FILL_LEAD"),
 		Value:    sequencer.DefaultConfig().FillLead,
 		Category: Category,

@@ -43,9 +43,9 @@ func newBundling(d *draft, m *memory, budget *outcome.Budget) *bundling {
 func (b *bundling) run(ctx context.Context) error {
 	if b.time.beforeFills() {
 		if b.Ordering.Bundles == Auction { // it waits for bids, until there is only the time left that bundles take
-			_ = b.Clock.SleepCtx(ctx, b.Times.Fill.Add(-b.Times.Rest-b.Times.Ahead).Sub(b.Clock.Now()))
+			_ = b.Clock.SleepCtx(ctx, b.Times.Fill.Add(-b.Times.Rest-b.Times.Ahead-b.Times.Early).Sub(b.Clock.Now()))
 		}
-		return b.runUntil(ctx, b.Times.Fill)
+		return b.runUntil(ctx, b.Times.Fill, b.Times.Ahead+b.Times.Early)
 	}
 	for hash := range b.queue.members {
 		delete(b.tried, hash)
@@ -54,20 +54,20 @@ func (b *bundling) run(ctx context.Context) error {
 		}
 	}
 	b.queue = newQueue()
-	err := b.runUntil(ctx, b.Times.Cut)
+	err := b.runUntil(ctx, b.Times.Cut, b.Times.Ahead)
 	b.order.Waiting, b.passed[PassedRoom] = append(b.order.Waiting, b.queue.waiting...), len(b.queue.waiting)
 	return err
 }
 
 // runUntil runs bundles as they come, until a time. If that has passed, it still tries the bundles that
-// wait already. If none waits, it ends Times.Ahead earlier.
-func (b *bundling) runUntil(ctx context.Context, until time.Time) error {
+// wait already. If none waits, it ends so much ahead of it.
+func (b *bundling) runUntil(ctx context.Context, until time.Time, ahead time.Duration) error {
 	for ctx.Err() == nil {
 		changed := b.Bundles.Changed()
 		if err := b.runPending(ctx, until); err != nil {
 			return err
 		}
-		left := until.Sub(b.Clock.Now()) - b.Times.Ahead
+		left := until.Sub(b.Clock.Now()) - ahead
 		if left <= 0 {
 			break
 		}

@@ -33,7 +33,7 @@ func (d *draft) fill(ctx context.Context) error {
 	d.order.Fills = make([]Filled, len(d.list))
 	defer func() { d.order.Fill += d.Clock.Since(start) }()
 	// One that begins ahead gets no more time: a larger block would take the next slot's time to seal.
-	maxTime := max(min(d.Times.Cut.Sub(start), d.Times.Cut.Sub(d.Times.Fill))-d.Times.Rest, d.Times.MinFill)
+	maxTime := max(min(d.Times.Cut.Sub(start), d.Times.Cut.Sub(d.Times.Fill)+d.Times.Early)-d.Times.Rest, d.Times.MinFill)
 	all := make([]filled, len(d.list))
 	steps := make([]sequence.Step, len(d.list))
 	if err := d.each(func(i int, b *Block) error {
@@ -58,6 +58,7 @@ func (d *draft) fill(ctx context.Context) error {
 			return err
 		}
 		d.served[all[i].Chain] = all[i].complete
+		d.order.CutShort = d.order.CutShort || len(all[i].txs) > 0 && d.order.Fills[i].End.Sub(start) >= maxTime
 	}
 	d.books = room.Books{}
 	return nil

@@ -114,6 +114,8 @@ type Times struct {
 	MinFill time.Duration
 	// Ahead is how much earlier the fills begin and the subblock ends, unless there is work for that time.
 	Ahead time.Duration
+	// Early is time before Fill that the fills get too, as far as no bundle needs it.
+	Early time.Duration
 }
 
 // Ordering says who gets room first.
@@ -150,6 +152,8 @@ func (o BundleOrder) Check() error {
 
 // Order is the result of a build.
 type Order struct {
+	CutShort bool // a fill was still taking transactions when its time ended
+
 	Steps   []sequence.Step
 	Results [][]engine.TxResult // of each step's transactions
 	Bundles []Tried

@@ -12,6 +12,7 @@ import (
 type FillWindow struct {
 	least  time.Duration // the configured fill lead, without the seal lead
 	length atomic.Int64
+	early  atomic.Int64
 
 	seal, lastSeal atomic.Int64 // a moving average, and its newest value
 }
@@ -39,6 +40,20 @@ func (w *FillWindow) Filled(took, most time.Duration) {
 		want = have - (have-want)/8
 	}
 	w.length.Store(int64(want))
+}
+
+// Early is how long before the window the next fill may begin.
+func (w *FillWindow) Early() time.Duration { return time.Duration(w.early.Load()) }
+
+// FilledAlone is Filled for an operator without voters, whose half of the time the fills may have too. They get all of it
+// after one was cut short, and then what they need.
+func (w *FillWindow) FilledAlone(took, most time.Duration, cutShort bool) {
+	w.Filled(took, most)
+	want := took + took/3 + w.Rest()
+	if cutShort {
+		want = 2 * most
+	}
+	w.early.Store(int64(max(min(want, 2*most)-min(w.Length(), most), w.Early()/2)))
 }
 
 // Sealed notes how long the leader took to seal a slot's blocks.

@@ -87,7 +87,7 @@ func TestLongFillsBeginEarlier(t *testing.T) {
 		fills.set(func() { fills.need = 5 * time.Second }) // more than any slot has
 		w.run(10 * time.Second)
 		lead, _ = fills.newest()
-		require.Equal(t, w.cfg.SealLead+500*time.Millisecond, lead, "half a slot before the seal")
+		require.Equal(t, time.Second, lead, "an operator without voters fills all through the slot")
 		for _, r := range w.sealed(first) {
 			require.LessOrEqual(t, r.Late, time.Duration(0), "slot %d", r.Slot)
 		}
@@ -95,12 +95,28 @@ func TestLongFillsBeginEarlier(t *testing.T) {
 		fills.set(func() { fills.sealsFail = true })
 		w.run(time.Second)
 		fills.set(func() { fills.sealsFail = false })
-		require.Less(t, w.seq.FillLead(), lead, "what took so long was in vain")
+		require.Less(t, w.seq.FillLead(), w.cfg.SealLead+500*time.Millisecond, "what took so long was in vain")
 
 		fills.set(func() { fills.need = 0 })
 		w.run(40 * time.Second)
 		lead, _ = fills.newest()
 		require.InDelta(t, w.cfg.FillLead, lead, float64(5*time.Millisecond))
+	})
+}
+
+// After a fill that was cut short, the next one has the whole slot.
+func TestBurstGetsTheWholeSlot(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		fills := &slowFills{w: w}
+		w.a().engine.SetHook(fills.call)
+		w.start()
+		w.run(3 * time.Second)
+		w.runTo(500 * time.Millisecond)
+		fills.set(func() { fills.need = 5 * time.Second })
+		w.a().engine.AddToPool(enginefake.Tx(accounts[0], chainA, 0))
+		w.run(time.Second)
+		lead, _ := fills.newest()
+		require.Equal(t, time.Second, lead)
 	})
 }
 

@@ -144,7 +144,11 @@ func (c *Candidate) Commit(how rotation.Agreed, at time.Time) {
 		sl.addSpan(Span{StageAgree, 0, c.Subblock.Index, c.ranAt, at})
 	}
 	if c.order != nil {
-		v.window.Filled(c.order.Fill, sl.plan.LongestFill(sl.interval()))
+		if most := sl.plan.LongestFill(sl.interval()); how.Height == 0 {
+			v.window.FilledAlone(c.order.Fill, most, c.order.CutShort)
+		} else {
+			v.window.Filled(c.order.Fill, most)
+		}
 		sl.reportOrder(c.Subblock.Index, c.order)
 	}
 	v.dryRuns.Agreed(c.Subblock)

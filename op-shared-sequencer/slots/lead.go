@@ -191,6 +191,7 @@ func (l *leading) times(sl *Slot, index uint64) builder.Times {
 	window, longest := l.window, sl.plan.LongestFill(sl.interval())
 	cut := sl.plan.Cut(sl.Time, sl.interval(), index)
 	t := builder.Times{Fill: cut.Add(-min(window.Length(), longest)), Rest: min(window.Rest(), longest/3), Cut: cut, MinFill: l.minFill}
+	t.Early = max(0, min(window.Early(), 2*longest-cut.Sub(t.Fill)-window.Seal())) // a slot has to hold its seal too
 	if sl.plan.IsLast(cut, sl.Time, sl.interval(), index) {
 		t.Ahead = min(window.Ahead(sl.plan.SealLead), longest)
 	}
