@@ -155,7 +155,7 @@ func (a *api) serveGateway(server *oprpc.Handler, api *rpc.API, clients map[sequ
 		Clients: clients, Sequencer: api, Pool: a.status.bundles.pool, Tips: a.status.core.Tips, Proxied: a.cfg.RPCRate == 0, Log: a.log,
 		Prices: a.status.core.Prices, Subsidy: a.status.bundles.subsidy, FeeCap: a.cfg.FeeCap, Now: a.clock.Now,
 		Behind:  func() string { return probes.leftBehind(a.status.bundles.pool.Earliest()) },
-		Rollups: rollups, Rules: stock.ChainConfig, MeasureAgain: time.Second,
+		Rollups: rollups, Rules: stock.ChainConfig, MeasureAgain: time.Second, Rehearse: a.status.core.Rehearse,
 		Recorder: func(methods ...string) gethrpc.Recorder { return a.metrics.Server("gateway", methods...) },
 	})
 	if err != nil {

@@ -53,25 +53,28 @@ type Executor interface {
 
 // Runner runs bundles on the newest agreed state.
 type Runner struct {
-	executor  Executor
-	relayer   builder.Relayer
-	refunds   refund.Policy
-	markets   *markets
-	verifying chan struct{} // has one place
+	executor Executor
+	relayer  builder.Relayer
+	refunds  refund.Policy
+	markets  *markets
 
 	mu     sync.Mutex
 	newest *State // nil before the first slot
 	// latest has the newest state with a block of each chain, as not all chains are in every slot.
 	latest *states
+	next   chan struct{} // closed when another slot is shown
 }
 
-type states struct{ of map[sequence.ChainID]*State }
+type states struct {
+	of       map[sequence.ChainID]*State
+	openings map[sequence.ChainID]*opening
+}
 
 // NewRunner makes a runner. relayer signs relays; without it there are none.
 func NewRunner(e Executor, relayer builder.Relayer, refunds refund.Policy) *Runner {
 	return &Runner{
 		executor: e, relayer: relayer, refunds: refunds, markets: &markets{of: map[sequence.ChainID]market{}},
-		latest: &states{map[sequence.ChainID]*State{}}, verifying: make(chan struct{}, 1),
+		latest: &states{map[sequence.ChainID]*State{}, map[sequence.ChainID]*opening{}}, next: make(chan struct{}),
 	}
 }
 
@@ -90,7 +93,46 @@ func (r *Runner) show(s *State) {
 	r.newest = s
 	for id := range s.Blocks {
 		r.latest.of[id] = s
+		if r.latest.openings[id] == nil {
+			r.latest.openings[id] = &opening{turn: make(chan struct{}, 1)}
+		}
 	}
+	if len(s.agreed) == 0 {
+		close(r.next)
+		r.next = make(chan struct{})
+	}
+}
+
+// betweenSlots is ErrNoSlot for a chain that a later slot may have.
+type betweenSlots struct {
+	error
+	next <-chan struct{}
+}
+
+func (e betweenSlots) Unwrap() error { return e.error }
+
+// NextSlot is closed when another attempt may succeed.
+func (e betweenSlots) NextSlot() <-chan struct{} { return e.next }
+
+// handOverTime is how long a simulation waits for sealed blocks to become the heads. Until then it would have to run them again.
+const handOverTime = 250 * time.Millisecond
+
+// current returns the newest state, and a channel that is closed when another slot is shown.
+func (r *Runner) current(ctx context.Context) (*State, <-chan struct{}) {
+	r.mu.Lock()
+	s, next := r.newest, r.next
+	r.mu.Unlock()
+	if s == nil || len(s.agreed) == 0 || !s.agreed[len(s.agreed)-1].Last() {
+		return s, next
+	}
+	select {
+	case <-next:
+	case <-ctx.Done():
+	case <-time.After(handOverTime):
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.newest, r.next
 }
 
 // opening is the state before the slot's subblocks, when its blocks have all their room.
@@ -122,9 +164,15 @@ func (r *Runner) Delivered(next State) {
 // waits in the pools is not seen, but for the senders' own transactions that have to run before
 // those of the bundle. A bundle that only has to wait for room does not fail.
 func (r *Runner) Run(ctx context.Context, b *sequence.Bundle) (*bundlepool.BundleResult, error) {
-	r.mu.Lock()
-	s := r.newest
-	r.mu.Unlock()
+	s, next := r.current(ctx)
+	res, err := r.run(ctx, s, b)
+	if s != nil && errors.Is(err, ErrNoSlot) {
+		err = betweenSlots{err, next}
+	}
+	return res, err
+}
+
+func (r *Runner) run(ctx context.Context, s *State, b *sequence.Bundle) (*bundlepool.BundleResult, error) {
 	parents, err := s.parents(b.Chains()...)
 	if err != nil {
 		return nil, err

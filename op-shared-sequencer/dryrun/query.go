@@ -19,8 +19,9 @@ import (
 
 // Query runs a call that may reach other chains, each on its newest agreed state, and leaves no trace of it.
 func (r *Runner) Query(ctx context.Context, q synccall.Query) (*synccall.Answer, error) {
+	newest, _ := r.current(ctx)
 	r.mu.Lock()
-	newest, states := r.newest, maps.Clone(r.latest.of)
+	states := maps.Clone(r.latest.of)
 	r.mu.Unlock()
 	if newest == nil {
 		return nil, ErrNoSlot

@@ -7,7 +7,6 @@ import (
 	"github.com/ethereum/go-ethereum/accounts/abi"
 	"github.com/ethereum/go-ethereum/common"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -21,31 +20,13 @@ var (
 	signatureArgs    = abi.Arguments{{Type: abi.Type{T: abi.FixedBytesTy, Size: common.HashLength}}, {Type: abi.Type{T: abi.BytesTy}}}
 )
 
-// Signed says whether a contract accepts a signature of an intent, at the start of its home chain's open block. Calls run one at a
-// time, as engines have few sessions.
-func (r *Runner) Signed(ctx context.Context, in *intent.Intent, account common.Address, signature []byte) bool {
-	select {
-	case r.verifying <- struct{}{}:
-		defer func() { <-r.verifying }()
-	case <-ctx.Done():
-		return false
-	}
-	home := sequence.ChainID(in.Chains[0])
-	r.mu.Lock()
-	s := r.latest.of[home]
-	r.mu.Unlock()
-	if _, err := s.parents(home); err != nil {
-		return false
-	}
-	// A call that is given up would leave its session open.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), quoteTime)
-	defer cancel()
-	session, err := s.Blocks[home].open(ctx, false)
-	if err != nil {
-		return false
-	}
-	defer discardAll(map[sequence.ChainID]*builder.Block{home: {Session: session}})
-	return Accepts(ctx, session, in, account, signature)
+// Signed says whether a contract accepts a signature of an intent, at the start of its home chain's open block.
+func (r *Runner) Signed(ctx context.Context, in *intent.Intent, account common.Address, signature []byte) (accepts bool) {
+	_ = r.atOpening(ctx, sequence.ChainID(in.Chains[0]), func(ctx context.Context, session engine.Session) error {
+		accepts = Accepts(ctx, session, in, account, signature)
+		return nil
+	})
+	return accepts
 }
 
 // Accepts asks a contract by ERC-1271.

@@ -20,6 +20,9 @@ import (
 // waitingSimulations is how many may wait for each that runs.
 const waitingSimulations = 16
 
+// slotTries bounds how often one begins again, as a chain that catches up has many slots of its own.
+const slotTries = 8
+
 func (a *API) simulate(ctx context.Context, b *sequence.Bundle) (*bundlepool.BundleResult, error) {
 	e, err := a.pool.Check(b)
 	if err != nil {
@@ -36,8 +39,25 @@ func (a *API) simulate(ctx context.Context, b *sequence.Bundle) (*bundlepool.Bun
 		job.from, job.declared = in.User, credit.Work{{}: in.Gas}
 	}
 	job.most = job.declared
-	return limited(ctx, a, job, func(ctx context.Context) (*bundlepool.BundleResult, error) { return a.simulator.Simulate(ctx, b) },
-		func(res *bundlepool.BundleResult) credit.Work { return used(e, res) })
+	// It waits for a slot with its chains outside its place, which others can use meanwhile.
+	waiting, cancel := context.WithTimeout(ctx, a.cfg.SimulationTime)
+	defer cancel()
+	for try := 1; ; try++ {
+		var between interface{ NextSlot() <-chan struct{} }
+		res, err := limited(ctx, a, job, func(ctx context.Context) (*bundlepool.BundleResult, error) {
+			res, err := a.simulator.Simulate(ctx, b)
+			errors.As(err, &between)
+			return res, err
+		}, func(res *bundlepool.BundleResult) credit.Work { return used(e, res) })
+		if between == nil || try == slotTries {
+			return res, err
+		}
+		select {
+		case <-between.NextSlot():
+		case <-waiting.Done():
+			return nil, err
+		}
+	}
 }
 
 // queryGas is what a query declares. Wallets name no gas, or far more than they need.

@@ -271,6 +271,11 @@ func (s *Sequencer) Signed(ctx context.Context, in *intent.Intent, account commo
 // Tips returns what bundles should tip on some chains.
 func (s *Sequencer) Tips(ids []sequence.ChainID) []client.Tips { return s.slots.DryRuns.Tips(ids) }
 
+// Rehearse is that of dryrun.Runner.
+func (s *Sequencer) Rehearse(ctx context.Context, chain sequence.ChainID, head uint64, calls []engine.Call) (engine.Probed, error) {
+	return s.slots.DryRuns.Rehearse(ctx, chain, head, calls)
+}
+
 // Prices returns those of a chain's next block, false if they are not known yet.
 func (s *Sequencer) Prices(id sequence.ChainID) (fees.Prices, bool) {
 	return s.slots.DryRuns.Prices(id)

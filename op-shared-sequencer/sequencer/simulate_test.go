@@ -3,9 +3,12 @@ package sequencer
 import (
 	"context"
 	"fmt"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
@@ -151,5 +154,54 @@ func TestSimulateAfterThePool(t *testing.T) {
 		res, err := w.seq.Simulate(bg, one(0, 4)) // 2 is missing
 		require.NoError(t, err)
 		require.Contains(t, res.Failed.Reason, "nonce too high")
+	})
+}
+
+func TestSimulationLearnsOfTheNextSlot(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.b().rollup.BlockTime = 2
+		w.start()
+		w.run(6*time.Second + 500*time.Millisecond)
+		b := &sequence.Bundle{Expiry: w.now() + 20, Items: []sequence.BundleItem{item(w.b(), enginefake.Tx(accounts[0], chainB, 0))}}
+		_, err := w.seq.Simulate(bg, b)
+		require.ErrorIs(t, err, dryrun.ErrNoSlot)
+		for try := 0; err != nil; try++ {
+			var between interface{ NextSlot() <-chan struct{} }
+			require.ErrorAs(t, err, &between)
+			require.Less(t, try, 2)
+			<-between.NextSlot()
+			_, err = w.seq.Simulate(bg, b)
+		}
+	})
+}
+
+// op-geth ends its oldest session for one too many, and that is the leader's.
+func TestRehearsalsShareOneSession(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.start()
+		w.run(5 * time.Second)
+		w.runTo(100 * time.Millisecond)
+		e, head := w.a().engine, w.a().head().Number
+		before := e.Sessions()
+		var opened atomic.Int32
+		e.SetHook(func(_ context.Context, call string) error {
+			if call == "open" {
+				opened.Add(1)
+				time.Sleep(10 * time.Millisecond)
+			}
+			return nil
+		})
+		var all sync.WaitGroup
+		for range 50 {
+			all.Go(func() {
+				_, err := w.seq.Rehearse(bg, chainA, head+1, nil)
+				assert.ErrorContains(t, err, "another head")
+			})
+		}
+		all.Wait()
+		require.EqualValues(t, 1, opened.Load())
+		_, err := w.seq.Rehearse(bg, chainA, head, nil)
+		require.ErrorIs(t, err, engine.ErrCannotProbe)
+		require.Equal(t, before, e.Sessions())
 	})
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -56,7 +57,9 @@ type Config struct {
 	Clients   map[sequence.ChainID]*Client
 	Sequencer Sequencer
 	Pool      Pool
-	Tips      func([]sequence.ChainID) []client.Tips
+	// Rehearse is that of dryrun.Runner. Optional: the client can do the same, at several times the cost.
+	Rehearse func(ctx context.Context, chain sequence.ChainID, head uint64, calls []engine.Call) (engine.Probed, error)
+	Tips     func([]sequence.ChainID) []client.Tips
 	// Prices returns those of a chain's next block, false if they are not known.
 	Prices  func(sequence.ChainID) (fees.Prices, bool)
 	Subsidy *subsidy.Budget

@@ -20,6 +20,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 )
 
 type object = map[string]any
@@ -114,6 +115,16 @@ func TestRoutes(t *testing.T) {
 			require.Equal(t, c.mempool, w.forwarded() == 1)
 			require.Equal(t, c.mempool, w.pool.LoneByHash(chainA, tx.Hash()) == nil)
 		})
+	}
+}
+
+func TestTrialAtTheNodesEngine(t *testing.T) {
+	for _, run := range []engine.Probed{{TxResult: engine.TxResult{Status: 1}}, {Stopped: true}} {
+		w := newWorld(t)
+		w.locked(func() { w.rehearsed = &run })
+		require.NoError(t, w.send(newTx(0, 100)))
+		require.Equal(t, run.Stopped, w.forwarded() == 0)
+		w.locked(func() { require.Zero(t, w.asked["eth_simulateV1"]+w.asked["eth_createAccessList"]) })
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/relays"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 )
 
 // The router calls synccall.Want before it reverts for want of a plan. The client can show that with standard methods, also if a
@@ -119,6 +120,9 @@ func (s *server) rehearse(ctx context.Context, calls []ethrpc.Call, block any, s
 	}
 	next := map[string]any{"calls": calls}
 	if head, ok := block.(hexutil.Uint64); ok {
+		if t, ok := s.rehearseHere(ctx, calls, head, state); ok {
+			return t, nil
+		}
 		next["blockOverrides"] = map[string]any{"time": hexutil.Uint64(s.Rollups[s.chain.ID].TimestampForBlock(uint64(head) + 1))}
 	}
 	var runs [2][]struct {
@@ -133,6 +137,27 @@ func (s *server) rehearse(ctx context.Context, calls []ethrpc.Call, block any, s
 	}
 	ran := runs[0][0].Calls
 	return trial{!slices.Equal(ran, runs[1][0].Calls), ran[len(ran)-1].Status == 1}, nil
+}
+
+// maxGasHere keeps the turns at this node's own engine short.
+const maxGasHere = 2_000_000
+
+// rehearseHere runs small calls once, at this node's engine. It is false if the client has to.
+func (s *server) rehearseHere(ctx context.Context, calls []ethrpc.Call, head hexutil.Uint64, state overrides) (trial, bool) {
+	var all []engine.Call
+	var gas uint64
+	for i := range calls {
+		call := s.query(&calls[i], synccall.Query{}).Call
+		call.User = true
+		all, gas = append(all, call), gas+call.Gas
+	}
+	if s.Rehearse == nil || len(state) > 0 || gas > maxGasHere {
+		return trial{}, false
+	}
+	ctx, cancel := context.WithTimeout(ctx, listTime)
+	defer cancel()
+	last, err := s.Rehearse(ctx, s.chain.ID, uint64(head), all)
+	return trial{last.Stopped, last.Succeeded()}, err == nil
 }
 
 // head returns the client's newest block, and an account's next nonce there.

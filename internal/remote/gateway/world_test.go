@@ -29,6 +29,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -54,11 +55,12 @@ type world struct {
 	user  *gethrpc.Client
 	heads *gethrpc.Server // the client's WebSocket
 
-	mu      sync.Mutex
-	answers map[string]any // by method, or by method and a part of its params
-	asked   map[string]int
-	answer  *synccall.Answer // nil: the sequencer is busy
-	refusal error            // of Admit
+	mu        sync.Mutex
+	answers   map[string]any // by method, or by method and a part of its params
+	asked     map[string]int
+	answer    *synccall.Answer // nil: the sequencer is busy
+	rehearsed *engine.Probed   // nil: the node's engine cannot tell
+	refusal   error            // of Admit
 }
 
 func newWorld(t *testing.T) *world { return newWorldWith(t, time.Hour) }
@@ -83,6 +85,14 @@ func newWorldWith(t *testing.T, listTime time.Duration) *world {
 	g, err := New(Config{
 		Clients: map[sequence.ChainID]*Client{chainA: c}, Sequencer: w, Pool: w.pool, Log: quiet, ListTime: listTime, Now: w.clock.Now, MeasureAgain: 10 * time.Millisecond,
 		Prices: func(sequence.ChainID) (fees.Prices, bool) { return fees.Prices{}, false }, Behind: func() string { return "" },
+		Rehearse: func(context.Context, sequence.ChainID, uint64, []engine.Call) (engine.Probed, error) {
+			w.mu.Lock()
+			defer w.mu.Unlock()
+			if w.rehearsed == nil {
+				return engine.Probed{}, engine.ErrUnavailable
+			}
+			return *w.rehearsed, nil
+		},
 		Rollups: map[sequence.ChainID]*rollup.Config{chainA: {BlockTime: 1}},
 		Tips:    func([]sequence.ChainID) []client.Tips { return []client.Tips{{Minimum: least, Suggested: least}} },
 	})
