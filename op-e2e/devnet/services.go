@@ -124,8 +124,9 @@ func StartBatcher(ctx context.Context, c BatcherConfig) (*batcher.BatcherService
 	cfg.MaxPendingTransactions = 7
 	cfg.MaxChannelDuration = 1 // a channel per L1 block
 	cfg.SubSafetyMargin = 4
-	cfg.PollInterval = 500 * time.Millisecond
+	cfg.PollInterval = time.Second
 	cfg.TxMgrConfig = setuputils.NewTxMgrConfig(endpoint.URL(c.L1), c.Key)
+	cfg.TxMgrConfig.ReceiptQueryInterval = time.Second // a faster poll takes more CPU than the chain's blocks
 	cfg.BatchType, cfg.MaxBlocksPerSpanBatch = derive.SpanBatchType, 10
 	cfg.CompressionAlgo = derive.Zlib // brotli clears tens of megabytes for each of these small channels
 	cfg.RPC = oprpc.CLIConfig{ListenAddr: "127.0.0.1", EnableAdmin: true}

@@ -9,12 +9,15 @@ import (
 	"fmt"
 	"sync"
 
+	"golang.org/x/sync/singleflight"
+
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/event"
 	"github.com/ethereum/go-ethereum/log"
 
+	optypes "github.com/ethereum-optimism/optimism/op-core/types"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	"github.com/ethereum-optimism/optimism/op-service/sources"
 )
@@ -34,6 +37,7 @@ type Source struct {
 	*sources.L1Client
 	endpoints Endpoints
 	memory    *memory
+	fetching  singleflight.Group
 
 	mu        sync.Mutex
 	announced *types.Header
@@ -163,6 +167,28 @@ func (s *Source) InfoByHash(ctx context.Context, hash common.Hash) (eth.BlockInf
 		s.memory.ancestor(header)
 	}
 	return eth.HeaderBlockInfoTrusted(hash, header), nil
+}
+
+// FetchReceipts downloads a block once for all chains. They ask at the same moment, before the client's cache has it.
+func (s *Source) FetchReceipts(ctx context.Context, hash common.Hash) (eth.BlockInfo, optypes.Receipts, error) {
+	type block struct {
+		info     eth.BlockInfo
+		receipts optypes.Receipts
+	}
+	var own bool
+	select {
+	case res := <-s.fetching.DoChan(hash.Hex(), func() (any, error) {
+		own = true
+		info, receipts, err := s.L1Client.FetchReceipts(ctx, hash)
+		return block{info, receipts}, err
+	}):
+		if b := res.Val.(block); res.Err == nil || own { // another's error may be that of its context
+			return b.info, b.receipts, res.Err
+		}
+	case <-ctx.Done():
+		return nil, nil, ctx.Err()
+	}
+	return s.L1Client.FetchReceipts(ctx, hash)
 }
 
 // ReadStorageAt gives the last value that it read if L1 gives none. A node reads only its chain's gossip signer with it, does

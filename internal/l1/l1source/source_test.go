@@ -9,13 +9,17 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/ethereum-optimism/optimism/op-service/client"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
@@ -31,6 +35,7 @@ type fakeL1 struct {
 	made  uint64
 	away  bool
 	lag   int
+	asked func(ctx context.Context, method string) error
 }
 
 var signer = common.Hash{7}
@@ -38,7 +43,7 @@ var signer = common.Hash{7}
 func (f *fakeL1) grow(blocks int) {
 	for range blocks {
 		f.made++
-		h := &types.Header{Number: big.NewInt(int64(len(f.chain))), Time: f.made, Difficulty: new(big.Int), UncleHash: types.EmptyUncleHash, TxHash: types.EmptyTxsHash}
+		h := &types.Header{Number: big.NewInt(int64(len(f.chain))), Time: f.made, Difficulty: new(big.Int), UncleHash: types.EmptyUncleHash, TxHash: types.EmptyTxsHash, ReceiptHash: types.EmptyReceiptsHash}
 		if len(f.chain) > 0 {
 			h.ParentHash = f.chain[len(f.chain)-1].Hash()
 		}
@@ -55,7 +60,12 @@ func (f *fakeL1) Answers(context.Context) bool { return !f.away }
 func (f *fakeL1) Heads() <-chan struct{}       { return nil }
 func (f *fakeL1) Head() *types.Header          { return nil }
 
-func (f *fakeL1) CallContext(_ context.Context, result any, method string, args ...any) error {
+func (f *fakeL1) CallContext(ctx context.Context, result any, method string, args ...any) error {
+	if f.asked != nil {
+		if err := f.asked(ctx, method); err != nil || method == "eth_getBlockReceipts" {
+			return err
+		}
+	}
 	if f.away {
 		return errors.New("L1 is away")
 	}
@@ -213,4 +223,34 @@ func TestBounds(t *testing.T) {
 	require.NotNil(t, m.at(4*keptHeaders-1))
 	value, _ := m.load(place{})
 	require.Equal(t, signer, value)
+}
+
+func TestChainsShareADownload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var downloads atomic.Int32
+		f := &fakeL1{asked: func(ctx context.Context, method string) error {
+			if method == "eth_getBlockByHash" {
+				downloads.Add(1)
+				time.Sleep(time.Second)
+			}
+			return ctx.Err()
+		}}
+		f.grow(2)
+		c := start(t, f, "")
+		fetch := func(block int) {
+			var chains errgroup.Group
+			for range 5 {
+				chains.Go(func() error { _, _, err := c.FetchReceipts(t.Context(), f.chain[block].Hash()); return err })
+			}
+			require.NoError(t, chains.Wait())
+		}
+		fetch(0)
+		require.EqualValues(t, 1, downloads.Load())
+
+		impatient, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+		defer cancel()
+		_, _, err := c.FetchReceipts(impatient, f.chain[1].Hash())
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		fetch(1)
+	})
 }

@@ -15,12 +15,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"os/signal"
 	"slices"
 	"strings"
 	"syscall"
 
+	"github.com/ethereum/go-ethereum/miner"
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
@@ -30,6 +32,8 @@ import (
 
 func main() {
 	service.KeepConnections()
+	http.DefaultTransport.(*http.Transport).DisableCompression = true // all services are near, and gzip costs them more than most answers
+	go miner.PaceCollector(512 << 20)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	// A second signal ends the process at once.
 	context.AfterFunc(ctx, stop)
