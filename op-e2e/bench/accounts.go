@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/big"
 	"runtime"
+	"sync"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -21,6 +22,17 @@ import (
 type sender struct {
 	devnet.Account
 	nonces map[uint64]uint64
+	mu     sync.Mutex // for next
+}
+
+// next signs a workload's i-th transaction as the sender's next one.
+func (s *sender) next(w workload, chain uint64, i int) (*types.Transaction, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	tx := w(chain, s.Address, i)
+	tx.Nonce = s.nonces[chain]
+	s.nonces[chain]++
+	return s.Sign(tx)
 }
 
 // funds is what a sender gets, 5 ETH in wei: all of them together less than a development account has.
@@ -34,7 +46,7 @@ func newSenders(n int) ([]*sender, error) {
 		if err != nil {
 			return nil, err
 		}
-		out[i] = &sender{devnet.NewAccount(key), map[uint64]uint64{}}
+		out[i] = &sender{Account: devnet.NewAccount(key), nonces: map[uint64]uint64{}}
 	}
 	return out, nil
 }
@@ -49,7 +61,7 @@ func fund(ctx context.Context, s *system, n int) ([]*sender, error) {
 	if err != nil {
 		return nil, err
 	}
-	from := []*sender{{user, map[uint64]uint64{}}}
+	from := []*sender{{Account: user, nonces: map[uint64]uint64{}}}
 	if err := s.renumber(ctx, from); err != nil {
 		return nil, err
 	}
@@ -135,20 +147,12 @@ func sign(senders []*sender, w workload, chain uint64, n int) ([]*types.Transact
 	group := new(errgroup.Group)
 	group.SetLimit(runtime.NumCPU())
 	for i, s := range senders {
-		first := s.nonces[chain]
 		group.Go(func() (err error) {
-			for j, nonce := i, first; j < n; j, nonce = j+len(senders), nonce+1 {
-				tx := w(chain, s.Address, j)
-				tx.Nonce = nonce
-				if out[j], err = s.Sign(tx); err != nil {
-					return err
-				}
+			for j := i; j < n && err == nil; j += len(senders) {
+				out[j], err = s.next(w, chain, j)
 			}
-			return nil
+			return err
 		})
-		if i < n {
-			s.nonces[chain] += uint64((n - i + len(senders) - 1) / len(senders))
-		}
 	}
 	return out, group.Wait()
 }

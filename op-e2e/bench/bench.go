@@ -33,17 +33,22 @@ type Config struct {
 	Stock  string        // directory of stock's binaries, op-node and op-geth
 	Node   string        // our op-node; Devnet.Geth is our op-geth
 	Quick  bool          // short rounds, and fewer
-	Rounds int           // beside stock; 0: 2, or 1 on op-geth or if quick
+	Rounds int           // beside stock; 0: each scenario's own number
 	Only   []string      // names of scenarios; empty: all
 	Commit string        // of the project
 	Out    io.Writer     // progress
 	Log    log.Logger
 
-	Profiles  string // directory for op-node's CPU profiles; empty: none are taken
+	Profiles  string // directory for CPU profiles; empty: none are taken
 	RethBuild string // how Devnet.Reth was compiled
-	// Previous is the directory of an earlier release's op-node and op-geth, and PreviousName its name. Empty: none.
+	// Previous is the directory of an earlier release's op-node, op-geth and devnet, and PreviousName its name. Empty: none.
 	Previous, PreviousName string
 	Save                   func(*Report) error // called after each measurement; may be nil
+
+	large struct {
+		root string
+		of   map[devnet.EngineMode]largeState
+	}
 }
 
 // DefaultConfig measures everything.
@@ -95,6 +100,8 @@ type scenario struct {
 func scenarios() []scenario {
 	return []scenario{
 		{name: "mixed", run: (*Config).mixed},
+		{name: "gateway", run: (*Config).gateway},
+		{name: "set", run: (*Config).set},
 		{name: "client", run: (*Config).onClient},
 		{name: "stock", run: (*Config).onGeth},
 		{name: "latency", run: (*Config).latency},
@@ -186,6 +193,11 @@ func Run(ctx context.Context, cfg Config, r *Report) error {
 	if m.Load > float64(m.CPUs) {
 		fmt.Fprintf(cfg.Out, "the machine has other work (load %.1f): figures will not be those of the software\n", m.Load)
 	}
+	if cfg.large.root, err = os.MkdirTemp("", "devnet-"); err != nil {
+		return err
+	}
+	defer os.RemoveAll(cfg.large.root)
+	cfg.large.of = map[devnet.EngineMode]largeState{}
 	r.Failed = orEmpty(r.Failed)
 	r.Figures = orEmpty(r.Figures)
 	r.Ramps = orEmpty(r.Ramps)

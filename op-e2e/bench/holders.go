@@ -24,6 +24,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
 // A large state is a token with millions of holders. It is made in blocks, because clients hash a genesis at every start.
@@ -119,7 +120,12 @@ func marketBlock(d *devnet.Devnet, traders []*sender) (_ *devnet.Market, block [
 		}
 	}
 	add(maker, opening...)
-	for _, t := range traders {
+	for i, t := range traders {
+		for _, home := range d.Chains() {
+			if i%callerEvery == 0 {
+				add(maker, devnet.MintToken(chain, 0, m.Quote, intent.ProxyOfV2(home, t.Address), plenty))
+			}
+		}
 		add(t.Address, devnet.MintToken(chain, 0, heldToken, t.Address, plenty), devnet.MintToken(chain, 0, m.Quote, t.Address, plenty), m.Approve(chain, m.Quote, plenty))
 	}
 	return m, block, nil
@@ -127,14 +133,18 @@ func marketBlock(d *devnet.Devnet, traders []*sender) (_ *devnet.Market, block [
 
 // checkHolders fails unless the last holder has its balance on every chain.
 func (s *system) checkHolders(ctx context.Context, holders int) error {
-	data := append(crypto.Keccak256([]byte("balanceOf(address)"))[:4], common.LeftPadBytes(holder(holders-1).Bytes(), 32)...)
-	for chain, c := range s.eth {
-		out, err := c.CallContract(ctx, ethereum.CallMsg{To: &heldToken, Data: data}, nil)
-		if has := new(big.Int).SetBytes(out); err != nil || has.Int64() != holderBalance {
+	for _, chain := range s.chains {
+		if has, err := s.balance(ctx, chain, heldToken, holder(holders-1)); err != nil || has != holderBalance {
 			return errors.Join(fmt.Errorf("the last holder on chain %d has %v, expected %d", chain, has, holderBalance), err)
 		}
 	}
 	return nil
+}
+
+func (s *system) balance(ctx context.Context, chain uint64, token, of common.Address) (int64, error) {
+	data := append(crypto.Keccak256([]byte("balanceOf(address)"))[:4], common.LeftPadBytes(of[:], 32)...)
+	out, err := s.eth[chain].CallContract(ctx, ethereum.CallMsg{To: &token, Data: data}, nil)
+	return new(big.Int).SetBytes(out).Int64(), err
 }
 
 // issueOn makes the blocks as a sequencer would, but with larger gas limits, and without waiting for their time.
@@ -145,8 +155,7 @@ func issueOn(ctx context.Context, d *devnet.Devnet, dc devnet.Config, g *devnet.
 		return err
 	}
 	defer client.Close()
-	origin := eth.BlockToInfo(d.Genesis().L1.ToBlock())
-	sys, head := rollup.Genesis.SystemConfig, rollup.Genesis.L2
+	origin, head := eth.BlockToInfo(d.Genesis().L1.ToBlock()), rollup.Genesis.L2
 	for number := uint64(1); ; number++ {
 		at := rollup.TimestampForBlock(number)
 		var deposits []*types.DepositTx
@@ -155,16 +164,11 @@ func issueOn(ctx context.Context, d *devnet.Devnet, dc devnet.Config, g *devnet.
 		} else if at >= uint64(time.Now().Unix()) { // the set has little to catch up
 			return nil
 		}
-		info, err := derive.L1InfoDepositBytes(rollup, d.Genesis().L1.Config, sys, number, origin, at)
+		attrs, err := attributes(d, origin, chain, number)
 		if err != nil {
 			return err
 		}
-		limit := eth.Uint64Quantity(mixedGasLimit) // op-node goes on with that of the last block
-		attrs := &eth.PayloadAttributes{
-			Timestamp: eth.Uint64Quantity(at), PrevRandao: eth.Bytes32(origin.MixDigest()), SuggestedFeeRecipient: predeploys.SequencerFeeVaultAddr,
-			Withdrawals: &types.Withdrawals{}, ParentBeaconBlockRoot: new(common.Hash), Transactions: []eth.Data{info}, NoTxPool: true,
-			GasLimit: &limit, EIP1559Params: &sys.EIP1559Params, MinBaseFee: &sys.MinBaseFee,
-		}
+		attrs.NoTxPool = true
 		for i, shared := range deposits {
 			tx := *shared
 			tx.SourceHash = crypto.Keccak256Hash(head.Hash[:], big.NewInt(int64(i)).Bytes())
@@ -173,12 +177,24 @@ func issueOn(ctx context.Context, d *devnet.Devnet, dc devnet.Config, g *devnet.
 				return err
 			}
 			attrs.Transactions = append(attrs.Transactions, raw)
-			limit += eth.Uint64Quantity(tx.Gas * rollup.ChainOpConfig.EIP1559Elasticity) // so that the base fee does not rise
+			*attrs.GasLimit += eth.Uint64Quantity(tx.Gas * rollup.ChainOpConfig.EIP1559Elasticity) // so that the base fee does not rise
 		}
 		if head, err = addBlock(ctx, client, dc.Engines == devnet.Process, head, attrs); err != nil {
 			return err
 		}
 	}
+}
+
+// attributes are those of a block whose L1 origin is the genesis. op-node goes on with the gas limit of the last block.
+func attributes(d *devnet.Devnet, origin eth.BlockInfo, chain, number uint64) (*eth.PayloadAttributes, error) {
+	rollup := d.Genesis().Rollup[chain]
+	sys, at := rollup.Genesis.SystemConfig, rollup.TimestampForBlock(number)
+	info, err := derive.L1InfoDepositBytes(rollup, d.Genesis().L1.Config, sys, number, origin, at)
+	return &eth.PayloadAttributes{
+		Timestamp: eth.Uint64Quantity(at), PrevRandao: eth.Bytes32(origin.MixDigest()), SuggestedFeeRecipient: predeploys.SequencerFeeVaultAddr,
+		Withdrawals: &types.Withdrawals{}, ParentBeaconBlockRoot: new(common.Hash), Transactions: []eth.Data{info},
+		GasLimit: new(eth.Uint64Quantity(mixedGasLimit)), EIP1559Params: &sys.EIP1559Params, MinBaseFee: &sys.MinBaseFee,
+	}, err
 }
 
 // issueBlocks returns the deposits of each block.

@@ -1,11 +1,14 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -16,14 +19,15 @@ import (
 )
 
 const (
-	traders = 500
+	// traders send a ramp's load. They are the first of the wallets, which all use the gateway.
+	traders, wallets = 500, 2000
 	// mixedGasLimit is five times a devnet's, so that the machine ends the ramp, and not the size of a block.
 	mixedGasLimit = 300_000_000
 	// batchesPerSecond is in how many requests a chain gets its load.
 	batchesPerSecond = 20
 )
 
-// RampName is the key of a system's ramp in Report.Failed.
+// RampName begins the keys of a system's ramps in Report.Failed.
 func RampName(system string) string { return system + ", real workload" }
 
 // largeState is chains that issue has made.
@@ -33,43 +37,49 @@ type largeState struct {
 	market  *devnet.Market
 }
 
-// mixed finds the highest rate of the real workload for three systems. Those on one client get copies of one state.
-func (c *Config) mixed(ctx context.Context, r *Report) {
-	client := c.unpatched()
-	c.mixedOn(ctx, r, c.sharedOn(client)[0], c.stockOn(client))
-	c.mixedOn(ctx, r, c.sharedOn(devnet.Process)[0])
-}
-
-func (c *Config) mixedOn(ctx context.Context, r *Report, systems ...programs) {
-	state := largeState{holders: c.pick(50_000, 5_000_000) / Chains}
-	var root string
-	defer func() { _ = os.RemoveAll(root) }()
-	dc := c.on(systems[0].engines, chainIDs(Chains))
-	if !c.attempt(ctx, r, "a large state on "+engineNames[dc.Engines], 4*roundTime, func(ctx context.Context) error {
-		senders, err := newSenders(traders)
-		if err != nil {
-			return err
-		}
-		if root, err = os.MkdirTemp("", "devnet-"); err != nil {
-			return err
-		}
-		state.dir = filepath.Join(root, "state")
-		dc.Dir = state.dir
-		state.market, err = issue(ctx, dc, state.holders, senders)
-		return err
-	}) {
-		return
-	}
-	for _, p := range systems {
-		c.attempt(ctx, r, RampName(p.name()), 2*roundTime, func(ctx context.Context) error {
-			dir := filepath.Join(root, "copy")
-			defer os.RemoveAll(dir)
-			// The original too, or the kernel would write it during the measurement.
-			if err := errors.Join(copyDir(ctx, state.dir, dir), uncache(root)); err != nil {
+// onLargeState makes one measurement on a copy of a client's large state, which is made at the first.
+func (c *Config) onLargeState(ctx context.Context, r *Report, what string, engines devnet.EngineMode, f func(context.Context, largeState) error) {
+	c.attempt(ctx, r, what, 4*roundTime, func(ctx context.Context) error {
+		state, made := c.large.of[engines]
+		if !made {
+			state.holders = c.pick(50_000, 5_000_000) / Chains
+			senders, err := newSenders(wallets)
+			if err != nil {
 				return err
 			}
-			return c.deploy(ctx, p, dir, func(s *system) error { return c.climb(ctx, r, s, state) })
-		})
+			dc := c.on(engines, chainIDs(Chains))
+			if dc.Dir, err = os.MkdirTemp(c.large.root, ""); err != nil {
+				return err
+			}
+			if state.market, err = issue(ctx, dc, state.holders, senders); err != nil {
+				return fmt.Errorf("a large state: %w", err)
+			}
+			state.dir = dc.Dir
+			c.large.of[engines] = state
+		}
+		dir := filepath.Join(c.large.root, "copy")
+		defer os.RemoveAll(dir)
+		// The original too, or the kernel would write it during the measurement.
+		if err := errors.Join(copyDir(ctx, state.dir, dir), uncache(c.large.root)); err != nil {
+			return err
+		}
+		state.dir = dir
+		return f(ctx, state)
+	})
+}
+
+// mixed finds the highest rate of the real workload. The systems take turns, and an earlier release has the first round only.
+func (c *Config) mixed(ctx context.Context, r *Report) {
+	systems := slices.Concat(c.sharedOn(devnet.Process), c.sharedOn(c.unpatched()), []programs{c.stockOn(c.unpatched())})
+	for round := range cmp.Or(c.Rounds, c.pick(1, 3)) {
+		for _, p := range systems {
+			if round > 0 && p.sequencer == c.PreviousName {
+				continue
+			}
+			c.onLargeState(ctx, r, fmt.Sprintf("%s, round %d", RampName(p.name()), round+1), p.engines, func(ctx context.Context, state largeState) error {
+				return c.deploy(ctx, p, state.dir, func(s *system) error { return c.climb(ctx, r, s, state) })
+			})
+		}
 	}
 }
 
@@ -81,12 +91,14 @@ func (c *Config) climb(ctx context.Context, r *Report, s *system, state largeSta
 	if err := errors.Join(s.checkHolders(ctx, state.holders), s.renumber(ctx, senders)); err != nil {
 		return err
 	}
-	plan := ramp{first: 1000, finest: 1.05, steps: 20}
+	plan := ramp{first: 2000, rise: firstRise, finest: 1.05, steps: 20}
+	if earlier := r.Figures[s.name][MixedRate]; len(earlier) > 0 {
+		plan.rise = math.Pow(firstRise, 0.25)
+		plan.first = earlier.Median() / plan.rise
+	}
 	if c.Quick {
-		plan.first = 200
 		plan.finest = firstRise
 	}
-	delete(r.Ramps, s.name)
 	fullest := 0.0
 	best, err := plan.climb(func(rate float64) (Step, error) {
 		step, err := s.step(ctx, senders, realWorkload(state.market, state.holders, uint64(len(r.Ramps[s.name]))), rate, c.pick(4, 8))
@@ -97,7 +109,7 @@ func (c *Config) climb(ctx context.Context, r *Report, s *system, state largeSta
 		}
 		return step, err
 	})
-	if best.Included > 0 { // after an error it is a lower bound
+	if err == nil {
 		r.add(s.name, figures{MixedRate: best.rate(), MixedGas: best.Gas * best.rate() / best.Included, MixedGasPerCPU: best.GasPerCPU, MixedFull: fullest})
 	}
 	return err

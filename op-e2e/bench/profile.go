@@ -13,12 +13,12 @@ import (
 	"strings"
 )
 
-// profile writes a CPU profile of the next seconds of one of the system's op-nodes, if profiles are wanted.
-func (s *system) profile(ctx context.Context, name string, seconds int) error {
+// profile writes a CPU profile of the next seconds of one of the system's op-nodes or op-geths, if profiles are wanted.
+func (s *system) profile(ctx context.Context, program, name string, seconds int) error {
 	if s.profiles == "" {
 		return nil
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("%s/debug/pprof/profile?seconds=%d", s.pprof, seconds), nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("%s/debug/pprof/profile?seconds=%d", s.pprof[program], seconds), nil)
 	if err != nil {
 		return err
 	}
@@ -31,7 +31,7 @@ func (s *system) profile(ctx context.Context, name string, seconds int) error {
 	if err != nil || res.StatusCode != http.StatusOK {
 		return errors.Join(fmt.Errorf("profile: %s: %.200q", res.Status, data), err)
 	}
-	return writeProfile(s.profiles, s.name+" "+name, data)
+	return writeProfile(s.profiles, s.name+" "+name+" "+program+".pprof", data)
 }
 
 // profileSelf runs f, and writes a CPU profile of this process meanwhile, if profiles are wanted.
@@ -45,12 +45,12 @@ func (c *Config) profileSelf(name string, f func() error) error {
 	}
 	err := f()
 	pprof.StopCPUProfile()
-	return errors.Join(err, writeProfile(c.Profiles, name, data.Bytes()))
+	return errors.Join(err, writeProfile(c.Profiles, name+".pprof", data.Bytes()))
 }
 
 func writeProfile(dir, name string, data []byte) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(dir, strings.NewReplacer(" ", "-", "/", "-", ",", "").Replace(name)+".pprof"), data, 0o644)
+	return os.WriteFile(filepath.Join(dir, strings.NewReplacer(" ", "-", "/", "-", ",", "").Replace(name)), data, 0o644)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/network"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
 // programs are the binaries of a system.
@@ -19,19 +20,20 @@ type programs struct {
 	sequencer  string // Stock, Ours or an earlier release
 	engines    devnet.EngineMode
 	node, geth string
+	gateway    bool // the chains have opted in to remote calls
 }
 
 func (p programs) name() string { return SystemName(p.sequencer, engineNames[p.engines]) }
 
 func (c *Config) stockOn(engines devnet.EngineMode) programs {
-	return programs{Stock, engines, c.stockNode(), c.stockGeth()}
+	return programs{Stock, engines, c.stockNode(), c.stockGeth(), false}
 }
 
 // sharedOn is ours, and then the earlier release if there is one.
 func (c *Config) sharedOn(engines devnet.EngineMode) []programs {
-	all := []programs{{Ours, engines, c.Node, c.Devnet.Geth}}
+	all := []programs{{Ours, engines, c.Node, c.Devnet.Geth, false}}
 	if c.Previous != "" {
-		all = append(all, programs{c.PreviousName, engines, filepath.Join(c.Previous, "op-node"), filepath.Join(c.Previous, "op-geth")})
+		all = append(all, programs{c.PreviousName, engines, filepath.Join(c.Previous, "op-node"), filepath.Join(c.Previous, "op-geth"), false})
 	}
 	return all
 }
@@ -48,31 +50,35 @@ type deployment struct {
 
 // deploy runs f on stock's op-node for each chain, or on ours for all. The chains are the large ones in dir, or new ones
 // if it is empty.
-func (c *Config) deploy(ctx context.Context, p programs, dir string, f func(*system) error) (err error) {
+func (c *Config) deploy(ctx context.Context, p programs, dir string, f func(*system) error) error {
+	return c.onL1(ctx, p, dir, func(d *deployment) error { return d.run(ctx, f) })
+}
+
+// onL1 runs f on a deployment that has no node yet, and ends all that it starts.
+func (c *Config) onL1(ctx context.Context, p programs, dir string, f func(*deployment) error) (err error) {
 	d := &deployment{programs: p, cfg: c.on(p.engines, chainIDs(Chains))}
 	d.cfg.Bare = true
 	d.cfg.Dir = dir
 	if d.Devnet, err = devnet.Start(ctx, d.cfg); err != nil {
 		return err
 	}
-	s := &system{name: p.name(), chains: d.Chains(), ws: map[uint64]string{}, pids: d.pids, stop: d.stop}
+	d.system = &system{name: p.name(), chains: d.Chains(), ws: map[uint64]string{}, pprof: map[string]string{}, pids: d.pids, stop: d.stop}
 	if p.sequencer != c.PreviousName { // v0.1.2 takes the profiler's flags, but serves no profiles
-		s.profiles = c.Profiles
+		d.system.profiles = c.Profiles
 	}
-	d.system = s
-	defer func() { err = errors.Join(err, s.close(context.WithoutCancel(ctx))) }()
-	if err := d.setUp(ctx); err != nil {
+	return errors.Join(f(d), d.system.close(context.WithoutCancel(ctx)))
+}
+
+func (d *deployment) run(ctx context.Context, f func(*system) error) error {
+	if err := d.setUp(ctx, 0); err != nil {
 		return err
 	}
-	urls := map[uint64]string{}
+	s, urls := d.system, map[uint64]string{}
 	for _, chain := range s.chains {
 		urls[chain], s.ws[chain] = d.home.URL(network.Public, chain), "ws://"+d.home.Addr(network.Public, chain)
-		if err := d.startClient(ctx, chain, dir != ""); err != nil {
-			return err
-		}
 	}
 	start := d.startOurNode
-	if p.sequencer == Stock {
+	if d.sequencer == Stock {
 		start = d.startStockNodes
 	}
 	if err := start(ctx); err != nil {
@@ -87,15 +93,20 @@ func (c *Config) deploy(ctx context.Context, p programs, dir string, f func(*sys
 	return f(s)
 }
 
-func (d *deployment) setUp(ctx context.Context) error {
+// setUp makes the home of an operator that is alone, and starts its clients.
+func (d *deployment) setUp(ctx context.Context, operator int) error {
 	listen, err := network.Loopback(Chains)
 	if err != nil {
 		return err
 	}
-	n, err := network.Make(ctx, network.Manifest{
-		Genesis: d.GenesisDir(), Chains: d.Chains(), L1BlockTime: d.cfg.L1BlockTime, Client: d.engines,
-		Nodes: []network.Node{{Dir: filepath.Join(d.Dir(), "operator"), L1: d.L1().HTTP(), Beacon: d.L1().Beacon(), Listen: listen}},
-	})
+	m := network.Manifest{
+		Genesis: d.GenesisDir(), Chains: d.system.chains, Gateway: d.gateway, L1BlockTime: d.cfg.L1BlockTime, Client: d.engines,
+		Nodes: []network.Node{{Dir: filepath.Join(d.Dir(), fmt.Sprint("home-", operator)), L1: d.L1().HTTP(), Beacon: d.L1().Beacon(), Listen: listen}},
+	}
+	if d.gateway {
+		m.Params.SyncChains = protocol.ChainList(m.Chains)
+	}
+	n, err := network.Make(ctx, m)
 	if err != nil {
 		return err
 	}
@@ -103,14 +114,19 @@ func (d *deployment) setUp(ctx context.Context) error {
 	if d.sequencer == Stock {
 		d.home.WithoutSharedSequencer()
 	}
+	for _, chain := range m.Chains {
+		if err := d.startClient(ctx, operator, chain); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
 // startClient returns when the client answers. A large state gets a large pool: its load exceeds the capacity on purpose,
 // and none of it may be dropped.
-func (d *deployment) startClient(ctx context.Context, chain uint64, large bool) error {
+func (d *deployment) startClient(ctx context.Context, operator int, chain uint64) error {
 	const perAccount, inAll = 20_000, 40_000 // transactions
-	c, program, data := d.home.Clients[chain], d.geth, "geth"
+	c, program, data, large := d.home.Clients[chain], d.geth, "geth", d.cfg.Dir != ""
 	if d.engines == devnet.Stock {
 		program = d.cfg.Geth
 	}
@@ -130,10 +146,18 @@ func (d *deployment) startClient(ctx context.Context, chain uint64, large bool) 
 		c.ForAnyGeth().Set("port", 0)
 	}
 	if large {
-		c.Set("datadir", filepath.Join(d.EngineDir(0, chain), data))
+		c.Set("datadir", filepath.Join(d.EngineDir(operator, chain), data))
 	}
 	if err := c.RunPrepare(ctx, program); err != nil {
 		return err
+	}
+	if d.engines != devnet.Reth && d.system.profiles != "" {
+		ports, err := devnet.FreePorts(1)
+		if err != nil {
+			return err
+		}
+		d.system.pprof["op-geth"] = localURL(ports[0])
+		c.Set("pprof", true).Set("pprof.port", ports[0])
 	}
 	if err := d.start(c.Cmd(ctx, program)); err != nil {
 		return err
@@ -182,7 +206,12 @@ func (d *deployment) startStockNodes(ctx context.Context) error {
 func (d *deployment) startOurNode(ctx context.Context) error {
 	d.system.shared, d.system.metrics = d.home.URL(network.SequencerRPC, 0), d.home.URL(network.Metrics, 0)
 	const relay = "shared-sequencer.relay."
-	return d.startNode(d.home.Node.Set(relay+"policy", "all").Set(relay+"slot-gas", relayGas).Set(relay+"sender-gas", relayGas).Cmd(ctx, d.node))
+	if d.gateway {
+		d.home.Node.Set(relay+"budget", 0) // or the load would have to follow the tips that it quotes
+	} else if d.cfg.Dir == "" {
+		d.home.Node.Set(relay+"policy", "all").Set(relay+"slot-gas", relayGas).Set(relay+"sender-gas", relayGas)
+	}
+	return d.startNode(d.home.Node.Cmd(ctx, d.node))
 }
 
 // startNode adds the flags that stock's op-node and ours share.
@@ -191,7 +220,7 @@ func (d *deployment) startNode(cmd *exec.Cmd) error {
 	if err != nil {
 		return err
 	}
-	d.system.pprof = localURL(ports[0])
+	d.system.pprof["op-node"] = localURL(ports[0])
 	cmd.Args = append(cmd.Args, "--log.level=warn", "--pprof.enabled", "--pprof.addr=127.0.0.1", "--pprof.port="+strconv.Itoa(ports[0]))
 	return d.start(cmd)
 }

@@ -18,17 +18,18 @@ func (s Step) rate() float64 { return min(s.Offered, s.Included) }
 // ramp finds the highest rate that a system sustains.
 type ramp struct {
 	first  float64 // rate
+	rise   float64 // factor between the first rates
 	finest float64 // factor between two rates: it ends when such a rise fails
 	steps  int     // at most
 }
 
-// firstRise is the factor between the first rates.
+// firstRise is that of a system whose capacity is unknown.
 const firstRise = 1.4
 
 // climb raises the rate. After a failure it goes on from the last sustained rate with half the rise, which leads to the
 // failed rate again: one stall of the machine does not decide the result.
 func (r ramp) climb(try func(rate float64) (Step, error)) (best Step, _ error) {
-	rate, held, rise := r.first, 0.0, firstRise
+	rate, held, rise := r.first, 0.0, r.rise
 	for range r.steps {
 		step, err := try(rate)
 		switch {
@@ -40,7 +41,7 @@ func (r ramp) climb(try func(rate float64) (Step, error)) (best Step, _ error) {
 				best = step
 			}
 		case held == 0:
-			rate /= firstRise
+			rate /= rise
 			continue
 		case rise <= r.finest:
 			return best, nil

@@ -18,7 +18,7 @@ func TestRampFindsCapacity(t *testing.T) {
 		for _, late := range []bool{false, true} {
 			for stall := range 3 { // the step at which the machine stalls; 0: none
 				steps := 0
-				best, err := ramp{first: 800, finest: 1.05, steps: 20}.climb(func(rate float64) (Step, error) {
+				best, err := ramp{first: 800, rise: firstRise, finest: 1.05, steps: 20}.climb(func(rate float64) (Step, error) {
 					steps++
 					if steps == stall || late && rate > capacity {
 						return Step{Offered: rate, Included: rate, Missed: 1}, nil
@@ -31,7 +31,7 @@ func TestRampFindsCapacity(t *testing.T) {
 			}
 		}
 	}
-	_, err := ramp{first: 800, steps: 5}.climb(func(rate float64) (Step, error) { return Step{Offered: rate}, nil })
+	_, err := ramp{first: 800, rise: firstRise, steps: 5}.climb(func(rate float64) (Step, error) { return Step{Offered: rate}, nil })
 	require.ErrorContains(t, err, "no highest rate")
 }
 
@@ -61,4 +61,12 @@ func TestFailureIsSavedAndTheRunGoesOn(t *testing.T) {
 	require.True(t, c.attempt(t.Context(), r, "next", time.Hour, context.Context.Err))
 	require.Equal(t, []int{1, 1}, saved)
 	require.Contains(t, r.Failed, "hangs")
+}
+
+func TestCapacityOfASet(t *testing.T) {
+	r := Report{Operators: []Operators{{Operators: 4, Bytes: 1e5, P99: 110}, {Operators: 7, P99: 500}, {Operators: 4, Bytes: 1e6, P99: 200}}}
+	commit, err := r.commitCost()
+	require.NoError(t, err)
+	// 900 ms are left beside the votes, and 1,000 transactions take 450.
+	require.InDelta(t, 2000, slotTimes{txs: 1000, bytes: 2e5, lead: 200, verify: 180, store: 50}.capacity(commit), 1e-6)
 }

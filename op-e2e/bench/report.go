@@ -62,6 +62,20 @@ const (
 	MixedGasPerCPU Figure = "mixedMgasPerCPUSecond"
 	MixedFull      Figure = "mixedFullPercent" // of the fullest step, sustained or not
 
+	// Transactions a second through the gateway, of chains that have opted in to remote calls.
+	GatewayRate     Figure = "gatewayPerSecond"   // the real workload
+	RemoteMixRate   Figure = "remoteMixPerSecond" // with a twentieth of remote swaps
+	LocalWriteRate  Figure = "localWritesPerSecond"
+	RemoteWriteRate Figure = "remoteWritesPerSecond"
+
+	// The model of a set with one chain: its capacity, and the parts of its slowest slot.
+	SetRate   Figure = "setPerSecond"
+	SetTxs    Figure = "setTransactions"
+	SetLead   Figure = "setLeadMs"
+	SetVerify Figure = "setVerifyMs"
+	SetCommit Figure = "setCommitMs"
+	SetStore  Figure = "setStoreMs"
+
 	// More transfers than the chains take.
 	TransferRate      Figure = "transfersPerSecond"
 	TransferGasPerCPU Figure = "transfersMgasPerCPUSecond"
@@ -159,8 +173,11 @@ type Latency struct {
 	RemoteP99 float64 `json:"remoteCallP99"`
 }
 
-// Scale is a set of so many chains, sequenced by one operator with embedded engines.
+// Scale is a devnet of so many chains, with its L1, batchers and load.
 type Scale struct {
+	Sequencer string     `json:"sequencer"`
+	SafeAge   [2]float64 `json:"safeAge"` // of the oldest safe head before and after, in seconds
+
 	Chains  int     `json:"chains"`
 	Busy    int     `json:"busy"`         // chains with traffic
 	Rate    int     `json:"ratePerChain"` // transfers a second on those

@@ -1,45 +1,109 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"math/big"
 	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
 
 	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
+	"golang.org/x/sync/errgroup"
 
+	"github.com/ethereum/go-ethereum/rpc"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/report"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/metrics"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
-// scale measures sets of more and more chains, of which two have light traffic.
+// scale measures whole devnets of many chains with light traffic, derivation included.
 func (c *Config) scale(ctx context.Context, r *Report) {
-	for _, n := range []int{Chains, c.pick(4, 29)} {
-		c.attempt(ctx, r, fmt.Sprintf("%d chains", n), roundTime, func(ctx context.Context) error {
-			s, err := c.startEmbedded(ctx, chainIDs(n))
-			if err != nil {
-				return err
-			}
-			return errors.Join(c.scaleRun(ctx, s, r), s.close(context.WithoutCancel(ctx)))
-		})
+	for _, n := range []int{c.pick(2, 12), c.pick(4, 29)} {
+		for _, p := range c.sharedOn(devnet.Process) {
+			c.attempt(ctx, r, fmt.Sprintf("%s, %d chains", p.sequencer, n), 3*roundTime, func(ctx context.Context) error {
+				return c.devnetOf(ctx, p, chainIDs(n), func(s *system) error { return c.scaleRun(ctx, s, r) })
+			})
+		}
 	}
 }
 
-func (c *Config) scaleRun(ctx context.Context, s *system, r *Report) error {
-	senders, err := fund(ctx, s, 1)
+// devnetOf runs f on what `devnet up` starts. That program is beside op-node.
+func (c *Config) devnetOf(ctx context.Context, p programs, chains []uint64, f func(*system) error) error {
+	dir := filepath.Join(c.large.root, "devnet")
+	defer os.RemoveAll(dir)
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	child, err := devnet.StartChild("devnet", filepath.Join(filepath.Dir(p.node), "devnet"), []string{
+		"up", "--free-ports", "--datadir=" + dir, "--chains=" + protocol.ChainList(chains), fmt.Sprint("--load=", lightRate),
+	}, func(line string) {
+		if strings.HasPrefix(line, "devnet: ") {
+			fail(errors.New(line))
+		}
+	})
 	if err != nil {
 		return err
 	}
-	n, seconds := len(s.chains), c.pick(4, 10)
-	w, _, err := s.lightly(ctx, senders, seconds)
-	if err != nil {
+	defer child.Kill()
+	var at *devnet.Endpoints
+	if err := devnet.WaitFor(ctx, "the devnet to start", func(context.Context) (bool, error) {
+		at, err = devnet.ReadEndpoints(dir)
+		return err == nil, nil
+	}); err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	s, urls := &system{name: p.sequencer, chains: chains, pids: func() []int { return []int{child.PID()} }}, map[uint64]string{}
+	for chain, e := range at.Chains {
+		urls[chain] = e.RPC
+	}
+	defer s.hangUp()
+	if err := s.connect(ctx, urls); err != nil {
+		return err
+	}
+	return f(s)
+}
+
+// safeAge is that of the oldest safe head, in seconds.
+func (s *system) safeAge(ctx context.Context) (age float64, _ error) {
+	for chain, c := range s.eth {
+		h, err := c.HeaderByNumber(ctx, big.NewInt(int64(rpc.SafeBlockNumber)))
+		if err != nil {
+			return 0, fmt.Errorf("safe head of chain %d: %w", chain, err)
+		}
+		age = max(age, math.Round(behind(h).Seconds()))
+	}
+	return age, nil
+}
+
+func (c *Config) scaleRun(ctx context.Context, s *system, r *Report) error {
+	n, seconds := len(s.chains), c.pick(4, 30)
+	generator.Sleep(ctx, time.Duration(seconds)*time.Second/2) // until the blocks of its start are derived
+	before, err1 := s.safeAge(ctx)
+	var after float64
+	var aging errgroup.Group // beside the window, which ends with reading all its blocks
+	aging.Go(func() (err error) {
+		generator.Sleep(ctx, time.Duration(seconds)*time.Second)
+		after, err = s.safeAge(ctx)
+		return err
+	})
+	w, err2 := s.during(ctx, "", seconds)
+	if err := errors.Join(err1, err2, aging.Wait()); err != nil {
 		return err
 	}
 	out := Scale{
-		Chains: n, Busy: Chains, Rate: lightRate, Seconds: seconds, Slots: int(w.blocks) / n, Missed: w.missed, Late: report.SpreadOf(w.late).P99,
-		CPU: sig(w.cpuPer(w.blocks) * float64(n)), CPUPerChain: sig(w.cpuPer(w.blocks)), Memory: sig(w.used.Memory), Stages: w.stages,
+		Sequencer: s.name, SafeAge: [2]float64{before, after},
+		Chains: n, Busy: n, Rate: int(math.Round(w.rate / float64(n))), Seconds: seconds, Slots: int(w.blocks) / n, Missed: w.missed, Late: report.SpreadOf(w.late).P99,
+		CPU: sig(w.cpuPer(w.blocks) * float64(n)), CPUPerChain: sig(w.cpuPer(w.blocks)), Memory: sig(w.used.Memory),
 	}
 	r.Scale = append(r.Scale, out)
 	fmt.Fprintf(c.Out, "  %+v\n", out)

@@ -2,7 +2,6 @@ package bench
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -20,16 +19,16 @@ import (
 // system is rollups that are sequenced, by stock or by ours, on an L1 of their own. L1 and what
 // sends to them are in this process, sequencers and engines in others: those are what is measured.
 type system struct {
-	name    string
-	chains  []uint64
-	clients map[uint64]*rpc.Client // of the engines' public RPC
-	eth     map[uint64]*ethclient.Client
-	ws      map[uint64]string
-	heads   *heads
-	pids    func() []int
-	stop    func(ctx context.Context) error
-	// pprof is the URL of an op-node's profiler, and profiles the directory for its profiles. Empty: none are taken.
-	pprof, profiles string
+	name     string
+	chains   []uint64
+	clients  map[uint64]*rpc.Client // of the engines' public RPC
+	eth      map[uint64]*ethclient.Client
+	ws       map[uint64]string
+	heads    *heads
+	pids     func() []int
+	stop     func(ctx context.Context) error
+	pprof    map[string]string // the URL of a profiler, by program
+	profiles string            // directory; empty: none are taken
 	// shared and metrics are URLs of the shared sequencer. Stock has none.
 	shared, metrics string
 }
@@ -61,48 +60,10 @@ func chainIDs(n int) []uint64 {
 	return out
 }
 
-// startEmbedded runs one operator, alone, with its engines in its process.
-func (c *Config) startEmbedded(ctx context.Context, chains []uint64) (_ *system, err error) {
-	dc := c.base(chains)
-	dc.Operators, dc.Separate, dc.LogLevel = 1, true, "warn"
-	ports, err := devnet.FreePorts(1)
-	if err != nil {
-		return nil, err
-	}
-	dc.Ports.Metrics = ports[0]
-	d, err := devnet.Start(ctx, dc)
-	if err != nil {
-		return nil, err
-	}
-	o := d.Operator(0)
-	s := &system{
-		name: Ours, chains: chains, ws: map[uint64]string{}, stop: d.Stop, metrics: localURL(ports[0]), pids: func() []int { return []int{o.PID()} },
-	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, d.Stop(context.WithoutCancel(ctx)))
-		}
-	}()
-	urls := map[uint64]string{}
-	for _, chain := range dc.Chains {
-		urls[chain], s.ws[chain] = o.EngineRPC(chain), o.EngineWS(chain)
-	}
-	if err := s.connect(ctx, urls); err != nil {
-		return nil, err
-	}
-	return s, nil
-}
-
 func localURL(port int) string { return fmt.Sprintf("http://127.0.0.1:%d", port) }
 
-// connect dials the engines, and waits until every chain is on time.
-func (s *system) connect(ctx context.Context, urls map[uint64]string) (err error) {
+func (s *system) dial(ctx context.Context, urls map[uint64]string) error {
 	s.clients, s.eth = map[uint64]*rpc.Client{}, map[uint64]*ethclient.Client{}
-	defer func() {
-		if err != nil {
-			s.hangUp()
-		}
-	}()
 	for chain, url := range urls {
 		c, err := rpc.DialContext(ctx, url)
 		if err != nil {
@@ -110,7 +71,15 @@ func (s *system) connect(ctx context.Context, urls map[uint64]string) (err error
 		}
 		s.clients[chain], s.eth[chain] = c, ethclient.NewClient(c)
 	}
-	starting, cancel := context.WithTimeout(ctx, startTime)
+	return nil
+}
+
+// connect dials the engines, and waits until every chain is on time.
+func (s *system) connect(ctx context.Context, urls map[uint64]string) error {
+	if err := s.dial(ctx, urls); err != nil {
+		return err
+	}
+	starting, cancel := context.WithTimeout(ctx, roundTime)
 	defer cancel()
 	if err := s.awaitOnTime(starting); err != nil {
 		return err

@@ -72,7 +72,9 @@ func (s *system) during(ctx context.Context, name string, seconds int) (*window,
 		return nil, err
 	}
 	var profiling errgroup.Group
-	profiling.Go(func() error { return s.profile(ctx, name, seconds) })
+	for program := range s.pprof {
+		profiling.Go(func() error { return s.profile(ctx, program, name, seconds) })
+	}
 	all, usedNow, err := s.usageAfter(ctx, time.Now().Add(time.Duration(seconds)*time.Second-blockTime/2))
 	if err := errors.Join(err, profiling.Wait()); err != nil {
 		return nil, err
@@ -86,6 +88,10 @@ func (s *system) during(ctx context.Context, name string, seconds int) (*window,
 	w.used = usedNow.since(used)
 	for stage, sum := range stagedNow.seconds {
 		w.stages[stage] = sig(1000 * (sum - staged.seconds[stage]) / max(1, stagedNow.slots-staged.slots))
+	}
+	if s.profiles != "" { // a CPU profile does not show what waits
+		text := fmt.Appendf(nil, "%.2f cores, ms for a slot: %v\n", w.used.CPU.Seconds()/float64(seconds), w.stages)
+		return w, writeProfile(s.profiles, s.name+" "+name+".txt", text)
 	}
 	return w, nil
 }

@@ -59,6 +59,8 @@ type Options struct {
 	Lane func(l cometbft.Lane) cometbft.Lane
 	// Consensus changes the configuration of the rotation cometbft, for tests. May be nil.
 	Consensus func(cfg *cometbft.Config)
+	// MinFill raises that of sequencer.Config, for benchmarks that lead slots long after their time.
+	MinFill time.Duration
 	// Tamper is for tests: see sequencer.Deps.
 	Tamper func(ctx context.Context, slot sequence.Slot, blocks []*builder.Block)
 }

@@ -161,6 +161,7 @@ func (sh *shared) makeCore(opts *Options) error {
 	times := sequencer.DefaultConfig()
 	times.FillLead, times.SealLead, times.Grace, times.Subblocks = c.FillLead, c.SealLead, c.ChainGrace, c.Subblocks
 	times.Order, times.BundleOrder, times.BundleShare, times.Followers = c.Order, c.BundleOrder, c.BundleShare, c.TakesFollowers()
+	times.MinFill = max(times.MinFill, opts.MinFill)
 	listener := listeners{sh.bundles.feed, sh.metrics.Intents(sh.bundles.pool.Get)}
 	watching := &observer{to: []slots.Observer{sh.metrics, sh.tracer}, sealed: sh.bundles.sealed}
 	if sh.api.page != nil {

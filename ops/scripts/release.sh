@@ -4,7 +4,7 @@
 #   release.sh commit [version]   only prints its commit
 #   release.sh tree [version]     its sources, with its build/upstream
 #   release.sh devnet [version]   its bin/devnet
-#   release.sh programs [version] a directory with its op-node and op-geth, for benchmarks
+#   release.sh programs [version] a directory with its op-node, op-geth and devnet, for benchmarks
 #   release.sh deb [version]      its Debian package; needs the result of make contracts
 #
 # A version is a name in ops/releases, or any commit. The default is PREVIOUS, else the last release.
@@ -49,6 +49,7 @@ programs)
   build() { [ -x "$tree/programs/$1" ] || "${GO:-go}" -C "$tree" build -ldflags=-w -o "programs/$1" "$2"; }
   build op-node ./op-node/cmd
   build op-geth github.com/ethereum/go-ethereum/cmd/geth
+  build devnet ./op-e2e/cmd/devnet
   echo "$tree/programs"
   ;;
 deb)

@@ -54,7 +54,7 @@ func TestWrite(t *testing.T) {
 	after := readPages(t, root)
 	require.Equal(t, marked.ReplaceAllString(before, "$1"), marked.ReplaceAllString(after, "$1"), "the prose stays")
 	for _, want := range []string{
-		"| Transactions a second | 2,000 | 1,800 | 1,800 | 0.90 |",
+		"| Transactions a second | 2,000 | 1,800 | 1,800 |\n| … to stock | – | 0.90 | 0.90 |",
 		"| Bundles a second | – | 500 (400 to 600) | – | 1,000 | 0.50 |",
 		"| 200 / 300 | 1.50 |",
 		"op-reth was built with no LTO.", "stock on op-reth used 95 % of the gas or DA limit", "in part: 29 chains.", "Not measured in this run.",

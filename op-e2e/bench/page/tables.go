@@ -22,6 +22,8 @@ func (r *results) sections() []section {
 		{"run", r.circumstances()},
 		{"headline", r.headline()},
 		{"workload", r.workload()},
+		{"gateway", r.gateway()},
+		{"set", r.set()},
 		{"client", r.comparison(r.Client, r.Client)},
 		{"op-geth", r.comparison(bench.StockGeth, bench.OurGeth)},
 		{"latency", r.latencies()},
@@ -93,7 +95,8 @@ const nearlyFull = 90
 func (r *results) headline() string {
 	var rows [][]string
 	for _, l := range []line{
-		{bench.MixedRate, "Real workload: most transactions a second"}, {bench.MixedGasPerCPU, "Real workload: Mgas per CPU second"},
+		{bench.MixedRate, "Real workload: most transactions a second"}, {bench.GatewayRate, "The same, all through the gateway"},
+		{bench.SetRate, "Model of one chain, ours with four operators"}, {bench.RemoteWriteRate, "Remote writes a second"},
 		lightCPU, lightP50, messageP50,
 	} {
 		rows = append(rows, r.spreads(l))
@@ -107,22 +110,56 @@ func (r *results) headline() string {
 		if full := r.Figures[system][bench.MixedFull].Median(); full >= nearlyFull {
 			text += fmt.Sprintf("At its fullest step, %s used %.0f %% of the gas or DA limit.\n", system, full)
 		}
-		if r.Failed[bench.RampName(system)] != "" {
-			text += fmt.Sprintf("The real workload of %s ended with an error, so its rate is a lower bound.\n", system)
-		}
 	}
 	return text
 }
 
-func (r *results) workload() string {
-	var rows [][]string
-	for _, l := range []line{{bench.MixedRate, "Transactions a second"}, {bench.MixedGas, "Mgas a second"}, {bench.MixedGasPerCPU, "Mgas per CPU second"}} {
-		rows = append(rows, append(r.spreads(l), ratio(r.of(bench.Ours, r.Client, l.figure), r.of(bench.Stock, r.Client, l.figure))))
+// ratios compares a figure of each of our systems with some other values.
+func (r *results) ratios(name string, f bench.Figure, to func(client string) bench.Values) []string {
+	row := []string{name, none}
+	for _, client := range []string{r.Client, bench.OurGeth} {
+		row = append(row, ratio(r.of(bench.Ours, client, f), to(client)))
 	}
-	rows = append(rows,
-		append(r.ofThree("The last rate tried", r.lastStep), none),
-		append(r.spreads(line{bench.MixedFull, "Fullest step, % of the gas or DA limit"}), none))
-	return table(rows, slices.Concat([]string{"at the highest sustained rate"}, r.three(), []string{"ours / stock on " + r.Client})...)
+	return row
+}
+
+func (r *results) toStock(f, stocks bench.Figure) []string {
+	return r.ratios("… to stock", f, func(string) bench.Values { return r.of(bench.Stock, r.Client, stocks) })
+}
+
+func (r *results) workload() string {
+	previous := r.Versions.Previous
+	return table([][]string{
+		r.spreads(line{bench.MixedRate, "Transactions a second"}), r.toStock(bench.MixedRate, bench.MixedRate),
+		r.ratios("… to "+previous, bench.MixedRate, func(client string) bench.Values { return r.of(previous, client, bench.MixedRate) }),
+		r.spreads(line{bench.MixedGas, "Mgas a second"}), r.spreads(line{bench.MixedGasPerCPU, "Mgas per CPU second"}),
+		r.ofThree("The last rate tried", r.lastStep), r.spreads(line{bench.MixedFull, "Fullest step, % of the gas or DA limit"}),
+	}, append([]string{"at the highest sustained rate"}, r.three()...)...)
+}
+
+func (r *results) gateway() string {
+	rows := [][]string{
+		append([]string{"transactions a second"}, r.three()...),
+		r.spreads(line{bench.GatewayRate, "Real workload"}), r.toStock(bench.GatewayRate, bench.MixedRate),
+		r.spreads(line{bench.RemoteMixRate, "With a twentieth of remote swaps"}),
+		r.spreads(line{bench.LocalWriteRate, "Local writes"}), r.spreads(line{bench.RemoteWriteRate, "Remote writes"}),
+		r.ratios("… to local writes", bench.RemoteWriteRate, func(client string) bench.Values { return r.of(bench.Ours, client, bench.LocalWriteRate) }),
+	}
+	for i := range rows {
+		rows[i] = slices.Delete(rows[i], 1, 2) // stock has no gateway
+	}
+	return table(rows[1:], rows[0]...)
+}
+
+func (r *results) set() string {
+	var rows [][]string
+	for _, l := range []line{
+		{bench.SetTxs, "Transactions"}, {bench.SetLead, "Leading, ms"}, {bench.SetVerify, "Verifying, ms"}, {bench.SetCommit, "Commit, ms"},
+		{bench.SetStore, "Storing, ms"}, {bench.SetRate, "Capacity a second"},
+	} {
+		rows = append(rows, r.spreads(l))
+	}
+	return table(append(rows, r.toStock(bench.SetRate, bench.SetRate)), append([]string{"slowest slot"}, r.three()...)...)
 }
 
 // lastStep says what has ended a ramp.
@@ -182,9 +219,16 @@ func (r *results) gas() string {
 func (r *results) chains() string {
 	var rows [][]string
 	for _, s := range r.Scale {
-		rows = append(rows, []string{strconv.Itoa(s.Chains), number(s.CPU), number(s.Memory), fmt.Sprintf("%d of %d", s.Missed, s.Slots*s.Chains)})
+		ours := r.Scale[slices.IndexFunc(r.Scale, func(o bench.Scale) bool { return o.Chains == s.Chains })]
+		cores := number(s.CPU / 1000)
+		if ours.Sequencer != s.Sequencer {
+			cores += "; ours / this: " + ratio(bench.Values{ours.CPU}, bench.Values{s.CPU})
+		}
+		rows = append(rows, []string{
+			fmt.Sprintf("%d, %s", s.Chains, s.Sequencer), cores, number(s.Memory), fmt.Sprintf("%d of %d", s.Missed, s.Slots*s.Chains), fmt.Sprintf("%v, then %v", s.SafeAge[0], s.SafeAge[1]),
+		})
 	}
-	return table(rows, "chains", "CPU time for a slot, ms", "memory, MB", "blocks that missed their slot")
+	return table(rows, "chains", "cores", "memory, MB", "late blocks", "oldest safe head, s")
 }
 
 func (r *results) operators() string {

@@ -20,12 +20,12 @@ import (
 var (
 	benchReportFlag = reportFlagFor("BENCH_REPORT", "bench.json")
 	benchQuickFlag  = &cli.BoolFlag{Name: "quick", EnvVars: env("QUICK"), Usage: "Few and short rounds."}
-	roundsFlag      = &cli.IntFlag{Name: "rounds", EnvVars: env("ROUNDS"), Usage: "Rounds beside stock. 0: 2, or 1 for the scenario stock and with --quick."}
+	roundsFlag      = &cli.IntFlag{Name: "rounds", EnvVars: env("ROUNDS"), Usage: "Rounds beside stock. 0: up to 3, by the scenario."}
 	onlyFlag        = &cli.StringFlag{Name: "only", EnvVars: env("ONLY"), Usage: "Scenarios to run, separated by commas: " + strings.Join(bench.Scenarios(), ", ") + ". Empty: all but the last three."}
 	stockFlag       = &cli.StringFlag{Name: "stock", EnvVars: env("STOCK"), Value: filepath.Join("build", "stock"), Usage: "Directory of stock's binaries, op-node and op-geth."}
 	benchNodeFlag   = &cli.StringFlag{Name: "op-node", EnvVars: env("OP_NODE"), Value: filepath.Join("bin", "op-node"), Usage: "Our op-node."}
-	profilesFlag    = &cli.StringFlag{Name: "profiles", Usage: "Directory for a CPU profile of op-node in each measurement. Empty: none."}
-	previousFlag    = &cli.StringFlag{Name: "previous", Usage: "An earlier release to compare with, as <name>=<directory of its op-node and op-geth>."}
+	profilesFlag    = &cli.StringFlag{Name: "profiles", Usage: "Directory for CPU profiles of op-node and op-geth in each measurement. Empty: none."}
+	previousFlag    = &cli.StringFlag{Name: "previous", Usage: "An earlier release to compare with, as <name>=<directory of its op-node, op-geth and devnet>."}
 	rethBuildFlag   = &cli.StringFlag{Name: "op-reth-build", Usage: "How op-reth was compiled, for the report."}
 	mergeFlag       = &cli.StringFlag{Name: "merge", EnvVars: env("MERGE"), Usage: "Files with parts of the report that were measured before, separated by commas."}
 	// benchOperatorsFlag is read by baseConfig. Each scenario has its own number.

@@ -3,15 +3,22 @@ package network
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/urfave/cli/v2"
+
+	"github.com/ethereum/go-ethereum/log"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/freeport"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/setup"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
@@ -42,6 +49,24 @@ func (h *Home) Addr(port Port, chain uint64) string { return h.addrs[Listener{h.
 
 // URL is that of Addr.
 func (h *Home) URL(port Port, chain uint64) string { return "http://" + h.Addr(port, chain) }
+
+// NodeConfig reads Node as op-node does, for one that runs in this process.
+func (h *Home) NodeConfig(l log.Logger) (cfg *config.Config, _ error) {
+	app := cli.App{Flags: flags.ForApp(slices.Sorted(maps.Keys(h.Clients))), Action: func(c *cli.Context) (err error) {
+		cfg, err = config.FromCLI(c, l)
+		return err
+	}}
+	args := []string{"op-node"}
+	for _, f := range app.Flags {
+		for _, variable := range f.(cli.DocGenerationFlag).GetEnvVars() {
+			if value, ok := h.Node.Env[variable]; ok {
+				args = append(args, "--"+f.Names()[0]+"="+value)
+			}
+		}
+	}
+	err := app.Run(args)
+	return cfg, err
+}
 
 // Loopback returns a Node.Listen with free ports of this machine, for up to six chains.
 func Loopback(chains int) (listen []string, _ error) {
