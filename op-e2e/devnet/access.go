@@ -49,16 +49,16 @@ func (d *Devnet) SharedSequencerURL() string { return d.ops[0].SharedSequencerUR
 // EngineProcess is a chain's op-geth process, nil if it is embedded.
 func (d *Devnet) EngineProcess(chain uint64) *Geth { return d.ops[0].EngineProcess(chain) }
 
-// Eth is a client of a chain's public RPC. It belongs to the devnet.
+// Eth is a client of a chain's public RPC. It needs no closing.
 func (d *Devnet) Eth(chain uint64) (*ethclient.Client, error) { return d.ops[0].Eth(chain) }
 
-// Rollup is a client of a chain's op-node. It belongs to the devnet.
+// Rollup is a client of a chain's op-node. It needs no closing.
 func (d *Devnet) Rollup(chain uint64) *sources.RollupClient { return d.ops[0].Rollup(chain) }
 
-// SuperNode is a client of the super root RPC. It belongs to the devnet.
+// SuperNode is a client of the super root RPC. It needs no closing.
 func (d *Devnet) SuperNode() *sources.SuperNodeClient { return d.ops[0].SuperNode() }
 
-// Sequencer is a client of sharedseq. It belongs to the devnet.
+// Sequencer is a client of sharedseq. It needs no closing.
 func (d *Devnet) Sequencer(ctx context.Context) (*rpc.Client, error) { return d.ops[0].Sequencer(ctx) }
 
 // StartOperator and StopOperator start and stop an operator, with its engines.

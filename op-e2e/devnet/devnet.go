@@ -268,9 +268,6 @@ func (d *Devnet) Stop(ctx context.Context) error {
 		d.proposer = nil
 	}
 	all := slices.Concat(d.ops, d.joiners, d.followers)
-	for _, o := range all {
-		o.hangUp()
-	}
 	add("the operators", each(ctx, all, (*Operator).Stop))
 	if d.l1 != nil {
 		add("L1", d.l1.Close())

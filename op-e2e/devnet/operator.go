@@ -18,6 +18,7 @@ import (
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/log"
 
+	"github.com/ethereum-optimism/optimism/op-service/client"
 	"github.com/ethereum-optimism/optimism/op-service/sources"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
@@ -39,13 +40,9 @@ type Operator struct {
 	command    []string                    // of its process
 	commandNow func(operator int) []string // may be nil
 
-	mu        sync.Mutex // of what follows
-	child     *Child
-	ports     operatorPorts
-	eth       map[uint64]*ethclient.Client
-	rollups   map[uint64]*sources.RollupClient
-	superNode *sources.SuperNodeClient
-	sequencer *rpc.Client
+	mu    sync.Mutex // of what follows
+	child *Child
+	ports operatorPorts
 }
 
 // operatorPorts are where it listens, as far as is known.
@@ -146,53 +143,27 @@ func (o *Operator) Service() *service.Service {
 	return o.local.node
 }
 
-// Eth is a client of a chain's public RPC. It belongs to the devnet.
+// Eth is a client of a chain's public RPC. It needs no closing.
 func (o *Operator) Eth(chain uint64) (*ethclient.Client, error) {
-	url := o.EngineRPC(chain)
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if c := o.eth[chain]; c != nil {
-		return c, nil
-	}
-	if _, ok := o.ports.engines[chain]; !ok {
+	if _, ok := o.where().engines[chain]; !ok {
 		return nil, fmt.Errorf("no chain %d", chain)
 	}
-	c, err := ethclient.DialContext(context.Background(), url)
-	if err != nil {
-		return nil, fmt.Errorf("engine of chain %d: %w", chain, err)
-	}
-	o.eth[chain] = c
-	return c, nil
+	return ethclient.Dial(o.EngineRPC(chain))
 }
 
-// Rollup is a client of a chain's op-node, nil before the operator's first start. It
-// belongs to the devnet.
+// Rollup is a client of a chain's op-node. It needs no closing.
 func (o *Operator) Rollup(chain uint64) *sources.RollupClient {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.rollups[chain]
+	return rollupClient(o.NodeRPC(chain))
 }
 
-// SuperNode is a client of the super root RPC. It belongs to the devnet.
+// SuperNode is a client of the super root RPC. It needs no closing.
 func (o *Operator) SuperNode() *sources.SuperNodeClient {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.superNode
+	return sources.NewSuperNodeClient(client.NewBaseRPCClient(overHTTP(o.NodeURL())))
 }
 
-// Sequencer is a client of sharedseq. It belongs to the devnet.
+// Sequencer is a client of sharedseq. It needs no closing.
 func (o *Operator) Sequencer(ctx context.Context) (*rpc.Client, error) {
-	url := o.SharedSequencerURL()
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.sequencer == nil {
-		c, err := rpc.Dial(ctx, url)
-		if err != nil {
-			return nil, err
-		}
-		o.sequencer = c
-	}
-	return o.sequencer, nil
+	return rpc.Dial(ctx, o.SharedSequencerURL())
 }
 
 // Status is that of its shared sequencer.
@@ -400,28 +371,9 @@ func (o *Operator) startChild(ctx context.Context) error {
 // await waits until each chain's op-node has looked at its engine, and sharedseq answers.
 func (o *Operator) await(ctx context.Context) error {
 	for _, id := range o.chains {
-		c := o.Rollup(id)
-		if c == nil {
-			var err error
-			if c, err = rollupClient(ctx, o.NodeRPC(id), o.log); err != nil {
-				return err
-			}
-			o.mu.Lock()
-			o.rollups[id] = c
-			o.mu.Unlock()
-		}
-		if err := awaitSyncStatus(ctx, id, c); err != nil {
+		if err := awaitSyncStatus(ctx, id, o.Rollup(id)); err != nil {
 			return err
 		}
-	}
-	if o.SuperNode() == nil {
-		c, err := superNodeClient(ctx, o.NodeURL(), o.log)
-		if err != nil {
-			return err
-		}
-		o.mu.Lock()
-		o.superNode = c
-		o.mu.Unlock()
 	}
 	return WaitFor(ctx, "sharedseq", func(ctx context.Context) (bool, error) {
 		_, err := o.Status(ctx)
@@ -446,25 +398,6 @@ func (o *Operator) awaitAgreedBlocks(ctx context.Context) error {
 	}))
 }
 
-// hangUp closes the clients.
-func (o *Operator) hangUp() {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	for _, c := range o.eth {
-		c.Close()
-	}
-	for _, c := range o.rollups {
-		c.Close()
-	}
-	if o.superNode != nil {
-		o.superNode.Close()
-	}
-	if o.sequencer != nil {
-		o.sequencer.Close()
-	}
-	o.eth, o.rollups, o.superNode, o.sequencer = map[uint64]*ethclient.Client{}, map[uint64]*sources.RollupClient{}, nil, nil
-}
-
 // newOperator makes the operator of a plan.
 func (d *Devnet) newOperator(p *operatorPlan) (*Operator, error) {
 	key, err := d.keys.Operator(p.Index)
@@ -473,7 +406,6 @@ func (d *Devnet) newOperator(p *operatorPlan) (*Operator, error) {
 	}
 	o := &Operator{
 		index: p.Index, address: crypto.PubkeyToAddress(key.PublicKey), chains: d.chains, log: d.log, plan: p,
-		eth: map[uint64]*ethclient.Client{}, rollups: map[uint64]*sources.RollupClient{},
 	}
 	if d.cfg.operators() > 1 {
 		o.log = d.log.New("operator", p.Index)

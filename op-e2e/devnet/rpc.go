@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/ethereum/go-ethereum/log"
+	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/ethereum-optimism/optimism/op-service/client"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
@@ -19,22 +20,18 @@ func p2pClient(ctx context.Context, url string, l log.Logger) (*sources.P2PClien
 	return sources.NewP2PClient(c), nil
 }
 
-// rollupClient speaks to a chain's op-node.
-func rollupClient(ctx context.Context, url string, l log.Logger) (*sources.RollupClient, error) {
-	c, err := client.NewRPC(ctx, l, url, client.WithLazyDial())
+// overHTTP is a client of one of the devnet's own URLs. It shares Go's pool of connections, and needs no closing.
+func overHTTP(url string) *rpc.Client {
+	c, err := rpc.DialHTTP(url)
 	if err != nil {
-		return nil, err
+		panic(err) // it only parses the URL
 	}
-	return sources.NewRollupClient(c), nil
+	return c
 }
 
-// superNodeClient speaks to the super root RPC.
-func superNodeClient(ctx context.Context, url string, l log.Logger) (*sources.SuperNodeClient, error) {
-	c, err := client.NewRPC(ctx, l, url, client.WithLazyDial())
-	if err != nil {
-		return nil, err
-	}
-	return sources.NewSuperNodeClient(c), nil
+// rollupClient speaks to a chain's op-node.
+func rollupClient(url string) *sources.RollupClient {
+	return sources.NewRollupClient(client.NewBaseRPCClient(overHTTP(url)))
 }
 
 // safeAt says whether a chain's cross-safe head is at or past a timestamp, and whether

@@ -13,7 +13,6 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-node/node/tracer"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
-	"github.com/ethereum-optimism/optimism/op-service/sources"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
 )
@@ -21,11 +20,8 @@ import (
 // Verifier is an op-node without a sequencer, with engines of its own: it follows the
 // chains from L1 and, if it has peers, from gossip.
 type Verifier struct {
-	d       *Devnet
 	engines map[uint64]l2Engine
 	node    *service.Service
-	eth     map[uint64]*ethclient.Client
-	rollups map[uint64]*sources.RollupClient
 }
 
 // VerifierConfig says what a verifier runs on.
@@ -43,9 +39,7 @@ type VerifierConfig struct {
 
 // StartVerifier starts a verifier from genesis. The caller stops it before the devnet.
 func (d *Devnet) StartVerifier(ctx context.Context, cfg VerifierConfig) (_ *Verifier, err error) {
-	v := &Verifier{
-		d: d, engines: map[uint64]l2Engine{}, eth: map[uint64]*ethclient.Client{}, rollups: map[uint64]*sources.RollupClient{},
-	}
+	v := &Verifier{engines: map[uint64]l2Engine{}}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, v.Stop(context.WithoutCancel(ctx)))
@@ -70,9 +64,6 @@ func (d *Devnet) StartVerifier(ctx context.Context, cfg VerifierConfig) (_ *Veri
 		}
 		v.engines[id] = e
 		nc.Engines[id] = v.engines[id].Auth()
-		if v.eth[id], err = ethclient.DialContext(ctx, v.engines[id].HTTP()); err != nil {
-			return nil, err
-		}
 	}
 	nodeCfg, err := nc.config()
 	if err != nil {
@@ -90,10 +81,7 @@ func (d *Devnet) StartVerifier(ctx context.Context, cfg VerifierConfig) (_ *Veri
 		return nil, err
 	}
 	for _, id := range d.chains {
-		if v.rollups[id], err = rollupClient(ctx, v.NodeRPC(id), l); err != nil {
-			return nil, err
-		}
-		if err := awaitSyncStatus(ctx, id, v.rollups[id]); err != nil {
+		if err := awaitSyncStatus(ctx, id, rollupClient(v.NodeRPC(id))); err != nil {
 			return nil, err
 		}
 	}
@@ -107,12 +95,12 @@ func (v *Verifier) NodeRPC(chain uint64) string {
 
 // SyncStatus is what a chain's op-node says of its heads.
 func (v *Verifier) SyncStatus(ctx context.Context, chain uint64) (*eth.SyncStatus, error) {
-	return v.rollups[chain].SyncStatus(ctx)
+	return rollupClient(v.NodeRPC(chain)).SyncStatus(ctx)
 }
 
 // BlockHash is the hash of a block in the verifier's chain.
 func (v *Verifier) BlockHash(ctx context.Context, chain, number uint64) (common.Hash, error) {
-	return blockHash(ctx, v.eth[chain], chain, number)
+	return blockHash(ctx, ethclient.NewClient(overHTTP(v.engines[chain].HTTP())), chain, number)
 }
 
 // BlockHash is the hash of a canonical block.
@@ -135,16 +123,6 @@ func blockHash(ctx context.Context, c *ethclient.Client, chain, number uint64) (
 // Stop stops the node, then the engines.
 func (v *Verifier) Stop(ctx context.Context) error {
 	var errs []error
-	for _, c := range v.rollups {
-		if c != nil {
-			c.Close()
-		}
-	}
-	for _, c := range v.eth {
-		if c != nil {
-			c.Close()
-		}
-	}
 	if v.node != nil {
 		errs = append(errs, v.node.Stop(ctx))
 	}

@@ -168,10 +168,7 @@ func (r *run) all(ctx context.Context) (err error) {
 func (r *run) phases(ctx context.Context) (err error) {
 	r.seen = recorder.Start(ctx, recorder.Config{Nodes: recorder.Nodes(r.d)})
 	defer r.seen.Stop()
-	if r.traffic, err = newTraffic(ctx, r.d, time.Duration(r.cfg.Devnet.MessageExpiry)*time.Second, r.cfg.Seed, r.cfg.Log); err != nil {
-		return err
-	}
-	defer r.traffic.close()
+	r.traffic = newTraffic(r.d, time.Duration(r.cfg.Devnet.MessageExpiry)*time.Second, r.cfg.Seed, r.cfg.Log)
 	if err := r.lockstep(ctx); err != nil {
 		return err
 	}

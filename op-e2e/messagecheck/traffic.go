@@ -85,34 +85,18 @@ type traffic struct {
 	d    *devnet.Devnet
 	log  log.Logger
 	book *book
-	// ingress is what an engine's pool asks about messages if it is configured to, by operator.
-	ingress []*gethrpc.Client
-	seed    uint64
+	seed uint64
 
 	mu       sync.Mutex
 	attempts []*attempt
 }
 
-func newTraffic(ctx context.Context, d *devnet.Devnet, expiry time.Duration, seed uint64, l log.Logger) (*traffic, error) {
+func newTraffic(d *devnet.Devnet, expiry time.Duration, seed uint64, l log.Logger) *traffic {
 	t := &traffic{d: d, log: l, book: &book{expiry: expiry}, seed: seed}
 	for _, r := range d.Genesis().Rollup {
 		t.book.blockTime = max(t.book.blockTime, time.Duration(r.BlockTime)*time.Second)
 	}
-	for _, o := range d.Operators() {
-		c, err := gethrpc.DialContext(ctx, o.SharedSequencerURL())
-		if err != nil {
-			t.close()
-			return nil, fmt.Errorf("operator %d: %w", o.Index(), err)
-		}
-		t.ingress = append(t.ingress, c)
-	}
-	return t, nil
-}
-
-func (t *traffic) close() {
-	for _, c := range t.ingress {
-		c.Close()
-	}
+	return t
 }
 
 // send sends until ctx ends, and returns when all results are known.
@@ -421,7 +405,11 @@ func (t *traffic) check(ctx context.Context, o *devnet.Operator, tx devnet.Tx) e
 	in := messages.ExecutingDescriptor{
 		ChainID: eth.ChainIDFromUInt64(tx.Chain), Timestamp: head.Time + t.d.Genesis().Rollup[tx.Chain].BlockTime,
 	}
-	return t.ingress[o.Index()].CallContext(ctx, nil, "supervisor_checkAccessList", tx.AccessList[0].StorageKeys, safety.CrossUnsafe, in)
+	c, err := gethrpc.DialHTTP(o.SharedSequencerURL())
+	if err != nil {
+		return err
+	}
+	return c.CallContext(ctx, nil, "supervisor_checkAccessList", tx.AccessList[0].StorageKeys, safety.CrossUnsafe, in)
 }
 
 // errDropped: a transaction is in no block, and in no operator's pool any more.
