@@ -16,7 +16,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/gateway"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 )
 
 // Devnet is a directory that Generate made, and the containers that run from it.
@@ -255,16 +255,9 @@ func (d *Devnet) Describe() error {
 	if err := w.Flush(); err != nil {
 		return err
 	}
-	keys, err := genesis.DevKeys()
-	if err != nil {
-		return err
-	}
 	fmt.Fprintln(d.out, "\nfunded keys, on L1 and every rollup; everybody knows them")
-	for i := range 3 {
-		key, err := keys.User(i)
-		if err != nil {
-			return err
-		}
+	for i := range uint64(3) {
+		key := devnet.MustUser(i).Key
 		fmt.Fprintf(d.out, "  %s  %x\n", crypto.PubkeyToAddress(key.PublicKey), crypto.FromECDSA(key))
 	}
 	fmt.Fprintln(d.out, "\nfiles in "+d.dir)

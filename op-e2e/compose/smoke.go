@@ -198,10 +198,7 @@ func (d *Devnet) Bundle(ctx context.Context) error {
 	if err := d.running(ctx); err != nil {
 		return err
 	}
-	user, err := devnet.User(0)
-	if err != nil {
-		return err
-	}
+	user := devnet.MustUser(0)
 	b, _, err := devnet.Crossing(d.reach.through(d.layout.Members[0].Number), user, d.layout.ChainIDs)
 	if err != nil {
 		return err
@@ -221,10 +218,7 @@ func (d *Devnet) Bundle(ctx context.Context) error {
 // bundle sends a bundle over all chains to one operator, and checks that the chains have all
 // of it in one slot: ETH goes from each chain to the next one, and is spent there.
 func (s *smoke) bundle(ctx context.Context, name string, number int) error {
-	user, err := devnet.User(s.users % 9) // the last one is the load's
-	if err != nil {
-		return err
-	}
+	user := devnet.MustUser(s.users % 9) // the last one is the load's
 	s.users++
 	b, want, err := devnet.Crossing(s.r.through(number), user, s.d.layout.ChainIDs)
 	if err != nil {

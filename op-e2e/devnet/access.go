@@ -100,10 +100,7 @@ func FreePorts(n int) ([]int, error) {
 
 // StartLoad sends rate transfers a second to every chain, from a user that nothing else uses.
 func (d *Devnet) StartLoad(rate int) (*Load, error) {
-	from, err := User(loadUser)
-	if err != nil {
-		return nil, err
-	}
+	from := MustUser(loadUser)
 	var targets []LoadTarget
 	for _, id := range d.chains {
 		targets = append(targets, LoadTarget{Chain: id, RPC: d.EngineRPC(id), From: from})

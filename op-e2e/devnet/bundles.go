@@ -24,10 +24,7 @@ const bundleUser = 5
 // StartBundles sends perMinute bundles a minute until Stop, each when the one before has come
 // to its end.
 func (d *Devnet) StartBundles(perMinute int) (*BundleLoad, error) {
-	user, err := User(bundleUser)
-	if err != nil {
-		return nil, err
-	}
+	user := MustUser(bundleUser)
 	flow := generator.Flow{
 		Every: time.Minute / time.Duration(perMinute),
 		Send:  func(ctx context.Context, i int) error { return d.sendOver(ctx, user, i) },
@@ -40,10 +37,7 @@ func (l *BundleLoad) Stop() { l.generator.Stop() }
 
 func (d *Devnet) sendOver(ctx context.Context, user Account, i int) error {
 	from, to := d.chains[i%2], d.chains[1-i%2]
-	fresh, err := FreshAccount()
-	if err != nil {
-		return err
-	}
+	fresh := MustFresh()
 	amount := big.NewInt(params.Ether / 1000)
 	half := new(big.Int).Div(amount, big.NewInt(2))
 	b := d.NewBundle().
@@ -53,6 +47,6 @@ func (d *Devnet) sendOver(ctx context.Context, user Account, i int) error {
 	if i%4 == 3 {
 		b.Tx(user, SendETH(to, 0, common.Address{}, from, amount)) // to nobody: it reverts
 	}
-	_, err = b.Run(ctx)
+	_, err := b.Run(ctx)
 	return err
 }

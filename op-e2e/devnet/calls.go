@@ -30,7 +30,7 @@ const (
 )
 
 var callsABI = sync.OnceValue(func() abi.ABI {
-	a, err := abi.JSON(strings.NewReader(`[
+	return must(abi.JSON(strings.NewReader(`[
 {"type":"function","name":"sendETH","inputs":[{"name":"to","type":"address"},{"name":"chain","type":"uint256"}]},
 {"type":"function","name":"sendERC20","inputs":[{"name":"token","type":"address"},{"name":"to","type":"address"},{"name":"amount","type":"uint256"},{"name":"chain","type":"uint256"}]},
 {"type":"function","name":"transferERC20","inputs":[{"name":"token","type":"address"},{"name":"to","type":"address"},{"name":"amount","type":"uint256"},{"name":"chain","type":"uint256"}]},
@@ -39,11 +39,7 @@ var callsABI = sync.OnceValue(func() abi.ABI {
 {"type":"function","name":"approve","inputs":[{"name":"spender","type":"address"},{"name":"amount","type":"uint256"}]},
 {"type":"function","name":"tryCall","inputs":[{"type":"uint256"},{"type":"address"},{"type":"uint32"},{"type":"bytes"}]},
 {"type":"function","name":"balanceOf","stateMutability":"view","inputs":[{"name":"owner","type":"address"}],"outputs":[{"name":"","type":"uint256"}]}
-]`))
-	if err != nil {
-		panic(err) // the text above
-	}
-	return a
+]`)))
 })
 
 func call(name string, args ...any) []byte {

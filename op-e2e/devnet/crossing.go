@@ -5,10 +5,7 @@ import "math/big"
 // Crossing is a bundle over all chains: ETH goes from each chain to the next one, to an account that was never used, and is
 // spent there. Also how many transactions it becomes.
 func Crossing(to BundleTarget, user Account, chains []uint64) (*Bundle, int, error) {
-	fresh, err := FreshAccount()
-	if err != nil {
-		return nil, 0, err
-	}
+	fresh := MustFresh()
 	milli, part := big.NewInt(1e15), big.NewInt(1e14)
 	b := NewBundle(to).MaxSlots(60)
 	if len(chains) == 1 {

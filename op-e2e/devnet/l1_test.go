@@ -32,8 +32,7 @@ import (
 func testL1Genesis(t *testing.T) *core.Genesis {
 	cfg := *params.MergedTestChainConfig
 	cfg.OsakaTime, cfg.BPO1Time, cfg.BPO2Time = nil, nil, nil // as the genesis package makes it
-	user, err := User(0)
-	require.NoError(t, err)
+	user := MustUser(0)
 	return &core.Genesis{
 		Config: &cfg, GasLimit: 60_000_000, BaseFee: big.NewInt(1e9), Difficulty: new(big.Int),
 		Timestamp: uint64(time.Now().Unix()), ExcessBlobGas: new(uint64), BlobGasUsed: new(uint64),
@@ -74,8 +73,7 @@ func TestL1(t *testing.T) {
 	client, err := ethclient.DialContext(ctx, l1.HTTP())
 	require.NoError(t, err)
 	defer client.Close()
-	user, err := User(0)
-	require.NoError(t, err)
+	user := MustUser(0)
 	tx, err := user.Sign(Tx{Chain: cfg.Genesis.Config.ChainID.Uint64(), To: common.Address{1}, Value: big.NewInt(1)})
 	require.NoError(t, err)
 	require.NoError(t, client.SendTransaction(ctx, tx))

@@ -236,12 +236,6 @@ func (s *set) in(t *testing.T) *set {
 	return &set{Devnet: s.Devnet, t: t, ctx: s.ctx}
 }
 
-func (s *set) user(i uint64) Account {
-	a, err := User(i)
-	require.NoError(s.t, err)
-	return a
-}
-
 func (s *set) end(i int) {
 	require.NoError(s.t, s.Operator(i).Kill())
 	require.False(s.t, s.Operator(i).Running())
@@ -279,7 +273,7 @@ func (s *set) same(a, b *Operator) {
 
 func (s *set) takesTransfer() {
 	chain := s.Chains()[0]
-	tx, err := s.user(3).Sign(Tx{Chain: chain, To: common.Address{0x3a}, Value: big.NewInt(1)})
+	tx, err := MustUser(3).Sign(Tx{Chain: chain, To: common.Address{0x3a}, Value: big.NewInt(1)})
 	require.NoError(s.t, err)
 	c, err := s.Operator(2).Eth(chain)
 	require.NoError(s.t, err)
@@ -297,7 +291,7 @@ func (s *set) takesTransfer() {
 func (s *set) goesOnWithout(i int) {
 	s.end(i)
 	s.advances(s.Operator(0), 4)
-	st, err := s.patientBundle().Tx(s.user(4), SendETH(s.Chains()[0], 0, common.Address{0x4a}, s.Chains()[1], big.NewInt(5))).Run(s.ctx)
+	st, err := s.patientBundle().Tx(MustUser(4), SendETH(s.Chains()[0], 0, common.Address{0x4a}, s.Chains()[1], big.NewInt(5))).Run(s.ctx)
 	require.NoError(s.t, err)
 	require.NoError(s.t, CheckExecuted(st))
 	require.NoError(s.t, s.StartOperator(s.ctx, i))

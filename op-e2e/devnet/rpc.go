@@ -21,13 +21,7 @@ func p2pClient(ctx context.Context, url string, l log.Logger) (*sources.P2PClien
 }
 
 // overHTTP is a client of one of the devnet's own URLs. It shares Go's pool of connections, and needs no closing.
-func overHTTP(url string) *rpc.Client {
-	c, err := rpc.DialHTTP(url)
-	if err != nil {
-		panic(err) // it only parses the URL
-	}
-	return c
-}
+func overHTTP(url string) *rpc.Client { return must(rpc.DialHTTP(url)) }
 
 // rollupClient speaks to a chain's op-node.
 func rollupClient(url string) *sources.RollupClient {

@@ -58,6 +58,19 @@ func User(i uint64) (Account, error) {
 	return NewAccount(key), nil
 }
 
+// MustFresh is FreshAccount, which fails only on a system without randomness.
+func MustFresh() Account { return must(FreshAccount()) }
+
+// MustUser is User for an index that the program has chosen.
+func MustUser(i uint64) Account { return must(User(i)) }
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
 // Tx is what one transaction does; what is left out is zero.
 type Tx struct {
 	Chain      uint64

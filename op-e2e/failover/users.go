@@ -31,10 +31,7 @@ func (r *run) startUsers(ctx context.Context) (err error) {
 		cfg.Users = append(cfg.Users, workload.User{Kind: kind, Account: firstSender + i, From: chains[i%2], To: chains[1-i%2], Pause: 100 * time.Millisecond})
 	}
 	for i, node := range cfg.Nodes {
-		from, err := devnet.User(firstLoad + uint64(i))
-		if err != nil {
-			return err
-		}
+		from := devnet.MustUser(firstLoad + uint64(i))
 		for chain, url := range node.Engines {
 			r.loads = append(r.loads, devnet.StartLoad([]devnet.LoadTarget{{Chain: chain, RPC: url, From: from}}, r.cfg.Rate, r.cfg.Log))
 		}

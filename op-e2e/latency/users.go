@@ -85,10 +85,7 @@ func (m *measurement) deposit(ctx context.Context) error {
 	}
 	deposits := m.d.NewBundle()
 	for i := range m.cfg.Senders {
-		user, err := devnet.User(account(2 * i))
-		if err != nil {
-			return err
-		}
+		user := devnet.MustUser(account(2 * i))
 		deposits.Tx(user, devnet.RouterDeposit(chains[0], user.Address, new(big.Int).Mul(big.NewInt(100), big.NewInt(params.Ether))))
 	}
 	_, err = deposits.Execute(ctx)

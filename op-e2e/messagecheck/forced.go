@@ -319,15 +319,13 @@ func (r *run) force(ctx context.Context, kind *forgery, chain uint64) error {
 func (r *run) forge(ctx context.Context, kind *forgery, chain uint64) (*forced, error) {
 	// Not the villain: what is replaced goes back into the pools, where it has the nonce of the
 	// villain's next one.
-	s, err := r.traffic.sender(firstSender)
-	if err != nil {
-		return nil, err
-	}
+	s := r.traffic.sender(firstSender)
 	m, ok := r.traffic.book.pick(s.rng, chain, true)
 	if !kind.old {
 		making, cancel := context.WithTimeout(ctx, pace.Of(attemptTime))
 		defer cancel()
 		chains := r.d.Chains()
+		var err error
 		if m, err = s.initiate(making, chains[(slices.Index(chains, chain)+1)%len(chains)], chain); err != nil {
 			return nil, err
 		}
@@ -338,10 +336,7 @@ func (r *run) forge(ctx context.Context, kind *forgery, chain uint64) (*forced, 
 	if err != nil {
 		return nil, err
 	}
-	from, err := devnet.User(villain)
-	if err != nil {
-		return nil, err
-	}
+	from := devnet.MustUser(villain)
 	if tx.Nonce, err = (onHeads{r.d}).Nonce(ctx, chain, from.Address); err != nil {
 		return nil, err
 	}

@@ -201,9 +201,7 @@ func (r *run) honestly(ctx context.Context, d time.Duration) error {
 	r.Say("users send valid and invalid messages for %s", d.Round(time.Second))
 	sending, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
-	if err := r.traffic.send(sending); err != nil {
-		return err
-	}
+	r.traffic.send(sending)
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}

@@ -100,17 +100,14 @@ func newTraffic(d *devnet.Devnet, expiry time.Duration, seed uint64, l log.Logge
 }
 
 // send sends until ctx ends, and returns when all results are known.
-func (t *traffic) send(ctx context.Context) error {
+func (t *traffic) send(ctx context.Context) {
 	ways := []func(*sender, context.Context) error{
 		(*sender).relays, (*sender).relays, (*sender).later, (*sender).later,
 		(*sender).forgedBundle, (*sender).forgedBundle, (*sender).forgedTransaction, (*sender).forgedTransaction,
 	}
 	var flows []generator.Flow
 	for i, way := range ways {
-		s, err := t.sender(firstSender + uint64(i))
-		if err != nil {
-			return err
-		}
+		s := t.sender(firstSender + uint64(i))
 		flows = append(flows, generator.Flow{Every: pollTime, Send: func(ctx context.Context, _ int) error {
 			// What was sent is followed to its end, also when the time is over.
 			one, cancel := context.WithTimeout(context.WithoutCancel(ctx), pace.Of(attemptTime))
@@ -120,7 +117,6 @@ func (t *traffic) send(ctx context.Context) error {
 	}
 	defer generator.Start(ctx, func(err error) { t.log.Warn("Attempt was not made", "err", err) }, flows...).Stop()
 	<-ctx.Done()
-	return nil
 }
 
 func (t *traffic) add(a *attempt) {
@@ -138,12 +134,8 @@ type sender struct {
 	rng     *rand.Rand
 }
 
-func (t *traffic) sender(user uint64) (*sender, error) {
-	a, err := devnet.User(user)
-	if err != nil {
-		return nil, err
-	}
-	return &sender{t, a, rand.New(rand.NewPCG(t.seed, user))}, nil
+func (t *traffic) sender(user uint64) *sender {
+	return &sender{t, devnet.MustUser(user), rand.New(rand.NewPCG(t.seed, user))}
 }
 
 // operator is one of them, whoever leads.
@@ -182,23 +174,17 @@ func (s *sender) newBundle() *devnet.Bundle { return devnet.NewBundle(onHeads{s.
 // what arrives there on to the third.
 func (s *sender) relays(ctx context.Context) error {
 	a := &attempt{way: "bundle: relay"}
-	b, _, err := s.relayed(a, 1+s.rng.IntN(2))
-	if err != nil {
-		return err
-	}
+	b, _ := s.relayed(a, 1+s.rng.IntN(2))
 	return s.bundle(ctx, a, b)
 }
 
 // relayed is a bundle that takes ETH over some chains, to accounts that nobody has used. The
 // last of them sends some of it back. Also the chain on which that is.
-func (s *sender) relayed(a *attempt, hops int) (*devnet.Bundle, uint64, error) {
+func (s *sender) relayed(a *attempt, hops int) (*devnet.Bundle, uint64) {
 	chains, from, value := s.chains(), s.account, eth.Ether(1).ToBig()
 	b := s.newBundle()
 	for i := range hops {
-		to, err := devnet.FreshAccount()
-		if err != nil {
-			return nil, 0, err
-		}
+		to := devnet.MustFresh()
 		b.Tx(from, devnet.SendETH(chains[i], 0, to.Address, chains[i+1], value)).Relay(chains[i+1])
 		from, value = to, new(big.Int).Div(value, big.NewInt(2))
 	}
@@ -206,7 +192,7 @@ func (s *sender) relayed(a *attempt, hops int) (*devnet.Bundle, uint64, error) {
 	if hops > 1 {
 		a.way += fmt.Sprintf(" over %d chains", hops+1)
 	}
-	return b.Tx(from, devnet.Transfer(chains[hops], 0, s.account.Address, value)), chains[hops], nil
+	return b.Tx(from, devnet.Transfer(chains[hops], 0, s.account.Address, value)), chains[hops]
 }
 
 // later executes a message that is in an earlier block, by a transaction of the user's own:
@@ -245,11 +231,8 @@ func (s *sender) forgedBundle(ctx context.Context) error {
 	a, chain := &attempt{way: "bundle: execution"}, s.chains()[0]
 	b := s.newBundle()
 	if s.rng.IntN(3) == 0 {
-		var err error
 		a.way = "bundle: relay, execution"
-		if b, chain, err = s.relayed(a, 1); err != nil {
-			return err
-		}
+		b, chain = s.relayed(a, 1)
 	}
 	m, f, err := s.forge(ctx, chain)
 	if err != nil {

@@ -50,8 +50,7 @@ func (s *site) until(what string, works func() error) {
 func (s *site) servesReplica(follower string) {
 	t, replica := s.t, s.startReplica(follower)
 	defer s.stop("replica", "replica's client")
-	wallet, err := devnet.User(9)
-	require.NoError(t, err)
+	wallet := devnet.MustUser(9)
 	send := func(tx devnet.Tx, nonce uint64, gwei int64) common.Hash {
 		tx.Nonce, tx.Tip, tx.FeeCap = nonce, big.NewInt(gwei*params.GWei), big.NewInt(20*gwei*params.GWei)
 		signed, err := wallet.Sign(tx)

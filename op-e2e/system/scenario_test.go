@@ -81,17 +81,9 @@ func (s *scenario) user(i uint64) devnet.Account {
 }
 
 // l1User is an account with money on L1. All parts have the same ones.
-func (s *scenario) l1User(i uint64) devnet.Account {
-	a, err := devnet.User(i)
-	require.NoError(s.t, err)
-	return a
-}
+func (s *scenario) l1User(i uint64) devnet.Account { return devnet.MustUser(i) }
 
-func (s *scenario) fresh() devnet.Account {
-	a, err := devnet.FreshAccount()
-	require.NoError(s.t, err)
-	return a
-}
+func (s *scenario) fresh() devnet.Account { return devnet.MustFresh() }
 
 // until waits for a condition.
 func (s *scenario) until(what string, cond func(context.Context) (bool, error)) {

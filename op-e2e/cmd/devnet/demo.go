@@ -235,10 +235,7 @@ func (s *show) all(ctx context.Context) error {
 
 func (s *show) firstSlots(ctx context.Context) error {
 	for i, a := range []*devnet.Account{&s.user, &s.shy, &s.trader, &s.maker} {
-		var err error
-		if *a, err = devnet.User(uint64(i)); err != nil {
-			return err
-		}
+		*a = devnet.MustUser(uint64(i))
 	}
 	if err := s.d.AwaitOnTime(ctx); err != nil {
 		return err
@@ -273,10 +270,7 @@ func (s *show) lagoon(ctx context.Context) error {
 
 // ethBundle: the user sends ETH from A to a new account on B, which spends it there.
 func (s *show) ethBundle(ctx context.Context) error {
-	fresh, err := devnet.FreshAccount()
-	if err != nil {
-		return err
-	}
+	fresh := devnet.MustFresh()
 	s.say("bundle 1: send 1 ETH on %d, relay it to a new account on %d, spend half of it there", chainA, chainB)
 	st, err := s.d.NewBundle().
 		Tx(s.user, devnet.SendETH(chainA, 0, fresh.Address, chainB, ether(1))).
@@ -301,10 +295,7 @@ func (s *show) ethBundle(ctx context.Context) error {
 
 // tokenBundle: the same with an ERC-7802 token that the user makes on A first.
 func (s *show) tokenBundle(ctx context.Context) error {
-	friend, err := devnet.FreshAccount()
-	if err != nil {
-		return err
-	}
+	friend := devnet.MustFresh()
 	token, amount := s.d.Genesis().TestTokenV2, big.NewInt(1000)
 	half := new(big.Int).Div(amount, big.NewInt(2))
 	before, err := s.d.BalanceOf(ctx, chainB, token, s.user.Address)
@@ -341,10 +332,7 @@ func (s *show) tokenBundle(ctx context.Context) error {
 // relay: a plain transaction on A sends ETH to a new account on B. Nobody relays it but the
 // sequencer, whose policy is to.
 func (s *show) relay(ctx context.Context) error {
-	fresh, err := devnet.FreshAccount()
-	if err != nil {
-		return err
-	}
+	fresh := devnet.MustFresh()
 	s.say("a plain transaction sends 1 ETH from %d to a new account on %d; the sequencer relays it", chainA, chainB)
 	r, err := s.d.SendMessage(ctx, s.user, devnet.SendETH(chainA, 0, fresh.Address, chainB, ether(1)), fresh.Address, chainB)
 	if err != nil {
@@ -427,10 +415,7 @@ func (s *show) accountStates(ctx context.Context, accounts ...common.Address) (m
 
 // revertingBundle: two good transactions and a relay, and a last one that reverts.
 func (s *show) revertingBundle(ctx context.Context) error {
-	fresh, err := devnet.FreshAccount()
-	if err != nil {
-		return err
-	}
+	fresh := devnet.MustFresh()
 	before, err := s.accountStates(ctx, s.shy.Address, fresh.Address)
 	if err != nil {
 		return err
@@ -571,10 +556,7 @@ func (s *show) arbitrage(ctx context.Context) error {
 // refund: the user signs a transaction on A. The trader's bundle follows it with one on B, and pays for the user's
 // gas.
 func (s *show) refund(ctx context.Context) error {
-	friend, err := devnet.FreshAccount()
-	if err != nil {
-		return err
-	}
+	friend := devnet.MustFresh()
 	s.say("bundle 5: follow a user's transaction on %d with one on %d, and give its sender the gas back", chainA, chainB)
 	f, err := s.d.Follow(ctx, s.user, devnet.Transfer(chainA, 0, friend.Address, ether(1)),
 		s.trader, devnet.Tx{Chain: chainB, To: friend.Address, Tip: new(big.Int).Div(ether(1), big.NewInt(1e8))}, 1e14)

@@ -28,10 +28,7 @@ type flashReport struct {
 // flashLoan: the prices still differ. Somebody without tokens borrows on A, buys there, sells on B and repays, in one call:
 // first by an ordinary transaction, then by an intent.
 func (s *show) flashLoan(ctx context.Context) error {
-	owner, err := devnet.FreshAccount()
-	if err != nil {
-		return err
-	}
+	owner := devnet.MustFresh()
 	desk, err := s.market.OpenFlashDesk(ctx, s.maker, owner.Address, [2]uint64{chainA, chainB}, ether(1000))
 	if err != nil {
 		return err

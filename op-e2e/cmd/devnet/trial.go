@@ -122,10 +122,7 @@ func printBundle(c *cli.Context) error {
 	if len(chains) == 0 {
 		return fmt.Errorf("--%s: missing", chainRPCFlag.Name)
 	}
-	user, err := devnet.User(0)
-	if err != nil {
-		return err
-	}
+	user := devnet.MustUser(0)
 	at := devnet.Remote{Eth: func(chain uint64) (*ethclient.Client, error) {
 		client, err := ethclient.DialContext(c.Context, urls[chain])
 		if err != nil {

@@ -200,12 +200,8 @@ func printEndpoints(w io.Writer, d *devnet.Devnet, logFile string, noBatcher boo
 	account := func(key *ecdsa.PrivateKey, note string) {
 		fmt.Fprintf(w, "  %s  %x%s\n", crypto.PubkeyToAddress(key.PublicKey), crypto.FromECDSA(key), note)
 	}
-	for i := range 3 {
-		key, err := d.Keys().User(i)
-		if err != nil {
-			return err
-		}
-		account(key, "")
+	for i := range uint64(3) {
+		account(devnet.MustUser(i).Key, "")
 	}
 	funder, err := d.Keys().Funder()
 	if err != nil {

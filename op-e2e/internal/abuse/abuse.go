@@ -134,11 +134,7 @@ func (b *bench) prepare(ctx context.Context) (err error) {
 		}
 		b.operators = append(b.operators, c)
 	}
-	rich, err := devnet.User(0)
-	if err == nil {
-		err = b.deployBurner(ctx, rich)
-	}
-	if err != nil {
+	if err := b.deployBurner(ctx, devnet.MustUser(0)); err != nil {
 		return err
 	}
 	all, err := b.funded(ctx, strangers+2*payers)
@@ -151,17 +147,12 @@ func (b *bench) prepare(ctx context.Context) (err error) {
 
 // funded returns new accounts with ten ether each.
 func (b *bench) funded(ctx context.Context, n int) ([]devnet.Account, error) {
-	rich, err := devnet.User(0)
-	if err != nil {
-		return nil, err
-	}
+	rich := devnet.MustUser(0)
 	all := make([]devnet.Account, n)
 	for some := range slices.Chunk(all, 32) {
 		bundle := b.d.NewBundle()
 		for i := range some {
-			if some[i], err = devnet.FreshAccount(); err != nil {
-				return nil, err
-			}
+			some[i] = devnet.MustFresh()
 			bundle.Tx(rich, devnet.Transfer(b.chain, 0, some[i].Address, new(big.Int).Mul(big.NewInt(10), big.NewInt(params.Ether))))
 		}
 		if _, err := bundle.Execute(ctx); err != nil {

@@ -49,16 +49,11 @@ type Crowd struct {
 // NewCrowd returns when an unused account of the development mnemonic has funded the crowd.
 func (w *Workload) NewCrowd(ctx context.Context, chain, funder uint64) (*Crowd, error) {
 	c := &Crowd{w: w, chain: chain, members: make([]devnet.Account, crowdSize)}
-	from, err := devnet.User(funder)
-	if err != nil {
-		return nil, err
-	}
+	from := devnet.MustUser(funder)
 	operator := w.operators[0]
 	funds := new(big.Int).Mul(big.NewInt(500), big.NewInt(params.Ether))
 	for i := range c.members {
-		if c.members[i], err = devnet.FreshAccount(); err != nil {
-			return nil, err
-		}
+		c.members[i] = devnet.MustFresh()
 		if err := operator.post(ctx, from, devnet.Transfer(chain, uint64(i), c.members[i].Address, funds), false); err != nil {
 			return nil, fmt.Errorf("funding a crowd on chain %d: %w", chain, err)
 		}

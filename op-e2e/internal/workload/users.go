@@ -61,15 +61,13 @@ func (s *sender) send(ctx context.Context, i int) error {
 	ctx, cancel := context.WithTimeout(ctx, s.w.patience())
 	defer cancel()
 	s.node = s.rng.IntN(len(s.w.operators))
-	payee, err := devnet.FreshAccount()
-	if err != nil {
-		return err
-	}
+	payee := devnet.MustFresh()
 	r := &history.Request{Kind: s.Kind, Chain: s.From, Sender: s.account.Address}
 	if turn := i % (1 + len(s.Then)); turn > 0 {
 		r.Kind = s.Then[turn-1]
 	}
 	before := maps.Clone(s.nonces)
+	var err error
 	switch r.Kind {
 	case history.Transaction:
 		err = s.transact(ctx, r, devnet.Transfer(s.From, 0, payee.Address, common.Big1))
