@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 )
 
 // In slots, so that a longer block time makes every wait more patient.
@@ -76,9 +78,10 @@ func (k *timekeeper) glance(ctx context.Context) (string, error) {
 	from, err := k.read(ctx)
 	to := from
 	if err == nil && !k.onTime(from) {
-		if err = sleep(ctx, glanceSlots*k.slot); err == nil {
-			to, err = k.read(ctx)
+		if !generator.Sleep(ctx, glanceSlots*k.slot) {
+			return "", context.Cause(ctx)
 		}
+		to, err = k.read(ctx)
 	}
 	if err != nil {
 		return "", err
@@ -113,8 +116,8 @@ func (k *timekeeper) await(ctx context.Context) (time.Duration, error) {
 				told = now
 			}
 		}
-		if err := sleep(ctx, k.slot/2); err != nil {
-			return last.age(), fmt.Errorf("waiting for heads on time, which are %v old: %w", last.age(), err)
+		if !generator.Sleep(ctx, k.slot/2) {
+			return last.age(), fmt.Errorf("waiting for heads on time, which are %v old: %w", last.age(), context.Cause(ctx))
 		}
 	}
 }
@@ -125,13 +128,4 @@ func (k *timekeeper) tell(from, to reading) error {
 		k.say("%s", line)
 	}
 	return err
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	case <-time.After(d):
-		return nil
-	}
 }

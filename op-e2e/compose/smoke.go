@@ -12,6 +12,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 )
 
 // Report is what the smoke test writes.
@@ -172,7 +173,8 @@ func (s *smoke) containers(ctx context.Context) error {
 			case c.Healthy():
 				s.rep.Healthy++
 			case !c.Done():
-				return false, errors.Join(fmt.Errorf("%s: %s", c.Service, c.Status), sleep(ctx, time.Second)) // each look starts docker
+				generator.Sleep(ctx, time.Second) // each look starts docker
+				return false, fmt.Errorf("%s: %s", c.Service, c.Status)
 			}
 		}
 		return true, nil

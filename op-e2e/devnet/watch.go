@@ -2,17 +2,16 @@ package devnet
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/ethclient"
-	"github.com/ethereum/go-ethereum/log"
 
-	"github.com/ethereum-optimism/optimism/op-service/clock"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 )
 
 // BlockSeen is a new head of one chain, as a user of its RPC saw it.
@@ -37,11 +36,9 @@ type SlotSeen struct {
 
 // Watch gives the slots as they happen, from the engines' public RPC alone.
 type Watch struct {
-	log    log.Logger
 	chains []uint64
 	out    chan SlotSeen
-	cancel context.CancelFunc
-	done   sync.WaitGroup
+	flows  *generator.Generator
 	blocks chan BlockSeen
 }
 
@@ -53,16 +50,12 @@ func (d *Devnet) Watch() *Watch { return d.ops[0].Watch() }
 
 // Watch starts watching all chains at this operator until Stop.
 func (o *Operator) Watch() *Watch {
-	ctx, cancel := context.WithCancel(context.Background())
-	w := &Watch{
-		log: o.log.New("service", "watch"), chains: o.chains, cancel: cancel,
-		out: make(chan SlotSeen, watchBuffer), blocks: make(chan BlockSeen, 64),
-	}
+	w := &Watch{chains: o.chains, out: make(chan SlotSeen, watchBuffer), blocks: make(chan BlockSeen, 64)}
+	flows := []generator.Flow{{Send: w.gather}}
 	for _, id := range o.chains {
-		url := o.EngineWS(id)
-		w.done.Go(func() { w.follow(ctx, id, url) })
+		flows = append(flows, w.follow(id, o.EngineWS(id)))
 	}
-	w.done.Go(func() { w.gather(ctx) })
+	w.flows = generator.Start(context.Background(), func(err error) { o.log.Debug("No heads come", "service", "watch", "err", err) }, flows...)
 	return w
 }
 
@@ -70,22 +63,16 @@ func (o *Operator) Watch() *Watch {
 func (w *Watch) Slots() <-chan SlotSeen { return w.out }
 
 // Stop ends the watch.
-func (w *Watch) Stop() {
-	w.cancel()
-	w.done.Wait()
-}
+func (w *Watch) Stop() { w.flows.Stop() }
 
 // follow reads one chain's heads, over new connections when the engine goes away.
-func (w *Watch) follow(ctx context.Context, chain uint64, url string) {
-	for ctx.Err() == nil {
+func (w *Watch) follow(chain uint64, url string) generator.Flow {
+	return generator.Flow{Every: 10 * pollInterval, Send: func(ctx context.Context, _ int) error {
 		err := FollowHeads(ctx, url, func(ctx context.Context, c *ethclient.Client, h *types.Header) error {
 			return w.add(ctx, c, chain, h)
 		})
-		if err != nil && ctx.Err() == nil {
-			w.log.Debug("No heads come", "chain", chain, "err", err)
-		}
-		_ = clock.SystemClock.SleepCtx(ctx, 10*pollInterval)
-	}
+		return fmt.Errorf("chain %d: %w", chain, err)
+	}}
 }
 
 func (w *Watch) add(ctx context.Context, c *ethclient.Client, chain uint64, h *types.Header) error {
@@ -105,13 +92,13 @@ func (w *Watch) add(ctx context.Context, c *ethclient.Client, chain uint64, h *t
 }
 
 // gather puts the chains' blocks together by slot.
-func (w *Watch) gather(ctx context.Context) {
+func (w *Watch) gather(ctx context.Context, _ int) error {
 	open := map[uint64]SlotSeen{}
 	last := map[uint64]uint64{} // by chain: the time of its newest block
 	for {
 		select {
 		case <-ctx.Done():
-			return
+			return nil
 		case b := <-w.blocks:
 			if open[b.Time].Blocks == nil {
 				open[b.Time] = SlotSeen{Slot: b.Time, Blocks: map[uint64]BlockSeen{}}

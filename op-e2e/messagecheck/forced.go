@@ -54,11 +54,10 @@ type witness struct {
 	rotation.Machine
 	mu      sync.Mutex
 	checked map[common.Hash]error // by subblock: the *executor.MessageError, nil: it is fine
-	changed chan struct{}         // closed with each, and made anew
 }
 
 func newWitness() *witness {
-	return &witness{checked: map[common.Hash]error{}, changed: make(chan struct{})}
+	return &witness{checked: map[common.Hash]error{}}
 }
 
 func (w *witness) wrap(m rotation.Machine) rotation.Machine {
@@ -74,8 +73,6 @@ func (w *witness) Verify(ctx context.Context, sub *sequence.Subblock) error {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.checked[sub.Hash()] = err
-		close(w.changed)
-		w.changed = make(chan struct{})
 	}
 	return err
 }
@@ -91,20 +88,12 @@ func (w *witness) verdict(sub common.Hash) *executor.MessageError {
 
 // await returns when a subblock is checked, or ctx has ended.
 func (w *witness) await(ctx context.Context, sub common.Hash) {
-	for {
+	_ = devnet.WaitFor(ctx, "a verdict", func(context.Context) (bool, error) {
 		w.mu.Lock()
+		defer w.mu.Unlock()
 		_, ok := w.checked[sub]
-		changed := w.changed
-		w.mu.Unlock()
-		if ok {
-			return
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return
-		}
-	}
+		return ok, nil
+	})
 }
 
 // refused are the messages it has refused subblocks for.
