@@ -4,10 +4,8 @@ import (
 	"context"
 	"crypto/ecdsa"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
-	"strconv"
 	"sync"
 	"syscall"
 	"time"
@@ -68,14 +66,13 @@ type clientOutput struct {
 
 // Geth is one chain's execution client, op-geth or op-reth, as a process of its own.
 type Geth struct {
-	cfg       engineConfig
-	program   clientProgram
-	binary    string
-	http      string // host:port
-	auth      string // host:port
-	mu        sync.Mutex
-	proc      *Child
-	stopsSelf bool // the process is being ended by us
+	cfg     engineConfig
+	program clientProgram
+	binary  string
+	http    string // host:port
+	auth    string // host:port
+	mu      sync.Mutex
+	proc    *Child
 }
 
 // startClient makes the database if there is none, and runs the process until it serves RPC.
@@ -160,12 +157,12 @@ func (g *Geth) Start(ctx context.Context) error {
 	mu.Lock()
 	g.http, g.auth = endpoints[false], endpoints[true]
 	mu.Unlock()
-	g.proc, g.stopsSelf = p, false
+	g.proc = p
 	go func() {
 		<-p.Done()
 		g.mu.Lock()
 		defer g.mu.Unlock()
-		if !g.stopsSelf && g.proc == p {
+		if g.proc == p { // else we have ended it
 			l.Error("The engine's process ended by itself", "err", p.err)
 		}
 	}()
@@ -206,7 +203,7 @@ func (g *Geth) take() *Child {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	p := g.proc
-	g.proc, g.stopsSelf = nil, true
+	g.proc = nil
 	return p
 }
 
@@ -220,14 +217,7 @@ func (g *Geth) PID() int {
 	return g.proc.PID()
 }
 
-func portOf(hostport string) int {
-	_, port, err := net.SplitHostPort(hostport)
-	if err != nil {
-		return 0
-	}
-	n, _ := strconv.Atoi(port)
-	return n
-}
+func portOf(hostport string) int { return urlPort("//" + hostport) }
 
 // engineStopTime is how long an engine may take to write its state when it is stopped.
 const engineStopTime = 30 * time.Second

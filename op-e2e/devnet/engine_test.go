@@ -26,7 +26,7 @@ import (
 // that refuses it: engines of both kinds have the manual's settings, and serve the same methods.
 func TestEnginesAsDocumented(t *testing.T) {
 	t.Parallel()
-	bin := testGeth(t)
+	bin := documented.Geth(t)
 	ctx, cancel := context.WithTimeout(context.Background(), pace.Hung())
 	defer cancel()
 	cfg := engineConfig{
@@ -106,7 +106,7 @@ func TestArchive(t *testing.T) {
 	ctx := t.Context()
 	for name, start := range map[string]func(engineConfig) (l2Engine, error){
 		"embedded": func(cfg engineConfig) (l2Engine, error) { return startEmbedded(cfg) },
-		"process":  func(cfg engineConfig) (l2Engine, error) { return startClient(ctx, opGeth{}, testGeth(t), cfg) },
+		"process":  func(cfg engineConfig) (l2Engine, error) { return startClient(ctx, opGeth{}, documented.Geth(t), cfg) },
 	} {
 		for _, fromStart := range []bool{true, false} {
 			t.Run(fmt.Sprint(name, "/", fromStart), func(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 	"github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/documented"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 )
 
@@ -23,7 +24,7 @@ import (
 // alone would be a random one, on all interfaces. Its subscriptions are wherever HTTP is.
 func TestGethWithoutPeersListensNowhere(t *testing.T) {
 	t.Parallel()
-	bin, dir := testGeth(t), t.TempDir()
+	bin, dir := documented.Geth(t), t.TempDir()
 	genesis, err := json.Marshal(enginetest.NewChain(901, 1).Genesis)
 	require.NoError(t, err)
 	file, jwt := filepath.Join(dir, "genesis.json"), filepath.Join(dir, "jwt")

@@ -133,17 +133,12 @@ func TestKeptOperators(t *testing.T) {
 	require.ErrorContains(t, c.keep(dir), "the number of operators is 4, but "+dir+" was made with 1")
 }
 
-func testGeth(t *testing.T) string {
-	t.Helper()
-	return documented.Geth(t)
-}
-
 // Transactions go from one operator's op-geth process to another's, without discovery.
 func TestGethGossip(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(context.Background(), pace.Of(10*time.Minute))
 	defer cancel()
-	bin := testGeth(t)
+	bin := documented.Geth(t)
 	chain := enginetest.NewChain(901, 2)
 	keys, err := genesis.DevKeys()
 	require.NoError(t, err)

@@ -147,7 +147,6 @@ type run struct {
 type returned struct {
 	operator int
 	back     time.Time
-	voted    time.Time // when it was seen to vote
 	set      func(ms float64)
 }
 
@@ -351,13 +350,10 @@ func last(seen [][]conductor.Head, at time.Time) (out conductor.Head, found bool
 }
 
 // first is the announcement of a block that came first.
-func first(seen [][]conductor.Head, number uint64) (conductor.Head, bool) {
-	var out conductor.Head
-	found := false
-	for _, list := range seen {
-		i := slices.IndexFunc(list, func(b conductor.Head) bool { return b.Number == number })
-		if i >= 0 && (!found || list[i].At.Before(out.At)) {
-			out, found = list[i], true
+func first(seen [][]conductor.Head, number uint64) (out conductor.Head, found bool) {
+	for _, b := range slices.Concat(seen...) {
+		if b.Number == number && (!found || b.At.Before(out.At)) {
+			out, found = b, true
 		}
 	}
 	return out, found

@@ -132,7 +132,7 @@ func (r *run) kill(ctx context.Context, i int) error {
 	k.OutageMs, k.VotesMs = report.Milliseconds(outage), report.Milliseconds(voted.Sub(start))
 	r.rep.Kills = append(r.rep.Kills, k)
 	index := len(r.rep.Kills) - 1
-	r.faults = append(r.faults, returned{o.Index(), start, voted, func(ms float64) { r.rep.Kills[index].VotesMs = ms }})
+	r.faults = append(r.faults, returned{o.Index(), start, func(ms float64) { r.rep.Kills[index].VotesMs = ms }})
 	r.summarize()
 	r.Say("kill %d of %d: operator %d at height %d, %d ms into the second: gap %.0f ms; until it votes again after %.1f s, worst %.0f ms (median gap so far %.0f ms)",
 		i+1, r.cfg.Kills, k.Operator, k.Height, k.PhaseMs, k.GapMs, k.VotesMs/1000, k.OutageMs, r.rep.CommitGap.P50)
@@ -230,7 +230,7 @@ func (r *run) absent(ctx context.Context, what string, long time.Duration, away,
 		return f, err
 	}
 	f.Gap, f.VotesAgain, f.Lateness = report.Milliseconds(gap), report.Milliseconds(voted.Sub(start)), report.SpreadOf(r.lateness(at, voted, others))
-	r.faults = append(r.faults, returned{o.Index(), start, voted, func(ms float64) { f.VotesAgain = ms }})
+	r.faults = append(r.faults, returned{o.Index(), start, func(ms float64) { f.VotesAgain = ms }})
 	r.Say("first gap %.0f ms, worst %.0f ms; it votes again %.1f s after it is back", f.FirstGap, f.Gap, f.VotesAgain/1000)
 	return f, nil
 }

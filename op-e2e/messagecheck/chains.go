@@ -106,7 +106,7 @@ func (r *run) executedMessages(ctx context.Context, upTo map[uint64]uint64) (map
 					}
 					if m != nil {
 						p := placed{chain, receipt.TxHash}
-						out[p] = append(out[p], executedMessage{m.Timestamp, slotOf(r.d, chain, n)})
+						out[p] = append(out[p], executedMessage{m.Timestamp, r.d.Genesis().Rollup[chain].TimestampForBlock(n)})
 					}
 				}
 			}

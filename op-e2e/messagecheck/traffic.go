@@ -343,21 +343,10 @@ func (s *sender) transaction(ctx context.Context, a *attempt, m messages.Message
 			a.why = "the ingress check has nothing against it"
 		}
 	}
-	c, err := o.Eth(tx.Chain)
+	p, err := s.post(ctx, o, tx)
 	if err != nil {
 		return err
 	}
-	if tx.Nonce, err = c.NonceAt(ctx, s.account.Address, nil); err != nil {
-		return err
-	}
-	signed, err := s.account.Sign(tx)
-	if err != nil {
-		return err
-	}
-	if err := c.SendTransaction(ctx, signed); err != nil {
-		return fmt.Errorf("chain %d, pool of operator %d: %w", tx.Chain, o.Index(), err) // it was not sent
-	}
-	p := placed{tx.Chain, signed.Hash()}
 	a.txs, a.verdict = []placed{p}, unknown
 	defer s.t.add(a)
 	receipt, err := s.t.mined(ctx, p)
@@ -376,6 +365,25 @@ func (s *sender) transaction(ctx context.Context, a *attempt, m messages.Message
 		a.verdict, a.rule = refused, byContract
 	}
 	return nil
+}
+
+// post gives the sender's next transaction to an operator's pool.
+func (s *sender) post(ctx context.Context, o *devnet.Operator, tx devnet.Tx) (p placed, _ error) {
+	c, err := o.Eth(tx.Chain)
+	if err != nil {
+		return p, err
+	}
+	if tx.Nonce, err = c.NonceAt(ctx, s.account.Address, nil); err != nil {
+		return p, err
+	}
+	signed, err := s.account.Sign(tx)
+	if err != nil {
+		return p, err
+	}
+	if err := c.SendTransaction(ctx, signed); err != nil {
+		return p, fmt.Errorf("chain %d, pool of operator %d: %w", tx.Chain, o.Index(), err)
+	}
+	return placed{tx.Chain, signed.Hash()}, nil
 }
 
 // check asks an operator what an engine's pool asks about a transaction that executes
@@ -454,22 +462,11 @@ func (s *sender) initiate(ctx context.Context, source, dest uint64) (messages.Me
 	fail := func(err error) (messages.Message, error) {
 		return none, fmt.Errorf("sending a message on chain %d: %w", source, err)
 	}
-	c, err := s.operator().Eth(source)
+	p, err := s.post(ctx, s.operator(), devnet.SendETH(source, 0, s.account.Address, dest, big.NewInt(1)))
 	if err != nil {
 		return fail(err)
 	}
-	nonce, err := c.NonceAt(ctx, s.account.Address, nil)
-	if err != nil {
-		return fail(err)
-	}
-	tx, err := s.account.Sign(devnet.SendETH(source, nonce, s.account.Address, dest, big.NewInt(1)))
-	if err != nil {
-		return fail(err)
-	}
-	if err := c.SendTransaction(ctx, tx); err != nil {
-		return fail(err)
-	}
-	r, err := s.t.mined(ctx, placed{source, tx.Hash()})
+	r, err := s.t.mined(ctx, p)
 	if err != nil {
 		return fail(err)
 	}
@@ -477,15 +474,9 @@ func (s *sender) initiate(ctx context.Context, source, dest uint64) (messages.Me
 		if l.Address != predeploys.L2toL2CrossDomainMessengerAddr {
 			continue
 		}
-		m := devnet.MessageOf(l, source, slotOf(s.t.d, source, l.BlockNumber))
+		m := devnet.MessageOf(l, source, s.t.d.Genesis().Rollup[source].TimestampForBlock(l.BlockNumber))
 		s.t.book.add(m)
 		return m, nil
 	}
-	return fail(fmt.Errorf("transaction %s has status %d and sent none", tx.Hash(), r.Status))
-}
-
-// slotOf is the timestamp of a chain's block.
-func slotOf(d *devnet.Devnet, chain, number uint64) uint64 {
-	r := d.Genesis().Rollup[chain]
-	return r.Genesis.L2Time + number*r.BlockTime
+	return fail(fmt.Errorf("transaction %s has status %d and sent none", p.tx, r.Status))
 }

@@ -44,12 +44,9 @@ type Spread struct {
 
 // SpreadOf is the spread of some times, all 0 if there are none.
 func SpreadOf(values []time.Duration) Spread {
-	if len(values) == 0 {
-		return Spread{}
-	}
 	return Spread{
 		P50: Milliseconds(Percentile(values, 50)), P99: Milliseconds(Percentile(values, 99)),
-		Max: Milliseconds(slices.MaxFunc(values, cmp.Compare[time.Duration])),
+		Max: Milliseconds(Percentile(values, 100)),
 	}
 }
 
@@ -63,9 +60,6 @@ func Percentile(values []time.Duration, p float64) time.Duration {
 		return 0
 	}
 	sorted := slices.SortedFunc(slices.Values(values), cmp.Compare[time.Duration])
-	rank := int(p / 100 * float64(len(sorted)))
-	if float64(rank) < p/100*float64(len(sorted)) {
-		rank++
-	}
+	rank := int(math.Ceil(p / 100 * float64(len(sorted))))
 	return sorted[min(max(rank, 1), len(sorted))-1]
 }

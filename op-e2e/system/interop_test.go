@@ -45,10 +45,6 @@ func executesFromPool(s *scenario) {
 	sender, executes := s.user(3), s.user(4)
 	c := s.engine(chainB)
 	nonce := s.nonce(chainB, executes.Address)
-	sent := func() messages.Message {
-		txs := s.executes(s.NewBundle().Tx(sender, devnet.SendETH(chainA, 0, s.fresh().Address, chainB, ether(1))))
-		return s.message(chainA, txs[0].TxHash)
-	}
 	send := func(m messages.Message) (common.Hash, error) {
 		tx, err := devnet.ValidateMessage(chainB, nonce, m, true)
 		require.NoError(s.t, err)
@@ -56,7 +52,7 @@ func executesFromPool(s *scenario) {
 		return signed.Hash(), c.SendTransaction(s.ctx, signed)
 	}
 	for range 2 {
-		m := sent()
+		m := s.sendMessage(sender)
 		forged := m
 		forged.PayloadHash[0] ^= 1
 		_, err := send(forged)

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/stretchr/testify/require"
 
@@ -149,17 +148,12 @@ func superRoot(s *scenario) {
 // sender of the bundle learns which rule.
 func forgedMessages(s *scenario) {
 	u := s.user(6)
-	// A real message of chain A that everybody may execute on B.
-	sent := func() messages.Message {
-		txs := s.executes(s.NewBundle().Tx(u, devnet.SendETH(chainA, 0, s.fresh().Address, chainB, ether(1))))
-		return s.message(chainA, txs[0].TxHash)
-	}
 	validate := func(m messages.Message, declared bool) *devnet.Bundle {
 		tx, err := devnet.ValidateMessage(chainB, 0, m, declared)
 		require.NoError(s.t, err)
 		return s.NewBundle().Tx(u, tx)
 	}
-	old := sent()
+	old := s.sendMessage(u)
 	s.executes(validate(old, true)) // the control: as it is, it is executed
 
 	for name, c := range map[string]struct {
@@ -178,7 +172,7 @@ func forgedMessages(s *scenario) {
 	} {
 		s.t.Run(name, func(t *testing.T) {
 			s := s.in(t)
-			m := sent()
+			m := s.sendMessage(u)
 			c.forge(&m)
 			f := s.refuses(validate(m, !c.undeclared))
 			require.Contains(t, f.Reason, c.rule)
@@ -196,7 +190,7 @@ func forgedMessages(s *scenario) {
 	})
 	s.t.Run("alone through the pool", func(t *testing.T) {
 		s := s.in(t)
-		m := sent()
+		m := s.sendMessage(u)
 		m.PayloadHash[0] ^= 1
 		tx, err := devnet.ValidateMessage(chainB, 0, m, true)
 		require.NoError(t, err)
@@ -205,15 +199,13 @@ func forgedMessages(s *scenario) {
 	})
 }
 
-// message reads the SentMessage of a transaction as what executes it names it.
-func (s *scenario) message(chain uint64, tx common.Hash) messages.Message {
-	s.t.Helper()
-	c := s.engine(chain)
-	r, err := c.TransactionReceipt(s.ctx, tx)
+// sendMessage returns a real message of chain A that everybody may execute on B.
+func (s *scenario) sendMessage(from devnet.Account) messages.Message {
+	txs := s.executes(s.NewBundle().Tx(from, devnet.SendETH(chainA, 0, s.fresh().Address, chainB, ether(1))))
+	c := s.engine(chainA)
+	r, err := c.TransactionReceipt(s.ctx, txs[0].TxHash)
 	require.NoError(s.t, err)
-	h, err := c.HeaderByHash(s.ctx, r.BlockHash)
-	require.NoError(s.t, err)
-	return devnet.MessageOf(sentMessage(s.t, r), chain, h.Time)
+	return devnet.MessageOf(sentMessage(s.t, r), chainA, txs[0].Timestamp)
 }
 
 func sentMessage(t *testing.T, r *types.Receipt) *types.Log {

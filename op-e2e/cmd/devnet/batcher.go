@@ -15,7 +15,6 @@ import (
 
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/log"
-	gethrpc "github.com/ethereum/go-ethereum/rpc"
 	"github.com/urfave/cli/v2"
 
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
@@ -164,18 +163,13 @@ func awaitSequencer(ctx context.Context, cfg devnet.BatcherConfig) (*rollup.Conf
 func activeChain(ctx context.Context, url string) (*rollup.Config, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	node, err := gethrpc.DialContext(ctx, url)
-	if err != nil {
-		return nil, err
-	}
-	defer node.Close()
 	var active bool
-	if err := node.CallContext(ctx, &active, "admin_sequencerActive"); err != nil {
+	if err := askOnce(ctx, url, &active, "admin_sequencerActive"); err != nil {
 		return nil, err
 	}
 	if !active {
 		return nil, fmt.Errorf("admin_sequencerActive is false at %s", url)
 	}
 	chain := new(rollup.Config)
-	return chain, node.CallContext(ctx, chain, "optimism_rollupConfig")
+	return chain, askOnce(ctx, url, chain, "optimism_rollupConfig")
 }

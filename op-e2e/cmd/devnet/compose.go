@@ -162,11 +162,9 @@ func composeDo(f func(*compose.Devnet, context.Context) error, within time.Durat
 }
 
 func composeLogs(c *cli.Context) error {
-	d, err := compose.Open(c.Context, c.Path(composeDirFlag.Name), c.App.Writer)
-	if err != nil {
-		return err
-	}
-	return d.Logs(c.Context, c.Bool(followFlag.Name), c.Int(tailFlag.Name), c.Args().Slice())
+	return composeDo(func(d *compose.Devnet, ctx context.Context) error {
+		return d.Logs(ctx, c.Bool(followFlag.Name), c.Int(tailFlag.Name), c.Args().Slice())
+	}, 0)(c)
 }
 
 func composeSmoke(c *cli.Context) error {

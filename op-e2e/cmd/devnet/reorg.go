@@ -1,10 +1,8 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/rpc"
@@ -31,16 +29,9 @@ func reorg(c *cli.Context) error {
 		}
 		url = e.L1
 	}
-	ctx, cancel := context.WithTimeout(c.Context, time.Minute)
-	defer cancel()
-	node, err := rpc.DialContext(ctx, url)
-	if err != nil {
-		return err
-	}
-	defer node.Close()
 	depth := c.Uint64(depthFlag.Name)
 	var head types.Header
-	if err := node.CallContext(ctx, &head, "devnet_reorg", depth); err != nil {
+	if err := askOnce(c.Context, url, &head, "devnet_reorg", depth); err != nil {
 		if _, refused := errors.AsType[rpc.Error](err); refused {
 			return err
 		}
