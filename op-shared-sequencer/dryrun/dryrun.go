@@ -61,8 +61,9 @@ type Runner struct {
 	mu     sync.Mutex
 	newest *State // nil before the first slot
 	// latest has the newest state with a block of each chain, as not all chains are in every slot.
-	latest *states
-	next   chan struct{} // closed when another slot is shown
+	latest  *states
+	next    chan struct{} // closed when another slot is shown
+	stalled *State        // whose hand-over was awaited in vain
 }
 
 type states struct {
@@ -120,18 +121,20 @@ const handOverTime = 250 * time.Millisecond
 // current returns the newest state, and a channel that is closed when another slot is shown.
 func (r *Runner) current(ctx context.Context) (*State, <-chan struct{}) {
 	r.mu.Lock()
-	s, next := r.newest, r.next
+	s, next, stalled := r.newest, r.next, r.stalled
 	r.mu.Unlock()
-	if s == nil || len(s.agreed) == 0 || !s.agreed[len(s.agreed)-1].Last() {
+	if s == nil || s == stalled || len(s.agreed) == 0 || !s.agreed[len(s.agreed)-1].Last() {
 		return s, next
 	}
 	select {
 	case <-next:
 	case <-ctx.Done():
 	case <-time.After(handOverTime):
+		stalled = s
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.stalled = stalled
 	return r.newest, r.next
 }
 

@@ -87,13 +87,19 @@ var errOtherHead = errors.New("the chain has another head here")
 // Rehearse runs calls at the start of the block after a head, and returns the last one that has begun. That is Stopped if it
 // calls another chain.
 func (r *Runner) Rehearse(ctx context.Context, chain sequence.ChainID, head uint64, calls []engine.Call) (last engine.Probed, err error) {
+	r.mu.Lock()
+	state := r.latest.of[chain]
+	r.mu.Unlock()
+	if state == nil || state.Blocks[chain].Chain.Aside() { // a slow engine gets no more work
+		return last, ErrNoSlot
+	}
 	err = r.atOpening(ctx, chain, func(ctx context.Context, s engine.Session) error {
 		if s.Header().Number != head+1 {
 			last.Err = errOtherHead
 			return nil
 		}
 		// The first call only names whose call of Want counts.
-		last, err = engine.Probe(ctx, s, engine.Call{From: synccall.Simulator, To: intent.RouterV2, Gas: params.TxGas, StopAt: synccall.Want, Then: calls})
+		last, err = engine.Probe(engine.Passive(ctx), s, engine.Call{From: synccall.Simulator, To: intent.RouterV2, Gas: params.TxGas, StopAt: synccall.Want, Then: calls})
 		if n := len(last.Then); n > 0 {
 			last = last.Then[n-1]
 		}

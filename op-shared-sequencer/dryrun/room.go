@@ -40,7 +40,7 @@ func addSurcharges(res *bundlepool.BundleResult, quotes map[sequence.ChainID]*qu
 
 // open opens a session. A roomy one has space for the next block's transactions too, which has no parent to be opened on yet.
 func (b Block) open(ctx context.Context, roomy bool) (engine.Session, error) {
-	if !roomy {
+	if ctx = engine.Passive(ctx); !roomy {
 		return b.Chain.Engine.Open(ctx, b.Parent, b.Attributes)
 	}
 	attrs, gas := *b.Attributes, *b.Attributes.GasLimit*2

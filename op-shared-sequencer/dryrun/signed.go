@@ -23,7 +23,9 @@ var (
 // Signed says whether a contract accepts a signature of an intent, at the start of its home chain's open block.
 func (r *Runner) Signed(ctx context.Context, in *intent.Intent, account common.Address, signature []byte) (accepts bool) {
 	_ = r.atOpening(ctx, sequence.ChainID(in.Chains[0]), func(ctx context.Context, session engine.Session) error {
-		accepts = Accepts(ctx, session, in, account, signature)
+		if accepts = Accepts(ctx, session, in, account, signature); !accepts {
+			return engine.ErrSessionClosed // it may be, so the next call gets a new one
+		}
 		return nil
 	})
 	return accepts

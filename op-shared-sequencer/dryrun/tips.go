@@ -127,7 +127,7 @@ func readQuote(next Block, recent []sealed) *quote {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), quoteTime)
 	defer cancel()
-	session, err := next.Chain.Engine.Open(ctx, next.Parent, next.Attributes)
+	session, err := next.open(ctx, false)
 	if err != nil {
 		return nil
 	}

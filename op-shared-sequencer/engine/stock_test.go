@@ -214,3 +214,29 @@ func TestStockReadsAhead(t *testing.T) {
 	require.Equal(t, before, reads.Load())
 	r.seal(s)
 }
+
+// After a rewind, a user's simulation may still name the block that was taken back.
+func TestStockSimulationMovesNoHead(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, enginetest.NewChain(901, 2), (*rig).stock)
+	first := r.head()
+	r.seal(r.open())
+	lost := r.head()
+	other := r.openOn(r.e, first)
+	r.execute(other, false, r.chain.Transfer(0, 0, to(1)))
+	r.seal(other)
+	head, leading := r.head(), r.open()
+	r.addToPool(r.chain.Transfer(1, 0, to(1)))
+
+	ctx := engine.Passive(ctxFor(t))
+	_, err := r.e.Open(ctx, lost.ID(), r.chain.Attributes(lost))
+	require.ErrorIs(t, err, engine.ErrUnavailable)
+	require.Equal(t, head, r.head())
+	older, err := r.e.Open(ctx, first.ID(), r.chain.Attributes(first))
+	require.NoError(t, err)
+	require.Zero(t, r.account(older, enginetest.Accounts(1)[0].Addr).Nonce)
+	require.NoError(t, older.Discard(ctx))
+	filled, _, err := leading.Fill(ctxFor(t), engine.FillOptions{})
+	require.NoError(t, err)
+	require.Len(t, filled, 1)
+}

@@ -219,6 +219,10 @@ func (e *Engine) follow(ctx context.Context, hash common.Hash) error {
 	e.headMu.Lock() // not while the client is asked, which may hang
 	defer e.headMu.Unlock()
 	e.states.canonical(b.Root(), hash)
+	if engine.IsPassive(ctx) && b.NumberU64() < e.chain.CurrentBlock().Number.Uint64() {
+		e.chain.AddRemoteHeader(b.Header())
+		return nil
+	}
 	e.chain.SetRemoteHead(b)
 	e.auditLater(hash)
 	return nil
@@ -333,6 +337,9 @@ func (e *Engine) readable(ctx context.Context, parent eth.BlockID) error {
 		return err
 	}
 	if at.Hash != parent.Hash {
+		if engine.IsPassive(ctx) { // a rewind may have taken it back
+			return fmt.Errorf("%w: the client's chain does not have that block now", engine.ErrUnavailable)
+		}
 		if err := e.Client.SetHead(ctx, parent.Hash, common.Hash{}, common.Hash{}); err != nil {
 			if errors.Is(err, engine.ErrNotFound) {
 				return fmt.Errorf("%w: %w", engine.ErrUnknownParent, err)

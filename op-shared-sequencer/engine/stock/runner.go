@@ -85,7 +85,9 @@ func (r *runner) Run(header *types.Header, db *state.StateDB, tx *types.Transact
 		return engine.ErrCold
 	}
 	putOff := func() error {
-		r.e.cold.putOff(tx, fill, header.Number.Uint64())
+		if !engine.IsPassive(r.ctx) {
+			r.e.cold.putOff(tx, fill, header.Number.Uint64())
+		}
 		return engine.ErrCold
 	}
 	defer r.ran(tx)
