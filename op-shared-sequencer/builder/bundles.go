@@ -43,7 +43,7 @@ func newBundling(d *draft, m *memory, budget *outcome.Budget) *bundling {
 func (b *bundling) run(ctx context.Context) error {
 	if b.time.beforeFills() {
 		if b.Ordering.Bundles == Auction { // it waits for bids, until there is only the time left that bundles take
-			_ = b.Clock.SleepCtx(ctx, b.Times.Fill.Add(-b.Times.Rest-b.Times.Ahead-b.Times.Early).Sub(b.Clock.Now()))
+			_ = b.Clock.SleepCtx(ctx, b.Times.Fill.Add(-b.Times.Rest-b.Times.Ahead).Sub(b.Clock.Now()))
 		}
 		return b.runUntil(ctx, b.Times.Fill, b.Times.Ahead+b.Times.Early)
 	}

@@ -76,5 +76,6 @@ func (w *FillWindow) Ahead(lead time.Duration) time.Duration {
 // Lost notes that what was filled was not agreed on. Perhaps it came too late: what follows a fill takes the
 // longer the more there is.
 func (w *FillWindow) Lost() {
+	w.early.Store(0)
 	w.length.Store(int64(w.least + (w.Length()-w.least)/2))
 }

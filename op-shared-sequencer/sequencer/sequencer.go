@@ -282,4 +282,6 @@ func (s *Sequencer) Prices(id sequence.ChainID) (fees.Prices, bool) {
 }
 
 // FillLead is how long before a slot's timestamp this operator's next fill begins, if nothing is late. Slow seals do not count.
-func (s *Sequencer) FillLead() time.Duration { return s.cfg.SealLead + s.slots.Window.Length() }
+func (s *Sequencer) FillLead() time.Duration {
+	return s.cfg.SealLead + s.slots.Window.Length() + s.slots.Window.Early()
+}
