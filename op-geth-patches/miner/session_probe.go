@@ -23,6 +23,7 @@ import (
 	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/lru"
 	"github.com/ethereum/go-ethereum/core"
 	"github.com/ethereum/go-ethereum/core/tracing"
 	"github.com/ethereum/go-ethereum/core/types"
@@ -132,6 +133,16 @@ func (s *Session) probe(tx *types.Transaction, run probeRun, keep bool) (res Pro
 	return res, invalid
 }
 
+// probedCode spares each probe the analysis of the router's code.
+var probedCode = jumpDests{lru.NewCache[common.Hash, vm.BitVec](1024)}
+
+type jumpDests struct {
+	*lru.Cache[common.Hash, vm.BitVec]
+}
+
+func (c jumpDests) Load(code common.Hash) (vm.BitVec, bool) { return c.Get(code) }
+func (c jumpDests) Store(code common.Hash, v vm.BitVec)     { c.Add(code, v) }
+
 // runProbe has an EVM and a gas pool of its own, so that only the state has to be undone, however the run ends.
 func (s *Session) runProbe(tx *types.Transaction, msg *core.Message, gas *core.GasPool, run *probeRun) (res ProbeResult, _ error) {
 	env := s.env
@@ -139,6 +150,7 @@ func (s *Session) runProbe(tx *types.Transaction, msg *core.Message, gas *core.G
 	config.Tracer = &run.hooks
 	block := core.NewEVMBlockContext(env.header, s.miner.chain, &env.coinbase, s.miner.chainConfig, env.state)
 	evm := vm.NewEVM(block, env.state, s.miner.chainConfig, config)
+	evm.SetJumpDestCache(probedCode)
 	switch {
 	case run.signed:
 	case run.user:

@@ -28,7 +28,7 @@ type (
 		TxHash     common.Hash     `json:"txHash"`
 		Status     *hexutil.Uint64 `json:"status"`
 		GasUsed    hexutil.Uint64  `json:"gasUsed"`
-		Logs       []*types.Log    `json:"logs"`
+		Logs       []wireLog       `json:"logs"`
 		ReturnData hexutil.Bytes   `json:"returnData"`
 		Error      string          `json:"error"`
 		Halt       string          `json:"halt"`
@@ -41,6 +41,18 @@ type (
 
 		From   common.Address `json:"from"`
 		Sender *wireAccount   `json:"sender"`
+	}
+
+	// wireLog is a types.Log, whose own decoder takes several times as long.
+	wireLog struct {
+		Address *common.Address `json:"address"`
+		Topics  []common.Hash   `json:"topics"`
+		Data    hexutil.Bytes   `json:"data"`
+		Number  hexutil.Uint64  `json:"blockNumber"`
+		Time    hexutil.Uint64  `json:"blockTimestamp"`
+		TxHash  common.Hash     `json:"transactionHash"`
+		TxIndex hexutil.Uint    `json:"transactionIndex"`
+		Index   hexutil.Uint    `json:"logIndex"`
 	}
 
 	wireStatus struct {
@@ -132,7 +144,7 @@ func toResults(wire []wireTx, raw [][]byte) ([]TxResult, error) {
 	}
 	out := make([]TxResult, len(wire))
 	for i, w := range wire {
-		out[i] = TxResult{Hash: w.TxHash, Raw: raw[i], GasUsed: uint64(w.GasUsed), Logs: w.Logs, ReturnData: w.ReturnData, Halt: w.Halt, Trace: w.Trace}
+		out[i] = TxResult{Hash: w.TxHash, Raw: raw[i], GasUsed: uint64(w.GasUsed), Logs: make([]*types.Log, len(w.Logs)), ReturnData: w.ReturnData, Halt: w.Halt, Trace: w.Trace}
 		out[i].DepositNonce, out[i].DepositVersion = (*uint64)(w.DepositNonce), (*uint64)(w.DepositReceiptVersion)
 		out[i].GasRefund = (*uint64)(w.OpGasRefund)
 		out[i].RollupFee = w.RollupFee.ToInt()
@@ -145,8 +157,12 @@ func toResults(wire []wireTx, raw [][]byte) ([]TxResult, error) {
 			return nil, fmt.Errorf("engine gave result %d (%s) without status and without error", i, w.TxHash)
 		}
 		for j, l := range w.Logs {
-			if l == nil {
+			if l.Address == nil || l.Topics == nil || l.Data == nil {
 				return nil, fmt.Errorf("engine gave result %d (%s) with log %d missing", i, w.TxHash, j)
+			}
+			out[i].Logs[j] = &types.Log{
+				Address: *l.Address, Topics: l.Topics, Data: l.Data, BlockNumber: uint64(l.Number), BlockTimestamp: uint64(l.Time),
+				TxHash: l.TxHash, TxIndex: uint(l.TxIndex), Index: uint(l.Index),
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/core/vm"
 	"github.com/ethereum/go-ethereum/core/vm/program"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -67,4 +68,14 @@ func TestRoundTrips(t *testing.T) {
 		require.Zero(t, requests.Load())
 		c.Close()
 	}
+}
+
+func TestLogWithoutTopicsOrData(t *testing.T) {
+	t.Parallel()
+	chain := enginetest.NewChain(901, 1)
+	chain.Genesis.Alloc[to(9)] = types.Account{Code: program.New().Push0().Push0().Op(vm.LOG0).Bytes()}
+	r, tx := newRig(t, chain, fronts[0].new), chain.Call(0, 0, to(9), nil, 100_000)
+	want, got := r.execute(r.open(), false, tx), r.execute(r.openOn(r.dial(r.auth), r.head()), false, tx)
+	require.Len(t, got[0].Logs, 1)
+	require.Equal(t, asJSON(t, want[0].Logs), asJSON(t, got[0].Logs))
 }
