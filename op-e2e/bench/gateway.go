@@ -75,7 +75,7 @@ func (c *Config) gatewayLoads(ctx context.Context, r *Report, s *system, state l
 	if _, err := s.transact(ctx, callers, there(approve), func(i int) bool { return i < len(callers) }); err != nil {
 		return fmt.Errorf("approvals: %w", err)
 	}
-	got, owed := figures{}, 0.0
+	got, had := figures{}, int64(0)
 	for _, l := range []struct {
 		figure  Figure
 		senders []*sender
@@ -88,11 +88,10 @@ func (c *Config) gatewayLoads(ctx context.Context, r *Report, s *system, state l
 		{LocalWriteRate, all, write, 1, 0},
 		{RemoteWriteRate, callers, there(write), 1, 1},
 	} {
+		var sent int
 		var unsent error // also after the window
 		w, err := s.under(ctx, string(l.figure), c.pick(4, 8), []func(context.Context) error{func(window context.Context) error {
-			var sent int
 			sent, unsent = s.transact(ctx, l.senders, l.work, func(int) bool { return window.Err() == nil })
-			owed += l.paying * float64(sent)
 			return unsent
 		}})
 		first, err1 := s.balance(ctx, s.chains[0], m.Base, sink)
@@ -100,9 +99,10 @@ func (c *Config) gatewayLoads(ctx context.Context, r *Report, s *system, state l
 		if err := cmp.Or(err, unsent, err1, err2); err != nil {
 			return err
 		}
-		if paid := float64(first+second) / unit; paid < 0.99*owed {
+		if paid, owed := float64(first+second-had)/unit, l.paying*float64(sent); paid < 0.99*owed {
 			return fmt.Errorf("%s: only %.0f of %.0f calls have had their effect", l.figure, paid, owed)
 		}
+		had = first + second
 		got[l.figure] = w.rate / (1 + 3*l.remote) // a remote call has three carriers
 	}
 	r.add(s.name, got)

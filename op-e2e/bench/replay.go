@@ -59,18 +59,20 @@ func (d *deployment) withVoter(ctx context.Context, f func(slotMaker) error) err
 	return d.withOperator(ctx, 0, func(leader rotation.Machine, leaders string) error {
 		return d.withOperator(ctx, 1, func(voter rotation.Machine, voters string) error {
 			return f(func(ctx context.Context, txs []*types.Transaction) (t slotTimes, err error) {
+				var coding float64
 				var led, received *sequence.Subblock
 				if err := inOrder(
 					part{nil, func() error { return errors.Join(leader.Next(ctx), offer(ctx, leaders, txs)) }},
 					part{&t.lead, func() error { led, err = leader.Propose(ctx, nil); return err }},
 					part{nil, func() error { return leader.Commit(ctx, led, nil) }},
-					part{nil, func() error { received, err = sequence.DecodeSubblock(led.Encode()); return err }},
+					part{&coding, func() error { received, err = sequence.DecodeSubblock(led.Encode()); return err }},
 					part{nil, func() error { return errors.Join(voter.Next(ctx), offer(ctx, voters, txs)) }},
 					part{&t.verify, func() error { return voter.Verify(ctx, received) }},
 					part{&t.store, func() error { return voter.Commit(ctx, received, nil) }},
 				); err != nil {
 					return t, err
 				}
+				t.verify += coding
 				t.txs, t.bytes = float64(led.Results[0].Transactions-1), float64(len(led.Encode()))
 				return t, nil
 			})

@@ -89,7 +89,7 @@ func (c *Config) fillSlots(ctx context.Context, r *Report, d *deployment, state 
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(c.Out, "  %+v\n", t)
+		fmt.Fprintf(c.Out, "  %.0f transactions: lead %.0f, verify %.0f, store %.0f ms\n", t.txs, t.lead, t.verify, t.store)
 		if i < approach {
 			n = min(int(t.capacity(commit)), most)
 		} else if i == approach || t.capacity(commit) < worst.capacity(commit) {
