@@ -53,6 +53,9 @@ func (w *FillWindow) FilledAlone(took, most time.Duration, cutShort bool) {
 	if cutShort {
 		want = 2 * most
 	}
+	if seal := w.Seal(); seal > 0 { // it grows with the fill, and both must fit
+		want = min(want, time.Duration(float64(2*most)*float64(took)/float64(took+seal)))
+	}
 	w.early.Store(int64(max(min(want, 2*most)-min(w.Length(), most), w.Early()/2)))
 }
 
