@@ -29,7 +29,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 )
 
-func testL1Genesis(t *testing.T) *core.Genesis {
+func testL1Genesis() *core.Genesis {
 	cfg := *params.MergedTestChainConfig
 	cfg.OsakaTime, cfg.BPO1Time, cfg.BPO2Time = nil, nil, nil // as the genesis package makes it
 	user := MustUser(0)
@@ -53,7 +53,7 @@ func TestL1(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(context.Background(), pace.Hung())
 	defer cancel()
-	cfg := L1Config{Dir: t.TempDir(), Genesis: testL1Genesis(t), BlockTime: 2, Log: testlog.Logger(t, log.LevelWarn)}
+	cfg := L1Config{Dir: t.TempDir(), Genesis: testL1Genesis(), BlockTime: 2, Log: testlog.Logger(t, log.LevelWarn)}
 	l1, err := StartL1(cfg)
 	require.NoError(t, err)
 	headAbove := func(n uint64) {
