@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 )
 
 // sender is an account that only the benchmark uses, with its next nonce on each chain.
@@ -39,29 +40,19 @@ func (s *sender) next(w workload, chain uint64, i int) (*types.Transaction, erro
 var funds = new(big.Int).Mul(big.NewInt(5), big.NewInt(1e18))
 
 // newSenders makes n accounts, the same in every run.
-func newSenders(n int) ([]*sender, error) {
+func newSenders(n int) []*sender {
 	out := make([]*sender, n)
 	for i := range out {
-		key, err := crypto.ToECDSA(crypto.Keccak256(binary.BigEndian.AppendUint64([]byte("bench"), uint64(i))))
-		if err != nil {
-			return nil, err
-		}
+		key := must.Get(crypto.ToECDSA(crypto.Keccak256(binary.BigEndian.AppendUint64([]byte("bench"), uint64(i)))))
 		out[i] = &sender{Account: devnet.NewAccount(key), nonces: map[uint64]uint64{}}
 	}
-	return out, nil
+	return out
 }
 
 // fund makes n senders, and waits until they have money on every chain.
 func fund(ctx context.Context, s *system, n int) ([]*sender, error) {
-	senders, err := newSenders(n)
-	if err != nil {
-		return nil, err
-	}
-	user, err := devnet.User(0)
-	if err != nil {
-		return nil, err
-	}
-	from := []*sender{{Account: user, nonces: map[uint64]uint64{}}}
+	senders := newSenders(n)
+	from := []*sender{{Account: devnet.MustUser(0), nonces: map[uint64]uint64{}}}
 	if err := s.renumber(ctx, from); err != nil {
 		return nil, err
 	}

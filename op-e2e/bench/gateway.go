@@ -42,10 +42,7 @@ func (c *Config) gateway(ctx context.Context, r *Report) {
 }
 
 func (c *Config) gatewayLoads(ctx context.Context, r *Report, s *system, state largeState) error {
-	all, err := newSenders(wallets)
-	if err != nil {
-		return err
-	}
+	all := newSenders(wallets)
 	var callers []*sender
 	for i := 0; i < wallets; i += callerEvery {
 		callers = append(callers, all[i])

@@ -43,15 +43,12 @@ func (c *Config) onLargeState(ctx context.Context, r *Report, what string, engin
 		state, made := c.large.of[engines]
 		if !made {
 			state.holders = c.pick(50_000, 5_000_000) / Chains
-			senders, err := newSenders(wallets)
-			if err != nil {
-				return err
-			}
+			var err error
 			dc := c.on(engines, chainIDs(Chains))
 			if dc.Dir, err = os.MkdirTemp(c.large.root, ""); err != nil {
 				return err
 			}
-			if state.market, err = issue(ctx, dc, state.holders, senders); err != nil {
+			if state.market, err = issue(ctx, dc, state.holders, newSenders(wallets)); err != nil {
 				return fmt.Errorf("a large state: %w", err)
 			}
 			state.dir = dc.Dir
@@ -84,10 +81,7 @@ func (c *Config) mixed(ctx context.Context, r *Report) {
 }
 
 func (c *Config) climb(ctx context.Context, r *Report, s *system, state largeState) error {
-	senders, err := newSenders(traders)
-	if err != nil {
-		return err
-	}
+	senders := newSenders(traders)
 	if err := errors.Join(s.checkHolders(ctx, state.holders), s.renumber(ctx, senders)); err != nil {
 		return err
 	}

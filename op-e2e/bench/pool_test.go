@@ -41,8 +41,7 @@ func (p *stalePool) SendRawTransaction(raw hexutil.Bytes) (common.Hash, error) {
 }
 
 func TestFlushReleasesQueuedTransactions(t *testing.T) {
-	senders, err := newSenders(3)
-	require.NoError(t, err)
+	senders := newSenders(3)
 	sent, err := signLoad(senders, chainIDs(2), 6, transfers)
 	require.NoError(t, err)
 	pools := map[uint64]*stalePool{901: {pending: 3}, 902: {pending: 3, queued: map[common.Address]uint64{senders[2].Address: 1}}}

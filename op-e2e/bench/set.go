@@ -68,10 +68,7 @@ func (c *Config) set(ctx context.Context, r *Report) {
 // fillSlots approaches the capacity in a few slots, and then reports the slowest of the next ones.
 func (c *Config) fillSlots(ctx context.Context, r *Report, d *deployment, state largeState, commit commitCost, next slotMaker) error {
 	const approach, most = 4, mixedGasLimit / 50_000 // slots; transactions in a block
-	senders, err := newSenders(traders)
-	if err != nil {
-		return err
-	}
+	senders := newSenders(traders)
 	s, n := d.system, 1000
 	if err := s.dial(ctx, map[uint64]string{s.chains[0]: d.home.URL(network.Public, s.chains[0])}); err != nil {
 		return err

@@ -5,7 +5,6 @@ package compose
 
 import (
 	"cmp"
-	"crypto/ecdsa"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,13 +15,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/crypto"
-
 	"github.com/ethereum-optimism/optimism/op-service/ioutil"
 	"github.com/ethereum-optimism/optimism/op-service/jsonutil"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 )
 
@@ -163,21 +161,9 @@ type operator struct {
 	Power  uint64 `json:"power"`
 }
 
-// address is that of its key in the development mnemonic.
-func (m operator) address() (common.Address, error) {
-	key, err := m.key()
-	if err != nil {
-		return common.Address{}, err
-	}
-	return crypto.PubkeyToAddress(key.PublicKey), nil
-}
-
-func (m operator) key() (*ecdsa.PrivateKey, error) {
-	keys, err := genesis.DevKeys()
-	if err != nil {
-		return nil, err
-	}
-	return keys.Operator(m.Number - 1)
+// account is its key in the development mnemonic.
+func (m operator) account() devnet.Account {
+	return devnet.NewAccount(must.Get(must.Get(genesis.DevKeys()).Operator(m.Number - 1)))
 }
 
 const layoutFile = "layout.json"

@@ -352,19 +352,13 @@ func (d *Devnet) next(ctx context.Context) string {
 	for _, m := range d.layout.Members {
 		ctx, cancel := context.WithTimeout(ctx, askTime)
 		defer cancel()
-		c, err := d.reach.sequencer(ctx, m.Number)
-		if err != nil {
-			continue
-		}
-		turns, err := c.LeaderSchedule(ctx, 8)
+		turns, err := d.reach.sequencer(m.Number).LeaderSchedule(ctx, 8)
 		if err != nil {
 			continue
 		}
 		names := map[common.Address]string{{}: "the operator, which is alone"}
 		for _, o := range d.layout.Members {
-			if address, err := o.address(); err == nil {
-				names[address] = fmt.Sprint(o.Number)
-			}
+			names[o.account().Address] = fmt.Sprint(o.Number)
 		}
 		var out []string
 		for _, t := range turns {

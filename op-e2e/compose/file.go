@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/ecdsa"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/network"
 )
 
@@ -273,17 +273,13 @@ func (l *layout) addPosters(f *file, g *genesis.Output, n *network.Network) erro
 	if l.Blobs {
 		da = "blobs"
 	}
-	keys, err := genesis.DevKeys()
-	if err != nil {
-		return err
-	}
+	keys := must.Get(genesis.DevKeys())
 	for _, id := range l.ChainIDs {
 		c, err := n.Batcher(id)
-		key, keyErr := keys.Batcher(id)
-		if err := errors.Join(err, keyErr); err != nil {
+		if err != nil {
 			return err
 		}
-		c.Set("private-key", hexKey(key)).Unset("rpc.addr", "rpc.port")
+		c.Set("private-key", hexKey(must.Get(keys.Batcher(id)))).Unset("rpc.addr", "rpc.port")
 		f.add(batcherService(id), service{
 			Image: image("op-batcher"),
 			Command: slices.Concat([]string{
@@ -296,10 +292,6 @@ func (l *layout) addPosters(f *file, g *genesis.Output, n *network.Network) erro
 			DependsOn:   depends, Networks: networks,
 		})
 	}
-	key, err := keys.Proposer(l.ChainIDs[0])
-	if err != nil {
-		return err
-	}
 	f.add(proposerService, service{
 		Image: image("op-proposer"),
 		Command: append([]string{
@@ -308,7 +300,7 @@ func (l *layout) addPosters(f *file, g *genesis.Output, n *network.Network) erro
 			"--game-factory-address=" + g.Addresses[l.ChainIDs[0]].DisputeGameFactoryProxy.Hex(), "--game-type=5",
 			"--allow-non-finalized", fmt.Sprint("--proposal-interval=", 12*l.slot()),
 		}, txmgr...),
-		Environment: map[string]string{"OP_PROPOSER_PRIVATE_KEY": hexKey(key)},
+		Environment: map[string]string{"OP_PROPOSER_PRIVATE_KEY": hexKey(must.Get(keys.Proposer(l.ChainIDs[0])))},
 		DependsOn:   depends, Networks: networks,
 	})
 	return nil

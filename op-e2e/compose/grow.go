@@ -31,17 +31,13 @@ func (d *Devnet) AddOperator(ctx context.Context) error {
 	if l.alone() {
 		return errors.New("the operator of this devnet is alone and agrees with nobody: make one with OPERATORS=2 or more")
 	}
-	set, err := d.reach.set(ctx, 1)
+	set, err := d.reach.sequencer(1).Operators(ctx)
 	if err != nil {
 		return err
 	}
 	last := l.Members[len(l.Members)-1]
-	address, err := last.address()
-	if err != nil {
-		return err
-	}
 	number := last.Number
-	if !inSet(set, address) {
+	if !inSet(set, last.account().Address) {
 		d.say("operator %d has files and is not in the set: going on with it", number)
 	} else {
 		if number++; number > MaxOperators {
@@ -79,7 +75,7 @@ func (d *Devnet) AddOperator(ctx context.Context) error {
 		return err
 	}
 	if err := awaitMoving(ctx, stallTime, fmt.Sprintf("operator %d to be in the set", number), func(ctx context.Context) (uint64, bool, error) {
-		set, err := d.reach.set(ctx, 1)
+		set, err := d.reach.sequencer(1).Operators(ctx)
 		return 0, err == nil && inSet(set, record.Address), err
 	}); err != nil {
 		return err
@@ -179,11 +175,7 @@ func (d *Devnet) roll(ctx context.Context, services func(operator) []string, exc
 
 // approve has operators sign a change until more than two thirds of the power have.
 func (d *Devnet) approve(ctx context.Context, change operators.Change, except int) error {
-	set, err := d.reach.set(ctx, 1)
-	if err != nil {
-		return err
-	}
-	client, err := d.reach.sequencer(ctx, d.layout.Members[0].Number)
+	set, err := d.reach.sequencer(1).Operators(ctx)
 	if err != nil {
 		return err
 	}
@@ -195,15 +187,11 @@ func (d *Devnet) approve(ctx context.Context, change operators.Change, except in
 		if m.Number == except {
 			continue
 		}
-		key, err := m.key()
+		signed, err := operators.SignChange(set.Set, change, m.account().Key)
 		if err != nil {
 			return err
 		}
-		signed, err := operators.SignChange(set.Set, change, key)
-		if err != nil {
-			return err
-		}
-		if _, err := client.SubmitChange(ctx, signed); err != nil {
+		if _, err := d.reach.sequencer(1).SubmitChange(ctx, signed); err != nil {
 			return fmt.Errorf("approval of operator %d: %w", m.Number, err)
 		}
 		if power += m.Power; 3*power > 2*uint64(set.TotalPower) {
@@ -211,15 +199,6 @@ func (d *Devnet) approve(ctx context.Context, change operators.Change, except in
 		}
 	}
 	return fmt.Errorf("%s: approved by power %d of %d, which is not more than two thirds", change.String(), power, uint64(set.TotalPower))
-}
-
-// set is the set of operators as one of them knows it.
-func (n *reach) set(ctx context.Context, number int) (*rpc.Operators, error) {
-	client, err := n.sequencer(ctx, number)
-	if err != nil {
-		return nil, err
-	}
-	return client.Operators(ctx)
 }
 
 func inSet(set *rpc.Operators, address common.Address) bool {
@@ -235,7 +214,7 @@ func (d *Devnet) sequenced(ctx context.Context, chain uint64) (bool, error) {
 		}
 		return slices.ContainsFunc(st.Chains, func(c rpc.ChainStatus) bool { return uint64(c.ChainID) == chain }), nil
 	}
-	set, err := d.reach.set(ctx, 1)
+	set, err := d.reach.sequencer(1).Operators(ctx)
 	if err != nil {
 		return false, err
 	}

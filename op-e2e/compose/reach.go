@@ -14,6 +14,7 @@ import (
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
 
@@ -31,16 +32,12 @@ func (n *reach) engine(number int, chain uint64) (*ethclient.Client, error) {
 	return ethclient.Dial(localURL(n.layout.enginePort(number, nth)))
 }
 
-func (n *reach) sequencer(ctx context.Context, number int) (*rpc.Client, error) {
-	return rpc.Dial(ctx, localURL(n.layout.sequencerPort(number)))
+func (n *reach) sequencer(number int) *rpc.Client {
+	return rpc.NewClient(must.Get(gethrpc.DialHTTP(localURL(n.layout.sequencerPort(number)))), rpc.DefaultPoll)
 }
 
 func (n *reach) status(ctx context.Context, number int) (*rpc.Status, error) {
-	c, err := n.sequencer(ctx, number)
-	if err != nil {
-		return nil, err
-	}
-	st, err := c.Status(ctx)
+	st, err := n.sequencer(number).Status(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", title(number), err)
 	}

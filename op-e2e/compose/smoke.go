@@ -358,11 +358,8 @@ func (s *smoke) slotsWithout(ctx context.Context, o *Outage, witness int) error 
 
 // missed is how many turns in a row an operator has missed, by another one's count.
 func (s *smoke) missed(ctx context.Context, witness, number int) (uint64, error) {
-	address, err := operator{Number: number}.address()
-	if err != nil {
-		return 0, err
-	}
-	set, err := s.r.set(ctx, witness)
+	address := operator{Number: number}.account().Address
+	set, err := s.r.sequencer(witness).Operators(ctx)
 	if err != nil {
 		return 0, err
 	}

@@ -49,8 +49,10 @@ func (d *Devnet) SharedSequencerURL() string { return d.ops[0].SharedSequencerUR
 // EngineProcess is a chain's op-geth process, nil if it is embedded.
 func (d *Devnet) EngineProcess(chain uint64) *Geth { return d.ops[0].EngineProcess(chain) }
 
-// Eth is a client of a chain's public RPC. It needs no closing.
+// Client and Eth are clients of a chain's public RPC, and RPC is one of sharedseq. They need no closing.
+func (d *Devnet) Client(chain uint64) *ethclient.Client       { return d.ops[0].Client(chain) }
 func (d *Devnet) Eth(chain uint64) (*ethclient.Client, error) { return d.ops[0].Eth(chain) }
+func (d *Devnet) RPC() *rpc.Client                            { return d.ops[0].RPC() }
 
 // Rollup is a client of a chain's op-node. It needs no closing.
 func (d *Devnet) Rollup(chain uint64) *sources.RollupClient { return d.ops[0].Rollup(chain) }
@@ -58,7 +60,7 @@ func (d *Devnet) Rollup(chain uint64) *sources.RollupClient { return d.ops[0].Ro
 // SuperNode is a client of the super root RPC. It needs no closing.
 func (d *Devnet) SuperNode() *sources.SuperNodeClient { return d.ops[0].SuperNode() }
 
-// Sequencer is a client of sharedseq. It needs no closing.
+// Sequencer is RPC, as a BundleTarget has it.
 func (d *Devnet) Sequencer(ctx context.Context) (*rpc.Client, error) { return d.ops[0].Sequencer(ctx) }
 
 // StartOperator and StopOperator start and stop an operator, with its engines.

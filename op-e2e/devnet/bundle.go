@@ -177,11 +177,7 @@ func (b *Bundle) Execute(ctx context.Context) (*rpc.BundleStatus, error) {
 // AwaitBundle waits until a bundle that was sent is no longer pending; if it was
 // executed, until the chains' heads show it.
 func (d *Devnet) AwaitBundle(ctx context.Context, hash common.Hash) (*rpc.BundleStatus, error) {
-	c, err := d.Sequencer(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return AwaitBundle(ctx, c, hash, d.AwaitBlock)
+	return AwaitBundle(ctx, d.RPC(), hash, d.AwaitBlock)
 }
 
 // AwaitBundle is that of any BundleTarget: awaitBlock waits until a chain's head is at or past a number.
@@ -258,11 +254,7 @@ func (d *Devnet) Nonce(ctx context.Context, chain uint64, addr common.Address) (
 
 // Balance is an account's ETH on a chain, at its head.
 func (d *Devnet) Balance(ctx context.Context, chain uint64, addr common.Address) (*big.Int, error) {
-	c, err := d.Eth(chain)
-	if err != nil {
-		return nil, err
-	}
-	v, err := c.BalanceAt(ctx, addr, nil)
+	v, err := d.Client(chain).BalanceAt(ctx, addr, nil)
 	if err != nil {
 		return nil, fmt.Errorf("balance of %s on chain %d: %w", addr, chain, err)
 	}
@@ -276,11 +268,7 @@ func (d *Devnet) TokenBalance(ctx context.Context, chain uint64, addr common.Add
 
 // BalanceOf is an account's balance of a token on a chain, at its head.
 func (d *Devnet) BalanceOf(ctx context.Context, chain uint64, token, addr common.Address) (*big.Int, error) {
-	c, err := d.Eth(chain)
-	if err != nil {
-		return nil, err
-	}
-	out, err := c.CallContract(ctx, ethereum.CallMsg{To: &token, Data: balanceOf(addr)}, nil)
+	out, err := d.Client(chain).CallContract(ctx, ethereum.CallMsg{To: &token, Data: balanceOf(addr)}, nil)
 	if err != nil {
 		return nil, fmt.Errorf("token balance of %s on chain %d: %w", addr, chain, err)
 	}
@@ -307,10 +295,7 @@ func (d *Devnet) AwaitUpgrade(ctx context.Context, chain, number uint64) (types.
 	if err := d.AwaitBlock(ctx, chain, number+1); err != nil {
 		return nil, err
 	}
-	c, err := d.Eth(chain)
-	if err != nil {
-		return nil, err
-	}
+	c := d.Client(chain)
 	b, err := c.BlockByNumber(ctx, new(big.Int).SetUint64(number))
 	if err != nil {
 		return nil, err

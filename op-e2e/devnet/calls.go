@@ -16,6 +16,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	"github.com/ethereum-optimism/optimism/op-service/txintent"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
@@ -30,7 +31,7 @@ const (
 )
 
 var callsABI = sync.OnceValue(func() abi.ABI {
-	return must(abi.JSON(strings.NewReader(`[
+	return must.Get(abi.JSON(strings.NewReader(`[
 {"type":"function","name":"sendETH","inputs":[{"name":"to","type":"address"},{"name":"chain","type":"uint256"}]},
 {"type":"function","name":"sendERC20","inputs":[{"name":"token","type":"address"},{"name":"to","type":"address"},{"name":"amount","type":"uint256"},{"name":"chain","type":"uint256"}]},
 {"type":"function","name":"transferERC20","inputs":[{"name":"token","type":"address"},{"name":"to","type":"address"},{"name":"amount","type":"uint256"},{"name":"chain","type":"uint256"}]},

@@ -23,6 +23,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-proposer/proposer"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 )
 
 // Devnet is a running devnet.
@@ -53,7 +54,7 @@ func Start(ctx context.Context, cfg Config) (_ *Devnet, err error) {
 		return nil, err
 	}
 	d := &Devnet{
-		cfg: cfg, log: cfg.Log, dir: cfg.Dir, chains: slices.Sorted(slices.Values(cfg.Chains)),
+		cfg: cfg, log: cfg.Log, dir: cfg.Dir, keys: must.Get(genesis.DevKeys()), chains: slices.Sorted(slices.Values(cfg.Chains)),
 		batchers: map[uint64]*batcher.BatcherService{}, failed: make(chan error, 1),
 	}
 	defer func() {
@@ -119,9 +120,6 @@ func (d *Devnet) prepare(ctx context.Context) error {
 		return err
 	}
 	var err error
-	if d.keys, err = genesis.DevKeys(); err != nil {
-		return err
-	}
 	dir := genesisPath(d.dir)
 	d.genesis, err = genesis.Load(dir)
 	if !errors.Is(err, fs.ErrNotExist) {

@@ -79,12 +79,8 @@ func (f *FlashDesk) Trade(loan, minProfit *big.Int) intent.Call {
 
 // Expect is what Trade would gain now, or lose, by one read of both chains.
 func (f *FlashDesk) Expect(ctx context.Context, loan *big.Int) (*big.Int, error) {
-	c, err := f.m.d.Sequencer(ctx)
-	if err != nil {
-		return nil, err
-	}
 	call := f.Call(f.chains[0], "expect", loan)
-	returned, err := c.CallContract(ctx, client.CallArgs{ChainID: hexutil.Uint64(call.ChainID), To: call.To, Data: call.Data})
+	returned, err := f.m.d.RPC().CallContract(ctx, client.CallArgs{ChainID: hexutil.Uint64(call.ChainID), To: call.To, Data: call.Data})
 	if err != nil {
 		return nil, fmt.Errorf("FlashTrader.expect: %w", err)
 	}
@@ -109,11 +105,7 @@ func (f *FlashDesk) Holdings(ctx context.Context, owner common.Address) (map[str
 				out[fmt.Sprintf("%s of the %s on %d", what, who, chain)] = balance.String()
 			}
 		}
-		c, err := f.m.d.Eth(chain)
-		if err != nil {
-			return nil, err
-		}
-		deposit, err := c.StorageAt(ctx, f.deposits, intent.DepositSlot(owner), nil)
+		deposit, err := f.m.d.Client(chain).StorageAt(ctx, f.deposits, intent.DepositSlot(owner), nil)
 		if err != nil {
 			return nil, fmt.Errorf("deposit of %s on chain %d: %w", owner, chain, err)
 		}

@@ -35,12 +35,8 @@ func (d *Devnet) SignIntentV2(ctx context.Context, user Account, calls ...intent
 }
 
 func (d *Devnet) signIntent(ctx context.Context, version uint64, user Account, calls []intent.Call) (*intent.Intent, error) {
-	c, err := d.Sequencer(ctx)
-	if err != nil {
-		return nil, err
-	}
 	in := &intent.Intent{Version: version, User: user.Address, Calls: calls, Deadline: now() + intentSeconds}
-	if _, err := c.PrepareIntent(ctx, in); err != nil {
+	if _, err := d.RPC().PrepareIntent(ctx, in); err != nil {
 		return nil, err
 	}
 	return in, in.Sign(user.Key)
@@ -48,11 +44,7 @@ func (d *Devnet) signIntent(ctx context.Context, version uint64, user Account, c
 
 // SendIntent sends a signed intent, and returns the hash of its bundle.
 func (d *Devnet) SendIntent(ctx context.Context, in *intent.Intent) (common.Hash, error) {
-	c, err := d.Sequencer(ctx)
-	if err != nil {
-		return common.Hash{}, err
-	}
-	sent, err := c.SendIntent(ctx, in)
+	sent, err := d.RPC().SendIntent(ctx, in)
 	if err != nil {
 		return common.Hash{}, err
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/ethereum/go-ethereum/p2p/enode"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -73,11 +74,7 @@ func (o *localOperator) startEngine(ctx context.Context, id uint64) (l2Engine, e
 		cfg.Ingress = localURL(o.plan.RPC)
 	}
 	if port, ok := o.plan.EngineP2P[id]; ok {
-		p2p := &engineP2P{Port: port}
-		var err error
-		if p2p.Key, err = o.keys.EngineNode(o.plan.Index, id); err != nil {
-			return nil, err
-		}
+		p2p := &engineP2P{Port: port, Key: must.Get(o.keys.EngineNode(o.plan.Index, id))}
 		for _, url := range o.plan.EnginePeers[id] {
 			n, err := enode.ParseV4(url)
 			if err != nil {
@@ -111,12 +108,8 @@ func (o *localOperator) startNode(ctx context.Context) error {
 		if e, ok := o.engines[id].(*embeddedEngine); ok {
 			ready, nc.Embedded[id] = append(ready, e.node.Engine()), e
 		}
-		key, err := o.keys.SequencerP2P(id)
-		if err != nil {
-			return err
-		}
 		if p.Follower || p.P2P && !p.Keyless {
-			nc.Signers[id] = key
+			nc.Signers[id] = must.Get(o.keys.SequencerP2P(id))
 		}
 	}
 	cfg, err := nc.config()
@@ -197,9 +190,7 @@ func (o *localOperator) sharedConfig(s *config.SharedSequencer) (err error) {
 	if p.Streams {
 		s.Streams = config.RPC{ListenAddr: "127.0.0.1", ListenPort: p.Subblocks}
 	}
-	if s.RelayerKey, err = o.keys.Relayer(); err != nil {
-		return err
-	}
+	s.RelayerKey = must.Get(o.keys.Relayer())
 	if p.Operators == "" {
 		return nil
 	}

@@ -238,11 +238,7 @@ func (m *Market) number(ctx context.Context, chain uint64, method string, args .
 }
 
 func (m *Market) read(ctx context.Context, chain uint64, method string, args ...any) ([]any, error) {
-	c, err := m.d.Eth(chain)
-	if err != nil {
-		return nil, err
-	}
-	ret, err := c.CallContract(ctx, ethereum.CallMsg{To: &m.Pool, Data: m.pack(method, args...)}, nil)
+	ret, err := m.d.Client(chain).CallContract(ctx, ethereum.CallMsg{To: &m.Pool, Data: m.pack(method, args...)}, nil)
 	if err != nil {
 		return nil, fmt.Errorf("SwapPool.%s on chain %d: %w", method, chain, err)
 	}

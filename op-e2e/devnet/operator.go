@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"math/big"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -17,10 +18,12 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/log"
+	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/ethereum-optimism/optimism/op-service/client"
 	"github.com/ethereum-optimism/optimism/op-service/sources"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
@@ -143,13 +146,21 @@ func (o *Operator) Service() *service.Service {
 	return o.local.node
 }
 
-// Eth is a client of a chain's public RPC. It needs no closing.
-func (o *Operator) Eth(chain uint64) (*ethclient.Client, error) {
-	if _, ok := o.where().engines[chain]; !ok {
-		return nil, fmt.Errorf("no chain %d", chain)
-	}
-	return ethclient.Dial(o.EngineRPC(chain))
+// Client is one of a chain's public RPC. It needs no closing. If there is no such chain, its calls say so.
+func (o *Operator) Client(chain uint64) *ethclient.Client {
+	known := gethrpc.WithHTTPAuth(func(http.Header) error { return o.has(chain) })
+	return ethclient.NewClient(must.Get(gethrpc.DialOptions(context.Background(), o.EngineRPC(chain), known)))
 }
+
+func (o *Operator) has(chain uint64) error {
+	if _, ok := o.where().engines[chain]; !ok {
+		return fmt.Errorf("no chain %d", chain)
+	}
+	return nil
+}
+
+// Eth is Client, with an error if there is no such chain.
+func (o *Operator) Eth(chain uint64) (*ethclient.Client, error) { return o.Client(chain), o.has(chain) }
 
 // Rollup is a client of a chain's op-node. It needs no closing.
 func (o *Operator) Rollup(chain uint64) *sources.RollupClient {
@@ -161,27 +172,22 @@ func (o *Operator) SuperNode() *sources.SuperNodeClient {
 	return sources.NewSuperNodeClient(client.NewBaseRPCClient(overHTTP(o.NodeURL())))
 }
 
-// Sequencer is a client of sharedseq. It needs no closing.
-func (o *Operator) Sequencer(ctx context.Context) (*rpc.Client, error) {
-	return rpc.Dial(ctx, o.SharedSequencerURL())
+// RPC is a client of sharedseq. It needs no closing.
+func (o *Operator) RPC() *rpc.Client {
+	return rpc.NewClient(overHTTP(o.SharedSequencerURL()), rpc.DefaultPoll)
 }
+
+// Sequencer is RPC, as a BundleTarget has it.
+func (o *Operator) Sequencer(context.Context) (*rpc.Client, error) { return o.RPC(), nil }
 
 // Status is that of its shared sequencer.
 func (o *Operator) Status(ctx context.Context) (*rpc.Status, error) {
-	c, err := o.Sequencer(ctx)
-	if err != nil {
-		return nil, err
-	}
-	return c.Status(ctx)
+	return o.RPC().Status(ctx)
 }
 
 // Header is a block of one of its chains, the head without a number.
 func (o *Operator) Header(ctx context.Context, chain uint64, number *big.Int) (*types.Header, error) {
-	c, err := o.Eth(chain)
-	if err != nil {
-		return nil, err
-	}
-	return c.HeaderByNumber(ctx, number)
+	return o.Client(chain).HeaderByNumber(ctx, number)
 }
 
 // Start runs the operator and returns when it answers.
@@ -400,10 +406,7 @@ func (o *Operator) awaitAgreedBlocks(ctx context.Context) error {
 
 // newOperator makes the operator of a plan.
 func (d *Devnet) newOperator(p *operatorPlan) (*Operator, error) {
-	key, err := d.keys.Operator(p.Index)
-	if err != nil {
-		return nil, err
-	}
+	key := must.Get(d.keys.Operator(p.Index))
 	o := &Operator{
 		index: p.Index, address: crypto.PubkeyToAddress(key.PublicKey), chains: d.chains, log: d.log, plan: p,
 	}

@@ -21,6 +21,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/freeport"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -252,10 +253,7 @@ func (d *Devnet) connect(plans []*operatorPlan, ports *ports, params protocol.Pa
 				continue
 			}
 			for _, id := range d.chains {
-				key, err := d.keys.EngineNode(j, id)
-				if err != nil {
-					return err
-				}
+				key := must.Get(d.keys.EngineNode(j, id))
 				port := q.EngineP2P[id]
 				if d.cfg.MempoolDial != nil {
 					port = portOf(d.cfg.MempoolDial(i, j, fmt.Sprintf("127.0.0.1:%d", port)))
@@ -290,10 +288,7 @@ func initSet(file string, plans []*operatorPlan, powers []uint64, params protoco
 		if i >= len(powers) {
 			continue
 		}
-		key, err := keys.Operator(i)
-		if err != nil {
-			return nil, err
-		}
+		key := must.Get(keys.Operator(i))
 		name := fmt.Sprintf("operator-%d", i)
 		if err := crypto.SaveECDSA(filepath.Join(filepath.Dir(file), name+".key"), key); err != nil { // for the commands that change the set
 			return nil, err

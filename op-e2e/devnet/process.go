@@ -13,6 +13,7 @@ import (
 	oplog "github.com/ethereum-optimism/optimism/op-service/log"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 )
 
 // operatorCommand is the argument with which a devnet starts its own program as an operator.
@@ -61,17 +62,13 @@ func RunOperator(ctx context.Context, root string, index int) error {
 
 // run runs the operator in this process.
 func (p *operatorPlan) run(ctx context.Context, l log.Logger) error {
-	keys, err := genesis.DevKeys()
-	if err != nil {
-		return err
-	}
 	g, err := genesis.Load(genesisPath(p.Root))
 	if err != nil {
 		return err
 	}
 	running, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	o := &localOperator{plan: p, genesis: g, keys: keys, log: l, fail: fail}
+	o := &localOperator{plan: p, genesis: g, keys: must.Get(genesis.DevKeys()), log: l, fail: fail}
 	if err = o.startEngines(running); err == nil {
 		err = o.startNode(running)
 	}

@@ -22,19 +22,11 @@ type Followed struct {
 // from the user's app, and it goes to no pool: there a block could take it before the bundle is tried, and a bundle with
 // a rebate cannot wait for it by hash.
 func (d *Devnet) Follow(ctx context.Context, user Account, public Tx, searcher Account, own Tx, rebate uint64) (*Followed, error) {
-	c, err := d.Eth(public.Chain)
-	if err != nil {
-		return nil, err
-	}
-	s, err := d.Sequencer(ctx)
-	if err != nil {
-		return nil, err
-	}
 	args, tx, err := d.SignRebate(ctx, user, public, searcher, own, rebate)
 	if err != nil {
 		return nil, err
 	}
-	sent, err := s.SendBundle(ctx, args)
+	sent, err := d.RPC().SendBundle(ctx, args)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +37,7 @@ func (d *Devnet) Follow(ctx context.Context, user Account, public Tx, searcher A
 	if err := CheckExecuted(st); err != nil {
 		return nil, err
 	}
-	r, err := c.TransactionReceipt(ctx, tx.Hash())
+	r, err := d.Client(public.Chain).TransactionReceipt(ctx, tx.Hash())
 	return &Followed{r, st}, err
 }
 
@@ -82,11 +74,7 @@ func (d *Devnet) payRebate(ctx context.Context, args *rpc.BundleArgs, payer Acco
 
 // EndsWithRefunds says whether a block ends with the transaction that has its gas refunds.
 func (d *Devnet) EndsWithRefunds(ctx context.Context, chain uint64, hash common.Hash) (bool, error) {
-	c, err := d.Eth(chain)
-	if err != nil {
-		return false, err
-	}
-	b, err := c.BlockByHash(ctx, hash)
+	b, err := d.Client(chain).BlockByHash(ctx, hash)
 	if err != nil {
 		return false, err
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/client"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	"github.com/ethereum-optimism/optimism/op-service/sources"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 )
 
 func p2pClient(ctx context.Context, url string, l log.Logger) (*sources.P2PClient, error) {
@@ -21,7 +23,7 @@ func p2pClient(ctx context.Context, url string, l log.Logger) (*sources.P2PClien
 }
 
 // overHTTP is a client of one of the devnet's own URLs. It shares Go's pool of connections, and needs no closing.
-func overHTTP(url string) *rpc.Client { return must(rpc.DialHTTP(url)) }
+func overHTTP(url string) *rpc.Client { return must.Get(rpc.DialHTTP(url)) }
 
 // rollupClient speaks to a chain's op-node.
 func rollupClient(url string) *sources.RollupClient {

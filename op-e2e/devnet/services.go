@@ -24,6 +24,8 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/endpoint"
 	oplog "github.com/ethereum-optimism/optimism/op-service/log"
 	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 )
 
 // superPermissionedGame is the only dispute game type of an interop genesis: super
@@ -74,10 +76,7 @@ func (d *Devnet) builders(chain uint64) (urls []string) {
 }
 
 func (d *Devnet) startBatcher(ctx context.Context, chain uint64) (*batcher.BatcherService, error) {
-	key, err := d.keys.Batcher(chain)
-	if err != nil {
-		return nil, err
-	}
+	key := must.Get(d.keys.Batcher(chain))
 	return StartBatcher(ctx, BatcherConfig{
 		Chain: chain, Key: key, L1: d.l1.HTTP(), Blobs: d.cfg.Blobs, Log: d.log, Ended: d.fail, Builders: d.builders(chain),
 		Engines: d.urls(func(o *Operator) string { return o.EngineRPC(chain) }),
@@ -153,10 +152,7 @@ func StartBatcher(ctx context.Context, c BatcherConfig) (*batcher.BatcherService
 // startProposer runs a stock op-proposer on super roots.
 func (d *Devnet) startProposer(ctx context.Context) error {
 	first := d.chains[0]
-	key, err := d.keys.Proposer(first)
-	if err != nil {
-		return err
-	}
+	key := must.Get(d.keys.Proposer(first))
 	p, err := proposer.ProposerServiceFromCLIConfig(ctx, "devnet", &proposer.CLIConfig{
 		L1EthRpc: d.l1.HTTP(), SuperRootRpcs: d.urls((*Operator).NodeURL),
 		PollInterval: 500 * time.Millisecond, AllowNonFinalized: true,

@@ -11,6 +11,8 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/ethereum-optimism/optimism/op-chain-ops/devkeys"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 )
 
 // Fees that are always enough on a devnet and the same in every run, so that a
@@ -59,17 +61,10 @@ func User(i uint64) (Account, error) {
 }
 
 // MustFresh is FreshAccount, which fails only on a system without randomness.
-func MustFresh() Account { return must(FreshAccount()) }
+func MustFresh() Account { return must.Get(FreshAccount()) }
 
 // MustUser is User for an index that the program has chosen.
-func MustUser(i uint64) Account { return must(User(i)) }
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
+func MustUser(i uint64) Account { return must.Get(User(i)) }
 
 // Tx is what one transaction does; what is left out is zero.
 type Tx struct {

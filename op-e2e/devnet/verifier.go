@@ -105,11 +105,7 @@ func (v *Verifier) BlockHash(ctx context.Context, chain, number uint64) (common.
 
 // BlockHash is the hash of a canonical block.
 func (d *Devnet) BlockHash(ctx context.Context, chain, number uint64) (common.Hash, error) {
-	c, err := d.Eth(chain)
-	if err != nil {
-		return common.Hash{}, err
-	}
-	return blockHash(ctx, c, chain, number)
+	return blockHash(ctx, d.Client(chain), chain, number)
 }
 
 func blockHash(ctx context.Context, c *ethclient.Client, chain, number uint64) (common.Hash, error) {

@@ -53,10 +53,6 @@ func (d *Devnet) Transact(ctx context.Context, from Account, tx Tx) (*types.Rece
 // EnableIntents prepares an account for intents of the second router: one transaction delegates it by EIP-7702, and
 // makes its deposit for fees.
 func (d *Devnet) EnableIntents(ctx context.Context, chain uint64, user Account, deposit *big.Int) error {
-	c, err := d.Eth(chain)
-	if err != nil {
-		return err
-	}
 	nonce, err := d.Nonce(ctx, chain, user.Address)
 	if err != nil {
 		return err
@@ -74,7 +70,7 @@ func (d *Devnet) EnableIntents(ctx context.Context, chain uint64, user Account, 
 	if err != nil {
 		return err
 	}
-	_, err = mine(ctx, c, signed)
+	_, err = mine(ctx, d.Client(chain), signed)
 	return err
 }
 

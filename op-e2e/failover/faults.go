@@ -75,10 +75,7 @@ func (r *run) ready(ctx context.Context) error {
 
 // leader is who leads the subblock that is agreed on now, by one operator's word.
 func (r *run) leader(ctx context.Context) (*devnet.Operator, uint64, error) {
-	c, err := r.d.Operator(r.rng.IntN(len(r.d.Operators()))).Sequencer(ctx)
-	if err != nil {
-		return nil, 0, err
-	}
+	c := r.d.Operator(r.rng.IntN(len(r.d.Operators()))).RPC()
 	turns, err := c.LeaderSchedule(ctx, 1)
 	if err != nil {
 		return nil, 0, err

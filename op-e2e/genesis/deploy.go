@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"math/big"
 	"os"
 	"path/filepath"
 
@@ -22,6 +21,8 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/ethereum/go-ethereum/params"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 )
 
 // deploy runs op-deployer's pipeline for the genesis target and installs our additions in the L2 states.
@@ -57,11 +58,7 @@ func deploy(ctx context.Context, cfg *Config) (*state.State, error) {
 
 // makeIntent says what op-deployer is to deploy.
 func makeIntent(cfg *Config) (*state.Intent, error) {
-	keys, err := DevKeys()
-	if err != nil {
-		return nil, err
-	}
-	book := &addressBook{keys: keys}
+	keys := must.Get(DevKeys())
 	path, err := filepath.Abs(cfg.Artifacts)
 	if err != nil {
 		return nil, err
@@ -73,9 +70,9 @@ func makeIntent(cfg *Config) (*state.Intent, error) {
 	b := intentbuilder.New()
 	b.WithL1ContractsLocator(locator)
 	b.WithL2ContractsLocator(locator)
-	l1 := addL1(b, cfg, book)
+	l1 := addL1(b, cfg, keys)
 	for _, chain := range cfg.Chains {
-		addChain(b, l1, chain, cfg, book)
+		addChain(b, l1, chain, cfg, keys)
 	}
 	// The interop predeploys come only with all three: Lagoon at genesis, UseInterop, and this flag.
 	b.WithGlobalOverride("devFeatureBitmap", devfeatures.EnableDevFeature(common.Hash{}, devfeatures.OptimismPortalInteropFlag))
@@ -88,9 +85,6 @@ func makeIntent(cfg *Config) (*state.Intent, error) {
 		if value != 0 {
 			b.WithGlobalOverride(key, value)
 		}
-	}
-	if book.err != nil {
-		return nil, book.err
 	}
 	intent, err := b.Build()
 	if err != nil {
@@ -108,49 +102,49 @@ var (
 )
 
 // addL1 adds L1, with the roles that all chains share and the accounts of users.
-func addL1(b intentbuilder.Builder, cfg *Config, book *addressBook) intentbuilder.L1Configurator {
+func addL1(b intentbuilder.Builder, cfg *Config, keys *Keys) intentbuilder.L1Configurator {
 	id := cfg.l1ChainID()
 	_, l1 := b.WithL1(eth.ChainIDFromUInt64(id))
 	l1.WithTimestamp(cfg.Timestamp)
 	l1.WithGasLimit(DefaultGasLimit)
 	l1.WithL1BlobSchedule(l1BlobSchedule())
 	_, superchain := b.WithSuperchain()
-	superchain.WithGuardian(book.role(devkeys.SuperchainConfigGuardianKey, id))
-	superchain.WithProxyAdminOwner(book.role(devkeys.L1ProxyAdminOwnerRole, id))
-	superchain.WithChallenger(book.role(devkeys.ChallengerRole, id))
+	superchain.WithGuardian(keys.address(devkeys.SuperchainConfigGuardianKey, id))
+	superchain.WithProxyAdminOwner(keys.address(devkeys.L1ProxyAdminOwnerRole, id))
+	superchain.WithChallenger(keys.address(devkeys.ChallengerRole, id))
 	for _, role := range []devkeys.Role{devkeys.SuperchainProxyAdminOwner, devkeys.SuperchainConfigGuardianKey, devkeys.L1ProxyAdminOwnerRole} {
-		l1.WithPrefundedAccount(book.role(role, id), million)
+		l1.WithPrefundedAccount(keys.address(role, id), million)
 	}
-	l1.WithPrefundedAccount(book.address(book.keys.Funder()), billion)
+	l1.WithPrefundedAccount(addressOf(keys.Funder()), billion)
 	for i := range Users {
-		l1.WithPrefundedAccount(book.address(book.keys.User(i)), million)
+		l1.WithPrefundedAccount(addressOf(keys.User(i)), million)
 	}
-	l1.WithPrefundedAccount(book.address(book.keys.Relayer()), million)
+	l1.WithPrefundedAccount(addressOf(keys.Relayer()), million)
 	return l1
 }
 
 // addChain adds a rollup, and gives those of its roles money that send transactions to L1.
-func addChain(b intentbuilder.Builder, l1 intentbuilder.L1Configurator, chain ChainConfig, cfg *Config, book *addressBook) {
+func addChain(b intentbuilder.Builder, l1 intentbuilder.L1Configurator, chain ChainConfig, cfg *Config, keys *Keys) {
 	l1ID := cfg.l1ChainID()
 	_, l2 := b.WithL2(eth.ChainIDFromUInt64(chain.ID))
 	l2.WithBlockTime(chain.BlockTime)
 	l2.WithGasLimit(chain.gasLimit())
 	upgrades(l2, cfg)
-	l2.WithPrefundedAccount(book.address(book.keys.Funder()), billion)
+	l2.WithPrefundedAccount(addressOf(keys.Funder()), billion)
 
-	l2.WithBaseFeeVaultRecipient(book.role(devkeys.BaseFeeVaultRecipientRole, chain.ID))
-	l2.WithSequencerFeeVaultRecipient(book.role(devkeys.SequencerFeeVaultRecipientRole, chain.ID))
-	l2.WithL1FeeVaultRecipient(book.role(devkeys.L1FeeVaultRecipientRole, chain.ID))
-	l2.WithOperatorFeeVaultRecipient(book.role(devkeys.OperatorFeeVaultRecipientRole, chain.ID))
-	l2.WithL1ProxyAdminOwner(book.role(devkeys.L1ProxyAdminOwnerRole, l1ID))
-	l2.WithL2ProxyAdminOwner(book.role(devkeys.L2ProxyAdminOwnerRole, chain.ID))
-	l2.WithSystemConfigOwner(book.role(devkeys.SystemConfigOwner, chain.ID))
-	l2.WithUnsafeBlockSigner(book.role(devkeys.SequencerP2PRole, chain.ID))
-	l2.WithBatcher(book.role(devkeys.BatcherRole, chain.ID))
-	l2.WithProposer(book.role(devkeys.ProposerRole, chain.ID))
-	l2.WithChallenger(book.role(devkeys.ChallengerRole, chain.ID))
+	l2.WithBaseFeeVaultRecipient(keys.address(devkeys.BaseFeeVaultRecipientRole, chain.ID))
+	l2.WithSequencerFeeVaultRecipient(keys.address(devkeys.SequencerFeeVaultRecipientRole, chain.ID))
+	l2.WithL1FeeVaultRecipient(keys.address(devkeys.L1FeeVaultRecipientRole, chain.ID))
+	l2.WithOperatorFeeVaultRecipient(keys.address(devkeys.OperatorFeeVaultRecipientRole, chain.ID))
+	l2.WithL1ProxyAdminOwner(keys.address(devkeys.L1ProxyAdminOwnerRole, l1ID))
+	l2.WithL2ProxyAdminOwner(keys.address(devkeys.L2ProxyAdminOwnerRole, chain.ID))
+	l2.WithSystemConfigOwner(keys.address(devkeys.SystemConfigOwner, chain.ID))
+	l2.WithUnsafeBlockSigner(keys.address(devkeys.SequencerP2PRole, chain.ID))
+	l2.WithBatcher(keys.address(devkeys.BatcherRole, chain.ID))
+	l2.WithProposer(keys.address(devkeys.ProposerRole, chain.ID))
+	l2.WithChallenger(keys.address(devkeys.ChallengerRole, chain.ID))
 	for _, role := range []devkeys.Role{devkeys.BatcherRole, devkeys.ProposerRole, devkeys.ChallengerRole, devkeys.SystemConfigOwner} {
-		l1.WithPrefundedAccount(book.role(role, chain.ID), million)
+		l1.WithPrefundedAccount(keys.address(role, chain.ID), million)
 	}
 }
 
@@ -210,14 +204,6 @@ func firstUpgrade(cfg *Config) opforks.Name {
 }
 
 func runPipeline(ctx context.Context, cfg *Config, intent *state.Intent) (*state.State, error) {
-	keys, err := DevKeys()
-	if err != nil {
-		return nil, err
-	}
-	deployerKey, err := keys.secret(devkeys.DeployerRole.Key(new(big.Int)))
-	if err != nil {
-		return nil, err
-	}
 	logger := cfg.Log
 	if logger == nil {
 		logger = log.NewLogger(log.DiscardHandler())
@@ -231,7 +217,7 @@ func runPipeline(ctx context.Context, cfg *Config, intent *state.Intent) (*state
 	writer := lastState{cfg: cfg}
 	err = deployer.ApplyPipeline(ctx, deployer.ApplyPipelineOpts{
 		DeploymentTarget:   deployer.DeploymentTargetGenesis,
-		DeployerPrivateKey: deployerKey,
+		DeployerPrivateKey: must.Get(must.Get(DevKeys()).role(devkeys.DeployerRole, 0)),
 		Intent:             intent,
 		State:              &state.State{Version: 1, Create2Salt: create2Salt},
 		Logger:             logger,

@@ -9,6 +9,8 @@ import (
 	"github.com/ethereum-optimism/optimism/op-chain-ops/devkeys"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 )
 
 const (
@@ -111,23 +113,11 @@ func (k *Keys) role(role devkeys.Role, chain uint64) (*ecdsa.PrivateKey, error) 
 	return k.secret(role.Key(new(big.Int).SetUint64(chain)))
 }
 
-// addressBook collects addresses and keeps the first error, so that a long list of roles reads as a list.
-type addressBook struct {
-	keys *Keys
-	err  error
+// addressOf is for keys that Config.Check has allowed.
+func addressOf(key *ecdsa.PrivateKey, err error) common.Address {
+	return crypto.PubkeyToAddress(must.Get(key, err).PublicKey)
 }
 
-func (b *addressBook) role(role devkeys.Role, chain uint64) common.Address {
-	secret, err := b.keys.role(role, chain)
-	return b.address(secret, err)
-}
-
-func (b *addressBook) address(secret *ecdsa.PrivateKey, err error) common.Address {
-	if err != nil {
-		if b.err == nil {
-			b.err = err
-		}
-		return common.Address{}
-	}
-	return crypto.PubkeyToAddress(secret.PublicKey)
+func (k *Keys) address(role devkeys.Role, chain uint64) common.Address {
+	return addressOf(k.role(role, chain))
 }

@@ -47,11 +47,7 @@ func (m *measurement) prepare(ctx context.Context) ([]history.Kind, error) {
 	if m.cfg.Devnet.Encrypted {
 		kinds = append(kinds, history.Encrypted)
 		for _, o := range m.d.Operators() {
-			sequencer, err := o.Sequencer(ctx)
-			if err == nil {
-				_, err = devnet.AwaitKey(ctx, sequencer)
-			}
-			if err != nil {
+			if _, err := devnet.AwaitKey(ctx, o.RPC()); err != nil {
 				return nil, err
 			}
 		}
@@ -76,11 +72,7 @@ func (m *measurement) deposit(ctx context.Context) error {
 	for _, chain := range chains[:2] {
 		trial.Calls = append(trial.Calls, devnet.MintToken(chain, 0, m.d.Genesis().TestToken, common.Address{1}, common.Big1).Call())
 	}
-	sequencer, err := m.d.Operator(0).Sequencer(ctx)
-	if err != nil {
-		return err
-	}
-	if _, err := sequencer.PrepareIntent(ctx, trial); err != nil {
+	if _, err := m.d.Operator(0).RPC().PrepareIntent(ctx, trial); err != nil {
 		return err
 	}
 	deposits := m.d.NewBundle()
@@ -88,7 +80,7 @@ func (m *measurement) deposit(ctx context.Context) error {
 		user := devnet.MustUser(account(2 * i))
 		deposits.Tx(user, devnet.RouterDeposit(chains[0], user.Address, new(big.Int).Mul(big.NewInt(100), big.NewInt(params.Ether))))
 	}
-	_, err = deposits.Execute(ctx)
+	_, err := deposits.Execute(ctx)
 	return err
 }
 

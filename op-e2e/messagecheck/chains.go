@@ -89,12 +89,8 @@ func (r *run) compare(ctx context.Context) error {
 func (r *run) executedMessages(ctx context.Context, upTo map[uint64]uint64) (map[placed][]executedMessage, error) {
 	out := map[placed][]executedMessage{}
 	for _, chain := range r.d.Chains() {
-		c, err := r.d.Eth(chain)
-		if err != nil {
-			return nil, err
-		}
 		for n := uint64(1); n <= upTo[chain]; n++ {
-			receipts, err := c.BlockReceipts(ctx, rpc.BlockNumberOrHashWithNumber(rpc.BlockNumber(n)))
+			receipts, err := r.d.Client(chain).BlockReceipts(ctx, rpc.BlockNumberOrHashWithNumber(rpc.BlockNumber(n)))
 			if err != nil {
 				return nil, fmt.Errorf("receipts of block %d of chain %d: %w", n, chain, err)
 			}

@@ -274,10 +274,7 @@ func (r *run) force(ctx context.Context, kind *forgery, chain uint64) error {
 	for _, o := range r.d.Operators() {
 		seen := false // at this operator: before it has the block, another one there says nothing
 		if err := devnet.WaitFor(waiting, fmt.Sprintf("%s to be replaced at operator %d", f, o.Index()), func(ctx context.Context) (bool, error) {
-			c, err := o.Eth(chain)
-			if err != nil {
-				return false, err
-			}
+			c := o.Client(chain)
 			if !seen {
 				if _, err := c.HeaderByHash(ctx, f.block.hash); err != nil {
 					return false, err
@@ -340,11 +337,7 @@ func (r *run) forge(ctx context.Context, kind *forgery, chain uint64) (*forced, 
 func (r *run) gone(ctx context.Context) error {
 	for _, f := range r.forced {
 		for _, o := range r.d.Operators() {
-			c, err := o.Eth(f.chain)
-			if err != nil {
-				return err
-			}
-			receipt, err := c.TransactionReceipt(ctx, f.tx)
+			receipt, err := o.Client(f.chain).TransactionReceipt(ctx, f.tx)
 			switch {
 			case err == nil:
 				r.rep.find(&r.rep.WronglyExecuted, 1, "wrongly executed", "%s is in block %s at operator %d", f, receipt.BlockNumber, o.Index())

@@ -157,11 +157,7 @@ func (s *sender) chains() []uint64 {
 type onHeads struct{ *devnet.Devnet }
 
 func (d onHeads) Nonce(ctx context.Context, chain uint64, addr common.Address) (uint64, error) {
-	c, err := d.Eth(chain)
-	if err != nil {
-		return 0, err
-	}
-	n, err := c.NonceAt(ctx, addr, nil)
+	n, err := d.Client(chain).NonceAt(ctx, addr, nil)
 	if err != nil {
 		return 0, fmt.Errorf("nonce of %s on chain %d: %w", addr, chain, err)
 	}
@@ -276,10 +272,7 @@ func (s *sender) bundle(ctx context.Context, a *attempt, b *devnet.Bundle) error
 			txs = append(txs, placed{uint64(*args.Items[i].ChainID), h})
 		}
 	}
-	c, err := s.operator().Sequencer(ctx)
-	if err != nil {
-		return err
-	}
+	c := s.operator().RPC()
 	a.txs, a.verdict = txs, unknown
 	defer s.t.add(a)
 	sent, err := c.SendBundle(ctx, args)
@@ -368,11 +361,8 @@ func (s *sender) transaction(ctx context.Context, a *attempt, m messages.Message
 }
 
 // post gives the sender's next transaction to an operator's pool.
-func (s *sender) post(ctx context.Context, o *devnet.Operator, tx devnet.Tx) (p placed, _ error) {
-	c, err := o.Eth(tx.Chain)
-	if err != nil {
-		return p, err
-	}
+func (s *sender) post(ctx context.Context, o *devnet.Operator, tx devnet.Tx) (p placed, err error) {
+	c := o.Client(tx.Chain)
 	if tx.Nonce, err = c.NonceAt(ctx, s.account.Address, nil); err != nil {
 		return p, err
 	}
@@ -418,10 +408,7 @@ func (t *traffic) mined(ctx context.Context, p placed) (*types.Receipt, error) {
 	err := devnet.WaitFor(ctx, fmt.Sprintf("transaction %s on chain %d", p.tx, p.chain), func(ctx context.Context) (bool, error) {
 		gone, in := 0, 0
 		for _, o := range t.d.Operators() {
-			c, err := o.Eth(p.chain)
-			if err != nil {
-				return false, err
-			}
+			c := o.Client(p.chain)
 			// What is in a block is found, too.
 			_, pending, err := c.TransactionByHash(ctx, p.tx)
 			switch {

@@ -24,6 +24,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/envfile"
 )
 
@@ -46,10 +47,7 @@ func runBatchers(c *cli.Context) error {
 			return fmt.Errorf("--%s: %w", operatorDirsFlag.Name, err)
 		}
 	}
-	keys, err := genesis.DevKeys()
-	if err != nil {
-		return err
-	}
+	keys := must.Get(genesis.DevKeys())
 	ctx, end := context.WithCancelCause(c.Context)
 	var running sync.WaitGroup
 	for _, cfg := range configs {

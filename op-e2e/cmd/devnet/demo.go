@@ -461,10 +461,7 @@ func (s *show) revertingBundle(ctx context.Context) error {
 		if hash == (common.Hash{}) {
 			continue // the relay step; its effect is the new account's balance
 		}
-		client, err := s.d.Eth([]uint64{chainA, chainB, chainB, chainB}[i])
-		if err != nil {
-			return err
-		}
+		client := s.d.Client([]uint64{chainA, chainB, chainB, chainB}[i])
 		if _, err := client.TransactionReceipt(ctx, hash); err == nil {
 			wrong = append(wrong, fmt.Sprintf("transaction %d is in a block", i))
 		} else if !errors.Is(err, ethereum.NotFound) {

@@ -12,10 +12,7 @@ func (s *show) certificate(ctx context.Context) error {
 		s.say("an operator that is alone signs no certificates: OPERATORS=4 shows one")
 		return nil
 	}
-	operator, err := s.d.Sequencer(ctx)
-	if err != nil {
-		return err
-	}
+	operator := s.d.RPC()
 	first, err := operator.WaitCertificate(ctx, client.CertificateArgs{})
 	if err != nil {
 		return err

@@ -10,11 +10,7 @@ import (
 
 // encrypted: the prices still differ. The trader trades again, and this time no operator sees it coming.
 func (s *show) encrypted(ctx context.Context) error {
-	operator, err := s.d.Sequencer(ctx)
-	if err != nil {
-		return err
-	}
-	key, err := devnet.AwaitKey(ctx, operator)
+	key, err := devnet.AwaitKey(ctx, s.d.RPC())
 	if err != nil {
 		return err
 	}

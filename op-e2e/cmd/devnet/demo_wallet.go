@@ -54,15 +54,11 @@ func (s *show) walletLoan(ctx context.Context, desk *devnet.FlashDesk, owner dev
 
 // bundleOf lists the transactions of all chains that belong to one, as a bundle under its hash.
 func (s *show) bundleOf(ctx context.Context, tx common.Hash) (*rpc.BundleStatus, error) {
-	c, err := s.d.Sequencer(ctx)
-	if err != nil {
-		return nil, err
-	}
 	// The other chain's client may get its block a moment later.
 	if err := s.d.AwaitSlots(ctx, 1); err != nil {
 		return nil, err
 	}
-	found, err := c.TraceTransaction(ctx, tx)
+	found, err := s.d.RPC().TraceTransaction(ctx, tx)
 	if err != nil {
 		return nil, err
 	}

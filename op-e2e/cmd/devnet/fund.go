@@ -17,6 +17,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 )
 
 // fundTime bounds the wait for one chain.
@@ -45,14 +46,7 @@ func fund(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	keys, err := genesis.DevKeys()
-	if err != nil {
-		return err
-	}
-	key, err := keys.Funder()
-	if err != nil {
-		return err
-	}
+	key := must.Get(must.Get(genesis.DevKeys()).Funder())
 	var errs []error
 	for _, url := range urls {
 		chain, err := transfer(c.Context, url, devnet.NewAccount(key), to, wei)

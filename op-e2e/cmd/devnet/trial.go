@@ -4,6 +4,7 @@ import (
 	"crypto/ecdsa"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/progress"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/envfile"
 )
@@ -85,27 +87,15 @@ The chains exist only on this L1. Start it, and set up an operator:
 
 // writeKeys writes those that op-node needs: of the account that pays relays, and of each chain's gossip. Everybody knows them.
 func writeKeys(dir string, chains []uint64) error {
-	keys, err := genesis.DevKeys()
-	if err != nil {
-		return err
-	}
-	write := func(name string, key *ecdsa.PrivateKey, err error) error {
-		if err != nil {
-			return err
-		}
+	keys := must.Get(genesis.DevKeys())
+	write := func(name string, key *ecdsa.PrivateKey) error {
 		return os.WriteFile(filepath.Join(dir, name), []byte(hex.EncodeToString(crypto.FromECDSA(key))+"\n"), 0o600)
 	}
-	relayer, err := keys.Relayer()
-	if err := write("relayer.key", relayer, err); err != nil {
-		return err
-	}
+	err := write("relayer.key", must.Get(keys.Relayer()))
 	for _, id := range chains {
-		gossip, err := keys.SequencerP2P(id)
-		if err := write(fmt.Sprintf("p2p-%d.key", id), gossip, err); err != nil {
-			return err
-		}
+		err = errors.Join(err, write(fmt.Sprintf("p2p-%d.key", id), must.Get(keys.SequencerP2P(id))))
 	}
-	return nil
+	return err
 }
 
 func printBundle(c *cli.Context) error {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/abis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/progress"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -85,9 +86,7 @@ func up(c *cli.Context) error {
 		if err := writeKeys(d.GenesisDir(), d.Chains()); err != nil {
 			return err
 		}
-		if err := printEndpoints(out, d, logFile.Name(), cfg.NoBatcher); err != nil {
-			return err
-		}
+		printEndpoints(out, d, logFile.Name(), cfg.NoBatcher)
 		if n := c.Int(loadFlag.Name); n > 0 {
 			load, err := d.StartLoad(n)
 			if err != nil {
@@ -160,7 +159,7 @@ func waiting(ctx context.Context, d *devnet.Devnet) int {
 	return int(st.PendingBundles)
 }
 
-func printEndpoints(w io.Writer, d *devnet.Devnet, logFile string, noBatcher bool) error {
+func printEndpoints(w io.Writer, d *devnet.Devnet, logFile string, noBatcher bool) {
 	e := d.Endpoints()
 	row := func(what, value string) { fmt.Fprintf(w, "  %-28s %s\n", what, value) }
 	fmt.Fprintln(w, "\nendpoints")
@@ -203,26 +202,17 @@ func printEndpoints(w io.Writer, d *devnet.Devnet, logFile string, noBatcher boo
 	for i := range uint64(3) {
 		account(devnet.MustUser(i).Key, "")
 	}
-	funder, err := d.Keys().Funder()
-	if err != nil {
-		return err
-	}
-	account(funder, "  (of upstream's acceptance tests)")
+	account(must.Get(d.Keys().Funder()), "  (of upstream's acceptance tests)")
 	fmt.Fprintf(w, "  to fund another address: devnet fund --datadir %s <address>\n", d.Dir())
 	if noBatcher {
 		fmt.Fprintln(w, "\nno batchers run: blocks get safe with yours")
 		for _, id := range d.Chains() {
-			key, err := d.Keys().Batcher(id)
-			if err != nil {
-				return err
-			}
-			fmt.Fprintln(w, "  op-batcher "+strings.Join(d.BatcherArgs(id, key), " "))
+			fmt.Fprintln(w, "  op-batcher "+strings.Join(d.BatcherArgs(id, must.Get(d.Keys().Batcher(id))), " "))
 		}
 	}
 	fmt.Fprintln(w, "\nall endpoints as JSON: "+filepath.Join(d.Dir(), devnet.EndpointsFile))
 	fmt.Fprintln(w, "log of all services:   "+logFile)
 	fmt.Fprintln(w, "\nstop with ctrl-c")
-	return nil
 }
 
 // statusLine shows one line per slot: rewritten on a terminal, else one after another.

@@ -20,6 +20,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/recorder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/workload"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/report"
@@ -108,10 +109,7 @@ func Run(ctx context.Context, cfg Config) (_ *Report, err error) {
 
 // relayersEther is what the operators' one relayer has on both chains.
 func (b *bench) relayersEther(ctx context.Context) (*big.Int, error) {
-	key, err := b.d.Keys().Relayer()
-	if err != nil {
-		return nil, err
-	}
+	key := must.Get(b.d.Keys().Relayer())
 	home, err := b.d.Balance(ctx, b.chain, crypto.PubkeyToAddress(key.PublicKey))
 	there, err2 := b.d.Balance(ctx, b.other, crypto.PubkeyToAddress(key.PublicKey))
 	if err := cmp.Or(err, err2); err != nil {
@@ -125,10 +123,7 @@ func (b *bench) prepare(ctx context.Context) (err error) {
 		return err
 	}
 	for _, o := range b.d.Operators() {
-		c, err := o.Sequencer(ctx)
-		if err != nil {
-			return err
-		}
+		c := o.RPC()
 		if _, err := devnet.AwaitKey(ctx, c); err != nil {
 			return err
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
@@ -27,28 +28,19 @@ import (
 func (m *Manifest) chainFiles(parent string, follower bool) (string, error) {
 	dir, err1 := os.MkdirTemp(parent, "")
 	from, err2 := filepath.Abs(m.Genesis)
-	keys, err3 := genesis.DevKeys()
-	if err := errors.Join(err1, err2, err3); err != nil {
+	keys := must.Get(genesis.DevKeys())
+	if err := errors.Join(err1, err2); err != nil {
 		return "", err
 	}
 	link := func(name string) error { return os.Symlink(filepath.Join(from, name), filepath.Join(dir, name)) }
-	relayer, err := keys.Relayer()
-	if err != nil {
-		return "", err
-	}
-	errs := []error{link(genesis.L1File), crypto.SaveECDSA(filepath.Join(dir, "relayer.key"), relayer)}
+	errs := []error{link(genesis.L1File), crypto.SaveECDSA(filepath.Join(dir, "relayer.key"), must.Get(keys.Relayer()))}
 	chains := map[eth.ChainID]*depset.StaticConfigDependency{}
 	for _, id := range m.Chains {
 		chains[eth.ChainIDFromUInt64(id)] = new(depset.StaticConfigDependency)
 		errs = append(errs, link(genesis.L2File(id)), link(genesis.RollupFile(id)))
-		if !follower {
-			continue
+		if follower {
+			errs = append(errs, crypto.SaveECDSA(filepath.Join(dir, fmt.Sprintf("p2p-%d.key", id)), must.Get(keys.SequencerP2P(id))))
 		}
-		key, err := keys.SequencerP2P(id)
-		if err != nil {
-			return "", err
-		}
-		errs = append(errs, crypto.SaveECDSA(filepath.Join(dir, fmt.Sprintf("p2p-%d.key", id)), key))
 	}
 	set, err := depset.NewStaticConfigDependencySet(chains)
 	if err != nil {
@@ -102,14 +94,7 @@ func (h *Home) addKeys() error {
 	if err != nil || h.node.Follower {
 		return err
 	}
-	keys, err := genesis.DevKeys()
-	if err != nil {
-		return err
-	}
-	key, err := keys.Operator(h.node.Key)
-	if err != nil {
-		return err
-	}
+	key := must.Get(must.Get(genesis.DevKeys()).Operator(h.node.Key))
 	h.Operator = operators.Operator{Name: h.node.Name, Address: crypto.PubkeyToAddress(key.PublicKey), ConsensusKey: consensus.ConsensusKey, Power: h.node.Power}
 	return crypto.SaveECDSA(filepath.Join(h.SequencerDir(), "operator.key"), key)
 }

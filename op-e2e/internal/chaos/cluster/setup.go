@@ -10,6 +10,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/schedule"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/network"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
@@ -80,10 +81,7 @@ func linkOf(node int, chain uint64) int { return 100*int(chain) + node }
 
 // batcher has the settings of a chain's owner beside init's.
 func (c *Cluster) batcher(chain uint64) (*network.Command, error) {
-	key, err := c.Keys().Batcher(chain)
-	if err != nil {
-		return nil, err
-	}
+	key := must.Get(c.Keys().Batcher(chain))
 	b, err := c.network.Batcher(chain)
 	if err != nil {
 		return nil, err
