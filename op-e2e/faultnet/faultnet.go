@@ -6,10 +6,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"net"
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 )
 
 // Network carries the operators' agreement: every connection from one to another goes
@@ -20,20 +23,18 @@ type Network struct {
 	cancel context.CancelFunc
 	all    sync.WaitGroup
 
-	mu        sync.Mutex
-	listeners []net.Listener
-	conns     map[net.Conn]struct{}
-	cut       map[int]bool
-	delays    map[int]time.Duration
-	moved     map[int]string // addresses
-	changed   chan struct{}  // closed and made anew when cut changes
-	err       error
+	mu      sync.Mutex
+	cut     map[int]bool
+	delays  map[int]time.Duration
+	moved   map[int]string // addresses
+	changed chan struct{}  // closed and made anew when cut changes
+	err     error
 }
 
 // New makes a network without cuts. Close ends it.
 func New() *Network {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &Network{ctx: ctx, cancel: cancel, conns: map[net.Conn]struct{}{}, cut: map[int]bool{}, delays: map[int]time.Duration{}, moved: map[int]string{}, changed: make(chan struct{})}
+	return &Network{ctx: ctx, cancel: cancel, cut: map[int]bool{}, delays: map[int]time.Duration{}, moved: map[int]string{}, changed: make(chan struct{})}
 }
 
 // Link is for devnet.Config.ConsensusDial. Without a free port it returns the address itself,
@@ -46,8 +47,8 @@ func (n *Network) Link(from, to int, addr string) string {
 		n.err = errors.Join(n.err, err)
 		return addr
 	}
-	n.listeners = append(n.listeners, l)
 	n.all.Go(func() {
+		defer n.hold(l)()
 		for {
 			c, err := l.Accept()
 			if err != nil {
@@ -122,40 +123,24 @@ func (n *Network) pass(from, to int) bool {
 	}
 }
 
-// keep notes a connection for close; false: it is too late.
-func (n *Network) keep(c net.Conn) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.ctx.Err() != nil {
-		_ = c.Close()
-		return false
-	}
-	n.conns[c] = struct{}{}
-	return true
-}
-
-func (n *Network) drop(c net.Conn) {
-	_ = c.Close()
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	delete(n.conns, c)
+// hold closes something when the network is closed, or at release.
+func (n *Network) hold(c io.Closer) (release func()) {
+	stop := context.AfterFunc(n.ctx, func() { _ = c.Close() })
+	return func() { stop(); _ = c.Close() }
 }
 
 func (n *Network) carry(near net.Conn, from, to int, addr string) {
-	if !n.keep(near) {
-		return
-	}
-	defer n.drop(near)
+	defer n.hold(near)()
 	if !n.pass(from, to) {
 		return
 	}
 	places := n.places(from, to)
 	lost := func() bool { return n.places(from, to) != places }
 	far, err := (&net.Dialer{}).DialContext(n.ctx, "tcp", cmp.Or(places[1], addr))
-	if err != nil || !n.keep(far) {
+	if err != nil {
 		return
 	}
-	defer n.drop(far)
+	defer n.hold(far)()
 	var back sync.WaitGroup
 	back.Go(func() { n.copy(near, far, to, from, lost) })
 	n.copy(far, near, from, to, lost)
@@ -200,10 +185,7 @@ func (n *Network) copy(dst, src net.Conn, from, to int, lost func() bool) {
 
 func (n *Network) deliver(dst net.Conn, p packet, from, to int) bool {
 	if wait := time.Until(p.due); wait > 0 {
-		select {
-		case <-time.After(wait):
-		case <-n.ctx.Done():
-		}
+		generator.Sleep(n.ctx, wait)
 	}
 	if !n.pass(from, to) {
 		return false
@@ -214,14 +196,6 @@ func (n *Network) deliver(dst net.Conn, p packet, from, to int) bool {
 
 // Close ends all connections and waits for their goroutines.
 func (n *Network) Close() {
-	n.mu.Lock()
 	n.cancel()
-	for _, l := range n.listeners {
-		_ = l.Close()
-	}
-	for c := range n.conns {
-		_ = c.Close()
-	}
-	n.mu.Unlock()
 	n.all.Wait()
 }

@@ -12,6 +12,8 @@ import (
 	"slices"
 
 	"github.com/ethereum-optimism/optimism/op-deployer/pkg/deployer/state"
+	"github.com/ethereum-optimism/optimism/op-service/ioutil"
+	"github.com/ethereum-optimism/optimism/op-service/jsonutil"
 )
 
 // cacheVersion changes when the same config and artifacts give another result: with this package or upstream's version.
@@ -34,32 +36,24 @@ func cachedDeploy(ctx context.Context, cfg *Config) (*state.State, error) {
 	if err != nil {
 		return nil, err
 	}
-	data, err := json.Marshal(st)
-	if err != nil {
-		return nil, fmt.Errorf("genesis: encode for the cache: %w", err)
-	}
 	if err := os.MkdirAll(cfg.CacheDir, 0o755); err != nil {
 		return nil, fmt.Errorf("genesis: cache: %w", err)
 	}
-	if err := writeAtomic(file, data); err != nil {
+	if err := jsonutil.WriteJSON(st, ioutil.ToAtomicFile(file, 0o600)); err != nil {
 		return nil, fmt.Errorf("genesis: cache: %w", err)
 	}
 	return st, nil
 }
 
 func readState(file string) (*state.State, error) {
-	data, err := os.ReadFile(file)
+	st, err := jsonutil.LoadJSON[state.State](file)
 	if err != nil {
-		return nil, err
-	}
-	var st state.State
-	if err := json.Unmarshal(data, &st); err != nil {
 		return nil, err
 	}
 	if st.AppliedIntent == nil || st.L1StateDump == nil || st.L1StateDump.Data == nil || len(st.Chains) == 0 {
 		return nil, fmt.Errorf("%s is not a finished deployment", file)
 	}
-	return &st, nil
+	return st, nil
 }
 
 // cacheKey is a hash over all that deploy's result depends on.
@@ -89,21 +83,4 @@ func cacheKey(cfg *Config) (string, error) {
 		return "", fmt.Errorf("genesis: read contract artifacts: %w", err)
 	}
 	return hex.EncodeToString(h.Sum(nil))[:32], nil
-}
-
-// writeAtomic writes a file that is either absent or whole, whoever else writes it at the same time.
-func writeAtomic(file string, data []byte) error {
-	tmp, err := os.CreateTemp(filepath.Dir(file), filepath.Base(file)+".*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(tmp.Name())
-	if _, err := tmp.Write(data); err != nil {
-		tmp.Close()
-		return err
-	}
-	if err := tmp.Close(); err != nil {
-		return err
-	}
-	return os.Rename(tmp.Name(), file)
 }

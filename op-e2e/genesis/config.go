@@ -6,6 +6,7 @@
 package genesis
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -130,19 +131,9 @@ func (c *Config) Check() error {
 	return nil
 }
 
-func (c *Config) l1ChainID() uint64 {
-	if c.L1ChainID == 0 {
-		return DefaultL1ChainID
-	}
-	return c.L1ChainID
-}
+func (c *Config) l1ChainID() uint64 { return cmp.Or(c.L1ChainID, DefaultL1ChainID) }
 
-func (c *ChainConfig) gasLimit() uint64 {
-	if c.GasLimit == 0 {
-		return DefaultGasLimit
-	}
-	return c.GasLimit
-}
+func (c *ChainConfig) gasLimit() uint64 { return cmp.Or(c.GasLimit, DefaultGasLimit) }
 
 // create2Salt goes into the addresses of the L1 contracts. op-deployer draws a random one when it is zero.
 var create2Salt = common.HexToHash("0x6f702d7368617265642d73657175656e636572") // "op-shared-sequencer"

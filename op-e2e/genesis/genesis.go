@@ -130,13 +130,7 @@ func dependencySet(cfg *Config) (*depset.StaticConfigDependencySet, error) {
 	for _, chain := range cfg.Chains {
 		chains[eth.ChainIDFromUInt64(chain.ID)] = new(depset.StaticConfigDependency)
 	}
-	var set *depset.StaticConfigDependencySet
-	var err error
-	if cfg.MessageExpiry != 0 {
-		set, err = depset.NewStaticConfigDependencySetWithMessageExpiryOverride(chains, cfg.MessageExpiry)
-	} else {
-		set, err = depset.NewStaticConfigDependencySet(chains)
-	}
+	set, err := depset.NewStaticConfigDependencySetWithMessageExpiryOverride(chains, cfg.MessageExpiry) // 0 overrides nothing
 	if err != nil {
 		return nil, fmt.Errorf("genesis: dependency set: %w", err)
 	}

@@ -15,6 +15,8 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/depset"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
+	"github.com/ethereum-optimism/optimism/op-service/ioutil"
+	"github.com/ethereum-optimism/optimism/op-service/jsonutil"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
@@ -50,11 +52,7 @@ func (m *Manifest) chainFiles(parent string, follower bool) (string, error) {
 }
 
 func writeJSON(path string, v any) error {
-	data, err := json.Marshal(v)
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(path, data, 0o644)
+	return jsonutil.WriteJSON(v, ioutil.ToAtomicFile(path, 0o644))
 }
 
 // exchange makes the operators' keys and cards, and the genesis of their set.
