@@ -2,7 +2,6 @@ package bench
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -11,19 +10,15 @@ import (
 
 // catchUp stops one of four operators for a while, and measures how fast it comes back.
 func (c *Config) catchUp(ctx context.Context, r *Report) {
-	c.attempt(ctx, r, "catching up", 2*roundTime, func(ctx context.Context) error { return c.catchUpRun(ctx, r) })
+	dc := c.base(chainIDs(2))
+	dc.Operators, dc.Separate, dc.LogLevel = 4, true, "warn"
+	c.attempt(ctx, r, "catching up", 2*roundTime, func(ctx context.Context) error {
+		return devnet.Run(ctx, dc, func(ctx context.Context, d *devnet.Devnet) error { return c.catchUpRun(ctx, d, r) })
+	})
 }
 
-func (c *Config) catchUpRun(ctx context.Context, r *Report) (err error) {
-	const operators, rate = 4, 10
-	const away = 60 // slots
-	dc := c.base(chainIDs(2))
-	dc.Operators, dc.Separate, dc.LogLevel = operators, true, "warn"
-	d, err := devnet.Start(ctx, dc)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, d.Stop(context.WithoutCancel(ctx))) }()
+func (c *Config) catchUpRun(ctx context.Context, d *devnet.Devnet, r *Report) error {
+	const rate, away = 10, 60 // transfers a second; slots
 	if err := d.AwaitOnTime(ctx); err != nil {
 		return err
 	}
@@ -32,7 +27,7 @@ func (c *Config) catchUpRun(ctx context.Context, r *Report) (err error) {
 		return err
 	}
 	defer load.Stop()
-	last := d.Operator(operators - 1)
+	last := d.Operator(3)
 	if err := d.AwaitSlots(ctx, 3); err != nil {
 		return err
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/ethereum/go-ethereum/rpc"
+	"golang.org/x/sync/errgroup"
 
 	conductorrpc "github.com/ethereum-optimism/optimism/op-conductor/rpc"
 	"github.com/ethereum-optimism/optimism/op-service/client"
@@ -27,7 +28,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/sources"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
 )
 
@@ -48,11 +49,9 @@ const (
 // unit is one operator's process, over all its restarts.
 type unit struct {
 	cfg       unitConfig
-	http      *http.Client
 	conductor *conductorrpc.APIClient
 	rollup    *sources.RollupClient
 	p2p       *sources.P2PClient
-	closers   []func()
 
 	// Of the cluster's mutex.
 	child  *devnet.Child
@@ -64,138 +63,58 @@ type unit struct {
 // cluster is an L1 and three operators of one chain.
 type cluster struct {
 	cfg   Config
-	dir   string
 	log   log.Logger
-	l1    *devnet.L1
 	units []*unit
 	first common.Hash // genesis of the chain
 
 	mu       sync.Mutex
-	changed  chan struct{} // closed and made anew with every event
-	formed   int           // takeovers until the cluster first was well
+	formed   int // takeovers until the cluster first was well
 	hashes   map[uint64]common.Hash
 	replaced map[uint64]struct{} // numbers of blocks that were announced with two hashes
 }
 
-func newCluster(ctx context.Context, cfg Config, dir string) (_ *cluster, err error) {
-	c := &cluster{
-		cfg: cfg, dir: dir, log: cfg.Log, changed: make(chan struct{}),
-		hashes: map[uint64]common.Hash{}, replaced: map[uint64]struct{}{},
-	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, c.close())
-		}
-	}()
-	gc := genesis.DevConfig(cfg.Artifacts, uint64(time.Now().Unix()), chainID)
-	gc.CacheDir = filepath.Join(filepath.Dir(filepath.Dir(cfg.Artifacts)), "genesis")
-	g, err := genesis.Build(ctx, gc)
-	if err != nil {
-		return nil, err
-	}
-	genesisDir := filepath.Join(dir, "genesis")
-	if err := g.Write(genesisDir); err != nil {
-		return nil, err
-	}
-	c.first = g.Rollup[chainID].Genesis.L2.Hash
-	keys, err := genesis.DevKeys()
-	if err != nil {
-		return nil, err
-	}
-	signer, err := keys.SequencerP2P(chainID)
-	if err != nil {
-		return nil, err
-	}
-	if c.l1, err = devnet.StartL1(devnet.L1Config{
-		Dir: filepath.Join(dir, "l1"), Genesis: g.L1, BlockTime: l1BlockTime, Log: cfg.Log,
-	}); err != nil {
-		return nil, err
-	}
-	configs, err := unitConfigs()
-	if err != nil {
-		return nil, err
-	}
-	for _, uc := range configs {
-		uc.Dir, uc.Genesis = filepath.Join(dir, uc.ID), genesisDir
-		uc.L1, uc.Beacon = c.l1.WS(), c.l1.Beacon()
-		uc.SignerKey, uc.Tuning = hex.EncodeToString(crypto.FromECDSA(signer)), cfg.Tuning
-		u, err := newUnit(ctx, uc)
-		if err != nil {
-			return nil, err
-		}
-		c.units = append(c.units, u)
-	}
-	return c, nil
-}
-
-// unitConfigs names the operators and gives each its ports and its peers.
-func unitConfigs() ([]unitConfig, error) {
+// newCluster names the operators, and gives each its ports and its peers. The devnet has only L1 and the genesis.
+func newCluster(cfg Config, d *devnet.Devnet) (*cluster, error) {
 	const each = 4
 	ports, err := devnet.FreePorts(each * operators)
 	if err != nil {
 		return nil, err
 	}
-	configs := make([]unitConfig, operators)
-	enodes := make([]string, operators)
-	for i := range configs {
-		key, err := crypto.GenerateKey()
-		if err != nil {
+	c := &cluster{cfg: cfg, log: cfg.Log, first: d.Genesis().Rollup[chainID].Genesis.L2.Hash, hashes: map[uint64]common.Hash{}, replaced: map[uint64]struct{}{}}
+	dial := func(port int) *rpc.Client { return must.Get(rpc.DialHTTP(localURL(port))) }
+	var enodes []string
+	for i := range operators {
+		id, p, key := "operator-"+strconv.Itoa(i), ports[each*i:], devnet.MustFresh().Key
+		uc := unitConfig{
+			ID: id, Dir: filepath.Join(d.Dir(), id), Genesis: d.GenesisDir(), L1: d.L1().WS(), Beacon: d.L1().Beacon(), Bootstrap: i == 0, Tuning: cfg.Tuning,
+			RaftPort: p[0], NodePort: p[1], RPCPort: p[2], GethPort: p[3],
+			GethKey: hex.EncodeToString(crypto.FromECDSA(key)), SignerKey: hex.EncodeToString(crypto.FromECDSA(must.Get(d.Keys().SequencerP2P(chainID)))),
+		}
+		if err := os.MkdirAll(uc.Dir, 0o755); err != nil {
 			return nil, err
 		}
-		p := ports[each*i:]
-		configs[i] = unitConfig{
-			ID: "operator-" + strconv.Itoa(i), Bootstrap: i == 0,
-			RaftPort: p[0], NodePort: p[1], RPCPort: p[2], GethPort: p[3], GethKey: hex.EncodeToString(crypto.FromECDSA(key)),
-		}
-		enodes[i] = embedded.Peer(&key.PublicKey, net.IPv4(127, 0, 0, 1), p[3]).URLv4()
+		node := client.NewBaseRPCClient(dial(uc.NodePort))
+		c.units = append(c.units, &unit{cfg: uc, conductor: conductorrpc.NewAPIClient(dial(uc.RPCPort)), rollup: sources.NewRollupClient(node), p2p: sources.NewP2PClient(node)})
+		enodes = append(enodes, embedded.Peer(&key.PublicKey, net.IPv4(127, 0, 0, 1), uc.GethPort).URLv4())
 	}
-	for i := range configs {
-		configs[i].GethPeers = slices.Delete(slices.Clone(enodes), i, i+1)
+	for i, u := range c.units {
+		u.cfg.GethPeers = slices.Delete(slices.Clone(enodes), i, i+1)
 	}
-	return configs, nil
+	return c, nil
 }
 
-func newUnit(ctx context.Context, cfg unitConfig) (*unit, error) {
-	if err := os.MkdirAll(cfg.Dir, 0o755); err != nil {
-		return nil, err
-	}
-	u := &unit{cfg: cfg, http: &http.Client{Transport: &http.Transport{}}}
-	dial := func(port int) (*rpc.Client, error) {
-		// Nothing is sent before the first call.
-		c, err := rpc.DialOptions(ctx, "http://127.0.0.1:"+strconv.Itoa(port), rpc.WithHTTPClient(u.http))
-		if err == nil {
-			u.closers = append(u.closers, c.Close)
-		}
-		return c, err
-	}
-	conductor, err := dial(cfg.RPCPort)
-	if err != nil {
-		return nil, err
-	}
-	node, err := dial(cfg.NodePort)
-	if err != nil {
-		return nil, err
-	}
-	u.conductor = conductorrpc.NewAPIClient(conductor)
-	u.rollup = sources.NewRollupClient(client.NewBaseRPCClient(node))
-	u.p2p = sources.NewP2PClient(client.NewBaseRPCClient(node))
-	return u, nil
-}
+func localURL(port int) string { return "http://127.0.0.1:" + strconv.Itoa(port) }
 
-func (c *cluster) close() error {
+// NodeRPC is for devnet.ConnectPeers.
+func (u *unit) NodeRPC(uint64) string { return localURL(u.cfg.NodePort) }
+
+func (c *cluster) close() {
 	for _, u := range c.units {
 		if u.child != nil {
 			u.child.Kill()
 		}
-		for _, f := range u.closers {
-			f()
-		}
-		u.http.CloseIdleConnections()
 	}
-	if c.l1 == nil {
-		return nil
-	}
-	return c.l1.Close()
+	http.DefaultClient.CloseIdleConnections()
 }
 
 // run starts an operator's process and waits until all its services run.
@@ -213,7 +132,7 @@ func (c *cluster) run(ctx context.Context, u *unit) error {
 	c.mu.Lock()
 	u.child = child
 	c.mu.Unlock()
-	if err := c.await(ctx, func() bool { return u.ready || ended(child) }); err != nil {
+	if err := c.await(ctx, "its services", func() bool { return u.ready || ended(child) }); err != nil {
 		return fmt.Errorf("start %s (see %s): %w", u.cfg.ID, filepath.Join(u.cfg.Dir, "log"), err)
 	}
 	if ended(child) {
@@ -265,29 +184,15 @@ func (c *cluster) onLine(u *unit, line string) {
 		u.starts = append(u.starts, h)
 		c.log.Info("Operator begins to build", "operator", u.cfg.ID, "on", h.Number)
 	}
-	close(c.changed)
-	c.changed = make(chan struct{})
 }
 
-// await returns when cond holds. It checks with the mutex held, after every event and four times
-// per block.
-func (c *cluster) await(ctx context.Context, cond func() bool) error {
-	tick := time.NewTicker(blockTime / 4)
-	defer tick.Stop()
-	for {
+// await returns when cond holds, which it checks with the mutex held.
+func (c *cluster) await(ctx context.Context, what string, cond func() bool) error {
+	return devnet.WaitFor(ctx, what, func(context.Context) (bool, error) {
 		c.mu.Lock()
-		ok, changed := cond(), c.changed
-		c.mu.Unlock()
-		if ok {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-changed:
-		case <-tick.C:
-		}
-	}
+		defer c.mu.Unlock()
+		return cond(), nil
+	})
 }
 
 // others are all operators but one.
@@ -301,14 +206,7 @@ func (c *cluster) connect(ctx context.Context, u *unit) error {
 		if o.child == nil {
 			continue
 		}
-		self, err := o.p2p.Self(ctx)
-		if err != nil {
-			return fmt.Errorf("peer of %s: %w", o.cfg.ID, err)
-		}
-		if len(self.Addresses) == 0 {
-			return fmt.Errorf("peer of %s: it has no address", o.cfg.ID)
-		}
-		if err := u.p2p.ConnectPeer(ctx, self.Addresses[0]); err != nil {
+		if err := devnet.ConnectPeers(ctx, o, u, []uint64{chainID}, c.log); err != nil {
 			return fmt.Errorf("connect %s to %s: %w", u.cfg.ID, o.cfg.ID, err)
 		}
 	}
@@ -317,13 +215,11 @@ func (c *cluster) connect(ctx context.Context, u *unit) error {
 
 // form starts the operators and makes a cluster of them, in the order of op-conductor's runbook.
 func (c *cluster) form(ctx context.Context) error {
-	errs := make([]error, len(c.units))
-	var wg sync.WaitGroup
-	for i, u := range c.units {
-		wg.Go(func() { errs[i] = c.run(ctx, u) })
+	var starts errgroup.Group
+	for _, u := range c.units {
+		starts.Go(func() error { return c.run(ctx, u) })
 	}
-	wg.Wait()
-	if err := errors.Join(errs...); err != nil {
+	if err := starts.Wait(); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, settleTime, fmt.Errorf("it took more than %s", settleTime))
@@ -391,8 +287,6 @@ func (c *cluster) settled(ctx context.Context) (*unit, error) {
 			if !fresh {
 				return false, fmt.Errorf("%s is behind", u.cfg.ID)
 			}
-		}
-		for _, u := range c.units {
 			leads, err := u.sound(ctx)
 			if err != nil {
 				return false, fmt.Errorf("%s: %w", u.cfg.ID, err)

@@ -145,7 +145,7 @@ func TestCommitGap(t *testing.T) {
 // A block that is announced with another hash than before is counted once.
 func TestReplaced(t *testing.T) {
 	c := &cluster{
-		log: testlog.Logger(t, log.LevelError), changed: make(chan struct{}),
+		log:    testlog.Logger(t, log.LevelError),
 		hashes: map[uint64]common.Hash{}, replaced: map[uint64]struct{}{},
 	}
 	a, b := &unit{}, &unit{}
@@ -153,9 +153,7 @@ func TestReplaced(t *testing.T) {
 	say := func(u *unit, ev event) {
 		line, err := json.Marshal(ev)
 		require.NoError(t, err)
-		changed := c.changed
 		c.onLine(u, string(line))
-		require.NotEqual(t, changed, c.changed)
 	}
 	say(a, event{Kind: eventHead, Number: 1, Hash: common.Hash{1}})
 	say(b, event{Kind: eventHead, Number: 1, Hash: common.Hash{1}})

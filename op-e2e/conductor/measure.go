@@ -12,7 +12,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -20,7 +19,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/report"
 )
 
@@ -103,7 +102,7 @@ type Result struct {
 // when the dead leader had brought k+1 under way: being late counts for that block too.
 //
 // On an error, the result has what was measured until then.
-func Measure(ctx context.Context, cfg Config) (_ Result, err error) {
+func Measure(ctx context.Context, cfg Config) (res Result, err error) {
 	if cfg.Tuning == (Tuning{}) {
 		cfg.Tuning = Fast()
 	}
@@ -113,32 +112,25 @@ func Measure(ctx context.Context, cfg Config) (_ Result, err error) {
 	if err := cfg.check(); err != nil {
 		return Result{}, fmt.Errorf("op-conductor measurement: %w", err)
 	}
-	if cfg.Artifacts == "" {
-		if cfg.Artifacts, err = genesis.FindArtifacts("."); err != nil {
-			return Result{}, err
-		}
-	}
+	dc := devnet.DefaultConfig(cfg.Log)
+	dc.Bare, dc.Chains, dc.Artifacts, dc.L1BlockTime = true, []uint64{chainID}, cfg.Artifacts, l1BlockTime
 	if cfg.Dir != "" {
-		if err := os.MkdirAll(cfg.Dir, 0o755); err != nil {
-			return Result{}, err
-		}
+		dc.Dir = filepath.Join(cfg.Dir, fmt.Sprint("conductor-", rand.Uint64()))
 	}
-	dir, err := os.MkdirTemp(cfg.Dir, "conductor-")
-	if err != nil {
-		return Result{}, err
-	}
-	if dir, err = filepath.Abs(dir); err != nil {
-		return Result{}, err
-	}
-	if cfg.Dir == "" {
-		defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	}
+	err = devnet.Run(ctx, dc, func(ctx context.Context, d *devnet.Devnet) error {
+		res, err = measure(ctx, cfg, d)
+		return err
+	})
+	return res, err
+}
+
+func measure(ctx context.Context, cfg Config, d *devnet.Devnet) (Result, error) {
 	rng := rand.New(rand.NewPCG(cfg.Seed, 0))
-	c, err := newCluster(ctx, cfg, dir)
+	c, err := newCluster(cfg, d)
 	if err != nil {
 		return Result{}, fmt.Errorf("op-conductor measurement: %w", err)
 	}
-	defer func() { err = errors.Join(err, c.close()) }()
+	defer c.close()
 	if err := c.form(ctx); err != nil {
 		return Result{}, fmt.Errorf("op-conductor cluster: %w", err)
 	}
@@ -197,7 +189,7 @@ func (c *cluster) round(ctx context.Context, rng *rand.Rand) (*Kill, error) {
 	var start Head // what the successor builds on
 	failover, cancel := context.WithTimeoutCause(ctx, failoverTime, fmt.Errorf("it took more than %s", failoverTime))
 	defer cancel()
-	err = c.await(failover, func() bool {
+	err = c.await(failover, "the block of a successor of "+leader.cfg.ID, func() bool {
 		for _, u := range survivors {
 			// The newest takeover counts: one before it that built nothing is part of the gap.
 			for _, s := range u.starts[before[u]:] {
@@ -210,7 +202,7 @@ func (c *cluster) round(ctx context.Context, rng *rand.Rand) (*Kill, error) {
 		return k.Successor != "" && ok
 	})
 	if err != nil {
-		return nil, fmt.Errorf("waiting for the block of a successor of %s: %w", leader.cfg.ID, err)
+		return nil, err
 	}
 	c.mu.Lock()
 	heads := headsOf(survivors)

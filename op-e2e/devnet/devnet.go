@@ -22,6 +22,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-batcher/batcher"
 	"github.com/ethereum-optimism/optimism/op-proposer/proposer"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 )
@@ -316,4 +317,24 @@ func (d *Devnet) WhileRunning(ctx context.Context) (_ context.Context, end func(
 		}
 	})
 	return ctx, func() { fail(nil); watching.Wait() }
+}
+
+// Run starts a devnet, does f, and stops the devnet. f's context also ends when the devnet cannot go on.
+func Run(ctx context.Context, cfg Config, f func(context.Context, *Devnet) error) error {
+	starting, cancel := context.WithTimeout(ctx, pace.Of(5*time.Minute+30*time.Second*time.Duration(len(cfg.Chains))))
+	defer cancel()
+	d, err := Start(starting, cfg)
+	if err != nil {
+		if ctx.Err() != nil {
+			return fmt.Errorf("interrupted while starting: %w", context.Cause(ctx))
+		}
+		return fmt.Errorf("start: %w", err)
+	}
+	running, end := d.WhileRunning(ctx)
+	err = f(running, d)
+	end()
+	if cause := context.Cause(running); ctx.Err() == nil && !errors.Is(cause, context.Canceled) && !errors.Is(err, cause) {
+		err = errors.Join(cause, err)
+	}
+	return errors.Join(err, Within(context.WithoutCancel(ctx), pace.Of(time.Minute), d.Stop))
 }

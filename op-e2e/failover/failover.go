@@ -79,7 +79,7 @@ func (c *Config) check() error {
 
 // How long things may take. All are many times what they take when nothing is wrong.
 const (
-	startTime  = 5 * time.Minute // the devnet
+	startTime  = 5 * time.Minute // an operator
 	settleTime = 3 * time.Minute // all operators, until they vote and are on time
 	blockTime  = time.Minute     // the next blocks after a fault
 	stopTime   = time.Minute
@@ -151,18 +151,17 @@ type returned struct {
 }
 
 // operators is the drill of our own operators.
-func (r *run) operators(ctx context.Context) (err error) {
+func (r *run) operators(ctx context.Context) error {
 	r.net = faultnet.New()
 	defer r.net.Close()
 	dc := r.cfg.Devnet
 	dc.Separate, dc.ConsensusDial = true, r.net.Link
 	r.Say("starting L1, %d operators in processes of their own, batchers", dc.Operators)
-	starting, cancel := context.WithTimeout(ctx, pace.Of(startTime))
-	defer cancel()
-	if r.d, err = devnet.Start(starting, dc); err != nil {
-		return fmt.Errorf("start: %w", err)
-	}
-	defer func() { err = errors.Join(err, devnet.Within(context.WithoutCancel(ctx), pace.Of(stopTime), r.d.Stop)) }()
+	return devnet.Run(ctx, dc, r.drill)
+}
+
+func (r *run) drill(ctx context.Context, d *devnet.Devnet) error {
+	r.d = d
 	if err := r.net.Err(); err != nil {
 		return fmt.Errorf("network between the operators: %w", err)
 	}

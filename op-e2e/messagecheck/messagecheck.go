@@ -89,7 +89,6 @@ func (c *Config) check() error {
 
 // How long things may take. All are many times what they take when nothing is wrong.
 const (
-	startTime  = 5 * time.Minute // the devnet
 	settleTime = 3 * time.Minute // all chains, until they are verified or on time
 	stopTime   = time.Minute
 )
@@ -130,7 +129,7 @@ type run struct {
 }
 
 // all starts the devnet, does everything, and stops the devnet.
-func (r *run) all(ctx context.Context) (err error) {
+func (r *run) all(ctx context.Context) error {
 	dc := r.cfg.Devnet
 	for i := range r.witnesses {
 		r.witnesses[i] = newWitness()
@@ -143,25 +142,18 @@ func (r *run) all(ctx context.Context) (err error) {
 		}
 	}
 	r.Say("starting L1, %d rollups, %d operators, batchers", len(dc.Chains), dc.Operators)
-	starting, cancel := context.WithTimeout(ctx, pace.Of(startTime))
-	defer cancel()
-	if r.d, err = devnet.Start(starting, dc); err != nil {
-		return fmt.Errorf("start: %w", err)
-	}
-	defer func() { err = errors.Join(err, devnet.Within(context.WithoutCancel(ctx), pace.Of(stopTime), r.d.Stop)) }()
-	// If a part of the devnet ends by itself, everything ends.
-	running, end := r.d.WhileRunning(ctx)
-	defer end()
-
-	// A failure is reported, and what there is by then is checked all the same.
-	if err := r.phases(running); err != nil {
-		r.Fail("%v", err)
-	}
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	r.Say("stopping; reading what op-supernode has invalidated")
-	return r.verdict(ctx)
+	return devnet.Run(ctx, dc, func(running context.Context, d *devnet.Devnet) error {
+		r.d = d
+		// A failure is reported, and what there is by then is checked all the same.
+		if err := r.phases(running); err != nil {
+			r.Fail("%v", err)
+		}
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		r.Say("stopping; reading what op-supernode has invalidated")
+		return r.verdict(ctx)
+	})
 }
 
 // phases runs the traffic, and then forces blocks.

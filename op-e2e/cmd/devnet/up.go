@@ -3,13 +3,13 @@ package main
 import (
 	"context"
 	"crypto/ecdsa"
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -25,13 +25,6 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
-)
-
-// These bound how long the devnet may take to start, with more for each chain's genesis, and to stop.
-const (
-	startTime = 4 * time.Minute
-	chainTime = 30 * time.Second
-	stopTime  = time.Minute
 )
 
 func up(c *cli.Context) error {
@@ -124,28 +117,15 @@ func up(c *cli.Context) error {
 	})
 }
 
-// run starts a devnet, does f, and stops it. f's context ends at an interrupt, or when
-// the devnet cannot go on.
+// run is devnet.Run, which shows how a slow start goes.
 func run(ctx context.Context, cfg devnet.Config, f func(context.Context, *devnet.Devnet) error) error {
-	starting, cancel := context.WithTimeout(ctx, startTime+chainTime*time.Duration(len(cfg.Chains)))
-	defer cancel()
-	var started func()
-	cfg.Progress, started = progress.Show(os.Stderr)
-	d, err := devnet.Start(starting, cfg)
-	started()
-	if err != nil {
-		if ctx.Err() != nil {
-			return errors.New("interrupted while starting")
-		}
-		return fmt.Errorf("start: %w", err)
-	}
-	running, end := d.WhileRunning(ctx)
-	err = f(running, d)
-	end()
-	if cause := context.Cause(running); err == nil && ctx.Err() == nil && !errors.Is(cause, context.Canceled) {
-		err = cause
-	}
-	return errors.Join(err, devnet.Within(context.WithoutCancel(ctx), stopTime, d.Stop))
+	step, stop := progress.Show(os.Stderr)
+	cfg.Progress, stop = step, sync.OnceFunc(stop)
+	defer stop()
+	return devnet.Run(ctx, cfg, func(ctx context.Context, d *devnet.Devnet) error {
+		stop()
+		return f(ctx, d)
+	})
 }
 
 // waiting is how many bundles wait for a slot, -1 if the sequencer does not say.
