@@ -238,23 +238,29 @@ func (r *run) settled(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, pace.Of(settleTime), fmt.Errorf("it took more than %s", pace.Of(settleTime)))
 	defer cancel()
 	return devnet.WaitFor(ctx, "all operators to vote and be on time", func(ctx context.Context) (bool, error) {
-		var height uint64
-		var heights []uint64
-		for _, o := range r.d.Operators() {
-			h, err := votes(ctx, o)
-			if err != nil {
-				return false, err
-			}
-			height = max(height, h)
-			heights = append(heights, h)
-		}
-		for i, h := range heights {
-			if h+1 < height {
-				return false, fmt.Errorf("operator %d is at height %d, another at %d", i, h, height)
-			}
+		if _, err := r.level(ctx, r.d.Operators()...); err != nil {
+			return false, err
 		}
 		return true, r.onTime()
 	})
+}
+
+// level returns the lowest height of some operators. It fails unless all operators vote, and none is two heights above that.
+func (r *run) level(ctx context.Context, some ...*devnet.Operator) (uint64, error) {
+	var own, all []uint64
+	for _, o := range r.d.Operators() {
+		h, err := votes(ctx, o)
+		if err != nil {
+			return 0, err
+		}
+		if all = append(all, h); slices.Contains(some, o) {
+			own = append(own, h)
+		}
+	}
+	if slices.Min(own)+1 < slices.Max(all) {
+		return 0, fmt.Errorf("the operators are at heights %v", all)
+	}
+	return slices.Min(own), nil
 }
 
 // votes returns the height of an operator that takes part in the agreement.
@@ -277,16 +283,8 @@ func votes(ctx context.Context, o *devnet.Operator) (uint64, error) {
 
 // onTime says who has no block of this moment.
 func (r *run) onTime() error {
-	for _, chain := range r.d.Chains() {
-		for i := range r.d.Operators() {
-			b, ok := last(r.heads(chain, []int{i}), time.Now())
-			if !ok {
-				return fmt.Errorf("operator %d has announced no block of chain %d", i, chain)
-			}
-			if behind := time.Since(time.Unix(int64(b.Time), 0)); behind > 2*r.slot {
-				return fmt.Errorf("operator %d is %s behind on chain %d", i, behind.Round(time.Millisecond), chain)
-			}
-		}
+	if late := r.seen.Late(2 * r.slot); len(late) > 0 {
+		return errors.New(late[0])
 	}
 	return nil
 }

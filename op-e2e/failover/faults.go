@@ -3,6 +3,7 @@ package failover
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"syscall"
@@ -28,29 +29,34 @@ func (r *run) allFaults(ctx context.Context) error {
 			return fmt.Errorf("kill %d of %d: %w", i+1, r.cfg.Kills, err)
 		}
 	}
-	if r.cfg.Stop > 0 {
-		f, err := r.absent(ctx, "stopped", r.cfg.Stop,
+	for _, a := range []struct {
+		what string
+		to   **Fault
+		absence
+	}{
+		{"stopped", &r.rep.Stopped, absence{r.cfg.Stop,
 			func(o *devnet.Operator) error { return devnet.Within(ctx, pace.Of(stopTime), o.Stop) },
-			func(o *devnet.Operator) error { return devnet.Within(ctx, pace.Of(startTime), o.Start) })
-		if r.rep.Stopped = f; err != nil {
-			return fmt.Errorf("operator stopped: %w", err)
-		}
-	}
-	if r.cfg.Cut > 0 {
-		f, err := r.absent(ctx, "cut off from the others", r.cfg.Cut,
+			func(o *devnet.Operator) error { return devnet.Within(ctx, pace.Of(startTime), o.Start) }}},
+		{"cut off from the others", &r.rep.Partitioned, absence{r.cfg.Cut,
 			func(o *devnet.Operator) error { r.net.Set(o.Index(), true); return nil },
-			func(o *devnet.Operator) error { r.net.Set(o.Index(), false); return nil })
-		if r.rep.Partitioned = f; err != nil {
-			return fmt.Errorf("operator cut off: %w", err)
-		}
-	}
-	if r.cfg.Freeze > 0 {
-		f, err := r.absent(ctx, "frozen", r.cfg.Freeze,
+			func(o *devnet.Operator) error { r.net.Set(o.Index(), false); return nil }}},
+		{"frozen", &r.rep.Frozen, absence{r.cfg.Freeze,
 			func(o *devnet.Operator) error { return o.Signal(syscall.SIGSTOP) },
-			func(o *devnet.Operator) error { return o.Signal(syscall.SIGCONT) })
-		if r.rep.Frozen = f; err != nil {
-			return fmt.Errorf("operator frozen: %w", err)
+			func(o *devnet.Operator) error { return o.Signal(syscall.SIGCONT) }}},
+	} {
+		if a.long == 0 {
+			continue
 		}
+		if err := r.ready(ctx); err != nil {
+			return err
+		}
+		o, f := r.somebody(), new(Fault)
+		*a.to = f
+		r.Say("operator %d is %s for %s", o.Index(), a.what, a.long)
+		if err := r.absent(ctx, o, a.absence, f, func(ms float64) { f.VotesAgain = ms }); err != nil {
+			return fmt.Errorf("operator %s: %w", a.what, err)
+		}
+		r.Say("first gap %.0f ms, worst %.0f ms; it votes again %.1f s after it is back", f.FirstGap, f.Gap, f.VotesAgain/1000)
 	}
 	return nil
 }
@@ -75,8 +81,7 @@ func (r *run) ready(ctx context.Context) error {
 
 // leader is who leads the subblock that is agreed on now, by one operator's word.
 func (r *run) leader(ctx context.Context) (*devnet.Operator, uint64, error) {
-	c := r.d.Operator(r.rng.IntN(len(r.d.Operators()))).RPC()
-	turns, err := c.LeaderSchedule(ctx, 1)
+	turns, err := r.somebody().RPC().LeaderSchedule(ctx, 1)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -100,36 +105,18 @@ func (r *run) kill(ctx context.Context, i int) error {
 	if err != nil {
 		return err
 	}
-	others := r.but(o.Index())
-	at := time.Now()
-	if err := o.Kill(); err != nil {
+	before, _ := last(r.heads(r.d.Chains()[0], r.but(o.Index())), time.Now())
+	k := Kill{Operator: o.Index(), Height: height, Block: before.Number, PhaseMs: time.Now().UnixMilli() % r.slot.Milliseconds()}
+	restart := func(o *devnet.Operator) error {
+		defer func(start time.Time) { k.StartMs = report.Milliseconds(time.Since(start)) }(time.Now())
+		return devnet.Within(ctx, pace.Of(startTime), o.Start)
+	}
+	var f Fault
+	if err := r.absent(ctx, o, absence{0, (*devnet.Operator).Kill, restart}, &f, func(ms float64) { r.rep.Kills[i].VotesMs = ms }); err != nil {
 		return err
 	}
-	k := Kill{Operator: o.Index(), Height: height, PhaseMs: at.UnixMilli() % r.slot.Milliseconds()}
-	gap, err := r.next(ctx, at, others)
-	if err != nil {
-		return err
-	}
-	k.GapMs = report.Milliseconds(gap)
-	before, _ := last(r.heads(r.d.Chains()[0], others), at)
-	k.Block = before.Number
-	start := time.Now()
-	if err := devnet.Within(ctx, pace.Of(startTime), o.Start); err != nil {
-		return err
-	}
-	k.StartMs = report.Milliseconds(time.Since(start))
-	voted, err := r.voting(ctx, o)
-	if err != nil {
-		return err
-	}
-	outage, err := r.commitGap(at, voted, others)
-	if err != nil {
-		return err
-	}
-	k.OutageMs, k.VotesMs = report.Milliseconds(outage), report.Milliseconds(voted.Sub(start))
+	k.GapMs, k.OutageMs, k.VotesMs = f.FirstGap, f.Gap, f.VotesAgain
 	r.rep.Kills = append(r.rep.Kills, k)
-	index := len(r.rep.Kills) - 1
-	r.faults = append(r.faults, returned{o.Index(), start, func(ms float64) { r.rep.Kills[index].VotesMs = ms }})
 	r.summarize()
 	r.Say("kill %d of %d: operator %d at height %d, %d ms into the second: gap %.0f ms; until it votes again after %.1f s, worst %.0f ms (median gap so far %.0f ms)",
 		i+1, r.cfg.Kills, k.Operator, k.Height, k.PhaseMs, k.GapMs, k.VotesMs/1000, k.OutageMs, r.rep.CommitGap.P50)
@@ -169,16 +156,7 @@ func (r *run) voting(ctx context.Context, o *devnet.Operator) (time.Time, error)
 	var at time.Time
 	var from uint64
 	err := devnet.WaitFor(waiting, fmt.Sprintf("operator %d to vote", o.Index()), func(ctx context.Context) (bool, error) {
-		h, err := votes(ctx, o)
-		for _, i := range r.but(o.Index()) {
-			if err != nil {
-				break
-			}
-			var other uint64
-			if other, err = votes(ctx, r.d.Operator(i)); err == nil && h+1 < other {
-				err = fmt.Errorf("operator %d is at height %d, operator %d at %d", o.Index(), h, i, other)
-			}
-		}
+		h, err := r.level(ctx, o)
 		if err != nil {
 			at = time.Time{}
 			return false, err
@@ -194,42 +172,39 @@ func (r *run) voting(ctx context.Context, o *devnet.Operator) (time.Time, error)
 // somebody is whom a fault meets.
 func (r *run) somebody() *devnet.Operator { return r.d.Operator(r.rng.IntN(len(r.d.Operators()))) }
 
-// absent takes an operator away for a while and brings it back.
-func (r *run) absent(ctx context.Context, what string, long time.Duration, away, back func(*devnet.Operator) error) (*Fault, error) {
-	if err := r.ready(ctx); err != nil {
-		return nil, err
-	}
-	o := r.somebody()
+// absence is how an operator is taken away and brought back. It lasts until the second block without it, at least.
+type absence struct {
+	long       time.Duration
+	away, back func(*devnet.Operator) error
+}
+
+// absent measures one into f. voted later gets the ledgers' time of the operator's first vote.
+func (r *run) absent(ctx context.Context, o *devnet.Operator, a absence, f *Fault, voted func(ms float64)) error {
 	others := r.but(o.Index())
-	r.Say("operator %d is %s for %s", o.Index(), what, long)
-	f := &Fault{Operator: o.Index(), ForMs: long.Milliseconds()}
+	f.Operator, f.ForMs = o.Index(), a.long.Milliseconds()
 	at := time.Now()
-	if err := away(o); err != nil {
-		return f, err
+	if err := a.away(o); err != nil {
+		return err
 	}
 	gap, err := r.next(ctx, at, others)
 	if err == nil {
 		f.FirstGap = report.Milliseconds(gap)
-		err = clock.SystemClock.SleepCtx(ctx, max(0, long-time.Since(at)))
+		err = clock.SystemClock.SleepCtx(ctx, max(0, a.long-time.Since(at)))
 	}
 	start := time.Now()
-	if err := back(o); err != nil {
-		return f, err
+	if err := errors.Join(err, a.back(o)); err != nil {
+		return err
 	}
+	seen, err := r.voting(ctx, o)
 	if err != nil {
-		return f, err
+		return err
 	}
-	voted, err := r.voting(ctx, o)
-	if err != nil {
-		return f, err
+	if gap, err = r.commitGap(at, seen, others); err != nil {
+		return err
 	}
-	if gap, err = r.commitGap(at, voted, others); err != nil {
-		return f, err
-	}
-	f.Gap, f.VotesAgain, f.Lateness = report.Milliseconds(gap), report.Milliseconds(voted.Sub(start)), report.SpreadOf(r.lateness(at, voted, others))
-	r.faults = append(r.faults, returned{o.Index(), start, func(ms float64) { f.VotesAgain = ms }})
-	r.Say("first gap %.0f ms, worst %.0f ms; it votes again %.1f s after it is back", f.FirstGap, f.Gap, f.VotesAgain/1000)
-	return f, nil
+	f.Gap, f.VotesAgain, f.Lateness = report.Milliseconds(gap), report.Milliseconds(seen.Sub(start)), report.SpreadOf(r.lateness(at, seen, others))
+	r.faults = append(r.faults, returned{o.Index(), start, voted})
+	return nil
 }
 
 // votes puts the moments of the first votes after each fault in, as the ledgers have them.

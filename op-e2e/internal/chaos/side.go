@@ -152,21 +152,7 @@ func (s *side) watchStatus(node int) func(context.Context, int) error {
 }
 
 // late describes each chain whose head at some node is not of the present.
-func (s *side) late() (out []string) {
-	heads := s.Heads()
-	for node := range s.nodes {
-		for _, chain := range s.Chains() {
-			head := heads.Latest(node, chain)
-			lag := time.Since(time.Unix(int64(head.Time), 0))
-			if head.Number == 0 {
-				out = append(out, fmt.Sprintf("chain %d has no block at node %d", chain, node))
-			} else if lag.Abs() > pace.Of(check.Punctual+time.Second) {
-				out = append(out, fmt.Sprintf("the head of chain %d at node %d is %v old", chain, node, lag.Round(time.Second)))
-			}
-		}
-	}
-	return out
-}
+func (s *side) late() []string { return s.Late(pace.Of(check.Punctual + time.Second)) }
 
 // unhealthy describes each node's problems, and its chains that are not safe up to some time.
 func (s *side) unhealthy(ctx context.Context, safe time.Time) (out []string) {

@@ -187,3 +187,19 @@ func (r *Recorder) Until(ctx context.Context, holds func(history.Heads) bool) (h
 		}
 	}
 }
+
+// Late describes each chain whose head at some node is further from the present than a limit.
+func (r *Recorder) Late(limit time.Duration) (late []string) {
+	heads := r.Heads()
+	for node, n := range r.cfg.Nodes {
+		for chain := range n.Engines {
+			head := heads.Latest(node, chain)
+			if lag := time.Since(time.Unix(int64(head.Time), 0)); head.Number == 0 {
+				late = append(late, fmt.Sprintf("chain %d has no block at node %d", chain, node))
+			} else if lag.Abs() > limit {
+				late = append(late, fmt.Sprintf("the head of chain %d at node %d is %v old", chain, node, lag.Round(time.Millisecond)))
+			}
+		}
+	}
+	return late
+}
