@@ -120,44 +120,37 @@ func (g *Geth) Start(ctx context.Context) error {
 		return err
 	}
 	l := g.cfg.Log.New("service", g.program.name(), "chain", g.cfg.Chain)
-	found := make(chan bool, 2) // one value per endpoint: whether it is the authenticated one
-	last := ""
-	endpoints := map[bool]string{}
-	var mu sync.Mutex
+	found := make(chan clientOutput, 2) // one for each endpoint
+	last, seen := "", map[bool]bool{}   // of the output's goroutine, until the child is done
 	p, err := StartChild(g.name(), g.binary, args, func(line string) {
 		out := g.program.read(line)
-		mu.Lock()
-		defer mu.Unlock()
 		if out.trouble {
 			l.Warn("Output", "line", line)
 			last = line
 			return
 		}
 		l.Debug("Output", "line", line)
-		if out.listens != "" && endpoints[out.auth] == "" {
-			endpoints[out.auth] = out.listens
-			found <- out.auth
+		if out.listens != "" && !seen[out.auth] {
+			seen[out.auth] = true
+			found <- out
 		}
 	})
 	if err != nil {
 		return err
 	}
+	endpoints := map[bool]string{}
 	for range 2 {
 		select {
-		case <-found:
+		case out := <-found:
+			endpoints[out.auth] = out.listens
 		case <-p.Done():
-			mu.Lock()
-			defer mu.Unlock()
 			return fmt.Errorf("%s ended at its start: %w: %s", g.name(), p.err, last)
 		case <-ctx.Done():
 			p.Kill()
 			return fmt.Errorf("%s does not serve RPC: %w", g.name(), ctx.Err())
 		}
 	}
-	mu.Lock()
-	g.http, g.auth = endpoints[false], endpoints[true]
-	mu.Unlock()
-	g.proc = p
+	g.http, g.auth, g.proc = endpoints[false], endpoints[true], p
 	go func() {
 		<-p.Done()
 		g.mu.Lock()

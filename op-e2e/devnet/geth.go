@@ -1,11 +1,14 @@
 package devnet
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -45,20 +48,10 @@ func (o opGeth) init(ctx context.Context, g *Geth) error {
 	if g.cfg.Archive {
 		scheme = "hash"
 	}
-	var last string
-	p, err := StartChild(g.name()+" init", g.binary, []string{ // the database takes room on the disk in proportion to its cache
-		"--datadir", o.dataDir(g), "--state.scheme", scheme, "--cache", "32", "init", g.genesisPath()}, func(s string) { last = s })
-	if err != nil {
-		return err
-	}
-	select {
-	case <-p.Done():
-	case <-ctx.Done():
-		p.Kill()
-		return fmt.Errorf("%s init: %w", g.name(), ctx.Err())
-	}
-	if p.err != nil {
-		return fmt.Errorf("%s init: %w: %s", g.name(), p.err, last)
+	cache := "--cache=32" // the database takes room on the disk in proportion to it
+	if out, err := exec.CommandContext(ctx, g.binary, "--datadir", o.dataDir(g), "--state.scheme", scheme, cache, "init", g.genesisPath()).CombinedOutput(); err != nil {
+		out = bytes.TrimSpace(out)
+		return fmt.Errorf("%s init: %w: %s", g.name(), cmp.Or(ctx.Err(), err), out[bytes.LastIndexByte(out, '\n')+1:])
 	}
 	return nil
 }

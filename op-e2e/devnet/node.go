@@ -145,16 +145,9 @@ func p2pConfig(blockTime uint64) (*p2p.Config, error) {
 }
 
 // ConnectPeers makes each chain's op-node of one node a peer of the other's.
-func ConnectPeers(ctx context.Context, a, b interface{ NodeRPC(chain uint64) string }, chains []uint64, l log.Logger) error {
+func ConnectPeers(ctx context.Context, a, b interface{ NodeRPC(chain uint64) string }, chains []uint64, _ log.Logger) error {
 	for _, id := range chains {
-		ca, err := p2pClient(ctx, a.NodeRPC(id), l)
-		if err != nil {
-			return fmt.Errorf("chain %d: %w", id, err)
-		}
-		cb, err := p2pClient(ctx, b.NodeRPC(id), l)
-		if err != nil {
-			return fmt.Errorf("chain %d: %w", id, err)
-		}
+		ca, cb := p2pClient(a.NodeRPC(id)), p2pClient(b.NodeRPC(id))
 		self, err := ca.Self(ctx)
 		if err != nil {
 			return fmt.Errorf("chain %d: %w", id, err)

@@ -337,13 +337,10 @@ func (o *Operator) startChild(ctx context.Context) error {
 	}
 	args := append(command[1:len(command):len(command)], "--datadir", o.plan.Root, "--index", strconv.Itoa(o.index))
 	l := o.log.New("operator", o.index)
-	var mu sync.Mutex
-	last := ""
+	last := "" // complete when the child is done
 	child, err := StartChild(fmt.Sprintf("operator %d", o.index), command[0], args, func(line string) {
 		l.Info("Output", "line", line) // its log is a file of its own: this is a panic, or how it ends
-		mu.Lock()
 		last = line
-		mu.Unlock()
 	})
 	if err != nil {
 		return err
@@ -355,9 +352,7 @@ func (o *Operator) startChild(ctx context.Context) error {
 	defer ended(nil)
 	go func() {
 		<-child.Done()
-		mu.Lock()
 		err := fmt.Errorf("its process ended by itself: %w: %s", child.err, last)
-		mu.Unlock()
 		ended(err)
 		o.mu.Lock()
 		defer o.mu.Unlock()

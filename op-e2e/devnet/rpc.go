@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/ethereum/go-ethereum/log"
 	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/ethereum-optimism/optimism/op-service/client"
@@ -14,12 +13,8 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 )
 
-func p2pClient(ctx context.Context, url string, l log.Logger) (*sources.P2PClient, error) {
-	c, err := client.NewRPC(ctx, l, url)
-	if err != nil {
-		return nil, err
-	}
-	return sources.NewP2PClient(c), nil
+func p2pClient(url string) *sources.P2PClient {
+	return sources.NewP2PClient(client.NewBaseRPCClient(overHTTP(url)))
 }
 
 // overHTTP is a client of one of the devnet's own URLs. It shares Go's pool of connections, and needs no closing.
