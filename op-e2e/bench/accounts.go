@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/big"
 	"runtime"
+	"slices"
 	"sync"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -108,10 +109,9 @@ const batchSize = 250
 
 // send hands transactions to a chain's pool, all of which it has to take.
 func send(ctx context.Context, c *rpc.Client, txs []*types.Transaction) error {
-	for len(txs) > 0 {
-		n := min(batchSize, len(txs))
-		batch := make([]rpc.BatchElem, n)
-		for i, tx := range txs[:n] {
+	for some := range slices.Chunk(txs, batchSize) {
+		batch := make([]rpc.BatchElem, len(some))
+		for i, tx := range some {
 			raw, err := tx.MarshalBinary()
 			if err != nil {
 				return err
@@ -126,7 +126,6 @@ func send(ctx context.Context, c *rpc.Client, txs []*types.Transaction) error {
 				return e.Error
 			}
 		}
-		txs = txs[n:]
 	}
 	return nil
 }

@@ -242,12 +242,12 @@ func thisMachine() (Machine, error) {
 	mem, err1 := fs.Meminfo()
 	load, err2 := fs.LoadAvg()
 	kernel, err3 := os.ReadFile("/proc/sys/kernel/osrelease")
-	cpuinfo, err4 := os.ReadFile("/proc/cpuinfo")
+	cpus, err4 := fs.CPUInfo()
 	if err := errors.Join(err1, err2, err3, err4); err != nil {
 		return Machine{}, err
 	}
 	m := Machine{
-		CPU: cpuName(string(cpuinfo)), CPUs: runtime.NumCPU(), Kernel: strings.TrimSpace(string(kernel)), Go: runtime.Version(), Load: load.Load1,
+		CPU: cpus[0].ModelName, CPUs: runtime.NumCPU(), Kernel: strings.TrimSpace(string(kernel)), Go: runtime.Version(), Load: load.Load1,
 	}
 	if mem.MemTotalBytes != nil {
 		m.MemoryGB = round(float64(*mem.MemTotalBytes) / (1 << 30))

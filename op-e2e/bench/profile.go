@@ -5,12 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"path/filepath"
 	"runtime/pprof"
 	"strings"
+
+	"github.com/ethereum-optimism/optimism/op-service/httputil"
 )
 
 // profile writes a CPU profile of the next seconds of one of the system's op-nodes or op-geths, if profiles are wanted.
@@ -18,20 +18,17 @@ func (s *system) profile(ctx context.Context, program, name string, seconds int)
 	if s.profiles == "" {
 		return nil
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("%s/debug/pprof/profile?seconds=%d", s.pprof[program], seconds), nil)
+	data, err := get(ctx, fmt.Sprintf("%s/debug/pprof/profile?seconds=%d", s.pprof[program], seconds))
 	if err != nil {
 		return err
 	}
-	res, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return fmt.Errorf("profile: %w", err)
-	}
-	defer res.Body.Close()
-	data, err := io.ReadAll(res.Body)
-	if err != nil || res.StatusCode != http.StatusOK {
-		return errors.Join(fmt.Errorf("profile: %s: %.200q", res.Status, data), err)
-	}
 	return writeProfile(s.profiles, s.name+" "+name+" "+program+".pprof", data)
+}
+
+func get(ctx context.Context, url string) ([]byte, error) {
+	var data bytes.Buffer
+	err := (&httputil.Downloader{}).Download(ctx, url, &data)
+	return data.Bytes(), err
 }
 
 // profileSelf runs f, and writes a CPU profile of this process meanwhile, if profiles are wanted.

@@ -1,19 +1,18 @@
 package bench
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
 	"math/big"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"time"
 
-	dto "github.com/prometheus/client_model/go"
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 	"golang.org/x/sync/errgroup"
@@ -121,17 +120,12 @@ func stages(ctx context.Context, url string) (*stageSums, error) {
 	if url == "" {
 		return new(stageSums), nil
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url+"/metrics", nil)
+	text, err := get(ctx, url+"/metrics")
 	if err != nil {
 		return nil, err
 	}
-	res, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return nil, fmt.Errorf("metrics: %w", err)
-	}
-	defer res.Body.Close()
 	parser := expfmt.NewTextParser(model.UTF8Validation)
-	families, err := parser.TextToMetricFamilies(res.Body)
+	families, err := parser.TextToMetricFamilies(bytes.NewReader(text))
 	if err != nil {
 		return nil, fmt.Errorf("metrics: %w", err)
 	}
@@ -142,18 +136,12 @@ func stages(ctx context.Context, url string) (*stageSums, error) {
 	}
 	out := &stageSums{seconds: map[string]float64{}}
 	for _, m := range f.Metric {
-		stage := label(m, "stage")
-		out.seconds[stage] = m.Histogram.GetSampleSum()
+		for _, l := range m.Label {
+			if l.GetName() == "stage" {
+				out.seconds[l.GetValue()] = m.Histogram.GetSampleSum()
+			}
+		}
 		out.slots = max(out.slots, float64(m.Histogram.GetSampleCount()))
 	}
 	return out, nil
-}
-
-func label(m *dto.Metric, name string) string {
-	for _, l := range m.Label {
-		if l.GetName() == name {
-			return l.GetValue()
-		}
-	}
-	return ""
 }

@@ -3,7 +3,6 @@ package bench
 import (
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -119,14 +118,4 @@ func (s *system) hangUp() {
 	for _, c := range s.clients {
 		c.Close()
 	}
-}
-
-// cpuName reads the processor's name; empty if it has none.
-func cpuName(cpuinfo string) string {
-	for line := range strings.Lines(cpuinfo) {
-		if k, v, ok := strings.Cut(line, ":"); ok && strings.TrimSpace(k) == "model name" {
-			return strings.TrimSpace(v)
-		}
-	}
-	return ""
 }
