@@ -225,31 +225,25 @@ type Ports struct {
 	Stride int
 }
 
+// at is an operator's port, given the first one's.
+func (p *Ports) at(operator, port int) int {
+	if port == 0 || operator > 0 && p.Stride == 0 {
+		return 0
+	}
+	return port + operator*p.Stride
+}
+
 // of are the ports of an operator.
 func (p *Ports) of(operator int) (node, rpc, status int, engines map[uint64]int) {
-	at := func(port int) int {
-		if operator == 0 || port == 0 {
-			return port
-		}
-		if p.Stride == 0 {
-			return 0
-		}
-		return port + operator*p.Stride
-	}
 	engines = map[uint64]int{}
 	for id, port := range p.Engines {
-		engines[id] = at(port)
+		engines[id] = p.at(operator, port)
 	}
-	return at(p.Node), at(p.SharedSequencer), at(p.Status), engines
+	return p.at(operator, p.Node), p.at(operator, p.SharedSequencer), p.at(operator, p.Status), engines
 }
 
 // metrics is the port of an operator's metrics, 0 if it serves none.
-func (p *Ports) metrics(operator int) int {
-	if p.Metrics == 0 || (operator > 0 && p.Stride == 0) {
-		return 0
-	}
-	return p.Metrics + operator*p.Stride
-}
+func (p *Ports) metrics(operator int) int { return p.at(operator, p.Metrics) }
 
 // DefaultConfig is two chains with blocks of one second on an L1 with blocks of two,
 // all in one process, on free ports, with a batcher per chain and a proposer.

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -43,9 +44,8 @@ type Operator struct {
 	command    []string                    // of its process
 	commandNow func(operator int) []string // may be nil
 
-	mu    sync.Mutex // of what follows
-	child *Child
-	ports operatorPorts
+	child atomic.Pointer[Child] // nil also while it is being ended, so that its end is no surprise
+	ports atomic.Pointer[operatorPorts]
 }
 
 // operatorPorts are where it listens, as far as is known.
@@ -110,18 +110,11 @@ func (o *Operator) EngineWS(chain uint64) string {
 
 func localURL(port int) string { return fmt.Sprintf("http://127.0.0.1:%d", port) }
 
-func (o *Operator) where() operatorPorts {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.ports
-}
+func (o *Operator) where() *operatorPorts { return o.ports.Load() }
 
 // note keeps where it listens.
 func (o *Operator) note() {
-	p := operatorPorts{node: o.plan.Node, rpc: o.plan.RPC, status: o.plan.Status, streams: o.plan.Subblocks, engines: maps.Clone(o.plan.Engine)}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.ports = p
+	o.ports.Store(&operatorPorts{node: o.plan.Node, rpc: o.plan.RPC, status: o.plan.Status, streams: o.plan.Subblocks, engines: maps.Clone(o.plan.Engine)})
 }
 
 // EngineProcess is a chain's execution client, nil if it is embedded or the operator is in
@@ -261,7 +254,7 @@ func (o *Operator) Stop(ctx context.Context) error {
 	if o.local != nil {
 		return o.wrap(o.local.stop(ctx))
 	}
-	if p := o.take(); p != nil {
+	if p := o.child.Swap(nil); p != nil {
 		return p.Stop(ctx)
 	}
 	return nil
@@ -271,7 +264,7 @@ func (o *Operator) Stop(ctx context.Context) error {
 func (o *Operator) Kill() error {
 	o.life.Lock()
 	defer o.life.Unlock()
-	p := o.take()
+	p := o.child.Swap(nil)
 	if p == nil {
 		return o.wrap(errors.New("it is not a process that runs"))
 	}
@@ -282,9 +275,7 @@ func (o *Operator) Kill() error {
 // Signal sends its process a signal, SIGSTOP and SIGCONT for instance. Engines that are
 // processes do not get it.
 func (o *Operator) Signal(sig syscall.Signal) error {
-	o.mu.Lock()
-	p := o.child
-	o.mu.Unlock()
+	p := o.child.Load()
 	if p == nil {
 		return o.wrap(errors.New("it is not a process that runs"))
 	}
@@ -296,28 +287,15 @@ func (o *Operator) Running() bool {
 	if o.local != nil {
 		return o.Service() != nil
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.child != nil
+	return o.child.Load() != nil
 }
 
 // PID is its process's id, 0 if it has none of its own or does not run.
 func (o *Operator) PID() int {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.child == nil {
-		return 0
+	if p := o.child.Load(); p != nil {
+		return p.PID()
 	}
-	return o.child.PID()
-}
-
-// take takes the process out, so that its end is no surprise.
-func (o *Operator) take() *Child {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	p := o.child
-	o.child = nil
-	return p
+	return 0
 }
 
 // startChild runs the operator's process until it answers.
@@ -345,24 +323,19 @@ func (o *Operator) startChild(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	o.mu.Lock()
-	o.child = child
-	o.mu.Unlock()
+	o.child.Store(child)
 	starting, ended := context.WithCancelCause(ctx)
 	defer ended(nil)
 	go func() {
 		<-child.Done()
 		err := fmt.Errorf("its process ended by itself: %w: %s", child.err, last)
 		ended(err)
-		o.mu.Lock()
-		defer o.mu.Unlock()
-		if o.child == child {
-			o.child = nil
+		if o.child.CompareAndSwap(child, nil) {
 			l.Error("The operator's process ended by itself", "err", err, "log", o.plan.logPath())
 		}
 	}()
 	if err := o.await(starting); err != nil {
-		o.take()
+		o.child.Store(nil)
 		child.Kill()
 		return err
 	}
