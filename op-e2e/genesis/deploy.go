@@ -2,6 +2,7 @@ package genesis
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -43,13 +44,8 @@ func deploy(ctx context.Context, cfg *Config) (*state.State, error) {
 		return nil, err
 	}
 	for _, chain := range st.Chains {
-		if err := installOlder(cfg, chain.Allocs.Data.Accounts); err != nil {
-			return nil, fmt.Errorf("genesis: chain %s: %w", chain.ID.Big(), err)
-		}
-		if err := extras.install(chain.Allocs.Data.Accounts); err != nil {
-			return nil, fmt.Errorf("genesis: chain %s: %w", chain.ID.Big(), err)
-		}
-		if err := extras.router.Install(chain.ID.Big(), chain.Allocs.Data.Accounts); err != nil {
+		alloc := chain.Allocs.Data.Accounts
+		if err := cmp.Or(installOlder(cfg, alloc), extras.install(alloc), extras.router.Install(chain.ID.Big(), alloc)); err != nil {
 			return nil, fmt.Errorf("genesis: chain %s: %w", chain.ID.Big(), err)
 		}
 	}

@@ -134,19 +134,11 @@ func (r *run) lockstep(ctx context.Context) error {
 
 // onTime says which chain has no block of this moment, or another one than elsewhere.
 func (r *run) onTime(ctx context.Context) error {
+	if late := r.seen.Late(2 * r.traffic.book.blockTime); len(late) > 0 {
+		return errors.New(late[0])
+	}
 	return r.each(func(o *devnet.Operator, chain uint64) error {
-		h, err := o.Header(ctx, chain, nil)
-		if err != nil {
-			return err
-		}
-		slot := time.Duration(r.d.Genesis().Rollup[chain].BlockTime) * time.Second
-		if behind := time.Since(time.Unix(int64(h.Time), 0)); behind > 2*slot {
-			return fmt.Errorf("its head is %s behind", behind.Round(time.Millisecond))
-		}
-		if h.Number.Sign() == 0 {
-			return errors.New("it has no block yet")
-		}
-		last := new(big.Int).Sub(h.Number, big.NewInt(1)) // the head may be new to the others
+		last := new(big.Int).SetUint64(r.seen.Heads().Latest(o.Index(), chain).Number - 1) // the head may be new to the others
 		mine, err := o.Header(ctx, chain, last)
 		if err != nil {
 			return err

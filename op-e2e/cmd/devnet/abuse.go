@@ -4,12 +4,11 @@ package main
 
 import (
 	"cmp"
-	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/abuse"
 )
 
@@ -29,17 +28,8 @@ func measureAbuse(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	dc, logFile, err := baseConfig(c)
-	if err != nil {
-		return err
-	}
-	defer logFile.Close()
-	dc.NoProposer = true
-	dc.Subblocks = cmp.Or(dc.Subblocks, 5)
-	fmt.Fprintln(c.App.Writer, "log of all services: "+logFile.Name())
-	rep, err := abuse.Run(c.Context, abuse.Config{Devnet: dc, Each: each, Only: c.String(abuseOnlyFlag.Name), Out: c.App.Writer})
-	if err != nil {
-		return err
-	}
-	return errors.Join(publish(c, c.String(abuseReportFlag.Name), rep), rep.Err())
+	return measure(c, func(dc devnet.Config) (printed, error) {
+		dc.Subblocks = cmp.Or(dc.Subblocks, 5)
+		return abuse.Run(c.Context, abuse.Config{Devnet: dc, Each: each, Only: c.String(abuseOnlyFlag.Name), Out: c.App.Writer})
+	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/conductor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/failover"
 )
 
@@ -54,13 +55,12 @@ func drill(c *cli.Context) error {
 			return fmt.Errorf("--%s: %d: expected 0 to 1000", f.Name, n)
 		}
 	}
-	dc, logFile, err := baseConfig(c)
-	if err != nil {
-		return err
-	}
-	defer logFile.Close()
+	return measure(c, func(dc devnet.Config) (printed, error) { return drillOn(c, dc, chains) })
+}
+
+func drillOn(c *cli.Context, dc devnet.Config, chains []uint64) (printed, error) {
 	cfg := failover.DefaultConfig(c.App.Writer, dc.Log)
-	dc.Chains, dc.NoProposer, dc.Archive = chains, true, true
+	dc.Chains, dc.Archive = chains, true
 	cfg.Devnet, cfg.Seed, cfg.Kills = dc, c.Uint64(seedFlag.Name), c.Int(killsFlag.Name)
 	if c.IsSet(loadFlag.Name) {
 		// To each chain, through all operators together.
@@ -79,20 +79,9 @@ func drill(c *cli.Context) error {
 	if compare > 0 {
 		self, err := os.Executable()
 		if err != nil {
-			return err
+			return nil, err
 		}
 		cfg.Conductor = &conductor.Config{Kills: compare, Seed: cfg.Seed, Artifacts: dc.Artifacts, Unit: []string{self, conductorUnit}, Log: dc.Log}
 	}
-	fmt.Fprintln(c.App.Writer, "log of the drill: "+logFile.Name())
-	rep, err := failover.Run(c.Context, cfg)
-	if err != nil {
-		return err
-	}
-	if err := publish(c, c.String(drillReportFlag.Name), rep); err != nil {
-		return err
-	}
-	if why := rep.Failed(); why != "" {
-		return fmt.Errorf("the drill failed: %s", why)
-	}
-	return nil
+	return failover.Run(c.Context, cfg)
 }

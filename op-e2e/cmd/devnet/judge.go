@@ -8,6 +8,7 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/messagecheck"
 )
 
@@ -48,24 +49,10 @@ func judge(c *cli.Context) error {
 	if forced < 0 {
 		return fmt.Errorf("--%s: %d: expected 0 or more", forcedFlag.Name, forced)
 	}
-	dc, logFile, err := baseConfig(c)
-	if err != nil {
-		return err
-	}
-	defer logFile.Close()
-	dc.Chains = chains
-	cfg := messagecheck.DefaultConfig(c.App.Writer, dc.Log)
-	cfg.Devnet, cfg.Duration, cfg.Forced, cfg.Seed = messagecheck.Prepare(dc), duration, forced, c.Uint64(judgeSeedFlag.Name)
-	fmt.Fprintln(c.App.Writer, "log of all services: "+logFile.Name())
-	rep, err := messagecheck.Run(c.Context, cfg)
-	if err != nil {
-		return err
-	}
-	if err := publish(c, c.String(judgeReportFlag.Name), rep); err != nil {
-		return err
-	}
-	if why := rep.Failed(); why != "" {
-		return fmt.Errorf("the check failed: %s", why)
-	}
-	return nil
+	return measure(c, func(dc devnet.Config) (printed, error) {
+		dc.Chains = chains
+		cfg := messagecheck.DefaultConfig(c.App.Writer, dc.Log)
+		cfg.Devnet, cfg.Duration, cfg.Forced, cfg.Seed = messagecheck.Prepare(dc), duration, forced, c.Uint64(judgeSeedFlag.Name)
+		return messagecheck.Run(c.Context, cfg)
+	})
 }

@@ -4,11 +4,11 @@ package main
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"github.com/urfave/cli/v2"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/latency"
 )
 
@@ -38,27 +38,16 @@ func measureLatency(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	dc, logFile, err := baseConfig(c)
-	if err != nil {
-		return err
-	}
-	defer logFile.Close()
-	cfg := latency.DefaultConfig(c.App.Writer, dc.Log)
-	dc.Chains, dc.NoProposer, dc.Subblocks = chains, true, cmp.Or(dc.Subblocks, cfg.Devnet.Subblocks)
-	dc.Encrypted = c.Bool(encryptedFlag.Name)
-	cfg.Devnet, cfg.Duration, cfg.Seed = dc, duration, c.Uint64(seedFlag.Name)
-	if c.IsSet(loadFlag.Name) {
-		cfg.Rate = c.Int(loadFlag.Name)
-	}
-	fmt.Fprintln(c.App.Writer, "log of all services: "+logFile.Name())
-	var rep printed
-	if c.Bool(certificatesFlag.Name) {
-		rep, err = latency.CompareCertificates(c.Context, cfg)
-	} else {
-		rep, err = latency.Run(c.Context, cfg)
-	}
-	if err != nil {
-		return err
-	}
-	return publish(c, c.String(latencyReportFlag.Name), rep)
+	return measure(c, func(dc devnet.Config) (printed, error) {
+		cfg := latency.DefaultConfig(c.App.Writer, dc.Log)
+		dc.Chains, dc.Encrypted, dc.Subblocks = chains, c.Bool(encryptedFlag.Name), cmp.Or(dc.Subblocks, cfg.Devnet.Subblocks)
+		cfg.Devnet, cfg.Duration, cfg.Seed = dc, duration, c.Uint64(seedFlag.Name)
+		if c.IsSet(loadFlag.Name) {
+			cfg.Rate = c.Int(loadFlag.Name)
+		}
+		if c.Bool(certificatesFlag.Name) {
+			return latency.CompareCertificates(c.Context, cfg)
+		}
+		return latency.Run(c.Context, cfg)
+	})
 }

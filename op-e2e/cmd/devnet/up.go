@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -119,8 +118,8 @@ func up(c *cli.Context) error {
 
 // run is devnet.Run, which shows how a slow start goes.
 func run(ctx context.Context, cfg devnet.Config, f func(context.Context, *devnet.Devnet) error) error {
-	step, stop := progress.Show(os.Stderr)
-	cfg.Progress, stop = step, sync.OnceFunc(stop)
+	var stop func()
+	cfg.Progress, stop = progress.Show(os.Stderr)
 	defer stop()
 	return devnet.Run(ctx, cfg, func(ctx context.Context, d *devnet.Devnet) error {
 		stop()

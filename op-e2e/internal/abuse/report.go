@@ -1,9 +1,9 @@
 package abuse
 
 import (
-	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"text/tabwriter"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/report"
@@ -48,14 +48,14 @@ func (w Waits) beside(quiet Waits) string {
 	return text
 }
 
-// Err names the abuses during which an honest sender lost a bundle, or got none through. Times depend on the machine, and
+// Failed names the abuses during which an honest sender lost a bundle, or got none through. Times depend on the machine, and
 // are not judged.
-func (r *Report) Err() error {
-	var errs []error
+func (r *Report) Failed() string {
+	var why []string
 	for _, row := range r.Rows {
 		judge := func(what string, w Waits) {
 			if w.Lost > 0 || w.Samples == 0 {
-				errs = append(errs, fmt.Errorf("%s: %d %s were executed, and %d were lost: expected all to be executed", row.Abuse, w.Samples, what, w.Lost))
+				why = append(why, fmt.Sprintf("%s: %d %s were executed, and %d were lost: expected all to be executed", row.Abuse, w.Samples, what, w.Lost))
 			}
 		}
 		judge("plain bundles", row.Plain)
@@ -65,9 +65,9 @@ func (r *Report) Err() error {
 		judge("plain transactions", row.Transaction)
 	}
 	if r.Loss > r.Budget {
-		errs = append(errs, fmt.Errorf("the relayer has lost %g ether: expected at most its budget of %g", r.Loss, r.Budget))
+		why = append(why, fmt.Sprintf("the relayer has lost %g ether: expected at most its budget of %g", r.Loss, r.Budget))
 	}
-	return errors.Join(errs...)
+	return strings.Join(why, "; ")
 }
 
 // Print writes the report for people.

@@ -9,11 +9,11 @@ import (
 func TestLostBundlesFail(t *testing.T) {
 	fine := Waits{Samples: 9}
 	r := Report{Rows: []Row{{Abuse: "nothing", Plain: fine, Encrypted: fine, Newcomer: fine, Remote: fine, Transaction: fine}}}
-	require.NoError(t, r.Err())
+	require.Empty(t, r.Failed())
 	r.Loss = 1
-	require.ErrorContains(t, r.Err(), "has lost 1 ether")
+	require.Contains(t, r.Failed(), "has lost 1 ether")
 
 	r.Rows = append(r.Rows, Row{Abuse: "flood", Plain: fine, Encrypted: Waits{Samples: 8, Lost: 1}})
-	require.ErrorContains(t, r.Err(), "flood: 8 encrypted bundles were executed, and 1 were lost")
-	require.ErrorContains(t, r.Err(), "flood: 0 bundles of newcomers were executed")
+	require.Contains(t, r.Failed(), "flood: 8 encrypted bundles were executed, and 1 were lost")
+	require.Contains(t, r.Failed(), "flood: 0 bundles of newcomers were executed")
 }

@@ -2,29 +2,25 @@
 package progress
 
 import (
+	"context"
 	"fmt"
 	"io"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 )
 
 // Show prints the latest step every ten seconds, until stop is called. A quick start prints nothing.
 func Show(w io.Writer) (step func(string), stop func()) {
 	var latest atomic.Value
 	latest.Store("preparing the genesis")
-	began, tick, done := time.Now(), time.NewTicker(10*time.Second), make(chan struct{})
-	var printer sync.WaitGroup
-	printer.Go(func() {
-		defer tick.Stop()
-		for {
-			select {
-			case <-tick.C:
-				fmt.Fprintf(w, "%s (%v)\n", latest.Load(), time.Since(began).Round(time.Second))
-			case <-done:
-				return
-			}
+	began := time.Now()
+	printer := generator.Start(context.Background(), nil, generator.Flow{Every: 10 * time.Second, Send: func(_ context.Context, i int) error {
+		if i > 0 {
+			fmt.Fprintf(w, "%s (%v)\n", latest.Load(), time.Since(began).Round(time.Second))
 		}
-	})
-	return func(text string) { latest.Store(text) }, func() { close(done); printer.Wait() }
+		return nil
+	}})
+	return func(text string) { latest.Store(text) }, printer.Stop
 }
