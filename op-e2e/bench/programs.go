@@ -11,6 +11,7 @@ import (
 	"github.com/ethereum/go-ethereum/ethclient"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/network"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
@@ -62,11 +63,11 @@ func (c *Config) onL1(ctx context.Context, p programs, dir string, f func(*deplo
 	if d.Devnet, err = devnet.Start(ctx, d.cfg); err != nil {
 		return err
 	}
-	d.system = &system{name: p.name(), chains: d.Chains(), ws: map[uint64]string{}, pprof: map[string]string{}, pids: d.pids, stop: d.stop}
+	d.system = &system{name: p.name(), chains: d.Chains(), ws: map[uint64]string{}, pprof: map[string]string{}, pids: d.pids}
 	if p.sequencer != c.PreviousName { // v0.1.2 takes the profiler's flags, but serves no profiles
 		d.system.profiles = c.Profiles
 	}
-	return errors.Join(f(d), d.system.close(context.WithoutCancel(ctx)))
+	return errors.Join(f(d), d.stop(context.WithoutCancel(ctx)))
 }
 
 func (d *deployment) run(ctx context.Context, f func(*system) error) error {
@@ -162,11 +163,7 @@ func (d *deployment) startClient(ctx context.Context, operator int, chain uint64
 	if err := d.start(c.Cmd(ctx, program)); err != nil {
 		return err
 	}
-	client, err := ethclient.DialContext(ctx, d.home.URL(network.Public, chain))
-	if err != nil {
-		return err
-	}
-	defer client.Close()
+	client := must.Get(ethclient.Dial(d.home.URL(network.Public, chain)))
 	return devnet.WaitFor(ctx, fmt.Sprintf("%s to serve chain %d", program, chain), func(ctx context.Context) (bool, error) {
 		_, err := client.ChainID(ctx)
 		return err == nil, err
@@ -241,6 +238,7 @@ func (d *deployment) pids() (out []int) {
 }
 
 func (d *deployment) stop(ctx context.Context) error {
+	d.system.hangUp()
 	for _, child := range d.children {
 		child.Kill() // all data is thrown away
 	}

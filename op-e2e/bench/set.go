@@ -12,6 +12,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/network"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/report"
 )
@@ -102,12 +103,7 @@ func (c *Config) fillSlots(ctx context.Context, r *Report, d *deployment, state 
 
 // offer gives transactions to a client. On average they would have waited there for half a slot.
 func offer(ctx context.Context, url string, txs []*types.Transaction) error {
-	client, err := rpc.DialContext(ctx, url)
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	err = send(ctx, client, txs)
+	err := send(ctx, must.Get(rpc.DialHTTP(url)), txs)
 	generator.Sleep(ctx, blockTime/2)
 	return err
 }

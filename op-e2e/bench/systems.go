@@ -25,7 +25,6 @@ type system struct {
 	ws       map[uint64]string
 	heads    *heads
 	pids     func() []int
-	stop     func(ctx context.Context) error
 	pprof    map[string]string // the URL of a profiler, by program
 	profiles string            // directory; empty: none are taken
 	// shared and metrics are URLs of the shared sequencer. Stock has none.
@@ -103,12 +102,6 @@ func (s *system) awaitOnTime(ctx context.Context) error {
 
 // behind is how long ago a block's timestamp is.
 func behind(h *types.Header) time.Duration { return time.Since(time.Unix(int64(h.Time), 0)) }
-
-// close ends it, and all that was opened to it.
-func (s *system) close(ctx context.Context) error {
-	s.hangUp()
-	return s.stop(ctx)
-}
 
 // hangUp closes what connect has opened.
 func (s *system) hangUp() {

@@ -13,6 +13,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 )
 
 // Report is what the smoke test writes.
@@ -205,12 +206,7 @@ func (d *Devnet) Bundle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	operator, err := client.Dial(ctx, d.RPC())
-	if err != nil {
-		return err
-	}
-	defer operator.Close()
-	args, err := b.SignMarked(ctx, operator)
+	args, err := b.SignMarked(ctx, must.Get(client.Dial(ctx, d.RPC())))
 	if err != nil {
 		return err
 	}

@@ -22,11 +22,7 @@ func (d *Devnet) VerifyOnL1(ctx context.Context, payer Account, trust client.Tru
 	if err != nil {
 		return nil, err
 	}
-	l1, err := ethclient.DialContext(ctx, d.l1.HTTP())
-	if err != nil {
-		return nil, err
-	}
-	defer l1.Close()
+	l1 := ethclient.NewClient(overHTTP(d.l1.HTTP()))
 	calls := [][]byte{append(artifact.Bytecode.Object, trust.VerifierArgs()...)}
 	for _, c := range answer.HandOvers {
 		calls = append(calls, c.HandOverCall())

@@ -21,22 +21,13 @@ func (tx Tx) message(from common.Address) ethereum.CallMsg {
 
 // Read is eth_call at the chain's gateway.
 func (d *Devnet) Read(ctx context.Context, from common.Address, tx Tx) ([]byte, error) {
-	c, err := ethclient.DialContext(ctx, d.GatewayURL(tx.Chain))
-	if err != nil {
-		return nil, err
-	}
-	defer c.Close()
-	return c.CallContract(ctx, tx.message(from), nil)
+	return ethclient.NewClient(overHTTP(d.GatewayURL(tx.Chain))).CallContract(ctx, tx.message(from), nil)
 }
 
 // Transact does what a wallet does that knows only the chain's gateway: it asks for the nonce and the gas, sends, and
 // waits for the receipt. A revert is an error.
-func (d *Devnet) Transact(ctx context.Context, from Account, tx Tx) (*types.Receipt, error) {
-	c, err := ethclient.DialContext(ctx, d.GatewayURL(tx.Chain))
-	if err != nil {
-		return nil, err
-	}
-	defer c.Close()
+func (d *Devnet) Transact(ctx context.Context, from Account, tx Tx) (_ *types.Receipt, err error) {
+	c := ethclient.NewClient(overHTTP(d.GatewayURL(tx.Chain)))
 	if tx.Nonce, err = c.PendingNonceAt(ctx, from.Address); err != nil {
 		return nil, err
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
@@ -386,11 +387,7 @@ func (t *traffic) check(ctx context.Context, o *devnet.Operator, tx devnet.Tx) e
 	in := messages.ExecutingDescriptor{
 		ChainID: eth.ChainIDFromUInt64(tx.Chain), Timestamp: head.Time + t.d.Genesis().Rollup[tx.Chain].BlockTime,
 	}
-	c, err := gethrpc.DialHTTP(o.SharedSequencerURL())
-	if err != nil {
-		return err
-	}
-	return c.CallContext(ctx, nil, "supervisor_checkAccessList", tx.AccessList[0].StorageKeys, safety.CrossUnsafe, in)
+	return must.Get(gethrpc.DialHTTP(o.SharedSequencerURL())).CallContext(ctx, nil, "supervisor_checkAccessList", tx.AccessList[0].StorageKeys, safety.CrossUnsafe, in)
 }
 
 // errDropped: a transaction is in no block, and in no operator's pool any more.

@@ -19,6 +19,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
@@ -511,12 +512,7 @@ func (s *show) arbitrage(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	conn, err := gethrpc.DialContext(ctx, s.d.SharedSequencerURL())
-	if err != nil {
-		return err
-	}
-	client := rpc.NewClient(conn, askEvery)
-	defer client.Close()
+	client := rpc.NewClient(must.Get(gethrpc.DialHTTP(s.d.SharedSequencerURL())), askEvery)
 	begin := time.Now()
 	sent, err := client.SendBundle(ctx, args)
 	if err != nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
 
@@ -126,11 +127,7 @@ func badCalls(ctx context.Context, s stranger) error {
 
 // remoteJunk draws from the stranger's address: an abort that is dropped, one that pays, heavy remote work, or a bid that is replaced.
 func remoteJunk(ctx context.Context, s stranger) (err error) {
-	gateway, err := ethclient.DialContext(ctx, s.d.GatewayURL(s.chain))
-	if err != nil {
-		return err
-	}
-	defer gateway.Close()
+	gateway := must.Get(ethclient.Dial(s.d.GatewayURL(s.chain)))
 	tx := devnet.There(s.chain, devnet.Tx{Chain: s.other, To: s.burner}) // it burns as much gas as its input says, or all
 	switch s.Address[0] % 4 {
 	case 0:

@@ -2,7 +2,6 @@ package chaos
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -18,6 +17,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/schedule"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/network"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/recorder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/workload"
@@ -56,10 +56,7 @@ func startSide(ctx context.Context, cfg cluster.Config) (*side, error) {
 		for _, chain := range s.Chains() {
 			node.Engines[chain] = n.URL(network.Public, chain)
 		}
-		sequencer, err := client.Dial(ctx, node.Sequencer)
-		if err != nil {
-			return nil, errors.Join(err, c.Close())
-		}
+		sequencer := must.Get(client.Dial(ctx, node.Sequencer))
 		s.nodes, s.sequencers = append(s.nodes, node), append(s.sequencers, sequencer)
 		if !cfg.Control {
 			looks = append(looks, generator.Flow{Every: statusPoll, Send: s.watchStatus(i)})

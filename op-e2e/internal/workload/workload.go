@@ -23,6 +23,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 )
 
 const pollTime = 100 * time.Millisecond
@@ -83,17 +84,9 @@ type Workload struct {
 func prepare(ctx context.Context, cfg Config) (w *Workload, senders []*sender, err error) {
 	w = &Workload{cfg: cfg, early: make(chan struct{})}
 	for _, n := range cfg.Nodes { // over HTTP, so there is nothing to close
-		o := operator{engines: map[uint64]*ethclient.Client{}, gateways: map[uint64]*ethclient.Client{}}
-		if o.sequencer, err = client.Dial(ctx, n.Sequencer); err != nil {
-			return nil, nil, err
-		}
+		o := operator{sequencer: must.Get(client.Dial(ctx, n.Sequencer)), engines: map[uint64]*ethclient.Client{}, gateways: map[uint64]*ethclient.Client{}}
 		for chain, url := range n.Engines {
-			if o.engines[chain], err = ethclient.DialContext(ctx, url); err != nil {
-				return nil, nil, err
-			}
-			if o.gateways[chain], err = ethclient.DialContext(ctx, fmt.Sprint(n.Sequencer, gateway.Path, chain)); err != nil {
-				return nil, nil, err
-			}
+			o.engines[chain], o.gateways[chain] = must.Get(ethclient.Dial(url)), must.Get(ethclient.Dial(fmt.Sprint(n.Sequencer, gateway.Path, chain)))
 		}
 		w.operators = append(w.operators, o)
 	}
