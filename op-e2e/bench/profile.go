@@ -27,8 +27,10 @@ func (s *system) profile(ctx context.Context, program, name string, seconds int)
 
 func get(ctx context.Context, url string) ([]byte, error) {
 	var data bytes.Buffer
-	err := (&httputil.Downloader{}).Download(ctx, url, &data)
-	return data.Bytes(), err
+	if err := new(httputil.Downloader).Download(ctx, url, &data); err != nil {
+		return nil, fmt.Errorf("%s: %w", url, err)
+	}
+	return data.Bytes(), nil
 }
 
 // profileSelf runs f, and writes a CPU profile of this process meanwhile, if profiles are wanted.

@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -212,6 +213,9 @@ func readLayout(dir string) (*layout, error) {
 	l := new(layout)
 	if err := json.Unmarshal(data, l); err != nil {
 		return nil, fmt.Errorf("%s in %s: %w", layoutFile, dir, err)
+	}
+	if l.PortBase < 0 || slices.ContainsFunc(l.nodes(), func(m operator) bool { return m.Number < 1 }) {
+		return nil, fmt.Errorf("%s in %s is damaged: expected no negative port, and nodes with numbers from 1", layoutFile, dir)
 	}
 	l.BlockTime = cmp.Or(l.BlockTime, 1) // earlier releases had no other
 	return l, nil

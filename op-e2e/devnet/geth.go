@@ -10,8 +10,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/p2p/enode"
@@ -49,7 +51,11 @@ func (o opGeth) init(ctx context.Context, g *Geth) error {
 		scheme = "hash"
 	}
 	cache := "--cache=32" // the database takes room on the disk in proportion to it
-	if out, err := exec.CommandContext(ctx, g.binary, "--datadir", o.dataDir(g), "--state.scheme", scheme, cache, "init", g.genesisPath()).CombinedOutput(); err != nil {
+	cmd := exec.CommandContext(ctx, g.binary, "--datadir", o.dataDir(g), "--state.scheme", scheme, cache, "init", g.genesisPath())
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	runtime.LockOSThread() // as for a Child
+	defer runtime.UnlockOSThread()
+	if out, err := cmd.CombinedOutput(); err != nil {
 		out = bytes.TrimSpace(out)
 		return fmt.Errorf("%s init: %w: %s", g.name(), cmp.Or(ctx.Err(), err), out[bytes.LastIndexByte(out, '\n')+1:])
 	}

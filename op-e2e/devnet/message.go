@@ -18,8 +18,11 @@ type Relayed struct {
 // SendMessage sends a plain transaction with a message that gives ETH to an account on another
 // chain, which has none, and waits until it has it.
 func (d *Devnet) SendMessage(ctx context.Context, from Account, tx Tx, to common.Address, on uint64) (*Relayed, error) {
-	c, dest := d.Client(tx.Chain), d.Client(on)
-	var err error
+	c := d.Client(tx.Chain)
+	dest, err := d.Eth(on)
+	if err != nil {
+		return nil, err
+	}
 	if tx.Nonce, err = d.Nonce(ctx, tx.Chain, from.Address); err != nil {
 		return nil, err
 	}

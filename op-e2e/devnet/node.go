@@ -21,6 +21,7 @@ import (
 	p2pcli "github.com/ethereum-optimism/optimism/op-node/p2p/cli"
 	"github.com/ethereum-optimism/optimism/op-node/rollup/driver"
 	"github.com/ethereum-optimism/optimism/op-node/rollup/sync"
+	"github.com/ethereum-optimism/optimism/op-service/client"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	opmetrics "github.com/ethereum-optimism/optimism/op-service/metrics"
 	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
@@ -145,10 +146,15 @@ func p2pConfig(blockTime uint64) (*p2p.Config, error) {
 }
 
 // ConnectPeers makes each chain's op-node of one node a peer of the other's.
-func ConnectPeers(ctx context.Context, a, b interface{ NodeRPC(chain uint64) string }, chains []uint64, _ log.Logger) error {
+func ConnectPeers(ctx context.Context, a, b interface{ NodeRPC(chain uint64) string }, chains []uint64, l log.Logger) error {
 	for _, id := range chains {
-		ca, cb := p2pClient(a.NodeRPC(id)), p2pClient(b.NodeRPC(id))
-		self, err := ca.Self(ctx)
+		ra, errA := client.NewRPC(ctx, l, a.NodeRPC(id))
+		rb, errB := client.NewRPC(ctx, l, b.NodeRPC(id))
+		if err := errors.Join(errA, errB); err != nil {
+			return fmt.Errorf("chain %d: %w", id, err)
+		}
+		cb := sources.NewP2PClient(rb)
+		self, err := sources.NewP2PClient(ra).Self(ctx)
 		if err != nil {
 			return fmt.Errorf("chain %d: %w", id, err)
 		}

@@ -13,10 +13,6 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 )
 
-func p2pClient(url string) *sources.P2PClient {
-	return sources.NewP2PClient(client.NewBaseRPCClient(overHTTP(url)))
-}
-
 // overHTTP is a client of one of the devnet's own URLs. It shares Go's pool of connections, and needs no closing.
 func overHTTP(url string) *rpc.Client { return must.Get(rpc.DialHTTP(url)) }
 

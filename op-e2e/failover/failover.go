@@ -157,7 +157,8 @@ func (r *run) operators(ctx context.Context) error {
 	dc := r.cfg.Devnet
 	dc.Separate, dc.ConsensusDial = true, r.net.Link
 	r.Say("starting L1, %d operators in processes of their own, batchers", dc.Operators)
-	return devnet.Run(ctx, dc, r.drill)
+	// With the outer context, so that the chains are also compared after a batcher has failed.
+	return devnet.Run(ctx, dc, func(_ context.Context, d *devnet.Devnet) error { return r.drill(ctx, d) })
 }
 
 func (r *run) drill(ctx context.Context, d *devnet.Devnet) error {

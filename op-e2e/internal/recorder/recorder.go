@@ -5,6 +5,7 @@ package recorder
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -192,7 +193,7 @@ func (r *Recorder) Until(ctx context.Context, holds func(history.Heads) bool) (h
 func (r *Recorder) Late(limit time.Duration) (late []string) {
 	heads := r.Heads()
 	for node, n := range r.cfg.Nodes {
-		for chain := range n.Engines {
+		for _, chain := range slices.Sorted(maps.Keys(n.Engines)) {
 			head := heads.Latest(node, chain)
 			if lag := time.Since(time.Unix(int64(head.Time), 0)); head.Number == 0 {
 				late = append(late, fmt.Sprintf("chain %d has no block at node %d", chain, node))
