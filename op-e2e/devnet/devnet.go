@@ -25,6 +25,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/progress"
 )
 
 // Devnet is a running devnet.
@@ -320,10 +321,16 @@ func (d *Devnet) WhileRunning(ctx context.Context) (_ context.Context, end func(
 }
 
 // Run starts a devnet, does f, and stops the devnet. f's context also ends when the devnet cannot go on.
+// Unless cfg has a Progress, a slow start shows its steps on the standard error.
 func Run(ctx context.Context, cfg Config, f func(context.Context, *Devnet) error) error {
 	starting, cancel := context.WithTimeout(ctx, pace.Of(5*time.Minute+30*time.Second*time.Duration(len(cfg.Chains))))
 	defer cancel()
+	started := func() {}
+	if cfg.Progress == nil {
+		cfg.Progress, started = progress.Show(os.Stderr)
+	}
 	d, err := Start(starting, cfg)
+	started()
 	if err != nil {
 		if ctx.Err() != nil {
 			return fmt.Errorf("interrupted while starting: %w", context.Cause(ctx))

@@ -7,7 +7,6 @@ package latency
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"runtime"
@@ -117,16 +116,19 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	return (&measurement{cfg: cfg}).report(ctx)
 }
 
-func (m *measurement) report(ctx context.Context) (_ *Report, err error) {
+func (m *measurement) report(ctx context.Context) (rep *Report, err error) {
+	fmt.Fprintln(m.cfg.Out, "starting", m.cfg.Devnet.Operators, "operators")
+	err = devnet.Run(ctx, m.cfg.Devnet, func(ctx context.Context, d *devnet.Devnet) error {
+		rep, err = m.on(ctx, d)
+		return err
+	})
+	return rep, err
+}
+
+func (m *measurement) on(ctx context.Context, d *devnet.Devnet) (*Report, error) {
 	cfg := m.cfg
 	start, cancel := context.WithTimeout(ctx, startTime)
 	defer cancel()
-	fmt.Fprintln(cfg.Out, "starting", cfg.Devnet.Operators, "operators")
-	d, err := devnet.Start(start, cfg.Devnet)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, d.Stop(context.WithoutCancel(ctx))) }()
 	if err := d.AwaitOnTime(start); err != nil {
 		return nil, err
 	}

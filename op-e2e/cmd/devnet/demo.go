@@ -133,7 +133,7 @@ func demo(c *cli.Context) error {
 	if !c.IsSet(reportFlag.Name) && !inRepository() {
 		path = ""
 	}
-	err = run(c.Context, cfg, func(ctx context.Context, d *devnet.Devnet) error {
+	err = devnet.Run(c.Context, cfg, func(ctx context.Context, d *devnet.Devnet) error {
 		s.d = d
 		s.took("start", begin)
 		err := s.all(ctx)

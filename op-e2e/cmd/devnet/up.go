@@ -18,7 +18,6 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/abis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/progress"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
@@ -74,7 +73,7 @@ func up(c *cli.Context) error {
 	cfg.State, cfg.Archive, cfg.ABIs = state, c.Bool(archiveFlag.Name), c.StringSlice(abiFlag.Name)
 	out := c.App.Writer
 	fmt.Fprintln(out, "starting L1, execution clients, op-node, batchers and proposer; data in "+cfg.Dir)
-	return run(c.Context, cfg, func(ctx context.Context, d *devnet.Devnet) error {
+	return devnet.Run(c.Context, cfg, func(ctx context.Context, d *devnet.Devnet) error {
 		if err := writeKeys(d.GenesisDir(), d.Chains()); err != nil {
 			return err
 		}
@@ -113,17 +112,6 @@ func up(c *cli.Context) error {
 				line.show(s, d.Chains(), waiting(ctx, d))
 			}
 		}
-	})
-}
-
-// run is devnet.Run, which shows how a slow start goes.
-func run(ctx context.Context, cfg devnet.Config, f func(context.Context, *devnet.Devnet) error) error {
-	var stop func()
-	cfg.Progress, stop = progress.Show(os.Stderr)
-	defer stop()
-	return devnet.Run(ctx, cfg, func(ctx context.Context, d *devnet.Devnet) error {
-		stop()
-		return f(ctx, d)
 	})
 }
 

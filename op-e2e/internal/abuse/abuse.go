@@ -58,13 +58,11 @@ type bench struct {
 }
 
 // Run starts a devnet, and measures without abuse and then with each.
-func Run(ctx context.Context, cfg Config) (_ *Report, err error) {
+func Run(ctx context.Context, cfg Config) (rep *Report, err error) {
 	chosen, err := choose(cfg.Only)
 	if err != nil {
 		return nil, err
 	}
-	start, cancel := context.WithTimeout(ctx, startTime)
-	defer cancel()
 	cfg.Devnet.Encrypted = true
 	tuned, daily := cfg.Devnet.Sequencer, config.DefaultSharedSequencer().RelayBudget
 	cfg.Devnet.Sequencer = func(s *config.SharedSequencer) {
@@ -73,25 +71,27 @@ func Run(ctx context.Context, cfg Config) (_ *Report, err error) {
 		}
 	}
 	fmt.Fprintln(cfg.Out, "starting", cfg.Devnet.Operators, "operators")
-	d, err := devnet.Start(start, cfg.Devnet)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, d.Stop(context.WithoutCancel(ctx))) }()
-	b := &bench{Config: cfg, d: d, chain: d.Chains()[0], other: d.Chains()[1]}
-	b.seen = recorder.Start(ctx, recorder.Config{Nodes: recorder.Nodes(d), Steady: true})
+	err = devnet.Run(ctx, cfg.Devnet, func(ctx context.Context, d *devnet.Devnet) error {
+		rep, err = (&bench{Config: cfg, d: d, chain: d.Chains()[0], other: d.Chains()[1]}).run(ctx, chosen, daily)
+		return err
+	})
+	return rep, err
+}
+
+func (b *bench) run(ctx context.Context, chosen []abuse, daily float64) (*Report, error) {
+	b.seen = recorder.Start(ctx, recorder.Config{Nodes: recorder.Nodes(b.d), Steady: true})
 	defer b.seen.Stop()
-	if err := b.prepare(start); err != nil {
+	if err := devnet.Within(ctx, startTime, b.prepare); err != nil {
 		return nil, err
 	}
-	rep := &Report{Operators: len(b.operators), Strangers: strangers, Seconds: int(cfg.Each.Seconds()), CPUs: runtime.NumCPU()}
+	rep := &Report{Operators: len(b.operators), Strangers: strangers, Seconds: int(b.Each.Seconds()), CPUs: runtime.NumCPU()}
 	began := time.Now()
 	had, err := b.relayersEther(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for _, a := range chosen {
-		fmt.Fprintln(cfg.Out, "measuring:", a.name)
+		fmt.Fprintln(b.Out, "measuring:", a.name)
 		row, err := b.measure(ctx, a)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", a.name, err)
