@@ -14,6 +14,7 @@ import (
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
@@ -30,6 +31,18 @@ func (n *reach) engine(number int, chain uint64) (*ethclient.Client, error) {
 		return nil, fmt.Errorf("no chain %d", chain)
 	}
 	return ethclient.Dial(localURL(n.layout.enginePort(number, nth)))
+}
+
+// nodes are for a recorder.
+func (n *reach) nodes() (nodes []history.Node) {
+	for _, m := range n.layout.nodes() {
+		node := history.Node{Engines: map[uint64]string{}}
+		for nth, chain := range n.layout.ChainIDs {
+			node.Engines[chain] = localURL(n.layout.enginePort(m.Number, nth))
+		}
+		nodes = append(nodes, node)
+	}
+	return nodes
 }
 
 func (n *reach) sequencer(number int) *rpc.Client {
@@ -167,12 +180,4 @@ func (n *reach) awaitCaughtUp(ctx context.Context, number, other int) error {
 // through is the devnet as a bundle that is sent to one operator sees it.
 func (n *reach) through(number int) devnet.Remote {
 	return devnet.Remote{URL: localURL(n.layout.sequencerPort(number)), Eth: func(chain uint64) (*ethclient.Client, error) { return n.engine(number, chain) }}
-}
-
-// awaitBlock waits until a chain's latest or safe block at an operator is at or past a number.
-func (n *reach) awaitBlock(ctx context.Context, number int, chain uint64, head gethrpc.BlockNumber, block uint64) error {
-	return devnet.WaitFor(ctx, fmt.Sprintf("block %d of chain %d to be %v at operator %d", block, chain, head, number), func(ctx context.Context) (bool, error) {
-		h, err := n.header(ctx, number, chain, head)
-		return err == nil && h.Number.Uint64() >= block, err
-	})
 }

@@ -13,7 +13,9 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/recorder"
 )
 
 // Report is what the smoke test writes.
@@ -72,12 +74,12 @@ type smoke struct {
 	r     *reach
 	rep   *Report
 	begin time.Time
-	users uint64 // that bundles were sent from
+	sent  []history.Request
 }
 
 // Smoke checks a devnet that runs: heads on time, bundles over all chains in one slot, and that slots go on
-// when an operator's containers are killed, which then comes back and leads. The report is
-// whole as far as it got, also with an error.
+// when an operator's containers are killed, which then comes back and leads. At the end all nodes must have
+// the same chains, with all that was confirmed. The report is whole as far as it got, also with an error.
 func (d *Devnet) Smoke(ctx context.Context) (*Report, error) {
 	l := d.layout
 	s := &smoke{d: d, r: d.reach, begin: time.Now(), rep: &Report{
@@ -114,6 +116,8 @@ func (s *smoke) run(ctx context.Context) error {
 	if err := s.onTime(ctx, 0); err != nil {
 		return err
 	}
+	seen := recorder.Start(ctx, recorder.Config{Nodes: s.r.nodes(), Recent: true})
+	defer seen.Stop()
 	for _, m := range s.d.layout.Members {
 		if err := s.step(ctx, fmt.Sprintf("bundle %d", m.Number), func(ctx context.Context) error {
 			// One that is still catching up would count the bundle's slots from the past.
@@ -135,13 +139,16 @@ func (s *smoke) run(ctx context.Context) error {
 	if err := s.step(ctx, "safe", func(ctx context.Context) error { return s.safe(ctx, first) }); err != nil {
 		return err
 	}
-	return s.onTime(ctx, 1)
+	return errors.Join(s.onTime(ctx, 1), s.step(ctx, "same chains", func(ctx context.Context) error { return seen.Judge(ctx, s.sent) }))
 }
 
 // safe waits until the batchers have brought the first bundle to L1.
 func (s *smoke) safe(ctx context.Context, number int) error {
 	for _, tx := range s.rep.Bundles[0].Transactions {
-		if err := s.r.awaitBlock(ctx, number, tx.Chain, gethrpc.SafeBlockNumber, tx.BlockNumber); err != nil {
+		if err := devnet.WaitFor(ctx, fmt.Sprintf("block %d of chain %d to be safe", tx.BlockNumber, tx.Chain), func(ctx context.Context) (bool, error) {
+			h, err := s.r.header(ctx, number, tx.Chain, gethrpc.SafeBlockNumber)
+			return err == nil && h.Number.Uint64() >= tx.BlockNumber, err
+		}); err != nil {
 			return err
 		}
 	}
@@ -216,8 +223,7 @@ func (d *Devnet) Bundle(ctx context.Context) error {
 // bundle sends a bundle over all chains to one operator, and checks that the chains have all
 // of it in one slot: ETH goes from each chain to the next one, and is spent there.
 func (s *smoke) bundle(ctx context.Context, name string, number int) error {
-	user := devnet.MustUser(s.users % 9) // the last one is the load's
-	s.users++
+	user := devnet.MustUser(uint64(len(s.sent) % 9)) // the last one is the load's
 	b, want, err := devnet.Crossing(s.r.through(number), user, s.d.layout.ChainIDs)
 	if err != nil {
 		return err
@@ -234,7 +240,9 @@ func (s *smoke) bundle(ctx context.Context, name string, number int) error {
 	if len(txs) != want {
 		return fmt.Errorf("bundle %s has %d transactions on the chains: expected %d", st.BundleHash, len(txs), want)
 	}
+	told := history.Answer{At: time.Now(), Node: number - 1, State: client.Executed}
 	for _, tx := range txs {
+		told.Places = append(told.Places, history.Place{Tx: history.Tx{Chain: tx.Chain, Hash: tx.TxHash}, Block: tx.BlockNumber})
 		switch {
 		case tx.Status != 1:
 			return fmt.Errorf("transaction %s of bundle %s reverted on chain %d", tx.TxHash, st.BundleHash, tx.Chain)
@@ -242,6 +250,7 @@ func (s *smoke) bundle(ctx context.Context, name string, number int) error {
 			return fmt.Errorf("bundle %s is in blocks of timestamps %d and %d", st.BundleHash, txs[0].Timestamp, tx.Timestamp)
 		}
 	}
+	s.sent = append(s.sent, history.Request{Kind: history.Bundle, Chain: chains[0], Sent: told.At, Bundle: st.BundleHash, Answers: []history.Answer{told}})
 	s.rep.SameSlot = true // else it has ended above
 	s.rep.Bundles = append(s.rep.Bundles, BundleReport{Name: name, SentTo: number, Hash: st.BundleHash, Slot: txs[0].Timestamp, Transactions: txs})
 	s.say("bundle sent to operator %d: %d transactions over %d chains, all in slot %d", number, len(txs), len(chains), txs[0].Timestamp)
@@ -303,22 +312,7 @@ func (s *smoke) outage(ctx context.Context, victim, witness int) error {
 	o.LeadsAgainMs = time.Since(back).Milliseconds()
 	s.say("operator %d leads again", victim)
 	return s.step(ctx, "bundle after it", func(ctx context.Context) error {
-		if err := s.bundle(ctx, fmt.Sprintf("operator %d back", victim), victim); err != nil {
-			return err
-		}
-		for _, tx := range s.rep.Bundles[len(s.rep.Bundles)-1].Transactions {
-			if err := s.r.awaitBlock(ctx, witness, tx.Chain, gethrpc.LatestBlockNumber, tx.BlockNumber); err != nil {
-				return err
-			}
-			h, err := s.r.header(ctx, witness, tx.Chain, gethrpc.BlockNumber(tx.BlockNumber))
-			if err != nil {
-				return err
-			}
-			if h.Hash() != tx.BlockHash {
-				return fmt.Errorf("block %d of chain %d is %s at operator %d and %s at operator %d", tx.BlockNumber, tx.Chain, h.Hash(), witness, tx.BlockHash, victim)
-			}
-		}
-		return nil
+		return s.bundle(ctx, fmt.Sprintf("operator %d back", victim), victim)
 	})
 }
 
