@@ -106,6 +106,18 @@ func TestRethHasTheFlagsOfInit(t *testing.T) {
 }
 
 // Stage: all
+func TestFollowerForwards(t *testing.T) {
+	for kind, want := range map[string][]string{
+		"op-reth": {"--rollup.sequencer=https://a.example", "--rollup.retain-forwarded-txs"},
+		"op-geth": {"--rollup.sequencerhttp=https://a.example", "--rollup.txpool.enable-admission", "--maxpeers=50"},
+	} {
+		objects, err := render(t, "a", example(), "--set", "role=follower,client.kind="+kind+",chains[0].forwardTo=https://a.example,chains[0].replicas=true")
+		require.NoError(t, err)
+		require.Subset(t, objects["StatefulSet"].Spec.Template.Spec.Init[1].Args, want)
+	}
+}
+
+// Stage: all
 func TestWhoIsAdmitted(t *testing.T) {
 	v, follower := example(), "follower:"+strings.Repeat("f", 40)
 	v["signers"] = values{"consensus": values{"url": "tcp://0.0.0.0:26659"}}

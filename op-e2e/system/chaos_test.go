@@ -44,6 +44,20 @@ func TestChaosOfDeadClients(t *testing.T) {
 	runChaos(t, 1, 4, []schedule.Kind{schedule.DeadClients}, check.Behind)
 }
 
+// An operator's machine is lost, and returns at another address.
+//
+// Stage: all
+func TestChaosOfLostMachine(t *testing.T) {
+	runChaos(t, 1, 4, []schedule.Kind{schedule.Vanish}, check.Absent)
+}
+
+// Strangers flood the port for users, and op-node stops while wallets wait.
+//
+// Stage: all
+func TestChaosAtThePort(t *testing.T) {
+	runChaos(t, 1, 1, []schedule.Kind{schedule.Flood, schedule.Drain}, check.Exhausted, check.Unanswered)
+}
+
 // runChaos fails at any violation. Rules of liveness say nothing while the machine is overloaded, so each that the
 // schedule is meant to try has a subtest, which is skipped if that was so throughout.
 func runChaos(t *testing.T, seed uint64, operators int, kinds []schedule.Kind, tried ...check.Rule) {
