@@ -29,7 +29,7 @@ func TestFullBlocks(t *testing.T) {
 	sendToAll := func(tx devnet.Tx) {
 		signed := s.signed(user, tx)
 		for _, o := range s.Operators() {
-			err := s.engineOf(o, tx.Chain).SendTransaction(s.ctx, signed)
+			err := o.Client(tx.Chain).SendTransaction(s.ctx, signed)
 			if o.Index() == 0 { // the others may have it from there
 				require.NoError(t, err)
 			}
@@ -45,7 +45,7 @@ func TestFullBlocks(t *testing.T) {
 	}
 	for _, o := range s.Operators() {
 		for _, chain := range s.Chains() {
-			engine := s.engineOf(o, chain)
+			engine := o.Client(chain)
 			s.until("all transactions to be included", func(ctx context.Context) (bool, error) {
 				nonce, err := engine.NonceAt(ctx, user.Address, nil)
 				return nonce > each, err

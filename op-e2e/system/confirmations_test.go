@@ -24,6 +24,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/stream/streamtest"
 )
@@ -61,15 +62,24 @@ func pending(s *scenario) {
 			tx = bundle.txs[1].hash
 		})
 		s.betweenSlots(func() { // no block has the slot's subblocks yet
-			var all []map[string]any
-			require.NoError(s.t, c.CallContext(s.ctx, &all, "eth_getBlockReceipts", "pending"))
-			at := slices.IndexFunc(all, func(r map[string]any) bool {
-				return r["transactionHash"] == tx.Hex() && r["blockHash"] == common.Hash{}.Hex()
-			})
-			if at < 0 {
+			st, err := s.sequencer().BundleStatus(s.ctx, bundle.hash)
+			require.NoError(s.t, err)
+			if st.State == bundlepool.Pending { // it is in the last one
 				return
 			}
-			first = all[at]
+			s.until("a receipt of what is agreed on", func(ctx context.Context) (bool, error) {
+				var all []map[string]any
+				err := c.CallContext(ctx, &all, "eth_getBlockReceipts", "pending")
+				if at := slices.IndexFunc(all, func(r map[string]any) bool {
+					return r["transactionHash"] == tx.Hex() && r["blockHash"] == common.Hash{}.Hex()
+				}); at >= 0 {
+					first = all[at]
+				}
+				return first != nil || mined(ctx, tx) != nil, err
+			})
+			if first == nil { // this is a later slot
+				return
+			}
 			var balance hexutil.Big
 			var nonce hexutil.Uint64
 			require.NoError(s.t, c.CallContext(s.ctx, &balance, "eth_getBalance", to, "pending"))

@@ -23,7 +23,7 @@ func endTogether(s *scenario) {
 }
 
 func (s *scenario) failsFinally(o *devnet.Operator, hash common.Hash) {
-	client := s.sequencerOf(o)
+	client := o.RPC()
 	s.until(fmt.Sprintf("operator %d to end the bundle", o.Index()), func(ctx context.Context) (bool, error) {
 		st, err := client.BundleStatus(ctx, hash)
 		if err != nil || st.State == bundlepool.Pending {

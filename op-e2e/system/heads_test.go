@@ -96,7 +96,7 @@ func headsOnlyRise(s *scenario, o *devnet.Operator) {
 // watchLabels records the safe and finalized heads that an operator's op-node and engine name, from now until stop.
 func (s *scenario) watchLabels(o *devnet.Operator) (stop func() map[string][]uint64) {
 	node := s.dial(o.NodeRPC(chainA)).Client()
-	engine := s.engineOf(o, chainA)
+	engine := o.Client(chainA)
 	return s.watchHeads(func(ctx context.Context, seen map[string][]uint64) {
 		var st eth.SyncStatus
 		if node.CallContext(ctx, &st, "optimism_syncStatus") == nil {

@@ -237,7 +237,7 @@ func intentsToAny(s *scenario, witnesses []*devnet.Operator) {
 	failing := s.sendIntent(s.sign(u, devnet.SendETH(chainB, 0, common.Address{}, chainA, ether(1)).Call()))
 	for _, o := range s.Operators() {
 		g := s.gift(u)
-		_, err := s.sequencerOf(o).SendIntent(s.ctx, g.Intent)
+		_, err := o.RPC().SendIntent(s.ctx, g.Intent)
 		require.NoError(s.t, err)
 		require.Len(s.t, s.whole(s.awaitAt(o, g.hash)), 2)
 		s.given(g, 1)

@@ -105,7 +105,7 @@ func (r *recording) Commit(ctx context.Context, sub *sequence.Subblock, agreemen
 func (s *scenario) has(o *devnet.Operator) {
 	s.t.Helper()
 	for id, want := range s.heads() {
-		theirs := s.engineOf(o, id)
+		theirs := o.Client(id)
 		var got *types.Header
 		s.until(fmt.Sprintf("block %d of chain %d at operator %d", want.Number, id, o.Index()), func(ctx context.Context) (_ bool, err error) {
 			got, err = theirs.HeaderByNumber(ctx, bigInt(want.Number))

@@ -122,7 +122,7 @@ func (s *scenario) inSet(o *devnet.Operator, address common.Address, want bool) 
 	s.t.Helper()
 	for _, at := range []*devnet.Operator{s.Operator(0), o} {
 		s.until(fmt.Sprintf("%s to be in the set: %t", address, want), func(ctx context.Context) (bool, error) {
-			set, err := s.sequencerOf(at).Operators(ctx)
+			set, err := at.RPC().Operators(ctx)
 			return err == nil && want == slices.ContainsFunc(set.Operators, func(x rpc.OperatorInfo) bool { return x.Address == address }), err
 		})
 	}

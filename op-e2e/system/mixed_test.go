@@ -156,7 +156,7 @@ func newestVersionOf(t *testing.T, program string) uint64 {
 func (s *scenario) whileBundlesRun(at *devnet.Operator, change func()) {
 	s.t.Helper()
 	b, _ := s.bridge(s.user(7), chainA, chainB)
-	encrypted, err := devnet.SendEncrypted(s.ctx, s.sequencerOf(at), s.args(b), s.user(7))
+	encrypted, err := devnet.SendEncrypted(s.ctx, at.RPC(), s.args(b), s.user(7))
 	require.NoError(s.t, err)
 	b, _ = s.bridge(s.user(8), chainA, chainB)
 	plain := s.sendTo(at, s.args(b))
@@ -189,7 +189,7 @@ func (s *scenario) approveAmendment(id string, operator int) {
 func (s *scenario) awaitParams(name, value string) {
 	s.t.Helper()
 	for _, o := range s.Operators() {
-		operator := s.sequencerOf(o)
+		operator := o.RPC()
 		s.until(name+" to be "+value, func(ctx context.Context) (bool, error) {
 			p, err := operator.Protocol(ctx)
 			return err == nil && p.Parameters[name] == value, err

@@ -46,7 +46,7 @@ func agree(s *scenario) {
 		st := s.runAt(o, b)
 		slot = s.whole(st)[0].Timestamp
 		for _, other := range s.Operators() {
-			client := s.sequencerOf(other)
+			client := other.RPC()
 			s.until(fmt.Sprintf("operator %d to know the bundle", other.Index()), func(ctx context.Context) (bool, error) {
 				got, err := client.BundleStatus(ctx, st.BundleHash)
 				return err == nil && slices.Contains(executedStates, got.State), nil
@@ -260,7 +260,7 @@ func cutOff(s *scenario, net *faultnet.Network) {
 // agreedHeight is the height that an operator has come to.
 func (s *scenario) agreedHeight(operator int) uint64 {
 	s.t.Helper()
-	set, err := s.sequencerOf(s.Operator(operator)).Operators(s.ctx)
+	set, err := s.Operator(operator).RPC().Operators(s.ctx)
 	require.NoError(s.t, err)
 	return uint64(set.Height)
 }

@@ -123,7 +123,7 @@ func (s *scenario) offersBlocks(rogue, target *devnet.Operator) eth.L2BlockRef {
 // forks returns a block of chain B in which the rogue has a transaction of its own. Without one, the set might build the same blocks.
 func (s *scenario) forks(rogue *devnet.Operator) uint64 {
 	hash := s.sendTo(rogue, s.args(s.NewBundle().Tx(s.user(2), devnet.Transfer(chainB, 0, common.Address{1}, ether(1)))))
-	own, err := s.sequencerOf(rogue).WaitBundle(s.ctx, hash)
+	own, err := rogue.RPC().WaitBundle(s.ctx, hash)
 	require.NoError(s.t, err)
 	require.NoError(s.t, devnet.CheckExecuted(own))
 	return uint64(own.Items[0].BlockNumber)
@@ -131,7 +131,7 @@ func (s *scenario) forks(rogue *devnet.Operator) uint64 {
 
 // payloadAt is an operator's block of chain B.
 func (s *scenario) payloadAt(of *devnet.Operator, number uint64) *eth.ExecutionPayloadEnvelope {
-	engine := s.engineOf(of, chainB)
+	engine := of.Client(chainB)
 	var block sources.RPCBlock
 	require.NoError(s.t, engine.Client().CallContext(s.ctx, &block, "eth_getBlockByNumber", hexutil.Uint64(number), true))
 	env, err := block.ExecutionPayloadEnvelope(true)

@@ -95,7 +95,7 @@ func (c *crowd) hold() {
 // atEach waits for a condition at every operator's client.
 func (c *crowd) atEach(what string, cond func(context.Context, *ethclient.Client) error) {
 	for _, o := range c.Operators() {
-		eth := c.engineOf(o, c.chain)
+		eth := o.Client(c.chain)
 		c.until(fmt.Sprintf("%s at operator %d", what, o.Index()), func(ctx context.Context) (bool, error) { return true, cond(ctx, eth) })
 	}
 }
@@ -124,7 +124,7 @@ func (c *crowd) bundled(from devnet.Account, tx devnet.Tx) *types.Transaction {
 	item.MayRevert = true
 	hash := c.sendTo(c.Operator(0), rpc.BundleArgs{Items: []rpc.ItemArgs{item}, MaxSlots: new(hexutil.Uint64(c.longestSlots()))})
 	for _, o := range c.Operators()[1:] {
-		other := c.sequencerOf(o)
+		other := o.RPC()
 		c.until("a bundle to be passed on", func(ctx context.Context) (bool, error) {
 			_, err := other.BundleStatus(ctx, hash)
 			return true, err

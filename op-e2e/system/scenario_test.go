@@ -173,7 +173,7 @@ func (s *scenario) args(b *devnet.Bundle) rpc.BundleArgs {
 
 func (s *scenario) sendTo(o *devnet.Operator, args rpc.BundleArgs) common.Hash {
 	s.t.Helper()
-	sent, err := s.sequencerOf(o).SendBundle(s.ctx, args)
+	sent, err := o.RPC().SendBundle(s.ctx, args)
 	require.NoError(s.t, err)
 	return sent.BundleHash
 }
@@ -181,7 +181,7 @@ func (s *scenario) sendTo(o *devnet.Operator, args rpc.BundleArgs) common.Hash {
 // awaitAt waits for a bundle's result at an operator, and for its blocks at the first.
 func (s *scenario) awaitAt(o *devnet.Operator, hash common.Hash) *rpc.BundleStatus {
 	s.t.Helper()
-	st, err := devnet.AwaitBundle(s.ctx, s.sequencerOf(o), hash, s.AwaitBlock)
+	st, err := devnet.AwaitBundle(s.ctx, o.RPC(), hash, s.AwaitBlock)
 	require.NoError(s.t, err)
 	return st
 }
@@ -390,20 +390,8 @@ func artifacts(t *testing.T) string {
 }
 
 // sequencer and engine are clients of the first operator.
-func (s *scenario) sequencer() *rpc.Client                { return s.sequencerOf(s.Operator(0)) }
-func (s *scenario) engine(chain uint64) *ethclient.Client { return s.engineOf(s.Operator(0), chain) }
-
-func (s *scenario) sequencerOf(o *devnet.Operator) *rpc.Client {
-	c, err := o.Sequencer(s.ctx)
-	require.NoError(s.t, err)
-	return c
-}
-
-func (s *scenario) engineOf(o *devnet.Operator, chain uint64) *ethclient.Client {
-	c, err := o.Eth(chain)
-	require.NoError(s.t, err)
-	return c
-}
+func (s *scenario) sequencer() *rpc.Client                { return s.Operator(0).RPC() }
+func (s *scenario) engine(chain uint64) *ethclient.Client { return s.Operator(0).Client(chain) }
 
 // dial returns a client of any RPC, until the test ends.
 func (s *scenario) dial(url string) *ethclient.Client {

@@ -127,14 +127,14 @@ func poolsGossip(s *scenario) {
 		s.afterwards(func() { require.NoError(s.t, o.StartNode(s.ctx)) })
 	}
 	for _, from := range s.Operators() {
-		c := s.engineOf(from, chainA)
+		c := from.Client(chainA)
 		sender := s.user(uint64(from.Index()))
 		nonce, err := c.PendingNonceAt(s.ctx, sender.Address)
 		require.NoError(s.t, err)
 		tx := s.signed(sender, devnet.Tx{Chain: chainA, Nonce: nonce, To: sender.Address})
 		require.NoError(s.t, c.SendTransaction(s.ctx, tx))
 		for _, to := range s.Operators() {
-			c := s.engineOf(to, chainA)
+			c := to.Client(chainA)
 			s.until(fmt.Sprintf("operator %d to have the transaction of operator %d", to.Index(), from.Index()), func(ctx context.Context) (bool, error) {
 				_, pending, err := c.TransactionByHash(ctx, tx.Hash())
 				return pending, err
