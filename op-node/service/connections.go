@@ -1,7 +1,13 @@
 package service
 
 import (
+	"maps"
 	"net/http"
+
+	"github.com/ethereum/go-ethereum/rpc"
+
+	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/tcp"
 )
@@ -18,4 +24,16 @@ func KeepConnections() {
 
 func keepConnections(t *http.Transport) {
 	t.MaxIdleConnsPerHost, t.DialContext = t.MaxIdleConns, tcp.Dial
+}
+
+// withEngineOption returns copies of the nodes' configurations, which dial their engines with an option.
+func withEngineOption(nodes map[eth.ChainID]*opnodeconfig.Config, option rpc.ClientOption) map[eth.ChainID]*opnodeconfig.Config {
+	out := maps.Clone(nodes)
+	for id, n := range nodes {
+		if l2, ok := n.L2.(*opnodeconfig.L2EndpointConfig); ok {
+			c, endpoint := *n, *l2
+			endpoint.DialOption, c.L2, out[id] = option, &endpoint, &c
+		}
+	}
+	return out
 }

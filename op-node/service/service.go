@@ -23,6 +23,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/oppprof"
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/tcp"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -197,7 +198,7 @@ func (s *Service) start(ctx context.Context) error {
 		s.set(func() { s.l1 = l1 })
 	}
 	s.rotateGossipKeys()
-	nodes := withLastingSigners(s.cfg.Nodes)
+	nodes := withEngineOption(withLastingSigners(s.cfg.Nodes), tcp.WebSocket())
 	if s.newSequencer != nil {
 		seq, err := s.newSequencer(ctx)
 		if err != nil {
