@@ -25,7 +25,7 @@ var unauthenticated = []string{
 }
 
 // exempt are the methods of execution clients, administrators and health checks, which a full port still serves.
-var exempt = []string{"supervisor_", "interop_", "admin_", "health_", "sharedseq_status", "optimism_syncStatus"}
+var exempt = []string{"supervisor_", "interop_", "admin_", "health_", "heartbeat_", "sharedseq_status", "optimism_syncStatus"}
 
 // servers are listeners that stop together.
 type servers struct {
@@ -75,12 +75,9 @@ func (s *Service) preparePorts() (err error) {
 	return nil
 }
 
-// startHost returns the address of the rollup RPC. The host's own servers know neither TLS nor tokens.
+// startHost returns the address of the rollup RPC. The host's own servers know neither limits, TLS nor tokens.
 func (s *Service) startHost(ctx context.Context, host *supernode.Supernode) (string, error) {
-	protected := s.cfg.Access != config.Access{}
-	if protected {
-		host.LeavePorts()
-	}
+	host.LeavePorts()
 	// The context is not cancelled: otherwise an interrupt would end the host's nodes before
 	// Stop has ended the sequencer. The host's own Stop ends them.
 	if err := host.Start(context.WithoutCancel(ctx)); err != nil {
@@ -89,13 +86,6 @@ func (s *Service) startHost(ctx context.Context, host *supernode.Supernode) (str
 	rollup, metrics := host.Handlers()
 	if err := s.serveBatchers(rollup); err != nil {
 		return "", fmt.Errorf("starting the RPC for batchers: %w", err)
-	}
-	if !protected {
-		addr, err := host.WaitRPCAddr(ctx)
-		if err != nil {
-			return "", fmt.Errorf("starting the RPC: %w", context.Cause(ctx))
-		}
-		return addr, nil
 	}
 	if m := s.cfg.Host.MetricsConfig; m.Enabled {
 		if _, err := s.servers.serve(config.RPC{ListenAddr: m.ListenAddr, ListenPort: m.ListenPort}, listen.Private, metrics); err != nil {

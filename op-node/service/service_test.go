@@ -199,13 +199,10 @@ func TestFailedStart(t *testing.T) {
 		defer srv.Close()
 		f := &fakeParts{}
 		s, cfg := withFake(t, f)
-		var stop error
-		s.opts.RequestStop = func(err error) { stop = err }
 		addr := srv.Listener.Addr().String()
 		cfg.Host.RPCConfig.ListenPort = srv.Listener.Addr().(*net.TCPAddr).Port
 		err := s.Start(context.Background())
-		require.ErrorContains(t, err, "starting the RPC: failed to bind to address \""+addr+"\"")
-		require.ErrorContains(t, stop, addr)
+		require.ErrorContains(t, err, "starting the RPC: listen tcp "+addr+": bind: address already in use")
 		require.Equal(t, []string{"factory of 901", "factory of 902", "start", "stop", "close"}, f.calls)
 	})
 }
