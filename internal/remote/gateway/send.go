@@ -62,7 +62,11 @@ func (m *eth) SendRawTransactionSync(ctx context.Context, raw hexutil.Bytes, mil
 		receipt, err = m.receipt(ctx, tx.Hash())
 		return err != nil || !absent(receipt)
 	}) {
-		return nil, &ethrpc.CallError{Code: codeTimeout, Message: fmt.Sprintf("the transaction still waits after %s", most), Data: tx.Hash().Hex()}
+		why := fmt.Sprintf("the transaction still waits after %s", most)
+		if ctx.Err() != nil {
+			why = "the transaction still waits, and this node is stopping: ask another for its receipt"
+		}
+		return nil, &ethrpc.CallError{Code: codeTimeout, Message: why, Data: tx.Hash().Hex()}
 	}
 	return receipt, err
 }
