@@ -192,7 +192,7 @@ func TestRateLimit(t *testing.T) {
 	require.NoError(t, l.admit("[2001:db8:0:1::1]:80", costRead, at))
 	require.NoError(t, l.admit("10.0.0.1:80", 10, at.Add(time.Second)))
 	require.Error(t, l.admit("10.0.0.1:80", costRead, at.Add(time.Second)))
-	for _, free := range []string{"127.0.0.1:80", "[::1]:80", "", "@"} {
+	for _, free := range []string{"127.0.0.1:80", "[::1]:80", "", "@", "trusted:10.0.0.1:80"} {
 		for range 9 {
 			require.NoError(t, l.admit(free, costSimulate, at), free)
 		}

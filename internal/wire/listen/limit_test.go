@@ -93,3 +93,16 @@ func TestConnectionsOfOneAddress(t *testing.T) {
 		})
 	}
 }
+
+// Limits on requests go by the address that handlers see.
+func TestTrustedCallersHaveNoAddress(t *testing.T) {
+	for trusted, want := range map[string]string{"192.0.2.0/24": "127.0.0.1:", "127.0.0.0/24": "trusted:127.0.0.1:"} {
+		seen := make(chan string, 1)
+		ports := Ports{Callers: Callers{Trusted: []netip.Prefix{netip.MustParsePrefix(trusted)}}}
+		s, err := ports.Serve("127.0.0.1", 0, Private, http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { seen <- r.RemoteAddr }))
+		require.NoError(t, err)
+		defer s.Stop(t.Context())
+		port{t, s.Addr}.fill(1)
+		require.Regexp(t, "^"+want, <-seen)
+	}
+}

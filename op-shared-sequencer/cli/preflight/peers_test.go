@@ -125,3 +125,14 @@ func TestFlagThatTheGenesisOverrides(t *testing.T) {
 	require.Empty(t, o.aboutPeers(t, false))
 	require.Contains(t, o.aboutPeers(t, false, "--shared-sequencer.bundles.encrypted")[0], "operators propose params bundles.encrypted=true")
 }
+
+func TestMissingPeersNameTheRegistry(t *testing.T) {
+	o := newOperator(t)
+	g, err := operators.LoadGenesis(o.genesis)
+	require.NoError(t, err)
+	keys, err := cometbft.InitKeys(t.TempDir())
+	require.NoError(t, err)
+	g.Operators = append(g.Operators, operators.Operator{Name: "bob", Address: common.Address{1}, ConsensusKey: keys.ConsensusKey, Power: 1})
+	require.NoError(t, g.Write(o.genesis))
+	require.Contains(t, strings.Join(o.check(t, Options{}), "\n"), "0 peers, 1 other operators: expected all of them, unless an operator registry names them")
+}
