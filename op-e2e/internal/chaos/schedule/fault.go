@@ -110,6 +110,9 @@ func (f Fault) lever() string {
 const gap = 8 * time.Second
 
 func (f Fault) conflicts(g Fault) bool {
+	if f.Kind == Vanish && g.Kind == Vanish { // a peer that restarts forgets its dead connections, and would let the first one in
+		return (f.At - g.At).Abs() < MinLength
+	}
 	apart := f.At >= g.At+g.For+gap || g.At >= f.At+f.For+gap
 	if f.Program == g.Program && (f.Kind == DeadClients || g.Kind == DeadClients) { // each chain keeps a quorum of clients
 		return !apart

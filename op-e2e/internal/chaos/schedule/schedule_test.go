@@ -72,3 +72,9 @@ func TestSlowed(t *testing.T) {
 	require.Equal(t, 3*s.Paced(time.Second), slow.Paced(time.Second))
 	require.Equal(t, 600, s.Faults[0].Amount)
 }
+
+func TestLostMachinesAreApart(t *testing.T) {
+	for seed := range uint64(100) {
+		require.Len(t, Draw(seed, Options{Operators: 4, Length: MinLength, Kinds: []Kind{Vanish}}).Faults, 1)
+	}
+}
