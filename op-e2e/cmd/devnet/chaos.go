@@ -95,7 +95,10 @@ func chaosLimit(c *cli.Context) (more func(done int) bool, _ error) {
 }
 
 func chaosPrograms(c *cli.Context) (cluster.Programs, error) {
-	dir := c.String(chaosProgramsFlag.Name)
+	dir, err := filepath.Abs(c.String(chaosProgramsFlag.Name)) // a bare name would be looked up in PATH
+	if err != nil {
+		return cluster.Programs{}, err
+	}
 	p := cluster.Programs{Node: filepath.Join(dir, "op-node"), Batcher: filepath.Join(dir, "op-batcher"), Engines: devnet.Process}
 	if c.IsSet(chaosEnginesFlag.Name) {
 		p.Engines = devnet.EngineMode(c.String(chaosEnginesFlag.Name))
