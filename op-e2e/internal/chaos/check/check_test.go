@@ -308,8 +308,12 @@ func TestViolations(t *testing.T) {
 			r.harm(schedule.Drain)
 			r.fault(schedule.Fault{Kind: schedule.Kill, Program: schedule.Engine, Nodes: node0, Chain: a}, 9, 12)
 		}, nil},
-		"a lost machine is back":      {func(r *Record) { r.fault(schedule.Fault{Kind: schedule.Vanish, Nodes: node0}, 10, 12) }, nil},
-		"another is not":              {func(r *Record) { r.fault(schedule.Fault{Kind: schedule.Vanish, Nodes: []int{1}}, 10, 12) }, []Rule{Absent}},
+		"a lost machine is back": {func(r *Record) { r.fault(schedule.Fault{Kind: schedule.Vanish, Nodes: node0}, 10, 12) }, nil},
+		"another is not":         {func(r *Record) { r.fault(schedule.Fault{Kind: schedule.Vanish, Nodes: []int{1}}, 10, 12) }, []Rule{Absent}},
+		"or has its blocks from L1 alone": {func(r *Record) {
+			r.fault(schedule.Fault{Kind: schedule.Vanish, Nodes: node0}, 10, 12)
+			r.Statuses[41].Problems = []string{"the quorum is lost: 1 of 4 voting power is online"}
+		}, []Rule{Absent}},
 		"dead clients cost the grace": {func(r *Record) { r.deadClients(10, 20) }, nil},
 		"they cost more":              {func(r *Record) { r.deadClients(10, 21) }, []Rule{Behind}},
 		"they cost it again":          {func(r *Record) { r.deadClients(40, 46) }, []Rule{Behind}},

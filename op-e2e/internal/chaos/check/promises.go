@@ -31,18 +31,21 @@ func (r *Record) promise(i int) promise {
 		by, short := f.Began.Add(Punctual), r.blockTime(schedule.Chains[0]) <= 2*time.Second
 		return promise{Unanswered, f.Harm == "" || short && !crowded && r.keepsUp(f.Began, by) && r.alone(i, by), f.Harm}
 	case schedule.Vanish:
-		by := f.Ended.Add(r.Schedule.Paced(rejoinTime))
+		by, started, cutOff := f.Ended.Add(r.Schedule.Paced(rejoinTime)), false, false
+		for _, st := range r.Statuses {
+			if f.Hits(st.Node) && !st.Silent && st.At.After(f.Ended) && st.At.Before(by) {
+				started = started || st.At.Sub(f.Ended) < r.Schedule.Paced(rejoinTime/3)
+				cutOff = symptom{words: "the quorum is lost"}.shownBy(st) // its heads do not tell: L1 brings some on time
+			}
+		}
 		for _, h := range r.Ours.Heads {
-			if f.Hits(h.Node) && h.Seen.Before(by) && int64(h.Time) > f.Ended.Unix() && h.Seen.After(f.Ended) && h.Late() < r.Schedule.Paced(Punctual) {
+			if !cutOff && f.Hits(h.Node) && h.Seen.Before(by) && int64(h.Time) > f.Ended.Unix() && h.Seen.After(f.Ended) && h.Late() < r.Schedule.Paced(Punctual) {
 				return promise{Absent, true, ""}
 			}
 		}
 		// If it has started in time, and the others keep time, a busy machine is no excuse.
-		started := slices.ContainsFunc(r.Statuses, func(st Status) bool {
-			return f.Hits(st.Node) && !st.Silent && st.At.After(f.Ended) && st.At.Sub(f.Ended) < r.Schedule.Paced(rejoinTime/3)
-		})
 		able := r.keepsUp(f.Began, by) || started && r.Ours.timeline(schedule.Chains[0], r.Schedule.Operators).lag(by) < r.Schedule.Paced(Punctual)
-		return promise{Absent, able && r.alone(i, by), "it had no block on time by " + r.clock(by)}
+		return promise{Absent, able && r.alone(i, by), "it was not with the others and on time by " + r.clock(by)}
 	case schedule.DeadClients:
 		late := r.behind(f)
 		return promise{Behind, late == "" || r.keepsUp(f.Began, f.Ended) && r.alone(i, f.Ended), late}
