@@ -104,9 +104,20 @@ func (o *operators) build(i int) common.Hash {
 	sealed, err := s.Seal(o.ctx)
 	require.NoError(o.t, err)
 	hash := sealed.ExecutionPayload.BlockHash
-	require.NoError(o.t, e.Insert(o.ctx, hash))
+	o.insist(func() error { return e.Insert(o.ctx, hash) })
 	require.NoError(o.t, e.SetHead(o.ctx, hash, common.Hash{}, common.Hash{}))
 	return hash
+}
+
+// insist repeats a call, as a rollup node does. While op-geth fetches blocks, it stores each before its state, interrupts
+// insertions, and drops a forkchoice that meets a restart of its sync. None of that may make a block invalid.
+func (o *operators) insist(call func() error) {
+	wait.Until(o.t, func() bool {
+		err := call()
+		require.NotErrorIs(o.t, err, engine.ErrInvalidBlock)
+		require.NoError(o.t, o.ctx.Err(), "the last answer: %v", err)
+		return err == nil
+	})
 }
 
 // spreads sends a transaction to one operator and waits until every pool has it.
@@ -178,9 +189,9 @@ func TestUnknownHeadWithPeers(t *testing.T) {
 	err := follower.SetHead(o.ctx, head.BlockHash, common.Hash{}, common.Hash{})
 	require.Error(t, err, "it does not have the block yet")
 	for _, p := range payloads {
-		require.NoError(t, follower.Import(o.ctx, p))
+		o.insist(func() error { return follower.Import(o.ctx, p) })
 	}
-	require.NoError(t, follower.SetHead(o.ctx, head.BlockHash, common.Hash{}, common.Hash{}))
+	o.insist(func() error { return follower.SetHead(o.ctx, head.BlockHash, common.Hash{}, common.Hash{}) })
 	at := func(e engine.Engine) common.Hash {
 		h, err := e.Head(o.ctx)
 		require.NoError(t, err)
@@ -196,6 +207,7 @@ func TestUnknownHeadWithPeers(t *testing.T) {
 	o.build(0)
 	ahead := o.build(0)
 	require.Error(t, follower.SetHead(o.ctx, ahead, common.Hash{}, common.Hash{}))
-	wait.Until(t, func() bool { return at(follower) == ahead }, "op-geth fetches what it was sent to")
+	o.insist(func() error { return follower.SetHead(o.ctx, ahead, common.Hash{}, common.Hash{}) })
+	require.Equal(t, ahead, at(follower), "op-geth fetches what it was sent to")
 	require.Equal(t, o.build(0), o.build(1))
 }
