@@ -288,7 +288,7 @@ bench: upstream contracts ## measure beside stock: build/reports/bench.json (RET
 	@ops/scripts/bench.sh
 
 .PHONY: bench-page
-bench-page: upstream ## write its figures to README.md, docs/benchmarks.md and docs/hardware.md
+bench-page: upstream ## write its figures to README.md and docs/benchmarks.md
 	@. ops/install/goenv.sh && $(GO) run ./op-e2e/bench/page -write .
 
 .PHONY: bench-session

@@ -15,7 +15,7 @@ import (
 )
 
 // pages have the tables.
-var pages = []string{"README.md", "docs/benchmarks.md", "docs/hardware.md"}
+var pages = []string{"README.md", "docs/benchmarks.md"}
 
 func main() {
 	in := flag.String("in", "build/reports/bench.json", "the report")

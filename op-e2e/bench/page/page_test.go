@@ -13,7 +13,7 @@ import (
 // example has made-up figures.
 func example() *results {
 	ours := map[bench.Figure]bench.Values{
-		bench.MixedRate: {1800}, bench.BundleRate: {400, 600}, bench.LightSeal: {60}, bench.TransferSeal: {0.1}, bench.TransferGasPerCPU: {58},
+		bench.MixedRate: {1800}, bench.BundleRate: {400, 600}, bench.TransferGasPerCPU: {58},
 	}
 	return &results{bench.Report{
 		Client: bench.Reth, Versions: bench.Versions{Previous: "v9", OpRethBuild: "no LTO"}, Failed: map[string]string{"29 chains": "no memory"},
@@ -22,7 +22,6 @@ func example() *results {
 			"v9 on op-reth": {bench.BundleRate: {1000}},
 		},
 		Latency:   []bench.Latency{{Engines: bench.Reth, BundleP50: 200, BundleP99: 300}},
-		Follower:  []bench.Follower{{Workload: "transfers", Known: true, Transactions: 2000, Verify: bench.Values{100}}},
 		Operators: []bench.Operators{{Operators: 4, OneWayDelay: 25, P50: 95, CPU: 10}, {Operators: 4, Bytes: 1e7, CPU: 310}},
 	}}
 }
@@ -58,9 +57,6 @@ func TestWrite(t *testing.T) {
 		"| Bundles a second | – | 500 (400 to 600) | – | 1,000 | 0.50 |",
 		"| 200 / 300 | 1.50 |",
 		"op-reth was built with no LTO.", "stock on op-reth used 95 % of the gas or DA limit", "in part: 29 chains.", "Not measured in this run.",
-		// Nine commits of 95 ms and two seals of 60 ms. With one commit, 905 ms are left, and a transfer on each chain takes 0.262.
-		"| regional, 1 Gbit/s | op-reth | 9 | 72 |",
-		"would occupy | 30 | 30 |",
 	} {
 		require.Contains(t, after, want)
 	}
@@ -70,8 +66,8 @@ func TestWriteRefuses(t *testing.T) {
 	root, quick := copyPages(t), example()
 	quick.Quick = true
 	require.ErrorContains(t, write(quick, root), "without QUICK")
-	for text, want := range map[string]string{"": "marker for [inputs model]", "<!-- bench:gas --><!-- /bench -->": "comes twice"} {
-		require.NoError(t, os.WriteFile(filepath.Join(root, "docs/hardware.md"), []byte(text), 0o644))
+	for text, want := range map[string]string{"": "marker for [headline]", "<!-- bench:gas --><!-- /bench -->": "comes twice"} {
+		require.NoError(t, os.WriteFile(filepath.Join(root, "README.md"), []byte(text), 0o644))
 		before := readPages(t, root)
 		require.ErrorContains(t, write(example(), root), want)
 		require.Equal(t, before, readPages(t, root))

@@ -30,8 +30,6 @@ func (r *results) sections() []section {
 		{"gas", r.gas()},
 		{"chains", r.chains()},
 		{"operators", r.operators()},
-		{"inputs", r.inputs()},
-		{"model", r.model()},
 	}
 }
 
