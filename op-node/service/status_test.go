@@ -141,7 +141,7 @@ func TestSilentL1(t *testing.T) {
 	}})
 	t.Cleanup(func() { cancel(); driver.Wait() }) // before the process stops
 
-	said := func() []string { return o.log.with("L1 does not answer") }
+	said := func() []string { return o.log.with(`msg="L1 does not answer`) } // other lines give it as a cause
 	wait.Until(t, func() bool { return len(said()) > 0 })
 	host := strings.TrimPrefix(cfg.Host.L1NodeAddr, "http://")
 	require.Contains(t, said()[0], " l1="+host+" ")
