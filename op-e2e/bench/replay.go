@@ -58,6 +58,9 @@ func (d *deployment) withVoter(ctx context.Context, f func(slotMaker) error) err
 	}
 	return d.withOperator(ctx, 0, func(leader rotation.Machine, leaders string) error {
 		return d.withOperator(ctx, 1, func(voter rotation.Machine, voters string) error {
+			if err := firstSlot(ctx, leader, voter); err != nil {
+				return err
+			}
 			return f(func(ctx context.Context, txs []*types.Transaction) (t slotTimes, err error) {
 				var coding float64
 				var led, received *sequence.Subblock
@@ -78,6 +81,18 @@ func (d *deployment) withVoter(ctx context.Context, f func(slotMaker) error) err
 			})
 		})
 	})
+}
+
+// firstSlot is committed without a vote: op-reth's first import can take longer than a voter waits.
+func firstSlot(ctx context.Context, leader, voter rotation.Machine) error {
+	if err := errors.Join(leader.Next(ctx), voter.Next(ctx)); err != nil {
+		return err
+	}
+	sub, err := leader.Propose(ctx, nil)
+	if err != nil {
+		return err
+	}
+	return errors.Join(leader.Commit(ctx, sub, nil), voter.Commit(ctx, sub, nil))
 }
 
 // withStockBuilder makes the calls of stock's sequencer.
