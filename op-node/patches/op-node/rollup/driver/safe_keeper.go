@@ -139,7 +139,7 @@ func (k *safeKeeper) lastSafe(ctx context.Context) (safe eth.L2BlockRef, sources
 func (k *safeKeeper) derivations(ctx context.Context, after, to eth.L2BlockRef, newest eth.BlockID) ([]engine.SafeDerivedEvent, error) {
 	var steps []engine.SafeDerivedEvent
 	for below := newest.Number + 1; below > 0; {
-		l1, l2, err := k.derived.SafeHeadAtL1(ctx, below-1)
+		l1, l2, err := k.derived.SafeHeadAtL1(safedb.AcrossGaps(ctx), below-1)
 		if err != nil && !errors.Is(err, safedb.ErrNotFound) {
 			return nil, fmt.Errorf("read the safe head at L1 block %d: %w", below-1, err)
 		}
@@ -169,7 +169,7 @@ func (k *safeKeeper) OnEvent(ctx context.Context, ev event.Event) bool {
 		// The pipeline restarts below the source, and would not notice a reorg of blocks that it has yet to read.
 		gone = x.Origin.Number == k.kept.Source.Number && x.Origin.Hash != k.kept.Source.Hash
 	case engine.EngineResetConfirmedEvent:
-		// The SafeDB is truncated to this block, and must not have a gap.
+		// The verifier has taken results back meanwhile.
 		gone = x.CrossSafe.Number < k.kept.Safe.Number
 	default:
 		return false
