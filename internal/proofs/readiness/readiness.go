@@ -1,0 +1,206 @@
+// Package readiness says whether a challenger can rely on a node, and whether its chains' withdrawals are backed. A
+// running node and check-config use the same rules, each with its own [Node].
+package readiness
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/ethereum/go-ethereum"
+	"github.com/ethereum/go-ethereum/common"
+
+	"github.com/ethereum-optimism/optimism/op-core/interop/depset"
+	"github.com/ethereum-optimism/optimism/op-node/node/safedb"
+	"github.com/ethereum-optimism/optimism/op-node/rollup"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/proofs/games"
+)
+
+// Kind is the cause of a finding.
+type Kind string
+
+const (
+	// History: the node lacks safe heads that games need.
+	History Kind = "history"
+	// Anchor: the node does not give the root at which games start.
+	Anchor Kind = "anchor"
+	// Contracts: chains of one dependency set have different factories or lockboxes.
+	Contracts Kind = "contracts"
+	// Unknown: L1 or the node has not answered, so any of the others may hold.
+	Unknown Kind = "unknown"
+)
+
+// Finding is a danger to some chains' money, with the way out.
+type Finding struct {
+	Kind   Kind
+	Chains []uint64
+	Text   string
+}
+
+// ErrWillDerive is the answer of a node that has yet to start, for a root that it will derive from L1.
+var ErrWillDerive = errors.New("the client does not have this block yet")
+
+// Node is what a challenger would ask.
+type Node interface {
+	// Gaps returns the blocks of a chain whose L1 blocks the node does not know, and will not learn by itself.
+	Gaps(ctx context.Context, chain uint64) (safedb.Gaps, error)
+	// Root returns what the node has in the place of a factory's anchor, at that route of its RPC.
+	Root(ctx context.Context, f *games.Factory, route string) (common.Hash, error)
+}
+
+// Hosted is one of the node's chains.
+type Hosted struct {
+	Rollup *rollup.Config
+	Set    depset.DependencySet // nil: it has none
+}
+
+// Checker compares a node with its chains' contracts.
+type Checker struct {
+	L1     ethereum.ContractCaller
+	Chains []Hosted
+	Node   Node // nil: it serves no challenger
+}
+
+// Report is the result of a check.
+type Report struct {
+	Findings []Finding
+	// Factories are those that could be read.
+	Factories []*games.Factory
+}
+
+func (r *Report) add(kind Kind, chains []games.Chain, format string, args ...any) {
+	f := Finding{Kind: kind, Text: games.Names(chains) + ": " + fmt.Sprintf(format, args...)}
+	for _, c := range chains {
+		f.Chains = append(f.Chains, c.ID)
+	}
+	r.Findings = append(r.Findings, f)
+}
+
+func (r *Report) unknown(err error, chains ...games.Chain) {
+	r.add(Unknown, chains, "it is not known whether fault proofs work: %s", err)
+}
+
+// Check asks L1 and the node once.
+func (c *Checker) Check(ctx context.Context) *Report {
+	r := new(Report)
+	var chains []games.Chain
+	for _, hosted := range c.Chains {
+		chain, err := games.ReadChain(ctx, c.L1, hosted.Rollup)
+		switch {
+		case err == nil:
+			chains = append(chains, chain)
+		case c.Node == nil && hosted.Set == nil: // nothing depends on its contracts, which may be from before fault proofs
+		default:
+			r.unknown(err, chain)
+		}
+	}
+	for _, set := range c.dependencySets(chains) {
+		c.checkShared(ctx, r, set)
+	}
+	for _, group := range games.ByFactory(chains) {
+		f, err := games.ReadFactory(ctx, c.L1, group)
+		if err != nil {
+			r.unknown(err, group...)
+			continue
+		}
+		r.Factories = append(r.Factories, f)
+		if c.Node != nil && c.checkHistory(ctx, r, f) {
+			c.checkAnchor(ctx, r, f, len(chains) == len(c.Chains))
+		}
+	}
+	return r
+}
+
+// dependencySets groups the chains that have one.
+func (c *Checker) dependencySets(chains []games.Chain) (sets [][]games.Chain) {
+	grouped := map[uint64]bool{}
+	for _, hosted := range c.Chains {
+		if hosted.Set == nil {
+			continue
+		}
+		var set []games.Chain
+		for _, chain := range chains {
+			if !grouped[chain.ID] && hosted.Set.HasChain(eth.ChainIDFromUInt64(chain.ID)) {
+				grouped[chain.ID] = true
+				set = append(set, chain)
+			}
+		}
+		if len(set) > 0 {
+			sets = append(sets, set)
+		}
+	}
+	return sets
+}
+
+// checkShared covers the prestate too, which belongs to the factory.
+func (c *Checker) checkShared(ctx context.Context, r *Report, set []games.Chain) {
+	differs := func(other games.Chain) bool {
+		return other.Factory != set[0].Factory || other.Lockbox != set[0].Lockbox
+	}
+	if !slices.ContainsFunc(set, differs) {
+		return
+	}
+	wayOut := "They meet the requirements of opcm.migrate, which their owner calls once, for all of them: op-shared-sequencer fault-proofs migration prints the call"
+	if plan, err := games.PlanMigration(ctx, c.L1, set); err != nil {
+		wayOut = fmt.Sprintf("It is not known whether they can be merged: %s", err)
+	} else if refusal := plan.Refusal(); refusal != nil {
+		wayOut = fmt.Sprintf("But %s", refusal)
+	}
+	r.add(Contracts, set, "they are in one dependency set, but do not share one dispute game factory, prestate and lockbox on L1. "+
+		"From Lagoon on, bridged ether is withdrawn from other users' deposits, and honest proposals can lose. %s (docs/adopting.md#share-the-contracts-on-l1)", wayOut)
+}
+
+// checkHistory says whether the node has all that open games need.
+func (c *Checker) checkHistory(ctx context.Context, r *Report, f *games.Factory) (whole bool) {
+	before := len(r.Findings)
+	for _, chain := range f.Chains {
+		gaps, err := c.Node.Gaps(ctx, chain.ID)
+		if err != nil {
+			r.unknown(err, chain)
+			continue
+		}
+		if needed := neededOf(gaps, f, chain); len(needed) > 0 {
+			r.add(History, []games.Chain{chain}, "a challenger cannot rely on this node, which lacks the safe heads of blocks %d to %d: a false root could win. "+
+				"Run op-node read-safe-heads --from %d=<a node that has them> (docs/fault-proofs.md#the-history-of-safe-heads)", needed[0].From, needed[len(needed)-1].To, chain.ID)
+		}
+	}
+	return len(r.Findings) == before
+}
+
+// neededOf leaves out the gaps about which no game can ask.
+func neededOf(gaps safedb.Gaps, f *games.Factory, chain games.Chain) safedb.Gaps {
+	if !f.Anchored() { // no game is open, so the history may begin anywhere
+		return slices.DeleteFunc(slices.Clone(gaps), func(g safedb.Gap) bool { return g.From == 0 })
+	}
+	first := max(f.Block(chain, f.Since), chain.Rollup.Genesis.L2.Number+1) // the genesis needs no record
+	return gaps.Without(0, first-1)
+}
+
+// checkAnchor compares roots. Unless all portals have answered, the factory may have more chains than it seems.
+func (c *Checker) checkAnchor(ctx context.Context, r *Report, f *games.Factory, allRead bool) {
+	wrong := Anchor
+	if !allRead {
+		wrong = Unknown
+	}
+	route, err := f.Route(len(c.Chains))
+	if err != nil {
+		r.add(wrong, f.Chains, "a challenger cannot rely on this node: %s", err)
+		return
+	}
+	if !f.Anchored() {
+		return
+	}
+	root, err := c.Node.Root(ctx, f, route)
+	switch {
+	case errors.Is(err, ErrWillDerive):
+	case err != nil:
+		r.add(Unknown, f.Chains, "this node does not give the anchor of the factory %s, at %d, so a challenger skips every game: %s. "+
+			"Let it sync, on clients that keep old blocks (docs/runbook.md#faultproofsatrisk)", f.Address, f.At, err)
+	case root != f.Anchor:
+		r.add(wrong, f.Chains, "a challenger cannot rely on this node: the anchor of the factory %s, at %d, is %s, and this node has %s. "+
+			"Give it all the chains of that factory, and compare their blocks with another node (docs/runbook.md#faultproofsatrisk)", f.Address, f.At, f.Anchor, root)
+	}
+}

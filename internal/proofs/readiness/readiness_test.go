@@ -1,0 +1,189 @@
+package readiness
+
+import (
+	"context"
+	"errors"
+	"math/big"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ethereum/go-ethereum"
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/lmittmann/w3"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ethereum-optimism/optimism/op-core/interop/depset"
+	"github.com/ethereum-optimism/optimism/op-node/node/safedb"
+	"github.com/ethereum-optimism/optimism/op-node/rollup"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/proofs/games"
+)
+
+// Each chain has one address for all its contracts.
+var (
+	a, b, c, opcm, game = common.Address{1}, common.Address{2}, common.Address{3}, common.Address{8}, common.Address{9}
+	anchor              = common.Hash{7}
+)
+
+// world is an L1 and a node with three chains. The anchors are at block 100.
+type world struct {
+	Checker
+	answers map[string][]byte // by address and input, or by address and selector
+	l1Err   error
+	gaps    safedb.Gaps // of the first chain
+	root    common.Hash
+	rootErr error
+}
+
+func newWorld() *world {
+	w := &world{answers: map[string][]byte{}, root: anchor}
+	w.L1, w.Node = w, w
+	w.set(opcm, "isDevFeatureEnabled(bytes32)", "bool", true)
+	for _, at := range []common.Address{a, b, c} {
+		w.Chains = append(w.Chains, Hosted{Rollup: &rollup.Config{
+			L2ChainID: big.NewInt(int64(at[0])), DepositContractAddress: at, L1SystemConfigAddress: at, BlockTime: 2, Genesis: rollup.Genesis{L2Time: 1000},
+		}})
+		w.use(at, at)
+		for _, getter := range []string{"proxyAdminOwner()", "superchainConfig()", "lastUsedOPCM()"} {
+			w.set(at, getter, "address", opcm)
+		}
+		w.set(at, "version()", "string", "5.0.0")
+		w.set(at, "respectedGameType()", "uint32", uint32(9))
+		w.set(at, "getAnchorRoot()", "bytes32,uint64", anchor, uint64(1200))
+		w.set(at, "anchorGame()", "address", common.Address{})
+		w.set(at, "gameImpls(uint32)", "address", common.Address{})
+	}
+	return w
+}
+
+func (w *world) set(at common.Address, signature, returns string, values ...any) {
+	f := w3.MustNewFunc(signature, returns)
+	w.answers[string(at[:])+string(f.Selector[:])], _ = f.Returns.Pack(values...)
+}
+
+func (w *world) use(contracts common.Address, chains ...common.Address) {
+	for _, at := range chains {
+		for _, getter := range []string{"disputeGameFactory()", "anchorStateRegistry()", "ethLockbox()"} {
+			w.set(at, getter, "address", contracts)
+		}
+	}
+}
+
+func (w *world) inOneSet() *world {
+	set, _ := depset.NewStaticConfigDependencySet(map[eth.ChainID]*depset.StaticConfigDependency{{1}: {}, {2}: {}, {3}: {}})
+	for i := range w.Chains {
+		w.Chains[i].Set = set
+	}
+	return w
+}
+
+func (w *world) CallContract(_ context.Context, call ethereum.CallMsg, _ *big.Int) ([]byte, error) {
+	if answer, ok := w.answers[string(call.To[:])+string(call.Data)]; ok {
+		return answer, w.l1Err
+	}
+	return w.answers[string(call.To[:])+string(call.Data[:4])], w.l1Err
+}
+
+func (w *world) Gaps(_ context.Context, chain uint64) (safedb.Gaps, error) {
+	if chain != 1 {
+		return nil, nil
+	}
+	return w.gaps, nil
+}
+
+func (w *world) Root(context.Context, *games.Factory, string) (common.Hash, error) {
+	return w.root, w.rootErr
+}
+
+func TestFindings(t *testing.T) {
+	const advice = "fault-proofs migration"
+	for name, tt := range map[string]struct {
+		change func(*world)
+		kind   Kind
+		text   string
+	}{
+		"own contracts, no dependency set": {change: func(*world) {}},
+		"shared contracts":                 {change: func(w *world) { w.inOneSet().use(a, b, c) }},
+		"history from the anchor on":       {change: func(w *world) { w.gaps = safedb.Gaps{{To: 99}} }},
+		"history without the anchor":       {func(w *world) { w.gaps = safedb.Gaps{{To: 100}} }, History, "blocks 100 to 100"},
+		"a later gap":                      {func(w *world) { w.gaps = safedb.Gaps{{From: 150, To: 160}} }, History, "read-safe-heads --from 1="},
+		"open games on an earlier anchor": {func(w *world) {
+			w.gaps = safedb.Gaps{{To: 99}}
+			w.set(a, "anchorGame()", "address", game)
+			w.set(game, "startingProposal()", "bytes32,uint64", anchor, uint64(1100))
+		}, History, "blocks 50 to 99"},
+		"an anchor that is an output root": {change: func(w *world) {
+			w.gaps = safedb.Gaps{{To: 1199}}
+			w.set(a, "respectedGameType()", "uint32", uint32(8))
+		}},
+		"no anchor yet": {change: func(w *world) {
+			w.gaps = safedb.Gaps{{To: 500}}
+			w.set(a, "getAnchorRoot()", "bytes32,uint64", games.Placeholder, uint64(0))
+		}},
+		"no challenger":             {change: func(w *world) { w.Node, w.gaps = nil, safedb.Gaps{{To: 500}} }},
+		"another root":              {func(w *world) { w.root[0]++ }, Anchor, "this node has 0x08"},
+		"no root":                   {func(w *world) { w.rootErr = errors.New("pruned") }, Unknown, "skips every game: pruned"},
+		"a factory of some chains":  {func(w *world) { w.use(a, b) }, Anchor, "cover other chains too"},
+		"L1 fails":                  {func(w *world) { w.l1Err = errors.New("429") }, Unknown, "on L1: 429"},
+		"own contracts":             {func(w *world) { w.inOneSet() }, Contracts, advice},
+		"also without a challenger": {func(w *world) { w.inOneSet().Node = nil }, Contracts, advice},
+		"a later chain":             {func(w *world) { w.inOneSet().use(a, b) }, Contracts, "chains 1, 2 already went through"},
+		"migrated with strangers":   {func(w *world) { w.inOneSet().set(c, "isFeatureEnabled(bytes32)", "bool", true) }, Contracts, "chain 3 already went through"},
+		"only the lockbox differs":  {func(w *world) { w.inOneSet().use(a, b, c); w.set(c, "ethLockbox()", "address", c) }, Contracts, "never call it again"},
+		"two owners":                {func(w *world) { w.inOneSet().set(b, "proxyAdminOwner()", "address", b) }, Contracts, "one ProxyAdmin owner"},
+		"two guardians":             {func(w *world) { w.inOneSet().set(b, "superchainConfig()", "address", b) }, Contracts, "one SuperchainConfig"},
+		"two releases":              {func(w *world) { w.inOneSet().set(b, "version()", "string", "4.0.0") }, Contracts, "one release"},
+		"no interop":                {func(w *world) { w.inOneSet().set(opcm, "isDevFeatureEnabled(bytes32)", "bool", false) }, Contracts, "OPTIMISM_PORTAL_INTEROP"},
+		"another gas token":         {func(w *world) { w.inOneSet().set(b, "isCustomGasToken()", "bool", true) }, Contracts, "ether as gas"},
+		"paused":                    {func(w *world) { w.inOneSet().set(b, "paused()", "bool", true) }, Contracts, "chain 2 is paused"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld()
+			tt.change(w)
+			found := w.Check(t.Context()).Findings
+			if tt.kind == "" {
+				require.Empty(t, found)
+				return
+			}
+			require.NotEmpty(t, found)
+			require.Equal(t, tt.kind, found[0].Kind)
+			require.Contains(t, found[0].Text, tt.text)
+			require.Equal(t, tt.text == advice, strings.Contains(found[0].Text, advice), "opcm.migrate is advised only where it is safe")
+		})
+	}
+}
+
+// System tests run the flags for games about super roots.
+func TestFlagsForOutputRoots(t *testing.T) {
+	w := newWorld()
+	w.set(a, "respectedGameType()", "uint32", uint32(8))
+	f := w.Check(t.Context()).Factories[0]
+	_, err := f.Flags(t.Context(), w, games.Challenger, "URL")
+	require.ErrorContains(t, err, "needs no challenger")
+	for _, kind := range []uint32{1, 8} {
+		input, _ := w3.MustNewFunc("gameImpls(uint32)", "").EncodeArgs(kind)
+		w.answers[string(a[:])+string(input)] = common.LeftPadBytes(game[:], 32)
+	}
+	for program, want := range map[string]string{games.Proposer: " --game-type=8", games.Challenger: " --game-types=cannon-kona,permissioned", games.Monitor: ""} {
+		flags, err := f.Flags(t.Context(), w, program, "URL")
+		require.NoError(t, err)
+		require.Equal(t, "--game-factory-address="+a.Hex()+want+" --rollup-rpc=URL", strings.Join(flags, " "))
+	}
+}
+
+func TestShortFailureKeepsTheLastResult(t *testing.T) {
+	var l Latest
+	unknown, gap := []Finding{{Kind: Unknown}}, []Finding{{Kind: History}}
+	for _, step := range []struct {
+		second      int64
+		found, want []Finding
+		checked     bool
+	}{{1, unknown, nil, false}, {2, gap, gap, true}, {100, unknown, gap, true}, {159, unknown, gap, true}, {160, unknown, unknown, true}, {161, nil, nil, true}} {
+		l.Note(step.found, time.Unix(step.second, 0))
+		got, checked := l.Findings()
+		require.Equal(t, step.want, got, step.second)
+		require.Equal(t, step.checked, checked, step.second)
+	}
+}

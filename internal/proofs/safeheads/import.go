@@ -1,0 +1,102 @@
+package safeheads
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/ethereum/go-ethereum"
+
+	"github.com/ethereum-optimism/optimism/op-node/node/safedb"
+	"github.com/ethereum-optimism/optimism/op-supernode/supernode/chain_container"
+)
+
+// Import merges what was read into a running chain's history, and says whether there was anything. A file whose turn has
+// not come stays for a later call.
+func (d Dir) Import(ctx context.Context, chain chain_container.History, l1 Headers) (merged bool, failed error) {
+	paths, err := d.files()
+	if err != nil {
+		return false, err
+	}
+	for _, path := range paths {
+		err := importFile(ctx, path, chain, l1)
+		if err == nil {
+			merged = true
+		} else if !errors.Is(err, safedb.ErrAhead) {
+			failed = errors.Join(failed, err)
+		}
+	}
+	return merged, failed
+}
+
+func importFile(ctx context.Context, path string, chain chain_container.History, l1 Headers) error {
+	db, err := chain.SafeDB()
+	if err != nil {
+		return safedb.ErrAhead // the chain's node is starting
+	}
+	needed, err := lastNeeded(ctx, chain, db)
+	if err != nil {
+		return err
+	}
+	s, err := loadStretch(path)
+	if err != nil {
+		return err
+	}
+	records := s.Records
+	if i := slices.IndexFunc(records, func(r safedb.Record) bool { return r.SafeHead.Number >= needed }); i >= 0 {
+		records = records[:i+1]
+	}
+	records, err = stillOnL1(ctx, l1, records)
+	if err != nil {
+		return err
+	}
+	// Replaced blocks come first: the records open the way to super roots.
+	for block, original := range s.Replaced {
+		if len(records) == 0 || block > records[len(records)-1].SafeHead.Number {
+			continue
+		}
+		if err := chain.AddReplaced(block, original); err != nil {
+			return err
+		}
+	}
+	if err := db.Merge(records); err != nil {
+		return err
+	}
+	return os.Remove(path)
+}
+
+// lastNeeded is the block after which the node derives for itself. It may have a gap that it has not noticed up to there.
+func lastNeeded(ctx context.Context, chain chain_container.History, db *safedb.SafeDB) (uint64, error) {
+	extent, err := db.Extent()
+	if err != nil {
+		return 0, err
+	}
+	if !extent.Resumed {
+		return 0, safedb.ErrAhead
+	}
+	finalized, err := chain.ELFinalizedHead(ctx)
+	if err != nil && !errors.Is(err, ethereum.NotFound) {
+		return 0, fmt.Errorf("the finalized block: %w", err)
+	}
+	needed := finalized.Number
+	for _, gap := range extent.Gaps {
+		needed = max(needed, gap.To)
+	}
+	return needed, nil
+}
+
+// stillOnL1 drops the records that were reorganised since they were read.
+func stillOnL1(ctx context.Context, l1 Headers, records []safedb.Record) ([]safedb.Record, error) {
+	for i, r := range slices.Backward(records) {
+		header, err := l1.InfoByNumber(ctx, r.L1Block.Number)
+		if err != nil {
+			return nil, fmt.Errorf("L1 block %d: %w", r.L1Block.Number, err)
+		}
+		if header.Hash() == r.L1Block.Hash {
+			return records[:i+1], nil
+		}
+	}
+	return nil, nil
+}
