@@ -22,6 +22,26 @@ type Status struct {
 	Agreement *AgreementStatus `json:"agreement,omitempty"`
 	// Ordering is the one in force. Absent from older nodes.
 	Ordering *Ordering `json:"ordering,omitempty"`
+	// FaultProofs says whether they and withdrawals are at risk. Absent from older nodes.
+	FaultProofs *FaultProofs `json:"faultProofs,omitempty"`
+}
+
+// FaultProofs is the result of a node's last comparison with its chains' contracts on L1.
+type FaultProofs struct {
+	// Checked is false until there is a result.
+	Checked bool `json:"checked"`
+	// Challenger is false if the node serves none. Its history of safe heads is then not checked.
+	Challenger bool `json:"challenger"`
+	// Strict says that findings make the node unhealthy.
+	Strict   bool           `json:"strict"`
+	Findings []ProofFinding `json:"findings"`
+}
+
+// ProofFinding is a danger to some chains' money.
+type ProofFinding struct {
+	Kind   string           `json:"kind"` // history, anchor, contracts or unknown
+	Chains []hexutil.Uint64 `json:"chains"`
+	Text   string           `json:"text"` // with the way out
 }
 
 // Ordering says who gets room in a block first.

@@ -57,7 +57,7 @@ func newApp(chains []uint64, start func(*cli.Context, *config.Config, log.Logger
 	app.Usage = "Rollup nodes of an interop set, sequenced together"
 	app.Description = "Hosts an op-node for every chain, as op-supernode does, and with --shared-sequencer.enabled builds their blocks together: same timestamp, one order of transactions, cross-chain bundles all or nothing."
 	app.Version = version.String()
-	app.Commands = []*cli.Command{movedCommand(), docCommand(), healthcheckCommand(), readMessagesCommand()}
+	app.Commands = []*cli.Command{movedCommand(), docCommand(), healthcheckCommand(), readMessagesCommand(), readSafeHeadsCommand(), writeSafeHeadsCommand()}
 	app.HideHelpCommand = true
 	app.Flags = flags.ForApp(chains)
 	// The help text has a thousand lines, so a mistake in the arguments does not print it.

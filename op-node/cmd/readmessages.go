@@ -2,8 +2,6 @@ package main
 
 import (
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -11,7 +9,6 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -34,13 +31,12 @@ func readMessagesCommand() *cli.Command {
 			if opts.Readers < 1 || opts.Readers > maxReaders {
 				return fmt.Errorf("--%s: %d: expected 1 to %d", readers.Name, opts.Readers, maxReaders)
 			}
-			for i, v := range c.StringSlice(from.Name) {
-				key, url, _ := strings.Cut(v, "=")
-				id, err := input.ParseNumber(key)
-				if err != nil || url == "" || !slices.Contains(cfg.Host.Chains, id) { // the URL may have credentials
-					return fmt.Errorf("--%s: value %d: expected <chainID>=<URL>, with one of the chains %v", from.Name, i+1, cfg.Host.Chains)
-				}
-				opts.From[sequence.ChainID(id)] = url
+			sources, err := chainValues(c, from.Name, "URL", cfg.Host.Chains)
+			if err != nil {
+				return err
+			}
+			for _, source := range sources {
+				opts.From[source.chain] = source.value
 			}
 			return service.ReadMessages(ctxinterrupt.WithCancelOnInterrupt(c.Context), l, cfg, opts)
 		},

@@ -52,6 +52,7 @@ func Inspect(ctx *cli.Context, l log.Logger) (*Config, []error) {
 		return nil, []error{fmt.Errorf("%q is not a flag: expected only flags (lists are separated by commas, without spaces)", ctx.Args().First())}
 	}
 	c := &Config{Host: snconfig.NewConfig(ctx)}
+	c.FaultProofs = FaultProofs{Strict: ctx.Bool(flags.ProofsStrict.Name), NoChallenger: ctx.Bool(flags.NoChallenger.Name)}
 	errs := join(c.Host.Check())
 	seq := &c.SharedSequencer
 	enabled := ctx.Bool(flags.Enabled.Name)

@@ -48,6 +48,8 @@ type Config struct {
 	LagoonBundle []byte
 	// Access says who may call op-node, and how.
 	Access Access
+	// FaultProofs says what they need of this node.
+	FaultProofs FaultProofs
 	// Risks are what Inspect has found of settings with which op-node starts, and may leave a chain.
 	Risks []upgrades.Risk
 	// SharedSequencer is the shared sequencer's own part. Unless it is enabled,

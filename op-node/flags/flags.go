@@ -514,6 +514,7 @@ var SharedSequencer = []cli.Flag{
 	Rotation, LeaveSet, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ProverKeyFile, EncryptionKeyFile, Follower, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
 	BundleOrder, BundleShare, BundleFollowers, BundleEncrypted, BundleMaxItems, BundleMaxBytes, BundleMaxPending, BundleMaxPerSender,
 	TracingEndpoint, TracingSampleRatio,
+	ProofsStrict, NoChallenger,
 	RollupJWT, BatcherAddr, BatcherPort, TLSCert, TLSKey,
 }
 

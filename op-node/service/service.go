@@ -81,6 +81,7 @@ type Service struct {
 	lifecycle sync.Mutex // held by Start and Stop
 	started   bool
 	servers   servers
+	proofs    *proofsWatch
 	profiler  *oppprof.Service // op-supernode has its flags, and does not start it
 
 	mu        sync.Mutex
@@ -121,6 +122,7 @@ func New(l log.Logger, cfg *config.Config, opts Options) (*Service, error) {
 		nuts.LagoonNUTBundleJSON = cfg.LagoonBundle
 	}
 	s := &Service{log: trouble.Once(SampleLog(l)), cfg: cfg, opts: opts}
+	s.proofs = newProofsWatch(cfg, s.log)
 	for _, r := range cfg.Risks {
 		s.log.Warn("Settings may not fit the chain", "reason", r.Text)
 	}
@@ -235,6 +237,7 @@ func (s *Service) start(ctx context.Context) error {
 		return err
 	}
 	s.set(func() { s.nodeURL = "http://" + addr })
+	s.proofs.start(s.failed, host, s.l1)
 	if s.sequencer == nil {
 		s.log.Info("Started op-node without the shared sequencer", "chains", s.cfg.Host.Chains, "rpc", s.nodeURL)
 		return nil
@@ -293,6 +296,7 @@ func (s *Service) Stop(ctx context.Context) error {
 	s.servers.ports.Close()
 	s.servers = servers{}
 	if host != nil {
+		errs = append(errs, within(ctx, "the check of fault proofs", s.proofs.wait))
 		errs = append(errs, within(ctx, "the virtual nodes", func() error { return host.Stop(ctx) }))
 	}
 	if l1 != nil {

@@ -35,6 +35,7 @@ import (
 type shared struct {
 	*env
 	l1         *l1Access
+	proofs     *proofsWatch
 	engines    *engineSet
 	records    *records
 	messages   *messageCheck
@@ -59,7 +60,7 @@ func (s *Service) newShared(ctx context.Context) (sequencerParts, error) {
 	e := &env{log: s.log, all: s.cfg, cfg: cfg, version: s.opts.Version, clock: steady, metrics: metrics.New(cfg.Chains), troubles: trouble.NewBook(steady.Now)}
 	e.fatal = e.keepReason(s.requestStop)
 	sh := &shared{
-		env: e, l1: s.l1, engines: &engineSet{env: e}, records: &records{env: e}, messages: &messageCheck{env: e}, bundles: &bundleStore{env: e},
+		env: e, l1: s.l1, proofs: s.proofs, engines: &engineSet{env: e}, records: &records{env: e}, messages: &messageCheck{env: e}, bundles: &bundleStore{env: e},
 		agreement: &agreement{env: e, now: steady.Now}, api: &api{env: e, servers: servers{ports: s.servers.ports}}, stop: func() {},
 	}
 	sh.throttling = &throttling{env: e, engines: sh.engines}
@@ -94,7 +95,7 @@ func (sh *shared) open(ctx context.Context, opts *Options) (err error) {
 	sh.metrics.SetProtocol(protocol.V1, uint64(sh.cfg.Subblocks))
 	status := &statusSource{
 		env: sh.env, records: sh.records, messages: sh.messages, bundles: sh.bundles, agreement: sh.agreement, rules: r,
-		gossip: newGossipWatch(sh.all, sh.log), callTrees: sh.engines.readCallTrees(sh.records.ledger), abis: opts.ABIs,
+		gossip: newGossipWatch(sh.all, sh.log), callTrees: sh.engines.readCallTrees(sh.records.ledger), abis: opts.ABIs, proofs: sh.proofs,
 	}
 	sh.api.status, sh.api.page = status, newPage(status)
 	if err := sh.makeCore(opts); err != nil {

@@ -21,6 +21,7 @@ type statusSource struct {
 	rules     *rules
 	gossip    *gossipWatch
 	tips      tipWatch
+	proofs    *proofsWatch
 	callTrees *calltree.Reader
 	abis      []string
 }
@@ -38,6 +39,8 @@ func (s *statusSource) Status(context.Context) (*rpc.Status, error) {
 		Failsafe:  s.messages.executor.Failsafe(),
 		Agreement: s.agreement.agreementStatus(),
 		Ordering:  s.rules.ordering(),
+
+		FaultProofs: s.proofs.status(),
 	}
 	for _, t := range s.troubles.Now() {
 		out.Troubles = append(out.Troubles, rpc.Trouble{

@@ -42,6 +42,8 @@ type Sources struct {
 	Funds  func() *client.Funds
 	// Contradictions sums up what L1 has lately replaced of a chain. May be nil.
 	Contradictions func(sequence.ChainID) (contradiction.Summary, bool)
+	// FaultProofs returns the node's findings about them. May be nil.
+	FaultProofs func() *client.FaultProofs
 	// Relays describes the messages that wait for relays. May be nil.
 	Relays func() []backlog.Stats
 	// Subsidy returns the fraction of a chain's budget for carriers and relay steps that is left. May be nil.
@@ -77,6 +79,7 @@ type state struct {
 	ready, leftOut, member, hindrance, number, timestamp          *prometheus.GaugeVec
 	contradicted, split, windowUsed, overdue                      *prometheus.GaugeVec
 	relayBacklog, relayAge, relayUnread, relayExpiry              *prometheus.GaugeVec
+	proofRisk                                                     *prometheus.GaugeVec
 	poolBundles                                                   *prometheus.GaugeVec
 	poolBytes, poolLimit, poolLimitBytes                          prometheus.Gauge
 	ledgerBytes, ledgerSegments, ledgerSlots, ledgerOldest        prometheus.Gauge
@@ -164,6 +167,8 @@ func newState(f opmetrics.Factory, rotation cometbft.Metrics) *state {
 
 		trouble: gauges("trouble", "1 while something fails. With kind disk, what is the data that cannot be written; with kind l1, the host that does not answer; with kind second_client, the chain whose second client does not judge its blocks or calls one invalid. Kind behind: this operator needs a snapshot. Kind upgrade: it would leave a chain at an upgrade, and what is the source of that news. Kind external: it cannot follow that chain, and refuses its messages. Kind registry: it cannot read the registry on L1. Kind signing: its keys have signed elsewhere, so it signs nothing. The runbook has all kinds. There is no series for what works.", "kind", "what"),
 
+		proofRisk: gauges("fault_proofs_at_risk", "1 while the chain's fault proofs or withdrawals are at risk, by kind: history, anchor, contracts, unknown. There is no series for what works.", chainLabel, "kind"),
+
 		opPower:    gauges("operator_power", "Power of the operator: its share of the votes and turns.", "operator"),
 		opMissed:   gauges("operator_missed_turns", "Turns in a row that the operator has missed.", "operator"),
 		opShort:    gauges("operator_shortened", "1 while the operator's turns are shortened because it does not deliver.", "operator"),
@@ -236,6 +241,14 @@ func (s *state) read(src *Sources) {
 	s.trouble.Reset() // some troubles may be over
 	for _, t := range src.Troubles() {
 		s.trouble.WithLabelValues(string(t.Kind), t.What).Set(1)
+	}
+	s.proofRisk.Reset()
+	if src.FaultProofs != nil {
+		for _, f := range src.FaultProofs().Findings {
+			for _, id := range f.Chains {
+				s.proofRisk.WithLabelValues(sequence.ChainID(id).String(), f.Kind).Set(1)
+			}
+		}
 	}
 	if src.Disk != nil {
 		if free, size, ok := src.Disk(); ok {

@@ -81,6 +81,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: L1 contradicts agreed blocks of chain {{ $labels.chain_id }}, and has split {{ $value }} bundles: status and audit name them"
           runbook_url: docs/runbook.md#l1contradicts
+      - alert: FaultProofsAtRisk
+        expr: op_shared_sequencer_fault_proofs_at_risk == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }}: fault proofs or withdrawals of chain {{ $labels.chain_id }} are at risk ({{ $labels.kind }}): status has the way out"
+          runbook_url: docs/runbook.md#faultproofsatrisk
 
   - name: agreement
     rules:

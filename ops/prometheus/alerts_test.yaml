@@ -156,6 +156,19 @@ tests:
             exp_annotations:
               summary: 'a:7300: L1 contradicts agreed blocks of chain 901, and has split 2 bundles: status and audit name them'
               runbook_url: docs/runbook.md#l1contradicts
+  - name: FaultProofsAtRisk
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_fault_proofs_at_risk{instance="a:7300", job="op-node", chain_id="901", kind="history"}', values: '1x40'}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: FaultProofsAtRisk, exp_alerts: []}
+      - eval_time: 6m
+        alertname: FaultProofsAtRisk
+        exp_alerts:
+          - exp_labels: {severity: "critical", instance: "a:7300", job: "op-node", chain_id: "901", kind: "history"}
+            exp_annotations:
+              summary: 'a:7300: fault proofs or withdrawals of chain 901 are at risk (history): status has the way out'
+              runbook_url: docs/runbook.md#faultproofsatrisk
   - name: QuorumLost
     interval: 15s
     input_series:

@@ -1,0 +1,53 @@
+package config
+
+import (
+	"context"
+
+	"github.com/ethereum/go-ethereum"
+	"github.com/ethereum/go-ethereum/log"
+	"github.com/ethereum/go-ethereum/node"
+	"github.com/ethereum/go-ethereum/rpc"
+
+	"github.com/ethereum-optimism/optimism/op-service/client"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
+	"github.com/ethereum-optimism/optimism/op-service/sources"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/proofs/readiness"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// FaultProofs says what they need of this node.
+type FaultProofs struct {
+	// Strict has findings fail status and check-config.
+	Strict bool
+	// NoChallenger says that nobody plays or watches games through this node.
+	NoChallenger bool
+}
+
+// ProofsChecker returns the checker of the node with this configuration.
+func (c *Config) ProofsChecker(l1 ethereum.ContractCaller, own readiness.Node) *readiness.Checker {
+	checker := &readiness.Checker{L1: l1}
+	if !c.FaultProofs.NoChallenger {
+		checker.Node = own
+	}
+	for _, id := range c.Host.Chains {
+		if n := c.Nodes[eth.ChainIDFromUInt64(id)]; n != nil {
+			checker.Chains = append(checker.Chains, readiness.Hosted{Rollup: &n.Rollup, Set: n.DependencySet})
+		}
+	}
+	return checker
+}
+
+// DialBlocks connects to a chain's execution client, to read blocks as its virtual node does.
+func (c *Config) DialBlocks(ctx context.Context, l log.Logger, id sequence.ChainID) (*sources.L2Client, error) {
+	at, err := c.Client(id)
+	if err != nil {
+		return nil, err
+	}
+	connection, err := rpc.DialOptions(ctx, at.URL, rpc.WithHTTPAuth(node.NewJWTAuth(at.JWT)), rpc.WithWebsocketMessageSizeLimit(0))
+	if err != nil {
+		return nil, err
+	}
+	const trusted, cached = true, 1
+	return sources.NewL2Client(client.NewBaseRPCClient(connection), l, nil, sources.L2ClientSimpleConfig(&c.Nodes[id.ID()].Rollup, trusted, cached, cached))
+}
