@@ -56,6 +56,8 @@ type Overview struct {
 	Registry *client.Registry `json:"registry,omitempty"`
 	// Ordering is that of sharedseq_status. It is absent if the operator runs an earlier release.
 	Ordering *client.Ordering `json:"ordering,omitempty"`
+	// FaultProofs is that of sharedseq_status. Its findings are among the problems only if it is strict.
+	FaultProofs *client.FaultProofs `json:"faultProofs,omitempty"`
 }
 
 // Turn is the turn of a leader at a height.
@@ -150,6 +152,7 @@ func (t *Taker) Take(ctx context.Context) (*Overview, error) {
 	o := &Overview{
 		Time: now.UTC(), Problems: []Problem{}, Slot: uint64(status.Slot), Leads: status.Leader, Next: []Turn{},
 		Chains: make([]Chain, len(status.Chains)), Failsafe: status.Failsafe, Troubles: []Trouble{}, Protocol: rules, Registry: registry, Ordering: status.Ordering,
+		FaultProofs: status.FaultProofs,
 		Bundles: Bundles{
 			Pending: uint64(status.Bundles.Pending), PendingBytes: uint64(status.Bundles.PendingBytes), Executed: uint64(status.Bundles.Executed),
 			Undone: uint64(status.Bundles.Undone), Ended: uint64(status.Bundles.Ended),

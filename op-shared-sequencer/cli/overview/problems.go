@@ -51,6 +51,7 @@ func (o *Overview) problem(subject any, format string, args ...any) {
 
 // judge finds the problems. Causes come before their effects.
 func (o *Overview) judge(l Limits) {
+	o.judgeFaultProofs()
 	for _, t := range o.Troubles {
 		known := trouble.Trouble{Kind: trouble.Kind(t.Kind), What: t.What, Reason: t.Reason, Since: t.Since}
 		o.problem(t.Kind+t.What, "%s", known.Text())

@@ -22,6 +22,7 @@ func styled(mark func(string) string, text string) string {
 // Write writes the overview for people.
 func (o *Overview) Write(out io.Writer, s Style) error {
 	var b strings.Builder
+	o.warnOfFaultProofs(&b, s)
 	o.writeHealth(&b, s)
 	o.writeSlots(&b)
 	fmt.Fprintf(&b, "bundles  %d pending (%d bytes), %d executed and not safe yet, %d undone, %d ended\n",

@@ -42,6 +42,9 @@ func (c *checker) l1(ctx context.Context, cfg *config.Config) {
 			c.gossip(ctx, cfg, url)
 			c.l1Upgrades(ctx, cfg, url, l1)
 		}
+		if c.l1URL == "" && len(others) == 0 {
+			c.l1URL = url
+		}
 		for _, id := range others {
 			c.wrong("%s: it is chain %d, and chain %d's L1 is chain %v", name, l1, id, cfg.Nodes[eth.ChainIDFromUInt64(id)].Rollup.L1ChainID)
 		}

@@ -130,6 +130,7 @@ func (c *checker) online(ctx context.Context, cfg *config.Config) {
 	for i, address := range c.opts.Replaces {
 		c.replaced(ctx, cfg, i+1, upgrades.Endpoint{URL: address})
 	}
+	c.faultProofs(ctx, cfg)
 }
 
 // relayer warns of one that cannot pay.

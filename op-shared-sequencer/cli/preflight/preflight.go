@@ -52,7 +52,7 @@ type Options struct {
 }
 
 // Check reads arguments and environment as op-node does. The arguments do not begin with the program's
-// name. The findings have the order in which op-node would meet the mistakes.
+// name. Dangers to fault proofs come first. The other findings have the order in which op-node would meet the mistakes.
 func Check(ctx context.Context, args []string, opts Options) []Finding {
 	c := &checker{opts: opts, log: log.NewLogger(log.DiscardHandler())}
 	if err := c.run(ctx, args); err != nil {
@@ -72,6 +72,12 @@ type checker struct {
 	hasFollowers bool
 	// answering are the chains whose clients have answered.
 	answering []sequence.ChainID
+	// l1URL is the first endpoint that answers as the chains' L1. It is empty if none does.
+	l1URL string
+	// replacing are the chains whose old op-nodes still run.
+	replacing []uint64
+	// proofRisks is how many of the first findings are about fault proofs.
+	proofRisks int
 }
 
 func (c *checker) add(f Finding, format string, args ...any) {

@@ -93,4 +93,5 @@ func (c *checker) replaced(ctx context.Context, cfg *config.Config, n int, old u
 	if len(c.found) == before {
 		c.fine("chain %s: the old op-node has the same settings", id)
 	}
+	c.oldHistory(ctx, cfg, &ours.Rollup, old)
 }

@@ -1,0 +1,29 @@
+package overview
+
+import (
+	"fmt"
+	"strings"
+)
+
+// judgeFaultProofs makes problems of a strict node's findings.
+func (o *Overview) judgeFaultProofs() {
+	p := o.FaultProofs
+	if p == nil || !p.Strict {
+		return
+	}
+	if !p.Checked {
+		o.problem("", "it is not known yet whether fault proofs work: the node is still asking L1 and its chains")
+	}
+	for _, f := range p.Findings {
+		o.problem(fmt.Sprint(f.Kind, f.Chains), "%s", f.Text)
+	}
+}
+
+// warnOfFaultProofs writes the findings of any other node, which leave it healthy.
+func (o *Overview) warnOfFaultProofs(b *strings.Builder, s Style) {
+	if p := o.FaultProofs; p != nil && !p.Strict {
+		for _, f := range p.Findings {
+			fmt.Fprintln(b, styled(s.Bad, "warning  "+f.Text))
+		}
+	}
+}

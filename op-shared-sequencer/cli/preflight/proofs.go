@@ -1,0 +1,177 @@
+package preflight
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ethereum/go-ethereum"
+	"github.com/ethereum/go-ethereum/common"
+
+	"github.com/ethereum-optimism/optimism/op-node/node/safedb"
+	"github.com/ethereum-optimism/optimism/op-node/rollup"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/proofs/games"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/proofs/readiness"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/proofs/safeheads"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/upgrades"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// proofRisk adds a danger to a chain's money. Those come first, and are mistakes only for a node that is strict.
+func (c *checker) proofRisk(cfg *config.Config, format string, args ...any) {
+	c.add(Finding{Warning: !cfg.FaultProofs.Strict, Starts: true}, format, args...)
+	last := len(c.found) - 1
+	c.found = slices.Insert(c.found[:last], c.proofRisks, c.found[last])
+	c.proofRisks++
+}
+
+// faultProofs checks the data directory and the clients as the running node will check itself.
+func (c *checker) faultProofs(ctx context.Context, cfg *config.Config) {
+	if c.l1URL == "" {
+		return // that is a mistake already
+	}
+	checking, cancel := context.WithTimeout(ctx, c.opts.Timeout*time.Duration(1+len(cfg.Nodes)))
+	defer cancel()
+	l1 := upgrades.Endpoint{URL: c.l1URL}
+	report := cfg.ProofsChecker(l1, storedNode{c, cfg}).Check(checking)
+	for _, f := range report.Findings {
+		c.proofRisk(cfg, "%s", f.Text)
+	}
+	for _, f := range report.Factories {
+		switch {
+		case len(report.Findings) > 0 || cfg.FaultProofs.NoChallenger:
+		case f.Anchored():
+			c.fine("%s: a challenger can rely on this node for the factory %s, once it has synced", games.Names(f.Chains), f.Address)
+		default:
+			c.fine("%s: the factory %s has no anchor yet, so no game needs old safe heads", games.Names(f.Chains), f.Address)
+		}
+		for _, chain := range f.Chains {
+			c.clientProofs(ctx, cfg, f, chain)
+		}
+	}
+}
+
+// clientProofs only informs: wallets and kona-host may use another client.
+func (c *checker) clientProofs(ctx context.Context, cfg *config.Config, f *games.Factory, chain games.Chain) {
+	id := sequence.ChainID(chain.ID)
+	if !slices.Contains(c.answering, id) {
+		return
+	}
+	at, _ := cfg.SharedSequencer.Scheduler(id)
+	if public := cfg.SharedSequencer.Gateway[id]; public != "" {
+		at = upgrades.Endpoint{URL: public}
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
+	defer cancel()
+	const manual = "docs/fault-proofs.md#a-node-that-keeps-proofs"
+	p, err := readiness.TryProofs(ctx, at, f, chain)
+	switch {
+	case err != nil:
+		c.warn("chain %s: it is not known whether its client keeps proofs (%s): raise --timeout", id, err)
+		return
+	case p.Refusal != nil:
+		c.fine("chain %s: its client cannot prove withdrawals or serve kona-host, as it has no proof of block %d (%s): they need a node of init --keep-proofs (%s)", id, p.Block, p.Refusal, manual)
+		return
+	case p.Young:
+		c.fine("chain %s: its client proves withdrawals so far, but the chain is too young to show that it keeps old proofs", id)
+	default:
+		c.fine("chain %s: its client can prove withdrawals, back to block %d at least", id, p.Block)
+	}
+	if len(p.Lacks) > 0 {
+		c.fine("chain %s: its client cannot serve kona-host, as it lacks %s: op-challenger needs an op-reth that keeps proofs (%s)", id, strings.Join(p.Lacks, ", "), manual)
+	} else {
+		c.fine("chain %s: its client has the methods that kona-host needs", id)
+	}
+}
+
+// oldHistory finds the gap that the old op-node has after a rollback in which the history was not handed back.
+func (c *checker) oldHistory(ctx context.Context, cfg *config.Config, chain *rollup.Config, old upgrades.Endpoint) {
+	id := chain.L2ChainID.Uint64()
+	c.replacing = append(c.replacing, id)
+	if cfg.FaultProofs.NoChallenger {
+		return
+	}
+	switch block, lacks, err := safeheads.ChainDir(c.dataDir, id).Lacking(ctx, old.URL, chain); {
+	case err != nil:
+		c.proofRisk(cfg, "chain %d: it is not known whether the old op-node has this node's safe heads: %s", id, err)
+	case lacks:
+		c.proofRisk(cfg, "chain %d: the old op-node names too late an L1 block for block %d, so its challenger attacks honest proposals: "+
+			"stop it, and run op-node write-safe-heads --to %[1]d=<its SafeDB>", id, block)
+	}
+}
+
+// storedNode is the node that would start on the data directory.
+type storedNode struct {
+	*checker
+	cfg *config.Config
+}
+
+func (n storedNode) Gaps(ctx context.Context, id uint64) (safedb.Gaps, error) {
+	client, err := n.cfg.DialBlocks(ctx, n.log, sequence.ChainID(id))
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	finalized, err := client.L2BlockRefByLabel(ctx, eth.Finalized)
+	if err != nil && !errors.Is(err, ethereum.NotFound) {
+		return nil, fmt.Errorf("its client: %w", err)
+	}
+	extent, err := safeheads.ChainDir(n.dataDir, id).Extent()
+	if err != nil {
+		return nil, err
+	}
+	// Derivation resumes at the finalized block, or later.
+	if extent.Next > finalized.Number {
+		return extent.Gaps, nil
+	}
+	if slices.Contains(n.replacing, id) && extent.Next > 0 {
+		n.warn("chain %d: the old op-node has finalized blocks after %d, where this node's safe heads end: run op-node read-safe-heads once the old sequencer has stopped", id, extent.Next-1)
+		return extent.Gaps, nil
+	}
+	return append(extent.Gaps, safedb.Gap{From: extent.Next, To: finalized.Number}), nil
+}
+
+func (n storedNode) Root(ctx context.Context, f *games.Factory, _ string) (common.Hash, error) {
+	var outputs []eth.ChainIDAndOutput
+	for _, chain := range f.Chains {
+		root, err := n.outputRoot(ctx, chain.ID, f.Block(chain, f.At))
+		if err != nil {
+			return common.Hash{}, err
+		}
+		outputs = append(outputs, eth.ChainIDAndOutput{ChainID: eth.ChainIDFromUInt64(chain.ID), Output: root})
+	}
+	if !f.Super() {
+		return common.Hash(outputs[0].Output), nil
+	}
+	return common.Hash(eth.SuperRoot(eth.NewSuperV1(f.At, outputs...))), nil
+}
+
+func (n storedNode) outputRoot(ctx context.Context, id, block uint64) (eth.Bytes32, error) {
+	client, err := n.cfg.DialBlocks(ctx, n.log, sequence.ChainID(id))
+	if err != nil {
+		return eth.Bytes32{}, err
+	}
+	defer client.Close()
+	head, err := client.InfoByLabel(ctx, eth.Unsafe)
+	if err != nil {
+		return eth.Bytes32{}, err
+	}
+	if head.NumberU64() < block {
+		return eth.Bytes32{}, readiness.ErrWillDerive
+	}
+	ref, err := client.L2BlockRefByNumber(ctx, block) // which needs the body, as op-node's answer does
+	if err != nil {
+		return eth.Bytes32{}, err
+	}
+	output, err := client.OutputV0AtBlock(ctx, ref.Hash)
+	if err != nil {
+		return eth.Bytes32{}, err
+	}
+	return eth.OutputRoot(output), nil
+}
