@@ -97,6 +97,8 @@ func (s settings) defaults(command string) (values map[string]string, unless []s
 		}, []string{"data-dir"}
 	case "arrivals":
 		return of{"pool": strings.ReplaceAll(strings.Join(s.clients(), ","), "=http", "=ws")}, []string{"pool"}
+	case "fault-proofs flags", "fault-proofs migration":
+		return of{"l1": s.value(snflags.L1NodeAddr)}, []string{"l1"}
 	case "admin":
 		return of{"jwt-secret": s.value(flags.RollupJWT)}, []string{"node-rpc"} // a token for another host would be good here
 	case "failsafe on", "failsafe off":

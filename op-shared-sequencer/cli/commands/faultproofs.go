@@ -1,0 +1,212 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/urfave/cli/v2"
+
+	"github.com/ethereum-optimism/optimism/op-core/interop/depset"
+	"github.com/ethereum-optimism/optimism/op-node/rollup"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/endpoints"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/proofs/games"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/upgrades"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
+)
+
+var (
+	proofsL1Flag = &cli.StringFlag{Name: "l1", Usage: "URL of L1's RPC.", EnvVars: envVars("l1")}
+	prestateFlag = &cli.StringFlag{Name: "prestate", Usage: "Absolute prestate of a kona that has the chains' joint dependency set and Lagoon's time. The portals then respect permissionless games."}
+	gameBondFlag = &cli.StringFlag{Name: "bond", Usage: "Ether that opens a permissionless game.", Value: "0.08"}
+	proposerFlag = &cli.StringFlag{Name: "proposer", Usage: "Address that may open permissioned games, which are the guardian's fallback."}
+)
+
+func (a *app) faultProofsCommand() *cli.Command {
+	return &cli.Command{
+		Name: "fault-proofs", Usage: "connect the chains' dispute games on L1 to this node",
+		Subcommands: []*cli.Command{
+			{
+				Name: "flags", Usage: "print the factory, game types and URL that op-proposer, op-challenger or op-dispute-mon needs", ArgsUsage: "<program> <chain ID>",
+				Description: "The URL begins with --node-rpc, so give that as the program reaches it.",
+				Flags:       flagSet(callRPCFlag, proofsL1Flag, timeoutFlag, jsonFlag), Action: a.printGameFlags,
+			},
+			{
+				Name: "migration", Usage: "print the call of opcm.migrate that gives the node's chains one factory and one lockbox",
+				Description: "It sends nothing. It refuses chains that do not meet the call's requirements, or for which it has run before.",
+				Flags:       flagSet(prestateFlag, gameBondFlag, proposerFlag, callRPCFlag, proofsL1Flag, timeoutFlag), Action: a.printMigration,
+			},
+		},
+	}
+}
+
+// hostedChains are a running node's, with their contracts.
+type hostedChains struct {
+	node, l1 upgrades.Endpoint
+	status   eth.SuperNodeSyncStatusResponse
+	chains   []games.Chain
+}
+
+func (h *hostedChains) nodeOf(chain any) upgrades.Endpoint {
+	return upgrades.Endpoint{URL: fmt.Sprint(h.node.URL, "/", chain)}
+}
+
+func readHosted(ctx context.Context, c *cli.Context) (*hostedChains, error) {
+	if c.String(proofsL1Flag.Name) == "" {
+		return nil, usageError("--%s: missing: expected the URL of L1's RPC, or --dir", proofsL1Flag.Name)
+	}
+	h := &hostedChains{
+		node: upgrades.Endpoint{URL: strings.TrimRight(c.String(callRPCFlag.Name), "/")},
+		l1:   upgrades.Endpoint{URL: endpoints.Best(ctx, c.String(proofsL1Flag.Name))},
+	}
+	if err := h.node.Call(ctx, &h.status, "supernode_syncStatus"); err != nil {
+		return nil, program.Exit(ExitUnreachable, fmt.Errorf("--%s: %w: expected the RPC of our running op-node, without a chain ID", callRPCFlag.Name, err))
+	}
+	for _, id := range h.status.ChainIDs {
+		cfg := new(rollup.Config)
+		if err := h.nodeOf(id).Call(ctx, cfg, "optimism_rollupConfig"); err != nil {
+			return nil, fmt.Errorf("chain %s: %w", id, err)
+		}
+		chain, err := games.ReadChain(ctx, h.l1, cfg)
+		if err != nil {
+			return nil, fmt.Errorf("chain %s: %w: check that --%s is this chain's L1", id, err, proofsL1Flag.Name)
+		}
+		h.chains = append(h.chains, chain)
+	}
+	return h, nil
+}
+
+func (a *app) printGameFlags(c *cli.Context) error {
+	programs := []string{games.Proposer, games.Challenger, games.Monitor}
+	id, err := input.ParseNumber(c.Args().Get(1))
+	if err != nil || c.NArg() != 2 || !slices.Contains(programs, c.Args().First()) {
+		return usageError("expected all flags first, then one of %s, and a chain ID", strings.Join(programs, ", "))
+	}
+	ctx, cancel := context.WithTimeout(c.Context, c.Duration(timeoutFlag.Name))
+	defer cancel()
+	h, err := readHosted(ctx, c)
+	if err != nil {
+		return err
+	}
+	groups := games.ByFactory(h.chains)
+	i := slices.IndexFunc(groups, func(group []games.Chain) bool {
+		return slices.ContainsFunc(group, func(chain games.Chain) bool { return chain.ID == id })
+	})
+	if i < 0 {
+		return usageError("the node has no chain %d, only %s", id, games.Names(h.chains))
+	}
+	factory, err := games.ReadFactory(ctx, h.l1, groups[i])
+	if err != nil {
+		return err
+	}
+	route, err := factory.Route(len(h.chains))
+	if err != nil {
+		return err
+	}
+	flags, err := factory.Flags(ctx, h.l1, c.Args().First(), h.node.URL+route)
+	if err != nil {
+		return err
+	}
+	return a.Print(c, flags, func(w io.Writer) error {
+		_, err := fmt.Fprintln(w, strings.Join(flags, " "))
+		return err
+	})
+}
+
+// migrationCall is what the chains' owner sends.
+type migrationCall struct {
+	From      common.Address `json:"from"`
+	To        common.Address `json:"to"`
+	Operation string         `json:"operation"`
+	Data      hexutil.Bytes  `json:"data"`
+	// The rest repeats what Data has, for those who review it.
+	Chains     []eth.ChainID `json:"chains"`
+	Anchor     common.Hash   `json:"anchor"`
+	AnchorTime uint64        `json:"anchorTimestamp"`
+}
+
+func (a *app) printMigration(c *cli.Context) error {
+	shared, err := sharedGames(c)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(c.Context, c.Duration(timeoutFlag.Name))
+	defer cancel()
+	h, err := readHosted(ctx, c)
+	if err != nil {
+		return err
+	}
+	if err := h.isWholeSet(ctx); err != nil {
+		return err
+	}
+	plan, err := games.PlanMigration(ctx, h.l1, h.chains)
+	if err != nil {
+		return err
+	}
+	if err := plan.Refusal(); err != nil {
+		return err
+	}
+	shared.At = h.status.FinalizedTimestamp
+	var anchor eth.SuperRootAtTimestampResponse
+	err = h.node.Call(ctx, &anchor, "superroot_atTimestamp", hexutil.Uint64(shared.At))
+	if err == nil && anchor.Data == nil {
+		err = errors.New("it has none")
+	}
+	if err != nil {
+		return fmt.Errorf("the node's finalized super root, at %d, is needed as the anchor: %w: wait until it has finalized blocks of all chains", shared.At, err)
+	}
+	shared.Anchor = common.Hash(anchor.Data.SuperRoot)
+	data, err := shared.Calldata(h.chains)
+	if err != nil {
+		return err
+	}
+	return a.PrintJSON(migrationCall{From: plan.Owner, To: plan.OPCM, Operation: "delegatecall", Data: data, Chains: h.status.ChainIDs, Anchor: shared.Anchor, AnchorTime: shared.At})
+}
+
+// isWholeSet guards the one call that there is: no chain can be added or taken out later.
+func (h *hostedChains) isWholeSet(ctx context.Context) error {
+	if len(h.chains) < 2 {
+		return errors.New("the node has only one chain, and opcm.migrate cannot add another later: expected a node with all chains of the dependency set")
+	}
+	for _, chain := range h.chains {
+		if chain.Rollup.LagoonTime == nil {
+			continue
+		}
+		var set depset.StaticConfigDependencySet
+		if err := h.nodeOf(chain.ID).Call(ctx, &set, "optimism_dependencySet"); err != nil {
+			return fmt.Errorf("chain %d: %w", chain.ID, err)
+		}
+		if !slices.Equal(set.Chains(), h.status.ChainIDs) {
+			return fmt.Errorf("chain %d has the dependency set %v, and the node has the chains %v: expected the same", chain.ID, set.Chains(), h.status.ChainIDs)
+		}
+	}
+	return nil
+}
+
+func sharedGames(c *cli.Context) (shared games.Shared, err error) {
+	if err := program.OnlyFlags(c); err != nil {
+		return shared, err
+	}
+	if shared.Proposer, err = input.ParseAddress(c.String(proposerFlag.Name)); err != nil || shared.Proposer == (common.Address{}) {
+		return shared, usageError("--%s: %q: expected the address of op-proposer's key", proposerFlag.Name, c.String(proposerFlag.Name))
+	}
+	prestate := strings.TrimSpace(c.String(prestateFlag.Name))
+	if prestate == "none" {
+		return shared, nil
+	}
+	if shared.Prestate.UnmarshalText([]byte(prestate)) != nil || shared.Prestate == (common.Hash{}) {
+		return shared, usageError("--%s: %q: expected 0x and 64 hex digits, or none for chains with only permissioned games", prestateFlag.Name, prestate)
+	}
+	if shared.Bond, err = input.ParseEther(c.String(gameBondFlag.Name)); err != nil || shared.Bond.Sign() == 0 {
+		return shared, usageError("--%s: %q: expected an amount of ether above 0, such as %s", gameBondFlag.Name, c.String(gameBondFlag.Name), gameBondFlag.Value)
+	}
+	return shared, nil
+}
