@@ -118,6 +118,28 @@ func TestFollowerForwards(t *testing.T) {
 }
 
 // Stage: all
+func TestFollowerKeepsProofs(t *testing.T) {
+	const role = "role=follower,keepProofs=true,strictFaultProofs=true,noChallenger=true,client.modules=debug"
+	objects, err := render(t, "a", example(), "--set", role)
+	require.NoError(t, err)
+	want := reth.Node{
+		Chain: "optimism-sepolia", DataDir: "/data/", Public: netip.MustParseAddrPort("0.0.0.0:10000"), Modules: []string{"debug"}, Auth: reth.Loopback(11000),
+		JWTFile: "/pod/jwt.hex", Filter: "http://127.0.0.1:8570", Proofs: true,
+	}
+	require.ElementsMatch(t, append(want.Flags(), "node"), objects["StatefulSet"].Spec.Template.Spec.Init[1].Args)
+	require.Regexp(t, `(?s)FAULT_PROOFS_NO_CHALLENGER.*FAULT_PROOFS_STRICT`, fmt.Sprint(objects))
+	require.NotContains(t, fmt.Sprint(objects["NetworkPolicy"].Spec.Ingress), "10000")
+
+	objects, err = render(t, "a", example(), "--set", role, "--set-json", `networkPolicy.from.client-rpc=[{"podSelector":{}}]`)
+	require.NoError(t, err)
+	require.Contains(t, fmt.Sprint(objects["NetworkPolicy"].Spec.Ingress), "10000")
+
+	objects, err = render(t, "a", example(), "--set", role+",client.kind=op-geth")
+	require.NoError(t, err)
+	require.Subset(t, objects["StatefulSet"].Spec.Template.Spec.Init[1].Args, []string{"--gcmode=archive", "--history.trienode=2592000", "--http.addr=127.0.0.1"})
+}
+
+// Stage: all
 func TestWhoIsAdmitted(t *testing.T) {
 	v, follower := example(), "follower:"+strings.Repeat("f", 40)
 	v["signers"] = values{"consensus": values{"url": "tcp://0.0.0.0:26659"}}

@@ -51,6 +51,13 @@ tlsSecret: ""
 
 l1BlockTime: 12
 
+# See docs/fault-proofs.md. Findings make `status` and `check-config` fail: turn this on in a new release.
+strictFaultProofs: false
+# No op-challenger or op-dispute-mon asks this node.
+noChallenger: false
+# The clients keep weeks of proofs. A follower's op-reths also serve op-challenger, if networkPolicy.from.client-rpc admits it.
+keepProofs: false
+
 # Arguments of op-shared-sequencer, such as [snapshot, fetch]. They stop the node, and run as a Job on its volume.
 task: []
 
@@ -66,7 +73,7 @@ client:
   # op-geth (this project's), or op-reth.
   kind: op-geth
   image: ""
-  # Namespaces of its RPC, which only op-node can reach.
+  # Namespaces of its RPC, which only op-node can reach, but for keepProofs.
   modules: eth,net,web3,txpool,miner,debug
   args: []
   resources:
@@ -100,6 +107,7 @@ networkPolicy:
   from:
     batcher: []
     signer: []
+    client-rpc: []
     node-rpc: [{podSelector: {}}]
     metrics: [{namespaceSelector: {}}]
 

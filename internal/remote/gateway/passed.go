@@ -53,7 +53,8 @@ func (m *eth) GetAccountInfo(ctx context.Context, account, block param) (json.Ra
 }
 
 func (m *eth) GetProof(ctx context.Context, account, slots, block param) (json.RawMessage, error) {
-	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_getProof", account, slots, block)
+	proof, err := m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_getProof", account, slots, block)
+	return proof, explainPrunedProof(err)
 }
 
 func (m *eth) GetHeaderByNumber(ctx context.Context, number param) (json.RawMessage, error) {

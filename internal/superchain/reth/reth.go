@@ -5,6 +5,7 @@ package reth
 import (
 	"net/netip"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -20,7 +21,11 @@ type Node struct {
 	Filter  string   // URL that the pool asks about executing messages; empty: none
 	Forward string   // URL to which it sends transactions on; empty: none
 	Network *Network // nil: it has no peers
+	Proofs  bool     // it serves old proofs, and what else kona-host needs
 }
+
+// maxProofWindow is the most blocks that op-reth proves: 28 days at one in two seconds.
+const maxProofWindow = 1_209_600
 
 // Network is an op-reth's place among the execution clients of the other operators.
 type Network struct {
@@ -33,6 +38,9 @@ type Network struct {
 // Flags are those of `op-reth node`. Each is one word, and none comes twice, which op-reth refuses.
 func (n Node) Flags() []string {
 	modules := strings.Join(n.Modules, ",")
+	if n.Proofs && !slices.Contains(n.Modules, "debug") {
+		modules += ",debug"
+	}
 	flags := []string{"--chain=" + n.Chain, "--datadir=" + n.DataDir, "--ipcdisable"}
 	for _, server := range []string{"--http", "--ws"} {
 		flags = append(flags, server, server+".api="+modules)
@@ -45,6 +53,9 @@ func (n Node) Flags() []string {
 		"--color=never", "--log.file.max-files=0",
 		"-vv", "--log.stdout.filter=reth::cli=info", // warnings, and what it says of its start: at info, it logs every block
 		"--disable-discovery", "--nat=none", "--no-persist-peers")
+	if n.Proofs {
+		flags = append(flags, "--rpc.eth-proof-window="+strconv.Itoa(maxProofWindow))
+	}
 	if n.Filter != "" {
 		flags = append(flags, "--rollup.interop-http="+n.Filter)
 	}

@@ -35,6 +35,8 @@ func (a *app) initCommand() *cli.Command {
 			&cli.Uint64Flag{Name: "port-offset", Usage: "Added to every default port. Use 100, 200, … for further operators on one machine."},
 			&cli.StringSliceFlag{Name: "listen", Usage: "Moves or enables a listener, as <name>=<IP address>:<port>, or with one of the two. Names: " + strings.Join(setup.ListenerNames(), ", ") + "."},
 			&cli.BoolFlag{Name: "gateway", Usage: "Serve the chains' Ethereum RPCs at /eth/<chain ID> of the sharedseq RPC."},
+			&cli.BoolFlag{Name: "keep-proofs", Usage: "Have the clients keep weeks of old states, with which users prove withdrawals and op-challenger finishes games."},
+			&cli.BoolFlag{Name: "no-challenger", Usage: "No op-challenger or op-dispute-mon will ask this node, so it needs no history of safe heads."},
 			&cli.BoolFlag{Name: "encrypted-bundles", Usage: "Accept encrypted bundles as a solo operator. A set goes by its parameter bundles.encrypted: init adds that to the genesis command that it prints, and a running set changes it with operators propose params."},
 			&cli.StringFlag{Name: protocol.SyncChains, Usage: "Chains whose contracts may call each other synchronously, as 901,902. A set agrees on them."},
 			&cli.StringFlag{Name: "host", Usage: "Name or IP address at which other operators reach this one. Without it, the operator sequences alone."},
@@ -86,6 +88,8 @@ func (a *app) initOperator(c *cli.Context) error {
 	plan.TLS = c.StringSlice("tls")
 	plan.Gateway = c.Bool("gateway")
 	plan.ForwardTo = c.StringSlice("forward-to")
+	plan.KeepProofs = c.Bool("keep-proofs")
+	plan.NoChallenger = c.Bool("no-challenger")
 	plan.Now = a.Now
 	plan.Signers = c.Path("signers")
 	plan.Reth = c.Path("op-reth")

@@ -96,6 +96,7 @@ func (r *run) gethSettings(i int, c Chain) (s settings) {
 	}
 	s.set("syncmode", "full") // and no state.scheme: a new directory gets path, a copied one keeps its own
 	s.set("verbosity", 2)     // warnings and errors: at info, op-geth logs every block
+	r.gethProofSettings(&s)
 	s.set("ipcdisable", true)
 	s.set("http", true)
 	s.set("http.ws", true)

@@ -120,6 +120,7 @@ func (r *run) nodeSettings() (s settings) {
 		r.gatewaySettings(&s)
 	}
 	s.set(flags.Enabled.Name, true)
+	r.proofSettings(&s)
 	if r.leads() {
 		s.set(flags.RelayerKeyFile.Name, r.config(relayerFile))
 	}

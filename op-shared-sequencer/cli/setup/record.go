@@ -122,6 +122,12 @@ func (r *run) flags() (s settings) {
 	if r.Gateway {
 		s.set("gateway", true)
 	}
+	if r.KeepProofs {
+		s.set("keep-proofs", true)
+	}
+	if r.NoChallenger {
+		s.set("no-challenger", true)
+	}
 	s.list("tls", r.TLS)
 	if r.files.has(setFile) {
 		s.set("operators", here+setFile)

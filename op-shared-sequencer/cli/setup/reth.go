@@ -34,7 +34,7 @@ func (r *run) rethScript(i int, c Chain) string {
 	node := reth.Node{
 		Chain: r.rethChain(c), DataDir: r.clientDir(c), Public: r.at[gethHTTP].of(i).addrPort(), Modules: strings.Split(publicModules, ","),
 		Auth: r.at[gethAuth].of(i).addrPort(), JWTFile: r.config(jwtFile), Filter: installed.Sequencer.URL(r.files[nodeFile].env),
-		Forward: r.forward[c.ID],
+		Forward: r.forward[c.ID], Proofs: r.KeepProofs,
 	}
 	if r.hasPeers() {
 		node.Network = &reth.Network{Listen: r.at[gethPool].of(i).addrPort(), KeyFile: r.config(c.name(rethKeyFile)), Peers: r.enodes(c), BlocksOnly: r.follows()}

@@ -38,6 +38,9 @@ type Plan struct {
 	Encrypted   bool             // accept encrypted bundles
 	SyncChains  string           // those that opt in to synchronous calls, as the parameter lists them
 	Signers     string           // file with references to remote keys, by name
+
+	KeepProofs   bool // the clients keep old states
+	NoChallenger bool // nobody plays or watches dispute games through this node
 }
 
 // Set is what an operator among several needs.
@@ -117,6 +120,7 @@ func newRun(ctx context.Context, p Plan) (*run, error) {
 	maps.Copy(r.next.Files, last.Files)
 	r.warnOfOpenPorts()
 	r.warnOfGateway()
+	r.explainProofs()
 	return r, ctx.Err() // Ctrl-C while L1 was awaited
 }
 

@@ -20,7 +20,7 @@
     - --nat=none
     {{- range list "http" "ws" }}
     - --{{ . }}
-    - --{{ . }}.addr=127.0.0.1
+    - "--{{ . }}.addr={{ if include "sequencer.servesKona" $ }}{{ $v.listenAddress }}{{ else }}127.0.0.1{{ end }}"
     - --{{ . }}.port={{ $at.rpc }}
     - --{{ . }}.api={{ $v.client.modules }}
     {{- end }}
@@ -32,6 +32,11 @@
     {{- end }}
   {{- include "sequencer.client" $at | nindent 2 }}
 {{- end }}
+{{- end }}
+
+{{- /* Only op-reth can serve op-challenger's kona-host, and only a follower's has no mempool to hide. */}}
+{{- define "sequencer.servesKona" }}
+{{- if and .Values.keepProofs (eq .Values.role "follower") (eq .Values.client.kind "op-reth") }}true{{ end }}
 {{- end }}
 
 {{- define "sequencer.client" -}}
@@ -55,6 +60,11 @@ volumeMounts:
 - --nodiscover
 - --rollup.interoprpc=http://127.0.0.1:{{ .Values.ports.rpc }}
 - --rollup.interopmempoolfiltering
+{{- if .Values.keepProofs }}
+- --gcmode=archive
+- --history.state=2592000
+- --history.trienode=2592000
+{{- end }}
 {{- with .chain.forwardTo }}
 - --rollup.sequencerhttp={{ . }}
 {{- if not (regexMatch "enable(txpool|-)admission" (toJson (list $.Values.client.args $.chain.args))) }}
@@ -85,6 +95,9 @@ volumeMounts:
 - --log.stdout.filter=reth::cli=info
 - --disable-discovery
 - --no-persist-peers
+{{- if .Values.keepProofs }}
+- --rpc.eth-proof-window=1209600
+{{- end }}
 - --rollup.interop-http=http://127.0.0.1:{{ .Values.ports.rpc }}
 {{- with .chain.forwardTo }}
 - --rollup.sequencer={{ . }}

@@ -42,6 +42,9 @@ op-shared-sequencer/group: {{ .Values.disruptionBudget.group | default .Release.
 - {name: signer, key: signer, service: internal, port: {{ regexFind "[0-9]+$" .url | required "signers.consensus.url has no port: expected tcp://<signer's ID>@0.0.0.0:<port>" }}}
 {{- end }}
 {{- range $i, $c := .Values.chains }}
+{{- if include "sequencer.servesKona" $ }}
+- {name: client-rpc-{{ $i }}, key: client-rpc, service: internal, port: {{ add (get $.Values.ports "client-rpc") $i }}}
+{{- end }}
 {{- if $c.gossip }}
 - {name: gossip-{{ $i }}, key: gossip, service: peers, port: {{ add $.Values.ports.gossip $i }}}
 {{- end }}

@@ -35,6 +35,12 @@ OP_SUPERNODE_METRICS_ENABLED: "true"
 {{ $ours }}_TLS_CERT: /tls/tls.crt
 {{ $ours }}_TLS_KEY: /tls/tls.key
 {{- end }}
+{{- if $v.strictFaultProofs }}
+{{ $ours }}_FAULT_PROOFS_STRICT: "true"
+{{- end }}
+{{- if $v.noChallenger }}
+{{ $ours }}_FAULT_PROOFS_NO_CHALLENGER: "true"
+{{- end }}
 {{- if $v.prover }}
 {{ $ours }}_PROVER_KEY_FILE: /secrets/prover.key
 {{- end }}

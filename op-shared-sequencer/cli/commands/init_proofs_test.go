@@ -1,0 +1,34 @@
+package commands
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestOnlyNewSettingsAreStrict(t *testing.T) {
+	const strict = "OP_NODE_SHARED_SEQUENCER_FAULT_PROOFS_STRICT"
+	dir := t.TempDir()
+	initIn(t, dir).ok(t)
+	initIn(t, dir, "--force").ok(t)
+	require.Equal(t, "true", accepted(t, dir)[strict])
+
+	for _, name := range []string{"op-node.env", "init.json"} { // as an earlier release wrote them
+		text := regexp.MustCompile(strict+`=true(\n|\\n)`).ReplaceAllString(content(t, dir, name), "")
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
+	initIn(t, dir, "--force").ok(t)
+	require.NotContains(t, accepted(t, dir), strict)
+}
+
+func TestInitRemembersTheRoleInFaultProofs(t *testing.T) {
+	dir := t.TempDir()
+	require.Contains(t, initIn(t, dir, "--keep-proofs", "--no-challenger").ok(t), "kona-host needs --op-reth")
+	require.Contains(t, content(t, dir, "op-geth-10.env"), "GETH_HISTORY_TRIENODE=2592000")
+	run(t, "init", "--dir", dir, "--force", "--op-reth", printingReth(t)).ok(t)
+	require.Equal(t, "true", accepted(t, dir)["OP_NODE_SHARED_SEQUENCER_FAULT_PROOFS_NO_CHALLENGER"])
+	require.Subset(t, rethArgs(t, dir, "op-reth-10.sh"), []string{"--rpc.eth-proof-window=1209600", "--http.api=eth,net,web3,txpool,miner,debug"})
+}
