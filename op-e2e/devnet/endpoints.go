@@ -51,6 +51,9 @@ type ChainEndpoints struct {
 	Node    string `json:"node"`
 	// Stream is the rollup's Subblocks stream.
 	Stream string `json:"stream,omitempty"`
+	// Portal and DisputeGameFactory are its contracts on L1, for deposits and withdrawals. Operators' entries leave them out.
+	Portal             common.Address `json:"portal,omitzero"`
+	DisputeGameFactory common.Address `json:"disputeGameFactory,omitzero"`
 }
 
 // EndpointsFile is the name of the file with the endpoints in the devnet's directory. It
@@ -63,6 +66,11 @@ func (d *Devnet) Endpoints() Endpoints {
 		L1: d.l1.HTTP(), L1WS: d.l1.WS(), L1Beacon: d.l1.Beacon(), L1ChainID: d.genesis.L1.Config.ChainID.Uint64(),
 		Node: d.NodeURL(), SharedSequencer: d.SharedSequencerURL(), StatusPage: d.ops[0].StatusPageURL(),
 		Chains: d.ops[0].endpoints(), TestToken: d.genesis.TestToken, TestTokenV2: d.genesis.TestTokenV2,
+	}
+	for id, chain := range e.Chains {
+		chain.Portal = d.genesis.Addresses[id].OptimismPortalProxy
+		chain.DisputeGameFactory = d.genesis.Addresses[id].DisputeGameFactoryProxy
+		e.Chains[id] = chain
 	}
 	if port := d.cfg.Ports.metrics(0); port != 0 {
 		e.Metrics = fmt.Sprintf("http://127.0.0.1:%d/metrics", port)

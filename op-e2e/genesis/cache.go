@@ -17,7 +17,7 @@ import (
 )
 
 // cacheVersion changes when the same config and artifacts give another result: with this package or upstream's version.
-const cacheVersion = "3 optimism v1.19.6"
+const cacheVersion = "4 optimism v1.19.6"
 
 // cachedDeploy is deploy with its result kept in cfg.CacheDir. A file there that cannot be read is made again.
 func cachedDeploy(ctx context.Context, cfg *Config) (*state.State, error) {
@@ -65,7 +65,7 @@ func cacheKey(cfg *Config) (string, error) {
 		chains[i].GasLimit = chains[i].gasLimit()
 	}
 	if err := json.NewEncoder(h).Encode([]any{
-		cfg.l1ChainID(), chains, cfg.ProofMaturityDelay, cfg.FinalityDelay, cfg.SequencerWindow, cfg.Karst, cfg.Lagoon,
+		cfg.l1ChainID(), chains, cfg.ProofMaturityDelay, cfg.FinalityDelay, cfg.SequencerWindow, cfg.Karst, cfg.Lagoon, shortGames(cfg.GameClock), cfg.OwnContracts,
 	}); err != nil {
 		return "", err
 	}

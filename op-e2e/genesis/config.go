@@ -37,6 +37,10 @@ type Config struct {
 	// ProofMaturityDelay and FinalityDelay are how long a proven withdrawal and a resolved dispute game wait, in seconds.
 	// 0: upstream's defaults, which are days.
 	ProofMaturityDelay, FinalityDelay uint64
+	// GameClock is the time that each side of a dispute game has, in seconds. Games are then shallow too. 0: upstream's, of days.
+	GameClock uint64
+	// OwnContracts leaves each chain its own dispute game factory and its own ether on L1, as before opcm.migrate.
+	OwnContracts bool
 	// SequencerWindow is how many L1 blocks late a batch may be. 0: upstream's default.
 	SequencerWindow uint64
 	// MessageExpiry overrides the dependency set's expiry window of messages, in seconds. 0: the protocol's.

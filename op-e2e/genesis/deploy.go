@@ -43,6 +43,11 @@ func deploy(ctx context.Context, cfg *Config) (*state.State, error) {
 	if err != nil {
 		return nil, err
 	}
+	if !cfg.OwnContracts {
+		if err := shareContracts(cfg, st); err != nil {
+			return nil, fmt.Errorf("genesis: %w", err)
+		}
+	}
 	for _, chain := range st.Chains {
 		alloc := chain.Allocs.Data.Accounts
 		if err := cmp.Or(installOlder(cfg, alloc), extras.install(alloc), extras.router.Install(chain.ID.Big(), alloc)); err != nil {
@@ -81,6 +86,9 @@ func makeIntent(cfg *Config) (*state.Intent, error) {
 		if value != 0 {
 			b.WithGlobalOverride(key, value)
 		}
+	}
+	for key, value := range shortGames(cfg.GameClock) {
+		b.WithGlobalOverride(key, value)
 	}
 	intent, err := b.Build()
 	if err != nil {

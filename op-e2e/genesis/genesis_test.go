@@ -110,6 +110,7 @@ func TestReproducible(t *testing.T) {
 func TestOtherTimestampEqualsPipeline(t *testing.T) {
 	t.Parallel()
 	cfg := DevConfig(testArtifacts(t), testTime+12345)
+	cfg.OwnContracts = true // the pipeline ends before opcm.migrate
 	st, err := deploy(context.Background(), &cfg)
 	require.NoError(t, err)
 	l1 := *st.L1DevGenesis
@@ -118,6 +119,7 @@ func TestOtherTimestampEqualsPipeline(t *testing.T) {
 	want := &Output{L1: &l1, L2: map[uint64]*core.Genesis{}, DepSet: st.InteropDepSet}
 
 	cached := DevConfig(cfg.Artifacts, testTime)
+	cached.OwnContracts = true
 	buildShared(t, cached)
 	cached.Timestamp = cfg.Timestamp
 	got := buildShared(t, cached)

@@ -57,6 +57,10 @@ func TestL1Contracts(t *testing.T) {
 		owner, err := keys.SystemConfigOwner(chain.ID)
 		require.NoError(t, err)
 		require.Equal(t, crypto.PubkeyToAddress(owner.PublicKey), view(systemConfig, at.SystemConfigProxy, "owner"))
+		shared := out.Addresses[901]
+		require.Equal(t, shared.DisputeGameFactoryProxy, view(portal, at.OptimismPortalProxy, "disputeGameFactory"))
+		require.Equal(t, shared.EthLockboxProxy, view(portal, at.OptimismPortalProxy, "ethLockbox"))
+		require.Positive(t, out.L1.Alloc[at.EthLockboxProxy].Balance.Sign())
 		gameType := view(portal, at.OptimismPortalProxy, "respectedGameType").(uint32)
 		require.NotEqual(t, common.Address{}, view(factory, at.DisputeGameFactoryProxy, "gameImpls", gameType), "game type %d", gameType)
 	}

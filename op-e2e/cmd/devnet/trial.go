@@ -25,13 +25,15 @@ import (
 
 // What an operator's own op-node and op-geths are tried with, beside `devnet l1`.
 var (
-	genesisOutFlag = &cli.PathFlag{Name: "out", EnvVars: env("GENESIS_OUT"), Usage: "Directory for the files. It must not exist."}
-	chainRPCFlag   = &cli.StringSliceFlag{Name: "rpc", EnvVars: env("RPC"), Usage: "RPC of a chain's op-geth, as <chain>=<URL>. Several are separated by commas."}
+	genesisOutFlag   = &cli.PathFlag{Name: "out", EnvVars: env("GENESIS_OUT"), Usage: "Directory for the files. It must not exist."}
+	ownContractsFlag = &cli.BoolFlag{Name: "own-contracts", EnvVars: env("OWN_CONTRACTS"), Usage: "Leave each chain its own dispute game factory and ether on L1, to rehearse opcm.migrate."}
+	gameClockFlag    = &cli.DurationFlag{Name: "game-clock", EnvVars: env("GAME_CLOCK"), Usage: "Time that each side of a dispute game has, to rehearse with op-challenger. 0: upstream's, which is days."}
+	chainRPCFlag     = &cli.StringSliceFlag{Name: "rpc", EnvVars: env("RPC"), Usage: "RPC of a chain's op-geth, as <chain>=<URL>. Several are separated by commas."}
 
 	trialCommands = []*cli.Command{
 		{
 			Name: "genesis", Usage: "write the genesis of an L1 and of rollups on it, with their configuration and keys",
-			Flags: []cli.Flag{genesisOutFlag, chainsFlag, l2BlockTimeFlag, leanGenesisFlag, artifactsFlag}, Action: writeGenesis,
+			Flags: []cli.Flag{genesisOutFlag, chainsFlag, l2BlockTimeFlag, leanGenesisFlag, lagoonInFlag, ownContractsFlag, gameClockFlag, artifactsFlag}, Action: writeGenesis,
 		},
 		{
 			Name: "batcher", Usage: "run stock op-batcher for the chains of devnet genesis, until it is interrupted",
@@ -61,6 +63,14 @@ func writeGenesis(c *cli.Context) error {
 	}
 	cfg := genesis.DevConfig(artifacts, uint64(time.Now().Unix()), chains...)
 	cfg.Lean = c.Bool(leanGenesisFlag.Name)
+	cfg.OwnContracts = c.Bool(ownContractsFlag.Name)
+	for flag, seconds := range map[string]*uint64{lagoonInFlag.Name: &cfg.Lagoon, gameClockFlag.Name: &cfg.GameClock} {
+		given := c.Duration(flag)
+		if given < 0 || given%time.Second != 0 {
+			return fmt.Errorf("--%s: %s: expected whole seconds, such as 90s", flag, given)
+		}
+		*seconds = uint64(given / time.Second)
+	}
 	for i := range cfg.Chains {
 		cfg.Chains[i].BlockTime = c.Uint64(l2BlockTimeFlag.Name)
 	}

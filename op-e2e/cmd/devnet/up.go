@@ -135,6 +135,7 @@ func printEndpoints(w io.Writer, d *devnet.Devnet, logFile string, noBatcher boo
 		row(fmt.Sprintf("rollup, chain %d", id), e.Chains[id].Gateway)
 		row(fmt.Sprintf("client of chain %d", id), e.Chains[id].RPC)
 		row(fmt.Sprintf("op-node of chain %d", id), e.Chains[id].Node)
+		row(fmt.Sprintf("portal of chain %d, on L1", id), e.Chains[id].Portal.Hex())
 		if url := e.Chains[id].Stream; url != "" {
 			row(fmt.Sprintf("Subblocks of chain %d", id), url)
 		}

@@ -64,6 +64,7 @@ import { browserWallet } from './browser.js'
 import { type Devnet, startDevnet } from './devnet.js'
 import { pace, until } from './server.js'
 import { syncCalls } from './syncCalls.js'
+import { withdrawals } from './withdrawals.js'
 
 const [A, B] = [901, 902]
 /** The development keys that everybody knows. */
@@ -708,6 +709,8 @@ describe('a devnet with two rollups', { timeout: pace * 20 * 60_000 }, () => {
   test('apps', (t) => apps(t, devnet))
 
   test('synchronous calls', () => syncCalls(devnet))
+
+  test('withdrawals reach L1 from both rollups', () => withdrawals(devnet))
 
   test('the example page', async () => {
     const { ended, transferTogether } = await import(new URL('../examples/wallet.js', import.meta.url).href)

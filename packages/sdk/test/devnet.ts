@@ -12,11 +12,12 @@ const repository = fileURLToPath(new URL('../../../', import.meta.url))
 
 /** What the devnet writes to endpoints.json, as far as it is used here. */
 export type Endpoints = {
+  l1: string
   sharedSequencer: string
   chains: Record<number, { rpc: string; ws: string; node: string }>
 }
 
-export type Devnet = { endpoints: Endpoints; fund(address: string, ether: string): Promise<unknown>; output(): string; stop(): Promise<void> }
+export type Devnet = { endpoints: Endpoints; file: string; fund(address: string, ether: string): Promise<unknown>; output(): string; stop(): Promise<void> }
 
 export async function startDevnet(...flags: string[]): Promise<Devnet> {
   const binary = join(repository, 'bin', 'devnet')
@@ -51,7 +52,7 @@ export async function startDevnet(...flags: string[]): Promise<Devnet> {
       return existsSync(file) && readFileSync(file, 'utf8')
     })
     const fund = (address: string, ether: string) => promisify(execFile)(binary, ['fund', '--datadir', dir, '--ether', ether, address])
-    return { endpoints: JSON.parse(text), fund, output: () => stdout, stop }
+    return { endpoints: JSON.parse(text), file, fund, output: () => stdout, stop }
   } catch (error) {
     await stop()
     throw error
