@@ -20,10 +20,23 @@ const patience = 30 * time.Minute
 type result struct {
 	stage     string
 	err       error
-	left      bool   // it was too late to start it
+	left      bool   // it was too late to start it, or to finish it
 	log       string // path; empty if it did not run
 	took, cpu time.Duration
 	findings
+}
+
+// errOutOfTime ends the context of a run that has reached its limit.
+var errOutOfTime = errors.New("the run is out of time")
+
+// executeInTime counts a stage that the run's limit cuts short as left, unless one of its tests has failed by then.
+func executeInTime(ctx context.Context, s stage, dir string) result {
+	r := execute(ctx, s, dir)
+	cutShort := r.err != nil && errors.Is(context.Cause(ctx), errOutOfTime)
+	if cutShort && len(r.failed) == 0 {
+		return result{stage: s.name, left: true}
+	}
+	return r
 }
 
 // execute runs a stage, with its log below dir.

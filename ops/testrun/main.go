@@ -1,7 +1,7 @@
 // Command testrun runs the stages of `make test` side by side, and reports their times, what was skipped and what failed.
 //
 //	testrun [-all] [-strict] [-jobs N] [-list] [-reth PATH] [STAGE…]
-//	testrun -rest COMMIT [-start-before TIME] [-strict]
+//	testrun -rest COMMIT [-start-before TIME] [-end-before TIME] [-strict]
 //
 // A name selects a stage (system/TestKill) or a group (system), and the stages that it needs.
 // It runs in the repository's root, and writes each stage's output to build/test.
@@ -39,6 +39,7 @@ func run() error {
 	everything := flag.Bool("all", false, "also run the stages that need more tools or time")
 	commit := flag.String("rest", "", "run only what -all adds, in an order that turns with this `commit`")
 	startBefore := flag.Int64("start-before", 0, "start no stage after this Unix `time`, and list those that are left")
+	endBefore := flag.Int64("end-before", 0, "stop the stages that still run at this Unix `time`, and list them as left")
 	flag.Parse()
 	if _, err := pace.Parse(os.Getenv(pace.Variable)); err != nil {
 		return err
@@ -87,10 +88,16 @@ func run() error {
 	if err := os.Setenv("TEST_RUN", began.Format(time.RFC3339Nano)); err != nil { // for programs.sh
 		return err
 	}
+	inTime := ctx
+	if *endBefore != 0 {
+		var cancel context.CancelFunc
+		inTime, cancel = context.WithDeadlineCause(ctx, time.Unix(*endBefore, 0), errOutOfTime)
+		defer cancel()
+	}
 	fmt.Printf(row, "at", "stage", "took", "CPU", "")
 	results := schedule(chosen, *jobs,
 		func() bool { return *startBefore != 0 && time.Now().Unix() > *startBefore },
-		func(s stage) result { return execute(ctx, s, "build/test") },
+		func(s stage) result { return executeInTime(inTime, s, "build/test") },
 		func(r result) { r.print(os.Stdout, time.Since(began)) },
 	)
 	if ctx.Err() != nil {
