@@ -163,12 +163,15 @@ func programs(t *testing.T) map[string]func(string) bool {
 	const geth, optimism = "build/upstream/op-geth/", "build/upstream/optimism/"
 	return map[string]func(string) bool{
 		"op-node":             names(opnodeflags.All([]uint64{901, 902})),
+		"read-safe-heads":     source("op-node/cmd"),
+		"write-safe-heads":    source("op-node/cmd"),
 		"op-supernode":        names(flags.FullDynamicFlags([]uint64{901, 902})),
 		"op-shared-sequencer": source("op-shared-sequencer/cli/commands", "op-shared-sequencer/cli/internal/registrycmd", "op-shared-sequencer/cli/remote", "op-shared-sequencer/cli/program"),
 		"sharedseq":           source("op-shared-sequencer/cli/remote", "op-shared-sequencer/cli/program"),
 		"op-geth":             source(geth+"cmd/geth", geth+"cmd/utils", geth+"internal/debug"),
 		"devnet":              source("op-e2e/cmd/devnet"),
 		"op-batcher":          source(optimism+"op-batcher/flags", optimism+"op-service/txmgr"),
+		"op-challenger":       source(optimism+"op-challenger/flags", optimism+"op-service/txmgr"),
 		"op-proposer":         source(optimism+"op-proposer/flags", optimism+"op-service/txmgr"),
 	}
 }
