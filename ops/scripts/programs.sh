@@ -9,7 +9,8 @@ mkdir -p "$out"
 
 build() { ops/scripts/link.sh "$out/$name" "$1"; }
 
-[ $# -gt 0 ] || set -- devnet op-node op-shared-sequencer op-batcher op-geth stock-op-geth stock-op-node
+[ $# -gt 0 ] || set -- devnet op-node op-shared-sequencer op-batcher op-geth stock-op-geth stock-op-node \
+  stock-op-challenger stock-cannon stock-op-proposer stock-op-dispute-mon stock-op-supernode
 for name in "$@"; do
   # Go takes seconds to find that out, so one run of `make test` asks it once.
   [ "$(cat "$out/$name.run" 2>/dev/null)" != "${TEST_RUN:-none}" ] || continue
@@ -19,7 +20,7 @@ for name in "$@"; do
   op-shared-sequencer) build ./op-shared-sequencer/cmd ;;
   op-batcher) build github.com/ethereum-optimism/optimism/op-batcher/cmd ;;
   op-geth) build github.com/ethereum/go-ethereum/cmd/geth ;;
-  stock-op-geth | stock-op-node)
+  stock-op-geth | stock-op-node | stock-op-challenger | stock-cannon | stock-op-proposer | stock-op-dispute-mon | stock-op-supernode)
     ops/scripts/stock.sh "${name#stock-}"
     [ -L "$out/$name" ] || ln -sf "../stock/${name#stock-}" "$out/$name"
     ;;

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds upstream's op-node and op-geth to build/stock, in the versions that ours are built from and with the same libraries:
 # what tests and benchmarks compare with. `stock.sh op-geth` and `stock.sh op-node` build one alone.
+# op-challenger, cannon, op-proposer, op-dispute-mon and op-supernode are built only by name.
 set -euo pipefail
 out=$PWD/build/stock
 mkdir -p "$out"
@@ -24,6 +25,10 @@ printf 'go 1.26.0\nuse ../..\nreplace %s => ./optimism\nreplace %s => ./op-geth-
 cp go.work.sum "$out/"
 build() { GOWORK=$out/go.work "$go" build -ldflags=-w -o "$out/$1" "$2"; }
 
+case ${1:-} in
+op-challenger | op-proposer | op-dispute-mon | op-supernode) build "$1" "$optimism/$1/cmd"; exit ;;
+cannon) build cannon $optimism/cannon; exit ;;
+esac
 if [ "${1:-}" != op-geth ]; then
   echo "stock: op-node $version"
   build op-node $optimism/op-node/cmd

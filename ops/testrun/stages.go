@@ -29,7 +29,7 @@ func shortStages(s suites) []stage {
 		{name: "build/contracts", command: "make -s contracts"},
 		{name: "build/go", lane: building, command: "go list -export ./... >/dev/null"},
 		{name: "build/system", lane: building, command: "go test -c -vet=off '-ldflags=-s -w' -o build/test/system.test ./op-e2e/system"},
-		{name: "build/programs", lane: building, command: "ops/scripts/programs.sh devnet op-geth stock-op-geth"},
+		{name: "build/programs", lane: building, command: "ops/scripts/programs.sh devnet op-geth stock-op-geth op-node op-shared-sequencer op-batcher stock-op-node stock-op-challenger stock-cannon stock-op-proposer"},
 		{name: "build/devnet", lane: building, needs: "build/contracts", after: "build/go", command: "make -s -o upstream bin/devnet"},
 		{name: "build/race", lane: building, command: withRace("go list -export -test ") + imports(s.core) + " >/dev/null"},
 
@@ -157,7 +157,7 @@ func rethStages(tests []test) []string {
 // systemStage gives a test its own process: upstream's services have global state, and a panic ends no other test.
 func systemStage(t test) stage {
 	s := stage{
-		name: "system/" + t.name, wide: strings.HasPrefix(t.name, "TestChaos") || t.name == "TestRecommendedLayout", needs: "build/system build/contracts", after: "build/programs",
+		name: "system/" + t.name, wide: strings.HasPrefix(t.name, "TestChaos") || t.name == "TestRecommendedLayout" || t.name == "TestLifeOfAChain", needs: "build/system build/contracts", after: "build/programs",
 		command: fmt.Sprintf("cd %s && go tool test2json -p %s ../../build/test/system.test -test.v=test2json -test.timeout %v -test.run '^%s$'", t.dir, t.pkg, pace.Of(20*time.Minute), t.name),
 	}
 	if t.extra {
