@@ -16,10 +16,14 @@ import (
 	"github.com/ethereum-optimism/optimism/op-node/node/safedb"
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
+	"github.com/ethereum-optimism/optimism/op-service/retry"
 )
 
 // parallel is how many blocks are searched for replacements at a time.
 const parallel = 16
+
+// attempts is how often a step is tried, which takes about a minute.
+const attempts = 10
 
 // Headers has the canonical blocks of L1 or of a chain. It returns ethereum.NotFound for those beyond its head.
 type Headers interface {
@@ -148,7 +152,7 @@ func (w *walk) run(ctx context.Context, earlier stretch) error {
 			return nil
 		}
 		progress.Do(func() { w.Log.Info("Reading safe heads", "block", w.oldest().SafeHead.Number) })
-		if err := w.step(ctx); err != nil {
+		if err := w.stepPatiently(ctx); err != nil {
 			return err
 		}
 	}
@@ -169,6 +173,23 @@ func (w *walk) skip(earlier stretch) {
 			w.replaced[block] = original
 		}
 	}
+}
+
+// stepPatiently keeps one refused request from undoing an hour's reading.
+func (w *walk) stepPatiently(ctx context.Context) error {
+	var end error
+	err := retry.Do0(ctx, attempts, retry.Exponential(), func() error {
+		err := w.step(ctx)
+		if errors.Is(err, errEnd) {
+			end = err
+			return nil
+		}
+		if err != nil {
+			w.Log.Warn("Reading safe heads has failed", "block", w.oldest().SafeHead.Number, "err", err)
+		}
+		return err
+	})
+	return errors.Join(end, err)
 }
 
 // step adds the record before the oldest.

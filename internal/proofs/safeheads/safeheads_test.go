@@ -52,12 +52,13 @@ func (canonical) L2BlockRefByNumber(_ context.Context, n uint64) (eth.L2BlockRef
 
 // node uses its SafeDB as a driver does.
 type node struct {
-	t     require.TestingT
-	dir   Dir
-	db    *safedb.SafeDB
-	safe  uint64
-	stock bool // it notices no gaps
-	asked int
+	t       require.TestingT
+	dir     Dir
+	db      *safedb.SafeDB
+	safe    uint64
+	stock   bool // it notices no gaps
+	asked   int
+	refuses int // the question with this number
 }
 
 func newNode(t *testing.T) *node {
@@ -102,6 +103,9 @@ func (n *node) SyncStatus() *eth.SyncStatus {
 
 func (n *node) SafeHeadAtL1Block(ctx context.Context, l1 hexutil.Uint64) (r safedb.Record, err error) {
 	n.asked++
+	if n.asked == n.refuses {
+		return r, os.ErrDeadlineExceeded
+	}
 	r.L1Block, r.SafeHead, err = n.db.SafeHeadAtL1(ctx, uint64(l1))
 	return r, err
 }
@@ -174,6 +178,19 @@ func TestAnswersAreRightOrRefused(t *testing.T) {
 			require.EqualValues(rt, 1, n.knowsFrom())
 		}
 	})
+}
+
+// A reset at the only record deletes it. The verifier then needs the blocks up to the next one.
+func TestHistoryBeginsWhereDerivationDid(t *testing.T) {
+	require.EqualValues(t, 56, newNode(t).derive(50, 55).derive(55, 70).knowsFrom())
+}
+
+func TestOneRefusalEndsNoRead(t *testing.T) {
+	old, ours := newNode(t).derive(0, 50), newNode(t).derive(50, 60)
+	old.refuses = 4
+	require.NoError(t, ours.read(old.serve(t), 0))
+	require.True(t, ours.imports())
+	require.EqualValues(t, 1, ours.knowsFrom())
 }
 
 func TestSecondReadIsShort(t *testing.T) {

@@ -74,6 +74,14 @@ func (d *SafeDB) refuseGap(ctx context.Context, block uint64) error {
 	return nil
 }
 
+// beginningIsMarked says whether it is known after which block derivation began. The first record then answers for all the
+// blocks since. Upstream refuses those, and a verifier that needs one halts.
+func (d *SafeDB) beginningIsMarked() bool {
+	gaps, _ := d.storedGaps() // after an error the answer is upstream's
+	_, marked := gaps.around(0)
+	return marked
+}
+
 func (d *SafeDB) storedGaps() (Gaps, error) {
 	value, closer, err := d.db.Get(gapsKey)
 	if errors.Is(err, pebble.ErrNotFound) {
