@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -27,6 +26,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/proofs/safeheads"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/redact"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 )
 
 const (
@@ -150,7 +150,7 @@ func (n runningNode) Gaps(_ context.Context, id uint64) (safedb.Gaps, error) {
 	}
 	extent, err := db.Extent()
 	if err == nil && !extent.Resumed {
-		err = errors.New("its derivation has not begun")
+		err = errors.New("its derivation has not begun. With l2.follow.source it never does, and the node needs --" + flags.NoChallenger.Name)
 	}
 	return extent.Gaps, err
 }
@@ -161,19 +161,7 @@ func (n runningNode) Root(ctx context.Context, f *games.Factory, route string) (
 		return common.Hash{}, err
 	}
 	defer node.Close()
-	if !f.Super() {
-		var output eth.OutputResponse
-		err := node.CallContext(ctx, &output, "optimism_outputAtBlock", hexutil.Uint64(f.At))
-		return common.Hash(output.OutputRoot), err
-	}
-	var super eth.SuperRootAtTimestampResponse
-	if err := node.CallContext(ctx, &super, "superroot_atTimestamp", hexutil.Uint64(f.At)); err != nil {
-		return common.Hash{}, err
-	}
-	if super.Data == nil {
-		return common.Hash{}, fmt.Errorf("its blocks are safe only up to %d", super.CurrentSafeTimestamp)
-	}
-	return common.Hash(super.Data.SuperRoot), nil
+	return f.RootAt(ctx, node.CallContext)
 }
 
 func (n runningNode) RoundTrip(request *http.Request) (*http.Response, error) {

@@ -12,17 +12,19 @@ import (
 
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/rpc"
 	"github.com/lmittmann/w3"
 
 	gametypes "github.com/ethereum-optimism/optimism/op-challenger/game/types"
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
 )
 
 // Type is a kind of dispute game.
 type Type = gametypes.GameType
 
-// Placeholder is the anchor that op-deployer gives a new chain. It is the root of nothing, so no game is played on it.
+// Placeholder is the anchor that op-deployer gives a new chain. It is the root of nothing, so only permissioned games start there.
 var Placeholder = common.Hash{0xde, 0xad}
 
 // ErrNoAnswer says that a contract lacks a function, or is not there at all.
@@ -79,6 +81,23 @@ func (f *Factory) Route(hosted int) (string, error) {
 		return "", nil
 	}
 	return "", fmt.Errorf("%s share the factory %s, and this node's super roots cover other chains too: serve their games from a node that has only these chains", Names(f.Chains), f.Address)
+}
+
+// RootAt asks a node, at the Route, what it has in the place of the anchor.
+func (f *Factory) RootAt(ctx context.Context, call func(ctx context.Context, result any, method string, args ...any) error) (common.Hash, error) {
+	if !f.Super() {
+		var output eth.OutputResponse
+		err := call(ctx, &output, "optimism_outputAtBlock", hexutil.Uint64(f.At))
+		return common.Hash(output.OutputRoot), err
+	}
+	var super eth.SuperRootAtTimestampResponse
+	if err := call(ctx, &super, "superroot_atTimestamp", hexutil.Uint64(f.At)); err != nil {
+		return common.Hash{}, err
+	}
+	if super.Data == nil {
+		return common.Hash{}, fmt.Errorf("its blocks are safe only up to %d", super.CurrentSafeTimestamp)
+	}
+	return common.Hash(super.Data.SuperRoot), nil
 }
 
 // Names returns "chain 901", or "chains 901, 902".

@@ -36,8 +36,12 @@ func (f *Factory) Flags(ctx context.Context, l1 ethereum.ContractCaller, program
 		return nil, err
 	}
 	if program == Challenger {
+		if len(playable) == 0 && f.Type == gametypes.SuperPermissionedGameType {
+			// op-challenger plays no such game, but it closes them, which moves the anchor. It needs some type to start.
+			playable = []Type{gametypes.SuperCannonKonaGameType}
+		}
 		if len(playable) == 0 {
-			return nil, fmt.Errorf("the factory %s has no games that op-challenger plays, and its portal respects type %d (%[2]s): it needs no challenger", f.Address, f.Type)
+			return nil, fmt.Errorf("the factory %s has no games that op-challenger plays, and its portal respects type %d (%[2]s): use the programs of that type", f.Address, f.Type)
 		}
 		var names []string
 		for _, t := range playable {

@@ -57,6 +57,8 @@ type Hosted struct {
 	Set    depset.DependencySet // nil: it has none
 }
 
+func (h Hosted) hasNeighbours() bool { return h.Set != nil && len(h.Set.Chains()) > 1 }
+
 // Checker compares a node with its chains' contracts.
 type Checker struct {
 	L1     ethereum.ContractCaller
@@ -92,13 +94,13 @@ func (c *Checker) Check(ctx context.Context) *Report {
 		switch {
 		case err == nil:
 			chains = append(chains, chain)
-		case c.Node == nil && hosted.Set == nil: // nothing depends on its contracts, which may be from before fault proofs
+		case c.Node == nil && !hosted.hasNeighbours(): // nothing depends on its contracts, which may be from before fault proofs
 		default:
 			r.unknown(err, chain)
 		}
 	}
 	for _, set := range c.dependencySets(chains) {
-		c.checkShared(ctx, r, set)
+		c.checkShared(ctx, r, set.chains, set.size)
 	}
 	for _, group := range games.ByFactory(chains) {
 		f, err := games.ReadFactory(ctx, c.L1, group)
@@ -114,8 +116,14 @@ func (c *Checker) Check(ctx context.Context) *Report {
 	return r
 }
 
+// dependencySet has those of its chains that the node hosts.
+type dependencySet struct {
+	chains []games.Chain
+	size   int
+}
+
 // dependencySets groups the chains that have one.
-func (c *Checker) dependencySets(chains []games.Chain) (sets [][]games.Chain) {
+func (c *Checker) dependencySets(chains []games.Chain) (sets []dependencySet) {
 	grouped := map[uint64]bool{}
 	for _, hosted := range c.Chains {
 		if hosted.Set == nil {
@@ -129,14 +137,14 @@ func (c *Checker) dependencySets(chains []games.Chain) (sets [][]games.Chain) {
 			}
 		}
 		if len(set) > 0 {
-			sets = append(sets, set)
+			sets = append(sets, dependencySet{set, len(hosted.Set.Chains())})
 		}
 	}
 	return sets
 }
 
 // checkShared covers the prestate too, which belongs to the factory.
-func (c *Checker) checkShared(ctx context.Context, r *Report, set []games.Chain) {
+func (c *Checker) checkShared(ctx context.Context, r *Report, set []games.Chain, size int) {
 	differs := func(other games.Chain) bool {
 		return other.Factory != set[0].Factory || other.Lockbox != set[0].Lockbox
 	}
@@ -148,6 +156,8 @@ func (c *Checker) checkShared(ctx context.Context, r *Report, set []games.Chain)
 		wayOut = fmt.Sprintf("It is not known whether they can be merged: %s", err)
 	} else if refusal := plan.Refusal(); refusal != nil {
 		wayOut = fmt.Sprintf("But %s", refusal)
+	} else if len(set) < size {
+		wayOut = fmt.Sprintf("Their set has %d chains, which can only be merged all at once: check again at a node that has them all", size)
 	}
 	r.add(Contracts, set, "they are in one dependency set, but do not share one dispute game factory, prestate and lockbox on L1. "+
 		"From Lagoon on, bridged ether is withdrawn from other users' deposits, and honest proposals can lose. %s (docs/adopting.md#share-the-contracts-on-l1)", wayOut)
@@ -164,7 +174,7 @@ func (c *Checker) checkHistory(ctx context.Context, r *Report, f *games.Factory)
 		}
 		if needed := neededOf(gaps, f, chain); len(needed) > 0 {
 			r.add(History, []games.Chain{chain}, "a challenger cannot rely on this node, which lacks the safe heads of blocks %d to %d: a false root could win. "+
-				"Run op-node read-safe-heads --from %d=<a node that has them> (docs/fault-proofs.md#the-history-of-safe-heads)", needed[0].From, needed[len(needed)-1].To, chain.ID)
+				"Run op-node read-safe-heads --from %d=<a node that has them>, with more --days if they are over 30 days old (docs/fault-proofs.md#the-history-of-safe-heads)", needed[0].From, needed[len(needed)-1].To, chain.ID)
 		}
 	}
 	return len(r.Findings) == before
@@ -172,7 +182,7 @@ func (c *Checker) checkHistory(ctx context.Context, r *Report, f *games.Factory)
 
 // neededOf leaves out the gaps about which no game can ask.
 func neededOf(gaps safedb.Gaps, f *games.Factory, chain games.Chain) safedb.Gaps {
-	if !f.Anchored() { // no game is open, so the history may begin anywhere
+	if !f.Anchored() { // no stranger can open a game, so the history may begin anywhere
 		return slices.DeleteFunc(slices.Clone(gaps), func(g safedb.Gap) bool { return g.From == 0 })
 	}
 	first := max(f.Block(chain, f.Since), chain.Rollup.Genesis.L2.Number+1) // the genesis needs no record

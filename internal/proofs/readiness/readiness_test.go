@@ -129,6 +129,7 @@ func TestFindings(t *testing.T) {
 		"L1 fails":                  {func(w *world) { w.l1Err = errors.New("429") }, Unknown, "on L1: 429"},
 		"own contracts":             {func(w *world) { w.inOneSet() }, Contracts, advice},
 		"also without a challenger": {func(w *world) { w.inOneSet().Node = nil }, Contracts, advice},
+		"a part of the set":         {func(w *world) { w.inOneSet(); w.Chains = w.Chains[:2] }, Contracts, "a node that has them all"},
 		"a later chain":             {func(w *world) { w.inOneSet().use(a, b) }, Contracts, "chains 1, 2 already went through"},
 		"migrated with strangers":   {func(w *world) { w.inOneSet().set(c, "isFeatureEnabled(bytes32)", "bool", true) }, Contracts, "chain 3 already went through"},
 		"only the lockbox differs":  {func(w *world) { w.inOneSet().use(a, b, c); w.set(c, "ethLockbox()", "address", c) }, Contracts, "never call it again"},
@@ -161,7 +162,7 @@ func TestFlagsForOutputRoots(t *testing.T) {
 	w.set(a, "respectedGameType()", "uint32", uint32(8))
 	f := w.Check(t.Context()).Factories[0]
 	_, err := f.Flags(t.Context(), w, games.Challenger, "URL")
-	require.ErrorContains(t, err, "needs no challenger")
+	require.ErrorContains(t, err, "no games that op-challenger plays")
 	for _, kind := range []uint32{1, 8} {
 		input, _ := w3.MustNewFunc("gameImpls(uint32)", "").EncodeArgs(kind)
 		w.answers[string(a[:])+string(input)] = common.LeftPadBytes(game[:], 32)

@@ -2,6 +2,7 @@ package commands
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -25,7 +26,8 @@ import (
 
 var (
 	proofsL1Flag = &cli.StringFlag{Name: "l1", Usage: "URL of L1's RPC.", EnvVars: envVars("l1")}
-	prestateFlag = &cli.StringFlag{Name: "prestate", Usage: "Absolute prestate of a kona that has the chains' joint dependency set and Lagoon's time. The portals then respect permissionless games."}
+	jointSetFlag = &cli.PathFlag{Name: "dependency-set", Usage: "File with the chains' joint dependency set. The node must have exactly these chains.", TakesFile: true}
+	prestateFlag = &cli.StringFlag{Name: "prestate", Usage: "Absolute prestate of a kona that has the chains' joint dependency set and Lagoon's time. The portals then respect permissionless games. With none, they respect permissioned ones."}
 	gameBondFlag = &cli.StringFlag{Name: "bond", Usage: "Ether that opens a permissionless game.", Value: "0.08"}
 	proposerFlag = &cli.StringFlag{Name: "proposer", Usage: "Address that may open permissioned games, which are the guardian's fallback."}
 )
@@ -42,7 +44,7 @@ func (a *app) faultProofsCommand() *cli.Command {
 			{
 				Name: "migration", Usage: "print the call of opcm.migrate that gives the node's chains one factory and one lockbox",
 				Description: "It sends nothing. It refuses chains that do not meet the call's requirements, or for which it has run before.",
-				Flags:       flagSet(prestateFlag, gameBondFlag, proposerFlag, callRPCFlag, proofsL1Flag, timeoutFlag), Action: a.printMigration,
+				Flags:       flagSet(jointSetFlag, prestateFlag, gameBondFlag, proposerFlag, callRPCFlag, proofsL1Flag, timeoutFlag), Action: a.printMigration,
 			},
 		},
 	}
@@ -111,6 +113,9 @@ func (a *app) printGameFlags(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := a.compareAnchor(ctx, factory, upgrades.Endpoint{URL: h.node.URL + route}); err != nil {
+		return err
+	}
 	flags, err := factory.Flags(ctx, h.l1, c.Args().First(), h.node.URL+route)
 	if err != nil {
 		return err
@@ -119,6 +124,20 @@ func (a *app) printGameFlags(c *cli.Context) error {
 		_, err := fmt.Fprintln(w, strings.Join(flags, " "))
 		return err
 	})
+}
+
+// compareAnchor finds a factory that has chains which the node lacks. Proposals from its URL would lose.
+func (a *app) compareAnchor(ctx context.Context, factory *games.Factory, node upgrades.Endpoint) error {
+	if !factory.Anchored() {
+		return nil
+	}
+	switch root, err := factory.RootAt(ctx, node.Call); {
+	case err != nil:
+		fmt.Fprintf(a.Err, "warning: the node does not give the factory's anchor (%s): see op-shared-sequencer status before you rely on it\n", err)
+	case root != factory.Anchor:
+		return fmt.Errorf("the anchor of the factory %s is %s, and the node has %s for %s: expected a node with all the chains of that factory", factory.Address, factory.Anchor, root, games.Names(factory.Chains))
+	}
+	return nil
 }
 
 // migrationCall is what the chains' owner sends.
@@ -138,13 +157,17 @@ func (a *app) printMigration(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
+	set, err := readJointSet(c)
+	if err != nil {
+		return err
+	}
 	ctx, cancel := context.WithTimeout(c.Context, c.Duration(timeoutFlag.Name))
 	defer cancel()
 	h, err := readHosted(ctx, c)
 	if err != nil {
 		return err
 	}
-	if err := h.isWholeSet(ctx); err != nil {
+	if err := h.isWholeSet(set); err != nil {
 		return err
 	}
 	plan, err := games.PlanMigration(ctx, h.l1, h.chains)
@@ -172,23 +195,31 @@ func (a *app) printMigration(c *cli.Context) error {
 }
 
 // isWholeSet guards the one call that there is: no chain can be added or taken out later.
-func (h *hostedChains) isWholeSet(ctx context.Context) error {
-	if len(h.chains) < 2 {
-		return errors.New("the node has only one chain, and opcm.migrate cannot add another later: expected a node with all chains of the dependency set")
+func (h *hostedChains) isWholeSet(set depset.DependencySet) error {
+	members := slices.SortedFunc(slices.Values(set.Chains()), eth.ChainID.Cmp)
+	if !slices.Equal(members, h.status.ChainIDs) {
+		return fmt.Errorf("the dependency set has the chains %v, and the node has %v: expected the same, since opcm.migrate runs only once", members, h.status.ChainIDs)
 	}
-	for _, chain := range h.chains {
-		if chain.Rollup.LagoonTime == nil {
-			continue
-		}
-		var set depset.StaticConfigDependencySet
-		if err := h.nodeOf(chain.ID).Call(ctx, &set, "optimism_dependencySet"); err != nil {
-			return fmt.Errorf("chain %d: %w", chain.ID, err)
-		}
-		if !slices.Equal(set.Chains(), h.status.ChainIDs) {
-			return fmt.Errorf("chain %d has the dependency set %v, and the node has the chains %v: expected the same", chain.ID, set.Chains(), h.status.ChainIDs)
-		}
+	if len(members) < 2 {
+		return errors.New("a chain that is alone in its dependency set has nobody to share its contracts with")
 	}
 	return nil
+}
+
+func readJointSet(c *cli.Context) (depset.DependencySet, error) {
+	if err := requirePaths(c, jointSetFlag); err != nil {
+		return nil, err
+	}
+	const maxFile = 1 << 20
+	set := new(depset.StaticConfigDependencySet)
+	data, err := input.File(c.Path(jointSetFlag.Name), maxFile)
+	if err == nil {
+		err = json.Unmarshal(data, set)
+	}
+	if err != nil {
+		return nil, usageError("--%s: %w: expected the file that op-node takes", jointSetFlag.Name, err)
+	}
+	return set, nil
 }
 
 func sharedGames(c *cli.Context) (shared games.Shared, err error) {

@@ -49,7 +49,7 @@ func (c *checker) faultProofs(ctx context.Context, cfg *config.Config) {
 		case f.Anchored():
 			c.fine("%s: a challenger can rely on this node for the factory %s, once it has synced", games.Names(f.Chains), f.Address)
 		default:
-			c.fine("%s: the factory %s has no anchor yet, so no game needs old safe heads", games.Names(f.Chains), f.Address)
+			c.fine("%s: the factory %s has no anchor yet, so it is not checked how far back the safe heads go", games.Names(f.Chains), f.Address)
 		}
 		for _, chain := range f.Chains {
 			c.clientProofs(ctx, cfg, f, chain)

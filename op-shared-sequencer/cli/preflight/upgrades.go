@@ -56,8 +56,8 @@ func (c *checker) clientUpgrades(ctx context.Context, cfg *config.Config, id seq
 }
 
 // replaced compares with the op-node that a chain has now. n is its place in the list, as a URL may contain credentials.
-func (c *checker) replaced(ctx context.Context, cfg *config.Config, n int, old upgrades.Endpoint) {
-	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
+func (c *checker) replaced(whole context.Context, cfg *config.Config, n int, old upgrades.Endpoint) {
+	ctx, cancel := context.WithTimeout(whole, c.opts.Timeout)
 	defer cancel()
 	var answer json.RawMessage
 	if err := old.Call(ctx, &answer, "optimism_rollupConfig"); err != nil {
@@ -93,5 +93,5 @@ func (c *checker) replaced(ctx context.Context, cfg *config.Config, n int, old u
 	if len(c.found) == before {
 		c.fine("chain %s: the old op-node has the same settings", id)
 	}
-	c.oldHistory(ctx, cfg, &ours.Rollup, old)
+	c.oldHistory(whole, cfg, &ours.Rollup, old)
 }
