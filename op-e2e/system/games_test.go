@@ -227,8 +227,13 @@ func (d *disputes) holds(phase, node string, programs map[string]string) uint64 
 	d.honest, d.untrue = append(d.honest, honest), append(d.untrue, untrue)
 
 	d.until("the false root to be countered: "+phase, func() (bool, error) { return d.number(untrue, "claimDataLen()") > 1, nil })
-	looked := regexp.MustCompile(`(?i)Game info.*` + honest.Hex())
-	d.until("op-challenger to have looked at the honest game", func() (bool, error) { return looked.MatchString(d.read("logs", challenger)), nil })
+	d.until("op-challenger to have judged the honest game", func() (bool, error) {
+		log := d.read("logs", challenger)
+		count := func(message string) int {
+			return len(regexp.MustCompile("(?i)"+message+".*"+honest.Hex()).FindAllString(log, -1))
+		}
+		return count("Game info") > count("Error when acting on game"), nil
+	})
 	for i, game := range d.honest {
 		require.EqualValues(d.t, 1, d.number(game, "claimDataLen()"), "%s: honest proposal %d is left alone", phase, i)
 	}

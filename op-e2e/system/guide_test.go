@@ -52,7 +52,8 @@ var (
 	stepReplica        = guideStep{becomeSet, 0}
 	stepFollowerReads  = guideStep{becomeSet, 1}
 	stepStopFirst      = guideStep{becomeSet, 2}
-	stepJoinSet        = guideStep{becomeSet, 3}
+	stepMoveLedger     = guideStep{becomeSet, 3}
+	stepJoinSet        = guideStep{becomeSet, 4}
 	stepLeaveSet       = guideStep{"Back to one operator", 0}
 )
 
@@ -71,7 +72,7 @@ func readGuide(t *testing.T) map[guideStep]string {
 	}
 	require.ElementsMatch(t, []guideStep{
 		stepStrict, stepReadMessages, stepReadHistory, stepCheckConfig, stepStopOld, stepStart, stepStatus, stepConnect, stepStopOurs, stepHandBack, stepCompare,
-		stepFallBack, stepCheckContracts, stepPrintMigration, stepLagoon, stepReplica, stepFollowerReads, stepStopFirst, stepJoinSet, stepLeaveSet,
+		stepFallBack, stepCheckContracts, stepPrintMigration, stepLagoon, stepReplica, stepFollowerReads, stepStopFirst, stepMoveLedger, stepJoinSet, stepLeaveSet,
 	}, slices.Collect(maps.Keys(steps)), "a test runs each block of the guide")
 	return steps
 }

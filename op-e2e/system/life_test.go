@@ -46,8 +46,13 @@ func TestMigrationKeepsFaultProofs(t *testing.T) {
 //
 // Stage: all
 func TestLifeOfAChain(t *testing.T) {
-	s := newStack(t, unpatched(t, new(devnet.Config)), func(c *genesis.Config) { c.GameClock = pace.Seconds(90) },
-		"stock-op-challenger", "stock-cannon", "stock-op-proposer", "stock-op-dispute-mon")
+	times := func(c *genesis.Config) {
+		c.GameClock = pace.Seconds(120)
+		for i := range c.Chains {
+			c.Chains[i].BlockTime = pace.Seconds(4) // so that two cores carry three nodes
+		}
+	}
+	s := newStack(t, unpatched(t, new(devnet.Config)), times, "stock-op-challenger", "stock-cannon", "stock-op-proposer", "stock-op-dispute-mon")
 	first, alice, bob, carol := s.first, account(1), account(2), account(3)
 	first.startClients(chainA, chainB)
 	s.startOld(chainA)
@@ -126,6 +131,8 @@ func (d *disputes) shareContracts() {
 	proposer := crypto.PubkeyToAddress(must.Get(d.keys.Proposer(chainA)).PublicKey)
 	vars := d.first.vars(chainA).with("PRESTATE", d.prestate.Hex()).with("PROPOSER", proposer.Hex())
 	require.Regexp(d.t, `^error +chains 901, 902: .* lockbox.* meet the requirements of opcm.migrate`, d.refused(stepCheckContracts, vars))
+	d.write("larger.json", `{"dependencies": {"901": {}, "902": {}, "903": {}}}`)
+	require.Contains(d.t, d.refused(stepPrintMigration, vars.with("DEPSET", "larger.json")), "runs only once")
 	d.follow(stepPrintMigration, vars)
 	d.sendMigration()
 	require.NotContains(d.t, d.follow(stepCheckContracts, vars), "opcm.migrate")
@@ -141,7 +148,7 @@ func (m *machine) crossLagoon() {
 	m.startClients(m.chains...)
 	m.startNode(stepLagoon, m.vars(chainA).with("BUNDLE", "bundle.json"))
 	m.feedBatchers()
-	m.safeRoot(m.nodeURL(), at+pace.Seconds(4))
+	m.safeRoot(m.nodeURL(), at+pace.Seconds(8))
 	require.Contains(m.t, m.refused(stepCheckContracts, m.vars(chainA)), "has other transactions than op-node's bundle")
 	m.more = " --dependency-set=chains/depset.json --shared-sequencer.lagoon-bundle=bundle.json"
 	require.Contains(m.t, m.follow(stepCheckContracts, m.vars(chainA)), "has the transactions of op-node's bundle")
@@ -180,6 +187,8 @@ func (m *machine) becomeSet() (second, follower *machine) {
 			m.awaitStatus("the last block", other.chainURL(m.chains[i]), func(st *eth.SyncStatus) bool { return strings.Contains(hash, st.UnsafeL2.Hash.Hex()) })
 		}
 	}
+	m.stop(m.name)
+	m.follow(stepMoveLedger, shellVars{"DATA_DIR": m.name})
 	for _, node := range all {
 		node.startNode(stepJoinSet, node.vars(chainA).with("SET_FLAGS", setFlags[node]))
 	}
@@ -201,7 +210,12 @@ func (s *stack) exchangeKeys(nodes []*machine) map[*machine]string {
 		listen := fmt.Sprint("127.0.0.1:", s.port(m.name, "consensus"))
 		flags[m] = fmt.Sprintf("--shared-sequencer.operators=operators.json --shared-sequencer.consensus.listen=%s --shared-sequencer.consensus.timeout-propose=%ds", listen, pace.Seconds(2))
 		if i == len(nodes)-1 {
-			flags[m] += " --shared-sequencer.follower"
+			flags[m] += " --shared-sequencer.follower --disable-p2p=false --vn.all.p2p.no-discovery --vn.all.p2p.bootnodes= --vn.all.p2p.listen.ip=127.0.0.1"
+			for _, id := range m.chains {
+				file := fmt.Sprintf("p2p-%d.key", id)
+				require.NoError(s.t, crypto.SaveECDSA(s.path(file), must.Get(s.keys.SequencerP2P(id))))
+				flags[m] += fmt.Sprintf(" --shared-sequencer.gossip-key-file=%d=%s", id, file)
+			}
 			peers[m] = "follower:" + keys.NodeID
 			continue
 		}

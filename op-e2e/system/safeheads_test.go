@@ -166,6 +166,7 @@ func TestMigrationAfterLagoon(t *testing.T) {
 	s.say("the migration")
 	s.follow(stepReadMessages, first.vars(chainA))
 	fromEach(stepReadHistory, old)
+	s.follow(stepCheckConfig, first.vars(chainA).with("OLD", old+"/901 --replaces "+old+"/902"))
 	s.kill(batcherOf(chainA), batcherOf(chainB))
 	fromEach(stepStopOld, old)
 	s.stop("supernode")

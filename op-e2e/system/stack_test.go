@@ -194,6 +194,7 @@ func (m *machine) vars(chain uint64) shellVars {
 		"CHAIN": fmt.Sprint(chain), "FLAGS": flags + m.more, "NODE": m.nodeURL(), "L1_RPC": m.l1.HTTP(), "FIRST": m.first.nodeURL(),
 		"OLD": m.oldURL(chain), "HISTORY": m.oldURL(chain), "OLD_SAFEDB": oldNode(chain), "DEPSET": "chains/depset.json",
 		"OP_SHARED_SEQUENCER_RPC": m.sharedURL(), "OP_SHARED_SEQUENCER_TIMEOUT": pace.Of(time.Minute).String(),
+		"OP_SHARED_SEQUENCER_MAX_LAG": pace.Of(time.Minute).String(),
 	}
 }
 

@@ -32,6 +32,7 @@ func (r *records) open() (err error) {
 	if err := r.checkSolo(); err != nil {
 		return err
 	}
+	r.warnOfSoloSlots()
 	r.journal, err = contradiction.Open(r.cfg.DataDir, r.ledger.Slots, r.clock.Now)
 	return err
 }
@@ -72,6 +73,18 @@ func (r *records) checkSolo() error {
 	}
 	return fmt.Errorf("%s has the data of a set, and the rotation %s would fork its chains: start with --%s %s, or, if all operators have stopped for good, once with --%s",
 		r.cfg.DataDir, config.Solo, flags.Rotation.Name, config.CometBFT, flags.LeaveSet.Name)
+}
+
+// warnOfSoloSlots names the cause before a set rejects this operator's proposals. It is no error, since all operators may
+// have copies of one ledger.
+func (r *records) warnOfSoloSlots() {
+	if _, _, some := r.ledger.Last(); !some || r.cfg.Rotation == config.Solo {
+		return
+	}
+	if votes, err := r.ledger.Agreement(); err == nil && len(votes) == 0 {
+		r.log.Error("The ledger ends with a slot that this operator made alone, so the set will not agree with it: stop op-node, and move the ledger away",
+			"ledger", filepath.Join(r.cfg.DataDir, "ledger"), "see", "docs/adopting.md#from-one-operator-to-several")
+	}
 }
 
 // endHeight is sequencer.Deps.EndHeight. The ledger may still have slots of a set that this operator has left.
