@@ -43,8 +43,10 @@ type ProbeCall struct {
 	Value, Tip *big.Int // may be nil
 	// User has the sender keep its code, and pay the value, as in eth_call. Otherwise it has no code, and needs no ether.
 	User bool
-	// Raw is a signed transaction, in place of all other fields.
+	// Raw is a signed transaction, in place of the fields above.
 	Raw []byte
+	// Effects asks for those in the result.
+	Effects bool
 }
 
 // ProbeResult is the outcome of a ProbeCall. Tx is a stand-in that no block can have. After a stop the receipt has only
@@ -54,6 +56,7 @@ type ProbeResult struct {
 	Stopped bool
 	Input   []byte   // of the call to StopAt
 	Cost    *big.Int // what the sender would pay, in wei; nil after a stop, or with Err
+	Effects Effects  // if the call asks for them; likewise nil
 }
 
 // Probe runs calls as Include would run them if they were signed, and undoes them. It ends at one that cannot be included,
@@ -69,7 +72,7 @@ func (s *Session) Probe(ctx context.Context, calls []ProbeCall, stopAt common.Ad
 		return nil, err
 	}
 	for i, call := range calls {
-		run := probeRun{caller: calls[0].To, stopAt: stopAt, traced: ctx.Value(tracedKey{}) != nil, user: call.User, signed: len(call.Raw) > 0}
+		run := probeRun{caller: calls[0].To, stopAt: stopAt, traced: ctx.Value(tracedKey{}) != nil, user: call.User, signed: len(call.Raw) > 0, effects: call.Effects}
 		var res ProbeResult
 		tx, refusal := s.standIn(call)
 		if refusal == nil {
@@ -149,7 +152,12 @@ func (s *Session) runProbe(tx *types.Transaction, msg *core.Message, gas *core.G
 	config := env.evm.Config
 	config.Tracer = &run.hooks
 	block := core.NewEVMBlockContext(env.header, s.miner.chain, &env.coinbase, s.miner.chainConfig, env.state)
-	evm := vm.NewEVM(block, env.state, s.miner.chainConfig, config)
+	var watcher EffectWatcher
+	db := vm.StateDB(env.state)
+	if run.effects {
+		db = watcher.Watch(env.state, &run.hooks)
+	}
+	evm := vm.NewEVM(block, db, s.miner.chainConfig, config)
 	evm.SetJumpDestCache(probedCode)
 	switch {
 	case run.signed:
@@ -182,6 +190,7 @@ func (s *Session) runProbe(tx *types.Transaction, msg *core.Message, gas *core.G
 		l.TxHash = common.Hash{}
 	}
 	res.ReturnData = result.ReturnData
+	res.Effects = watcher.Effects
 	res.Halt = haltOf(result.Err)
 	res.Cost = costOf(evm, msg, result.UsedGas)
 	return res, nil
@@ -291,6 +300,7 @@ type probeRun struct {
 	caller               *common.Address
 	stopAt               common.Address
 	traced, user, signed bool
+	effects              bool
 
 	hooks  tracing.Hooks
 	trace  *callTrace     // nil: not traced

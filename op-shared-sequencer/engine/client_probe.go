@@ -28,6 +28,7 @@ type (
 		AuthList []types.SetCodeAuthorization `json:"authorizationList,omitempty"`
 		User     bool                         `json:"user,omitempty"`
 		Raw      hexutil.Bytes                `json:"raw,omitempty"`
+		Effects  bool                         `json:"effects,omitempty"`
 		Then     []wireCall                   `json:"then,omitempty"`
 	}
 
@@ -36,6 +37,7 @@ type (
 		Stopped bool          `json:"stopped"`
 		Input   hexutil.Bytes `json:"input"`
 		Cost    *hexutil.Big  `json:"cost"`
+		Effects Effects       `json:"effects"`
 		Then    []wireProbed  `json:"then"` // nil from an engine that ignores the second group of wireCall's fields
 	}
 )
@@ -43,7 +45,7 @@ type (
 func newWireCall(c Call) wireCall {
 	w := wireCall{
 		From: c.From, To: c.Recipient(), Data: c.Data, Gas: hexutil.Uint64(c.Gas), StopAt: c.StopAt, Tip: (*hexutil.Big)(c.Tip),
-		Value: (*hexutil.Big)(c.Value), AuthList: c.AuthList, User: c.User, Raw: c.Raw,
+		Value: (*hexutil.Big)(c.Value), AuthList: c.AuthList, User: c.User, Raw: c.Raw, Effects: c.Effects,
 	}
 	for _, entry := range c.AccessList {
 		if entry.StorageKeys == nil { // op-geth refuses null
@@ -80,7 +82,7 @@ func (s *clientSession) Probe(ctx context.Context, call Call) (Probed, error) {
 		if results[0].Err == nil && !w.Stopped && w.Cost == nil {
 			return Probed{}, s.wrap(method, errors.New("engine gave no cost"))
 		}
-		out = append(out, Probed{TxResult: results[0], Stopped: w.Stopped, Input: w.Input, Cost: w.Cost.ToInt()})
+		out = append(out, Probed{TxResult: results[0], Stopped: w.Stopped, Input: w.Input, Cost: w.Cost.ToInt(), Effects: w.Effects})
 	}
 	out[0].Then = append(out[0].Then, out[1:]...)
 	return out[0], nil

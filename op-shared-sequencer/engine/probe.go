@@ -30,6 +30,8 @@ type Call struct {
 	User bool
 	// Raw is a signed transaction, in place of the fields above.
 	Raw []byte
+	// Effects asks for Probed.Effects.
+	Effects bool
 	// Then run after it, until one cannot be included. The first call's To and StopAt hold for them all.
 	Then []Call
 }
@@ -51,9 +53,15 @@ type Probed struct {
 	Input   []byte // of the call to StopAt
 	// Cost is what the sender would pay in wei, L1 data and the operator fee included. It is nil after a stop, or with Err.
 	Cost *big.Int
+	// Effects is nil if they are unknown: after a stop, with Err, if the call has not asked, or if the engine is too old.
+	Effects Effects
 	// Then has the outcomes of Call.Then, as far as they have begun.
 	Then []Probed
 }
+
+// Effects are the accounts that a call leaves with other storage or another balance, or that have created a contract in a call
+// that is no creation itself. Each has the new values of its changed slots. Paying for gas does not count.
+type Effects = map[common.Address]map[common.Hash]common.Hash
 
 // Prober is a Session that can Probe.
 type Prober interface {

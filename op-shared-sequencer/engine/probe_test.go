@@ -99,6 +99,7 @@ func TestProbe(t *testing.T) {
 			r.step("any sender", func(t *testing.T) { probeAnySender(t, r) })
 			r.step("stops", func(t *testing.T) { probeStops(t, r) })
 			r.step("several calls", func(t *testing.T) { probeSeveral(t, r) })
+			r.step("effects", func(t *testing.T) { probeEffects(t, r) })
 			r.step("limits", func(t *testing.T) { probeLimits(t, r) })
 			r.step("leaves no trace", func(t *testing.T) { probeLeavesNoTrace(t, r) })
 		})
@@ -326,4 +327,19 @@ func probeLeavesNoTrace(t *testing.T, r *rig) {
 			require.Equal(t, call.StopAt == want, p.Stopped)
 		}
 	}))
+}
+
+func probeEffects(t *testing.T, r *rig) {
+	s, from := r.open(), r.chain.Accounts[0].Addr
+	probe := func(call engine.Call) engine.Probed {
+		call.From, call.Gas, call.Effects = from, 200_000, true
+		return r.probe(s, call)
+	}
+	counted := probe(engine.Call{To: counter})
+	require.Equal(t, engine.Effects{counter: {{}: common.BytesToHash(counted.ReturnData)}}, counted.Effects)
+	require.Equal(t, engine.Effects{from: {}, inspector: {}}, probe(engine.Call{To: inspector, Value: common.Big1}).Effects)
+	require.Equal(t, engine.Effects{}, probe(engine.Call{To: inspector}).Effects, "fees do not count")
+	require.Equal(t, engine.Effects{}, probe(engine.Call{To: burner, Value: common.Big1}).Effects, "nor what is reverted")
+	require.Equal(t, engine.Effects{}, probe(engine.Call{Create: true, Data: common.FromHex("5f5f5ff0")}).Effects, "nor the contracts of a creation")
+	require.Nil(t, probe(engine.Call{To: burner, StopAt: want}).Effects)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/tracing"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/core/vm"
+	"github.com/ethereum/go-ethereum/miner"
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/ethereum/go-ethereum/triedb"
 	"github.com/holiman/uint256"
@@ -70,7 +71,9 @@ func (b *block) run(ctx context.Context, db *state.StateDB, w *watcher, call eng
 	header.ExcessBlobGas = nil // rollups have no blobs, and a blob base fee of 1
 	env := core.NewEVMBlockContext(&header, nil, &header.Coinbase, b.rules, db)
 	env.GetHash, env.BlobBaseFee = b.hashOf, common.Big1
-	evm := vm.NewEVM(env, db, b.rules, vm.Config{Tracer: &tracing.Hooks{OnEnter: w.enter, OnExit: w.exit, OnOpcode: w.step}})
+	hooks := &tracing.Hooks{OnEnter: w.enter, OnExit: w.exit, OnOpcode: w.step}
+	var changes miner.EffectWatcher
+	evm := vm.NewEVM(env, changes.Watch(db, hooks), b.rules, vm.Config{Tracer: hooks})
 	w.stop = evm.Cancel
 	defer context.AfterFunc(ctx, evm.Cancel)()
 	value, gift := cmp.Or(call.Value, common.Big0), fees.For(call.Gas, header.BaseFee) // CrossL2Inbox takes a price of 0 for a deposit's
@@ -92,6 +95,7 @@ func (b *block) run(ctx context.Context, db *state.StateDB, w *watcher, call eng
 	case w.stopped:
 		run.Stopped, run.Input, run.GasUsed = true, w.input, call.Gas-min(call.Gas, w.gasLeft)
 	default:
+		run.Effects = changes.Effects
 		if run.GasUsed, run.ReturnData = result.UsedGas, result.ReturnData; !result.Failed() {
 			run.Status = types.ReceiptStatusSuccessful
 		} else if !errors.Is(result.Err, vm.ErrExecutionReverted) {

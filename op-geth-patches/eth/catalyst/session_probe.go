@@ -36,6 +36,7 @@ type SessionProbeCall struct {
 	Tip        *hexutil.Big                 `json:"tip"`
 	User       bool                         `json:"user"`
 	Raw        hexutil.Bytes                `json:"raw"`
+	Effects    bool                         `json:"effects"`
 }
 
 // SessionProbeArgs is a call, with those that follow it.
@@ -52,6 +53,7 @@ type SessionProbeResult struct {
 	Stopped bool          `json:"stopped,omitempty"`
 	Input   hexutil.Bytes `json:"input,omitempty"`
 	Cost    *hexutil.Big  `json:"cost,omitempty"` // wei
+	Effects miner.Effects `json:"effects,omitzero"`
 }
 
 // SessionProbed answers sessionProbe. Then is never null, by which a caller knows that it was understood.
@@ -73,7 +75,7 @@ func (api *SessionAPI) SessionProbe(ctx context.Context, id SessionID, args Sess
 	for _, c := range append([]SessionProbeCall{args.SessionProbeCall}, args.Then...) {
 		calls = append(calls, miner.ProbeCall{
 			From: c.From, To: c.To, Data: c.Data, Gas: uint64(c.Gas), AccessList: c.AccessList, AuthList: c.AuthList, Value: c.Value.ToInt(), Tip: c.Tip.ToInt(),
-			User: c.User, Raw: c.Raw,
+			User: c.User, Raw: c.Raw, Effects: c.Effects,
 		})
 	}
 	results, err := s.Probe(ctx, calls, args.StopAt)
@@ -84,7 +86,7 @@ func (api *SessionAPI) SessionProbe(ctx context.Context, id SessionID, args Sess
 	for i, res := range results {
 		tx := toSessionTxs([]miner.SessionResult{res.SessionResult})[0]
 		tx.TxHash = common.Hash{}
-		out[i] = SessionProbeResult{SessionTx: tx, Stopped: res.Stopped, Input: res.Input, Cost: (*hexutil.Big)(res.Cost)}
+		out[i] = SessionProbeResult{SessionTx: tx, Stopped: res.Stopped, Input: res.Input, Cost: (*hexutil.Big)(res.Cost), Effects: res.Effects}
 	}
 	return &SessionProbed{out[0], out[1:]}, nil
 }

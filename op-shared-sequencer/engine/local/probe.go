@@ -21,7 +21,7 @@ func (s *Session) Probe(ctx context.Context, call engine.Call) (engine.Probed, e
 	for _, c := range append([]engine.Call{call}, call.Then...) {
 		calls = append(calls, miner.ProbeCall{
 			From: c.From, To: c.Recipient(), Data: c.Data, Gas: c.Gas, AccessList: c.AccessList, AuthList: c.AuthList, Value: c.Value, Tip: c.Tip,
-			User: c.User, Raw: c.Raw,
+			User: c.User, Raw: c.Raw, Effects: c.Effects,
 		})
 	}
 	results, err := s.Miner.Probe(traced(ctx), calls, call.StopAt)
@@ -32,7 +32,7 @@ func (s *Session) Probe(ctx context.Context, call engine.Call) (engine.Probed, e
 	for i, res := range results {
 		tx := toResults([]miner.SessionResult{res.SessionResult}, [][]byte{nil})[0]
 		tx.Hash = common.Hash{}
-		out[i] = engine.Probed{TxResult: tx, Stopped: res.Stopped, Input: res.Input, Cost: res.Cost}
+		out[i] = engine.Probed{TxResult: tx, Stopped: res.Stopped, Input: res.Input, Cost: res.Cost, Effects: res.Effects}
 	}
 	out[0].Then = append(out[0].Then, out[1:]...)
 	return out[0], nil
