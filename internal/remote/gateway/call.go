@@ -112,6 +112,10 @@ func (s *server) answer(ctx context.Context, q question, call *callArgs, query s
 		return nil, nil, err
 	}
 	a, err := s.Sequencer.Query(ctx, s.query(&call.Call, query))
+	if err == nil && errors.Is(a.Refused, synccall.ErrEffectsUnknown) { // an older op-geth: this node's own EVM can tell
+		query.On = s.newestSealed()
+		a, err = s.Sequencer.Query(ctx, s.query(&call.Call, query))
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -126,9 +130,13 @@ func empty(object param) bool {
 	return object == nil || json.Unmarshal(*object, &fields) == nil && len(fields) == 0
 }
 
+func (s *server) newestSealed() pinned.View {
+	return pinned.View{Chain: s.pinnedChain, Block: gethrpc.BlockNumberOrHashWithNumber(gethrpc.LatestBlockNumber)}
+}
+
 // pin returns the state that a question names, or nil for the newest agreed one.
 func (s *server) pin(q question) (synccall.Querier, error) {
-	v := pinned.View{Chain: s.pinnedChain, Block: gethrpc.BlockNumberOrHashWithNumber(gethrpc.LatestBlockNumber)}
+	v := s.newestSealed()
 	var err error
 	switch newest := q.block == nil || ethrpc.Names(q.block, gethrpc.LatestBlockNumber, gethrpc.PendingBlockNumber); {
 	case !empty(q.header):

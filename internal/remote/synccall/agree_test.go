@@ -149,8 +149,10 @@ func (n *node) compareTools(t *testing.T, wallet int, steps []step) (ending stri
 	if estimate.failed || mined.failed {
 		require.Equal(t, mined, estimate)
 	}
-	if want == abortCaught && !called.failed && called != mined {
-		ending = "only a call can undo a remote write"
+	if called.failed && !mined.failed {
+		ending = "a call that writes fails where its transaction would run alone"
+		require.Contains(t, []string{abortCaught, abortTooMany}, want)
+		require.Equal(t, e.Abort.Reason, called.reason)
 	} else {
 		require.Equal(t, mined, called)
 	}

@@ -41,6 +41,7 @@ type Discovery struct {
 
 	alone          bool           // its transaction gets no bracket
 	reading        bool           // the plan is for eth_call, and for no block
+	waived         *Abort         // the first rule of transactions that it has broken while reading; nil if none
 	opened, closed *engine.Probed // the last runs of open and close
 	open           []openHop      // that have no outcome yet, the innermost last
 }
@@ -92,8 +93,8 @@ func (d *Discovery) Run(ctx context.Context) error {
 			if err := d.checkEnded(d.active()); err != nil {
 				return err
 			}
-			if d.reading {
-				return nil
+			if d.waived != nil {
+				return d.checkHarmless(ctx)
 			}
 			return d.locateParcels(ctx)
 		}
@@ -203,6 +204,11 @@ func (d *Discovery) try(ctx context.Context, s Subject, place uint8) (runs []eng
 		return nil, 0, d.beyondLimit(place, "finding its calls needs more gas than when it was sent: send it again")
 	}
 	calls[0].From, calls[len(calls)-1].From = d.From, d.From
+	if place == 0 && s.Tx != nil {
+		calls[sequence.BracketUser].Effects = d.reading
+	} else {
+		calls[0].Effects = d.reading
+	}
 	calls[0].StopAt, calls[0].Then = Want, calls[1:]
 	run, err := d.Probe(ctx, chain, calls[0])
 	runs = append([]engine.Probed{run}, run.Then...)
@@ -246,6 +252,7 @@ func (d *Discovery) checkClosed() error {
 	case !run.Succeeded():
 		return &Abort{Chain: d.Plan.Places[0].Chain, Reason: run.Halt, Data: run.ReturnData, Reverted: true}
 	case d.reading && len(d.open) == 0 && bytes.Equal(d.closed.ReturnData, tapeLeft): // it has undone a write, as quoters do
+		d.waived = cmp.Or(d.waived, d.abort(0, tapeLeft, ""))
 		return nil
 	case d.closed.Stopped:
 		return d.abort(0, nil, "the ether that comes home cannot be relayed")
@@ -327,8 +334,12 @@ func (d *Discovery) ask(ctx context.Context, static bool, chain *big.Int, reques
 			calls++
 		}
 	}
-	if calls > intent.MaxCalls && !d.reading {
-		return d.abort(here, nil, "it makes more than %d calls between chains", intent.MaxCalls)
+	if calls > intent.MaxCalls {
+		tooMany := d.abort(here, nil, "it makes more than %d calls between chains", intent.MaxCalls)
+		if !d.reading {
+			return tooMany
+		}
+		d.waived = cmp.Or(d.waived, tooMany)
 	}
 	d.open = append(d.open, openHop{len(d.Plan.Tape), here})
 	d.Plan.Tape = append(d.Plan.Tape, h)

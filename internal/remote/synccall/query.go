@@ -40,7 +40,7 @@ type Querier interface {
 
 // Answer is the outcome of a Query.
 type Answer struct {
-	// Refused says why a block would not take the call or a carrier, as engine.TxResult.Err does. Only Work is set then.
+	// Refused says why a block would not take the call or a carrier, as engine.TxResult.Err does, or is ErrEffectsUnknown. Only Work is set then.
 	Refused error
 	// Remote says that it has called another chain, or tried to. Chains are those of its plan, its own first.
 	Remote bool
@@ -76,6 +76,9 @@ func (d *Discovery) Answer(ctx context.Context, q Query, revertReason func([]byt
 		}
 	}
 	d.Work += searched
+	if errors.Is(err, ErrEffectsUnknown) {
+		return &Answer{Refused: err, Work: d.Work}, nil
+	}
 	abort, aborted := errors.AsType[*Abort](err)
 	if err != nil && !aborted {
 		return nil, err
