@@ -75,6 +75,11 @@ func (tx *Tx) charge(gas uint64, rollupFee *big.Int) {
 	tx.Total.Add(tx.Total, tx.Tip).Add(tx.Total, rollupFee)
 }
 
+// refundedTip is the tip on the gas that it has got back, in wei.
+func (tx *Tx) refundedTip() *big.Int {
+	return new(big.Int).Sub(For(tx.Size[room.Gas], tx.TipPerGas), tx.Tip)
+}
+
 // Work is a bundle, an intent, or the relay of a plain message.
 type Work struct {
 	Chains []sequence.ChainID // also those on which it has no transaction yet
@@ -108,6 +113,8 @@ type Part struct {
 	Others    uint64   // gas that has paid the minimum tip by itself, and owes only that price
 	Surcharge *big.Int // what the operator's transactions have tipped above the minimum
 	Paid      *big.Int // what this chain's fee recipient gets because of it
+	// Rebated is how far Paid may stay below the minimum tip, because a transaction that offered that tip has got it back.
+	Rebated *big.Int
 }
 
 // Price makes the bill of some work. Without books no block is full, and none has a minimum tip.
@@ -146,13 +153,18 @@ func Price(w *Work, in room.Books) *Bill {
 			}
 		case tx.Role != Own && tx.TipPerGas.Cmp(minTip) >= 0: // a mempool may keep what pays too little for a fill
 			p.Others += gas
-			p.Paid.Add(p.Paid, tx.Tip).Sub(p.Paid, For(gas, tx.TipPerGas)) // less its refund
-			if tx.Transfer.Sign() < 0 {                                    // anybody can make a withdrawal public
+			p.Paid.Sub(p.Paid, tx.refundedTip())
+			p.Rebated.Add(p.Rebated, tx.refundedTip())
+			if tx.Transfer.Sign() < 0 { // anybody can make a withdrawal public
 				p.Paid.Add(p.Paid, tx.Transfer)
 			}
 		default:
 			p.Own += gas
 			p.Paid.Add(p.Paid, tx.Tip).Add(p.Paid, tx.Transfer)
+			// What it has offered above the minimum and got back pays for no other transaction.
+			if lacks := new(big.Int).Sub(For(gas, minTip), tx.Tip); lacks.Sign() > 0 && tx.TipPerGas.Cmp(minTip) >= 0 {
+				p.Rebated.Add(p.Rebated, lacks)
+			}
 		}
 	}
 	for _, p := range b.Parts {
@@ -194,7 +206,7 @@ func (w *Work) askedFor(first int) sequence.ChainID {
 func (b *Bill) On(chain sequence.ChainID) *Part {
 	i := slices.IndexFunc(b.Parts, func(p Part) bool { return p.Chain == chain })
 	if i < 0 {
-		i, b.Parts = len(b.Parts), append(b.Parts, Part{Chain: chain, Surcharge: new(big.Int), Paid: new(big.Int)})
+		i, b.Parts = len(b.Parts), append(b.Parts, Part{Chain: chain, Surcharge: new(big.Int), Paid: new(big.Int), Rebated: new(big.Int)})
 	}
 	return &b.Parts[i]
 }

@@ -189,13 +189,27 @@ func (t Terms) withinSubsidy(b *fees.Bill) *Outcome {
 	return New(Underpriced, b.Home, "%v", err)
 }
 
+// paysMinimum holds each chain's part to that chain's minimum tip. Only a tip that a rebate has given back can be made up for on
+// another chain. That buys no room: Unmet counts what each chain keeps.
 func (t Terms) paysMinimum(b *fees.Bill) *Outcome {
+	surplus := new(big.Int)
+	var rebatedOn sequence.ChainID
 	for _, p := range b.Parts {
 		tip := t.Books.MinTip(p.Chain)
-		if least := fees.For(p.Own, tip); tip.Sign() > 0 && p.Paid.Cmp(least) < 0 { // a rebate can take a public tip back
+		least := fees.For(p.Own, tip)
+		lacks := new(big.Int).Sub(least, p.Paid)
+		surplus.Sub(surplus, lacks)
+		if tip.Sign() == 0 || lacks.Sign() <= 0 {
+			continue
+		}
+		if lacks.Cmp(p.Rebated) > 0 {
 			return New(Failed, p.Chain, "it pays the sequencer %d wei, and the minimum tip asks for %d wei (%d wei per gas on chain %s): raise its priority fees there",
 				p.Paid, least, tip, p.Chain)
 		}
+		rebatedOn = p.Chain
+	}
+	if rebatedOn != 0 && surplus.Sign() < 0 {
+		return New(Failed, rebatedOn, "after its rebate it pays %d wei less than the minimum tips ask for: raise the payer's priority fees, on any chain", surplus.Neg(surplus))
 	}
 	return nil
 }

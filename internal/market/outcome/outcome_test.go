@@ -105,8 +105,17 @@ func TestDecide(t *testing.T) {
 		{name: "below it", block: block{minTip: 5}, txs: own(1, 4), want: Failed, why: "pays the sequencer 400000 wei, and the minimum tip asks for 500000 wei"},
 		{name: "paid on another chain", block: block{minTip: 5}, txs: work(ran(fees.Own, 1, 4), ran(fees.Own, 1, 100, onB)), want: Failed, why: "on chain 901"},
 		{name: "a public transaction has paid its own", block: block{minTip: 5}, txs: work(ran(fees.Public, 1, 5), ran(fees.Own, 1, 5))},
-		{name: "unless a rebate takes it back", block: block{minTip: 5}, txs: work(ran(fees.Public, 1, 5, refunded), ran(fees.Own, 1, 100, onB)), want: Failed},
 		{name: "unless it has not", block: block{minTip: 5}, txs: work(ran(fees.Public, 1, 4), ran(fees.Own, 1, 5)), want: Failed},
+
+		// A rebate from another chain.
+		{name: "gives a public tip back", block: block{minTip: 5}, txs: work(ran(fees.Public, 1, 5, refunded), ran(fees.Own, 1, 100, onB))},
+		{name: "or a private one", block: block{minTip: 5}, txs: work(ran(fees.Own, 1, 5, refunded), ran(fees.Own, 1, 100, onB))},
+		{name: "if its payer makes up for it", block: block{minTip: 5}, txs: work(ran(fees.Public, 1, 50, refunded), ran(fees.Own, 1, 49, onB)), want: Failed, why: "on any chain"},
+		{name: "as on one chain", block: block{minTip: 5}, txs: work(ran(fees.Own, 1, 5, refunded), ran(fees.Own, 1, 9)), want: Failed, why: "100000 wei less"},
+		{name: "its target has to offer the minimum", block: block{minTip: 5}, txs: work(ran(fees.Own, 1, 4, refunded), ran(fees.Own, 1, 100, onB)), want: Failed, why: "on chain 901"},
+		{name: "and pays for no other transaction", block: block{minTip: 5}, txs: work(ran(fees.Own, 1, 50, refunded), ran(fees.Own, 1, 4), ran(fees.Own, 1, 100, onB)), want: Failed, why: "on chain 901"},
+		{name: "nor does a public one", block: block{minTip: 5}, txs: work(ran(fees.Public, 1, 50, refunded), ran(fees.Own, 1, 4), ran(fees.Own, 1, 100, onB)), want: Failed, why: "on chain 901"},
+		{name: "it buys no room", block: block{minTip: 5, waiting: 20, taken: 5}, txs: work(ran(fees.Own, 1, 50, refunded), ran(fees.Own, 1, 1000, onB)), want: NoRoom},
 
 		// The relayer's budget.
 		{name: "within the sender's part", txs: work(ran(fees.Operator, 2, 0))},
