@@ -50,11 +50,11 @@ export async function sendBundle(client: Client, bundle: Bundle): Promise<SendBu
   const signing = signingOf(bundle)
   if (!signing) return sendAsItIs(client, bundle)
   markShown(bundle)
-  const { counted } = signing
+  const { extensible } = signing
   const send = async (changed: Bundle) => {
     const marked = await signedAgain(changed, (slots) => expiryOf(client, slots))
     // Once an operator may have it, a new last slot would bring it back after it has failed or was cancelled.
-    Object.assign(signing, { counted: undefined, sentUntil: marked.expirySlot })
+    Object.assign(signing, { extensible: false, sentUntil: marked.expirySlot })
     const sent = await sendAsItIs(client, marked)
     Object.assign(signing.hashes, hashesOf(marked).slice(0, signing.hashes.length))
     return sent
@@ -63,10 +63,10 @@ export async function sendBundle(client: Client, bundle: Bundle): Promise<SendBu
   try {
     return await send(asSigned ? ({ ...bundle, expirySlot: signing.sentUntil ?? bundle.expirySlot } as Bundle) : bundle)
   } catch (error) {
-    // Slots that the program has only counted begin when it sends.
-    if (!(error instanceof BundleExpiryError) || !counted || !asSigned) throw error
-    signing.counted = counted
-    return send({ ...bundle, expirySlot: undefined, ...counted })
+    // A program that has set no deadline gets the default slots from when it sends.
+    if (!(error instanceof BundleExpiryError) || !extensible || !asSigned) throw error
+    signing.extensible = true
+    return send({ ...bundle, expirySlot: undefined })
   }
 }
 

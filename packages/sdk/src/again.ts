@@ -11,8 +11,8 @@ export type Signing = {
   prepared: (Prepared | BundleItem)[]
   gasOf: (item: number) => bigint
   envelope?: Address | undefined
-  /** Set if the SDK has chosen the last slot, until the bundle is sent. Otherwise it gets no later one. */
-  counted?: Pick<BundleOptions, 'maxSlots'> | undefined
+  /** Whether it may get a later last slot: only if the program has set no deadline, and until the bundle is sent. */
+  extensible: boolean
   /** The last slot with which it was sent. */
   sentUntil?: bigint | undefined
   /** As the program has them. They follow what is sent. */
@@ -21,6 +21,9 @@ export type Signing = {
 
 const mostKept = 1024
 const signings = new Map<Hex, Signing>()
+
+/** A `maxSlots` is a deadline too: a program that was held up must not trade at a stale price. */
+export const hasDeadline = ({ maxSlots, expirySlot }: BundleOptions): boolean => maxSlots !== undefined || expirySlot !== undefined
 
 export const hashesOf = ({ items }: Bundle): (Hash | undefined)[] => items.map((it) => it.transaction && keccak256(it.transaction))
 
@@ -56,7 +59,7 @@ export async function signedAgain(
   const { items, maxSlots, ...terms } = bundle
   const before = signing.bundle
   const asked = BigInt(maxSlots === undefined && terms.expirySlot !== undefined ? terms.expirySlot : await expiry(maxSlots))
-  const latest = signing.counted ? max(before.expirySlot!, furthestSlot()) : (signing.sentUntil ?? before.expirySlot!)
+  const latest = signing.extensible ? max(before.expirySlot!, furthestSlot()) : (signing.sentUntil ?? before.expirySlot!)
   const expirySlot = asked < latest ? asked : latest
   const options = { ...terms, expirySlot }
   if (expirySlot === before.expirySlot && items.length === before.items.length && stringify(termsOf(bundle)) === stringify(termsOf(before)))

@@ -1,6 +1,6 @@
 import type { BaseError, Client, Hash } from 'viem'
 import { simulateBundle, suggestTips } from './actions.js'
-import { hashesOf, remember } from './again.js'
+import { hasDeadline, hashesOf, remember } from './again.js'
 import { defaultSlots } from './bundle.js'
 import { BundleFormError, BundleSimulationError, SequencerUnavailableError } from './errors.js'
 import { expiryOf } from './expiry.js'
@@ -30,8 +30,9 @@ export type SignBundleParameters = {
   /** Signs the `replacementId` of a bundle without a `rebate`. Marks commit to who that is, so such a bundle has none without it. */
   owner?: Payer | undefined
   /**
-   * Marks the transactions, so that no leader can run one without the bundle. If you add terms or items afterwards, or send it
-   * after its `maxSlots`, `sendBundle` signs them again. `true` fails rather than leave a transaction that it signs unmarked.
+   * Marks the transactions, so that no leader can run one without the bundle. If you add terms or items afterwards, `sendBundle`
+   * signs them again. It extends the expiry only if you gave neither `maxSlots` nor `expirySlot`.
+   * `true` fails rather than leave a transaction that it signs unmarked.
    * @default If the set is at protocol version 3.
    */
   mark?: boolean | undefined
@@ -150,8 +151,7 @@ export async function signBundle(client: Client, parameters: SignBundleParameter
     if (!simulation.success) throw new BundleSimulationError(simulation, [], abi)
   }
   const hashes = hashesOf(signed)
-  const counted = given.expirySlot === undefined ? { maxSlots: given.maxSlots } : undefined
-  if (!whyNot) remember({ bundle: signed, prepared, gasOf: (i) => gas.of(i), counted, hashes })
+  if (!whyNot) remember({ bundle: signed, prepared, gasOf: (i) => gas.of(i), extensible: !hasDeadline(given), hashes })
   return { bundle: signed, hashes, simulation, unmarked: unmarked(signed.items, items, whyNot) }
 }
 
@@ -232,8 +232,8 @@ export async function signUnseen(
     const tips = Object.entries(minTips).map(([chain, minimum]) => ({ chainId: Number(chain), minimum, suggested: minimum }))
     const prepared = await prepare(items, await clientsById(chains), Number(maxSlots), tips)
     signed = await signAll(prepared, gas, whyNot ? undefined : marking)
-    const counted = parameters.expirySlot === undefined ? {} : undefined
-    if (!whyNot) remember({ bundle: { ...marking.options, items: signed }, prepared, gasOf: gas, counted, envelope: marking.envelope, hashes: [] })
+    const extensible = !hasDeadline(parameters)
+    if (!whyNot) remember({ bundle: { ...marking.options, items: signed }, prepared, gasOf: gas, extensible, envelope: marking.envelope, hashes: [] })
   }
   return { items: signed, unmarked: unmarked(signed, items, whyNot, mark) }
 }

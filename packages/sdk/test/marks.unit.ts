@@ -100,6 +100,9 @@ describe('marks', () => {
     const again = await encryptBundle({ key, account: alice, bundle: { items: bundle.items, maxSlots: 60 } })
     assert.equal(again.expirySlot, 159n)
     check(again.bundle, alice.address)
+    const brief = await encryptBundle({ key, account: alice, bundle: { items, maxSlots: 5 } })
+    const late = await encryptBundle({ key, account: alice, bundle: { items: brief.bundle.items, maxSlots: 60 } })
+    assert.equal(late.expirySlot, 104n, 'a maxSlots that was signed is a deadline')
 
     const answers: any = { eth_chainId: '0x385', eth_maxPriorityFeePerGas: '0x1', eth_getBlockByNumber: { baseFeePerGas: '0x1' } }
     const chains = [createClient({ transport: custom({ request: async ({ method }) => answers[method] }) })]
@@ -130,21 +133,35 @@ describe('marks', () => {
   })
 
   test('a bundle that is sent later, or with more terms, is signed again', async () => {
-    const { bundle } = await sign({ maxSlots: 3 })
+    const { bundle } = await sign()
     const [a, , b] = bundle.items.map((it) => it.transaction!)
     for (const [slot, changed, expirySlot] of [
-      [100, { ...bundle, conditions: [{ chainId: 901, blockNumberMin: 1n }] }, 104n],
+      [100, { ...bundle, conditions: [{ chainId: 901, blockNumberMin: 1n }] }, 268n],
       [100, builder().transaction(901, a!).relay(902).transaction(902, b!).relay(901).within(9), 108n],
-      [105, bundle, 107n],
+      [269, bundle, 269n + 120n + 24n],
     ] as const) {
-      const { hashes } = await sign({ maxSlots: 3 }) // the same, not sent yet
+      const { hashes } = await sign() // the same, not sent yet
       const { sent, client } = another(slot)
       assert.equal((await sendBundle(client, changed)).expirySlot, expirySlot)
       check(sent[0]!)
       assert.equal(hashes[0], keccak256(sent[0]!.items[0]!.transaction!))
       assert.equal((await sendBundle(another(slot + 1).client, changed)).expirySlot, expirySlot, 'the same bundle at another operator')
-      await assert.rejects(sendBundle(another(200).client, changed), { name: 'BundleExpiryError' })
+      await assert.rejects(sendBundle(another(500).client, changed), { name: 'BundleExpiryError' })
     }
+  })
+
+  test('a maxSlots that the program gave is a deadline', async () => {
+    const { bundle } = await sign({ maxSlots: 3 })
+    const withTerm = { ...bundle, conditions: [{ chainId: 901, blockNumberMin: 1n }] }
+    for (const changed of [bundle, withTerm, { items: bundle.items }, { items: bundle.items, maxSlots: 9 }, { items: bundle.items, expirySlot: 200n }]) {
+      const { hashes } = await sign({ maxSlots: 3 }) // the same, not sent yet
+      const noted = [...hashes]
+      await assert.rejects(sendBundle(another(105).client, changed), { name: 'BundleExpiryError' })
+      assert.deepEqual(hashes, noted)
+    }
+    const { sent, client } = another(104)
+    assert.equal((await sendBundle(client, withTerm)).expirySlot, 104n)
+    check(sent[0]!)
   })
 
   test('but not for less than it was signed for', async () => {
