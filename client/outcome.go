@@ -29,6 +29,9 @@ func (s State) Final() bool { return s != Pending && s != Executed }
 type SendResult struct {
 	BundleHash common.Hash    `json:"bundleHash"`
 	ExpirySlot hexutil.Uint64 `json:"expirySlot"`
+	// Auction is absent unless bundles are auctioned. Sending runs nothing, so it has only what the last sender is sure to pay:
+	// direct transfers to the fee recipients, and priority fees on 21,000 gas a transaction.
+	Auction *AuctionBid `json:"auction,omitempty"`
 }
 
 // BundleStatus is the result of sharedseq_bundleStatus.
@@ -67,8 +70,10 @@ type Simulation struct {
 	// Items are the transactions that ran, up to the one that failed.
 	Items   []Item   `json:"items"`
 	Failure *Failure `json:"failure,omitempty"`
-	// Warnings are as for an intent. They are looked for if the bundle has a Sync item, or is traced.
+	// Warnings are as for an intent. They are looked for if the bundle has a Sync item, or is traced. That of Auction is among them.
 	Warnings []string `json:"warnings,omitempty"`
+	// Auction is absent unless bundles are auctioned, and this one succeeds.
+	Auction *AuctionBid `json:"auction,omitempty"`
 }
 
 // Item is one transaction of a bundle. A relay step has one for each message, and a Sync item has its carriers too.

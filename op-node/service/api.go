@@ -51,6 +51,7 @@ func (a *api) rpcConfig(engines *engineSet) rpc.Config {
 	cfg.Chains, cfg.SlotSeconds, cfg.Rate, cfg.Burst = a.cfg.Chains, shortestBlockTime(a.all), a.cfg.RPCRate, int(rpcBurst*a.cfg.RPCRate)
 	cfg.Lane, cfg.Credit, cfg.Intake, cfg.Now = sharingLane{s.bundles.lane, s.bundles, comet}, s.bundles.credit, s.bundles.intake, a.clock.Now
 	cfg.Refunds, cfg.Tips, cfg.Execution = s.core.Refunds(), s.core.Tips, s.callTrees.Execution
+	cfg.Auction = s.rules.auction
 	cfg.Protocol = func() *client.Protocol { return s.rules.protocolStatus(comet) }
 	if comet != nil {
 		cfg.GossipTime, cfg.Registry = gossipTime, s.agreement.registryStatus

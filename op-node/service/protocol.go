@@ -10,12 +10,14 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequencer"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/statuspage"
 )
@@ -87,6 +89,14 @@ func (r *rules) ordering() *client.Ordering {
 	return &client.Ordering{Order: o.Order, BundleOrder: o.BundleOrder, BundleShare: hexutil.Uint64(o.BundleShare)}
 }
 
+// auction is nil unless this operator auctions bundles.
+func (r *rules) auction() *rpc.Auction {
+	if r.ordering().BundleOrder != string(builder.Auction) {
+		return nil
+	}
+	return &rpc.Auction{Version: r.core.Rules().Version, Prices: r.core.Prices}
+}
+
 // protocolStatus is the answer of sharedseq_protocol.
 func (r *rules) protocolStatus(comet *cometbft.Rotation) *client.Protocol {
 	state := cometbft.Protocol{Params: r.cfg.Params(r.core.Rules().Version)}
@@ -96,7 +106,8 @@ func (r *rules) protocolStatus(comet *cometbft.Rotation) *client.Protocol {
 	if !state.Params.Agreed() {
 		state.Params = r.cfg.Params(protocol.V1)
 	}
-	return protocolOf(&state, r.settings)
+	out := protocolOf(&state, r.settings)
+	return out
 }
 
 func protocolOf(p *cometbft.Protocol, own protocol.Settings) *client.Protocol {

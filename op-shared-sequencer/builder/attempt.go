@@ -41,6 +41,7 @@ func (at *Attempt) Run(ctx context.Context, b *sequence.Bundle, kept []Kept) (*b
 	if err != nil {
 		return nil, nil, err
 	}
+	at.Parts = o.Parts
 	return o.Report(at.Slot, x.items), x.steps, nil
 }
 

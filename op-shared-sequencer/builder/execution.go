@@ -56,6 +56,8 @@ type Attempt struct {
 
 	// Results is set by Run: the results of the steps that it returned.
 	Results [][]engine.TxResult
+	// Parts is set by Run: what the bundle has needed and paid on each chain.
+	Parts []fees.Part
 	// Refusal is set by Run if the engine could not include a transaction, or the executor refused its message.
 	Refusal error
 	// Metrics receives the messages that are refused, and the relayer's balance. May be nil.

@@ -1,9 +1,7 @@
 package builder
 
 import (
-	"cmp"
 	"math/big"
-	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
@@ -51,30 +49,12 @@ func (d *draft) declared(e *bundlepool.Entry) (most, least outcome.Needs) {
 	return most, outcome.Needs{Parts: fees.Price(&small, d.books).Parts}
 }
 
-// sureBid is what a bundle pays at least if it is executed. Only the sender of its last transaction counts: one before
-// that may be a stranger.
+// sureBid is what a bundle pays at least if it is executed.
 func (d *draft) sureBid(e *bundlepool.Entry) fees.Bid {
-	var work fees.Work
-	var payer *common.Address
-	for i, signed := range slices.Backward(e.Transactions) {
-		if work.Chains = append(work.Chains, e.Bundle.Items[i].Chain); signed == nil {
-			continue
-		}
-		if payer = cmp.Or(payer, &e.Senders[i]); e.Senders[i] == *payer {
-			it := &e.Bundle.Items[i]
-			tx := fees.Declared(it.Chain, fees.Own, signed, params.TxGas, d.baseFee(it.Chain))
-			if to := signed.To(); to != nil && *to == d.blocks[it.Chain].FeeRecipient && len(signed.Data()) == 0 && !it.MayRevert {
-				tx.Transfer = signed.Value()
-			}
-			work.Txs = append(work.Txs, tx)
-		}
-	}
-	bill := fees.Price(&work, nil)
-	if t := e.Bundle.Terms; t != nil && t.Rebate > 0 {
-		wei := bill.On(e.Bundle.Items[0].Chain).Paid
-		wei.Sub(wei, new(big.Int).SetUint64(t.Rebate))
-	}
-	return fees.BidOf(bill.Parts, d.Version)
+	parts := fees.SurelyPaid(e.Bundle, e.Transactions, e.Senders, func(chain sequence.ChainID) fees.Block {
+		return fees.Block{BaseFee: d.baseFee(chain), FeeRecipient: d.blocks[chain].FeeRecipient}
+	})
+	return fees.BidOf(parts, d.Version)
 }
 
 // needsMeter says whether more than a bundle's priority fees may decide about it. It may have waited before.

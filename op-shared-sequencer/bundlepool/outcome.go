@@ -7,6 +7,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -45,6 +46,8 @@ type BundleResult struct {
 	Estimate *Estimate
 	// Work is set by that of a bundle: the gas of each item, with the search for its calls to other chains.
 	Work map[int]uint64
+	// Parts is set by it too: what the bundle pays on each chain.
+	Parts []fees.Part
 }
 
 // ItemResult is the outcome of one transaction of a bundle.

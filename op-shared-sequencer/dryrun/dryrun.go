@@ -16,6 +16,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
@@ -240,6 +241,7 @@ func (t *trial) run(ctx context.Context, s *State, roomy bool) (*bundlepool.Bund
 	}
 	t.at = &builder.Attempt{
 		Slot: s.Slot, Blocks: blocks, Check: executor.Leading{Slot: logs}, Relayer: t.relayer, Refunds: t.refunds, Leading: t.leading, SyncChains: s.SyncChains,
+		Metered: fees.IsMetered(ctx),
 	}
 	t.at.Enter = func(ctx context.Context, id sequence.ChainID) error {
 		if _, err := s.parents(id); err != nil {
@@ -263,6 +265,7 @@ func (t *trial) run(ctx context.Context, s *State, roomy bool) (*bundlepool.Bund
 		return nil, err
 	}
 	out.Result.Work = t.at.Work()
+	out.Result.Parts = t.at.Parts
 	if len(steps) > 0 {
 		if _, led := sequence.Own(steps); led {
 			position[steps[0].Chain]++

@@ -11,6 +11,7 @@ import (
 //nolint:revive // they are explained there
 type (
 	AgreementStatus = client.AgreementStatus
+	AuctionBid      = client.AuctionBid
 	Block           = client.Block
 	BundleCounts    = client.BundleCounts
 	CancelArgs      = client.CancelArgs

@@ -17,6 +17,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/intake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -107,6 +108,8 @@ type Config struct {
 	Registry func() *client.Registry
 	// Tips returns the result of sharedseq_suggestTips for Chains. Optional.
 	Tips func([]sequence.ChainID) []client.Tips
+	// Auction returns nil unless bundles are auctioned. Optional.
+	Auction func() *Auction
 	// Execution returns the result of sharedseq_traceTransaction. Optional.
 	Execution func(context.Context, common.Hash) (*client.Execution, error)
 	// Certificates is nil for an operator that is alone.
@@ -205,7 +208,12 @@ func (m *methods) SendBundle(ctx context.Context, args BundleArgs) (*SendResult,
 	if err != nil {
 		return nil, err
 	}
-	return m.api.Send(b)
+	sent, err := m.api.Send(b)
+	if err != nil {
+		return nil, err
+	}
+	sent.Auction = m.api.sureBid(sent.BundleHash)
+	return sent, nil
 }
 
 // Send adds a bundle whose request was admitted.
@@ -288,6 +296,10 @@ func (m *methods) SimulateBundle(ctx context.Context, args BundleArgs, opts *cli
 	if traced || b.Syncs() {
 		ctx = engine.Traced(ctx)
 	}
+	auction := m.api.auction()
+	if auction != nil {
+		ctx = fees.Metered(ctx)
+	}
 	res, err := m.api.simulate(ctx, b)
 	if err != nil {
 		return nil, err
@@ -297,6 +309,12 @@ func (m *methods) SimulateBundle(ctx context.Context, args BundleArgs, opts *cli
 		return nil, toRPC(err)
 	}
 	out.Warnings = warnings(out.Items)
+	if auction != nil && out.Success {
+		out.Auction = auction.bid(res.Parts, "the bundle's bid")
+		if out.Auction.Warning != "" {
+			out.Warnings = append(out.Warnings, out.Auction.Warning)
+		}
+	}
 	if !traced {
 		for i := range out.Items {
 			out.Items[i].Trace = nil

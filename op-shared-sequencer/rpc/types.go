@@ -76,6 +76,7 @@ type Simulation struct {
 	Items    []Item         `json:"items"`
 	Failure  *Failure       `json:"failure,omitempty"`
 	Warnings []string       `json:"warnings,omitempty"`
+	Auction  *AuctionBid    `json:"auction,omitempty"`
 }
 
 // Item is [client.Item] in the node's types.

@@ -92,6 +92,9 @@ func (a *app) sendBundle(c *cli.Context) error {
 			return a.sendEncrypted(ctx, c, operator, args, from)
 		}
 		sent, err := operator.SendBundle(ctx, args)
+		if err == nil && sent.Auction != nil && sent.Auction.Warning != "" {
+			a.warn([]string{sent.Auction.Warning})
+		}
 		return sent, program.CallError(err)
 	})
 }

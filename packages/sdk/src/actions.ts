@@ -1,5 +1,6 @@
 import { type Client, type Hash, type Hex, type LocalAccount, numberToHex, withRetry } from 'viem'
 import { hashesOf, signedAgain, signingOf } from './again.js'
+import { warnOfBid } from './auction.js'
 import { verifyExecution } from './certificates.js'
 import { BundleExpiryError, BundleFormError, BundleNotExecutedError, RateLimitError, WaitForBundleTimeoutError } from './errors.js'
 import { expiryOf } from './expiry.js'
@@ -7,6 +8,7 @@ import { checkOptions } from './input.js'
 import type { Trust } from './proofs.js'
 import type { ErrorsAbi } from './revert.js'
 import {
+  fromRpcAuctionBid,
   fromRpcBundleStatus,
   fromRpcOperators,
   fromRpcSimulation,
@@ -18,6 +20,7 @@ import {
 } from './rpc.js'
 import { markShown } from './shown.js'
 import type {
+  AuctionBid,
   Bundle,
   BundleStatus,
   Operators,
@@ -34,6 +37,20 @@ export type SendBundleReturnType = {
   bundleHash: Hash
   /** Last slot it may be executed in. */
   expirySlot: bigint
+}
+
+/**
+ * All that `sendBundle` returns. Its declared type stays as programs know it, so name this one to read the bid.
+ *
+ * @example
+ * const { auction }: SentBundle = await client.sendBundle(bundle)
+ */
+export type SentBundle = SendBundleReturnType & {
+  /**
+   * Set where bundles are auctioned. Sending runs nothing, so it has only what the last sender is sure to pay: direct
+   * transfers to the fee recipients, and priority fees on 21,000 gas a transaction. `simulateBundle` has the whole bid.
+   */
+  auction?: AuctionBid | undefined
 }
 
 /**
@@ -70,11 +87,11 @@ export async function sendBundle(client: Client, bundle: Bundle): Promise<SendBu
   }
 }
 
-async function sendAsItIs(client: Client, bundle: Bundle): Promise<SendBundleReturnType> {
+async function sendAsItIs(client: Client, bundle: Bundle): Promise<SentBundle> {
   const args = [toRpcBundle(bundle)] satisfies [unknown]
   markShown(bundle)
   const { retryCount = 3, retryDelay = 150 } = client.transport
-  const { bundleHash, expirySlot } =
+  const { bundleHash, expirySlot, auction } =
     bundle.expirySlot !== undefined
       ? await request(client, 'sharedseq_sendBundle', args)
       : await withRetry(() => request(client, 'sharedseq_sendBundle', args, { retryCount: 0 }), {
@@ -83,7 +100,9 @@ async function sendAsItIs(client: Client, bundle: Bundle): Promise<SendBundleRet
           delay: ({ count }) => retryDelay * 2 ** count,
           retryCount,
         })
-  return { bundleHash, expirySlot: BigInt(expirySlot) }
+  const bid = auction && fromRpcAuctionBid(auction)
+  warnOfBid(bid)
+  return { bundleHash, expirySlot: BigInt(expirySlot), ...(bid && { auction: bid }) }
 }
 
 /**
@@ -97,7 +116,9 @@ export async function simulateBundle(client: Client, bundle: Bundle, options: Si
   checkOptions('simulateBundle', options, ['trace'])
   const wire = toRpcBundle(await signedAgain(bundle, (slots) => expiryOf(client, slots)))
   markShown(bundle)
-  return fromRpcSimulation(await request(client, 'sharedseq_simulateBundle', options.trace ? [wire, { trace: true }] : [wire]), wire)
+  const simulation = fromRpcSimulation(await request(client, 'sharedseq_simulateBundle', options.trace ? [wire, { trace: true }] : [wire]), wire)
+  warnOfBid(simulation.auction)
+  return simulation
 }
 
 /** The text whose EIP-191 signature by a sender of the bundle cancels it. */

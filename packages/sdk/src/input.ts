@@ -18,7 +18,7 @@ export function onlyKnown(what: string, given: object, known: readonly string[])
 }
 
 /** Members of results, accounts and artifacts, which programs pass on whole. They ask for nothing. */
-const passedOn = 'bundleHash expirySlot bid intent warnings envelope bundle hash hashes unmarked abi bytecode publicKey source type nonceManager'.split(' ')
+const passedOn = 'bundleHash expirySlot auction bid intent warnings envelope bundle hash hashes unmarked abi bytecode publicKey source type nonceManager'.split(' ')
 
 const warned = new Set<string>()
 const maxWarnings = 100

@@ -18,6 +18,7 @@ import { operationLogs, requiredLogs } from './logs.js'
 import type { Certified } from './proofs.js'
 import type {
   AgreementStatus,
+  AuctionBid,
   Bundle,
   BundleConditions,
   BundleFailure,
@@ -127,7 +128,8 @@ export type RpcEncryptionKey = {
   protocol?: Hex
   minTips?: Record<string, Hex>
 }
-export type RpcSimulation = { success: boolean; slot: Hex; items: RpcItem[]; failure?: RpcFailure; warnings?: string[] }
+export type RpcAuctionBid = { counts: Hex; sum: Hex; payments: { chainId: Hex; paid: Hex }[]; warning?: string }
+export type RpcSimulation = { success: boolean; slot: Hex; items: RpcItem[]; failure?: RpcFailure; warnings?: string[]; auction?: RpcAuctionBid }
 export type RpcStoredBundle = {
   bundleHash: Hash
   items: RpcBundleItem[]
@@ -251,7 +253,7 @@ export type RpcSubblock = {
 
 /** The methods of the namespace, for viem's `rpcSchema`. */
 export type SharedSequencerRpcSchema = [
-  { Method: 'sharedseq_sendBundle'; Parameters: [RpcBundle]; ReturnType: { bundleHash: Hash; expirySlot: Hex } },
+  { Method: 'sharedseq_sendBundle'; Parameters: [RpcBundle]; ReturnType: { bundleHash: Hash; expirySlot: Hex; auction?: RpcAuctionBid } },
   { Method: 'sharedseq_simulateBundle'; Parameters: [RpcBundle] | [RpcBundle, { trace: boolean }]; ReturnType: RpcSimulation },
   {
     Method: 'sharedseq_cancelBundle'
@@ -515,6 +517,15 @@ function fromRpcSimulatedItem(i: RpcItem): SimulatedItem {
   }
 }
 
+export function fromRpcAuctionBid({ counts, sum, payments, warning }: RpcAuctionBid): AuctionBid {
+  return {
+    counts: BigInt(counts),
+    sum: BigInt(sum),
+    payments: payments.map(({ chainId, paid }) => ({ chainId: Number(chainId), paid: BigInt(paid) })),
+    ...(warning && { warning }),
+  }
+}
+
 export function fromRpcSimulation(s: RpcSimulation, { items }: RpcBundle): Simulation {
   const own = items.map(({ sync, tx }) => (sync && tx ? keccak256(tx) : undefined))
   const isCarrier = ({ item, txHash }: RpcItem) => (own[Number(item)] ?? txHash) !== txHash
@@ -522,6 +533,7 @@ export function fromRpcSimulation(s: RpcSimulation, { items }: RpcBundle): Simul
     success: s.success,
     slot: BigInt(s.slot),
     items: s.items.map((item) => ({ ...fromRpcSimulatedItem(item), ...(isCarrier(item) && { carrier: true }) })),
+    ...(s.auction && { auction: fromRpcAuctionBid(s.auction) }),
     ...(s.warnings && { warnings: s.warnings }),
     failure: fromRpcFailure(s.failure),
   }

@@ -302,9 +302,23 @@ export type CallFrame = {
   omitted: number
 }
 
+/** How a bundle ranks where bundles are auctioned, in wei. */
+export type AuctionBid = {
+  /** Decides the auction. From protocol version 4 on it is the lowest of the `payments`, and before that their sum. */
+  counts: bigint
+  /** Breaks ties. */
+  sum: bigint
+  /** What each chain's fee recipient gets. */
+  payments: { chainId: number; paid: bigint }[]
+  /** Set if the bid counts for under a tenth of its average payment. The SDK also warns on the console. */
+  warning?: string | undefined
+}
+
 /** What executing a bundle would come to. */
 export type Simulation = {
-  /** Calls that have done nothing, as to a proxy that is not deployed. Looked for with a `sync` item or a `trace`. */
+  /** Absent unless bundles are auctioned, and this one succeeds. */
+  auction?: AuctionBid | undefined
+  /** That of `auction`; and with a `sync` item or a `trace`, calls that have done nothing, as to a proxy that is not deployed. */
   warnings?: string[] | undefined
   success: boolean
   /** Slot it was simulated in. */
