@@ -5,9 +5,6 @@ package abis
 import (
 	"encoding/json"
 	"fmt"
-	"io/fs"
-	"os"
-	"path"
 	"slices"
 
 	"github.com/ethereum/go-ethereum/accounts/abi"
@@ -27,21 +24,9 @@ type Set struct {
 func Read(dirs ...string) (*Set, error) {
 	s := &Set{map[[4]byte][]abi.Method{}, map[[4]byte][]abi.Error{}, map[common.Hash][]abi.Event{}, map[string]bool{}}
 	for _, dir := range dirs {
-		files, found := os.DirFS(dir), false
-		err := fs.WalkDir(files, ".", func(name string, entry fs.DirEntry, err error) error {
-			switch {
-			case err != nil:
-				return err
-			case entry.IsDir() && name != "." && (entry.Name() == "build-info" || entry.Name() == "node_modules"):
-				return fs.SkipDir
-			case !entry.Type().IsRegular() || path.Ext(name) != ".json":
-				return nil
-			}
-			data, err := fs.ReadFile(files, name)
-			found = s.add(data) || found
-			return err
-		})
-		if err != nil {
+		found := false
+		files := walker{visited: map[string]bool{}, take: func(text []byte) { found = s.add(text) || found }}
+		if err := files.walk(dir); err != nil {
 			return s, fmt.Errorf("reading the folder %s: %w", dir, err)
 		} else if !found {
 			return s, fmt.Errorf("%s has no ABIs: expected forge's out or Hardhat's artifacts, after a build", dir)
