@@ -77,7 +77,7 @@ func (a *app) makeGenesis(c *cli.Context) error {
 	for _, id := range chains {
 		g.Chains = append(g.Chains, sequence.ChainID(id))
 	}
-	if err := checkOptIn(g.Params, chains); err != nil {
+	if err := checkChains(g.Params, chains); err != nil {
 		return usageError("--%s: %w", paramFlag.Name, err)
 	}
 	out := c.Path(outFlag.Name)

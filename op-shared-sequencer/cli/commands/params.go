@@ -34,11 +34,24 @@ func genesisParams(assignments []string) (protocol.Params, error) {
 	return p, p.Check()
 }
 
-// checkOptIn finds a mistyped chain in sync-chains. The protocol allows any, as chains join and leave.
-func checkOptIn(p protocol.Params, known []uint64) error {
+// namedChains returns the chains that parameters name, each with such a parameter.
+func namedChains(p protocol.Params) map[uint64]string {
+	named := map[uint64]string{}
+	for id := range p.Fees().MinTips {
+		named[id] = fmt.Sprint(protocol.MinTip, id)
+	}
 	for _, id := range p.Synchronous() {
+		named[id] = protocol.SyncChains
+	}
+	return named
+}
+
+// checkChains finds a mistyped chain in the parameters. The protocol allows any, as chains join and leave.
+func checkChains(p protocol.Params, known []uint64) error {
+	named := namedChains(p)
+	for _, id := range slices.Sorted(maps.Keys(named)) {
 		if !slices.Contains(known, id) {
-			return fmt.Errorf("%s: chain %d is not sequenced here: expected some of %s", protocol.SyncChains, id, protocol.ChainList(known))
+			return fmt.Errorf("%s: chain %d is not sequenced here: expected some of %s", named[id], id, protocol.ChainList(known))
 		}
 	}
 	return nil
@@ -75,7 +88,7 @@ func amend(ctx context.Context, operator *rpc.Client, status *client.Status, ass
 		return operators.Amendment{}, err
 	}
 	p, err := protocol.ParamsOf(now.Parameters)
-	known := p.Synchronous() // one that has left must not hold up other amendments
+	known := slices.Collect(maps.Keys(namedChains(p))) // one that has left must not hold up other amendments
 	for _, c := range status.Chains {
 		known = append(known, uint64(c.ChainID))
 	}
@@ -92,7 +105,7 @@ func amend(ctx context.Context, operator *rpc.Client, status *client.Status, ass
 		err = p.Check()
 	}
 	if err == nil {
-		err = checkOptIn(p, known)
+		err = checkChains(p, known)
 	}
 	if err != nil {
 		return operators.Amendment{}, usageError("params: %w", err)

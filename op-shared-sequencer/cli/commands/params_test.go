@@ -39,6 +39,8 @@ func TestParamsOfANewSet(t *testing.T) {
 
 	file := filepath.Join(t.TempDir(), "operators.json")
 	run(t, genesis(file, "--param", "sync-chains=901,903")...).fails(t, ExitUsage, "chain 903 is not sequenced here")
+	run(t, genesis(file, "--param", "encrypted.min-tip.903=1000")...).fails(t, ExitUsage, "encrypted.min-tip.903: chain 903 is not sequenced here")
+	require.Equal(t, "901:1000", made("--param", "encrypted.min-tip.901=1000").MinTips)
 	run(t, genesis(file, "--param", "version=1,subblocks-per-slot=5")...).fails(t, ExitUsage, "version 1 has no agreed parameters")
 	run(t, genesis(file, "--param", "subblocks=5")...).fails(t, ExitUsage, "subblocks-per-slot=1")
 	run(t, "operators", "propose", "params", "refunds").fails(t, ExitUsage, "<name>=<value>")
