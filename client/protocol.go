@@ -18,14 +18,28 @@ type Protocol struct {
 	// Operators are those that are connected, and this one. Ascending by address.
 	Operators  []OperatorProgram `json:"operators"`
 	Amendments []Amendment       `json:"amendments"` // that wait, oldest first
+	// Engines are this node's op-geths, ascending by chain. Unpatched clients are not listed: they serve every version.
+	Engines []EngineProgram `json:"engines,omitempty"`
+}
+
+// EngineProgram says what a node's execution client runs. Program is empty and Newest is 0 until the client has answered.
+type EngineProgram struct {
+	ChainID hexutil.Uint64 `json:"chainId"`
+	Program string         `json:"program"`
+	Newest  hexutil.Uint64 `json:"newest"` // the highest protocol version that it serves
+}
+
+// TooOldFor says that the client is known not to serve a protocol version.
+func (e EngineProgram) TooOldFor(version uint64) bool {
+	return e.Newest > 0 && uint64(e.Newest) < version
 }
 
 // OperatorProgram says what an operator runs.
 type OperatorProgram struct {
 	Name    string         `json:"name"`
 	Address common.Address `json:"address"`
-	Program string         `json:"program"` // its release; empty before protocol version 2
-	Newest  hexutil.Uint64 `json:"newest"`  // the highest protocol version that it speaks
+	Program string         `json:"program"` // its release, and an op-geth that holds it back; empty before protocol version 2
+	Newest  hexutil.Uint64 `json:"newest"`  // the highest protocol version that it and its op-geths speak
 	// Differences are its settings that have to be equal at all operators, and are not.
 	Differences []Difference `json:"differences"`
 }

@@ -27,11 +27,13 @@ type engineSet struct {
 	public   map[sequence.ChainID]*gateway.Client // behind the gateway
 	ahead    *ahead
 	builders blockBuilders
+	releases *releaseWatch
 }
 
 func (s *engineSet) open(ctx context.Context, ready []engine.Engine) error {
 	s.byChain, s.public = map[sequence.ChainID]engine.Engine{}, map[sequence.ChainID]*gateway.Client{}
 	s.ahead, s.builders.metrics = newAhead(), s.metrics
+	s.releases = newReleaseWatch()
 	for id, address := range s.cfg.Gateway {
 		c, err := gateway.Dial(address)
 		if err != nil {
@@ -90,8 +92,13 @@ func (s *engineSet) connect(ctx context.Context, ready []engine.Engine) error {
 func (s *engineSet) dialEngines() map[sequence.ChainID]*engine.Later {
 	late := map[sequence.ChainID]*engine.Later{}
 	for id, at := range s.cfg.Engines {
+		s.releases.note(id, engine.Release{})
 		l := engine.Connect(id, func(ctx context.Context, waiting func(error)) (engine.Engine, error) {
-			return s.dialEngine(ctx, &s.all.Nodes[id.ID()].Rollup, at, engine.Options{Recorder: s.metrics.Engine(id), Waiting: waiting})
+			e, err := s.dialEngine(ctx, &s.all.Nodes[id.ID()].Rollup, at, engine.Options{Recorder: s.metrics.Engine(id), Waiting: waiting})
+			if err == nil {
+				s.releases.connected(ctx, e)
+			}
+			return e, err
 		}, s.fatal)
 		s.byChain[id], late[id] = l, l
 		s.onClose(l.Close)

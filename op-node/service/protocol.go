@@ -29,6 +29,7 @@ type rules struct {
 	core     *sequencer.Sequencer
 	executor *executor.Executor
 	pool     *bundlepool.Pool
+	releases *releaseWatch
 	page     *statuspage.Page // nil: there is none
 }
 
@@ -107,6 +108,7 @@ func (r *rules) protocolStatus(comet *cometbft.Rotation) *client.Protocol {
 		state.Params = r.cfg.Params(protocol.V1)
 	}
 	out := protocolOf(&state, r.settings)
+	out.Engines = r.releases.list()
 	return out
 }
 

@@ -87,7 +87,7 @@ func (sh *shared) open(ctx context.Context, opts *Options) (err error) {
 	if sh.tracer, err = sh.openTracer(ctx); err != nil {
 		return err
 	}
-	r := &rules{env: sh.env, executor: sh.messages.executor, pool: sh.bundles.pool}
+	r := &rules{env: sh.env, executor: sh.messages.executor, pool: sh.bundles.pool, releases: sh.engines.releases}
 	if r.settings, err = sh.all.Settings(sh.clock.Now()); err != nil {
 		return err
 	}
@@ -110,6 +110,7 @@ func (sh *shared) open(ctx context.Context, opts *Options) (err error) {
 	sh.watches = append(sh.watches, upgrades.run, sh.throttling.run,
 		func(ctx context.Context) { sh.bundles.run(ctx, sh.records.ledger) },
 		func(ctx context.Context) { sh.engines.ahead.run(ctx, sh.bundles.pool) },
+		func(ctx context.Context) { sh.engines.releases.run(ctx, sh.env) },
 		func(ctx context.Context) { sh.agreement.run(ctx, sh.l1) },
 		func(ctx context.Context) { status.gossip.run(ctx, sh.l1.rpc.Client()) },
 		func(ctx context.Context) {
@@ -205,6 +206,7 @@ func (sh *shared) makeRotation(ctx context.Context, r *rules, opts *Options) (er
 		needed := &retention{log: sh.log, safe: sh.core.SafeSlot, slots: led.Slots, heightOf: heightOf}
 		cfg.Ledger, cfg.SafeSlot, cfg.Retain = led, sh.core.SafeSlot, needed.height
 		cfg.Lane, cfg.OnThrottle, cfg.OnParams, cfg.Settings = b.lane, sh.throttling.takeThrottle, r.followParams, r.settings
+		cfg.LimitAnnouncement = sh.engines.releases.limit
 		if opts.Lane != nil {
 			cfg.Lane = opts.Lane(cfg.Lane)
 		}

@@ -200,6 +200,9 @@ func (a *app) submit(ctx context.Context, c *cli.Context, client *rpc.Client, ke
 }
 
 func (a *app) approve(ctx context.Context, client *rpc.Client, setID common.Hash, key keys.Key, change operators.Change) error {
+	if err := a.checkReleases(ctx, client, change); err != nil {
+		return err
+	}
 	if err := a.warnOfOrdering(ctx, client, change.Amendment.Params); err != nil {
 		return err
 	}

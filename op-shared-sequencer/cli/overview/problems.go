@@ -136,7 +136,7 @@ func (o *Overview) judgeAgreement(l Limits) {
 		o.problem(m.Address, "%s", m.Absence())
 	}
 	for _, op := range a.Operators {
-		if op.Shortened && !missing[op.Address] {
+		if op.Shortened && !missing[op.Address] && !o.hasOutdatedVoter() {
 			o.problem(op.Address, "operator %s missed its last turns: they are shortened until it has voted for a while", op.Name)
 		}
 	}

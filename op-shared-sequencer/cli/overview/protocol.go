@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
@@ -29,11 +30,40 @@ func (t *Taker) protocol(ctx context.Context) (*client.Protocol, error) {
 // judgeProtocol finds settings that make operators refuse each other's subblocks. Releases that differ are no problem:
 // they do during every upgrade.
 func (o *Overview) judgeProtocol() {
+	o.judgeReleases()
 	for _, op := range o.Protocol.Operators {
 		for _, d := range op.Differences {
 			o.problem(op.Name+d.Setting, "operator %s has %s=%s, expected %s: all operators need the same, or they refuse each other's subblocks", op.Name, d.Setting, d.Value, d.Expected)
 		}
 	}
+}
+
+// judgeReleases finds programs that are too old for the version in force. This node's op-geths also have to serve a proposed
+// version, because the set does not wait for a follower's.
+func (o *Overview) judgeReleases() {
+	p := o.Protocol
+	wanted := uint64(p.Version)
+	for _, a := range p.Amendments {
+		if proposed, err := strconv.ParseUint(a.Parameters["version"], 10, 64); err == nil {
+			wanted = max(wanted, proposed)
+		}
+	}
+	for _, e := range p.Engines {
+		if e.TooOldFor(wanted) {
+			o.problem(e.ChainID.String(), "this node's client of chain %d is %s, which is too old for protocol version %d: upgrade it", e.ChainID, e.Program, wanted)
+		}
+	}
+	for _, op := range p.Operators {
+		if op.Newest < p.Version {
+			o.problem(op.Name, "operator %s runs %s, and the set is at version %d: it rejects valid proposals until it upgrades", op.Name, Release(op.Program, uint64(op.Newest)), p.Version)
+		}
+	}
+}
+
+// hasOutdatedVoter says that an operator is too old for the version in force. Leaders then miss turns through no fault of theirs.
+func (o *Overview) hasOutdatedVoter() bool {
+	p := o.Protocol
+	return p != nil && slices.ContainsFunc(p.Operators, func(op client.OperatorProgram) bool { return op.Newest < p.Version })
 }
 
 func writeOrdering(b *strings.Builder, o *client.Ordering) {
@@ -57,6 +87,11 @@ func writeProtocol(b *strings.Builder, p *client.Protocol) {
 	if len(names) > 1 {
 		for _, runs := range slices.Sorted(maps.Keys(names)) {
 			fmt.Fprintf(b, "         %s: %s\n", runs, strings.Join(names[runs], ", "))
+		}
+	}
+	for _, e := range p.Engines {
+		if e.TooOldFor(protocol.Highest()) {
+			fmt.Fprintf(b, "         this node's client of chain %d is %s\n", e.ChainID, Release(e.Program, uint64(e.Newest)))
 		}
 	}
 	for _, a := range p.Amendments {

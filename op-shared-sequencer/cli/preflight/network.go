@@ -154,8 +154,8 @@ func (c *checker) client(ctx context.Context, r *rollup.Config, at config.Engine
 	defer cancel()
 	e, err := engine.Dial(dctx, c.log, r, at.URL, at.JWT, opts)
 	if err == nil {
-		e.Close()
-		c.fine("chain %s: its client is this project's op-geth: everything works", r.L2ChainID)
+		defer e.Close()
+		c.release(ctx, e)
 		return
 	}
 	var report *stock.Report

@@ -7,7 +7,12 @@ import (
 )
 
 func (a *app) announcement() protocol.Announcement {
-	return protocol.Announcement{Newest: protocol.Highest(), Program: a.cfg.Program, Settings: a.cfg.Settings, InForce: a.current().Set.Params().InForce()}
+	params := a.current().Set.Params()
+	own := protocol.Announcement{Newest: protocol.Highest(), Program: a.cfg.Program, Settings: a.cfg.Settings, InForce: params.InForce()}
+	if a.cfg.LimitAnnouncement == nil {
+		return own
+	}
+	return a.cfg.LimitAnnouncement(own, max(params.Version, protocol.V1))
 }
 
 func (a *app) announcements() governance.Announcements {

@@ -97,6 +97,8 @@ type Config struct {
 	// Program and Settings are announced to the peers. Optional.
 	Program  string
 	Settings protocol.Settings
+	// LimitAnnouncement lowers the announced version to what the node's engines serve, given the version in force. Optional.
+	LimitAnnouncement func(a protocol.Announcement, inForce uint64) protocol.Announcement
 
 	Log     log.Logger
 	Clock   clock.Clock // optional
