@@ -166,11 +166,11 @@ COMPOSE = $(foreach name,CHAINS OPERATORS FOLLOWERS BLOCK_TIME PORT_BASE PROJECT
 	$(call compose_setting,OP_RETH_IMAGE,RETH_IMAGE) bin/devnet compose
 
 .PHONY: images
-images: upstream ## build the images op-shared-sequencer/{op-node,op-geth,op-batcher,op-proposer,devnet}:dev
+images: upstream contracts ## build the images op-shared-sequencer/{op-node,op-geth,op-batcher,op-proposer,devnet}:dev
 	@ops/scripts/docker.sh ops/docker/images.sh build
 
 .PHONY: images-check
-images-check: upstream ## build everything in the images twice, and compare
+images-check: upstream contracts ## build everything in the images twice, and compare
 	@ops/scripts/docker.sh ops/docker/images.sh check
 
 .PHONY: devnet-check

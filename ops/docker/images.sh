@@ -20,14 +20,17 @@ export GOFLAGS="$GOFLAGS $flags" SOURCE_DATE_EPOCH=$epoch
 
 binaries() {
   local out=$1 optimism=github.com/ethereum-optimism/optimism name
-  local upstream
+  local upstream carried
+  # The command line needs the contracts that it deploys, and their code to find a fee share's address.
+  carried=$(GOWORK=off GOOS= "$go" run ./op-e2e/genesis/carry build/contracts build/carried/images)
+  [ -n "$carried" ] || { echo "images: no contracts in build/contracts: run make contracts" >&2; exit 1; }
   upstream=$(GOWORK=off "$go" list -m -f '{{.Version}}' $optimism)
   local theirs="-s -w -X main.Version=$upstream -X main.GitCommit=$commit -X main.GitDate=$date"
   # What is there and up to date is not linked again.
   for name in "${images[@]}"; do mkdir -p "$out/$name/bin"; done
   ops/scripts/link.sh "$out/op-node/bin/op-node" ./op-node/cmd
   # Where op-node runs there is what its operator uses: docker exec … op-shared-sequencer status
-  ops/scripts/link.sh "$out/op-node/bin/op-shared-sequencer" ./op-shared-sequencer/cmd
+  ops/scripts/link.sh "$out/op-node/bin/op-shared-sequencer" "$carried" ./op-shared-sequencer/cmd
   ops/scripts/link.sh "$out/devnet/bin/devnet" ./op-e2e/cmd/devnet
   "$go" build -ldflags "$theirs" -o "$out/op-batcher/bin/op-batcher" $optimism/op-batcher/cmd
   "$go" build -ldflags "$theirs" -o "$out/op-proposer/bin/op-proposer" $optimism/op-proposer/cmd

@@ -10,6 +10,9 @@ export DEVNET_COMPOSE_BLOCK_TIME=${BLOCK_TIME:-$((4 * ${TEST_PACE:-1}))}
 report=$PWD/build/reports/compose.json
 rm -f "$report"
 ops/docker/images.sh build
+# The image has no checkout, so its command line has to carry the contracts.
+grep -qa forge-artifacts/FeeShareV3.sol/FeeShareV3.json build/images/op-node/bin/op-shared-sequencer ||
+  { echo "compose: the image of op-node lacks the contracts that registry share and claim need" >&2; exit 1; }
 bin/devnet compose down >/dev/null # of a run that was cut off
 trap 'bin/devnet compose down' EXIT
 if ! { bin/devnet compose up --chains "$chains" --operators "$operators" --followers "${FOLLOWERS:-1}" && bin/devnet compose smoke --report "$report"; }; then

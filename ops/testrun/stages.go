@@ -66,7 +66,7 @@ func extraStages(s suites) []stage {
 		{name: "build/release", lane: building, command: "ops/scripts/release.sh devnet >build/test/release || [ $? = 3 ]"},
 		{name: "build/packages", lane: building, needs: "build/contracts tools", command: "ops/install/test.sh prepare"},
 		{name: "build/clients", lane: building, after: "sdk", command: "ops/clients/test.sh prepare"},
-		{name: "build/images", lane: building, needs: "tools", command: "! command -v docker || ops/docker/images.sh binaries build/images"},
+		{name: "build/images", lane: building, needs: "build/contracts tools", command: "! command -v docker || ops/docker/images.sh binaries build/images"},
 		{name: "build/race/others", lane: building, command: withRace("go list -export -test ") + imports(s.concurrent, s.racyPatches) + " >/dev/null"},
 		{name: "fuzz", lane: building, needs: "build/contracts", command: "ops/scripts/fuzz.sh 300x unguided"}, // mostly linking
 
