@@ -95,6 +95,7 @@ func extraStages(s suites) []stage {
 	return append(all, []stage{
 		{name: "clients", needs: "build/clients build/devnet tools", after: "gateway", command: "ops/clients/test.sh run"},
 		{name: "clients/released", needs: "build/devnet", after: "sdk site clients", command: "ops/clients/released.sh"},
+		{name: "clients/documented", wide: true, needs: "build/devnet build/programs/others", after: "sdk site clients clients/released", command: "ops/clients/documented.sh"},
 		{name: "unit/race/others", needs: "build/contracts build/race/others", after: "build/programs", command: allBut(withRace(goTest()), s.concurrent, s.sequentialOthers, s.extra)},
 		{name: "op-geth/ours/race", needs: "build/race/others", command: raceTest + "-run " + names(s.racyPatches) + imports(s.racyPatches)},
 		{name: "op-geth/upstream", after: "build/go", command: goTest() + "-p 1 " + geth + "/trie/... " + geth + "/triedb/pathdb"},

@@ -1,60 +1,18 @@
 // Does what the guides say, each in an empty folder outside the checkout. ops/clients/test.sh runs this in the checkout's root,
 // with a node_modules into which npm has installed the SDK from git, and the URL of a devnet.
-import assert from 'node:assert/strict'
-import { execFile } from 'node:child_process'
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { test } from 'node:test'
-import { promisify } from 'node:util'
-import { scriptOf } from './examples.js'
+import { follow, guideIn } from './reader.js'
 
 const [fromGit, devnet] = process.argv.slice(2) as [string, string]
-const pinned = resolve('packages/gateway-e2e/node_modules')
 
 for (const page of ['README.md', 'docs/tutorial.md', 'docs/sync-calls.md']) {
   test(page, async (t) => {
     const text = readFileSync(page, 'utf8').replaceAll('http://127.0.0.1:7546', devnet)
-    // The README's example precedes its sections, whose commands build and test the project.
-    const { script, output } = scriptOf(page, page === 'README.md' ? text.split('\n## ')[0]! : text)
     const cwd = mkdtempSync(join(tmpdir(), 'page-'))
     t.after(() => rmSync(cwd, { recursive: true }))
-    const installs = /^npm install (.*)$/gm
-    for (const [, specs] of script.matchAll(installs)) for (const spec of specs!.split(' ')) install(cwd, spec)
-    const { stdout, stderr } = await promisify(execFile)('bash', ['-euc', script.replace(installs, ':')], { cwd, env: environment(cwd) })
-    // On a slow machine a bundle can be safe by the time that its state is read.
-    assert.equal(stdout.replaceAll(': safe', ': executed'), output, `${stderr}\nprinted:\n${stdout}\nexpected:\n${output}`)
+    await follow(page, guideIn(page, text), cwd, fromGit)
   })
-}
-
-/** A path whose directory exists. */
-function place(...parts: string[]): string {
-  const path = join(...parts)
-  mkdirSync(dirname(path), { recursive: true })
-  return path
-}
-
-/** Takes the SDK as npm has installed it from git, and other packages from our lockfile, so that their new versions break no run. */
-function install(folder: string, spec: string): void {
-  const modules = join(folder, 'node_modules')
-  const manifest = (dir: string) => JSON.parse(readFileSync(join(dir, 'package.json'), 'utf8'))
-  if (spec.startsWith('git+file:')) {
-    const sdk = '@op-shared-sequencer/sdk'
-    const { dependencies } = manifest(join(fromGit, sdk))
-    cpSync(join(fromGit, sdk), place(modules, sdk), { recursive: true })
-    for (const dependency of Object.keys(dependencies)) symlinkSync(join(fromGit, dependency), place(modules, dependency))
-    return
-  }
-  const [name, version] = spec.split(/(?!^)@/) as [string, string?]
-  const found = manifest(join(pinned, name))
-  if (version) assert.equal(version, found.version, `the page's version of ${name} is not the pinned one`)
-  symlinkSync(join(pinned, name), place(modules, name))
-  for (const [program, file] of Object.entries<string>(found.bin ?? {})) symlinkSync(join(pinned, name, file), place(modules, '.bin', program))
-}
-
-/** Has Foundry on the path, with a compiler that it need not download. */
-function environment(folder: string): NodeJS.ProcessEnv {
-  const solc = join(pinned, '../solc.sh')
-  const foundry = ['forge', 'cast'].map((tool) => join(pinned, `@foundry-rs/${tool}-${process.platform}-${process.arch.replace('x64', 'amd64')}/bin`))
-  return { PATH: [...foundry, process.env.PATH].join(':'), HOME: folder, FOUNDRY_SOLC: solc, FOUNDRY_OFFLINE: 'true', npm_config_update_notifier: 'false' }
 }

@@ -77,3 +77,32 @@ contract Front {
         (ok,) = proxy.call(abi.encodeCall(Counter.hit, ()));
     }
 }
+
+/// On chain 902, for the manual's examples.
+contract Stock {
+    error SoldOut(uint256 left);
+
+    uint256 public left = 3;
+
+    function take(uint256 count) external payable returns (uint256) {
+        if (count > left) revert SoldOut(left);
+        return left -= count;
+    }
+}
+
+/// On chain 901, with either router.
+contract Shop {
+    Stock immutable stock;
+
+    constructor(uint256 version, address stockOn902) {
+        stock = Stock(version == 1 ? First.at(902, stockOn902) : Sync.at(902, stockOn902));
+    }
+
+    function left() external view returns (uint256) {
+        return stock.left();
+    }
+
+    function buy(uint256 count) external returns (uint256) {
+        return stock.take(count);
+    }
+}

@@ -1,0 +1,67 @@
+// Finds the examples that send something in the manuals of all releases.
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { scriptOf } from '../examples.js'
+import { guideIn } from '../reader.js'
+
+export type Example = {
+  name: string
+  page: string
+  /** That of a code block, or `guide` for a page that is followed as a whole. */
+  language: string
+  code: string
+  /** The tree whose SDK or Go client runs it. */
+  tree: string
+}
+
+const sends: Record<string, RegExp> = {
+  ts: /\b(send|write|void)[A-Z]\w*\(/,
+  go: /\.Send\w+\(/,
+  sh: /\b(cast|bundle|intent) send\b|sharedseq_send/,
+}
+
+/** Their examples need more than a devnet, and other tests cover them. */
+const otherPages = [
+  'docs/install.md', // an installed set: ops/install/test.sh
+  'docs/operations.md', // the same in earlier releases
+  'docs/certificates.md', // a set that hands over, and a verifier on L1: apps.ts
+  'docs/testing.md', // the harness of the system tests
+]
+
+/** The tutorial of v0.1.2 gives one step in words. */
+function spelledOut(guide: string): string {
+  if (!guide.includes('compile it again as in step 2')) return guide
+  return guide.replace(/^node shop\.mjs$/m, `${guide.match(/^npx solcjs .*/m)![0]}\n$&`)
+}
+
+function examplesOf(page: string, text: string): Pick<Example, 'name' | 'language' | 'code'>[] {
+  const guide = guideIn(page, text)
+  if (/^npm install .*git\+file:/m.test(guide) && guide.includes('```text')) return [{ name: page, language: 'guide', code: spelledOut(guide) }]
+  return [...text.matchAll(/^```(\w*)\n(.*?)^```$/gms)]
+    .map(({ 1: language, 2: code, index }) => ({
+      name: `${page}:${text.slice(0, index).split('\n').length}`,
+      language: language === 'js' ? 'ts' : language!,
+      code: code!,
+    }))
+    .filter(({ language, code }) => sends[language]?.test(code))
+}
+
+/** Pairs each release's examples with its own SDK and with today's, but no code twice with the same one. Commands are today's. */
+export function findExamples(trees: string): Example[] {
+  const found = new Map<string, Example>()
+  for (const release of readdirSync(trees).sort().reverse()) {
+    const docs = readdirSync(join(trees, release, 'docs')).filter((name) => name.endsWith('.md'))
+    const pages = ['README.md', 'client/README.md', 'packages/sdk/README.md', 'packages/contracts/README.md', ...docs.map((name) => `docs/${name}`)]
+    for (const page of pages) {
+      const file = join(trees, release, page)
+      if (otherPages.includes(page) || !existsSync(file)) continue
+      for (const { name, language, code } of examplesOf(page, readFileSync(file, 'utf8'))) {
+        for (const sdk of language === 'sh' ? ['today'] : [release, 'today']) {
+          const key = sdk + (language === 'guide' ? scriptOf(page, code).script : code)
+          if (!found.has(key)) found.set(key, { name: `${release} ${name} with the programs of ${sdk}`, page, language, code, tree: join(trees, sdk) })
+        }
+      }
+    }
+  }
+  return [...found.values()]
+}
