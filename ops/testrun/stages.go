@@ -66,7 +66,7 @@ func extraStages(s suites) []stage {
 		{name: "build/release", lane: building, command: "ops/scripts/release.sh devnet >build/test/release || [ $? = 3 ]"},
 		{name: "build/packages", lane: building, needs: "build/contracts tools", command: "ops/install/test.sh prepare"},
 		{name: "build/clients", lane: building, after: "sdk", command: "ops/clients/test.sh prepare"},
-		{name: "build/images", lane: building, needs: "tools", command: "! command -v docker || ops/docker/images.sh binaries build/images"},
+		{name: "build/images", lane: building, needs: "build/contracts tools", command: "! command -v docker || ops/docker/images.sh binaries build/images"},
 		{name: "build/race/others", lane: building, command: withRace("go list -export -test ") + imports(s.concurrent, s.racyPatches) + " >/dev/null"},
 		{name: "fuzz", lane: building, needs: "build/contracts", command: "ops/scripts/fuzz.sh 300x unguided"}, // mostly linking
 
@@ -95,6 +95,7 @@ func extraStages(s suites) []stage {
 	return append(all, []stage{
 		{name: "clients", needs: "build/clients build/devnet tools", after: "gateway", command: "ops/clients/test.sh run"},
 		{name: "clients/released", needs: "build/devnet", after: "sdk site clients", command: "ops/clients/released.sh"},
+		{name: "clients/documented", wide: true, needs: "build/devnet build/programs/others", after: "sdk site clients clients/released", command: "ops/clients/documented.sh"},
 		{name: "unit/race/others", needs: "build/contracts build/race/others", after: "build/programs", command: allBut(withRace(goTest()), s.concurrent, s.sequentialOthers, s.extra)},
 		{name: "op-geth/ours/race", needs: "build/race/others", command: raceTest + "-run " + names(s.racyPatches) + imports(s.racyPatches)},
 		{name: "op-geth/upstream", after: "build/go", command: goTest() + "-p 1 " + geth + "/trie/... " + geth + "/triedb/pathdb"},

@@ -1,5 +1,6 @@
 import { type Client, type Hash, type Hex, type LocalAccount, numberToHex, withRetry } from 'viem'
 import { hashesOf, signedAgain, signingOf } from './again.js'
+import { warnOfBid } from './auction.js'
 import { verifyExecution } from './certificates.js'
 import { BundleExpiryError, BundleFormError, BundleNotExecutedError, RateLimitError, WaitForBundleTimeoutError } from './errors.js'
 import { expiryOf } from './expiry.js'
@@ -7,6 +8,7 @@ import { checkOptions } from './input.js'
 import type { Trust } from './proofs.js'
 import type { ErrorsAbi } from './revert.js'
 import {
+  fromRpcAuctionBid,
   fromRpcBundleStatus,
   fromRpcOperators,
   fromRpcSimulation,
@@ -18,6 +20,7 @@ import {
 } from './rpc.js'
 import { markShown } from './shown.js'
 import type {
+  AuctionBid,
   Bundle,
   BundleStatus,
   Operators,
@@ -37,6 +40,20 @@ export type SendBundleReturnType = {
 }
 
 /**
+ * All that `sendBundle` returns. Its declared type stays as programs know it, so name this one to read the bid.
+ *
+ * @example
+ * const { auction }: SentBundle = await client.sendBundle(bundle)
+ */
+export type SentBundle = SendBundleReturnType & {
+  /**
+   * Set where bundles are auctioned. Sending runs nothing, so it has only what the last sender is sure to pay: direct
+   * transfers to the fee recipients, and priority fees on 21,000 gas a transaction. `simulateBundle` has the whole bid.
+   */
+  auction?: AuctionBid | undefined
+}
+
+/**
  * Sends a bundle, to be executed on all its chains in one slot, in order, or on none. Sending
  * the same bundle with the same `expirySlot` again changes nothing. Without one the node works
  * it out when the bundle arrives, and a later slot makes it another bundle, with another hash:
@@ -50,11 +67,11 @@ export async function sendBundle(client: Client, bundle: Bundle): Promise<SendBu
   const signing = signingOf(bundle)
   if (!signing) return sendAsItIs(client, bundle)
   markShown(bundle)
-  const { counted } = signing
+  const { extensible } = signing
   const send = async (changed: Bundle) => {
     const marked = await signedAgain(changed, (slots) => expiryOf(client, slots))
     // Once an operator may have it, a new last slot would bring it back after it has failed or was cancelled.
-    Object.assign(signing, { counted: undefined, sentUntil: marked.expirySlot })
+    Object.assign(signing, { extensible: false, sentUntil: marked.expirySlot })
     const sent = await sendAsItIs(client, marked)
     Object.assign(signing.hashes, hashesOf(marked).slice(0, signing.hashes.length))
     return sent
@@ -63,18 +80,18 @@ export async function sendBundle(client: Client, bundle: Bundle): Promise<SendBu
   try {
     return await send(asSigned ? ({ ...bundle, expirySlot: signing.sentUntil ?? bundle.expirySlot } as Bundle) : bundle)
   } catch (error) {
-    // Slots that the program has only counted begin when it sends.
-    if (!(error instanceof BundleExpiryError) || !counted || !asSigned) throw error
-    signing.counted = counted
-    return send({ ...bundle, expirySlot: undefined, ...counted })
+    // A program that has set no deadline gets the default slots from when it sends.
+    if (!(error instanceof BundleExpiryError) || !extensible || !asSigned) throw error
+    signing.extensible = true
+    return send({ ...bundle, expirySlot: undefined })
   }
 }
 
-async function sendAsItIs(client: Client, bundle: Bundle): Promise<SendBundleReturnType> {
+async function sendAsItIs(client: Client, bundle: Bundle): Promise<SentBundle> {
   const args = [toRpcBundle(bundle)] satisfies [unknown]
   markShown(bundle)
   const { retryCount = 3, retryDelay = 150 } = client.transport
-  const { bundleHash, expirySlot } =
+  const { bundleHash, expirySlot, auction } =
     bundle.expirySlot !== undefined
       ? await request(client, 'sharedseq_sendBundle', args)
       : await withRetry(() => request(client, 'sharedseq_sendBundle', args, { retryCount: 0 }), {
@@ -83,7 +100,9 @@ async function sendAsItIs(client: Client, bundle: Bundle): Promise<SendBundleRet
           delay: ({ count }) => retryDelay * 2 ** count,
           retryCount,
         })
-  return { bundleHash, expirySlot: BigInt(expirySlot) }
+  const bid = auction && fromRpcAuctionBid(auction)
+  warnOfBid(bid)
+  return { bundleHash, expirySlot: BigInt(expirySlot), ...(bid && { auction: bid }) }
 }
 
 /**
@@ -97,7 +116,9 @@ export async function simulateBundle(client: Client, bundle: Bundle, options: Si
   checkOptions('simulateBundle', options, ['trace'])
   const wire = toRpcBundle(await signedAgain(bundle, (slots) => expiryOf(client, slots)))
   markShown(bundle)
-  return fromRpcSimulation(await request(client, 'sharedseq_simulateBundle', options.trace ? [wire, { trace: true }] : [wire]), wire)
+  const simulation = fromRpcSimulation(await request(client, 'sharedseq_simulateBundle', options.trace ? [wire, { trace: true }] : [wire]), wire)
+  warnOfBid(simulation.auction)
+  return simulation
 }
 
 /** The text whose EIP-191 signature by a sender of the bundle cancels it. */
