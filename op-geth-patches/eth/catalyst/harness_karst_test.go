@@ -174,6 +174,7 @@ type opNode struct {
 // opNodeOptions change a node before it starts.
 type opNodeOptions struct {
 	config   *params.ChainConfig // default opConfig
+	dir      string              // default: in memory
 	eth      func(*ethconfig.Config)
 	register func(*node.Node, *eth.Ethereum)
 }
@@ -188,7 +189,7 @@ func startOpNode(t testing.TB, o opNodeOptions) *opNode {
 	jwtFile := filepath.Join(t.TempDir(), "jwt.hex")
 	require.NoError(t, os.WriteFile(jwtFile, []byte(hexutil.Encode(n.jwt[:])), 0o600))
 	stack, err := node.New(&node.Config{
-		Name: "op", AuthAddr: "127.0.0.1", JWTSecret: jwtFile, HTTPHost: "127.0.0.1", HTTPModules: []string{"eth"},
+		Name: "op", DataDir: o.dir, AuthAddr: "127.0.0.1", JWTSecret: jwtFile, HTTPHost: "127.0.0.1", HTTPModules: []string{"eth"},
 		P2P: p2p.Config{NoDiscovery: true, NoDial: true},
 	})
 	require.NoError(t, err)
