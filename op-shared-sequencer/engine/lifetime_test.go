@@ -237,6 +237,12 @@ func TestConcurrency(t *testing.T) {
 func TestIPC(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, enginetest.NewChain(901, 1), fronts[0].new)
+	r.e = r.ipc()
+	r.seal(r.open())
+}
+
+func (r *rig) ipc() engine.Engine {
+	t := r.test
 	path := filepath.Join(t.TempDir(), "g.ipc")
 	l, err := net.Listen("unix", path)
 	require.NoError(t, err)
@@ -245,6 +251,5 @@ func TestIPC(t *testing.T) {
 	served := make(chan struct{})
 	go func() { defer close(served); handler.ServeListener(l) }()
 	t.Cleanup(func() { l.Close(); <-served })
-	r.e = r.dial(path)
-	r.seal(r.open())
+	return r.dial(path)
 }
