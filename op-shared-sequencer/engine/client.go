@@ -60,7 +60,8 @@ type Client struct {
 	rpc   *transport
 	api   *sources.EngineAPIClient // newPayload and forkchoiceUpdated, with versions by fork
 
-	maxTxs int // in one call of sessionExecute
+	maxTxs int           // in one call of sessionExecute
+	places chan struct{} // has an element for each Passive session
 }
 
 var _ Engine = (*Client)(nil)
@@ -107,6 +108,7 @@ func Dial(ctx context.Context, logger log.Logger, cfg *rollup.Config, addr strin
 					rpc:    t,
 					api:    sources.NewEngineAPIClient(t, log.NewLogger(log.DiscardHandler()), cfg), // it would format all transactions, at any level
 					maxTxs: maxCallTxs,
+					places: make(chan struct{}, passivePlaces),
 				}, nil
 			}
 			t.Close()
@@ -198,22 +200,21 @@ func (c *Client) wrap(what string, err error) error {
 	return fmt.Errorf("chain %s: %s: %w", c.chain, what, err)
 }
 
-func (c *Client) Open(ctx context.Context, parent eth.BlockID, attrs *eth.PayloadAttributes) (Session, error) {
+func (c *Client) open(ctx context.Context, parent eth.BlockID, attrs *eth.PayloadAttributes) (*clientSession, error) {
 	if attrs == nil {
-		return nil, fmt.Errorf("chain %s: open on %s: %w: none given", c.chain, parent, ErrInvalidAttributes)
+		return nil, fmt.Errorf("%w: none given", ErrInvalidAttributes)
 	}
-	what := func() string { return fmt.Sprintf("open on %s", parent) }
 	var opened wireOpened
 	if err := c.rpc.CallContext(ctx, &opened, "engine_sessionOpen", parent.Hash, attrs); err != nil {
 		if errorCode(err) == codeUnknownSession { // the engine is stopping
 			err = fmt.Errorf("%w: %w", ErrUnavailable, err)
 		}
-		return nil, c.wrap(what(), err)
+		return nil, err
 	}
-	s := &clientSession{c: c, id: opened.ID}
-	fail := func(err error) (Session, error) {
+	s := &clientSession{c: c, id: opened.ID, vacate: func() {}}
+	fail := func(err error) (*clientSession, error) {
 		s.Discard(ctx) //nolint:errcheck // it expires
-		return nil, c.wrap(what(), err)
+		return nil, err
 	}
 	if err := opened.Status.check(parent, attrs); err != nil {
 		return fail(err)

@@ -35,6 +35,7 @@ type clientSession struct {
 	header Header
 	closed atomic.Bool
 	seen   seenTxs
+	vacate func() // gives its place back
 
 	changes atomic.Uint64 // counts the beginnings and the ends of calls that may change the block
 	sender  atomic.Pointer[knownAccount]
@@ -396,7 +397,10 @@ func (s *clientSession) Seal(ctx context.Context) (*eth.ExecutionPayloadEnvelope
 
 func (s *clientSession) Discard(ctx context.Context) error {
 	s.closed.Store(true)
-	err := s.c.rpc.CallContext(ctx, nil, "engine_sessionDiscard", s.id)
+	_, err := seeThrough(ctx, func(ctx context.Context) (any, error) {
+		defer s.vacate() // the engine answers once the session's last call has ended
+		return nil, s.c.rpc.CallContext(ctx, nil, "engine_sessionDiscard", s.id)
+	}, nil)
 	if err == nil || errors.Is(err, ErrSessionClosed) {
 		return nil
 	}
