@@ -118,7 +118,8 @@ func current(c *chains.Status, agreed eth.BlockID, builtOn bool) bool {
 // servesBatchers says whether this node has a chain's agreed blocks, and will get the next ones or has some left to post.
 // Whether the chain can be built on does not count: one that has reached max-safe-lag needs its batcher to go on.
 func servesBatchers(a *cometbft.Status, c *chains.Status, agreed uint64, now time.Time) bool {
-	if !a.Running || c.Reason.Cause == chains.EngineFault || c.Head.Number+activeLag < agreed {
+	broken := c.Reason.Cause == chains.EngineFault || c.Reason.Cause == chains.Contradicted
+	if !a.Running || broken || c.Head.Number+activeLag < agreed {
 		return false
 	}
 	if !a.Quorum.Lost {

@@ -38,13 +38,29 @@ func (w *clockWatch) run(ctx context.Context, l1 *l1Access, status func() []chai
 			w.clock.SawL1(time.Unix(int64(head.Time), 0))
 		}
 		_ = w.troubles.Written(clockFile, w.file.Save())
-		for what, text := range clockTroubles(w.clock.Now(), w.clock.Status(), status()) {
+		all := status()
+		w.reportAhead(all)
+		for what, text := range clockTroubles(w.clock.Now(), w.clock.Status(), all) {
 			switch changed := w.troubles.Report(trouble.Clock, what, text); {
 			case changed && text != "":
 				w.log.Warn("Trouble with the clock", "reason", text)
 			case changed:
 				w.log.Info("Trouble with the clock is over", "what", what)
 			}
+		}
+	}
+}
+
+// reportAhead names the chains whose owners have put them ahead of the clock.
+func (w *clockWatch) reportAhead(all []chains.Status) {
+	for _, c := range all {
+		text := ""
+		if c.Member && c.Ahead {
+			text = fmt.Sprintf("chain %s is ahead of the clock, and gets no blocks until %s: its batcher key has posted blocks with future timestamps, "+
+				"or its genesis is that late. The other chains go on. Tell its owner", c.Chain, unixText(c.Head.Time))
+		}
+		if w.troubles.Report(trouble.ChainAhead, c.Chain.String(), text) && text != "" {
+			w.log.Warn("Chain is ahead of the clock", "reason", text)
 		}
 	}
 }
@@ -64,7 +80,7 @@ func clockTroubles(now time.Time, s steadyclock.Status, all []chains.Status) map
 	}
 	var newest uint64
 	for _, c := range all {
-		if c.Member && time.Unix(int64(c.Head.Time), 0).Sub(now) > time.Duration(c.BlockTime)*time.Second+maxBlockLead {
+		if c.Member && !c.Ahead && time.Unix(int64(c.Head.Time), 0).Sub(now) > time.Duration(c.BlockTime)*time.Second+maxBlockLead {
 			newest = max(newest, c.Head.Time)
 		}
 	}

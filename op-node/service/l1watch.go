@@ -136,7 +136,7 @@ func (w *l1Watch) originFaults(found map[l1Fault]string, seen *l1Seen) {
 	var halts uint64
 	var behind, stale, old, halted bool
 	for _, c := range seen.chains {
-		if !c.Member || c.Head.Hash == (common.Hash{}) {
+		if !c.Member || c.Ahead || c.Head.Hash == (common.Hash{}) {
 			continue
 		}
 		n := w.cfg.Nodes[c.Chain.ID()]

@@ -11,7 +11,7 @@ import (
 const Slow Cause = "slow"
 
 // AllCauses are all there are.
-func AllCauses() []Cause { return append(Causes[:], Slow) }
+func AllCauses() []Cause { return append(Causes[:], Slow, Contradicted) }
 
 var slowReason = Because(Slow, "its execution client is too slow, so its blocks are built in the background")
 

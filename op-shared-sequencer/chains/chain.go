@@ -13,6 +13,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/lineup"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/contradiction"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
@@ -136,6 +137,7 @@ type Chain struct {
 	lease      *Lease         // nil: nobody works on the chain
 	unsettled  obstacle       // what the reconciler could not bring in line
 	derived    []derivedBlock // to be compared with agreed ones
+	replacing  replacement
 	still      standstill
 	trouble    engineTrouble
 	failures   int           // slots that failed because of the chain, since it was last in one that did not
@@ -163,6 +165,12 @@ type Position struct {
 
 // Next is the timestamp of the chain's next block.
 func (p *Position) Next() sequence.Slot { return sequence.Slot(p.Head.Time + p.Rollup.BlockTime) }
+
+// Ahead says whether the head is in the future, and the set has not put it there.
+func (p *Position) Ahead() bool {
+	_, agreed, _ := p.env.Ledger.Head(p.ID)
+	return (&lineup.Chain{Head: p.Head.Time, Agreed: agreed}).Ahead(p.env.Clock.Now())
+}
 
 // Driver is the chain's driver, nil while no virtual node runs. Who has no lease only reads from it.
 func (c *Chain) Driver() *Driver {

@@ -73,6 +73,7 @@ type Driver struct {
 	chain   *Chain
 	parts   Parts
 	emitter event.Emitter
+	gaining atomic.Bool // see GainsOnL1
 
 	mu    sync.Mutex
 	state driverState
@@ -116,6 +117,7 @@ func (d *Driver) AttachEmitter(em event.Emitter) { d.emitter = em }
 // OnEvent runs on the driver's event loop: it must not block, and must not call the
 // engine controller, which may be emitting under its lock.
 func (d *Driver) OnEvent(_ context.Context, ev event.Event) bool {
+	d.chain.trackReplacement(ev, d.Head()) // Head takes no lock
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	blockTime := time.Duration(d.parts.Rollup.BlockTime) * time.Second
@@ -150,6 +152,18 @@ func (d *Driver) snapshot() driverState {
 
 // Head is the block that the chain's next one goes on.
 func (d *Driver) Head() eth.L2BlockRef { return d.parts.Controller.UnsafeL2HeadSeen() }
+
+// GainsOnL1 says whether the chain's last two agreed blocks each took a new L1 origin, which is as fast as any chain can.
+func (d *Driver) GainsOnL1() bool { return d.gaining.Load() }
+
+// Overtaken says whether derivation has taken the chain away from a block, or is about to.
+func (d *Driver) Overtaken(parent eth.BlockID) bool {
+	state, head := d.snapshot(), d.Head()
+	if state.deriving || state.localSafe.Number > parent.Number || d.chain.unfollowed().stuck() {
+		return true
+	}
+	return head.ID() != parent && head.Hash == state.derived && state.derived != (common.Hash{})
+}
 
 // Resets counts the confirmed resets of this driver.
 func (d *Driver) Resets() int { return d.snapshot().resets }
@@ -228,6 +242,7 @@ func (d *Driver) Deliver(env *eth.ExecutionPayloadEnvelope, ref eth.L2BlockRef, 
 	}
 	d.parts.Gossip.Gossip(env)
 	defer d.parts.Gossip.Clear()
+	d.gaining.Store(d.Head().SequenceNumber == 0 && ref.SequenceNumber == 0)
 	err := d.parts.Controller.ProcessPayload(d.parts.Ctx, env, ref, d.chain.env.Clock.Now())
 	switch {
 	case err == nil:

@@ -25,6 +25,7 @@ type driverState struct {
 
 	deriving bool        // derivation builds blocks on this chain itself
 	deriveOn common.Hash // the parent it builds on
+	derived  common.Hash // the last block that it has built
 
 	unsafe    eth.L2BlockRef // as the driver last said; what is built on is the controller's
 	localSafe eth.L2BlockRef
@@ -73,6 +74,7 @@ func (s *driverState) observe(ev event.Event, now time.Time, blockTime time.Dura
 		}
 	case opengine.PayloadSuccessEvent: // only derivation's own blocks
 		s.deriving = false
+		s.derived = x.Ref.Hash
 	case opengine.ForkchoiceUpdateEvent:
 		// When the replacement of a denied block already exists, the build is dropped
 		// for a consolidation and no payload event follows. The next forkchoice on

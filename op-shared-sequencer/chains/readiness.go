@@ -91,12 +91,17 @@ type observation struct {
 	left     string  // why the reconciler could not bring them there
 	quorum   bool    // enough operators can build on the chain
 	failures bool    // it is on probation
+
+	unfollowed replacement
 }
 
 // reason says why the chain cannot be built on. It is the one place where that is decided.
 func (o *observation) reason() Reason {
 	if !o.member {
 		return Reason{Cause: NotMember}
+	}
+	if o.unfollowed.stuck() {
+		return o.unfollowed.reason()
 	}
 	if o.driver == nil {
 		return Reason{Cause: NoDriver}
@@ -130,7 +135,7 @@ func engineFault(err error) Reason { return Because(EngineFault, "its engine fai
 // observe looks at the chain for whoever has a lease of it: everything else is in line, or will be. It changes
 // nothing and waits for nothing: neither for an engine, nor for L1, nor for what the chain's driver is at.
 func (c *Chain) observe(d *Driver) observation {
-	o := observation{now: c.env.Clock.Now(), member: true, fault: c.engineError(), inLine: true, quorum: true}
+	o := observation{now: c.env.Clock.Now(), member: true, fault: c.engineError(), inLine: true, quorum: true, unfollowed: c.unfollowed()}
 	if d != nil {
 		// The state last: a reset after the head was read is seen.
 		o.head = d.Head()
@@ -199,6 +204,10 @@ type Status struct {
 	Overdue string
 	// Lacking names the operators that cannot build a chain that is behind, and what each lacks. "" if there are none.
 	Lacking string
+	// Ahead says that the head is in the future, and that the set has not put it there.
+	Ahead bool
+	// Unfollowed is how many blocks L1 has replaced that the client cannot take back.
+	Unfollowed uint64
 }
 
 // Status says how the chain is doing. why is why it is not built on.
@@ -209,7 +218,9 @@ func (c *Chain) Status(why Reason) Status {
 		at := d.snapshot()
 		out.Head, out.Unsafe, out.LocalSafe, out.Safe, out.Finalized = d.Head(), at.unsafe, at.localSafe, at.safe, at.finalized
 		out.DerivedFrom = at.derivedFrom
+		out.Ahead = (&Position{Chain: c, Head: out.Head}).Ahead()
 	}
+	out.Unfollowed = c.unfollowed().blocks
 	out.WindowUsed = c.window().share()
 	if err := c.Overdue(); err != nil && out.Member {
 		out.Overdue = err.Error()

@@ -48,6 +48,7 @@ func (c *Chain) Reconcile(ctx context.Context) (settled bool) {
 	}
 	c.compareDerived(ctx, d)
 	c.resetIfOrphaned(ctx, d)
+	c.forgetOrphanedReplacement(ctx, d)
 	o := c.observe(d)
 	if !o.reason().Ready() {
 		c.mendEngine()

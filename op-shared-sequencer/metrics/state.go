@@ -214,7 +214,7 @@ func (s *state) read(src *Sources) {
 		}
 		if src.Contradictions != nil {
 			recent, _ := src.Contradictions(c.Chain)
-			s.contradicted.WithLabelValues(c.Chain.String()).Set(float64(recent.Blocks))
+			s.contradicted.WithLabelValues(c.Chain.String()).Set(float64(recent.Blocks + c.Unfollowed))
 			s.split.WithLabelValues(c.Chain.String()).Set(float64(len(recent.Split)))
 		}
 	}

@@ -51,6 +51,9 @@ func newAttendance(all []*chains.Chain, cfg *Config, clk clock.Clock, l log.Logg
 	return a
 }
 
+// lasting are the causes that no chain waits for.
+var lasting = []chains.Cause{chains.SwitchedOff, chains.SafeLag, chains.Contradicted}
+
 // look locks the table and brings it up to date. It waits for no client.
 func (a *attendance) look() (unlock func()) {
 	a.mu.Lock()
@@ -61,13 +64,16 @@ func (a *attendance) look() (unlock func()) {
 		if a.why[c.ID] = why; why.Cause == chains.NotMember {
 			continue
 		}
-		m := lineup.Chain{ID: c.ID, Head: at.Head.Time, BlockTime: c.Rollup.BlockTime, Ready: why.Ready()}
+		_, logged, _ := a.ledger.Head(c.ID)
+		m := lineup.Chain{ID: c.ID, Head: at.Head.Time, Agreed: logged, BlockTime: c.Rollup.BlockTime, Ready: why.Ready()}
 		if m.Ready {
 			a.ready = append(a.ready, at)
 		} else {
-			_, logged, _ := a.ledger.Head(c.ID)
-			m.Head = cmp.Or(logged, m.Head, c.Rollup.Genesis.L2Time)
-			m.Off = c.Aside() || why.Cause == chains.SwitchedOff || why.Cause == chains.SafeLag
+			m.Deriving = why.Cause == chains.Deriving
+			if !m.Deriving {
+				m.Head = cmp.Or(logged, m.Head, c.Rollup.Genesis.L2Time)
+			}
+			m.Off = c.Aside() || slices.Contains(lasting, why.Cause)
 			m.Busy = why == chains.Reason{Cause: chains.CatchingUp}
 		}
 		members = append(members, m)
@@ -83,9 +89,9 @@ func (a *attendance) Hear(reports []lineup.Report) {
 	a.table.Hear(reports)
 }
 
-func (a *attendance) Ended(r lineup.Round) {
+func (a *attendance) Ended(r lineup.Round) (excused bool) {
 	defer a.look()()
-	a.table.Ended(r)
+	return a.table.Ended(r)
 }
 
 // heard is Hear for a rotation that reports only a quorum's chains, nil if it knows none. They make one row.
@@ -138,8 +144,8 @@ func (a *attendance) l1Source() sequencing.L1Blocks {
 	return nil
 }
 
-// Ready implements slots.Lineup, as do the next ones. It also has the other chains mended.
-func (a *attendance) Ready() (ready []chains.Position) {
+// buildable returns the chains that this operator's votes list. It also has the other chains mended.
+func (a *attendance) buildable() (ready []chains.Position) {
 	for _, c := range a.chains {
 		switch at, why := c.JointReadiness(nil); {
 		case why.Ready():
@@ -149,6 +155,12 @@ func (a *attendance) Ready() (ready []chains.Position) {
 		}
 	}
 	return ready
+}
+
+// Ready implements slots.Lineup, as do the next ones. Slots go by these chains for the time and for L1 origins, so it leaves out
+// those that are ahead of the clock.
+func (a *attendance) Ready() []chains.Position {
+	return slices.DeleteFunc(a.buildable(), func(p chains.Position) bool { return p.Ahead() })
 }
 
 func (a *attendance) GraceOver(c *chains.Chain) bool {
@@ -198,7 +210,7 @@ func (a *attendance) goingOn(sl *slots.Slot) (going []sequence.ChainID, seal boo
 type nextSlot struct {
 	lineup.Choice
 	at      []chains.Position // of its chains
-	newest  sequence.Slot     // that any chain builds next
+	newest  sequence.Slot     // that any chain builds next, unless it is ahead of the clock
 	waitFor string            // the chains that are not ready, for people
 }
 
@@ -206,13 +218,16 @@ func (a *attendance) choose(leads bool) nextSlot {
 	unlock := a.look()
 	next := nextSlot{Choice: a.table.Choose(leads), waitFor: a.reportLeftOut()}
 	for _, p := range a.ready {
-		if next.newest = max(next.newest, p.Next()); slices.Contains(next.Chains, p.ID) {
+		if !p.Ahead() {
+			next.newest = max(next.newest, p.Next())
+		}
+		if slices.Contains(next.Chains, p.ID) {
 			next.at = append(next.at, p)
 		}
 	}
 	amiss := len(a.ready) < len(a.chains)
 	if unlock(); amiss {
-		a.Ready() // has them mended
+		a.buildable() // has them mended
 	}
 	return next
 }

@@ -31,7 +31,7 @@ func (w *originWatch) sealed(r *slots.Report) {
 				behind, ahead = ahead, behind
 			}
 			if _, again := w.apart[pair]; again {
-				w.report(pair, fmt.Sprintf("chain %s has an older L1 origin than chain %s, so bundles over both wait, and so do new deposits of chain %s: "+
+				w.report(pair, fmt.Sprintf("chain %s has an older L1 origin than chain %s, so bundles over both wait, and so may new deposits of chain %s: "+
 					"they resume when chain %s has caught up. If that does not happen, check its view of L1", behind, ahead, ahead, behind))
 			}
 			w.apart[pair] = r.Slot

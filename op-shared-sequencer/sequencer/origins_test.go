@@ -305,3 +305,16 @@ func TestOriginsOfLongBlocksFollowL1(t *testing.T) {
 		})
 	}
 }
+
+// A chain returns with an L1 origin that is 25 minutes old. The other one takes its deposits on time, and they still meet.
+func TestOldOriginDelaysNoDeposits(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.originsApart(12, 125, w.b())
+		w.start()
+		for range 150 {
+			w.run(time.Second)
+			require.LessOrEqual(t, uint64(w.now()), w.l1.time(w.a().head().L1Origin.Number+1)+4)
+		}
+		require.Equal(t, w.a().head().L1Origin, w.b().head().L1Origin)
+	})
+}

@@ -99,7 +99,7 @@ func (s *Sequencer) nextOfSlot() (time.Time, bool) {
 // Ready names the chains that can be built on here.
 func (s *Sequencer) Ready() []sequence.ChainID {
 	out := []sequence.ChainID{}
-	for _, p := range s.attendance.Ready() {
+	for _, p := range s.attendance.buildable() {
 		out = append(out, p.ID)
 	}
 	return out
@@ -294,7 +294,7 @@ func (s *Sequencer) build(ctx context.Context, base common.Hash, asked <-chan st
 	if err != nil {
 		return nil, err
 	}
-	if sl != nil && !from.OnCandidate && sl.Troubled() && sl.Void(ctx) != "" {
+	if sl != nil && !from.OnCandidate && sl.Hopeless(ctx) {
 		sl, from.Before = nil, nil // its chains begin anew; Commit says so
 	}
 	if sl == nil {
@@ -307,7 +307,7 @@ func (s *Sequencer) build(ctx context.Context, base common.Hash, asked <-chan st
 			ctx, cancel = context.WithTimeout(ctx, next.Until.Sub(s.clock.Now()))
 			defer cancel()
 		}
-		s.bundles.Advance(next.newest) // a chain that catches up does not take the set back in time
+		s.bundles.Advance(max(next.Slot, next.newest)) // a chain that catches up does not take the set back in time
 		sl = slots.New(s.slots, next.at)
 		from.Seal = from.Seal || next.Try
 	}

@@ -36,11 +36,11 @@ func (m machine) Propose(ctx context.Context, ready []sequence.ChainID) (*sequen
 
 func (m machine) Hear(reports []lineup.Report) { m.Driven.(lineup.Listener).Hear(reports) }
 
-func (m machine) Ended(r lineup.Round) {
+func (m machine) Ended(r lineup.Round) (excused bool) {
 	if m.o.s.without.isolation {
 		r.Lost = nil
 	}
-	m.Driven.(lineup.Listener).Ended(r)
+	return m.Driven.(lineup.Listener).Ended(r)
 }
 
 // Follow scales the limits down, further than a set could agree on.

@@ -106,7 +106,7 @@ func (sl *Slot) checkOmissions(lineup Lineup) error {
 
 // mayDefer says whether the slot may go on without one of its chains.
 func (sl *Slot) mayDefer(lineup Lineup, b *block) bool {
-	return lineup.GraceOver(b.Chain) || !lineup.Together(sl.IDs())
+	return b.overtaken() || lineup.GraceOver(b.Chain) || !lineup.Together(sl.IDs())
 }
 
 // newest is the slot that the chain furthest ahead builds next.
@@ -233,12 +233,17 @@ func differences(ours, theirs sequence.Opening) (fields []string) {
 // reorg took the L1 origin of one of its blocks, derivation has gone another way, or its
 // parent was invalidated.
 func (sl *Slot) Void(ctx context.Context) string {
+	return sl.void(ctx, func(*block) bool { return true })
+}
+
+// void is Void, where a block that derivation has made counts only if the slot needs its own.
+func (sl *Slot) void(ctx context.Context, needs func(*block) bool) string {
 	for _, b := range sl.blocks {
 		d := b.Chain.Driver()
 		if d == nil {
 			continue
 		}
-		if safe := d.LocalSafe(); safe.Number > b.opening.ParentNumber {
+		if safe := d.LocalSafe(); safe.Number > b.opening.ParentNumber && needs(b) {
 			return fmt.Sprintf("chain %s: derivation has made block %s in its place", b.ID, safe)
 		}
 		if denied, err := d.Denied(); err == nil && denied != nil && *denied <= b.opening.ParentNumber && d.LocalSafe().Number < *denied {

@@ -34,7 +34,8 @@ func (l leasing) lease(ctx context.Context, sl *Slot) (_ context.Context, releas
 		for _, b := range sl.blocks {
 			if b.lease == nil {
 				b.err = sl.take(b, cancel)
-				waits = waits || errors.Is(b.err, errBusy) || errors.Is(b.err, errMoved)
+				soon := errors.Is(b.err, errBusy) || errors.Is(b.err, errMoved)
+				waits = waits || soon && !b.overtaken()
 			}
 		}
 		if !waits || ctx.Err() != nil || !clock.Now().Before(deadline) {

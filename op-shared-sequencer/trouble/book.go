@@ -49,11 +49,20 @@ const (
 	SlowChain Kind = "slow_chain"
 	// Signer: the remote signer of a key does not sign.
 	Signer Kind = "signer"
+	// ChainAhead: L1 has blocks of a chain whose timestamps are in the future, so the chain pauses until then.
+	ChainAhead Kind = "chain_ahead"
+	// Gateway: the client behind a chain's gateway does not answer.
+	Gateway Kind = "gateway"
+	// Certificate: the TLS certificate expires soon, or its renewal cannot be read.
+	Certificate Kind = "certificate"
 )
 
 // Kinds are all there are. Each has an alert.
 func Kinds() []Kind {
-	return []Kind{Disk, L1, SecondClient, Behind, Upgrade, External, Registry, Signing, Endpoint, Beacon, Derivation, Relay, Relayer, Origins, Clock, SlowChain, Signer}
+	return []Kind{
+		Disk, L1, SecondClient, Behind, Upgrade, External, Registry, Signing, Endpoint, Beacon, Derivation, Relay, Relayer, Origins, Clock, SlowChain, Signer,
+		ChainAhead, Gateway, Certificate,
+	}
 }
 
 // noAnswer is the reason that Answered gives.

@@ -373,6 +373,27 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the client of chain {{ $labels.what }} is slow, so bundles that need it wait"
           runbook_url: docs/runbook.md#chainslow
+      - alert: ChainAhead
+        expr: op_shared_sequencer_trouble{kind="chain_ahead"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: chain {{ $labels.what }} is ahead of the clock, and gets no blocks meanwhile"
+          runbook_url: docs/runbook.md#chainahead
+      - alert: GatewayDown
+        expr: op_shared_sequencer_trouble{kind="gateway"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: the client behind the gateway of chain {{ $labels.what }} does not answer"
+          runbook_url: docs/runbook.md#gatewaydown
+      - alert: CertificateExpires
+        expr: op_shared_sequencer_trouble{kind="certificate"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: its TLS certificate expires soon, or its renewal cannot be read"
+          runbook_url: docs/runbook.md#certificateexpires
       - alert: RelayWaits
         expr: op_shared_sequencer_trouble{kind="relay"} == 1
         for: 5m

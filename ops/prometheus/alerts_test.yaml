@@ -735,6 +735,45 @@ tests:
             exp_annotations:
               summary: 'a:7300: the client of chain 901 is slow, so bundles that need it wait'
               runbook_url: docs/runbook.md#chainslow
+  - name: ChainAhead
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_trouble{instance="a:7300", job="op-node", kind="chain_ahead", what="901"}', values: '_x40 1x60'}
+    alert_rule_test:
+      - {eval_time: 10m30s, alertname: ChainAhead, exp_alerts: []}
+      - eval_time: 13m
+        alertname: ChainAhead
+        exp_alerts:
+          - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", kind: "chain_ahead", what: "901"}
+            exp_annotations:
+              summary: 'a:7300: chain 901 is ahead of the clock, and gets no blocks meanwhile'
+              runbook_url: docs/runbook.md#chainahead
+  - name: GatewayDown
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_trouble{instance="a:7300", job="op-node", kind="gateway", what="901"}', values: '_x40 1x60'}
+    alert_rule_test:
+      - {eval_time: 10m30s, alertname: GatewayDown, exp_alerts: []}
+      - eval_time: 13m
+        alertname: GatewayDown
+        exp_alerts:
+          - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", kind: "gateway", what: "901"}
+            exp_annotations:
+              summary: 'a:7300: the client behind the gateway of chain 901 does not answer'
+              runbook_url: docs/runbook.md#gatewaydown
+  - name: CertificateExpires
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_trouble{instance="a:7300", job="op-node", kind="certificate", what="tls"}', values: '_x40 1x60'}
+    alert_rule_test:
+      - {eval_time: 10m30s, alertname: CertificateExpires, exp_alerts: []}
+      - eval_time: 13m
+        alertname: CertificateExpires
+        exp_alerts:
+          - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", kind: "certificate", what: "tls"}
+            exp_annotations:
+              summary: 'a:7300: its TLS certificate expires soon, or its renewal cannot be read'
+              runbook_url: docs/runbook.md#certificateexpires
   - name: RelayWaits
     interval: 15s
     input_series:

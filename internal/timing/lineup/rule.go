@@ -17,7 +17,9 @@ const (
 	retryAfter = 2500 * time.Millisecond
 )
 
-func (c *chain) lateBeside(other *chain) bool { return c.next()+lateBy <= other.Head }
+func (t *Table) lateBeside(c, other *chain) bool {
+	return c.next()+lateBy <= other.Head && !t.ahead(other)
+}
 
 // A reading says whether a row contains a chain.
 type reading func(r *row, c *chain) bool
@@ -90,9 +92,12 @@ func (t *Table) expected(c *chain) bool { return !c.Ready && !t.inEffect(c.lacke
 // live returns the chains of the next slot, before they are grouped, and those that have fallen behind.
 func (t *Table) live() (near, late []*chain) {
 	alive := t.where(t.alive)
+	if t.onlyAhead(alive) && !t.onlyAhead(t.chains) { // the set must be awake when the others return
+		return nil, nil
+	}
 	for _, c := range alive {
 		switch {
-		case slices.ContainsFunc(alive, c.lateBeside):
+		case slices.ContainsFunc(alive, func(d *chain) bool { return t.lateBeside(c, d) }):
 			late = append(late, c)
 		case len(near) == 0 || c.next() < near[0].next():
 			near = []*chain{c}
@@ -192,6 +197,8 @@ func (t *Table) extra(near, late []*chain, leads bool) *chain {
 			return false
 		case len(near) == 0: // a lost round delays nobody
 			return mine >= min(c.rest, firstRest)
+		case t.spentTurn: // the set's state counts every lost round, and shortens the turns of a leader that keeps losing
+			return false
 		case t.spare(near): // each leader has a rest of its own, or a liar could keep the chain out by losing tries
 			return mine >= c.rest || anyone >= retryAfter
 		}
@@ -248,7 +255,8 @@ func (t *Table) Omitted(slot sequence.Slot, chains []sequence.ChainID) (sequence
 	for _, c := range t.chains {
 		// The clock counts too, or a leader could leave a chain behind by building another one early.
 		passed := !t.now.Before(timeOf(c.next())) && slices.ContainsFunc(t.chains, func(d *chain) bool {
-			return d.Head >= c.next() && (d.Ready || t.alive(d)) // a dead chain keeps its head in a reorg
+			running := d.Ready || t.alive(d) // a dead chain keeps its head in a reorg
+			return d.Head >= c.next() && running && !t.ahead(d)
 		})
 		if c.next() <= uint64(slot) && !passed && t.joins(group, c) && !t.lenient() {
 			return c.ID, true

@@ -23,10 +23,12 @@ const (
 // Chain is how a chain of the set is at this operator.
 type Chain struct {
 	ID              sequence.ChainID
-	Head, BlockTime uint64 // in seconds. Head may be outdated unless the chain is Ready
+	Head, BlockTime uint64 // in seconds. Head may be outdated unless the chain is Ready or Deriving
+	Agreed          uint64 // the timestamp of its newest agreed block, 0 if that is not known
 	Ready           bool
 	Off             bool // it is not ready, and waiting would not help
 	Busy            bool // it is not ready only because it takes its last block
+	Deriving        bool // it is not ready because derivation builds its blocks
 }
 
 // A loss is the time from which a row lacks a chain. Until then the chain is waited for. Zero: there is none.
@@ -76,6 +78,8 @@ type Table struct {
 	last      *sequence.Subblock // that was agreed last
 	committed time.Time
 	split     bool // the newest slot has gone on without a chain
+	early     bool // the present round has begun in spare time, because a try was lost
+	spentTurn bool // a lost try has cost this operator its last turn
 }
 
 // New makes the table of an operator that is alone until it hears of others. fill is how long before its timestamp a slot needs
@@ -120,7 +124,10 @@ func (t *Table) needs(sub *sequence.Subblock) []*chain {
 
 // lose returns a loss that is learned now. The grace counts from when the chain was due, so a flapping one cannot renew it.
 func (t *Table) lose(c *chain) loss {
-	if c.located && slices.ContainsFunc(t.chains, func(d *chain) bool { return d.Ready && c.lateBeside(d) }) {
+	if t.ahead(c) {
+		return t.now
+	}
+	if c.located && slices.ContainsFunc(t.chains, func(d *chain) bool { return d.Ready && t.lateBeside(c, d) }) {
 		return t.now
 	}
 	if c.Busy { // no fault: package slowness limits that wait
@@ -133,7 +140,7 @@ func (t *Table) inEffect(l loss) bool { return !l.IsZero() && !t.now.Before(l) }
 
 // Observe takes in the time, and the chains of the set, ascending.
 func (t *Table) Observe(now time.Time, members []Chain) {
-	if !slices.ContainsFunc(t.chains, func(c *chain) bool { return c.Ready }) { // no chain has waited meanwhile
+	if !slices.ContainsFunc(t.chains, func(c *chain) bool { return c.Ready && !t.ahead(c) }) { // no chain has waited meanwhile
 		for _, c := range t.where(func(c *chain) bool { return !t.inEffect(c.lacked) }) {
 			c.lacked, c.due = now.Add(t.grace), later(c.due, now)
 		}
@@ -145,7 +152,8 @@ func (t *Table) Observe(now time.Time, members []Chain) {
 		if c == nil {
 			c = &chain{Chain: m, due: later(now, timeOf(m.Head+m.BlockTime)), built: now}
 		}
-		if m.Ready || !c.located {
+		c.Agreed = max(c.Agreed, m.Agreed)
+		if m.Ready || m.Deriving || !c.located {
 			t.move(c, m.Head)
 		}
 		c.Ready, c.Off, c.Busy, c.located = m.Ready, m.Off, m.Busy, c.located || m.Ready
@@ -242,12 +250,33 @@ func (t *Table) hear(r *row, report *Report, c *chain) {
 	}
 }
 
-// Ended implements Listener. Only an operator's own proposals strike: another leader could show its own to few voters.
-func (t *Table) Ended(round Round) {
-	if t.round = round; round.Agreed {
-		return
+// Ended implements Listener. It excuses a lost try, and the rounds that begin after it before any slot is due.
+func (t *Table) Ended(round Round) (excused bool) {
+	t.round = round
+	near, late := t.live()
+	excused = !round.Agreed && (t.early || t.wasTry(round.Lost, late))
+	t.early = excused && t.spare(near)
+	if len(t.rows) > 1 && slices.ContainsFunc(t.rows, func(r *row) bool { return r.Self && r.Voter == round.Leader }) {
+		t.spentTurn = excused
 	}
-	near, _ := t.live()
+	if !round.Agreed {
+		t.lost(round, near)
+	}
+	return excused
+}
+
+// wasTry says whether a proposal had only chains that the others go on without. To a node that has never proposed a disputed
+// chain, such as a follower, that chain is merely late.
+func (t *Table) wasTry(sub *sequence.Subblock, late []*chain) bool {
+	if sub == nil {
+		return false
+	}
+	group := t.needs(sub)
+	return len(group) > 0 && !slices.ContainsFunc(group, func(c *chain) bool { return t.alive(c) && !slices.Contains(late, c) })
+}
+
+// lost takes in a lost round. Only an operator's own proposals strike: another leader could show its own to few voters.
+func (t *Table) lost(round Round, near []*chain) {
 	for _, r := range t.rows {
 		if r.Voter == round.Leader && !t.spare(near) {
 			if r.missed {
@@ -335,6 +364,7 @@ func (t *Table) Agreed(sub *sequence.Subblock) {
 		if sub.Last() {
 			t.move(c, uint64(sub.Slot))
 			c.located = true
+			c.Agreed = uint64(sub.Slot)
 		}
 		if len(group) == len(t.chains) && t.now.Sub(c.due) > 2*t.grace { // waiting for chains does not explain that
 			c.due = t.now

@@ -40,8 +40,9 @@ type Round struct {
 type Listener interface {
 	// Hear has all operators of the next height.
 	Hear(reports []Report)
-	// Ended comes before the next round's Propose or Verify, or before Commit.
-	Ended(r Round)
+	// Ended comes before the next round's Propose or Verify, or before Commit. excused says that a lost round is no missed
+	// turn of its leader.
+	Ended(r Round) (excused bool)
 }
 
 // Quorum returns the chains, ascending, that more than two thirds of the power list; nil if no list is known.

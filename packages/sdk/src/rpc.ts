@@ -222,7 +222,7 @@ export type RpcStatus = {
     lastSlot: Hex
     warnings?: string[]
   }[]
-  troubles?: { kind: 'disk' | 'l1' | 'second_client' | 'behind' | 'upgrade' | 'external' | 'registry' | 'signing' | 'signer' | 'endpoint' | 'beacon' | 'derivation' | 'relay' | 'relayer' | 'origins' | 'clock' | 'slow_chain'; what: string; reason: string; since: Hex; times: Hex }[]
+  troubles?: { kind: 'disk' | 'l1' | 'second_client' | 'behind' | 'upgrade' | 'external' | 'registry' | 'signing' | 'signer' | 'endpoint' | 'beacon' | 'derivation' | 'relay' | 'relayer' | 'origins' | 'clock' | 'slow_chain' | 'chain_ahead' | 'gateway' | 'certificate'; what: string; reason: string; since: Hex; times: Hex }[]
   agreement?: {
     nodeId: string
     operator: Address
