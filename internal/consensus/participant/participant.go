@@ -66,6 +66,8 @@ type Participant struct {
 	round    int32              // of the next height: the listener knows how those before it ended
 	seen     *sequence.Subblock // proposed in that round
 	own      bool               // by this operator, and not for an earlier round's votes
+	excusing []agreed.Voter     // leaders of the next height whose lost rounds are no missed turns
+	excused  []agreed.Voter     // the same of the newest committed height
 }
 
 // Round is one of the next height.

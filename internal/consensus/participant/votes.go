@@ -2,6 +2,7 @@ package participant
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
@@ -62,7 +63,11 @@ func (p *Participant) Enter(r Round) {
 		return
 	}
 	if p.listener != nil && r.Prevotes != nil {
-		p.listener.Ended(lineup.Round{Leader: p.State().LeaderOf(p.round), Prevotes: r.Prevotes(p.round), Lost: p.seen, Own: p.own})
+		leader := p.State().LeaderOf(p.round)
+		excused := p.listener.Ended(lineup.Round{Leader: leader, Prevotes: r.Prevotes(p.round), Lost: p.seen, Own: p.own})
+		if excused && !slices.Contains(p.excusing, leader) {
+			p.excusing = append(p.excusing, leader)
+		}
 	}
 	p.round, p.seen, p.own = r.Number, nil, false
 }
@@ -70,6 +75,7 @@ func (p *Participant) Enter(r Round) {
 // decide ends the last round of a height.
 func (p *Participant) decide(d *Decided) {
 	p.round, p.seen, p.own = 0, nil, false
+	p.excused, p.excusing = p.excusing, nil
 	if p.listener == nil {
 		return
 	}
@@ -79,6 +85,10 @@ func (p *Participant) decide(d *Decided) {
 	}
 	p.listener.Ended(r)
 }
+
+// Excused returns the leaders that have lost a round of the newest committed height, and are not to blame. It must not overlap
+// with Commit.
+func (p *Participant) Excused() []agreed.Voter { return p.excused }
 
 // Ready returns the chains that a quorum is ready for, by each operator's newest vote. nil: that is not known.
 func (p *Participant) Ready() []sequence.ChainID { return *p.ready.Load() }

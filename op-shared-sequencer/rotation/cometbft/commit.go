@@ -21,12 +21,15 @@ import (
 type decided struct {
 	participant.Decided
 	began time.Time // when CometBFT began to commit the block
+	// excused have lost a round of the height before, and are not to blame. Only this node has seen why, so its reports heed
+	// that, and the state does not.
+	excused []agreed.Voter
 }
 
 // FinalizeBlock computes the state after an agreed block. It does not run the subblock: nothing
 // in the response depends on execution.
 func (a *app) FinalizeBlock(_ context.Context, req *abci.RequestFinalizeBlock) (*abci.ResponseFinalizeBlock, error) {
-	s, d := a.current(), &decided{began: a.stores.CommitBegan()}
+	s, d := a.current(), &decided{began: a.stores.CommitBegan(), excused: a.part.Excused()}
 	if uint64(req.Height) != s.Height+1 || len(req.Txs) == 0 {
 		return nil, fmt.Errorf("height %d with %d transactions was agreed on after height %d", req.Height, len(req.Txs), s.Height)
 	}
@@ -40,7 +43,7 @@ func (a *app) FinalizeBlock(_ context.Context, req *abci.RequestFinalizeBlock) (
 		return nil, err
 	}
 	if s.Height > 0 {
-		a.tallies.count(s, d.Votes)
+		a.tallies.count(s, d.Votes, d.excused)
 	}
 	for _, err := range d.Refused {
 		a.cfg.Metrics.ChangeWithoutEffect()

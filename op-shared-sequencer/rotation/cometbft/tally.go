@@ -37,7 +37,7 @@ type tallies struct {
 }
 
 // count counts the votes for the newest block of a state.
-func (t *tallies) count(before *agreed.State, commit abci.CommitInfo) {
+func (t *tallies) count(before *agreed.State, commit abci.CommitInfo, excused []agreed.Voter) {
 	missed, _ := agreed.MissedTurns(before, commit)
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -53,7 +53,7 @@ func (t *tallies) count(before *agreed.State, commit abci.CommitInfo) {
 		if who == before.Creator {
 			n.Led++
 		}
-		if missed[who] {
+		if missed[who] && !slices.Contains(excused, who) {
 			n.Passed++
 		}
 		if v.BlockIdFlag != cmtproto.BlockIDFlagAbsent {

@@ -1,6 +1,7 @@
 package cometbft
 
 import (
+	"slices"
 	"time"
 
 	"github.com/cometbft/cometbft/types"
@@ -36,6 +37,8 @@ func (a *app) reportVotes(d *decided, seen *types.Commit) {
 	}
 	a.cfg.Metrics.Votes(v)
 	for _, who := range d.Missed {
-		a.cfg.Metrics.TurnMissed(s.Name(who))
+		if !slices.Contains(d.excused, who) {
+			a.cfg.Metrics.TurnMissed(s.Name(who))
+		}
 	}
 }
