@@ -13,35 +13,36 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 
 	"github.com/ethereum-optimism/optimism/op-service/httputil"
-	"github.com/ethereum-optimism/optimism/op-service/tls/certman"
 )
 
 // Ports opens listeners. The zero value has no certificate.
 type Ports struct {
 	Callers
 	tls     *tls.Config
-	renewal *certman.CertMan
+	renewal *renewal
 }
 
 // WithTLS reads a certificate chain and its key, and again whenever their files change, until Close.
 func WithTLS(certFile, keyFile string, l log.Logger) (Ports, error) {
-	if _, err := tls.LoadX509KeyPair(certFile, keyFile); err != nil { // certman would only log that
-		return Ports{}, err
-	}
-	renewal, err := certman.New(l, certFile, keyFile)
-	if err == nil {
-		err = renewal.Watch()
-	}
+	renewal, err := watchRenewals(certFile, keyFile, l)
 	if err != nil {
 		return Ports{}, err
 	}
-	return Ports{tls: &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: renewal.GetCertificate}, renewal: renewal}, nil
+	return Ports{tls: &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: renewal.certificate}, renewal: renewal}, nil
+}
+
+// CertificateProblem says that the certificate expires soon, or cannot be renewed. It is "" if all is well, and names no file.
+func (p Ports) CertificateProblem() string {
+	if p.renewal == nil {
+		return ""
+	}
+	return *p.renewal.problem.Load()
 }
 
 // Close stops watching the certificate. Call it once.
 func (p Ports) Close() {
 	if p.renewal != nil {
-		p.renewal.Stop()
+		p.renewal.stop()
 	}
 }
 
