@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
+	"time"
 
 	"github.com/urfave/cli/v2"
 
@@ -18,13 +19,22 @@ type Access struct {
 	JWT *[32]byte
 	// CertFile and KeyFile are for TLS. Empty: there is none.
 	CertFile, KeyFile string
+	// StopDelay is how long a stop waits for load balancers to see that /readyz fails.
+	StopDelay time.Duration
 }
+
+// maxStopDelay lets a stop end within the minute that the systemd unit and the chart give it.
+const maxStopDelay = 50 * time.Second
 
 func (a *Access) read(ctx *cli.Context) (errs flagErrors) {
 	if path := ctx.Path(flags.RollupJWT.Name); path != "" {
 		secret, err := keyfile.ReadJWTSecret(path)
 		a.JWT = &secret
 		errs.add(flags.RollupJWT.Name, err)
+	}
+	a.StopDelay = ctx.Duration(flags.StopDelay.Name)
+	if a.StopDelay < 0 || a.StopDelay > maxStopDelay {
+		errs.add(flags.StopDelay.Name, fmt.Errorf("%s: expected 0s to %s", a.StopDelay, maxStopDelay))
 	}
 	a.CertFile, a.KeyFile = ctx.Path(flags.TLSCert.Name), ctx.Path(flags.TLSKey.Name)
 	if (a.CertFile == "") != (a.KeyFile == "") {

@@ -1,6 +1,8 @@
 package flags
 
 import (
+	"time"
+
 	"github.com/urfave/cli/v2"
 )
 
@@ -24,6 +26,13 @@ var (
 		Usage:    "Port of the RPC for op-batcher.",
 		EnvVars:  env("BATCHER_PORT"),
 		Value:    8574,
+		Category: Category,
+	}
+	StopDelay = &cli.DurationFlag{
+		Name:     "shared-sequencer.rpc.stop-delay",
+		Usage:    "How long op-node goes on serving after SIGTERM while /readyz fails, so that load balancers notice. At most 50s.",
+		EnvVars:  env("RPC_STOP_DELAY"),
+		Value:    3 * time.Second,
 		Category: Category,
 	}
 	TLSCert = &cli.PathFlag{

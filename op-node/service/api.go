@@ -107,7 +107,7 @@ const drainTime = 4 * time.Second
 // stop answers the calls that it has taken, ends subscriptions and closes the ports.
 func (a *api) stop(ctx context.Context) error {
 	if a.public != nil {
-		a.public.Drain(ctx, drainTime)
+		a.public.Drain(ctx, drainLimit(a.all.Access.StopDelay))
 	}
 	a.status.bundles.feed.Close()
 	if a.gateway != nil {

@@ -58,7 +58,7 @@ func (d *drivers) serveReadyz(w http.ResponseWriter, r *http.Request) {
 		if only := r.PathValue("chain"); only != "" && only != c.Chain.String() {
 			continue
 		}
-		problem := cmp.Or(node, chainProblem(&c, d.clock.Now()))
+		problem := cmp.Or(node, d.gatewayProblem(c.Chain), chainProblem(&c, d.clock.Now()))
 		h.Chains[c.Chain.String()] = cmp.Or(problem, "ready")
 		if problem == "" {
 			h.Problem = ""
@@ -97,7 +97,7 @@ func nodeProblem(a *cometbft.Status, behind bool) string {
 // chainProblem goes by the head's age for the hindrances that usually pass within a slot.
 func chainProblem(c *chains.Status, now time.Time) string {
 	switch c.Reason.Cause {
-	case chains.NoDriver, chains.SwitchedOff, chains.NotMember, chains.Starting, chains.NoHead, chains.EngineFault:
+	case chains.NoDriver, chains.SwitchedOff, chains.NotMember, chains.Starting, chains.NoHead, chains.EngineFault, chains.Contradicted:
 		return cmp.Or(c.Reason.String(), string(c.Reason.Cause))
 	}
 	if late := now.Sub(time.Unix(int64(c.Head.Time+c.BlockTime), 0)); late > readyLag {

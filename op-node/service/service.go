@@ -270,11 +270,12 @@ func (s *Service) requestStop(err error) {
 
 // Stop ends every part before the parts that it uses: first the RPC and the sequencer,
 // then the virtual nodes, whose parts the sequencer uses, and last the ledger and the
-// engines. It takes at most stopTime, less if ctx ends.
+// engines. It takes at most stopLimit, less if ctx ends.
 func (s *Service) Stop(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, stopTime)
+	ctx, cancel := context.WithTimeout(ctx, stopLimit(s.cfg.Access.StopDelay))
 	defer cancel()
 	begin := time.Now()
+	s.leaveBalancers(ctx)
 	s.fail(ErrStopped) // ends a running Start
 	s.lifecycle.Lock()
 	defer s.lifecycle.Unlock()

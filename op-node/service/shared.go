@@ -119,7 +119,11 @@ func (sh *shared) open(ctx context.Context, opts *Options) (err error) {
 		func(ctx context.Context) { clockWatch.run(ctx, sh.l1, sh.core.Status) },
 		func(ctx context.Context) { watchSigners(ctx, sh.env, comet) },
 		func(ctx context.Context) { watchBalances(ctx, sh.env, sh.engines.byChain, sh.l1) },
+		func(ctx context.Context) { sh.watchCertificate(ctx, sh.api.servers.ports) },
 	)
+	for id, c := range sh.engines.public {
+		sh.watches = append(sh.watches, func(ctx context.Context) { sh.watchGateway(ctx, id, c) })
+	}
 	for _, f := range sh.messages.followers {
 		sh.watches = append(sh.watches, f.Run)
 	}

@@ -18,6 +18,8 @@ OP_SUPERNODE_METRICS_ENABLED: "true"
 {{ $ours }}_CONSENSUS_PEERS_FILE: /etc/op-shared-sequencer/peers
 {{ $ours }}_OPERATOR_PASSWORD_FILE: /pod/operator.password
 {{ $ours }}_ROLLUP_RPC_JWT_SECRET: /pod/admin.jwt
+{{- /* The readiness probe needs up to ten seconds to fail twice. */}}
+{{ $ours }}_RPC_STOP_DELAY: 15s
 
 {{- $files := dict "depset.json" "OP_SUPERNODE_DEPENDENCY_SET" "l1-genesis.json" "OP_SUPERNODE_VN_ALL_ROLLUP_L1_CHAIN_CONFIG" "lagoon_nut_bundle.json" (print $ours "_LAGOON_BUNDLE") }}
 {{- range $v.chainFiles.also }}
