@@ -111,9 +111,13 @@ func TestFollowerForwards(t *testing.T) {
 		"op-reth": {"--rollup.sequencer=https://a.example", "--rollup.retain-forwarded-txs"},
 		"op-geth": {"--rollup.sequencerhttp=https://a.example", "--rollup.txpool.enable-admission", "--maxpeers=50"},
 	} {
-		objects, err := render(t, "a", example(), "--set", "role=follower,client.kind="+kind+",chains[0].forwardTo=https://a.example,chains[0].replicas=true")
+		objects, err := render(t, "a", example(), "--set", "role=follower,client.kind="+kind+",chains[0].forwardTo=https://a.example,chains[0].replicas=true,chains[0].forwardCA=PEM")
 		require.NoError(t, err)
 		require.Subset(t, objects["StatefulSet"].Spec.Template.Spec.Init[1].Args, want)
+		trust := objects["StatefulSet"].Spec.Template.Spec.Init[1].Env[1]
+		require.Equal(t, "SSL_CERT_FILE", trust.Name)
+		require.Equal(t, "PEM", objects["ConfigMap"].Data[filepath.Base(trust.Value)])
+		require.Contains(t, objects["ConfigMap"].Data["op-node.env"], `RPC_STOP_DELAY="15s"`)
 	}
 }
 

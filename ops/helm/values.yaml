@@ -16,6 +16,7 @@ chains: []
 #    rethChain: optimism-sepolia    # op-reth's name for that network
 #    gossip: true                   # this node signs for its replicas, and serves its batcher
 #    forwardTo: https://…/eth/901   # at a follower: where transactions go. It then has a gateway too
+#    forwardCA: "-----BEGIN …"      # the certificate to trust there, if it is self-signed
 #    replicas: true                 # at a follower: they can sync from its client, at the enode in its card
 #    args: [--override.lagoon=…]    # for its client
 #    storage: {size: 2Ti}           # overrides client.storage

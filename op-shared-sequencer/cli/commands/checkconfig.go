@@ -65,6 +65,7 @@ func (a *app) checkConfig(c *cli.Context) error {
 			return fmt.Errorf("--%s: %w", envFileFlag.Name, err)
 		}
 		opts.Getenv = os.Getenv
+		opts.ClientsDir = filepath.Dir(path)
 		opts.Variables = file.Names()
 		if strings.Contains(file.String(), "\r") {
 			found = append(found, preflight.Finding{Warning: true, Text: path + " has CRLF line endings, which systemd reads and a shell does not: save it with LF before you source it"})

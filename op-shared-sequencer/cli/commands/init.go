@@ -40,6 +40,7 @@ func (a *app) initCommand() *cli.Command {
 			&cli.StringFlag{Name: "host", Usage: "Name or IP address at which other operators reach this one. Without it, the operator sequences alone."},
 			&cli.BoolFlag{Name: "follower", Usage: "Set up a chain owner's follower instead of an operator. It needs --operators, the operators' cards, and your chain's p2p-<chain>.key in --from."},
 			&cli.StringSliceFlag{Name: "forward-to", Usage: "With --follower: an operator's gateway or client, to which a chain's client forwards transactions, as <chain>=<URL>."},
+			&cli.PathFlag{Name: "forward-ca", Usage: "PEM file with the certificates to trust at --forward-to, such as the tls.crt of the operator's init --tls.", TakesFile: true},
 			&cli.BoolFlag{Name: "sentry", Usage: "Set up a sentry instead of an operator. It needs --host."},
 			&cli.StringSliceFlag{Name: "behind", Usage: "Instead of --host: the card of a sentry (repeatable). The operator then connects only to these.", TakesFile: true},
 			&cli.StringSliceFlag{Name: "tls", Usage: "Serve TLS, for these host names or IP addresses. Makes a self-signed tls.crt and tls.key, unless they exist."},
@@ -86,6 +87,7 @@ func (a *app) initOperator(c *cli.Context) error {
 	plan.TLS = c.StringSlice("tls")
 	plan.Gateway = c.Bool("gateway")
 	plan.ForwardTo = c.StringSlice("forward-to")
+	plan.ForwardCA = c.Path("forward-ca")
 	plan.Now = a.Now
 	plan.Signers = c.Path("signers")
 	plan.Reth = c.Path("op-reth")

@@ -49,6 +49,8 @@ type Options struct {
 	Variables []string
 	// Replaces has the RPCs of the op-nodes that the chains have now. Online compares their settings with ours.
 	Replaces []string
+	// ClientsDir has the settings that init has written for the execution clients. May be empty.
+	ClientsDir string
 }
 
 // Check reads arguments and environment as op-node does. The arguments do not begin with the program's
@@ -142,6 +144,7 @@ func (c *checker) read(cc *cli.Context, chains []uint64) error {
 	if c.opts.Online {
 		c.online(cc.Context, cfg)
 		c.signers(cfg)
+		c.forwarding(cc.Context, cfg)
 	}
 	if s := &cfg.SharedSequencer; s.Enabled && s.Rotation == config.CometBFT && s.Agreement.Operators != nil {
 		c.peers(cc.Context, cfg)

@@ -55,7 +55,7 @@ func (r *run) addGeth(i int, c Chain) error {
 			r.warn("%s: on one port, your GETH_WS_ADDR replaces GETH_HTTP_ADDR: delete the lines with GETH_WS, and subscriptions follow HTTP", r.config(name))
 		}
 	}
-	return r.addEnv(name, s.named(gethVariable).env("op-geth --help"), false)
+	return r.addEnv(name, append(s.named(gethVariable), r.forwardTrust(c)...).env("op-geth --help"), false)
 }
 
 // enodes are the other operators' clients of a chain.

@@ -40,6 +40,7 @@ const (
 	adminJWTFile   = "admin.jwt"
 	batcherFile    = "op-batcher-%d.env"
 	certFile       = "tls.crt"
+	forwardCAFile  = "forward-ca.crt"
 	certKeyFile    = "tls.key"
 	sentryFile     = "sentry-%d.json" // by its place in --behind
 	peersFile      = "peers"

@@ -105,6 +105,9 @@ func (r *run) flags() (s settings) {
 	if r.Signers != "" && r.exchanging() { // later, the key files have them
 		s.set("signers", source(r.Signers, ""))
 	}
+	if r.ForwardCA != "" {
+		s.set("forward-ca", source(r.ForwardCA, forwardCAFile))
+	}
 	if r.Reth != "" {
 		s.set("op-reth", r.Reth)
 	}

@@ -41,6 +41,9 @@ func (r *run) rethScript(i int, c Chain) string {
 	}
 	var text strings.Builder
 	text.WriteString("# Made by op-shared-sequencer init, and yours to change. Move ports with init --listen, so that op-node follows.\n")
+	for _, v := range r.forwardTrust(c) {
+		fmt.Fprintf(&text, "export %s=%s\n", v.flag, envfile.Quote(v.value))
+	}
 	fmt.Fprintf(&text, "program=%s\nexec \"$program\" node \\\n", envfile.Quote(r.Reth))
 	for _, flag := range node.Flags() {
 		if name, value, ok := strings.Cut(flag, "="); ok {

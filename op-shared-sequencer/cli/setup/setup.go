@@ -35,6 +35,7 @@ type Plan struct {
 	Reth        string           // path of the op-reth for chains without an Engine; empty: they get an op-geth
 	Gateway     bool             // serve the chains' Ethereum RPCs
 	ForwardTo   []string         // each <chain>=<URL> to which a follower's client sends its transactions
+	ForwardCA   string           // PEM file with the certificates that the clients trust there; empty: the system's
 	Encrypted   bool             // accept encrypted bundles
 	SyncChains  string           // those that opt in to synchronous calls, as the parameter lists them
 	Signers     string           // file with references to remote keys, by name
@@ -77,7 +78,7 @@ func Run(ctx context.Context, p Plan, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	if err := inOrder(r.findReth, r.readForwarding, r.readSigners, r.readChains, r.readSet, r.readSentries, r.addCertificate, r.addNode, r.addRole); err != nil {
+	if err := inOrder(r.findReth, r.readForwarding, r.addForwardCA, r.readSigners, r.readChains, r.readSet, r.readSentries, r.addCertificate, r.addNode, r.addRole); err != nil {
 		return err
 	}
 	if p.exchanging() {

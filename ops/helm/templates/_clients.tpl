@@ -36,7 +36,11 @@
 
 {{- define "sequencer.client" -}}
 image: {{ quote .Values.client.image }}
-env: [{name: HOME, value: /data/}]
+env:
+  - {name: HOME, value: /data/}
+  {{- if .chain.forwardCA }}
+  - {name: SSL_CERT_FILE, value: /etc/op-shared-sequencer/forward-ca-{{ .id }}.crt}
+  {{- end }}
 resources: {{ toJson .Values.client.resources }}
 {{ include "sequencer.confined" . }}
 volumeMounts:

@@ -16,6 +16,9 @@ data:
   operators.json: {{ required "operators is missing: expected --set-file operators=operators.json" .Values.operators | quote }}
   peers: {{ join "\n" $neighbours.peers | quote }}
   {{- range $i, $c := .Values.chains }}
+  {{- with $c.forwardCA }}
+  forward-ca-{{ int64 $c.id }}.crt: {{ quote . }}
+  {{- end }}
   {{- if and (or (eq $.Values.role "operator") $c.replicas) (eq $.Values.client.kind "op-geth") }}
   {{- $enodes := dig (int64 $c.id | toString) list $neighbours.enodes | toJson }}
   op-geth-{{ int64 $c.id }}.toml: |
