@@ -118,14 +118,17 @@ func (s *sim) checkDecision(o *operator, d *decision) {
 	}
 }
 
-// checkAbandoned: a slot that is not complete is only given up if L1 took back one of its L1 origins.
+// checkAbandoned: a slot that is not complete is only given up if L1 took back one of its L1 origins, or has
+// overruled its only chain.
 func (s *sim) checkAbandoned(height uint64) {
 	open := s.check.open
 	if open == nil {
 		return
 	}
 	s.count["slots abandoned"]++
-	if !s.orphaned(open, 0) {
+	openings := open.subs[0].Openings
+	ownersAlone := len(openings) == 1 && openings[0].Chain == s.plan.owner.chain
+	if !s.orphaned(open, 0) && !ownersAlone {
 		s.fail("height %d: slot %d is given up with %d subblocks agreed on, and its L1 origins are valid", height, open.subs[0].Slot, len(open.subs))
 	}
 }

@@ -19,6 +19,9 @@
 // (sizes.go), or operators whose settings differ for long (settings.go). Sets are at protocol version 1, at the newest, or
 // change over (versions.go). From version 2 on, senders cancel bundles, send them again, and ask for their ends (endings.go).
 //
+// In some seeds a chain's owner posts blocks ahead of the clock, deep replacements, or nothing (owner.go). The other chains'
+// blocks, deposits and bundles must stay punctual (neighbours.go).
+//
 // Sequencers have the product's defaults. Some seeds draw other timings, uneven powers or other block times, and have lasting
 // differences meet liars, envelopes and slow clients (variety.go).
 //

@@ -41,6 +41,10 @@ type driver struct {
 	resetting  bool
 	rested     time.Duration // when the block time is over for which a sequencer rests after a reset
 
+	derivedBatches int  // of those that the owner has posted
+	deriving       bool // it is at the next one
+	stranded       bool // its client cannot go back to that one's parent
+
 	mu      sync.Mutex // the core works on chains in parallel
 	emitted []event.Event
 }
@@ -167,6 +171,9 @@ func (d *driver) findHeads() (head, safe eth.L2BlockRef, err error) {
 }
 
 func (d *driver) isSafe(ref eth.L2BlockRef) bool {
+	if d.id == d.o.s.plan.owner.chain {
+		return ref.Number <= d.safe.Number
+	}
 	if away := d.o.s.batcherAway(); away == d.id || away != 0 && d.o.s.without.localSafe {
 		return false
 	}
@@ -175,7 +182,7 @@ func (d *driver) isSafe(ref eth.L2BlockRef) bool {
 
 // crossSafe needs the batches of all chains. A batcher goes away before any block is safe.
 func (d *driver) crossSafe() eth.L2BlockRef {
-	if d.o.s.batcherAway() != 0 {
+	if d.o.s.batcherAway() != 0 || d.o.s.plan.owner.chain != 0 {
 		return d.genesis()
 	}
 	return d.safe
@@ -184,6 +191,10 @@ func (d *driver) crossSafe() eth.L2BlockRef {
 // derive is what derivation does now and then: it finds reorgs of the L1 blocks that it has read, and new safe blocks.
 func (d *driver) derive() {
 	if d.resetting || d.head == (eth.L2BlockRef{}) {
+		return
+	}
+	if d.id == d.o.s.plan.owner.chain {
+		d.deriveBatch()
 		return
 	}
 	ctx := context.Background()
@@ -264,6 +275,9 @@ func (d *driver) ProcessPayload(ctx context.Context, env *eth.ExecutionPayloadEn
 	if env.ExecutionPayload.ParentHash != d.head.Hash {
 		d.RequestForkchoiceUpdate(ctx)
 		return opengine.ErrStaleBuild
+	}
+	if d.stranded {
+		d.o.s.fail("operator %d, chain %s: block %s is delivered on a branch that L1 has replaced", d.o.index, d.id, ref)
 	}
 	d.o.mayDie(inDelivery)
 	d.o.s.checkDelivered(d, env, ref)

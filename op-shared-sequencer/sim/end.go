@@ -23,9 +23,10 @@ func (s *sim) checkEnd() {
 			honest = append(honest, o)
 		}
 	}
-	for _, id := range s.ids {
+	for _, id := range s.honestlyOwned() {
 		s.checkHeads(id, honest, 2)
 	}
+	s.checkOwnedChain()
 	s.checkMessages(honest[0])
 	s.checkBundles(honest[0])
 	s.checkAccepted()
@@ -156,7 +157,8 @@ func (s *sim) logsOf(o *operator, a *agreedSlot, canonical map[common.Hash]bool)
 	for _, op := range a.subs[0].Openings {
 		b := s.blockOn(o, op.Chain, op.ParentHash, last)
 		if b == nil {
-			if a.height+1 < uint64(len(o.disk.decided)) && canonical[op.ParentHash] && !s.orphaned(a, op.Chain) {
+			takenBack := s.orphaned(a, op.Chain) || op.Chain == s.plan.owner.chain
+			if a.height+1 < uint64(len(o.disk.decided)) && canonical[op.ParentHash] && !takenBack {
 				s.fail("chain %s: the block on %s that was agreed on at height %d is lost; %s", op.Chain, op.Parent(), a.height, s.state())
 			}
 			continue

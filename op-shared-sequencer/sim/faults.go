@@ -30,6 +30,7 @@ type plan struct {
 	sizes      sizes
 	discord    discord
 	amendment  amendment
+	owner      owner
 }
 
 // faults is what goes wrong in a run.

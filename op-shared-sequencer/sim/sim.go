@@ -55,6 +55,13 @@ type Result struct {
 func Run(seed int64, trace io.Writer) (Result, error) {
 	s := newSim(seed, trace)
 	err := s.run()
+	if err == nil && seed%families == ownerSeed {
+		second := newOwnerSim(seed, trace)
+		second.trace(nil, "a second run begins, in which an owner posts anything")
+		err = second.run()
+		s.mix(second.hash)
+		s.count.add(second.count)
+	}
 	return Result{Hash: s.hash, Counts: s.count}, err
 }
 
@@ -105,11 +112,13 @@ type safeguards struct {
 	statement bool // the ledger has each slot's statement
 }
 
-// Of so many seeds in a row, one has loads past the limits (sizes.go), and one has operators that differ (settings.go).
+// Of so many seeds in a row, one has loads past the limits (sizes.go), one has operators that differ (settings.go), and one
+// has a second run, with an owner who posts anything (owner.go).
 const (
 	families    = 14
 	sizesSeed   = 3
 	discordSeed = 10
+	ownerSeed   = 13
 )
 
 func newSim(seed int64, trace io.Writer) *sim { return drawSim(seed, trace, drawVariety(seed)) }
@@ -120,7 +129,7 @@ func drawSim(seed int64, trace io.Writer, v variety) *sim {
 	s.plan = s.draw()
 	p := &s.plan
 	family := seed % families
-	if family != sizesSeed && family != discordSeed {
+	if family != sizesSeed && family != discordSeed && !v.owner {
 		s.drawLane(p)
 	} else if s.chance(40) {
 		p.faults = faults{}
@@ -130,6 +139,9 @@ func drawSim(seed int64, trace io.Writer, v variety) *sim {
 	s.core = sequencer.DefaultConfig()
 	s.core.Subblocks = p.subblocks
 	v.apply(s)
+	if v.owner {
+		s.drawOwner()
+	}
 	if seed%auctionEvery == auctionEvery-1 {
 		s.core.BundleOrder = builder.Auction
 		s.count["runs with auctions"]++

@@ -59,6 +59,7 @@ func TestSim(t *testing.T) {
 		"chains with a healthy quorum", "chains without a healthy quorum",
 		"statements", "statements with a time whose slot goes back", "statements derived again", "subblocks signed", "runs with auctions", "amendments followed", "built anew in a later turn",
 		"told failed", "told cancelled", "told expired", "bundles executed when sent again", "lie: false endings",
+		"owner: blocks ahead", "owner: deep replacements", "owner: clients that cannot go back", "owner: posts nothing",
 		"bundles executed", "messages executed", "slots", "blocks delivered",
 	} {
 		require.NotZero(t, total[what], "%s: not once", what)
@@ -100,7 +101,7 @@ func TestSeedsFindLockHalt(t *testing.T) {
 
 // The same seed gives the same run, event by event, also when it is traced.
 func TestSameSeedSameRun(t *testing.T) {
-	for _, seed := range []int64{1, 7, 19, 22, 50, 57} {
+	for _, seed := range []int64{1, 7, ownerSeed, 19, 22, 50, 57} {
 		a, errA := Run(seed, nil)
 		b, errB := Run(seed, io.Discard)
 		require.Equal(t, a, b, "seed %d", seed)

@@ -18,7 +18,7 @@ func (s *sim) watchTime(owed map[sequence.ChainID]time.Duration) {
 	for _, o := range s.ops {
 		grace = max(grace, o.settings.core.Grace)
 	}
-	for _, id := range s.ids {
+	for _, id := range s.honestlyOwned() {
 		lag := s.lag(id)
 		if !s.promised(id) {
 			owed[id] = lag

@@ -40,7 +40,7 @@ func (t sentTx) String() string { return fmt.Sprintf("%s on %s", t.hash.Terminal
 
 func (t *traffic) init(s *sim) { t.s, t.nonces = s, map[int]map[sequence.ChainID]uint64{} }
 
-func (t *traffic) chain() sequence.ChainID { return t.s.ids[t.s.rng.Intn(len(t.s.ids))] }
+func (t *traffic) chain() sequence.ChainID { return pick(t.s, t.s.honestlyOwned()...) }
 
 // plain sends a plain transaction to the pools of all operators' engines.
 func (t *traffic) plain() {

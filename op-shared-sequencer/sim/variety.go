@@ -13,6 +13,8 @@ type variety struct {
 	timings, powers, blockTimes bool
 	// What lasting differences meet.
 	liars, envelopes, slow bool
+	// owner replaces the faults by those of owner.go.
+	owner bool
 }
 
 func drawVariety(seed int64) variety {
