@@ -58,6 +58,20 @@ func TestChaosAtThePort(t *testing.T) {
 	runChaos(t, 1, 1, []schedule.Kind{schedule.Flood, schedule.Drain}, check.Exhausted, check.Unanswered)
 }
 
+// A third chain's owner posts blocks of the future.
+//
+// Stage: all
+func TestChaosOfAnOwner(t *testing.T) {
+	runChaos(t, 1, 1, []schedule.Kind{schedule.PostAhead}, check.Dragged)
+}
+
+// Callers of the public RPC hang up.
+//
+// Stage: all
+func TestChaosOfCallers(t *testing.T) {
+	runChaos(t, 1, 1, []schedule.Kind{schedule.HangUp}, check.Evicted)
+}
+
 // runChaos fails at any violation. Rules of liveness say nothing while the machine is overloaded, so each that the
 // schedule is meant to try has a subtest, which is skipped if that was so throughout.
 func runChaos(t *testing.T, seed uint64, operators int, kinds []schedule.Kind, tried ...check.Rule) {

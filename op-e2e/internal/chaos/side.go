@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -38,6 +39,7 @@ type side struct {
 	users      *workload.Workload
 	crowds     map[uint64]*workload.Crowd // by chain
 	control    bool
+	plan       schedule.Schedule
 	watcher    *generator.Generator
 
 	mu       sync.Mutex
@@ -49,7 +51,7 @@ func startSide(ctx context.Context, cfg cluster.Config) (*side, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &side{Cluster: c, control: cfg.Control, crowds: map[uint64]*workload.Crowd{}}
+	s := &side{Cluster: c, control: cfg.Control, plan: cfg.Schedule, crowds: map[uint64]*workload.Crowd{}}
 	var looks []generator.Flow
 	for i, n := range c.Nodes {
 		node := history.Node{Sequencer: n.URL(network.SequencerRPC, 0), Engines: map[uint64]string{}}
@@ -95,8 +97,14 @@ func (s *side) startUsers(ctx context.Context, users []workload.User, plan *sche
 // inject is the cluster's Inject, with a crowd where room has to be scarce or a stop has to drain. It returns check.Fault.Harm.
 func (s *side) inject(ctx context.Context, f schedule.Fault) (harm string, _ error) {
 	switch {
-	case f.Kind == schedule.Flood && s.control: // it has no port for users
+	case (f.Kind == schedule.Flood || f.Kind == schedule.HangUp) && s.control: // it has no port for users
 		return "", nil
+	case f.Kind.OfOwner() && s.control: // it shows how the other chains fare without the owner
+		return "", nil
+	case f.Kind.OfOwner():
+		return s.Overrule(ctx, f)
+	case f.Kind == schedule.HangUp:
+		return s.HangUp(ctx, s.Nodes[f.Nodes[0]])
 	case f.Kind == schedule.Flood:
 		return s.Nodes[f.Nodes[0]].Flood(ctx)
 	case f.Kind == schedule.Drain && !s.control:
@@ -160,7 +168,9 @@ func (s *side) unhealthy(ctx context.Context, safe time.Time) (out []string) {
 			continue
 		}
 		for _, p := range o.Problems {
-			out = append(out, fmt.Sprintf("the status of node %d says: %s", node, p.Text))
+			if !s.reportsOwner(p.Text) {
+				out = append(out, fmt.Sprintf("the status of node %d says: %s", node, p.Text))
+			}
 		}
 		for _, c := range o.Chains {
 			if c.CrossSafe == nil || int64(c.CrossSafe.Timestamp) < safe.Unix() {
@@ -169,6 +179,11 @@ func (s *side) unhealthy(ctx context.Context, safe time.Time) (out []string) {
 		}
 	}
 	return out
+}
+
+// reportsOwner says whether a problem is the report of what the schedule's owner has replaced, which stays for an hour.
+func (s *side) reportsOwner(problem string) bool {
+	return s.plan.Overruled(schedule.Bystander) && strings.Contains(problem, fmt.Sprintf("chain %d: L1 contradicts", schedule.Bystander))
 }
 
 func (s *side) seen() (check.Side, []check.Status) {

@@ -105,7 +105,7 @@ func (r *Record) alike(chain uint64, at time.Time) bool {
 }
 
 func (r *Record) fewerBlocks() (v violations) {
-	for _, chain := range r.Schedule.AllChains() {
+	for _, chain := range r.Schedule.PromisedChains() {
 		ours := r.Ours.timeline(chain, r.Schedule.Operators)
 		control := r.Control.timeline(chain, 1)
 		punctual := func(t timeline) (due, onTime int) {

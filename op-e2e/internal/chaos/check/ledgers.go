@@ -84,6 +84,9 @@ func (a *audit) sealed(node int, l []Slot) {
 	has := map[Seal]bool{}
 	for _, s := range l {
 		for _, seal := range s.Seals {
+			if a.Schedule.Overruled(seal.Chain) {
+				continue
+			}
 			has[seal] = true
 			if b := a.block(seal.Chain, seal.Number); b != nil && seal.Hash != (common.Hash{}) && seal.Hash != b.Hash && !a.void(s.Slot, node) {
 				a.add(Forked, "block %d of chain %d is %s in the ledger of node %d, and %s on the chain", seal.Number, seal.Chain, seal.Hash, node, b.Hash)
@@ -91,6 +94,9 @@ func (a *audit) sealed(node int, l []Slot) {
 		}
 	}
 	for chain, blocks := range a.chains() {
+		if a.Schedule.Overruled(chain) {
+			continue
+		}
 		for _, b := range blocks {
 			logged := has[Seal{chain, b.Number, b.Hash}] || has[Seal{Chain: chain, Number: b.Number}]
 			if !logged && b.Number > 0 && b.Time >= l[0].Slot && !a.void(b.Time, node) { // after a reorg, derivation may make it

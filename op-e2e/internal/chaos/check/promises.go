@@ -1,9 +1,12 @@
 package check
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/schedule"
 )
@@ -46,6 +49,14 @@ func (r *Record) promise(i int) promise {
 		// If it has started in time, and the others keep time, a busy machine is no excuse.
 		able := r.keepsUp(f.Began, by) || started && r.Ours.timeline(schedule.Chains[0], r.Schedule.Operators).lag(by) < r.Schedule.Paced(Punctual)
 		return promise{Absent, able && r.alone(i, by), "it was not with the others and on time by " + r.clock(by)}
+	case schedule.HangUp: // an op-node that is killed or cut off leaves sessions behind too
+		return promise{Evicted, f.Harm == "" || !r.disturbed(schedule.Chains[0], r.Began, f.Ended), f.Harm}
+	case schedule.PostAhead, schedule.PostOthers:
+		if f.Harm != "" {
+			return promise{Dragged, r.alone(i, f.Ended), f.Harm}
+		}
+		late := cmp.Or(r.behind(f), r.depositsWait(f))
+		return promise{Dragged, late == "" || r.keepsUp(f.Began, f.Ended) && r.alone(i, f.Ended), late}
 	case schedule.DeadClients:
 		late := r.behind(f)
 		return promise{Behind, late == "" || r.keepsUp(f.Began, f.Ended) && r.alone(i, f.Ended), late}
@@ -55,7 +66,7 @@ func (r *Record) promise(i int) promise {
 
 // behind describes the first block that is later than a fault explains.
 func (r *Record) behind(f Fault) string {
-	for _, chain := range r.Schedule.AllChains() {
+	for _, chain := range r.Schedule.PromisedChains() {
 		t := r.Ours.timeline(chain, r.Schedule.Operators)
 		for _, slot := range r.slots(t, chain) {
 			most := r.Schedule.Paced(Punctual)
@@ -64,6 +75,26 @@ func (r *Record) behind(f Fault) string {
 			}
 			if slot.After(f.Began) && slot.Add(most).Before(f.Ended) && !t.onTime(slot, most) {
 				return fmt.Sprintf("chain %d's block of %s was over %v late", chain, r.clock(slot), most)
+			}
+		}
+	}
+	return ""
+}
+
+// mostOriginAge is for how many L1 block times a chain may keep an L1 origin.
+const mostOriginAge = 5
+
+// depositsWait describes the first chain that keeps an L1 origin for too long during a fault.
+func (r *Record) depositsWait(f Fault) string {
+	for _, chain := range r.Schedule.PromisedChains() {
+		since := map[common.Hash]uint64{}
+		for _, h := range r.Ours.timeline(chain, r.Schedule.Operators) {
+			if h.Seen.Before(f.Began) || h.Seen.After(f.Ended) {
+				continue
+			}
+			since[h.Origin] = cmp.Or(since[h.Origin], h.Time)
+			if h.Time > since[h.Origin]+mostOriginAge*r.Schedule.L1BlockTime() {
+				return fmt.Sprintf("chain %d had taken no deposits for %d s at %s", chain, h.Time-since[h.Origin], r.clock(h.Seen))
 			}
 		}
 	}

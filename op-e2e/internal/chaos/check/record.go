@@ -38,7 +38,7 @@ type Record struct {
 type Fault struct {
 	schedule.Fault
 	Began, Ended time.Time
-	Harm         string `json:",omitempty"` // what a flood or a stop was seen to do, and must not
+	Harm         string `json:",omitempty"` // what it was seen to do, and must not
 }
 
 // Side is what users saw of one sequencer.
@@ -107,6 +107,8 @@ const (
 	Unanswered  Rule = "unanswered"   // a node that stops gives receipts for what it has taken
 	Absent      Rule = "absent"       // a lost machine is back in seconds
 	Behind      Rule = "behind"       // chains with a quorum lose the grace and a few rounds, once
+	Dragged     Rule = "dragged"      // nodes follow what an owner posts, which delays neither the blocks nor the deposits of other chains
+	Evicted     Rule = "evicted"      // callers cannot have a client end a session
 )
 
 // Violation is a broken promise.

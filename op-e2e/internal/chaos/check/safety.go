@@ -92,6 +92,9 @@ func (a *audit) blocks() {
 func (a *audit) heads() {
 	named := map[common.Hash]bool{}
 	for _, h := range a.Ours.Heads {
+		if a.Schedule.Overruled(h.Chain) {
+			continue
+		}
 		orphan := slices.ContainsFunc(a.Reorgs, func(r Reorg) bool { return slices.Contains(r.Removed, h.Origin) })
 		if b := a.block(h.Chain, h.Number); b != nil && b.Hash != h.Hash && !orphan && !named[h.Hash] {
 			named[h.Hash] = true

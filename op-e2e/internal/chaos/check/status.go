@@ -43,6 +43,8 @@ func expected(f schedule.Fault, node, operators int) symptom {
 		return symptom{within: 15 * time.Second, words: chain}
 	case f.Kind == schedule.SlowChain:
 		return symptom{within: 30 * time.Second, troubles: []string{"slow_chain"}, hiddenBy: ofNodes}
+	case f.Kind == schedule.PostAhead:
+		return symptom{within: 40 * time.Second, troubles: []string{"chain_ahead"}, hiddenBy: func(g schedule.Fault) bool { return g.Kind != schedule.HangUp }}
 	case f.Kind == schedule.Partition:
 		return symptom{within: 20 * time.Second, words: "is missing"}
 	case f.Kind == schedule.L1Fail:

@@ -43,7 +43,7 @@ func Unable(kind schedule.Kind, p Programs) error {
 	return nil
 }
 
-// Inject keeps a fault up until ctx ends, and returns when its cause is gone. Reorgs and floods have their own methods.
+// Inject keeps a fault up until ctx ends, and returns when its cause is gone. Reorgs, floods, owners and callers have their own methods.
 func (c *Cluster) Inject(ctx context.Context, f schedule.Fault) error {
 	if f.Program == schedule.Batcher {
 		c.batchers[f.Chain].suffer(ctx, f.Kind)

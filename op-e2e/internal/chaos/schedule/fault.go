@@ -35,6 +35,9 @@ const (
 	Vanish        Kind = "vanish"         // Kill of an op-node whose peers get no FIN. It returns at another address
 	Flood         Kind = "flood"          // more idle WebSockets than an op-node has descriptors
 	Drain         Kind = "drain"          // Stop of an op-node at whose gateway wallets wait for receipts
+	PostAhead     Kind = "post-ahead"     // the third chain's owner posts blocks up to the fault's end, in place of its batcher
+	PostOthers    Kind = "post-others"    // it posts nothing, and at the fault's end replaces all blocks that are not safe
+	HangUp        Kind = "hang-up"        // callers of an op-node's public RPC hang up before their answers
 )
 
 // durations are the least and the most seconds that a fault lasts.
@@ -44,6 +47,7 @@ var durations = map[Kind][2]int{
 	L1Fail: {20, 70}, L1Slow: {20, 50}, L1Lag: {20, 70}, L1Stall: {30, 100}, BeaconFail: {45, 80}, BeaconHang: {45, 80},
 	Reorg: {0, 0}, Clock: {5, 15}, DiskFull: {10, 25}, Overload: {20, 40}, Throttle: {25, 45},
 	DeadClients: {45, 90}, Vanish: {1, 8}, Flood: {10, 25}, Drain: {3, 10},
+	PostAhead: {45, 120}, PostOthers: {140, 170}, HangUp: {15, 40},
 }
 
 // Kinds are all kinds of faults.
@@ -57,6 +61,9 @@ func (k Kind) OfBeacon() bool { return strings.HasPrefix(string(k), "beacon-") }
 
 // OfRoom says whether it makes the room in a chain's blocks scarce.
 func (k Kind) OfRoom() bool { return k == Overload || k == Throttle }
+
+// OfOwner says whether the owner of the Bystander posts blocks that nobody has agreed on.
+func (k Kind) OfOwner() bool { return k == PostAhead || k == PostOthers }
 
 // needsSet says whether it is between operators.
 func (k Kind) needsSet() bool { return k == Partition || k == DeadClients || k == Vanish }
@@ -98,6 +105,8 @@ func (f Fault) lever() string {
 		return fmt.Sprint(f.Program, f.Chain)
 	case f.Kind.OfRoom():
 		return fmt.Sprint("room", f.Chain)
+	case f.Kind.OfOwner():
+		return "owner"
 	case f.Kind.OfL1():
 		return "l1"
 	case f.Kind.OfBeacon():

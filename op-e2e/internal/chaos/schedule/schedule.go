@@ -13,8 +13,8 @@ import (
 // Chains are the rollups of every run.
 var Chains = []uint64{901, 902}
 
-// bystander is a third rollup in runs with DeadClients, all of whose clients live.
-const bystander = 903
+// Bystander is a third rollup without users. With DeadClients all of its clients live, and faults of an owner are its own.
+const Bystander = 903
 
 // AllChains are those of the run.
 func (s *Schedule) AllChains() []uint64 { return slices.Sorted(maps.Keys(s.BlockTimes)) }
@@ -112,7 +112,10 @@ func Draw(seed uint64, o Options) Schedule {
 		}
 	}
 	if s.Has(DeadClients) {
-		s.BlockTimes[bystander] = times[0]
+		s.BlockTimes[Bystander] = times[0]
+	}
+	if s.Has(PostAhead, PostOthers) {
+		s.BlockTimes[Bystander] = 1 // so that PostOthers replaces more blocks than op-geth has states
 	}
 	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return int(a.At - b.At) })
 	return s
@@ -161,7 +164,9 @@ func (s *Schedule) draw(d dice, kind Kind) Fault {
 	case Clock:
 		f.Nodes = pick(d, one, operators)
 		f.Amount = pick(d, 3600, 3600, 90, -90, -3600)
-	case DiskFull:
+	case PostAhead, PostOthers:
+		f.Chain = Bystander
+	case DiskFull, HangUp:
 		f.Nodes = []int{pick(d, operators...)}
 	default: // of L1 and its beacon node: one node's own, or the provider of all
 		f.Nodes = pick(d, one, all)
@@ -184,6 +189,14 @@ func (s *Schedule) place(d dice, f *Fault) {
 	f.At = time.Duration(at) * time.Second
 	f.For = time.Duration(seconds) * time.Second
 }
+
+// Overruled says whether a chain's owner replaces its blocks, so that nothing is promised of them.
+func (s *Schedule) Overruled(chain uint64) bool {
+	return chain == Bystander && s.Has(PostAhead, PostOthers)
+}
+
+// PromisedChains are those of the run that are not Overruled.
+func (s *Schedule) PromisedChains() []uint64 { return slices.DeleteFunc(s.AllChains(), s.Overruled) }
 
 // Has says whether a fault is of one of the kinds.
 func (s *Schedule) Has(kinds ...Kind) bool {
