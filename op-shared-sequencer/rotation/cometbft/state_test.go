@@ -66,7 +66,7 @@ func (h *history) next() {
 	}
 	commit := abci.CommitInfo{Round: h.round, Votes: votes}
 	if h.state.Height > 0 {
-		h.seen.count(h.state, commit)
+		h.seen.count(h.state, commit, nil)
 	}
 	vals := h.state.Now.Copy()
 	h.round = 0
