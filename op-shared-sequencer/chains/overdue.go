@@ -50,6 +50,9 @@ func (e *Env) sawOrigin(number uint64) {
 // AtRisk says why nothing on another chain should depend on a block of this one, nil if it may. It is this operator's own view,
 // for what it takes and leads with: no vote depends on it. Error: ErrOverdue.
 func (c *Chain) AtRisk(block uint64) error {
+	if r := c.unfollowed(); r.stuck() && block > r.parent.Number {
+		return fmt.Errorf("chain %s: %w: %s", c.ID, ErrOverdue, r.reason())
+	}
 	if c.maxBatchDelay == 0 {
 		return nil
 	}

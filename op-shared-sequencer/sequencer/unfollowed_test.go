@@ -5,12 +5,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 	"github.com/ethereum-optimism/optimism/op-node/rollup/derive"
 	opengine "github.com/ethereum-optimism/optimism/op-node/rollup/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -49,6 +52,8 @@ func TestClientCannotGoBack(t *testing.T) {
 				status := w.seq.Status()[1]
 				require.Equal(t, chains.Contradicted, status.Reason.Cause)
 				require.Equal(t, head.Number-3, status.Unfollowed)
+				require.NoError(t, w.seq.AtRisk(chainB, parent.Number))
+				require.ErrorContains(t, w.seq.AtRisk(chainB, parent.Number+1), "L1 contradicts", "its replaced messages are not executed")
 
 				if wayOut == "the client recovers" {
 					attempt()
@@ -95,4 +100,45 @@ func TestBatchInTheMiddleOfASlot(t *testing.T) {
 			}, func(w *world) { w.relays = relay.DefaultPolicy(); w.relays.Mode = relay.All })
 		})
 	}
+}
+
+// A deep replacement has not reached the slot yet, so the slot is not void. Chain A must not seal its half of a bundle.
+func TestDeepBatchSplitsNoBundle(t *testing.T) {
+	inSet(t, 1, 2, func(t *testing.T, s *set) {
+		w := s.ops[0]
+		parent := w.b().head()
+		w.b().sendPlain(1) // which the batch lacks
+		for range 3 {
+			s.slot(0)
+		}
+		w.goodBundle(0, 0)
+		s.agree(s.propose(0))
+		w.b().mayReplace()
+		require.NoError(t, w.b().derive(parent))
+		w.run(50 * time.Millisecond)
+		_, err := w.seq.Propose(bg, nil)
+		require.ErrorIs(t, err, rotation.ErrPass)
+	})
+}
+
+// Chain B's owner emits a log, replaces that block, and has the log executed on chain A, which would lose its blocks for it.
+func TestMessageOfAnOvertakenBlockIsNotExecuted(t *testing.T) {
+	inSet(t, 1, 2, func(t *testing.T, s *set) {
+		w := s.ops[0]
+		s.slot(0)
+		parent := w.b().head()
+		w.b().engine.AddToPool(enginefake.Tx(accounts[0], chainB, 0, enginefake.Log("lost")))
+		first := s.propose(0)
+		s.agree(first)
+		w.b().mayReplace()
+		require.NoError(t, w.b().derive(parent))
+		w.run(50 * time.Millisecond)
+		w.a().engine.AddToPool(enginefake.Tx(accounts[1], chainA, 0, enginefake.Execute(messages.Message{
+			Identifier:  messages.Identifier{Origin: enginefake.Script, BlockNumber: parent.Number + 1, Timestamp: uint64(first.Slot), ChainID: chainB.ID()},
+			PayloadHash: crypto.Keccak256Hash(append(enginefake.LogTopic.Bytes(), "lost"...)),
+		})))
+		next := s.propose(0)
+		require.EqualValues(t, 1, next.Index)
+		require.Empty(t, next.Transactions(chainA))
+	})
 }

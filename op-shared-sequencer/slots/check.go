@@ -106,7 +106,10 @@ func (sl *Slot) checkOmissions(lineup Lineup) error {
 
 // mayDefer says whether the slot may go on without one of its chains.
 func (sl *Slot) mayDefer(lineup Lineup, b *block) bool {
-	return b.overtaken() || lineup.GraceOver(b.Chain) || !lineup.Together(sl.IDs())
+	if b.overtaken() && !sl.needs(b) {
+		return true
+	}
+	return lineup.GraceOver(b.Chain) || !lineup.Together(sl.IDs())
 }
 
 // newest is the slot that the chain furthest ahead builds next.

@@ -177,6 +177,8 @@ func (f *front) objection(d *lane.Decrypted) string {
 		return "it executes messages, and the failsafe is on"
 	case d.Executes() && f.slot.logs.LaterOnly(): // others repeat the attempt, so it cannot follow the policy message by message
 		return "it executes messages, and same-slot messages are off"
+	case d.Executes() && f.slot.hasOvertaken():
+		return "it executes messages, and L1 has replaced a block of this slot"
 	case slices.Contains(f.doubted, d.Hash) || slices.ContainsFunc(d.Bundle.Chains(), f.doubts.Bare):
 		return "subblocks with it were not agreed on"
 	}

@@ -96,6 +96,9 @@ func (l *leading) absences(sl *Slot) error {
 	if sl.unserved {
 		return fmt.Errorf("%w: this operator does not serve all chains of slot %d", rotation.ErrPass, sl.Time)
 	}
+	if l.OnCandidate && sl.hasOvertaken() { // what the slot needs is known only of agreed subblocks
+		return fmt.Errorf("%w: derivation has overtaken a block of slot %d", rotation.ErrPass, sl.Time)
+	}
 	for _, b := range sl.blocks {
 		if b.err == nil && l.Ready != nil && !slices.Contains(l.Ready, b.ID) && sl.mayDefer(l.lineup, b) {
 			b.err = errFewOperators
@@ -143,7 +146,8 @@ func (l *leading) order(ctx context.Context, c *Candidate) error {
 		return fmt.Errorf("running the decrypted bundles of slot %d: %w", sl.Time, err)
 	}
 	sub.Steps = front.steps
-	bare := l.bare() || sl.Beside() && l.holds(sl.blocks[0].ID)
+	held := sl.Beside() && l.holds(sl.blocks[0].ID)
+	bare := l.bare() || held || sl.hasOvertaken()
 	blocks := slices.DeleteFunc(l.openBlocks(sl), func(b *builder.Block) bool {
 		return bare || slices.Contains(front.closed, b.Chain) || l.lineup.Bare(b.Chain)
 	})

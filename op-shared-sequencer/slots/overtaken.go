@@ -20,6 +20,9 @@ func (b *block) overtaken() bool {
 	return d != nil && d.Overtaken(b.opening.Parent())
 }
 
+// hasOvertaken says whether one of the blocks will never exist. The others must then not come to depend on its logs.
+func (sl *Slot) hasOvertaken() bool { return slices.ContainsFunc(sl.blocks, (*block).overtaken) }
+
 // Hopeless says whether a leader gives the slot up. It is Void then, and its other blocks cannot be saved.
 func (sl *Slot) Hopeless(ctx context.Context) bool {
 	return sl.Troubled() && sl.void(ctx, sl.needs) != ""
