@@ -49,10 +49,16 @@ func (o *Overview) problem(subject any, format string, args ...any) {
 	o.Problems = append(o.Problems, Problem{Kind: fmt.Sprint(format, subject), Text: fmt.Sprintf(format, args...)})
 }
 
+// onlyWarns says whether a trouble leaves the node healthy. Rolling upgrades must not wait for a certificate's renewal.
+func (t Trouble) onlyWarns() bool { return t.Kind == string(trouble.Certificate) }
+
 // judge finds the problems. Causes come before their effects.
 func (o *Overview) judge(l Limits) {
 	o.judgeFaultProofs()
 	for _, t := range o.Troubles {
+		if t.onlyWarns() {
+			continue
+		}
 		known := trouble.Trouble{Kind: trouble.Kind(t.Kind), What: t.What, Reason: t.Reason, Since: t.Since}
 		o.problem(t.Kind+t.What, "%s", known.Text())
 	}

@@ -53,6 +53,11 @@ func (o *Overview) writeHealth(b *strings.Builder, s Style) {
 	for _, p := range o.Problems {
 		fmt.Fprintln(b, "  "+styled(s.Bad, p.Text))
 	}
+	for _, t := range o.Troubles {
+		if t.onlyWarns() {
+			fmt.Fprintln(b, styled(s.Bad, "warning  "+t.Reason))
+		}
+	}
 }
 
 func (o *Overview) writeSlots(b *strings.Builder) {
