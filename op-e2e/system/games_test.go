@@ -64,9 +64,9 @@ func (s *stack) words(to common.Address, signature string, args ...any) (words [
 
 func asAddress(word common.Hash) common.Address { return common.BytesToAddress(word[:]) }
 
-func (s *stack) number(to common.Address, signature string, args ...any) uint64 {
+func (s *stack) number(to common.Address, signature string) uint64 {
 	s.t.Helper()
-	return s.words(to, signature, args...)[0].Big().Uint64()
+	return s.words(to, signature)[0].Big().Uint64()
 }
 
 func (s *stack) ofPortal(chain uint64, getter string) common.Address {
