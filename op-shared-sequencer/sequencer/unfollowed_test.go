@@ -13,7 +13,6 @@ import (
 	opengine "github.com/ethereum-optimism/optimism/op-node/rollup/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -102,7 +101,7 @@ func TestBatchInTheMiddleOfASlot(t *testing.T) {
 	}
 }
 
-// A deep replacement has not reached the slot yet, so the slot is not void. Chain A must not seal its half of a bundle.
+// A deep replacement has not reached the slot yet. Chain A neither seals its half of a bundle nor waits.
 func TestDeepBatchSplitsNoBundle(t *testing.T) {
 	inSet(t, 1, 2, func(t *testing.T, s *set) {
 		w := s.ops[0]
@@ -116,8 +115,9 @@ func TestDeepBatchSplitsNoBundle(t *testing.T) {
 		w.b().mayReplace()
 		require.NoError(t, w.b().derive(parent))
 		w.run(50 * time.Millisecond)
-		_, err := w.seq.Propose(bg, nil)
-		require.ErrorIs(t, err, rotation.ErrPass)
+		next := s.propose(0)
+		require.Zero(t, next.Index, "the slot is given up")
+		require.Empty(t, next.Transactions(chainA))
 	})
 }
 

@@ -249,6 +249,9 @@ func (sl *Slot) void(ctx context.Context, needs func(*block) bool) string {
 		if safe := d.LocalSafe(); safe.Number > b.opening.ParentNumber && needs(b) {
 			return fmt.Sprintf("chain %s: derivation has made block %s in its place", b.ID, safe)
 		}
+		if b.overtaken() && sl.needs(b) { // it can be neither sealed nor deferred
+			return fmt.Sprintf("chain %s: derivation has left its parent %s", b.ID, b.opening.Parent())
+		}
 		if denied, err := d.Denied(); err == nil && denied != nil && *denied <= b.opening.ParentNumber && d.LocalSafe().Number < *denied {
 			return fmt.Sprintf("chain %s: block %d below it was invalidated", b.ID, *denied)
 		}
