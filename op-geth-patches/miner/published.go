@@ -42,9 +42,10 @@ type cut struct {
 	receipts []*types.Receipt
 	balances map[common.Address]*uint256.Int // of the accounts that the block has changed
 	// These are computed when they are first needed.
-	index func() *cutIndex
-	view  func() (*publishedView, error)
-	state func() (*state.StateDB, error) // to be copied
+	index  func() *cutIndex
+	view   func() (*publishedView, error)
+	state  func() (*state.StateDB, error) // to be copied
+	shared func() (*SharedState, error)
 }
 
 func (s *Session) newCut() *cut {
@@ -53,6 +54,7 @@ func (s *Session) newCut() *cut {
 	c.index = sync.OnceValue(func() *cutIndex { return newCutIndex(s.miner, c) })
 	c.view = sync.OnceValues(func() (*publishedView, error) { return newPublishedView(s.miner.chainConfig, c) })
 	c.state = sync.OnceValues(func() (*state.StateDB, error) { return s.miner.published.state(s.miner, c) })
+	c.shared = sync.OnceValues(c.share)
 	return c
 }
 

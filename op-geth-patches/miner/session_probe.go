@@ -47,6 +47,8 @@ type ProbeCall struct {
 	Raw []byte
 	// Effects asks for those in the result.
 	Effects bool
+	// Unlimited, in the first call, frees them all from the room of the block and from the operator's limits, as for eth_call.
+	Unlimited bool
 }
 
 // ProbeResult is the outcome of a ProbeCall. Tx is a stand-in that no block can have. After a stop the receipt has only
@@ -73,6 +75,7 @@ func (s *Session) Probe(ctx context.Context, calls []ProbeCall, stopAt common.Ad
 	}
 	for i, call := range calls {
 		run := probeRun{caller: calls[0].To, stopAt: stopAt, traced: ctx.Value(tracedKey{}) != nil, user: call.User, signed: len(call.Raw) > 0, effects: call.Effects}
+		run.unlimited = calls[0].Unlimited
 		var res ProbeResult
 		tx, refusal := s.standIn(call)
 		if refusal == nil {
@@ -96,14 +99,10 @@ func (s *Session) Probe(ctx context.Context, calls []ProbeCall, stopAt common.Ad
 // probe runs a stand-in, and reverts it unless it has ended and is to be kept. The error says why it could not be included.
 func (s *Session) probe(tx *types.Transaction, run probeRun, keep bool) (res ProbeResult, invalid error) {
 	env := s.env
-	if err := s.checkLimits(tx); err != nil {
-		return res, err
-	}
-	if err := s.checkSize(tx); err != nil {
-		return res, err
-	}
-	if _, err := s.footprint(tx); err != nil {
-		return res, err
+	if !run.unlimited {
+		if err := s.checkRoom(tx); err != nil {
+			return res, err
+		}
 	}
 	msg, err := core.TransactionToMessage(tx, env.signer, env.header.BaseFee)
 	if err != nil {
@@ -116,7 +115,11 @@ func (s *Session) probe(tx *types.Transaction, run probeRun, keep bool) (res Pro
 	)
 	apply := func() {
 		before, gas = env.state.Snapshot(), env.gasPool.Snapshot()
-		res, invalid = s.runProbe(tx, msg, gas, newProbeRun(run))
+		charged := gas
+		if run.unlimited {
+			charged = core.NewGasPool(msg.GasLimit)
+		}
+		res, invalid = s.runProbe(tx, msg, charged, newProbeRun(run))
 	}
 	undo := func() { env.state.RevertToSnapshot(before) }
 	if remote, ok := env.state.Reader().(RemoteReader); ok {
@@ -134,6 +137,18 @@ func (s *Session) probe(tx *types.Transaction, run probeRun, keep bool) (res Pro
 		undo()
 	}
 	return res, invalid
+}
+
+// checkRoom says why the block cannot take a transaction, apart from its gas pool.
+func (s *Session) checkRoom(tx *types.Transaction) error {
+	if err := s.checkLimits(tx); err != nil {
+		return err
+	}
+	if err := s.checkSize(tx); err != nil {
+		return err
+	}
+	_, err := s.footprint(tx)
+	return err
 }
 
 // probedCode spares each probe the analysis of the router's code.
@@ -300,7 +315,7 @@ type probeRun struct {
 	caller               *common.Address
 	stopAt               common.Address
 	traced, user, signed bool
-	effects              bool
+	effects, unlimited   bool
 
 	hooks  tracing.Hooks
 	trace  *callTrace     // nil: not traced

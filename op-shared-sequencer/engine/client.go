@@ -60,8 +60,9 @@ type Client struct {
 	rpc   *transport
 	api   *sources.EngineAPIClient // newPayload and forkchoiceUpdated, with versions by fork
 
-	maxTxs int           // in one call of sessionExecute
-	places chan struct{} // has an element for each Passive session
+	maxTxs int            // in one call of sessionExecute
+	places chan struct{}  // has an element for each Passive session
+	users  *lazyTransport // of Front
 }
 
 var _ Engine = (*Client)(nil)
@@ -109,6 +110,7 @@ func Dial(ctx context.Context, logger log.Logger, cfg *rollup.Config, addr strin
 					api:    sources.NewEngineAPIClient(t, log.NewLogger(log.DiscardHandler()), cfg), // it would format all transactions, at any level
 					maxTxs: maxCallTxs,
 					places: make(chan struct{}, passivePlaces),
+					users:  &lazyTransport{connect: func(ctx context.Context) (*transport, error) { return connect(ctx, t.addr, jwtSecret, &opts) }},
 				}, nil
 			}
 			t.Close()
@@ -186,7 +188,10 @@ const sessionVersion = 4
 func (c *Client) Chain() sequence.ChainID { return c.chain }
 
 // Close closes the connection. Calls under way fail with ErrUnavailable.
-func (c *Client) Close() { c.rpc.Close() }
+func (c *Client) Close() {
+	c.rpc.Close()
+	c.users.close()
+}
 
 // Call asks the engine what this package has no method for.
 func (c *Client) Call(ctx context.Context, result any, method string, args ...any) error {

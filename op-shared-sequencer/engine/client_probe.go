@@ -30,6 +30,8 @@ type (
 		Raw      hexutil.Bytes                `json:"raw,omitempty"`
 		Effects  bool                         `json:"effects,omitempty"`
 		Then     []wireCall                   `json:"then,omitempty"`
+
+		Unlimited bool `json:"unlimited,omitempty"`
 	}
 
 	wireProbed struct {
@@ -45,7 +47,7 @@ type (
 func newWireCall(c Call) wireCall {
 	w := wireCall{
 		From: c.From, To: c.Recipient(), Data: c.Data, Gas: hexutil.Uint64(c.Gas), StopAt: c.StopAt, Tip: (*hexutil.Big)(c.Tip),
-		Value: (*hexutil.Big)(c.Value), AuthList: c.AuthList, User: c.User, Raw: c.Raw, Effects: c.Effects,
+		Value: (*hexutil.Big)(c.Value), AuthList: c.AuthList, User: c.User, Raw: c.Raw, Effects: c.Effects, Unlimited: c.Unlimited,
 	}
 	for _, entry := range c.AccessList {
 		if entry.StorageKeys == nil { // op-geth refuses null

@@ -34,6 +34,8 @@ type Call struct {
 	Effects bool
 	// Then run after it, until one cannot be included. The first call's To and StopAt hold for them all.
 	Then []Call
+	// Unlimited frees them all from the room of the block and from throttling. The op-geth of v0.1.4 ignores it.
+	Unlimited bool
 }
 
 // Recipient is nil for a creation.

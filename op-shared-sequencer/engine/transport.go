@@ -49,6 +49,7 @@ const (
 // transport makes the calls. It adds the timeout, and converts failures to the errors of this
 // package. It is a client.RPC, so upstream's clients can use it.
 type transport struct {
+	addr    string
 	rpc     jsonrpc.Client
 	http    *http.Transport // own, so that Close can give its connections back
 	auth    *authProbe
@@ -68,7 +69,7 @@ func connect(ctx context.Context, addr string, jwtSecret [32]byte, opts *Options
 		defer ht.CloseIdleConnections()
 		return nil, probe.explain(ctx, classify(ctx, dialCtx, "connect", err))
 	}
-	return &transport{rpc: c, http: ht, auth: probe, timeout: opts.CallTimeout}, nil
+	return &transport{addr: addr, rpc: c, http: ht, auth: probe, timeout: opts.CallTimeout}, nil
 }
 
 func (t *transport) Close() {

@@ -37,6 +37,7 @@ type SessionProbeCall struct {
 	User       bool                         `json:"user"`
 	Raw        hexutil.Bytes                `json:"raw"`
 	Effects    bool                         `json:"effects"`
+	Unlimited  bool                         `json:"unlimited"`
 }
 
 // SessionProbeArgs is a call, with those that follow it.
@@ -75,7 +76,7 @@ func (api *SessionAPI) SessionProbe(ctx context.Context, id SessionID, args Sess
 	for _, c := range append([]SessionProbeCall{args.SessionProbeCall}, args.Then...) {
 		calls = append(calls, miner.ProbeCall{
 			From: c.From, To: c.To, Data: c.Data, Gas: uint64(c.Gas), AccessList: c.AccessList, AuthList: c.AuthList, Value: c.Value.ToInt(), Tip: c.Tip.ToInt(),
-			User: c.User, Raw: c.Raw, Effects: c.Effects,
+			User: c.User, Raw: c.Raw, Effects: c.Effects, Unlimited: c.Unlimited,
 		})
 	}
 	results, err := s.Probe(ctx, calls, args.StopAt)

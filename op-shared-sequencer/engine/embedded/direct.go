@@ -15,6 +15,7 @@ import (
 	gethEth "github.com/ethereum/go-ethereum/eth"
 	"github.com/ethereum/go-ethereum/eth/catalyst"
 	"github.com/ethereum/go-ethereum/miner"
+	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
@@ -32,6 +33,7 @@ type direct struct {
 	chain sequence.ChainID
 	eth   *gethEth.Ethereum
 	api   *catalyst.ConsensusAPI
+	rpc   *rpc.Client
 
 	// calls is read-locked by every call and locked by stop, because op-geth's databases
 	// must not be used after they are closed.
@@ -47,11 +49,12 @@ type direct struct {
 
 var _ engine.Engine = (*direct)(nil)
 
-func newDirect(chain sequence.ChainID, backend *gethEth.Ethereum, api *catalyst.ConsensusAPI) *direct {
+func newDirect(chain sequence.ChainID, backend *gethEth.Ethereum, api *catalyst.ConsensusAPI, attached *rpc.Client) *direct {
 	return &direct{
 		chain:  chain,
 		eth:    backend,
 		api:    api,
+		rpc:    attached,
 		open:   make(map[*local.Session]struct{}),
 		sealed: lru.NewBasicLRU[common.Hash, *miner.SealedBlock](maxSealed),
 	}
@@ -69,6 +72,7 @@ func (d *direct) stop() {
 	}
 	d.calls.Lock()
 	defer d.calls.Unlock()
+	d.rpc.Close()
 	d.insertMu.Lock()
 	defer d.insertMu.Unlock()
 	d.sealed.Purge()

@@ -240,7 +240,7 @@ func start(cfg Config) (*Node, error) {
 	return &Node{
 		stack:  stack,
 		eth:    backend,
-		engine: newDirect(cfg.Chain, backend, api),
+		engine: newDirect(cfg.Chain, backend, api, stack.Attach()),
 		http:   cfg.HTTP != nil,
 		ws:     cfg.WS != nil,
 	}, nil

@@ -21,7 +21,7 @@ func (s *Session) Probe(ctx context.Context, call engine.Call) (engine.Probed, e
 	for _, c := range append([]engine.Call{call}, call.Then...) {
 		calls = append(calls, miner.ProbeCall{
 			From: c.From, To: c.Recipient(), Data: c.Data, Gas: c.Gas, AccessList: c.AccessList, AuthList: c.AuthList, Value: c.Value, Tip: c.Tip,
-			User: c.User, Raw: c.Raw, Effects: c.Effects,
+			User: c.User, Raw: c.Raw, Effects: c.Effects, Unlimited: c.Unlimited,
 		})
 	}
 	results, err := s.Miner.Probe(traced(ctx), calls, call.StopAt)

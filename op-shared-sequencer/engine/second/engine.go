@@ -201,6 +201,9 @@ func (e *Engine) Storage(ctx context.Context, account common.Address, keys []com
 	return engine.Storage(ctx, e.Engine, account, keys)
 }
 
+// Front is that of the first client.
+func (e *Engine) Front() engine.Front { return engine.FrontOf(e.Engine) }
+
 // Throttle implements engine.Throttler.
 func (e *Engine) Throttle(ctx context.Context, tx, block uint64, lasts time.Duration) error {
 	return engine.Throttle(ctx, e.Engine, tx, block, lasts)

@@ -59,6 +59,7 @@ type Engine struct {
 	news   *news
 	unread *unread
 	cold   *cold
+	front  *front
 	opened atomic.Pointer[types.Header] // of the last session
 	miner  *miner.Miner
 	stop   context.CancelFunc
@@ -109,6 +110,7 @@ func Dial(ctx context.Context, cfg Config) (*Engine, error) {
 		rollup: cfg.Rollup, differences: newDifferences(cfg.Differences, cfg.Log.New("chain", c.Chain())),
 		unaudited: make(chan *sealed, maxSealed), cold: newCold(),
 	}
+	e.front = newFront(e)
 	if err := e.start(ctx, cfg); err != nil {
 		e.Close()
 		return nil, e.Wrap("start", err)
