@@ -3,5 +3,6 @@
 //   - listen: TLS, limits on connections, and who may call what.
 //   - tcp: connections that notice a lost machine.
 //   - jsonrpc: the connection to execution clients, over WebSocket or IPC.
+//   - pulse: whether a slow server still answers.
 //   - redact: URLs without credentials.
 package wire
