@@ -9,9 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
-	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
@@ -146,34 +144,10 @@ func readQuote(next Block, recent []sealed) *quote {
 	q.suggested = q.empty.MinTip()
 	// The pool alone would mislead: gas limits cost nothing, it lacks its best transactions just after a block, and a follower has none.
 	for _, b := range recent {
-		if plain, da := b.bids(next.Chain.ID, session.Header().BaseFee); b.gasUsed > m.Gas/2 || da > m.DA/2 {
-			q.suggested = slices.MaxFunc([]*big.Int{book(m.Waiting).Suggest(), book(plain).Suggest()}, (*big.Int).Cmp)
+		if load := b.load(next.Chain.ID, session.Header().BaseFee); load.leavesOut(m) {
+			q.suggested = slices.MaxFunc([]*big.Int{book(m.Waiting).Suggest(), book(load.plain).Suggest()}, (*big.Int).Cmp)
 			break
 		}
 	}
 	return q
-}
-
-// bids returns the block's plain transactions, and the DA bytes of all. If bundles counted, they would outbid themselves.
-func (b sealed) bids(chain sequence.ChainID, baseFee *big.Int) (plain []engine.Bid, da uint64) {
-	var limits uint64
-	for _, sub := range b.slot {
-		for _, st := range sub.Steps {
-			for _, raw := range st.Transactions {
-				tx := new(types.Transaction)
-				if st.Chain != chain || tx.UnmarshalBinary(raw) != nil {
-					break
-				}
-				size := tx.RollupCostData().EstimatedDASize().Uint64()
-				limits, da = limits+tx.Gas(), da+size
-				if tip, err := tx.EffectiveGasTip(baseFee); err == nil && st.Bundle == (common.Hash{}) {
-					plain = append(plain, engine.Bid{Gas: tx.Gas(), DA: size, Tip: tip})
-				}
-			}
-		}
-	}
-	for i := range plain { // steps do not say what each has used
-		plain[i].Gas = plain[i].Gas * b.gasUsed / max(limits, 1)
-	}
-	return plain, da
 }

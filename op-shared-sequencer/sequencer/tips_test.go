@@ -2,6 +2,7 @@ package sequencer
 
 import (
 	"context"
+	"fmt"
 	"math/big"
 	"sync/atomic"
 	"testing"
@@ -65,6 +66,33 @@ func TestSuggestedTips(t *testing.T) {
 		w.run(10 * time.Second)
 		require.Equal(t, [2]int64{7, 7}, b.quoted())
 	})
+}
+
+// Wallets pay what they are told. That may raise the suggestion only if a block has no room for all of them.
+func TestSuggestedTipDoesNotFeedOnItself(t *testing.T) {
+	for name, policy := range map[string]enginefake.Policy{"gas": {MinTip: 100}, "throttled": {MinTip: 100, DA: 1000}} {
+		for _, load := range []int{6, 8, 13} { // a block takes about ten
+			t.Run(fmt.Sprint(name, load), func(t *testing.T) {
+				inWorld(t, func(t *testing.T, w *world) {
+					a, nonce := w.a(), uint64(0)
+					if policy.DA == 0 {
+						a.rollup.Genesis.SystemConfig.GasLimit = 260_000
+					}
+					a.engine.SetPolicy(policy)
+					w.start()
+					w.run(5 * time.Second)
+					for range 20 {
+						for range load {
+							a.engine.AddToPool(a.offering(0, nonce, a.quoted()[1], 25_000).Transaction)
+							nonce++
+						}
+						w.run(time.Second)
+					}
+					require.Equal(t, load > 10, a.quoted()[1] > 100, "the last tips: %d", a.quoted())
+				})
+			})
+		}
+	}
 }
 
 // An operator without the mempool is in the place of a follower.
