@@ -58,6 +58,7 @@ type Runner struct {
 	relayer  builder.Relayer
 	refunds  refund.Policy
 	markets  *markets
+	views    *views
 
 	mu     sync.Mutex
 	newest *State // nil before the first slot
@@ -75,7 +76,7 @@ type states struct {
 // NewRunner makes a runner. relayer signs relays; without it there are none.
 func NewRunner(e Executor, relayer builder.Relayer, refunds refund.Policy) *Runner {
 	return &Runner{
-		executor: e, relayer: relayer, refunds: refunds, markets: &markets{of: map[sequence.ChainID]market{}},
+		executor: e, relayer: relayer, refunds: refunds, markets: &markets{of: map[sequence.ChainID]market{}}, views: &views{of: map[viewID]*sharedView{}},
 		latest: &states{map[sequence.ChainID]*State{}, map[sequence.ChainID]*opening{}}, next: make(chan struct{}),
 	}
 }

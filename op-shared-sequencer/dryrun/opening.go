@@ -86,6 +86,8 @@ var errOtherHead = errors.New("the chain has another head here")
 
 // Rehearse runs calls at the start of the block after a head, and returns the last one that has begun. That is Stopped if it
 // calls another chain.
+//
+// Deprecated: it misses the agreed subblocks. Use engine.Front.
 func (r *Runner) Rehearse(ctx context.Context, chain sequence.ChainID, head uint64, calls []engine.Call) (last engine.Probed, err error) {
 	r.mu.Lock()
 	state := r.latest.of[chain]

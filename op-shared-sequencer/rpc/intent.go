@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/big"
 
@@ -99,6 +100,10 @@ func (a *API) callAsAccount(ctx context.Context, args client.CallArgs) (hexutil.
 	switch {
 	case err != nil:
 		return nil, err
+	case errors.Is(answer.Refused, synccall.ErrTooSlow):
+		return nil, &Error{Code: CodeBusy, Message: answer.Refused.Error()}
+	case errors.Is(answer.Refused, synccall.ErrChainAway), errors.Is(answer.Refused, synccall.ErrAside):
+		return nil, &Error{Code: CodeUnavailable, Message: answer.Refused.Error()}
 	case answer.Refused != nil:
 		return nil, reverted(answer.Refused.Error(), nil)
 	case !answer.Succeeded:

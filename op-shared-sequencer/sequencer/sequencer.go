@@ -272,9 +272,14 @@ func (s *Sequencer) Signed(ctx context.Context, in *intent.Intent, account commo
 func (s *Sequencer) Tips(ids []sequence.ChainID) []client.Tips { return s.slots.DryRuns.Tips(ids) }
 
 // Rehearse is that of dryrun.Runner.
+//
+// Deprecated: it misses the agreed subblocks. Use engine.Front.
 func (s *Sequencer) Rehearse(ctx context.Context, chain sequence.ChainID, head uint64, calls []engine.Call) (engine.Probed, error) {
-	return s.slots.DryRuns.Rehearse(ctx, chain, head, calls)
+	return s.slots.DryRuns.Rehearse(ctx, chain, head, calls) //nolint:staticcheck // deprecated together
 }
+
+// AgreedHead is dryrun.Runner's Head.
+func (s *Sequencer) AgreedHead(id sequence.ChainID) dryrun.Head { return s.slots.DryRuns.Head(id) }
 
 // Prices returns those of a chain's next block, false if they are not known yet.
 func (s *Sequencer) Prices(id sequence.ChainID) (fees.Prices, bool) {

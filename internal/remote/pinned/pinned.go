@@ -5,6 +5,7 @@ package pinned
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -25,7 +26,12 @@ type Chain struct {
 	Rollup *rollup.Config
 	Rules  *params.ChainConfig
 	Ask    func(ctx context.Context, out any, method string, args ...any) error
+	// Newest is a block that the chain is known to have. A client without it has no latest state to offer.
+	Newest uint64
 }
+
+// ErrNoBlockYet says that a client lags.
+var ErrNoBlockYet = errors.New("try again, or ask for latest")
 
 // View is the chains at the time of one chain's block.
 type View struct {
@@ -63,13 +69,16 @@ func (v View) Query(ctx context.Context, q synccall.Query) (*synccall.Answer, er
 	if d.Plan.Places = []synccall.Place{home}; err == nil {
 		a, err = d.Answer(ctx, q, bundlepool.RevertReason)
 	}
+	if err != nil && ctx.Err() != nil {
+		err = synccall.ErrTooSlow
+	}
 	if err != nil {
 		a = &synccall.Answer{Refused: err, Work: d.Work}
 	}
 	for _, b := range blocks {
-		a.Work += readGas * b.reads
+		a.Work += readGas*b.reads + b.cutShort
 	}
-	return a, ctx.Err()
+	return a, nil
 }
 
 // A slot's blocks reach their clients one after the other.
@@ -102,13 +111,16 @@ func (v View) open(ctx context.Context, id uint64, home *block) (*block, error) 
 	for range looks {
 		if err := chain.Ask(ctx, &b.header, method, at, false); err != nil {
 			return nil, err
+		}
+		if at == "latest" && b.header != nil && b.header.Number.Uint64() < chain.Newest {
+			b.header = nil
 		} else if b.header != nil || home == nil {
 			break
 		}
 		time.Sleep(lookAgain)
 	}
 	if b.header == nil {
-		return nil, fmt.Errorf("chain %d has no block %v yet: try again, or ask for latest", id, at)
+		return nil, fmt.Errorf("chain %d has no block %v yet: %w", id, at, ErrNoBlockYet)
 	}
 	if b.chain, b.hash = id, b.header.Hash(); home == nil {
 		b.overrides = v.Overrides

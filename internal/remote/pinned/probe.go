@@ -32,6 +32,8 @@ type block struct {
 	reader
 	header *types.Header
 	rules  *params.ChainConfig
+	// cutShort is the gas of a probe that has ended without a result.
+	cutShort uint64
 }
 
 // noTries stands in for a database: no root is ever computed.
@@ -51,6 +53,7 @@ func (b *block) probe(ctx context.Context, first engine.Call) (engine.Probed, er
 		db.SetTxContext(id, i)
 		run, err := b.run(ctx, db, &watcher{caller: first.To, stopAt: first.StopAt, traced: engine.IsTraced(ctx)}, call)
 		if err = cmp.Or(ctx.Err(), b.err, db.Error(), err); err != nil {
+			b.cutShort += run.GasUsed
 			return run, err
 		}
 		run.Logs = db.GetLogs(id, b.header.Number.Uint64(), common.Hash{}, b.header.Time)

@@ -31,7 +31,21 @@ type Query struct {
 	EstimateGas, Trace bool
 	// On, if set, answers in place of the newest agreed state.
 	On Querier
+	// Guard, if set, makes each call to a chain's engine. It may end the call with engine.ErrUnavailable.
+	Guard func(ctx context.Context, chain uint64, call func(context.Context) error) error
 }
+
+// Reads says that the query stands for no transaction.
+func (q *Query) Reads() bool { return !q.Sent && !q.EstimateGas }
+
+// Refusals of a query that has waited for a chain. They are answers, so that only the work so far is charged.
+var (
+	ErrChainAway = errors.New("a chain that it calls does not answer at the moment: try again")
+	ErrTooSlow   = errors.New("simulation took longer than it may: try again")
+	// ErrAside is for a chain whose blocks are built in the background. Its users can have receipts of which simulations have not
+	// heard, and its slow client gets no more work.
+	ErrAside = errors.New("is set aside while its client is slow: try again")
+)
 
 // Querier answers queries.
 type Querier interface {
@@ -65,7 +79,8 @@ type Answer struct {
 
 // Answer runs the discovery of a query's transaction. revertReason is that of Abort.Explain.
 func (d *Discovery) Answer(ctx context.Context, q Query, revertReason func([]byte) string) (*Answer, error) {
-	if d.reading = !q.Sent && !q.EstimateGas; q.Trace {
+	d.reading = q.Reads()
+	if q.Trace {
 		ctx = engine.Traced(ctx)
 	}
 	err := d.Run(ctx)
