@@ -142,6 +142,12 @@ var (
 		Value:    1,
 		Category: Category,
 	}
+	GatewaySignalRetries = &cli.BoolFlag{
+		Name:     "shared-sequencer.gateway.signal-retries",
+		Usage:    "Answer every read that may succeed later with HTTP 429 or 503, or in a batch or on a WebSocket with the code -32005, so that libraries retry it.",
+		EnvVars:  env("GATEWAY_SIGNAL_RETRIES"),
+		Category: Category,
+	}
 	Wallets = &cli.StringSliceFlag{
 		Name:     "shared-sequencer.wallets",
 		Usage:    "Serve the RPC with which browser wallets make bundles. Give <chainID>=<http URL> of a public RPC that has eth_simulateV1.",
@@ -508,7 +514,7 @@ var (
 
 // SharedSequencer are the flags of the shared sequencer.
 var SharedSequencer = []cli.Flag{
-	Enabled, Chains, DataDir, RPCAddr, RPCPort, RPCRate, RPCTrusted, StopDelay, AdminAddr, AdminPort, AdminJWT, StatusAddr, StatusPort, SubblocksAddr, SubblocksPort, Gateway, GatewayFeeCap, Wallets, Engines, EngineJWTs, EnginesPublic, SecondEngines, SecondEngineJWTs, SecondClient, Registry, LagoonBundle, GossipKeyFile, RelayerKey, RelayerKeyFile,
+	Enabled, Chains, DataDir, RPCAddr, RPCPort, RPCRate, RPCTrusted, StopDelay, AdminAddr, AdminPort, AdminJWT, StatusAddr, StatusPort, SubblocksAddr, SubblocksPort, Gateway, GatewayFeeCap, GatewaySignalRetries, Wallets, Engines, EngineJWTs, EnginesPublic, SecondEngines, SecondEngineJWTs, SecondClient, Registry, LagoonBundle, GossipKeyFile, RelayerKey, RelayerKeyFile,
 	SameSlotMessages, MaxBatchDelay, ExternalMessages, RelayPolicy, RelayAllow, RelayGas, RelaySlotGas, RelaySenderGas, RelayBudget,
 	ChainGrace, FillLead, SealLead, Subblocks, Order, Refunds, SyncChains, Arrivals,
 	Rotation, LeaveSet, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ProverKeyFile, EncryptionKeyFile, Follower, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,

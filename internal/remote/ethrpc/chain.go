@@ -45,22 +45,23 @@ type bounded struct{}
 // asking counts the requests that wait for a client. Each takes a descriptor, and one WebSocket can make any number.
 var asking atomic.Int64
 
-var maxAsking = sync.OnceValue(func() int64 { return int64(tcp.Descriptors() / 4) })
+// MaxAsking bounds them. The gateways count their own requests, and divide as many between their chains.
+var MaxAsking = sync.OnceValue(func() int64 { return int64(tcp.Descriptors() / 8) })
 
-// transport asks for no gzip, which costs a client more than most answers do.
-var transport = &http.Transport{
+// Transport asks for no gzip, which costs a client more than most answers do.
+var Transport = &http.Transport{
 	Proxy: http.ProxyFromEnvironment, DialContext: tcp.Dial, ForceAttemptHTTP2: true, TLSHandshakeTimeout: askTime,
-	MaxIdleConns: 128, MaxIdleConnsPerHost: 128, IdleConnTimeout: time.Minute, DisableCompression: true,
+	MaxIdleConnsPerHost: 128, IdleConnTimeout: time.Minute, DisableCompression: true,
 }
 
 var errBusy = &client.Error{Code: client.CodeUnavailable, Message: "too many requests wait for this node's clients: try again later, or use another node"}
 
 func (bounded) RoundTrip(request *http.Request) (*http.Response, error) {
 	defer asking.Add(-1)
-	if asking.Add(1) > maxAsking() {
+	if asking.Add(1) > MaxAsking() {
 		return nil, errBusy
 	}
-	response, err := transport.RoundTrip(request)
+	response, err := Transport.RoundTrip(request)
 	if err == nil {
 		response.Body = http.MaxBytesReader(nil, response.Body, MaxResponse)
 	}
@@ -73,6 +74,8 @@ type Chain struct {
 	RPC interface {
 		CallContext(ctx context.Context, result any, method string, args ...any) error
 	}
+	// OwnTimeout says that RPC bounds the time of its calls.
+	OwnTimeout bool
 	// Admit refuses a request of an address that has made too many: rpc.API.Admit.
 	Admit func(ctx context.Context, cost int) error
 	// Tips returns what the sequencer suggests. nil: fees are the client's.
@@ -82,8 +85,11 @@ type Chain struct {
 
 // Ask sends a request to the client, with the params that were given.
 func (c Chain) Ask(ctx context.Context, out any, method string, args ...any) error {
-	ctx, cancel := context.WithTimeout(ctx, askTime)
-	defer cancel()
+	if !c.OwnTimeout {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, askTime)
+		defer cancel()
+	}
 	return c.Public(method, c.RPC.CallContext(ctx, out, method, Given(args)...))
 }
 
@@ -97,7 +103,7 @@ func (c Chain) Public(method string, err error) error {
 		return err
 	}
 	if _, large := errors.AsType[*http.MaxBytesError](err); large {
-		return Invalid("the answer to %s has more than %d bytes: ask for less, such as fewer blocks", method, MaxResponse)
+		return TooLarge(method, MaxResponse)
 	}
 	if errors.Is(err, context.Canceled) { // unless the user has left, and reads no answer
 		return &client.Error{Code: client.CodeUnavailable, Message: "this node is stopping: use another one. A transaction that you have sent may still run"}
@@ -130,4 +136,9 @@ func (c Chain) Nonce(ctx context.Context, account common.Address, block any) (ui
 // Invalid is the error for params that cannot be answered.
 func Invalid(format string, args ...any) error {
 	return &client.Error{Code: client.CodeInvalidParams, Message: fmt.Sprintf(format, args...)}
+}
+
+// TooLarge is the error for an answer beyond a limit. Indexers such as Ponder narrow their range when they read its last words.
+func TooLarge(method string, limit int64) error {
+	return Invalid("the answer to %s has more than %d bytes: ask for less, such as fewer blocks (query exceeds max results)", method, limit)
 }

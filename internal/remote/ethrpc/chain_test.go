@@ -18,7 +18,7 @@ func TestOwnLimitsDoNotBlameTheClient(t *testing.T) {
 	require.NoError(t, err)
 	ask := func(ctx context.Context) error { return Chain{RPC: rpc}.Ask(ctx, nil, "eth_chainId") }
 
-	asking.Store(int64(tcp.Descriptors() / 4))
+	asking.Store(int64(tcp.Descriptors() / 8))
 	defer asking.Store(0)
 	require.Same(t, errBusy, ask(t.Context()))
 	asking.Add(-1)

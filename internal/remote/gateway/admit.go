@@ -22,9 +22,49 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
+// sender is an account with its transactions in the mempool.
+type sender struct {
+	engine.Account
+	agreed bool // the account is as of the agreed subblocks, and not only of the sealed head
+	pooled map[uint64]*types.Transaction
+}
+
+// senderOf asks the client for what the engine's trial has not told.
+func (s *server) senderOf(ctx context.Context, tx *signed, told engine.Offered) (from sender, err error) {
+	if told.Pooled != nil {
+		from.pooled, err = byNonce(told.Pooled)
+	} else {
+		from.pooled, err = s.mempool(ctx, tx.from)
+	}
+	from.Account = engine.Account{Nonce: told.Nonce, Balance: told.Balance.ToInt()}
+	from.agreed = told.Balance != nil
+	if err != nil || from.agreed {
+		return from, err
+	}
+	var balance hexutil.Big // before the nonce, so that a block in between has no transaction counted twice
+	if err := s.chain.Ask(ctx, &balance, "eth_getBalance", tx.from, "latest"); err != nil {
+		return from, err
+	}
+	from.Balance = balance.ToInt()
+	from.Nonce, err = s.chain.Nonce(ctx, tx.from, "latest")
+	return from, err
+}
+
+func byNonce(encoded []hexutil.Bytes) (map[uint64]*types.Transaction, error) {
+	txs := map[uint64]*types.Transaction{}
+	for _, raw := range encoded {
+		tx := new(types.Transaction)
+		if err := tx.UnmarshalBinary(raw); err != nil {
+			return nil, fmt.Errorf("reading the sender's transactions in the mempool: %w", err)
+		}
+		txs[tx.Nonce()] = tx
+	}
+	return txs, nil
+}
+
 // admit refuses what a mempool would, with op-geth's errors, which wallets recognise. It returns the sender's waiting
-// transactions that run before this one. pooled are those in the mempool.
-func (s *server) admit(ctx context.Context, tx *signed, pooled map[uint64]*types.Transaction) ([]*types.Transaction, error) {
+// transactions that run before this one.
+func (s *server) admit(ctx context.Context, tx *signed, from sender) ([]*types.Transaction, error) {
 	if fee, _ := new(big.Rat).SetFrac(fees.For(tx.Gas(), tx.GasFeeCap()), big.NewInt(params.Ether)).Float64(); s.FeeCap > 0 && fee > s.FeeCap {
 		return nil, fmt.Errorf("tx fee (%.2f ether) exceeds the configured cap (%.2f ether)", fee, s.FeeCap)
 	}
@@ -33,14 +73,7 @@ func (s *server) admit(ctx context.Context, tx *signed, pooled map[uint64]*types
 			return nil, fmt.Errorf("%w: gas tip cap %s, minimum needed %s", txpool.ErrTxGasPriceTooLow, tx.GasTipCap(), least)
 		}
 	}
-	var balance hexutil.Big // before the nonce, so that a block in between has no transaction counted twice
-	if err := s.chain.Ask(ctx, &balance, "eth_getBalance", tx.from, "latest"); err != nil {
-		return nil, err
-	}
-	next, err := s.chain.Nonce(ctx, tx.from, "latest")
-	if err != nil {
-		return nil, err
-	}
+	next, pooled := from.Nonce, from.pooled
 	var rival *types.Transaction
 	switch l := s.Pool.LoneByNonce(s.chain.ID, tx.from, tx.Nonce()); {
 	case l != nil && l.State == bundlepool.Pending:
@@ -50,8 +83,8 @@ func (s *server) admit(ctx context.Context, tx *signed, pooled map[uint64]*types
 	case l == nil || l.State != bundlepool.Undone:
 		rival = pooled[tx.Nonce()]
 	}
-	err = s.affords(tx, pooled, engine.Account{Nonce: next, Balance: balance.ToInt()})
-	if errors.Is(err, core.ErrInsufficientFunds) { // ether may have arrived in the open block
+	err := s.affords(tx, pooled, engine.Account{Nonce: next, Balance: from.Balance})
+	if !from.agreed && errors.Is(err, core.ErrInsufficientFunds) { // ether may have arrived in the open block
 		q := s.query(&ethrpc.Call{From: tx.from, To: new(common.Address)}, synccall.Query{Sent: true})
 		if agreed, busy := s.Sequencer.Query(ctx, q); busy == nil && agreed.Sender.Balance != nil {
 			err = s.affords(tx, pooled, agreed.Sender)

@@ -1,22 +1,20 @@
 package gateway
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"maps"
 	"slices"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/calltree"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/pinned"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -25,14 +23,34 @@ const codeReverted = 3
 // question is what eth_call, eth_estimateGas and debug_traceCall have in common.
 type question struct{ call, block, state, header param }
 
+// number is that of the block, or its tag. It is false for a hash, and for what names no block.
+func (q question) number() (gethrpc.BlockNumber, bool) {
+	if q.block == nil || bytes.Equal(*q.block, *latestTag) {
+		return gethrpc.LatestBlockNumber, true
+	}
+	var block gethrpc.BlockNumberOrHash
+	if !decodes(q.block, &block) {
+		return 0, false
+	}
+	return block.Number()
+}
+
+func (q question) newest() bool {
+	number, _ := q.number()
+	return number == gethrpc.LatestBlockNumber || number == gethrpc.PendingBlockNumber
+}
+
+func (q question) overrides() (state overrides, readable bool) {
+	readable = q.state == nil || decodes(q.state, &state)
+	return state, readable
+}
+
 // callArgs are those of eth_call.
 type callArgs struct {
 	ethrpc.Call
 	Data   hexutil.Bytes
 	Tip    *hexutil.Big `json:"maxPriorityFeePerGas"`
 	FeeCap *hexutil.Big `json:"maxFeePerGas"`
-
-	next *uint64 // its sender's nonce, if it was tried as a transaction
 }
 
 // readCall also returns the fields, of which null ones count as absent. It returns nil for what is no call: the client has the
@@ -57,114 +75,19 @@ func readCall(call param) (args *callArgs, fields map[string]any) {
 	return args, fields
 }
 
-// reaches says whether a call reaches another chain. An estimate is for a transaction of the next block.
-func (s *server) reaches(ctx context.Context, q question, args *callArgs, estimate bool) (bool, error) {
-	var state overrides
-	switch {
-	case args == nil || !s.Pool.Brackets(s.chain.ID) || q.state != nil && json.Unmarshal(*q.state, &state) != nil:
-		return false, nil //nolint:nilerr // the client has the better error
-	case synccall.Insists(args.AccessList):
-		return true, nil
-	case len(state) == 0 && s.callsNobody(ctx, &args.Call):
-		return false, nil
+// argsOf is readCall without the fields. That takes three passes, which only a call with null fields needs.
+func argsOf(call param) (args *callArgs) {
+	if !decodes(call, &args) || args == nil {
+		args, _ = readCall(call)
+	} else if len(args.Input) == 0 {
+		args.Input = args.Data
 	}
-	var t trial
-	var err error
-	block := cmp.Or(q.block, new(json.RawMessage(`"latest"`)))
-	latest := ethrpc.Names(block, gethrpc.LatestBlockNumber)
-	if estimate && (latest || ethrpc.Names(block, gethrpc.PendingBlockNumber)) {
-		head, next, away := s.head(ctx, args.From)
-		if away != nil {
-			return false, away
-		}
-		if t, err = s.tryNext(ctx, args.Call, head, state); err == nil && len(state) == 0 && (t.remote || t.succeeded) {
-			args.next = &next
-		}
-	}
-	if !t.remote && (!estimate || !latest) {
-		t, err = s.try(ctx, args.Call, block, state)
-	}
-	if errors.Is(err, errNoList) {
-		return false, nil
-	}
-	return t.remote, err
-}
-
-func (s *server) query(c *ethrpc.Call, q synccall.Query) synccall.Query {
-	q.Chain = uint64(s.chain.ID)
-	q.Call = engine.Call{From: c.From, Create: c.To == nil, Data: c.Input, Gas: uint64(c.Gas), Value: c.Value.ToInt(), AccessList: c.AccessList, AuthList: c.Authorizations}
-	if c.To != nil {
-		q.Call.To = *c.To
-	}
-	return q
-}
-
-// answer has the client answer a method, unless the call reaches another chain. Then it returns the answer to a query.
-func (s *server) answer(ctx context.Context, q question, call *callArgs, query synccall.Query, method string, args ...any) (json.RawMessage, *synccall.Answer, error) {
-	var local json.RawMessage
-	asked := make(chan error, 1)
-	go func() { asked <- s.chain.Ask(ctx, &local, method, args...) }()
-	remote, err := s.reaches(ctx, q, call, query.EstimateGas)
-	if failure := <-asked; !remote {
-		return local, nil, cmp.Or(err, failure)
-	}
-	if query.On, err = s.pin(q); err != nil {
-		return nil, nil, err
-	}
-	a, err := s.Sequencer.Query(ctx, s.query(&call.Call, query))
-	if err == nil && errors.Is(a.Refused, synccall.ErrEffectsUnknown) { // an older op-geth: this node's own EVM can tell
-		query.On = s.newestSealed()
-		a, err = s.Sequencer.Query(ctx, s.query(&call.Call, query))
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	if a.Refused != nil {
-		return nil, nil, a.Refused
-	}
-	return nil, a, nil
+	return args
 }
 
 func empty(object param) bool {
 	var fields map[string]json.RawMessage
 	return object == nil || json.Unmarshal(*object, &fields) == nil && len(fields) == 0
-}
-
-func (s *server) newestSealed() pinned.View {
-	return pinned.View{Chain: s.pinnedChain, Block: gethrpc.BlockNumberOrHashWithNumber(gethrpc.LatestBlockNumber)}
-}
-
-// pin returns the state that a question names, or nil for the newest agreed one.
-func (s *server) pin(q question) (synccall.Querier, error) {
-	v := s.newestSealed()
-	var err error
-	switch newest := q.block == nil || ethrpc.Names(q.block, gethrpc.LatestBlockNumber, gethrpc.PendingBlockNumber); {
-	case !empty(q.header):
-		return nil, ethrpc.Invalid("the call reaches another chain, and such calls take no block overrides: leave them out")
-	case newest && empty(q.state):
-		return nil, nil
-	case !newest:
-		v.Block = gethrpc.BlockNumberOrHash{}
-		err = json.Unmarshal(*q.block, &v.Block)
-	}
-	if err == nil && q.state != nil {
-		err = json.Unmarshal(*q.state, &v.Overrides)
-	}
-	if err = cmp.Or(err, v.Overrides.Check()); err != nil {
-		return nil, ethrpc.Invalid("the call's block or overrides: %v", err)
-	}
-	return v, nil
-}
-
-func (s *server) pinnedChain(chain uint64) (pinned.Chain, error) {
-	switch id := sequence.ChainID(chain); {
-	case !s.Pool.Brackets(id):
-		return pinned.Chain{}, synccall.ErrNotOptedIn
-	case s.Clients[id] == nil:
-		return pinned.Chain{}, ethrpc.Invalid("the call reaches chain %s, which has no gateway at this node: ask for latest without overrides, or use another node", id)
-	default:
-		return pinned.Chain{Rollup: s.Rollups[id], Rules: s.Rules(s.Rollups[id]), Ask: s.chainOf(id).Ask}, nil
-	}
 }
 
 // reverted is the error of a call that has failed, as clients give it; nil if it has not.
@@ -183,10 +106,13 @@ func (m *eth) Call(ctx context.Context, call, block, state, header param) (any, 
 	if err := m.chain.Admit(ctx, ethrpc.CostRead); err != nil {
 		return nil, err
 	}
-	args, _ := readCall(call)
-	local, a, err := m.answer(ctx, question{call, block, state, header}, args, synccall.Query{}, "eth_call", call, block, state, header)
-	if a == nil {
-		return local, err
+	q, args := question{call, block, state, header}, argsOf(call)
+	if here := m.callLocally(ctx, q, args); here.verdict != remote {
+		return here.result, here.err
+	}
+	a, err := m.follow(ctx, q, args, synccall.Query{})
+	if err != nil {
+		return nil, err
 	}
 	return hexutil.Bytes(a.ReturnData), reverted(a)
 }
@@ -201,22 +127,21 @@ func (m *eth) EstimateGas(ctx context.Context, call, block, state, header param)
 
 // estimate also returns the answer to a remote call.
 func (s *server) estimate(ctx context.Context, q question) (gas any, a *synccall.Answer, err error) {
-	args, _ := readCall(q.call)
-	var needs *fees.Measure
-	if gas, a, err = s.answer(ctx, q, args, synccall.Query{EstimateGas: true}, "eth_estimateGas", q.call, q.block, q.state, q.header); a != nil {
-		gas, needs, err = hexutil.Uint64(a.Gas), a.Needs, reverted(a)
+	args := argsOf(q.call)
+	if here := s.estimateLocally(ctx, q, args); here.verdict != remote {
+		return here.result, nil, here.err
 	}
-	if err != nil || args == nil {
-		return gas, a, err
+	a, err = s.follow(ctx, q, args, synccall.Query{EstimateGas: true})
+	if err != nil {
+		return nil, nil, err
 	}
-	// Anybody can estimate in a sender's name, and a call may do less with little gas.
-	if args.next != nil && args.Gas == 0 {
-		s.estimates.put(keyOf(&args.Call), estimated{*args.next, needs})
+	err = reverted(a)
+	feeCap := cmp.Or(args.GasPrice, args.FeeCap)
+	namesFees := cmp.Or(feeCap, args.Tip, new(hexutil.Big)).ToInt().Sign() > 0
+	if err == nil && a.Needs != nil && namesFees {
+		err = s.checkTip(a.Needs, cmp.Or(args.Tip, feeCap).ToInt(), feeCap.ToInt())
 	}
-	if feeCap := cmp.Or(args.GasPrice, args.FeeCap); needs != nil && cmp.Or(feeCap, args.Tip, new(hexutil.Big)).ToInt().Sign() > 0 {
-		err = s.checkTip(needs, cmp.Or(args.Tip, feeCap).ToInt(), feeCap.ToInt())
-	}
-	return gas, a, err
+	return hexutil.Uint64(a.Gas), a, err
 }
 
 // CallOn is a plain eth_call at the client of any chain. Forge scripts know one URL, and run the other chains' parts with it.
@@ -225,5 +150,9 @@ func (m *sharedseq) CallOn(ctx context.Context, chain hexutil.Uint64, call, bloc
 	if m.Clients[id] == nil {
 		return nil, ethrpc.Invalid("chain %s has no gateway here: expected one of %v", id, slices.Sorted(maps.Keys(m.Clients)))
 	}
-	return m.chainOf(id).Read(ctx, "eth_call", call, block, state, header)
+	out, err := m.callees.links[id].chain.Read(ctx, "eth_call", call, block, state, header)
+	if id != m.chain.ID && retryKind(err) == kindClientDown {
+		err = tryAgain(kindChainAway, client.CodeUnavailable, "%v", err)
+	}
+	return out, err
 }

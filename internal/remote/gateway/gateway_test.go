@@ -4,7 +4,6 @@ import (
 	"errors"
 	"maps"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
 
@@ -34,6 +33,7 @@ func TestOnlyPublicMethodsReachTheClient(t *testing.T) {
 	for _, options := range []object{nil, {}, {"tracer": "{step(){}}"}} {
 		require.ErrorContains(t, w.fails("debug_traceTransaction", common.Hash{}, options), "no other tracer")
 		require.ErrorContains(t, w.fails("debug_traceCall", object{}, "latest", options), "no other tracer")
+		require.ErrorContains(t, w.fails("debug_traceBlockByNumber", "latest", options), "no other tracer")
 	}
 	require.Empty(t, w.ask("eth_accounts"))
 	require.ErrorContains(t, w.fails("sharedseq_callOn", "0x1", object{}), "expected one of [901]")
@@ -60,7 +60,7 @@ func TestCalls(t *testing.T) {
 	w := newWorld(t)
 	require.Equal(t, "0x01", w.ask("eth_call", object{}), "a plain call needs no sequencer")
 	w.set("eth_createAccessList", errors.New("not supported"))
-	require.Equal(t, "0x01", w.ask("eth_call", object{}))
+	require.ErrorContains(t, w.fails("eth_call", object{}), "has not told")
 
 	w.set(`eth_createAccessList "gas":"0x1000000"`, touchesWant)
 	require.EqualError(t, w.fails("eth_call", object{}), "busy", "and not what a catch has made of the miss")
@@ -79,7 +79,7 @@ func TestCalls(t *testing.T) {
 }
 
 func TestCallWhoseAccessListTakesTooLong(t *testing.T) {
-	w := newWorldWith(t, -1)
+	w := newWorld(t, func(c *Config) { c.ListTime = -1 })
 	w.locked(func() { w.answer = &synccall.Answer{Succeeded: true, ReturnData: []byte{2}} })
 	require.ErrorContains(t, w.fails("eth_call", object{}), "has not told")
 	require.Equal(t, "0x02", w.ask("eth_call", touchesWant), "its own list says so")
@@ -90,7 +90,9 @@ func TestCallWhoseAccessListTakesTooLong(t *testing.T) {
 }
 
 func TestRoutes(t *testing.T) {
-	used := func(gas string) any { return []any{object{"calls": []any{object{}, object{"gasUsed": gas}}}} }
+	used := func(gas string) any {
+		return []any{object{"calls": []any{object{}, object{"gasUsed": gas, "status": "0x1"}}}}
+	}
 	for name, c := range map[string]struct {
 		nonce   uint64
 		answers object
@@ -102,10 +104,10 @@ func TestRoutes(t *testing.T) {
 		"cannot be tried":            {0, object{"eth_createAccessList": errors.New("no")}, false},
 		"plain after another":        {1, object{"eth_simulateV1": used("0x1"), "eth_getCode": "0x"}, true},
 		"remote after another":       {1, object{"eth_simulateV1": used("0x1"), `eth_simulateV1 "0xfe"`: used("0x2")}, false},
-		"after an unknown one":       {maxRehearsed, nil, false},
-		"far ahead":                  {maxRehearsed + 1, nil, true},
-		"far ahead of its contract":  {maxRehearsed + 1, object{"eth_getCode": "0x"}, false},
-		"far ahead of what it needs": {maxRehearsed + 1, object{"eth_createAccessList": object{"error": "reverted"}}, false},
+		"after an unknown one":       {maxEarlier, nil, false},
+		"far ahead":                  {maxEarlier + 1, nil, true},
+		"far ahead of its contract":  {maxEarlier + 1, object{"eth_getCode": "0x"}, false},
+		"far ahead of what it needs": {maxEarlier + 1, object{"eth_createAccessList": object{"error": "reverted"}}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, tx := newWorld(t), newTx(c.nonce, 100)
@@ -118,35 +120,49 @@ func TestRoutes(t *testing.T) {
 	}
 }
 
-func TestTrialAtTheNodesEngine(t *testing.T) {
-	for _, run := range []engine.Probed{{TxResult: engine.TxResult{Status: 1}}, {Stopped: true}} {
-		w := newWorld(t)
-		w.locked(func() { w.rehearsed = &run })
-		require.NoError(t, w.send(newTx(0, 100)))
-		require.Equal(t, run.Stopped, w.forwarded() == 0)
-		w.locked(func() { require.Zero(t, w.asked["eth_simulateV1"]+w.asked["eth_createAccessList"]) })
-	}
+// asks returns the calls that sending a transaction takes.
+func (w *world) asks(tx *types.Transaction) (calls map[string]int) {
+	w.locked(func() { clear(w.asked) })
+	require.NoError(w.t, w.send(tx))
+	w.locked(func() { calls = maps.Clone(w.asked) })
+	return calls
 }
 
-func TestWhatSparesATrial(t *testing.T) {
-	w := newWorld(t)
-	asks := func(tx *types.Transaction) (methods []string) {
-		w.locked(func() { clear(w.asked) })
-		require.NoError(t, w.send(tx))
-		w.locked(func() { methods = slices.Sorted(maps.Keys(w.asked)) })
-		return methods
-	}
-	only := []string{"eth_sendRawTransaction"}
-	w.ask("eth_estimateGas", object{"from": user, "to": common.Address{1}, "data": "0x01"})
-	require.Equal(t, only, asks(newTx(0, 10)))
-	require.Contains(t, asks(newTx(maxRehearsed+1, 10)), "eth_simulateV1", "the estimate was for another nonce")
-	w.clock.AdvanceTime(codeTime)
-	require.Contains(t, asks(newTx(0, 10)), "eth_simulateV1")
+func TestOneCallTriesAndSubmits(t *testing.T) {
+	w := newWorld(t, func(c *Config) { c.MeasureAgain = 0 })
+	w.locked(func() { w.tried = &engine.Tried{Ran: true, InTurn: true} })
+	w.asks(newTx(0, 10))
+	require.Equal(t, map[string]int{"offer": 1}, w.asks(newTx(0, 20)))
 
+	w.locked(func() { w.tried.Reaches = true })
+	tx := newTx(0, 100)
+	require.Equal(t, map[string]int{"offer": 1, "eth_getCode": 1}, w.asks(tx), "the trial has told of the sender")
+	require.True(t, w.pool.LoneByHash(chainA, tx.Hash()).Live())
+}
+
+func TestEngineThatFails(t *testing.T) {
+	w := newWorld(t)
+	w.locked(func() { w.tried, w.offerErr = new(engine.Tried), engine.ErrUnavailable })
+	require.ErrorContains(t, w.send(newTx(0, 10)), "may still run")
+	require.Zero(t, w.forwarded(), "the client might call it already known")
+	require.NotContains(t, w.asks(newTx(0, 10)), "offer")
+
+	w.clock.AdvanceTime(identityRetry)
+	w.locked(func() { w.offerErr = errors.ErrUnsupported })
+	require.Subset(t, w.asks(newTx(0, 10)), map[string]int{"offer": 1, "eth_sendRawTransaction": 1})
+	require.NotContains(t, w.asks(newTx(0, 10)), "offer")
+	w.clock.AdvanceTime(identityTime)
+	require.Contains(t, w.asks(newTx(0, 10)), "offer", "it may have been upgraded")
+}
+
+func TestProofOfNoCallsEndsWithItsBlock(t *testing.T) {
+	w := newWorld(t)
 	w.set("eth_getCode", "0x00")
-	w.clock.AdvanceTime(codeTime)
-	asks(newTx(0, 10))
-	require.Equal(t, only, asks(newTx(5, 10)))
+	w.asks(newTx(0, 10))
+	require.Equal(t, map[string]int{"eth_sendRawTransaction": 1}, w.asks(newTx(5, 10)))
+	w.set("eth_getCode", "0xf1")
+	w.locked(func() { w.head.Hash[0]++ })
+	require.Contains(t, w.asks(newTx(0, 10)), "eth_simulateV1")
 }
 
 func TestWhatWaitsIsMeasuredLater(t *testing.T) {

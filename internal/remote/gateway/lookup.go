@@ -106,7 +106,10 @@ func (s *server) pendingNonce(ctx context.Context, account common.Address) (uint
 	if err != nil || len(undone) == 0 && !s.Pool.LoneByNonce(s.chain.ID, account, next).Live() {
 		return next, err
 	}
-	pooled := s.mempool(ctx, account)
+	pooled, err := s.mempool(ctx, account)
+	if err != nil {
+		return 0, err
+	}
 	if next, err = s.chain.Nonce(ctx, account, "pending"); err != nil { // a block may have taken some out meanwhile
 		return 0, err
 	}
@@ -120,10 +123,15 @@ func (s *server) pendingNonce(ctx context.Context, account common.Address) (uint
 	return next, nil
 }
 
-func (s *server) mempool(ctx context.Context, from common.Address) map[uint64]*types.Transaction {
+// mempool returns a sender's transactions there by nonce. A client that does not serve txpool has none.
+func (s *server) mempool(ctx context.Context, from common.Address) (map[uint64]*types.Transaction, error) {
 	ctx, cancel := context.WithTimeout(ctx, holdTime)
 	defer cancel()
-	return s.Clients[s.chain.ID].Mempool(ctx, from)
+	pooled, err := readMempool(ctx, s.chain.Ask, from)
+	if transient(err) {
+		return nil, tryAgain(kindUnknown, client.CodeBusy, "busy: the client has not told what %s has in the mempool; try again", from)
+	}
+	return pooled, nil
 }
 
 // queue returns a sender's transactions in both pools from a nonce on, up to another or a gap, and the nonce after them.

@@ -117,10 +117,6 @@ func (m *eth) NewBlockFilter(ctx context.Context) (json.RawMessage, error) {
 	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_newBlockFilter")
 }
 
-func (m *eth) GetFilterChanges(ctx context.Context, id param) (json.RawMessage, error) {
-	return m.chain.Read(ctx, "eth_getFilterChanges", id)
-}
-
 func (m *eth) GetFilterLogs(ctx context.Context, id param) (json.RawMessage, error) {
 	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_getFilterLogs", id)
 }

@@ -29,20 +29,17 @@ func (s *server) measure(ctx context.Context, tx *signed, earlier []*types.Trans
 	if tx.Gas() <= params.TxGas || s.callsNobody(ctx, &tx.call) {
 		return fees.Alone(fees.MeasureOf(s.chain.ID, tx.Transaction, tx.Gas())), nil
 	}
-	known, ok := s.estimateOf(tx)
-	if !ok || known.needs == nil {
-		a, err := s.Sequencer.Query(ctx, s.query(&tx.call, synccall.Query{Sent: true, Earlier: earlier}))
-		if err != nil || a.Needs == nil {
-			return nil, nil //nolint:nilerr // the leader finds out
-		}
-		if a.Dropped && a.Sender.Nonce == tx.Nonce() { // else an earlier one's remote calls may change that
-			return nil, dropped(&bundlepool.Lone{Tx: tx.Transaction, Reason: a.Reason})
-		}
-		if known.needs = a.Needs; len(a.Needs.Txs) == 1 && (a.Remote || !a.Succeeded) {
-			return s.guess(tx, a, earlier), nil
-		}
+	a, err := s.Sequencer.Query(ctx, s.query(&tx.call, synccall.Query{Sent: true, Earlier: earlier}))
+	if err != nil || a.Needs == nil {
+		return nil, nil //nolint:nilerr // the leader finds out
 	}
-	needs := known.needs.Of(s.chain.ID, tx.Transaction)
+	if a.Dropped && a.Sender.Nonce == tx.Nonce() { // else an earlier one's remote calls may change that
+		return nil, dropped(&bundlepool.Lone{Tx: tx.Transaction, Reason: a.Reason})
+	}
+	if len(a.Needs.Txs) == 1 && (a.Remote || !a.Succeeded) {
+		return s.guess(tx, a, earlier), nil
+	}
+	needs := a.Needs.Of(s.chain.ID, tx.Transaction)
 	return needs, s.checkTip(needs, tx.GasTipCap(), tx.GasFeeCap())
 }
 

@@ -22,7 +22,7 @@ func encoded(decoded any) param {
 
 var errNotFollowed = ethrpc.Invalid("a call reaches another chain, which this method does not follow: use eth_call or debug_traceCall for it")
 
-// SimulateV1 refuses calls that reach another chain, for which the client reports a revert. It finds them as rehearse does.
+// SimulateV1 refuses calls that reach another chain, for which the client reports a revert. It finds them as simulate does.
 func (m *eth) SimulateV1(ctx context.Context, options, block param) (json.RawMessage, error) {
 	const method, list, state = "eth_simulateV1", "blockStateCalls", "stateOverrides"
 	out, err := m.chain.Pass(ctx, ethrpc.CostSimulate, method, options, block)
@@ -71,7 +71,7 @@ func (m *eth) CallMany(ctx context.Context, bundles, at, state param) (json.RawM
 		where.BlockNumber = nil
 	}
 	_, err = m.SimulateV1(ctx, encoded(map[string]any{"blockStateCalls": []any{map[string]any{"calls": calls, "stateOverrides": state}}}), where.BlockNumber)
-	if _, ours := errors.AsType[*client.Error](err); ours { // what the client refuses to try counts as plain, as for eth_call
+	if _, ours := errors.AsType[*client.Error](err); ours || transient(err) { // op-reth runs some calls here that it refuses to simulate
 		return nil, err
 	}
 	return out, nil

@@ -17,8 +17,8 @@ import (
 const (
 	maxSubscriptions = 1024 // of a chain: op-reth's limit for a connection
 	maxPerSource     = 64
-	// maxBacklog is how many notifications a subscriber may be behind: the logs of a full block.
-	maxBacklog = 4096
+	// maxBacklog is by how many bytes a chain's subscribers may together be behind.
+	maxBacklog = 64 << 20
 )
 
 // subscribers counts a chain's subscriptions.
@@ -78,29 +78,28 @@ func (s *server) subscribe(ctx context.Context, args ...any) (*gethrpc.Subscript
 	if err != nil {
 		return nil, err
 	}
-	events := make(chan json.RawMessage, maxBacklog)
-	// If the user left meanwhile, nobody would end the subscription at the client.
-	source, err := s.Clients[s.chain.ID].subscribe(context.WithoutCancel(ctx), events, ethrpc.Given(args))
+	source, err := s.Clients[s.chain.ID].subscribe(ctx, ethrpc.Given(args))
 	if err != nil {
 		leave()
-		return nil, s.chain.Public("eth_subscribe over WebSocket", err)
+		return nil, s.link.explain("eth_subscribe over WebSocket", err)
 	}
 	sub := notifier.CreateSubscription()
 	go func() {
-		defer leave()
-		defer source.Unsubscribe()
-		for {
-			select {
-			case <-sub.Err():
+		<-ctx.Done() // until the call is answered, the notifier would keep any number of events
+		for event := source.Next(); event != nil; event = source.Next() {
+			if notifier.Notify(sub.ID, json.RawMessage(event)) != nil {
+				connection.Close()
 				return
-			case <-source.Err():
-			case e := <-events:
-				if len(events) < maxBacklog-1 && notifier.Notify(sub.ID, e) == nil {
-					continue
-				}
 			}
+		}
+	}()
+	go func() {
+		defer leave()
+		defer source.Close()
+		select {
+		case <-sub.Err():
+		case <-source.Done():
 			connection.Close()
-			return
 		}
 	}()
 	return sub, nil

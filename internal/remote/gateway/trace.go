@@ -59,10 +59,13 @@ func (m *debug) TraceCall(ctx context.Context, call, block param, o *traceOption
 	if err := m.admitTrace(ctx, o); err != nil {
 		return nil, err
 	}
-	args, _ := readCall(call)
-	local, a, err := m.answer(ctx, question{call, block, o.State, o.Header}, args, synccall.Query{Trace: true}, "debug_traceCall", call, block, o)
-	if a == nil {
-		return local, err
+	q, args := question{call, block, o.State, o.Header}, argsOf(call)
+	if here := m.readLocally(ctx, q, args, m.asker(ctx, "debug_traceCall", call, o)); here.verdict != remote {
+		return here.result, here.err
+	}
+	a, err := m.follow(ctx, q, args, synccall.Query{Trace: true})
+	if err != nil {
+		return nil, err
 	}
 	if a.Trace == nil {
 		return nil, cmp.Or(reverted(a), errors.New("the engines have recorded no trace: upgrade op-geth"))
@@ -117,4 +120,26 @@ func withAbort(local json.RawMessage, e *client.Execution) (any, error) {
 		fields["output"], fields["revertReason"] = encoded(root.Output), encoded(root.RevertReason)
 	}
 	return fields, nil
+}
+
+// blockTraceOptions are those that indexers need. What these tracers keep is bounded by gas that was paid for.
+type blockTraceOptions struct {
+	Tracer string          `json:"tracer"`
+	Config map[string]bool `json:"tracerConfig,omitempty"`
+}
+
+func (m *debug) TraceBlockByNumber(ctx context.Context, number param, o *blockTraceOptions) (json.RawMessage, error) {
+	return m.traceBlock(ctx, "debug_traceBlockByNumber", number, o)
+}
+
+func (m *debug) TraceBlockByHash(ctx context.Context, hash param, o *blockTraceOptions) (json.RawMessage, error) {
+	return m.traceBlock(ctx, "debug_traceBlockByHash", hash, o)
+}
+
+// traceBlock gives the client's own traces. An indexer would book another chain's frames on this one.
+func (s *server) traceBlock(ctx context.Context, method string, block param, o *blockTraceOptions) (json.RawMessage, error) {
+	if o == nil || o.Tracer != "callTracer" && o.Tracer != "prestateTracer" {
+		return nil, ethrpc.Invalid(`expected the tracer "callTracer" or "prestateTracer": the gateway runs no other tracer`)
+	}
+	return s.chain.Pass(ctx, ethrpc.CostSimulate, method, block, o)
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/log"
+	"github.com/ethereum/go-ethereum/params"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/require"
 
@@ -29,6 +30,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/dryrun"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -55,21 +57,21 @@ type world struct {
 	user  *gethrpc.Client
 	heads *gethrpc.Server // the client's WebSocket
 
-	mu        sync.Mutex
-	answers   map[string]any // by method, or by method and a part of its params
-	asked     map[string]int
-	answer    *synccall.Answer // nil: the sequencer is busy
-	rehearsed *engine.Probed   // nil: the node's engine cannot tell
-	refusal   error            // of Admit
+	mu       sync.Mutex
+	answers  map[string]any // by method, or by method and a part of its params
+	asked    map[string]int
+	answer   *synccall.Answer // nil: the sequencer is busy
+	tried    *engine.Tried    // nil: the node's engine is not the client
+	offerErr error
+	head     dryrun.Head
+	refusal  error // of Admit
 }
 
-func newWorld(t *testing.T) *world { return newWorldWith(t, time.Hour) }
-
-func newWorldWith(t *testing.T, listTime time.Duration) *world {
+func newWorld(t *testing.T, changes ...func(*Config)) *world {
 	quiet := log.NewLogger(log.DiscardHandler())
 	w := &world{t: t, pool: bundlepool.New(bundlepool.DefaultConfig(chainA), quiet), heads: gethrpc.NewServer(), asked: map[string]int{}, answers: map[string]any{
 		"eth_blockNumber": "0x64", "eth_getTransactionCount": "0x0", "eth_getBalance": "0xffffffffff", "eth_getCode": "0xf1", "eth_call": "0x01",
-		"eth_createAccessList": map[string]any{}, "eth_sendRawTransaction": common.Hash{},
+		"eth_createAccessList": map[string]any{}, "eth_sendRawTransaction": common.Hash{}, "eth_newBlockFilter": "0x1",
 	}}
 	w.clock = clock.NewDeterministicClock(time.Unix(int64(now), 0))
 	w.pool.Advance(now)
@@ -82,20 +84,21 @@ func newWorldWith(t *testing.T, listTime time.Duration) *world {
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	least := (*hexutil.Big)(big.NewInt(10))
-	g, err := New(Config{
-		Clients: map[sequence.ChainID]*Client{chainA: c}, Sequencer: w, Pool: w.pool, Log: quiet, ListTime: listTime, Now: w.clock.Now, MeasureAgain: 10 * time.Millisecond,
+	cfg := Config{
+		Clients: map[sequence.ChainID]*Client{chainA: c}, Sequencer: w, Pool: w.pool, Log: quiet, ListTime: time.Hour, Clock: w.clock, MeasureAgain: 10 * time.Millisecond,
 		Prices: func(sequence.ChainID) (fees.Prices, bool) { return fees.Prices{}, false }, Behind: func() string { return "" },
-		Rehearse: func(context.Context, sequence.ChainID, uint64, []engine.Call) (engine.Probed, error) {
-			w.mu.Lock()
-			defer w.mu.Unlock()
-			if w.rehearsed == nil {
-				return engine.Probed{}, engine.ErrUnavailable
-			}
-			return *w.rehearsed, nil
+		Engines: map[sequence.ChainID]engine.Engine{chainA: ownEngine{w: w}},
+		Head: func(sequence.ChainID) (head dryrun.Head) {
+			w.locked(func() { head = w.head })
+			return head
 		},
 		Rollups: map[sequence.ChainID]*rollup.Config{chainA: {BlockTime: 1}},
 		Tips:    func([]sequence.ChainID) []client.Tips { return []client.Tips{{Minimum: least, Suggested: least}} },
-	})
+	}
+	for _, change := range changes {
+		change(&cfg)
+	}
+	g, err := New(cfg)
 	require.NoError(t, err)
 	t.Cleanup(g.Stop)
 	front := httptest.NewServer(g)
@@ -104,6 +107,40 @@ func newWorldWith(t *testing.T, listTime time.Duration) *world {
 	w.user, err = gethrpc.Dial(w.url)
 	require.NoError(t, err)
 	return w
+}
+
+// ownEngine answers every trial with world.tried.
+type ownEngine struct {
+	engine.Engine
+	w *world
+}
+
+func (e ownEngine) Front() engine.Front { return e }
+
+func (e ownEngine) UninstallFilter(context.Context, string) (had bool, _ error) {
+	e.w.locked(func() { had = e.w.tried != nil })
+	return had, nil
+}
+
+func (ownEngine) WatchCall(context.Context, common.Address, ...any) (engine.WatchedCall, error) {
+	return engine.WatchedCall{}, errors.ErrUnsupported
+}
+
+func (e ownEngine) Offer(_ context.Context, _ engine.Trial, submit bool) (out engine.Offered, err error) {
+	e.w.locked(func() {
+		e.w.asked["offer"]++
+		out, err = engine.Offered{Tried: *e.w.tried, Pooled: []hexutil.Bytes{}}, e.w.offerErr
+	})
+	out.Balance = (*hexutil.Big)(big.NewInt(params.Ether))
+	out.Submitted = submit && out.InTurn && !out.Reaches
+	return out, err
+}
+
+// handled is an answer of the client that a test writes itself.
+type handled func(out http.ResponseWriter, id json.RawMessage)
+
+func status(code int) handled {
+	return func(out http.ResponseWriter, _ json.RawMessage) { out.WriteHeader(code) }
 }
 
 type oneHead struct{}
@@ -132,6 +169,10 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 		if part, ok := strings.CutPrefix(name, request.Method+" "); ok && bytes.Contains(request.Params, []byte(part)) {
 			result = special
 		}
+	}
+	if write, ok := result.(handled); ok {
+		write(out, request.ID)
+		return
 	}
 	answer := map[string]any{"jsonrpc": "2.0", "id": request.ID, "result": result}
 	if err, ok := result.(error); ok {

@@ -84,7 +84,8 @@ type rollup struct {
 	*enginetest.Chain
 	*embedded.Node
 	client  *ethclient.Client
-	watched *watched.Chain
+	watched *watched.Chain // its engine is behind the wires
+	wires   *wires
 	head    engine.BlockInfo
 	session engine.Session
 }
@@ -153,6 +154,9 @@ var (
 	strays   = common.Address{0xa8} // it catches the failure of a call to an unknown chain, which aborts at once
 	staysPut = common.Address{0xa7} // it calls a contract of its own chain
 
+	fallsBack = common.Address{0xaa, 1} // to 0, if its call fails
+	redeems   = common.Address{0xaa, 2} // an odd input grants the number below it, with which it then calls
+
 	callees = []common.Address{counter, burner, broken, enginetest.Echo, enginetest.Fail}
 )
 
@@ -173,6 +177,8 @@ func apps(chain uint64) map[common.Address]*program.Program {
 		return goesOnIf(tries(p, callee), vm.REVERT).Op(vm.CALLER, vm.PUSH0, vm.PUSH0, vm.LOG1).Return(0, 32)
 	}
 	code := program.New
+	grants := code().Push(1).Op(vm.PUSH0, vm.CALLDATALOAD, vm.AND, vm.DUP1, vm.PUSH0, vm.CALLDATALOAD, vm.SUB, vm.DUP1, vm.SLOAD, vm.DUP3, vm.OR, vm.SWAP1, vm.SSTORE, vm.ISZERO)
+	granted := goesOnIf(goesOnIf(grants, vm.RETURN).Op(vm.PUSH0, vm.CALLDATALOAD, vm.SLOAD), vm.REVERT)
 	return map[common.Address]*program.Program{
 		counter:  code().Op(vm.PUSH0, vm.SLOAD).Push(1).Op(vm.ADD, vm.DUP1, vm.PUSH0, vm.SSTORE, vm.PUSH0, vm.MSTORE).Return(0, 32),
 		burner:   code().Op(vm.PUSH0, vm.PUSH0, vm.PUSH0, vm.PUSH0).Push(9).Op(vm.PUSH0, vm.CALLDATALOAD, vm.STATICCALL), // a bad input for BLAKE2
@@ -185,6 +191,9 @@ func apps(chain uint64) map[common.Address]*program.Program {
 		staysPut: calls(code(), enginetest.Echo),
 		trades:   calls(goesOnIf(code().Op(vm.PUSH0, vm.SLOAD, vm.TIMESTAMP, vm.GT), vm.RETURN).Op(vm.TIMESTAMP, vm.PUSH0, vm.SSTORE), there(enginetest.Echo)),
 		refuels:  calls(goesOnIf(code().Op(vm.CALLER, vm.BALANCE).Push(ethers(100)).Op(vm.GT), vm.RETURN), there(enginetest.Echo)),
+
+		fallsBack: tries(code(), there(counter)).Op(vm.PUSH0, vm.MLOAD, vm.MUL, vm.PUSH0, vm.MSTORE).Return(0, 32),
+		redeems:   calls(granted, there(counter)),
 	}
 }
 
@@ -221,6 +230,8 @@ func newNode(t *testing.T, dailyEther float64) *node {
 	return n
 }
 
+var jwtSecret = [32]byte{1}
+
 func (n *node) startRollup(id uint64) *rollup {
 	r := &rollup{Chain: enginetest.NewChain(sequence.ChainID(id), len(accounts))}
 	alloc, quiet := r.Genesis.Alloc, log.NewLogger(log.DiscardHandler())
@@ -244,11 +255,14 @@ func (n *node) startRollup(id uint64) *rollup {
 	alloc[types.L1BlockAddr].Storage[types.OperatorFeeParamsSlot] = common.BytesToHash(info[164:176])
 	r.Node = must(embedded.Start(embedded.Config{
 		Chain: r.ID, Genesis: r.Genesis, Log: quiet, Cache: embedded.Cache{Database: 1, State: 1, Snapshot: 1}, HTTP: &embedded.Listen{Host: "127.0.0.1"},
+		Auth: embedded.Listen{Host: "127.0.0.1"}, JWTSecret: jwtSecret,
 	}))
 	n.t.Cleanup(func() { require.NoError(n.t, r.Close()) })
 	r.client, r.head = must(ethclient.Dial(r.HTTPEndpoint())), must(r.Engine().Head(n.ctx))
 	r.watched = watched.New(r.ID, watched.Config{Engine: r.Engine(), Rollup: r.Rollup}, &watched.Env{Ctx: n.ctx, Clock: n.clock, Log: quiet})
-	r.watched.Engine = r.Engine()
+	r.wires = newWires(n.t, r.HTTPEndpoint(), r.AuthHTTPEndpoint())
+	r.watched.Engine = must(engine.Dial(n.ctx, quiet, r.Rollup, r.wires.auth, jwtSecret, engine.Options{CallTimeout: time.Hour}))
+	n.t.Cleanup(r.watched.Engine.Close)
 	return r
 }
 
@@ -267,7 +281,7 @@ func l1Info(number uint64) *types.Transaction {
 func (n *node) restart() {
 	quiet, home := testflags.Log(n.t), sequence.ChainID(chainA)
 	there := n.rollups[chainB]
-	client := must(gateway.Dial(n.rollups[chainA].HTTPEndpoint()))
+	client := must(gateway.Dial(n.rollups[chainA].wires.public))
 	cfg := bundlepool.DefaultConfig(home, sequence.ChainID(chainB))
 	cfg.Credit = credit.NewBook(n.clock.Now)
 	cfg.Pooled = func(_ sequence.ChainID, sender common.Address, nonce uint64) *types.Transaction {
@@ -299,14 +313,17 @@ func (n *node) restart() {
 		traced[id] = calltree.Chain{Blocks: r.Engine(), Public: r.client.Client()}
 	}
 	trees := calltree.NewReader(traced, n.records, n.clock.Now, quiet)
-	n.api = must(rpc.NewAPI(rpc.Config{Execution: trees.Execution, SlotSeconds: 1, SimulationTime: time.Hour, Credit: cfg.Credit, Now: n.clock.Now}, pool, simulating{n.runner}, nil, nil, nil))
-	server := httptest.NewServer(must(gateway.New(gateway.Config{
-		Clients:   map[sequence.ChainID]*gateway.Client{home: client, there.ID: must(gateway.Dial(there.HTTPEndpoint()))},
+	n.api = must(rpc.NewAPI(rpc.Config{Execution: trees.Execution, SlotSeconds: 1, SimulationTime: time.Hour, Credit: cfg.Credit, Now: n.clock.Now}, pool, gateway.Simulator{Core: simulating{n.runner}}, nil, nil, nil))
+	gateways := must(gateway.New(gateway.Config{
+		Clients:   map[sequence.ChainID]*gateway.Client{home: client, there.ID: must(gateway.Dial(there.wires.public))},
 		Sequencer: n.api, Pool: pool, Tips: n.runner.Tips, Prices: n.runner.Prices, Subsidy: n.subsidy,
-		FeeCap: 1, ListTime: time.Hour, Now: n.clock.Now, Log: quiet,
+		FeeCap: 1, ListTime: time.Hour, Clock: n.clock, Log: quiet, SignalRetries: true, Head: n.runner.Head,
+		Engines: map[sequence.ChainID]engine.Engine{home: n.rollups[chainA].watched.Engine, there.ID: there.watched.Engine},
 		Rollups: map[sequence.ChainID]*oprollup.Config{home: n.rollups[chainA].Rollup, there.ID: there.Rollup}, Rules: stock.ChainConfig,
 		Behind: func() string { return map[bool]string{true: "it is behind the set"}[n.behind.Load()] },
-	})))
+	}))
+	n.t.Cleanup(gateways.Stop)
+	server := httptest.NewServer(gateways.Under(n.api))
 	n.t.Cleanup(server.Close)
 	n.gateway = must(ethclient.Dial(server.URL + gateway.Path + home.String()))
 	n.open()
@@ -336,7 +353,9 @@ func (n *node) open() {
 		attrs.PrevRandao[1] = n.reorgs
 		attrs.Transactions[0] = must(l1Info(r.head.Number).MarshalBinary())
 		r.session, parents[r.ID] = must(r.Engine().Open(n.ctx, r.head.ID(), attrs)), r.head.ID()
-		state.Blocks[r.ID] = dryrun.Block{Chain: r.watched, Parent: r.head.ID(), Attributes: attrs, Share: 50}
+		if !r.watched.Aside() { // as in slots.Env.Beside
+			state.Blocks[r.ID] = dryrun.Block{Chain: r.watched, Parent: r.head.ID(), Attributes: attrs, Share: 50}
+		}
 		n.task.Blocks = append(n.task.Blocks, &builder.Block{Chain: r.ID, Session: timed{r.session, n.clock}, Synchronous: id != single})
 	}
 	n.task.Check = n.exec.Begin(n.slot, parents)

@@ -18,12 +18,19 @@ import (
 )
 
 // From a seed, wallets do the same at a gateway and at a plain client, whose apps call local contracts. All answers, receipts and
-// states are equal, but for what docs/gateway.md#differences-from-a-client lists.
+// states are equal, but for what docs/gateway.md#differences-from-a-client lists. A request that needs a sick chain may get an
+// error that viem retries instead.
 func TestGatewayIsLikeOneChain(t *testing.T) {
 	for _, seed := range testflags.Seeds(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			o := &twins{node: newNode(t, 0), rng: rand.New(rand.NewSource(seed))}
+			o.clients = []clientKind{ownEngine, otherClient, ownEngine, oldRelease}[uint64(seed)%4]
+			for _, r := range o.rollups {
+				r.wires.become(o.clients)
+			}
+			t.Log("the gateway's client is", o.clients)
 			rounds := slices.Concat(slices.Repeat([]func(){o.wander}, 6), []func(){o.longGap, o.burst, o.spendAtOnce, o.spendOverReorg, o.trade, o.cutOff, o.slip})
+			rounds = append(rounds, o.dependOnConfirmed, o.hiccup, o.hungNeighbour, o.hungClient, o.restartingClient, o.laggingClients, o.setAside, o.throttled)
 			for i, round := range o.rng.Perm(len(rounds)) {
 				o.users, o.payees, o.sent, o.story = wallets[3*i:3*i+3], wallets[3*i+3:3*i+6], nil, nil
 				rounds[round]()
@@ -36,6 +43,7 @@ func TestGatewayIsLikeOneChain(t *testing.T) {
 // twins has other users in each round. They pay those of the next, so that no result depends on the order within a block.
 type twins struct {
 	*node
+	clients       clientKind
 	rng           *rand.Rand
 	users, payees []enginetest.Account
 	sent          []order

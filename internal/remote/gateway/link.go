@@ -1,0 +1,153 @@
+package gateway
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	gethrpc "github.com/ethereum/go-ethereum/rpc"
+	"github.com/segmentio/encoding/json"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/pulse"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+const (
+	// askTime bounds a request to a client, as op-geth's own server does.
+	askTime = 30 * time.Second
+	// clientPatience is for how long a client may answer nothing, before its users fail at once.
+	clientPatience = 5 * time.Second
+)
+
+// refusalPauses come before further tries of a request that got HTTP 429, and so has not run. One answer of the gateway can take
+// dozens of requests, and no library retries a send.
+var refusalPauses = []time.Duration{10 * time.Millisecond, 40 * time.Millisecond, 150 * time.Millisecond}
+
+var clientsHTTP = &http.Client{Transport: ethrpc.Transport}
+
+// link carries users' requests to one chain's client. Its limits are its own, so that no chain's trouble takes from another.
+type link struct {
+	chain   ethrpc.Chain // asks through this link
+	url     string
+	pulse   *pulse.Watch
+	waiting chan struct{} // has an element for each request. Each takes a descriptor, and one WebSocket can make any number
+	held    *heldAnswers
+}
+
+func newLink(running context.Context, cfg *Config, id sequence.ChainID) *link {
+	l := &link{url: cfg.Clients[id].httpURL, waiting: make(chan struct{}, int(ethrpc.MaxAsking())/len(cfg.Clients)), held: newHeldAnswers(maxHeld)}
+	l.chain = ethrpc.Chain{ID: id, RPC: l, OwnTimeout: true, Admit: cfg.Sequencer.Admit, Tips: cfg.Tips, Log: cfg.Log}
+	l.pulse = pulse.New(running, cfg.Clock, clientPatience, cfg.Clients[id].ping)
+	return l
+}
+
+func (c *Client) ping(ctx context.Context) { _ = c.CallContext(ctx, nil, "eth_blockNumber") }
+
+// CallContext returns the client's own errors as they are. A large answer counts as held until ctx ends.
+func (l *link) CallContext(ctx context.Context, out any, method string, args ...any) error {
+	return l.explain(method, l.guard(ctx, func(asking context.Context) error { return l.call(asking, ctx, out, method, args) }))
+}
+
+// guard applies the chain's limits to a request.
+func (l *link) guard(ctx context.Context, request func(context.Context) error) error {
+	select {
+	case l.waiting <- struct{}{}:
+		defer func() { <-l.waiting }()
+	default:
+		return tryAgain(kindBusy, client.CodeUnavailable, "too many requests wait for this node's clients: try again later, or use another node")
+	}
+	ctx, cancel := context.WithTimeout(ctx, askTime)
+	defer cancel()
+	return l.pulse.Do(ctx, request)
+}
+
+// explain returns what a user may know of an error, and whether another try can help.
+func (l *link) explain(method string, err error) error {
+	if _, answered := errors.AsType[gethrpc.Error](err); err == nil || answered {
+		return err
+	}
+	kind := kindClientDown
+	switch status, _ := errors.AsType[gethrpc.HTTPError](err); {
+	case errors.Is(err, pulse.ErrSilent): // the node reports that once, and not for each user
+		return tryAgain(kind, client.CodeUnavailable, "the public RPC of chain %s does not answer %s", l.chain.ID, method)
+	case status.StatusCode == http.StatusTooManyRequests, errors.Is(err, context.DeadlineExceeded):
+		kind = kindBusy
+	case status.StatusCode/100 == 4:
+		kind = kindClientRefuses
+	}
+	return tryAgain(kind, client.CodeUnavailable, "%v", l.chain.Public(method, err))
+}
+
+// call makes a request within asking, for a user's call that lasts as long as ctx.
+func (l *link) call(asking, ctx context.Context, out any, method string, args []any) error {
+	user, id := streamTo(ctx, method)
+	response, err := l.post(asking, id, method, args)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	text, err := io.ReadAll(io.LimitReader(response.Body, smallAnswer))
+	if err == nil && len(text) == smallAnswer {
+		if user != nil {
+			return user.stream(io.MultiReader(bytes.NewReader(text), response.Body))
+		}
+		text, err = l.held.readRest(ctx, method, text, response.Body)
+	}
+	if err != nil {
+		return err
+	}
+	return decodeAnswer(text, out)
+}
+
+// post returns a response with a status of success.
+func (l *link) post(ctx context.Context, id json.RawMessage, method string, args []any) (*http.Response, error) {
+	body, err := json.Append(fmt.Appendf(nil, `{"jsonrpc":"2.0","id":%s,"method":%q,"params":`, id, method), append([]any{}, args...), 0)
+	if err != nil {
+		return nil, err
+	}
+	body = append(body, '}')
+	for pauses := refusalPauses; ; pauses = pauses[1:] {
+		request, err := http.NewRequestWithContext(ctx, http.MethodPost, l.url, bytes.NewReader(body))
+		if err != nil {
+			return nil, err
+		}
+		request.Header.Set("Content-Type", "application/json")
+		response, err := clientsHTTP.Do(request)
+		if err != nil || response.StatusCode/100 == 2 {
+			return response, err
+		}
+		why, _ := io.ReadAll(io.LimitReader(response.Body, 200))
+		response.Body.Close()
+		if response.StatusCode != http.StatusTooManyRequests || len(pauses) == 0 {
+			return nil, gethrpc.HTTPError{StatusCode: response.StatusCode, Status: response.Status, Body: why}
+		}
+		time.Sleep(pauses[0])
+	}
+}
+
+func decodeAnswer(text []byte, out any) error {
+	var answer struct {
+		Result json.RawMessage
+		Error  *gethrpc.JsonError
+	}
+	_, err := json.Parse(text, &answer, json.DontCopyRawMessage)
+	switch raw, isRaw := out.(*json.RawMessage); {
+	case err != nil:
+		return err
+	case answer.Error != nil:
+		return answer.Error
+	case len(answer.Result) == 0:
+		return gethrpc.ErrNoResult
+	case isRaw:
+		*raw = answer.Result
+		return nil
+	default:
+		return json.Unmarshal(answer.Result, out)
+	}
+}

@@ -1,0 +1,155 @@
+package gateway
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	gethrpc "github.com/ethereum/go-ethereum/rpc"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/pinned"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/pulse"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// queryPatience is for how long a chain may answer nothing, before the queries that need it fail. They hold places that other
+// chains' users wait for, and those give up after twice as long.
+const queryPatience = time.Second
+
+// callees are the chains as queries reach them. All gateways of a node share them.
+type callees struct {
+	links            map[sequence.ChainID]*link
+	engines, clients map[sequence.ChainID]*pulse.Watch
+}
+
+func newCallees(running context.Context, cfg *Config) *callees {
+	c := &callees{map[sequence.ChainID]*link{}, map[sequence.ChainID]*pulse.Watch{}, map[sequence.ChainID]*pulse.Watch{}}
+	for id, public := range cfg.Clients {
+		c.links[id] = newLink(running, cfg, id)
+		c.clients[id] = pulse.New(running, cfg.Clock, queryPatience, public.ping)
+	}
+	for id, e := range cfg.Engines {
+		c.engines[id] = pulse.New(running, cfg.Clock, queryPatience, func(ctx context.Context) { _, _ = e.Head(ctx) })
+	}
+	return c
+}
+
+// guardEngine is synccall.Query.Guard.
+func (c *callees) guardEngine(ctx context.Context, chain uint64, call func(context.Context) error) error {
+	watch := c.engines[sequence.ChainID(chain)]
+	if watch == nil {
+		return call(ctx)
+	}
+	err := watch.Do(ctx, call)
+	if errors.Is(err, pulse.ErrSilent) {
+		return fmt.Errorf("%w: chain %d: %w", engine.ErrUnavailable, chain, err)
+	}
+	return err
+}
+
+func (s *server) query(c *ethrpc.Call, q synccall.Query) synccall.Query {
+	q.Chain, q.Guard = uint64(s.chain.ID), s.callees.guardEngine
+	q.Call = engine.Call{From: c.From, Create: c.To == nil, Data: c.Input, Gas: uint64(c.Gas), Value: c.Value.ToInt(), AccessList: c.AccessList, AuthList: c.Authorizations}
+	if c.To != nil {
+		q.Call.To = *c.To
+	}
+	return q
+}
+
+// follow runs a remote call over all chains.
+func (s *server) follow(ctx context.Context, q question, args *callArgs, query synccall.Query) (a *synccall.Answer, err error) {
+	if args == nil {
+		return nil, ethrpc.Invalid("the call reaches another chain, and has a field that cannot be read: give numbers in hex, without leading zeros")
+	}
+	query = s.query(&args.Call, query)
+	query.On, err = s.pin(q)
+	if err != nil {
+		return nil, err
+	}
+	a, err = s.Sequencer.Query(ctx, query)
+	if err == nil && needsOwnEVM(query, a.Refused) {
+		query.On = s.newestSealed()
+		a, err = s.Sequencer.Query(ctx, query)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if a.Refused != nil {
+		return nil, explainRefusal(a.Refused)
+	}
+	return a, nil
+}
+
+// needsOwnEVM says that the op-geth of an earlier release cannot answer a read: it reports no effects, or throttles it.
+func needsOwnEVM(q synccall.Query, refused error) bool {
+	return errors.Is(refused, synccall.ErrEffectsUnknown) || q.Reads() && engine.NoRoom(refused)
+}
+
+// explainRefusal marks those refusals of a query that pass.
+func explainRefusal(refused error) error {
+	code := codeDefault
+	if coded, ok := refused.(gethrpc.Error); ok { //nolint:errorlint // as the RPC server does, by whose code programs know it
+		code = coded.ErrorCode()
+	}
+	switch {
+	case errors.Is(refused, synccall.ErrAside):
+		return tryAgain(kindUnknown, client.CodeUnavailable, "%v", refused)
+	case errors.Is(refused, synccall.ErrTooSlow):
+		return tryAgain(kindBusy, client.CodeBusy, "%v", refused)
+	case errors.Is(refused, synccall.ErrChainAway), errors.Is(refused, pinned.ErrNoBlockYet), transient(refused):
+		return tryAgain(kindChainAway, code, "%v", refused)
+	case engine.MayFitLater(refused):
+		return tryAgain(kindBusy, code, "%v", refused)
+	}
+	return refused
+}
+
+func (s *server) newestSealed() pinned.View {
+	return pinned.View{Chain: s.pinnedChain, Block: gethrpc.BlockNumberOrHashWithNumber(gethrpc.LatestBlockNumber)}
+}
+
+// pin returns the state that a question names, or nil for the newest agreed one.
+func (s *server) pin(q question) (synccall.Querier, error) {
+	v := s.newestSealed()
+	var err error
+	switch {
+	case !empty(q.header):
+		return nil, ethrpc.Invalid("the call reaches another chain, and such calls take no block overrides: leave them out")
+	case q.newest() && empty(q.state):
+		return nil, nil
+	case !q.newest():
+		v.Block = gethrpc.BlockNumberOrHash{}
+		err = json.Unmarshal(*q.block, &v.Block)
+	}
+	if err == nil && q.state != nil {
+		err = json.Unmarshal(*q.state, &v.Overrides)
+	}
+	if err = cmp.Or(err, v.Overrides.Check()); err != nil {
+		return nil, ethrpc.Invalid("the call's block or overrides: %v", err)
+	}
+	return v, nil
+}
+
+func (s *server) pinnedChain(chain uint64) (pinned.Chain, error) {
+	id := sequence.ChainID(chain)
+	link, watch := s.callees.links[id], s.callees.clients[id]
+	switch {
+	case !s.Pool.Brackets(id):
+		return pinned.Chain{}, synccall.ErrNotOptedIn
+	case link == nil:
+		return pinned.Chain{}, ethrpc.Invalid("the call reaches chain %s, which has no gateway at this node: ask for latest without overrides, or use another node", id)
+	case s.Head(id).Aside: // dozens of slow reads would hold a place for all of a simulation's time
+		return pinned.Chain{}, fmt.Errorf("chain %s %w", id, synccall.ErrAside)
+	}
+	ask := func(ctx context.Context, out any, method string, args ...any) error {
+		return link.explain(method, watch.Do(ctx, func(ctx context.Context) error { return link.CallContext(ctx, out, method, args...) }))
+	}
+	return pinned.Chain{Rollup: s.Rollups[id], Rules: s.Rules(s.Rollups[id]), Ask: ask, Newest: s.Head(id).Number}, nil
+}

@@ -1,0 +1,107 @@
+package gateway
+
+import (
+	"context"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// placement is where a transaction is, once the gateway has taken it.
+type placement int
+
+const (
+	// forClient: the client has yet to get it.
+	forClient placement = iota
+	inMempool
+	atSequencer
+)
+
+// take puts a transaction where its route leads. With submit the engine may pass it to the mempool, which saves a round trip and
+// the recovery of its sender.
+func (s *server) take(ctx context.Context, tx *signed, submit bool) (placement, error) {
+	if tx == nil { // the client says what is wrong with it
+		return forClient, nil
+	}
+	if s.Pool.LoneByHash(s.chain.ID, tx.Hash()).Live() { // wallets send again, and so do balancers
+		return atSequencer, nil
+	}
+	t, err := s.try(ctx, tx, submit)
+	switch {
+	case err != nil:
+		return forClient, err
+	case t.offered.Refusal != nil:
+		return forClient, t.offered.Refusal
+	case t.offered.Submitted:
+		return inMempool, nil
+	case t.route() == toMempool:
+		return forClient, nil
+	}
+	return s.sequence(ctx, tx, &t)
+}
+
+// sequence offers a transaction to the sequencer.
+func (s *server) sequence(ctx context.Context, tx *signed, t *trial) (placement, error) {
+	to := t.route()
+	if why := s.Behind(); why != "" {
+		return to.after(&client.Error{Code: client.CodeUnavailable, Message: "this node takes no calls to other chains, as " + why + ": use another one"})
+	}
+	from, err := s.senderOf(ctx, tx, t.offered)
+	if err != nil {
+		return forClient, err
+	}
+	earlier, err := s.admit(ctx, tx, from)
+	if err != nil {
+		return forClient, err
+	}
+	if to == besideNeighbours && s.neighboursPooled(tx, from) {
+		return forClient, nil
+	}
+	needs, err := s.measure(ctx, tx, earlier)
+	if err != nil {
+		return forClient, err
+	}
+	if needs != nil && len(needs.Txs) > 1 { // it has carriers
+		to = toSequencer
+	}
+	return to.after(s.enqueue(ctx, tx, needs, to))
+}
+
+// after says where a transaction is, given the sequencer's answer.
+func (to route) after(refusal error) (placement, error) {
+	switch {
+	case refusal == nil:
+		return atSequencer, nil
+	case to == toSequencer:
+		return forClient, refusal
+	default:
+		return forClient, nil
+	}
+}
+
+// neighboursPooled says whether a transaction follows or replaces one in the mempool.
+func (s *server) neighboursPooled(tx *signed, from sender) bool {
+	if s.Pool.LoneByNonce(s.chain.ID, tx.from, tx.Nonce()-1).Live() {
+		return false
+	}
+	return from.pooled[tx.Nonce()] != nil || from.pooled[tx.Nonce()-1] != nil
+}
+
+// enqueue makes a bundle of a transaction. One that has no other way waits for a place among its sender's.
+func (s *server) enqueue(ctx context.Context, tx *signed, needs *fees.Measure, to route) (err error) {
+	var b *sequence.Bundle
+	await(ctx, holdTime, func() bool {
+		b = bundlepool.LoneBundle(s.chain.ID, tx.raw, s.Pool.Earliest()+lifetime)
+		if needs != nil {
+			s.Pool.Measured(b.Hash(), needs)
+		}
+		_, err = s.Sequencer.Send(b)
+		return client.ErrorCode(err) != client.CodeSenderLimit || to != toSequencer
+	})
+	if err == nil && needs == nil && s.MeasureAgain > 0 {
+		go s.measureLater(context.WithoutCancel(ctx), tx, b)
+	}
+	return err
+}
