@@ -28,7 +28,8 @@
 // mark is random per segment: users choose the content of transactions, and without it
 // they could put bytes into a block that look like a frame after a torn one.
 //
-// A segment begins with the state the log was in, so older segments can be deleted.
+// A segment begins with the state the log was in, so older segments can be deleted. A full one
+// can have a summary, which spares a node reading it at startup (summary.go).
 //
 // # Chains, heads and runs
 //

@@ -61,6 +61,8 @@ type Ledger struct {
 	metrics  Metrics
 	now      func() time.Time
 	readOnly bool
+
+	useSummaries bool
 }
 
 // Option changes how a log is kept.

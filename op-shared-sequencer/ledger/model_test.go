@@ -191,6 +191,7 @@ func TestModel(t *testing.T) {
 			"rewind":   r.rewind,
 			"prune":    r.prune,
 			"finalize": r.finalize,
+			"check":    r.check,
 			"fork":     r.fork,
 			"reopen":   r.reopen,
 			"kill":     r.kill,
@@ -234,13 +235,18 @@ func newModelRun(t *rapid.T, lockDir string, crashes *crashCount) *modelRun {
 }
 
 func (r *modelRun) open() (*Ledger, error) {
-	return Open(r.lockDir, quiet, WithSegmentSize(r.segmentSize), WithRand(r.rng), onCrashDisk(r.disk))
+	return Open(r.lockDir, quiet, WithSegmentSize(r.segmentSize), WithRand(r.rng), onCrashDisk(r.disk), WithSummaries())
 }
 
 func (r *modelRun) mustOpen(t *rapid.T) {
 	var err error
 	r.log, err = r.open()
 	require.NoError(t, err)
+}
+
+// check writes a summary, of which a crash may leave any part.
+func (r *modelRun) check(t *rapid.T) {
+	r.do(t, func() error { return checkAll(r.log) })
 }
 
 func (r *modelRun) reopen(t *rapid.T) {

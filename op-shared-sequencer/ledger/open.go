@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"bytes"
+	"context"
 	"crypto/rand"
 	"errors"
 	"fmt"
@@ -13,12 +14,19 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/ethereum/go-ethereum/rlp"
 	"github.com/gofrs/flock"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/longtask"
 )
 
 // Open opens or creates the log in a directory, for this Ledger alone. A record that a
 // crash tore off is dropped with a warning: its Append never returned.
 // Errors: ErrInUse, ErrCorrupt.
 func Open(dir string, logger log.Logger, opts ...Option) (*Ledger, error) {
+	return OpenContext(context.Background(), dir, logger, opts...)
+}
+
+// OpenContext is Open that gives up when the context ends.
+func OpenContext(ctx context.Context, dir string, logger log.Logger, opts ...Option) (*Ledger, error) {
 	l := newLedger(dir, logger)
 	for _, opt := range opts {
 		opt(l)
@@ -28,7 +36,7 @@ func Open(dir string, logger log.Logger, opts ...Option) (*Ledger, error) {
 			return nil, fmt.Errorf("ledger %s: %w", dir, err)
 		}
 	}
-	if err := l.load(); err != nil {
+	if err := l.load(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("ledger %s: %w", dir, err), l.Close())
 	}
 	l.updateStats()
@@ -54,7 +62,7 @@ func OpenReadOnly(dir string, logger log.Logger, opts ...Option) (*Ledger, error
 		for _, opt := range opts {
 			opt(l)
 		}
-		err := l.load()
+		err := l.load(context.Background())
 		if err == nil && len(l.segments) == 0 {
 			err = fmt.Errorf("%w: there is no log", ErrNotFound)
 		}
@@ -98,12 +106,16 @@ func makeDir(dir string) error {
 }
 
 // load reads the segments into l.state.
-func (l *Ledger) load() error {
+func (l *Ledger) load(ctx context.Context) error {
 	names, err := l.segmentNames()
 	if err != nil {
 		return err
 	}
+	step := longtask.Begin(ctx, l.log, "Reading the ledger's segments")
 	for i, name := range names {
+		if err := step(i, len(names)); err != nil {
+			return err
+		}
 		if err := l.loadSegment(name, i == len(names)-1); err != nil {
 			return err
 		}
@@ -151,6 +163,12 @@ func (l *Ledger) loadSegment(name string, last bool) error {
 		return seg.corrupt(0, fmt.Sprintf("a segment is missing before it: it begins with frame %d, the one before ends in front of %d", seg.first, l.seq))
 	}
 	l.seq = seg.first
+	if l.useSummaries && !last {
+		if frames := l.readSummary(seg); frames != nil {
+			seg.summarized = true
+			return l.replaySummary(oldest, frames)
+		}
+	}
 	fileSize := seg.size
 	var lastFrame int64
 	torn, err := seg.scan(last, func(seq uint64, off int64, body []byte) error {
@@ -200,7 +218,17 @@ func truncate(s *segment) error {
 	return s.file.Sync()
 }
 
-// replay enters one frame into the state.
+func (l *Ledger) replaySummary(oldestSegment bool, frames []summarizedFrame) error {
+	for _, f := range frames {
+		if err := l.replay(oldestSegment, f.frameAt, f.front); err != nil {
+			return f.seg.corrupt(f.off, err.Error())
+		}
+		l.seq++
+	}
+	return nil
+}
+
+// replay enters one frame into the state. The front of its body is enough.
 func (l *Ledger) replay(oldestSegment bool, at frameAt, body []byte) error {
 	if len(body) == 0 {
 		return errors.New("an empty frame")
@@ -217,13 +245,13 @@ func (l *Ledger) replay(oldestSegment bool, at frameAt, body []byte) error {
 			return errors.New("the state in front of the segment is not that of the segments before it")
 		}
 	case kindSlot:
-		idx, _, err := decodeIndex(body)
+		idx, _, err := decodeIndexFront(body, at.size-len(body))
 		if err != nil {
 			return err
 		}
 		l.state.addSlot(idx, at)
 	case kindMade:
-		idx, _, err := decodeMade(body)
+		idx, _, err := decodeMadeFront(body, at.size-len(body))
 		if err != nil {
 			return err
 		}

@@ -52,15 +52,32 @@ func (l *Ledger) Ancestor(chain sequence.ChainID, number uint64) (eth.BlockID, b
 	if c == nil {
 		return eth.BlockID{}, false
 	}
-	id := c.head
-	for id.Number > number {
-		b, ok := c.blocks[id.Hash]
-		if !ok {
-			return eth.BlockID{}, false
-		}
-		id = eth.BlockID{Hash: b.parent, Number: id.Number - 1}
+	if number >= c.head.Number {
+		return c.head, number == c.head.Number
 	}
-	return id, id.Number == number
+	blocks := l.state.blocks[chain]
+	if blocks == nil {
+		return eth.BlockID{}, false
+	}
+	child := blocks.retained(blocks.onPath(number + 1))
+	if child == nil {
+		return eth.BlockID{}, false
+	}
+	return eth.BlockID{Hash: child.parent, Number: number}, true
+}
+
+// FinalSlot is the slot of the chain's newest block that Finalize has named, 0 if the log does not hold that block.
+func (l *Ledger) FinalSlot(chain sequence.ChainID) sequence.Slot {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	c := l.state.chains[chain]
+	if c == nil {
+		return 0
+	}
+	if b, _ := l.state.blocks[chain].held(c.final.Hash); b != nil {
+		return l.state.entryAt(b.entry).slot
+	}
+	return 0
 }
 
 // Builds says whether a slot was agreed in which the chain's block builds on the given
@@ -68,7 +85,7 @@ func (l *Ledger) Ancestor(chain sequence.ChainID, number uint64) (eth.BlockID, b
 func (l *Ledger) Builds(chain sequence.ChainID, parent common.Hash) bool {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	return l.state.byParent[chainParent{chain, parent}] != nil
+	return l.state.following(chain, parent) != nil
 }
 
 // Get returns the record of a slot, the newest if it was agreed again. Errors: ErrNotFound, ErrCorrupt.
@@ -76,7 +93,7 @@ func (l *Ledger) Get(slot sequence.Slot) (*Record, error) {
 	l.files.RLock()
 	defer l.files.RUnlock()
 	e := l.find(func(s *state) *entry {
-		for _, e := range slices.Backward(s.entries) {
+		for _, e := range slices.Backward(s.entries[s.firstFrom(slot):]) {
 			if e.slot == slot {
 				return e
 			}
@@ -94,7 +111,7 @@ func (l *Ledger) Get(slot sequence.Slot) (*Record, error) {
 func (l *Ledger) Following(chain sequence.ChainID, parent common.Hash) (*Record, error) {
 	l.files.RLock()
 	defer l.files.RUnlock()
-	e := l.find(func(s *state) *entry { return s.byParent[chainParent{chain, parent}] })
+	e := l.find(func(s *state) *entry { return s.following(chain, parent) })
 	if e == nil {
 		return nil, fmt.Errorf("chain %s, block on %s: %w", chain, parent, ErrNotFound)
 	}
@@ -159,17 +176,35 @@ func (l *Ledger) records(before *entry, from sequence.Slot) iter.Seq2[*Record, e
 func (l *Ledger) Payload(chain sequence.ChainID, hash common.Hash) (*eth.ExecutionPayloadEnvelope, error) {
 	l.files.RLock()
 	defer l.files.RUnlock()
-	var b block
-	var ok bool
-	l.mu.RLock()
-	if c := l.state.chains[chain]; c != nil {
-		b, ok = c.blocks[hash]
-	}
-	l.mu.RUnlock()
+	b, ok := l.held(chain, hash)
 	if !ok {
 		return nil, fmt.Errorf("chain %s, block %s: %w", chain, hash, ErrNotFound)
 	}
-	return l.readPayload(b)
+	return l.readPayload(chain, b)
+}
+
+// heldBlock is a block, and where its payload is.
+type heldBlock struct {
+	block
+	slot  sequence.Slot
+	frame frameAt
+	made  bool // the frame is its own, and not its slot's record
+}
+
+func (l *Ledger) held(chain sequence.ChainID, hash common.Hash) (heldBlock, bool) {
+	l.mu.RLock()
+	defer l.mu.RUnlock()
+	blocks := l.state.blocks[chain]
+	b, row := blocks.held(hash)
+	if b == nil {
+		return heldBlock{}, false
+	}
+	e := l.state.entryAt(b.entry)
+	frame, made := blocks.made[row]
+	if !made {
+		frame = e.frameAt
+	}
+	return heldBlock{*b, e.slot, frame, made}, true
 }
 
 // nextRecord reads the record after an entry, which may be pruned by now, or the first one from a slot on.
@@ -179,14 +214,14 @@ func (l *Ledger) nextRecord(after *entry, from sequence.Slot) (*Record, *entry, 
 	e := l.find(func(s *state) *entry {
 		var i int
 		if after == nil {
-			i = slices.IndexFunc(s.entries, func(e *entry) bool { return e.slot >= from })
+			i = s.firstFrom(from)
 		} else {
 			i = sort.Search(len(s.entries), func(i int) bool {
 				e := s.entries[i]
 				return e.seg.first > after.seg.first || (e.seg == after.seg && e.off > after.off)
 			})
 		}
-		if i < 0 || i == len(s.entries) {
+		if i == len(s.entries) {
 			return nil
 		}
 		return s.entries[i]
@@ -218,11 +253,11 @@ func (l *Ledger) readRecord(e *entry) (*Record, error) {
 }
 
 // readPayload reads a block from its slot's record, or from a frame of its own.
-func (l *Ledger) readPayload(b block) (*eth.ExecutionPayloadEnvelope, error) {
-	at := b.entry.frameAt
-	decode := func(body []byte) (*eth.ExecutionPayloadEnvelope, error) { return decodePayloadOf(body, b.chain) }
-	if b.made != nil {
-		at, decode = *b.made, decodeMadePayload
+func (l *Ledger) readPayload(chain sequence.ChainID, b heldBlock) (*eth.ExecutionPayloadEnvelope, error) {
+	at := b.frame
+	decode := func(body []byte) (*eth.ExecutionPayloadEnvelope, error) { return decodePayloadOf(body, chain) }
+	if b.made {
+		decode = decodeMadePayload
 	}
 	body, err := l.read(at)
 	if err != nil {

@@ -150,6 +150,11 @@ func encodeMade(chain sequence.ChainID, env *eth.ExecutionPayloadEnvelope) ([]by
 
 // decodeMade reads the index of what encodeMade wrote, and gives the payload's bytes.
 func decodeMade(body []byte) (idx madeIndex, payload []byte, err error) {
+	return decodeMadeFront(body, 0)
+}
+
+// decodeMadeFront is decodeMade for a body whose last bytes are omitted.
+func decodeMadeFront(body []byte, omitted int) (idx madeIndex, payload []byte, err error) {
 	if len(body) < 5 || body[0] != kindMade {
 		return idx, nil, errors.New("not the record of a payload")
 	}
@@ -160,7 +165,7 @@ func decodeMade(body []byte) (idx madeIndex, payload []byte, err error) {
 	if err := rlp.DecodeBytes(rest[:size], &idx); err != nil {
 		return idx, nil, fmt.Errorf("the index of a payload: %w", err)
 	}
-	if idx.Payload.Size != uint64(len(rest))-uint64(size) {
+	if idx.Payload.Size != uint64(len(rest)+omitted)-uint64(size) {
 		return idx, nil, fmt.Errorf("chain %s: the size in the index of payload %s is not the record's", idx.Payload.Chain, idx.Payload.Hash)
 	}
 	return idx, rest[size:], nil
@@ -252,7 +257,10 @@ func encodeRecord(r *Record) ([]byte, *slotIndex, error) {
 }
 
 // decodeIndex reads the index of a slot record's body and returns the content after it.
-func decodeIndex(body []byte) (*slotIndex, []byte, error) {
+func decodeIndex(body []byte) (*slotIndex, []byte, error) { return decodeIndexFront(body, 0) }
+
+// decodeIndexFront is decodeIndex for a body whose last bytes are omitted.
+func decodeIndexFront(body []byte, omitted int) (*slotIndex, []byte, error) {
 	if len(body) < 5 || body[0] != kindSlot {
 		return nil, nil, errors.New("not a slot record")
 	}
@@ -265,7 +273,7 @@ func decodeIndex(body []byte) (*slotIndex, []byte, error) {
 		return nil, nil, fmt.Errorf("the index of the slot record: %w", err)
 	}
 	content := rest[size:]
-	left := uint64(len(content))
+	left := uint64(len(content) + omitted)
 	take := func(size uint64) bool {
 		ok := size <= left
 		left -= min(size, left)

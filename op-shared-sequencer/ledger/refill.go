@@ -147,21 +147,19 @@ func (r *refill) findLost(ctx context.Context) (base eth.BlockID, lost []block, 
 		if !errors.Is(err, engine.ErrNotFound) {
 			return eth.BlockID{}, nil, err
 		}
-		r.ledger.mu.RLock()
-		b, ok := r.ledger.state.chains[r.chain].blocks[id.Hash]
-		r.ledger.mu.RUnlock()
+		b, ok := r.ledger.held(r.chain, id.Hash)
 		if !ok || id.Number == 0 {
 			r.Missing = id
 			return eth.BlockID{}, nil, nil
 		}
-		lost = append(lost, b)
+		lost = append(lost, b.block)
 		id = eth.BlockID{Hash: b.parent, Number: id.Number - 1}
 	}
 }
 
 func (r *refill) importBlocks(ctx context.Context, base eth.BlockID, blocks []block) error {
 	for i, b := range blocks {
-		env, err := r.ledger.Payload(r.chain, b.id.Hash)
+		env, err := r.ledger.Payload(r.chain, b.hash)
 		if err != nil {
 			return err
 		}
@@ -174,14 +172,14 @@ func (r *refill) importBlocks(ctx context.Context, base eth.BlockID, blocks []bl
 			err = r.engine.Import(ctx, env)
 		}
 		if err != nil {
-			return fmt.Errorf("import block %s: %w", b.id, err)
+			return fmt.Errorf("import block %s: %w", b.id(), err)
 		}
 		r.Imported++
 		if r.Imported%refillStep == 0 {
-			if err := r.setHead(ctx, b.id); err != nil {
+			if err := r.setHead(ctx, b.id()); err != nil {
 				return err
 			}
-			r.ledger.log.Info("Refilling engine from the ledger", "chain", r.chain, "at", b.id, "to", r.Log, "blocks", len(blocks)-i-1)
+			r.ledger.log.Info("Refilling engine from the ledger", "chain", r.chain, "at", b.id(), "to", r.Log, "blocks", len(blocks)-i-1)
 		}
 	}
 	return nil

@@ -28,6 +28,9 @@ type segment struct {
 	first uint64 // sequence number of the first frame
 	mark  uint64
 	size  int64 // bytes that count; the next frame goes here
+
+	summarized bool // Open has read its summary instead
+	checked    bool // CheckNext has taken it
 }
 
 func segmentName(first uint64) string { return fmt.Sprintf("%016x%s", first, segmentSuffix) }

@@ -72,11 +72,11 @@ func (l *Ledger) Rewind(ctx context.Context, chain sequence.ChainID, to eth.Bloc
 	var from eth.BlockID
 	if c := l.state.chains[chain]; c != nil {
 		from = c.head
-		if b, ok := c.blocks[to.Hash]; ok {
-			r.Time = uint64(b.entry.slot)
+		if b, ok := l.held(chain, to.Hash); ok {
+			r.Time = uint64(b.slot)
 		}
 	}
-	if from == to && l.state.byParent[chainParent{chain, to.Hash}] == nil {
+	if from == to && l.state.following(chain, to.Hash) == nil {
 		return nil
 	}
 	if _, err := l.write(encodeBody(kindRewind, r)); err != nil {
@@ -102,15 +102,13 @@ func (l *Ledger) Advance(ctx context.Context, chain sequence.ChainID, env *eth.E
 	l.writing.Lock()
 	defer l.writing.Unlock()
 	defer l.updateStats()
-	if c := l.state.chains[chain]; c != nil {
-		if b, ok := c.blocks[p.BlockHash]; ok {
-			r := rewindBody{Chain: chain, Hash: p.BlockHash, Number: b.id.Number, Time: uint64(b.entry.slot)}
-			if _, err := l.write(encodeBody(kindAdvance, r)); err != nil {
-				return fail(err)
-			}
-			l.changeState(func() { l.state.advance(r) })
-			return nil
+	if b, ok := l.held(chain, p.BlockHash); ok {
+		r := rewindBody{Chain: chain, Hash: p.BlockHash, Number: b.number, Time: uint64(b.slot)}
+		if _, err := l.write(encodeBody(kindAdvance, r)); err != nil {
+			return fail(err)
 		}
+		l.changeState(func() { l.state.advance(r) })
+		return nil
 	}
 	body, idx, err := encodeMade(chain, env)
 	if err != nil {
@@ -138,6 +136,26 @@ func (l *Ledger) Prune(ctx context.Context, chain sequence.ChainID, below uint64
 	if c == nil || below <= c.below {
 		return nil
 	}
+	return l.prune(chain, below)
+}
+
+// PruneBefore is Prune for a chain that has left, and so has no safe head. It gives up the chain's blocks in the slots
+// before the given one. That includes those above its head, which this operator never made or which were taken back.
+func (l *Ledger) PruneBefore(ctx context.Context, chain sequence.ChainID, slot sequence.Slot) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	l.writing.Lock()
+	defer l.writing.Unlock()
+	defer l.updateStats()
+	below := l.state.boundBefore(chain, slot)
+	if below == 0 || l.state.chains[chain] == nil {
+		return nil
+	}
+	return l.prune(chain, below)
+}
+
+func (l *Ledger) prune(chain sequence.ChainID, below uint64) error {
 	p := pruneBody{Chain: chain, Below: below}
 	if _, err := l.write(encodeBody(kindPrune, p)); err != nil {
 		return fmt.Errorf("chain %s: prune the ledger below block %d: %w", chain, below, err)
@@ -245,7 +263,7 @@ func (l *Ledger) removeUnused() error {
 			return fmt.Errorf("remove segment %s: %w", seg.name, err)
 		}
 	}
-	return nil
+	return l.removeStraySummaries()
 }
 
 // changeState changes the state. The caller is writing.
