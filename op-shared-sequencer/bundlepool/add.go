@@ -29,7 +29,7 @@ func (p *Pool) add(b *sequence.Bundle, height *uint64) (common.Hash, error) {
 		return common.Hash{}, err
 	}
 	p.mu.Lock()
-	accepted := p.find(e.Hash).accepted()
+	accepted := p.find(e.Hash).accepted() || p.archive.find(e.Hash) != nil
 	p.mu.Unlock()
 	if accepted {
 		return e.Hash, nil
@@ -51,7 +51,7 @@ func (p *Pool) add(b *sequence.Bundle, height *uint64) (common.Hash, error) {
 		since = max(since, *height)
 	}
 	r := p.find(e.Hash)
-	if r.accepted() {
+	if r.accepted() || p.archive.find(e.Hash) != nil {
 		return e.Hash, nil
 	}
 	if _, ok := p.withdrawn[e.Hash]; ok || p.tally.withdrew(e.tag) {
@@ -99,12 +99,21 @@ const minRaise = 10
 // there is no room for the new bundle: its sender no longer wants the old one.
 func (p *Pool) replace(e *Entry) error {
 	n, ok := e.Name()
-	if !ok || p.named[n] == nil {
+	if !ok {
 		return nil
 	}
+	executed := func(hash common.Hash, slot sequence.Slot) error {
+		return fmt.Errorf("%w: %s was executed in slot %d under the replacement ID %s", ErrUnderpriced, hash, slot, n.ID)
+	}
+	if s := p.archive.executedWith(nameKey(n)); s != nil {
+		return executed(s.Hash, s.Slot)
+	}
 	old := p.named[n]
+	if old == nil {
+		return nil
+	}
 	if old.state != Pending || old.undone > 0 {
-		return fmt.Errorf("%w: %s was executed in slot %d under the replacement ID %s", ErrUnderpriced, old.entry.Hash, old.slot, n.ID)
+		return executed(old.entry.Hash, old.slot)
 	}
 	if e.Bid.Cmp(raised(old.entry.Bid)) < 0 {
 		return fmt.Errorf("%w: it bids %d wei, %s waits under the replacement ID %s with %d wei, expected %d %% more",

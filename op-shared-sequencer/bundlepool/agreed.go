@@ -54,6 +54,13 @@ func (p *Pool) Agreed(subblocks []*sequence.Subblock, ran map[common.Hash]Ran) [
 func (p *Pool) Results(ran map[common.Hash]Ran) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	for tx := range ran {
+		for _, s := range p.archive.with(resultKey(tx)) {
+			if !s.safe {
+				p.findToChange(s.Hash)
+			}
+		}
+	}
 	for _, r := range p.active {
 		if r.state != Executed {
 			continue
@@ -110,7 +117,10 @@ func executedBundles(subblocks []*sequence.Subblock) []*executedBundle {
 func (p *Pool) recordAgreed(b *executedBundle) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	r := p.find(b.hash)
+	if s := p.archive.find(b.hash); s != nil && s.Slot == b.slot {
+		return false
+	}
+	r := p.findToChange(b.hash)
 	learned := r == nil
 	if learned {
 		if r = p.learn(b); r == nil {

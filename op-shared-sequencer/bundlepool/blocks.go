@@ -3,16 +3,18 @@ package bundlepool
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 
+	"github.com/ethereum-optimism/optimism/op-service/eth"
+
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// blockIndex finds bundles by the blocks of their last execution, also by those that were replaced. While a batcher is
-// behind, very many bundles are unsafe, and a slot must not go through them all.
+// blockIndex finds bundles by the blocks of their last execution, also by those that were replaced.
 type blockIndex map[chainBlock]map[*record]bool
 
 type chainBlock struct {
@@ -45,6 +47,7 @@ func (p *Pool) Latest(chain sequence.ChainID, number uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.heads[chain] = max(p.heads[chain], number)
+	maps.DeleteFunc(p.confirmedAhead, func(b chainBlock, _ bool) bool { return b.chain == chain && b.number <= number })
 }
 
 // Settled says that the chain's blocks up to number are settled: safe, or finalized if
@@ -53,11 +56,17 @@ func (p *Pool) Latest(chain sequence.ChainID, number uint64) {
 func (p *Pool) Settled(chain sequence.ChainID, number uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if have, ok := p.settled[chain]; ok && have >= number {
+	have, ok := p.settled[chain]
+	if ok && have >= number {
 		return
 	}
 	p.settled[chain] = number
 	p.version++
+	for _, pg := range p.archive.pagesOn(chain, func(on *span) bool { return on.first <= number && on.last >= have }) {
+		for _, hash := range p.archive.settle(pg, p.settled, p.slot) {
+			p.report(hash, Safe)
+		}
+	}
 	for b, records := range p.byBlock {
 		if b.chain != chain || b.number > number {
 			continue
@@ -90,6 +99,7 @@ func (p *Pool) settle(r *record) {
 func (p *Pool) Replaced(chain sequence.ChainID, number uint64) (again, undone []common.Hash) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.pageIn(p.archive.pagesOn(chain, func(on *span) bool { return on.last >= number })...)
 	p.dropBlocks(chain, number)
 	p.beforeReorg = p.arrivals
 	var hit []*record
@@ -105,11 +115,28 @@ func (p *Pool) Replaced(chain sequence.ChainID, number uint64) (again, undone []
 
 // Unsettled lists the chain's blocks that have bundles and are neither settled nor replaced, ascending.
 func (p *Pool) Unsettled(chain sequence.ChainID) []uint64 {
+	return p.Unconfirmed(chain, 0, func(eth.BlockID) bool { return false })
+}
+
+// Unconfirmed is Unsettled for the blocks above a number. It leaves out archived bundles that were confirmed in a block
+// which is still canonical. That function must not call the pool.
+func (p *Pool) Unconfirmed(chain sequence.ChainID, above uint64, canonical func(eth.BlockID) bool) []uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	above = max(above, p.settled[chain])
+	unconfirmed := func(on *span) bool {
+		return on.last > above && (on.confirmedIn == eth.BlockID{} || !canonical(on.confirmedIn))
+	}
 	var out []uint64
+	for _, pg := range p.archive.pagesOn(chain, unconfirmed) {
+		for _, n := range pg.spans[chain].blocks {
+			if n > above {
+				out = append(out, n)
+			}
+		}
+	}
 	for b, records := range p.byBlock {
-		if b.chain != chain || b.number <= p.settled[chain] {
+		if b.chain != chain || b.number <= above {
 			continue
 		}
 		for r := range records {
@@ -120,24 +147,46 @@ func (p *Pool) Unsettled(chain sequence.ChainID) []uint64 {
 		}
 	}
 	slices.Sort(out)
-	return out
+	return slices.Compact(out)
+}
+
+// ConfirmedIn says that Confirm has taken all unconfirmed blocks of the branch that ends in head.
+func (p *Pool) ConfirmedIn(chain sequence.ChainID, head eth.BlockID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.confirmedIn[chain] = head
+}
+
+// unconfirm is for a new execution. If its blocks have numbers that are confirmed already, it is on another branch.
+func (p *Pool) unconfirm(items []ItemResult) {
+	for _, it := range items {
+		delete(p.confirmedAhead, chainBlock{it.Chain, it.BlockNumber})
+		if it.BlockNumber <= p.confirmedIn[it.Chain].Number {
+			delete(p.confirmedIn, it.Chain)
+		}
+	}
 }
 
 // Confirm takes the status of each transaction in the chain's canonical block of a number. A bundle that was executed at
-// that number and is not in this block was executed on another branch: it is undone as by Replaced.
+// that number and is not in this block was executed on another branch: it is undone as by Replaced. The others are
+// latest on this chain, even if older blocks are still to be confirmed.
 func (p *Pool) Confirm(chain sequence.ChainID, number uint64, statuses map[common.Hash]uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	var hit []*record
-	for r := range p.byBlock[chainBlock{chain, number}] {
-		missing := func(it ItemResult) bool {
+	contradicted := func(r *record) bool {
+		return slices.ContainsFunc(r.items, func(it ItemResult) bool {
 			if it.Chain != chain || it.BlockNumber != number {
 				return false
 			}
 			status, ok := statuses[it.TxHash]
 			return !ok || (status != types.ReceiptStatusSuccessful && !r.entry.Bundle.Items[it.Item].MayRevert)
-		}
-		if slices.ContainsFunc(r.items, missing) && r.loseBlocks(chain, number) {
+		})
+	}
+	p.pageInContradicted(chain, number, contradicted)
+	p.confirmedAhead[chainBlock{chain, number}] = true
+	var hit []*record
+	for r := range p.byBlock[chainBlock{chain, number}] {
+		if contradicted(r) && r.loseBlocks(chain, number) {
 			hit = append(hit, r)
 		}
 	}
@@ -174,6 +223,7 @@ func (p *Pool) undo(hit []*record, chain sequence.ChainID, number uint64) (again
 
 // dropBlocks forgets that a chain's blocks from a number on were settled, and that its engine has them.
 func (p *Pool) dropBlocks(chain sequence.ChainID, from uint64) {
+	maps.DeleteFunc(p.confirmedAhead, func(b chainBlock, _ bool) bool { return b.chain == chain && b.number >= from })
 	if have, ok := p.settled[chain]; ok && have >= from {
 		if from == 0 {
 			delete(p.settled, chain)

@@ -18,8 +18,10 @@ func (p *Pool) Cancel(hash common.Hash, signature []byte) error {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	r := p.find(hash)
+	r, err := p.findToRead(hash)
 	switch {
+	case err != nil:
+		return err
 	case r == nil:
 		return fmt.Errorf("%w %s", ErrUnknownBundle, hash)
 	case !r.entry.mayCancel(signer):

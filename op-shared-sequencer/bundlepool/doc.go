@@ -48,7 +48,18 @@
 //	submission.go  bundles from other operators
 //	nonces.go    bundles that can never run because a nonce of theirs is used
 //	reserved.go  transactions that must not run without their bundle
-//	snapshot.go, frame.go, save.go, sync.go  what is stored, and how
+//	snapshot.go, frame.go, save.go, compact.go  what is stored, and how
+//	archive.go, page.go, pageout.go, pagein.go  executed bundles that are only on the disk
+//
+// # The archive
+//
+// A batcher may post only every few hours, and all bundles since then can still lose their blocks. So Save moves all but
+// the newest executed and safe bundles to pages: files that are written once, and deleted as a whole. A stub in memory
+// finds each bundle, and says when it becomes safe. Pages repeat transactions that the ledger has too, because a snapshot
+// replaces the ledger, and because its steps lack results, and parts of some bundles.
+//
+// An archived bundle never changes. When one has to, as after a reorg, its whole page comes back into memory. A bundle
+// is durable in its new place before it leaves the old one, and if a crash leaves it in both, the pool's file counts.
 //
 // # Agreed endings
 //
@@ -94,11 +105,12 @@
 //
 // # Locks, clock and I/O
 //
-// Pool.mu guards everything that the pool knows of bundles and chains. It is never held over I/O.
+// Pool.mu guards everything that the pool knows of bundles and chains. It is held over I/O only to read pages
+// whose bundles may have to change.
 // Pool.saveMu orders the writes of the pool's file, and is taken first.
 //
 // The pool reads no clock: the caller says which slot it is with Advance. After an L1 reorg slots are
-// built again, so slots may go back. The only I/O is that of Save, Sync, Load and Config.Known.
+// built again, so slots may go back. The only I/O is that of Save, Sync, Load, the archive and Config.Known.
 //
 // # How the set ends a bundle
 //

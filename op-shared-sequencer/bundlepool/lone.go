@@ -86,14 +86,38 @@ func (p *Pool) Brackets(chain sequence.ChainID) bool {
 func (p *Pool) LoneByHash(chain sequence.ChainID, hash common.Hash) *Lone {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.furthest(p.loneByHash[chainTx{chain, hash}])
+	tx := chainTx{chain, hash}
+	if l := p.archivedLone(transactionKey(tx), func(e *Entry) bool { return e.chainTx(0) == tx }); l != nil {
+		return l
+	}
+	return p.furthest(p.loneByHash[tx])
 }
 
 // LoneByNonce returns the lone transaction with a nonce that has come furthest, nil if none is known.
 func (p *Pool) LoneByNonce(chain sequence.ChainID, from common.Address, nonce uint64) *Lone {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.furthest(p.loneByNonce[accountNonce{chainAccount{chain, from}, nonce}])
+	wanted := accountNonce{chainAccount{chain, from}, nonce}
+	hasNonce := func(e *Entry) bool {
+		at, _ := e.lone()
+		return at == wanted
+	}
+	if l := p.archivedLone(nonceKey(wanted), hasNonce); l != nil {
+		return l
+	}
+	return p.furthest(p.loneByNonce[wanted])
+}
+
+// archivedLone returns a lone transaction from the archive, or nil. None in memory has come further. It may release the lock.
+func (p *Pool) archivedLone(key lookupKey, matches func(*Entry) bool) *Lone {
+	records, err := p.readArchived(key)
+	p.logUnreadable(err)
+	for _, r := range records {
+		if IsLone(r.entry.Bundle) && matches(r.entry) {
+			return p.loneOf(r)
+		}
+	}
+	return nil
 }
 
 // LoneUndone returns a sender's lone transactions that have lost their blocks for good.

@@ -93,7 +93,7 @@ const maxTimeouts = 3
 func (p *Pool) Done(hash common.Hash, o Outcome) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	r := p.find(hash)
+	r := p.findToChange(hash)
 	if r == nil {
 		return fmt.Errorf("%w %s", ErrUnknownBundle, hash)
 	}
@@ -122,6 +122,7 @@ func (p *Pool) recordExecution(r *record, res *BundleResult) error {
 	}
 	p.reserved.remove(r) // it is found there by its slot
 	p.byBlock.remove(r)  // and there by its items
+	p.unconfirm(res.Items)
 	r.attempts++
 	r.slot, r.items, r.failure = res.Slot, withoutData(res.Items), nil
 	r.putOff, r.timeouts, r.replacedOn, r.undoneAt, r.replacedBy = 0, 0, nil, 0, common.Hash{}

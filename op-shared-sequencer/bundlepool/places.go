@@ -113,7 +113,7 @@ func (e *Entry) worth(repeated []uint64) *big.Int {
 func (p *Pool) repeatedItems(e *Entry, cheap []uint64, resent bool) []uint64 {
 	var out []uint64
 	for i := range e.Transactions {
-		if e.signed(i) && (resent || slices.Contains(cheap, uint64(i)) || p.seen[e.chainTx(i)] > 0) {
+		if e.signed(i) && (resent || slices.Contains(cheap, uint64(i)) || p.hasSeen(e.chainTx(i))) {
 			out = append(out, uint64(i))
 		}
 	}
@@ -145,6 +145,12 @@ func (p *Pool) forget(e *Entry) {
 	p.indexLone(e, false)
 	delete(p.tags, e.tag)
 	delete(p.awaited, e.Hash)
+	delete(p.archivable, e.Hash)
+}
+
+// hasSeen says whether a known bundle has a transaction.
+func (p *Pool) hasSeen(tx chainTx) bool {
+	return p.seen[tx] > 0 || len(p.archive.with(transactionKey(tx))) > 0
 }
 
 func (p *Pool) countSeen(e *Entry, by int) {

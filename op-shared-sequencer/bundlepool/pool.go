@@ -9,6 +9,8 @@ import (
 	"github.com/ethereum/go-ethereum/common/lru"
 	"github.com/ethereum/go-ethereum/log"
 
+	"github.com/ethereum-optimism/optimism/op-service/eth"
+
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -70,7 +72,15 @@ type contents struct {
 	awaited     map[common.Hash]*record      // finished bundles that the set has not ended yet
 	unannounced map[common.Hash]bool         // those that it has ended, until that is on disk
 
-	touched map[common.Hash]bool // bundles that have changed since the last write; nil before the first
+	archive    archive
+	archivable archivableBundles
+	// confirmedIn has the block that ConfirmedIn last named, while no bundle was executed at or below its number since.
+	confirmedIn map[sequence.ChainID]eth.BlockID
+	// confirmedAhead are the blocks above Pool.heads that Confirm has taken.
+	confirmedAhead map[chainBlock]bool
+
+	touched          map[common.Hash]bool // bundles that have changed since the last write; nil before the first
+	touchedSinceCopy map[common.Hash]bool // the same for the copy that Compact writes; nil while there is none
 }
 
 func newContents() contents {
@@ -81,6 +91,7 @@ func newContents() contents {
 		reserved: newReservations(), named: map[Name]*record{}, withdrawn: map[common.Hash]sequence.Slot{}, seen: map[chainTx]int{},
 		tags: map[sequence.Tag]common.Hash{}, awaited: map[common.Hash]*record{}, unannounced: map[common.Hash]bool{},
 		loneByHash: bundlesBy[chainTx]{}, loneByNonce: bundlesBy[accountNonce]{}, byBlock: blockIndex{},
+		archivable: archivableBundles{}, confirmedIn: map[sequence.ChainID]eth.BlockID{}, confirmedAhead: map[chainBlock]bool{},
 	}
 }
 
@@ -108,7 +119,7 @@ func (p *Pool) SetProtocol(version uint64) { p.protocol.Store(version) }
 
 func (p *Pool) protocolVersion() uint64 { return max(p.protocol.Load(), 1) }
 
-// find returns what is known of a bundle, nil if nothing is.
+// find returns a bundle that is in memory, nil if it is unknown or archived.
 func (p *Pool) find(hash common.Hash) *record {
 	if r := p.active[hash]; r != nil {
 		return r
@@ -135,9 +146,13 @@ func (p *Pool) setState(r *record, s State) {
 		r.listedAt = 0 // a failure is listed before the pool learns of it
 	}
 	p.enter(r, s)
+	p.report(r.entry.Hash, s)
+}
+
+func (p *Pool) report(hash common.Hash, s State) {
 	p.cfg.Metrics.BundleBecame(s)
 	if p.cfg.Watcher != nil {
-		p.cfg.Watcher.BundleChanged(r.entry.Hash)
+		p.cfg.Watcher.BundleChanged(hash)
 	}
 }
 
@@ -150,6 +165,7 @@ func (p *Pool) leave(r *record) {
 		p.waiting.remove(r)
 	}
 	delete(p.active, r.entry.Hash)
+	delete(p.archivable, r.entry.Hash)
 	p.finished.remove(r)
 	p.endedRepeats.remove(r)
 	p.reserved.remove(r)
@@ -162,6 +178,7 @@ func (p *Pool) leave(r *record) {
 // enter adds a bundle in a state to all that it is found by.
 func (p *Pool) enter(r *record, s State) {
 	r.state = s
+	p.archivable.add(r)
 	if s.Final() {
 		r.endedAt = p.slot
 	}

@@ -63,6 +63,9 @@ func (r *record) accepted() bool {
 // inBlocks says whether the bundle is in agreed blocks, all of it.
 func (r *record) inBlocks() bool { return r.state == Executed || r.state == Safe }
 
+// wasReplaced says whether transactions of an earlier execution may be back in a mempool.
+func (r *record) wasReplaced() bool { return r.undone > 0 || len(r.formerRelays) > 0 }
+
 // half says whether some blocks of its last execution were replaced, and others are valid.
 func (r *record) half() bool {
 	return len(r.replacedOn) > 0 && slices.ContainsFunc(r.items, func(it ItemResult) bool {

@@ -21,7 +21,7 @@ func newReservations() reservations {
 // add takes an active bundle. The pending ones that were never executed are in waitingBundles.
 func (v *reservations) add(r *record) {
 	switch {
-	case r.undone > 0 || len(r.formerRelays) > 0:
+	case r.wasReplaced():
 		v.replaced[r.entry.Hash] = r
 	case r.state == Executed:
 		if v.executed[r.slot] == nil {
@@ -47,6 +47,7 @@ func (v *reservations) remove(r *record) {
 func (p *Pool) Reserved(chain sequence.ChainID, slot sequence.Slot) []common.Hash {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.pageIn(p.archive.pagesOn(chain, func(on *span) bool { return on.lastSlot >= slot })...)
 	out := p.outbid(chain)
 	for at, inSlot := range p.reserved.executed {
 		if at >= slot {

@@ -1,6 +1,7 @@
 package bundlepool
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -14,24 +15,48 @@ import (
 // Save makes what the pool holds durable in the file. It adds what has changed since the last
 // Save, or replaces the file by a snapshot, whole or not at all: at first, and when the changes
 // have become longer than that would be. It does nothing if nothing has changed, so it may be
-// called every slot.
-func (p *Pool) Save(path string) error { return p.write(path, false) }
+// called every slot. It also moves older executed bundles to the archive, a directory beside the file.
+func (p *Pool) Save(path string) error {
+	p.saveMu.Lock()
+	defer p.saveMu.Unlock()
+	dir := path + archiveSuffix
+	keep := p.archiveIn(dir)
+	err := p.write(path, false, 0)
+	if err == nil && keep != nil { // the file now has the bundles that have left the archive
+		err = removeOthers(dir, keep)
+	}
+	if err == nil {
+		err = p.pageOut(dir)
+	}
+	if err != nil {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.archive.strayFiles = true
+	}
+	return err
+}
 
 // Sync is Save for answering a sender: it only adds to a file that is intact, so its time does not grow with the pool.
 // Calls that wait for one write share the next one.
-func (p *Pool) Sync(path string) error { return p.write(path, true) }
-
-// write brings the file up to date.
-func (p *Pool) write(path string, forSender bool) (err error) {
+func (p *Pool) Sync(path string) error {
 	p.mu.Lock()
 	wanted := p.version
 	p.mu.Unlock()
 	p.saveMu.Lock()
 	defer p.saveMu.Unlock()
+	return p.write(path, true, wanted)
+}
+
+// write brings the file up to date; for a sender, only up to the wanted version. The caller holds saveMu, and not mu.
+func (p *Pool) write(path string, forSender bool, wanted uint64) (err error) {
 	d := p.disk
 	appends := d != nil && d.path == path && d.intact() && (forSender || d.size-d.snapshotSize <= max(d.snapshotSize, minCompact))
 
 	p.mu.Lock()
+	if err := p.archive.broken; err != nil {
+		p.mu.Unlock()
+		return err
+	}
 	touched, version := p.touched, p.version
 	appends = appends && touched != nil
 	if version == p.savedVersion || appends && forSender && (len(touched) == 0 || d.version >= wanted) {
@@ -74,6 +99,9 @@ func (p *Pool) outdate(hash common.Hash) {
 	if p.touched != nil {
 		p.touched[hash] = true
 	}
+	if p.touchedSinceCopy != nil {
+		p.touchedSinceCopy[hash] = true
+	}
 }
 
 // copyOf is copyStored for some bundles.
@@ -93,17 +121,24 @@ func (p *Pool) copyOf(hashes map[common.Hash]bool) *storedCopy {
 
 // Load restores what Save wrote. A missing file leaves the pool as it is.
 // Error: ErrDamaged, or why the file could not be read.
-func (p *Pool) Load(path string) error {
+func (p *Pool) Load(path string) error { return p.LoadContext(context.Background(), path) }
+
+// LoadContext is Load that gives up when the context ends.
+func (p *Pool) LoadContext(ctx context.Context, path string) error {
 	data, err := os.ReadFile(path)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	} else if err != nil {
 		return fmt.Errorf("loading the bundle pool: %w", err)
 	}
-	if err := p.Restore(data); err != nil {
+	err = p.restoreFrom(ctx, data)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if err != nil {
 		return fmt.Errorf("loading the bundle pool from %s (move the file away to start without its bundles): %w", path, err)
 	}
-	return nil
+	return p.loadArchive(ctx, path+archiveSuffix)
 }
 
 // minCompact is up to how many bytes of changes a file is not written anew.

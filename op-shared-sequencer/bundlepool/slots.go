@@ -16,12 +16,18 @@ func (p *Pool) Slot() sequence.Slot {
 	return p.slot
 }
 
+// slotSavedEvery is how often the slot alone is a reason to save an idle pool. A restart reads the ledger from the saved slot on.
+const slotSavedEvery = 256
+
 // Advance says which slot is built now. Pending bundles whose expiry is before it
 // end, half ones later (see the package comment); what ended long ago is forgotten. The slot may go
 // back after a reorg, which does not bring bundles back by itself: see Replaced.
 func (p *Pool) Advance(slot sequence.Slot) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if slot/slotSavedEvery != p.slot/slotSavedEvery {
+		p.version++
+	}
 	p.slot = slot
 	for _, r := range p.active {
 		switch {
@@ -39,6 +45,7 @@ func (p *Pool) Advance(slot sequence.Slot) {
 		}
 	}
 	p.forgetFinished()
+	p.archive.forgetSafe(&p.cfg, slot)
 }
 
 // expire ends a bundle whose last slot has passed. If its attempts failed, their reason says more.

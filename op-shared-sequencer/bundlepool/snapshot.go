@@ -3,6 +3,7 @@ package bundlepool
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,6 +13,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/rlp"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/longtask"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -117,6 +119,16 @@ func (f *storedFailure) failure() *Failure {
 func (p *Pool) Snapshot() []byte {
 	p.mu.Lock()
 	c := p.copyStored()
+	for _, pg := range p.archive.pages {
+		records, err := pg.read(pg.stubs...)
+		p.logUnreadable(err)
+		for _, r := range records {
+			if r.state == Safe {
+				r.endedAt = cmp.Or(pg.safeAt, p.slot)
+			}
+			c.records = append(c.records, *r)
+		}
+	}
 	p.mu.Unlock()
 	return c.encode()
 }
@@ -292,10 +304,12 @@ func (s *snapshot) applyAll(data []byte, key frameKey) (cut bool, err error) {
 // Restore replaces what the pool holds by a snapshot, and leaves it as it is on error.
 // Limits are not applied to it. Call Advance afterwards: it ends what expired meanwhile.
 // Error: ErrDamaged.
-func (p *Pool) Restore(data []byte) error {
+func (p *Pool) Restore(data []byte) error { return p.restoreFrom(context.Background(), data) }
+
+func (p *Pool) restoreFrom(ctx context.Context, data []byte) error {
 	s, cut, err := parse(data)
 	if err == nil {
-		err = p.restore(s)
+		err = p.restore(ctx, s)
 	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
@@ -307,10 +321,14 @@ func (p *Pool) Restore(data []byte) error {
 }
 
 // restore takes the lock after all records were checked.
-func (p *Pool) restore(s *snapshot) error {
+func (p *Pool) restore(ctx context.Context, s *snapshot) error {
 	records := make([]*record, 0, len(s.Bundles))
 	hashes, arrivals := map[common.Hash]bool{}, map[uint64]bool{}
+	step := longtask.Begin(ctx, p.log, "Reading stored bundles")
 	for i := range s.Bundles {
+		if err := step(i, len(s.Bundles)); err != nil {
+			return err
+		}
 		r, err := p.decodeRecord(&s.Bundles[i])
 		if err != nil {
 			return fmt.Errorf("bundle %d: %w", i, err)
@@ -369,6 +387,12 @@ func (p *Pool) decodeRecord(t *storedRecord) (*record, error) {
 	} else if err != nil {
 		return nil, err
 	}
+	return t.record(e)
+}
+
+// record decodes all but the bundle, whose entry it is given.
+func (t *storedRecord) record(e *Entry) (*record, error) {
+	b := e.Bundle
 	e.Arrival = t.Arrival
 	r := &record{
 		entry: e, state: State(t.State), attempts: t.Attempts, undone: t.Undone,

@@ -69,11 +69,15 @@ type Encrypted struct {
 	Overtaken bool
 }
 
-// Status says what became of a bundle. Error: ErrUnknownBundle.
+// Status says what became of a bundle. Error: ErrUnknownBundle, or why the archive cannot be read.
 func (p *Pool) Status(hash common.Hash) (Status, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	r := p.find(hash)
+	r, err := p.findToRead(hash)
+	if err != nil {
+		p.logUnreadable(err)
+		return Status{}, fmt.Errorf("this operator cannot read bundle %s from its disk: ask another one", hash)
+	}
 	if r == nil {
 		return Status{}, fmt.Errorf("%w %s: never received here, or ended more than %d s ago", ErrUnknownBundle, hash, p.cfg.Retention)
 	}
@@ -121,6 +125,9 @@ func (p *Pool) waitsFor(r *record) string {
 // isLatest says whether the engines have all blocks of a bundle's execution.
 func (p *Pool) isLatest(r *record) bool {
 	for _, it := range r.items {
+		if p.confirmedAhead[chainBlock{it.Chain, it.BlockNumber}] {
+			continue
+		}
 		if head, ok := p.heads[it.Chain]; !ok || head < it.BlockNumber {
 			return r.state == Safe // it is far below
 		}
@@ -132,7 +139,9 @@ func (p *Pool) isLatest(r *record) bool {
 func (p *Pool) Get(hash common.Hash) (*Entry, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if r := p.find(hash); r != nil {
+	r, err := p.findToRead(hash)
+	p.logUnreadable(err)
+	if r != nil {
 		return r.entry, true
 	}
 	return nil, false
@@ -154,6 +163,8 @@ func (p *Pool) Stats() Stats {
 		Pending: len(p.waiting.byArrival), PendingBytes: p.waiting.bytes, Finished: len(p.finished.byHash) + len(p.endedRepeats.byHash),
 		MaxPending: p.cfg.MaxBundles, MaxBytes: p.cfg.MaxBytes,
 	}
+	s.Executed = p.archive.executed
+	s.Finished += p.archive.safe
 	for _, r := range p.active {
 		switch r.state {
 		case Executed:

@@ -54,6 +54,8 @@ func (p *Pool) Take(s sequence.Submission) error {
 func (p *Pool) isNews(hash common.Hash, height uint64) bool {
 	r := p.find(hash)
 	switch {
+	case p.archive.find(hash) != nil:
+		return false
 	case !p.shared: // if a bundle that has failed here was sent again to another operator, that one executes it
 		return r == nil
 	case r != nil && r.state == Pending && height > max(r.since, p.tally.Height):

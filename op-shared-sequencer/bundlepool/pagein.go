@@ -1,0 +1,155 @@
+package bundlepool
+
+import (
+	"context"
+	"slices"
+
+	"github.com/ethereum/go-ethereum/common"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/longtask"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// This file reads bundles from the archive.
+
+// loadArchive follows Restore. It takes the lock.
+func (p *Pool) loadArchive(ctx context.Context, dir string) error {
+	numbers, err := pageNumbers(dir)
+	if err != nil {
+		return err
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	a := &p.archive
+	a.dir, a.strayFiles = dir, true
+	// After a crash the pool's file can have a bundle too, and is newer. A chain may have left the set.
+	outdated := func(s stub) bool {
+		return p.find(s.Hash) != nil || slices.ContainsFunc(s.Blocks, func(b settledRecord) bool { return p.lacksChain(b.Chain) })
+	}
+	step := longtask.Begin(ctx, p.log, "Reading the pages of executed bundles")
+	for i, number := range numbers {
+		if err := step(i, len(numbers)); err != nil {
+			return err
+		}
+		pg := newPage(dir, number)
+		if err := pg.readIndex(); err != nil {
+			return pg.failed(err)
+		}
+		a.lastPage = number
+		a.add(pg)
+		a.settle(pg, p.settled, p.slot)
+		if slices.ContainsFunc(pg.stubs, outdated) {
+			p.pageIn(pg)
+		}
+	}
+	return a.broken
+}
+
+func (p *Pool) lacksChain(chain sequence.ChainID) bool { return p.chains[chain] == nil }
+
+// pageIn brings the bundles of pages back into memory, where they can change.
+func (p *Pool) pageIn(pages ...*page) {
+	for _, pg := range slices.Clone(pages) {
+		records, err := pg.read(pg.stubs...)
+		if err != nil {
+			p.breakArchive(err)
+			return
+		}
+		p.archive.remove(pg)
+		for _, r := range records {
+			if p.find(r.entry.Hash) != nil || slices.ContainsFunc(r.entry.Bundle.Chains(), p.lacksChain) {
+				continue
+			}
+			p.remember(r.entry)
+			p.touch(r)
+			p.enter(r, r.state)
+		}
+	}
+}
+
+// breakArchive makes every later Save fail. A chain records a rewind only after a Save, so a restart repeats the change
+// that the pool has now missed.
+func (p *Pool) breakArchive(err error) {
+	if p.archive.broken == nil {
+		p.archive.broken = err
+		p.log.Error("Executed bundles cannot be read, so the pool is not saved any more", "err", err)
+	}
+}
+
+// findToChange is find that also brings a bundle back from the archive.
+func (p *Pool) findToChange(hash common.Hash) *record {
+	if s := p.archive.find(hash); s != nil {
+		p.pageIn(s.page)
+	}
+	return p.find(hash)
+}
+
+// findToRead is find that also returns copies of archived bundles. It may release the lock, as readArchived does.
+func (p *Pool) findToRead(hash common.Hash) (*record, error) {
+	archived, err := p.readArchived(bundleKey(hash))
+	for _, r := range archived {
+		if r.entry.Hash == hash {
+			return r, nil
+		}
+	}
+	return p.find(hash), err
+}
+
+// readArchived returns copies of the archived bundles with a key. Anybody can ask for those, and slots must not wait for
+// his reads, so it releases the lock meanwhile. The result holds for the moment at which it returns.
+func (p *Pool) readArchived(key lookupKey) ([]*record, error) {
+	for {
+		found := p.archive.with(key)
+		if len(found) == 0 {
+			return nil, nil
+		}
+		copies := make([]stub, len(found))
+		for i, s := range found {
+			copies[i] = *s
+		}
+		p.mu.Unlock()
+		records, err := readEach(copies)
+		p.mu.Lock()
+		unchanged := func(s *stub, before stub) bool { return s.page == before.page && s.safe == before.safe }
+		if slices.EqualFunc(p.archive.with(key), copies, unchanged) {
+			return records, err
+		}
+	}
+}
+
+func readEach(stubs []stub) (records []*record, _ error) {
+	for _, s := range stubs {
+		one, err := s.page.read(s)
+		if err != nil {
+			return nil, err
+		}
+		records = append(records, one...)
+	}
+	return records, nil
+}
+
+// logUnreadable is for lookups that have no error to return.
+func (p *Pool) logUnreadable(err error) {
+	if err != nil {
+		p.log.Error("An executed bundle cannot be read", "err", err)
+	}
+}
+
+// pageInContradicted brings back the pages with an executed bundle that has a block, and is not in it.
+func (p *Pool) pageInContradicted(chain sequence.ChainID, number uint64, contradicted func(*record) bool) {
+	for _, pg := range p.archive.pagesOn(chain, func(on *span) bool { return on.first <= number && number <= on.last }) {
+		var inBlock []stub
+		for _, s := range pg.stubs {
+			if !s.safe && slices.Contains(s.Blocks, settledRecord{chain, number}) {
+				inBlock = append(inBlock, s)
+			}
+		}
+		records, err := pg.read(inBlock...)
+		if err != nil {
+			p.breakArchive(err)
+		}
+		if slices.ContainsFunc(records, contradicted) {
+			p.pageIn(pg)
+		}
+	}
+}
