@@ -2,6 +2,7 @@ package chains
 
 import (
 	"context"
+	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
@@ -14,14 +15,17 @@ import (
 
 // confirmer is a bundle pool that can be compared with a chain's blocks; *bundlepool.Pool is one.
 type confirmer interface {
-	Unsettled(chain sequence.ChainID) []uint64
+	Unconfirmed(chain sequence.ChainID, above uint64, canonical func(eth.BlockID) bool) []uint64
+	ConfirmedIn(chain sequence.ChainID, head eth.BlockID)
 	Confirm(chain sequence.ChainID, number uint64, statuses map[common.Hash]uint64)
 }
 
 // confirmation says how far the pool's executed bundles were found in the chain that ends in head.
 type confirmation struct {
 	head common.Hash
-	upTo uint64
+	upTo uint64 // those of all blocks up to this one
+	from uint64 // and those from this block to the head
+	safe uint64 // the safe head of that chain
 }
 
 // confirmBatch bounds the older blocks that are read for one slot.
@@ -43,7 +47,8 @@ func (c *Chain) Missed(slot []*sequence.Subblock) {
 //
 // The pool knows blocks by number, and a number says nothing about the branch. So both results only count blocks that
 // this one descends from by hash. Where the delivered blocks do not link up, after a restart, a reorg or a missed slot,
-// the pool is compared with the engine's blocks first.
+// the pool is compared with the engine's blocks first. The newest come first in that, and the pool reports their bundles as
+// latest without waiting for the older ones.
 func (p *Position) Confirm(ctx context.Context, block *eth.ExecutionPayload) (latest, safe uint64) {
 	safe = p.Driver.Safe().Number // before the head: then it is on the head's branch
 	if p.Driver.Head().Hash != block.BlockHash {
@@ -51,43 +56,79 @@ func (p *Position) Confirm(ctx context.Context, block *eth.ExecutionPayload) (la
 	}
 	p.missed.Store(0)
 	if p.confirmed.head != block.ParentHash {
-		p.confirmed.upTo = 0
+		p.confirmed = confirmation{from: uint64(block.BlockNumber) + 1}
 	}
+	p.confirmed.head = block.BlockHash
+	p.confirmed.safe = safe
 	latest = p.confirmBundles(ctx, block)
-	p.confirmed = confirmation{block.BlockHash, latest}
+	p.confirmed.upTo = latest
 	return latest, min(safe, latest)
 }
 
-// confirmBundles goes on to compare the pool with the chain, and returns how far it has come.
+// confirmBundles goes on to compare the pool with the chain, and returns up to which block nothing is left.
 func (p *Position) confirmBundles(ctx context.Context, block *eth.ExecutionPayload) uint64 {
-	head := uint64(block.BlockNumber)
+	head, state := uint64(block.BlockNumber), &p.confirmed
 	pool, ok := p.env.Bundles.(confirmer)
 	if !ok {
 		return head
 	}
-	read := 0
-	for _, n := range pool.Unsettled(p.ID) {
-		switch {
-		case n <= p.confirmed.upTo || n > head:
-		case n == head && n != p.overruled.Load():
-			statuses := make(map[common.Hash]uint64, len(block.Transactions))
-			for _, raw := range block.Transactions { // the votes have ruled out reverts that bundles do not allow
-				statuses[crypto.Keccak256Hash(raw)] = types.ReceiptStatusSuccessful
-			}
-			pool.Confirm(p.ID, n, statuses)
-		case read == confirmBatch:
-			return n - 1
-		default:
-			read++
-			statuses, err := p.statusesAt(ctx, n)
-			if err != nil {
-				p.env.Log.Warn("Bundles cannot be compared with their block, and do not become safe yet", "chain", p.ID, "block", n, "err", err)
-				return n - 1
-			}
-			pool.Confirm(p.ID, n, statuses)
-		}
+	left := pool.Unconfirmed(p.ID, state.upTo, func(id eth.BlockID) bool { return p.descends(block.ID(), id) })
+	if slices.Contains(left, head) && !p.confirmDelivered(ctx, pool, block) {
+		state.from = head + 1
+		return left[0] - 1
 	}
+	state.from = min(state.from, head)
+	left = slices.DeleteFunc(left, func(n uint64) bool { return n >= state.from })
+	for read := 0; len(left) > 0; read++ {
+		// The oldest blocks get every other read, while their bundles wait to become safe.
+		next := len(left) - 1
+		if read%2 == 1 && left[0] <= state.safe {
+			next = 0
+		}
+		if read == confirmBatch || !p.confirmStored(ctx, pool, left[next]) {
+			return left[0] - 1
+		}
+		if next > 0 {
+			state.from = left[next]
+		}
+		left = slices.Delete(left, next, next+1)
+	}
+	pool.ConfirmedIn(p.ID, block.ID())
 	return head
+}
+
+// descends says whether the ledger shows that a block is, or descends from, another.
+func (p *Position) descends(block, ancestor eth.BlockID) bool {
+	logged := func(id eth.BlockID) bool {
+		at, ok := p.env.Ledger.Ancestor(p.ID, id.Number)
+		return ok && at == id
+	}
+	return ancestor.Number <= block.Number && logged(block) && logged(ancestor)
+}
+
+// confirmDelivered is confirmStored for the block of this slot.
+func (p *Position) confirmDelivered(ctx context.Context, pool confirmer, block *eth.ExecutionPayload) bool {
+	number := uint64(block.BlockNumber)
+	if number == p.overruled.Load() {
+		return p.confirmStored(ctx, pool, number)
+	}
+	statuses := make(map[common.Hash]uint64, len(block.Transactions))
+	for _, raw := range block.Transactions { // the votes have ruled out reverts that bundles do not allow
+		statuses[crypto.Keccak256Hash(raw)] = types.ReceiptStatusSuccessful
+	}
+	pool.Confirm(p.ID, number, statuses)
+	return true
+}
+
+// confirmStored compares the pool with a block of the engine, and says whether it could.
+func (p *Position) confirmStored(ctx context.Context, pool confirmer, number uint64) bool {
+	statuses, err := p.statusesAt(ctx, number)
+	if err != nil {
+		p.env.Log.Warn("Bundles cannot be compared with their block, and do not become safe yet", "chain", p.ID, "block", number, "err", err)
+		return false
+	}
+	pool.Confirm(p.ID, number, statuses)
+	return true
 }
 
 // statusesAt returns the status of each transaction in a block of the chain.
