@@ -36,8 +36,9 @@ type chain struct {
 	writing sync.Mutex
 	// progress is that of a sync, for monitoring.
 	progress progress
-	// linked says that the block hashes were checked since the database was opened.
-	linked bool // guarded by writing
+	// These say how far the block hashes were checked since the database was opened: by Sync from some of the newest
+	// blocks on, and by CheckNext from the first. They are guarded by writing.
+	newLinks, allLinks linkCheck
 
 	// mu guards the fields below. Readers of the database hold it. Writers hold it exclusively only
 	// while they remove something that a reader may need, and not to add logs.
@@ -60,11 +61,13 @@ func (c *chain) open() error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.db, c.linked = db, false
+	c.db = db
 	if err := c.refresh(); err != nil {
 		c.db = nil
 		return errors.Join(err, db.Close())
 	}
+	c.newLinks = linkCheck{next: c.head.Number - min(c.head.Number, linksAtStart)}
+	c.allLinks = linkCheck{}
 	return nil
 }
 

@@ -1,8 +1,8 @@
 // Package history stores the logs of the chains' agreed blocks on the disk, each chain's in a message
 // log database of upstream. It is the executor's History.
 //
-// The database has a hash for each log, and the block hashes. Sync finds damage that breaks the chain of
-// block hashes, and removes the blocks from there on. Damage to a log hash cannot make an invalid message
+// The database has a hash for each log, and the block hashes. Sync and CheckNext find damage that breaks the chain of
+// block hashes, and remove the blocks from there on. Damage to a log hash cannot make an invalid message
 // valid, because a message is compared with a checksum over that hash.
 package history
 
@@ -32,15 +32,14 @@ type Config struct {
 	MessageExpiry uint64
 	// Margin is how many seconds longer messages are kept: as long as a reorg may take a chain back.
 	Margin uint64
-	// CacheBytes bounds the logs in memory, of blocks that were added or read lately. A log counts as 32
-	// bytes, and a block itself as none. 0: DefaultCacheBytes.
+	// CacheBytes bounds the memory for the logs of blocks that were added or read lately. 0: DefaultCacheBytes.
 	CacheBytes uint64
 	// Readers is how many blocks Sync reads at a time. With 0 or 1 it starts no goroutine.
 	Readers int
 	Log     log.Logger
 }
 
-// DefaultCacheBytes is room for two million logs.
+// DefaultCacheBytes is room for almost two million logs, or for 150,000 blocks with one log each.
 const DefaultCacheBytes = 64 << 20
 
 // ErrLocked says that another process uses the directory.

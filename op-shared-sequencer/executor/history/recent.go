@@ -2,6 +2,9 @@ package history
 
 import (
 	"encoding/binary"
+	"math"
+	"slices"
+	"sync"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/lru"
@@ -15,9 +18,17 @@ import (
 // It can only confirm a message. If it does not have one, the database says whether the message exists,
 // and why not.
 type recent struct {
-	blocks *lru.SizeConstrainedCache[recentKey, []byte]
-	asked  *lru.Cache[recentKey, struct{}] // blocks with a query
+	asked *lru.Cache[recentKey, struct{}] // blocks with a query
+
+	mu           sync.Mutex
+	blocks       lru.BasicLRU[recentKey, []byte]
+	bytes, limit uint64
 }
+
+// blockOverhead is the most that the cache's map and list take for a block. On a quiet chain that is far more than its logs.
+const blockOverhead = 384
+
+func sizeOf(block []byte) uint64 { return uint64(cap(block)) + blockOverhead }
 
 // askedBlocks is how many blocks are remembered to have had a query. A block is cached at its second
 // query. So queries for many different blocks do not evict others from the cache.
@@ -38,7 +49,22 @@ const (
 )
 
 func newRecent(bytes uint64) *recent {
-	return &recent{lru.NewSizeConstrainedCache[recentKey, []byte](bytes), lru.NewCache[recentKey, struct{}](askedBlocks)}
+	return &recent{asked: lru.NewCache[recentKey, struct{}](askedBlocks), blocks: lru.NewBasicLRU[recentKey, []byte](math.MaxInt), limit: bytes}
+}
+
+func (r *recent) put(k recentKey, block []byte) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if old, ok := r.blocks.Peek(k); ok {
+		r.bytes -= sizeOf(old)
+	}
+	block = slices.Clone(block) // its capacity is then what the allocator has given it
+	r.blocks.Add(k, block)
+	r.bytes += sizeOf(block)
+	for r.bytes > r.limit {
+		_, oldest, _ := r.blocks.RemoveOldest()
+		r.bytes -= sizeOf(oldest)
+	}
 }
 
 func encodeBlock(logs []byte, time uint64, kind byte) []byte {
@@ -56,7 +82,7 @@ func (r *recent) added(k recentKey, time uint64, logs []common.Hash) {
 		sum := k.checksum(uint32(i), time, logs[i])
 		sums = append(sums, sum[:]...)
 	}
-	r.blocks.Add(k, encodeBlock(sums, time, kindChecksums))
+	r.put(k, encodeBlock(sums, time, kindChecksums))
 }
 
 // askedAgain records a query for a block, and says whether there was one lately.
@@ -71,13 +97,15 @@ func (r *recent) askedAgain(k recentKey) bool {
 // read caches a block that was read from the database.
 func (r *recent) read(k recentKey, time uint64, logs []byte) []byte {
 	block := encodeBlock(logs, time, kindHashes)
-	r.blocks.Add(k, block)
+	r.put(k, block)
 	return block
 }
 
 // has says whether a block is cached, and if so, whether the message is in it.
 func (r *recent) has(k recentKey, q *messages.ContainsQuery) (known, ok bool) {
+	r.mu.Lock()
 	block, known := r.blocks.Get(k)
+	r.mu.Unlock()
 	return known, known && k.in(block, q)
 }
 

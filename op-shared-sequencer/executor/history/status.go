@@ -69,3 +69,16 @@ func (h *History) Bytes(id sequence.ChainID) int64 {
 	})
 	return sum
 }
+
+// RetentionUsed is how far back the longest history reaches, as a share of the time for which blocks are kept.
+func (h *History) RetentionUsed() (most float64) {
+	for _, c := range h.chains {
+		c.mu.RLock()
+		kept := c.expiry + c.margin + pruneEvery*c.cfg.BlockTime
+		if c.kept(c.head.Time) <= c.head.Time { // before interop, all blocks are kept
+			most = max(most, float64(c.head.Time-c.first.Timestamp)/float64(kept))
+		}
+		c.mu.RUnlock()
+	}
+	return most
+}

@@ -17,7 +17,7 @@ import (
 // maxReorgs bounds how often Sync begins again without any progress.
 const maxReorgs = 16
 
-// Sync brings a chain's history to the head of the source. It checks the block hashes in the database,
+// Sync brings a chain's history to the head of the source. It checks the newest block hashes in the database,
 // and compares them with the source. It removes blocks that are damaged or not canonical. Then it adds
 // the missing blocks, from the oldest message on that can still be executed. It returns when the history
 // is complete and ends with the source's head. Appends may run meanwhile; they fail with ErrNotLinked
@@ -77,41 +77,60 @@ func (c *chain) sync(ctx context.Context, src executor.Source) error {
 // wait until the whole database is read.
 const linksPerLock = 256
 
-// checkLinks reads the whole database once after it was opened. If a block does not follow the one
-// before, checkLinks removes it and all later ones.
+// linksAtStart is how many of the newest blocks the first Sync checks. The chain's messages wait for that.
+const linksAtStart = 4096
+
+// linkCheck is a pass over the database, up to its head.
+type linkCheck struct {
+	next uint64
+	done bool
+}
+
+// CheckNext checks some more block hashes of each chain, until it has read all once. It removes the blocks from a
+// damaged one on, and Sync adds them again.
+func (h *History) CheckNext() error {
+	var errs []error
+	for id, c := range h.chains {
+		if _, err := c.checkSomeLinks(&c.allLinks); err != nil {
+			errs = append(errs, fmt.Errorf("message history: chain %s: %w", id, err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// checkLinks reads the newest blocks once after the database was opened.
 func (c *chain) checkLinks(ctx context.Context) error {
-	var next uint64 // 0: from the first block
-	for done := false; !done; {
+	for {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		var err error
-		if next, done, err = c.checkSomeLinks(next); err != nil {
+		if done, err := c.checkSomeLinks(&c.newLinks); done || err != nil {
 			return err
 		}
 	}
-	return nil
 }
 
-// checkSomeLinks checks the next blocks, and returns where to go on.
-func (c *chain) checkSomeLinks(from uint64) (next uint64, done bool, err error) {
+// checkSomeLinks checks the next blocks of a pass. If one does not follow the one before, it removes that and all later ones.
+func (c *chain) checkSomeLinks(pass *linkCheck) (done bool, _ error) {
 	c.writing.Lock()
 	defer c.writing.Unlock()
 	if c.db == nil {
-		return 0, false, ErrClosed
+		return false, ErrClosed
 	}
-	if c.linked || !c.filled {
-		return 0, true, nil
+	if pass.done || !c.filled {
+		pass.done = true
+		return true, nil
 	}
 	var last eth.BlockRef
 	// The last block is read again: it may have been replaced meanwhile.
 	n := c.first.Number
-	if from > n {
-		n = from - 1
+	if pass.next > n {
+		n = pass.next - 1
 	}
 	for first, end := n, n+linksPerLock; n <= c.head.Number; n++ {
 		if n == end {
-			return n, false, nil
+			pass.next = n
+			return false, nil
 		}
 		b, _, _, err := c.db.OpenBlock(n)
 		if err == nil && (n == first || (b.ParentHash == last.Hash && b.Time >= last.Time)) {
@@ -123,12 +142,12 @@ func (c *chain) checkSomeLinks(from uint64) (next uint64, done bool, err error) 
 			break
 		}
 		if err := c.discard(); err != nil {
-			return 0, false, err
+			return false, err
 		}
 		break
 	}
-	c.linked = true
-	return 0, true, nil
+	pass.done = true
+	return true, nil
 }
 
 // reconcile removes the blocks that are not on the source's chain. Appends can run while the source is
