@@ -3,6 +3,7 @@ package sequencer
 import (
 	"bytes"
 	"context"
+	"iter"
 	"slices"
 	"sync"
 	"testing"
@@ -87,12 +88,25 @@ func (k *checkedController) ProcessPayload(ctx context.Context, env *eth.Executi
 // checkedLedger is the ledger, and checks what is agreed.
 type checkedLedger struct {
 	*ledger.Ledger
-	w *world
+	w    *world
+	read int // records that Slots has yielded
 }
 
 var _ Ledger = (*checkedLedger)(nil)
 
+func (l *checkedLedger) Slots(from sequence.Slot) iter.Seq2[*ledger.Record, error] {
+	return func(yield func(*ledger.Record, error) bool) {
+		l.Ledger.Slots(from)(func(r *ledger.Record, err error) bool {
+			l.read++
+			return yield(r, err)
+		})
+	}
+}
+
 func (l *checkedLedger) Append(ctx context.Context, r *ledger.Record) error {
+	if l.w.unchecked {
+		return l.Ledger.Append(ctx, r)
+	}
 	l.checkSteps(r)
 	l.checkReplaced(r)
 	l.w.mu.Lock()

@@ -51,6 +51,7 @@ type Sequencer struct {
 	bundles     Bundles
 	endings     endings // the same pool, nil if it has none
 	endHeight   func(agreement []byte) uint64
+	finalSlot   func(sequence.ChainID) sequence.Slot // nil unless the ledger is a finalizer
 	lane        *lane.Lane
 	observer    slots.Observer
 	metrics     Metrics
@@ -132,6 +133,9 @@ func New(cfg Config, d Deps) (*Sequencer, error) {
 		LaneRelayer:    d.LaneRelayer,
 		HistoryWritten: func(err error) error { return d.Troubles.Written("messages", err) },
 	}
+	if l, ok := d.Ledger.(finalizer); ok {
+		s.finalSlot = l.FinalSlot
+	}
 	if pool, ok := d.Bundles.(endings); ok {
 		s.endings = pool
 		s.slots.Endings = pool.Endings
@@ -198,7 +202,7 @@ func (s *Sequencer) Start(ctx context.Context, r rotation.Rotation) error {
 	if err := s.restoreLane(); err != nil {
 		return fmt.Errorf("reading the newest slot of the ledger: %w", err)
 	}
-	if err := s.restoreBundles(); err != nil {
+	if err := s.restoreBundles(ctx); err != nil {
 		return fmt.Errorf("reading agreed bundles from the ledger: %w", err)
 	}
 	// Bundles may come before the first slot does.

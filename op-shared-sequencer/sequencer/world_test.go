@@ -9,6 +9,7 @@ import (
 	"context"
 	"crypto/ecdsa"
 	"fmt"
+	"maps"
 	"math/big"
 	"path/filepath"
 	"slices"
@@ -76,6 +77,8 @@ var accounts = func() []*ecdsa.PrivateKey {
 type world struct {
 	maxBatchDelay float64
 	relays        relay.Policy
+	maxRecent     int  // of the bundle pool
+	unchecked     bool // agreed slots are neither checked nor kept
 
 	t       *testing.T
 	log     log.Logger
@@ -175,11 +178,16 @@ var addresses = func() (out []common.Address) {
 }()
 
 func newWorld(t *testing.T, dir string) *world {
+	return newWorldOf(t, dir, []chainID{chainA, chainB}, 0)
+}
+
+// newWorldOf has chains whose engines begin with a block of some number.
+func newWorldOf(t *testing.T, dir string, ids []chainID, first uint64) *world {
 	w := &world{t: t, log: testflags.Log(t), dir: dir, cfg: DefaultConfig(), genesis: uint64(time.Now().Unix())}
 	w.l1 = newL1Chain(w.genesis)
 	deps := map[eth.ChainID]*depset.StaticConfigDependency{}
-	for _, id := range []chainID{chainA, chainB} {
-		e := enginefake.New(id, w.genesis, addresses...)
+	for _, id := range ids {
+		e := enginefake.NewAt(id, first, w.genesis, addresses...)
 		cfg := &rollup.Config{
 			Genesis: rollup.Genesis{
 				L1: w.l1.at(l1Start).ID(), L2: e.Genesis().ID(), L2Time: w.genesis,
@@ -211,7 +219,7 @@ func (w *world) start() {
 
 func (w *world) startSequencer() {
 	logger := w.log
-	log, err := ledger.Open(filepath.Join(w.dir, "ledger"), logger)
+	log, err := ledger.Open(filepath.Join(w.dir, "ledger"), logger, ledger.WithSummaries())
 	require.NoError(w.t, err)
 	w.ledger = &checkedLedger{Ledger: log, w: w}
 	w.journal, err = contradiction.Open(w.dir, log.Slots, time.Now)
@@ -234,7 +242,9 @@ func (w *world) startSequencer() {
 	require.NoError(w.t, err)
 	w.exec, err = executor.New(executor.Config{DependencySet: w.deps, Chains: own, External: w.external, History: w.history})
 	require.NoError(w.t, err)
-	w.pool = bundlepool.New(bundlepool.DefaultConfig(chainA, chainB), logger)
+	limits := bundlepool.DefaultConfig(slices.Sorted(maps.Keys(configs))...)
+	limits.MaxRecent = w.maxRecent
+	w.pool = bundlepool.New(limits, logger)
 	require.NoError(w.t, w.pool.Load(filepath.Join(w.dir, "bundles")))
 	relayer, err := relay.New(accounts[9], relay.Config{Gas: 100_000})
 	require.NoError(w.t, err)

@@ -77,6 +77,11 @@ func (b *block) info() engine.BlockInfo {
 // New makes an engine with a genesis block at a time in seconds, in which each of the
 // accounts has a lot of ether.
 func New(chain sequence.ChainID, genesisTime uint64, accounts ...common.Address) *Engine {
+	return NewAt(chain, 0, genesisTime, accounts...)
+}
+
+// NewAt is New for a chain whose first block has a number. Earlier blocks must not be asked for.
+func NewAt(chain sequence.ChainID, number, genesisTime uint64, accounts ...common.Address) *Engine {
 	s := &state{genesis: map[common.Address]account{}, accounts: map[common.Address]account{}}
 	for _, a := range accounts {
 		s.genesis[a] = account{balance: new(big.Int).Lsh(big.NewInt(1), 80)}
@@ -89,10 +94,12 @@ func New(chain sequence.ChainID, genesisTime uint64, accounts ...common.Address)
 	}
 	attrs.PrevRandao = eth.Bytes32(common.BigToHash(new(big.Int).SetUint64(uint64(chain)))) // so that chains differ
 	genesis := newBuilding(nil, nil, nil, s, attrs).seal()
+	genesis.payload().BlockNumber = eth.Uint64Quantity(number)
+	genesis.payload().BlockHash, _ = genesis.env.CheckBlockHash()
 	return &Engine{
 		chain: chain, signer: types.LatestSignerForChainID(chain.ID().ToBig()),
 		genesis: genesis, blocks: map[common.Hash]*block{genesis.hash(): genesis}, sealed: map[common.Hash]*block{},
-		canonical: []*block{genesis}, safe: genesis.hash(), finalized: genesis.hash(), pool: newPool(), builds: map[eth.PayloadID]*building{},
+		canonical: slices.Repeat([]*block{genesis}, int(number)+1), safe: genesis.hash(), finalized: genesis.hash(), pool: newPool(), builds: map[eth.PayloadID]*building{},
 	}
 }
 
