@@ -35,7 +35,7 @@ func TestOtherSourcesOfBlocksAreOff(t *testing.T) {
 
 func TestSoloOnTheDataOfASet(t *testing.T) {
 	cfg := &config.SharedSequencer{Rotation: config.Solo, DataDir: t.TempDir()}
-	led, err := openLedger(filepath.Join(cfg.DataDir, "ledger"), log.NewLogger(log.DiscardHandler()))
+	led, err := openLedger(t.Context(), filepath.Join(cfg.DataDir, "ledger"), log.NewLogger(log.DiscardHandler()))
 	require.NoError(t, err)
 	defer led.Close()
 	sh := &records{env: &env{cfg: cfg}, ledger: led}

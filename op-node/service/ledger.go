@@ -1,6 +1,7 @@
 package service
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -24,8 +25,8 @@ type records struct {
 	journal *contradiction.Journal
 }
 
-func (r *records) open() (err error) {
-	if r.ledger, err = openLedger(filepath.Join(r.cfg.DataDir, "ledger"), r.log, ledger.WithMetrics(r.metrics, r.clock.Now)); err != nil {
+func (r *records) open(ctx context.Context) (err error) {
+	if r.ledger, err = openLedger(ctx, filepath.Join(r.cfg.DataDir, "ledger"), r.log, ledger.WithMetrics(r.metrics, r.clock.Now), ledger.WithSummaries()); err != nil {
 		return err
 	}
 	r.closers = append(r.closers, r.ledger.Close)
@@ -38,19 +39,23 @@ func (r *records) open() (err error) {
 }
 
 // openLedger opens the ledger in a directory. If the ledger is corrupt, the error says what to do.
-func openLedger(dir string, l log.Logger, opts ...ledger.Option) (*ledger.Ledger, error) {
+func openLedger(ctx context.Context, dir string, l log.Logger, opts ...ledger.Option) (*ledger.Ledger, error) {
 	// Locking completes or discards a snapshot fetch that was interrupted.
 	data, err := durable.LockDir(durable.OS{}, filepath.Dir(dir))
 	if err != nil {
 		return nil, err
 	}
 	defer data.Close()
-	led, err := ledger.Open(dir, l, opts...)
+	led, err := ledger.OpenContext(ctx, dir, l, opts...)
 	if errors.Is(err, ledger.ErrCorrupt) {
-		return nil, fmt.Errorf("%w. Move %s away and start again: the blocks are still in op-geth, and what the operators agreed on is "+
-			"in the consensus directory (docs/backup.md, \"A corrupt ledger\")", err, dir)
+		return nil, corruptLedger(dir, err)
 	}
 	return led, err
+}
+
+func corruptLedger(dir string, err error) error {
+	return fmt.Errorf("%w. Move %s away and start again: the blocks are still in op-geth, and what the operators agreed on is "+
+		"in the consensus directory (docs/backup.md, \"A corrupt ledger\")", err, dir)
 }
 
 // checkSolo refuses to sequence alone on the data of a set, unless the operator asks for it: solo is the default, so

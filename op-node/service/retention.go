@@ -7,8 +7,6 @@ import (
 
 	"github.com/ethereum/go-ethereum/log"
 
-	"github.com/ethereum-optimism/optimism/op-service/eth"
-
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -80,21 +78,19 @@ func heightOf(agreement []byte) (uint64, error) {
 // It is far beyond the sequencing window: by then a block is on L1, or void.
 const departedFor = 2 * 24 * 60 * 60
 
-type prunable interface {
-	Chains() []sequence.ChainID
-	Head(chain sequence.ChainID) (head eth.BlockID, time uint64, ok bool)
-	Prune(ctx context.Context, chain sequence.ChainID, below uint64) error
-}
+// departedStep is how many seconds of its blocks are released at a time, as each time costs a synced write.
+const departedStep = 256
 
 // pruneDeparted releases the blocks of such chains. No driver reports their safe heads, and the ledger deletes
 // only from its front, so their last blocks would hold back all later slots for ever.
-func pruneDeparted(ctx context.Context, l prunable, sequenced []sequence.ChainID, now sequence.Slot) error {
+func pruneDeparted(ctx context.Context, l *ledger.Ledger, sequenced []sequence.ChainID, now sequence.Slot) error {
+	before := now - min(now, departedFor)
+	before -= before % departedStep
 	for _, id := range l.Chains() {
-		head, time, _ := l.Head(id)
-		if slices.Contains(sequenced, id) || time+departedFor > uint64(now) {
+		if slices.Contains(sequenced, id) {
 			continue
 		}
-		if err := l.Prune(ctx, id, head.Number+1); err != nil {
+		if err := l.PruneBefore(ctx, id, before); err != nil {
 			return err
 		}
 	}

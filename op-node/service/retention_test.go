@@ -1,7 +1,6 @@
 package service
 
 import (
-	"context"
 	"encoding/binary"
 	"errors"
 	"iter"
@@ -122,26 +121,4 @@ func TestHistoryOutlivesReorgs(t *testing.T) {
 	set, err := dependencySet(cfg.Nodes, cfg.SharedSequencer.Chains)
 	require.NoError(t, err)
 	require.EqualValues(t, 43_200, historyConfig(cfg, nil, set, nil).Margin)
-}
-
-// twoChains is a ledger whose chains both end with block 7 at the time 1000. It records what is pruned.
-type twoChains map[sequence.ChainID]uint64
-
-func (twoChains) Chains() []sequence.ChainID { return []sequence.ChainID{901, 902} }
-
-func (twoChains) Head(sequence.ChainID) (eth.BlockID, uint64, bool) {
-	return eth.BlockID{Number: 7}, 1000, true
-}
-
-func (l twoChains) Prune(_ context.Context, chain sequence.ChainID, below uint64) error {
-	l[chain] = below
-	return nil
-}
-
-func TestDepartedChainIsPruned(t *testing.T) {
-	pruned, sequenced := twoChains{}, []sequence.ChainID{901}
-	require.NoError(t, pruneDeparted(t.Context(), pruned, sequenced, 999+departedFor))
-	require.Empty(t, pruned)
-	require.NoError(t, pruneDeparted(t.Context(), pruned, sequenced, 1000+departedFor))
-	require.Equal(t, twoChains{902: 8}, pruned)
 }

@@ -48,6 +48,8 @@ type Sources struct {
 	Relays func() []backlog.Stats
 	// Subsidy returns the fraction of a chain's budget for carriers and relay steps that is left. May be nil.
 	Subsidy func(sequence.ChainID) float64
+	// Retention returns how far back each store reaches, as a share of its retention. May be nil.
+	Retention func() map[string]float64
 	// Disk returns the room in the file system of the ledger, false if it is not known. May be nil.
 	Disk func() (free, size uint64, ok bool)
 }
@@ -80,6 +82,7 @@ type state struct {
 	contradicted, split, windowUsed, overdue                      *prometheus.GaugeVec
 	relayBacklog, relayAge, relayUnread, relayExpiry              *prometheus.GaugeVec
 	proofRisk                                                     *prometheus.GaugeVec
+	retention                                                     *prometheus.GaugeVec
 	poolBundles                                                   *prometheus.GaugeVec
 	poolBytes, poolLimit, poolLimitBytes                          prometheus.Gauge
 	ledgerBytes, ledgerSegments, ledgerSlots, ledgerOldest        prometheus.Gauge
@@ -145,6 +148,8 @@ func newState(f opmetrics.Factory, rotation cometbft.Metrics) *state {
 		poolBytes:      gauge("bundlepool_pending_bytes", "Bytes of the pending bundles."),
 		poolLimit:      gauge("bundlepool_pending_limit", "Most bundles that may be pending."),
 		poolLimitBytes: gauge("bundlepool_pending_bytes_limit", "Most bytes that all pending bundles may have."),
+
+		retention: gauges("store_retention_used_ratio", "How far back a store reaches, as a share of the longest that it should: ledger, messages, consensus. Above 1 it is not pruned in time.", "store"),
 
 		ledgerBytes:    gauge("ledger_bytes", "Size of the ledger."),
 		ledgerSegments: gauge("ledger_segments", "Files of the ledger. Pruning frees whole ones."),
@@ -236,6 +241,11 @@ func (s *state) read(src *Sources) {
 	}
 	s.readPool(src.Bundles())
 	s.readLedger(src.Ledger())
+	if src.Retention != nil {
+		for store, used := range src.Retention() {
+			s.retention.WithLabelValues(store).Set(used)
+		}
+	}
 	s.failsafe.Set(number(src.Failsafe()))
 	s.fillLead.Set(src.FillLead().Seconds())
 	s.trouble.Reset() // some troubles may be over

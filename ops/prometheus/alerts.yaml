@@ -305,6 +305,15 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the disk with the ledger is free"
           runbook_url: docs/runbook.md#disknearlyfull
+      - alert: StoreNotPruned
+        expr: |
+          max by (instance, store) (op_shared_sequencer_store_retention_used_ratio) > 1.25
+            or label_replace(sum by (instance) (increase(supernode_activity_errors_total{error_type="prune"}[3h])) > 0, "store", "verified results", "", "")
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: a store has outgrown its retention: {{ $labels.store }}"
+          runbook_url: docs/runbook.md#storenotpruned
       - alert: LedgerSlow
         expr: |
           histogram_quantile(0.9, sum by (instance, le) (rate(op_shared_sequencer_ledger_sync_seconds_bucket[5m]))) > 0.1

@@ -601,6 +601,25 @@ tests:
             exp_annotations:
               summary: 'a:7300: 5% of the disk with the ledger is free'
               runbook_url: docs/runbook.md#disknearlyfull
+  - name: StoreNotPruned
+    interval: 1m
+    input_series:
+      - {series: 'op_shared_sequencer_store_retention_used_ratio{instance="a:7300", job="op-node", store="ledger"}', values: '1x10 1.3x80'}
+      - {series: 'op_shared_sequencer_store_retention_used_ratio{instance="a:7300", job="op-node", store="messages"}', values: '1x90'}
+      - {series: 'supernode_activity_errors_total{instance="a:7300", job="op-node", activity="interop", error_type="prune"}', values: '1x10 2x80'}
+    alert_rule_test:
+      - {eval_time: 65m, alertname: StoreNotPruned, exp_alerts: []}
+      - eval_time: 80m
+        alertname: StoreNotPruned
+        exp_alerts:
+          - exp_labels: {severity: "warning", instance: "a:7300", store: "ledger"}
+            exp_annotations:
+              summary: 'a:7300: a store has outgrown its retention: ledger'
+              runbook_url: docs/runbook.md#storenotpruned
+          - exp_labels: {severity: "warning", instance: "a:7300", store: "verified results"}
+            exp_annotations:
+              summary: 'a:7300: a store has outgrown its retention: verified results'
+              runbook_url: docs/runbook.md#storenotpruned
   - name: LedgerSlow
     interval: 15s
     input_series:

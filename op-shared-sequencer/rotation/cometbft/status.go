@@ -96,3 +96,11 @@ func (r *Rotation) connected(n *node.Node) (peers []PeerStatus, followers int) {
 	}
 	return peers, followers
 }
+
+// StoredHeights returns how many heights have their blocks on the disk, and how many are kept even if they are safe.
+func (r *Rotation) StoredHeights() (stored, least uint64) {
+	if n := r.node.Load(); n != nil {
+		stored = uint64(n.BlockStore().Size())
+	}
+	return stored, r.cfg.KeepHeights
+}
