@@ -47,6 +47,7 @@ func (i *Interop) prune() {
 		return
 	}
 	if err := i.pruneBelow(final - keep); err != nil && i.ctx.Err() == nil {
+		i.metrics.ActivityErrors.WithLabelValues("interop", "prune").Inc()
 		i.log.Warn("Old verified results are not deleted: check the disk", "dir", i.dataDir, "err", err)
 	}
 }
@@ -82,7 +83,16 @@ func (i *Interop) checkRewind(ts uint64) error {
 // prunedResult makes a pruned result again, from the same sources as the first time. Upstream's answer for
 // timestamps before the first result would be wrong: it has the blocks that were replaced as invalid.
 func (i *Interop) prunedResult(ts uint64) (VerifiedResult, eth.BlockID, error) {
-	ready, err := i.checkChainsReady(ts)
+	ids, err := i.ChainsAt(ts)
+	if err != nil {
+		return VerifiedResult{}, eth.BlockID{}, err
+	}
+	chains, err := Among(i.chains, ids, ts)
+	if err != nil {
+		return VerifiedResult{}, eth.BlockID{}, err
+	}
+	then := &Interop{ctx: i.ctx, chains: chains}
+	ready, err := then.checkChainsReady(ts)
 	if err != nil {
 		// Not wrapped: NotFound would tell a challenger that the timestamp is not verified.
 		return VerifiedResult{}, eth.BlockID{}, fmt.Errorf("pruned result of timestamp %d: %v", ts, err)
@@ -164,6 +174,9 @@ func (v *VerifiedDB) copyFrom(ctx context.Context, to *bolt.DB, ts uint64) error
 		return err
 	}
 	return v.db.View(func(from *bolt.Tx) error {
+		if err := to.Update(func(tx *bolt.Tx) error { return copyMembers(ctx, from, tx, ts) }); err != nil {
+			return err
+		}
 		c := from.Bucket(bucketName).Cursor()
 		for key, value := c.Seek(timestampToKey(ts)); key != nil; {
 			err := to.Update(func(tx *bolt.Tx) error {
@@ -184,3 +197,6 @@ func (v *VerifiedDB) copyFrom(ctx context.Context, to *bolt.DB, ts uint64) error
 		return nil
 	})
 }
+
+// SkipSyncs is for benchmarks that fill a database with a week of results.
+func (v *VerifiedDB) SkipSyncs() { v.db.NoSync = true }
