@@ -157,6 +157,7 @@ func TestDiskTrouble(t *testing.T) {
 	cfg, engines := realConfig(t)
 	o := observe(t, cfg, Options{Engines: engines})
 	sh := o.sequencer.(*shared).bundles
+	require.NoError(t, os.Remove(sh.poolFile))
 	require.NoError(t, os.Mkdir(sh.poolFile, 0o700), "a directory is in the way")
 	_, err := sh.pool.Add(testBundle(0, sh.pool.Slot()+5))
 	require.NoError(t, err)

@@ -308,11 +308,11 @@ groups:
       - alert: StoreNotPruned
         expr: |
           max by (instance, store) (op_shared_sequencer_store_retention_used_ratio) > 1.25
-            or label_replace(sum by (instance) (increase(supernode_activity_errors_total{error_type="prune"}[3h])) > 0, "store", "verified results", "", "")
+            or sum by (instance) (increase(supernode_activity_errors_total{error_type="prune"}[3h])) > 0
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: a store has outgrown its retention: {{ $labels.store }}"
+          summary: '{{ $labels.instance }}: a store has outgrown its retention: {{ or $labels.store "verified results" }}'
           runbook_url: docs/runbook.md#storenotpruned
       - alert: LedgerSlow
         expr: |

@@ -616,7 +616,7 @@ tests:
             exp_annotations:
               summary: 'a:7300: a store has outgrown its retention: ledger'
               runbook_url: docs/runbook.md#storenotpruned
-          - exp_labels: {severity: "warning", instance: "a:7300", store: "verified results"}
+          - exp_labels: {severity: "warning", instance: "a:7300"}
             exp_annotations:
               summary: 'a:7300: a store has outgrown its retention: verified results'
               runbook_url: docs/runbook.md#storenotpruned
