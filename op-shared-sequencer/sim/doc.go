@@ -22,8 +22,8 @@
 // In some seeds a chain's owner posts blocks ahead of the clock, deep replacements, or nothing (owner.go). The other chains'
 // blocks, deposits and bundles must stay punctual (neighbours.go).
 //
-// Sequencers have the product's defaults. Some seeds draw other timings, uneven powers or other block times, and have lasting
-// differences meet liars, envelopes and slow clients (variety.go).
+// Sequencers have the product's defaults. Some seeds draw other timings, uneven powers, other block times or batchers
+// that post rarely, and have lasting differences meet liars, envelopes and slow clients (variety.go).
 //
 // No honest operator may do what the registry slashes: sign two subblocks for a height and view (checkSigned), or two
 // statements for a height, also after a replay, or one with an earlier time or of a past epoch (states.go).

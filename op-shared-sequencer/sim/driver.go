@@ -177,8 +177,20 @@ func (d *driver) isSafe(ref eth.L2BlockRef) bool {
 	if away := d.o.s.batcherAway(); away == d.id || away != 0 && d.o.s.without.localSafe {
 		return false
 	}
-	return ref.L1Origin.Number+safeDistance <= d.o.view.head()
+	return ref.L1Origin.Number+safeDistance <= d.lastBatch()
 }
+
+// lastBatch is the newest L1 block with a batch of the chain. Batchers that post rarely do so in different blocks.
+func (d *driver) lastBatch() uint64 {
+	head := d.o.view.head()
+	if !d.o.s.batchesAreRare() {
+		return head
+	}
+	return head - min(head, (head+uint64(d.id))%d.o.s.batchEvery)
+}
+
+// batchesAreRare is false in runs with a max-safe-lag, which only the chain without a batcher may reach.
+func (s *sim) batchesAreRare() bool { return s.batchEvery > 0 && s.plan.discord.batcherAway == 0 }
 
 // crossSafe needs the batches of all chains. A batcher goes away before any block is safe.
 func (d *driver) crossSafe() eth.L2BlockRef {
@@ -222,6 +234,9 @@ func (d *driver) derive() {
 	}
 	if safe == d.safe {
 		return
+	}
+	if d.o.s.batchesAreRare() {
+		d.o.s.count["rare batches"]++
 	}
 	d.safe = safe
 	if d.engine.SetHead(ctx, d.head.Hash, safe.Hash, common.Hash{}) != nil {

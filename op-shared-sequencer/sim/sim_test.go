@@ -55,7 +55,7 @@ func TestSim(t *testing.T) {
 		"near the limit of bytes", "near the limit of items", "near the limit of a slot", "floods included",
 		"lasting: recover mode", "lasting: sequencer stopped", "lasting: dead engine", "lasting: batcher away", "lasting: other flags",
 		"lasting: slow client", "blocks of slow clients", "lasting differences with liars", "lasting differences with envelopes",
-		"runs with other timings", "runs with uneven powers", "runs with other block times", "moments up to 1 s beyond the grace",
+		"rare batches", "runs with other timings", "runs with uneven powers", "runs with other block times", "moments up to 1 s beyond the grace",
 		"chains with a healthy quorum", "chains without a healthy quorum",
 		"statements", "statements with a time whose slot goes back", "statements derived again", "subblocks signed", "runs with auctions", "amendments followed", "built anew in a later turn",
 		"told failed", "told cancelled", "told expired", "bundles executed when sent again", "lie: false endings",

@@ -15,12 +15,18 @@ type variety struct {
 	liars, envelopes, slow bool
 	// owner replaces the faults by those of owner.go.
 	owner bool
+	// batchEvery is the number of L1 blocks between two batches of a chain, 0 if each has one.
+	batchEvery uint64
 }
 
 func drawVariety(seed int64) variety {
 	rng := rand.New(rand.NewSource(seed*0x9E3779B9 + 1))
 	one := func(in int) bool { return rng.Intn(in) == 0 }
-	return variety{rng: rng, timings: one(4), powers: one(3), blockTimes: one(4), liars: one(2), envelopes: one(3), slow: one(3)}
+	v := variety{rng: rng, timings: one(4), powers: one(3), blockTimes: one(4), liars: one(2), envelopes: one(3), slow: one(3)}
+	if batchers := rand.New(rand.NewSource(^seed)); batchers.Intn(3) == 0 {
+		v.batchEvery = uint64(3 + batchers.Intn(10))
+	}
+	return v
 }
 
 func (v variety) millis(low, high int) time.Duration {
@@ -29,6 +35,7 @@ func (v variety) millis(low, high int) time.Duration {
 
 func (v variety) apply(s *sim) {
 	p := &s.plan
+	s.batchEvery = v.batchEvery
 	if v.timings {
 		s.count["runs with other timings"]++
 		s.core.Grace, s.core.Patience = v.millis(500, 7000), v.millis(0, 200)
