@@ -50,8 +50,9 @@ func (w Work) Total() (gas uint64) {
 type Book struct {
 	now func() time.Time
 
-	mu sync.Mutex
-	of lru.BasicLRU[common.Address, *account]
+	mu      sync.Mutex
+	of      lru.BasicLRU[common.Address, *account]
+	tickets lru.BasicLRU[Wallet, *ticket]
 }
 
 type account struct {
@@ -61,7 +62,7 @@ type account struct {
 
 // NewBook makes a book without credit.
 func NewBook(now func() time.Time) *Book {
-	return &Book{now: now, of: lru.NewBasicLRU[common.Address, *account](accounts)}
+	return &Book{now: now, of: lru.NewBasicLRU[common.Address, *account](accounts), tickets: lru.NewBasicLRU[Wallet, *ticket](accounts)}
 }
 
 // Earn records work that was paid for.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/params"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/room"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
@@ -50,6 +51,29 @@ func (m *Measure) Check() error {
 		return fmt.Errorf("a measure of %d transactions is beyond the limits of a bracket", n)
 	}
 	return nil
+}
+
+// Bracketed says that it has found calls to other chains. The measure may be nil.
+func (m *Measure) Bracketed() bool { return m != nil && len(m.Txs) > 1 }
+
+// UsualRemoteGas is what a bracket's calls get on another chain. If they need more they get intent.MaxGas, and their carrier a
+// gas limit that is higher in proportion.
+const UsualRemoteGas = 1_500_000
+
+// Twice returns the measure of a transaction whose calls have doubled. It pays no more for that.
+func (m *Measure) Twice() *Measure {
+	grown := &Measure{Txs: slices.Clone(m.Txs), Search: 2 * m.Search, Advance: For(2, m.Advance), Repaid: m.Repaid}
+	for i := range grown.Txs {
+		if i == m.own() {
+			continue
+		}
+		tx := &grown.Txs[i]
+		tx.Gas, tx.Bytes, tx.Compressed = 2*tx.Gas, 2*tx.Bytes, 2*tx.Compressed
+		if i >= sequence.BracketJoins && tx.Gas > UsualRemoteGas {
+			tx.Limit = uint32(min(uint64(tx.Limit)*intent.MaxGas/UsualRemoteGas, params.MaxTxGas))
+		}
+	}
+	return grown
 }
 
 func (m *Measure) own() int { return min(len(m.Txs)-1, sequence.BracketUser) }
