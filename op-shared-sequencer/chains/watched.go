@@ -15,6 +15,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/slowness"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -110,7 +111,7 @@ func (w *watchedEngine) begin(p pending) (done func()) {
 func (w *watchedEngine) call(ctx context.Context, extra time.Duration, f func(ctx context.Context) error) error {
 	limit, start := w.limit+extra, w.clock.Now()
 	p := pending{since: start}
-	if isAwaited(ctx) {
+	if isAwaited(ctx) && !slowness.IsExcused(ctx) {
 		p.due = start.Add(extra)
 	}
 	done := w.begin(p)
