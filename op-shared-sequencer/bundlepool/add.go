@@ -36,6 +36,7 @@ func (p *Pool) add(b *sequence.Bundle, height *uint64) (common.Hash, error) {
 	}
 	p.takeMeasure(e)
 	cheap, never := p.askChains(e)
+	e.runnable = e.next && len(cheap) == 0
 	outbid := p.outbidInMempool(e)
 
 	p.mu.Lock()

@@ -226,6 +226,7 @@ func (p *Pool) takePlace(e *Entry, repeated []uint64) error {
 	if !ok {
 		return p.makeRoom(e, repeated)
 	}
+	p.rankWithPredecessor(e, at)
 	var outbid []*record
 	for _, hash := range p.loneByNonce[at] {
 		r := p.find(hash)

@@ -134,3 +134,23 @@ func TestMeasuredTransactionsHaveAQuarterOfThePool(t *testing.T) {
 	add(t, p, measured("d", 1))
 	require.Equal(t, Failed, state(t, p, high.Hash), "a tip that is never paid holds no place")
 }
+
+func TestAnUnmeasuredTransactionRanksWithItsPredecessor(t *testing.T) {
+	p := lonePool(Config{MaxBundles: 8})
+	flood := func(tip int64) {
+		for i := range 8 {
+			_, _ = p.Add(loneBy(fmt.Sprint(tip, i), tip, tip, now+100))
+		}
+	}
+	withNonce := func(nonce uint64) *sequence.Bundle {
+		return LoneBundle(chainA, sign("alice", chainA, &types.DynamicFeeTx{Nonce: nonce, To: &common.Address{1}, Gas: 21000, GasTipCap: common.Big1, GasFeeCap: common.Big1}), now+100)
+	}
+	flood(1e6)
+	p.Measured(withNonce(0).Hash(), fees.Alone(fees.Measured{}))
+	add(t, p, withNonce(0))
+	_, err := p.Add(withNonce(2))
+	require.ErrorIs(t, err, ErrPoolFull, "behind a gap")
+	second := add(t, p, withNonce(1))
+	flood(1e9)
+	require.Equal(t, Pending, state(t, p, second.Hash))
+}

@@ -1,14 +1,16 @@
 package bundlepool
 
 import (
+	"cmp"
 	"math/big"
+	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 )
 
-// A lone transaction that a gateway has measured can bid for the leader's time, and then pays. So such transactions have a
+// A lone transaction that a gateway has measured can bind (package walletqueue), and then pays. So such transactions have a
 // quarter of a full pool, whatever their senders' credit.
 
 const (
@@ -20,6 +22,9 @@ const (
 
 // Measure is what a gateway has found that a lone transaction needs, or nil.
 func (e *Entry) Measure() *fees.Measure { return e.measure }
+
+// Runnable says that a lone transaction had its sender's next nonce and the funds when it arrived.
+func (e *Entry) Runnable() bool { return e.runnable }
 
 // Measured takes the measure of a bundle that is about to arrive, or waits without one, and says whether it is news.
 func (p *Pool) Measured(bundle common.Hash, m *fees.Measure) bool {
@@ -43,7 +48,23 @@ func (p *Pool) takeMeasure(e *Entry) {
 	}
 }
 
-func (e *Entry) tip() *big.Int { return e.Transactions[0].GasTipCap() }
+// rankWithPredecessor lets a lone transaction without a measure into the quarter behind one that is in it. No gateway can measure
+// it before that one's remote calls have run.
+func (p *Pool) rankWithPredecessor(e *Entry, at accountNonce) {
+	if e.measure != nil || at.nonce == 0 {
+		return
+	}
+	for _, hash := range p.loneByNonce[accountNonce{at.chainAccount, at.nonce - 1}] {
+		if r := p.find(hash); r != nil && r.state == Pending && r.entry.inQuarter() {
+			e.rank = slices.MinFunc([]*big.Int{e.tip(), r.entry.tip()}, (*big.Int).Cmp)
+		}
+	}
+}
+
+func (e *Entry) inQuarter() bool { return e.measure != nil || e.rank != nil }
+
+// tip is that by which it holds its place in the quarter.
+func (e *Entry) tip() *big.Int { return cmp.Or(e.rank, e.Transactions[0].GasTipCap()) }
 
 func (p *Pool) stale(r *record) bool { return r.arrivedIn+staleAfter < p.slot }
 
@@ -58,7 +79,7 @@ func (q quarter) holds(bundles, bytes int) bool { return bundles <= q.bundles &&
 func (p *Pool) quarterOf(waiting []*record) quarter {
 	q := quarter{bundles: p.cfg.MaxBundles / 4, bytes: p.cfg.MaxBytes / 4}
 	for _, r := range waiting {
-		if r.entry.measure == nil || r.undone > 0 {
+		if !r.entry.inQuarter() || r.undone > 0 {
 			continue
 		}
 		q.bundles, q.bytes = q.bundles-1, q.bytes-r.entry.Size

@@ -220,12 +220,12 @@ func (l *remaining) without(r *record, reason string) {
 // givesWay returns the bundle that makes room for another in a full pool, or nil and what its sender can do.
 func (p *Pool) givesWay(e *Entry, worth *big.Int, waiting []*record) (_ *record, advice string) {
 	q := p.quarterOf(waiting)
-	least := leastWorth(waiting, func(r *record) bool { return r.entry.measure == nil || r == q.weakest && !q.holds(0, 0) })
+	least := leastWorth(waiting, func(r *record) bool { return !r.entry.inQuarter() || r == q.weakest && !q.holds(0, 0) })
 	advice = howToGetIn(e, least)
 	switch {
-	case least != nil && cmp.Or(least.entry.risk-e.risk, worth.Cmp(raised(least.worth))) >= 0, e.measure != nil && q.holds(1, e.Size):
+	case least != nil && cmp.Or(least.entry.risk-e.risk, worth.Cmp(raised(least.worth))) >= 0, e.inQuarter() && q.holds(1, e.Size):
 		return least, advice
-	case e.measure == nil || q.weakest == nil:
+	case !e.inQuarter() || q.weakest == nil:
 		return nil, advice
 	case p.stale(q.weakest) || e.tip().Cmp(raised(q.weakest.entry.tip())) >= 0:
 		return q.weakest, advice
