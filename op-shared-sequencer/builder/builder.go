@@ -2,6 +2,7 @@ package builder
 
 import (
 	"context"
+	"math/big"
 	"slices"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/outcome"
@@ -14,8 +15,9 @@ import (
 // Builder makes the order of slots.
 type Builder struct {
 	Config
-	memory memory
-	slot   *relays.Slot // of the last subblock
+	memory  memory
+	wallets walletMemory
+	slot    *relays.Slot // of the last subblock
 }
 
 // New makes a builder. Only one call of Build may run at a time.
@@ -38,7 +40,7 @@ func (b *Builder) Build(ctx context.Context, task Task) (*Order, error) {
 	if b.Relayer != nil && b.Relays.Plain() {
 		d.relayPlain(b.slot)
 	}
-	bundles := newBundling(d, &b.memory, b.slot.Budget)
+	pooled := b.newPasses(d)
 	defer func() { b.memory.lastRelays = d.order.Relays }()
 	for place := sequence.BeforeFills; place <= sequence.AfterFills; place++ {
 		for k, work := range slices.Backward(kinds[:]) { // bundles wait out their place's time, so newer kinds go first
@@ -46,17 +48,17 @@ func (b *Builder) Build(ctx context.Context, task Task) (*Order, error) {
 			if at, ok := d.kind.PlaceFrom(place); !ok || at != place {
 				continue
 			}
-			if err := work.build(bundles, ctx); err != nil {
+			if err := work.build(pooled, ctx); err != nil {
 				return nil, err
 			}
 		}
 	}
-	for reason, n := range bundles.passed {
-		if n > 0 {
-			b.Metrics.BundlesPassedOver(reason, n)
-		}
-	}
 	return &d.order, ctx.Err()
+}
+
+// GoingTip returns the tip that a chain's wallets have had to offer lately, or 0 if any will do. It may be called during a Build.
+func (b *Builder) GoingTip(home sequence.ChainID) *big.Int {
+	return new(big.Int).Set(b.wallets.queue.GoingTip(home, b.Clock.Now()))
 }
 
 // Room reads the room of an open block, which has the task's earlier steps and then some more.

@@ -11,8 +11,10 @@
 // decides (credit.go). In an auction (auction.go), the highest payer runs first. A bundle takes a savepoint on each of its
 // chains, and is kept or rolled back on all of them. It runs only in blocks that share an L1 origin. A backrun either starts with
 // its target transaction or runs later in the same block (sequence/follow.go). A bundle also fails without its required logs
-// (sequence/logs.go), and waits if its relays exceed the relayer's budgets. Wallets' transactions that are left out get a second
-// pass, by their tips, in which every search is paid for (bidders.go).
+// (sequence/logs.go), and waits if its relays exceed the relayer's budgets.
+//
+// Wallets' transactions run after the bundles, and each side gets half the time (passes.go). Package walletqueue decides their
+// order, and who answers for a miss (wallets.go). One waits for what it is known to lack (needs.go), or else is searched (search.go).
 //
 // Fills run on all chains in parallel. Relays of earlier slots' messages head each fill, so that full blocks have room for them.
 //

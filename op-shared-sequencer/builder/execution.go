@@ -19,6 +19,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/room"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/relays"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/slowness"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
@@ -75,6 +76,9 @@ type execution struct {
 	hindrance error // stops a transaction that calls another chain
 	wallet          // the zero value, unless a leader runs a wallet's transaction
 
+	hurried func() bool         // see engine.Hurried; may be nil
+	timeHad func() outcome.Time // nil unless it has a turn among a leader's bundles
+
 	work    fees.Work
 	tipped  map[sequence.ChainID]outcome.Tip // by the operator, above the minimum
 	vain    map[int]uint64                   // gas that its blocks would not pay for, by item
@@ -91,17 +95,17 @@ type execution struct {
 
 // wallet is what a leader knows of a wallet's transaction.
 type wallet struct {
-	measure *fees.Measure   // may be nil
-	ceiling uint64          // of its search
-	abort   *synccall.Abort // of an earlier search, after which it runs alone
-	reorged bool            // its funds may be on their way back
-	broken  bool            // its bracket has failed after a search that had succeeded
-	unable  bool            // the operator's signer, engine or policy has stopped it
+	measure *fees.Measure          // may be nil
+	ceiling func(gas uint64) error // of its search
+	abort   *synccall.Abort        // of an earlier search, after which it runs alone
+	reorged bool                   // its funds may be on their way back
+	broken  bool                   // its bracket has failed after a search that had succeeded
+	unable  bool                   // the operator's signer, engine or policy has stopped it
 }
 
 func (at *Attempt) begin(b *sequence.Bundle, kept []Kept) *execution {
 	at.Results, at.Refusal, at.used = nil, nil, map[int]uint64{}
-	return &execution{Attempt: at, bundle: b, hash: b.Hash(), kept: kept, work: fees.Work{Chains: b.Chains()}, tipped: map[sequence.ChainID]outcome.Tip{}, vain: map[int]uint64{}}
+	return &execution{Attempt: at, bundle: b, hash: b.Hash(), kept: kept, hurried: at.OutOfTime, work: fees.Work{Chains: b.Chains()}, tipped: map[sequence.ChainID]outcome.Tip{}, vain: map[int]uint64{}}
 }
 
 // enter takes a savepoint on each of the work's chains that has none, unless their blocks must not be tied to each other.
@@ -135,13 +139,21 @@ func (x *execution) undo(ctx context.Context) error {
 	return x.Check.Rollback(x.mark)
 }
 
+// forEngine marks a call that runs a sender's code. That may take as long as its sender likes, so it says nothing about the client.
+func (x *execution) forEngine(ctx context.Context) context.Context {
+	return slowness.Excused(engine.Hurried(ctx, x.hurried))
+}
+
+// isOperatorsFault says that another leader, or this one a little later, could have run the work as it is.
+func (x *execution) isOperatorsFault() bool { return x.unable || errors.Is(x.Refusal, engine.ErrCold) }
+
 // late stops a bundle whose time is over.
 func (x *execution) late(item int, chain sequence.ChainID, before string) error {
 	if x.OutOfTime == nil || !x.OutOfTime() {
 		return nil
 	}
 	o := outcome.New(outcome.NoTime, chain, "the slot ended before %s", before)
-	o.Item, o.Timeout = item, x.Fair
+	o.Item = item
 	return o
 }
 
@@ -274,7 +286,7 @@ func (x *execution) metered(ctx context.Context, index int, b *Block, role fees.
 			return res, fmt.Errorf("reading the fee recipient's balance: %w", err)
 		}
 	}
-	res, err = x.include(engine.Hurried(ctx, x.OutOfTime), index, b.Session, raw)
+	res, err = x.include(x.forEngine(ctx), index, b.Session, raw)
 	if x.used[index] += res.GasUsed; err != nil || res.Err != nil {
 		return res, err
 	}

@@ -10,7 +10,7 @@ import (
 // the kind.
 type kind struct {
 	// build adds the leader's work at one of the kind's places.
-	build func(b *bundling, ctx context.Context) error
+	build func(p *passes, ctx context.Context) error
 	// admit checks a piece of work before any step of its subblock runs, and leaves further checks with the Review. Pieces
 	// come in their order.
 	admit func(v *Review, ctx context.Context, w sequence.Work) error
@@ -19,9 +19,9 @@ type kind struct {
 }
 
 var kinds = [...]kind{
-	sequence.FillStep:   {build: (*bundling).fill, admit: (*Review).admitPlain},
-	sequence.RelayStep:  {build: (*bundling).relay, admit: (*Review).admitPlain},
-	sequence.BundleStep: {build: (*bundling).run, admit: (*Review).admitBundle, report: (*Agreed).reportBundles},
+	sequence.FillStep:   {build: (*passes).fill, admit: (*Review).admitPlain},
+	sequence.RelayStep:  {build: (*passes).relay, admit: (*Review).admitPlain},
+	sequence.BundleStep: {build: (*passes).run, admit: (*Review).admitBundle, report: (*Agreed).reportBundles},
 }
 
 // admitPlain is for transactions that have no rules but their chain's.

@@ -13,56 +13,61 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// runInOrder tries bundles until the time is over.
-func (b *bundling) runInOrder(ctx context.Context, pending []*bundlepool.Entry, until time.Time) error {
-	yield, yielded := until.Add(-min(b.bidding.left, until.Sub(b.Clock.Now())/biddersShare)), false
-	for i, e := range pending {
-		if !yielded && len(b.tried) > 0 && !b.time.mayBegin(yield) && b.time.mayBegin(until) { // bundles get back what bidders leave
-			if err := b.runBidders(ctx, until); err != nil {
-				return err
-			}
-			yielded = true
+// runInOrder tries lots until the time is over. At an earlier moment it yields, and returns those that remain.
+func (b *bundling) runInOrder(ctx context.Context, lots []*lot, yield, until time.Time) (rest []*lot, _ error) {
+	for i, l := range lots {
+		if len(b.tried) > 0 && !b.time.mayBegin(yield) && b.time.mayBegin(until) {
+			return lots[i:], nil
 		}
-		if b.passes(e) {
+		if l.run == nil && b.passes(l.Entry) {
 			continue
 		}
 		if len(b.tried) > 0 && !b.time.mayBegin(until) && !b.time.inOvertime(b.time.lastBegin) {
-			for _, e := range pending[i:] { // they wait for the next slot
-				if !b.dealtWith(e) {
+			for _, l := range lots[i:] { // they wait for the next slot
+				if l.run == nil && !b.dealtWith(l.Entry) {
 					b.passed[PassedTime]++
 				}
 			}
-			return nil
+			return nil, nil
 		}
 		if err := ctx.Err(); err != nil {
-			return err
+			return nil, err
 		}
-		if err := b.runBundle(ctx, e, until); err != nil {
-			return err
+		if err := b.runLot(ctx, l, until); err != nil {
+			return nil, err
 		}
 	}
-	return nil
+	return nil, nil
+}
+
+func (b *bundling) runLot(ctx context.Context, l *lot, until time.Time) error {
+	if l.run == nil {
+		return b.runBundle(ctx, l.Entry, until)
+	}
+	b.tried[l.Hash] = true
+	b.queue.executed(l.Entry)
+	return l.run(ctx)
 }
 
 func (b *bundling) dealtWith(e *bundlepool.Entry) bool {
-	return b.tried[e.Hash] || b.queue.members[e.Hash] || b.inBlocks[e.Hash]
+	return b.tried[e.Hash] || b.queue.members[e.Hash] || b.attempts.inBlocks[e.Hash]
 }
 
 // passes says whether a bundle is not tried, and counts the reason.
 func (b *bundling) passes(e *bundlepool.Entry) bool {
 	switch name, named := e.Name(); {
-	case b.dealtWith(e) || named && b.names[name] || b.carried[e.Digest()].Chain != 0:
+	case b.dealtWith(e) || named && b.attempts.names[name] || b.draft.carried[e.Digest()].Chain != 0:
 		return true
-	case b.Ending != nil && b.Ending(e.Hash), b.waits[e.Hash].sitsOut == b.Slot:
-	case b.Cost+e.Bundle.Terms.Cost() > sequence.MaxSubblockConditionCost:
+	case b.draft.mayEnd(e.Hash), b.memory.waits[e.Hash].sitsOut == b.draft.Slot:
+	case b.draft.Cost+e.Bundle.Terms.Cost() > sequence.MaxSubblockConditionCost:
 		b.passed[PassedTime]++
 	case !b.open(e, b.chains(e)):
 		b.passed[PassedChains]++
-	case !b.Budget.Admits(b.chains(e)):
+	case !b.draft.Budget.Admits(b.chains(e)):
 		b.passed[PassedSize]++
-	case b.Failsafe() && e.Executes():
+	case b.draft.Failsafe() && e.Executes():
 		b.passed[PassedFailsafe]++
-	case slices.Contains(b.Skip, e.Hash):
+	case slices.Contains(b.draft.Skip, e.Hash):
 		b.passed[PassedDoubt]++
 	case b.targets.waits(e.Bundle):
 		b.passed[PassedFollows]++
@@ -79,14 +84,14 @@ func (b *bundling) passes(e *bundlepool.Entry) bool {
 
 // runBundle tries a bundle, unless it would wait anyway.
 func (b *bundling) runBundle(ctx context.Context, e *bundlepool.Entry, until time.Time) error {
-	kept, err := b.Surviving(ctx, e.Hash)
+	kept, err := b.draft.Surviving(ctx, e.Hash)
 	if err != nil {
 		b.tried[e.Hash] = true
 		b.passed[PassedUnreadable]++
-		b.Log.Warn("Bundle waits: its transactions in earlier blocks cannot be read", "bundle", e.Hash, "slot", b.Slot, "err", err)
+		b.draft.Log.Warn("Bundle waits: its transactions in earlier blocks cannot be read", "bundle", e.Hash, "slot", b.draft.Slot, "err", err)
 		return nil
 	}
-	if err := b.readRoom(ctx, b.chains(e)...); err != nil {
+	if err := b.draft.readRoom(ctx, b.chains(e)...); err != nil {
 		return err
 	}
 	if len(kept) == 0 {
@@ -95,10 +100,10 @@ func (b *bundling) runBundle(ctx context.Context, e *bundlepool.Entry, until tim
 		}
 	}
 	b.tried[e.Hash] = true
-	if len(kept) == 0 && b.Version >= protocol.V3 {
+	if len(kept) == 0 && b.draft.Version >= protocol.V3 {
 		// The pool has checked those that were sent to it, but also has decrypted bundles that a reorg has undone.
 		if err := e.CheckMarks(common.Address{}); err != nil {
-			b.order.Bundles = append(b.order.Bundles, Tried{e.Hash, outcome.New(outcome.Failed, 0, "%v", err).Report(b.Slot, nil)})
+			b.draft.order.Bundles = append(b.draft.order.Bundles, Tried{e.Hash, outcome.New(outcome.Failed, 0, "%v", err).Report(b.draft.Slot, nil)})
 			return nil
 		}
 	}
@@ -109,39 +114,35 @@ func (b *bundling) runBundle(ctx context.Context, e *bundlepool.Entry, until tim
 func (b *bundling) queues(ctx context.Context, e *bundlepool.Entry) (bool, error) {
 	why := b.inVain(e)
 	if why == nil {
-		if held, err := b.queue.heldUp(ctx, e, b.blocks); !held {
+		if held, err := b.queue.heldUp(ctx, e, b.draft.blocks); !held {
 			return false, err
 		}
 		why = outcome.New(outcome.Hindered, 0, "its nonce is too high, while an earlier bundle of its sender waits")
 	}
 	b.queue.join(e, why.Chain)
-	b.queue.waiting = append(b.queue.waiting, b.untried(e, why))
+	b.queue.waiting = append(b.queue.waiting, b.draft.untried(e, why))
 	return true, nil
-}
-
-func (b *bundling) untried(e *bundlepool.Entry, why *outcome.Outcome) Tried {
-	return Tried{e.Hash, &bundlepool.Outcome{Kind: bundlepool.Wait, Result: bundlepool.BundleResult{Slot: b.Slot, Failed: &why.Failure}}}
 }
 
 // inVain says why an attempt would find no room. A bundle may use less gas than it declares, and pay more than its tips. The first in
 // the queue always gets to show that, and the others while little is wasted.
 func (b *bundling) inVain(e *bundlepool.Entry) *outcome.Outcome {
-	if known, ok := b.waits[e.Hash]; ok {
-		return known.Unmet(b.books)
+	if known, ok := b.memory.waits[e.Hash]; ok {
+		return known.Unmet(b.draft.books)
 	}
-	most, least := b.declared(e)
-	if least.Outgrow(b.books) {
+	most, least := b.draft.declared(e)
+	if least.Outgrow(b.draft.books) {
 		return nil
 	}
-	if why := most.Unmet(b.books); why == nil || b.queue.chains[why.Chain] && !b.credit.Spares(e.Declared().Total()) {
+	if why := most.Unmet(b.draft.books); why == nil || b.queue.chains[why.Chain] && !b.credit.Spares(e.Declared().Total()) {
 		return why
 	}
-	return least.Unmet(b.books)
+	return least.Unmet(b.draft.books)
 }
 
 // chains are a bundle's, with those that its transactions have called when it had to wait.
 func (b *bundling) chains(e *bundlepool.Entry) []sequence.ChainID {
-	if w, ok := b.waits[e.Hash]; ok {
+	if w, ok := b.memory.waits[e.Hash]; ok {
 		return w.chains
 	}
 	return e.Bundle.Chains()
@@ -152,11 +153,11 @@ func (b *bundling) chains(e *bundlepool.Entry) []sequence.ChainID {
 func (b *bundling) open(e *bundlepool.Entry, chains []sequence.ChainID) bool {
 	open := true
 	for _, id := range chains {
-		if first, other := b.blocks[chains[0]], b.blocks[id]; first == nil || other == nil {
+		if first, other := b.draft.blocks[chains[0]], b.draft.blocks[id]; first == nil || other == nil {
 			open = false
 		} else if other.L1Origin != first.L1Origin {
 			why := outcome.New(outcome.NoChain, id, "not tried while chains %s and %s have different L1 origins: an L1 reorg could split it", first.Chain, id)
-			b.order.Waiting = append(b.order.Waiting, b.untried(e, why))
+			b.draft.order.Waiting = append(b.draft.order.Waiting, b.draft.untried(e, why))
 			return false
 		}
 	}

@@ -16,7 +16,6 @@ import (
 // them next to nothing: a bundle runs once to show its bill, and is judged by that afterwards.
 type queue struct {
 	members map[common.Hash]bool
-	heard   map[common.Hash]bool      // bidders that have had their turn
 	waiting []Tried                   // those of them that have not run
 	chains  map[sequence.ChainID]bool // on which one waits
 	senders map[sender]bool           // have a bundle that waits, for whatever reason
@@ -29,7 +28,7 @@ type sender struct {
 }
 
 func newQueue() queue {
-	return queue{members: map[common.Hash]bool{}, heard: map[common.Hash]bool{}, chains: map[sequence.ChainID]bool{}, senders: map[sender]bool{}, nonces: map[sender]uint64{}}
+	return queue{members: map[common.Hash]bool{}, chains: map[sequence.ChainID]bool{}, senders: map[sender]bool{}, nonces: map[sender]uint64{}}
 }
 
 // firstNonces yields the senders of a bundle, each with its first nonce.

@@ -53,6 +53,9 @@ func (a *Agreed) reportBundles(counts *Counts) {
 		others = others[:a.Subblock.Decrypted()]
 		tried = slices.Concat(a.Order.Waiting, a.Order.Bundles)
 	}
+	if a.Order != nil && a.Order.agreed != nil {
+		a.Order.agreed.Store(true)
+	}
 	for _, t := range tried {
 		err := a.Bundles.Done(t.Hash, *t.Outcome)
 		if errors.Is(err, bundlepool.ErrNotPending) { // it was cancelled, or could not run any more
@@ -89,7 +92,7 @@ func (a *Agreed) reportCarried() {
 	}
 }
 
-// earn gives the senders of the subblock's bundles credit for the gas that these have used.
+// earn gives the senders of the subblock's bundles credit for the gas that these have used, and wallets their tickets.
 func (a *Agreed) earn() {
 	if a.Credit == nil || a.Results == nil {
 		return
@@ -106,33 +109,48 @@ func (a *Agreed) earn() {
 			}
 		}
 		a.Credit.Earn(paid)
+		if home := a.Sessions[e.Bundle.Items[0].Chain]; home != nil && isWallets(e) {
+			a.Credit.Paid(walletOf(e), effectiveTip(e.Transactions[0], home.Header().BaseFee))
+		}
 	}
 }
 
-// subsidize counts what the subblock's bundles have cost its leader. Intents pay for themselves, and envelopes have their own limits.
+// subsidize counts what the subblock's bundles have cost its leader. Envelopes have their own limits.
 func (a *Agreed) subsidize() {
 	if a.Subsidy == nil || a.Results == nil {
 		return
 	}
+	session := func(id sequence.ChainID) engine.Session { return a.Sessions[id] }
 	for w := range sequence.Works(a.Subblock.Steps) {
-		own, _ := sequence.Own(w.Steps)
-		if w.First < a.Subblock.Decrypted() || w.Steps[0].Intent() != nil || !slices.ContainsFunc(own, func(st sequence.Step) bool { return st.Relay }) {
-			continue
+		if w.First >= a.Subblock.Decrypted() {
+			a.Subsidy.Count(a.Subblock.Slot, subsidized(w.Steps, a.Results[w.First:], session))
 		}
-		var work fees.Work
-		for i := range own {
-			work.Txs = append(work.Txs, a.priced(&own[i], a.Results[w.First+len(w.Steps)-len(own)+i])...)
-		}
-		a.Subsidy.Count(a.Subblock.Slot, fees.Price(&work, nil), a.Order != nil)
 	}
 }
 
+// subsidized is the bill by which every node draws on the budget, the leader too. So it has only what voters can see, which a
+// tip() on a called chain is not. It has no home for an intent, which pays for itself, and for work that costs the operator nothing.
+func subsidized(steps []sequence.Step, results [][]engine.TxResult, session func(sequence.ChainID) engine.Session) *fees.Bill {
+	if len(steps) == 0 || steps[0].Intent() != nil {
+		return new(fees.Bill)
+	}
+	own, _ := sequence.Own(steps)
+	if !slices.ContainsFunc(own, func(st sequence.Step) bool { return st.Relay }) {
+		return new(fees.Bill)
+	}
+	var work fees.Work
+	for i := len(steps) - len(own); i < len(steps); i++ {
+		work.Txs = append(work.Txs, priced(&steps[i], results[i], session(steps[i].Chain))...)
+	}
+	return fees.Price(&work, nil)
+}
+
 // priced returns the transactions of a step as a voter knows them.
-func (a *Agreed) priced(st *sequence.Step, results []engine.TxResult) (out []fees.Tx) {
-	if a.Sessions[st.Chain] == nil {
+func priced(st *sequence.Step, results []engine.TxResult, session engine.Session) (out []fees.Tx) {
+	if session == nil {
 		return nil
 	}
-	prices, role := fees.PricesOf(a.Sessions[st.Chain]), fees.Own
+	prices, role := fees.PricesOf(session), fees.Own
 	if st.Carrier {
 		role = fees.Carrier
 	} else if st.Relay {

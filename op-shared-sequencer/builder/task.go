@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/big"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -165,6 +166,8 @@ type Order struct {
 	// Times of the fills and of the first and last bundle; zero if there was none.
 	FillBegan, BundlesBegan, BundlesEnded time.Time
 	Fills                                 []Filled // ascending by chain
+
+	agreed *atomic.Bool // tells its builder so; may be nil
 }
 
 // Filled says when a chain's engine took transactions from its pool.

@@ -72,6 +72,16 @@ func (t *timing) isOver(u turn) bool {
 	return t.Clock.Now().After(u.began.Add(u.share)) && (!u.extends || !t.inOvertime(t.overtime))
 }
 
+// had is what a turn has had so far.
+func (t *timing) had(u turn, until time.Time) outcome.Time {
+	return outcome.Time{
+		OnlyOvertime: u.share == 0,
+		AfterOthers:  len(t.order.Steps) > 0,
+		AllOvertime:  u.first && t.Clock.Now().After(t.overtime),
+		BeganLate:    !u.began.Before(until),
+	}
+}
+
 // endTurn says whether it has taken overtime.
 func (t *timing) endTurn(u turn, ended time.Time) bool {
 	due := u.began.Add(u.share)

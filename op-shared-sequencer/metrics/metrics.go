@@ -139,7 +139,7 @@ func New(ids []sequence.ChainID) *Metrics {
 		bundlesRefused:   counters("bundles_refused_total", "Bundles that were not taken in. The reasons are the kinds of sharedseq_sendBundle's errors, and pool-full, sender-limit, cancelled and underpriced.", reasonLabel),
 		bundleEnds:       counters("bundle_transitions_total", "Times that bundles reached a state.", "state"),
 		subsidyFees:      counters("subsidy_fees_ether_total", "Fees that work with carriers or relay steps has paid on its home chain.", chainLabel),
-		subsidyCosts:     counters("subsidy_costs_ether_total", "What such work has cost the relayers of all leaders on all chains, less the router's tips, by its home chain.", chainLabel),
+		subsidyCosts:     counters("subsidy_costs_ether_total", "What such work has drawn from its home chain's budget: its cost to the relayers of all leaders, less the router's tips at home.", chainLabel),
 		syncExecuted:     counters("sync_executions_total", "Intents, and transactions that may call other chains, in agreed subblocks of any leader.", "kind"),
 		syncAttempts:     counters("sync_attempts_total", "Intents, and bundles with such transactions, that this operator ran for subblocks which it led: executed, failed, or put_off to a later slot.", "kind", "outcome"),
 		synced: f.NewHistogram(prometheus.HistogramOpts{Namespace: Namespace, Name: "ledger_sync_seconds",

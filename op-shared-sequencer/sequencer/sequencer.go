@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/big"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -289,6 +290,9 @@ func (s *Sequencer) AgreedHead(id sequence.ChainID) dryrun.Head { return s.slots
 func (s *Sequencer) Prices(id sequence.ChainID) (fees.Prices, bool) {
 	return s.slots.DryRuns.Prices(id)
 }
+
+// GoingTip is that of builder.Builder.
+func (s *Sequencer) GoingTip(home sequence.ChainID) *big.Int { return s.slots.Builder.GoingTip(home) }
 
 // FillLead is how long before a slot's timestamp this operator's next fill begins, if nothing is late. Slow seals do not count.
 func (s *Sequencer) FillLead() time.Duration {

@@ -267,3 +267,31 @@ func TestLeaderAloneSetsNoChainAside(t *testing.T) {
 		}
 	})
 }
+
+// Bundles that run for long and fail cost their senders nothing, and make every block late. The client is not to blame.
+func TestJunkSetsNoChainAside(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		a := w.a()
+		w.start()
+		w.run(6 * time.Second)
+		a.hung = true
+		a.engine.SetHook(func(_ context.Context, call string) error {
+			if call == "execute" {
+				time.Sleep(1500 * time.Millisecond)
+			}
+			return nil
+		})
+		aside := false
+		late := w.b().worstDelay(func() {
+			for i := range 40 {
+				w.bundle(w.now()+5, item(a, enginefake.Tx(accounts[1], a.id, 0, enginefake.Revert(fmt.Sprint(i)))))
+				w.run(500 * time.Millisecond)
+				aside = aside || w.aside(a)
+			}
+		})
+		require.False(t, aside)
+		require.Greater(t, late, lateBy)
+		a.suffer(nil)
+		w.run(10 * time.Second)
+	})
+}

@@ -17,11 +17,11 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// Cause names an outcome.
+// Cause names an outcome. The zero value is none.
 type Cause uint8
 
 const (
-	Included Cause = iota
+	Included Cause = iota + 1
 	Failed
 
 	// Work that waits with one of these loses its place in the queue.
@@ -42,6 +42,8 @@ type Outcome struct {
 	Cause Cause
 	bundlepool.Failure
 	Needs // what would end a wait
+	// SitsOut says that another try in this slot would run out of time too.
+	SitsOut bool
 }
 
 // New makes an outcome that blames no item.
@@ -136,10 +138,22 @@ type Terms struct {
 	Purse   *subsidy.Purse
 	// Tipped is what they have tipped in full blocks.
 	Tipped map[sequence.ChainID]Tip
+	// Stopped is why the work has not run to its end, nil if it has.
+	Stopped *Outcome
+	// Time says who is to blame if that was for lack of time.
+	Time Time
 }
 
-// Decide gives the outcome of work that has run to its end.
+// Decide gives the outcome of work that has run.
 func Decide(b *fees.Bill, t Terms) *Outcome {
+	if t.Stopped != nil {
+		o := *t.Stopped
+		o.Parts = b.Parts
+		if o.Cause == NoTime {
+			t.Time.blame(&o)
+		}
+		return &o
+	}
 	o := t.coversOperator(b)
 	if o == nil && t.Oversized {
 		o = New(Hindered, 0, "the subblock had no room left for the bundle")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/room"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -140,7 +141,7 @@ func TestDecide(t *testing.T) {
 				terms.Fee, terms.Account = big.NewInt(c.fee), nil
 			}
 			o := Decide(fees.Price(&fees.Work{Txs: c.txs}, terms.Books), terms)
-			require.Equal(t, c.want, o.Cause, o.Reason)
+			require.Equal(t, cmp.Or(c.want, Included), o.Cause, o.Reason)
 			require.Contains(t, o.Reason, c.why)
 			require.Equal(t, c.want >= NoRoom, o.Blameless, "work that waits for room keeps its place")
 			if c.want == NoRoom && c.why != "do not cover the tip" {
@@ -149,4 +150,27 @@ func TestDecide(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestBlameForTime(t *testing.T) {
+	type blame struct{ blameless, timeout, sitsOut bool }
+	for name, c := range map[string]struct {
+		had  Time
+		want blame
+	}{
+		"a fair share":                    {Time{Fair: true}, blame{timeout: true}},
+		"also after others":               {Time{Fair: true, AfterOthers: true}, blame{timeout: true}},
+		"less, after others":              {Time{AfterOthers: true}, blame{blameless: true}},
+		"less, by itself":                 {Time{}, blame{}},
+		"nothing has run":                 {Time{Unbegun: true}, blame{blameless: true}},
+		"what others left of overtime":    {Time{OnlyOvertime: true}, blame{blameless: true}},
+		"all the overtime":                {Time{AllOvertime: true}, blame{timeout: true, sitsOut: true}},
+		"all the overtime of a late slot": {Time{AllOvertime: true, BeganLate: true}, blame{sitsOut: true}},
+	} {
+		o := Decide(new(fees.Bill), Terms{Stopped: New(NoTime, chainA, "late"), Time: c.had})
+		require.Equal(t, c.want, blame{o.Blameless, o.Timeout, o.SitsOut}, name)
+		reverted := New(Failed, chainA, "reverted")
+		require.Equal(t, reverted, Decide(new(fees.Bill), Terms{Stopped: reverted, Time: c.had}), name)
+	}
+	require.NotEqual(t, bundlepool.Execute, new(Outcome).Report(1, nil).Kind, "an outcome that nobody has decided")
 }

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"slices"
 	"sync"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -87,8 +88,18 @@ func (p *Purse) Raise(b *fees.Bill) (least, enough *big.Int, _ error) {
 	return raise(4), raise(5), nil
 }
 
-// Draw takes a loss from a chain's budget.
-func (p *Purse) Draw(home sequence.ChainID, wei *big.Int) {
+// Draw takes a bill's loss from its home chain's budget, and returns how much that was. It is at most what the rule allows: so no
+// leader drains the budget cheaply, nor does work that has repaid the relayer where voters cannot see it.
+func (p *Purse) Draw(b *fees.Bill) *big.Int {
+	if b.Home == 0 || b.Loss.Sign() <= 0 {
+		return common.Big0
+	}
+	wei := slices.MinFunc([]*big.Int{b.Loss, p.Allows(b)}, (*big.Int).Cmp)
+	p.spend(b.Home, wei)
+	return wei
+}
+
+func (p *Purse) spend(home sequence.ChainID, wei *big.Int) {
 	if p.size != nil && wei.Sign() > 0 {
 		p.spent[home] = new(big.Int).Add(cmp.Or(p.spent[home], common.Big0), wei)
 	}
@@ -126,29 +137,36 @@ func (b *Budget) at(slot sequence.Slot) *Purse {
 	p := &Purse{size: b.purse.size, spent: map[sequence.ChainID]*big.Int{}}
 	for home, spent := range b.purse.spent {
 		refill := fees.For(uint64(max(slot, b.slot)-b.slot), p.size) // slots go back after an L1 reorg
-		p.Draw(home, refill.Sub(spent, refill.Div(refill, big.NewInt(held))))
+		p.spend(home, refill.Sub(spent, refill.Div(refill, big.NewInt(held))))
 	}
 	return p
 }
 
-// Count takes agreed work. Another leader's counts only as far as the rule allows, so that none drains the budget cheaply. This
-// operator's own counts in full: it may have been built before the subblock before it was counted.
-func (b *Budget) Count(slot sequence.Slot, bill *fees.Bill, own bool) {
+func (b *Budget) advance(slot sequence.Slot) {
+	if slot > b.slot {
+		b.purse, b.slot = *b.at(slot), slot
+	}
+}
+
+// Count takes agreed work, whoever has led.
+func (b *Budget) Count(slot sequence.Slot, bill *fees.Bill) {
 	if b == nil || bill.Home == 0 {
 		return
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if slot > b.slot {
-		b.purse, b.slot = *b.at(slot), slot
+	b.advance(slot)
+	b.counted(bill.Home, bill.Fees, b.purse.Draw(bill))
+}
+
+// SetFilled replaces this node's count of a chain's budget by the fraction that others have left.
+func (b *Budget) SetFilled(slot sequence.Slot, home sequence.ChainID, filled float64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.purse.size == nil {
+		return
 	}
-	loss := bill.Loss
-	if loss.Sign() < 0 {
-		loss = common.Big0
-	}
-	b.counted(bill.Home, bill.Fees, loss)
-	if most := b.purse.Allows(bill); !own && loss.Cmp(most) > 0 {
-		loss = most
-	}
-	b.purse.Draw(bill.Home, loss)
+	b.advance(slot)
+	spent := new(big.Float).SetInt(b.purse.size)
+	b.purse.spent[home], _ = spent.Mul(spent, big.NewFloat(1-filled)).Int(nil)
 }

@@ -32,7 +32,7 @@ func TestTheMultipleFallsAndRecovers(t *testing.T) {
 	b := newBudget()
 	allows := func(slot sequence.Slot) int64 { return b.At(slot).Allows(bill(1000, 0)).Int64() }
 	require.EqualValues(t, 64_000, allows(100))
-	b.Count(100, bill(1e16, 75e15), false)
+	b.Count(100, bill(1e16, 75e15))
 	require.InDelta(t, 16_000, allows(100), 1)
 	require.InDelta(t, 16_000, allows(50), 1, "after a reorg")
 	require.InDelta(t, 32_000, allows(100+900), 1)
@@ -43,11 +43,12 @@ func TestTheMultipleFallsAndRecovers(t *testing.T) {
 
 func TestNoLeaderDrainsItCheaply(t *testing.T) {
 	b := newBudget()
-	b.Count(1, bill(1000, params.Ether), false)
+	b.Count(1, bill(1000, params.Ether))
 	require.Greater(t, b.At(1).Filled(home), 0.999)
-	b.Count(1, bill(1000, params.Ether), true)
-	_, _, err := b.At(3600).Raise(bill(params.Ether, 1))
-	require.ErrorIs(t, err, ErrSpent, "what this operator has overdrawn is repaid")
+	b.Count(1, bill(params.Ether, params.Ether))
+	_, _, err := b.At(1).Raise(bill(params.Ether, 1))
+	require.ErrorIs(t, err, ErrSpent)
+	require.Positive(t, b.At(2).Filled(home), "no work overdraws it")
 }
 
 func TestLeastTipsKeepTheLossWithinTheBudget(t *testing.T) {
@@ -62,7 +63,7 @@ func TestLeastTipsKeepTheLossWithinTheBudget(t *testing.T) {
 		paid += least.Int64() * gas
 		require.GreaterOrEqual(t, purse.Allows(bill(paid, 0)).Int64(), loss)
 		require.True(t, least.Sign() == 0 || purse.Allows(bill(paid-gas, 0)).Int64() < loss && enough.Cmp(least) > 0)
-		b.Count(slot, bill(paid, loss), false)
+		b.Count(slot, bill(paid, loss))
 		lost += loss
 	}
 	require.LessOrEqual(t, lost, int64(2e17))
@@ -74,7 +75,7 @@ func TestRelayStepsHaveATenthForNothing(t *testing.T) {
 	relays.Carried = false
 	for range 2 {
 		require.Equal(t, relays.Loss, b.At(1).Allows(relays))
-		b.Count(1, relays, false)
+		b.Count(1, relays)
 	}
 	require.EqualValues(t, 64*92/100, b.At(1).Allows(relays).Int64())
 }

@@ -341,9 +341,12 @@ func TestChainsThatTakeNoBrackets(t *testing.T) {
 func TestWhoPaysForABracket(t *testing.T) {
 	w := newWorld(t)
 	l := w.newLeader()
+	var terms *sequence.Terms
 	run := func(tip uint64, steps ...step) bundlepool.Status {
 		tx := &types.DynamicFeeTx{To: &a.Address, Gas: 2_000_000, GasTipCap: wide(tip), GasFeeCap: wide(1e13), Data: call(a, byProxies(chainA, steps...)...).input()}
-		hash := must(l.pool.Add(bundleOf(sequence.BundleItem{Chain: sequence.ChainID(chainA), Transaction: w.sign(user, chainA, tx), Sync: true, MayRevert: true})))
+		bundle := bundleOf(sequence.BundleItem{Chain: sequence.ChainID(chainA), Transaction: w.sign(user, chainA, tx), Sync: true, MayRevert: true})
+		bundle.Terms = terms
+		hash := must(l.pool.Add(bundle))
 		l.agree(rollups...)
 		return l.status(hash)
 	}
@@ -358,7 +361,13 @@ func TestWhoPaysForABracket(t *testing.T) {
 	require.Equal(t, bundlepool.Executed, run(1, call(b, call(a)), read(c)).State)
 	require.Zero(t, spent())
 	require.Len(t, run(1, heavy, revert).Items, 1)
-	require.Greater(t, spent(), uint64(3_000_000), "a cheap receipt does not pay for a long search")
+	require.Zero(t, spent(), "a wallet's receipt pays for its search")
+
+	terms = &sequence.Terms{First: 1} // so it is no wallet's
+	require.Equal(t, bundlepool.Executed, run(1, call(b, call(a)), read(c)).State)
+	require.Zero(t, spent())
+	require.Len(t, run(1, heavy, revert).Items, 1)
+	require.Greater(t, spent(), uint64(3_000_000), "a bundle's cheap receipt does not pay for a long search")
 }
 
 func TestAdvanceBeyondTheRelayersBalance(t *testing.T) {

@@ -122,11 +122,11 @@ func TestTheGatewayNamesThePrice(t *testing.T) {
 		require.False(t, told, "the usual tip is enough while the budget is well filled")
 		runs(tx)
 	}
-	n.subsidy.Count(n.slot, &fees.Bill{Home: sequence.ChainID(chainA), Fees: common.Big0, Loss: wide(1e14)}, true)
+	n.subsidy.SetFilled(n.slot, sequence.ChainID(chainA), 0)
 	require.ErrorContains(t, n.send(n.proposed(heavy(2)).signed(chainA)), "more than the operators' budget for this chain has left")
 
 	n.subsidy = subsidy.New(1, func(sequence.ChainID, *big.Int, *big.Int) {})
-	n.subsidy.Count(n.slot, &fees.Bill{Home: sequence.ChainID(chainA), Fees: common.Big0, Loss: wide(0.04 * params.Ether)}, true)
+	n.subsidy.SetFilled(n.slot, sequence.ChainID(chainA), 0.04)
 	n.restart()
 	cheap := heavy(2).call()
 	cheap.GasTipCap, cheap.GasFeeCap = common.Big1, wide(params.GWei)
@@ -160,40 +160,6 @@ func TestAnAbortRunsAloneUnlessItInsists(t *testing.T) {
 	require.NoError(t, n.send(o.signed(chainA)))
 	require.Len(t, n.block().Steps, 1)
 	require.EqualValues(t, 1, n.receipt(o.signed(chainA)).Status)
-}
-
-// Whatever a bidder turns out to need, its search is paid for. What is known to be missing makes it wait, without a search.
-func TestEverySearchOfABidderIsPaid(t *testing.T) {
-	n, home := newNode(t, 0), sequence.ChainID(chainA)
-	add := func(o order, m *fees.Measure) *types.Transaction {
-		b := bundlepool.LoneBundle(home, must(o.signed(chainA).MarshalBinary()), n.slot+100)
-		if m != nil {
-			n.pool.Measured(b.Hash(), m)
-		}
-		must(n.pool.Add(b))
-		return o.signed(chainA)
-	}
-	for _, from := range wallets[100:130] {
-		add(order{from: from, to: catches, gas: 60_000, tip: common.Big1, insists: true}, nil)
-	}
-	n.block()
-	harmless := fees.Alone(fees.Measured{Gas: 50_000})
-	bid := func(i int, to common.Address, work uint64) order {
-		return order{from: wallets[i], to: to, work: work, gas: 400_000, tip: wide(params.GWei * uint64(i))}
-	}
-	unmeasured, honest, hidesChain := add(bid(9, counts, 0), nil), bid(1, counts, 0).signed(chainA), add(bid(2, counts, 0), harmless)
-	require.NoError(t, n.send(honest))
-	n.task.Blocks[1].NoTxPool = true
-	n.block()
-	require.Zero(t, n.receipt(hidesChain).Status)
-	require.Nil(t, n.receipt(honest), "it waits for chain B")
-
-	hidesWork := add(bid(3, works, 4_000_000), harmless)
-	n.block()
-	require.Zero(t, n.receipt(hidesWork).Status)
-	require.EqualValues(t, 1, n.receipt(honest).Status)
-	require.Less(t, n.receipt(hidesWork).TransactionIndex, n.receipt(honest).TransactionIndex, "by their tips")
-	require.Nil(t, n.receipt(unmeasured), "the first pass has no allowance left")
 }
 
 func TestNoFixedCountOfRemoteWrites(t *testing.T) {
