@@ -200,6 +200,10 @@ func (a *auditor) bundles(l *Leader, sub *sequence.Subblock, places []sequence.P
 			i++
 		}
 		l.Bundles++
+		if isWallets(run) {
+			i += len(run)
+			continue
+		}
 		hash := run[0].Bundle
 		runs[places[i]] = append(runs[places[i]], Tx{
 			// A bundle has no sender. With one of its own it is compared with all other bundles.
