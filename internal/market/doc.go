@@ -6,6 +6,8 @@
 //   - outcome: whether work that is priced is included, waits or has failed. No I/O.
 //   - budget: size limits of subblocks and slots, the leader's target size, and each chain's share of it.
 //   - credit: who may have unpaid work done.
+//   - walletqueue: which wallet's transaction a leader searches next, and who answers for a miss. No I/O.
+//   - quotes: the going tips and the budgets' levels, from operators to followers.
 //   - intake: the allowances for large requests and bundles.
 //   - throttle: the batcher's limits, from followers to leaders.
 //   - bundlegossip: how operators pass bundles on.

@@ -28,6 +28,7 @@ const (
 	Heartbeat
 	RelayedThrottle
 	Measure
+	Quotes
 
 	lastUnframed = Envelope
 )

@@ -62,6 +62,8 @@ type Config struct {
 	OnCancel func(data []byte) error
 	// OnEnvelope receives the encrypted bundles that peers send, as OnBundle does.
 	OnEnvelope func(data []byte) error
+	// Quoter has what an operator tells followers about its prices for wallets, and takes that at other nodes. Optional.
+	Quoter gossip.Quoter
 	// OnThrottle receives what a follower sends with SendThrottle. It must not block. An error ends the connection. Optional.
 	OnThrottle func(node string, data []byte) error
 	// Lane is the machine's. Optional for a set without encrypted bundles.

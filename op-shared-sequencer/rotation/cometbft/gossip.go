@@ -40,15 +40,16 @@ func CutRole(entry string) (role, rest string) { return gossip.CutRole(entry) }
 // rows returns the table of all kinds, in the order in which a peer that connects gets them.
 func (a *app) rows() []gossip.Row {
 	cfg := a.cfg
+	self := gossip.Self{
+		Node: a.keys.Node, Operator: a.keys.Operator, Greeting: a.keys.Greeting, Announcement: a.announcement,
+		State: func() (*operators.Set, uint64) { s := a.current(); return s.Set, s.Height },
+	}
 	return slices.Concat([]gossip.Row{
 		gossip.AnnouncementRow(a.announcement),
 		a.presence.Row(a.keys.Greeting, func() *operators.Set { return a.current().Set }, a.witness.Greeted),
 		gossip.DirectRow(a.direct),
-		a.presence.HeartbeatRow(gossip.Self{
-			Node: a.keys.Node, Operator: a.keys.Operator, Greeting: a.keys.Greeting, Announcement: a.announcement,
-			State: func() (*operators.Set, uint64) { s := a.current(); return s.Set, s.Height },
-		}, a.peers),
-	}, a.gossip.ThrottleRows(a.peers, cfg.OnThrottle), a.governance.Rows(), []gossip.Row{
+		a.presence.HeartbeatRow(self, a.peers),
+	}, a.gossip.ThrottleRows(a.peers, cfg.OnThrottle), a.presence.QuotesRows(self, cfg.Quoter), a.governance.Rows(), []gossip.Row{
 		a.certificates.Row(cfg.Gossip.Bytes),
 		a.witness.Row(),
 		{Kind: gossip.Shares, Inline: true, Flooded: true, Handle: gossip.Content(a.takeShares), Welcome: a.shares},

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ethereum/go-ethereum/common"
 	"github.com/stretchr/testify/require"
 )
 
@@ -15,12 +16,14 @@ func TestBehindSentries(t *testing.T) {
 	hidden, sentries, follower, joiner := c.ops[:2], c.ops[2:4], c.ops[4], c.ops[5]
 	follower.peers = c.from(sentries...).Peers
 	var throttles [2]inbox
+	var quoted [5]quoter
 	for i, o := range c.ops[:5] {
 		o.serves(trueLane)
 		serve := o.prepare
 		o.prepare = func(m *fakeMachine, cfg *Config) {
 			serve(m, cfg)
 			cfg.Timeouts.Propose = 2 * time.Second
+			cfg.Quoter = &quoted[i]
 			if i >= len(hidden) {
 				cfg.OperatorKey = nil
 				return
@@ -55,9 +58,21 @@ func TestBehindSentries(t *testing.T) {
 		require.Equal(t, []string{follower.keys.NodeID + "limits"}, throttles[i].all())
 	}
 
+	c.wait("both operators' quotes", func() bool { return len(slices.Compact(slices.Sorted(slices.Values(quoted[4].all())))) == 2 })
+
 	require.NoError(t, joiner.fetch(c.from(sentries...), hidden[0]), "sentries have their operators attest")
 
 	follower.machine.mu.Lock()
 	defer follower.machine.mu.Unlock()
 	c.wait("the follower to notice its lag", func() bool { return follower.rotation.Lag() > 2 })
+}
+
+// quoter notes whose quotes it gets.
+type quoter struct{ inbox }
+
+func (*quoter) Own() []byte { return []byte("quotes") }
+
+func (q *quoter) Take(operator common.Address, _ []byte) error {
+	_ = q.take(operator[:]) // operators repeat them
+	return nil
 }
