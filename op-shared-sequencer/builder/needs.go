@@ -32,11 +32,8 @@ func lackOfTime(tx *walletqueue.Tx, going *big.Int) *lack {
 	if going.Sign() == 0 || tx.Tip.Cmp(going) > 0 {
 		return &lack{passed: PassedTime}
 	}
-	return newLack(PassedTime, tx.Home, "the leader's time goes to higher tips: offer a tip of %d wei per gas", walletqueue.Outbid(going))
+	return newLack(PassedTime, tx.Home, "%s", walletqueue.HowToOutbid(going))
 }
-
-const howToEarnTicket = "strangers have used up the leader's time for searches that may end unpaid: " +
-	"while it waits, cancel it with a transfer to yourself, and then send it again"
 
 // needsCheck finds what a wallet's transaction lacks before its search. Its methods return nil if they find nothing.
 type needsCheck struct {
@@ -60,7 +57,7 @@ func (c *needsCheck) known(s *search) *lack {
 	case s.signed().GasFeeCapIntCmp(d.baseFee(s.Home)) < 0:
 		return newLack(PassedRoom, s.Home, "cannot be included: %v", core.ErrFeeCapTooLow)
 	case s.cover == walletqueue.Uncovered:
-		return newLack(PassedCredit, s.Home, howToEarnTicket)
+		return newLack(PassedCredit, s.Home, walletqueue.HowToEarnTicket)
 	case len(s.kept) > 0: // half a bundle has to be completed
 		return nil
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
@@ -33,6 +34,7 @@ type Lone struct {
 	State   State
 	Slot    sequence.Slot // of its execution
 	PutOff  bool          // this operator has tried it, and it has to wait
+	Untried bool          // it waits or has expired, and this node does not know why
 	Reason  string        // why it has ended
 	Measure *fees.Measure // may be nil
 }
@@ -204,6 +206,7 @@ func (p *Pool) loneOf(r *record) *Lone {
 	l := &Lone{
 		Tx: r.entry.Transactions[0], From: r.entry.Senders[0], State: r.state, Slot: r.slot, Measure: r.entry.measure,
 		PutOff: r.state == Pending && r.failure != nil, Reason: "it was " + string(r.state),
+		Untried: r.isUnexplained(),
 	}
 	if p.undecided(r) && r.state != Replaced {
 		l.State = Pending
@@ -212,6 +215,14 @@ func (p *Pool) loneOf(r *record) *Lone {
 		l.Reason = r.failure.Reason
 	}
 	return l
+}
+
+// isUnexplained says that no attempt and no chain has given a reason why a bundle waits, or has expired.
+func (r *record) isUnexplained() bool {
+	if r.failure == nil {
+		return r.state == Pending
+	}
+	return r.state == Expired && strings.HasSuffix(r.failure.Reason, "passed before it was executed")
 }
 
 // Outbids says whether a transaction pays enough to replace another, by op-geth's rule.

@@ -20,6 +20,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 type object = map[string]any
@@ -170,7 +171,9 @@ func TestWhatWaitsIsMeasuredLater(t *testing.T) {
 	w.set("eth_createAccessList", touchesWant)
 	require.NoError(t, w.send(tx))
 	require.Nil(t, w.pool.Pending(now)[0].Measure(), "the sequencer is busy")
-	w.locked(func() { w.answer = &synccall.Answer{Succeeded: true, Needs: fees.Alone(fees.Measured{})} })
+	bracket := fees.Alone(fees.Measured{})
+	bracket.Txs = make([]fees.Measured, sequence.BracketJoins+1)
+	w.locked(func() { w.answer = &synccall.Answer{Succeeded: true, Needs: bracket} })
 	wait.Until(t, func() bool { return w.pool.Pending(now)[0].Measure() != nil })
 }
 

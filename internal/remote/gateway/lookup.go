@@ -81,7 +81,7 @@ func (s *server) receipt(ctx context.Context, hash common.Hash) (json.RawMessage
 	if used, err := s.chain.Nonce(ctx, l.From, "latest"); err != nil || used > l.Tx.Nonce() {
 		return receipt, err
 	}
-	return nil, dropped(l)
+	return nil, dropped(s.explained(l))
 }
 
 func dropped(l *bundlepool.Lone) error {

@@ -59,14 +59,20 @@ func (s *server) sequence(ctx context.Context, tx *signed, t *trial) (placement,
 	if to == besideNeighbours && s.neighboursPooled(tx, from) {
 		return forClient, nil
 	}
-	needs, err := s.measure(ctx, tx, earlier)
+	m, err := s.measure(ctx, tx, earlier)
 	if err != nil {
 		return forClient, err
 	}
-	if needs != nil && len(needs.Txs) > 1 { // it has carriers
+	if m.found.Bracketed() {
 		to = toSequencer
 	}
-	return to.after(s.enqueue(ctx, tx, needs, to))
+	err = s.checkTip(m.found, tx.GasTipCap(), tx.GasFeeCap())
+	if err != nil && to == besideNeighbours { // it is plain, and the mempool has no going tip
+		return to.after(err)
+	} else if err != nil {
+		return forClient, err
+	}
+	return to.after(s.enqueue(ctx, tx, m.certain, to))
 }
 
 // after says where a transaction is, given the sequencer's answer.
@@ -100,8 +106,8 @@ func (s *server) enqueue(ctx context.Context, tx *signed, needs *fees.Measure, t
 		_, err = s.Sequencer.Send(b)
 		return client.ErrorCode(err) != client.CodeSenderLimit || to != toSequencer
 	})
-	if err == nil && needs == nil && s.MeasureAgain > 0 {
-		go s.measureLater(context.WithoutCancel(ctx), tx, b)
+	if err == nil && needs == nil {
+		s.measureLater(ctx, tx, b)
 	}
 	return err
 }
