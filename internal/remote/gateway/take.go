@@ -3,6 +3,8 @@ package gateway
 import (
 	"context"
 
+	"github.com/ethereum/go-ethereum/common"
+
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
@@ -72,7 +74,20 @@ func (s *server) sequence(ctx context.Context, tx *signed, t *trial) (placement,
 	} else if err != nil {
 		return forClient, err
 	}
-	return to.after(s.enqueue(ctx, tx, m.certain, to))
+	err = s.enqueue(ctx, tx, m.certain, to)
+	if err == nil && verdictOf(t.evidence) == plain && from.pooled[tx.Nonce()] != nil {
+		s.replaceInMempool(ctx, tx)
+	}
+	return to.after(err)
+}
+
+// replaceInMempool is for a plain transaction that replaces one in each pool. It may expire at the sequencer, and the one in the
+// mempool would then run.
+func (s *server) replaceInMempool(ctx context.Context, tx *signed) {
+	var hash common.Hash
+	if err := s.chain.Ask(ctx, &hash, "eth_sendRawTransaction", tx.raw); transient(err) { // the client refuses one that has run
+		s.Log.Warn("A replacement has reached the sequencer, but not the mempool", "chain", s.chain.ID, "tx", tx.Hash(), "err", err)
+	}
 }
 
 // after says where a transaction is, given the sequencer's answer.
@@ -89,10 +104,10 @@ func (to route) after(refusal error) (placement, error) {
 
 // neighboursPooled says whether a transaction follows or replaces one in the mempool.
 func (s *server) neighboursPooled(tx *signed, from sender) bool {
-	if s.Pool.LoneByNonce(s.chain.ID, tx.from, tx.Nonce()-1).Live() {
-		return false
+	if from.pooled[tx.Nonce()] != nil { // only there does a replacement last
+		return true
 	}
-	return from.pooled[tx.Nonce()] != nil || from.pooled[tx.Nonce()-1] != nil
+	return from.pooled[tx.Nonce()-1] != nil && !s.Pool.LoneByNonce(s.chain.ID, tx.from, tx.Nonce()-1).Live()
 }
 
 // enqueue makes a bundle of a transaction. One that has no other way waits for a place among its sender's.
