@@ -31,6 +31,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/quotes"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/subsidy"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/calltree"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/gateway"
@@ -65,6 +66,8 @@ type node struct {
 	subsidy *subsidy.Budget
 	lost    *big.Int // by the relayer, as voters count it
 	behind  atomic.Bool
+	busy    atomic.Bool // the sequencer measures no transaction
+	megagas uint64      // that the leader runs in a second
 	reorgs  byte
 	records records
 
@@ -74,6 +77,8 @@ type node struct {
 	runner  *dryrun.Runner
 	api     *rpc.API
 	gateway *ethclient.Client
+	served  *gateway.Gateway
+	quotes  *quotes.Board
 
 	slot   sequence.Slot
 	task   builder.Task
@@ -110,13 +115,16 @@ func (p *watchedPool) LoneByHash(chain sequence.ChainID, hash common.Hash) *bund
 	return p.Pool.LoneByHash(chain, hash)
 }
 
-// timed is a session that runs 40,000 gas a millisecond.
+// timed is a session that moves the clock by the gas that it runs.
 type timed struct {
 	engine.Session
-	clock leaping
+	clock   leaping
+	megagas uint64
 }
 
-func (s timed) took(gas uint64) { s.clock.AdvanceTime(100*time.Microsecond + time.Duration(gas*25)) }
+func (s timed) took(gas uint64) {
+	s.clock.AdvanceTime(100*time.Microsecond + time.Duration(gas*1000/s.megagas))
+}
 
 func (s timed) Probe(ctx context.Context, call engine.Call) (engine.Probed, error) {
 	run, err := engine.Probe(ctx, s.Session, call)
@@ -206,7 +214,7 @@ var wallets = enginetest.Accounts(400)[len(accounts):]
 const l1BaseFee, l1Scalar, operatorScalar, operatorConstant = params.GWei, 1e6, 3, 7000
 
 func newNode(t *testing.T, dailyEther float64) *node {
-	n := &node{t: t, ctx: context.Background(), rollups: map[uint64]*rollup{}, lost: new(big.Int), records: records{}}
+	n := &node{t: t, ctx: context.Background(), rollups: map[uint64]*rollup{}, lost: new(big.Int), records: records{}, megagas: 40}
 	n.clock = leaping{clock.NewDeterministicClock(time.Unix(int64(enginetest.GenesisTime), 0))}
 	n.subsidy = subsidy.New(dailyEther, func(_ sequence.ChainID, _, loss *big.Int) { n.lost.Add(n.lost, loss) })
 	deps, cfg := map[eth.ChainID]*depset.StaticConfigDependency{}, executor.Config{History: noHistory{}}
@@ -314,14 +322,16 @@ func (n *node) restart() {
 	}
 	trees := calltree.NewReader(traced, n.records, n.clock.Now, quiet)
 	n.api = must(rpc.NewAPI(rpc.Config{Execution: trees.Execution, SlotSeconds: 1, SimulationTime: time.Hour, Credit: cfg.Credit, Now: n.clock.Now}, pool, gateway.Simulator{Core: simulating{n.runner}}, nil, nil, nil))
+	n.quotes = n.quotesOf(n.leader)
 	gateways := must(gateway.New(gateway.Config{
 		Clients:   map[sequence.ChainID]*gateway.Client{home: client, there.ID: must(gateway.Dial(there.wires.public))},
-		Sequencer: n.api, Pool: pool, Tips: n.runner.Tips, Prices: n.runner.Prices, Subsidy: n.subsidy,
+		Sequencer: sometimesBusy{n.api, &n.busy}, GoingTip: n.quotes.GoingTip, Pool: pool, Tips: n.runner.Tips, Prices: n.runner.Prices, Subsidy: n.subsidy,
 		FeeCap: 1, ListTime: time.Hour, Clock: n.clock, Log: quiet, SignalRetries: true, Head: n.runner.Head,
 		Engines: map[sequence.ChainID]engine.Engine{home: n.rollups[chainA].watched.Engine, there.ID: there.watched.Engine},
 		Rollups: map[sequence.ChainID]*oprollup.Config{home: n.rollups[chainA].Rollup, there.ID: there.Rollup}, Rules: stock.ChainConfig,
 		Behind: func() string { return map[bool]string{true: "it is behind the set"}[n.behind.Load()] },
 	}))
+	n.served = gateways
 	n.t.Cleanup(gateways.Stop)
 	server := httptest.NewServer(gateways.Under(n.api))
 	n.t.Cleanup(server.Close)
@@ -356,7 +366,7 @@ func (n *node) open() {
 		if !r.watched.Aside() { // as in slots.Env.Beside
 			state.Blocks[r.ID] = dryrun.Block{Chain: r.watched, Parent: r.head.ID(), Attributes: attrs, Share: 50}
 		}
-		n.task.Blocks = append(n.task.Blocks, &builder.Block{Chain: r.ID, Session: timed{r.session, n.clock}, Synchronous: id != single})
+		n.task.Blocks = append(n.task.Blocks, &builder.Block{Chain: r.ID, Session: timed{r.session, n.clock, n.megagas}, Synchronous: id != single})
 	}
 	n.task.Check = n.exec.Begin(n.slot, parents)
 	n.pool.Advance(n.slot)
