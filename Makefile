@@ -121,7 +121,7 @@ bin/testrun: upstream
 	@$(GO) build -o $@ ./ops/testrun
 
 STAGES := $(addprefix test-,contracts unit alerts op-geth sdk gateway apps clients system statuspage site compose install)
-.PHONY: $(STAGES) test-mixed test-reth test-upstream fuzz-smoke
+.PHONY: $(STAGES) test-mixed test-mutations test-reth test-upstream fuzz-smoke
 $(STAGES): test-%: bin/testrun
 	@bin/testrun $(ARGS) $*
 test-contracts: ## forge tests of our contracts
@@ -139,6 +139,8 @@ test-compose: ## a devnet in containers, up, checked and down
 test-install: ## install, upgrade from the last release (or PREVIOUS=<release or commit>) and remove the package on plain Debian
 test-mixed: bin/testrun ## operators of the last release (or PREVIOUS=<release or commit>) and of this commit in one set
 	@bin/testrun $(ARGS) system/TestMixedVersions
+test-mutations: upstream contracts ## the search among strangers fails without each defence of the wallets' queue (ARGS=<names>)
+	@$(GO) run ./ops/mutations $(ARGS)
 test-reth: bin/testrun ## the engines' conformance suite, and system tests of unpatched clients, on your op-reth (RETH=<path>)
 	@bin/testrun -reth "$(or $(RETH),$(error make test-reth: expected RETH=<path of an op-reth>))" $(ARGS) $(ONLY)
 fuzz-smoke: bin/testrun ## a few inputs to each fuzz target, every decoder's among them
@@ -252,7 +254,7 @@ bench-latency: contracts bin/devnet ## what users of four operators wait for, fr
 	bin/devnet latency $(ARGS)
 
 .PHONY: bench-abuse
-bench-abuse: contracts bin/devnet ## what paying users wait for beside 200 strangers who pay nothing: build/reports/abuse.json
+bench-abuse: contracts bin/devnet ## what new and returning users wait for beside the junk of 200 strangers: build/reports/abuse.json
 	bin/devnet abuse $(ARGS)
 
 .PHONY: bench-disk
