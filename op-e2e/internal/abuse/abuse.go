@@ -14,9 +14,11 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/params"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/slowness"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
@@ -26,6 +28,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/report"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
 
 const (
@@ -48,13 +51,15 @@ type Config struct {
 
 type bench struct {
 	Config
-	d                 *devnet.Devnet
-	seen              *recorder.Recorder
-	operators         []*rpc.Client
-	chain, other      uint64
-	plain, encrypting []devnet.Account
-	strangers         []devnet.Account
-	burner            common.Address
+	d                        *devnet.Devnet
+	seen                     *recorder.Recorder
+	operators                []*rpc.Client
+	chain, other             uint64
+	plain, encrypting        []devnet.Account
+	strangers                []devnet.Account
+	returning                []devnet.Account  // wallets that have paid before
+	gateway                  *ethclient.Client // of the wallets
+	burner, spinner, catcher common.Address
 }
 
 // Run starts a devnet, and measures without abuse and then with each.
@@ -64,6 +69,9 @@ func Run(ctx context.Context, cfg Config) (rep *Report, err error) {
 		return nil, err
 	}
 	cfg.Devnet.Encrypted = true
+	if cfg.Devnet.Operators > 1 {
+		cfg.Devnet.Followers = 1
+	}
 	tuned, daily := cfg.Devnet.Sequencer, config.DefaultSharedSequencer().RelayBudget
 	cfg.Devnet.Sequencer = func(s *config.SharedSequencer) {
 		if s.RelayBudget = daily; tuned != nil {
@@ -85,6 +93,7 @@ func (b *bench) run(ctx context.Context, chosen []abuse, daily float64) (*Report
 		return nil, err
 	}
 	rep := &Report{Operators: len(b.operators), Strangers: strangers, Seconds: int(b.Each.Seconds()), CPUs: runtime.NumCPU()}
+	rep.Followers, rep.Engines, rep.BlockTime = len(b.d.Followers()), string(b.Devnet.Engines), b.Devnet.L2BlockTime
 	began := time.Now()
 	had, err := b.relayersEther(ctx)
 	if err != nil {
@@ -129,7 +138,7 @@ func (b *bench) prepare(ctx context.Context) (err error) {
 		}
 		b.operators = append(b.operators, c)
 	}
-	if err := b.deployBurner(ctx, devnet.MustUser(0)); err != nil {
+	if err := b.deployContracts(ctx); err != nil {
 		return err
 	}
 	all, err := b.funded(ctx, strangers+2*payers)
@@ -137,7 +146,7 @@ func (b *bench) prepare(ctx context.Context) (err error) {
 		return err
 	}
 	b.plain, b.encrypting, b.strangers = all[:payers], all[payers:2*payers], all[2*payers:]
-	return nil
+	return b.prepareWallets(ctx)
 }
 
 // funded returns new accounts with ten ether each.
@@ -163,7 +172,11 @@ func (b *bench) measure(ctx context.Context, a abuse) (Row, error) {
 	if err != nil {
 		return Row{}, err
 	}
-	if err := errors.Join(b.d.AwaitOnTime(ctx), b.seen.Settle(ctx)); err != nil {
+	newWallets, err := b.funded(ctx, b.walletsOfAKind())
+	if err != nil {
+		return Row{}, err
+	}
+	if err := errors.Join(b.awaitFunds(ctx, newWallets), b.d.AwaitOnTime(ctx), b.seen.Settle(ctx)); err != nil {
 		return Row{}, err
 	}
 	cfg := workload.Config{Nodes: recorder.Nodes(b.d), Steady: true, Poll: poll, Log: b.Devnet.Log}
@@ -183,6 +196,11 @@ func (b *bench) measure(ctx context.Context, a abuse) (Row, error) {
 		ages = append(ages, time.Since(time.Unix(int64(b.seen.Heads().Latest(0, b.chain).Time), 0)))
 		return nil
 	}}}
+	fresh := &walletUsers{bench: b, accounts: newWallets}
+	returning := &walletUsers{bench: b, accounts: b.returning[:len(newWallets)]}
+	optedOut := &walletUsers{bench: b, accounts: b.returning[len(newWallets):], optOut: true}
+	var setAside bool
+	flows = append(flows, fresh.flow(), returning.flow(), optedOut.flow(), b.watchSlowChains(&setAside))
 	if a.do != nil {
 		flows = append(flows, generator.Flow{Open: true, Every: b.Each / strangers, Count: strangers, Send: func(ctx context.Context, i int) error {
 			return a.do(ctx, stranger{b, b.strangers[i], b.operators[i%len(b.operators)], uint64(end.Unix()) + lingers})
@@ -199,8 +217,24 @@ func (b *bench) measure(ctx context.Context, a abuse) (Row, error) {
 		Abuse: a.name, Plain: waits(requests, history.Transfers, b.plain), Encrypted: waits(requests, history.Encrypted, b.encrypting),
 		Simulated: waits(requests, history.Simulation, b.plain), Newcomer: waits(requests, history.Transfers, newcomers),
 		Remote: waits(requests, history.Remote, newcomers), Transaction: waits(requests, history.Transaction, newcomers),
-		HeadAge: Waits{Spread: report.SpreadOf(ages), Samples: len(ages)},
+		HeadAge:   Waits{Spread: report.SpreadOf(ages), Samples: len(ages)},
+		NewWallet: fresh.waits(), Returning: returning.waits(), OptedOut: optedOut.waits(), SetAside: setAside,
 	}, b.seen.Judge(ctx, requests)
+}
+
+// watchSlowChains notes whether an operator sets a chain aside. That lasts for longer than it takes to ask all.
+func (b *bench) watchSlowChains(setAside *bool) generator.Flow {
+	every := slowness.FirstHold / time.Duration(len(b.operators)+1)
+	return generator.Flow{Every: every, Count: len(b.operators) + int(b.Each/every), Send: func(ctx context.Context, i int) error {
+		status, err := b.d.Operators()[i%len(b.operators)].Status(ctx)
+		if err != nil {
+			return err
+		}
+		for _, t := range status.Troubles {
+			*setAside = *setAside || t.Kind == string(trouble.SlowChain)
+		}
+		return nil
+	}}
 }
 
 // waits are from sending until the operator's confirmation, for some senders' requests of a kind. A refusal is a result.

@@ -11,11 +11,14 @@ import (
 
 // Report has a row for each abuse. The first is without one.
 type Report struct {
-	Operators int   `json:"operators"`
-	Strangers int   `json:"strangers"`
-	Seconds   int   `json:"seconds"` // of each row
-	CPUs      int   `json:"cpus"`
-	Rows      []Row `json:"rows"`
+	Operators int    `json:"operators"`
+	Followers int    `json:"followers"`
+	Engines   string `json:"engines"`
+	BlockTime uint64 `json:"blockTime"` // in seconds
+	Strangers int    `json:"strangers"`
+	Seconds   int    `json:"seconds"` // of each row
+	CPUs      int    `json:"cpus"`
+	Rows      []Row  `json:"rows"`
 	// Loss is the relayer's over all rows, and Budget what the default allows in that time, in ether.
 	Loss   float64 `json:"loss"`
 	Budget float64 `json:"budget"`
@@ -31,13 +34,21 @@ type Row struct {
 	Remote      Waits  `json:"remote"`      // its first remote call
 	Transaction Waits  `json:"transaction"` // or plain transaction
 	HeadAge     Waits  `json:"headAge"`     // up to a block time is on time
+
+	// Remote writes at one gateway, which in a set is a follower's.
+	NewWallet Waits `json:"newWallet"`
+	Returning Waits `json:"returning"` // of wallets that have paid before
+	OptedOut  Waits `json:"optedOut"`  // the same, which opt out of running alone
+	// SetAside says that an operator has set a chain aside as slow.
+	SetAside bool `json:"setAside"`
 }
 
 // Waits are in milliseconds.
 type Waits struct {
 	report.Spread
 	Samples int `json:"samples"`
-	Lost    int `json:"lost"` // refused, failed or expired
+	Lost    int `json:"lost"`           // refused, failed or expired
+	Told    int `json:"told,omitempty"` // refusals that have named a tip, which the user has then paid
 }
 
 func (w Waits) beside(quiet Waits) string {
@@ -48,8 +59,20 @@ func (w Waits) beside(quiet Waits) string {
 	return text
 }
 
-// Failed names the abuses during which an honest sender lost a bundle, or got none through. Times depend on the machine, and
-// are not judged.
+func (w Waits) inBlocks(seconds uint64) string {
+	block := float64(1000 * seconds)
+	text := fmt.Sprintf("%.1f / %.1f", w.P50/block, w.P99/block)
+	if w.Told > 0 {
+		text += fmt.Sprintf(", %d told a tip", w.Told)
+	}
+	if w.Lost > 0 {
+		text += fmt.Sprintf(", %d of %d lost", w.Lost, w.Lost+w.Samples)
+	}
+	return text
+}
+
+// Failed names the abuses during which an honest sender lost a bundle, got none through, or a chain was set aside. Times
+// depend on the machine, and are not judged.
 func (r *Report) Failed() string {
 	var why []string
 	for _, row := range r.Rows {
@@ -63,6 +86,12 @@ func (r *Report) Failed() string {
 		judge("bundles of newcomers", row.Newcomer)
 		judge("remote calls of newcomers", row.Remote)
 		judge("plain transactions", row.Transaction)
+		judge("remote writes of new wallets", row.NewWallet)
+		judge("remote writes of returning wallets", row.Returning)
+		judge("remote writes that opt out", row.OptedOut)
+		if row.SetAside {
+			why = append(why, row.Abuse+": a chain was set aside as slow")
+		}
 	}
 	if r.Loss > r.Budget {
 		why = append(why, fmt.Sprintf("the relayer has lost %g ether: expected at most its budget of %g", r.Loss, r.Budget))
@@ -80,6 +109,12 @@ func (r *Report) Print(out io.Writer) error {
 		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", row.Abuse, row.Plain.beside(quiet.Plain), row.Encrypted.beside(quiet.Encrypted),
 			row.Simulated.beside(quiet.Simulated), row.Newcomer.beside(quiet.Newcomer), row.Remote.beside(quiet.Remote),
 			row.Transaction.beside(quiet.Transaction), row.HeadAge.beside(quiet.HeadAge))
+	}
+	fmt.Fprintf(t, "\nWallets' remote writes until their receipts (engines: %s, followers: %d). Median / p99, in blocks of %d s:\n", r.Engines, r.Followers, r.BlockTime)
+	fmt.Fprintln(t, "abuse\tnew user\treturning user\treturning, opted out\tchain set aside")
+	for _, row := range r.Rows {
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%t\n", row.Abuse,
+			row.NewWallet.inBlocks(r.BlockTime), row.Returning.inBlocks(r.BlockTime), row.OptedOut.inBlocks(r.BlockTime), row.SetAside)
 	}
 	fmt.Fprintf(t, "The relayer has lost %.4f ether, of a budget of %.4f.\n", r.Loss, r.Budget)
 	return t.Flush()

@@ -8,8 +8,10 @@ import (
 
 func TestLostBundlesFail(t *testing.T) {
 	fine := Waits{Samples: 9}
-	r := Report{Rows: []Row{{Abuse: "nothing", Plain: fine, Encrypted: fine, Newcomer: fine, Remote: fine, Transaction: fine}}}
+	r := Report{Rows: []Row{{Abuse: "nothing", Plain: fine, Encrypted: fine, Newcomer: fine, Remote: fine, Transaction: fine, NewWallet: fine, Returning: fine, OptedOut: fine}}}
 	require.Empty(t, r.Failed())
+	r.Rows[0].SetAside = true
+	require.Contains(t, r.Failed(), "nothing: a chain was set aside")
 	r.Loss = 1
 	require.Contains(t, r.Failed(), "has lost 1 ether")
 

@@ -20,11 +20,15 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 )
 
 // lingers is for how many seconds after an abuse its bundles are valid.
 const lingers = 3
+
+// usualTip is that of devnet.Tx, in wei.
+const usualTip = 1_000_000
 
 // abuse is what each stranger does once. That an operator refuses it is no error.
 type abuse struct {
@@ -50,6 +54,17 @@ var abuses = []abuse{
 		})
 	}},
 	{"batches of bad calls", badCalls},
+	{"remote opt-outs", func(ctx context.Context, s stranger) error {
+		tx := s.abortingCall(10 * params.GWei)
+		tx.AccessList = optOut
+		return s.asWallet(ctx, tx)
+	}},
+	{"remote bids behind gaps", func(ctx context.Context, s stranger) error {
+		tx := s.abortingCall(10 * params.GWei)
+		tx.Nonce = 2
+		return s.asWallet(ctx, tx)
+	}},
+	{"remote aborts that outbid", func(ctx context.Context, s stranger) error { return s.asWallet(ctx, s.abortingCall(usualTip+1)) }},
 	{"remote junk", remoteJunk},
 	{"unpaid relays", func(ctx context.Context, s stranger) error {
 		send := devnet.SendETH(s.chain, 0, s.Address, s.other, common.Big1)
@@ -153,12 +168,41 @@ func remoteJunk(ctx context.Context, s stranger) (err error) {
 	return nil
 }
 
-// deployBurner makes the contract that remoteJunk calls. It gives BLAKE2 a bad input, which takes all the gas of that call.
-func (b *bench) deployBurner(ctx context.Context, from devnet.Account) error {
-	code := program.New().Op(vm.CALLDATASIZE).Push(5).Op(vm.JUMPI, vm.INVALID, vm.JUMPDEST).
-		Op(vm.PUSH0, vm.PUSH0, vm.PUSH0, vm.PUSH0).Push(9).Op(vm.PUSH0, vm.CALLDATALOAD, vm.STATICCALL)
-	creation, factory := program.New().ReturnViaCodeCopy(code.Bytes()).Bytes(), predeploys.DeterministicDeploymentProxyAddr
-	b.burner = crypto.CreateAddress2(factory, common.Hash{}, crypto.Keccak256(creation))
-	_, err := b.d.Transact(ctx, from, devnet.Tx{Chain: b.other, To: factory, Data: append(make([]byte, common.HashLength), creation...)})
+// abortingCall computes on the other chain until its gas is gone, and succeeds alone.
+func (s stranger) abortingCall(tip int64) devnet.Tx {
+	tx := devnet.There(s.chain, devnet.Tx{Chain: s.other, To: s.spinner})
+	tx.To, tx.Tip = s.catcher, big.NewInt(tip)
+	return tx
+}
+
+// asWallet sends a transaction into the wallets' queue, past any gateway. Its nonce counts from the stranger's next.
+func (s stranger) asWallet(ctx context.Context, tx devnet.Tx) error {
+	next, err := s.d.Operators()[0].Client(s.chain).NonceAt(ctx, s.Address, nil)
+	if err != nil {
+		return err
+	}
+	tx.Nonce += next
+	raw := must.Get(must.Get(s.Sign(tx)).MarshalBinary())
+	item := rpc.ItemArgs{ChainID: (*hexutil.Uint64)(&s.chain), Tx: raw, Sync: true, MayRevert: true}
+	_, _ = s.operator.SendBundle(ctx, rpc.BundleArgs{Items: []rpc.ItemArgs{item}, ExpirySlot: (*hexutil.Uint64)(&s.expiry)})
+	return nil
+}
+
+// deployContracts makes those that remote junk calls.
+func (b *bench) deployContracts(ctx context.Context) (err error) {
+	deploy := func(chain uint64, code *program.Program) common.Address {
+		creation, factory := program.New().ReturnViaCodeCopy(code.Bytes()).Bytes(), predeploys.DeterministicDeploymentProxyAddr
+		if err == nil {
+			_, err = b.d.Transact(ctx, devnet.MustUser(1), devnet.Tx{Chain: chain, To: factory, Data: append(make([]byte, common.HashLength), creation...)})
+		}
+		return crypto.CreateAddress2(factory, common.Hash{}, crypto.Keccak256(creation))
+	}
+	// The burner gives BLAKE2 a bad input, which takes all the gas of that call.
+	b.burner = deploy(b.other, program.New().Op(vm.CALLDATASIZE).Push(5).Op(vm.JUMPI, vm.INVALID, vm.JUMPDEST).
+		Op(vm.PUSH0, vm.PUSH0, vm.PUSH0, vm.PUSH0).Push(9).Op(vm.PUSH0, vm.CALLDATALOAD, vm.STATICCALL))
+	b.spinner = deploy(b.other, program.New().Op(vm.JUMPDEST, vm.PUSH0, vm.JUMP))
+	// The catcher passes its input to the router, and ignores a failure.
+	b.catcher = deploy(b.chain, program.New().Op(vm.CALLDATASIZE, vm.PUSH0, vm.PUSH0, vm.CALLDATACOPY).
+		Op(vm.PUSH0, vm.PUSH0, vm.CALLDATASIZE, vm.PUSH0, vm.PUSH0).Push(intent.RouterV2).Op(vm.GAS, vm.CALL))
 	return err
 }
