@@ -89,6 +89,29 @@ func (miner *Miner) NewTrial(t Trial) (*TrialRun, error) {
 	return r, nil
 }
 
+// RunOn runs the trial on states that open makes. A block that has begun may end before the transaction arrives. So one that stays
+// clear in it is also tried at the time of the block after: a contract may make its call only once in a block.
+func (r *TrialRun) RunOn(ctx context.Context, agreed AgreedState, open func() (*state.StateDB, error)) (Tried, error) {
+	runIn := func(header *types.Header) (Tried, error) {
+		db, err := open()
+		if err != nil {
+			return Tried{}, err
+		}
+		return r.Run(ctx, header, db)
+	}
+	tried, err := runIn(agreed.Next)
+	mayChange := agreed.Published != nil && tried.Ran && !tried.Reaches
+	if err != nil || !mayChange || r.trial.Unsigned {
+		return tried, err
+	}
+	after := *agreed.Next
+	after.Number = new(big.Int).Add(after.Number, common.Big1)
+	after.Time += r.trial.BlockTime
+	later, err := runIn(&after)
+	tried.Reaches = later.Reaches
+	return tried, err
+}
+
 // Run runs the trial in a block with this header, on a state that is of no use afterwards.
 func (r *TrialRun) Run(ctx context.Context, header *types.Header, db *state.StateDB) (Tried, error) {
 	tx, from := r.Tx, r.trial.From

@@ -53,11 +53,7 @@ func (api *SessionAPI) PoolOffer(ctx context.Context, t miner.Trial, submit bool
 	if err != nil {
 		return nil, err
 	}
-	db, err := agreed.Open()
-	if err != nil {
-		return nil, err
-	}
-	tried, err := run.Run(ctx, agreed.Next, db)
+	tried, err := run.RunOn(ctx, agreed, agreed.Open)
 	if err != nil {
 		return nil, err
 	}

@@ -109,11 +109,7 @@ func (f *front) run(ctx context.Context, t miner.Trial) (tried miner.Tried, nonc
 	if err != nil {
 		return tried, 0, err
 	}
-	db, err := f.open(ctx, agreed)
-	if err != nil {
-		return tried, 0, err
-	}
-	tried, err = trial.Run(ctx, agreed.Next, db)
+	tried, err = trial.RunOn(ctx, agreed, func() (*state.StateDB, error) { return f.open(ctx, agreed) })
 	return tried, trial.Tx.Nonce(), err
 }
 
