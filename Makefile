@@ -130,7 +130,7 @@ test-alerts: ## test the alerts with promtool
 test-op-geth: ## our tests of the patched op-geth, and upstream's of tries and pathdb
 test-sdk: ## tests of the TypeScript SDK, with a real devnet
 test-gateway: ## cast, forge, ethers, viem in Chromium, a Safe and an EntryPoint call another rollup
-test-apps: ## Alto, Uniswap's V4Quoter, wagmi and Ponder use another rollup, and a developer debugs
+test-apps: ## Alto, Uniswap's V4Quoter, wagmi, Ponder and Subsquid use another rollup, and a developer debugs
 test-clients: ## Go and TypeScript programs outside of the checkout, also of earlier releases, install and send bundles
 test-system: ## system tests: real L1, engines, contracts and op-supernode verification
 test-statuspage: ## the status page in Chromium, on a devnet of four operators (UPDATE_SCREENSHOT=1 writes docs/images)

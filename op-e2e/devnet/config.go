@@ -139,6 +139,8 @@ type Config struct {
 	StatusPage bool
 	// ABIs are the build folders with which that page decodes calls.
 	ABIs []string
+	// GatewayClients are local ports, by chain, which the first operator's gateways ask in place of its clients.
+	GatewayClients map[uint64]int
 	// Streams has every operator serve the Subblocks streams.
 	Streams bool
 

@@ -82,7 +82,7 @@ type operatorPlan struct {
 	Peers     []string       `json:"consensusPeers,omitempty"`
 	Prover    *int           `json:"prover,omitempty"` // the user that pays for its evidence
 	Follower  bool           `json:"follower,omitempty"`
-	Mempools  map[uint64]int `json:"mempools,omitempty"` // an operator's clients, for a follower's gateway: its own forward nothing
+	Mempools  map[uint64]int `json:"mempools,omitempty"` // the gateway's clients, if not its own: a follower's forward nothing
 	Keyless   bool           `json:"keyless,omitempty"`  // an operator that leaves the chains' keys to followers
 
 	ConfDepth uint64        `json:"confDepth"`
@@ -143,6 +143,9 @@ func (d *Devnet) plans() ([]*operatorPlan, error) {
 		}
 		p.Node, p.RPC, p.Status, p.Engine = d.cfg.Ports.of(i)
 		p.ABIs = d.cfg.ABIs
+		if i == 0 {
+			p.Mempools = d.cfg.GatewayClients
+		}
 		p.StatusPage, p.Streams, p.Relays, p.Encrypted = d.cfg.StatusPage, d.cfg.Streams, d.cfg.Relays, d.cfg.Encrypted
 		p.Order, p.BundleOrder, p.BundleShare = d.cfg.Order, d.cfg.BundleOrder, d.cfg.BundleShare
 		p.Metrics = d.cfg.Ports.metrics(i)

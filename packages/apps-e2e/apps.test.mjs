@@ -1,11 +1,13 @@
 // Tools that simulate or look back use a counter on rollup 902. They know only the gateway of 901, and what docs/gateway.md says.
 import assert from 'node:assert/strict'
-import { execFile } from 'node:child_process'
+import { execFile, fork } from 'node:child_process'
+import { once } from 'node:events'
 import { cpSync, readFileSync, rmSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { after, before, test } from 'node:test'
 import { promisify } from 'node:util'
 import * as wagmi from '@wagmi/core'
+import { JsonRpcProvider } from 'ethers'
 import { chromium } from 'playwright-core'
 import * as viem from 'viem'
 import { entryPoint07Address } from 'viem/account-abstraction'
@@ -14,13 +16,24 @@ import { bringEtherHome } from '../sdk/src/sync/ether.ts'
 import { proxyOf } from '../sdk/src/sync/router.ts'
 import { startDevnet } from '../sdk/test/devnet.ts'
 import { until } from '../sdk/test/server.ts'
+import { oneInTen, startProxy } from './hiccups.mjs'
 import { compile, serve, uniswap } from './tools.mjs'
 
 const apps = compile('dist/out')
 const user = (addressIndex) => mnemonicToAccount(`${'test '.repeat(11)}junk`, { addressIndex })
 const ether = viem.parseEther('1')
 
-let devnet, gateway, a, b
+let devnet, gateway, a, b, proxies
+
+/** Both clients refuse one request in ten until a test ends, and the first of some methods. */
+function hiccups(t, ...methods) {
+  const refusal = oneInTen(...methods)
+  for (const proxy of proxies) proxy.refusal = refusal
+  t.after(() => {
+    for (const proxy of proxies) proxy.refusal = () => undefined
+    assert.deepEqual([...refusal.outages], [], 'these were never asked')
+  })
+}
 
 /** Waits until both chains have sealed the transaction's slot. */
 async function mined(client, sending, status = 'success') {
@@ -42,7 +55,9 @@ async function counters() {
 }
 
 before(async () => {
-  devnet = await startDevnet(`--abi=${resolve('dist/out')}`)
+  proxies = [await startProxy(), await startProxy()]
+  devnet = await startDevnet(`--abi=${resolve('dist/out')}`, ...proxies.map(({ port }) => `--gateway.client-port=${port}`))
+  proxies.forEach((proxy, i) => (proxy.target = devnet.endpoints.chains[901 + i].rpc))
   gateway = devnet.endpoints.chains[901].gateway
   ;[a, b] = [901, 902].map((id) => {
     const rpcUrls = { default: { http: [devnet.endpoints.chains[id].gateway] } }
@@ -59,6 +74,7 @@ test('Alto estimates and runs a user operation that writes on another rollup', a
   const key = (i) => viem.toHex(user(i).getHdKey().privateKey)
   const values = { $GATEWAY: gateway, $ENTRYPOINT: entryPoint07Address, $EXECUTOR_KEY: key(1), $UTILITY_KEY: key(2) }
   const flags = readFileSync('../../docs/gateway.md', 'utf8').match(/^alto ([^`]*)\n/m)[1].split(/[\s\\]+/)
+  hiccups(t, 'eth_createAccessList')
   const alto = await serve(t, 'alto', [...flags.map((flag) => values[flag] ?? flag), '--log-level', 'warn'])
   const ask = (method, ...params) => viem.http(alto.url, { retryCount: 0, timeout: 0 })({}).request({ method, params })
 
@@ -109,8 +125,9 @@ test('V4Quoter quotes through a hook that writes on another rollup', async () =>
   }
 })
 
-test('wagmi reads 25 remote values with its defaults', async () => {
+test('wagmi reads 25 remote values with its defaults', async (t) => {
   const { proxy } = await counters()
+  hiccups(t, 'eth_createAccessList')
   const requests = new Set()
   const onFetchRequest = (_, { body }) => void requests.add(JSON.stringify(JSON.parse(body).params))
   const config = wagmi.createConfig({ chains: [a.chain], transports: { 901: wagmi.http(gateway, { onFetchRequest }) } })
@@ -129,12 +146,51 @@ test('Ponder, some blocks behind, indexes the remote value of each block', async
   rmSync(cwd, { recursive: true, force: true })
   cpSync('ponder', cwd, { recursive: true })
   const env = { PONDER_TELEMETRY_DISABLED: 'true', GATEWAY: gateway, FRONT: front.address, START: want[0].block }
+  hiccups(t, 'eth_getLogs', 'eth_getStorageAt')
   const ponder = await serve(t, 'ponder', ['start', '--schema', 'test', '--hostname', '127.0.0.1', '--log-level', 'warn'], { cwd, env })
   await ponder.poll(async () => (await fetch(`${ponder.url}/ready`)).ok)
   while (want.length < 8) await add()
   const totals = async () => (await fetch(`${ponder.url}/totals`)).json()
   await ponder.poll(async () => (await totals()).length >= want.length)
   assert.deepEqual(await totals(), want)
+})
+
+test('Subsquid indexes the logs, calls and storage of remote writes', async (t) => {
+  const { counter, front } = await counters()
+  const want = []
+  while (want.length < 3) want.push({ block: Number((await mined(a, front.write.add([1n, 0n]))).blockNumber), logs: 1, calls: 1, slots: 1 })
+  hiccups(t, 'eth_getLogs', 'debug_traceBlockByHash')
+  const env = { SQD_WARN: '*', GATEWAY: devnet.endpoints.chains[902].gateway, ADDRESS: counter.address, FROM: want[0].block, TO: want.at(-1).block }
+  const squid = fork('squid.cjs', { env, execArgv: ['-r', resolve('loopback.cjs')], stdio: ['ignore', 2, 2, 'ipc'] })
+  t.after(() => squid.kill('SIGKILL'))
+  let seen
+  squid.on('message', (all) => (seen = all))
+  assert.deepEqual(await once(squid, 'close'), [0, null])
+  assert.deepEqual(seen, want)
+})
+
+test('libraries ask again when the gateway cannot tell', async (t) => {
+  const { proxy } = await counters()
+  const call = (n) => ({ to: proxy.address, data: viem.encodeFunctionData({ ...proxy, functionName: 'double', args: [n] }) })
+  const [single, batched, socket] = [viem.http(gateway), viem.http(gateway, { batch: true }), viem.webSocket(gateway.replace('http', 'ws'), { reconnect: false })].map((open) => open({}))
+  t.after(async () => (await socket.value.getRpcClient()).close())
+  const withViem = (transport) => (n) => transport.request({ method: 'eth_call', params: [call(n), 'latest'] })
+  const withEthers = (options) => {
+    const provider = new JsonRpcProvider(gateway, 901, { staticNetwork: true, ...options })
+    return (n) => provider.call(call(n))
+  }
+  const readers = {
+    viem: withViem(single),
+    'viem in a batch': withViem(batched),
+    'viem on a WebSocket': withViem(socket),
+    ethers: withEthers({ batchMaxCount: 1 }),
+    'ethers in a batch': withEthers({}),
+  }
+  for (const [name, read] of Object.entries(readers))
+    await t.test(name, async (t) => {
+      hiccups(t, 'eth_createAccessList')
+      assert.deepEqual((await Promise.all([1n, 2n].map(read))).map(BigInt), [2n, 4n])
+    })
 })
 
 test('ether comes home from a proxy in one transaction', async () => {

@@ -67,6 +67,7 @@ func up(c *cli.Context) error {
 		return err
 	}
 	defer logFile.Close()
+	cfg.GatewayClients = gatewayClients(c, chains)
 	cfg.Chains, cfg.Ports, cfg.P2P, cfg.StatusPage, cfg.NoBatcher = chains, ports, c.Bool(p2pFlag.Name), true, c.Bool(noBatcherFlag.Name)
 	cfg.Streams, cfg.Relays, cfg.Encrypted = c.Bool(streamsFlag.Name), relays, c.Bool(encryptedFlag.Name)
 	cfg.Order, cfg.BundleOrder, cfg.BundleShare, cfg.LeanGenesis = fills, order, share, c.Bool(leanGenesisFlag.Name)
