@@ -202,6 +202,8 @@ func TestRefusals(t *testing.T) {
 	require.Equal(t, "0xa", w.ask("eth_maxPriorityFeePerGas"))
 	raw, _ := newTx(1, 10).MarshalBinary()
 	require.ErrorContains(t, w.fails("eth_sendRawTransactionConditional", hexutil.Bytes(raw), object{}), "without conditions")
+	w.set("eth_createAccessList", status(502))
+	require.ErrorContains(t, w.fails("eth_sendRawTransactionConditional", hexutil.Bytes(raw), object{}), "try again")
 	require.Zero(t, w.forwarded())
 }
 

@@ -50,8 +50,8 @@ func newHeldAnswers(most int64) *heldAnswers {
 	return &heldAnswers{most: most, overdraft: make(chan struct{}, 1)}
 }
 
-// readRest completes an answer, which counts until ctx ends. The RPC server ends that once it has written its own.
-func (h *heldAnswers) readRest(ctx context.Context, method string, start []byte, rest io.Reader) ([]byte, error) {
+// readRest completes an answer within asking. It counts until ctx ends. The RPC server ends that once it has written its own.
+func (h *heldAnswers) readRest(asking, ctx context.Context, method string, start []byte, rest io.Reader) ([]byte, error) {
 	var counted int64
 	parts, overdrawn := [][]byte{start}, false
 	defer func() {
@@ -72,8 +72,8 @@ func (h *heldAnswers) readRest(ctx context.Context, method string, start []byte,
 			select {
 			case h.overdraft <- struct{}{}:
 				overdrawn = true
-			case <-ctx.Done():
-				return nil, ctx.Err()
+			case <-asking.Done(): // the same batch may have it
+				return nil, asking.Err()
 			}
 		}
 		part, err := io.ReadAll(io.LimitReader(rest, smallAnswer))

@@ -64,14 +64,17 @@ func TestLargeAnswersAreNotHeld(t *testing.T) {
 func TestHeldAnswersAreBounded(t *testing.T) {
 	held := newHeldAnswers(8 * smallAnswer)
 	ctx, answered := context.WithCancel(t.Context())
+	asking, timeOut := context.WithCancel(ctx)
 	read := func(method string, parts int) error {
-		_, err := held.readRest(ctx, method, make([]byte, smallAnswer), bytes.NewReader(make([]byte, (parts-1)*smallAnswer)))
+		_, err := held.readRest(asking, ctx, method, make([]byte, smallAnswer), bytes.NewReader(make([]byte, (parts-1)*smallAnswer)))
 		return err
 	}
 	require.ErrorContains(t, read("eth_getLogs", 5), "query exceeds max results", "by which Ponder narrows its range")
 	require.NoError(t, read("eth_getLogs", 3))
 	require.True(t, transient(read("eth_getLogs", 3)))
 	require.NoError(t, read(filterChanges, 9), "it cannot be asked for again")
+	timeOut()
+	require.ErrorIs(t, read(filterChanges, 2), context.Canceled, "only one at a time")
 	answered()
 	wait.Until(t, func() bool { return held.size.Load() == 0 && len(held.overdraft) == 0 })
 }

@@ -97,7 +97,7 @@ func (l *link) call(asking, ctx context.Context, out any, method string, args []
 		if user != nil {
 			return user.stream(io.MultiReader(bytes.NewReader(text), response.Body))
 		}
-		text, err = l.held.readRest(ctx, method, text, response.Body)
+		text, err = l.held.readRest(asking, ctx, method, text, response.Body)
 	}
 	if err != nil {
 		return err

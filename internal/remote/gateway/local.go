@@ -100,11 +100,19 @@ func (s *server) readLocally(ctx context.Context, q question, args *callArgs, as
 		block = q.block
 	}
 	out := settle(e, err, ask, block)
+	if block != q.block && lacksBlock(out.err) { // behind a balancer, or after a reorg
+		return local{err: errUnknown}
+	}
 	mayHaveMoved := number < 0 && number != gethrpc.LatestBlockNumber
 	if out.verdict == plain && mayHaveMoved {
 		return s.confirm(ctx, q, args, out)
 	}
 	return out
+}
+
+// lacksBlock knows the words of op-geth and op-reth.
+func lacksBlock(err error) bool {
+	return err != nil && (strings.HasPrefix(err.Error(), "header not found") || strings.HasPrefix(err.Error(), "block not found"))
 }
 
 // confirm tries a read after the client has answered it.

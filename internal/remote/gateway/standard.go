@@ -69,7 +69,7 @@ func (s *server) tryAtClient(ctx context.Context, tx *signed, at standing) (tria
 	for _, each := range append(earlier, tx.Transaction) {
 		calls = append(calls, ethrpc.NewCall(tx.from, each))
 	}
-	t.evidence, _ = s.tryNext(ctx, calls, head, nil) // what cannot be tried goes to the sequencer
+	t.evidence, t.failure = s.tryNext(ctx, calls, head, nil) // what cannot be tried goes to the sequencer
 	t.early = next < tx.Nonce() || uint64(head) < agreed.Number
 	t.exact = t.exact && !t.early
 	if !t.exact && t.selfSufficient {

@@ -32,6 +32,8 @@ type trial struct {
 	standing
 	// early says that a trial may soon be exact: a lower nonce is missing, or the client lacks a block.
 	early bool
+	// failure is why the client has not tried it.
+	failure error
 	// offered is the engine's answer; zero if the client has tried it.
 	offered engine.Offered
 }

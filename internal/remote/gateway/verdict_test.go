@@ -72,6 +72,9 @@ func TestReadAndTrialHaveOneState(t *testing.T) {
 	w := newWorld(t)
 	w.set("eth_call latest", "0xbad0")
 	require.Equal(t, "0x01", w.ask("eth_call", object{}, "latest"), "a block may have come since the trial")
+	w.set("eth_call 0x64", errors.New("header not found"))
+	require.ErrorContains(t, w.fails("eth_call", object{}), "try again", "the user has not named that block")
+	require.EqualError(t, w.fails("eth_call", object{}, "0x64"), "header not found")
 
 	w.locked(func() { w.answer = &synccall.Answer{Succeeded: true, ReturnData: []byte{2}} })
 	w.set("eth_call pending", handled(func(out http.ResponseWriter, _ json.RawMessage) {
