@@ -3,24 +3,27 @@ package bench
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math/big"
+	"slices"
+	"strings"
 	"sync/atomic"
+	"time"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/math"
+	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/ethclient"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/gateway"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 )
 
-// Of the wallets, every twentieth calls the other chain.
-const callerEvery = 20
+// Of the wallets, every twentieth swaps on the other chain, and every fifth writes there.
+const swapperEvery, writerEvery = 20, 5
 
 // Each write and each remote swap brings the sink about a unit of the base token. That shows a remote call that has reverted,
 // whose transaction succeeds.
@@ -28,31 +31,78 @@ const unit = 1e9
 
 var sink = recipient(-1)
 
-// gateway measures chains that have opted in to remote calls.
+// gateway measures chains that have opted in to remote calls, and stock under the same load.
 func (c *Config) gateway(ctx context.Context, r *Report) {
 	for round := range cmp.Or(c.Rounds, c.pick(1, 3)) {
-		for _, engines := range []devnet.EngineMode{devnet.Process, c.unpatched()} {
-			p := c.sharedOn(engines)[0]
-			p.gateway = true
-			c.onLargeState(ctx, r, fmt.Sprintf("%s, gateway, round %d", p.name(), round+1), engines, func(ctx context.Context, state largeState) error {
-				return c.deploy(ctx, p, state.dir, func(s *system) error { return c.gatewayLoads(ctx, r, s, state) })
+		for _, p := range []programs{c.sharedOn(devnet.Process)[0], c.sharedOn(c.unpatched())[0], c.stockOn(c.unpatched())} {
+			p.gateway = p.sequencer != Stock
+			c.onLargeState(ctx, r, fmt.Sprintf("%s, gateway, round %d", p.name(), round+1), p.engines, func(ctx context.Context, state largeState) error {
+				return c.deploy(ctx, p, state.dir, func(s *system) error {
+					g := &gatewayRun{system: s, state: state, wallets: newSenders(wallets), seconds: c.pick(4, 8), got: figures{}}
+					err := g.plainLoads(ctx)
+					if err == nil && p.gateway {
+						err = g.remoteLoads(ctx)
+					}
+					r.add(s.name, g.got)
+					fmt.Fprintf(c.Out, "  %v\n", g.got)
+					return err
+				})
 			})
 		}
 	}
 }
 
-func (c *Config) gatewayLoads(ctx context.Context, r *Report, s *system, state largeState) error {
-	all := newSenders(wallets)
-	var callers []*sender
-	for i := 0; i < wallets; i += callerEvery {
-		callers = append(callers, all[i])
+// gatewayRun is the scenario on one system.
+type gatewayRun struct {
+	*system
+	state   largeState
+	wallets []*sender
+	seconds int // of each window
+	got     figures
+}
+
+// walletLoad has wallets send one request for each transaction, and wait for its block.
+type walletLoad struct {
+	rate, cpu Figure // cpu may be empty
+	senders   []*sender
+	work      workload
+	direct    bool    // to the clients, past the gateway
+	estimated bool    // each comes after eth_estimateGas
+	paying    float64 // the share of its transactions that pay the sink
+	remote    float64 // the share that call the other chain
+}
+
+func (g *gatewayRun) plainLoads(ctx context.Context) error {
+	work := func(seed uint64) workload { return realWorkload(g.state.market, g.state.holders, seed) }
+	if err := g.once(ctx, g.wallets, work(0)); err != nil { // or the first load alone would meet cold caches
+		return err
+	}
+	err := g.measure(ctx,
+		walletLoad{rate: GatewayRate, cpu: GatewayCPU, senders: g.wallets, work: work(1)},
+		walletLoad{rate: EstimatedRate, senders: g.wallets, work: work(2), estimated: true})
+	if err == nil {
+		err = g.read(ctx, CallRate, false)
+	}
+	if err != nil || g.shared == "" {
+		return err
+	}
+	if err := g.read(ctx, DirectCallRate, true); err != nil {
+		return err
+	}
+	return g.measure(ctx, walletLoad{rate: DirectRate, cpu: DirectCPU, senders: g.wallets, work: work(3), direct: true})
+}
+
+func (g *gatewayRun) remoteLoads(ctx context.Context) error {
+	var writers []*sender
+	for i := 0; i < wallets; i += writerEvery {
+		writers = append(writers, g.wallets[i])
 	}
 	there := func(w workload) workload {
 		return func(home uint64, by common.Address, i int) devnet.Tx {
-			return devnet.There(home, w(s.chains[0]+s.chains[1]-home, by, i))
+			return devnet.There(home, w(g.chains[0]+g.chains[1]-home, by, i))
 		}
 	}
-	m, plain := state.market, realWorkload(state.market, state.holders, 1)
+	m, plain := g.state.market, realWorkload(g.state.market, g.state.holders, 4)
 	approve := func(chain uint64, _ common.Address, _ int) devnet.Tx {
 		return m.Approve(chain, m.Quote, math.MaxBig256)
 	}
@@ -61,86 +111,153 @@ func (c *Config) gatewayLoads(ctx context.Context, r *Report, s *system, state l
 	}
 	swap := func(chain uint64, _ common.Address, _ int) devnet.Tx { return m.Buy(chain, big.NewInt(unit), sink) }
 	mix := func(chain uint64, by common.Address, i int) devnet.Tx {
-		if i%callerEvery == 0 {
+		if i%swapperEvery == 0 {
 			return there(swap)(chain, by, i)
 		}
 		return plain(chain, by, i)
 	}
-	if err := s.renumber(ctx, all); err != nil {
-		return err
+	for some := range slices.Chunk(writers, 100) {
+		if err := g.once(ctx, some, there(approve)); err != nil {
+			return fmt.Errorf("approvals: %w", err)
+		}
 	}
-	if _, err := s.transact(ctx, callers, there(approve), func(i int) bool { return i < len(callers) }); err != nil {
-		return fmt.Errorf("approvals: %w", err)
+	return g.measure(ctx,
+		walletLoad{rate: RemoteMixRate, senders: g.wallets, work: mix, paying: 1.0 / swapperEvery, remote: 1.0 / swapperEvery},
+		walletLoad{rate: LocalWriteRate, senders: g.wallets, work: write, paying: 1},
+		walletLoad{rate: RemoteWriteRate, senders: writers, work: there(write), paying: 1, remote: 1})
+}
+
+// signFor signs all that a load can send in some blocks.
+func (g *gatewayRun) signFor(ctx context.Context, l walletLoad, blocks int) (load, error) {
+	if err := g.renumber(ctx, l.senders); err != nil {
+		return nil, err
 	}
-	got, had := figures{}, int64(0)
-	for _, l := range []struct {
-		figure  Figure
-		senders []*sender
-		work    workload
-		paying  float64 // the share of its transactions that pay the sink
-		remote  float64 // likewise
-	}{
-		{GatewayRate, all, realWorkload(m, state.holders, 0), 0, 0},
-		{RemoteMixRate, all, mix, 1.0 / callerEvery, 1.0 / callerEvery},
-		{LocalWriteRate, all, write, 1, 0},
-		{RemoteWriteRate, callers, there(write), 1, 1},
-	} {
-		var sent int
-		var unsent error // also after the window
-		w, err := s.under(ctx, string(l.figure), c.pick(4, 8), []func(context.Context) error{func(window context.Context) error {
-			sent, unsent = s.transact(ctx, l.senders, l.work, func(int) bool { return window.Err() == nil })
-			return unsent
-		}})
-		first, err1 := s.balance(ctx, s.chains[0], m.Base, sink)
-		second, err2 := s.balance(ctx, s.chains[1], m.Base, sink)
-		if err := cmp.Or(err, unsent, err1, err2); err != nil {
+	return signLoad(l.senders, g.chains, blocks*len(l.senders), l.work)
+}
+
+// once has each sender make one transaction on each chain.
+func (g *gatewayRun) once(ctx context.Context, senders []*sender, work workload) error {
+	l := walletLoad{senders: senders, work: work}
+	txs, err := g.signFor(ctx, l, 1)
+	if err == nil {
+		_, err = g.transact(ctx, ctx, l, txs)
+	}
+	return err
+}
+
+func (g *gatewayRun) measure(ctx context.Context, loads ...walletLoad) error {
+	for _, l := range loads {
+		txs, unsigned := g.signFor(ctx, l, warmUp+g.seconds+2)
+		had, unread := g.sunk(ctx)
+		if err := cmp.Or(unsigned, unread); err != nil {
 			return err
 		}
-		if paid, owed := float64(first+second-had)/unit, l.paying*float64(sent); paid < 0.99*owed {
-			return fmt.Errorf("%s: only %.0f of %.0f calls have had their effect", l.figure, paid, owed)
+		var sent int
+		var unsent error // also after the window
+		w, err := g.under(ctx, string(l.rate), g.seconds, []func(context.Context) error{func(window context.Context) error {
+			sent, unsent = g.transact(ctx, window, l, txs)
+			return unsent
+		}})
+		has, unread := g.sunk(ctx)
+		if err := cmp.Or(err, unsent, unread); err != nil {
+			return err
 		}
-		had = first + second
-		got[l.figure] = w.rate / (1 + 3*l.remote) // a remote call has three carriers
+		if paid, owed := has-had, l.paying*float64(sent); paid < 0.99*owed {
+			return fmt.Errorf("%s: only %.0f of %.0f calls have had their effect", l.rate, paid, owed)
+		}
+		g.got[l.rate] = w.rate / (1 + 3*l.remote) // a remote call has three carriers
+		if l.cpu != "" {
+			g.got[l.cpu] = w.cpuPer(w.txs)
+		}
 	}
-	r.add(s.name, got)
-	fmt.Fprintf(c.Out, "  %v\n", got)
 	return nil
 }
 
-// transact has the senders send to each chain's gateway in turn, while there is more. Each waits for the block of its last
-// transaction. It returns how many were sent, when all are in blocks.
-func (s *system) transact(ctx context.Context, senders []*sender, work workload, more func(i int) bool) (int, error) {
-	var sent atomic.Int64
+// sunk returns the sink's units on both chains.
+func (g *gatewayRun) sunk(ctx context.Context) (float64, error) {
+	first, err1 := g.balance(ctx, g.chains[0], g.state.market.Base, sink)
+	second, err2 := g.balance(ctx, g.chains[1], g.state.market.Base, sink)
+	return float64(first+second) / unit, cmp.Or(err1, err2)
+}
+
+// dial connects to where a chain's users go, or to its client.
+func (g *gatewayRun) dial(chain uint64, direct bool) (*ethclient.Client, error) {
+	url := fmt.Sprint(g.shared, gateway.Path, chain)
+	if direct || g.shared == "" {
+		url = strings.Replace(g.ws[chain], "ws", "http", 1)
+	}
+	conn, err := ethrpc.Dial(url)
+	return ethclient.NewClient(conn), err
+}
+
+// transact sends until the window ends. It returns how many were sent, when all are in blocks.
+func (g *gatewayRun) transact(ctx, window context.Context, l walletLoad, txs load) (int, error) {
+	var total atomic.Int64
 	var group errgroup.Group
-	for _, chain := range s.chains {
-		conn, err := ethrpc.Dial(fmt.Sprint(s.shared, gateway.Path, chain))
-		if err != nil {
-			return 0, errors.Join(err, group.Wait())
-		}
+	for chain, list := range txs {
 		group.Go(func() error {
+			conn, err := g.dial(chain, l.direct)
+			if err != nil {
+				return err
+			}
 			requests, sending := errgroup.WithContext(ctx)
 			requests.SetLimit(sendersAtOnce)
-			var last []common.Hash
-			for i := 0; more(i) && sending.Err() == nil; i++ {
-				if len(last) == len(senders) {
-					_, _ = s.heads.await(sending, last[0]) // an error comes again below
-					last = last[1:]
+			sent := 0
+			for ; sent < len(list) && cmp.Or(window.Err(), sending.Err()) == nil; sent++ {
+				if last := sent - len(l.senders); last >= 0 {
+					_, _ = g.heads.await(sending, list[last].Hash()) // an error comes again below
 				}
-				tx, err := senders[i%len(senders)].next(work, chain, i)
-				if err != nil {
-					return errors.Join(err, requests.Wait())
-				}
-				last = append(last, tx.Hash())
-				sent.Add(1)
-				requests.Go(func() error { return ethclient.NewClient(conn).SendTransaction(sending, tx) })
+				tx, from := list[sent], l.senders[sent%len(l.senders)].Address
+				requests.Go(func() error { return l.send(sending, conn, from, tx) })
 			}
-			err := requests.Wait()
-			for i := 0; i < len(last) && err == nil; i++ {
-				_, err = s.heads.await(ctx, last[i])
+			total.Add(int64(sent))
+			err = requests.Wait()
+			for i := max(0, sent-len(l.senders)); i < sent && err == nil; i++ {
+				_, err = g.heads.await(ctx, list[i].Hash())
 			}
 			return err
 		})
 	}
 	err := group.Wait()
-	return int(sent.Load()), err
+	return int(total.Load()), err
+}
+
+func callOf(from common.Address, tx *types.Transaction) ethereum.CallMsg {
+	return ethereum.CallMsg{From: from, To: tx.To(), Value: tx.Value(), Data: tx.Data()}
+}
+
+func (l walletLoad) send(ctx context.Context, conn *ethclient.Client, from common.Address, tx *types.Transaction) error {
+	if l.estimated {
+		if _, err := conn.EstimateGas(ctx, callOf(from, tx)); err != nil {
+			return err
+		}
+	}
+	return conn.SendTransaction(ctx, tx)
+}
+
+// read measures eth_call, with the calls of the real workload.
+func (g *gatewayRun) read(ctx context.Context, rate Figure, direct bool) error {
+	txs, err := sign(g.wallets, realWorkload(g.state.market, g.state.holders, 0), g.chains[0], len(g.wallets))
+	if err != nil {
+		return err
+	}
+	conn, err := g.dial(g.chains[0], direct)
+	if err != nil {
+		return err
+	}
+	requests, asking := errgroup.WithContext(ctx)
+	requests.SetLimit(sendersAtOnce)
+	asked, began := 0, time.Now()
+	for ; time.Since(began).Seconds() < float64(g.seconds) && asking.Err() == nil; asked++ {
+		call := callOf(g.wallets[asked%len(txs)].Address, txs[asked%len(txs)])
+		requests.Go(func() error {
+			_, err := conn.CallContract(asking, call, nil)
+			return err
+		})
+	}
+	if err := requests.Wait(); err != nil {
+		return fmt.Errorf("%s: %w", rate, err)
+	}
+	g.got[rate] = float64(asked) / time.Since(began).Seconds()
+	return nil
 }

@@ -122,7 +122,7 @@ func marketBlock(d *devnet.Devnet, traders []*sender) (_ *devnet.Market, block [
 	add(maker, opening...)
 	for i, t := range traders {
 		for _, home := range d.Chains() {
-			if i%callerEvery == 0 {
+			if i%swapperEvery == 0 {
 				add(maker, devnet.MintToken(chain, 0, m.Quote, intent.ProxyOfV2(home, t.Address), plenty))
 			}
 		}

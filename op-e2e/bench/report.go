@@ -62,11 +62,18 @@ const (
 	MixedGasPerCPU Figure = "mixedMgasPerCPUSecond"
 	MixedFull      Figure = "mixedFullPercent" // of the fullest step, sustained or not
 
-	// Transactions a second through the gateway, of chains that have opted in to remote calls.
+	// Transactions a second through the gateway, of chains that have opted in to remote calls. Stock gets the plain loads at its clients.
 	GatewayRate     Figure = "gatewayPerSecond"   // the real workload
 	RemoteMixRate   Figure = "remoteMixPerSecond" // with a twentieth of remote swaps
 	LocalWriteRate  Figure = "localWritesPerSecond"
 	RemoteWriteRate Figure = "remoteWritesPerSecond"
+	EstimatedRate   Figure = "estimatedPerSecond" // the real workload, each after eth_estimateGas
+	GatewayCPU      Figure = "gatewayCPUMsPerTransaction"
+	CallRate        Figure = "callsPerSecond" // of eth_call, on one chain
+	// The same loads at our clients, past the gateway.
+	DirectRate     Figure = "directPerSecond"
+	DirectCPU      Figure = "directCPUMsPerTransaction"
+	DirectCallRate Figure = "directCallsPerSecond"
 
 	// The model of a set with one chain: its capacity, and the parts of its slowest slot.
 	SetRate   Figure = "setPerSecond"

@@ -93,7 +93,7 @@ const nearlyFull = 90
 func (r *results) headline() string {
 	var rows [][]string
 	for _, l := range []line{
-		{bench.MixedRate, "Real workload: most transactions a second"}, {bench.GatewayRate, "The same, all through the gateway"},
+		{bench.MixedRate, "Real workload: most transactions a second"}, {bench.GatewayRate, "The same in single requests, ours through the gateway"},
 		{bench.SetRate, "Model of one chain, ours with four operators"}, {bench.RemoteWriteRate, "Remote writes a second"},
 		lightCPU, lightP50, messageP50,
 	} {
@@ -136,17 +136,18 @@ func (r *results) workload() string {
 }
 
 func (r *results) gateway() string {
-	rows := [][]string{
-		append([]string{"transactions a second"}, r.three()...),
-		r.spreads(line{bench.GatewayRate, "Real workload"}), r.toStock(bench.GatewayRate, bench.MixedRate),
+	own := func(f bench.Figure) func(string) bench.Values {
+		return func(client string) bench.Values { return r.of(bench.Ours, client, f) }
+	}
+	return table([][]string{
+		r.spreads(line{bench.GatewayRate, "Real workload"}), r.toStock(bench.GatewayRate, bench.GatewayRate),
+		r.ratios("… CPU for each, the client's to the gateway's", bench.DirectCPU, own(bench.GatewayCPU)),
+		r.spreads(line{bench.EstimatedRate, "With an estimate before each"}), r.toStock(bench.EstimatedRate, bench.EstimatedRate),
+		r.spreads(line{bench.CallRate, "As `eth_call`"}), r.ratios("… to the client", bench.CallRate, own(bench.DirectCallRate)),
 		r.spreads(line{bench.RemoteMixRate, "With a twentieth of remote swaps"}),
 		r.spreads(line{bench.LocalWriteRate, "Local writes"}), r.spreads(line{bench.RemoteWriteRate, "Remote writes"}),
-		r.ratios("… to local writes", bench.RemoteWriteRate, func(client string) bench.Values { return r.of(bench.Ours, client, bench.LocalWriteRate) }),
-	}
-	for i := range rows {
-		rows[i] = slices.Delete(rows[i], 1, 2) // stock has no gateway
-	}
-	return table(rows[1:], rows[0]...)
+		r.ratios("… to local writes", bench.RemoteWriteRate, own(bench.LocalWriteRate)),
+	}, append([]string{"transactions a second"}, r.three()...)...)
 }
 
 func (r *results) set() string {
