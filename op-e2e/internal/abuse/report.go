@@ -19,7 +19,7 @@ type Report struct {
 	Seconds   int    `json:"seconds"` // of each row
 	CPUs      int    `json:"cpus"`
 	Rows      []Row  `json:"rows"`
-	// Loss is the relayer's over all rows, and Budget what the default allows in that time, in ether.
+	// Loss is the relayer's over all rows, and Budget what the devnet's subsidy allows in that time, in ether.
 	Loss   float64 `json:"loss"`
 	Budget float64 `json:"budget"`
 }

@@ -168,6 +168,9 @@ func (s *sender) transact(ctx context.Context, r *history.Request, tx devnet.Tx)
 			return errors.Join(fmt.Errorf("transaction %s has no receipt", r.Txs[0].Hash), err)
 		}
 		err = call(s.w.callTime(), "eth_getTransactionReceipt", r.Txs[0].Hash)
+		if s.w.cfg.Steady && err != nil && strings.Contains(err.Error(), "was dropped") {
+			return err
+		}
 	}
 	place := history.Place{Tx: r.Txs[0], Block: uint64(receipt.BlockNumber), Index: (*uint64)(&receipt.TransactionIndex)}
 	s.w.told(r, history.Answer{Node: s.node, State: client.Executed, Places: []history.Place{place}})
