@@ -232,7 +232,10 @@ func (w *wallets) takeTurn(ctx context.Context, s *search) (walletqueue.Result, 
 	result, err := w.attempt(ctx, s)
 	a := walletqueue.Attempt{Tx: s.Tx, Cover: s.cover, Result: result, Ended: w.draft.Clock.Now()}
 	a.Took = a.Ended.Sub(s.began)
-	a.Late = min(max(a.Ended.Sub(s.until), 0), a.Took)
+	// A fair share is no overrun. Late turns are short and repay little, so ordinary searches would stop the queue of a set that is behind.
+	if a.Took > fairShare {
+		a.Late = min(max(a.Ended.Sub(s.until), 0), a.Took)
+	}
 	w.memory.queue.Count(a, w.proposal)
 	w.heard[s.Bundle] = !s.pricing || result == walletqueue.Missed
 	switch result {

@@ -109,7 +109,7 @@ type Attempt struct {
 	Result Result
 	Ended  time.Time
 	Took   time.Duration
-	Late   time.Duration // the part of Took that was beyond the queue's time
+	Late   time.Duration // the part of Took that counts as an overrun
 }
 
 // Tickets has those of the senders.

@@ -260,6 +260,20 @@ func TestQueueLostRoundsAreCharged(t *testing.T) {
 	require.True(t, m.within(1, m.accepted(returning)))
 }
 
+func TestQueueGoesOnWhileSlotsAreLate(t *testing.T) {
+	m := newMarket(t, 1)
+	m.flood(12, order{to: catches, gas: 60_000, tip: usualTip}, m.light)
+	m.task.Times = builder.Times{Fill: m.clock.Now(), Cut: m.clock.Now(), MinFill: 50 * time.Millisecond}
+	m.task.Blocks[1].Session = timed{m.rollups[chainB].session, m.clock, 60} // so that a search takes about 100 ms
+	for i := range 6 {
+		order := must(m.leader.Build(m.ctx, m.task))
+		require.NotEmpty(t, order.Steps, "subblock %d", i)
+		for _, step := range order.Steps {
+			m.task.Ahead = append(m.task.Ahead, step.Bundle)
+		}
+	}
+}
+
 // repayer is the proxy of a contract on chain B that burns as much gas as its input says, and gives 0.1 ether to the router's tip().
 func (m *market) repayer() common.Address {
 	repays := m.install(chainB, either(program.New().Op(vm.CALLDATASIZE), func(p *program.Program) {
