@@ -24,6 +24,16 @@ type Status struct {
 	Ordering *Ordering `json:"ordering,omitempty"`
 	// FaultProofs says whether they and withdrawals are at risk. Absent from older nodes.
 	FaultProofs *FaultProofs `json:"faultProofs,omitempty"`
+	// DependencySets have each of the chains once. Absent from older nodes, which have only one.
+	DependencySets []DependencySet `json:"dependencySets,omitempty"`
+}
+
+// DependencySet is a group of chains that can exchange messages. Bundles span all sets, but messages, intents and remote calls do not.
+type DependencySet struct {
+	// Chains are ascending, and include those that others sequence.
+	Chains []hexutil.Uint64 `json:"chains"`
+	// LagoonTime is when messages begin, in Unix seconds. Absent if Lagoon is not scheduled.
+	LagoonTime *hexutil.Uint64 `json:"lagoonTime,omitempty"`
 }
 
 // FaultProofs is the result of a node's last comparison with its chains' contracts on L1.
@@ -39,7 +49,7 @@ type FaultProofs struct {
 
 // ProofFinding is a danger to some chains' money.
 type ProofFinding struct {
-	Kind   string           `json:"kind"` // history, anchor, contracts or unknown
+	Kind   string           `json:"kind"` // history, anchor, contracts, sets or unknown
 	Chains []hexutil.Uint64 `json:"chains"`
 	Text   string           `json:"text"` // with the way out
 }

@@ -97,6 +97,8 @@ type status struct {
 	Funds      *funds           `json:"funds,omitempty"`
 	Ordering   *client.Ordering `json:"ordering,omitempty"`
 
+	DependencySets []client.DependencySet `json:"dependencySets,omitempty"`
+
 	version uint64
 }
 

@@ -53,6 +53,8 @@ type Status struct {
 	Encryption Encryption
 	Funds      *client.Funds // nil without a registry
 	Ordering   *client.Ordering
+
+	DependencySets []client.DependencySet
 }
 
 // Encryption is the key for encrypted bundles, or why there is none.

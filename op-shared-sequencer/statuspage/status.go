@@ -60,6 +60,7 @@ func (p *Page) updateStatus(in Status) {
 	p.updateTroubles(in.Troubles)
 	p.noteStarted(&in)
 	out := &status{Starting: p.starting(), Pending: in.Pending, Chains: []chain{}, Encryption: newEncryption(in.Encryption), Funds: newFunds(in.Funds), Ordering: in.Ordering}
+	out.DependencySets = in.DependencySets
 	for _, c := range in.Chains {
 		out.Chains = append(out.Chains, chain{ID: c.Chain.String(), Reason: public(c.Reason.String())})
 		if p.unreadyPolls[c.Chain]++; c.Reason.Ready() {

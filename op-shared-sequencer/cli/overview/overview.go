@@ -58,6 +58,8 @@ type Overview struct {
 	Ordering *client.Ordering `json:"ordering,omitempty"`
 	// FaultProofs is that of sharedseq_status. Its findings are among the problems only if it is strict.
 	FaultProofs *client.FaultProofs `json:"faultProofs,omitempty"`
+	// DependencySets are those of sharedseq_status.
+	DependencySets []client.DependencySet `json:"dependencySets,omitempty"`
 }
 
 // Turn is the turn of a leader at a height.
@@ -152,7 +154,7 @@ func (t *Taker) Take(ctx context.Context) (*Overview, error) {
 	o := &Overview{
 		Time: now.UTC(), Problems: []Problem{}, Slot: uint64(status.Slot), Leads: status.Leader, Next: []Turn{},
 		Chains: make([]Chain, len(status.Chains)), Failsafe: status.Failsafe, Troubles: []Trouble{}, Protocol: rules, Registry: registry, Ordering: status.Ordering,
-		FaultProofs: status.FaultProofs,
+		FaultProofs: status.FaultProofs, DependencySets: status.DependencySets,
 		Bundles: Bundles{
 			Pending: uint64(status.Bundles.Pending), PendingBytes: uint64(status.Bundles.PendingBytes), Executed: uint64(status.Bundles.Executed),
 			Undone: uint64(status.Bundles.Undone), Ended: uint64(status.Bundles.Ended),

@@ -74,6 +74,22 @@ func writeOrdering(b *strings.Builder, o *client.Ordering) {
 	fmt.Fprintf(b, "order    transactions by %s, bundles by %s and first in %d%% of a block (%s)\n", o.Order, o.BundleOrder, o.BundleShare, source)
 }
 
+func writeSets(b *strings.Builder, sets []client.DependencySet) {
+	var names []string
+	for _, set := range sets {
+		var ids []string
+		for _, id := range set.Chains {
+			ids = append(ids, fmt.Sprint(uint64(id)))
+		}
+		name := "{" + strings.Join(ids, ", ") + "}"
+		if set.LagoonTime == nil {
+			name += " without Lagoon"
+		}
+		names = append(names, name)
+	}
+	fmt.Fprintf(b, "messages only within the dependency sets %s\n", strings.Join(names, ", "))
+}
+
 func writeProtocol(b *strings.Builder, p *client.Protocol) {
 	fmt.Fprintf(b, "protocol version %d, %s subblocks per slot\n", p.Version, p.Parameters["subblocks-per-slot"])
 	if list := p.Parameters[protocol.SyncChains]; list != "" {

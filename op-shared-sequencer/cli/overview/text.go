@@ -33,6 +33,9 @@ func (o *Overview) Write(out io.Writer, s Style) error {
 	if o.Protocol != nil {
 		writeProtocol(&b, o.Protocol)
 	}
+	if len(o.DependencySets) > 1 {
+		writeSets(&b, o.DependencySets)
+	}
 	o.writeChains(&b)
 	if o.Agreement != nil {
 		o.Agreement.write(&b, s)

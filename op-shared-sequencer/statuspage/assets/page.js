@@ -590,6 +590,11 @@ function precedence({ order, bundleOrder, bundleShare, agreed }) {
   return `${agreed ? "The set" : "This operator"} orders bundles by ${bundleOrder}, and transactions by ${order === "fcfs" ? "arrival" : "tip"}. Bundles go first in ${Number(bundleShare)}% of a block.`;
 }
 
+function dependencies(sets) {
+  const names = sets.map(({ chains, lagoonTime }) => `{${chains.map(BigInt).join(", ")}}${lagoonTime ? "" : " without Lagoon"}`).join(", ");
+  return sets.length === 1 ? `Dependency set: ${names}.` : `Dependency sets: ${names}. Bundles span them, but messages and remote calls do not.`;
+}
+
 const drawn = {};
 function once(id, key, make) {
   if (drawn[id] === key) return;
@@ -610,6 +615,7 @@ function drawLists() {
   const bundles = [...S.bundles.values()].reverse();
   $("bundles-count").textContent = S.status?.pending ? `${S.status.pending} waiting` : "";
   if (S.status?.ordering) once("ordering", JSON.stringify(S.status.ordering), () => [precedence(S.status.ordering)]);
+  if (S.status?.dependencySets) once("sets", JSON.stringify(S.status.dependencySets), () => [dependencies(S.status.dependencySets)]);
   if (S.status) once("encryption", JSON.stringify(S.status.encryption), () => [secrecy(S.status.encryption)]);
   once("bundles", JSON.stringify(bundles), () => bundles.length ? [bundleTable(bundles, true)] : [h("p", { class: "none" }, "None yet.")]);
 }

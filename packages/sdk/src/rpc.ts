@@ -215,6 +215,7 @@ export type RpcStatus = {
   pendingBundles: Hex
   slotSeconds?: Hex
   ordering?: { order: 'priority' | 'fcfs'; bundleOrder: 'arrival' | 'auction'; bundleShare: Hex; agreed: boolean }
+  dependencySets?: { chains: Hex[]; lagoonTime?: Hex }[]
   bundles: { pending: Hex; pendingBytes: Hex; executed: Hex; undone: Hex; ended: Hex }
   chains: {
     chainId: Hex
@@ -682,6 +683,12 @@ export function fromRpcStatus(s: RpcStatus): SharedSequencerStatus {
     pendingBundles: Number(s.pendingBundles),
     ...(s.slotSeconds && { slotSeconds: Number(s.slotSeconds) }),
     ...(s.ordering && { ordering: { ...s.ordering, bundleShare: Number(s.ordering.bundleShare) } }),
+    ...(s.dependencySets && {
+      dependencySets: s.dependencySets.map((set) => ({
+        chains: set.chains.map(Number),
+        ...(set.lagoonTime && { lagoonTime: BigInt(set.lagoonTime) }),
+      })),
+    }),
     bundles: {
       pending: Number(s.bundles.pending),
       pendingBytes: Number(s.bundles.pendingBytes),

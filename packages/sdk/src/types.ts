@@ -526,6 +526,11 @@ export type SharedSequencerStatus = {
    * other leaders may differ. Absent if the node is older.
    */
   ordering?: { order: 'priority' | 'fcfs'; bundleOrder: 'arrival' | 'auction'; bundleShare: number; agreed: boolean } | undefined
+  /**
+   * The groups of chains that can exchange messages, from `lagoonTime` on, in Unix seconds. A group without it has no messages.
+   * Bundles span the groups, but relays, intents and remote calls do not. Absent if the node is older, and has only one.
+   */
+  dependencySets?: { chains: number[]; lagoonTime?: bigint | undefined }[] | undefined
   /** How many bundles of each state this operator knows; `ended` are those that are remembered. */
   bundles: { pending: number; pendingBytes: number; executed: number; undone: number; ended: number }
   chains: ChainStatus[]

@@ -318,6 +318,7 @@ describe('bundles on the wire', () => {
       leader: true,
       pendingBundles: '0x2',
       ordering: { order: 'fcfs', bundleOrder: 'auction', bundleShare: '0x1e', agreed: true },
+      dependencySets: [{ chains: ['0x385', '0x386'], lagoonTime: '0x0' }, { chains: ['0x388'] }],
       bundles: { pending: '0x2', pendingBytes: '0x12c', executed: '0x3', undone: '0x0', ended: '0x4' },
       agreement: {
         nodeId: 'id', operator: zero, power: '0x1', height: '0x9', durable: '0x8', running: true, syncing: false, peers: '0x1',
@@ -335,6 +336,7 @@ describe('bundles on the wire', () => {
       leader: true,
       pendingBundles: 2,
       ordering: { order: 'fcfs', bundleOrder: 'auction', bundleShare: 30, agreed: true },
+      dependencySets: [{ chains: [901, 902], lagoonTime: 0n }, { chains: [904] }],
       bundles: { pending: 2, pendingBytes: 300, executed: 3, undone: 0, ended: 4 },
       chains: [{ chainId: 901, ready: false, reason: 'why', head: { hash, number: 1n, timestamp: 99n }, lastSlot: 98n, warnings: ['gossip'] }],
       troubles: [{ kind: 'disk', what: 'ledger', reason: 'full', since: 96n, times: 3 }],
