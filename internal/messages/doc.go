@@ -3,4 +3,6 @@
 //   - relays: how a leader relays the messages of plain transactions.
 //   - backlog: the messages that wait for a relay, found in receipts and the messengers' storage; the relayer's funds.
 //   - external: following the chains that others sequence.
+//   - depsets: which chains can exchange messages.
+//   - verifiers: where each dependency set is verified and served.
 package messages

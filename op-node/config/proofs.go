@@ -12,6 +12,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	"github.com/ethereum-optimism/optimism/op-service/sources"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/verifiers"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/proofs/readiness"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -24,11 +25,14 @@ type FaultProofs struct {
 	NoChallenger bool
 }
 
-// ProofsChecker returns the checker of the node with this configuration.
-func (c *Config) ProofsChecker(l1 ethereum.ContractCaller, own readiness.Node) *readiness.Checker {
+// ProofsChecker returns the checker of the node with this configuration, and that layout of its directory.
+func (c *Config) ProofsChecker(l1 ethereum.ContractCaller, layout *verifiers.Layout, own readiness.Node) *readiness.Checker {
 	checker := &readiness.Checker{L1: l1}
 	if !c.FaultProofs.NoChallenger {
 		checker.Node = own
+	}
+	for _, p := range layout.Places {
+		checker.Supernodes = append(checker.Supernodes, readiness.Supernode{Chains: p.Hosted, Mixed: layout.Mixed(p)})
 	}
 	for _, id := range c.Host.Chains {
 		if n := c.Nodes[eth.ChainIDFromUInt64(id)]; n != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/stake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/depsets"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/lineup"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
@@ -24,6 +25,7 @@ import (
 // agreement is the rotation, and what a set needs around it. It implements rpc.Agreement.
 type agreement struct {
 	*env
+	sets     depsets.Sets
 	rotation rotation.Rotation
 	comet    *cometbft.Rotation // the rotation, nil if the operator is alone
 	registry *stake.Watch       // likewise
@@ -193,6 +195,9 @@ func (a *agreement) Evidence() (*rpc.Evidence, error) {
 func (a *agreement) SubmitChange(c *operators.SignedChange) error {
 	if a.comet == nil {
 		return errAlone
+	}
+	if err := a.checkJoin(&c.Change); err != nil {
+		return err
 	}
 	if err := a.comet.SubmitChange(c); err != nil && !errors.Is(err, cometbft.ErrKnown) {
 		return err

@@ -64,6 +64,7 @@ func (s pageSource) encryption() statuspage.Encryption {
 func (s pageSource) Status() statuspage.Status {
 	out := statuspage.Status{Chains: s.core.Status(), Pending: s.bundles.pool.Stats().Pending, Troubles: s.troubles.Now(), Encryption: s.encryption()}
 	out.Ordering = s.rules.ordering()
+	out.DependencySets = s.sets
 	r := s.agreement.comet
 	if r == nil {
 		return out

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/log"
@@ -21,6 +20,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/verifiers"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/proofs/games"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/proofs/readiness"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/proofs/safeheads"
@@ -51,12 +51,12 @@ func newProofsWatch(cfg *config.Config, l log.Logger) *proofsWatch {
 }
 
 // start works until ctx ends. Only the shared sequencer has a status to report findings in.
-func (w *proofsWatch) start(ctx context.Context, host *supernode.Supernode, l1 *l1Access) {
+func (w *proofsWatch) start(ctx context.Context, node runningNode, layout *verifiers.Layout, l1 *l1Access) {
 	for _, id := range w.cfg.Host.Chains {
-		w.running.Go(func() { w.importHistory(ctx, host, id) })
+		w.running.Go(func() { w.importHistory(ctx, node.hosts.of(id), id) })
 	}
 	if w.cfg.SharedSequencer.Enabled {
-		w.running.Go(func() { w.check(ctx, host, l1.rpc.Client(), l1.poll) })
+		w.running.Go(func() { w.check(ctx, w.cfg.ProofsChecker(l1.rpc.Client(), layout, node), l1.poll) })
 	}
 }
 
@@ -89,8 +89,7 @@ func (w *proofsWatch) importHistory(ctx context.Context, host *supernode.Superno
 	}
 }
 
-func (w *proofsWatch) check(ctx context.Context, host *supernode.Supernode, l1 ethereum.ContractCaller, poll time.Duration) {
-	checker := w.cfg.ProofsChecker(l1, runningNode{host})
+func (w *proofsWatch) check(ctx context.Context, checker *readiness.Checker, poll time.Duration) {
 	every := proofsPolls * poll
 	var retry time.Duration
 	for ctx.Err() == nil {
@@ -137,10 +136,13 @@ func (w *proofsWatch) status() *client.FaultProofs {
 }
 
 // runningNode asks the rollup RPC what a challenger would, but past its port, which may need TLS.
-type runningNode struct{ host *supernode.Supernode }
+type runningNode struct {
+	hosts  hosts
+	rollup http.Handler
+}
 
 func (n runningNode) Gaps(_ context.Context, id uint64) (safedb.Gaps, error) {
-	chain, hosted := n.host.History(eth.ChainIDFromUInt64(id))
+	chain, hosted := n.hosts.of(id).History(eth.ChainIDFromUInt64(id))
 	if !hosted {
 		return nil, errors.New("it has no virtual node")
 	}
@@ -156,7 +158,7 @@ func (n runningNode) Gaps(_ context.Context, id uint64) (safedb.Gaps, error) {
 }
 
 func (n runningNode) Root(ctx context.Context, f *games.Factory, route string) (common.Hash, error) {
-	node, err := gethrpc.DialOptions(ctx, "http://localhost"+cmp.Or(route, "/"), gethrpc.WithHTTPClient(&http.Client{Transport: n}))
+	node, err := gethrpc.DialOptions(ctx, "http://localhost"+route, gethrpc.WithHTTPClient(&http.Client{Transport: n}))
 	if err != nil {
 		return common.Hash{}, err
 	}
@@ -165,8 +167,7 @@ func (n runningNode) Root(ctx context.Context, f *games.Factory, route string) (
 }
 
 func (n runningNode) RoundTrip(request *http.Request) (*http.Response, error) {
-	rollup, _ := n.host.Handlers()
 	answer := httptest.NewRecorder()
-	rollup.ServeHTTP(answer, request)
+	n.rollup.ServeHTTP(answer, request)
 	return answer.Result(), nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/calltree"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequencer"
@@ -24,6 +25,7 @@ type statusSource struct {
 	proofs    *proofsWatch
 	callTrees *calltree.Reader
 	abis      []string
+	sets      []client.DependencySet
 }
 
 func (s *statusSource) Status(context.Context) (*rpc.Status, error) {
@@ -40,7 +42,8 @@ func (s *statusSource) Status(context.Context) (*rpc.Status, error) {
 		Agreement: s.agreement.agreementStatus(),
 		Ordering:  s.rules.ordering(),
 
-		FaultProofs: s.proofs.status(),
+		FaultProofs:    s.proofs.status(),
+		DependencySets: s.sets,
 	}
 	for _, t := range s.troubles.Now() {
 		out.Troubles = append(out.Troubles, rpc.Trouble{

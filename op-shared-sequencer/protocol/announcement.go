@@ -33,6 +33,9 @@ type Settings []Setting
 // LagoonBundle names the one parameter that also remains a setting: each operator needs the file.
 const LagoonBundle = "lagoon-bundle"
 
+// SeveralSets names the setting by which a release says that it can sequence several dependency sets.
+const SeveralSets = "several-dependency-sets"
+
 // Limits of an announcement.
 const (
 	maxAnnouncementBytes = 32 << 10

@@ -9,7 +9,7 @@ host: ""
 image: ""
 imagePullSecrets: []
 
-# All chains of the dependency set. Add new ones at the end, so that the others keep their ports.
+# All chains of all dependency sets. Add new ones at the end, so that the others keep their ports.
 chains: []
 #  - id: 11155420
 #    network: op-sepolia            # in the Superchain Registry; without it, chainFiles has the chain
@@ -25,7 +25,7 @@ chains: []
 chainFiles:
   # Any volume source, with rollup-<chain>.json and l2-genesis-<chain>.json. Those are too large for a ConfigMap.
   volume: {}
-  # Which of depset.json, l1-genesis.json and lagoon_nut_bundle.json it has as well.
+  # Which of depset.json, depset-<chain>.json, l1-genesis.json and lagoon_nut_bundle.json it has as well.
   also: []
 
 # Give these three with --set-file. Until it has its own card, the release only makes keys and prints that card.

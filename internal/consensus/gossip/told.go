@@ -37,11 +37,17 @@ func AnnouncementRow(own func() protocol.Announcement) Row {
 	}
 }
 
+// AnnouncementOf returns what a peer has announced on its present connection.
+func AnnouncementOf(peer p2p.Peer) (a protocol.Announcement, announced bool) {
+	a, announced = peer.Get(announcementKey).(protocol.Announcement)
+	return a, announced
+}
+
 // Announcements adds those of the peers' operators to all. Of an operator's nodes, the oldest counts.
 func (p *Presence) Announcements(peers []p2p.Peer, all map[common.Address]protocol.Announcement) {
 	for _, peer := range peers {
 		operator, known := p.OperatorOf(peer.ID())
-		a, announced := peer.Get(announcementKey).(protocol.Announcement)
+		a, announced := AnnouncementOf(peer)
 		if !hasChannel(peer, framedChannel) {
 			a.Newest = protocol.V1
 		} else if !announced {

@@ -72,16 +72,21 @@ func (f *Factory) Block(c Chain, at uint64) uint64 {
 	return genesis.L2.Number + (max(at, genesis.L2Time)-genesis.L2Time)/c.Rollup.BlockTime
 }
 
-// Route is the path below a node's RPC that serves the factory's roots. hosted is how many chains the node has.
-func (f *Factory) Route(hosted int) (string, error) {
-	switch len(f.Chains) {
-	case 1:
+// Route is the path below a node's RPC that serves the factory's roots. joint are the chains that have their super roots
+// together with its first chain there, ascending.
+func (f *Factory) Route(joint []uint64) (string, error) {
+	outside := func(c Chain) bool { return !slices.Contains(joint, c.ID) }
+	switch {
+	case len(f.Chains) == 1:
 		return fmt.Sprint("/", f.Chains[0].ID), nil
-	case hosted:
-		return "", nil
+	case len(f.Chains) == len(joint) && !slices.ContainsFunc(f.Chains, outside):
+		return SetRoute(joint[0]), nil
 	}
-	return "", fmt.Errorf("%s share the factory %s, and this node's super roots cover other chains too: serve their games from a node that has only these chains", Names(f.Chains), f.Address)
+	return "", fmt.Errorf("%s share the factory %s, and this node's super roots cover the chains %v: give op-node a dependency set that has only these chains", Names(f.Chains), f.Address, joint)
 }
+
+// SetRoute is the path below a node's RPC that serves the super roots of a chain's dependency set.
+func SetRoute(chain uint64) string { return fmt.Sprint("/sets/", chain) }
 
 // RootAt asks a node, at the Route, what it has in the place of the anchor.
 func (f *Factory) RootAt(ctx context.Context, call func(ctx context.Context, result any, method string, args ...any) error) (common.Hash, error) {

@@ -29,6 +29,8 @@ const (
 	Anchor Kind = "anchor"
 	// Contracts: chains of one dependency set have different factories or lockboxes.
 	Contracts Kind = "contracts"
+	// Sets: the node has verified chains of different dependency sets as one.
+	Sets Kind = "sets"
 	// Unknown: L1 or the node has not answered, so any of the others may hold.
 	Unknown Kind = "unknown"
 )
@@ -59,11 +61,20 @@ type Hosted struct {
 
 func (h Hosted) hasNeighbours() bool { return h.Set != nil && len(h.Set.Chains()) > 1 }
 
+// Supernode is a group of the node's chains that have joint super roots.
+type Supernode struct {
+	Chains []uint64 // ascending
+	// Mixed explains that its verifier has had chains of other sets. nil: it has not.
+	Mixed error
+}
+
 // Checker compares a node with its chains' contracts.
 type Checker struct {
 	L1     ethereum.ContractCaller
 	Chains []Hosted
-	Node   Node // nil: it serves no challenger
+	// Supernodes have each of the chains once.
+	Supernodes []Supernode
+	Node       Node // nil: it serves no challenger
 }
 
 // Report is the result of a check.
@@ -88,6 +99,11 @@ func (r *Report) unknown(err error, chains ...games.Chain) {
 // Check asks L1 and the node once.
 func (c *Checker) Check(ctx context.Context) *Report {
 	r := new(Report)
+	for _, s := range c.Supernodes {
+		if s.Mixed != nil {
+			r.Findings = append(r.Findings, Finding{Kind: Sets, Chains: s.Chains, Text: s.Mixed.Error()})
+		}
+	}
 	var chains []games.Chain
 	for _, hosted := range c.Chains {
 		chain, err := games.ReadChain(ctx, c.L1, hosted.Rollup)
@@ -195,7 +211,8 @@ func (c *Checker) checkAnchor(ctx context.Context, r *Report, f *games.Factory, 
 	if !allRead {
 		wrong = Unknown
 	}
-	route, err := f.Route(len(c.Chains))
+	i := slices.IndexFunc(c.Supernodes, func(s Supernode) bool { return slices.Contains(s.Chains, f.Chains[0].ID) })
+	route, err := f.Route(c.Supernodes[i].Chains)
 	if err != nil {
 		r.add(wrong, f.Chains, "a challenger cannot rely on this node: %s", err)
 		return

@@ -40,6 +40,7 @@ type world struct {
 func newWorld() *world {
 	w := &world{answers: map[string][]byte{}, root: anchor}
 	w.L1, w.Node = w, w
+	w.Supernodes = []Supernode{{Chains: []uint64{1, 2, 3}}}
 	w.set(opcm, "isDevFeatureEnabled(bytes32)", "bool", true)
 	for _, at := range []common.Address{a, b, c} {
 		w.Chains = append(w.Chains, Hosted{Rollup: &rollup.Config{

@@ -102,7 +102,7 @@ func (s *Source) dialVerifier(ctx context.Context, address string, chain *rollup
 		return nil
 	}
 	root.Path = above
-	host, err := rpc.DialContext(ctx, root.String())
+	host, err := dialSet(ctx, root, chain)
 	if err != nil {
 		return err
 	}
@@ -119,6 +119,18 @@ func (s *Source) dialVerifier(ctx context.Context, address string, chain *rollup
 		return output, nil
 	}
 	return nil
+}
+
+// dialSet connects to the super roots of a chain's dependency set. A stock op-supernode has only one set, at its root.
+func dialSet(ctx context.Context, root *url.URL, chain *rollup.Config) (*rpc.Client, error) {
+	set, err := rpc.DialContext(ctx, root.JoinPath("sets", chain.L2ChainID.String()).String())
+	if err == nil {
+		if call(ctx, set, nil, "heartbeat_check") == nil {
+			return set, nil
+		}
+		set.Close()
+	}
+	return rpc.DialContext(ctx, root.String())
 }
 
 // call tells the end of a history by the text, as these errors have no codes.

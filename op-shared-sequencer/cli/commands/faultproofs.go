@@ -26,7 +26,7 @@ import (
 
 var (
 	proofsL1Flag = &cli.StringFlag{Name: "l1", Usage: "URL of L1's RPC.", EnvVars: envVars("l1")}
-	jointSetFlag = &cli.PathFlag{Name: "dependency-set", Usage: "File with the chains' joint dependency set. The node must have exactly these chains.", TakesFile: true}
+	jointSetFlag = &cli.PathFlag{Name: "dependency-set", Usage: "File with the chains' joint dependency set. The node must have only these chains, or run with this set.", TakesFile: true}
 	prestateFlag = &cli.StringFlag{Name: "prestate", Usage: "Absolute prestate of a kona that has the chains' joint dependency set and Lagoon's time. The portals then respect permissionless games. With none, they respect permissioned ones."}
 	gameBondFlag = &cli.StringFlag{Name: "bond", Usage: "Ether that opens a permissionless game.", Value: "0.08"}
 	proposerFlag = &cli.StringFlag{Name: "proposer", Usage: "Address that may open permissioned games, which are the guardian's fallback."}
@@ -50,9 +50,10 @@ func (a *app) faultProofsCommand() *cli.Command {
 	}
 }
 
-// hostedChains are a running node's, with their contracts.
+// hostedChains are those of a running node that have joint super roots, with their contracts.
 type hostedChains struct {
 	node, l1 upgrades.Endpoint
+	route    string // of the super roots, below node
 	status   eth.SuperNodeSyncStatusResponse
 	chains   []games.Chain
 }
@@ -61,7 +62,42 @@ func (h *hostedChains) nodeOf(chain any) upgrades.Endpoint {
 	return upgrades.Endpoint{URL: fmt.Sprint(h.node.URL, "/", chain)}
 }
 
-func readHosted(ctx context.Context, c *cli.Context) (*hostedChains, error) {
+// findSet prefers the node's root, which earlier releases serve too.
+func (h *hostedChains) findSet(ctx context.Context, chain uint64) error {
+	atRoot := h.node.Call(ctx, &h.status, "supernode_syncStatus")
+	if atRoot == nil && slices.Contains(h.status.ChainIDs, eth.ChainIDFromUInt64(chain)) {
+		return nil
+	}
+	h.route = games.SetRoute(chain)
+	switch err := h.superRoots().Call(ctx, &h.status, "supernode_syncStatus"); {
+	case err == nil:
+		return nil
+	case atRoot == nil:
+		return usageError("the node has no chain %d at its root, nor at %s: %w", chain, h.route, err)
+	default:
+		return program.Exit(ExitUnreachable, fmt.Errorf("--%s: %w: expected the RPC of our running op-node with chain %d, without a chain ID", callRPCFlag.Name, err, chain))
+	}
+}
+
+func (h *hostedChains) superRoots() upgrades.Endpoint {
+	return upgrades.Endpoint{URL: h.node.URL + h.route}
+}
+
+// routeOf is the path of a factory's roots.
+func (h *hostedChains) routeOf(factory *games.Factory) (string, error) {
+	var joint []uint64
+	for _, chain := range h.chains {
+		joint = append(joint, chain.ID)
+	}
+	route, err := factory.Route(joint)
+	if route == games.SetRoute(joint[0]) && h.route == "" {
+		return "", nil
+	}
+	return route, err
+}
+
+// readHosted reads the dependency set of a chain.
+func readHosted(ctx context.Context, c *cli.Context, member uint64) (*hostedChains, error) {
 	if c.String(proofsL1Flag.Name) == "" {
 		return nil, usageError("--%s: missing: expected the URL of L1's RPC, or --dir", proofsL1Flag.Name)
 	}
@@ -69,8 +105,8 @@ func readHosted(ctx context.Context, c *cli.Context) (*hostedChains, error) {
 		node: upgrades.Endpoint{URL: strings.TrimRight(c.String(callRPCFlag.Name), "/")},
 		l1:   upgrades.Endpoint{URL: endpoints.Best(ctx, c.String(proofsL1Flag.Name))},
 	}
-	if err := h.node.Call(ctx, &h.status, "supernode_syncStatus"); err != nil {
-		return nil, program.Exit(ExitUnreachable, fmt.Errorf("--%s: %w: expected the RPC of our running op-node, without a chain ID", callRPCFlag.Name, err))
+	if err := h.findSet(ctx, member); err != nil {
+		return nil, err
 	}
 	for _, id := range h.status.ChainIDs {
 		cfg := new(rollup.Config)
@@ -94,7 +130,7 @@ func (a *app) printGameFlags(c *cli.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(c.Context, c.Duration(timeoutFlag.Name))
 	defer cancel()
-	h, err := readHosted(ctx, c)
+	h, err := readHosted(ctx, c, id)
 	if err != nil {
 		return err
 	}
@@ -109,7 +145,7 @@ func (a *app) printGameFlags(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	route, err := factory.Route(len(h.chains))
+	route, err := h.routeOf(factory)
 	if err != nil {
 		return err
 	}
@@ -163,7 +199,7 @@ func (a *app) printMigration(c *cli.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(c.Context, c.Duration(timeoutFlag.Name))
 	defer cancel()
-	h, err := readHosted(ctx, c)
+	h, err := readHosted(ctx, c, set.Chains()[0].ToBig().Uint64())
 	if err != nil {
 		return err
 	}
@@ -179,7 +215,7 @@ func (a *app) printMigration(c *cli.Context) error {
 	}
 	shared.At = h.status.FinalizedTimestamp
 	var anchor eth.SuperRootAtTimestampResponse
-	err = h.node.Call(ctx, &anchor, "superroot_atTimestamp", hexutil.Uint64(shared.At))
+	err = h.superRoots().Call(ctx, &anchor, "superroot_atTimestamp", hexutil.Uint64(shared.At))
 	if err == nil && anchor.Data == nil {
 		err = errors.New("it has none")
 	}
@@ -198,7 +234,7 @@ func (a *app) printMigration(c *cli.Context) error {
 func (h *hostedChains) isWholeSet(set depset.DependencySet) error {
 	members := slices.SortedFunc(slices.Values(set.Chains()), eth.ChainID.Cmp)
 	if !slices.Equal(members, h.status.ChainIDs) {
-		return fmt.Errorf("the dependency set has the chains %v, and the node has %v: expected the same, since opcm.migrate runs only once", members, h.status.ChainIDs)
+		return fmt.Errorf("the dependency set has the chains %v, and the node's super roots have %v: expected the same, since opcm.migrate runs only once. Start op-node with that set and all its chains", members, h.status.ChainIDs)
 	}
 	if len(members) < 2 {
 		return errors.New("a chain that is alone in its dependency set has nobody to share its contracts with")
@@ -215,6 +251,9 @@ func readJointSet(c *cli.Context) (depset.DependencySet, error) {
 	data, err := input.File(c.Path(jointSetFlag.Name), maxFile)
 	if err == nil {
 		err = json.Unmarshal(data, set)
+	}
+	if err == nil && len(set.Chains()) == 0 {
+		err = errors.New("it has no chains")
 	}
 	if err != nil {
 		return nil, usageError("--%s: %w: expected the file that op-node takes", jointSetFlag.Name, err)

@@ -26,7 +26,7 @@ func (a *app) initCommand() *cli.Command {
 			&cli.StringFlag{Name: "l1", Usage: "URL of L1's RPC.", EnvVars: envVars("l1")},
 			&cli.StringFlag{Name: "l1-beacon", Aliases: []string{"l1.beacon"}, Usage: "URL of L1's beacon API.", EnvVars: envVars("l1-beacon")},
 			&cli.Uint64Flag{Name: "l1-block-time", Usage: "Seconds between L1's blocks, which set how often op-node polls L1.", DefaultText: "ask the beacon API"},
-			&cli.PathFlag{Name: "from", Usage: "Directory with the chains' files, which are copied: rollup-<chain>.json, l2-genesis-<chain>.json, p2p-<chain>.key, depset.json, l1-genesis.json, lagoon_nut_bundle.json, relayer.key."},
+			&cli.PathFlag{Name: "from", Usage: "Directory with the chains' files, which are copied: rollup-<chain>.json, l2-genesis-<chain>.json, p2p-<chain>.key, depset.json, depset-<chain>.json, l1-genesis.json, lagoon_nut_bundle.json, relayer.key."},
 			&cli.StringSliceFlag{Name: "chains", Usage: "IDs of the chains, in the order in which they get ports. Default: all that have a rollup config in --from."},
 			&cli.StringSliceFlag{Name: "engine", Usage: "Engine API of an existing execution client, as <chain>=<URL>. Other chains get an op-geth, or the --op-reth."},
 			&cli.PathFlag{Name: "op-reth", Usage: "Path of an op-reth that you have installed. Chains without --engine get it instead of op-geth, with its flags in op-reth-<chain>.sh.", TakesFile: true},

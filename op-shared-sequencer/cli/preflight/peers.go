@@ -44,6 +44,7 @@ func (c *checker) peers(ctx context.Context, cfg *config.Config) {
 	for _, why := range s.SyncObstacles(optedIn) {
 		c.warn("the set has agreed on %s=%s%s: %s", protocol.SyncChains, list, caveat, why)
 	}
+	c.callsBetweenSets(optedIn)
 	c.routers(ctx, s, optedIn)
 	expected := own.Expected(inForce)
 	for _, d := range own.Differing(expected) {

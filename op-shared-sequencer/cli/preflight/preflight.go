@@ -18,6 +18,7 @@ import (
 	opnodeflags "github.com/ethereum-optimism/optimism/op-node/flags"
 	snflags "github.com/ethereum-optimism/optimism/op-supernode/flags"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/verifiers"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/redact"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
@@ -70,6 +71,8 @@ type checker struct {
 	found []Finding
 	// dataDir is op-node's. The configuration has a temporary one.
 	dataDir string
+	// layout is that of dataDir. It is nil if that is a mistake.
+	layout *verifiers.Layout
 	// hasFollowers says that followers of chains' owners are among the peers.
 	hasFollowers bool
 	// answering are the chains whose clients have answered.
@@ -141,6 +144,7 @@ func (c *checker) read(cc *cli.Context, chains []uint64) error {
 		c.warn("--%s is not set: op-node will run as upstream's op-supernode", flags.Enabled.Name)
 	}
 	c.risks(cfg.Risks...)
+	c.dependencySets(cfg)
 	if why := cfg.OpenAdministration(); why != "" {
 		c.warn("%s", why)
 	}
@@ -155,7 +159,9 @@ func (c *checker) read(cc *cli.Context, chains []uint64) error {
 	if s := &cfg.SharedSequencer; s.Enabled && s.Rotation == config.CometBFT && s.Agreement.Operators != nil {
 		c.peers(cc.Context, cfg)
 	} else {
-		c.routers(cc.Context, s, s.Params(protocol.Highest()).Synchronous())
+		optedIn := s.Params(protocol.Highest()).Synchronous()
+		c.callsBetweenSets(optedIn)
+		c.routers(cc.Context, s, optedIn)
 	}
 	return nil
 }

@@ -33,15 +33,17 @@ func (c *checker) proofRisk(cfg *config.Config, format string, args ...any) {
 
 // faultProofs checks the data directory and the clients as the running node will check itself.
 func (c *checker) faultProofs(ctx context.Context, cfg *config.Config) {
-	if c.l1URL == "" {
+	if c.l1URL == "" || c.layout == nil {
 		return // that is a mistake already
 	}
 	checking, cancel := context.WithTimeout(ctx, c.opts.Timeout*time.Duration(1+len(cfg.Nodes)))
 	defer cancel()
 	l1 := upgrades.Endpoint{URL: c.l1URL}
-	report := cfg.ProofsChecker(l1, storedNode{c, cfg}).Check(checking)
+	report := cfg.ProofsChecker(l1, c.layout, storedNode{c, cfg}).Check(checking)
 	for _, f := range report.Findings {
-		c.proofRisk(cfg, "%s", f.Text)
+		if f.Kind != readiness.Sets { // those are found offline too
+			c.proofRisk(cfg, "%s", f.Text)
+		}
 	}
 	for _, f := range report.Factories {
 		switch {

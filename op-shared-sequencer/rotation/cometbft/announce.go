@@ -1,6 +1,9 @@
 package cometbft
 
 import (
+	"fmt"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/gossip"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/governance"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
@@ -59,4 +62,21 @@ func (r *Rotation) Protocol() Protocol {
 		}
 	}
 	return p
+}
+
+// Lacking names the nodes that do not announce a setting, and the operators that are not connected.
+func (r *Rotation) Lacking(setting string) (names []string) {
+	heard := r.app.announcements()
+	for _, o := range r.app.current().Set.Operators() {
+		if _, has := heard[o.Address].Settings.Get(setting); !has {
+			names = append(names, o.Name)
+		}
+	}
+	for _, peer := range r.app.gossip.Peers() {
+		a, announced := gossip.AnnouncementOf(peer)
+		if _, has := a.Settings.Get(setting); announced && !has {
+			names = append(names, fmt.Sprintf("peer %s (%s)", peer.ID(), a.Program))
+		}
+	}
+	return names
 }

@@ -23,7 +23,7 @@ OP_SUPERNODE_METRICS_ENABLED: "true"
 
 {{- $files := dict "depset.json" "OP_SUPERNODE_DEPENDENCY_SET" "l1-genesis.json" "OP_SUPERNODE_VN_ALL_ROLLUP_L1_CHAIN_CONFIG" "lagoon_nut_bundle.json" (print $ours "_LAGOON_BUNDLE") }}
 {{- range $v.chainFiles.also }}
-{{ get $files . }}: /chains/{{ . }}
+{{ get $files . | default (regexReplaceAll "^depset-([0-9]+)[.]json$" . "OP_SUPERNODE_VN_${1}_INTEROP_DEPENDENCY_SET") }}: /chains/{{ . }}
 {{- end }}
 
 {{- $listeners := dict "node-rpc" "OP_SUPERNODE_RPC" "metrics" "OP_SUPERNODE_METRICS" }}
