@@ -22,6 +22,8 @@
 // In some seeds a chain's owner posts blocks ahead of the clock, deep replacements, or nothing (owner.go). The other chains'
 // blocks, deposits and bundles must stay punctual (neighbours.go).
 //
+// Others have several dependency sets, with bundles over them, and users and leaders who try messages between them (depsets.go).
+//
 // Sequencers have the product's defaults. Some seeds draw other timings, uneven powers, other block times or batchers
 // that post rarely, and have lasting differences meet liars, envelopes and slow clients (variety.go).
 //

@@ -63,7 +63,7 @@ func (o *operator) startDriver(id sequence.ChainID) {
 	d.origins = sequencing.NewL1OriginSelector(ctx, o.s.log, d.rollup, o.view)
 	d.node = o.seq.Attach(id, chains.Parts{
 		Ctx: ctx, Rollup: d.rollup,
-		Attributes: attributes{derive.NewFetchingAttributesBuilder(d.rollup, params.SepoliaChainConfig, o.s.deps, o.view, d), d},
+		Attributes: attributes{derive.NewFetchingAttributesBuilder(d.rollup, params.SepoliaChainConfig, o.s.dependencySet(id), o.view, d), d},
 		Origins:    d.origins, L1: o.view, Listener: listener{}, Gossip: noGossip{}, Metrics: metrics.NoopMetrics, Controller: d,
 	})
 	d.node.(interface{ AttachEmitter(event.Emitter) }).AttachEmitter(d)

@@ -130,6 +130,9 @@ func (s *sim) checkExecuted(slot sequence.Slot, chain sequence.ChainID, l *logge
 		s.fail("slot %d: executing message: %v", slot, err)
 	}
 	from, _ := m.Identifier.ChainID.Uint64()
+	if s.apart(sequence.ChainID(from), chain) {
+		s.fail("slot %d: chain %s executes a message of another dependency set: %v", slot, chain, m.Identifier)
+	}
 	init, ok := seen[logPlace{sequence.ChainID(from), m.Identifier.BlockNumber, m.Identifier.LogIndex}]
 	if !ok || init != (initiated{m.Identifier.Timestamp, m.PayloadHash, m.Identifier.Origin}) {
 		s.fail("slot %d: chain %s executes a message that was not initiated before: %v", slot, chain, m.Identifier)
@@ -210,6 +213,10 @@ func (s *sim) checkBundles(o *operator) {
 		switch {
 		case len(on) > 0 && len(off) > 0:
 			s.fail("bundle %s: some of its transactions are in blocks (%v), others are not (%v)", b.hash, on, off)
+		case len(on) > 0 && b.strays && b.envelope == nil:
+			s.fail("bundle %s has sent a message to another dependency set", b.hash)
+		case len(on) > 1 && s.apart(on[0].chain, on[1].chain):
+			s.count["bundles executed over dependency sets"]++
 		case len(on) > 0:
 			s.count["bundles executed"]++
 		default:

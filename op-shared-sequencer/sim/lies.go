@@ -117,6 +117,10 @@ var tricks = []trick{
 			Identifier:  messages.Identifier{Origin: common.Address{1}, BlockNumber: 1, LogIndex: uint32(l.rng.Intn(3)), Timestamp: uint64(epoch.Unix()) + 1, ChainID: from.ID()},
 			PayloadHash: common.Hash{byte(l.rng.Intn(5))},
 		}
+		if foreign, found := l.o.foreignMessage(to); found {
+			l.o.s.count["lie: message between sets"]++
+			m = foreign
+		}
 		user := lastSender - l.rng.Intn(5)
 		raw := transaction(user, to, l.o.nonce(to, user, sub), enginefake.Execute(m))
 		sub.Steps = append(sub.Steps, sequence.Step{Chain: to, Transactions: [][]byte{raw}})

@@ -169,12 +169,14 @@ func (o *operator) boot() {
 	var err error
 	o.log, err = ledger.Open(fmt.Sprintf("operator %d", o.index), s.log, ledger.WithMemory(o.ledger), ledger.WithRand(o.rng))
 	fail("ledger", err)
-	o.pool = bundlepool.New(bundlepool.DefaultConfig(s.ids...), s.log)
+	exec, err := executor.New(executor.Config{DependencySet: s.executorChains[0].DependencySet, Chains: s.executorChains, History: o.history})
+	fail("executor", err)
+	poolConfig := bundlepool.DefaultConfig(s.ids...)
+	poolConfig.Sets = exec.Sets()
+	o.pool = bundlepool.New(poolConfig, s.log)
 	if o.bundles != nil {
 		fail("bundle pool", o.pool.Restore(o.bundles))
 	}
-	exec, err := executor.New(executor.Config{DependencySet: s.deps, Chains: s.executorChains, History: o.history})
-	fail("executor", err)
 	exec.SetFailsafe(o.settings.failsafe)
 	relayer, err := relay.New(accounts()[o.index].key, relay.Config{Gas: 100_000})
 	fail("relayer", err)
@@ -196,7 +198,7 @@ func (o *operator) boot() {
 		Log: s.logOf(o), Clock: o.clock, Chains: configs, Executor: exec, Dependencies: exec, History: o.history, Ledger: dyingLedger{o.log, o},
 		Bundles: o.bundlesOfCore(), Relayer: relayer, Refunds: o.settings.refunds, SaveBundles: o.save, Lane: o.lane, LaneRelayer: laneRelayer,
 		Fatal: func(err error) { s.fail("operator %d: fatal: %v", o.index, err) },
-		Go:    func(f func()) { f() }, NoReconcilers: true, Limits: limits, EndHeight: agreed.EndHeight,
+		Go:    func(f func()) { f() }, NoReconcilers: true, Limits: limits, EndHeight: agreed.EndHeight, Sets: exec.Sets(),
 	})
 	fail("sequencer", err)
 	o.part = participant.New(participant.Config{

@@ -93,7 +93,7 @@ func (d *driver) deriveBatch() {
 // deriveBlock builds a batch's blocks from the one on a parent, with the events of upstream's engine controller.
 func (d *driver) deriveBlock(b postedBatch, parent eth.L2BlockRef) {
 	s := d.o.s
-	builder := derive.NewFetchingAttributesBuilder(d.rollup, params.SepoliaChainConfig, s.deps, d.o.view, d)
+	builder := derive.NewFetchingAttributesBuilder(d.rollup, params.SepoliaChainConfig, s.dependencySet(s.plan.owner.chain), d.o.view, d)
 	attrs, err := builder.PreparePayloadAttributes(bg, parent, parent.L1Origin)
 	if err != nil {
 		s.fail("chain %s: attributes of a derived block on %s: %v", d.id, parent, err)

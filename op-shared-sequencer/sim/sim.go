@@ -17,7 +17,6 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 
 	"github.com/ethereum-optimism/optimism/op-core/forks"
-	"github.com/ethereum-optimism/optimism/op-core/interop/depset"
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
@@ -55,9 +54,10 @@ type Result struct {
 func Run(seed int64, trace io.Writer) (Result, error) {
 	s := newSim(seed, trace)
 	err := s.run()
-	if err == nil && seed%families == ownerSeed {
-		second := newOwnerSim(seed, trace)
-		second.trace(nil, "a second run begins, in which an owner posts anything")
+	again := map[int64]func(int64, io.Writer) *sim{ownerSeed: newOwnerSim, setsSeed: newSetsSim}[seed%families]
+	if err == nil && again != nil {
+		second := again(seed, trace)
+		second.trace(nil, "a second run begins")
 		err = second.run()
 		s.mix(second.hash)
 		s.count.add(second.count)
@@ -83,7 +83,7 @@ type sim struct {
 
 	ids            []sequence.ChainID // ascending
 	rollups        map[sequence.ChainID]*rollup.Config
-	deps           depset.DependencySet
+	setOf          map[sequence.ChainID]int // numbers the chains' dependency sets
 	executorChains []executor.ChainConfig
 	core           sequencer.Config
 	l1             *l1Chain
@@ -114,13 +114,14 @@ type safeguards struct {
 	statement bool // the ledger has each slot's statement
 }
 
-// Of so many seeds in a row, one has loads past the limits (sizes.go), one has operators that differ (settings.go), and one
-// has a second run, with an owner who posts anything (owner.go).
+// Of so many seeds in a row, one has loads past the limits (sizes.go), one has operators that differ (settings.go), and two
+// have a second run: with an owner who posts anything (owner.go), or with several dependency sets (depsets.go).
 const (
 	families    = 14
 	sizesSeed   = 3
 	discordSeed = 10
 	ownerSeed   = 13
+	setsSeed    = 6
 )
 
 func newSim(seed int64, trace io.Writer) *sim { return drawSim(seed, trace, drawVariety(seed)) }
@@ -143,6 +144,9 @@ func drawSim(seed int64, trace io.Writer, v variety) *sim {
 	v.apply(s)
 	if v.owner {
 		s.drawOwner()
+	}
+	if v.sets {
+		s.drawSets()
 	}
 	if seed%auctionEvery == auctionEvery-1 {
 		s.core.BundleOrder = builder.Auction
@@ -176,7 +180,6 @@ func drawSim(seed int64, trace io.Writer, v variety) *sim {
 // addChains makes the rollups, with an engine at each operator.
 func (s *sim) addChains() {
 	s.rollups = map[sequence.ChainID]*rollup.Config{}
-	deps := map[eth.ChainID]*depset.StaticConfigDependency{}
 	for i := range s.plan.chains {
 		id := sequence.ChainID(901 + i)
 		s.ids = append(s.ids, id)
@@ -186,14 +189,12 @@ func (s *sim) addChains() {
 		}
 		cfg := s.rollupConfig(id, s.plan.blockTimes[i])
 		s.rollups[id] = cfg
-		deps[id.ID()] = &depset.StaticConfigDependency{}
 		s.executorChains = append(s.executorChains, executor.ChainConfig{
 			ID: id, BlockTime: cfg.BlockTime, InteropTime: cfg.LagoonTime, Genesis: cfg.Genesis.L2, GenesisTime: cfg.Genesis.L2Time,
 		})
 	}
-	var err error
-	if s.deps, err = depset.NewStaticConfigDependencySet(deps); err != nil {
-		panic(err) // made here
+	for i, id := range s.ids {
+		s.executorChains[i].DependencySet = s.dependencySet(id)
 	}
 }
 

@@ -60,6 +60,7 @@ func TestSim(t *testing.T) {
 		"statements", "statements with a time whose slot goes back", "statements derived again", "subblocks signed", "runs with auctions", "amendments followed", "built anew in a later turn",
 		"told failed", "told cancelled", "told expired", "bundles executed when sent again", "lie: false endings",
 		"owner: blocks ahead", "owner: deep replacements", "owner: clients that cannot go back", "owner: posts nothing",
+		"runs with several dependency sets", "bundles executed over dependency sets", "messages between sets in mempools", "lie: message between sets",
 		"bundles executed", "messages executed", "slots", "blocks delivered",
 	} {
 		require.NotZero(t, total[what], "%s: not once", what)

@@ -28,6 +28,7 @@ type sentBundle struct {
 	hash     common.Hash
 	txs      []sentTx
 	envelope []byte // nil: it is sent as it is
+	strays   bool   // it sends a message to another dependency set
 	fate
 }
 
@@ -77,10 +78,18 @@ func (t *traffic) bundle() {
 		sent.txs = append(sent.txs, sentTx{id, enginefake.Hash(raw)})
 		sent.bundle.Items = append(sent.bundle.Items, sequence.BundleItem{Chain: id, Transaction: raw})
 	}
+	sends := !s.apart(first, second) || s.chance(40)
+	sent.strays = sends && s.apart(first, second)
 	relayOn := func(id sequence.ChainID) {
-		sent.bundle.Items = append(sent.bundle.Items, sequence.BundleItem{Chain: id})
+		if sends {
+			sent.bundle.Items = append(sent.bundle.Items, sequence.BundleItem{Chain: id})
+		}
 	}
-	add(first, 0, enginefake.Send(second))
+	if sends {
+		add(first, 0, enginefake.Send(second))
+	} else {
+		add(first, 0, enginefake.Log("no message"))
+	}
 	switch s.rng.Intn(6) {
 	case 0: // on one chain
 	case 1:

@@ -17,6 +17,8 @@ type variety struct {
 	owner bool
 	// batchEvery is the number of L1 blocks between two batches of a chain, 0 if each has one.
 	batchEvery uint64
+	// sets divides the chains into dependency sets.
+	sets bool
 }
 
 func drawVariety(seed int64) variety {
