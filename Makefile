@@ -164,7 +164,7 @@ test-examples: contracts bin/devnet ## only that part of test-clients which foll
 # A devnet in containers. Only the settings that are given are passed on: the others are those of the devnet that is there,
 # or the defaults of `bin/devnet compose up --help`.
 compose_setting = $(if $(and $($2),$(filter-out file,$(origin $2))),DEVNET_COMPOSE_$1='$($2)')
-COMPOSE = $(foreach name,CHAINS OPERATORS FOLLOWERS BLOCK_TIME PORT_BASE PROJECT TAG,$(call compose_setting,$(name),$(name))) \
+COMPOSE = $(foreach name,CHAINS DEPENDENCY_SETS OPERATORS FOLLOWERS BLOCK_TIME PORT_BASE PROJECT TAG,$(call compose_setting,$(name),$(name))) \
 	$(call compose_setting,OP_RETH_IMAGE,RETH_IMAGE) bin/devnet compose
 
 .PHONY: images
@@ -180,7 +180,7 @@ devnet-check: bin/devnet
 	@$(COMPOSE) check $(ARGS)
 
 .PHONY: devnet-up
-devnet-up: devnet-check contracts images ## run a devnet in containers, or resume it (CHAINS=2 OPERATORS=4 FOLLOWERS=2 BLOCK_TIME=2 PORT_BASE=18500 PROJECT=sharedseq RETH_IMAGE=<image> ARGS="--help")
+devnet-up: devnet-check contracts images ## run a devnet in containers, or resume it (CHAINS=2 DEPENDENCY_SETS=901+902,903 OPERATORS=4 FOLLOWERS=2 BLOCK_TIME=2 PORT_BASE=18500 PROJECT=sharedseq RETH_IMAGE=<image> ARGS="--help")
 	@$(COMPOSE) up $(ARGS)
 
 .PHONY: devnet-status
@@ -241,8 +241,9 @@ drill: contracts bin/devnet ## kill leaders of four operators, and op-conductor'
 	bin/devnet drill $(ARGS)
 
 .PHONY: judge
-judge: contracts bin/devnet ## valid and invalid messages over three rollups, against op-supernode (MINUTES=5): build/reports/judge.json
-	bin/devnet judge --minutes $(or $(MINUTES),5) $(ARGS)
+judge: contracts bin/devnet ## valid and invalid messages within and between dependency sets, against op-supernode (MINUTES=5 SEED=1): build/reports/judge.json
+	@ops/scripts/stock.sh op-supernode
+	bin/devnet judge --minutes $(or $(MINUTES),5) $(if $(SEED),--seed $(SEED)) --draw-sets --op-supernode build/stock/op-supernode $(ARGS)
 
 .PHONY: bench-agreement
 bench-agreement: upstream ## commit latency of four operators 25 ms apart: build/reports/latency.json

@@ -28,23 +28,30 @@ import (
 
 // scale measures whole devnets of many chains with light traffic, derivation included.
 func (c *Config) scale(ctx context.Context, r *Report) {
-	for _, n := range []int{c.pick(2, 12), c.pick(4, 29)} {
+	measure := func(p programs, n int, flag string) {
+		c.attempt(ctx, r, fmt.Sprintf("%s, %d chains", p.sequencer, n), 3*roundTime, func(ctx context.Context) error {
+			return c.devnetOf(ctx, p, flag, chainIDs(n), func(s *system) error { return c.scaleRun(ctx, s, r) })
+		})
+	}
+	most := c.pick(4, 29)
+	for _, n := range []int{c.pick(2, 12), most} {
 		for _, p := range c.sharedOn(devnet.Process) {
-			c.attempt(ctx, r, fmt.Sprintf("%s, %d chains", p.sequencer, n), 3*roundTime, func(ctx context.Context) error {
-				return c.devnetOf(ctx, p, chainIDs(n), func(s *system) error { return c.scaleRun(ctx, s, r) })
-			})
+			measure(p, n, "--chains")
 		}
 	}
+	apart := c.sharedOn(devnet.Process)[0]
+	apart.sequencer = "each in its own dependency set"
+	measure(apart, most, "--dependency-sets")
 }
 
-// devnetOf runs f on what `devnet up` starts. That program is beside op-node.
-func (c *Config) devnetOf(ctx context.Context, p programs, chains []uint64, f func(*system) error) error {
+// devnetOf runs f on what `devnet up` starts with the chains in a flag. That program is beside op-node.
+func (c *Config) devnetOf(ctx context.Context, p programs, flag string, chains []uint64, f func(*system) error) error {
 	dir := filepath.Join(c.large.root, "devnet")
 	defer os.RemoveAll(dir)
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	child, err := devnet.StartChild("devnet", filepath.Join(filepath.Dir(p.node), "devnet"), []string{
-		"up", "--free-ports", "--datadir=" + dir, "--chains=" + protocol.ChainList(chains), fmt.Sprint("--load=", lightRate),
+		"up", "--free-ports", "--datadir=" + dir, flag + "=" + protocol.ChainList(chains), fmt.Sprint("--load=", lightRate),
 	}, func(line string) {
 		if strings.HasPrefix(line, "devnet: ") {
 			fail(errors.New(line))

@@ -48,6 +48,8 @@ type Config struct {
 	// Chains and Operators are how many there are. One operator is alone and agrees with nobody.
 	Chains    int
 	Operators int
+	// DependencySets divides the chains, as genesis.ParseSets reads it. Those that it leaves out, and those that are added later, are one more set.
+	DependencySets string `json:",omitempty"`
 	// Followers are nodes of the chains' owner, which sign gossiped blocks and serve batchers and the proposer. With 0,
 	// those read the operators. An operator that is alone has none.
 	Followers int `json:",omitempty"`
@@ -93,7 +95,21 @@ func (c *Config) Check() error {
 	case strings.HasPrefix(c.Reth, "/") || strings.HasPrefix(c.Reth, ".") || strings.ContainsAny(c.Reth, " $"):
 		return fmt.Errorf("image of op-reth %q: expected the name of an image with its tag, not a path", c.Reth)
 	}
-	return nil
+	sets, err := genesis.ParseSets(c.DependencySets)
+	if err != nil {
+		return fmt.Errorf("DEPENDENCY_SETS: %w", err)
+	}
+	return genesis.CheckSets(sets, c.withSpares()[:c.Chains])
+}
+
+// FitSets raises Chains until it includes those that DependencySets names, as far as it can.
+func (c *Config) FitSets() {
+	sets, _ := genesis.ParseSets(c.DependencySets) // Check reports a mistake
+	for _, id := range genesis.ChainsOf(sets) {
+		if id >= firstChain && id < firstChain+MaxChains {
+			c.Chains = max(c.Chains, int(id-firstChain)+1)
+		}
+	}
 }
 
 // Powers are the votes of n operators, such that all but the last one have more than two

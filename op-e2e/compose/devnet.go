@@ -134,6 +134,7 @@ func (l *layout) differs(cfg *Config) error {
 		is, asked any
 	}{
 		{"CHAINS", len(l.ChainIDs), cfg.Chains},
+		{"DEPENDENCY_SETS", cmp.Or(l.DependencySets, "none"), cmp.Or(cfg.DependencySets, "none")},
 		{"OPERATORS", len(l.Members), cfg.Operators},
 		{"FOLLOWERS", len(l.Owned), len(cfg.followerNumbers())},
 		{"BLOCK_TIME", l.BlockTime, cmp.Or(cfg.BlockTime, l.BlockTime)},

@@ -254,15 +254,11 @@ func (l *layout) addEngine(f *file, c *network.Command, number int, chain uint64
 	})
 }
 
-// addPosters adds what brings the chains to L1: a batcher per chain and the proposer. They
+// addPosters adds what brings the chains to L1: a batcher per chain and a proposer per dependency set. They
 // are given all sources, and go on with another one when theirs does not answer.
 func (l *layout) addPosters(f *file, g *genesis.Output, n *network.Network) error {
 	depends := dependsSpec{l1Service: {healthy}, nodeService(l.sources()[0].Number): {healthy}}
 	networks := map[string]attachment{netL1: {}, netRPC: {}}
-	var nodes []string
-	for _, m := range l.sources() {
-		nodes = append(nodes, fmt.Sprintf("http://%s:%d", nodeService(m.Number), rpcPort))
-	}
 	txmgr := []string{
 		"--num-confirmations=1", fmt.Sprint("--resubmission-timeout=", 6*l.slot()), fmt.Sprint("--poll-interval=", l.slot()),
 		fmt.Sprint("--txmgr.receipt-query-interval=", l.slot()), fmt.Sprint("--active-sequencer-check-duration=", 5*l.slot()),
@@ -292,18 +288,32 @@ func (l *layout) addPosters(f *file, g *genesis.Output, n *network.Network) erro
 			DependsOn:   depends, Networks: networks,
 		})
 	}
-	f.add(proposerService, service{
-		Image: image("op-proposer"),
-		Command: append([]string{
-			"--l1-eth-rpc=" + l1URL,
-			"--superroot-rpcs=" + strings.Join(nodes, ","),
-			"--game-factory-address=" + g.Addresses[l.ChainIDs[0]].DisputeGameFactoryProxy.Hex(), "--game-type=5",
-			"--allow-non-finalized", fmt.Sprint("--proposal-interval=", 12*l.slot()),
-		}, txmgr...),
-		Environment: map[string]string{"OP_PROPOSER_PRIVATE_KEY": hexKey(must.Get(keys.Proposer(l.ChainIDs[0])))},
-		DependsOn:   depends, Networks: networks,
-	})
+	for _, set := range g.Sets(l.ChainIDs...) {
+		var nodes []string
+		for _, m := range l.sources() {
+			nodes = append(nodes, fmt.Sprintf("http://%s:%d%s", nodeService(m.Number), rpcPort, g.Route(set[0])))
+		}
+		f.add(proposerOf(set), service{
+			Image: image("op-proposer"),
+			Command: append([]string{
+				"--l1-eth-rpc=" + l1URL,
+				"--superroot-rpcs=" + strings.Join(nodes, ","),
+				"--game-factory-address=" + g.Addresses[set[0]].DisputeGameFactoryProxy.Hex(), "--game-type=5",
+				"--allow-non-finalized", fmt.Sprint("--proposal-interval=", 12*l.slot()),
+			}, txmgr...),
+			Environment: map[string]string{"OP_PROPOSER_PRIVATE_KEY": hexKey(must.Get(keys.Proposer(set[0])))},
+			DependsOn:   depends, Networks: networks,
+		})
+	}
 	return nil
+}
+
+// proposerOf names the service that proposes for a dependency set.
+func proposerOf(set []uint64) string {
+	if set[0] == firstChain {
+		return proposerService
+	}
+	return fmt.Sprint(proposerService, "-", set[0])
 }
 
 // addMonitoring adds Prometheus and Grafana, behind a profile: their images are not ours.
@@ -331,7 +341,7 @@ func (l *layout) addMonitoring(f *file, dir string) error {
 }
 
 // writeMonitoring writes what Prometheus scrapes, and where Grafana finds it and the dashboards.
-func (l *layout) writeMonitoring(dir string) error {
+func (l *layout) writeMonitoring(dir string, g *genesis.Output) error {
 	type job struct {
 		Name    string `yaml:"job_name"`
 		Path    string `yaml:"metrics_path,omitempty"`
@@ -347,6 +357,10 @@ func (l *layout) writeMonitoring(dir string) error {
 	for _, id := range l.ChainIDs {
 		batchers = append(batchers, fmt.Sprintf("%s:%d", batcherService(id), metricsPort))
 	}
+	var proposers []string
+	for _, set := range g.Sets(l.ChainIDs...) {
+		proposers = append(proposers, fmt.Sprintf("%s:%d", proposerOf(set), metricsPort))
+	}
 	targets := func(t []string) []any { return []any{map[string]any{"targets": t}} }
 	for name, content := range map[string]any{
 		"monitoring/prometheus.yml": map[string]any{
@@ -356,7 +370,7 @@ func (l *layout) writeMonitoring(dir string) error {
 				{"op-node", "", targets(nodes)},
 				{"op-geth", "/debug/metrics/prometheus", targets(engines)},
 				{"op-batcher", "", targets(batchers)},
-				{"op-proposer", "", targets([]string{fmt.Sprintf("%s:%d", proposerService, metricsPort)})},
+				{"op-proposer", "", targets(proposers)},
 			},
 		},
 		"monitoring/grafana/datasources/prometheus.yaml": map[string]any{

@@ -93,6 +93,9 @@ func (l *layout) writeGenesis(ctx context.Context, dir string) error {
 	for i := range gc.Chains {
 		gc.Chains[i].BlockTime = l.BlockTime
 	}
+	if gc.Sets, err = genesis.ParseSets(l.DependencySets); err != nil {
+		return err
+	}
 	gc.CacheDir = filepath.Join(filepath.Dir(filepath.Dir(artifacts)), "genesis")
 	var stop func()
 	gc.Progress, stop = progress.Show(os.Stderr)
@@ -114,7 +117,7 @@ func (l *layout) render(ctx context.Context, dir string) (*network.Network, erro
 	n, err := l.makeNetwork(ctx, dir)
 	env := fmt.Appendf(nil, "COMPOSE_PROJECT_NAME=%s\nTAG=%s\n", l.Project, l.Tag)
 	// Also after a failure: init has made secrets private that running containers need at their next start.
-	if err := errors.Join(err, l.writeMonitoring(dir), writeFile(filepath.Join(dir, envFile), env), open(dir)); err != nil {
+	if err := errors.Join(err, l.writeMonitoring(dir, g), writeFile(filepath.Join(dir, envFile), env), open(dir)); err != nil {
 		return nil, err
 	}
 	file, err := l.compose(dir, g, n)

@@ -5,13 +5,16 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/depsets"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
@@ -203,13 +206,35 @@ func (d *Devnet) running(ctx context.Context) error {
 	return errors.New("the devnet does not run: make devnet-up starts it")
 }
 
+// crossing is a bundle over all chains, with messages between those that have them from their genesis on.
+func (d *Devnet) crossing(to devnet.BundleTarget, user devnet.Account) (_ *devnet.Bundle, transactions int, _ error) {
+	sets, err := genesis.ParseSets(d.layout.DependencySets)
+	if err != nil {
+		return nil, 0, err
+	}
+	var linked [][]uint64
+	for _, set := range sets {
+		if set.NoLagoon || set.Lagoon > 0 {
+			linked = slices.AppendSeq(linked, slices.Chunk(set.Chains, 1))
+		} else {
+			linked = append(linked, set.Chains)
+		}
+	}
+	named := depsets.Members(genesis.ChainsOf(sets))
+	if rest := slices.DeleteFunc(slices.Clone(d.layout.ChainIDs), named.Has); len(rest) > 0 {
+		linked = append(linked, rest)
+	}
+	b, transactions := devnet.CrossingSets(to, user, linked)
+	return b, transactions, nil
+}
+
 // Bundle prints a signed bundle over all chains, with marks, as sharedseq_sendBundle takes it.
 func (d *Devnet) Bundle(ctx context.Context) error {
 	if err := d.running(ctx); err != nil {
 		return err
 	}
 	user := devnet.MustUser(0)
-	b, _, err := devnet.Crossing(d.reach.through(d.layout.Members[0].Number), user, d.layout.ChainIDs)
+	b, _, err := d.crossing(d.reach.through(d.layout.Members[0].Number), user)
 	if err != nil {
 		return err
 	}
@@ -224,7 +249,7 @@ func (d *Devnet) Bundle(ctx context.Context) error {
 // of it in one slot: ETH goes from each chain to the next one, and is spent there.
 func (s *smoke) bundle(ctx context.Context, name string, number int) error {
 	user := devnet.MustUser(uint64(len(s.sent) % 9)) // the last one is the load's
-	b, want, err := devnet.Crossing(s.r.through(number), user, s.d.layout.ChainIDs)
+	b, want, err := s.d.crossing(s.r.through(number), user)
 	if err != nil {
 		return err
 	}

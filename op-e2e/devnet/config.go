@@ -19,6 +19,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/ioutil"
 	"github.com/ethereum-optimism/optimism/op-service/jsonutil"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/service"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
@@ -63,6 +64,8 @@ type Config struct {
 	Artifacts string
 	// Chains are the rollups' chain IDs. A Dir that exists must hold the same.
 	Chains []uint64
+	// Sets divides them into dependency sets, each with a proposer. The chains that it leaves out are one more.
+	Sets []genesis.Set
 	// L1BlockTime and L2BlockTime in seconds.
 	L1BlockTime, L2BlockTime uint64
 	// L1Finality is how many blocks L1's finalized one is behind its head. 0: 20.
@@ -300,7 +303,7 @@ func (c *Config) Check() error {
 			return err
 		}
 	}
-	return nil
+	return genesis.CheckSets(c.Sets, c.Chains)
 }
 
 // engineModes are those of all operators, then of those that join, then of followers.
@@ -362,6 +365,7 @@ type kept struct {
 	LagoonIn      time.Duration     `json:"lagoonIn,omitempty"`
 	State         common.Hash       `json:"state,omitzero"`
 	Archive       bool              `json:"archive,omitempty"`
+	Sets          []genesis.Set     `json:"dependencySets,omitempty"`
 }
 
 const keptFile = "devnet.json"
@@ -372,7 +376,7 @@ const maxSettings = 1 << 20
 // keep binds dir to the settings, or says which of them differs from what it is bound to.
 func (c *Config) keep(dir string) error {
 	chains := slices.Sorted(slices.Values(c.Chains))
-	now := kept{Chains: chains, L1BlockTime: c.L1BlockTime, L2BlockTime: c.L2BlockTime, BlockTimes: c.BlockTimes, MessageExpiry: c.MessageExpiry, KarstIn: c.KarstIn, LagoonIn: c.LagoonIn, Archive: c.Archive}
+	now := kept{Chains: chains, L1BlockTime: c.L1BlockTime, L2BlockTime: c.L2BlockTime, BlockTimes: c.BlockTimes, MessageExpiry: c.MessageExpiry, KarstIn: c.KarstIn, LagoonIn: c.LagoonIn, Archive: c.Archive, Sets: c.Sets}
 	if n := c.operators(); n > 1 {
 		now.Operators = n
 	}
@@ -399,6 +403,8 @@ func (c *Config) keep(dir string) error {
 	switch {
 	case !slices.Equal(was.Chains, now.Chains):
 		return differs("the set of chains", now.Chains, was.Chains)
+	case fmt.Sprint(was.Sets) != fmt.Sprint(now.Sets):
+		return differs("the list of dependency sets", now.Sets, was.Sets)
 	case was.L1BlockTime != now.L1BlockTime:
 		return differs("the L1 block time", now.L1BlockTime, was.L1BlockTime)
 	case was.L2BlockTime != now.L2BlockTime:

@@ -43,10 +43,10 @@ type Devnet struct {
 	joiners   []*Operator
 	followers []*Operator
 
-	mu       sync.Mutex
-	batchers map[uint64]*batcher.BatcherService
-	proposer *proposer.ProposerService
-	failed   chan error
+	mu        sync.Mutex
+	batchers  map[uint64]*batcher.BatcherService
+	proposers []*proposer.ProposerService
+	failed    chan error
 }
 
 // Start makes a devnet, or goes on with the one in cfg.Dir. When it returns, all
@@ -95,8 +95,10 @@ func Start(ctx context.Context, cfg Config) (_ *Devnet, err error) {
 		return nil, err
 	}
 	if !cfg.NoProposer {
-		if err := d.startProposer(ctx); err != nil {
-			return nil, err
+		for _, set := range d.genesis.Sets() {
+			if err := d.startProposer(ctx, set[0]); err != nil {
+				return nil, err
+			}
 		}
 	}
 	return d, d.writeEndpoints()
@@ -140,6 +142,7 @@ func (d *Devnet) prepare(ctx context.Context) error {
 	gc.MessageExpiry, gc.Lean, gc.NoLegacyBridge = d.cfg.MessageExpiry, d.cfg.LeanGenesis, d.cfg.NoLegacyBridge
 	gc.Karst, gc.Lagoon = uint64(d.cfg.KarstIn/time.Second), uint64(d.cfg.LagoonIn/time.Second)
 	gc.CacheDir = filepath.Join(filepath.Dir(filepath.Dir(artifacts)), "genesis")
+	gc.Sets = d.cfg.Sets
 	gc.Progress = d.cfg.Progress
 	if d.genesis, err = genesis.Build(ctx, gc); err != nil {
 		return err
@@ -242,16 +245,26 @@ func (d *Devnet) StartBatchers(ctx context.Context) error {
 
 // StopBatchers stops the batchers.
 func (d *Devnet) StopBatchers() error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
 	var errs []error
-	for id, b := range d.batchers {
-		if err := stopNow(b); err != nil {
-			errs = append(errs, fmt.Errorf("op-batcher of chain %d: %w", id, err))
-		}
-		delete(d.batchers, id)
+	for _, id := range d.chains {
+		errs = append(errs, d.StopBatcher(id))
 	}
 	return errors.Join(errs...)
+}
+
+// StopBatcher stops that of one chain, if it runs.
+func (d *Devnet) StopBatcher(chain uint64) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	b := d.batchers[chain]
+	if b == nil {
+		return nil
+	}
+	delete(d.batchers, chain)
+	if err := stopNow(b); err != nil {
+		return fmt.Errorf("op-batcher of chain %d: %w", chain, err)
+	}
+	return nil
 }
 
 // Stop ends everything, each part before what it uses.
@@ -263,10 +276,10 @@ func (d *Devnet) Stop(ctx context.Context) error {
 		}
 	}
 	add("the batchers", d.StopBatchers())
-	if d.proposer != nil {
-		add("op-proposer", stopNow(d.proposer))
-		d.proposer = nil
+	for _, p := range d.proposers {
+		add("op-proposer", stopNow(p))
 	}
+	d.proposers = nil
 	all := slices.Concat(d.ops, d.joiners, d.followers)
 	add("the operators", each(ctx, all, (*Operator).Stop))
 	if d.l1 != nil {

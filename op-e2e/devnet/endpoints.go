@@ -54,6 +54,8 @@ type ChainEndpoints struct {
 	// Portal and DisputeGameFactory are its contracts on L1, for deposits and withdrawals. Operators' entries leave them out.
 	Portal             common.Address `json:"portal,omitzero"`
 	DisputeGameFactory common.Address `json:"disputeGameFactory,omitzero"`
+	// SuperRoots serves those of its dependency set. Operators' entries leave it out.
+	SuperRoots string `json:"superRoots,omitempty"`
 }
 
 // EndpointsFile is the name of the file with the endpoints in the devnet's directory. It
@@ -70,6 +72,7 @@ func (d *Devnet) Endpoints() Endpoints {
 	for id, chain := range e.Chains {
 		chain.Portal = d.genesis.Addresses[id].OptimismPortalProxy
 		chain.DisputeGameFactory = d.genesis.Addresses[id].DisputeGameFactoryProxy
+		chain.SuperRoots = e.Node + d.genesis.Route(id)
 		e.Chains[id] = chain
 	}
 	if port := d.cfg.Ports.metrics(0); port != 0 {

@@ -76,7 +76,8 @@ func (c *nodeConfig) config() (*config.Config, error) {
 			RPCConfig:     oprpc.CLIConfig{ListenAddr: "127.0.0.1", ListenPort: c.Port, EnableAdmin: true},
 			MetricsConfig: opmetrics.CLIConfig{Enabled: c.Metrics != 0, ListenAddr: "127.0.0.1", ListenPort: c.Metrics},
 		},
-		Nodes: map[eth.ChainID]*opnodeconfig.Config{},
+		Nodes:   map[eth.ChainID]*opnodeconfig.Config{},
+		MainSet: c.Genesis.DepSet,
 	}
 	for id, auth := range c.Engines {
 		var l2 opnodeconfig.L2EndpointSetup = &opnodeconfig.L2EndpointConfig{L2EngineAddr: auth, L2EngineJWTSecret: c.JWT, L2EngineCallTimeout: callTimeout}
@@ -90,7 +91,7 @@ func (c *nodeConfig) config() (*config.Config, error) {
 			},
 			L1ChainConfig:       c.L1.Config,
 			L2:                  l2,
-			DependencySet:       c.Genesis.DepSet,
+			DependencySet:       c.Genesis.SetOf(id),
 			Beacon:              &opnodeconfig.L1BeaconEndpointConfig{BeaconAddr: c.L1.Beacon},
 			Driver:              driver.Config{SequencerEnabled: c.Sequence, SequencerConfDepth: c.ConfDepth},
 			Rollup:              *c.Genesis.Rollup[id],

@@ -149,12 +149,11 @@ func StartBatcher(ctx context.Context, c BatcherConfig) (*batcher.BatcherService
 	return b, nil
 }
 
-// startProposer runs a stock op-proposer on super roots.
-func (d *Devnet) startProposer(ctx context.Context) error {
-	first := d.chains[0]
+// startProposer runs a stock op-proposer on the super roots of the dependency set whose lowest chain is first.
+func (d *Devnet) startProposer(ctx context.Context, first uint64) error {
 	key := must.Get(d.keys.Proposer(first))
 	p, err := proposer.ProposerServiceFromCLIConfig(ctx, "devnet", &proposer.CLIConfig{
-		L1EthRpc: d.l1.HTTP(), SuperRootRpcs: d.urls((*Operator).NodeURL),
+		L1EthRpc: d.l1.HTTP(), SuperRootRpcs: d.urls(func(o *Operator) string { return o.NodeURL() + d.genesis.Route(first) }),
 		PollInterval: 500 * time.Millisecond, AllowNonFinalized: true,
 		TxMgrConfig:                  setuputils.NewTxMgrConfig(endpoint.URL(d.l1.HTTP()), key),
 		RPCConfig:                    oprpc.CLIConfig{ListenAddr: "127.0.0.1"},
@@ -170,7 +169,7 @@ func (d *Devnet) startProposer(ctx context.Context) error {
 	if err := p.Start(ctx); err != nil {
 		return fmt.Errorf("op-proposer: %w", err)
 	}
-	d.proposer = p
+	d.proposers = append(d.proposers, p)
 	return nil
 }
 

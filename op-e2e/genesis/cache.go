@@ -69,6 +69,9 @@ func cacheKey(cfg *Config) (string, error) {
 	}); err != nil {
 		return "", err
 	}
+	if len(cfg.Sets) > 0 {
+		fmt.Fprintln(h, cfg.sets())
+	}
 	fsys := os.DirFS(cfg.Artifacts)
 	err := fs.WalkDir(fsys, ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {

@@ -29,8 +29,10 @@ type Config struct {
 	Artifacts string
 	// L1ChainID defaults to DefaultL1ChainID.
 	L1ChainID uint64
-	// Chains are the L2 chains, all in one dependency set. The order has no meaning.
+	// Chains are the L2 chains. The order has no meaning.
 	Chains []ChainConfig
+	// Sets divides them into dependency sets. The chains that it leaves out are one more.
+	Sets []Set
 	// Timestamp is that of the L1 genesis block and of every L2 genesis block, in seconds.
 	Timestamp uint64
 
@@ -132,7 +134,12 @@ func (c *Config) Check() error {
 		}
 		seen[chain.ID] = true
 	}
-	return nil
+	for _, set := range c.Sets {
+		if set.Lagoon > 0 && set.Lagoon <= c.Karst {
+			return fmt.Errorf("genesis: chains %v have Lagoon %d s after genesis, and Karst %d s: Lagoon cannot be the first", set.Chains, set.Lagoon, c.Karst)
+		}
+	}
+	return CheckSets(c.Sets, c.chainIDs())
 }
 
 func (c *Config) l1ChainID() uint64 { return cmp.Or(c.L1ChainID, DefaultL1ChainID) }

@@ -44,13 +44,16 @@ func deploy(ctx context.Context, cfg *Config) (*state.State, error) {
 		return nil, err
 	}
 	if !cfg.OwnContracts {
-		if err := shareContracts(cfg, st); err != nil {
-			return nil, fmt.Errorf("genesis: %w", err)
+		for _, set := range cfg.sets() {
+			if err := shareContracts(cfg, st, set); err != nil {
+				return nil, fmt.Errorf("genesis: %w", err)
+			}
 		}
 	}
 	for _, chain := range st.Chains {
 		alloc := chain.Allocs.Data.Accounts
-		if err := cmp.Or(installOlder(cfg, alloc), extras.install(alloc), extras.router.Install(chain.ID.Big(), alloc)); err != nil {
+		first := firstUpgrade(cfg, cfg.setOf(chain.ID.Big().Uint64()))
+		if err := cmp.Or(installOlder(first, alloc), extras.install(alloc), extras.router.Install(chain.ID.Big(), alloc)); err != nil {
 			return nil, fmt.Errorf("genesis: chain %s: %w", chain.ID.Big(), err)
 		}
 	}
@@ -129,18 +132,20 @@ func addL1(b intentbuilder.Builder, cfg *Config, keys *Keys) intentbuilder.L1Con
 
 // addChain adds a rollup, and gives those of its roles money that send transactions to L1.
 func addChain(b intentbuilder.Builder, l1 intentbuilder.L1Configurator, chain ChainConfig, cfg *Config, keys *Keys) {
-	l1ID := cfg.l1ChainID()
+	set := cfg.setOf(chain.ID)
+	owner := keys.address(devkeys.L1ProxyAdminOwnerRole, cfg.ownerID(set))
+	l1.WithPrefundedAccount(owner, million)
 	_, l2 := b.WithL2(eth.ChainIDFromUInt64(chain.ID))
 	l2.WithBlockTime(chain.BlockTime)
 	l2.WithGasLimit(chain.gasLimit())
-	upgrades(l2, cfg)
+	upgrades(l2, cfg, set)
 	l2.WithPrefundedAccount(addressOf(keys.Funder()), billion)
 
 	l2.WithBaseFeeVaultRecipient(keys.address(devkeys.BaseFeeVaultRecipientRole, chain.ID))
 	l2.WithSequencerFeeVaultRecipient(keys.address(devkeys.SequencerFeeVaultRecipientRole, chain.ID))
 	l2.WithL1FeeVaultRecipient(keys.address(devkeys.L1FeeVaultRecipientRole, chain.ID))
 	l2.WithOperatorFeeVaultRecipient(keys.address(devkeys.OperatorFeeVaultRecipientRole, chain.ID))
-	l2.WithL1ProxyAdminOwner(keys.address(devkeys.L1ProxyAdminOwnerRole, l1ID))
+	l2.WithL1ProxyAdminOwner(owner)
 	l2.WithL2ProxyAdminOwner(keys.address(devkeys.L2ProxyAdminOwnerRole, chain.ID))
 	l2.WithSystemConfigOwner(keys.address(devkeys.SystemConfigOwner, chain.ID))
 	l2.WithUnsafeBlockSigner(keys.address(devkeys.SequencerP2PRole, chain.ID))
@@ -154,8 +159,7 @@ func addChain(b intentbuilder.Builder, l1 intentbuilder.L1Configurator, chain Ch
 
 // installOlder gives the predeploys the code that chains have before the first upgrade after genesis: the upgrade
 // refuses to replace today's code, which is newer. Storage is this chain's, and stays.
-func installOlder(cfg *Config, alloc types.GenesisAlloc) error {
-	first := firstUpgrade(cfg)
+func installOlder(first opforks.Name, alloc types.GenesisAlloc) error {
 	if first == opforks.None {
 		return nil
 	}
@@ -182,8 +186,8 @@ func installOlder(cfg *Config, alloc types.GenesisAlloc) error {
 }
 
 // upgrades says when a rollup has which upgrade. Upgrades that come later bring their contracts themselves.
-func upgrades(l2 intentbuilder.L2Configurator, cfg *Config) {
-	first := firstUpgrade(cfg)
+func upgrades(l2 intentbuilder.L2Configurator, cfg *Config, set Set) {
+	first := firstUpgrade(cfg, set)
 	if first == opforks.None {
 		l2.WithForkAtGenesis(opforks.Lagoon)
 		return
@@ -192,15 +196,17 @@ func upgrades(l2 intentbuilder.L2Configurator, cfg *Config) {
 	if first == opforks.Karst {
 		l2.WithForkAtOffset(opforks.Karst, &cfg.Karst)
 	}
-	l2.WithForkAtOffset(opforks.Lagoon, &cfg.Lagoon)
+	if !set.NoLagoon {
+		l2.WithForkAtOffset(opforks.Lagoon, &set.Lagoon)
+	}
 }
 
-// firstUpgrade is the first one after genesis, None if chains begin with all of them.
-func firstUpgrade(cfg *Config) opforks.Name {
+// firstUpgrade is the first one that a set lacks at genesis, None if it begins with all of them.
+func firstUpgrade(cfg *Config, set Set) opforks.Name {
 	switch {
 	case cfg.Karst > 0:
 		return opforks.Karst
-	case cfg.Lagoon > 0:
+	case set.Lagoon > 0 || set.NoLagoon:
 		return opforks.Lagoon
 	default:
 		return opforks.None

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -29,6 +30,18 @@ func L2File(chain uint64) string { return fmt.Sprintf("l2-genesis-%d.json", chai
 
 // RollupFile is the name of a chain's rollup config.
 func RollupFile(chain uint64) string { return fmt.Sprintf("rollup-%d.json", chain) }
+
+// OwnDepSetFile is the name of the dependency set of a chain that is not in DepSetFile.
+func OwnDepSetFile(chain uint64) string { return fmt.Sprintf("depset-%d.json", chain) }
+
+// ReadSet reads a chain's dependency set from what Write made. own says that it has an OwnDepSetFile.
+func ReadSet(dir string, chain uint64) (set *depset.StaticConfigDependencySet, own bool, _ error) {
+	set = new(depset.StaticConfigDependencySet)
+	if err := readFile(dir, OwnDepSetFile(chain), set); !errors.Is(err, fs.ErrNotExist) {
+		return set, true, err
+	}
+	return set, false, readFile(dir, DepSetFile, set)
+}
 
 // info is what deployment.json holds: what has no file of its own.
 type info struct {
@@ -59,6 +72,9 @@ func (o *Output) Write(dir string) error {
 	}
 	for id := range o.L2 {
 		files[L2File(id)], files[RollupFile(id)] = o.L2[id], o.Rollup[id]
+	}
+	for id, set := range o.OtherSets {
+		files[OwnDepSetFile(id)] = set
 	}
 	for name, v := range files {
 		data, err := json.Marshal(v)
@@ -91,6 +107,7 @@ func Load(dir string) (*Output, error) {
 		TestToken:   i.TestToken,
 		TestTokenV2: i.TestTokenV2,
 		Addresses:   i.Addresses,
+		OtherSets:   make(map[uint64]*depset.StaticConfigDependencySet),
 	}
 	if err := readFile(dir, L1File, &o.L1); err != nil {
 		return nil, err
@@ -106,6 +123,11 @@ func Load(dir string) (*Output, error) {
 			return nil, errors.New(strings.ReplaceAll(err.Error(), "\n", "; "))
 		}
 		o.L2[id], o.Rollup[id] = l2, rollupCfg
+		if set, own, err := ReadSet(dir, id); err != nil {
+			return nil, err
+		} else if own {
+			o.OtherSets[id] = set
+		}
 	}
 	if err := o.check(); err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)

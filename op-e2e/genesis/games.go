@@ -3,6 +3,7 @@ package genesis
 import (
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/ethereum-optimism/optimism/op-chain-ops/devkeys"
 	"github.com/ethereum-optimism/optimism/op-chain-ops/foundry"
@@ -40,11 +41,12 @@ func shortGames(clock uint64) map[string]uint64 {
 	}
 }
 
-// shareContracts runs upstream's opcm.migrate on L1's state, so that the chains have one factory and one lockbox.
-func shareContracts(cfg *Config, st *state.State) error {
+// shareContracts runs upstream's opcm.migrate on L1's state, so that a set's chains have one factory and one lockbox.
+func shareContracts(cfg *Config, st *state.State, set Set) error {
+	members := slices.DeleteFunc(slices.Clone(st.Chains), func(c *state.ChainState) bool { return !slices.Contains(set.Chains, c.ID.Big().Uint64()) })
 	keys := must.Get(DevKeys())
 	var chains []games.Chain
-	for _, chain := range st.Chains {
+	for _, chain := range members {
 		chains = append(chains, games.Chain{ID: chain.ID.Big().Uint64(), Rollup: &rollup.Config{L1SystemConfigAddress: chain.SystemConfigProxy}})
 	}
 	input, err := games.Shared{Anchor: games.Placeholder, Proposer: keys.address(devkeys.ProposerRole, chains[0].ID)}.Calldata(chains)
@@ -57,7 +59,7 @@ func shareContracts(cfg *Config, st *state.State) error {
 	before := st.L1StateDump.Data
 	host.ImportState(before)
 	// The owner must delegatecall OPCM. It is a plain account, so it gets OPCM's code for this call.
-	owner := keys.address(devkeys.L1ProxyAdminOwnerRole, cfg.l1ChainID())
+	owner := keys.address(devkeys.L1ProxyAdminOwnerRole, cfg.ownerID(set))
 	lent := before.Accounts[owner]
 	lent.Code = before.Accounts[st.ImplementationsDeployment.OpcmV2Impl].Code
 	host.ImportAccount(owner, lent)
@@ -69,7 +71,7 @@ func shareContracts(cfg *Config, st *state.State) error {
 		return fmt.Errorf("opcm.migrate: %w: %#x", err, output)
 	}
 
-	for _, chain := range st.Chains {
+	for _, chain := range members {
 		for _, moved := range []struct {
 			contract common.Address
 			getter   string
@@ -95,9 +97,9 @@ func shareContracts(cfg *Config, st *state.State) error {
 	}
 	after.Accounts[owner] = before.Accounts[owner]
 	// Nobody has deposited the ether that accounts have in the chains' genesis, and withdrawals of it must be paid too.
-	lockbox := after.Accounts[st.Chains[0].EthLockboxProxy]
+	lockbox := after.Accounts[members[0].EthLockboxProxy]
 	lockbox.Balance = new(uint256.Int).Mul(&billion, uint256.NewInt(2*uint64(len(chains)))).ToBig()
-	after.Accounts[st.Chains[0].EthLockboxProxy] = lockbox
+	after.Accounts[members[0].EthLockboxProxy] = lockbox
 	st.L1StateDump.Data = after
 	return nil
 }

@@ -29,11 +29,13 @@ type Output struct {
 	L1        *core.Genesis
 	L2        map[uint64]*core.Genesis
 	Rollup    map[uint64]*rollup.Config
-	DepSet    *depset.StaticConfigDependencySet
-	Addresses map[uint64]Addresses // contracts on L1
-	TestToken common.Address       // ERC-7802 token, on every L2; mint(address,uint256) is open to all
+	DepSet    *depset.StaticConfigDependencySet // that of the lowest chain
+	Addresses map[uint64]Addresses              // contracts on L1
+	TestToken common.Address                    // ERC-7802 token, on every L2; mint(address,uint256) is open to all
 	// TestTokenV2 is such a token for TokenBridge instead of SuperchainTokenBridge. Zero in a genesis of an earlier release.
 	TestTokenV2 common.Address
+	// OtherSets has the dependency sets of the chains that are not in DepSet.
+	OtherSets map[uint64]*depset.StaticConfigDependencySet
 }
 
 // Addresses are the L1 contracts of one chain: SystemConfigProxy, OptimismPortalProxy, DisputeGameFactoryProxy,
@@ -64,6 +66,7 @@ func render(cfg *Config, st *state.State) (*Output, error) {
 		L2:        make(map[uint64]*core.Genesis),
 		Rollup:    make(map[uint64]*rollup.Config),
 		Addresses: make(map[uint64]Addresses),
+		OtherSets: make(map[uint64]*depset.StaticConfigDependencySet),
 	}
 	var err error
 	if out.L1, err = sealL1(cfg, st); err != nil {
@@ -88,7 +91,7 @@ func render(cfg *Config, st *state.State) (*Output, error) {
 		out.Addresses[id] = chain.OpChainContracts
 		cfg.report("have their first block", len(out.L2))
 	}
-	if out.DepSet, err = dependencySet(cfg); err != nil {
+	if err := out.addSets(cfg); err != nil {
 		return nil, err
 	}
 	extras, err := readExtras(cfg.Artifacts)
@@ -125,31 +128,20 @@ func sealL1(cfg *Config, st *state.State) (*core.Genesis, error) {
 	return g, nil
 }
 
-func dependencySet(cfg *Config) (*depset.StaticConfigDependencySet, error) {
-	chains := make(map[eth.ChainID]*depset.StaticConfigDependency)
-	for _, chain := range cfg.Chains {
-		chains[eth.ChainIDFromUInt64(chain.ID)] = new(depset.StaticConfigDependency)
-	}
-	set, err := depset.NewStaticConfigDependencySetWithMessageExpiryOverride(chains, cfg.MessageExpiry) // 0 overrides nothing
-	if err != nil {
-		return nil, fmt.Errorf("genesis: dependency set: %w", err)
-	}
-	return set, nil
-}
-
-// check compares the parts with each other: hashes, chain IDs, one dependency set.
+// check compares the parts with each other: hashes, chain IDs, dependency sets.
 func (o *Output) check() error {
 	if o.L1 == nil || o.L1.Config == nil {
 		return errors.New("genesis: L1 genesis is empty")
 	}
 	l1 := o.L1.ToBlock()
-	if len(o.L2) == 0 || len(o.L2) != len(o.Rollup) || len(o.L2) != len(o.Addresses) || len(o.L2) != len(o.DepSet.Chains()) {
+	members := len(o.DepSet.Chains()) + len(o.OtherSets)
+	if len(o.L2) == 0 || len(o.L2) != len(o.Rollup) || len(o.L2) != len(o.Addresses) || len(o.L2) != members {
 		return fmt.Errorf("genesis: %d L2 genesis, %d rollup configs, %d sets of addresses, %d chains in the dependency set: they must be of the same chains",
-			len(o.L2), len(o.Rollup), len(o.Addresses), len(o.DepSet.Chains()))
+			len(o.L2), len(o.Rollup), len(o.Addresses), members)
 	}
 	for id, l2 := range o.L2 {
 		rollupCfg, ok := o.Rollup[id]
-		if !ok || !o.DepSet.HasChain(eth.ChainIDFromUInt64(id)) {
+		if !ok || !o.SetOf(id).HasChain(eth.ChainIDFromUInt64(id)) {
 			return fmt.Errorf("genesis: chain %d has no rollup config or is not in the dependency set", id)
 		}
 		if _, ok := o.Addresses[id]; !ok {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"slices"
 	"sync"
 	"time"
 
@@ -306,13 +305,13 @@ func (r *run) forge(ctx context.Context, kind *forgery, chain uint64) (*forced, 
 	// Not the villain: what is replaced goes back into the pools, where it has the nonce of the
 	// villain's next one.
 	s := r.traffic.sender(firstSender)
-	m, ok := r.traffic.book.pick(s.rng, chain, true)
+	linked, _ := others(r.d, chain)
+	m, ok := r.traffic.book.pick(s.rng, linked, true)
 	if !kind.old {
 		making, cancel := context.WithTimeout(ctx, pace.Of(attemptTime))
 		defer cancel()
-		chains := r.d.Chains()
 		var err error
-		if m, err = s.initiate(making, chains[(slices.Index(chains, chain)+1)%len(chains)], chain); err != nil {
+		if m, err = s.initiateFor(making, kind, chain); err != nil {
 			return nil, err
 		}
 	} else if !ok {

@@ -37,6 +37,10 @@ type Config struct {
 	Seed uint64
 	// Forced is how many blocks are forced. 0: as many as fit, and minForced at least.
 	Forced int
+	// DrawSets adds a fourth chain, and has the seed divide them into dependency sets.
+	DrawSets bool
+	// Supernode is the path of a stock op-supernode, with which each set's super roots are compared at the end. Empty: they are not.
+	Supernode string
 	// Out receives a line for each step.
 	Out io.Writer
 	Log log.Logger
@@ -99,6 +103,9 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	if err := cfg.check(); err != nil {
 		return nil, fmt.Errorf("message check: %w", err)
 	}
+	if cfg.DrawSets {
+		drawSets(&cfg.Devnet, cfg.Seed)
+	}
 	r := &run{
 		cfg: cfg, rng: rand.New(rand.NewPCG(cfg.Seed, 0)),
 		rep: &Report{
@@ -144,6 +151,7 @@ func (r *run) all(ctx context.Context) error {
 	r.Say("starting L1, %d rollups, %d operators, batchers", len(dc.Chains), dc.Operators)
 	return devnet.Run(ctx, dc, func(running context.Context, d *devnet.Devnet) error {
 		r.d = d
+		r.rep.Sets = d.Genesis().Sets()
 		// A failure is reported, and what there is by then is checked all the same.
 		if err := r.phases(running); err != nil {
 			r.Fail("%v", err)
@@ -185,7 +193,10 @@ func (r *run) phases(ctx context.Context) (err error) {
 	if _, err := r.verified(ctx); err != nil {
 		return err
 	}
-	return r.gone(ctx)
+	if err := r.gone(ctx); err != nil {
+		return err
+	}
+	return r.compareWithStock(ctx)
 }
 
 // honestly has users send messages for some time, and counts the results.
@@ -230,7 +241,8 @@ func (r *run) dishonestly(ctx context.Context, end time.Time) error {
 			kinds = append(kinds, f)
 		}
 	}
-	r.rng.Shuffle(len(kinds), func(i, j int) { kinds[i], kinds[j] = kinds[j], kinds[i] })
+	kinds = append(betweenSets(r.d), shuffled(r.rng, kinds)...)
+	chains := slices.Concat(linkedSets(r.d)...)
 	r.Say("operator %d forces invalid messages into blocks", liar)
 	more := func(n int) bool {
 		if r.cfg.Forced > 0 {
@@ -239,7 +251,7 @@ func (r *run) dishonestly(ctx context.Context, end time.Time) error {
 		return n < minForced || time.Now().Before(end)
 	}
 	for i := 0; more(i); i++ {
-		if err := r.force(ctx, kinds[i%len(kinds)], r.d.Chains()[i%Chains]); err != nil {
+		if err := r.force(ctx, kinds[i%len(kinds)], chains[i%len(chains)]); err != nil {
 			return err
 		}
 	}

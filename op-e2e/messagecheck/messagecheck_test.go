@@ -35,12 +35,13 @@ func TestMain(m *testing.M) {
 // Stage: all
 func TestMessages(t *testing.T) {
 	if testing.Short() {
-		t.Skip("runs three rollups with two operators")
+		t.Skip("runs four rollups with two operators")
 	}
 	const forced = 2
 	out := new(bytes.Buffer)
 	cfg := DefaultConfig(out, systemtest.Logger(t, log.LevelDebug))
 	cfg.Devnet.LeanGenesis = true
+	cfg.DrawSets, cfg.Supernode = true, systemtest.Program(t, "stock-op-supernode")
 	cfg.Devnet.Dir, cfg.Devnet.MessageExpiry = t.TempDir(), pace.Seconds(12)
 	cfg.Devnet.L1BlockTime, cfg.Devnet.L2BlockTime = pace.Seconds(cfg.Devnet.L1BlockTime), pace.Seconds(cfg.Devnet.L2BlockTime)
 	cfg.Duration, cfg.Forced, cfg.Seed = pace.Of(50*time.Second), forced, systemtest.Seed(t, cfg.Seed)

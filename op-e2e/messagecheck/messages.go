@@ -2,6 +2,7 @@ package messagecheck
 
 import (
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/depsets"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 )
@@ -22,6 +24,8 @@ type forgery struct {
 	name string
 	// old: the message has expired. Nothing else is wrong with it.
 	old bool
+	// foreign: the message is from another dependency set. Nothing else is wrong with it.
+	foreign bool
 	// spoil changes the message. nil: it stays as it was sent.
 	spoil  func(m *messages.Message)
 	access access
@@ -106,6 +110,9 @@ func refuser(why string) string {
 			return r.String()
 		}
 	}
+	if strings.Contains(why, depsets.ErrApart.Error()) {
+		return executor.RuleDependencySet.String()
+	}
 	if strings.Contains(why, "NotInAccessList()") {
 		return byContract
 	}
@@ -140,16 +147,16 @@ func (b *book) expires(m *messages.Message) time.Time {
 // slot may be late.
 const expiredBy = 5 * time.Second
 
-// pick is a message from a chain other than the given one, false if there is none: one that
+// pick is a message from one of some chains, false if there is none: one that
 // has expired, or one that is young enough not to expire on its way.
-func (b *book) pick(rng *rand.Rand, not uint64, expired bool) (messages.Message, bool) {
+func (b *book) pick(rng *rand.Rand, from []uint64, expired bool) (messages.Message, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var fit []messages.Message
 	for i := range b.sent {
 		m := &b.sent[i]
 		old, young := age(m) > b.expiry+expiredBy, age(m) < b.expiry/2
-		if m.Identifier.ChainID != eth.ChainIDFromUInt64(not) && (expired && old || !expired && young) {
+		if slices.Contains(from, m.Identifier.ChainID.ToBig().Uint64()) && (expired && old || !expired && young) {
 			fit = append(fit, *m)
 		}
 	}

@@ -19,6 +19,9 @@ type Report struct {
 	Blocks    int     `json:"blocks"`
 	Transfers uint64  `json:"transfers"` // plain ones that pools took meanwhile
 	Rounds    []Round `json:"rounds"`
+	// Sets are the dependency sets. SuperRoots is how many of each are equal to those of a stock op-supernode that knows no other set.
+	Sets       [][]uint64 `json:"dependencySets"`
+	SuperRoots uint64     `json:"superRoots"`
 
 	Seed          uint64   `json:"seed"`
 	Minutes       float64  `json:"minutes"`
@@ -98,6 +101,9 @@ func (r *Report) Print(out io.Writer) error {
 		return err
 	}
 	_, err := fmt.Fprintf(out, "%d announced blocks compared with the verified chains; %d plain transfers\n", r.Blocks, r.Transfers)
+	if r.SuperRoots > 0 {
+		fmt.Fprintf(out, "%d super roots of each dependency set of %v are those of a stock op-supernode\n", r.SuperRoots, r.Sets)
+	}
 	for _, f := range append(slices.Clone(r.Findings), r.Errors...) {
 		fmt.Fprintln(out, "  "+f)
 	}

@@ -144,14 +144,8 @@ func (s *sender) operator() *devnet.Operator {
 	return s.t.d.Operator(s.rng.IntN(len(s.t.d.Operators())))
 }
 
-// chains are the rollups in a random order.
-func (s *sender) chains() []uint64 {
-	var out []uint64
-	for _, i := range s.rng.Perm(len(s.t.d.Chains())) {
-		out = append(out, s.t.d.Chains()[i])
-	}
-	return out
-}
+// chains are the rollups of a dependency set, in a random order. There are at least two.
+func (s *sender) chains() []uint64 { return shuffled(s.rng, shuffled(s.rng, linkedSets(s.t.d))[0]) }
 
 // onHeads is the devnet for bundles whose nonces follow the chains' heads: their senders have nothing
 // else under way.
@@ -179,6 +173,7 @@ func (s *sender) relays(ctx context.Context) error {
 // last of them sends some of it back. Also the chain on which that is.
 func (s *sender) relayed(a *attempt, hops int) (*devnet.Bundle, uint64) {
 	chains, from, value := s.chains(), s.account, eth.Ether(1).ToBig()
+	hops = min(hops, len(chains)-1)
 	b := s.newBundle()
 	for i := range hops {
 		to := devnet.MustFresh()
@@ -212,13 +207,17 @@ func (s *sender) later(ctx context.Context) error {
 
 // forge chooses a message and a way to spoil it.
 func (s *sender) forge(ctx context.Context, chain uint64) (m messages.Message, f *forgery, err error) {
-	kinds := forgeries()
+	kinds := append(forgeries(), betweenSets(s.t.d)...)
+	linked, _ := others(s.t.d, chain)
 	// Until a message has been sent, and as long as none has expired, there is not every kind.
 	err = devnet.WaitFor(ctx, "a message to forge", func(context.Context) (ok bool, _ error) {
 		f = kinds[s.rng.IntN(len(kinds))]
-		m, ok = s.t.book.pick(s.rng, chain, f.old)
-		return ok, nil
+		m, ok = s.t.book.pick(s.rng, linked, f.old)
+		return ok || f.foreign, nil
 	})
+	if err == nil && f.foreign {
+		m, err = s.initiateFor(ctx, f, chain)
+	}
 	return m, f, err
 }
 

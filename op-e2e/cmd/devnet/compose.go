@@ -21,19 +21,20 @@ const composeTime = 20 * time.Minute
 func composeEnv(name string) []string { return env("COMPOSE_" + name) }
 
 var (
-	composeDirFlag = &cli.PathFlag{Name: "dir", EnvVars: composeEnv("DIR"), Value: filepath.Join("build", "compose"), Usage: "Directory of the devnet's files."}
-	projectFlag    = &cli.StringFlag{Name: "project", EnvVars: composeEnv("PROJECT"), Value: "sharedseq", Usage: "docker compose's name for the devnet."}
-	countFlag      = &cli.IntFlag{Name: "chains", EnvVars: composeEnv("CHAINS"), Value: 2, Usage: "How many rollups; their chain IDs are 901 and what follows."}
-	membersFlag    = &cli.IntFlag{Name: "operators", EnvVars: composeEnv("OPERATORS"), Value: 4, Usage: "How many operators; 1 sequences alone."}
-	followersFlag  = &cli.IntFlag{Name: "followers", EnvVars: composeEnv("FOLLOWERS"), Value: 2, Usage: "How many followers of a set have the chains' keys, and serve batchers and proposer."}
-	blockTimeFlag  = &cli.Uint64Flag{Name: "block-time", EnvVars: composeEnv("BLOCK_TIME"), Value: compose.DefaultBlockTime, Usage: "Seconds between the rollups' blocks; L1 takes twice as long. A slower machine needs more."}
-	portBaseFlag   = &cli.IntFlag{Name: "port-base", EnvVars: composeEnv("PORT_BASE"), Value: compose.DefaultPortBase, Usage: "First of the ports that are published on 127.0.0.1."}
-	tagFlag        = &cli.StringFlag{Name: "tag", EnvVars: composeEnv("TAG"), Value: "dev", Usage: "Tag of the images."}
-	rethImageFlag  = &cli.StringFlag{Name: "op-reth-image", EnvVars: composeEnv("OP_RETH_IMAGE"), Usage: "Image of op-reth, which all operators then run instead of our op-geth."}
-	monitoringFlag = &cli.PathFlag{Name: "monitoring", EnvVars: composeEnv("MONITORING"), Value: "ops", Usage: "Directory with prometheus/ and grafana/, for the profile " + compose.Profile + "."}
-	followFlag     = &cli.BoolFlag{Name: "follow", Usage: "Go on with what is logged."}
-	tailFlag       = &cli.IntFlag{Name: "tail", Value: 100, Usage: "How many lines of each container."}
-	smokeFlag      = &cli.PathFlag{Name: reportFlag.Name, EnvVars: composeEnv("REPORT"), Value: filepath.Join(reportsDir, "compose.json"), Usage: reportFlag.Usage}
+	composeDirFlag  = &cli.PathFlag{Name: "dir", EnvVars: composeEnv("DIR"), Value: filepath.Join("build", "compose"), Usage: "Directory of the devnet's files."}
+	projectFlag     = &cli.StringFlag{Name: "project", EnvVars: composeEnv("PROJECT"), Value: "sharedseq", Usage: "docker compose's name for the devnet."}
+	countFlag       = &cli.IntFlag{Name: "chains", EnvVars: composeEnv("CHAINS"), Value: 2, Usage: "How many rollups; their chain IDs are 901 and what follows."}
+	composeSetsFlag = &cli.StringFlag{Name: setsFlag.Name, EnvVars: composeEnv("DEPENDENCY_SETS"), Usage: setsFlag.Usage}
+	membersFlag     = &cli.IntFlag{Name: "operators", EnvVars: composeEnv("OPERATORS"), Value: 4, Usage: "How many operators; 1 sequences alone."}
+	followersFlag   = &cli.IntFlag{Name: "followers", EnvVars: composeEnv("FOLLOWERS"), Value: 2, Usage: "How many followers of a set have the chains' keys, and serve batchers and proposer."}
+	blockTimeFlag   = &cli.Uint64Flag{Name: "block-time", EnvVars: composeEnv("BLOCK_TIME"), Value: compose.DefaultBlockTime, Usage: "Seconds between the rollups' blocks; L1 takes twice as long. A slower machine needs more."}
+	portBaseFlag    = &cli.IntFlag{Name: "port-base", EnvVars: composeEnv("PORT_BASE"), Value: compose.DefaultPortBase, Usage: "First of the ports that are published on 127.0.0.1."}
+	tagFlag         = &cli.StringFlag{Name: "tag", EnvVars: composeEnv("TAG"), Value: "dev", Usage: "Tag of the images."}
+	rethImageFlag   = &cli.StringFlag{Name: "op-reth-image", EnvVars: composeEnv("OP_RETH_IMAGE"), Usage: "Image of op-reth, which all operators then run instead of our op-geth."}
+	monitoringFlag  = &cli.PathFlag{Name: "monitoring", EnvVars: composeEnv("MONITORING"), Value: "ops", Usage: "Directory with prometheus/ and grafana/, for the profile " + compose.Profile + "."}
+	followFlag      = &cli.BoolFlag{Name: "follow", Usage: "Go on with what is logged."}
+	tailFlag        = &cli.IntFlag{Name: "tail", Value: 100, Usage: "How many lines of each container."}
+	smokeFlag       = &cli.PathFlag{Name: reportFlag.Name, EnvVars: composeEnv("REPORT"), Value: filepath.Join(reportsDir, "compose.json"), Usage: reportFlag.Usage}
 )
 
 var composeCommand = &cli.Command{
@@ -76,7 +77,7 @@ var (
 	toFlag   = &cli.PathFlag{Name: "to", Required: true}
 
 	blobsFlag    = &cli.StringFlag{Name: daFlag.Name, EnvVars: composeEnv("DA"), Value: daFlag.Value, Usage: daFlag.Usage}
-	composeFlags = []cli.Flag{composeDirFlag, projectFlag, countFlag, membersFlag, followersFlag, blockTimeFlag, blobsFlag, portBaseFlag, tagFlag, rethImageFlag, artifactsFlag, monitoringFlag}
+	composeFlags = []cli.Flag{composeDirFlag, projectFlag, countFlag, composeSetsFlag, membersFlag, followersFlag, blockTimeFlag, blobsFlag, portBaseFlag, tagFlag, rethImageFlag, artifactsFlag, monitoringFlag}
 )
 
 func composeConfig(c *cli.Context) (compose.Config, error) {
@@ -94,19 +95,23 @@ func composeConfig(c *cli.Context) (compose.Config, error) {
 		cfg = *there
 	}
 	for name, take := range map[string]func(name string){
-		countFlag.Name:     func(name string) { cfg.Chains = c.Int(name) },
-		membersFlag.Name:   func(name string) { cfg.Operators = c.Int(name) },
-		followersFlag.Name: func(name string) { cfg.Followers = c.Int(name) },
-		blockTimeFlag.Name: func(name string) { cfg.BlockTime = c.Uint64(name) },
-		portBaseFlag.Name:  func(name string) { cfg.PortBase = c.Int(name) },
-		projectFlag.Name:   func(name string) { cfg.Project = c.String(name) },
-		tagFlag.Name:       func(name string) { cfg.Tag = c.String(name) },
-		rethImageFlag.Name: func(name string) { cfg.Reth = c.String(name) },
-		blobsFlag.Name:     func(name string) { cfg.Blobs = c.String(name) == "blobs" },
+		countFlag.Name:       func(name string) { cfg.Chains = c.Int(name) },
+		composeSetsFlag.Name: func(name string) { cfg.DependencySets = c.String(name) },
+		membersFlag.Name:     func(name string) { cfg.Operators = c.Int(name) },
+		followersFlag.Name:   func(name string) { cfg.Followers = c.Int(name) },
+		blockTimeFlag.Name:   func(name string) { cfg.BlockTime = c.Uint64(name) },
+		portBaseFlag.Name:    func(name string) { cfg.PortBase = c.Int(name) },
+		projectFlag.Name:     func(name string) { cfg.Project = c.String(name) },
+		tagFlag.Name:         func(name string) { cfg.Tag = c.String(name) },
+		rethImageFlag.Name:   func(name string) { cfg.Reth = c.String(name) },
+		blobsFlag.Name:       func(name string) { cfg.Blobs = c.String(name) == "blobs" },
 	} {
 		if there == nil || c.IsSet(name) {
 			take(name)
 		}
+	}
+	if there == nil && !c.IsSet(countFlag.Name) {
+		cfg.FitSets()
 	}
 	cfg.Artifacts, cfg.Monitoring = c.String(artifactsFlag.Name), monitoring
 	if da := c.String(blobsFlag.Name); da != "calldata" && da != "blobs" {

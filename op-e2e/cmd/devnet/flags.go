@@ -14,6 +14,7 @@ import (
 	oplog "github.com/ethereum-optimism/optimism/op-service/log"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
@@ -35,6 +36,10 @@ var (
 	chainsFlag = &cli.StringFlag{
 		Name: "chains", EnvVars: env("CHAINS"), Value: "901,902",
 		Usage: "Chain IDs of the rollups, separated by commas.",
+	}
+	setsFlag = &cli.StringFlag{
+		Name: "dependency-sets", EnvVars: env("DEPENDENCY_SETS"),
+		Usage: "The rollups by dependency set, with the time until each set's Lagoon, such as " + genesis.SetsExample + ". Further ones of --chains are one more set.",
 	}
 	l1BlockTimeFlag = &cli.Uint64Flag{Name: "l1.block-time", EnvVars: env("L1_BLOCK_TIME"), Value: 2, Usage: "Seconds between L1 blocks, at least 2."}
 	l2BlockTimeFlag = &cli.Uint64Flag{Name: "l2.block-time", EnvVars: env("L2_BLOCK_TIME"), Value: 1, Usage: "Seconds between the rollups' blocks."}
@@ -92,7 +97,7 @@ func commonWithout(left ...cli.Flag) []cli.Flag {
 }
 
 var upFlags = slices.Concat(commonFlags, []cli.Flag{
-	chainsFlag, stateFlag, archiveFlag, abiFlag, consoleFlag, karstInFlag, lagoonInFlag, leanGenesisFlag, noLegacyFlag, noBatcherFlag, p2pFlag, streamsFlag, encryptedFlag, relaysFlag, orderFlag, bundleOrderFlag, bundleShareFlag, loadFlag, forFlag, l1PortFlag, beaconPortFlag, l2PortFlag, nodePortFlag, sequencerPortFlag, statusPortFlag, metricsPortFlag, freePortsFlag, bundlesFlag,
+	chainsFlag, setsFlag, stateFlag, archiveFlag, abiFlag, consoleFlag, karstInFlag, lagoonInFlag, leanGenesisFlag, noLegacyFlag, noBatcherFlag, p2pFlag, streamsFlag, encryptedFlag, relaysFlag, orderFlag, bundleOrderFlag, bundleShareFlag, loadFlag, forFlag, l1PortFlag, beaconPortFlag, l2PortFlag, nodePortFlag, sequencerPortFlag, statusPortFlag, metricsPortFlag, freePortsFlag, bundlesFlag,
 }, []cli.Flag{gatewayClientFlag})
 
 var indexFlag = &cli.IntFlag{Name: "index", Usage: "Which operator, from 0."}
@@ -210,6 +215,22 @@ func besideUs(file string) string {
 		return file
 	}
 	return beside
+}
+
+// readChains returns those of --chains, or without it those of --dependency-sets.
+func readChains(c *cli.Context) ([]uint64, []genesis.Set, error) {
+	sets, err := genesis.ParseSets(c.String(setsFlag.Name))
+	if err != nil {
+		return nil, nil, fmt.Errorf("--%s: %w", setsFlag.Name, err)
+	}
+	if len(sets) > 0 && !c.IsSet(chainsFlag.Name) {
+		return genesis.ChainsOf(sets), sets, nil
+	}
+	chains, err := parseChains(c.String(chainsFlag.Name))
+	if err != nil {
+		return nil, nil, err
+	}
+	return chains, sets, genesis.CheckSets(sets, chains)
 }
 
 func parseChains(s string) ([]uint64, error) {

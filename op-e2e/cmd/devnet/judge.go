@@ -17,6 +17,8 @@ var (
 	forcedFlag      = &cli.IntFlag{Name: "forced", EnvVars: env("FORCED"), Usage: "How many invalid messages are forced into blocks. 0: as many as fit, three at least."}
 	judgeSeedFlag   = &cli.Uint64Flag{Name: seedFlag.Name, EnvVars: env("JUDGE_SEED"), Value: 1, Usage: "Seed of what is sent, and of what is forced."}
 	judgeChainsFlag = &cli.StringFlag{Name: chainsFlag.Name, EnvVars: env("JUDGE_CHAINS"), Value: "901,902,903", Usage: "Chain IDs of the three rollups, separated by commas."}
+	drawSetsFlag    = &cli.BoolFlag{Name: "draw-sets", EnvVars: env("DRAW_SETS"), Usage: "Add a fourth rollup, and have the seed divide them into dependency sets."}
+	supernodeFlag   = &cli.PathFlag{Name: "op-supernode", EnvVars: env("OP_SUPERNODE"), Usage: "Path of a stock op-supernode, with which the super roots of each dependency set are compared."}
 	judgeReportFlag = reportFlagFor("JUDGE_REPORT", "judge.json")
 )
 
@@ -25,7 +27,7 @@ var judgeOperatorsFlag = &cli.IntFlag{Name: operatorsFlag.Name, Value: 2, Hidden
 
 var judgeFlags = slices.Concat(
 	commonWithout(operatorsFlag, separateFlag),
-	[]cli.Flag{judgeChainsFlag, judgeOperatorsFlag, minutesFlag, forcedFlag, judgeSeedFlag, judgeReportFlag},
+	[]cli.Flag{judgeChainsFlag, judgeOperatorsFlag, minutesFlag, forcedFlag, judgeSeedFlag, drawSetsFlag, supernodeFlag, judgeReportFlag},
 )
 
 var judgeCommand = &cli.Command{
@@ -53,6 +55,7 @@ func judge(c *cli.Context) error {
 		dc.Chains = chains
 		cfg := messagecheck.DefaultConfig(c.App.Writer, dc.Log)
 		cfg.Devnet, cfg.Duration, cfg.Forced, cfg.Seed = messagecheck.Prepare(dc), duration, forced, c.Uint64(judgeSeedFlag.Name)
+		cfg.DrawSets, cfg.Supernode = c.Bool(drawSetsFlag.Name), c.Path(supernodeFlag.Name)
 		return messagecheck.Run(c.Context, cfg)
 	})
 }

@@ -26,7 +26,7 @@ import (
 )
 
 func up(c *cli.Context) error {
-	chains, err := parseChains(c.String(chainsFlag.Name))
+	chains, sets, err := readChains(c)
 	if err != nil {
 		return err
 	}
@@ -72,6 +72,7 @@ func up(c *cli.Context) error {
 	cfg.Streams, cfg.Relays, cfg.Encrypted = c.Bool(streamsFlag.Name), relays, c.Bool(encryptedFlag.Name)
 	cfg.Order, cfg.BundleOrder, cfg.BundleShare, cfg.LeanGenesis = fills, order, share, c.Bool(leanGenesisFlag.Name)
 	cfg.State, cfg.Archive, cfg.ABIs = state, c.Bool(archiveFlag.Name), c.StringSlice(abiFlag.Name)
+	cfg.Sets = sets
 	out := c.App.Writer
 	fmt.Fprintln(out, "starting L1, execution clients, op-node, batchers and proposer; data in "+cfg.Dir)
 	return devnet.Run(c.Context, cfg, func(ctx context.Context, d *devnet.Devnet) error {
@@ -152,6 +153,9 @@ func printEndpoints(w io.Writer, d *devnet.Devnet, logFile string, noBatcher boo
 		row(fmt.Sprintf("operator %d, status page", i), o.StatusPage)
 	}
 	row("super roots", e.Node)
+	for _, set := range d.Genesis().Sets()[1:] {
+		row(fmt.Sprint("super roots of ", set), e.Chains[set[0]].SuperRoots)
+	}
 	row("sharedseq", e.SharedSequencer)
 	row("status page", e.StatusPage)
 	if e.Metrics != "" {

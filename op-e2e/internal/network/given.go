@@ -36,19 +36,35 @@ func (m *Manifest) chainFiles(parent string, follower bool) (string, error) {
 	}
 	link := func(name string) error { return os.Symlink(filepath.Join(from, name), filepath.Join(dir, name)) }
 	errs := []error{link(genesis.L1File), crypto.SaveECDSA(filepath.Join(dir, "relayer.key"), must.Get(keys.Relayer()))}
-	chains := map[eth.ChainID]*depset.StaticConfigDependency{}
 	for _, id := range m.Chains {
-		chains[eth.ChainIDFromUInt64(id)] = new(depset.StaticConfigDependency)
-		errs = append(errs, link(genesis.L2File(id)), link(genesis.RollupFile(id)))
+		errs = append(errs, link(genesis.L2File(id)), link(genesis.RollupFile(id)), m.writeSet(dir, id))
 		if follower {
 			errs = append(errs, crypto.SaveECDSA(filepath.Join(dir, fmt.Sprintf("p2p-%d.key", id)), must.Get(keys.SequencerP2P(id))))
 		}
 	}
-	set, err := depset.NewStaticConfigDependencySet(chains)
+	return dir, errors.Join(errs...)
+}
+
+// writeSet writes a chain's dependency set, without the chains of the genesis that the network does not have yet.
+func (m *Manifest) writeSet(dir string, chain uint64) error {
+	whole, own, err := genesis.ReadSet(m.Genesis, chain)
 	if err != nil {
-		return "", err
+		return err
 	}
-	return dir, errors.Join(append(errs, writeJSON(filepath.Join(dir, genesis.DepSetFile), set))...)
+	members := map[eth.ChainID]*depset.StaticConfigDependency{}
+	for _, id := range m.Chains {
+		if whole.HasChain(eth.ChainIDFromUInt64(id)) {
+			members[eth.ChainIDFromUInt64(id)] = new(depset.StaticConfigDependency)
+		}
+	}
+	set, err := depset.NewStaticConfigDependencySet(members)
+	if err != nil {
+		return err
+	}
+	if own {
+		return writeJSON(filepath.Join(dir, genesis.OwnDepSetFile(chain)), set)
+	}
+	return writeJSON(filepath.Join(dir, genesis.DepSetFile), set)
 }
 
 func writeJSON(path string, v any) error {

@@ -9,29 +9,57 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/rlp"
 
+	"github.com/ethereum-optimism/optimism/op-node/rollup"
 	"github.com/ethereum-optimism/optimism/op-node/rollup/derive"
 	"github.com/ethereum-optimism/optimism/op-node/rollup/derive/params"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 )
 
 // PostEmptyBlocks posts a batch with a chain's batcher key, and returns when L1 has it. Its blocks follow the safe head, and keep
 // its L1 origin.
 func PostEmptyBlocks(ctx context.Context, d *devnet.Devnet, chain uint64, safe eth.L2BlockRef, count uint64) error {
 	cfg := d.Genesis().Rollup[chain]
-	data, err := frame(emptySpan(safe, safe.Time+cfg.BlockTime-cfg.Genesis.L2Time, count))
+	return Owner{d.L1().HTTP(), cfg}.post(ctx, emptySpan(safe, safe.Time+cfg.BlockTime-cfg.Genesis.L2Time, count))
+}
+
+// Owner has the batcher key of a development chain.
+type Owner struct {
+	L1     string // URL
+	Rollup *rollup.Config
+}
+
+// PostBlock is PostEmptyBlocks for one block with a transaction.
+func (o Owner) PostBlock(ctx context.Context, safe eth.L2BlockRef, tx *types.Transaction) error {
+	batch, err := derive.NewBatchData(&derive.SingularBatch{
+		ParentHash: safe.Hash, EpochNum: rollup.Epoch(safe.L1Origin.Number), EpochHash: safe.L1Origin.Hash, Timestamp: safe.Time + o.Rollup.BlockTime,
+		Transactions: []hexutil.Bytes{must.Get(tx.MarshalBinary())},
+	}).MarshalBinary()
 	if err != nil {
 		return err
 	}
-	key, err := d.Keys().Batcher(chain)
+	return o.post(ctx, batch)
+}
+
+func (o Owner) post(ctx context.Context, batch []byte) error {
+	cfg, chain := o.Rollup, o.Rollup.L2ChainID.Uint64()
+	data, err := frame(batch)
 	if err != nil {
 		return err
 	}
-	l1, err := ethclient.DialContext(ctx, d.L1().HTTP())
+	key, err := must.Get(genesis.DevKeys()).Batcher(chain)
+	if err != nil {
+		return err
+	}
+	l1, err := ethclient.DialContext(ctx, o.L1)
 	if err != nil {
 		return err
 	}
