@@ -43,8 +43,10 @@ const (
 
 var gameBond = w3.I("0.08 ether")
 
-func l1Role(role devkeys.Role) *ecdsa.PrivateKey {
-	return must.Get(must.Get(devkeys.NewMnemonicDevKeys(devkeys.TestMnemonic)).Secret(role.Key(big.NewInt(genesis.DefaultL1ChainID))))
+func l1Role(role devkeys.Role) *ecdsa.PrivateKey { return roleKey(role, genesis.DefaultL1ChainID) }
+
+func roleKey(role devkeys.Role, chain uint64) *ecdsa.PrivateKey {
+	return must.Get(must.Get(devkeys.NewMnemonicDevKeys(devkeys.TestMnemonic)).Secret(role.Key(bigInt(chain))))
 }
 
 func encodeCall(signature string, args ...any) []byte {
@@ -104,9 +106,11 @@ func (s *stack) openGame(key *ecdsa.PrivateKey, chain uint64, kind uint32, root 
 }
 
 // setAnchor replaces the placeholder in a chain's own factory by a true root, and returns its timestamp.
-func (s *stack) setAnchor(chain uint64) uint64 {
+func (s *stack) setAnchor(chain uint64) uint64 { return s.setAnchorFrom(s.rollup[chain], chain) }
+
+func (s *stack) setAnchorFrom(node string, chain uint64) uint64 {
 	at := s.present()
-	game := s.openGame(must.Get(s.keys.Proposer(chain)), chain, permissioned, s.safeRoot(s.rollup[chain], at).Super)
+	game := s.openGame(must.Get(s.keys.Proposer(chain)), chain, permissioned, s.safeRoot(node, at).Super)
 	s.transact(s.onL1, devnet.MustUser(1).Key, s.ofPortal(chain, "anchorStateRegistry()"), nil, encodeCall("setAnchorState(address)", game))
 	return at
 }
@@ -119,14 +123,17 @@ func (s *stack) respect(chain uint64, kind uint32) {
 // disputes are the games of a stack, with who was right.
 type disputes struct {
 	*stack
+	chain          uint64 // the lowest of their factory
 	prestate       common.Hash
 	liar           *ecdsa.PrivateKey
 	honest, untrue []common.Address
 }
 
 // newDisputes gives chain A's own factory permissionless games.
-func newDisputes(s *stack) *disputes {
-	d := &disputes{stack: s, liar: devnet.MustUser(5).Key}
+func newDisputes(s *stack) *disputes { return disputesOf(s, chainA) }
+
+func disputesOf(s *stack, chain uint64) *disputes {
+	d := &disputes{stack: s, chain: chain, liar: devnet.MustUser(5).Key}
 	s.write("invalid.elf", string(alwaysInvalid()))
 	s.run(`printf '#!/bin/sh\n' >no-server && chmod +x no-server
 		cannon load-elf --type=multithreaded64-5 --path=invalid.elf --out=prestate.bin.gz --meta= && cannon witness --input=prestate.bin.gz >witness.json`, nil)
@@ -135,14 +142,17 @@ func newDisputes(s *stack) *disputes {
 	d.prestate = witness.WitnessHash
 
 	const mips, superFaultGame = 11, 14 // among OPCM's implementations
-	at, owner := s.genesis.Addresses[chainA], l1Role(devkeys.L1ProxyAdminOwnerRole)
+	at, owner := s.genesis.Addresses[chain], l1Role(devkeys.L1ProxyAdminOwnerRole)
+	if chain != chainA {
+		owner = roleKey(devkeys.L1ProxyAdminOwnerRole, chain)
+	}
 	implementations := s.words(asAddress(s.words(at.SystemConfigProxy, "lastUsedOPCM()")[0]), "implementations()")
 	args := gameargs.GameArgs{
 		AbsolutePrestate: d.prestate, Vm: asAddress(implementations[mips]), AnchorStateRegistry: at.AnchorStateRegistryProxy, Weth: asAddress(s.words(at.SystemConfigProxy, "delayedWETH()")[0]),
 	}
 	s.transact(s.onL1, owner, at.DisputeGameFactoryProxy, nil, encodeCall("setImplementation(uint32,address,bytes)", permissionless, asAddress(implementations[superFaultGame]), args.PackPermissionless()))
 	s.transact(s.onL1, owner, at.DisputeGameFactoryProxy, nil, encodeCall("setInitBond(uint32,uint256)", permissionless, gameBond))
-	s.respect(chainA, permissionless)
+	s.respect(chain, permissionless)
 	return d
 }
 
@@ -171,13 +181,13 @@ func alwaysInvalid() []byte {
 // ownFlags adds what the fault-proof programs have besides their factory and their node.
 func (d *disputes) ownFlags(m *machine, chains ...uint64) shellVars {
 	last := chains[len(chains)-1] // each factory's challenger has a key of its own
-	challenger := fmt.Sprintf("%s --l1-beacon=%s --datadir=games-%d --l1-genesis=chains/l1-genesis.json --depset-config=chains/depset.json --http-poll-interval=1s "+
-		"--cannon-bin=bin/cannon --cannon-kona-server=./no-server --cannon-kona-prestate=prestate.bin.gz --max-concurrency=8 --resubmission-timeout=6s", d.senderFlags(devnet.MustUser(6+last-chainA).Key), d.l1.Beacon(), last)
+	challenger := fmt.Sprintf("%s --l1-beacon=%s --datadir=games-%d --l1-genesis=chains/l1-genesis.json --depset-config=chains/%s --http-poll-interval=1s "+
+		"--cannon-bin=bin/cannon --cannon-kona-server=./no-server --cannon-kona-prestate=prestate.bin.gz --max-concurrency=8 --resubmission-timeout=6s", d.senderFlags(devnet.MustUser(6+last-chainA).Key), d.l1.Beacon(), last, d.genesis.SetFile(d.chain))
 	for _, id := range chains {
 		challenger += fmt.Sprintf(" --l2-eth-rpc=%s --rollup-config=chains/%s --l2-genesis=chains/%s", m.clientURL(id), genesis.RollupFile(id), genesis.L2File(id))
 	}
-	return m.vars(chainA).with("CHALLENGER_FLAGS", challenger).
-		with("PROPOSER_FLAGS", d.senderFlags(must.Get(d.keys.Proposer(chainA)))+" --proposal-interval=10s --poll-interval=1s --allow-non-finalized --rpc.addr=127.0.0.1 --rpc.port=0").
+	return m.vars(d.chain).with("CHALLENGER_FLAGS", challenger).
+		with("PROPOSER_FLAGS", d.senderFlags(must.Get(d.keys.Proposer(d.chain)))+" --proposal-interval=10s --poll-interval=1s --allow-non-finalized --rpc.addr=127.0.0.1 --rpc.port=0").
 		with("MONITOR_FLAGS", fmt.Sprintf("--l1-eth-rpc=%s --monitor-interval=3s --metrics.enabled --metrics.addr=127.0.0.1 --metrics.port=%d", d.l1.HTTP(), d.port("monitor")))
 }
 
@@ -198,7 +208,7 @@ func (d *disputes) onOldNode() map[string]string {
 
 // propose runs op-proposer until it has opened a game, and returns that game's index.
 func (d *disputes) propose(programs map[string]string) uint64 {
-	factory := d.ofPortal(chainA, "disputeGameFactory()")
+	factory := d.ofPortal(d.chain, "disputeGameFactory()")
 	index := d.number(factory, "gameCount()")
 	d.start("proposer", programs["op-proposer"])
 	d.until("a proposal", func() (bool, error) { return d.number(factory, "gameCount()") > index, nil })
@@ -206,8 +216,8 @@ func (d *disputes) propose(programs map[string]string) uint64 {
 	return index
 }
 
-func (s *stack) gameAt(index uint64) common.Address {
-	return asAddress(s.words(s.ofPortal(chainA, "disputeGameFactory()"), "gameAtIndex(uint256)", bigInt(index))[2])
+func (s *stack) gameAt(chain, index uint64) common.Address {
+	return asAddress(s.words(s.ofPortal(chain, "disputeGameFactory()"), "gameAtIndex(uint256)", bigInt(index))[2])
 }
 
 // holds shows that op-challenger counters a false root, and leaves all honest ones alone. node has the true roots.
@@ -215,20 +225,32 @@ func (s *stack) gameAt(index uint64) common.Address {
 func (d *disputes) holds(phase, node string, programs map[string]string) uint64 {
 	d.t.Helper()
 	d.say(phase)
-	challenger := fmt.Sprint("challenger-", d.ofPortal(chainA, "disputeGameFactory()"))
-	d.kill(challenger)
-	d.start(challenger, programs["op-challenger"])
-	root := d.safeRoot(node, d.present()).Super.(*eth.SuperV1)
+	d.kill(d.challenger())
+	d.start(d.challenger(), programs["op-challenger"])
+	d.safeRoot(node, d.present())
 	index := d.propose(programs)
-	honest := d.gameAt(index)
-	require.EqualValues(d.t, d.safeRoot(node, d.number(honest, "l2SequenceNumber()")).SuperRoot, d.words(honest, "rootClaim()")[0], phase)
+	d.judges(phase, node, d.gameAt(d.chain, index))
+	return index
+}
+
+// challenger names the service of the present factory.
+func (d *disputes) challenger() string {
+	return fmt.Sprint("challenger-", d.ofPortal(d.chain, "disputeGameFactory()"))
+}
+
+// judges is holds for a challenger that runs, and a proposal that has been made.
+func (d *disputes) judges(phase, node string, honest common.Address) {
+	d.t.Helper()
+	proposed := d.safeRoot(node, d.number(honest, "l2SequenceNumber()"))
+	require.EqualValues(d.t, proposed.SuperRoot, d.words(honest, "rootClaim()")[0], phase)
+	root := proposed.Super.(*eth.SuperV1)
 	root.Chains[len(root.Chains)-1].Output[0]++
-	untrue := d.openGame(d.liar, chainA, permissionless, root)
+	untrue := d.openGame(d.liar, d.chain, permissionless, root)
 	d.honest, d.untrue = append(d.honest, honest), append(d.untrue, untrue)
 
 	d.until("the false root to be countered: "+phase, func() (bool, error) { return d.number(untrue, "claimDataLen()") > 1, nil })
 	d.until("op-challenger to have judged the honest game", func() (bool, error) {
-		log := d.read("logs", challenger)
+		log := d.read("logs", d.challenger())
 		count := func(message string) int {
 			return len(regexp.MustCompile("(?i)"+message+".*"+honest.Hex()).FindAllString(log, -1))
 		}
@@ -237,7 +259,6 @@ func (d *disputes) holds(phase, node string, programs map[string]string) uint64 
 	for i, game := range d.honest {
 		require.EqualValues(d.t, 1, d.number(game, "claimDataLen()"), "%s: honest proposal %d is left alone", phase, i)
 	}
-	return index
 }
 
 // lieToTheBottom attacks each answer in the last false game, until the challenger refutes a claim with a step on L1.
@@ -334,7 +355,7 @@ func (s *stack) withdraw(chain uint64, from devnet.Account, value *big.Int) *wit
 
 func (w *withdrawal) prove(game uint64) {
 	client := w.dial(w.first.clientURL(w.chain))
-	block := bigInt(must.Get(w.genesis.Rollup[w.chain].TargetBlockNumber(w.number(w.gameAt(game), "l2SequenceNumber()"))))
+	block := bigInt(must.Get(w.genesis.Rollup[w.chain].TargetBlockNumber(w.number(w.gameAt(w.chain, game), "l2SequenceNumber()"))))
 	header := must.Get(client.HeaderByNumber(w.ctx, block))
 	proof, err := gethclient.New(client.Client()).GetProof(w.ctx, predeploys.L2ToL1MessagePasserAddr, []string{withdrawals.StorageSlotOfWithdrawalHash(w.hash).Hex()}, block)
 	require.NoError(w.t, err)

@@ -77,6 +77,15 @@ func readGuide(t *testing.T) map[guideStep]string {
 	return steps
 }
 
+// example returns the block of commands in another page of the manual that begins with some words.
+func (w *workplace) example(page, beginning string) string {
+	text, err := os.ReadFile(filepath.Join(systemtest.Root(w.t), "docs", page))
+	require.NoError(w.t, err)
+	block := regexp.MustCompile("```sh\n *(" + regexp.QuoteMeta(beginning) + "(?s:.*?))```").FindSubmatch(text)
+	require.NotNil(w.t, block, "%s has no example with %s", page, beginning)
+	return string(block[1])
+}
+
 // guideShell leaves services to the test, and stands in for `cast rpc -r <URL> <method>`.
 const guideShell = `set -eu
 service() { echo "$*" >>services; }

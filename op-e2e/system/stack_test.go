@@ -45,6 +45,8 @@ type machine struct {
 	name   string
 	chains []uint64 // that our op-node has
 	more   string   // further flags of it
+	// followed is one of the chains that it does not sequence, or 0.
+	followed uint64
 }
 
 // newStack starts L1. The chains have contracts of their own and no Lagoon, unless change says otherwise.
@@ -164,8 +166,12 @@ func (s *stack) oldURL(chain uint64) string { return localURL(s.port(oldNode(cha
 // startOld has upstream's op-node sequence a chain. Its SafeDB has its name.
 func (s *stack) startOld(chain uint64) {
 	name := oldNode(chain)
+	flags := s.nodeFlags(s.port(name))
+	if s.genesis.Rollup[chain].LagoonTime != nil {
+		flags += " --interop.dependency-set=chains/" + s.genesis.SetFile(chain)
+	}
 	s.start(name, fmt.Sprintf("stock-op-node %s --l2=%s --l2.jwt-secret=jwt.hex --rollup.config=chains/%s --safedb.path=%s --rollup.l1-chain-config=chains/l1-genesis.json "+
-		"--l1.epoch-poll-interval=2s --sequencer.l1-confs=2 --sequencer.enabled --p2p.disable", s.nodeFlags(s.port(name)), s.first.engineURL(chain), genesis.RollupFile(chain), name))
+		"--l1.epoch-poll-interval=2s --sequencer.l1-confs=2 --sequencer.enabled --p2p.disable", flags, s.first.engineURL(chain), genesis.RollupFile(chain), name))
 	s.first.startBatcher(chain, s.oldURL(chain))
 }
 
@@ -188,7 +194,9 @@ func (m *machine) vars(chain uint64) shellVars {
 		flags += " --shared-sequencer.relayer-key-file=relayer.key --shared-sequencer.relay.policy=all"
 	}
 	for _, id := range m.chains {
-		flags += fmt.Sprintf(" --shared-sequencer.engines.public=%d=ws://127.0.0.1:%d", id, m.port(m.client(id)))
+		if id != m.followed {
+			flags += fmt.Sprintf(" --shared-sequencer.engines.public=%d=ws://127.0.0.1:%d", id, m.port(m.client(id)))
+		}
 	}
 	return shellVars{
 		"CHAIN": fmt.Sprint(chain), "FLAGS": flags + m.more, "NODE": m.nodeURL(), "L1_RPC": m.l1.HTTP(), "FIRST": m.first.nodeURL(),

@@ -24,6 +24,10 @@ for name in "$@"; do
     ops/scripts/stock.sh "${name#stock-}"
     [ -L "$out/$name" ] || ln -sf "../stock/${name#stock-}" "$out/$name"
     ;;
+  v*-op-node) # that of a release
+    released=$(ops/scripts/release.sh node "${name%-op-node}")
+    ln -sf "$released/op-node" "$out/$name"
+    ;;
   *) echo "programs.sh: there is no program $name: add it to this script" >&2 && exit 2 ;;
   esac
   echo "${TEST_RUN:-}" >"$out/$name.run"
