@@ -17,6 +17,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/depsets"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
@@ -80,6 +81,9 @@ func NewRunner(e Executor, relayer builder.Relayer, refunds refund.Policy) *Runn
 		latest: &states{map[sequence.ChainID]*State{}, map[sequence.ChainID]*opening{}}, next: make(chan struct{}),
 	}
 }
+
+// sets returns the chains' dependency sets, which every slot of the executor knows.
+func (r *Runner) sets() depsets.Sets { return r.executor.Begin(0, nil).Sets() }
 
 // Opened notes where a new slot starts.
 func (r *Runner) Opened(s State) {

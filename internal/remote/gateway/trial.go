@@ -42,6 +42,9 @@ func (t *trial) route() route { return routeOf(t.evidence, t.standing) }
 
 // try finds out where a transaction belongs. With submit, the engine may at once pass a plain one to the mempool.
 func (s *server) try(ctx context.Context, tx *signed, submit bool) (t trial, err error) {
+	if err := s.Sets.CheckTransaction(s.chain.ID, tx.Transaction); err != nil {
+		return trial{}, ethrpc.Invalid("the transaction is refused: %v", err)
+	}
 	await(ctx, overtakeTime, func() bool {
 		t, err = s.tryOnce(ctx, tx, submit)
 		if err != nil || verdictOf(t.evidence) != unknown {

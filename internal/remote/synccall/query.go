@@ -70,7 +70,7 @@ type Answer struct {
 	Gas uint64
 	// Needs are those of a transaction that makes the call, if it was held to such rules.
 	Needs *fees.Measure
-	// Dropped says that such a transaction would get no receipt: see Insists.
+	// Dropped says that such a transaction would get no receipt: see Insists, and Abort.Apart.
 	Dropped bool
 	Sender  engine.Account // of a call that is Sent, before Earlier
 	Trace   *client.Frame  // over all chains, without the router's frames
@@ -110,7 +110,7 @@ func (d *Discovery) Answer(ctx context.Context, q Query, revertReason func([]byt
 		if !aborted && d.Runs[0].Succeeded() && !run.Succeeded() {
 			aborted, abort = true, &Abort{Reason: "it calls the router's tip(), but no other chain: tip only beside a remote call"}
 		}
-		a.Dropped = aborted && run.Succeeded() && Insists(d.Tx.AccessList)
+		a.Dropped = aborted && abort.drops(run.Succeeded(), d.Tx.AccessList)
 	}
 	a.Abort = abort
 	// A read that is only too large for one call would get what its catches make of that.
