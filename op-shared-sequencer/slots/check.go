@@ -236,18 +236,20 @@ func differences(ours, theirs sequence.Opening) (fields []string) {
 // reorg took the L1 origin of one of its blocks, derivation has gone another way, or its
 // parent was invalidated.
 func (sl *Slot) Void(ctx context.Context) string {
-	return sl.void(ctx, func(*block) bool { return true })
+	for _, b := range sl.blocks {
+		if d := b.Chain.Driver(); d != nil && d.LocalSafe().Number > b.opening.ParentNumber {
+			return fmt.Sprintf("chain %s: derivation has made block %s in its place", b.ID, d.LocalSafe())
+		}
+	}
+	return sl.unsalvageable(ctx)
 }
 
-// void is Void, where a block that derivation has made counts only if the slot needs its own.
-func (sl *Slot) void(ctx context.Context, needs func(*block) bool) string {
+// unsalvageable is Void, but for a block that derivation has replaced and that the slot can do without.
+func (sl *Slot) unsalvageable(ctx context.Context) string {
 	for _, b := range sl.blocks {
 		d := b.Chain.Driver()
 		if d == nil {
 			continue
-		}
-		if safe := d.LocalSafe(); safe.Number > b.opening.ParentNumber && needs(b) {
-			return fmt.Sprintf("chain %s: derivation has made block %s in its place", b.ID, safe)
 		}
 		if b.overtaken() && sl.needs(b) { // it can be neither sealed nor deferred
 			return fmt.Sprintf("chain %s: derivation has left its parent %s", b.ID, b.opening.Parent())

@@ -25,7 +25,7 @@ func (sl *Slot) hasOvertaken() bool { return slices.ContainsFunc(sl.blocks, (*bl
 
 // Hopeless says whether a leader gives the slot up. It is Void then, and its other blocks cannot be saved.
 func (sl *Slot) Hopeless(ctx context.Context) bool {
-	return sl.Troubled() && sl.void(ctx, sl.needs) != ""
+	return sl.Troubled() && sl.unsalvageable(ctx) != ""
 }
 
 // needs says whether the slot is worthless without a block: no other is left, or one has a bundle or a message of its chain.
