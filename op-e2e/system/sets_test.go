@@ -62,8 +62,8 @@ func dependencySets(t *testing.T, blockTime uint64, change func(*devnet.Config))
 	s := start(t, change, func(c *devnet.Config) {
 		c.Sets = []genesis.Set{{Chains: []uint64{chainA, chainB}, Lagoon: 4 * blockTime}, {Chains: []uint64{chainC}, Lagoon: 8 * blockTime}, {Chains: []uint64{chainD}, NoLagoon: true}}
 		c.Chains = genesis.ChainsOf(c.Sets)
-		c.L1BlockTime, c.L2BlockTime, c.BlockTimes = 2*blockTime, 2*blockTime, map[uint64]uint64{chainC: blockTime}
-		c.Encrypted, c.Relays, c.Ports.Metrics, c.L1Finality = true, relay.All, freePort(t), 10
+		c.L1BlockTime, c.L2BlockTime, c.BlockTimes = 3*blockTime, 2*blockTime, map[uint64]uint64{chainC: blockTime}
+		c.Encrypted, c.Relays, c.Ports.Metrics, c.L1Finality = true, relay.All, freePort(t), 6
 	})
 	s.step("each crosses Lagoon as its own set does", crossesWithItsSet)
 	s.step("bundles span them", bundlesSpanSets)
@@ -189,10 +189,14 @@ func messagesStayInTheirSet(s *scenario) {
 }
 
 func reorgOverSets(s *scenario) {
-	s.awaitPresent()
+	require.NoError(s.t, s.L1().Pause()) // so that the bundle's origin is not finalized, however slow the machine is
+	s.until("a recent L1 origin", func(context.Context) (bool, error) {
+		return s.heads()[chainA].Origin.Number+s.net.cfg.ConfDepth >= s.L1().Head().Number.Uint64(), nil
+	})
 	b := s.send("over all sets", s.over(s.user(7), s.Chains()...))
 	first := s.whole(s.awaitBundle(b.hash))[0]
 	was := s.block(first.Chain, first.BlockNumber)
+	require.NoError(s.t, s.L1().Resume())
 	_, _, err := s.L1().ReorgAfter(s.ctx, was.Origin.Number-1, 1)
 	require.NoError(s.t, err)
 	s.until("its block to be replaced", func(ctx context.Context) (bool, error) {

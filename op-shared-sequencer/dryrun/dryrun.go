@@ -82,8 +82,8 @@ func NewRunner(e Executor, relayer builder.Relayer, refunds refund.Policy) *Runn
 	}
 }
 
-// sets returns the chains' dependency sets, which every slot of the executor knows.
-func (r *Runner) sets() depsets.Sets { return r.executor.Begin(0, nil).Sets() }
+// sets returns the chains' dependency sets.
+func (r *Runner) sets() depsets.Sets { return depsets.KnownTo(r.executor) }
 
 // Opened notes where a new slot starts.
 func (r *Runner) Opened(s State) {

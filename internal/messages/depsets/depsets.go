@@ -56,6 +56,14 @@ func (m Members) String() string {
 // In the zero value no chains are apart.
 type Sets map[sequence.ChainID]Members
 
+// KnownTo returns the sets of an executor, or of its view of a slot. Other programs implement those interfaces without them.
+func KnownTo(executor any) Sets {
+	if knows, ok := executor.(interface{ Sets() Sets }); ok {
+		return knows.Sets()
+	}
+	return nil
+}
+
 // Apart says whether two chains are known to be in different sets.
 func (s Sets) Apart(a, b sequence.ChainID) bool {
 	return s[a] != nil && s[b] != nil && !s[a].Has(uint64(b))

@@ -76,10 +76,10 @@ func (c *checker) history(ctx context.Context, n *opnodeconfig.Config, at config
 // lastRead returns when both indexes of a chain's messages, the sequencer's and the verifier's, were last written.
 // It is zero if one is missing. The databases stay closed, since opening them writes.
 func (c *checker) lastRead(cfg *config.Config, id sequence.ChainID) (read time.Time) {
-	if c.layout == nil {
-		return read
+	dirs := []string{c.dataDir}
+	if c.layout != nil {
+		dirs[0] = c.layout.Of(uint64(id)).Dir
 	}
-	dirs := []string{c.layout.Of(uint64(id)).Dir}
 	if _, ok := cfg.SharedSequencer.ExternalLevel(); ok || slices.Contains(cfg.SharedSequencer.Chains, id) {
 		dirs = append(dirs, filepath.Join(cfg.SharedSequencer.DataDir, "messages"))
 	}

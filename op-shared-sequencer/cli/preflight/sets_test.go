@@ -25,7 +25,7 @@ func TestSetsOfTheSuperchain(t *testing.T) {
 			said = append(said, f.Text)
 		}
 		require.Equal(t, []string{
-			"dependency set {10, 130}: its chains exchange messages with each other from 1799683201 (2027-01-11T16:00:01Z) on",
+			"dependency set {10, 130}: its chains exchange messages with each other from 1799683201 (2027-01-11 16:00:01 UTC) on",
 			"dependency set {1868}: its chain is alone, and exchanges no messages",
 			"dependency set {34443}: it has no Lagoon, and so no messages",
 			"dependency set {57073}: its chain is alone, and exchanges no messages",
