@@ -324,3 +324,28 @@ func TestContainerState(t *testing.T) {
 		require.Equal(t, want, [2]bool{c.Healthy(), c.Done()}, status)
 	}
 }
+
+// init gives each node the sets, and each set has its proposer.
+func TestComposeDependencySets(t *testing.T) {
+	dir, cfg := t.TempDir(), valid()
+	cfg.Chains, cfg.Operators, cfg.DependencySets = 1, 1, "901,902"
+	require.ErrorContains(t, cfg.Check(), "a dependency set has chain 902")
+	cfg.FitSets()
+	require.NoError(t, cfg.Check())
+	artifacts, err := genesis.FindArtifacts(".")
+	require.NoError(t, err)
+	gc := genesis.DevConfig(artifacts, 1_800_000_000)
+	gc.Lean, gc.Sets = true, []genesis.Set{{Chains: []uint64{902}}}
+	g, err := genesis.Build(t.Context(), gc)
+	require.NoError(t, err)
+	require.NoError(t, g.Write(filepath.Join(dir, genesisDir)))
+
+	p := composed(t, newLayout(cfg), dir)
+	require.Equal(t, "/config/genesis/depset-902.json", p.Services[nodeService(1)].Environment["OP_SUPERNODE_VN_902_INTEROP_DEPENDENCY_SET"])
+	require.NotContains(t, readFile(t, dir, "operators/1/genesis/depset.json"), "902")
+	require.NotEqual(t, g.Addresses[901].DisputeGameFactoryProxy, g.Addresses[902].DisputeGameFactoryProxy)
+	require.Contains(t, p.Services["proposer"].Command, "--superroot-rpcs=http://op1-node:8545")
+	require.Subset(t, p.Services["proposer-902"].Command, []string{
+		"--superroot-rpcs=http://op1-node:8545/sets/902", "--game-factory-address=" + g.Addresses[902].DisputeGameFactoryProxy.Hex(),
+	})
+}

@@ -122,6 +122,14 @@ func TestFollowerForwards(t *testing.T) {
 }
 
 // Stage: all
+func TestChainWithItsOwnDependencySet(t *testing.T) {
+	objects, err := render(t, "a", example(), "--set", "chainFiles.volume.persistentVolumeClaim.claimName=chains,chainFiles.also={depset.json,depset-903.json}")
+	require.NoError(t, err)
+	require.Contains(t, objects["ConfigMap"].Data["op-node.env"], `OP_SUPERNODE_DEPENDENCY_SET="/chains/depset.json"`)
+	require.Contains(t, objects["ConfigMap"].Data["op-node.env"], `OP_SUPERNODE_VN_903_INTEROP_DEPENDENCY_SET="/chains/depset-903.json"`)
+}
+
+// Stage: all
 func TestFollowerKeepsProofs(t *testing.T) {
 	const role = "role=follower,keepProofs=true,strictFaultProofs=true,noChallenger=true,client.modules=debug"
 	objects, err := render(t, "a", example(), "--set", role)

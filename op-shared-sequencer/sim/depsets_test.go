@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ethereum-optimism/optimism/op-service/eth"
+
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/interoptest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -43,7 +45,7 @@ func blocksOf(t *testing.T, o *operator, id sequence.ChainID) *interoptest.Chain
 		require.NoError(t, err)
 		receipts, err := o.engines[id].Receipts(bg, hash)
 		require.NoError(t, err)
-		chain.Blocks[number].Ref = ref
+		chain.Blocks[number].Ref = eth.BlockRef(ref)
 		for _, r := range receipts {
 			chain.Blocks[number].Logs = append(chain.Blocks[number].Logs, r.Logs...)
 		}

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
@@ -26,6 +27,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
@@ -663,4 +665,10 @@ func TestListenFails(t *testing.T) {
 	url := listen(t, p)
 	_, err := p.Listen(strings.TrimPrefix(url, "http://"))
 	require.ErrorContains(t, err, "address already in use")
+}
+
+func TestDependencySets(t *testing.T) {
+	sets := []client.DependencySet{{Chains: []hexutil.Uint64{901, 902}, LagoonTime: new(hexutil.Uint64)}, {Chains: []hexutil.Uint64{904}}}
+	p := startPage(t, Config{}, &fakeSource{status: Status{DependencySets: sets}})
+	require.Equal(t, sets, eventually(t, p, func(v view) bool { return v.Status != nil }).Status.DependencySets)
 }
