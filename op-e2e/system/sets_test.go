@@ -2,6 +2,7 @@ package system
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -72,7 +73,11 @@ func dependencySets(t *testing.T, blockTime uint64, change func(*devnet.Config))
 	s.step("a batcher holds and replaces only its own", batcherOfOneSet)
 	s.step("a chain leaves and joins", otherSetLeavesAndJoins)
 	s.step("stock verifiers agree", func(s *scenario) {
-		require.NoError(s.t, s.CompareWithStock(s.ctx, stock, s.slotNow()))
+		last := s.slotNow()
+		s.awaitCrossSafe(last)
+		require.NoError(s.t, errors.Join(s.StopBatchers(), s.L1().Pause())) // the verifiers get the processor
+		s.net.hung.Reset(pace.Of(systemtest.Patience))
+		require.NoError(s.t, errors.Join(s.CompareWithStock(s.ctx, stock, last), s.L1().Resume()))
 	})
 }
 
