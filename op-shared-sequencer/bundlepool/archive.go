@@ -239,12 +239,16 @@ func (a *archive) settle(pg *page, settled map[sequence.ChainID]uint64, now sequ
 	return safe
 }
 
+// safeGrace is for how many seconds safe pages stay however many they are, so that all senders of a large batch see the state.
+const safeGrace = 300
+
 // forgetSafe drops the safe pages that are too old or too many.
 func (a *archive) forgetSafe(cfg *Config, now sequence.Slot) {
 	for len(a.safePages) > 0 {
 		oldest := a.safePages[0]
 		newer := (len(a.safePages) - 1) * cfg.pageSize()
-		if newer < cfg.MaxFinished && oldest.safeAt+cfg.Retention >= now {
+		crowdedOut := newer >= cfg.MaxFinished && oldest.safeAt+safeGrace < now
+		if !crowdedOut && oldest.safeAt+cfg.Retention >= now {
 			return
 		}
 		a.remove(oldest)

@@ -221,6 +221,8 @@ func TestSafePagesAreForgotten(t *testing.T) {
 	p.Advance(now + 2*p.cfg.Retention)
 	require.Equal(t, Executed, state(t, p.Pool, all[0]), "one batch is missing")
 	p.Settled(chainB, 30)
+	p.Advance(p.Slot() + safeGrace)
+	require.Equal(t, Safe, state(t, p.Pool, all[0]))
 	p.Advance(p.Slot() + 1)
 	require.Equal(t, Safe, state(t, p.Pool, all[12]))
 	_, err := p.Status(all[11])
@@ -231,6 +233,16 @@ func TestSafePagesAreForgotten(t *testing.T) {
 	require.Zero(t, growth.Size(p.file+archiveSuffix))
 	require.Empty(t, p.archive.byKey)
 	require.Empty(t, p.archivable)
+}
+
+func TestReorgReachesAllSafeBundles(t *testing.T) {
+	t.Parallel()
+	p := newSavedPool(t, Config{MaxRecent: 8, MaxFinished: 10})
+	all := p.execute(16, 1)
+	p.Settled(chainA, 16)
+	p.Settled(chainB, 16)
+	again, _ := p.Replaced(chainA, 1)
+	require.Equal(t, all, again)
 }
 
 func TestArchivedBundleKeepsItsReplacementID(t *testing.T) {

@@ -63,9 +63,7 @@ func (p *Pool) Settled(chain sequence.ChainID, number uint64) {
 	p.settled[chain] = number
 	p.version++
 	for _, pg := range p.archive.pagesOn(chain, func(on *span) bool { return on.first <= number && on.last >= have }) {
-		for _, hash := range p.archive.settle(pg, p.settled, p.slot) {
-			p.report(hash, Safe)
-		}
+		p.reportSettled(p.archive.settle(pg, p.settled, p.slot))
 	}
 	for b, records := range p.byBlock {
 		if b.chain != chain || b.number > number {

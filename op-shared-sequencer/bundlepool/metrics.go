@@ -17,6 +17,25 @@ type Watcher interface {
 	BundleChanged(hash common.Hash)
 }
 
+// settledWatcher is a Watcher that takes archived bundles which become safe by another way, as they can be very many.
+type settledWatcher interface {
+	BundlesSettled(hashes []common.Hash)
+}
+
+func (p *Pool) reportSettled(hashes []common.Hash) {
+	watcher, takesAll := p.cfg.Watcher.(settledWatcher)
+	if !takesAll {
+		for _, hash := range hashes {
+			p.report(hash, Safe)
+		}
+		return
+	}
+	for range hashes {
+		p.cfg.Metrics.BundleBecame(Safe)
+	}
+	watcher.BundlesSettled(hashes)
+}
+
 // NoMetrics drops everything.
 type NoMetrics struct{}
 

@@ -62,7 +62,7 @@ func (p *Pool) pageIn(pages ...*page) {
 			}
 			p.remember(r.entry)
 			p.touch(r)
-			p.enter(r, r.state)
+			p.index(r, r.state) // no safe bundle is forgotten before a reorg has reached it
 		}
 	}
 }

@@ -175,8 +175,16 @@ func (p *Pool) leave(r *record) {
 	}
 }
 
-// enter adds a bundle in a state to all that it is found by.
+// enter is index, and makes room if the bundle has finished.
 func (p *Pool) enter(r *record, s State) {
+	p.index(r, s)
+	if p.active[r.entry.Hash] == nil {
+		p.forgetFinished()
+	}
+}
+
+// index adds a bundle in a state to all that it is found by.
+func (p *Pool) index(r *record, s State) {
 	r.state = s
 	p.archivable.add(r)
 	if s.Final() {
@@ -207,6 +215,5 @@ func (p *Pool) enter(r *record, s State) {
 		} else {
 			p.finished.add(r)
 		}
-		p.forgetFinished()
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/log"
@@ -84,6 +85,9 @@ type Feed struct {
 	// counted is how many of subs Subscribe has made, and sources how many of these each source has.
 	counted int
 	sources map[netip.Prefix]int
+
+	settled    []common.Hash // bundles whose events wait for settledDue
+	settledDue *time.Timer
 }
 
 var (
@@ -101,7 +105,7 @@ func New(cfg Config, m Metrics, l log.Logger) *Feed {
 	}
 	f := &Feed{
 		cfg: cfg, log: l, metrics: m, in: make(chan any, cfg.Backlog), stop: make(chan struct{}), done: make(chan struct{}),
-		subs: map[*Subscription]struct{}{}, sources: map[netip.Prefix]int{},
+		subs: map[*Subscription]struct{}{}, sources: map[netip.Prefix]int{}, settledDue: time.NewTimer(0),
 	}
 	go f.run()
 	return f
@@ -149,6 +153,8 @@ func (f *Feed) run() {
 		select {
 		case event := <-f.in:
 			f.deliver(event)
+		case <-f.settledDue.C:
+			f.deliverSettled()
 		case <-f.stop:
 			f.end(ErrClosed)
 			return
