@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -53,7 +54,7 @@ func TestAgeReport(t *testing.T) {
 		measureAge(t, 3, 0.002, 4, slot)
 		return
 	}
-	fmt.Println("| chains | age | on disk | start to first block | live heap | CPU of a slot | slowest commit | start without `bundles` |\n|---|---|---|---|---|---|---|---|")
+	fmt.Println("| chains | age | on disk | start to first block (CPU) | live heap | CPU of a slot | slowest commit (CPU) | start without `bundles` (CPU) |\n|---|---|---|---|---|---|---|---|")
 	for text := range strings.SplitSeq(*agedChains, ",") {
 		chains, err := strconv.Atoi(text)
 		require.NoError(t, err)
@@ -68,13 +69,24 @@ func TestAgeReport(t *testing.T) {
 }
 
 type ageFigures struct {
-	disk, heap                    int64
-	start, slot, commit, restored time.Duration
+	disk, heap              int64
+	slot                    time.Duration
+	start, commit, restored cost
+}
+
+// cost has the processor time beside the real time, which on a busy machine says little.
+type cost struct{ wall, cpu time.Duration }
+
+func (c cost) String() string { return fmt.Sprintf("%.2f s (%.2f)", c.wall.Seconds(), c.cpu.Seconds()) }
+
+func stopwatch() (elapsed func() cost) {
+	began := cost{realTime(), cpuTime()}
+	return func() cost { return cost{realTime() - began.wall, cpuTime() - began.cpu} }
 }
 
 func (f ageFigures) print(chains int, age string, young ageFigures) {
-	fmt.Printf("| %d | %s | %.1f GB | %.1f s | %d MB | %.1f ms (%.2f×) | %d ms | %.1f s |\n", chains, age, float64(f.disk)/1e9, f.start.Seconds(),
-		f.heap/1e6, f.slot.Seconds()*1000, f.slot.Seconds()/young.slot.Seconds(), f.commit.Milliseconds(), f.restored.Seconds())
+	fmt.Printf("| %d | %s | %.1f GB | %s | %d MB | %.1f ms (%.2f×) | %s | %s |\n", chains, age, float64(f.disk)/1e9, f.start,
+		f.heap/1e6, f.slot.Seconds()*1000, f.slot.Seconds()/young.slot.Seconds(), f.commit, f.restored)
 }
 
 // realTime passes in a bubble too.
@@ -94,7 +106,7 @@ func cpuTime() time.Duration {
 type agedNode struct {
 	*world
 	nonce         uint64
-	slowestCommit time.Duration // guarded by mu
+	slowestCommit cost // guarded by mu
 }
 
 // timedCommits is the sequencer as its rotation drives it.
@@ -104,9 +116,10 @@ type timedCommits struct {
 }
 
 func (m timedCommits) Commit(ctx context.Context, sub *sequence.Subblock, agreement []byte) error {
-	began := realTime()
+	elapsed := stopwatch()
 	err := m.Machine.Commit(ctx, sub, agreement)
-	m.node.set(func() { m.node.slowestCommit = max(m.node.slowestCommit, realTime()-began) })
+	took, slowest := elapsed(), &m.node.slowestCommit
+	m.node.set(func() { *slowest = cost{max(slowest.wall, took.wall), max(slowest.cpu, took.cpu)} })
 	return err
 }
 
@@ -118,6 +131,7 @@ func measureAge(t *testing.T, chains int, age float64, slots int, typical *ledge
 	bubble.Test(t, func(t *testing.T) {
 		n := newAgedNode(t, dir, chains, age)
 		defer n.finish()
+		defer debug.SetGCPercent(debug.SetGCPercent(300)) // the fakes make much garbage
 		if age > 0 {
 			n.fillLedger(typical)
 			n.fillHistories()
@@ -135,14 +149,15 @@ func measureAge(t *testing.T, chains int, age float64, slots int, typical *ledge
 			require.NoError(t, err)
 		}
 		n.release()
-		syscall.Sync()
+		debug.SetGCPercent(100)
 		f.disk = growth.Size(dir)
 		f.restored = n.timeStartWithoutBundles()
 
 		fakes := growth.LiveHeap()
-		n.set(func() { n.slowestCommit = 0 })
+		n.set(func() { n.slowestCommit = cost{} })
 		f.start = n.timeStart()
 		f.heap = growth.LiveHeap() - fakes
+		defer debug.SetGCPercent(debug.SetGCPercent(-1))
 		f.slot = n.timeSlots(slots, age == 0)
 		n.postBatches()
 		n.slot()
@@ -160,6 +175,9 @@ func newAgedNode(t *testing.T, dir string, chains int, age float64) *agedNode {
 	}
 	n := &agedNode{world: newWorldOf(t, dir, ids, uint64(age*agedHistory))}
 	n.unchecked = true
+	for _, c := range n.chains {
+		c.engine.Share(enginefake.NewTxs()) // so that it recovers each sender once
+	}
 	if age > 0 {
 		n.cfg.Retention = uint64(age * float64(n.cfg.Retention))
 	}
@@ -253,12 +271,11 @@ func (n *agedNode) slot() time.Duration {
 	return cpuTime() - began
 }
 
-// timeSlots returns the mean processor time. It leaves out garbage collection, which would mostly visit the fake engines.
+// timeSlots returns the mean processor time. It collects garbage only between slots, as that mostly visits the fake engines.
 func (n *agedNode) timeSlots(slots int, batched bool) (sum time.Duration) {
-	defer debug.SetGCPercent(debug.SetGCPercent(-1))
 	for i := range slots {
-		if i%32 == 0 {
-			growth.LiveHeap()
+		if i%64 == 63 {
+			runtime.GC()
 		}
 		if batched && i%8 == 0 {
 			n.postBatches()
@@ -286,25 +303,30 @@ func (n *agedNode) release() {
 }
 
 // timeStart returns the time until each chain has a new block: that of the work, and that of waits on the fake clock.
-func (n *agedNode) timeStart() time.Duration {
+func (n *agedNode) timeStart() cost {
 	n.run(time.Second) // a block is due
 	delivered := map[chainID]int{}
 	for _, c := range n.chains {
 		delivered[c.id] = c.delivered.total()
 	}
-	began, fakeBegan := realTime(), time.Now()
-	n.start()
+	elapsed, fakeBegan := stopwatch(), time.Now()
+	n.startSequencer()
+	require.NoError(n.t, n.saveBundles()) // as op-node does before its first slot
+	for _, c := range n.chains {
+		c.startNode()
+	}
 	for slices.ContainsFunc(n.chains, func(c *testChain) bool { return c.delivered.total() == delivered[c.id] }) {
-		require.Less(n.t, time.Since(fakeBegan), time.Minute, "no block: %v", n.seq.Status())
+		require.Less(n.t, time.Since(fakeBegan), time.Minute, "no block")
 		n.run(10 * time.Millisecond)
 	}
-	took := realTime() - began + time.Since(fakeBegan)
+	took := elapsed()
+	took.wall += time.Since(fakeBegan)
 	n.runTo(300 * time.Millisecond)
 	return took
 }
 
 // timeStartWithoutBundles is timeStart as after `snapshot restore`. It then stops, and puts the pool's files back.
-func (n *agedNode) timeStartWithoutBundles() time.Duration {
+func (n *agedNode) timeStartWithoutBundles() cost {
 	aside := n.t.TempDir()
 	files, err := filepath.Glob(filepath.Join(n.dir, "bundles*"))
 	require.NoError(n.t, err)

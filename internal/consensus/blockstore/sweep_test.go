@@ -1,6 +1,7 @@
 package blockstore
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"path/filepath"
 	"strings"
@@ -145,4 +146,25 @@ func BenchmarkGrowth(b *testing.B) {
 			require.NoError(b, a.sweep(b.Context(), sweepChunk))
 		}
 	}, filepath.Join(a.dir, "data", "blockstore.db"), filepath.Join(a.dir, "data", "state.db"))
+}
+
+// BenchmarkAge is the part of `make bench-age` for these stores, which are full after two days.
+func BenchmarkAge(b *testing.B) {
+	a := newAgedStores(b, 20_000, types.DefaultEvidenceParams())
+	for _, heights := range []int64{10, 2 * 8640, 2 * 86400} {
+		for a.state.LastBlockHeight < heights {
+			a.commit()
+		}
+		require.NoError(b, a.Close())
+		a.Stores, a.states = nil, nil
+		empty, began := growth.LiveHeap(), time.Now()
+		var err error
+		a.Stores, err = Open(a.dir, clock.SystemClock)
+		require.NoError(b, err)
+		a.states = sm.NewStore(a.open["state"], sm.StoreOptions{DiscardABCIResponses: true})
+		a.state, err = a.states.Load()
+		require.NoError(b, err)
+		a.commit()
+		growth.PrintStart(fmt.Sprintf("consensus, %d heights", heights), a.dir, began, empty)
+	}
 }
