@@ -37,6 +37,8 @@ func expected(f schedule.Fault, node, operators int) symptom {
 		return symptom{}
 	}
 	switch {
+	case f.Kind == schedule.RareBatches: // the manual allows them
+		return symptom{}
 	case away && f.Program == schedule.Batcher:
 		return symptom{within: SafeLag, words: chain + ": its cross-safe head"}
 	case away && f.Program != schedule.Node:

@@ -45,6 +45,12 @@ func Unable(kind schedule.Kind, p Programs) error {
 
 // Inject keeps a fault up until ctx ends, and returns when its cause is gone. Reorgs, floods, owners and callers have their own methods.
 func (c *Cluster) Inject(ctx context.Context, f schedule.Fault) error {
+	if f.Kind == schedule.RareBatches {
+		c.batchers[f.Chain].restartWith([]string{fmt.Sprint("--max-channel-duration=", f.Amount)})
+		<-ctx.Done()
+		c.batchers[f.Chain].restartWith(nil)
+		return nil
+	}
 	if f.Program == schedule.Batcher {
 		c.batchers[f.Chain].suffer(ctx, f.Kind)
 		return nil

@@ -31,6 +31,7 @@ const (
 	DiskFull      Kind = "disk-full"      // the disk of an op-node and its clients is full
 	Overload      Kind = "overload"       // plain transactions and bundles ask for four times the gas of a chain's blocks
 	Throttle      Kind = "throttle"       // the same with DA bytes, of which the chain's batcher allows few
+	RareBatches   Kind = "rare-batches"   // a chain's batcher posts only every Amount L1 blocks
 	DeadClients   Kind = "dead-clients"   // Kill of the first chain's client at one operator, and of the second's at another
 	Vanish        Kind = "vanish"         // Kill of an op-node whose peers get no FIN. It returns at another address
 	Flood         Kind = "flood"          // more idle WebSockets than an op-node has descriptors
@@ -46,7 +47,7 @@ var durations = map[Kind][2]int{
 	SlowChain: {40, 70}, CutEngine: {5, 30}, Partition: {5, 30},
 	L1Fail: {20, 70}, L1Slow: {20, 50}, L1Lag: {20, 70}, L1Stall: {30, 100}, BeaconFail: {45, 80}, BeaconHang: {45, 80},
 	Reorg: {0, 0}, Clock: {5, 15}, DiskFull: {10, 25}, Overload: {20, 40}, Throttle: {25, 45},
-	DeadClients: {45, 90}, Vanish: {1, 8}, Flood: {10, 25}, Drain: {3, 10},
+	DeadClients: {45, 90}, Vanish: {1, 8}, Flood: {10, 25}, Drain: {3, 10}, RareBatches: {45, 300},
 	PostAhead: {45, 120}, PostOthers: {140, 170}, HangUp: {15, 40},
 }
 
@@ -64,6 +65,8 @@ func (k Kind) OfRoom() bool { return k == Overload || k == Throttle }
 
 // OfOwner says whether the owner of the Bystander posts blocks that nobody has agreed on.
 func (k Kind) OfOwner() bool { return k == PostAhead || k == PostOthers }
+
+func (k Kind) reconfiguresBatcher() bool { return k == Throttle || k == RareBatches }
 
 // needsSet says whether it is between operators.
 func (k Kind) needsSet() bool { return k == Partition || k == DeadClients || k == Vanish }
@@ -126,6 +129,9 @@ func (f Fault) conflicts(g Fault) bool {
 	if f.Program == g.Program && (f.Kind == DeadClients || g.Kind == DeadClients) { // each chain keeps a quorum of clients
 		return !apart
 	}
+	if f.Kind.reconfiguresBatcher() && g.Kind.reconfiguresBatcher() && f.Chain == g.Chain {
+		return !apart
+	}
 	return !apart && f.lever() == g.lever() && (len(f.Nodes) == 0 || slices.ContainsFunc(f.Nodes, g.Hits))
 }
 
@@ -138,7 +144,7 @@ func (f Fault) String() string {
 		text += fmt.Sprintf(" of chain %d", f.Chain)
 	}
 	if f.Amount != 0 {
-		unit := map[Kind]string{SlowChain: "ms", L1Slow: "ms", L1Lag: "blocks", Reorg: "blocks", Clock: "s"}[f.Kind]
+		unit := map[Kind]string{SlowChain: "ms", L1Slow: "ms", L1Lag: "blocks", Reorg: "blocks", RareBatches: "L1 blocks", Clock: "s"}[f.Kind]
 		text += fmt.Sprintf(" by %d %s", f.Amount, unit)
 	}
 	if len(f.Nodes) > 0 {

@@ -159,6 +159,10 @@ func (s *Schedule) draw(d dice, kind Kind) Fault {
 		slices.Sort(f.Nodes)
 	case Overload, Throttle:
 		f.Chain = pick(d, Chains...)
+	case RareBatches:
+		f.Program = Batcher
+		f.Chain = pick(d, Chains...)
+		f.Amount = pick(d, 8, 20, 60)
 	case Reorg:
 		f.Amount = 1 + d.IntN(6)
 	case Clock:
