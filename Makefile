@@ -236,6 +236,11 @@ chaos: contracts bin/devnet $(if $(filter stock,$(ENGINES)),stock-geth) ## real 
 	@$(if $(PROGRAMS),,ops/scripts/programs.sh op-node op-geth op-batcher)
 	bin/devnet chaos --operators $(OPERATORS) $(strip $(RETH_FLAG) $(CHAOS_FLAGS) $(ARGS))
 
+.PHONY: soak
+soak: contracts bin/devnet $(if $(filter stock,$(ENGINES)),stock-geth) ## ever new visitors use a set, whose processes must not grow with them (MINUTES=5 ENGINES=stock RETH=<path>): build/reports/soak.json
+	@$(if $(PROGRAMS),,ops/scripts/programs.sh op-node op-geth op-batcher)
+	bin/devnet soak $(strip $(RETH_FLAG) $(CHAOS_FLAGS) $(ARGS))
+
 .PHONY: drill
 drill: contracts bin/devnet ## kill leaders of four operators, and op-conductor's, and compare: build/reports/drill.json
 	bin/devnet drill $(ARGS)
@@ -262,6 +267,10 @@ bench-abuse: contracts bin/devnet ## what new and returning users wait for besid
 bench-disk: contracts bin/devnet ## growth of each store once pruning has begun, and of an idle operator's log
 	@ops/scripts/disk.sh stores
 	@ops/scripts/disk.sh log
+
+.PHONY: bench-age
+bench-age: upstream ## start, memory and slots of a node with full stores, beside a new one (CHAINS=2,29); needs 15 GB in TMPDIR
+	@ops/scripts/age.sh $(or $(CHAINS),2 29)
 
 .PHONY: bench-encrypted
 bench-encrypted: upstream ## an operator's processor time for 100 encrypted bundles, and for a key

@@ -32,7 +32,11 @@ type Config struct {
 	Schedule schedule.Schedule
 	Programs Programs
 	// Control runs upstream's sequencer in the place of node 0, and no other node.
-	Control   bool
+	Control bool
+	// Gateway switches the gateways on, whatever the schedule has.
+	Gateway bool
+	// Adjust changes each node's settings before its first start. May be nil.
+	Adjust    func(*Node) error
 	Dir, Logs string
 	Log       log.Logger
 }
@@ -66,6 +70,12 @@ type Node struct {
 	engines    map[uint64]*unit
 	l1, beacon *provider
 }
+
+// PID is that of its op-node, 0 between two starts.
+func (n *Node) PID() int { return n.unit.pid() }
+
+// EnginePID is PID for a chain's client.
+func (n *Node) EnginePID(chain uint64) int { return n.engines[chain].pid() }
 
 // OperatorName is that of an operator in its set.
 func OperatorName(node int) string { return "op" + strconv.Itoa(node) }

@@ -29,7 +29,7 @@ func (c *Cluster) setUp(ctx context.Context) (err error) {
 	m := network.Manifest{
 		Genesis: c.GenesisDir(), Chains: c.Chains(), L1BlockTime: c.cfg.Schedule.L1BlockTime(), Client: c.cfg.Programs.Engines, Small: true,
 		Set: "chaos", SetFile: c.file("operators.json"), Params: settings.Params(protocol.Highest()), Route: c.route,
-		Gateway: c.cfg.Schedule.Has(schedule.Drain),
+		Gateway: c.cfg.Gateway || c.cfg.Schedule.Has(schedule.Drain),
 	}
 	for _, n := range c.Nodes {
 		listen, err := network.Loopback(len(c.Chains()))
@@ -60,6 +60,12 @@ func (c *Cluster) setUp(ctx context.Context) (err error) {
 		}
 		if c.cfg.Control {
 			n.WithoutSharedSequencer()
+		}
+		if c.cfg.Adjust == nil {
+			continue
+		}
+		if err := c.cfg.Adjust(n); err != nil {
+			return err
 		}
 	}
 	return nil

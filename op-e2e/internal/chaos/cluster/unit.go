@@ -96,6 +96,13 @@ func (u *unit) process() *devnet.Child {
 	return u.child
 }
 
+func (u *unit) pid() int {
+	if child := u.process(); child != nil {
+		return child.PID()
+	}
+	return 0
+}
+
 func (u *unit) hold(held bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
