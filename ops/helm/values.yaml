@@ -66,6 +66,7 @@ node:
   # More of op-node's variables (docs/configuration.md). They override the chart's.
   env: {}
   resources:
+    # For two chains with full stores, and three hours between batches: see docs/hardware.md.
     requests: {cpu: "1", memory: 2Gi}
   # The class has to be of a CSI driver, on block storage that honours fsync. Never clone this volume, or restore it from a backup.
   storage: {size: 100Gi, className: ""}
