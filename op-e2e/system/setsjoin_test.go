@@ -238,7 +238,7 @@ func TestAnotherSetWaitsForAllUpgrades(t *testing.T) {
 	advances(chainA)
 	s.until("the follower to be connected", func() (bool, error) {
 		var status struct{ Agreement struct{ Connected []string } }
-		err := s.call(first.sharedURL(), &status, "sharedseq_status")
+		err := s.call(follower.sharedURL(), &status, "sharedseq_status")
 		return len(status.Agreement.Connected) == len(nodes)-1, err
 	})
 	advances(chainA)
