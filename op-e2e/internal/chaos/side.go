@@ -21,6 +21,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/network"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/recorder"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/soak"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/workload"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/overview"
 )
@@ -104,7 +105,12 @@ func (s *side) inject(ctx context.Context, f schedule.Fault) (harm string, _ err
 	case f.Kind.OfOwner():
 		return s.Overrule(ctx, f)
 	case f.Kind == schedule.HangUp:
-		return s.HangUp(ctx, s.Nodes[f.Nodes[0]])
+		node := s.Nodes[f.Nodes[0]]
+		requests, err := soak.PublicRequests(node)
+		if err != nil {
+			return "", err
+		}
+		return s.HangUp(ctx, node, requests)
 	case f.Kind == schedule.Flood:
 		return s.Nodes[f.Nodes[0]].Flood(ctx)
 	case f.Kind == schedule.Drain && !s.control:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ethereum/go-ethereum/accounts"
 	"github.com/ethereum/go-ethereum/common"
@@ -16,8 +17,10 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/gateway"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/cluster"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/network"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/strangers"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/wallet"
 )
@@ -77,27 +80,53 @@ type subjects struct {
 }
 
 func (v *visitor) subjects(ctx context.Context) (*subjects, error) {
-	me, last := v.account.Address, v.newest(history.Remote).Confirmation().Places[0]
-	s := &subjects{account: me, tx: last.Hash, number: hexutil.Uint64(last.Block), paid: v.newest(history.Bundle).Bundle}
-	there := devnet.There(home, devnet.Transfer(away, 0, me, common.Big0))
-	s.plain, s.remote = object{"from": me, "to": me}, object{"from": me, "to": there.To, "data": hexutil.Bytes(there.Data)}
-	raw, _, plainErr := v.account.SignRaw(devnet.Transfer(home, 0, me, common.Big0))
-	remoteRaw, _, remoteErr := v.account.SignRaw(there)
 	status, statusErr := v.sequencer.Status(ctx)
 	engine, err := v.connect(ctx, v.operators[0].URL(network.Public, home))
-	if err := errors.Join(plainErr, remoteErr, statusErr, err); err != nil {
+	if err := errors.Join(statusErr, err); err != nil {
 		return nil, err
 	}
+	s, err := subjectsOf(v.account, status.Slot)
+	if err != nil {
+		return nil, err
+	}
+	last := v.newest(history.Remote).Confirmation().Places[0]
+	s.tx, s.number, s.paid = last.Hash, hexutil.Uint64(last.Block), v.newest(history.Bundle).Bundle
 	var block struct{ Hash common.Hash }
-	if err := engine.CallContext(ctx, &block, "eth_getBlockByNumber", s.number, false); err != nil {
+	err = engine.CallContext(ctx, &block, "eth_getBlockByNumber", s.number, false)
+	s.block = block.Hash
+	return s, err
+}
+
+// PublicRequests has every public method of a node and of its first chain's client. None changes a chain, as their sender has no ether.
+func PublicRequests(n *cluster.Node) (all []strangers.Request, _ error) {
+	s, err := subjectsOf(devnet.MustFresh(), hexutil.Uint64(time.Now().Unix()))
+	if err != nil {
 		return nil, err
 	}
-	s.raw, s.remoteRaw, s.block = raw, remoteRaw, block.Hash
-	slot := status.Slot + 30
+	for _, at := range s.endpoints(n.URL(network.SequencerRPC, 0), n.URL(network.Public, home)) {
+		for _, c := range slices.Concat(at.calls, at.filters, at.subscriptions) {
+			all = append(all, strangers.Request{URL: at.url, Method: c.method, Params: c.params})
+		}
+	}
+	return all, nil
+}
+
+// subjectsOf has only those that need no node.
+func subjectsOf(account devnet.Account, now hexutil.Uint64) (*subjects, error) {
+	me := account.Address
+	there := devnet.There(home, devnet.Transfer(away, 0, me, common.Big0))
+	raw, _, plainErr := account.SignRaw(devnet.Transfer(home, 0, me, common.Big0))
+	remoteRaw, _, err := account.SignRaw(there)
+	if err := errors.Join(plainErr, err); err != nil {
+		return nil, err
+	}
+	s := &subjects{account: me, raw: raw, remoteRaw: remoteRaw}
+	s.plain, s.remote = object{"from": me, "to": me}, object{"from": me, "to": there.To, "data": hexutil.Bytes(there.Data)}
+	slot := now + 30
 	s.bundle = object{"items": []client.ItemArgs{client.Transaction(home, raw)}, "firstSlot": slot, "expirySlot": slot}
 	b := sequence.Bundle{Items: []sequence.BundleItem{{Chain: sequence.ChainID(home), Transaction: raw}}, Expiry: sequence.Slot(slot), Terms: &sequence.Terms{First: sequence.Slot(slot)}}
 	s.bundleHash = b.Hash()
-	s.cancellation, err = crypto.Sign(accounts.TextHash([]byte(client.CancelText(s.bundleHash))), v.account.Key)
+	s.cancellation, err = crypto.Sign(accounts.TextHash([]byte(client.CancelText(s.bundleHash))), account.Key)
 	return s, err
 }
 

@@ -4,67 +4,50 @@ import (
 	"context"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
-	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/rpc"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 )
 
-type request struct {
-	method string
-	params []any
+// Request is a call of a public method.
+type Request struct {
+	URL, Method string // over HTTP
+	Params      []any
 }
 
-// requests returns those that open sessions in a client, and the others. None changes a chain: their sender has no ether.
-func requests(chain uint64) (simulations, others []request, _ error) {
-	raw, hash, err := devnet.MustFresh().SignRaw(devnet.Transfer(chain, 0, common.Address{1}, common.Big1))
-	bundle := client.BundleArgs{Items: []client.ItemArgs{{ChainID: (*hexutil.Uint64)(&chain), Tx: raw}}}
-	call := map[string]any{"chainId": hexutil.Uint64(chain), "to": common.Address{1}}
-	simulations = []request{{"simulateBundle", []any{bundle}}, {"call", []any{call}}}
-	others = []request{
-		{"sendBundle", []any{bundle}}, {"bundleStatus", []any{hash}}, {"getBundle", []any{hash}}, {"traceTransaction", []any{hash}},
-		{"leaderSchedule", []any{4}}, {"subscribe", []any{"subblocks"}}, {"subscribe", []any{"bundles"}},
-	}
-	for _, method := range []string{"suggestTips", "status", "operators", "protocol", "registry", "evidence", "encryptionKey"} {
-		others = append(others, request{method: method})
-	}
-	return simulations, others, err
+// simulates says whether it opens a session in a client.
+func (r Request) simulates() bool {
+	return strings.HasPrefix(r.Method, "sharedseq_simulate") || r.Method == "sharedseq_call"
 }
 
-// HangUp calls a node's public methods until ctx ends, over HTTP and WebSocket, and hangs up 0.2 to 20 ms after each request.
-func HangUp(ctx context.Context, url string, chain, seed uint64) error {
-	simulations, others, err := requests(chain)
-	if err != nil {
-		return err
-	}
-	dice := rand.New(rand.NewPCG(seed, chain))
+// HangUp makes requests until ctx ends, over HTTP and WebSocket, and hangs up 0.2 to 20 ms after each. Most are simulations.
+func HangUp(ctx context.Context, requests []Request, seed uint64) {
+	simulations := slices.DeleteFunc(slices.Clone(requests), func(r Request) bool { return !r.simulates() })
+	dice := rand.New(rand.NewPCG(seed, 0))
 	for generator.Sleep(ctx, 5*time.Millisecond) {
-		among, at := simulations, url
-		if dice.IntN(4) == 0 {
-			among = others
+		among := simulations
+		if dice.IntN(3) == 0 {
+			among = requests
 		}
-		if dice.IntN(4) == 0 {
-			at = strings.Replace(url, "http", "ws", 1)
+		r := among[dice.IntN(len(among))]
+		if dice.IntN(4) == 0 || strings.HasSuffix(r.Method, "_subscribe") {
+			r.URL = strings.Replace(r.URL, "http", "ws", 1)
 		}
-		patience := time.Duration(float64(200*time.Microsecond) * math.Pow(100, dice.Float64()))
-		among[dice.IntN(len(among))].abandon(ctx, at, patience)
+		r.abandon(ctx, time.Duration(float64(200*time.Microsecond)*math.Pow(100, dice.Float64())))
 	}
-	return nil
 }
 
-func (r request) abandon(ctx context.Context, url string, patience time.Duration) {
-	node, err := rpc.DialContext(ctx, url)
+func (r Request) abandon(ctx context.Context, patience time.Duration) {
+	node, err := rpc.DialContext(ctx, r.URL)
 	if err != nil {
 		return // another fault has ended it
 	}
 	defer node.Close()
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	_ = node.CallContext(ctx, nil, client.Namespace+"_"+r.method, r.params...) // nobody wants the answer
+	_ = node.CallContext(ctx, nil, r.Method, r.Params...) // nobody wants the answer
 }

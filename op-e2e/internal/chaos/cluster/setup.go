@@ -29,7 +29,7 @@ func (c *Cluster) setUp(ctx context.Context) (err error) {
 	m := network.Manifest{
 		Genesis: c.GenesisDir(), Chains: c.Chains(), L1BlockTime: c.cfg.Schedule.L1BlockTime(), Client: c.cfg.Programs.Engines, Small: true,
 		Set: "chaos", SetFile: c.file("operators.json"), Params: settings.Params(protocol.Highest()), Route: c.route,
-		Gateway: c.cfg.Gateway || c.cfg.Schedule.Has(schedule.Drain),
+		Gateway: c.cfg.Gateway || c.cfg.Schedule.Has(schedule.Drain) || c.cfg.Schedule.Has(schedule.HangUp),
 	}
 	for _, n := range c.Nodes {
 		listen, err := network.Loopback(len(c.Chains()))
@@ -49,6 +49,10 @@ func (c *Cluster) setUp(ctx context.Context) (err error) {
 		n.Node.Set("vn.all.sequencer.l1-confs", 1) // so that reorgs reach the chains
 		if !c.follows(n) {
 			n.Node.Set("shared-sequencer.relay.policy", "all")
+		}
+		if c.cfg.Schedule.Has(schedule.HangUp) {
+			chain := schedule.Chains[0]
+			n.Node.Set("shared-sequencer.wallets", fmt.Sprintf("%d=%s", chain, n.URL(network.Public, chain)))
 		}
 		if !c.inSet() {
 			n.Node.Set("shared-sequencer.subblocks-per-slot", settings.Subblocks)

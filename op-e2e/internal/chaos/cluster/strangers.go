@@ -87,11 +87,9 @@ func (n *Node) awaitSync(ctx context.Context, chain uint64, what string, holds f
 }
 
 // HangUp has callers of a node hang up until ctx ends. It describes the harm, if there was any.
-func (c *Cluster) HangUp(ctx context.Context, n *Node) (harm string, _ error) {
+func (c *Cluster) HangUp(ctx context.Context, n *Node, requests []strangers.Request) (harm string, _ error) {
 	chain := schedule.Chains[0]
-	if err := strangers.HangUp(ctx, n.URL(network.SequencerRPC, 0), chain, c.cfg.Schedule.Seed); err != nil {
-		return "", err
-	}
+	strangers.HangUp(ctx, requests, c.cfg.Schedule.Seed)
 	log, err := os.ReadFile(filepath.Join(c.cfg.Logs, n.engines[chain].name+".log"))
 	if ended := bytes.Count(log, []byte("Ending the oldest session")); ended > 0 {
 		harm = fmt.Sprintf("op-geth has ended %d sessions to make room for others", ended)
