@@ -157,7 +157,8 @@ func TestFollowedSetIsMended(t *testing.T) {
 	first.healthy()
 
 	s.say("a directory with a wrong block")
-	mend()
+	s.stop(first.name)
+	s.run("rm -r first/sets first/dependency-sets.json", nil) // as if it had never been upgraded
 	first.runs(oneSetNode, "")
 	require.True(t, first.acceptsMessageOf(foreign, stock))
 	mend()

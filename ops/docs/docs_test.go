@@ -162,7 +162,7 @@ func programs(t *testing.T) map[string]func(string) bool {
 	}
 	const geth, optimism = "build/upstream/op-geth/", "build/upstream/optimism/"
 	return map[string]func(string) bool{
-		"op-node":             names(opnodeflags.All([]uint64{901, 902})),
+		"op-node":             names(opnodeflags.All([]uint64{901, 902, 903})),
 		"read-safe-heads":     source("op-node/cmd"),
 		"write-safe-heads":    source("op-node/cmd"),
 		"op-supernode":        names(flags.FullDynamicFlags([]uint64{901, 902})),
