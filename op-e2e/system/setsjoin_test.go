@@ -170,6 +170,7 @@ func TestFollowedSetIsMended(t *testing.T) {
 	l1Head := s.l1.Head().Number.Uint64()
 	for _, id := range []uint64{chainA, chainB} {
 		s.awaitStatus("the end of L1", first.chainURL(id), func(st *eth.SyncStatus) bool { return st.CurrentL1.Number >= l1Head })
+		s.follow(stepReadHistory, first.vars(id).with("HISTORY", stock.chainURL(id)))
 	}
 	first.runs("op-node", "")
 	feed()
@@ -258,7 +259,8 @@ func TestAnotherSetWaitsForAllUpgrades(t *testing.T) {
 	s.say("the follower starts from a snapshot with both sets")
 	s.stop(follower.name, second.name)
 	s.run(`op-shared-sequencer snapshot create --data-dir second/shared-sequencer --out sets.snapshot
-		mv follower/shared-sequencer lost && mkdir -p follower/shared-sequencer/consensus && mv lost/consensus/config follower/shared-sequencer/consensus
+		mv follower/shared-sequencer lost && mkdir follower/shared-sequencer
+		(cd lost && cp -r --parents consensus/config consensus/data/priv_validator_state.json ../follower/shared-sequencer)
 		op-shared-sequencer snapshot restore --data-dir follower/shared-sequencer --in sets.snapshot`, nil)
 	upgrade(second)
 	upgrade(follower)
