@@ -212,14 +212,13 @@ func reorgOverSets(s *scenario) {
 	s.wholeOrUndone(b, true)
 }
 
-// awaitHeads returns a chain's status at the first operator, once a condition holds.
-func (s *scenario) awaitHeads(chain uint64, what string, holds func(*eth.SyncStatus) bool) (st *eth.SyncStatus) {
+// awaitHeads waits until a condition holds for a chain's status at the first operator.
+func (s *scenario) awaitHeads(chain uint64, what string, holds func(*eth.SyncStatus) bool) {
 	s.t.Helper()
-	s.until(fmt.Sprintf("%s on chain %d", what, chain), func(ctx context.Context) (_ bool, err error) {
-		st, err = s.Rollup(chain).SyncStatus(ctx)
+	s.until(fmt.Sprintf("%s on chain %d", what, chain), func(ctx context.Context) (bool, error) {
+		st, err := s.Rollup(chain).SyncStatus(ctx)
 		return err == nil && holds(st), err
 	})
-	return st
 }
 
 func batcherOfOneSet(s *scenario) {
