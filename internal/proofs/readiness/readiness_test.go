@@ -126,7 +126,7 @@ func TestFindings(t *testing.T) {
 		"no challenger":             {change: func(w *world) { w.Node, w.gaps = nil, safedb.Gaps{{To: 500}} }},
 		"another root":              {func(w *world) { w.root[0]++ }, Anchor, "this node has 0x08"},
 		"no root":                   {func(w *world) { w.rootErr = errors.New("pruned") }, Unknown, "skips every game: pruned"},
-		"a factory of some chains":  {func(w *world) { w.use(a, b) }, Anchor, "cover other chains too"},
+		"a factory of some chains":  {func(w *world) { w.use(a, b) }, Anchor, "cover the chains [1 2 3]"},
 		"L1 fails":                  {func(w *world) { w.l1Err = errors.New("429") }, Unknown, "on L1: 429"},
 		"own contracts":             {func(w *world) { w.inOneSet() }, Contracts, advice},
 		"also without a challenger": {func(w *world) { w.inOneSet().Node = nil }, Contracts, advice},

@@ -64,12 +64,6 @@ func TestInitKeepsEdits(t *testing.T) {
 	initIn(t, dir, "--force").fails(t, ExitFailed, "op-node.env, line")
 }
 
-// allowChain480 lets a chain without Lagoon join the two that have it.
-func allowChain480(t *testing.T, dir string) {
-	t.Helper()
-	edit(t, dir, "op-node.env", "OP_SUPERNODE_DATA_DIR", "OP_SUPERNODE_INTEROP_ACTIVATION_TIMESTAMP=1799683201\nOP_SUPERNODE_DATA_DIR")
-}
-
 func TestInitKeepsRotatedKeys(t *testing.T) {
 	dir := t.TempDir()
 	from := gossipKeys(t, "11")
@@ -82,7 +76,6 @@ func TestInitKeepsRotatedKeys(t *testing.T) {
 	require.NoError(t, os.Remove(relayer))
 	require.NoError(t, os.Symlink(write(t, keyOf("44")), relayer))
 
-	allowChain480(t, dir)
 	run(t, "init", "--dir", dir, "--force").ok(t)
 	require.Contains(t, initIn(t, dir, "--from", from, "--force", "--chains=480").ok(t), "p2p-10.key stays")
 	require.Equal(t, keyOf("22"), content(t, dir, "genesis/p2p-10.key"))
@@ -116,7 +109,6 @@ func TestInitOverTheRelease(t *testing.T) {
 	for _, name := range []string{"op-node.env", "op-geth-10.env", "op-geth-10.toml"} {
 		save(t, dir, name, strings.ReplaceAll(content(t, "", released(name)), "@DIR@", dir))
 	}
-	allowChain480(t, dir)
 	shadow := strings.Repeat("a", 40) + "@shadow.example:26656"
 	edit(t, dir, "op-node.env", "PEERS=", "PEERS="+shadow+",")
 	edit(t, dir, "op-node.env", "=7545", "=7000")
