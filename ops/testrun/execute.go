@@ -15,7 +15,8 @@ import (
 )
 
 // patience ends a timed stage that hangs. It is longer than the timeout of Go's tests, which says where they hang.
-const patience = 30 * time.Minute
+// It also has room for the hundred packages of unit/plain, which run in turn beside devnets.
+const patience = 45 * time.Minute
 
 type result struct {
 	stage     string
