@@ -26,6 +26,11 @@ func (s *sim) drawSets() {
 	s.count["runs with several dependency sets"]++
 	s.plan.chains = 3
 	s.setOf = pick(s, map[sequence.ChainID]int{901: 1}, map[sequence.ChainID]int{902: 1}, map[sequence.ChainID]int{903: 1}, map[sequence.ChainID]int{902: 1, 903: 2})
+	s.plan.faults.lies = 1
+	if s.chance(60) { // drawLane gives none of these seeds envelopes
+		s.plan.lane.on = true
+		s.plan.storm += 15 * time.Second / time.Duration(s.plan.subblocks)
+	}
 	s.schedule(4*time.Second, nil, s.traffic.smuggle)
 }
 

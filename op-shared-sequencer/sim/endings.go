@@ -52,6 +52,7 @@ func (t *traffic) vary(b *sentBundle, user int) {
 		}
 		first.Transaction = transaction(user, first.Chain, 0, ops...)
 		b.txs[0].hash = enginefake.Hash(first.Transaction)
+		b.strays = len(b.bundle.Items) > 1 && t.s.apart(first.Chain, b.bundle.Items[1].Chain)
 		b.resends = n%3 > 0
 	case 3:
 		b.bundle.Terms = &sequence.Terms{First: soon}

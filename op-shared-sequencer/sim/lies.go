@@ -23,6 +23,8 @@ type liar struct {
 	votes  bool // lies in votes too
 	done   bool // lies no more
 	tricks []trick
+	// withEnvelopes are its tricks for subblocks that open some.
+	withEnvelopes []trick
 }
 
 // trick changes a subblock before it is proposed. do returns false if there is nothing to change.
@@ -33,14 +35,22 @@ type trick struct {
 }
 
 func newLiar(o *operator) *liar {
-	l := &liar{o: o, rng: o.rng, votes: o.s.chance(50), tricks: tricks}
+	l := &liar{o: o, rng: o.rng, votes: o.s.chance(50), tricks: tricks, withEnvelopes: laneTricks}
 	if o.s.chance(30) { // a specialist
 		l.tricks = []trick{tricks[o.s.rng.Intn(len(tricks))]}
+	}
+	if o.s.setOf != nil { // these runs are few, so their liars keep to what a draw among all tricks seldom gives
+		l.tricks = only(tricks, "invalid message")
+		l.withEnvelopes = only(laneTricks, "listed again")
 	}
 	if o.s.chance(20) {
 		o.clock.skew = o.s.between(1500, 4000) // so that its slots are too early
 	}
 	return l
+}
+
+func only(among []trick, name string) []trick {
+	return slices.DeleteFunc(slices.Clone(among), func(t trick) bool { return t.name != name })
 }
 
 var tricks = []trick{
@@ -234,7 +244,7 @@ func (l *liar) propose(c *consensus, p *proposal) (lied bool, own *proposal) {
 	}
 	kind, among := l.rng.Intn(8), l.tricks
 	if l.opens(p.value) {
-		kind, among = -1, laneTricks
+		kind, among = -1, l.withEnvelopes
 	}
 	switch kind {
 	case 0:
