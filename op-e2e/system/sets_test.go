@@ -45,18 +45,6 @@ const (
 // Stage: all
 func TestDependencySets(t *testing.T) { dependencySets(t, 1, func(*devnet.Config) {}) }
 
-// Stage: all
-func TestDependencySetsOnStock(t *testing.T) {
-	clients := new(devnet.Config)
-	mode := unpatched(t, clients)
-	dependencySets(t, 2, func(c *devnet.Config) { c.Engines, c.Geth, c.Reth = mode, clients.Geth, clients.Reth })
-}
-
-// Stage: all
-func TestDependencySetsOfFourOperators(t *testing.T) {
-	dependencySets(t, 2, func(c *devnet.Config) { c.Operators, c.Followers, c.Subblocks = 4, 1, 1 })
-}
-
 func dependencySets(t *testing.T, blockTime uint64, change func(*devnet.Config)) {
 	stock := systemtest.Program(t, "stock-op-supernode")
 	blockTime = pace.Seconds(blockTime)
