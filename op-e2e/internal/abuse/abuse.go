@@ -34,9 +34,6 @@ import (
 const (
 	strangers = 200
 	payers    = 4 // of plain bundles, and as many of encrypted ones
-	// budgets is the subsidy's, in multiples of the default. At a new devnet's base fee, the honest users alone would spend one
-	// in a minute, and then wait for that and not for junk.
-	budgets   = 20
 	startTime = 10 * time.Minute
 
 	pause   = 750 * time.Millisecond // with it, a payer sends about one bundle a slot
@@ -75,7 +72,7 @@ func Run(ctx context.Context, cfg Config) (rep *Report, err error) {
 	if cfg.Devnet.Operators > 1 {
 		cfg.Devnet.Followers = 1
 	}
-	tuned, daily := cfg.Devnet.Sequencer, budgets*config.DefaultSharedSequencer().RelayBudget
+	tuned, daily := cfg.Devnet.Sequencer, config.DefaultSharedSequencer().RelayBudget
 	cfg.Devnet.Sequencer = func(s *config.SharedSequencer) {
 		if s.RelayBudget = daily; tuned != nil {
 			tuned(s)
