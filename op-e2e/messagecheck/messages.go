@@ -155,8 +155,11 @@ func (b *book) pick(rng *rand.Rand, from []uint64, expired bool) (messages.Messa
 	var fit []messages.Message
 	for i := range b.sent {
 		m := &b.sent[i]
-		old, young := age(m) > b.expiry+expiredBy, age(m) < b.expiry/2
-		if slices.Contains(from, m.Identifier.ChainID.ToBig().Uint64()) && (expired && old || !expired && young) {
+		rightAge := age(m) < b.expiry/2
+		if expired {
+			rightAge = age(m) > b.expiry+expiredBy
+		}
+		if slices.Contains(from, m.Identifier.ChainID.ToBig().Uint64()) && rightAge {
 			fit = append(fit, *m)
 		}
 	}
