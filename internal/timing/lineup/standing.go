@@ -11,7 +11,7 @@ import (
 type Standing struct {
 	LeftOut bool // the others go on without it
 	Few     bool // no quorum lists it
-	Behind  bool
+	Behind  bool // the clock
 	Resting bool // it has failed a moment ago
 	// Bare says that its block takes no transactions from the pools: they may be why it fails, and do not expire meanwhile.
 	Bare bool
@@ -25,8 +25,11 @@ func (t *Table) Standing(id sequence.ChainID) Standing {
 	}
 	out := !t.alive(c)
 	return Standing{
-		LeftOut: out, Few: !t.fits(listed, c), Behind: t.now.After(timeOf(c.next() + lateBy)),
-		Resting: t.now.Before(c.tried.Add(c.rest)), Bare: c.failures > 1 || out && c.Ready,
+		LeftOut: out,
+		Few:     !t.fits(listed, c),
+		Behind:  t.now.After(timeOf(c.next() + lateBy)),
+		Resting: t.now.Before(c.tries.ownLost.Add(c.tries.rest)),
+		Bare:    c.failure.count > 1 || out && c.Ready,
 	}
 }
 
@@ -47,7 +50,7 @@ func (t *Table) Lacking(id sequence.ChainID, own string) string {
 			out = append(out, r.Name+" is offline")
 		case !r.Self && !listed(r, c):
 			out = append(out, fmt.Sprintf("%s is not ready for chains %v", r.Name, ids(t.where(func(d *chain) bool { return !listed(r, d) }))))
-		case t.inEffect(r.struck[id].from):
+		case t.inEffect(r.strikes[id].loss):
 			out = append(out, r.Name+" lists it as ready but does not vote for its blocks")
 		}
 	}

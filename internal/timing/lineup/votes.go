@@ -58,7 +58,8 @@ func Quorum(reports []Report) []sequence.ChainID {
 	return slices.DeleteFunc(slices.Compact(all), func(id sequence.ChainID) bool {
 		var power, total int64
 		for i := range reports {
-			if total += reports[i].Power; reports[i].lists(id) {
+			total += reports[i].Power
+			if reports[i].lists(id) {
 				power += reports[i].Power
 			}
 		}

@@ -1,0 +1,61 @@
+// Package lineup decides which chains get a block in the next slot. Leaders, voters and a solo operator all follow it. It does
+// no I/O and reads no clock.
+//
+// Chains should be built together, because bundles need that. But an operator can vote for a slot only if it can build all of
+// its chains, and clients fail one by one. So the set has to go on without some chains, though never at one operator's will.
+//
+// # The table
+//
+// Each operator keeps its own Table, which is never agreed on. It has a row for every operator, with the chains that this one
+// is believed to build. A group of chains "fits" if the rows of a quorum, over two thirds of the power, contain all of it:
+//
+//	          chain 1  chain 2  chain 3
+//	alice        x        x        x      {1, 2} fits: alice, bob and dave
+//	bob          x        x               {1, 3} fits: alice, carol and dave
+//	carol        x                 x      {1, 2, 3} does not, so each timestamp takes two slots
+//	dave         x        x        x
+//
+// A leader takes the chains whose next block is oldest, and adds them to its slot while they fit. A voter refuses a slot to which
+// it could add a chain.
+//
+// # When a chain is left out
+//
+// A chain is left out when it does not fit even alone. A row loses a chain in these ways:
+//
+//	cause                                                       row             ends with
+//	an operator's precommit does not list it, or it is offline  that one's      a precommit that lists it
+//	it is not ready here                                        our own         its being ready
+//	strike: an operator lists it, but refuses our proposal      that one's      its vote for an agreed block of the chain
+//	strike: the set has agreed on a block that we refused       our own         our vote for such a block
+//	our own build of it fails                                   all             an agreed block of the chain
+//
+// A loss usually takes effect only after the grace (--shared-sequencer.chain-grace). Until then all chains wait, so that a
+// client's hiccup splits no slot. Table.newLoss has the exceptions.
+//
+// # When it comes back
+//
+// Lists travel with every commit, so a chain fits again as soon as a quorum lists it. But only a vote ends a strike, and no lists
+// arrive in a stall. So leaders make "tries": they propose a chain that does not fit. A chain that has come back is "late", and
+// catches up in slots of its own. Both use "spare time", in which the punctual chains' next slot does not need the operators
+// yet. Without spare time they still get a turn now and then.
+//
+// # What a liar can do
+//
+// An operator with less than a third of the power cannot keep out a chain that an honest quorum builds, nor split chains that
+// one builds together: those fit without its row.
+//
+//   - As a leader it can waste its own turn. Voters refuse a slot that omits a chain, except while they are lenient (see
+//     Table.lenient), which the liar cannot bring about alone.
+//   - It cannot get others struck, because only our own proposals cause strikes.
+//   - If honest operators lack chains, so that its vote is needed, it can list a chain and then refuse it. That stalls the set for
+//     the grace, and keeps out what cannot be built without it. After twice in a minute it is a suspect, on whom no group relies.
+//
+// # Files
+//
+//	votes.go                          what consensus reports
+//	table.go chain.go row.go loss.go  what is remembered
+//	lists.go rounds.go                how lists, and the ends of rounds, change that
+//	fit.go ahead.go                   which chains fit, and which are punctual, late or ahead of the clock
+//	leader.go voter.go                the two rules
+//	standing.go                       what the status shows
+package lineup

@@ -1,0 +1,179 @@
+package lineup
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+const (
+	// starvedAfter is how long a try waits for spare time before it takes a turn anyway.
+	starvedAfter = 3 * time.Second
+	// retryAfter is how often some leader spends spare time on a try: nothing else shows that operators agree again.
+	retryAfter = 2500 * time.Millisecond
+)
+
+// Choice is a slot.
+type Choice struct {
+	Chains   []sequence.ChainID // ascending. None: this operator cannot lead it, and passes its turn
+	Wait     bool               // but it may be able to in a moment
+	Slot     sequence.Slot      // 0: no chain goes on
+	Interval time.Duration      // the shortest block time
+	// Try says that no quorum is known for the chain. The others need the time from Until on, unless that is zero.
+	Try   bool
+	Until time.Time
+}
+
+// choice is the slot of the due chains, of which this operator would propose a group.
+func choice(due, group []*chain) Choice {
+	if len(due) == 0 {
+		return Choice{Wait: true}
+	}
+	shortest := due[0].BlockTime
+	for _, c := range due {
+		shortest = min(shortest, c.BlockTime)
+	}
+	return Choice{Chains: ids(group), Slot: sequence.Slot(due[0].next()), Interval: time.Duration(shortest) * time.Second}
+}
+
+func pass(due []*chain) Choice { return choice(due, nil) }
+
+func wait(due []*chain) Choice {
+	c := pass(due)
+	c.Wait = true
+	return c
+}
+
+// Choose returns the next slot. Unless this operator leads, that leaves out what only a leader would know of: a voter that
+// begins a height too early votes against it, while one that is late follows the proposal.
+func (t *Table) Choose(leads bool) Choice {
+	upcoming, late := t.schedule()
+	if slices.ContainsFunc(t.chains, t.holdsUpAll) {
+		return wait(upcoming)
+	}
+	switch c := t.outOfTurn(upcoming, late, leads); {
+	case slices.Contains(late, c):
+		return t.catchUp(c, late)
+	case c != nil:
+		return t.try(c, upcoming)
+	case leads && len(late) > 0 && t.hasSpareTime(upcoming):
+		// This leader cannot build the late chains. It passes, or the spare time might always fall to it.
+		return pass(late[:1])
+	}
+	return t.regular(upcoming)
+}
+
+// holdsUpAll says that a chain is waited for, whatever its head is: after a start or an L1 reorg that is not known.
+func (t *Table) holdsUpAll(c *chain) bool {
+	return t.awaitedHere(c) && !c.absence.builtByOthers && t.alive(c)
+}
+
+// regular is the slot of the punctual chains.
+func (t *Table) regular(upcoming []*chain) Choice {
+	group := t.grow(nil, upcoming)
+	// Voters would refuse a slot without these.
+	missing := filter(upcoming, func(c *chain) bool { return !t.canLead(c) && t.fits(t.forLeader, append(group, c)...) })
+	switch {
+	case slices.ContainsFunc(missing, t.awaitedHere):
+		return wait(upcoming)
+	case len(missing) > 0:
+		return pass(upcoming)
+	}
+	return choice(upcoming, group)
+}
+
+// grow adds chains to a group while it fits. The first one changes with the slot, so bundles over each pair get their turn.
+func (t *Table) grow(group, among []*chain) []*chain {
+	for i := range among {
+		first := among[0].next() / among[0].BlockTime
+		c := among[(first+uint64(i))%uint64(len(among))]
+		if t.canLead(c) && !slices.Contains(group, c) && t.fits(t.forLeader, append(group, c)...) {
+			group = append(group, c)
+		}
+	}
+	return group
+}
+
+// outOfTurn returns the late chain or the try that goes before the upcoming chains, nil if none does.
+func (t *Table) outOfTurn(upcoming, late []*chain, leads bool) *chain {
+	candidates := t.where(func(c *chain) bool {
+		if slices.Contains(late, c) && t.canLead(c) {
+			return t.catchUpIsDue(c, upcoming)
+		}
+		return leads && t.triable(c) && t.tryIsDue(c, upcoming)
+	})
+	if len(candidates) == 0 {
+		return nil
+	}
+	return slices.MinFunc(candidates, func(a, b *chain) int {
+		return cmp.Or(a.lastOwnChance().Compare(b.lastOwnChance()), a.tries.anyLost.Compare(b.tries.anyLost))
+	})
+}
+
+func (t *Table) catchUpIsDue(c *chain, upcoming []*chain) bool {
+	if t.hasSpareTime(upcoming) {
+		return true
+	}
+	// It does not catch up then, but takes turns with the others so as to fall no further behind.
+	waitedABlock := t.now.Sub(c.lastChance()) >= time.Duration(c.BlockTime)*time.Second
+	othersWentLast := upcoming[0].lastBuilt.After(c.lastBuilt)
+	return waitedABlock && othersWentLast
+}
+
+func (t *Table) catchUp(c *chain, late []*chain) Choice {
+	equallyLate := filter(late, func(other *chain) bool { return other.next() == c.next() })
+	group := t.grow([]*chain{c}, equallyLate)
+	return choice(group, group)
+}
+
+// triable says that a chain is left out, although a proposal of it might be agreed on.
+func (t *Table) triable(c *chain) bool {
+	buildable := c.Ready && !t.now.Before(t.fillTime(c))
+	return buildable && !t.alive(c) && t.fits(t.forTry, c)
+}
+
+func (t *Table) tryIsDue(c *chain, upcoming []*chain) bool {
+	sinceOwn := t.now.Sub(c.lastOwnChance())
+	sinceAny := t.now.Sub(c.lastChance())
+	switch {
+	case len(upcoming) == 0: // a lost round delays nobody
+		return sinceOwn >= min(c.tries.rest, firstRest)
+	case t.turnSpentOnTry: // the set's state counts every lost round, and shortens the turns of a leader that keeps losing
+		return false
+	case t.hasSpareTime(upcoming): // each leader has a rest of its own, or a liar could keep the chain out by losing tries
+		return sinceOwn >= c.tries.rest || sinceAny >= retryAfter
+	}
+	return c.next() <= upcoming[0].next() && sinceAny >= c.tries.rest+starvedAfter
+}
+
+// try has a chain alone, so that the votes say who lacks it. Untested chains are tried together.
+func (t *Table) try(c *chain, upcoming []*chain) Choice {
+	group := []*chain{c}
+	if t.untested(c) {
+		group = t.where(func(other *chain) bool { return other.next() == c.next() && t.untested(other) })
+	}
+	try := choice(group, group)
+	try.Try = true
+	if !t.hasSpareTime(upcoming) {
+		try.Until = t.now.Add(try.Interval)
+	} else if len(upcoming) > 0 {
+		try.Until = t.fillTime(upcoming[0])
+	}
+	return try
+}
+
+// untested says that only old lists speak against a chain.
+func (t *Table) untested(c *chain) bool {
+	return c.tries.rest == 0 && t.triable(c) && !slices.ContainsFunc(t.rows, func(r *row) bool { return t.struck(r, c) })
+}
+
+// Continue returns the chains that go on while a slot is open. Its other chains get deferred seals. seal says that a late chain
+// needs the time of the slot's further subblocks.
+func (t *Table) Continue(open []sequence.ChainID) (going []sequence.ChainID, seal bool) {
+	aliveOutside := func(c *chain) bool { return !slices.Contains(open, c.ID) && t.alive(c) }
+	stillFit := t.grow(nil, t.group(open))
+	_, late := t.schedule()
+	return ids(slices.Concat(stillFit, t.where(aliveOutside))), slices.ContainsFunc(late, aliveOutside)
+}
