@@ -84,6 +84,8 @@ type Config struct {
 	LeanGenesis bool
 	// NoLegacyBridge gives a new Dir a genesis without SuperchainTokenBridge, which real chains do not have.
 	NoLegacyBridge bool
+	// BaseFee is the one with which the rollups of a new Dir begin, in wei. 0: 1 gwei.
+	BaseFee uint64
 
 	// KarstIn and LagoonIn are how long after L1's genesis the rollups' upgrades become active. 0: they have them from
 	// the start.

@@ -143,6 +143,7 @@ func (d *Devnet) prepare(ctx context.Context) error {
 	gc.Karst, gc.Lagoon = uint64(d.cfg.KarstIn/time.Second), uint64(d.cfg.LagoonIn/time.Second)
 	gc.CacheDir = filepath.Join(filepath.Dir(filepath.Dir(artifacts)), "genesis")
 	gc.Sets = d.cfg.Sets
+	gc.BaseFee = d.cfg.BaseFee
 	gc.Progress = d.cfg.Progress
 	if d.genesis, err = genesis.Build(ctx, gc); err != nil {
 		return err

@@ -56,6 +56,8 @@ type Config struct {
 	Lean bool
 	// NoLegacyBridge leaves out SuperchainTokenBridge, so that the predeploys are those of a real chain with Lagoon.
 	NoLegacyBridge bool
+	// BaseFee is that of the rollups' first blocks, in wei. 0: upstream's, of 1 gwei.
+	BaseFee uint64
 
 	// CacheDir keeps what does not depend on Timestamp, under a name made from the artifacts' content and this config.
 	// Several processes may share it. Empty: no cache.

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math/big"
 	"slices"
 
 	"github.com/ethereum-optimism/optimism/op-chain-ops/addresses"
@@ -85,7 +86,10 @@ func render(cfg *Config, st *state.State) (*Output, error) {
 		if cfg.Lean {
 			maps.DeleteFunc(out.L2[id].Alloc, spareProxy)
 		}
-		if cfg.Lean || cfg.NoLegacyBridge {
+		if cfg.BaseFee > 0 {
+			out.L2[id].BaseFee = new(big.Int).SetUint64(cfg.BaseFee)
+		}
+		if cfg.Lean || cfg.NoLegacyBridge || cfg.BaseFee > 0 {
 			out.Rollup[id].Genesis.L2.Hash = out.L2[id].ToBlock().Hash()
 		}
 		out.Addresses[id] = chain.OpChainContracts
@@ -135,7 +139,8 @@ func (o *Output) check() error {
 	}
 	l1 := o.L1.ToBlock()
 	members := len(o.DepSet.Chains()) + len(o.OtherSets)
-	if len(o.L2) == 0 || len(o.L2) != len(o.Rollup) || len(o.L2) != len(o.Addresses) || len(o.L2) != members {
+	sameCounts := len(o.L2) == members && len(o.Rollup) == members && len(o.Addresses) == members
+	if members == 0 || !sameCounts {
 		return fmt.Errorf("genesis: %d L2 genesis, %d rollup configs, %d sets of addresses, %d chains in the dependency set: they must be of the same chains",
 			len(o.L2), len(o.Rollup), len(o.Addresses), members)
 	}

@@ -35,6 +35,8 @@ const (
 	strangers = 200
 	payers    = 4 // of plain bundles, and as many of encrypted ones
 	startTime = 10 * time.Minute
+	// baseFee is of a live chain's order. At a new chain's 1 gwei, the honest users alone spend the default subsidy in a minute.
+	baseFee = params.GWei / 100
 
 	pause   = 750 * time.Millisecond // with it, a payer sends about one bundle a slot
 	poll    = 20 * time.Millisecond
@@ -69,6 +71,7 @@ func Run(ctx context.Context, cfg Config) (rep *Report, err error) {
 		return nil, err
 	}
 	cfg.Devnet.Encrypted = true
+	cfg.Devnet.BaseFee = baseFee
 	if cfg.Devnet.Operators > 1 {
 		cfg.Devnet.Followers = 1
 	}
