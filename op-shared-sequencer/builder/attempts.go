@@ -48,7 +48,9 @@ func (a *attempts) takeName(e *bundlepool.Entry) {
 // intent's fee pays for its carriers.
 func (a *attempts) account(e *bundlepool.Entry) *outcome.Account {
 	i := slices.IndexFunc(e.Bundle.Items, func(it sequence.BundleItem) bool { return it.Relay() || it.Sync && a.draft.Relays.CapsCarriers })
-	if i < 0 || e.Bundle.Intent() != nil || a.draft.Relays.SlotGas == 0 || a.draft.Relays.SenderGas == 0 {
+	costsRelayer := i >= 0 && e.Bundle.Intent() == nil
+	limited := a.draft.Relays.SlotGas > 0 && a.draft.Relays.SenderGas > 0
+	if !costsRelayer || !limited {
 		return nil
 	}
 	return &outcome.Account{Budget: a.budget, Sender: e.Payer(i), Item: i, Chain: e.Bundle.Items[i].Chain}

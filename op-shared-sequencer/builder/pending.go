@@ -55,8 +55,11 @@ func (b *bundling) dealtWith(e *bundlepool.Entry) bool {
 
 // passes says whether a bundle is not tried, and counts the reason.
 func (b *bundling) passes(e *bundlepool.Entry) bool {
-	switch name, named := e.Name(); {
-	case b.dealtWith(e) || named && b.attempts.names[name] || b.draft.carried[e.Digest()].Chain != 0:
+	name, named := e.Name()
+	namesakeHasRun := named && b.attempts.names[name]
+	intentHasRun := b.draft.carried[e.Digest()].Chain != 0
+	switch {
+	case b.dealtWith(e), namesakeHasRun, intentHasRun:
 		return true
 	case b.draft.mayEnd(e.Hash), b.memory.waits[e.Hash].sitsOut == b.draft.Slot:
 	case b.draft.Cost+e.Bundle.Terms.Cost() > sequence.MaxSubblockConditionCost:

@@ -113,7 +113,11 @@ func (e *Entry) worth(repeated []uint64) *big.Int {
 func (p *Pool) repeatedItems(e *Entry, cheap []uint64, resent bool) []uint64 {
 	var out []uint64
 	for i := range e.Transactions {
-		if e.signed(i) && (resent || slices.Contains(cheap, uint64(i)) || p.hasSeen(e.chainTx(i))) {
+		if !e.signed(i) {
+			continue
+		}
+		isNew := !resent && !p.hasSeen(e.chainTx(i))
+		if !isNew || slices.Contains(cheap, uint64(i)) {
 			out = append(out, uint64(i))
 		}
 	}
