@@ -3,6 +3,7 @@ package bundlepool
 import (
 	"cmp"
 	"slices"
+	"sync"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
@@ -34,8 +35,10 @@ func (p *Pool) Agreed(subblocks []*sequence.Subblock, ran map[common.Hash]Ran) [
 			numbers[o.Chain] = o.ParentNumber + 1
 		}
 	}
+	bundles := executedBundles(subblocks)
+	p.decodeUnknown(bundles)
 	var added []common.Hash
-	for _, b := range executedBundles(subblocks) {
+	for _, b := range bundles {
 		for i := range b.txs {
 			tx := &b.txs[i]
 			tx.BlockNumber, tx.Status = numbers[tx.Chain], 1
@@ -82,7 +85,8 @@ type executedBundle struct {
 	hash  common.Hash
 	slot  sequence.Slot
 	steps []sequence.Step
-	txs   []ItemResult // without their items
+	txs   []ItemResult  // without their items
+	entry func() *Entry // see decodeSteps; it decodes only once
 }
 
 // executedBundles lists the bundles of a slot in the order in which they begin.
@@ -182,9 +186,23 @@ func (r *record) recallResults(txs []ItemResult) {
 	}
 }
 
-// learn makes the record of a bundle that is only known from the steps that executed it. It is nil if
-// they are not all of the bundle, or if nobody could have sent such a bundle.
-func (p *Pool) learn(executed *executedBundle) *record {
+// decodeUnknown prepares what learn will need, so that nobody waits for the lock meanwhile. A follower knows no bundle
+// beforehand, and neither does a node after a snapshot. It takes the lock.
+func (p *Pool) decodeUnknown(bundles []*executedBundle) {
+	var unknown []*executedBundle
+	p.mu.Lock()
+	for _, b := range bundles {
+		b.entry = sync.OnceValue(func() *Entry { return p.decodeSteps(b) })
+		if p.find(b.hash) == nil && p.archive.find(b.hash) == nil {
+			unknown = append(unknown, b)
+		}
+	}
+	p.mu.Unlock()
+	mapOnAllCores(unknown, func(b *executedBundle) *Entry { return b.entry() })
+}
+
+// decodeSteps returns nil if the steps are not all of the bundle, or if nobody could have sent such a bundle. It needs no lock.
+func (p *Pool) decodeSteps(executed *executedBundle) *Entry {
 	b := sequence.BundleOf(executed.steps)
 	if b.Hash() != executed.hash {
 		return nil
@@ -192,6 +210,15 @@ func (p *Pool) learn(executed *executedBundle) *record {
 	e, err := p.decode(b, len(b.Encode()), false)
 	if err != nil {
 		p.log.Warn("Agreed bundle is not one that would be taken in", "bundle", executed.hash, "err", err)
+		return nil
+	}
+	return e
+}
+
+// learn makes the record of a bundle that is only known from the steps that executed it, or returns nil.
+func (p *Pool) learn(executed *executedBundle) *record {
+	e := executed.entry()
+	if e == nil {
 		return nil
 	}
 	p.arrivals++

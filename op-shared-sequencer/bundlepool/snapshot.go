@@ -322,17 +322,13 @@ func (p *Pool) restoreFrom(ctx context.Context, data []byte) error {
 
 // restore takes the lock after all records were checked.
 func (p *Pool) restore(ctx context.Context, s *snapshot) error {
-	records := make([]*record, 0, len(s.Bundles))
+	decoded, err := p.decodeRecords(ctx, s.Bundles)
+	if err != nil {
+		return err
+	}
+	records := make([]*record, 0, len(decoded))
 	hashes, arrivals := map[common.Hash]bool{}, map[uint64]bool{}
-	step := longtask.Begin(ctx, p.log, "Reading stored bundles")
-	for i := range s.Bundles {
-		if err := step(i, len(s.Bundles)); err != nil {
-			return err
-		}
-		r, err := p.decodeRecord(&s.Bundles[i])
-		if err != nil {
-			return fmt.Errorf("bundle %d: %w", i, err)
-		}
+	for i, r := range decoded {
 		if r == nil {
 			continue
 		}
@@ -372,6 +368,34 @@ func (p *Pool) restore(ctx context.Context, s *snapshot) error {
 		p.withdrawn[w.Hash] = w.Expiry
 	}
 	return nil
+}
+
+// decodeChunk is how many records are decoded between two reports of progress.
+const decodeChunk = 256
+
+// decodeRecords is decodeRecord for all of a file.
+func (p *Pool) decodeRecords(ctx context.Context, stored []storedRecord) (records []*record, _ error) {
+	type result struct {
+		record *record
+		err    error
+	}
+	decode := func(t storedRecord) result {
+		r, err := p.decodeRecord(&t)
+		return result{r, err}
+	}
+	step := longtask.Begin(ctx, p.log, "Reading stored bundles")
+	for some := range slices.Chunk(stored, decodeChunk) {
+		if err := step(len(records), len(stored)); err != nil {
+			return nil, err
+		}
+		for _, res := range mapOnAllCores(some, decode) {
+			if res.err != nil {
+				return nil, fmt.Errorf("bundle %d: %w", len(records), res.err)
+			}
+			records = append(records, res.record)
+		}
+	}
+	return records, nil
 }
 
 // decodeRecord needs no lock. The record is nil for a bundle on a chain that is no longer in the set.
