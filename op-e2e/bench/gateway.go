@@ -7,6 +7,7 @@ import (
 	"math/big"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -140,26 +141,21 @@ func (g *gatewayRun) once(ctx context.Context, senders []*sender, work workload)
 	l := walletLoad{senders: senders, work: work}
 	txs, err := g.signFor(ctx, l, 1)
 	if err == nil {
-		_, err = g.transact(ctx, ctx, l, txs)
+		_, err = g.transact(ctx, ctx, l, txs, func() {})
 	}
 	return err
 }
 
 func (g *gatewayRun) measure(ctx context.Context, loads ...walletLoad) error {
 	for _, l := range loads {
-		txs, unsigned := g.signFor(ctx, l, warmUp+g.seconds+2)
+		txs, unsigned := g.signFor(ctx, l, warmUp+g.seconds+3)
 		had, unread := g.sunk(ctx)
 		if err := cmp.Or(unsigned, unread); err != nil {
 			return err
 		}
-		var sent int
-		var unsent error // also after the window
-		w, err := g.under(ctx, string(l.rate), g.seconds, []func(context.Context) error{func(window context.Context) error {
-			sent, unsent = g.transact(ctx, window, l, txs)
-			return unsent
-		}})
+		w, sent, err := g.steadyWindow(ctx, l, txs)
 		has, unread := g.sunk(ctx)
-		if err := cmp.Or(err, unsent, unread); err != nil {
+		if err := cmp.Or(err, unread); err != nil {
 			return err
 		}
 		if paid, owed := has-had, l.paying*float64(sent); paid < 0.99*owed {
@@ -171,6 +167,25 @@ func (g *gatewayRun) measure(ctx context.Context, loads ...walletLoad) error {
 		}
 	}
 	return nil
+}
+
+// steadyWindow measures once every sender has sent. Until then a gateway admits more than the blocks take, and the window would
+// have that work without its transactions.
+func (g *gatewayRun) steadyWindow(ctx context.Context, l walletLoad, txs load) (_ *window, sent int, _ error) {
+	lasting, end := context.WithCancel(ctx)
+	defer end()
+	var firstRound sync.WaitGroup
+	firstRound.Add(len(txs))
+	var sending errgroup.Group
+	sending.Go(func() (err error) {
+		sent, err = g.transact(ctx, lasting, l, txs, firstRound.Done)
+		return err
+	})
+	firstRound.Wait()
+	w, err := g.under(ctx, string(l.rate), g.seconds, nil)
+	end()
+	unsent := sending.Wait()
+	return w, sent, cmp.Or(unsent, err)
 }
 
 // sunk returns the sink's units on both chains.
@@ -190,12 +205,15 @@ func (g *gatewayRun) dial(chain uint64, direct bool) (*ethclient.Client, error) 
 	return ethclient.NewClient(conn), err
 }
 
-// transact sends until the window ends. It returns how many were sent, when all are in blocks.
-func (g *gatewayRun) transact(ctx, window context.Context, l walletLoad, txs load) (int, error) {
+// transact sends until the window ends. It returns how many were sent, when all are in blocks. It calls roundSent once for each
+// chain, when all senders have sent there, or none will.
+func (g *gatewayRun) transact(ctx, window context.Context, l walletLoad, txs load, roundSent func()) (int, error) {
 	var total atomic.Int64
 	var group errgroup.Group
 	for chain, list := range txs {
 		group.Go(func() error {
+			roundSent := sync.OnceFunc(roundSent)
+			defer roundSent()
 			conn, err := g.dial(chain, l.direct)
 			if err != nil {
 				return err
@@ -205,6 +223,7 @@ func (g *gatewayRun) transact(ctx, window context.Context, l walletLoad, txs loa
 			sent := 0
 			for ; sent < len(list) && cmp.Or(window.Err(), sending.Err()) == nil; sent++ {
 				if last := sent - len(l.senders); last >= 0 {
+					roundSent()
 					_, _ = g.heads.await(sending, list[last].Hash()) // an error comes again below
 				}
 				tx, from := list[sent], l.senders[sent%len(l.senders)].Address
