@@ -154,7 +154,7 @@ func (b *bench) prepare(ctx context.Context) (err error) {
 
 // funded returns new accounts with ten ether each.
 func (b *bench) funded(ctx context.Context, n int) ([]devnet.Account, error) {
-	rich := devnet.MustUser(0)
+	rich := devnet.NewAccount(must.Get(b.d.Keys().Funder()))
 	all := make([]devnet.Account, n)
 	for some := range slices.Chunk(all, 32) {
 		bundle := b.d.NewBundle()
