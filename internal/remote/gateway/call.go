@@ -150,7 +150,7 @@ func (m *sharedseq) CallOn(ctx context.Context, chain hexutil.Uint64, call, bloc
 	if m.Clients[id] == nil {
 		return nil, ethrpc.Invalid("chain %s has no gateway here: expected one of %v", id, slices.Sorted(maps.Keys(m.Clients)))
 	}
-	out, err := m.callees.links[id].chain.Read(ctx, "eth_call", call, block, state, header)
+	out, err := m.callees.clients[id].link.chain.Read(ctx, "eth_call", call, block, state, header)
 	if id != m.chain.ID && retryKind(err) == kindClientDown {
 		err = tryAgain(kindChainAway, client.CodeUnavailable, "%v", err)
 	}

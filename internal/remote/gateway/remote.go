@@ -25,15 +25,15 @@ const queryPatience = time.Second
 
 // callees are the chains as queries reach them. All gateways of a node share them.
 type callees struct {
-	links            map[sequence.ChainID]*link
-	engines, clients map[sequence.ChainID]*pulse.Watch
+	engines map[sequence.ChainID]*pulse.Watch
+	clients map[sequence.ChainID]*calledClient
 }
 
 func newCallees(running context.Context, cfg *Config) *callees {
-	c := &callees{map[sequence.ChainID]*link{}, map[sequence.ChainID]*pulse.Watch{}, map[sequence.ChainID]*pulse.Watch{}}
+	c := &callees{map[sequence.ChainID]*pulse.Watch{}, map[sequence.ChainID]*calledClient{}}
 	for id, public := range cfg.Clients {
-		c.links[id] = newLink(running, cfg, id)
-		c.clients[id] = pulse.New(running, cfg.Clock, queryPatience, public.ping)
+		watch := pulse.New(running, cfg.Clock, queryPatience, public.ping)
+		c.clients[id] = &calledClient{link: newLink(running, cfg, id), watch: watch, clock: cfg.Clock}
 	}
 	for id, e := range cfg.Engines {
 		c.engines[id] = pulse.New(running, cfg.Clock, queryPatience, func(ctx context.Context) { _, _ = e.Head(ctx) })
@@ -139,17 +139,14 @@ func (s *server) pin(q question) (synccall.Querier, error) {
 
 func (s *server) pinnedChain(chain uint64) (pinned.Chain, error) {
 	id := sequence.ChainID(chain)
-	link, watch := s.callees.links[id], s.callees.clients[id]
+	called := s.callees.clients[id]
 	switch {
 	case !s.Pool.Brackets(id):
 		return pinned.Chain{}, synccall.ErrNotOptedIn
-	case link == nil:
+	case called == nil:
 		return pinned.Chain{}, ethrpc.Invalid("the call reaches chain %s, which has no gateway at this node: ask for latest without overrides, or use another node", id)
 	case s.Head(id).Aside: // dozens of slow reads would hold a place for all of a simulation's time
 		return pinned.Chain{}, fmt.Errorf("chain %s %w", id, synccall.ErrAside)
 	}
-	ask := func(ctx context.Context, out any, method string, args ...any) error {
-		return link.explain(method, watch.Do(ctx, func(ctx context.Context) error { return link.CallContext(ctx, out, method, args...) }))
-	}
-	return pinned.Chain{Rollup: s.Rollups[id], Rules: s.Rules(s.Rollups[id]), Ask: ask, Newest: s.Head(id).Number}, nil
+	return pinned.Chain{Rollup: s.Rollups[id], Rules: s.Rules(s.Rollups[id]), Ask: called.ask, Newest: s.Head(id).Number}, nil
 }
