@@ -24,7 +24,7 @@ import (
 var (
 	ErrUnknown   = errors.New("no block of any chain has this transaction")
 	ErrUnsettled = errors.New("try again in a moment")
-	ErrBusy      = errors.New("too many transactions are being traced: try again")
+	ErrBusy      = errors.New("too many transactions are being traced" + tryAgain)
 )
 
 // Blocks is the part of an engine.Engine that reads history.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/big"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -14,6 +15,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/log"
+	"github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
@@ -29,6 +31,7 @@ import (
 
 // chain has block 1, and none of its states.
 type chain struct {
+	outage   error
 	txs      []eth.Data
 	receipts types.Receipts
 	sealedAt time.Time
@@ -84,6 +87,9 @@ func (c *chain) Receipts(context.Context, common.Hash) (types.Receipts, error) {
 }
 
 func (c *chain) CallContext(_ context.Context, result any, _ string, _ ...any) error {
+	if c.outage != nil {
+		return c.outage
+	}
 	if c.trace == nil {
 		return errors.New("geth.internal has no such state")
 	}
@@ -144,6 +150,12 @@ func TestEveryPartLeadsToAll(t *testing.T) {
 			want.Output = []byte{byte(i)}
 			require.Equal(t, []client.Frame{want}, e.Hops)
 			require.Equal(t, "the client of chain 901 gave no trace: it needs the debug API, and the state of block 0", e.Untraced)
+			require.False(t, MayBeTracedLater(e))
+			a.outage = rpc.HTTPError{StatusCode: http.StatusTooManyRequests}
+			refused, err := r.Execution(t.Context(), hash)
+			require.NoError(t, err)
+			require.True(t, MayBeTracedLater(refused))
+			a.outage = nil
 			if i == 0 {
 				require.Equal(t, []string{"open", "user", "close", "join"}, roles)
 				require.Equal(t, "0x09", e.Calls[0].Input.String())

@@ -5,10 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"net"
+	"net/http"
+	"strings"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
@@ -39,6 +43,9 @@ func (r *Reader) traced(ctx context.Context, plan *synccall.Plan, parts []part) 
 	for _, p := range parts {
 		f := new(client.Frame)
 		err := r.chains[p.chain].Public.CallContext(ctx, f, "debug_traceTransaction", p.tx.Hash(), options)
+		if isOutage(err) {
+			return nil, fmt.Errorf("the client of chain %d does not answer%s", p.chain, tryAgain)
+		}
 		if err != nil || f.Type == "" {
 			r.log.Debug("A transaction cannot be traced", "chain", p.chain, "tx", p.tx.Hash(), "err", err)
 			return nil, fmt.Errorf("the client of chain %d gave no trace: it needs the debug API, and the state of block %d", p.chain, p.block.Number-1)
@@ -60,6 +67,18 @@ func (r *Reader) traced(ctx context.Context, plan *synccall.Plan, parts []part) 
 		root.ChainID = new(hexutil.Uint64(home.chain))
 	}
 	return []client.Frame{*root}, nil
+}
+
+// tryAgain ends the reasons for a missing trace that pass.
+const tryAgain = ": try again"
+
+// MayBeTracedLater says that an execution lacks its trace only for the moment.
+func MayBeTracedLater(e *client.Execution) bool { return strings.HasSuffix(e.Untraced, tryAgain) }
+
+func isOutage(err error) bool {
+	_, unreachable := errors.AsType[net.Error](err)
+	refusal, _ := errors.AsType[rpc.HTTPError](err)
+	return unreachable || refusal.StatusCode == http.StatusTooManyRequests || refusal.StatusCode >= http.StatusInternalServerError
 }
 
 // signed returns the user's own calls, as far as the block shows them.

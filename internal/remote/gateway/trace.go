@@ -103,6 +103,8 @@ func (m *debug) TraceTransaction(ctx context.Context, hash common.Hash, o *trace
 		return local, nil // it has no bracket, or is a carrier: its trace begins with its own call
 	case o.Config.OnlyTopCall && o.Config.WithLog && e.Calls[0].Error != "":
 		return local, nil // a failure has no logs
+	case calltree.MayBeTracedLater(e):
+		return nil, tryAgain(kindBusy, codeDefault, "%s", e.Untraced)
 	case e.Untraced != "":
 		return nil, errors.New(e.Untraced)
 	}
