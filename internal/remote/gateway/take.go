@@ -75,10 +75,18 @@ func (s *server) sequence(ctx context.Context, tx *signed, t *trial) (placement,
 		return forClient, err
 	}
 	err = s.enqueue(ctx, tx, m.certain, to)
-	if err == nil && verdictOf(t.evidence) == plain && from.pooled[tx.Nonce()] != nil {
+	if err == nil && fitsMempool(tx, verdictOf(t.evidence)) && from.pooled[tx.Nonce()] != nil {
 		s.replaceInMempool(ctx, tx)
 	}
 	return to.after(err)
+}
+
+// fitsMempool says that a replacement is plain, or only cancels. Wallets pad even a cancellation's gas, so behind a gap no
+// trial proves it plain.
+func fitsMempool(tx *signed, v verdict) bool {
+	toSender := tx.To() != nil && *tx.To() == tx.from
+	cancels := toSender && len(tx.Data()) == 0
+	return v == plain || v == unknown && cancels
 }
 
 // replaceInMempool is for a plain transaction that replaces one in each pool. It may expire at the sequencer, and the one in the

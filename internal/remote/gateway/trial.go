@@ -77,9 +77,9 @@ func (s *server) tryOnce(ctx context.Context, tx *signed, submit bool) (t trial,
 		}
 	case !errors.Is(err, engine.ErrNotTried):
 		return t, err
-	case ifPlain == toSequencer: // no trial would change that
 	case tx.Gas() <= params.TxGas || s.callsNobody(ctx, &tx.call):
 		t.confined = true
+	case ifPlain == toSequencer: // no trial would change that
 	default:
 		return s.tryAtClient(ctx, tx, t.standing)
 	}
