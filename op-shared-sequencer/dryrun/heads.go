@@ -18,6 +18,8 @@ import (
 type Head struct {
 	eth.BlockID
 	Aside bool
+	// HasSubblocks says that a part of the next block is agreed on already.
+	HasSubblocks bool
 }
 
 // Head returns that of a chain.
@@ -29,10 +31,11 @@ func (r *Runner) Head(id sequence.ChainID) Head {
 		return Head{}
 	}
 	b := s.Blocks[id]
+	head := b.Parent
 	if d := b.Chain.Driver(); d != nil {
-		return Head{d.Head().ID(), b.Chain.Aside()}
+		head = d.Head().ID()
 	}
-	return Head{b.Parent, b.Chain.Aside()}
+	return Head{BlockID: head, Aside: b.Chain.Aside(), HasSubblocks: head == b.Parent && len(s.agreed) > 0}
 }
 
 // agreedStates returns the newest state of each chain.

@@ -15,6 +15,7 @@ import (
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
@@ -88,6 +89,44 @@ func TestCallWhoseAccessListTakesTooLong(t *testing.T) {
 	require.Equal(t, "0x01", w.ask("eth_call", object{}))
 	w.set(`eth_simulateV1 "0xfe"`, []any{object{"calls": []any{object{"gasUsed": "0x2"}}}})
 	require.Equal(t, "0x02", w.ask("eth_call", object{}))
+}
+
+func usesGas(gas string) any {
+	return []any{object{"calls": []any{object{"gasUsed": gas, "status": "0x1"}}}}
+}
+
+// A simulation stands in for a slow access list, and cannot see a subblock that may have made the call remote.
+func TestSimulationMissesSubblocks(t *testing.T) {
+	w := newWorld(t, func(c *Config) { c.ListTime = -1 })
+	var coded gethrpc.Error
+	require.ErrorAs(t, w.fails("eth_call", object{}), &coded, "in the form that programs know")
+	require.Equal(t, client.CodeBusy, coded.ErrorCode())
+	w.set("eth_simulateV1", usesGas("0x1"))
+	require.Equal(t, "0x01", w.ask("eth_call", object{}, "pending"))
+	w.locked(func() { w.head.HasSubblocks = true })
+	require.Equal(t, "0x01", w.ask("eth_call", object{}, "latest"))
+	require.ErrorContains(t, w.fails("eth_call", object{}, "pending"), "try again")
+	require.ErrorContains(t, w.fails("eth_fillTransaction", object{"gas": "0x100000"}), "has not told", "its tip depends on that")
+	require.NoError(t, w.send(newTx(0, 100)))
+	require.Zero(t, w.forwarded())
+}
+
+func TestReadHeavierThanATransaction(t *testing.T) {
+	w := newWorld(t, func(c *Config) { c.ListTime = -1 })
+	w.set("eth_simulateV1", usesGas("0x1000000"))
+	w.set(`eth_simulateV1 "gas":"0x2faf080"`, usesGas("0x2000000"))
+	require.Equal(t, "0x01", w.ask("eth_call", object{}))
+}
+
+func TestCancellationReachesTheMempoolWithoutTheEngine(t *testing.T) {
+	w := newWorld(t)
+	w.pools(newTx(0, 10))
+	w.set("eth_createAccessList", touchesWant)
+	require.NoError(t, w.send(newTx(0, 100)))
+	w.set("eth_getCode", "0x00")
+	w.locked(func() { w.head.Hash[0]++ })
+	require.NoError(t, w.send(newTx(0, 200)))
+	require.Equal(t, 1, w.forwarded(), "or the first one would run once the last has expired")
 }
 
 func TestRoutes(t *testing.T) {

@@ -123,12 +123,17 @@ func (m *eth) FillTransaction(ctx context.Context, call param) (filled json.RawM
 		fields["nonce"] = hexutil.Uint64(next)
 	}
 	gas, a, err := m.estimate(ctx, question{call: call})
+	lacksTip := args.GasPrice == nil && args.Tip == nil
+	if lacksTip && transient(err) { // a remote call may need a higher one
+		return nil, err
+	}
 	if fields["gas"] == nil { // else its sender may know better
-		if fields["gas"] = gas; err != nil {
+		if err != nil {
 			return nil, err
 		}
+		fields["gas"] = gas
 	}
-	if args.GasPrice == nil && args.Tip == nil {
+	if lacksTip {
 		tip, err := m.chain.SuggestTip(ctx)
 		if err != nil {
 			return nil, err

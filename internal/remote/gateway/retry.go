@@ -31,6 +31,9 @@ const (
 
 var errUnknown = tryAgain(kindUnknown, client.CodeBusy, "busy: the client has not told whether the call reaches another chain; try again")
 
+// errSlowUnknown is errUnknown after a slow access list, which programs know from v0.1.4.
+var errSlowUnknown = tryAgain(kindBusy, client.CodeBusy, "%v", errUnknown)
+
 func tryAgain(kind string, code int, format string, args ...any) error {
 	return &client.Error{Code: code, Message: fmt.Sprintf(format, args...), Data: &client.ErrorData{Kind: kind}}
 }

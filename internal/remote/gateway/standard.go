@@ -89,12 +89,16 @@ func (s *server) findsItsCode(ctx context.Context, tx *signed) bool {
 // tryNext tries the last of some calls as a transaction of the next block. No standard method has all of its state: a simulation
 // has that block's time and the earlier calls, and an access list has the agreed subblocks.
 func (s *server) tryNext(ctx context.Context, calls []ethrpc.Call, head hexutil.Uint64, state overrides) (evidence, error) {
+	hasSubblocks := s.Head(s.chain.ID).HasSubblocks
 	listed, unlisted := s.tryAt(ctx, calls[len(calls)-1], pendingTag, state)
 	if listed.reached || transient(unlisted) {
 		return listed, unlisted
 	}
 	next := map[string]any{"time": hexutil.Uint64(s.Rollups[s.chain.ID].TimestampForBlock(uint64(head) + 1))}
-	simulated, err := s.simulate(ctx, calls, head, state, next)
+	simulated, err := s.simulate(ctx, within(maxGas, calls...), head, state, next)
+	if hasSubblocks && !listed.exact {
+		simulated.exact = false
+	}
 	if simulated.reached || simulated.selfSufficient || transient(err) {
 		return simulated, err
 	}
@@ -119,10 +123,40 @@ func (s *server) tryAt(ctx context.Context, call ethrpc.Call, block param, state
 	if err := s.chain.Admit(ctx, ethrpc.CostSimulate); err != nil {
 		return evidence{}, err
 	}
+	e, failure := s.simulateAt(ctx, call, block, state)
+	if failure != nil && errors.Is(err, errSlowList) {
+		failure = errors.Join(errSlowList, failure)
+	}
+	return e, failure
+}
+
+// maxReadGas is what op-geth and op-reth give an eth_call by default.
+const maxReadGas hexutil.Uint64 = 50_000_000
+
+// simulateAt stands in for an access list.
+func (s *server) simulateAt(ctx context.Context, call ethrpc.Call, block param, state overrides) (evidence, error) {
+	missesSubblocks := false
 	if ethrpc.Names(block, gethrpc.PendingBlockNumber) { // it cannot be built on
 		block = latestTag
+		missesSubblocks = s.Head(s.chain.ID).HasSubblocks
 	}
-	return s.simulate(ctx, []ethrpc.Call{call}, block, state, nil)
+	e, err := s.simulate(ctx, within(maxGas, call), block, state, nil)
+	outOfGas := err == nil && verdictOf(e) == unknown
+	if outOfGas && cmp.Or(call.Gas, maxReadGas) > maxGas {
+		e, err = s.simulate(ctx, within(maxReadGas, call), block, state, map[string]any{"gasLimit": maxReadGas})
+	}
+	e.exact = e.exact && !missesSubblocks
+	return e, err
+}
+
+// within returns calls without fees, and with at most some gas each.
+func within(gas hexutil.Uint64, calls ...ethrpc.Call) []ethrpc.Call {
+	calls = slices.Clone(calls)
+	for i := range calls {
+		calls[i].Gas = min(cmp.Or(calls[i].Gas, gas), gas)
+		calls[i].GasPrice = nil
+	}
+	return calls
 }
 
 // listPrice is above any base fee.
@@ -170,9 +204,6 @@ func (s *server) list(ctx context.Context, args ...any) (evidence, error) {
 // simulate runs calls in order after a block, twice: once with code at synccall.Want that burns its gas, so that any which gets
 // there uses more.
 func (s *server) simulate(ctx context.Context, calls []ethrpc.Call, block any, state overrides, header any) (evidence, error) {
-	for i := range calls {
-		calls[i].Gas, calls[i].GasPrice = min(cmp.Or(calls[i].Gas, maxGas), maxGas), nil
-	}
 	var runs [2][]struct {
 		Calls []struct{ GasUsed, Status hexutil.Uint64 }
 	}
