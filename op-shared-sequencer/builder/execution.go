@@ -98,6 +98,7 @@ type wallet struct {
 	measure *fees.Measure          // may be nil
 	ceiling func(gas uint64) error // of its search
 	abort   *synccall.Abort        // of an earlier search, after which it runs alone
+	mustPay bool                   // that search was binding
 	reorged bool                   // its funds may be on their way back
 	broken  bool                   // its bracket has failed after a search that had succeeded
 	unable  bool                   // the operator's signer, engine or policy has stopped it

@@ -50,6 +50,7 @@ func (s *search) run(ctx context.Context, a *attempts) (walletqueue.Result, erro
 	if err == nil && s.mustRunAlone(x, o) {
 		x, within = s.begin(a)
 		x.abort = &synccall.Abort{Reason: o.Reason}
+		x.mustPay = s.cover == walletqueue.Binding
 		o, err = x.try(ctx, within)
 	}
 	switch {

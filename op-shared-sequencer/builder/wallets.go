@@ -256,9 +256,10 @@ func (w *wallets) attempt(ctx context.Context, s *search) (_ walletqueue.Result,
 		return walletqueue.Waited, nil
 	}
 	missing := w.needs.known(s)
-	if missing.isPrice() && !s.history.priceTried && w.memory.queue.HasAllowance() {
+	if missing.isPrice() && !s.history.priceTried && w.coverDoubt(s) {
 		// A measure does not show what contracts pay, as by tip() on a called chain. So the leader risks one search.
-		s.cover, s.doubtsPrice, missing = walletqueue.Allowance, true, nil
+		s.doubtsPrice = true
+		missing = nil
 	}
 	w.lacks[s.Bundle] = missing
 	if missing != nil {
@@ -275,6 +276,15 @@ func (w *wallets) attempt(ctx context.Context, s *search) (_ walletqueue.Result,
 		return walletqueue.Read, err
 	}
 	return s.run(ctx, w.attempts)
+}
+
+// coverDoubt finds a cover for a search that will probably miss, and so must not bind. It spares the sender's ticket if it can.
+func (w *wallets) coverDoubt(s *search) bool {
+	if w.memory.queue.HasAllowance() {
+		s.cover = walletqueue.Allowance
+		return true
+	}
+	return s.cover == walletqueue.Ticket
 }
 
 // endTurn tells senders why their transactions were not searched, and adds those to the counts of what was passed over.

@@ -38,7 +38,7 @@ func (s *server) measure(ctx context.Context, tx *signed, earlier []*types.Trans
 		return m, dropped(&bundlepool.Lone{Tx: tx.Transaction, Reason: a.Reason})
 	}
 	m.found = a.Needs.Of(s.chain.ID, tx.Transaction)
-	if m.found.Bracketed() && s.foresees(tx, a.Sender.Nonce, earlier) {
+	if m.found.Bracketed() && !a.Dropped && s.foresees(tx, a.Sender.Nonce, earlier) {
 		m.certain = m.found
 	}
 	return m, nil

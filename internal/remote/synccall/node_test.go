@@ -102,6 +102,9 @@ func (r records) Following(_ sequence.ChainID, parent common.Hash) (*ledger.Reco
 	return r[parent], nil
 }
 
+// ofAnotherSet is sequenced too, and has no blocks.
+const ofAnotherSet sequence.ChainID = 998
+
 var nodeChains = []uint64{chainA, chainB, single}
 
 // watchedPool counts how often the gateway looks for a transaction.
@@ -223,6 +226,8 @@ func newNode(t *testing.T, dailyEther float64) *node {
 		n.rollups[id], deps[r.ID.ID()] = r, &depset.StaticConfigDependency{}
 		cfg.Chains = append(cfg.Chains, executor.ChainConfig{ID: r.ID, BlockTime: 1, InteropTime: new(uint64), GenesisTime: enginetest.GenesisTime})
 	}
+	cfg.Chains = append(cfg.Chains, executor.ChainConfig{ID: ofAnotherSet, BlockTime: 1, GenesisTime: enginetest.GenesisTime, DependencySet: must(
+		depset.NewStaticConfigDependencySet(map[eth.ChainID]*depset.StaticConfigDependency{ofAnotherSet.ID(): {}}))})
 	cfg.DependencySet = must(depset.NewStaticConfigDependencySet(deps))
 	n.exec = must(executor.New(cfg))
 	n.restart()

@@ -15,6 +15,8 @@ import (
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ethereum-optimism/optimism/op-core/predeploys"
+
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/walletqueue"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
@@ -311,11 +313,12 @@ func TestRepaidWorkLeavesTheBudget(t *testing.T) {
 func TestACancellationHolds(t *testing.T) {
 	m, payee := newMarket(t, 1), common.Address{0xee}
 	var cancellations []*types.Transaction
-	for i, remoteNonce := range []uint64{1, 2} { // a remote transaction comes before the payment, or has replaced it
+	for i, remoteNonce := range []uint64{1, 2, 1, 2} { // a remote transaction comes before the payment, or has replaced it
 		from := wallets[i]
 		m.accepted(order{from: from, nonce: 2, to: payee, value: ethers(1), gas: params.TxGas, tip: gwei(1)})
 		m.accepted(order{from: from, nonce: remoteNonce, to: counts, gas: 200_000, tip: gwei(2)})
-		cancellations = append(cancellations, m.accepted(order{from: from, nonce: 2, to: from.Addr, gas: params.TxGas, tip: gwei(3)}))
+		padding := uint64(i/2) * params.TxGas / 2
+		cancellations = append(cancellations, m.accepted(order{from: from, nonce: 2, to: from.Addr, gas: params.TxGas + padding, tip: gwei(3)}))
 	}
 	m.pass(125)
 	for i, cancellation := range cancellations {
@@ -324,4 +327,28 @@ func TestACancellationHolds(t *testing.T) {
 		m.getsIn(cancellation)
 	}
 	require.Zero(t, must(m.gateway.BalanceAt(m.ctx, payee, nil)).Sign())
+}
+
+func TestQueueATicketCoversWorkThatRepays(t *testing.T) {
+	m := newMarket(t, 1)
+	repaid := order{from: wallets[0], nonce: 1, to: m.repayer(), work: 1_300_000, gas: 300_000, tip: usualTip}
+	m.getsIn(m.accepted(usualOrder(0, counts)))
+	m.spendAllowances()
+	needs := *m.light
+	needs.Txs = slices.Clone(needs.Txs)
+	needs.Txs[sequence.BracketJoins].Compressed = 30_000 // by its measure, its L1 fee is beyond the subsidy
+	m.getsIn(m.around(chainA, repaid, &needs, 20))
+}
+
+func TestQueueMessagesToAnotherSetAreNoFreeJunk(t *testing.T) {
+	m := newMarket(t, 1)
+	word := func(n uint64) []byte { return common.BigToHash(wide(n)).Bytes() }
+	send := slices.Concat(crypto.Keccak256([]byte("sendMessage(uint256,address,bytes)"))[:4], word(uint64(ofAnotherSet)), word(1), word(96), word(0))
+	app := m.install(chainA, program.New().Call(nil, intent.ProxyOfV2(chainB, counter), 0, 0, 32, 0, 0).
+		Mstore(send, 0).Call(nil, predeploys.L2toL2CrossDomainMessengerAddr, 0, 0, len(send), 0, 0))
+	m.turn()
+	require.ErrorContains(t, m.send(usualOrder(0, app).signed(chainA)), "chain 998 in {998}", "an honest user is told, and loses nothing")
+	require.False(t, m.within(2, m.around(chainA, usualOrder(1, app), m.light, 9)), "nor does one whose search the allowance covers")
+	m.spendAllowances()
+	m.getsIn(m.around(chainA, usualOrder(2, app), m.light, 9))
 }
