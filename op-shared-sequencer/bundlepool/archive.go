@@ -18,6 +18,8 @@ type archive struct {
 	dir      string  // empty before the first Load or Save
 	pages    []*page // ascending by number
 	lastPage uint64
+	// bounds contain the spans of all pages. Slots ask about newer blocks, and so look at no page.
+	bounds map[sequence.ChainID]span
 	// byKey has one bundle for each key, and sameKey the rare others.
 	byKey   map[lookupKey]*stub
 	sameKey map[lookupKey][]*stub
@@ -139,6 +141,11 @@ func (pg *page) setStubs(stubs []stub) {
 func (a *archive) add(pg *page) {
 	if a.byKey == nil {
 		a.byKey, a.sameKey = map[lookupKey]*stub{}, map[lookupKey][]*stub{}
+		a.bounds = map[sequence.ChainID]span{}
+	}
+	for chain, on := range pg.spans {
+		all := a.bounds[chain]
+		a.bounds[chain] = span{last: max(all.last, on.last), lastSlot: max(all.lastSlot, on.lastSlot)}
 	}
 	a.pages = append(a.pages, pg)
 	a.executed += pg.executed
@@ -204,8 +211,11 @@ func (a *archive) find(hash common.Hash) *stub {
 	return nil
 }
 
-// pagesOn returns the pages whose span on a chain matches.
+// pagesOn returns the pages whose span on a chain matches. What matches a span must also match a wider, unconfirmed one.
 func (a *archive) pagesOn(chain sequence.ChainID, matches func(*span) bool) (out []*page) {
+	if all := a.bounds[chain]; !matches(&all) {
+		return nil
+	}
 	for _, pg := range a.pages {
 		if on := pg.spans[chain]; on != nil && matches(on) {
 			out = append(out, pg)
@@ -242,9 +252,13 @@ func (a *archive) settle(pg *page, settled map[sequence.ChainID]uint64, now sequ
 // safeGrace is for how many seconds safe pages stay however many they are, so that all senders of a large batch see the state.
 const safeGrace = 300
 
+// maxForgotten is how many safe bundles one call forgets. That is more than a slot can add.
+const maxForgotten = 8192
+
 // forgetSafe drops the safe pages that are too old or too many.
 func (a *archive) forgetSafe(cfg *Config, now sequence.Slot) {
-	for len(a.safePages) > 0 {
+	// A batch of hours makes all pages due together, and a slot waits for this.
+	for forgotten := 0; len(a.safePages) > 0 && forgotten < maxForgotten; forgotten += cfg.pageSize() {
 		oldest := a.safePages[0]
 		newer := (len(a.safePages) - 1) * cfg.pageSize()
 		crowdedOut := newer >= cfg.MaxFinished && oldest.safeAt+safeGrace < now

@@ -299,6 +299,24 @@ func TestArchiveGoesWithItsFileAndChains(t *testing.T) {
 	}
 }
 
+func TestDepartedChainBringsNoPageBack(t *testing.T) {
+	t.Parallel()
+	p := newSavedPool(t, Config{MaxRecent: 8})
+	var staying []common.Hash
+	for nonce := range uint64(30) {
+		p.execute(1, 1)
+		e := add(t, p.Pool, bundle(p.Slot()+500, transfer("bob", chainA, nonce)))
+		require.NoError(t, p.Done(e.Hash, executed(e, p.Slot(), uint64(p.Slot()-now), "")))
+		staying = append(staying, e.Hash)
+	}
+	p.save()
+	p.start(Config{Chains: []sequence.ChainID{chainA}})
+	require.LessOrEqual(t, len(p.active), 8, "bundles in memory")
+	require.Equal(t, len(staying), p.Stats().Executed)
+	again, _ := p.Replaced(chainA, 1)
+	require.Equal(t, staying, again)
+}
+
 func TestConfirmedPagesAreNotComparedAgain(t *testing.T) {
 	t.Parallel()
 	p := newSavedPool(t, Config{MaxRecent: 4})

@@ -99,8 +99,8 @@ func (pg *page) write(records []record, confirmed map[sequence.ChainID]eth.Block
 	return durable.Replace(durable.OS{}, pg.path, append(front, frames...))
 }
 
-// readIndex fills a new page from its file.
-func (pg *page) readIndex() error {
+// readIndex fills a new page from its file, without some bundles.
+func (pg *page) readIndex(without func(stub) bool) error {
 	f, err := os.Open(pg.path)
 	if err != nil {
 		return err
@@ -122,7 +122,7 @@ func (pg *page) readIndex() error {
 	if err := readFrame(f, int64(len(pageMagic)), int(pg.recordsAt)-len(pageMagic), &index); err != nil {
 		return err
 	}
-	pg.setStubs(index.Stubs)
+	pg.setStubs(slices.DeleteFunc(index.Stubs, without))
 	for _, c := range index.Confirmed {
 		if on := pg.spans[c.Chain]; on != nil {
 			on.confirmedIn = c.Block

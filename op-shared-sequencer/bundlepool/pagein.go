@@ -22,20 +22,21 @@ func (p *Pool) loadArchive(ctx context.Context, dir string) error {
 	defer p.mu.Unlock()
 	a := &p.archive
 	a.dir, a.strayFiles = dir, true
-	// After a crash the pool's file can have a bundle too, and is newer. A chain may have left the set.
-	outdated := func(s stub) bool {
-		return p.find(s.Hash) != nil || slices.ContainsFunc(s.Blocks, func(b settledRecord) bool { return p.lacksChain(b.Chain) })
-	}
+	// After a crash the pool's file can have a bundle too, and is newer.
+	outdated := func(s stub) bool { return p.find(s.Hash) != nil }
 	step := longtask.Begin(ctx, p.log, "Reading the pages of executed bundles")
 	for i, number := range numbers {
 		if err := step(i, len(numbers)); err != nil {
 			return err
 		}
 		pg := newPage(dir, number)
-		if err := pg.readIndex(); err != nil {
+		if err := pg.readIndex(p.isOnDepartedChain); err != nil {
 			return pg.failed(err)
 		}
 		a.lastPage = number
+		if len(pg.stubs) == 0 {
+			continue
+		}
 		a.add(pg)
 		a.settle(pg, p.settled, p.slot)
 		if slices.ContainsFunc(pg.stubs, outdated) {
@@ -45,7 +46,9 @@ func (p *Pool) loadArchive(ctx context.Context, dir string) error {
 	return a.broken
 }
 
-func (p *Pool) lacksChain(chain sequence.ChainID) bool { return p.chains[chain] == nil }
+func (p *Pool) isOnDepartedChain(s stub) bool {
+	return slices.ContainsFunc(s.Blocks, func(b settledRecord) bool { return p.chains[b.Chain] == nil })
+}
 
 // pageIn brings the bundles of pages back into memory, where they can change.
 func (p *Pool) pageIn(pages ...*page) {
@@ -57,7 +60,7 @@ func (p *Pool) pageIn(pages ...*page) {
 		}
 		p.archive.remove(pg)
 		for _, r := range records {
-			if p.find(r.entry.Hash) != nil || slices.ContainsFunc(r.entry.Bundle.Chains(), p.lacksChain) {
+			if p.find(r.entry.Hash) != nil {
 				continue
 			}
 			p.remember(r.entry)
