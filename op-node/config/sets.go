@@ -32,11 +32,13 @@ func (c *Config) DependencySets() (sets []verifiers.Set) {
 			i = len(sets)
 			sets = append(sets, verifiers.Set{
 				Members: members,
+				Genesis: map[uint64]uint64{},
 				Lagoon:  cmp.Or(c.Host.InteropActivationTimestamp, n.Rollup.LagoonTime),
 				Main:    c.MainSet != nil && c.MainSet.HasChain(eth.ChainIDFromUInt64(id)),
 			})
 		}
 		sets[i].Hosted = append(sets[i].Hosted, id)
+		sets[i].Genesis[id] = n.Rollup.Genesis.L2Time
 		if at := n.Rollup.LagoonTime; at != nil && *at <= n.Rollup.Genesis.L2Time {
 			sets[i].BornWithLagoon = append(sets[i].BornWithLagoon, id)
 		}

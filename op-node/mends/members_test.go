@@ -74,21 +74,21 @@ func TestOldSuperRootsKeepTheirChains(t *testing.T) {
 			}
 			return all
 		}
-		ofTwo := answers(v.restartWith(0, 170, 901, 902), firstSafe, 170)
+		ofTwo := answers(v.restartWith(0, 170, 901, 902), firstSafe-2, 170)
 		rpc := v.restartWith(0, 200, 901, 902, 903)
 		ofThree := answers(rpc, 171, 200)
 		require.Len(t, ofThree[1], 3)
-		require.Equal(t, ofTwo, answers(rpc, firstSafe, 170), "after a chain has joined")
+		require.Equal(t, ofTwo, answers(rpc, firstSafe-2, 170), "after a chain has joined")
 
 		for _, final := range []uint64{150, 195, 250} {
 			rpc = v.restartWith(final, final+60, 901, 902, 903)
-			require.Equal(t, ofTwo, answers(rpc, firstSafe, 170), "pruned for %d", final)
+			require.Equal(t, ofTwo, answers(rpc, firstSafe-2, 170), "pruned for %d", final)
 			require.Equal(t, ofThree, answers(rpc, 171, 200), "pruned for %d", final)
 		}
 		require.Greater(t, v.oldest()[0], uint64(200))
 
 		rpc = v.restartWith(300, 330, 901, 902)
-		require.Equal(t, ofTwo, answers(rpc, firstSafe, 170), "after it has left")
+		require.Equal(t, ofTwo, answers(rpc, firstSafe-2, 170), "after it has left")
 		for _, ts := range []hexutil.Uint64{171, 310} { // a pruned result and a stored one
 			_, err := rpc.AtTimestamp(t.Context(), ts)
 			require.ErrorContains(t, err, "includes chain 903", "a root without it would be false")

@@ -31,6 +31,8 @@ type Set struct {
 	Hosted depsets.Members
 	// BornWithLagoon are those of them whose genesis has Lagoon, so that no block depends on the set's size.
 	BornWithLagoon depsets.Members
+	// Genesis has the timestamps of the hosted chains' first blocks.
+	Genesis map[uint64]uint64
 	// Lagoon is the timestamp from which messages are verified. nil: there is none, and so no verifier.
 	Lagoon *uint64
 	// Main says that it is the set of --dependency-set.
@@ -180,6 +182,9 @@ func (p *Place) prepare() error {
 	if p.Dir == "" {
 		return nil
 	}
+	if err := p.checkNewcomers(); err != nil {
+		return err
+	}
 	if len(p.Foreign) == 0 {
 		return os.MkdirAll(p.Dir, 0o755)
 	}
@@ -196,23 +201,55 @@ func (p *Place) prepare() error {
 	return nil
 }
 
+// checkNewcomers refuses a chain that joins with a genesis after the last result. The verifier would wait for ever for its block
+// at the next timestamp.
+func (p *Place) checkNewcomers() error {
+	for _, id := range p.Hosted {
+		if _, err := os.Stat(p.Logs(id)); err == nil {
+			continue
+		}
+		found, err := readProgress(p.Dir)
+		if err != nil {
+			return err
+		}
+		if found.hasResults && found.last < p.Genesis[id] {
+			return fmt.Errorf("chain %d cannot join the dependency set yet: its genesis is at timestamp %d, and the other chains are verified only up to %d. "+
+				"Run op-node without it until their safe heads have passed its genesis", id, p.Genesis[id], found.last)
+		}
+	}
+	return nil
+}
+
 // IsNew says whether the verifier of a directory neither runs nor has results, which rely on its logs as they are.
 func IsNew(dir string) (bool, error) {
+	found, err := readProgress(dir)
+	return err == nil && !found.running && !found.hasResults, err
+}
+
+// progress is how far a directory's verifier has come.
+type progress struct {
+	running    bool // then nothing else is known
+	hasResults bool
+	last       uint64 // the timestamp of its newest result
+}
+
+// readProgress also makes the directory.
+func readProgress(dir string) (progress, error) {
 	path := filepath.Join(dir, resultsFile)
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-		return true, os.MkdirAll(dir, 0o755)
+		return progress{}, os.MkdirAll(dir, 0o755)
 	}
 	lock := flock.New(path) // opening the database would wait for its lock without an end
 	if free, err := lock.TryLock(); err != nil || !free {
-		return false, err
+		return progress{running: true}, err
 	}
 	if err := lock.Unlock(); err != nil {
-		return false, err
+		return progress{}, err
 	}
 	db, err := interop.OpenVerifiedDB(dir)
 	if err != nil {
-		return false, err
+		return progress{}, err
 	}
-	_, verified := db.LastTimestamp()
-	return !verified, db.Close()
+	last, verified := db.LastTimestamp()
+	return progress{hasResults: verified, last: last}, db.Close()
 }

@@ -150,3 +150,22 @@ func TestMixedOnlyWithResults(t *testing.T) {
 		}
 	}
 }
+
+func TestNewChainWaitsForTheVerifier(t *testing.T) {
+	dir := t.TempDir()
+	verify := func(timestamp uint64) {
+		start(t, dir, crossed(1, 2))
+		db, err := interop.OpenVerifiedDB(dir)
+		require.NoError(t, err)
+		require.NoError(t, db.Commit(interop.VerifiedResult{Timestamp: timestamp}))
+		require.NoError(t, db.Close())
+	}
+	grown := born(crossed(1, 2, 3))
+	grown.Genesis = map[uint64]uint64{3: 951}
+	verify(950)
+	l, err := Read(dir, []Set{grown}, now)
+	require.NoError(t, err)
+	require.ErrorContains(t, l.Prepare(), "chain 3 cannot join the dependency set yet")
+	verify(951) // as the error says
+	start(t, dir, grown)
+}

@@ -19,12 +19,9 @@ import (
 // membersBucket has the chains of pruned results as JSON, under each timestamp at which they changed.
 var membersBucket = []byte("pruned_chains")
 
-// ChainsAt returns the chains that were verified at a timestamp. It is nil before interop, and if the timestamp is not
-// verified yet. The oldest known chains also stand for the time before them.
+// ChainsAt returns the chains that were verified at a timestamp. It is nil if the timestamp is not verified yet.
+// The oldest known chains also stand for the time before them, and before interop.
 func (i *Interop) ChainsAt(ts uint64) ([]eth.ChainID, error) {
-	if ts < i.activationTimestamp {
-		return nil, nil
-	}
 	ids, err := i.verifiedDB.chainsAt(ts)
 	if err != nil {
 		return nil, fmt.Errorf("reading the chains of timestamp %d: %w", ts, err)
