@@ -126,6 +126,8 @@ func StartBatcher(ctx context.Context, c BatcherConfig) (*batcher.BatcherService
 	cfg.PollInterval = time.Second
 	cfg.TxMgrConfig = setuputils.NewTxMgrConfig(endpoint.URL(c.L1), c.Key)
 	cfg.TxMgrConfig.ReceiptQueryInterval = time.Second // a faster poll takes more CPU than the chain's blocks
+	// With the 2 s of upstream's tests, a busy machine's L1 gets ever more requests that nobody waits for, and never recovers.
+	cfg.TxMgrConfig.NetworkTimeout = stock.TxMgrConfig.NetworkTimeout
 	cfg.BatchType, cfg.MaxBlocksPerSpanBatch = derive.SpanBatchType, 10
 	cfg.CompressionAlgo = derive.Zlib // brotli clears tens of megabytes for each of these small channels
 	cfg.RPC = oprpc.CLIConfig{ListenAddr: "127.0.0.1", EnableAdmin: true}
