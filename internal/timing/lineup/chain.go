@@ -52,7 +52,7 @@ type failure struct {
 type tries struct {
 	ownLost time.Time // when this operator last built or proposed it in vain
 	anyLost time.Time // when any leader last proposed it in vain
-	// rest is how long this operator waits before its next try. It doubles with each lost one, and an agreed block resets it to 0.
+	// rest is how long this operator waits before its next try. Lost ones double it up to longestRest; an agreed block ends it.
 	rest time.Duration
 }
 

@@ -16,39 +16,43 @@
 //	dave         x        x        x
 //
 // A leader takes the chains whose next block is oldest, and adds them to its slot while they fit. A voter refuses a slot to which
-// it could add a chain.
+// it could add a punctual chain, unless it is lenient (see Table.lenient).
 //
 // # When a chain is left out
 //
-// A chain is left out when it does not fit even alone. A row loses a chain in these ways:
+// A chain is left out when it does not fit even alone, or when we cannot build it and see nobody else do so.
+// A row loses a chain in these ways:
 //
 //	cause                                                       row             ends with
 //	an operator's precommit does not list it, or it is offline  that one's      a precommit that lists it
 //	it is not ready here                                        our own         its being ready
-//	strike: an operator lists it, but refuses our proposal      that one's      its vote for an agreed block of the chain
+//	strike: it is listed, but our lost proposal got no prevote  that one's      its vote for an agreed block of the chain
 //	strike: the set has agreed on a block that we refused       our own         our vote for such a block
 //	our own build of it fails                                   all             an agreed block of the chain
 //
 // A loss usually takes effect only after the grace (--shared-sequencer.chain-grace). Until then all chains wait, so that a
-// client's hiccup splits no slot. Table.newLoss has the exceptions.
+// client's hiccup splits no slot. The exceptions are chains that are Off, and the callers of Table.lossWithoutGrace.
 //
 // # When it comes back
 //
-// Lists travel with every commit, so a chain fits again as soon as a quorum lists it. But only a vote ends a strike, and no lists
-// arrive in a stall. So leaders make "tries": they propose a chain that does not fit. A chain that has come back is "late", and
-// catches up in slots of its own. Both use "spare time", in which the punctual chains' next slot does not need the operators
-// yet. Without spare time they still get a turn now and then.
+// Lists travel with every commit, so a chain without strikes or a failure fits again as soon as a quorum lists it. But a strike
+// lasts until its operator votes for the chain, or admits to lacking a struck one. And no lists arrive in a stall. So leaders
+// make "tries": they propose a chain that does not fit. A chain that has come back is "late", and catches up in slots of its
+// own. Both use "spare time", in which the punctual chains' next slot does not need the operators yet. Without spare time they
+// still get a turn now and then.
 //
 // # What a liar can do
 //
-// An operator with less than a third of the power cannot keep out a chain that an honest quorum builds, nor split chains that
-// one builds together: those fit without its row.
+// An operator with less than a third of the power cannot keep out a chain that an honest quorum builds, which fits without its
+// row. Nor can it get others struck, because only our own proposals strike them. While an honest quorum builds all chains, it
+// can only waste its own turns, or leave late chains out of them.
 //
-//   - As a leader it can waste its own turn. Voters refuse a slot that omits a chain, except while they are lenient (see
-//     Table.lenient), which the liar cannot bring about alone.
-//   - It cannot get others struck, because only our own proposals cause strikes.
-//   - If honest operators lack chains, so that its vote is needed, it can list a chain and then refuse it. That stalls the set for
-//     the grace, and keeps out what cannot be built without it. After twice in a minute it is a suspect, on whom no group relies.
+// If honest operators lack chains, so that its vote is needed, it can do more:
+//
+//   - Its row helps to decide which groups fit. Above, carol can lead {1, 3}, and so part chain 1 from chain 2.
+//   - It can list a chain and then refuse it. That keeps out what cannot be built without it, and stalls the set for the grace,
+//     which makes voters lenient. After twice in a minute it is a suspect, whose row counts only for single chains as long as
+//     the other operators are a quorum.
 //
 // # Files
 //

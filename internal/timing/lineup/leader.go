@@ -84,7 +84,7 @@ func (t *Table) regular(upcoming []*chain) Choice {
 	return choice(upcoming, group)
 }
 
-// grow adds chains to a group while it fits. The first one changes with the slot, so bundles over each pair get their turn.
+// grow adds chains to a group while it fits. The first one changes with the slot, so that groups vary, for the bundles over them.
 func (t *Table) grow(group, among []*chain) []*chain {
 	for i := range among {
 		first := among[0].next() / among[0].BlockTime

@@ -11,7 +11,7 @@ import (
 type Standing struct {
 	LeftOut bool // the others go on without it
 	Few     bool // no quorum lists it
-	Behind  bool // the clock
+	Behind  bool // its next block is over lateBy seconds overdue
 	Resting bool // it has failed a moment ago
 	// Bare says that its block takes no transactions from the pools: they may be why it fails, and do not expire meanwhile.
 	Bare bool

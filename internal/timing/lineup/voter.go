@@ -38,7 +38,7 @@ func (t *Table) couldJoin(group []*chain, c *chain) bool {
 }
 
 // lenient says whether this operator accepts any omission. Tables differ, because each operator has only its own strikes, so
-// insisting on this one could halt the set. Either sign shows that an honest leader has another table: leaders with over a third
+// insisting on this one could halt the set. Two signs say that honest leaders may have another table: leaders with over a third
 // of the power are divergent, or nothing at all is agreed on.
 func (t *Table) lenient() bool {
 	divergent := filter(t.rows, func(r *row) bool { return t.holds(r.asLeader.divergent) })
