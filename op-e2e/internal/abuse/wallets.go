@@ -3,8 +3,6 @@ package abuse
 import (
 	"context"
 	"fmt"
-	"math/big"
-	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -18,6 +16,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/workload"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/report"
 )
 
@@ -29,10 +28,7 @@ const (
 	walletPatience = 130 * time.Second
 )
 
-var (
-	namedTip = regexp.MustCompile(`a tip of (\d+) wei per gas`)
-	optOut   = types.AccessList{{Address: synccall.Want}}
-)
+var optOut = types.AccessList{{Address: synccall.Want}}
 
 // walletUsers are users of one kind, who each make a remote write.
 type walletUsers struct {
@@ -110,11 +106,10 @@ func (u *walletUsers) write(ctx context.Context, from devnet.Account) (err error
 		if err == nil {
 			return u.awaitSuccess(ctx, signed.Hash())
 		}
-		named := namedTip.FindStringSubmatch(err.Error())
-		if named == nil {
+		tx.Tip = workload.NamedTip(err)
+		if tx.Tip == nil {
 			return err
 		}
-		tx.Tip, _ = new(big.Int).SetString(named[1], 10)
 		u.mu.Lock()
 		u.told++
 		u.mu.Unlock()

@@ -160,6 +160,14 @@ func (s *sender) transact(ctx context.Context, r *history.Request, tx devnet.Tx)
 		return engine.CallContext(ctx, &receipt, method, arg)
 	}
 	err = call(receiptTime, "eth_sendRawTransactionSync", raw)
+	if tip := NamedTip(err); tip != nil { // the user does as it is told
+		tx.Tip = tip
+		raw, err = s.signInstead(r, raw, tx)
+		if err != nil {
+			return err
+		}
+		err = call(receiptTime, "eth_sendRawTransactionSync", raw)
+	}
 	if late, ok := errors.AsType[rpc.Error](err); err != nil && !errors.Is(err, context.DeadlineExceeded) && (!ok || late.ErrorCode() != codeTimeout) {
 		return err
 	}
