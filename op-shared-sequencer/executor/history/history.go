@@ -20,6 +20,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/longtask"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -59,7 +60,10 @@ var _ executor.History = (*History)(nil)
 
 // Open opens the history, and makes it if there is none. If a chain's database cannot be opened, Open
 // gives it the extension .damaged, and makes an empty one. Sync then fills that.
-func Open(cfg Config) (*History, error) {
+func Open(cfg Config) (*History, error) { return OpenContext(context.Background(), cfg) }
+
+// OpenContext is Open that gives up when the context ends. Each database reads through its newest file, of up to 64 MiB.
+func OpenContext(ctx context.Context, cfg Config) (*History, error) {
 	if err := os.MkdirAll(cfg.Dir, 0o755); err != nil {
 		return nil, fmt.Errorf("message history: %w", err)
 	}
@@ -71,7 +75,11 @@ func Open(cfg Config) (*History, error) {
 		return nil, fmt.Errorf("%w: %s", ErrLocked, cfg.Dir)
 	}
 	cache := newRecent(cmp.Or(cfg.CacheBytes, DefaultCacheBytes))
-	for _, cc := range cfg.Chains {
+	step := longtask.Begin(ctx, cfg.Log, "Opening the chains' message histories")
+	for i, cc := range cfg.Chains {
+		if err := step(i, len(cfg.Chains)); err != nil {
+			return nil, errors.Join(err, h.Close())
+		}
 		if err := cc.Check(); err != nil {
 			return nil, errors.Join(fmt.Errorf("message history: %w", err), h.Close())
 		}

@@ -617,3 +617,13 @@ func TestPrune(t *testing.T) {
 	}
 	require.NoError(t, h.Rewind(id, s.blocks[1].ID()))
 }
+
+func TestOpenStops(t *testing.T) {
+	t.Parallel()
+	cfg := config(t.TempDir(), testflags.Log(t))
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	_, err := history.OpenContext(ctx, cfg)
+	require.ErrorIs(t, err, context.Canceled)
+	open(t, cfg) // it has left no lock
+}
