@@ -24,6 +24,8 @@ type rootedChain struct{ *derivedChain }
 
 func (rootedChain) VerifierCurrentL1() (eth.BlockID, bool) { return eth.BlockID{}, false }
 
+func (rootedChain) IsDenied(uint64, common.Hash) (bool, error) { return false, nil }
+
 func (c rootedChain) OptimisticOutputAtTimestamp(_ context.Context, ts uint64) (*eth.OutputV0, error) {
 	return &eth.OutputV0{StateRoot: c.id.Bytes32(), BlockHash: c.block(ts).Hash}, nil
 }
