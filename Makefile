@@ -269,7 +269,7 @@ bench-disk: contracts bin/devnet ## growth of each store once pruning has begun,
 	@ops/scripts/disk.sh log
 
 .PHONY: bench-age
-bench-age: upstream ## start, memory and slots of a node with full stores, beside a new one (CHAINS=2,29); needs 15 GB in TMPDIR
+bench-age: upstream ## start, memory and slots of a node with full stores, beside a new one (CHAINS=2,29); needs 16 GB in TMPDIR
 	@ops/scripts/age.sh $(or $(CHAINS),2 29)
 
 .PHONY: bench-encrypted
