@@ -39,3 +39,10 @@ func impersonated(r, s *big.Int) (common.Address, bool) {
 	}
 	return common.Address{}, false
 }
+
+// Impersonated says that the transaction has a mock signature. Its sender may then be a contract.
+func (tx *Transaction) Impersonated() bool {
+	_, r, s := tx.RawSignatureValues()
+	_, ok := impersonated(r, s)
+	return ok
+}
