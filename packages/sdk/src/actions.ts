@@ -3,7 +3,7 @@ import { hashesOf, signedAgain, signingOf } from './again.js'
 import { warnOfBid } from './auction.js'
 import { verifyExecution } from './certificates.js'
 import { BundleExpiryError, BundleFormError, BundleNotExecutedError, RateLimitError, WaitForBundleTimeoutError } from './errors.js'
-import { expiryOf } from './expiry.js'
+import { expiryOf, trustsClock } from './expiry.js'
 import { checkOptions } from './input.js'
 import type { Trust } from './proofs.js'
 import type { ErrorsAbi } from './revert.js'
@@ -69,7 +69,7 @@ export async function sendBundle(client: Client, bundle: Bundle): Promise<SendBu
   markShown(bundle)
   const { extensible } = signing
   const send = async (changed: Bundle) => {
-    const marked = await signedAgain(changed, (slots) => expiryOf(client, slots))
+    const marked = await signedAgainFor(client, changed)
     // Once an operator may have it, a new last slot would bring it back after it has failed or was cancelled.
     Object.assign(signing, { extensible: false, sentUntil: marked.expirySlot })
     const sent = await sendAsItIs(client, marked)
@@ -85,6 +85,10 @@ export async function sendBundle(client: Client, bundle: Bundle): Promise<SendBu
     signing.extensible = true
     return send({ ...bundle, expirySlot: undefined })
   }
+}
+
+function signedAgainFor(client: Client, bundle: Bundle): Promise<Bundle> {
+  return signedAgain(bundle, (slots) => expiryOf(client, slots), { trustClock: trustsClock(client) })
 }
 
 async function sendAsItIs(client: Client, bundle: Bundle): Promise<SentBundle> {
@@ -114,7 +118,7 @@ async function sendAsItIs(client: Client, bundle: Bundle): Promise<SentBundle> {
  */
 export async function simulateBundle(client: Client, bundle: Bundle, options: SimulateOptions = {}): Promise<Simulation> {
   checkOptions('simulateBundle', options, ['trace'])
-  const wire = toRpcBundle(await signedAgain(bundle, (slots) => expiryOf(client, slots)))
+  const wire = toRpcBundle(await signedAgainFor(client, bundle))
   markShown(bundle)
   const simulation = fromRpcSimulation(await request(client, 'sharedseq_simulateBundle', options.trace ? [wire, { trace: true }] : [wire]), wire)
   warnOfBid(simulation.auction)

@@ -52,14 +52,15 @@ export function signingOf(bundle: Bundle, envelope?: Address): Signing | undefin
 export async function signedAgain(
   bundle: Bundle,
   expiry: (maxSlots: BundleOptions['maxSlots']) => bigint | Promise<bigint>,
-  envelope?: Address,
+  { envelope, trustClock }: { envelope?: Address; trustClock?: boolean },
 ): Promise<Bundle> {
   const signing = signingOf(bundle, envelope)
   if (!signing) return bundle
   const { items, maxSlots, ...terms } = bundle
   const before = signing.bundle
   const asked = BigInt(maxSlots === undefined && terms.expirySlot !== undefined ? terms.expirySlot : await expiry(maxSlots))
-  const latest = signing.extensible ? max(before.expirySlot!, furthestSlot()) : (signing.sentUntil ?? before.expirySlot!)
+  const furthest = trustClock ? asked : furthestSlot()
+  const latest = signing.extensible ? max(before.expirySlot!, furthest) : (signing.sentUntil ?? before.expirySlot!)
   const expirySlot = asked < latest ? asked : latest
   const options = { ...terms, expirySlot }
   if (expirySlot === before.expirySlot && items.length === before.items.length && stringify(termsOf(bundle)) === stringify(termsOf(before)))

@@ -83,6 +83,14 @@ export type PublicActionsSharedSequencer = SyncCallActions & {
   getSharedSequencerStatus: () => Promise<SharedSequencerStatus>
 }
 
+export type SharedSequencerOptions = {
+  /**
+   * Counts a bundle's slots from the operator's time, however far that is from this machine's. Set it only on a network
+   * for tests, whose time jumps: a real operator could use it to keep your signatures valid for a year.
+   */
+  trustClock?: boolean | undefined
+}
+
 /**
  * Extends a viem client, whose transport leads to an operator's `sharedseq` RPC, with the
  * actions of the shared sequencer. For tree shaking, they are also exported as functions.
@@ -93,7 +101,9 @@ export type PublicActionsSharedSequencer = SyncCallActions & {
  *
  * const client = createClient({ transport: http('http://127.0.0.1:8570') }).extend(publicActionsSharedSequencer())
  */
-export function publicActionsSharedSequencer() {
+export function publicActionsSharedSequencer({ trustClock }: SharedSequencerOptions = {}) {
+  // The extended client has it too, for the actions that are called as functions.
+  const settings = trustClock ? { trustClock } : {}
   return <
     transport extends Transport,
     chain extends Chain | undefined = Chain | undefined,
@@ -101,8 +111,9 @@ export function publicActionsSharedSequencer() {
   >(
     client: Client<transport, chain, account>,
   ): PublicActionsSharedSequencer => {
-    const c = client as Client
+    const c = trustClock ? { ...(client as Client), trustClock } : (client as Client)
     return {
+      ...settings,
       ...syncCallActions(c),
       sendBundle: (bundle) => sendBundle(c, bundle),
       simulateBundle: (bundle, options) => simulateBundle(c, bundle, options),

@@ -93,7 +93,7 @@ export async function encryptBundle(parameters: EncryptBundleParameters): Promis
   const sender = addressOf(account)
   const options = { conditions: given.conditions, expirySlot: lastSlot(given, key) }
   const { unmarked, ...signed } = await signUnseen({ ...given, chains, mark, onUnmarked }, key, { options, envelope: sender })
-  const bundle = encryptable(await signedAgain({ ...given, ...signed }, () => options.expirySlot, sender), key)
+  const bundle = encryptable(await signedAgain({ ...given, ...signed }, () => options.expirySlot, { envelope: sender }), key)
   const { items, expirySlot } = bundle
   const gas = items.map(gasOf).reduce((sum, g) => sum + g)
   await checkMarks(bundle, sender)

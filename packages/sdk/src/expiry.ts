@@ -14,13 +14,19 @@ const longestSlot = 12
 
 const now = () => Math.floor(Date.now() / 1000)
 
+/** Whether the program has set `trustClock`. An operator's own claim to be a network for tests must never count. */
+export const trustsClock = (client: Client): boolean => 'trustClock' in client && client.trustClock === true
+
 /** No operator takes a bundle that lasts longer. */
 export const furthestSlot = (): bigint => BigInt(now() + 600)
 
 /** Counts slots from an operator's, which could otherwise keep signatures valid for a year. Error: `BundleFormError`. */
-export function slotsFrom(slot: bigint, slots: bigint, slotSeconds: number): bigint {
-  if (slot > now() + mostEarly)
-    throw new BundleFormError(`The operator's slot is ${Number(slot) - now()} s ahead of this machine's clock: set the clock, ask another operator, or give expirySlot.`)
+export function slotsFrom(slot: bigint, slots: bigint, slotSeconds: number, trustClock = false): bigint {
+  if (!trustClock && slot > now() + mostEarly)
+    throw new BundleFormError(
+      `The operator's slot is ${Number(slot) - now()} s ahead of this machine's clock: set the clock, ask another operator, or give expirySlot. ` +
+        'On a network for tests, use publicActionsSharedSequencer({ trustClock: true }).',
+    )
   return slot + (slots - 1n) * BigInt(Math.min(slotSeconds, longestSlot))
 }
 
@@ -29,6 +35,7 @@ export async function expiryOf(client: Client, maxSlots: BundleOptions['maxSlots
   const slots = wholeNumber(maxSlots ?? defaultSlots)
   if (!slots) throw new BundleFormError(`maxSlots is ${maxSlots}: expected a whole number, 1 or more.`)
   const { slot, slotSeconds = 1 } = fromRpcStatus(await request(client, 'sharedseq_status', []))
-  const late = maxSlots === undefined ? Math.min(Math.max(now() - Number(slot), 0), mostLate) : 0
-  return slotsFrom(slot + BigInt(late), slots, slotSeconds)
+  const trustClock = trustsClock(client)
+  const late = maxSlots === undefined && !trustClock ? Math.min(Math.max(now() - Number(slot), 0), mostLate) : 0
+  return slotsFrom(slot + BigInt(late), slots, slotSeconds, trustClock)
 }

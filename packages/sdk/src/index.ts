@@ -5,7 +5,7 @@ export { type BundleBuilder, bundle, type ChainOrId } from './bundle.js'
 export { type CertificateSubject, type GetCertificateParameters, type GetCertificateReturnType, getCertificate } from './certificates.js'
 export { type AgreedBlock, type Certificate, CertificateError, type Certified, followHandOvers } from './proofs.js'
 export { type ProvenReceipt, type ReceiptProof, type Statement, type Trust, type Verified, verifyCertified } from './proofs.js'
-export { type PublicActionsSharedSequencer, publicActionsSharedSequencer } from './decorator.js'
+export { type PublicActionsSharedSequencer, publicActionsSharedSequencer, type SharedSequencerOptions } from './decorator.js'
 export * from './encrypted.js'
 export type { EnvelopeSender } from './envelope.js'
 export {

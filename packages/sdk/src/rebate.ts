@@ -4,7 +4,7 @@ import { getBlock } from 'viem/actions'
 import { getSharedSequencerStatus } from './actions.js'
 import { defaultSlots } from './bundle.js'
 import { BundleFormError } from './errors.js'
-import { slotsFrom } from './expiry.js'
+import { slotsFrom, trustsClock } from './expiry.js'
 import type { Prepared } from './prepare.js'
 import { randomReplacementId } from './replacement.js'
 import { hasOpenFees } from './tips.js'
@@ -45,7 +45,7 @@ async function lastSlot(client: Client, chains: readonly Client[], slots: bigint
   if (chains.length === 0)
     throw new BundleFormError('The last slot of the bundle is not known: set expirySlot, or give a client in chains.')
   const [{ slot }, ...times] = await Promise.all([getSharedSequencerStatus(client), ...chains.map(blockTime)])
-  return slotsFrom(slot, slots, Math.min(...times.map(Number)))
+  return slotsFrom(slot, slots, Math.min(...times.map(Number)), trustsClock(client))
 }
 
 /** Seconds between the blocks of a rollup. */

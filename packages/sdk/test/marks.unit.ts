@@ -1,7 +1,7 @@
 // What the SDK signs, against the decoder of the specification.
 import assert from 'node:assert/strict'
 import { after, before, beforeEach, describe, test } from 'node:test'
-import { type Bundle, bundle as builder, encryptBundle, markGas, sendBundle, type SignBundleParameters, signBundle, type TransactionItem } from '@op-shared-sequencer/sdk'
+import { type Bundle, bundle as builder, encryptBundle, markGas, publicActionsSharedSequencer, sendBundle, type SignBundleParameters, signBundle, type TransactionItem } from '@op-shared-sequencer/sdk'
 import { createClient, custom, type Hex, http, keccak256, parseTransaction, toHex, zeroAddress } from 'viem'
 import { generatePrivateKey, privateKeyToAccount } from 'viem/accounts'
 import { encodeBundle } from '../dist/encoding.js'
@@ -130,6 +130,18 @@ describe('marks', () => {
     await assert.rejects(sign({ items: [{ ...items[0], gas: undefined }], onUnmarked: assert.fail }), /has not activated/)
     assert.ok(!operator.calls.some((c) => c.method === 'sharedseq_simulateBundle'))
     await assert.rejects(signBundle(another(Math.floor(Date.now() / 1000) + 86_400).client, { chains: [], items }), /ahead of this machine's clock/)
+  })
+
+  test("with trustClock, slots count from the operator's time, also after a jump", async () => {
+    const trusting = publicActionsSharedSequencer({ trustClock: true })
+    const { bundle } = await signBundle(another(100).client.extend(trusting), { chains: [], items })
+    assert.equal(bundle.expirySlot, 124n)
+
+    const nextWeek = Math.floor(Date.now() / 1000) + 7 * 86_400
+    const { client } = another(nextWeek)
+    const sent = await client.extend(trusting).sendBundle(bundle)
+    assert.equal(sent.expirySlot, BigInt(nextWeek + 24))
+    await assert.rejects(client.extend(publicActionsSharedSequencer()).signBundle({ chains: [], items }), /trustClock/)
   })
 
   test('a bundle that is sent later, or with more terms, is signed again', async () => {
