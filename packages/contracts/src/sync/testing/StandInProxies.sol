@@ -9,9 +9,17 @@ import { ISyncRouter } from "../ISyncRouter.sol";
 
 /// @notice Replaces the code of a router, and the code that its proxies delegate to.
 function standIn(address _router, bytes memory _code, bytes memory _proxyCode) view {
-    CHEATS.etch(_router, _code);
-    CHEATS.etch(implementationOf(_router), _proxyCode);
+    etchUnfuzzed(_router, _code);
+    etchUnfuzzed(implementationOf(_router), _proxyCode);
     CHEATS.allowCheatcodes(_router);
+}
+
+/// @notice Puts code at an address that forge's invariant fuzzer does not call.
+/// @dev    The fuzzer adds every touched account to its targets if it recognises the code, even one that the test has
+///         excluded. It does not recognise code whose length differs from the artifact's by more than a tenth.
+function etchUnfuzzed(address _account, bytes memory _code) view {
+    bytes memory padding = new bytes(_code.length / 2);
+    CHEATS.etch(_account, bytes.concat(_code, padding));
 }
 
 /// @notice The first contract that a router has created.

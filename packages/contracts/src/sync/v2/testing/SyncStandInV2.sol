@@ -2,7 +2,7 @@
 pragma solidity ^0.8.24;
 
 // Contracts
-import { bubble, standIn } from "../../testing/StandInProxies.sol";
+import { bubble, etchUnfuzzed, standIn } from "../../testing/StandInProxies.sol";
 import { StandInRules } from "../../testing/StandInRules.sol";
 import { Request, StandInProxyV2, StandInRouterV2 } from "./StandInRouterV2.sol";
 
@@ -15,9 +15,17 @@ import { IValueMulticall, Tokens } from "../Tokens.sol";
 import { ISyncRouterV2 } from "../ISyncRouterV2.sol";
 
 /// @notice Puts the stand-in at the router's address. Call it in setUp, before you deploy your contracts.
+/// @param _home The chain on which the test runs from now on. Sync.sender() names it on the other chains.
+function installSyncStandIn(uint256 _home) view returns (SyncStandInV2) {
+    require(_home > 0 && _home < type(uint64).max, "SyncStandIn: expected a chain ID from 1 to 2^64 - 2");
+    CHEATS.chainId(_home);
+    return installSyncStandIn();
+}
+
+/// @notice Installs the stand-in with the current chain as the home chain: a fork's, or else forge's 31337.
 function installSyncStandIn() view returns (SyncStandInV2) {
     standIn(address(Sync.ROUTER), type(SyncStandInV2).runtimeCode, type(StandInProxyV2).runtimeCode);
-    if (Tokens.MULTICALL.code.length == 0) CHEATS.etch(Tokens.MULTICALL, type(StandInMulticall).runtimeCode);
+    if (Tokens.MULTICALL.code.length == 0) etchUnfuzzed(Tokens.MULTICALL, type(StandInMulticall).runtimeCode);
     return SyncStandInV2(address(Sync.ROUTER));
 }
 
