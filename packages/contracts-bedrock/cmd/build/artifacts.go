@@ -50,32 +50,70 @@ func readLock(module string) (map[string]lockEntry, error) {
 	return lock, nil
 }
 
-// checkHashes compares the init code of every contract in upstream's lock with what was compiled.
-func checkHashes(optimism, artifacts string) (string, error) {
+// artifactOf turns the lock's "src/File.sol:Contract" into "File.sol/Contract".
+func artifactOf(id string) string {
+	return strings.Replace(path.Base(id), ":", "/", 1)
+}
+
+// checkHashes compares the init code of the contracts in upstream's lock with what was compiled.
+func checkHashes(optimism, artifacts string, kept selection) (string, error) {
 	lock, err := readLock(optimism)
 	if err != nil {
 		return "", err
 	}
-	return compareHashes(lock, func(file, contract string) (string, error) {
+	hash := func(file, contract string) (string, error) {
 		return initCodeHash(artifacts, file, contract)
-	})
+	}
+	if kept.partial {
+		return compareKeptHashes(lock, kept.upstream, hash)
+	}
+	return compareHashes(lock, hash)
+}
+
+// hasher returns the hash of a compiled contract's init code.
+type hasher func(file, contract string) (string, error)
+
+// compareHash requires the lock's hash of one contract, or the pinned one of preimageOracle.
+func compareHash(lock map[string]lockEntry, id string, hash hasher) error {
+	file, contract, _ := strings.Cut(id, ":")
+	got, err := hash(path.Base(file), contract)
+	if err != nil {
+		return err
+	}
+	want := lock[id].InitCodeHash
+	if id == preimageOracle {
+		want = preimageOracleHash
+	}
+	if got != want {
+		return fmt.Errorf("%s has init code hash %s, expected %s: a source, library or compiler differs", id, got, want)
+	}
+	return nil
+}
+
+// compareKeptHashes requires the lock's hash of every kept artifact that has one. Scripts and Proxy have none.
+func compareKeptHashes(lock map[string]lockEntry, kept []string, hash hasher) (string, error) {
+	checked := 0
+	for _, id := range slices.Sorted(maps.Keys(lock)) {
+		if !slices.Contains(kept, artifactOf(id)) {
+			continue
+		}
+		if err := compareHash(lock, id, hash); err != nil {
+			return "", err
+		}
+		checked++
+	}
+	if checked == 0 {
+		return "", errors.New("semver-lock.json lists none of the contracts: upstream has changed")
+	}
+	return fmt.Sprintf("%d exactly as upstream's", checked), nil
 }
 
 // compareHashes requires the lock's hash of every contract in it, save preimageOracle.
-func compareHashes(lock map[string]lockEntry, hash func(file, contract string) (string, error)) (string, error) {
+func compareHashes(lock map[string]lockEntry, hash hasher) (string, error) {
 	compiled, bundled := 0, 0
 	for _, id := range slices.Sorted(maps.Keys(lock)) {
-		file, contract, _ := strings.Cut(id, ":")
-		got, err := hash(path.Base(file), contract)
-		if err != nil {
+		if err := compareHash(lock, id, hash); err != nil {
 			return "", err
-		}
-		want := lock[id].InitCodeHash
-		if id == preimageOracle {
-			want = preimageOracleHash
-		}
-		if got != want {
-			return "", fmt.Errorf("%s has init code hash %s, expected %s: a source, library or compiler differs", id, got, want)
 		}
 		switch {
 		case fromBundle[id]:

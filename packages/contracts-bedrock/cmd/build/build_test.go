@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -83,6 +84,43 @@ func TestCompareHashes(t *testing.T) {
 			require.ErrorContains(t, err, tc.err, name)
 		}
 	}
+}
+
+func TestCompareKeptHashes(t *testing.T) {
+	lock, _ := testLock()
+	hashes := map[string]string{"C1": "0xC1", "C2": "0x00"}
+	hash := func(_, contract string) (string, error) { return hashes[contract], nil }
+
+	report, err := compareKeptHashes(lock, []string{"C1.sol/C1", "Proxy.sol/Proxy"}, hash)
+	require.NoError(t, err)
+	require.Equal(t, "1 exactly as upstream's", report)
+	_, err = compareKeptHashes(lock, []string{"C1.sol/C1", "C2.sol/C2"}, hash)
+	require.ErrorContains(t, err, "C2 has init code hash 0x00")
+	_, err = compareKeptHashes(lock, []string{"Proxy.sol/Proxy"}, hash)
+	require.ErrorContains(t, err, "lists none")
+}
+
+func TestDevTakesCurrentResult(t *testing.T) {
+	t.Setenv("PATH", "") // so that compiling fails
+	list, err := os.ReadFile("../../artifacts.txt")
+	require.NoError(t, err)
+	in := &inputs{hash: "today", artifacts: strings.Fields(string(list))}
+	b := &builder{out: t.TempDir(), work: t.TempDir(), log: &progress{w: &bytes.Buffer{}}}
+	all := everything(in)
+	for _, name := range slices.Concat(all.upstream, all.own) {
+		write(t, filepath.Join(b.out, artifactsDir, name+".json"), "{}")
+	}
+	require.NoError(t, writeManifest(b.out, in.hash))
+
+	dir := t.TempDir()
+	require.NoError(t, b.buildDev(t.Context(), in, dir))
+	require.DirExists(t, filepath.Join(dir, artifactsDir, "L2Genesis.s.sol"))
+	require.NoDirExists(t, filepath.Join(dir, artifactsDir, "OptimismPortal2.sol"))
+	require.False(t, upToDate(dir, in.hash), "a part must not pass for the whole")
+	require.ErrorContains(t, b.buildDev(t.Context(), &inputs{hash: "tomorrow"}, dir), "node is not in PATH")
+
+	require.NoError(t, os.RemoveAll(b.out))
+	require.NoError(t, b.buildDev(t.Context(), in, dir), "its own result is current")
 }
 
 func TestInitCodeHash(t *testing.T) {

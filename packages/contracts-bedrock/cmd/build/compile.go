@@ -11,6 +11,7 @@ import (
 	"path"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 )
 
@@ -66,7 +67,7 @@ func (b *builder) installPackages(ctx context.Context) (string, error) {
 
 // compileBedrock compiles upstream's contracts and deploy scripts, checks them against upstream's hashes, and returns
 // the directory of the artifacts.
-func (b *builder) compileBedrock(ctx context.Context, from source, kept []string, npm string) (string, error) {
+func (b *builder) compileBedrock(ctx context.Context, from source, kept selection, npm string) (string, error) {
 	optimism, err := moduleDir(ctx, from)
 	if err != nil {
 		return "", err
@@ -86,7 +87,7 @@ func (b *builder) compileBedrock(ctx context.Context, from source, kept []string
 	if err := writeEASArtifacts(optimism, artifacts); err != nil {
 		return "", fmt.Errorf("EAS artifacts: %w", err)
 	}
-	report, err := checkHashes(optimism, artifacts)
+	report, err := checkHashes(optimism, artifacts, kept)
 	if err != nil {
 		return "", err
 	}
@@ -95,20 +96,28 @@ func (b *builder) compileBedrock(ctx context.Context, from source, kept []string
 }
 
 // neededSources lists the files of artifacts that are kept or checked. Most of upstream's scripts are neither.
-func neededSources(project, optimism string, kept []string) (files []string, _ error) {
+func neededSources(project, optimism string, kept selection) ([]string, error) {
+	if kept.partial {
+		return sourcesOf(kept.upstream, project, "src", "scripts")
+	}
 	lock, err := readLock(optimism)
 	if err != nil {
 		return nil, err
 	}
+	artifacts := slices.Clone(kept.upstream)
+	for id := range lock {
+		artifacts = append(artifacts, artifactOf(id))
+	}
+	return sourcesOf(artifacts, project, "src", "scripts")
+}
+
+// sourcesOf finds the files of artifacts in some directories of a project.
+func sourcesOf(artifacts []string, project string, dirs ...string) (files []string, _ error) {
 	needed := map[string]bool{}
-	for _, artifact := range kept {
+	for _, artifact := range artifacts {
 		needed[path.Dir(artifact)] = true
 	}
-	for name := range lock {
-		file, _, _ := strings.Cut(name, ":")
-		needed[path.Base(file)] = true
-	}
-	for _, dir := range []string{"src", "scripts"} {
+	for _, dir := range dirs {
 		err := fs.WalkDir(os.DirFS(project), dir, func(file string, _ fs.DirEntry, err error) error {
 			if needed[path.Base(file)] {
 				files = append(files, file)
@@ -217,7 +226,7 @@ fail_on_revert = true
 `
 
 // compileOwn compiles SuperchainTokenBridge and our own contracts and returns the directory of the artifacts.
-func (b *builder) compileOwn(ctx context.Context, from source, npm string) (string, error) {
+func (b *builder) compileOwn(ctx context.Context, from source, kept selection, npm string) (string, error) {
 	tokenBridge, err := moduleDir(ctx, from)
 	if err != nil {
 		return "", err
@@ -226,7 +235,14 @@ func (b *builder) compileOwn(ctx context.Context, from source, npm string) (stri
 	if err := b.layOutOwn(project, tokenBridge, npm, ownConfig); err != nil {
 		return "", err
 	}
-	if err := b.runForge(ctx, "forge build (own contracts)", project, npm, "build", "token", "src/L2/SuperchainTokenBridge.sol"); err != nil {
+	files := []string{"token", "src/L2/SuperchainTokenBridge.sol"}
+	if kept.partial {
+		files, err = sourcesOf(kept.own, project, "token", "src/L2")
+		if err != nil {
+			return "", err
+		}
+	}
+	if err := b.runForge(ctx, "forge build (own contracts)", project, npm, "build", files...); err != nil {
 		return "", err
 	}
 	artifacts := filepath.Join(project, artifactsDir)

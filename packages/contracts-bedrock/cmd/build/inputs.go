@@ -22,7 +22,7 @@ import (
 
 // The kit itself is an input: a change to it builds again.
 //
-//go:embed main.go inputs.go compile.go artifacts.go
+//go:embed main.go inputs.go compile.go artifacts.go dev.go
 var kitSource embed.FS
 
 const (

@@ -3,6 +3,7 @@
 //	GOWORK=off go run ./packages/contracts-bedrock/cmd/build -out build/contracts
 //
 // With -test it runs the forge tests of our contracts instead, and with -doc it writes their reference pages.
+// With -dev it builds only what the network for tests needs.
 //
 // Upstream's sources come from the pinned Go modules, compilers and libraries from the npm lockfile beside this kit.
 // The result is kept as long as no input changes; see inputs.go.
@@ -60,6 +61,7 @@ func run(ctx context.Context, args []string, stderr io.Writer) error {
 	forge := flags.String("forge", "", "forge "+forgeVersion+" to use instead of the npm package's (platforms without one)")
 	test := flags.Bool("test", false, "run the forge tests of our contracts, and leave the result as it is")
 	doc := flags.String("doc", "", "write the reference pages of our contracts to this new directory, and leave the result as it is")
+	dev := flags.String("dev", "", "write only what the network for tests needs to this directory, and leave the result as it is")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -110,61 +112,35 @@ func run(ctx context.Context, args []string, stderr io.Writer) error {
 	if *doc != "" {
 		return b.reference(ctx, in, *doc)
 	}
+	if *dev != "" {
+		return b.buildDev(ctx, in, *dev)
+	}
 	if upToDate(b.out, in.hash) {
 		b.log.step("up to date (%s)", *out)
 		return nil
 	}
-	return b.build(ctx, in)
+	return b.build(ctx, in, everything(in), b.out)
 }
 
-// build compiles everything, checks it, and puts the result in place.
-func (b *builder) build(ctx context.Context, in *inputs) error {
-	npm, err := b.installTools(ctx)
-	if err != nil {
-		return err
-	}
-	b.log.step("upstream's sources: optimism %s and %s", in.optimism.Version.Version, in.tokenBridge.Version.Version)
-	// Each keeps one core busy.
-	var bedrock, own string
-	projects, ctx := errgroup.WithContext(ctx)
-	projects.Go(func() (err error) {
-		bedrock, err = b.compileBedrock(ctx, in.optimism, append([]string{keccakHarness}, in.artifacts...), npm)
-		return err
-	})
-	projects.Go(func() (err error) {
-		own, err = b.compileOwn(ctx, in.tokenBridge, npm)
-		return err
-	})
-	if err := projects.Wait(); err != nil {
-		return err
-	}
-	written, err := b.writeResult(in, bedrock, own)
-	if err != nil {
-		return err
-	}
-	for _, project := range []string{bedrockProject, ownProject} {
-		if err := os.RemoveAll(filepath.Join(b.work, project)); err != nil {
-			return err
-		}
-	}
-	b.log.step("wrote %d artifacts to %s", written, filepath.Join(b.out, artifactsDir))
-	return nil
+// selection is what a build keeps. Artifacts are named "File.sol/Contract".
+type selection struct {
+	upstream []string
+	own      []string // with SuperchainTokenBridge
+	partial  bool     // no other contract is compiled or checked
 }
 
-// writeResult puts the artifacts that are needed into b.out, and returns how many there are.
-func (b *builder) writeResult(in *inputs, bedrock, own string) (int, error) {
-	tmp := filepath.Join(b.work, "result")
-	if err := os.RemoveAll(tmp); err != nil {
-		return 0, err
+// stamp is what the manifest says of the inputs. A part must never pass for the whole.
+func (s selection) stamp(in *inputs) string {
+	if s.partial {
+		return in.hash + "-partial"
 	}
-	written := 0
-	for _, from := range []struct {
-		dir   string
-		names []string
-	}{
-		{bedrock, in.artifacts},
-		{bedrock, []string{keccakHarness}},
-		{own, []string{
+	return in.hash
+}
+
+func everything(in *inputs) selection {
+	return selection{
+		upstream: append([]string{keccakHarness}, in.artifacts...),
+		own: []string{
 			"SuperchainTokenBridge.sol/SuperchainTokenBridge", "InteropTestToken.sol/InteropTestToken", "SyncActor.sol/SyncActor",
 			"SyncActorV2.sol/SyncActorV2",
 			"CertificateVerifier.sol/CertificateVerifier", "OperatorRegistry.sol/OperatorRegistry",
@@ -174,19 +150,69 @@ func (b *builder) writeResult(in *inputs, bedrock, own string) (int, error) {
 			"SyncRouterV2.sol/SyncRouterV2", "SyncIntents.sol/SyncIntents",
 			"FlashLender.sol/FlashLender", "FlashTrader.sol/FlashTrader", "FlashTraderV2.sol/FlashTraderV2",
 			"TokenBridge.sol/TokenBridge", "InteropTestTokenV2.sol/InteropTestTokenV2", "SwapPoolV2.sol/SwapPoolV2",
-		}},
+		},
+	}
+}
+
+// build compiles a selection, checks it, and puts the result in out.
+func (b *builder) build(ctx context.Context, in *inputs, kept selection, out string) error {
+	npm, err := b.installTools(ctx)
+	if err != nil {
+		return err
+	}
+	b.log.step("upstream's sources: optimism %s and %s", in.optimism.Version.Version, in.tokenBridge.Version.Version)
+	// Each keeps one core busy.
+	var bedrock, own string
+	projects, ctx := errgroup.WithContext(ctx)
+	projects.Go(func() (err error) {
+		bedrock, err = b.compileBedrock(ctx, in.optimism, kept, npm)
+		return err
+	})
+	projects.Go(func() (err error) {
+		own, err = b.compileOwn(ctx, in.tokenBridge, kept, npm)
+		return err
+	})
+	if err := projects.Wait(); err != nil {
+		return err
+	}
+	if err := b.writeResult(in, kept, bedrock, own, out); err != nil {
+		return err
+	}
+	for _, project := range []string{bedrockProject, ownProject} {
+		if err := os.RemoveAll(filepath.Join(b.work, project)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// writeResult replaces out with the selected artifacts of the directories bedrock and own.
+func (b *builder) writeResult(in *inputs, kept selection, bedrock, own, out string) error {
+	tmp := filepath.Join(b.work, "result")
+	if err := os.RemoveAll(tmp); err != nil {
+		return err
+	}
+	for _, from := range []struct {
+		dir   string
+		names []string
+	}{
+		{bedrock, kept.upstream},
+		{own, kept.own},
 	} {
 		for _, name := range from.names {
 			if err := copyArtifact(from.dir, filepath.Join(tmp, artifactsDir), name); err != nil {
-				return 0, err
+				return err
 			}
-			written++
 		}
 	}
-	if err := writeManifest(tmp, in.hash); err != nil {
-		return 0, err
+	if err := writeManifest(tmp, kept.stamp(in)); err != nil {
+		return err
 	}
-	return written, replaceDir(tmp, b.out)
+	if err := replaceDir(tmp, out); err != nil {
+		return err
+	}
+	b.log.step("wrote %d artifacts to %s", len(kept.upstream)+len(kept.own), filepath.Join(out, artifactsDir))
+	return nil
 }
 
 // test compiles our contracts and their forge tests as build does, and runs the tests.
