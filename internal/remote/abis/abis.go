@@ -35,6 +35,18 @@ func Read(dirs ...string) (*Set, error) {
 	return s, nil
 }
 
+// ReadOrUsual is Read. Without folders it takes out or artifacts, if the working directory has one.
+func ReadOrUsual(dirs ...string) (*Set, error) {
+	if len(dirs) == 0 {
+		for _, usual := range []string{"out", "artifacts"} {
+			if known, err := Read(usual); err == nil {
+				return known, nil
+			}
+		}
+	}
+	return Read(dirs...)
+}
+
 // add takes an artifact or a bare ABI, and says whether it is one.
 func (s *Set) add(file []byte) bool {
 	var artifact struct{ ABI []json.RawMessage }

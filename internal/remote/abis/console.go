@@ -83,3 +83,16 @@ func Console(f *client.Frame) (string, bool) {
 		return c
 	}, line), true
 }
+
+// ConsoleLines passes on those of a tree that begins on some chain, in their order.
+func ConsoleLines(f *client.Frame, chain uint64, take func(chain uint64, line string)) {
+	if f.ChainID != nil {
+		chain = uint64(*f.ChainID)
+	}
+	if line, ok := Console(f); ok {
+		take(chain, line)
+	}
+	for i := range f.Calls {
+		ConsoleLines(&f.Calls[i], chain, take)
+	}
+}

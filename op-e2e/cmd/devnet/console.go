@@ -68,15 +68,9 @@ func printBlock(ctx context.Context, o *devnet.Operator, b devnet.BlockSeen, out
 }
 
 func printLogs(f *client.Frame, chain uint64, note string, out *statusLine) {
-	if f.ChainID != nil {
-		chain = uint64(*f.ChainID)
-	}
-	if line, ok := abis.Console(f); ok {
+	abis.ConsoleLines(f, chain, func(chain uint64, line string) {
 		out.keep(fmt.Sprintf("console.log %d%s: %s", chain, note, line))
-	}
-	for i := range f.Calls {
-		printLogs(&f.Calls[i], chain, note, out)
-	}
+	})
 }
 
 func askOnce(ctx context.Context, url string, out any, method string, args ...any) error {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/mark"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/abis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 )
@@ -269,7 +270,7 @@ func writeItems(w io.Writer, items []client.Item, failure *client.Failure) error
 			return err
 		}
 		if it.Trace != nil {
-			writeCalls(w, []client.Frame{*it.Trace})
+			abis.WriteCalls(w, []client.Frame{*it.Trace})
 		}
 	}
 	if failure == nil {

@@ -13,20 +13,11 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 )
 
+var traceFlag = &cli.BoolFlag{Name: "trace", Usage: "Print each transaction's calls as a tree.", EnvVars: program.EnvVars("trace")}
+
 var abiFlag = &cli.StringSliceFlag{
 	Name: "abi", Usage: "Output folder of forge or Hardhat, whose ABIs decode functions, errors and events.", DefaultText: "out or artifacts, if it is here",
 	TakesFile: true, EnvVars: program.EnvVars("abi"),
-}
-
-func readABIs(c *cli.Context) (*abis.Set, error) {
-	if !c.IsSet(abiFlag.Name) {
-		for _, usual := range []string{"out", "artifacts"} {
-			if known, err := abis.Read(usual); err == nil {
-				return known, nil
-			}
-		}
-	}
-	return abis.Read(c.StringSlice(abiFlag.Name)...)
 }
 
 func (a *app) traceCommand() *cli.Command {
@@ -42,7 +33,7 @@ func (a *app) trace(c *cli.Context) error {
 	if c.NArg() != 1 || hash.UnmarshalText([]byte(c.Args().First())) != nil {
 		return program.UsageError("expected one transaction's hash, 0x and 64 hex digits; flags come before it")
 	}
-	known, err := readABIs(c)
+	known, err := abis.ReadOrUsual(c.StringSlice(abiFlag.Name)...)
 	if err != nil {
 		return program.UsageError("--%s: %w", abiFlag.Name, err)
 	}
@@ -73,12 +64,12 @@ func writeExecution(w io.Writer, e *client.Execution) {
 	}
 	if len(e.Hops) > 0 {
 		fmt.Fprintln(w, "calls between chains")
-		writeCalls(w, e.Hops)
+		abis.WriteCalls(w, e.Hops)
 	}
 	if e.Untraced == "" {
 		fmt.Fprintln(w, "all calls")
 	} else {
 		fmt.Fprintf(w, "signed calls only (%s)\n", e.Untraced)
 	}
-	writeCalls(w, e.Calls)
+	abis.WriteCalls(w, e.Calls)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/abis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
@@ -95,7 +96,7 @@ func writeIntentSimulation(w io.Writer, sim *client.IntentSimulation) error {
 	for i, result := range sim.Results {
 		fmt.Fprintf(w, "  call %d returns %s\n", i, result)
 	}
-	writeCalls(w, sim.Trace)
+	abis.WriteCalls(w, sim.Trace)
 	return writeItems(w, nil, sim.Failure)
 }
 
@@ -187,6 +188,6 @@ func writeIntent(w io.Writer, in *intent.Intent) {
 	}
 	fmt.Fprintf(w, "  nonce %d  deadline %d\n", in.Nonce, in.Deadline)
 	for i, call := range in.Calls {
-		fmt.Fprintf(w, "  call %d  chain %d  %s\n", i, call.ChainID, describeTarget(call.To, call.Data, call.Value))
+		fmt.Fprintf(w, "  call %d  chain %d  %s\n", i, call.ChainID, abis.DescribeTarget(call.To, call.Data, call.Value))
 	}
 }

@@ -1,4 +1,4 @@
-package remote
+package abis
 
 import (
 	"cmp"
@@ -9,15 +9,10 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/crypto"
-	"github.com/urfave/cli/v2"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/abis"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/program"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
-
-var traceFlag = &cli.BoolFlag{Name: "trace", Usage: "Print each transaction's calls as a tree.", EnvVars: program.EnvVars("trace")}
 
 // predeploys are the contracts that messages and synchronous calls pass through.
 var predeploys = map[common.Address]string{
@@ -43,15 +38,15 @@ var functions = func() map[[4]byte]string {
 		"sendERC20": "address,address,uint256,uint256", "transferERC20": "address,address,uint256,uint256", "relayERC20": "address,address,address,uint256",
 		"crosschainMint": "address,uint256", "crosschainBurn": "address,uint256",
 		"transfer": "address,uint256", "transferFrom": "address,address,uint256", "approve": "address,uint256", "balanceOf": "address",
-		"originOf": "address", "makeProxy": "uint256,address", "tryCall": "uint256,address,bytes", "callWithValue": "uint256,address,address,uint256,bytes",
+		"originOf": "address", "proxyOf": "uint256,address", "makeProxy": "uint256,address", "tryCall": "uint256,address,bytes", "callWithValue": "uint256,address,address,uint256,bytes",
 	} {
 		out[[4]byte(crypto.Keccak256([]byte(name+"("+params+")")))] = name
 	}
 	return out
 }()
 
-// writeCalls writes calls as the branches of a tree.
-func writeCalls(w io.Writer, calls []client.Frame) {
+// WriteCalls writes calls as the branches of a tree.
+func WriteCalls(w io.Writer, calls []client.Frame) {
 	writeBelow(w, "  ", &client.Frame{Calls: calls})
 }
 
@@ -80,8 +75,8 @@ func writeBelow(w io.Writer, indent string, f *client.Frame) {
 	}
 }
 
-// describeTarget names what is called, and the ether that it gets.
-func describeTarget(to common.Address, data hexutil.Bytes, wei *big.Int) string {
+// DescribeTarget names what is called, and the ether that it gets.
+func DescribeTarget(to common.Address, data hexutil.Bytes, wei *big.Int) string {
 	return describeDecoded(to, data, "", wei)
 }
 
@@ -103,11 +98,11 @@ func describeDecoded(to common.Address, data hexutil.Bytes, function string, wei
 	return line
 }
 
-// maxResult is how many bytes of a result are printed. --json has all.
+// maxResult is how many bytes of a result are printed.
 const maxResult = 64
 
 func describeCall(f *client.Frame) string {
-	if line, ok := abis.Console(f); ok {
+	if line, ok := Console(f); ok {
 		return "console.log: " + line
 	}
 	data, wei := f.Input, f.Value.ToInt()
