@@ -2,7 +2,7 @@
 // contracts deployed, one L2 genesis and rollup config per chain, the dependency set, and the keys of all roles.
 //
 // op-deployer's pipeline does the work, on the contracts `make contracts` builds. Added to it are SuperchainTokenBridge,
-// ERC-7802 test tokens (install.go), and the contracts of synchronous calls. Equal configs give equal results, byte for byte.
+// ERC-7802 test tokens (internal/dev/alloc), and the contracts of synchronous calls. Equal configs give equal results, byte for byte.
 package genesis
 
 import (

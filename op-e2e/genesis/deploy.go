@@ -23,6 +23,7 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/ethereum/go-ethereum/params"
 
+	devalloc "github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/alloc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 )
 
@@ -31,7 +32,7 @@ import (
 // Nothing in the result but st.L1DevGenesis and the chains' StartBlock depends on cfg.Timestamp: the contracts are
 // deployed by scripts that see block time 0, and only the pipeline's last stages read the clock. render makes both anew.
 func deploy(ctx context.Context, cfg *Config) (*state.State, error) {
-	extras, err := readExtras(cfg.Artifacts)
+	extras, err := devalloc.ReadExtras(cfg.Artifacts)
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +54,7 @@ func deploy(ctx context.Context, cfg *Config) (*state.State, error) {
 	for _, chain := range st.Chains {
 		alloc := chain.Allocs.Data.Accounts
 		first := firstUpgrade(cfg, cfg.setOf(chain.ID.Big().Uint64()))
-		if err := cmp.Or(installOlder(first, alloc), extras.install(alloc), extras.router.Install(chain.ID.Big(), alloc)); err != nil {
+		if err := cmp.Or(installOlder(first, alloc), extras.Install(alloc), extras.Router.Install(chain.ID.Big(), alloc)); err != nil {
 			return nil, fmt.Errorf("genesis: chain %s: %w", chain.ID.Big(), err)
 		}
 	}
@@ -178,7 +179,7 @@ func installOlder(first opforks.Name, alloc types.GenesisAlloc) error {
 		}
 	}
 	for address, was := range older {
-		if _, ok := alloc[address]; !ok || bytes.HasPrefix(address[:], codeNamespace) {
+		if _, ok := alloc[address]; !ok || bytes.HasPrefix(address[:], devalloc.CodeNamespace) {
 			alloc[address] = was
 		}
 	}

@@ -1,10 +1,8 @@
 package genesis
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -14,7 +12,6 @@ import (
 	"github.com/ethereum-optimism/optimism/op-chain-ops/addresses"
 	opgenesis "github.com/ethereum-optimism/optimism/op-chain-ops/genesis"
 	"github.com/ethereum-optimism/optimism/op-core/interop/depset"
-	"github.com/ethereum-optimism/optimism/op-core/predeploys"
 	"github.com/ethereum-optimism/optimism/op-deployer/pkg/deployer/inspect"
 	"github.com/ethereum-optimism/optimism/op-deployer/pkg/deployer/state"
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
@@ -22,8 +19,12 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core"
-	"github.com/ethereum/go-ethereum/core/types"
+
+	devalloc "github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/alloc"
 )
+
+// SuperchainTokenBridgeAddr is the predeploy that upstream had here up to v1.16 and specifies for interop.
+var SuperchainTokenBridgeAddr = devalloc.SuperchainTokenBridgeAddr
 
 // Output is a complete starting point. Maps are by chain ID and have the same keys.
 type Output struct {
@@ -81,10 +82,10 @@ func render(cfg *Config, st *state.State) (*Output, error) {
 			return nil, fmt.Errorf("genesis: chain %d: %w", id, err)
 		}
 		if cfg.NoLegacyBridge {
-			removeLegacyBridge(out.L2[id].Alloc)
+			devalloc.RemoveLegacyBridge(out.L2[id].Alloc)
 		}
 		if cfg.Lean {
-			maps.DeleteFunc(out.L2[id].Alloc, spareProxy)
+			maps.DeleteFunc(out.L2[id].Alloc, devalloc.SpareProxy)
 		}
 		if cfg.BaseFee > 0 {
 			out.L2[id].BaseFee = new(big.Int).SetUint64(cfg.BaseFee)
@@ -98,19 +99,12 @@ func render(cfg *Config, st *state.State) (*Output, error) {
 	if err := out.addSets(cfg); err != nil {
 		return nil, err
 	}
-	extras, err := readExtras(cfg.Artifacts)
+	extras, err := devalloc.ReadExtras(cfg.Artifacts)
 	if err != nil {
 		return nil, err
 	}
-	out.TestToken, out.TestTokenV2 = extras.token.addr, extras.tokenV2.addr
+	out.TestToken, out.TestTokenV2 = extras.Tokens()
 	return out, nil
-}
-
-// spareProxy says whether an account is a predeploy's proxy without an implementation. The first 128 are not spare:
-// upgrades put their contracts there.
-func spareProxy(addr common.Address, account types.Account) bool {
-	namespace, index := addr[:18], binary.BigEndian.Uint16(addr[18:])
-	return bytes.Equal(namespace, predeploys.ProxyAdminAddr[:18]) && index >= 128 && account.Storage[opgenesis.ImplementationSlot] == common.Hash{}
 }
 
 // sealL1 is the pipeline's last L1 stage (SealL1DevGenesis) for another timestamp.

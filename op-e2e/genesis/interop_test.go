@@ -24,6 +24,7 @@ import (
 	"github.com/ethereum/go-ethereum/triedb"
 	"github.com/stretchr/testify/require"
 
+	devalloc "github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/alloc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
@@ -128,7 +129,7 @@ func find(logs []*types.Log, address common.Address, event abi.Event) *types.Log
 }
 
 func contractABI(t *testing.T, name string) *abi.ABI {
-	a, err := readArtifact(testArtifacts(t), name)
+	a, err := devalloc.ReadArtifact(testArtifacts(t), name)
 	require.NoError(t, err)
 	return &a.ABI
 }
@@ -144,7 +145,7 @@ func TestInteropContracts(t *testing.T) {
 	lagoon := buildShared(t, cfg)
 	for _, l2 := range lagoon.L2 {
 		require.Equal(t, l2.Alloc[common.HexToAddress("0x420000000000000000000000000000000000007f")], l2.Alloc[SuperchainTokenBridgeAddr], "an unused proxy")
-		require.NotContains(t, l2.Alloc, tokenBridgeImpl)
+		require.NotContains(t, l2.Alloc, devalloc.TokenBridgeImpl)
 		delete(l2.Alloc, intent.RouterV2) // messages do not need it
 	}
 	t.Run("TokenBridge", func(t *testing.T) { bridges(t, lagoon, intent.TokenBridge, lagoon.TestTokenV2) })
@@ -207,28 +208,29 @@ func bridges(t *testing.T, out *Output, bridgeAddr, tokenAddr common.Address) {
 // say so and not write over it.
 func TestInstallRefuses(t *testing.T) {
 	t.Parallel()
-	e, err := readExtras(testArtifacts(t))
+	e, err := devalloc.ReadExtras(testArtifacts(t))
 	require.NoError(t, err)
 	st, err := cachedDeploy(t.Context(), &Config{Artifacts: testArtifacts(t), Timestamp: testTime, CacheDir: sharedCache,
 		Chains: []ChainConfig{{ID: 901, BlockTime: 1}, {ID: 902, BlockTime: 1}}})
 	require.NoError(t, err)
 	alloc := st.Chains[0].Allocs.Data.Accounts
-	require.ErrorContains(t, e.install(alloc), "SuperchainTokenBridge of its own", "it is installed already")
+	require.ErrorContains(t, e.Install(alloc), "SuperchainTokenBridge of its own", "it is installed already")
 
 	proxy := alloc[SuperchainTokenBridgeAddr]
 	delete(alloc, SuperchainTokenBridgeAddr)
-	require.ErrorContains(t, e.install(alloc), "not a predeploy proxy")
+	require.ErrorContains(t, e.Install(alloc), "not a predeploy proxy")
 	for slot := range proxy.Storage {
 		if slot != opgenesis.AdminSlot {
 			delete(proxy.Storage, slot)
 		}
 	}
 	alloc[SuperchainTokenBridgeAddr] = proxy
-	require.ErrorContains(t, e.install(alloc), "is in use")
-	delete(alloc, tokenBridgeImpl)
-	for _, token := range []testToken{e.token, e.tokenV2} {
-		require.ErrorContains(t, e.install(alloc), token.addr.String())
-		delete(alloc, token.addr)
+	require.ErrorContains(t, e.Install(alloc), "is in use")
+	delete(alloc, devalloc.TokenBridgeImpl)
+	legacy, v2 := e.Tokens()
+	for _, token := range []common.Address{legacy, v2} {
+		require.ErrorContains(t, e.Install(alloc), token.String())
+		delete(alloc, token)
 	}
-	require.NoError(t, e.install(alloc))
+	require.NoError(t, e.Install(alloc))
 }

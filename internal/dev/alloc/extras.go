@@ -1,6 +1,8 @@
-package genesis
+package alloc
 
 import (
+	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -18,22 +20,23 @@ import (
 // SuperchainTokenBridgeAddr is the predeploy that upstream had here up to v1.16 and specifies for interop.
 var SuperchainTokenBridgeAddr = common.HexToAddress("0x4200000000000000000000000000000000000028")
 
-// tokenBridgeImpl is where upstream's L2Genesis script puts the implementation of a proxied predeploy: the code namespace.
-var tokenBridgeImpl = common.HexToAddress("0xc0D3C0d3C0d3C0D3c0d3C0d3c0D3C0d3c0d30028")
+// TokenBridgeImpl is where upstream's L2Genesis script puts the implementation of a proxied predeploy: the code namespace.
+var TokenBridgeImpl = common.HexToAddress("0xc0D3C0d3C0d3C0D3c0d3C0d3c0D3C0d3c0d30028")
 
-// codeNamespace is what the addresses of all these implementations begin with.
-var codeNamespace = tokenBridgeImpl[:18]
+// CodeNamespace is what the addresses of all these implementations begin with.
+var CodeNamespace = TokenBridgeImpl[:18]
 
-// extras are the contracts that are in every L2 genesis beside upstream's.
-type extras struct {
+// Extras are the contracts that are in every L2 genesis beside upstream's.
+type Extras struct {
 	tokenBridge []byte // runtime code
 	token       testToken
 	tokenV2     testToken
-	router      *syncrouter.InitCode
+	Router      *syncrouter.InitCode
 }
 
-func readExtras(artifacts string) (*extras, error) {
-	bridge, err := readArtifact(artifacts, "SuperchainTokenBridge")
+// ReadExtras takes them from a directory of forge artifacts.
+func ReadExtras(artifacts string) (*Extras, error) {
+	bridge, err := ReadArtifact(artifacts, "SuperchainTokenBridge")
 	if err != nil {
 		return nil, err
 	}
@@ -49,13 +52,16 @@ func readExtras(artifacts string) (*extras, error) {
 	if err != nil {
 		return nil, fmt.Errorf("genesis: the router of synchronous calls is not usable, run `make contracts`: %w", err)
 	}
-	return &extras{
-		router:      router,
+	return &Extras{
+		Router:      router,
 		tokenBridge: bridge.DeployedBytecode.Object,
 		token:       token,
 		tokenV2:     tokenV2,
 	}, nil
 }
+
+// Tokens returns the addresses of the test tokens for SuperchainTokenBridge and for TokenBridge.
+func (e *Extras) Tokens() (legacy, v2 common.Address) { return e.token.addr, e.tokenV2.addr }
 
 type testToken struct {
 	code []byte // runtime code
@@ -63,7 +69,7 @@ type testToken struct {
 }
 
 func readToken(artifacts, contract string) (testToken, error) {
-	token, err := readArtifact(artifacts, contract)
+	token, err := ReadArtifact(artifacts, contract)
 	if err != nil {
 		return testToken{}, err
 	}
@@ -74,7 +80,8 @@ func readToken(artifacts, contract string) (testToken, error) {
 	}, nil
 }
 
-func readArtifact(dir, contract string) (*foundry.Artifact, error) {
+// ReadArtifact reads that of a contract with runtime code.
+func ReadArtifact(dir, contract string) (*foundry.Artifact, error) {
 	a, err := foundry.OpenArtifactsDir(dir).ReadArtifact(contract+".sol", contract)
 	if err != nil {
 		return nil, fmt.Errorf("genesis: contract artifacts in %s are not usable, run `make contracts`: %w", filepath.Clean(dir), err)
@@ -85,10 +92,10 @@ func readArtifact(dir, contract string) (*foundry.Artifact, error) {
 	return a, nil
 }
 
-// install puts SuperchainTokenBridge behind the proxy that every predeploy address has, as upstream's L2Genesis does with
+// Install puts SuperchainTokenBridge behind the proxy that every predeploy address has, as upstream's L2Genesis does with
 // its predeploys: code and EIP-1967 admin at the code namespace address, implementation slot in the proxy, whose admin
 // stays. The test tokens are put to their addresses without a proxy. They have no state: anyone can mint.
-func (e *extras) install(alloc types.GenesisAlloc) error {
+func (e *Extras) Install(alloc types.GenesisAlloc) error {
 	proxy, ok := alloc[SuperchainTokenBridgeAddr]
 	admin := common.BytesToHash(predeploys.ProxyAdminAddr[:])
 	if !ok || len(proxy.Code) == 0 || proxy.Storage[opgenesis.AdminSlot] != admin {
@@ -97,13 +104,13 @@ func (e *extras) install(alloc types.GenesisAlloc) error {
 	if proxy.Storage[opgenesis.ImplementationSlot] != (common.Hash{}) {
 		return errors.New("upstream's genesis has a SuperchainTokenBridge of its own: do not install another")
 	}
-	for _, addr := range []common.Address{tokenBridgeImpl, e.token.addr, e.tokenV2.addr} {
+	for _, addr := range []common.Address{TokenBridgeImpl, e.token.addr, e.tokenV2.addr} {
 		if _, ok := alloc[addr]; ok {
 			return fmt.Errorf("%s is in use in upstream's genesis", addr)
 		}
 	}
-	proxy.Storage[opgenesis.ImplementationSlot] = common.BytesToHash(tokenBridgeImpl[:])
-	alloc[tokenBridgeImpl] = types.Account{
+	proxy.Storage[opgenesis.ImplementationSlot] = common.BytesToHash(TokenBridgeImpl[:])
+	alloc[TokenBridgeImpl] = types.Account{
 		Code:    e.tokenBridge,
 		Balance: common.Big0,
 		Storage: map[common.Hash]common.Hash{opgenesis.AdminSlot: admin},
@@ -114,8 +121,15 @@ func (e *extras) install(alloc types.GenesisAlloc) error {
 	return nil
 }
 
-// removeLegacyBridge gives the predeploys back the state that they had before install.
-func removeLegacyBridge(alloc types.GenesisAlloc) {
+// RemoveLegacyBridge gives the predeploys back the state that they had before Install.
+func RemoveLegacyBridge(alloc types.GenesisAlloc) {
 	delete(alloc[SuperchainTokenBridgeAddr].Storage, opgenesis.ImplementationSlot)
-	delete(alloc, tokenBridgeImpl)
+	delete(alloc, TokenBridgeImpl)
+}
+
+// SpareProxy says whether an account is a predeploy's proxy without an implementation. The first 128 are not spare:
+// upgrades put their contracts there.
+func SpareProxy(addr common.Address, account types.Account) bool {
+	namespace, index := addr[:18], binary.BigEndian.Uint16(addr[18:])
+	return bytes.Equal(namespace, predeploys.ProxyAdminAddr[:18]) && index >= 128 && account.Storage[opgenesis.ImplementationSlot] == common.Hash{}
 }
