@@ -56,6 +56,9 @@ const (
 
 // Reader reads executions. All its users share its limits.
 type Reader struct {
+	// ExtraTime is added to its limits of time. Set it before the first call.
+	ExtraTime time.Duration
+
 	chains    map[uint64]Chain
 	ledger    Ledger
 	queue     *credit.Queue
@@ -66,12 +69,12 @@ type Reader struct {
 
 // NewReader makes a reader of chains, by their IDs.
 func NewReader(chains map[uint64]Chain, slots Ledger, now func() time.Time, l log.Logger) *Reader {
-	return &Reader{chains, slots, credit.NewQueue(maxRunning, maxWaiting), credit.NewShared(now), now, l}
+	return &Reader{chains: chains, ledger: slots, queue: credit.NewQueue(maxRunning, maxWaiting), allowance: credit.NewShared(now), now: now, log: l}
 }
 
 // Execution returns the one that a transaction belongs to. It waits for blocks to be sealed, as receipts come earlier.
 func (r *Reader) Execution(ctx context.Context, hash common.Hash) (*client.Execution, error) {
-	ctx, cancel := context.WithTimeout(ctx, maxTime)
+	ctx, cancel := context.WithTimeout(ctx, maxTime+r.ExtraTime)
 	defer cancel()
 	for {
 		out, err := r.read(ctx, hash)

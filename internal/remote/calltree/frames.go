@@ -38,7 +38,7 @@ func (r *Reader) traced(ctx context.Context, plan *synccall.Plan, parts []part) 
 	began := r.now()
 	defer func() { settle(gas, r.now().Sub(began)) }()
 
-	options := map[string]any{"tracer": "callTracer", "tracerConfig": map[string]bool{"withLog": true}, "timeout": traceTime.String()}
+	options := map[string]any{"tracer": "callTracer", "tracerConfig": map[string]bool{"withLog": true}, "timeout": (traceTime + r.ExtraTime).String()}
 	traces := map[uint64]*client.Frame{}
 	for _, p := range parts {
 		f := new(client.Frame)

@@ -148,5 +148,5 @@ func (s *server) pinnedChain(chain uint64) (pinned.Chain, error) {
 	case s.Head(id).Aside: // dozens of slow reads would hold a place for all of a simulation's time
 		return pinned.Chain{}, fmt.Errorf("chain %s %w", id, synccall.ErrAside)
 	}
-	return pinned.Chain{Rollup: s.Rollups[id], Rules: s.Rules(s.Rollups[id]), Ask: called.ask, Newest: s.Head(id).Number}, nil
+	return pinned.Chain{Rollup: s.Rollups[id], Rules: s.Rules(s.Rollups[id]), Ask: called.ask, Newest: s.Head(id).Number, Lockstep: s.Lockstep}, nil
 }

@@ -28,6 +28,8 @@ type Chain struct {
 	Ask    func(ctx context.Context, out any, method string, args ...any) error
 	// Newest is a block that the chain is known to have. A client without it has no latest state to offer.
 	Newest uint64
+	// Lockstep says that its blocks have the numbers and times of the home chain's, whatever their distance in time.
+	Lockstep bool
 }
 
 // ErrNoBlockYet says that a client lags.
@@ -100,6 +102,8 @@ func (v View) open(ctx context.Context, id uint64, home *block) (*block, error) 
 	switch n, numbered := v.Block.Number(); {
 	case numbered && (n == gethrpc.LatestBlockNumber || n == gethrpc.PendingBlockNumber):
 		at = "latest"
+	case home != nil && chain.Lockstep:
+		at = hexutil.Uint64(home.header.Number.Uint64())
 	case home != nil:
 		number, err := chain.Rollup.TargetBlockNumber(home.header.Time)
 		if at = hexutil.Uint64(number); err != nil {

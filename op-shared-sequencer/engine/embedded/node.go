@@ -187,14 +187,19 @@ type Node struct {
 // Start starts a node, which the caller has to close. If op-geth itself fails to start, because
 // a port is taken for instance, goroutines of its parts keep running.
 func Start(cfg Config) (*Node, error) {
-	n, err := start(cfg)
+	return StartWith(cfg, func(*ethconfig.Config, *node.Config) {})
+}
+
+// StartWith is Start, and lets the caller change op-geth's own settings first.
+func StartWith(cfg Config, change func(*ethconfig.Config, *node.Config)) (*Node, error) {
+	n, err := start(cfg, change)
 	if err != nil {
 		return nil, fmt.Errorf("embedded op-geth of chain %s: %w", cfg.Chain, err)
 	}
 	return n, nil
 }
 
-func start(cfg Config) (*Node, error) {
+func start(cfg Config, change func(*ethconfig.Config, *node.Config)) (*Node, error) {
 	if err := cfg.check(); err != nil {
 		return nil, err
 	}
@@ -208,8 +213,9 @@ func start(cfg Config) (*Node, error) {
 	if err := os.WriteFile(jwtFile, []byte(hexutil.Encode(cfg.JWTSecret[:])), 0o600); err != nil {
 		return nil, err
 	}
-	ec := cfg.ethConfig()
-	stack, err := node.New(cfg.nodeConfig(jwtFile))
+	ec, nc := cfg.ethConfig(), cfg.nodeConfig(jwtFile)
+	change(ec, nc)
+	stack, err := node.New(nc)
 	if err != nil {
 		return nil, err
 	}
