@@ -1,0 +1,108 @@
+package network
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/math"
+	"github.com/ethereum/go-ethereum/core/state"
+	"github.com/ethereum/go-ethereum/core/tracing"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/params"
+	"github.com/holiman/uint256"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/dump"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// Dump returns the newest states of all chains.
+func (n *Network) Dump(asked *Chain) (*dump.State, error) {
+	head := n.Head()
+	out := &dump.State{
+		Block:  dump.Block{Number: math.HexOrDecimal64(head.Number.Uint64()), Timestamp: math.HexOrDecimal64(head.Time)},
+		Chains: map[uint64]types.GenesisAlloc{},
+	}
+	for _, c := range n.chains {
+		db, err := c.State()
+		if err != nil {
+			return nil, err
+		}
+		all := collector{}
+		db.DumpToCollector(all, &state.DumpConfig{OnlyWithAddresses: true})
+		out.Chains[uint64(c.ID)] = types.GenesisAlloc(all)
+	}
+	out.Accounts = out.Chains[uint64(asked.ID)]
+	return out, nil
+}
+
+type collector types.GenesisAlloc
+
+func (collector) OnRoot(common.Hash) {}
+
+func (all collector) OnAccount(address *common.Address, a state.DumpAccount) {
+	if *address == params.HistoryStorageAddress || *address == params.BeaconRootsAddress { // they describe blocks, which a dump lacks
+		return
+	}
+	storage := map[common.Hash]common.Hash{}
+	for key, value := range a.Storage {
+		storage[key] = common.HexToHash(value)
+	}
+	all[*address] = types.Account{Nonce: a.Nonce, Balance: math.MustParseBig256(a.Balance), Code: a.Code, Storage: storage}
+}
+
+// Load replaces the accounts that a dump has. One of a single chain goes to the given ones.
+func (n *Network) Load(s *dump.State, to ...*Chain) error {
+	loaded := map[*Chain]types.GenesisAlloc{}
+	for id, all := range s.Chains {
+		c := n.byID[sequence.ChainID(id)]
+		if c == nil {
+			return fmt.Errorf("the state has chain %d, and this network only %v: name it in --chains", id, n.ids)
+		}
+		loaded[c] = all
+	}
+	if len(loaded) == 0 {
+		for _, c := range to {
+			loaded[c] = s.Accounts
+		}
+	}
+	if err := n.catchUp(uint64(s.Block.Number), uint64(s.Block.Timestamp)); err != nil {
+		return fmt.Errorf("the state is of block %d: %w", s.Block.Number, err)
+	}
+	for c, all := range loaded {
+		if err := c.replaceAccounts(all); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// catchUp mines up to a dump's block. Contracts expect that numbers and times never go back, and so do the routers.
+func (n *Network) catchUp(number, timestamp uint64) error {
+	head := n.Head()
+	blocks := number - min(number, head.Number.Uint64())
+	if timestamp > head.Time {
+		blocks = max(blocks, 1)
+	}
+	if err := errors.Join(n.checkBlocks(blocks), checkTimestamp(timestamp)); err != nil {
+		return err
+	}
+	for left := blocks; left > 0; left-- {
+		n.Clock.pinned = max(n.Head().Time+1, timestamp-min(timestamp, left-1))
+		if err := n.Mine(1, 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *Chain) replaceAccounts(all types.GenesisAlloc) error {
+	return c.Edit(func(db *state.StateDB) {
+		for address, a := range all {
+			db.SetStorage(address, a.Storage)
+			db.SetBalance(address, uint256.MustFromBig(a.Balance), tracing.BalanceChangeUnspecified)
+			db.SetNonce(address, a.Nonce, tracing.NonceChangeUnspecified)
+			db.SetCode(address, a.Code, tracing.CodeChangeUnspecified)
+		}
+	})
+}

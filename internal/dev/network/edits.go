@@ -1,0 +1,74 @@
+package network
+
+import (
+	"cmp"
+	"maps"
+	"math/big"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/consensus/misc/eip1559"
+	"github.com/ethereum/go-ethereum/core/state"
+	"github.com/ethereum/go-ethereum/core/types"
+)
+
+// edits are what tests have changed between blocks. A block of their own would change the numbers and times that tests count on.
+type edits struct {
+	roots    map[common.Hash]common.Hash // of edited states, by the root in their block's header
+	baseFees map[common.Hash]*big.Int    // by the hash of the block before
+}
+
+func (e edits) clone() edits { return edits{maps.Clone(e.roots), maps.Clone(e.baseFees)} }
+
+func (c *Chain) editedRoot(root common.Hash) common.Hash {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return cmp.Or(c.edits.roots[root], root)
+}
+
+func (c *Chain) chosenBaseFee(parent *types.Header) *big.Int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if wei := c.edits.baseFees[parent.Hash()]; wei != nil {
+		return new(big.Int).Set(wei)
+	}
+	return nil
+}
+
+// State returns a copy of the newest state.
+func (c *Chain) State() (*state.StateDB, error) { return c.blocks.State() }
+
+// Edit changes the newest state.
+func (c *Chain) Edit(change func(*state.StateDB)) error {
+	c.network.closeSlot()
+	db, err := c.State()
+	if err != nil {
+		return err
+	}
+	change(db)
+	// An account that has only storage stays: its code may be set next.
+	root, err := db.Commit(c.Head().Number.Uint64(), false, false)
+	if err != nil {
+		return err
+	}
+	if err := c.blocks.TrieDB().Commit(root, false); err != nil {
+		return err
+	}
+	c.mu.Lock()
+	c.edits.roots[c.Head().Root] = root
+	c.mu.Unlock()
+	return c.SettleMempool()
+}
+
+// NextBaseFee returns that of the next block, in wei.
+func (c *Chain) NextBaseFee() *big.Int {
+	head := c.Head()
+	return eip1559.CalcBaseFee(c.blocks.Config(), head, head.Time+1)
+}
+
+// SetNextBaseFee chooses it. Those of later blocks follow from it.
+func (c *Chain) SetNextBaseFee(wei *big.Int) {
+	c.network.closeSlot()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.edits.baseFees[c.Head().Hash()] = wei
+}

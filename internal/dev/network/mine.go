@@ -1,0 +1,148 @@
+package network
+
+import (
+	"fmt"
+	"math/big"
+
+	"github.com/ethereum/go-ethereum/common"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/backlog"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
+)
+
+const (
+	// maxBlocks is how many one call may mine, on all chains together. Each stays in memory with its state.
+	maxBlocks = 200_000
+	// maxAtOnce bounds the slots of MineWaiting. Contracts may answer each other's messages for ever.
+	maxAtOnce = 64
+)
+
+func (n *Network) checkBlocks(each uint64) error {
+	if most := uint64(maxBlocks / len(n.chains)); each > most {
+		return fmt.Errorf("%d blocks are too many: %d chains mine at most %d at once", each, len(n.chains), most)
+	}
+	return nil
+}
+
+// Mine makes some blocks on every chain, also empty ones. With an interval they are so many seconds apart.
+func (n *Network) Mine(blocks, interval uint64) error {
+	if err := n.checkBlocks(blocks); err != nil {
+		return err
+	}
+	for i := range blocks {
+		if _, err := n.Clock.Increase(interval); err != nil {
+			return err
+		}
+		if i > 0 && interval > 0 && n.Clock.interval == 0 { // however long mining takes
+			n.Clock.pinned = n.Head().Time + interval
+		}
+		if _, err := n.mineSlot(true); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// MineWaiting mines until nothing that waits can run. It makes no slot without a transaction.
+func (n *Network) MineWaiting() error {
+	for mined := 0; mined < maxAtOnce && n.mayAdd(); mined++ {
+		sealed, err := n.mineSlot(false)
+		if err != nil || !sealed {
+			return err
+		}
+	}
+	return nil
+}
+
+func (n *Network) mayAdd() bool { return len(n.undelivered) > 0 || n.HasWork() }
+
+func (n *Network) mineSlot(evenEmpty bool) (sealed bool, _ error) {
+	if err := n.openSlot(); err != nil {
+		return false, err
+	}
+	defer n.closeSlot()
+	// A sender's transactions can be in both pools, so one pass may enable more.
+	for again := n.mayAdd(); again; {
+		added, err := n.buildPass()
+		if err != nil {
+			return false, fmt.Errorf("building the next blocks: %w", err)
+		}
+		again = added && n.pool.Stats().Pending > 0
+	}
+	if len(n.slot.results) == 0 && !evenEmpty {
+		return false, nil
+	}
+	n.traceAborts(n.slot)
+	return true, n.seal(n.slot)
+}
+
+// buildPass has a new builder add what it can. An old one would remember misses, and ration its time by them.
+func (n *Network) buildPass() (added bool, _ error) {
+	s := n.slot
+	s.task.Earlier = s.subblock.Steps
+	s.task.Contents = func() *sequence.Contents {
+		contents := new(sequence.Contents)
+		contents.Open(s.subblock.Openings...)
+		contents.Run(s.subblock.Steps...)
+		return contents
+	}
+	order, err := builder.New(builder.Config{
+		Bundles: n.pool, Relayer: n.relayer, Relays: n.relays, Backlog: backlog.Of(n.undelivered), Refunds: refunds, Fills: engine.Priority,
+		Failsafe: n.executor.Failsafe, Clock: stoppedClock, Metrics: noMetrics{}, Log: quiet,
+	}).Build(n.ctx, s.task)
+	if err != nil {
+		return false, err
+	}
+	s.subblock.Steps = append(s.subblock.Steps, order.Steps...)
+	s.results = append(s.results, order.Results...)
+	agreed := builder.Agreed{Subblock: &sequence.Subblock{Slot: s.time, Steps: order.Steps}, Order: order, Results: order.Results, Bundles: n.pool, Log: quiet}
+	agreed.Report()
+	n.report.addOrder(order)
+	return len(order.Steps) > 0, nil
+}
+
+// seal makes the slot's blocks the heads. They are safe at once.
+func (n *Network) seal(s *slot) error {
+	blocks := make([]slots.CommittedBlock, len(n.chains))
+	var sealing errgroup.Group
+	for i, c := range n.chains {
+		session := s.sessions[c.ID]
+		blocks[i] = slots.CommittedBlock{Chain: c.ID, Header: session.Header(), Forced: session.Forced()}
+		sealing.Go(func() (err error) {
+			blocks[i].Sealed, err = c.seal(n.ctx, session)
+			return err
+		})
+	}
+	if err := sealing.Wait(); err != nil {
+		return fmt.Errorf("sealing the next blocks: %w", err)
+	}
+	sub := s.subblock
+	for _, b := range blocks {
+		p := b.Sealed.ExecutionPayload
+		sub.Results = append(sub.Results, sequence.Result{
+			Chain: b.Chain, Transactions: uint64(len(p.Transactions)), GasUsed: uint64(p.GasUsed), ReceiptsRoot: common.Hash(p.ReceiptsRoot),
+		})
+		sub.Seals = append(sub.Seals, sequence.Seal{Chain: b.Chain, Number: b.Header.Number, BlockHash: p.BlockHash})
+		n.records[parentBlock{b.Chain, p.ParentHash}] = sub
+		n.pool.Latest(b.Chain, b.Header.Number)
+		n.pool.Settled(b.Chain, b.Header.Number)
+	}
+	n.Clock.mined(uint64(s.time))
+	n.pool.Weed(s.time)
+	n.followMessages(s)
+	n.report.addSlot(s)
+	n.feed.SubblockCommitted(slots.Committed{Subblock: sub, Hash: sub.Hash(), At: n.Clock.now(), Results: s.results, Led: true, Blocks: blocks})
+	return nil
+}
+
+type noMetrics struct{}
+
+func (noMetrics) MessageRefused(string, sequence.ChainID, executor.Rule) {}
+func (noMetrics) BundlesPassedOver(string, int)                          {}
+func (noMetrics) PoolBehind(sequence.ChainID)                            {}
+func (noMetrics) RelayerBalance(sequence.ChainID, *big.Int)              {}

@@ -1,0 +1,60 @@
+package network
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
+)
+
+// Snapshot is a moment of all chains.
+type Snapshot struct {
+	chains      []chainSnapshot
+	bundles     []byte
+	undelivered []relay.Log
+	time        uint64
+	pinned      uint64
+}
+
+type chainSnapshot struct {
+	head    common.Hash
+	edits   edits
+	mempool []*types.Transaction
+}
+
+// Snapshot takes one.
+func (n *Network) Snapshot() *Snapshot {
+	s := &Snapshot{bundles: n.pool.Snapshot(), undelivered: slices.Clone(n.undelivered), time: n.Clock.read(), pinned: n.Clock.pinned}
+	for _, c := range n.chains {
+		s.chains = append(s.chains, chainSnapshot{c.Head().Hash(), c.edits.clone(), c.mempool()})
+	}
+	return s
+}
+
+// Revert goes back to a snapshot. Those that were taken after it must not be used any more.
+func (n *Network) Revert(s *Snapshot) error {
+	n.closeSlot()
+	for i, c := range n.chains {
+		if err := c.revert(s.chains[i]); err != nil {
+			return fmt.Errorf("reverting chain %s: %w", c.ID, err)
+		}
+	}
+	n.undelivered = slices.Clone(s.undelivered)
+	n.Clock.set(s.time)
+	n.Clock.pinned = s.pinned
+	return n.pool.Restore(s.bundles)
+}
+
+func (c *Chain) revert(to chainSnapshot) error {
+	c.mu.Lock()
+	c.edits = to.edits.clone()
+	c.mu.Unlock()
+	if err := c.blocks.RevertTo(c.blocks.GetBlockByHash(to.head)); err != nil {
+		return err
+	}
+	c.blocks.SetSafe(c.Head())
+	return c.replaceMempool(to.mempool)
+}

@@ -1,0 +1,102 @@
+package network
+
+import (
+	"slices"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// Work waits in the chains' mempools, and in the bundle pool, which has remote transactions too.
+
+// mempool returns the chain's transactions in the order of their arrival.
+func (c *Chain) mempool() (all []*types.Transaction) {
+	pending, queued := c.node.Backend().TxPool().Content()
+	for _, txs := range pending {
+		all = append(all, txs...)
+	}
+	for _, txs := range queued {
+		all = append(all, txs...)
+	}
+	slices.SortFunc(all, func(a, b *types.Transaction) int { return a.Time().Compare(b.Time()) })
+	return all
+}
+
+func (c *Chain) replaceMempool(txs []*types.Transaction) error {
+	if err := c.SettleMempool(); err != nil { // it takes in the transactions of reverted blocks
+		return err
+	}
+	pool := c.node.Backend().TxPool()
+	pool.Clear()
+	pool.Add(txs, true) // it may refuse one that followed a dropped one
+	return nil
+}
+
+// SettleMempool returns when the mempool has the newest state, and has found out which transactions can run.
+func (c *Chain) SettleMempool() error { return c.node.Backend().TxPool().Sync() }
+
+// HasWork says whether a transaction or a bundle waits that the next slot would try.
+func (n *Network) HasWork() bool {
+	return n.pool.Stats().Pending > 0 || slices.ContainsFunc(n.chains, func(c *Chain) bool {
+		pending, _ := c.node.Backend().TxPool().Stats()
+		return pending > 0
+	})
+}
+
+// remoteTransactions are those of wallets in the bundle pool.
+func (n *Network) remoteTransactions() []*bundlepool.Entry {
+	isBundle := func(e *bundlepool.Entry) bool { return !bundlepool.IsLone(e.Bundle) }
+	return slices.DeleteFunc(slices.Clone(n.pool.Pending(n.pool.Slot())), isBundle)
+}
+
+// advancePool tells the bundle pool the slot. Bundles expire as their senders have asked, but a wallet's transaction waits
+// for as long as it would in a mempool.
+func (n *Network) advancePool(to sequence.Slot) {
+	waiting := n.remoteTransactions()
+	n.pool.Advance(to)
+	for _, e := range waiting {
+		if e.Bundle.Expiry < to {
+			renewed := *e.Bundle
+			renewed.Expiry = to + bundlepool.DefaultConfig().MaxAhead
+			_, _ = n.pool.Add(&renewed) // otherwise its receipt says that it was dropped
+		}
+	}
+}
+
+// Drop removes the chain's waiting transactions that a function chooses, and says whether there were any.
+func (c *Chain) Drop(chosen func(*types.Transaction) bool) (bool, error) {
+	n, txs := c.network, c.mempool()
+	found := slices.ContainsFunc(txs, chosen)
+	for _, e := range n.remoteTransactions() {
+		if e.Bundle.Items[0].Chain != c.ID || !chosen(e.Transactions[0]) {
+			continue
+		}
+		found = true
+		why := &bundlepool.Failure{Chain: c.ID, Reason: "a test has dropped it"}
+		if err := n.pool.Done(e.Hash, bundlepool.Outcome{Kind: bundlepool.Fail, Result: bundlepool.BundleResult{Failed: why}}); err != nil {
+			return false, err
+		}
+	}
+	return found, c.replaceMempool(slices.DeleteFunc(txs, chosen))
+}
+
+// gatewayPool hides mined transactions from the gateway. op-geth has them at once, and a test may have set their nonces back.
+type gatewayPool struct{ *bundlepool.Pool }
+
+func (p gatewayPool) LoneByNonce(chain sequence.ChainID, from common.Address, nonce uint64) *bundlepool.Lone {
+	return unlessMined(p.Pool.LoneByNonce(chain, from, nonce))
+}
+
+func (p gatewayPool) LoneByHash(chain sequence.ChainID, hash common.Hash) *bundlepool.Lone {
+	return unlessMined(p.Pool.LoneByHash(chain, hash))
+}
+
+func unlessMined(l *bundlepool.Lone) *bundlepool.Lone {
+	if l.Live() && l.State != bundlepool.Pending {
+		return nil
+	}
+	return l
+}
