@@ -1,6 +1,7 @@
 // Command devnet runs the whole system on one machine.
 //
 //	devnet up    runs it until it is interrupted
+//	devnet dev   runs rollups for tests, which mine on demand
 //	devnet demo  runs it, shows atomic bundles over two rollups, and reports
 //	devnet drill kills leaders of four operators, and reports what users notice
 //	devnet judge sends valid and invalid messages, and compares with op-supernode

@@ -1,0 +1,99 @@
+package command
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/devtest"
+)
+
+// median returns that of some runs, in milliseconds. Each is prepared outside its time.
+func median(runs int, prepare func() (timed func())) float64 {
+	took := make([]time.Duration, runs)
+	for i := range took {
+		timed := prepare()
+		began := time.Now()
+		timed()
+		took[i] = time.Since(began)
+	}
+	slices.Sort(took)
+	return took[runs/2].Seconds() * 1000
+}
+
+// cpuTime is that of a process so far, on Linux.
+func cpuTime(b *testing.B, cmd *exec.Cmd) (sum time.Duration) {
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", cmd.Process.Pid))
+	require.NotEmpty(b, threads)
+	for _, file := range threads {
+		var ran time.Duration
+		text, _ := os.ReadFile(file)
+		fmt.Sscan(string(text), &ran)
+		sum += ran
+	}
+	return sum
+}
+
+// write is a send and its receipt. anvil mines a moment after it has answered.
+func write(c *devtest.Client, tx devtest.Tx) {
+	hash := c.Send(tx)
+	for c.Receipt(hash) == nil {
+		runtime.Gosched()
+	}
+}
+
+// BenchmarkBesideAnvil measures bin/sharedseq-dev with two chains.
+func BenchmarkBesideAnvil(b *testing.B) {
+	const idle = 10 * time.Second
+	launch := [2]func() (*devtest.Client, *exec.Cmd){
+		func() (*devtest.Client, *exec.Cmd) {
+			cmd := exec.Command(root+"/bin/sharedseq-dev", "--json", "--port=0")
+			return devtest.Dial(b, devtest.Start(b, cmd, devtest.ReadyURL)+"/eth/901"), cmd
+		},
+		func() (*devtest.Client, *exec.Cmd) { return startAnvil(b) },
+	}
+	var nodes [2]*devtest.Client
+	var processes [2]*exec.Cmd
+	fmt.Printf("%-24s %8s %8s %6s\n", "ms, medians", "ours", "anvil", "ratio")
+	row := func(what string, measure func(i int) float64) {
+		ours, theirs := measure(0), measure(1)
+		fmt.Printf("%-24s %8.2f %8.2f %6.1f\n", what, ours, theirs, ours/theirs)
+	}
+	row("until it is ready", func(i int) float64 {
+		return median(5, func() func() { return func() { nodes[i], processes[i] = launch[i]() } })
+	})
+	row("CPU in an idle second", func(i int) float64 {
+		nodes[i].Head()
+		before := cpuTime(b, processes[i])
+		time.Sleep(idle)
+		return 1000 * float64(cpuTime(b, processes[i])-before) / float64(idle)
+	})
+	row("local write", func(i int) float64 {
+		nodes[i].Do("anvil_setCode", devtest.Counter.Address, hexutil.Bytes(devtest.Counter.Code))
+		return median(200, func() func() { return func() { write(nodes[i], countHere) } })
+	})
+	row("revert of five writes", func(i int) float64 {
+		return median(30, func() func() {
+			id := nodes[i].Do("evm_snapshot")
+			for range 5 {
+				write(nodes[i], countHere)
+			}
+			return func() { nodes[i].Do("evm_revert", id) }
+		})
+	})
+	home, there := nodes[0], devtest.Dial(b, strings.TrimSuffix(nodes[0].URL, "901")+"902")
+	home.Do("anvil_reset")
+	deploy(home, 902)
+	deploy(there)
+	fmt.Printf("%-24s %8.2f\n", "remote write", median(100, func() func() { return func() { write(home, countOnB) } }))
+	require.Equal(b, 100, there.Count())
+}

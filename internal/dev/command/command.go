@@ -1,0 +1,166 @@
+// Package command is `devnet dev`: its flags, what it prints, and its subcommand trace.
+package command
+
+import (
+	"context"
+	"crypto/ecdsa"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/urfave/cli/v2"
+
+	"github.com/ethereum-optimism/optimism/op-chain-ops/devkeys"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/anvil"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/dump"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/network"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/abis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
+)
+
+const (
+	usualPort = 7546 // as at `devnet up`
+	users     = 10
+	// relayerIndex is the relayer's among the keys of the well-known mnemonic, as at `devnet up`.
+	relayerIndex = 20
+)
+
+// flags are made anew for each command, as parsing changes them.
+func flags() []cli.Flag {
+	return []cli.Flag{
+		&cli.StringFlag{Name: "chains", Value: "901,902", Usage: fmt.Sprintf("Chain IDs of up to %d rollups, separated by commas.", network.MaxChains)},
+		&cli.StringFlag{Name: "host", Value: "127.0.0.1", Usage: "Address to listen on."},
+		&cli.IntFlag{Name: "port", Value: usualPort, Usage: "Port for all chains, over HTTP and WebSocket; 0 takes a free one."},
+		&cli.BoolFlag{Name: "no-mining", Usage: "Mine only when evm_mine is called."},
+		&cli.Uint64Flag{Name: "block-time", DefaultText: "on demand", Usage: "Mine every so many seconds."},
+		&cli.BoolFlag{Name: "no-relay", Usage: "Do not deliver the messages of plain transactions."},
+		&cli.Uint64Flag{Name: "timestamp", DefaultText: "now", Usage: "Time of the genesis, in Unix seconds."},
+		&cli.StringFlag{Name: "load-state", TakesFile: true, Usage: "File with the result of anvil_dumpState, to start from."},
+		&cli.StringSliceFlag{Name: "abi", DefaultText: "out or artifacts", Usage: "Output folder of forge or Hardhat, whose ABIs decode failures."},
+		&cli.BoolFlag{Name: "json", Usage: "Print the URLs and accounts as one line of JSON."},
+		&cli.BoolFlag{Name: "exit-with-stdin", Usage: "End when the standard input is closed, as by the death of a test."},
+	}
+}
+
+// New makes the command. It prints to its app's writer, and explains failures to another.
+func New(readGenesis func() (*dump.Genesis, error), failures io.Writer) *cli.Command {
+	return &cli.Command{
+		Name: "dev", Usage: "run rollups for tests: they mine on demand, and have anvil's methods", Flags: flags(), OnUsageError: withoutHelp,
+		Subcommands: []*cli.Command{traceCommand()},
+		Action: func(c *cli.Context) error {
+			if err := checkFlags(c); err != nil {
+				return err
+			}
+			g, err := readGenesis()
+			if err != nil {
+				return err
+			}
+			return run(c, g, failures)
+		},
+	}
+}
+
+func withoutHelp(_ *cli.Context, err error, _ bool) error { return err }
+
+func checkFlags(c *cli.Context) error {
+	switch {
+	case c.NArg() > 0:
+		return fmt.Errorf("%q is not a flag: expected flags, or the command trace", c.Args().First())
+	case c.Bool("no-mining") && c.IsSet("block-time"):
+		return errors.New("--no-mining and --block-time exclude each other: expected one of them")
+	case c.IsSet("block-time") && c.Uint64("block-time") == 0:
+		return errors.New("--block-time: 0: expected at least 1 second; leave it out to mine on demand")
+	}
+	if _, err := abis.Read(c.StringSlice("abi")...); err != nil {
+		return fmt.Errorf("--abi: %w", err)
+	}
+	return nil
+}
+
+func run(c *cli.Context, g *dump.Genesis, failures io.Writer) (err error) {
+	ids, err := input.ParseNumbers(c.String("chains"))
+	if err != nil {
+		return fmt.Errorf("--chains: %w: expected chain IDs, separated by commas", err)
+	}
+	keys, relayer, err := devKeys()
+	if err != nil {
+		return err
+	}
+	rollups, err := network.Start(network.Config{
+		Chains: ids, Accounts: g.Accounts, Timestamp: c.Uint64("timestamp"), Relayer: relayer, NoRelay: c.Bool("no-relay"), Now: time.Now,
+	})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, rollups.Close()) }()
+	known := &abiFolders{dirs: c.StringSlice("abi")}
+	served := anvil.New(anvil.Config{Network: rollups, Keys: keys, ABIs: known.current, Console: c.App.Writer, Failures: failures})
+	defer served.Close()
+	if c.IsSet("load-state") {
+		if err := loadState(served, c.String("load-state")); err != nil {
+			return fmt.Errorf("--load-state: %w", err)
+		}
+	}
+	if c.Bool("no-mining") || c.IsSet("block-time") {
+		served.MineEvery(c.Uint64("block-time"))
+	}
+	listener, err := net.Listen("tcp", net.JoinHostPort(c.String("host"), strconv.Itoa(c.Int("port"))))
+	if err != nil {
+		return fmt.Errorf("%w: choose another --port, or 0 for a free one", err)
+	}
+	newEndpoints(listener.Addr(), ids, keys, g).print(c.App.Writer, c.Bool("json"))
+	return serve(c, listener, served)
+}
+
+func loadState(served *anvil.Node, path string) error {
+	data, err := input.File(path, dump.MaxSize)
+	if err != nil {
+		return err
+	}
+	return served.StartFrom(data)
+}
+
+// devKeys returns those of the mnemonic that anvil and Hardhat use.
+func devKeys() (unlocked []*ecdsa.PrivateKey, relayer *ecdsa.PrivateKey, _ error) {
+	mnemonic, err := devkeys.NewMnemonicDevKeys(devkeys.TestMnemonic)
+	if err != nil {
+		return nil, nil, err
+	}
+	derived := func(index int) (*ecdsa.PrivateKey, error) {
+		key, err := mnemonic.Secret(devkeys.UserKey(index))
+		if err != nil {
+			return nil, err
+		}
+		return crypto.ToECDSA(crypto.FromECDSA(key)) // without cgo, go-ethereum signs only on its own curve object
+	}
+	for i := range users {
+		key, err := derived(i)
+		if err != nil {
+			return nil, nil, err
+		}
+		unlocked = append(unlocked, key)
+	}
+	relayer, err = derived(relayerIndex)
+	return unlocked, relayer, err
+}
+
+func serve(c *cli.Context, listener net.Listener, handler http.Handler) error {
+	server := &http.Server{Handler: handler}
+	defer context.AfterFunc(c.Context, func() { server.Close() })()
+	if c.Bool("exit-with-stdin") {
+		go func() {
+			_, _ = io.Copy(io.Discard, c.App.Reader) // any end will do
+			server.Close()
+		}()
+	}
+	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,236 @@
+package command
+
+import (
+	"fmt"
+	mrand "math/rand/v2"
+	"os"
+	"os/exec"
+	"runtime"
+	"sync"
+	"testing"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core/vm/program"
+	"github.com/ethereum/go-ethereum/params"
+	gethrpc "github.com/ethereum/go-ethereum/rpc"
+	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/devtest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/calltree"
+)
+
+var installFoundry = sync.OnceValues(func() ([]byte, error) {
+	cmd := exec.Command("ops/scripts/npm.sh", "packages/gateway-e2e")
+	cmd.Dir = root
+	return cmd.CombinedOutput()
+})
+
+func foundryTool(t testing.TB, name string, args ...string) *exec.Cmd {
+	out, err := installFoundry()
+	require.NoError(t, err, "%s", out)
+	path := fmt.Sprintf("%s/packages/gateway-e2e/node_modules/@foundry-rs/%s-%s-%s/bin/%[2]s", root, name, runtime.GOOS, runtime.GOARCH)
+	require.NoError(t, os.Chmod(path, 0o755))
+	cmd := exec.Command(path, args...)
+	cmd.Env = append(os.Environ(), "HOME="+t.TempDir(), "FOUNDRY_OFFLINE=true")
+	if name == "cast" {
+		cmd.Env = append(cmd.Env, "FOUNDRY_NETWORK=optimism")
+	}
+	return cmd
+}
+
+func startAnvil(t testing.TB, args ...string) (*devtest.Client, *exec.Cmd) {
+	cmd := foundryTool(t, "anvil", append(args, "--port=0", "--chain-id=901")...)
+	return devtest.Dial(t, "http://"+devtest.Start(t, cmd, `Listening on (\S+)`)), cmd
+}
+
+// Stage: all
+func TestCastLeadsToTheTrace(t *testing.T) {
+	r := deployed(t)
+	cast := func(args ...string) string {
+		out, _ := foundryTool(t, "cast", append(args, "-r", r.a.URL)...).CombinedOutput()
+		return string(out)
+	}
+	const hint = "See all chains with: sharedseq-dev trace"
+	require.Contains(t, cast("call", "--trace", devtest.Forward.Address.Hex(), fmt.Sprint(countOnB["data"])), hint)
+	require.Contains(t, cast("run", "--quick", r.a.Send(countOnB).Hex()), hint)
+	require.Contains(t, cast("run", r.a.Send(through(devtest.Forward, devtest.Burn.On(902), nil)).Hex()), hint, "an abort")
+	require.Contains(t, cast("run", r.a.Send(through(devtest.Forward, devtest.Fail.On(902), calltree.ErrorData("too little"))).Hex()), "[Revert] too little")
+}
+
+// pair gives the same calls to us and to anvil. It steers around the differences that docs/dev.md lists, and around no others.
+type pair struct {
+	*testing.T
+	*mrand.Rand
+	ours, theirs *devtest.Client
+	users        []common.Address // the first two are unlocked
+	snapshots    []any
+	time         uint64
+}
+
+// both returns the answer, which is an error's code and data, or else the result as far as T has its fields.
+func both[T any](p *pair, method string, args ...any) (result T, refused bool) {
+	p.Helper()
+	ask := func(c *devtest.Client) (result T, failure []any) {
+		if err := c.Call(&result, method, args...); err != nil {
+			var answer *gethrpc.JsonError
+			require.ErrorAs(p, err, &answer)
+			failure = []any{answer.Code, answer.Data}
+		}
+		return result, failure
+	}
+	want, expected := ask(p.theirs)
+	result, failure := ask(p.ours)
+	require.Equal(p, expected, failure, "%s %v", method, args)
+	require.Equal(p, want, result, "%s %v", method, args)
+	return result, failure != nil
+}
+
+func (p *pair) do(method string, args ...any) any {
+	p.Helper()
+	result, _ := both[any](p, method, args...)
+	return result
+}
+
+func oneOf[T any](p *pair, choices ...T) T { return choices[p.IntN(len(choices))] }
+
+func (p *pair) under(name string) string { return oneOf(p, "anvil_", "hardhat_") + name }
+
+// prepareBlock chooses the time and base fee.
+func (p *pair) prepareBlock() {
+	p.time += oneOf[uint64](p, 1, 12, week)
+	p.do(oneOf(p, "evm_", "anvil_")+"setNextBlockTimestamp", p.time)
+	p.do(p.under("setNextBlockBaseFeePerGas"), oneOf[hexutil.Uint64](p, 0, 7, params.GWei, 3*params.GWei))
+}
+
+func (p *pair) transaction() devtest.Tx {
+	callee := oneOf(p, devtest.Counter.Address, devtest.Fail.Address, oneOf(p, p.users...))
+	data := oneOf(p, nil, calltree.ErrorData("no"), []byte{1, 2, 3, 4})
+	creation := devtest.Tx{"data": hexutil.Bytes(program.New().ReturnViaCodeCopy(devtest.Counter.Code).Bytes())}
+	return oneOf(p, devtest.Call(callee, data), through(devtest.Forward, callee, data), through(devtest.Catch, callee, data), through(devtest.Late, callee, data), creation)
+}
+
+// outcome is a receipt without what the deposit at the start of each block changes.
+type outcome struct {
+	Status, GasUsed, EffectiveGasPrice, BlockNumber, From, To, ContractAddress, Type any
+	Logs                                                                             []struct{ Address, Topics, Data, LogIndex any }
+}
+
+func (p *pair) send() {
+	p.prepareBlock()
+	tx := p.transaction().With("from", oneOf(p, p.users...)).With("gas", "0x80000").With("value", oneOf(p, "0x0", "0x0", "0x5", "0xffffffffffffffffffffffff"))
+	tx = oneOf(p, tx.With("gasPrice", "0x77359400"), tx.With("maxFeePerGas", "0xffffffff").With("maxPriorityFeePerGas", "0x9"), tx.With("maxFeePerGas", "0xffffffff"))
+	if _, refused := both[outcome](p, "eth_sendTransactionSync", tx); refused {
+		p.do("evm_mine") // a revert treats a chosen time differently
+	}
+}
+
+// sendByHand mines several transactions in one block, by their tips.
+func (p *pair) sendByHand() {
+	p.do("evm_setAutomine", false)
+	p.prepareBlock()
+	var hashes []any
+	for i, tip := range p.Perm(2) {
+		tx := p.transaction().With("from", p.users[i]).With("gas", "0x80000").With("gasPrice", hexutil.Uint64(4*params.GWei+tip))
+		hashes = append(hashes, p.do("eth_sendRawTransaction", p.do("eth_signTransaction", tx)))
+		p.do("eth_getTransactionCount", p.users[i], "pending")
+	}
+	if p.IntN(2) == 0 {
+		p.do(p.under("dropTransaction"), hashes[0])
+	}
+	p.do(p.under("getAutomine"))
+	p.do("evm_mine")
+	for _, hash := range hashes {
+		both[*outcome](p, "eth_getTransactionReceipt", hash)
+	}
+	p.do("evm_setAutomine", true)
+}
+
+func (p *pair) set() {
+	user, stranger := oneOf(p, p.users...), oneOf(p, p.users[2:]...)
+	oneOf(p,
+		func() { p.do(p.under("setBalance"), user, hexutil.Uint64(params.Ether+p.Uint64N(1000))) },
+		func() { p.do(p.under("setBalance"), stranger, "0x0") },
+		func() { p.do(p.under("setNonce"), user, hexutil.Uint64(p.Uint64N(1<<30))) },
+		func() {
+			p.do(p.under("setCode"), stranger, oneOf[hexutil.Bytes](p, nil, devtest.Counter.Code, devtest.Fail.Code))
+		},
+		func() { p.do(p.under("setStorageAt"), devtest.Counter.Address, "0x0", word(p.Uint64N(3))) },
+		func() { p.do(p.under("setStorageAt"), devtest.Late.Address, "0x0", word(p.time+100)) },
+		func() { p.do(p.under("impersonateAccount"), stranger) },
+		func() { p.do(p.under(oneOf(p, "impersonateAccount", "stopImpersonatingAccount")), stranger) },
+	)()
+}
+
+func (p *pair) mine() {
+	p.prepareBlock()
+	p.do("anvil_setBlockTimestampInterval", 1+p.IntN(100))
+	p.do(p.under("mine"), hexutil.Uint64(1+p.IntN(3)))
+	p.do("anvil_removeBlockTimestampInterval")
+}
+
+// jump lets time pass as well, so the blocks differ, and are taken back.
+func (p *pair) jump() {
+	id, seconds := p.do("evm_snapshot"), week*(1+p.Uint64N(9))
+	for _, c := range []*devtest.Client{p.ours, p.theirs} {
+		c.Do("evm_setTime", p.time)
+		c.Do("evm_increaseTime", seconds)
+		c.Do("evm_mine")
+		require.Equal(p, seconds/week, (c.Head().Time-p.time)/week)
+	}
+	p.do("evm_revert", id)
+}
+
+func (p *pair) snapshot() { p.snapshots = append(p.snapshots, p.do("evm_snapshot")) }
+
+func (p *pair) revert() {
+	if len(p.snapshots) == 0 {
+		return
+	}
+	i := p.IntN(len(p.snapshots))
+	p.do("evm_revert", p.snapshots[i])
+	p.do("evm_revert", p.snapshots[i])
+	p.snapshots = p.snapshots[:i]
+}
+
+func (p *pair) sign() {
+	user := oneOf(p, p.users...)
+	p.do("eth_sign", user, word(p.Uint64()))
+	p.do("personal_sign", word(p.Uint64()), user)
+	p.do("eth_signTypedData_v4", user, fmt.Sprintf(`{"primaryType":"Loan","domain":{"name":"é","chainId":901},"message":{"wei":"%d","to":["%s"]},
+		"types":{"EIP712Domain":[{"name":"name","type":"string"},{"name":"chainId","type":"uint256"}],
+		"Loan":[{"name":"wei","type":"uint256"},{"name":"to","type":"address[]"}]}}`, p.Uint64(), user))
+}
+
+func (p *pair) read() {
+	head, _ := both[struct{ Number, Timestamp hexutil.Uint64 }](p, "eth_getBlockByNumber", "latest", false)
+	p.time = uint64(head.Timestamp)
+	account := oneOf(p, append(p.users, devtest.Counter.Address)...)
+	for _, method := range []string{"eth_getBalance", "eth_getCode", "eth_getTransactionCount"} {
+		p.do(method, account, "latest")
+	}
+	p.do("eth_getStorageAt", account, "0x0", "latest")
+	p.do("eth_call", p.transaction(), "latest")
+}
+
+// Stage: all
+func TestSameAnswersAsAnvil(t *testing.T) {
+	for seed := range uint64(8) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			r := start(t, "--chains=901", "--timestamp=2000000000")
+			p := &pair{T: t, Rand: mrand.New(mrand.NewPCG(seed, 0)), ours: r.a}
+			p.theirs, _ = startAnvil(t, "--timestamp=2000000000")
+			p.users = []common.Address{r.Accounts[0].Address, r.Accounts[1].Address, {0xa1}, {0xa2}}
+			p.do("eth_accounts")
+			for _, c := range devtest.Contracts {
+				p.do("anvil_setCode", c.Address, hexutil.Bytes(c.Code))
+			}
+			p.snapshot()
+			for range 250 {
+				r.failures.take()
+				p.read()
+				oneOf(p, p.send, p.send, p.send, p.sendByHand, p.set, p.set, p.set, p.mine, p.jump, p.snapshot, p.revert, p.sign)()
+			}
+		})
+	}
+}

@@ -1,0 +1,11 @@
+// Package dev has the network that app developers test on: rollups that mine on demand, without L1. No program of an operator
+// may import it. The code is in the packages below it:
+//
+//   - network: the product's gateway, pool, builder and op-geth, with slots, time and snapshots under a test's control.
+//   - anvil: its JSON-RPC server, with anvil's methods and the explanations of failures.
+//   - alloc: the contracts that development chains start with.
+//   - dump: state files.
+//   - command: `devnet dev`.
+//   - devtest: contracts and a client for the tests of all this.
+//   - cmd: that command as a program of its own, and the tool that packs its genesis.
+package dev
