@@ -1,15 +1,16 @@
 #!/usr/bin/env bash
-# Makes what is released, in build/dist: for each architecture an archive and a Debian package, and their SHA-256 sums.
-# The programs are static. Machines with the same Go and the same C tools, which TOOLS lists, make the same bytes.
+# Makes what is released, in build/dist: for each architecture an archive, a Debian package and npm packages, and their SHA-256 sums.
+# The programs are static. Machines with the same Go, C tools and npm, which TOOLS lists, make the same bytes.
 #
 #   dist.sh [amd64] [arm64]     default: both
 #
-# FORMATS=deb leaves the archives out. CGO_ENABLED=0 needs no C compiler, and makes slower programs.
+# FORMATS=deb leaves the archives and the npm packages out. CGO_ENABLED=0 needs no C compiler, and makes slower programs.
 set -euo pipefail
 go=${GO:-go}
 command -v dpkg-deb >/dev/null || { echo "dist: dpkg-deb is not in PATH: install dpkg" >&2; exit 1; }
 read -r version _ epoch <<<"$(ops/scripts/version.sh)"
 debian=$(ops/scripts/version.sh debian)
+formats=${FORMATS:-archive deb npm}
 cgo=${CGO_ENABLED:-1}
 . ops/install/goenv.sh
 [ $# -gt 0 ] || set -- amd64 arm64
@@ -52,7 +53,7 @@ for arch in "$@"; do
   cp -r "$work/licences" "$tree/licences"
   cp -r ops/install/install.sh ops/install/files "$tree/"
   install -D ops/install/debian/postinst "$tree/debian/postinst"
-  [[ ${FORMATS:-archive deb} != *archive* ]] || tar --sort=name --format=ustar --owner=0 --group=0 --numeric-owner --mode=go=rX,u+rw --mtime="@$SOURCE_DATE_EPOCH" \
+  [[ $formats != *archive* ]] || tar --sort=name --format=ustar --owner=0 --group=0 --numeric-owner --mode=go=rX,u+rw --mtime="@$SOURCE_DATE_EPOCH" \
     -C "$work" -c "$name" | gzip -6n >"$out/$name.tar.gz"
 
   root=$work/debian-$arch
@@ -66,6 +67,10 @@ for arch in "$@"; do
   # One thread: several would compress to other bytes.
   dpkg-deb --root-owner-group --threads-max=1 -Zzstd -z9 --build "$root" "$out/op-shared-sequencer_${debian}_$arch.deb" >/dev/null
 done
+if [[ $formats == *npm* ]]; then
+  echo "npm $(npm --version) on Node $(node --version)" >>"$out/TOOLS"
+  CGO_ENABLED=$cgo ops/install/npm.sh build/contracts "$out" "${@/#/linux/}" "${@/#/darwin/}"
+fi
 (cd "$out" && sha256sum -- *.* >SHA256SUMS)
 rm -rf "$work"
 ls -l "$out" >&2

@@ -1,5 +1,7 @@
 #!/usr/bin/env bash
 # Writes the licences of the programs, and of all modules that are linked into them, to a directory.
+#
+#   licences.sh <directory> [package of one program, as GOOS and GOARCH build it]
 set -euo pipefail
 out=${1:?licences.sh: expected a directory}
 go=${GO:-go}
@@ -10,11 +12,15 @@ cat >>"$out/copyright" <<'END'
 op-geth is a modified go-ethereum, under the GNU General Public License in COPYING, and its library under the GNU Lesser
 General Public License in COPYING.LESSER. THIRD-PARTY has the licences of the other modules.
 
-Released programs contain the GNU C Library, under the GNU Lesser General Public License.
+Released programs for Linux contain the GNU C Library, under the GNU Lesser General Public License.
 END
 cp build/upstream/op-geth/COPYING build/upstream/op-geth/COPYING.LESSER "$out/"
-export CGO_ENABLED=1 GOOS=linux GOARCH=amd64
-programs=(./op-node/cmd ./op-shared-sequencer/cmd ./op-e2e/cmd/devnet github.com/ethereum/go-ethereum/cmd/geth)
+if [ $# -gt 1 ]; then
+  programs=("$2")
+else
+  export CGO_ENABLED=1 GOOS=linux GOARCH=amd64
+  programs=(./op-node/cmd ./op-shared-sequencer/cmd ./op-e2e/cmd/devnet github.com/ethereum/go-ethereum/cmd/geth)
+fi
 "$go" list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}} {{.Dir}}{{end}}{{end}}' "${programs[@]}" | LC_ALL=C sort -u -k1,1 | while read -r module dir; do
   find "$dir" -maxdepth 1 -type f \( -iname 'licen[cs]e*' -o -iname 'copying*' -o -iname 'notice*' \) | LC_ALL=C sort |
     while read -r file; do
