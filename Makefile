@@ -20,7 +20,7 @@ endif
 LDFLAGS = $(shell ops/scripts/version.sh ldflags)
 PROGRESS := ops/scripts/progress.sh
 # Compilers are short-lived, and by default spend a quarter of their time collecting garbage.
-COMPILER = GOGC=400 GOMEMLIMIT=2GiB $(PROGRESS) "compiling $(if $(filter devnet-packages,$@),Go,$@), which takes minutes the first time" $(GO)
+COMPILER = GOGC=400 GOMEMLIMIT=2GiB $(PROGRESS) "compiling $(if $(filter %-packages,$@),Go,$@), which takes minutes the first time" $(GO)
 COMPILE = $(COMPILER) build -v -ldflags "$(LDFLAGS)" -o $@
 
 .PHONY: help
@@ -45,8 +45,13 @@ tidy: ## go mod tidy, with op-geth in go-ethereum's place
 contracts: ## compile upstream's contracts and ours to build/contracts
 	@GOWORK=off $(PROGRESS) "contracts: downloading compilers and sources, and compiling" $(GO) run ./packages/contracts-bedrock/cmd/build -out build/contracts
 
+.PHONY: dev-contracts
+dev-contracts: # only those of the network for tests; they are copied from build/contracts if that is current
+	@GOWORK=off $(PROGRESS) "contracts: downloading compilers and sources, and compiling" $(GO) run ./packages/contracts-bedrock/cmd/build -out build/contracts -dev build/dev-contracts
+
 # solc keeps one core busy for minutes, so Go compiles beside it. Programs that carry the contracts are linked afterwards.
-BESIDE_CONTRACTS = $(MAKE) --no-print-directory $(if $(findstring jobserver,$(MAKEFLAGS)),,-j 2) contracts
+SIDE_BY_SIDE = $(MAKE) --no-print-directory $(if $(findstring jobserver,$(MAKEFLAGS)),,-j 2)
+BESIDE_CONTRACTS = $(SIDE_BY_SIDE) contracts
 .PHONY: contracts-and-go devnet-packages
 contracts-and-go:
 	+@$(BESIDE_CONTRACTS) devnet-packages
@@ -68,6 +73,16 @@ bin/op-shared-sequencer: upstream # likewise, with the contracts that its comman
 	@carried=$$(GOWORK=off $(GO) run ./op-e2e/genesis/carry build/contracts build/carried/cli); \
 	$(COMPILE) $$carried ./op-shared-sequencer/cmd
 
+.PHONY: dev dev-packages bin/sharedseq-dev
+dev: ## run two rollups that mine on demand, for testing apps (ARGS="--help" for options)
+	+@$(SIDE_BY_SIDE) bin/sharedseq-dev
+	bin/sharedseq-dev $(ARGS)
+dev-packages: upstream
+	@$(COMPILER) list -v -export ./internal/dev/cmd/... >/dev/null
+bin/sharedseq-dev: dev-contracts dev-packages # with its genesis state, so that it needs no files
+	@genesis=$$($(GO) run ./internal/dev/cmd/pack build/dev-contracts/forge-artifacts build/dev-genesis); \
+	$(COMPILE) $$genesis ./internal/dev/cmd/sharedseq-dev
+
 PREFIX ?= /usr/local
 
 .PHONY: install
@@ -79,8 +94,14 @@ install: build ## install the programs in PREFIX=/usr/local, as root also system
 RELEASE_GO ?= $(shell printf '%s\n' go1.26.10 $(firstword $(shell $(GO) env GOVERSION)) | sort -V | tail -1)
 
 .PHONY: dist
-dist: upstream contracts ## make build/dist: archives and Debian packages for amd64 and arm64, with their sums (ARCH=amd64)
+dist: upstream contracts ## make build/dist: archives, Debian packages and npm packages for amd64 and arm64, with their sums (ARCH=amd64)
 	@GOTOOLCHAIN=$(RELEASE_GO) ops/install/dist.sh $(ARCH)
+
+.PHONY: dist-npm
+dist-npm: ## make only the npm packages, in build/npm: the SDK, and the network for tests for this machine (PLATFORMS="linux/amd64 darwin/arm64")
+	+@$(SIDE_BY_SIDE) dev-contracts dev-packages
+	@rm -rf build/npm
+	@ops/install/npm.sh build/dev-contracts build/npm $(PLATFORMS)
 
 .PHONY: dist-check
 dist-check: upstream contracts ## make it twice, the second time in another folder, and compare (ARCH=amd64)
@@ -120,7 +141,7 @@ test-all: bin/testrun ## also packages, containers, browsers, earlier releases a
 bin/testrun: upstream
 	@$(GO) build -o $@ ./ops/testrun
 
-STAGES := $(addprefix test-,contracts unit alerts op-geth sdk gateway apps clients system statuspage site compose install)
+STAGES := $(addprefix test-,contracts unit alerts op-geth sdk dev gateway apps clients system statuspage site compose install)
 .PHONY: $(STAGES) test-mixed test-mutations test-reth test-upstream fuzz-smoke
 $(STAGES): test-%: bin/testrun
 	@bin/testrun $(ARGS) $*
@@ -129,6 +150,7 @@ test-unit: ## unit tests in full, the concurrent ones also with the race detecto
 test-alerts: ## test the alerts with promtool
 test-op-geth: ## our tests of the patched op-geth, and upstream's of tries and pathdb
 test-sdk: ## tests of the TypeScript SDK, with a real devnet
+test-dev: ## Hardhat and Vitest suites outside of the checkout, on the network for tests from its npm packages
 test-gateway: ## cast, forge, ethers, viem in Chromium, a Safe and an EntryPoint call another rollup
 test-apps: ## Alto, Uniswap's V4Quoter, wagmi, Ponder and Subsquid use another rollup, and a developer debugs
 test-clients: ## Go and TypeScript programs outside of the checkout, also of earlier releases, install and send bundles
@@ -158,7 +180,7 @@ site: ## build the manual as a website in build/site (SITE_BASE=/path/ to host i
 	@ops/scripts/site.sh
 site-serve: site ## build it, and serve it on this machine
 	@node packages/site/dist/main.js serve
-test-examples: contracts bin/devnet ## only that part of test-clients which follows the README's example, the tutorial and the guide to synchronous calls
+test-examples: contracts bin/devnet bin/sharedseq-dev ## only that part of test-clients which follows the README's example, the tutorial and the guide to synchronous calls
 	@ops/clients/test.sh examples
 
 # A devnet in containers. Only the settings that are given are passed on: the others are those of the devnet that is there,
@@ -262,6 +284,10 @@ bench-latency: contracts bin/devnet ## what users of four operators wait for, fr
 .PHONY: bench-abuse
 bench-abuse: contracts bin/devnet ## what new and returning users wait for beside the junk of 200 strangers: build/reports/abuse.json
 	bin/devnet abuse $(ARGS)
+
+.PHONY: bench-dev
+bench-dev: bin/sharedseq-dev ## the network for tests beside anvil: start, idle CPU, writes and reverts
+	$(GO) test -run '^$$' -bench BesideAnvil -benchtime 1x ./internal/dev/command
 
 .PHONY: bench-disk
 bench-disk: contracts bin/devnet ## growth of each store once pruning has begun, and of an idle operator's log

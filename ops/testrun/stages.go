@@ -26,11 +26,12 @@ func stages(tests []test) []stage {
 // shortStages need only Go and Node, and link each test program once.
 func shortStages(s suites) []stage {
 	all := []stage{
-		{name: "build/contracts", command: "make -s contracts"},
+		{name: "build/contracts", command: "make -s contracts dev-contracts"},
 		{name: "build/go", lane: building, command: "go list -export ./... >/dev/null"},
 		{name: "build/system", lane: building, command: "go test -c -vet=off '-ldflags=-s -w' -o build/test/system.test ./op-e2e/system"},
 		{name: "build/programs", lane: building, command: "ops/scripts/programs.sh devnet op-geth stock-op-geth op-node op-shared-sequencer op-batcher stock-op-node stock-op-challenger stock-cannon stock-op-proposer"},
 		{name: "build/devnet", lane: building, needs: "build/contracts", after: "build/go", command: "make -s -o upstream bin/devnet"},
+		{name: "build/dev", lane: building, needs: "build/contracts", after: "build/go", command: "make -s -o upstream -o dev-contracts bin/sharedseq-dev"},
 		{name: "build/race", lane: building, command: withRace("go list -export -test ") + imports(s.core) + " >/dev/null"},
 
 		{name: "lint", lane: idle, after: "build/go", command: "GOMEMLIMIT=6GiB ops/scripts/lint.sh"},
@@ -42,6 +43,7 @@ func shortStages(s suites) []stage {
 		{name: "unit/plain", needs: "build/contracts", after: "build/programs", command: allBut(goTest(), s.plain, s.extra)},
 		{name: "unit/race", needs: "build/contracts", after: "build/race", command: allBut(withRace(goTest()), s.core, s.sequential, s.extra)},
 		{name: "sdk", needs: "build/devnet", after: "types", command: "ops/scripts/sdk.sh"},
+		{name: "dev", needs: "build/dev", after: "types", command: "ops/scripts/dev.sh"},
 	}
 	for _, t := range s.system {
 		if !t.extra {
@@ -94,7 +96,7 @@ func extraStages(s suites) []stage {
 	}
 	raceTest := withRace(goTest()) + "-p 1 "
 	return append(all, []stage{
-		{name: "clients", needs: "build/clients build/devnet tools", after: "gateway", command: "ops/clients/test.sh run"},
+		{name: "clients", needs: "build/clients build/devnet build/dev tools", after: "gateway", command: "ops/clients/test.sh run"},
 		{name: "clients/released", needs: "build/devnet", after: "sdk site clients", command: "ops/clients/released.sh"},
 		{name: "clients/documented", wide: true, needs: "build/devnet build/programs/others", after: "sdk site clients clients/released", command: "ops/clients/documented.sh"},
 		{name: "unit/race/others", needs: "build/contracts build/race/others", after: "build/programs", command: allBut(withRace(goTest()), s.concurrent, s.sequentialOthers, s.extra)},
@@ -185,7 +187,7 @@ func e2eStage(tests []test, suffix string) stage {
 	return s
 }
 
-// demoStage runs the README's first command, on the predeploys of real chains. It fails if a step of the demo does.
+// demoStage runs the README's demo, on the predeploys of real chains. It fails if a step of the demo does.
 func demoStage(operators int) stage {
 	s := stage{
 		name: fmt.Sprint("demo/", operators), wide: operators > 1, needs: "build/contracts", after: "build/go",
