@@ -25,6 +25,8 @@ const otherPages = [
   'docs/install.md', // an installed set: ops/install/test.sh
   'docs/operations.md', // the same in earlier releases
   'docs/certificates.md', // a set that hands over, and a verifier on L1: apps.ts
+  'docs/testing-apps.md', // the network for tests: ops/scripts/dev.sh
+  'docs/dev.md', // the same network
   'docs/testing.md', // the harness of the system tests
 ]
 
