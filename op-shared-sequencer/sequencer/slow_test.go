@@ -155,6 +155,30 @@ func TestSlowChainIsAsFastAsItsClient(t *testing.T) {
 	})
 }
 
+// A client turns slow while its block has agreed bundles, so that block is made again. That must not take a call for each.
+func TestSlowChainFinishesItsBlockInFewCalls(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		const call = 1200 * time.Millisecond
+		a := w.a()
+		w.cfg.Subblocks = 5
+		a.rollup.BlockTime = 2
+		w.b().rollup.BlockTime = 2
+		w.start()
+		w.run(6200 * time.Millisecond)
+		var last []byte
+		for nonce := range uint64(20) {
+			last = enginefake.Tx(accounts[1], a.id, nonce, enginefake.Log("bundled"))
+			w.bundle(w.now()+200, item(a, last))
+		}
+		w.run(700 * time.Millisecond)
+		require.Zero(t, a.includes(last))
+		a.suffer(answersAfter(call))
+		w.run(14 * call)
+		require.True(t, w.aside(a))
+		require.NotZero(t, a.includes(last))
+	})
+}
+
 func TestSlowChainReturnsLaterAfterRelapse(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.start()

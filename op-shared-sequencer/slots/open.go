@@ -3,6 +3,7 @@ package slots
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 
@@ -106,23 +107,40 @@ func (sl *Slot) bring(ctx context.Context, b *block) error {
 			return err
 		}
 	}
-	for ; b.held < sl.Next(); b.held++ {
-		if err := sl.rerun(ctx, b, sl.agreed[b.held]); err != nil {
-			b.drop()
-			return err
-		}
+	if b.held >= sl.Next() {
+		return nil
 	}
+	if err := sl.rerun(ctx, b, sl.agreed[b.held:]); err != nil {
+		b.drop()
+		return err
+	}
+	b.held = sl.Next()
 	return nil
 }
 
-// rerun executes an agreed subblock's part of a chain, without judging it again. That
-// the results are the agreed ones is a check of this operator's own engine.
-func (sl *Slot) rerun(ctx context.Context, b *block, sub *sequence.Subblock) error {
-	for i := range sub.Steps {
-		if sub.Steps[i].Chain != b.ID {
-			continue
+// joinSteps returns a chain's transactions in as few steps as it takes to run them. Only a step's first can have a rebate.
+func joinSteps(chain sequence.ChainID, subblocks []*sequence.Subblock) (joined []sequence.Step) {
+	for _, sub := range subblocks {
+		for _, st := range sub.Steps {
+			switch {
+			case st.Chain != chain:
+			case len(joined) == 0 || st.Rebate() > 0:
+				st.Transactions = slices.Clone(st.Transactions)
+				joined = append(joined, st)
+			default:
+				last := &joined[len(joined)-1]
+				last.Transactions = append(last.Transactions, st.Transactions...)
+			}
 		}
-		res, err := b.execute(ctx, &sub.Steps[i])
+	}
+	return joined
+}
+
+// rerun executes a chain's part of agreed subblocks, without judging it again. That the result is the agreed one is a check of
+// this operator's own engine. It makes few calls, since a slow client is the usual reason for it.
+func (sl *Slot) rerun(ctx context.Context, b *block, subblocks []*sequence.Subblock) error {
+	for _, st := range joinSteps(b.ID, subblocks) {
+		res, err := b.execute(ctx, &st)
 		if err != nil {
 			return err
 		}
@@ -131,6 +149,7 @@ func (sl *Slot) rerun(ctx context.Context, b *block, sub *sequence.Subblock) err
 		}
 		sl.record(res)
 	}
+	sub := subblocks[len(subblocks)-1]
 	if seal, ok := sub.Seal(b.ID); ok && !seal.Deferred() {
 		return nil // the result is of the sealed block, whose hash is compared
 	}
