@@ -21,7 +21,7 @@ func TestBadArguments(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, nil, 0o644))
 	const someone = "0x00000000000000000000000000000000000000aa"
 	for args, want := range map[string]string{
-		"":                                      "expected up, fund, reorg, demo, drill, judge, chaos, soak, latency, abuse, bench, compose, l1, genesis, batcher or bundle",
+		"":                                      "expected up, fund, reorg, demo, drill, dev, judge, chaos, soak, latency, abuse, bench, compose, l1, genesis, batcher or bundle",
 		"sideways":                              `"sideways" is not a command`,
 		"up now":                                `"now" is not a flag`,
 		"demo now":                              `"now" is not a flag`,
