@@ -495,16 +495,27 @@ func TestSessionFillGas(t *testing.T) {
 	require.Len(t, fill(t, s, miner.FillOptions{}), 100-len(txs))
 }
 
+// Fills use the gas up to the operator's ceiling, which counts over the whole block. Another leader's transactions may exceed it.
 func TestSessionFillEffectiveGasCeiling(t *testing.T) {
 	t.Parallel()
-	n := startWithPool(t, opNodeOptions{eth: func(c *ethconfig.Config) { c.Miner.EffectiveGasCeil = 2_000_000 }})
+	const ceiling = uint64(2_000_000)
+	n := startWithPool(t, opNodeOptions{eth: func(c *ethconfig.Config) { c.Miner.EffectiveGasCeil = ceiling }})
 	s := openHead(t, n)
-	fill(t, s, miner.FillOptions{})
-	status, err := s.Status()
-	require.NoError(t, err)
-	require.LessOrEqual(t, status.GasUsed, uint64(2_000_000))
+	gasUsed := func() uint64 {
+		status, err := s.Status()
+		require.NoError(t, err)
+		return status.GasUsed
+	}
+	require.NotEmpty(t, fill(t, s, miner.FillOptions{MaxGas: ceiling / 2}))
+	rest := fill(t, s, miner.FillOptions{})
+	require.NotEmpty(t, rest)
+	require.LessOrEqual(t, gasUsed(), ceiling)
+	require.Greater(t, gasUsed()+rest[0].Gas(), ceiling, "one more transaction would have fitted")
 	require.Empty(t, fill(t, s, miner.FillOptions{}))
-	run(t, s, opTransfer(70, 0, opRecipient(70)), opTokenTx(71, 0, opRecipient(1), 1), opCall(72, 0, opBurn, 2_000_000, nil))
+
+	run(t, s, opTokenTx(70, 0, opRecipient(70), 1), opTokenTx(71, 0, opRecipient(71), 1), opCall(72, 0, opBurn, ceiling, nil))
+	require.Greater(t, gasUsed(), ceiling)
+	require.Empty(t, fill(t, s, miner.FillOptions{}), "above the ceiling")
 }
 
 // The limit on the DA size is that of the whole block, over several fills.
