@@ -19,7 +19,7 @@ import (
 )
 
 // Error codes of the session methods, which are part of op-geth's interface
-// (eth/catalyst/session_api.go in the patch queue).
+// (eth/catalyst/session_errors.go in the patch queue).
 const (
 	codeUnknownSession         = -39001
 	codeTooManySessions        = -39002

@@ -20,7 +20,7 @@ import (
 const maxFilled = 64 << 20
 
 // The parameters and results of the session methods, as op-geth's session API defines them
-// (eth/catalyst/session_api.go in the patch queue).
+// (eth/catalyst/session_types.go in the patch queue).
 type (
 	wireID [16]byte
 
