@@ -15,7 +15,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequencer"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
 
@@ -29,10 +29,17 @@ const (
 	handOver = 2 * time.Minute
 )
 
+// driversCore is the part of sequencer.Sequencer that drivers and health checks use.
+type driversCore interface {
+	Factory(sequence.ChainID) driver.SequencerFactory
+	Rules() slots.Rules
+	Status() []chains.Status
+}
+
 // drivers makes the sequencers of the chains' drivers, and knows which of them batchers should use.
 type drivers struct {
 	*env
-	core       *sequencer.Sequencer
+	core       driversCore
 	comet      *cometbft.Rotation // nil if the operator is alone
 	ledger     *ledger.Ledger
 	l1Watch    *l1Watch

@@ -51,8 +51,13 @@ func (a *ahead) arrived(bundle common.Hash) {
 	}
 }
 
+// bundleFinder is the part of bundlepool.Pool that finds a bundle by its hash.
+type bundleFinder interface {
+	Get(common.Hash) (*bundlepool.Entry, bool)
+}
+
 // run reads until ctx ends.
-func (a *ahead) run(ctx context.Context, pool *bundlepool.Pool) {
+func (a *ahead) run(ctx context.Context, pool bundleFinder) {
 	for {
 		select {
 		case hash := <-a.bundles:

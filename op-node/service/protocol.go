@@ -8,27 +8,42 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/flags"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequencer"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/statuspage"
 )
+
+// rulesCore is the part of sequencer.Sequencer that takes the protocol's parameters, and says which are in force.
+type rulesCore interface {
+	SetParams(protocol.Params) error
+	Rules() slots.Rules
+	Prices(sequence.ChainID) (fees.Prices, bool)
+}
+
+// rulesPool is the part of bundlepool.Pool that follows them.
+type rulesPool interface {
+	SetFollowers(allowed bool)
+	SetSyncChains([]sequence.ChainID)
+	SetProtocol(version uint64)
+}
 
 // rules hands the protocol's parameters to the parts that go by them.
 type rules struct {
 	*env
 	settings protocol.Settings // that this operator announces
-	core     *sequencer.Sequencer
+	core     rulesCore
 	executor *executor.Executor
-	pool     *bundlepool.Pool
+	pool     rulesPool
 	releases *releaseWatch
 	page     *statuspage.Page // nil: there is none
 }

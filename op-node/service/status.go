@@ -2,19 +2,30 @@ package service
 
 import (
 	"context"
+	"time"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/backlog"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/calltree"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequencer"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
 )
+
+// statusCore is the part of sequencer.Sequencer that reports how it is doing.
+type statusCore interface {
+	Status() []chains.Status
+	Rules() slots.Rules
+	FillLead() time.Duration
+	Relays() []backlog.Stats
+}
 
 // statusSource reads the other parts for sharedseq_status, the status page and the metrics.
 type statusSource struct {
 	*env
-	core      *sequencer.Sequencer
+	core      statusCore
 	records   *records
 	messages  *messageCheck
 	bundles   *bundleStore

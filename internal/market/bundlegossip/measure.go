@@ -37,7 +37,7 @@ func (g Receiver) takeMeasure(data []byte) error {
 }
 
 // measures returns those for a peer that connects. With its submissions they stay within what it takes in a second.
-func measures(pool *bundlepool.Pool) (out [][]byte) {
+func measures(pool WaitingBundles) (out [][]byte) {
 	for _, e := range pool.Pending(pool.Slot()) {
 		if e.Measure() != nil && len(out) < welcomeBundles/4 {
 			out = append(out, encodeMeasure(e))

@@ -8,6 +8,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/intake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/envelope"
@@ -17,9 +18,26 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
+// WaitingBundles is the part of bundlepool.Pool that lists what a peer gets when it connects.
+type WaitingBundles interface {
+	Slot() sequence.Slot
+	Pending(sequence.Slot) []*bundlepool.Entry
+	Submissions(hashes ...common.Hash) (waiting []sequence.Submission, shared bool)
+}
+
+// ReceiverPool is the part of bundlepool.Pool that peers' messages reach.
+type ReceiverPool interface {
+	WaitingBundles
+	Check(*sequence.Bundle) (*bundlepool.Entry, error)
+	Take(sequence.Submission) error
+	Measured(bundle common.Hash, m *fees.Measure) bool
+	Cancel(bundle common.Hash, signature []byte) error
+	Withdrawn(bundle common.Hash) bool
+}
+
 // Receiver accepts what other operators send.
 type Receiver struct {
-	Pool     *bundlepool.Pool
+	Pool     ReceiverPool
 	MaxBytes int // of a bundle
 	Refunds  refund.Policy
 	Intake   *intake.Bundles
@@ -131,7 +149,7 @@ const (
 )
 
 // waiting returns the pool's bundles for a peer that connects, which may have missed them.
-func waiting(pool *bundlepool.Pool) [][]byte {
+func waiting(pool WaitingBundles) [][]byte {
 	if _, shared := pool.Submissions(); shared {
 		return nil
 	}
@@ -147,7 +165,7 @@ func waiting(pool *bundlepool.Pool) [][]byte {
 }
 
 // submissions is waiting from protocol version 2 on.
-func submissions(pool *bundlepool.Pool) (out [][]byte) {
+func submissions(pool WaitingBundles) (out [][]byte) {
 	all, _ := pool.Submissions()
 	size := 0
 	for _, s := range all[:min(len(all), welcomeBundles)] {

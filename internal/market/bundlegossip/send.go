@@ -10,9 +10,20 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
+// Pool is the part of bundlepool.Pool that a Sender wraps: what the RPC uses, and Submissions.
+type Pool interface {
+	Slot() sequence.Slot
+	Check(*sequence.Bundle) (*bundlepool.Entry, error)
+	Add(*sequence.Bundle) (common.Hash, error)
+	Cancel(bundle common.Hash, signature []byte) error
+	Get(common.Hash) (*bundlepool.Entry, bool)
+	Status(common.Hash) (bundlepool.Status, error)
+	Submissions(hashes ...common.Hash) (waiting []sequence.Submission, shared bool)
+}
+
 // Sender sends each bundle and each cancellation that it accepts to the other operators.
 type Sender struct {
-	*bundlepool.Pool
+	Pool
 	Log      log.Logger
 	Unshared func() // called when a bundle could not be sent
 	Others   interface {
