@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"sync"
@@ -118,14 +119,41 @@ func newEnv(t *testing.T) *env {
 
 func args(items ...ItemArgs) BundleArgs { return BundleArgs{Items: items} }
 
+// The sequencer's TestSuggestedTips checks the amounts. This checks what the RPC adds: the chains, the encoding and the refusals.
 func TestSuggestTips(t *testing.T) {
-	tips := func(ids []sequence.ChainID) []client.Tips {
-		return []client.Tips{{ChainID: hexutil.Uint64(ids[0]), Minimum: (*hexutil.Big)(common.Big2), Suggested: (*hexutil.Big)(common.Big3)}}
+	const burst = 20
+	suggested := new(big.Int).Lsh(common.Big1, 64)
+	cfg := Config{SlotSeconds: 2, Chains: []sequence.ChainID{chainA, chainB}, Rate: 1, Burst: burst, Now: func() time.Time { return time.Unix(1000, 0) }}
+	_, err := serve(t, cfg, bundlepool.DefaultConfig(chainA)).client.SuggestTips(t.Context())
+	require.Equal(t, CodeUnavailable, ErrorCode(err), "a node without prices must not suggest that no tip is needed")
+
+	cfg.Tips = func(ids []sequence.ChainID) (tips []client.Tips) {
+		for _, id := range ids {
+			tips = append(tips, client.Tips{ChainID: hexutil.Uint64(id), Minimum: new(hexutil.Big), Suggested: (*hexutil.Big)(suggested)})
+		}
+		return tips
 	}
-	cfg := Config{SlotSeconds: 2, Chains: []sequence.ChainID{chainA}, Tips: tips}
-	got, err := serve(t, cfg, bundlepool.DefaultConfig(chainA)).client.SuggestTips(t.Context())
+	tips, err := serve(t, cfg, bundlepool.DefaultConfig(chainA)).client.SuggestTips(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, tips(cfg.Chains), got)
+	require.Len(t, tips, 2)
+	require.Equal(t, suggested, tips[1].Suggested.ToInt())
+
+	api, err := NewAPI(cfg, nil, nil, nil, nil, nil)
+	require.NoError(t, err)
+	handler := newHandler(t, api)
+	ask := func() string { // without a socket, since loopback addresses are not limited
+		request := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(`{"jsonrpc":"2.0","id":1,"method":"sharedseq_suggestTips"}`))
+		request.Header.Set("Content-Type", "application/json")
+		answer := httptest.NewRecorder()
+		handler.ServeHTTP(answer, request)
+		return answer.Body.String()
+	}
+	for range burst {
+		require.JSONEq(t, `{"jsonrpc":"2.0","id":1,"result":[
+			{"chainId":"0x385","minimum":"0x0","suggested":"0x10000000000000000"},
+			{"chainId":"0x386","minimum":"0x0","suggested":"0x10000000000000000"}]}`, ask())
+	}
+	require.Contains(t, ask(), `"code":-32005`, "each request counts as one read")
 }
 
 func TestSendAndStatus(t *testing.T) {
