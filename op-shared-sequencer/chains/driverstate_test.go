@@ -2,6 +2,7 @@ package chains
 
 import (
 	"errors"
+	"fmt"
 	"math/rand"
 	"testing"
 	"time"
@@ -137,35 +138,128 @@ func TestResetRestsOneBlock(t *testing.T) {
 	require.True(t, reasonOf(s, l2B, nil, start.Add(2*time.Second)).Ready())
 }
 
-// Whatever comes, a chain is never built on between a reset and its confirmation, nor
-// while derivation builds, and a confirmed reset always ends both.
+// contestedEngine is an engine whose head a driver and a sequencer both move. Only a driverState keeps them apart: the
+// sequencer knows nothing else of the driver.
+type contestedEngine struct {
+	*require.Assertions
+	rng   *rand.Rand
+	state driverState
+	now   time.Time
+
+	blocks    []eth.L2BlockRef // canonical, by number
+	parent    *eth.L2BlockRef  // of the sequencer's open block, nil if it has none
+	sequenced int              // blocks that the sequencer has finished
+}
+
+func (e *contestedEngine) head() eth.L2BlockRef { return e.blocks[len(e.blocks)-1] }
+
+func (e *contestedEngine) extend() {
+	next := eth.L2BlockRef{Number: e.head().Number + 1, ParentHash: e.head().Hash}
+	e.rng.Read(next.Hash[:])
+	e.blocks = append(e.blocks, next)
+}
+
+func (e *contestedEngine) someBlock() eth.L2BlockRef { return e.blocks[e.rng.Intn(len(e.blocks))] }
+
+func (e *contestedEngine) rewind(to eth.L2BlockRef) { e.blocks = e.blocks[:to.Number+1] }
+
+// sequence lets a block time pass, in which the sequencer finishes its block, or opens one if it may.
+func (e *contestedEngine) sequence() {
+	e.now = e.now.Add(time.Second)
+	switch {
+	case e.parent != nil:
+		e.Equal(e.head(), *e.parent, "the sequencer finishes a block whose parent the driver has left")
+		e.extend()
+		e.parent = nil
+		e.sequenced++
+	case reasonOf(e.state, e.head(), nil, e.now).Ready():
+		e.parent = new(e.head())
+	}
+}
+
+// emit delivers an event of the driver, and gives the sequencer some time before the driver's next step.
+func (e *contestedEngine) emit(ev event.Event) {
+	if e.state.observe(ev, e.now, time.Second) {
+		e.parent = nil
+	}
+	for range e.rng.Intn(4) {
+		e.sequence()
+	}
+}
+
+// takeOver announces that the driver needs the engine, and rewinds it.
+func (e *contestedEngine) takeOver(announcement event.Event, to eth.L2BlockRef) {
+	before := e.sequenced
+	e.emit(announcement)
+	e.rewind(to)
+	e.emit(opengine.ForkchoiceUpdateEvent{UnsafeL2Head: to})
+	e.Equal(before, e.sequenced, "the sequencer builds after %s", announcement)
+}
+
+func (e *contestedEngine) reset() {
+	e.takeOver(rollup.ResetEvent{}, e.someBlock())
+	e.forceReset()
+}
+
+// forceReset needs no announcement.
+func (e *contestedEngine) forceReset() {
+	e.rewind(e.someBlock())
+	e.emit(opengine.EngineResetConfirmedEvent{LocalUnsafe: e.head()})
+}
+
+func (e *contestedEngine) deriveBlock() {
+	parent := e.someBlock()
+	announcements := []event.Event{derived(parent), opengine.BuildStartedEvent{Parent: parent, DerivedFrom: eth.L1BlockRef{Number: 5}}}
+	e.takeOver(announcements[e.rng.Intn(2)], parent)
+	switch e.rng.Intn(4) {
+	case 0:
+		e.extend()
+		e.emit(opengine.PayloadSuccessEvent{Ref: e.head()})
+	case 1: // the engine has the block already
+		e.extend()
+		e.emit(opengine.ForkchoiceUpdateEvent{UnsafeL2Head: e.head()})
+	case 2:
+		e.reset()
+	case 3:
+		e.forceReset()
+	}
+}
+
+// report emits events that leave the engine's head alone.
+func (e *contestedEngine) report() {
+	for _, ev := range []event.Event{
+		rollup.EngineTemporaryErrorEvent{Err: errors.New("L1 does not answer")},
+		derive.DeriverL1StatusEvent{},
+		opengine.LocalSafeUpdateEvent{Ref: e.someBlock()},
+		opengine.ForkchoiceUpdateEvent{UnsafeL2Head: e.head()},
+	} {
+		e.False(e.state.observe(ev, e.now, time.Second), "%s costs the sequencer its block", ev)
+	}
+}
+
+// However the two interleave, the sequencer adds no block while the driver uses the engine, and resumes when the driver is done.
 func TestDriverStateUnderRandomEvents(t *testing.T) {
 	for _, seed := range testflags.Seeds(200) {
-		rng := rand.New(rand.NewSource(seed))
-		s := driverState{running: true, active: true}
-		resetting, deriving := false, false
-		confirmed := false
-		for range 200 {
-			switch rng.Intn(6) {
-			case 0:
-				require.True(t, s.observe(rollup.ResetEvent{}, start, 0))
-				resetting = true
-			case 1:
-				s.observe(opengine.EngineResetConfirmedEvent{LocalSafe: l2A}, start, 0)
-				resetting, deriving, confirmed = false, false, true
-			case 2:
-				require.True(t, s.observe(derived(l2A), start, 0))
-				deriving = true
-			case 3:
-				s.observe(opengine.ForkchoiceUpdateEvent{UnsafeL2Head: l2A, SafeL2Head: l2A}, start, 0)
-			case 4:
-				s.observe(opengine.ForkchoiceUpdateEvent{UnsafeL2Head: l2B, SafeL2Head: l2A}, start, 0)
-				deriving = false
-			case 5:
-				s.observe(opengine.PayloadSuccessEvent{Ref: l2B}, start, 0)
-				deriving = false
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			e := &contestedEngine{
+				Assertions: require.New(t), rng: rand.New(rand.NewSource(seed)), now: start,
+				state: driverState{running: true, active: true}, blocks: []eth.L2BlockRef{{Hash: common.Hash{1}}},
 			}
-			require.Equal(t, confirmed && !resetting && !deriving, reasonOf(s, l2B, nil, start).Ready(), "seed %d", seed)
-		}
+			builds := func() bool {
+				before := e.sequenced
+				e.sequence()
+				e.sequence()
+				return e.sequenced > before
+			}
+			require.False(t, builds(), "before the driver has found its head")
+			e.reset()
+			jobs := []func(){e.reset, e.forceReset, e.deriveBlock, e.report}
+			for range 100 {
+				jobs[e.rng.Intn(len(jobs))]()
+				if e.rng.Intn(2) == 0 {
+					require.True(t, builds(), "the driver is idle, and the chain halts: %s", e.state.paused(e.now))
+				}
+			}
+		})
 	}
 }
