@@ -17,7 +17,6 @@ import (
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
-	"github.com/ethereum-optimism/optimism/op-service/sources"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -58,7 +57,7 @@ type Client struct {
 	chain sequence.ChainID
 	log   log.Logger
 	rpc   *transport
-	api   *sources.EngineAPIClient // newPayload and forkchoiceUpdated, with versions by fork
+	api   standardAPI
 
 	maxTxs int            // in one call of sessionExecute
 	places chan struct{}  // has an element for each Passive session
@@ -107,7 +106,7 @@ func Dial(ctx context.Context, logger log.Logger, cfg *rollup.Config, addr strin
 					chain:  chain,
 					log:    logger,
 					rpc:    t,
-					api:    sources.NewEngineAPIClient(t, log.NewLogger(log.DiscardHandler()), cfg), // it would format all transactions, at any level
+					api:    standardAPI{call: t.CallContext, forks: cfg},
 					maxTxs: maxCallTxs,
 					places: make(chan struct{}, passivePlaces),
 					users:  &lazyTransport{connect: func(ctx context.Context) (*transport, error) { return connect(ctx, t.addr, jwtSecret, &opts) }},
@@ -250,7 +249,7 @@ func (c *Client) Import(ctx context.Context, payload *eth.ExecutionPayloadEnvelo
 		return fmt.Errorf("chain %s: import: no payload", c.chain)
 	}
 	p := payload.ExecutionPayload
-	status, err := c.api.NewPayload(ctx, p, payload.ParentBeaconBlockRoot)
+	status, err := c.api.newPayload(ctx, payload)
 	if err == nil {
 		err = PayloadStatusErr(string(status.Status), status.ValidationError)
 	}
@@ -271,7 +270,7 @@ func (c *Client) forkchoice(ctx context.Context, head, safe, finalized common.Ha
 		return c.wrap(what, ErrNotFound)
 	}
 	fc := &eth.ForkchoiceState{HeadBlockHash: head, SafeBlockHash: safe, FinalizedBlockHash: finalized}
-	res, err := c.api.ForkchoiceUpdate(ctx, fc, nil)
+	res, err := c.api.forkchoiceUpdated(ctx, fc, nil)
 	if err == nil {
 		err = ForkchoiceStatusErr(string(res.PayloadStatus.Status), res.PayloadStatus.ValidationError)
 	}
@@ -281,7 +280,7 @@ func (c *Client) forkchoice(ctx context.Context, head, safe, finalized common.Ha
 // Build has the engine make the block of exactly these attributes. It is for engines without sessions.
 func (c *Client) Build(ctx context.Context, parent common.Hash, attrs *eth.PayloadAttributes) (*eth.ExecutionPayloadEnvelope, error) {
 	what := fmt.Sprintf("build on %s", parent)
-	res, err := c.api.ForkchoiceUpdate(ctx, &eth.ForkchoiceState{HeadBlockHash: parent}, attrs)
+	res, err := c.api.forkchoiceUpdated(ctx, &eth.ForkchoiceState{HeadBlockHash: parent}, attrs)
 	if err == nil {
 		err = ForkchoiceStatusErr(string(res.PayloadStatus.Status), res.PayloadStatus.ValidationError)
 	}
@@ -291,7 +290,7 @@ func (c *Client) Build(ctx context.Context, parent common.Hash, attrs *eth.Paylo
 	if err != nil {
 		return nil, c.wrap(what, err)
 	}
-	payload, err := c.api.GetPayload(ctx, eth.PayloadInfo{ID: *res.PayloadID, Timestamp: uint64(attrs.Timestamp)})
+	payload, err := c.api.getPayload(ctx, *res.PayloadID, uint64(attrs.Timestamp))
 	return payload, c.wrap(what, err)
 }
 
@@ -369,7 +368,7 @@ func (c *Client) BlockByHash(ctx context.Context, hash common.Hash) (BlockInfo, 
 // crash, and the caller has to learn that.
 func (c *Client) Payload(ctx context.Context, hash common.Hash) (*eth.ExecutionPayloadEnvelope, error) {
 	what := fmt.Sprintf("payload %s", hash)
-	var b *sources.RPCBlock
+	var b *fullBlock
 	if err := c.rpc.CallContext(ctx, &b, "eth_getBlockByHash", hash, true); err != nil {
 		return nil, c.wrap(what, err)
 	}
@@ -379,7 +378,7 @@ func (c *Client) Payload(ctx context.Context, hash common.Hash) (*eth.ExecutionP
 	if b.Hash != hash {
 		return nil, c.wrap(what, fmt.Errorf("engine gave block %s", b.Hash))
 	}
-	payload, err := b.ExecutionPayloadEnvelope(true)
+	payload, err := b.payload()
 	return payload, c.wrap(what, err)
 }
 

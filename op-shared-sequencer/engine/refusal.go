@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ethereum/go-ethereum/node"
 	"github.com/ethereum/go-ethereum/rpc"
 )
 
@@ -24,7 +23,7 @@ type authProbe struct {
 }
 
 func newAuthProbe(addr string, jwtSecret [32]byte, client *http.Client) *authProbe {
-	p := &authProbe{auth: node.NewJWTAuth(jwtSecret), http: client}
+	p := &authProbe{auth: bearerToken(jwtSecret), http: client}
 	if scheme, rest, ok := strings.Cut(addr, "://"); ok {
 		p.url = map[string]string{"ws": "http", "wss": "https", "http": "http", "https": "https"}[scheme] + "://" + rest
 	}

@@ -8,12 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ethereum/go-ethereum"
-	"github.com/ethereum/go-ethereum/node"
 	"github.com/ethereum/go-ethereum/rpc"
 	"github.com/segmentio/encoding/json"
-
-	"github.com/ethereum-optimism/optimism/op-service/client"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/jsonrpc"
 )
@@ -47,7 +43,7 @@ const (
 )
 
 // transport makes the calls. It adds the timeout, and converts failures to the errors of this
-// package. It is a client.RPC, so upstream's clients can use it.
+// package.
 type transport struct {
 	addr    string
 	rpc     jsonrpc.Client
@@ -56,15 +52,13 @@ type transport struct {
 	timeout time.Duration
 }
 
-var _ client.RPC = (*transport)(nil)
-
 func connect(ctx context.Context, addr string, jwtSecret [32]byte, opts *Options) (*transport, error) {
 	ht := http.DefaultTransport.(*http.Transport).Clone()
 	ht.DisableCompression = true // clients are near, and would spend more on gzip than on the call
 	probe := newAuthProbe(addr, jwtSecret, &http.Client{Transport: ht, Timeout: opts.CallTimeout})
 	dialCtx, cancel := context.WithTimeout(ctx, opts.CallTimeout)
 	defer cancel()
-	c, err := jsonrpc.Dial(dialCtx, addr, jsonrpc.Options{Auth: node.NewJWTAuth(jwtSecret), HTTP: &http.Client{Transport: ht}, Recorder: opts.Recorder})
+	c, err := jsonrpc.Dial(dialCtx, addr, jsonrpc.Options{Auth: bearerToken(jwtSecret), HTTP: &http.Client{Transport: ht}, Recorder: opts.Recorder})
 	if err != nil {
 		defer ht.CloseIdleConnections()
 		return nil, probe.explain(ctx, classify(ctx, dialCtx, "connect", err))
@@ -117,10 +111,6 @@ func (t *transport) BatchCallContext(ctx context.Context, batch []rpc.BatchElem)
 		}
 	}
 	return nil
-}
-
-func (t *transport) Subscribe(context.Context, string, any, ...any) (ethereum.Subscription, error) {
-	return nil, rpc.ErrNotificationsUnsupported
 }
 
 func decode(method string, raw json.RawMessage, result any) error {
