@@ -12,10 +12,10 @@ import (
 	"github.com/ethereum/go-ethereum/core"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/lmittmann/w3"
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
-	"github.com/ethereum-optimism/optimism/op-service/txintent"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/keys"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -193,25 +193,7 @@ func (r *Relayer) Transaction(dest sequence.ChainID, header engine.Header, nonce
 	if src == dest {
 		return fail(fmt.Errorf("%w: it was sent on the same chain", ErrNotSent))
 	}
-	payload := messages.LogToMessagePayload(l)
-	call := txintent.RelayTrigger{
-		ExecTrigger: txintent.ExecTrigger{
-			Executor: predeploys.L2toL2CrossDomainMessengerAddr,
-			Msg: messages.Message{
-				Identifier: messages.Identifier{
-					Origin: l.Address, BlockNumber: l.BlockNumber, LogIndex: uint32(l.Index),
-					Timestamp: uint64(slot), ChainID: src.ID(),
-				},
-				PayloadHash: crypto.Keccak256Hash(payload),
-			},
-		},
-		Payload: payload,
-	}
-	data, err := call.EncodeInput()
-	if err != nil {
-		return fail(err)
-	}
-	access, err := call.AccessList()
+	data, access, err := relayCall(Log{Chain: src, Slot: slot, Log: l})
 	if err != nil {
 		return fail(err)
 	}
@@ -219,11 +201,29 @@ func (r *Relayer) Transaction(dest sequence.ChainID, header engine.Header, nonce
 	if err != nil {
 		return fail(err)
 	}
-	raw, err := r.Call(dest, header, nonce, engine.Call{To: call.Executor, Data: data, Gas: gas, AccessList: access})
+	raw, err := r.Call(dest, header, nonce, engine.Call{To: predeploys.L2toL2CrossDomainMessengerAddr, Data: data, Gas: gas, AccessList: access})
 	if err != nil {
 		return fail(err)
 	}
 	return raw, nil
+}
+
+var relayMessage = w3.MustNewFunc("relayMessage((address Origin, uint256 Block, uint256 Index, uint256 Time, uint256 Chain), bytes)", "bytes")
+
+// relayCall returns the input of relayMessage for a log, and the access list that declares the message.
+func relayCall(l Log) ([]byte, types.AccessList, error) {
+	payload := messages.LogToMessagePayload(l.Log)
+	id := messages.Identifier{Origin: l.Address, BlockNumber: l.BlockNumber, LogIndex: uint32(l.Index), Timestamp: uint64(l.Slot), ChainID: l.Chain.ID()}
+	message := messages.Message{Identifier: id, PayloadHash: crypto.Keccak256Hash(payload)}
+	access := types.AccessList{{Address: predeploys.CrossL2InboxAddr, StorageKeys: messages.EncodeAccessList([]messages.Access{message.Access()})}}
+
+	type tuple struct {
+		Origin                    common.Address
+		Block, Index, Time, Chain *big.Int
+	}
+	word := func(n uint64) *big.Int { return new(big.Int).SetUint64(n) }
+	data, err := relayMessage.EncodeArgs(&tuple{id.Origin, word(id.BlockNumber), word(uint64(id.LogIndex)), word(id.Timestamp), id.ChainID.ToBig()}, payload)
+	return data, access, err
 }
 
 // gas returns the transaction's gas limit: the intrinsic gas and what the message may use, and at least the
