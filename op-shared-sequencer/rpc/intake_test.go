@@ -13,6 +13,8 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/stretchr/testify/require"
 
+	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
+
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/bubble"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
@@ -66,4 +68,19 @@ func TestLargeRequestsCountForTheirAddress(t *testing.T) {
 		require.Equal(t, http.StatusTooManyRequests, post("192.0.2.1:1"))
 		require.Equal(t, http.StatusOK, post("192.0.2.2:1"))
 	})
+}
+
+// The middleware takes over a socket's connection, which upstream's handler has wrapped for its logs and metrics.
+func TestSocketsWorkBehindLargeRequests(t *testing.T) {
+	status := &fakeStatus{status: &Status{Slot: 3}}
+	api, err := NewAPI(Config{SlotSeconds: 1, Credit: credit.NewBook(time.Now)}, nil, nil, status, new(fakeAgreement), nil)
+	require.NoError(t, err)
+	server := httptest.NewServer(newHandler(t, api, oprpc.WithWebsocketEnabled(), oprpc.WithMiddleware(api.LargeRequests)))
+	defer server.Close()
+	socket, err := Dial(t.Context(), strings.Replace(server.URL, "http", "ws", 1))
+	require.NoError(t, err)
+	defer socket.Close()
+	got, err := socket.Status(t.Context())
+	require.NoError(t, err)
+	require.EqualValues(t, 3, got.Slot)
 }

@@ -16,10 +16,7 @@ import (
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/require"
 
-	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
-
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
 
 type sizer struct{ calls atomic.Int64 }
@@ -29,12 +26,12 @@ func (s *sizer) Size(param json.RawMessage) int {
 	return len(param)
 }
 
-// serveSockets serves test_size as a node serves its API.
+// serveSockets serves test_size over WebSocket, behind the allowance.
 func serveSockets(t *testing.T, in *Requests) (*sizer, func() *websocket.Conn) {
 	service := new(sizer)
-	h := oprpc.NewHandler("test", oprpc.WithLogger(testflags.Log(t)), oprpc.WithWebsocketEnabled(), oprpc.WithMiddleware(in.Handler))
-	require.NoError(t, h.AddAPI(gethrpc.API{Namespace: "test", Service: service}))
-	listening := httptest.NewServer(h)
+	h := gethrpc.NewServer()
+	require.NoError(t, h.RegisterName("test", service))
+	listening := httptest.NewServer(in.Handler(h.WebsocketHandler(nil)))
 	t.Cleanup(listening.Close)
 	t.Cleanup(h.Stop)
 	return service, func() *websocket.Conn {
