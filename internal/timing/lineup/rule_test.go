@@ -301,3 +301,28 @@ func TestDeadChainExcusesNoSplitAfterAReorg(t *testing.T) {
 	s.wait(0)
 	require.True(t, s.refuses(group{1}))
 }
+
+// While the others leave no spare time, a late chain gets a block in each block time, but at most every second height.
+func TestLateChainKeepsPaceWithoutSpareTime(t *testing.T) {
+	const heights = 40
+	for heightTime, want := range map[time.Duration]int{
+		250 * time.Millisecond: heights / 4,
+		500 * time.Millisecond: heights / 2,
+		time.Second:            heights / 2,
+	} {
+		s := newScript(4)
+		s.here[0].Head -= 7200
+		s.wait(time.Minute) // the others have blocks to make up for until the end
+		s.agree(0, group{2, 3})
+		blocks := 0
+		for range heights {
+			s.wait(heightTime)
+			chosen := s.leads()
+			if slices.Contains(chosen, 1) {
+				blocks++
+			}
+			s.agree(0, chosen)
+		}
+		require.Equal(t, want, blocks, "with heights of %s", heightTime)
+	}
+}
