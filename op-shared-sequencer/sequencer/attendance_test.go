@@ -1,11 +1,16 @@
 package sequencer
 
 import (
+	"log/slog"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ethereum-optimism/optimism/op-service/testlog"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/lineup"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -184,5 +189,55 @@ func TestNoMemberIsLeftOut(t *testing.T) {
 		require.True(t, leftOut())
 		require.NoError(t, w.seq.SetChains([]chainID{chainA}))
 		require.False(t, leftOut())
+	})
+}
+
+// A chain at its safe lag pauses because its owner has asked for that. Nobody waits for it, and nobody is alerted.
+func TestSafeLagIsNoReasonForAWarning(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		logger, logs := testlog.CaptureLogger(t, slog.LevelWarn)
+		counts := &counted{w: w}
+		w.log, w.metrics = logger, counts
+		warning := testlog.NewMessageContainsFilter("Going on without a chain")
+		w.start()
+		w.run(5 * time.Second)
+
+		require.NoError(t, w.b().node.seq.SetMaxSafeLag(bg, 3))
+		delay := w.a().worstDelay(func() { w.run(3 * w.cfg.Grace) })
+		require.Zero(t, delay, "the other chain has waited")
+		status := w.seq.Status()[1]
+		require.Equal(t, chains.SafeLag, status.Reason.Cause)
+		require.True(t, status.LeftOut)
+		require.Empty(t, logs.FindLogs(warning))
+		w.set(func() { require.Empty(t, counts.leftOut) })
+
+		require.NoError(t, w.b().node.seq.SetMaxSafeLag(bg, 0))
+		w.run(3 * w.cfg.Grace)
+		w.b().stopNode()
+		w.run(3 * w.cfg.Grace)
+		require.Len(t, logs.FindLogs(warning), 1, "a fault is reported, once")
+		w.set(func() { require.Len(t, counts.leftOut, 1) })
+	})
+}
+
+// One late round can strike a healthy chain, so operators are alerted only when a try of it has been lost too.
+func TestStruckChainIsReportedAfterALostTry(t *testing.T) {
+	inSet(t, 2, 1, func(t *testing.T, s *set) {
+		s.slot(0)
+		w := s.ops[0]
+		w.run(time.Second)
+		a := w.seq.attendance
+		reported := func() bool {
+			a.choose(true)
+			return w.seq.Status()[1].LeftOut
+		}
+		a.Hear([]lineup.Report{{Voter: lineup.Voter{1}, Power: 1, Self: true}, {Voter: lineup.Voter{2}, Power: 1}})
+		lost := lineup.Round{Own: true, Lost: &sequence.Subblock{Results: []sequence.Result{{Chain: chainB}}}}
+		a.Ended(lost)
+		w.run(w.cfg.Grace)
+		require.True(t, a.standing(chainB).LeftOut)
+		require.False(t, reported())
+		a.Ended(lost)
+		require.True(t, reported())
 	})
 }
