@@ -56,7 +56,7 @@ func TestTally(t *testing.T) {
 	require.Equal(t, counted{"pending": 1}, again)
 }
 
-func must(s Status, err error) Status {
+func must[T any](s T, err error) T {
 	if err != nil {
 		panic(err)
 	}

@@ -238,6 +238,28 @@ func TestLoadFormat2(t *testing.T) {
 	}
 }
 
+// The bundlepool of v0.1.4 (5cdf9fad) wrote the file: a Save of newFilledPool, and another after the two calls below.
+func TestLoadFileOfRelease(t *testing.T) {
+	t.Parallel()
+	p := newFilledPool(t)
+	p.Advance(now + 6)
+	p.Replaced(chainB, 10)
+
+	q := newSavedPool(t, Config{})
+	require.NoError(t, os.WriteFile(q.file, must(os.ReadFile("testdata/bundles-v0.1.4")), 0o600))
+	for range 2 { // the second start reads what this version has made of it
+		q.start(q.cfg)
+		require.Equal(t, Undone, state(t, q.Pool, p.undone.Hash))
+		require.Contains(t, q.Reserved(chainA, now+7), p.undone.Transactions[0].Hash())
+		for _, e := range []*Entry{p.pending, p.retried, p.again, p.executed, p.undone, p.failed} {
+			require.Equal(t, must(p.Status(e.Hash)), must(q.Status(e.Hash)))
+		}
+		require.Equal(t, hashes([]*Entry{p.again, p.executed, p.pending, p.retried}), hashes(q.Pending(now+7)))
+		require.Equal(t, p.Reserved(chainB, now+7), q.Reserved(chainB, now+7))
+		q.save()
+	}
+}
+
 // busy makes one of the changes that a pool goes through, and more with each round.
 func busy(t *testing.T, p *Pool, rng *rand.Rand, round int) {
 	t.Helper()
