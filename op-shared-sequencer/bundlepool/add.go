@@ -65,7 +65,8 @@ func (p *Pool) add(b *sequence.Bundle, height *uint64) (common.Hash, error) {
 	if err := p.replace(e); err != nil {
 		return common.Hash{}, err
 	}
-	if p.noteCopy(e); r != nil { // they are counted as seen, and a contract's answer can change
+	p.noteCopy(e)
+	if r != nil && !r.entry.sendersDeferred { // they are counted as seen, and a contract's answer can change
 		e.Senders = r.entry.Senders
 	}
 	repeated := p.repeatedItems(e, cheap, r != nil)

@@ -36,7 +36,11 @@ func (p *Pool) Agreed(subblocks []*sequence.Subblock, ran map[common.Hash]Ran) [
 		}
 	}
 	bundles := executedBundles(subblocks)
-	p.decodeUnknown(bundles)
+	depth := withoutLimits
+	if ran == nil { // as at a start, which may pass hours of slots
+		depth = withoutSenders
+	}
+	p.decodeUnknown(bundles, depth)
 	var added []common.Hash
 	for _, b := range bundles {
 		for i := range b.txs {
@@ -188,11 +192,11 @@ func (r *record) recallResults(txs []ItemResult) {
 
 // decodeUnknown prepares what learn will need, so that nobody waits for the lock meanwhile. A follower knows no bundle
 // beforehand, and neither does a node after a snapshot. It takes the lock.
-func (p *Pool) decodeUnknown(bundles []*executedBundle) {
+func (p *Pool) decodeUnknown(bundles []*executedBundle, depth checks) {
 	var unknown []*executedBundle
 	p.mu.Lock()
 	for _, b := range bundles {
-		b.entry = sync.OnceValue(func() *Entry { return p.decodeSteps(b) })
+		b.entry = sync.OnceValue(func() *Entry { return p.decodeSteps(b, depth) })
 		if p.find(b.hash) == nil && p.archive.find(b.hash) == nil {
 			unknown = append(unknown, b)
 		}
@@ -202,12 +206,12 @@ func (p *Pool) decodeUnknown(bundles []*executedBundle) {
 }
 
 // decodeSteps returns nil if the steps are not all of the bundle, or if nobody could have sent such a bundle. It needs no lock.
-func (p *Pool) decodeSteps(executed *executedBundle) *Entry {
+func (p *Pool) decodeSteps(executed *executedBundle, depth checks) *Entry {
 	b := sequence.BundleOf(executed.steps)
 	if b.Hash() != executed.hash {
 		return nil
 	}
-	e, err := p.decode(b, len(b.Encode()), false)
+	e, err := p.decode(b, len(b.Encode()), depth)
 	if err != nil {
 		p.log.Warn("Agreed bundle is not one that would be taken in", "bundle", executed.hash, "err", err)
 		return nil

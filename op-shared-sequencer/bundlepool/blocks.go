@@ -194,6 +194,7 @@ func (p *Pool) Confirm(chain sequence.ChainID, number uint64, statuses map[commo
 // undo takes back the executions of bundles that have lost a block of the chain.
 func (p *Pool) undo(hit []*record, chain sequence.ChainID, number uint64) (again, undone []common.Hash) {
 	slices.SortFunc(hit, func(a, b *record) int { return cmp.Compare(a.entry.Arrival, b.entry.Arrival) })
+	p.recoverSenders(hit)
 	for _, r := range hit {
 		p.touch(r)
 		if r.inBlocks() {

@@ -16,16 +16,21 @@ func (p *Pool) Cancel(hash common.Hash, signature []byte) error {
 	if err != nil {
 		return fmt.Errorf("%w %s: %w", ErrNotSender, hash, err)
 	}
+	e, err := p.entryOf(hash)
+	if err != nil {
+		return err
+	}
+	if e != nil && !e.withSenders().mayCancel(signer) {
+		return fmt.Errorf("%w %s: signed by %s", ErrNotSender, hash, signer)
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	r, err := p.findToRead(hash)
 	switch {
 	case err != nil:
 		return err
-	case r == nil:
+	case e == nil || r == nil:
 		return fmt.Errorf("%w %s", ErrUnknownBundle, hash)
-	case !r.entry.mayCancel(signer):
-		return fmt.Errorf("%w %s: signed by %s", ErrNotSender, hash, signer)
 	case r.state == Cancelled:
 		return nil
 	case r.state == Replaced && p.undecided(r): // it is withdrawn already

@@ -49,6 +49,7 @@
 //	nonces.go    bundles that can never run because a nonce of theirs is used
 //	reserved.go  transactions that must not run without their bundle
 //	snapshot.go, frame.go, save.go, compact.go  what is stored, and how
+//	senders.go   which senders a start does not recover
 //	archive.go, page.go, pageout.go, pagein.go  executed bundles that are only on the disk
 //
 // # The archive

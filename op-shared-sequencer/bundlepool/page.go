@@ -46,6 +46,8 @@ type archivedRecord struct {
 	Senders []common.Address
 	Name    Name
 	Aborts  []abortRecord
+
+	SendersDeferred bool `rlp:"optional"`
 }
 
 type abortRecord struct {
@@ -78,7 +80,7 @@ func (pg *page) write(records []record, confirmed map[sequence.ChainID]eth.Block
 	var frames []byte
 	for i := range records {
 		r := &records[i]
-		stored := archivedRecord{Record: r.stored(), Senders: r.entry.Senders, Name: r.entry.name}
+		stored := archivedRecord{Record: r.stored(), Senders: r.entry.Senders, Name: r.entry.name, SendersDeferred: r.entry.sendersDeferred}
 		for tx, reason := range r.aborts {
 			stored.Aborts = append(stored.Aborts, abortRecord{tx, reason})
 		}
@@ -205,7 +207,7 @@ func (a *archivedRecord) entry() (*Entry, error) {
 	}
 	e := &Entry{
 		Hash: b.Hash(), Bundle: b, Size: len(a.Record.Bundle), Bid: new(big.Int),
-		Transactions: make([]*types.Transaction, len(b.Items)), Senders: a.Senders, name: a.Name,
+		Transactions: make([]*types.Transaction, len(b.Items)), Senders: a.Senders, name: a.Name, sendersDeferred: a.SendersDeferred,
 	}
 	e.tag = sequence.TagOf(e.Hash)
 	if in := b.Intent(); in != nil {

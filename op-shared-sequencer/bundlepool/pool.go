@@ -198,6 +198,7 @@ func (p *Pool) index(r *record, s State) {
 	}
 	switch s {
 	case Pending:
+		r.entry = r.entry.withSenders()
 		p.waiting.add(r)
 		close(p.changed)
 		p.changed = make(chan struct{})
@@ -210,7 +211,7 @@ func (p *Pool) index(r *record, s State) {
 		p.reserved.add(r)
 		p.byBlock.add(r)
 	default:
-		if s != Safe && len(r.entry.newSigners(r.repeated)) == 0 {
+		if s != Safe && !r.hasNewSigner() {
 			p.endedRepeats.add(r)
 		} else {
 			p.finished.add(r)

@@ -404,7 +404,11 @@ func (p *Pool) decodeRecord(t *storedRecord) (*record, error) {
 	if err != nil {
 		return nil, err
 	}
-	e, err := p.decode(b, len(t.Bundle), false)
+	depth := withoutSenders
+	if State(t.State) == Pending {
+		depth = withoutLimits
+	}
+	e, err := p.decode(b, len(t.Bundle), depth)
 	if errors.Is(err, ErrUnknownChain) {
 		p.log.Warn("Dropping a stored bundle", "bundle", b.Hash(), "state", t.State, "reason", err)
 		return nil, nil

@@ -137,14 +137,23 @@ func (p *Pool) isLatest(r *record) bool {
 
 // Get returns a bundle the pool knows, in whatever state.
 func (p *Pool) Get(hash common.Hash) (*Entry, bool) {
+	e, err := p.entryOf(hash)
+	p.logUnreadable(err)
+	if e == nil {
+		return nil, false
+	}
+	return e.withSenders(), true
+}
+
+// entryOf returns nil for an unknown bundle. It takes the lock, so that callers recover deferred senders without it.
+func (p *Pool) entryOf(hash common.Hash) (*Entry, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	r, err := p.findToRead(hash)
-	p.logUnreadable(err)
-	if r != nil {
-		return r.entry, true
+	if r == nil {
+		return nil, err
 	}
-	return nil, false
+	return r.entry, err
 }
 
 // Stats counts bundles by state, for metrics.
