@@ -2,6 +2,8 @@ package bundlepool
 
 import (
 	"cmp"
+	"iter"
+	"maps"
 	"slices"
 	"sync"
 
@@ -68,7 +70,15 @@ func (p *Pool) Results(ran map[common.Hash]Ran) {
 			}
 		}
 	}
-	for _, r := range p.active {
+	if p.archive.broken() != nil {
+		kept := maps.Clone(ran) // the slot goes on adding to its own
+		p.archive.postpone(func(records []*record) { p.fillResults(slices.Values(records), kept) })
+	}
+	p.fillResults(maps.Values(p.active), ran)
+}
+
+func (p *Pool) fillResults(records iter.Seq[*record], ran map[common.Hash]Ran) {
+	for r := range records {
 		if r.state != Executed {
 			continue
 		}
@@ -125,16 +135,27 @@ func executedBundles(subblocks []*sequence.Subblock) []*executedBundle {
 func (p *Pool) recordAgreed(b *executedBundle) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if s := p.archive.find(b.hash); s != nil && s.Slot == b.slot {
+	if s := p.archive.find(b.hash); s != nil && s.Slot == b.slot && s.page.unreadable == nil {
 		return false
 	}
-	r := p.findToChange(b.hash)
-	learned := r == nil
-	if learned {
-		if r = p.learn(b); r == nil {
-			return false
-		}
+	r, unreadable := p.findToChange(b.hash)
+	if unreadable != nil {
+		unreadable.postpone(func(r *record) { p.recordSteps(r, b) })
+		return false
 	}
+	if r != nil {
+		return p.recordSteps(r, b)
+	}
+	r = p.learn(b)
+	if r == nil || !p.recordSteps(r, b) {
+		return false
+	}
+	p.remember(r.entry)
+	return true
+}
+
+// recordSteps is recordAgreed for a bundle that has a record.
+func (p *Pool) recordSteps(r *record, b *executedBundle) bool {
 	// One that was saved as executed may have been undone since, and agreed on again.
 	if r.inBlocks() && r.slot == b.slot {
 		return false
@@ -149,9 +170,6 @@ func (p *Pool) recordAgreed(b *executedBundle) bool {
 	if err := p.recordExecution(r, &BundleResult{Slot: b.slot, Items: r.assignItems(b.txs, bracketed(b.steps))}); err != nil {
 		p.log.Error("Agreed bundle is not what its hash says", "bundle", b.hash, "slot", b.slot, "err", err)
 		return false
-	}
-	if learned {
-		p.remember(r.entry)
 	}
 	return true
 }

@@ -29,8 +29,8 @@ type archive struct {
 
 	// strayFiles says that dir may have files of pages that are no longer in the archive.
 	strayFiles bool
-	// broken is why a page could not be read whose bundles had to change.
-	broken error
+	// unreadable are the pages that could not be read when their bundles had to change.
+	unreadable []*page
 }
 
 // page is a file of archived bundles. It is written once.
@@ -42,6 +42,8 @@ type page struct {
 	spans     map[sequence.ChainID]*span
 	executed  int           // bundles that are not safe
 	safeAt    sequence.Slot // when the last one became safe
+
+	unreadable *unreadablePage // nil unless it is in archive.unreadable
 }
 
 // span bounds a page's bundles on one chain, so that most questions need no look at them.
@@ -165,6 +167,7 @@ func (a *archive) remove(pg *page) {
 	is := func(other *page) bool { return other == pg }
 	a.pages = slices.DeleteFunc(a.pages, is)
 	a.safePages = slices.DeleteFunc(a.safePages, is)
+	a.unreadable = slices.DeleteFunc(a.unreadable, is)
 	a.executed -= pg.executed
 	a.safe -= len(pg.stubs) - pg.executed
 	a.strayFiles = true
@@ -226,7 +229,7 @@ func (a *archive) pagesOn(chain sequence.ChainID, matches func(*span) bool) (out
 
 // settle makes those bundles of a page safe whose blocks are settled, and returns them.
 func (a *archive) settle(pg *page, settled map[sequence.ChainID]uint64, now sequence.Slot) (safe []common.Hash) {
-	if a.broken != nil { // their blocks may have been replaced
+	if pg.unreadable != nil { // their blocks may have been replaced
 		return nil
 	}
 	unsettled := func(b settledRecord) bool {

@@ -98,6 +98,7 @@ func (p *Pool) Replaced(chain sequence.ChainID, number uint64) (again, undone []
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.pageIn(p.archive.pagesOn(chain, func(on *span) bool { return on.last >= number })...)
+	p.postponeUndo(chain, number, func(*record) bool { return true })
 	p.dropBlocks(chain, number)
 	p.beforeReorg = p.arrivals
 	var hit []*record
@@ -181,6 +182,7 @@ func (p *Pool) Confirm(chain sequence.ChainID, number uint64, statuses map[commo
 		})
 	}
 	p.pageInContradicted(chain, number, contradicted)
+	p.postponeUndo(chain, number, func(r *record) bool { return r.state != Safe && contradicted(r) })
 	p.confirmedAhead[chainBlock{chain, number}] = true
 	var hit []*record
 	for r := range p.byBlock[chainBlock{chain, number}] {
@@ -189,6 +191,19 @@ func (p *Pool) Confirm(chain sequence.ChainID, number uint64, statuses map[commo
 		}
 	}
 	p.undo(hit, chain, number)
+}
+
+// postponeUndo has some bundles of the unreadable pages lose a chain's blocks from a number on.
+func (p *Pool) postponeUndo(chain sequence.ChainID, number uint64, concerns func(*record) bool) {
+	p.archive.postpone(func(records []*record) {
+		var hit []*record
+		for _, r := range records {
+			if concerns(r) && r.loseBlocks(chain, number) {
+				hit = append(hit, r)
+			}
+		}
+		p.undo(hit, chain, number)
+	})
 }
 
 // undo takes back the executions of bundles that have lost a block of the chain.

@@ -53,7 +53,7 @@ func (p *Pool) finishCompaction(path string, next *disk) error {
 	p.saveMu.Lock()
 	defer p.saveMu.Unlock()
 	p.mu.Lock()
-	touched, broken := p.touchedSinceCopy, p.archive.broken
+	touched, broken := p.touchedSinceCopy, p.archive.broken()
 	changed := p.copyOf(touched)
 	p.touchedSinceCopy = nil
 	next.version = p.version

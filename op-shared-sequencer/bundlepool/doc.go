@@ -51,6 +51,7 @@
 //	snapshot.go, frame.go, save.go, compact.go  what is stored, and how
 //	senders.go   which senders a start does not recover
 //	archive.go, page.go, pageout.go, pagein.go  executed bundles that are only on the disk
+//	unreadable.go  what happens while their pages cannot be read
 //
 // # The archive
 //

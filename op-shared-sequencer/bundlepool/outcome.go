@@ -93,17 +93,29 @@ const maxTimeouts = 3
 func (p *Pool) Done(hash common.Hash, o Outcome) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	r := p.findToChange(hash)
+	r, unreadable := p.findToChange(hash)
+	if unreadable != nil {
+		unreadable.postpone(func(r *record) {
+			if err := p.recordOutcome(r, o); err != nil {
+				p.log.Warn("Postponed outcome of a bundle was not taken", "bundle", hash, "err", err)
+			}
+		})
+		return nil
+	}
 	if r == nil {
 		return fmt.Errorf("%w %s", ErrUnknownBundle, hash)
 	}
+	return p.recordOutcome(r, o)
+}
+
+func (p *Pool) recordOutcome(r *record, o Outcome) error {
 	switch o.Kind {
 	case Execute:
 		return p.recordExecution(r, &o.Result)
 	case Fail, Retry, Wait:
 		return p.recordFailure(r, o)
 	default:
-		return fmt.Errorf("%w %s: kind %d", ErrBadOutcome, hash, o.Kind)
+		return fmt.Errorf("%w %s: kind %d", ErrBadOutcome, r.entry.Hash, o.Kind)
 	}
 }
 

@@ -148,7 +148,7 @@ func readFrame(f io.ReaderAt, offset int64, size int, into any) error {
 
 // failed says what to do about a page that cannot be read.
 func (pg *page) failed(err error) error {
-	return fmt.Errorf("reading executed bundles from %s (check the disk and restart; move the file away to start without its bundles): %w", pg.path, err)
+	return fmt.Errorf("reading executed bundles from %s (check the disk; move the file away to start without its bundles): %w", pg.path, err)
 }
 
 // read returns the records of some of the page's bundles.

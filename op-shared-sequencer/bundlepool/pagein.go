@@ -43,7 +43,7 @@ func (p *Pool) loadArchive(ctx context.Context, dir string) error {
 			p.pageIn(pg)
 		}
 	}
-	return a.broken
+	return a.broken()
 }
 
 func (p *Pool) isOnDepartedChain(s stub) bool {
@@ -55,36 +55,28 @@ func (p *Pool) pageIn(pages ...*page) {
 	for _, pg := range slices.Clone(pages) {
 		records, err := pg.read(pg.stubs...)
 		if err != nil {
-			p.breakArchive(err)
-			return
+			p.markUnreadable(pg, err)
+			continue
 		}
 		p.archive.remove(pg)
+		records = slices.DeleteFunc(records, func(r *record) bool { return p.find(r.entry.Hash) != nil })
 		for _, r := range records {
-			if p.find(r.entry.Hash) != nil {
-				continue
-			}
 			p.remember(r.entry)
 			p.touch(r)
 			p.index(r, r.state) // no safe bundle is forgotten before a reorg has reached it
 		}
+		if pg.unreadable != nil {
+			p.catchUp(pg, records)
+		}
 	}
 }
 
-// breakArchive makes every later Save fail. A chain records a rewind only after a Save, so a restart repeats the change
-// that the pool has now missed.
-func (p *Pool) breakArchive(err error) {
-	if p.archive.broken == nil {
-		p.archive.broken = err
-		p.log.Error("Executed bundles cannot be read, so the pool is not saved any more", "err", err)
-	}
-}
-
-// findToChange is find that also brings a bundle back from the archive.
-func (p *Pool) findToChange(hash common.Hash) *record {
+// findToChange is find that also brings a bundle back from the archive. If that fails, it returns the bundle's stub.
+func (p *Pool) findToChange(hash common.Hash) (r *record, unreadable *stub) {
 	if s := p.archive.find(hash); s != nil {
 		p.pageIn(s.page)
 	}
-	return p.find(hash)
+	return p.find(hash), p.archive.find(hash)
 }
 
 // findToRead is find that also returns copies of archived bundles. It may release the lock, as readArchived does.
@@ -149,7 +141,7 @@ func (p *Pool) pageInContradicted(chain sequence.ChainID, number uint64, contrad
 		}
 		records, err := pg.read(inBlock...)
 		if err != nil {
-			p.breakArchive(err)
+			p.markUnreadable(pg, err)
 		}
 		if slices.ContainsFunc(records, contradicted) {
 			p.pageIn(pg)

@@ -23,11 +23,13 @@ const recentSlots = 2
 // pageSize is how many bundles a page has.
 func (c *Config) pageSize() int { return max(c.MaxRecent/4, 1) }
 
-// archiveIn binds the archive to a directory. It returns the paths of its pages if other files may be there, else nil.
+// archiveIn binds the archive to a directory, and retries its unreadable pages. It returns the paths of its pages
+// if other files may be there, else nil.
 func (p *Pool) archiveIn(dir string) (keep map[string]bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	a := &p.archive
+	p.pageIn(a.unreadable...)
 	if a.dir != dir {
 		p.pageIn(a.pages...)
 		a.dir, a.strayFiles = dir, true

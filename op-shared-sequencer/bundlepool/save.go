@@ -53,7 +53,7 @@ func (p *Pool) write(path string, forSender bool, wanted uint64) (err error) {
 	appends := d != nil && d.path == path && d.intact() && (forSender || d.size-d.snapshotSize <= max(d.snapshotSize, minCompact))
 
 	p.mu.Lock()
-	if err := p.archive.broken; err != nil {
+	if err := p.archive.broken(); err != nil {
 		p.mu.Unlock()
 		return err
 	}

@@ -118,6 +118,7 @@ func (f *storedFailure) failure() *Failure {
 // Snapshot encodes what must outlive a restart: the bundles, and which blocks are settled.
 func (p *Pool) Snapshot() []byte {
 	p.mu.Lock()
+	p.pageIn(p.archive.unreadable...)
 	c := p.copyStored()
 	for _, pg := range p.archive.pages {
 		records, err := pg.read(pg.stubs...)
