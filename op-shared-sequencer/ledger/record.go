@@ -181,6 +181,7 @@ func decodeMadePayload(body []byte) (*eth.ExecutionPayloadEnvelope, error) {
 
 // slotIndex is in front of a slot record's content, so that opening a log need not
 // decode the rest: size [4] ‖ RLP of slotIndex ‖ subblocks ‖ payloads ‖ agreement ‖ lane.
+// parseSlotIndex has to know each field.
 type slotIndex struct {
 	Slot      sequence.Slot
 	Parent    common.Hash // of the first subblock
@@ -268,8 +269,8 @@ func decodeIndexFront(body []byte, omitted int) (*slotIndex, []byte, error) {
 	if uint64(size) > uint64(len(rest)) {
 		return nil, nil, errors.New("the index of the slot record is cut off")
 	}
-	idx := new(slotIndex)
-	if err := rlp.DecodeBytes(rest[:size], idx); err != nil {
+	idx, err := parseSlotIndex(rest[:size])
+	if err != nil {
 		return nil, nil, fmt.Errorf("the index of the slot record: %w", err)
 	}
 	content := rest[size:]
