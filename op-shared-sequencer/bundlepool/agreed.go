@@ -2,6 +2,8 @@ package bundlepool
 
 import (
 	"cmp"
+	"iter"
+	"maps"
 	"slices"
 	"sync"
 
@@ -36,7 +38,11 @@ func (p *Pool) Agreed(subblocks []*sequence.Subblock, ran map[common.Hash]Ran) [
 		}
 	}
 	bundles := executedBundles(subblocks)
-	p.decodeUnknown(bundles)
+	depth := withoutLimits
+	if ran == nil { // as at a start, which may pass hours of slots
+		depth = withoutSenders
+	}
+	p.decodeUnknown(bundles, depth)
 	var added []common.Hash
 	for _, b := range bundles {
 		for i := range b.txs {
@@ -64,7 +70,15 @@ func (p *Pool) Results(ran map[common.Hash]Ran) {
 			}
 		}
 	}
-	for _, r := range p.active {
+	if p.archive.broken() != nil {
+		kept := maps.Clone(ran) // the slot goes on adding to its own
+		p.archive.postpone(func(records []*record) { p.fillResults(slices.Values(records), kept) })
+	}
+	p.fillResults(maps.Values(p.active), ran)
+}
+
+func (p *Pool) fillResults(records iter.Seq[*record], ran map[common.Hash]Ran) {
+	for r := range records {
 		if r.state != Executed {
 			continue
 		}
@@ -121,16 +135,27 @@ func executedBundles(subblocks []*sequence.Subblock) []*executedBundle {
 func (p *Pool) recordAgreed(b *executedBundle) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if s := p.archive.find(b.hash); s != nil && s.Slot == b.slot {
+	if s := p.archive.find(b.hash); s != nil && s.Slot == b.slot && s.page.unreadable == nil {
 		return false
 	}
-	r := p.findToChange(b.hash)
-	learned := r == nil
-	if learned {
-		if r = p.learn(b); r == nil {
-			return false
-		}
+	r, unreadable := p.findToChange(b.hash)
+	if unreadable != nil {
+		unreadable.postpone(func(r *record) { p.recordSteps(r, b) })
+		return false
 	}
+	if r != nil {
+		return p.recordSteps(r, b)
+	}
+	r = p.learn(b)
+	if r == nil || !p.recordSteps(r, b) {
+		return false
+	}
+	p.remember(r.entry)
+	return true
+}
+
+// recordSteps is recordAgreed for a bundle that has a record.
+func (p *Pool) recordSteps(r *record, b *executedBundle) bool {
 	// One that was saved as executed may have been undone since, and agreed on again.
 	if r.inBlocks() && r.slot == b.slot {
 		return false
@@ -145,9 +170,6 @@ func (p *Pool) recordAgreed(b *executedBundle) bool {
 	if err := p.recordExecution(r, &BundleResult{Slot: b.slot, Items: r.assignItems(b.txs, bracketed(b.steps))}); err != nil {
 		p.log.Error("Agreed bundle is not what its hash says", "bundle", b.hash, "slot", b.slot, "err", err)
 		return false
-	}
-	if learned {
-		p.remember(r.entry)
 	}
 	return true
 }
@@ -188,11 +210,11 @@ func (r *record) recallResults(txs []ItemResult) {
 
 // decodeUnknown prepares what learn will need, so that nobody waits for the lock meanwhile. A follower knows no bundle
 // beforehand, and neither does a node after a snapshot. It takes the lock.
-func (p *Pool) decodeUnknown(bundles []*executedBundle) {
+func (p *Pool) decodeUnknown(bundles []*executedBundle, depth checks) {
 	var unknown []*executedBundle
 	p.mu.Lock()
 	for _, b := range bundles {
-		b.entry = sync.OnceValue(func() *Entry { return p.decodeSteps(b) })
+		b.entry = sync.OnceValue(func() *Entry { return p.decodeSteps(b, depth) })
 		if p.find(b.hash) == nil && p.archive.find(b.hash) == nil {
 			unknown = append(unknown, b)
 		}
@@ -202,12 +224,12 @@ func (p *Pool) decodeUnknown(bundles []*executedBundle) {
 }
 
 // decodeSteps returns nil if the steps are not all of the bundle, or if nobody could have sent such a bundle. It needs no lock.
-func (p *Pool) decodeSteps(executed *executedBundle) *Entry {
+func (p *Pool) decodeSteps(executed *executedBundle, depth checks) *Entry {
 	b := sequence.BundleOf(executed.steps)
 	if b.Hash() != executed.hash {
 		return nil
 	}
-	e, err := p.decode(b, len(b.Encode()), false)
+	e, err := p.decode(b, len(b.Encode()), depth)
 	if err != nil {
 		p.log.Warn("Agreed bundle is not one that would be taken in", "bundle", executed.hash, "err", err)
 		return nil

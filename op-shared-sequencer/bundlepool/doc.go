@@ -49,7 +49,9 @@
 //	nonces.go    bundles that can never run because a nonce of theirs is used
 //	reserved.go  transactions that must not run without their bundle
 //	snapshot.go, frame.go, save.go, compact.go  what is stored, and how
+//	senders.go   which senders a start does not recover
 //	archive.go, page.go, pageout.go, pagein.go  executed bundles that are only on the disk
+//	unreadable.go  what happens while their pages cannot be read
 //
 // # The archive
 //

@@ -118,6 +118,7 @@ func (f *storedFailure) failure() *Failure {
 // Snapshot encodes what must outlive a restart: the bundles, and which blocks are settled.
 func (p *Pool) Snapshot() []byte {
 	p.mu.Lock()
+	p.pageIn(p.archive.unreadable...)
 	c := p.copyStored()
 	for _, pg := range p.archive.pages {
 		records, err := pg.read(pg.stubs...)
@@ -404,7 +405,11 @@ func (p *Pool) decodeRecord(t *storedRecord) (*record, error) {
 	if err != nil {
 		return nil, err
 	}
-	e, err := p.decode(b, len(t.Bundle), false)
+	depth := withoutSenders
+	if State(t.State) == Pending {
+		depth = withoutLimits
+	}
+	e, err := p.decode(b, len(t.Bundle), depth)
 	if errors.Is(err, ErrUnknownChain) {
 		p.log.Warn("Dropping a stored bundle", "bundle", b.Hash(), "state", t.State, "reason", err)
 		return nil, nil
