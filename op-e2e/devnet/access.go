@@ -75,15 +75,15 @@ func (d *Devnet) StopNode(ctx context.Context) error  { return d.ops[0].StopNode
 // StartGeth runs another op-geth of a chain, of any version, on a directory of its own beside
 // the devnet's. Its caller stops it.
 func (d *Devnet) StartGeth(ctx context.Context, chain uint64, binary, dir string) (*Geth, error) {
-	return startClient(ctx, opGeth{}, binary, d.loneEngine(chain, dir))
+	return startClient(ctx, opGeth{}, binary, d.standaloneEngine(chain, dir))
 }
 
 // StartClient is StartGeth for the execution client that Config.Engines names, which must be a process.
 func (d *Devnet) StartClient(ctx context.Context, chain uint64, dir string) (*Geth, error) {
-	return startClient(ctx, d.cfg.Engines.program(), d.cfg.binary(d.cfg.Engines), d.loneEngine(chain, dir))
+	return startClient(ctx, d.cfg.Engines.program(), d.cfg.binary(d.cfg.Engines), d.standaloneEngine(chain, dir))
 }
 
-func (d *Devnet) loneEngine(chain uint64, dir string) engineConfig {
+func (d *Devnet) standaloneEngine(chain uint64, dir string) engineConfig {
 	return engineConfig{Chain: chain, Genesis: d.genesis.L2[chain], Dir: dir, JWT: devnetJWT(), Log: d.log}
 }
 

@@ -67,7 +67,7 @@ func (a *attempts) begin(e *bundlepool.Entry, kept []Kept, at Attempt) *executio
 	at.Relayer, at.Refunds = a.draft.Relayer, a.draft.Refunds
 	x := at.begin(e.Bundle, kept)
 	x.work.CapsCarriers, x.measure = a.draft.Relays.CapsCarriers, e.Measure()
-	if pool, ok := a.draft.Bundles.(interface{ Reorged(*bundlepool.Entry) bool }); ok && bundlepool.IsLone(e.Bundle) {
+	if pool, ok := a.draft.Bundles.(interface{ Reorged(*bundlepool.Entry) bool }); ok && bundlepool.IsWalletTx(e.Bundle) {
 		x.reorged = pool.Reorged(e)
 	}
 	if e.Bundle.Syncs() && a.draft.Failsafe() {

@@ -77,7 +77,7 @@ func (p *passes) runPending(ctx context.Context, until time.Time) (err error) {
 	start, begun := p.Clock.Now(), p.attempts.begun
 	var bundles, ofWallets []*bundlepool.Entry
 	for _, e := range p.Bundles.Pending(p.Slot) {
-		if isWallets(e) {
+		if isUnmarkedWalletTx(e) {
 			ofWallets = append(ofWallets, e)
 		} else {
 			bundles = append(bundles, e)

@@ -109,7 +109,7 @@ func (a *Agreed) earn() {
 			}
 		}
 		a.Credit.Earn(paid)
-		if home := a.Sessions[e.Bundle.Items[0].Chain]; home != nil && isWallets(e) {
+		if home := a.Sessions[e.Bundle.Items[0].Chain]; home != nil && isUnmarkedWalletTx(e) {
 			a.Credit.Paid(walletOf(e), effectiveTip(e.Transactions[0], home.Header().BaseFee))
 		}
 	}

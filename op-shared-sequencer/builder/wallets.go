@@ -47,9 +47,9 @@ type walletTx struct {
 
 func (tx walletTx) signed() *types.Transaction { return tx.entry.Transactions[0] }
 
-// isWallets says whether a bundle is what a gateway makes of a wallet's transaction.
-func isWallets(e *bundlepool.Entry) bool {
-	return bundlepool.IsLone(e.Bundle) && !mark.Has(e.Transactions[0])
+// isUnmarkedWalletTx says whether a bundle is what a gateway makes of a wallet's transaction.
+func isUnmarkedWalletTx(e *bundlepool.Entry) bool {
+	return bundlepool.IsWalletTx(e.Bundle) && !mark.Has(e.Transactions[0])
 }
 
 func walletOf(e *bundlepool.Entry) credit.Wallet {

@@ -105,7 +105,7 @@ func (r *record) stub() stub {
 	if n, ok := e.Name(); ok {
 		s.Keys = append(s.Keys, nameKey(n))
 	}
-	if at, ok := e.lone(); ok {
+	if at, ok := e.walletNonce(); ok {
 		s.Keys = append(s.Keys, nonceKey(at))
 	}
 	for _, it := range r.items {

@@ -88,7 +88,7 @@ func (w *twins) draw() *sequence.Bundle {
 	switch w.rng.Intn(6) {
 	case 0:
 		tx := &types.DynamicFeeTx{Nonce: uint64(len(w.sent)), To: &common.Address{1}, Gas: 21000, GasTipCap: big.NewInt(1), GasFeeCap: big.NewInt(1)}
-		return LoneBundle(chainA, sign("alice", chainA, tx), expiry)
+		return WalletTxBundle(chainA, sign("alice", chainA, tx), expiry)
 	case 1:
 		return intended(w.t, int64(nonce), func(in *intent.Intent) { in.Deadline = uint64(expiry) }, "alice")
 	case 2:
@@ -100,7 +100,7 @@ func (w *twins) draw() *sequence.Bundle {
 func (w *twins) runSlot() {
 	w.slot++
 	fresh, salt, late := []*sequence.Bundle{w.draw(), w.draw()}, fmt.Sprint(w.rng.Int()), w.rng.Intn(4) == 0
-	if IsLone(fresh[0]) { // they would share their transaction
+	if IsWalletTx(fresh[0]) { // they would share their transaction
 		fresh = fresh[:1]
 	}
 	w.sent = append(w.sent, fresh...)
@@ -170,8 +170,8 @@ func (w *twins) compare() {
 			if !ok {
 				return out
 			}
-			if l := p.LoneByNonce(chainA, alice, uint64(nonce)); l != nil {
-				out = append(out, l.Tx.Hash(), l.State, l.Slot, p.LoneByHash(chainA, l.Tx.Hash()).From)
+			if l := p.WalletTxByNonce(chainA, alice, uint64(nonce)); l != nil {
+				out = append(out, l.Tx.Hash(), l.State, l.Slot, p.WalletTxByHash(chainA, l.Tx.Hash()).From)
 			}
 			return append(out, e.Bundle.Hash(), e.Senders, e.Bid.String(), e.Arrival, e.Size, e.Digest(), p.hasSeen(e.chainTx(0)))
 		})

@@ -35,7 +35,7 @@
 //	check.go     what a bundle must be like
 //	marks.go     whether its transactions are marked for it
 //	add.go       Add, and replacement by a bundle with the same replacement ID
-//	lone.go      wallets' transactions: lookup and replacement by sender and nonce
+//	wallettx.go  wallets' transactions: lookup and replacement by sender and nonce
 //	measured.go  those of them that may bid for the leader's time, and their part of the pool
 //	places.go    whose places a waiting bundle takes, and which bundle makes room for another
 //	offer.go     what a builder is offered, and in which order
@@ -89,7 +89,7 @@
 //     one. Such an execution is not in the block below. Either it was replaced already, or Replaced is
 //     still to be called: after an L1 reorg, or when a slot that was agreed on in part is given up. An
 //     execution in an earlier slot is in the blocks below, where nonces keep its transactions out.
-//   - Those that a waiting lone transaction of the same sender and nonce has outbid.
+//   - Those that a waiting wallet transaction of the same sender and nonce has outbid.
 //
 // Transactions of bundles that were never in a block are not reserved. In a pool they are public, and a stranger who names
 // somebody's public transaction in a bundle must not hold it up.

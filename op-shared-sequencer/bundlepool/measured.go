@@ -10,7 +10,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 )
 
-// A lone transaction that a gateway has measured can bind (package walletqueue), and then pays. So such transactions have a
+// A wallet transaction that a gateway has measured can bind (package walletqueue), and then pays. So such transactions have a
 // quarter of a full pool, whatever their senders' credit.
 
 const (
@@ -20,10 +20,10 @@ const (
 	staleAfter = 6
 )
 
-// Measure is what a gateway has found that a lone transaction needs, or nil.
+// Measure is what a gateway has found that a wallet transaction needs, or nil.
 func (e *Entry) Measure() *fees.Measure { return e.measure }
 
-// Runnable says that a lone transaction had its sender's next nonce and the funds when it arrived.
+// Runnable says that a wallet transaction had its sender's next nonce and the funds when it arrived.
 func (e *Entry) Runnable() bool { return e.runnable }
 
 // Measured takes the measure of a bundle that is about to arrive, or waits without one, and says whether it is news.
@@ -43,18 +43,18 @@ func (p *Pool) Measured(bundle common.Hash, m *fees.Measure) bool {
 
 // takeMeasure needs no lock.
 func (p *Pool) takeMeasure(e *Entry) {
-	if m, ok := p.measures.Peek(e.Hash); ok && IsLone(e.Bundle) {
+	if m, ok := p.measures.Peek(e.Hash); ok && IsWalletTx(e.Bundle) {
 		e.measure = m.Of(e.Bundle.Items[0].Chain, e.Transactions[0])
 	}
 }
 
-// rankWithPredecessor lets a lone transaction without a measure into the quarter behind one that is in it. No gateway can measure
+// rankWithPredecessor lets a wallet transaction without a measure into the quarter behind one that is in it. No gateway can measure
 // it before that one's remote calls have run.
 func (p *Pool) rankWithPredecessor(e *Entry, at accountNonce) {
 	if e.measure != nil || at.nonce == 0 {
 		return
 	}
-	for _, hash := range p.loneByNonce[accountNonce{at.chainAccount, at.nonce - 1}] {
+	for _, hash := range p.walletTxByNonce[accountNonce{at.chainAccount, at.nonce - 1}] {
 		if r := p.find(hash); r != nil && r.state == Pending && r.entry.inQuarter() {
 			e.rank = slices.MinFunc([]*big.Int{e.tip(), r.entry.tip()}, (*big.Int).Cmp)
 		}

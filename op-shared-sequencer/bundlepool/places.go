@@ -32,7 +32,7 @@ type waitingBundles struct {
 	byArrival []*record
 	bytes     int
 	places    map[common.Address]int    // how many each account has taken
-	nonces    map[chainAccount][]uint64 // of the lone transactions among them
+	nonces    map[chainAccount][]uint64 // of the wallet transactions among them
 }
 
 func compareArrival(r *record, arrival uint64) int { return cmp.Compare(r.entry.Arrival, arrival) }
@@ -47,7 +47,7 @@ func (w *waitingBundles) add(r *record) {
 	r.placesOf, r.worth = r.entry.newSigners(r.repeated), r.entry.worth(r.repeated)
 	for _, account := range r.placesOf {
 		w.places[account]++
-		if at, ok := r.entry.lone(); ok {
+		if at, ok := r.entry.walletNonce(); ok {
 			w.nonces[at.chainAccount] = append(w.nonces[at.chainAccount], at.nonce)
 		}
 	}
@@ -61,7 +61,7 @@ func (w *waitingBundles) remove(r *record) {
 		if w.places[account]--; w.places[account] == 0 {
 			delete(w.places, account)
 		}
-		if at, ok := r.entry.lone(); ok {
+		if at, ok := r.entry.walletNonce(); ok {
 			i := slices.Index(w.nonces[at.chainAccount], at.nonce)
 			if w.nonces[at.chainAccount] = slices.Delete(w.nonces[at.chainAccount], i, i+1); len(w.nonces[at.chainAccount]) == 0 {
 				delete(w.nonces, at.chainAccount)
@@ -138,7 +138,7 @@ func (e *Entry) chainTx(item int) chainTx {
 // remember counts the transactions of a bundle that the pool begins to know as seen.
 func (p *Pool) remember(e *Entry) {
 	p.countSeen(e, 1)
-	p.indexLone(e, true)
+	p.indexWalletTx(e, true)
 	p.tags[e.tag] = e.Hash
 }
 
@@ -146,7 +146,7 @@ func (p *Pool) remember(e *Entry) {
 func (p *Pool) forget(e *Entry) {
 	p.outdate(e.Hash)
 	p.countSeen(e, -1)
-	p.indexLone(e, false)
+	p.indexWalletTx(e, false)
 	delete(p.tags, e.tag)
 	delete(p.awaited, e.Hash)
 	delete(p.archivable, e.Hash)

@@ -60,9 +60,9 @@ type contents struct {
 	withdrawn map[common.Hash]sequence.Slot
 	// seen says how many known bundles have a transaction.
 	seen map[chainTx]int
-	// The known bundles of lone transactions.
-	loneByHash  bundlesBy[chainTx]
-	loneByNonce bundlesBy[accountNonce]
+	// The known bundles of wallet transactions.
+	walletTxByHash  bundlesBy[chainTx]
+	walletTxByNonce bundlesBy[accountNonce]
 	// Arrival numbers of the last bundle that Weed has asked about, and of the last one it may ask about.
 	weeded, weedable uint64
 
@@ -90,7 +90,7 @@ func newContents() contents {
 		finished: finishedBundles{byHash: map[common.Hash]*record{}}, endedRepeats: finishedBundles{byHash: map[common.Hash]*record{}},
 		reserved: newReservations(), named: map[Name]*record{}, withdrawn: map[common.Hash]sequence.Slot{}, seen: map[chainTx]int{},
 		tags: map[sequence.Tag]common.Hash{}, awaited: map[common.Hash]*record{}, unannounced: map[common.Hash]bool{},
-		loneByHash: bundlesBy[chainTx]{}, loneByNonce: bundlesBy[accountNonce]{}, byBlock: blockIndex{},
+		walletTxByHash: bundlesBy[chainTx]{}, walletTxByNonce: bundlesBy[accountNonce]{}, byBlock: blockIndex{},
 		archivable: archivableBundles{}, confirmedIn: map[sequence.ChainID]eth.BlockID{}, confirmedAhead: map[chainBlock]bool{},
 	}
 }

@@ -13,7 +13,7 @@ import (
 // mayDeferSenders is false if the pool finds the bundle by a sender, or checks its terms against one.
 func mayDeferSenders(b *sequence.Bundle) bool {
 	hasRebate := b.Terms != nil && b.Terms.Rebate > 0
-	return !IsLone(b) && b.Intent() == nil && !hasRebate
+	return !IsWalletTx(b) && b.Intent() == nil && !hasRebate
 }
 
 // withSenders returns the entry, or a copy if its senders were deferred. It needs no lock.

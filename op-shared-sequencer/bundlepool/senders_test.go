@@ -99,6 +99,6 @@ func TestBundlesFromTheLedgerGetSendersInAReorg(t *testing.T) {
 		require.Equal(t, []common.Address{alice, alice}, e.Senders)
 	}
 
-	p.Agreed(slotWith(LoneBundle(chainA, transfer("alice", chainA, 20).Transaction, now+500), 21), nil)
-	require.NotNil(t, p.LoneByNonce(chainA, alice, 20), "a lone transaction is found by its sender")
+	p.Agreed(slotWith(WalletTxBundle(chainA, transfer("alice", chainA, 20).Transaction, now+500), 21), nil)
+	require.NotNil(t, p.WalletTxByNonce(chainA, alice, 20), "a wallet transaction is found by its sender")
 }

@@ -356,7 +356,7 @@ func (s *Sequencer) offer(ctx context.Context) *sequence.Subblock {
 	return c.Subblock
 }
 
-// offerDuringDraft lets a lone operator commit blocks of chains that are set aside while the others' subblock waits for its cut.
+// offerDuringDraft lets a solo operator commit blocks of chains that are set aside while the others' subblock waits for its cut.
 // It returns nil when the draft is done, or cannot begin.
 func (s *Sequencer) offerDuringDraft(ctx context.Context) *sequence.Subblock {
 	if sub := s.offer(ctx); sub != nil || !s.beside.any() || !s.alone() || !s.reconcilers {

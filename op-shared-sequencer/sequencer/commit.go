@@ -125,7 +125,7 @@ func (s *Sequencer) commit(ctx context.Context, in rotation.Committed) error {
 		replaced = s.current
 	}
 	verified := c != nil && c.Hash == hash
-	// The draft goes on if it is built on the subblock, or if it is a lone operator's and shares nothing with it.
+	// The draft goes on if it is built on the subblock, or if it is a solo operator's and shares nothing with it.
 	drafts := verified && replaced == nil && d != nil && (d.base == hash && !sub.Last() || c.Beside() && !s.voted && idle)
 	s.mu.Unlock()
 	if !drafts {

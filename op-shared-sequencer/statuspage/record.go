@@ -190,7 +190,7 @@ func bundlesOf(sub *sequence.Subblock) []tried {
 			chains[st.Chain] = true
 		}
 		out = append(out, tried{Hash: run[0].Bundle, Fate: "executed", Chains: names(chains), Encrypted: decrypted > 0})
-		if b := sequence.BundleOf(run); bundlepool.IsLone(b) {
+		if b := sequence.BundleOf(run); bundlepool.IsWalletTx(b) {
 			out[len(out)-1].Transaction = crypto.Keccak256Hash(b.Items[0].Transaction)
 		}
 		decrypted -= len(run)

@@ -48,7 +48,7 @@ func (n *Network) HasWork() bool {
 
 // remoteTransactions are those of wallets in the bundle pool.
 func (n *Network) remoteTransactions() []*bundlepool.Entry {
-	isBundle := func(e *bundlepool.Entry) bool { return !bundlepool.IsLone(e.Bundle) }
+	isBundle := func(e *bundlepool.Entry) bool { return !bundlepool.IsWalletTx(e.Bundle) }
 	return slices.DeleteFunc(slices.Clone(n.pool.Pending(n.pool.Slot())), isBundle)
 }
 
@@ -86,17 +86,17 @@ func (c *Chain) Drop(chosen func(*types.Transaction) bool) (bool, error) {
 // gatewayPool hides mined transactions from the gateway. op-geth has them at once, and a test may have set their nonces back.
 type gatewayPool struct{ *bundlepool.Pool }
 
-func (p gatewayPool) LoneByNonce(chain sequence.ChainID, from common.Address, nonce uint64) *bundlepool.Lone {
-	return unlessMined(p.Pool.LoneByNonce(chain, from, nonce))
+func (p gatewayPool) WalletTxByNonce(chain sequence.ChainID, from common.Address, nonce uint64) *bundlepool.WalletTx {
+	return unlessMined(p.Pool.WalletTxByNonce(chain, from, nonce))
 }
 
-func (p gatewayPool) LoneByHash(chain sequence.ChainID, hash common.Hash) *bundlepool.Lone {
-	return unlessMined(p.Pool.LoneByHash(chain, hash))
+func (p gatewayPool) WalletTxByHash(chain sequence.ChainID, hash common.Hash) *bundlepool.WalletTx {
+	return unlessMined(p.Pool.WalletTxByHash(chain, hash))
 }
 
-func unlessMined(l *bundlepool.Lone) *bundlepool.Lone {
-	if l.Live() && l.State != bundlepool.Pending {
+func unlessMined(w *bundlepool.WalletTx) *bundlepool.WalletTx {
+	if w.Live() && w.State != bundlepool.Pending {
 		return nil
 	}
-	return l
+	return w
 }

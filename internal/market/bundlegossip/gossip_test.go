@@ -93,11 +93,11 @@ func TestMeasuresGoAheadOfTheirBundles(t *testing.T) {
 		p.ShareEndings()
 	}
 	var sent [][]byte
-	peer, lone := Receiver{Pool: b, MaxBytes: 1 << 20, Refunds: refund.Off{}}, bundlepool.LoneBundle(901, testBundle(0, 0).Items[0].Transaction, testSlot)
+	peer, walletTx := Receiver{Pool: b, MaxBytes: 1 << 20, Refunds: refund.Off{}}, bundlepool.WalletTxBundle(901, testBundle(0, 0).Items[0].Transaction, testSlot)
 	m := fees.Alone(fees.Measured{Chain: 902, Gas: 1 << 30})
 	m.Search = 7
-	a.Measured(lone.Hash(), m)
-	_, err := (&Sender{Pool: a, Others: &network{&sent, nil}}).Add(lone)
+	a.Measured(walletTx.Hash(), m)
+	_, err := (&Sender{Pool: a, Others: &network{&sent, nil}}).Add(walletTx)
 	require.NoError(t, errors.Join(err, peer.takeMeasure(sent[0]), peer.takeSubmission(sent[1])))
 	got := b.Pending(testSlot)[0].Measure()
 	require.EqualValues(t, 7, got.Search)

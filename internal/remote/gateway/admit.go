@@ -75,7 +75,7 @@ func (s *server) admit(ctx context.Context, tx *signed, from sender) ([]*types.T
 	}
 	next, pooled := from.Nonce, from.pooled
 	var rival *types.Transaction
-	switch l := s.Pool.LoneByNonce(s.chain.ID, tx.from, tx.Nonce()); {
+	switch l := s.Pool.WalletTxByNonce(s.chain.ID, tx.from, tx.Nonce()); {
 	case l != nil && l.State == bundlepool.Pending:
 		rival = l.Tx
 	case l.Live():

@@ -11,7 +11,7 @@
 //   - Each chain has its own limits (link.go, large.go). retry.go decides how libraries learn that they may try again.
 //   - The gateway measures what a transaction needs, and gossip takes that to the leaders. Both price it by the same code
 //     (internal/market/fees/measure.go).
-//   - The bundle pool is the mempool of remote transactions (bundlepool/lone.go). Each operator applies replacement by nonce to
+//   - The bundle pool is the mempool of remote transactions (bundlepool/wallettx.go). Each operator applies replacement by nonce to
 //     what it receives, and keeps an outbid plain transaction out of its fills. So gossip, restarts, reorgs and endings are those
 //     of bundles.
 package gateway

@@ -155,7 +155,7 @@ func TestRoutes(t *testing.T) {
 			w.locked(func() { maps.Copy(w.answers, c.answers) })
 			require.NoError(t, w.send(tx))
 			require.Equal(t, c.mempool, w.forwarded() == 1)
-			require.Equal(t, c.mempool, w.pool.LoneByHash(chainA, tx.Hash()) == nil)
+			require.Equal(t, c.mempool, w.pool.WalletTxByHash(chainA, tx.Hash()) == nil)
 		})
 	}
 }
@@ -177,7 +177,7 @@ func TestOneCallTriesAndSubmits(t *testing.T) {
 	w.locked(func() { w.tried.Reaches = true })
 	tx := newTx(0, 100)
 	require.Equal(t, map[string]int{"offer": 1, "eth_getCode": 1}, w.asks(tx), "the trial has told of the sender")
-	require.True(t, w.pool.LoneByHash(chainA, tx.Hash()).Live())
+	require.True(t, w.pool.WalletTxByHash(chainA, tx.Hash()).Live())
 }
 
 func TestEngineThatFails(t *testing.T) {

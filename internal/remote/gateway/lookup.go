@@ -26,31 +26,31 @@ func absent(answer json.RawMessage) bool { return string(answer) == "null" || st
 func (s *server) find(ctx context.Context, method string, hash common.Hash) (answer json.RawMessage, _ error) {
 	err := s.chain.Ask(ctx, &answer, method, hash)
 	if err != nil && err.Error() == "transaction indexing is in progress" &&
-		(s.Pool.LoneByHash(s.chain.ID, hash) != nil || s.chain.Ask(ctx, &answer, "eth_getTransactionByHash", hash) == nil) {
+		(s.Pool.WalletTxByHash(s.chain.ID, hash) != nil || s.chain.Ask(ctx, &answer, "eth_getTransactionByHash", hash) == nil) {
 		return json.RawMessage("null"), nil
 	}
 	return answer, err
 }
 
 // lookUp adds the sequencer's transactions to an answer of the client.
-func (s *server) lookUp(ctx context.Context, method string, hash common.Hash, show func(*bundlepool.Lone) (any, error)) (any, error) {
+func (s *server) lookUp(ctx context.Context, method string, hash common.Hash, show func(*bundlepool.WalletTx) (any, error)) (any, error) {
 	if err := s.chain.Admit(ctx, ethrpc.CostRead); err != nil {
 		return nil, err
 	}
 	known, err := s.find(ctx, method, hash)
-	if l := s.Pool.LoneByHash(s.chain.ID, hash); err == nil && absent(known) && l.Live() {
-		return show(l)
+	if w := s.Pool.WalletTxByHash(s.chain.ID, hash); err == nil && absent(known) && w.Live() {
+		return show(w)
 	}
 	return known, err
 }
 
 func (m *eth) GetTransactionByHash(ctx context.Context, hash common.Hash) (any, error) {
-	return m.lookUp(ctx, "eth_getTransactionByHash", hash, func(l *bundlepool.Lone) (any, error) { return ethrpc.Pending(l.From, l.Tx) })
+	return m.lookUp(ctx, "eth_getTransactionByHash", hash, func(w *bundlepool.WalletTx) (any, error) { return ethrpc.Pending(w.From, w.Tx) })
 }
 
 func (m *eth) GetRawTransactionByHash(ctx context.Context, hash common.Hash) (any, error) {
-	return m.lookUp(ctx, "eth_getRawTransactionByHash", hash, func(l *bundlepool.Lone) (any, error) {
-		raw, err := l.Tx.MarshalBinary()
+	return m.lookUp(ctx, "eth_getRawTransactionByHash", hash, func(w *bundlepool.WalletTx) (any, error) {
+		raw, err := w.Tx.MarshalBinary()
 		return hexutil.Bytes(raw), err
 	})
 }
@@ -68,24 +68,24 @@ func (s *server) receipt(ctx context.Context, hash common.Hash) (json.RawMessage
 	if err != nil || !absent(receipt) {
 		return receipt, err
 	}
-	l := s.Pool.LoneByHash(s.chain.ID, hash)
+	w := s.Pool.WalletTxByHash(s.chain.ID, hash)
 	// Wallets find a replacement themselves, by its nonce.
-	if l == nil || s.Pool.LoneByNonce(s.chain.ID, l.From, l.Tx.Nonce()).Live() {
+	if w == nil || s.Pool.WalletTxByNonce(s.chain.ID, w.From, w.Tx.Nonce()).Live() {
 		return receipt, nil
 	}
-	if l.State != bundlepool.Undone { // anybody can make a bundle of what waits in the mempool, and let it expire
+	if w.State != bundlepool.Undone { // anybody can make a bundle of what waits in the mempool, and let it expire
 		if pooled, err := s.find(ctx, "eth_getTransactionByHash", hash); err != nil || !absent(pooled) {
 			return receipt, err
 		}
 	}
-	if used, err := s.chain.Nonce(ctx, l.From, "latest"); err != nil || used > l.Tx.Nonce() {
+	if used, err := s.chain.Nonce(ctx, w.From, "latest"); err != nil || used > w.Tx.Nonce() {
 		return receipt, err
 	}
-	return nil, dropped(s.explained(l))
+	return nil, dropped(s.explained(w))
 }
 
-func dropped(l *bundlepool.Lone) error {
-	return &client.Error{Code: codeRejected, Message: fmt.Sprintf("transaction %s was dropped and cost nothing: %s", l.Tx.Hash(), l.Reason)}
+func dropped(w *bundlepool.WalletTx) error {
+	return &client.Error{Code: codeRejected, Message: fmt.Sprintf("transaction %s was dropped and cost nothing: %s", w.Tx.Hash(), w.Reason)}
 }
 
 // GetTransactionCount counts the sequencer's transactions for the tag pending.
@@ -102,8 +102,8 @@ func (m *eth) GetTransactionCount(ctx context.Context, account common.Address, b
 
 func (s *server) pendingNonce(ctx context.Context, account common.Address) (uint64, error) {
 	next, err := s.chain.Nonce(ctx, account, "pending")
-	undone := s.Pool.LoneUndone(s.chain.ID, account)
-	if err != nil || len(undone) == 0 && !s.Pool.LoneByNonce(s.chain.ID, account, next).Live() {
+	undone := s.Pool.UndoneWalletTxs(s.chain.ID, account)
+	if err != nil || len(undone) == 0 && !s.Pool.WalletTxByNonce(s.chain.ID, account, next).Live() {
 		return next, err
 	}
 	pooled, err := s.mempool(ctx, account)
@@ -113,8 +113,8 @@ func (s *server) pendingNonce(ctx context.Context, account common.Address) (uint
 	if next, err = s.chain.Nonce(ctx, account, "pending"); err != nil { // a block may have taken some out meanwhile
 		return 0, err
 	}
-	for _, l := range undone { // a reorg has put it into the mempool, from which no leader takes it
-		if tx := pooled[l.Tx.Nonce()]; tx != nil && tx.Hash() == l.Tx.Hash() {
+	for _, w := range undone { // a reorg has put it into the mempool, from which no leader takes it
+		if tx := pooled[w.Tx.Nonce()]; tx != nil && tx.Hash() == w.Tx.Hash() {
 			delete(pooled, tx.Nonce())
 			next = min(next, tx.Nonce())
 		}
@@ -138,8 +138,8 @@ func (s *server) mempool(ctx context.Context, from common.Address) (map[uint64]*
 func (s *server) queue(from common.Address, pooled map[uint64]*types.Transaction, next, end uint64) (txs []*types.Transaction, _ uint64) {
 	for next < end {
 		tx := pooled[next]
-		if l := s.Pool.LoneByNonce(s.chain.ID, from, next); l.Live() {
-			tx = l.Tx
+		if w := s.Pool.WalletTxByNonce(s.chain.ID, from, next); w.Live() {
+			tx = w.Tx
 		}
 		if tx == nil || tx.Nonce() != next {
 			break

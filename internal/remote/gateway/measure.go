@@ -35,7 +35,7 @@ func (s *server) measure(ctx context.Context, tx *signed, earlier []*types.Trans
 		return m, nil //nolint:nilerr // viem never retries a send, so it goes without
 	}
 	if a.Dropped && a.Sender.Nonce == tx.Nonce() { // else an earlier one's remote calls may change that
-		return m, dropped(&bundlepool.Lone{Tx: tx.Transaction, Reason: a.Reason})
+		return m, dropped(&bundlepool.WalletTx{Tx: tx.Transaction, Reason: a.Reason})
 	}
 	m.found = a.Needs.Of(s.chain.ID, tx.Transaction)
 	if m.found.Bracketed() && !a.Dropped && s.foresees(tx, a.Sender.Nonce, earlier) {
@@ -51,8 +51,8 @@ func (s *server) foresees(tx *signed, next uint64, earlier []*types.Transaction)
 		if before.Nonce() != next { // it has run
 			continue
 		}
-		l := s.Pool.LoneByNonce(s.chain.ID, tx.from, next)
-		if l.Live() && (l.Measure == nil || l.Measure.Bracketed()) {
+		w := s.Pool.WalletTxByNonce(s.chain.ID, tx.from, next)
+		if w.Live() && (w.Measure == nil || w.Measure.Bracketed()) {
 			return false
 		}
 		next = ethrpc.NonceAfter(tx.from, before, tx.from, next)
@@ -120,8 +120,8 @@ func (s *server) measureWaiting() {
 
 // measureAgain says whether the transaction needs no further try.
 func (s *server) measureAgain(u *unmeasured) bool {
-	l := s.Pool.LoneByHash(s.chain.ID, u.tx.Hash())
-	if l == nil || l.State != bundlepool.Pending || l.Measure != nil {
+	w := s.Pool.WalletTxByHash(s.chain.ID, u.tx.Hash())
+	if w == nil || w.State != bundlepool.Pending || w.Measure != nil {
 		return true
 	}
 	next, err := s.chain.Nonce(u.request, u.tx.from, "latest")

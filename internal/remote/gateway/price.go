@@ -93,12 +93,12 @@ func (s *server) checkTip(needs *fees.Measure, tip, feeCap *big.Int) error {
 }
 
 // explained adds advice to a transaction that waits or has expired, if this node has no leader's reason. A follower never has one.
-func (s *server) explained(l *bundlepool.Lone) *bundlepool.Lone {
-	if !l.Untried {
-		return l
+func (s *server) explained(w *bundlepool.WalletTx) *bundlepool.WalletTx {
+	if !w.Untried {
+		return w
 	}
-	advised := *l
-	if going := s.goingTip(); going.Sign() > 0 && l.Tx.GasTipCapIntCmp(going) <= 0 {
+	advised := *w
+	if going := s.goingTip(); going.Sign() > 0 && w.Tx.GasTipCapIntCmp(going) <= 0 {
 		advised.Reason += ", and " + walletqueue.HowToOutbid(going)
 	} else {
 		advised.Reason += ". If its nonce is next and all its chains run, then perhaps " + walletqueue.HowToEarnTicket

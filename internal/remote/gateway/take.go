@@ -27,7 +27,7 @@ func (s *server) take(ctx context.Context, tx *signed, submit bool) (placement, 
 	if tx == nil { // the client says what is wrong with it
 		return forClient, nil
 	}
-	if s.Pool.LoneByHash(s.chain.ID, tx.Hash()).Live() { // wallets send again, and so do balancers
+	if s.Pool.WalletTxByHash(s.chain.ID, tx.Hash()).Live() { // wallets send again, and so do balancers
 		return atSequencer, nil
 	}
 	t, err := s.try(ctx, tx, submit)
@@ -115,14 +115,14 @@ func (s *server) neighboursPooled(tx *signed, from sender) bool {
 	if from.pooled[tx.Nonce()] != nil { // only there does a replacement last
 		return true
 	}
-	return from.pooled[tx.Nonce()-1] != nil && !s.Pool.LoneByNonce(s.chain.ID, tx.from, tx.Nonce()-1).Live()
+	return from.pooled[tx.Nonce()-1] != nil && !s.Pool.WalletTxByNonce(s.chain.ID, tx.from, tx.Nonce()-1).Live()
 }
 
 // enqueue makes a bundle of a transaction. One that has no other way waits for a place among its sender's.
 func (s *server) enqueue(ctx context.Context, tx *signed, needs *fees.Measure, to route) (err error) {
 	var b *sequence.Bundle
 	await(ctx, holdTime, func() bool {
-		b = bundlepool.LoneBundle(s.chain.ID, tx.raw, s.Pool.Earliest()+lifetime)
+		b = bundlepool.WalletTxBundle(s.chain.ID, tx.raw, s.Pool.Earliest()+lifetime)
 		if needs != nil {
 			s.Pool.Measured(b.Hash(), needs)
 		}

@@ -57,9 +57,9 @@ func (s *server) try(ctx context.Context, tx *signed, submit bool) (t trial, err
 }
 
 func (s *server) tryOnce(ctx context.Context, tx *signed, submit bool) (t trial, err error) {
-	rival := s.Pool.LoneByNonce(s.chain.ID, tx.from, tx.Nonce())
+	rival := s.Pool.WalletTxByNonce(s.chain.ID, tx.from, tx.Nonce())
 	t.replacesAtSequencer = rival.Live() || rival != nil && rival.State == bundlepool.Undone
-	t.othersAtSequencer = s.Pool.LoneWaits(s.chain.ID, tx.from)
+	t.othersAtSequencer = s.Pool.WalletTxWaits(s.chain.ID, tx.from)
 	if !s.Pool.Brackets(s.chain.ID) {
 		t.confined = true
 		return t, nil

@@ -226,7 +226,7 @@ func (m *market) install(chain uint64, p *program.Program) common.Address {
 // around sends a transaction past the gateway, for some more slots. The measure is another gateway's, or nil.
 func (m *market) around(chain uint64, o order, measure *fees.Measure, slots sequence.Slot) *types.Transaction {
 	tx := o.signed(chain)
-	b := bundlepool.LoneBundle(sequence.ChainID(chain), must(tx.MarshalBinary()), m.slot+slots)
+	b := bundlepool.WalletTxBundle(sequence.ChainID(chain), must(tx.MarshalBinary()), m.slot+slots)
 	if measure != nil {
 		m.pool.Measured(b.Hash(), measure)
 	}

@@ -113,9 +113,9 @@ type watchedPool struct {
 	looks atomic.Int64
 }
 
-func (p *watchedPool) LoneByHash(chain sequence.ChainID, hash common.Hash) *bundlepool.Lone {
+func (p *watchedPool) WalletTxByHash(chain sequence.ChainID, hash common.Hash) *bundlepool.WalletTx {
 	p.looks.Add(1)
-	return p.Pool.LoneByHash(chain, hash)
+	return p.Pool.WalletTxByHash(chain, hash)
 }
 
 // timed is a session that moves the clock by the gas that it runs.

@@ -223,7 +223,7 @@ func TestQueueSharesTimeWithBundles(t *testing.T) {
 
 // bundled sends a transaction as a searcher does.
 func (m *market) bundled(o order) *types.Transaction {
-	b := bundlepool.LoneBundle(sequence.ChainID(chainA), must(o.signed(chainA).MarshalBinary()), m.slot+9)
+	b := bundlepool.WalletTxBundle(sequence.ChainID(chainA), must(o.signed(chainA).MarshalBinary()), m.slot+9)
 	b.Items[0].MayRevert = false
 	must(m.pool.Add(b))
 	return o.signed(chainA)

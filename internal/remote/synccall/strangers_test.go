@@ -68,9 +68,9 @@ func TestNewcomersAmongStrangers(t *testing.T) {
 				n.block()
 				require.NotNil(t, n.receipt(plain), "block %d has the plain transaction", i)
 				if waiting = append(waiting, tx); i >= 2 {
-					r, l := n.receipt(waiting[i-2]), n.pool.LoneByHash(sequence.ChainID(chainA), waiting[i-2].Hash())
-					require.True(t, r != nil && r.Status == 1 || r == nil && strings.Contains(l.Reason, "wei per gas"), "user %d: %+v, %s", i-2, r, l.Reason)
-					require.True(t, r != nil || daily < 1, "user %d, while the budget lasts: %s", i-2, l.Reason)
+					r, w := n.receipt(waiting[i-2]), n.pool.WalletTxByHash(sequence.ChainID(chainA), waiting[i-2].Hash())
+					require.True(t, r != nil && r.Status == 1 || r == nil && strings.Contains(w.Reason, "wei per gas"), "user %d: %+v, %s", i-2, r, w.Reason)
+					require.True(t, r != nil || daily < 1, "user %d, while the budget lasts: %s", i-2, w.Reason)
 				}
 			}
 			require.Less(t, n.clock.Since(began), blocks*time.Second*11/10, "slots keep their time")
@@ -85,7 +85,7 @@ func TestNewcomersAmongStrangers(t *testing.T) {
 func (n *node) annoy(rng *rand.Rand, from enginetest.Account) {
 	o := order{from: from, to: catches, nonce: must(n.gateway.PendingNonceAt(n.ctx, from.Addr)), gas: 60_000 + uint64(rng.Intn(10_000)), tip: wide(100 * params.GWei)}
 	unmeasured := func() {
-		_, _ = n.pool.Add(bundlepool.LoneBundle(sequence.ChainID(chainA), must(o.signed(chainA).MarshalBinary()), n.slot+100))
+		_, _ = n.pool.Add(bundlepool.WalletTxBundle(sequence.ChainID(chainA), must(o.signed(chainA).MarshalBinary()), n.slot+100))
 	}
 	switch rng.Intn(7) {
 	case 0, 1: // it fails for free
@@ -143,7 +143,7 @@ func TestTheGatewayNamesThePrice(t *testing.T) {
 	require.NoError(t, n.send(tx))
 	runs(tx)
 
-	low := must(n.pool.Add(bundlepool.LoneBundle(sequence.ChainID(chainA), must(n.proposed(heavy(3)).signed(chainA).MarshalBinary()), n.slot+9)))
+	low := must(n.pool.Add(bundlepool.WalletTxBundle(sequence.ChainID(chainA), must(n.proposed(heavy(3)).signed(chainA).MarshalBinary()), n.slot+9)))
 	require.Empty(t, n.block().Steps, "the operator's price is no reason to run it alone")
 	require.Regexp(t, `raise its tip on chain 901 by \d+ wei per gas`, must(n.pool.Status(low)).Failure.Reason)
 }

@@ -63,7 +63,7 @@ func (a *auditor) auctions(r *ledger.Record, at func(subblock int) location) {
 			run := sequence.FirstBundle(sub.Steps[j:])
 			place := places[j]
 			j += len(run)
-			if run[0].Bundle == (common.Hash{}) || isWallets(run) {
+			if run[0].Bundle == (common.Hash{}) || isUnmarkedWalletTx(run) {
 				continue
 			}
 			p := a.payment(r, run, sub.Protocol())

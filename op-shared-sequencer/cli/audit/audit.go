@@ -200,7 +200,7 @@ func (a *auditor) bundles(l *Leader, sub *sequence.Subblock, places []sequence.P
 			i++
 		}
 		l.Bundles++
-		if isWallets(run) {
+		if isUnmarkedWalletTx(run) {
 			i += len(run)
 			continue
 		}

@@ -7,9 +7,9 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// isWallets says whether a bundle's steps are those of a wallet's transaction. These have a queue of their own, whose order
+// isUnmarkedWalletTx says whether a bundle's steps are those of a wallet's transaction. These have a queue of their own, whose order
 // depends on what only the leader knows: tickets, and the time that each chain has used.
-func isWallets(run []sequence.Step) bool {
+func isUnmarkedWalletTx(run []sequence.Step) bool {
 	own := slices.DeleteFunc(slices.Clone(run), func(st sequence.Step) bool { return st.Carrier })
 	if len(own) != 1 || run[0].Terms != nil {
 		return false

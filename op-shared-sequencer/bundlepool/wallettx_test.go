@@ -14,72 +14,72 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-func loneBy(name string, tip, feeCap int64, expiry sequence.Slot) *sequence.Bundle {
-	return LoneBundle(chainA, sign(name, chainA, &types.DynamicFeeTx{To: &common.Address{1}, Gas: 21000, GasTipCap: big.NewInt(tip), GasFeeCap: big.NewInt(feeCap)}), expiry)
+func walletTxBy(name string, tip, feeCap int64, expiry sequence.Slot) *sequence.Bundle {
+	return WalletTxBundle(chainA, sign(name, chainA, &types.DynamicFeeTx{To: &common.Address{1}, Gas: 21000, GasTipCap: big.NewInt(tip), GasFeeCap: big.NewInt(feeCap)}), expiry)
 }
 
-func lonePool(cfg Config) *Pool {
+func walletTxPool(cfg Config) *Pool {
 	p := newPool(cfg)
 	p.SetProtocol(protocol.V3)
 	return p
 }
 
-func TestLoneReplacementInAnyOrder(t *testing.T) {
+func TestWalletTxReplacementInAnyOrder(t *testing.T) {
 	fees := []int64{100, 110, 121}
 	for _, order := range [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}} {
-		p := lonePool(Config{MaxPerSender: 1})
+		p := walletTxPool(Config{MaxPerSender: 1})
 		for _, i := range order {
-			if _, err := p.Add(loneBy("alice", fees[i], fees[i], now)); err != nil {
+			if _, err := p.Add(walletTxBy("alice", fees[i], fees[i], now)); err != nil {
 				require.ErrorIs(t, err, ErrUnderpriced)
 			}
 		}
 		require.Len(t, p.Pending(now), 1)
-		require.EqualValues(t, 121, p.LoneByNonce(chainA, alice, 0).Tx.GasTipCap().Int64())
+		require.EqualValues(t, 121, p.WalletTxByNonce(chainA, alice, 0).Tx.GasTipCap().Int64())
 	}
 }
 
-func TestLoneStaysIfItsReplacementHasNoRoom(t *testing.T) {
-	p := lonePool(Config{MaxBytes: 500})
-	old := add(t, p, loneBy("alice", 100, 100, now))
+func TestWalletTxStaysIfItsReplacementHasNoRoom(t *testing.T) {
+	p := walletTxPool(Config{MaxBytes: 500})
+	old := add(t, p, walletTxBy("alice", 100, 100, now))
 	large := sign("alice", chainA, &types.LegacyTx{To: &alice, Gas: 100_000, GasPrice: big.NewInt(200), Data: make([]byte, 500)})
-	_, err := p.Add(LoneBundle(chainA, large, now))
+	_, err := p.Add(WalletTxBundle(chainA, large, now))
 	require.ErrorIs(t, err, ErrPoolFull)
 	require.Equal(t, []*Entry{old}, p.Pending(now))
 }
 
-func TestNoStrangerDisplacesALoneTransaction(t *testing.T) {
-	p := lonePool(Config{})
-	abandoned := add(t, p, loneBy("alice", 500, 5000, now))
+func TestNoStrangerDisplacesAWalletTransaction(t *testing.T) {
+	p := walletTxPool(Config{})
+	abandoned := add(t, p, walletTxBy("alice", 500, 5000, now))
 	require.NoError(t, p.Done(abandoned.Hash, failed(Fail, "no plan")))
-	add(t, p, loneBy("alice", 500, 5000, now+1))
-	own := add(t, p, loneBy("alice", 100, 1000, now+10))
-	postponed := loneBy("alice", 600, 6000, now+2)
+	add(t, p, walletTxBy("alice", 500, 5000, now+1))
+	own := add(t, p, walletTxBy("alice", 100, 1000, now+10))
+	postponed := walletTxBy("alice", 600, 6000, now+2)
 	postponed.Terms = &sequence.Terms{First: now + 2}
 	for _, b := range []*sequence.Bundle{
-		loneBy("alice", 500, 5000, now+2), loneBy("alice", 100, 1000, now), loneBy("bob", 900, 9000, now), postponed,
-		loneBy("alice", 109, 1100, now), loneBy("alice", 110, 1099, now),
+		walletTxBy("alice", 500, 5000, now+2), walletTxBy("alice", 100, 1000, now), walletTxBy("bob", 900, 9000, now), postponed,
+		walletTxBy("alice", 109, 1100, now), walletTxBy("alice", 110, 1099, now),
 	} {
 		add(t, p, b)
 		require.Equal(t, Pending, state(t, p, own.Hash))
 	}
 	p.Advance(now + 3)
-	require.True(t, p.LoneByHash(chainA, own.Transactions[0].Hash()).Live(), "though its copy has expired")
-	require.Nil(t, p.LoneByHash(chainB, own.Transactions[0].Hash()))
+	require.True(t, p.WalletTxByHash(chainA, own.Transactions[0].Hash()).Live(), "though its copy has expired")
+	require.Nil(t, p.WalletTxByHash(chainB, own.Transactions[0].Hash()))
 
 	p.Advance(now + 11)
 	p.Advance(now + 12 + p.cfg.Retention)
-	require.Empty(t, p.loneByHash)
-	require.Empty(t, p.loneByNonce)
+	require.Empty(t, p.walletTxByHash)
+	require.Empty(t, p.walletTxByNonce)
 }
 
-func TestLoneKeepsWhatItOutbidsOutOfFills(t *testing.T) {
+func TestWalletTxKeepsWhatItOutbidsOutOfFills(t *testing.T) {
 	plain := types.NewTx(&types.LegacyTx{GasPrice: big.NewInt(100)})
 	cfg := Config{Pooled: func(sequence.ChainID, common.Address, uint64) *types.Transaction { return plain }}
-	p := lonePool(cfg)
-	add(t, p, loneBy("alice", 109, 109, now))
+	p := walletTxPool(cfg)
+	add(t, p, walletTxBy("alice", 109, 109, now))
 	require.Empty(t, p.Reserved(chainA, now))
-	add(t, p, loneBy("alice", 110, 110, now))
-	restarted := lonePool(cfg)
+	add(t, p, walletTxBy("alice", 110, 110, now))
+	restarted := walletTxPool(cfg)
 	require.NoError(t, restarted.Restore(p.Snapshot()))
 	restarted.Weed(now)
 	for _, p := range []*Pool{p, restarted} {
@@ -91,15 +91,15 @@ func TestLoneKeepsWhatItOutbidsOutOfFills(t *testing.T) {
 }
 
 func TestWhatFillsAGapHasAPlace(t *testing.T) {
-	p := lonePool(Config{MaxPerSender: 2, Known: func([]Sent) []Known { return []Known{{Balance: big.NewInt(1e18)}} }})
+	p := walletTxPool(Config{MaxPerSender: 2, Known: func([]Sent) []Known { return []Known{{Balance: big.NewInt(1e18)}} }})
 	for _, c := range []struct {
 		nonce uint64
 		want  error
 	}{{5, nil}, {4, nil}, {6, ErrSenderLimit}, {3, nil}, {2, nil}, {1, ErrSenderLimit}, {0, nil}} {
-		_, err := p.Add(LoneBundle(chainA, transfer("alice", chainA, c.nonce).Transaction, now))
+		_, err := p.Add(WalletTxBundle(chainA, transfer("alice", chainA, c.nonce).Transaction, now))
 		require.ErrorIs(t, err, c.want, "nonce %d", c.nonce)
 	}
-	_, err := p.Add(loneBy("alice", 1, 1e9+1, now))
+	_, err := p.Add(walletTxBy("alice", 1, 1e9+1, now))
 	require.ErrorIs(t, err, ErrSenderLimit, "the next nonce has only one")
 	var offered []uint64
 	for _, e := range p.Pending(now) {
@@ -107,19 +107,19 @@ func TestWhatFillsAGapHasAPlace(t *testing.T) {
 	}
 	require.Equal(t, []uint64{2, 3, 4, 5, 0}, offered)
 	p.Advance(now + 1)
-	require.False(t, p.LoneWaits(chainA, alice))
+	require.False(t, p.WalletTxWaits(chainA, alice))
 }
 
 func TestMeasuredTransactionsHaveAQuarterOfThePool(t *testing.T) {
-	p := lonePool(Config{MaxBundles: 8})
+	p := walletTxPool(Config{MaxBundles: 8})
 	measured := func(name string, tip int64) *sequence.Bundle {
-		b := loneBy(name, tip, tip, now+100)
+		b := walletTxBy(name, tip, tip, now+100)
 		p.Measured(b.Hash(), fees.Alone(fees.Measured{}))
 		return b
 	}
 	flood := func(tip int64) {
 		for i := range 8 {
-			_, _ = p.Add(loneBy(fmt.Sprint(tip, i), tip, tip, now+100))
+			_, _ = p.Add(walletTxBy(fmt.Sprint(tip, i), tip, tip, now+100))
 		}
 	}
 	flood(1e6)
@@ -136,14 +136,14 @@ func TestMeasuredTransactionsHaveAQuarterOfThePool(t *testing.T) {
 }
 
 func TestAnUnmeasuredTransactionRanksWithItsPredecessor(t *testing.T) {
-	p := lonePool(Config{MaxBundles: 8})
+	p := walletTxPool(Config{MaxBundles: 8})
 	flood := func(tip int64) {
 		for i := range 8 {
-			_, _ = p.Add(loneBy(fmt.Sprint(tip, i), tip, tip, now+100))
+			_, _ = p.Add(walletTxBy(fmt.Sprint(tip, i), tip, tip, now+100))
 		}
 	}
 	withNonce := func(nonce uint64) *sequence.Bundle {
-		return LoneBundle(chainA, sign("alice", chainA, &types.DynamicFeeTx{Nonce: nonce, To: &common.Address{1}, Gas: 21000, GasTipCap: common.Big1, GasFeeCap: common.Big1}), now+100)
+		return WalletTxBundle(chainA, sign("alice", chainA, &types.DynamicFeeTx{Nonce: nonce, To: &common.Address{1}, Gas: 21000, GasTipCap: common.Big1, GasFeeCap: common.Big1}), now+100)
 	}
 	flood(1e6)
 	p.Measured(withNonce(0).Hash(), fees.Alone(fees.Measured{}))

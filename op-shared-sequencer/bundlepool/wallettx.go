@@ -14,21 +14,21 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// A wallet's transaction that may call other chains waits in a bundle of its own, without terms. Such lone transactions are found
+// A wallet's transaction that may call other chains waits in a bundle of its own, without terms. Such transactions are found
 // and replaced as in a mempool, by sender and nonce. Every operator applies the rule to what it receives, in any order.
 
-// LoneBundle is the bundle of a lone transaction.
-func LoneBundle(chain sequence.ChainID, tx []byte, expiry sequence.Slot) *sequence.Bundle {
+// WalletTxBundle is the bundle of a wallet transaction.
+func WalletTxBundle(chain sequence.ChainID, tx []byte, expiry sequence.Slot) *sequence.Bundle {
 	return &sequence.Bundle{Items: []sequence.BundleItem{{Chain: chain, Transaction: tx, Sync: true, MayRevert: true}}, Expiry: expiry}
 }
 
-// IsLone says whether a bundle is that of a lone transaction.
-func IsLone(b *sequence.Bundle) bool {
+// IsWalletTx says whether a bundle is that of a wallet transaction.
+func IsWalletTx(b *sequence.Bundle) bool {
 	return len(b.Items) == 1 && b.Terms == nil && b.Items[0].Sync && b.Items[0].MayRevert
 }
 
-// Lone is what became of a lone transaction.
-type Lone struct {
+// WalletTx is what became of a wallet transaction.
+type WalletTx struct {
 	Tx      *types.Transaction
 	From    common.Address
 	State   State
@@ -40,8 +40,8 @@ type Lone struct {
 }
 
 // Live says that it waits, or is in agreed blocks. It may be nil.
-func (l *Lone) Live() bool {
-	return l != nil && (l.State == Pending || l.State == Executed || l.State == Safe)
+func (w *WalletTx) Live() bool {
+	return w != nil && (w.State == Pending || w.State == Executed || w.State == Safe)
 }
 
 type accountNonce struct {
@@ -49,10 +49,10 @@ type accountNonce struct {
 	nonce uint64
 }
 
-// lone returns the nonce that the bundle of a lone transaction uses; false for any other bundle.
-func (e *Entry) lone() (accountNonce, bool) {
+// walletNonce returns the nonce that the bundle of a wallet transaction uses; false for any other bundle.
+func (e *Entry) walletNonce() (accountNonce, bool) {
 	b := e.Bundle
-	if !IsLone(b) {
+	if !IsWalletTx(b) {
 		return accountNonce{}, false
 	}
 	return accountNonce{chainAccount{b.Items[0].Chain, e.Senders[0]}, e.Transactions[0].Nonce()}, true
@@ -70,10 +70,10 @@ func (m bundlesBy[K]) set(key K, bundle common.Hash, known bool) {
 	}
 }
 
-func (p *Pool) indexLone(e *Entry, known bool) {
-	if at, ok := e.lone(); ok {
-		p.loneByNonce.set(at, e.Hash, known)
-		p.loneByHash.set(e.chainTx(0), e.Hash, known)
+func (p *Pool) indexWalletTx(e *Entry, known bool) {
+	if at, ok := e.walletNonce(); ok {
+		p.walletTxByNonce.set(at, e.Hash, known)
+		p.walletTxByHash.set(e.chainTx(0), e.Hash, known)
 	}
 }
 
@@ -84,58 +84,58 @@ func (p *Pool) Brackets(chain sequence.ChainID) bool {
 	return p.protocolVersion() >= protocol.V3 && slices.Contains(p.syncChains, chain)
 }
 
-// LoneByHash returns a lone transaction, nil if it is not known.
-func (p *Pool) LoneByHash(chain sequence.ChainID, hash common.Hash) *Lone {
+// WalletTxByHash returns a wallet transaction, nil if it is not known.
+func (p *Pool) WalletTxByHash(chain sequence.ChainID, hash common.Hash) *WalletTx {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	tx := chainTx{chain, hash}
-	if l := p.archivedLone(transactionKey(tx), func(e *Entry) bool { return e.chainTx(0) == tx }); l != nil {
-		return l
+	if w := p.archivedWalletTx(transactionKey(tx), func(e *Entry) bool { return e.chainTx(0) == tx }); w != nil {
+		return w
 	}
-	return p.furthest(p.loneByHash[tx])
+	return p.furthest(p.walletTxByHash[tx])
 }
 
-// LoneByNonce returns the lone transaction with a nonce that has come furthest, nil if none is known.
-func (p *Pool) LoneByNonce(chain sequence.ChainID, from common.Address, nonce uint64) *Lone {
+// WalletTxByNonce returns the wallet transaction with a nonce that has come furthest, nil if none is known.
+func (p *Pool) WalletTxByNonce(chain sequence.ChainID, from common.Address, nonce uint64) *WalletTx {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	wanted := accountNonce{chainAccount{chain, from}, nonce}
 	hasNonce := func(e *Entry) bool {
-		at, _ := e.lone()
+		at, _ := e.walletNonce()
 		return at == wanted
 	}
-	if l := p.archivedLone(nonceKey(wanted), hasNonce); l != nil {
-		return l
+	if w := p.archivedWalletTx(nonceKey(wanted), hasNonce); w != nil {
+		return w
 	}
-	return p.furthest(p.loneByNonce[wanted])
+	return p.furthest(p.walletTxByNonce[wanted])
 }
 
-// archivedLone returns a lone transaction from the archive, or nil. None in memory has come further. It may release the lock.
-func (p *Pool) archivedLone(key lookupKey, matches func(*Entry) bool) *Lone {
+// archivedWalletTx returns a wallet transaction from the archive, or nil. None in memory has come further. It may release the lock.
+func (p *Pool) archivedWalletTx(key lookupKey, matches func(*Entry) bool) *WalletTx {
 	records, err := p.readArchived(key)
 	p.logUnreadable(err)
 	for _, r := range records {
-		if IsLone(r.entry.Bundle) && matches(r.entry) {
-			return p.loneOf(r)
+		if IsWalletTx(r.entry.Bundle) && matches(r.entry) {
+			return p.walletTxOf(r)
 		}
 	}
 	return nil
 }
 
-// LoneUndone returns a sender's lone transactions that have lost their blocks for good.
-func (p *Pool) LoneUndone(chain sequence.ChainID, from common.Address) (out []*Lone) {
+// UndoneWalletTxs returns a sender's wallet transactions that have lost their blocks for good.
+func (p *Pool) UndoneWalletTxs(chain sequence.ChainID, from common.Address) (out []*WalletTx) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, r := range p.reserved.replaced {
-		if at, ok := r.entry.lone(); ok && r.state == Undone && at.chainAccount == (chainAccount{chain, from}) {
-			out = append(out, p.loneOf(r))
+		if at, ok := r.entry.walletNonce(); ok && r.state == Undone && at.chainAccount == (chainAccount{chain, from}) {
+			out = append(out, p.walletTxOf(r))
 		}
 	}
 	return out
 }
 
-// LoneWaits says whether a sender has lone transactions that wait. A stranger's copies do not count.
-func (p *Pool) LoneWaits(chain sequence.ChainID, from common.Address) bool {
+// WalletTxWaits says whether a sender has wallet transactions that wait. A stranger's copies do not count.
+func (p *Pool) WalletTxWaits(chain sequence.ChainID, from common.Address) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return len(p.waiting.nonces[chainAccount{chain, from}]) > 0
@@ -151,7 +151,7 @@ func (p *Pool) Reorged(e *Entry) bool {
 
 // placesFor is how many places a bundle's senders may have. What waits behind a gap must not lock out what fills it.
 func (p *Pool) placesFor(e *Entry) int {
-	at, ok := e.lone()
+	at, ok := e.walletNonce()
 	switch waiting := p.waiting.nonces[at.chainAccount]; {
 	case !ok || slices.Contains(waiting, at.nonce):
 	case e.next:
@@ -162,17 +162,17 @@ func (p *Pool) placesFor(e *Entry) int {
 	return p.cfg.MaxPerSender
 }
 
-// inNonceOrder moves each lone transaction behind that with its sender's nonce before. None moves forward.
+// inNonceOrder moves each wallet transaction behind that with its sender's nonce before. None moves forward.
 func inNonceOrder(offered []*record) []*Entry {
 	out, ahead, behind := make([]*Entry, 0, len(offered)), map[accountNonce]bool{}, map[accountNonce][]*Entry{}
 	for _, r := range offered {
-		if at, ok := r.entry.lone(); ok {
+		if at, ok := r.entry.walletNonce(); ok {
 			ahead[at] = true
 		}
 	}
 	var offer func(*Entry)
 	offer = func(e *Entry) {
-		at, ok := e.lone()
+		at, ok := e.walletNonce()
 		if before := (accountNonce{at.chainAccount, at.nonce - 1}); ok && at.nonce > 0 && ahead[before] {
 			behind[before] = append(behind[before], e)
 		} else if out = append(out, e); ahead[at] {
@@ -191,30 +191,30 @@ func inNonceOrder(offered []*record) []*Entry {
 var progress = map[State]int{Undone: 1, Pending: 2, Executed: 3, Safe: 3}
 
 // furthest picks among bundles, as anybody can put a transaction that he has seen into another. Of equals it is the last.
-func (p *Pool) furthest(bundles []common.Hash) (best *Lone) {
+func (p *Pool) furthest(bundles []common.Hash) (best *WalletTx) {
 	for _, hash := range bundles {
 		if r := p.find(hash); r != nil {
-			if l := p.loneOf(r); best == nil || progress[l.State] >= progress[best.State] {
-				best = l
+			if w := p.walletTxOf(r); best == nil || progress[w.State] >= progress[best.State] {
+				best = w
 			}
 		}
 	}
 	return best
 }
 
-func (p *Pool) loneOf(r *record) *Lone {
-	l := &Lone{
+func (p *Pool) walletTxOf(r *record) *WalletTx {
+	w := &WalletTx{
 		Tx: r.entry.Transactions[0], From: r.entry.Senders[0], State: r.state, Slot: r.slot, Measure: r.entry.measure,
 		PutOff: r.state == Pending && r.failure != nil, Reason: "it was " + string(r.state),
 		Untried: r.isUnexplained(),
 	}
 	if p.undecided(r) && r.state != Replaced {
-		l.State = Pending
+		w.State = Pending
 	}
 	if r.failure != nil && r.state != Replaced && r.state != Cancelled {
-		l.Reason = r.failure.Reason
+		w.Reason = r.failure.Reason
 	}
-	return l
+	return w
 }
 
 // isUnexplained says that no attempt and no chain has given a reason why a bundle waits, or has expired.
@@ -230,16 +230,16 @@ func Outbids(tx, old *types.Transaction) bool {
 	return tx.GasTipCapIntCmp(raised(old.GasTipCap())) >= 0 && tx.GasFeeCapIntCmp(raised(old.GasFeeCap())) >= 0
 }
 
-// takePlace makes room for a bundle, and ends the lone transactions that it outbids. A repeat displaces none and keeps none out:
+// takePlace makes room for a bundle, and ends the wallet transactions that it outbids. A repeat displaces none and keeps none out:
 // a stranger may have sent it, after its sender gave it up.
 func (p *Pool) takePlace(e *Entry, repeated []uint64) error {
-	at, ok := e.lone()
+	at, ok := e.walletNonce()
 	if !ok {
 		return p.makeRoom(e, repeated)
 	}
 	p.rankWithPredecessor(e, at)
 	var outbid []*record
-	for _, hash := range p.loneByNonce[at] {
+	for _, hash := range p.walletTxByNonce[at] {
 		r := p.find(hash)
 		if r == nil || r.state != Pending {
 			continue
@@ -264,9 +264,9 @@ func (p *Pool) takePlace(e *Entry, repeated []uint64) error {
 	return err
 }
 
-// outbidInMempool returns the transaction there that a lone one replaces, or zero. It is called without the lock.
+// outbidInMempool returns the transaction there that a wallet transaction replaces, or zero. It is called without the lock.
 func (p *Pool) outbidInMempool(e *Entry) *common.Hash {
-	if at, ok := e.lone(); ok && p.cfg.Pooled != nil {
+	if at, ok := e.walletNonce(); ok && p.cfg.Pooled != nil {
 		if old := p.cfg.Pooled(at.chain, at.address, at.nonce); old != nil && Outbids(e.Transactions[0], old) {
 			return new(old.Hash())
 		}
