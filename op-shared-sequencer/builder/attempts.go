@@ -14,9 +14,9 @@ import (
 
 // attempts is what bundles and wallets' transactions share in a draft: their budgets, and the record of what has run.
 type attempts struct {
-	draft  *draft
-	budget *outcome.Budget // of the relayer
-	purse  *subsidy.Purse
+	draft    *draft
+	relayGas *outcome.Budget // what the relayer may spend in the slot
+	purse    *subsidy.Purse
 
 	begun    int
 	inBlocks map[common.Hash]bool                // bundles that are in the blocks already
@@ -24,9 +24,9 @@ type attempts struct {
 	names    map[bundlepool.Name]bool            // of bundles that were executed, which no other can replace any more
 }
 
-func newAttempts(d *draft, budget *outcome.Budget) *attempts {
+func newAttempts(d *draft, relayGas *outcome.Budget) *attempts {
 	a := &attempts{
-		draft: d, budget: budget, purse: d.Subsidy.At(d.Slot),
+		draft: d, relayGas: relayGas, purse: d.Subsidy.At(d.Slot),
 		inBlocks: map[common.Hash]bool{}, outcomes: map[common.Hash]*bundlepool.Outcome{}, names: map[bundlepool.Name]bool{},
 	}
 	for _, hash := range d.Ahead {
@@ -53,7 +53,7 @@ func (a *attempts) account(e *bundlepool.Entry) *outcome.Account {
 	if !costsRelayer || !limited {
 		return nil
 	}
-	return &outcome.Account{Budget: a.budget, Sender: e.Payer(i), Item: i, Chain: e.Bundle.Items[i].Chain}
+	return &outcome.Account{Budget: a.relayGas, Sender: e.Payer(i), Item: i, Chain: e.Bundle.Items[i].Chain}
 }
 
 func (a *attempts) limits(e *bundlepool.Entry) limits {

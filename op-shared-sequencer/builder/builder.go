@@ -34,7 +34,7 @@ func New(cfg Config) *Builder {
 // blame.
 func (b *Builder) Build(ctx context.Context, task Task) (*Order, error) {
 	if b.slot == nil || b.slot.Time != task.Slot {
-		b.slot = &relays.Slot{Time: task.Slot, Budget: outcome.NewBudget(b.Relays.SlotGas, b.Relays.SenderGas)}
+		b.slot = &relays.Slot{Time: task.Slot, RelayGas: outcome.NewBudget(b.Relays.SlotGas, b.Relays.SenderGas)}
 	}
 	d := newDraft(&b.Config, task)
 	if b.Relayer != nil && b.Relays.Plain() {

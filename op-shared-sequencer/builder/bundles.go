@@ -26,7 +26,7 @@ type wait struct {
 	cause  outcome.Cause
 	chains []sequence.ChainID // with those that its transactions have called
 	outcome.Needs
-	sitsOut sequence.Slot // in which it is not tried again
+	skippedSlot sequence.Slot // in which it is not tried again
 }
 
 // bundling puts the waiting bundles into a draft, apart from wallets' transactions.

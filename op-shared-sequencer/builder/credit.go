@@ -47,7 +47,7 @@ func (r rationing) byCredit(pending []*bundlepool.Entry) []*bundlepool.Entry {
 func (r rationing) charge(e *bundlepool.Entry, x *execution, cause outcome.Cause, excused bool) {
 	unpaid := x.used
 	if cause == outcome.Included {
-		unpaid = x.vain
+		unpaid = x.unpaidGas
 	}
 	if r.book == nil || len(unpaid) == 0 {
 		return

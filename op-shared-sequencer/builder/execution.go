@@ -79,15 +79,15 @@ type execution struct {
 	hurried func() bool         // see engine.Hurried; may be nil
 	timeHad func() outcome.Time // nil unless it has a turn among a leader's bundles
 
-	work    fees.Work
-	tipped  map[sequence.ChainID]outcome.Tip // by the operator, above the minimum
-	vain    map[int]uint64                   // gas that its blocks would not pay for, by item
-	public  []common.Hash                    // its transactions that are in a pool
-	relayed int                              // how many messages relay steps have executed
-	items   []bundlepool.ItemResult
-	steps   []sequence.Step
-	logs    trail
-	mark    executor.Mark
+	work      fees.Work
+	tipped    map[sequence.ChainID]outcome.Tip // by the operator, above the minimum
+	unpaidGas map[int]uint64                   // gas that its blocks would not pay for, by item
+	public    []common.Hash                    // its transactions that are in a pool
+	relayed   int                              // how many messages relay steps have executed
+	items     []bundlepool.ItemResult
+	steps     []sequence.Step
+	logs      trail
+	mark      executor.Mark
 	// points has a savepoint for each of the work's chains that it has entered. They stay open if the bundle is kept, like the
 	// subblock's own: releasing one would cost a round trip, and the block's gas bounds what they hold.
 	points []engine.Savepoint
@@ -95,18 +95,18 @@ type execution struct {
 
 // wallet is what a leader knows of a wallet's transaction.
 type wallet struct {
-	measure *fees.Measure          // may be nil
-	ceiling func(gas uint64) error // of its search
-	abort   *synccall.Abort        // of an earlier search, after which it runs alone
-	mustPay bool                   // that search was binding
-	reorged bool                   // its funds may be on their way back
-	broken  bool                   // its bracket has failed after a search that had succeeded
-	unable  bool                   // the operator's signer, engine or policy has stopped it
+	measure           *fees.Measure          // may be nil
+	ceiling           func(gas uint64) error // of its search
+	abort             *synccall.Abort        // of an earlier search, after which it runs alone
+	mustPay           bool                   // that search was binding
+	reorged           bool                   // its funds may be on their way back
+	broken            bool                   // its bracket has failed after a search that had succeeded
+	stoppedByOperator bool                   // the operator's signer, engine or policy has stopped it
 }
 
 func (at *Attempt) begin(b *sequence.Bundle, kept []Kept) *execution {
 	at.Results, at.Refusal, at.used = nil, nil, map[int]uint64{}
-	return &execution{Attempt: at, bundle: b, hash: b.Hash(), kept: kept, hurried: at.OutOfTime, work: fees.Work{Chains: b.Chains()}, tipped: map[sequence.ChainID]outcome.Tip{}, vain: map[int]uint64{}}
+	return &execution{Attempt: at, bundle: b, hash: b.Hash(), kept: kept, hurried: at.OutOfTime, work: fees.Work{Chains: b.Chains()}, tipped: map[sequence.ChainID]outcome.Tip{}, unpaidGas: map[int]uint64{}}
 }
 
 // enter takes a savepoint on each of the work's chains that has none, unless their blocks must not be tied to each other.
@@ -146,7 +146,9 @@ func (x *execution) forEngine(ctx context.Context) context.Context {
 }
 
 // isOperatorsFault says that another leader, or this one a little later, could have run the work as it is.
-func (x *execution) isOperatorsFault() bool { return x.unable || errors.Is(x.Refusal, engine.ErrCold) }
+func (x *execution) isOperatorsFault() bool {
+	return x.stoppedByOperator || errors.Is(x.Refusal, engine.ErrCold)
+}
 
 // late stops a bundle whose time is over.
 func (x *execution) late(item int, chain sequence.ChainID, before string) error {

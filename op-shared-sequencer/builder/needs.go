@@ -28,11 +28,11 @@ func newLack(passed string, chain sequence.ChainID, format string, args ...any) 
 	return &lack{passed: passed, why: outcome.New(outcome.Hindered, chain, format, args...)}
 }
 
-func lackOfTime(tx *walletqueue.Tx, going *big.Int) *lack {
-	if going.Sign() == 0 || tx.Tip.Cmp(going) > 0 {
+func lackOfTime(tx *walletqueue.Tx, goingTip *big.Int) *lack {
+	if goingTip.Sign() == 0 || tx.Tip.Cmp(goingTip) > 0 {
 		return &lack{passed: PassedTime}
 	}
-	return newLack(PassedTime, tx.Home, "%s", walletqueue.HowToOutbid(going))
+	return newLack(PassedTime, tx.Home, "%s", walletqueue.HowToOutbid(goingTip))
 }
 
 // needsCheck finds what a wallet's transaction lacks before its search. Its methods return nil if they find nothing.

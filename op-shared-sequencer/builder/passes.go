@@ -21,7 +21,7 @@ type passes struct {
 }
 
 func (b *Builder) newPasses(d *draft) *passes {
-	a := newAttempts(d, b.slot.Budget)
+	a := newAttempts(d, b.slot.RelayGas)
 	turn := max(d.Times.Cut.Sub(d.Clock.Now()), d.Times.MinFill)
 	return &passes{draft: d, attempts: a, bundles: newBundling(a, &b.memory, turn), wallets: newWallets(a, &b.wallets, turn)}
 }

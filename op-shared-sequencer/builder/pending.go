@@ -61,7 +61,7 @@ func (b *bundling) passes(e *bundlepool.Entry) bool {
 	switch {
 	case b.dealtWith(e), namesakeHasRun, intentHasRun:
 		return true
-	case b.draft.mayEnd(e.Hash), b.memory.waits[e.Hash].sitsOut == b.draft.Slot:
+	case b.draft.mayEnd(e.Hash), b.memory.waits[e.Hash].skippedSlot == b.draft.Slot:
 	case b.draft.Cost+e.Bundle.Terms.Cost() > sequence.MaxSubblockConditionCost:
 		b.passed[PassedTime]++
 	case !b.open(e, b.chains(e)):

@@ -112,7 +112,7 @@ func (s *search) noteMiss(x *execution, o *outcome.Outcome) {
 		return
 	case s.doubtsPrice:
 		h.priceTried = true
-	case !x.unable:
+	case !x.stoppedByOperator:
 		h.missed = true
 	}
 	if o.Cause != outcome.NoRoom && o.Cause != outcome.NoChain { // its needs show when these are over

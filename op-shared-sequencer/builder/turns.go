@@ -24,7 +24,7 @@ func (b *bundling) spareSearch(e *bundlepool.Entry, x *execution, o *outcome.Out
 	}
 	w := wait{cause: o.Cause, chains: x.work.Chains, Needs: outcome.Needs{Parts: o.Parts}}
 	if o.Cause != outcome.NoChain { // which its needs show
-		w.sitsOut = b.draft.Slot
+		w.skippedSlot = b.draft.Slot
 	}
 	b.memory.waits[e.Hash] = w
 	return true
@@ -57,7 +57,7 @@ func (b *bundling) takeTurn(ctx context.Context, e *bundlepool.Entry, kept []Kep
 		b.queue.executed(e)
 		b.attempts.keep(e, x)
 	case outcome.Underpriced:
-		w.sitsOut = b.draft.Slot
+		w.skippedSlot = b.draft.Slot
 		b.memory.waits[e.Hash] = w
 		b.queue.holdsUp(e)
 	case outcome.NoRoom:
@@ -67,8 +67,8 @@ func (b *bundling) takeTurn(ctx context.Context, e *bundlepool.Entry, kept []Kep
 		switch {
 		case o.Blameless:
 			b.queue.join(e, 0)
-		case o.SitsOut:
-			w.sitsOut = b.draft.Slot
+		case o.SkipsSlot:
+			w.skippedSlot = b.draft.Slot
 		}
 		if overtime {
 			b.memory.waits[e.Hash], excused = w, turn.share == 0

@@ -42,8 +42,8 @@ type Outcome struct {
 	Cause Cause
 	bundlepool.Failure
 	Needs // what would end a wait
-	// SitsOut says that another try in this slot would run out of time too.
-	SitsOut bool
+	// SkipsSlot says that another try in this slot would run out of time too.
+	SkipsSlot bool
 }
 
 // New makes an outcome that blames no item.

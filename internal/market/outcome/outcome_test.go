@@ -153,7 +153,7 @@ func TestDecide(t *testing.T) {
 }
 
 func TestBlameForTime(t *testing.T) {
-	type blame struct{ blameless, timeout, sitsOut bool }
+	type blame struct{ blameless, timeout, skipsSlot bool }
 	for name, c := range map[string]struct {
 		had  Time
 		want blame
@@ -164,11 +164,11 @@ func TestBlameForTime(t *testing.T) {
 		"less, by itself":                 {Time{}, blame{}},
 		"nothing has run":                 {Time{Unbegun: true}, blame{blameless: true}},
 		"what others left of overtime":    {Time{OnlyOvertime: true}, blame{blameless: true}},
-		"all the overtime":                {Time{AllOvertime: true}, blame{timeout: true, sitsOut: true}},
-		"all the overtime of a late slot": {Time{AllOvertime: true, BeganLate: true}, blame{sitsOut: true}},
+		"all the overtime":                {Time{AllOvertime: true}, blame{timeout: true, skipsSlot: true}},
+		"all the overtime of a late slot": {Time{AllOvertime: true, BeganLate: true}, blame{skipsSlot: true}},
 	} {
 		o := Decide(new(fees.Bill), Terms{Stopped: New(NoTime, chainA, "late"), Time: c.had})
-		require.Equal(t, c.want, blame{o.Blameless, o.Timeout, o.SitsOut}, name)
+		require.Equal(t, c.want, blame{o.Blameless, o.Timeout, o.SkipsSlot}, name)
 		reverted := New(Failed, chainA, "reverted")
 		require.Equal(t, reverted, Decide(new(fees.Bill), Terms{Stopped: reverted, Time: c.had}), name)
 	}

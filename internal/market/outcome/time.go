@@ -20,6 +20,6 @@ func (t Time) blame(o *Outcome) {
 	case t.AfterOthers:
 		o.Blameless = true
 	case t.AllOvertime:
-		o.SitsOut, o.Timeout = true, !t.BeganLate
+		o.SkipsSlot, o.Timeout = true, !t.BeganLate
 	}
 }

@@ -75,12 +75,12 @@ func (s *server) admit(ctx context.Context, tx *signed, from sender) ([]*types.T
 	}
 	next, pooled := from.Nonce, from.pooled
 	var rival *types.Transaction
-	switch l := s.Pool.WalletTxByNonce(s.chain.ID, tx.from, tx.Nonce()); {
-	case l != nil && l.State == bundlepool.Pending:
-		rival = l.Tx
-	case l.Live():
+	switch sameNonce := s.Pool.WalletTxByNonce(s.chain.ID, tx.from, tx.Nonce()); {
+	case sameNonce != nil && sameNonce.State == bundlepool.Pending:
+		rival = sameNonce.Tx
+	case sameNonce.Live():
 		next = max(next, tx.Nonce()+1)
-	case l == nil || l.State != bundlepool.Undone:
+	case sameNonce == nil || sameNonce.State != bundlepool.Undone:
 		rival = pooled[tx.Nonce()]
 	}
 	err := s.affords(tx, pooled, engine.Account{Nonce: next, Balance: from.Balance})

@@ -98,8 +98,8 @@ func (s *server) explained(w *bundlepool.WalletTx) *bundlepool.WalletTx {
 		return w
 	}
 	advised := *w
-	if going := s.goingTip(); going.Sign() > 0 && w.Tx.GasTipCapIntCmp(going) <= 0 {
-		advised.Reason += ", and " + walletqueue.HowToOutbid(going)
+	if goingTip := s.goingTip(); goingTip.Sign() > 0 && w.Tx.GasTipCapIntCmp(goingTip) <= 0 {
+		advised.Reason += ", and " + walletqueue.HowToOutbid(goingTip)
 	} else {
 		advised.Reason += ". If its nonce is next and all its chains run, then perhaps " + walletqueue.HowToEarnTicket
 	}
