@@ -17,7 +17,7 @@ func (*Node) setBalance(r *request) (any, error) {
 	if err := r.decode(2, &account, &wei); err != nil {
 		return nil, err
 	}
-	return nil, r.chain.Edit(func(db *state.StateDB) { db.SetBalance(account, wei.word(), tracing.BalanceChangeUnspecified) })
+	return nil, r.chain.Edit(func(db *state.StateDB) { db.SetBalance(account, wei.word(), tracing.BalanceChangeUnspecified) }, account)
 }
 
 func (*Node) setCode(r *request) (any, error) {
@@ -26,7 +26,7 @@ func (*Node) setCode(r *request) (any, error) {
 	if err := r.decode(2, &account, &code); err != nil {
 		return nil, err
 	}
-	return nil, r.chain.Edit(func(db *state.StateDB) { db.SetCode(account, code, tracing.CodeChangeUnspecified) })
+	return nil, r.chain.Edit(func(db *state.StateDB) { db.SetCode(account, code, tracing.CodeChangeUnspecified) }, account)
 }
 
 func (*Node) setNonce(r *request) (any, error) {
@@ -35,7 +35,7 @@ func (*Node) setNonce(r *request) (any, error) {
 	if err := r.decode(2, &account, &nonce); err != nil {
 		return nil, err
 	}
-	return nil, r.chain.Edit(func(db *state.StateDB) { db.SetNonce(account, uint64(nonce), tracing.NonceChangeUnspecified) })
+	return nil, r.chain.Edit(func(db *state.StateDB) { db.SetNonce(account, uint64(nonce), tracing.NonceChangeUnspecified) }, account)
 }
 
 func (*Node) setStorageAt(r *request) (any, error) {
@@ -45,7 +45,7 @@ func (*Node) setStorageAt(r *request) (any, error) {
 	if err := r.decode(3, &account, &key, &value); err != nil {
 		return nil, err
 	}
-	return true, r.chain.Edit(func(db *state.StateDB) { db.SetState(account, key.word().Bytes32(), value) })
+	return true, r.chain.Edit(func(db *state.StateDB) { db.SetState(account, key.word().Bytes32(), value) }, account)
 }
 
 func (*Node) setNextBlockBaseFee(r *request) (any, error) {

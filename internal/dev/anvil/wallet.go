@@ -40,7 +40,15 @@ func (w *wallet) canSend(c *network.Chain, from common.Address) bool {
 }
 
 func (w *wallet) signTransaction(c *network.Chain, from common.Address, tx *types.Transaction) (*types.Transaction, error) {
-	if key := w.keys[from]; key != nil {
+	db, err := c.State()
+	if err != nil {
+		return nil, err
+	}
+	// No block takes a real signature of an account that was given code (EIP-3607).
+	code := db.GetCode(from)
+	_, delegated := types.ParseDelegation(code)
+	isContract := len(code) > 0 && !delegated
+	if key := w.keys[from]; key != nil && !isContract {
 		return types.SignTx(tx, c.Signer(), key)
 	}
 	return network.Impersonate(tx, c.Signer(), from)

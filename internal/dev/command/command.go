@@ -102,6 +102,7 @@ func run(c *cli.Context, g *dump.Genesis, failures io.Writer) (err error) {
 	known := &abiFolders{dirs: c.StringSlice("abi")}
 	served := anvil.New(anvil.Config{Network: rollups, Keys: keys, ABIs: known.current, Console: c.App.Writer, Failures: failures})
 	defer served.Close()
+	defer rollups.Interrupt() // Close waits for the call that is being served
 	if c.IsSet("load-state") {
 		if err := loadState(served, c.String("load-state")); err != nil {
 			return fmt.Errorf("--load-state: %w", err)

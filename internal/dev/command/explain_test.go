@@ -17,7 +17,6 @@ import (
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/params"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/devtest"
@@ -70,6 +69,34 @@ func TestFailedMessageIsTriedAgain(t *testing.T) {
 	require.Empty(t, r.failures.take())
 }
 
+func TestFailingMessagesStarveNoOther(t *testing.T) {
+	r := deployed(t)
+	for range 20 {
+		r.a.Write(messageTo(devtest.Fail))
+	}
+	r.a.Write(messageTo(devtest.Counter))
+	require.Equal(t, 1, r.b.Count())
+}
+
+func TestAccountWithOnlyStorage(t *testing.T) {
+	r := start(t)
+	account, value := common.Address{0xaa}, common.Hash{31: 5}
+	for _, setter := range [][]any{{"anvil_setStorageAt", account, "0x0", value}, {"anvil_setNonce", account, 0}} {
+		r.a.Do(setter[0].(string), setter[1:]...)
+		r.a.Write(devtest.Call(account, nil))
+		require.Equal(t, value, devtest.Ask[common.Hash](r.a, "eth_getStorageAt", account, "0x0", "latest"))
+	}
+}
+
+func TestUnlockedAccountWithCodeSends(t *testing.T) {
+	r := start(t)
+	account := devtest.Ask[[]common.Address](r.a, "eth_accounts")[1]
+	r.a.Do("anvil_setCode", account, hexutil.Bytes(devtest.Counter.Code))
+	for range 2 {
+		r.a.Write(devtest.Call(common.Address{0xaa}, nil).With("from", account))
+	}
+}
+
 func TestConsole(t *testing.T) {
 	r := deployed(t)
 	logs := devtest.Via(common.BytesToAddress([]byte("console.log")), devtest.Encode("log(uint256)", 42))
@@ -100,7 +127,7 @@ func TestRefusals(t *testing.T) {
 		"the sequencer's has no path":            {"sharedseq_status"},
 		"needs a WebSocket":                      {"eth_subscribe", "newHeads"},
 	} {
-		assert.ErrorContains(t, r.a.Try(call[0].(string), call[1:]...), want)
+		require.ErrorContains(t, r.a.Try(call[0].(string), call[1:]...), want)
 	}
 	require.ErrorContains(t, r.sequencer.Try("eth_chainId"), "/eth/<chain ID>")
 	require.ErrorContains(t, devtest.Dial(t, r.URL+"/eth/1").Try("eth_chainId"), "/eth/901, /eth/902")
@@ -114,7 +141,7 @@ func TestRefusals(t *testing.T) {
 		"--load-state=missing.json":  "missing.json",
 		"--port=" + r.URL[strings.LastIndex(r.URL, ":")+1:]: "choose another --port",
 	} {
-		assert.ErrorContains(t, execute(t.Context(), io.Discard, io.Discard, strings.Fields(args)...), want)
+		require.ErrorContains(t, execute(t.Context(), io.Discard, io.Discard, strings.Fields(args)...), want)
 	}
 	require.NoError(t, execute(t.Context(), io.Discard, io.Discard, "--port=0", "--exit-with-stdin"))
 }

@@ -3,6 +3,8 @@ package network
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/math"
@@ -104,5 +106,5 @@ func (c *Chain) replaceAccounts(all types.GenesisAlloc) error {
 			db.SetNonce(address, a.Nonce, tracing.NonceChangeUnspecified)
 			db.SetCode(address, a.Code, tracing.CodeChangeUnspecified)
 		}
-	})
+	}, slices.Collect(maps.Keys(all))...)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/consensus/misc/eip1559"
 	"github.com/ethereum/go-ethereum/core/state"
+	"github.com/ethereum/go-ethereum/core/tracing"
 	"github.com/ethereum/go-ethereum/core/types"
 )
 
@@ -37,15 +38,21 @@ func (c *Chain) chosenBaseFee(parent *types.Header) *big.Int {
 // State returns a copy of the newest state.
 func (c *Chain) State() (*state.StateDB, error) { return c.blocks.State() }
 
-// Edit changes the newest state.
-func (c *Chain) Edit(change func(*state.StateDB)) error {
+// Edit changes some accounts of the newest state.
+func (c *Chain) Edit(change func(*state.StateDB), accounts ...common.Address) error {
 	c.network.closeSlot()
 	db, err := c.State()
 	if err != nil {
 		return err
 	}
 	change(db)
-	// An account that has only storage stays: its code may be set next.
+	db.IntermediateRoot(false)
+	for _, account := range accounts {
+		// A block that touches an empty account deletes it, and op-geth cannot seal one that deletes storage.
+		if db.Exist(account) && db.Empty(account) && db.GetStorageRoot(account) != types.EmptyRootHash {
+			db.SetNonce(account, 1, tracing.NonceChangeUnspecified)
+		}
+	}
 	root, err := db.Commit(c.Head().Number.Uint64(), false, false)
 	if err != nil {
 		return err

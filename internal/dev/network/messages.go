@@ -2,6 +2,7 @@ package network
 
 import (
 	"context"
+	"math"
 	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -14,6 +15,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	"github.com/ethereum-optimism/optimism/op-service/eth/safety"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/backlog"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
@@ -72,6 +74,19 @@ func (n *Network) followMessages(s *slot) {
 		delivered := len(executed) > 0 && executed[0] != common.Hash{}
 		return delivered || uint64(s.time-m.Slot) > depset.MessageExpiryTimeSecondsInterop
 	})
+}
+
+// backlog has the messages that failed least often first, since failures use up their sender's share of a slot.
+func (n *Network) backlog() *backlog.Backlog {
+	byFailures := func(a, b relay.Log) int { return n.failures[a.Log] - n.failures[b.Log] }
+	return backlog.Of(slices.SortedStableFunc(slices.Values(n.undelivered), byFailures))
+}
+
+func (n *Network) noteFailures(tried *backlog.Backlog) {
+	_, failed := tried.Due(math.MaxInt64)
+	for _, m := range failed {
+		n.failures[m.Log.Log]++
+	}
 }
 
 // RelayOf returns the call that would deliver a message in the next block.

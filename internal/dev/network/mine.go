@@ -7,7 +7,6 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/backlog"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
@@ -29,12 +28,18 @@ func (n *Network) checkBlocks(each uint64) error {
 	return nil
 }
 
+// Interrupt ends a Mine that is under way, and all later ones. Unlike the other methods, it may be called at any time.
+func (n *Network) Interrupt() { n.stopping.Store(true) }
+
 // Mine makes some blocks on every chain, also empty ones. With an interval they are so many seconds apart.
 func (n *Network) Mine(blocks, interval uint64) error {
 	if err := n.checkBlocks(blocks); err != nil {
 		return err
 	}
 	for i := range blocks {
+		if n.stopping.Load() {
+			return fmt.Errorf("the network was stopped after %d of %d blocks", i, blocks)
+		}
 		if _, err := n.Clock.Increase(interval); err != nil {
 			return err
 		}
@@ -91,13 +96,15 @@ func (n *Network) buildPass() (added bool, _ error) {
 		contents.Run(s.subblock.Steps...)
 		return contents
 	}
+	messages := n.backlog()
 	order, err := builder.New(builder.Config{
-		Bundles: n.pool, Relayer: n.relayer, Relays: n.relays, Backlog: backlog.Of(n.undelivered), Refunds: refunds, Fills: engine.Priority,
+		Bundles: n.pool, Relayer: n.relayer, Relays: n.relays, Backlog: messages, Refunds: refunds, Fills: engine.Priority,
 		Failsafe: n.executor.Failsafe, Clock: stoppedClock, Metrics: noMetrics{}, Log: quiet,
 	}).Build(n.ctx, s.task)
 	if err != nil {
 		return false, err
 	}
+	n.noteFailures(messages)
 	s.subblock.Steps = append(s.subblock.Steps, order.Steps...)
 	s.results = append(s.results, order.Results...)
 	agreed := builder.Agreed{Subblock: &sequence.Subblock{Slot: s.time, Steps: order.Steps}, Order: order, Results: order.Results, Bundles: n.pool, Log: quiet}

@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -49,11 +50,13 @@ type Network struct {
 	ids    []sequence.ChainID
 	sequencer
 
-	slot        *slot       // nil: it has yet to be opened
-	undelivered []relay.Log // messages of sealed blocks, the oldest first
+	slot        *slot              // nil: it has yet to be opened
+	undelivered []relay.Log        // messages of sealed blocks, the oldest first
+	failures    map[*types.Log]int // how often the relay of each has failed
 	records     records
 	aborted     map[common.Hash]*client.Frame // the calls that have led to the aborts of transactions
 	report      Report
+	stopping    atomic.Bool
 }
 
 var quiet = log.NewLogger(log.DiscardHandler())
@@ -80,6 +83,7 @@ func Start(cfg Config) (*Network, error) {
 	}
 	types.SetImpersonator(impersonated)
 	n := &Network{ctx: context.Background(), byID: map[sequence.ChainID]*Chain{}, records: records{}, aborted: map[common.Hash]*client.Frame{}}
+	n.failures = map[*types.Log]int{}
 	n.Clock = Clock{now: cfg.Now, head: func() uint64 { return n.Head().Time }}
 	began := cmp.Or(cfg.Timestamp, uint64(cfg.Now().Unix()))
 	n.Clock.set(began)
