@@ -11,6 +11,7 @@ import (
 	"reflect"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
@@ -24,12 +25,16 @@ import (
 // CompareWithStock has upstream's op-supernode, the program at that path, derive each dependency set from L1 without knowing the
 // others. It waits until a timestamp is safe there and at every node, and compares all super roots up to it.
 func (d *Devnet) CompareWithStock(ctx context.Context, program string, upTo uint64) error {
+	sets, ctx := errgroup.WithContext(ctx)
 	for _, chains := range d.genesis.Sets() {
-		if err := d.compareSet(ctx, program, chains, upTo); err != nil {
-			return fmt.Errorf("dependency set %v beside op-supernode: %w", chains, err)
-		}
+		sets.Go(func() error {
+			if err := d.compareSet(ctx, program, chains, upTo); err != nil {
+				return fmt.Errorf("dependency set %v beside op-supernode: %w", chains, err)
+			}
+			return nil
+		})
 	}
-	return nil
+	return sets.Wait()
 }
 
 func (d *Devnet) compareSet(ctx context.Context, program string, chains []uint64, upTo uint64) (err error) {

@@ -45,6 +45,11 @@ const (
 // Stage: all
 func TestDependencySets(t *testing.T) { dependencySets(t, 1, func(*devnet.Config) {}) }
 
+// Stage: all
+func TestDependencySetsOnStock(t *testing.T) {
+	dependencySets(t, 2, func(c *devnet.Config) { c.Engines = unpatched(t, c) })
+}
+
 func dependencySets(t *testing.T, blockTime uint64, change func(*devnet.Config)) {
 	stock := systemtest.Program(t, "stock-op-supernode")
 	blockTime = pace.Seconds(blockTime)
@@ -182,6 +187,7 @@ func messagesStayInTheirSet(s *scenario) {
 }
 
 func reorgOverSets(s *scenario) {
+	require.NoError(s.t, s.StopBatchers())
 	require.NoError(s.t, s.L1().Pause()) // so that the bundle's origin is not finalized, however slow the machine is
 	s.until("a recent L1 origin", func(context.Context) (bool, error) {
 		return s.heads()[chainA].Origin.Number+s.net.cfg.ConfDepth >= s.L1().Head().Number.Uint64(), nil
@@ -196,6 +202,7 @@ func reorgOverSets(s *scenario) {
 		hash, err := s.BlockHash(ctx, first.Chain, first.BlockNumber)
 		return err == nil && hash != was.Hash, err
 	})
+	require.NoError(s.t, s.StartBatchers(s.ctx))
 	s.settle()
 	s.wholeOrUndone(b, true)
 }
