@@ -57,7 +57,7 @@ type Client struct {
 	chain sequence.ChainID
 	log   log.Logger
 	rpc   *transport
-	api   standardAPI
+	api   *standardAPI
 
 	maxTxs int            // in one call of sessionExecute
 	places chan struct{}  // has an element for each Passive session
@@ -106,7 +106,7 @@ func Dial(ctx context.Context, logger log.Logger, cfg *rollup.Config, addr strin
 					chain:  chain,
 					log:    logger,
 					rpc:    t,
-					api:    standardAPI{call: t.CallContext, forks: cfg},
+					api:    &standardAPI{call: t.CallContext, forks: cfg},
 					maxTxs: maxCallTxs,
 					places: make(chan struct{}, passivePlaces),
 					users:  &lazyTransport{connect: func(ctx context.Context) (*transport, error) { return connect(ctx, t.addr, jwtSecret, &opts) }},
