@@ -72,6 +72,11 @@ func TestChaosOfCallers(t *testing.T) {
 	runChaos(t, 1, 1, []schedule.Kind{schedule.HangUp}, check.Evicted)
 }
 
+// Stage: all
+func TestChaosOfCallersAtASet(t *testing.T) {
+	runChaos(t, 1, 4, []schedule.Kind{schedule.HangUp}, check.Evicted)
+}
+
 // runChaos fails at any violation. Rules of liveness say nothing while the machine is overloaded, so each that the
 // schedule is meant to try has a subtest, which is skipped if that was so throughout.
 func runChaos(t *testing.T, seed uint64, operators int, kinds []schedule.Kind, tried ...check.Rule) {
