@@ -37,7 +37,11 @@ func (cs *State) timeout(configured time.Duration, round int32, step cstypes.Rou
 
 // admitsLate asks only about votes that are new and signed, so that nobody can have an operator blamed for another's.
 func (cs *State) admitsLate(vote *types.Vote) bool {
-	if cs.hooks.admitLate == nil || cs.LastCommit == nil || vote.BlockID.IsZero() || !cs.state.ConsensusParams.ABCI.VoteExtensionsEnabled(vote.Height) {
+	if cs.hooks.admitLate == nil || cs.LastCommit == nil {
+		return true
+	}
+	hasExtension := !vote.BlockID.IsZero() && cs.state.ConsensusParams.ABCI.VoteExtensionsEnabled(vote.Height)
+	if !hasExtension {
 		return true
 	}
 	_, voter := cs.state.LastValidators.GetByIndex(vote.ValidatorIndex)

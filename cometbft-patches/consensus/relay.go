@@ -49,10 +49,12 @@ func (conR *Reactor) withholdsParts(peer p2p.Peer, ps *PeerState, rs *cstypes.Ro
 	// A peer that is one height behind is probably still verifying that block.
 	behind := prs.Height < rs.Height-1
 	leads := rs.Height == prs.Height && rs.Proposal != nil && rs.Proposal == conR.ownProposal.Load()
-	if !direct || behind || leads || r.requested.Load() == prs.Height {
+	getsPartsUnasked := !direct || behind || leads
+	if getsPartsUnasked || r.requested.Load() == prs.Height {
 		return false
 	}
-	if rs.Proposal != nil && !prs.Proposal && rs.Height == prs.Height && rs.Round == prs.Round {
+	sameRound := rs.Height == prs.Height && rs.Round == prs.Round
+	if rs.Proposal != nil && !prs.Proposal && sameRound {
 		ps.SendProposalSetHasProposal(conR.Logger, rs, prs)
 		return true
 	}

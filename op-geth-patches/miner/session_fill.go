@@ -274,11 +274,23 @@ func (o *FillOptions) admitted(list []*txpool.LazyTransaction) int {
 			tx.SetRejected()
 			return i
 		}
-		if tx == nil || tx.Type() == types.BlobTxType || (!o.Interop && isInterop(tx)) || (o.Skip != nil && o.Skip(tx)) {
+		if tx == nil || o.leavesOut(tx) {
 			return i
 		}
 	}
 	return len(list)
+}
+
+// leavesOut says whether a fill passes over a transaction, which stays in the pool.
+func (o *FillOptions) leavesOut(tx *types.Transaction) bool {
+	switch {
+	case tx.Type() == types.BlobTxType:
+		return true
+	case !o.Interop && isInterop(tx):
+		return true
+	default:
+		return o.Skip != nil && o.Skip(tx)
+	}
 }
 
 // isInterop says whether the transaction declares that it executes messages, by having

@@ -211,10 +211,11 @@ func completes(b, rest *sequence.Bundle, kept []Kept, version uint64) bool {
 		survives := slices.ContainsFunc(kept, func(k Kept) bool { return k.Item == i })
 		here := len(items) > 0 && items[0].Chain == it.Chain && items[0].MayRevert == it.MayRevert && items[0].Sync == it.Sync &&
 			bytes.Equal(items[0].Transaction, it.Transaction)
+		followsRelayOnChain := last != nil && last.Relay() && last.Chain == it.Chain
 		switch {
 		case here && (it.Relay() || !survives): // a relay step may have relayed a part
 			last, items = &items[0], items[1:]
-		case version >= protocol.V3 && it.Relay() && last != nil && last.Relay() && last.Chain == it.Chain: // their steps read as one item
+		case version >= protocol.V3 && it.Relay() && followsRelayOnChain: // their steps read as one item
 		case !survives:
 			return false
 		}
@@ -293,7 +294,8 @@ func (v *Review) checkOwnRelays(b *sequence.Bundle, kept []Kept, steps []sequenc
 			}
 		}
 		if !it.Relay() {
-			if !survives && len(rest) > 0 && (!rest[0].Relay || rest[0].Carrier) {
+			transactionIsNext := len(rest) > 0 && (!rest[0].Relay || rest[0].Carrier)
+			if !survives && transactionIsNext {
 				for range rest[0].span {
 					next()
 				}
@@ -301,7 +303,8 @@ func (v *Review) checkOwnRelays(b *sequence.Bundle, kept []Kept, steps []sequenc
 			continue
 		}
 		for _, m := range relay.Pending(it.Chain, logs) {
-			if len(rest) == 0 || !rest[0].Relay || rest[0].Carrier || rest[0].Chain != it.Chain || !relay.Delivers(rest[0].raw, rest[0].logs, m) {
+			relayIsNext := len(rest) > 0 && rest[0].Relay && !rest[0].Carrier
+			if !relayIsNext || rest[0].Chain != it.Chain || !relay.Delivers(rest[0].raw, rest[0].logs, m) {
 				return fmt.Errorf("%w: item %d of bundle %s does not relay its next message, of chain %s with nonce %s", ErrBundle, i, steps[0].Bundle, m.Chain, m.Topics[3].Big())
 			}
 			next()

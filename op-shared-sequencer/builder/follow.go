@@ -49,10 +49,16 @@ func (t *targets) seek(ctx context.Context, pending []*bundlepool.Entry, tried m
 	sought := map[sequence.ChainID][]common.Hash{}
 	for _, e := range pending {
 		f, ok := follows(e.Bundle)
-		if !ok || tried[e.Hash] || t.blocks[f.chain] == nil || t.blocks[f.chain].Public == nil || len(sought[f.chain]) == maxSought {
+		if !ok || tried[e.Hash] {
 			continue
 		}
-		if at, asked := t.sought[f]; t.found[f].Raw == nil && (!asked || now.Sub(at) >= seekAgain) && !t.has(f) {
+		hasMempool := t.blocks[f.chain] != nil && t.blocks[f.chain].Public != nil
+		if !hasMempool || len(sought[f.chain]) == maxSought {
+			continue
+		}
+		at, asked := t.sought[f]
+		askedRecently := asked && now.Sub(at) < seekAgain
+		if t.found[f].Raw == nil && !askedRecently && !t.has(f) {
 			t.sought[f] = now
 			sought[f.chain] = append(sought[f.chain], f.hash)
 		}

@@ -103,7 +103,7 @@ func (p *Pool) dueEndings(in Listing) (due []record) {
 		}
 	}
 	for hash, failure := range in.Failed {
-		if r := p.active[hash]; r != nil && r.state == Pending && r.undone == 0 && !in.Omit(hash) {
+		if r := p.active[hash]; r != nil && r.awaitsFirstExecution() && !in.Omit(hash) {
 			due = append(due, record{entry: r.entry, state: Failed, failure: failure})
 		}
 	}
@@ -154,8 +154,7 @@ func (p *Pool) countEndings(endings []sequence.Ending, by Turn) {
 	p.tally.add(l)
 	for _, e := range l.Entries {
 		r := p.find(p.tags[e.Ending.Tag])
-		// What was executed once is left alone: it may have to be completed.
-		if r == nil || r.since >= by.Height || r.undone > 0 || r.state != Pending && !r.standing.awaited() {
+		if r == nil || r.since >= by.Height || !r.mayEndByList() {
 			continue
 		}
 		if by.Own {
@@ -167,6 +166,11 @@ func (p *Pool) countEndings(endings []sequence.Ending, by Turn) {
 			p.setAside(r, skipped)
 		}
 	}
+}
+
+// mayEndByList says whether leaders' lists count for a bundle. What was executed once is left alone: it may have to be completed.
+func (r *record) mayEndByList() bool {
+	return r.undone == 0 && (r.state == Pending || r.standing.awaited())
 }
 
 const skipped = "this operator has skipped subblocks that may have ended it, and leaves it to the others"

@@ -83,9 +83,17 @@ func (p *Pool) quarterOf(waiting []*record) quarter {
 			continue
 		}
 		q.bundles, q.bytes = q.bundles-1, q.bytes-r.entry.Size
-		if w := q.weakest; w == nil || p.stale(r) && !p.stale(w) || p.stale(r) == p.stale(w) && r.entry.tip().Cmp(w.entry.tip()) <= 0 {
+		if q.weakest == nil || p.givesWayBefore(r, q.weakest) {
 			q.weakest = r
 		}
 	}
 	return q
+}
+
+// givesWayBefore orders measured transactions for eviction: stale ones first, then by their tips. In a tie, r gives way.
+func (p *Pool) givesWayBefore(r, other *record) bool {
+	if p.stale(r) != p.stale(other) {
+		return p.stale(r)
+	}
+	return r.entry.tip().Cmp(other.entry.tip()) <= 0
 }

@@ -131,7 +131,8 @@ func (p *Pool) Weed(sealed sequence.Slot) {
 	for i, k := range known {
 		e, item := asked[i].entry, asked[i].item
 		r := p.active[e.Hash]
-		if k.At > sealed || r == nil || r.entry != e || r.state != Pending || r.undone > 0 {
+		stillWaits := r != nil && r.entry == e && r.awaitsFirstExecution()
+		if k.At > sealed || !stillWaits {
 			continue
 		}
 		if err := e.neverRuns(item, k); err != nil {

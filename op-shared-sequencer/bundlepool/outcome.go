@@ -140,7 +140,7 @@ func (p *Pool) recordExecution(r *record, res *BundleResult) error {
 	r.putOff, r.timeouts, r.replacedOn, r.undoneAt, r.replacedBy = 0, 0, nil, 0, common.Hash{}
 	if n, ok := r.entry.Name(); ok {
 		// The leader may not know the bundle that waits here under the same replacement ID.
-		if other := p.named[n]; other != nil && other != r && other.state == Pending && other.undone == 0 {
+		if other := p.named[n]; other != nil && other != r && other.awaitsFirstExecution() {
 			other.failure = &Failure{Item: -1, Reason: fmt.Sprintf("%s was executed in slot %d under the same replacement ID", hash, r.slot)}
 			p.end(other, Failed)
 		}
@@ -198,7 +198,8 @@ func checkExecuted(e *Entry, res *BundleResult) error {
 	blocks := map[sequence.ChainID]uint64{}
 	ran := make([]bool, len(e.Transactions))
 	for _, it := range res.Items {
-		if it.Item < 0 || it.Item >= len(e.Transactions) || e.Bundle.Items[it.Item].Chain != it.Chain && !e.Bundle.Items[it.Item].Sync {
+		inRange := it.Item >= 0 && it.Item < len(e.Transactions)
+		if !inRange || e.Bundle.Items[it.Item].Chain != it.Chain && !e.Bundle.Items[it.Item].Sync {
 			return fail("no item %d on chain %s", it.Item, it.Chain)
 		}
 		if tx := e.Transactions[it.Item]; tx != nil && !e.own(&it) && !e.Bundle.Items[it.Item].Sync {

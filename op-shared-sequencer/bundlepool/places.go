@@ -240,7 +240,8 @@ func (p *Pool) givesWay(e *Entry, worth *big.Int, waiting []*record) (_ *record,
 // leastWorth is the waiting bundle that gives way first, nil if none does: not those that were executed once.
 func leastWorth(waiting []*record, among func(*record) bool) (least *record) {
 	for _, r := range waiting {
-		if r.undone == 0 && among(r) && (least == nil || cmp.Or(least.entry.risk-r.entry.risk, r.worth.Cmp(least.worth)) <= 0) {
+		evictable := r.undone == 0 && among(r)
+		if evictable && (least == nil || cmp.Or(least.entry.risk-r.entry.risk, r.worth.Cmp(least.worth)) <= 0) {
 			least = r
 		}
 	}

@@ -115,3 +115,6 @@ func (r *record) transactionsOn(chain sequence.ChainID) []common.Hash {
 	}
 	return out
 }
+
+// awaitsFirstExecution says whether a bundle is pending, and no block has ever had it.
+func (r *record) awaitsFirstExecution() bool { return r.state == Pending && r.undone == 0 }

@@ -59,7 +59,8 @@ func (p *Pool) write(path string, forSender bool, wanted uint64) (err error) {
 	}
 	touched, version := p.touched, p.version
 	appends = appends && touched != nil
-	if version == p.savedVersion || appends && forSender && (len(touched) == 0 || d.version >= wanted) {
+	savedForSender := appends && forSender && (len(touched) == 0 || d.version >= wanted)
+	if version == p.savedVersion || savedForSender {
 		p.mu.Unlock()
 		return nil
 	}

@@ -441,7 +441,8 @@ func (t *storedRecord) record(e *Entry) (*record, error) {
 	for _, f := range t.Failure {
 		r.failure = f.failure()
 	}
-	if r.standing > agreed || r.standing != unshared && r.state != Expired && endingKinds[r.state] == 0 {
+	hasEnding := r.state == Expired || endingKinds[r.state] != 0
+	if r.standing > agreed || r.standing != unshared && !hasEnding {
 		return nil, fmt.Errorf("unexpected standing %d in state %q", r.standing, t.State)
 	}
 	switch r.state {

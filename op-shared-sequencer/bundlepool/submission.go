@@ -23,7 +23,12 @@ func (p *Pool) Submissions(hashes ...common.Hash) (out []sequence.Submission, sh
 	if len(hashes) > 0 {
 		records = nil
 		for _, hash := range hashes {
-			if r := p.find(hash); r != nil && (r.state == Pending || r.state == Failed && r.standing.awaited()) {
+			r := p.find(hash)
+			if r == nil {
+				continue
+			}
+			failureUnagreed := r.state == Failed && r.standing.awaited()
+			if r.state == Pending || failureUnagreed {
 				records = append(records, r)
 			}
 		}

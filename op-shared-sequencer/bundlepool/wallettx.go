@@ -295,7 +295,8 @@ func (p *Pool) recallOutbid() {
 // outbid lists the transactions of a chain's mempool whose replacements wait here.
 func (p *Pool) outbid(chain sequence.ChainID) (out []common.Hash) {
 	for _, r := range p.waiting.byArrival {
-		if r.outbid != nil && *r.outbid != (common.Hash{}) && !r.isRepeat() && r.entry.Bundle.Items[0].Chain == chain {
+		replacesPlain := r.outbid != nil && *r.outbid != (common.Hash{})
+		if replacesPlain && !r.isRepeat() && r.entry.Bundle.Items[0].Chain == chain {
 			out = append(out, *r.outbid)
 		}
 	}

@@ -30,7 +30,8 @@ func (c *Chain) SetAside(aside bool) {
 // JointReadiness is Readiness for a slot that other chains wait for.
 func (c *Chain) JointReadiness(quorum []sequence.ChainID) (Position, Reason) {
 	at, why := c.Readiness(quorum)
-	if !c.Aside() || !why.Buildable() && why.Cause != CatchingUp && why.Cause != FewOperators && why.Cause != BackingOff {
+	mayStemFromSlowness := why.Cause == CatchingUp || why.Cause == FewOperators || why.Cause == BackingOff
+	if !c.Aside() || !why.Buildable() && !mayStemFromSlowness {
 		return at, why
 	}
 	if err := c.watched.silent(); err != nil {

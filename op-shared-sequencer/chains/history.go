@@ -38,7 +38,8 @@ func (c *Chain) HoldHistory(parent common.Hash) (release func()) {
 // so that the other chains do not execute their messages while they are replaced.
 func (c *Chain) forgetDenied(ctx context.Context, d *Driver) {
 	denied, err := d.Denied()
-	if err != nil || denied == nil || *denied == 0 || d.LocalSafe().Number >= *denied {
+	hasDenied := err == nil && denied != nil && *denied != 0
+	if !hasDenied || d.LocalSafe().Number >= *denied {
 		return
 	}
 	if head, ok := c.env.History.Head(c.ID); !ok || head.Number < *denied {

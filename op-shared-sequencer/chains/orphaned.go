@@ -25,7 +25,8 @@ type standstill struct {
 // after its next block. A set makes no next block, since nobody votes for one on that origin.
 func (c *Chain) resetIfOrphaned(ctx context.Context, d *Driver) {
 	head := d.Head()
-	if !c.Member.Load() || !d.paused().Ready() || d.L1.Watch.Silent() || !c.standsStill(head) {
+	shouldAdvance := c.Member.Load() && d.paused().Ready()
+	if !shouldAdvance || d.L1.Watch.Silent() || !c.standsStill(head) {
 		return
 	}
 	if at, err := d.L1.At(ctx, head.L1Origin.Number); err == nil && at.Hash != head.L1Origin.Hash && d.Head() == head {

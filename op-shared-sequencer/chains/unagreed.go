@@ -34,7 +34,8 @@ type fork struct {
 // this operator has yet to hear of, or the last ones of the sequencer that the set takes over from.
 func (p *Position) dropUnagreed(ctx context.Context, logged eth.BlockID) error {
 	missed := p.missed.Load()
-	if p.guarded() && p.Driver.parts.upstream != nil && (missed != 0 || logged.Hash != p.Head.Hash) {
+	mayHaveForked := missed != 0 || logged.Hash != p.Head.Hash
+	if p.guarded() && p.Driver.parts.upstream != nil && mayHaveForked {
 		parent, err := p.findFork(ctx, cmp.Or(missed, logged.Number+1))
 		if err == nil && parent != (eth.BlockID{}) {
 			err = p.backTo(ctx, parent)

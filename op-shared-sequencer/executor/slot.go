@@ -250,7 +250,7 @@ func (s *Slot) Mark() Mark {
 // Rollback removes what was added after the mark, on all chains. The mark and earlier ones can be used
 // again. A rollback to a later mark is ErrMisuse.
 func (s *Slot) Rollback(m Mark) error {
-	if m.slot != s || m.entries > len(s.journal) || (m.entries > 0 && s.journal[m.entries-1].id != m.last) {
+	if !s.hasMark(m) {
 		return fmt.Errorf("%w: slot %d: rollback to a mark that is not valid any more", ErrMisuse, s.slot)
 	}
 	for i := len(s.journal) - 1; i >= m.entries; i-- {
@@ -259,6 +259,14 @@ func (s *Slot) Rollback(m Mark) error {
 	clear(s.journal[m.entries:])
 	s.journal = s.journal[:m.entries]
 	return nil
+}
+
+// hasMark says whether a mark is of this slot, and no rollback has removed what came before it.
+func (s *Slot) hasMark(m Mark) bool {
+	if m.slot != s || m.entries > len(s.journal) {
+		return false
+	}
+	return m.entries == 0 || s.journal[m.entries-1].id == m.last
 }
 
 // Logs returns how many logs the chain's block has so far, and how many of them execute messages.

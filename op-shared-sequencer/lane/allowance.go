@@ -75,7 +75,8 @@ func (st *Step) hasRoom(e listing) error {
 			own = own.with(other)
 		}
 	}
-	if len(st.Queue) >= MaxQueue || all.exceeds(3) || own.envelopes > MaxSlotPerSender || own.gas > envelope.MaxGas {
+	overSenderLimit := own.envelopes > MaxSlotPerSender || own.gas > envelope.MaxGas
+	if len(st.Queue) >= MaxQueue || all.exceeds(3) || overSenderLimit {
 		return errNoRoom
 	}
 	if !st.credited() {

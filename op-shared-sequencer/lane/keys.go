@@ -43,7 +43,9 @@ func (s *State) Newest() *Key {
 // keyFor returns the key under which an envelope is listed now.
 func (s *State) keyFor(e *envelope.Envelope) (*Key, error) {
 	for i := len(s.Keys) - 1; i >= 0; i-- {
-		if k := &s.Keys[i]; e.Set == s.Set && k.Epoch == e.Epoch && (k.Until == 0 || k.Until >= s.Now) {
+		k := &s.Keys[i]
+		inUse := k.Until == 0 || k.Until >= s.Now
+		if e.Set == s.Set && k.Epoch == e.Epoch && inUse {
 			return k, nil
 		}
 	}

@@ -149,10 +149,16 @@ func unpack(h *envelope.Header, message []byte) (*sequence.Bundle, error) {
 		return nil, fmt.Errorf("it has %d items, expected at most %d", len(b.Items), envelope.MaxItems)
 	case b.Hash() != h.Bundle || uint64(b.Expiry) != h.Expiry || !slices.EqualFunc(chains, h.Chains, func(a sequence.ChainID, b uint64) bool { return uint64(a) == b }):
 		return nil, errors.New("its hash, last slot or chains are not those of its envelope")
-	case t != nil && (t.First != 0 || t.ReplacementID != common.Hash{} || t.Rebate != 0 || t.Follows != common.Hash{}):
+	case t != nil && asksForPlace(t):
 		return nil, errors.New("an encrypted bundle has its place already: expected no first slot, replacement ID, rebate or transaction to follow")
 	case t.Cost() > envelope.MaxConditionCost:
 		return nil, fmt.Errorf("its conditions cost %d, expected at most %d", t.Cost(), envelope.MaxConditionCost)
 	}
 	return b, nil
+}
+
+// asksForPlace says whether terms have a say in where a bundle runs.
+func asksForPlace(t *sequence.Terms) bool {
+	isBackrun := t.Rebate != 0 || t.Follows != (common.Hash{})
+	return t.First != 0 || t.ReplacementID != (common.Hash{}) || isBackrun
 }

@@ -76,7 +76,7 @@ func (l *Lane) TakeShares(data []byte) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch s, was := l.state, l.told[from]; {
-	case s == nil || m.Set != s.Set || m.Height > s.Height+sharingHeights || m.Height+sharingHeights < s.Height:
+	case s == nil || !m.isCurrent(s):
 		return ErrStale
 	case !slices.ContainsFunc(l.members, func(o keygen.Member) bool { return o.Address == from }):
 		return ErrStale
@@ -87,6 +87,11 @@ func (l *Lane) TakeShares(data []byte) error {
 	close(l.news)
 	l.news = make(chan struct{})
 	return nil
+}
+
+// isCurrent says whether a sharing is of a state's set, and near its height.
+func (m Sharing) isCurrent(s *State) bool {
+	return m.Set == s.Set && m.Height <= s.Height+sharingHeights && m.Height+sharingHeights >= s.Height
 }
 
 // Awaited is for a leader before Plan. It returns nil unless shares of the envelopes that were just listed are on their way, and

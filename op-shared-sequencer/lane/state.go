@@ -180,7 +180,9 @@ func (s *State) check() error {
 		}
 	}
 	for i, a := range s.Accounts {
-		if i >= MaxAccounts || a.Credit == 0 || a.Credit > MaxCredit || i > 0 && s.Accounts[i-1].Address.Cmp(a.Address) >= 0 {
+		beyondLimits := i >= MaxAccounts || a.Credit == 0 || a.Credit > MaxCredit
+		outOfOrder := i > 0 && s.Accounts[i-1].Address.Cmp(a.Address) >= 0
+		if beyondLimits || outOfOrder {
 			return fmt.Errorf("account %s is out of order, or beyond the limits of credit", a.Address)
 		}
 	}

@@ -82,10 +82,11 @@ func inBlocks(s bundlepool.State) bool { return s == bundlepool.Executed || s ==
 func (l *Lane) Status(bundle common.Hash) (bundlepool.Status, error) {
 	st, err := l.cfg.Bundles.Status(bundle)
 	own, ok := l.status(bundle)
+	poolHasTakenOver := inBlocks(st.State) || st.State == bundlepool.Pending || st.Undone > 0
 	switch {
 	case !ok:
 		return st, err
-	case err == nil && (inBlocks(st.State) || st.State == bundlepool.Pending || st.Undone > 0 || own.State == ""):
+	case err == nil && (poolHasTakenOver || own.State == ""):
 		// After a reorg it runs again as any other bundle.
 		own.Encrypted.Overtaken = own.Encrypted.Overtaken || st.Undone > 0
 		st.Encrypted = own.Encrypted

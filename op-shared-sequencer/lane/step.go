@@ -142,7 +142,8 @@ func (st *Step) open(opened []sequence.Opened) error {
 	queue := st.Queue[:0]
 	for _, e := range st.Queue {
 		var rubbish error
-		if len(opened) > 0 && opened[0].Envelope == e.ID && st.ripe(&e) && !e.open() {
+		sharesAreNext := len(opened) > 0 && opened[0].Envelope == e.ID
+		if sharesAreNext && st.ripe(&e) && !e.open() {
 			key, shares := st.keyOf(&e), opened[0].Shares
 			if e.Message, rubbish = st.reader.combine(&e, key, shares); rubbish != nil && !errors.Is(rubbish, threshold.ErrNoMessage) {
 				return fmt.Errorf("bundle %s is decrypted wrongly: %w", e.Envelope.Bundle, rubbish)
@@ -222,7 +223,8 @@ func (st *Step) settle(verdicts []sequence.Verdict) error {
 		case kind != sequence.Failed && kind != sequence.Declined:
 			return fmt.Errorf("bundle %s has the unknown verdict %d", hash, uint8(kind))
 		}
-		if v.Paid > 0 && (kind != sequence.Ran || !st.credited() || v.Paid > e.Envelope.Gas) {
+		earnsCredit := kind == sequence.Ran && st.credited()
+		if v.Paid > 0 && (!earnsCredit || v.Paid > e.Envelope.Gas) {
 			return fmt.Errorf("the sender of bundle %s cannot have paid for %d gas", e.Envelope.Bundle, v.Paid)
 		}
 		if kind == sequence.Failed {

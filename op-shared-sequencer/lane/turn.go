@@ -141,7 +141,10 @@ func (l *Lane) CompleteIf(sub *sequence.Subblock, fits func(*Entry) bool) {
 	}
 	st, section := l.state.begin(l.reader, sub), cmp.Or(sub.Lane, &sequence.Lane{})
 	// The others list after they have opened, and rubbish changes what credit covers.
-	if st.credited() && st.open(section.Opened) != nil || st.holds() && st.settle(section.Verdicts) != nil {
+	if st.credited() && st.open(section.Opened) != nil {
+		return
+	}
+	if st.holds() && st.settle(section.Verdicts) != nil {
 		return
 	}
 	section.Listed = append(section.Listed, l.listWaiting(st, fits)...)
@@ -170,12 +173,13 @@ func (l *Lane) Check(sub *sequence.Subblock) (Work, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	st, err := l.state.Next(l.reader, l.cfg.Set, l.members, sub)
+	listsEnvelopes := sub.Lane != nil && len(sub.Lane.Listed) > 0
 	switch {
 	case err != nil || st.State == nil:
 		return Work{}, err
-	case l.switchedOff() && (l.state == nil || sub.Lane != nil && len(sub.Lane.Listed) > 0):
+	case l.switchedOff() && (l.state == nil || listsEnvelopes):
 		return Work{}, fmt.Errorf("%w: the parameter bundles.encrypted is false", ErrRefused)
-	case l.state == nil && (!l.enabled() || !l.lenient() && len(l.unwilling()) > 0):
+	case l.state == nil && !l.acceptsStart():
 		return Work{}, fmt.Errorf("%w: it starts them, and %v have not asked for that", ErrRefused, l.unwilling())
 	case st.holds():
 		first := slices.IndexFunc(st.Queue, func(e Entry) bool { return e.Height == st.Height })
@@ -191,7 +195,7 @@ func (l *Lane) Check(sub *sequence.Subblock) (Work, error) {
 		return work, nil
 	case l.lenient():
 		return Work{Due: st.Due, Decline: true}, nil
-	case !l.params.Agreed() && l.waste > wasteToRefuse && sub.Lane != nil && len(sub.Lane.Listed) > 0:
+	case !l.params.Agreed() && l.waste > wasteToRefuse && listsEnvelopes:
 		return Work{}, fmt.Errorf("%w: it lists envelopes, while those before have wasted %v", ErrRefused, l.waste)
 	}
 	if left := l.openable(st); len(left) > 0 {
@@ -204,4 +208,9 @@ func (l *Lane) Check(sub *sequence.Subblock) (Work, error) {
 		}
 	}
 	return Work{Due: st.Due}, nil
+}
+
+// acceptsStart says whether this operator votes for a subblock that starts the lane. The caller holds mu.
+func (l *Lane) acceptsStart() bool {
+	return l.enabled() && (l.lenient() || len(l.unwilling()) == 0)
 }

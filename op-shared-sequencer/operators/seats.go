@@ -188,7 +188,8 @@ func (s *Set) CheckClaim(c *Claim, height uint64) error {
 	if err == nil && (c.Height > height || height-c.Height > MaxClaimAge) {
 		err = fmt.Errorf("%w: it is of height %d, expected one of the last %d", ErrExpiry, c.Height, MaxClaimAge)
 	}
-	if err == nil && c.ChainID != "" && (s.params.Version < protocol.V3 || len(c.ChainID) > maxChainIDBytes) {
+	chainIDAllowed := s.params.Version >= protocol.V3 && len(c.ChainID) <= maxChainIDBytes
+	if err == nil && c.ChainID != "" && !chainIDAllowed {
 		err = fmt.Errorf("%w: a claim by a remote consensus key needs protocol version 3, and a chain ID of at most %d bytes", ErrNotApplicable, maxChainIDBytes)
 	}
 	if err == nil {
@@ -206,7 +207,8 @@ func (s *Set) CheckClaim(c *Claim, height uint64) error {
 // checkApprovable says why approvals cannot make a change. With a registry they only remove and readmit: power takes a bond, and a chain
 // its owner's consent.
 func (s *Set) checkApprovable(c *Change) error {
-	if s.hasRegistry() && c.Kind != RemoveOperator && c.Kind != LeaveChain && c.Kind != Readmit {
+	removesOrReadmits := c.Kind == RemoveOperator || c.Kind == LeaveChain || c.Kind == Readmit
+	if s.hasRegistry() && !removesOrReadmits {
 		return fmt.Errorf("%w: the set follows registry %s on L1: use `op-shared-sequencer registry`", ErrNotApplicable, s.params.Registry)
 	}
 	return s.checkApplicable(c)
@@ -343,14 +345,19 @@ func (s *Set) checkRoster() error {
 	if s.hasBars() { // seats may be of the registry before
 		taken = len(r.Chains)
 	}
-	if len(r.Seats) > maxSeats || len(r.Chains) > MaxChains || (!s.hasRegistry() && r.Taken > 0) || r.Taken < uint64(taken) {
+	tooLarge := len(r.Seats) > maxSeats || len(r.Chains) > MaxChains
+	entriesMiscounted := (!s.hasRegistry() && r.Taken > 0) || r.Taken < uint64(taken)
+	if tooLarge || entriesMiscounted {
 		return fmt.Errorf("%w set: %d seats and %d chains from %d entries of registry %s", ErrMalformed, len(r.Seats), len(r.Chains), r.Taken, s.params.Registry)
 	}
 	for i, seat := range r.Seats {
 		o := seat.Operator
 		o.Power = 1
 		early := (seat.Successor != common.Address{} || seat.Since > 0) && !s.hasBars()
-		if o.Check() != nil || early || seat.Granted > seat.Power || seat.Power > MaxBondedPower || (i > 0 && r.Seats[i-1].Address.Cmp(seat.Address) >= 0) {
+		tooMuchPower := seat.Granted > seat.Power || seat.Power > MaxBondedPower
+		invalid := o.Check() != nil || early || tooMuchPower
+		outOfOrder := i > 0 && r.Seats[i-1].Address.Cmp(seat.Address) >= 0
+		if invalid || outOfOrder {
 			return fmt.Errorf("%w set: the seat of %s is invalid, or not in order", ErrMalformed, seat.Address)
 		}
 	}

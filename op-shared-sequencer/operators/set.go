@@ -251,7 +251,8 @@ func (s *Set) Boundary(slot sequence.Slot) []Change {
 	var inForce []Change
 	var waiting []pending
 	for i, p := range s.pending {
-		if !approved[i] || len(s.ended) >= MaxEnded || s.checkApprovable(&p.Change) != nil || s.checkLimits(&p.Change, movable) != nil {
+		due := approved[i] && len(s.ended) < MaxEnded
+		if !due || s.checkApprovable(&p.Change) != nil || s.checkLimits(&p.Change, movable) != nil {
 			waiting = append(waiting, p)
 			continue
 		}

@@ -72,7 +72,9 @@ func (s *Set) succeed() []Change {
 		seat := &s.roster.Seats[i]
 		old, seated := s.Operator(seat.Address)
 		at, known := s.roster.seat(seat.Successor)
-		if !seated || !known || seat.Granted == 0 || s.roster.Seats[at].Granted == 0 {
+		holdsPower := seated && seat.Granted != 0
+		successorReady := known && s.roster.Seats[at].Granted != 0
+		if !holdsPower || !successorReady {
 			continue
 		}
 		if seat.Since > 0 && s.slot < seat.Since+daySeconds { // or no approvals could catch up with an operator, to remove it

@@ -132,7 +132,8 @@ func IsUpdate(tx []byte) bool { return len(tx) > 0 && tx[0] == updatePrefix }
 // DecodeUpdate reads what Encode wrote, and checks that it is well formed.
 func DecodeUpdate(tx []byte) (*Update, error) {
 	u := new(Update)
-	if !IsUpdate(tx) || len(tx) > maxUpdateBytes || rlp.DecodeBytes(tx[1:], u) != nil || !encodesTo(u, tx[1:]) {
+	framed := IsUpdate(tx) && len(tx) <= maxUpdateBytes
+	if !framed || rlp.DecodeBytes(tx[1:], u) != nil || !encodesTo(u, tx[1:]) {
 		return nil, fmt.Errorf("%w update: expected byte %d and at most %d bytes of RLP", ErrMalformed, updatePrefix, maxUpdateBytes)
 	}
 	if len(u.Entries) > MaxUpdateEntries || len(u.Claims) > MaxOperators || len(u.Entries)+len(u.Claims) == 0 {

@@ -121,7 +121,8 @@ func (p Params) Check() error {
 	if p.Refunds != RefundsOff && p.Refunds != RefundsBackrun {
 		return fmt.Errorf("refunds is %.40q: expected %s or %s", p.Refunds, RefundsOff, RefundsBackrun)
 	}
-	if p.RegistryVersion != 0 && (p.RegistryVersion != RegistryV2 || p.Version < V3 || p.Registry == common.Address{}) {
+	validRegistryV2 := p.RegistryVersion == RegistryV2 && p.Version >= V3 && p.Registry != (common.Address{})
+	if p.RegistryVersion != 0 && !validRegistryV2 {
 		return fmt.Errorf("registry-version is %d: expected 1, or %d with a registry and protocol version %d or later", p.RegistryVersion, RegistryV2, V3)
 	}
 	return cmp.Or(p.checkOrdering(), p.checkSyncChains(), p.checkFees())

@@ -83,17 +83,19 @@ func checkBrackets(run []Step, version uint64) error {
 	if version < protocol.V3 {
 		return fmt.Errorf("transactions that call other chains need protocol version %d", protocol.V3)
 	}
-	if first := &run[0]; first.Intent() != nil || (first.Sync || first.Carrier) && (first.Rebate() > 0 || first.leads()) {
+	if first := &run[0]; first.Intent() != nil || first.bracketed() && first.isBackrunTarget() {
 		return errors.New("an intent, or the transaction that it follows, is bracketed")
 	}
 	for _, st := range run {
-		if st.Sync && st.Relay || st.Carrier && !st.Relay || (st.Sync || st.Carrier) && len(st.Transactions) != 1 {
+		wrongRelayFlag := st.Sync && st.Relay || st.Carrier && !st.Relay
+		if wrongRelayFlag || st.bracketed() && len(st.Transactions) != 1 {
 			return errors.New("expected one transaction in each step of a bracket, and only its carriers in relay steps")
 		}
 	}
 	for first, steps := range Executions(run) {
 		for _, st := range steps {
-			if r := st.Reason; r != nil && (version < protocol.V4 || len(steps) > 1 || !st.Sync || len(r.Text)+len(r.Data) > MaxReasonBytes) {
+			mayHaveReason := version >= protocol.V4 && len(steps) == 1 && st.Sync
+			if r := st.Reason; r != nil && (!mayHaveReason || len(r.Text)+len(r.Data) > MaxReasonBytes) {
 				return fmt.Errorf("step %d has a reason: expected one of up to %d bytes, for a transaction that ran alone, from protocol version %d on", first, MaxReasonBytes, protocol.V4)
 			}
 		}
@@ -106,3 +108,9 @@ func checkBrackets(run []Step, version uint64) error {
 	}
 	return nil
 }
+
+// bracketed says whether a step is a carrier, or a transaction that may have some.
+func (s *Step) bracketed() bool { return s.Sync || s.Carrier }
+
+// isBackrunTarget says of a bundle's first step whether it has the transaction that the bundle follows, or pays a rebate for.
+func (s *Step) isBackrunTarget() bool { return s.Rebate() > 0 || s.leads() }

@@ -264,7 +264,8 @@ func BundleOf(steps []Step) *Bundle {
 		if st.Relay {
 			// One relay step has a transaction for each message. There are never two in a row on
 			// one chain: the second would have nothing to relay.
-			if i == 0 || !steps[i-1].Relay || steps[i-1].Carrier || steps[i-1].Chain != st.Chain {
+			followsRelay := i > 0 && steps[i-1].Relay && !steps[i-1].Carrier
+			if !followsRelay || steps[i-1].Chain != st.Chain {
 				b.Items = append(b.Items, BundleItem{Chain: st.Chain})
 			}
 			continue

@@ -206,7 +206,7 @@ func (s *Subblock) Check() error {
 		if err := st.checkKind(); err != nil {
 			return fail("step %d: %v", i, err)
 		}
-		if st.Bundle == (common.Hash{}) && (st.Relay || st.Expiry != 0 || st.MayRevert || st.Terms != nil || st.Sync || st.Carrier || st.Reason != nil) {
+		if st.Bundle == (common.Hash{}) && st.hasBundleFields() {
 			return fail("step %d belongs to no bundle, and has fields that only a bundle's steps have", i)
 		}
 	}
@@ -217,6 +217,14 @@ func (s *Subblock) Check() error {
 		return fail("%v", err)
 	}
 	return nil
+}
+
+// hasBundleFields says whether a step sets a field that only a bundle's steps have.
+func (s *Step) hasBundleFields() bool {
+	ofBundle := s.Expiry != 0 || s.Terms != nil
+	ofItem := s.Relay || s.MayRevert
+	ofBracket := s.bracketed() || s.Reason != nil
+	return ofBundle || ofItem || ofBracket
 }
 
 // checkBundles says whether the steps of each bundle fit together.
@@ -333,7 +341,8 @@ func DecodeSubblock(data []byte) (*Subblock, error) {
 
 // NewOpening makes an opening from the attributes of upstream's attributes builder.
 func NewOpening(chain ChainID, parent, l1Origin eth.BlockID, a *eth.PayloadAttributes) (Opening, error) {
-	if a.GasLimit == nil || a.ParentBeaconBlockRoot == nil || a.Withdrawals == nil || len(*a.Withdrawals) != 0 {
+	emptyWithdrawals := a.Withdrawals != nil && len(*a.Withdrawals) == 0
+	if a.GasLimit == nil || a.ParentBeaconBlockRoot == nil || !emptyWithdrawals {
 		return Opening{}, fmt.Errorf("chain %s: attributes from before Ecotone cannot be sequenced together", chain)
 	}
 	o := Opening{

@@ -44,6 +44,12 @@ type job struct {
 	offers  int
 }
 
+// viable says whether a job still runs, or has made a block that can still be used. The caller holds sidelines.mu.
+func (j *job) viable() bool { return j.err == nil && (j.made == nil || !j.made.Stale()) }
+
+// checksOffer says whether a job is still checking a block that was offered. The caller holds sidelines.mu.
+func (j *job) checksOffer() bool { return !j.own && j.made == nil && j.err == nil }
+
 func (j *job) ended() bool {
 	select {
 	case <-j.done:
@@ -120,7 +126,7 @@ func (b *sidelines) any() bool { return len(b.all()) > 0 }
 func (b *sidelines) tend(l *sideline) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if j := l.job; j != nil && j.err == nil && (j.made == nil || !j.made.Stale()) {
+	if l.job != nil && l.job.viable() {
 		return
 	}
 	l.job = nil
@@ -169,10 +175,15 @@ func (b *sidelines) ripe(spare bool) (oldest *sideline) {
 	now := b.env.Clock.Now()
 	for _, l := range b.lines {
 		j := l.job
-		if j == nil || j.made == nil || !spare && now.After(b.owedUntil) && now.Sub(j.since) < overdueAfter {
+		if j == nil || j.made == nil {
 			continue
 		}
-		if (oldest == nil || j.since.Before(oldest.job.since)) && !j.made.Stale() && !j.made.Omits() {
+		yieldsToOthers := !spare && now.After(b.owedUntil) && now.Sub(j.since) < overdueAfter
+		if yieldsToOthers {
+			continue
+		}
+		waitedLongest := oldest == nil || j.since.Before(oldest.job.since)
+		if waitedLongest && !j.made.Stale() && !j.made.Omits() {
 			oldest = l
 		}
 	}
@@ -215,7 +226,8 @@ func (b *sidelines) drop(l *sideline, j *job) {
 
 // takes says whether a subblock is a whole slot of one chain that is set aside.
 func (b *sidelines) takes(sub *sequence.Subblock) bool {
-	if sub.Index > 0 || !sub.Last() || len(sub.Openings) != 1 || sub.Decrypted() > 0 {
+	wholeSlot := sub.Index == 0 && sub.Last()
+	if !wholeSlot || len(sub.Openings) != 1 || sub.Decrypted() > 0 {
 		return false
 	}
 	c := b.attendance.Chain(sub.Openings[0].Chain)
@@ -259,10 +271,10 @@ func (b *sidelines) jobFor(content *sequence.Subblock) *job {
 		return nil
 	}
 	switch j := l.job; {
-	case j != nil && j.content == hash && j.err == nil && (j.made == nil || !j.made.Stale()):
+	case j != nil && j.content == hash && j.viable():
 		j.since = b.env.Clock.Now()
 		return j
-	case j != nil && !j.own && j.made == nil && j.err == nil:
+	case j != nil && j.checksOffer():
 		return nil
 	}
 	b.begin(l, hash, func(ctx context.Context) (*slots.Candidate, error) {
@@ -359,8 +371,12 @@ func (s *Sequencer) offer(ctx context.Context) *sequence.Subblock {
 // offerDuringDraft lets a solo operator commit blocks of chains that are set aside while the others' subblock waits for its cut.
 // It returns nil when the draft is done, or cannot begin.
 func (s *Sequencer) offerDuringDraft(ctx context.Context) *sequence.Subblock {
-	if sub := s.offer(ctx); sub != nil || !s.beside.any() || !s.alone() || !s.reconcilers {
+	if sub := s.offer(ctx); sub != nil {
 		return sub
+	}
+	soloWithSidelines := s.beside.any() && s.alone()
+	if !soloWithSidelines || !s.reconcilers {
+		return nil
 	}
 	s.beginDraft()
 	s.mu.Lock()

@@ -314,7 +314,8 @@ func (s *Sequencer) build(ctx context.Context, base common.Hash, asked <-chan st
 	going, seal := s.attendance.goingOn(sl)
 	from.Ready, from.Seal = going, from.Seal || seal
 	c, err := sl.Lead(ctx, from)
-	if err != nil && s.observer != nil && !errors.Is(err, rotation.ErrPass) && s.rootCtx.Err() == nil {
+	failed := err != nil && !errors.Is(err, rotation.ErrPass)
+	if failed && s.observer != nil && s.rootCtx.Err() == nil {
 		s.observer.SlotFailed(sl.Time, err)
 	}
 	return c, err

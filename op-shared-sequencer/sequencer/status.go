@@ -54,7 +54,12 @@ func (a *attendance) reportLeftOut() string {
 			continue
 		}
 		untried := why.Cause == chains.FailedSlots && !standing.Resting // one late round can cause that
-		if why.Ready() || untried || c.LeftOut.Swap(true) || why.Cause == chains.SwitchedOff || why.Cause == chains.SafeLag {
+		if why.Ready() || untried {
+			continue
+		}
+		alreadyReported := c.LeftOut.Swap(true)
+		pausedOnPurpose := why.Cause == chains.SwitchedOff || why.Cause == chains.SafeLag
+		if alreadyReported || pausedOnPurpose {
 			continue
 		}
 		a.metrics.ChainLeftOut(c.ID, string(why.Cause))

@@ -123,7 +123,9 @@ func newest(ready []chains.Position) (newest sequence.Slot) {
 // absences: no chain is left unsealed that can be worked on here.
 func (r *checking) absences(sl *Slot) error {
 	for _, seal := range r.sub.Seals {
-		if b := sl.block(seal.Chain); b != nil && seal.Deferred() && b.err == nil && !sl.mayDefer(r.lineup, b) {
+		b := sl.block(seal.Chain)
+		leftUnsealed := b != nil && seal.Deferred()
+		if leftUnsealed && b.err == nil && !sl.mayDefer(r.lineup, b) {
 			return fmt.Errorf("%w: chain %s is left unsealed and can be built on here", ErrOmission, seal.Chain)
 		}
 	}
@@ -254,7 +256,9 @@ func (sl *Slot) unsalvageable(ctx context.Context) string {
 		if b.overtaken() && sl.needs(b) { // it can be neither sealed nor deferred
 			return fmt.Sprintf("chain %s: derivation has left its parent %s", b.ID, b.opening.Parent())
 		}
-		if denied, err := d.Denied(); err == nil && denied != nil && *denied <= b.opening.ParentNumber && d.LocalSafe().Number < *denied {
+		denied, err := d.Denied()
+		ancestorDenied := err == nil && denied != nil && *denied <= b.opening.ParentNumber
+		if ancestorDenied && d.LocalSafe().Number < *denied {
 			return fmt.Sprintf("chain %s: block %d below it was invalidated", b.ID, *denied)
 		}
 		origin, err := d.L1.At(ctx, b.opening.L1Origin.Number)

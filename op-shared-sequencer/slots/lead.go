@@ -100,7 +100,8 @@ func (l *leading) absences(sl *Slot) error {
 		return fmt.Errorf("%w: derivation has overtaken a block of slot %d", rotation.ErrPass, sl.Time)
 	}
 	for _, b := range sl.blocks {
-		if b.err == nil && l.Ready != nil && !slices.Contains(l.Ready, b.ID) && sl.mayDefer(l.lineup, b) {
+		lacksQuorum := l.Ready != nil && !slices.Contains(l.Ready, b.ID)
+		if b.err == nil && lacksQuorum && sl.mayDefer(l.lineup, b) {
 			b.err = errFewOperators
 		}
 		if b.err != nil && !sl.mayDefer(l.lineup, b) {

@@ -52,7 +52,8 @@ func (o outlook) meet(e *lane.Entry) error {
 	for _, chain := range e.Envelope.Chains {
 		next, origin, ok := o.of(sequence.ChainID(chain))
 		lowest, highest = min(lowest, origin), max(highest, origin)
-		if !ok || next != first || next.slot > e.Until || highest-lowest > apart {
+		buildsWithFirst := ok && next == first && highest-lowest <= apart
+		if !buildsWithFirst || next.slot > e.Until {
 			return fmt.Errorf("%w: bundle %s is listed, and chain %d has no block for it next", lane.ErrRefused, e.Envelope.Bundle, chain)
 		}
 	}

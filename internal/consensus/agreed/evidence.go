@@ -27,7 +27,8 @@ func (s *State) CheckEvidence(chain string, list types.EvidenceList) error {
 			continue
 		}
 		a, b := twice.VoteA, twice.VoteB
-		if a.Height != b.Height || a.Round != b.Round || a.Type != b.Type || a.BlockID.Equals(b.BlockID) {
+		sameStep := a.Height == b.Height && a.Round == b.Round && a.Type == b.Type
+		if !sameStep || a.BlockID.Equals(b.BlockID) {
 			return fmt.Errorf("the votes of %s do not contradict each other", s.Name(Voter(accused.Address)))
 		}
 		if err := errors.Join(a.Verify(chain, accused.PubKey), b.Verify(chain, accused.PubKey)); err != nil {

@@ -115,7 +115,8 @@ func (l leftovers) find(from []byte, n int) (keys [][]byte, next []byte, err err
 		}
 		n--
 		height, err := strconv.ParseInt(string(key[len(l.name)+1:]), 10, 64)
-		if err == nil && height < l.below && (l.keep == nil || !l.keep(it.Value())) {
+		outdated := err == nil && height < l.below
+		if outdated && (l.keep == nil || !l.keep(it.Value())) {
 			keys = append(keys, key)
 		}
 	}

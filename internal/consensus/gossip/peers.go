@@ -133,7 +133,8 @@ func CheckPeers(all []string) error {
 // SplitPeer splits nodeID@host:port.
 func SplitPeer(peer string) (p2p.ID, string, error) {
 	id, addr, ok := strings.Cut(peer, "@")
-	if _, _, err := net.SplitHostPort(addr); !ok || err != nil || len(id) != 2*p2p.IDByteLength || strings.ToLower(id) != id {
+	validID := len(id) == 2*p2p.IDByteLength && strings.ToLower(id) == id
+	if _, _, err := net.SplitHostPort(addr); !ok || err != nil || !validID {
 		return "", "", fmt.Errorf("consensus: peer %.100q must be nodeID@host:port, with a node ID of 40 hex digits", peer)
 	}
 	return p2p.ID(id), addr, nil
@@ -150,7 +151,8 @@ func (l *Peers) SetSeats(set *operators.Set) {
 	seats := map[p2p.ID]string{}
 	for _, seat := range set.Seats() {
 		id, addr, err := SplitPeer(seat.Node)
-		if _, seated := set.Operator(seat.Address); err == nil && id != l.self && (seated || seats[id] == "") {
+		isPeer := err == nil && id != l.self
+		if _, seated := set.Operator(seat.Address); isPeer && (seated || seats[id] == "") {
 			seats[id] = addr
 		}
 	}

@@ -110,7 +110,9 @@ func (p *Participant) Propose(ctx context.Context, signer Signer, r Round) (*ope
 	height, byRound := s.Height+1, s.NextVersion() >= protocol.V2
 	p.Enter(r)
 	p.cfg.Lane.Round(int(r.Number), r.Empty)
-	if lost := p.proposed; lost != nil && lost.Height == height && m.Retry(lost.Subblock) && !byRound && m.Verify(ctx, proposed(lost)) == nil {
+	lost := p.proposed
+	retries := lost != nil && lost.Height == height && m.Retry(lost.Subblock) // the machine hears of the loss in every version
+	if retries && !byRound && m.Verify(ctx, proposed(lost)) == nil {
 		p.seen, p.own = lost.Subblock, true
 		return lost, nil
 	}

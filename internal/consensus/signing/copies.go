@@ -28,8 +28,9 @@ func CheckUnused(dir string) error {
 		}
 	}
 	signs := there[SignerStateFile]
+	hasVoteFiles := there[VoteKeyFile] && there[VoteStateFile]
 	switch {
-	case (signs || log) && (!there[VoteKeyFile] || !there[VoteStateFile]):
+	case (signs || log) && !hasVoteFiles:
 		return fmt.Errorf("%w: it has votes or signatures, and not the keys in %s and %s", ErrUsed, VoteKeyFile, VoteStateFile)
 	case state.Height > 0 && !log:
 		return fmt.Errorf("%w: its key has voted, at height %d last, and %s is missing", ErrUsed, state.Height, walDir)

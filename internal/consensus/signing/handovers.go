@@ -54,8 +54,7 @@ func (c *Certificates) takeHandOver(data []byte) error {
 	}
 	stored, err := c.HandOver(uint64(cert.Signers.Epoch))
 	switch now := c.state().Stated; {
-	case err == nil && (!certify.TakesAll(&stored.Statement) || len(stored.Signatures) == len(stored.Signers.Members) ||
-		stored.Statement.Digest() != cert.Statement.Digest() || reflect.DeepEqual(stored.Signatures, cert.Signatures)):
+	case err == nil && !mayAddSignatures(stored, cert):
 		return gossip.ErrKnown
 	case err == nil:
 		err = stored.Signers.Trust(stored.Statement.Set).Check(cert)
@@ -73,6 +72,12 @@ func (c *Certificates) takeHandOver(data []byte) error {
 		return gossip.ErrKnown
 	}
 	return nil
+}
+
+// mayAddSignatures says whether a peer's certificate may have signatures that the stored one still takes.
+func mayAddSignatures(stored, sent *client.Certificate) bool {
+	takesMore := certify.TakesAll(&stored.Statement) && len(stored.Signatures) != len(stored.Signers.Members)
+	return takesMore && stored.Statement.Digest() == sent.Statement.Digest() && !reflect.DeepEqual(stored.Signatures, sent.Signatures)
 }
 
 // leadsOn checks a hand-over by the signers after it.

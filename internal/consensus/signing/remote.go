@@ -24,7 +24,9 @@ var errConflict = errors.New("something else was signed for this height, round a
 
 func (r remoteVoter) SignVote(chainID string, v *cmtproto.Vote) error {
 	var before cmtproto.CanonicalVote
-	if protoio.UnmarshalDelimited(r.LastSignState.SignBytes, &before) == nil && before.Type == v.Type && before.Height == v.Height && before.Round == int64(v.Round) {
+	err := protoio.UnmarshalDelimited(r.LastSignState.SignBytes, &before)
+	sameStep := before.Type == v.Type && before.Height == v.Height && before.Round == int64(v.Round)
+	if err == nil && sameStep {
 		v.Timestamp = before.Timestamp
 	}
 	at := positionOf(&types.Vote{Type: v.Type, Height: v.Height, Round: v.Round})
@@ -33,7 +35,9 @@ func (r remoteVoter) SignVote(chainID string, v *cmtproto.Vote) error {
 
 func (r remoteVoter) SignProposal(chainID string, p *cmtproto.Proposal) error {
 	var before cmtproto.CanonicalProposal
-	if protoio.UnmarshalDelimited(r.LastSignState.SignBytes, &before) == nil && before.Type == p.Type && before.Height == p.Height && before.Round == int64(p.Round) {
+	err := protoio.UnmarshalDelimited(r.LastSignState.SignBytes, &before)
+	sameStep := before.Type == p.Type && before.Height == p.Height && before.Round == int64(p.Round)
+	if err == nil && sameStep {
 		p.Timestamp = before.Timestamp
 	}
 	at := position{p.Height, p.Round, proposing}
@@ -77,7 +81,8 @@ func signClaim(v *remotekey.Validator, height uint64, digest common.Hash) ([]byt
 // CometBFT asks only once, so a set that needs the vote would wait for ever.
 func (g *Guard) Missed(height int64, round int32) *types.Vote {
 	missed := g.missed.Load()
-	if missed == nil || missed.Height != height || missed.Round != round || g.ready() != nil {
+	ofThisRound := missed != nil && missed.Height == height && missed.Round == round
+	if !ofThisRound || g.ready() != nil {
 		return nil
 	}
 	vote := *missed

@@ -183,7 +183,9 @@ func (w *Work) feesOn(home sequence.ChainID) *big.Int {
 	var last *Tx
 	wei := new(big.Int)
 	for i := range slices.Backward(w.Txs) {
-		if tx := &w.Txs[i]; tx.Chain == home && (tx.Role == Own || tx.Role == Public) && (last == nil || sender(tx) == sender(last)) {
+		tx := &w.Txs[i]
+		byUserAtHome := tx.Chain == home && (tx.Role == Own || tx.Role == Public)
+		if byUserAtHome && (last == nil || sender(tx) == sender(last)) {
 			last = cmp.Or(last, tx)
 			wei.Add(wei, tx.Total)
 		}

@@ -47,7 +47,8 @@ const maxMeasuredBytes = 256 << 10
 // Check says whether a measure from another node can be used.
 func (m *Measure) Check() error {
 	n, large := len(m.Txs), slices.ContainsFunc(m.Txs, func(tx Measured) bool { return tx.Bytes > maxMeasuredBytes })
-	if n == 0 || n >= sequence.BracketJoins+intent.MaxChains || large || m.Search > math.MaxUint32 || max(m.Advance.BitLen(), m.Repaid.BitLen()) > 256 {
+	fitsBracket := n > 0 && n < sequence.BracketJoins+intent.MaxChains && !large
+	if !fitsBracket || m.Search > math.MaxUint32 || max(m.Advance.BitLen(), m.Repaid.BitLen()) > 256 {
 		return fmt.Errorf("a measure of %d transactions is beyond the limits of a bracket", n)
 	}
 	return nil

@@ -125,7 +125,11 @@ func bytesOf(e *bundlepool.Entry) credit.Work {
 // senderOf is false for anything but a transaction that is signed for a chain.
 func senderOf(data []byte) (common.Address, bool) {
 	tx := new(types.Transaction)
-	if tx.UnmarshalBinary(data) != nil || tx.IsDepositTx() || !tx.Protected() || tx.ChainId().Sign() <= 0 {
+	if tx.UnmarshalBinary(data) != nil {
+		return common.Address{}, false
+	}
+	signedForChain := !tx.IsDepositTx() && tx.Protected() && tx.ChainId().Sign() > 0
+	if !signedForChain {
 		return common.Address{}, false
 	}
 	sender, err := types.Sender(types.LatestSignerForChainID(tx.ChainId()), tx)

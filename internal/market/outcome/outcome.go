@@ -189,7 +189,8 @@ func (t Terms) withoutSurcharges(b *fees.Bill, borne *big.Int) (*big.Int, *Outco
 }
 
 func (t Terms) withinSubsidy(b *fees.Bill) *Outcome {
-	if t.Purse == nil || t.Fee != nil || b.Home == 0 || b.Loss.Cmp(t.Purse.Allows(b)) <= 0 {
+	drawsOnPurse := t.Purse != nil && t.Fee == nil && b.Home != 0
+	if !drawsOnPurse || b.Loss.Cmp(t.Purse.Allows(b)) <= 0 {
 		return nil
 	}
 	_, raise, err := t.Purse.Raise(b)

@@ -62,7 +62,8 @@ func (s *source) report() {
 		default:
 			stats.Waiting++
 			stats.Age = max(stats.Age, now.Sub(time.Unix(int64(m.Slot), 0)))
-			if (expiring || now.Sub(m.found) >= patience) && (oldest == nil || m.Slot < oldest.Slot) {
+			overdue := expiring || now.Sub(m.found) >= patience
+			if overdue && (oldest == nil || m.Slot < oldest.Slot) {
 				oldest = m
 			}
 		}

@@ -107,7 +107,12 @@ func makes(tx *types.Transaction, call engine.Call) bool {
 func (p *Plan) Ran(steps []sequence.Step, results [][]engine.TxResult) int {
 	for i, st := range steps {
 		opens := st.Carrier && i == sequence.BracketOpen
-		if r := &results[i][0]; st.Relay && (!r.Succeeded() || !opens && !p.Joined(r.Logs)) {
+		r := &results[i][0]
+		if !st.Relay {
+			continue
+		}
+		hasCarried := r.Succeeded() && (opens || p.Joined(r.Logs))
+		if !hasCarried {
 			return i
 		}
 	}

@@ -103,8 +103,7 @@ func (p *Plan) Sources() ([]uint8, error) {
 	waiting := []uint8{0} // the chain with control, then those that prove something for the one before
 	for i, h := range p.Tape {
 		depth := int(h.Depth)
-		if h.Kind > Unanswered || int(h.To) >= len(p.Places) || depth >= len(waiting) || slices.Contains(waiting[:depth+1], h.To) ||
-			h.Kind <= Return && depth > 0 || h.Kind == Return && (len(callers) == 0 || callers[len(callers)-1] != h.To) {
+		if !p.mayComeNext(h, waiting, callers) {
 			return nil, fmt.Errorf("%w plan: hop %d does not follow on those before it", ErrMalformed, i)
 		}
 		sources[i] = waiting[depth]
@@ -119,6 +118,23 @@ func (p *Plan) Sources() ([]uint8, error) {
 		waiting = append(waiting[:depth], h.To)
 	}
 	return sources, nil
+}
+
+// mayComeNext says whether a hop can follow those that have left these places waiting, and these callers without a return.
+func (p *Plan) mayComeNext(h Hop, waiting, callers []uint8) bool {
+	depth := int(h.Depth)
+	switch {
+	case h.Kind > Unanswered, int(h.To) >= len(p.Places), depth >= len(waiting): // out of range
+		return false
+	case slices.Contains(waiting[:depth+1], h.To): // its destination is busy
+		return false
+	case h.Kind <= Return && depth > 0: // control does not pass within a read or a failing call
+		return false
+	case h.Kind == Return:
+		return len(callers) > 0 && callers[len(callers)-1] == h.To
+	default:
+		return true
+	}
 }
 
 // reader reads packed fields. Past the end they are empty.

@@ -114,7 +114,9 @@ func (d *Discovery) Answer(ctx context.Context, q Query, revertReason func([]byt
 	}
 	a.Abort = abort
 	// A read that is only too large for one call would get what its catches make of that.
-	if !aborted || run.Succeeded() && !a.Dropped && !abort.Reverted && (!d.reading || !abort.limit) {
+	readTooLarge := aborted && d.reading && abort.limit
+	abortDecides := aborted && (a.Dropped || abort.Reverted || readTooLarge)
+	if !aborted || run.Succeeded() && !abortDecides {
 		a.Succeeded, a.ReturnData, a.GasUsed = run.Succeeded(), run.ReturnData, run.GasUsed
 		d.Runs[0], abort = run, &Abort{Reason: run.Halt, Data: run.ReturnData, Reverted: true}
 	}

@@ -103,7 +103,8 @@ func (m *merger) ofAccount(f *client.Frame) (out []client.Frame) {
 
 func (m *merger) collect(chain uint64, f *client.Frame) {
 	// The router calls a proxy, which delegates to its code, which makes the call.
-	if f.From == m.router.Address() && bytes.HasPrefix(f.Input, forward) && len(f.Calls) == 1 && len(f.Calls[0].Calls) == 1 {
+	routerForwards := f.From == m.router.Address() && bytes.HasPrefix(f.Input, forward)
+	if routerForwards && len(f.Calls) == 1 && len(f.Calls[0].Calls) == 1 {
 		m.served[chain] = append(m.served[chain], &served{Frame: &f.Calls[0].Calls[0]})
 	}
 	for i := range f.Calls {
@@ -121,7 +122,8 @@ func (m *merger) remote(from, to account, input []byte, outer *client.Frame) (cl
 	var best *served
 	for _, s := range m.served[to.chain] {
 		n := min(len(s.Input), len(input)) // either may be cut short
-		if s.From != proxy || s.To != to.address || !bytes.Equal(s.Input[:n], input[:n]) || outer != nil && !bytes.Contains(outer.Output, s.Output) {
+		sameCall := s.From == proxy && s.To == to.address && bytes.Equal(s.Input[:n], input[:n])
+		if !sameCall || outer != nil && !bytes.Contains(outer.Output, s.Output) {
 			continue
 		}
 		if !s.shown {

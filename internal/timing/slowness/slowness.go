@@ -58,7 +58,8 @@ func (j *Judge) Hold(chain int) time.Duration { return j.chains[chain].hold }
 func (j *Judge) Counts(chain int, samples []Sample) bool {
 	others := false
 	for i, s := range samples {
-		if i == chain || j.chains[chain].aside || j.chains[i].aside || !s.Working {
+		sharesSlots := i != chain && !j.chains[chain].aside && !j.chains[i].aside
+		if !sharesSlots || !s.Working {
 			continue
 		}
 		if s.Late {
@@ -111,7 +112,7 @@ func (r *record) decide(joint []time.Duration) {
 	case r.aside && len(joint) > 0 && slices.Min(joint) > Budget:
 		r.aside = false
 		r.calm = 0
-	case !r.aside && r.delay > Budget && len(joint) > 0 && slices.Min(joint) < r.delay/4:
+	case !r.aside && r.isOutlier(joint):
 		if r.calm > Memory {
 			r.hold = 0
 		}
@@ -119,4 +120,9 @@ func (r *record) decide(joint []time.Duration) {
 		r.calm = 0
 		r.hold = min(max(2*r.hold, FirstHold), MaxHold)
 	}
+}
+
+// isOutlier says whether a chain is over the budget, and far slower than the fastest of those that build together.
+func (r *record) isOutlier(joint []time.Duration) bool {
+	return r.delay > Budget && len(joint) > 0 && slices.Min(joint) < r.delay/4
 }

@@ -49,7 +49,8 @@ func (f *File) Load() error {
 	c := f.clock
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if _, monotonic := c.read(); r.Version == recordVersion && r.Boot == f.boot && f.boot != "" && r.Monotonic <= monotonic {
+	sameBoot := r.Boot == f.boot && f.boot != ""
+	if _, monotonic := c.read(); r.Version == recordVersion && sameBoot && r.Monotonic <= monotonic {
 		c.epoch = r.Epoch
 		f.saved = r.Epoch
 	}

@@ -133,7 +133,8 @@ func (c *chain) checkSomeLinks(pass *linkCheck) (done bool, _ error) {
 			return false, nil
 		}
 		b, _, _, err := c.db.OpenBlock(n)
-		if err == nil && (n == first || (b.ParentHash == last.Hash && b.Time >= last.Time)) {
+		extendsLast := b.ParentHash == last.Hash && b.Time >= last.Time
+		if err == nil && (n == first || extendsLast) {
 			last = b
 			continue
 		}

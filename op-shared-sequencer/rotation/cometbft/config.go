@@ -235,10 +235,13 @@ func (c *Config) Check() error {
 		return err
 	}
 	t := c.Timeouts
-	if t.Propose <= t.Margin || t.Short >= t.Propose || t.Margin <= 0 || t.Short <= 0 || t.Vote <= 0 || t.Lead < 0 || t.Call <= 0 {
+	positive := min(t.Margin, t.Short, t.Vote, t.Call) > 0 && t.Lead >= 0
+	if !positive || t.Propose <= max(t.Margin, t.Short) {
 		return fmt.Errorf("consensus: timeouts %+v: Propose must be above Margin and above Short, and all must be positive", t)
 	}
-	if g := c.Gossip; g.Bytes < 0 || g.MessagesPerSec < 0 || g.BytesPerSec < float64(g.Bytes) || g.Queue < 0 || g.Seen < 0 || g.Faults < 0 {
+	g := c.Gossip
+	negative := min(g.Bytes, g.Queue, g.Seen, g.Faults) < 0 || g.MessagesPerSec < 0
+	if negative || g.BytesPerSec < float64(g.Bytes) {
 		return fmt.Errorf("consensus: gossip limits %+v must be positive, and a peer must be able to send one message a second", g)
 	}
 	return nil

@@ -95,7 +95,8 @@ func (t *tallies) restore(s *blockstore.Stores, vals *types.ValidatorSet) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	missing := vals.Size()
-	for i, h := 0, s.Blocks.Height(); i < lookBack && h > 0 && h >= s.Blocks.Base() && missing > 0; i, h = i+1, h-1 {
+	isStored := func(height int64) bool { return height > 0 && height >= s.Blocks.Base() }
+	for i, h := 0, s.Blocks.Height(); i < lookBack && isStored(h) && missing > 0; i, h = i+1, h-1 {
 		votes := s.Blocks.LoadSeenCommit(h)
 		if i > 0 {
 			votes = s.Blocks.LoadBlockCommit(h)
