@@ -104,7 +104,8 @@ func (a *BundleArgs) terms() (*terms, error) {
 		t.Rebate = uint64(*a.Rebate)
 	}
 	if a.Follows != nil {
-		if t.Follows = *a.Follows; t.Follows == (common.Hash{}) {
+		t.Follows = *a.Follows
+		if t.Follows == (common.Hash{}) {
 			return nil, errors.New("follows is zero, expected the hash of a transaction")
 		}
 	}
@@ -112,7 +113,8 @@ func (a *BundleArgs) terms() (*terms, error) {
 		t.First = uint64(*a.FirstSlot)
 	}
 	if a.ReplacementID != nil {
-		if t.ReplacementID = *a.ReplacementID; t.ReplacementID == (common.Hash{}) {
+		t.ReplacementID = *a.ReplacementID
+		if t.ReplacementID == (common.Hash{}) {
 			return nil, errors.New("replacementId is zero")
 		}
 		t.Signature = a.ReplacementSignature
@@ -153,7 +155,8 @@ func (a *ConditionArgs) condition() (c condition, err error) {
 		if b.from == nil {
 			continue
 		}
-		if *b.to = uint64(*b.from); b.max && *b.to == 0 {
+		*b.to = uint64(*b.from)
+		if b.max && *b.to == 0 {
 			return c, fmt.Errorf("%s is 0, which no block can have", b.name)
 		}
 	}
@@ -161,7 +164,8 @@ func (a *ConditionArgs) condition() (c condition, err error) {
 		account := knownAccount{Address: addr}
 		if known.StorageRoot != nil {
 			// In a condition, zero means that any root will do.
-			if account.StorageRoot = *known.StorageRoot; account.StorageRoot == (common.Hash{}) {
+			account.StorageRoot = *known.StorageRoot
+			if account.StorageRoot == (common.Hash{}) {
 				return c, fmt.Errorf("knownAccounts: the storage root of %s is zero, which no account has: expected %s for one without storage", addr, types.EmptyRootHash)
 			}
 		}

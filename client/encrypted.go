@@ -145,7 +145,8 @@ func (k *EncryptionKey) Encrypt(args BundleArgs, sender *ecdsa.PrivateKey, minGa
 		if err != nil {
 			return nil, fmt.Errorf("item %d: %w", i, err)
 		}
-		if h.Gas += min(gas, 1<<48); !slices.Contains(h.Chains, uint64(*it.ChainID)) {
+		h.Gas += min(gas, 1<<48)
+		if !slices.Contains(h.Chains, uint64(*it.ChainID)) {
 			h.Chains = append(h.Chains, uint64(*it.ChainID))
 		}
 	}

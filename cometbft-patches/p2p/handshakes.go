@@ -28,7 +28,8 @@ func (h *handshakes) enter(c net.Conn) (leave func()) {
 	from, _ := ip.Prefix(min(ip.BitLen(), 64))
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.open = append(h.open, handshaking{c, from}); h.most > 0 && len(h.open) > h.most {
+	h.open = append(h.open, handshaking{c, from})
+	if h.most > 0 && len(h.open) > h.most {
 		h.evict()
 	}
 	return func() {

@@ -95,7 +95,8 @@ func (d *Devnet) planMarket(version string, maker common.Address, nonce uint64, 
 	m := &Market{d: d, version: version, pool: pool.ABI}
 	m.Base, m.Quote = created(salt(0), token.Bytecode.Object), created(salt(1), token.Bytecode.Object)
 	first, second := m.Base, m.Quote
-	if m.baseFirst = bytes.Compare(first[:], second[:]) < 0; !m.baseFirst {
+	m.baseFirst = bytes.Compare(first[:], second[:]) < 0
+	if !m.baseFirst {
 		first, second = second, first
 	}
 	args, err := pool.ABI.Pack("", first, second)

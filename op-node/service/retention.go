@@ -31,7 +31,8 @@ type retention struct {
 
 // height returns the lowest height that is needed, 0 if all are.
 func (r *retention) height() uint64 {
-	if r.asked++; r.asked%computeEvery != 1 {
+	r.asked++
+	if r.asked%computeEvery != 1 {
 		return r.from
 	}
 	safe, ok := r.safe()

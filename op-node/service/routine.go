@@ -51,7 +51,8 @@ func (h *routineHandler) WithGroup(name string) slog.Handler {
 
 func (h *routineHandler) Handle(ctx context.Context, r slog.Record) error {
 	if isHarmless(&r) {
-		if r.Level = log.LevelInfo; !h.Enabled(ctx, r.Level) {
+		r.Level = log.LevelInfo
+		if !h.Enabled(ctx, r.Level) {
 			return nil
 		}
 	}

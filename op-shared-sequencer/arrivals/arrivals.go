@@ -90,7 +90,8 @@ func (r *Recorder) Note(a Arrival) error {
 	defer r.mu.Unlock()
 	if r.file != nil && r.size > 0 && r.size+int64(len(line)) > r.limit {
 		err := errors.Join(r.file.Close(), os.Rename(r.path, FullFile(r.path)))
-		if r.file = nil; err != nil {
+		r.file = nil
+		if err != nil {
 			return err
 		}
 	}

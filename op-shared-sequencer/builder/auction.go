@@ -117,7 +117,8 @@ func (b *bundling) priceOne(ctx context.Context, l *lot, end time.Time) error {
 		return err
 	}
 	if known, ok := b.memory.waits[l.Hash]; ok && known.Unmet(b.draft.books) != nil {
-		if l.bid, l.priced = noBid, true; known.Offer != nil {
+		l.bid, l.priced = noBid, true
+		if known.Offer != nil {
 			l.bid = fees.BidOf(known.Parts, b.draft.Version)
 		}
 		return nil //nolint:nilerr // it waits for room
@@ -135,7 +136,8 @@ func (b *bundling) priceOne(ctx context.Context, l *lot, end time.Time) error {
 		return err
 	}
 	b.credit.charge(l.Entry, x, o.Cause, b.spareSearch(l.Entry, x, o))
-	if l.priced = !late; o.Cause == outcome.Included {
+	l.priced = !late
+	if o.Cause == outcome.Included {
 		l.bid, b.memory.waits[l.Hash] = fees.BidOf(o.Parts, b.draft.Version), wait{chains: x.work.Chains, Needs: o.Needs}
 		return x.undo(ctx)
 	}

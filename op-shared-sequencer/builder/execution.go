@@ -290,7 +290,8 @@ func (x *execution) metered(ctx context.Context, index int, b *Block, role fees.
 		}
 	}
 	res, err = x.include(x.forEngine(ctx), index, b.Session, raw)
-	if x.used[index] += res.GasUsed; err != nil || res.Err != nil {
+	x.used[index] += res.GasUsed
+	if err != nil || res.Err != nil {
 		return res, err
 	}
 	tx, err := fees.Ran(b.Chain, role, &res, b.Session.Header().BaseFee)

@@ -112,7 +112,8 @@ func (f *filled) reset(ctx context.Context) error {
 		}
 	}
 	point, err := f.Session.Savepoint(ctx)
-	if f.point, f.txs, f.complete = &point, nil, false; err != nil {
+	f.point, f.txs, f.complete = &point, nil, false
+	if err != nil {
 		return fmt.Errorf("taking a savepoint: %w", err)
 	}
 	return nil

@@ -78,7 +78,8 @@ func (t *targets) seek(ctx context.Context, pending []*bundlepool.Entry, tried m
 // has says whether the chain's block has the transaction already.
 func (t *targets) has(f followed) bool {
 	if t.contents == nil {
-		if t.contents = new(sequence.Contents); t.Contents != nil {
+		t.contents = new(sequence.Contents)
+		if t.Contents != nil {
 			t.contents = t.Contents()
 		}
 	}

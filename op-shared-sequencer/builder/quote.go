@@ -29,7 +29,8 @@ func (d *draft) declared(e *bundlepool.Entry) (most, least outcome.Needs) {
 	for i, tx := range e.Transactions {
 		chain := e.Bundle.Items[i].Chain
 		l, s := fees.Tx{Chain: chain, Claim: usualRelay}, fees.Tx{Chain: chain}
-		if s.Size = (room.Size{room.Gas: params.TxGas, room.DA: types.MinTransactionSize.Uint64()}); tx != nil {
+		s.Size = (room.Size{room.Gas: params.TxGas, room.DA: types.MinTransactionSize.Uint64()})
+		if tx != nil {
 			l, s.Claim = fees.Declared(chain, fees.Own, tx, tx.Gas(), d.baseFee(chain)), room.Claim{}.With(tx, params.TxGas, false)
 		}
 		large.Txs, small.Txs = append(large.Txs, l), append(small.Txs, s)

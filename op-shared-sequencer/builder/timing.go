@@ -29,7 +29,8 @@ func (t *timing) beginPass(start time.Time, tried int) {
 	if tried == 0 || t.leastUntil.IsZero() {
 		t.leastUntil = start.Add(t.Times.MinFill / 2)
 	}
-	if t.firstPass = t.overtime.IsZero(); t.firstPass {
+	t.firstPass = t.overtime.IsZero()
+	if t.firstPass {
 		t.lastBegin, t.overtime = start.Add(fairShare/2), start.Add(fairShare)
 	}
 }

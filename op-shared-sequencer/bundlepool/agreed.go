@@ -118,7 +118,8 @@ func executedBundles(subblocks []*sequence.Subblock) []*executedBundle {
 				byHash[step.Bundle] = b
 				out = append(out, b)
 			}
-			if b.steps = append(b.steps, step); len(b.steps) == 1 {
+			b.steps = append(b.steps, step)
+			if len(b.steps) == 1 {
 				if _, led := sequence.Own(sequence.FirstBundle(sub.Steps[i:])); led {
 					continue // it is not the bundle's
 				}

@@ -58,12 +58,14 @@ func (w *waitingBundles) remove(r *record) {
 	w.byArrival = slices.Delete(w.byArrival, at, at+1)
 	w.bytes -= r.entry.Size
 	for _, account := range r.placesOf {
-		if w.places[account]--; w.places[account] == 0 {
+		w.places[account]--
+		if w.places[account] == 0 {
 			delete(w.places, account)
 		}
 		if at, ok := r.entry.walletNonce(); ok {
 			i := slices.Index(w.nonces[at.chainAccount], at.nonce)
-			if w.nonces[at.chainAccount] = slices.Delete(w.nonces[at.chainAccount], i, i+1); len(w.nonces[at.chainAccount]) == 0 {
+			w.nonces[at.chainAccount] = slices.Delete(w.nonces[at.chainAccount], i, i+1)
+			if len(w.nonces[at.chainAccount]) == 0 {
 				delete(w.nonces, at.chainAccount)
 			}
 		}
@@ -163,7 +165,8 @@ func (p *Pool) countSeen(e *Entry, by int) {
 			continue
 		}
 		id := e.chainTx(i)
-		if p.seen[id] += by; p.seen[id] == 0 {
+		p.seen[id] += by
+		if p.seen[id] == 0 {
 			delete(p.seen, id)
 		}
 	}

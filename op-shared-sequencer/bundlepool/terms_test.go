@@ -20,7 +20,8 @@ func paying(who string, nonce uint64, tip int64, terms *sequence.Terms) *sequenc
 	b := bundle(now+9, sequence.BundleItem{Chain: chainA, Transaction: sign(who, chainA, &types.DynamicFeeTx{
 		ChainID: chainA.ID().ToBig(), Nonce: nonce, To: &common.Address{1}, Gas: 21000, GasFeeCap: big.NewInt(1e9), GasTipCap: big.NewInt(tip),
 	})})
-	if b.Terms = terms; terms != nil && terms.ReplacementID != (common.Hash{}) {
+	b.Terms = terms
+	if terms != nil && terms.ReplacementID != (common.Hash{}) {
 		b.Terms = &sequence.Terms{ReplacementID: terms.ReplacementID}
 		sig, err := crypto.Sign(accounts.TextHash([]byte(b.ReplacementText())), key(who))
 		if err != nil {

@@ -155,7 +155,8 @@ func (c *Chain) Readiness(quorum []sequence.ChainID) (Position, Reason) {
 	o.quorum = quorum == nil || slices.Contains(quorum, c.ID)
 	o.failures = c.OnProbation()
 	if d != nil {
-		if o.inLine = !c.needsReconciling(o.head); !o.inLine {
+		o.inLine = !c.needsReconciling(o.head)
+		if !o.inLine {
 			o.silent, o.left = c.watched.silent(), c.remainder()
 		}
 	}

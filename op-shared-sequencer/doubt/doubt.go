@@ -66,7 +66,8 @@ func (l *List) Differs(chain sequence.ChainID, sub *sequence.Subblock) {
 func (l *List) Lost(sub *sequence.Subblock) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.lost++; l.lost <= tolerated {
+	l.lost++
+	if l.lost <= tolerated {
 		return
 	}
 	for i := range sub.Steps {

@@ -105,7 +105,8 @@ func (j *Journal[T]) Close() error {
 
 func (j *Journal[T]) close() error {
 	f := j.file
-	if j.file = nil; f == nil {
+	j.file = nil
+	if f == nil {
 		return nil
 	}
 	return errors.Join(f.Sync(), f.Close())

@@ -60,7 +60,8 @@ func (st *Step) owe(held map[uint64]bool) {
 			st.Debts[i] = Debt{Chain: r.Chain, Subblocks: st.Debts[i].Subblocks - 1}
 		}
 	}
-	if st.Debts = slices.DeleteFunc(st.Debts, func(d Debt) bool { return d.Subblocks == 0 }); len(st.Debts) == 0 {
+	st.Debts = slices.DeleteFunc(st.Debts, func(d Debt) bool { return d.Subblocks == 0 })
+	if len(st.Debts) == 0 {
 		st.Debts = nil // RLP would not omit an empty list
 	}
 }

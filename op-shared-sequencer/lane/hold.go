@@ -72,7 +72,8 @@ func (st *Step) hold(e *Entry, v sequence.Verdict, after []sequence.Step) error 
 	if !st.hasBlocks(e.Envelope) {
 		return nil
 	}
-	if e.Turns++; e.Turns <= st.dishonest() {
+	e.Turns++
+	if e.Turns <= st.dishonest() {
 		e.Until = st.holdUntil(e.Envelope)
 	}
 	return nil
@@ -96,14 +97,16 @@ func (st *Step) pause() {
 
 // forget lets the pause and the spent envelopes fade, after Now has risen by Pace.
 func (st *Step) forget() {
-	if st.Pause >>= st.Now/pauseHalfLife - (st.Now-st.Pace)/pauseHalfLife; st.Resume <= st.Now {
+	st.Pause >>= st.Now/pauseHalfLife - (st.Now-st.Pace)/pauseHalfLife
+	if st.Resume <= st.Now {
 		st.Resume = 0
 	}
 	over := func(s Spent) bool { return s.Expiry < st.Now }
 	if !slices.ContainsFunc(st.Spent, over) {
 		return
 	}
-	if st.Spent = slices.DeleteFunc(slices.Clone(st.Spent), over); len(st.Spent) == 0 {
+	st.Spent = slices.DeleteFunc(slices.Clone(st.Spent), over)
+	if len(st.Spent) == 0 {
 		st.Spent = nil // RLP would not omit an empty list
 	}
 }

@@ -94,14 +94,16 @@ func (st *Step) makeKeys(messages [][]byte, members []keygen.Member) error {
 	case len(members) > 0 && !slices.Equal(members, st.Members):
 		st.Members, st.Asked, st.Run = members, make([]uint8, len(members)), nil
 		var c keygen.Committee
-		if c, st.NoKey = keygen.Apportion(members); st.NoKey == nil {
+		c, st.NoKey = keygen.Apportion(members)
+		if st.NoKey == nil {
 			st.beginRun(c, nil)
 		} else {
 			st.retire(st.Now + Grace)
 		}
 	case run != nil:
 		var key *keygen.Key
-		if st.Run, key = run.After(said); key != nil {
+		st.Run, key = run.After(said)
+		if key != nil {
 			st.install(key)
 		} else if st.Run == nil {
 			st.NoKey = fmt.Errorf("too few operators took part in the phase %q: it is tried again", run.Phase)

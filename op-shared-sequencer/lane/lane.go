@@ -169,7 +169,8 @@ func (l *Lane) Commit(sub *sequence.Subblock, hash common.Hash, why Failures) er
 	l.forgive(st)
 	l.state, l.last, l.turn = st.State, hash, turn{}
 	if l.state == nil {
-		if l.unanimous++; len(l.unwilling()) > 0 {
+		l.unanimous++
+		if len(l.unwilling()) > 0 {
 			l.unanimous = min(l.unanimous, 0)
 		}
 		return nil

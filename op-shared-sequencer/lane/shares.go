@@ -51,7 +51,8 @@ func (l *Lane) Shares() []byte {
 	if own := l.ownMessage(s); len(own) > shortKeygen && len(own) <= maxSharingBytes {
 		m.Keygen = own
 	}
-	if m.Shares = l.unopened(s, maxSharingBytes-len(m.Keygen)); len(m.Shares)+len(m.Keygen) == 0 {
+	m.Shares = l.unopened(s, maxSharingBytes-len(m.Keygen))
+	if len(m.Shares)+len(m.Keygen) == 0 {
 		return nil
 	}
 	var err error

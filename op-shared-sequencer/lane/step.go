@@ -110,7 +110,8 @@ func (st *Step) seal() {
 // begin does what follows from a subblock's position alone.
 func (s *State) begin(r *Reader, sub *sequence.Subblock) *Step {
 	st := &Step{State: new(*s), sub: sub, reader: r}
-	if st.Height++; sub.Slot > s.Now {
+	st.Height++
+	if sub.Slot > s.Now {
 		st.Now, st.Pace = sub.Slot, sub.Slot-s.Now
 		st.age()
 		st.forget()
@@ -145,7 +146,8 @@ func (st *Step) open(opened []sequence.Opened) error {
 		sharesAreNext := len(opened) > 0 && opened[0].Envelope == e.ID
 		if sharesAreNext && st.ripe(&e) && !e.open() {
 			key, shares := st.keyOf(&e), opened[0].Shares
-			if e.Message, rubbish = st.reader.combine(&e, key, shares); rubbish != nil && !errors.Is(rubbish, threshold.ErrNoMessage) {
+			e.Message, rubbish = st.reader.combine(&e, key, shares)
+			if rubbish != nil && !errors.Is(rubbish, threshold.ErrNoMessage) {
 				return fmt.Errorf("bundle %s is decrypted wrongly: %w", e.Envelope.Bundle, rubbish)
 			}
 			e.Way.Opened, opened = st.sub.Position(), opened[1:]
@@ -172,7 +174,8 @@ func (st *Step) open(opened []sequence.Opened) error {
 			queue = append(queue, e)
 		}
 	}
-	if st.Queue = queue; len(opened) > 0 {
+	st.Queue = queue
+	if len(opened) > 0 {
 		return fmt.Errorf("envelope %s is opened out of its turn", opened[0].Envelope)
 	}
 	return nil

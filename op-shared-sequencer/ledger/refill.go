@@ -86,7 +86,8 @@ type refill struct {
 func (r *refill) run(ctx context.Context) error {
 	log := r.ledger.log
 	var ok bool
-	if r.Log, _, ok = r.ledger.Head(r.chain); !ok {
+	r.Log, _, ok = r.ledger.Head(r.chain)
+	if !ok {
 		return nil
 	}
 	head, err := r.engine.Head(ctx)
@@ -127,7 +128,8 @@ func (r *refill) run(ctx context.Context) error {
 	if head, err = r.engine.Head(ctx); err != nil {
 		return err
 	}
-	if r.Engine = head.ID(); r.Engine != r.Log {
+	r.Engine = head.ID()
+	if r.Engine != r.Log {
 		return fmt.Errorf("the engine took block %s for its head, and its head is %s", r.Log, r.Engine)
 	}
 	r.Outcome = Refilled

@@ -18,7 +18,8 @@ type lossy struct {
 }
 
 func (l *lossy) Sign(message []byte) ([]byte, error) {
-	if l.signed[string(message)] = true; l.lost {
+	l.signed[string(message)] = true
+	if l.lost {
 		return nil, keys.ErrAway
 	}
 	return l.Key.Sign(message)

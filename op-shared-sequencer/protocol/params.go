@@ -271,7 +271,8 @@ func (f field) parse(text string) (err error) {
 		return cmp.Or(err, CheckBundleShare(n)) // Check would take 0 for the default
 	case *laterGas:
 		n, err := input.ParseNumber(text)
-		if *v = laterGas(n); err == nil && n == 0 {
+		*v = laterGas(n)
+		if err == nil && n == 0 {
 			return errors.New("0: expected an amount of gas")
 		}
 		return err

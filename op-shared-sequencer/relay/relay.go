@@ -60,7 +60,8 @@ func Pending(dest sequence.ChainID, logs []Log) []Log {
 		if !sentTo(dest, l.Log) {
 			continue
 		}
-		if m.nonce = l.Topics[3]; !gone[m] {
+		m.nonce = l.Topics[3]
+		if !gone[m] {
 			gone[m] = true
 			out = append(out, l)
 		}

@@ -50,7 +50,8 @@ func (m *methods) SimulateIntent(ctx context.Context, in intent.Intent, opts *cl
 	if err != nil {
 		return nil, toRPC(err)
 	}
-	if out.Warnings = warnings(items); !out.Success {
+	out.Warnings = warnings(items)
+	if !out.Success {
 		return out, nil
 	}
 	gas, err := m.api.trials(&in).lean(ctx, t)

@@ -17,7 +17,8 @@ func TestFollowed(t *testing.T) {
 		Terms: &Terms{Follows: crypto.Keccak256Hash(public)}}
 	steps := func(txs ...Step) (out []Step) {
 		for i, st := range txs {
-			if st.Bundle, st.Expiry = b.Hash(), b.Expiry; i == 0 {
+			st.Bundle, st.Expiry = b.Hash(), b.Expiry
+			if i == 0 {
 				st.Terms = b.Terms
 			}
 			out = append(out, st)

@@ -61,7 +61,8 @@ func (a *attendance) look() (unlock func()) {
 	a.ready = nil
 	for _, c := range a.chains {
 		at, why := c.JointReadiness(nil)
-		if a.why[c.ID] = why; why.Cause == chains.NotMember {
+		a.why[c.ID] = why
+		if why.Cause == chains.NotMember {
 			continue
 		}
 		_, logged, _ := a.ledger.Head(c.ID)

@@ -85,7 +85,8 @@ func (b *sidelines) add(c *chains.Chain) {
 	l.ctx, l.stop = context.WithCancel(b.env.Ctx)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.lines = append(b.lines, l); !b.polls {
+	b.lines = append(b.lines, l)
+	if !b.polls {
 		return
 	}
 	b.spawn(func() {

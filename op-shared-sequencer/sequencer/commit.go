@@ -30,7 +30,8 @@ func (s *Sequencer) verify(ctx context.Context, p rotation.Proposed) error {
 	c, err := s.check(ctx, sub, hash)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.refused, s.refusal = hash, err; err != nil {
+	s.refused, s.refusal = hash, err
+	if err != nil {
 		s.countRefusal(err)
 		return fmt.Errorf("subblock %d of slot %d: %w", sub.Index, sub.Slot, err)
 	}
@@ -198,7 +199,8 @@ func (s *Sequencer) committed(c *slots.Candidate, how rotation.Agreed, at time.T
 	if s.advance == c.Hash {
 		s.advance = common.Hash{}
 	}
-	if s.current = c.Slot(); c.Subblock.Last() {
+	s.current = c.Slot()
+	if c.Subblock.Last() {
 		s.current = nil
 	}
 }

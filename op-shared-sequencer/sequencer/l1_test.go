@@ -16,7 +16,8 @@ import (
 func (v *l1View) silence(last uint64) (speak func()) {
 	on := make(chan struct{})
 	v.set(func() {
-		if v.last, v.then = last, on; last == 0 {
+		v.last, v.then = last, on
+		if last == 0 {
 			v.silent = on
 		}
 	})

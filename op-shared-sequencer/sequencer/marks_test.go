@@ -48,7 +48,8 @@ func marked(b *sequence.Bundle) *sequence.Bundle {
 func run(b *sequence.Bundle, relays ...[]byte) (steps []sequence.Step) {
 	for _, it := range b.Items {
 		st := sequence.Step{Chain: it.Chain, Bundle: b.Hash(), Expiry: b.Expiry, MayRevert: it.MayRevert, Kind: sequence.BundleStep, Transactions: [][]byte{it.Transaction}}
-		if st.Relay = it.Relay(); st.Relay {
+		st.Relay = it.Relay()
+		if st.Relay {
 			st.Transactions, relays = relays[:1], relays[1:]
 		}
 		steps = append(steps, st)

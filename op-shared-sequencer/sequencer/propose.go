@@ -302,7 +302,8 @@ func (s *Sequencer) build(ctx context.Context, base common.Hash, asked <-chan st
 		if err != nil {
 			return nil, err
 		}
-		if from.Bounded = !next.Until.IsZero(); from.Bounded {
+		from.Bounded = !next.Until.IsZero()
+		if from.Bounded {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, next.Until.Sub(s.clock.Now()))
 			defer cancel()

@@ -65,7 +65,8 @@ func (s *Sequencer) noteOrigins(c *slots.Candidate) {
 	if c.Subblock.Index > 0 {
 		return
 	}
-	if s.advance = (common.Hash{}); c.Advances() {
+	s.advance = (common.Hash{})
+	if c.Advances() {
 		s.advance = c.Hash
 	}
 }

@@ -70,7 +70,8 @@ func (a *attendance) reportLeftOut() string {
 		}
 	}
 	was := a.waitFor
-	switch a.waitFor = strings.Join(reasons, "; "); a.waitFor {
+	a.waitFor = strings.Join(reasons, "; ")
+	switch a.waitFor {
 	case was:
 	case "":
 		a.log.Info("All chains are ready")

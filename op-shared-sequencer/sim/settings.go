@@ -44,11 +44,13 @@ const safeLag = 20
 // drawDiscord gives each operator other settings.
 func (s *sim) drawDiscord(v variety) {
 	p := &s.plan
-	if p.faults.lies = 0; v.liars {
+	p.faults.lies = 0
+	if v.liars {
 		s.count["lasting differences with liars"]++
 		p.faults.lies = (p.operators - 1) / 3
 	}
-	if p.lane.on = v.envelopes; p.lane.on {
+	p.lane.on = v.envelopes
+	if p.lane.on {
 		s.count["lasting differences with envelopes"]++
 		p.storm += 15 * time.Second / time.Duration(p.subblocks)
 	}

@@ -43,7 +43,8 @@ func (v variety) apply(s *sim) {
 		s.core.Grace, s.core.Patience = v.millis(500, 7000), v.millis(0, 200)
 		s.core.FillLead, s.core.SealLead = v.millis(200, 400), v.millis(50, 150)
 	}
-	if p.uneven = v.powers && p.lane.change == 0; p.uneven { // a change could give the liars a third
+	p.uneven = v.powers && p.lane.change == 0
+	if p.uneven { // a change could give the liars a third
 		s.count["runs with uneven powers"]++
 	}
 	if v.blockTimes {

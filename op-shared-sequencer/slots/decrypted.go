@@ -91,7 +91,8 @@ func (f *front) lead(ctx context.Context) error {
 			}
 		}
 		if work.Holds && v.Kind != sequence.Ran && v.Kind != sequence.Failed {
-			if v.Relays = nil; v.Kind == sequence.Declined {
+			v.Relays = nil
+			if v.Kind == sequence.Declined {
 				v.Kind = sequence.NoBlocks
 			}
 			f.closed = append(f.closed, d.Bundle.Chains()...)
@@ -305,10 +306,12 @@ func (m *meteredRelayer) Transaction(dest sequence.ChainID, header engine.Header
 	if len(m.made) == m.limit {
 		return nil, fmt.Errorf("its envelope has gas for %d relayed messages: add %d for each further one", m.limit, envelope.RelayGas)
 	}
-	if m.bytes += len(sent.Data); m.bytes > envelope.MaxRelayBytes {
+	m.bytes += len(sent.Data)
+	if m.bytes > envelope.MaxRelayBytes {
 		return nil, fmt.Errorf("its relayed messages have more than %d bytes", envelope.MaxRelayBytes)
 	}
-	if m.broken = m.of == nil; m.broken {
+	m.broken = m.of == nil
+	if m.broken {
 		return nil, builder.ErrNoRelayer
 	}
 	tx, err := relays.Tipping(m.of, m.books.MinTip(dest)).Transaction(dest, header, nonce, src, slot, sent)

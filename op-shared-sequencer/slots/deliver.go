@@ -171,7 +171,8 @@ func (d *delivery) showDelivered(sl *Slot) {
 		attrs.Transactions = slices.Clip(attrs.Transactions[:min(1, len(attrs.Transactions))]) // what L1 says, and no deposit twice
 		start := dryrun.Block{Chain: b.Chain, Parent: b.ref.ID(), Attributes: &attrs, Share: d.builder.ShareUnder(sl.rules.Ordering)}
 		d.dryRuns.Sealed(start, sl.agreed, uint64(b.envelope.ExecutionPayload.GasUsed))
-		if next.Slot = cmp.Or(next.Slot, at); next.Slot == at {
+		next.Slot = cmp.Or(next.Slot, at)
+		if next.Slot == at {
 			next.Blocks[b.ID] = start
 		}
 	}

@@ -30,7 +30,8 @@ const (
 )
 
 func (sl *Slot) setback(s Setback) {
-	if s.Env, s.Rules = sl.env, sl.rules; sl.env.Setback != nil {
+	s.Env, s.Rules = sl.env, sl.rules
+	if sl.env.Setback != nil {
 		sl.env.Setback(s)
 	}
 }

@@ -63,7 +63,8 @@ func (p *Page) updateStatus(in Status) {
 	out.DependencySets = in.DependencySets
 	for _, c := range in.Chains {
 		out.Chains = append(out.Chains, chain{ID: c.Chain.String(), Reason: public(c.Reason.String())})
-		if p.unreadyPolls[c.Chain]++; c.Reason.Ready() {
+		p.unreadyPolls[c.Chain]++
+		if c.Reason.Ready() {
 			p.unreadyPolls[c.Chain] = 0
 		}
 		if n := p.unreadyPolls[c.Chain]; n == 0 || n >= lasting {
@@ -133,7 +134,8 @@ func (p *Page) updateAgreement(a *Agreement) *agreement {
 			Name: o.Name, Address: o.Address, Power: o.Power, Online: here, Silent: o.Online && o.Silent, Missed: o.Missed, Shortened: o.Shortened,
 		})
 		out.Power += o.Power
-		if p.awayPolls[o.Address]++; here {
+		p.awayPolls[o.Address]++
+		if here {
 			p.awayPolls[o.Address] = 0
 			out.Online += o.Power
 		}

@@ -217,7 +217,8 @@ func (f *Feed) drop(s *Subscription, reason error) {
 	delete(f.subs, s)
 	if s.counted {
 		f.counted--
-		if f.sources[s.source]--; f.sources[s.source] == 0 {
+		f.sources[s.source]--
+		if f.sources[s.source] == 0 {
 			delete(f.sources, s.source)
 		}
 	}

@@ -125,7 +125,8 @@ func (s *Socket) leave(source netip.Prefix) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.total--
-	if s.readers[source]--; s.readers[source] == 0 {
+	s.readers[source]--
+	if s.readers[source] == 0 {
 		delete(s.readers, source)
 	}
 }

@@ -120,7 +120,8 @@ func (s *Subblock) split() []*part {
 				txs -= uint64(len(all) - len(sequence.WithoutPostExec(all)))
 			}
 			p.first = txs - min(txs, uint64(len(p.raw)))
-			if p.gas = p.result.GasUsed; p.ran != nil {
+			p.gas = p.result.GasUsed
+			if p.ran != nil {
 				for i := range p.ran {
 					p.gas -= min(p.gas, p.ran[i].GasUsed)
 				}

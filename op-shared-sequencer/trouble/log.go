@@ -140,7 +140,8 @@ func (o *openTrouble) add(key string, to slog.Handler, r slog.Record) (repeated,
 		}
 	}
 	t.to, t.newest = to, r
-	if t.times++; t.times == 1 {
+	t.times++
+	if t.times == 1 {
 		return *t, true
 	}
 	if r.Time.Sub(t.loggedAt) < t.remind {

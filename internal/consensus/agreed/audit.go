@@ -180,7 +180,8 @@ func (s *State) skip(first uint64) *State {
 // they are not known.
 func (h *Height) check(s *State, g *operators.Genesis, sub *sequence.Subblock, commit *types.Commit, p *Proof) (*State, error) {
 	if s == nil || p == nil {
-		if h.Unproven = noBefore; p == nil {
+		h.Unproven = noBefore
+		if p == nil {
 			h.Unproven = noProof
 		}
 		return nil, nil

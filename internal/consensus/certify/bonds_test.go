@@ -88,7 +88,8 @@ func (b *bondedSet) live(set *operators.Set, all []operators.Operator) {
 		slot += []int64{-600, 0, 1, 2, 600, 3000, 3 * 3600, 26 * 3600}[b.random.IntN(8)]
 		if b.random.IntN(5) == 0 {
 			o := all[b.random.IntN(len(all))]
-			if o.Power = b.random.Uint64N(5); o.Power == 0 {
+			o.Power = b.random.Uint64N(5)
+			if o.Power == 0 {
 				o = operators.Operator{Address: o.Address}
 			}
 			require.NoError(b.t, set.Update(&operators.Update{From: set.Taken(), Entries: []operators.Entry{{Operator: o}}}, height))

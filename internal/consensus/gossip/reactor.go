@@ -198,7 +198,8 @@ func (g *Reactor) receive(m inbound) {
 		return
 	}
 	if m.row.Flooded {
-		if m.hash = hashOf(m.row.Kind, m.data); g.seen.Contains(m.hash) {
+		m.hash = hashOf(m.row.Kind, m.data)
+		if g.seen.Contains(m.hash) {
 			g.cfg.Count(Known)
 			return
 		}

@@ -56,7 +56,8 @@ func (w *writer) Propose(context.Context, []sequence.ChainID) (*sequence.Subbloc
 }
 
 func (w *writer) Commit(ctx context.Context, sub *sequence.Subblock, agreement []byte) error {
-	if w.subs = append(w.subs, sub); !sub.Last() {
+	w.subs = append(w.subs, sub)
+	if !sub.Last() {
 		return nil
 	}
 	return w.ledger.Append(ctx, &ledger.Record{Subblocks: w.subs[len(w.subs)-3:], Agreement: agreement, Lane: []byte("lane")})

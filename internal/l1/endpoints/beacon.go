@@ -144,7 +144,8 @@ type slotted struct {
 }
 
 func (c slotted) ConfigSpec(ctx context.Context) (out eth.APIConfigResponse, _ error) {
-	if out.Data.SecondsPerSlot = eth.Uint64String(c.seconds); c.seconds != 0 {
+	out.Data.SecondsPerSlot = eth.Uint64String(c.seconds)
+	if c.seconds != 0 {
 		return out, nil
 	}
 	s, err := readSpec(ctx, c.http)

@@ -37,7 +37,8 @@ func (m *market) height(method string) int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.reads != nil {
-		if m.reads[method]++; m.reads[method]%3 != 0 {
+		m.reads[method]++
+		if m.reads[method]%3 != 0 {
 			return max(0, len(m.mined)-1)
 		}
 	}

@@ -66,7 +66,8 @@ func (q *Queue) add(w *waiter) {
 	if at < 0 {
 		at = len(q.waiting)
 	}
-	if q.waiting = slices.Insert(q.waiting, at, w); len(q.waiting) > q.room {
+	q.waiting = slices.Insert(q.waiting, at, w)
+	if len(q.waiting) > q.room {
 		q.waiting[q.room].turn <- ErrCrowded
 		q.waiting = q.waiting[:q.room]
 	}

@@ -123,7 +123,8 @@ func Open(m *engine.Market, terms Terms, kinds []Kind) *Book {
 		size := Size{tx.Gas, tx.DA}
 		switch at := i - len(m.Included) + len(kinds); {
 		case tx.DA == 0: // a deposit
-			if b.whole = b.whole.minus(size); i == 0 {
+			b.whole = b.whole.minus(size)
+			if i == 0 {
 				b.mostGas = b.whole[Gas]
 			}
 		case at < 0 || kinds[at] == Plain:

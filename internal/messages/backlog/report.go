@@ -94,7 +94,8 @@ func (s *source) countExpired(oldest uint64) {
 			gone = append(gone, m)
 		}
 	}
-	if s.expired += len(gone); len(gone) > 0 {
+	s.expired += len(gone)
+	if len(gone) > 0 {
 		m := gone[0]
 		s.cfg.Log.Warn("Messages have expired without a relay", "chain", s.id, "messages", len(gone),
 			"block", m.BlockNumber, "log", m.Index, "destination", m.Dest, "reverted", m.failed)

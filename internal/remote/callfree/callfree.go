@@ -29,7 +29,8 @@ func Proves(code []byte, selector [4]byte) bool {
 	p := proof{code: code, selector: value(binary.BigEndian.Uint32(selector[:])), todo: []path{{}}, seen: map[string]bool{}}
 	for len(p.todo) > 0 {
 		next := p.todo[len(p.todo)-1]
-		if p.todo = p.todo[:len(p.todo)-1]; !p.follow(next) {
+		p.todo = p.todo[:len(p.todo)-1]
+		if !p.follow(next) {
 			return false
 		}
 	}
@@ -62,7 +63,8 @@ func (p *proof) follow(at path) bool {
 		case vm.CALL, vm.CALLCODE, vm.DELEGATECALL, vm.STATICCALL, vm.CREATE, vm.CREATE2, vm.SELFDESTRUCT:
 			return false
 		}
-		switch p.work++; {
+		p.work++
+		switch {
 		case !instructions[op].HasCost() || p.work > maxWork || len(stack) < takes:
 			return false
 		case op.IsPush():
@@ -97,7 +99,8 @@ func (p *proof) jump(to value, stack []value) bool {
 	for _, v := range stack {
 		key = binary.AppendVarint(key, int64(v))
 	}
-	if p.work += len(stack); to >= 0 && !p.seen[string(key)] {
+	p.work += len(stack)
+	if to >= 0 && !p.seen[string(key)] {
 		p.seen[string(key)] = true
 		p.todo = append(p.todo, path{int(to), slices.Clone(stack)})
 	}

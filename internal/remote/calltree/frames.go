@@ -156,7 +156,8 @@ func ExplainReverts(f *client.Frame) {
 	f.RevertReason = "" // a client passes on a contract's text as it is
 	if f.Error != "" && len(f.Output) > 0 {
 		var ours bool
-		if f.RevertReason, ours = intent.Explain(f.Output); !ours {
+		f.RevertReason, ours = intent.Explain(f.Output)
+		if !ours {
 			f.RevertReason = bundlepool.RevertReason(f.Output)
 		}
 	}
@@ -183,7 +184,8 @@ func (r *room) fit(f *client.Frame) {
 		r.bytes -= len(*data)
 	}
 	for i, l := range f.Logs {
-		if r.bytes -= len(l.Data) + common.HashLength*(len(l.Topics)+1); r.bytes < 0 {
+		r.bytes -= len(l.Data) + common.HashLength*(len(l.Topics)+1)
+		if r.bytes < 0 {
 			f.Logs, f.Truncated = f.Logs[:i], true
 			break
 		}

@@ -45,7 +45,8 @@ func (s *subscribers) enter(remote string) (leave func(), _ error) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.total--
-		if s.of[from]--; s.of[from] == 0 {
+		s.of[from]--
+		if s.of[from] == 0 {
 			delete(s.of, from)
 		}
 	}, nil

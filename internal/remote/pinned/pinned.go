@@ -68,7 +68,8 @@ func (v View) Query(ctx context.Context, q synccall.Query) (*synccall.Answer, er
 	q.Call.User, q.Call.Gas = true, min(cmp.Or(q.Call.Gas, params.MaxTxGas), params.MaxTxGas)
 	home, err := d.Reach(ctx, q.Chain)
 	var a *synccall.Answer
-	if d.Plan.Places = []synccall.Place{home}; err == nil {
+	d.Plan.Places = []synccall.Place{home}
+	if err == nil {
 		a, err = d.Answer(ctx, q, bundlepool.RevertReason)
 	}
 	if err != nil && ctx.Err() != nil {
@@ -126,7 +127,8 @@ func (v View) open(ctx context.Context, id uint64, home *block) (*block, error) 
 	if b.header == nil {
 		return nil, fmt.Errorf("chain %d has no block %v yet: %w", id, at, ErrNoBlockYet)
 	}
-	if b.chain, b.hash = id, b.header.Hash(); home == nil {
+	b.chain, b.hash = id, b.header.Hash()
+	if home == nil {
 		b.overrides = v.Overrides
 	}
 	// The other chains' blocks of its time have been replaced too.

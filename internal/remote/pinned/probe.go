@@ -99,7 +99,8 @@ func (b *block) run(ctx context.Context, db *state.StateDB, w *watcher, call eng
 		run.Stopped, run.Input, run.GasUsed = true, w.input, call.Gas-min(call.Gas, w.gasLeft)
 	default:
 		run.Effects = changes.Effects
-		if run.GasUsed, run.ReturnData = result.UsedGas, result.ReturnData; !result.Failed() {
+		run.GasUsed, run.ReturnData = result.UsedGas, result.ReturnData
+		if !result.Failed() {
 			run.Status = types.ReceiptStatusSuccessful
 		} else if !errors.Is(result.Err, vm.ErrExecutionReverted) {
 			run.Halt = result.Err.Error()
@@ -134,13 +135,15 @@ type watcher struct {
 }
 
 func (w *watcher) step(_ uint64, op byte, gas, cost uint64, _ tracing.OpContext, _ []byte, depth int, _ error) {
-	if w.kept[depth-1] = gas - min(gas, cost); vm.OpCode(op) == vm.CREATE || vm.OpCode(op) == vm.CREATE2 { // whose cost lacks that
+	w.kept[depth-1] = gas - min(gas, cost)
+	if vm.OpCode(op) == vm.CREATE || vm.OpCode(op) == vm.CREATE2 { // whose cost lacks that
 		w.kept[depth-1] /= 64
 	}
 }
 
 func (w *watcher) enter(depth int, kind byte, from, to common.Address, input []byte, gas uint64, value *big.Int) {
-	if w.kept = append(w.kept[:depth], gas); w.stopped {
+	w.kept = append(w.kept[:depth], gas)
+	if w.stopped {
 		return
 	}
 	if w.traced && depth == len(w.open) {
@@ -157,7 +160,8 @@ func (w *watcher) enter(depth int, kind byte, from, to common.Address, input []b
 
 func (w *watcher) record(f client.Frame, input []byte) {
 	f.Input = shortened(&f, input)
-	if w.frames++; len(w.open) == 0 {
+	w.frames++
+	if len(w.open) == 0 {
 		w.root, w.open = f, []*client.Frame{&w.root}
 	} else if parent := w.open[len(w.open)-1]; w.frames > maxFrames {
 		parent.Omitted++
@@ -172,7 +176,8 @@ func (w *watcher) exit(depth int, output []byte, used uint64, err error, _ bool)
 		return
 	}
 	f := w.open[depth]
-	if f.Output, f.GasUsed, w.open = shortened(f, output), hexutil.Uint64(used), w.open[:depth]; err != nil {
+	f.Output, f.GasUsed, w.open = shortened(f, output), hexutil.Uint64(used), w.open[:depth]
+	if err != nil {
 		f.Error = err.Error()
 	}
 }

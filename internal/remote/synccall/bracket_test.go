@@ -39,7 +39,8 @@ func byProxies(chain uint64, steps ...step) []step {
 	steps = slices.Clone(steps)
 	for i := range steps {
 		if s := &steps[i]; s.kind >= opCall {
-			if s.inner = byProxies(s.to.chain, s.inner...); s.to.chain != chain {
+			s.inner = byProxies(s.to.chain, s.inner...)
+			if s.to.chain != chain {
 				s.to = actor{chain, intent.ProxyOfV2(s.to.chain, s.to.Address)}
 			}
 		}

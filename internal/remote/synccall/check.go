@@ -65,7 +65,8 @@ func Check(steps []sequence.Step) (*Plan, error) {
 		parts = steps[sequence.BracketClose:]
 	}
 	named := p.Digest
-	if p.Router, p.Digest = s.identity(); named != p.Digest {
+	p.Router, p.Digest = s.identity()
+	if named != p.Digest {
 		return nil, fmt.Errorf("the plan is for %s, expected %s", named, p.Digest)
 	}
 	if !slices.EqualFunc(p.Places, parts, func(at Place, st sequence.Step) bool { return at.Chain == uint64(st.Chain) }) {

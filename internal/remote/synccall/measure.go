@@ -20,7 +20,8 @@ const spareGas = 20_000
 func (d *Discovery) measure(own *engine.Probed, searched uint64) (*fees.Measure, error) {
 	home := sequence.ChainID(d.Plan.Places[0].Chain)
 	m := fees.Alone(fees.MeasureOf(home, standIn(*d.Tx), own.GasUsed))
-	if m.Search = searched; d.alone {
+	m.Search = searched
+	if d.alone {
 		return m, nil
 	}
 	user, runs := m.Txs[0], append([]*engine.Probed{d.opened, own, d.closed}, d.Runs[1:]...)

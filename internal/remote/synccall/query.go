@@ -85,7 +85,8 @@ func (d *Discovery) Answer(ctx context.Context, q Query, revertReason func([]byt
 	}
 	err := d.Run(ctx)
 	searched := d.Work
-	if d.Work = 0; q.Trace || !d.reading || d.Plan.Gas > usualGas { // a leader runs these for real
+	d.Work = 0
+	if q.Trace || !d.reading || d.Plan.Gas > usualGas { // a leader runs these for real
 		for place := 1; place < len(d.Runs) && err == nil; place++ {
 			err = d.Complete(ctx, uint8(place))
 		}
@@ -103,7 +104,8 @@ func (d *Discovery) Answer(ctx context.Context, q Query, revertReason func([]byt
 		a.Chains = append(a.Chains, at.Chain)
 	}
 	run, tried := d.Runs[0], cmp.Or(d.Runs[0], new(engine.Probed)).GasUsed
-	if d.alone = aborted || len(d.Plan.Tape) == 0; d.alone {
+	d.alone = aborted || len(d.Plan.Tape) == 0
+	if d.alone {
 		if run, err = d.rerun(ctx, *d.Tx); err != nil {
 			return nil, err
 		}

@@ -50,7 +50,8 @@ type merger struct {
 // incomplete. A call to a proxy becomes the call that it stands for, and has its ChainID.
 func Merge(in *intent.Intent, p *Plan, carriers map[uint64]*client.Frame) (out []client.Frame) {
 	m := newMerger(RouterOf(in), p, carriers)
-	if m.home = (account{in.Chains[0], in.User}); m.router == Second {
+	m.home = (account{in.Chains[0], in.User})
+	if m.router == Second {
 		return m.ofAccount(carriers[m.home.chain])
 	}
 	for _, c := range in.Calls {
@@ -146,10 +147,12 @@ func (m *merger) remote(from, to account, input []byte, outer *client.Frame) (cl
 // frame copies a frame of a chain, with remote calls in place of the router's work.
 func (m *merger) frame(chain uint64, f *client.Frame) client.Frame {
 	out := *f
-	if out.Calls = nil; f.To == m.router.Address() {
+	out.Calls = nil
+	if f.To == m.router.Address() {
 		out.Logs = nil
 	}
-	if m.frames++; m.frames > maxFrames {
+	m.frames++
+	if m.frames > maxFrames {
 		out.Omitted += hexutil.Uint64(len(f.Calls))
 		return out
 	}

@@ -22,7 +22,8 @@ const (
 func subblock(slot, index uint64, last bool, chains group) *sequence.Subblock {
 	sub := &sequence.Subblock{Slot: sequence.Slot(slot), Index: index}
 	for _, id := range chains {
-		if sub.Results = append(sub.Results, sequence.Result{Chain: id}); last {
+		sub.Results = append(sub.Results, sequence.Result{Chain: id})
+		if last {
 			sub.Seals = append(sub.Seals, sequence.Seal{Chain: id, BlockHash: common.Hash{1}})
 		}
 	}

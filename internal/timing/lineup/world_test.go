@@ -107,7 +107,8 @@ func (w *world) play(height, round int) group {
 			if o.lies {
 				vote = w.promised(next.Chains...) || w.tactic(at, next.Chains)
 			}
-			if ended.Prevotes[Voter{byte(i)}] = vote; vote {
+			ended.Prevotes[Voter{byte(i)}] = vote
+			if vote {
 				yes++
 			}
 		}

@@ -98,12 +98,14 @@ func (l *limited) enter(c *counted) (evicted *counted) {
 	c.leave = sync.OnceFunc(func() { l.leave(c, source) })
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if c.from.surplus = l.total >= most || counts && l.bySource[source] >= perSource; !c.from.surplus {
+	c.from.surplus = l.total >= most || counts && l.bySource[source] >= perSource
+	if !c.from.surplus {
 		l.total++
 		l.bySource[source]++
 		return nil
 	}
-	if l.surplus = append(l.surplus, c); len(l.surplus) > most/8+1 {
+	l.surplus = append(l.surplus, c)
+	if len(l.surplus) > most/8+1 {
 		return l.surplus[0]
 	}
 	return nil
@@ -117,7 +119,8 @@ func (l *limited) leave(c *counted, source netip.Prefix) {
 		return
 	}
 	l.total--
-	if l.bySource[source]--; l.bySource[source] == 0 {
+	l.bySource[source]--
+	if l.bySource[source] == 0 {
 		delete(l.bySource, source)
 	}
 }

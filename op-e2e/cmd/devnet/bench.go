@@ -62,7 +62,8 @@ func measureAll(c *cli.Context) error {
 		dc.Engines = devnet.Embedded // scenarios choose an op-reth themselves
 	}
 	cfg.Devnet, cfg.Quick, cfg.Only, cfg.Commit = dc, c.Bool(benchQuickFlag.Name), only, fmt.Sprintf("%.8s", version.Commit())
-	if cfg.Rounds = c.Int(roundsFlag.Name); cfg.Rounds < 0 || cfg.Rounds > 100 {
+	cfg.Rounds = c.Int(roundsFlag.Name)
+	if cfg.Rounds < 0 || cfg.Rounds > 100 {
 		return fmt.Errorf("--%s: %d: expected 0 to 100", roundsFlag.Name, cfg.Rounds)
 	}
 	cfg.Stock, cfg.Node = c.String(stockFlag.Name), c.String(benchNodeFlag.Name)

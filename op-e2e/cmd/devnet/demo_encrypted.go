@@ -39,7 +39,8 @@ func (s *show) encrypted(ctx context.Context) error {
 		return err
 	}
 	way := st.Encrypted
-	if s.rep.Encrypted = way; way == nil || way.Opened == nil || way.Overtaken {
+	s.rep.Encrypted = way
+	if way == nil || way.Opened == nil || way.Overtaken {
 		return fmt.Errorf("bundle %s has come the way %+v: expected it to be decrypted, and not overtaken", st.BundleHash, way)
 	}
 	at := func(p *client.Position) string {

@@ -77,7 +77,8 @@ func Run(ctx context.Context, cfg Config) (rep *Report, err error) {
 	}
 	tuned, daily := cfg.Devnet.Sequencer, config.DefaultSharedSequencer().RelayBudget
 	cfg.Devnet.Sequencer = func(s *config.SharedSequencer) {
-		if s.RelayBudget = daily; tuned != nil {
+		s.RelayBudget = daily
+		if tuned != nil {
 			tuned(s)
 		}
 	}

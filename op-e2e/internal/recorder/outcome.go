@@ -94,7 +94,8 @@ func (r *Recorder) Outcome(ctx context.Context, requests []history.Request) (out
 			}
 			blocks, err := readBlocks(ctx, engine, from[chain], heads.Latest(i, chain).Number)
 			blocks = slices.DeleteFunc(blocks, func(b check.Block) bool { return b.Time > until })
-			if out.Chains[i][chain] = blocks; err == nil && i == 0 && len(blocks) > 0 { // first, as clients keep only the newest states
+			out.Chains[i][chain] = blocks
+			if err == nil && i == 0 && len(blocks) > 0 { // first, as clients keep only the newest states
 				err = readEffects(ctx, engine, chain, blocks[len(blocks)-1].Number, requests, &out)
 			}
 			engine.Close()

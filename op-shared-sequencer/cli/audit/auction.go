@@ -87,7 +87,8 @@ func (a *auditor) compare(at location, first, second *payment) {
 		return
 	}
 	l.Auctions.Outbid++
-	if a.report.OutbidCount++; a.report.OutbidCount <= maxListed {
+	a.report.OutbidCount++
+	if a.report.OutbidCount <= maxListed {
 		a.report.Outbid = append(a.report.Outbid, Outbid{
 			Slot: at.slot, Subblock: at.subblock, Leader: at.height.Leader, Name: at.height.Name,
 			Bundle: first.bundle, Paid: first.most, By: second.bundle, ByPaid: second.least,
@@ -114,7 +115,8 @@ func (a *auditor) payment(r *ledger.Record, run []sequence.Step, version uint64)
 			}
 			sure, possible := fees.Declared(run[i].Chain, fees.Own, tx, params.TxGas, baseFee), fees.Declared(run[i].Chain, fees.Own, tx, tx.Gas(), baseFee)
 			if to := tx.To(); to != nil && *to == env.ExecutionPayload.FeeRecipient {
-				if possible.Transfer = tx.Value(); !run[i].MayRevert {
+				possible.Transfer = tx.Value()
+				if !run[i].MayRevert {
 					sure.Transfer = tx.Value()
 				}
 			}

@@ -182,7 +182,8 @@ func (a *auditor) leader(h *cometbft.Height) *Leader {
 // wrong reports a violation. The chain is 0 if it concerns all chains.
 func (a *auditor) wrong(at location, chain sequence.ChainID, kind, format string, args ...any) {
 	a.leader(&at.height).Violations++
-	if a.report.ViolationCount++; a.report.ViolationCount > maxListed {
+	a.report.ViolationCount++
+	if a.report.ViolationCount > maxListed {
 		return
 	}
 	a.report.Violations = append(a.report.Violations, Violation{

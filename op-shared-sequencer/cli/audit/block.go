@@ -56,7 +56,8 @@ func (a *auditor) block(r *ledger.Record, o *sequence.Opening, at func(subblock 
 	if head, ok := a.heads[o.Chain]; ok && head != o.ParentHash {
 		a.report.Rebased++ // the chain went back, or derivation made blocks
 	}
-	if b.seal = sealOf(r.Subblocks[b.last], o.Chain); b.seal == nil {
+	b.seal = sealOf(r.Subblocks[b.last], o.Chain)
+	if b.seal == nil {
 		b.wrong(b.last, KindBlock, "the slot opens a block and does not seal it")
 		return
 	}
@@ -90,7 +91,8 @@ func (a *auditor) payloadOf(r *ledger.Record, chain sequence.ChainID) *eth.Execu
 
 func (b *blockAudit) findPayload() {
 	chain := b.opening.Chain
-	if b.payload = b.payloadOf(b.record, chain); b.payload == nil {
+	b.payload = b.payloadOf(b.record, chain)
+	if b.payload == nil {
 		b.report.Missing++
 		delete(b.heads, chain)
 		return
@@ -241,7 +243,8 @@ func (b *blockAudit) reportPatterns() {
 	for _, p := range patterns(b.txs) {
 		led := b.at(b.origin[p.at[1]].subblock).height
 		b.leader(&led).Patterns++
-		if b.report.PatternCount++; b.report.PatternCount > maxListed {
+		b.report.PatternCount++
+		if b.report.PatternCount > maxListed {
 			continue
 		}
 		f := Found{

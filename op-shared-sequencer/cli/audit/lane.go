@@ -87,7 +87,8 @@ func (a *auditor) envelope(e *lane.Event) {
 	if found == nil {
 		found = &Envelope{Bundle: e.Envelope.Bundle, Sender: e.Envelope.Sender, Epoch: e.Envelope.Epoch, Listed: Position(e.Way.Listed), SharedBy: []common.Address{}}
 		a.lane.open[e.ID] = found
-		if sum.Count++; sum.Count <= maxListed {
+		sum.Count++
+		if sum.Count <= maxListed {
 			sum.Bundles = append(sum.Bundles, found)
 		}
 	}

@@ -66,7 +66,8 @@ func (b *blockAudit) checkRefund(tx *types.Transaction, r types.GasRefund) {
 	if wei.Cmp(new(big.Int).SetUint64(promised.wei)) > 0 {
 		b.wrong(promised.subblock, KindRefund, "transaction %s got %s wei back, bundle %s promises %d", tx.Hash(), wei, promised.bundle, promised.wei)
 	}
-	if b.report.RefundCount++; b.report.RefundCount <= maxListed {
+	b.report.RefundCount++
+	if b.report.RefundCount <= maxListed {
 		b.report.Refunds = append(b.report.Refunds, Refund{
 			Slot: b.record.Slot(), Chain: b.opening.Chain, Block: b.seal.Number, Tx: tx.Hash(), Gas: r.Gas, Wei: wei, Bundle: promised.bundle,
 		})

@@ -70,7 +70,8 @@ func (a *app) proposeChange(c *cli.Context) error {
 	if expiry <= 0 {
 		return usageError("--%s: %s: expected more than zero", expiryFlag.Name, expiry)
 	}
-	if change.Nonce = c.Uint64(nonceFlag.Name); !c.IsSet(nonceFlag.Name) {
+	change.Nonce = c.Uint64(nonceFlag.Name)
+	if !c.IsSet(nonceFlag.Name) {
 		change.Nonce = rand.Uint64N(math.MaxUint64)
 	}
 	key, err := a.signingKey(c) // it may ask for a password, so --timeout begins afterwards

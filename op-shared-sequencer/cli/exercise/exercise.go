@@ -191,7 +191,8 @@ func (w *observer) until(ctx context.Context, done func() (bool, error)) error {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if w.answered = err == nil; !w.answered {
+		w.answered = err == nil
+		if !w.answered {
 			w.unanswered++
 			continue
 		}

@@ -104,7 +104,8 @@ func (r *run) addVolumeCard() error {
 		return nil
 	}
 	volume := &run{Plan: Plan{Layout: Layout{Config: r.State}}, files: files{}}
-	if r.card.Enodes = map[uint64]string{}; !r.follows() {
+	r.card.Enodes = map[uint64]string{}
+	if !r.follows() {
 		r.card.ConsensusKey, r.card.Peer = keys.ConsensusKey, keys.NodeID+"@"+net.JoinHostPort(r.Set.Host, fmt.Sprint(r.at[consensus].port))
 		if r.card.Address, err = keyfile.Address(r.operatorKey()); err != nil {
 			return err

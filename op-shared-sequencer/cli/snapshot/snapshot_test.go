@@ -88,7 +88,8 @@ func (m *machine) Commit(ctx context.Context, sub *sequence.Subblock, agreement 
 	}
 	err := m.ledger.Append(ctx, &ledger.Record{Subblocks: m.open, Agreement: agreement})
 	m.open = nil
-	if m.slots++; m.slots == enough {
+	m.slots++
+	if m.slots == enough {
 		close(m.full)
 	}
 	return err

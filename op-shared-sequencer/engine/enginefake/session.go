@@ -65,7 +65,8 @@ func (s *session) enter(ctx context.Context, call string, mutates bool) error {
 
 // end closes the session. The caller holds the engine's mu.
 func (s *session) end() {
-	if s.closed = true; s.process == s.e.process {
+	s.closed = true
+	if s.process == s.e.process {
 		s.e.sessions--
 	}
 }

@@ -144,7 +144,8 @@ func (c *client) verdict(ctx context.Context, payload *eth.ExecutionPayloadEnvel
 	}
 	switch {
 	case err == nil:
-		if c.newest = p.BlockHash; c.denied {
+		c.newest = p.BlockHash
+		if c.denied {
 			c.denied = false
 			c.e.cfg.Trouble("")
 		}

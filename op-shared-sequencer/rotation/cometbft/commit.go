@@ -125,7 +125,8 @@ func (a *app) commit(d *decided) (*types.Commit, error) {
 		}
 		a.slotVotes = nil
 	}
-	if d.Round = seen.Round; a.phase() == voting {
+	d.Round = seen.Round
+	if a.phase() == voting {
 		d.Prevotes = a.prevotes
 	}
 	a.governance.Advance(d.After, d.Block, d.Effects)

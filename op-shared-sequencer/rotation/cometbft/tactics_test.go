@@ -94,7 +94,8 @@ var tactics = []tactic{
 
 	{name: "two votes", lie: revotes(func(t *tap, v *cmtproto.Vote) []message {
 		other := *v
-		if other.BlockID = (cmtproto.BlockID{}); t.rng.IntN(2) == 0 {
+		other.BlockID = (cmtproto.BlockID{})
+		if t.rng.IntN(2) == 0 {
 			other.BlockID = t.anyBlock()
 		}
 		return []message{t.signVote(&other), t.signVote(v)}[:1+t.rng.IntN(2)]
@@ -117,7 +118,8 @@ var tactics = []tactic{
 		case 3:
 			e.Signature = t.damage(e.Signature)
 		}
-		if v.Extension = e.Encode(version); t.rng.IntN(5) == 0 {
+		v.Extension = e.Encode(version)
+		if t.rng.IntN(5) == 0 {
 			v.Extension = t.damage(v.Extension)
 		}
 		return []message{t.signVote(v)}
