@@ -2,7 +2,6 @@ package genesis
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -54,7 +53,14 @@ func deploy(ctx context.Context, cfg *Config) (*state.State, error) {
 	for _, chain := range st.Chains {
 		alloc := chain.Allocs.Data.Accounts
 		first := firstUpgrade(cfg, cfg.setOf(chain.ID.Big().Uint64()))
-		if err := cmp.Or(installOlder(first, alloc), extras.Install(alloc), extras.Router.Install(chain.ID.Big(), alloc)); err != nil {
+		err := installOlder(first, alloc)
+		if err == nil {
+			err = extras.Install(alloc)
+		}
+		if err == nil {
+			err = extras.Router.Install(chain.ID.Big(), alloc)
+		}
+		if err != nil {
 			return nil, fmt.Errorf("genesis: chain %s: %w", chain.ID.Big(), err)
 		}
 	}

@@ -2,7 +2,6 @@ package builder
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -43,7 +42,13 @@ func (v *Review) admitBundle(ctx context.Context, w sequence.Work) error {
 	v.admitConditions(w)
 	v.after = append(v.after, func(all [][]engine.TxResult) error {
 		results := all[w.First : w.First+len(w.Steps)]
-		return cmp.Or(v.checkOutcome(w.Steps, results, whole), checkEmitted(b, w.Steps, results), v.checkOwnRelays(b, kept, w.Steps, results))
+		if err := v.checkOutcome(w.Steps, results, whole); err != nil {
+			return err
+		}
+		if err := checkEmitted(b, w.Steps, results); err != nil {
+			return err
+		}
+		return v.checkOwnRelays(b, kept, w.Steps, results)
 	})
 	return v.checkFollowed(w)
 }

@@ -236,11 +236,14 @@ func (s *Set) dropLeft() {
 
 // enact puts a change of the roster in force, unless it has to wait for a later boundary.
 func (s *Set) enact(c Change) error {
-	err := cmp.Or(s.checkApplicable(&c), s.checkLimits(&c, MaxTotalPower))
-	if err == nil {
-		s.putInForce(&c)
+	if err := s.checkApplicable(&c); err != nil {
+		return err
 	}
-	return err
+	if err := s.checkLimits(&c, MaxTotalPower); err != nil {
+		return err
+	}
+	s.putInForce(&c)
+	return nil
 }
 
 // move takes the operators towards their targets by at most that much power, and returns the changes.

@@ -3,7 +3,6 @@
 package protocol
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"reflect"
@@ -125,7 +124,13 @@ func (p Params) Check() error {
 	if p.RegistryVersion != 0 && !validRegistryV2 {
 		return fmt.Errorf("registry-version is %d: expected 1, or %d with a registry and protocol version %d or later", p.RegistryVersion, RegistryV2, V3)
 	}
-	return cmp.Or(p.checkOrdering(), p.checkSyncChains(), p.checkFees())
+	if err := p.checkOrdering(); err != nil {
+		return err
+	}
+	if err := p.checkSyncChains(); err != nil {
+		return err
+	}
+	return p.checkFees()
 }
 
 // field is a parameter as people name it: by its flag, if version 1 has one.
@@ -268,7 +273,10 @@ func (f field) parse(text string) (err error) {
 	case *laterShare:
 		n, err := input.ParseNumber(text)
 		*v = laterShare(n)
-		return cmp.Or(err, CheckBundleShare(n)) // Check would take 0 for the default
+		if err != nil {
+			return err
+		}
+		return CheckBundleShare(n) // Check would take 0 for the default
 	case *laterGas:
 		n, err := input.ParseNumber(text)
 		*v = laterGas(n)

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"math/big"
@@ -146,7 +145,10 @@ func runGreed(seed int64, version uint64, sealed bool, tactic greed) error {
 			}
 		})
 	}
-	return cmp.Or(s.run(), judge())
+	if err := s.run(); err != nil {
+		return err
+	}
+	return judge()
 }
 
 func TestGreedySenders(t *testing.T) {

@@ -3,7 +3,6 @@
 package outcome
 
 import (
-	"cmp"
 	"fmt"
 	"math/big"
 	"slices"
@@ -159,9 +158,20 @@ func Decide(b *fees.Bill, t Terms) *Outcome {
 		o = New(Hindered, 0, "the subblock had no room left for the bundle")
 	}
 	if o == nil && t.Books != nil {
-		o = cmp.Or(t.paysMinimum(b), Needs{Parts: b.Parts, Offer: b.Paid}.Unmet(t.Books))
+		o = t.paysMinimum(b)
 	}
-	o = cmp.Or(o, t.withinBudget(b), t.withinSubsidy(b), &Outcome{Cause: Included})
+	if o == nil && t.Books != nil {
+		o = Needs{Parts: b.Parts, Offer: b.Paid}.Unmet(t.Books)
+	}
+	if o == nil {
+		o = t.withinBudget(b)
+	}
+	if o == nil {
+		o = t.withinSubsidy(b)
+	}
+	if o == nil {
+		o = &Outcome{Cause: Included}
+	}
 	o.Parts, o.Offer = b.Parts, b.Paid
 	return o
 }

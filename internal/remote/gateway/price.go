@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -89,7 +88,10 @@ func (s *server) checkTip(needs *fees.Measure, tip, feeCap *big.Int) error {
 		return nil
 	}
 	enough, err := s.enoughTip(needs)
-	return cmp.Or(err, fmt.Errorf("%w: its calls to other chains need a tip of %s wei per gas, on top of the base fee of %s", txpool.ErrUnderpriced, enough, prices.BaseFee))
+	if err != nil {
+		return err
+	}
+	return fmt.Errorf("%w: its calls to other chains need a tip of %s wei per gas, on top of the base fee of %s", txpool.ErrUnderpriced, enough, prices.BaseFee)
 }
 
 // explained adds advice to a transaction that waits or has expired, if this node has no leader's reason. A follower never has one.

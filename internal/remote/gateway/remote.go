@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -131,7 +130,10 @@ func (s *server) pin(q question) (synccall.Querier, error) {
 	if err == nil && q.state != nil {
 		err = json.Unmarshal(*q.state, &v.Overrides)
 	}
-	if err = cmp.Or(err, v.Overrides.Check()); err != nil {
+	if err == nil {
+		err = v.Overrides.Check()
+	}
+	if err != nil {
 		return nil, ethrpc.Invalid("the call's block or overrides: %v", err)
 	}
 	return v, nil

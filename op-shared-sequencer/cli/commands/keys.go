@@ -1,7 +1,6 @@
 package commands
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -126,7 +125,10 @@ type operatorKey struct {
 
 func readOperatorKey(path string, password keyfile.Password) (operatorKey, error) {
 	key, err := remotekey.Read(path, password)
-	return operatorKey{key, path}, cmp.Or(err, remotekey.CheckOperator(key))
+	if err == nil {
+		err = remotekey.CheckOperator(key)
+	}
+	return operatorKey{key, path}, err
 }
 
 // encode leaves the reference to a remote key as it is.

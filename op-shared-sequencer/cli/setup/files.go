@@ -74,7 +74,9 @@ func (r *run) write(out io.Writer) error {
 		return fmt.Errorf("no settings are written, as these would change: %s: --force changes them, and keeps your edits", strings.Join(differ, ", "))
 	}
 	// The next run takes the chains' files from here, even if there are none.
-	if err := cmp.Or(makeDir(r.config(filepath.Dir(rollupFile))), r.makeData(r.nodeDir())); err != nil {
+	configErr := makeDir(r.config(filepath.Dir(rollupFile)))
+	dataErr := r.makeData(r.nodeDir())
+	if err := cmp.Or(configErr, dataErr); err != nil {
 		return err
 	}
 	for _, c := range r.ownEngines() {

@@ -61,7 +61,10 @@ func (r *run) addSecrets() error {
 			return err
 		}
 	}
-	return cmp.Or(r.addSecret(adminJWTFile), r.addSecret(jwtFile))
+	if err := r.addSecret(adminJWTFile); err != nil {
+		return err
+	}
+	return r.addSecret(jwtFile)
 }
 
 func (r *run) addRelayer() error {

@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -26,7 +25,10 @@ func (r *run) readSentries() error {
 		if err == nil && (sentry.IsOperator() || sentry.IsFollower()) {
 			err = fmt.Errorf("%s is no sentry's card: expected one of init --sentry", path)
 		}
-		if err = cmp.Or(err, r.files.copy(fmt.Sprintf(sentryFile, i+1), path, false)); err != nil {
+		if err == nil {
+			err = r.files.copy(fmt.Sprintf(sentryFile, i+1), path, false)
+		}
+		if err != nil {
 			return fmt.Errorf("--behind: %w", err)
 		}
 		r.sentries = append(r.sentries, sentry)

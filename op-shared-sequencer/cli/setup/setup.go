@@ -85,7 +85,9 @@ func Run(ctx context.Context, p Plan, out io.Writer) error {
 		return err
 	}
 	if p.exchanging() {
-		if err := cmp.Or(r.writeCard(), r.writeRecord(r.last)); err != nil {
+		cardErr := r.writeCard()
+		recordErr := r.writeRecord(r.last)
+		if err := cmp.Or(cardErr, recordErr); err != nil {
 			return err
 		}
 		r.explainExchange(out)

@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"cmp"
 	"crypto/tls"
 	"fmt"
 
@@ -23,7 +22,11 @@ func (r *run) addCertificate() (err error) {
 		r.files[certFile], r.files[certKeyFile] = file{data: cert}, file{data: key, secret: true}
 		return err
 	}
-	if err := cmp.Or(r.files.copy(certFile, r.config(certFile), false), r.files.copy(certKeyFile, r.config(certKeyFile), true)); err != nil {
+	err = r.files.copy(certFile, r.config(certFile), false)
+	if err == nil {
+		err = r.files.copy(certKeyFile, r.config(certKeyFile), true)
+	}
+	if err != nil {
 		return fmt.Errorf("--tls: %w: expected both %s and %s, or neither", err, certFile, certKeyFile)
 	}
 	pair, err := tls.X509KeyPair(r.files[certFile].data, r.files[certKeyFile].data)

@@ -43,7 +43,10 @@ func PrepareVolume(p Plan, node string, out io.Writer) error {
 	if err := inOrder(r.moveSigners, r.readSigners, create, r.addVolumeCard); err != nil {
 		return err
 	}
-	if err := cmp.Or(r.addSecret(adminJWTFile), r.addSecret(filepath.Join(clientsDir, jwtFile))); err != nil {
+	if err := r.addSecret(adminJWTFile); err != nil {
+		return err
+	}
+	if err := r.addSecret(filepath.Join(clientsDir, jwtFile)); err != nil {
 		return err
 	}
 	for name, f := range r.files {
@@ -122,7 +125,8 @@ func (r *run) addVolumeCard() error {
 	}
 	for name, f := range volume.files {
 		if f.from == "" { // it is new
-			err = cmp.Or(err, volume.put(volume.config(name), f))
+			putErr := volume.put(volume.config(name), f)
+			err = cmp.Or(err, putErr)
 		}
 	}
 	return err

@@ -9,7 +9,6 @@ package keygen
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"slices"
 
@@ -139,8 +138,10 @@ func (k *Key) Check() error {
 	if slices.ContainsFunc(k.Holders, func(h Holder) bool { return !k.fits(h.Member, h.Parts) }) {
 		return errors.New("the holders of a key are not its members")
 	}
-	_, err := threshold.ParseKey(k.Commitments)
-	return cmp.Or(err, k.check())
+	if _, err := threshold.ParseKey(k.Commitments); err != nil {
+		return err
+	}
+	return k.check()
 }
 
 // Check says whether a run that was stored is well formed.
@@ -149,7 +150,9 @@ func (r *Run) Check() error {
 		return errors.New("the messages about a key are not of its members")
 	}
 	if r.Before != nil {
-		return cmp.Or(r.Before.Check(), r.check())
+		if err := r.Before.Check(); err != nil {
+			return err
+		}
 	}
 	return r.check()
 }
