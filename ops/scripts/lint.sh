@@ -20,6 +20,7 @@ if [ -n "$unformatted" ]; then
   printf 'lint: not gofmt-ed:\n%s\n' "$unformatted" >&2
   exit 1
 fi
+go run ./ops/internal/plain $(git ls-files '*.go')
 if [ $# -gt 0 ]; then
   exec "$tool" run "$@"
 fi
