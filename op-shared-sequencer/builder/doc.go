@@ -13,6 +13,8 @@
 // its target transaction or runs later in the same block (sequence/follow.go). A bundle also fails without its required logs
 // (sequence/logs.go), and waits if its relays exceed the relayer's budgets.
 //
+// A wallet's transaction is one that a gateway has put into the bundle pool, usually because it calls another chain. A search
+// finds those calls by simulation, and a miss is a search that does not end in inclusion.
 // Wallets' transactions run after the bundles, and each side gets half the time (passes.go). Package walletqueue decides their
 // order, and who answers for a miss (wallets.go). One waits for what it is known to lack (needs.go), or else is searched (search.go).
 //
@@ -27,4 +29,30 @@
 // Fills start late to keep latency low, and earlier if recent fills or seals were slow (plan/window.go). Bundles may overrun a
 // short subblock, as long as the proposal stays in time (turns.go). The leader also caps a subblock at a size that the set has
 // recently agreed on within one round.
+//
+// # Why a transaction waits
+//
+// A plain transaction waits in its engine's mempool. The engine chooses what a fill takes, within the time, bytes and exclusions
+// that the builder gives it (fill.go).
+//
+// A bundle can wait at three points:
+//
+//  1. The leader passes over it, for example because one of its chains has no block, or its target has not come.
+//     bundling.passesOver has the cases, and runInOrder adds lack of time (pending.go).
+//  2. It queues without running, for room or behind an earlier bundle of its sender (bundling.queues).
+//  3. It runs and is rolled back. Its outcome.Cause says why, and bundling.takeTurn notes when to retry (turns.go).
+//
+// A wallet's transaction takes none of these paths, unless it is marked. It waits if the queue does not reach it in time
+// (wallets.run), if needsCheck finds that it lacks something (needs.go), or after a miss (search.go).
+//
+// Senders get the reasons in Order.Waiting and Order.Bundles once the subblock is agreed. Most reasons for passing over a bundle
+// are only counted, by [Metrics.BundlesPassedOver].
+//
+// # Adding a kind of work
+//
+// Work that runs whole or not at all can usually be a bundle, as intents, envelopes and wallets' transactions are. The leader
+// runs it in execution.run (attempt.go), and voters check it in Review.admitBundle (admit.go).
+//
+// Work with its own place in a subblock needs a sequence.StepKind with its row in sequence/kind.go, and a row in kinds.go.
+// Either way, a change in what voters accept needs a new protocol version.
 package builder

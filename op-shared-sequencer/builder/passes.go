@@ -119,7 +119,7 @@ func (p *passes) shareTime(ctx context.Context, lots []*lot, until time.Time) er
 
 // auction tries bundles, and the wallets' transactions that enter, in the order of their payments.
 func (p *passes) auction(ctx context.Context, bundles []*bundlepool.Entry, until time.Time) (err error) {
-	lots := lotsOf(slices.DeleteFunc(bundles, p.bundles.passes))
+	lots := lotsOf(slices.DeleteFunc(bundles, p.bundles.passesOver))
 	var entered []*lot
 	if len(lots)+p.wallets.unheard() > 1 {
 		entered, err = p.wallets.enterAuction(ctx, until)

@@ -19,7 +19,7 @@ func (b *bundling) runInOrder(ctx context.Context, lots []*lot, yield, until tim
 		if len(b.tried) > 0 && !b.time.mayBegin(yield) && b.time.mayBegin(until) {
 			return lots[i:], nil
 		}
-		if l.run == nil && b.passes(l.Entry) {
+		if l.run == nil && b.passesOver(l.Entry) {
 			continue
 		}
 		if len(b.tried) > 0 && !b.time.mayBegin(until) && !b.time.inOvertime(b.time.lastBegin) {
@@ -53,8 +53,8 @@ func (b *bundling) dealtWith(e *bundlepool.Entry) bool {
 	return b.tried[e.Hash] || b.queue.members[e.Hash] || b.attempts.inBlocks[e.Hash]
 }
 
-// passes says whether a bundle is not tried, and counts the reason.
-func (b *bundling) passes(e *bundlepool.Entry) bool {
+// passesOver says whether a bundle is not tried, and counts the reason.
+func (b *bundling) passesOver(e *bundlepool.Entry) bool {
 	name, named := e.Name()
 	namesakeHasRun := named && b.attempts.names[name]
 	intentHasRun := b.draft.carried[e.Digest()].Chain != 0
@@ -64,7 +64,7 @@ func (b *bundling) passes(e *bundlepool.Entry) bool {
 	case b.draft.mayEnd(e.Hash), b.memory.waits[e.Hash].skippedSlot == b.draft.Slot:
 	case b.draft.Cost+e.Bundle.Terms.Cost() > sequence.MaxSubblockConditionCost:
 		b.passed[PassedTime]++
-	case !b.open(e, b.chains(e)):
+	case !b.haveBlocks(e, b.chains(e)):
 		b.passed[PassedChains]++
 	case !b.draft.Budget.Admits(b.chains(e)):
 		b.passed[PassedSize]++
@@ -115,7 +115,7 @@ func (b *bundling) runBundle(ctx context.Context, e *bundlepool.Entry, until tim
 
 // queues says whether a bundle waits without an attempt, and notes why.
 func (b *bundling) queues(ctx context.Context, e *bundlepool.Entry) (bool, error) {
-	why := b.inVain(e)
+	why := b.lackOfRoom(e)
 	if why == nil {
 		if held, err := b.queue.heldUp(ctx, e, b.draft.blocks); !held {
 			return false, err
@@ -127,9 +127,9 @@ func (b *bundling) queues(ctx context.Context, e *bundlepool.Entry) (bool, error
 	return true, nil
 }
 
-// inVain says why an attempt would find no room. A bundle may use less gas than it declares, and pay more than its tips. The first in
+// lackOfRoom says why an attempt would find no room. A bundle may use less gas than it declares, and pay more than its tips. The first in
 // the queue always gets to show that, and the others while little is wasted.
-func (b *bundling) inVain(e *bundlepool.Entry) *outcome.Outcome {
+func (b *bundling) lackOfRoom(e *bundlepool.Entry) *outcome.Outcome {
 	if known, ok := b.memory.waits[e.Hash]; ok {
 		return known.Unmet(b.draft.books)
 	}
@@ -151,9 +151,9 @@ func (b *bundling) chains(e *bundlepool.Entry) []sequence.ChainID {
 	return e.Bundle.Chains()
 }
 
-// open says whether a bundle's chains take transactions in this slot, in blocks with the same L1 origin. If it waits for
+// haveBlocks says whether a bundle's chains take transactions in this slot, in blocks with the same L1 origin. If it waits for
 // the origins to meet, its sender is told so.
-func (b *bundling) open(e *bundlepool.Entry, chains []sequence.ChainID) bool {
+func (b *bundling) haveBlocks(e *bundlepool.Entry, chains []sequence.ChainID) bool {
 	open := true
 	for _, id := range chains {
 		if first, other := b.draft.blocks[chains[0]], b.draft.blocks[id]; first == nil || other == nil {

@@ -287,11 +287,12 @@ const (
 	PlaceRelay  = "relay"  // a relay of a plain transaction's message
 )
 
-// Reasons why a bundle is not tried in a slot.
+// Reasons why a bundle is not tried in a slot. For a wallet's transaction, PassedRoom also counts a nonce gap, too low a price and
+// lack of funds, PassedCredit the lack of a ticket, and PassedRelays a relayer that cannot send its carriers.
 const (
 	PassedFailsafe   = "failsafe"   // it executes messages
 	PassedChains     = "chains"     // one of its chains has no block in the slot, or one with another L1 origin
-	PassedTime       = "time"       // there was no time left
+	PassedTime       = "time"       // there was no time left, or its conditions would exceed the subblock's limit
 	PassedSize       = "size"       // the subblock had no room left for its chains
 	PassedRoom       = "room"       // a block had no room left for it, or an earlier bundle of its sender waits
 	PassedUnreadable = "unreadable" // its transactions in earlier blocks could not be read
