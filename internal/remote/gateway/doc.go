@@ -14,4 +14,21 @@
 //   - The bundle pool is the mempool of remote transactions (bundlepool/wallettx.go). Each operator applies replacement by nonce to
 //     what it receives, and keeps an outbid plain transaction out of its fills. So gossip, restarts, reorgs and endings are those
 //     of bundles.
+//
+// # When a transaction goes to the mempool
+//
+// The mempool is that of the chain's execution client, which this package calls the client. The first case that applies decides
+// (routeOf):
+//
+//  1. It is remote, or replaces a transaction at the sequencer: the sequencer takes it, or it is refused.
+//  2. Its verdict is unknown, and no trial has succeeded: the same.
+//  3. Its verdict is unknown, as behind a nonce gap, but a trial has succeeded and its nonce is at most maxEarlier ahead: it goes to
+//     the mempool only if this node is behind or the sequencer refuses it.
+//  4. Its sender has others at the sequencer: as in 3, but it also goes to the mempool if it follows or replaces one there, or
+//     its tip is too low for the sequencer.
+//  5. Any other goes to the mempool, even if it reverts. That is the usual way of a plain transaction.
+//
+// In 3 and 4, a transaction whose measure shows a remote call counts as remote (server.sequence). A plain transaction or a
+// cancellation that replaces one in each pool goes to both. A conditional transaction is refused in 1 and 2, and otherwise goes to
+// the mempool. The client also gets what the gateway cannot decode, and reports the error.
 package gateway

@@ -6,11 +6,13 @@ type route int
 const (
 	// toSequencer: it is refused if the sequencer does not take it.
 	toSequencer route = iota
-	// preferSequencer: the mempool gets it if the sequencer does not take it.
+	// preferSequencer: the mempool gets it if this node is behind, or the sequencer refuses it. It is still refused if it fails
+	// the gateway's own checks, such as of its nonce, funds and tip.
 	preferSequencer
 	// besideNeighbours is preferSequencer, unless its neighbours by nonce are in the mempool. Each change of pools would cost
 	// a sender a block.
 	besideNeighbours
+	// toMempool: the sequencer is not asked. The engine may submit it as part of its trial (tryOnce).
 	toMempool
 )
 

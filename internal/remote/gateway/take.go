@@ -15,8 +15,8 @@ import (
 type placement int
 
 const (
-	// forClient: the client has yet to get it.
-	forClient placement = iota
+	// unplaced: no pool has it yet. Unless there is an error, the caller sends it to the client's mempool.
+	unplaced placement = iota
 	inMempool
 	atSequencer
 )
@@ -25,7 +25,7 @@ const (
 // the recovery of its sender.
 func (s *server) take(ctx context.Context, tx *signed, submit bool) (placement, error) {
 	if tx == nil { // the client says what is wrong with it
-		return forClient, nil
+		return unplaced, nil
 	}
 	if s.Pool.WalletTxByHash(s.chain.ID, tx.Hash()).Live() { // wallets send again, and so do balancers
 		return atSequencer, nil
@@ -33,13 +33,13 @@ func (s *server) take(ctx context.Context, tx *signed, submit bool) (placement, 
 	t, err := s.try(ctx, tx, submit)
 	switch {
 	case err != nil:
-		return forClient, err
+		return unplaced, err
 	case t.offered.Refusal != nil:
-		return forClient, t.offered.Refusal
+		return unplaced, t.offered.Refusal
 	case t.offered.Submitted:
 		return inMempool, nil
 	case t.route() == toMempool:
-		return forClient, nil
+		return unplaced, nil
 	}
 	return s.sequence(ctx, tx, &t)
 }
@@ -52,18 +52,18 @@ func (s *server) sequence(ctx context.Context, tx *signed, t *trial) (placement,
 	}
 	from, err := s.senderOf(ctx, tx, t.offered)
 	if err != nil {
-		return forClient, err
+		return unplaced, err
 	}
 	earlier, err := s.admit(ctx, tx, from)
 	if err != nil {
-		return forClient, err
+		return unplaced, err
 	}
 	if to == besideNeighbours && s.neighboursPooled(tx, from) {
-		return forClient, nil
+		return unplaced, nil
 	}
 	m, err := s.measure(ctx, tx, earlier)
 	if err != nil {
-		return forClient, err
+		return unplaced, err
 	}
 	if m.found.Bracketed() {
 		to = toSequencer
@@ -72,18 +72,18 @@ func (s *server) sequence(ctx context.Context, tx *signed, t *trial) (placement,
 	if err != nil && to == besideNeighbours { // it is plain, and the mempool has no going tip
 		return to.after(err)
 	} else if err != nil {
-		return forClient, err
+		return unplaced, err
 	}
 	err = s.enqueue(ctx, tx, m.certain, to)
-	if err == nil && fitsMempool(tx, verdictOf(t.evidence)) && from.pooled[tx.Nonce()] != nil {
+	if err == nil && isPlainOrCancels(tx, verdictOf(t.evidence)) && from.pooled[tx.Nonce()] != nil {
 		s.replaceInMempool(ctx, tx)
 	}
 	return to.after(err)
 }
 
-// fitsMempool says that a replacement is plain, or only cancels. Wallets pad even a cancellation's gas, so behind a gap no
+// isPlainOrCancels says that a replacement is plain, or only cancels. Wallets pad even a cancellation's gas, so behind a gap no
 // trial proves it plain.
-func fitsMempool(tx *signed, v verdict) bool {
+func isPlainOrCancels(tx *signed, v verdict) bool {
 	toSender := tx.To() != nil && *tx.To() == tx.from
 	cancels := toSender && len(tx.Data()) == 0
 	return v == plain || v == unknown && cancels
@@ -104,9 +104,9 @@ func (to route) after(refusal error) (placement, error) {
 	case refusal == nil:
 		return atSequencer, nil
 	case to == toSequencer:
-		return forClient, refusal
+		return unplaced, refusal
 	default:
-		return forClient, nil
+		return unplaced, nil
 	}
 }
 
