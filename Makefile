@@ -133,10 +133,12 @@ test-quick: upstream ## test the core in a few minutes: slots, consensus, signin
 	@ops/scripts/quick.sh
 
 # The stages are in ops/testrun/stages.go.
-.PHONY: test test-all bin/testrun
-test: bin/testrun ## lint, and test every feature, with logs in build/test (ONLY="sdk system/TestKill"; TEST_PACE=2 on a slow machine)
+.PHONY: test test-more test-all bin/testrun
+test: bin/testrun ## test every feature, with logs in build/test (ONLY="sdk system/TestKill"; TEST_PACE=2 on a slow machine)
 	@bin/testrun $(ARGS) $(ONLY)
-test-all: bin/testrun ## also packages, containers, browsers, earlier releases and chaos (ARGS=-list names the stages)
+test-more: bin/testrun ## the rest of what CI requires: lint, the race detector, 400 seeds of the simulation and the other devnets
+	@bin/testrun -more $(ARGS) $(ONLY)
+test-all: bin/testrun ## both, and packages, containers, browsers, earlier releases and chaos (ARGS=-list names the stages)
 	@bin/testrun -all $(ARGS) $(ONLY)
 bin/testrun: upstream
 	@$(GO) build -o $@ ./ops/testrun

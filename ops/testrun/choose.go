@@ -21,8 +21,13 @@ func choose(all []stage, names []string) ([]stage, error) {
 			return nil, fmt.Errorf("there is no stage %q: `make test-all ARGS=-list` names them", name)
 		}
 	}
+	return inOrder(all, goals), nil
+}
+
+// inOrder returns some stages with all that they need, in the order of all.
+func inOrder(all, goals []stage) []stage {
 	chosen := withNeeds(all, goals)
-	return slices.DeleteFunc(slices.Clone(all), func(s stage) bool { return !slices.Contains(chosen, s) }), nil
+	return slices.DeleteFunc(slices.Clone(all), func(s stage) bool { return !slices.Contains(chosen, s) })
 }
 
 // ofTiers returns the stages of some tiers.

@@ -41,8 +41,27 @@ type test struct {
 
 func (t test) in(dir string) bool { return within(t.dir, dir) }
 
-// isShort says whether `make test` runs it.
-func (t test) isShort() bool { return !t.extra && (t.module == "." || patched[t.module] != "") }
+// firstDevnets are the system tests of `make test`, with one operator and with four.
+var firstDevnets = []string{"TestShared", "TestOperators"}
+
+// tier is that of the first stage that has to run the test.
+func (t test) tier() tier {
+	ownModule := t.module != "." && patched[t.module] == ""
+	switch {
+	case t.extra || ownModule:
+		return extra
+	case t.dir == "op-e2e/system" && slices.Contains(firstDevnets, t.name):
+		return short
+	case t.in("op-e2e") || t.in("ops"):
+		return more
+	}
+	return short
+}
+
+// testsOfTier returns the tests that the stages of a tier have to run.
+func testsOfTier(tests []test, of tier) []test {
+	return slices.DeleteFunc(slices.Clone(tests), func(t test) bool { return t.tier() != of })
+}
 
 func within(name, parent string) bool { return name == parent || strings.HasPrefix(name, parent+"/") }
 

@@ -1,6 +1,6 @@
 // Command testrun runs the stages of `make test` side by side, and reports their times, what was skipped and what failed.
 //
-//	testrun [-all] [-strict] [-jobs N] [-list] [-reth PATH] [STAGE…]
+//	testrun [-more | -all] [-strict] [-jobs N] [-list] [-reth PATH] [STAGE…]
 //	testrun -rest COMMIT [-start-before TIME] [-end-before TIME] [-strict]
 //
 // A name selects a stage (system/TestKill) or a group (system), and the stages that it needs.
@@ -17,7 +17,6 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"syscall"
 	"time"
 
@@ -36,6 +35,7 @@ func run() error {
 	jobs := flag.Int("jobs", min(runtime.GOMAXPROCS(0), 8), "how many devnets run at a time")
 	list := flag.Bool("list", false, "print the stages with their commands, and run nothing")
 	reth := flag.String("reth", "", "`path` of an op-reth: run the tests of unpatched clients on it")
+	further := flag.Bool("more", false, "run lint, the race detector and the other devnets instead")
 	everything := flag.Bool("all", false, "also run the stages that need more tools or time")
 	commit := flag.String("rest", "", "run only what -all adds, in an order that turns with this `commit`")
 	startBefore := flag.Int64("start-before", 0, "start no stage after this Unix `time`, and list those that are left")
@@ -68,11 +68,13 @@ func run() error {
 			return err
 		}
 	case *commit != "":
-		chosen, want.tests = rest(all, *commit), slices.DeleteFunc(tests, test.isShort)
+		chosen, want.tests = rest(all, *commit), testsOfTier(tests, extra)
 	case *everything:
-		chosen, want.tests, want.long = ofTiers(all, short, extra), tests, true
+		chosen, want.tests, want.long = ofTiers(all, short, more, extra), tests, true
+	case *further:
+		chosen, want.tests = inOrder(all, ofTiers(all, more)), testsOfTier(tests, more)
 	default:
-		chosen, want.tests = ofTiers(all, short), slices.DeleteFunc(tests, func(t test) bool { return !t.isShort() })
+		chosen, want.tests = ofTiers(all, short), testsOfTier(tests, short)
 	}
 	if *list {
 		for _, s := range chosen {

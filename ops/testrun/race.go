@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// core is where the goroutines of a node meet. `make test` runs these directories under the race detector.
+// core is where the goroutines of a node meet. `make test-more` runs these directories under the race detector.
 var core = []string{
 	"op-shared-sequencer/sequencer", "op-shared-sequencer/slots", "op-shared-sequencer/chains", "op-shared-sequencer/builder",
 	"op-shared-sequencer/bundlepool", "op-shared-sequencer/executor", "op-shared-sequencer/ledger", "op-shared-sequencer/rotation",

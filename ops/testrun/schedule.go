@@ -21,6 +21,7 @@ type tier int
 
 const (
 	short  tier = iota // `make test`, and `make test-all`
+	more               // `make test-more`, and `make test-all`. CI always runs these too
 	extra              // `make test-all`
 	byName             // a run that names it
 )

@@ -20,30 +20,30 @@ func goTest() string {
 // as released (ops/install/goenv.sh), and with the race detector.
 func stages(tests []test) []stage {
 	s := sortTests(tests)
-	return slices.Concat(shortStages(s), inTier(extra, extraStages(s)), inTier(byName, namedStages(s)))
+	return slices.Concat(requiredStages(s), inTier(extra, extraStages(s)), inTier(byName, namedStages(s)))
 }
 
-// shortStages need only Go and Node, and link each test program once.
-func shortStages(s suites) []stage {
+// requiredStages are those of `make test` and `make test-more`. They need only Go, Node and, for the race detector, a C compiler.
+func requiredStages(s suites) []stage {
 	all := []stage{
 		{name: "build/contracts", command: "make -s contracts dev-contracts"},
 		{name: "build/go", lane: building, command: "go list -export ./... >/dev/null"},
 		{name: "build/system", lane: building, command: "go test -c -vet=off '-ldflags=-s -w' -o build/test/system.test ./op-e2e/system"},
-		{name: "build/programs", lane: building, command: "ops/scripts/programs.sh devnet op-geth stock-op-geth op-node op-shared-sequencer op-batcher stock-op-node stock-op-challenger stock-cannon stock-op-proposer"},
+		{name: "build/programs", tier: more, lane: building, command: "ops/scripts/programs.sh devnet op-geth stock-op-geth op-node op-shared-sequencer op-batcher stock-op-node stock-op-challenger stock-cannon stock-op-proposer"},
 		{name: "build/devnet", lane: building, needs: "build/contracts", after: "build/go", command: "make -s -o upstream bin/devnet"},
-		{name: "build/dev", lane: building, needs: "build/contracts", after: "build/go", command: "make -s -o upstream -o dev-contracts bin/sharedseq-dev"},
-		{name: "build/race", lane: building, command: withRace("go list -export -test ") + imports(s.core) + " >/dev/null"},
+		{name: "build/dev", tier: more, lane: building, needs: "build/contracts", after: "build/go", command: "make -s -o upstream -o dev-contracts bin/sharedseq-dev"},
+		{name: "build/race", tier: more, lane: building, command: withRace("go list -export -test ") + imports(s.core) + " >/dev/null"},
 
-		{name: "lint", lane: idle, after: "build/go", command: "GOMEMLIMIT=6GiB ops/scripts/lint.sh"},
-		{name: "sim", lane: idle, after: "build/go", command: "make -s -o upstream sim SEEDS=400"},
-		{name: "apidiff", lane: idle, after: "sim", command: "ops/scripts/apidiff.sh"},
+		{name: "lint", tier: more, lane: idle, after: "build/go", command: "GOMEMLIMIT=6GiB ops/scripts/lint.sh"},
+		{name: "sim", tier: more, lane: idle, after: "build/go", command: "make -s -o upstream sim SEEDS=400"},
+		{name: "apidiff", tier: more, lane: idle, after: "sim", command: "ops/scripts/apidiff.sh"},
 
 		{name: "types", command: "ops/scripts/sdk.sh build:test && ops/scripts/site.sh types"},
 		{name: "contracts", after: "build/contracts", command: "GOWORK=off go run ./packages/contracts-bedrock/cmd/build -out build/contracts -test"},
-		{name: "unit/plain", needs: "build/contracts", after: "build/programs", command: allBut(goTest(), s.plain, s.extra)},
-		{name: "unit/race", needs: "build/contracts", after: "build/race", command: allBut(withRace(goTest()), s.core, s.sequential, s.extra)},
+		{name: "unit/plain", needs: "build/contracts", after: "build/go", command: allBut(goTest(), s.plain, s.extra)},
+		{name: "unit/race", tier: more, needs: "build/contracts", after: "build/race", command: allBut(withRace(goTest()), s.core, s.sequential, s.extra)},
 		{name: "sdk", needs: "build/devnet", after: "types", command: "ops/scripts/sdk.sh"},
-		{name: "dev", needs: "build/dev", after: "types", command: "ops/scripts/dev.sh"},
+		{name: "dev", tier: more, needs: "build/dev", after: "types", command: "ops/scripts/dev.sh"},
 	}
 	for _, t := range s.system {
 		if !t.extra {
@@ -55,7 +55,8 @@ func shortStages(s suites) []stage {
 		all = append(all, e2eStage(tests, ""))
 	}
 	return append(all, []stage{
-		{name: "unit/norace", needs: "build/contracts", after: "build/programs", command: goTest() + "-p 1 -short -run " + names(s.sequential) + imports(s.sequential)},
+		{name: "unit/norace", needs: "build/contracts", after: "build/go", command: allBut(goTest(), slices.Concat(s.core, s.sequential), s.extra)},
+		{name: "unit/ops", tier: more, needs: "build/contracts", after: "build/programs", command: allBut(goTest(), s.ops, s.extra)},
 		{name: "op-geth/ours", after: "build/go", command: goTest() + "-p 1 -run " + names(s.patches) + imports(s.patches)},
 	}...)
 }
@@ -161,7 +162,7 @@ func rethStages(tests []test) []string {
 // systemStage gives a test its own process: upstream's services have global state, and a panic ends no other test.
 func systemStage(t test) stage {
 	s := stage{
-		name: "system/" + t.name, wide: strings.HasPrefix(t.name, "TestChaos") || t.name == "TestRecommendedLayout" || t.name == "TestLifeOfAChain", needs: "build/system build/contracts", after: "build/programs",
+		name: "system/" + t.name, tier: t.tier(), wide: strings.HasPrefix(t.name, "TestChaos") || t.name == "TestRecommendedLayout" || t.name == "TestLifeOfAChain", needs: "build/system build/contracts", after: "build/programs",
 		command: fmt.Sprintf("cd %s && go tool test2json -p %s ../../build/test/system.test -test.v=test2json -test.timeout %v -test.run '^%s$'", t.dir, t.pkg, pace.Of(20*time.Minute), t.name),
 	}
 	if t.extra {
@@ -178,7 +179,7 @@ func systemStage(t test) stage {
 func e2eStage(tests []test, suffix string) stage {
 	t := tests[0]
 	s := stage{
-		name: "system" + strings.TrimPrefix(t.dir, "op-e2e") + suffix, needs: "build/contracts", after: "build/programs",
+		name: "system" + strings.TrimPrefix(t.dir, "op-e2e") + suffix, tier: t.tier(), needs: "build/contracts", after: "build/programs",
 		command: goTest() + "-count 1 -run " + names(tests) + t.pkg,
 	}
 	if t.extra {
@@ -190,7 +191,7 @@ func e2eStage(tests []test, suffix string) stage {
 // demoStage runs the README's demo, on the predeploys of real chains. It fails if a step of the demo does.
 func demoStage(operators int) stage {
 	s := stage{
-		name: fmt.Sprint("demo/", operators), wide: operators > 1, needs: "build/contracts", after: "build/go",
+		name: fmt.Sprint("demo/", operators), tier: more, wide: operators > 1, needs: "build/contracts", after: "build/go",
 		command: fmt.Sprintf("make -s -o upstream demo OPERATORS=%d ARGS='--no-legacy-bridge --l2.block-time=%d --l1.block-time=%d --report=build/test/demo-%[1]d.json'",
 			operators, pace.Seconds(1), pace.Seconds(2)),
 	}

@@ -8,9 +8,12 @@ import (
 // suites are the Go tests by how they run.
 type suites struct {
 	// `make test` runs each unit test in one of these, with -short.
-	core       []test // under the race detector
-	sequential []test // in packages of the core, but without it
+	core       []test // `make test-more` repeats them under the race detector
+	sequential []test // in packages of the core, but not repeated
 	plain      []test
+
+	// `make test-more` adds the tests of docs, packaging and the patch queues' tools.
+	ops []test
 
 	// `make test-all` adds these.
 	extra            []test
@@ -52,6 +55,8 @@ func (s *suites) addUnit(t test) {
 	}
 	inCore := t.concurrent && slices.ContainsFunc(core, t.in)
 	switch {
+	case t.in("ops"):
+		s.ops = append(s.ops, t)
 	case inCore && sequential(t):
 		s.sequential = append(s.sequential, t)
 	case inCore:
@@ -59,7 +64,7 @@ func (s *suites) addUnit(t test) {
 	default:
 		s.plain = append(s.plain, t)
 		switch {
-		case !t.concurrent || t.in("op-node") || t.in("ops") || t.in("packages"): // upstream's op-node has races of its own
+		case !t.concurrent || t.in("op-node") || t.in("packages"): // upstream's op-node has races of its own
 		case sequential(t):
 			s.sequentialOthers = append(s.sequentialOthers, t)
 		default:

@@ -45,15 +45,16 @@ func TestNewTestsGetAStage(t *testing.T) {
 		tier tier
 		ends string
 	}{
-		"unit/race":         {short, withRace(goTest()) + "-p 1 -short -skip '^(TestModel)$' m/internal/market/intake"},
-		"unit/norace":       {short, "-short -run '^(TestModel)$' m/internal/market/intake"},
-		"unit/plain":        {short, "-short -skip '^(TestTool)$' m/new m/ops/build m/pure"},
+		"unit/race":         {more, withRace(goTest()) + "-p 1 -short -skip '^(TestModel)$' m/internal/market/intake"},
+		"unit/norace":       {short, goTest() + "-p 1 -short -skip '^()$' m/internal/market/intake"},
+		"unit/ops":          {more, "m/ops/build"},
+		"unit/plain":        {short, "-short -skip '^(TestTool)$' m/new m/pure"},
 		"unit/long":         {extra, goTest() + "-p 1 -run '^(TestLess|TestTool)$' m/new m/pure"},
 		"unit/race/others":  {extra, "-skip '^(TestSim)$' m/new"},
 		"unit/other":        {extra, "cd other && GOWORK=off " + goTest() + "./..."},
-		"system/new":        {short, "'^(TestC)$' m/op-e2e/new"},
+		"system/new":        {more, "'^(TestC)$' m/op-e2e/new"},
 		"system/new/others": {extra, "'^(TestHeavy)$' m/op-e2e/new"},
-		"system/TestD":      {short, "-test.run '^TestD$'"},
+		"system/TestD":      {more, "-test.run '^TestD$'"},
 		"system/TestKill":   {byName, "-test.run '^TestD$''/^Kill$'"},
 		"system/TestChaos":  {extra, "-test.run '^TestChaos$'"},
 		"op-geth/ours":      {short, "'^(FuzzE|TestG)$' " + geth + "/core " + geth + "/core/vm"},
@@ -131,6 +132,24 @@ func TestStagesOfThisRepository(t *testing.T) {
 		require.False(t, earlier[s.name], "%s is there twice", s.name)
 		earlier[s.name] = true
 	}
+}
+
+// A newcomer's run needs no other, and has neither lint nor the race detector. CI runs those whatever the time.
+func TestFirstRun(t *testing.T) {
+	all := repositoryStages(t)
+	first := ofTiers(all, short)
+	require.Equal(t, first, inOrder(all, first))
+	var devnets []string
+	for _, s := range first {
+		require.NotRegexp(t, `-race |lint\.sh`, s.command)
+		if name, ok := strings.CutPrefix(s.name, "system/"); ok {
+			devnets = append(devnets, name)
+		}
+	}
+	require.ElementsMatch(t, firstDevnets, devnets)
+	ci, err := os.ReadFile("../../.ci/run")
+	require.NoError(t, err)
+	require.Regexp(t, `(?m)^make test-more ARGS=-strict "\$@"$`, string(ci))
 }
 
 // Tests wait for clients, peers and goroutines, and no timeout is long enough for a lane that others can starve.
