@@ -49,6 +49,37 @@ func (s *engineSet) open(ctx context.Context, ready []engine.Engine) error {
 // chains are left out until they answer.
 const engineWait = 10 * time.Second
 
+// stragglerWait ends that wait sooner, so long after the newest engine has answered: a dead neighbour must not keep a chain
+// from its blocks.
+const stragglerWait = 2 * time.Second
+
+// awaitEngines waits until all have answered or given up, or only stragglers are left. It returns those.
+func awaitEngines(ctx context.Context, dialed map[sequence.ChainID]*engine.Later) (stragglers []sequence.ChainID, _ error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	patience := time.AfterFunc(engineWait, cancel)
+	defer patience.Stop()
+	type answer struct {
+		chain sequence.ChainID
+		err   error
+	}
+	answers := make(chan answer, len(dialed))
+	for id, l := range dialed {
+		go func() { answers <- answer{id, l.Await(ctx)} }()
+	}
+	for range dialed {
+		switch a := <-answers; {
+		case a.err == nil:
+			patience.Reset(stragglerWait)
+		case ctx.Err() != nil:
+			stragglers = append(stragglers, a.chain)
+		default:
+			return nil, a.err
+		}
+	}
+	return stragglers, nil
+}
+
 // connect takes the given engines, or dials those of the configuration. An engine that does
 // not answer yet holds back neither the start nor the other chains.
 func (s *engineSet) connect(ctx context.Context, ready []engine.Engine) error {
@@ -62,16 +93,15 @@ func (s *engineSet) connect(ctx context.Context, ready []engine.Engine) error {
 	judged := s.addSecondEngines()
 	wait, cancel := context.WithTimeout(ctx, engineWait)
 	defer cancel()
-	for id, l := range late {
-		switch err := l.Await(wait); {
-		case err == nil:
-		case ctx.Err() != nil:
-			return fmt.Errorf("engine of chain %s: %w", id, err)
-		case wait.Err() != nil:
-			s.log.Warn("Starting without an engine; its chain is left out until it answers", "chain", id, "waited", engineWait)
-		default:
-			return err
+	stragglers, err := awaitEngines(wait, late)
+	if err != nil {
+		return err
+	}
+	for _, id := range stragglers {
+		if ctx.Err() != nil {
+			return fmt.Errorf("engine of chain %s: %w", id, context.Cause(ctx))
 		}
+		s.log.Warn("Starting without an engine; its chain is left out until it answers", "chain", id)
 	}
 	if s.cfg.SecondClient != second.Require {
 		return nil
