@@ -116,6 +116,8 @@ type Session struct {
 	output []byte // return data of the last transaction that execute has run
 	vmErr  error  // why it failed, if it did
 
+	progress atomic.Pointer[[]*types.Transaction] // of the running Fill, see Progress
+
 	intrMu      sync.Mutex
 	running     *atomic.Int32 // interrupt signal of the running Fill
 	interrupted bool          // Interrupt was called while no Fill was running

@@ -44,6 +44,8 @@ type FillOptions struct {
 	Order  Order // nil: Priority
 	// MaxBytes bounds the encoded transactions together. The fill ends at the first that does not fit.
 	MaxBytes uint64
+	// Progress receives now and then the encoded transactions that a long fill has added since the last call. Optional.
+	Progress func(txs [][]byte)
 }
 
 // AnyOf is a condition for FillOptions that is true for the transactions with these hashes. It is
@@ -135,7 +137,7 @@ func (s *Session) newSignal(ctx context.Context, maxTime time.Duration) (*atomic
 	}
 	s.intrMu.Unlock()
 
-	expire := func() { signal.CompareAndSwap(commitInterruptNone, commitInterruptTimeout) }
+	expire := func() { signal.Store(commitInterruptTimeout) }
 	stopCtx := context.AfterFunc(ctx, expire)
 	stopTimer := func() bool { return true }
 	if maxTime > 0 {
@@ -206,10 +208,10 @@ func (s *Session) fill(ctx context.Context, signal *atomic.Int32, o FillOptions)
 		env.size += room - o.MaxBytes
 		defer func() { env.size -= room - o.MaxBytes }()
 	}
+	report := s.newReporter(o.Progress)
+	defer s.progress.Store(nil)
 	for _, pending := range s.offered(config, prio, o) {
-		err := s.fillMiner(config).commitTransactions(ctx, env,
-			newTransactionsByPriceAndNonce(env.signer, pending, env.header.BaseFee),
-			newTransactionsByPriceAndNonce(env.signer, nil, env.header.BaseFee), signal)
+		err := s.commitInSlices(ctx, config, pending, signal, report)
 		if errors.Is(err, errBlockInterruptedByTimeout) || errors.Is(err, errBlockInterruptedByResolve) {
 			return nil
 		}

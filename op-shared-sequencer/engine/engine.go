@@ -255,6 +255,9 @@ type FillOptions struct {
 	// MaxBytes bounds the encoded transactions together; 0: no bound. It saves work, and the caller must not
 	// rely on it: an op-geth of an earlier release ignores it.
 	MaxBytes uint64
+	// Progress receives now and then the transactions that a long fill has added since the last call. Calls do not overlap,
+	// and end with the fill. It must not block. May be nil, and an engine need not call it.
+	Progress func(txs [][]byte)
 }
 
 // Order is a rule for what a fill takes from the pool first. Under any rule one sender's

@@ -1,6 +1,7 @@
 package engine_test
 
 import (
+	"encoding/binary"
 	"math/big"
 	"slices"
 	"testing"
@@ -183,5 +184,25 @@ func TestPoolTakesNoMarkedTransaction(t *testing.T) {
 		if _, unpatched := r.e.(*stock.Engine); !unpatched {
 			require.ErrorContains(t, r.call(nil, "eth_sendRawTransaction", hexutil.Bytes(raw)), "marked for a bundle")
 		}
+	})
+}
+
+// The transactions only compute, for far longer than a report takes. Their order is that of one pass over the pool.
+func TestFillReportsItsProgress(t *testing.T) {
+	t.Parallel()
+	each(t, func(t *testing.T, r *rig) {
+		const rounds = 1_000_000
+		blake2 := common.BytesToAddress([]byte{9})
+		input := append(binary.BigEndian.AppendUint32(nil, rounds), make([]byte, 209)...)
+		var sent, reported [][]byte
+		for nonce := range uint64(25) {
+			sent = append(sent, r.chain.Call(0, nonce, blake2, input, rounds+50_000))
+		}
+		r.addToPool(sent...)
+		results, _, err := r.open().Fill(ctxFor(t), engine.FillOptions{Progress: func(txs [][]byte) { reported = append(reported, txs...) }})
+		require.NoError(t, err)
+		require.Len(t, results, len(sent))
+		require.NotEmpty(t, reported)
+		require.Equal(t, sent[:len(reported)], reported)
 	})
 }

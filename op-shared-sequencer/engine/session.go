@@ -245,6 +245,9 @@ func (s *clientSession) Fill(ctx context.Context, opts FillOptions) ([]TxResult,
 	if args.Reject == nil {
 		args.Reject = []common.Hash{}
 	}
+	if opts.Progress != nil {
+		defer s.watchFill(ctx, opts.Progress)()
+	}
 	var wire wireFilled
 	if err := s.callLonger(ctx, opts.MaxTime, &wire, method, args); err != nil {
 		return nil, nil, err

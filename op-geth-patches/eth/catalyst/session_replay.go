@@ -49,3 +49,13 @@ func (api *SessionAPI) SessionReplay(ctx context.Context, id SessionID, list []b
 	txs, err := encodeFilled(results, false)
 	return &SessionFilled{Transactions: txs}, err
 }
+
+// SessionProgress returns the RLP list of the transactions that the running sessionFill has added, from an index on. It does
+// not wait for the fill, and the list is empty if none runs. Leaders pass it on, so that voters can replay it meanwhile.
+func (api *SessionAPI) SessionProgress(id SessionID, from hexutil.Uint64) ([]byte, error) {
+	s, err := api.get(id)
+	if err != nil {
+		return nil, err
+	}
+	return rlp.EncodeToBytes(s.Progress(uint64(from)))
+}

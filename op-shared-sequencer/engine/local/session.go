@@ -226,7 +226,7 @@ func (s *Session) Fill(ctx context.Context, opts engine.FillOptions) ([]engine.T
 	}
 	results, savepoint, err := s.Miner.Fill(ctx, miner.FillOptions{
 		Order: order, MaxGas: opts.MaxGas, MaxBytes: opts.MaxBytes, MaxTime: opts.MaxTime,
-		Interop: opts.Interop, Skip: miner.AnyOf(opts.Skip), Reject: miner.AnyOf(opts.Reject),
+		Interop: opts.Interop, Skip: miner.AnyOf(opts.Skip), Reject: miner.AnyOf(opts.Reject), Progress: opts.Progress,
 	})
 	if errors.Is(err, miner.ErrPoolBehind) {
 		return nil, nil, s.wrap(what, err)
