@@ -3,6 +3,8 @@
 //   - agreed: the core: agreed state, its rules and encodings, audits. No I/O.
 //   - participant: what a node does at each height, whatever carries the votes.
 //   - gossip: the table of message kinds, their limits, peers and presence.
+//   - forecast: the stream of a subblock that its leader is still building. No I/O.
+//   - tape: an engine's session that has run a forecast, and repeats its answers for the proposal.
 //   - signing: keys, their records, certificates and evidence.
 //   - governance: what waits to change the set.
 //   - snapshot: serving and fetching snapshots.
