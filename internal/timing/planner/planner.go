@@ -1,0 +1,135 @@
+// Package planner decides how long a leader takes transactions from the mempools. It does no I/O and reads no clock.
+//
+// A fill should begin late, so that what users have just sent is in the next block. Under a backlog it should be as long as
+// possible. But the rest of a slot grows with its fills, and all of it has to fit into one block time:
+//
+//	|------ fills ------|- gaps -|-- seal --|-- votes and storing --|
+//
+// A leader that simply filled until the cut would take the next slot's time, so large and small blocks would alternate. The
+// planner therefore measures what a second of filling costs in each of the other parts, and solves for the fills that fit.
+//
+// Every operator measures every agreed subblock, whoever has led it, on its own clock and clients. So the next leader reacts
+// to a burst at once, and a slow operator shrinks only its own blocks.
+package planner
+
+import (
+	"sync"
+	"time"
+)
+
+// Noticeable is how long a slot's fills must take to say anything about the cost of transactions. Shorter ones show the
+// fixed costs of a slot.
+const Noticeable = 25 * time.Millisecond
+
+// Planner is one operator's. Safe for concurrent use.
+type Planner struct {
+	least time.Duration // the configured time between the begin of a fill and the cut
+
+	mu sync.Mutex
+	// demand is how long a subblock's fill would take if it had the time. It rises at once, and falls slowly, since one empty
+	// block does not mean that the mempools are empty.
+	demand time.Duration
+	// slotDemand is the highest demand that the subblocks of the open slot have shown.
+	slotDemand time.Duration
+
+	gaps, seal, finish cost
+}
+
+// New makes a planner whose fills begin at least so long before the cut.
+func New(least time.Duration) *Planner { return &Planner{least: least} }
+
+// Fill is what the plain transactions of one subblock took.
+type Fill struct {
+	Took time.Duration
+	// CutShort says that the mempools still had transactions when the time ended.
+	CutShort bool
+}
+
+// Believed returns as much of a leader's statement as is plausible, given how long the same transactions ran here. Taking
+// them from a mempool is slower than repeating them, but not many times.
+func (stated Fill) Believed(ran time.Duration) Fill {
+	return Fill{Took: min(max(stated.Took, ran), 2*ran), CutShort: stated.CutShort && ran >= Noticeable/2}
+}
+
+// Slot is what the parts of an agreed slot took.
+type Slot struct {
+	Fills time.Duration // of all its subblocks together
+	Gaps  time.Duration // between those fills
+	Seal  time.Duration
+	// Finish lasts from the last proposal until the chains have their blocks.
+	Finish time.Duration
+}
+
+// Filled notes the fill of an agreed subblock. apart is the time between two subblocks.
+func (p *Planner) Filled(f Fill, apart time.Duration) {
+	demand := min(f.Took, apart)
+	if f.CutShort {
+		demand = apart
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.slotDemand = max(p.slotDemand, demand)
+	p.demand = max(p.demand, demand)
+}
+
+// Finished notes an agreed slot, after the fills of its subblocks.
+func (p *Planner) Finished(s Slot) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.demand -= (p.demand - p.slotDemand) / 4
+	p.slotDemand = 0
+	p.seal.observe(s.Fills, s.Seal)
+	p.finish.observe(s.Fills, s.Finish)
+	p.gaps.observe(s.Fills, min(s.Gaps, s.Fills)) // longer gaps are mostly idle time
+}
+
+// SealFailed notes a seal that was given up after some time.
+func (p *Planner) SealFailed(fills, took time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if took > p.seal.of(fills) { // it would have taken longer still
+		p.seal.observe(fills, took)
+	}
+}
+
+// Lost notes that this operator's subblock was not agreed on, perhaps because it came too late.
+func (p *Planner) Lost() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.demand /= 4
+}
+
+// Plan has the times of the next subblock.
+type Plan struct {
+	// Window is how long before the subblock's end its fills begin. They leave Rest of it for relays and late bundles.
+	Window, Rest time.Duration
+	// Expected is how long the fills will take, and Left how long they may, in this subblock and the slot's later ones together.
+	Expected, Left time.Duration
+}
+
+// Plan is for slots that are interval apart, and have so many subblocks. The earlier ones have filled for some time.
+func (p *Planner) Plan(interval time.Duration, subblocks int, filled time.Duration) Plan {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	apart := interval / time.Duration(subblocks)
+	least := min(p.least, apart/2)
+	rest := least / 3
+	wanted := max(p.demand+p.demand/3, least-rest)
+	left := max(p.capacity(interval), least-rest) - filled
+	fill := min(wanted, apart-rest, max(left, Noticeable))
+	return Plan{Window: fill + rest, Rest: rest, Expected: min(p.demand, fill), Left: left}
+}
+
+// Seal returns how long any slot takes to seal, and how much longer one takes whose fills have lasted for some time.
+func (p *Planner) Seal(filled time.Duration) (fixed, forTransactions time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.seal.fixed, p.seal.of(filled) - p.seal.fixed
+}
+
+// capacity is how long the fills of a slot may take together, so that the whole slot takes interval.
+func (p *Planner) capacity(interval time.Duration) time.Duration {
+	free := interval - p.seal.fixed - p.finish.fixed
+	perFill := 1 + p.gaps.slope() + p.seal.slope() + p.finish.slope()
+	return time.Duration(float64(free) / perFill)
+}
