@@ -62,3 +62,15 @@ func (p *Pool) Reserved(chain sequence.ChainID, slot sequence.Slot) []common.Has
 	slices.SortFunc(out, common.Hash.Cmp)
 	return slices.Compact(out)
 }
+
+// Withholds says whether a transaction may be missing from Reserved, because the page with its bundle cannot be read. It must
+// not run alone either.
+func (p *Pool) Withholds(chain sequence.ChainID, tx common.Hash) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.archive.unreadable) == 0 {
+		return false
+	}
+	key := transactionKey(chainTx{Chain: chain, Tx: tx})
+	return slices.ContainsFunc(p.archive.with(key), func(s *stub) bool { return s.page.unreadable != nil })
+}

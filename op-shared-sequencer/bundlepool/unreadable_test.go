@@ -67,3 +67,15 @@ func TestReadErrorPasses(t *testing.T) {
 		}
 	}
 }
+
+func TestUnreadableBundlesAreWithheld(t *testing.T) {
+	t.Parallel()
+	p := newSavedPool(t, Config{MaxRecent: 8})
+	first, _ := p.Get(p.execute(16, 1)[0])
+	tx, dir := first.Transactions[0].Hash(), p.file+archiveSuffix
+	require.NoError(t, os.Rename(dir, dir+".away"))
+	p.Replaced(chainA, 1)
+	require.NotContains(t, p.Reserved(chainA, now), tx)
+	require.True(t, p.Withholds(chainA, tx))
+	require.False(t, p.Withholds(chainA, common.Hash{1}))
+}
