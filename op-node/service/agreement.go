@@ -11,6 +11,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/forecast"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/stake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/depsets"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/lineup"
@@ -103,12 +104,13 @@ type intercepted struct {
 }
 
 func (i intercepted) Driven(rotation.Machine) rotation.Driven {
-	return interceptedCalls{rotation.Adapt(i.Machine), i.core.(lineup.Listener), i.core}
+	return interceptedCalls{rotation.Adapt(i.Machine), i.core.(lineup.Listener), i.core.(forecast.Machine), i.core}
 }
 
 type interceptedCalls struct {
 	rotation.Driven
 	lineup.Listener
+	forecast.Machine
 	core rotation.Driven
 }
 

@@ -84,6 +84,21 @@ func TestReservedTransactionsAreNotFilled(t *testing.T) {
 	require.Equal(t, map[chainID]int{chainA: 1, chainB: 0}, included(w), "neither the transaction nor later ones of its sender")
 }
 
+type withholding struct {
+	*list
+	tx common.Hash
+}
+
+func (w withholding) Withholds(_ chainID, tx common.Hash) bool { return tx == w.tx }
+
+func TestWithheldTransactionsAreNotFilled(t *testing.T) {
+	t.Parallel()
+	w, withheld := newWorld(t, chainA, chainB), log1(0, chainA, 0)
+	w.engines[chainA].AddToPool(withheld, log1(1, chainA, 0))
+	require.NoError(t, w.build(bg, withholding{&list{}, enginefake.Hash(withheld)}, newLeaping()))
+	require.Equal(t, [][]byte{log1(1, chainA, 0)}, w.order.Steps[0].Transactions)
+}
+
 func TestFillWithInvalidMessages(t *testing.T) {
 	t.Parallel()
 	bad := enginefake.Undeclared(logMessage(chainB, 0, "nothing"))

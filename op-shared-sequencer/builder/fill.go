@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
+
+	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/ethereum-optimism/optimism/op-core/interop"
 
@@ -32,14 +35,15 @@ func (d *draft) fill(ctx context.Context) error {
 	d.order.FillBegan = start
 	d.order.Fills = make([]Filled, len(d.list))
 	defer func() { d.order.Fill += d.Clock.Since(start) }()
-	// One that begins ahead gets no more time: a larger block would take the next slot's time to seal.
-	maxTime := max(min(d.Times.Cut.Sub(start), d.Times.Cut.Sub(d.Times.Fill)+d.Times.Early)-d.Times.Rest, d.Times.MinFill)
+	maxTime := d.Times.forFill(start)
+	d.foretellHead()
 	all := make([]filled, len(d.list))
 	steps := make([]sequence.Step, len(d.list))
 	if err := d.each(func(i int, b *Block) error {
 		all[i] = filled{Block: b, opts: d.fillOptions(&d.Task, b.Chain)}
 		all[i].opts.MaxTime, all[i].opts.MaxBytes = maxTime, d.Budget.FillBytes(b.Chain)
-		err := d.fillBlock(ctx, &all[i])
+		all[i].opts.MaxBytes -= all[i].opts.MaxBytes / 32 // for the RLP heads, which engines do not count
+		err := d.fillAndTell(ctx, &all[i])
 		steps[i] = all[i].step()
 		d.order.Fills[i] = Filled{b.Chain, start, d.Clock.Now()}
 		return err
@@ -62,6 +66,17 @@ func (d *draft) fill(ctx context.Context) error {
 	}
 	d.books = room.Books{}
 	return nil
+}
+
+// forFill is how long a fill may take that begins at start. One that begins early gets no more than was planned: a larger
+// block would take the next slot's time. One that begins late shares the loss with its seal, which shrinks with it.
+func (t *Times) forFill(start time.Time) time.Duration {
+	planned := t.Cut.Sub(t.Fill) + t.Early - t.Rest
+	left := t.Cut.Sub(start) - t.Rest
+	if t.Ahead > 0 {
+		left = time.Duration(float64(left) * float64(planned) / float64(planned+t.Ahead))
+	}
+	return max(min(planned, left), t.MinFill)
 }
 
 // addFill adds a chain's step to the order: its relays, and what applyFill leaves of its pool's transactions.
@@ -162,7 +177,7 @@ func (f *filled) shorten(ctx context.Context, keep [][]byte) (err error) {
 // fill has no transactions that execute messages.
 func (d *draft) applyFill(ctx context.Context, f *filled) error {
 	for try := range maxRefills + 1 {
-		if err := d.dropMarked(ctx, f); err != nil {
+		if err := d.dropBundled(ctx, f); err != nil {
 			return &ChainError{f.Chain, err}
 		}
 		err := apply(d.Check, f.Chain, f.txs)
@@ -227,17 +242,23 @@ func (d *draft) each(f func(i int, b *Block) error) error {
 	return cmp.Or(errs...)
 }
 
-// dropMarked takes marked transactions out of a fill. Our pools refuse them, but not an op-geth of an earlier release, which
-// is told to drop them.
-func (d *draft) dropMarked(ctx context.Context, f *filled) error {
-	rejected := len(f.opts.Reject)
+// dropBundled takes transactions out of a fill that may run only in their bundles. Our pools refuse marked ones, but not an
+// op-geth of an earlier release, which is told to drop them.
+func (d *draft) dropBundled(ctx context.Context, f *filled) error {
+	marked := func(raw []byte) bool { return d.Version >= protocol.V3 && mark.In(raw) }
+	leftOut := len(f.opts.Reject) + len(f.opts.Skip)
 	for i := range f.txs {
-		if d.Version >= protocol.V3 && mark.In(f.txs[i].Raw) {
-			f.opts.Reject = append(f.opts.Reject, f.txs[i].Hash)
+		switch tx := &f.txs[i]; {
+		case marked(tx.Raw):
+			f.opts.Reject = append(f.opts.Reject, tx.Hash)
+		case Withholds(d.Bundles, f.Chain, tx.Hash):
+			f.opts.Skip = append(f.opts.Skip, tx.Hash)
 		}
 	}
-	if len(f.opts.Reject) == rejected {
+	if len(f.opts.Reject)+len(f.opts.Skip) == leftOut {
 		return nil
 	}
-	return d.refill(ctx, f, mark.In) // another may have come meanwhile
+	return d.refill(ctx, f, func(raw []byte) bool { // another may have come meanwhile
+		return marked(raw) || Withholds(d.Bundles, f.Chain, crypto.Keccak256Hash(raw))
+	})
 }

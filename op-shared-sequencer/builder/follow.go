@@ -96,7 +96,8 @@ func (t *targets) waits(b *sequence.Bundle) bool {
 
 // keptBack says whether the transaction may not be taken from the pool now.
 func (t *targets) keptBack(f followed) bool {
-	if slices.Contains(t.Skip, f.hash) || slices.Contains(t.Bundles.Reserved(f.chain, t.Slot), f.hash) || mark.In(t.found[f].Raw) {
+	reserved := slices.Contains(t.Bundles.Reserved(f.chain, t.Slot), f.hash) || Withholds(t.Bundles, f.chain, f.hash)
+	if slices.Contains(t.Skip, f.hash) || reserved || mark.In(t.found[f].Raw) {
 		return true
 	}
 	tx := new(types.Transaction)

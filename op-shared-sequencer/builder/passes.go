@@ -36,7 +36,11 @@ func (p *passes) run(ctx context.Context) error {
 	}
 	p.bundles.afterFills()
 	p.wallets.afterFills()
-	if err := p.runUntil(ctx, p.Times.Cut, p.Times.Ahead); err != nil {
+	ahead := p.Times.Ahead
+	if p.order.CutShort { // under a backlog, no time is spent on waiting for bundles
+		ahead += p.Times.Rest
+	}
+	if err := p.runUntil(ctx, p.Times.Cut, ahead); err != nil {
 		return err
 	}
 	passed := p.bundles.endTurn()

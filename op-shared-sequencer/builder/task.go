@@ -17,6 +17,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/forecast"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/subsidy"
@@ -41,6 +42,15 @@ type Bundles interface {
 	Get(hash common.Hash) (*bundlepool.Entry, bool)
 	// Changed returns a channel that is closed when a bundle becomes pending.
 	Changed() <-chan struct{}
+}
+
+// Withholds says whether a pool keeps a transaction for its bundle, although it cannot list it as reserved. *bundlepool.Pool
+// explains when.
+func Withholds(pool Bundles, chain sequence.ChainID, tx common.Hash) bool {
+	w, ok := pool.(interface {
+		Withholds(sequence.ChainID, common.Hash) bool
+	})
+	return ok && w.Withholds(chain, tx)
 }
 
 // Config has what a builder works with.
@@ -82,6 +92,8 @@ type Task struct {
 	Times  Times
 	// Pressed says that the proposal would come too late if the order took so much longer. May be nil.
 	Pressed func(rest time.Duration) bool
+	// Teller streams the steps while the fills are long. May be nil.
+	Teller *forecast.Teller
 	// Ahead are bundles that are in the blocks already, and are not tried: they may still wait in the pool, because
 	// they are not agreed on yet.
 	Ahead []common.Hash

@@ -14,6 +14,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/lineup"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/slowness"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/contradiction"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
@@ -116,6 +117,8 @@ type Chain struct {
 	LeftOut atomic.Bool
 	// Apart: the set has built the chain in a slot of its own while others were due too, and not with others since.
 	Apart atomic.Bool
+	// Load has the size of its recent blocks.
+	Load slowness.Load
 
 	env     *Env
 	watched *watchedEngine

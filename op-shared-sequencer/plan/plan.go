@@ -49,6 +49,6 @@ func (c *Config) apart(interval time.Duration) time.Duration {
 	return interval / time.Duration(c.Subblocks)
 }
 
-// LongestFill is how long before the cut a subblock may be filled: the other half of the time
-// between two is for the rest of a slot, of which followers' execution takes as long.
+// LongestFill is how long before the cut a fill begins at the earliest while bundles wait. They have the other half of the
+// time between two subblocks.
 func (c *Config) LongestFill(interval time.Duration) time.Duration { return c.apart(interval) / 2 }

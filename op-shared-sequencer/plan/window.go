@@ -9,6 +9,8 @@ import (
 // the next block, but early enough for what there is. A fill that begins too late leaves a block with room
 // while transactions wait and processors rest. The window follows from what was agreed on: a slot that takes
 // longer than the others wait for has not been worth the time.
+//
+// Deprecated: the sequencer does not use it. It sizes fills by what whole slots have cost.
 type FillWindow struct {
 	least  time.Duration // the configured fill lead, without the seal lead
 	length atomic.Int64

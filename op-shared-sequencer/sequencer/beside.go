@@ -383,7 +383,7 @@ func (s *Sequencer) offerDuringDraft(ctx context.Context) *sequence.Subblock {
 	s.mu.Lock()
 	d, last := s.draft, s.lastCommitted
 	s.mu.Unlock()
-	if d == nil || d.base != last {
+	if d == nil || d.follows != nil || d.base != last {
 		return nil
 	}
 	d.ask()

@@ -20,14 +20,16 @@ func (s *Sequencer) verify(ctx context.Context, p rotation.Proposed) error {
 	sub, hash := p.Subblock, s.hashOf(p)
 	s.mu.Lock()
 	known := s.candidate != nil && s.candidate.Hash == hash
+	s.forecasts.followed = s.forecasts.followed || !known // a stream that comes after its proposal is of no use
 	s.mu.Unlock()
 	if known {
 		return nil
 	}
-	s.lockBuild()
+	headStart := s.lockForProposal(ctx, sub)
 	defer s.buildMu.Unlock()
 	s.dropCandidate()
-	c, err := s.check(ctx, sub, hash)
+	c, err := s.check(ctx, sub, hash, headStart)
+	headStart.Undo() // if the subblock was refused before it ran
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.refused, s.refusal = hash, err
@@ -60,8 +62,8 @@ func (s *Sequencer) known(sub *sequence.Subblock) common.Hash {
 	return common.Hash{}
 }
 
-// check checks that a subblock follows what is agreed, and has it run.
-func (s *Sequencer) check(ctx context.Context, sub *sequence.Subblock, hash common.Hash) (*slots.Candidate, error) {
+// check checks that a subblock follows what is agreed, and has it run. headStart may be nil.
+func (s *Sequencer) check(ctx context.Context, sub *sequence.Subblock, hash common.Hash, headStart *slots.HeadStart) (*slots.Candidate, error) {
 	if err := sub.Check(); err != nil {
 		return nil, err
 	}
@@ -85,7 +87,7 @@ func (s *Sequencer) check(ctx context.Context, sub *sequence.Subblock, hash comm
 	if s.beside.takes(sub) {
 		return s.beside.check(ctx, sub, hash, s.spareUntil())
 	}
-	return slots.Check(ctx, s.slots, current, sub, hash)
+	return headStart.Check(ctx, s.slots, current, sub, hash)
 }
 
 // continues says whether a subblock is the next one of the slot under construction.
@@ -117,6 +119,7 @@ func (s *Sequencer) commit(ctx context.Context, in rotation.Committed) error {
 	idle := s.lane.Idle(sub)
 	s.mu.Lock()
 	s.voted, s.leads = in.How.Height > 0, false
+	s.forecasts.followed = s.forecasts.followed || s.forecasts.base != hash
 	c, d, refusal := s.candidate, s.draft, s.refusal
 	if s.refused != hash {
 		refusal = nil

@@ -16,6 +16,8 @@
 //	lastCommitted ───────▶ draft ───────────▶ candidate ───────────▶ lastCommitted
 //	     └────── Verify, or Propose without a draft ──────▲
 //
+// A voter has a draft too, while the next leader streams a forecast (forecasts.go). Verify then finds the engines' work done.
+//
 // The client of a slow chain would outlast a round, so its block is run in the background (beside.go). Propose or Verify
 // then makes it the candidate, and it is committed like any other.
 //

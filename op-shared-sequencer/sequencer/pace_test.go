@@ -33,7 +33,7 @@ func (f *slowFills) call(_ context.Context, call string) error {
 	}
 	f.mu.Lock()
 	f.lead = time.Until(time.Unix(int64(f.w.a().head().Time)+1, 0))
-	f.had = f.lead - f.w.cfg.SealLead - f.w.seq.slots.Window.Rest() // as package builder has it
+	f.had = f.lead - f.w.cfg.SealLead - f.w.seq.slots.Planner.Plan(time.Second, 1, 0).Rest // as package builder has it
 	takes := min(f.need, f.had)
 	f.mu.Unlock()
 	time.Sleep(takes)

@@ -106,13 +106,15 @@ func (s *Sequencer) Ready() []sequence.ChainID {
 }
 
 // draft is this operator's next subblock, which is built while it is not asked for yet:
-// while the operators vote on the one before, and until the cut.
+// while the operators vote on the one before, and until the cut. Or it follows another leader's.
 type draft struct {
 	base   common.Hash // the subblock it follows; see committed
 	cancel context.CancelFunc
 	asked  chan struct{} // closed when the subblock is asked for
 	ask    func()        // closes asked
 	done   chan struct{}
+	// follows is nil for an own subblock. Otherwise the draft is never asked for, and done is that of its newest goroutine.
+	follows *following
 	// Once done:
 	candidate *slots.Candidate
 	err       error
@@ -148,29 +150,40 @@ func (s *Sequencer) baseOf(d *draft) common.Hash {
 	return d.base
 }
 
+// nextBase returns the subblock that a draft would follow, false if that has to be agreed on first. The caller holds mu.
+func (s *Sequencer) nextBase() (common.Hash, bool) {
+	c := s.candidate
+	if c == nil {
+		return s.lastCommitted, true
+	}
+	return c.Hash, !c.Subblock.Last() && s.lane.Idle(c.Subblock) // the pools follow a block only when it is agreed
+}
+
+// mayDraft says whether a draft may begin. One for another base ends with the rotation's next call. The caller holds mu.
+func (s *Sequencer) mayDraft() bool {
+	if d := s.draft; d != nil && d.failed() {
+		d.cancel()
+		s.draft = nil
+	}
+	return s.draft == nil && !s.locking && s.rootCtx.Err() == nil
+}
+
+// failed says whether the draft has ended, and has left nothing to take back.
+func (d *draft) failed() bool {
+	select {
+	case <-d.done:
+		return d.candidate == nil && (d.follows == nil || d.follows.state == givenUp)
+	default:
+		return false
+	}
+}
+
 func (s *Sequencer) newDraft() (*draft, context.Context) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	base := s.lastCommitted
-	if c := s.candidate; c != nil {
-		if base = c.Hash; c.Subblock.Last() {
-			return nil, nil // the pools follow a block only when it is agreed
-		}
-		if !s.lane.Idle(c.Subblock) {
-			return nil, nil
-		}
-	}
-	if d := s.draft; d != nil {
-		select {
-		case <-d.done:
-			if d.candidate == nil {
-				s.draft = nil // it failed
-			}
-		default:
-		}
-	}
-	if s.draft != nil || s.locking || s.rootCtx.Err() != nil {
-		return nil, nil // one for another base ends with the next call
+	base, ok := s.nextBase()
+	if !ok || !s.mayDraft() {
+		return nil, nil
 	}
 	ctx, cancel := context.WithCancel(s.rootCtx)
 	asked := make(chan struct{})
@@ -180,11 +193,19 @@ func (s *Sequencer) newDraft() (*draft, context.Context) {
 
 // lockBuild ends the draft, locks buildMu, and takes the draft back. No other draft begins before buildMu is locked:
 // it would hold buildMu until the cut.
-func (s *Sequencer) lockBuild() {
+func (s *Sequencer) lockBuild() { s.lockWithout(s.takeDraft()) }
+
+// takeDraft is the first half of lockBuild.
+func (s *Sequencer) takeDraft() *draft {
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	d := s.draft
 	s.draft, s.locking = nil, true
-	s.mu.Unlock()
+	return d
+}
+
+// lockWithout is the second half. The draft may be nil.
+func (s *Sequencer) lockWithout(d *draft) {
 	if d != nil {
 		d.cancel()
 		<-d.done
@@ -195,6 +216,9 @@ func (s *Sequencer) lockBuild() {
 	s.mu.Unlock()
 	if d != nil && d.candidate != nil {
 		d.candidate.Undo()
+	}
+	if f := d.following(); f != nil {
+		f.headStart.Undo()
 	}
 }
 
@@ -223,7 +247,8 @@ func (s *Sequencer) Propose(ctx context.Context, ready []sequence.ChainID) (*seq
 	s.mu.Lock()
 	d, last := s.draft, s.lastCommitted
 	s.mu.Unlock()
-	if d != nil && d.base == last && !s.lane.Outdated() {
+	own := d != nil && d.follows == nil
+	if own && d.base == last && !s.lane.Outdated() {
 		c, err := s.finishDraft(ctx, d)
 		if err == nil {
 			return c.Subblock, nil
@@ -263,6 +288,9 @@ func (s *Sequencer) finishDraft(ctx context.Context, d *draft) (*slots.Candidate
 	select {
 	case <-d.done:
 	case <-ctx.Done():
+		if s.foretold.Load() && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			s.awaitSeal(d)
+		}
 	}
 	d.cancel()
 	<-d.done
@@ -280,6 +308,16 @@ func (s *Sequencer) finishDraft(ctx context.Context, d *draft) (*slots.Candidate
 	return d.candidate, d.err
 }
 
+// awaitSeal gives a draft the overtime that its voters give it.
+func (s *Sequencer) awaitSeal(d *draft) {
+	timer := s.clock.NewTimer(overtimeSlots * s.blockTime())
+	defer timer.Stop()
+	select {
+	case <-d.done:
+	case <-timer.Ch():
+	}
+}
+
 // proposed makes a subblock of this operator the candidate. The caller holds mu, and no draft can have begun since the
 // subblock was built: it would be built in the same sessions.
 func (s *Sequencer) proposed(c *slots.Candidate) {
@@ -290,6 +328,7 @@ func (s *Sequencer) proposed(c *slots.Candidate) {
 // build makes the subblock after base. Until it is asked for, chains that are not ready
 // are waited for. Nothing is left of it when it fails. The caller holds buildMu.
 func (s *Sequencer) build(ctx context.Context, base common.Hash, asked <-chan struct{}) (*slots.Candidate, error) {
+	defer s.foretold.Store(false)
 	sl, from, err := s.leadFrom(base)
 	if err != nil {
 		return nil, err
@@ -326,7 +365,7 @@ func (s *Sequencer) build(ctx context.Context, base common.Hash, asked <-chan st
 func (s *Sequencer) leadFrom(base common.Hash) (*slots.Slot, slots.Lead, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	from := slots.Lead{Base: base, KeepOrigins: s.advance != (common.Hash{}), Seal: s.sealAtOnce.Load(), Deadline: &s.deadline}
+	from := slots.Lead{Base: base, KeepOrigins: s.advance != (common.Hash{}), Seal: s.sealAtOnce.Load(), Deadline: &s.deadline, Foretold: &s.foretold}
 	switch c := s.candidate; {
 	case c != nil && c.Hash == base:
 		from.Before, from.OnCandidate = c.Subblock, true

@@ -21,6 +21,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/planner"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
@@ -30,7 +31,6 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/l1"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/plan"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
@@ -46,6 +46,7 @@ type Sequencer struct {
 	next        atomic.Pointer[slots.Rules]
 	sealAtOnce  atomic.Bool
 	deadline    atomic.Pointer[time.Time] // of the call of Propose in progress
+	foretold    atomic.Bool               // the voters have all steps of the subblock that is being built
 	log         log.Logger
 	clock       clock.Clock
 	ledger      Ledger
@@ -79,14 +80,15 @@ type Sequencer struct {
 	lastCommitted common.Hash
 	current       *slots.Slot      // of which some subblocks are committed, but not the last
 	candidate     *slots.Candidate // the subblock that was run on top of it
-	draft         *draft           // of this operator's next subblock
-	locking       bool             // a call waits for buildMu, and no draft begins
-	voted         bool             // the newest subblock needed votes
-	witnessed     rotation.Agreed  // see Witness
-	leads         bool             // this operator has the next turn, and no other subblock is in the way
-	refused       common.Hash      // the subblock that this operator has last voted against
-	refusal       error            // and why
-	advance       common.Hash      // the last opening proposed here, if it has new L1 origins and is not agreed on
+	draft         *draft           // of the next subblock
+	forecasts     forecasts
+	locking       bool            // a call waits for buildMu, and no draft begins
+	voted         bool            // the newest subblock needed votes
+	witnessed     rotation.Agreed // see Witness
+	leads         bool            // this operator has the next turn, and no other subblock is in the way
+	refused       common.Hash     // the subblock that this operator has last voted against
+	refusal       error           // and why
+	advance       common.Hash     // the last opening proposed here, if it has new L1 origins and is not agreed on
 }
 
 var (
@@ -122,7 +124,7 @@ func New(cfg Config, d Deps) (*Sequencer, error) {
 	s.l1 = l1.NewWatch(cmp.Or(d.L1, "L1"), d.Clock, d.Log, d.Troubles, d.NoReconcilers)
 	s.slots = &slots.Env{
 		Ctx: s.rootCtx, Clock: d.Clock, Log: d.Log, Go: s.run,
-		Plan: cfg.plan(), Window: plan.NewFillWindow(cfg.FillLead - cfg.SealLead), MinFill: cfg.MinFill, Patience: cfg.Patience, MaxSkew: cfg.MaxSkew,
+		Plan: cfg.plan(), Planner: planner.New(cfg.FillLead - cfg.SealLead), MinFill: cfg.MinFill, Patience: cfg.Patience, MaxSkew: cfg.MaxSkew,
 		Executor: d.Executor, Bundles: d.Bundles, SaveBundles: d.SaveBundles, Ledger: s.ledger, Metrics: d.Metrics,
 		Listener: d.Listener, Balances: d.Balances, DryRuns: dryrun.NewRunner(d.Executor, d.Relayer, s.Refunds()), Tamper: d.Tamper,
 		Refunds:        &refund.Leading{Policy: s.Refunds(), Now: d.Clock.Now},
@@ -296,5 +298,5 @@ func (s *Sequencer) GoingTip(home sequence.ChainID) *big.Int { return s.slots.Bu
 
 // FillLead is how long before a slot's timestamp this operator's next fill begins, if nothing is late. Slow seals do not count.
 func (s *Sequencer) FillLead() time.Duration {
-	return s.cfg.SealLead + s.slots.Window.Length() + s.slots.Window.Early()
+	return s.cfg.SealLead + s.slots.Planner.Plan(s.blockTime(), s.Rules().Subblocks, 0).Window
 }

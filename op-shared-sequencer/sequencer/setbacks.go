@@ -30,7 +30,7 @@ func (s *Sequencer) setback(b slots.Setback) {
 			env.Refunds.Refused()
 		}
 	case slots.Dropped:
-		env.Window.Lost() // a long fill may have made it late
+		env.Planner.Lost() // a long fill may have made it late
 	case slots.Overran:
 		env.Pacer.Overran()
 	case slots.Inadmissible:

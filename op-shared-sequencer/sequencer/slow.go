@@ -82,7 +82,8 @@ func sample(all []*chains.Chain, now time.Time, into []slowness.Sample) {
 		d := c.Driver()
 		runs := d != nil && c.Member.Load()
 		late := runs && now.After(overdue(c, d))
-		into[i] = slowness.Sample{Working: runs, Late: late, Waiting: c.Waited() > slowness.Allowance}
+		excused := runs && !c.Aside() && now.Before(overdue(c, d).Add(c.Load.Excuse(now)))
+		into[i] = slowness.Sample{Working: runs, Late: late, Waiting: !excused && c.Waited() > slowness.Allowance}
 		amiss = amiss || late || c.Aside()
 	}
 	if !amiss {

@@ -257,12 +257,14 @@ func (c *consensus) verify(v *value) bool {
 		return false
 	}
 	c.o.clock.ahead += c.o.s.between(1, 12)
+	c.foresee(c.proposer(c.round()), b.Signed.Subblock)
 	if r := c.o.part.Judge(bg, b, c.enterRound()); r != nil {
 		c.o.s.count.reject(r.Err)
 		c.o.s.trace(c.o, "height %d round %d: refuses %s: %v", c.height, c.round(), describe(v), r.Err)
 		return false
 	}
 	c.o.part.MayLead(c.height + 1)
+	c.foreseeNext(b.Signed.Subblock)
 	return true
 }
 

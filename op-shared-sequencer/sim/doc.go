@@ -24,6 +24,8 @@
 //
 // Others have several dependency sets, with bundles over them, and users and leaders who try messages between them (depsets.go).
 //
+// In half of the seeds, voters run forecasts ahead of the proposals. Liars stream one thing and propose another (forecasts.go).
+//
 // Sequencers have the product's defaults. Some seeds draw other timings, uneven powers, other block times or batchers
 // that post rarely, and have lasting differences meet liars, envelopes and slow clients (variety.go).
 //

@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/forecast"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/lineup"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -11,7 +12,13 @@ import (
 // machine is an operator's sequencer, on its simulated clock and with the plan's limits.
 type machine struct {
 	rotation.Driven
+	forecast.Machine
 	o *operator
+}
+
+func newMachine(o *operator) machine {
+	driven := rotation.Adapt(o.seq)
+	return machine{driven, driven.(forecast.Machine), o}
 }
 
 // Lead builds the draft at once, and notes when it would be ready.

@@ -202,7 +202,7 @@ func (o *operator) boot() {
 	})
 	fail("sequencer", err)
 	o.part = participant.New(participant.Config{
-		Machine: machine{rotation.Adapt(o.seq), o}, Lane: o.lane, Governance: noGovernance{}, Self: s.voters[o.index], Log: s.logOf(o),
+		Machine: newMachine(o), Lane: o.lane, Governance: noGovernance{}, Self: s.voters[o.index], Log: s.logOf(o),
 		Gone:     func(a common.Address) bool { return s.without.lateVotes || !s.ops[slices.Index(addresses(), a)].up },
 		Followed: func(rotation.Terms) {},
 	}, o.resume())

@@ -67,7 +67,8 @@ func Run(seed int64, trace io.Writer) (Result, error) {
 
 // sim is one run.
 type sim struct {
-	batchEvery uint64 // see variety
+	forecasts  *rand.Rand // see variety
+	batchEvery uint64     // see variety
 
 	seed  int64
 	plan  plan

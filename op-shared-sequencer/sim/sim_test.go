@@ -61,13 +61,15 @@ func TestSim(t *testing.T) {
 		"told failed", "told cancelled", "told expired", "bundles executed when sent again", "lie: false endings",
 		"owner: blocks ahead", "owner: deep replacements", "owner: clients that cannot go back", "owner: posts nothing",
 		"runs with several dependency sets", "bundles executed over dependency sets", "messages between sets in mempools", "lie: message between sets",
+		"forecasts", "lie: forecast of other transactions", "lie: forecast that seals too early", "lie: forecast without the rules of bundles",
+		"lie: forecast without end", "lie: damaged forecast", "lie: forecast without a proposal",
 		"bundles executed", "messages executed", "slots", "blocks delivered",
 	} {
 		require.NotZero(t, total[what], "%s: not once", what)
 	}
 }
 
-// enough seeds are so many that everything happens in them. `make test` runs these and `make sim` more; the default has each
+// enough seeds are so many that everything happens in them. `make test-more` runs these and `make sim` more; the default has each
 // family at each version.
 const enough = 400
 

@@ -19,6 +19,8 @@ type variety struct {
 	batchEvery uint64
 	// sets divides the chains into dependency sets.
 	sets bool
+	// forecasts draws what leaders stream. nil: they stream nothing.
+	forecasts *rand.Rand
 }
 
 func drawVariety(seed int64) variety {
@@ -27,6 +29,9 @@ func drawVariety(seed int64) variety {
 	v := variety{rng: rng, timings: one(4), powers: one(3), blockTimes: one(4), liars: one(2), envelopes: one(3), slow: one(3)}
 	if batchers := rand.New(rand.NewSource(^seed)); batchers.Intn(3) == 0 {
 		v.batchEvery = uint64(3 + batchers.Intn(10))
+	}
+	if streams := rand.New(rand.NewSource(seed*31 + 7)); streams.Intn(2) == 0 {
+		v.forecasts = streams
 	}
 	return v
 }
@@ -38,6 +43,7 @@ func (v variety) millis(low, high int) time.Duration {
 func (v variety) apply(s *sim) {
 	p := &s.plan
 	s.batchEvery = v.batchEvery
+	s.forecasts = v.forecasts
 	if v.timings {
 		s.count["runs with other timings"]++
 		s.core.Grace, s.core.Patience = v.millis(500, 7000), v.millis(0, 200)

@@ -9,6 +9,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/budget"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/planner"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
@@ -16,7 +17,6 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/plan"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -28,7 +28,8 @@ var errAside = errors.New("its client is slow, and it is set aside")
 func (e *Env) Beside() *Env {
 	beside := *e
 	beside.main = e
-	beside.Window = plan.NewFillWindow(e.Plan.FillLead - e.Plan.SealLead)
+	beside.Forecasts = nil
+	beside.Planner = planner.New(e.Plan.FillLead - e.Plan.SealLead)
 	beside.Pacer = budget.NewPacer(e.rules().Limits, 1)
 	beside.DryRuns = dryrun.NewRunner(e.Executor, nil, e.Refunds.Policy)
 	beside.Lane = lane.New(lane.Config{Log: e.Log})
@@ -57,6 +58,10 @@ func (timeless) Advance(sequence.Slot) {}
 type nonePending struct{ builder.Bundles }
 
 func (nonePending) Pending(sequence.Slot) []*bundlepool.Entry { return nil }
+
+func (p nonePending) Withholds(chain sequence.ChainID, tx common.Hash) bool {
+	return builder.Withholds(p.Bundles, chain, tx)
+}
 
 // Beside says whether the slot is made beside those of the other chains.
 func (sl *Slot) Beside() bool { return sl.env.main != nil }
@@ -145,6 +150,8 @@ func (c *Candidate) place(ctx context.Context, sub *sequence.Subblock, runLane f
 		return nil, err
 	}
 	placed := &Candidate{Subblock: sub, slot: sl, order: c.order, results: c.results, ran: c.ran, ranAt: env.Clock.Now()}
+	placed.costs = c.costs
+	placed.costs.proposed = placed.ranAt
 	b.err = errAside
 	if err := runLane(env.running().front(placed)); err != nil {
 		return nil, err

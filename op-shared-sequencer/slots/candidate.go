@@ -26,6 +26,7 @@ type Candidate struct {
 
 	slot  *Slot
 	size  budget.Size
+	costs costs
 	order *builder.Order // of this operator's own, else nil
 	// external has the slot's logs if the subblock is this operator's own, and executes messages of external chains.
 	external *executor.Slot
@@ -143,12 +144,8 @@ func (c *Candidate) Commit(how rotation.Agreed, at time.Time) {
 		sl.report.Agree += at.Sub(c.ranAt)
 		sl.addSpan(Span{StageAgree, 0, c.Subblock.Index, c.ranAt, at})
 	}
+	c.noteFill(v.planner)
 	if c.order != nil {
-		if most := sl.plan.LongestFill(sl.interval()); how.Height == 0 {
-			v.window.FilledAlone(c.order.Fill, most, c.order.CutShort)
-		} else {
-			v.window.Filled(c.order.Fill, most)
-		}
 		sl.reportOrder(c.Subblock.Index, c.order)
 	}
 	v.dryRuns.Agreed(c.Subblock)

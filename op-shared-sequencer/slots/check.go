@@ -22,28 +22,49 @@ import (
 // Check runs a subblock that another operator proposed, on top of what is agreed, and checks everything that can be
 // checked of it. current is the slot under construction, which a later subblock is of.
 func Check(ctx context.Context, env *Env, current *Slot, sub *sequence.Subblock, hash common.Hash) (*Candidate, error) {
-	sl, by := current, env.checking(sub)
+	sl := current
 	if sub.Index == 0 {
 		sl = proposed(env, sub)
-		if err := by.mayOpen(sl); err != nil {
+	}
+	for _, b := range sl.blocks {
+		b.plainTime = 0
+	}
+	return env.checking(sub).check(ctx, sl, hash)
+}
+
+func (r *checking) check(ctx context.Context, sl *Slot, hash common.Hash) (*Candidate, error) {
+	sub, received := r.sub, sl.clock.Now()
+	if sub.Index == 0 {
+		if err := r.mayOpen(sl); err != nil {
 			return nil, err
 		}
 	}
 	if sub.Protocol() != sl.rules.Version {
 		return nil, fmt.Errorf("%w: it has protocol version %d, its slot %d", ErrOutOfPlace, sub.Protocol(), sl.rules.Version)
 	}
-	leased, release := env.leasing().lease(ctx, sl)
+	for _, b := range sl.blocks {
+		b.Load.Expects(sub.Result(b.ID).GasUsed, sl.interval())
+	}
+	leased, release := sl.env.leasing().lease(ctx, sl)
 	defer release()
-	c, err := sl.make(leased, by, sub, false)
+	c, err := sl.make(leased, r, sub, false)
 	if err == nil {
 		c.Hash = hash
+		for _, b := range sl.blocks {
+			b.Load.Carries(sub.Result(b.ID).GasUsed, sl.interval(), received)
+		}
+		c.costs = r.costs(sl, received)
+		sl.setFilled(sub.Index, c.costs.fill.Took)
 		return c, nil
+	}
+	if r.headStart.diverged() { // that says nothing about the subblock
+		return nil, err
 	}
 	if leased.Err() != nil && ctx.Err() == nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotReady, chains.ErrAborted)
 	}
 	// Other openings are another view, so only a refusal of the content contests the height.
-	sl.setback(Setback{Cause: Refused, Subblock: sub, Contested: by.watch != nil || sub.Index > 0 && sl.lacksChain()})
+	sl.setback(Setback{Cause: Refused, Subblock: sub, Contested: r.watch != nil || sub.Index > 0 && sl.lacksChain()})
 	if errors.Is(err, engine.ErrDiffers) {
 		return nil, fmt.Errorf("%w: %w", ErrNotReady, err)
 	}
@@ -151,11 +172,15 @@ func (r *checking) order(ctx context.Context, c *Candidate) (err error) {
 
 // seal compares the results. The place of cross-chain work comes last: what is also wrong otherwise is reported as that.
 func (r *checking) seal(ctx context.Context, c *Candidate) error {
-	if r.sub.Last() {
+	if r.sub.Last() && !r.headStart.sealed() {
 		r.readRooms(ctx, c, c.slot.Last(), true)
 	}
+	began := c.slot.clock.Now()
 	if err := c.slot.compare(ctx, r.sub, c.slot.Last()); err != nil {
 		return err
+	}
+	if r.sub.Last() {
+		r.sealing = c.slot.clock.Since(began)
 	}
 	r.watch.lap(StageVerify, &c.slot.report.Verify)
 	return c.checkPlaces()

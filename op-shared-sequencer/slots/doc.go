@@ -17,6 +17,9 @@
 // not agreed on is a Candidate: undoing it leaves no trace. A chain that cannot follow does not hold up the others;
 // its reconciler (package chains) makes the block from the ledger later.
 //
+// A voter may have its engines run a leader's forecast before the proposal comes (headstart.go). The leader's times are in
+// timetable.go, and what the planner learns from each subblock is in costs.go.
+//
 // stages.go says what each stage works with.
 //
 // One goroutine at a time works on a Slot's blocks, with its chains in parallel; Slot.mu guards what they share.

@@ -10,7 +10,9 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/clock"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/forecast"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/budget"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/planner"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
@@ -97,8 +99,10 @@ type Env struct {
 	// Rules returns those of the next slot. nil: version 1, with Plan.Subblocks, Followers and Refunds.
 	Rules func() Rules
 
-	Plan   plan.Config
-	Window *plan.FillWindow
+	Plan    plan.Config
+	Planner *planner.Planner // nil: a new one
+	// Deprecated: nothing reads it. Planner has its place.
+	Window *plan.FillWindow //nolint:staticcheck // deprecated together
 	Pacer  *budget.Pacer
 	Rooms  Rooms
 	// MinFill is how long a fill may take at least, also when the slot is late.
@@ -133,6 +137,8 @@ type Env struct {
 	Tamper func(ctx context.Context, slot sequence.Slot, blocks []*builder.Block)
 	// LacksQuorum says whether a third of the power has voted that it cannot build on a chain. May be nil, and a Lineup needs none.
 	LacksQuorum func(chain sequence.ChainID) bool
+	// Forecasts sends those of this operator's subblocks to the voters. It must not block. May be nil.
+	Forecasts func(forecast.Fragment)
 	// Setback receives what has come to nothing. May be nil.
 	Setback func(Setback)
 

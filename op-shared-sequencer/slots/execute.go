@@ -21,7 +21,7 @@ import (
 // order over all chains is whether the messages are valid: that is checked afterwards, in
 // that order.
 func (r *running) execute(ctx context.Context, sl *Slot, sub *sequence.Subblock) ([][]engine.TxResult, error) {
-	review, err := r.review(ctx, sl, sub, func() *sequence.Contents { return sl.contents(&sequence.Subblock{Openings: sub.Openings}) })
+	review, err := r.review(ctx, sl, sub, sl.contentsBefore(sub))
 	if err != nil {
 		return nil, err
 	}
@@ -38,6 +38,11 @@ func (r *running) execute(ctx context.Context, sl *Slot, sub *sequence.Subblock)
 		}
 	}
 	return results, review.After(results)
+}
+
+// contentsBefore returns a function for what the blocks have before another leader's steps.
+func (sl *Slot) contentsBefore(sub *sequence.Subblock) func() *sequence.Contents {
+	return func() *sequence.Contents { return sl.contents(&sequence.Subblock{Openings: sub.Openings}) }
 }
 
 // review begins to check steps by the rules of their kinds. contents returns what the blocks have before them.
@@ -92,7 +97,7 @@ func (sl *Slot) runSteps(ctx context.Context, sub *sequence.Subblock, review *bu
 				if err := review.Before(ctx, i); err != nil {
 					return err
 				}
-				if results[i], err = b.execute(ctx, st); err != nil {
+				if results[i], err = sl.runStep(ctx, b, st); err != nil {
 					return err
 				}
 				if txs[i], err = builder.Checked(results[i]); err != nil {

@@ -13,7 +13,9 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/forecast"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/room"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/planner"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/executor"
@@ -39,6 +41,8 @@ type Lead struct {
 	Seal bool
 	// Deadline holds when the rotation stops waiting, once it has asked. May be nil.
 	Deadline *atomic.Pointer[time.Time]
+	// Foretold is set once the voters have been told all steps. They then wait for the seal beyond the Deadline. May be nil.
+	Foretold *atomic.Bool
 }
 
 // Lead makes the slot's next subblock as its leader.
@@ -50,9 +54,10 @@ func (sl *Slot) Lead(ctx context.Context, from Lead) (*Candidate, error) {
 		sub.Index = from.Before.Index + 1
 	}
 	l := sl.env.leading(from)
+	l.timetable = l.schedule(sl, sub.Index)
 	c, err := sl.make(ctx, l, sub, from.OnCandidate)
 	if err != nil {
-		late := sl.clock.Now().After(l.times(sl, sub.Index).Cut)
+		late := sl.clock.Now().After(l.timetable.Cut)
 		if late && !from.Bounded && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 			sl.setback(Setback{Cause: Overran, Subblock: sub})
 		}
@@ -142,7 +147,7 @@ func (l *leading) order(ctx context.Context, c *Candidate) error {
 		}
 	}
 	front := l.front(c)
-	front.awaitShares(ctx, l.times(sl, sub.Index).Fill)
+	front.awaitShares(ctx, l.timetable.Fill)
 	if err := front.lead(ctx); err != nil {
 		return fmt.Errorf("running the decrypted bundles of slot %d: %w", sl.Time, err)
 	}
@@ -153,11 +158,12 @@ func (l *leading) order(ctx context.Context, c *Candidate) error {
 		return bare || slices.Contains(front.closed, b.Chain) || l.lineup.Bare(b.Chain)
 	})
 	check, external := executor.Leading{Slot: sl.logs}, sl.logs.External()
+	l.teller = forecast.NewTeller(sub, sl.clock.Now, l.send)
 	order, err := l.builder.Build(ctx, builder.Task{
-		Slot: sl.Time, Blocks: blocks, Check: check, Times: l.times(sl, sub.Index), Skip: append(l.doubts.Skip(), check.Waiting()...), Surviving: l.surviving(sl),
+		Slot: sl.Time, Blocks: blocks, Check: check, Times: l.timetable.Times, Skip: append(l.doubts.Skip(), check.Waiting()...), Surviving: l.surviving(sl),
 		Ahead: append(ahead, front.executed...), Ending: l.mayEnd, Cost: front.cost, Contents: l.contents(c), SyncChains: sl.rules.SyncChains,
 		Budget: l.pacer.Budget(sub, len(blocks), c.earlier()), Version: sl.rules.Version, Ordering: sl.rules.Ordering, Earlier: sl.steps(l.Before, sub),
-		Pressed: func(rest time.Duration) bool { return l.pressed(sl, sub.Index, rest) },
+		Pressed: func(rest time.Duration) bool { return l.pressed(sl, sub.Index, rest) }, Teller: l.teller,
 	})
 	if err != nil {
 		return fmt.Errorf("building slot %d: %w", sl.Time, err)
@@ -191,49 +197,26 @@ func (r *running) openBlocks(sl *Slot) (out []*builder.Block) {
 	return out
 }
 
-// times are when a subblock is filled and cut.
-func (l *leading) times(sl *Slot, index uint64) builder.Times {
-	window, longest := l.window, sl.plan.LongestFill(sl.interval())
-	cut := sl.plan.Cut(sl.Time, sl.interval(), index)
-	t := builder.Times{Fill: cut.Add(-min(window.Length(), longest)), Rest: min(window.Rest(), longest/3), Cut: cut, MinFill: l.minFill}
-	t.Early = max(0, min(window.Early(), 2*longest-cut.Sub(t.Fill)-window.Seal())) // a slot has to hold its seal too
-	if sl.plan.IsLast(cut, sl.Time, sl.interval(), index) {
-		t.Ahead = min(window.Ahead(sl.plan.SealLead), longest)
-	}
-	return t
-}
-
-// pressed is builder.Task.Pressed.
-func (l *leading) pressed(sl *Slot, index uint64, rest time.Duration) bool {
-	if l.Bounded || l.Deadline == nil {
-		return l.Bounded
-	}
-	deadline := l.Deadline.Load()
-	if deadline == nil {
-		return false
-	}
-	done := sl.clock.Now().Add(rest)
-	if l.Seal || sl.plan.IsLast(done, sl.Time, sl.interval(), index) {
-		done = done.Add(l.window.Seal())
-	}
-	return done.After(*deadline)
-}
-
 // seal states the results of the steps. If the slot has as many subblocks as it may, or no time for more, it seals the
 // blocks.
 func (l *leading) seal(ctx context.Context, c *Candidate) error {
 	sl, sub := c.slot, c.Subblock
-	last := l.Seal || sl.plan.IsLast(sl.clock.Now(), sl.Time, sl.interval(), sub.Index)
+	c.costs.fill = planner.Fill{Took: c.order.Fill, CutShort: c.order.CutShort}
+	sl.setFilled(sub.Index, c.order.Fill)
+	last := l.isLast(sl, sub.Index, sl.clock.Now(), c.costs.fill)
+	l.endForecast(c, last)
+	l.noteLoad(c)
 	l.readRooms(ctx, c, l.Before, last)
 	if l.tamper != nil && last {
 		l.tamper(ctx, sl.Time, l.openBlocks(sl))
 	}
 	watch := sl.watch(sub.Index)
 	err := sl.state(ctx, sub, l.Before, last)
-	if last { // also if it took too long
-		l.window.Sealed(min(sl.clock.Since(watch.last), sl.interval()))
+	if last {
+		c.costs.seal = sl.clock.Since(watch.last)
 	}
 	if err != nil {
+		l.planner.SealFailed(l.timetable.filled+c.order.Fill, min(c.costs.seal, sl.interval()))
 		return err
 	}
 	if last {
@@ -247,7 +230,24 @@ func (l *leading) seal(ctx context.Context, c *Candidate) error {
 		return fmt.Errorf("operators would refuse subblock %d of slot %d: %w", sub.Index, sl.Time, err)
 	}
 	c.Hash = sub.Hash()
+	c.costs.proposed = sl.clock.Now()
 	return nil
+}
+
+// endForecast tells the voters that no step follows, if that saves them time.
+func (l *leading) endForecast(c *Candidate, last bool) {
+	if l.teller == nil {
+		return
+	}
+	_, seal := l.planner.Seal(l.timetable.filled + c.order.Fill)
+	longSeal := last && seal > planner.Noticeable
+	if !l.teller.Begun() && !c.order.CutShort && !longSeal {
+		return
+	}
+	end := forecast.End{Seals: last, FillMillis: uint16(min(c.order.Fill, time.Minute).Milliseconds()), CutShort: c.order.CutShort}
+	if l.teller.End(c.Subblock.Steps, end) && l.Foretold != nil {
+		l.Foretold.Store(true)
+	}
 }
 
 // prepare makes the block's attributes and its opening.

@@ -21,7 +21,7 @@ func (l leasing) lease(ctx context.Context, sl *Slot) (_ context.Context, releas
 	release = func() {
 		for _, b := range sl.blocks {
 			if b.lease != nil {
-				b.lease.Release()
+				l.end(b.lease)
 				b.lease = nil
 			}
 		}

@@ -31,6 +31,9 @@ func (o opening) begin(sl *Slot) {
 func (o opening) openSessions(ctx context.Context, sl *Slot) error {
 	o.begin(sl)
 	if err := each(sl.blocks, func(b *block) error {
+		if b.session != nil { // of a HeadStart
+			return nil
+		}
 		return sl.timed(StageOpen, b, 0, func() error { return b.open(ctx, sl.Time) })
 	}); err != nil {
 		return fmt.Errorf("opening slot %d: %w", sl.Time, err)

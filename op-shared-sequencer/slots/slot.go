@@ -15,6 +15,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/budget"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/planner"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
@@ -43,7 +44,11 @@ type Slot struct {
 	mu    sync.Mutex // guards what follows, and logs while blocks are brought to what is agreed
 	ran   map[common.Hash]bundlepool.Ran
 	spans []Span
-	sizes []int // of the agreed subblocks and the candidates, in bytes, by index
+	sizes []int                    // of the agreed subblocks and the candidates, in bytes, by index
+	fills map[uint64]time.Duration // how long theirs took
+	// costs has the fills and gaps of the agreed subblocks, the last of which has ended its fill at fillEnded.
+	costs     planner.Slot
+	fillEnded time.Time
 }
 
 // block is one chain's block in a slot.
@@ -65,6 +70,8 @@ type block struct {
 	session engine.Session   // nil: has to be opened before the chain is worked on
 	held    uint64           // subblocks of the slot whose steps the session has, a candidate's included
 	point   engine.Savepoint // where the session was when the work in progress began
+	// plainTime is how long the plain transactions of another leader's subblock have run.
+	plainTime time.Duration
 	// balances are those that the last subblock has changed, nil if they were not read.
 	balances map[common.Address]*uint256.Int
 
@@ -80,6 +87,9 @@ func newSlot(env *Env, at sequence.Slot) *Slot {
 	sl.plan.Subblocks = sl.rules.Subblocks
 	if env.Pacer == nil {
 		env.Pacer = budget.NewPacer(sl.rules.Limits, 1)
+	}
+	if env.Planner == nil {
+		env.Planner = planner.New(env.Plan.FillLead - env.Plan.SealLead)
 	}
 	env.Pacer.SetLimits(sl.rules.Limits)
 	return sl

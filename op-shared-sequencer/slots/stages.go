@@ -7,13 +7,15 @@ import (
 
 	"github.com/ethereum/go-ethereum/log"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/forecast"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/budget"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/planner"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/doubt"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/dryrun"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/plan"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -21,9 +23,16 @@ import (
 type leasing struct {
 	process  context.Context
 	patience time.Duration
+	end      func(*chains.Lease)
 }
 
-func (e *Env) leasing() leasing { return leasing{e.Ctx, e.Patience} }
+func (e *Env) leasing() leasing { return leasing{e.Ctx, e.Patience, (*chains.Lease).Release} }
+
+// briefly is for frequent work that leaves the chains as they are, so their reconcilers need not look.
+func (l leasing) briefly() leasing {
+	l.end = (*chains.Lease).ReleaseUnused
+	return l
+}
 
 // opening is the stage that opens the blocks.
 type opening struct {
@@ -58,23 +67,32 @@ type leading struct {
 	Lead
 	*running
 	pacer   *budget.Pacer
-	window  *plan.FillWindow
+	planner *planner.Planner
 	minFill time.Duration
 	holds   func(sequence.ChainID) bool // an envelope holds the chain
 	ended   func(bundlepool.Listing) []sequence.Ending
 	tamper  func(context.Context, sequence.Slot, []*builder.Block)
+	send    func(forecast.Fragment)
+
+	timetable timetable
+	teller    *forecast.Teller // nil: the subblock has no forecast
 }
 
 func (e *Env) leading(from Lead) *leading {
-	return &leading{from, e.running(), e.Pacer, e.Window, e.MinFill, cmp.Or(e.main, e).Lane.Holds, e.Endings, e.Tamper}
+	return &leading{
+		Lead: from, running: e.running(), pacer: e.Pacer, planner: e.Planner, minFill: e.MinFill,
+		holds: cmp.Or(e.main, e).Lane.Holds, ended: e.Endings, tamper: e.Tamper, send: e.Forecasts,
+	}
 }
 
 // checking is the role of operators who do not lead.
 type checking struct {
 	*running
-	maxSkew time.Duration
-	sub     *sequence.Subblock
-	watch   *stopwatch // since the steps began
+	maxSkew   time.Duration
+	sub       *sequence.Subblock
+	watch     *stopwatch // since the steps began
+	sealing   time.Duration
+	headStart *HeadStart // nil: the engines have not run ahead
 }
 
 func (e *Env) checking(sub *sequence.Subblock) *checking {
@@ -84,14 +102,14 @@ func (e *Env) checking(sub *sequence.Subblock) *checking {
 // voted has all that learns whether a candidate was agreed on.
 type voted struct {
 	pacer   *budget.Pacer
-	window  *plan.FillWindow
+	planner *planner.Planner
 	doubts  *doubt.List
 	dryRuns *dryrun.Runner
 	lane    *lane.Lane
 	log     log.Logger
 }
 
-func (e *Env) voted() voted { return voted{e.Pacer, e.Window, e.Doubts, e.DryRuns, e.Lane, e.Log} }
+func (e *Env) voted() voted { return voted{e.Pacer, e.Planner, e.Doubts, e.DryRuns, e.Lane, e.Log} }
 
 // announcing is the stage that tells engines, senders and the stream what is agreed.
 type announcing struct {

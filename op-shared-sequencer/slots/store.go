@@ -61,6 +61,7 @@ func (c *Candidate) Finish(ctx context.Context, agreement []byte) error {
 	d.showDelivered(sl)
 	d.settleBundles(ctx, sl)
 	watch.lap(StageIndex, &sl.report.Index)
+	c.noteSlot(sl.env.voted().planner)
 	return nil
 }
 

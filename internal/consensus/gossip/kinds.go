@@ -29,6 +29,7 @@ const (
 	RelayedThrottle
 	Measure
 	Quotes
+	Forecast
 
 	lastUnframed = Envelope
 )

@@ -11,6 +11,7 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/forecast"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/lineup"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane/keygen"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
@@ -51,7 +52,9 @@ type Config struct {
 	Gone func(operator common.Address) bool
 	// Followed receives the terms after the machine.
 	Followed func(rotation.Terms)
-	Log      log.Logger
+	// Forecasts sends those of this operator's subblocks to the others. It must not block. May be nil.
+	Forecasts func(forecast.Fragment)
+	Log       log.Logger
 }
 
 // Participant is one node. Enter, Propose, Judge, Commit and Hear must not overlap; any goroutine may make the other calls.
@@ -68,6 +71,10 @@ type Participant struct {
 	own      bool               // by this operator, and not for an earlier round's votes
 	excusing []agreed.Voter     // leaders of the next height whose lost rounds are no missed turns
 	excused  []agreed.Voter     // the same of the newest committed height
+
+	forecasts        forecast.Machine        // the machine, nil if it is none
+	inOvertime       heightRound             // the last round whose leader was waited for beyond the timeout
+	noOvertimeBefore map[agreed.Voter]uint64 // heights, by leader
 }
 
 // Round is one of the next height.
@@ -81,8 +88,12 @@ type Round struct {
 
 // New makes a participant that goes on after a state.
 func New(cfg Config, s *agreed.State) *Participant {
-	p := &Participant{cfg: cfg, lists: map[agreed.Voter]list{}}
+	p := &Participant{cfg: cfg, lists: map[agreed.Voter]list{}, noOvertimeBefore: map[agreed.Voter]uint64{}}
 	p.listener, _ = cfg.Machine.(lineup.Listener)
+	p.forecasts, _ = cfg.Machine.(forecast.Machine)
+	if p.forecasts != nil {
+		p.forecasts.StreamTo(cfg.Forecasts)
+	}
 	p.state.Store(s)
 	p.ready.Store(new([]sequence.ChainID))
 	return p
@@ -151,6 +162,9 @@ func (p *Participant) Judge(ctx context.Context, b *agreed.Block, r Round) *agre
 	if rejection != nil {
 		return rejection
 	}
+	if rejection := p.checkOvertime(b, r.Number); rejection != nil {
+		return rejection
+	}
 	if update != nil {
 		if err := p.cfg.Governance.CheckEntries(s, update); err != nil {
 			return &agreed.Rejection{Reason: agreed.RejectChange, Err: err}
@@ -184,6 +198,7 @@ func (p *Participant) Commit(ctx context.Context, d *Decided) error {
 	how := rotation.Agreed{Turn: rotation.Turn{Height: s.Height, Leader: d.Leader}, Round: int(d.Round), Missed: before.Missed(d.Round)}
 	how.Power, how.Total = before.PowerOf(d.Leader)
 	p.decide(d)
+	p.endOvertime(d)
 	if err := p.cfg.Machine.Commit(ctx, rotation.Committed{Proposed: proposed(d.Signed), How: how, Agreement: d.Agreement}); err != nil {
 		return err
 	}

@@ -106,10 +106,15 @@ func (p *Participant) Skips(leader agreed.Voter) bool {
 	return p.State().Turns[leader].Short || p.Gone(leader)
 }
 
-// MayLead has the machine begin to build the subblock of a coming height, if this operator will probably lead it.
+// MayLead has the machine begin to build the subblock of a coming height, if this operator will probably lead it. Otherwise the machine
+// follows that leader's forecast.
 func (p *Participant) MayLead(height uint64) {
-	self := p.cfg.Self
-	if p.State().Leader(height, func(v agreed.Voter) bool { return v != self && p.Skips(v) }) == self {
+	s, self := p.State(), p.cfg.Self
+	leader := s.Leader(height, func(v agreed.Voter) bool { return v != self && p.Skips(v) })
+	switch {
+	case leader == self:
 		p.cfg.Machine.Lead(p.Ready())
+	case p.forecasts != nil:
+		p.forecasts.Expect(s.Operator(leader))
 	}
 }

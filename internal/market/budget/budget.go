@@ -71,7 +71,13 @@ func (b *Budget) forFills() Size {
 // theirs unused, but the requests together stay within a few times the target.
 func (b *Budget) FillBytes(chain sequence.ChainID) uint64 {
 	all := b.forFills().Bytes
-	return uint64(max(1, min(all, max(all/b.chains, 2*b.last[chain], b.leastFill))))
+	// Busy chains ask for no more than there is together, since a fill that has to be shortened runs twice.
+	lastOfAll := 1
+	for _, bytes := range b.last {
+		lastOfAll += bytes
+	}
+	grown := min(2*b.last[chain], all*b.last[chain]/lastOfAll)
+	return uint64(max(1, min(all, max(all/b.chains, grown, b.leastFill))))
 }
 
 // Share divides what is left between the fills, and returns each one's part: the size of a prefix of its transactions.

@@ -44,6 +44,7 @@ type app struct {
 	gossip       *gossip.Reactor
 	peers        *gossip.Peers
 	presence     *gossip.Presence
+	forecasts    *gossip.Forecasts
 	stores       *blockstore.Stores
 
 	turnCtx   context.Context // of Propose and Verify: ends when the rotation is stopped
@@ -107,7 +108,9 @@ func (a *app) open(s *agreed.State) (err error) {
 	}, s)
 	a.part = participant.New(participant.Config{
 		Machine: a.machine, Lane: cfg.Lane, Governance: a.governance, Self: a.keys.Self, Gone: a.presence.Gone, Followed: a.followed, Log: cfg.Log,
+		Forecasts: a.sendForecast,
 	}, s)
+	a.forecasts = a.presence.Forecasts(a.self(), a.part.Foresee)
 	a.gossip.Register(a.rows()...)
 	a.tallies.restore(a.stores, s.Now)
 	a.noteMember(s.Set)

@@ -8,6 +8,7 @@ import (
 	"github.com/cometbft/cometbft/p2p"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/forecast"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/gossip"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
@@ -39,11 +40,7 @@ func CutRole(entry string) (role, rest string) { return gossip.CutRole(entry) }
 
 // rows returns the table of all kinds, in the order in which a peer that connects gets them.
 func (a *app) rows() []gossip.Row {
-	cfg := a.cfg
-	self := gossip.Self{
-		Node: a.keys.Node, Operator: a.keys.Operator, Greeting: a.keys.Greeting, Announcement: a.announcement,
-		State: func() (*operators.Set, uint64) { s := a.current(); return s.Set, s.Height },
-	}
+	cfg, self := a.cfg, a.self()
 	return slices.Concat([]gossip.Row{
 		gossip.AnnouncementRow(a.announcement),
 		a.presence.Row(a.keys.Greeting, func() *operators.Set { return a.current().Set }, a.witness.Greeted),
@@ -52,6 +49,7 @@ func (a *app) rows() []gossip.Row {
 	}, a.gossip.ThrottleRows(a.peers, cfg.OnThrottle), a.presence.QuotesRows(self, cfg.Quoter), a.governance.Rows(), []gossip.Row{
 		a.certificates.Row(cfg.Gossip.Bytes),
 		a.witness.Row(),
+		a.forecasts.Row(),
 		{Kind: gossip.Shares, Inline: true, Flooded: true, Handle: gossip.Content(a.takeShares), Welcome: a.shares},
 		waitingRow(gossip.Envelope, cfg.OnEnvelope, cfg.Lane.Waiting),
 		waitingRow(gossip.Bundle, cfg.OnBundle, cfg.Bundles),
@@ -59,6 +57,19 @@ func (a *app) rows() []gossip.Row {
 		waitingRow(gossip.Submission, cfg.OnSubmission, cfg.Submissions),
 		waitingRow(gossip.Cancel, cfg.OnCancel, nil),
 	})
+}
+
+func (a *app) self() gossip.Self {
+	return gossip.Self{
+		Node: a.keys.Node, Operator: a.keys.Operator, Greeting: a.keys.Greeting, Announcement: a.announcement,
+		State: func() (*operators.Set, uint64) { s := a.current(); return s.Set, s.Height },
+	}
+}
+
+func (a *app) sendForecast(f forecast.Fragment) {
+	if data := a.forecasts.Sign(f); data != nil {
+		_ = a.gossip.Broadcast(gossip.Forecast, data) // without it, voters run the subblock when it is proposed
+	}
 }
 
 // waitingRow is that of a kind that waits to be ordered.

@@ -116,6 +116,7 @@ type fakeMachine struct {
 	onCommit  func(ctx context.Context, sub *sequence.Subblock, height int) error
 	afterward func(sub *sequence.Subblock, height int) error // after the ledger's write
 	readyFor  func() []sequence.ChainID
+	forecasts *fakeForecasts // nil: it has none, as an earlier release
 }
 
 var _ rotation.Machine = (*fakeMachine)(nil)

@@ -7,6 +7,8 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/gossip"
 )
 
 // Two operators, each behind a sentry: neither has a connection to the other, or to the follower.
@@ -23,6 +25,7 @@ func TestBehindSentries(t *testing.T) {
 		o.prepare = func(m *fakeMachine, cfg *Config) {
 			serve(m, cfg)
 			cfg.Timeouts.Propose = 2 * time.Second
+			m.forecasts = new(fakeForecasts)
 			cfg.Quoter = &quoted[i]
 			if i >= len(hidden) {
 				cfg.OperatorKey = nil
@@ -59,6 +62,11 @@ func TestBehindSentries(t *testing.T) {
 	}
 
 	c.wait("both operators' quotes", func() bool { return len(slices.Compact(slices.Sorted(slices.Values(quoted[4].all())))) == 2 })
+
+	told := hidden[0].machine.make(0)
+	hidden[0].machine.forecasts.tell(told)
+	c.wait("a forecast", func() bool { return hidden[1].machine.forecasts.inbox.Stream(hidden[0].address(), told.Parent) != nil })
+	require.False(t, sentries[0].row(gossip.Forecast).Public, "followers get none")
 
 	require.NoError(t, joiner.fetch(c.from(sentries...), hidden[0]), "sentries have their operators attest")
 

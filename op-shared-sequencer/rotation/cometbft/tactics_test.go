@@ -154,8 +154,10 @@ var tactics = []tactic{
 	{name: "false evidence", lie: injects(func(t *tap) []message { return evidenceMessage(t.falseEvidence()) })},
 
 	{name: "junk of each gossip kind", lie: injects(func(t *tap) []message {
-		return []message{gossipMessage(gossip.Kind(t.rng.IntN(int(gossip.RelayedThrottle)+3)), t.junk())}
+		return []message{gossipMessage(gossip.Kind(t.rng.IntN(int(gossip.Forecast)+2)), t.junk())}
 	})},
+	{name: "false forecasts", lie: injects(func(t *tap) []message { return t.falseForecast(1, true) })},
+	{name: "forecasts without end", lie: injects(func(t *tap) []message { return t.falseForecast(20, false) })},
 	{name: "signed gossip", lie: injects((*tap).signedGossip)},
 	{name: "damaged gossip", lie: injects(func(t *tap) []message {
 		all := t.signedGossip()

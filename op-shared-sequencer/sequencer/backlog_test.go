@@ -1,0 +1,197 @@
+package sequencer
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/forecast"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/bubble"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
+)
+
+// rig is real sequencers, with their planners and timeouts, on engines that wait instead of computing. The first chain is idle
+// at first. Then its mempool never empties, and each load lasts for phaseSlots.
+type rig struct {
+	operators, subblocks int
+	blockTime            uint64
+	loads                []txCosts
+	slowness             int  // of the last operator, in percent; 0: as the others
+	silent               bool // nobody streams, as with an earlier release
+}
+
+const idleSlots, phaseSlots = 6, 16
+
+// carried is what a rig's first operator has seen.
+type carried struct {
+	phases [][]int       // the real transactions of each block
+	lost   int           // rounds
+	apart  int           // slots without one of the chains
+	late   time.Duration // is the last block
+}
+
+func (r rig) run(t *testing.T) (got carried) {
+	dir := t.TempDir()
+	bubble.Test(t, func(t *testing.T) {
+		worlds, seats := make([]*world, r.operators), make([]*seat, r.operators)
+		for i := range worlds {
+			worlds[i] = newWorld(t, filepath.Join(dir, fmt.Sprint(i)))
+			seats[i] = &seat{self: i, all: seats, inbox: make(chan letter, 1<<14), done: make(chan struct{})}
+			r.wire(worlds[i], worlds[0].l1, seats[i])
+		}
+		for _, w := range worlds {
+			w.start()
+			defer w.finish()
+		}
+		w, slot := worlds[0], time.Duration(r.blockTime)*time.Second
+		w.run((idleSlots - 1) * slot)
+		seats[0].lost.Store(0)
+		w.run(time.Duration(len(r.loads)*phaseSlots+3) * slot)
+		got = carried{phases: make([][]int, len(r.loads)), lost: int(seats[0].lost.Load())}
+		for _, report := range w.sealed(0) {
+			phase := r.phase(w, uint64(report.Slot))
+			if phase < 0 {
+				continue
+			}
+			got.apart += 2 - len(report.Blocks)
+			got.late = report.Late
+			if len(report.Blocks) > 0 && report.Blocks[0].Chain == chainA {
+				got.phases[phase] = append(got.phases[phase], (report.Blocks[0].Transactions-1)*weight)
+			}
+		}
+	})
+	t.Logf("%+v\n%+v, %v late", r, got, got.late)
+	return got
+}
+
+// phase is the index of a slot's load, -1 if it has none.
+func (r rig) phase(w *world, slot uint64) int {
+	n := int((slot-w.genesis)/r.blockTime) - idleSlots
+	if n < 0 || n >= len(r.loads)*phaseSlots {
+		return -1
+	}
+	return n / phaseSlots
+}
+
+func (r rig) wire(w *world, l1 *l1Chain, s *seat) {
+	w.l1, w.cfg.Subblocks, w.unchecked = l1, r.subblocks, true
+	for _, c := range w.chains {
+		c.view.l1, c.hung, c.rollup.BlockTime = l1, true, r.blockTime
+		c.rollup.Genesis.SystemConfig.GasLimit = 1e9
+		c.engine.Share(backlogTxs)
+	}
+	busy := &waitingEngine{Engine: w.a().engine, slowness: 100, costs: func(slot uint64) *txCosts {
+		if phase := r.phase(w, slot); phase >= 0 {
+			return &r.loads[phase]
+		}
+		return nil
+	}}
+	if s.self == r.operators-1 {
+		busy.slowness = cmp.Or(r.slowness, 100)
+	}
+	w.engineOf = func(c *testChain) engine.Engine {
+		return map[chainID]engine.Engine{chainA: busy, chainB: c.engine}[c.id]
+	}
+	if r.operators == 1 {
+		return
+	}
+	w.rotation = func(m rotation.Machine) (rotation.Rotation, error) {
+		s.m = rotation.Adapt(m)
+		s.forecasts = s.m.(forecast.Machine)
+		if !r.silent {
+			s.forecasts.StreamTo(s.stream)
+		}
+		params := protocol.Default()
+		params.Subblocks = uint64(r.subblocks)
+		return s, s.m.Follow(rotation.Terms{Params: &params})
+	}
+}
+
+// ideal is how many transactions a block would have if nothing but the leader's engine took time.
+func (r rig) ideal(c txCosts) int { return int(r.blockTime) * 1e6 / (c.fill + c.seal + c.insert) }
+
+func meanOf(sizes []int) (sum int) {
+	for _, n := range sizes {
+		sum += n
+	}
+	return sum / len(sizes)
+}
+
+// Blocks are even from the third of a burst on. When the load changes, one block overshoots, and the set catches up first.
+// So may the first block of several subblocks. Without forecasts, an operator learns of a burst only in its own turn.
+const burstSlots, changeSlots = 2, 7
+
+// check runs the rig. The blocks must have a percentage of the ideal.
+func (r rig) check(t *testing.T, percent int) {
+	got := r.run(t)
+	require.Zero(t, got.lost, "lost rounds")
+	require.Zero(t, got.apart, "slots without one of the chains")
+	require.Less(t, got.late, time.Duration(r.blockTime)*time.Second*3/4)
+	for i, sizes := range got.phases {
+		require.Len(t, sizes, phaseSlots)
+		steady := sizes[changeSlots:]
+		if i == 0 && !r.silent && r.subblocks == 1 {
+			steady = sizes[burstSlots:]
+		}
+		require.Less(t, slices.Max(steady), slices.Min(steady)*3/2, "the blocks of load %d are uneven", i)
+		require.GreaterOrEqual(t, 100*meanOf(steady)/r.ideal(r.loads[i]), percent, "percent of the ideal, for load %d", i)
+	}
+}
+
+func TestSetUnderBacklog(t *testing.T) {
+	t.Parallel()
+	changing := []txCosts{computeLoad, storageLoad, computeLoad}
+	for name, tc := range map[string]struct {
+		rig
+		percent int
+	}{
+		"real workload":        {rig{operators: 4, subblocks: 1, blockTime: 1, loads: []txCosts{realLoad}}, 80},
+		"without forecasts":    {rig{operators: 4, subblocks: 1, blockTime: 1, loads: []txCosts{realLoad}, silent: true}, 49},
+		"burst of slow seals":  {rig{operators: 2, subblocks: 1, blockTime: 2, loads: []txCosts{storageLoad}}, 85},
+		"changing load":        {rig{operators: 2, subblocks: 1, blockTime: 1, loads: changing}, 75},
+		"changing load, 2 s":   {rig{operators: 2, subblocks: 1, blockTime: 2, loads: changing}, 85},
+		"changing load, alone": {rig{operators: 1, subblocks: 1, blockTime: 1, loads: changing}, 80},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if tc.blockTime > 1 {
+				testflags.Long(t)
+			}
+			tc.check(t, tc.percent)
+		})
+	}
+}
+
+func TestDrawnBacklogs(t *testing.T) {
+	t.Parallel()
+	for _, seed := range testflags.Seeds(20) {
+		rng := rand.New(rand.NewSource(seed))
+		r := rig{operators: 1 << rng.Intn(3), subblocks: []int{1, 1, 2, 5}[rng.Intn(4)], blockTime: uint64(1 + rng.Intn(2))}
+		for range 2 {
+			fill := 150 + rng.Intn(300)
+			r.loads = append(r.loads, txCosts{fill: fill, run: fill * (60 + rng.Intn(40)) / 100, seal: fill * rng.Intn(150) / 100, insert: fill * rng.Intn(50) / 100})
+		}
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { r.check(t, 50) })
+	}
+}
+
+// The slow one falls behind, and after three misses its turns are skipped.
+func TestSlowVoterCostsNoCapacity(t *testing.T) {
+	t.Parallel()
+	testflags.Long(t)
+	r := rig{operators: 4, subblocks: 1, blockTime: 1, loads: []txCosts{realLoad, realLoad}}
+	even := r.run(t)
+	for _, r.slowness = range []int{130, 300} {
+		got := r.run(t)
+		require.Zero(t, got.apart)
+		require.GreaterOrEqual(t, meanOf(got.phases[1]), meanOf(even.phases[1])*9/10)
+	}
+}

@@ -1,0 +1,135 @@
+package sequencer
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
+
+	"github.com/ethereum-optimism/optimism/op-service/clock"
+	"github.com/ethereum-optimism/optimism/op-service/eth"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
+)
+
+// weight is how many real transactions one of a backlog stands for.
+const weight = 25
+
+// txCosts are the microseconds that a real transaction takes in each stage.
+type txCosts struct{ fill, run, seal, insert int }
+
+// The kinds of load. The real workload's are as measured on our op-geth.
+var (
+	realLoad    = txCosts{fill: 157, run: 119, seal: 50, insert: 49}
+	computeLoad = txCosts{fill: 400, run: 390, seal: 4, insert: 4}
+	storageLoad = txCosts{fill: 150, run: 130, seal: 220, insert: 90}
+)
+
+var (
+	backlogTxs    = enginefake.NewTxs()
+	backlogSigned sync.Map
+)
+
+func backlogTx(chain chainID, nonce int) []byte {
+	key := [2]int{int(chain), nonce}
+	raw, ok := backlogSigned.Load(key)
+	if !ok {
+		// As many bytes as the real ones, and about the gas of transfers.
+		list := types.AccessList{{StorageKeys: make([]common.Hash, weight*192/33)}}
+		raw = enginefake.Sign(accounts[8], chain, &types.DynamicFeeTx{Nonce: uint64(nonce), To: &common.Address{7}, AccessList: list})
+		backlogSigned.Store(key, raw)
+	}
+	return raw.([]byte)
+}
+
+// waitingEngine waits instead of computing, and has a mempool that never empties.
+type waitingEngine struct {
+	engine.Engine
+	// costs are those of the transactions in a slot's block. nil: the mempool is empty.
+	costs func(slot uint64) *txCosts
+	// slowness is the percentage of those costs that this engine takes.
+	slowness int
+	inserts  sync.Map // their times, by block hash
+}
+
+func pause(ctx context.Context, d time.Duration) error {
+	if err := clock.SystemClock.SleepCtx(ctx, d); err != nil {
+		return fmt.Errorf("%w: %w", engine.ErrSessionClosed, err)
+	}
+	return nil
+}
+
+func (e *waitingEngine) Open(ctx context.Context, parent eth.BlockID, attrs *eth.PayloadAttributes) (engine.Session, error) {
+	s, err := e.Engine.Open(ctx, parent, attrs)
+	costs := e.costs(uint64(attrs.Timestamp))
+	if err != nil || costs == nil {
+		return s, err
+	}
+	return &waitingSession{Session: s, e: e, txCosts: *costs}, pause(bg, 3*time.Millisecond)
+}
+
+func (e *waitingEngine) Insert(ctx context.Context, hash common.Hash) error {
+	if d, ok := e.inserts.LoadAndDelete(hash); ok {
+		time.Sleep(d.(time.Duration))
+	}
+	return e.Engine.Insert(ctx, hash)
+}
+
+type waitingSession struct {
+	engine.Session
+	txCosts
+	e *waitingEngine
+}
+
+func (s *waitingSession) time(micros, txs int) time.Duration {
+	return time.Duration(micros*txs*weight*s.e.slowness/100) * time.Microsecond
+}
+
+func (s *waitingSession) work(ctx context.Context, micros int, txs [][]byte) ([]engine.TxResult, error) {
+	if err := pause(ctx, s.time(micros, len(txs))); err != nil {
+		_ = s.Discard(bg)
+		return nil, err
+	}
+	return s.Session.Execute(ctx, txs, false)
+}
+
+func (s *waitingSession) Execute(ctx context.Context, txs [][]byte, _ bool) ([]engine.TxResult, error) {
+	return s.work(ctx, s.run, txs)
+}
+
+func (s *waitingSession) Fill(ctx context.Context, o engine.FillOptions) (all []engine.TxResult, _ *engine.Savepoint, _ error) {
+	from, err := s.Account(ctx, addresses[8])
+	if err != nil {
+		return nil, nil, err
+	}
+	var txs [][]byte
+	for i := range min(int(o.MaxTime/s.time(s.fill, 1))+1, int(o.MaxBytes)/len(backlogTx(s.e.Chain(), 0))) {
+		txs = append(txs, backlogTx(s.e.Chain(), int(from.Nonce)+i))
+	}
+	for some := range slices.Chunk(txs, max(1, int(25*time.Millisecond/s.time(s.fill, 1)))) {
+		results, err := s.work(ctx, s.fill, some)
+		if err != nil {
+			return nil, nil, err
+		}
+		all = append(all, results...)
+		if o.Progress != nil && len(all) < len(txs) {
+			o.Progress(some)
+		}
+	}
+	return all, nil, nil
+}
+
+func (s *waitingSession) Seal(ctx context.Context) (*eth.ExecutionPayloadEnvelope, error) {
+	env, err := s.Session.Seal(ctx)
+	if err != nil {
+		return nil, err
+	}
+	txs := len(env.ExecutionPayload.Transactions) - 1
+	s.e.inserts.Store(env.ExecutionPayload.BlockHash, s.time(s.insert, txs))
+	return env, pause(ctx, s.time(s.seal, txs))
+}

@@ -1,0 +1,113 @@
+package slots
+
+import (
+	"context"
+	"time"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/planner"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+)
+
+// costs are what a subblock took at this operator. The planner learns them once the subblock is agreed on.
+type costs struct {
+	fill     planner.Fill
+	seal     time.Duration // zero unless it is the slot's last
+	proposed time.Time     // when the leader had it complete, or a voter received it
+}
+
+// runStep runs another leader's step, and measures plain transactions.
+func (sl *Slot) runStep(ctx context.Context, b *block, st *sequence.Step) ([]engine.TxResult, error) {
+	began := sl.clock.Now()
+	results, err := b.execute(ctx, st)
+	if !isBundled(*st) {
+		b.plainTime += sl.clock.Since(began)
+	}
+	return results, err
+}
+
+// costs returns those of a subblock that has been checked.
+func (r *checking) costs(sl *Slot, received time.Time) costs {
+	var ran time.Duration
+	for _, b := range sl.blocks {
+		ran = max(ran, b.plainTime) // the chains run in parallel
+	}
+	stated := planner.Fill{Took: ran + ran/4} // the usual ratio, for a leader that does not say
+	seal := r.sealing
+	if h := r.headStart; h != nil && h.run.End != nil {
+		stated = planner.Fill{Took: time.Duration(h.run.End.FillMillis) * time.Millisecond, CutShort: h.run.End.CutShort}
+		seal += h.sealing
+	}
+	return costs{fill: stated.Believed(ran), seal: seal, proposed: received}
+}
+
+// longestGap is what it takes to pass a slot on to the next leader. Any more time between two fills is taken to be idle.
+const longestGap = 100 * time.Millisecond
+
+// noteFill adds an agreed subblock's fill to its slot, and tells the planner.
+func (c *Candidate) noteFill(p *planner.Planner) {
+	if c.costs.proposed.IsZero() { // it has not run here
+		return
+	}
+	sl := c.slot
+	p.Filled(c.costs.fill, sl.interval()/time.Duration(sl.plan.Subblocks))
+	sl.mu.Lock()
+	defer sl.mu.Unlock()
+	ended := c.costs.proposed.Add(-c.costs.seal)
+	if !sl.fillEnded.IsZero() && c.agreed.Round == 0 { // a lost round is no cost of the transactions
+		gap := ended.Sub(sl.fillEnded) - c.costs.fill.Took
+		sl.costs.Gaps += min(max(0, gap), longestGap)
+	}
+	sl.fillEnded = ended
+	sl.costs.Fills += c.costs.fill.Took
+}
+
+// noteSlot tells the planner that the slot which the candidate seals has been delivered.
+func (c *Candidate) noteSlot(p *planner.Planner) {
+	if c.costs.proposed.IsZero() {
+		return
+	}
+	sl := c.slot
+	took := sl.costs
+	// A stall of the disk or of the set must not be remembered for long.
+	took.Seal = min(c.costs.seal, 2*sl.interval())
+	took.Finish = min(sl.clock.Since(c.costs.proposed), sl.interval())
+	p.Finished(took)
+}
+
+func (sl *Slot) setFilled(index uint64, took time.Duration) {
+	sl.mu.Lock()
+	defer sl.mu.Unlock()
+	if sl.fills == nil {
+		sl.fills = map[uint64]time.Duration{}
+	}
+	sl.fills[index] = took
+}
+
+// filledBefore is how long the fills before a subblock have taken, that of a candidate included.
+func (sl *Slot) filledBefore(index uint64) (sum time.Duration) {
+	sl.mu.Lock()
+	defer sl.mu.Unlock()
+	for i := range index {
+		sum += sl.fills[i]
+	}
+	return sum
+}
+
+// noteLoad tells the chains how large their blocks are, before those are sealed.
+func (l *leading) noteLoad(c *Candidate) {
+	gas := map[sequence.ChainID]uint64{}
+	if l.Before != nil {
+		for _, r := range l.Before.Results {
+			gas[r.Chain] = r.GasUsed
+		}
+	}
+	for i, results := range c.results {
+		for j := range results {
+			gas[c.Subblock.Steps[i].Chain] += results[j].GasUsed
+		}
+	}
+	for _, b := range c.slot.blocks {
+		b.Load.Carries(gas[b.ID], c.slot.interval(), c.slot.clock.Now())
+	}
+}
