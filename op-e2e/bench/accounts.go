@@ -109,6 +109,11 @@ const batchSize = 250
 
 // send hands transactions to a chain's pool, all of which it has to take.
 func send(ctx context.Context, c *rpc.Client, txs []*types.Transaction) error {
+	return sendUnless(ctx, c, txs, func(error) bool { return false })
+}
+
+// sendUnless is send, but for refusals that are expected.
+func sendUnless(ctx context.Context, c *rpc.Client, txs []*types.Transaction, expected func(error) bool) error {
 	for some := range slices.Chunk(txs, batchSize) {
 		batch := make([]rpc.BatchElem, len(some))
 		for i, tx := range some {
@@ -122,7 +127,7 @@ func send(ctx context.Context, c *rpc.Client, txs []*types.Transaction) error {
 			return err
 		}
 		for _, e := range batch {
-			if e.Error != nil {
+			if e.Error != nil && !expected(e.Error) {
 				return e.Error
 			}
 		}

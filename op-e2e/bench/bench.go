@@ -45,7 +45,8 @@ type Config struct {
 	Previous, PreviousName string
 	Save                   func(*Report) error // called after each measurement; may be nil
 
-	large struct {
+	oneChain bool // in place of Chains
+	large    struct {
 		root string
 		of   map[devnet.EngineMode]largeState
 	}
@@ -80,6 +81,14 @@ func (c *Config) on(engines devnet.EngineMode, chains []uint64) devnet.Config {
 		dc.Geth = c.stockGeth()
 	}
 	return dc
+}
+
+// deployedChains are those of a deployment, and of its large state.
+func (c *Config) deployedChains() []uint64 {
+	if c.oneChain {
+		return chainIDs(1)
+	}
+	return chainIDs(Chains)
 }
 
 // pick is one of two values.

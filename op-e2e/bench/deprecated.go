@@ -138,3 +138,15 @@ type BigSlot struct {
 	CommitP50 float64 `json:"commitP50"`
 	CommitP99 float64 `json:"commitP99"`
 }
+
+// These figures are those of a model of a set, in earlier reports.
+//
+// Deprecated: use BacklogRate, which is measured.
+const (
+	SetRate   Figure = "setPerSecond"
+	SetTxs    Figure = "setTransactions"
+	SetLead   Figure = "setLeadMs"
+	SetVerify Figure = "setVerifyMs"
+	SetCommit Figure = "setCommitMs"
+	SetStore  Figure = "setStoreMs"
+)

@@ -80,7 +80,7 @@ func heldTokenCode(token common.Address) []byte {
 // issue makes chains in dc.Dir with so many holders on each, and with a market at which the traders can buy.
 func issue(ctx context.Context, dc devnet.Config, holders int, traders []*sender) (_ *devnet.Market, err error) {
 	dc.Bare = true
-	dc.GenesisAge = time.Duration(flushBlocks+2+holders/holdersPerIssue/issuesPerBlock) * blockTime
+	dc.GenesisAge = time.Duration(flushBlocks+2+holders/holdersPerIssue/issuesPerBlock) * time.Duration(dc.L2BlockTime) * time.Second
 	d, err := devnet.Start(ctx, dc)
 	if err != nil {
 		return nil, err

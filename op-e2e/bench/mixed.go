@@ -44,7 +44,7 @@ func (c *Config) onLargeState(ctx context.Context, r *Report, what string, engin
 		if !made {
 			state.holders = c.pick(50_000, 5_000_000) / Chains
 			var err error
-			dc := c.on(engines, chainIDs(Chains))
+			dc := c.on(engines, c.deployedChains())
 			if dc.Dir, err = os.MkdirTemp(c.large.root, ""); err != nil {
 				return err
 			}

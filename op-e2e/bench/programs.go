@@ -6,13 +6,16 @@ import (
 	"fmt"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"github.com/ethereum/go-ethereum/ethclient"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/faultnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/network"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 )
 
@@ -43,9 +46,14 @@ func (c *Config) sharedOn(engines devnet.EngineMode) []programs {
 type deployment struct {
 	*devnet.Devnet // L1 and the genesis alone
 	programs
-	cfg      devnet.Config
-	system   *system
-	home     *network.Home
+	cfg    devnet.Config
+	system *system
+	home   *network.Home // of the operator that was started last, which is the first
+	homes  []*network.Home
+	// links carry a set of two operators' messages. nil: one operator is alone.
+	links *faultnet.Network
+	// cores has the core of each operator. nil: all share the machine.
+	cores    []int
 	children []*devnet.Child
 }
 
@@ -57,7 +65,7 @@ func (c *Config) deploy(ctx context.Context, p programs, dir string, f func(*sys
 
 // onL1 runs f on a deployment that has no node yet, and ends all that it starts.
 func (c *Config) onL1(ctx context.Context, p programs, dir string, f func(*deployment) error) (err error) {
-	d := &deployment{programs: p, cfg: c.on(p.engines, chainIDs(Chains))}
+	d := &deployment{programs: p, cfg: c.on(p.engines, c.deployedChains())}
 	d.cfg.Bare = true
 	d.cfg.Dir = dir
 	if d.Devnet, err = devnet.Start(ctx, d.cfg); err != nil {
@@ -71,19 +79,17 @@ func (c *Config) onL1(ctx context.Context, p programs, dir string, f func(*deplo
 }
 
 func (d *deployment) run(ctx context.Context, f func(*system) error) error {
-	if err := d.setUp(ctx, 0); err != nil {
+	if err := d.setUp(ctx); err != nil {
 		return err
+	}
+	for operator := range slices.Backward(d.homes) {
+		if err := d.startOperator(ctx, operator); err != nil {
+			return err
+		}
 	}
 	s, urls := d.system, map[uint64]string{}
 	for _, chain := range s.chains {
 		urls[chain], s.ws[chain] = d.home.URL(network.Public, chain), "ws://"+d.home.Addr(network.Public, chain)
-	}
-	start := d.startOurNode
-	if d.sequencer == Stock {
-		start = d.startStockNodes
-	}
-	if err := start(ctx); err != nil {
-		return err
 	}
 	if err := s.connect(ctx, urls); err != nil {
 		return err
@@ -94,15 +100,24 @@ func (d *deployment) run(ctx context.Context, f func(*system) error) error {
 	return f(s)
 }
 
-// setUp makes the home of an operator that is alone, and starts its clients.
-func (d *deployment) setUp(ctx context.Context, operator int) error {
-	listen, err := network.Loopback(Chains)
-	if err != nil {
-		return err
+// setUp makes the operators' homes.
+func (d *deployment) setUp(ctx context.Context) error {
+	m := network.Manifest{Genesis: d.GenesisDir(), Chains: d.system.chains, Gateway: d.gateway, L1BlockTime: d.cfg.L1BlockTime, Client: d.engines}
+	operators := 1
+	if d.links != nil {
+		operators = setSize
+		settings := config.DefaultSharedSequencer()
+		m.Set, m.SetFile, m.Params, m.Route = "bench", filepath.Join(d.Dir(), "operators.json"), settings.Params(protocol.Highest()), d.route
 	}
-	m := network.Manifest{
-		Genesis: d.GenesisDir(), Chains: d.system.chains, Gateway: d.gateway, L1BlockTime: d.cfg.L1BlockTime, Client: d.engines,
-		Nodes: []network.Node{{Dir: filepath.Join(d.Dir(), fmt.Sprint("home-", operator)), L1: d.L1().HTTP(), Beacon: d.L1().Beacon(), Listen: listen}},
+	for i := range operators {
+		listen, err := network.Loopback(Chains)
+		if err != nil {
+			return err
+		}
+		m.Nodes = append(m.Nodes, network.Node{
+			Name: fmt.Sprint("op", i), Key: i, Power: 1,
+			Dir: filepath.Join(d.Dir(), fmt.Sprint("home-", i)), L1: d.L1().HTTP(), Beacon: d.L1().Beacon(), Listen: listen,
+		})
 	}
 	if d.gateway {
 		m.Params.SyncChains = protocol.ChainList(m.Chains)
@@ -111,16 +126,24 @@ func (d *deployment) setUp(ctx context.Context, operator int) error {
 	if err != nil {
 		return err
 	}
-	d.home = n.Homes[0]
+	d.homes = n.Homes
+	return nil
+}
+
+// startOperator starts an operator's clients, and then its op-node.
+func (d *deployment) startOperator(ctx context.Context, operator int) error {
+	d.home = d.homes[operator]
+	startNodes := d.startOurNode
 	if d.sequencer == Stock {
 		d.home.WithoutSharedSequencer()
+		startNodes = d.startStockNodes
 	}
-	for _, chain := range m.Chains {
+	for _, chain := range d.system.chains {
 		if err := d.startClient(ctx, operator, chain); err != nil {
 			return err
 		}
 	}
-	return nil
+	return startNodes(ctx)
 }
 
 // startClient returns when the client answers. A large state gets a large pool: its load exceeds the capacity on purpose,
@@ -223,7 +246,13 @@ func (d *deployment) startNode(cmd *exec.Cmd) error {
 }
 
 func (d *deployment) start(cmd *exec.Cmd) error {
-	child, err := devnet.StartCommand(cmd.Path, cmd, func(line string) { d.cfg.Log.Warn("Output", "program", cmd.Path, "line", line) })
+	program := cmd.Path
+	if d.cores != nil {
+		if err := pin(cmd, d.cores[slices.Index(d.homes, d.home)]); err != nil {
+			return err
+		}
+	}
+	child, err := devnet.StartCommand(program, cmd, func(line string) { d.cfg.Log.Warn("Output", "program", program, "line", line) })
 	if err == nil {
 		d.children = append(d.children, child)
 	}

@@ -63,10 +63,8 @@ func TestFailureIsSavedAndTheRunGoesOn(t *testing.T) {
 	require.Contains(t, r.Failed, "hangs")
 }
 
-func TestCapacityOfASet(t *testing.T) {
-	r := Report{Operators: []Operators{{Operators: 4, Bytes: 1e5, P99: 110}, {Operators: 7, P99: 500}, {Operators: 4, Bytes: 1e6, P99: 200}}}
-	commit, err := r.commitCost()
-	require.NoError(t, err)
-	// 900 ms are left beside the votes, and 1,000 transactions take 450.
-	require.InDelta(t, 2000, slotTimes{txs: 1000, bytes: 2e5, lead: 200, verify: 180, store: 50}.capacity(commit), 1e-6)
+func TestBacklogFigures(t *testing.T) {
+	w := &window{sizes: []float64{100, 5, 80, 100, 100, 100, 100, 120, 195, 100}, mgas: 1000, txs: 20_000, rate: 1000}
+	got := backlogFigures(w, []float64{20, 79, 80, 10})
+	require.Equal(t, figures{BacklogGas: 50, BacklogRate: 1000, BacklogSpread: 1.5, BacklogRamp: 2, BacklogFull: 0}, got)
 }

@@ -75,13 +75,13 @@ const (
 	DirectCPU      Figure = "directCPUMsPerTransaction"
 	DirectCallRate Figure = "directCallsPerSecond"
 
-	// The model of a set with one chain: its capacity, and the parts of its slowest slot.
-	SetRate   Figure = "setPerSecond"
-	SetTxs    Figure = "setTransactions"
-	SetLead   Figure = "setLeadMs"
-	SetVerify Figure = "setVerifyMs"
-	SetCommit Figure = "setCommitMs"
-	SetStore  Figure = "setStoreMs"
+	// One chain under a backlog of the real workload, on one core for each operator. BacklogName has the systems.
+	BacklogGas    Figure = "backlogMgasPerSecond"
+	BacklogRate   Figure = "backlogPerSecond"
+	BacklogSpread Figure = "backlogSpread" // the ninth decile of the blocks' gas, over the first
+	BacklogLost   Figure = "backlogLostRounds"
+	BacklogRamp   Figure = "backlogSlotsUntilFull"
+	BacklogFull   Figure = "backlogFullPercent"
 
 	// More transfers than the chains take.
 	TransferRate      Figure = "transfersPerSecond"

@@ -118,8 +118,9 @@ func (c *Config) scaleRun(ctx context.Context, s *system, r *Report) error {
 
 // stageSums are the sums of the histogram of stages, in seconds, and how many slots they are of.
 type stageSums struct {
-	seconds map[string]float64
-	slots   float64
+	seconds    map[string]float64
+	slots      float64
+	lostRounds float64
 }
 
 // stages reads what the stages of all slots took so far from op-node's metrics. Without a URL there are no stages.
@@ -142,6 +143,9 @@ func stages(ctx context.Context, url string) (*stageSums, error) {
 		return nil, fmt.Errorf("metrics: %s has no %s", url, name)
 	}
 	out := &stageSums{seconds: map[string]float64{}}
+	for _, m := range families[metrics.Namespace+"_rotation_rounds"].GetMetric() { // a set has it
+		out.lostRounds += m.Histogram.GetSampleSum()
+	}
 	for _, m := range f.Metric {
 		for _, l := range m.Label {
 			if l.GetName() == "stage" {

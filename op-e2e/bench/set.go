@@ -1,128 +1,174 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"time"
 
-	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/faultnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/network"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/report"
 )
 
-// A small machine cannot hold a set under load. So a leader and a voter with equal mempools take each slot one after the other,
-// and a set's capacity is modelled as the rate at which those times and a commit fit a slot.
+// The scenario set keeps one chain's mempools full. Each operator has one core for its op-node and its client, whether it is
+// stock's sequencer, ours alone, or one of a set. So two cores hold a set of two, in which both must vote.
+const (
+	setSize     = 2
+	setDistance = 25 * time.Millisecond // one way
+	// mostPerCore is more transactions than one core includes in a second. So many wait, for each second of a block.
+	mostPerCore = 5000
+	// fullShare of the median block's gas makes a block count as full.
+	fullShare = 0.8
+)
 
-// slotTimes are the parts of a slot that wait for each other, in milliseconds.
-type slotTimes struct{ txs, bytes, lead, verify, store float64 }
-
-// commitCost is the p99 of a commit among four operators, in milliseconds.
-type commitCost struct{ fixed, perByte float64 }
-
-func (r *Report) commitCost() (commitCost, error) {
-	four := slices.DeleteFunc(slices.Clone(r.Operators), func(o Operators) bool { return o.Operators != 4 })
-	if len(four) != 2 {
-		return commitCost{}, errors.New("it needs the commits that the scenario operators measures")
+// BacklogName is the key in Report.Figures of a system under a backlog.
+func BacklogName(system string, operators int, blockTime uint64) string {
+	if operators == 1 {
+		return fmt.Sprintf("%s, alone, %d s", system, blockTime)
 	}
-	perByte := (four[1].P99 - four[0].P99) / float64(four[1].Bytes-four[0].Bytes)
-	return commitCost{four[0].P99 - perByte*float64(four[0].Bytes), perByte}, nil
+	return fmt.Sprintf("%s, a set of two, %d s", system, blockTime)
 }
-
-// capacity scales a slot's work to the time that there is.
-func (t slotTimes) capacity(c commitCost) float64 {
-	return t.txs * (report.Milliseconds(blockTime) - c.fixed) / (t.lead + t.verify + t.store + c.perByte*t.bytes)
-}
-
-// slotMaker makes the next slot of some transactions.
-type slotMaker func(ctx context.Context, txs []*types.Transaction) (slotTimes, error)
 
 func (c *Config) set(ctx context.Context, r *Report) {
-	systems := []programs{c.sharedOn(devnet.Process)[0], c.sharedOn(c.unpatched())[0]}
-	if c.unpatched() == devnet.Reth { // op-geth hands out a payload before it is complete
-		systems = append(systems, c.stockOn(devnet.Reth))
-	}
-	for _, p := range systems {
-		c.onLargeState(ctx, r, p.name()+", model of a set", p.engines, func(ctx context.Context, state largeState) error {
-			commit, err := r.commitCost()
-			if err != nil {
-				return err
+	for _, seconds := range []uint64{1, 2} {
+		own := *c
+		own.oneChain = true
+		own.Devnet.L2BlockTime = seconds
+		own.large.of = map[devnet.EngineMode]largeState{}
+		for range cmp.Or(c.Rounds, 1) {
+			for _, p := range []programs{c.sharedOn(devnet.Process)[0], c.sharedOn(c.unpatched())[0]} {
+				own.backlog(ctx, r, p, setSize)
+				own.backlog(ctx, r, p, 1)
 			}
-			return c.onL1(ctx, p, state.dir, func(d *deployment) error {
-				d.system.chains = d.system.chains[:1]
-				run := d.withVoter
-				if p.sequencer == Stock {
-					run, commit = d.withStockBuilder, commitCost{}
-				}
-				return run(ctx, func(next slotMaker) error { return c.fillSlots(ctx, r, d, state, commit, next) })
-			})
-		})
+			own.backlog(ctx, r, c.stockOn(c.unpatched()), 1)
+		}
 	}
 }
 
-// fillSlots approaches the capacity in a few slots, and then reports the slowest of the next ones.
-func (c *Config) fillSlots(ctx context.Context, r *Report, d *deployment, state largeState, commit commitCost, next slotMaker) error {
-	const approach, most = 4, mixedGasLimit / 50_000 // slots; transactions in a block
-	senders := newSenders(traders)
-	s, n := d.system, 1000
-	if err := s.dial(ctx, map[uint64]string{s.chains[0]: d.home.URL(network.Public, s.chains[0])}); err != nil {
+// backlog measures one system.
+func (c *Config) backlog(ctx context.Context, r *Report, p programs, operators int) {
+	name := BacklogName(p.name(), operators, c.Devnet.L2BlockTime)
+	c.onLargeState(ctx, r, name, p.engines, func(ctx context.Context, state largeState) error {
+		return c.onL1(ctx, p, state.dir, func(d *deployment) (err error) {
+			d.system.name = name
+			if d.cores, err = ownCores(operators); err != nil {
+				return err
+			}
+			if operators == setSize {
+				d.links = faultnet.New()
+				defer d.links.Close()
+				if err := d.copyState(ctx); err != nil {
+					return err
+				}
+			}
+			return d.run(ctx, func(*system) error { return c.burst(ctx, r, d, state) })
+		})
+	})
+}
+
+// copyState gives the second operator the first one's chain.
+func (d *deployment) copyState(ctx context.Context) error {
+	from, to := d.EngineDir(0, d.system.chains[0]), d.EngineDir(1, d.system.chains[0])
+	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
 		return err
 	}
+	if err := copyDir(ctx, from, to); err != nil {
+		return err
+	}
+	return uncache(d.Dir())
+}
+
+// route is network.Manifest.Route. The mempools do not reach each other: each gets the whole load, as a lone operator's does.
+func (d *deployment) route(from int, to network.Listener, addr string) string {
+	const unreachable = setSize
+	switch to.Port {
+	case network.Consensus:
+		return d.links.Link(from, to.Node, addr)
+	case network.Pool:
+		d.links.Set(unreachable, true)
+		return d.links.Link(from, unreachable, addr)
+	}
+	return addr
+}
+
+// burst fills the mempools of an idle system, and keeps them full.
+func (c *Config) burst(ctx context.Context, r *Report, d *deployment, state largeState) error {
+	s, senders, slot := d.system, newSenders(traders), int(c.Devnet.L2BlockTime)
+	chain, rise, seconds := s.chains[0], 6*slot, c.pick(12, 30)
 	if err := s.renumber(ctx, senders); err != nil {
 		return err
 	}
-	var worst slotTimes
-	for i := range approach + c.pick(2, 10) {
-		txs, err := sign(senders, realWorkload(state.market, state.holders, uint64(i)), s.chains[0], n)
-		if err != nil {
-			return err
-		}
-		t, err := next(ctx, txs)
-		if err != nil {
-			return err
-		}
-		fmt.Fprintf(c.Out, "  %.0f transactions: lead %.0f, verify %.0f, store %.0f ms\n", t.txs, t.lead, t.verify, t.store)
-		if i < approach {
-			n = min(int(t.capacity(commit)), most)
-		} else if i == approach || t.capacity(commit) < worst.capacity(commit) {
-			worst = t
-		}
+	txs, err := sign(senders, realWorkload(state.market, state.holders, 0), chain, mostPerCore*(rise+seconds))
+	if err := errors.Join(err, s.awaitOnTime(ctx)); err != nil {
+		return err
 	}
-	r.add(s.name, figures{
-		SetRate: worst.capacity(commit), SetTxs: worst.txs,
-		SetLead: worst.lead, SetVerify: worst.verify, SetCommit: commit.fixed + commit.perByte*worst.bytes, SetStore: worst.store,
-	})
+	var feeds []func(context.Context) error
+	for i, home := range d.homes {
+		if d.links != nil { // only now, so that the set has caught up quickly
+			d.links.Delay(i, setDistance)
+		}
+		client := must.Get(rpc.DialHTTP(home.URL(network.Public, chain)))
+		feeds = append(feeds, func(ctx context.Context) error {
+			if err := feed(ctx, client, txs, mostPerCore*slot); err != nil || ctx.Err() != nil {
+				return err
+			}
+			return errors.New("the signed transactions ran out: this machine needs a higher mostPerCore")
+		})
+	}
+	idle, err := stages(ctx, s.metrics)
+	if err != nil {
+		return err
+	}
+	w, err := s.underAfter(ctx, time.Duration(rise)*time.Second, "backlog", seconds, feeds)
+	if err != nil {
+		return err
+	}
+	if err := s.checkReceipts(ctx, w.last[chain]); err != nil {
+		return err
+	}
+	all, err := s.heads.after(ctx, time.Time{})
+	if err != nil {
+		return err
+	}
+	sizes := sizesOfBurst(all)
+	got := backlogFigures(w, sizes)
+	if d.links != nil {
+		got[BacklogLost] = w.lostSoFar - idle.lostRounds
+	}
+	fmt.Fprintf(c.Out, "  %.1f Mgas/s, %.0f lost rounds; the blocks' Mgas: %.0f\n", got[BacklogGas], got[BacklogLost], sizes)
+	r.add(s.name, got)
 	return nil
 }
 
-// offer gives transactions to a client. On average they would have waited there for half a slot.
-func offer(ctx context.Context, url string, txs []*types.Transaction) error {
-	err := send(ctx, must.Get(rpc.DialHTTP(url)), txs)
-	generator.Sleep(ctx, blockTime/2)
-	return err
-}
-
-// part is one of a slot. Its time counts if it has a place for it.
-type part struct {
-	ms  *float64
-	run func() error
-}
-
-func inOrder(parts ...part) error {
-	for _, p := range parts {
-		began := time.Now()
-		if err := p.run(); err != nil {
-			return err
-		}
-		if p.ms != nil {
-			*p.ms = report.Milliseconds(time.Since(began))
+// sizesOfBurst returns the Mgas of each block from the first one on that has some of the load.
+func sizesOfBurst(all history.Heads) (sizes []float64) {
+	const idle = 0.2 // more than the L1 attributes use
+	for _, b := range all {
+		if mgas := float64(b.Header.GasUsed) / 1e6; mgas > idle || len(sizes) > 0 {
+			sizes = append(sizes, mgas)
 		}
 	}
-	return nil
+	return sizes
+}
+
+func backlogFigures(w *window, sinceBurst []float64) figures {
+	sorted := slices.Sorted(slices.Values(w.sizes))
+	tenth := len(sorted) / 10
+	full := fullShare * Values(w.sizes).Median()
+	return figures{
+		BacklogGas:    w.rate * w.mgas / max(1, w.txs),
+		BacklogRate:   w.rate,
+		BacklogSpread: sorted[len(sorted)-1-tenth] / sorted[tenth],
+		BacklogRamp:   float64(slices.IndexFunc(sinceBurst, func(mgas float64) bool { return mgas >= full })),
+		BacklogFull:   w.full,
+	}
 }

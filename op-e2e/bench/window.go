@@ -19,11 +19,13 @@ const warmUp = 3
 
 // window is what a system did from one block of each chain to a later one.
 type window struct {
-	used   usage                   // CPU of the window, memory at its end
-	stages map[string]float64      // mean ms for a slot
-	last   map[uint64]history.Head // by chain
-	late   []time.Duration         // of each block
-	missed int                     // blocks that came over a block time after their timestamp
+	used      usage                   // CPU of the window, memory at its end
+	stages    map[string]float64      // mean ms for a slot
+	last      map[uint64]history.Head // by chain
+	late      []time.Duration         // of each block
+	sizes     []float64               // of each block, in Mgas
+	lostSoFar float64                 // rounds, since the set began
+	missed    int                     // blocks that came over a block time after their timestamp
 
 	blocks, txs, mgas float64
 	rate              float64 // transactions a second
@@ -47,6 +49,7 @@ func tally(before, within history.Heads, counts []int) *window {
 		txs[b.Chain] += float64(counts[i])
 		w.mgas += float64(b.Header.GasUsed) / 1e6
 		w.full += 100 * float64(max(b.Header.GasUsed, *b.Header.BlobGasUsed)) / float64(b.Header.GasLimit) / w.blocks // the field's use since Jovian
+		w.sizes = append(w.sizes, float64(b.Header.GasUsed)/1e6)
 		w.late = append(w.late, b.Late())
 		if b.Late() > blockTime {
 			w.missed++
@@ -85,6 +88,7 @@ func (s *system) during(ctx context.Context, name string, seconds int) (*window,
 		return nil, err
 	}
 	w := tally(before, all[len(before):], counts[len(before):])
+	w.lostSoFar = stagedNow.lostRounds
 	w.used = usedNow.since(used)
 	for stage, sum := range stagedNow.seconds {
 		w.stages[stage] = sig(1000 * (sum - staged.seconds[stage]) / max(1, stagedNow.slots-staged.slots))
@@ -122,6 +126,11 @@ func (s *system) usageAfter(ctx context.Context, moment time.Time) (history.Head
 
 // under measures a system while some senders run, after a warm-up. Their context ends with the window.
 func (s *system) under(ctx context.Context, name string, seconds int, senders []func(context.Context) error) (*window, error) {
+	return s.underAfter(ctx, warmUp*time.Second, name, seconds, senders)
+}
+
+// underAfter is under with another warm-up.
+func (s *system) underAfter(ctx context.Context, warmUp time.Duration, name string, seconds int, senders []func(context.Context) error) (*window, error) {
 	ctx, fail := context.WithCancelCause(ctx)
 	var group sync.WaitGroup
 	defer group.Wait()
@@ -133,7 +142,7 @@ func (s *system) under(ctx context.Context, name string, seconds int, senders []
 			}
 		})
 	}
-	generator.Sleep(ctx, warmUp*time.Second-blockTime/2)
+	generator.Sleep(ctx, warmUp-blockTime/2)
 	w, err := s.during(ctx, name, seconds)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, cmp.Or(context.Cause(ctx), err))

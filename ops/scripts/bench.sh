@@ -24,7 +24,6 @@ rm -rf "$parts" "$reports/bench.log"
 mkdir -p "$parts"
 [ ! -e "$reports/bench.json" ] || mv "$reports/bench.json" "$reports/bench.old.json"
 only=${ONLY:-all}
-[[ ",$only," != *,set,* ]] || only+=,operators # for its commits
 
 # measure <scenario> <file> runs one that Go's tests have.
 measure() {

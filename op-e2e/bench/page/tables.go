@@ -94,7 +94,7 @@ func (r *results) headline() string {
 	var rows [][]string
 	for _, l := range []line{
 		{bench.MixedRate, "Real workload: most transactions a second"}, {bench.GatewayRate, "The same in single requests, ours through the gateway"},
-		{bench.SetRate, "Model of one chain, ours with four operators"}, {bench.RemoteWriteRate, "Remote writes a second"},
+		{bench.RemoteWriteRate, "Remote writes a second"},
 		lightCPU, lightP50, messageP50,
 	} {
 		rows = append(rows, r.spreads(l))
@@ -103,6 +103,7 @@ func (r *results) headline() string {
 	if text == "" {
 		return ""
 	}
+	text += "\n" + r.setHeadline()
 	text += fmt.Sprintf("\nMeasured on %d cores (%s).%s\n", r.Machine.CPUs, r.Machine.CPU, r.rethBuild())
 	for _, system := range r.three() {
 		if full := r.Figures[system][bench.MixedFull].Median(); full >= nearlyFull {
@@ -150,15 +151,37 @@ func (r *results) gateway() string {
 	}, append([]string{"transactions a second"}, r.three()...)...)
 }
 
+// backlog returns the figures of a system under a backlog.
+func (r *results) backlog(system string, operators int, blockTime uint64) map[bench.Figure]bench.Values {
+	return r.Figures[bench.BacklogName(system, operators, blockTime)]
+}
+
+func (r *results) setHeadline() string {
+	var rows [][]string
+	for i, name := range []string{"One operator", "A set of two"} {
+		rows = append(rows, r.ofThree(name, func(system string) string { return spread(r.backlog(system, i+1, 2)[bench.BacklogRate]) }))
+	}
+	return table(rows, append([]string{"one chain, blocks of 2 s, a core for each operator: transactions a second"}, r.three()...)...)
+}
+
 func (r *results) set() string {
 	var rows [][]string
-	for _, l := range []line{
-		{bench.SetTxs, "Transactions"}, {bench.SetLead, "Leading, ms"}, {bench.SetVerify, "Verifying, ms"}, {bench.SetCommit, "Commit, ms"},
-		{bench.SetStore, "Storing, ms"}, {bench.SetRate, "Capacity a second"},
-	} {
-		rows = append(rows, r.spreads(l))
+	for _, blockTime := range []uint64{1, 2} {
+		stock := r.backlog(r.three()[0], 1, blockTime)[bench.BacklogGas]
+		for _, system := range r.three() {
+			var alone bench.Values
+			for operators := 1; operators <= 2; operators++ {
+				f := r.backlog(system, operators, blockTime)
+				gas := f[bench.BacklogGas]
+				rows = append(rows, []string{
+					bench.BacklogName(system, operators, blockTime), spread(gas), ratio(gas, stock), ratio(gas, alone),
+					spread(f[bench.BacklogSpread]), spread(f[bench.BacklogLost]), spread(f[bench.BacklogRamp]), spread(f[bench.BacklogFull]),
+				})
+				alone = gas
+			}
+		}
 	}
-	return table(append(rows, r.toStock(bench.SetRate, bench.SetRate)), append([]string{"slowest slot"}, r.three()...)...)
+	return table(rows, "system", "Mgas a second", "to stock", "to one operator", "spread", "lost rounds", "slots until full", "% of the gas or DA limit")
 }
 
 // lastStep says what has ended a ramp.
