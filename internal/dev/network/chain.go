@@ -4,11 +4,13 @@ import (
 	"context"
 	"crypto/rand"
 	"math/big"
+	"slices"
 	"sync"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/consensus/misc/eip1559"
 	"github.com/ethereum/go-ethereum/core"
+	"github.com/ethereum/go-ethereum/core/rawdb"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/eth/ethconfig"
@@ -141,11 +143,26 @@ func (c *Chain) seal(ctx context.Context, session engine.Session) (*eth.Executio
 	if err := c.node.Engine().Insert(ctx, hash); err != nil {
 		return nil, err
 	}
-	if _, err := c.blocks.SetCanonical(c.blocks.GetBlockByHash(hash)); err != nil {
+	if err := c.setHead(c.blocks.GetBlockByHash(hash)); err != nil {
 		return nil, err
 	}
 	c.blocks.SetSafe(c.Head())
 	// op-geth forgets an agreed block when it is next asked. If a revert to its parent came first, it would count again.
 	c.node.Backend().Miner().PublishedNonce(common.Address{})
 	return sealed, c.SettleMempool()
+}
+
+// setHead appends a block. op-geth caches where it has found a transaction, as none is mined twice on a real chain. Here one is,
+// once a setter or a dump has set its nonce back.
+func (c *Chain) setHead(block *types.Block) error {
+	repeats := slices.ContainsFunc(block.Transactions(), func(tx *types.Transaction) bool {
+		return rawdb.ReadTxLookupEntry(c.node.Backend().ChainDb(), tx.Hash()) != nil
+	})
+	if _, err := c.blocks.SetCanonical(block); err != nil {
+		return err
+	}
+	if !repeats {
+		return nil
+	}
+	return c.blocks.RevertTo(block) // it reverts nothing, and empties that cache
 }
