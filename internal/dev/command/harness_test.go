@@ -60,11 +60,13 @@ type running struct {
 	endpoints
 	a, b, sequencer   *devtest.Client
 	console, failures printed
+	stop              context.CancelFunc // as a signal does
 }
 
 func start(t testing.TB, args ...string) *running {
-	r, ended := new(running), make(chan error, 1)
-	go func() { ended <- execute(t.Context(), &r.console, &r.failures, append(args, "--json", "--port=0")...) }()
+	ctx, stop := context.WithCancel(t.Context())
+	r, ended := &running{stop: stop}, make(chan error, 1)
+	go func() { ended <- execute(ctx, &r.console, &r.failures, append(args, "--json", "--port=0")...) }()
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Log(r.failures.take())

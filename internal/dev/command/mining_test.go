@@ -3,10 +3,15 @@ package command
 import (
 	"testing"
 
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ethereum-optimism/optimism/op-node/rollup/derive"
+
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/devtest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 )
 
 func TestRepeatedTransactionHasItsNewReceipt(t *testing.T) {
@@ -24,4 +29,41 @@ func TestRepeatedTransactionHasItsNewReceipt(t *testing.T) {
 			require.Equal(t, r.a.Head().Hash(), again.BlockHash, setBack[0])
 		}
 	}
+}
+
+func TestFailedSealChangesNoChain(t *testing.T) {
+	r := deployed(t)
+	r.a.Do("evm_setAutomine", false)
+	sent := []common.Hash{r.a.Send(countHere), r.a.Send(countOnB)}
+	bundle := r.sendBundle(countHere, countHere)
+	heads := []*types.Header{r.a.Head(), r.b.Head()}
+
+	// The deposit wraps this nonce around. That empties an account with storage, and op-geth does not store such a block.
+	r.b.Do("anvil_setStorageAt", derive.L1InfoDepositerAddress, 0, word(1))
+	r.b.Do("anvil_setNonce", derive.L1InfoDepositerAddress, "0xffffffffffffffff")
+	r.a.Do("anvil_setBlockTimestampInterval", 1) // so that the very same block is tried again
+	for range 2 {
+		require.ErrorContains(t, r.a.Try("evm_mine"), "sealing the next blocks")
+		require.Equal(t, heads, []*types.Header{r.a.Head(), r.b.Head()})
+		require.Equal(t, "pending", r.stateOf(bundle))
+	}
+
+	r.b.Do("anvil_setNonce", derive.L1InfoDepositerAddress, 1)
+	r.a.Do("evm_mine")
+	for _, hash := range sent {
+		r.a.Succeeded(hash)
+	}
+	require.Equal(t, []int{2, 2}, []int{r.a.Count(), r.b.Count()})
+}
+
+func TestStopInterruptsMining(t *testing.T) {
+	r := start(t)
+	socket, heads := devtest.Dial(t, "ws"+r.a.URL[4:]), make(chan *types.Header, 1)
+	_, err := devtest.Dial(t, socket.URL).EthSubscribe(t.Context(), heads, "newHeads")
+	require.NoError(t, err)
+	mined := make(chan error, 1)
+	go func() { mined <- socket.Try("anvil_mine", 100_000) }() // a WebSocket outlives the server, and so gets the answer
+	wait.Next(t, heads)
+	r.stop()
+	require.ErrorContains(t, wait.Next(t, mined), "the network was stopped after")
 }

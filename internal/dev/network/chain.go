@@ -141,6 +141,8 @@ func (c *Chain) seal(ctx context.Context, session engine.Session) (*eth.Executio
 	}
 	hash := sealed.ExecutionPayload.BlockHash
 	if err := c.node.Engine().Insert(ctx, hash); err != nil {
+		// op-geth stores a block before its state. At the next try it would take this one as known, although it has none.
+		rawdb.DeleteBlock(c.node.Backend().ChainDb(), hash, uint64(sealed.ExecutionPayload.BlockNumber))
 		return nil, err
 	}
 	if err := c.setHead(c.blocks.GetBlockByHash(hash)); err != nil {

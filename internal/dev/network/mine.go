@@ -1,6 +1,7 @@
 package network
 
 import (
+	"errors"
 	"fmt"
 	"math/big"
 
@@ -71,6 +72,16 @@ func (n *Network) mineSlot(evenEmpty bool) (sealed bool, _ error) {
 		return false, err
 	}
 	defer n.closeSlot()
+	before := n.checkpoint()
+	sealed, err := n.buildAndSeal(evenEmpty)
+	if err != nil {
+		err = fmt.Errorf("no chain has mined, and all transactions still wait: %w", err)
+		return false, errors.Join(err, n.rollBack(before))
+	}
+	return sealed, nil
+}
+
+func (n *Network) buildAndSeal(evenEmpty bool) (sealed bool, _ error) {
 	// A sender's transactions can be in both pools, so one pass may enable more.
 	for again := n.mayAdd(); again; {
 		added, err := n.buildPass()

@@ -20,16 +20,23 @@ type Snapshot struct {
 }
 
 type chainSnapshot struct {
+	position
+	edits edits
+}
+
+// position is what mining changes of a chain.
+type position struct {
 	head    common.Hash
-	edits   edits
 	mempool []*types.Transaction
 }
+
+func (c *Chain) position() position { return position{c.Head().Hash(), c.mempool()} }
 
 // Snapshot takes one.
 func (n *Network) Snapshot() *Snapshot {
 	s := &Snapshot{bundles: n.pool.Snapshot(), undelivered: slices.Clone(n.undelivered), time: n.Clock.read(), pinned: n.Clock.pinned}
 	for _, c := range n.chains {
-		s.chains = append(s.chains, chainSnapshot{c.Head().Hash(), c.edits.clone(), c.mempool()})
+		s.chains = append(s.chains, chainSnapshot{c.position(), c.edits.clone()})
 	}
 	return s
 }
@@ -52,9 +59,36 @@ func (c *Chain) revert(to chainSnapshot) error {
 	c.mu.Lock()
 	c.edits = to.edits.clone()
 	c.mu.Unlock()
+	return c.rewind(to.position)
+}
+
+func (c *Chain) rewind(to position) error {
 	if err := c.blocks.RevertTo(c.blocks.GetBlockByHash(to.head)); err != nil {
 		return err
 	}
 	c.blocks.SetSafe(c.Head())
 	return c.replaceMempool(to.mempool)
+}
+
+// checkpoint has the chains before a slot. A Snapshot would cost more with each bundle that the pool remembers.
+type checkpoint map[*Chain]position
+
+func (n *Network) checkpoint() checkpoint {
+	all := checkpoint{}
+	for _, c := range n.chains {
+		all[c] = c.position()
+	}
+	return all
+}
+
+// rollBack undoes a slot that has failed. Some chains may have their blocks, and the pool counts its bundles as executed.
+func (n *Network) rollBack(to checkpoint) error {
+	n.closeSlot()
+	for _, c := range n.chains {
+		if err := c.rewind(to[c]); err != nil {
+			return fmt.Errorf("reverting chain %s: %w", c.ID, err)
+		}
+		n.pool.Replaced(c.ID, c.Head().Number.Uint64()+1)
+	}
+	return nil
 }
