@@ -15,14 +15,23 @@ import (
 )
 
 // beyondGateway begins the methods of op-geth that tests may use, although a public gateway lacks them.
-var beyondGateway = []string{"txpool_", "debug_getRaw", "eth_newPendingTransactionFilter"}
+var beyondGateway = []string{"txpool_", "debug_getRaw"}
+
+// ofEvents are the methods of network.Chain.Events.
+var ofEvents = []string{
+	"eth_getLogs", "eth_newFilter", "eth_newBlockFilter", "eth_newPendingTransactionFilter", "eth_getFilterChanges", "eth_getFilterLogs", "eth_uninstallFilter",
+}
 
 // pass has the product answer.
 func (n *Node) pass(r *request) (json.RawMessage, error) {
-	if slices.ContainsFunc(beyondGateway, func(prefix string) bool { return strings.HasPrefix(r.method, prefix) }) {
+	switch {
+	case slices.Contains(ofEvents, r.method):
+		return n.passTo(r.chain.Events, r)
+	case slices.ContainsFunc(beyondGateway, func(prefix string) bool { return strings.HasPrefix(r.method, prefix) }):
 		return n.passTo(r.chain.Client, r)
+	default:
+		return n.passTo(r.chain.Gateway, r)
 	}
-	return n.passTo(r.chain.Gateway, r)
 }
 
 func (n *Node) passTo(to *gethrpc.Client, r *request) (result json.RawMessage, _ error) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"strconv"
 	"strings"
 
 	"github.com/ethereum/go-ethereum/common/math"
@@ -35,6 +36,11 @@ type request struct {
 }
 
 func (r *request) has(i int) bool { return i < len(r.params) && string(r.params[i]) != "null" }
+
+// is says whether a param is that string.
+func (r *request) is(i int, text string) bool {
+	return r.has(i) && string(r.params[i]) == strconv.Quote(text)
+}
 
 // decode reads the params, of which so many are required. The others keep their values if they are missing.
 func (r *request) decode(required int, into ...any) error {

@@ -67,16 +67,13 @@ func (n *Node) send(c *network.Chain, raw hexutil.Bytes) (hash common.Hash, _ er
 	if err := c.CheckMessages(tx); err != nil {
 		return hash, errorOf(codeRejected, "the transaction executes an invalid message: %v", err)
 	}
-	err := n.net.Ask(c.Gateway, &hash, "eth_sendRawTransaction", raw)
+	err := c.Send(tx)
 	if hasCode(err, codeDefault) {
 		return hash, errorOf(codeRejected, "%v", err)
 	} else if err != nil {
 		return hash, err
 	}
-	if err := c.SettleMempool(); err != nil {
-		return hash, err
-	}
-	return hash, n.mineIfAutomatic()
+	return tx.Hash(), n.mineIfAutomatic()
 }
 
 // syncSends answer with the receipt, and stand for these methods otherwise.

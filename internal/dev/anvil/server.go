@@ -137,8 +137,10 @@ func (c *connection) dispatch(ctx context.Context, in *message) (any, error) {
 		return c.socket.unsubscribe(r)
 	case c.chain == nil:
 		return c.socket.subscribe(ctx, c.node.net.Sharedseq, namespace, r)
-	case namespace == "eth":
+	case namespace == "eth" && r.is(0, "syncing"):
 		return c.socket.subscribe(ctx, c.chain.Client, namespace, r)
+	case namespace == "eth":
+		return c.socket.subscribe(ctx, c.chain.Events, namespace, r)
 	default:
 		return nil, errNoMethod(r)
 	}

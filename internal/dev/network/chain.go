@@ -14,6 +14,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/eth/ethconfig"
+	"github.com/ethereum/go-ethereum/event"
 	"github.com/ethereum/go-ethereum/node"
 	"github.com/ethereum/go-ethereum/params"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
@@ -42,11 +43,14 @@ type Chain struct {
 	ID sequence.ChainID
 	// Gateway and Client are the RPCs of the product's gateway and of op-geth.
 	Gateway, Client *gethrpc.Client
+	// Events is the RPC for logs, filters and subscriptions.
+	Events *gethrpc.Client
 
 	network *Network
 	node    *embedded.Node
 	blocks  *core.BlockChain
 	watched *chains.Chain
+	sent    event.Feed // of the transactions that Send has accepted
 
 	mu             sync.Mutex // guards edits, which op-geth's goroutines read too
 	edits          edits

@@ -95,6 +95,9 @@ func Start(cfg Config) (*Network, error) {
 		n.chains = append(n.chains, c)
 		n.ids = append(n.ids, c.ID)
 		n.byID[c.ID] = c
+		if err := c.startEvents(); err != nil {
+			return nil, errors.Join(err, n.Close())
+		}
 	}
 	if err := n.startSequencer(&cfg); err != nil {
 		return nil, errors.Join(err, n.Close())

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core"
 	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
@@ -11,6 +13,19 @@ import (
 )
 
 // Work waits in the chains' mempools, and in the bundle pool, which has remote transactions too.
+
+// Send gives a transaction to the gateway. Unless that refuses it, the next slot will try it.
+func (c *Chain) Send(tx *types.Transaction) error {
+	raw, err := tx.MarshalBinary()
+	if err != nil {
+		return err
+	}
+	if err := c.network.Ask(c.Gateway, nil, "eth_sendRawTransaction", hexutil.Bytes(raw)); err != nil {
+		return err
+	}
+	c.sent.Send(core.NewTxsEvent{Txs: []*types.Transaction{tx}})
+	return c.SettleMempool()
+}
 
 // mempool returns the chain's transactions in the order of their arrival.
 func (c *Chain) mempool() (all []*types.Transaction) {

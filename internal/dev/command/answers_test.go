@@ -1,0 +1,54 @@
+package command
+
+import (
+	"testing"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/devtest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
+)
+
+func TestLogsPastTheHead(t *testing.T) {
+	r := deployed(t)
+	r.a.Write(countOnB)
+	upTo := func(block string) map[string]any {
+		return map[string]any{"address": devtest.Forward.Address, "fromBlock": "0x0", "toBlock": block}
+	}
+	require.Len(t, r.a.Do("eth_getLogs", upTo("0xffff")), 1)
+	require.Len(t, r.a.Do("eth_getLogs", upTo("pending")), 1)
+	require.Empty(t, r.a.Do("eth_getLogs", upTo("0x1")))
+	require.Error(t, r.a.Try("eth_getLogs", map[string]any{"fromBlock": "0xfff", "toBlock": "0xffff"}), "as at anvil")
+
+	filter := r.a.Do("eth_newFilter", upTo("0xffff"))
+	r.a.Write(countOnB)
+	require.Len(t, r.a.Do("eth_getFilterLogs", filter), 2)
+	require.Equal(t, true, r.a.Do("eth_uninstallFilter", filter))
+	require.ErrorContains(t, r.a.Try("eth_getFilterLogs", filter), "filter not found")
+}
+
+func TestEachSendIsPendingOnce(t *testing.T) {
+	r := deployed(t)
+	filter, events := r.a.Do("eth_newPendingTransactionFilter"), make(chan common.Hash, 16)
+	_, err := devtest.Dial(t, "ws"+r.a.URL[4:]).EthSubscribe(t.Context(), events, "newPendingTransactions")
+	require.NoError(t, err)
+
+	id := r.a.Do("evm_snapshot")
+	sent := []common.Hash{r.a.Send(countHere.With("value", 1)), r.a.Send(countOnB)}
+	r.a.Do("evm_revert", id)
+	r.a.Do("evm_setAutomine", false)
+	sent = append(sent, r.a.Send(countHere), r.a.Send(countHere))
+	r.a.Do("anvil_dropTransaction", sent[3])
+	sent = append(sent, r.a.Send(countHere.With("value", 2)))
+
+	for _, hash := range sent {
+		require.Equal(t, hash, wait.Next(t, events))
+	}
+	var polled []common.Hash
+	wait.Until(t, func() bool {
+		polled = append(polled, devtest.Ask[[]common.Hash](r.a, "eth_getFilterChanges", filter)...)
+		return len(polled) >= len(sent)
+	})
+	require.Equal(t, sent, polled)
+}

@@ -1,0 +1,68 @@
+package network
+
+import (
+	"context"
+
+	"github.com/ethereum/go-ethereum/core"
+	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/eth/filters"
+	"github.com/ethereum/go-ethereum/event"
+	gethrpc "github.com/ethereum/go-ethereum/rpc"
+)
+
+// eventSource is op-geth with another feed of pending transactions. The mempool's lacks the remote ones, and repeats others
+// whenever a revert or a drop refills it.
+type eventSource struct {
+	filters.Backend
+	sent *event.Feed
+}
+
+func (s eventSource) SubscribeNewTxsEvent(ch chan<- core.NewTxsEvent) event.Subscription {
+	return s.sent.Subscribe(ch)
+}
+
+// eventAPI is op-geth's for logs, filters and subscriptions. As at anvil, a range of blocks may end after the head.
+type eventAPI struct {
+	*filters.FilterAPI
+	chain *Chain
+	// criteria are those of the log filters. Only subscriptions are called concurrently, and they do not use it.
+	criteria map[gethrpc.ID]filters.FilterCriteria
+}
+
+// startEvents makes Chain.Events.
+func (c *Chain) startEvents() error {
+	system := filters.NewFilterSystem(eventSource{c.node.Backend().APIBackend, &c.sent}, filters.Config{Timeout: 1000 * unhurried})
+	server := gethrpc.NewServer()
+	c.Events = gethrpc.DialInProc(server)
+	c.network.stops = append(c.network.stops, server.Stop, c.Events.Close)
+	return server.RegisterName("eth", &eventAPI{filters.NewFilterAPI(system), c, map[gethrpc.ID]filters.FilterCriteria{}})
+}
+
+func (api *eventAPI) GetLogs(ctx context.Context, wanted filters.FilterCriteria) ([]*types.Log, error) {
+	head := api.chain.Head().Number
+	if to := wanted.ToBlock; to != nil && (to.Cmp(head) > 0 || to.Int64() == gethrpc.PendingBlockNumber.Int64()) {
+		wanted.ToBlock = head
+	}
+	return api.FilterAPI.GetLogs(ctx, wanted)
+}
+
+func (api *eventAPI) NewFilter(wanted filters.FilterCriteria) (gethrpc.ID, error) {
+	id, err := api.FilterAPI.NewFilter(wanted)
+	if err == nil {
+		api.criteria[id] = wanted
+	}
+	return id, err
+}
+
+func (api *eventAPI) GetFilterLogs(ctx context.Context, id gethrpc.ID) ([]*types.Log, error) {
+	wanted, known := api.criteria[id]
+	if !known {
+		return api.FilterAPI.GetFilterLogs(ctx, id) // for its error
+	}
+	return api.GetLogs(ctx, wanted)
+}
+
+func (api *eventAPI) UninstallFilter(id gethrpc.ID) bool {
+	delete(api.criteria, id)
+	return api.FilterAPI.UninstallFilter(id)
+}
