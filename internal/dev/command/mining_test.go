@@ -67,3 +67,20 @@ func TestStopInterruptsMining(t *testing.T) {
 	r.stop()
 	require.ErrorContains(t, wait.Next(t, mined), "the network was stopped after")
 }
+
+func TestImpersonatedDepositor(t *testing.T) {
+	r := deployed(t)
+	depositor := derive.L1InfoDepositerAddress
+	r.a.Do("anvil_impersonateAccount", depositor)
+	r.a.Do("anvil_setBalance", depositor, uint64(params.Ether))
+	txs := []devtest.Tx{countHere, devtest.Call(common.Address{0xaa}, nil), countOnB, countHere}
+	for _, tx := range txs {
+		r.a.Write(tx.With("from", depositor))
+	}
+	r.a.Do("evm_setAutomine", false)
+	for _, tx := range txs {
+		r.a.Send(tx.With("from", depositor))
+	}
+	r.a.Do("evm_mine")
+	require.Equal(t, []int{4, 2}, []int{r.a.Count(), r.b.Count()})
+}

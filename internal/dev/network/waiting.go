@@ -8,6 +8,8 @@ import (
 	"github.com/ethereum/go-ethereum/core"
 	"github.com/ethereum/go-ethereum/core/types"
 
+	"github.com/ethereum-optimism/optimism/op-node/rollup/derive"
+
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -24,7 +26,29 @@ func (c *Chain) Send(tx *types.Transaction) error {
 		return err
 	}
 	c.sent.Send(core.NewTxsEvent{Txs: []*types.Transaction{tx}})
+	if isFromDepositor(tx) {
+		return c.moveToBundlePool(tx, raw)
+	}
 	return c.SettleMempool()
+}
+
+// isFromDepositor says that each block's deposit uses a nonce of the sender. The mempool takes that for a gap, and would wait for ever.
+func isFromDepositor(tx *types.Transaction) bool {
+	_, r, s := tx.RawSignatureValues()
+	from, _ := impersonated(r, s) // nobody has its key
+	return from == derive.L1InfoDepositerAddress
+}
+
+func (c *Chain) moveToBundlePool(tx *types.Transaction, raw []byte) error {
+	pool := c.network.pool
+	if !c.node.Backend().TxPool().Has(tx.Hash()) { // the gateway has put it there
+		return nil
+	}
+	if _, err := c.Drop(func(other *types.Transaction) bool { return other.Hash() == tx.Hash() }); err != nil {
+		return err
+	}
+	_, err := pool.Add(bundlepool.WalletTxBundle(c.ID, raw, pool.Slot()+bundlepool.DefaultConfig().MaxAhead))
+	return err
 }
 
 // mempool returns the chain's transactions in the order of their arrival.
