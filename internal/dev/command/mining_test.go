@@ -84,3 +84,17 @@ func TestImpersonatedDepositor(t *testing.T) {
 	r.a.Do("evm_mine")
 	require.Equal(t, []int{4, 2}, []int{r.a.Count(), r.b.Count()})
 }
+
+func TestDroppedTransactionIsForgotten(t *testing.T) {
+	r := deployed(t)
+	r.a.Do("evm_setAutomine", false)
+	for _, tx := range []devtest.Tx{countHere, countOnB} {
+		hash := r.a.Send(tx)
+		r.a.Do("anvil_dropTransaction", hash)
+		require.Nil(t, r.a.Receipt(hash))
+		require.Nil(t, r.a.Do("eth_getTransactionByHash", hash))
+		require.Equal(t, hash, r.a.Send(tx))
+		r.a.Do("evm_mine")
+		r.a.Succeeded(hash)
+	}
+}

@@ -105,6 +105,8 @@ func (n *Network) advancePool(to sequence.Slot) {
 	}
 }
 
+const droppedByTest = "a test has dropped it"
+
 // Drop removes the chain's waiting transactions that a function chooses, and says whether there were any.
 func (c *Chain) Drop(chosen func(*types.Transaction) bool) (bool, error) {
 	n, txs := c.network, c.mempool()
@@ -114,7 +116,7 @@ func (c *Chain) Drop(chosen func(*types.Transaction) bool) (bool, error) {
 			continue
 		}
 		found = true
-		why := &bundlepool.Failure{Chain: c.ID, Reason: "a test has dropped it"}
+		why := &bundlepool.Failure{Chain: c.ID, Reason: droppedByTest}
 		if err := n.pool.Done(e.Hash, bundlepool.Outcome{Kind: bundlepool.Fail, Result: bundlepool.BundleResult{Failed: why}}); err != nil {
 			return false, err
 		}
@@ -123,18 +125,21 @@ func (c *Chain) Drop(chosen func(*types.Transaction) bool) (bool, error) {
 }
 
 // gatewayPool hides mined transactions from the gateway. op-geth has them at once, and a test may have set their nonces back.
+// It also hides those that a test has dropped, which anvil forgets.
 type gatewayPool struct{ *bundlepool.Pool }
 
 func (p gatewayPool) WalletTxByNonce(chain sequence.ChainID, from common.Address, nonce uint64) *bundlepool.WalletTx {
-	return unlessMined(p.Pool.WalletTxByNonce(chain, from, nonce))
+	return unlessHidden(p.Pool.WalletTxByNonce(chain, from, nonce))
 }
 
 func (p gatewayPool) WalletTxByHash(chain sequence.ChainID, hash common.Hash) *bundlepool.WalletTx {
-	return unlessMined(p.Pool.WalletTxByHash(chain, hash))
+	return unlessHidden(p.Pool.WalletTxByHash(chain, hash))
 }
 
-func unlessMined(w *bundlepool.WalletTx) *bundlepool.WalletTx {
-	if w.Live() && w.State != bundlepool.Pending {
+func unlessHidden(w *bundlepool.WalletTx) *bundlepool.WalletTx {
+	mined := w.Live() && w.State != bundlepool.Pending
+	dropped := w != nil && w.State == bundlepool.Failed && w.Reason == droppedByTest
+	if mined || dropped {
 		return nil
 	}
 	return w
