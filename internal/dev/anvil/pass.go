@@ -81,6 +81,9 @@ func (n *Node) run(r *request, usualBlock string) (json.RawMessage, error) {
 		return nil, err
 	}
 	r.params = slices.Concat([]json.RawMessage{call, block}, r.params[min(2, len(r.params)):])
+	if r.method == "eth_call" { // an estimate is for the next block anyway
+		r.pinLatest(1)
+	}
 	result, err := n.pass(r)
 	return result, n.explain.call(r.method, question{chain: r.chain, call: call, block: r.args()[1], overrides: overrides, header: header}, err)
 }
@@ -92,6 +95,7 @@ func (*Node) gasPrice(r *request) (any, error) {
 
 // debugTrace leaves to op-geth the tracers that the gateway refuses.
 func (n *Node) debugTrace(r *request) (any, error) {
+	r.pinLatest(1)
 	var options struct{ Tracer string }
 	if len(r.params) > 0 && json.Unmarshal(r.params[len(r.params)-1], &options) == nil && options.Tracer == "callTracer" {
 		return n.pass(r)

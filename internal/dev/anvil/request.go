@@ -68,6 +68,22 @@ func (r *request) args() []any {
 	return args
 }
 
+// pinLatest replaces the tag latest in a param by the head's number. At the tag the gateway would run a remote call in the open
+// block, whose number and time a local call does not see.
+func (r *request) pinLatest(i int) {
+	var block gethrpc.BlockNumberOrHash
+	if !r.has(i) || json.Unmarshal(r.params[i], &block) != nil {
+		return
+	}
+	if number, _ := block.Number(); number == gethrpc.LatestBlockNumber {
+		r.params[i] = r.headNumber()
+	}
+}
+
+func (r *request) headNumber() json.RawMessage {
+	return fmt.Appendf(nil, `"%#x"`, r.chain.Head().Number)
+}
+
 // quantity is a number of 256 bits: a JSON number, or a string in decimal or hex, with or without leading zeros.
 type quantity uint256.Int
 

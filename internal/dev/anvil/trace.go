@@ -47,7 +47,7 @@ func (e *explainer) traceCall(q question) ([]client.Frame, error) {
 // trace is dev_trace: the calls of a mined transaction or of a call, as text.
 func (n *Node) trace(r *request) (any, error) {
 	if r.has(0) && r.params[0][0] == '{' {
-		calls, err := n.explain.traceCall(question{chain: r.chain, call: r.params[0], block: "latest"})
+		calls, err := n.explain.traceCall(question{chain: r.chain, call: r.params[0], block: r.headNumber()})
 		return n.explain.tree(calls), err
 	}
 	var hash common.Hash

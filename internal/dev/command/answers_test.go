@@ -4,6 +4,9 @@ import (
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
+	"github.com/ethereum/go-ethereum/core/vm"
+	"github.com/ethereum/go-ethereum/core/vm/program"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/devtest"
@@ -51,4 +54,19 @@ func TestEachSendIsPendingOnce(t *testing.T) {
 		return len(polled) >= len(sent)
 	})
 	require.Equal(t, sent, polled)
+}
+
+func TestRemoteReadsSeeTheHead(t *testing.T) {
+	r := deployed(t)
+	clock := program.New().Op(vm.TIMESTAMP, vm.PUSH0, vm.MSTORE).Return(0, 32)
+	r.b.Do("anvil_setCode", devtest.Counter.Address, hexutil.Bytes(clock.Bytes()))
+	now := r.a.Head().Time
+	r.a.Do("evm_setNextBlockTimestamp", now+week)
+	for _, block := range []any{nil, "latest", "finalized", map[string]any{"blockNumber": "latest"}} {
+		require.Equal(t, word(now), devtest.Ask[common.Hash](r.a, "eth_call", countOnB, block), block)
+	}
+	traced := devtest.Ask[struct{ Output common.Hash }](r.a, "debug_traceCall", countOnB, "latest", map[string]any{"tracer": "callTracer"})
+	require.Equal(t, word(now), traced.Output)
+	require.Contains(t, r.a.Do("dev_trace", countOnB), word(now).Hex())
+	require.Equal(t, word(now+week), devtest.Ask[common.Hash](r.a, "eth_call", countOnB, "pending"))
 }
