@@ -118,9 +118,12 @@ var ownMethods = map[string]method{
 	"eth_sendUnsignedTransaction": (*Node).sendTransaction,
 	"eth_sendRawTransaction":      (*Node).sendRawTransaction,
 
+	"eth_gasPrice":             (*Node).gasPrice,
+	"eth_maxPriorityFeePerGas": (*Node).maxPriorityFee,
+	"eth_feeHistory":           (*Node).feeHistory,
+
 	"eth_call":               (*Node).ethCall,
 	"eth_estimateGas":        (*Node).estimateGas,
-	"eth_gasPrice":           (*Node).gasPrice,
 	"eth_getCode":            (*Node).getCode,
 	"debug_traceCall":        (*Node).debugTrace,
 	"debug_traceTransaction": (*Node).debugTrace,

@@ -2,12 +2,10 @@ package anvil
 
 import (
 	"encoding/json"
-	"math/big"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/ethereum/go-ethereum/common/hexutil"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
@@ -86,11 +84,6 @@ func (n *Node) run(r *request, usualBlock string) (json.RawMessage, error) {
 	}
 	result, err := n.pass(r)
 	return result, n.explain.call(r.method, question{chain: r.chain, call: call, block: r.args()[1], overrides: overrides, header: header}, err)
-}
-
-// gasPrice is enough for the next block, whose base fee a test may have raised.
-func (*Node) gasPrice(r *request) (any, error) {
-	return (*hexutil.Big)(new(big.Int).Add(r.chain.NextBaseFee(), usualTip)), nil
 }
 
 // debugTrace leaves to op-geth the tracers that the gateway refuses.

@@ -7,6 +7,7 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/vm"
 	"github.com/ethereum/go-ethereum/core/vm/program"
+	"github.com/ethereum/go-ethereum/params"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/devtest"
@@ -69,4 +70,21 @@ func TestRemoteReadsSeeTheHead(t *testing.T) {
 	require.Equal(t, word(now), traced.Output)
 	require.Contains(t, r.a.Do("dev_trace", countOnB), word(now).Hex())
 	require.Equal(t, word(now+week), devtest.Ask[common.Hash](r.a, "eth_call", countOnB, "pending"))
+}
+
+func TestSuggestedFees(t *testing.T) {
+	r := start(t)
+	require.Equal(t, hexutil.EncodeUint64(params.GWei), r.a.Do("eth_maxPriorityFeePerGas"))
+	baseFees := func(blocks int, newest string) []hexutil.Uint64 {
+		return devtest.Ask[struct{ BaseFeePerGas []hexutil.Uint64 }](r.a, "eth_feeHistory", blocks, newest, []int{50}).BaseFeePerGas
+	}
+	r.a.Do("evm_mine")
+	want := []hexutil.Uint64{baseFees(1, "latest")[0], 100 * params.GWei}
+	r.a.Do("anvil_setNextBlockBaseFeePerGas", want[1])
+	require.Equal(t, want, baseFees(1, "latest"))
+	r.a.Do("evm_mine")
+	require.Equal(t, want, baseFees(1, "0x1"))
+	require.Equal(t, want, baseFees(2, "latest")[:2])
+	require.Len(t, baseFees(1, "pending"), 2)
+	require.Empty(t, baseFees(0, "latest"))
 }

@@ -79,3 +79,11 @@ func (c *Chain) SetNextBaseFee(wei *big.Int) {
 	defer c.mu.Unlock()
 	c.edits.baseFees[c.Head().Hash()] = wei
 }
+
+// BaseFee returns that of a mined block, or of the next one.
+func (c *Chain) BaseFee(number uint64) (wei *big.Int, known bool) {
+	if header := c.blocks.GetHeaderByNumber(number); header != nil {
+		return header.BaseFee, true
+	}
+	return c.NextBaseFee(), number == c.Head().Number.Uint64()+1
+}
