@@ -13,7 +13,7 @@ import (
 )
 
 // beyondGateway begins the methods of op-geth that tests may use, although a public gateway lacks them.
-var beyondGateway = []string{"txpool_", "debug_getRaw"}
+var beyondGateway = []string{"txpool_", "debug_getRaw", "debug_traceBlockBy"}
 
 // ofEvents are the methods of network.Chain.Events.
 var ofEvents = []string{

@@ -125,6 +125,9 @@ func answerOf(err error) *gethrpc.JsonError {
 	if detailed, ok := errors.AsType[gethrpc.DataError](err); ok {
 		out.Data = detailed.ErrorData()
 	}
+	if out.Code == codeDefault && strings.Contains(out.Message, "insufficient funds") { // op-geth has no code for it
+		out.Code = codeRejected
+	}
 	return out
 }
 

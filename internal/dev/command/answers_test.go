@@ -8,10 +8,12 @@ import (
 	"github.com/ethereum/go-ethereum/core/vm"
 	"github.com/ethereum/go-ethereum/core/vm/program"
 	"github.com/ethereum/go-ethereum/params"
+	gethrpc "github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/devtest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
 func TestLogsPastTheHead(t *testing.T) {
@@ -87,4 +89,38 @@ func TestSuggestedFees(t *testing.T) {
 	require.Equal(t, want, baseFees(2, "latest")[:2])
 	require.Len(t, baseFees(1, "pending"), 2)
 	require.Empty(t, baseFees(0, "latest"))
+}
+
+func TestCodeForLackOfFunds(t *testing.T) {
+	r := deployed(t)
+	for _, tx := range []devtest.Tx{countHere, countOnB} {
+		for _, method := range []string{"eth_call", "eth_estimateGas", "eth_createAccessList", "eth_fillTransaction", "eth_sendUnsignedTransaction"} {
+			var refusal gethrpc.Error
+			require.ErrorAs(t, r.a.Try(method, tx.With("from", common.Address{0xaa}).With("value", "0x1")), &refusal, method)
+			require.Equal(t, -32003, refusal.ErrorCode(), "%s: %v", method, refusal)
+		}
+	}
+}
+
+func TestBlocksTakeAnyTracer(t *testing.T) {
+	r := deployed(t)
+	mined := r.a.Write(countHere)
+	for method, block := range map[string]any{"debug_traceBlockByNumber": "latest", "debug_traceBlockByHash": mined.BlockHash} {
+		traces := devtest.Ask[[]struct{ Result struct{ StructLogs []any } }](r.a, method, block)
+		require.NotEmpty(t, traces[mined.TransactionIndex].Result.StructLogs)
+		require.Len(t, r.a.Do(method, block, map[string]any{"tracer": "4byteTracer"}), len(traces))
+	}
+}
+
+func TestEncryptionPointsToTheDevnet(t *testing.T) {
+	r := start(t)
+	for _, method := range []string{"sharedseq_encryptionKey", "sharedseq_sendEncryptedBundle"} {
+		require.EqualError(t, r.sequencer.Try(method), "a network for tests takes no encrypted bundles: use `devnet up`")
+	}
+}
+
+func TestTracesNameTheRouter(t *testing.T) {
+	r := deployed(t)
+	call := through(devtest.Forward, intent.RouterV2, devtest.Encode("proxyOf(uint256,address)", 902, devtest.Counter.Address))
+	require.Contains(t, r.a.Do("dev_trace", call), "SyncRouterV2 proxyOf")
 }
