@@ -10,7 +10,6 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
-	"github.com/ethereum/go-ethereum/signer/core/apitypes"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/network"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
@@ -125,11 +124,11 @@ func (n *Node) signTypedData(r *request) (any, error) {
 		r.params[1] = json.RawMessage(quoted)
 	}
 	var account common.Address
-	var data apitypes.TypedData
+	var data typedData
 	if err := r.decode(2, &account, &data); err != nil {
 		return nil, err
 	}
-	hash, _, err := apitypes.TypedDataAndHash(data)
+	hash, err := data.hash()
 	if err != nil {
 		return nil, invalid(err)
 	}

@@ -234,3 +234,29 @@ func TestSameAnswersAsAnvil(t *testing.T) {
 		})
 	}
 }
+
+// Stage: all
+func TestSameTypedSignaturesAsAnvil(t *testing.T) {
+	r := start(t, "--chains=901")
+	p := &pair{T: t, ours: r.a}
+	p.theirs, _ = startAnvil(t)
+	typed := func(domain, domainType, kind, value string) string {
+		return fmt.Sprintf(`{"primaryType":"M","domain":%s,"message":{"x":%s,"extra":1},"types":{%s"M":[{"name":"x","type":%q}],
+			"Z":[{"name":"a","type":"A[]"}],"A":[{"name":"b","type":"bool"}],"Empty":[]}}`, domain, value, domainType, kind)
+	}
+	signs := func(data string) {
+		require.NotNil(t, p.do("eth_signTypedData_v4", r.Accounts[0].Address, data), data)
+	}
+	signs(typed(`{}`, `"EIP712Domain":[],`, "bool", "true"))
+	signs(typed(`{"name":"","version":""}`, `"EIP712Domain":[{"name":"name","type":"string"},{"name":"version","type":"string"}],`, "bool", "true"))
+	signs(typed(fmt.Sprintf(`{"salt":"%s","chainId":"0x385","name":null,"verifyingContract":"%s"}`, word(1), common.Address{1}), "", "bool", "true"))
+	signs(`{"primaryType":"EIP712Domain","domain":{"name":"a"},"message":{},"types":{"EIP712Domain":[{"name":"name","type":"string"}]}}`)
+	for kind, value := range map[string]string{
+		"uint256": "1152921504606846977", "int8": "-3", "string": `""`, "bytes[]": `["0x12","0x"]`, "uint8[][2]": "[[1],[]]", "Z": `{"a":[{"b":true}]}`, "Empty": "{}",
+	} {
+		signs(typed(`{}`, "", kind, value))
+	}
+	for kind, value := range map[string]string{"uint8": "256", "uint8[2]": "[1]", "uint8[]": "[null]", "A": "{}", "Z": "1", "Unknown": "{}", "": "1"} {
+		require.ErrorContains(t, r.a.Try("eth_signTypedData_v4", r.Accounts[0].Address, typed(`{}`, "", kind, value)), "M.x", kind)
+	}
+}
