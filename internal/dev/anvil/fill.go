@@ -12,7 +12,6 @@ import (
 	"github.com/holiman/uint256"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/network"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 )
@@ -37,7 +36,7 @@ type draft struct {
 	BlobVersionedHashes  []common.Hash
 }
 
-// readDraft fills in all but the gas.
+// readDraft fills in all but the gas and the fees.
 func (n *Node) readDraft(r *request) (*draft, error) {
 	d := new(draft)
 	if err := r.decode(1, d); err != nil {
@@ -50,7 +49,6 @@ func (n *Node) readDraft(r *request) (*draft, error) {
 	if len(d.Input) == 0 {
 		d.Input = d.Data
 	}
-	d.fillFees(r.chain.NextBaseFee())
 	if d.Nonce != nil {
 		return d, nil
 	}
@@ -61,7 +59,7 @@ func (d *draft) check(c *network.Chain) error {
 	switch {
 	case d.ChainID != nil && uint64(*d.ChainID) != uint64(c.ID):
 		return ethrpc.Invalid("the transaction is for chain %d, and this URL is that of chain %s", *d.ChainID, c.ID)
-	case d.GasPrice != nil && cmp.Or(d.MaxFeePerGas, d.MaxPriorityFeePerGas) != nil:
+	case d.GasPrice != nil && (d.MaxFeePerGas != nil || d.MaxPriorityFeePerGas != nil):
 		return ethrpc.Invalid("the transaction has both gasPrice and the fees of EIP-1559: expected one kind")
 	case len(d.Data) > 0 && len(d.Input) > 0 && !bytes.Equal(d.Data, d.Input):
 		return ethrpc.Invalid("the transaction's data and input differ: expected one of them")
@@ -73,11 +71,11 @@ func (d *draft) check(c *network.Chain) error {
 	return nil
 }
 
-func (d *draft) fillFees(baseFee *big.Int) {
+func (d *draft) fillFees(baseFee, suggestedTip *big.Int) {
 	feeCap := cmp.Or(d.GasPrice, d.MaxFeePerGas).word()
 	tip := cmp.Or(d.GasPrice, d.MaxPriorityFeePerGas).word()
 	if tip == nil {
-		tip = uint256.MustFromBig(usualTip)
+		tip = uint256.MustFromBig(suggestedTip)
 		if feeCap != nil && feeCap.Lt(tip) {
 			tip = feeCap
 		}
@@ -101,37 +99,12 @@ func (d *draft) call() map[string]any {
 	return call
 }
 
-// fillGas gives a transaction the most that it can pay for if an estimate fails, so that it is mined and has a receipt. It does the
-// same behind waiting work, which an estimate does not see.
-func (n *Node) fillGas(c *network.Chain, d *draft) error {
-	if d.Gas != nil {
-		return nil
-	}
-	behindOthers := !n.automine && n.net.HasWork()
-	if !behindOthers && n.net.Ask(c.Gateway, &d.Gas, "eth_estimateGas", d.call(), "pending") == nil {
-		return nil
-	}
-	db, err := c.State()
-	if err != nil {
-		return err
-	}
-	d.Gas = new(input.Number(d.mostGas(db.GetBalance(*d.From).ToBig())))
-	return nil
-}
-
-// leastGas is what mostGas gives at least. A sender who cannot pay for it is told that it lacks funds, and not gas.
-const leastGas = 100_000
-
-func (d *draft) mostGas(balance *big.Int) uint64 {
-	spare, price := new(big.Int).Sub(balance, d.Value.big()), d.MaxFeePerGas.big()
-	switch {
-	case spare.Cmp(fees.For(params.MaxTxGas, price)) >= 0:
-		return params.MaxTxGas
-	case spare.Cmp(fees.For(leastGas, price)) < 0:
-		return leastGas
-	default:
-		return spare.Div(spare, price).Uint64()
-	}
+// unpriced is the draft as a call of network.Preview.
+func (d *draft) unpriced(c *network.Chain) *types.Transaction {
+	free := *d
+	free.Gas = new(input.Number(params.MaxTxGas))
+	free.GasPrice, free.MaxFeePerGas, free.MaxPriorityFeePerGas = nil, new(quantity), new(quantity)
+	return free.transaction(c)
 }
 
 func (d *draft) transaction(c *network.Chain) *types.Transaction {
@@ -159,6 +132,9 @@ func (d *draft) transaction(c *network.Chain) *types.Transaction {
 func (n *Node) fillTransaction(r *request) (any, error) {
 	d, err := n.readDraft(r)
 	if err != nil {
+		return nil, err
+	}
+	if _, err := n.price(r.chain, d); err != nil {
 		return nil, err
 	}
 	if d.Gas == nil {

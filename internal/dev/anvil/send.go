@@ -27,7 +27,7 @@ func (n *Node) signed(r *request) (hexutil.Bytes, error) {
 	if !n.wallet.canSend(r.chain, *d.From) && r.method != "eth_sendUnsignedTransaction" {
 		return nil, ethrpc.Invalid("No Signer available for %s on chain %s: call anvil_impersonateAccount at this chain's URL first", d.From, r.chain.ID)
 	}
-	if err := n.fillGas(r.chain, d); err != nil {
+	if err := n.fillFeesAndGas(r.chain, d); err != nil {
 		return nil, err
 	}
 	tx, err := n.wallet.signTransaction(r.chain, *d.From, d.transaction(r.chain))

@@ -1,10 +1,14 @@
 package command
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/core/vm/program"
+	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/params"
 	"github.com/stretchr/testify/require"
 
@@ -97,4 +101,40 @@ func TestDroppedTransactionIsForgotten(t *testing.T) {
 		r.a.Do("evm_mine")
 		r.a.Succeeded(hash)
 	}
+}
+
+func TestPoorSenderMinesByHand(t *testing.T) {
+	r := deployed(t)
+	poor, rich := r.Accounts[1].Address, r.Accounts[2].Address
+	r.a.Do("anvil_setBalance", poor, uint64(params.Ether/100))
+	r.a.Do("evm_setAutomine", false)
+	failing := r.a.Send(devtest.Call(devtest.Fail.Address, nil).With("from", poor))
+	r.a.Send(devtest.Tx{"from": rich, "gasPrice": 9 * params.GWei, "data": hexutil.Bytes(program.New().ReturnViaCodeCopy(devtest.Counter.Code).Bytes())})
+	created := crypto.CreateAddress(rich, 0) // an estimate that misses the waiting creation is too low
+
+	txs := []devtest.Tx{devtest.Call(created, nil), countOnB, countHere.With("value", uint64(params.Ether/200))}
+	var sent []common.Hash
+	for _, tx := range append(txs, slices.Repeat([]devtest.Tx{countHere}, 10)...) {
+		sent = append(sent, r.a.Send(tx.With("from", poor)))
+	}
+	r.a.Do("evm_mine")
+	for _, hash := range sent {
+		r.a.Succeeded(hash)
+	}
+	require.Equal(t, types.ReceiptStatusFailed, r.a.Receipt(failing).Status)
+	require.Equal(t, word(1), devtest.Ask[common.Hash](r.a, "eth_getStorageAt", created, "0x0", "latest"))
+}
+
+func TestFilledFeesCoverADearerChain(t *testing.T) {
+	r := deployed(t)
+	r.b.Do("anvil_setNextBlockBaseFeePerGas", uint64(1000*params.GWei))
+	r.a.Write(countOnB)
+	r.a.Write(countOnB.With("gas", 2_000_000))
+	r.a.Do("eth_sendRawTransaction", r.a.Do("eth_signTransaction", countOnB))
+	r.a.Write(devtest.Ask[struct{ Tx devtest.Tx }](r.a, "eth_fillTransaction", countOnB).Tx)
+	require.Equal(t, 4, r.b.Count())
+	require.NotNil(t, r.a.Receipt(r.a.Send(through(devtest.Forward, devtest.Fail.On(902), nil))), "one that fails")
+
+	require.Less(t, r.a.Write(countHere).EffectiveGasPrice.Uint64(), uint64(2*params.GWei), "a local one pays no more")
+	require.ErrorContains(t, r.a.Try("eth_sendTransaction", countOnB.With("maxPriorityFeePerGas", 1)), "need a tip of", "a chosen tip stays")
 }

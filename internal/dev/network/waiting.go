@@ -60,7 +60,7 @@ func (c *Chain) mempool() (all []*types.Transaction) {
 	for _, txs := range queued {
 		all = append(all, txs...)
 	}
-	slices.SortFunc(all, func(a, b *types.Transaction) int { return a.Time().Compare(b.Time()) })
+	slices.SortFunc(all, byArrival)
 	return all
 }
 
@@ -90,6 +90,26 @@ func (n *Network) remoteTransactions() []*bundlepool.Entry {
 	isBundle := func(e *bundlepool.Entry) bool { return !bundlepool.IsWalletTx(e.Bundle) }
 	return slices.DeleteFunc(slices.Clone(n.pool.Pending(n.pool.Slot())), isBundle)
 }
+
+// waiting yields the chain's transactions in both pools with their senders, in the order of their arrival.
+func (c *Chain) waiting(yield func(common.Address, *types.Transaction) bool) {
+	all := c.mempool()
+	for _, e := range c.network.remoteTransactions() {
+		if e.Bundle.Items[0].Chain == c.ID {
+			all = append(all, e.Transactions[0])
+		}
+	}
+	slices.SortFunc(all, byArrival)
+	signer := c.Signer()
+	for _, tx := range all {
+		from, _ := types.Sender(signer, tx) // a pool has checked it
+		if !yield(from, tx) {
+			return
+		}
+	}
+}
+
+func byArrival(a, b *types.Transaction) int { return a.Time().Compare(b.Time()) }
 
 // advancePool tells the bundle pool the slot. Bundles expire as their senders have asked, but a wallet's transaction waits
 // for as long as it would in a mempool.
