@@ -161,7 +161,7 @@ func anyTip(ids []sequence.ChainID) (tips []client.Tips) {
 func (n *Network) startGateway(api *rpc.API) error {
 	cfg := gateway.Config{
 		Clients: map[sequence.ChainID]*gateway.Client{}, Engines: map[sequence.ChainID]engine.Engine{}, Rollups: map[sequence.ChainID]*rollup.Config{},
-		Sequencer: api, Pool: gatewayPool{n.pool}, Tips: anyTip, Rules: stock.ChainConfig, Lockstep: true, Clock: stoppedClock, ListTime: unhurried, Log: quiet,
+		Sequencer: directReads{api, n}, Pool: gatewayPool{n.pool}, Tips: anyTip, Rules: stock.ChainConfig, Lockstep: true, Clock: stoppedClock, ListTime: unhurried, Log: quiet,
 		Behind: func() string { return "" },
 		Prices: func(id sequence.ChainID) (fees.Prices, bool) { return fees.PricesOf(n.slot.sessions[id]), true },
 		Head: func(id sequence.ChainID) dryrun.Head {
