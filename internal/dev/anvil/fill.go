@@ -52,7 +52,9 @@ func (n *Node) readDraft(r *request) (*draft, error) {
 	if d.Nonce != nil {
 		return d, nil
 	}
-	return d, n.net.Ask(r.chain.Gateway, &d.Nonce, "eth_getTransactionCount", d.From, "pending")
+	nonce, err := r.chain.NextNonce(*d.From)
+	d.Nonce = new(input.Number(nonce))
+	return d, err
 }
 
 func (d *draft) check(c *network.Chain) error {

@@ -118,6 +118,9 @@ var ownMethods = map[string]method{
 	"eth_sendUnsignedTransaction": (*Node).sendTransaction,
 	"eth_sendRawTransaction":      (*Node).sendRawTransaction,
 
+	"eth_getTransactionReceipt": (*Node).findTransaction,
+	"eth_getTransactionByHash":  (*Node).findTransaction,
+
 	"eth_gasPrice":             (*Node).gasPrice,
 	"eth_maxPriorityFeePerGas": (*Node).maxPriorityFee,
 	"eth_feeHistory":           (*Node).feeHistory,

@@ -20,9 +20,16 @@ var ofEvents = []string{
 	"eth_getLogs", "eth_newFilter", "eth_newBlockFilter", "eth_newPendingTransactionFilter", "eth_getFilterChanges", "eth_getFilterLogs", "eth_uninstallFilter",
 }
 
+// ofMined are frequent reads that the gateway would only pass on, unless they name the tag pending.
+var ofMined = []string{
+	"eth_chainId", "eth_blockNumber", "eth_getBlockByNumber", "eth_getBlockByHash", "eth_getBalance", "eth_getCode", "eth_getStorageAt", "eth_getTransactionCount",
+}
+
 // pass has the product answer.
 func (n *Node) pass(r *request) (json.RawMessage, error) {
 	switch {
+	case slices.Contains(ofMined, r.method) && !r.namesPending():
+		return readMined(r)
 	case slices.Contains(ofEvents, r.method):
 		return n.passTo(r.chain.Events, r)
 	case slices.ContainsFunc(beyondGateway, func(prefix string) bool { return strings.HasPrefix(r.method, prefix) }):
@@ -30,6 +37,21 @@ func (n *Node) pass(r *request) (json.RawMessage, error) {
 	default:
 		return n.passTo(r.chain.Gateway, r)
 	}
+}
+
+// readMined asks op-geth, and does not wait for the next slot to open.
+func readMined(r *request) (result json.RawMessage, _ error) {
+	err := r.chain.Client.Call(&result, r.method, r.args()...)
+	return result, err
+}
+
+// findTransaction needs the gateway only for one that op-geth lacks.
+func (n *Node) findTransaction(r *request) (any, error) {
+	found, err := readMined(r)
+	if err != nil || string(found) == "null" {
+		return n.pass(r)
+	}
+	return found, nil
 }
 
 func (n *Node) passTo(to *gethrpc.Client, r *request) (result json.RawMessage, _ error) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -40,6 +41,10 @@ func (r *request) has(i int) bool { return i < len(r.params) && string(r.params[
 // is says whether a param is that string.
 func (r *request) is(i int, text string) bool {
 	return r.has(i) && string(r.params[i]) == strconv.Quote(text)
+}
+
+func (r *request) namesPending() bool {
+	return slices.ContainsFunc(r.params, func(p json.RawMessage) bool { return bytes.Contains(p, []byte(`"pending"`)) })
 }
 
 // decode reads the params, of which so many are required. The others keep their values if they are missing.

@@ -29,6 +29,9 @@ func (c *Chain) editedRoot(root common.Hash) common.Hash {
 func (c *Chain) chosenBaseFee(parent *types.Header) *big.Int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if len(c.edits.baseFees) == 0 { // hashing is dear, and op-geth asks often
+		return nil
+	}
 	if wei := c.edits.baseFees[parent.Hash()]; wei != nil {
 		return new(big.Int).Set(wei)
 	}

@@ -77,6 +77,20 @@ func (c *Chain) replaceMempool(txs []*types.Transaction) error {
 // SettleMempool returns when the mempool has the newest state, and has found out which transactions can run.
 func (c *Chain) SettleMempool() error { return c.node.Backend().TxPool().Sync() }
 
+// NextNonce returns an account's nonce after its waiting transactions. Only the gateway counts those in the bundle pool.
+func (c *Chain) NextNonce(account common.Address) (uint64, error) {
+	n := c.network
+	if err := n.openSlot(); err != nil {
+		return 0, err
+	}
+	if n.pool.Stats().Pending == 0 {
+		return c.node.Backend().APIBackend.GetPoolNonce(n.ctx, account)
+	}
+	var next hexutil.Uint64
+	err := n.Ask(c.Gateway, &next, "eth_getTransactionCount", account, "pending")
+	return uint64(next), err
+}
+
 // HasWork says whether a transaction or a bundle waits that the next slot would try.
 func (n *Network) HasWork() bool {
 	return n.pool.Stats().Pending > 0 || slices.ContainsFunc(n.chains, func(c *Chain) bool {
