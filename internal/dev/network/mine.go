@@ -62,6 +62,7 @@ func (n *Network) MineWaiting() error {
 			return err
 		}
 	}
+	n.beginSlot(sequence.Slot(n.Clock.Next())) // while the test reads its receipt
 	return nil
 }
 

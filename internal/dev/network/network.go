@@ -1,8 +1,8 @@
 // Package network runs rollups for tests: the product's gateway, pool, builder and op-geth, without L1, op-node or agreement.
 //
-// All chains make their blocks together, so they have the same numbers and timestamps. The next slot is opened when a request
-// needs it, and is given up whenever its time or state changes (slot.go). Its builder and simulator end with it, so a snapshot
-// has only the heads, the edits, the clock and the waiting work (snapshot.go).
+// All chains make their blocks together, so they have the same numbers and timestamps. The next slot is opened after a write,
+// or when a request needs it, and is given up whenever its time or state changes (slot.go). Its builder and simulator end with it,
+// so a snapshot has only the heads, the edits, the clock and the waiting work (snapshot.go).
 package network
 
 import (
@@ -50,7 +50,8 @@ type Network struct {
 	ids    []sequence.ChainID
 	sequencer
 
-	slot        *slot              // nil: it has yet to be opened
+	opening     *opening           // of the next slot; nil: it has yet to begin
+	slot        *slot              // nil: no request has needed it yet
 	undelivered []relay.Log        // messages of sealed blocks, the oldest first
 	failures    map[*types.Log]int // how often the relay of each has failed
 	records     records

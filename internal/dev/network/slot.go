@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/ethereum/go-ethereum/common"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
@@ -37,21 +38,54 @@ func (s *slot) transactions(yield func(*sequence.Step, engine.TxResult) bool) {
 	}
 }
 
+// opening has the blocks of a slot, which all chains open at once, in the background.
+type opening struct {
+	time   sequence.Slot
+	done   errgroup.Group
+	blocks []openBlock // in the order of the chains; not to be read before done
+}
+
+type openBlock struct {
+	parent     eth.BlockID
+	attributes *eth.PayloadAttributes
+	record     sequence.Opening
+	session    engine.Session // may be nil after a failure
+}
+
+// beginSlot does not wait for the blocks. Whatever changes their parents' states has to call closeSlot first.
+func (n *Network) beginSlot(at sequence.Slot) {
+	if n.opening != nil && n.opening.time == at {
+		return
+	}
+	n.closeSlot()
+	o := &opening{time: at, blocks: make([]openBlock, len(n.chains))}
+	for i, c := range n.chains {
+		o.done.Go(func() error {
+			if err := o.blocks[i].open(n.ctx, c, at); err != nil {
+				return fmt.Errorf("opening the next block of chain %s: %w", c.ID, err)
+			}
+			return nil
+		})
+	}
+	n.opening = o
+}
+
 // openSlot makes sure that the open slot is the one that would be mined now.
 func (n *Network) openSlot() error {
 	next := sequence.Slot(n.Clock.Next())
 	if n.slot != nil && n.slot.time == next {
 		return nil
 	}
-	n.closeSlot()
+	n.beginSlot(next)
+	if err := n.opening.done.Wait(); err != nil {
+		n.closeSlot()
+		return err
+	}
 	n.slot = n.newSlot(next)
 	parents := map[sequence.ChainID]eth.BlockID{}
-	for _, c := range n.chains {
-		if err := n.slot.open(n.ctx, c); err != nil {
-			n.closeSlot()
-			return fmt.Errorf("opening the next block of chain %s: %w", c.ID, err)
-		}
-		parents[c.ID] = n.slot.start.Blocks[c.ID].Parent
+	for i, c := range n.chains {
+		n.slot.add(c, n.opening.blocks[i])
+		parents[c.ID] = n.opening.blocks[i].parent
 	}
 	n.slot.task.Check = n.executor.Begin(next, parents)
 	n.slot.simulator.Opened(n.slot.start)
@@ -73,41 +107,53 @@ func (n *Network) newSlot(at sequence.Slot) *slot {
 	}
 }
 
-// open adds a chain's block.
-func (s *slot) open(ctx context.Context, c *Chain) error {
-	parent := eth.HeaderBlockID(c.Head())
-	attributes, err := c.attributes(uint64(s.time))
+func (b *openBlock) open(ctx context.Context, c *Chain, at sequence.Slot) (err error) {
+	b.parent = eth.HeaderBlockID(c.Head())
+	b.attributes, err = c.attributes(uint64(at))
 	if err != nil {
 		return err
 	}
-	opening, err := sequence.NewOpening(c.ID, parent, eth.ToBlockID(l1Origin), attributes)
+	b.record, err = sequence.NewOpening(c.ID, b.parent, eth.ToBlockID(l1Origin), b.attributes)
 	if err != nil {
 		return err
 	}
-	session, err := c.node.Engine().Open(ctx, parent, attributes)
+	b.session, err = c.node.Engine().Open(ctx, b.parent, b.attributes)
 	if err != nil {
 		return err
 	}
-	s.sessions[c.ID] = session
-	s.start.Blocks[c.ID] = dryrun.Block{Chain: c.watched, Parent: parent, Attributes: attributes, Share: protocol.DefaultBundleShare}
-	s.subblock.Openings = append(s.subblock.Openings, opening)
-	s.task.Blocks = append(s.task.Blocks, &builder.Block{
-		Chain: c.ID, Session: session, FeeRecipient: opening.FeeRecipient, Public: c.node.Engine(), Synchronous: true, Stretch: true,
-	})
 	// Estimates and the gateway's trials then have this block's time, also after a jump.
-	result, err := session.Result(ctx)
+	result, err := b.session.Result(ctx)
 	if err != nil {
 		return err
 	}
-	return session.Publish(ctx, result.Transactions)
+	if err := b.session.Publish(ctx, result.Transactions); err != nil {
+		return err
+	}
+	// op-geth computes the published state for its first reader. The next write is likely to be where the last one was.
+	if len(c.blocks.GetBlock(b.parent.Hash, b.parent.Number).Transactions()) > 1 {
+		_, err = c.node.Backend().Miner().AgreedState(c.watched.Rollup.BlockTime)
+	}
+	return err
+}
+
+func (s *slot) add(c *Chain, b openBlock) {
+	s.sessions[c.ID] = b.session
+	s.start.Blocks[c.ID] = dryrun.Block{Chain: c.watched, Parent: b.parent, Attributes: b.attributes, Share: protocol.DefaultBundleShare}
+	s.subblock.Openings = append(s.subblock.Openings, b.record)
+	s.task.Blocks = append(s.task.Blocks, &builder.Block{
+		Chain: c.ID, Session: b.session, FeeRecipient: b.record.FeeRecipient, Public: c.node.Engine(), Synchronous: true, Stretch: true,
+	})
 }
 
 func (n *Network) closeSlot() {
-	if n.slot == nil {
+	if n.opening == nil {
 		return
 	}
-	for _, session := range n.slot.sessions {
-		_ = session.Discard(n.ctx) // it may be sealed
+	_ = n.opening.done.Wait() // nobody needs these blocks any more
+	for _, b := range n.opening.blocks {
+		if b.session != nil {
+			_ = b.session.Discard(n.ctx) // it may be sealed
+		}
 	}
-	n.slot = nil
+	n.opening, n.slot = nil, nil
 }
