@@ -155,7 +155,7 @@ func (c *Chain) seal(ctx context.Context, session engine.Session) (*eth.Executio
 	c.blocks.SetSafe(c.Head())
 	// op-geth forgets an agreed block when it is next asked. If a revert to its parent came first, it would count again.
 	c.node.Backend().Miner().PublishedNonce(common.Address{})
-	return sealed, c.SettleMempool()
+	return sealed, c.settleMempool()
 }
 
 // setHead appends a block. op-geth caches where it has found a transaction, as none is mined twice on a real chain. Here one is,

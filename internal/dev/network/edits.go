@@ -66,7 +66,7 @@ func (c *Chain) Edit(change func(*state.StateDB), accounts ...common.Address) er
 	c.mu.Lock()
 	c.edits.roots[c.Head().Root] = root
 	c.mu.Unlock()
-	return c.SettleMempool()
+	return c.settleMempool()
 }
 
 // NextBaseFee returns that of the next block, in wei.

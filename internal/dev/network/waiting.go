@@ -29,7 +29,7 @@ func (c *Chain) Send(tx *types.Transaction) error {
 	if isFromDepositor(tx) {
 		return c.moveToBundlePool(tx, raw)
 	}
-	return c.SettleMempool()
+	return c.settleMempool()
 }
 
 // isFromDepositor says that each block's deposit uses a nonce of the sender. The mempool takes that for a gap, and would wait for ever.
@@ -65,7 +65,7 @@ func (c *Chain) mempool() (all []*types.Transaction) {
 }
 
 func (c *Chain) replaceMempool(txs []*types.Transaction) error {
-	if err := c.SettleMempool(); err != nil { // it takes in the transactions of reverted blocks
+	if err := c.settleMempool(); err != nil { // it takes in the transactions of reverted blocks
 		return err
 	}
 	pool := c.node.Backend().TxPool()
@@ -74,8 +74,8 @@ func (c *Chain) replaceMempool(txs []*types.Transaction) error {
 	return nil
 }
 
-// SettleMempool returns when the mempool has the newest state, and has found out which transactions can run.
-func (c *Chain) SettleMempool() error { return c.node.Backend().TxPool().Sync() }
+// settleMempool returns when the mempool has the newest state, and has found out which transactions can run.
+func (c *Chain) settleMempool() error { return c.node.Backend().TxPool().Sync() }
 
 // NextNonce returns an account's nonce after its waiting transactions. Only the gateway counts those in the bundle pool.
 func (c *Chain) NextNonce(account common.Address) (uint64, error) {
