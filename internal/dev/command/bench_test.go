@@ -44,9 +44,13 @@ func cpuTime(b *testing.B, cmd *exec.Cmd) (sum time.Duration) {
 }
 
 // write is a send and its receipt. anvil mines a moment after it has answered.
-func write(c *devtest.Client, tx devtest.Tx) {
-	hash := c.Send(tx)
+// On a busy machine it may never give the receipt.
+func write(b *testing.B, c *devtest.Client, tx devtest.Tx) {
+	hash, sent := c.Send(tx), time.Now()
 	for c.Receipt(hash) == nil {
+		if time.Since(sent) > 10*time.Second {
+			b.Fatalf("%s has no receipt for %s: run the benchmark again", c.URL, hash)
+		}
 		runtime.Gosched()
 	}
 }
@@ -79,14 +83,15 @@ func BenchmarkBesideAnvil(b *testing.B) {
 	})
 	row("local write", func(i int) float64 {
 		nodes[i].Do("anvil_setCode", devtest.Counter.Address, hexutil.Bytes(devtest.Counter.Code))
-		return median(200, func() func() { return func() { write(nodes[i], countHere) } })
+		return median(200, func() func() { return func() { write(b, nodes[i], countHere) } })
 	})
 	row("revert of five writes", func(i int) float64 {
 		return median(30, func() func() {
 			id := nodes[i].Do("evm_snapshot")
 			for range 5 {
-				write(nodes[i], countHere)
+				write(b, nodes[i], countHere)
 			}
+			time.Sleep(50 * time.Millisecond) // after a revert right upon a receipt, anvil may not mine the next send
 			return func() { nodes[i].Do("evm_revert", id) }
 		})
 	})
@@ -94,6 +99,6 @@ func BenchmarkBesideAnvil(b *testing.B) {
 	home.Do("anvil_reset")
 	deploy(home, 902)
 	deploy(there)
-	fmt.Printf("%-24s %8.2f\n", "remote write", median(100, func() func() { return func() { write(home, countOnB) } }))
+	fmt.Printf("%-24s %8.2f\n", "remote write", median(100, func() func() { return func() { write(b, home, countOnB) } }))
 	require.Equal(b, 100, there.Count())
 }
