@@ -2,12 +2,10 @@ package anvil
 
 import (
 	"encoding/json"
-	"math/big"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/ethereum/go-ethereum/common/hexutil"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
@@ -15,14 +13,45 @@ import (
 )
 
 // beyondGateway begins the methods of op-geth that tests may use, although a public gateway lacks them.
-var beyondGateway = []string{"txpool_", "debug_getRaw", "eth_newPendingTransactionFilter"}
+var beyondGateway = []string{"txpool_", "debug_getRaw", "debug_traceBlockBy"}
+
+// ofEvents are the methods of network.Chain.Events.
+var ofEvents = []string{
+	"eth_getLogs", "eth_newFilter", "eth_newBlockFilter", "eth_newPendingTransactionFilter", "eth_getFilterChanges", "eth_getFilterLogs", "eth_uninstallFilter",
+}
+
+// ofMined are frequent reads that the gateway would only pass on, unless they name the tag pending.
+var ofMined = []string{
+	"eth_chainId", "eth_blockNumber", "eth_getBlockByNumber", "eth_getBlockByHash", "eth_getBalance", "eth_getCode", "eth_getStorageAt", "eth_getTransactionCount",
+}
 
 // pass has the product answer.
 func (n *Node) pass(r *request) (json.RawMessage, error) {
-	if slices.ContainsFunc(beyondGateway, func(prefix string) bool { return strings.HasPrefix(r.method, prefix) }) {
+	switch {
+	case slices.Contains(ofMined, r.method) && !r.namesPending():
+		return readMined(r)
+	case slices.Contains(ofEvents, r.method):
+		return n.passTo(r.chain.Events, r)
+	case slices.ContainsFunc(beyondGateway, func(prefix string) bool { return strings.HasPrefix(r.method, prefix) }):
 		return n.passTo(r.chain.Client, r)
+	default:
+		return n.passTo(r.chain.Gateway, r)
 	}
-	return n.passTo(r.chain.Gateway, r)
+}
+
+// readMined asks op-geth, and does not wait for the next slot to open.
+func readMined(r *request) (result json.RawMessage, _ error) {
+	err := r.chain.Client.Call(&result, r.method, r.args()...)
+	return result, err
+}
+
+// findTransaction needs the gateway only for one that op-geth lacks.
+func (n *Node) findTransaction(r *request) (any, error) {
+	found, err := readMined(r)
+	if err != nil || string(found) == "null" {
+		return n.pass(r)
+	}
+	return found, nil
 }
 
 func (n *Node) passTo(to *gethrpc.Client, r *request) (result json.RawMessage, _ error) {
@@ -72,17 +101,16 @@ func (n *Node) run(r *request, usualBlock string) (json.RawMessage, error) {
 		return nil, err
 	}
 	r.params = slices.Concat([]json.RawMessage{call, block}, r.params[min(2, len(r.params)):])
+	if r.method == "eth_call" { // an estimate is for the next block anyway
+		r.pinLatest(1)
+	}
 	result, err := n.pass(r)
 	return result, n.explain.call(r.method, question{chain: r.chain, call: call, block: r.args()[1], overrides: overrides, header: header}, err)
 }
 
-// gasPrice is enough for the next block, whose base fee a test may have raised.
-func (*Node) gasPrice(r *request) (any, error) {
-	return (*hexutil.Big)(new(big.Int).Add(r.chain.NextBaseFee(), usualTip)), nil
-}
-
 // debugTrace leaves to op-geth the tracers that the gateway refuses.
 func (n *Node) debugTrace(r *request) (any, error) {
+	r.pinLatest(1)
 	var options struct{ Tracer string }
 	if len(r.params) > 0 && json.Unmarshal(r.params[len(r.params)-1], &options) == nil && options.Tracer == "callTracer" {
 		return n.pass(r)

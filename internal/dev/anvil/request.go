@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/ethereum/go-ethereum/common/math"
@@ -36,6 +38,15 @@ type request struct {
 
 func (r *request) has(i int) bool { return i < len(r.params) && string(r.params[i]) != "null" }
 
+// is says whether a param is that string.
+func (r *request) is(i int, text string) bool {
+	return r.has(i) && string(r.params[i]) == strconv.Quote(text)
+}
+
+func (r *request) namesPending() bool {
+	return slices.ContainsFunc(r.params, func(p json.RawMessage) bool { return bytes.Contains(p, []byte(`"pending"`)) })
+}
+
 // decode reads the params, of which so many are required. The others keep their values if they are missing.
 func (r *request) decode(required int, into ...any) error {
 	if len(r.params) > len(into) {
@@ -60,6 +71,22 @@ func (r *request) args() []any {
 		args[i] = json.RawMessage(bytes.ReplaceAll(p, []byte(`"finalized"`), []byte(`"safe"`)))
 	}
 	return args
+}
+
+// pinLatest replaces the tag latest in a param by the head's number. At the tag the gateway would run a remote call in the open
+// block, whose number and time a local call does not see.
+func (r *request) pinLatest(i int) {
+	var block gethrpc.BlockNumberOrHash
+	if !r.has(i) || json.Unmarshal(r.params[i], &block) != nil {
+		return
+	}
+	if number, _ := block.Number(); number == gethrpc.LatestBlockNumber {
+		r.params[i] = r.headNumber()
+	}
+}
+
+func (r *request) headNumber() json.RawMessage {
+	return fmt.Appendf(nil, `"%#x"`, r.chain.Head().Number)
 }
 
 // quantity is a number of 256 bits: a JSON number, or a string in decimal or hex, with or without leading zeros.
@@ -102,6 +129,9 @@ func answerOf(err error) *gethrpc.JsonError {
 	}
 	if detailed, ok := errors.AsType[gethrpc.DataError](err); ok {
 		out.Data = detailed.ErrorData()
+	}
+	if out.Code == codeDefault && strings.Contains(out.Message, "insufficient funds") { // op-geth has no code for it
+		out.Code = codeRejected
 	}
 	return out
 }

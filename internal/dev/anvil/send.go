@@ -27,7 +27,7 @@ func (n *Node) signed(r *request) (hexutil.Bytes, error) {
 	if !n.wallet.canSend(r.chain, *d.From) && r.method != "eth_sendUnsignedTransaction" {
 		return nil, ethrpc.Invalid("No Signer available for %s on chain %s: call anvil_impersonateAccount at this chain's URL first", d.From, r.chain.ID)
 	}
-	if err := n.fillGas(r.chain, d); err != nil {
+	if err := n.fillFeesAndGas(r.chain, d); err != nil {
 		return nil, err
 	}
 	tx, err := n.wallet.signTransaction(r.chain, *d.From, d.transaction(r.chain))
@@ -67,16 +67,13 @@ func (n *Node) send(c *network.Chain, raw hexutil.Bytes) (hash common.Hash, _ er
 	if err := c.CheckMessages(tx); err != nil {
 		return hash, errorOf(codeRejected, "the transaction executes an invalid message: %v", err)
 	}
-	err := n.net.Ask(c.Gateway, &hash, "eth_sendRawTransaction", raw)
+	err := c.Send(tx)
 	if hasCode(err, codeDefault) {
 		return hash, errorOf(codeRejected, "%v", err)
 	} else if err != nil {
 		return hash, err
 	}
-	if err := c.SettleMempool(); err != nil {
-		return hash, err
-	}
-	return hash, n.mineIfAutomatic()
+	return tx.Hash(), n.mineIfAutomatic()
 }
 
 // syncSends answer with the receipt, and stand for these methods otherwise.

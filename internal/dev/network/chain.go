@@ -4,14 +4,17 @@ import (
 	"context"
 	"crypto/rand"
 	"math/big"
+	"slices"
 	"sync"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/consensus/misc/eip1559"
 	"github.com/ethereum/go-ethereum/core"
+	"github.com/ethereum/go-ethereum/core/rawdb"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/eth/ethconfig"
+	"github.com/ethereum/go-ethereum/event"
 	"github.com/ethereum/go-ethereum/node"
 	"github.com/ethereum/go-ethereum/params"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
@@ -40,11 +43,14 @@ type Chain struct {
 	ID sequence.ChainID
 	// Gateway and Client are the RPCs of the product's gateway and of op-geth.
 	Gateway, Client *gethrpc.Client
+	// Events is the RPC for logs, filters and subscriptions.
+	Events *gethrpc.Client
 
 	network *Network
 	node    *embedded.Node
 	blocks  *core.BlockChain
 	watched *chains.Chain
+	sent    event.Feed // of the transactions that Send has accepted
 
 	mu             sync.Mutex // guards edits, which op-geth's goroutines read too
 	edits          edits
@@ -139,13 +145,30 @@ func (c *Chain) seal(ctx context.Context, session engine.Session) (*eth.Executio
 	}
 	hash := sealed.ExecutionPayload.BlockHash
 	if err := c.node.Engine().Insert(ctx, hash); err != nil {
+		// op-geth stores a block before its state. At the next try it would take this one as known, although it has none.
+		rawdb.DeleteBlock(c.node.Backend().ChainDb(), hash, uint64(sealed.ExecutionPayload.BlockNumber))
 		return nil, err
 	}
-	if _, err := c.blocks.SetCanonical(c.blocks.GetBlockByHash(hash)); err != nil {
+	if err := c.setHead(c.blocks.GetBlockByHash(hash)); err != nil {
 		return nil, err
 	}
 	c.blocks.SetSafe(c.Head())
 	// op-geth forgets an agreed block when it is next asked. If a revert to its parent came first, it would count again.
 	c.node.Backend().Miner().PublishedNonce(common.Address{})
-	return sealed, c.SettleMempool()
+	return sealed, c.settleMempool()
+}
+
+// setHead appends a block. op-geth caches where it has found a transaction, as none is mined twice on a real chain. Here one is,
+// once a setter or a dump has set its nonce back.
+func (c *Chain) setHead(block *types.Block) error {
+	repeats := slices.ContainsFunc(block.Transactions(), func(tx *types.Transaction) bool {
+		return rawdb.ReadTxLookupEntry(c.node.Backend().ChainDb(), tx.Hash()) != nil
+	})
+	if _, err := c.blocks.SetCanonical(block); err != nil {
+		return err
+	}
+	if !repeats {
+		return nil
+	}
+	return c.blocks.RevertTo(block) // it reverts nothing, and empties that cache
 }

@@ -29,6 +29,9 @@ func (c *Chain) editedRoot(root common.Hash) common.Hash {
 func (c *Chain) chosenBaseFee(parent *types.Header) *big.Int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if len(c.edits.baseFees) == 0 { // hashing is dear, and op-geth asks often
+		return nil
+	}
 	if wei := c.edits.baseFees[parent.Hash()]; wei != nil {
 		return new(big.Int).Set(wei)
 	}
@@ -63,7 +66,7 @@ func (c *Chain) Edit(change func(*state.StateDB), accounts ...common.Address) er
 	c.mu.Lock()
 	c.edits.roots[c.Head().Root] = root
 	c.mu.Unlock()
-	return c.SettleMempool()
+	return c.settleMempool()
 }
 
 // NextBaseFee returns that of the next block, in wei.
@@ -78,4 +81,12 @@ func (c *Chain) SetNextBaseFee(wei *big.Int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.edits.baseFees[c.Head().Hash()] = wei
+}
+
+// BaseFee returns that of a mined block, or of the next one.
+func (c *Chain) BaseFee(number uint64) (wei *big.Int, known bool) {
+	if header := c.blocks.GetHeaderByNumber(number); header != nil {
+		return header.BaseFee, true
+	}
+	return c.NextBaseFee(), number == c.Head().Number.Uint64()+1
 }
