@@ -1,8 +1,9 @@
-import { type DevChain, startDev } from '@op-shared-sequencer/sdk/dev'
-import { getContract, type Hex, parseEther } from 'viem'
+import { startDev } from '@op-shared-sequencer/sdk/dev'
+import { parseEther } from 'viem'
 import { afterAll, beforeEach, expect, test } from 'vitest'
 import Lender from '../artifacts/contracts/Loans.sol/Lender.json' with { type: 'json' }
 import Vault from '../artifacts/contracts/Loans.sol/Vault.json' with { type: 'json' }
+import { deploy } from './deploy.js'
 
 const dev = await startDev()
 afterAll(dev.stop)
@@ -10,12 +11,6 @@ afterAll(dev.stop)
 const { 901: a, 902: b } = dev.chains
 const borrower = dev.accounts[0].address
 const keeper = '0x1111111111111111111111111111111111111111' // nobody has its key
-
-async function deploy(on: DevChain, { abi, bytecode }: { abi: unknown[]; bytecode: string }, args: unknown[] = []) {
-  const hash = await on.walletClient.deployContract({ abi, bytecode: bytecode as Hex, args })
-  const { contractAddress } = await on.publicClient.getTransactionReceipt({ hash })
-  return getContract({ abi, address: contractAddress!, client: on.walletClient })
-}
 
 const vault = await deploy(b, Vault)
 const lender = await deploy(a, Lender, [vault.address, keeper])
