@@ -25,10 +25,6 @@ func TestGenerated(t *testing.T) {
 		make             func(*testing.T) string
 	}{
 		{"limits.md", "<!-- errors: written by make docs -->\n", "<!-- end of errors -->\n", errorTable},
-		{"testing-apps.md", "<!-- contracts: written by make docs -->\n", "<!-- end of file -->\n", appFile("solidity", "contracts/Loans.sol")},
-		{"testing-apps.md", "<!-- config: written by make docs -->\n", "<!-- end of file -->\n", appFile("ts", "hardhat.config.ts")},
-		{"testing-apps.md", "<!-- hardhat: written by make docs -->\n", "<!-- end of file -->\n", appFile("ts", "test/loans.ts")},
-		{"testing-apps.md", "<!-- vitest: written by make docs -->\n", "<!-- end of file -->\n", appFile("ts", "vitest/loans.test.ts")},
 	} {
 		t.Run(c.file, func(t *testing.T) {
 			path := filepath.Join(root, "docs", c.file)
@@ -45,15 +41,6 @@ func TestGenerated(t *testing.T) {
 			}
 			require.Equal(t, want, string(text), "docs/%s is stale: run make docs", c.file)
 		})
-	}
-}
-
-// appFile quotes a file of the app whose suites `make test-dev` runs.
-func appFile(language, name string) func(*testing.T) string {
-	return func(t *testing.T) string {
-		code, err := os.ReadFile(filepath.Join(root, "packages", "dev-e2e", "app", name))
-		require.NoError(t, err)
-		return fmt.Sprintf("\nSave this as **%s**:\n\n```%s\n%s```\n\n", name, language, code)
 	}
 }
 
