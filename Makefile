@@ -180,7 +180,7 @@ site: ## build the manual as a website in build/site (SITE_BASE=/path/ to host i
 	@ops/scripts/site.sh
 site-serve: site ## build it, and serve it on this machine
 	@node packages/site/dist/main.js serve
-test-examples: contracts bin/devnet bin/sharedseq-dev ## only that part of test-clients which follows the README's example, the tutorial and the guide to synchronous calls
+test-examples: bin/sharedseq-dev ## only that part of test-clients which follows the README's example, the tutorial and the guide to synchronous calls
 	@ops/clients/test.sh examples
 
 # A devnet in containers. Only the settings that are given are passed on: the others are those of the devnet that is there,

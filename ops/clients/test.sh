@@ -123,17 +123,6 @@ start_devnet() {
   read -ra urls < <(node -p 'e = require(process.argv[1]); [e.sharedSequencer, e.chains[901].rpc, e.chains[902].rpc].join(" ")' "$file")
 }
 
-# start_dev sets dev, the URL of a network for tests.
-start_dev() {
-  local log=$work/dev.log deadline=$((SECONDS + 300 * ${TEST_PACE:-1}))
-  bin/sharedseq-dev --port 0 --json >"$log" &
-  until [ -s "$log" ]; do
-    kill -0 $! 2>/dev/null && [ $SECONDS -lt $deadline ] || fail "sharedseq-dev did not start"
-    sleep 0.2
-  done
-  dev=$(node -p 'JSON.parse(process.argv[1]).url' "$(head -1 "$log")")
-}
-
 # sends <what> <command…>
 sends() {
   local out
@@ -148,14 +137,12 @@ follow_guides() {
   step "the examples of the guides"
   ops/scripts/npm.sh packages/gateway-e2e # their tools and contracts
   "$modules/.bin/esbuild" packages/sdk/test/pages.ts --bundle --platform=node --log-level=warning --outfile="$work/pages.cjs"
-  start_dev
-  node --test-reporter=spec "$work/pages.cjs" "$modules" "${urls[0]}" "$dev"
+  node --test-reporter=spec "$work/pages.cjs" "$modules"
 }
 
 if [ "$1" = examples ]; then
   make_repository
   sdk_from_git
-  start_devnet
   follow_guides
   exit
 fi

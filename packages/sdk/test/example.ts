@@ -2,10 +2,9 @@ import { publicActionsSharedSequencer, superchainETHBridgeAbi, superchainETHBrid
 import { createClient, createPublicClient, encodeFunctionData, http, parseEther } from 'viem'
 import { mnemonicToAccount } from 'viem/accounts'
 
-// As `make devnet` prints them; op-node's default port for sharedseq is 8570.
 const client = createClient({ transport: http('http://127.0.0.1:7546') }).extend(publicActionsSharedSequencer())
-const rollupA = createPublicClient({ transport: http('http://127.0.0.1:9545') }) // chain 901
-const rollupB = createPublicClient({ transport: http('http://127.0.0.1:9546') }) // chain 902
+const rollupA = createPublicClient({ transport: http('http://127.0.0.1:7546/eth/901') })
+const rollupB = createPublicClient({ transport: http('http://127.0.0.1:7546/eth/902') })
 const account = mnemonicToAccount('test test test test test test test test test test test junk')
 
 const { bundle, hashes, simulation } = await client.signBundle({

@@ -6,7 +6,7 @@ type File = { name: string; code: string; line: number }
 
 /**
  * `sh` blocks run in order, and a `text` block right after one is its output. Other code is appended to the file that the
- * paragraph before it names in bold. Throws if the script would not run some block.
+ * paragraph before it names in bold, or replaces it after the word "Replace". Throws if the script would not run some block.
  */
 export function scriptOf(name: string, page: string): { script: string; output: string } {
   const block = /^```(\w*)\n(.*?)^```$(?:\s*^```text\n(.*?)^```$)?/gms
@@ -26,9 +26,10 @@ export function scriptOf(name: string, page: string): { script: string; output: 
     } else if (language !== 'mermaid' || printed) {
       const before = page.slice(0, index)
       const line = before.split('\n').length
-      const file = before.trimEnd().split('\n\n').at(-1)!.match(/\*\*([\w/-]+(?:\.\w+)+)\*\*/)?.[1]
+      const [, replaces, file] = before.trimEnd().split('\n\n').at(-1)!.match(/(Replace )?\*\*([\w/-]+(?:\.\w+)+)\*\*/) ?? []
       assert.ok(file && !printed, `${name}:${line}: no test runs this block: expected sh, its output, or a file that is named in bold`)
-      script += `mkdir -p "$(dirname ${file})"\ncat >>${file} <<'END OF FILE'\n${code}END OF FILE\n`
+      assert.ok(!replaces || ![...unused].some((old) => old.name === file), `${name}:${line}: no test runs the ${file} that this block replaces`)
+      script += `mkdir -p "$(dirname ${file})"\ncat ${replaces ? '>' : '>>'}${file} <<'END OF FILE'\n${code}END OF FILE\n`
       unused.add({ name: file, code, line })
     }
   }
@@ -39,7 +40,9 @@ export function scriptOf(name: string, page: string): { script: string; output: 
 
 /** Whether commands or source code name a file, or have forge find it. */
 function uses(code: string, file: File): boolean {
-  if (file.name === 'foundry.toml' || file.name.endsWith('.t.sol')) return /^forge test/m.test(code)
+  const tests = /^forge test/m.test(code)
+  if (file.name === 'foundry.toml' || file.name.endsWith('.t.sol')) return tests
+  if (tests && file.name.startsWith('src/')) return true
   const deployed = [...code.matchAll(/forge inspect (\w+)/g)].some(([, contract]) => file.code.includes(`contract ${contract} `))
   return deployed || code.split(/[^\w.-]/).includes(basename(file.name))
 }

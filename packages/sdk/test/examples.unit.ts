@@ -15,6 +15,7 @@ for (const [what, more] of Object.entries({
   'output without a command': block('text', '2'),
   'a file that nothing uses': file('pp.mjs', 'f()') + block('sh', 'node app.mjs'),
   'code that is added after the last run': file('app.mjs', 'f()'),
+  'a file that is replaced before it has run': file('b.mjs', 'f()') + `Replace **b.mjs**:\n\n${block('js', 'g()')}` + block('sh', 'node b.mjs'),
   'a fence in a list': '- Run:\n  ```sh\n  ls\n  ```\n',
   'indented code': 'Run:\n\n    ls\n',
 })) {

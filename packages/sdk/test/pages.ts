@@ -1,19 +1,35 @@
 // Does what the guides say, each in an empty folder outside the checkout. ops/clients/test.sh runs this in the checkout's root,
-// with a node_modules into which npm has installed the SDK from git, and the URLs of a devnet and of a network for tests.
+// with a node_modules into which npm has installed the SDK from git.
+import { spawn } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { test } from 'node:test'
+import { join, resolve } from 'node:path'
+import { createInterface } from 'node:readline'
+import { type TestContext, test } from 'node:test'
 import { follow, guideIn } from './reader.js'
 
-const [fromGit, devnet, dev] = process.argv.slice(2) as [string, string, string]
-const networks = { 'README.md': dev, 'docs/tutorial.md': devnet, 'docs/sync-calls.md': devnet }
+const fromGit = process.argv[2]!
 
-for (const [page, url] of Object.entries(networks)) {
+/** Starts a network for tests in the guide's folder, where it finds the ABIs, and returns its URL. */
+async function startNetwork(t: TestContext, cwd: string): Promise<string> {
+  const network = spawn(resolve('bin/sharedseq-dev'), ['--port=0', '--json', '--exit-with-stdin'], { cwd })
+  let errors = ''
+  network.stderr.on('data', (text) => (errors += text))
+  t.after(() => network.stdin.end())
+  for await (const line of createInterface(network.stdout)) {
+    network.stdout.resume()
+    return JSON.parse(line).url
+  }
+  throw new Error(`sharedseq-dev did not start: ${errors}`)
+}
+
+for (const page of ['README.md', 'docs/tutorial.md', 'docs/sync-calls.md']) {
   test(page, async (t) => {
-    const text = readFileSync(page, 'utf8').replaceAll('http://127.0.0.1:7546', url)
     const cwd = mkdtempSync(join(tmpdir(), 'page-'))
     t.after(() => rmSync(cwd, { recursive: true }))
+    const text = readFileSync(page, 'utf8')
+      .replaceAll('http://127.0.0.1:7546', await startNetwork(t, cwd))
+      .replaceAll('/path/to/the/checkout/bin', `'${resolve('bin')}'`)
     await follow(page, guideIn(page, text), cwd, fromGit)
   })
 }

@@ -8,8 +8,19 @@ import { scriptOf } from './examples.js'
 
 const pinned = resolve('packages/gateway-e2e/node_modules')
 
-/** The README's example precedes its sections, whose commands build and test the project. */
-export const guideIn = (page: string, text: string): string => (page === 'README.md' ? text.split('\n## ')[0]! : text)
+/** The README's other commands build and test the project. In earlier releases its example precedes all sections. */
+export function guideIn(page: string, text: string): string {
+  if (page !== 'README.md') return text
+  const sections = text.split('\n## ')
+  return sections.find((section) => section.startsWith('Example\n')) ?? sections[0]!
+}
+
+/** Gas depends on the compiler, and a transaction's hash on its fees. Whether a bundle is safe yet depends on the network. */
+const comparable = (output: string) =>
+  output
+    .replace(/\bgas:? \d+/g, 'gas')
+    .replace(/transaction 0x\w{64}/g, 'transaction')
+    .replaceAll(': safe', ': executed')
 
 /** Runs a guide's commands, and compares their output with the guide's. `fromGit` is a node_modules with the SDK. */
 export async function follow(page: string, guide: string, cwd: string, fromGit: string, env: NodeJS.ProcessEnv = {}): Promise<void> {
@@ -17,8 +28,7 @@ export async function follow(page: string, guide: string, cwd: string, fromGit: 
   const installs = /^npm install (.*)$/gm
   for (const [, specs] of script.matchAll(installs)) for (const spec of specs!.split(' ')) install(cwd, spec, fromGit)
   const { stdout, stderr } = await promisify(execFile)('bash', ['-euc', script.replace(installs, ':')], { cwd, env: { ...environment(cwd), ...env } })
-  // On a slow machine a bundle can be safe by the time that its state is read.
-  assert.equal(stdout.replaceAll(': safe', ': executed'), output, `${stderr}\nprinted:\n${stdout}\nexpected:\n${output}`)
+  assert.equal(comparable(stdout), comparable(output), `${stderr}\nprinted:\n${stdout}\nexpected:\n${output}`)
 }
 
 /** A path whose directory exists. */

@@ -26,6 +26,7 @@ const otherPages = [
   'docs/operations.md', // the same in earlier releases
   'docs/certificates.md', // a set that hands over, and a verifier on L1: apps.ts
   'docs/testing-apps.md', // the network for tests: ops/scripts/dev.sh
+  'docs/outcomes.md', // the same suites
   'docs/dev.md', // the same network
   'docs/testing.md', // the harness of the system tests
 ]
@@ -38,6 +39,7 @@ function spelledOut(guide: string): string {
 
 function examplesOf(page: string, text: string): Pick<Example, 'name' | 'language' | 'code'>[] {
   const guide = guideIn(page, text)
+  if (/^sharedseq-dev /m.test(guide)) return [] // it needs the network for tests: pages.ts
   if (/^npm install .*git\+file:/m.test(guide) && guide.includes('```text')) return [{ name: page, language: 'guide', code: spelledOut(guide) }]
   return [...text.matchAll(/^```(\w*)\n(.*?)^```$/gms)]
     .map(({ 1: language, 2: code, index }) => ({
