@@ -1,5 +1,5 @@
 // Package walletqueue decides which wallet's transaction a leader searches next, and who answers for that search.
-// docs/fees.md#wallets-transactions states the rule. It does no I/O and reads no clock.
+// spec/policy.md#wallets-transactions states the rule. It does no I/O and reads no clock.
 //
 // A leader must search for a transaction's remote calls before it can include it. A miss is a search that ends without inclusion,
 // because the transaction turns out to need what the leader cannot give now: a chain, room, the subsidy or time.

@@ -50,7 +50,7 @@ func transfer(tx *Tx)   { tx.Gas, tx.Measure = params.TxGas, nil }
 func heavy(tx *Tx)      { tx.Measure.Txs[sequence.BracketJoins].Gas = 800_000 }
 func mostGas(tx *Tx)    { tx.Measure.Txs[sequence.BracketUser].Limit = uint32(params.MaxTxGas) }
 
-// The rule of docs/fees.md#wallets-transactions. Each search takes a millisecond, and ends in inclusion.
+// The rule of spec/policy.md#wallets-transactions. Each search takes a millisecond, and ends in inclusion.
 func TestOrderAndCover(t *testing.T) {
 	covers := map[Cover]string{Uncovered: "waits", Ticket: "ticket", Allowance: "allowance", Binding: "binds"}
 	for name, c := range map[string]struct {

@@ -14,4 +14,17 @@
 //   - The bundle pool is the mempool of remote transactions (bundlepool/wallettx.go). Each operator applies replacement by nonce to
 //     what it receives, and keeps an outbid plain transaction out of its fills. So gossip, restarts, reorgs and endings are those
 //     of bundles.
+//
+// # What a trial costs
+//
+// A transaction is tried without fees, at the next block's time. While a block has subblocks, the engine also tries it at the time
+// of the block after. Once a minute, the gateway checks with eth_newBlockFilter whether its client is this node's engine.
+//
+//   - If the engine is our op-geth, one call on its authenticated port tries and submits a transaction, or answers a plain eth_call.
+//   - If the engine is unpatched, op-node tries a transaction on its cached state, and submits it. A plain eth_call takes an access
+//     list, and then the call.
+//   - At any other client, a transaction takes an access list, two simulations and the submission. Reads are as on an unpatched engine.
+//
+// A function whose code has no call needs no access list. If a list is refused or takes over 250 ms, the gateway asks eth_simulateV1,
+// which counts as 20 requests.
 package gateway
