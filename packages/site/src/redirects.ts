@@ -9,11 +9,13 @@ export const moved = {
   'external-chains': 'relays.html#external-chains',
   forge: 'devnet.html#foundry',
   l1: 'operations.html#l1-endpoints',
+  monitoring: 'operations.html#monitoring',
   parameters: 'membership.html#parameters',
+  preconfirmations: 'rpc.html#preconfirmations',
   scaling: 'hardware.html#larger-sets',
   signers: 'keys.html#remote-signers',
   snapshots: 'backup.html#snapshots',
-  statuspage: 'monitoring.html#status-page',
+  statuspage: 'operations.html#status-page',
   wallets: 'bundles.html#browser-wallets',
 }
 
