@@ -31,4 +31,17 @@
 // In 3 and 4, a transaction whose measure shows a remote call counts as remote (server.sequence). A plain transaction or a
 // cancellation that replaces one in each pool goes to both. A conditional transaction is refused in 1 and 2, and otherwise goes to
 // the mempool. The client also gets what the gateway cannot decode, and reports the error.
+//
+// # What a trial costs
+//
+// A transaction is tried without fees, at the next block's time. While a block has subblocks, the engine also tries it at the time
+// of the block after. Once a minute, the gateway checks with eth_newBlockFilter whether its client is this node's engine.
+//
+//   - If the engine is our op-geth, one call on its authenticated port tries and submits a transaction, or answers a plain eth_call.
+//   - If the engine is unpatched, op-node tries a transaction on its cached state, and submits it. A plain eth_call takes an access
+//     list, and then the call.
+//   - At any other client, a transaction takes an access list, two simulations and the submission. Reads are as on an unpatched engine.
+//
+// A function whose code has no call needs no access list. If a list is refused or takes over 250 ms, the gateway asks eth_simulateV1,
+// which counts as 20 requests.
 package gateway
