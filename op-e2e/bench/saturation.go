@@ -2,7 +2,6 @@ package bench
 
 import (
 	"context"
-	"strings"
 	"time"
 
 	"github.com/ethereum/go-ethereum/core/types"
@@ -28,7 +27,7 @@ func (c *Config) saturate(ctx context.Context, s *system, senders []*sender) (fi
 	}
 	var feeds []func(context.Context) error
 	for chain, list := range txs {
-		feeds = append(feeds, func(ctx context.Context) error { return feed(ctx, s.clients[chain], list, backlog*fullBlock) })
+		feeds = append(feeds, func(ctx context.Context) error { return feed(ctx, s.clients[chain], list) })
 	}
 	w, err := s.under(ctx, "transfers", seconds, feeds)
 	if err != nil {
@@ -46,20 +45,17 @@ func (c *Config) saturate(ctx context.Context, s *system, senders []*sender) (fi
 const poolTick = 250 * time.Millisecond
 
 // feed keeps a pool filled, until the context ends or all is sent.
-func feed(ctx context.Context, c *rpc.Client, txs []*types.Transaction, pending int) error {
+func feed(ctx context.Context, c *rpc.Client, txs []*types.Transaction) error {
 	for len(txs) > 0 && generator.Sleep(ctx, poolTick) {
 		pool, err := readPool(ctx, c)
 		if err != nil {
 			return err
 		}
-		n := min(max(0, pending-int(pool.Pending)), len(txs))
-		if err := sendUnless(ctx, c, txs[:n], isIncluded); err != nil {
+		n := min(max(0, backlog*fullBlock-int(pool.Pending)), len(txs))
+		if err := send(ctx, c, txs[:n]); err != nil {
 			return err
 		}
 		txs = txs[n:]
 	}
 	return nil
 }
-
-// isIncluded recognises the refusal of a transaction that another operator has put into a block.
-func isIncluded(err error) bool { return strings.Contains(err.Error(), "nonce too low") }

@@ -8,8 +8,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
@@ -24,7 +26,7 @@ import (
 const (
 	setSize     = 2
 	setDistance = 25 * time.Millisecond // one way
-	// mostPerCore is more transactions than one core includes in a second. So many wait, for each second of a block.
+	// mostPerCore is more transactions than one core includes in a second.
 	mostPerCore = 5000
 	// fullShare of the median block's gas makes a block count as full.
 	fullShare = 0.8
@@ -117,12 +119,7 @@ func (c *Config) burst(ctx context.Context, r *Report, d *deployment, state larg
 			d.links.Delay(i, setDistance)
 		}
 		client := must.Get(rpc.DialHTTP(home.URL(network.Public, chain)))
-		feeds = append(feeds, func(ctx context.Context) error {
-			if err := feed(ctx, client, txs, mostPerCore*slot); err != nil || ctx.Err() != nil {
-				return err
-			}
-			return errors.New("the signed transactions ran out: this machine needs a higher mostPerCore")
-		})
+		feeds = append(feeds, func(ctx context.Context) error { return feedSteadily(ctx, client, txs, slot) })
 	}
 	idle, err := stages(ctx, s.metrics)
 	if err != nil {
@@ -147,6 +144,31 @@ func (c *Config) burst(ctx context.Context, r *Report, d *deployment, state larg
 	fmt.Fprintf(c.Out, "  %.1f Mgas/s, %.0f lost rounds; the blocks' Mgas: %.0f\n", got[BacklogGas], got[BacklogLost], sizes)
 	r.add(s.name, got)
 	return nil
+}
+
+// feedSteadily keeps a mempool full. It replaces a block's transactions over the next two block times, as users would:
+// all at once, they would take the core from the next block.
+func feedSteadily(ctx context.Context, client *rpc.Client, txs []*types.Transaction, slotSeconds int) error {
+	const ticksPerSecond = 10
+	included := func(err error) bool { return strings.Contains(err.Error(), "nonce too low") } // by the other operator
+	ticker := time.NewTicker(time.Second / ticksPerSecond)
+	defer ticker.Stop()
+	for level := mostPerCore * slotSeconds; len(txs) > 0; <-ticker.C {
+		pool, err := readPool(ctx, client)
+		if err != nil {
+			return err
+		}
+		lack := max(0, level-int(pool.Pending))
+		n := min(lack/(2*slotSeconds*ticksPerSecond), len(txs))
+		if int(pool.Pending) < mostPerCore*slotSeconds/2 { // the system takes more than this level brings
+			level += n / 2
+		}
+		if err := sendUnless(ctx, client, txs[:n], included); err != nil {
+			return err
+		}
+		txs = txs[n:]
+	}
+	return errors.New("the signed transactions ran out: this machine needs a higher mostPerCore")
 }
 
 // sizesOfBurst returns the Mgas of each block from the first one on that has some of the load.

@@ -76,6 +76,9 @@ func (t *Times) forFill(start time.Time) time.Duration {
 	if t.Ahead > 0 {
 		left = time.Duration(float64(left) * float64(planned) / float64(planned+t.Ahead))
 	}
+	if t.Slack > 0 { // the next slots make up for it, so that no block is nearly empty
+		left = max(left, min(planned/2, t.Cut.Add(t.Slack).Sub(start)))
+	}
 	return max(min(planned, left), t.MinFill)
 }
 

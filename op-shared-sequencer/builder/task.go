@@ -129,6 +129,8 @@ type Times struct {
 	Ahead time.Duration
 	// Early is time before Fill that the fills get too, as far as no bundle needs it.
 	Early time.Duration
+	// Slack is how long after the cut a late fill may end, in order to get half of its planned time.
+	Slack time.Duration
 }
 
 // Ordering says who gets room first.

@@ -25,7 +25,8 @@ type rig struct {
 	operators, subblocks int
 	blockTime            uint64
 	loads                []txCosts
-	slowness             int  // of the last operator, in percent; 0: as the others
+	slowness             int // of the last operator, in percent; 0: as the others
+	hiccup               time.Duration
 	silent               bool // nobody streams, as with an earlier release
 }
 
@@ -89,7 +90,7 @@ func (r rig) wire(w *world, l1 *l1Chain, s *seat) {
 		c.rollup.Genesis.SystemConfig.GasLimit = 1e9
 		c.engine.Share(backlogTxs)
 	}
-	busy := &waitingEngine{Engine: w.a().engine, slowness: 100, costs: func(slot uint64) *txCosts {
+	busy := &waitingEngine{Engine: w.a().engine, slowness: 100, hiccup: r.hiccup, costs: func(slot uint64) *txCosts {
 		if phase := r.phase(w, slot); phase >= 0 {
 			return &r.loads[phase]
 		}
@@ -194,4 +195,12 @@ func TestSlowVoterCostsNoCapacity(t *testing.T) {
 		require.Zero(t, got.apart)
 		require.GreaterOrEqual(t, meanOf(got.phases[1]), meanOf(even.phases[1])*9/10)
 	}
+}
+
+func TestLateAnswersLoseNoRound(t *testing.T) {
+	t.Parallel()
+	got := rig{operators: 2, subblocks: 1, blockTime: 1, loads: []txCosts{realLoad}, hiccup: 550 * time.Millisecond}.run(t)
+	require.Zero(t, got.lost+got.apart)
+	sizes := got.phases[0][burstSlots:]
+	require.Greater(t, slices.Min(sizes), meanOf(sizes)/3, "the slot after a late one")
 }

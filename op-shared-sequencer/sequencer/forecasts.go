@@ -76,6 +76,8 @@ func (d driven) Expect(leader common.Address) {
 	d.follow()
 }
 
+func (d driven) Slack() time.Duration { return d.slots.Planner.Slack(d.blockTime()) }
+
 func (d driven) Overtime(leader common.Address) time.Duration {
 	d.mu.Lock()
 	defer d.mu.Unlock()

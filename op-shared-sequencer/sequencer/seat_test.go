@@ -89,7 +89,7 @@ func (s *seat) timeout(t voting.Timeout) time.Duration {
 	case t.Round == 0 && s.skips(0):
 		return shortTimeout
 	}
-	return longer(proposeTimeout)
+	return longer(proposeTimeout) + s.forecasts.Slack()
 }
 
 func (s *seat) Wait(t voting.Timeout) {

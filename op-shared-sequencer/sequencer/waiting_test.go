@@ -54,7 +54,9 @@ type waitingEngine struct {
 	costs func(slot uint64) *txCosts
 	// slowness is the percentage of those costs that this engine takes.
 	slowness int
-	inserts  sync.Map // their times, by block hash
+	// hiccup is by how much the fill of every fifth block answers late.
+	hiccup  time.Duration
+	inserts sync.Map // their times, by block hash
 }
 
 func pause(ctx context.Context, d time.Duration) error {
@@ -121,7 +123,10 @@ func (s *waitingSession) Fill(ctx context.Context, o engine.FillOptions) (all []
 			o.Progress(some)
 		}
 	}
-	return all, nil, nil
+	if s.Header().Number%5 == 0 {
+		err = pause(ctx, s.e.hiccup)
+	}
+	return all, nil, err
 }
 
 func (s *waitingSession) Seal(ctx context.Context) (*eth.ExecutionPayloadEnvelope, error) {

@@ -17,6 +17,14 @@ func (p *Participant) Foresee(from common.Address, f forecast.Fragment) {
 	}
 }
 
+// Slack is what the timeout for a proposal grows by, at the leader and at its voters.
+func (p *Participant) Slack() time.Duration {
+	if p.forecasts == nil {
+		return 0
+	}
+	return p.forecasts.Slack()
+}
+
 // heightRound names a round of a height.
 type heightRound struct {
 	height uint64

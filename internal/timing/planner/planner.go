@@ -21,6 +21,9 @@ import (
 // fixed costs of a slot.
 const Noticeable = 25 * time.Millisecond
 
+// backlogSlots is for how many slots one fill that was cut short indicates a backlog.
+const backlogSlots = 4
+
 // Planner is one operator's. Safe for concurrent use.
 type Planner struct {
 	least time.Duration // the configured time between the begin of a fill and the cut
@@ -31,6 +34,8 @@ type Planner struct {
 	demand time.Duration
 	// slotDemand is the highest demand that the subblocks of the open slot have shown.
 	slotDemand time.Duration
+	// backlogFor is for how many more slots a backlog is assumed, after a fill that was cut short.
+	backlogFor int
 
 	gaps, seal, finish cost
 }
@@ -62,12 +67,13 @@ type Slot struct {
 
 // Filled notes the fill of an agreed subblock. apart is the time between two subblocks.
 func (p *Planner) Filled(f Fill, apart time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	demand := min(f.Took, apart)
 	if f.CutShort {
 		demand = apart
+		p.backlogFor = backlogSlots
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
 	p.slotDemand = max(p.slotDemand, demand)
 	p.demand = max(p.demand, demand)
 }
@@ -78,6 +84,7 @@ func (p *Planner) Finished(s Slot) {
 	defer p.mu.Unlock()
 	p.demand -= (p.demand - p.slotDemand) / 4
 	p.slotDemand = 0
+	p.backlogFor = max(0, p.backlogFor-1)
 	p.seal.observe(s.Fills, s.Seal)
 	p.finish.observe(s.Fills, s.Finish)
 	p.gaps.observe(s.Fills, min(s.Gaps, s.Fills)) // longer gaps are mostly idle time
@@ -118,6 +125,17 @@ func (p *Planner) Plan(interval time.Duration, subblocks int, filled time.Durati
 	left := max(p.capacity(interval), least-rest) - filled
 	fill := min(wanted, apart-rest, max(left, Noticeable))
 	return Plan{Window: fill + rest, Rest: rest, Expected: min(p.demand, fill), Left: left}
+}
+
+// Slack is how much longer than usual a leader may take for its proposal. Under a backlog, clients also admit and index
+// transactions, so their answers come late by amounts that no plan foresees.
+func (p *Planner) Slack(interval time.Duration) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.backlogFor == 0 {
+		return 0
+	}
+	return interval / 2
 }
 
 // Seal returns how long any slot takes to seal, and how much longer one takes whose fills have lasted for some time.

@@ -47,6 +47,8 @@ type witnessing interface{ rotation.Witness }
 
 func (f *fakeForecasts) StreamTo(send func(forecast.Fragment)) { f.send = send }
 
+func (*fakeForecasts) Slack() time.Duration { return 0 }
+
 func (f *fakeForecasts) tell(sub *sequence.Subblock) {
 	forecast.NewTeller(sub, time.Now, f.send).End(sub.Steps, forecast.End{Seals: sub.Last()})
 }

@@ -41,7 +41,7 @@ func (a *app) Timeout(step cstypes.RoundStepType, round int32) time.Duration {
 	case round == 0 && s.Turns[leader].Short:
 		return t.Short
 	}
-	return extended(t.Propose, round)
+	return extended(t.Propose, round) + a.part.Slack()
 }
 
 // extended returns a timeout for a later round. Each round is longer than the one before, so a set

@@ -74,7 +74,7 @@ func (a *app) propose(req *abci.RequestPrepareProposal) ([][]byte, error) {
 // proposeLimit returns how long this operator may take to propose. The way to the others needs a part of the
 // time that they wait.
 func (a *app) proposeLimit(s *agreed.State, round int32) time.Duration {
-	limit := extended(a.cfg.Timeouts.Propose, round)
+	limit := extended(a.cfg.Timeouts.Propose, round) + a.part.Slack()
 	if round == 0 && s.Turns[a.keys.Self].Short {
 		limit = a.cfg.Timeouts.Short
 	}
