@@ -48,7 +48,7 @@ func TestFailedSealChangesNoChain(t *testing.T) {
 	r.a.Do("anvil_setBlockTimestampInterval", 1) // so that the very same block is tried again
 	for range 2 {
 		require.ErrorContains(t, r.a.Try("evm_mine"), "sealing the next blocks")
-		require.Equal(t, heads, []*types.Header{r.a.Head(), r.b.Head()})
+		require.Equal(t, []*types.Header{r.a.Head(), r.b.Head()}, heads)
 		require.Equal(t, "pending", r.stateOf(bundle))
 	}
 
