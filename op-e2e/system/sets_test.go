@@ -50,6 +50,11 @@ func TestDependencySetsOnStock(t *testing.T) {
 	dependencySets(t, 2, func(c *devnet.Config) { c.Engines = unpatched(t, c) })
 }
 
+// Stage: all
+func TestDependencySetsOfFourOperators(t *testing.T) {
+	dependencySets(t, 2, func(c *devnet.Config) { c.Operators, c.Followers = 4, 1 })
+}
+
 func dependencySets(t *testing.T, blockTime uint64, change func(*devnet.Config)) {
 	stock := systemtest.Program(t, "stock-op-supernode")
 	blockTime = pace.Seconds(blockTime)
@@ -246,7 +251,18 @@ func batcherOfOneSet(s *scenario) {
 
 	require.NoError(s.t, s.StartBatchers(s.ctx))
 	require.Equal(s.t, bundlepool.Safe, s.wholeOrUndone(again, false))
-	s.awaitState(split.hash, bundlepool.Undone)
+	// Only an operator that tries to complete it learns that it cannot. With these block times, two of four never lead chain A.
+	s.until("a leader to give up the split bundle", func(ctx context.Context) (givenUp bool, _ error) {
+		for _, o := range s.Operators() {
+			st, err := o.RPC().BundleStatus(ctx, split.hash)
+			if err != nil {
+				return false, err
+			}
+			require.Contains(s.t, []bundlepool.State{bundlepool.Pending, bundlepool.Undone}, st.State)
+			givenUp = givenUp || st.State == bundlepool.Undone
+		}
+		return givenUp, nil
+	})
 	s.stayed(kept)
 }
 
