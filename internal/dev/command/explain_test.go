@@ -14,6 +14,8 @@ import (
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/common/math"
 	"github.com/ethereum/go-ethereum/core/types"
+	"github.com/ethereum/go-ethereum/core/vm"
+	"github.com/ethereum/go-ethereum/core/vm/program"
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/params"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
@@ -52,6 +54,19 @@ func TestFailuresExplainThemselves(t *testing.T) {
 	require.Regexp(t, `(?s)without its remote calls: .*chain 902: CALL `+devtest.Burn.Address.Hex(), r.failures.take())
 	r.sendBundle(countHere, devtest.Call(devtest.Fail.Address, short))
 	require.Regexp(t, `(?s)has failed: [^\n]*Short\(5\).*chain 901: CALL.*chain 902: CALL`, r.failures.take())
+}
+
+// A revert after a call back cannot be proven, so the search ends before the caller gets it.
+func TestAbortShowsTheCallThatHasReverted(t *testing.T) {
+	r := deployed(t)
+	callsBackAndFails := program.New().Call(nil, devtest.Counter.On(901), 0, 0, 1, 0, 0).Mstore([]byte("fail"), 0).Push(4).Op(vm.PUSH0, vm.REVERT)
+	r.b.Do("anvil_setCode", devtest.Fail.Address, hexutil.Bytes(callsBackAndFails.Bytes()))
+	call := through(devtest.Forward, devtest.Fail.On(902), nil)
+	tree := `(?s)chain 902: CALL ` + devtest.Fail.Address.Hex() + `[^\n]*reverted.*chain 901: CALL ` + devtest.Counter.Address.Hex()
+	require.Regexp(t, tree, r.a.Try("eth_estimateGas", call))
+	r.failures.take()
+	r.a.Send(call)
+	require.Regexp(t, tree, r.failures.take())
 }
 
 func TestFailedMessageIsTriedAgain(t *testing.T) {

@@ -44,6 +44,7 @@ type merger struct {
 	origins map[common.Address]account // of the proxies that are called
 	served  map[uint64][]*served       // by chain, in order
 	frames  int
+	aborted bool // the plan ends within a call
 }
 
 // Merge makes one call tree for each of an intent's calls from the traces of its carriers, by chain, which may be
@@ -74,12 +75,20 @@ func MergeCall(p *Plan, parts map[uint64]*client.Frame) *client.Frame {
 
 func newMerger(router Router, p *Plan, parts map[uint64]*client.Frame) *merger {
 	m := &merger{router: router, origins: map[common.Address]account{}, served: map[uint64][]*served{}}
+	open := 0
 	for _, h := range p.Tape {
+		switch h.Kind {
+		case Call, Unanswered:
+			open++
+		case Return:
+			open--
+		}
 		if q, err := router.DecodeRequest(h.Request); err == nil {
 			chain := p.Places[h.To].Chain
 			m.origins[router.ProxyOf(chain, q.Target)] = account{chain, q.Target}
 		}
 	}
+	m.aborted = open > 0
 	for chain, f := range parts {
 		m.collect(chain, f)
 	}
@@ -124,7 +133,9 @@ func (m *merger) remote(from, to account, input []byte, outer *client.Frame) (cl
 	for _, s := range m.served[to.chain] {
 		n := min(len(s.Input), len(input)) // either may be cut short
 		sameCall := s.From == proxy && s.To == to.address && bytes.Equal(s.Input[:n], input[:n])
-		if !sameCall || outer != nil && !bytes.Contains(outer.Output, s.Output) {
+		answered := outer == nil || bytes.Contains(outer.Output, s.Output)
+		unanswered := m.aborted && s.Error != "" && !s.shown // its caller has never got the result
+		if !sameCall || !answered && !unanswered {
 			continue
 		}
 		if !s.shown {
