@@ -38,3 +38,8 @@ func (evpool *Pool) redundant(ev types.Evidence) bool {
 	}
 	return false
 }
+
+// overtaken says whether another peer or a block has brought the evidence while it was verified.
+func (evpool *Pool) overtaken(ev types.Evidence) bool {
+	return evpool.isPending(ev) || evpool.isCommitted(ev) || evpool.redundant(ev)
+}
