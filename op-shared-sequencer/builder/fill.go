@@ -196,7 +196,8 @@ func (d *draft) applyFill(ctx context.Context, f *filled) error {
 			d.Log.Warn("A pool transaction executes an invalid message, it is left out", "chain", f.Chain, "slot", d.Slot, "tx", bad.Tx, "err", err)
 		}
 		opts := &f.opts
-		opts.Interop = opts.Interop && try == 0 && (postponed || bad.Rule != executor.RuleHistory)
+		historyRefuses := bad.Rule == executor.RuleHistory && !postponed
+		opts.Interop = opts.Interop && try == 0 && !historyRefuses
 		switch {
 		case postponed:
 			opts.Skip = append(opts.Skip, later.Txs...)

@@ -229,8 +229,9 @@ func (p *Pool) givesWay(e *Entry, worth *big.Int, waiting []*record) (_ *record,
 	q := p.quarterOf(waiting)
 	least := leastWorth(waiting, func(r *record) bool { return !r.entry.inQuarter() || r == q.weakest && !q.holds(0, 0) })
 	advice = howToGetIn(e, least)
+	outbids := least != nil && ranksAtLeast(e.risk, worth, least.entry.risk, raised(least.worth))
 	switch {
-	case least != nil && cmp.Or(least.entry.risk-e.risk, worth.Cmp(raised(least.worth))) >= 0, e.inQuarter() && q.holds(1, e.Size):
+	case outbids, e.inQuarter() && q.holds(1, e.Size):
 		return least, advice
 	case !e.inQuarter() || q.weakest == nil:
 		return nil, advice
@@ -240,11 +241,19 @@ func (p *Pool) givesWay(e *Entry, worth *big.Int, waiting []*record) (_ *record,
 	return nil, fmt.Sprintf("tip %d wei per gas or more, or send it again later", raised(q.weakest.entry.tip()))
 }
 
+// ranksAtLeast compares the claims of two bundles to a place: the lower risk wins, and then the higher worth.
+func ranksAtLeast(risk int, worth *big.Int, otherRisk int, otherWorth *big.Int) bool {
+	if risk != otherRisk {
+		return risk < otherRisk
+	}
+	return worth.Cmp(otherWorth) >= 0
+}
+
 // leastWorth is the waiting bundle that gives way first, nil if none does: not those that were executed once.
 func leastWorth(waiting []*record, among func(*record) bool) (least *record) {
 	for _, r := range waiting {
 		evictable := r.undone == 0 && among(r)
-		if evictable && (least == nil || cmp.Or(least.entry.risk-r.entry.risk, r.worth.Cmp(least.worth)) <= 0) {
+		if evictable && (least == nil || ranksAtLeast(least.entry.risk, least.worth, r.entry.risk, r.worth)) {
 			least = r
 		}
 	}

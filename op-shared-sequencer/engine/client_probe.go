@@ -69,7 +69,8 @@ func (s *clientSession) Probe(ctx context.Context, call Call) (Probed, error) {
 	var wire wireProbed
 	err := s.read(ctx, &wire, method, args)
 	extended := call.Value != nil || call.Create || call.User || len(call.AuthList)+len(call.Raw)+len(call.Then) > 0
-	if errorCode(err) == codeMethodNotFound || err == nil && extended && wire.Then == nil {
+	extensionsIgnored := err == nil && extended && wire.Then == nil
+	if errorCode(err) == codeMethodNotFound || extensionsIgnored {
 		return Probed{}, s.wrap(method, ErrCannotProbe)
 	}
 	if err != nil {

@@ -120,7 +120,8 @@ func (id *wireID) UnmarshalText(text []byte) error {
 }
 
 func (s *wireStatus) check(parent eth.BlockID, attrs *eth.PayloadAttributes) error {
-	if s.Parent != parent.Hash || uint64(s.Number) != parent.Number+1 || uint64(s.Timestamp) != uint64(attrs.Timestamp) || s.BaseFee == nil {
+	onParent := s.Parent == parent.Hash && uint64(s.Number) == parent.Number+1
+	if !onParent || uint64(s.Timestamp) != uint64(attrs.Timestamp) || s.BaseFee == nil {
 		return fmt.Errorf("engine opened block %d on %s at %d with base fee %v, not one on %s at %d",
 			s.Number, s.Parent, s.Timestamp, s.BaseFee, parent, attrs.Timestamp)
 	}

@@ -4,7 +4,6 @@ package envelope
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/ecdsa"
 	"errors"
 	"fmt"
@@ -146,7 +145,7 @@ func (e *Envelope) check() error {
 	switch size := len(e.Ciphertext) - threshold.Overhead; {
 	case size != padded(size) || size > MaxBytes:
 		return fmt.Errorf("%w: a ciphertext of %d bytes, expected %d more than a power of two from %d to %d", ErrMalformed, len(e.Ciphertext), threshold.Overhead, MinBytes, MaxBytes)
-	case len(e.Chains) == 0 || len(e.Chains) > MaxItems || !slices.IsSortedFunc(e.Chains, func(a, b uint64) int { return cmp.Or(cmp.Compare(a, b), -1) }):
+	case len(e.Chains) == 0 || len(e.Chains) > MaxItems || !strictlyAscending(e.Chains):
 		return fmt.Errorf("%w: expected 1 to %d chains, ascending and each once", ErrMalformed, MaxItems)
 	case e.Gas == 0 || e.Gas > MaxGas || e.Gas%GasStep != 0:
 		return fmt.Errorf("%w: %d gas, expected a multiple of %d up to %d", ErrMalformed, e.Gas, GasStep, MaxGas)
@@ -160,4 +159,13 @@ func encode(v any) []byte {
 		panic(err)
 	}
 	return enc
+}
+
+func strictlyAscending(chains []uint64) bool {
+	for i := 1; i < len(chains); i++ {
+		if chains[i] <= chains[i-1] {
+			return false
+		}
+	}
+	return true
 }

@@ -65,7 +65,8 @@ func (r *Record) Check() error {
 		}
 		p := env.ExecutionPayload
 		seal, ok := sealed[chain]
-		if !ok || (seal.BlockHash != p.BlockHash && !seal.Deferred()) || seal.Number != uint64(p.BlockNumber) {
+		hashFits := seal.BlockHash == p.BlockHash || seal.Deferred()
+		if !ok || !hashFits || seal.Number != uint64(p.BlockNumber) {
 			return fmt.Errorf("%w: chain %s: block %s is not one that slot %d seals", ErrBadRecord, chain, p.ID(), slot)
 		}
 		if uint64(p.Timestamp) != uint64(slot) {
@@ -331,8 +332,9 @@ func decodeRecord(body []byte) (*Record, error) {
 	if err := r.Check(); err != nil {
 		return nil, err
 	}
-	if len(r.Payloads) != len(idx.Payloads) || r.Slot() != idx.Slot || r.Subblocks[0].Parent != idx.Parent ||
-		r.Subblocks[len(r.Subblocks)-1].Hash() != idx.Last {
+	sameSlot := r.Slot() == idx.Slot && len(r.Payloads) == len(idx.Payloads)
+	sameEnds := r.Subblocks[0].Parent == idx.Parent && r.Subblocks[len(r.Subblocks)-1].Hash() == idx.Last
+	if !sameSlot || !sameEnds {
 		return nil, fmt.Errorf("slot %d: the index does not belong to the record", idx.Slot)
 	}
 	return r, nil
@@ -371,8 +373,9 @@ const (
 // encodePayload writes the SSZ of a payload that can be read back exactly.
 func encodePayload(w *bytes.Buffer, env *eth.ExecutionPayloadEnvelope) (payloadForm, error) {
 	p := env.ExecutionPayload
+	hasBlobFields := p.BlobGasUsed != nil && p.ExcessBlobGas != nil
 	switch {
-	case env.ParentBeaconBlockRoot == nil || p.Withdrawals == nil || p.BlobGasUsed == nil || p.ExcessBlobGas == nil:
+	case env.ParentBeaconBlockRoot == nil || p.Withdrawals == nil || !hasBlobFields:
 		return 0, fmt.Errorf("block %s lacks the fields that every block has since Ecotone", p.ID())
 	case len(*p.Withdrawals) != 0:
 		return 0, fmt.Errorf("block %s has withdrawals, which no block of the OP Stack has", p.ID())

@@ -225,7 +225,9 @@ func (s *segment) laterFrame(from, end int64, seq uint64) (int64, error) {
 		}
 		pos += i
 		rest := data[pos+frameHeader:]
-		if f, ok := s.parseFrame(data[pos:]); ok && f.seq > seq && uint64(f.size) <= uint64(len(rest)) && f.matches(rest[:f.size]) {
+		f, ok := s.parseFrame(data[pos:])
+		whole := ok && uint64(f.size) <= uint64(len(rest))
+		if whole && f.seq > seq && f.matches(rest[:f.size]) {
 			return from + int64(pos), nil
 		}
 	}

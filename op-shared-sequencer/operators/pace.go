@@ -128,7 +128,9 @@ func (s *Set) checkPace() error {
 		valid := s.hasBars() && len(list) > 0 && len(list) <= MaxOperators
 		left := MaxTotalPower
 		for i, h := range list {
-			valid = valid && h.Power > 0 && h.Power <= left && (i == 0 || list[i-1].Address.Cmp(h.Address) < 0)
+			powerFits := h.Power > 0 && h.Power <= left
+			ascending := i == 0 || list[i-1].Address.Cmp(h.Address) < 0
+			valid = valid && powerFits && ascending
 			left -= h.Power
 		}
 		if !valid {

@@ -129,8 +129,12 @@ func (s *Sequencer) commit(ctx context.Context, in rotation.Committed) error {
 		replaced = s.current
 	}
 	verified := c != nil && c.Hash == hash
-	// The draft goes on if it is built on the subblock, or if it is a solo operator's and shares nothing with it.
-	drafts := verified && replaced == nil && d != nil && (d.base == hash && !sub.Last() || c.Beside() && !s.voted && idle)
+	drafts := false // whether the draft goes on
+	if verified && replaced == nil && d != nil {
+		builtOnIt := d.base == hash && !sub.Last()
+		soloAndApart := c.Beside() && !s.voted && idle
+		drafts = builtOnIt || soloAndApart
+	}
 	s.mu.Unlock()
 	if !drafts {
 		s.lockBuild()

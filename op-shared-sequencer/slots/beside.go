@@ -83,8 +83,9 @@ func (c *Candidate) Stale() bool {
 	sl, b := c.slot, c.slot.blocks[0]
 	at, _ := b.Readiness(nil)
 	rules := sl.env.rules()
-	return at.Driver == nil || at.Driver != b.Driver || at.Driver.Resets() != b.resets || at.Head.Hash != b.Head.Hash ||
-		rules.Version != sl.rules.Version || rules.Limits != sl.rules.Limits
+	sameDriver := at.Driver != nil && at.Driver == b.Driver && at.Driver.Resets() == b.resets
+	sameRules := rules.Version == sl.rules.Version && rules.Limits == sl.rules.Limits
+	return !sameDriver || at.Head.Hash != b.Head.Hash || !sameRules
 }
 
 // Omits says whether a slot of the candidate's chain alone would pass over chains that have a block at its timestamp.

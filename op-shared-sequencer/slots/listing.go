@@ -79,7 +79,10 @@ func (o outlook) lists(e *lane.Entry, quorum []sequence.ChainID) bool {
 	}
 	return o.meet(e) == nil && o.lineup.Together(group) && !slices.ContainsFunc(group, func(chain sequence.ChainID) bool {
 		b, c := o.slot.block(chain), o.lineup.Chain(chain)
-		return b != nil && b.err != nil || c.Aside() || o.lineup.Bare(chain) || o.doubts.Bare(chain) || quorum != nil && !slices.Contains(quorum, chain)
+		failing := b != nil && b.err != nil || c.Aside()
+		bare := o.lineup.Bare(chain) || o.doubts.Bare(chain)
+		lacksQuorum := quorum != nil && !slices.Contains(quorum, chain)
+		return failing || bare || lacksQuorum
 	})
 }
 

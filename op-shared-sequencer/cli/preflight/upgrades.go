@@ -76,7 +76,8 @@ func (c *checker) replaced(whole context.Context, cfg *config.Config, n int, old
 		return
 	}
 	before := len(c.found)
-	theirs.LagoonTime = cmp.Or(theirs.LagoonTime, upgrades.TakeInterop(unknown))
+	interopTime := upgrades.TakeInterop(unknown)
+	theirs.LagoonTime = cmp.Or(theirs.LagoonTime, interopTime)
 	differences := upgrades.Compare(&ours.Rollup, theirs)
 	if theirs.LagoonTime != nil {
 		var set *depset.StaticConfigDependencySet

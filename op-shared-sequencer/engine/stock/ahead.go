@@ -67,7 +67,8 @@ func (e *Engine) runAhead(ctx context.Context, p local.Purpose, txs []*types.Tra
 	var calls []*types.Transaction
 	for _, tx := range txs {
 		from, err := types.Sender(e.mirror.signer, tx)
-		if err == nil && (miner.IsProbe(tx) || tx.Nonce() >= db.GetNonce(from)) && runsCode(db, tx) {
+		mayRun := err == nil && (miner.IsProbe(tx) || tx.Nonce() >= db.GetNonce(from))
+		if mayRun && runsCode(db, tx) {
 			calls = append(calls, tx)
 		}
 	}

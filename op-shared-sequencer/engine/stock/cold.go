@@ -104,8 +104,15 @@ func (c *cold) add(tx *types.Transaction, fill bool, block uint64) *coldTx {
 	return t
 }
 
-// next returns the transaction to read for a block, nil if there is none. Those that have gone unread the longest come
-// first.
+// readsBefore puts first what has gone unread the longest.
+func (t *coldTx) readsBefore(other *coldTx) bool {
+	if t.read != other.read {
+		return t.read < other.read
+	}
+	return t.due < other.due
+}
+
+// next returns the transaction to read for a block, nil if there is none.
 func (c *cold) next(block uint64) (next *coldTx) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -114,7 +121,7 @@ func (c *cold) next(block uint64) (next *coldTx) {
 		case block > t.due+2*maxPause:
 			delete(c.txs, key)
 		case block < t.due || !t.unread(block):
-		case next == nil || t.read < next.read || t.read == next.read && t.due < next.due:
+		case next == nil || t.readsBefore(next):
 			next = t
 		}
 	}

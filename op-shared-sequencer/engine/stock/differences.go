@@ -160,7 +160,8 @@ func (e *Engine) receiptsOf(ctx context.Context, payload *eth.ExecutionPayloadEn
 	for _, block := range []any{hash, "pending"} { // a client may know a block that is not in its chain only as the pending one
 		var r types.Receipts
 		err := e.public.CallContext(ctx, &r, "eth_getBlockReceipts", block)
-		if err == nil && len(r) > 0 && !slices.ContainsFunc(r, func(r *types.Receipt) bool { return r == nil || r.BlockHash != hash }) {
+		ofOtherBlock := slices.ContainsFunc(r, func(r *types.Receipt) bool { return r == nil || r.BlockHash != hash })
+		if err == nil && len(r) > 0 && !ofOtherBlock {
 			return r
 		}
 	}

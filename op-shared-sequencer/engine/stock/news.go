@@ -91,7 +91,10 @@ func (e *Engine) watchNews(ctx context.Context, public string) {
 			pause = pollBusy
 		}
 		e.unread.wakeIfDue()
-		if pending, _ := e.mirror.Stats(); bell.watches(ctx, err == nil && len(txs) == 0 && pending == 0 && e.news.differs.IsZero()) {
+		pending, _ := e.mirror.Stats()
+		noNews := err == nil && len(txs) == 0
+		mirrorIsEmpty := pending == 0 && e.news.differs.IsZero()
+		if bell.watches(ctx, noNews && mirrorIsEmpty) {
 			e.news.idle.Store(true)
 			pause = copyEvery // keeps the filters from expiring
 		}

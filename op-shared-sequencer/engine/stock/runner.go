@@ -94,7 +94,8 @@ func (r *runner) Run(header *types.Header, db *state.StateDB, tx *types.Transact
 	var met values
 	for round := 0; !r.completes(apply); round++ {
 		undo()
-		if r.purpose != local.Obliged && (round == len(remedies) || round > 0 && engine.IsLate(r.ctx)) {
+		exhausted := round == len(remedies) || round > 0 && engine.IsLate(r.ctx)
+		if r.purpose != local.Obliged && exhausted {
 			return putOff()
 		}
 		if fill && r.rehearsed == nil {

@@ -156,7 +156,8 @@ func (s *scout) Account(addr common.Address) (*types.StateAccount, error) {
 	a := &types.StateAccount{
 		Nonce: s.block.GetNonce(addr), Balance: s.block.GetBalance(addr).Clone(), Root: types.EmptyRootHash, CodeHash: s.block.GetCodeHash(addr).Bytes(),
 	}
-	if was == nil || was.Nonce != a.Nonce || !was.Balance.Eq(a.Balance) || !bytes.Equal(was.CodeHash, a.CodeHash) {
+	unchanged := was != nil && was.Nonce == a.Nonce && was.Balance.Eq(a.Balance) && bytes.Equal(was.CodeHash, a.CodeHash)
+	if !unchanged {
 		s.met.accounts[addr] = a.Copy()
 	}
 	return a, nil

@@ -217,7 +217,8 @@ func (a *answer) account(addr common.Address, codes *lru.SizeConstrainedCache[co
 	if over {
 		return nil, fmt.Errorf("reading account %s: its balance has more than 256 bits", addr)
 	}
-	if a.nonce == 0 && wei.IsZero() && len(a.code) == 0 && a.codeHash == (common.Hash{}) {
+	noCode := len(a.code) == 0 && a.codeHash == (common.Hash{})
+	if a.nonce == 0 && wei.IsZero() && noCode {
 		return nil, nil // EIP-161: there is none
 	}
 	out := &types.StateAccount{Nonce: uint64(a.nonce), Balance: wei, Root: types.EmptyRootHash, CodeHash: types.EmptyCodeHash.Bytes()}
