@@ -33,7 +33,8 @@
 // # Why a transaction waits
 //
 // A plain transaction waits in its engine's mempool. The engine chooses what a fill takes, within the time, bytes and exclusions
-// that the builder gives it (fill.go).
+// that the builder gives it (fill.go). It also waits if its block takes only deposits (NoTxPool), or if the builder takes it back,
+// to shorten the fill or because a message is not valid yet (applyFill).
 //
 // A bundle can wait at three points:
 //
@@ -42,8 +43,8 @@
 //  2. It queues without running, for room or behind an earlier bundle of its sender (bundling.queues).
 //  3. It runs and is rolled back. Its outcome.Cause says why, and bundling.takeTurn notes when to retry (turns.go).
 //
-// A wallet's transaction takes none of these paths, unless it is marked. It waits if the queue does not reach it in time
-// (wallets.run), if needsCheck finds that it lacks something (needs.go), or after a miss (search.go).
+// A wallet's transaction takes none of these paths, unless it is marked to run only in its bundle (package mark). It waits if the
+// queue does not reach it in time (wallets.run), if needsCheck finds that it lacks something (needs.go), or after a miss (search.go).
 //
 // Senders get the reasons in Order.Waiting and Order.Bundles once the subblock is agreed. Most reasons for passing over a bundle
 // are only counted, by [Metrics.BundlesPassedOver].

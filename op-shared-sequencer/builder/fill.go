@@ -176,8 +176,8 @@ func (f *filled) shorten(ctx context.Context, keep [][]byte) (err error) {
 
 // applyFill checks the messages of a fill. The pool has checked the messages when it
 // accepted the transactions. A message may have become invalid since: it has expired, or a reorg took it back.
-// Then the whole fill is rolled back and repeated without the transaction. If that happens again, the next
-// fill has no transactions that execute messages.
+// Then the whole fill is rolled back and repeated without the transaction. If that happens again, or the history refuses
+// a message without postponing it, the next fill has no transactions that execute messages.
 func (d *draft) applyFill(ctx context.Context, f *filled) error {
 	for try := range maxRefills + 1 {
 		if err := d.dropBundled(ctx, f); err != nil {

@@ -7,7 +7,7 @@ import (
 )
 
 // kind is all that a kind of step does. Package slots runs the steps' transactions and checks their messages, whatever
-// the kind.
+// the kind, and kindsOn decides whose room they use.
 type kind struct {
 	// build adds the leader's work at one of the kind's places.
 	build func(p *passes, ctx context.Context) error

@@ -23,7 +23,7 @@ func (b *bundling) runInOrder(ctx context.Context, lots []*lot, yield, until tim
 			continue
 		}
 		if len(b.tried) > 0 && !b.time.mayBegin(until) && !b.time.inOvertime(b.time.lastBegin) {
-			for _, l := range lots[i:] { // they wait for the next slot
+			for _, l := range lots[i:] { // they wait for the next pass, or the next subblock
 				if l.run == nil && !b.dealtWith(l.Entry) {
 					b.passed[PassedTime]++
 				}
@@ -62,6 +62,7 @@ func (b *bundling) passesOver(e *bundlepool.Entry) bool {
 	case b.dealtWith(e), namesakeHasRun, intentHasRun:
 		return true
 	case b.draft.mayEnd(e.Hash), b.memory.waits[e.Hash].skippedSlot == b.draft.Slot:
+		// Not counted: it may be ending, or its last attempt has put it off for this slot.
 	case b.draft.Cost+e.Bundle.Terms.Cost() > sequence.MaxSubblockConditionCost:
 		b.passed[PassedTime]++
 	case !b.haveBlocks(e, b.chains(e)):

@@ -21,16 +21,19 @@
 // (routeOf):
 //
 //  1. It is remote, or replaces a transaction at the sequencer: the sequencer takes it, or it is refused.
-//  2. Its verdict is unknown, and no trial has succeeded: the same.
+//  2. Its verdict is unknown, and it has not succeeded in a trial at an existing contract: the same.
 //  3. Its verdict is unknown, as behind a nonce gap, but a trial has succeeded and its nonce is at most maxEarlier ahead: it goes to
 //     the mempool only if this node is behind or the sequencer refuses it.
 //  4. Its sender has others at the sequencer: as in 3, but it also goes to the mempool if it follows or replaces one there, or
-//     its tip is too low for the sequencer.
+//     it would only wait at the sequencer's going tip (server.checkTip).
 //  5. Any other goes to the mempool, even if it reverts. That is the usual way of a plain transaction.
 //
-// In 3 and 4, a transaction whose measure shows a remote call counts as remote (server.sequence). A plain transaction or a
-// cancellation that replaces one in each pool goes to both. A conditional transaction is refused in 1 and 2, and otherwise goes to
-// the mempool. The client also gets what the gateway cannot decode, and reports the error.
+// In 3 and 4, a transaction that has not gone to the mempool is measured, and counts as remote if that shows a remote call
+// (server.sequence). The gateway also refuses it as a mempool would: for its nonce, funds, fee cap or the minimum tip (server.admit).
+//
+// A plain transaction or a cancellation that replaces one in each pool goes to both, if the sequencer takes it. A conditional
+// transaction is refused in 1 and 2, and otherwise goes to the mempool. The client also gets what the gateway cannot decode, and
+// reports the error.
 //
 // # What a trial costs
 //

@@ -21,8 +21,8 @@ const (
 	atSequencer
 )
 
-// take puts a transaction where its route leads. With submit the engine may pass it to the mempool, which saves a round trip and
-// the recovery of its sender.
+// take routes a transaction. If it stays unplaced without an error, the caller submits it to the client. With submit the engine
+// may pass it to the mempool itself, which saves a round trip and the recovery of its sender.
 func (s *server) take(ctx context.Context, tx *signed, submit bool) (placement, error) {
 	if tx == nil { // the client says what is wrong with it
 		return unplaced, nil
@@ -69,7 +69,7 @@ func (s *server) sequence(ctx context.Context, tx *signed, t *trial) (placement,
 		to = toSequencer
 	}
 	err = s.checkTip(m.found, tx.GasTipCap(), tx.GasFeeCap())
-	if err != nil && to == besideNeighbours { // it is plain, and the mempool has no going tip
+	if err != nil && to == besideNeighbours { // no remote call is known, and the mempool has no going tip
 		return to.after(err)
 	} else if err != nil {
 		return unplaced, err

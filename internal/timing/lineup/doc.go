@@ -16,12 +16,12 @@
 //	dave         x        x        x
 //
 // A leader takes the chains whose next block is oldest, and adds them to its slot while they fit. A voter refuses a slot to which
-// it could add a punctual chain, unless it is lenient (see Table.lenient).
+// it could add a due chain that no other has overtaken (Table.overtaken), unless it is lenient (Table.lenient).
 //
 // # When a chain is left out
 //
-// A chain is left out when it does not fit even alone, or when we cannot build it and see nobody else do so.
-// A row loses a chain in these ways:
+// A chain is left out when it does not fit even alone, or when we cannot build it and see nobody else do so. Any other is
+// "alive", though it still misses the slots in which it is not due, or does not fit the group. A row loses a chain in these ways:
 //
 //	cause                                                       row             ends with
 //	an operator's precommit does not list it, or it is offline  that one's      a precommit that lists it
@@ -31,7 +31,8 @@
 //	our own build of it fails                                   all             an agreed block of the chain
 //
 // A loss usually takes effect only after the grace (--shared-sequencer.chain-grace). Until then all chains wait, so that a
-// client's hiccup splits no slot. The exceptions are chains that are Off, and the callers of Table.lossWithoutGrace.
+// client's hiccup splits no slot. There is no grace where waiting cannot help: for a chain that is Off, late or ahead of the clock,
+// for a certain failure, when we are outvoted, for a suspect's strikes, for an operator's first list, and after a split slot.
 //
 // # When it comes back
 //
@@ -45,7 +46,7 @@
 //
 // An operator with less than a third of the power cannot keep out a chain that an honest quorum builds, which fits without its
 // row. Nor can it get others struck, because only our own proposals strike them. While an honest quorum builds all chains, it
-// can only waste its own turns, or leave late chains out of them.
+// can only waste its own turns, or omit chains from them: overtaken ones, or any while the voters are lenient.
 //
 // If honest operators lack chains, so that its vote is needed, it can do more:
 //

@@ -46,7 +46,7 @@ func wait(due []*chain) Choice {
 	return c
 }
 
-// Choose returns the next slot. Unless this operator leads, that leaves out what only a leader would know of: a voter that
+// Choose returns the next slot. Unless this operator leads, it has no tries, and no catching up in spare time: a voter that
 // begins a height too early votes against it, while one that is late follows the proposal.
 func (t *Table) Choose(leads bool) Choice {
 	upcoming, late := t.schedule()
