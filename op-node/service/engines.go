@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
@@ -107,6 +108,9 @@ func (s *engineSet) connect(ctx context.Context, ready []engine.Engine) error {
 		return nil
 	}
 	for _, e := range judged {
+		if slices.Contains(stragglers, e.Chain()) { // a second client catches up with the first
+			continue
+		}
 		switch err := e.Await(wait); {
 		case err == nil:
 		case ctx.Err() != nil:
