@@ -27,7 +27,7 @@ type rig struct {
 	loads                []txCosts
 	slowness             int // of the last operator, in percent; 0: as the others
 	hiccup               time.Duration
-	silent               bool // nobody streams, as with an earlier release
+	silent               bool // nobody streams, and voters give no slack, as with v0.1.4
 }
 
 const idleSlots, phaseSlots = 6, 16
@@ -46,7 +46,7 @@ func (r rig) run(t *testing.T) (got carried) {
 		worlds, seats := make([]*world, r.operators), make([]*seat, r.operators)
 		for i := range worlds {
 			worlds[i] = newWorld(t, filepath.Join(dir, fmt.Sprint(i)))
-			seats[i] = &seat{self: i, all: seats, inbox: make(chan letter, 1<<14), done: make(chan struct{})}
+			seats[i] = &seat{self: i, all: seats, impatient: r.silent, inbox: make(chan letter, 1<<14), done: make(chan struct{})}
 			r.wire(worlds[i], worlds[0].l1, seats[i])
 		}
 		for _, w := range worlds {
@@ -203,4 +203,14 @@ func TestLateAnswersLoseNoRound(t *testing.T) {
 	require.Zero(t, got.lost+got.apart)
 	sizes := got.phases[0][burstSlots:]
 	require.Greater(t, slices.Min(sizes), meanOf(sizes)/3, "the slot after a late one")
+}
+
+// A slot after a late one begins late too. Its leader must not keep taking time that its voters do not give.
+func TestImpatientVotersCostFewRounds(t *testing.T) {
+	t.Parallel()
+	testflags.Long(t)
+	changing := []txCosts{computeLoad, storageLoad, computeLoad}
+	got := rig{operators: 2, subblocks: 1, blockTime: 2, loads: changing, hiccup: 200 * time.Millisecond, silent: true}.run(t)
+	require.Zero(t, got.apart)
+	require.Less(t, got.lost, len(changing)*phaseSlots/3)
 }

@@ -29,6 +29,7 @@ type seat struct {
 	inbox     chan letter
 	done      chan struct{}
 	ctx       context.Context
+	impatient bool         // it gives leaders no slack, as an operator of v0.1.4
 	lost      atomic.Int64 // rounds, without the turns that are skipped
 
 	height int
@@ -88,6 +89,8 @@ func (s *seat) timeout(t voting.Timeout) time.Duration {
 		return longer(voteTimeout)
 	case t.Round == 0 && s.skips(0):
 		return shortTimeout
+	case s.impatient && !s.Leads(t.Round):
+		return longer(proposeTimeout)
 	}
 	return longer(proposeTimeout) + s.forecasts.Slack()
 }

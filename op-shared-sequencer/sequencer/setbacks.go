@@ -20,6 +20,7 @@ func (s *Sequencer) setback(b slots.Setback) {
 	}
 	switch b.Cause {
 	case slots.Lost:
+		env.Planner.Refused()       // time after the cut
 		env.Doubts.Lost(b.Subblock) // its transactions, each for another time
 		if b.External != nil {
 			b.External.ExternalLost() // messages of external chains

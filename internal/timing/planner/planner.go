@@ -24,6 +24,9 @@ const Noticeable = 25 * time.Millisecond
 // backlogSlots is for how many slots one fill that was cut short indicates a backlog.
 const backlogSlots = 4
 
+// punctualSlots is for how many slots a leader plans without slack, after it has lost a proposal under a backlog.
+const punctualSlots = 100
+
 // Planner is one operator's. Safe for concurrent use.
 type Planner struct {
 	least time.Duration // the configured time between the begin of a fill and the cut
@@ -36,6 +39,8 @@ type Planner struct {
 	slotDemand time.Duration
 	// backlogFor is for how many more slots a backlog is assumed, after a fill that was cut short.
 	backlogFor int
+	// punctualFor is for how many more slots this operator's fills end by the cut.
+	punctualFor int
 
 	gaps, seal, finish cost
 }
@@ -85,6 +90,7 @@ func (p *Planner) Finished(s Slot) {
 	p.demand -= (p.demand - p.slotDemand) / 4
 	p.slotDemand = 0
 	p.backlogFor = max(0, p.backlogFor-1)
+	p.punctualFor = max(0, p.punctualFor-1)
 	p.seal.observe(s.Fills, s.Seal)
 	p.finish.observe(s.Fills, s.Finish)
 	p.gaps.observe(s.Fills, min(s.Gaps, s.Fills)) // longer gaps are mostly idle time
@@ -104,6 +110,15 @@ func (p *Planner) Lost() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.demand /= 4
+}
+
+// Refused notes that this operator has proposed a subblock, and lost the round. Its voters may give no slack, as those of v0.1.4.
+func (p *Planner) Refused() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.backlogFor > 0 {
+		p.punctualFor = punctualSlots
+	}
 }
 
 // Plan has the times of the next subblock.
@@ -136,6 +151,17 @@ func (p *Planner) Slack(interval time.Duration) time.Duration {
 		return 0
 	}
 	return interval / 2
+}
+
+// Overrun is how long after the cut a late fill may end. The rest of the slack is for answers that come late.
+func (p *Planner) Overrun(interval time.Duration) time.Duration {
+	slack := p.Slack(interval)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.punctualFor > 0 {
+		return 0
+	}
+	return slack * 2 / 3
 }
 
 // Seal returns how long any slot takes to seal, and how much longer one takes whose fills have lasted for some time.
