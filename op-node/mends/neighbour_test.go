@@ -57,8 +57,12 @@ type chainDriver struct {
 
 func (v *verifier) driver(authority rollup.SuperAuthority) chainDriver {
 	engine := derivedEngine{chain: v.chain}
-	return chainDriver{opengine.NewEngineController(context.Background(), engine, log.NewLogger(log.DiscardHandler()), metrics.NoopMetrics,
-		&rollup.Config{BlockTime: 1}, &sync.Config{}, nil, event.NoopEmitter{}, authority), engine}
+	return chainDriver{newController(engine, authority), engine}
+}
+
+func newController(engine opengine.ExecEngine, authority rollup.SuperAuthority) *opengine.EngineController {
+	return opengine.NewEngineController(context.Background(), engine, log.NewLogger(log.DiscardHandler()), metrics.NoopMetrics,
+		&rollup.Config{BlockTime: 1}, &sync.Config{}, nil, event.NoopEmitter{}, authority)
 }
 
 // container is upstream's, between the verifier and a chain's driver.
@@ -128,5 +132,29 @@ func TestSafeHeadHoldsWithoutVerifier(t *testing.T) {
 			require.EqualValues(t, firstSafe, d.reset())
 			require.EqualValues(t, firstSafe, d.derive(120))
 		})
+	}
+}
+
+// failingEngine fails every request for a block, once it has an error.
+type failingEngine struct {
+	derivedEngine
+	err error
+}
+
+func (e *failingEngine) L2BlockRefByNumber(_ context.Context, n uint64) (eth.L2BlockRef, error) {
+	return e.ref(n), e.err
+}
+
+// The requests of a node that is stopping fail, while it may still tell its engine the safe head.
+func TestSafeHeadHoldsWithoutEngine(t *testing.T) {
+	chain := &derivedChain{l1: &forkingL1{}}
+	for failure, want := range map[error]uint64{context.Canceled: 115, context.DeadlineExceeded: 115, ethereum.NotFound: firstSafe} {
+		engine := &failingEngine{derivedEngine: derivedEngine{chain: chain}}
+		supernode := &host{safe: rollup.VerifierHead{Source: rollup.VerifierHeadVerified, Block: chain.block(115)}}
+		d := chainDriver{newController(engine, supernode), engine.derivedEngine}
+		require.EqualValues(t, firstSafe, d.reset())
+		require.EqualValues(t, 115, d.derive(120))
+		engine.err = failure
+		require.Equal(t, want, d.derive(120), failure)
 	}
 }
