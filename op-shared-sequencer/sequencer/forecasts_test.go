@@ -171,6 +171,31 @@ func TestProposalDoesNotWaitForAnotherForecast(t *testing.T) {
 	})
 }
 
+// The leader goes in the middle of its stream, and the voter is next.
+func TestOwnDraftReplacesAForecast(t *testing.T) {
+	for name, takes := range map[string]time.Duration{"idle client": 0, "busy client": time.Hour} {
+		t.Run(name, func(t *testing.T) {
+			inSets(t, 2, []int{1, 3}, func(t *testing.T, s *set) {
+				for range 4 {
+					slow := map[string]time.Duration{"execute": takes}
+					voter, lost := listen(s.ops[1], slow), s.propose(0)
+					teller := voter.teller(0, lost)
+					teller.Add(sequence.Step{Chain: chainA, Transactions: [][]byte{enginefake.Tx(accounts[5], chainA, 0)}})
+					teller.Send()
+					require.True(t, voter.called("execute"))
+					clear(slow)
+					voter.a().sendPlain(1)
+					voter.seq.Lead(nil)
+					voter.run(max(0, time.Until(voter.seq.Due(nil))))
+					require.True(t, voter.called("fill"), "before the subblock is asked for")
+					s.agree(s.propose(1))
+				}
+				s.same()
+			})
+		})
+	}
+}
+
 func TestOvertimeFollowsTheVotersOwnSeal(t *testing.T) {
 	const ms = time.Millisecond
 	for seal, want := range map[time.Duration]time.Duration{0: 0, 400 * ms: 800 * ms, 2500 * ms: 3000 * ms} {

@@ -115,6 +115,8 @@ type draft struct {
 	done   chan struct{}
 	// follows is nil for an own subblock. Otherwise the draft is never asked for, and done is that of its newest goroutine.
 	follows *following
+	// replaces is the draft that followed a leader who has gone since. This one takes it back first. Usually nil.
+	replaces *draft
 	// Once done:
 	candidate *slots.Candidate
 	err       error
@@ -138,8 +140,10 @@ func (s *Sequencer) beginDraft() {
 	s.run(func() {
 		defer close(d.done)
 		defer d.cancel()
+		d.replaces.end()
 		s.buildMu.Lock()
 		defer s.buildMu.Unlock()
+		d.replaces.undo()
 		d.candidate, d.err = s.build(ctx, base, d.asked)
 	})
 }
@@ -182,13 +186,41 @@ func (s *Sequencer) newDraft() (*draft, context.Context) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	base, ok := s.nextBase()
-	if !ok || !s.mayDraft() {
+	if !ok || s.rootCtx.Err() != nil {
+		return nil, nil
+	}
+	var replaced *draft
+	switch {
+	case s.mayDraft():
+	case s.draft.following() != nil:
+		replaced = s.draft
+	default:
 		return nil, nil
 	}
 	ctx, cancel := context.WithCancel(s.rootCtx)
 	asked := make(chan struct{})
-	s.draft = &draft{base: base, cancel: cancel, asked: asked, ask: sync.OnceFunc(func() { close(asked) }), done: make(chan struct{})}
+	s.draft = &draft{
+		base: base, cancel: cancel, asked: asked, ask: sync.OnceFunc(func() { close(asked) }), done: make(chan struct{}), replaces: replaced,
+	}
 	return s.draft, ctx
+}
+
+// end stops a draft, and waits for its goroutine. The draft may be nil.
+func (d *draft) end() {
+	if d != nil {
+		d.cancel()
+		<-d.done
+	}
+}
+
+// undo takes back what an ended draft has left in the sessions. The draft may be nil. The caller holds buildMu.
+func (d *draft) undo() {
+	if d != nil && d.candidate != nil {
+		d.candidate.Undo()
+	}
+	if f := d.following(); f != nil {
+		f.headStart.Undo()
+	}
 }
 
 // lockBuild ends the draft, locks buildMu, and takes the draft back. No other draft begins before buildMu is locked:
@@ -206,20 +238,12 @@ func (s *Sequencer) takeDraft() *draft {
 
 // lockWithout is the second half. The draft may be nil.
 func (s *Sequencer) lockWithout(d *draft) {
-	if d != nil {
-		d.cancel()
-		<-d.done
-	}
+	d.end()
 	s.buildMu.Lock()
 	s.mu.Lock()
 	s.locking = false
 	s.mu.Unlock()
-	if d != nil && d.candidate != nil {
-		d.candidate.Undo()
-	}
-	if f := d.following(); f != nil {
-		f.headStart.Undo()
-	}
+	d.undo()
 }
 
 // dropCandidate takes the subblock back that was run on top of what is agreed. The caller
@@ -292,8 +316,7 @@ func (s *Sequencer) finishDraft(ctx context.Context, d *draft) (*slots.Candidate
 			s.awaitSeal(d)
 		}
 	}
-	d.cancel()
-	<-d.done
+	d.end()
 	if d.err == nil && d.candidate.Subblock.Parent != d.base && !d.candidate.Follow(d.base) {
 		return nil, errOvertaken // lockBuild takes it back
 	}
