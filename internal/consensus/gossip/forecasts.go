@@ -15,7 +15,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/forecast"
 )
 
-// What one operator may stream. The bytes leave half of a peer's default allowance to bundles.
+// What one operator may stream.
 const (
 	forecastBytesPerSec = forecast.MaxBytes
 	// leastForecastCost is for how many bytes a short fragment counts, which bounds the number of messages.
@@ -52,9 +52,10 @@ func (p *Presence) Forecasts(self Self, take func(from common.Address, f forecas
 	return &Forecasts{presence: p, self: self, take: take, allowances: map[common.Address]*rate.Limiter{}}
 }
 
-// Row is that of forecasts. They show what waits to be ordered, so followers get none.
+// Row is that of forecasts. They show what waits to be ordered, so followers get none. A sentry passes on the streams
+// of all operators, which must leave room for bundles.
 func (c *Forecasts) Row() Row {
-	return Row{Kind: Forecast, MaxBytes: forecast.MaxFragmentBytes + 512, Inline: true, Flooded: true, Handle: Content(c.receive)}
+	return Row{Kind: Forecast, MaxBytes: forecast.MaxFragmentBytes + 512, Apart: true, Inline: true, Flooded: true, Handle: Content(c.receive)}
 }
 
 // Sign returns the message for a fragment of this operator, nil if it may not send one now.

@@ -211,6 +211,19 @@ func TestGossipLimits(t *testing.T) {
 	w.eventually(func() bool { return len(handled) == 11+1+2 })
 }
 
+func TestForecastsLeaveRoomForBundles(t *testing.T) {
+	w := newGossipWorld(t, Limits{MessagesPerSec: 10}, nil)
+	row := new(Forecasts).Row()
+	row.Handle = Content(func([]byte) error { return ErrKnown })
+	w.Register(row)
+	for i := range 30 {
+		w.Reactor.receive(inbound{peer: w.a, row: &row, data: []byte{byte(i)}})
+	}
+	require.Equal(t, 30-11, w.seen.heard(Limited))
+	w.receive(w.a, "\x00a bundle")
+	require.Equal(t, 30-11, w.seen.heard(Limited))
+}
+
 func TestGossipQueueIsBounded(t *testing.T) {
 	w := newGossipWorld(t, Limits{Queue: 3}, func(byte, []byte) error { return nil })
 	for i := range 5 { // nobody empties the queue

@@ -50,6 +50,8 @@ type Row struct {
 	Urgent func(from p2p.Peer, data []byte) (handled bool, _ error)
 	// MaxBytes bounds the content, below Limits.Bytes. A longer one is garbage. Optional.
 	MaxBytes int
+	// Apart counts the kind in a second allowance of each peer, so that it cannot use up that of the other kinds.
+	Apart bool
 	// Inline calls Handle in the goroutine that also reads the peer's votes. Otherwise messages wait in one queue.
 	Inline bool
 	// Flooded passes a message on to the other peers if Handle returns nil, and handles no copy of it.

@@ -80,7 +80,28 @@ type inbound struct {
 }
 
 // peerLimits are token buckets.
-type peerLimits struct{ messages, bytes, faults *rate.Limiter }
+type peerLimits struct {
+	shared, apart allowance // see Row.Apart
+	faults        *rate.Limiter
+}
+
+type allowance struct{ messages, bytes *rate.Limiter }
+
+func newAllowance(c Limits) allowance {
+	return allowance{
+		messages: rate.NewLimiter(rate.Limit(c.MessagesPerSec), int(c.MessagesPerSec)+1),
+		bytes:    rate.NewLimiter(rate.Limit(c.BytesPerSec), int(c.BytesPerSec)+1),
+	}
+}
+
+// allows counts a message of a kind, and says whether the peer may send it.
+func (l *peerLimits) allows(row *Row, size int, now time.Time) bool {
+	a := l.shared
+	if row.Apart {
+		a = l.apart
+	}
+	return a.messages.AllowN(now, 1) && a.bytes.AllowN(now, size)
+}
 
 // New makes a reactor with an empty table.
 func New(cfg Config) (*Reactor, error) {
@@ -188,8 +209,8 @@ func (g *Reactor) receive(m inbound) {
 			return
 		}
 	}
-	l, now, size := g.limitsOf(m.peer.ID()), g.cfg.Clock.Now(), 1+len(m.data)
-	if !l.messages.AllowN(now, 1) || !l.bytes.AllowN(now, size) || size > g.cfg.Limits.Bytes {
+	size := 1 + len(m.data)
+	if !g.limitsOf(m.peer.ID()).allows(m.row, size, g.cfg.Clock.Now()) || size > g.cfg.Limits.Bytes {
 		g.cfg.Count(Limited)
 		return
 	}
@@ -222,11 +243,7 @@ func (g *Reactor) limitsOf(id p2p.ID) *peerLimits {
 	l, ok := g.peers.Get(id)
 	if !ok {
 		c := g.cfg.Limits
-		l = &peerLimits{
-			messages: rate.NewLimiter(rate.Limit(c.MessagesPerSec), int(c.MessagesPerSec)+1),
-			bytes:    rate.NewLimiter(rate.Limit(c.BytesPerSec), int(c.BytesPerSec)+1),
-			faults:   rate.NewLimiter(rate.Every(time.Second), c.Faults),
-		}
+		l = &peerLimits{shared: newAllowance(c), apart: newAllowance(c), faults: rate.NewLimiter(rate.Every(time.Second), c.Faults)}
 		g.peers.Add(id, l)
 	}
 	return l
