@@ -18,8 +18,10 @@ package core
 import (
 	"errors"
 	"fmt"
+	"math/big"
 	"time"
 
+	"github.com/ethereum/go-ethereum/consensus/misc/eip4844"
 	"github.com/ethereum/go-ethereum/core/state"
 	"github.com/ethereum/go-ethereum/core/types"
 )
@@ -65,9 +67,46 @@ func (bc *BlockChain) InsertSealed(block *types.Block, receipts []*types.Receipt
 		return fmt.Errorf("state root %x, block has %x (database error: %w)", root, block.Root(), statedb.Error())
 	}
 	start := time.Now()
+	derived := make(chan types.Receipts, 1)
+	go func() { derived <- bc.asStored(block, receipts) }()
 	if err := bc.writeBlockWithState(block, receipts, statedb); err != nil {
 		return err
 	}
+	// Otherwise the new head's event and the log index would each read and decode them again.
+	if stored := <-derived; stored != nil {
+		bc.receiptsCache.Add(block.Hash(), stored)
+	}
 	bc.gcproc += time.Since(start)
 	return nil
+}
+
+// asStored returns a block's receipts as a reader of the database would get them, or nil if that would fail.
+func (bc *BlockChain) asStored(block *types.Block, receipts []*types.Receipt) types.Receipts {
+	stored := make(types.Receipts, len(receipts))
+	for i, r := range receipts {
+		logs := make([]*types.Log, len(r.Logs))
+		for j, l := range r.Logs {
+			logs[j] = &types.Log{Address: l.Address, Topics: l.Topics, Data: l.Data}
+		}
+		stored[i] = &types.Receipt{
+			Status: r.Status, CumulativeGasUsed: r.CumulativeGasUsed, Logs: logs,
+			DepositNonce: r.DepositNonce, DepositReceiptVersion: r.DepositReceiptVersion,
+		}
+	}
+	var blobFee *big.Int
+	if block.ExcessBlobGas() != nil {
+		blobFee = eip4844.CalcBlobFee(bc.chainConfig, block.Header())
+	}
+	err := stored.DeriveFields(bc.chainConfig, block.Hash(), block.NumberU64(), block.Time(), block.BaseFee(), blobFee, block.Transactions())
+	if err != nil {
+		return nil
+	}
+	return stored
+}
+
+func logsOf(receipts types.Receipts) (logs []*types.Log) {
+	for _, r := range receipts {
+		logs = append(logs, r.Logs...)
+	}
+	return logs
 }

@@ -186,6 +186,7 @@ func (miner *Miner) openEnvironment(ctx context.Context, p *generateParams) (*en
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSessionAttributes, err)
 	}
+	env.inSession = true
 	env.size += uint64(p.withdrawals.Size())
 	misc.EnsureCreate2Deployer(miner.chainConfig, env.header.Time, env.state)
 	env.state.Finalise(true) // so that a savepoint can be taken before the first transaction

@@ -215,15 +215,42 @@ func (s *Session) apply(ctx context.Context, tx *types.Transaction) (*types.Rece
 		// The stock builder only does this for transactions of the pool.
 		*env.header.BlobGasUsed += footprint
 	}
-	return withoutBlockHash(env.receipts[len(env.receipts)-1]), nil
+	return env.receipts[len(env.receipts)-1], nil
 }
 
-// withoutBlockHash clears the block hash of a receipt, where the builder has put the hash of
-// the unfinished header.
-func withoutBlockHash(r *types.Receipt) *types.Receipt {
-	r.BlockHash = common.Hash{}
-	for _, l := range r.Logs {
-		l.BlockHash = common.Hash{}
+// applyInSession is applyTransaction for a session's block.
+func (miner *Miner) applyInSession(env *environment, tx *types.Transaction) (*types.Receipt, error) {
+	var (
+		receipt *types.Receipt
+		invalid error
+		before  int
+		gas     = env.gasPool.Snapshot()
+	)
+	apply := func() {
+		before = env.state.Snapshot()
+		receipt, invalid = env.run(tx)
 	}
-	return r
+	revert := func() {
+		env.state.RevertToSnapshot(before)
+		env.gasPool.Set(gas)
+	}
+	if err := miner.applyOnState(env, tx, apply, revert); err != nil {
+		return nil, err
+	}
+	if invalid != nil {
+		revert()
+		return nil, invalid
+	}
+	env.header.GasUsed = env.gasPool.Used()
+	return receipt, nil
+}
+
+// run leaves the receipt without a block hash. The stock builder hashes the unfinished header for each transaction.
+func (env *environment) run(tx *types.Transaction) (*types.Receipt, error) {
+	header := env.header
+	msg, err := core.TransactionToMessage(tx, env.signer, header.BaseFee)
+	if err != nil {
+		return nil, err
+	}
+	return core.ApplyTransactionWithEVM(msg, env.gasPool, env.state, header.Number, common.Hash{}, header.Time, tx, env.evm)
 }

@@ -106,7 +106,7 @@ func (s *Session) Fill(ctx context.Context, o FillOptions) (results []SessionRes
 	}
 	results = make([]SessionResult, 0, len(s.env.txs)-start)
 	for i, tx := range s.env.txs[start:] {
-		results = append(results, SessionResult{Tx: tx, Receipt: withoutBlockHash(s.env.receipts[start+i])})
+		results = append(results, SessionResult{Tx: tx, Receipt: s.env.receipts[start+i]})
 	}
 	if slices.ContainsFunc(results, mayExecute) {
 		return results, &before.id, err

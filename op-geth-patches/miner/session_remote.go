@@ -41,21 +41,12 @@ func (env *environment) expect(txs []*types.Transaction) {
 	}
 }
 
-// applyRemote is applyTransaction on a remote state.
-func (miner *Miner) applyRemote(remote RemoteReader, env *environment, tx *types.Transaction) (*types.Receipt, error) {
-	var (
-		receipt *types.Receipt
-		invalid error
-		before  int
-		gas     = env.gasPool.Snapshot()
-	)
-	revert := func() {
-		env.state.RevertToSnapshot(before)
-		env.gasPool.Set(gas)
-	}
-	apply := func() {
-		before = env.state.Snapshot()
-		receipt, invalid = core.ApplyTransaction(env.evm, env.gasPool, env.state, env.header, tx)
+// applyOnState calls apply: once on a local state, and as its reader decides on a remote one.
+func (miner *Miner) applyOnState(env *environment, tx *types.Transaction, apply, revert func()) error {
+	remote, ok := env.state.Reader().(RemoteReader)
+	if !ok {
+		apply()
+		return nil
 	}
 	undo := func() {
 		revert()
@@ -64,13 +55,5 @@ func (miner *Miner) applyRemote(remote RemoteReader, env *environment, tx *types
 		block.GasRefunds = env.evm.Context.GasRefunds
 		env.evm = vm.NewEVM(block, env.state, miner.chainConfig, env.evm.Config)
 	}
-	if err := remote.Run(env.header, env.state, tx, apply, undo); err != nil {
-		return nil, err
-	}
-	if invalid != nil {
-		revert()
-		return nil, invalid
-	}
-	env.header.GasUsed = env.gasPool.Used()
-	return receipt, nil
+	return remote.Run(env.header, env.state, tx, apply, undo)
 }

@@ -30,6 +30,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/consensus"
 	"github.com/ethereum/go-ethereum/core"
+	"github.com/ethereum/go-ethereum/core/rawdb"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/eth/ethconfig"
 	"github.com/ethereum/go-ethereum/miner"
@@ -927,6 +928,34 @@ func TestInsertSealed(t *testing.T) {
 	header.ParentHash = common.Hash{1}
 	orphan := types.NewBlockWithHeader(header).WithBody(*four.Block.Body())
 	require.ErrorIs(t, a.eth.BlockChain().InsertSealed(orphan, four.Receipts, four.State), consensus.ErrUnknownAncestor)
+}
+
+// A sealed block's receipts stay in memory. Its subscribers must see what the database has, also around a reorg.
+func TestSealedReceiptsAreNotReadBack(t *testing.T) {
+	t.Parallel()
+	n := startOpNode(t, opNodeOptions{})
+	chain, parent := n.eth.BlockChain(), n.head()
+	s, _ := openSessionOn(t, n, parent, n.attrs(parent, opUserDeposit(0, 50_000)))
+	creation := opTx(2, types.DynamicFeeTx{Gas: 100_000, Data: common.FromHex("5f5fa0")}) // with a log of no topics and no data
+	run(t, s, opTokenTx(0, 0, opRecipient(0), 1), opCall(1, 0, opFail, 50_000, nil), creation)
+	sealed, other := seal(t, s), seal(t, openHead(t, n))
+	require.NoError(t, errors.Join(sealed.Insert(), other.Insert()))
+	block := sealed.Block
+	stored := opJSON(t, rawdb.ReadReceipts(n.eth.ChainDb(), block.Hash(), block.NumberU64(), block.Time(), chain.Config()))
+
+	events, removals := make(chan core.ChainEvent, 8), make(chan core.RemovedLogsEvent, 8)
+	defer chain.SubscribeChainEvent(events).Unsubscribe()
+	defer chain.SubscribeRemovedLogsEvent(removals).Unsubscribe()
+	n.setHead(block.Hash())
+	first := <-events
+	require.Equal(t, stored, opJSON(t, first.Receipts))
+	require.Same(t, chain.GetRawReceipts(block.Hash(), block.NumberU64())[0], first.Receipts[0])
+
+	n.setHead(other.Block.Hash())
+	<-events
+	require.True(t, (<-removals).Logs[0].Removed)
+	n.setHead(block.Hash())
+	require.Equal(t, stored, opJSON(t, (<-events).Receipts))
 }
 
 // Sessions are used from several goroutines while blocks come in.
