@@ -66,7 +66,9 @@ func TestAbortShowsTheCallThatHasReverted(t *testing.T) {
 	require.Regexp(t, tree, r.a.Try("eth_estimateGas", call))
 	r.failures.take()
 	r.a.Send(call)
-	require.Regexp(t, tree, r.failures.take())
+	sent := r.failures.take()
+	require.Regexp(t, tree, sent)
+	require.Regexp(t, `chain 901: CALL `+devtest.Forward.Address.Hex()+`[^\n]*aborted`, sent)
 }
 
 func TestFailedMessageIsTriedAgain(t *testing.T) {

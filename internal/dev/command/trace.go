@@ -14,6 +14,7 @@ import (
 func traceCommand() *cli.Command {
 	return &cli.Command{
 		Name: "trace", Usage: "show the calls of a transaction or of a call, on all chains", ArgsUsage: "<transaction hash> | <to> <calldata>",
+		Description:     "The running network decodes the names. If you see only selectors, restart it in your app's folder, or with --abi.",
 		HideHelpCommand: true, OnUsageError: withoutHelp, Action: trace,
 		Flags: []cli.Flag{
 			&cli.StringFlag{

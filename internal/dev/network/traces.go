@@ -65,6 +65,8 @@ func (n *Network) traceAborts(s *slot) {
 		delete(n.aborted, tx.Hash())
 		if err == nil && a.Trace != nil { // otherwise its own chain's calls have to do
 			calltree.ExplainReverts(a.Trace)
+			a.Trace.ChainID = new(hexutil.Uint64(step.Chain))
+			a.Trace.Error = cmp.Or(a.Trace.Error, "aborted") // the search has ended before this call did
 			n.aborted[tx.Hash()] = a.Trace
 		}
 	}
