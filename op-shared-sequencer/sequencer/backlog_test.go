@@ -26,7 +26,7 @@ type rig struct {
 	blockTime            uint64
 	loads                []txCosts
 	slowness             int // of the last operator, in percent; 0: as the others
-	hiccup               time.Duration
+	hiccup, lookup       time.Duration
 	silent               bool // nobody streams, and voters give no slack, as with v0.1.4
 }
 
@@ -90,7 +90,7 @@ func (r rig) wire(w *world, l1 *l1Chain, s *seat) {
 		c.rollup.Genesis.SystemConfig.GasLimit = 1e9
 		c.engine.Share(backlogTxs)
 	}
-	busy := &waitingEngine{Engine: w.a().engine, slowness: 100, hiccup: r.hiccup, costs: func(slot uint64) *txCosts {
+	busy := &waitingEngine{Engine: w.a().engine, slowness: 100, hiccup: r.hiccup, lookup: r.lookup, costs: func(slot uint64) *txCosts {
 		if phase := r.phase(w, slot); phase >= 0 {
 			return &r.loads[phase]
 		}
@@ -182,6 +182,15 @@ func TestDrawnBacklogs(t *testing.T) {
 		}
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { r.check(t, 50) })
 	}
+}
+
+// The short fill of a late slot is mostly lookup. It must not make transactions seem cheap to seal.
+func TestLookupCausesNoSwings(t *testing.T) {
+	t.Parallel()
+	r := rig{operators: 1, subblocks: 1, blockTime: 1, loads: []txCosts{unpatchedLoad}, lookup: 100 * time.Millisecond}
+	steady := r.run(t).phases[0][changeSlots:]
+	require.Less(t, slices.Max(steady), slices.Min(steady)*3/2)
+	require.Greater(t, meanOf(steady), r.ideal(unpatchedLoad)*3/4)
 }
 
 // The slow one falls behind, and after three misses its turns are skipped.

@@ -28,6 +28,8 @@ var (
 	realLoad    = txCosts{fill: 157, run: 119, seal: 50, insert: 49}
 	computeLoad = txCosts{fill: 400, run: 390, seal: 4, insert: 4}
 	storageLoad = txCosts{fill: 150, run: 130, seal: 220, insert: 90}
+	// An unpatched client runs each transaction again, when op-node has read its state ahead.
+	unpatchedLoad = txCosts{fill: 150, run: 130, seal: 600, insert: 500}
 )
 
 var (
@@ -55,7 +57,9 @@ type waitingEngine struct {
 	// slowness is the percentage of those costs that this engine takes.
 	slowness int
 	// hiccup is by how much the fill of every fifth block answers late.
-	hiccup  time.Duration
+	hiccup time.Duration
+	// lookup is how long a fill takes before its first transaction, as for a large mempool at an unpatched client.
+	lookup  time.Duration
 	inserts sync.Map // their times, by block hash
 }
 
@@ -109,8 +113,12 @@ func (s *waitingSession) Fill(ctx context.Context, o engine.FillOptions) (all []
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := pause(ctx, s.e.lookup); err != nil {
+		return nil, nil, err
+	}
 	var txs [][]byte
-	for i := range min(int(o.MaxTime/s.time(s.fill, 1))+1, int(o.MaxBytes)/len(backlogTx(s.e.Chain(), 0))) {
+	left := max(0, o.MaxTime-s.e.lookup)
+	for i := range min(int(left/s.time(s.fill, 1))+1, int(o.MaxBytes)/len(backlogTx(s.e.Chain(), 0))) {
 		txs = append(txs, backlogTx(s.e.Chain(), int(from.Nonce)+i))
 	}
 	for some := range slices.Chunk(txs, max(1, int(25*time.Millisecond/s.time(s.fill, 1)))) {

@@ -8,13 +8,16 @@ import (
 type cost struct {
 	// fixed is what the part takes in an empty slot.
 	fixed time.Duration
-	// extra is what it has taken beyond that, for so much time of fills. Both are sums over recent slots, so a large slot
-	// counts for more than a small one.
+	// extra is what it has taken beyond that, for so much time of fills. Both are averages over recent slots.
 	extra, fills time.Duration
 }
 
-// fading: each slot divides the weight of the earlier ones by this.
-const fading = 3
+// The weights of the newest slot in the averages. A higher cost is believed sooner: a block that is too large makes the
+// next ones late.
+const (
+	dearer  = 0.8
+	cheaper = 0.5
+)
 
 func (c *cost) observe(fills, took time.Duration) {
 	if fills < Noticeable {
@@ -23,8 +26,22 @@ func (c *cost) observe(fills, took time.Duration) {
 		return
 	}
 	c.fixed = min(c.fixed, took)
-	c.extra = c.extra/fading + took - c.fixed
-	c.fills = c.fills/fading + fills
+	extra := took - c.fixed
+	weight := c.weight(fills, extra)
+	c.extra += time.Duration(weight * float64(extra-c.extra))
+	c.fills += time.Duration(weight * float64(fills-c.fills))
+}
+
+// weight says how much a slot counts in the averages.
+func (c *cost) weight(fills, extra time.Duration) float64 {
+	size, usual := fills+extra, c.fills+c.extra
+	switch {
+	case c.fixed+extra > c.of(fills):
+		return dearer
+	case size < usual: // its fills have spent much of their time before the first transaction, so it only seems cheaper
+		return cheaper * float64(size) / float64(usual)
+	}
+	return cheaper
 }
 
 // slope is the extra time for each second of fills, in seconds.
