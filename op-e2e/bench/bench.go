@@ -115,6 +115,7 @@ func scenarios() []scenario {
 		{name: "stock", run: (*Config).onGeth},
 		{name: "latency", run: (*Config).latency},
 		{name: "scale", run: (*Config).scale},
+		{name: "dependency-sets", run: (*Config).dependencySets, extra: true},
 		{name: "overhead", run: (*Config).lightAlone, extra: true},
 		{name: "bundles", run: (*Config).bundlesAlone, extra: true},
 		{name: "catch-up", run: (*Config).catchUp, extra: true},

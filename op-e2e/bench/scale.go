@@ -28,20 +28,27 @@ import (
 
 // scale measures whole devnets of many chains with light traffic, derivation included.
 func (c *Config) scale(ctx context.Context, r *Report) {
-	measure := func(p programs, n int, flag string) {
-		c.attempt(ctx, r, fmt.Sprintf("%s, %d chains", p.sequencer, n), 3*roundTime, func(ctx context.Context) error {
-			return c.devnetOf(ctx, p, flag, chainIDs(n), func(s *system) error { return c.scaleRun(ctx, s, r) })
-		})
-	}
-	most := c.pick(4, 29)
-	for _, n := range []int{c.pick(2, 12), most} {
+	for _, n := range []int{c.pick(2, 12), c.mostChains()} {
 		for _, p := range c.sharedOn(devnet.Process) {
-			measure(p, n, "--chains")
+			c.manyChains(ctx, r, p, n, "--chains")
 		}
 	}
-	apart := c.sharedOn(devnet.Process)[0]
-	apart.sequencer = "each in its own dependency set"
-	measure(apart, most, "--dependency-sets")
+}
+
+// dependencySets compares chains in one dependency set with as many that each have their own.
+func (c *Config) dependencySets(ctx context.Context, r *Report) {
+	ours := c.sharedOn(devnet.Process)[0]
+	c.manyChains(ctx, r, ours, c.mostChains(), "--chains")
+	ours.sequencer = "each in its own dependency set"
+	c.manyChains(ctx, r, ours, c.mostChains(), "--dependency-sets")
+}
+
+func (c *Config) mostChains() int { return c.pick(4, 29) }
+
+func (c *Config) manyChains(ctx context.Context, r *Report, p programs, n int, flag string) {
+	c.attempt(ctx, r, fmt.Sprintf("%s, %d chains", p.sequencer, n), 3*roundTime, func(ctx context.Context) error {
+		return c.devnetOf(ctx, p, flag, chainIDs(n), func(s *system) error { return c.scaleRun(ctx, s, r) })
+	})
 }
 
 // devnetOf runs f on what `devnet up` starts with the chains in a flag. That program is beside op-node.
