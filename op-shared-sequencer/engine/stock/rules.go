@@ -75,7 +75,7 @@ func (x *examination) probeRules(ctx context.Context) {
 		}
 	}
 	if followed > 0 {
-		x.Works = append(x.Works, fmt.Sprintf("%d of the %d rules in which versions of op-reth differ", followed, len(rules)))
+		x.Works = append(x.Works, fmt.Sprintf("%d of the %d rules in which versions of op-reth differ (any that fails has a warning; the rest are not in force, or cannot be probed)", followed, len(rules)))
 	}
 	if len(others) > 0 {
 		x.Lacks = append(x.Lacks, Lack{Rules, "anybody can make the client and op-node differ about a block, as it does not follow these rules: " +

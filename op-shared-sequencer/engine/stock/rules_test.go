@@ -48,7 +48,7 @@ func TestProbeRules(t *testing.T) {
 		return ""
 	})
 	r, others := otherRules(t, cfg)
-	require.Contains(t, r.Works, "1 of the 6 rules in which versions of op-reth differ")
+	require.Contains(t, r.Works, "1 of the 6 rules in which versions of op-reth differ (any that fails has a warning; the rest are not in force, or cannot be probed)")
 	require.Contains(t, others, "these rules: Lagoon's input limit of BLS12-381 G1MSM; ")
 }
 
