@@ -16,6 +16,8 @@
 package catalyst
 
 import (
+	"flag"
+	"fmt"
 	"testing"
 
 	"github.com/ethereum/go-ethereum/beacon/engine"
@@ -25,6 +27,9 @@ import (
 	"github.com/ethereum/go-ethereum/rpc"
 	"github.com/stretchr/testify/require"
 )
+
+// A whole sequencing window takes minutes: -run 'ReplacesOldBlocks/path$' -args -deep-chain 45010
+var deepChain = flag.Int("deep-chain", 200, "the blocks of a chain that goes back to its block 10")
 
 // transferOn returns the attributes of a block with one transfer.
 func (n *opNode) transferOn(parent *types.Header, recipient int) *engine.PayloadAttributes {
@@ -36,7 +41,7 @@ func (n *opNode) transferOn(parent *types.Header, recipient int) *engine.Payload
 // startDeepChain returns a node that no longer has the state of its block 10.
 func startDeepChain(t *testing.T, change func(*ethconfig.Config)) (n *opNode, old *types.Header) {
 	n = startOpNode(t, opNodeOptions{dir: t.TempDir(), eth: change})
-	for range 200 {
+	for range *deepChain {
 		n.accept(n.build(n.transferOn(n.head(), 1)))
 	}
 	old = n.eth.BlockChain().GetHeaderByNumber(10)
@@ -72,7 +77,7 @@ func TestSessionEngineWithoutHistory(t *testing.T) {
 	n, old := startDeepChain(t, func(c *ethconfig.Config) { c.StateHistory, c.TrieDirtyCache = 8, 0 })
 	head := n.head()
 	_, err := n.api.ForkchoiceUpdatedV3(t.Context(), engine.ForkchoiceStateV1{HeadBlockHash: old.Hash()}, n.transferOn(old, 2))
-	require.ErrorContains(t, err, "cannot go back from block 200 to 10")
+	require.ErrorContains(t, err, fmt.Sprintf("cannot go back from block %d to 10", *deepChain))
 	require.NotErrorAs(t, err, new(rpc.Error))
 	require.Equal(t, head, n.head())
 }
