@@ -177,13 +177,12 @@ func TestOwnDraftReplacesAForecast(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inSets(t, 2, []int{1, 3}, func(t *testing.T, s *set) {
 				for range 4 {
-					slow := map[string]time.Duration{"execute": takes}
-					voter, lost := listen(s.ops[1], slow), s.propose(0)
+					voter, lost := listen(s.ops[1], map[string]time.Duration{"execute": takes}), s.propose(0)
 					teller := voter.teller(0, lost)
 					teller.Add(sequence.Step{Chain: chainA, Transactions: [][]byte{enginefake.Tx(accounts[5], chainA, 0)}})
 					teller.Send()
 					require.True(t, voter.called("execute"))
-					clear(slow)
+					voter = listen(s.ops[1], nil) // later calls are quick
 					voter.a().sendPlain(1)
 					voter.seq.Lead(nil)
 					voter.run(max(0, time.Until(voter.seq.Due(nil))))
