@@ -220,29 +220,40 @@ func (s *Session) apply(ctx context.Context, tx *types.Transaction) (*types.Rece
 
 // applyInSession is applyTransaction for a session's block.
 func (miner *Miner) applyInSession(env *environment, tx *types.Transaction) (*types.Receipt, error) {
-	var (
-		receipt *types.Receipt
-		invalid error
-		before  int
-		gas     = env.gasPool.Snapshot()
-	)
-	apply := func() {
-		before = env.state.Snapshot()
-		receipt, invalid = env.run(tx)
-	}
-	revert := func() {
-		env.state.RevertToSnapshot(before)
-		env.gasPool.Set(gas)
-	}
-	if err := miner.applyOnState(env, tx, apply, revert); err != nil {
+	a := &application{env: env, tx: tx, gas: env.gasPool.Snapshot()}
+	if err := miner.applyOnState(a); err != nil {
 		return nil, err
 	}
-	if invalid != nil {
-		revert()
-		return nil, invalid
+	if a.invalid != nil {
+		a.revert()
+		return nil, a.invalid
 	}
 	env.header.GasUsed = env.gasPool.Used()
-	return receipt, nil
+	return a.receipt, nil
+}
+
+// application is the run of a transaction, which can be reverted and repeated.
+type application struct {
+	env *environment
+	tx  *types.Transaction
+
+	// Before it:
+	gas   *core.GasPool
+	state int
+
+	// After it:
+	receipt *types.Receipt
+	invalid error
+}
+
+func (a *application) apply() {
+	a.state = a.env.state.Snapshot()
+	a.receipt, a.invalid = a.env.run(a.tx)
+}
+
+func (a *application) revert() {
+	a.env.state.RevertToSnapshot(a.state)
+	a.env.gasPool.Set(a.gas)
 }
 
 // run leaves the receipt without a block hash. The stock builder hashes the unfinished header for each transaction.

@@ -41,19 +41,20 @@ func (env *environment) expect(txs []*types.Transaction) {
 	}
 }
 
-// applyOnState calls apply: once on a local state, and as its reader decides on a remote one.
-func (miner *Miner) applyOnState(env *environment, tx *types.Transaction, apply, revert func()) error {
+// applyOnState applies a transaction: once on a local state, and as its reader decides on a remote one.
+func (miner *Miner) applyOnState(a *application) error {
+	env := a.env
 	remote, ok := env.state.Reader().(RemoteReader)
 	if !ok {
-		apply()
+		a.apply()
 		return nil
 	}
 	undo := func() {
-		revert()
+		a.revert()
 		// The EVM has caches, such as that of the L1 fee's parameters, which the interrupted read may have left half set.
 		block := core.NewEVMBlockContext(env.header, miner.chain, &env.coinbase, miner.chainConfig, env.state)
 		block.GasRefunds = env.evm.Context.GasRefunds
 		env.evm = vm.NewEVM(block, env.state, miner.chainConfig, env.evm.Config)
 	}
-	return remote.Run(env.header, env.state, tx, apply, undo)
+	return remote.Run(env.header, env.state, a.tx, a.apply, undo)
 }
