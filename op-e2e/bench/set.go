@@ -14,6 +14,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/rpc"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/faultnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
@@ -28,6 +29,10 @@ const (
 	setDistance = 25 * time.Millisecond // one way
 	// mostPerCore is more transactions than one core includes in a second.
 	mostPerCore = 5000
+	// backlogSlots is for how many blocks of that size a mempool has transactions, if no block takes any.
+	backlogSlots = 3
+	// feeders send to each mempool at once. A single one gets too little of a busy core, and blocks would empty the mempool.
+	feeders = 4
 	// fullShare of the median block's gas makes a block count as full.
 	fullShare = 0.8
 )
@@ -109,17 +114,24 @@ func (c *Config) burst(ctx context.Context, r *Report, d *deployment, state larg
 	if err := s.renumber(ctx, senders); err != nil {
 		return err
 	}
-	txs, err := sign(senders, realWorkload(state.market, state.holders, 0), chain, mostPerCore*(rise+seconds))
+	txs, err := sign(senders, realWorkload(state.market, state.holders, 0), chain, mostPerCore*(backlogSlots*slot+rise+seconds))
 	if err := errors.Join(err, s.awaitOnTime(ctx)); err != nil {
 		return err
+	}
+	var dealt [feeders][]*types.Transaction
+	for i, tx := range txs {
+		feeder := i % traders % feeders // a sender's transactions stay in order
+		dealt[feeder] = append(dealt[feeder], tx)
 	}
 	var feeds []func(context.Context) error
 	for i, home := range d.homes {
 		if d.links != nil { // only now, so that the set has caught up quickly
 			d.links.Delay(i, setDistance)
 		}
-		client := must.Get(rpc.DialHTTP(home.URL(network.Public, chain)))
-		feeds = append(feeds, func(ctx context.Context) error { return feedSteadily(ctx, client, txs, slot) })
+		client := must.Get(ethrpc.Dial(home.URL(network.Public, chain)))
+		for _, own := range dealt {
+			feeds = append(feeds, func(ctx context.Context) error { return feedSteadily(ctx, client, own, slot) })
+		}
 	}
 	idle, err := stages(ctx, s.metrics)
 	if err != nil {
@@ -146,23 +158,22 @@ func (c *Config) burst(ctx context.Context, r *Report, d *deployment, state larg
 	return nil
 }
 
-// feedSteadily keeps a mempool full. It replaces a block's transactions over the next two block times, as users would:
-// all at once, they would take the core from the next block.
+// feedSteadily is one of the feeders. They replace a block's transactions over the next two block times, as users would:
+// all at once, they would take the core from the next block. A client that answers late gets more in the next request.
 func feedSteadily(ctx context.Context, client *rpc.Client, txs []*types.Transaction, slotSeconds int) error {
-	const ticksPerSecond = 10
+	const tick, refillSlots = 100 * time.Millisecond, 2
 	included := func(err error) bool { return strings.Contains(err.Error(), "nonce too low") } // by the other operator
-	ticker := time.NewTicker(time.Second / ticksPerSecond)
+	ticker := time.NewTicker(tick)
 	defer ticker.Stop()
-	for level := mostPerCore * slotSeconds; len(txs) > 0; <-ticker.C {
+	for last := time.Now().Add(-tick); len(txs) > 0; <-ticker.C {
 		pool, err := readPool(ctx, client)
 		if err != nil {
 			return err
 		}
-		lack := max(0, level-int(pool.Pending))
-		n := min(lack/(2*slotSeconds*ticksPerSecond), len(txs))
-		if int(pool.Pending) < mostPerCore*slotSeconds/2 { // the system takes more than this level brings
-			level += n / 2
-		}
+		lack := max(0, backlogSlots*mostPerCore*slotSeconds-int(pool.Pending))
+		part := min(1, time.Since(last).Seconds()/float64(refillSlots*slotSeconds))
+		n := min(int(part*float64(lack)/feeders), len(txs))
+		last = time.Now()
 		if err := sendUnless(ctx, client, txs[:n], included); err != nil {
 			return err
 		}
