@@ -229,6 +229,9 @@ func (miner *Miner) applyInSession(env *environment, tx *types.Transaction) (*ty
 		return nil, a.invalid
 	}
 	env.header.GasUsed = env.gasPool.Used()
+	if env.applied != nil {
+		env.applied()
+	}
 	return a.receipt, nil
 }
 

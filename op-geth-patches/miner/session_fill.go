@@ -44,6 +44,10 @@ type FillOptions struct {
 	Order  Order // nil: Priority
 	// MaxBytes bounds the encoded transactions together. The fill ends at the first that does not fit.
 	MaxBytes uint64
+	// EnoughGas ends the fill once its transactions have used so much, and MinTime has passed. Unlike MaxGas, it never passes
+	// over a large transaction in favour of smaller ones.
+	EnoughGas uint64
+	MinTime   time.Duration
 	// Progress receives now and then the encoded transactions that a long fill has added since the last call. Optional.
 	Progress func(txs [][]byte)
 }
@@ -88,6 +92,7 @@ func (s *Session) Fill(ctx context.Context, o FillOptions) (results []SessionRes
 	}
 	signal, done := s.newSignal(ctx, o.MaxTime)
 	defer done()
+	defer s.endAtEnoughGas(signal, o)()
 	if s.params.noTxs {
 		return nil, nil, nil
 	}
@@ -150,6 +155,20 @@ func (s *Session) newSignal(ctx context.Context, maxTime time.Duration) (*atomic
 		s.running = nil
 		s.intrMu.Unlock()
 	}
+}
+
+// endAtEnoughGas watches a fill's transactions until stop is called.
+func (s *Session) endAtEnoughGas(signal *atomic.Int32, o FillOptions) (stop func()) {
+	env := s.env
+	began, before := time.Now(), env.gasPool.CumulativeUsed()
+	if o.EnoughGas > 0 {
+		env.applied = func() {
+			if env.gasPool.CumulativeUsed()-before >= o.EnoughGas && time.Since(began) >= o.MinTime {
+				signal.Store(commitInterruptResolve)
+			}
+		}
+	}
+	return func() { env.applied = nil }
 }
 
 // awaitPool waits until the pool has been reset to the parent. Before that it offers

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/ethereum/go-ethereum/crypto"
 
@@ -43,6 +42,7 @@ func (d *draft) fill(ctx context.Context) error {
 		all[i] = filled{Block: b, opts: d.fillOptions(&d.Task, b.Chain)}
 		all[i].opts.MaxTime, all[i].opts.MaxBytes = maxTime, d.Budget.FillBytes(b.Chain)
 		all[i].opts.MaxBytes -= all[i].opts.MaxBytes / 32 // for the RLP heads, which engines do not count
+		all[i].opts.Target = d.Times.target(start, maxTime, d.GasRates[b.Chain])
 		err := d.fillAndTell(ctx, &all[i])
 		steps[i] = all[i].step()
 		d.order.Fills[i] = Filled{b.Chain, start, d.Clock.Now()}
@@ -58,28 +58,14 @@ func (d *draft) fill(ctx context.Context) error {
 		return err
 	}
 	for i := range all {
+		d.order.CutShort = d.order.CutShort || all[i].cutShort
 		if err := d.addFill(ctx, &all[i], d.heads[all[i].Chain]); err != nil {
 			return err
 		}
 		d.served[all[i].Chain] = all[i].complete
-		d.order.CutShort = d.order.CutShort || len(all[i].txs) > 0 && d.order.Fills[i].End.Sub(start) >= maxTime
 	}
 	d.books = room.Books{}
 	return nil
-}
-
-// forFill is how long a fill may take that begins at start. One that begins early gets no more than was planned: a larger
-// block would take the next slot's time. One that begins late shares the loss with its seal, which shrinks with it.
-func (t *Times) forFill(start time.Time) time.Duration {
-	planned := t.Cut.Sub(t.Fill) + t.Early - t.Rest
-	left := t.Cut.Sub(start) - t.Rest
-	if t.Ahead > 0 {
-		left = time.Duration(float64(left) * float64(planned) / float64(planned+t.Ahead))
-	}
-	if t.Slack > 0 { // the next slots make up for it, so that no block is nearly empty
-		left = max(left, min(planned/2, t.Cut.Add(t.Slack).Sub(start)))
-	}
-	return max(min(planned, left), t.MinFill)
 }
 
 // addFill adds a chain's step to the order: its relays, and what applyFill leaves of its pool's transactions.
@@ -110,7 +96,9 @@ type filled struct {
 	point *engine.Savepoint // before the fill. It ends with the session: a release would cost another call
 	txs   []engine.TxResult
 	part  budget.Size // of the subblock
-	// complete: it has ended before its time did, far from its bytes, and was not shortened.
+	// cutShort: it was still taking transactions when it reached its time or its target.
+	cutShort bool
+	// complete: it has ended before those, far from its bytes, and was not shortened.
 	complete bool
 }
 
@@ -143,11 +131,16 @@ func (d *draft) fillBlock(ctx context.Context, f *filled) error {
 	}
 	began := d.Clock.Now()
 	res, _, err := f.Session.Fill(ctx, f.opts)
-	var bytes uint64
+	took, target := d.Clock.Since(began), f.opts.Target
+	var bytes, gas uint64
 	for i := range res {
 		bytes += uint64(len(res[i].Raw))
+		gas += res[i].GasUsed
 	}
-	f.complete = err == nil && d.Clock.Since(began) < f.opts.MaxTime && bytes <= f.opts.MaxBytes/2
+	onTarget := target.Gas > 0 && gas >= target.Gas && took >= target.MinTime
+	stopped := onTarget || took >= f.opts.MaxTime
+	f.cutShort = stopped && len(res) > 0
+	f.complete = err == nil && !stopped && bytes <= f.opts.MaxBytes/2
 	if errors.Is(err, engine.ErrPoolBehind) { // a block without plain transactions is better than none
 		d.Metrics.PoolBehind(f.Chain)
 	} else if err != nil {
@@ -221,6 +214,7 @@ func (d *draft) applyFill(ctx context.Context, f *filled) error {
 // refill repeats a fill, and shortens it to its part and to what comes before an unwanted transaction.
 func (d *draft) refill(ctx context.Context, f *filled, unwanted func([]byte) bool) error {
 	f.opts.MaxTime = max(d.Times.Cut.Sub(d.Clock.Now())/2, d.Times.MinFill)
+	f.opts.Target = engine.FillTarget{}
 	if err := d.fillBlock(ctx, f); err != nil {
 		return err
 	}

@@ -90,6 +90,9 @@ type Task struct {
 	Blocks []*Block // the open blocks, ascending by chain
 	Check  Checker
 	Times  Times
+	// GasRates are how much gas the fills of busy chains usually take in a second. Such a fill aims for the gas that its time
+	// is usually good for.
+	GasRates map[sequence.ChainID]float64
 	// Pressed says that the proposal would come too late if the order took so much longer. May be nil.
 	Pressed func(rest time.Duration) bool
 	// Teller streams the steps while the fills are long. May be nil.
@@ -129,7 +132,7 @@ type Times struct {
 	Ahead time.Duration
 	// Early is time before Fill that the fills get too, as far as no bundle needs it.
 	Early time.Duration
-	// Slack is how long after the cut a late fill may end, in order to get half of its planned time.
+	// Slack is how long after the cut a fill may end that has begun late, or is slower than usual.
 	Slack time.Duration
 }
 
@@ -167,7 +170,7 @@ func (o BundleOrder) Check() error {
 
 // Order is the result of a build.
 type Order struct {
-	CutShort bool // a fill was still taking transactions when its time ended
+	CutShort bool // a fill was still taking transactions when it had to end
 
 	Steps   []sequence.Step
 	Results [][]engine.TxResult // of each step's transactions

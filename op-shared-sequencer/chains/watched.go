@@ -214,7 +214,7 @@ func (s *watchedSession) Market(ctx context.Context, opts engine.FillOptions) (*
 }
 
 func (s *watchedSession) Fill(ctx context.Context, opts engine.FillOptions) (txs []engine.TxResult, before *engine.Savepoint, err error) {
-	err = s.w.call(ctx, opts.MaxTime, func(ctx context.Context) (err error) {
+	err = s.w.call(ctx, opts.Longest(), func(ctx context.Context) (err error) {
 		txs, before, err = s.Session.Fill(ctx, opts)
 		return err
 	})

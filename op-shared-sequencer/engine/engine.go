@@ -4,6 +4,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -258,7 +259,18 @@ type FillOptions struct {
 	// Progress receives now and then the transactions that a long fill has added since the last call. Calls do not overlap,
 	// and end with the fill. It must not block. May be nil, and an engine need not call it.
 	Progress func(txs [][]byte)
+	// Target takes the place of MaxTime, unless it is zero. An engine may ignore it, as an op-geth of an earlier release does.
+	Target FillTarget
 }
+
+// FillTarget ends a fill with the transaction that reaches some gas, but not before MinTime, and at MaxTime in any case.
+type FillTarget struct {
+	Gas              uint64
+	MinTime, MaxTime time.Duration
+}
+
+// Longest is how long the fill may take at an engine that follows its Target; 0: no bound.
+func (o *FillOptions) Longest() time.Duration { return cmp.Or(o.Target.MaxTime, o.MaxTime) }
 
 // Order is a rule for what a fill takes from the pool first. Under any rule one sender's
 // transactions come in the order of their nonces.

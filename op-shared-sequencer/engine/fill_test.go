@@ -58,6 +58,23 @@ func TestFill(t *testing.T) {
 			require.NotEmpty(t, res, "the bound ends with its call")
 			require.NoError(t, s.Discard(ctx))
 		})
+		r.step("a target of gas", func(t *testing.T) {
+			for target, want := range map[engine.FillTarget]int{
+				{Gas: 1, MaxTime: time.Minute}:                       1, // a transaction above the target is not passed over
+				{Gas: params.TxGas, MaxTime: time.Minute}:            1,
+				{Gas: params.TxGas + 1, MaxTime: time.Minute}:        2,
+				{Gas: 1, MinTime: time.Minute, MaxTime: time.Minute}: 4,
+			} {
+				s := r.open()
+				res, _, err := s.Fill(ctx, engine.FillOptions{MaxGas: 10 * params.TxGas, MaxTime: time.Nanosecond, Target: target})
+				require.NoError(t, err)
+				require.Len(t, res, want, "%+v", target)
+				res, _, err = s.Fill(ctx, engine.FillOptions{})
+				require.NoError(t, err)
+				require.Len(t, res, 4-want, "the target ends with its call")
+				require.NoError(t, s.Discard(ctx))
+			}
+		})
 		s := r.open()
 		r.step("gas for one transfer", func(t *testing.T) {
 			res, _, err := s.Fill(ctx, engine.FillOptions{MaxGas: params.TxGas, MaxTime: time.Minute, Skip: skip})

@@ -233,11 +233,11 @@ func (s *clientSession) chunkLen(txs [][]byte) int {
 func (s *clientSession) Fill(ctx context.Context, opts FillOptions) ([]TxResult, *Savepoint, error) {
 	const method = "engine_sessionFill"
 	args := wireFill{
-		MaxGas: hexutil.Uint64(opts.MaxGas), MaxBytes: hexutil.Uint64(opts.MaxBytes),
+		MaxGas: hexutil.Uint64(opts.MaxGas), MaxBytes: hexutil.Uint64(opts.MaxBytes), MaxMs: millis(opts.MaxTime),
 		Skip: opts.Skip, Interop: opts.Interop, Reject: opts.Reject, Order: opts.Order,
 	}
-	if opts.MaxTime > 0 { // rounded up: 0 means no bound
-		args.MaxMs = hexutil.Uint64((opts.MaxTime + time.Millisecond - 1) / time.Millisecond)
+	if target := opts.Target; target != (FillTarget{}) {
+		args.Target = &wireTarget{Gas: hexutil.Uint64(target.Gas), MinMs: millis(target.MinTime), MaxMs: millis(opts.Longest())}
 	}
 	if args.Skip == nil {
 		args.Skip = []common.Hash{}
@@ -249,7 +249,7 @@ func (s *clientSession) Fill(ctx context.Context, opts FillOptions) ([]TxResult,
 		defer s.watchFill(ctx, opts.Progress)()
 	}
 	var wire wireFilled
-	if err := s.callLonger(ctx, opts.MaxTime, &wire, method, args); err != nil {
+	if err := s.callLonger(ctx, opts.Longest(), &wire, method, args); err != nil {
 		return nil, nil, err
 	}
 	results, err := wire.results(s.header)
@@ -262,6 +262,11 @@ func (s *clientSession) Fill(ctx context.Context, opts FillOptions) ([]TxResult,
 		s.seen.mark(*before, len(results))
 	}
 	return results, before, nil
+}
+
+// millis rounds up, because 0 means no bound.
+func millis(d time.Duration) hexutil.Uint64 {
+	return hexutil.Uint64((max(0, d) + time.Millisecond - 1) / time.Millisecond)
 }
 
 const savepointMethod = "engine_sessionSavepoint"

@@ -80,6 +80,13 @@ type (
 		Interop  bool           `json:"interop"`
 		Reject   []common.Hash  `json:"reject"`
 		Order    Order          `json:"order"`
+		Target   *wireTarget    `json:"target,omitempty"`
+	}
+
+	wireTarget struct {
+		Gas   hexutil.Uint64 `json:"gas"`
+		MinMs hexutil.Uint64 `json:"minMs"`
+		MaxMs hexutil.Uint64 `json:"maxMs"`
 	}
 
 	wireFilled struct {

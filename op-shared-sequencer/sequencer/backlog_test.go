@@ -22,12 +22,13 @@ import (
 // rig is real sequencers, with their planners and timeouts, on engines that wait instead of computing. The first chain is idle
 // at first. Then its mempool never empties, and each load lasts for phaseSlots.
 type rig struct {
-	operators, subblocks int
-	blockTime            uint64
-	loads                []txCosts
-	slowness             int // of the last operator, in percent; 0: as the others
-	hiccup, lookup       time.Duration
-	silent               bool // nobody streams, and voters give no slack, as with v0.1.4
+	operators, subblocks   int
+	blockTime              uint64
+	loads                  []txCosts
+	slowness               int // of the last operator, in percent; 0: as the others
+	hiccup, lookup, chores time.Duration
+	noTargets              bool
+	silent                 bool // nobody streams, and voters give no slack, as with v0.1.4
 }
 
 const idleSlots, phaseSlots = 6, 16
@@ -90,7 +91,7 @@ func (r rig) wire(w *world, l1 *l1Chain, s *seat) {
 		c.rollup.Genesis.SystemConfig.GasLimit = 1e9
 		c.engine.Share(backlogTxs)
 	}
-	busy := &waitingEngine{Engine: w.a().engine, slowness: 100, hiccup: r.hiccup, lookup: r.lookup, costs: func(slot uint64) *txCosts {
+	busy := &waitingEngine{Engine: w.a().engine, slowness: 100, hiccup: r.hiccup, lookup: r.lookup, chores: r.chores, noTargets: r.noTargets, costs: func(slot uint64) *txCosts {
 		if phase := r.phase(w, slot); phase >= 0 {
 			return &r.loads[phase]
 		}
@@ -157,6 +158,7 @@ func TestSetUnderBacklog(t *testing.T) {
 	}{
 		"real workload":        {rig{operators: 4, subblocks: 1, blockTime: 1, loads: []txCosts{realLoad}}, 80},
 		"without forecasts":    {rig{operators: 4, subblocks: 1, blockTime: 1, loads: []txCosts{realLoad}, silent: true}, 49},
+		"an earlier op-geth":   {rig{operators: 2, subblocks: 1, blockTime: 1, loads: []txCosts{realLoad}, noTargets: true}, 80},
 		"burst of slow seals":  {rig{operators: 2, subblocks: 1, blockTime: 2, loads: []txCosts{storageLoad}}, 85},
 		"changing load":        {rig{operators: 2, subblocks: 1, blockTime: 1, loads: changing}, 75},
 		"changing load, 2 s":   {rig{operators: 2, subblocks: 1, blockTime: 2, loads: changing}, 85},
@@ -191,6 +193,18 @@ func TestLookupCausesNoSwings(t *testing.T) {
 	steady := r.run(t).phases[0][changeSlots:]
 	require.Less(t, slices.Max(steady), slices.Min(steady)*3/2)
 	require.Greater(t, meanOf(steady), r.ideal(unpatchedLoad)*3/4)
+}
+
+// A client's other work takes the same time in each slot, but now from the fill and now from the seal.
+func TestChoresCauseNoSwings(t *testing.T) {
+	t.Parallel()
+	for _, operators := range testflags.Cases([]int{1, 2}) {
+		for _, load := range []txCosts{unpatchedLoad, storageLoad} {
+			got := rig{operators: operators, subblocks: 1, blockTime: 1, loads: []txCosts{load, load}, chores: 200 * time.Millisecond}.run(t)
+			require.Zero(t, got.lost+got.apart)
+			require.Less(t, slices.Max(got.phases[1]), slices.Min(got.phases[1])*3/2)
+		}
+	}
 }
 
 // The slow one falls behind, and after three misses its turns are skipped.

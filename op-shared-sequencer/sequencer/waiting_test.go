@@ -3,7 +3,7 @@ package sequencer
 import (
 	"context"
 	"fmt"
-	"slices"
+	"math/rand"
 	"sync"
 	"time"
 
@@ -59,8 +59,12 @@ type waitingEngine struct {
 	// hiccup is by how much the fill of every fifth block answers late.
 	hiccup time.Duration
 	// lookup is how long a fill takes before its first transaction, as for a large mempool at an unpatched client.
-	lookup  time.Duration
-	inserts sync.Map // their times, by block hash
+	lookup time.Duration
+	// chores is for how long other work holds it up in each slot, such as admitting transactions.
+	chores time.Duration
+	// noTargets: it knows only a fill's time, as the op-geth of v0.1.4.
+	noTargets bool
+	inserts   sync.Map // their times, by block hash
 }
 
 func pause(ctx context.Context, d time.Duration) error {
@@ -76,7 +80,7 @@ func (e *waitingEngine) Open(ctx context.Context, parent eth.BlockID, attrs *eth
 	if err != nil || costs == nil {
 		return s, err
 	}
-	return &waitingSession{Session: s, e: e, txCosts: *costs}, pause(bg, 3*time.Millisecond)
+	return &waitingSession{Session: s, e: e, txCosts: *costs, chores: e.drawChores(parent.Number)}, pause(bg, 3*time.Millisecond)
 }
 
 func (e *waitingEngine) Insert(ctx context.Context, hash common.Hash) error {
@@ -89,7 +93,20 @@ func (e *waitingEngine) Insert(ctx context.Context, hash common.Hash) error {
 type waitingSession struct {
 	engine.Session
 	txCosts
-	e *waitingEngine
+	e      *waitingEngine
+	chores chores
+}
+
+// chores say how long other work holds up each stage of a block.
+type chores struct{ fill, seal, insert time.Duration }
+
+func (e *waitingEngine) drawChores(block uint64) (c chores) {
+	const pieces = 2
+	rng := rand.New(rand.NewSource(int64(block)))
+	for range pieces {
+		*[]*time.Duration{&c.fill, &c.seal, &c.insert}[rng.Intn(3)] += e.chores / pieces
+	}
+	return c
 }
 
 func (s *waitingSession) time(micros, txs int) time.Duration {
@@ -113,22 +130,30 @@ func (s *waitingSession) Fill(ctx context.Context, o engine.FillOptions) (all []
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := pause(ctx, s.e.lookup); err != nil {
+	if s.e.noTargets {
+		o.Target = engine.FillTarget{}
+	}
+	began, told := time.Now(), time.Now()
+	if err := pause(ctx, s.e.lookup+s.chores.fill); err != nil {
 		return nil, nil, err
 	}
-	var txs [][]byte
-	left := max(0, o.MaxTime-s.e.lookup)
-	for i := range min(int(left/s.time(s.fill, 1))+1, int(o.MaxBytes)/len(backlogTx(s.e.Chain(), 0))) {
-		txs = append(txs, backlogTx(s.e.Chain(), int(from.Nonce)+i))
-	}
-	for some := range slices.Chunk(txs, max(1, int(25*time.Millisecond/s.time(s.fill, 1)))) {
-		results, err := s.work(ctx, s.fill, some)
+	var untold [][]byte
+	var gas uint64
+	for i := range int(o.MaxBytes) / len(backlogTx(s.e.Chain(), 0)) {
+		tx := backlogTx(s.e.Chain(), int(from.Nonce)+i)
+		results, err := s.work(ctx, s.fill, [][]byte{tx})
 		if err != nil {
 			return nil, nil, err
 		}
-		all = append(all, results...)
-		if o.Progress != nil && len(all) < len(txs) {
-			o.Progress(some)
+		all, untold = append(all, results...), append(untold, tx)
+		gas += results[0].GasUsed
+		onTarget := o.Target.Gas > 0 && gas >= o.Target.Gas && time.Since(began) >= o.Target.MinTime
+		if onTarget || time.Since(began) > o.Longest() {
+			break
+		}
+		if o.Progress != nil && time.Since(told) >= 20*time.Millisecond {
+			o.Progress(untold)
+			untold, told = nil, time.Now()
 		}
 	}
 	if s.Header().Number%5 == 0 {
@@ -143,6 +168,6 @@ func (s *waitingSession) Seal(ctx context.Context) (*eth.ExecutionPayloadEnvelop
 		return nil, err
 	}
 	txs := len(env.ExecutionPayload.Transactions) - 1
-	s.e.inserts.Store(env.ExecutionPayload.BlockHash, s.time(s.insert, txs))
-	return env, pause(ctx, s.time(s.seal, txs))
+	s.e.inserts.Store(env.ExecutionPayload.BlockHash, s.time(s.insert, txs)+s.chores.insert)
+	return env, pause(ctx, s.time(s.seal, txs)+s.chores.seal)
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/planner"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -12,8 +13,9 @@ import (
 // costs are what a subblock took at this operator. The planner learns them once the subblock is agreed on.
 type costs struct {
 	fill     planner.Fill
-	seal     time.Duration // zero unless it is the slot's last
-	proposed time.Time     // when the leader had it complete, or a voter received it
+	ran      map[sequence.ChainID]time.Duration // each chain's plain transactions, in its engine
+	seal     time.Duration                      // zero unless it is the slot's last
+	proposed time.Time                          // when the leader had it complete, or a voter received it
 }
 
 // runStep runs another leader's step, and measures plain transactions.
@@ -28,17 +30,27 @@ func (sl *Slot) runStep(ctx context.Context, b *block, st *sequence.Step) ([]eng
 
 // costs returns those of a subblock that has been checked.
 func (r *checking) costs(sl *Slot, received time.Time) costs {
-	var ran time.Duration
+	byChain := make(map[sequence.ChainID]time.Duration, len(sl.blocks))
 	for _, b := range sl.blocks {
-		ran = max(ran, b.plainTime) // the chains run in parallel
+		byChain[b.ID] = b.plainTime
 	}
+	ran := longest(byChain)                   // the chains run in parallel
 	stated := planner.Fill{Took: ran + ran/4} // the usual ratio, for a leader that does not say
 	seal := r.sealing
 	if h := r.headStart; h != nil && h.run.End != nil {
 		stated = planner.Fill{Took: time.Duration(h.run.End.FillMillis) * time.Millisecond, CutShort: h.run.End.CutShort}
 		seal += h.sealing
 	}
-	return costs{fill: stated.Believed(ran), seal: seal, proposed: received}
+	return costs{fill: stated.Believed(ran), ran: byChain, seal: seal, proposed: received}
+}
+
+// costsOf returns those of the leader's own fills.
+func costsOf(order *builder.Order) costs {
+	ran := map[sequence.ChainID]time.Duration{}
+	for _, f := range order.Fills {
+		ran[f.Chain] = f.End.Sub(f.Start)
+	}
+	return costs{fill: planner.Fill{Took: order.Fill, CutShort: order.CutShort}, ran: ran}
 }
 
 // longestGap is what it takes to pass a slot on to the next leader. Any more time between two fills is taken to be idle.
@@ -60,6 +72,38 @@ func (c *Candidate) noteFill(p *planner.Planner) {
 	}
 	sl.fillEnded = ended
 	sl.costs.Fills += c.costs.fill.Took
+	if sl.costs.Chains == nil {
+		sl.costs.Chains = planner.Works{}
+	}
+	c.addWork(sl.costs.Chains)
+}
+
+// addWork adds that of the candidate's fills. The slowest chain counts with all their time, and the others in proportion.
+func (c *Candidate) addWork(to planner.Works) {
+	slowest := max(longest(c.costs.ran), 1)
+	for chain, ran := range c.costs.ran {
+		part := float64(ran) / float64(slowest)
+		to.Add(chain, planner.Work{Took: time.Duration(part * float64(c.costs.fill.Took))})
+	}
+	for i, results := range c.results {
+		if step := c.Subblock.Steps[i]; !isBundled(step) {
+			to.Add(step.Chain, planner.Work{Gas: gasOf(results)})
+		}
+	}
+}
+
+func longest(ran map[sequence.ChainID]time.Duration) (most time.Duration) {
+	for _, d := range ran {
+		most = max(most, d)
+	}
+	return most
+}
+
+func gasOf(results []engine.TxResult) (sum uint64) {
+	for i := range results {
+		sum += results[i].GasUsed
+	}
+	return sum
 }
 
 // noteSlot tells the planner that the slot which the candidate seals has been delivered.
@@ -103,9 +147,7 @@ func (l *leading) noteLoad(c *Candidate) {
 		}
 	}
 	for i, results := range c.results {
-		for j := range results {
-			gas[c.Subblock.Steps[i].Chain] += results[j].GasUsed
-		}
+		gas[c.Subblock.Steps[i].Chain] += gasOf(results)
 	}
 	for _, b := range c.slot.blocks {
 		b.Load.Carries(gas[b.ID], c.slot.interval(), c.slot.clock.Now())

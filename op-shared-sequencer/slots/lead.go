@@ -163,7 +163,7 @@ func (l *leading) order(ctx context.Context, c *Candidate) error {
 		Slot: sl.Time, Blocks: blocks, Check: check, Times: l.timetable.Times, Skip: append(l.doubts.Skip(), check.Waiting()...), Surviving: l.surviving(sl),
 		Ahead: append(ahead, front.executed...), Ending: l.mayEnd, Cost: front.cost, Contents: l.contents(c), SyncChains: sl.rules.SyncChains,
 		Budget: l.pacer.Budget(sub, len(blocks), c.earlier()), Version: sl.rules.Version, Ordering: sl.rules.Ordering, Earlier: sl.steps(l.Before, sub),
-		Pressed: func(rest time.Duration) bool { return l.pressed(sl, sub.Index, rest) }, Teller: l.teller,
+		Pressed: func(rest time.Duration) bool { return l.pressed(sl, sub.Index, rest) }, Teller: l.teller, GasRates: l.planner.GasRates(),
 	})
 	if err != nil {
 		return fmt.Errorf("building slot %d: %w", sl.Time, err)
@@ -201,7 +201,7 @@ func (r *running) openBlocks(sl *Slot) (out []*builder.Block) {
 // blocks.
 func (l *leading) seal(ctx context.Context, c *Candidate) error {
 	sl, sub := c.slot, c.Subblock
-	c.costs.fill = planner.Fill{Took: c.order.Fill, CutShort: c.order.CutShort}
+	c.costs = costsOf(c.order)
 	sl.setFilled(sub.Index, c.order.Fill)
 	last := l.isLast(sl, sub.Index, sl.clock.Now(), c.costs.fill)
 	l.endForecast(c, last)

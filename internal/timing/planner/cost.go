@@ -12,36 +12,20 @@ type cost struct {
 	extra, fills time.Duration
 }
 
-// The weights of the newest slot in the averages. A higher cost is believed sooner: a block that is too large makes the
-// next ones late.
-const (
-	dearer  = 0.8
-	cheaper = 0.5
-)
-
-func (c *cost) observe(fills, took time.Duration) {
+// observe gives a slot some weight in the averages.
+func (c *cost) observe(fills, took time.Duration, weight float64) {
 	if fills < Noticeable {
 		c.fixed = (c.fixed + took) / 2
 		c.extra -= c.extra / 16 // an old stall must not limit a much later burst
 		return
 	}
 	c.fixed = min(c.fixed, took)
-	extra := took - c.fixed
-	weight := c.weight(fills, extra)
-	c.extra += time.Duration(weight * float64(extra-c.extra))
-	c.fills += time.Duration(weight * float64(fills-c.fills))
+	c.extra = blend(c.extra, took-c.fixed, weight)
+	c.fills = blend(c.fills, fills, weight)
 }
 
-// weight says how much a slot counts in the averages.
-func (c *cost) weight(fills, extra time.Duration) float64 {
-	size, usual := fills+extra, c.fills+c.extra
-	switch {
-	case c.fixed+extra > c.of(fills):
-		return dearer
-	case size < usual: // its fills have spent much of their time before the first transaction, so it only seems cheaper
-		return cheaper * float64(size) / float64(usual)
-	}
-	return cheaper
+func blend[T time.Duration | uint64](average, newest T, weight float64) T {
+	return T((1-weight)*float64(average) + weight*float64(newest))
 }
 
 // slope is the extra time for each second of fills, in seconds.

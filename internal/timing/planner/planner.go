@@ -8,6 +8,10 @@
 // A leader that simply filled until the cut would take the next slot's time, so large and small blocks would alternate. The
 // planner therefore measures what a second of filling costs in each of the other parts, and solves for the fills that fit.
 //
+// A busy client also admits transactions, indexes logs and writes to disk. That work hits now one part and now another, so each
+// part varies much more than their sum. All averages therefore give a slot the same weight, and under a backlog a fill aims for
+// the gas that its time is usually good for, instead of taking whatever that time happens to bring.
+//
 // Every operator measures every agreed subblock, whoever has led it, on its own clock and clients. So the next leader reacts
 // to a burst at once, and a slow operator shrinks only its own blocks.
 package planner
@@ -15,13 +19,15 @@ package planner
 import (
 	"sync"
 	"time"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // Noticeable is how long a slot's fills must take to say anything about the cost of transactions. Shorter ones show the
 // fixed costs of a slot.
 const Noticeable = 25 * time.Millisecond
 
-// backlogSlots is for how many slots one fill that was cut short indicates a backlog.
+// backlogSlots is for how many slots one fill that was long or cut short indicates a backlog.
 const backlogSlots = 4
 
 // punctualSlots is for how many slots a leader plans without slack, after it has lost a proposal under a backlog.
@@ -37,21 +43,23 @@ type Planner struct {
 	demand time.Duration
 	// slotDemand is the highest demand that the subblocks of the open slot have shown.
 	slotDemand time.Duration
-	// backlogFor is for how many more slots a backlog is assumed, after a fill that was cut short.
+	// backlogFor is for how many more slots a backlog is assumed, after a fill that was long or cut short.
 	backlogFor int
 	// punctualFor is for how many more slots this operator's fills end by the cut.
 	punctualFor int
 
 	gaps, seal, finish cost
+	rates              rates
+	trend              trend
 }
 
 // New makes a planner whose fills begin at least so long before the cut.
-func New(least time.Duration) *Planner { return &Planner{least: least} }
+func New(least time.Duration) *Planner { return &Planner{least: least, rates: rates{}} }
 
 // Fill is what the plain transactions of one subblock took.
 type Fill struct {
 	Took time.Duration
-	// CutShort says that the mempools still had transactions when the time ended.
+	// CutShort says that the mempools still had transactions when the fill had to end.
 	CutShort bool
 }
 
@@ -68,6 +76,7 @@ type Slot struct {
 	Seal  time.Duration
 	// Finish lasts from the last proposal until the chains have their blocks.
 	Finish time.Duration
+	Chains Works
 }
 
 // Filled notes the fill of an agreed subblock. apart is the time between two subblocks.
@@ -89,11 +98,41 @@ func (p *Planner) Finished(s Slot) {
 	defer p.mu.Unlock()
 	p.demand -= (p.demand - p.slotDemand) / 4
 	p.slotDemand = 0
+	if s.Fills > p.least { // the clients are as busy as under a backlog, even if they have emptied their mempools
+		p.backlogFor = backlogSlots
+	}
 	p.backlogFor = max(0, p.backlogFor-1)
 	p.punctualFor = max(0, p.punctualFor-1)
-	p.seal.observe(s.Fills, s.Seal)
-	p.finish.observe(s.Fills, s.Finish)
-	p.gaps.observe(s.Fills, min(s.Gaps, s.Fills)) // longer gaps are mostly idle time
+	s.Gaps = min(s.Gaps, s.Fills) // longer gaps are mostly idle time
+	weight := p.weigh(s)
+	p.gaps.observe(s.Fills, s.Gaps, weight)
+	p.seal.observe(s.Fills, s.Seal, weight)
+	p.finish.observe(s.Fills, s.Finish, weight)
+	p.rates.observe(s.Chains, weight)
+}
+
+// weigh compares a whole slot with what the averages say of its gas.
+func (p *Planner) weigh(s Slot) float64 {
+	fills, known := p.rates.usualTime(s.Chains)
+	if !known {
+		return changedLoad
+	}
+	estimate := fills + p.gaps.of(fills) + p.seal.of(fills) + p.finish.of(fills)
+	return p.trend.weigh(estimate, s.Fills+s.Gaps+s.Seal+s.Finish)
+}
+
+// GasRates returns how much gas the fills of each busy chain usually take in a second. Without a backlog it is empty.
+func (p *Planner) GasRates() map[sequence.ChainID]float64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.backlogFor == 0 {
+		return nil
+	}
+	perSecond := make(map[sequence.ChainID]float64, len(p.rates))
+	for chain, average := range p.rates {
+		perSecond[chain] = average.gasPerSecond()
+	}
+	return perSecond
 }
 
 // SealFailed notes a seal that was given up after some time.
@@ -101,7 +140,7 @@ func (p *Planner) SealFailed(fills, took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if took > p.seal.of(fills) { // it would have taken longer still
-		p.seal.observe(fills, took)
+		p.seal.observe(fills, took, changedLoad)
 	}
 }
 

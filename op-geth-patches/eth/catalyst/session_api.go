@@ -264,10 +264,15 @@ func (api *SessionAPI) SessionFill(ctx context.Context, id SessionID, args Sessi
 	opts := miner.FillOptions{
 		MaxGas:   uint64(args.MaxGas),
 		MaxBytes: uint64(args.MaxBytes),
-		MaxTime:  time.Duration(min(uint64(args.MaxMs), uint64(api.cfg.MaxAge/time.Millisecond))) * time.Millisecond,
+		MaxTime:  api.duration(args.MaxMs),
 		Interop:  args.Interop,
 		Skip:     miner.AnyOf(args.Skip),
 		Reject:   miner.AnyOf(args.Reject),
+	}
+	if target := args.Target; target != nil {
+		opts.EnoughGas = uint64(target.Gas)
+		opts.MinTime = api.duration(target.MinMs)
+		opts.MaxTime = api.duration(target.MaxMs)
 	}
 	if opts.Order, err = miner.ParseOrder(args.Order); err != nil {
 		return nil, &SessionError{CodeUnknownOrder, err}
@@ -281,6 +286,11 @@ func (api *SessionAPI) SessionFill(ctx context.Context, id SessionID, args Sessi
 		return nil, err
 	}
 	return &SessionFilled{Transactions: txs, Savepoint: (*hexutil.Uint64)(savepoint)}, nil
+}
+
+// duration converts milliseconds, up to the lifetime of a session.
+func (api *SessionAPI) duration(ms hexutil.Uint64) time.Duration {
+	return time.Duration(min(uint64(ms), uint64(api.cfg.MaxAge/time.Millisecond))) * time.Millisecond
 }
 
 // SessionInterrupt ends the running sessionFill, or the next one if none is running.

@@ -118,6 +118,15 @@ type SessionFillArgs struct {
 	Order   string        `json:"order"`  // priority or fcfs; empty: priority
 	// MaxBytes bounds the encoded transactions together.
 	MaxBytes hexutil.Uint64 `json:"maxBytes"`
+	// Target takes the place of MaxMs, which a caller still sets for engines that do not know it.
+	Target *SessionFillTarget `json:"target"`
+}
+
+// SessionFillTarget ends a fill once it has used some gas, but not before MinMs, and at MaxMs in any case.
+type SessionFillTarget struct {
+	Gas   hexutil.Uint64 `json:"gas"`
+	MinMs hexutil.Uint64 `json:"minMs"`
+	MaxMs hexutil.Uint64 `json:"maxMs"`
 }
 
 // SessionCommitment answers sessionCommitment.

@@ -225,7 +225,8 @@ func (s *Session) Fill(ctx context.Context, opts engine.FillOptions) ([]engine.T
 		return nil, nil, s.wrap(what, err)
 	}
 	results, savepoint, err := s.Miner.Fill(ctx, miner.FillOptions{
-		Order: order, MaxGas: opts.MaxGas, MaxBytes: opts.MaxBytes, MaxTime: opts.MaxTime,
+		Order: order, MaxGas: opts.MaxGas, MaxBytes: opts.MaxBytes,
+		EnoughGas: opts.Target.Gas, MinTime: opts.Target.MinTime, MaxTime: opts.Longest(),
 		Interop: opts.Interop, Skip: miner.AnyOf(opts.Skip), Reject: miner.AnyOf(opts.Reject), Progress: opts.Progress,
 	})
 	if errors.Is(err, miner.ErrPoolBehind) {

@@ -77,7 +77,7 @@ func (s *session) Result(ctx context.Context) (sequence.Result, error) {
 // It does not wait for transactions that are being read ahead: at its first misses, it
 // reads for all of them.
 func (s *session) Fill(ctx context.Context, opts engine.FillOptions) ([]engine.TxResult, *engine.Savepoint, error) {
-	wait, end := newsWait, time.Now().Add(opts.MaxTime)
+	wait, began := newsWait, time.Now()
 	if opts.MaxTime > 0 {
 		wait = min(wait, opts.MaxTime/3)
 	}
@@ -87,9 +87,11 @@ func (s *session) Fill(ctx context.Context, opts engine.FillOptions) ([]engine.T
 	if txs := s.e.unread.list(); !worthReading(txs) {
 		s.e.read(ctx, func(sc *scout) { sc.noteParties(s.e.mirror.signer, txs) })
 	}
-	if opts.MaxTime > 0 {
-		opts.MaxTime = max(time.Until(end), opts.MaxTime/2)
-		end = time.Now().Add(opts.MaxTime)
+	if longest := opts.Longest(); longest > 0 {
+		spent := time.Since(began)
+		opts.Target.MinTime -= spent
+		opts.Target.MaxTime = max(longest-spent, longest/2)
+		end := time.Now().Add(opts.Target.MaxTime)
 		ctx = engine.Hurried(ctx, func() bool { return time.Now().After(end) })
 	}
 	return s.Session.Fill(ctx, opts)

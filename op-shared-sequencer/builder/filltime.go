@@ -1,0 +1,38 @@
+package builder
+
+import (
+	"time"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+)
+
+// catchUpSlots is over how many slots a delay is spread under a backlog.
+const catchUpSlots = 3
+
+// forFill is how long a fill should take that begins at start. One that begins early gets no more than was planned: a larger
+// block would take the next slot's time. One that begins late shares the loss with its seal, which shrinks with it.
+func (t *Times) forFill(start time.Time) time.Duration {
+	planned := t.Cut.Sub(t.Fill) + t.Early - t.Rest
+	left := t.Cut.Sub(start) - t.Rest
+	if t.Ahead > 0 {
+		left = time.Duration(float64(left) * float64(planned) / float64(planned+t.Ahead))
+	}
+	if t.Slack > 0 { // the next slots share the loss too, so that no block is nearly empty
+		shared := planned - (planned-left)/catchUpSlots
+		left = max(left, min(shared, t.untilSlackEnds(start)))
+	}
+	return max(min(planned, left), t.MinFill)
+}
+
+func (t *Times) untilSlackEnds(start time.Time) time.Duration { return t.Cut.Add(t.Slack).Sub(start) }
+
+// target turns a fill's time into gas, at a chain's usual rate. There is none if the rate is unknown. Its times bound the
+// harm of a wrong rate.
+func (t *Times) target(start time.Time, planned time.Duration, gasPerSecond float64) engine.FillTarget {
+	gas := uint64(gasPerSecond * planned.Seconds())
+	if gas == 0 {
+		return engine.FillTarget{}
+	}
+	longest := max(planned, min(planned+t.Slack, t.untilSlackEnds(start)))
+	return engine.FillTarget{Gas: gas, MinTime: planned / 2, MaxTime: longest}
+}
