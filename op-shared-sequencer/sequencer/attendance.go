@@ -75,6 +75,7 @@ func (a *attendance) look() (unlock func()) {
 				m.Head = cmp.Or(logged, m.Head, c.Rollup.Genesis.L2Time)
 			}
 			m.Off = c.Aside() || slices.Contains(lasting, why.Cause)
+			m.EngineDown = !c.EngineReason().Ready()
 			m.Busy = why == chains.Reason{Cause: chains.CatchingUp}
 		}
 		members = append(members, m)

@@ -58,7 +58,7 @@ func TestLostLedger(t *testing.T) {
 	})
 }
 
-// An engine that is down when the process starts gets its lost blocks when it is back.
+// An engine that is down when the process starts holds no other chain back, and gets its lost blocks when it is back.
 func TestStartWithoutAnEngine(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.start()
@@ -70,7 +70,7 @@ func TestStartWithoutAnEngine(t *testing.T) {
 		w.b().engine.SetDown(true)
 		w.startSequencer()
 		w.a().startNode()
-		w.run(w.cfg.Grace + 3*time.Second)
+		w.run(2 * time.Second)
 		require.GreaterOrEqual(t, w.a().head().Time, uint64(w.now()))
 		w.b().engine.SetDown(false)
 		w.b().startNode()

@@ -16,6 +16,7 @@ type Chain struct {
 	Off             bool   // it is not ready, and waiting would not help
 	Busy            bool   // it is not ready only because it takes its last block
 	Deriving        bool   // it is not ready because derivation builds its blocks
+	EngineDown      bool   // it is not ready, and its engine has failed
 }
 
 // chain is a column of the table.
@@ -97,6 +98,7 @@ func (c *chain) observe(seen Chain, now time.Time) {
 		c.moveHead(seen.Head, now)
 	}
 	c.Ready, c.Off, c.Busy = seen.Ready, seen.Off, seen.Busy
+	c.EngineDown = seen.EngineDown
 	c.headKnown = c.headKnown || seen.Ready
 }
 

@@ -48,7 +48,7 @@ func (t *Table) Observe(now time.Time, members []Chain) {
 
 // advance moves the clock. The grace bounds how long a ready chain waits, so it does not run while none is ready.
 func (t *Table) advance(now time.Time) {
-	anyWaited := slices.ContainsFunc(t.chains, func(c *chain) bool { return c.Ready && !t.ahead(c) })
+	anyWaited := t.anyWaits()
 	notLost := t.where(func(c *chain) bool { return !t.inEffect(c.absence.loss) })
 	t.now = now
 	if anyWaited {
@@ -58,6 +58,11 @@ func (t *Table) advance(now time.Time) {
 		c.absence.loss = t.lossWithFullGrace()
 		c.due = later(c.due, now)
 	}
+}
+
+// anyWaits says whether a chain would build its next block if the others were ready.
+func (t *Table) anyWaits() bool {
+	return slices.ContainsFunc(t.chains, func(c *chain) bool { return c.Ready && !t.ahead(c) })
 }
 
 func (t *Table) setChains(members []Chain) {
