@@ -17,11 +17,12 @@ import (
 // guardTxs is enough that what a block costs by itself does not count.
 const guardTxs = 1000
 
-// Limits, some 10 % above what was counted when they were set.
+// Limits, some 6 % above what was counted when they were set. Inserting includes 18 for the derived fields of a receipt,
+// which the new head's subscribers then get from the cache.
 const (
-	maxBuildAllocs  = 275 // allocations of the leader for a transfer: fill, result, seal, insert
-	maxVerifyAllocs = 300 // of a follower: decode, execute, result, seal, insert
-	maxKnownAllocs  = 280 // of one whose pool has them
+	maxBuildAllocs  = 293 // allocations of the leader for a transfer: fill, result, seal, insert
+	maxVerifyAllocs = 318 // of a follower: decode, execute, result, seal, insert
+	maxKnownAllocs  = 298 // of one whose pool has them
 )
 
 func TestAllocationsPerTransaction(t *testing.T) {
