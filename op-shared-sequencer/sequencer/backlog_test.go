@@ -235,5 +235,5 @@ func TestImpatientVotersCostFewRounds(t *testing.T) {
 	changing := []txCosts{computeLoad, storageLoad, computeLoad}
 	got := rig{operators: 2, subblocks: 1, blockTime: 2, loads: changing, hiccup: 200 * time.Millisecond, silent: true}.run(t)
 	require.Zero(t, got.apart)
-	require.Less(t, got.lost, len(changing)*phaseSlots/3)
+	require.Less(t, got.lost, len(changing)*phaseSlots/5)
 }

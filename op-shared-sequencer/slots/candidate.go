@@ -81,6 +81,7 @@ func (c *Candidate) Lost() {
 		return
 	}
 	if c.order != nil {
+		c.noteLostSeal(c.slot.env.voted().planner)
 		c.slot.setback(Setback{Cause: Lost, Subblock: c.Subblock, Size: c.size, External: c.external})
 	}
 	c.Undo()

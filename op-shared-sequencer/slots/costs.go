@@ -119,6 +119,12 @@ func (c *Candidate) noteSlot(p *planner.Planner) {
 	p.Finished(took)
 }
 
+// noteLostSeal tells the planner how long an own subblock was sealed that will not be agreed on.
+func (c *Candidate) noteLostSeal(p *planner.Planner) {
+	fills := c.slot.filledBefore(c.Subblock.Index) + c.costs.fill.Took
+	p.SealLost(fills, min(c.costs.seal, c.slot.interval()))
+}
+
 func (sl *Slot) setFilled(index uint64, took time.Duration) {
 	sl.mu.Lock()
 	defer sl.mu.Unlock()

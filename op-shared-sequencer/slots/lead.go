@@ -216,7 +216,7 @@ func (l *leading) seal(ctx context.Context, c *Candidate) error {
 		c.costs.seal = sl.clock.Since(watch.last)
 	}
 	if err != nil {
-		l.planner.SealFailed(l.timetable.filled+c.order.Fill, min(c.costs.seal, sl.interval()))
+		c.noteLostSeal(l.planner)
 		return err
 	}
 	if last {

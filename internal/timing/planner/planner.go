@@ -135,11 +135,12 @@ func (p *Planner) GasRates() map[sequence.ChainID]float64 {
 	return perSecond
 }
 
-// SealFailed notes a seal that was given up after some time.
-func (p *Planner) SealFailed(fills, took time.Duration) {
+// SealLost notes a seal that was given up after some time, or whose proposal was lost. Agreed slots alone would not show a
+// leader why it keeps coming too late.
+func (p *Planner) SealLost(fills, took time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if took > p.seal.of(fills) { // it would have taken longer still
+	if took > p.seal.of(fills) { // a shorter one may have been interrupted
 		p.seal.observe(fills, took, changedLoad)
 	}
 }
