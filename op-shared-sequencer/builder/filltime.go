@@ -34,5 +34,5 @@ func (t *Times) target(start time.Time, planned time.Duration, gasPerSecond floa
 		return engine.FillTarget{}
 	}
 	longest := max(planned, min(planned+t.Slack, t.untilSlackEnds(start)))
-	return engine.FillTarget{Gas: gas, MinTime: planned / 2, MaxTime: longest}
+	return engine.FillTarget{Gas: gas, MinTime: max(planned/2, t.MinFill), MaxTime: longest}
 }

@@ -81,7 +81,9 @@ func (c *Candidate) Lost() {
 		return
 	}
 	if c.order != nil {
-		c.noteLostSeal(c.slot.env.voted().planner)
+		if len(c.Subblock.Steps) > 0 { // an empty one may be the try of a sick chain, which says nothing of the others
+			c.noteLostSeal(c.slot.env.voted().planner)
+		}
 		c.slot.setback(Setback{Cause: Lost, Subblock: c.Subblock, Size: c.size, External: c.external})
 	}
 	c.Undo()

@@ -81,9 +81,10 @@ func (c *Candidate) noteFill(p *planner.Planner) {
 // addWork adds that of the candidate's fills. The slowest chain counts with all their time, and the others in proportion.
 func (c *Candidate) addWork(to planner.Works) {
 	slowest := max(longest(c.costs.ran), 1)
+	took := min(c.costs.fill.Took, c.slot.interval()) // a stall must not be remembered for long
 	for chain, ran := range c.costs.ran {
 		part := float64(ran) / float64(slowest)
-		to.Add(chain, planner.Work{Took: time.Duration(part * float64(c.costs.fill.Took))})
+		to.Add(chain, planner.Work{Took: time.Duration(part * float64(took))})
 	}
 	for i, results := range c.results {
 		if step := c.Subblock.Steps[i]; !isBundled(step) {

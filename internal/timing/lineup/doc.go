@@ -32,7 +32,7 @@
 //
 // A loss usually takes effect only after the grace (--shared-sequencer.chain-grace). Until then all chains wait, so that a
 // client's hiccup splits no slot. There is no grace where waiting cannot help: for a chain that is Off, late or ahead of the clock,
-// for an engine that has been down since our start, for a certain failure, when we are outvoted, for a suspect's strikes, for an
+// for an engine that is down at our start, for a certain failure, when we are outvoted, for a suspect's strikes, for an
 // operator's first list, and after a split slot.
 //
 // # When it comes back

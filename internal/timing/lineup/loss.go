@@ -23,11 +23,11 @@ func (t *Table) lossWithFullGrace() loss { return loss{t.now.Add(t.grace)} }
 // newLoss returns a loss that is learned now.
 func (t *Table) newLoss(c *chain) loss {
 	leftBehind := c.headKnown && slices.ContainsFunc(t.chains, func(other *chain) bool { return other.Ready && t.lateBeside(c, other) })
-	downSinceStart := c.EngineDown && !c.headKnown
+	downAtStart := c.EngineDown && !c.headKnown
 	switch {
 	case t.ahead(c), leftBehind: // it would not share the next slot anyway
 		return t.lossWithoutGrace()
-	case downSinceStart && t.anyWaits(): // that is no hiccup: it has lasted for all of another chain's start
+	case downAtStart && t.anyWaits(): // it has had as long as another chain took to start, and may have been down for much longer
 		return t.lossWithoutGrace()
 	case c.Busy: // no fault: package slowness limits that wait
 		return t.lossWithFullGrace()

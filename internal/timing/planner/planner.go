@@ -13,7 +13,7 @@
 // the gas that its time is usually good for, instead of taking whatever that time happens to bring.
 //
 // Every operator measures every agreed subblock, whoever has led it, on its own clock and clients. So the next leader reacts
-// to a burst at once, and a slow operator shrinks only its own blocks.
+// to a burst at once, and a slow voter shrinks only its own blocks. Only the time of the fills is the leader's, within bounds.
 package planner
 
 import (
@@ -86,6 +86,8 @@ func (p *Planner) Filled(f Fill, apart time.Duration) {
 	demand := min(f.Took, apart)
 	if f.CutShort {
 		demand = apart
+	}
+	if f.CutShort || f.Took > p.least { // a long fill keeps the clients as busy, even if it empties their mempools
 		p.backlogFor = backlogSlots
 	}
 	p.slotDemand = max(p.slotDemand, demand)
@@ -98,9 +100,6 @@ func (p *Planner) Finished(s Slot) {
 	defer p.mu.Unlock()
 	p.demand -= (p.demand - p.slotDemand) / 4
 	p.slotDemand = 0
-	if s.Fills > p.least { // the clients are as busy as under a backlog, even if they have emptied their mempools
-		p.backlogFor = backlogSlots
-	}
 	p.backlogFor = max(0, p.backlogFor-1)
 	p.punctualFor = max(0, p.punctualFor-1)
 	s.Gaps = min(s.Gaps, s.Fills) // longer gaps are mostly idle time

@@ -27,12 +27,11 @@ type rates map[sequence.ChainID]Work
 
 func (r rates) observe(slot Works, weight float64) {
 	for chain, w := range slot {
-		average := Work{Gas: blend(r[chain].Gas, w.Gas, weight), Took: blend(r[chain].Took, w.Took, weight)}
-		if w.Took < Noticeable || average.Gas == 0 {
+		if w.Took < Noticeable || w.Gas == 0 { // without gas, it has only waited for its mempool
 			delete(r, chain)
-		} else {
-			r[chain] = average
+			continue
 		}
+		r[chain] = Work{Gas: blend(r[chain].Gas, w.Gas, weight), Took: blend(r[chain].Took, w.Took, weight)}
 	}
 }
 
