@@ -92,7 +92,7 @@ func (s *Session) Fill(ctx context.Context, o FillOptions) (results []SessionRes
 	}
 	signal, done := s.newSignal(ctx, o.MaxTime)
 	defer done()
-	defer s.endAtEnoughGas(signal, o)()
+	defer s.endWhenDue(signal, o)()
 	if s.params.noTxs {
 		return nil, nil, nil
 	}
@@ -157,15 +157,17 @@ func (s *Session) newSignal(ctx context.Context, maxTime time.Duration) (*atomic
 	}
 }
 
-// endAtEnoughGas watches a fill's transactions until stop is called.
-func (s *Session) endAtEnoughGas(signal *atomic.Int32, o FillOptions) (stop func()) {
+// endWhenDue checks a fill's gas and time after each transaction, until stop is called. In a busy process, the goroutine of
+// the signal's timer runs late.
+func (s *Session) endWhenDue(signal *atomic.Int32, o FillOptions) (stop func()) {
 	env := s.env
 	began, before := time.Now(), env.gasPool.CumulativeUsed()
-	if o.EnoughGas > 0 {
-		env.applied = func() {
-			if env.gasPool.CumulativeUsed()-before >= o.EnoughGas && time.Since(began) >= o.MinTime {
-				signal.Store(commitInterruptResolve)
-			}
+	env.applied = func() {
+		took, gas := time.Since(began), env.gasPool.CumulativeUsed()-before
+		hasEnough := o.EnoughGas > 0 && gas >= o.EnoughGas && took >= o.MinTime
+		timedOut := o.MaxTime > 0 && took >= o.MaxTime
+		if hasEnough || timedOut {
+			signal.Store(commitInterruptResolve)
 		}
 	}
 	return func() { env.applied = nil }

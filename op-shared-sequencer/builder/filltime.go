@@ -19,12 +19,10 @@ func (t *Times) forFill(start time.Time) time.Duration {
 	}
 	if t.Slack > 0 { // the next slots share the loss too, so that no block is nearly empty
 		shared := planned - (planned-left)/catchUpSlots
-		left = max(left, min(shared, t.untilSlackEnds(start)))
+		left = max(left, min(shared, t.Cut.Add(t.Slack).Sub(start)))
 	}
 	return max(min(planned, left), t.MinFill)
 }
-
-func (t *Times) untilSlackEnds(start time.Time) time.Duration { return t.Cut.Add(t.Slack).Sub(start) }
 
 // target turns a fill's time into gas, at a chain's usual rate. There is none if the rate is unknown. Its times bound the
 // harm of a wrong rate.
@@ -33,6 +31,7 @@ func (t *Times) target(start time.Time, planned time.Duration, gasPerSecond floa
 	if gas == 0 {
 		return engine.FillTarget{}
 	}
-	longest := max(planned, min(planned+t.Slack, t.untilSlackEnds(start)))
+	latest := t.Cut.Add(t.Slack / 4) // a client that fills slowly answers late too
+	longest := max(planned, min(planned+t.Slack, latest.Sub(start)))
 	return engine.FillTarget{Gas: gas, MinTime: max(planned/2, t.MinFill), MaxTime: longest}
 }
