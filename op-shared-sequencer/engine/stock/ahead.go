@@ -52,6 +52,29 @@ func calleeOf(tx *types.Transaction) (c callee) {
 	return c
 }
 
+func isLight(tx *types.Transaction) bool { return mostReads([]*types.Transaction{tx}) < manyValues }
+
+// warmth finds the functions that read only what is cached, as a busy exchange does: enoughRuns rehearsals of a batch have
+// missed nothing, and none has missed anything. Their further light calls are not rehearsed either. A nil warmth finds none.
+type warmth map[callee]rehearsals
+
+type rehearsals struct {
+	count  int
+	missed bool
+}
+
+func (w warmth) note(tx *types.Transaction, missed bool) {
+	if w != nil {
+		to := calleeOf(tx)
+		w[to] = rehearsals{count: w[to].count + 1, missed: w[to].missed || missed}
+	}
+}
+
+func (w warmth) covers(tx *types.Transaction) bool {
+	seen := w[calleeOf(tx)]
+	return seen.count >= enoughRuns && !seen.missed && isLight(tx)
+}
+
 // runAhead runs transactions in a block that is thrown away, and returns how many values it has read in batches.
 func (e *Engine) runAhead(ctx context.Context, p local.Purpose, txs []*types.Transaction) int {
 	head, header := e.nextBlock()
@@ -61,6 +84,7 @@ func (e *Engine) runAhead(ctx context.Context, p local.Purpose, txs []*types.Tra
 	}
 	r := runnerOf(db.Reader())
 	r.ctx, r.purpose = ctx, p
+	r.warmth = warmth{}
 	s := r.scout(db)
 	s.noteParties(e.mirror.signer, txs)
 	r.fetch(s)
@@ -80,7 +104,7 @@ func (e *Engine) runAhead(ctx context.Context, p local.Purpose, txs []*types.Tra
 			break
 		}
 		to, rehearsed, misses := calleeOf(tx), r.rehearsed[tx] > 0, r.misses
-		if rehearsed && foreseen[to] >= enoughRuns && mostReads([]*types.Transaction{tx}) < manyValues {
+		if rehearsed && foreseen[to] >= enoughRuns && isLight(tx) {
 			r.ran(tx)
 			continue
 		}

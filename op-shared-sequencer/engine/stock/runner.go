@@ -31,6 +31,7 @@ type runner struct {
 
 	expected  []*types.Transaction
 	rehearsed map[*types.Transaction]int // how often; maxRehearsals if there is no need for more
+	warmth    warmth                     // nil in a real block, where a wrong guess would cost a slot's time
 }
 
 var _ miner.RemoteReader = (*runner)(nil)

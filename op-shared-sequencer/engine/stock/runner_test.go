@@ -328,3 +328,35 @@ func TestManyCallsAreReadAhead(t *testing.T) {
 	b.ReadAhead(t.Context(), txs)
 	b.atMost(0, b.execute(b.run(nil), raw...), "all were read ahead")
 }
+
+// Reading ahead passes over the light calls of a function that has missed nothing. The block still gets them right.
+func TestWarmCallsAreNotRehearsed(t *testing.T) {
+	t.Parallel()
+	for name, tc := range map[string]struct {
+		warmCalls int
+		gas       uint64
+		read      bool
+	}{
+		"after a few warm calls": {enoughRuns - 1, 100_000, true},
+		"after many":             {2 * enoughRuns, 100_000, false},
+		"a heavy call":           {2 * enoughRuns, 1_000_000, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newColdBench(t)
+			b.seal(b.run(nil, b.call(0, shallow, word(1).Bytes()...)))
+			raw := [][]byte{b.call(1, deep)} // its misses begin the rehearsals
+			for i := range tc.warmCalls {
+				raw = append(raw, b.chain.Call(1, uint64(i), shallow, word(1).Bytes(), 100_000))
+			}
+			raw = append(raw, b.chain.Call(2, 0, shallow, word(2000).Bytes(), tc.gas))
+			var txs []*types.Transaction
+			for _, tx := range raw {
+				txs = append(txs, enginetest.Decode(t, tx))
+			}
+			b.ReadAhead(t.Context(), txs)
+			s := b.run(nil)
+			require.Equal(t, tc.read, b.execute(s, raw...) == 0)
+			b.seal(s)
+		})
+	}
+}

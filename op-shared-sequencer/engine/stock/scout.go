@@ -38,7 +38,7 @@ func (r *runner) rehearse(s *scout, first *types.Transaction) {
 	var gas uint64
 	for _, tx := range txs {
 		s.missed = false
-		if tx == first || runsCode(db, tx) {
+		if tx == first || runsCode(db, tx) && !r.warmth.covers(tx) {
 			before := db.Snapshot()
 			used, err := r.e.try(evm, r.header, tx)
 			if err != nil {
@@ -46,6 +46,7 @@ func (r *runner) rehearse(s *scout, first *types.Transaction) {
 			}
 			db.Finalise(true)
 			gas += used
+			r.warmth.note(tx, s.missed)
 		}
 		r.rehearsed[tx]++
 		if !s.missed {
