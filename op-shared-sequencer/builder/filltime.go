@@ -19,7 +19,9 @@ func (t *Times) forFill(start time.Time) time.Duration {
 	}
 	if t.Slack > 0 { // the next slots share the loss too, so that no block is nearly empty
 		shared := planned - (planned-left)/catchUpSlots
-		left = max(left, min(shared, t.Cut.Add(t.Slack).Sub(start)))
+		// After the cut, voters count the slack from the round's begin, and opening the blocks has taken some of it.
+		granted := max(t.Cut.Add(t.Slack).Sub(start), t.Slack*2/3)
+		left = max(left, min(shared, granted))
 	}
 	return max(min(planned, left), t.MinFill)
 }

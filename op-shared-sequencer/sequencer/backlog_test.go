@@ -27,6 +27,7 @@ type rig struct {
 	loads                  []txCosts
 	slowness               int // of the last operator, in percent; 0: as the others
 	hiccup, lookup, chores time.Duration
+	stall                  time.Duration
 	noTargets              bool
 	silent                 bool // nobody streams, and voters give no slack, as with v0.1.4
 }
@@ -91,7 +92,7 @@ func (r rig) wire(w *world, l1 *l1Chain, s *seat) {
 		c.rollup.Genesis.SystemConfig.GasLimit = 1e9
 		c.engine.Share(backlogTxs)
 	}
-	busy := &waitingEngine{Engine: w.a().engine, slowness: 100, hiccup: r.hiccup, lookup: r.lookup, chores: r.chores, noTargets: r.noTargets, costs: func(slot uint64) *txCosts {
+	busy := &waitingEngine{Engine: w.a().engine, slowness: 100, hiccup: r.hiccup, lookup: r.lookup, chores: r.chores, stall: r.stall, noTargets: r.noTargets, costs: func(slot uint64) *txCosts {
 		if phase := r.phase(w, slot); phase >= 0 {
 			return &r.loads[phase]
 		}
@@ -226,6 +227,15 @@ func TestLateAnswersLoseNoRound(t *testing.T) {
 	require.Zero(t, got.lost+got.apart)
 	sizes := got.phases[0][burstSlots:]
 	require.Greater(t, slices.Min(sizes), meanOf(sizes)/3, "the slot after a late one")
+}
+
+// The next slot begins after its cut.
+func TestStallEmptiesNoBlock(t *testing.T) {
+	t.Parallel()
+	got := rig{operators: 2, subblocks: 1, blockTime: 1, loads: []txCosts{realLoad}, stall: 500 * time.Millisecond}.run(t)
+	require.Zero(t, got.lost+got.apart)
+	sizes := got.phases[0][burstSlots:]
+	require.Greater(t, slices.Min(sizes), slices.Max(sizes)/4)
 }
 
 // A slot after a late one begins late too. Its leader must not keep taking time that its voters do not give.

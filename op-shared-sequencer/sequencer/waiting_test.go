@@ -58,6 +58,8 @@ type waitingEngine struct {
 	slowness int
 	// hiccup is by how much the fill of every fifth block answers late.
 	hiccup time.Duration
+	// stall is how much longer every seventh block takes to seal, and again to store, as when the client collects garbage.
+	stall time.Duration
 	// lookup is how long a fill takes before its first transaction, as for a large mempool at an unpatched client.
 	lookup time.Duration
 	// chores is for how long other work holds it up in each slot, such as admitting transactions.
@@ -105,6 +107,10 @@ func (e *waitingEngine) drawChores(block uint64) (c chores) {
 	rng := rand.New(rand.NewSource(int64(block)))
 	for range pieces {
 		*[]*time.Duration{&c.fill, &c.seal, &c.insert}[rng.Intn(3)] += e.chores / pieces
+	}
+	if block%7 == 0 {
+		c.seal += e.stall
+		c.insert += e.stall
 	}
 	return c
 }
