@@ -156,12 +156,13 @@ func (r *results) backlog(system string, operators int, blockTime uint64) map[be
 	return r.Figures[bench.BacklogName(system, operators, blockTime)]
 }
 
+// setHeadline is for blocks of one second, as the other table is. Longer ones reach the gas limit, which would hold stock back.
 func (r *results) setHeadline() string {
 	var rows [][]string
 	for i, name := range []string{"One operator", "A set of two"} {
-		rows = append(rows, r.ofThree(name, func(system string) string { return spread(r.backlog(system, i+1, 2)[bench.BacklogRate]) }))
+		rows = append(rows, r.ofThree(name, func(system string) string { return spread(r.backlog(system, i+1, 1)[bench.BacklogRate]) }))
 	}
-	return table(rows, append([]string{"one chain, blocks of 2 s, a core for each operator: transactions a second"}, r.three()...)...)
+	return table(rows, append([]string{"one chain under a backlog, a core for each operator: transactions a second"}, r.three()...)...)
 }
 
 func (r *results) set() string {
