@@ -65,7 +65,7 @@ func sequential(t test) bool {
 	tests := []string{
 		"TestAgainstModel", "TestDifferential", "TestModel", "TestSaveChanges",
 		"TestSameSeedSameRun", "TestSeedsFindEvidence", "TestSeedsFindHalts", "TestSeedsFindLockHalt", "TestSim",
-		"TestDrawnBacklogs", "TestLateAnswersLoseNoRound", // their goroutines are those of TestSetUnderBacklog, which is watched
+		"TestDrawnBacklogs", "TestLateAnswersLoseNoRound", "TestChoresCauseNoSwings", "TestStallEmptiesNoBlock", // their goroutines are those of TestSetUnderBacklog, which is watched
 	}
 	packages := []string{geth + "/core/state", geth + "/core/types", geth + "/core/vm", geth + "/eth/downloader"}
 	return slices.Contains(tests, t.name) || slices.Contains(packages, t.pkg)
