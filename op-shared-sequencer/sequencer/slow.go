@@ -36,7 +36,7 @@ func (s *Sequencer) watchPace() {
 			continue
 		}
 		now := s.clock.Now()
-		sample(all, now, samples)
+		s.attendance.sample(now, samples)
 		judge.Pass(rest)
 		judge.Observe(now.Sub(last)-rest, samples)
 		last = now
@@ -76,9 +76,9 @@ func untilLate(all []*chains.Chain, now time.Time) time.Duration {
 }
 
 // sample looks at the chains. Readiness reads the deny lists, so it asks for that only while something is amiss.
-func sample(all []*chains.Chain, now time.Time, into []slowness.Sample) {
+func (a *attendance) sample(now time.Time, into []slowness.Sample) {
 	amiss := false
-	for i, c := range all {
+	for i, c := range a.chains {
 		d := c.Driver()
 		runs := d != nil && c.Member.Load()
 		late := runs && now.After(overdue(c, d))
@@ -89,9 +89,10 @@ func sample(all []*chains.Chain, now time.Time, into []slowness.Sample) {
 	if !amiss {
 		return
 	}
-	for i, c := range all {
+	for i, c := range a.chains {
 		_, why := c.Readiness(nil)
 		into[i].Working = why.Buildable() || why.Cause == chains.CatchingUp
+		into[i].Tried = into[i].Working && a.Bare(c.ID)
 	}
 }
 

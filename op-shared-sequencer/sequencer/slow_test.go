@@ -3,6 +3,7 @@ package sequencer
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"sync"
 	"testing"
 	"time"
@@ -179,6 +180,35 @@ func TestSlowChainFinishesItsBlockInFewCalls(t *testing.T) {
 	})
 }
 
+// A client fails, and is slow when it is back. The tries of its chain end before they make the other chain late.
+func TestFailedChainWithSlowClientGoesOn(t *testing.T) {
+	for _, seed := range testflags.Seeds(12) {
+		rng := rand.New(rand.NewPCG(uint64(seed), 0))
+		call := time.Duration(600+rng.IntN(1900)) * time.Millisecond
+		t.Run(fmt.Sprintf("seed %d, calls of %v", seed, call), func(t *testing.T) {
+			inWorld(t, func(t *testing.T, w *world) {
+				a, b := w.a(), w.b()
+				w.cfg.Subblocks = 1 + rng.IntN(5)
+				a.rollup.BlockTime = 1 + rng.Uint64N(2)
+				b.rollup.BlockTime = 1 + rng.Uint64N(2)
+				w.start()
+				w.run(6 * time.Second)
+				a.engine.SetDown(true)
+				w.run(w.cfg.Grace + time.Duration(2000+rng.IntN(8000))*time.Millisecond)
+				a.suffer(answersAfter(call))
+				a.engine.SetDown(false)
+				w.run(10*time.Second + 15*call)
+
+				const blocks, callsForABlock = 10, 5
+				before := a.head().Number
+				require.Zero(t, b.worstDelay(func() { w.run(blocks * callsForABlock * call) }))
+				require.GreaterOrEqual(t, a.head().Number-before, uint64(blocks-1))
+				require.Equal(t, []string{"901"}, w.slowChains())
+			})
+		})
+	}
+}
+
 func TestSlowChainReturnsLaterAfterRelapse(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.start()
@@ -271,6 +301,31 @@ func TestSlowChainInSet(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+// The clients of a chain fail at all four operators or at two, and are slow when they are back.
+func TestFailedChainWithSlowClientsGoesOnInSet(t *testing.T) {
+	for _, failing := range testflags.Cases([]int{4, 2}) {
+		t.Run(fmt.Sprint(failing), func(t *testing.T) {
+			inSet(t, 4, 1, func(t *testing.T, s *set) {
+				r := &paced{rounds{set: s}}
+				r.run(4 * time.Second)
+				for _, w := range s.ops[:failing] {
+					w.a().engine.SetDown(true)
+				}
+				r.run(12 * time.Second)
+				for _, w := range s.ops[:failing] {
+					w.a().suffer(answersAfter(600 * time.Millisecond))
+					w.a().engine.SetDown(false)
+				}
+				r.run(20 * time.Second)
+				last := s.ops[3]
+				before := last.a().head().Number
+				require.Less(t, last.b().worstDelay(func() { r.run(40 * time.Second) }), 200*time.Millisecond)
+				require.GreaterOrEqual(t, last.a().head().Number-before, uint64(4))
+			})
+		})
 	}
 }
 

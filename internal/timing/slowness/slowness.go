@@ -32,6 +32,9 @@ type Sample struct {
 	Late bool
 	// Waiting: a call to its client has taken longer than Allowance, and is not answered.
 	Waiting bool
+	// Tried: its slots have failed, so leaders only try it in the time that the others leave. A slow client then makes no other
+	// chain late, but finishes no block either.
+	Tried bool
 }
 
 type record struct {
@@ -56,9 +59,10 @@ func (j *Judge) Hold(chain int) time.Duration { return j.chains[chain].hold }
 // Counts says whether waiting for a chain's client counts against it now. While all blocks are on time, a client may
 // take as long as it likes: full blocks and long bundles are no fault.
 func (j *Judge) Counts(chain int, samples []Sample) bool {
+	apart := func(i int) bool { return j.chains[i].aside || samples[i].Tried }
 	others := false
 	for i, s := range samples {
-		sharesSlots := i != chain && !j.chains[chain].aside && !j.chains[i].aside
+		sharesSlots := i != chain && !apart(chain) && !apart(i)
 		if !sharesSlots || !s.Working {
 			continue
 		}

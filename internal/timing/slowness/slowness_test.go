@@ -12,6 +12,7 @@ var (
 	onTime  = Sample{Working: true}
 	late    = Sample{Working: true, Late: true}
 	waiting = Sample{Working: true, Late: true, Waiting: true}
+	tried   = Sample{Working: true, Late: true, Waiting: true, Tried: true}
 )
 
 func run(j *Judge, d time.Duration, samples ...Sample) (aside []bool) {
@@ -33,6 +34,8 @@ func TestWhoIsSetAside(t *testing.T) {
 		"two do":                   {[]Sample{waiting, waiting, late}, []bool{true, true, false}},
 		"all are slow":             {[]Sample{waiting, waiting, waiting}, []bool{false, false, false}},
 		"it delays nobody":         {[]Sample{waiting, onTime, onTime}, []bool{false, false, false}},
+		"its tries run out":        {[]Sample{tried, onTime, onTime}, []bool{true, false, false}},
+		"all are tried":            {[]Sample{tried, tried, tried}, []bool{false, false, false}},
 		"the others make no block": {[]Sample{waiting, {Late: true}, {Late: true}}, []bool{false, false, false}},
 	} {
 		t.Run(name, func(t *testing.T) { require.Equal(t, c.aside, run(New(3), time.Minute, c.samples...)) })
@@ -73,7 +76,7 @@ func TestRandomClients(t *testing.T) {
 		for range 100 {
 			samples := make([]Sample, 3)
 			for i := range samples {
-				samples[i] = Sample{Working: true, Late: rng.IntN(4) > 0, Waiting: rng.IntN(2) == 0 && (i > 0 || !quick)}
+				samples[i] = Sample{Working: true, Late: rng.IntN(4) > 0, Waiting: rng.IntN(2) == 0 && (i > 0 || !quick), Tried: rng.IntN(4) == 0}
 			}
 			aside := run(j, time.Duration(rng.IntN(60))*Tick, samples...)
 			require.Contains(t, aside, false, "seed %d", seed)
