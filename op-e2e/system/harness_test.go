@@ -101,7 +101,11 @@ func (n *shared) launch(t *testing.T) {
 }
 
 func (n *shared) hook() {
+	always := n.cfg.Node
 	n.cfg.Node = func(c *config.Config) {
+		if always != nil {
+			always(c)
+		}
 		if change := n.node.Load(); change != nil {
 			(*change)(c)
 		}

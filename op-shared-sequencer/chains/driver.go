@@ -45,6 +45,8 @@ type Parts struct {
 	Metrics    sequencing.Metrics
 	Controller Controller
 	Authority  rollup.SuperAuthority // nil outside a supernode
+	// L1Confirmations is how many blocks Origins waits for on top of a new origin. L1 shows those too.
+	L1Confirmations uint64
 
 	configs *systemConfigs // nil: the attributes builder keeps no cache of ours
 	stored  *storedBlock   // nil: the driver sends its engine every block
@@ -106,7 +108,8 @@ func (c *Chain) PartsOf(p *driver.SequencerParts) Parts {
 	return Parts{
 		Ctx: p.Ctx, Rollup: p.RollupCfg,
 		Attributes: derive.NewFetchingAttributesBuilder(p.RollupCfg, p.L1ChainConfig, p.DepSet, receipts, configs),
-		Origins:    p.L1OriginSelector, L1: p.L1, Listener: p.Listener, Gossip: p.Gossip, Metrics: p.Metrics,
+		Origins:    p.L1OriginSelector, L1: p.L1, L1Confirmations: p.L1Confirmations,
+		Listener: p.Listener, Gossip: p.Gossip, Metrics: p.Metrics,
 		Controller: p.Engine, Authority: p.SuperAuthority, configs: configs, stored: stored, upstream: p.Engine,
 	}
 }

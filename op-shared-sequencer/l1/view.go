@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/ethereum/go-ethereum"
 	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/ethereum-optimism/optimism/op-node/rollup/sequencing"
@@ -55,9 +54,7 @@ func (v *View) At(ctx context.Context, number uint64) (eth.L1BlockRef, error) {
 // that it was there when L1 was last heard of.
 func (v *View) AtHeightOf(ctx context.Context, id eth.BlockID) (eth.L1BlockRef, error) {
 	ref, err := v.At(ctx, id.Number)
-	// Without asking L1, a driver answers "not found" for blocks with too few confirmations. Origins that were taken
-	// before its first L1 head can be among them.
-	if errors.Is(err, ErrSilent) || errors.Is(err, ethereum.NotFound) && v.Watch.silent.Load() {
+	if errors.Is(err, ErrSilent) {
 		if known, ok := v.Known(id); ok {
 			return known, nil
 		}

@@ -74,11 +74,11 @@ func (c *testChain) startNodeWith(active bool) {
 	n.emitter = n.sys.Register("sync", event.DeriverFunc(n.onEvent), free)
 	n.sys.Register("engine", n.ec, free)
 	n.gossip = async.NewAsyncGossiper(n.ctx, network{c}, logger, metrics.NoopMetrics)
-	origins := sequencing.NewL1OriginSelector(n.ctx, logger, c.rollup, c.view)
+	origins := sequencing.NewL1OriginSelector(n.ctx, logger, c.rollup, c.view.confirmed())
 	n.sys.Register("origin-selector", origins, free)
 	n.ec.SetOriginSelectorResetter(origins)
 	n.parts = c.w.seq.attendance.Chain(c.id).PartsOf(&driver.SequencerParts{
-		Ctx: n.ctx, Log: logger, RollupCfg: c.rollup, DepSet: c.w.deps, L1OriginSelector: origins, L1: c.view,
+		Ctx: n.ctx, Log: logger, RollupCfg: c.rollup, DepSet: c.w.deps, L1OriginSelector: origins, L1: c.view, L1Confirmations: c.view.confirmations,
 		Listener: n.listener, Gossip: n.gossip, Metrics: metrics.NoopMetrics, Engine: n.ec, SuperAuthority: authority,
 		L1ChainConfig: params.SepoliaChainConfig, L1Receipts: c.view, L2: exec,
 	})

@@ -12,6 +12,9 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 
 	optypes "github.com/ethereum-optimism/optimism/op-core/types"
+	"github.com/ethereum-optimism/optimism/op-node/rollup/confdepth"
+	"github.com/ethereum-optimism/optimism/op-node/rollup/derive"
+	"github.com/ethereum-optimism/optimism/op-node/rollup/sequencing"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 	"github.com/ethereum-optimism/optimism/op-service/testutils"
 )
@@ -70,6 +73,9 @@ func (l *l1Chain) canonical(id eth.BlockID) bool { return l.at(id.Number).InfoHa
 // l1View is L1 as one virtual node sees it.
 type l1View struct {
 	l1 *l1Chain
+	// The node waits for so many confirmations of an origin. It asks for the head once in poll, at an offset.
+	confirmations uint64
+	poll, offset  time.Duration
 
 	mu    sync.Mutex
 	lag   time.Duration // blocks are seen so long after their time
@@ -89,9 +95,17 @@ func (v *l1View) set(f func()) {
 }
 
 // head is the newest block seen.
-func (v *l1View) head() uint64 {
+func (v *l1View) head() uint64 { return v.headAt(time.Now()) }
+
+// polledHead is the head that the driver has heard of.
+func (v *l1View) polledHead() eth.L1BlockRef {
+	asked := time.Now().Add(-v.offset).Truncate(v.poll).Add(v.offset)
+	return v.l1.at(v.headAt(asked)).BlockRef()
+}
+
+func (v *l1View) headAt(now time.Time) uint64 {
 	v.mu.Lock()
-	at := time.Now().Add(v.ahead - v.lag)
+	at := now.Add(v.ahead - v.lag)
 	v.mu.Unlock()
 	n := uint64(l1Start)
 	for !time.Unix(int64(v.l1.at(n+1).InfoTime), 0).After(at) {
@@ -154,6 +168,16 @@ func (v *l1View) L1BlockRefByHash(ctx context.Context, hash common.Hash) (eth.L1
 		return eth.L1BlockRef{}, err
 	}
 	return eth.InfoToL1BlockRef(b), nil
+}
+
+// confirmed is the view that the origin selector has.
+func (v *l1View) confirmed() sequencing.L1Blocks {
+	return confdepth.NewConfDepth(v.confirmations, v.polledHead, withoutTransactions{l1View: v})
+}
+
+type withoutTransactions struct {
+	*l1View
+	derive.L1TransactionFetcher
 }
 
 func (v *l1View) FetchReceipts(ctx context.Context, hash common.Hash) (eth.BlockInfo, optypes.Receipts, error) {

@@ -233,6 +233,10 @@ func (b *block) checkOrigin(ctx context.Context, slot sequence.Slot) error {
 		if after, err := b.Driver.L1.At(ctx, origin.Number+1); err == nil && after.Time <= uint64(slot) {
 			return fail("L1 origin %s is older than the sequencer drift allows, and %s could be taken", origin, after)
 		}
+	case next:
+		if err := b.CheckConfirmed(ctx, origin); err != nil {
+			return fmt.Errorf("%w: %w", ErrNotReady, err)
+		}
 	}
 	b.origin = origin
 	return nil

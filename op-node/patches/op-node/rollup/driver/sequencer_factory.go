@@ -29,7 +29,8 @@ type SequencerParts struct {
 
 	AttributesBuilder derive.AttributesBuilder
 	L1OriginSelector  sequencing.L1OriginSelectorIface
-	L1                sequencing.L1Blocks // without the newest blocks, by the sequencer's confirmation depth
+	L1                sequencing.L1Blocks // with the newest blocks
+	L1Confirmations   uint64              // that the selector waits for
 	Listener          sequencing.SequencerStateListener
 	Conductor         conductor.SequencerConductor
 	Gossip            sequencing.AsyncGossiper
