@@ -28,7 +28,7 @@ type rig struct {
 	slowness               int // of the last operator, in percent; 0: as the others
 	hiccup, lookup, chores time.Duration
 	stall                  time.Duration
-	noTargets              bool
+	collects, noTargets    bool
 	silent                 bool // nobody streams, and voters give no slack, as with v0.1.4
 }
 
@@ -92,7 +92,7 @@ func (r rig) wire(w *world, l1 *l1Chain, s *seat) {
 		c.rollup.Genesis.SystemConfig.GasLimit = 1e9
 		c.engine.Share(backlogTxs)
 	}
-	busy := &waitingEngine{Engine: w.a().engine, slowness: 100, hiccup: r.hiccup, lookup: r.lookup, chores: r.chores, stall: r.stall, noTargets: r.noTargets, costs: func(slot uint64) *txCosts {
+	busy := &waitingEngine{Engine: w.a().engine, slowness: 100, hiccup: r.hiccup, lookup: r.lookup, chores: r.chores, stall: r.stall, collects: r.collects, noTargets: r.noTargets, costs: func(slot uint64) *txCosts {
 		if phase := r.phase(w, slot); phase >= 0 {
 			return &r.loads[phase]
 		}
@@ -236,6 +236,20 @@ func TestStallEmptiesNoBlock(t *testing.T) {
 	require.Zero(t, got.lost+got.apart)
 	sizes := got.phases[0][burstSlots:]
 	require.Greater(t, slices.Min(sizes), slices.Max(sizes)/4)
+}
+
+// Blocks are smaller while the client is slow, but no longer.
+func TestBlocksRecoverAfterSlowSpells(t *testing.T) {
+	t.Parallel()
+	load := txCosts{fill: 160, run: 140, seal: 75, insert: 85}
+	for _, operators := range testflags.Cases([]int{1, 2}) {
+		got := rig{operators: operators, subblocks: 1, blockTime: 1, loads: []txCosts{load}, collects: true}.run(t)
+		require.Zero(t, got.lost+got.apart)
+		cycle := slices.Sorted(slices.Values(got.phases[0][phaseSlots-8:]))
+		largest := slices.Max(cycle)
+		require.Greater(t, cycle[0], largest/4)
+		require.Greater(t, cycle[3], largest*7/10, "more blocks are small than the client was slow for")
+	}
 }
 
 // A slot after a late one begins late too. Its leader must not keep taking time that its voters do not give.

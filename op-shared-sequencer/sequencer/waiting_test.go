@@ -60,6 +60,8 @@ type waitingEngine struct {
 	hiccup time.Duration
 	// stall is how much longer every seventh block takes to seal, and again to store, as when the client collects garbage.
 	stall time.Duration
+	// collects: it works at less than half its speed in three of eight seconds, as op-geth does while it marks a large heap on one core.
+	collects bool
 	// lookup is how long a fill takes before its first transaction, as for a large mempool at an unpatched client.
 	lookup time.Duration
 	// chores is for how long other work holds it up in each slot, such as admitting transactions.
@@ -116,7 +118,11 @@ func (e *waitingEngine) drawChores(block uint64) (c chores) {
 }
 
 func (s *waitingSession) time(micros, txs int) time.Duration {
-	return time.Duration(micros*txs*weight*s.e.slowness/100) * time.Microsecond
+	took := time.Duration(micros*txs*weight*s.e.slowness/100) * time.Microsecond
+	if s.e.collects && time.Now().Unix()%8 < 3 {
+		return took * 9 / 4
+	}
+	return took
 }
 
 func (s *waitingSession) work(ctx context.Context, micros int, txs [][]byte) ([]engine.TxResult, error) {

@@ -13,29 +13,42 @@ const (
 // tolerance is the factor by which a slot may miss its estimate, and still count as usual.
 const tolerance = 1.3
 
-// trend says how the newest slot has missed its estimate. One miss is taken for noise, such as a client's write to disk. A
-// second one in the same direction means that the load has changed.
-type trend int
+// miss says how a slot has missed its estimate.
+type miss int
 
 const (
-	asUsual trend = iota
+	asUsual miss = iota
 	slower
 	faster
 )
 
-// weigh notes a slot, and returns its weight.
-func (t *trend) weigh(estimate, took time.Duration) float64 {
-	before := *t
+func missOf(estimate, took time.Duration) miss {
 	switch {
 	case float64(took) > tolerance*float64(estimate):
-		*t = slower
+		return slower
 	case float64(estimate) > tolerance*float64(took):
-		*t = faster
+		return faster
 	default:
-		*t = asUsual
+		return asUsual
 	}
-	if *t != asUsual && *t == before {
-		return changedLoad
+}
+
+// trend tells noise from a change of the load. One miss is taken for noise, such as a client's write to disk. A second one in
+// the same direction means a change. A slowdown often passes, as when a client collects garbage, so one faster slot ends it.
+type trend struct {
+	last   miss
+	slowed bool // the last change was a slowdown
+}
+
+// weigh notes a slot, and returns its weight.
+func (t *trend) weigh(estimate, took time.Duration) float64 {
+	newest := missOf(estimate, took)
+	repeated := newest != asUsual && newest == t.last
+	recovered := newest == faster && t.slowed
+	t.last = newest
+	if !repeated && !recovered {
+		return sameLoad
 	}
-	return sameLoad
+	t.slowed = newest == slower
+	return changedLoad
 }
