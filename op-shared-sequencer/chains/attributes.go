@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 	lru "github.com/hashicorp/golang-lru/v2"
 
@@ -74,24 +73,6 @@ func (p *Position) SelectOrigin(ctx context.Context) (eth.L1BlockRef, error) {
 		d.emitter.Emit(d.parts.Ctx, rollup.L1TemporaryErrorEvent{Err: err})
 	}
 	return origin, err
-}
-
-// CheckConfirmed says whether another leader may advance to an L1 origin. It may have one confirmation less than this operator
-// waits for: each operator has its own node of L1, and hears of a head at its own time.
-func (p *Position) CheckConfirmed(ctx context.Context, origin eth.L1BlockRef) error {
-	wanted := p.Driver.parts.L1Confirmations
-	if wanted <= 1 {
-		return nil
-	}
-	_, err := p.Driver.L1.At(ctx, origin.Number+wanted-1)
-	if errors.Is(err, ethereum.NotFound) {
-		return fmt.Errorf("L1 origin %s has fewer than %d confirmations here: this operator's L1 node is behind, "+
-			"or the leader has a lower sequencer.l1-confs than %d", origin, wanted-1, wanted)
-	}
-	if err != nil {
-		return fmt.Errorf("counting the confirmations of L1 origin %s: %w", origin, err)
-	}
-	return nil
 }
 
 // OwnOrigin is the head's L1 origin, if the next block may stay on it.

@@ -45,8 +45,7 @@ type Parts struct {
 	Metrics    sequencing.Metrics
 	Controller Controller
 	Authority  rollup.SuperAuthority // nil outside a supernode
-	// L1Confirmations is how many blocks Origins waits for on top of a new origin. L1 shows those too.
-	L1Confirmations uint64
+	L1Tip      l1.Tip                // what L1 hides; zero: nothing
 
 	configs *systemConfigs // nil: the attributes builder keeps no cache of ours
 	stored  *storedBlock   // nil: the driver sends its engine every block
@@ -92,6 +91,7 @@ func (c *Chain) Factory() driver.SequencerFactory {
 // other than upstream's.
 func (c *Chain) Attach(p Parts) *Driver {
 	d := &Driver{chain: c, parts: p, L1: l1.NewView(c.env.L1, p.L1, c.Rollup.BlockTime)}
+	d.L1.Tip = p.L1Tip
 	c.attach(d)
 	return d
 }
@@ -108,7 +108,7 @@ func (c *Chain) PartsOf(p *driver.SequencerParts) Parts {
 	return Parts{
 		Ctx: p.Ctx, Rollup: p.RollupCfg,
 		Attributes: derive.NewFetchingAttributesBuilder(p.RollupCfg, p.L1ChainConfig, p.DepSet, receipts, configs),
-		Origins:    p.L1OriginSelector, L1: p.L1, L1Confirmations: p.L1Confirmations,
+		Origins:    p.L1OriginSelector, L1: p.L1, L1Tip: l1.Tip{Blocks: p.L1Tip, Confirmations: p.L1Confirmations},
 		Listener: p.Listener, Gossip: p.Gossip, Metrics: p.Metrics,
 		Controller: p.Engine, Authority: p.SuperAuthority, configs: configs, stored: stored, upstream: p.Engine,
 	}

@@ -27,8 +27,9 @@ const blockTime = 2
 // source is L1 as a driver has it. It answers each call after some time.
 type source struct {
 	takes time.Duration
-	calls int  // for receipts
-	lacks bool // the receipts
+	hides uint64 // from this number on, blocks have too few confirmations; 0: none
+	calls int    // for receipts
+	lacks bool   // the receipts
 }
 
 func (s *source) wait(ctx context.Context) error {
@@ -41,6 +42,9 @@ func (s *source) wait(ctx context.Context) error {
 }
 
 func (s *source) L1BlockRefByNumber(ctx context.Context, number uint64) (eth.L1BlockRef, error) {
+	if s.hides != 0 && number >= s.hides {
+		return eth.L1BlockRef{}, ethereum.NotFound
+	}
 	return eth.L1BlockRef{Number: number, Hash: common.Hash{byte(number)}}, s.wait(ctx)
 }
 
@@ -98,11 +102,6 @@ func TestCallHangs(t *testing.T) {
 		synctest.Wait() // for the call that was given up
 		require.NoError(t, err, "it was there when L1 was last heard of")
 		require.Equal(t, known, same)
-		_, err = took(func() error {
-			_, err := view.AtHeightOf(t.Context(), eth.BlockID{Number: 7, Hash: common.Hash{1}})
-			return err
-		})
-		require.ErrorIs(t, err, ErrSilent, "another block of that height")
 
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -112,6 +111,27 @@ func TestCallHangs(t *testing.T) {
 		d, err = took(at)
 		require.NoError(t, err)
 		require.Equal(t, s.takes, d)
+	})
+}
+
+// The driver hides blocks with too few confirmations. While L1 is silent, that says nothing of a block that was there.
+func TestHiddenWhileSilent(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *Watch, s *source) {
+		view := NewView(w, s, blockTime)
+		known, err := view.At(t.Context(), 7)
+		require.NoError(t, err)
+		s.hides = 7
+		_, err = view.AtHeightOf(t.Context(), known.ID())
+		require.ErrorIs(t, err, ethereum.NotFound, "L1 answers, and may have lost the block")
+
+		s.takes = time.Hour
+		_, err = took(func() error { _, err := view.At(t.Context(), 6); return err })
+		require.ErrorIs(t, err, ErrSilent)
+		same, err := view.AtHeightOf(t.Context(), known.ID())
+		require.NoError(t, err)
+		require.Equal(t, known, same)
+		_, err = view.AtHeightOf(t.Context(), eth.BlockID{Number: 7, Hash: common.Hash{1}})
+		require.ErrorIs(t, err, ethereum.NotFound)
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/ethereum/go-ethereum"
 	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/ethereum-optimism/optimism/op-node/rollup/sequencing"
@@ -14,6 +15,7 @@ import (
 // canonical then.
 type View struct {
 	Watch     *Watch
+	Tip       Tip
 	blocks    sequencing.L1Blocks
 	blockTime uint64 // the chain's
 	heard     *lru.Cache[uint64, eth.L1BlockRef]
@@ -51,10 +53,19 @@ func (v *View) At(ctx context.Context, number uint64) (eth.L1BlockRef, error) {
 }
 
 // AtHeightOf is L1's block at the height of the given one. If L1 does not answer, it is the given one, provided
-// that it was there when L1 was last heard of.
+// that it was there when L1 was last heard of. Without its confirmations, only the given block is an answer: another
+// one may be an orphan that this operator's node of L1 has yet to drop.
 func (v *View) AtHeightOf(ctx context.Context, id eth.BlockID) (eth.L1BlockRef, error) {
 	ref, err := v.At(ctx, id.Number)
-	if errors.Is(err, ErrSilent) {
+	// Without asking L1, a driver answers "not found" for blocks with too few confirmations. Another operator may have
+	// heard of a newer head, and origins that were taken before the first head can be among them too.
+	if errors.Is(err, ethereum.NotFound) && v.Tip.Confirmations > 0 {
+		if newest, err := v.atTip(ctx, id.Number); err == nil && newest.Hash == id.Hash {
+			v.Remember(newest)
+			return newest, nil
+		}
+	}
+	if errors.Is(err, ErrSilent) || errors.Is(err, ethereum.NotFound) && v.Watch.silent.Load() {
 		if known, ok := v.Known(id); ok {
 			return known, nil
 		}

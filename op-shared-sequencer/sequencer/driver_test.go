@@ -78,7 +78,8 @@ func (c *testChain) startNodeWith(active bool) {
 	n.sys.Register("origin-selector", origins, free)
 	n.ec.SetOriginSelectorResetter(origins)
 	n.parts = c.w.seq.attendance.Chain(c.id).PartsOf(&driver.SequencerParts{
-		Ctx: n.ctx, Log: logger, RollupCfg: c.rollup, DepSet: c.w.deps, L1OriginSelector: origins, L1: c.view, L1Confirmations: c.view.confirmations,
+		Ctx: n.ctx, Log: logger, RollupCfg: c.rollup, DepSet: c.w.deps, L1OriginSelector: origins, L1: c.view.confirmed(),
+		L1Tip: c.view, L1Confirmations: c.view.confirmations,
 		Listener: n.listener, Gossip: n.gossip, Metrics: metrics.NoopMetrics, Engine: n.ec, SuperAuthority: authority,
 		L1ChainConfig: params.SepoliaChainConfig, L1Receipts: c.view, L2: exec,
 	})

@@ -170,7 +170,7 @@ func (v *l1View) L1BlockRefByHash(ctx context.Context, hash common.Hash) (eth.L1
 	return eth.InfoToL1BlockRef(b), nil
 }
 
-// confirmed is the view that the origin selector has.
+// confirmed is the view without the blocks that lack confirmations.
 func (v *l1View) confirmed() sequencing.L1Blocks {
 	return confdepth.NewConfDepth(v.confirmations, v.polledHead, withoutTransactions{l1View: v})
 }

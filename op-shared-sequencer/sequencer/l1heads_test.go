@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
@@ -53,13 +54,58 @@ func TestOriginWithTooFewConfirmations(t *testing.T) {
 		require.ErrorContains(t, err, "has fewer than 3 confirmations here")
 		require.ErrorContains(t, err, "a lower sequencer.l1-confs than 4")
 
-		s.commit(sub)
-		strict.run(200 * time.Millisecond)
+		s.commitWhileStopped(sub, strict)
 		s.same()
 	}, func(w *world) {
 		for _, c := range w.chains {
 			c.view.confirmations = settings[0]
 		}
 		settings = settings[1:]
+	})
+}
+
+// commitWhileStopped leaves an operator's blocks to its reconcilers, which compare their origins with L1.
+func (s *set) commitWhileStopped(sub *sequence.Subblock, w *world) {
+	for _, c := range w.chains {
+		_, err := c.node.seq.Stop(bg)
+		require.NoError(s.t, err)
+	}
+	s.commit(sub)
+	for _, c := range w.chains {
+		require.NoError(s.t, c.node.seq.Start(bg, c.head().Hash))
+	}
+	w.run(time.Second)
+}
+
+// An operator's node of L1 is stuck on an orphan at its tip. The operator must not give up what the set has agreed on at that height.
+func TestOrphanAtTheTipTakesNothingBack(t *testing.T) {
+	inSet(t, 2, 1, func(t *testing.T, s *set) {
+		sound, stuck := s.ops[0], s.ops[1]
+		origin := sound.a().head().L1Origin
+		orphaned := newL1Chain(sound.genesis)
+		orphaned.at(origin.Number)
+		orphaned.reorg(origin.Number + 1)
+		sub := s.propose(0)
+		for ; sub.Openings[0].L1Origin == origin; sub = s.propose(0) {
+			s.agree(sub)
+		}
+		see := func(l1 *l1Chain, lag time.Duration) {
+			stuck.run(0)
+			for _, c := range stuck.chains {
+				c.view.set(func() { c.view.l1, c.view.lag = l1, lag })
+			}
+			stuck.run(2 * time.Second)
+		}
+		see(orphaned, 4*l1BlockTime*time.Second)
+		require.Equal(t, origin.Number+1, stuck.a().view.head())
+		s.commitWhileStopped(sub, stuck)
+		require.Equal(t, origin, stuck.a().head().L1Origin)
+
+		see(sound.l1, 0)
+		s.same()
+	}, func(w *world) {
+		for _, c := range w.chains {
+			c.view.confirmations = 4
+		}
 	})
 }

@@ -234,7 +234,7 @@ func (b *block) checkOrigin(ctx context.Context, slot sequence.Slot) error {
 			return fail("L1 origin %s is older than the sequencer drift allows, and %s could be taken", origin, after)
 		}
 	case next:
-		if err := b.CheckConfirmed(ctx, origin); err != nil {
+		if err := b.Driver.L1.CheckConfirmed(ctx, origin); err != nil {
 			return fmt.Errorf("%w: %w", ErrNotReady, err)
 		}
 	}

@@ -29,8 +29,9 @@ type SequencerParts struct {
 
 	AttributesBuilder derive.AttributesBuilder
 	L1OriginSelector  sequencing.L1OriginSelectorIface
-	L1                sequencing.L1Blocks // with the newest blocks
-	L1Confirmations   uint64              // that the selector waits for
+	L1                sequencing.L1Blocks // without the newest blocks, by the sequencer's confirmation depth
+	L1Tip             sequencing.L1Blocks // with them
+	L1Confirmations   uint64              // that depth
 	Listener          sequencing.SequencerStateListener
 	Conductor         conductor.SequencerConductor
 	Gossip            sequencing.AsyncGossiper
