@@ -40,6 +40,7 @@ type carried struct {
 	lost   int           // rounds
 	apart  int           // slots without one of the chains
 	late   time.Duration // is the last block
+	latest time.Duration // is any block
 }
 
 func (r rig) run(t *testing.T) (got carried) {
@@ -67,6 +68,7 @@ func (r rig) run(t *testing.T) (got carried) {
 			}
 			got.apart += 2 - len(report.Blocks)
 			got.late = report.Late
+			got.latest = max(got.latest, report.Late)
 			if len(report.Blocks) > 0 && report.Blocks[0].Chain == chainA {
 				got.phases[phase] = append(got.phases[phase], (report.Blocks[0].Transactions-1)*weight)
 			}
@@ -250,6 +252,27 @@ func TestBlocksRecoverAfterSlowSpells(t *testing.T) {
 		require.Greater(t, cycle[0], largest/4)
 		require.Greater(t, cycle[3], largest*7/10, "more blocks are small than the client was slow for")
 	}
+}
+
+// No plan knows that storing has become slow, so the first such block takes two seconds.
+func TestSlowStoringLosesNoRound(t *testing.T) {
+	t.Parallel()
+	loads := []txCosts{computeLoad, {fill: 400, run: 390, seal: 4, insert: 450}}
+	for _, operators := range testflags.Cases([]int{2, 1, 4}) {
+		got := rig{operators: operators, subblocks: 1, blockTime: 2, loads: loads}.run(t)
+		require.Zero(t, got.lost, "lost rounds")
+		require.Zero(t, got.apart, "slots without one of the chains")
+	}
+}
+
+// The other chain waits two block times, and not the minute that the large block takes.
+func TestPatienceWithStoringEnds(t *testing.T) {
+	t.Parallel()
+	loads := []txCosts{computeLoad, {fill: 400, run: 390, seal: 4, insert: 30_000}}
+	got := rig{operators: 1, subblocks: 1, blockTime: 1, loads: loads}.run(t)
+	require.Len(t, got.phases[1], 1, "the busy chain's blocks")
+	require.Equal(t, phaseSlots-1, got.apart, "slots of the other chain alone")
+	require.Less(t, got.latest, 3*time.Second)
 }
 
 // A slot after a late one begins late too. Its leader must not keep taking time that its voters do not give.

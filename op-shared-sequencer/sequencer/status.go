@@ -29,7 +29,7 @@ func (s *Sequencer) Status() (out []chains.Status) {
 // The caller has called look, as for the next ones.
 func (a *attendance) reason(c *chains.Chain) chains.Reason {
 	switch why, standing := a.why[c.ID], a.table.Standing(c.ID); {
-	case why == chains.Reason{Cause: chains.CatchingUp} && c.LeasedFor() < slots.DeliveryPatience:
+	case why == chains.Reason{Cause: chains.CatchingUp} && c.LeasedFor() < slots.PatienceWith(c, a.clock.Now()):
 	case !why.Ready():
 		return why
 	case standing.Few:

@@ -21,9 +21,14 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// DeliveryPatience is how long the other chains wait for one to take its block: several
-// times what it takes under load.
+// DeliveryPatience is how long the other chains wait at least for one to take its block.
 const DeliveryPatience = time.Second
+
+// PatienceWith returns how long the other chains wait for one to take its block. A large block takes longer to store, and
+// going on without its chain would cost rounds.
+func PatienceWith(c *chains.Chain, now time.Time) time.Duration {
+	return max(DeliveryPatience, c.Load.Excuse(now))
+}
 
 // delivery is the stage that hands a stored slot to the chains, the message history and the bundle pool.
 type delivery struct {
@@ -42,8 +47,7 @@ type delivery struct {
 // deliver gives the sealed blocks to engines and drivers, and waits for the chains that take it well. One
 // whose engine or driver hangs stays leased until it is through. So does one that is set aside, for which nobody waits.
 func (d *delivery) deliver(sl *Slot) {
-	done := make(chan struct{}, len(sl.blocks))
-	wait := 0
+	var awaited []awaitedBlock
 	for _, b := range sl.blocks {
 		lease := b.lease
 		b.lease = nil
@@ -62,27 +66,45 @@ func (d *delivery) deliver(sl *Slot) {
 			})
 			continue
 		}
-		wait++
+		done := make(chan struct{})
+		patience := d.clock.NewTimer(PatienceWith(b.Chain, d.clock.Now()))
+		awaited = append(awaited, awaitedBlock{done: done, patience: patience})
 		d.run(func() {
-			defer func() { done <- struct{}{} }()
+			defer close(done)
 			defer lease.Release()
 			b.delivered.Store(d.handOver(sl, b))
 		})
 	}
-	timer := d.clock.NewTimer(DeliveryPatience)
-	defer timer.Stop()
-	for ; wait > 0; wait-- {
-		select {
-		case <-done:
-			continue
-		default:
+	late := 0
+	for _, a := range awaited {
+		if !a.wait() {
+			late++
 		}
-		select {
-		case <-done:
-		case <-timer.Ch():
-			d.log.Warn("Chains take long to take their block, going on", "slot", sl.Time, "chains", wait)
-			return
-		}
+	}
+	if late > 0 {
+		d.log.Warn("Chains take long to take their block, going on", "slot", sl.Time, "chains", late)
+	}
+}
+
+// awaitedBlock is a block that its chain is taking.
+type awaitedBlock struct {
+	done     <-chan struct{}
+	patience clock.Timer
+}
+
+// wait says whether the chain is through before the patience with it ends.
+func (a awaitedBlock) wait() bool {
+	defer a.patience.Stop()
+	select {
+	case <-a.done: // first, as the patience may have ended during the wait for another chain
+		return true
+	default:
+	}
+	select {
+	case <-a.done:
+		return true
+	case <-a.patience.Ch():
+		return false
 	}
 }
 
