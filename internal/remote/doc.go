@@ -1,6 +1,7 @@
 // Package remote has synchronous calls between rollups. The code is in the packages below it:
 //
 //   - synccall: finding and checking plans, and their carriers.
+//   - abortreason: why remote calls have aborted, in words. No I/O.
 //   - syncrouter: deploying the routers.
 //   - calltree: a transaction's calls over all chains.
 //   - abis: such calls in words, by an app's ABIs, and console.log.

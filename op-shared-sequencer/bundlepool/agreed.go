@@ -10,7 +10,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/crypto"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/abortreason"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -184,7 +184,7 @@ func aborts(steps []sequence.Step) (out map[common.Hash]string) {
 		if out == nil {
 			out = map[common.Hash]string{}
 		}
-		out[crypto.Keccak256Hash(st.Transactions[0])] = synccall.Recorded(st.Reason).Explain(RevertReason)
+		out[crypto.Keccak256Hash(st.Transactions[0])] = abortreason.Recorded(st.Reason).Explain(RevertReason)
 	}
 	return out
 }
