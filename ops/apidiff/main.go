@@ -1,4 +1,4 @@
-// Command apidiff fails if the Go API in the working directory is incompatible with that of a commit.
+// Command apidiff fails if the Go API in the working directory is incompatible with that of a commit, or has grown without a reason.
 //
 //	go run ./ops/apidiff <commit>…
 //
@@ -6,6 +6,9 @@
 // the next release was made, and the library takes a type that has moved behind an alias for another one.
 //
 // ops/apidiff/<commit>.txt, if it exists, lists the differences that are known. docs/upgrading.md has their replacements.
+//
+// Outside client/ and internal/, an exported name that the newest release lacks needs a reason in ops/apidiff/added.txt.
+// Import paths, methods and fields count as names.
 package main
 
 import (
@@ -61,13 +64,18 @@ func run(commits []string) error {
 			failed = append(failed, fmt.Errorf("incompatible with %s; keep each of these, if need be as a deprecated forwarder:\n%s", commit, strings.Join(found, "\n")))
 		}
 	}
+	list, err := os.ReadFile(addedList)
+	if err != nil {
+		return fmt.Errorf("reading the reasons for new names: %w", err)
+	}
+	failed = append(failed, checkAdded(releases[len(releases)-1], now, string(list)))
 	return errors.Join(failed...)
 }
 
 // breaks lists the incompatible changes that are not among the known lines.
 func breaks(old, now *tree, known string) (found []string, _ error) {
 	for _, name := range slices.Sorted(maps.Keys(old.files)) {
-		if strings.Contains(name+"/", "/internal/") {
+		if isInternal(name) {
 			continue
 		}
 		changes, err := compare(old, now, name)

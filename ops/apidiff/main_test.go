@@ -7,17 +7,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestBreaks(t *testing.T) {
-	version := func(sources map[string]string) *tree {
-		files := fstest.MapFS{}
-		for name, source := range sources {
-			files[name] = &fstest.MapFile{Data: []byte(source)}
-		}
-		parsed, err := parse(files)
-		require.NoError(t, err)
-		return parsed
+func version(t *testing.T, sources map[string]string) *tree {
+	files := fstest.MapFS{}
+	for name, source := range sources {
+		files[name] = &fstest.MapFile{Data: []byte(source)}
 	}
-	old := version(map[string]string{
+	parsed, err := parse(files)
+	require.NoError(t, err)
+	return parsed
+}
+
+func TestBreaks(t *testing.T) {
+	old := version(t, map[string]string{
 		"a/a.go":            `package a; import "io"; type I interface{ io.Closer }; func F(io.Reader) {}; func Gone() {}; func Known() {}`,
 		"a/a_test.go":       `package a; func Helper() {}`,
 		"a/internal/b/b.go": `package b; type T int`,
@@ -27,7 +28,7 @@ func TestBreaks(t *testing.T) {
 		"other/go.mod":      `module other`,
 		"other/other.go":    `package other`,
 	})
-	now := version(map[string]string{
+	now := version(t, map[string]string{
 		"a/a.go":                `package a; import "io"; type I interface{ io.Closer; More() }; func F(io.Writer) {}; func New() {}`,
 		"a/uses.go":             `package a; import "` + module + `internal/group/b"; var Moved b.T; var Replaced b.U`,
 		"internal/group/b/b.go": `package b; type T int; type U int`,

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Fails if the Go API is incompatible with that of a release in ops/releases.
+# Fails if the Go API is incompatible with that of a release in ops/releases, or has new names without a reason in ops/apidiff/added.txt.
 set -euo pipefail
 commits=()
 while read -r name commit; do
