@@ -134,7 +134,7 @@ test-quick: upstream ## test the core in a few minutes: slots, consensus, signin
 
 # The stages are in ops/testrun/stages.go.
 .PHONY: test test-more test-all bin/testrun
-test: bin/testrun ## test every feature, with logs in build/test (ONLY="sdk system/TestKill"; TEST_PACE=2 on a slow machine)
+test: bin/testrun ## test every feature, with logs in build/test (ONLY="sdk system/TestKill"; ARGS=-required adds test-more; TEST_PACE=2 on a slow machine)
 	@bin/testrun $(ARGS) $(ONLY)
 test-more: bin/testrun ## the rest of what CI requires: lint, the race detector, 400 seeds of the simulation and the other devnets
 	@bin/testrun -more $(ARGS) $(ONLY)

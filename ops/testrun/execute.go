@@ -15,27 +15,32 @@ import (
 )
 
 // patience ends a timed stage that hangs. It is longer than the timeout of Go's tests, which says where they hang.
-// It also has room for the hundred packages of unit/plain, which run in turn beside devnets.
-const patience = 45 * time.Minute
+// It also has room for the hundred packages of unit/plain, which run in turn beside devnets, builds and lint.
+const patience = 60 * time.Minute
 
 type result struct {
 	stage     string
 	err       error
-	left      bool   // it was too late to start it, or to finish it
-	log       string // path; empty if it did not run
+	further   bool          // it was not required
+	left      bool          // the limit or an interruption came before its end
+	log       string        // path; empty if it did not run
+	start     time.Duration // since the run began
 	took, cpu time.Duration
 	findings
 }
 
-// errOutOfTime ends the context of a run that has reached its limit.
-var errOutOfTime = errors.New("the run is out of time")
-
-// executeInTime counts a stage that the run's limit cuts short as left, unless one of its tests has failed by then.
-func executeInTime(ctx context.Context, s stage, dir string) result {
+// executeInTime stops a further stage at the deadline, unless that is zero. A stage that the deadline or an interruption cuts
+// short counts as left, unless one of its tests has failed by then.
+func executeInTime(ctx context.Context, s stage, dir string, deadline time.Time) result {
+	if s.tier.further() && !deadline.IsZero() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadlineCause(ctx, deadline, errors.New("the run is out of time"))
+		defer cancel()
+	}
 	r := execute(ctx, s, dir)
-	cutShort := r.err != nil && errors.Is(context.Cause(ctx), errOutOfTime)
+	cutShort := r.err != nil && ctx.Err() != nil
 	if cutShort && len(r.failed) == 0 {
-		return result{stage: s.name, left: true}
+		return result{stage: s.name, left: true, log: r.log, took: r.took, cpu: r.cpu}
 	}
 	return r
 }

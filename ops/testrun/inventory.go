@@ -28,6 +28,7 @@ type test struct {
 	name   string
 	pkg    string // import path
 	dir    string
+	file   string
 	module string // directory of its go.mod
 
 	parts []string // the subtests that share its devnet
@@ -73,11 +74,9 @@ var (
 	doesLess        = regexp.MustCompile(`testing\.Short\(|testflags\.(Long|Seeds|Cases)\(|raceDetector`)
 )
 
-// findTests reads the sources rather than ask Go, so that no build tag and no module hides a test.
-func findTests(repo fs.FS) ([]test, error) {
-	var all []test
-	concurrent := map[string]bool{}
-	err := fs.WalkDir(repo, ".", func(file string, d fs.DirEntry, err error) error {
+// eachSource reads the repository's Go files.
+func eachSource(repo fs.FS, visit func(file string, source []byte) error) error {
+	return fs.WalkDir(repo, ".", func(file string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
@@ -90,10 +89,19 @@ func findTests(repo fs.FS) ([]test, error) {
 		if err != nil {
 			return err
 		}
+		return visit(file, source)
+	})
+}
+
+// findTests reads the sources rather than ask Go, so that no build tag and no module hides a test.
+func findTests(repo fs.FS) ([]test, error) {
+	var all []test
+	concurrent := map[string]bool{}
+	err := eachSource(repo, func(file string, source []byte) error {
 		if dir := path.Dir(file); !concurrent[dir] {
 			concurrent[dir] = startsGoroutine.Match(source)
 		}
-		if !strings.HasSuffix(file, "_test.go") {
+		if !isTestFile(file) {
 			return nil
 		}
 		found, err := testsOf(repo, file, source)
@@ -111,7 +119,7 @@ func testsOf(repo fs.FS, file string, source []byte) ([]test, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := test{dir: path.Dir(file), usesRelease: bytes.Contains(source, []byte("DEVNET_PREVIOUS"))}
+	t := test{dir: path.Dir(file), file: file, usesRelease: bytes.Contains(source, []byte("DEVNET_PREVIOUS"))}
 	t.usesClient = bytes.Contains(source, []byte("unpatched(t"))
 	t.module, t.pkg, err = locate(repo, t.dir)
 	if err != nil {

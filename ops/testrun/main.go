@@ -1,7 +1,7 @@
 // Command testrun runs the stages of `make test` side by side, and reports their times, what was skipped and what failed.
 //
-//	testrun [-more | -all] [-strict] [-jobs N] [-list] [-reth PATH] [STAGE…]
-//	testrun -rest COMMIT [-start-before TIME] [-end-before TIME] [-strict]
+//	testrun [-more | -required | -all] [-strict] [-jobs N] [-list] [-reth PATH] [STAGE…]
+//	testrun (-ci | -rest COMMIT) [-base COMMIT] [-start-before TIME] [-at-least DURATION] [-end-before TIME] [-strict]
 //
 // A name selects a stage (system/TestKill) or a group (system), and the stages that it needs.
 // It runs in the repository's root, and writes each stage's output to build/test.
@@ -17,6 +17,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"syscall"
 	"time"
 
@@ -35,11 +36,15 @@ func run() error {
 	jobs := flag.Int("jobs", min(runtime.GOMAXPROCS(0), 8), "how many devnets run at a time")
 	list := flag.Bool("list", false, "print the stages with their commands, and run nothing")
 	reth := flag.String("reth", "", "`path` of an op-reth: run the tests of unpatched clients on it")
-	further := flag.Bool("more", false, "run lint, the race detector and the other devnets instead")
+	second := flag.Bool("more", false, "run lint, the race detector and the other devnets instead")
 	everything := flag.Bool("all", false, "also run the stages that need more tools or time")
-	commit := flag.String("rest", "", "run only what -all adds, in an order that turns with this `commit`")
-	startBefore := flag.Int64("start-before", 0, "start no stage after this Unix `time`, and list those that are left")
-	endBefore := flag.Int64("end-before", 0, "stop the stages that still run at this Unix `time`, and list them as left")
+	required := flag.Bool("required", false, "run the stages of make test and of -more together: all that CI requires")
+	ci := flag.Bool("ci", false, "like -all, with the further stages ordered by the changed paths, and then in rotation")
+	commit := flag.String("rest", "", "run only the further stages, ordered as by -ci, with the rotation of this `commit`")
+	base := flag.String("base", os.Getenv("BASE"), "count the paths that changed since this `commit` (default: BASE, the upstream branch, or six hours of commits)")
+	startBefore := flag.Int64("start-before", 0, "start no further stage after this Unix `time`, and list those that are left")
+	atLeast := flag.Duration("at-least", 0, "but give the further stages this long to start, however late their turn comes")
+	endBefore := flag.Int64("end-before", 0, "stop the further stages that still run at this Unix `time`, and list them as left")
 	flag.Parse()
 	if _, err := pace.Parse(os.Getenv(pace.Variable)); err != nil {
 		return err
@@ -68,14 +73,21 @@ func run() error {
 			return err
 		}
 	case *commit != "":
-		chosen, want.tests = rest(all, *commit), testsOfTier(tests, extra)
+		goals := goalsByChanges(os.Stderr, ".", all, *base, *commit)
+		chosen, want.tests = withNeeds(all, goals), testsOfTier(tests, extra)
+	case *ci:
+		chosen = afterRequired(all, goalsByChanges(os.Stderr, ".", all, *base, "HEAD"))
+		want.tests, want.long = tests, true
 	case *everything:
 		chosen, want.tests, want.long = ofTiers(all, short, more, extra), tests, true
-	case *further:
+	case *required:
+		chosen, want.tests = ofTiers(all, short, more), slices.Concat(testsOfTier(tests, short), testsOfTier(tests, more))
+	case *second:
 		chosen, want.tests = inOrder(all, ofTiers(all, more)), testsOfTier(tests, more)
 	default:
 		chosen, want.tests = ofTiers(all, short), testsOfTier(tests, short)
 	}
+	chosen = withoutRepeats(chosen)
 	if *list {
 		for _, s := range chosen {
 			fmt.Printf("%-*s %s\n", nameWidth, s.name, s.command)
@@ -86,26 +98,28 @@ func run() error {
 	defer tempInMemory()()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
-	began := time.Now()
-	if err := os.Setenv("TEST_RUN", began.Format(time.RFC3339Nano)); err != nil { // for programs.sh
+	if err := os.Setenv("TEST_RUN", time.Now().Format(time.RFC3339Nano)); err != nil { // for programs.sh
 		return err
 	}
-	inTime := ctx
-	if *endBefore != 0 {
-		var cancel context.CancelFunc
-		inTime, cancel = context.WithDeadlineCause(ctx, time.Unix(*endBefore, 0), errOutOfTime)
-		defer cancel()
-	}
-	fmt.Printf(row, "at", "stage", "took", "CPU", "")
-	results := schedule(chosen, *jobs,
-		func() bool { return *startBefore != 0 && time.Now().Unix() > *startBefore },
-		func(s stage) result { return executeInTime(inTime, s, "build/test") },
-		func(r result) { r.print(os.Stdout, time.Since(began)) },
+	printHead(os.Stdout)
+	results := schedule(chosen, *jobs, limit{startBefore: unixTime(*startBefore), atLeast: *atLeast},
+		func(s stage) result { return executeInTime(ctx, s, "build/test", unixTime(*endBefore)) },
+		func(r result) { r.print(os.Stdout) },
 	)
+	printTable(os.Stdout, results)
+	err = summarize(os.Stdout, results, want)
 	if ctx.Err() != nil {
-		return errors.New("interrupted")
+		return errors.Join(errors.New("interrupted"), err)
 	}
-	return summarize(os.Stdout, results, want)
+	return err
+}
+
+// unixTime returns the zero time for a flag that is not set.
+func unixTime(seconds int64) time.Time {
+	if seconds == 0 {
+		return time.Time{}
+	}
+	return time.Unix(seconds, 0)
 }
 
 // exportReth gives tests the absolute path, as each runs in its own directory.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"regexp"
@@ -28,7 +29,7 @@ var excused = regexp.MustCompile(strings.Join([]string{
 
 const (
 	nameWidth = 38
-	row       = "%6s  %-38s %6s %6s  %s\n"
+	row       = "%6s %6s  %-38s %6s %6s  %s\n"
 )
 
 // brief leaves the module out of the names of tests.
@@ -38,18 +39,48 @@ func minutes(d time.Duration) string {
 	return fmt.Sprintf("%d:%02d", d/time.Minute, d%time.Minute/time.Second)
 }
 
-// print explains a failure at once: the run may be cut off before its end.
-func (r result) print(w io.Writer, at time.Duration) {
+func printHead(w io.Writer) { fmt.Fprintf(w, row, "start", "end", "stage", "took", "CPU", "") }
+
+func (r result) end() time.Duration { return r.start + r.took }
+
+// printRow prints nothing for a stage that was left before it began.
+func (r result) printRow(w io.Writer) {
 	verdict := "ok"
 	switch {
-	case r.left:
+	case r.left && r.log == "":
 		return
+	case r.left:
+		verdict = "stopped"
 	case r.err != nil:
-		verdict = strings.TrimSpace(fmt.Sprintf("FAILED: %v\n%s", r.err, r.excerpt()))
+		verdict = fmt.Sprint("FAILED: ", r.err)
 	case slices.ContainsFunc(r.skipped, func(s skip) bool { return s.reason != takesLong }):
 		verdict = "ok, with skips"
 	}
-	fmt.Fprintf(w, row, minutes(at), r.stage, minutes(r.took), minutes(r.cpu), verdict)
+	fmt.Fprintf(w, row, minutes(r.start), minutes(r.end()), r.stage, minutes(r.took), minutes(r.cpu), verdict)
+}
+
+// print explains a failure at once: the run may be cut off before its end.
+func (r result) print(w io.Writer) {
+	r.printRow(w)
+	if excerpt := strings.TrimSpace(r.excerpt()); r.err != nil && excerpt != "" {
+		fmt.Fprintln(w, excerpt)
+	}
+}
+
+// printTable shows where the time of a run went: its stages in the order of their starts, and the sums.
+func printTable(w io.Writer, results []result) {
+	fmt.Fprintln(w)
+	printHead(w)
+	var required, whole, cpu time.Duration
+	for _, r := range slices.SortedStableFunc(slices.Values(results), func(a, b result) int { return cmp.Compare(a.start, b.start) }) {
+		r.printRow(w)
+		whole = max(whole, r.end())
+		cpu += r.cpu
+		if !r.further {
+			required = max(required, r.end())
+		}
+	}
+	fmt.Fprintf(w, "The run took %s, and %s of CPU time. Its required stages ended at %s.\n", minutes(whole), minutes(cpu), minutes(required))
 }
 
 // cause names the tests that failed, or else repeats the end of the output: a CI service may show only the end of a run.
@@ -72,6 +103,13 @@ type expectation struct {
 	strict bool   // no skip without an excuse
 }
 
+// without is what remains to be expected when a stage was left. A further stage excuses no required test.
+func (e expectation) without(left result) expectation {
+	e.long = false
+	e.tests = slices.DeleteFunc(slices.Clone(e.tests), func(t test) bool { return t.tier().further() || !left.further })
+	return e
+}
+
 // summarize lists what was left, what was skipped and what failed.
 func summarize(w io.Writer, results []result, want expectation) error {
 	var left, skipped, failed []string
@@ -87,7 +125,8 @@ func summarize(w io.Writer, results []result, want expectation) error {
 			want.tests = nil // it may have ended before many of its tests
 		}
 		if r.left {
-			left, want.tests = append(left, r.stage), nil
+			left = append(left, r.stage)
+			want = want.without(r)
 		}
 	}
 	for _, r := range results {
@@ -119,7 +158,7 @@ func summarize(w io.Writer, results []result, want expectation) error {
 		fmt.Fprintf(w, "\n%d long tests belong to the stage unit/long of `make test-all`.\n", len(long))
 	}
 	if len(left) > 0 {
-		printList(w, "Left for lack of time", left)
+		printList(w, "Left unfinished", left)
 	}
 	printList(w, "Skipped", skipped)
 	printList(w, "Failed", failed)

@@ -14,7 +14,7 @@ func goTest() string {
 	return fmt.Sprintf("go test -json -vet=off -timeout %v ", pace.Of(20*time.Minute)) // the stage lint vets
 }
 
-// stages are all that a run can do. Of those that can start, the first one here does.
+// stages are all that a run can do. Of those that can start, the first one here does, but CI reorders the further ones.
 //
 // Go compiles all dependencies anew for each set of flags and versions, which takes minutes. Keep to the two that are here:
 // as released (ops/install/goenv.sh), and with the race detector.
@@ -55,7 +55,10 @@ func requiredStages(s suites) []stage {
 		all = append(all, e2eStage(tests, ""))
 	}
 	return append(all, []stage{
-		{name: "unit/norace", needs: "build/contracts", after: "build/go", command: allBut(goTest(), slices.Concat(s.core, s.sequential), s.extra)},
+		{
+			name: "unit/norace", needs: "build/contracts", after: "build/go", command: allBut(goTest(), slices.Concat(s.core, s.sequential), s.extra),
+			overlaps: "unit/race", remainder: allBut(goTest(), s.sequential, s.core, s.extra),
+		},
 		{name: "unit/ops", tier: more, needs: "build/contracts", after: "build/programs", command: allBut(goTest(), s.ops, s.extra)},
 		{name: "op-geth/ours", after: "build/go", command: goTest() + "-p 1 -run " + names(s.patches) + imports(s.patches)},
 	}...)
@@ -71,13 +74,13 @@ func extraStages(s suites) []stage {
 		{name: "build/clients", lane: building, after: "sdk", command: "ops/clients/test.sh prepare"},
 		{name: "build/images", lane: building, needs: "build/contracts tools", command: "! command -v docker || ops/docker/images.sh binaries build/images"},
 		{name: "build/race/others", lane: building, command: withRace("go list -export -test ") + imports(s.concurrent, s.racyPatches) + " >/dev/null"},
-		{name: "fuzz", lane: building, needs: "build/contracts", command: "ops/scripts/fuzz.sh 300x unguided"}, // mostly linking
+		{name: "fuzz", lane: building, needs: "build/contracts", watches: files(s.fuzz), command: "ops/scripts/fuzz.sh 300x unguided"}, // mostly linking
 
 		{name: "amsterdam", needs: "build/contracts", command: "ops/scripts/l1.sh"},
 		{name: "alerts", needs: "tools", command: "ops/scripts/alerts.sh"},
 		{name: "gateway", needs: "build/devnet tools", after: "sdk", command: "ops/scripts/gateway.sh"}, // both install its npm packages
 		{name: "apps", needs: "build/devnet tools", command: "ops/scripts/apps.sh"},
-		{name: "unit/long", needs: "build/contracts tools", after: "build/programs", command: goTest() + "-p 1 -run " + names(s.long, s.extra) + imports(s.long, s.extra)},
+		{name: "unit/long", needs: "build/contracts tools", after: "build/programs", watches: files(s.long, s.extra), command: goTest() + "-p 1 -run " + names(s.long, s.extra) + imports(s.long, s.extra)},
 		{name: "mutations", needs: "build/contracts", after: "unit/long", command: "go run ./ops/mutations"},
 		{name: "statuspage", needs: "build/devnet tools", command: "ops/scripts/statuspage.sh"},
 		{name: "site", needs: "tools", after: "sdk build/contracts", command: "ops/scripts/site.sh test"},
@@ -93,15 +96,15 @@ func extraStages(s suites) []stage {
 		all = append(all, e2eStage(tests, "/others"))
 	}
 	for _, dir := range distinct(s.modules, func(t test) string { return t.module }) {
-		all = append(all, stage{name: "unit/" + path.Base(dir), after: "build/go", command: "cd " + dir + " && GOWORK=off " + goTest() + "./..."})
+		all = append(all, stage{name: "unit/" + path.Base(dir), after: "build/go", watches: dir, command: "cd " + dir + " && GOWORK=off " + goTest() + "./..."})
 	}
 	raceTest := withRace(goTest()) + "-p 1 "
 	return append(all, []stage{
 		{name: "clients", needs: "build/clients build/devnet build/dev tools", after: "gateway", command: "ops/clients/test.sh run"},
-		{name: "clients/released", needs: "build/devnet", after: "sdk site clients", command: "ops/clients/released.sh"},
-		{name: "clients/documented", wide: true, needs: "build/devnet build/programs/others", after: "sdk site clients clients/released", command: "ops/clients/documented.sh"},
-		{name: "unit/race/others", needs: "build/contracts build/race/others", after: "build/programs", command: allBut(withRace(goTest()), s.concurrent, s.sequentialOthers, s.extra)},
-		{name: "op-geth/ours/race", needs: "build/race/others", command: raceTest + "-run " + names(s.racyPatches) + imports(s.racyPatches)},
+		{name: "clients/released", needs: "build/devnet", after: "sdk site gateway clients", command: "ops/clients/released.sh"},
+		{name: "clients/documented", wide: true, needs: "build/devnet build/programs/others", after: "sdk site gateway clients clients/released", command: "ops/clients/documented.sh"},
+		{name: "unit/race/others", needs: "build/contracts build/race/others", after: "build/programs", watches: files(s.concurrent), command: allBut(withRace(goTest()), s.concurrent, s.sequentialOthers, s.extra)},
+		{name: "op-geth/ours/race", needs: "build/race/others", watches: files(s.racyPatches), command: raceTest + "-run " + names(s.racyPatches) + imports(s.racyPatches)},
 		{name: "op-geth/upstream", after: "build/go", command: goTest() + "-p 1 " + geth + "/trie/... " + geth + "/triedb/pathdb " + geth + "/core/filtermaps"},
 		{name: "unit/mends", needs: "build/race/others", command: raceTest + "-run Verified -skip 'Memory$' ./op-node/mends"}, // that one is sequential
 		{name: "compose", wide: true, needs: "build/devnet build/images", command: "ops/scripts/docker.sh --optional ops/docker/smoke.sh"},
@@ -162,7 +165,7 @@ func rethStages(tests []test) []string {
 // systemStage gives a test its own process: upstream's services have global state, and a panic ends no other test.
 func systemStage(t test) stage {
 	s := stage{
-		name: "system/" + t.name, tier: t.tier(), wide: strings.HasPrefix(t.name, "TestChaos") || t.name == "TestRecommendedLayout" || t.name == "TestLifeOfAChain", needs: "build/system build/contracts", after: "build/programs",
+		name: "system/" + t.name, tier: t.tier(), wide: strings.HasPrefix(t.name, "TestChaos") || t.name == "TestRecommendedLayout" || t.name == "TestLifeOfAChain", needs: "build/system build/contracts", after: "build/programs", watches: t.file,
 		command: fmt.Sprintf("cd %s && go tool test2json -p %s ../../build/test/system.test -test.v=test2json -test.timeout %v -test.run '^%s$'", t.dir, t.pkg, pace.Of(20*time.Minute), t.name),
 	}
 	if t.extra {
@@ -179,7 +182,7 @@ func systemStage(t test) stage {
 func e2eStage(tests []test, suffix string) stage {
 	t := tests[0]
 	s := stage{
-		name: "system" + strings.TrimPrefix(t.dir, "op-e2e") + suffix, tier: t.tier(), needs: "build/contracts", after: "build/programs",
+		name: "system" + strings.TrimPrefix(t.dir, "op-e2e") + suffix, tier: t.tier(), needs: "build/contracts", after: "build/programs", watches: files(tests),
 		command: goTest() + "-count 1 -run " + names(tests) + t.pkg,
 	}
 	if t.extra {

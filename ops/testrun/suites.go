@@ -8,8 +8,8 @@ import (
 // suites are the Go tests by how they run.
 type suites struct {
 	// `make test` runs each unit test in one of these, with -short.
-	core       []test // `make test-more` repeats them under the race detector
-	sequential []test // in packages of the core, but not repeated
+	core       []test // `make test-more` has them under the race detector, and a run with both has them only there
+	sequential []test // in packages of the core, but never under the detector
 	plain      []test
 
 	// `make test-more` adds the tests of docs, packaging and the patch queues' tools.
@@ -21,6 +21,7 @@ type suites struct {
 	concurrent       []test // the other packages with goroutines, under the race detector
 	sequentialOthers []test // what that leaves out
 	racyPatches      []test
+	fuzz             []test
 	modules          []test // they have other versions of upstream
 
 	patches, e2e, system []test
@@ -28,6 +29,9 @@ type suites struct {
 
 func sortTests(tests []test) (s suites) {
 	for _, t := range tests {
+		if strings.HasPrefix(t.name, "Fuzz") && patched[t.module] == "" {
+			s.fuzz = append(s.fuzz, t)
+		}
 		switch {
 		case patched[t.module] != "":
 			s.patches = append(s.patches, t)
@@ -96,6 +100,10 @@ func distinct(tests []test, of func(test) string) []string {
 
 func imports(suites ...[]test) string {
 	return strings.Join(distinct(slices.Concat(suites...), func(t test) string { return t.pkg }), " ")
+}
+
+func files(suites ...[]test) string {
+	return strings.Join(distinct(slices.Concat(suites...), func(t test) string { return t.file }), " ")
 }
 
 func names(suites ...[]test) string {

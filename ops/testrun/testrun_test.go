@@ -7,7 +7,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"testing/fstest"
@@ -78,7 +77,6 @@ func repositoryStages(t *testing.T) []stage {
 	return stages(tests)
 }
 
-// Scripts of users name these.
 func TestNamesakesAreNotSkipped(t *testing.T) {
 	wanted := []test{{pkg: "a", name: "TestA"}, {pkg: "b", name: "TestReport"}, {pkg: "c", name: "TestC"}}
 	command := allBut("go ", wanted, []test{{pkg: "a", name: "TestReport"}})
@@ -89,6 +87,7 @@ func TestNamesakesAreNotSkipped(t *testing.T) {
 	}
 }
 
+// Scripts of users name these.
 func TestReleasedNamesWork(t *testing.T) {
 	released, err := os.ReadFile("testdata/released.txt")
 	require.NoError(t, err)
@@ -99,27 +98,26 @@ func TestReleasedNamesWork(t *testing.T) {
 	}
 }
 
-// Every extra stage is the first at some commit, and none is lost or comes before what it needs.
-func TestRestTurns(t *testing.T) {
-	all := repositoryStages(t)
-	first := map[string]bool{}
-	for commit := range 1000 {
-		turned, earlier := rest(all, strconv.Itoa(commit)), map[string]bool{}
-		require.Len(t, ofTiers(turned, extra), len(ofTiers(all, extra)))
-		leading := true
-		for _, s := range turned {
-			for name := range strings.FieldsSeq(s.needs) {
-				require.True(t, earlier[name], "%s needs %s", s.name, name)
-			}
-			earlier[s.name] = true
-			require.True(t, s.tier == extra || within(s.name, "build"), "%s runs again", s.name)
-			first[s.name] = first[s.name] || leading
-			leading = leading && (within(s.name, "build") || s.name == "tools")
+// With the race detector in the run, each test of the core runs once. Without it, none is lost.
+func TestCoreRunsOnce(t *testing.T) {
+	tests, err := findTests(fstest.MapFS{
+		"go.mod":                           file("module m"),
+		"internal/market/intake/a_test.go": file("package a\nfunc TestWatched() { wg.Go(f) }\nfunc TestModel() {}"),
+		"internal/consensus/a_test.go":     file("package a\nfunc TestVotes() { wg.Go(f) }"),
+	})
+	require.NoError(t, err)
+	all := stages(tests)
+	commands := func(run []stage) map[string]string {
+		byName := map[string]string{}
+		for _, s := range withoutRepeats(run) {
+			_, byName[s.name], _ = strings.Cut(s.command, "-short ")
 		}
+		return byName
 	}
-	for _, s := range ofTiers(all, extra) {
-		require.True(t, first[s.name], s.name)
-	}
+	require.Equal(t, "-skip '^()$' m/internal/consensus m/internal/market/intake", commands(ofTiers(all, short))["unit/norace"])
+	both := commands(ofTiers(all, short, more))
+	require.Equal(t, "-skip '^(TestWatched)$' m/internal/market/intake", both["unit/norace"])
+	require.Equal(t, "-skip '^(TestModel)$' m/internal/consensus m/internal/market/intake", both["unit/race"])
 }
 
 // Stages that wait for earlier ones only cannot wait for each other. So the short ones need no tools either.
@@ -147,9 +145,6 @@ func TestFirstRun(t *testing.T) {
 		}
 	}
 	require.ElementsMatch(t, firstDevnets, devnets)
-	ci, err := os.ReadFile("../../.ci/run")
-	require.NoError(t, err)
-	require.Regexp(t, `(?m)^make test-more ARGS=-strict "\$@"$`, string(ci))
 }
 
 // Tests wait for clients, peers and goroutines, and no timeout is long enough for a lane that others can starve.
@@ -159,21 +154,6 @@ func TestSuitesAreTimed(t *testing.T) {
 			require.Equal(t, timed, s.lane, s.name)
 		}
 	}
-}
-
-func TestNothingStartsLate(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		began := time.Now()
-		all := []stage{{name: "first"}, {name: "second"}, {name: "third"}, {name: "fourth", needs: "third"}}
-		results := schedule(all, 1, func() bool { return time.Since(began) > 90*time.Second }, func(s stage) result {
-			time.Sleep(time.Minute)
-			return result{stage: s.name}
-		}, func(result) {})
-		require.Equal(t, 2*time.Minute, time.Since(began), "what has started goes on")
-		var out strings.Builder
-		require.NoError(t, summarize(&out, results, expectation{tests: []test{{name: "TestOfThird"}}, strict: true}))
-		require.Contains(t, out.String(), "Left for lack of time: 2\n  third\n  fourth\n")
-	})
 }
 
 func TestSchedule(t *testing.T) {
@@ -194,7 +174,7 @@ func TestSchedule(t *testing.T) {
 		bubble.Test(t, func(t *testing.T) {
 			began := time.Now()
 			ends := map[string]int{}
-			results := schedule(all, jobs, func() bool { return false }, func(s stage) result {
+			results := schedule(all, jobs, limit{}, func(s stage) result {
 				time.Sleep(time.Second)
 				if s.name == "broken" {
 					return result{stage: s.name, err: errors.New("broken")}
