@@ -43,6 +43,9 @@ func TestRanks(t *testing.T) {
 	for _, i := range []int{6, 7, 8} {
 		goals[i].watches += " family"
 	}
+	for i := 7; i < 12; i++ {
+		goals[i].watches += " common"
+	}
 	graph, err := readImports(repo)
 	require.NoError(t, err)
 
@@ -50,6 +53,7 @@ func TestRanks(t *testing.T) {
 		"t0/a_test.go":                    {"t0": 1},
 		"t0/helper_test.go":               {"t0": 1},
 		"family/a.md ops/t4.sh":           {"t4": 1, "t6": 1, "t7": 2, "t8": 3},
+		"common/a.md":                     {},
 		"ops/t4.sh":                       {"t4": 1},
 		"rare/a.go":                       {"t5": 1, "t2": 2},
 		"rare/a_test.go":                  {"t5": 1},
