@@ -48,6 +48,12 @@ type stored struct {
 // TestStored opens the data of earlier versions. An archive is a promise: if this fails, mend the code, and do not make the
 // archive again.
 func TestStored(t *testing.T) {
+	releases, err := os.ReadFile("../../ops/releases")
+	require.NoError(t, err)
+	for release := range strings.Lines(string(releases)) {
+		name, commit, _ := strings.Cut(strings.TrimSpace(release), " ")
+		require.FileExists(t, "testdata/stored/"+commit+".tar.xz", "%s has no sample of its data: run ops/scripts/stored.sh %s", name, commit)
+	}
 	archives, err := filepath.Glob("testdata/stored/*.tar.xz")
 	require.NoError(t, err)
 	require.NotEmpty(t, archives)
