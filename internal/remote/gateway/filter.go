@@ -4,14 +4,122 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"math"
 	"net"
 	"net/http"
+	"sync"
 
+	"github.com/ethereum/go-ethereum/common/lru"
 	"github.com/ethereum/go-ethereum/crypto"
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
 )
+
+const (
+	// maxFilterBytes bounds the criteria of a chain's filters together. The client has no limit, and keeps a filter for as long as
+	// somebody polls it.
+	maxFilterBytes = 32 << 20
+	// leastFilterBytes is what a small filter counts as, which bounds their number.
+	leastFilterBytes = 2 << 10
+)
+
+// filters are those that users have made through a chain's gateway. Many are abandoned, so a new one is never refused for lack of
+// room: the one that was polled least recently makes way. That is usually one that the client has forgotten by itself.
+type filters struct {
+	mu    sync.Mutex
+	sizes lru.BasicLRU[filterID, int]
+	bytes int
+}
+
+// filterID is in JSON, as clients differ in its type.
+type filterID string
+
+func filterIDOf(id param) filterID { return filterID(*encoded(id)) }
+
+func newFilters() *filters { return &filters{sizes: lru.NewBasicLRU[filterID, int](math.MaxInt)} }
+
+func (f *filters) add(id filterID, size int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	old, _ := f.sizes.Peek(id)
+	f.sizes.Add(id, size)
+	f.bytes += size - old
+}
+
+func (f *filters) polled(id filterID) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.sizes.Get(id)
+}
+
+func (f *filters) remove(id filterID) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	size, _ := f.sizes.Peek(id)
+	f.sizes.Remove(id)
+	f.bytes -= size
+}
+
+// inTheWay returns the next filter that has to make way for a new one of some size, or false if there is room.
+func (f *filters) inTheWay(size int) (filterID, bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	id, _, found := f.sizes.GetOldest()
+	return id, found && f.bytes+size > maxFilterBytes
+}
+
+func (m *eth) NewFilter(ctx context.Context, criteria param) (json.RawMessage, error) {
+	return m.installFilter(ctx, len(*encoded(criteria)), "eth_newFilter", criteria)
+}
+
+func (m *eth) NewBlockFilter(ctx context.Context) (json.RawMessage, error) {
+	return m.installFilter(ctx, 0, "eth_newBlockFilter")
+}
+
+// installFilter makes room first, so that the client gets no further filter while it removes none. Only requests that run at the
+// same time can exceed the limit.
+func (s *server) installFilter(ctx context.Context, size int, method string, args ...any) (id json.RawMessage, _ error) {
+	if err := s.chain.Admit(ctx, ethrpc.CostSimulate); err != nil {
+		return nil, err
+	}
+	size = max(size, leastFilterBytes)
+	for old, full := s.filters.inTheWay(size); full; old, full = s.filters.inTheWay(size) {
+		if _, err := s.removeFilter(ctx, old); !clientHasRun(err) {
+			return nil, err
+		}
+	}
+	// If the user hung up meanwhile, the client would have a filter that is not counted.
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	if err := s.chain.Ask(ctx, &id, method, args...); err != nil {
+		return nil, err
+	}
+	s.filters.add(filterIDOf(&id), size)
+	return id, nil
+}
+
+func (m *eth) UninstallFilter(ctx context.Context, id param) (json.RawMessage, error) {
+	if err := m.chain.Admit(ctx, ethrpc.CostRead); err != nil {
+		return nil, err
+	}
+	return m.removeFilter(ctx, filterIDOf(id))
+}
+
+// removeFilter goes on counting a filter unless the client has answered.
+func (s *server) removeFilter(ctx context.Context, id filterID) (had json.RawMessage, _ error) {
+	err := s.chain.Ask(ctx, &had, "eth_uninstallFilter", json.RawMessage(id))
+	if clientHasRun(err) {
+		s.filters.remove(id)
+	}
+	return had, err
+}
+
+// clientHasRun says whether a request has reached the client and was run. Some clients give an error for a filter that they no longer have.
+func clientHasRun(err error) bool {
+	_, byClient := errors.AsType[*gethrpc.JsonError](err)
+	return err == nil || byClient && !transient(err)
+}
 
 // maxLostFilters is how many filters with a gap are remembered. Their client forgets them after minutes without a poll.
 const maxLostFilters = 1 << 14
@@ -24,6 +132,7 @@ func (m *eth) GetFilterChanges(ctx context.Context, id param) (changes json.RawM
 	if err := m.chain.Admit(ctx, ethrpc.CostRead); err != nil {
 		return nil, err
 	}
+	m.filters.polled(filterIDOf(id))
 	filter := crypto.Keccak256Hash(*encoded(id))
 	if m.lostFilters.Contains(filter) {
 		return nil, errFilterLost

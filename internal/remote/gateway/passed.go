@@ -109,20 +109,8 @@ func (m *eth) GetUncleByBlockHashAndIndex(ctx context.Context, hash, index param
 	return m.chain.Read(ctx, "eth_getUncleByBlockHashAndIndex", hash, index)
 }
 
-func (m *eth) NewFilter(ctx context.Context, filter param) (json.RawMessage, error) {
-	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_newFilter", filter)
-}
-
-func (m *eth) NewBlockFilter(ctx context.Context) (json.RawMessage, error) {
-	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_newBlockFilter")
-}
-
 func (m *eth) GetFilterLogs(ctx context.Context, id param) (json.RawMessage, error) {
 	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_getFilterLogs", id)
-}
-
-func (m *eth) UninstallFilter(ctx context.Context, id param) (json.RawMessage, error) {
-	return m.chain.Read(ctx, "eth_uninstallFilter", id)
 }
 
 func (m *eth) CreateAccessList(ctx context.Context, call, block, state param) (json.RawMessage, error) {
