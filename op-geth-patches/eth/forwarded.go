@@ -21,7 +21,6 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/core/txpool/legacypool"
-	"github.com/ethereum/go-ethereum/core/txpool/locals"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/ethereum/go-ethereum/rpc"
@@ -39,7 +38,6 @@ const (
 type forwarded struct {
 	sequencer *rpc.Client
 	pool      *legacypool.LegacyPool
-	tracker   *locals.TxTracker // may be nil
 
 	stop    context.CancelFunc
 	stopped chan struct{}
@@ -82,9 +80,6 @@ func (f *forwarded) check(ctx context.Context) {
 			continue
 		}
 		log.Info("Dropping a forwarded transaction that the sequencer no longer has", "tx", tx.Hash())
-		if f.tracker != nil {
-			f.tracker.Untrack(tx)
-		}
 		f.pool.Drop(tx.Hash())
 	}
 }

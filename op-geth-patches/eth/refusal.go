@@ -26,7 +26,6 @@ import (
 	"github.com/ethereum/go-ethereum/core/txpool"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/log"
-	"github.com/ethereum/go-ethereum/rpc"
 )
 
 // errUnchecked replaces errors that name addresses of the operator's network.
@@ -41,8 +40,7 @@ func (b *EthAPIBackend) withRefusal(ctx context.Context, tx *types.Transaction, 
 	if reason == nil {
 		return err // the transaction has become valid in the meantime
 	}
-	var answer rpc.Error
-	if !errors.As(reason, &answer) {
+	if txpool.Unanswered(reason) {
 		log.Debug("Messages of a transaction cannot be checked", "tx", tx.Hash(), "err", reason)
 		reason = errUnchecked
 	}

@@ -17,12 +17,14 @@ package txpool
 
 import (
 	"context"
+	"errors"
 
 	"github.com/holiman/uint256"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/core/types/interoptypes"
+	"github.com/ethereum/go-ethereum/rpc"
 )
 
 // InteropRefusal returns the reason why the interop filter refuses a transaction, nil if it does not. The pool
@@ -34,6 +36,19 @@ func InteropRefusal(ctx context.Context, api interopFilterAPI, chainID uint256.I
 		return nil
 	}
 	return recorder.err
+}
+
+// Unanswered says whether a reason of InteropRefusal is the lack of an answer, and no verdict.
+func Unanswered(reason error) bool {
+	var answer rpc.Error
+	return reason != nil && !errors.As(reason, &answer)
+}
+
+// CannotCheck says whether a filter refuses a transaction only because it gets no answer. The pool then keeps one that it
+// has: a restart of op-node does not make messages invalid, and the leader checks them again.
+func CannotCheck(ctx context.Context, filter IngressFilter, tx *types.Transaction) bool {
+	interop, ok := filter.(*interopAccessFilter)
+	return ok && Unanswered(InteropRefusal(ctx, interop.api, interop.chainID, tx))
 }
 
 // errorRecorder keeps the last error that the filter has received.

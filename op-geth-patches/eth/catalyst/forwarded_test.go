@@ -57,10 +57,7 @@ func TestSessionEngineForgetsDroppedTransactions(t *testing.T) {
 	require.NoError(t, methods.RegisterName("eth", sequencer))
 	server := httptest.NewServer(methods)
 	t.Cleanup(server.Close)
-	n := startOpNode(t, opNodeOptions{eth: func(c *ethconfig.Config) {
-		c.RollupSequencerHTTP = server.URL
-		c.TxPool.NoLocals = false
-	}})
+	n := startOpNode(t, opNodeOptions{eth: func(c *ethconfig.Config) { c.RollupSequencerHTTP = server.URL }})
 	for _, tx := range []*types.Transaction{dropped, opTransfer(0, 1, to), sequencer.untold, sequencer.kept} {
 		tx.SetTime(time.Now().Add(-time.Minute))
 		require.NoError(t, n.eth.APIBackend.SendTx(t.Context(), tx))
