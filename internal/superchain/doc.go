@@ -2,5 +2,5 @@
 //
 //   - registry: the Superchain Registry, with corrections.
 //   - upgrades: comparing forks with it, with clients and with other op-nodes.
-//   - reth: op-reth's command line, for init, devnets and tests alike.
+//   - geth, reth: the settings of op-geth and op-reth, for init, devnets and tests alike.
 package superchain

@@ -90,7 +90,7 @@ func Loopback(port int) netip.AddrPort {
 
 // DevFlags suit many op-reths on one machine, and a load that few accounts send.
 func DevFlags() []string {
-	flags := []string{"--engine.cross-block-cache-size=64", "--txpool.disable-transactions-backup", "--txpool.max-account-slots=20000"}
+	flags := []string{"--engine.cross-block-cache-size=64", "--txpool.max-account-slots=20000"}
 	for _, pool := range []string{"--txpool.pending", "--txpool.basefee", "--txpool.queued"} {
 		flags = append(flags, pool+"-max-count=40000", pool+"-max-size=100")
 	}

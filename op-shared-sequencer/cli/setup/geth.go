@@ -9,6 +9,7 @@ import (
 
 	opservice "github.com/ethereum-optimism/optimism/op-service"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/geth"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/installed"
 )
 
@@ -94,10 +95,11 @@ func (r *run) gethSettings(i int, c Chain) (s settings) {
 	} else {
 		s.set("networkid", c.ID)
 	}
-	s.set("syncmode", "full") // and no state.scheme: a new directory gets path, a copied one keeps its own
-	s.set("verbosity", 2)     // warnings and errors: at info, op-geth logs every block
+	for _, common := range geth.Settings() { // and no state.scheme: a new directory gets path, a copied one keeps its own
+		s.set(common.Flag, common.Value)
+	}
+	s.set("verbosity", 2) // warnings and errors: at info, op-geth logs every block
 	r.gethProofSettings(&s)
-	s.set("ipcdisable", true)
 	s.set("http", true)
 	s.set("http.ws", true)
 	s.listen(r.at[gethHTTP].of(i), listener{ip: loopback}, "http.addr", "http.port")
@@ -118,8 +120,6 @@ func (r *run) gethSettings(i int, c Chain) (s settings) {
 		s.set("rollup.sequencerhttp", to)
 		s.set("rollup.txpool.enable-admission", true) // or pending nonces and replacements would miss what it has forwarded
 	}
-	s.set("nodiscover", true)
-	s.set("nat", "none")
 	switch {
 	case r.sharesPools():
 		s.set("maxpeers", 3*(len(r.neighbours())+1)) // op-geth dials a third of them

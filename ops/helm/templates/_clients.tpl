@@ -62,6 +62,8 @@ volumeMounts:
 - --syncmode=full
 - --verbosity=2
 - --nodiscover
+- --txpool.nolocals
+- --txpool.journalremotes
 - --rollup.interoprpc=http://127.0.0.1:{{ .Values.ports.rpc }}
 - --rollup.interopmempoolfiltering
 {{- if .Values.keepProofs }}
