@@ -145,7 +145,7 @@ func TestBlockTime(t *testing.T) {
 	require.Contains(t, p.Services[l1Service].Command, "--block-time=12")
 	require.Equal(t, "3s", p.Services["op1-node"].Environment["OP_SUPERNODE_L1_HTTP_POLL_INTERVAL"])
 	require.Contains(t, p.Services[batcherService(901)].Command, "--poll-interval=6s")
-	require.Equal(t, "true", p.Services["op1-geth-901"].Environment["GETH_HISTORY_LOGS_DISABLE"])
+	require.Equal(t, "64", p.Services["op1-geth-901"].Environment["GETH_CACHE"])
 }
 
 // A node keeps its keys when the devnet grows, also if an earlier release made them, and the others' containers stay.

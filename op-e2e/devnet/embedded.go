@@ -4,7 +4,9 @@ import (
 	"context"
 	"path/filepath"
 
+	"github.com/ethereum/go-ethereum/eth/ethconfig"
 	"github.com/ethereum/go-ethereum/log"
+	"github.com/ethereum/go-ethereum/node"
 
 	opnodeconfig "github.com/ethereum-optimism/optimism/op-node/config"
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
@@ -28,11 +30,18 @@ var smallCache = embedded.Cache{Database: 16, State: 16, Snapshot: 16}
 
 // startEmbedded opens the same files as op-geth: a directory can change its mode.
 func startEmbedded(cfg engineConfig) (*embeddedEngine, error) {
-	n, err := embedded.Start(cfg.embedded())
+	n, err := embedded.StartWith(cfg.embedded(), asOperators)
 	if err != nil {
 		return nil, err
 	}
 	return &embeddedEngine{node: n}, nil
+}
+
+// asOperators gives an embedded engine the journal and the log index that an operator's op-geth has.
+func asOperators(ec *ethconfig.Config, _ *node.Config) {
+	ec.TxPool.Journal = ethconfig.Defaults.TxPool.Journal
+	ec.TxPool.JournalRemote = true
+	ec.LogNoHistory = false
 }
 
 func (cfg *engineConfig) embedded() embedded.Config {

@@ -18,6 +18,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/p2p/enode"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/geth"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
 )
 
@@ -76,7 +77,7 @@ func (opGeth) read(line string) clientOutput {
 	return clientOutput{listens: e.Endpoint, auth: e.Auth}
 }
 
-// args are those of the process: what op-node/README.md has, and what many on one machine need.
+// args are those of the process: what every operator's op-geth has, and what many on one machine need.
 func (o opGeth) args(g *Geth, port, authPort int) ([]string, error) {
 	// As embedded ones: 64 MB each for the database, clean and dirty state, 32 MB for the snapshot.
 	cache := 224 // MB
@@ -88,19 +89,16 @@ func (o opGeth) args(g *Geth, port, authPort int) ([]string, error) {
 		scheme, gcMode = "", "archive" // the database's own scheme
 	}
 	modules := strings.Join(embedded.PublicModules(), ",")
-	args := []string{
+	args := append(geth.Flags(),
 		"--datadir", o.dataDir(g), "--networkid", strconv.FormatUint(g.cfg.Chain, 10),
-		"--state.scheme", scheme, "--gcmode", gcMode, "--syncmode", "full",
-		"--nodiscover", "--ipcdisable", "--nat", "none",
+		"--state.scheme", scheme, "--gcmode", gcMode,
 		"--http", "--http.addr", "127.0.0.1", "--http.port", strconv.Itoa(port), "--http.api", modules, "--http.corsdomain", "*", "--http.vhosts", "*",
 		"--ws", "--ws.addr", "127.0.0.1", "--ws.port", strconv.Itoa(port), "--ws.api", modules, "--ws.origins", "*",
 		"--authrpc.addr", "127.0.0.1", "--authrpc.port", strconv.Itoa(authPort), "--authrpc.jwtsecret", g.JWTPath(),
 		"--cache", strconv.Itoa(cache), "--cache.database", "29", "--cache.trie", "29", "--cache.gc", "29", "--cache.snapshot", "15",
-		"--history.logs.disable",
-		"--txpool.nolocals", "--txpool.journal", "", "--txpool.accountslots", "20000", "--txpool.globalslots", "40000",
-		"--txpool.accountqueue", "20000", "--txpool.globalqueue", "40000",
+		"--txpool.accountslots", "20000", "--txpool.globalslots", "40000", "--txpool.accountqueue", "20000", "--txpool.globalqueue", "40000",
 		"--log.format", "json", "--verbosity", "3",
-	}
+	)
 	if g.cfg.Ingress != "" {
 		args = append(args, "--rollup.interoprpc", g.cfg.Ingress, "--rollup.interopmempoolfiltering")
 	}

@@ -8,6 +8,8 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/ethereum/go-ethereum/crypto"
@@ -28,6 +30,7 @@ import (
 	opsigner "github.com/ethereum-optimism/optimism/op-service/signer"
 	"github.com/ethereum-optimism/optimism/op-service/sources"
 	snconfig "github.com/ethereum-optimism/optimism/op-supernode/config"
+	"github.com/ethereum-optimism/optimism/op-supernode/supernode/activity/interop"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
@@ -75,19 +78,21 @@ func (c *nodeConfig) config() (*config.Config, error) {
 			DataDir: c.Dir, L1NodeAddr: c.L1.RPC, L1BeaconAddr: c.L1.Beacon, L1HTTPPollInterval: cmp.Or(c.L1Poll, defaultL1Poll),
 			RPCConfig:     oprpc.CLIConfig{ListenAddr: "127.0.0.1", ListenPort: c.Port, EnableAdmin: true},
 			MetricsConfig: opmetrics.CLIConfig{Enabled: c.Metrics != 0, ListenAddr: "127.0.0.1", ListenPort: c.Metrics},
+
+			InteropLogBackfillDepth: interop.InteropLogBackfillDepthFlag.Value,
 		},
 		Nodes:   map[eth.ChainID]*opnodeconfig.Config{},
 		MainSet: c.Genesis.DepSet,
 	}
-	for id, auth := range c.Engines {
-		var l2 opnodeconfig.L2EndpointSetup = &opnodeconfig.L2EndpointConfig{L2EngineAddr: auth, L2EngineJWTSecret: c.JWT, L2EngineCallTimeout: callTimeout}
+	for _, id := range slices.Sorted(maps.Keys(c.Engines)) {
+		var l2 opnodeconfig.L2EndpointSetup = &opnodeconfig.L2EndpointConfig{L2EngineAddr: c.Engines[id], L2EngineJWTSecret: c.JWT, L2EngineCallTimeout: callTimeout}
 		if e, ok := c.Embedded[id]; ok {
 			l2 = e
 		}
 		n := &opnodeconfig.Config{
 			L1: &opnodeconfig.L1EndpointConfig{
 				L1NodeAddr: c.L1.RPC, L1RPCKind: sources.RPCKindStandard, BatchSize: 20,
-				HttpPollInterval: cmp.Or(c.L1Poll, defaultL1Poll), MaxConcurrency: 10,
+				HttpPollInterval: cmp.Or(c.L1Poll, defaultL1Poll), MaxConcurrency: 10, CacheSize: opnodeflags.L1CacheSize.Value,
 			},
 			L1ChainConfig:       c.L1.Config,
 			L2:                  l2,
@@ -99,6 +104,8 @@ func (c *nodeConfig) config() (*config.Config, error) {
 			L1EpochPollInterval: 2 * time.Second,
 			Sync:                sync.Config{SyncMode: sync.CLSync},
 			ConfigPersistence:   opnodeconfig.DisabledConfigPersistence{},
+
+			RuntimeConfigReloadInterval: opnodeflags.RuntimeConfigReloadIntervalFlag.Value,
 		}
 		if c.P2P {
 			var err error

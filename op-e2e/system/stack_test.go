@@ -16,6 +16,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/geth"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/reth"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
@@ -145,8 +146,8 @@ func (m *machine) startClients(chains ...uint64) {
 
 func (m *machine) startGeth(program string, chain uint64) {
 	name := m.client(chain)
-	m.start(name, fmt.Sprintf("%s --datadir=%s --networkid=%d --config=no-peers.toml --cache=32 --syncmode=full --gcmode=archive --nodiscover --maxpeers=0 --nat=none --ipcdisable "+
-		"--verbosity=2 --datadir.minfreedisk=0 --history.logs.disable --rollup.disabletxpoolgossip --authrpc.jwtsecret=jwt.hex --authrpc.port=%d "+
+	m.start(name, fmt.Sprintf("%s --datadir=%s --networkid=%d --config=no-peers.toml --cache=32 --gcmode=archive --maxpeers=0 "+strings.Join(geth.Flags(), " ")+" "+
+		"--verbosity=2 --datadir.minfreedisk=0 --rollup.disabletxpoolgossip --authrpc.jwtsecret=jwt.hex --authrpc.port=%d "+
 		"--http --http.port=%d --http.api=eth,net,web3,txpool,miner --ws --ws.port=%[5]d --ws.api=eth,net,web3,txpool,miner", program, name, chain, m.port(name, "auth"), m.port(name)))
 	m.awaitAnswer(m.clientURL(chain), "eth_chainId")
 }

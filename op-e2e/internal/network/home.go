@@ -141,7 +141,7 @@ func (m *Manifest) client(h *Home, chain uint64) (*Command, error) {
 	}
 	c.Prepare = []string{"init", filepath.Join(h.Config, "genesis", genesis.L2File(chain))}
 	if m.Small {
-		c.Set("cache", 64).Set("history.logs.disable", true).Set("datadir.minfreedisk", 0)
+		c.Set("cache", 64).Set("datadir.minfreedisk", 0)
 	}
 	if m.Client != devnet.Stock {
 		return c, nil

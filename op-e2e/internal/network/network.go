@@ -29,7 +29,7 @@ type Manifest struct {
 	// Params are those of the set's genesis. An operator that is alone takes only Encrypted and SyncChains from them.
 	Params  protocol.Params
 	Gateway bool
-	// Small suits many clients on one machine: small caches, and no index of logs.
+	// Small suits many clients on one machine: they get small caches.
 	Small bool
 	// Route returns the host and port at which a node, or Outside, reaches a listener. addr is the listener's address on
 	// the machine that init assumes for all programs of a node. Nil: all nodes are on this machine, and dial directly.
