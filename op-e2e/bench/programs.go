@@ -146,17 +146,14 @@ func (d *deployment) startOperator(ctx context.Context, operator int) error {
 	return startNodes(ctx)
 }
 
-// startClient returns when the client answers. A large state gets a large pool: its load exceeds the capacity on purpose,
+// client is init's command with our changes. A large state gets a large pool: its load exceeds the capacity on purpose,
 // and none of it may be dropped.
-func (d *deployment) startClient(ctx context.Context, operator int, chain uint64) error {
+func (d *deployment) client(operator int, chain uint64) *network.Command {
 	const perAccount, inAll = 20_000, 40_000 // transactions
-	c, program, data, large := d.home.Clients[chain], d.geth, "geth", d.cfg.Dir != ""
-	if d.engines == devnet.Stock {
-		program = d.cfg.Geth
-	}
+	c, data, large := d.home.Clients[chain], "geth", d.cfg.Dir != ""
 	switch {
 	case d.engines == devnet.Reth:
-		program, data = d.cfg.Reth, "reth"
+		data = "reth"
 		c.Set("txpool.max-account-slots", perAccount) // it refuses a sender's 17th, where op-geth takes it while there is room
 		for _, pool := range []string{"txpool.pending", "txpool.basefee", "txpool.queued"} {
 			if large {
@@ -172,6 +169,13 @@ func (d *deployment) startClient(ctx context.Context, operator int, chain uint64
 	if large {
 		c.Set("datadir", filepath.Join(d.EngineDir(operator, chain), data))
 	}
+	return c
+}
+
+// startClient returns when the client answers.
+func (d *deployment) startClient(ctx context.Context, operator int, chain uint64) error {
+	c := d.client(operator, chain)
+	program := map[devnet.EngineMode]string{devnet.Process: d.geth, devnet.Stock: d.cfg.Geth, devnet.Reth: d.cfg.Reth}[d.engines]
 	if err := c.RunPrepare(ctx, program); err != nil {
 		return err
 	}
@@ -225,13 +229,18 @@ func (d *deployment) startStockNodes(ctx context.Context) error {
 
 func (d *deployment) startOurNode(ctx context.Context) error {
 	d.system.shared, d.system.metrics = d.home.URL(network.SequencerRPC, 0), d.home.URL(network.Metrics, 0)
+	return d.startNode(d.ourNode().Cmd(ctx, d.node))
+}
+
+// ourNode is init's command with our changes.
+func (d *deployment) ourNode() *network.Command {
 	const relay = "shared-sequencer.relay."
 	if d.gateway {
 		d.home.Node.Set(relay+"budget", 0) // or the load would have to follow the tips that it quotes
 	} else if d.cfg.Dir == "" {
 		d.home.Node.Set(relay+"policy", "all").Set(relay+"slot-gas", relayGas).Set(relay+"sender-gas", relayGas)
 	}
-	return d.startNode(d.home.Node.Cmd(ctx, d.node))
+	return d.home.Node
 }
 
 // startNode adds the flags that stock's op-node and ours share.

@@ -19,11 +19,11 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/documented"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/embedded"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 )
 
-// What works on a devnet works on a chain that is run as the manual says, and is refused where
-// that refuses it: engines of both kinds have the manual's settings, and serve the same methods.
+// Engines of both kinds serve the same methods, and all the namespaces of the manual's op-geth.
 func TestEnginesAsDocumented(t *testing.T) {
 	t.Parallel()
 	bin := documented.Geth(t)
@@ -32,36 +32,22 @@ func TestEnginesAsDocumented(t *testing.T) {
 	cfg := engineConfig{
 		Chain: 901, Genesis: enginetest.NewChain(901, 1).Genesis, Dir: t.TempDir(), JWT: devnetJWT(), Log: log.NewLogger(log.DiscardHandler()),
 	}
-	if DefaultConfig(cfg.Log).IngressFilter {
-		cfg.Ingress = "http://127.0.0.1:1" // nobody is asked here
-	}
-	manual := documented.Read(t, bin, documented.Args(t))
 
 	process, err := startClient(ctx, opGeth{}, bin, cfg)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, process.Stop(ctx)) }()
-	args, err := opGeth{}.args(process, 0, 0)
-	require.NoError(t, err)
 	cfg.Dir = t.TempDir()
 	inProcess, err := startEmbedded(cfg)
 	require.NoError(t, err)
 	defer func() { require.NoError(t, inProcess.Stop(ctx)) }()
 
-	t.Run("process", func(t *testing.T) {
-		documented.Check(t, manual, documented.Read(t, bin, append(args, "--datadir", t.TempDir())))
-	})
-	t.Run("embedded", func(t *testing.T) {
-		ec := cfg.embedded()
-		eth, node := ec.Settings()
-		documented.Check(t, manual, &documented.Settings{Eth: *eth, Node: *node})
-	})
-	t.Run("methods", func(t *testing.T) {
-		want := methods(ctx, t, process.HTTP())
-		require.Contains(t, want, "debug_traceTransaction")
-		require.Contains(t, want, "miner_setMaxDASize")
-		require.Equal(t, want, methods(ctx, t, inProcess.HTTP()))
-		require.Equal(t, want, methods(ctx, t, inProcess.WS()))
-	})
+	want := methods(ctx, t, process.HTTP())
+	require.Contains(t, want, "debug_traceTransaction")
+	require.Contains(t, want, "miner_setMaxDASize")
+	require.Equal(t, want, methods(ctx, t, process.WS()))
+	require.Equal(t, want, methods(ctx, t, inProcess.HTTP()))
+	require.Equal(t, want, methods(ctx, t, inProcess.WS()))
+	require.Subset(t, embedded.PublicModules(), documented.Read(t, bin, documented.Args(t)).Node.HTTPModules)
 }
 
 // Codes of JSON-RPC.

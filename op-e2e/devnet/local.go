@@ -66,6 +66,17 @@ func (o *localOperator) startEngines(ctx context.Context) error {
 }
 
 func (o *localOperator) startEngine(ctx context.Context, id uint64) (l2Engine, error) {
+	cfg, err := o.engineConfig(id)
+	if err != nil {
+		return nil, err
+	}
+	if o.plan.Mode != Embedded {
+		return startClient(ctx, o.plan.Mode.program(), o.plan.Geth, cfg)
+	}
+	return startEmbedded(cfg)
+}
+
+func (o *localOperator) engineConfig(id uint64) (engineConfig, error) {
 	cfg := engineConfig{
 		Chain: id, Genesis: o.genesis.L2[id], Dir: engineDir(o.plan.Dir, id), JWT: devnetJWT(),
 		Port: o.plan.Engine[id], Small: o.plan.Small, Archive: o.plan.Archive, Log: o.log,
@@ -78,16 +89,13 @@ func (o *localOperator) startEngine(ctx context.Context, id uint64) (l2Engine, e
 		for _, url := range o.plan.EnginePeers[id] {
 			n, err := enode.ParseV4(url)
 			if err != nil {
-				return nil, fmt.Errorf("peer of the engine of chain %d: %w", id, err)
+				return cfg, fmt.Errorf("peer of the engine of chain %d: %w", id, err)
 			}
 			p2p.Peers = append(p2p.Peers, n)
 		}
 		cfg.P2P = p2p
 	}
-	if o.plan.Mode != Embedded {
-		return startClient(ctx, o.plan.Mode.program(), o.plan.Geth, cfg)
-	}
-	return startEmbedded(cfg)
+	return cfg, nil
 }
 
 // startNode runs the op-node on the engines. It comes back at the same ports.
