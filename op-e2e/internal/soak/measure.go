@@ -3,14 +3,10 @@ package soak
 import (
 	"context"
 	"fmt"
-	"io"
-	"net/http"
-	"os"
 	"path/filepath"
-	"regexp"
-	"strconv"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/footprint"
 )
 
 // Usage is what a process holds. op-reth has only descriptors.
@@ -70,55 +66,16 @@ func (s *set) measure(ctx context.Context, label string) (_ *measurement, err er
 	return m, nil
 }
 
-var (
-	heapLine       = regexp.MustCompile(`(?m)^# HeapAlloc = (\d+)`)
-	goroutinesLine = regexp.MustCompile(`^goroutine profile: total (\d+)`)
-)
-
-func (p process) usage(ctx context.Context, file string) (u Usage, _ error) {
-	open, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", p.pid()))
-	u.Descriptors = len(open)
+func (p process) usage(ctx context.Context, file string) (u Usage, err error) {
+	u.Descriptors, err = footprint.Descriptors(p.pid())
 	if err != nil || p.profiler == 0 {
 		return u, err
 	}
-	// It takes a second collection to empty the pools of buffers.
-	if _, err := p.profile(ctx, "heap?gc=1", file+".pprof"); err != nil {
-		return u, err
-	}
-	u.Heap, err = p.figure(ctx, "heap?gc=1&debug=1", os.DevNull, heapLine)
+	profiler := footprint.Profiler(p.profiler)
+	u.Heap, err = profiler.Heap(ctx, file+".pprof")
 	if err != nil {
 		return u, err
 	}
-	u.Goroutines, err = p.figure(ctx, "goroutine?debug=1", file+".goroutines", goroutinesLine)
+	u.Goroutines, err = profiler.Goroutines(ctx, file+".goroutines")
 	return u, err
-}
-
-func (p process) figure(ctx context.Context, query, file string, line *regexp.Regexp) (int, error) {
-	text, err := p.profile(ctx, query, file)
-	if err != nil {
-		return 0, err
-	}
-	found := line.FindSubmatch(text)
-	if found == nil {
-		return 0, fmt.Errorf("the profile %s has no line like %s", query, line)
-	}
-	return strconv.Atoi(string(found[1]))
-}
-
-func (p process) profile(ctx context.Context, query, file string) ([]byte, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("http://127.0.0.1:%d/debug/pprof/%s", p.profiler, query), nil)
-	if err != nil {
-		return nil, err
-	}
-	req.Close = true
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	defer resp.Body.Close()
-	data, err := io.ReadAll(resp.Body)
-	if err != nil {
-		return nil, err
-	}
-	return data, os.WriteFile(file, data, 0o644)
 }
