@@ -95,16 +95,22 @@ func chaosLimit(c *cli.Context) (more func(done int) bool, _ error) {
 }
 
 func chaosPrograms(c *cli.Context) (cluster.Programs, error) {
+	engines := devnet.Process
+	if c.IsSet(chaosEnginesFlag.Name) {
+		engines = devnet.EngineMode(c.String(chaosEnginesFlag.Name))
+	} else if c.IsSet(rethFlag.Name) {
+		engines = devnet.Reth
+	}
+	return findPrograms(c, engines)
+}
+
+// findPrograms looks up those of --programs, with a kind of execution client.
+func findPrograms(c *cli.Context, engines devnet.EngineMode) (cluster.Programs, error) {
 	dir, err := filepath.Abs(c.String(chaosProgramsFlag.Name)) // a bare name would be looked up in PATH
 	if err != nil {
 		return cluster.Programs{}, err
 	}
-	p := cluster.Programs{Node: filepath.Join(dir, "op-node"), Batcher: filepath.Join(dir, "op-batcher"), Engines: devnet.Process}
-	if c.IsSet(chaosEnginesFlag.Name) {
-		p.Engines = devnet.EngineMode(c.String(chaosEnginesFlag.Name))
-	} else if c.IsSet(rethFlag.Name) {
-		p.Engines = devnet.Reth
-	}
+	p := cluster.Programs{Node: filepath.Join(dir, "op-node"), Batcher: filepath.Join(dir, "op-batcher"), Engines: engines}
 	p.Engine = map[devnet.EngineMode]string{
 		devnet.Process: filepath.Join(dir, "op-geth"), devnet.Stock: stockGeth, devnet.Reth: c.String(rethFlag.Name),
 	}[p.Engines]

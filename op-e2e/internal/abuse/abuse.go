@@ -1,4 +1,5 @@
 // Package abuse measures what honest senders wait for while strangers send work that costs them nothing.
+// It sends each kind alone to a devnet, and then all at once to real processes, whose growth it measures too.
 package abuse
 
 import (
@@ -13,13 +14,17 @@ import (
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/crypto"
+	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/ethclient"
 	"github.com/ethereum/go-ethereum/params"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/gateway"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/slowness"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/cluster"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/history"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
@@ -32,9 +37,11 @@ import (
 )
 
 const (
-	strangers = 200
-	payers    = 4 // of plain bundles, and as many of encrypted ones
+	strangers = 200 // of each kind of abuse
+	payers    = 4   // of plain bundles, and as many of encrypted ones
 	startTime = 10 * time.Minute
+	// round is the time in which each stranger acts once. A longer abuse has more rounds, so that what is kept of it adds up.
+	round = 30 * time.Second
 	// baseFee is of a live chain's order. At a new chain's 1 gwei, the honest users alone spend the default subsidy in a minute.
 	baseFee = params.GWei / 100
 
@@ -48,130 +55,242 @@ type Config struct {
 	Devnet devnet.Config
 	Each   time.Duration // how long an abuse lasts, and the run without one
 	Only   string        // a part of the names of the abuses to measure
-	Out    io.Writer
+	// Programs get all abuses at once. Logs is the directory for their logs and heap profiles.
+	Programs cluster.Programs
+	Logs     string
+	Out      io.Writer
 }
 
+// bench measures one network, which it knows only by its addresses.
 type bench struct {
 	Config
-	d                        *devnet.Devnet
-	seen                     *recorder.Recorder
-	operators                []*rpc.Client
-	chain, other             uint64
-	plain, encrypting        []devnet.Account
-	strangers                []devnet.Account
-	returning                []devnet.Account  // wallets that have paid before
-	gateway                  *ethclient.Client // of the wallets
-	burner, spinner, catcher common.Address
+	report           *Report
+	nodes, followers []history.Node // nodes are the operators
+	processes        []process      // none in a devnet
+	chain, other     uint64
+
+	seen                           *recorder.Recorder
+	first                          devnet.Remote // the first operator
+	operators                      []*rpc.Client
+	plain, encrypting              []devnet.Account
+	returning                      []devnet.Account  // wallets that have paid before
+	front                          *ethclient.Client // the wallets' gateway
+	burner, spinner, catcher, sink common.Address
 }
 
-// Run starts a devnet, and measures without abuse and then with each.
-func Run(ctx context.Context, cfg Config) (rep *Report, err error) {
-	chosen, err := choose(cfg.Only)
+// row is the abuses that are sent at the same time.
+type row struct {
+	name   string
+	crowds []crowd
+}
+
+// crowd is the strangers of one abuse. Abuses at the same time need their own, or they would replace each other's transactions.
+type crowd struct {
+	abuse
+	accounts []devnet.Account
+}
+
+// Run measures the chosen abuses. Each network has a row without abuse first.
+func Run(ctx context.Context, cfg Config) (*Report, error) {
+	alone, atOnce, err := choose(cfg.Only)
 	if err != nil {
 		return nil, err
 	}
-	cfg.Devnet.Encrypted = true
-	cfg.Devnet.BaseFee = baseFee
 	if cfg.Devnet.Operators > 1 {
 		cfg.Devnet.Followers = 1
 	}
-	tuned, daily := cfg.Devnet.Sequencer, config.DefaultSharedSequencer().RelayBudget
-	cfg.Devnet.Sequencer = func(s *config.SharedSequencer) {
-		s.RelayBudget = daily
-		if tuned != nil {
+	rep := &Report{
+		Operators: max(1, cfg.Devnet.Operators), Followers: cfg.Devnet.Followers, Engines: string(cfg.Devnet.Engines), BlockTime: cfg.Devnet.L2BlockTime,
+		Strangers: strangers, Seconds: int(cfg.Each.Seconds()), CPUs: runtime.NumCPU(),
+	}
+	if len(alone) == 0 {
+		rep.Engines = string(cfg.Programs.Engines)
+	} else if err := (&bench{Config: cfg, report: rep}).onDevnet(ctx, alone); err != nil {
+		return nil, err
+	}
+	if !atOnce {
+		return rep, nil
+	}
+	return rep, (&bench{Config: cfg, report: rep}).onProcesses(ctx)
+}
+
+// onDevnet measures one abuse after the other.
+func (b *bench) onDevnet(ctx context.Context, chosen []abuse) error {
+	dc := b.Devnet
+	b.chain, b.other = dc.Chains[0], dc.Chains[1]
+	dc.Encrypted = true
+	dc.BaseFee = baseFee
+	dc.Sequencer = func(s *config.SharedSequencer) {
+		s.RelayBudget = config.DefaultSharedSequencer().RelayBudget
+		if tuned := b.Devnet.Sequencer; tuned != nil {
 			tuned(s)
 		}
 	}
-	fmt.Fprintln(cfg.Out, "starting", cfg.Devnet.Operators, "operators")
-	err = devnet.Run(ctx, cfg.Devnet, func(ctx context.Context, d *devnet.Devnet) error {
-		rep, err = (&bench{Config: cfg, d: d, chain: d.Chains()[0], other: d.Chains()[1]}).run(ctx, chosen, daily)
-		return err
+	// A devnet's directory may have its genesis already, so transactions fund these.
+	accounts := newAccounts(strangers)
+	rows := []row{{name: quiet}}
+	for _, a := range chosen {
+		rows = append(rows, row{a.name, []crowd{{a, accounts}}})
+	}
+	fmt.Fprintln(b.Out, "starting", dc.Operators, "operators")
+	return devnet.Run(ctx, dc, func(ctx context.Context, d *devnet.Devnet) error {
+		b.nodes = recorder.Nodes(d)
+		for _, f := range d.Followers() {
+			b.followers = append(b.followers, history.Node{Sequencer: f.SharedSequencerURL()})
+		}
+		return b.run(ctx, rows, func(ctx context.Context) error { return b.fund(ctx, accounts) })
 	})
-	return rep, err
 }
 
-func (b *bench) run(ctx context.Context, chosen []abuse, daily float64) (*Report, error) {
-	b.seen = recorder.Start(ctx, recorder.Config{Nodes: recorder.Nodes(b.d), Steady: true})
+// run adds rows to the report. It calls started once the operators make blocks.
+func (b *bench) run(ctx context.Context, rows []row, started func(context.Context) error) error {
+	if err := devnet.Within(ctx, startTime, b.connect); err != nil {
+		return err
+	}
+	if err := started(ctx); err != nil {
+		return err
+	}
+	b.seen = recorder.Start(ctx, recorder.Config{Nodes: b.nodes, Steady: true})
 	defer b.seen.Stop()
 	if err := devnet.Within(ctx, startTime, b.prepare); err != nil {
-		return nil, err
+		return err
 	}
-	rep := &Report{Operators: len(b.operators), Strangers: strangers, Seconds: int(b.Each.Seconds()), CPUs: runtime.NumCPU()}
-	rep.Followers, rep.Engines, rep.BlockTime = len(b.d.Followers()), string(b.Devnet.Engines), b.Devnet.L2BlockTime
 	began := time.Now()
 	had, err := b.relayersEther(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	for _, a := range chosen {
-		fmt.Fprintln(b.Out, "measuring:", a.name)
-		row, err := b.measure(ctx, a)
+	for _, r := range rows {
+		fmt.Fprintln(b.Out, "measuring:", r.name)
+		measured, err := b.measure(ctx, r)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", a.name, err)
+			return fmt.Errorf("%s: %w", r.name, err)
 		}
-		rep.Rows = append(rep.Rows, row)
+		b.report.Rows = append(b.report.Rows, measured)
 	}
 	has, err := b.relayersEther(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	rep.Loss, _ = new(big.Rat).SetFrac(had.Sub(had, has), big.NewInt(params.Ether)).Float64()
-	rep.Budget = daily * (1 + time.Since(began).Hours()) / 24
-	return rep, nil
+	loss, _ := new(big.Rat).SetFrac(had.Sub(had, has), big.NewInt(params.Ether)).Float64()
+	b.report.Loss += loss
+	b.report.Budget += config.DefaultSharedSequencer().RelayBudget * (1 + time.Since(began).Hours()) / 24
+	return nil
 }
+
+// dial connects over HTTP, so there is nothing to close.
+func dial(url string) *ethclient.Client { return must.Get(ethclient.Dial(url)) }
+
+func gatewayOf(n history.Node, chain uint64) *ethclient.Client {
+	return dial(fmt.Sprint(n.Sequencer, gateway.Path, chain))
+}
+
+// engine is the first operator's client of a chain.
+func (b *bench) engine(chain uint64) *ethclient.Client { return dial(b.nodes[0].Engines[chain]) }
 
 // relayersEther is what the operators' one relayer has on both chains.
 func (b *bench) relayersEther(ctx context.Context) (*big.Int, error) {
-	key := must.Get(b.d.Keys().Relayer())
-	home, err := b.d.Balance(ctx, b.chain, crypto.PubkeyToAddress(key.PublicKey))
-	there, err2 := b.d.Balance(ctx, b.other, crypto.PubkeyToAddress(key.PublicKey))
+	relayer := devnet.NewAccount(must.Get(must.Get(genesis.DevKeys()).Relayer()))
+	home, err := b.engine(b.chain).BalanceAt(ctx, relayer.Address, nil)
+	there, err2 := b.engine(b.other).BalanceAt(ctx, relayer.Address, nil)
 	if err := cmp.Or(err, err2); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("reading the relayer's balance: %w", err)
 	}
 	return home.Add(home, there), nil
 }
 
-func (b *bench) prepare(ctx context.Context) (err error) {
-	if err := b.d.AwaitOnTime(ctx); err != nil {
-		return err
-	}
-	for _, o := range b.d.Operators() {
-		c := o.RPC()
+// connect waits until every operator takes envelopes, and the chains are on time.
+func (b *bench) connect(ctx context.Context) error {
+	b.first = devnet.Remote{URL: b.nodes[0].Sequencer, Eth: func(chain uint64) (*ethclient.Client, error) { return b.engine(chain), nil }}
+	for _, n := range b.nodes {
+		c := must.Get(rpc.Dial(ctx, n.Sequencer))
 		if _, err := devnet.AwaitKey(ctx, c); err != nil {
 			return err
 		}
 		b.operators = append(b.operators, c)
 	}
+	return b.awaitOnTime(ctx)
+}
+
+// awaitOnTime waits until the first operator has caught up on both chains.
+func (b *bench) awaitOnTime(ctx context.Context) error {
+	for _, chain := range []uint64{b.chain, b.other} {
+		if err := devnet.WaitFor(ctx, fmt.Sprintf("chain %d to be on time", chain), func(ctx context.Context) (bool, error) {
+			head, err := b.engine(chain).HeaderByNumber(ctx, nil)
+			return err == nil && head.Number.Sign() > 0 && int64(head.Time+b.Devnet.L2BlockTime) >= time.Now().Unix(), err
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *bench) prepare(ctx context.Context) (err error) {
 	if err := b.deployContracts(ctx); err != nil {
 		return err
 	}
-	all, err := b.funded(ctx, strangers+2*payers)
+	all, err := b.funded(ctx, 2*payers)
 	if err != nil {
 		return err
 	}
-	b.plain, b.encrypting, b.strangers = all[:payers], all[payers:2*payers], all[2*payers:]
+	b.plain, b.encrypting = all[:payers], all[payers:]
 	return b.prepareWallets(ctx)
 }
 
-// funded returns new accounts with ten ether each.
-func (b *bench) funded(ctx context.Context, n int) ([]devnet.Account, error) {
-	rich := devnet.NewAccount(must.Get(b.d.Keys().Funder()))
+// wealth is what each account gets.
+var wealth = new(big.Int).Mul(big.NewInt(10), big.NewInt(params.Ether))
+
+func newAccounts(n int) []devnet.Account {
 	all := make([]devnet.Account, n)
-	for some := range slices.Chunk(all, 32) {
-		bundle := b.d.NewBundle()
-		for i := range some {
-			some[i] = devnet.MustFresh()
-			bundle.Tx(rich, devnet.Transfer(b.chain, 0, some[i].Address, new(big.Int).Mul(big.NewInt(10), big.NewInt(params.Ether))))
+	for i := range all {
+		all[i] = devnet.MustFresh()
+	}
+	return all
+}
+
+// newStrangers adds the accounts of a crowd to a genesis. Transactions would take minutes to fund all crowds.
+func newStrangers(funds types.GenesisAlloc) []devnet.Account {
+	all := newAccounts(strangers)
+	for _, a := range all {
+		funds[a.Address] = types.Account{Balance: wealth}
+	}
+	return all
+}
+
+// funded returns new accounts with ether.
+func (b *bench) funded(ctx context.Context, n int) ([]devnet.Account, error) {
+	all := newAccounts(n)
+	return all, b.fund(ctx, all)
+}
+
+func (b *bench) fund(ctx context.Context, accounts []devnet.Account) error {
+	rich := devnet.NewAccount(must.Get(must.Get(genesis.DevKeys()).Funder()))
+	for some := range slices.Chunk(accounts, 32) {
+		bundle := devnet.NewBundle(b.first)
+		for _, a := range some {
+			bundle.Tx(rich, devnet.Transfer(b.chain, 0, a.Address, wealth))
 		}
 		if _, err := bundle.Execute(ctx); err != nil {
-			return nil, fmt.Errorf("funding accounts: %w", err)
+			return fmt.Errorf("funding accounts: %w", err)
 		}
 	}
-	return all, nil
+	return nil
+}
+
+// flow has the strangers of a crowd take turns until the end, each at one operator.
+func (b *bench) flow(c crowd, end time.Time) generator.Flow {
+	every := min(b.Each, round) / strangers
+	return generator.Flow{Open: true, Every: every, Count: int(b.Each / every), Send: func(ctx context.Context, turn int) error {
+		at := turn % strangers % len(b.nodes)
+		return c.do(ctx, stranger{
+			bench: b, Account: c.accounts[turn%strangers], regular: c.accounts[at], turn: uint64(turn), expiry: uint64(end.Unix()) + lingers,
+			operator: b.operators[at], gateway: gatewayOf(b.nodes[at], b.chain), client: dial(b.nodes[at].Engines[b.chain]),
+		})
+	}}
 }
 
 // measure lets honest senders and strangers work side by side. The payers' first run earns them their credit.
-func (b *bench) measure(ctx context.Context, a abuse) (Row, error) {
+func (b *bench) measure(ctx context.Context, r row) (Row, error) {
 	newcomers, err := b.funded(ctx, 3*(1+int(b.Each/(2*time.Second))))
 	if err != nil {
 		return Row{}, err
@@ -180,10 +299,14 @@ func (b *bench) measure(ctx context.Context, a abuse) (Row, error) {
 	if err != nil {
 		return Row{}, err
 	}
-	if err := errors.Join(b.awaitFunds(ctx, newWallets), b.d.AwaitOnTime(ctx), b.seen.Settle(ctx)); err != nil {
+	before, err := b.footprints(ctx, "before")
+	if err != nil {
 		return Row{}, err
 	}
-	cfg := workload.Config{Nodes: recorder.Nodes(b.d), Steady: true, Poll: poll, Log: b.Devnet.Log}
+	if err := errors.Join(b.awaitFunds(ctx, newWallets), b.awaitOnTime(ctx), b.seen.Settle(ctx)); err != nil {
+		return Row{}, err
+	}
+	cfg := workload.Config{Nodes: b.nodes, Steady: true, Poll: poll, Log: b.Devnet.Log}
 	for i := range payers {
 		cfg.Users = append(cfg.Users,
 			workload.User{Kind: history.Simulation, Then: []history.Kind{history.Transfers}, Own: &b.plain[i], From: b.chain, Pause: pause / 2},
@@ -205,10 +328,8 @@ func (b *bench) measure(ctx context.Context, a abuse) (Row, error) {
 	optedOut := &walletUsers{bench: b, accounts: b.returning[len(newWallets):], optOut: true}
 	var setAside bool
 	flows = append(flows, fresh.flow(), returning.flow(), optedOut.flow(), b.watchSlowChains(&setAside))
-	if a.do != nil {
-		flows = append(flows, generator.Flow{Open: true, Every: b.Each / strangers, Count: strangers, Send: func(ctx context.Context, i int) error {
-			return a.do(ctx, stranger{b, b.strangers[i], b.operators[i%len(b.operators)], uint64(end.Unix()) + lingers})
-		}})
+	for _, c := range r.crowds {
+		flows = append(flows, b.flow(c, end))
 	}
 	var beside errgroup.Group
 	beside.Go(func() error { return generator.Run(ctx, flows...) })
@@ -217,12 +338,17 @@ func (b *bench) measure(ctx context.Context, a abuse) (Row, error) {
 		return Row{}, err
 	}
 	generator.Sleep(ctx, time.Until(end.Add((lingers+1)*time.Second)))
+	after, err := b.footprints(ctx, "after")
+	if err != nil {
+		return Row{}, err
+	}
 	return Row{
-		Abuse: a.name, Plain: waits(requests, history.Transfers, b.plain), Encrypted: waits(requests, history.Encrypted, b.encrypting),
+		Abuse: r.name, Plain: waits(requests, history.Transfers, b.plain), Encrypted: waits(requests, history.Encrypted, b.encrypting),
 		Simulated: waits(requests, history.Simulation, b.plain), Newcomer: waits(requests, history.Transfers, newcomers),
 		Remote: waits(requests, history.Remote, newcomers), Transaction: waits(requests, history.Transaction, newcomers),
 		HeadAge:   Waits{Spread: report.SpreadOf(ages), Samples: len(ages)},
 		NewWallet: fresh.waits(), Returning: returning.waits(), OptedOut: optedOut.waits(), SetAside: setAside,
+		Growth: growth(before, after),
 	}, b.seen.Judge(ctx, requests)
 }
 
@@ -230,7 +356,7 @@ func (b *bench) measure(ctx context.Context, a abuse) (Row, error) {
 func (b *bench) watchSlowChains(setAside *bool) generator.Flow {
 	every := slowness.FirstHold / time.Duration(len(b.operators)+1)
 	return generator.Flow{Every: every, Count: len(b.operators) + int(b.Each/every), Send: func(ctx context.Context, i int) error {
-		status, err := b.d.Operators()[i%len(b.operators)].Status(ctx)
+		status, err := must.Get(client.Dial(ctx, b.nodes[i%len(b.nodes)].Sequencer)).Status(ctx)
 		if err != nil {
 			return err
 		}

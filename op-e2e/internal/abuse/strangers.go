@@ -30,14 +30,13 @@ const lingers = 3
 // usualTip is that of devnet.Tx, in wei.
 const usualTip = 1_000_000
 
-// abuse is what each stranger does once. That an operator refuses it is no error.
+// abuse is what a stranger does in its turn. That an operator refuses it is no error.
 type abuse struct {
 	name string
 	do   func(context.Context, stranger) error
 }
 
 var abuses = []abuse{
-	{"none", nil},
 	{"failing bundles", func(ctx context.Context, s stranger) error {
 		return s.with(ctx, s.failing(), func(args rpc.BundleArgs) { _, _ = s.operator.SendBundle(ctx, args) })
 	}},
@@ -69,31 +68,45 @@ var abuses = []abuse{
 	{"unpaid relays", func(ctx context.Context, s stranger) error {
 		send := devnet.SendETH(s.chain, 0, s.Address, s.other, common.Big1)
 		send.Tip = new(big.Int)
-		return s.with(ctx, s.d.NewBundle().Tx(s.Account, send).Relay(s.other), func(args rpc.BundleArgs) { _, _ = s.operator.SendBundle(ctx, args) })
+		return s.with(ctx, devnet.NewBundle(s.first).Tx(s.Account, send).Relay(s.other), func(args rpc.BundleArgs) { _, _ = s.operator.SendBundle(ctx, args) })
 	}},
 }
 
-// choose returns the run without an abuse, and the abuses whose names contain a text.
-func choose(text string) ([]abuse, error) {
-	chosen := []abuse{abuses[0]}
+// The names of the rows that are not of one abuse.
+const (
+	quiet          = "none"
+	quietProcesses = "none, on real processes"
+	allAtOnce      = "all at once"
+)
+
+// choose returns the abuses whose names contain a text, and whether the row with all of them does.
+func choose(text string) (alone []abuse, atOnce bool, _ error) {
 	var names []string
-	for _, a := range abuses[1:] {
+	for _, a := range abuses {
 		names = append(names, a.name)
 		if strings.Contains(a.name, text) {
-			chosen = append(chosen, a)
+			alone = append(alone, a)
 		}
 	}
-	if len(chosen) == 1 {
-		return nil, fmt.Errorf("no abuse has %q in its name: expected a part of one of %q", text, names)
+	atOnce = NeedsPrograms(text)
+	if len(alone) == 0 && !atOnce {
+		return nil, false, fmt.Errorf("no abuse has %q in its name: expected a part of one of %q", text, append(names, allAtOnce))
 	}
-	return chosen, nil
+	return alone, atOnce, nil
 }
+
+// NeedsPrograms says whether a Config.Only chooses the row that runs Config.Programs.
+func NeedsPrograms(only string) bool { return strings.Contains(allAtOnce, only) }
 
 type stranger struct {
 	*bench
 	devnet.Account
-	operator *rpc.Client
-	expiry   uint64
+	regular devnet.Account // sends for all of the crowd who use this operator
+	turn    uint64         // counts those of the whole crowd
+	expiry  uint64
+
+	operator        *rpc.Client
+	gateway, client *ethclient.Client // that operator's, of the home chain
 }
 
 func (s stranger) with(ctx context.Context, b *devnet.Bundle, send func(rpc.BundleArgs)) error {
@@ -110,14 +123,14 @@ func (s stranger) failing() *devnet.Bundle {
 	const rounds, inputSize = 7_000_000, 213
 	blake2, input := common.Address{19: 9}, make([]byte, inputSize)
 	binary.BigEndian.PutUint32(input, rounds)
-	return s.d.NewBundle().
+	return devnet.NewBundle(s.first).
 		Tx(s.Account, devnet.Tx{Chain: s.chain, To: blake2, Data: input, Gas: rounds + 50_000}).
 		Tx(s.Account, devnet.Tx{Chain: s.chain, To: blake2, Gas: 50_000})
 }
 
 // large has half a megabyte, and offers a high fee that it will never pay.
 func (s stranger) large() *devnet.Bundle {
-	b := s.d.NewBundle()
+	b := devnet.NewBundle(s.first)
 	for range 4 {
 		b.Tx(s.Account, devnet.Tx{Chain: s.chain, To: s.Address, Data: make([]byte, 120<<10), Gas: 1_300_000, Tip: big.NewInt(10 * params.GWei)})
 	}
@@ -128,7 +141,7 @@ func (s stranger) large() *devnet.Bundle {
 func badCalls(ctx context.Context, s stranger) error {
 	const call = `{"jsonrpc":"2.0","id":1,"method":"sharedseq_nothing"}`
 	batch := "[" + strings.Repeat(call+",", 9_999) + call + "]"
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.d.SharedSequencerURL(), strings.NewReader(batch))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.first.URL, strings.NewReader(batch))
 	if err != nil {
 		return err
 	}
@@ -142,11 +155,11 @@ func badCalls(ctx context.Context, s stranger) error {
 
 // remoteJunk draws from the stranger's address: an abort that is dropped, one that pays, heavy remote work, or a bid that is replaced.
 func remoteJunk(ctx context.Context, s stranger) (err error) {
-	gateway := must.Get(ethclient.Dial(s.d.GatewayURL(s.chain)))
+	gateway := gatewayOf(s.nodes[0], s.chain)
 	tx := devnet.There(s.chain, devnet.Tx{Chain: s.other, To: s.burner}) // it burns as much gas as its input says, or all
 	switch s.Address[0] % 4 {
 	case 0:
-		return s.with(ctx, s.d.NewBundle().SyncTx(s.Account, tx), func(args rpc.BundleArgs) { _, _ = s.operator.SendBundle(ctx, args) })
+		return s.with(ctx, devnet.NewBundle(s.first).SyncTx(s.Account, tx), func(args rpc.BundleArgs) { _, _ = s.operator.SendBundle(ctx, args) })
 	case 1:
 		tx = devnet.There(s.chain, devnet.Tx{Chain: s.other, To: s.burner, Data: common.BigToHash(big.NewInt(10_000 * int64(s.Address[1]))).Bytes()})
 	}
@@ -177,7 +190,7 @@ func (s stranger) abortingCall(tip int64) devnet.Tx {
 
 // asWallet sends a transaction into the wallets' queue, past any gateway. Its nonce counts from the stranger's next.
 func (s stranger) asWallet(ctx context.Context, tx devnet.Tx) error {
-	next, err := s.d.Operators()[0].Client(s.chain).NonceAt(ctx, s.Address, nil)
+	next, err := s.engine(s.chain).NonceAt(ctx, s.Address, nil)
 	if err != nil {
 		return err
 	}
@@ -188,12 +201,13 @@ func (s stranger) asWallet(ctx context.Context, tx devnet.Tx) error {
 	return nil
 }
 
-// deployContracts makes those that remote junk calls.
+// deployContracts makes those that junk calls.
 func (b *bench) deployContracts(ctx context.Context) (err error) {
 	deploy := func(chain uint64, code *program.Program) common.Address {
 		creation, factory := program.New().ReturnViaCodeCopy(code.Bytes()).Bytes(), predeploys.DeterministicDeploymentProxyAddr
 		if err == nil {
-			_, err = b.d.Transact(ctx, devnet.MustUser(1), devnet.Tx{Chain: chain, To: factory, Data: append(make([]byte, common.HashLength), creation...)})
+			tx := devnet.Tx{Chain: chain, To: factory, Data: append(make([]byte, common.HashLength), creation...), Gas: 200_000}
+			_, err = devnet.NewBundle(b.first).Tx(devnet.MustUser(1), tx).Execute(ctx)
 		}
 		return crypto.CreateAddress2(factory, common.Hash{}, crypto.Keccak256(creation))
 	}
@@ -201,6 +215,7 @@ func (b *bench) deployContracts(ctx context.Context) (err error) {
 	b.burner = deploy(b.other, program.New().Op(vm.CALLDATASIZE).Push(5).Op(vm.JUMPI, vm.INVALID, vm.JUMPDEST).
 		Op(vm.PUSH0, vm.PUSH0, vm.PUSH0, vm.PUSH0).Push(9).Op(vm.PUSH0, vm.CALLDATALOAD, vm.STATICCALL))
 	b.spinner = deploy(b.other, program.New().Op(vm.JUMPDEST, vm.PUSH0, vm.JUMP))
+	b.sink = deploy(b.chain, program.New().Op(vm.STOP))
 	// The catcher passes its input to the router, and ignores a failure.
 	b.catcher = deploy(b.chain, program.New().Op(vm.CALLDATASIZE, vm.PUSH0, vm.PUSH0, vm.CALLDATACOPY).
 		Op(vm.PUSH0, vm.PUSH0, vm.CALLDATASIZE, vm.PUSH0, vm.PUSH0).Push(intent.RouterV2).Op(vm.GAS, vm.CALL))

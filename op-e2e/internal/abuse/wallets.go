@@ -10,7 +10,6 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
-	"github.com/ethereum/go-ethereum/ethclient"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
@@ -46,7 +45,7 @@ func (b *bench) walletsOfAKind() int { return 1 + int(b.Each/walletEvery) }
 // prepareWallets has the returning users pay once.
 func (b *bench) prepareWallets(ctx context.Context) (err error) {
 	// A set's users are at a follower, which knows the operators' prices only from their gossip.
-	b.gateway = must.Get(ethclient.Dial(slices.Concat(b.d.Followers(), b.d.Operators())[0].GatewayURL(b.chain)))
+	b.front = gatewayOf(slices.Concat(b.followers, b.nodes)[0], b.chain)
 	b.returning, err = b.funded(ctx, 2*b.walletsOfAKind())
 	if err != nil {
 		return err
@@ -66,7 +65,7 @@ func (b *bench) prepareWallets(ctx context.Context) (err error) {
 // awaitFunds waits until the users' gateway has seen the last of some accounts funded.
 func (b *bench) awaitFunds(ctx context.Context, accounts []devnet.Account) error {
 	for generator.Sleep(ctx, receiptPoll) {
-		wei, err := b.gateway.BalanceAt(ctx, accounts[len(accounts)-1].Address, nil)
+		wei, err := b.front.BalanceAt(ctx, accounts[len(accounts)-1].Address, nil)
 		if err != nil || wei.Sign() > 0 {
 			return err
 		}
@@ -96,13 +95,13 @@ func (u *walletUsers) write(ctx context.Context, from devnet.Account) (err error
 	if u.optOut {
 		tx.AccessList = optOut
 	}
-	tx.Nonce, err = u.gateway.PendingNonceAt(ctx, from.Address)
+	tx.Nonce, err = u.front.PendingNonceAt(ctx, from.Address)
 	if err != nil {
 		return err
 	}
 	for {
 		signed := must.Get(from.Sign(tx))
-		err := u.gateway.SendTransaction(ctx, signed)
+		err := u.front.SendTransaction(ctx, signed)
 		if err == nil {
 			return u.awaitSuccess(ctx, signed.Hash())
 		}
@@ -120,7 +119,7 @@ func (u *walletUsers) awaitSuccess(ctx context.Context, hash common.Hash) error 
 	var receipt *struct{ Status hexutil.Uint64 }
 	for receipt == nil {
 		generator.Sleep(ctx, receiptPoll)
-		if err := u.gateway.Client().CallContext(ctx, &receipt, "eth_getTransactionReceipt", hash); err != nil {
+		if err := u.front.Client().CallContext(ctx, &receipt, "eth_getTransactionReceipt", hash); err != nil {
 			return err
 		}
 	}

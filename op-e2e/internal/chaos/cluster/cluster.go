@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/log"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
@@ -35,6 +36,12 @@ type Config struct {
 	Control bool
 	// Gateway switches the gateways on, whatever the schedule has.
 	Gateway bool
+	// Direct leaves out the proxies between nodes and to their clients, and so their faults. They run in this process, where a
+	// heavy load would hold up every vote and every call of an engine.
+	Direct bool
+	// BaseFee and State go into the genesis, as in devnet.Config.
+	BaseFee uint64
+	State   map[uint64]types.GenesisAlloc
 	// Adjust changes each node's settings before its first start. May be nil.
 	Adjust    func(*Node) error
 	Dir, Logs string
@@ -93,6 +100,8 @@ func Start(ctx context.Context, cfg Config) (_ *Cluster, err error) {
 	dc.Dir = cfg.Dir
 	dc.Bare = true
 	dc.LeanGenesis = true
+	dc.BaseFee = cfg.BaseFee
+	dc.State = cfg.State
 	dc.Chains = c.cfg.Schedule.AllChains()
 	dc.L1BlockTime = cfg.Schedule.L1BlockTime()
 	dc.BlockTimes = cfg.Schedule.BlockTimes

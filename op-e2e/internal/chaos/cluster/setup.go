@@ -78,6 +78,7 @@ func (c *Cluster) setUp(ctx context.Context) (err error) {
 // route puts proxies between the op-nodes, and between each and its clients.
 func (c *Cluster) route(from int, to network.Listener, addr string) string {
 	switch {
+	case c.cfg.Direct:
 	case to.Port == network.Consensus:
 		return c.peers.Link(from, to.Node, addr)
 	case from == to.Node && to.Chain != 0:
