@@ -285,6 +285,7 @@ bench-latency: contracts bin/devnet ## what users of four operators wait for, fr
 
 .PHONY: bench-abuse
 bench-abuse: contracts bin/devnet ## what new and returning users wait for beside the junk of 200 strangers: build/reports/abuse.json
+	@ops/scripts/programs.sh op-node op-geth op-batcher
 	bin/devnet abuse $(ARGS)
 
 .PHONY: bench-dev
