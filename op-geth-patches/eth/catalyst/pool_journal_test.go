@@ -53,7 +53,9 @@ func newJournaled(t *testing.T, change func(*ethconfig.Config)) *journaled {
 	return j
 }
 
-func (j *journaled) path() string { return filepath.Join(j.dir, "op", legacypool.DefaultConfig.Journal) }
+func (j *journaled) path() string {
+	return filepath.Join(j.dir, "op", legacypool.DefaultConfig.Journal)
+}
 
 func (j *journaled) start() {
 	j.opNode = startOpNode(j.T, opNodeOptions{dir: j.dir, eth: func(c *ethconfig.Config) {
