@@ -95,9 +95,6 @@ func (r *run) gethSettings(i int, c Chain) (s settings) {
 	} else {
 		s.set("networkid", c.ID)
 	}
-	for _, common := range geth.Settings() { // and no state.scheme: a new directory gets path, a copied one keeps its own
-		s.set(common.Flag, common.Value)
-	}
 	s.set("verbosity", 2) // warnings and errors: at info, op-geth logs every block
 	r.gethProofSettings(&s)
 	s.set("http", true)
@@ -119,6 +116,9 @@ func (r *run) gethSettings(i int, c Chain) (s settings) {
 	if to := r.forward[c.ID]; to != "" {
 		s.set("rollup.sequencerhttp", to)
 		s.set("rollup.txpool.enable-admission", true) // or pending nonces and replacements would miss what it has forwarded
+	}
+	for _, common := range geth.Settings() { // and no state.scheme: a new directory gets path, a copied one keeps its own
+		s.set(common.Flag, common.Value)
 	}
 	switch {
 	case r.sharesPools():
