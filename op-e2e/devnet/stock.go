@@ -57,6 +57,7 @@ func (d *Devnet) compareSet(ctx context.Context, program string, chains []uint64
 		"--l1=" + d.l1.HTTP(), "--l1.beacon=" + d.l1.Beacon(), "--l1.http-poll-interval=1s", "--rpc.addr=127.0.0.1", fmt.Sprint("--rpc.port=", port),
 		"--chains=" + protocol.ChainList(chains), "--data-dir=" + dir, "--disable-p2p", "--log.level=error", "--dependency-set=" + set, "--vn.all.interop.dependency-set=" + set,
 		"--vn.all.rollup.l1-chain-config=" + given(genesis.L1File), "--vn.all.l2.jwt-secret=" + secret, "--vn.all.l2.enginekind=geth",
+		"--vn.all.l1.epoch-poll-interval=2s", // while L1 is paused, a chain whose block was replaced goes on only at this poll
 	}
 	l := d.log.New("verifier", "stock")
 	for _, id := range chains {
