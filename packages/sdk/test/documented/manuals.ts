@@ -29,6 +29,7 @@ const otherPages = [
   'docs/outcomes.md', // the same suites
   'docs/dev.md', // the same network
   'docs/testing.md', // the harness of the system tests
+  'docs/fault-proofs.md', // the rehearsal's own L1 and stock chains: the system tests of the migration
 ]
 
 /** The tutorial of v0.1.2 gives one step in words. */
