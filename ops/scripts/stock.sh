@@ -21,7 +21,7 @@ if [ "$(cat "$out/version" 2>/dev/null)" != "$version" ]; then
   cp build/upstream/optimism/op-core/superchain/superchain-configs.zip* "$out/optimism/op-core/superchain/"
   echo "$version" >"$out/version"
 fi
-printf 'go 1.26.0\nuse ../..\nreplace %s => ./optimism\nreplace %s => ./op-geth-tree\n' $optimism $geth >"$out/go.work"
+printf 'go 1.26.6\nuse ../..\nreplace %s => ./optimism\nreplace %s => ./op-geth-tree\n' $optimism $geth >"$out/go.work"
 cp go.work.sum "$out/"
 build() { GOWORK=$out/go.work "$go" build -ldflags=-w -o "$out/$1" "$2"; }
 
