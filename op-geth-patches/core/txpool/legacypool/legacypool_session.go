@@ -139,3 +139,10 @@ func (pool *LegacyPool) creditQueued(accounts []common.Address) {
 		}
 	}
 }
+
+// hasIngressFilters reads under the lock, since the filters are set, once, after the pool's loop has started.
+func (pool *LegacyPool) hasIngressFilters() bool {
+	pool.mu.RLock()
+	defer pool.mu.RUnlock()
+	return len(pool.ingressFilters) > 0
+}
