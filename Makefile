@@ -37,6 +37,12 @@ patches: ## write the patch queues from edited trees in build/upstream
 	@$(TOOL) capture optimism queue.patch
 	@$(TOOL) capture cometbft queue.patch
 
+.PHONY: geth-changes geth-hunks
+geth-changes: upstream ## go-ethereum's changes since the release that was last read, in code that we link and do not follow (RELEASE=latest)
+	@$(TOOL) unread $(or $(RELEASE),latest)
+geth-hunks: ## its changes to a file since op-geth's base, with the lines that pick them (FILE=core/blockchain.go)
+	@$(TOOL) hunks $(or $(FILE),$(error make geth-hunks: expected FILE=<path in go-ethereum>))
+
 .PHONY: tidy
 tidy: ## go mod tidy, with op-geth in go-ethereum's place
 	@ops/scripts/tidy.sh

@@ -26,7 +26,7 @@ func (q *Queue) capture(repo, tree string, modules, sums map[string]string, into
 		return err
 	}
 	// Everything is worked out before anything is written: a refused edit leaves the queue as it was.
-	e, err := q.edits(tree, modules)
+	e, err := q.edits(repo, tree, modules)
 	if err != nil {
 		return err
 	}
@@ -119,8 +119,8 @@ type edits struct {
 }
 
 // edits compares a tree with upstream. Deletions and changes of upstream's lines are errors.
-func (q *Queue) edits(tree string, modules map[string]string) (*edits, error) {
-	pristine, err := q.upstreamFiles(modules)
+func (q *Queue) edits(repo, tree string, modules map[string]string) (*edits, error) {
+	pristine, err := q.unpatched(repo, modules, everything)
 	if err != nil {
 		return nil, err
 	}
@@ -140,8 +140,12 @@ func (q *Queue) edits(tree string, modules map[string]string) (*edits, error) {
 			return err
 		}
 		rel = filepath.ToSlash(rel)
-		old, upstreams := pristine[rel]
-		delete(pristine, rel)
+		upstreams := pristine.has(rel)
+		was, err := pristine.contentOrNone(rel)
+		if err != nil {
+			return err
+		}
+		pristine.remove(rel)
 		if generated[rel] != nil {
 			return nil
 		}
@@ -153,11 +157,10 @@ func (q *Queue) edits(tree string, modules map[string]string) (*edits, error) {
 			out.added[rel] = have
 			return nil
 		}
-		was, err := os.ReadFile(old)
-		if err != nil || bytes.Equal(was, have) {
-			return err
+		if bytes.Equal(was, have) {
+			return nil
 		}
-		hunks, err := insertions(old, p, was)
+		hunks, err := insertions(was, p)
 		if err != nil {
 			return fmt.Errorf("%s: %w", rel, err)
 		}
@@ -167,7 +170,7 @@ func (q *Queue) edits(tree string, modules map[string]string) (*edits, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, rel := range slices.Sorted(maps.Keys(pristine)) {
+	for _, rel := range pristine.files() {
 		if generated[rel] == nil {
 			return nil, fmt.Errorf("%s: deleted: the queue only inserts lines", rel)
 		}
@@ -176,8 +179,9 @@ func (q *Queue) edits(tree string, modules map[string]string) (*edits, error) {
 }
 
 // insertions compares an upstream file with its edited copy.
-func insertions(old, edited string, was []byte) ([]Hunk, error) {
-	cmd := exec.Command("git", "diff", "--no-index", "--no-color", "--no-ext-diff", "-U0", old, edited)
+func insertions(was []byte, edited string) ([]Hunk, error) {
+	cmd := exec.Command("git", "diff", "--no-index", "--no-color", "--no-ext-diff", "-U0", "-", edited)
+	cmd.Stdin = bytes.NewReader(was)
 	out, err := cmd.Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); err != nil && (!ok || exit.ExitCode() != 1) {
 		return nil, fmt.Errorf("git diff: %w", err)

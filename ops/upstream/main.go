@@ -4,6 +4,8 @@
 //	upstream [-repo DIR] apply [NAME]
 //	upstream [-repo DIR] verifier DIR
 //	upstream [-repo DIR] capture NAME PATCH
+//	upstream [-repo DIR] unread RELEASE
+//	upstream [-repo DIR] hunks FILE
 //
 // It runs outside the workspace (GOWORK=off): the workspace needs its result.
 package main
@@ -22,6 +24,8 @@ const usage = `usage: upstream [-repo DIR] COMMAND
   apply [NAME]        make build/upstream/{op-geth,optimism,cometbft}, or one of them, from the pinned modules and the queues
   verifier DIR        make an op-geth in DIR with only the rules of its queue
   capture NAME PATCH  write NAME's queue from the edited build/upstream/NAME; new insertions go to PATCH
+  unread RELEASE      show go-ethereum's changes up to RELEASE, or latest, that nobody has read, in code that we link and do not follow
+  hunks FILE          show go-ethereum's changes to FILE since op-geth's base, with the lines that pick them
 `
 
 var errUsage = errors.New("wrong usage")
@@ -96,6 +100,14 @@ func run(repo string, args []string) error {
 			return err
 		}
 		return q.capture(repo, filepath.Join(build, q.Name), dirs, sums, args[2])
+	case args[0] == "unread" && len(args) == 2:
+		return queueByName("op-geth").showUnread(os.Stdout, repo, args[1])
+	case args[0] == "hunks" && len(args) == 2:
+		origin, err := queueByName("op-geth").readOrigin(repo)
+		if err != nil {
+			return err
+		}
+		return origin.showHunks(os.Stdout, args[1])
 	}
 	return fmt.Errorf("%w: unknown command %q", errUsage, args)
 }

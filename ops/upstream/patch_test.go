@@ -70,7 +70,7 @@ func TestParseRefuses(t *testing.T) {
 // What git diff says of an edited file, put into the file, gives the edited file.
 func TestRoundTrip(t *testing.T) {
 	dir := t.TempDir()
-	old, edited := filepath.Join(dir, "old"), filepath.Join(dir, "edited")
+	edited := filepath.Join(dir, "edited")
 	rapid.Check(t, func(t *rapid.T) {
 		// Few different lines, so that places look alike.
 		upstream := rapid.SliceOfN(rapid.SampledFrom([]string{"a\n", "b\n", "}\n", "\n"}), 0, 30).Draw(t, "upstream")
@@ -86,9 +86,8 @@ func TestRoundTrip(t *testing.T) {
 			}
 		}
 		was, is := strings.Join(upstream, ""), strings.Join(want, "")
-		require.NoError(t, os.WriteFile(old, []byte(was), 0o600))
 		require.NoError(t, os.WriteFile(edited, []byte(is), 0o600))
-		hunks, err := insertions(old, edited, []byte(was))
+		hunks, err := insertions([]byte(was), edited)
 		require.NoError(t, err)
 		if was == is {
 			require.Empty(t, hunks)

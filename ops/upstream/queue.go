@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
@@ -20,6 +19,8 @@ type Queue struct {
 	Name   string // directory below build/upstream
 	Module string // import path under which the workspace uses the module
 	Dir    string // queue directory, relative to the repository
+	// Origin is the module that this one is a fork of, if the queue takes changes from it: see followedList.
+	Origin string
 	// Patches are the queue's patch files, in the order in which they insert at the same place.
 	Patches []string
 	// Leave lists the module's directories that no build needs.
@@ -32,6 +33,7 @@ type Queue struct {
 var queues = []Queue{
 	{
 		Name: "op-geth", Module: "github.com/ethereum/go-ethereum", Dir: "op-geth-patches",
+		Origin:  "github.com/ethereum/go-ethereum",
 		Patches: []string{"karst.patch", "lagoon.patch", "sessions.patch"},
 	},
 	{
@@ -52,7 +54,7 @@ func notAdded(rel string) bool {
 	if strings.Contains(rel, "/") {
 		return false
 	}
-	return rel == "go.mod" || rel == "README.md" || rel == "LICENSE" || strings.HasSuffix(rel, ".patch")
+	return rel == "go.mod" || rel == "README.md" || rel == "LICENSE" || rel == followedList || strings.HasSuffix(rel, ".patch")
 }
 
 // added lists the files of ours, by slash-separated path in the module.
@@ -75,20 +77,14 @@ func (q *Queue) added(repo string) (map[string]string, error) {
 	return out, err
 }
 
-// Tree is a patched module as it should be on disk. Files that are taken as
-// they are carry only their source.
-type Tree struct {
-	copied   map[string]string // path in the module -> file to copy
-	rendered map[string][]byte // path in the module -> content: patched or generated
-}
-
 // only says whether a file of the queue belongs to the chosen part of it.
 type only func(patch, addedFile string) bool
 
 func everything(string, string) bool { return true }
 
 // rulesOnly is the part of the op-geth queue that an independent verifier needs: the
-// rules of Karst and Lagoon and the pathdb guard, nothing of block building.
+// rules of Karst and Lagoon and the pathdb guard, nothing of block building, and none of
+// go-ethereum's changes.
 func rulesOnly(patch, addedFile string) bool {
 	if patch != "" {
 		return patch == "karst.patch" || patch == "lagoon.patch"
@@ -97,43 +93,32 @@ func rulesOnly(patch, addedFile string) bool {
 	return strings.HasSuffix(base, "_karst") || strings.HasSuffix(base, "_lagoon")
 }
 
-// upstreamFiles lists the module's files that belong into the copy, by
-// slash-separated path.
-func (q *Queue) upstreamFiles(modules map[string]string) (map[string]string, error) {
-	src := modules[q.Module]
-	out := map[string]string{}
-	err := filepath.WalkDir(src, func(p string, d fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		rel, err := filepath.Rel(src, p)
-		if err != nil {
-			return err
-		}
-		rel = filepath.ToSlash(rel)
-		if d.IsDir() {
-			if slices.Contains(q.Leave, rel) {
-				return filepath.SkipDir
-			}
-			return nil
-		}
-		out[rel] = p
-		return nil
-	})
+// unpatched is the module as the patches find it: with the changes that it takes from its origin.
+func (q *Queue) unpatched(repo string, modules map[string]string, part only) (*Tree, error) {
+	t, err := readTree(modules[q.Module], q.Leave)
 	if err != nil {
-		return nil, fmt.Errorf("reading module %s: %w", q.Module, err)
+		return nil, err
 	}
-	return out, nil
+	if q.Origin == "" || !part(followedList, "") {
+		return t, nil
+	}
+	origin, err := q.readOrigin(repo)
+	if err != nil {
+		return nil, err
+	}
+	if err := origin.mend(t); err != nil {
+		return nil, fmt.Errorf("%s/%s does not fit:\n%w", q.Dir, followedList, err)
+	}
+	return t, nil
 }
 
 // plan works out the whole tree before anything is written, so that a hunk that
 // does not fit leaves no half-patched tree.
 func (q *Queue) plan(repo string, modules map[string]string, part only) (*Tree, error) {
-	copied, err := q.upstreamFiles(modules)
+	t, err := q.unpatched(repo, modules, part)
 	if err != nil {
 		return nil, err
 	}
-	t := &Tree{copied: copied, rendered: map[string][]byte{}}
 
 	byFile := map[string][]namedPatch{}
 	for _, name := range q.Patches {
@@ -149,18 +134,18 @@ func (q *Queue) plan(repo string, modules map[string]string, part only) (*Tree, 
 		}
 	}
 	for _, file := range slices.Sorted(maps.Keys(byFile)) {
-		p, ok := t.copied[file]
-		if !ok {
+		if !t.has(file) {
 			return nil, &MisfitError{Patch: byFile[file][0].name, File: file, Hunk: 1, Reason: "upstream has no such file"}
 		}
-		content, err := os.ReadFile(p)
+		content, err := t.contentOrNone(file)
 		if err != nil {
 			return nil, err
 		}
-		if t.rendered[file], err = insertAll(content, byFile[file]); err != nil {
+		patched, err := insertAll(content, byFile[file])
+		if err != nil {
 			return nil, err
 		}
-		delete(t.copied, file)
+		t.render(file, patched)
 	}
 
 	ours, err := q.added(repo)
@@ -171,7 +156,7 @@ func (q *Queue) plan(repo string, modules map[string]string, part only) (*Tree, 
 		if !part("", rel) {
 			continue
 		}
-		if _, ok := t.copied[rel]; ok || t.rendered[rel] != nil {
+		if t.has(rel) {
 			return nil, fmt.Errorf("%s/%s: upstream has a file of this name; a queue adds files, it does not replace them", q.Dir, rel)
 		}
 		t.copied[rel] = p
@@ -183,62 +168,10 @@ func (q *Queue) plan(repo string, modules map[string]string, part only) (*Tree, 
 			return nil, fmt.Errorf("%s: %w", q.Name, err)
 		}
 		for rel, content := range made {
-			delete(t.copied, rel)
-			t.rendered[rel] = content
+			t.render(rel, content)
 		}
 	}
 	return t, nil
-}
-
-// write brings dst to the tree. Files that are already right are not touched, so
-// that the compiler's cache stays warm.
-func (t *Tree) write(dst string) error {
-	for _, rel := range slices.Sorted(maps.Keys(t.copied)) {
-		content, err := os.ReadFile(t.copied[rel])
-		if err != nil {
-			return err
-		}
-		if err := writeIfChanged(filepath.Join(dst, filepath.FromSlash(rel)), content); err != nil {
-			return err
-		}
-	}
-	for _, rel := range slices.Sorted(maps.Keys(t.rendered)) {
-		if err := writeIfChanged(filepath.Join(dst, filepath.FromSlash(rel)), t.rendered[rel]); err != nil {
-			return err
-		}
-	}
-	return filepath.WalkDir(dst, func(p string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
-		}
-		rel, err := filepath.Rel(dst, p)
-		if err != nil {
-			return err
-		}
-		rel = filepath.ToSlash(rel)
-		if _, ok := t.copied[rel]; ok || t.rendered[rel] != nil {
-			return nil
-		}
-		if err := os.Remove(p); err != nil {
-			return err
-		}
-		// Its directory too, once empty: the go command would list it.
-		dir := filepath.Dir(p)
-		for dir != dst && os.Remove(dir) == nil {
-			dir = filepath.Dir(dir)
-		}
-		return nil
-	})
-}
-
-func writeIfChanged(file string, content []byte) error {
-	if have, err := os.ReadFile(file); err == nil && bytes.Equal(have, content) {
-		return nil
-	}
-	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
-		return err
-	}
-	return os.WriteFile(file, content, 0o644)
 }
 
 // stamp names the inputs of a tree by content: the modules by their go.sum lines,

@@ -47,7 +47,7 @@ func listed(t *testing.T, q *Queue) (lines map[string]int, added, generated []st
 	return lines, added, generated
 }
 
-// The patched trees are the pristine modules and what the queues' READMEs list, and
+// The patched trees are the modules with what they follow, and what the queues' READMEs list, and
 // nothing else: every file of upstream is there, byte for byte, with only the listed
 // number of lines inserted, and every other file is listed as ours.
 func TestQueues(t *testing.T) {
@@ -60,7 +60,7 @@ func TestQueues(t *testing.T) {
 			dst := t.TempDir()
 			require.NoError(t, tree.write(dst))
 
-			pristine, err := q.upstreamFiles(dirs)
+			pristine, err := q.unpatched(repoRoot, dirs, everything)
 			require.NoError(t, err)
 			lines := map[string]int{}
 			var added, generated []string
@@ -79,16 +79,16 @@ func TestQueues(t *testing.T) {
 				rel = filepath.ToSlash(rel)
 				have, err := os.ReadFile(p)
 				require.NoError(t, err)
-				old, upstreams := pristine[rel]
-				delete(pristine, rel)
+				upstreams := pristine.has(rel)
+				was, err := pristine.contentOrNone(rel)
+				require.NoError(t, err)
+				pristine.remove(rel)
 				switch {
 				case made[rel] != nil:
 					generated = append(generated, rel)
 				case !upstreams:
 					added = append(added, rel)
 				default:
-					was, err := os.ReadFile(old)
-					require.NoError(t, err)
 					compared++
 					if !bytes.Equal(was, have) {
 						sizes, err := inserted(splitLines(was), splitLines(have), q.hunksOf(t, rel))
@@ -101,7 +101,7 @@ func TestQueues(t *testing.T) {
 				return nil
 			}))
 			require.Greater(t, compared, 1000, "the module is not that small")
-			for rel := range pristine {
+			for _, rel := range pristine.files() {
 				t.Errorf("%s: upstream's file is missing", rel)
 			}
 			wantLines, wantAdded, wantGenerated := listed(t, &q)
@@ -184,7 +184,7 @@ func TestInserted(t *testing.T) {
 	}
 }
 
-// The verifier's tree has the patches of the rules and no other.
+// The verifier's tree has the patches of the rules and no other, and nothing from go-ethereum.
 func TestVerifierTree(t *testing.T) {
 	dirs, _, err := locate(repoRoot, t.Logf)
 	require.NoError(t, err)
@@ -200,10 +200,13 @@ func TestVerifierTree(t *testing.T) {
 		}
 	}
 	require.Equal(t, slices.Sorted(maps.Keys(want)), slices.Sorted(maps.Keys(tree.rendered)))
-	pristine, err := q.upstreamFiles(dirs)
+	pristine, err := readTree(dirs[q.Module], nil)
 	require.NoError(t, err)
+	for _, rel := range pristine.files() {
+		require.True(t, tree.has(rel), rel)
+	}
 	for rel := range tree.copied {
-		if _, ok := pristine[rel]; !ok {
+		if !pristine.has(rel) {
 			require.Regexp(t, `_(karst|lagoon)(_test)?\.go$`, rel)
 		}
 	}

@@ -13,31 +13,34 @@
 // You should have received a copy of the GNU Lesser General Public License along
 // with the go-ethereum library. If not, see <http://www.gnu.org/licenses/>.
 
-package filtermaps
+package eth
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/p2p"
 )
 
-// The chain is rewound to each block, after each step of the indexer.
-func TestIndexerMeetsARewind(t *testing.T) {
-	const blocks = 6
-	ts := newTestSetup(t)
-	defer ts.db.Close()
-	ts.chain.addBlocks(blocks, 2, 2, 2, false)
-	viewAt := func(head uint64) *ChainView { return NewChainView(ts.chain, head, ts.chain.GetCanonicalHash(head)) }
-	for head := range uint64(blocks) {
-		for at := (logIterator{params: &ts.params, chainView: viewAt(blocks), delimiter: true}); !at.finished; require.NoError(t, at.next()) {
-			rewound := at
-			if !rewound.updateChainView(viewAt(head)) {
-				continue
-			}
-			for !rewound.finished {
-				require.NoError(t, rewound.next())
-			}
-			require.Equal(t, head, rewound.blockNumber)
-		}
+func TestPeerWithTinyReceiptsIsDropped(t *testing.T) {
+	backend := newTestBackend(0)
+	defer backend.close()
+	peer, dropped := newTestPeer("peer", ETH69, backend)
+	defer peer.close()
+
+	go peer.RequestReceipts([]common.Hash{{1}}, make(chan *Response, 1))
+	msg, err := peer.app.ReadMsg()
+	require.NoError(t, err)
+	var request GetReceiptsPacket
+	require.NoError(t, msg.Decode(&request))
+
+	tiny := make([][]string, 1000)
+	for i := range tiny {
+		tiny[i] = []string{""}
 	}
+	require.NoError(t, p2p.Send(peer.app, ReceiptsMsg, []any{request.RequestId, []any{tiny}}))
+	peer.app.Close()
+	require.ErrorContains(t, <-dropped, "1000 receipts in 2000 bytes")
 }

@@ -13,11 +13,23 @@
 // You should have received a copy of the GNU Lesser General Public License along
 // with the go-ethereum library. If not, see <http://www.gnu.org/licenses/>.
 
-package filtermaps
+package core
 
-// stepsPast says whether the iterator's next step would leave a view. That is so if the chain was rewound to the block
-// that the iterator has just finished. The renderer must then begin again, as after any other reorg.
-func (l *logIterator) stepsPast(view *ChainView) bool {
-	following := l.blockNumber + 1
-	return l.delimiter && following > view.HeadNumber()
+import (
+	"errors"
+	"fmt"
+
+	"github.com/ethereum/go-ethereum/core/state"
+)
+
+// ErrStateRead says that this node could not read its state, and nothing about a block. op-node replaces a derived block that
+// its engine calls invalid, so an engine that confuses the two forks the chain.
+var ErrStateRead = errors.New("cannot read the state")
+
+// FailedRead returns an error if a read of the state has failed. Such a read gives zero, so nothing that was run can be trusted.
+func FailedRead(statedb *state.StateDB) error {
+	if statedb == nil || statedb.Error() == nil {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", ErrStateRead, statedb.Error())
 }
