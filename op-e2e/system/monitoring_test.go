@@ -48,7 +48,7 @@ func TestMonitoring(t *testing.T) {
 	variables := strings.NewReplacer("$instance", ".*", "$__rate_interval", "30s")
 	for _, p := range dashboard.Panels {
 		for _, target := range p.Targets {
-			_, warnings, err := server.Query(s.ctx, variables.Replace(target.Expr), time.Now())
+			_, warnings, _, err := server.Query(s.ctx, variables.Replace(target.Expr), time.Now())
 			require.NoError(t, err, "%s: %s", p.Title, target.Expr)
 			require.Empty(t, warnings, "%s: %s", p.Title, target.Expr)
 		}
