@@ -1,6 +1,7 @@
 package gomod
 
 import (
+	"os"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -50,4 +51,21 @@ func TestEngineIsOpGeth(t *testing.T) {
 	v, _, err := p.Module("github.com/ethereum/go-ethereum")
 	require.NoError(t, err)
 	require.Equal(t, "github.com/ethereum-optimism/op-geth", v.Path)
+}
+
+// Derivation decompresses channels with brotli, and every node must get the same bytes from a damaged one. Random inputs do not
+// prove that: v1.2.2 and v1.2.7 agree on those, but differ on a meta-block with over 2^24 commands. So we follow upstream's version.
+func TestBrotliIsUpstreams(t *testing.T) {
+	const brotli = "github.com/andybalholm/brotli"
+	ours, err := Read("../..")
+	require.NoError(t, err)
+	mod, err := os.ReadFile("../../build/upstream/optimism/go.mod")
+	require.NoError(t, err)
+	upstream, err := parse(mod, nil)
+	require.NoError(t, err)
+	want, err := upstream.version(brotli)
+	require.NoError(t, err)
+	got, err := ours.version(brotli)
+	require.NoError(t, err)
+	require.Equal(t, want, got)
 }
