@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Builds upstream's op-node and op-geth to build/stock, in the versions that ours are built from and with the same libraries:
-# what tests and benchmarks compare with. `stock.sh op-geth` and `stock.sh op-node` build one alone.
+# Builds upstream's op-node and op-geth to build/stock, in the versions that ours are built from: what tests and benchmarks compare
+# with. They have our libraries, which are compiled already, but upstream's own libp2p.
+# `stock.sh op-geth` and `stock.sh op-node` build one alone.
 # op-challenger, cannon, op-proposer, op-dispute-mon and op-supernode are built only by name.
 set -euo pipefail
 out=$PWD/build/stock
@@ -21,8 +22,13 @@ if [ "$(cat "$out/version" 2>/dev/null)" != "$version" ]; then
   cp build/upstream/optimism/op-core/superchain/superchain-configs.zip* "$out/optimism/op-core/superchain/"
   echo "$version" >"$out/version"
 fi
-printf 'go 1.26.6\nuse ../..\nreplace %s => ./optimism\nreplace %s => ./op-geth-tree\n' $optimism $geth >"$out/go.work"
-cp go.work.sum "$out/"
+{
+  grep '^go ' go.work
+  printf 'use ../..\nreplace %s => ./optimism\nreplace %s => ./op-geth-tree\n' $optimism $geth
+  # Replicas that others run gossip with these versions, so tests must meet them.
+  awk '$1 ~ "^github.com/(libp2p|multiformats|quic-go)/" { print "replace", $1, "=>", $1, $2 }' "$out/optimism/go.mod"
+} >"$out/go.work"
+cat go.work.sum "$out/optimism/go.sum" >"$out/go.work.sum"
 build() { GOWORK=$out/go.work "$go" build -ldflags=-w -o "$out/$1" "$2"; }
 
 case ${1:-} in
