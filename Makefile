@@ -96,8 +96,12 @@ install: build ## install the programs in PREFIX=/usr/local, as root also system
 	@ops/install/licences.sh build/licences
 	@PROGRAMS=$(CURDIR)/bin LICENCES=$(CURDIR)/build/licences ops/install/install.sh $(abspath $(PREFIX))
 
-# Earlier versions have CVE-2026-111943, a fault with certificates. Go downloads this one if yours is older.
-RELEASE_GO ?= $(shell printf '%s\n' go1.26.10 $(firstword $(shell $(GO) env GOVERSION)) | sort -V | tail -1)
+# Earlier versions have advisories, or a fault in the compiler. Go downloads this one if yours is older.
+RELEASE_GO ?= $(shell printf '%s\n' go1.26.12 $(firstword $(shell $(GO) env GOVERSION)) | sort -V | tail -1)
+
+.PHONY: advisories
+advisories: upstream ## govulncheck, with a pinned database, on all released modules and the Go of releases (RELEASE_GO=go1.26.8)
+	@$(GO) run ./ops/advisories $(RELEASE_GO)
 
 .PHONY: dist
 dist: upstream contracts ## make build/dist: archives, Debian packages and npm packages for amd64 and arm64, with their sums (ARCH=amd64)

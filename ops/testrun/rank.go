@@ -18,6 +18,7 @@ import (
 // subjects are what further stages test beyond what their commands and the imports of their tests show: the programs
 // that they start, and the pages that they follow. A key is the beginning of the stages' names.
 var subjects = map[string]string{
+	"advisories":         "go.mod ops/advisories",
 	"alerts":             "ops/prometheus op-shared-sequencer/metrics",
 	"amsterdam":          "packages/l1-e2e packages/contracts packages/contracts-bedrock",
 	"apps":               "packages/apps-e2e internal/remote",
@@ -45,6 +46,7 @@ var subjects = map[string]string{
 	"system/TestLifeOfAChain":      "docs/adopting.md internal/proofs op-node/service op-shared-sequencer/cli",
 	"system/TestMonitoring":        "ops/prometheus ops/grafana op-shared-sequencer/metrics",
 	"system/TestRecommendedLayout": "docs/layout.md op-shared-sequencer/cli",
+	"system/TestStockReplicas":     "go.mod ops/scripts/stock.sh op-node/gossipkey",
 	"system/TestMixedVersions": "ops/releases spec internal/consensus internal/wire op-shared-sequencer/ledger " +
 		"op-shared-sequencer/protocol op-shared-sequencer/rotation op-shared-sequencer/sequence",
 	"system/TestChaos": "op-e2e/internal/chaos internal/consensus internal/timing op-shared-sequencer/builder op-shared-sequencer/chains " +

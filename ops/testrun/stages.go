@@ -77,6 +77,7 @@ func extraStages(s suites) []stage {
 		{name: "fuzz", lane: building, needs: "build/contracts", watches: files(s.fuzz), command: "ops/scripts/fuzz.sh 300x unguided"}, // mostly linking
 
 		{name: "amsterdam", needs: "build/contracts", command: "ops/scripts/l1.sh"},
+		{name: "advisories", command: "make -s -o upstream advisories"},
 		{name: "alerts", needs: "tools", command: "ops/scripts/alerts.sh"},
 		{name: "gateway", needs: "build/devnet tools", after: "sdk", command: "ops/scripts/gateway.sh"}, // both install its npm packages
 		{name: "apps", needs: "build/devnet tools", command: "ops/scripts/apps.sh"},
