@@ -30,6 +30,7 @@ var subjects = map[string]string{
 	"install":            "ops/install docs/install.md op-shared-sequencer/cli",
 	"mutations":          "ops/mutations internal/market/walletqueue",
 	"op-geth/ours/race":  "op-geth-patches op-node/patches cometbft-patches",
+	"op-geth/taken":      "op-geth-patches/followed.txt ops/upstream",
 	"op-geth/upstream":   "op-geth-patches",
 	"site":               "packages/site docs/README.md",
 	"statuspage":         "packages/statuspage-e2e op-shared-sequencer/statuspage",

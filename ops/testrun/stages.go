@@ -107,6 +107,7 @@ func extraStages(s suites) []stage {
 		{name: "unit/race/others", needs: "build/contracts build/race/others", after: "build/programs", watches: files(s.concurrent), command: allBut(withRace(goTest()), s.concurrent, s.sequentialOthers, s.extra)},
 		{name: "op-geth/ours/race", needs: "build/race/others", watches: files(s.racyPatches), command: raceTest + "-run " + names(s.racyPatches) + imports(s.racyPatches)},
 		{name: "op-geth/upstream", after: "build/go", command: goTest() + "-p 1 " + geth + "/trie/... " + geth + "/triedb/pathdb " + geth + "/core/filtermaps"},
+		{name: "op-geth/taken", after: "build/go", command: "tests=$(GOWORK=off go run ./ops/upstream tests) && " + goTest() + "-p 1 $tests"},
 		{name: "unit/mends", needs: "build/race/others", command: raceTest + "-run Verified -skip 'Memory$' ./op-node/mends"}, // that one is sequential
 		{name: "compose", wide: true, needs: "build/devnet build/images", command: "ops/scripts/docker.sh --optional ops/docker/smoke.sh"},
 	}...)

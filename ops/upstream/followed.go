@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -113,15 +114,21 @@ func (o *origin) mend(fork *Tree) error {
 			errs = append(errs, fmt.Errorf("follow %s: neither release has such a file or package", named))
 		}
 	}
-	taken := slices.DeleteFunc(files, func(file string) bool { return !o.follows(file) })
-	taken = slices.AppendSeq(taken, maps.Keys(o.picks))
-	slices.Sort(taken)
-	for _, file := range slices.Compact(taken) {
+	for _, file := range o.listedFiles() {
 		if err := o.mendFile(fork, file); err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", file, err))
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// listedFiles are the files that are followed or have picks.
+func (o *origin) listedFiles() []string {
+	files := slices.Concat(o.baseFiles.files(), o.newestFiles.files())
+	files = slices.DeleteFunc(files, func(file string) bool { return !o.follows(file) })
+	files = slices.AppendSeq(files, maps.Keys(o.picks))
+	slices.Sort(files)
+	return slices.Compact(files)
 }
 
 func (o *origin) mendFile(fork *Tree, file string) error {
@@ -187,4 +194,25 @@ func (o *origin) taken(file string) ([]change, error) {
 		}
 	}
 	return slices.DeleteFunc(all, func(c change) bool { return !slices.Contains(picks, c.name()) }), nil
+}
+
+var testDeclaration = regexp.MustCompile(`^func (Test\w+)\(`)
+
+// takenTests are the tests that come with the listed changes, by the directory of their package.
+func (o *origin) takenTests() (map[string][]string, error) {
+	tests := map[string][]string{}
+	for _, file := range o.listedFiles() {
+		taken, err := o.taken(file)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", file, err)
+		}
+		for _, c := range taken {
+			for _, line := range c.new {
+				if m := testDeclaration.FindStringSubmatch(line); m != nil {
+					tests[path.Dir(file)] = append(tests[path.Dir(file)], m[1])
+				}
+			}
+		}
+	}
+	return tests, nil
 }
