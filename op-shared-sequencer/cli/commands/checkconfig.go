@@ -32,7 +32,7 @@ var (
 func (a *app) checkConfigCommand() *cli.Command {
 	return &cli.Command{
 		Name: "check-config", Usage: "validate op-node's flags and environment without starting it", ArgsUsage: "-- <op-node's flags>",
-		Description: "It prints a line for each mistake, and for each warning. It writes nothing to the disk. Exit code 1 if there are mistakes.",
+		Description: "It prints a line for each mistake, each warning, and each thing that it could not check. It writes nothing to the disk. Exit code 1 if there are mistakes.",
 		Flags:       flagSet(onlineFlag, replacesFlag, portsFlag, program.DirFlag(), envFileFlag, pidFlag, timeoutFlag, jsonFlag), Action: a.checkConfig,
 	}
 }
@@ -76,14 +76,7 @@ func (a *app) checkConfig(c *cli.Context) error {
 	wrong := slices.DeleteFunc(append([]preflight.Finding{}, found...), func(f preflight.Finding) bool { return f.Fine })
 	if err := a.Print(c, wrong, func(w io.Writer) error { // scripts take an empty list for a good configuration
 		for _, f := range found {
-			kind := "error"
-			switch {
-			case f.Warning:
-				kind = "warning"
-			case f.Fine:
-				kind = "ok"
-			}
-			fmt.Fprintf(w, "%-8s %s\n", kind, f.Text)
+			fmt.Fprintf(w, "%-8s %s\n", label(f), f.Text)
 		}
 		if !mistakes {
 			fmt.Fprintln(w, "ok       op-node can start with this")
@@ -92,10 +85,29 @@ func (a *app) checkConfig(c *cli.Context) error {
 	}); err != nil {
 		return err
 	}
+	for _, f := range found {
+		if f.Unchecked && c.Bool(jsonFlag.Name) {
+			fmt.Fprintln(c.App.ErrWriter, label(f), f.Text)
+		}
+	}
 	if mistakes {
 		return exitWith(ExitFailed)
 	}
 	return nil
+}
+
+// label begins a finding's line.
+func label(f preflight.Finding) string {
+	switch {
+	case f.Unchecked:
+		return "not checked:"
+	case f.Fine:
+		return "ok"
+	case f.Warning:
+		return "warning"
+	default:
+		return "error"
+	}
 }
 
 // checkInstalled has the settings in --dir checked, unless the caller has given others. If their node runs, it has its ports.

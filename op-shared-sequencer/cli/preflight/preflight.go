@@ -35,7 +35,9 @@ type Finding struct {
 	// Chain and Capability are set if a chain's execution client cannot do something.
 	Chain      uint64           `json:"chain,omitempty"`
 	Capability stock.Capability `json:"capability,omitempty"`
-	Fine       bool             `json:"-"` // no mistake: it says what works
+	Fine       bool             `json:"-"` // no mistake: it says what works, unless Unchecked is set
+	// Unchecked is set, with Fine, if it names what could not be verified, and the way to check that.
+	Unchecked bool `json:"-"`
 	// Starts is set if op-node starts in spite of the mistake, and would leave a chain.
 	Starts bool `json:"-"`
 }
@@ -93,6 +95,11 @@ func (c *checker) add(f Finding, format string, args ...any) {
 func (c *checker) wrong(format string, args ...any) { c.add(Finding{}, format, args...) }
 func (c *checker) warn(format string, args ...any)  { c.add(Finding{Warning: true}, format, args...) }
 func (c *checker) fine(format string, args ...any)  { c.add(Finding{Fine: true}, format, args...) }
+
+// unchecked names what the check could not verify, and how the operator can. It never changes an exit code.
+func (c *checker) unchecked(format string, args ...any) {
+	c.add(Finding{Fine: true, Unchecked: true}, format, args...)
+}
 
 func (c *checker) run(ctx context.Context, args []string) error {
 	if err := lineEndings(args); err != nil {

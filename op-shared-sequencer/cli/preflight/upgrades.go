@@ -28,7 +28,7 @@ func (c *checker) schedule(ctx context.Context, who string, at upgrades.Endpoint
 	defer cancel()
 	s, err := at.Schedule(ctx)
 	if err != nil {
-		c.fine("%s does not tell its upgrades (%s): follow their announcements yourself", who, err)
+		c.unchecked("%s does not tell its upgrades (%s): follow their announcements yourself", who, err)
 	}
 	return s
 }
