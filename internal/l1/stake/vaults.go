@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/rpc"
 	"github.com/lmittmann/w3"
 
 	"github.com/ethereum-optimism/optimism/op-core/predeploys"
@@ -18,50 +20,84 @@ var (
 )
 
 // VaultsAtRisk explains which fee vaults of a chain pay a FeeShareV2, and the way out. It is empty if none does.
-// An error says that a client has not told.
+// An error says that a client has not told about some vault. The text then has those that are known.
 func VaultsAtRisk(ctx context.Context, chain any, l2, l1 Caller) (string, error) {
 	var found []string
 	var unknown error
 	known := map[common.Address]bool{} // vaults mostly have one recipient
 	for _, vault := range []common.Address{predeploys.SequencerFeeVaultAddr, predeploys.BaseFeeVaultAddr, predeploys.L1FeeVaultAddr, predeploys.OperatorFeeVaultAddr} {
-		switch old, err := paysOldShare(ctx, Contract{L1: l2, Address: vault}, l1, known); {
-		case old:
-			found = append(found, vault.Hex())
-		case err != nil && !errors.Is(err, ErrNoContract) && !strings.Contains(strings.ToLower(err.Error()), "revert"):
+		old, err := paysOldShare(ctx, Contract{L1: l2, Address: vault}, l1, known)
+		if err != nil {
 			unknown = err
+		}
+		if old {
+			found = append(found, vault.Hex())
 		}
 	}
 	if len(found) == 0 {
 		return "", unknown
 	}
 	return fmt.Sprintf("chain %v: its fee vaults %s pay an old fee share or its distributor, which loses withdrawals once L1 has Amsterdam: "+
-		"run registry share again, and give the vaults the new address", chain, strings.Join(found, ", ")), nil
+		"run registry share again, and give the vaults the new address", chain, strings.Join(found, ", ")), unknown
 }
 
-// paysOldShare recognises one by its distributor, which has sources and has created it.
-func paysOldShare(ctx context.Context, vault Contract, l1 Caller, known map[common.Address]bool) (old bool, _ error) {
+func paysOldShare(ctx context.Context, vault Contract, l1 Caller, known map[common.Address]bool) (bool, error) {
 	var onL2 uint8
-	if err := vault.read(ctx, funcNetwork, nil, &onL2); err != nil || onL2 != 0 {
+	if has, err := vault.answers(ctx, funcNetwork, nil, &onL2); !has || onL2 != 0 {
 		return false, err
 	}
-	share, distributor := Contract{L1: l1}, Contract{L1: l1}
-	if err := vault.read(ctx, funcRecipient, nil, &share.Address); err != nil {
+	recipient := Contract{L1: l1}
+	if has, err := vault.answers(ctx, funcRecipient, nil, &recipient.Address); !has {
 		return false, err
 	}
-	if old, ok := known[share.Address]; ok {
+	if old, ok := known[recipient.Address]; ok {
 		return old, nil
 	}
-	defer func() { known[share.Address] = old }()
-	if share.read(ctx, funcDueAt, []any{common.Hash{}}, new(uint64)) == nil { // the distributor itself needs too much gas as well
-		return true, nil
+	old, err := isOldShare(ctx, recipient)
+	if err == nil {
+		known[recipient.Address] = old
 	}
-	if err := share.read(ctx, funcDistributor, nil, &distributor.Address); err != nil {
+	return old, err
+}
+
+// isOldShare recognises one by its distributor, which has sources and has created it.
+func isOldShare(ctx context.Context, share Contract) (bool, error) {
+	hasSources := func(c Contract) (bool, error) { return c.answers(ctx, funcDueAt, []any{common.Hash{}}, new(uint64)) }
+	if is, err := hasSources(share); is || err != nil { // the distributor itself needs too much gas as well
+		return is, err
+	}
+	distributor := Contract{L1: share.L1}
+	if has, err := share.answers(ctx, funcDistributor, nil, &distributor.Address); !has {
 		return false, err
 	}
-	var created common.Address
-	recipient, bps, err := share.split(ctx)
-	if err == nil {
-		err = errors.Join(distributor.read(ctx, funcDueAt, []any{common.Hash{}}, new(uint64)), distributor.read(ctx, funcShareOf, []any{recipient, bps}, &created))
+	if has, err := hasSources(distributor); !has {
+		return false, err
 	}
-	return err == nil && created == share.Address, err
+	var recipient, created common.Address
+	var bps uint16
+	if has, err := share.answers(ctx, funcRecipient, nil, &recipient); !has {
+		return false, err
+	}
+	if has, err := share.answers(ctx, funcBPS, nil, &bps); !has {
+		return false, err
+	}
+	has, err := distributor.answers(ctx, funcShareOf, []any{recipient, bps}, &created)
+	return has && created == share.Address, err
+}
+
+// answers reads a function of a contract that may be of any kind. It is false if the contract has no such function,
+// and fails only if the client has not run the call.
+func (c Contract) answers(ctx context.Context, f *w3.Func, args []any, out ...any) (bool, error) {
+	input, err := f.EncodeArgs(args...)
+	if err != nil {
+		return false, err
+	}
+	output, err := c.L1.CallContract(ctx, ethereum.CallMsg{To: &c.Address, Data: input}, c.Block)
+	if answer, ok := errors.AsType[rpc.Error](err); ok && strings.Contains(strings.ToLower(answer.Error()), "revert") {
+		return false, nil
+	}
+	if err != nil {
+		return false, fmt.Errorf("%s of %s: %w", f.Signature, c.Address, err)
+	}
+	return len(output) > 0 && f.DecodeReturns(output, out...) == nil, nil
 }

@@ -1,12 +1,15 @@
 package commands
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"math/big"
 	"os"
 	"regexp"
 	"testing"
 
+	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/core/types"
@@ -33,6 +36,20 @@ func vaultsPaying(t *testing.T, recipient common.Address) stake.Caller {
 	}}).Client
 }
 
+// refusing fails one call.
+type refusing struct {
+	stake.Caller
+	left *int // calls before it
+}
+
+func (r refusing) CallContract(ctx context.Context, call ethereum.CallMsg, block *big.Int) ([]byte, error) {
+	*r.left--
+	if *r.left == -1 {
+		return nil, errors.New("503 Service Unavailable: reverting to the last upstream")
+	}
+	return r.Caller.CallContract(ctx, call, block)
+}
+
 func TestSharesHoldFees(t *testing.T) {
 	w, small, large := newRegistryWorld(t), common.Address{0x51}, common.Address{0x52}
 	share := func(recipient common.Address) common.Address {
@@ -55,6 +72,17 @@ func TestSharesHoldFees(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, atRisk(old), "run registry share again")
 	require.NotEmpty(t, atRisk(registry.Distributor.Address))
+	for _, recipient := range []common.Address{old, registry.Distributor.Address} {
+		vaults := vaultsPaying(t, recipient)
+		for before := 0; ; before++ {
+			left := before
+			_, err := stake.VaultsAtRisk(t.Context(), 901, refusing{vaults, &left}, refusing{w.l1.Client, &left})
+			if left >= 0 {
+				break
+			}
+			require.ErrorContains(t, err, "503", "call %d is refused", before+1)
+		}
+	}
 	for _, other := range []common.Address{share(small), small} {
 		require.Empty(t, atRisk(other))
 	}

@@ -49,9 +49,12 @@ func (c *checker) clientUpgrades(ctx context.Context, cfg *config.Config, id seq
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
-	// Other checks name a client that does not answer.
-	if text, _ := stake.VaultsAtRisk(ctx, id, at, upgrades.Endpoint{URL: endpoints.Best(ctx, cfg.Host.L1NodeAddr)}); text != "" {
+	text, err := stake.VaultsAtRisk(ctx, id, at, upgrades.Endpoint{URL: endpoints.Best(ctx, cfg.Host.L1NodeAddr)})
+	if text != "" {
 		c.add(Finding{Starts: true}, "%s", text)
+	}
+	if err != nil {
+		c.unchecked("chain %s: whether its fee vaults pay an old fee share (%s): check again when L1 and its client answer", id, err)
 	}
 }
 
