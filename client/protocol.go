@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"strings"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -20,6 +21,8 @@ type Protocol struct {
 	Amendments []Amendment       `json:"amendments"` // that wait, oldest first
 	// Engines are this node's op-geths, ascending by chain. Unpatched clients are not listed: they serve every version.
 	Engines []EngineProgram `json:"engines,omitempty"`
+	// Program is the release of this node's op-node, such as v0.2.0. Absent from older nodes.
+	Program string `json:"program,omitempty"`
 }
 
 // EngineProgram says what a node's execution client runs. Program is empty and Newest is 0 until the client has answered.
@@ -32,6 +35,12 @@ type EngineProgram struct {
 // TooOldFor says that the client is known not to serve a protocol version.
 func (e EngineProgram) TooOldFor(version uint64) bool {
 	return e.Newest > 0 && uint64(e.Newest) < version
+}
+
+// Release is that of the client, as an op-node of the same commit names its own. It is empty if the client has not told.
+func (e EngineProgram) Release() string {
+	_, release, _ := strings.Cut(e.Program, " ")
+	return release
 }
 
 // OperatorProgram says what an operator runs.

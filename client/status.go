@@ -16,6 +16,8 @@ type Status struct {
 	SlotSeconds hexutil.Uint64 `json:"slotSeconds,omitempty"`
 	// Troubles says what is wrong with the disk, L1, or a second client. Absent if nothing is.
 	Troubles []Trouble `json:"troubles,omitempty"`
+	// Unchecked names what the node could not verify, each with the way to check it. That is no fault.
+	Unchecked []string `json:"unchecked,omitempty"`
 	// Failsafe says whether executing messages are stopped at this operator.
 	Failsafe bool `json:"failsafe"`
 	// Agreement says how this operator takes part. Absent if it sequences alone.

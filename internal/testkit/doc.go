@@ -6,6 +6,7 @@
 //   - vectors: checks against the specification's vectors.
 //   - bubble: a fake clock that the race detector survives.
 //   - freeport: reserved ports.
+//   - findings: whether a table of checks is complete.
 //   - growth: how stores grow.
 //   - pace: the scale of time.
 //   - wait: waits without deadlines.

@@ -21,6 +21,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/statuspage"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/version"
 )
 
 // rulesCore is the part of sequencer.Sequencer that takes the protocol's parameters, and says which are in force.
@@ -124,6 +125,7 @@ func (r *rules) protocolStatus(comet *cometbft.Rotation) *client.Protocol {
 	}
 	out := protocolOf(&state, r.settings)
 	out.Engines = r.releases.list()
+	out.Program = version.String()
 	return out
 }
 

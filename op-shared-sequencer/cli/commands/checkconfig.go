@@ -72,6 +72,9 @@ func (a *app) checkConfig(c *cli.Context) error {
 		}
 	}
 	found = append(found, preflight.Check(c.Context, args, opts)...)
+	if !opts.Online {
+		found = append(found, preflight.Finding{Fine: true, Unchecked: true, Text: "L1, the clients, the other operators and fault proofs: add --" + onlineFlag.Name})
+	}
 	mistakes := slices.ContainsFunc(found, func(f preflight.Finding) bool { return !f.Warning && !f.Fine })
 	wrong := slices.DeleteFunc(append([]preflight.Finding{}, found...), func(f preflight.Finding) bool { return f.Fine })
 	if err := a.Print(c, wrong, func(w io.Writer) error { // scripts take an empty list for a good configuration

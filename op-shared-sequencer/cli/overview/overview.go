@@ -60,6 +60,8 @@ type Overview struct {
 	FaultProofs *client.FaultProofs `json:"faultProofs,omitempty"`
 	// DependencySets are those of sharedseq_status.
 	DependencySets []client.DependencySet `json:"dependencySets,omitempty"`
+	// Unchecked names what Healthy does not cover, each with the way to check it.
+	Unchecked []string `json:"unchecked,omitempty"`
 }
 
 // Turn is the turn of a leader at a height.
@@ -139,6 +141,7 @@ func (t *Taker) Take(ctx context.Context) (*Overview, error) {
 		evidence *client.Evidence
 		rules    *client.Protocol
 		registry *client.Registry
+		unread   error // the registry, without which the rest still holds
 	)
 	g, gctx := errgroup.WithContext(ctx)
 	g.Go(func() (err error) { status, err = t.Sequencer.Status(gctx); return err })
@@ -146,7 +149,7 @@ func (t *Taker) Take(ctx context.Context) (*Overview, error) {
 	g.Go(func() (err error) { set, err = t.Sequencer.Operators(gctx); return unlessAlone(err) })
 	g.Go(func() (err error) { evidence, err = t.Sequencer.Evidence(gctx); return unlessAlone(err) })
 	g.Go(func() (err error) { rules, err = t.protocol(gctx); return err })
-	g.Go(func() (err error) { registry, err = t.registry(gctx); return err })
+	g.Go(func() error { registry, unread = t.registry(gctx); return unlessAnswered(unread) })
 	if err := g.Wait(); err != nil {
 		return nil, err
 	}
@@ -154,7 +157,7 @@ func (t *Taker) Take(ctx context.Context) (*Overview, error) {
 	o := &Overview{
 		Time: now.UTC(), Problems: []Problem{}, Slot: uint64(status.Slot), Leads: status.Leader, Next: []Turn{},
 		Chains: make([]Chain, len(status.Chains)), Failsafe: status.Failsafe, Troubles: []Trouble{}, Protocol: rules, Registry: registry, Ordering: status.Ordering,
-		FaultProofs: status.FaultProofs, DependencySets: status.DependencySets,
+		FaultProofs: status.FaultProofs, DependencySets: status.DependencySets, Unchecked: status.Unchecked,
 		Bundles: Bundles{
 			Pending: uint64(status.Bundles.Pending), PendingBytes: uint64(status.Bundles.PendingBytes), Executed: uint64(status.Bundles.Executed),
 			Undone: uint64(status.Bundles.Undone), Ended: uint64(status.Bundles.Ended),
@@ -179,12 +182,21 @@ func (t *Taker) Take(ctx context.Context) (*Overview, error) {
 		o.addAgreement(status.Agreement, set, evidence, names)
 	}
 	o.judge(t.Limits)
+	o.nameUnchecked(t.Node != nil, unread)
 	return o, nil
 }
 
 // unlessAlone drops the error of an operator that is alone.
 func unlessAlone(err error) error {
 	if client.ErrorCode(err) == client.CodeUnavailable {
+		return nil
+	}
+	return err
+}
+
+// unlessAnswered drops an error that the operator has given as its answer.
+func unlessAnswered(err error) error {
+	if client.ErrorCode(err) != 0 {
 		return nil
 	}
 	return err

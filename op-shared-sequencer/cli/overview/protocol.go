@@ -106,8 +106,11 @@ func writeProtocol(b *strings.Builder, p *client.Protocol) {
 		}
 	}
 	for _, e := range p.Engines {
-		if e.TooOldFor(protocol.Highest()) {
+		switch {
+		case e.TooOldFor(protocol.Highest()):
 			fmt.Fprintf(b, "         this node's client of chain %d is %s\n", e.ChainID, Release(e.Program, uint64(e.Newest)))
+		case e.Release() != "" && p.Program != "" && e.Release() != p.Program:
+			fmt.Fprintf(b, "         this node's client of chain %d is %s, and its op-node is %s\n", e.ChainID, e.Program, p.Program)
 		}
 	}
 	for _, a := range p.Amendments {

@@ -12,7 +12,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/cli/internal/funds"
 )
 
-// registry returns nil if the set has none, or if the operator refuses to tell.
+// registry returns nil if the set has none.
 func (t *Taker) registry(ctx context.Context) (*client.Registry, error) {
 	s, ok := t.Sequencer.(interface {
 		Registry(context.Context) (*client.Registry, error)
@@ -21,11 +21,11 @@ func (t *Taker) registry(ctx context.Context) (*client.Registry, error) {
 		return nil, nil
 	}
 	r, err := s.Registry(ctx)
-	if client.ErrorCode(err) != 0 {
+	if client.TooOld(err) {
 		return nil, nil
 	}
 	if err != nil || r.Address == (common.Address{}) {
-		return nil, err
+		return nil, unlessAlone(err)
 	}
 	r.Certified = nil
 	return r, nil

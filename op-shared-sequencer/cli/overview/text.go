@@ -24,6 +24,7 @@ func (o *Overview) Write(out io.Writer, s Style) error {
 	var b strings.Builder
 	o.warnOfFaultProofs(&b, s)
 	o.writeHealth(&b, s)
+	o.writeUnchecked(&b, s)
 	o.writeSlots(&b)
 	fmt.Fprintf(&b, "bundles  %d pending (%d bytes), %d executed and not safe yet, %d undone, %d ended\n",
 		o.Bundles.Pending, o.Bundles.PendingBytes, o.Bundles.Executed, o.Bundles.Undone, o.Bundles.Ended)

@@ -61,7 +61,7 @@ func (c *checker) forwards(ctx context.Context, chain sequence.ChainID, to forwa
 	case served != chain:
 		c.wrong("chain %s: its client forwards transactions to a node of chain %s: correct --forward-to", chain, served)
 	default:
-		c.fine("chain %s: its client can forward transactions", chain)
+		c.fine("chain %s: the node to which its client forwards transactions answers for this chain", chain)
 	}
 }
 

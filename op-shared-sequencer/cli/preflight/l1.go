@@ -51,20 +51,24 @@ func (c *checker) l1(ctx context.Context, cfg *config.Config) {
 	}
 }
 
-// beacons checks each endpoint of a list of beacon APIs: a spare one that is wrong would show only when it is needed.
+// beacons checks each endpoint of the beacon API: a spare one that is wrong would show only when it is needed.
 func (c *checker) beacons(ctx context.Context, cfg *config.Config) {
 	urls := endpoints.Split(cfg.Host.L1BeaconAddr)
-	if len(urls) == 1 {
-		return
-	}
 	list := endpoints.BeaconConfig{URLs: urls, SlotSeconds: cfg.L1SlotOverride(), Log: c.log}
 	for _, n := range cfg.Nodes {
 		list.ChainID = n.Rollup.L1ChainID
 	}
 	beacon := endpoints.NewBeacon(list)
 	for i := range urls {
-		if fault := beacon.Probe(ctx, i); fault != "" {
-			c.wrong("%s: it %s", endpointName(snflags.L1BeaconAddr.Name, i, urls), fault)
+		name := endpointName(snflags.L1BeaconAddr.Name, i, urls)
+		switch fault := beacon.Probe(ctx, i); {
+		case fault == "":
+		case len(urls) > 1:
+			c.wrong("%s: it %s", name, fault)
+		case fault == endpoints.Away: // earlier releases passed a single one without asking, and scripts rely on the exit code
+			c.unchecked("%s: whether it is L1's, as it %s: check its URL, since op-node reads batches from it", name, fault)
+		default:
+			c.proofRisk(cfg, "%s: it %s, so op-node cannot read batches in blobs", name, fault)
 		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -109,9 +108,7 @@ func (c *checker) online(ctx context.Context, cfg *config.Config) {
 			continue
 		}
 		if at, ok := cfg.SharedSequencer.Engines[chain]; ok {
-			before := len(c.found)
-			c.client(ctx, &n.Rollup, at, cfg.SharedSequencer.Streams.ListenAddr != "")
-			if slices.ContainsFunc(c.found[before:], func(f Finding) bool { return f.Fine }) { // it answers
+			if c.client(ctx, &n.Rollup, at, cfg.SharedSequencer.Streams.ListenAddr != "") {
 				c.answering = append(c.answering, chain)
 				c.relayer(ctx, &cfg.SharedSequencer, chain)
 				c.clientUpgrades(ctx, cfg, chain)
@@ -143,13 +140,16 @@ func (c *checker) relayer(ctx context.Context, s *config.SharedSequencer, chain 
 	defer cancel()
 	at, _ := s.Scheduler(chain)
 	var balance hexutil.Big
-	if at.Call(ctx, &balance, "eth_getBalance", key.Address(), "latest") == nil && balance.ToInt().Sign() == 0 {
+	switch err := at.Call(ctx, &balance, "eth_getBalance", key.Address(), "latest"); {
+	case err != nil:
+		c.unchecked("chain %s: whether the relayer %s has ether (%s): look at its balance yourself", chain, key.Address(), err)
+	case balance.ToInt().Sign() == 0:
 		c.warn("chain %s: the relayer %s has no ether: send it some, or this operator leads without relays and synchronous calls there", chain, key.Address())
 	}
 }
 
-// client says what works with a chain's execution client. op-node chooses in the same way how it uses it.
-func (c *checker) client(ctx context.Context, r *rollup.Config, at config.Engine, streams bool) {
+// client says what works with a chain's execution client, and whether op-node can use it. op-node chooses in the same way how it does.
+func (c *checker) client(ctx context.Context, r *rollup.Config, at config.Engine, streams bool) (usable bool) {
 	opts := engine.Options{CallTimeout: c.opts.Timeout}
 	dctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
@@ -157,7 +157,7 @@ func (c *checker) client(ctx context.Context, r *rollup.Config, at config.Engine
 	if err == nil {
 		defer e.Close()
 		c.release(ctx, e)
-		return
+		return true
 	}
 	var report *stock.Report
 	if errors.Is(err, engine.ErrNoSessions) && at.Public != "" {
@@ -165,9 +165,10 @@ func (c *checker) client(ctx context.Context, r *rollup.Config, at config.Engine
 	}
 	if err != nil {
 		c.wrong("%s", err)
-		return
+		return false
 	}
-	if report.Err() == nil {
+	usable = report.Err() == nil
+	if usable {
 		c.fine("chain %s: op-node makes the blocks over the state of %s. Works: %s", r.L2ChainID, report.Client, strings.Join(report.Works, ", "))
 		report.Lacks = append(report.Lacks, stock.Limits...)
 	}
@@ -179,6 +180,10 @@ func (c *checker) client(ctx context.Context, r *rollup.Config, at config.Engine
 			c.add(Finding{Warning: !l.Needed, Chain: r.L2ChainID.Uint64(), Capability: l.Capability}, "chain %s: %s", r.L2ChainID, l.Text)
 		}
 	}
+	for _, text := range report.Unchecked {
+		c.unchecked("chain %s: %s", r.L2ChainID, text)
+	}
+	return usable
 }
 
 func (c *checker) gossip(ctx context.Context, cfg *config.Config, l1 string) {

@@ -2,6 +2,7 @@ package preflight
 
 import (
 	"context"
+	"errors"
 	"net"
 	"strconv"
 	"time"
@@ -108,8 +109,11 @@ func (c *checker) askOwnNode(ctx context.Context, s *config.SharedSequencer) (ot
 		return nil, nil, false
 	}
 	p, err := node.Protocol(ctx)
+	if client.TooOld(err) {
+		err = errors.New("the op-node that runs here is of an earlier release")
+	}
 	if err != nil {
-		c.warn("the settings are not compared with the other operators': the op-node that runs here is of an earlier release")
+		c.warn("the settings are not compared with the other operators': %s", err)
 		return nil, nil, true
 	}
 	if uint64(p.Version) >= protocol.V2 {
@@ -135,8 +139,12 @@ func (c *checker) askOwnNode(ctx context.Context, s *config.SharedSequencer) (ot
 // survey asks the peers themselves.
 func (c *checker) survey(ctx context.Context, s *config.SharedSequencer) (others []peer) {
 	addresses, err := s.Agreement.AllPeers()
-	if err != nil || s.Agreement.Lists(cometbft.SentryPrefix) {
-		return nil // the error is among those of the configuration, and sentries answer only while this node runs
+	if err != nil {
+		return nil // the error is among those of the configuration
+	}
+	if s.Agreement.Lists(cometbft.SentryPrefix) {
+		c.unchecked("the other operators' settings, which sentries pass on only to a node that runs: check again once op-node does")
+		return nil
 	}
 	genesis := s.Agreement.Operators
 	answers, err := cometbft.Survey(ctx, cometbft.FetchConfig{Genesis: genesis, Peers: addresses, Patience: c.opts.Timeout}, config.ConsensusDir(s.DataDir))

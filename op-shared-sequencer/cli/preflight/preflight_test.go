@@ -98,6 +98,8 @@ func (o *operator) check(t *testing.T, opts Options, more ...string) []string {
 		switch {
 		case f.Warning:
 			f.Text = "warning: " + f.Text
+		case f.Unchecked:
+			f.Text = "not checked: " + f.Text
 		case f.Fine:
 			f.Text = "ok: " + f.Text
 		}
@@ -199,14 +201,15 @@ func TestOnline(t *testing.T) {
 	defer server.Close()
 	secret := "/secret-of-a-provider"
 	got := o.check(t, Options{Online: true}, "--l1=http://127.0.0.1:1"+secret, "--vn.10.l2="+server.URL)
-	require.Len(t, got, 3, "%q", got)
+	require.Len(t, got, 4, "%q", got)
 	require.Contains(t, got[0], "--l1: L1 does not answer")
 	require.NotContains(t, got[0], secret)
-	require.Contains(t, got[1], "chain 10")
-	require.Contains(t, got[1], "chain 5")
-	require.Contains(t, got[2], "chain 130")
+	require.Contains(t, got[1], "not checked: --l1.beacon")
+	require.Contains(t, got[2], "chain 10")
+	require.Contains(t, got[2], "chain 5")
+	require.Contains(t, got[3], "chain 130")
 	got = o.check(t, Options{Online: true}, "--l1="+server.URL)
-	require.Contains(t, got[0], "ok: L1 does not tell its upgrades")
+	require.Contains(t, got[0], "not checked: L1 does not tell its upgrades")
 	require.Contains(t, got[1], "--l1: it is chain 5, and chain 10's L1 is chain 1")
 }
 
@@ -221,7 +224,7 @@ func TestOnlineStockClient(t *testing.T) {
 	defer publicServer.Close()
 	about := func(more ...string) (out []string) {
 		for _, f := range o.check(t, Options{Online: true}, append(more, "--l1=http://127.0.0.1:1", "--vn.10.l2="+authServer.URL)...) {
-			if strings.Contains(f, "chain 10") {
+			if strings.Contains(f, "chain 10") && !strings.HasPrefix(f, "not checked: ") {
 				out = append(out, f)
 			}
 		}

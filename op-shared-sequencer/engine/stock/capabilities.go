@@ -66,6 +66,8 @@ type Report struct {
 	Client string   // its name and version, as it gives them
 	Works  []string // in the words of a user
 	Lacks  []Lack
+	// Unchecked is what the client's answers have left open, each with the way to check it.
+	Unchecked []string
 }
 
 // Lack is something that a client cannot do.

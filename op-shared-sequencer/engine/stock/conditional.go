@@ -136,5 +136,9 @@ func (x *examination) conditions(ctx context.Context) error {
 	if err != nil && !answered(err) {
 		return err
 	}
+	if err != nil && !unknownMethod(err) {
+		x.Unchecked = append(x.Unchecked, "whether its client takes conditional transactions ("+explain(err)+"): make sure that it has neither "+
+			"--rollup.enable-tx-conditional (op-reth) nor --rollup.sequencertxconditionalenabled (op-geth)")
+	}
 	return nil
 }

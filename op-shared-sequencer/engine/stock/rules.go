@@ -67,7 +67,7 @@ func (x *examination) probeRules(ctx context.Context) {
 		cancel()
 		switch {
 		case err != nil:
-			x.cfg.Log.Info("A rule of the client cannot be probed", "rule", r.name, "err", explain(err))
+			x.Unchecked = append(x.Unchecked, fmt.Sprintf("whether its client follows a rule (%s): %s. Check again, or read the client's release notes", r.name, explain(err)))
 		case follows:
 			followed++
 		default:
@@ -75,7 +75,7 @@ func (x *examination) probeRules(ctx context.Context) {
 		}
 	}
 	if followed > 0 {
-		x.Works = append(x.Works, fmt.Sprintf("%d of the %d rules in which versions of op-reth differ (any that fails has a warning; the rest are not in force, or cannot be probed)", followed, len(rules)))
+		x.Works = append(x.Works, fmt.Sprintf("%d of the %d rules in which versions of op-reth differ (the rest have lines of their own, or are not in force yet)", followed, len(rules)))
 	}
 	if len(others) > 0 {
 		x.Lacks = append(x.Lacks, Lack{Rules, "anybody can make the client and op-node differ about a block, as it does not follow these rules: " +
@@ -85,18 +85,30 @@ func (x *examination) probeRules(ctx context.Context) {
 
 // probe calls the precompile with points at infinity. The call at the limit shows that nothing else makes the other fail.
 func (l inputLimit) probe(ctx context.Context, c jsonrpc.Client, block common.Hash) (bool, error) {
-	call := func(size uint64) error {
-		args := map[string]any{"to": common.Address{19: l.precompile}, "input": make(hexutil.Bytes, size), "gas": hexutil.Uint64(params.MaxTxGas)}
-		return c.CallContext(ctx, new(hexutil.Bytes), "eth_call", args, rpc.BlockNumberOrHashWithHash(block, false))
+	atLimit, err := l.takes(ctx, c, block, l.bytes)
+	if err != nil {
+		return false, err
 	}
-	if err := call(l.bytes); err != nil {
+	if !atLimit {
+		return false, errors.New("eth_call: the precompile fails at its limit already")
+	}
+	pastLimit, err := l.takes(ctx, c, block, l.bytes+l.element)
+	return !pastLimit, err
+}
+
+// takes says whether the precompile accepts an input of zeros. Init code calls it and returns the outcome, because an error
+// of eth_call would not tell a failed precompile from a client that refuses the request.
+func (l inputLimit) takes(ctx context.Context, c jsonrpc.Client, block common.Hash, size uint64) (bool, error) {
+	code := program.New().StaticCall(nil, common.Address{19: l.precompile}, 0, size, 0, 0).Push(0).Op(vm.MSTORE8).Return(0, 1)
+	args := map[string]any{"input": hexutil.Bytes(code.Bytes()), "gas": hexutil.Uint64(params.MaxTxGas)}
+	var outcome hexutil.Bytes
+	if err := c.CallContext(ctx, &outcome, "eth_call", args, rpc.BlockNumberOrHashWithHash(block, false)); err != nil {
 		return false, failed("eth_call", err)
 	}
-	err := call(l.bytes + l.element)
-	if _, refused := errors.AsType[rpc.Error](err); refused {
-		return true, nil
+	if len(outcome) != 1 {
+		return false, fmt.Errorf("eth_call: %d bytes in the answer, expected 1", len(outcome))
 	}
-	return false, failed("eth_call", err)
+	return outcome[0] == 1, nil
 }
 
 func probeInitCode(ctx context.Context, c jsonrpc.Client, block common.Hash) (bool, error) {

@@ -42,13 +42,15 @@ func TestProbeRules(t *testing.T) {
 		switch {
 		case method == "debug_traceBlock":
 			return `"error":{"code":-32601,"message":"Method not found"}`
-		case method == "eth_call" && !bytes.Contains(request, []byte(`0008"`)):
-			return `"result":"0x"`
+		case method == "eth_call" && !bytes.Contains(request, []byte("60085afa")): // PUSH1 8, GAS, STATICCALL
+			return `"result":"0x01"`
 		}
 		return ""
 	})
 	r, others := otherRules(t, cfg)
-	require.Contains(t, r.Works, "1 of the 6 rules in which versions of op-reth differ (any that fails has a warning; the rest are not in force, or cannot be probed)")
+	require.Contains(t, r.Works, "1 of the 6 rules in which versions of op-reth differ (the rest have lines of their own, or are not in force yet)")
+	require.Len(t, r.Unchecked, 2)
+	require.Contains(t, r.Unchecked[0], "(deposits with more than 49,152 bytes of init code run): debug_traceBlock: Method not found: expected debug in")
 	require.Contains(t, others, "these rules: Lagoon's input limit of BLS12-381 G1MSM; ")
 }
 
