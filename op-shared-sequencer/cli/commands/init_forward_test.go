@@ -56,10 +56,10 @@ func TestInitForwardsOverTLS(t *testing.T) {
 	owner("--forward-ca", "alice/tls.key").fails(t, ExitFailed, "has no certificate")
 	owner("--forward-ca", "alice/tls.crt").ok(t)
 	require.Regexp(t, "\nSSL_CERT_FILE=.*/owner/forward-ca.crt\n", content(t, "owner", "op-geth-10.env"))
-	checks("its client can forward")
+	checks("forwards transactions answers for this chain")
 
 	require.NoError(t, os.Remove("alice/tls.crt"))
 	owner("--op-reth", printingReth(t)).ok(t)
 	require.NoError(t, os.RemoveAll("owner/op-geth-10.env"))
-	checks("its client can forward")
+	checks("forwards transactions answers for this chain")
 }

@@ -210,7 +210,7 @@ func TestStatusWithoutQuorum(t *testing.T) {
 
 	r := run(t, "status", "--rpc", url, "--node-rpc", "")
 	require.Equal(t, ExitDegraded, r.code)
-	problems, rest, _ := strings.Cut(r.out, "\nslot ")
+	problems, rest, _ := strings.Cut(r.out, "\nnot checked: ")
 	require.Equal(t, `degraded
   the quorum is lost: 2 of 4 voting power is online, and more than two thirds is needed; halted since 2023-11-14 22:12:22 UTC. Start the missing operators
   operator carol is missing since 2023-11-14 22:12:22 UTC: its node is not connected here
