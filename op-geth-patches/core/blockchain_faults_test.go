@@ -115,3 +115,47 @@ func TestSnapSyncStoresItsHead(t *testing.T) {
 	require.NoError(t, chain.SnapSyncComplete(blocks[0].Hash()))
 	require.Equal(t, blocks[0].Hash(), rawdb.ReadHeadBlockHash(db))
 }
+
+// watchedWrites calls a function after each batch, which is where a crash can come.
+type watchedWrites struct {
+	ethdb.Database
+	after func()
+}
+
+func (d *watchedWrites) NewBatch() ethdb.Batch { return watchedBatch{d.Database.NewBatch(), d} }
+
+type watchedBatch struct {
+	ethdb.Batch
+	db *watchedWrites
+}
+
+func (b watchedBatch) Write() error {
+	defer b.db.after()
+	return b.Batch.Write()
+}
+
+func TestCanonicalChainEndsAtTheHeadAfterEachWrite(t *testing.T) {
+	for name, goBack := range map[string]func(*BlockChain, *types.Block) error{
+		"SetHead": func(chain *BlockChain, to *types.Block) error { return chain.SetHead(to.NumberU64()) },
+		"SetCanonical": func(chain *BlockChain, to *types.Block) error {
+			_, err := chain.SetCanonical(to)
+			return err
+		},
+	} {
+		db := &watchedWrites{rawdb.NewMemoryDatabase(), func() {}}
+		chain, blocks := chainAndBlocks(t, db, rawdb.HashScheme, 5)
+		_, err := chain.InsertChain(blocks)
+		require.NoError(t, err)
+
+		writes := 0
+		db.after = func() {
+			writes++
+			head := rawdb.ReadHeadHeader(db)
+			require.Equal(t, head.Hash(), rawdb.ReadCanonicalHash(db, head.Number.Uint64()), name)
+			require.Zero(t, rawdb.ReadCanonicalHash(db, head.Number.Uint64()+1), name)
+		}
+		require.NoError(t, goBack(chain, blocks[1]))
+		require.Greater(t, writes, 1, name)
+		db.after = func() {}
+	}
+}
