@@ -24,9 +24,9 @@ for name in "$@"; do
     ops/scripts/stock.sh "${name#stock-}"
     [ -L "$out/$name" ] || ln -sf "../stock/${name#stock-}" "$out/$name"
     ;;
-  v*-op-node) # that of a release
-    released=$(ops/scripts/release.sh node "${name%-op-node}")
-    ln -sf "$released/op-node" "$out/$name"
+  v*-op-node | v*-op-geth) # that of a release
+    released=$(ops/scripts/release.sh "${name##*-}" "${name%-op-*}")
+    ln -sf "$released/op-${name##*-}" "$out/$name"
     ;;
   *) echo "programs.sh: there is no program $name: add it to this script" >&2 && exit 2 ;;
   esac

@@ -6,6 +6,7 @@
 #   release.sh devnet [version]   its bin/devnet
 #   release.sh programs [version] a directory with its op-node, op-geth and devnet, for benchmarks
 #   release.sh node [version]     the same, with only op-node
+#   release.sh geth [version]     the same, with only op-geth
 #   release.sh deb [version]      its Debian package; needs the result of make contracts
 #
 # A version is a name in ops/releases, or any commit. The default is PREVIOUS, else the last release.
@@ -45,14 +46,12 @@ devnet)
   [ -x "$tree/bin/devnet" ] || (cd "$tree" && . ops/install/goenv.sh && make -s bin/devnet >&2)
   echo "$tree/bin/devnet"
   ;;
-programs | node)
+programs | node | geth)
   . ops/install/goenv.sh
   build() { [ -x "$tree/programs/$1" ] || "${GO:-go}" -C "$tree" build -ldflags=-w -o "programs/$1" "$2"; }
-  build op-node ./op-node/cmd
-  if [ "$1" = programs ]; then
-    build op-geth github.com/ethereum/go-ethereum/cmd/geth
-    build devnet ./op-e2e/cmd/devnet
-  fi
+  [ "$1" = geth ] || build op-node ./op-node/cmd
+  [ "$1" = node ] || build op-geth github.com/ethereum/go-ethereum/cmd/geth
+  [ "$1" != programs ] || build devnet ./op-e2e/cmd/devnet
   echo "$tree/programs"
   ;;
 deb)
@@ -62,5 +61,5 @@ deb)
   fi
   ls "$tree"/build/dist/*.deb
   ;;
-*) echo "release.sh: expected commit, tree, devnet, programs, node or deb" >&2 && exit 2 ;;
+*) echo "release.sh: expected commit, tree, devnet, programs, node, geth or deb" >&2 && exit 2 ;;
 esac

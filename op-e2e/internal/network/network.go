@@ -29,6 +29,8 @@ type Manifest struct {
 	// Params are those of the set's genesis. An operator that is alone takes only Encrypted and SyncChains from them.
 	Params  protocol.Params
 	Gateway bool
+	// KeepProofs is init's --keep-proofs.
+	KeepProofs bool
 	// Small suits many clients on one machine: they get small caches.
 	Small bool
 	// Route returns the host and port at which a node, or Outside, reaches a listener. addr is the listener's address on
@@ -123,7 +125,7 @@ func (n *Network) setUp(ctx context.Context, h *Home, given, setFile string) (er
 	m := &n.manifest
 	p := setup.Plan{
 		Layout: h.Layout, L1: h.node.L1, Beacon: h.node.Beacon, L1BlockTime: m.L1BlockTime, Listen: h.node.Listen,
-		Force: true, Gateway: m.Gateway, Encrypted: m.Params.Encrypted,
+		Force: true, Gateway: m.Gateway, Encrypted: m.Params.Encrypted, KeepProofs: m.KeepProofs,
 	}
 	for _, id := range m.Chains {
 		p.Chains = append(p.Chains, setup.Chain{ID: id})

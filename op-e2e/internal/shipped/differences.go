@@ -6,6 +6,7 @@ import "strings"
 const (
 	DevnetGeth   Place = "a devnet's op-geth"
 	EmbeddedGeth Place = "a devnet's embedded op-geth"
+	LoneGeth     Place = "the op-geth of tests that crash it"
 	DevnetNode   Place = "a devnet's op-node"
 	SystemTests  Place = "the system tests, beyond a devnet"
 	Chaos        Place = "chaos and soak"
@@ -38,11 +39,12 @@ func in(places ...Place) []Place { return places }
 
 var differences = []difference{
 	// op-geth
-	{"Eth.*Cache", in(DevnetGeth, EmbeddedGeth, Chaos, Compose), "many clients share one machine's memory"},
+	{"Eth.*Cache", in(DevnetGeth, EmbeddedGeth, LoneGeth, Chaos, Compose), "many clients share one machine's memory"},
 	{"Eth.TxPool.GlobalSlots Eth.TxPool.*Queue", in(DevnetGeth, EmbeddedGeth, Benchmarks), "few senders make the whole load, and none of it may be dropped"},
 	{"Eth.TxPool.AccountSlots", in(DevnetGeth, EmbeddedGeth), "the whole load may come from one sender"},
 	{"Eth.StateScheme", in(DevnetGeth, EmbeddedGeth, ByHand), "it names the scheme that a new directory gets anyway"},
 	{"Node.HTTPModules Node.WSModules", in(DevnetGeth, EmbeddedGeth, Compose, Chart), "developers, and the gateway, get traces; WebSocket serves the same as HTTP"},
+	{"Node.HTTPModules", in(LoneGeth), "tests rewind it, and look into its database"},
 	{"Node.HTTPCors Node.WSOrigins", in(DevnetGeth, EmbeddedGeth), "web pages may ask a devnet"},
 	{"Node.*VirtualHosts", in(DevnetGeth, EmbeddedGeth, Compose), "the host names under which the client is reached"},
 	{"Node.P2P.MaxPeers", in(DevnetGeth, EmbeddedGeth, Compose), "operators join without a restart of the others"},

@@ -14,6 +14,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/cluster"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/schedule"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/lonegeth"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/shipped"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/shipped/reference"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/systemtest"
@@ -53,6 +54,13 @@ func TestUnitsHaveTheSettingsOfInit(t *testing.T) {
 	shipped.Compare(t, shipped.Examples, pairs(reference.Operator(t, 1).Config, files)...)
 	inSet := reference.Operator(t, 4).Config
 	shipped.Compare(t, shipped.Units, pairs(inSet, inSet)...)
+}
+
+// Stage: all
+func TestLoneGethHasTheSettingsOfInit(t *testing.T) {
+	byInit := shipped.Command{Env: reference.Operator(t, 1).Clients[reference.Chains()[0]].Env}
+	lone := shipped.Command{Env: lonegeth.New(t, systemtest.Program(t, "op-geth"), lonegeth.Default).Env()}
+	shipped.Compare(t, shipped.LoneGeth, shipped.Pair{Init: shipped.Geth(t, byInit), Got: shipped.Geth(t, lone)})
 }
 
 // Stage: all
