@@ -4,5 +4,6 @@
 //   - tcp: connections that notice a lost machine.
 //   - jsonrpc: the connection to execution clients, over WebSocket or IPC.
 //   - pulse: whether a slow server still answers.
+//   - txsize: transactions whose numbers are too long to work on.
 //   - redact: URLs without credentials.
 package wire

@@ -2,7 +2,9 @@ package intent_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"math/big"
+	"strings"
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -132,6 +134,16 @@ func TestJSONInput(t *testing.T) {
 }
 
 // requireSurvives passes a valid intent through both encodings.
+// go-ethereum's own refusal comes after the conversion, and repeats the number.
+func TestLongNumbersAreNotConverted(t *testing.T) {
+	digits := strings.Repeat("9", 1<<16)
+	for _, form := range []string{`{"fee":%s}`, `{"nonce":"%s"}`, `{"calls":[{"value":"0x%s"}]}`} {
+		err := new(intent.Intent).UnmarshalJSON(fmt.Appendf(nil, form, digits))
+		require.ErrorContains(t, err, "expected at most 256 bits")
+		require.Less(t, len(err.Error()), 200)
+	}
+}
+
 func requireSurvives(t *testing.T, in *intent.Intent) {
 	if in.Check() != nil {
 		return

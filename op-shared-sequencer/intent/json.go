@@ -17,23 +17,23 @@ import (
 // The JSON forms write quantities as hex, and also read them as decimal.
 type (
 	intentJSON[Number, Address any] struct {
-		User           *Address              `json:"user"`
-		Chains         []Number              `json:"chains"`
-		Calls          []Call                `json:"calls"`
-		Gas            Number                `json:"gas"`
-		Fee            *math.HexOrDecimal256 `json:"fee"`
-		Payer          *Address              `json:"payer"`
-		Nonce          *math.HexOrDecimal256 `json:"nonce"`
-		Deadline       Number                `json:"deadline"`
-		Signature      hexutil.Bytes         `json:"signature,omitempty"`
-		PayerSignature hexutil.Bytes         `json:"payerSignature,omitempty"`
-		Version        Number                `json:"version,omitempty"`
+		User           *Address      `json:"user"`
+		Chains         []Number      `json:"chains"`
+		Calls          []Call        `json:"calls"`
+		Gas            Number        `json:"gas"`
+		Fee            *amount       `json:"fee"`
+		Payer          *Address      `json:"payer"`
+		Nonce          *amount       `json:"nonce"`
+		Deadline       Number        `json:"deadline"`
+		Signature      hexutil.Bytes `json:"signature,omitempty"`
+		PayerSignature hexutil.Bytes `json:"payerSignature,omitempty"`
+		Version        Number        `json:"version,omitempty"`
 	}
 	callJSON[Number, Address any] struct {
-		ChainID *Number               `json:"chainId"`
-		To      *Address              `json:"to"`
-		Value   *math.HexOrDecimal256 `json:"value"`
-		Data    hexutil.Bytes         `json:"data"`
+		ChainID *Number       `json:"chainId"`
+		To      *Address      `json:"to"`
+		Value   *amount       `json:"value"`
+		Data    hexutil.Bytes `json:"data"`
 	}
 )
 
@@ -91,6 +91,21 @@ func (c *Call) UnmarshalJSON(data []byte) error {
 }
 
 // quantity takes nil for zero.
-func quantity(n *big.Int) *math.HexOrDecimal256 {
-	return (*math.HexOrDecimal256)(cmp.Or(n, new(big.Int)))
+func quantity(n *big.Int) *amount {
+	return (*amount)(cmp.Or(n, new(big.Int)))
+}
+
+// amount is math.HexOrDecimal256, which by itself converts any number of digits before it refuses them. That takes quadratic time.
+type amount big.Int
+
+// maxAmountText leaves room for leading zeros.
+const maxAmountText = 256
+
+func (a *amount) MarshalText() ([]byte, error) { return (*math.HexOrDecimal256)(a).MarshalText() }
+
+func (a *amount) UnmarshalJSON(text []byte) error {
+	if len(text) > maxAmountText {
+		return fmt.Errorf("a number of %d characters, expected at most 256 bits", len(text))
+	}
+	return (*math.HexOrDecimal256)(a).UnmarshalJSON(text)
 }

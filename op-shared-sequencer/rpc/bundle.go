@@ -11,6 +11,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-core/interop/messages"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/txsize"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -35,7 +36,24 @@ func (a *API) bundle(args *BundleArgs) (*sequence.Bundle, error) {
 	if _, err := a.cfg.Refunds.Rebate(b.Terms); err != nil {
 		return nil, invalidParams("rebate: %v by this operator", err)
 	}
+	if err := checkAmounts(b); err != nil {
+		return nil, toRPC(err)
+	}
 	return b, nil
+}
+
+// checkAmounts is no part of the pool's check, by which operators also judge proposals. That has the errors for all else.
+func checkAmounts(b *sequence.Bundle) error {
+	for i, it := range b.Items {
+		tx := new(types.Transaction)
+		if tx.UnmarshalBinary(it.Transaction) != nil {
+			continue
+		}
+		if err := txsize.CheckAmounts(tx); err != nil {
+			return &bundlepool.InvalidError{Item: i, Chain: it.Chain, Kind: bundlepool.ErrInvalidTx, Detail: err.Error()}
+		}
+	}
+	return nil
 }
 
 // bundle makes the bundle that the arguments describe when they arrive in a slot.

@@ -11,6 +11,7 @@ import (
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/txsize"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -107,6 +108,9 @@ func (m *ethMethods) SendRawTransaction(ctx context.Context, data hexutil.Bytes)
 	p, tx := at(ctx), new(types.Transaction)
 	if err := tx.UnmarshalBinary(data); err != nil {
 		return hash, &rpc.Error{Code: rpc.CodeInvalidParams, Message: fmt.Sprintf("not a signed transaction: %v", err)}
+	}
+	if err := txsize.Check(tx); err != nil {
+		return hash, ethrpc.Invalid("the transaction is refused: %v", err)
 	}
 	from, err := types.Sender(signer(p.chain), tx)
 	if err != nil {

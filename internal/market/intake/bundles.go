@@ -15,6 +15,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/txsize"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -125,7 +126,7 @@ func bytesOf(e *bundlepool.Entry) credit.Work {
 // senderOf is false for anything but a transaction that is signed for a chain.
 func senderOf(data []byte) (common.Address, bool) {
 	tx := new(types.Transaction)
-	if tx.UnmarshalBinary(data) != nil {
+	if tx.UnmarshalBinary(data) != nil || txsize.Check(tx) != nil {
 		return common.Address{}, false
 	}
 	signedForChain := !tx.IsDepositTx() && tx.Protected() && tx.ChainId().Sign() > 0
