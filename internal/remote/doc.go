@@ -8,5 +8,6 @@
 //   - gateway: each chain's Ethereum RPC.
 //   - pinned: remote calls at a named block, or with overrides.
 //   - callfree: which functions of a contract can call nobody.
+//   - ration: how many bytes of answers, and how many running calls, the callers of a public RPC may have at a time.
 //   - ethrpc: the proxy that the gateway shares with package wallet.
 package remote

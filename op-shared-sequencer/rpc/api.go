@@ -19,6 +19,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/intake"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ration"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
@@ -134,6 +135,7 @@ type API struct {
 	slotReads   chan struct{}
 	unpaid      *credit.Shared // simulations
 	requests    *intake.Requests
+	encoding    *ration.Answers // bundles that are asked for
 	inFlight    inFlight
 }
 
@@ -171,6 +173,7 @@ func NewAPI(cfg Config, pool Pool, simulator Simulator, status StatusSource, agr
 		cfg: cfg, pool: pool, simulator: simulator, status: status, agreement: agreement, feed: feed, slotReads: make(chan struct{}, maxSlotReads),
 		limits: newLimits(cfg.Rate, cfg.Burst), unpaid: credit.NewShared(cfg.Now),
 		simulations: credit.NewQueue(cfg.MaxSimulations, waitingSimulations*cfg.MaxSimulations),
+		encoding:    ration.NewAnswers(ration.MaxHeld, ration.Terms{Proxied: cfg.Rate <= 0}),
 	}
 	a.requests = intake.NewRequests(cfg.Credit, cfg.Now, a.countBytes)
 	return a, nil
@@ -255,6 +258,14 @@ func (m *methods) GetBundle(ctx context.Context, param hashParam) (*Bundle, erro
 	e, ok := m.api.pool.Get(hash)
 	if !ok {
 		return nil, toRPC(m.unread(hash, fmt.Errorf("%w %s", bundlepool.ErrUnknownBundle, hash)))
+	}
+	// The server counts an answer once it is encoded. Any number of these, of megabytes each, could be on their way there.
+	digits := 0
+	for _, it := range e.Bundle.Items {
+		digits += 2 * len(it.Transaction)
+	}
+	if err := m.api.encoding.Hold(ctx, digits); err != nil {
+		return nil, err
 	}
 	return newBundle(e), nil
 }

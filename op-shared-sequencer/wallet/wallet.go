@@ -20,6 +20,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ration"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/input"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/relay"
@@ -58,6 +59,27 @@ func Dial(url string) (*gethrpc.Client, error) { return ethrpc.Dial(url) }
 // maxBatch is how many calls a request may have.
 const maxBatch = 100
 
+// places is how many requests a chain's client gets at once. Each answer may have ethrpc.MaxResponse bytes.
+const places = 16
+
+// link is a Chain whose requests take places.
+type link struct {
+	to     Chain
+	places *ration.Places
+}
+
+func withPlaces(chains map[sequence.ChainID]Chain) map[sequence.ChainID]Chain {
+	links := map[sequence.ChainID]Chain{}
+	for id, chain := range chains {
+		links[id] = link{chain, ration.NewPlaces("wallets' requests", places, int(ethrpc.MaxAsking()), ration.Terms{})}
+	}
+	return links
+}
+
+func (l link) CallContext(ctx context.Context, result any, method string, args ...any) error {
+	return l.places.Do(ctx, func() error { return l.to.CallContext(ctx, result, method, args...) })
+}
+
 // server has the methods of the RPCs.
 type server struct {
 	Config
@@ -75,8 +97,10 @@ func New(cfg Config) (http.Handler, error) {
 	if err != nil {
 		return nil, err
 	}
+	cfg.Chains = withPlaces(cfg.Chains)
 	s := &server{cfg, newSessions(cfg.Now), relayer}
 	r := gethrpc.NewServer()
+	r.SetRecorder(ration.NewAnswers(ration.MaxHeld, ration.Terms{}).Recorder(nil))
 	r.SetBatchLimits(maxBatch, ethrpc.MaxResponse)
 	for name, service := range map[string]any{"eth": &ethMethods{s, s.here}, "net": ethrpc.Net(s.here), "web3": ethrpc.Web3(s.here), "session": &sessionMethods{s}} {
 		if err := r.RegisterName(name, service); err != nil {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"sync"
 )
 
 // op-geth's server parses a WebSocket's messages as they arrive, and has no hook before that. So it gets a connection that holds each
@@ -57,6 +58,8 @@ type socket struct {
 	admit  func(message []byte) error
 	cancel func() // ends a wait in admit
 
+	writing sync.Mutex // locked while the peer has yet to take some bytes
+
 	frames  []byte // of the message so far
 	message []byte // their content
 	ready   []byte // frames that the server may read
@@ -69,6 +72,7 @@ func (s *socket) Read(p []byte) (int, error) {
 		if s.err != nil {
 			return 0, s.err
 		}
+		s.awaitPeer()
 		s.err = s.readFrame()
 	}
 	n := copy(p, s.ready)
@@ -77,6 +81,20 @@ func (s *socket) Read(p []byte) (int, error) {
 		s.ready = nil // an idle connection keeps no large message alive
 	}
 	return n, nil
+}
+
+// Write implements net.Conn.
+func (s *socket) Write(p []byte) (int, error) {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	return s.Conn.Write(p)
+}
+
+// awaitPeer holds further requests back while their sender takes no answers. The server would keep a goroutine for each.
+// Its deadline for a write ends the wait.
+func (s *socket) awaitPeer() {
+	s.writing.Lock()
+	defer s.writing.Unlock()
 }
 
 // Close implements net.Conn.

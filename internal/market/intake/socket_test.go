@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"io"
+	"net"
 	"net/http/httptest"
 	"slices"
 	"strings"
@@ -117,4 +118,27 @@ func TestFrames(t *testing.T) {
 		require.Equal(t, c.out, string(out), name)
 		require.Equal(t, c.admitted, admitted.String(), name)
 	}
+}
+
+// The server keeps a goroutine for each answer that it cannot write.
+func TestPeerThatTakesNoAnswersIsNotRead(t *testing.T) {
+	ours, peer := net.Pipe()
+	defer peer.Close()
+	var taken atomic.Bool
+	s := &socket{Conn: ours, in: bufio.NewReader(bytes.NewReader([]byte{finalBit | 1, 1, '1'})), admit: func([]byte) error {
+		if !taken.Load() {
+			return io.ErrNoProgress
+		}
+		return nil
+	}}
+	go s.Write([]byte("ab"))
+	_, err := peer.Read(make([]byte, 1))
+	require.NoError(t, err)
+	time.AfterFunc(50*time.Millisecond, func() {
+		taken.Store(true)
+		peer.Read(make([]byte, 1))
+	})
+	request, err := io.ReadAll(s)
+	require.NoError(t, err)
+	require.Equal(t, []byte{finalBit | 1, 1, '1'}, request)
 }

@@ -107,7 +107,8 @@ func (m *eth) Call(ctx context.Context, call, block, state, header param) (any, 
 		return nil, err
 	}
 	q, args := question{call, block, state, header}, argsOf(call)
-	if here := m.callLocally(ctx, q, args); here.verdict != remote {
+	here := inPlace(ctx, m.link.calls, func() local { return m.callLocally(ctx, q, args) })
+	if here.verdict != remote {
 		return here.result, here.err
 	}
 	a, err := m.follow(ctx, q, args, synccall.Query{})
@@ -128,7 +129,8 @@ func (m *eth) EstimateGas(ctx context.Context, call, block, state, header param)
 // estimate also returns the answer to a remote call.
 func (s *server) estimate(ctx context.Context, q question) (gas any, a *synccall.Answer, err error) {
 	args := argsOf(q.call)
-	if here := s.estimateLocally(ctx, q, args); here.verdict != remote {
+	here := inPlace(ctx, s.link.calls, func() local { return s.estimateLocally(ctx, q, args) })
+	if here.verdict != remote {
 		return here.result, nil, here.err
 	}
 	a, err = s.follow(ctx, q, args, synccall.Query{EstimateGas: true})
@@ -150,7 +152,8 @@ func (m *sharedseq) CallOn(ctx context.Context, chain hexutil.Uint64, call, bloc
 	if m.Clients[id] == nil {
 		return nil, ethrpc.Invalid("chain %s has no gateway here: expected one of %v", id, slices.Sorted(maps.Keys(m.Clients)))
 	}
-	out, err := m.callees.clients[id].link.chain.Read(ctx, "eth_call", call, block, state, header)
+	to := m.callees.clients[id].link
+	out, err := to.pass(ctx, to.calls, ethrpc.CostRead, "eth_call", call, block, state, header)
 	if id != m.chain.ID && retryKind(err) == kindClientDown {
 		err = tryAgain(kindChainAway, client.CodeUnavailable, "%v", err)
 	}

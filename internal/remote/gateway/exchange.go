@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ration"
 )
 
 // exchange is a user's HTTP request, and the writer that the RPC server answers it with. Its calls run one after another, but the
@@ -84,7 +86,7 @@ func (x *exchange) carriage() carriage {
 
 func (x *exchange) begin(call gethrpc.RecordedMsg) {
 	x.id, x.method = call.MsgID(), call.MsgMethod()
-	if x.batch && !repeatable(x.method) {
+	if x.batch && !ration.Repeatable(x.method) {
 		x.unrepeatable.Store(true)
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ethereum/go-ethereum/common/hexutil"
+
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
@@ -94,7 +96,7 @@ func (s *server) offer(ctx context.Context, t engine.Trial, submit bool) (out en
 	})
 	switch {
 	case err == nil:
-		return out, nil
+		return out, s.countPooled(ctx, sizeOfAll(out.Pooled)) // it lists none after a submission
 	case !submit, errors.Is(err, errors.ErrUnsupported), errors.Is(err, engine.ErrNotTried):
 		return out, engine.ErrNotTried
 	}
@@ -109,11 +111,20 @@ func (s *server) watchCall(ctx context.Context, q question) (out engine.WatchedC
 	if f.Front == nil || f.noWatching.Load() {
 		return out, false
 	}
+	ctx, answered := s.unabandoned(ctx)
+	defer answered()
 	err := s.askEngine(ctx, &f.noWatching, func(ctx context.Context) (err error) {
 		out, err = f.WatchCall(ctx, synccall.Want, ethrpc.Given([]any{q.call, q.block, q.state, q.header})...)
 		return err
 	})
 	return out, err == nil
+}
+
+func sizeOfAll(txs []hexutil.Bytes) (bytes int) {
+	for _, raw := range txs {
+		bytes += len(raw)
+	}
+	return bytes
 }
 
 func evidenceOf(t engine.Tried) evidence {

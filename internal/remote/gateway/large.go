@@ -5,22 +5,15 @@ import (
 	"encoding/json"
 	"io"
 	"slices"
-	"sync/atomic"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
-)
-
-// A large answer to a single HTTP request is streamed. In a batch or on a WebSocket it is part of one message, and has to be held.
-const (
-	smallAnswer = 1 << 20
-	// maxHeld bounds the bytes of a chain's large answers. One may have half of that.
-	maxHeld = 128 << 20
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ration"
 )
 
 const filterChanges = "eth_getFilterChanges"
 
-// streamed are the methods with large answers that the gateway does not look into.
+// streamed are the methods with large answers that the gateway does not look into. They are streamed only to a single HTTP
+// request. In a batch or on a WebSocket they are part of one message, and have to be held.
 var streamed = []string{
 	"eth_getLogs", filterChanges, "eth_getFilterLogs", "eth_getBlockReceipts", "eth_getBlockByNumber", "eth_getBlockByHash",
 	"debug_traceBlockByNumber", "debug_traceBlockByHash",
@@ -38,33 +31,37 @@ func streamTo(ctx context.Context, method string) (*exchange, json.RawMessage) {
 	return x, x.id
 }
 
-// heldAnswers counts the large answers that users have yet to take.
+// heldAnswers counts a chain's answers, from the client's first bytes until users have taken them.
 type heldAnswers struct {
-	most int64
-	size atomic.Int64
+	*ration.Answers
+	largest int // of one answer
 	// overdraft is full while a filter's changes go beyond the limits. They cannot be asked for again.
 	overdraft chan struct{}
 }
 
-func newHeldAnswers(most int64) *heldAnswers {
-	return &heldAnswers{most: most, overdraft: make(chan struct{}, 1)}
+func newHeldAnswers(most int, terms ration.Terms) *heldAnswers {
+	return &heldAnswers{Answers: ration.NewAnswers(most, terms), largest: most / 2, overdraft: make(chan struct{}, 1)}
 }
 
-// readRest completes an answer within asking. It counts until ctx ends. The RPC server ends that once it has written its own.
+// readRest completes an answer within asking, for a user's call that lasts as long as ctx. It counts the bytes only meanwhile:
+// the server's recorder counts what the user gets.
 func (h *heldAnswers) readRest(asking, ctx context.Context, method string, start []byte, rest io.Reader) ([]byte, error) {
-	var counted int64
+	claim := h.Claim(ctx)
+	defer claim.Release()
+	claim.Overdraw(len(start))
 	parts, overdrawn := [][]byte{start}, false
 	defer func() {
-		afterCall(ctx, func() {
-			h.size.Add(-counted)
-			if overdrawn {
-				<-h.overdraft
-			}
-		})
+		if overdrawn {
+			ration.AfterCall(ctx, func() { <-h.overdraft })
+		}
 	}()
-	for len(parts[len(parts)-1]) == smallAnswer {
-		counted += smallAnswer
-		refusal := h.check(method, counted, h.size.Add(smallAnswer))
+	for len(parts[len(parts)-1]) == ration.SmallAnswer {
+		var refusal error
+		if len(parts)*ration.SmallAnswer >= h.largest {
+			refusal = ethrpc.TooLarge(method, int64(h.largest))
+		} else {
+			refusal = claim.Grow(ration.SmallAnswer)
+		}
 		if refusal != nil && method != filterChanges {
 			return nil, refusal
 		}
@@ -76,7 +73,7 @@ func (h *heldAnswers) readRest(asking, ctx context.Context, method string, start
 				return nil, asking.Err()
 			}
 		}
-		part, err := io.ReadAll(io.LimitReader(rest, smallAnswer))
+		part, err := readPart(rest)
 		if err != nil {
 			return nil, err
 		}
@@ -85,21 +82,19 @@ func (h *heldAnswers) readRest(asking, ctx context.Context, method string, start
 	return slices.Concat(parts...), nil
 }
 
-func (h *heldAnswers) check(method string, one, all int64) error {
-	switch {
-	case one >= h.most/2:
-		return ethrpc.TooLarge(method, h.most/2)
-	case all > h.most:
-		return tryAgain(kindUnknown, client.CodeBusy, "busy: this node holds too many large answers; try again, or ask in a single HTTP request")
-	}
-	return nil
+// readPart returns less than a small answer only at the end.
+func readPart(answer io.Reader) ([]byte, error) {
+	return io.ReadAll(io.LimitReader(answer, ration.SmallAnswer))
 }
 
-// afterCall runs f when a user's call has ended, or at once for the gateway's own.
-func afterCall(ctx context.Context, f func()) {
-	if ctx.Done() == nil {
-		f()
-		return
+// countPooled has a caller answer for a sender's transactions in the mempool, if they are large. Anybody can have them read: by
+// asking for the sender's nonce, or by sending one of its transactions again.
+func (s *server) countPooled(ctx context.Context, bytes int) error {
+	if bytes <= ration.SmallAnswer {
+		return nil
 	}
-	context.AfterFunc(ctx, f)
+	if err := s.chain.Admit(ctx, ethrpc.CostSimulate); err != nil {
+		return err
+	}
+	return s.link.held.Hold(ctx, bytes)
 }

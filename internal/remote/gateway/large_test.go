@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ration"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/wait"
 )
 
@@ -45,7 +46,7 @@ func TestLargeAnswersAreNotHeld(t *testing.T) {
 	w, begun := newWorld(t), make(chan struct{})
 	const tracer = `"0x1",{"tracer":"callTracer"}`
 	for method, params := range map[string]string{"eth_getLogs": "", "eth_getBlockReceipts": "", "debug_traceBlockByHash": tracer, "debug_traceBlockByNumber": tracer} {
-		w.set(method, textOf(2*smallAnswer, func() { <-begun }))
+		w.set(method, textOf(2*ration.SmallAnswer, func() { <-begun }))
 		request := httptest.NewRequest(http.MethodPost, w.url, strings.NewReader(fmt.Sprintf(`{"jsonrpc":"2.0","id":"mine","method":%q,"params":[%s]}`, method, params)))
 		request.Header.Set("Content-Type", "application/json")
 		response, err := ethrpc.Transport.RoundTrip(request) // gzip would leave too little to send
@@ -57,33 +58,34 @@ func TestLargeAnswersAreNotHeld(t *testing.T) {
 		var answer struct{ ID, Result string }
 		require.NoError(t, json.Unmarshal(text, &answer))
 		require.Equal(t, "mine", answer.ID)
-		require.Len(t, answer.Result, 2*smallAnswer)
+		require.Len(t, answer.Result, 2*ration.SmallAnswer)
 	}
 }
 
 func TestHeldAnswersAreBounded(t *testing.T) {
-	held := newHeldAnswers(8 * smallAnswer)
+	held := newHeldAnswers(8*ration.SmallAnswer, ration.Terms{})
 	ctx, answered := context.WithCancel(t.Context())
 	asking, timeOut := context.WithCancel(ctx)
 	read := func(method string, parts int) error {
-		_, err := held.readRest(asking, ctx, method, make([]byte, smallAnswer), bytes.NewReader(make([]byte, (parts-1)*smallAnswer)))
+		_, err := held.readRest(asking, ctx, method, make([]byte, ration.SmallAnswer), bytes.NewReader(make([]byte, (parts-1)*ration.SmallAnswer)))
 		return err
 	}
 	require.ErrorContains(t, read("eth_getLogs", 5), "query exceeds max results", "by which Ponder narrows its range")
 	require.NoError(t, read("eth_getLogs", 3))
+	require.NoError(t, held.Hold(ctx, 6*ration.SmallAnswer))
 	require.True(t, transient(read("eth_getLogs", 3)))
 	require.NoError(t, read(filterChanges, 9), "it cannot be asked for again")
 	timeOut()
 	require.ErrorIs(t, read(filterChanges, 2), context.Canceled, "only one at a time")
 	answered()
-	wait.Until(t, func() bool { return held.size.Load() == 0 && len(held.overdraft) == 0 })
+	wait.Until(t, func() bool { return len(held.overdraft) == 0 && read("eth_getLogs", 3) == nil })
 }
 
 func TestFilterNeverHidesAGap(t *testing.T) {
 	w := newWorld(t)
 	w.set(filterChanges, status(http.StatusServiceUnavailable))
 	require.Error(t, w.fails(filterChanges, "0x1"))
-	w.set(filterChanges, textOf(2*smallAnswer, func() { panic(http.ErrAbortHandler) }))
+	w.set(filterChanges, textOf(2*ration.SmallAnswer, func() { panic(http.ErrAbortHandler) }))
 	require.Error(t, w.fails(filterChanges, "0x2"))
 	w.set(filterChanges, []any{})
 	require.Empty(t, w.ask(filterChanges, "0x1"))

@@ -14,6 +14,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ration"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/pulse"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -23,6 +24,14 @@ const (
 	askTime = 30 * time.Second
 	// clientPatience is for how long a client may answer nothing, before its users fail at once.
 	clientPatience = 5 * time.Second
+)
+
+// A client limits neither how many of its EVMs run at once, nor their memory. So users' calls take places, in each chain's client.
+const (
+	// callPlaces are for methods that run one call, whose gas bounds its memory and its answer.
+	callPlaces = 32
+	// tracePlaces are for tracers and for simulations of many calls, which keep what every frame or call was given or has returned.
+	tracePlaces = 4
 )
 
 // refusalPauses come before further tries of a request that got HTTP 429, and so has not run. One answer of the gateway can take
@@ -38,10 +47,16 @@ type link struct {
 	pulse   *pulse.Watch
 	waiting chan struct{} // has an element for each request. Each takes a descriptor, and one WebSocket can make any number
 	held    *heldAnswers
+
+	calls, traces *ration.Places
 }
 
 func newLink(running context.Context, cfg *Config, id sequence.ChainID) *link {
-	l := &link{url: cfg.Clients[id].httpURL, waiting: make(chan struct{}, int(ethrpc.MaxAsking())/len(cfg.Clients)), held: newHeldAnswers(maxHeld)}
+	terms, asking := ration.Terms{Proxied: cfg.Proxied, Kind: kindUnknown}, int(ethrpc.MaxAsking())/len(cfg.Clients)
+	l := &link{
+		url: cfg.Clients[id].httpURL, waiting: make(chan struct{}, asking), held: newHeldAnswers(ration.MaxHeld, terms),
+		calls: ration.NewPlaces("calls", callPlaces, asking, terms), traces: ration.NewPlaces("traces and simulations", tracePlaces, asking, terms),
+	}
 	l.chain = ethrpc.Chain{ID: id, RPC: l, OwnTimeout: true, Admit: cfg.Sequencer.Admit, Tips: cfg.Tips, Log: cfg.Log}
 	l.pulse = pulse.New(running, cfg.Clock, clientPatience, cfg.Clients[id].ping)
 	return l
@@ -49,7 +64,7 @@ func newLink(running context.Context, cfg *Config, id sequence.ChainID) *link {
 
 func (c *Client) ping(ctx context.Context) { _ = c.CallContext(ctx, nil, "eth_blockNumber") }
 
-// CallContext returns the client's own errors as they are. A large answer counts as held until ctx ends.
+// CallContext returns the client's own errors as they are.
 func (l *link) CallContext(ctx context.Context, out any, method string, args ...any) error {
 	return l.explain(method, l.guard(ctx, func(asking context.Context) error { return l.call(asking, ctx, out, method, args) }))
 }
@@ -65,6 +80,15 @@ func (l *link) guard(ctx context.Context, request func(context.Context) error) e
 	ctx, cancel := context.WithTimeout(ctx, askTime)
 	defer cancel()
 	return l.pulse.Do(ctx, request)
+}
+
+// pass is ethrpc.Chain.Pass within a place.
+func (l *link) pass(ctx context.Context, in *ration.Places, cost int, method string, args ...any) (out json.RawMessage, _ error) {
+	if err := l.chain.Admit(ctx, cost); err != nil {
+		return nil, err
+	}
+	err := in.Do(ctx, func() error { return l.chain.Ask(ctx, &out, method, args...) })
+	return out, err
 }
 
 // explain returns what a user may know of an error, and whether another try can help.
@@ -92,8 +116,8 @@ func (l *link) call(asking, ctx context.Context, out any, method string, args []
 		return err
 	}
 	defer response.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(response.Body, smallAnswer))
-	if err == nil && len(text) == smallAnswer {
+	text, err := readPart(response.Body)
+	if err == nil && len(text) == ration.SmallAnswer {
 		if user != nil {
 			return user.stream(io.MultiReader(bytes.NewReader(text), response.Body))
 		}

@@ -9,6 +9,7 @@ import (
 
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ration"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 )
 
@@ -17,6 +18,29 @@ type local struct {
 	verdict verdict
 	result  any
 	err     error
+}
+
+// inPlace makes a read once it has a place.
+func inPlace(ctx context.Context, in *ration.Places, read func() local) (out local) {
+	refusal := in.Do(ctx, func() error {
+		out = read()
+		return nil
+	})
+	if refusal != nil {
+		return local{err: refusal}
+	}
+	return out
+}
+
+// unabandoned is for a request that the client goes on with when its user has left: a trace, or any call on the engine's shared
+// connection. The gateway waits for the answer all the same, or callers who hang up would have any number of places.
+func (s *server) unabandoned(ctx context.Context) (context.Context, func()) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	forget := context.AfterFunc(s.running, cancel)
+	return ctx, func() {
+		forget()
+		cancel()
+	}
 }
 
 // asker has the client answer a read, at some block.

@@ -125,11 +125,18 @@ func (s *server) pendingNonce(ctx context.Context, account common.Address) (uint
 
 // mempool returns a sender's transactions there by nonce. A client that does not serve txpool has none.
 func (s *server) mempool(ctx context.Context, from common.Address) (map[uint64]*types.Transaction, error) {
-	ctx, cancel := context.WithTimeout(ctx, holdTime)
+	asking, cancel := context.WithTimeout(ctx, holdTime)
 	defer cancel()
-	pooled, err := readMempool(ctx, s.chain.Ask, from)
+	pooled, err := readMempool(asking, s.chain.Ask, from)
 	if transient(err) {
 		return nil, tryAgain(kindUnknown, client.CodeBusy, "busy: the client has not told what %s has in the mempool; try again", from)
+	}
+	bytes := 0
+	for _, tx := range pooled {
+		bytes += int(tx.Size())
+	}
+	if err := s.countPooled(ctx, bytes); err != nil {
+		return nil, err
 	}
 	return pooled, nil
 }

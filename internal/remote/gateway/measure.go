@@ -91,7 +91,7 @@ func (s *server) keepMeasuring() {
 		select {
 		case <-time.After(s.MeasureAgain):
 			s.measureWaiting()
-		case <-s.stopped:
+		case <-s.running.Done():
 			return
 		}
 	}

@@ -116,7 +116,7 @@ func (m *eth) GetFilterLogs(ctx context.Context, id param) (json.RawMessage, err
 func (m *eth) CreateAccessList(ctx context.Context, call, block, state param) (json.RawMessage, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // as a simulation: op-geth sets no limit
 	defer cancel()
-	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_createAccessList", call, block, state)
+	return m.link.pass(ctx, m.link.calls, ethrpc.CostSimulate, "eth_createAccessList", call, block, state)
 }
 
 func (m *eth) BaseFee(ctx context.Context) (json.RawMessage, error) {

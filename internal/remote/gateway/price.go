@@ -115,7 +115,7 @@ func (m *eth) FillTransaction(ctx context.Context, call param) (filled json.RawM
 	}
 	args, fields := readCall(call)
 	if args == nil {
-		return m.chain.Read(ctx, "eth_fillTransaction", call)
+		return m.link.pass(ctx, m.link.calls, ethrpc.CostRead, "eth_fillTransaction", call)
 	}
 	if fields["nonce"] == nil {
 		next, err := m.pendingNonce(ctx, args.From)

@@ -107,9 +107,6 @@ func signalOf(kind, method string, by carriage, all bool) signal {
 
 func isSend(method string) bool { return strings.HasPrefix(method, "eth_sendRawTransaction") }
 
-// repeatable says whether the answer to a method may be thrown away, and asked for again.
-func repeatable(method string) bool { return !isSend(method) && method != filterChanges }
-
 // signaller applies signalOf. A recorder is the one place where the RPC server shows each answer before it writes it.
 type signaller struct {
 	metrics gethrpc.Recorder // may be nil

@@ -22,10 +22,26 @@ func encoded(decoded any) param {
 
 var errNotFollowed = ethrpc.Invalid("a call reaches another chain, which this method does not follow: use eth_call or debug_traceCall for it")
 
+// heavily counts a user's trace or simulation, and has it answered within a place.
+func (s *server) heavily(ctx context.Context, answer func() (json.RawMessage, error)) (out json.RawMessage, _ error) {
+	if err := s.chain.Admit(ctx, ethrpc.CostSimulate); err != nil {
+		return nil, err
+	}
+	err := s.link.traces.Do(ctx, func() (err error) {
+		out, err = answer()
+		return err
+	})
+	return out, err
+}
+
 // SimulateV1 refuses calls that reach another chain, for which the client reports a revert. It finds them as simulate does.
 func (m *eth) SimulateV1(ctx context.Context, options, block param) (json.RawMessage, error) {
+	return m.heavily(ctx, func() (json.RawMessage, error) { return m.simulateV1(ctx, options, block) })
+}
+
+func (m *eth) simulateV1(ctx context.Context, options, block param) (out json.RawMessage, _ error) {
 	const method, list, state = "eth_simulateV1", "blockStateCalls", "stateOverrides"
-	out, err := m.chain.Pass(ctx, ethrpc.CostSimulate, method, options, block)
+	err := m.chain.Ask(ctx, &out, method, options, block)
 	var (
 		fields       map[string]param
 		blocks       []map[string]param
@@ -55,7 +71,11 @@ func (m *eth) SimulateV1(ctx context.Context, options, block param) (json.RawMes
 
 // CallMany is op-reth's. Its results have no gas, so SimulateV1 finds the remote calls whose reverts a contract hides.
 func (m *eth) CallMany(ctx context.Context, bundles, at, state param) (json.RawMessage, error) {
-	out, err := m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_callMany", bundles, at, state)
+	return m.heavily(ctx, func() (json.RawMessage, error) { return m.callMany(ctx, bundles, at, state) })
+}
+
+func (m *eth) callMany(ctx context.Context, bundles, at, state param) (out json.RawMessage, _ error) {
+	err := m.chain.Ask(ctx, &out, "eth_callMany", bundles, at, state)
 	var (
 		given []struct{ Transactions []param }
 		where struct{ BlockNumber param }
@@ -70,7 +90,10 @@ func (m *eth) CallMany(ctx context.Context, bundles, at, state param) (json.RawM
 	if decodes(at, &where); ethrpc.Names(where.BlockNumber, gethrpc.PendingBlockNumber) { // it cannot be built on
 		where.BlockNumber = nil
 	}
-	_, err = m.SimulateV1(ctx, encoded(map[string]any{"blockStateCalls": []any{map[string]any{"calls": calls, "stateOverrides": state}}}), where.BlockNumber)
+	if err := m.chain.Admit(ctx, ethrpc.CostSimulate); err != nil {
+		return nil, err
+	}
+	_, err = m.simulateV1(ctx, encoded(map[string]any{"blockStateCalls": []any{map[string]any{"calls": calls, "stateOverrides": state}}}), where.BlockNumber)
 	if _, ours := errors.AsType[*client.Error](err); ours || transient(err) { // op-reth runs some calls here that it refuses to simulate
 		return nil, err
 	}

@@ -29,11 +29,19 @@ type traceOptions struct {
 	Header param `json:"blockOverrides,omitempty"`
 }
 
-func (s *server) admitTrace(ctx context.Context, o *traceOptions) error {
+func (o *traceOptions) check() error {
 	if o == nil || o.Tracer != "callTracer" {
 		return ethrpc.Invalid(`expected the option {"tracer": "callTracer"}: the gateway runs no other tracer`)
 	}
-	return s.chain.Admit(ctx, ethrpc.CostSimulate)
+	return nil
+}
+
+// trace has the client run a tracer, to its end. It needs a place of link.traces.
+func (s *server) trace(ctx context.Context, method string, args ...any) (out json.RawMessage, _ error) {
+	ctx, answered := s.unabandoned(ctx)
+	defer answered()
+	err := s.chain.Ask(ctx, &out, method, args...)
+	return out, err
 }
 
 // apply shapes a trace over several chains.
@@ -56,11 +64,19 @@ func dropLogs(f *client.Frame) {
 }
 
 func (m *debug) TraceCall(ctx context.Context, call, block param, o *traceOptions) (any, error) {
-	if err := m.admitTrace(ctx, o); err != nil {
+	if err := o.check(); err != nil {
+		return nil, err
+	}
+	if err := m.chain.Admit(ctx, ethrpc.CostSimulate); err != nil {
 		return nil, err
 	}
 	q, args := question{call, block, o.State, o.Header}, argsOf(call)
-	if here := m.readLocally(ctx, q, args, m.asker(ctx, "debug_traceCall", call, o)); here.verdict != remote {
+	ask := func(block param) local {
+		result, err := m.trace(ctx, "debug_traceCall", call, block, o)
+		return local{plain, result, err}
+	}
+	here := inPlace(ctx, m.link.traces, func() local { return m.readLocally(ctx, q, args, ask) })
+	if here.verdict != remote {
 		return here.result, here.err
 	}
 	a, err := m.follow(ctx, q, args, synccall.Query{Trace: true})
@@ -80,18 +96,26 @@ func (m *debug) TraceCall(ctx context.Context, call, block param, o *traceOption
 }
 
 func (m *debug) TraceTransaction(ctx context.Context, hash common.Hash, o *traceOptions) (any, error) {
-	if err := m.admitTrace(ctx, o); err != nil {
+	if err := o.check(); err != nil {
 		return nil, err
 	}
-	var local json.RawMessage
-	err := m.chain.Ask(ctx, &local, "debug_traceTransaction", hash, o)
-	whole := local
-	if err == nil && o.Config.OnlyTopCall && bytes.Contains(local, []byte(`"error"`)) { // its reason may lie deeper
-		whole = nil
-		err = m.chain.Ask(ctx, &whole, "debug_traceTransaction", hash, traceOptions{Tracer: o.Tracer})
-	}
-	if err != nil || !bytes.Contains(whole, fmt.Appendf(nil, `"%#x"`, synccall.Second.Address())) {
+	callsRouter := false
+	local, err := m.heavily(ctx, func() (json.RawMessage, error) {
+		asked, err := m.trace(ctx, "debug_traceTransaction", hash, o)
+		whole := asked
+		if err == nil && o.Config.OnlyTopCall && bytes.Contains(asked, []byte(`"error"`)) { // its reason may lie deeper
+			whole, err = m.trace(ctx, "debug_traceTransaction", hash, traceOptions{Tracer: o.Tracer})
+		}
+		callsRouter = bytes.Contains(whole, fmt.Appendf(nil, `"%#x"`, synccall.Second.Address()))
+		return asked, err
+	})
+	if err != nil || !callsRouter {
 		return local, err
+	}
+	waiting := m.link.held.Claim(ctx) // for the other chains' traces
+	defer waiting.Release()
+	if err := waiting.Grow(len(local)); err != nil {
+		return nil, err
 	}
 	e, err := m.Sequencer.Trace(ctx, hash)
 	switch {
@@ -143,5 +167,5 @@ func (s *server) traceBlock(ctx context.Context, method string, block param, o *
 	if o == nil || o.Tracer != "callTracer" && o.Tracer != "prestateTracer" {
 		return nil, ethrpc.Invalid(`expected the tracer "callTracer" or "prestateTracer": the gateway runs no other tracer`)
 	}
-	return s.chain.Pass(ctx, ethrpc.CostSimulate, method, block, o)
+	return s.heavily(ctx, func() (json.RawMessage, error) { return s.trace(ctx, method, block, o) })
 }

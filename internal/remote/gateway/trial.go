@@ -90,7 +90,9 @@ func (s *server) tryOnce(ctx context.Context, tx *signed, submit bool) (t trial,
 // tryEstimated tries a call as its sender's next transaction.
 func (s *server) tryEstimated(ctx context.Context, call *ethrpc.Call, state overrides) (evidence, error) {
 	if len(state) == 0 {
-		offered, err := s.offer(ctx, engine.Trial{Raw: unsigned(call), From: call.From, Unsigned: true}, false)
+		asking, answered := s.unabandoned(ctx)
+		offered, err := s.offer(asking, engine.Trial{Raw: unsigned(call), From: call.From, Unsigned: true}, false)
+		answered()
 		if err == nil && offered.Ran {
 			return evidenceOf(offered.Tried), nil
 		}

@@ -50,12 +50,13 @@ var (
 
 // world has a gateway with a real pool, before a client whose answers the test sets. It is the Sequencer too.
 type world struct {
-	t     *testing.T
-	pool  *bundlepool.Pool
-	url   string
-	clock *clock.DeterministicClock
-	user  *gethrpc.Client
-	heads *gethrpc.Server // the client's WebSocket
+	t       *testing.T
+	pool    *bundlepool.Pool
+	url     string
+	gateway *Gateway
+	clock   *clock.DeterministicClock
+	user    *gethrpc.Client
+	heads   *gethrpc.Server // the client's WebSocket
 
 	mu       sync.Mutex
 	answers  map[string]any // by method, or by method and a part of its params
@@ -63,8 +64,11 @@ type world struct {
 	answer   *synccall.Answer // nil: the sequencer is busy
 	tried    *engine.Tried    // nil: the node's engine is not the client
 	offerErr error
+	pooled   []hexutil.Bytes
+	watched  *engine.WatchedCall // nil: the engine cannot watch
 	head     dryrun.Head
 	refusal  error // of Admit
+	cost     int   // of all that was admitted
 }
 
 func newWorld(t *testing.T, changes ...func(*Config)) *world {
@@ -101,6 +105,7 @@ func newWorld(t *testing.T, changes ...func(*Config)) *world {
 	g, err := New(cfg)
 	require.NoError(t, err)
 	t.Cleanup(g.Stop)
+	w.gateway = g
 	front := httptest.NewServer(g)
 	t.Cleanup(front.Close)
 	w.url = front.URL + Path + chainA.String()
@@ -122,14 +127,18 @@ func (e ownEngine) UninstallFilter(context.Context, string) (had bool, _ error) 
 	return had, nil
 }
 
-func (ownEngine) WatchCall(context.Context, common.Address, ...any) (engine.WatchedCall, error) {
-	return engine.WatchedCall{}, errors.ErrUnsupported
+func (e ownEngine) WatchCall(context.Context, common.Address, ...any) (engine.WatchedCall, error) {
+	var watched *engine.WatchedCall
+	if e.w.locked(func() { watched = e.w.watched }); watched == nil {
+		return engine.WatchedCall{}, errors.ErrUnsupported
+	}
+	return *watched, nil
 }
 
 func (e ownEngine) Offer(_ context.Context, _ engine.Trial, submit bool) (out engine.Offered, err error) {
 	e.w.locked(func() {
 		e.w.asked["offer"]++
-		out, err = engine.Offered{Tried: *e.w.tried, Pooled: []hexutil.Bytes{}}, e.w.offerErr
+		out, err = engine.Offered{Tried: *e.w.tried, Pooled: append([]hexutil.Bytes{}, e.w.pooled...)}, e.w.offerErr
 	})
 	out.Balance = (*hexutil.Big)(big.NewInt(params.Ether))
 	out.Submitted = submit && out.InTurn && !out.Reaches
@@ -194,8 +203,11 @@ func (w *world) forwarded() (n int) {
 	return n
 }
 
-func (w *world) Admit(context.Context, int) (err error) {
-	w.locked(func() { err = w.refusal })
+func (w *world) Admit(_ context.Context, cost int) (err error) {
+	w.locked(func() {
+		err = w.refusal
+		w.cost += cost
+	})
 	return err
 }
 
