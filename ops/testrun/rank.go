@@ -50,6 +50,8 @@ var subjects = map[string]string{
 	"system/TestStockReplicas":     "go.mod ops/scripts/stock.sh op-node/gossipkey",
 	"system/TestMixedVersions": "ops/releases spec internal/consensus internal/wire op-shared-sequencer/ledger " +
 		"op-shared-sequencer/protocol op-shared-sequencer/rotation op-shared-sequencer/sequence",
+	"system/TestChaosOfRequests": "op-e2e/internal/excess internal/market/intake internal/remote/gateway internal/remote/ration " +
+		"op-shared-sequencer/rpc op-shared-sequencer/wallet",
 	"system/TestChaos": "op-e2e/internal/chaos internal/consensus internal/timing op-shared-sequencer/builder op-shared-sequencer/chains " +
 		"op-shared-sequencer/engine op-shared-sequencer/rotation op-shared-sequencer/sequencer op-shared-sequencer/slots",
 }

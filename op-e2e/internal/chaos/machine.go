@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/check"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 )
 
@@ -84,4 +85,22 @@ func (m *machine) await(ctx context.Context, limit time.Duration, missing func()
 			return out
 		}
 	}
+}
+
+// Machine is for other tests of liveness, which judge as a run does.
+type Machine struct {
+	*generator.Generator
+	load machine
+}
+
+// WatchMachine begins to note overloads. It notes none where the load is unknown.
+func WatchMachine(ctx context.Context) *Machine {
+	m := &Machine{load: machine{limit: overload}}
+	m.Generator = generator.Start(ctx, func(error) {}, m.load.watch())
+	return m
+}
+
+// Overloaded says that what was due at some time tells nothing.
+func (m *Machine) Overloaded(at time.Time) bool {
+	return check.Overloaded(m.load.overloads(), at, pace.Of)
 }

@@ -45,6 +45,7 @@ var differences = []difference{
 	{"Eth.StateScheme", in(DevnetGeth, EmbeddedGeth, ByHand), "it names the scheme that a new directory gets anyway"},
 	{"Node.HTTPModules Node.WSModules", in(DevnetGeth, EmbeddedGeth, Compose, Chart), "developers, and the gateway, get traces; WebSocket serves the same as HTTP"},
 	{"Node.HTTPModules", in(LoneGeth), "tests rewind it, and look into its database"},
+	{"Node.HTTPModules", in(Chaos), "callers who ask for too much try the tracers too"},
 	{"Node.HTTPCors Node.WSOrigins", in(DevnetGeth, EmbeddedGeth), "web pages may ask a devnet"},
 	{"Node.*VirtualHosts", in(DevnetGeth, EmbeddedGeth, Compose), "the host names under which the client is reached"},
 	{"Node.P2P.MaxPeers", in(DevnetGeth, EmbeddedGeth, Compose), "operators join without a restart of the others"},

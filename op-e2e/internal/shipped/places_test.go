@@ -14,6 +14,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/cluster"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/schedule"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/excess"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/lonegeth"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/shipped"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/shipped/reference"
@@ -74,6 +75,7 @@ func TestChaosHasTheSettingsOfInit(t *testing.T) {
 			Schedule: drawn.Slowed(2), Programs: cluster.Programs{Engines: devnet.Process, Node: os.Args[0]},
 			Dir: t.TempDir(), Logs: t.TempDir(), Log: log.NewLogger(log.DiscardHandler()),
 			Adjust: func(n *cluster.Node) error {
+				require.NoError(t, excess.Adjust(n))
 				chains := drawn.AllChains()
 				pairs = append(pairs, shipped.Operator(t, n.Config, chains, shipped.Command{Env: n.Node.Env}, shipped.Command{Env: n.Clients[chains[0]].Env})...)
 				return enough

@@ -171,8 +171,13 @@ func (r *Record) Unjudged() map[Rule]string {
 
 // overloaded says whether the machine was so around some time, or shortly before.
 func (r *Record) overloaded(at time.Time) bool {
-	return slices.ContainsFunc(r.Overloaded, func(t time.Time) bool {
-		return at.After(t.Add(-2*r.Schedule.Paced(Punctual))) && at.Before(t.Add(r.Schedule.Paced(aftermath)))
+	return Overloaded(r.Overloaded, at, r.Schedule.Paced)
+}
+
+// Overloaded says whether a time is near one of a machine's overloads.
+func Overloaded(overloads []time.Time, at time.Time, paced func(time.Duration) time.Duration) bool {
+	return slices.ContainsFunc(overloads, func(t time.Time) bool {
+		return at.After(t.Add(-2*paced(Punctual))) && at.Before(t.Add(paced(aftermath)))
 	})
 }
 
