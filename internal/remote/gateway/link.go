@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"runtime"
 	"time"
 
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
@@ -26,13 +27,14 @@ const (
 	clientPatience = 5 * time.Second
 )
 
-// A client limits neither how many of its EVMs run at once, nor their memory. So users' calls take places, in each chain's client.
-const (
-	// callPlaces are for methods that run one call, whose gas bounds its memory and its answer.
-	callPlaces = 32
-	// tracePlaces are for tracers and for simulations of many calls, which keep what every frame or call was given or has returned.
-	tracePlaces = 4
-)
+// A client limits neither how many requests it works on at once, nor their memory, and its blocks wait behind them. So users' calls
+// take places, in each chain's client.
+
+// tracePlaces are for tracers and for simulations of many calls, which keep what every frame or call was given or has returned.
+const tracePlaces = 4
+
+// usualPlaces is how many each of the other kinds has. More would add nothing but a queue for the processor.
+func usualPlaces() int { return max(16, 2*runtime.GOMAXPROCS(0)) }
 
 // refusalPauses come before further tries of a request that got HTTP 429, and so has not run. One answer of the gateway can take
 // dozens of requests, and no library retries a send.
@@ -49,13 +51,22 @@ type link struct {
 	held    *heldAnswers
 
 	calls, traces *ration.Places
+	// reads are for the methods whose answers can have megabytes, until the client has encoded them. So a user who is slow to take
+	// a streamed one keeps no place. Logs have their own, as a search can be long.
+	reads map[string]*ration.Places
 }
 
 func newLink(running context.Context, cfg *Config, id sequence.ChainID) *link {
 	terms, asking := ration.Terms{Proxied: cfg.Proxied, Kind: kindUnknown}, int(ethrpc.MaxAsking())/len(cfg.Clients)
 	l := &link{
 		url: cfg.Clients[id].httpURL, waiting: make(chan struct{}, asking), held: newHeldAnswers(ration.MaxHeld, terms),
-		calls: ration.NewPlaces("calls", callPlaces, asking, terms), traces: ration.NewPlaces("traces and simulations", tracePlaces, asking, terms),
+		calls: ration.NewPlaces("calls", usualPlaces(), asking, terms), traces: ration.NewPlaces("traces and simulations", tracePlaces, asking, terms),
+	}
+	logs := ration.NewPlaces("searches for logs", usualPlaces(), asking, terms)
+	blocks := ration.NewPlaces("reads of blocks and receipts", usualPlaces(), asking, terms)
+	l.reads = map[string]*ration.Places{
+		"eth_getLogs": logs, "eth_getFilterLogs": logs,
+		"eth_getBlockByNumber": blocks, "eth_getBlockByHash": blocks, "eth_getBlockReceipts": blocks, "eth_getTransactionReceipt": blocks,
 	}
 	l.chain = ethrpc.Chain{ID: id, RPC: l, OwnTimeout: true, Admit: cfg.Sequencer.Admit, Tips: cfg.Tips, Log: cfg.Log}
 	l.pulse = pulse.New(running, cfg.Clock, clientPatience, cfg.Clients[id].ping)
@@ -111,7 +122,11 @@ func (l *link) explain(method string, err error) error {
 // call makes a request within asking, for a user's call that lasts as long as ctx.
 func (l *link) call(asking, ctx context.Context, out any, method string, args []any) error {
 	user, id := streamTo(ctx, method)
-	response, err := l.post(asking, id, method, args)
+	var response *http.Response
+	err := l.reads[method].Do(ctx, func() (err error) {
+		response, err = l.post(asking, id, method, args) //nolint:bodyclose // below
+		return err
+	})
 	if err != nil {
 		return err
 	}

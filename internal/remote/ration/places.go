@@ -14,7 +14,7 @@ import (
 const patience = 5 * time.Second
 
 // Places lets some calls run at a time, in the order of their arrival. A call first needs one of its address's own places, so
-// an address with many calls has only a few of them ahead of anybody else's.
+// an address with many calls has only a few of them ahead of anybody else's. A nil Places lets all run.
 type Places struct {
 	terms            Terms
 	what             string
@@ -42,6 +42,9 @@ func NewPlaces(what string, running, waiting int, terms Terms) *Places {
 
 // Do runs a call of the caller of ctx within a place. It returns the call's error, or a refusal.
 func (p *Places) Do(ctx context.Context, call func() error) error {
+	if p == nil {
+		return call()
+	}
 	wait := patience
 	if _, again := p.refused.Load(ctx.Done()); again {
 		wait = 0
