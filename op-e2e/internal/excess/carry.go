@@ -267,10 +267,10 @@ func (n *Node) ask(ctx context.Context, by carriage, url string, what call) (*ou
 	return o, nil
 }
 
-func (n *Node) noteSlow(at time.Time, what error) {
+func (n *Node) noteSlow(began time.Time, what error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.slow = append(n.slow, slowness{at, what})
+	n.slow = append(n.slow, slowness{began, time.Now(), what})
 }
 
 // expect sends a call until the allowance for large requests has room for it, and judges that outcome.

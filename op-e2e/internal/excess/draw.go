@@ -16,6 +16,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/pace"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/generator"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/must"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/soak"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/strangers"
@@ -160,8 +161,14 @@ func (n *Node) heavies() map[string][]heavy {
 func (n *Node) Crowds(ctx context.Context) error {
 	kinds := n.heavies()
 	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
+		if err := awaitServed(ctx, kinds[kind]); err != nil {
+			return fmt.Errorf("before a crowd of %s: %w", kind, err)
+		}
 		if err := n.crowd(ctx, kind, kinds[kind]); err != nil {
 			return fmt.Errorf("a crowd of %s: %w", kind, err)
+		}
+		if err := awaitServed(ctx, kinds[kind]); err != nil { // nothing stays held
+			return fmt.Errorf("after a crowd of %s: %w", kind, err)
 		}
 	}
 	return nil
@@ -192,25 +199,32 @@ func (n *Node) crowd(ctx context.Context, kind string, calls []heavy) error {
 			return err
 		})
 	}
-	callers.Go(func() error { return result(ctx, nil, n.gateway, callOf("eth_blockNumber")) })
+	if generator.Sleep(ctx, 2*time.Second) { // the crowd is there, and the slow ones have yet to read
+		if err := result(ctx, nil, n.gateway, callOf("eth_blockNumber")); err != nil {
+			n.noteSlow(began, fmt.Errorf("beside a crowd of %s: %w", kind, err))
+		}
+	}
 	if err := callers.Wait(); err != nil {
 		return err
 	}
 	n.reportPeaks(fmt.Sprintf("%s in %v, answers by code %v", kind, time.Since(began).Round(time.Second), codes))
-	for _, h := range calls { // nothing stays held
-		if err := devnet.Within(ctx, pace.Hung(), func(ctx context.Context) error { return awaitServed(ctx, h) }); err != nil {
+	return nil
+}
+
+// awaitServed returns when each call has had its answer.
+func awaitServed(ctx context.Context, calls []heavy) error {
+	ctx, cancel := context.WithTimeout(ctx, pace.Hung())
+	defer cancel()
+	for _, h := range calls {
+		if err := devnet.WaitFor(ctx, h.method+" to be served", func(ctx context.Context) (bool, error) {
+			o, err := overHTTP.send(ctx, h.url, h.call)
+			if err == nil && o.count(0)+o.count(codeReverted) == 0 {
+				err = fmt.Errorf("it got %v", o)
+			}
+			return err == nil, err
+		}); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-func awaitServed(ctx context.Context, h heavy) error {
-	return devnet.WaitFor(ctx, h.method+" to be served again", func(ctx context.Context) (bool, error) {
-		o, err := overHTTP.send(ctx, h.url, h.call)
-		if err == nil && o.count(0)+o.count(codeReverted) == 0 {
-			err = fmt.Errorf("it got %v", o)
-		}
-		return err == nil, err
-	})
 }

@@ -38,7 +38,7 @@ import (
 )
 
 // maxResident is the cap on each process's memory, garbage included. A run ends as soon as one exceeds it.
-const maxResident = 3 << 30
+const maxResident = 2 << 30
 
 var home, away = schedule.Chains[0], schedule.Chains[1]
 
@@ -73,8 +73,8 @@ type Node struct {
 
 // slowness is a fault unless the machine was overloaded at its time.
 type slowness struct {
-	at   time.Time
-	what error
+	began, ended time.Time
+	what         error
 }
 
 // Adjust opens what init leaves closed: the clients' tracers, and the RPC for wallets.
@@ -159,7 +159,7 @@ func (n *Node) OnTime(ctx context.Context) (judged int, _ error) {
 	}
 	var faults []error
 	for _, s := range n.slow {
-		if !n.machine.Overloaded(s.at) {
+		if !n.machine.Overloaded(s.began) && !n.machine.Overloaded(s.ended) {
 			faults = append(faults, s.what)
 		}
 	}

@@ -135,7 +135,7 @@ func (n *Node) Limits(ctx context.Context) error {
 		holds("no more are", w, callOf("sharedseq_leaderSchedule", "0x101"), all(codeInvalidParams, 1))
 		holds("a bundle may have 32 items", w, callOf("sharedseq_simulateBundle", n.bundleOf(32, 0)), func(o *outcome) bool { return o.count(client.CodeInvalidBundle) == 0 })
 		holds("it may have no more", w, callOf("sharedseq_simulateBundle", n.bundleOf(33, 0)), all(client.CodeInvalidBundle, 1))
-		holds("a transaction may have 128 KB", w, callOf("sharedseq_sendBundle", n.bundleOf(1, 128<<10)), all(client.CodeInvalidBundle, 1))
+		holds("a transaction of over 128 KB is refused", w, callOf("sharedseq_sendBundle", n.bundleOf(1, 128<<10)), all(client.CodeInvalidBundle, 1))
 	}
 	receipts := func(hashes int) call {
 		return callOf("sharedseq_subscribe", "receipts", object{"chainId": home, "transactionHashes": make([]common.Hash, hashes)})
