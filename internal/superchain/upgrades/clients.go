@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"math/big"
 	"net/url"
 	"reflect"
@@ -89,6 +90,9 @@ func (s *Schedule) lacks(at uint64) bool {
 	return s.Next == nil || at < s.Next.ActivationTime || s.Last != nil && at > s.Last.ActivationTime
 }
 
+// Never is the value of a GethFlag that calls a fork off. Our op-geth then forgets the fork, and any other never reaches it.
+const Never uint64 = math.MaxUint64
+
 // GethFlag is the flag that gives op-geth the time of a fork.
 func GethFlag(fork forks.Name) string {
 	if fork == forks.Lagoon {
@@ -105,9 +109,9 @@ func (s *Schedule) OfClient(r *rollup.Config, now time.Time) (out []Risk) {
 			ours := r.ActivationTime(fork)
 			return ours != nil && *ours == at
 		})
-		if !known && at > r.Genesis.L2Time {
+		if !known && at > r.Genesis.L2Time && at != Never {
 			out = append(out, Riskf(unknownAt(at, now), r.L2ChainID,
-				"its execution client has an upgrade at %s, and op-node has none then: give op-node a newer Superchain Registry or rollup config, or install a newer release", When(at)))
+				"its execution client has an upgrade at %s, and op-node has none then: give op-node a newer Superchain Registry or rollup config, or install a newer release%s", When(at), ifCalledOff(r)))
 		}
 	}
 	for _, fork := range forks.From(forks.Karst) { // clients from before Karst answer with Ethereum's forks alone
@@ -117,6 +121,16 @@ func (s *Schedule) OfClient(r *rollup.Config, now time.Time) (out []Risk) {
 		}
 	}
 	return out
+}
+
+// ifCalledOff is the advice for a client that still has the next fork that op-node lacks.
+func ifCalledOff(r *rollup.Config) string {
+	for _, fork := range forks.From(forks.Karst) {
+		if r.ActivationTime(fork) == nil {
+			return fmt.Sprintf(". If %s was called off, start op-geth with --%s=%d", fork, GethFlag(fork), Never)
+		}
+	}
+	return ""
 }
 
 // OfL1 compares the forks of an L1 client with the L1 config of a chain's op-node.

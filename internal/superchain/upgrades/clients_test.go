@@ -38,6 +38,14 @@ func TestOfClient(t *testing.T) {
 	}
 }
 
+func TestClientKeepsACalledOffFork(t *testing.T) {
+	r := &rollup.Config{L2ChainID: big.NewInt(901), KarstTime: new(uint64)}
+	got := (&Schedule{at(0), at(400), at(400)}).OfClient(r, time.Unix(300, 0))
+	require.Len(t, got, 1)
+	require.Contains(t, got[0].Text, "If lagoon was called off, start op-geth with --override.interop=18446744073709551615")
+	require.Empty(t, (&Schedule{at(0), at(Never), at(Never)}).OfClient(r, time.Unix(300, 0)), "an earlier op-geth reports that time")
+}
+
 func TestOfL1(t *testing.T) {
 	l1 := params.MainnetChainConfig
 	now := time.Unix(int64(*l1.BPO2Time)+1, 0)

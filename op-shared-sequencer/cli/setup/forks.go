@@ -1,8 +1,11 @@
 package setup
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
+	"slices"
+	"strings"
 
 	"github.com/ethereum-optimism/optimism/op-core/forks"
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
@@ -18,20 +21,38 @@ import (
 // lagoonFile has the transactions of Lagoon's first block, under upstream's name.
 const lagoonFile = "genesis/lagoon_nut_bundle.json"
 
-// gethForks gives op-geth those of op-node's fork times that it would not have by itself.
+// gethForks gives op-geth those of op-node's fork times that it may not have by itself.
+//
+// op-geth's database keeps the times of the genesis file from which it was made, and stores no override. So a time that has
+// changed needs an override for good, even if the new genesis file has it, or if the fork is called off.
 func (r *run) gethForks(c Chain) (s settings) {
 	node := r.nodeRollup(c)
 	if node == nil {
 		return nil
 	}
-	own := r.gethTimes(c)
-	for _, fork := range forks.From(forks.Canyon) {
-		at, has := node.ActivationTime(fork), own[fork]
-		if at == nil || fork == forks.Delta { // Delta changes only batches
-			continue
+	genesis := r.files[c.name(genesisFile)].data
+	times := []map[forks.Name]*uint64{gethTimes(c, genesis)}
+	if replaced, err := input.File(r.config(c.name(genesisFile)), maxFile); err == nil && !bytes.Equal(replaced, genesis) {
+		times = append(times, gethTimes(c, replaced))
+	}
+	written := r.last.Files[c.name(gethFile)]
+	effective := func(at *uint64) uint64 {
+		if at == nil {
+			return upgrades.Never
 		}
-		if has == nil || max(*has, node.Genesis.L2Time) != max(*at, node.Genesis.L2Time) {
-			s.set(upgrades.GethFlag(fork), *at)
+		return max(*at, node.Genesis.L2Time)
+	}
+	for _, fork := range forks.From(forks.Canyon) {
+		at, flag := node.ActivationTime(fork), upgrades.GethFlag(fork)
+		differs := slices.ContainsFunc(times, func(own map[forks.Name]*uint64) bool { return effective(own[fork]) != effective(at) })
+		overridden := strings.Contains(written, "\n"+gethVariable(flag)+"=")
+		switch {
+		case fork == forks.Delta: // it changes only batches
+		case !differs && !overridden:
+		case at == nil:
+			s.set(flag, upgrades.Never)
+		default:
+			s.set(flag, *at)
 		}
 	}
 	return s
@@ -61,11 +82,11 @@ func (r *run) nodeRollup(c Chain) *rollup.Config {
 
 // gethTimes are the forks that op-geth has without flags. Its registry, which is upstream's uncorrected one, wins over
 // a genesis file. Of a copied data directory nothing is known.
-func (r *run) gethTimes(c Chain) map[forks.Name]*uint64 {
+func gethTimes(c Chain, genesisJSON []byte) map[forks.Name]*uint64 {
 	times := map[forks.Name]*uint64{}
 	listed, err := embedded.LoadOPStackRollupConfig(c.ID)
 	var genesis struct{ Config map[string]json.RawMessage }
-	if err != nil && json.Unmarshal(r.files[c.name(genesisFile)].data, &genesis) != nil {
+	if err != nil && json.Unmarshal(genesisJSON, &genesis) != nil {
 		return nil
 	}
 	for _, fork := range forks.From(forks.Canyon) {
