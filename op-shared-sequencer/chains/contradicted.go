@@ -9,6 +9,7 @@ import (
 	opengine "github.com/ethereum-optimism/optimism/op-node/rollup/engine"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/schedule"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 )
@@ -57,6 +58,14 @@ func (c *Chain) reportIfContradicts(ctx context.Context, d *Driver, b derivedBlo
 	r, err := c.displaced(ctx, d, b.ParentHash, b.Hash)
 	if r == nil || err != nil {
 		return err
+	}
+	derived, err := c.Engine.Payload(ctx, b.Hash)
+	if err != nil {
+		return err
+	}
+	if schedule.KindOf(derived.ExecutionPayload.Transactions) != schedule.KindOf(r.Subblocks[0].Opening(c.ID).Deposits) { // no batch can cause that
+		c.env.Log.Error("Derived block is false: this node has another fork schedule than the set", "chain", c.ID, "slot", r.Slot(), "derived", b.ID())
+		return nil
 	}
 	c.env.Log.Error("L1 contradicts an agreed block: the batcher key posted another one, or the sequencing window expired",
 		"chain", c.ID, "slot", r.Slot(), "derived", b.ID(), "l1", b.source)

@@ -2,12 +2,14 @@ package overview
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
 
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/schedule"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
 
@@ -84,7 +86,7 @@ func (o *Overview) judgeChains(l Limits) {
 	}
 	lost := o.Agreement != nil && o.Agreement.Quorum.Loss() != ""
 	for _, c := range o.Chains {
-		if c.Outside {
+		if c.Outside || o.isOffSchedule(c.ChainID) {
 			continue
 		}
 		if !c.Ready {
@@ -102,6 +104,12 @@ func (o *Overview) judgeChains(l Limits) {
 		}
 		o.judgeSafeHead(&c, l.SafeLag)
 	}
+}
+
+// isOffSchedule says whether a trouble with its fork schedule explains all that is wrong with a chain. Advice on the effects
+// would send the operator to the batcher.
+func (o *Overview) isOffSchedule(chain uint64) bool {
+	return slices.ContainsFunc(o.Troubles, func(t Trouble) bool { return t.What == schedule.Subject(chain) })
 }
 
 // judgeSafeHead tells the chain whose batcher has stopped from the others, whose cross-safe heads stop with it.
