@@ -22,18 +22,20 @@ import (
 )
 
 var (
-	onlineFlag   = &cli.BoolFlag{Name: "online", Usage: "Also query L1 and the execution clients for their chain IDs, fork schedules and capabilities.", EnvVars: envVars("online")}
-	replacesFlag = &cli.StringSliceFlag{Name: "replaces", Usage: "RPC of an op-node that this one replaces, one for each chain. --online compares their rollup configs and dependency sets."}
-	portsFlag    = &cli.BoolFlag{Name: "ports", Usage: "Also check that the ports are free. Switch it off if op-node runs.", Value: true, EnvVars: envVars("ports")}
-	envFileFlag  = &cli.PathFlag{Name: "env-file", Usage: "File with op-node's environment, as its systemd unit reads it.", TakesFile: true}
-	pidFlag      = &cli.IntFlag{Name: "pid", Usage: "Check the flags and environment of the running op-node with this process ID. In its container it is 1. Ports are not checked."}
+	onlineFlag    = &cli.BoolFlag{Name: "online", Usage: "Also query L1 and the execution clients for their chain IDs, fork schedules and capabilities.", EnvVars: envVars("online")}
+	replacesFlag  = &cli.StringSliceFlag{Name: "replaces", Usage: "RPC of an op-node that this one replaces, one for each chain. --online compares their rollup configs and dependency sets."}
+	crossedFlag   = &cli.StringFlag{Name: "crossed", Usage: "RPC of an execution client of any chain that has crossed Lagoon with the same release, such as your testnet. --online compares op-node's Lagoon bundle with that chain's."}
+	crossedAtFlag = &cli.Uint64Flag{Name: "crossed-at", Usage: "Lagoon's time on the chain of --crossed.", DefaultText: "the Superchain Registry's"}
+	portsFlag     = &cli.BoolFlag{Name: "ports", Usage: "Also check that the ports are free. Switch it off if op-node runs.", Value: true, EnvVars: envVars("ports")}
+	envFileFlag   = &cli.PathFlag{Name: "env-file", Usage: "File with op-node's environment, as its systemd unit reads it.", TakesFile: true}
+	pidFlag       = &cli.IntFlag{Name: "pid", Usage: "Check the flags and environment of the running op-node with this process ID. In its container it is 1. Ports are not checked."}
 )
 
 func (a *app) checkConfigCommand() *cli.Command {
 	return &cli.Command{
 		Name: "check-config", Usage: "validate op-node's flags and environment without starting it", ArgsUsage: "-- <op-node's flags>",
 		Description: "It prints a line for each mistake, each warning, and each thing that it could not check. It writes nothing to the disk. Exit code 1 if there are mistakes.",
-		Flags:       flagSet(onlineFlag, replacesFlag, portsFlag, program.DirFlag(), envFileFlag, pidFlag, timeoutFlag, jsonFlag), Action: a.checkConfig,
+		Flags:       flagSet(onlineFlag, replacesFlag, crossedFlag, crossedAtFlag, portsFlag, program.DirFlag(), envFileFlag, pidFlag, timeoutFlag, jsonFlag), Action: a.checkConfig,
 	}
 }
 
@@ -56,6 +58,10 @@ func (a *app) checkConfig(c *cli.Context) error {
 	opts.Replaces = c.StringSlice(replacesFlag.Name)
 	if len(opts.Replaces) > 0 && !opts.Online {
 		return usageError("--%s needs --%s", replacesFlag.Name, onlineFlag.Name)
+	}
+	opts.Crossed, opts.CrossedAt = c.String(crossedFlag.Name), c.Uint64(crossedAtFlag.Name)
+	if opts.Crossed != "" && !opts.Online {
+		return usageError("--%s needs --%s", crossedFlag.Name, onlineFlag.Name)
 	}
 	var found []preflight.Finding
 	if c.IsSet(envFileFlag.Name) {

@@ -58,7 +58,7 @@ func TestCrossedLagoon(t *testing.T) {
 		one, two = `"10": {}`, `"10": {}, "130": {}`
 		same     = "ok: chain 10: Lagoon's first block"
 		other    = "chain 10: Lagoon's first block"
-		pruned   = "warning: chain 10: its client does not give"
+		pruned   = "not checked: chain 10: its client does not give"
 		alone    = "chain 10: it crossed Lagoon alone"
 	)
 	for name, tt := range map[string]struct {

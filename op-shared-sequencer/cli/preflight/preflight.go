@@ -52,6 +52,10 @@ type Options struct {
 	Variables []string
 	// Replaces has the RPCs of the op-nodes that the chains have now. Online compares their settings with ours.
 	Replaces []string
+	// Crossed is the RPC of a client of any chain that has crossed Lagoon. Online compares op-node's bundle with that chain's.
+	Crossed string
+	// CrossedAt is that chain's Lagoon time. 0: the Superchain Registry has it.
+	CrossedAt uint64
 	// ClientsDir has the settings that init has written for the execution clients. May be empty.
 	ClientsDir string
 }
@@ -83,6 +87,8 @@ type checker struct {
 	l1URL string
 	// replacing are the chains whose old op-nodes still run.
 	replacing []uint64
+	// bundleVerified says that one of the chains has crossed Lagoon with op-node's bundle.
+	bundleVerified bool
 	// proofRisks is how many of the first findings are about fault proofs.
 	proofRisks int
 }
@@ -163,6 +169,7 @@ func (c *checker) read(cc *cli.Context, chains []uint64) error {
 		c.signers(cfg)
 		c.forwarding(cc.Context, cfg)
 	}
+	c.bundle(cc.Context, cfg, cc.Path(flags.Registry.Name))
 	if s := &cfg.SharedSequencer; s.Enabled && s.Rotation == config.CometBFT && s.Agreement.Operators != nil {
 		c.peers(cc.Context, cfg)
 	} else {

@@ -96,6 +96,8 @@ func (o *operator) check(t *testing.T, opts Options, more ...string) []string {
 	for _, f := range Check(t.Context(), append(o.args[:len(o.args):len(o.args)], more...), opts) {
 		require.NotContains(t, f.Text, "\n")
 		switch {
+		case strings.HasPrefix(f.Text, "whether --shared-sequencer.lagoon-bundle"): // every operator here has that note: see TestBundleHash
+			continue
 		case f.Warning:
 			f.Text = "warning: " + f.Text
 		case f.Unchecked:

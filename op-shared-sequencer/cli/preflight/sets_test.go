@@ -22,7 +22,9 @@ func TestSetsOfTheSuperchain(t *testing.T) {
 		var said []string
 		for _, f := range Check(t.Context(), slices.Concat(o.args, more), Options{Getenv: func(string) string { return "" }}) {
 			require.True(t, f.Fine, f.Text)
-			said = append(said, f.Text)
+			if !f.Unchecked {
+				said = append(said, f.Text)
+			}
 		}
 		require.Equal(t, []string{
 			"dependency set {10, 130}: its chains exchange messages with each other from 1799683201 (2027-01-11 16:00:01 UTC) on",

@@ -82,10 +82,15 @@ func (c *checker) replaced(whole context.Context, cfg *config.Config, n int, old
 	interopTime := upgrades.TakeInterop(unknown)
 	theirs.LagoonTime = cmp.Or(theirs.LagoonTime, interopTime)
 	differences := upgrades.Compare(&ours.Rollup, theirs)
+	compared := "the rollup config"
+	if ours.Rollup.ChainOpConfig == nil || theirs.ChainOpConfig == nil {
+		compared += " without chain_op_config"
+	}
 	if theirs.LagoonTime != nil {
+		compared += ", and the dependency set"
 		var set *depset.StaticConfigDependencySet
 		if err := old.Call(ctx, &set, "optimism_dependencySet"); err != nil || set == nil {
-			c.warn("chain %s: the old op-node does not tell its dependency set (optimism_dependencySet): compare it with --dependency-set yourself", id)
+			c.unchecked("chain %s: the old op-node does not tell its dependency set (optimism_dependencySet): compare it with --dependency-set yourself", id)
 		} else {
 			differences = append(differences, upgrades.CompareSets(ours.DependencySet, set)...)
 		}
@@ -94,8 +99,8 @@ func (c *checker) replaced(whole context.Context, cfg *config.Config, n int, old
 		c.risks(upgrades.Riskf(upgrades.Certain, id, "%s is %s, and %s at the old op-node: expected the same", d.Setting, d.Ours, d.Theirs))
 	}
 	c.risks(upgrades.Unknown(id, "the old op-node", unknown, time.Now())...)
-	if len(c.found) == before {
-		c.fine("chain %s: the old op-node has the same settings", id)
+	if len(c.found) == before { // so every read has succeeded
+		c.fine("chain %s: the old op-node has the same settings, as far as its RPC tells them: %s", id, compared)
 	}
 	c.oldHistory(whole, cfg, &ours.Rollup, old)
 }
