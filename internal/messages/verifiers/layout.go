@@ -1,7 +1,6 @@
 package verifiers
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -54,6 +53,7 @@ type Place struct {
 type Layout struct {
 	Places []Place
 
+	root    root
 	dataDir string
 	now     time.Time
 }
@@ -68,62 +68,16 @@ func Read(dataDir string, sets []Set, now time.Time) (*Layout, error) {
 		return nil, fmt.Errorf("%w: dependency sets cannot merge or split after Lagoon. Restore the set, or, if it was never that of the chain's other nodes, "+
 			"delete %s (docs/dependency-sets.md#sets-do-not-change-after-lagoon)", err, filepath.Join(dataDir, recordFile))
 	}
-	l := &Layout{dataDir: dataDir, now: now}
-	root := rootSet(sets, last.AtRoot)
+	before, err := readRoot(dataDir, last)
+	if err != nil {
+		return nil, err
+	}
+	atRoot, after := before.pass(sets)
+	l := &Layout{root: after, dataDir: dataDir, now: now}
 	for i, set := range sets {
-		l.Places = append(l.Places, Place{Set: set, AtRoot: i == root})
+		l.Places = append(l.Places, Place{Set: set, AtRoot: i == atRoot})
 	}
 	return l, l.findDirs()
-}
-
-// rootSet returns the index of the set at the RPC's root, or -1. A challenger that got another set's super roots
-// at its old URL would attack honest proposals.
-func rootSet(sets []Set, servedBefore []uint64) int {
-	if len(sets) == 1 {
-		return 0
-	}
-	var heirs []int
-	for i, set := range sets {
-		if set.Hosted.HasAny(servedBefore) {
-			heirs = append(heirs, i)
-		}
-	}
-	if len(heirs) == 1 {
-		return heirs[0]
-	}
-	return slices.IndexFunc(sets, func(set Set) bool { return set.Main })
-}
-
-func (l *Layout) findDirs() error {
-	below := filepath.Join(l.dataDir, "sets")
-	later, err1 := numbered(below, "")
-	first, err2 := numbered(l.dataDir, logsPrefix)
-	if err := cmp.Or(err1, err2); err != nil {
-		return err
-	}
-	firstIsTaken := false
-	for i := range l.Places {
-		p := &l.Places[i]
-		own := slices.IndexFunc(p.Members, later.Has)
-		isFirst := first.HasAny(p.Hosted) || len(first) == 0 && p.AtRoot
-		switch {
-		case p.Lagoon == nil:
-			continue
-		case own >= 0:
-			p.Dir = filepath.Join(below, fmt.Sprint(p.Members[own]))
-		case isFirst && !firstIsTaken:
-			p.Dir = l.dataDir
-			firstIsTaken = true
-		default:
-			p.Dir = filepath.Join(below, fmt.Sprint(p.Members[0]))
-		}
-		logs, err := numbered(p.Dir, logsPrefix)
-		if err != nil {
-			return err
-		}
-		p.Foreign = slices.DeleteFunc(logs, p.Members.Has)
-	}
-	return nil
 }
 
 // numbered returns the chain IDs that follow a prefix in the names of a directory's entries.
@@ -175,7 +129,10 @@ func (l *Layout) Prepare() error {
 			return err
 		}
 	}
-	return l.writeRecord()
+	if err := l.writeRecord(); err != nil {
+		return err
+	}
+	return save(filepath.Join(l.dataDir, rootFile), l.root)
 }
 
 func (p *Place) prepare() error {

@@ -73,6 +73,7 @@ func ofRelease(t *testing.T, set Set) string {
 	dir := t.TempDir()
 	start(t, dir, set)
 	require.NoError(t, os.Remove(filepath.Join(dir, recordFile)))
+	require.NoError(t, os.Remove(filepath.Join(dir, rootFile)))
 	return dir
 }
 

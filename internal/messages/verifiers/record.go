@@ -23,7 +23,7 @@ const (
 // record is what a start leaves for the next one.
 type record struct {
 	Version int `json:"version"`
-	// AtRoot are the chains whose super roots the RPC's root has served.
+	// AtRoot are the chains whose super roots the RPC's root has served. Earlier releases have no rootFile.
 	AtRoot depsets.Members `json:"atRoot"`
 	Sets   []recordedSet   `json:"sets"`
 }
@@ -33,53 +33,43 @@ type recordedSet struct {
 	Lagoon  *uint64         `json:"lagoonTime,omitempty"`
 }
 
+// readRecord returns an empty one if there is no file.
 func readRecord(dataDir string) (*record, error) {
-	path := filepath.Join(dataDir, recordFile)
-	data, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		served, err := servedSoFar(dataDir)
-		return &record{AtRoot: served}, err
-	}
-	if err != nil {
-		return nil, err
-	}
 	r := new(record)
-	if err := json.Unmarshal(data, r); err != nil {
-		return nil, fmt.Errorf("%s: %w: delete it, and op-node writes it again", path, err)
-	}
-	if r.Version != recordVersion {
-		return nil, fmt.Errorf("%s has version %d, expected %d: start the release that wrote it", path, r.Version, recordVersion)
-	}
-	return r, nil
-}
-
-// servedSoFar returns the chains of a directory without a record, as earlier releases and op-supernode leave it: those of its
-// verifier, or before Lagoon those with safe heads.
-func servedSoFar(dataDir string) (depsets.Members, error) {
-	verified, err := numbered(dataDir, logsPrefix)
-	if err != nil || len(verified) > 0 {
-		return verified, err
-	}
-	chains, err := numbered(dataDir, "")
-	return slices.DeleteFunc(chains, func(id uint64) bool {
-		_, err := os.Stat(filepath.Join(dataDir, fmt.Sprint(id), "safe_db"))
-		return errors.Is(err, fs.ErrNotExist)
-	}), err
+	return r, load(filepath.Join(dataDir, recordFile), r, &r.Version)
 }
 
 func (l *Layout) writeRecord() error {
-	r := record{Version: recordVersion}
+	r := record{Version: recordVersion, AtRoot: l.root.Chains}
 	for _, p := range l.Places {
 		r.Sets = append(r.Sets, recordedSet{p.Members, p.Lagoon})
-		if p.AtRoot {
-			r.AtRoot = p.Hosted
-		}
 	}
-	data, err := json.Marshal(r)
+	return save(filepath.Join(l.dataDir, recordFile), r)
+}
+
+// load decodes a file into a value, of which version is a field. That stays 0 if there is no file.
+func load(path string, value any, version *int) error {
+	data, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
 	if err != nil {
 		return err
 	}
-	path := filepath.Join(l.dataDir, recordFile)
+	if err := json.Unmarshal(data, value); err != nil {
+		return fmt.Errorf("%s: %w: delete it, and op-node writes it again", path, err)
+	}
+	if *version != recordVersion {
+		return fmt.Errorf("%s has version %d, expected %d: start the release that wrote it", path, *version, recordVersion)
+	}
+	return nil
+}
+
+func save(path string, value any) error {
+	data, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
 	if old, err := os.ReadFile(path); err == nil && slices.Equal(old, data) {
 		return nil // so a node restarts on a full disk too
 	}
