@@ -1,6 +1,7 @@
 package mends
 
 import (
+	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -53,5 +54,45 @@ func TestGapIsRefused(t *testing.T) {
 				r.has(wasSafe, 50)
 			}
 		})
+	}
+}
+
+// The SafeDB ends at block 30, from L1 block 3. L1 has replaced that block, and has the batch in block 5. Another op-node has finalized
+// block 30, and no later one.
+func TestOrphanedRecordWithoutAGap(t *testing.T) {
+	r := newRestarted(t)
+	require.NoError(t, r.db.SafeHeadReset(l2Block(30)))
+	r.l1.chain.set(3, 100)
+	r.l2.labels[eth.Finalized] = 30
+	r.reset()
+	_, _, err := r.db.L1AtSafeHead(t.Context(), 30)
+	require.ErrorIs(t, err, safedb.ErrGap)
+
+	require.NoError(t, r.db.Merge([]safedb.Record{
+		{L1Block: r.l1.chain.block(2).ID(), SafeHead: l2Block(20).ID()},
+		{L1Block: r.l1.chain.block(5).ID(), SafeHead: l2Block(30).ID()},
+	}))
+	l1, _, err := r.db.L1AtSafeHead(t.Context(), 30)
+	require.NoError(t, err)
+	require.Equal(t, r.l1.chain.block(5).ID(), l1)
+}
+
+// While the node is stopped, L1 replaces its blocks from any height, and another op-node finalizes any block.
+func TestNoOrphanSurvivesAStart(t *testing.T) {
+	for seed := range uint64(40) {
+		rng := rand.New(rand.NewPCG(seed, 0))
+		r := newRestarted(t)
+		require.NoError(t, r.db.SafeHeadReset(l2Block(wasFinalized+rng.Uint64N(40))))
+		fork := 3 + rng.Uint64N(5)
+		r.l1.chain.set(fork, 100)
+		r.l1.failures = rng.IntN(3)
+		r.l2.labels[eth.Finalized] = wasFinalized + rng.Uint64N(wasSafe-wasFinalized)
+		r.reset()
+		for block := uint64(1); block <= wasLocalSafe; block++ {
+			l1, _, err := r.db.L1AtSafeHead(t.Context(), block)
+			if err == nil || block <= wasFinalized {
+				require.Equal(t, r.l1.chain.block(l1.Number).ID(), l1, "seed %d, block %d: %v", seed, block, err)
+			}
+		}
 	}
 }

@@ -1,11 +1,13 @@
 package safeheads
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -87,8 +89,9 @@ func (d Dir) view(read func(*safedb.SafeDB) error) error {
 	return read(db)
 }
 
-// Extent returns which blocks the node will know once it has imported all that was read.
-func (d Dir) Extent() (safedb.Extent, error) {
+// Extent returns which blocks the node will know once it has imported all that was read, and has forgotten its newest
+// records if L1 has reorganised them.
+func (d Dir) Extent(ctx context.Context, l1 Hashes) (safedb.Extent, error) {
 	// The files come first: a running node deletes one after it has merged it.
 	paths, err := d.files()
 	if err != nil {
@@ -100,13 +103,17 @@ func (d Dir) Extent() (safedb.Extent, error) {
 		if err != nil {
 			return safedb.Extent{}, err
 		}
-		if len(s.Records) > 0 {
-			read = append(read, s.Records)
+		records, err := stillOnL1(ctx, l1, s.Records)
+		if err != nil {
+			return safedb.Extent{}, err
+		}
+		if len(records) > 0 {
+			read = append(read, records)
 		}
 	}
 	var e safedb.Extent
 	err = d.view(func(db *safedb.SafeDB) (err error) {
-		e, err = db.Extent()
+		e, err = extentOnL1(ctx, db, l1)
 		return err
 	})
 	for _, records := range read {
@@ -118,4 +125,26 @@ func (d Dir) Extent() (safedb.Extent, error) {
 		e.Next = max(e.Next, last+1)
 	}
 	return e, err
+}
+
+// extentOnL1 ends with the last record whose L1 block is canonical.
+func extentOnL1(ctx context.Context, db *safedb.SafeDB, l1 Hashes) (safedb.Extent, error) {
+	e, err := db.Extent()
+	if err != nil {
+		return e, err
+	}
+	all, err := db.Records(0, math.MaxUint64)
+	if err != nil {
+		return e, err
+	}
+	kept, err := stillOnL1(ctx, l1, all)
+	if err != nil || len(kept) == len(all) {
+		return e, err
+	}
+	e.Next = 0
+	if len(kept) > 0 {
+		e.Next = kept[len(kept)-1].SafeHead.Number + 1
+	}
+	e.Gaps = e.Gaps.Without(e.Next, math.MaxUint64)
+	return e, nil
 }

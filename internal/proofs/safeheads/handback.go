@@ -126,7 +126,7 @@ func extend(theirs, ours []safedb.Record) []safedb.Record {
 	var before, after []safedb.Record
 	for _, r := range theirs {
 		switch {
-		case r.L1Block.Number < first.L1Block.Number && r.SafeHead.Number < first.SafeHead.Number:
+		case precedes(r, first):
 			before = append(before, r)
 		case r.L1Block.Number >= last.L1Block.Number && r.SafeHead.Number > last.SafeHead.Number:
 			after = append(after, r) // the old node has run again since

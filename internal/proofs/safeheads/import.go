@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"slices"
 
 	"github.com/ethereum/go-ethereum"
+	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/ethereum-optimism/optimism/op-node/node/safedb"
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode/chain_container"
@@ -48,8 +50,11 @@ func importFile(ctx context.Context, path string, chain chain_container.History,
 	if i := slices.IndexFunc(records, func(r safedb.Record) bool { return r.SafeHead.Number >= needed }); i >= 0 {
 		records = records[:i+1]
 	}
-	records, err = stillOnL1(ctx, l1, records)
+	records, err = stillOnL1(ctx, hashesOf(l1), records)
 	if err != nil {
+		return err
+	}
+	if err := forgetOrphans(ctx, db, hashesOf(l1), records); err != nil {
 		return err
 	}
 	// Replaced blocks come first: the records open the way to super roots.
@@ -87,16 +92,71 @@ func lastNeeded(ctx context.Context, chain chain_container.History, db *safedb.S
 	return needed, nil
 }
 
-// stillOnL1 drops the records that were reorganised since they were read.
-func stillOnL1(ctx context.Context, l1 Headers, records []safedb.Record) ([]safedb.Record, error) {
-	for i, r := range slices.Backward(records) {
-		header, err := l1.InfoByNumber(ctx, r.L1Block.Number)
+// Hashes returns the hash of L1's canonical block at a height.
+type Hashes func(ctx context.Context, number uint64) (common.Hash, error)
+
+func hashesOf(l1 Headers) Hashes {
+	return func(ctx context.Context, number uint64) (common.Hash, error) {
+		header, err := l1.InfoByNumber(ctx, number)
 		if err != nil {
-			return nil, fmt.Errorf("L1 block %d: %w", r.L1Block.Number, err)
+			return common.Hash{}, err
 		}
-		if header.Hash() == r.L1Block.Hash {
+		return header.Hash(), nil
+	}
+}
+
+func (l1 Hashes) orphaned(ctx context.Context, r safedb.Record) (bool, error) {
+	hash, err := l1(ctx, r.L1Block.Number)
+	if err != nil {
+		return false, fmt.Errorf("L1 block %d: %w", r.L1Block.Number, err)
+	}
+	return hash != r.L1Block.Hash, nil
+}
+
+// stillOnL1 drops the newest records if they were reorganised since they were written.
+func stillOnL1(ctx context.Context, l1 Hashes, records []safedb.Record) ([]safedb.Record, error) {
+	for i, r := range slices.Backward(records) {
+		orphaned, err := l1.orphaned(ctx, r)
+		if err != nil {
+			return nil, err
+		}
+		if !orphaned {
 			return records[:i+1], nil
 		}
 	}
 	return nil, nil
+}
+
+// forgetOrphans asks L1 about each of the node's own records that differs from those that were read. Earlier releases may have kept
+// an orphaned L1 block anywhere in the history, and a merge would prefer it if it is the earlier one.
+func forgetOrphans(ctx context.Context, db *safedb.SafeDB, l1 Hashes, read []safedb.Record) error {
+	if len(read) == 0 {
+		return nil
+	}
+	own, err := db.Records(0, math.MaxUint64)
+	if err != nil {
+		return err
+	}
+	confirmed := make(map[safedb.Record]bool, len(read))
+	for _, r := range read {
+		confirmed[r] = true
+	}
+	for _, r := range own {
+		if confirmed[r] || precedes(r, read[0]) || precedes(read[len(read)-1], r) {
+			continue
+		}
+		orphaned, err := l1.orphaned(ctx, r)
+		if err == nil && orphaned {
+			err = db.Forget(r)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// precedes says whether a record is before another both on L1 and in the chain.
+func precedes(a, b safedb.Record) bool {
+	return a.L1Block.Number < b.L1Block.Number && a.SafeHead.Number < b.SafeHead.Number
 }

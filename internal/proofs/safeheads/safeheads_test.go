@@ -81,8 +81,7 @@ func (n *node) derive(after, to uint64) *node {
 		require.NoError(n.t, n.db.SafeHeadUpdated(ref(0), id(0)))
 	}
 	if !n.stock {
-		_, err := n.db.Resume(after)
-		require.NoError(n.t, err)
+		require.NoError(n.t, n.db.Resume(after))
 	}
 	n.safe = after
 	for batch := batchOf(after + 1); batch <= batchOf(to); batch++ {
@@ -201,7 +200,7 @@ func TestSecondReadIsShort(t *testing.T) {
 	require.NoError(t, ours.read(url, 100))
 	require.Equal(t, 3, old.asked)
 
-	extent, err := ours.dir.Extent()
+	extent, err := ours.dir.Extent(t.Context(), hashesOf(canonical{}))
 	require.NoError(t, err)
 	require.Equal(t, safedb.Extent{Gaps: safedb.Gaps{{From: 0, To: 99}}, Next: 511}, extent)
 	require.False(t, ours.imports(), "derivation has not begun")

@@ -1,6 +1,7 @@
 package safedb
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -156,30 +157,29 @@ func (d *SafeDB) extent() (Extent, error) {
 	return e, errors.Join(firstErr, lastErr)
 }
 
-// Resume is called after SafeHeadReset, with the block after which derivation goes on. It says whether that is in a gap.
-func (d *SafeDB) Resume(safe uint64) (inGap bool, err error) {
+// Resume is called after SafeHeadReset, with the block after which derivation goes on.
+func (d *SafeDB) Resume(safe uint64) error {
 	d.m.Lock()
 	defer d.m.Unlock()
 	e, err := d.extent()
 	if err != nil {
-		return false, err
+		return err
 	}
 	batch := d.db.NewBatch()
 	defer batch.Close()
 	next, err := d.cutToKnown(batch, e.Gaps)
 	if err != nil {
-		return false, err
+		return err
 	}
 	gaps := e.Gaps.Without(next, math.MaxUint64)
-	inGap = next <= safe
-	if inGap {
+	if next <= safe {
 		gaps = append(gaps, Gap{next, safe})
 	}
 	if !batch.Empty() || !slices.Equal(gaps, e.Gaps) {
 		err = d.commitWithGaps(batch, gaps)
 	}
 	d.resumed = err == nil
-	return inGap, err
+	return err
 }
 
 // cutToKnown deletes the record that SafeHeadReset makes up for a block in a gap. It returns the block after the last true one.
@@ -205,12 +205,31 @@ func (d *SafeDB) cutToKnown(batch *pebble.Batch, gaps Gaps) (next uint64, err er
 	return 0, iter.Error()
 }
 
-// Forget deletes the newest record, which is of this L1 block. Resume must follow.
-func (d *SafeDB) Forget(l1 uint64) error {
+// Forget turns the blocks of a record whose L1 block is orphaned into a gap. It does nothing if derivation has replaced the record meanwhile.
+func (d *SafeDB) Forget(orphan Record) error {
 	d.m.Lock()
 	defer d.m.Unlock()
-	if d.closed {
-		return ErrClosed
+	e, err := d.extent()
+	if err != nil {
+		return err
 	}
-	return d.db.Delete(safeByL1BlockNumKey.Of(l1), d.writeOpts)
+	upToIt, err := d.records(0, orphan.L1Block.Number+1)
+	if err != nil || !slices.Contains(upToIt, orphan) {
+		return err
+	}
+	// The record before it may have a higher safe head: L1's new blocks can have later batches at lower heights.
+	lost := Gap{To: orphan.SafeHead.Number}
+	for _, r := range upToIt {
+		if r.SafeHead.Number < lost.To {
+			lost.From = max(lost.From, r.SafeHead.Number+1)
+		}
+	}
+	gaps := append(e.Gaps.Without(lost.From, lost.To), lost)
+	slices.SortFunc(gaps, func(a, b Gap) int { return cmp.Compare(a.From, b.From) })
+	batch := d.db.NewBatch()
+	defer batch.Close()
+	if err := batch.Delete(safeByL1BlockNumKey.Of(orphan.L1Block.Number), nil); err != nil {
+		return err
+	}
+	return d.commitWithGaps(batch, gaps)
 }

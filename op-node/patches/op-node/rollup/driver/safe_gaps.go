@@ -21,26 +21,27 @@ func (s *SyncDeriver) resumeSafeDB(ctx context.Context, safe eth.L2BlockRef) {
 	}
 }
 
-// markGap widens a gap over the records before it that L1 has reorganised while this node was away.
+// markGap first forgets the newest records if L1 has reorganised them while this node was away. Another op-node may have finalized
+// their blocks since, and then derivation does not come back to them.
 func (s *SyncDeriver) markGap(db *safedb.SafeDB, safe eth.L2BlockRef) error {
 	for {
-		inGap, err := db.Resume(safe.Number)
-		if err != nil || !inGap {
-			return err
-		}
-		source, _, err := db.LastEntry(s.Ctx)
+		source, head, err := db.LastEntry(s.Ctx)
 		if errors.Is(err, safedb.ErrNotFound) {
-			return nil
+			break
 		}
 		if err != nil {
 			return err
 		}
 		canonical, err := s.L1.L1BlockRefByNumber(s.Ctx, source.Number)
-		if err != nil || canonical.Hash == source.Hash {
+		if err != nil {
 			return err
 		}
-		if err := db.Forget(source.Number); err != nil {
+		if canonical.Hash == source.Hash {
+			break
+		}
+		if err := db.Forget(safedb.Record{L1Block: source, SafeHead: head}); err != nil {
 			return err
 		}
 	}
+	return db.Resume(safe.Number)
 }
