@@ -158,7 +158,7 @@ func TestFollowedSetIsMended(t *testing.T) {
 
 	s.say("a directory with a wrong block")
 	s.stop(first.name)
-	s.run("rm -r first/sets first/dependency-sets.json", nil) // as if it had never been upgraded
+	s.run("rm -r first/sets first/dependency-sets.json first/root-set.json", nil) // as if it had never been upgraded
 	first.runs(oneSetNode, "")
 	require.True(t, first.acceptsMessageOf(foreign, stock))
 	mend()
