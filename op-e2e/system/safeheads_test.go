@@ -106,6 +106,9 @@ func TestStepsLeftOut(t *testing.T) {
 	missed := s.witness(known, old, s.present())
 
 	s.say("a second migration on the old directory")
+	unread := s.follow(stepCheckConfig, vars)
+	require.Contains(t, unread, "a challenger cannot rely on this node yet")
+	require.NotContains(t, unread, "a challenger can rely")
 	s.stop(oldNode(chainA))
 	first.startNode(stepStart, vars)
 	first.feedBatchers()
@@ -119,6 +122,7 @@ func TestStepsLeftOut(t *testing.T) {
 	s.follow(stepReadHistory, fromDisk)
 	first.healthy()
 	s.tells(known, ours)
+	require.Contains(t, s.follow(stepCheckConfig, vars.with("OLD", ours)), "a challenger can rely on this node")
 
 	if s.reth == "" {
 		for _, program := range []string{"op-geth", "stock-op-geth"} {

@@ -265,7 +265,8 @@ func (m *machine) migrate(chain uint64) {
 	m.t.Helper()
 	vars := m.vars(chain)
 	m.follow(stepReadHistory, vars)
-	require.Contains(m.t, m.follow(stepCheckConfig, vars), "a challenger can rely on this node")
+	// This L1 finalizes so fast that the old op-node may be past what was just read.
+	require.Regexp(m.t, "a challenger can rely on this node|where this node's safe heads end", m.follow(stepCheckConfig, vars))
 	m.kill(batcherOf(chain))
 	m.follow(stepStopOld, vars)
 	m.stop(oldNode(chain))

@@ -87,6 +87,8 @@ type checker struct {
 	l1URL string
 	// replacing are the chains whose old op-nodes still run.
 	replacing []uint64
+	// unread are those of them whose safe heads are not known to reach the finalized block.
+	unread []uint64
 	// bundleVerified says that one of the chains has crossed Lagoon with op-node's bundle.
 	bundleVerified bool
 	// proofRisks is how many of the first findings are about fault proofs.

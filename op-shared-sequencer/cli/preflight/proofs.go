@@ -2,13 +2,10 @@ package preflight
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/ethereum-optimism/optimism/op-node/node/safedb"
@@ -48,6 +45,7 @@ func (c *checker) faultProofs(ctx context.Context, cfg *config.Config) {
 	for _, f := range report.Factories {
 		switch {
 		case len(report.Findings) > 0 || cfg.FaultProofs.NoChallenger:
+		case slices.ContainsFunc(f.Chains, func(chain games.Chain) bool { return slices.Contains(c.unread, chain.ID) }):
 		case f.Anchored():
 			c.fine("%s: a challenger can rely on this node for the factory %s, once it has synced", games.Names(f.Chains), f.Address)
 		default:
@@ -99,6 +97,7 @@ func (c *checker) oldHistory(ctx context.Context, cfg *config.Config, chain *rol
 	if cfg.FaultProofs.NoChallenger {
 		return
 	}
+	c.historyKeepsUp(ctx, cfg, id)
 	switch block, lacks, err := safeheads.ChainDir(c.dataDir, id).Lacking(ctx, old.URL, chain); {
 	case err != nil:
 		c.proofRisk(cfg, "chain %d: it is not known whether the old op-node has this node's safe heads: %s", id, err)
@@ -115,28 +114,22 @@ type storedNode struct {
 }
 
 func (n storedNode) Gaps(ctx context.Context, id uint64) (safedb.Gaps, error) {
-	client, err := n.cfg.DialBlocks(ctx, n.log, sequence.ChainID(id))
+	finalized, err := n.finalized(ctx, n.cfg, id)
 	if err != nil {
 		return nil, err
 	}
-	defer client.Close()
-	finalized, err := client.L2BlockRefByLabel(ctx, eth.Finalized)
-	if err != nil && !errors.Is(err, ethereum.NotFound) {
-		return nil, fmt.Errorf("its client: %w", err)
-	}
-	extent, err := safeheads.ChainDir(n.dataDir, id).Extent()
+	extent, err := n.storedHistory(ctx, id)
 	if err != nil {
 		return nil, err
 	}
 	// Derivation resumes at the finalized block, or later.
-	if extent.Next > finalized.Number {
+	if extent.Next > finalized {
 		return extent.Gaps, nil
 	}
 	if slices.Contains(n.replacing, id) && extent.Next > 0 {
-		n.warn("chain %d: the old op-node has finalized blocks after %d, where this node's safe heads end: run op-node read-safe-heads once the old sequencer has stopped", id, extent.Next-1)
-		return extent.Gaps, nil
+		return extent.Gaps, nil // the rest is historyKeepsUp's
 	}
-	return append(extent.Gaps, safedb.Gap{From: extent.Next, To: finalized.Number}), nil
+	return append(extent.Gaps, safedb.Gap{From: extent.Next, To: finalized}), nil
 }
 
 func (n storedNode) Root(ctx context.Context, f *games.Factory, _ string) (common.Hash, error) {
