@@ -9,6 +9,8 @@ import (
 	"github.com/ethereum-optimism/optimism/op-node/node/safedb"
 	"github.com/ethereum-optimism/optimism/op-node/rollup"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
 
 // A verifier without results names the last block before interop as cross-safe.
@@ -79,8 +81,8 @@ func TestOrphanedRecordWithoutAGap(t *testing.T) {
 
 // While the node is stopped, L1 replaces its blocks from any height, and another op-node finalizes any block.
 func TestNoOrphanSurvivesAStart(t *testing.T) {
-	for seed := range uint64(40) {
-		rng := rand.New(rand.NewPCG(seed, 0))
+	for _, seed := range testflags.Seeds(40) {
+		rng := rand.New(rand.NewPCG(uint64(seed), 0))
 		r := newRestarted(t)
 		require.NoError(t, r.db.SafeHeadReset(l2Block(wasFinalized+rng.Uint64N(40))))
 		fork := 3 + rng.Uint64N(5)

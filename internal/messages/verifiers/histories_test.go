@@ -11,6 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum-optimism/optimism/op-supernode/supernode/activity/interop"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
 
 // A proposer at its old URL would stake bonds on another set's roots.
@@ -97,8 +99,8 @@ func (m *modelSet) gain(id, genesis uint64) {
 
 // Sets join, leave and gain chains, which the operator may first give a set of their own. Chain IDs are in any order.
 func TestHistoriesOfSets(t *testing.T) {
-	for seed := range uint64(60) {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { playSets(t, rand.New(rand.NewPCG(seed, 0))) })
+	for _, seed := range testflags.Seeds(60) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { playSets(t, rand.New(rand.NewPCG(uint64(seed), 0))) })
 	}
 }
 

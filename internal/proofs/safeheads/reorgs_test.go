@@ -12,6 +12,8 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-node/node/safedb"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
 )
 
 // modelL1 has batches in some blocks. A reorg can move them either way.
@@ -67,9 +69,9 @@ func (l *modelL1) reorg(kept int) (finalized uint64) {
 // A node stops, L1 reorganises its last batches, and another op-node finalizes them. Earlier releases then kept the orphaned records.
 // The check of a stopped node must not count on those, and an import must leave only true answers.
 func TestHistoriesOfReorgs(t *testing.T) {
-	for seed := range uint64(40) {
+	for _, seed := range testflags.Seeds(40) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			rng := rand.New(rand.NewPCG(seed, 0))
+			rng := rand.New(rand.NewPCG(uint64(seed), 0))
 			l1 := &modelL1{rng: rng, blocks: []modelBlock{{header: header(0)}}}
 			ours := newNode(t).derive(0, 0)
 			for range 4 {
