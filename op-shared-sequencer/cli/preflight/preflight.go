@@ -85,10 +85,10 @@ type checker struct {
 	answering []sequence.ChainID
 	// l1URL is the first endpoint that answers as the chains' L1. It is empty if none does.
 	l1URL string
+	// unread are the replaced chains whose safe heads are not known to reach the finalized block.
+	unread []uint64
 	// replacing are the chains whose old op-nodes still run.
 	replacing []uint64
-	// unread are those of them whose safe heads are not known to reach the finalized block.
-	unread []uint64
 	// bundleVerified says that one of the chains has crossed Lagoon with op-node's bundle.
 	bundleVerified bool
 	// proofRisks is how many of the first findings are about fault proofs.
