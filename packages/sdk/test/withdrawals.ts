@@ -1,4 +1,5 @@
-// Runs the manual's example of a withdrawal, from both rollups.
+// Runs the manual's example of a withdrawal, from both rollups. They have been through opcm.migrate, so the manual asks for viem 2.58.4,
+// which is why package.json has that version for tests.
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
