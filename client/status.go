@@ -51,7 +51,7 @@ type FaultProofs struct {
 
 // ProofFinding is a danger to some chains' money.
 type ProofFinding struct {
-	Kind   string           `json:"kind"` // history, anchor, contracts, sets or unknown
+	Kind   string           `json:"kind"` // history, anchor, contracts, sets, clients or unknown
 	Chains []hexutil.Uint64 `json:"chains"`
 	Text   string           `json:"text"` // with the way out
 }

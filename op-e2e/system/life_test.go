@@ -40,6 +40,11 @@ func TestMigrationKeepsFaultProofs(t *testing.T) {
 	s.respect(chainA, permissioned) // whose games end at once
 	out.prove(d.propose(d.connected(first, chainA)))
 	out.isPaid()
+
+	s.say("the rehearsal's way to see the check of the history fail")
+	proposing := d.connected(first, chainA)["op-proposer"] + " >>logs/proposer 2>&1 & proposer=$!\n"
+	shown := s.run(proposing+s.example("fault-proofs.md", "kill %op-proposer")+"wait $proposer || true", first.vars(chainA))
+	require.Regexp(t, `(?m)^error +chain 901: .* lacks the safe heads`, shown)
 }
 
 // TestLifeOfAChain follows docs/adopting.md from two stock chains to a set and back, with a dispute in each phase.

@@ -255,18 +255,30 @@ func TestNodeKeepsProofs(t *testing.T) {
 			return true, s.call(gateway, &proof, "eth_getProof", predeploys.L2ToL1MessagePasserAddr, []common.Hash{{}}, old)
 		}
 		check := "op-shared-sequencer check-config --online --timeout 1m --dir " + name
+		nameGateway := func() {
+			s.run(fmt.Sprintf("echo OP_NODE_SHARED_SEQUENCER_FAULT_PROOFS_WITHDRAWALS_RPC=901=%s >>%s/op-node.env", gateway, name), nil)
+		}
 		if keeps {
 			s.until("the proof", prove) // op-geth indexes in the background
 			require.NoError(t, proof.Verify(must.Get(s.dial(gateway).HeaderByNumber(s.ctx, bigInt(uint64(old)))).Root))
+			require.Regexp(t, `(?m)^not checked.*can prove withdrawals.*own client can, back to block`, s.run(check, nil))
+			nameGateway()
+			if s.reth != "" {
+				s.run(fmt.Sprintf(". %s/op-node.env; echo OP_NODE_SHARED_SEQUENCER_FAULT_PROOFS_KONA_RPC=$OP_NODE_SHARED_SEQUENCER_GATEWAY >>%[1]s/op-node.env", name), nil)
+			}
 			checked := s.run(check, nil)
-			require.Contains(t, checked, "its client can prove withdrawals")
-			require.Equal(t, s.reth != "", strings.Contains(checked, "has the methods that kona-host needs"), checked)
+			require.Regexp(t, `(?m)^ok.*has what it needs to prove withdrawals`, checked)
+			require.Equal(t, s.reth != "", strings.Contains(checked, "has what it needs to serve kona-host"), checked)
 			// The running node has the databases of its peers, which must not keep the command from its work.
 			require.Contains(t, s.run("set -a; . "+name+"/op-node.env; op-node read-safe-heads --from 901=http://127.0.0.1:$OP_SUPERNODE_RPC_PORT/901", nil), "Safe heads are read")
 		} else {
 			_, err := prove()
 			require.ErrorContains(t, err, "init --keep-proofs")
-			require.Contains(t, s.run(check, nil), "its client cannot prove withdrawals")
+			require.Regexp(t, `(?m)^not checked.*can prove withdrawals.*own client cannot: it has no proof`, s.run(check, nil))
+			nameGateway()
+			refusal, err := s.try(check, nil)
+			require.ErrorContains(t, err, "exit status 1")
+			require.Regexp(t, `^error .*cannot prove withdrawals`, refusal)
 		}
 		s.stop(name)
 	}

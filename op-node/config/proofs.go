@@ -2,11 +2,15 @@ package config
 
 import (
 	"context"
+	"fmt"
+	"net/url"
+	"slices"
 
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/ethereum/go-ethereum/node"
 	"github.com/ethereum/go-ethereum/rpc"
+	"github.com/urfave/cli/v2"
 
 	"github.com/ethereum-optimism/optimism/op-service/client"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
@@ -14,6 +18,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/verifiers"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/proofs/readiness"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/upgrades"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -25,9 +30,31 @@ type FaultProofs struct {
 	NoChallenger bool
 }
 
+type namedClients = map[readiness.Role]map[uint64]readiness.Client
+
+func (c *Config) readProofClients(ctx *cli.Context) (errs []error) {
+	var hosted []sequence.ChainID
+	for _, id := range c.Host.Chains {
+		hosted = append(hosted, sequence.ChainID(id))
+	}
+	c.proofClients = namedClients{}
+	for _, role := range readiness.Roles {
+		urls, err := byChain(ctx, role.Flag, hosted)
+		errs = append(errs, join(err)...)
+		c.proofClients[role] = map[uint64]readiness.Client{}
+		for id, address := range urls {
+			if u, err := url.Parse(address); err != nil || !slices.Contains([]string{"http", "https", "ws", "wss"}, u.Scheme) {
+				errs = append(errs, fmt.Errorf("--%s: chain %s: expected an HTTP or WebSocket URL", role.Flag, id))
+			}
+			c.proofClients[role][uint64(id)] = upgrades.Endpoint{URL: address}
+		}
+	}
+	return errs
+}
+
 // ProofsChecker returns the checker of the node with this configuration, and that layout of its directory.
 func (c *Config) ProofsChecker(l1 ethereum.ContractCaller, layout *verifiers.Layout, own readiness.Node) *readiness.Checker {
-	checker := &readiness.Checker{L1: l1}
+	checker := &readiness.Checker{L1: l1, Named: c.proofClients}
 	if !c.FaultProofs.NoChallenger {
 		checker.Node = own
 	}

@@ -520,7 +520,7 @@ var SharedSequencer = []cli.Flag{
 	Rotation, LeaveSet, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ProverKeyFile, EncryptionKeyFile, Follower, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
 	BundleOrder, BundleShare, BundleFollowers, BundleEncrypted, BundleMaxItems, BundleMaxBytes, BundleMaxPending, BundleMaxPerSender,
 	TracingEndpoint, TracingSampleRatio,
-	ProofsStrict, NoChallenger,
+	ProofsStrict, NoChallenger, withdrawalsRPC, konaRPC,
 	RollupJWT, BatcherAddr, BatcherPort, TLSCert, TLSKey,
 }
 

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -34,6 +35,10 @@ const (
 	proofsTimeout = time.Minute
 	// proofsPolls is the time between two checks, in polls of L1: 25 of its blocks with the settings of init.
 	proofsPolls = 100
+	// portalPolls is the time between two looks at portals that have yet to share their contracts: one block of L1.
+	portalPolls = 4
+	// clientsPolls is the time between two trials of the named clients: an hour. An old proof can cost them much.
+	clientsPolls = 1200
 )
 
 // proofsWatch imports the safe heads that op-node read-safe-heads leaves, and checks whether a challenger can rely on
@@ -42,12 +47,20 @@ type proofsWatch struct {
 	log      log.Logger
 	cfg      *config.Config
 	latest   readiness.Latest
+	last     atomic.Pointer[readiness.Report] // of the last check, whole or not
+	served   atomic.Pointer[readiness.Report] // has the factories for which the clients are tried
+	clients  atomic.Pointer[readiness.Report] // of the last trial of the named clients
+	read     chan struct{}                    // the factories are others than in the last trial
 	imported chan struct{}
 	running  sync.WaitGroup
 }
 
 func newProofsWatch(cfg *config.Config, l log.Logger) *proofsWatch {
-	return &proofsWatch{log: l, cfg: cfg, imported: make(chan struct{}, 1)}
+	w := &proofsWatch{log: l, cfg: cfg, read: make(chan struct{}, 1), imported: make(chan struct{}, 1)}
+	w.last.Store(new(readiness.Report))
+	w.served.Store(new(readiness.Report))
+	w.clients.Store(new(readiness.Report))
+	return w
 }
 
 // start works until ctx ends. Only the shared sequencer has a status to report findings in.
@@ -56,7 +69,9 @@ func (w *proofsWatch) start(ctx context.Context, node runningNode, layout *verif
 		w.running.Go(func() { w.importHistory(ctx, node.hosts.of(id), id) })
 	}
 	if w.cfg.SharedSequencer.Enabled {
-		w.running.Go(func() { w.check(ctx, w.cfg.ProofsChecker(l1.rpc.Client(), layout, node), l1.poll) })
+		checker := w.cfg.ProofsChecker(l1.rpc.Client(), layout, node)
+		w.running.Go(func() { w.check(ctx, checker, l1.poll) })
+		w.running.Go(func() { w.tryClients(ctx, checker, l1.poll) })
 	}
 }
 
@@ -77,10 +92,7 @@ func (w *proofsWatch) importHistory(ctx context.Context, host *supernode.Superno
 		}
 		if merged {
 			w.log.Info("Safe heads are imported", "chain", id)
-			select {
-			case w.imported <- struct{}{}:
-			default: // a check is due already
-			}
+			wake(w.imported)
 		}
 		select {
 		case <-ctx.Done():
@@ -98,12 +110,70 @@ func (w *proofsWatch) check(ctx context.Context, checker *readiness.Checker, pol
 		} else {
 			retry = min(every, retry+time.Second/2)
 		}
+		w.rest(ctx, checker, time.After(cmp.Or(retry, every)), poll)
+	}
+}
+
+func wake(loop chan<- struct{}) {
+	select {
+	case loop <- struct{}{}:
+	default: // its next turn is due already
+	}
+}
+
+// rest returns once the next check is due. That is early if safe heads were imported, or chains have shared their contracts.
+func (w *proofsWatch) rest(ctx context.Context, checker *readiness.Checker, due <-chan time.Time, poll time.Duration) {
+	last := w.last.Load()
+	var look <-chan time.Time
+	if readiness.Has(last.Findings, readiness.Contracts) {
+		look = time.Tick(portalPolls * poll)
+	}
+	for {
 		select {
 		case <-ctx.Done():
 		case <-w.imported:
-		case <-time.After(cmp.Or(retry, every)):
+		case <-due:
+		case <-look:
+			asking, cancel := context.WithTimeout(ctx, proofsTimeout)
+			moved, err := checker.Moved(asking, last)
+			cancel()
+			if err != nil || !moved {
+				continue
+			}
+		}
+		return
+	}
+}
+
+// tryClients has a loop of its own, so that a slow client on another machine delays no other finding.
+func (w *proofsWatch) tryClients(ctx context.Context, checker *readiness.Checker, poll time.Duration) {
+	pause := poll
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-w.read:
+			pause = poll
+		case <-time.After(pause):
+		}
+		report := checker.CheckClients(ctx, w.served.Load().Factories, nil, proofsTimeout)
+		w.logNew(w.clients.Swap(report).Findings, report.Findings)
+		switch {
+		case len(report.Findings) > 0: // a refusal costs the client nothing
+			pause = min(2*pause, proofsPolls*poll)
+		case len(report.Unchecked) > 0:
+			pause = min(2*pause, clientsPolls*poll)
+		default:
+			pause = clientsPolls * poll
 		}
 	}
+}
+
+// tried says whether the last trial of the clients was for the factories that the chains have now.
+func (w *proofsWatch) tried() bool {
+	return slices.EqualFunc(w.clients.Load().Factories, w.served.Load().Factories, func(a, b *games.Factory) bool {
+		return a.Address == b.Address && a.Type == b.Type && a.Anchored() == b.Anchored() && slices.Equal(a.Chains, b.Chains)
+	})
 }
 
 // checkOnce logs what is new, and says whether everybody has answered.
@@ -111,21 +181,48 @@ func (w *proofsWatch) checkOnce(ctx context.Context, checker *readiness.Checker)
 	ctx, cancel := context.WithTimeout(ctx, proofsTimeout)
 	defer cancel()
 	before, _ := w.latest.Findings()
-	whole = w.latest.Note(checker.Check(ctx).Findings, time.Now())
+	report := checker.Check(ctx)
+	w.last.Store(report)
+	if !readiness.Has(report.Findings, readiness.Unknown) || len(report.Factories) >= len(w.served.Load().Factories) { // a failure of L1 must not end a client's finding
+		w.served.Store(report)
+	}
+	if !w.tried() {
+		wake(w.read)
+	}
+	whole = w.latest.Note(report.Findings, time.Now())
 	after, _ := w.latest.Findings()
+	w.logNew(before, after)
+	return whole
+}
+
+func (w *proofsWatch) logNew(before, after []readiness.Finding) {
 	for _, f := range after {
 		said := func(old readiness.Finding) bool { return old.Kind == f.Kind && slices.Equal(old.Chains, f.Chains) }
 		if !slices.ContainsFunc(before, said) {
 			w.log.Warn("Fault proofs are at risk", "reason", redact.URLs(f.Text))
 		}
 	}
-	return whole
+}
+
+// unchecked names what the findings do not cover.
+func (w *proofsWatch) unchecked() []string {
+	lines := slices.Concat(w.last.Load().Unchecked, w.clients.Load().Unchecked)
+	if !w.tried() {
+		lines = append(lines, "the clients for withdrawals and kona-host, which the node is still trying: ask again")
+	}
+	if w.latest.Outdated() {
+		lines = append(lines, "fault proofs as they are now, since L1 or a client has not answered the last check: ask again in a minute")
+	}
+	for i, line := range lines {
+		lines[i] = redact.URLs(line)
+	}
+	return lines
 }
 
 func (w *proofsWatch) status() *client.FaultProofs {
 	findings, checked := w.latest.Findings()
 	out := &client.FaultProofs{Strict: w.cfg.FaultProofs.Strict, Challenger: !w.cfg.FaultProofs.NoChallenger, Checked: checked, Findings: []client.ProofFinding{}}
-	for _, f := range findings {
+	for _, f := range slices.Concat(findings, w.clients.Load().Findings) {
 		public := client.ProofFinding{Kind: string(f.Kind), Text: redact.URLs(f.Text)}
 		for _, id := range f.Chains {
 			public.Chains = append(public.Chains, hexutil.Uint64(id))

@@ -55,6 +55,7 @@ func (s *statusSource) Status(context.Context) (*rpc.Status, error) {
 
 		FaultProofs:    s.proofs.status(),
 		DependencySets: s.sets,
+		Unchecked:      s.proofs.unchecked(),
 	}
 	for _, t := range s.troubles.Now() {
 		out.Troubles = append(out.Troubles, rpc.Trouble{

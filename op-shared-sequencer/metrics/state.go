@@ -172,7 +172,7 @@ func newState(f opmetrics.Factory, rotation cometbft.Metrics) *state {
 
 		trouble: gauges("trouble", "1 while something fails. With kind disk, what is the data that cannot be written; with kind l1, the host that does not answer; with kind second_client, the chain whose second client does not judge its blocks or calls one invalid. Kind behind: this operator needs a snapshot. Kind upgrade: it would leave a chain at an upgrade, and what is the source of that news. Kind external: it cannot follow that chain, and refuses its messages. Kind registry: it cannot read the registry on L1. Kind signing: its keys have signed elsewhere, so it signs nothing. The runbook has all kinds. There is no series for what works.", "kind", "what"),
 
-		proofRisk: gauges("fault_proofs_at_risk", "1 while the chain's fault proofs or withdrawals are at risk, by kind: history, anchor, contracts, unknown. There is no series for what works.", chainLabel, "kind"),
+		proofRisk: gauges("fault_proofs_at_risk", "1 while the chain's fault proofs or withdrawals are at risk, by kind: history, anchor, contracts, sets, clients, unknown. There is no series for what works.", chainLabel, "kind"),
 
 		opPower:    gauges("operator_power", "Power of the operator: its share of the votes and turns.", "operator"),
 		opMissed:   gauges("operator_missed_turns", "Turns in a row that the operator has missed.", "operator"),

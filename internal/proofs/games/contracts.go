@@ -60,6 +60,16 @@ func isSuper(t Type) bool {
 	return slices.Contains(super, t)
 }
 
+// Known says whether we know what the respected games claim, and how they are opened. Others are taken for games about
+// output roots, which op-proposer opens.
+func (f *Factory) Known() bool {
+	ofOutputs := []Type{
+		gametypes.CannonGameType, gametypes.PermissionedGameType, gametypes.AsteriscGameType, gametypes.AsteriscKonaGameType,
+		gametypes.CannonKonaGameType, gametypes.FastGameType, gametypes.AlphabetGameType,
+	}
+	return f.Super() || slices.Contains(ofOutputs, f.Type)
+}
+
 // Anchored says whether the anchor is a true root.
 func (f *Factory) Anchored() bool { return f.Anchor != Placeholder && f.Anchor != common.Hash{} }
 

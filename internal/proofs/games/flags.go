@@ -22,6 +22,10 @@ const (
 // Flags returns those that tie a program to the factory. url is the node's RPC with the factory's Route.
 func (f *Factory) Flags(ctx context.Context, l1 ethereum.ContractCaller, program, url string) ([]string, error) {
 	flags := []string{"--game-factory-address=" + f.Address.Hex()}
+	if program == Proposer && f.Type == gametypes.ZKDisputeGameType { // their extra data begins with the parent's index, which op-proposer leaves out
+		return nil, fmt.Errorf("the portal respects ZK games (type %d), and every proposal of op-proposer would revert: "+
+			"give the chain's own proposer, such as op-zk-proposer, the factory %s and the URL %s for super roots", f.Type, f.Address, url)
+	}
 	if program == Proposer {
 		source := "--rollup-rpc="
 		if f.Super() {

@@ -124,6 +124,17 @@ type Shared struct {
 // migrateFunc is spelt out here, as op-deployer's encoder would link its whole scripting engine into op-node.
 var migrateFunc = w3.MustNewFunc("migrate((address[] configs,(bool enabled,uint256 bond,uint32 kind,bytes args)[] games,(bytes32 root,uint256 at) anchor,uint32 respected))", "")
 
+// MigrateSignature is that with which a signer can decode Calldata.
+func MigrateSignature() string { return migrateFunc.Signature }
+
+// Respected is the type of the games that the portals will respect.
+func (s Shared) Respected() Type {
+	if s.Prestate != (common.Hash{}) {
+		return gametypes.SuperCannonKonaGameType
+	}
+	return gametypes.SuperPermissionedGameType
+}
+
 // Calldata is the input of opcm.migrate. Of the chains it needs the ID, and the SystemConfig's address in Rollup.
 func (s Shared) Calldata(chains []Chain) ([]byte, error) {
 	type game struct {
@@ -145,13 +156,12 @@ func (s Shared) Calldata(chains []Chain) ([]byte, error) {
 		input.Configs = append(input.Configs, c.Rollup.L1SystemConfigAddress)
 	}
 	input.Anchor.Root, input.Anchor.At = s.Anchor, new(big.Int).SetUint64(s.At)
+	input.Respected = uint32(s.Respected())
 	if s.Proposer != (common.Address{}) {
-		input.Respected = uint32(gametypes.SuperPermissionedGameType)
-		input.Games = append(input.Games, game{true, new(big.Int), input.Respected, common.LeftPadBytes(s.Proposer[:], common.HashLength)})
+		input.Games = append(input.Games, game{true, new(big.Int), uint32(gametypes.SuperPermissionedGameType), common.LeftPadBytes(s.Proposer[:], common.HashLength)})
 	}
 	if s.Prestate != (common.Hash{}) {
-		input.Respected = uint32(gametypes.SuperCannonKonaGameType)
-		input.Games = append(input.Games, game{true, s.Bond, input.Respected, s.Prestate[:]})
+		input.Games = append(input.Games, game{true, s.Bond, uint32(gametypes.SuperCannonKonaGameType), s.Prestate[:]})
 	}
 	return migrateFunc.EncodeArgs(&input)
 }

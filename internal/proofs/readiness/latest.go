@@ -1,7 +1,6 @@
 package readiness
 
 import (
-	"slices"
 	"sync"
 	"time"
 )
@@ -21,7 +20,7 @@ type Latest struct {
 func (l *Latest) Note(found []Finding, now time.Time) (whole bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	whole = !slices.ContainsFunc(found, func(f Finding) bool { return f.Kind == Unknown })
+	whole = !Has(found, Unknown)
 	if whole {
 		l.failing = time.Time{}
 	} else if l.failing.IsZero() {
@@ -31,6 +30,13 @@ func (l *Latest) Note(found []Finding, now time.Time) (whole bool) {
 		l.findings, l.checked = found, true
 	}
 	return whole
+}
+
+// Outdated says whether Findings are those of an earlier check, since the last one was not whole.
+func (l *Latest) Outdated() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.checked && !l.failing.IsZero() && !Has(l.findings, Unknown)
 }
 
 // Findings returns false until there is a result.

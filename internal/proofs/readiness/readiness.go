@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
@@ -31,6 +32,8 @@ const (
 	Contracts Kind = "contracts"
 	// Sets: the node has verified chains of different dependency sets as one.
 	Sets Kind = "sets"
+	// Clients: a client that the operator has named cannot do its task.
+	Clients Kind = "clients"
 	// Unknown: L1 or the node has not answered, so any of the others may hold.
 	Unknown Kind = "unknown"
 )
@@ -75,17 +78,41 @@ type Checker struct {
 	// Supernodes have each of the chains once.
 	Supernodes []Supernode
 	Node       Node // nil: it serves no challenger
+	// Named are the clients that the operator has named, by role and chain.
+	Named map[Role]map[uint64]Client
+	// ShownAtOnce says that the report is not kept for later. Only such a report advises opcm.migrate: the call may be
+	// made a moment after the check, and a second one corrupts the factory.
+	ShownAtOnce bool
 }
 
 // Report is the result of a check.
 type Report struct {
 	Findings []Finding
+	// Verified says what works. Unchecked names what could not be verified, with the way to check it, and is no danger.
+	Verified, Unchecked []string
 	// Factories are those that could be read.
 	Factories []*games.Factory
 }
 
+func about(chains []games.Chain, format string, args ...any) string {
+	return games.Names(chains) + ": " + fmt.Sprintf(format, args...)
+}
+
+func (r *Report) verified(chains []games.Chain, format string, args ...any) {
+	r.Verified = append(r.Verified, about(chains, format, args...))
+}
+
+func (r *Report) unchecked(chains []games.Chain, format string, args ...any) {
+	r.Unchecked = append(r.Unchecked, about(chains, format, args...))
+}
+
+// Has says whether one of some findings is of a kind.
+func Has(found []Finding, kind Kind) bool {
+	return slices.ContainsFunc(found, func(f Finding) bool { return f.Kind == kind })
+}
+
 func (r *Report) add(kind Kind, chains []games.Chain, format string, args ...any) {
-	f := Finding{Kind: kind, Text: games.Names(chains) + ": " + fmt.Sprintf(format, args...)}
+	f := Finding{Kind: kind, Text: about(chains, format, args...)}
 	for _, c := range chains {
 		f.Chains = append(f.Chains, c.ID)
 	}
@@ -110,7 +137,8 @@ func (c *Checker) Check(ctx context.Context) *Report {
 		switch {
 		case err == nil:
 			chains = append(chains, chain)
-		case c.Node == nil && !hosted.hasNeighbours(): // nothing depends on its contracts, which may be from before fault proofs
+		case c.Node == nil && !hosted.hasNeighbours(): // the node does not depend on its contracts, which may be from before fault proofs
+			r.unchecked([]games.Chain{chain}, "its fault proofs and withdrawals (%s): if it has fault proofs, check L1 and the portal's address", err)
 		default:
 			r.unknown(err, chain)
 		}
@@ -125,11 +153,52 @@ func (c *Checker) Check(ctx context.Context) *Report {
 			continue
 		}
 		r.Factories = append(r.Factories, f)
+		c.checkVersions(ctx, r, f)
+		c.nameUnseen(r, f)
 		if c.Node != nil && c.checkHistory(ctx, r, f) {
 			c.checkAnchor(ctx, r, f, len(chains) == len(c.Chains))
 		}
 	}
+	if len(r.Findings) > 0 { // any of them may spoil a game
+		r.Verified = nil
+	}
 	return r
+}
+
+// Moved says whether a portal has other contracts than in a report, as after opcm.migrate. It asks much less than Check.
+func (c *Checker) Moved(ctx context.Context, since *Report) (bool, error) {
+	for _, f := range since.Factories {
+		for _, before := range f.Chains {
+			now, err := games.ReadChain(ctx, c.L1, before.Rollup)
+			if err != nil {
+				return false, err
+			}
+			if now != before {
+				return true, nil
+			}
+		}
+	}
+	return false, nil
+}
+
+// checkVersions names contracts that the other checks may misread.
+func (c *Checker) checkVersions(ctx context.Context, r *Report, f *games.Factory) {
+	switch untested, err := games.Untested(ctx, c.L1, f.Chains); {
+	case err != nil:
+		r.unchecked(f.Chains, "the versions of the contracts on L1 (%s): ask again", err)
+	case len(untested) > 0:
+		r.unchecked(f.Chains, "whether these checks hold for %s: this release has not been tested with that, so rehearse a game and a withdrawal on a testnet with the same contracts", strings.Join(untested, ", "))
+	}
+}
+
+// nameUnseen names what decides a factory's games, and no node can see.
+func (c *Checker) nameUnseen(r *Report, f *games.Factory) {
+	switch {
+	case !f.Known():
+		r.unchecked(f.Chains, "what games of type %d need, which this release does not know and takes for games about output roots: see the manual of their programs", f.Type)
+	case c.playsGames(f):
+		r.unchecked(f.Chains, "whether the prestate of the factory %s has the chains' forks and dependency set: build it from their files, and compare the hashes", f.Address)
+	}
 }
 
 // dependencySet has those of its chains that the node hosts.
@@ -167,16 +236,24 @@ func (c *Checker) checkShared(ctx context.Context, r *Report, set []games.Chain,
 	if !slices.ContainsFunc(set, differs) {
 		return
 	}
-	wayOut := "They meet the requirements of opcm.migrate, which their owner calls once, for all of them: op-shared-sequencer fault-proofs migration prints the call"
-	if plan, err := games.PlanMigration(ctx, c.L1, set); err != nil {
-		wayOut = fmt.Sprintf("It is not known whether they can be merged: %s", err)
-	} else if refusal := plan.Refusal(); refusal != nil {
-		wayOut = fmt.Sprintf("But %s", refusal)
-	} else if len(set) < size {
-		wayOut = fmt.Sprintf("Their set has %d chains, which can only be merged all at once: check again at a node that has them all", size)
-	}
 	r.add(Contracts, set, "they are in one dependency set, but do not share one dispute game factory, prestate and lockbox on L1. "+
-		"From Lagoon on, bridged ether is withdrawn from other users' deposits, and honest proposals can lose. %s (docs/adopting.md#share-the-contracts-on-l1)", wayOut)
+		"From Lagoon on, bridged ether is withdrawn from other users' deposits, and honest proposals can lose. %s (docs/adopting.md#share-the-contracts-on-l1)", c.wayToShare(ctx, set, size))
+}
+
+func (c *Checker) wayToShare(ctx context.Context, set []games.Chain, size int) string {
+	if !c.ShownAtOnce {
+		return "Run check-config --online, which reads L1 anew, and says whether they can be merged"
+	}
+	plan, err := games.PlanMigration(ctx, c.L1, set)
+	switch {
+	case err != nil:
+		return fmt.Sprintf("It is not known whether they can be merged: %s", err)
+	case plan.Refusal() != nil:
+		return fmt.Sprintf("But %s", plan.Refusal())
+	case len(set) < size:
+		return fmt.Sprintf("Their set has %d chains, which can only be merged all at once: check again at a node that has them all", size)
+	}
+	return "They meet the requirements of opcm.migrate, which their owner calls once, for all of them: op-shared-sequencer fault-proofs migration prints the call"
 }
 
 // checkHistory says whether the node has all that open games need.
@@ -218,16 +295,20 @@ func (c *Checker) checkAnchor(ctx context.Context, r *Report, f *games.Factory, 
 		return
 	}
 	if !f.Anchored() {
+		r.unchecked(f.Chains, "this node's roots, and how far back its safe heads go, as the factory %s has no anchor yet: ask again once op-challenger has closed a game", f.Address)
 		return
 	}
 	root, err := c.Node.Root(ctx, f, route)
 	switch {
 	case errors.Is(err, ErrWillDerive):
+		r.unchecked(f.Chains, "whether this node gives the anchor of the factory %s, at %d (%s): see status once it has synced", f.Address, f.At, err)
 	case err != nil:
 		r.add(Unknown, f.Chains, "this node does not give the anchor of the factory %s, at %d, so a challenger skips every game: %s. "+
 			"Let it sync, on clients that keep old blocks (docs/runbook.md#faultproofsatrisk)", f.Address, f.At, err)
 	case root != f.Anchor:
 		r.add(wrong, f.Chains, "a challenger cannot rely on this node: the anchor of the factory %s, at %d, is %s, and this node has %s. "+
 			"Give it all the chains of that factory, and compare their blocks with another node (docs/runbook.md#faultproofsatrisk)", f.Address, f.At, f.Anchor, root)
+	case f.Known():
+		r.verified(f.Chains, "a challenger can rely on this node for the safe heads and the anchor of the factory %s, once it has synced", f.Address)
 	}
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/proofs/games"
 )
 
-// Each chain has one address for all its contracts.
+// Each chain has one address for all its contracts, so Untested reads it once, as the portal.
 var (
 	a, b, c, opcm, game = common.Address{1}, common.Address{2}, common.Address{3}, common.Address{8}, common.Address{9}
 	anchor              = common.Hash{7}
@@ -32,6 +32,9 @@ type world struct {
 	Checker
 	answers map[string][]byte // by address and input, or by address and selector
 	l1Err   error
+	refuses func() bool // says whether L1 refuses the next call
+	own     map[uint64]Client
+	gapsErr error
 	gaps    safedb.Gaps // of the first chain
 	root    common.Hash
 	rootErr error
@@ -39,7 +42,12 @@ type world struct {
 
 func newWorld() *world {
 	w := &world{answers: map[string][]byte{}, root: anchor}
-	w.L1, w.Node = w, w
+	w.L1, w.Node, w.ShownAtOnce = w, w, true
+	w.set(opcm, "version()", "string", "8.0.3")
+	w.Named = map[Role]map[uint64]Client{Withdrawals: {}, Kona: {}}
+	for id := range uint64(3) {
+		w.Named[Withdrawals][id+1], w.Named[Kona][id+1] = keepingProofs(id+1), keepingProofs(id+1)
+	}
 	w.Supernodes = []Supernode{{Chains: []uint64{1, 2, 3}}}
 	w.set(opcm, "isDevFeatureEnabled(bytes32)", "bool", true)
 	for _, at := range []common.Address{a, b, c} {
@@ -50,7 +58,7 @@ func newWorld() *world {
 		for _, getter := range []string{"proxyAdminOwner()", "superchainConfig()", "lastUsedOPCM()"} {
 			w.set(at, getter, "address", opcm)
 		}
-		w.set(at, "version()", "string", "5.0.0")
+		w.set(at, "version()", "string", "5.8.0")
 		w.set(at, "respectedGameType()", "uint32", uint32(9))
 		w.set(at, "getAnchorRoot()", "bytes32,uint64", anchor, uint64(1200))
 		w.set(at, "anchorGame()", "address", common.Address{})
@@ -81,6 +89,9 @@ func (w *world) inOneSet() *world {
 }
 
 func (w *world) CallContract(_ context.Context, call ethereum.CallMsg, _ *big.Int) ([]byte, error) {
+	if w.refuses != nil && w.refuses() {
+		return nil, errBusy
+	}
 	if answer, ok := w.answers[string(call.To[:])+string(call.Data)]; ok {
 		return answer, w.l1Err
 	}
@@ -91,7 +102,7 @@ func (w *world) Gaps(_ context.Context, chain uint64) (safedb.Gaps, error) {
 	if chain != 1 {
 		return nil, nil
 	}
-	return w.gaps, nil
+	return w.gaps, w.gapsErr
 }
 
 func (w *world) Root(context.Context, *games.Factory, string) (common.Hash, error) {
@@ -175,6 +186,31 @@ func TestFlagsForOutputRoots(t *testing.T) {
 	}
 }
 
+func TestProposerOfZKGamesGetsNoFlags(t *testing.T) {
+	w := newWorld()
+	w.set(a, "respectedGameType()", "uint32", uint32(10))
+	f := w.Check(t.Context()).Factories[0]
+	_, err := f.Flags(t.Context(), w, games.Proposer, "http://node/1")
+	require.ErrorContains(t, err, "the factory "+a.Hex()+" and the URL http://node/1")
+	flags, err := f.Flags(t.Context(), w, games.Monitor, "http://node/1")
+	require.NoError(t, err)
+	require.Contains(t, flags, "--superroot-rpc=http://node/1")
+}
+
+func TestKeptReportNeverAdvisesTheMigration(t *testing.T) {
+	w := newWorld().inOneSet()
+	w.ShownAtOnce = false
+	report := w.Check(t.Context())
+	require.True(t, Has(report.Findings, Contracts))
+	require.NotRegexp(t, "opcm.migrate|fault-proofs migration", report.Findings[0].Text)
+	for _, want := range []bool{false, true} {
+		moved, err := w.Moved(t.Context(), report)
+		require.NoError(t, err)
+		require.Equal(t, want, moved)
+		w.use(a, b, c)
+	}
+}
+
 func TestShortFailureKeepsTheLastResult(t *testing.T) {
 	var l Latest
 	unknown, gap := []Finding{{Kind: Unknown}}, []Finding{{Kind: History}}
@@ -187,5 +223,6 @@ func TestShortFailureKeepsTheLastResult(t *testing.T) {
 		got, checked := l.Findings()
 		require.Equal(t, step.want, got, step.second)
 		require.Equal(t, step.checked, checked, step.second)
+		require.Equal(t, step.second == 100 || step.second == 159, l.Outdated(), step.second)
 	}
 }

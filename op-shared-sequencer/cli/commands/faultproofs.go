@@ -152,6 +152,10 @@ func (a *app) printGameFlags(c *cli.Context) error {
 	if err := a.compareAnchor(ctx, factory, upgrades.Endpoint{URL: h.node.URL + route}); err != nil {
 		return err
 	}
+	a.warnOfVersions(ctx, h.l1, factory.Chains)
+	if !factory.Known() {
+		fmt.Fprintf(a.Err, "warning: the portal respects games of type %d, which this release does not know: the flags are those for games about output roots, so compare them with the manual of that type\n", factory.Type)
+	}
 	flags, err := factory.Flags(ctx, h.l1, c.Args().First(), h.node.URL+route)
 	if err != nil {
 		return err
@@ -160,6 +164,16 @@ func (a *app) printGameFlags(c *cli.Context) error {
 		_, err := fmt.Fprintln(w, strings.Join(flags, " "))
 		return err
 	})
+}
+
+// warnOfVersions names contracts for which the output may be wrong.
+func (a *app) warnOfVersions(ctx context.Context, l1 upgrades.Endpoint, chains []games.Chain) {
+	switch untested, err := games.Untested(ctx, l1, chains); {
+	case err != nil:
+		fmt.Fprintf(a.Err, "warning: the versions of the contracts are not checked (%s): run the command again\n", err)
+	case len(untested) > 0:
+		fmt.Fprintf(a.Err, "warning: this release has not been tested with %s: try its output on a testnet with the same contracts first\n", strings.Join(untested, ", "))
+	}
 }
 
 // compareAnchor finds a factory that has chains which the node lacks. Proposals from its URL would lose.
@@ -182,10 +196,16 @@ type migrationCall struct {
 	To        common.Address `json:"to"`
 	Operation string         `json:"operation"`
 	Data      hexutil.Bytes  `json:"data"`
-	// The rest repeats what Data has, for those who review it.
-	Chains     []eth.ChainID `json:"chains"`
-	Anchor     common.Hash   `json:"anchor"`
-	AnchorTime uint64        `json:"anchorTimestamp"`
+	// The rest repeats what Data has, for those who review it. They can decode Data with Function.
+	Function   string         `json:"function"`
+	Chains     []eth.ChainID  `json:"chains"`
+	Anchor     common.Hash    `json:"anchor"`
+	AnchorTime uint64         `json:"anchorTimestamp"`
+	Respected  uint32         `json:"respectedGameType"`
+	Proposer   common.Address `json:"proposer"`
+	// Prestate and Bond are absent if there are only permissioned games.
+	Prestate common.Hash `json:"prestate,omitzero"`
+	Bond     string      `json:"bondWei,omitempty"`
 }
 
 func (a *app) printMigration(c *cli.Context) error {
@@ -206,6 +226,7 @@ func (a *app) printMigration(c *cli.Context) error {
 	if err := h.isWholeSet(set); err != nil {
 		return err
 	}
+	a.warnOfVersions(ctx, h.l1, h.chains)
 	plan, err := games.PlanMigration(ctx, h.l1, h.chains)
 	if err != nil {
 		return err
@@ -227,7 +248,14 @@ func (a *app) printMigration(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return a.PrintJSON(migrationCall{From: plan.Owner, To: plan.OPCM, Operation: "delegatecall", Data: data, Chains: h.status.ChainIDs, Anchor: shared.Anchor, AnchorTime: shared.At})
+	call := migrationCall{
+		From: plan.Owner, To: plan.OPCM, Operation: "delegatecall", Data: data, Function: games.MigrateSignature(), Chains: h.status.ChainIDs,
+		Anchor: shared.Anchor, AnchorTime: shared.At, Respected: uint32(shared.Respected()), Proposer: shared.Proposer, Prestate: shared.Prestate,
+	}
+	if shared.Bond != nil {
+		call.Bond = shared.Bond.String()
+	}
+	return a.PrintJSON(call)
 }
 
 // isWholeSet guards the one call that there is: no chain can be added or taken out later.

@@ -8,7 +8,14 @@ import (
 // judgeFaultProofs makes problems of a strict node's findings.
 func (o *Overview) judgeFaultProofs() {
 	p := o.FaultProofs
-	if p == nil || !p.Strict {
+	if p == nil {
+		o.unchecked("fault proofs, which this op-node does not check: run check-config --online there")
+		return
+	}
+	if !p.Strict {
+		if !p.Checked {
+			o.unchecked("fault proofs, as the node is still asking L1 and its chains: ask again")
+		}
 		return
 	}
 	if !p.Checked {

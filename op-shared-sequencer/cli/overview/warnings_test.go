@@ -16,7 +16,8 @@ func TestWhatOnlyWarns(t *testing.T) {
 		"warning  a gap\nhealthy":         {FaultProofs: &client.FaultProofs{Checked: true, Findings: gap}},
 		"degraded\n  a gap":               {FaultProofs: &client.FaultProofs{Checked: true, Strict: true, Findings: gap}, Failsafe: true},
 		"degraded\n  it is not known yet": {FaultProofs: &client.FaultProofs{Strict: true}},
-		"healthy\nslot":                   {FaultProofs: &client.FaultProofs{}},
+		"healthy\nnot checked: fault":     {FaultProofs: &client.FaultProofs{}},
+		"healthy\nslot":                   {FaultProofs: &client.FaultProofs{Checked: true}},
 	} {
 		o.Chains = []Chain{{Ready: true}}
 		o.judge(Limits{})

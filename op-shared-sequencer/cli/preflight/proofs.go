@@ -3,7 +3,6 @@ package preflight
 import (
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -36,58 +35,41 @@ func (c *checker) faultProofs(ctx context.Context, cfg *config.Config) {
 	checking, cancel := context.WithTimeout(ctx, c.opts.Timeout*time.Duration(1+len(cfg.Nodes)))
 	defer cancel()
 	l1 := upgrades.Endpoint{URL: c.l1URL}
-	report := cfg.ProofsChecker(l1, c.layout, storedNode{c, cfg}).Check(checking)
+	proofs := cfg.ProofsChecker(l1, c.layout, storedNode{c, cfg})
+	proofs.ShownAtOnce = true
+	report := proofs.Check(checking)
+	if len(c.unread) > 0 { // as with any finding, no factory is vouched for
+		report.Verified = nil
+	}
+	c.proofReport(cfg, report)
+	c.proofReport(cfg, proofs.CheckClients(ctx, report.Factories, c.ownClients(cfg), c.opts.Timeout))
+}
+
+func (c *checker) proofReport(cfg *config.Config, report *readiness.Report) {
 	for _, f := range report.Findings {
 		if f.Kind != readiness.Sets { // those are found offline too
 			c.proofRisk(cfg, "%s", f.Text)
 		}
 	}
-	for _, f := range report.Factories {
-		switch {
-		case len(report.Findings) > 0 || cfg.FaultProofs.NoChallenger:
-		case slices.ContainsFunc(f.Chains, func(chain games.Chain) bool { return slices.Contains(c.unread, chain.ID) }):
-		case f.Anchored():
-			c.fine("%s: a challenger can rely on this node for the factory %s, once it has synced", games.Names(f.Chains), f.Address)
-		default:
-			c.fine("%s: the factory %s has no anchor yet, so it is not checked how far back the safe heads go", games.Names(f.Chains), f.Address)
-		}
-		for _, chain := range f.Chains {
-			c.clientProofs(ctx, cfg, f, chain)
-		}
+	for _, text := range report.Verified {
+		c.fine("%s", text)
+	}
+	for _, text := range report.Unchecked {
+		c.unchecked("%s", text)
 	}
 }
 
-// clientProofs only informs: wallets and kona-host may use another client.
-func (c *checker) clientProofs(ctx context.Context, cfg *config.Config, f *games.Factory, chain games.Chain) {
-	id := sequence.ChainID(chain.ID)
-	if !slices.Contains(c.answering, id) {
-		return
+// ownClients are those that have answered, at the RPC that users reach if there is one.
+func (c *checker) ownClients(cfg *config.Config) map[uint64]readiness.Client {
+	own := map[uint64]readiness.Client{}
+	for _, id := range c.answering {
+		at, _ := cfg.SharedSequencer.Scheduler(id)
+		if public := cfg.SharedSequencer.Gateway[id]; public != "" {
+			at = upgrades.Endpoint{URL: public}
+		}
+		own[uint64(id)] = at
 	}
-	at, _ := cfg.SharedSequencer.Scheduler(id)
-	if public := cfg.SharedSequencer.Gateway[id]; public != "" {
-		at = upgrades.Endpoint{URL: public}
-	}
-	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
-	defer cancel()
-	const manual = "docs/fault-proofs.md#a-node-that-keeps-proofs"
-	p, err := readiness.TryProofs(ctx, at, f, chain)
-	switch {
-	case err != nil:
-		c.warn("chain %s: it is not known whether its client keeps proofs (%s): raise --timeout", id, err)
-		return
-	case p.Refusal != nil:
-		c.fine("chain %s: its client cannot prove withdrawals or serve kona-host, as it has no proof of block %d (%s): they need a node of init --keep-proofs (%s)", id, p.Block, p.Refusal, manual)
-		return
-	case p.Young:
-		c.fine("chain %s: its client proves withdrawals so far, but the chain is too young to show that it keeps old proofs", id)
-	default:
-		c.fine("chain %s: its client can prove withdrawals, back to block %d at least", id, p.Block)
-	}
-	if len(p.Lacks) > 0 {
-		c.fine("chain %s: its client cannot serve kona-host, as it lacks %s: op-challenger needs an op-reth that keeps proofs (%s)", id, strings.Join(p.Lacks, ", "), manual)
-	} else {
-		c.fine("chain %s: its client has the methods that kona-host needs", id)
-	}
+	return own
 }
 
 // oldHistory finds the gap that the old op-node has after a rollback in which the history was not handed back.
