@@ -247,6 +247,7 @@ func TestForms(t *testing.T) {
 		"--dependency-set="+set, "--shared-sequencer.chains=0x82, \"10\"", "--shared-sequencer.engines=0xa=http://127.0.0.1:5", "--shared-sequencer.engines.jwt-secret=130="+jwt, `--shared-sequencer.relay.message-gas="0x1e8480"`)
 	t.Setenv("OP_NODE_SHARED_SEQUENCER_BUNDLES_MAX_ITEMS", `"0x10"`)
 	args[0] = `--chains="0xa, 130"`
+	t.Setenv("TMPDIR", t.TempDir()) // other tests on the machine make such files too
 	before, err := filepath.Glob(filepath.Join(os.TempDir(), "op-node-*"))
 	require.NoError(t, err)
 	got, _, err := parse(t, args...)
