@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/ethereum/go-ethereum/common/hexutil"
@@ -34,6 +35,7 @@ type statusSource struct {
 	gossip    *gossipWatch
 	tips      tipWatch
 	proofs    *proofsWatch
+	upgrades  *upgradeWatch
 	callTrees *calltree.Reader
 	abis      []string
 	sets      []client.DependencySet
@@ -55,7 +57,7 @@ func (s *statusSource) Status(context.Context) (*rpc.Status, error) {
 
 		FaultProofs:    s.proofs.status(),
 		DependencySets: s.sets,
-		Unchecked:      s.proofs.unchecked(),
+		Unchecked:      slices.Concat(s.proofs.unchecked(), s.upgrades.unchecked()),
 	}
 	for _, t := range s.troubles.Now() {
 		out.Troubles = append(out.Troubles, rpc.Trouble{

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/ethereum/go-ethereum/log"
@@ -25,7 +26,8 @@ type upgradeWatch struct {
 	l1       func(context.Context) string // its URL
 	troubles *trouble.Book
 	log      log.Logger
-	said     map[string]string // by source
+	said     map[string]string        // by source
+	unread   atomic.Pointer[[]string] // what the last comparison has left out
 }
 
 func newUpgradeWatch(cfg *config.Config, l1 func(context.Context) string, troubles *trouble.Book, l log.Logger) *upgradeWatch {
@@ -48,7 +50,11 @@ func (w *upgradeWatch) run(ctx context.Context) {
 // compare asks each client. While one does not answer, its last answer counts.
 func (w *upgradeWatch) compare(ctx context.Context, now time.Time) {
 	s := &w.cfg.SharedSequencer
+	var unread []string
 	l1 := w.ask(ctx, upgrades.Endpoint{URL: w.l1(ctx)})
+	if l1 == nil {
+		unread = append(unread, "the forks of L1")
+	}
 	for _, id := range s.Chains {
 		n := w.cfg.Nodes[id.ID()]
 		if l1 != nil {
@@ -57,18 +63,36 @@ func (w *upgradeWatch) compare(ctx context.Context, now time.Time) {
 		if at, ok := s.Scheduler(id); ok {
 			if client := w.ask(ctx, at); client != nil {
 				w.announce("client of "+id.String(), client.OfClient(&n.Rollup, now))
+			} else {
+				unread = append(unread, "the forks of chain "+id.String()+"'s client")
 			}
-			w.checkVaults(ctx, id.String(), at)
+			if !w.checkVaults(ctx, id.String(), at) {
+				unread = append(unread, "the fee vaults of chain "+id.String())
+			}
 		}
 	}
+	w.unread.Store(&unread)
 }
 
-func (w *upgradeWatch) checkVaults(ctx context.Context, chain string, client upgrades.Endpoint) {
+// unchecked is for the status, which is public: the reasons, which may name addresses, are left to check-config.
+func (w *upgradeWatch) unchecked() []string {
+	switch unread := w.unread.Load(); {
+	case unread == nil:
+		return []string{"the forks of L1 and the clients, which op-node is still asking for: ask again"}
+	case len(*unread) > 0:
+		return []string{strings.Join(*unread, ", ") + ", which op-node could not read: check-config --online says why"}
+	}
+	return nil
+}
+
+func (w *upgradeWatch) checkVaults(ctx context.Context, chain string, client upgrades.Endpoint) (read bool) {
 	ctx, cancel := context.WithTimeout(ctx, upgradesTimeout)
 	defer cancel()
-	if text, err := stake.VaultsAtRisk(ctx, chain, client, upgrades.Endpoint{URL: w.l1(ctx)}); err == nil {
+	text, err := stake.VaultsAtRisk(ctx, chain, client, upgrades.Endpoint{URL: w.l1(ctx)})
+	if err == nil || text != "" {
 		w.troubles.Foresaw("fee vaults of "+chain, text)
 	}
+	return err == nil
 }
 
 func (w *upgradeWatch) ask(ctx context.Context, at upgrades.Endpoint) *upgrades.Schedule {

@@ -52,7 +52,9 @@ func TestUpgradesAreAnnounced(t *testing.T) {
 	require.Len(t, got, 3)
 	require.Contains(t, got[0], "chain 901: its execution client has an upgrade at 1900000000 (2030-03-17 17:46:40 UTC)")
 	require.Contains(t, got[1], "chain 901: L1 has an upgrade at 1900000000")
+	require.NotContains(t, fmt.Sprint(w.unchecked()), "the forks of")
 	require.Equal(t, got, after("broken"))
+	require.Contains(t, w.unchecked()[0], "the forks of L1, the forks of chain 901's client, the fee vaults of chain 901, which op-node could not read")
 	require.Equal(t, []string{"in a file"}, after("null"))
 }
 

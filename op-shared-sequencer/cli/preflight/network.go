@@ -111,11 +111,14 @@ func (c *checker) online(ctx context.Context, cfg *config.Config) {
 			if c.client(ctx, &n.Rollup, at, cfg.SharedSequencer.Streams.ListenAddr != "") {
 				c.answering = append(c.answering, chain)
 				c.relayer(ctx, &cfg.SharedSequencer, chain)
-				c.clientUpgrades(ctx, cfg, chain)
+				public, _ := cfg.SharedSequencer.Scheduler(chain)
+				c.clientUpgrades(ctx, &n.Rollup, public)
+				c.vaults(ctx, cfg, chain, public)
 				c.history(ctx, n, at, c.lastRead(cfg, chain))
 				c.lagoon(ctx, n, at, cfg.LagoonBundle)
 			}
 		} else if at, err := cfg.Client(chain); err == nil {
+			c.unchecked("the client of chain %s, which op-node only follows: compare its forks (eth_config) with the rollup config yourself", chain)
 			c.lagoon(ctx, n, at, cfg.LagoonBundle)
 		}
 	}

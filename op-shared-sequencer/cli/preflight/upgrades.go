@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ethereum-optimism/optimism/op-core/interop/depset"
+	"github.com/ethereum-optimism/optimism/op-node/rollup"
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/l1/endpoints"
@@ -42,11 +43,13 @@ func (c *checker) l1Upgrades(ctx context.Context, cfg *config.Config, url string
 	}
 }
 
-func (c *checker) clientUpgrades(ctx context.Context, cfg *config.Config, id sequence.ChainID) {
-	at, _ := cfg.SharedSequencer.Scheduler(id)
-	if s := c.schedule(ctx, "the client of chain "+id.String(), at); s != nil {
-		c.risks(s.OfClient(&cfg.Nodes[id.ID()].Rollup, time.Now())...)
+func (c *checker) clientUpgrades(ctx context.Context, chain *rollup.Config, at upgrades.Endpoint) {
+	if s := c.schedule(ctx, "the client of chain "+chain.L2ChainID.String(), at); s != nil {
+		c.risks(s.OfClient(chain, time.Now())...)
 	}
+}
+
+func (c *checker) vaults(ctx context.Context, cfg *config.Config, id sequence.ChainID, at upgrades.Endpoint) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
 	text, err := stake.VaultsAtRisk(ctx, id, at, upgrades.Endpoint{URL: endpoints.Best(ctx, cfg.Host.L1NodeAddr)})
