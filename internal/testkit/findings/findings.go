@@ -16,13 +16,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// RequireAll fails unless each text that the package in dir gives to one of the reporters, which are names of functions or methods,
-// is the format of something that was said. A format that only passes on another's text, such as "%s", matches anything.
-func RequireAll(t *testing.T, said []string, dir string, reporters ...string) {
+// RequireAll fails unless each text that a package or file gives to one of the reporters, which are names of functions or methods,
+// is the format of something that was said. A format without words, which only passes on another's text, matches anything.
+func RequireAll(t *testing.T, said []string, source string, reporters ...string) {
 	t.Helper()
-	formats, err := formatsIn(dir, reporters)
+	formats, err := formatsIn(source, reporters)
 	require.NoError(t, err)
-	require.NotEmpty(t, formats, "nothing in %s calls %v", dir, reporters)
+	require.NotEmpty(t, formats, "nothing in %s calls %v", source, reporters)
 	for _, f := range unsaid(formats, said) {
 		t.Errorf("%s: no row of the table makes this check fail: %q", f.at, f.text)
 	}
@@ -47,8 +47,11 @@ func (f format) pattern() *regexp.Regexp {
 	return regexp.MustCompile(strings.Join(parts, ".*"))
 }
 
-func formatsIn(dir string, reporters []string) ([]format, error) {
-	paths, err := filepath.Glob(filepath.Join(dir, "*.go"))
+func formatsIn(source string, reporters []string) ([]format, error) {
+	if filepath.Ext(source) != ".go" {
+		source = filepath.Join(source, "*.go")
+	}
+	paths, err := filepath.Glob(source)
 	if err != nil {
 		return nil, err
 	}
@@ -62,9 +65,13 @@ func formatsIn(dir string, reporters []string) ([]format, error) {
 		if err != nil {
 			return nil, err
 		}
+		known := constants{}
 		for node := range ast.Preorder(file) {
+			if declared, ok := node.(*ast.GenDecl); ok && declared.Tok == token.CONST {
+				known.add(declared)
+			}
 			if call, ok := node.(*ast.CallExpr); ok && slices.Contains(reporters, nameOf(call.Fun)) {
-				formats = append(formats, format{positions.Position(call.Pos()), longestText(call.Args)})
+				formats = append(formats, format{positions.Position(call.Pos()), known.formatIn(call.Args)})
 			}
 		}
 	}
@@ -81,29 +88,43 @@ func nameOf(function ast.Expr) string {
 	return ""
 }
 
-// longestText finds the format among the arguments, which may also have short names.
-func longestText(args []ast.Expr) (longest string) {
-	for _, arg := range args {
-		if text := textOf(arg); text != anything && len(text) > len(longest) {
-			longest = text
+// constants are the texts that a file has declared so far, by name.
+type constants map[string]string
+
+func (c constants) add(declared *ast.GenDecl) {
+	for _, spec := range declared.Specs {
+		values := spec.(*ast.ValueSpec)
+		for i, value := range values.Values {
+			c[values.Names[i].Name] = c.textOf(value)
 		}
 	}
-	return longest
 }
 
-// anything stands for a part of a text that is no literal.
-const anything = "%v"
+// formatIn is the first argument with several words. One before it may be a name.
+func (c constants) formatIn(args []ast.Expr) string {
+	for _, arg := range args {
+		if text := c.textOf(arg); strings.Contains(text, " ") {
+			return text
+		}
+	}
+	return ""
+}
 
-func textOf(expr ast.Expr) string {
+// textOf has a verb for each part that is no constant.
+func (c constants) textOf(expr ast.Expr) string {
 	switch e := expr.(type) {
 	case *ast.BasicLit:
 		if text, err := strconv.Unquote(e.Value); err == nil {
 			return text
 		}
+	case *ast.Ident:
+		if text, ok := c[e.Name]; ok {
+			return text
+		}
 	case *ast.BinaryExpr:
 		if e.Op == token.ADD {
-			return textOf(e.X) + textOf(e.Y)
+			return c.textOf(e.X) + c.textOf(e.Y)
 		}
 	}
-	return anything
+	return "%v"
 }

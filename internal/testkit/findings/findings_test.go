@@ -12,7 +12,8 @@ func TestACheckWithoutARowIsFound(t *testing.T) {
 	dir := t.TempDir()
 	const source = `package p
 func f() {
-	c.wrong("port %d is (%s) taken", port, flag)
+	const taken = "port %d is (%s) taken"
+	c.wrong(taken, port, flag)
 	o.problem("id", "chain %[1]d "+name+" is "+
 		"behind", id)
 	c.wrong(format, args...)
@@ -27,5 +28,5 @@ func f() {
 	require.Empty(t, unsaid(formats, []string{"error: port 80 is (rpc) taken", "chain 10 of bob is behind"}))
 	missing := unsaid(formats, []string{"port 80 is (rpc) taken", "chain 10 of bob is ahead"})
 	require.Len(t, missing, 1)
-	require.Equal(t, 4, missing[0].at.Line)
+	require.Equal(t, 5, missing[0].at.Line)
 }

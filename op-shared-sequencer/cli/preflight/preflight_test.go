@@ -38,6 +38,7 @@ const lagoonBundle = `{"metadata": {"version": "1.0.0"}, "transactions": [{"inte
 type operator struct {
 	dir, data, keyFile, genesis, password string
 	args                                  []string
+	showsBundle                           bool
 }
 
 func newOperator(t *testing.T) *operator {
@@ -96,7 +97,7 @@ func (o *operator) check(t *testing.T, opts Options, more ...string) []string {
 	for _, f := range Check(t.Context(), append(o.args[:len(o.args):len(o.args)], more...), opts) {
 		require.NotContains(t, f.Text, "\n")
 		switch {
-		case strings.HasPrefix(f.Text, "whether --shared-sequencer.lagoon-bundle"): // every operator here has that note: see TestBundleHash
+		case strings.HasPrefix(f.Text, "whether --shared-sequencer.lagoon-bundle") && !o.showsBundle: // every operator here has that note
 			continue
 		case f.Warning:
 			f.Text = "warning: " + f.Text

@@ -28,6 +28,7 @@ func init() {
 		"warning: chain 10: the old op-node names too late an L1 block for block 30": func(s *setup) {
 			s.afterRollback(safeAt(20), blockWith(2, 0), blockWith(0, 30))
 		},
+		"not checked: chain 10: .*safe heads reach the finalized block": func(s *setup) { s.afterRollback(safeAt(30), refusal, blockWith(0, 30)) },
 		ends + "30,": func(s *setup) { s.afterRollback(safeAt(30), blockWith(2, 0), blockWith(0, 31)) },
 		// L1 has orphaned the block of the last record.
 		ends + "20,": func(s *setup) { s.afterRollback(safeAt(30), blockWith(1, 0), blockWith(0, 30)) },

@@ -22,6 +22,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/remotekey/signertest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/registry"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/findings"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-node/config"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
@@ -48,7 +49,10 @@ func (s *setup) with(flags ...string) *setup {
 }
 
 func (s *setup) without(part string) *setup {
-	s.args = slices.DeleteFunc(s.args, func(arg string) bool { return strings.Contains(arg, part) })
+	s.args = slices.DeleteFunc(s.args, func(arg string) bool {
+		name, _, _ := strings.Cut(arg, "=") // a path has the test's name
+		return strings.Contains(name+"=", part)
+	})
 	return s
 }
 
@@ -95,8 +99,8 @@ func (s *setup) agreeOn(change func(*operators.Genesis)) *setup {
 	return s
 }
 
-func (s *setup) synchronous(chains string) *setup {
-	return s.agreeOn(func(g *operators.Genesis) { g.Params.SyncChains = chains }).with(".relayer-key-file=" + s.anyKey())
+func (s *setup) synchronous(chains string) {
+	s.agreeOn(func(g *operators.Genesis) { g.Params.SyncChains = chains }).with(".relayer-key-file=" + s.anyKey())
 }
 
 // withBob adds an operator, and returns its node's ID.
@@ -117,8 +121,8 @@ func (s *setup) running(answers enginetest.Answers) {
 	s.online(".rpc.port=" + port)
 }
 
-func (s *setup) follower() *setup {
-	return s.without("operator-key-file").with(".follower", ".gossip-key-file=10="+s.anyKey())
+func (s *setup) follower() {
+	s.without("operator-key-file").with(".follower", ".gossip-key-file=10="+s.anyKey())
 }
 
 // forwardingTo gives the op-geth of chain 10 the settings of a node that forwards.
@@ -288,6 +292,7 @@ func (s *setup) afterLagoon(receipts string) {
 }
 
 func TestEveryCheckCanFail(t *testing.T) {
+	var said []string
 	for want, change := range table {
 		t.Run(want, func(t *testing.T) {
 			s := &setup{operator: newOperator(t), t: t}
@@ -296,6 +301,10 @@ func TestEveryCheckCanFail(t *testing.T) {
 			line := regexp.MustCompile("^" + want)
 			i := slices.IndexFunc(got, func(f string) bool { return line.MatchString(f) && !strings.HasPrefix(f, "ok: ") })
 			require.NotEqual(t, -1, i, "%s", strings.Join(got, "\n"))
+			said = append(said, got[i])
 		})
 	}
+	findings.RequireAll(t, said, ".", "wrong", "warn", "unchecked", "add", "proofRisk", "Riskf")
+	findings.RequireAll(t, said, "../../../op-node/config/risks.go", "add")
+	findings.RequireAll(t, said, "../../../internal/superchain/upgrades", "Riskf")
 }
