@@ -84,7 +84,7 @@ func (hs hosts) stop(ctx context.Context) error {
 func (hs hosts) rpc(l log.Logger) http.Handler {
 	first, _ := hs[0].Handlers()
 	noSet := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		http.Error(w, "no dependency set of this op-node is served here: expected the request at /sets/<ID of a chain in yours>", http.StatusNotFound)
+		http.Error(w, "this op-node has several dependency sets, or the set at this path has left: expected the request at /sets/<ID of a chain in yours>", http.StatusNotFound)
 	})
 	sets := resources.NewRouter(l, resources.RouterConfig{})
 	bySegment := map[string]http.Handler{
