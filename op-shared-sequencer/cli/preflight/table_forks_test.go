@@ -34,8 +34,9 @@ func init() {
 		},
 		"warning: chain 10: karst and lagoon are both at":              func(s *setup) { s.with("--vn.all.override.karst=1799683201") },
 		"chain 10: chain 130 of its dependency set is not in --chains": func(s *setup) { s.onlyChain10() },
-		"chain 10: no dependency set lists it": func(s *setup) {
-			s.onlyChain10().rollup(nil).with(".enabled=false", "--dependency-set="+s.file(`{"dependencies": {"480": {}}}`))
+		"chain 77001: no dependency set lists it": func(s *setup) {
+			unlisted := s.file(rollupJSON(s.t, 10, map[string]any{"l2_chain_id": 77001}))
+			s.without("--chains=").with("--chains=10,130,77001", ".chains=10,130", "--vn.77001.rollup.config="+unlisted, "--vn.77001.l2=http://127.0.0.1:3", "--dependency-set="+s.file(together))
 		},
 		"warning: chain 10: upstream's op-interop-filter":              func(s *setup) { s.without("same-slot-messages") },
 		"warning: chain 10: it executes no messages of chains .130.":   func(s *setup) { s.with(".chains=10") },
