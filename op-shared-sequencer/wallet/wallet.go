@@ -51,6 +51,8 @@ type Config struct {
 	Log   log.Logger
 	// Tips returns what the sequencer suggests. nil: fees are those of the public RPCs.
 	Tips func([]sequence.ChainID) []client.Tips
+	// Proxied says that users share the address of a proxy, which limits them.
+	Proxied bool
 }
 
 // Dial makes a client of a chain's public RPC over HTTP. It does not connect yet.
@@ -68,10 +70,10 @@ type link struct {
 	places *ration.Places
 }
 
-func withPlaces(chains map[sequence.ChainID]Chain) map[sequence.ChainID]Chain {
+func withPlaces(chains map[sequence.ChainID]Chain, terms ration.Terms) map[sequence.ChainID]Chain {
 	links := map[sequence.ChainID]Chain{}
 	for id, chain := range chains {
-		links[id] = link{chain, ration.NewPlaces("wallets' requests", places, int(ethrpc.MaxAsking()), ration.Terms{})}
+		links[id] = link{chain, ration.NewPlaces("wallets' requests", places, int(ethrpc.MaxAsking()), terms)}
 	}
 	return links
 }
@@ -97,10 +99,11 @@ func New(cfg Config) (http.Handler, error) {
 	if err != nil {
 		return nil, err
 	}
-	cfg.Chains = withPlaces(cfg.Chains)
+	terms := ration.Terms{Proxied: cfg.Proxied}
+	cfg.Chains = withPlaces(cfg.Chains, terms)
 	s := &server{cfg, newSessions(cfg.Now), relayer}
 	r := gethrpc.NewServer()
-	r.SetRecorder(ration.NewAnswers(ration.MaxHeld, ration.Terms{}).Recorder(nil))
+	r.SetRecorder(ration.NewAnswers(ration.MaxHeld, terms).Recorder(nil))
 	r.SetBatchLimits(maxBatch, ethrpc.MaxResponse)
 	for name, service := range map[string]any{"eth": &ethMethods{s, s.here}, "net": ethrpc.Net(s.here), "web3": ethrpc.Web3(s.here), "session": &sessionMethods{s}} {
 		if err := r.RegisterName(name, service); err != nil {

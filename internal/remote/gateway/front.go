@@ -96,7 +96,7 @@ func (s *server) offer(ctx context.Context, t engine.Trial, submit bool) (out en
 	})
 	switch {
 	case err == nil:
-		return out, s.countPooled(ctx, sizeOfAll(out.Pooled)) // it lists none after a submission
+		return out, nil
 	case !submit, errors.Is(err, errors.ErrUnsupported), errors.Is(err, engine.ErrNotTried):
 		return out, engine.ErrNotTried
 	}

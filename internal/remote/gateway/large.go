@@ -12,6 +12,9 @@ import (
 
 const filterChanges = "eth_getFilterChanges"
 
+// usualChanges is how much of a filter's changes never waits for room. A poll that waits in vain loses its filter.
+const usualChanges = 1 << 20
+
 // streamed are the methods with large answers that the gateway does not look into. They are streamed only to a single HTTP
 // request. In a batch or on a WebSocket they are part of one message, and have to be held.
 var streamed = []string{
@@ -57,9 +60,12 @@ func (h *heldAnswers) readRest(asking, ctx context.Context, method string, start
 	}()
 	for len(parts[len(parts)-1]) == ration.SmallAnswer {
 		var refusal error
-		if len(parts)*ration.SmallAnswer >= h.largest {
+		switch size := len(parts) * ration.SmallAnswer; {
+		case method == filterChanges && size < usualChanges:
+			claim.Overdraw(ration.SmallAnswer)
+		case size >= h.largest:
 			refusal = ethrpc.TooLarge(method, int64(h.largest))
-		} else {
+		default:
 			refusal = claim.Grow(ration.SmallAnswer)
 		}
 		if refusal != nil && method != filterChanges {

@@ -74,9 +74,10 @@ func TestHeldAnswersAreBounded(t *testing.T) {
 	require.NoError(t, read("eth_getLogs", 3))
 	require.NoError(t, held.Hold(ctx, 6*ration.SmallAnswer))
 	require.True(t, transient(read("eth_getLogs", 3)))
-	require.NoError(t, read(filterChanges, 9), "it cannot be asked for again")
+	require.NoError(t, read(filterChanges, 20), "it cannot be asked for again")
 	timeOut()
-	require.ErrorIs(t, read(filterChanges, 2), context.Canceled, "only one at a time")
+	require.NoError(t, read(filterChanges, 2), "usual changes never wait")
+	require.ErrorIs(t, read(filterChanges, 20), context.Canceled, "only one at a time")
 	answered()
 	wait.Until(t, func() bool { return len(held.overdraft) == 0 && read("eth_getLogs", 3) == nil })
 }

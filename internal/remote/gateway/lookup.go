@@ -125,20 +125,31 @@ func (s *server) pendingNonce(ctx context.Context, account common.Address) (uint
 
 // mempool returns a sender's transactions there by nonce. A client that does not serve txpool has none.
 func (s *server) mempool(ctx context.Context, from common.Address) (map[uint64]*types.Transaction, error) {
+	pooled, err := s.uncountedMempool(ctx, from)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.countPooled(ctx, sizeOfPooled(pooled)); err != nil {
+		return nil, err
+	}
+	return pooled, nil
+}
+
+func (s *server) uncountedMempool(ctx context.Context, from common.Address) (map[uint64]*types.Transaction, error) {
 	asking, cancel := context.WithTimeout(ctx, holdTime)
 	defer cancel()
 	pooled, err := readMempool(asking, s.chain.Ask, from)
 	if transient(err) {
 		return nil, tryAgain(kindUnknown, client.CodeBusy, "busy: the client has not told what %s has in the mempool; try again", from)
 	}
-	bytes := 0
+	return pooled, nil
+}
+
+func sizeOfPooled(pooled map[uint64]*types.Transaction) (bytes int) {
 	for _, tx := range pooled {
 		bytes += int(tx.Size())
 	}
-	if err := s.countPooled(ctx, bytes); err != nil {
-		return nil, err
-	}
-	return pooled, nil
+	return bytes
 }
 
 // queue returns a sender's transactions in both pools from a nonce on, up to another or a gap, and the nonce after them.

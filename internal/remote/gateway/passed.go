@@ -113,10 +113,16 @@ func (m *eth) GetFilterLogs(ctx context.Context, id param) (json.RawMessage, err
 	return m.chain.Pass(ctx, ethrpc.CostSimulate, "eth_getFilterLogs", id)
 }
 
-func (m *eth) CreateAccessList(ctx context.Context, call, block, state param) (json.RawMessage, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // as a simulation: op-geth sets no limit
-	defer cancel()
-	return m.link.pass(ctx, m.link.calls, ethrpc.CostSimulate, "eth_createAccessList", call, block, state)
+func (m *eth) CreateAccessList(ctx context.Context, call, block, state param) (out json.RawMessage, _ error) {
+	if err := m.chain.Admit(ctx, ethrpc.CostSimulate); err != nil {
+		return nil, err
+	}
+	err := m.link.calls.Do(ctx, func() error {
+		ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // as a simulation: op-geth sets no limit
+		defer cancel()
+		return m.chain.Ask(ctx, &out, "eth_createAccessList", call, block, state)
+	})
+	return out, err
 }
 
 func (m *eth) BaseFee(ctx context.Context) (json.RawMessage, error) {

@@ -62,7 +62,8 @@ func (s *server) tryAtClient(ctx context.Context, tx *signed, at standing) (tria
 	t.farAhead = tx.Nonce() > next+maxEarlier
 	var earlier []*types.Transaction
 	if tx.Nonce() > next && !t.farAhead && !t.othersAtSequencer {
-		pooled, _ := s.mempool(ctx, tx.from) // without them the trial is not exact
+		pooled, _ := s.uncountedMempool(ctx, tx.from) // without them the trial is not exact
+		t.pooledBytes = sizeOfPooled(pooled)
 		earlier, next = s.queue(tx.from, pooled, next, tx.Nonce())
 	}
 	var calls []ethrpc.Call

@@ -36,6 +36,8 @@ type trial struct {
 	failure error
 	// offered is the engine's answer; zero if the client has tried it.
 	offered engine.Offered
+	// pooledBytes is how much of the sender's transactions was read from the mempool.
+	pooledBytes int
 }
 
 func (t *trial) route() route { return routeOf(t.evidence, t.standing) }
@@ -53,6 +55,7 @@ func (s *server) try(ctx context.Context, tx *signed, submit bool) (t trial, err
 		worthWaiting := t.early && !t.farAhead && !t.othersAtSequencer
 		return !worthWaiting || s.chain.Admit(ctx, ethrpc.CostRead) != nil // each further look counts
 	})
+	_ = s.countPooled(ctx, t.pooledBytes) // they are read already, so a refusal would only lose the transaction
 	return t, err
 }
 
@@ -72,6 +75,7 @@ func (s *server) tryOnce(ctx context.Context, tx *signed, submit bool) (t trial,
 		t.evidence = evidenceOf(t.offered.Tried)
 		t.farAhead = tx.Nonce() > t.offered.Nonce+maxEarlier
 		t.early = t.offered.Ran
+		t.pooledBytes = sizeOfAll(t.offered.Pooled)
 		if verdictOf(t.evidence) == unknown {
 			t.confined = s.callsNobody(ctx, &tx.call)
 		}
