@@ -49,7 +49,7 @@ var (
 // CheckClients tries the clients that the operator has named, and gives each of them timeout. A role without a name is not
 // checked. The line that says so tells whether the chain's client in own could take the role.
 func (c *Checker) CheckClients(ctx context.Context, factories []*games.Factory, own map[uint64]Client, timeout time.Duration) *Report {
-	r := &Report{Factories: factories}
+	r := &Report{Factories: factories, public: !c.ShownAtOnce}
 	for _, role := range Roles {
 		var unnamed []games.Chain
 		for _, f := range factories {

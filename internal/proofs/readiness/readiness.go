@@ -92,6 +92,8 @@ type Report struct {
 	Verified, Unchecked []string
 	// Factories are those that could be read.
 	Factories []*games.Factory
+
+	public bool // anybody can read it, so it has no errors of the operator's network in what is unchecked
 }
 
 func about(chains []games.Chain, format string, args ...any) string {
@@ -103,6 +105,11 @@ func (r *Report) verified(chains []games.Chain, format string, args ...any) {
 }
 
 func (r *Report) unchecked(chains []games.Chain, format string, args ...any) {
+	for i, arg := range args {
+		if err, ok := arg.(error); ok && r.public && !errors.Is(err, ErrWillDerive) && !errors.Is(err, errYoung) {
+			args[i] = "a request has failed, and check-config --online says why"
+		}
+	}
 	r.Unchecked = append(r.Unchecked, about(chains, format, args...))
 }
 
@@ -125,7 +132,7 @@ func (r *Report) unknown(err error, chains ...games.Chain) {
 
 // Check asks L1 and the node once.
 func (c *Checker) Check(ctx context.Context) *Report {
-	r := new(Report)
+	r := &Report{public: !c.ShownAtOnce}
 	for _, s := range c.Supernodes {
 		if s.Mixed != nil {
 			r.Findings = append(r.Findings, Finding{Kind: Sets, Chains: s.Chains, Text: s.Mixed.Error()})
