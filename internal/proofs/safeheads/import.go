@@ -95,6 +95,9 @@ func lastNeeded(ctx context.Context, chain chain_container.History, db *safedb.S
 // Hashes returns the hash of L1's canonical block at a height.
 type Hashes func(ctx context.Context, number uint64) (common.Hash, error)
 
+// ErrBeyondHead is the answer of Hashes that cannot tell a lagging L1 from a shorter one. The record is then kept.
+var ErrBeyondHead = errors.New("L1 does not have this block yet")
+
 func hashesOf(l1 Headers) Hashes {
 	return func(ctx context.Context, number uint64) (common.Hash, error) {
 		header, err := l1.InfoByNumber(ctx, number)
@@ -107,6 +110,9 @@ func hashesOf(l1 Headers) Hashes {
 
 func (l1 Hashes) orphaned(ctx context.Context, r safedb.Record) (bool, error) {
 	hash, err := l1(ctx, r.L1Block.Number)
+	if errors.Is(err, ErrBeyondHead) {
+		return false, nil
+	}
 	if err != nil {
 		return false, fmt.Errorf("L1 block %d: %w", r.L1Block.Number, err)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/ethereum/go-ethereum"
 	"github.com/ethereum/go-ethereum/common"
@@ -45,14 +46,25 @@ func (c *checker) historyKeepsUp(ctx context.Context, cfg *config.Config, id uin
 
 // storedHistory returns the safe heads that the node would have after its start.
 func (c *checker) storedHistory(ctx context.Context, id uint64) (safedb.Extent, error) {
-	return safeheads.ChainDir(c.dataDir, id).Extent(ctx, c.l1Hash)
+	return safeheads.ChainDir(c.dataDir, id).Extent(ctx, func(ctx context.Context, number uint64) (common.Hash, error) {
+		hash, err := c.l1Hash(ctx, number)
+		if errors.Is(err, safeheads.ErrBeyondHead) && !slices.Contains(c.unread, id) {
+			c.unread = append(c.unread, id)
+			c.unchecked("chain %d: whether L1 still has the blocks of its newest safe heads, as L1's head is below block %d: ask again once L1 has synced", id, number)
+		}
+		return hash, err
+	})
 }
 
-// l1Hash returns zero for a block beyond L1's head, which therefore vouches for no record.
 func (c *checker) l1Hash(ctx context.Context, number uint64) (common.Hash, error) {
-	var block struct{ Hash common.Hash }
-	err := upgrades.Endpoint{URL: c.l1URL}.Call(ctx, &block, "eth_getBlockByNumber", hexutil.Uint64(number), false)
-	return block.Hash, err
+	var block *struct{ Hash common.Hash }
+	if err := (upgrades.Endpoint{URL: c.l1URL}).Call(ctx, &block, "eth_getBlockByNumber", hexutil.Uint64(number), false); err != nil {
+		return common.Hash{}, err
+	}
+	if block == nil {
+		return common.Hash{}, safeheads.ErrBeyondHead
+	}
+	return block.Hash, nil
 }
 
 // finalized returns the number of a client's finalized block, and 0 if it has none.

@@ -29,6 +29,7 @@ func init() {
 			s.afterRollback(safeAt(20), blockWith(2, 0), blockWith(0, 30))
 		},
 		"not checked: chain 10: .*safe heads reach the finalized block": func(s *setup) { s.afterRollback(safeAt(30), refusal, blockWith(0, 30)) },
+		"not checked: chain 10: whether L1 still has the blocks":        func(s *setup) { s.afterRollback(safeAt(30), "null", blockWith(0, 30)) },
 		ends + "30,": func(s *setup) { s.afterRollback(safeAt(30), blockWith(2, 0), blockWith(0, 31)) },
 		// L1 has orphaned the block of the last record.
 		ends + "20,": func(s *setup) { s.afterRollback(safeAt(30), blockWith(1, 0), blockWith(0, 30)) },
