@@ -45,6 +45,7 @@ func (bc *BlockChain) rewindLosesFinalized(change *params.ConfigCompatError) boo
 			return false
 		}
 	}
-	log.Error("The time of a fork has changed for finalized blocks, which are kept: restore it if it is a mistake", "err", change)
+	log.Error("The time of a fork has changed for finalized blocks, which are kept: restore it if it is a mistake. "+
+		"If it is right, and no shared sequencer derives them again, start on the data of a node that has followed the chain", "err", change)
 	return true
 }

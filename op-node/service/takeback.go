@@ -31,6 +31,10 @@ type derivedHeads struct {
 	verified []verifiers.Verified
 }
 
+func (h derivedHeads) reach(number uint64) bool {
+	return h.safe.Number >= number || slices.ContainsFunc(h.verified, func(v verifiers.Verified) bool { return v.Block.Number >= number })
+}
+
 func (c *scheduled) readDerivedHeads(ctx context.Context) (heads derivedHeads, err error) {
 	if heads.verified, err = verifiers.LastVerified(c.all.Host.DataDir, uint64(c.id)); err != nil {
 		return heads, err
@@ -122,6 +126,7 @@ func (c *scheduled) plan(ctx context.Context, client *sources.EngineClient) (*sc
 
 func (c *scheduled) evidence(ctx context.Context, client *sources.EngineClient, head uint64, change schedule.Change) (schedule.Evidence, error) {
 	e, number := schedule.Evidence{Change: change}, c.firstAffected(change)
+	e.Derived = c.derived.reach(number)
 	if id, ok := c.ledger.Ancestor(c.id, number); ok {
 		switch held, err := c.ledger.Payload(c.id, id.Hash); {
 		case err == nil:

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/gofrs/flock"
@@ -132,7 +133,11 @@ func (l *Layout) Prepare() error {
 	if err := l.writeRecord(); err != nil {
 		return err
 	}
-	return save(filepath.Join(l.dataDir, rootFile), l.root)
+	err := save(filepath.Join(l.dataDir, rootFile), l.root)
+	if errors.Is(err, syscall.ENOSPC) {
+		return nil // an upgraded node starts on a full disk too: the record has the same chains
+	}
+	return err
 }
 
 func (p *Place) prepare() error {

@@ -136,6 +136,8 @@ type Evidence struct {
 	Ledger Kind
 	// Agreed is the block that the set has agreed on, on the parent of the client's.
 	Agreed Kind
+	// Derived says that the node has safe heads or verified results from this block on.
+	Derived bool
 }
 
 // Verdict is what a node does with a chain under a new schedule.
@@ -156,6 +158,8 @@ func Decide(all []Evidence) (Verdict, Change) {
 		fits := func(block Kind) bool { return block == Absent || block == e.Is && block != e.Was }
 		setConfirms := e.Agreed != Absent && fits(e.Agreed)
 		switch {
+		case e.Derived && e.Client == Absent && e.Ledger == Absent: // the client may have rewound for a mistyped time
+			return Stop, e.Change
 		case fits(e.Client) && fits(e.Ledger):
 		case fits(e.Ledger) && setConfirms:
 			return DeriveAgain, e.Change

@@ -163,3 +163,12 @@ func TestRecord(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 }
+
+// An unpatched client rewinds by itself for a mistyped time, and a chain that is only followed has no ledger.
+func TestClientThatHasLostTheBlock(t *testing.T) {
+	change := Change{Time: 110, Was: Upgrade, Is: Plain}
+	for derived, want := range map[bool]Verdict{true: Stop, false: Keep} {
+		got, _ := Decide([]Evidence{{Change: change, Derived: derived}})
+		require.Equal(t, want, got)
+	}
+}
