@@ -1,6 +1,8 @@
 package client
 
 import (
+	"fmt"
+
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 )
@@ -153,3 +155,6 @@ type MissingOperator struct {
 	// Connected says that its node is connected and does not vote.
 	Connected bool `json:"connected"`
 }
+
+// ForkSchedule is the What of a Trouble that says that a chain's blocks do not fit the node's fork times.
+func ForkSchedule(chain uint64) string { return fmt.Sprint("fork schedule of ", chain) }

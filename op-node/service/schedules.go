@@ -20,6 +20,7 @@ import (
 	opmetrics "github.com/ethereum-optimism/optimism/op-service/metrics"
 	"github.com/ethereum-optimism/optimism/op-service/sources"
 
+	sharedseq "github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/schedule"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/upgrades"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
@@ -114,7 +115,7 @@ func (c *scheduled) settle(ctx context.Context, starting bool) {
 }
 
 func (c *scheduled) report(text string, cause error) {
-	if c.troubles.Report(trouble.Upgrade, schedule.Subject(uint64(c.id)), text) && text != "" {
+	if c.troubles.Report(trouble.Upgrade, sharedseq.ForkSchedule(uint64(c.id)), text) && text != "" {
 		c.log.Error("Fork schedule does not fit the chain's blocks", "reason", text, "err", cause)
 	}
 }

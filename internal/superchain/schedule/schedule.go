@@ -69,9 +69,6 @@ func (s Schedule) when(fork forks.Name) string {
 	return upgrades.Unset
 }
 
-// Subject names a chain's schedule among a node's troubles.
-func Subject(chain uint64) string { return fmt.Sprint("fork schedule of ", chain) }
-
 // Kind is what a block shows of the schedule under which it was made.
 type Kind uint8
 

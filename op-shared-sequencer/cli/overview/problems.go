@@ -9,7 +9,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/superchain/schedule"
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
 
@@ -109,7 +109,7 @@ func (o *Overview) judgeChains(l Limits) {
 // isOffSchedule says whether a trouble with its fork schedule explains all that is wrong with a chain. Advice on the effects
 // would send the operator to the batcher.
 func (o *Overview) isOffSchedule(chain uint64) bool {
-	return slices.ContainsFunc(o.Troubles, func(t Trouble) bool { return t.What == schedule.Subject(chain) })
+	return slices.ContainsFunc(o.Troubles, func(t Trouble) bool { return t.What == client.ForkSchedule(chain) })
 }
 
 // judgeSafeHead tells the chain whose batcher has stopped from the others, whose cross-safe heads stop with it.
