@@ -450,7 +450,7 @@ var (
 	}
 	TimeoutPropose = &cli.DurationFlag{
 		Name:     "shared-sequencer.consensus.timeout-propose",
-		Usage:    "How long to wait for a due proposal before the next leader takes over. The same at every operator.",
+		Usage:    "How much longer than a block time a due proposal and its check may take, before the next leader takes over. The same at every operator.",
 		EnvVars:  env("CONSENSUS_TIMEOUT_PROPOSE"),
 		Value:    250 * time.Millisecond,
 		Category: Category,

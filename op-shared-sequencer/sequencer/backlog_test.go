@@ -30,6 +30,7 @@ type rig struct {
 	stall                  time.Duration
 	collects, noTargets    bool
 	silent                 bool // nobody streams, and voters give no slack, as with v0.1.4
+	old int // so many operators have the timeouts of v0.1.5
 }
 
 const idleSlots, phaseSlots = 6, 16
@@ -49,7 +50,12 @@ func (r rig) run(t *testing.T) (got carried) {
 		worlds, seats := make([]*world, r.operators), make([]*seat, r.operators)
 		for i := range worlds {
 			worlds[i] = newWorld(t, filepath.Join(dir, fmt.Sprint(i)))
-			seats[i] = &seat{self: i, all: seats, impatient: r.silent, inbox: make(chan letter, 1<<14), done: make(chan struct{})}
+			seats[i] = &seat{self: i, all: seats, inbox: make(chan letter, 1<<14), done: make(chan struct{})}
+			if r.silent {
+				seats[i].release = v014
+			} else if i < r.old {
+				seats[i].release = v015
+			}
 			r.wire(worlds[i], worlds[0].l1, seats[i])
 		}
 		for _, w := range worlds {

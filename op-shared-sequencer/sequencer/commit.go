@@ -30,6 +30,9 @@ func (s *Sequencer) verify(ctx context.Context, p rotation.Proposed) error {
 	s.dropCandidate()
 	c, err := s.check(ctx, sub, hash, headStart)
 	headStart.Undo() // if the subblock was refused before it ran
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		err = fmt.Errorf("%w: the round has ended before the check: %w", slots.ErrNotReady, ctx.Err())
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.refused, s.refusal = hash, err

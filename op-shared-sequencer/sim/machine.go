@@ -2,9 +2,11 @@ package sim
 
 import (
 	"context"
+	"time"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/forecast"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/lineup"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/turns"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -13,12 +15,22 @@ import (
 type machine struct {
 	rotation.Driven
 	forecast.Machine
+	turns.Paced
 	o *operator
 }
 
 func newMachine(o *operator) machine {
 	driven := rotation.Adapt(o.seq)
-	return machine{driven, driven.(forecast.Machine), o}
+	return machine{driven, driven.(forecast.Machine), driven.(turns.Paced), o}
+}
+
+// within is context.WithTimeout for a call that takes no simulated time.
+func (o *operator) within(ctx context.Context, left time.Duration) (context.Context, context.CancelFunc) {
+	if left > 0 {
+		return context.WithCancel(ctx)
+	}
+	o.s.count["checks after the deadline"]++
+	return context.WithTimeout(ctx, 0)
 }
 
 // Lead builds the draft at once, and notes when it would be ready.

@@ -205,6 +205,7 @@ func (o *operator) boot() {
 		Machine: newMachine(o), Lane: o.lane, Governance: noGovernance{}, Self: s.voters[o.index], Log: s.logOf(o),
 		Gone:     func(a common.Address) bool { return s.without.lateVotes || !s.ops[slices.Index(addresses(), a)].up },
 		Followed: func(rotation.Terms) {},
+		Timeout:  proposeTimeout, Now: o.clock.Now, Within: o.within,
 	}, o.resume())
 	o.part.Begin()
 	fail("start", o.seq.Start(context.Background(), idle{}))

@@ -37,6 +37,7 @@ const (
 	RejectLeader    = "leader"
 	RejectChange    = "change"
 	RejectVerify    = "verify"
+	RejectTime      = "time" // its leader owes time, or its check outlasts the round
 )
 
 // Rejection says why an operator does not vote for a block.

@@ -102,7 +102,7 @@ func newAttack(t *testing.T, seed uint64) *attack {
 		serve := o.prepare
 		o.prepare = func(m *fakeMachine, cfg *Config) {
 			serve(m, cfg)
-			m.forecasts = &fakeForecasts{sealTime: 100 * time.Millisecond}
+			m.forecasts = new(fakeForecasts)
 			take := func([]byte) error { return nil }
 			cfg.OnBundle, cfg.OnSubmission, cfg.OnCancel, cfg.OnEnvelope = take, take, take, take
 		}

@@ -136,7 +136,7 @@ type Lane interface {
 // Timeouts of the agreement. They do not touch safety. Propose, Vote, Short, Gone, Misses and Signs
 // should be the same at every operator, so that all give a leader the same time.
 type Timeouts struct {
-	// Propose is how long operators wait for a leader's subblock. Default 250 ms.
+	// Propose is how long operators wait for a leader's subblock, beyond a block time of the sequencer. Default 250 ms.
 	Propose time.Duration
 	// Vote is how long operators wait for further votes when two thirds have voted, but not for the
 	// same block. Default 50 ms.
