@@ -23,7 +23,7 @@ type SetbackCause int
 
 const (
 	Lost         SetbackCause = iota // an own subblock was proposed, and not agreed on
-	Dropped                          // an own subblock was taken back, whether it was proposed or not
+	Dropped                          // Deprecated: it is not reported, as a leader holds nothing back after it.
 	Overran                          // the turn ended before the subblock was done
 	Inadmissible                     // the others would refuse it, or have done so too often
 	Refused                          // this operator has refused another's

@@ -49,6 +49,8 @@ type Slot struct {
 	// costs has the fills and gaps of the agreed subblocks, the last of which has ended its fill at fillEnded.
 	costs     planner.Slot
 	fillEnded time.Time
+	// power is the part of all that the leader of the newest agreed subblock has.
+	power float64
 }
 
 // block is one chain's block in a slot.

@@ -5,49 +5,53 @@ import (
 	"time"
 )
 
-const (
-	// leastGasRate is the gas that a client is expected to run, seal and store in a second.
-	leastGasRate = 20_000_000
-	// mostExcused is by how many block times large blocks may make a slot late.
-	mostExcused = 2
-	// excuseLasts is for how many block times they may: the set has to catch up afterwards.
-	excuseLasts = 3 * mostExcused
-)
+// Patience is how long a block may take before that says something about its client. When the kind of transactions changes, one
+// takes much longer than its leader has planned.
+func Patience(blockTime time.Duration) time.Duration { return 2 * blockTime }
 
-// Load tells a large block from a slow client. When the kind of transactions changes, one block can take much longer than the
-// leader has planned, and the next ones are smaller. The zero value has seen no block. Safe for concurrent use.
+// Hopeless is how late a slot has to be for its calls to count against a client, whoever has chosen them. No single turn makes
+// it so late: one has a round, and then the patience with storing.
+func Hopeless(blockTime time.Duration) time.Duration { return 2 * Patience(blockTime) }
+
+// Load tells a heavy block from a slow client. A leader chooses how long a slot's calls take. But after a block that was very
+// late, honest leaders make small ones. So those calls count against the client only then. The zero value has seen no block.
+// Safe for concurrent use.
 type Load struct {
 	mu     sync.Mutex
-	newest time.Duration // the excuse of the block under way
-	peak   time.Duration // the longest one of the blocks that have run lately
-	until  time.Time     // when the peak lapses
+	late   float64 // the part of the power that has led the newest blocks, as far as they were all very late
+	behind bool
 }
 
-// Expects notes the gas that a leader states of the block under way. That counts only until the next call.
-func (l *Load) Expects(gas uint64, blockTime time.Duration) {
-	seconds := min(float64(gas)/leastGasRate, mostExcused*blockTime.Seconds())
+// Delivered notes how long after its timestamp the chain has taken a block, and which part of the power its leader has.
+func (l *Load) Delivered(late, blockTime time.Duration, power float64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.newest = time.Duration(seconds * float64(time.Second))
-}
-
-// Carries notes gas that the chain's client has run.
-func (l *Load) Carries(gas uint64, blockTime time.Duration, now time.Time) {
-	l.Expects(gas, blockTime)
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.newest >= l.peak || now.After(l.until) {
-		l.peak = l.newest
-		l.until = now.Add(excuseLasts * blockTime)
+	if late <= Patience(blockTime) {
+		l.late, l.behind = 0, false
+		return
 	}
+	l.late += power
+	l.behind = 3*(l.late+power) >= 1 // the next leader is taken to have as much
 }
 
-// Excuse is how late the chain may be, before the waits for its client count against it.
-func (l *Load) Excuse(now time.Time) time.Duration {
+// Behind says whether the last blocks were very late, and their leaders and the next one cannot all be faulty.
+func (l *Load) Behind() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if now.After(l.until) {
-		return l.newest
-	}
-	return max(l.newest, l.peak)
+	return l.behind
 }
+
+// Expects does nothing.
+//
+// Deprecated: gas excuses no wait, since a leader can choose slow gas.
+func (*Load) Expects(uint64, time.Duration) {}
+
+// Carries does nothing.
+//
+// Deprecated: as Expects.
+func (*Load) Carries(uint64, time.Duration, time.Time) {}
+
+// Excuse is zero.
+//
+// Deprecated: as Expects.
+func (*Load) Excuse(time.Time) time.Duration { return 0 }
