@@ -16,6 +16,8 @@ const (
 	MaxFragmentBytes = 32 << 10
 	maxItems         = 1 << 17 // of RLP, each of which takes memory once it is decoded
 	maxFragments     = 2048
+	// MaxAge is for how long after its begin a stream is carried and kept. It outlasts any fill and its round.
+	MaxAge = time.Minute
 )
 
 // Fragment is a piece of a stream's bytes.
@@ -33,9 +35,6 @@ type Inbox struct {
 	streams map[common.Address]*Stream
 }
 
-// forgetAfter is how much older than another a stream may be, so that those of departed operators do not stay.
-const forgetAfter = time.Minute
-
 // Take keeps a fragment, without decoding it.
 func (in *Inbox) Take(from common.Address, f Fragment) {
 	in.mu.Lock()
@@ -46,7 +45,7 @@ func (in *Inbox) Take(from common.Address, f Fragment) {
 	s := in.streams[from]
 	if s == nil || f.Began > s.began {
 		maps.DeleteFunc(in.streams, func(_ common.Address, old *Stream) bool {
-			return old.began+uint64(forgetAfter.Milliseconds()) < f.Began
+			return old.began+uint64(MaxAge.Milliseconds()) < f.Began
 		})
 		s = &Stream{parent: f.Parent, began: f.Began, waiting: map[uint64][]byte{}}
 		in.streams[from] = s

@@ -11,6 +11,9 @@ import (
 // leastPause is the least time between two parts, however many chains are filled.
 const leastPause = 10 * time.Millisecond
 
+// LongestStream is for how long a leader can tell small parts, before it has no fragment left.
+const LongestStream = maxFragments * leastPause
+
 // Teller is the leader's end of one stream. It sends nothing until Send is called, so a light subblock costs no message.
 // Safe for concurrent use.
 type Teller struct {

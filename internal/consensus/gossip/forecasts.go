@@ -78,7 +78,8 @@ func (c *Forecasts) receive(data []byte) error {
 		return fmt.Errorf("%w: forecast: %w", ErrGarbage, err)
 	}
 	f, node := m.Body.Fragment, ed25519.PubKey(m.Body.NodeKey[:])
-	if began := time.UnixMilli(int64(f.Began)); c.presence.clock.Now().Sub(began).Abs() > silence {
+	began := time.UnixMilli(int64(f.Began))
+	if age := c.presence.clock.Now().Sub(began); age < -silence || age > forecast.MaxAge {
 		return fmt.Errorf("%w: a forecast of %s", ErrNotNow, began)
 	}
 	if !node.VerifySignature(m.digest(c.presence.setID), m.Signature) {

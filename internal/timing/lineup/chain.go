@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/turns"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -72,6 +73,8 @@ func (c *chain) next() uint64 { return c.Head + c.BlockTime }
 
 // longestGap is longer than the time between two blocks of a chain that keeps time.
 func (c *chain) longestGap() time.Duration { return time.Duration(c.BlockTime+1) * time.Second }
+
+func (c *chain) pace() turns.Pace { return turns.Pace{Block: time.Duration(c.BlockTime) * time.Second} }
 
 // lastOwnChance is when the chain was last built, or tried by this operator.
 func (c *chain) lastOwnChance() time.Time { return later(c.lastBuilt, c.tries.ownLost) }

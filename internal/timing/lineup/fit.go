@@ -80,16 +80,17 @@ func (t *Table) alive(c *chain) bool {
 		return true
 	}
 	// This operator cannot test the others' lists by proposing the chain, so it believes them only while they build it.
-	return (c.Ready || c.absence.builtByOthers) && !t.overdue(c.lastBuilt, c)
+	return (c.Ready || c.absence.builtByOthers) && !t.overdue(c)
 }
 
-// overdue says whether the grace has passed since a time, in which one of some chains should have had a block.
-func (t *Table) overdue(since time.Time, chains ...*chain) bool {
-	return slices.ContainsFunc(chains, func(c *chain) bool { return t.now.Sub(since) >= max(t.grace, c.longestGap()) })
-}
+// overdue says whether the grace has passed since a chain's last block, and it should have had another.
+func (t *Table) overdue(c *chain) bool { return t.now.Sub(c.lastBuilt) >= max(t.grace, c.longestGap()) }
 
-// Stalled says whether nothing was agreed for the grace.
-func (t *Table) Stalled() bool { return t.now.Sub(t.lastCommit) >= t.grace }
+// Stalled says whether nothing was agreed for the grace, and for longer than one leader can wait. Voters are lenient then.
+func (t *Table) Stalled() bool {
+	idle := t.now.Sub(t.lastCommit)
+	return idle >= t.grace && slices.ContainsFunc(t.chains, func(c *chain) bool { return idle >= c.pace().Stall() })
+}
 
 // lateBy is how many seconds a chain's next block is behind another's head when that one stops waiting for it.
 const lateBy = 2

@@ -146,7 +146,7 @@ func (t *Table) Agreed(sub *sequence.Subblock) {
 func (t *Table) noteOpening(slot uint64, group []*chain) {
 	omitted := t.where(func(c *chain) bool { return c.next() == slot && !slices.Contains(group, c) })
 	tolerated := t.lenient() && slices.ContainsFunc(omitted, func(c *chain) bool { return t.couldJoin(group, c) })
-	stalled := t.overdue(t.lastCommit, t.chains...)
+	stalled := t.Stalled()
 	for _, r := range t.rows {
 		switch leads := r.Voter == t.lastRound.Leader; {
 		case tolerated && (leads || stalled): // the leniency has to outlast this commit, or each slot would need a stall

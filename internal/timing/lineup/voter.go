@@ -42,5 +42,5 @@ func (t *Table) couldJoin(group []*chain, c *chain) bool {
 // of the power are divergent, or nothing at all is agreed on.
 func (t *Table) lenient() bool {
 	divergent := filter(t.rows, func(r *row) bool { return t.holds(r.asLeader.divergent) })
-	return 3*power(divergent) > power(t.rows) || t.overdue(t.lastCommit, t.chains...)
+	return 3*power(divergent) > power(t.rows) || t.Stalled()
 }

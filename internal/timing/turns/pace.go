@@ -40,6 +40,9 @@ func Extended(timeout time.Duration, round int) time.Duration {
 // a client that does not answer counts as down.
 func (p Pace) Follow() time.Duration { return 2*p.Block + 500*time.Millisecond }
 
+// Stall is how long after an agreed subblock the next leader's first round is surely over. The subblock is due a block time later.
+func (p Pace) Stall() time.Duration { return 2*p.Block + time.Second }
+
 // share is the time that a turn earns. Sealing and storing can take most of a slot, and may always fall to the same leader.
 func (p Pace) share(o Outcome) time.Duration {
 	if o == Sealed {
