@@ -120,3 +120,16 @@ func FuzzStream(f *testing.F) {
 		}
 	})
 }
+
+// Voters pass on what they get. So one that the leader has misled ends the stream for all.
+func TestTwoFragmentsWithOneIndex(t *testing.T) {
+	sub := drawSubblock(rand.New(rand.NewSource(1)), MaxFragmentBytes)
+	fragments, _ := told(sub)
+	other := fragments[0]
+	other.Data = []byte{1}
+	var in Inbox
+	for _, f := range slices.Insert(fragments, 1, other) {
+		in.Take(leader, f)
+	}
+	require.Nil(t, in.Stream(leader, sub.Parent).Forecast())
+}

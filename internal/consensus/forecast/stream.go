@@ -2,6 +2,7 @@ package forecast
 
 import (
 	"errors"
+	"hash/maphash"
 	"maps"
 	"sync"
 	"time"
@@ -47,7 +48,7 @@ func (in *Inbox) Take(from common.Address, f Fragment) {
 		maps.DeleteFunc(in.streams, func(_ common.Address, old *Stream) bool {
 			return old.began+uint64(MaxAge.Milliseconds()) < f.Began
 		})
-		s = &Stream{parent: f.Parent, began: f.Began, waiting: map[uint64][]byte{}}
+		s = &Stream{parent: f.Parent, began: f.Began, waiting: map[uint64][]byte{}, sums: map[uint64]uint64{}}
 		in.streams[from] = s
 	}
 	if f.Began == s.began && f.Parent == s.parent {
@@ -65,14 +66,15 @@ func (in *Inbox) Stream(leader common.Address, parent common.Hash) *Stream {
 	return nil
 }
 
-// Stream is a voter's end of one forecast. It stalls at a fragment that is lost, and ends at one that is malformed. Safe for
-// concurrent use.
+// Stream is a voter's end of one forecast. It stalls at a fragment that is lost, and ends at one that is malformed.
+// It also ends if its leader has signed two fragments with one index, so that it cannot mislead only some voters. Safe for concurrent use.
 type Stream struct {
 	parent common.Hash
 	began  uint64
 
 	mu       sync.Mutex
 	waiting  map[uint64][]byte // by index: fragments overtake each other across sentries
+	sums     map[uint64]uint64 // of all fragments that have come, by index
 	next     uint64            // the first index that has not come
 	received int               // bytes
 	items    int
@@ -81,16 +83,23 @@ type Stream struct {
 	closed   bool
 }
 
+// sumSeed is secret, so no leader can make two fragments with one sum.
+var sumSeed = maphash.MakeSeed()
+
 func (s *Stream) take(f Fragment) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	repeated := f.Index < s.next || s.waiting[f.Index] != nil
+	sum := maphash.Bytes(sumSeed, f.Data)
+	earlier, repeated := s.sums[f.Index]
+	if repeated && earlier != sum {
+		s.closed = true
+	}
 	tooLong := f.Index >= maxFragments || s.received+len(f.Data) > MaxBytes
 	if s.closed || repeated || tooLong {
 		return
 	}
 	s.received += len(f.Data)
-	s.waiting[f.Index] = f.Data
+	s.waiting[f.Index], s.sums[f.Index] = f.Data, sum
 	for s.waiting[s.next] != nil {
 		s.unread = append(s.unread, s.waiting[s.next]...)
 		delete(s.waiting, s.next)

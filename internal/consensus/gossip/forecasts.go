@@ -2,6 +2,7 @@ package gossip
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/forecast"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/operators"
 )
 
 // What one operator may stream.
@@ -21,6 +23,17 @@ const (
 	// leastForecastCost is for how many bytes a short fragment counts, which bounds the number of messages.
 	leastForecastCost = 8 << 10
 )
+
+// neighbours is to how many operators after it a voter passes a forecast on. That reaches everybody, unless three faulty
+// operators are in a row, and in a large set it costs less than a flood.
+const neighbours = 3
+
+// Voter is what a node does with forecasts. No call may block.
+type Voter interface {
+	Foresee(from common.Address, f forecast.Fragment)
+	// LeadsSoon says whether an operator probably leads one of the next two heights.
+	LeadsSoon(operator common.Address) bool
+}
 
 // signedFragment is signed as a heartbeat is, so that it can cross sentries.
 type signedFragment struct {
@@ -37,25 +50,44 @@ func (m *signedFragment) digest(set common.Hash) []byte {
 	return crypto.Keccak256([]byte("op-shared-sequencer/forecast/1"), set[:], body)
 }
 
-// Forecasts carries leaders' forecasts to the other operators. Only nodes outside the set pass them on.
+// Forecasts carries leaders' forecasts to the other operators. Nodes outside the set pass them all on. Voters pass on those
+// of the next leaders: one could otherwise keep its forecast from a voter, who would still run the block in the next leader's turn.
 type Forecasts struct {
 	presence *Presence
 	self     Self
-	take     func(from common.Address, f forecast.Fragment)
+	voter    Voter
 
 	mu         sync.Mutex
 	allowances map[common.Address]*rate.Limiter
 }
 
-// Forecasts makes a carrier that gives fragments to take, which must not block.
-func (p *Presence) Forecasts(self Self, take func(from common.Address, f forecast.Fragment)) *Forecasts {
-	return &Forecasts{presence: p, self: self, take: take, allowances: map[common.Address]*rate.Limiter{}}
+// Forecasts makes a carrier that gives fragments to a voter.
+func (p *Presence) Forecasts(self Self, voter Voter) *Forecasts {
+	return &Forecasts{presence: p, self: self, voter: voter, allowances: map[common.Address]*rate.Limiter{}}
 }
 
 // Row is that of forecasts. They show what waits to be ordered, so followers get none. A sentry passes on the streams
 // of all operators, which must leave room for bundles.
 func (c *Forecasts) Row() Row {
-	return Row{Kind: Forecast, MaxBytes: forecast.MaxFragmentBytes + 512, Apart: true, Inline: true, Flooded: true, Handle: Content(c.receive)}
+	return Row{
+		Kind: Forecast, MaxBytes: forecast.MaxFragmentBytes + 512, Apart: true, Inline: true, Flooded: true, Onward: c.onward,
+		Handle: Content(c.receive),
+	}
+}
+
+// onward says whether a peer gets the fragments that this node passes on.
+func (c *Forecasts) onward(id p2p.ID) bool {
+	set, _ := c.self.State()
+	all := set.Operators()
+	place := func(a common.Address) int {
+		return slices.IndexFunc(all, func(o operators.Operator) bool { return o.Address == a })
+	}
+	peer, _ := c.presence.OperatorOf(id)
+	from, to := place(c.self.Operator), place(peer)
+	if from < 0 || to < 0 { // one of the two is a sentry
+		return true
+	}
+	return (to-from+len(all))%len(all) <= neighbours
 }
 
 // Sign returns the message for a fragment of this operator, nil if it may not send one now.
@@ -96,8 +128,11 @@ func (c *Forecasts) receive(data []byte) error {
 	if !c.self.member() {
 		return nil
 	}
-	c.take(operator, f)
-	return ErrKnown // not passed on
+	c.voter.Foresee(operator, f)
+	if !c.voter.LeadsSoon(operator) { // its stream would use up this node's allowance at its peers
+		return ErrKnown
+	}
+	return nil
 }
 
 func (c *Forecasts) allows(operator common.Address, f forecast.Fragment) bool {

@@ -56,6 +56,8 @@ type Row struct {
 	Inline bool
 	// Flooded passes a message on to the other peers if Handle returns nil, and handles no copy of it.
 	Flooded bool
+	// Onward narrows down the peers to which Flooded passes a message on. Optional.
+	Onward func(id p2p.ID) bool
 	// Public lets followers see the kind. It must not tell of anything that waits to be ordered.
 	Public bool
 	// To narrows down the peers that get the kind. Optional.

@@ -336,13 +336,15 @@ func (g *Reactor) Broadcast(kind Kind, data []byte) error {
 	return nil
 }
 
-// flood sends a message to all peers except one.
-func (g *Reactor) flood(kind Kind, data []byte, except p2p.ID) {
-	e := g.pack(kind, data)
+// flood sends a message to the peers. It is passed on from one of them, or else this node's own.
+func (g *Reactor) flood(kind Kind, data []byte, from p2p.ID) {
+	e, row := g.pack(kind, data), g.table[kind]
+	narrowed := from != "" && row.Onward != nil
 	for _, p := range g.Peers() {
-		if p.ID() != except {
-			g.send(p, kind, e)
+		if p.ID() == from || narrowed && !row.Onward(p.ID()) {
+			continue
 		}
+		g.send(p, kind, e)
 	}
 }
 
