@@ -30,7 +30,7 @@ type rig struct {
 	stall                  time.Duration
 	collects, noTargets    bool
 	silent                 bool // nobody streams, and voters give no slack, as with v0.1.4
-	old int // so many operators have the timeouts of v0.1.5
+	old                    int  // so many operators have the timeouts of v0.1.5
 }
 
 const idleSlots, phaseSlots = 6, 16
