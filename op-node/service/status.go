@@ -87,6 +87,9 @@ func (s *statusSource) Status(context.Context) (*rpc.Status, error) {
 		if recent, ok := s.records.journal.Recent(c.Chain); ok {
 			st.Warnings = append(st.Warnings, recent.String())
 		}
+		if advice := c.Gas.Advice(c.Chain); advice != "" {
+			st.Notes = append(st.Notes, advice)
+		}
 		out.Chains = append(out.Chains, st)
 	}
 	return out, nil

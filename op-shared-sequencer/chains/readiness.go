@@ -7,6 +7,7 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/timelimit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/wire/redact"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -209,11 +210,13 @@ type Status struct {
 	Ahead bool
 	// Unfollowed is how many blocks L1 has replaced that the client cannot take back.
 	Unfollowed uint64
+	// Gas is what its blocks have time for, and their target.
+	Gas timelimit.Gas
 }
 
 // Status says how the chain is doing. why is why it is not built on.
 func (c *Chain) Status(why Reason) Status {
-	out := Status{Chain: c.ID, Member: c.Member.Load(), Reason: why, BlockTime: c.Rollup.BlockTime}
+	out := Status{Chain: c.ID, Member: c.Member.Load(), Reason: why, BlockTime: c.Rollup.BlockTime, Gas: c.Blocks.Gas()}
 	out.LeftOut = out.Member && c.LeftOut.Load()
 	if d := c.Driver(); d != nil {
 		at := d.snapshot()

@@ -19,10 +19,12 @@ type load struct {
 	usual  room.Size // the room that its median transaction has needed to get in
 	// plain are its plain transactions. If bundles counted, they would outbid themselves.
 	plain []engine.Bid
+	// timeFor is the gas for which it had time, 0 if time was not scarce.
+	timeFor uint64
 }
 
 func (b sealed) load(chain sequence.ChainID, baseFee *big.Int) load {
-	l := load{used: room.Size{room.Gas: b.gasUsed}}
+	l := load{used: room.Size{room.Gas: b.gasUsed}, timeFor: b.timeFor}
 	var gas, da []uint64
 	for _, sub := range b.slot {
 		for _, st := range sub.Steps {
@@ -64,10 +66,7 @@ func (l *load) likelyUse(limit uint64) uint64 {
 // leavesOut says whether transactions lose their place to those that tip more: the block had no room for another, or it was busy
 // and more than a block waits. Only then may a suggestion be above what was paid, or wallets that follow it would drive it up.
 func (l *load) leavesOut(m *engine.Market) bool {
-	var waiting room.Size
-	for _, bid := range m.Waiting {
-		waiting = waiting.Plus(room.Size{l.likelyUse(bid.Gas), bid.DA})
-	}
+	waiting := l.waiting(m)
 	for of, whole := range (room.Size{m.Gas, m.DA}) {
 		full := l.used[of]+min(l.usual[of], whole/4) > whole // a generous gas limit costs nothing
 		overrun := l.used[of] > whole/2 && waiting[of] > whole
@@ -76,4 +75,16 @@ func (l *load) leavesOut(m *engine.Market) bool {
 		}
 	}
 	return false
+}
+
+// piledUp says whether clearly more waits than arrives for one such block.
+func (l *load) piledUp(m *engine.Market) bool {
+	return l.waiting(m)[room.Gas] > max(l.timeFor, l.used[room.Gas])*3/2
+}
+
+func (l *load) waiting(m *engine.Market) (sum room.Size) {
+	for _, bid := range m.Waiting {
+		sum = sum.Plus(room.Size{l.likelyUse(bid.Gas), bid.DA})
+	}
+	return sum
 }

@@ -20,6 +20,7 @@ import (
 	oprpc "github.com/ethereum-optimism/optimism/op-service/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/timelimit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
@@ -119,7 +120,7 @@ func TestState(t *testing.T) {
 		},
 		Chains: func() []chains.Status {
 			return []chains.Status{
-				{Chain: 901, Member: true, Unsafe: eth.L2BlockRef{Number: 10, Time: 100}},
+				{Chain: 901, Member: true, Unsafe: eth.L2BlockRef{Number: 10, Time: 100}, Gas: timelimit.Gas{Carried: 30, Target: 80}},
 				{Chain: 902, LeftOut: true, WindowUsed: 0.5, Overdue: "late", Reason: chains.Reason{Cause: chains.EngineFault}},
 			}
 		},
@@ -139,6 +140,7 @@ func TestState(t *testing.T) {
 	for name, want := range map[string]float64{
 		"chain_ready{901}": 1, "chain_ready{902}": 0, "chain_left_out{902}": 1, "chain_hindrance{902,engine}": 1, "chain_hindrance{901,engine}": 0,
 		"chain_batches_overdue{901}": 0, "chain_batches_overdue{902}": 1, "chain_sequencing_window_used_ratio{902}": 0.5,
+		"chain_time_limit_gas{901}": 30, "chain_target_gas{901}": 80, "chain_time_limit_gas{902}": 0,
 		"chain_contradicted_blocks{901}": 7, "chain_split_bundles{901}": 2,
 		"chain_block_number{901,unsafe}": 10, "chain_block_timestamp_seconds{901,unsafe}": 100, "bundlepool_bundles{pending}": 4, "bundlepool_pending_limit{}": 5,
 		"fill_lead_seconds{}": 0.3, "ledger_bytes{}": 9, "ledger_broken{}": 1, "failsafe_enabled{}": 1, "history_behind_blocks{901}": 2, "history_complete{901}": 1, "history_complete{902}": 0,

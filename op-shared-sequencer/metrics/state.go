@@ -81,6 +81,7 @@ type state struct {
 	ready, leftOut, member, hindrance, number, timestamp          *prometheus.GaugeVec
 	contradicted, split, windowUsed, overdue                      *prometheus.GaugeVec
 	relayBacklog, relayAge, relayUnread, relayExpiry              *prometheus.GaugeVec
+	gasCarried, gasTarget                                         *prometheus.GaugeVec
 	proofRisk                                                     *prometheus.GaugeVec
 	retention                                                     *prometheus.GaugeVec
 	poolBundles                                                   *prometheus.GaugeVec
@@ -138,6 +139,9 @@ func newState(f opmetrics.Factory, rotation cometbft.Metrics) *state {
 		split:        gauges("chain_split_bundles", "Cross-chain bundles in contradicted blocks that have kept their block on another chain.", chainLabel),
 		windowUsed:   gauges("chain_sequencing_window_used_ratio", "Share of the sequencing window that has passed for the chain's oldest block that is not on L1. At 1 the chain loses its unsafe blocks.", chainLabel),
 		overdue:      gauges("chain_batches_overdue", "1 while that share is above max-batch-delay: this operator leads with nothing that makes another chain depend on this one.", chainLabel),
+
+		gasCarried: gauges("chain_time_limit_gas", "Gas for which the chain's blocks have time, while time has limited half of the last 60. Otherwise 0.", chainLabel),
+		gasTarget:  gauges("chain_target_gas", "The gas target of the chain's newest block, below which its base fee falls.", chainLabel),
 
 		relayBacklog: gauges("relay_backlog_messages", "Messages that the chain has sent, that the relay policy takes and that are not executed, as far as memory holds them: waiting, or failed (their relay reverts).", chainLabel, "state"),
 		relayExpiry:  gauges("relay_expiry_messages", "Messages of the chain's backlog: expiring (in the last seventh of their lifetime), or expired since op-node started.", chainLabel, "state"),
@@ -345,6 +349,8 @@ func (s *state) readChain(c *chains.Status) {
 	s.member.WithLabelValues(chain).Set(number(c.Member))
 	s.windowUsed.WithLabelValues(chain).Set(c.WindowUsed)
 	s.overdue.WithLabelValues(chain).Set(number(c.Overdue != ""))
+	s.gasCarried.WithLabelValues(chain).Set(float64(c.Gas.Carried))
+	s.gasTarget.WithLabelValues(chain).Set(float64(c.Gas.Target))
 	for _, cause := range chains.AllCauses() {
 		s.hindrance.WithLabelValues(chain, string(cause)).Set(number(cause == c.Reason.Cause))
 	}

@@ -58,6 +58,7 @@ func (c *Candidate) Finish(ctx context.Context, agreement []byte) error {
 	watch.lap(StageHandOver, &sl.report.HandOver)
 	d.index(ctx, sl)
 	releaseHistories()
+	sl.noteTimeLimits()
 	d.showDelivered(sl)
 	d.settleBundles(ctx, sl)
 	watch.lap(StageIndex, &sl.report.Index)

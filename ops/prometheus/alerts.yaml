@@ -389,6 +389,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the client of chain {{ $labels.what }} is slow, so bundles that need it wait"
           runbook_url: docs/runbook.md#chainslow
+      - alert: GasTargetTooHigh
+        expr: (op_shared_sequencer_chain_time_limit_gas > 0) < op_shared_sequencer_chain_target_gas
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: blocks of chain {{ $labels.chain_id }} have time for {{ $value | humanize }} gas, which is below its gas target"
+          runbook_url: docs/runbook.md#gastargettoohigh
       - alert: ChainAhead
         expr: op_shared_sequencer_trouble{kind="chain_ahead"} == 1
         for: 1m

@@ -950,6 +950,24 @@ tests:
             exp_annotations:
               summary: 'a:7300: the second client of chain 901 is not validating blocks'
               runbook_url: docs/runbook.md#secondclient
+  - name: GasTargetTooHigh
+    interval: 15s
+    input_series:
+      - {series: 'op_shared_sequencer_chain_time_limit_gas{instance="a:7300", job="op-node", chain_id="901"}', values: '0x8 30000000x72'}
+      - {series: 'op_shared_sequencer_chain_target_gas{instance="a:7300", job="op-node", chain_id="901"}', values: '80000000x80'}
+      - {series: 'op_shared_sequencer_chain_time_limit_gas{instance="a:7300", job="op-node", chain_id="902"}', values: '30000000x80'}
+      - {series: 'op_shared_sequencer_chain_target_gas{instance="a:7300", job="op-node", chain_id="902"}', values: '10000000x80'}
+      - {series: 'op_shared_sequencer_chain_time_limit_gas{instance="a:7300", job="op-node", chain_id="903"}', values: '0x80'}
+      - {series: 'op_shared_sequencer_chain_target_gas{instance="a:7300", job="op-node", chain_id="903"}', values: '80000000x80'}
+    alert_rule_test:
+      - {eval_time: 6m, alertname: GasTargetTooHigh, exp_alerts: []}
+      - eval_time: 12m
+        alertname: GasTargetTooHigh
+        exp_alerts:
+          - exp_labels: {severity: "warning", instance: "a:7300", job: "op-node", chain_id: "901"}
+            exp_annotations:
+              summary: 'a:7300: blocks of chain 901 have time for 30M gas, which is below its gas target'
+              runbook_url: docs/runbook.md#gastargettoohigh
   - name: EngineSlow
     interval: 15s
     input_series:

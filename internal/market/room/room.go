@@ -260,12 +260,20 @@ func (b *Book) ExemptsRelay() bool { return b.terms.Stretch && !b.relayed }
 
 // Suggest returns a tip with which work gets into an empty block even if others take the share, and needs half of the rest.
 func (b *Book) Suggest() *big.Int {
+	tip := b.winning()
+	margin := new(big.Int).Div(tip, big.NewInt(10)) // as stock nodes add
+	return higher(b.minTip, margin.Add(margin, tip))
+}
+
+// Match returns the tip that Suggest outbids. Wallets that pay it cannot raise it.
+func (b *Book) Match() *big.Int { return higher(b.minTip, new(big.Int).Sub(b.winning(), common.Big1)) }
+
+func (b *Book) winning() *big.Int {
 	tip := common.Big0
 	for of, whole := range b.whole {
 		tip = higher(tip, b.outbid(of, max((whole-b.share(of))/2, whole/8))) // or a single transaction would set the price
 	}
-	margin := new(big.Int).Div(tip, big.NewInt(10)) // as stock nodes add
-	return higher(b.minTip, margin.Add(margin, tip))
+	return tip
 }
 
 func higher(a, b *big.Int) *big.Int {
