@@ -267,7 +267,7 @@ CHAOS_FLAGS = $(if $(SEED),--seed $(SEED)) $(if $(filter-out file,$(origin SEEDS
 
 .PHONY: chaos
 chaos: contracts bin/devnet $(if $(filter stock,$(ENGINES)),stock-geth) ## real processes under a seed's faults, beside upstream's sequencer (SEED=n SEEDS=n MINUTES=n OPERATORS=4 FAULTS=kill,reorg ENGINES=stock RETH=<path>): build/reports/chaos.json
-	@$(if $(PROGRAMS),,ops/scripts/programs.sh op-node op-geth op-batcher)
+	@$(if $(PROGRAMS),,ops/scripts/programs.sh op-node op-geth op-batcher faulty-leader)
 	bin/devnet chaos --operators $(OPERATORS) $(strip $(RETH_FLAG) $(CHAOS_FLAGS) $(ARGS))
 
 .PHONY: soak

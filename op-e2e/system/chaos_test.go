@@ -3,6 +3,7 @@ package system
 import (
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -77,18 +78,30 @@ func TestChaosOfCallersAtASet(t *testing.T) {
 	runChaos(t, 1, 4, []schedule.Kind{schedule.HangUp}, check.Evicted)
 }
 
-// runChaos fails at any violation. Rules of liveness say nothing while the machine is overloaded, so each that the
-// schedule is meant to try has a subtest, which is skipped if that was so throughout.
+// Operators lead with transactions that are slow to store or to run, or keep their proposals back, one after the other.
+//
+// Stage: all
+func TestChaosOfAFaultyLeader(t *testing.T) {
+	kinds := []schedule.Kind{schedule.LeaderStores, schedule.LeaderRuns, schedule.LeaderOvertime}
+	runPlan(t, schedule.Draw(systemtest.Seed(t, 30), schedule.Options{Operators: 4, Length: 140 * time.Second, Kinds: kinds}), check.Misled)
+}
+
+// runChaos runs the shortest schedule of a seed.
 func runChaos(t *testing.T, seed uint64, operators int, kinds []schedule.Kind, tried ...check.Rule) {
-	plan := schedule.Draw(systemtest.Seed(t, seed), schedule.Options{Operators: operators, Length: schedule.MinLength, Kinds: kinds})
+	runPlan(t, schedule.Draw(systemtest.Seed(t, seed), schedule.Options{Operators: operators, Length: schedule.MinLength, Kinds: kinds}), tried...)
+}
+
+// runPlan fails at any violation. Rules of liveness say nothing while the machine is overloaded, so each that the
+// schedule is meant to try has a subtest, which is skipped if that was so throughout.
+func runPlan(t *testing.T, plan schedule.Schedule, tried ...check.Rule) {
 	for chain := range plan.BlockTimes { // two slow cores do not keep time with shorter blocks, and a set has 25 processes
-		plan.BlockTimes[chain] = map[int]uint64{1: 2, 4: 4}[operators]
+		plan.BlockTimes[chain] = map[int]uint64{1: 2, 4: 4}[plan.Operators]
 	}
 	result, err := chaos.Run(t.Context(), chaos.Config{
 		Schedule: plan,
 		Programs: cluster.Programs{
 			Node: systemtest.Program(t, "op-node"), Engine: systemtest.Program(t, "op-geth"), Batcher: systemtest.Program(t, "op-batcher"),
-			Engines: devnet.Process,
+			FaultyLeader: systemtest.Program(t, "faulty-leader"), Engines: devnet.Process,
 		},
 		Logs: filepath.Join(systemtest.Dir(t), t.Name()), Out: t.Output(),
 		Overload: 2, // threads wait for as long as they run

@@ -9,13 +9,14 @@ mkdir -p "$out"
 
 build() { ops/scripts/link.sh "$out/$name" "$1"; }
 
-[ $# -gt 0 ] || set -- devnet op-node op-shared-sequencer op-batcher op-geth stock-op-geth stock-op-node \
+[ $# -gt 0 ] || set -- devnet op-node op-shared-sequencer op-batcher op-geth faulty-leader stock-op-geth stock-op-node \
   stock-op-challenger stock-cannon stock-op-proposer stock-op-dispute-mon stock-op-supernode
 for name in "$@"; do
   # Go takes seconds to find that out, so one run of `make test` asks it once.
   [ "$(cat "$out/$name.run" 2>/dev/null)" != "${TEST_RUN:-none}" ] || continue
   case $name in
   devnet) build ./op-e2e/cmd/devnet ;;
+  faulty-leader) build ./op-e2e/cmd/faulty-leader ;;
   op-node) build ./op-node/cmd ;;
   op-shared-sequencer) build ./op-shared-sequencer/cmd ;;
   op-batcher) build github.com/ethereum-optimism/optimism/op-batcher/cmd ;;

@@ -16,7 +16,7 @@ func (p *Planner) Room(chain sequence.ChainID, interval time.Duration) uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	capacity := max(p.capacity(interval), Noticeable)
-	if p.demand() < capacity {
+	if p.demand < capacity {
 		return 0
 	}
 	return uint64(rate * capacity.Seconds() * usedShare)

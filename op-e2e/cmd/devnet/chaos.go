@@ -110,7 +110,7 @@ func findPrograms(c *cli.Context, engines devnet.EngineMode) (cluster.Programs, 
 	if err != nil {
 		return cluster.Programs{}, err
 	}
-	p := cluster.Programs{Node: filepath.Join(dir, "op-node"), Batcher: filepath.Join(dir, "op-batcher"), Engines: engines}
+	p := cluster.Programs{Node: filepath.Join(dir, "op-node"), Batcher: filepath.Join(dir, "op-batcher"), FaultyLeader: filepath.Join(dir, "faulty-leader"), Engines: engines}
 	p.Engine = map[devnet.EngineMode]string{
 		devnet.Process: filepath.Join(dir, "op-geth"), devnet.Stock: stockGeth, devnet.Reth: c.String(rethFlag.Name),
 	}[p.Engines]

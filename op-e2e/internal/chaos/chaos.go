@@ -227,11 +227,25 @@ func (r *run) inject(ctx context.Context, f schedule.Fault) (harm string, _ erro
 	defer r.say("ends:   %v", f)
 	ctx, cancel := context.WithTimeout(ctx, f.For)
 	defer cancel()
+	if f.Kind.OfLeader() { // the control has no leaders
+		return r.mislead(ctx, f)
+	}
 	var both errgroup.Group
 	both.Go(func() (err error) { harm, err = r.ours.inject(ctx, f); return err })
 	both.Go(func() error { _, err := r.control.inject(ctx, f); return err })
 	err := both.Wait()
 	<-ctx.Done()
+	return harm, err
+}
+
+// mislead returns check.Fault.Harm, and says how the turns went.
+func (r *run) mislead(ctx context.Context, f schedule.Fault) (harm string, _ error) {
+	held, err := r.ours.Mislead(ctx, f)
+	if held == 0 {
+		return "", err
+	}
+	harm = fmt.Sprintf("it has held up %d calls of other nodes", held)
+	r.say("%s; so far, %s", harm, r.ours.turns(context.WithoutCancel(ctx), (f.Nodes[0]+1)%r.Schedule.Operators))
 	return harm, err
 }
 

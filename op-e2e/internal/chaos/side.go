@@ -162,6 +162,19 @@ func (s *side) watchStatus(node int) func(context.Context, int) error {
 	}
 }
 
+// turns describes how many turns each operator has led and passed, as one node has counted them.
+func (s *side) turns(ctx context.Context, node int) string {
+	o, err := s.status(ctx, node)
+	if err != nil || o.Agreement == nil {
+		return "the turns are unknown"
+	}
+	var all []string
+	for _, op := range o.Agreement.Operators {
+		all = append(all, fmt.Sprintf("%s led %d and passed %d", op.Name, op.Led, op.Passed))
+	}
+	return strings.Join(all, ", ")
+}
+
 // late describes each chain whose head at some node is not of the present.
 func (s *side) late() []string { return s.Late(pace.Of(check.Punctual + time.Second)) }
 

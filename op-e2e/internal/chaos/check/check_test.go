@@ -340,6 +340,32 @@ func TestViolations(t *testing.T) {
 	}
 }
 
+func TestFaultyLeader(t *testing.T) {
+	aside := func(node int) func(*Record) {
+		return func(r *Record) {
+			r.Statuses = append(r.Statuses, Status{At: at(30), Node: node, Troubles: []Trouble{{Kind: "slow_chain"}}})
+		}
+	}
+	for name, c := range map[string]struct {
+		spoil          func(*Record)
+		judged, broken bool
+	}{
+		"it costs its turn":          {func(r *Record) { r.Ours.stall(b, 30, 33) }, true, false},
+		"it stalls the other chain":  {func(r *Record) { r.Ours.stall(b, 30, 45) }, true, true},
+		"a chain is set aside":       {aside(0), true, true},
+		"its own node sets it aside": {aside(2), true, false},
+		"it has had no turn":         {func(r *Record) { r.Faults[0].Harm = "" }, false, false},
+		"the machine is overloaded":  {func(r *Record) { aside(0)(r); r.Overloaded = []time.Time{at(28)} }, false, true},
+		"another leader came before": {func(r *Record) { aside(0)(r); r.fault(schedule.Fault{Kind: schedule.LeaderRuns}, 0, 5) }, true, true},
+	} {
+		r := sound()
+		r.Faults = []Fault{{schedule.Fault{Kind: schedule.LeaderStores, Nodes: []int{2}, Chain: a}, at(10), at(70), "held up"}}
+		c.spoil(r)
+		p := r.promise(0)
+		require.Equal(t, [2]bool{c.judged, c.broken}, [2]bool{p.judged, p.broken != ""}, "%s: %+v", name, p)
+	}
+}
+
 func TestBlocks(t *testing.T) {
 	r := sound()
 	r.Ours.stall(a, 100, 140)

@@ -57,6 +57,10 @@ func (r *Record) promise(i int) promise {
 		}
 		late := cmp.Or(r.behind(f), r.depositsWait(f))
 		return promise{Dragged, late == "" || r.keepsUp(f.Began, f.Ended) && r.alone(i, f.Ended), late}
+	case schedule.LeaderStores, schedule.LeaderRuns, schedule.LeaderOvertime:
+		wrong := cmp.Or(r.setAside(f), r.misled(f))
+		fair := wrong == "" || r.keepsUp(f.Began, f.Ended) && r.alone(i, f.Ended)
+		return promise{Misled, f.Harm != "" && fair, wrong}
 	case schedule.DeadClients:
 		late := r.behind(f)
 		return promise{Behind, late == "" || r.keepsUp(f.Began, f.Ended) && r.alone(i, f.Ended), late}
@@ -73,6 +77,31 @@ func (r *Record) behind(f Fault) string {
 			if slot.Sub(f.Began) < r.Schedule.Paced(aftermath) {
 				most = r.Schedule.Paced(mostBehind)
 			}
+			if slot.After(f.Began) && slot.Add(most).Before(f.Ended) && !t.onTime(slot, most) {
+				return fmt.Sprintf("chain %d's block of %s was over %v late", chain, r.clock(slot), most)
+			}
+		}
+	}
+	return ""
+}
+
+// setAside describes the first status during a faulty leader's time in which another node calls a chain slow.
+func (r *Record) setAside(f Fault) string {
+	for _, st := range r.Statuses {
+		during := st.At.After(f.Began) && st.At.Before(f.Ended)
+		if during && !f.Hits(st.Node) && (symptom{troubles: []string{"slow_chain"}}).shownBy(st) {
+			return fmt.Sprintf("node %d had set a healthy chain aside at %s", st.Node, r.clock(st.At))
+		}
+	}
+	return ""
+}
+
+// misled describes the first block that is later than a faulty leader's turn explains.
+func (r *Record) misled(f Fault) string {
+	most := 2*r.blockTime(f.Chain) + r.Schedule.Paced(Punctual)
+	for _, chain := range r.Schedule.PromisedChains() {
+		t := r.Ours.timeline(chain, r.Schedule.Operators)
+		for _, slot := range r.slots(t, chain) {
 			if slot.After(f.Began) && slot.Add(most).Before(f.Ended) && !t.onTime(slot, most) {
 				return fmt.Sprintf("chain %d's block of %s was over %v late", chain, r.clock(slot), most)
 			}
@@ -115,6 +144,9 @@ func (r *Record) keepsUp(from, until time.Time) bool {
 func (r *Record) alone(i int, until time.Time) bool {
 	others, from := *r, r.Faults[i].Began
 	others.Faults = slices.Delete(slices.Clone(r.Faults), i, i+1)
+	if r.Faults[i].Kind.OfLeader() { // they never overlap, and one must not excuse the next
+		others.Faults = slices.DeleteFunc(others.Faults, func(f Fault) bool { return f.Kind.OfLeader() })
+	}
 	return !slices.ContainsFunc(schedule.Chains, func(chain uint64) bool { return others.disturbed(chain, from, until) }) &&
 		!slices.ContainsFunc(others.Faults, func(f Fault) bool { // a node needs both to start
 			return (f.Kind.OfL1() || f.Kind.OfBeacon()) && f.Began.Before(until) && f.Ended.After(from)

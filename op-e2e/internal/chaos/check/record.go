@@ -38,7 +38,7 @@ type Record struct {
 type Fault struct {
 	schedule.Fault
 	Began, Ended time.Time
-	Harm         string `json:",omitempty"` // what it was seen to do, and must not
+	Harm         string `json:",omitempty"` // what it was seen to do, and must not; of a faulty leader, that it has had a turn
 }
 
 // Side is what users saw of one sequencer.
@@ -109,6 +109,7 @@ const (
 	Behind      Rule = "behind"       // chains with a quorum lose the grace and a few rounds, once
 	Dragged     Rule = "dragged"      // nodes follow what an owner posts, which delays neither the blocks nor the deposits of other chains
 	Evicted     Rule = "evicted"      // callers cannot have a client end a session
+	Misled      Rule = "misled"       // a faulty leader has no chain set aside, and makes no block over two block times late
 )
 
 // Violation is a broken promise.

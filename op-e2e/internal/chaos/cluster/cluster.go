@@ -24,6 +24,7 @@ import (
 // Programs are the paths of what a cluster runs.
 type Programs struct {
 	Node, Engine, Batcher string
+	FaultyLeader          string // may be missing
 	// Engines is the kind of Engine: devnet.Process, Stock or Reth.
 	Engines devnet.EngineMode
 }
@@ -60,6 +61,7 @@ type Cluster struct {
 	clocks   map[string]clock  // by program
 	peers    *faultnet.Network // between nodes, by their indices
 	links    *faultnet.Network // from nodes to their engines, by linkOf
+	leader   *faultyLeader     // nil: the schedule has none
 	undo     []func() error
 	stop     context.CancelFunc
 	units    sync.WaitGroup
@@ -110,7 +112,7 @@ func Start(ctx context.Context, cfg Config) (_ *Cluster, err error) {
 		return nil, err
 	}
 	c.undo = append(c.undo, func() error { return c.Stop(context.WithoutCancel(ctx)) })
-	if err := errors.Join(c.addClocks(), c.layOut(), os.MkdirAll(cfg.Logs, 0o755)); err != nil {
+	if err := errors.Join(c.addClocks(), c.layOut(), c.addFaultyLeader(), os.MkdirAll(cfg.Logs, 0o755)); err != nil {
 		return nil, err
 	}
 	if err := c.setUp(ctx); err != nil {
@@ -174,6 +176,9 @@ func (c *Cluster) provide(target string) (*provider, error) {
 }
 
 func (c *Cluster) startAll(ctx context.Context) (err error) {
+	if err := c.startFaultyLeader(ctx); err != nil {
+		return err
+	}
 	for _, n := range c.Nodes {
 		for chain, client := range n.Clients {
 			if err := client.RunPrepare(ctx, c.cfg.Programs.Engine); err != nil {

@@ -82,7 +82,7 @@ func (c *Cluster) route(from int, to network.Listener, addr string) string {
 	case to.Port == network.Consensus:
 		return c.peers.Link(from, to.Node, addr)
 	case from == to.Node && to.Chain != 0:
-		return c.links.Link(0, linkOf(to.Node, to.Chain), addr)
+		return c.links.Link(0, linkOf(to.Node, to.Chain), c.leader.before(to, addr))
 	}
 	return addr
 }

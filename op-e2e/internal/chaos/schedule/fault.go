@@ -39,6 +39,11 @@ const (
 	PostAhead     Kind = "post-ahead"     // the third chain's owner posts blocks up to the fault's end, in place of its batcher
 	PostOthers    Kind = "post-others"    // it posts nothing, and at the fault's end replaces all blocks that are not safe
 	HangUp        Kind = "hang-up"        // callers of an op-node's public RPC hang up before their answers
+
+	// One operator leads with a transaction that costs the others time, on the first chain.
+	LeaderStores   Kind = "leader-stores"   // it is quick to run, and takes over a block time to store
+	LeaderRuns     Kind = "leader-runs"     // it runs for nearly two block times, and comes without a forecast
+	LeaderOvertime Kind = "leader-overtime" // it is forecast and runs long, and the leader keeps its proposal back
 )
 
 // durations are the least and the most seconds that a fault lasts.
@@ -49,6 +54,7 @@ var durations = map[Kind][2]int{
 	Reorg: {0, 0}, Clock: {5, 15}, DiskFull: {10, 25}, Overload: {20, 40}, Throttle: {25, 45},
 	DeadClients: {45, 90}, Vanish: {1, 8}, Flood: {10, 25}, Drain: {3, 10}, RareBatches: {45, 300},
 	PostAhead: {45, 120}, PostOthers: {140, 170}, HangUp: {15, 40},
+	LeaderStores: {35, 50}, LeaderRuns: {35, 50}, LeaderOvertime: {35, 50},
 }
 
 // Kinds are all kinds of faults.
@@ -66,10 +72,15 @@ func (k Kind) OfRoom() bool { return k == Overload || k == Throttle }
 // OfOwner says whether the owner of the Bystander posts blocks that nobody has agreed on.
 func (k Kind) OfOwner() bool { return k == PostAhead || k == PostOthers }
 
+// OfLeader says whether it is a faulty leader's tactic.
+func (k Kind) OfLeader() bool { return strings.HasPrefix(string(k), "leader-") }
+
 func (k Kind) reconfiguresBatcher() bool { return k == Throttle || k == RareBatches }
 
 // needsSet says whether it is between operators.
-func (k Kind) needsSet() bool { return k == Partition || k == DeadClients || k == Vanish }
+func (k Kind) needsSet() bool {
+	return k == Partition || k == DeadClients || k == Vanish || k.OfLeader()
+}
 
 // Program is what a process runs.
 type Program string
@@ -127,6 +138,9 @@ func (f Fault) conflicts(g Fault) bool {
 	}
 	apart := f.At >= g.At+g.For+gap || g.At >= f.At+f.For+gap
 	if f.Program == g.Program && (f.Kind == DeadClients || g.Kind == DeadClients) { // each chain keeps a quorum of clients
+		return !apart
+	}
+	if f.Kind.OfLeader() && g.Kind.OfLeader() { // a set of four tolerates one
 		return !apart
 	}
 	if f.Kind.reconfiguresBatcher() && g.Kind.reconfiguresBatcher() && f.Chain == g.Chain {

@@ -170,6 +170,9 @@ func (s *Schedule) draw(d dice, kind Kind) Fault {
 		f.Amount = pick(d, 3600, 3600, 90, -90, -3600)
 	case PostAhead, PostOthers:
 		f.Chain = Bystander
+	case LeaderStores, LeaderRuns, LeaderOvertime:
+		f.Chain = Chains[0]
+		f.Nodes = []int{pick(d, operators...)}
 	case DiskFull, HangUp:
 		f.Nodes = []int{pick(d, operators...)}
 	default: // of L1 and its beacon node: one node's own, or the provider of all
@@ -205,6 +208,11 @@ func (s *Schedule) PromisedChains() []uint64 { return slices.DeleteFunc(s.AllCha
 // Has says whether a fault is of one of the kinds.
 func (s *Schedule) Has(kinds ...Kind) bool {
 	return slices.ContainsFunc(s.Faults, func(f Fault) bool { return slices.Contains(kinds, f.Kind) })
+}
+
+// HasFaultyLeader says whether a fault is OfLeader.
+func (s *Schedule) HasFaultyLeader() bool {
+	return slices.ContainsFunc(s.Faults, func(f Fault) bool { return f.Kind.OfLeader() })
 }
 
 func (s *Schedule) String() string {
