@@ -17,7 +17,8 @@ func (sl *Slot) noteTimeLimits() {
 			continue
 		}
 		payload := b.envelope.ExecutionPayload
-		noted := timelimit.Block{Used: uint64(payload.GasUsed), Limit: uint64(payload.GasLimit), Room: planner.Room(b.ID, interval), Late: late}
+		room := planner.Room(sl.costs.Chains[b.ID], interval)
+		noted := timelimit.Block{Used: uint64(payload.GasUsed), Limit: uint64(payload.GasLimit), Room: room, Late: late}
 		if _, elasticity, _ := eip1559.DecodeJovianExtraData(payload.ExtraData); elasticity > 0 { // it reads Holocene's too
 			noted.Target = noted.Limit / elasticity
 		}

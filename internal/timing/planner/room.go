@@ -1,23 +1,18 @@
 package planner
 
-import (
-	"time"
-
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
-)
+import "time"
 
 // usedShare is the part of its time that a fill usually gets.
 const usedShare = 7.0 / 8
 
-// Room is the gas for which a chain's block has time. It is 0 unless the witnesses' fills need more time than a slot has, so
-// no single leader's claim makes time scarce.
-func (p *Planner) Room(chain sequence.ChainID, interval time.Duration) uint64 {
-	rate := p.GasRates()[chain]
+// Room is the gas for which a block would have had time, at the rate of its own fills. It is 0 unless the witnesses' fills
+// need more time than a slot has, so no single leader's claim makes time scarce.
+func (p *Planner) Room(fills Work, interval time.Duration) uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	capacity := max(p.capacity(interval), Noticeable)
-	if p.demand < capacity {
+	if fills.Took < Noticeable || !p.backlog() || p.demand() < capacity {
 		return 0
 	}
-	return uint64(rate * capacity.Seconds() * usedShare)
+	return uint64(fills.gasPerSecond() * capacity.Seconds() * usedShare)
 }
