@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"runtime/debug"
 	"slices"
@@ -38,6 +39,9 @@ type Config struct {
 	Commit string        // of the project
 	Out    io.Writer     // progress
 	Log    log.Logger
+
+	// Rows selects those of the scenario set by their names. nil: all.
+	Rows *regexp.Regexp
 
 	Profiles  string // directory for CPU profiles; empty: none are taken
 	RethBuild string // how Devnet.Reth was compiled
@@ -178,6 +182,9 @@ func Run(ctx context.Context, cfg Config, r *Report) error {
 	}
 	if len(cfg.Only) > 0 {
 		r.Command += " ONLY=" + strings.Join(cfg.Only, ",")
+	}
+	if cfg.Rows != nil {
+		r.Command += fmt.Sprintf(" ROWS='%s'", cfg.Rows)
 	}
 	if cfg.Rounds > 0 {
 		r.Command += fmt.Sprintf(" ROUNDS=%d", cfg.Rounds)

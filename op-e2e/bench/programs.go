@@ -25,19 +25,26 @@ type programs struct {
 	engines    devnet.EngineMode
 	node, geth string
 	gateway    bool // the chains have opted in to remote calls
+	// partner has the programs of a set's second operator, if they are others.
+	partner *programs
 }
 
-func (p programs) name() string { return SystemName(p.sequencer, engineNames[p.engines]) }
+func (p programs) name() string {
+	if p.partner != nil {
+		return SystemName(p.sequencer+" and "+p.partner.sequencer, engineNames[p.engines])
+	}
+	return SystemName(p.sequencer, engineNames[p.engines])
+}
 
 func (c *Config) stockOn(engines devnet.EngineMode) programs {
-	return programs{Stock, engines, c.stockNode(), c.stockGeth(), false}
+	return programs{sequencer: Stock, engines: engines, node: c.stockNode(), geth: c.stockGeth()}
 }
 
 // sharedOn is ours, and then the earlier release if there is one.
 func (c *Config) sharedOn(engines devnet.EngineMode) []programs {
-	all := []programs{{Ours, engines, c.Node, c.Devnet.Geth, false}}
+	all := []programs{{sequencer: Ours, engines: engines, node: c.Node, geth: c.Devnet.Geth}}
 	if c.Previous != "" {
-		all = append(all, programs{c.PreviousName, engines, filepath.Join(c.Previous, "op-node"), filepath.Join(c.Previous, "op-geth"), false})
+		all = append(all, programs{sequencer: c.PreviousName, engines: engines, node: filepath.Join(c.Previous, "op-node"), geth: filepath.Join(c.Previous, "op-geth")})
 	}
 	return all
 }
@@ -133,6 +140,10 @@ func (d *deployment) setUp(ctx context.Context) error {
 // startOperator starts an operator's clients, and then its op-node.
 func (d *deployment) startOperator(ctx context.Context, operator int) error {
 	d.home = d.homes[operator]
+	if own := d.programs; operator > 0 && own.partner != nil {
+		d.programs = *own.partner
+		defer func() { d.programs = own }()
+	}
 	startNodes := d.startOurNode
 	if d.sequencer == Stock {
 		d.home.WithoutSharedSequencer()

@@ -45,25 +45,57 @@ func BacklogName(system string, operators int, blockTime uint64) string {
 	return fmt.Sprintf("%s, a set of two, %d s", system, blockTime)
 }
 
+// backlogRow is a system under a backlog.
+type backlogRow struct {
+	programs
+	operators int
+}
+
+func (b backlogRow) nameAt(blockTime uint64) string {
+	return BacklogName(b.name(), b.operators, blockTime)
+}
+
+// backlogRows are those of one block time that Config.Rows selects.
+func (c *Config) backlogRows(blockTime uint64) (rows []backlogRow) {
+	for _, engines := range []devnet.EngineMode{devnet.Process, c.unpatched()} {
+		shared := c.sharedOn(engines)
+		for _, p := range shared {
+			rows = append(rows, backlogRow{p, setSize}, backlogRow{p, 1})
+		}
+		if c.Previous != "" {
+			mixed := shared[0]
+			mixed.partner = &shared[1]
+			rows = append(rows, backlogRow{mixed, setSize})
+		}
+	}
+	rows = append(rows, backlogRow{c.stockOn(c.unpatched()), 1})
+	return slices.DeleteFunc(rows, func(b backlogRow) bool { return c.Rows != nil && !c.Rows.MatchString(b.nameAt(blockTime)) })
+}
+
+// set reverses the order of the rows after each round, so that a machine that slows down favours none.
 func (c *Config) set(ctx context.Context, r *Report) {
+	selected := 0
 	for _, seconds := range []uint64{1, 2} {
-		own := *c
+		own, rows := *c, c.backlogRows(seconds)
 		own.oneChain = true
 		own.Devnet.L2BlockTime = seconds
 		own.large.of = map[devnet.EngineMode]largeState{}
 		for range cmp.Or(c.Rounds, 1) {
-			for _, p := range []programs{c.sharedOn(devnet.Process)[0], c.sharedOn(c.unpatched())[0]} {
-				own.backlog(ctx, r, p, setSize)
-				own.backlog(ctx, r, p, 1)
+			for _, row := range rows {
+				own.backlog(ctx, r, row)
 			}
-			own.backlog(ctx, r, c.stockOn(c.unpatched()), 1)
+			slices.Reverse(rows)
 		}
+		selected += len(rows)
+	}
+	if selected == 0 {
+		r.Failed["set"] = fmt.Sprintf("no row matches %q", c.Rows)
 	}
 }
 
 // backlog measures one system.
-func (c *Config) backlog(ctx context.Context, r *Report, p programs, operators int) {
-	name := BacklogName(p.name(), operators, c.Devnet.L2BlockTime)
+func (c *Config) backlog(ctx context.Context, r *Report, row backlogRow) {
+	p, operators, name := row.programs, row.operators, row.nameAt(c.Devnet.L2BlockTime)
 	c.onLargeState(ctx, r, name, p.engines, func(ctx context.Context, state largeState) error {
 		return c.onL1(ctx, p, state.dir, func(d *deployment) (err error) {
 			d.system.name = name

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Measures to build/reports/bench.json, and prints its tables. docs/benchmarks.md explains the environment: QUICK, ROUNDS,
-# ONLY, RETH, RETH_BUILD, PREVIOUS and PROFILE.
+# ONLY, ROWS, RETH, RETH_BUILD, PREVIOUS and PROFILE.
 set -euo pipefail
 go=${GO:-go}
 reports=$PWD/build/reports
@@ -10,6 +10,7 @@ reports=$PWD/build/reports
 quick=() flags=() heights=25 most=10
 [ -z "${QUICK:-}" ] || { quick=(-quick) flags=(--quick) heights=6 most=4; }
 [ -z "${ROUNDS:-}" ] || flags+=(--rounds "$ROUNDS")
+[ -z "${ROWS:-}" ] || flags+=(--rows "$ROWS")
 [ -z "${RETH:-}" ] || flags+=(--op-reth "$RETH" --op-reth-build "${RETH_BUILD:-}")
 [ -z "${PROFILE:-}" ] || flags+=(--profiles "$reports/profiles")
 if [ -n "${PREVIOUS:-}" ]; then

@@ -19,9 +19,11 @@ func example() *results {
 		Client: bench.Reth, Versions: bench.Versions{Previous: "v9", OpRethBuild: "no LTO"}, Failed: map[string]string{"29 chains": "no memory"},
 		Figures: map[string]map[bench.Figure]bench.Values{
 			"stock on op-reth": {bench.MixedRate: {2000}, bench.MixedFull: {95}}, "ours on op-reth": ours, "ours on our op-geth": ours,
-			bench.BacklogName("stock on op-reth", 1, 1): {bench.BacklogGas: {100}},
-			bench.BacklogName("ours on op-reth", 1, 1):  {bench.BacklogGas: {80}},
-			bench.BacklogName("ours on op-reth", 2, 1):  {bench.BacklogGas: {60}, bench.BacklogRate: {1400}},
+			bench.BacklogName("stock on op-reth", 1, 1):       {bench.BacklogGas: {100}},
+			bench.BacklogName("ours on op-reth", 1, 1):        {bench.BacklogGas: {80}},
+			bench.BacklogName("ours on op-reth", 2, 1):        {bench.BacklogGas: {60}, bench.BacklogRate: {1400}},
+			bench.BacklogName("v9 on op-reth", 2, 1):          {bench.BacklogGas: {50}, bench.BacklogLost: {2}},
+			bench.BacklogName("ours and v9 on op-reth", 2, 1): {bench.BacklogGas: {55}, bench.BacklogLost: {1}},
 			"v9 on op-reth": {bench.BundleRate: {1000}},
 		},
 		Latency:   []bench.Latency{{Engines: bench.Reth, BundleP50: 200, BundleP99: 300}},
@@ -59,6 +61,7 @@ func TestWrite(t *testing.T) {
 		"| Transactions a second | 2,000 | 1,800 | 1,800 |\n| … to stock | – | 0.90 | 0.90 |",
 		"| Bundles a second | – | 500 (400 to 600) | – | 1,000 | 0.50 |",
 		"a set of two, 1 s | 60 | 0.60 | 0.75 |", "| A set of two | – | 1,400 | – |",
+		"| ours and v9 on op-reth, a set of two, 1 s | 55 | 50 | 1.10 | 1 | 2 |", "| ours on op-reth, a set of two, 1 s | 60 | 50 | 1.20 |",
 		"| 200 / 300 | 1.50 |",
 		"op-reth was built with no LTO.", "stock on op-reth used 95 % of the gas or DA limit", "in part: 29 chains.", "Not measured in this run.",
 	} {

@@ -182,7 +182,35 @@ func (r *results) set() string {
 			}
 		}
 	}
-	return table(rows, "system", "Mgas a second", "to stock", "to one operator", "spread", "lost rounds", "slots until full", "% of the gas or DA limit")
+	return table(rows, "system", "Mgas a second", "to stock", "to one operator", "spread", "lost rounds", "slots until full", "% of the gas or DA limit") + r.setBesidePrevious()
+}
+
+// setBesidePrevious compares each of our rows with the earlier release's, and a set of both with one of the earlier release.
+func (r *results) setBesidePrevious() string {
+	previous := r.Versions.Previous
+	var rows [][]string
+	for _, blockTime := range []uint64{1, 2} {
+		for _, client := range []string{r.Client, bench.OurGeth} {
+			for _, row := range []struct {
+				sequencer string
+				operators int
+			}{{bench.Ours, 1}, {bench.Ours, 2}, {bench.Ours + " and " + previous, 2}} {
+				system := bench.SystemName(row.sequencer, client)
+				now, before := r.backlog(system, row.operators, blockTime), r.backlog(bench.SystemName(previous, client), row.operators, blockTime)
+				if now == nil || before == nil {
+					continue
+				}
+				rows = append(rows, []string{
+					bench.BacklogName(system, row.operators, blockTime), spread(now[bench.BacklogGas]), spread(before[bench.BacklogGas]),
+					ratio(now[bench.BacklogGas], before[bench.BacklogGas]), spread(now[bench.BacklogLost]), spread(before[bench.BacklogLost]),
+				})
+			}
+		}
+	}
+	if rows == nil {
+		return ""
+	}
+	return "\n" + table(rows, "system", "Mgas a second", previous, "to "+previous, "lost rounds", "lost by "+previous)
 }
 
 // lastStep says what has ended a ramp.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -22,6 +23,7 @@ var (
 	benchQuickFlag  = &cli.BoolFlag{Name: "quick", EnvVars: env("QUICK"), Usage: "Few and short rounds."}
 	roundsFlag      = &cli.IntFlag{Name: "rounds", EnvVars: env("ROUNDS"), Usage: "Rounds beside stock. 0: up to 3, by the scenario."}
 	onlyFlag        = &cli.StringFlag{Name: "only", EnvVars: env("ONLY"), Usage: "Scenarios to run, separated by commas: " + strings.Join(bench.Scenarios(), ", ") + ". Empty: all but the last three."}
+	rowsFlag        = &cli.StringFlag{Name: "rows", Usage: "A regular expression for the names of the rows to run in the scenario set. Empty: all."}
 	stockFlag       = &cli.StringFlag{Name: "stock", EnvVars: env("STOCK"), Value: filepath.Join("build", "stock"), Usage: "Directory of stock's binaries, op-node and op-geth."}
 	benchNodeFlag   = &cli.StringFlag{Name: "op-node", EnvVars: env("OP_NODE"), Value: filepath.Join("bin", "op-node"), Usage: "Our op-node."}
 	profilesFlag    = &cli.StringFlag{Name: "profiles", Usage: "Directory for CPU profiles of op-node and op-geth in each measurement. Empty: none."}
@@ -34,7 +36,7 @@ var (
 
 var benchFlags = slices.Concat(
 	commonWithout(operatorsFlag, separateFlag, dataDirFlag),
-	[]cli.Flag{benchOperatorsFlag, benchQuickFlag, roundsFlag, onlyFlag, stockFlag, benchNodeFlag, profilesFlag, previousFlag, rethBuildFlag, mergeFlag, benchReportFlag},
+	[]cli.Flag{benchOperatorsFlag, benchQuickFlag, roundsFlag, onlyFlag, rowsFlag, stockFlag, benchNodeFlag, profilesFlag, previousFlag, rethBuildFlag, mergeFlag, benchReportFlag},
 )
 
 var benchCommand = &cli.Command{
@@ -65,6 +67,11 @@ func measureAll(c *cli.Context) error {
 	cfg.Rounds = c.Int(roundsFlag.Name)
 	if cfg.Rounds < 0 || cfg.Rounds > 100 {
 		return fmt.Errorf("--%s: %d: expected 0 to 100", roundsFlag.Name, cfg.Rounds)
+	}
+	if rows := c.String(rowsFlag.Name); rows != "" {
+		if cfg.Rows, err = regexp.Compile(rows); err != nil {
+			return fmt.Errorf("--%s: %w", rowsFlag.Name, err)
+		}
 	}
 	cfg.Stock, cfg.Node = c.String(stockFlag.Name), c.String(benchNodeFlag.Name)
 	cfg.Profiles = c.String(profilesFlag.Name)
