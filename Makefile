@@ -344,7 +344,12 @@ bench-page: upstream ## write its figures to README.md and docs/benchmarks.md
 
 .PHONY: bench-session
 bench-session: upstream contracts ## small benchmarks of sessions against stock, as ratios of one run
-	$(GO) test -run '^$$' -bench . -benchtime 5x ./op-e2e/bench/... ./op-node/mends/...
+	$(GO) test -run '^$$' -bench . -benchtime 5x ./op-e2e/bench ./op-node/mends/...
+
+.PHONY: bench-storing
+bench-storing: upstream ## storing a block of 60 Mgas beside running it, on our op-geth and stock's (BLOCKS=200 ONLY='^op-geth/slots')
+	@ops/scripts/programs.sh op-geth stock-op-geth
+	. ops/install/goenv.sh && $(GO) test -run '^$$' -bench 'Storing/$(ONLY)' -benchtime $(or $(BLOCKS),200)x -timeout 2h ./op-e2e/bench/storing
 
 .PHONY: fuzz
 fuzz: upstream ## a short run of each fuzz target (FUZZTIME=10s), and property tests with new seeds

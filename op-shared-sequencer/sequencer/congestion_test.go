@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math/big"
 	"path/filepath"
 	"slices"
 	"sort"
@@ -14,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
@@ -25,9 +27,10 @@ import (
 
 const (
 	leastTip, crowdTip = 100, 1000
-	// timeForTxs is about how many transactions of heavyLoad a block of 1 s has time for. Its gas would allow a thousand times more.
+	// timeForTxs is about how many transactions of heavyLoad a block of 1 s has time for. Its gas would allow far more.
 	timeForTxs = 43
-	crowd      = 8 // an account
+	txGas      = 100_000 // nearly all is used
+	crowd      = 8       // an account
 )
 
 var heavyLoad = txCosts{fill: 700, run: 600, seal: 50, insert: 50}
@@ -66,6 +69,9 @@ func (s mempoolSession) Fill(ctx context.Context, o engine.FillOptions) (all []e
 		return nil, nil, err
 	}
 	began, gas := time.Now(), uint64(0)
+	if err := pause(ctx, s.e.lookup); err != nil {
+		return nil, nil, err
+	}
 	for _, tx := range waiting {
 		results, err := s.work(ctx, s.fill, [][]byte{tx.Raw})
 		if err != nil {
@@ -118,7 +124,10 @@ func (r rig) congest(t *testing.T, f func(t *testing.T, c *congestion)) {
 // send gives some operators' mempools an account's next transactions.
 func (c *congestion) send(to []*world, account, count int, tip int64) {
 	for range count {
-		tx := c.worlds[0].a().offering(account, uint64(len(c.sent[account])), tip, 25_000).Transaction
+		tx := enginefake.Sign(accounts[account], chainA, &types.DynamicFeeTx{
+			Nonce: uint64(len(c.sent[account])), Gas: txGas, GasTipCap: big.NewInt(tip), GasFeeCap: big.NewInt(tip + enginefake.BaseFee),
+			To: &common.Address{7}, AccessList: types.AccessList{{StorageKeys: make([]common.Hash, 31)}},
+		})
 		c.sent[account] = append(c.sent[account], tx)
 		for _, w := range to {
 			w.a().engine.AddToPool(tx)
@@ -142,7 +151,7 @@ func (c *congestion) suggested(operator int) int64 { return c.worlds[operator].a
 
 func (c *congestion) advice() string { return c.worlds[0].seq.Status()[0].Gas.Advice(chainA) }
 
-// Blocks use a thousandth of their gas limit, and the backlog never ends.
+// Blocks use less than a hundredth of their gas limit, and the backlog never ends.
 func TestTimeLimitedBlocksRaiseTheTip(t *testing.T) {
 	t.Parallel()
 	for _, r := range testflags.Cases([]rig{{operators: 4, subblocks: 1}, {operators: 1, subblocks: 1}, {operators: 4, subblocks: 5}}) {
@@ -166,7 +175,7 @@ func TestTimeLimitedBlocksRaiseTheTip(t *testing.T) {
 				}
 				require.Contains(t, c.advice(), "time limits its blocks to about")
 				gas := c.worlds[0].seq.Status()[0].Gas
-				require.InEpsilon(t, timeForTxs*21_000, gas.Carried, 0.25)
+				require.InEpsilon(t, timeForTxs*txGas, gas.Carried, 0.25)
 
 				c.worlds[0].run(12 * time.Second)
 				require.EqualValues(t, leastTip, c.suggested(0), "after the backlog")
@@ -229,6 +238,19 @@ func TestTimeLimitedTipDoesNotFeedOnItself(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Each fill waits for the mempool until its time is over, and then takes the one transaction.
+func TestStalledFillsRaiseNoTip(t *testing.T) {
+	t.Parallel()
+	rig{operators: 1, subblocks: 1, lookup: 900 * time.Millisecond}.congest(t, func(t *testing.T, c *congestion) {
+		for range 10 {
+			c.send(c.worlds, crowd, 1, crowdTip)
+			c.worlds[0].run(time.Second)
+			require.EqualValues(t, leastTip, c.suggested(0))
+		}
+		require.Greater(t, c.included(crowd), 5)
+	})
 }
 
 // The last operator fills its blocks with transactions that only it has, until its time is over, and tells the others so.

@@ -2,8 +2,12 @@ package planner
 
 import "time"
 
-// usedShare is the part of its time that a fill usually gets.
-const usedShare = 7.0 / 8
+const (
+	// usedShare is the part of its time that a fill usually gets.
+	usedShare = 7.0 / 8
+	// leastRoom is gas that any client runs in moments. A long fill with less has stalled, and shows no demand.
+	leastRoom = 2_000_000
+)
 
 // Room is the gas for which a block would have had time, at the rate of its own fills. It is 0 unless the witnesses' fills
 // need more time than a slot has, so no single leader's claim makes time scarce.
@@ -14,5 +18,5 @@ func (p *Planner) Room(fills Work, interval time.Duration) uint64 {
 	if fills.Took < Noticeable || !p.backlog() || p.demand() < capacity {
 		return 0
 	}
-	return uint64(fills.gasPerSecond() * capacity.Seconds() * usedShare)
+	return max(leastRoom, uint64(fills.gasPerSecond()*capacity.Seconds()*usedShare))
 }

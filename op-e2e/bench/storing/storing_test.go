@@ -1,8 +1,5 @@
 // Package storing measures how slow to store a block of 60 Mgas can be, beside running it. Voters run and seal a block before
-// they vote, but they store it afterwards, so no vote can refuse one for that.
-//
-//	ops/scripts/programs.sh op-geth stock-op-geth
-//	go test -run '^$' -bench . -benchtime 200x -timeout 1h ./op-e2e/bench/storing
+// they vote, but they store it afterwards, so no vote can refuse one for that. `make bench-storing` runs it.
 //
 // Each iteration is the next block of a chain, in a process of op-geth with a disk. op-geth keeps 128 states in memory, so
 // fewer iterations miss its slowest writes. Storing includes making the block the head.
@@ -30,6 +27,7 @@ import (
 	"github.com/ethereum/go-ethereum/params"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/testkit/freeport"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/stock"
@@ -241,8 +239,9 @@ func start(b *testing.B, client string, k kind) *chain {
 	cmd := exec.CommandContext(b.Context(), path, "--datadir", dir, "--config", file("no-peers.toml", "[Node.P2P]\nListenAddr = \"\"\n"),
 		"--nodiscover", "--maxpeers=0", "--nat=none", "--ipcdisable", "--syncmode=full", "--authrpc.jwtsecret", file("jwt", hexutil.Encode(secret[:])),
 		fmt.Sprint("--authrpc.port=", port), "--ws", fmt.Sprint("--ws.port=", port+1), "--ws.api=eth,net,web3,txpool,debug")
-	require.NoError(b, cmd.Start())
-	b.Cleanup(func() { _ = cmd.Wait() }) // the context has killed it
+	child, err := devnet.StartCommand(client, cmd, func(string) {})
+	require.NoError(b, err)
+	b.Cleanup(child.Kill)
 
 	auth, quiet := fmt.Sprint("ws://127.0.0.1:", port), log.NewLogger(log.DiscardHandler())
 	if client == "op-geth" {
