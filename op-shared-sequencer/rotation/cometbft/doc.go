@@ -33,6 +33,8 @@
 //     clock change. Operators locked on it vote for nothing else, which would halt the set. So the others vote for it too, on the
 //     strength of the prevotes that caused the lock (rotation.Vouched). The set commits the invalid subblock, then abandons it.
 //     The rule keeps no state, so restarts do not affect it.
+//   - A round has one deadline for the proposal and its check, and a leader that takes more than its share of the time is
+//     skipped (internal/timing/turns).
 //   - After three misses in a row, a leader gets a shorter propose timeout until it has voted for a while
 //     (internal/consensus/agreed/turns.go). The rule reads only agreed blocks, and timeouts affect only liveness. The operator
 //     keeps its voting power, because the set would otherwise tolerate fewer dishonest operators.
