@@ -8,6 +8,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/participant"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/lineup"
@@ -260,6 +261,9 @@ func (c *consensus) verify(v *value) bool {
 	c.foresee(c.proposer(c.round()), b.Signed.Subblock)
 	if r := c.o.part.Judge(bg, b, c.enterRound()); r != nil {
 		c.o.s.count.reject(r.Err)
+		if r.Reason == agreed.RejectTime {
+			c.o.s.count["refused for its leader's time"]++
+		}
 		c.o.s.trace(c.o, "height %d round %d: refuses %s: %v", c.height, c.round(), describe(v), r.Err)
 		return false
 	}
