@@ -49,6 +49,7 @@ type Slot struct {
 	// costs has the fills and gaps of the agreed subblocks, the last of which has ended its fill at fillEnded.
 	costs     planner.Slot
 	fillEnded time.Time
+	leaders   []planner.Leader // of those subblocks, each once
 	// power is the part of all that the leader of the newest agreed subblock has.
 	power float64
 }
