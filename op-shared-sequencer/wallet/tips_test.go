@@ -16,6 +16,6 @@ func TestFeesHaveTheSuggestedTip(t *testing.T) {
 	require.Equal(t, "0x105", w.ask(chainA, "eth_gasPrice"))
 	w.tip.Store(0x20)
 	require.Equal(t, "0x20", w.ask(chainA, "eth_maxPriorityFeePerGas"))
-	require.Equal(t, "0x220", w.ask(chainA, "eth_gasPrice"))
+	require.Equal(t, "0x132", w.ask(chainA, "eth_gasPrice"), "three rises of 2 %, and the tip")
 	require.Equal(t, map[string]any{"oldestBlock": "0x1", "reward": []any{[]any{"0x20", "0x30"}}}, w.ask(chainA, "eth_feeHistory", 1, "latest", []int{10, 90}))
 }

@@ -2,9 +2,11 @@ package ethrpc
 
 import (
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"math/big"
 
+	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/hexutil"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -51,11 +53,35 @@ func (at Eth) GasPrice(ctx context.Context) (*hexutil.Big, error) {
 	if err := at(ctx).Ask(ctx, price, "eth_gasPrice"); err != nil || tip.Sign() == 0 {
 		return price, err
 	}
-	var head struct{ BaseFeePerGas hexutil.Big }
+	var head struct {
+		BaseFeePerGas hexutil.Big
+		ExtraData     hexutil.Bytes
+	}
 	err := at(ctx).Ask(ctx, &head, "eth_getBlockByNumber", "latest", false)
-	baseFee := new(big.Int).Lsh(head.BaseFeePerGas.ToInt(), 1) // a rise would come out of the tip
+	baseFee := risen(head.BaseFeePerGas.ToInt(), head.ExtraData) // a rise would come out of the tip
 	raise(price, baseFee.Add(baseFee, tip))
 	return price, err
+}
+
+// marginBlocks is how many full blocks a suggested price outlasts. A legacy transaction pays all of that margin.
+const marginBlocks = 3
+
+// risen returns the highest base fee that can follow a block's within marginBlocks. Since Holocene, a block's extra data has its
+// chain's parameters of EIP-1559, and since Jovian the least base fee.
+func risen(baseFee *big.Int, extra []byte) *big.Int {
+	denominator, elasticity, least := uint32(250), uint32(6), new(big.Int) // as most chains had them before
+	if len(extra) >= 9 && extra[0] <= 1 && binary.BigEndian.Uint32(extra[1:]) > 0 {
+		denominator, elasticity = binary.BigEndian.Uint32(extra[1:]), max(binary.BigEndian.Uint32(extra[5:]), 1)
+		least.SetBytes(extra[9:min(len(extra), 17)])
+	}
+	fee := new(big.Int).Set(baseFee)
+	for range marginBlocks {
+		rise := new(big.Int).Mul(fee, big.NewInt(int64(elasticity-1)))
+		rise.Div(rise, big.NewInt(int64(denominator)))
+		fee.Add(fee, rise.Add(rise, common.Big1)) // a rise is at least 1 wei
+		raise((*hexutil.Big)(fee), least)
+	}
+	return fee
 }
 
 func (at Eth) FeeHistory(ctx context.Context, blocks, newest, percentiles Param) (map[string]json.RawMessage, error) {

@@ -95,6 +95,10 @@ func reverted(a *synccall.Answer) error {
 	if a.Succeeded {
 		return nil
 	}
+	return revertOf(a)
+}
+
+func revertOf(a *synccall.Answer) *ethrpc.CallError {
 	data := a.ReturnData
 	if a.Aborted {
 		data = calltree.ErrorData(a.Reason)

@@ -8,7 +8,9 @@
 //     with the client's standard methods (standard.go).
 //   - Pure functions turn that evidence into a verdict (verdict.go), and for a transaction into a route (route.go). Reads then
 //     go on in local.go or remote.go, and transactions in take.go.
-//   - Each chain has its own limits (link.go, large.go). retry.go decides how libraries learn that they may try again.
+//   - Each chain has its own limits (link.go, large.go). retry.go decides how libraries learn that they may try again, and
+//     troubles.go for how long a batch waits or is repeated for one of its calls.
+//   - eth_simulateV1 goes to the client (simulate.go). If that shows a remote call, package pinned runs all its calls (preview.go).
 //   - The gateway measures what a transaction needs, and gossip takes that to the leaders. Both price it by the same code
 //     (internal/market/fees/measure.go).
 //   - The bundle pool is the mempool of remote transactions (bundlepool/wallettx.go). Each operator applies replacement by nonce to

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"strconv"
 	"sync/atomic"
+	"time"
 
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
@@ -24,10 +25,16 @@ type exchange struct {
 	own   http.Header // the server's, until it answers
 	begun bool        // the body has had more than white space
 	batch bool
+	// waited is how long a batch has, for the rate limit.
+	waited time.Duration
 
 	// These are of the call that runs.
-	id     json.RawMessage
-	method string
+	id        json.RawMessage
+	method    string
+	awaySince time.Time // of a chain that has failed it, or zero
+
+	// These are of a batch: a call needs no retry, and one has failed whose trouble may soon be over.
+	hasAnswer, hasShortTrouble atomic.Bool
 
 	status       atomic.Int32 // in place of 200; 0: none
 	unrepeatable atomic.Bool  // a batch has a call that must not be made again
@@ -85,10 +92,22 @@ func (x *exchange) carriage() carriage {
 }
 
 func (x *exchange) begin(call gethrpc.RecordedMsg) {
-	x.id, x.method = call.MsgID(), call.MsgMethod()
+	x.id, x.method, x.awaySince = call.MsgID(), call.MsgMethod(), time.Time{}
 	if x.batch && !ration.Repeatable(x.method) {
 		x.unrepeatable.Store(true)
 	}
+}
+
+// blame says since when the chain has been away for which the running call fails.
+func (x *exchange) blame(since time.Time) {
+	if x != nil {
+		x.awaySince = since
+	}
+}
+
+// worthRepeating says whether the user should get a status that has all calls made again.
+func (x *exchange) worthRepeating() bool {
+	return !x.unrepeatable.Load() && (x.hasShortTrouble.Load() || !x.hasAnswer.Load())
 }
 
 func (x *exchange) Header() http.Header { return x.own }
@@ -97,7 +116,7 @@ func (x *exchange) WriteHeader(status int) {
 	if !x.writer.CompareAndSwap(nobodyYet, theServer) {
 		return
 	}
-	if !x.unrepeatable.Load() {
+	if x.worthRepeating() {
 		status = cmp.Or(int(x.status.Load()), status)
 	}
 	maps.Copy(x.to.Header(), x.own)

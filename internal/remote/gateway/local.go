@@ -154,7 +154,7 @@ func (s *server) tryRead(ctx context.Context, q question, args *callArgs, block 
 	if args == nil || !readable { // some clients are more lenient
 		return s.list(ctx, q.call, block, q.state)
 	}
-	return s.tryAt(ctx, args.Call, block, state)
+	return s.tryRun(ctx, args.Call, block, state)
 }
 
 // estimateLocally judges an estimate of the newest state as its transaction will be judged.

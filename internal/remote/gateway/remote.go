@@ -62,28 +62,60 @@ func (s *server) query(c *ethrpc.Call, q synccall.Query) synccall.Query {
 	return q
 }
 
+var errUnreadable = ethrpc.Invalid("the call reaches another chain, and has a field that cannot be read: give numbers in hex, without leading zeros")
+
 // follow runs a remote call over all chains.
 func (s *server) follow(ctx context.Context, q question, args *callArgs, query synccall.Query) (a *synccall.Answer, err error) {
 	if args == nil {
-		return nil, ethrpc.Invalid("the call reaches another chain, and has a field that cannot be read: give numbers in hex, without leading zeros")
+		return nil, errUnreadable
 	}
 	query = s.query(&args.Call, query)
 	query.On, err = s.pin(q)
 	if err != nil {
 		return nil, err
 	}
-	a, err = s.Sequencer.Query(ctx, query)
-	if err == nil && needsOwnEVM(query, a.Refused) {
+	a, err = s.run(ctx, query)
+	if err != nil {
+		return nil, err
+	}
+	return a, s.checkReadGas(ctx, &query, a)
+}
+
+// run has the sequencer answer a query, and turns a refusal into an error.
+func (s *server) run(ctx context.Context, query synccall.Query) (*synccall.Answer, error) {
+	a, err := s.Sequencer.Query(ctx, query)
+	if err == nil && query.On == nil && needsOwnEVM(query, a.Refused) {
 		query.On = s.newestSealed()
 		a, err = s.Sequencer.Query(ctx, query)
 	}
 	if err != nil {
 		return nil, err
 	}
-	if a.Refused != nil {
-		return nil, explainRefusal(a.Refused)
+	if a.Refused == nil {
+		for _, chain := range a.Chains {
+			s.troubles.end(chainCause{chain, query.On != nil})
+		}
+		return a, nil
 	}
-	return a, nil
+	err = explainRefusal(a.Refused)
+	if retryKind(err) == kindChainAway || errors.Is(a.Refused, synccall.ErrAside) {
+		exchangeOf(ctx).blame(s.awaySince(chainCause{a.AskedLast, query.On != nil}))
+	}
+	return nil, err
+}
+
+// awaySince notes that a chain has failed a query, and returns when its trouble began. Its head tells that to the first who asks.
+func (s *server) awaySince(c chainCause) time.Time {
+	since, id := s.troubles.note(c), sequence.ChainID(c.chain)
+	head, chain := s.Head(id), s.Rollups[id]
+	if chain == nil || head.Number == 0 || s.Lockstep {
+		return since
+	}
+	last := time.Unix(int64(chain.TimestampForBlock(head.Number)), 0)
+	if stalled := s.Clock.Since(last) > time.Duration(chain.BlockTime)*time.Second; stalled && last.Before(since) {
+		return last
+	}
+	return since
 }
 
 // needsOwnEVM says that the op-geth of an earlier release cannot answer a read: it reports no effects, or throttles it.
@@ -116,14 +148,20 @@ func (s *server) newestSealed() pinned.View {
 
 // pin returns the state that a question names, or nil for the newest agreed one.
 func (s *server) pin(q question) (synccall.Querier, error) {
-	v := s.newestSealed()
-	var err error
 	switch {
 	case !empty(q.header):
 		return nil, ethrpc.Invalid("the call reaches another chain, and such calls take no block overrides: leave them out")
 	case q.newest() && empty(q.state):
 		return nil, nil
-	case !q.newest():
+	}
+	return s.viewOf(q)
+}
+
+// viewOf returns the sealed state that a question names.
+func (s *server) viewOf(q question) (pinned.View, error) {
+	v := s.newestSealed()
+	var err error
+	if !q.newest() {
 		v.Block = gethrpc.BlockNumberOrHash{}
 		err = json.Unmarshal(*q.block, &v.Block)
 	}
@@ -134,7 +172,7 @@ func (s *server) pin(q question) (synccall.Querier, error) {
 		err = v.Overrides.Check()
 	}
 	if err != nil {
-		return nil, ethrpc.Invalid("the call's block or overrides: %v", err)
+		return v, ethrpc.Invalid("the call's block or overrides: %v", err)
 	}
 	return v, nil
 }
@@ -143,6 +181,8 @@ func (s *server) pinnedChain(chain uint64) (pinned.Chain, error) {
 	id := sequence.ChainID(chain)
 	called := s.callees.clients[id]
 	switch {
+	case s.Sets.Apart(s.chain.ID, id):
+		return pinned.Chain{}, s.Sets.Check(s.chain.ID, id)
 	case !s.Pool.Brackets(id):
 		return pinned.Chain{}, synccall.ErrNotOptedIn
 	case called == nil:

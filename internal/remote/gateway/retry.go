@@ -19,6 +19,8 @@ const (
 	kindClientDown = "client-down" // the gateway's own
 	// kindUnknown has no older form that programs could rely on: releases up to v0.1.4 gave a wrong answer in its place.
 	kindUnknown = "unknown"
+	// kindRate is the sequencer's, for its rate limit. It has the code that libraries retry.
+	kindRate = "rate"
 	// kindClientRefuses is the only one for which another try does not help.
 	kindClientRefuses = "client-refuses"
 )
@@ -58,7 +60,7 @@ func retryKind(err error) string {
 
 func kindToRetry(kind string) string {
 	switch kind {
-	case kindBusy, kindChainAway, kindClientDown, kindUnknown:
+	case kindBusy, kindChainAway, kindClientDown, kindUnknown, kindRate:
 		return kind
 	}
 	return ""
@@ -92,7 +94,9 @@ func signalOf(kind, method string, by carriage, all bool) signal {
 	switch {
 	case kind == "" || isSend(method):
 		return signal{}
-	case kind != kindUnknown && !all:
+	case kind == kindRate && (by == alone || by == inBatch && all): // also if only its second step was refused
+		return signal{status: http.StatusTooManyRequests}
+	case kind == kindRate, kind != kindUnknown && !all:
 		return signal{}
 	case by == inBatch && all:
 		return signal{status: http.StatusTooManyRequests, recode: true}
@@ -109,8 +113,9 @@ func isSend(method string) bool { return strings.HasPrefix(method, "eth_sendRawT
 
 // signaller applies signalOf. A recorder is the one place where the RPC server shows each answer before it writes it.
 type signaller struct {
-	metrics gethrpc.Recorder // may be nil
-	all     bool
+	metrics  gethrpc.Recorder // may be nil
+	all      bool
+	troubles *troubles
 }
 
 func (s signaller) RecordOutgoing(ctx context.Context, msg gethrpc.RecordedMsg) gethrpc.RecordDone {
@@ -136,20 +141,40 @@ func (s signaller) RecordIncoming(ctx context.Context, msg gethrpc.RecordedMsg) 
 		if counted != nil {
 			counted(ctx, call, answer)
 		}
-		if failure := answer.MsgError(); failure != nil {
-			s.apply(x, call.MsgMethod(), failure)
+		var status int
+		failure := answer.MsgError()
+		if failure != nil {
+			status = s.apply(x.carriage(), call.MsgMethod(), failure)
 		}
+		s.conclude(ctx, x, call, status)
 	}
 }
 
-func (s signaller) apply(x *exchange, method string, failure *gethrpc.JsonError) {
+// apply recodes an error, and returns the status that it asks for, or 0.
+func (s signaller) apply(by carriage, method string, failure *gethrpc.JsonError) (status int) {
 	kind := retryKind(failure)
-	signal := signalOf(kind, method, x.carriage(), s.all)
+	signal := signalOf(kind, method, by, s.all)
 	if signal.recode {
 		failure.Data = &client.ErrorData{Kind: kind, Code: failure.Code}
 		failure.Code = client.CodeRate
 	}
-	if signal.status != 0 {
-		x.status.Store(int32(signal.status))
+	return signal.status
+}
+
+// conclude tells the exchange what has come of a call.
+func (s signaller) conclude(ctx context.Context, x *exchange, call gethrpc.RecordedMsg, status int) {
+	switch by := x.carriage(); {
+	case by == onSocket:
+	case by == alone:
+		x.status.Store(int32(status))
+	case status == 0:
+		s.troubles.end(causeOf(ctx, call))
+		x.hasAnswer.Store(true)
+	default:
+		x.status.Store(int32(status))
+		since := s.troubles.note(causeOf(ctx, call))
+		if !s.troubles.lasts(since) && !s.troubles.lasts(x.awaySince) {
+			x.hasShortTrouble.Store(true)
+		}
 	}
 }

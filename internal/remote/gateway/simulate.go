@@ -11,6 +11,7 @@ import (
 	gethrpc "github.com/ethereum/go-ethereum/rpc"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/relays"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/ethrpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 )
@@ -20,7 +21,7 @@ func encoded(decoded any) param {
 	return new(json.RawMessage(data))
 }
 
-var errNotFollowed = ethrpc.Invalid("a call reaches another chain, which this method does not follow: use eth_call or debug_traceCall for it")
+var errNotFollowed = ethrpc.Invalid("a call reaches another chain, which this method does not follow: use eth_simulateV1, eth_call or debug_traceCall for it")
 
 // heavily counts a user's trace or simulation, and has it answered within a place.
 func (s *server) heavily(ctx context.Context, answer func() (json.RawMessage, error)) (out json.RawMessage, _ error) {
@@ -34,11 +35,23 @@ func (s *server) heavily(ctx context.Context, answer func() (json.RawMessage, er
 	return out, err
 }
 
-// SimulateV1 refuses calls that reach another chain, for which the client reports a revert. It finds them as simulate does.
-func (m *eth) SimulateV1(ctx context.Context, options, block param) (json.RawMessage, error) {
-	return m.heavily(ctx, func() (json.RawMessage, error) { return m.simulateV1(ctx, options, block) })
+// SimulateV1 is the client's, unless a call reaches another chain.
+func (m *eth) SimulateV1(ctx context.Context, options, block param) (any, error) {
+	local, err := m.heavily(ctx, func() (json.RawMessage, error) { return m.simulateV1(ctx, options, block) })
+	isRemote := errors.Is(err, errNotFollowed)
+	mayBeRemote := relays.LacksFunds(err) && m.Pool.Brackets(m.chain.ID) // an earlier call may bring the ether from another chain
+	if !isRemote && !mayBeRemote {
+		return local, err
+	}
+	blocks, reached, failure := m.preview(ctx, options, block)
+	if isRemote || reached || transient(failure) {
+		return blocks, failure
+	}
+	return nil, err
 }
 
+// simulateV1 returns errNotFollowed if a call reaches another chain, for which the client reports a revert. It finds that as
+// simulate does.
 func (m *eth) simulateV1(ctx context.Context, options, block param) (out json.RawMessage, _ error) {
 	const method, list, state = "eth_simulateV1", "blockStateCalls", "stateOverrides"
 	err := m.chain.Ask(ctx, &out, method, options, block)
@@ -69,7 +82,7 @@ func (m *eth) simulateV1(ctx context.Context, options, block param) (out json.Ra
 	return out, nil
 }
 
-// CallMany is op-reth's. Its results have no gas, so SimulateV1 finds the remote calls whose reverts a contract hides.
+// CallMany is op-reth's. Its results have no gas, so simulateV1 finds the remote calls whose reverts a contract hides.
 func (m *eth) CallMany(ctx context.Context, bundles, at, state param) (json.RawMessage, error) {
 	return m.heavily(ctx, func() (json.RawMessage, error) { return m.callMany(ctx, bundles, at, state) })
 }

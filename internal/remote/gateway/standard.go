@@ -91,7 +91,7 @@ func (s *server) findsItsCode(ctx context.Context, tx *signed) bool {
 // has that block's time and the earlier calls, and an access list has the agreed subblocks.
 func (s *server) tryNext(ctx context.Context, calls []ethrpc.Call, head hexutil.Uint64, state overrides) (evidence, error) {
 	hasSubblocks := s.Head(s.chain.ID).HasSubblocks
-	listed, unlisted := s.tryAt(ctx, calls[len(calls)-1], pendingTag, state)
+	listed, unlisted := s.tryRun(ctx, calls[len(calls)-1], pendingTag, state)
 	if listed.reached || transient(unlisted) {
 		return listed, unlisted
 	}
@@ -107,16 +107,30 @@ func (s *server) tryNext(ctx context.Context, calls []ethrpc.Call, head hexutil.
 	return listed, unlisted
 }
 
-// tryAt runs a call in a block, and looks for synccall.Want in its access list. op-geth repeats a call until that list
-// settles, which code can prevent. So a slow one is simulated instead, as is one that the client does not list.
-func (s *server) tryAt(ctx context.Context, call ethrpc.Call, block param, state overrides) (evidence, error) {
+// tryRun is tryAt with the gas of an eth_call. It first has that of a transaction, which every client takes.
+func (s *server) tryRun(ctx context.Context, call ethrpc.Call, block param, state overrides) (evidence, error) {
+	e, err := s.tryAt(ctx, call, block, state, maxGas)
+	getsMore := call.Gas == 0 || call.Gas > maxGas
+	if err != nil || e.reached || !getsMore || !synccall.Strains(e.gasUsed, uint64(maxGas)) {
+		return e, err
+	}
+	heavy, err := s.tryAt(ctx, call, block, state, synccall.MaxReadGas)
+	if err != nil && !transient(err) && !errors.Is(err, errSlowList) { // the client tries no more than that
+		return e, nil
+	}
+	return heavy, err
+}
+
+// tryAt runs a call in a block with at most some gas, and looks for synccall.Want in its access list. op-geth repeats a call until
+// that list settles, which code can prevent. So a slow one is simulated instead, as is one that the client does not list.
+func (s *server) tryAt(ctx context.Context, call ethrpc.Call, block param, state overrides, most hexutil.Uint64) (evidence, error) {
 	charges := s.charges.Load()
-	e, err := s.listFunded(ctx, call, block, state, charges)
+	e, err := s.listFunded(ctx, call, block, state, most, charges)
 	if !charges && relays.LacksFunds(err) {
 		if call.Value == nil || call.Value.ToInt().Sign() == 0 {
 			s.charges.Store(true)
 		}
-		e, err = s.listFunded(ctx, call, block, state, true)
+		e, err = s.listFunded(ctx, call, block, state, most, true)
 	}
 	if err == nil || transient(err) {
 		return e, err
@@ -124,28 +138,25 @@ func (s *server) tryAt(ctx context.Context, call ethrpc.Call, block param, state
 	if err := s.chain.Admit(ctx, ethrpc.CostSimulate); err != nil {
 		return evidence{}, err
 	}
-	e, failure := s.simulateAt(ctx, call, block, state)
+	e, failure := s.simulateAt(ctx, call, block, state, most)
 	if failure != nil && errors.Is(err, errSlowList) {
 		failure = errors.Join(errSlowList, failure)
 	}
 	return e, failure
 }
 
-// maxReadGas is what op-geth and op-reth give an eth_call by default.
-const maxReadGas hexutil.Uint64 = 50_000_000
-
 // simulateAt stands in for an access list.
-func (s *server) simulateAt(ctx context.Context, call ethrpc.Call, block param, state overrides) (evidence, error) {
+func (s *server) simulateAt(ctx context.Context, call ethrpc.Call, block param, state overrides, most hexutil.Uint64) (evidence, error) {
 	missesSubblocks := false
 	if ethrpc.Names(block, gethrpc.PendingBlockNumber) { // it cannot be built on
 		block = latestTag
 		missesSubblocks = s.Head(s.chain.ID).HasSubblocks
 	}
-	e, err := s.simulate(ctx, within(maxGas, call), block, state, nil)
-	outOfGas := err == nil && verdictOf(e) == unknown
-	if outOfGas && cmp.Or(call.Gas, maxReadGas) > maxGas {
-		e, err = s.simulate(ctx, within(maxReadGas, call), block, state, map[string]any{"gasLimit": maxReadGas})
+	var header map[string]any
+	if most > maxGas { // the chain's blocks may have less
+		header = map[string]any{"gasLimit": most}
 	}
+	e, err := s.simulate(ctx, within(most, call), block, state, header)
 	e.exact = e.exact && !missesSubblocks
 	return e, err
 }
@@ -164,8 +175,8 @@ func within(gas hexutil.Uint64, calls ...ethrpc.Call) []ethrpc.Call {
 var listPrice = big.NewInt(params.Ether)
 
 // listFunded gives a client that charges for a list just those fees on top of the sender's balance, which code can read.
-func (s *server) listFunded(ctx context.Context, call ethrpc.Call, block param, state overrides, charges bool) (evidence, error) {
-	call.Gas, call.GasPrice = min(2*min(cmp.Or(call.Gas, maxGas), maxGas)+100_000, maxGas), nil // the list itself costs gas
+func (s *server) listFunded(ctx context.Context, call ethrpc.Call, block param, state overrides, most hexutil.Uint64, charges bool) (evidence, error) {
+	call.Gas, call.GasPrice = min(2*min(cmp.Or(call.Gas, most), most)+100_000, most), nil // the list itself costs gas
 	if charges {
 		var balance hexutil.Big
 		if given, ok := state[call.From]["balance"].(string); !ok || balance.UnmarshalText([]byte(given)) != nil {
@@ -188,6 +199,7 @@ func (s *server) list(ctx context.Context, args ...any) (evidence, error) {
 	const method = "eth_createAccessList"
 	var out struct {
 		AccessList types.AccessList
+		GasUsed    hexutil.Uint64
 		Error      string
 	}
 	brief, cancel := context.WithTimeout(ctx, cmp.Or(s.ListTime, listTime))
@@ -199,7 +211,7 @@ func (s *server) list(ctx context.Context, args ...any) (evidence, error) {
 	case err != nil:
 		return evidence{}, s.link.explain(method, err)
 	}
-	return evidence{exact: true, reached: synccall.Insists(out.AccessList), selfSufficient: out.Error == ""}, nil
+	return evidence{exact: true, reached: synccall.Insists(out.AccessList), selfSufficient: out.Error == "", gasUsed: uint64(out.GasUsed)}, nil
 }
 
 // simulate runs calls in order after a block, twice: once with code at synccall.Want that burns its gas, so that any which gets
@@ -220,5 +232,6 @@ func (s *server) simulate(ctx context.Context, calls []ethrpc.Call, block any, s
 	ran := runs[0][0].Calls
 	last := len(ran) - 1
 	hadGasLeft := ran[last].GasUsed < calls[last].Gas // else it has used all both times
-	return evidence{exact: hadGasLeft, reached: !slices.Equal(ran, runs[1][0].Calls), selfSufficient: ran[last].Status == 1}, nil
+	reached := !slices.Equal(ran, runs[1][0].Calls)
+	return evidence{exact: hadGasLeft, reached: reached, selfSufficient: ran[last].Status == 1, gasUsed: uint64(ran[last].GasUsed)}, nil
 }

@@ -21,6 +21,8 @@ type evidence struct {
 	exact bool
 	// selfSufficient: it has succeeded in that trial, and its contract exists.
 	selfSufficient bool
+	// gasUsed is that of a trial at the client.
+	gasUsed uint64
 }
 
 func verdictOf(e evidence) verdict {

@@ -38,6 +38,13 @@ type Query struct {
 // Reads says that the query stands for no transaction.
 func (q *Query) Reads() bool { return !q.Sent && !q.EstimateGas }
 
+// MaxReadGas is the most that a read gets on its home chain. op-geth and op-reth give an eth_call as much by default.
+const MaxReadGas = 50_000_000
+
+// Strains says that a run may have lacked gas. Its status does not tell, as a contract can catch a call that has run out, with
+// the 64th that each frame keeps.
+func Strains(used, limit uint64) bool { return used > limit/2 }
+
 // Refusals of a query that has waited for a chain. They are answers, so that only the work so far is charged.
 var (
 	ErrChainAway = errors.New("a chain that it calls does not answer at the moment: try again")
@@ -54,8 +61,11 @@ type Querier interface {
 
 // Answer is the outcome of a Query.
 type Answer struct {
-	// Refused says why a block would not take the call or a carrier, as engine.TxResult.Err does, or is ErrEffectsUnknown. Only Work is set then.
+	// Refused says why a block would not take the call or a carrier, as engine.TxResult.Err does, or is ErrEffectsUnknown. Only Work and
+	// AskedLast are set then.
 	Refused error
+	// AskedLast is the chain that a refused query has needed last.
+	AskedLast uint64
 	// Remote says that it has called another chain, or tried to. Chains are those of its plan, its own first.
 	Remote bool
 	Chains []uint64
@@ -64,6 +74,8 @@ type Answer struct {
 	ReturnData         []byte // or what it has reverted with
 	Reason             string // of a failure, in one line
 	GasUsed            uint64
+	// Strained says that more gas on the home chain might change the answer.
+	Strained bool
 	// Abort is why a transaction would run alone, whatever comes of that.
 	Abort *Abort
 	// Gas is a limit with which it succeeds, and with which a leader searches for long enough.
@@ -115,6 +127,7 @@ func (d *Discovery) Answer(ctx context.Context, q Query, revertReason func([]byt
 		a.Dropped = aborted && abort.drops(run.Succeeded(), d.Tx.AccessList)
 	}
 	a.Abort = abort
+	a.Strained = Strains(max(tried, run.GasUsed), d.Tx.Gas)
 	// A read that is only too large for one call would get what its catches make of that.
 	readTooLarge := aborted && d.reading && abort.limit
 	abortDecides := aborted && (a.Dropped || abort.Reverted || readTooLarge)
@@ -154,6 +167,16 @@ func (d *Discovery) rerun(ctx context.Context, tx engine.Call) (*engine.Probed, 
 		return new(engine.Probed), err
 	}
 	return &runs[sequence.BracketUser], err
+}
+
+// Replay runs an answered transaction once more, with its carriers if it has any, as the blocks would. It is for a Probe that keeps
+// what it runs, and returns the transaction's own run.
+func (d *Discovery) Replay(ctx context.Context) (*engine.Probed, error) {
+	own, err := d.rerun(ctx, *d.Tx)
+	for place := 1; place < len(d.Plan.Places) && !d.alone && err == nil; place++ {
+		_, _, err = d.try(ctx, d.Subject, uint8(place))
+	}
+	return own, err
 }
 
 // enoughGas returns a gas limit with which the transaction does what it has done with its own. The least one is not worth its
