@@ -79,6 +79,8 @@ type ChainStatus struct {
 	// Warnings says what is wrong with a chain that is sequenced nevertheless, such as a gossip key that
 	// replicas refuse. Each begins with the chain.
 	Warnings []string `json:"warnings,omitempty"`
+	// Notes are advice for the chain's owner, such as a gas target that blocks have no time for. They are no fault of the node.
+	Notes []string `json:"notes,omitempty"`
 }
 
 // Block names a block.

@@ -81,7 +81,7 @@ func extraStages(s suites) []stage {
 		{name: "alerts", needs: "tools", command: "ops/scripts/alerts.sh"},
 		{name: "gateway", needs: "build/devnet tools", after: "sdk", command: "ops/scripts/gateway.sh"}, // both install its npm packages
 		{name: "apps", needs: "build/devnet tools", command: "ops/scripts/apps.sh"},
-		{name: "unit/long", needs: "build/contracts tools", after: "build/programs", watches: files(s.long, s.extra), command: goTest() + "-p 1 -run " + names(s.long, s.extra) + imports(s.long, s.extra)},
+		{name: "unit/long", needs: "build/contracts tools", after: "build/programs gateway", watches: files(s.long, s.extra), command: goTest() + "-p 1 -run " + names(s.long, s.extra) + imports(s.long, s.extra)},
 		{name: "mutations", needs: "build/contracts", after: "unit/long", command: "go run ./ops/mutations"},
 		{name: "statuspage", needs: "build/devnet tools", command: "ops/scripts/statuspage.sh"},
 		{name: "site", needs: "tools", after: "sdk build/contracts", command: "ops/scripts/site.sh test"},

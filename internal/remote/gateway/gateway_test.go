@@ -357,3 +357,12 @@ func TestReadsOfOpReth(t *testing.T) {
 	w.set(`eth_simulateV1 "0xfe"`, []object{{"number": "0x1", "calls": []object{{"gasUsed": "0x2"}}}})
 	require.ErrorContains(t, w.fails("eth_callMany", bundles), "does not follow")
 }
+
+// op-geth cannot serve this option at all, so only another client gets the request that far.
+func TestPreviewHasNoFullTransactions(t *testing.T) {
+	w := newWorld(t)
+	w.set("eth_simulateV1", []object{{"number": "0x1", "calls": []object{{"gasUsed": "0x1"}}}})
+	w.set(`eth_simulateV1 "0xfe"`, []object{{"number": "0x1", "calls": []object{{"gasUsed": "0x2"}}}})
+	options := object{"blockStateCalls": []object{{"calls": []object{{}}}}, "returnFullTransactions": true}
+	require.ErrorContains(t, w.fails("eth_simulateV1", options), "takes no returnFullTransactions")
+}

@@ -17,7 +17,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginetest"
 )
 
 // answers returns those of the plain client and of the gateway.
@@ -81,17 +80,6 @@ func TestCallsAtNamedBlocks(t *testing.T) {
 	n.reorg(lost.Number - 1)
 	_, err := n.gateway.CallContractAtHash(n.ctx, call, lost.Hash)
 	require.ErrorContains(t, err, "not canonical")
-}
-
-func TestSimulationOfSeveralCallsSaysWhatItCannotFollow(t *testing.T) {
-	n := newNode(t, 0)
-	simulate := func(to common.Address) error {
-		calls := []object{{"to": enginetest.Fail}, {"to": to}, {"to": staysPut}}
-		return n.gateway.Client().Call(new(any), "eth_simulateV1", object{"blockStateCalls": []object{{"calls": calls}}})
-	}
-	require.NoError(t, simulate(staysPut))
-	require.ErrorContains(t, simulate(counts), "does not follow")
-	require.ErrorContains(t, simulate(strays), "does not follow", "though it catches the revert")
 }
 
 // A newer op-geth may bring methods, which the gateway has to list.

@@ -68,6 +68,7 @@ type node struct {
 	behind  atomic.Bool
 	busy    atomic.Bool // the sequencer measures no transaction
 	megagas uint64      // that the leader runs in a second
+	door    door
 	reorgs  byte
 	records records
 
@@ -77,6 +78,7 @@ type node struct {
 	runner  *dryrun.Runner
 	api     *rpc.API
 	gateway *ethclient.Client
+	url     string // of the gateway
 	served  *gateway.Gateway
 	quotes  *quotes.Board
 
@@ -168,7 +170,13 @@ var (
 	fallsBack = common.Address{0xaa, 1} // to 0, if its call fails
 	redeems   = common.Address{0xaa, 2} // an odd input grants the number below it, with which it then calls
 
-	callees = []common.Address{counter, burner, broken, enginetest.Echo, enginetest.Fail}
+	// These take their input as an offset in memory, which costs them the gas of heavy.
+	toils       = common.Address{0xb4}    // a view
+	sweeps      = common.Address{0xab, 1} // as a multicall of toils and then a remote read, it returns whether both have succeeded
+	sweepsLater = common.Address{0xab, 2} // with the remote read first
+	sweepsThere = common.Address{0xab, 3} // with toils on the other chain
+
+	callees = []common.Address{counter, burner, broken, enginetest.Echo, enginetest.Fail, toils}
 )
 
 func apps(chain uint64) map[common.Address]*program.Program {
@@ -188,6 +196,13 @@ func apps(chain uint64) map[common.Address]*program.Program {
 		return goesOnIf(tries(p, callee), vm.REVERT).Op(vm.CALLER, vm.PUSH0, vm.PUSH0, vm.LOG1).Return(0, 32)
 	}
 	code := program.New
+	sweep := func(views ...common.Address) *program.Program {
+		p := code().Op(vm.PUSH0, vm.CALLDATALOAD, vm.PUSH0, vm.MSTORE)
+		for _, view := range views {
+			p.StaticCall(nil, view, 0, 32, 0, 0)
+		}
+		return p.Op(vm.AND, vm.PUSH0, vm.MSTORE).Return(0, 32)
+	}
 	grants := code().Push(1).Op(vm.PUSH0, vm.CALLDATALOAD, vm.AND, vm.DUP1, vm.PUSH0, vm.CALLDATALOAD, vm.SUB, vm.DUP1, vm.SLOAD, vm.DUP3, vm.OR, vm.SWAP1, vm.SSTORE, vm.ISZERO)
 	granted := goesOnIf(goesOnIf(grants, vm.RETURN).Op(vm.PUSH0, vm.CALLDATALOAD, vm.SLOAD), vm.REVERT)
 	return map[common.Address]*program.Program{
@@ -205,6 +220,11 @@ func apps(chain uint64) map[common.Address]*program.Program {
 
 		fallsBack: tries(code(), there(counter)).Op(vm.PUSH0, vm.MLOAD, vm.MUL, vm.PUSH0, vm.MSTORE).Return(0, 32),
 		redeems:   calls(granted, there(counter)),
+
+		toils:       code().Op(vm.PUSH0, vm.CALLDATALOAD, vm.MLOAD),
+		sweeps:      sweep(toils, there(enginetest.Echo)),
+		sweepsLater: sweep(there(enginetest.Echo), toils),
+		sweepsThere: sweep(enginetest.Echo, there(toils)),
 	}
 }
 
@@ -326,7 +346,7 @@ func (n *node) restart() {
 		traced[id] = calltree.Chain{Blocks: r.Engine(), Public: r.client.Client()}
 	}
 	trees := calltree.NewReader(traced, n.records, n.clock.Now, quiet)
-	n.api = must(rpc.NewAPI(rpc.Config{Execution: trees.Execution, SlotSeconds: 1, SimulationTime: time.Hour, Credit: cfg.Credit, Now: n.clock.Now}, pool, gateway.Simulator{Core: simulating{n.runner}}, nil, nil, nil))
+	n.api = must(rpc.NewAPI(rpc.Config{Execution: trees.Execution, SlotSeconds: 1, Rate: rateLimit, Burst: rateBurst, SimulationTime: time.Hour, Credit: cfg.Credit, Now: n.clock.Now}, pool, gateway.Simulator{Core: simulating{n.runner}}, nil, nil, nil))
 	n.quotes = n.quotesOf(n.leader)
 	gateways := must(gateway.New(gateway.Config{
 		Clients:   map[sequence.ChainID]*gateway.Client{home: client, there.ID: must(gateway.Dial(there.wires.public))},
@@ -338,9 +358,10 @@ func (n *node) restart() {
 	}))
 	n.served = gateways
 	n.t.Cleanup(gateways.Stop)
-	server := httptest.NewServer(gateways.Under(n.api))
+	server := httptest.NewServer(n.door.before(gateways.Under(n.api)))
 	n.t.Cleanup(server.Close)
-	n.gateway = must(ethclient.Dial(server.URL + gateway.Path + home.String()))
+	n.url = server.URL + gateway.Path + home.String()
+	n.gateway = must(ethclient.Dial(n.url))
 	n.open()
 }
 

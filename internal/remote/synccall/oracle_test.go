@@ -31,6 +31,7 @@ func TestGatewayIsLikeOneChain(t *testing.T) {
 			t.Log("the gateway's client is", o.clients)
 			rounds := slices.Concat(slices.Repeat([]func(){o.wander}, 6), []func(){o.longGap, o.burst, o.spendAtOnce, o.spendOverReorg, o.trade, o.cutOff, o.slip})
 			rounds = append(rounds, o.dependOnConfirmed, o.hiccup, o.hungNeighbour, o.hungClient, o.restartingClient, o.laggingClients, o.setAside, o.throttled)
+			rounds = append(rounds, o.heavyReads, o.batches, o.rateLimited, o.previews)
 			for i, round := range o.rng.Perm(len(rounds)) {
 				o.users, o.payees, o.sent, o.story = wallets[3*i:3*i+3], wallets[3*i+3:3*i+6], nil, nil
 				rounds[round]()

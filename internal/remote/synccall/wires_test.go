@@ -36,6 +36,8 @@ type wires struct {
 	mu sync.Mutex
 	ailments
 	kind clientKind
+	// generous has the client say that it gives an eth_call 600 million gas.
+	generous atomic.Bool
 }
 
 // ailments are all absent in the zero value.
@@ -118,6 +120,8 @@ func (w *wires) intercept(out http.ResponseWriter, r *http.Request, public bool)
 		answer(fmt.Sprintf(`"result":"%#x"`, now.lagsAt))
 	case now.lagsAt > 0 && public:
 		return newestTags.ReplaceAll(body, fmt.Appendf(nil, `"%#x"`, now.lagsAt))
+	case w.generous.Load() && call.Method == "eth_call" && !bytes.Contains(body, []byte(`"to"`)):
+		answer(fmt.Sprintf(`"result":"0x%064x"`, 600_000_000))
 	case kind == otherClient && !public && call.Method == "eth_uninstallFilter":
 		answer(`"result":false`)
 	case kind == oldRelease:

@@ -84,6 +84,8 @@ type Chain struct {
 	Outside bool `json:"outside,omitempty"`
 	// Warnings are other problems of the chain at this operator.
 	Warnings []string `json:"warnings,omitempty"`
+	// Notes are advice for its owner. They leave the node healthy.
+	Notes []string `json:"notes,omitempty"`
 	// LastSlot is the last slot with a block of the chain.
 	LastSlot uint64 `json:"lastSlot"`
 	// LagSeconds is the age of the unsafe head. Both are zero while the head is not known.
@@ -225,7 +227,7 @@ func NewTurn(t client.Turn, names map[common.Address]string) Turn {
 
 func (t *Taker) chain(ctx context.Context, now time.Time, c client.ChainStatus) Chain {
 	out := Chain{
-		ChainID: uint64(c.ChainID), Ready: c.Ready, Reason: c.Reason, Warnings: c.Warnings, LastSlot: uint64(c.LastSlot),
+		ChainID: uint64(c.ChainID), Ready: c.Ready, Reason: c.Reason, Warnings: c.Warnings, Notes: c.Notes, LastSlot: uint64(c.LastSlot),
 		Unsafe: Block{uint64(c.Head.Number), c.Head.Hash, uint64(c.Head.Timestamp)},
 	}
 	if out.Unsafe != (Block{}) {

@@ -128,6 +128,7 @@ var degrading = map[string]func(*node){
 }
 
 var noting = map[string]func(*node){
+	"note     chain 10: time limits its blocks":     func(n *node) { n.status.Chains[0].Notes = []string{"chain 10: time limits its blocks"} },
 	"not checked: the safe heads: give --node-rpc":  func(n *node) { n.noNode = true },
 	"not checked: the safe heads of chain 10":       func(n *node) { n.sync = SyncStatus{} },
 	"not checked: the operator registry":            func(n *node) { n.refuses["registry"] = errBusy },

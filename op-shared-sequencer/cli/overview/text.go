@@ -62,6 +62,11 @@ func (o *Overview) writeHealth(b *strings.Builder, s Style) {
 			fmt.Fprintln(b, styled(s.Bad, "warning  "+t.Reason))
 		}
 	}
+	for _, c := range o.Chains {
+		for _, note := range c.Notes {
+			fmt.Fprintln(b, "note     "+note)
+		}
+	}
 }
 
 func (o *Overview) writeSlots(b *strings.Builder) {

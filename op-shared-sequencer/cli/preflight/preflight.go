@@ -170,6 +170,7 @@ func (c *checker) read(cc *cli.Context, chains []uint64) error {
 		c.online(cc.Context, cfg)
 		c.signers(cfg)
 		c.forwarding(cc.Context, cfg)
+		c.feeCaps(cc.Context, &cfg.SharedSequencer)
 	}
 	c.bundle(cc.Context, cfg, cc.Path(flags.Registry.Name))
 	if s := &cfg.SharedSequencer; s.Enabled && s.Rotation == config.CometBFT && s.Agreement.Operators != nil {

@@ -246,6 +246,12 @@ var table = map[string]func(*setup){
 		s.afterLagoon(fmt.Sprintf(`[{"blockHash":%q,"transactionHash":%[1]q,"cumulativeGasUsed":"0x0","gasUsed":"0x0","logs":[],"logsBloom":"0x%0512d"}]`, common.Hash{1}, 0))
 	},
 
+	// The gateway.
+	"warning: chain 10: its client takes fees above 1 ether": func(s *setup) { s.gatewayBefore(2) },
+	"not checked: whether the client of chain 10 takes higher fees": func(s *setup) {
+		s.client(nil).with(".gateway=10=" + s.serve(enginetest.Answers{"eth_sendRawTransaction": refusal}))
+	},
+
 	// Forwarding.
 	"warning: chain 10: where its client forwards transactions is unknown": func(s *setup) {
 		require.NoError(s.t, os.Mkdir(filepath.Join(s.dir, "op-geth-10.env"), 0o700))

@@ -224,6 +224,7 @@ export type RpcStatus = {
     head: { hash: Hash; number: Hex; timestamp: Hex }
     lastSlot: Hex
     warnings?: string[]
+    notes?: string[]
   }[]
   troubles?: { kind: 'disk' | 'l1' | 'second_client' | 'behind' | 'upgrade' | 'external' | 'registry' | 'signing' | 'signer' | 'endpoint' | 'beacon' | 'derivation' | 'relay' | 'relayer' | 'origins' | 'clock' | 'slow_chain' | 'chain_ahead' | 'gateway' | 'certificate'; what: string; reason: string; since: Hex; times: Hex }[]
   agreement?: {
@@ -703,6 +704,7 @@ export function fromRpcStatus(s: RpcStatus): SharedSequencerStatus {
       head: { hash: c.head.hash, number: BigInt(c.head.number), timestamp: BigInt(c.head.timestamp) },
       lastSlot: BigInt(c.lastSlot),
       ...(c.warnings && { warnings: c.warnings }),
+      ...(c.notes && { notes: c.notes }),
     })),
     troubles: (s.troubles ?? []).map((t) => ({ ...t, since: BigInt(t.since), times: Number(t.times) })),
     ...(s.failsafe !== undefined && { failsafe: s.failsafe }),

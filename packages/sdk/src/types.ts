@@ -485,6 +485,8 @@ export type ChainStatus = {
   lastSlot: bigint
   /** What else is wrong with it at this operator, each a sentence. */
   warnings?: string[] | undefined
+  /** Advice for its owner, each a sentence. */
+  notes?: string[] | undefined
 }
 
 /** How an operator takes part in the agreement with the others. */
