@@ -44,8 +44,12 @@ func TestHeavyRead(t *testing.T) {
 				}
 				got := n.answers("eth_call", heavy(sweepsLater, 60), block)
 				require.Equal(t, got[0], got[1], "the client has no more gas either")
-				err := n.gateway.Client().Call(nil, "eth_call", heavy(sweepsThere, 10), block)
-				require.ErrorContains(t, err, "have 4500000 gas on chain 902")
+				for _, millions := range []float64{10, 20} { // its carrier has room for the first
+					err := n.gateway.Client().Call(nil, "eth_call", heavy(sweepsThere, millions), block)
+					require.ErrorContains(t, err, "have 4500000 gas on chain 902")
+				}
+				got = n.answers("eth_call", object{"to": catches}, block)
+				require.Equal(t, got[0], got[1], "no gas is enough for an invalid opcode")
 			}
 		})
 	}

@@ -111,6 +111,12 @@ func (d *Discovery) Answer(ctx context.Context, q Query, revertReason func([]byt
 	if err != nil && !aborted {
 		return nil, err
 	}
+	if aborted && d.reading && abort.spent > 0 {
+		abort.limit, err = d.lacksGas(ctx, abort.spent)
+		if err != nil {
+			return nil, err
+		}
+	}
 	a := &Answer{Remote: aborted || len(d.Plan.Tape) > 0}
 	for _, at := range d.Plan.Places {
 		a.Chains = append(a.Chains, at.Chain)
