@@ -31,7 +31,7 @@ func TestHeavyRead(t *testing.T) {
 			n.clientsBecome(kind)
 			n.block()
 			for _, block := range []any{"latest", "0x1"} {
-				for _, app := range []common.Address{sweeps, sweepsLater} {
+				for _, app := range []common.Address{sweeps, sweepsLater, toilsFirst} {
 					call := heavy(app, 25)
 					for gas, fits := range map[any]bool{nil: true, "0x2faf080": true, "0x5f5e100": true, "0x1000000": false} {
 						call["gas"] = gas
@@ -68,12 +68,12 @@ func TestReadThatOnlyTheClientHasGasFor(t *testing.T) {
 // heavyReads is a round of TestGatewayIsLikeOneChain. An error that names a limit may stand for an answer.
 func (o *twins) heavyReads() {
 	for range 4 {
-		app, millions := []common.Address{sweeps, sweepsLater, sweepsThere}[o.rng.Intn(3)], 45*o.rng.Float64()
+		app, millions := []common.Address{sweeps, sweepsLater, sweepsThere, toilsFirst}[o.rng.Intn(4)], 45*o.rng.Float64()
 		call := heavy(app, millions)
 		call["gas"] = []any{nil, nil, hexutil.Uint64(50e6), hexutil.Uint64(100e6)}[o.rng.Intn(4)]
 		r := request{"eth_call", call, []any{"latest", "pending", o.headNumber()}[o.rng.Intn(3)]}
 		got, err := o.ask(chainA, r)
-		beyondLimit := app == sweepsThere && millions > 4 || app == sweeps && millions > 29
+		beyondLimit := app == sweepsThere && millions > 4 || app != sweepsLater && millions > 29
 		if err != nil && beyondLimit {
 			require.Regexp(o.t, `(4500000|30000000) gas`, fmt.Sprint(err))
 			continue

@@ -175,6 +175,7 @@ var (
 	sweeps      = common.Address{0xab, 1} // as a multicall of toils and then a remote read, it returns whether both have succeeded
 	sweepsLater = common.Address{0xab, 2} // with the remote read first
 	sweepsThere = common.Address{0xab, 3} // with toils on the other chain
+	toilsFirst  = common.Address{0xab, 4} // in its own frame, so that with too little gas it never gets to its remote read
 
 	callees = []common.Address{counter, burner, broken, enginetest.Echo, enginetest.Fail, toils}
 )
@@ -224,6 +225,7 @@ func apps(chain uint64) map[common.Address]*program.Program {
 		toils:       code().Op(vm.PUSH0, vm.CALLDATALOAD, vm.MLOAD),
 		sweeps:      sweep(toils, there(enginetest.Echo)),
 		sweepsLater: sweep(there(enginetest.Echo), toils),
+		toilsFirst:  code().Op(vm.PUSH0, vm.CALLDATALOAD, vm.MLOAD).StaticCall(nil, there(enginetest.Echo), 0, 32, 0, 0).Op(vm.PUSH0, vm.MSTORE).Return(0, 32),
 		sweepsThere: sweep(enginetest.Echo, there(toils)),
 	}
 }
