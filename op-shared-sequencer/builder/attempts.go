@@ -1,11 +1,13 @@
 package builder
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/outcome"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/outlay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/subsidy"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -26,8 +28,11 @@ type attempts struct {
 
 func newAttempts(d *draft, relayGas *outcome.Budget) *attempts {
 	a := &attempts{
-		draft: d, relayGas: relayGas, purse: d.Subsidy.At(d.Slot),
+		draft: d, relayGas: relayGas, purse: d.Purse,
 		inBlocks: map[common.Hash]bool{}, outcomes: map[common.Hash]*bundlepool.Outcome{}, names: map[bundlepool.Name]bool{},
+	}
+	if a.purse == nil {
+		a.purse = d.Subsidy.Spendable(d.Slot)
 	}
 	for _, hash := range d.Ahead {
 		a.inBlocks[hash] = true
@@ -79,7 +84,9 @@ func (a *attempts) begin(e *bundlepool.Entry, kept []Kept, at Attempt) *executio
 // keep adds a bundle that was included to the order.
 func (a *attempts) keep(e *bundlepool.Entry, x *execution) {
 	a.inBlocks[e.Hash] = true
-	a.purse.Draw(subsidized(x.steps, x.Results, func(id sequence.ChainID) engine.Session { return x.Blocks[id].Session }))
+	var ran outlay.Slot
+	ran.NoteSteps(x.steps, x.Results, func(id sequence.ChainID) engine.Session { return x.Blocks[id].Session })
+	ran.Draw(a.purse, x.steps)
 	a.draft.Cost += e.Bundle.Terms.Cost()
 	a.takeName(e)
 	if _, led := sequence.Own(x.steps); led { // it stays a plain transaction, whose messages may be relayed
@@ -90,11 +97,19 @@ func (a *attempts) keep(e *bundlepool.Entry, x *execution) {
 
 // report notes the outcome of a bundle's last attempt.
 func (a *attempts) report(e *bundlepool.Entry, x *execution, o *outcome.Outcome) {
-	if report := o.Report(a.draft.Slot, x.items); a.outcomes[e.Hash] != nil {
+	if report := o.Report(x.ranIn(o), x.items); a.outcomes[e.Hash] != nil {
 		*a.outcomes[e.Hash] = *report
 	} else {
 		a.outcomes[e.Hash], a.draft.order.Bundles = report, append(a.draft.order.Bundles, Tried{e.Hash, report})
 	}
+}
+
+// ranIn returns the slot of an attempt's outcome. A bundle that had nothing left to run was executed where its last part is.
+func (x *execution) ranIn(o *outcome.Outcome) sequence.Slot {
+	if o.Cause != outcome.Included || len(x.steps) > 0 || len(x.kept) == 0 {
+		return x.Slot
+	}
+	return slices.MaxFunc(x.kept, func(a, b Kept) int { return cmp.Compare(a.Slot, b.Slot) }).Slot
 }
 
 func failsafeIsOn() *outcome.Outcome {

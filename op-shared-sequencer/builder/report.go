@@ -2,17 +2,14 @@ package builder
 
 import (
 	"errors"
-	"math/big"
 	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/log"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/outlay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/subsidy"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -28,6 +25,7 @@ type Agreed struct {
 	Bundles Outcomes
 	Results [][]engine.TxResult // of each step; nil if this operator has not run the subblock
 	Credit  *credit.Book
+	// Subsidy is nil if the caller counts the slot itself, as one must that builds ahead of the agreement. See Task.Purse.
 	Subsidy *subsidy.Budget
 	// Sessions are those that have given the Results. They may have ended.
 	Sessions map[sequence.ChainID]engine.Session
@@ -115,59 +113,12 @@ func (a *Agreed) earn() {
 	}
 }
 
-// subsidize counts what the subblock's bundles have cost its leader. Envelopes have their own limits.
+// subsidize counts what the subblock's bundles have cost its leader.
 func (a *Agreed) subsidize() {
 	if a.Subsidy == nil || a.Results == nil {
 		return
 	}
-	session := func(id sequence.ChainID) engine.Session { return a.Sessions[id] }
-	for w := range sequence.Works(a.Subblock.Steps) {
-		if w.First >= a.Subblock.Decrypted() {
-			a.Subsidy.Count(a.Subblock.Slot, subsidized(w.Steps, a.Results[w.First:], session))
-		}
-	}
-}
-
-// subsidized is the bill by which every node draws on the budget, the leader too. So it has only what voters can see, which a
-// tip() on a called chain is not. It has no home for an intent, which pays for itself, and for work that costs the operator nothing.
-func subsidized(steps []sequence.Step, results [][]engine.TxResult, session func(sequence.ChainID) engine.Session) *fees.Bill {
-	if len(steps) == 0 || steps[0].Intent() != nil {
-		return new(fees.Bill)
-	}
-	own, _ := sequence.Own(steps)
-	if !slices.ContainsFunc(own, func(st sequence.Step) bool { return st.Relay }) {
-		return new(fees.Bill)
-	}
-	var work fees.Work
-	for i := len(steps) - len(own); i < len(steps); i++ {
-		work.Txs = append(work.Txs, priced(&steps[i], results[i], session(steps[i].Chain))...)
-	}
-	return fees.Price(&work, nil)
-}
-
-// priced returns the transactions of a step as a voter knows them.
-func priced(st *sequence.Step, results []engine.TxResult, session engine.Session) (out []fees.Tx) {
-	if session == nil {
-		return nil
-	}
-	prices, role := fees.PricesOf(session), fees.Own
-	if st.Carrier {
-		role = fees.Carrier
-	} else if st.Relay {
-		role = fees.Operator
-	}
-	for _, r := range results {
-		if r.RollupFee == nil {
-			r.RollupFee = prices.Rollup(types.NewRollupCostData(r.Raw), r.GasUsed)
-		}
-		tx, err := fees.Ran(st.Chain, role, &r, prices.BaseFee)
-		if err != nil { // no block has such a transaction
-			continue
-		}
-		if st.Carrier {
-			tx.Repaid = new(big.Int).Sub(synccall.PaidOut(r.ReturnData), tx.Signed.Value())
-		}
-		out = append(out, tx)
-	}
-	return out
+	var ran outlay.Slot
+	ran.NoteSteps(a.Subblock.Steps, a.Results, func(id sequence.ChainID) engine.Session { return a.Sessions[id] })
+	ran.Count(a.Subsidy, a.Subblock)
 }

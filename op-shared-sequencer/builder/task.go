@@ -115,6 +115,8 @@ type Task struct {
 	Earlier []sequence.Step
 	// Budget is how much may be added, as Times is for how long. nil: that of an operator's first subblock.
 	Budget *budget.Budget
+	// Purse is what the earlier steps leave of the subsidy. Build draws on it. nil: Config.Subsidy has counted them.
+	Purse *subsidy.Purse
 	// Version is the protocol's. Zero: 1.
 	Version uint64
 	// Ordering is what the set has agreed on. nil: that of the Config.

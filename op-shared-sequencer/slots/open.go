@@ -151,6 +151,7 @@ func (sl *Slot) rerun(ctx context.Context, b *block, subblocks []*sequence.Subbl
 			return err
 		}
 		sl.record(res)
+		sl.outlay.Note(b.ID, b.session, res)
 	}
 	sub := subblocks[len(subblocks)-1]
 	if seal, ok := sub.Seal(b.ID); ok && !seal.Deferred() {

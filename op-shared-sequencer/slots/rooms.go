@@ -39,15 +39,21 @@ func NewRooms(all []*chains.Chain) Rooms {
 
 // steps are those of the slot up to the end of a subblock. The one before it may be nil, or still a candidate.
 func (sl *Slot) steps(before, sub *sequence.Subblock) (steps []sequence.Step) {
-	if before != nil {
-		sl.mu.Lock() // a draft is built while the subblock before it is committed
-		defer sl.mu.Unlock()
-		for _, agreed := range sl.agreed[:min(before.Index, uint64(len(sl.agreed)))] {
-			steps = append(steps, agreed.Steps...)
-		}
-		steps = append(steps, before.Steps...)
+	for _, earlier := range sl.upTo(before) {
+		steps = append(steps, earlier.Steps...)
 	}
 	return append(steps, sub.Steps...)
+}
+
+// upTo returns the slot's subblocks up to one that may still be a candidate, and none for nil.
+func (sl *Slot) upTo(last *sequence.Subblock) []*sequence.Subblock {
+	if last == nil {
+		return nil
+	}
+	sl.mu.Lock() // a draft is built while the subblock before it is committed
+	defer sl.mu.Unlock()
+	before := min(last.Index, uint64(len(sl.agreed)))
+	return append(sl.agreed[:before:before], last)
 }
 
 // readRooms notes the room that a complete subblock leaves, while there are envelopes. Voters do that at the end of a slot: they may

@@ -15,6 +15,7 @@ import (
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/budget"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/outlay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/planner"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
@@ -38,6 +39,7 @@ type Slot struct {
 	agreed []*sequence.Subblock // so far
 	logs   *executor.Slot       // those of what was agreed, and of the candidate
 	report Report
+	outlay outlay.Slot
 	// unserved: this operator does not serve all chains of the slot, and has no blocks of the others.
 	unserved bool
 

@@ -60,6 +60,7 @@ func (c *Candidate) Finish(ctx context.Context, agreement []byte) error {
 	releaseHistories()
 	d.showDelivered(sl)
 	d.settleBundles(ctx, sl)
+	sl.env.announcing().countSubsidy(sl)
 	watch.lap(StageIndex, &sl.report.Index)
 	c.noteSlot(sl.env.voted().planner)
 	return nil
@@ -198,7 +199,7 @@ func (a announcing) recordOutcomes(c *Candidate) {
 	}
 	agreed := builder.Agreed{
 		Subblock: c.Subblock, Slot: sl.agreed, Order: c.order, Ran: ran, Bundles: a.bundles, Log: a.log,
-		Results: c.results, Credit: a.builder.Credit, Subsidy: a.builder.Subsidy, Sessions: map[sequence.ChainID]engine.Session{},
+		Results: c.results, Credit: a.builder.Credit, Sessions: map[sequence.ChainID]engine.Session{},
 	}
 	for _, r := range c.ran {
 		agreed.Sessions[r.chain] = r.session

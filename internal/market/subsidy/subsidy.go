@@ -94,7 +94,13 @@ func (p *Purse) Draw(b *fees.Bill) *big.Int {
 	if b.Home == 0 || b.Loss.Sign() <= 0 {
 		return common.Big0
 	}
-	wei := slices.MinFunc([]*big.Int{b.Loss, p.Allows(b)}, (*big.Int).Cmp)
+	most := p.Allows(b)
+	if !b.Carried && p.size != nil { // its leader may have had more left of the free tenth
+		left, size := p.level(b.Home)
+		free := new(big.Int).Sub(left, fees.CeilDiv(fees.For(9, size), big.NewInt(10)))
+		most = slices.MaxFunc([]*big.Int{most, free}, (*big.Int).Cmp)
+	}
+	wei := slices.MinFunc([]*big.Int{b.Loss, most}, (*big.Int).Cmp)
 	p.spend(b.Home, wei)
 	return wei
 }
@@ -105,46 +111,61 @@ func (p *Purse) spend(home sequence.ChainID, wei *big.Int) {
 	}
 }
 
-// Budget follows the agreed subblocks, so that all nodes quote alike. It is safe for concurrent use. A nil one has no limit.
+// refilled returns a copy that is so many seconds older.
+func (p *Purse) refilled(seconds uint64) *Purse {
+	later := &Purse{size: p.size, spent: map[sequence.ChainID]*big.Int{}}
+	for home, spent := range p.spent {
+		refill := fees.For(seconds, p.size)
+		later.spend(home, refill.Sub(spent, refill.Div(refill, big.NewInt(held))))
+	}
+	return later
+}
+
+// Budget follows the agreed slots, so that all nodes quote alike. It is safe for concurrent use. A nil one has no limit.
 type Budget struct {
 	counted func(home sequence.ChainID, fees, loss *big.Int)
 
-	mu    sync.Mutex
-	slot  sequence.Slot
-	purse Purse
+	mu   sync.Mutex
+	slot sequence.Slot
+	// known has the work whose results this node has seen. spendable also has the worst case of all other work.
+	known, spendable *Purse
 }
 
 // New makes a full budget of so much ether a day for each chain; 0 is no limit. counted hears of all work that draws on it.
 func New(daily float64, counted func(home sequence.ChainID, fees, loss *big.Int)) *Budget {
-	b := &Budget{counted: counted, purse: Purse{spent: map[sequence.ChainID]*big.Int{}}}
+	var full Purse
 	if daily > 0 {
-		b.purse.size, _ = big.NewFloat(max(daily*params.Ether*held/(24*3600), 1)).Int(nil)
+		full.size, _ = big.NewFloat(max(daily*params.Ether*held/(24*3600), 1)).Int(nil)
 	}
-	return b
+	return &Budget{counted: counted, known: full.refilled(0), spendable: full.refilled(0)}
 }
 
-// At returns what is left in a slot, for the caller to draw on.
+// At returns what is left in a slot as far as this node knows, which is what it quotes by.
 func (b *Budget) At(slot sequence.Slot) *Purse {
 	if b == nil {
 		return new(Purse)
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.at(slot)
+	return b.known.refilled(b.secondsUntil(slot))
 }
 
-func (b *Budget) at(slot sequence.Slot) *Purse {
-	p := &Purse{size: b.purse.size, spent: map[sequence.ChainID]*big.Int{}}
-	for home, spent := range b.purse.spent {
-		refill := fees.For(uint64(max(slot, b.slot)-b.slot), p.size) // slots go back after an L1 reorg
-		p.spend(home, refill.Sub(spent, refill.Div(refill, big.NewInt(held))))
+// Spendable returns what is sure to be left in a slot, for a leader to draw on.
+func (b *Budget) Spendable(slot sequence.Slot) *Purse {
+	if b == nil {
+		return new(Purse)
 	}
-	return p
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.spendable.refilled(b.secondsUntil(slot))
 }
+
+// secondsUntil is 0 for an earlier slot: slots go back after an L1 reorg.
+func (b *Budget) secondsUntil(slot sequence.Slot) uint64 { return uint64(max(slot, b.slot) - b.slot) }
 
 func (b *Budget) advance(slot sequence.Slot) {
-	if slot > b.slot {
-		b.purse, b.slot = *b.at(slot), slot
+	if seconds := b.secondsUntil(slot); seconds > 0 {
+		b.known, b.spendable, b.slot = b.known.refilled(seconds), b.spendable.refilled(seconds), slot
 	}
 }
 
@@ -156,17 +177,28 @@ func (b *Budget) Count(slot sequence.Slot, bill *fees.Bill) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.advance(slot)
-	b.counted(bill.Home, bill.Fees, b.purse.Draw(bill))
+	b.spendable.Draw(bill)
+	b.counted(bill.Home, bill.Fees, b.known.Draw(bill))
+}
+
+// Reserve takes agreed work that this node could not run, by the most that it can have cost. That may be many times its cost, so
+// it restrains this node as a leader, and raises no quote.
+func (b *Budget) Reserve(slot sequence.Slot, worstCase *fees.Bill) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.advance(slot)
+	b.spendable.Draw(worstCase)
 }
 
 // SetFilled replaces this node's count of a chain's budget by the fraction that others have left.
 func (b *Budget) SetFilled(slot sequence.Slot, home sequence.ChainID, filled float64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.purse.size == nil {
+	if b.known.size == nil {
 		return
 	}
 	b.advance(slot)
-	spent := new(big.Float).SetInt(b.purse.size)
-	b.purse.spent[home], _ = spent.Mul(spent, big.NewFloat(1-filled)).Int(nil)
+	size := new(big.Float).SetInt(b.known.size)
+	spent, _ := size.Mul(size, big.NewFloat(1-filled)).Int(nil)
+	b.known.spent[home], b.spendable.spent[home] = spent, spent
 }
