@@ -136,7 +136,7 @@ func executedBundles(subblocks []*sequence.Subblock) []*executedBundle {
 func (p *Pool) recordAgreed(b *executedBundle) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if s := p.archive.find(b.hash); s != nil && s.Slot == b.slot && s.page.unreadable == nil {
+	if s := p.archive.find(b.hash); s != nil && s.Slot == b.slot && s.page.unreadable == nil && p.archiveHas(b) {
 		return false
 	}
 	r, unreadable := p.findToChange(b.hash)
@@ -155,10 +155,28 @@ func (p *Pool) recordAgreed(b *executedBundle) bool {
 	return true
 }
 
+// archiveHas says whether an archived bundle's execution is the given one of the same slot. Only the operator's transactions can differ.
+func (p *Pool) archiveHas(b *executedBundle) bool {
+	if !slices.ContainsFunc(b.steps, func(st sequence.Step) bool { return st.Relay }) {
+		return true
+	}
+	r, err := p.findToRead(b.hash)
+	p.logUnreadable(err)
+	return r != nil && r.has(b)
+}
+
+// has says whether an execution is the record's last. After a reorg, a slot may be agreed on again with another leader's relays.
+func (r *record) has(b *executedBundle) bool {
+	lacks := func(tx ItemResult) bool {
+		return !slices.ContainsFunc(r.items, func(it ItemResult) bool { return it.TxHash == tx.TxHash })
+	}
+	return r.inBlocks() && r.slot == b.slot && !slices.ContainsFunc(b.txs, lacks)
+}
+
 // recordSteps is recordAgreed for a bundle that has a record.
 func (p *Pool) recordSteps(r *record, b *executedBundle) bool {
 	// One that was saved as executed may have been undone since, and agreed on again.
-	if r.inBlocks() && r.slot == b.slot {
+	if r.has(b) {
 		return false
 	}
 	if r.slot == b.slot {

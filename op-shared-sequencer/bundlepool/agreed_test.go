@@ -5,6 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ethereum-optimism/optimism/op-service/eth"
+
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
@@ -90,5 +92,36 @@ func TestVoterReportsTheLeadersReason(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, want, s.Items[0].RevertReason)
 		}
+	}
+}
+
+// After a reorg another leader runs a bundle in the same slot, before this pool has heard that the first blocks are gone.
+func TestRunsAgainBeforeItsBlocksAreReplaced(t *testing.T) {
+	t.Parallel()
+	for _, archived := range []bool{false, true} {
+		p := newSavedPool(t, Config{MaxRecent: 1})
+		b := bundle(now+9, transfer("bob", chainA, 0), relayStep(chainB))
+		e := add(t, p.Pool, b)
+		run := func(leader string) (relay common.Hash) {
+			raw := transfer(leader, chainB, 0).Transaction
+			p.Agreed(agreedSlot(now, 7,
+				sequence.Step{Chain: chainA, Bundle: e.Hash, Transactions: [][]byte{b.Items[0].Transaction}},
+				sequence.Step{Chain: chainB, Bundle: e.Hash, Relay: true, Transactions: [][]byte{raw}}), nil)
+			return crypto.Keccak256Hash(raw)
+		}
+		run("first leader")
+		if archived {
+			p.execute(5, 100)
+			require.NotNil(t, p.archive.find(e.Hash))
+		}
+		relay := run("second leader")
+		p.Replaced(chainA, 7)
+		p.Replaced(chainB, 7)
+		require.Contains(t, p.Unconfirmed(chainA, 0, func(eth.BlockID) bool { return false }), uint64(7))
+		p.Confirm(chainA, 7, map[common.Hash]uint64{e.Transactions[0].Hash(): 1})
+		require.Equal(t, Pending, state(t, p.Pool, e.Hash))
+		p.Confirm(chainB, 7, map[common.Hash]uint64{relay: 1})
+		require.Equal(t, Executed, state(t, p.Pool, e.Hash), "archived: %t", archived)
+		require.Empty(t, p.Pending(now))
 	}
 }

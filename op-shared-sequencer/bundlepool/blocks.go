@@ -114,12 +114,18 @@ func (p *Pool) Replaced(chain sequence.ChainID, number uint64) (again, undone []
 
 // Unsettled lists the chain's blocks that have bundles and are neither settled nor replaced, ascending.
 func (p *Pool) Unsettled(chain sequence.ChainID) []uint64 {
-	return p.Unconfirmed(chain, 0, func(eth.BlockID) bool { return false })
+	stands := func(r *record) bool { return !slices.Contains(r.replacedOn, chain) }
+	return p.blocksWith(chain, 0, func(eth.BlockID) bool { return false }, stands)
 }
 
-// Unconfirmed is Unsettled for the blocks above a number. It leaves out archived bundles that were confirmed in a block
-// which is still canonical. That function must not call the pool.
+// Unconfirmed lists the blocks above a number for Confirm: those of Unsettled, and those that were reported as replaced. It leaves
+// out archived bundles that were confirmed in a block which is still canonical. That function must not call the pool.
 func (p *Pool) Unconfirmed(chain sequence.ChainID, above uint64, canonical func(eth.BlockID) bool) []uint64 {
+	return p.blocksWith(chain, above, canonical, func(*record) bool { return true })
+}
+
+// blocksWith takes the lock.
+func (p *Pool) blocksWith(chain sequence.ChainID, above uint64, canonical func(eth.BlockID) bool, wanted func(*record) bool) []uint64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	above = max(above, p.settled[chain])
@@ -139,7 +145,7 @@ func (p *Pool) Unconfirmed(chain sequence.ChainID, above uint64, canonical func(
 			continue
 		}
 		for r := range records {
-			if !slices.Contains(r.replacedOn, chain) {
+			if wanted(r) {
 				out = append(out, b.number)
 				break
 			}
@@ -168,7 +174,8 @@ func (p *Pool) unconfirm(items []ItemResult) {
 
 // Confirm takes the status of each transaction in the chain's canonical block of a number. A bundle that was executed at
 // that number and is not in this block was executed on another branch: it is undone as by Replaced. The others are
-// latest on this chain, even if older blocks are still to be confirmed.
+// latest on this chain, even if older blocks are still to be confirmed. That includes those which Replaced has undone: an operator
+// may hear that a bundle has run again before its own chain has left the old branch.
 func (p *Pool) Confirm(chain sequence.ChainID, number uint64, statuses map[common.Hash]uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -184,13 +191,36 @@ func (p *Pool) Confirm(chain sequence.ChainID, number uint64, statuses map[commo
 	p.pageInContradicted(chain, number, contradicted)
 	p.postponeUndo(chain, number, func(r *record) bool { return r.state != Safe && contradicted(r) })
 	p.confirmedAhead[chainBlock{chain, number}] = true
-	var hit []*record
+	var hit, found []*record
 	for r := range p.byBlock[chainBlock{chain, number}] {
-		if contradicted(r) && r.loseBlocks(chain, number) {
+		switch {
+		case !contradicted(r):
+			found = append(found, r)
+		case r.loseBlocks(chain, number):
 			hit = append(hit, r)
 		}
 	}
 	p.undo(hit, chain, number)
+	slices.SortFunc(found, func(a, b *record) int { return cmp.Compare(a.entry.Arrival, b.entry.Arrival) })
+	for _, r := range found {
+		p.regainBlock(r, chain)
+	}
+}
+
+// regainBlock notes that a chain has its part of a bundle's last execution, which may have counted as replaced.
+func (p *Pool) regainBlock(r *record, chain sequence.ChainID) {
+	at := slices.Index(r.replacedOn, chain)
+	if at < 0 {
+		return
+	}
+	p.touch(r)
+	r.replacedOn = slices.Concat(r.replacedOn[:at], r.replacedOn[at+1:])
+	if len(r.replacedOn) > 0 {
+		return
+	}
+	r.failure, r.undoneAt, r.replacedBy = nil, 0, common.Hash{}
+	p.setState(r, Executed)
+	p.settle(r)
 }
 
 // postponeUndo has some bundles of the unreadable pages lose a chain's blocks from a number on.
@@ -219,7 +249,7 @@ func (p *Pool) undo(hit []*record, chain sequence.ChainID, number uint64) (again
 		}
 		switch {
 		case r.state == Undone:
-		case p.lastSlot(r) < p.slot:
+		case p.lastSlot(r) < p.slot, p.outlived(r):
 			r.failure = &Failure{Item: -1, Chain: chain, Reason: fmt.Sprintf(
 				"block %d of chain %s was replaced after the last slot %d had passed", number, chain, r.entry.Bundle.Expiry)}
 			p.end(r, Undone)

@@ -48,6 +48,7 @@
 //	submission.go  bundles from other operators
 //	nonces.go    bundles that can never run because a nonce of theirs is used
 //	reserved.go  transactions that must not run without their bundle
+//	dropped.go   wallets' transactions that were undone, and must never run
 //	snapshot.go, frame.go, save.go, compact.go  what is stored, and how
 //	senders.go   which senders a start does not recover
 //	archive.go, page.go, pageout.go, pagein.go  executed bundles that are only on the disk
@@ -84,7 +85,7 @@
 // replaced blocks back into its transaction pool. Reserved lists what a pool fill has to leave out:
 //
 //   - The transactions of every bundle of which an execution was replaced, those of its relay steps
-//     included, until the bundle is settled or forgotten.
+//     included, until the bundle is settled or forgotten. An undone wallet transaction is not forgotten while its nonce is free.
 //   - The transactions of every bundle that was executed in the slot that is filled, or in a later
 //     one. Such an execution is not in the block below. Either it was replaced already, or Replaced is
 //     still to be called: after an L1 reorg, or when a slot that was agreed on in part is given up. An

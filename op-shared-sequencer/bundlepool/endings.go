@@ -207,9 +207,11 @@ func (p *Pool) endAsListed(r *record, own *Failure) {
 func (p *Pool) expireAgreed() {
 	passed := func(r *record) bool { return r.undone == 0 && r.entry.Bundle.Expiry < p.tally.Highest }
 	var due []*record
-	for _, r := range slices.AppendSeq(slices.Clip(p.waiting.byArrival), maps.Values(p.awaited)) {
+	for _, r := range slices.AppendSeq(slices.Clone(p.waiting.byArrival), maps.Values(p.awaited)) {
 		if passed(r) {
 			due = append(due, r)
+		} else if r.state == Pending && p.outlived(r) {
+			p.expire(r)
 		}
 	}
 	slices.SortFunc(due, func(a, b *record) int { return cmp.Compare(a.entry.Arrival, b.entry.Arrival) })

@@ -119,6 +119,7 @@ func (p *Pool) Weed(sealed sequence.Slot) {
 	if p.cfg.Known == nil {
 		return
 	}
+	p.reviewDropped()
 	p.mu.Lock()
 	txs, asked := p.nextToWeed()
 	p.mu.Unlock()

@@ -33,7 +33,7 @@ func (p *Pool) Advance(slot sequence.Slot) {
 		switch {
 		case r.state == Pending && p.lastSlot(r) < slot:
 			p.expire(r)
-		case r.state == Undone && r.endedAt+p.cfg.UndoneRetention < slot:
+		case r.state == Undone && !r.isDropped() && p.pastRetention(r):
 			p.leave(r)
 			p.forget(r.entry)
 		}

@@ -127,7 +127,7 @@ func (p *Pool) UndoneWalletTxs(chain sequence.ChainID, from common.Address) (out
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, r := range p.reserved.replaced {
-		if at, ok := r.entry.walletNonce(); ok && r.state == Undone && at.chainAccount == (chainAccount{chain, from}) {
+		if at, ok := r.entry.walletNonce(); ok && r.state == Undone && !p.othersMayRun(r) && at.chainAccount == (chainAccount{chain, from}) {
 			out = append(out, p.walletTxOf(r))
 		}
 	}
@@ -208,7 +208,7 @@ func (p *Pool) walletTxOf(r *record) *WalletTx {
 		PutOff: r.state == Pending && r.failure != nil, Reason: "it was " + string(r.state),
 		Untried: r.isUnexplained(),
 	}
-	if p.undecided(r) && r.state != Replaced {
+	if p.undecided(r) && r.state != Replaced || p.othersMayRun(r) {
 		w.State = Pending
 	}
 	if r.failure != nil && r.state != Replaced && r.state != Cancelled {

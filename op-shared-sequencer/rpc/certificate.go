@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
@@ -113,10 +115,11 @@ func (s *Certificates) at(height uint64) (*client.Certified, error) {
 // certifiedSlot returns the certificate that seals a slot, with the receipts that args asks for.
 func (a *API) certifiedSlot(ctx context.Context, args client.CertificateArgs) (*client.Certified, error) {
 	from := a.cfg.Certificates
-	slot, absent, err := a.slotOf(ctx, args)
+	at, err := a.placeOf(ctx, args)
 	if err != nil {
 		return nil, err
 	}
+	slot, absent := at.slot, at.absent
 	// Callers poll for this, so it costs them little.
 	last, _, _ := from.Ledger.Last()
 	if newest, sealed, _ := from.Certified(); slot == last && sealed > newest || slot > last && slot+1 >= a.pool.Slot() {
@@ -131,7 +134,7 @@ func (a *API) certifiedSlot(ctx context.Context, args client.CertificateArgs) (*
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	record, err := from.Ledger.Get(slot)
+	record, err := from.recordAt(at)
 	if errors.Is(err, ledger.ErrNotFound) {
 		if slot > last {
 			absent = client.KindPending
@@ -165,48 +168,89 @@ func (a *API) certifiedSlot(ctx context.Context, args client.CertificateArgs) (*
 	return out, nil
 }
 
-// slotOf returns the slot that args asks for, and the kind of error if that slot turns out to lack it.
-func (a *API) slotOf(ctx context.Context, args client.CertificateArgs) (slot sequence.Slot, absent string, err error) {
+// place is where the ledger has what a request asks for.
+type place struct {
+	slot   sequence.Slot
+	blocks map[sequence.ChainID]uint64 // numbers of those with its transactions; empty if it asks for the slot
+	absent string                      // the kind of error if it turns out not to be there
+}
+
+func (a *API) placeOf(ctx context.Context, args client.CertificateArgs) (place, error) {
 	switch {
 	case args.Slot != nil:
-		return sequence.Slot(*args.Slot), kindMissing, nil
+		return place{slot: sequence.Slot(*args.Slot), absent: kindMissing}, nil
 	case args.TxHash != nil:
-		slot, err = a.cfg.Certificates.find(ctx, sequence.ChainID(*args.ChainID), *args.TxHash)
-		return slot, kindMissing, err
+		return a.cfg.Certificates.find(ctx, sequence.ChainID(*args.ChainID), *args.TxHash)
 	}
 	a.awaitKnown(ctx, *args.BundleHash)
 	s, err := (&methods{a}).statusOf(*args.BundleHash)
 	switch {
 	case err != nil:
-		return 0, "", err
+		return place{}, err
 	case s.State == bundlepool.Safe && s.Slot != nil:
-		return sequence.Slot(*s.Slot), kindMissing, nil
+		return placeOfBundle(s, kindMissing), nil
 	case s.State == bundlepool.Executed && s.Slot != nil:
-		return sequence.Slot(*s.Slot), client.KindPending, nil
+		return placeOfBundle(s, client.KindPending), nil
 	case s.State == bundlepool.Pending:
-		return 0, "", noCertificate(client.KindPending, "bundle %s is pending", s.BundleHash)
+		return place{}, noCertificate(client.KindPending, "bundle %s is pending", s.BundleHash)
 	}
-	return 0, "", noCertificate(kindUncertified, "bundle %s is %s", s.BundleHash, s.State)
+	return place{}, noCertificate(kindUncertified, "bundle %s is %s", s.BundleHash, s.State)
 }
 
-// find returns the slot of a transaction.
-func (s *Certificates) find(ctx context.Context, chain sequence.ChainID, tx common.Hash) (sequence.Slot, error) {
+func placeOfBundle(s *BundleStatus, absent string) place {
+	at := place{slot: sequence.Slot(*s.Slot), blocks: map[sequence.ChainID]uint64{}, absent: absent}
+	for _, it := range s.Items {
+		at.blocks[sequence.ChainID(it.ChainID)] = uint64(it.BlockNumber)
+	}
+	return at
+}
+
+// find returns the place of a transaction.
+func (s *Certificates) find(ctx context.Context, chain sequence.ChainID, tx common.Hash) (place, error) {
 	e, ok := s.Engines[chain]
 	if !ok {
-		return 0, invalidParams("chain %s is not sequenced here", chain)
+		return place{}, invalidParams("chain %s is not sequenced here", chain)
 	}
 	found, err := e.Find(ctx, []common.Hash{tx})
 	switch {
 	case err != nil:
-		return 0, noCertificate(kindMissing, "chain %s: %v", chain, err)
+		return place{}, noCertificate(kindMissing, "chain %s: %v", chain, err)
 	case found[0].Block == 0: // the engine need not know one that is in an open block
-		return 0, noCertificate(client.KindPending, "no block of chain %s has transaction %s", chain, tx)
+		return place{}, noCertificate(client.KindPending, "no block of chain %s has transaction %s", chain, tx)
 	}
 	b, err := e.Block(ctx, found[0].Block)
 	if err != nil {
-		return 0, noCertificate(kindMissing, "chain %s: %v", chain, err)
+		return place{}, noCertificate(kindMissing, "chain %s: %v", chain, err)
 	}
-	return sequence.Slot(b.Time), nil
+	return place{slot: sequence.Slot(b.Time), blocks: map[sequence.ChainID]uint64{chain: found[0].Block}, absent: kindMissing}, nil
+}
+
+// recordAt returns the record that has a place's blocks. A slot's time does not name it: chains that catch up, as after a reorg,
+// build that time again without the others.
+func (s *Certificates) recordAt(at place) (*ledger.Record, error) {
+	newest, err := s.Ledger.Get(at.slot)
+	if err != nil {
+		return nil, err
+	}
+	for _, o := range newest.Subblocks[0].Openings {
+		if at.blocks[o.Chain] == o.ParentNumber+1 {
+			return newest, nil
+		}
+	}
+	for _, chain := range slices.Sorted(maps.Keys(at.blocks)) {
+		parent, ok := s.Ledger.Ancestor(chain, at.blocks[chain]-1)
+		if !ok {
+			continue
+		}
+		r, err := s.Ledger.Following(chain, parent.Hash)
+		if err != nil && !errors.Is(err, ledger.ErrNotFound) {
+			return nil, err
+		}
+		if err == nil && r.Slot() == at.slot {
+			return r, nil
+		}
+	}
+	return newest, nil
 }
 
 func (s *Certificates) receipts(ctx context.Context, b *client.AgreedBlock) (types.Receipts, error) {
