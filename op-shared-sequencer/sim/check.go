@@ -23,6 +23,7 @@ type checker struct {
 	signed  map[signedView]common.Hash
 	members []membersFrom
 	derived map[uint64]*derived // by height, the first
+	starts  []uint64            // how many heights were decided at each start of a process
 }
 
 // membersFrom are the chains that take part after a height.

@@ -24,6 +24,10 @@
 //
 // Others have several dependency sets, with bundles over them, and users and leaders who try messages between them (depsets.go).
 //
+// All operators have a node's credit, subsidy and policy for relays. In some seeds senders want more relays than the subsidy pays
+// for (money.go), and wallets' transactions meet reorgs (wallets.go). Between restarts, honest leaders must keep to the budget, and
+// what was called dropped must never run. After a reorg every operator must know where a bundle has run (executed.go).
+//
 // In half of the seeds, voters run forecasts ahead of the proposals. Liars stream one thing and propose another (forecasts.go).
 //
 // Sequencers have the product's defaults. Some seeds draw other timings, uneven powers, other block times or batchers

@@ -30,6 +30,11 @@ func (s *sim) checkEnd() {
 	s.checkMessages(honest[0])
 	s.checkBundles(honest[0])
 	s.checkAccepted()
+	s.checkSubsidy(honest[0])
+	s.checkDropped(honest[0])
+	for _, o := range honest {
+		s.checkExecutions(o)
+	}
 	s.checkFloods(honest[0])
 	s.checkLaneStates()
 }

@@ -31,6 +31,7 @@ type plan struct {
 	discord    discord
 	amendment  amendment
 	owner      owner
+	money      money
 }
 
 // faults is what goes wrong in a run.

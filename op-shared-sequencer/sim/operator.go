@@ -14,6 +14,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/agreed"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/participant"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/budget"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
@@ -172,8 +173,12 @@ func (o *operator) boot() {
 	exec, err := executor.New(executor.Config{DependencySet: s.executorChains[0].DependencySet, Chains: s.executorChains, History: o.history})
 	fail("executor", err)
 	poolConfig := bundlepool.DefaultConfig(s.ids...)
-	poolConfig.Sets = exec.Sets()
+	poolConfig.Sets, poolConfig.Credit = exec.Sets(), credit.NewBook(o.clock.Now)
+	if s.plan.money.on {
+		o.serveWallets(&poolConfig)
+	}
 	o.pool = bundlepool.New(poolConfig, s.log)
+	o.pool.SetSyncChains(s.ids)
 	if o.bundles != nil {
 		fail("bundle pool", o.pool.Restore(o.bundles))
 	}
@@ -197,6 +202,7 @@ func (o *operator) boot() {
 	o.seq, err = sequencer.New(o.settings.core, sequencer.Deps{
 		Log: s.logOf(o), Clock: o.clock, Chains: configs, Executor: exec, Dependencies: exec, History: o.history, Ledger: dyingLedger{o.log, o},
 		Bundles: o.bundlesOfCore(), Relayer: relayer, Refunds: o.settings.refunds, SaveBundles: o.save, Lane: o.lane, LaneRelayer: laneRelayer,
+		Credit: poolConfig.Credit, Subsidy: o.newSubsidy(), Relays: relay.DefaultPolicy(),
 		Fatal: func(err error) { s.fail("operator %d: fatal: %v", o.index, err) },
 		Go:    func(f func()) { f() }, NoReconcilers: true, Limits: limits, EndHeight: agreed.EndHeight, Sets: exec.Sets(),
 	})
@@ -275,6 +281,7 @@ func (o *operator) commit(d *decision) {
 		o.s.fail("operator %d: commit of height %d (%s): %v", o.index, d.height, describe(d.value), err)
 	}
 	o.share(d.height)
+	o.weed(d)
 	o.s.ask(o)
 }
 

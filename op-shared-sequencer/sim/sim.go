@@ -54,7 +54,7 @@ type Result struct {
 func Run(seed int64, trace io.Writer) (Result, error) {
 	s := newSim(seed, trace)
 	err := s.run()
-	again := map[int64]func(int64, io.Writer) *sim{ownerSeed: newOwnerSim, setsSeed: newSetsSim}[seed%families]
+	again := map[int64]func(int64, io.Writer) *sim{ownerSeed: newOwnerSim, setsSeed: newSetsSim, moneySeed: newMoneySim}[seed%families]
 	if err == nil && again != nil {
 		second := again(seed, trace)
 		second.trace(nil, "a second run begins")
@@ -113,16 +113,19 @@ type safeguards struct {
 	endings   bool // bundles end by agreement
 	signState bool // leaders remember what they have signed
 	statement bool // the ledger has each slot's statement
+	subsidy   bool // leaders keep to the budget for relay steps
+	dropped   bool // pools remember dropped transactions while their nonces are free
 }
 
-// Of so many seeds in a row, one has loads past the limits (sizes.go), one has operators that differ (settings.go), and two
-// have a second run: with an owner who posts anything (owner.go), or with several dependency sets (depsets.go).
+// Of so many seeds in a row, one has loads past the limits (sizes.go), one has operators that differ (settings.go), and three
+// have a second run: with an owner who posts anything (owner.go), with several dependency sets (depsets.go), or about money (money.go).
 const (
 	families    = 14
 	sizesSeed   = 3
 	discordSeed = 10
 	ownerSeed   = 13
 	setsSeed    = 6
+	moneySeed   = 8
 )
 
 func newSim(seed int64, trace io.Writer) *sim { return drawSim(seed, trace, drawVariety(seed)) }
@@ -133,7 +136,7 @@ func drawSim(seed int64, trace io.Writer, v variety) *sim {
 	s.plan = s.draw()
 	p := &s.plan
 	family := seed % families
-	if family != sizesSeed && family != discordSeed && !v.owner {
+	if family != sizesSeed && family != discordSeed && !v.owner && !v.money {
 		s.drawLane(p)
 	} else if s.chance(40) {
 		p.faults = faults{}
@@ -148,6 +151,9 @@ func drawSim(seed int64, trace io.Writer, v variety) *sim {
 	}
 	if v.sets {
 		s.drawSets()
+	}
+	if v.money {
+		s.drawMoney()
 	}
 	if seed%auctionEvery == auctionEvery-1 {
 		s.core.BundleOrder = builder.Auction
@@ -229,7 +235,9 @@ func (s *sim) run() (err error) {
 		s.schedule(s.between(0, 300), nil, o.start)
 	}
 	s.schedule(2*time.Second, nil, s.traffic.plain)
-	s.schedule(2*time.Second, nil, s.traffic.bundle)
+	if !s.plan.money.on {
+		s.schedule(2*time.Second, nil, s.traffic.bundle)
+	}
 	s.plan.faults.begin(s)
 	s.watchTime(map[sequence.ChainID]time.Duration{})
 	s.schedule(s.plan.storm, nil, s.calmDown)

@@ -63,6 +63,7 @@ func TestSim(t *testing.T) {
 		"runs with several dependency sets", "bundles executed over dependency sets", "messages between sets in mempools", "lie: message between sets",
 		"forecasts", "lie: forecast of other transactions", "lie: forecast that seals too early", "lie: forecast without the rules of bundles",
 		"lie: forecast without end", "lie: damaged forecast", "lie: forecast without a proposal",
+		"budgets nearly spent", "told dropped: expired", "told dropped: undone", "dropped transactions executed when sent again", "bundles executed again after a reorg",
 		"bundles executed", "messages executed", "slots", "blocks delivered",
 	} {
 		require.NotZero(t, total[what], "%s: not once", what)

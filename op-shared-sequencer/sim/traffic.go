@@ -19,6 +19,8 @@ type traffic struct {
 	s       *sim
 	nonces  map[int]map[sequence.ChainID]uint64
 	bundles []*sentBundle
+	wallets []*walletTx
+	crowded map[sequence.ChainID]int // senders who have asked for a relay
 	stopped bool
 }
 
@@ -39,7 +41,9 @@ type sentTx struct {
 
 func (t sentTx) String() string { return fmt.Sprintf("%s on %s", t.hash.TerminalString(), t.chain) }
 
-func (t *traffic) init(s *sim) { t.s, t.nonces = s, map[int]map[sequence.ChainID]uint64{} }
+func (t *traffic) init(s *sim) {
+	t.s, t.nonces, t.crowded = s, map[int]map[sequence.ChainID]uint64{}, map[sequence.ChainID]int{}
+}
 
 func (t *traffic) chain() sequence.ChainID { return pick(t.s, t.s.honestlyOwned()...) }
 

@@ -19,6 +19,8 @@ type variety struct {
 	batchEvery uint64
 	// sets divides the chains into dependency sets.
 	sets bool
+	// money replaces the bundles by those of money.go.
+	money bool
 	// forecasts draws what leaders stream. nil: they stream nothing.
 	forecasts *rand.Rand
 }
