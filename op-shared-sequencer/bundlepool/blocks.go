@@ -207,17 +207,17 @@ func (p *Pool) Confirm(chain sequence.ChainID, number uint64, statuses map[commo
 	}
 }
 
-// regainBlock notes that a chain has its part of a bundle's last execution, which may have counted as replaced.
+// regainBlock notes that a chain has its part of a bundle's last execution, which may have counted as replaced. Only
+// all parts together count: a leader could put an unmarked one back alone, to run the marked ones as the rest of a half.
 func (p *Pool) regainBlock(r *record, chain sequence.ChainID) {
-	at := slices.Index(r.replacedOn, chain)
-	if at < 0 {
+	if !slices.Contains(r.replacedOn, chain) || slices.Contains(r.foundOn, chain) {
 		return
 	}
-	p.touch(r)
-	r.replacedOn = slices.Concat(r.replacedOn[:at], r.replacedOn[at+1:])
-	if len(r.replacedOn) > 0 {
+	r.foundOn = append(r.foundOn, chain)
+	if len(r.foundOn) < len(r.replacedOn) {
 		return
 	}
+	r.replacedOn, r.foundOn = nil, nil
 	r.failure, r.undoneAt, r.replacedBy = nil, 0, common.Hash{}
 	p.setState(r, Executed)
 	p.settle(r)

@@ -137,6 +137,7 @@ func (p *Pool) recordExecution(r *record, res *BundleResult) error {
 	p.unconfirm(res.Items)
 	r.attempts++
 	r.slot, r.items, r.failure = res.Slot, withoutData(res.Items), nil
+	r.foundOn = nil
 	r.putOff, r.timeouts, r.replacedOn, r.undoneAt, r.replacedBy = 0, 0, nil, 0, common.Hash{}
 	if n, ok := r.entry.Name(); ok {
 		// The leader may not know the bundle that waits here under the same replacement ID.

@@ -31,6 +31,8 @@ type record struct {
 	// replacedOn are the chains whose block of it was replaced, the first of them in slot undoneAt.
 	replacedOn []sequence.ChainID
 	undoneAt   sequence.Slot
+	// foundOn are those of them whose present block has its part all the same. They are not stored: a start confirms them again.
+	foundOn []sequence.ChainID
 
 	undone uint64 // executions that were replaced, as a whole or in part
 	// formerRelays are transactions that relay steps made in executions before the last one.
@@ -76,9 +78,11 @@ func (r *record) half() bool {
 // loseBlocks notes that a chain's blocks from a number on were replaced. It says whether that is new
 // for a block of the last execution.
 func (r *record) loseBlocks(chain sequence.ChainID, from uint64) bool {
-	if slices.Contains(r.replacedOn, chain) || !slices.ContainsFunc(r.items, func(it ItemResult) bool {
-		return it.Chain == chain && it.BlockNumber >= from
-	}) {
+	if !slices.ContainsFunc(r.items, func(it ItemResult) bool { return it.Chain == chain && it.BlockNumber >= from }) {
+		return false
+	}
+	if slices.Contains(r.replacedOn, chain) {
+		r.foundOn = slices.DeleteFunc(slices.Clone(r.foundOn), func(id sequence.ChainID) bool { return id == chain })
 		return false
 	}
 	r.replacedOn = append(r.replacedOn, chain)
