@@ -60,9 +60,10 @@ func (w *world) requireCertified(bundle common.Hash, first []byte, receipts int)
 	require.Len(w.t, byBundle.Receipts, receipts)
 }
 
-// A bundle runs again after a reorg, before one operator's reconcilers have taken its old blocks out of the ledger.
+// A bundle runs again after a reorg, while one operator's chains cannot follow. That operator hears of the second execution before it
+// takes the blocks of the first one back.
 func TestBundleKeepsItsCertificate(t *testing.T) {
-	inSet(t, 2, 2, func(t *testing.T, s *set) {
+	inSet(t, 2, 1, func(t *testing.T, s *set) {
 		for range 8 {
 			s.slot(0)
 		}
@@ -80,18 +81,18 @@ func TestBundleKeepsItsCertificate(t *testing.T) {
 		s.ops[0].run(3 * time.Second)
 		first := s.propose(0)
 		require.Len(t, slices.Collect(first.Bundles()), 1)
+		require.True(t, first.Last())
+		s.verify(first, 1)
+		s.commit(first)
 		for _, l := range leases {
 			l.Release()
 		}
-		s.agree(first)
-		if !first.Last() {
-			s.slot(0)
-		}
+		late.run(3 * time.Second)
+		s.slot(0)
 		for _, leader := range []int{0, 1} {
 			for _, w := range s.ops {
 				w.requireCertified(bundle, onA, 3)
 			}
-			s.slot(leader)
 			s.slot(leader)
 		}
 	})
