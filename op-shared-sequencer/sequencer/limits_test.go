@@ -13,6 +13,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/slowness"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/turns"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
@@ -88,14 +89,30 @@ func TestNoForecastOutlastsTheGrace(t *testing.T) {
 
 // A critical alert follows any other reason, and a slow machine is no sign of a lie.
 func TestCheckPastTheDeadlineBlamesNobody(t *testing.T) {
-	inSet(t, 2, 1, func(t *testing.T, s *set) {
-		s.ops[0].a().sendPlain(1)
-		voter, sub := listen(s.ops[1], map[string]time.Duration{"execute": 2 * time.Second}), s.propose(0)
-		ctx, cancel := context.WithTimeout(bg, time.Second)
-		defer cancel()
-		require.Equal(t, "not_ready", RefusalReason(voter.seq.Verify(ctx, sub)))
-		require.True(t, voter.seq.attendance.Chain(chainA).EngineReason().Ready())
-		s.agree(sub)
-		s.same()
+	inSet(t, 2, 2, func(t *testing.T, s *set) {
+		for _, call := range []string{"savepoint", "execute"} {
+			s.slot(0)
+			s.agree(s.propose(0))
+			s.ops[0].a().sendPlain(1)
+			sub := s.propose(0)
+			voter := listen(s.ops[1], map[string]time.Duration{call: time.Second})
+			ctx, cancel := context.WithTimeout(bg, 50*time.Millisecond)
+			defer cancel()
+			require.Equal(t, "not_ready", RefusalReason(voter.seq.Verify(ctx, sub)))
+			require.True(t, voter.seq.attendance.Chain(chainA).EngineReason().Ready(), call)
+			listen(s.ops[1], nil)
+			s.agree(sub)
+			s.same()
+		}
 	})
+}
+
+// An operator serves a chain before that joins the set.
+func TestPaceIsThatOfTheSetsChains(t *testing.T) {
+	inSet(t, 2, 1, func(t *testing.T, s *set) {
+		seq := s.ops[0].seq
+		require.Equal(t, time.Second, seq.pace().Block)
+		require.NoError(t, rotation.Adapt(seq).Follow(rotation.Terms{Chains: []sequence.ChainID{chainB}}))
+		require.Equal(t, 2*time.Second, seq.pace().Block)
+	}, func(w *world) { w.b().rollup.BlockTime = 2 })
 }

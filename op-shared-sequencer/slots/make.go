@@ -41,6 +41,9 @@ func (sl *Slot) make(ctx context.Context, by role, sub *sequence.Subblock, onCan
 		}
 	} else {
 		sl.resume(ctx, onCandidate)
+		if err := ctx.Err(); err != nil { // the blocks' errors then excuse no absence
+			return nil, err
+		}
 		if err := by.absences(sl); err != nil {
 			return nil, err
 		}

@@ -88,7 +88,7 @@ func (sl *Slot) resume(ctx context.Context, onCandidate bool) {
 		}
 		if b.err != nil {
 			b.drop()
-			if chains.IsEngineFailure(b.err) {
+			if ctx.Err() == nil && chains.IsEngineFailure(b.err) { // a client also ends a session whose call is cancelled
 				b.EngineFailed(b.err)
 			}
 		}
