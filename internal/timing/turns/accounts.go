@@ -66,7 +66,9 @@ func (a *Accounts[Leader]) End(t Turn[Leader], o Outcome, now time.Time, p Pace)
 	}
 	share := p.share(o)
 	took := max(0, now.Sub(later(a.ended, a.due.Add(-share/2))))
-	if o == Lost && a.skips(t, p) { // between distant operators, the votes alone can outlast a share
+	// A turn that is skipped here must repay something. Between distant operators its votes alone can outlast a share, and
+	// if only this operator sees the debt, the others go on with full blocks.
+	if a.skips(t, p) {
 		took = min(took, share/2)
 	}
 	if a.debts == nil {

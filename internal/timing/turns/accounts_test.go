@@ -63,6 +63,17 @@ func TestSkippedTurnsAlwaysRepay(t *testing.T) {
 	require.False(t, a.Skips(first(0), pace))
 }
 
+// This operator has stalled in the leader's turn. The others go on agreeing on its blocks, which take all their time.
+func TestDebtThatNobodyElseSeesIsRepaid(t *testing.T) {
+	a, now := started()
+	now = now.Add(time.Minute)
+	for range 1 + 2*(mostOwed-1) {
+		a.End(first(0), Sealed, now, pace)
+		now = now.Add(pace.Block)
+	}
+	require.False(t, a.Skips(first(0), pace))
+}
+
 // The leader before it has ended early, with an empty block.
 func TestPunctualLeaderOwesNothing(t *testing.T) {
 	a, due := started()
