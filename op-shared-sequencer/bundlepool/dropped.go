@@ -45,10 +45,10 @@ func (p *Pool) Dropped(chain sequence.ChainID) (out []common.Hash) {
 func (p *Pool) pastRetention(r *record) bool { return r.endedAt+p.cfg.UndoneRetention < p.slot }
 
 // reviewDropped forgets the dropped transactions whose retention is over and whose nonces are used, and keeps the others for
-// another retention. Beyond MaxFinished it also forgets those that this node's mempool lacks. It takes the lock.
+// another retention. Beyond MaxFinished or MaxFinishedSize it also forgets those that this node's mempool lacks. It takes the lock.
 func (p *Pool) reviewDropped() {
 	p.mu.Lock()
-	due, kept := p.dueForReview()
+	due, kept, keptBytes := p.dueForReview()
 	p.mu.Unlock()
 	if len(due) == 0 {
 		return
@@ -68,28 +68,31 @@ func (p *Pool) reviewDropped() {
 		}
 		nonceIsFree := k.Nonce <= r.entry.Transactions[0].Nonce()
 		answered := k.Balance != nil
-		crowdedOut := kept > p.cfg.MaxFinished && answered && !k.Public
+		crowded := kept > p.cfg.MaxFinished || keptBytes > p.cfg.MaxFinishedSize
+		crowdedOut := crowded && answered && !k.Public
 		if nonceIsFree && !crowdedOut {
 			r.endedAt = p.slot
 			p.touch(r)
 			continue
 		}
 		kept--
+		keptBytes -= r.entry.Size
 		p.leave(r)
 		p.forget(r.entry)
 	}
 }
 
-// dueForReview also counts all dropped transactions.
-func (p *Pool) dueForReview() (due []*Entry, all int) {
+// dueForReview also counts all dropped transactions, and their bytes.
+func (p *Pool) dueForReview() (due []*Entry, all, bytes int) {
 	for _, r := range p.reserved.replaced {
 		if !r.isDropped() {
 			continue
 		}
 		all++
+		bytes += r.entry.Size
 		if p.pastRetention(r) && len(due) < maxWeeded {
 			due = append(due, r.entry)
 		}
 	}
-	return due, all
+	return due, all, bytes
 }

@@ -50,6 +50,8 @@ func TestDroppedIsKeptWhileItsNonceIsFree(t *testing.T) {
 	afterADay("unanswered", "pooled") // there were too many
 	tell("pooled", Known{})
 	afterADay("unanswered", "pooled")
+	p.cfg.MaxFinishedSize = entries["pooled"].Size
+	afterADay("unanswered") // they were too large
 }
 
 // Operators notice a reorg at different moments, and only one of them may find that a transaction fails now.

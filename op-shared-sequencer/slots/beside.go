@@ -63,6 +63,15 @@ func (p nonePending) Withholds(chain sequence.ChainID, tx common.Hash) bool {
 	return builder.Withholds(p.Bundles, chain, tx)
 }
 
+func (p nonePending) Dropped(chain sequence.ChainID) []common.Hash {
+	if pool, ok := p.Bundles.(interface {
+		Dropped(sequence.ChainID) []common.Hash
+	}); ok {
+		return pool.Dropped(chain)
+	}
+	return nil
+}
+
 // Beside says whether the slot is made beside those of the other chains.
 func (sl *Slot) Beside() bool { return sl.env.main != nil }
 
