@@ -111,9 +111,8 @@ func (s *server) awaySince(c chainCause) time.Time {
 	if chain == nil || head.Number == 0 || s.Lockstep {
 		return since
 	}
-	last := time.Unix(int64(chain.TimestampForBlock(head.Number)), 0)
-	if stalled := s.Clock.Since(last) > time.Duration(chain.BlockTime)*time.Second; stalled && last.Before(since) {
-		return last
+	if due := time.Unix(int64(chain.TimestampForBlock(head.Number+1)), 0); due.Before(since) {
+		return due
 	}
 	return since
 }
@@ -143,7 +142,7 @@ func explainRefusal(refused error) error {
 }
 
 func (s *server) newestSealed() pinned.View {
-	return pinned.View{Chain: s.pinnedChain, Block: gethrpc.BlockNumberOrHashWithNumber(gethrpc.LatestBlockNumber)}
+	return pinned.View{Chain: s.pinnedChain, Sets: s.Sets, Block: gethrpc.BlockNumberOrHashWithNumber(gethrpc.LatestBlockNumber)}
 }
 
 // pin returns the state that a question names, or nil for the newest agreed one.

@@ -165,6 +165,8 @@ func (s signaller) apply(by carriage, method string, failure *gethrpc.JsonError)
 func (s signaller) conclude(ctx context.Context, x *exchange, call gethrpc.RecordedMsg, status int) {
 	switch by := x.carriage(); {
 	case by == onSocket:
+	case by == alone && status == 0:
+		s.troubles.end(causeOf(ctx, call))
 	case by == alone:
 		x.status.Store(int32(status))
 	case status == 0:

@@ -29,6 +29,7 @@ func (s *server) heavily(ctx context.Context, answer func() (json.RawMessage, er
 		return nil, err
 	}
 	err := s.link.traces.Do(ctx, func() (err error) {
+		defer exchangeOf(ctx).enterPlace()()
 		out, err = answer()
 		return err
 	})

@@ -91,6 +91,8 @@ func (t *troubles) lasts(since time.Time) bool {
 const (
 	// allowanceTime is how long a batch may wait for its address's rate limit, in all. viem gives up on a request after 10 s.
 	allowanceTime = 5 * time.Second
+	// placeTime is how long one call may wait while it keeps others from a place. At the default rate, that pays for a simulation.
+	placeTime     = 250 * time.Millisecond
 	allowancePoll = 50 * time.Millisecond
 )
 
@@ -122,14 +124,17 @@ func (p patient) Trace(ctx context.Context, hash common.Hash) (e *client.Executi
 }
 
 func (p patient) persist(ctx context.Context, try func() error) error {
-	for x := exchangeOf(ctx); ; x.waited += allowancePoll {
+	x := exchangeOf(ctx)
+	for waited := time.Duration(0); ; waited += allowancePoll {
 		err := try()
-		if !overRate(err) || x.carriage() != inBatch || x.waited >= allowanceTime {
+		if !overRate(err) || x.carriage() != inBatch {
 			return err
 		}
-		if p.clock.SleepCtx(ctx, allowancePoll) != nil {
+		longEnough := x.waited >= allowanceTime || x.places.Load() > 0 && waited >= placeTime
+		if longEnough || p.clock.SleepCtx(ctx, allowancePoll) != nil {
 			return err
 		}
+		x.waited += allowancePoll
 	}
 }
 

@@ -92,8 +92,13 @@ func (w *world) transact(ctx context.Context, home *block, call engine.Call) (ou
 	call.Gas = cmp.Or(call.Gas, min(params.MaxTxGas, home.header.GasLimit))
 	out.Gas, out.Nonce = call.Gas, home.kept.GetNonce(call.From)
 	out.Answer, err = w.answer(ctx, synccall.Query{Chain: w.home, Call: call, Sent: true})
-	if err != nil || out.Dropped {
+	if err != nil {
 		return out, err
+	}
+	w.search.CheckDestinations(out.Answer, w.view.Sets)
+	if out.Dropped {
+		out.Succeeded, out.Aborted = false, true
+		return out, nil
 	}
 	run, err := w.keep(ctx)
 	if err != nil {

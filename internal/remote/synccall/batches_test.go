@@ -119,10 +119,10 @@ func TestBatchWithADeadNeighbour(t *testing.T) {
 	neighbour := n.rollups[chainB].wires
 	n.catchUp()
 	neighbour.suffer(ailments{away: true})
-	n.clock.AdvanceTime(9 * time.Second)
+	n.clock.AdvanceTime(time.Duration(n.rollups[chainB].Rollup.BlockTime+9) * time.Second)
 	require.Equal(t, http.StatusTooManyRequests, statusOf(plainRead, remoteRead), "a short trouble")
 	n.clock.AdvanceTime(time.Second)
-	require.Equal(t, http.StatusOK, statusOf(plainRead, remoteRead), "the chain has had no block for ten seconds")
+	require.Equal(t, http.StatusOK, statusOf(plainRead, remoteRead), "the chain's block is ten seconds overdue")
 	require.Equal(t, http.StatusTooManyRequests, statusOf(remoteRead, remoteRead), "there is no good answer to lose")
 
 	neighbour.suffer(ailments{})

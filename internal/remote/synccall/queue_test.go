@@ -348,6 +348,9 @@ func TestQueueMessagesToAnotherSetAreNoFreeJunk(t *testing.T) {
 		Mstore(send, 0).Call(nil, predeploys.L2toL2CrossDomainMessengerAddr, 0, 0, len(send), 0, 0))
 	m.turn()
 	require.ErrorContains(t, m.send(usualOrder(0, app).signed(chainA)), "chain 998 in {998}", "an honest user is told, and loses nothing")
+	preview := must(m.simulate(chainA, inBlocks([]object{{"from": wallets[0].Addr, "to": app}}), "latest"))[0].Calls[0]
+	require.Zero(t, preview.Status, "its preview")
+	require.Contains(t, string(common.FromHex(preview.Error.Data)), "would never arrive")
 	require.False(t, m.within(2, m.around(chainA, usualOrder(1, app), m.light, 9)), "nor does one whose search the allowance covers")
 	m.spendAllowances()
 	m.getsIn(m.around(chainA, usualOrder(2, app), m.light, 9))
