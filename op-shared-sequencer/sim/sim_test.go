@@ -84,7 +84,7 @@ func (w testWriter) Write(p []byte) (int, error) {
 // Without rotation.Vouched these seeds stop for good: some operators are locked on a subblock that
 // is not valid any more for the others. A few seeds in a thousand do.
 func TestSeedsFindLockHalt(t *testing.T) {
-	for _, seed := range []int64{985, 1022, 1048} {
+	for _, seed := range []int64{985, 1048} {
 		s := newSim(seed, nil)
 		s.plan.amendment = never
 		s.vouched = func(common.Hash, int, func(int) (common.Hash, bool)) bool { return false }

@@ -12,7 +12,7 @@ func TestSeedsFindEvidence(t *testing.T) {
 		without safeguards
 		want    string
 	}{
-		{163, safeguards{signState: true}, "signed two subblocks"},
+		{93, safeguards{signState: true}, "signed two subblocks"},
 		{17, safeguards{statement: true}, "signs a second statement"},
 	} {
 		t.Run(test.want, func(t *testing.T) {

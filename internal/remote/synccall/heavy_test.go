@@ -35,20 +35,20 @@ func TestHeavyRead(t *testing.T) {
 					call := heavy(app, 25)
 					for gas, fits := range map[any]bool{nil: true, "0x2faf080": true, "0x5f5e100": true, "0x1000000": false} {
 						call["gas"] = gas
-						got := n.answers("eth_call", call, block)
+						got := n.answers(call, block)
 						require.Equal(t, got[0], got[1], "%v at %v", call, block)
 						if fits {
 							require.Contains(t, got[1], common.Hash{31: 1}.Hex())
 						}
 					}
 				}
-				got := n.answers("eth_call", heavy(sweepsLater, 60), block)
+				got := n.answers(heavy(sweepsLater, 60), block)
 				require.Equal(t, got[0], got[1], "the client has no more gas either")
 				for _, millions := range []float64{10, 20} { // its carrier has room for the first
 					err := n.gateway.Client().Call(nil, "eth_call", heavy(sweepsThere, millions), block)
 					require.ErrorContains(t, err, "have 4500000 gas on chain 902")
 				}
-				got = n.answers("eth_call", object{"to": catches}, block)
+				got = n.answers(object{"to": catches}, block)
 				require.Equal(t, got[0], got[1], "no gas is enough for an invalid opcode")
 			}
 		})

@@ -19,11 +19,11 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 )
 
-// answers returns those of the plain client and of the gateway.
-func (n *node) answers(method string, args ...any) (out [2]string) {
+// answers returns those of the plain client and of the gateway to an eth_call.
+func (n *node) answers(args ...any) (out [2]string) {
 	for i, chain := range []uint64{single, chainA} {
 		var result json.RawMessage
-		err := n.rpcOf(chain).Client().Call(&result, method, args...)
+		err := n.rpcOf(chain).Client().Call(&result, "eth_call", args...)
 		data, _ := ethclient.RevertErrorData(err)
 		out[i] = fmt.Sprintf("%s %s %x", result, kind(err), data)
 	}
@@ -55,7 +55,7 @@ func TestCallsAtNamedBlocks(t *testing.T) {
 				{trades.Hex(): object{"state": object{}}},
 				{trades.Hex(): object{"stateDiff": object{common.Hash{}.Hex(): common.Hash{31: 1}}}},
 			}[rng.Intn(4)]
-			got := n.answers("eth_call", object{"from": from, "to": to, "data": word}, block, overrides)
+			got := n.answers(object{"from": from, "to": to, "data": word}, block, overrides)
 			require.Equal(t, got[0], got[1], "%s at %v with %v", to, block, overrides)
 		}
 	}
