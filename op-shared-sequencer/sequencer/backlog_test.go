@@ -167,7 +167,6 @@ func TestSetUnderBacklog(t *testing.T) {
 	}{
 		"real workload":        {rig{operators: 4, subblocks: 1, blockTime: 1, loads: []txCosts{realLoad}}, 80},
 		"without forecasts":    {rig{operators: 4, subblocks: 1, blockTime: 1, loads: []txCosts{realLoad}, silent: true}, 49},
-		"one operator seals":   {rig{operators: 4, subblocks: 4, blockTime: 1, loads: []txCosts{storageLoad}}, 70},
 		"an earlier op-geth":   {rig{operators: 2, subblocks: 1, blockTime: 1, loads: []txCosts{realLoad}, noTargets: true}, 80},
 		"burst of slow seals":  {rig{operators: 2, subblocks: 1, blockTime: 2, loads: []txCosts{storageLoad}}, 85},
 		"changing load":        {rig{operators: 2, subblocks: 1, blockTime: 1, loads: changing}, 75},

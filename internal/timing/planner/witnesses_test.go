@@ -69,3 +69,17 @@ func TestBacklogNeedsAThirdOfThePower(t *testing.T) {
 		require.NotEmpty(t, p.GasRates(), "of %d", operators)
 	}
 }
+
+// Each slot has a subblock of every operator, so the same one always seals.
+func TestSlotOfSeveralLeadersIsBelieved(t *testing.T) {
+	alone, together := New(200*ms), New(200*ms)
+	leaders := []Leader{oneOf(4, 0), oneOf(4, 1), oneOf(4, 2), oneOf(4, 3)}
+	for range 8 {
+		busy.show(alone, leaders[3])
+		busy.show(together, Together(leaders))
+	}
+	_, seal := alone.Seal(busy.fills)
+	require.Zero(t, seal)
+	_, seal = together.Seal(busy.fills)
+	require.InEpsilon(t, busy.seal, seal, 0.05)
+}
