@@ -54,7 +54,7 @@ func TestEthersAndViem(t *testing.T) {
 			require.Equal(t, []string{"0", one}, n.app("page", page), "a short trouble is not seen")
 
 			neighbour.suffer(ailments{away: true})
-			n.clock.AdvanceTime(10 * time.Second)
+			n.clock.AdvanceTime(time.Duration(n.rollups[chainB].Rollup.BlockTime+10) * time.Second)
 			n.door.set("", nil)
 			require.Equal(t, []string{"0", failure}, n.app("page", page))
 		})
