@@ -21,6 +21,8 @@ type Execution struct {
 	Hops []Frame `json:"hops,omitempty"`
 	// Abort is set if the transaction ran without its remote calls.
 	Abort *Abort `json:"abort,omitempty"`
+	// Budget is set for an intent, and for a transaction that has made remote calls. After an abort only the network for tests knows it.
+	Budget *Budget `json:"budget,omitempty"`
 }
 
 // Abort is why a transaction's remote calls were not made. It is the leader's word, which nobody verifies.

@@ -40,6 +40,8 @@ type IntentSimulation struct {
 	Trace []Frame `json:"trace,omitempty"`
 	// Warnings name calls that have not left their chain: to a proxy that is not deployed, or through the other router.
 	Warnings []string `json:"warnings,omitempty"`
+	// Budget is set also after a failure. Its limits of gas follow from the gas that was given, or else from the most that an intent may have.
+	Budget *Budget `json:"budget,omitempty"`
 }
 
 // Carrier is the transaction that an operator would send for an intent on one chain.

@@ -74,6 +74,8 @@ type Simulation struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// Auction is absent unless bundles are auctioned, and this one succeeds.
 	Auction *AuctionBid `json:"auction,omitempty"`
+	// Budgets has one for each Sync item that has called another chain, or has tried to.
+	Budgets []ItemBudget `json:"budgets,omitempty"`
 }
 
 // Item is one transaction of a bundle. A relay step has one for each message, and a Sync item has its carriers too.

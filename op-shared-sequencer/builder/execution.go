@@ -14,6 +14,7 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/params"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/outcome"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/room"
@@ -79,6 +80,7 @@ type execution struct {
 	hurried func() bool         // see engine.Hurried; may be nil
 	timeHad func() outcome.Time // nil unless it has a turn among a leader's bundles
 
+	budgets   []client.ItemBudget // of a simulation
 	work      fees.Work
 	tipped    map[sequence.ChainID]outcome.Tip // by the operator, above the minimum
 	unpaidGas map[int]uint64                   // gas that its blocks would not pay for, by item

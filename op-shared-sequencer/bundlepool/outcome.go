@@ -7,6 +7,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/core/types"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -48,6 +49,8 @@ type BundleResult struct {
 	Work map[int]uint64
 	// Parts is set by it too: what the bundle pays on each chain.
 	Parts []fees.Part
+	// Budgets is set by a traced attempt: what the intent, or each item that calls other chains, has used of their limits.
+	Budgets []client.ItemBudget
 }
 
 // ItemResult is the outcome of one transaction of a bundle.

@@ -21,6 +21,7 @@ type (
 	ErrorData       = client.ErrorData
 	Failure         = client.Failure
 	ItemArgs        = client.ItemArgs
+	ItemBudget      = client.ItemBudget
 	MissingOperator = client.MissingOperator
 	Quorum          = client.Quorum
 	SendResult      = client.SendResult

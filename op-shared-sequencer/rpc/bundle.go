@@ -178,7 +178,7 @@ func newBundleStatus(s *bundlepool.Status) *BundleStatus {
 }
 
 func newSimulation(r *bundlepool.BundleResult) *Simulation {
-	out := &Simulation{Success: r.Failed == nil, Slot: hexutil.Uint64(r.Slot), Items: newItems(r.Items), Failure: newFailure(r.Failed)}
+	out := &Simulation{Success: r.Failed == nil, Slot: hexutil.Uint64(r.Slot), Items: newItems(r.Items), Failure: newFailure(r.Failed), Budgets: r.Budgets}
 	for i, it := range r.Items {
 		out.Items[i].Position = (*hexutil.Uint64)(&it.Position)
 		out.Items[i].Messages = newMessages(it.Chain, r.Slot, it.Logs)

@@ -39,6 +39,7 @@ func (m *methods) SimulateIntent(ctx context.Context, in intent.Intent, opts *cl
 	if err := m.api.Admit(ctx, costSimulate); err != nil {
 		return nil, err
 	}
+	namesGas := in.Gas != 0
 	t, items, err := m.api.estimate(ctx, &in)
 	if err != nil {
 		return nil, err
@@ -51,6 +52,7 @@ func (m *methods) SimulateIntent(ctx context.Context, in intent.Intent, opts *cl
 		return nil, toRPC(err)
 	}
 	out.Warnings = warnings(items)
+	out.Budget = t.budget(namesGas)
 	if !out.Success {
 		return out, nil
 	}

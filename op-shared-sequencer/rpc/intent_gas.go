@@ -5,8 +5,10 @@ import (
 	"context"
 	"slices"
 
+	"github.com/ethereum/go-ethereum/common/hexutil"
 	"github.com/ethereum/go-ethereum/crypto"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
@@ -36,6 +38,22 @@ func (t trial) used() (most, all uint64) {
 		most, all = max(most, it.GasUsed), all+it.GasUsed
 	}
 	return most, all
+}
+
+// budget is nil if the search has not begun. For an intent that names no gas it has the highest limits, and not this trial's.
+func (t trial) budget(namesGas bool) *client.Budget {
+	if len(t.Budgets) == 0 {
+		return nil
+	}
+	b := &t.Budgets[0].Budget
+	if namesGas || b.Exceeded != "" {
+		return b
+	}
+	b.Search.Limit = hexutil.Uint64(intent.Work(intent.MaxGas))
+	for i := range b.Gas {
+		b.Gas[i].Limit = intent.MaxGas
+	}
+	return b
 }
 
 func (t trial) revertsWith(signatures ...string) bool {

@@ -77,6 +77,7 @@ type Simulation struct {
 	Failure  *Failure       `json:"failure,omitempty"`
 	Warnings []string       `json:"warnings,omitempty"`
 	Auction  *AuctionBid    `json:"auction,omitempty"`
+	Budgets  []ItemBudget   `json:"budgets,omitempty"`
 }
 
 // Item is [client.Item] in the node's types.

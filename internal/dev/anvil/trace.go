@@ -12,6 +12,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/network"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/calltree"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/gateway"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/synccall"
 )
 
@@ -22,9 +23,9 @@ type question struct {
 	overrides, header json.RawMessage // may be nil
 }
 
-// traceCall returns one call, with those that it makes on all chains.
-func (e *explainer) traceCall(q question) ([]client.Frame, error) {
-	var root client.Frame
+// traceCall returns one call, with those that it makes on all chains. A local call has no budget.
+func (e *explainer) traceCall(q question) ([]client.Frame, *client.Budget, error) {
+	var root gateway.Trace
 	options := map[string]any{"tracer": "callTracer", "stateOverrides": q.overrides, "blockOverrides": q.header}
 	err := e.net.Ask(q.chain.Gateway, &root, "debug_traceCall", q.call, q.block, options)
 	if err != nil && strings.Contains(err.Error(), "on top of pending") { // op-geth does not trace there, and so the call is local
@@ -39,16 +40,16 @@ func (e *explainer) traceCall(q question) ([]client.Frame, error) {
 		root.ChainID = new(hexutil.Uint64(q.chain.ID))
 	}
 	if root.RevertReason == "" { // op-geth explains only Error and Panic
-		calltree.ExplainReverts(&root)
+		calltree.ExplainReverts(&root.Frame)
 	}
-	return []client.Frame{root}, err
+	return []client.Frame{root.Frame}, root.Budget, err
 }
 
 // trace is dev_trace: the calls of a mined transaction or of a call, as text.
 func (n *Node) trace(r *request) (any, error) {
 	if r.has(0) && r.params[0][0] == '{' {
-		calls, err := n.explain.traceCall(question{chain: r.chain, call: r.params[0], block: r.headNumber()})
-		return n.explain.tree(calls), err
+		calls, budget, err := n.explain.traceCall(question{chain: r.chain, call: r.params[0], block: r.headNumber()})
+		return n.explain.tree(calls, budget), err
 	}
 	var hash common.Hash
 	if err := r.decode(1, &hash); err != nil {

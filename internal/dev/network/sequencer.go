@@ -135,7 +135,7 @@ func (n *Network) startSharedseq() (*rpc.API, error) {
 	self := operator{n}
 	api, err := rpc.NewAPI(rpc.Config{
 		Chains: n.ids, SlotSeconds: 1, SimulationTime: unhurried, Now: stoppedClock.Now, Refunds: refunds,
-		Tips: anyTip, Execution: n.callTrees.Execution, Protocol: self.protocol,
+		Tips: anyTip, Execution: n.execution, Protocol: self.protocol,
 	}, n.pool, gateway.Simulator{Core: self}, self, self, n.feed)
 	if err != nil {
 		return nil, err

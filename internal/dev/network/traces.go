@@ -2,6 +2,7 @@ package network
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 
@@ -31,14 +32,23 @@ func (r records) Following(chain sequence.ChainID, parent common.Hash) (*ledger.
 	return &ledger.Record{Subblocks: []*sequence.Subblock{r[parentBlock{chain, parent}]}}, nil
 }
 
+// execution is an operator's answer, with the budget of an abort, of which an operator keeps no record.
+func (n *Network) execution(ctx context.Context, hash common.Hash) (*client.Execution, error) {
+	ran, err := n.callTrees.Execution(ctx, hash)
+	if a := n.aborted[hash]; err == nil && a != nil && ran.Abort != nil {
+		ran.Budget = a.Budget
+	}
+	return ran, err
+}
+
 // Execution returns a mined transaction's calls on all chains, at least one. After an abort they are those that have led to it.
 func (n *Network) Execution(hash common.Hash) (*client.Execution, error) {
-	ran, err := n.callTrees.Execution(n.ctx, hash)
+	ran, err := n.execution(n.ctx, hash)
 	if err != nil {
 		return nil, err
 	}
-	if root := n.aborted[hash]; root != nil && ran.Abort != nil {
-		ran.Calls = []client.Frame{*root}
+	if a := n.aborted[hash]; a != nil && ran.Abort != nil {
+		ran.Calls = []client.Frame{*a.Trace}
 	}
 	if len(ran.Calls) == 0 {
 		return nil, errors.New(ran.Untraced)
@@ -67,28 +77,28 @@ func (n *Network) traceAborts(s *slot) {
 			calltree.ExplainReverts(a.Trace)
 			a.Trace.ChainID = new(hexutil.Uint64(step.Chain))
 			a.Trace.Error = cmp.Or(a.Trace.Error, "aborted") // the search has ended before this call did
-			n.aborted[tx.Hash()] = a.Trace
+			n.aborted[tx.Hash()] = a
 		}
 	}
 }
 
-// TraceBundle returns the calls that a bundle or an intent of the pool would make now.
-func (n *Network) TraceBundle(hash common.Hash) (calls []client.Frame, _ error) {
+// TraceBundle returns the calls that a bundle or an intent of the pool would make now, and their budgets.
+func (n *Network) TraceBundle(hash common.Hash) (calls []client.Frame, budgets []*client.Budget, _ error) {
 	e, known := n.pool.Get(hash)
 	if !known {
-		return nil, bundlepool.ErrUnknownBundle
+		return nil, nil, bundlepool.ErrUnknownBundle
 	}
 	if in := e.Bundle.Intent(); in != nil {
 		var simulated client.IntentSimulation
 		err := n.Ask(n.Sharedseq, &simulated, "sharedseq_simulateIntent", in, client.SimulateOptions{Trace: true})
-		return simulated.Trace, err
+		return simulated.Trace, []*client.Budget{simulated.Budget}, err
 	}
 	if err := n.openSlot(); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	result, err := n.slot.simulator.Run(engine.Traced(n.ctx), e.Bundle)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	for _, item := range result.Items {
 		root := client.Frame{ChainID: new(hexutil.Uint64(item.Chain))}
@@ -97,5 +107,8 @@ func (n *Network) TraceBundle(hash common.Hash) (calls []client.Frame, _ error) 
 			calls = append(calls, root)
 		}
 	}
-	return calls, nil
+	for _, item := range result.Budgets {
+		budgets = append(budgets, &item.Budget)
+	}
+	return calls, budgets, nil
 }

@@ -114,7 +114,12 @@ func (r *Reader) read(ctx context.Context, hash common.Hash) (*client.Execution,
 	if len(parts) >= 3 && parts[2].Method == "close" { // a bracket's own carriers make no calls
 		parts = append([]part{parts[1]}, parts[3:]...)
 	}
-	if out.Calls, err = r.traced(ctx, plan, parts); err != nil {
+	traces, err := r.traces(ctx, parts)
+	out.Budget = budgetOf(plan, &parts[0], traces)
+	if err == nil {
+		out.Calls, err = merged(plan, &parts[0], traces)
+	}
+	if err != nil {
 		out.Calls, out.Untraced = signed(&parts[0]), err.Error()
 	}
 	left := room{maxFrames, maxBytes}

@@ -20,8 +20,8 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
-// traced has the clients run the parts again, one on each chain, and merges their calls. The plan may be nil.
-func (r *Reader) traced(ctx context.Context, plan *synccall.Plan, parts []part) ([]client.Frame, error) {
+// traces has the clients run the parts again, one on each chain, and returns their calls by chain.
+func (r *Reader) traces(ctx context.Context, parts []part) (map[uint64]*client.Frame, error) {
 	var gas uint64
 	for _, p := range parts {
 		if r.chains[p.chain].Public == nil {
@@ -52,7 +52,11 @@ func (r *Reader) traced(ctx context.Context, plan *synccall.Plan, parts []part) 
 		}
 		traces[p.chain] = f
 	}
-	home := parts[0]
+	return traces, nil
+}
+
+// merged joins the traces of all chains. The plan may be nil.
+func merged(plan *synccall.Plan, home *part, traces map[uint64]*client.Frame) ([]client.Frame, error) {
 	if home.Intent != nil {
 		if calls := synccall.Merge(home.Intent, plan, traces); len(calls) > 0 {
 			return calls, nil
@@ -67,6 +71,18 @@ func (r *Reader) traced(ctx context.Context, plan *synccall.Plan, parts []part) 
 		root.ChainID = new(hexutil.Uint64(home.chain))
 	}
 	return []client.Frame{*root}, nil
+}
+
+// budgetOf is nil without a plan. The traces may be nil.
+func budgetOf(plan *synccall.Plan, home *part, traces map[uint64]*client.Frame) *client.Budget {
+	switch {
+	case plan == nil:
+		return nil
+	case home.Plan != nil: // the carrier of an intent
+		return plan.Budget(nil, traces)
+	default:
+		return plan.Budget(&client.Usage{Used: hexutil.Uint64(home.receipt.GasUsed), Limit: hexutil.Uint64(home.tx.Gas())}, traces)
+	}
 }
 
 // tryAgain ends the reasons for a missing trace that pass.

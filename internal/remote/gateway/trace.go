@@ -44,8 +44,15 @@ func (s *server) trace(ctx context.Context, method string, args ...any) (out jso
 	return out, err
 }
 
+// Trace is the result of debug_traceCall and debug_traceTransaction with the callTracer.
+type Trace struct {
+	client.Frame
+	// Budget is nil for a call that stays on its chain.
+	Budget *client.Budget `json:"budget,omitempty"`
+}
+
 // apply shapes a trace over several chains.
-func (o *traceOptions) apply(f client.Frame) (any, error) {
+func (o *traceOptions) apply(f client.Frame, budget *client.Budget) (any, error) {
 	if o.Config.WithLog {
 		return nil, ethrpc.Invalid("the call reaches another chain, and such traces have no logs: leave out withLog")
 	}
@@ -53,7 +60,7 @@ func (o *traceOptions) apply(f client.Frame) (any, error) {
 		f.Calls = nil
 	}
 	dropLogs(&f)
-	return f, nil
+	return Trace{f, budget}, nil
 }
 
 func dropLogs(f *client.Frame) {
@@ -92,7 +99,7 @@ func (m *debug) TraceCall(ctx context.Context, call, block param, o *traceOption
 		}
 		calltree.ExplainAbort(a.Trace, a.Abort)
 	}
-	return o.apply(*a.Trace)
+	return o.apply(*a.Trace, a.Budget)
 }
 
 func (m *debug) TraceTransaction(ctx context.Context, hash common.Hash, o *traceOptions) (any, error) {
@@ -132,7 +139,7 @@ func (m *debug) TraceTransaction(ctx context.Context, hash common.Hash, o *trace
 	case e.Untraced != "":
 		return nil, errors.New(e.Untraced)
 	}
-	return o.apply(e.Calls[0])
+	return o.apply(e.Calls[0], e.Budget)
 }
 
 // withAbort puts the true reason into the client's trace of a transaction that ran alone.
@@ -142,6 +149,9 @@ func withAbort(local json.RawMessage, e *client.Execution) (any, error) {
 		return nil, err
 	}
 	fields["abort"] = encoded(e.Abort)
+	if e.Budget != nil {
+		fields["budget"] = encoded(e.Budget)
+	}
 	if root := e.Calls[0]; root.Error != "" {
 		fields["output"], fields["revertReason"] = encoded(root.Output), encoded(root.RevertReason)
 	}

@@ -27,7 +27,7 @@ type Query struct {
 	Earlier []*types.Transaction
 	// Sent says that the sender has signed the call. It and EstimateGas hold the call to the rules of a transaction.
 	Sent bool
-	// EstimateGas asks for Answer.Gas, and Trace for Answer.Trace.
+	// EstimateGas asks for Answer.Gas, and Trace for Answer.Trace and Answer.Budget.
 	EstimateGas, Trace bool
 	// On, if set, answers in place of the newest agreed state.
 	On Querier
@@ -86,6 +86,7 @@ type Answer struct {
 	Dropped bool
 	Sender  engine.Account // of a call that is Sent, before Earlier
 	Trace   *client.Frame  // over all chains, without the router's frames
+	Budget  *client.Budget // beside the Trace of a remote call
 	Work    uint64         // gas that finding the answer took
 }
 
@@ -111,13 +112,16 @@ func (d *Discovery) Answer(ctx context.Context, q Query, revertReason func([]byt
 	if err != nil && !aborted {
 		return nil, err
 	}
+	a := &Answer{Remote: aborted || len(d.Plan.Tape) > 0}
+	if q.Trace {
+		a.Budget = d.Budget(err, nil)
+	}
 	if aborted && d.reading && abort.spent > 0 {
 		abort.limit, err = d.lacksGas(ctx, abort.spent)
 		if err != nil {
 			return nil, err
 		}
 	}
-	a := &Answer{Remote: aborted || len(d.Plan.Tape) > 0}
 	for _, at := range d.Plan.Places {
 		a.Chains = append(a.Chains, at.Chain)
 	}

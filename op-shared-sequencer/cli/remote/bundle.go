@@ -246,6 +246,10 @@ func (a *app) simulateBundle(c *cli.Context) error {
 				result = "would be executed"
 			}
 			fmt.Fprintf(w, "%s in slot %d\n", result, uint64(sim.Slot))
+			for _, b := range sim.Budgets {
+				fmt.Fprintf(w, "remote calls of item %d\n", uint64(b.Item))
+				abis.WriteBudget(w, &b.Budget)
+			}
 			return writeItems(w, sim.Items, sim.Failure)
 		})
 		if err == nil && !sim.Success {

@@ -72,4 +72,5 @@ func writeExecution(w io.Writer, e *client.Execution) {
 		fmt.Fprintf(w, "signed calls only (%s)\n", e.Untraced)
 	}
 	abis.WriteCalls(w, e.Calls)
+	abis.WriteBudget(w, e.Budget)
 }

@@ -97,6 +97,7 @@ func writeIntentSimulation(w io.Writer, sim *client.IntentSimulation) error {
 		fmt.Fprintf(w, "  call %d returns %s\n", i, result)
 	}
 	abis.WriteCalls(w, sim.Trace)
+	abis.WriteBudget(w, sim.Budget)
 	return writeItems(w, nil, sim.Failure)
 }
 
