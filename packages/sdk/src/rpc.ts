@@ -19,6 +19,7 @@ import type { Certified } from './proofs.js'
 import type {
   AgreementStatus,
   AuctionBid,
+  Budget,
   Bundle,
   BundleConditions,
   BundleFailure,
@@ -129,7 +130,25 @@ export type RpcEncryptionKey = {
   minTips?: Record<string, Hex>
 }
 export type RpcAuctionBid = { counts: Hex; sum: Hex; payments: { chainId: Hex; paid: Hex }[]; warning?: string }
-export type RpcSimulation = { success: boolean; slot: Hex; items: RpcItem[]; failure?: RpcFailure; warnings?: string[]; auction?: RpcAuctionBid }
+export type RpcUsage = { used: Hex; limit: Hex }
+export type RpcBudget = {
+  calls: RpcUsage
+  chains: RpcUsage
+  bytes: RpcUsage
+  homeBytes?: RpcUsage
+  gas: ({ chainId: Hex } & RpcUsage)[]
+  search?: RpcUsage
+  exceeded?: Budget['exceeded']
+}
+export type RpcSimulation = {
+  success: boolean
+  slot: Hex
+  items: RpcItem[]
+  failure?: RpcFailure
+  warnings?: string[]
+  auction?: RpcAuctionBid
+  budgets?: (RpcBudget & { item: Hex })[]
+}
 export type RpcStoredBundle = {
   bundleHash: Hash
   items: RpcBundleItem[]
@@ -166,6 +185,7 @@ export type RpcIntentSimulation = {
   carriers?: { chainId: Hex; gasUsed: Hex; logs: RpcLog[] | null }[]
   failure?: RpcFailure
   trace?: RpcFrame[]
+  budget?: RpcBudget
   warnings?: string[]
 }
 export type RpcTurn = { height: Hex; leader: Address; expected?: Hex }
@@ -503,6 +523,20 @@ export function fromRpcFrame({ chainId, ...f }: RpcFrame): CallFrame {
   }
 }
 
+export function fromRpcBudget(b: RpcBudget): Budget {
+  const count = ({ used, limit }: RpcUsage) => ({ used: Number(used), limit: Number(limit) })
+  const gas = ({ used, limit }: RpcUsage) => ({ used: BigInt(used), limit: BigInt(limit) })
+  return {
+    calls: count(b.calls),
+    chains: count(b.chains),
+    bytes: count(b.bytes),
+    ...(b.homeBytes && { homeBytes: count(b.homeBytes) }),
+    gas: b.gas.map((on) => ({ chainId: Number(on.chainId), ...gas(on) })),
+    ...(b.search && { search: gas(b.search) }),
+    ...(b.exceeded && { exceeded: b.exceeded }),
+  }
+}
+
 function fromRpcSimulatedItem(i: RpcItem): SimulatedItem {
   return {
     ...fromRpcItem(i),
@@ -537,6 +571,7 @@ export function fromRpcSimulation(s: RpcSimulation, { items }: RpcBundle): Simul
     items: s.items.map((item) => ({ ...fromRpcSimulatedItem(item), ...(isCarrier(item) && { carrier: true }) })),
     ...(s.auction && { auction: fromRpcAuctionBid(s.auction) }),
     ...(s.warnings && { warnings: s.warnings }),
+    ...(s.budgets && { budgets: s.budgets.map((b) => ({ item: Number(b.item), ...fromRpcBudget(b) })) }),
     failure: fromRpcFailure(s.failure),
   }
 }

@@ -302,6 +302,30 @@ export type CallFrame = {
   omitted: number
 }
 
+/** A figure with its limit. */
+export type Usage<unit extends number | bigint = number> = { used: unit; limit: unit }
+
+/**
+ * How much a transaction or an intent has used of the limits on remote calls. After an abort it has what was used until then,
+ * and the exceeded figure includes the step that went too far.
+ */
+export type Budget = {
+  /** The calls and reads between chains. Equal reads count once, unless a remote write lies between them. */
+  calls: Usage
+  /** With the home chain. */
+  chains: Usage
+  /** The data that passes between chains, with each call's header. */
+  bytes: Usage
+  /** The part of it that arrives at a transaction's home chain. Intents have no such limit. */
+  homeBytes?: Usage | undefined
+  /** For each chain that has run, the home chain first. A transaction has its own gas limit there. */
+  gas: ({ chainId: number } & Usage<bigint>)[]
+  /** The gas that finding the calls had taken when its last run was to begin. Blocks do not record it. */
+  search?: Usage<bigint> | undefined
+  /** The limit that aborts it, if one does. */
+  exceeded?: 'calls' | 'chains' | 'bytes' | 'homeBytes' | 'gas' | 'search' | undefined
+}
+
 /** How a bundle ranks where bundles are auctioned, in wei. */
 export type AuctionBid = {
   /** Decides the auction. From protocol version 4 on it is the lowest of the `payments`, and before that their sum. */
@@ -325,6 +349,8 @@ export type Simulation = {
   slot: bigint
   /** The transactions as they ran, up to the one that failed. */
   items: SimulatedItem[]
+  /** One for each `sync` item that has called another chain, or has tried to. `item` is its index in the bundle. */
+  budgets?: (Budget & { item: number })[] | undefined
   failure?: BundleFailure | undefined
 }
 

@@ -109,6 +109,7 @@ async function simulate(client: Client, parameters: Loose) {
     abi: [...calls.flatMap((call) => call.abi ?? []), ...errors],
     functionName: calls.map((call) => call.functionName ?? 'call').join(', '),
     trace: simulation.trace,
+    budget: simulation.budget,
     hints: simulation.failure.reason.startsWith('NoAccount') ? [`Call enableIntents on chain ${home}, ${otherHome}.`] : simulation.warnings,
   })
 }

@@ -1,6 +1,6 @@
 import { BaseError } from 'viem'
 import { type DecodedError, decodeFailure, type ErrorsAbi } from '../revert.js'
-import type { BundleFailure, CallFrame } from '../types.js'
+import type { Budget, BundleFailure, CallFrame } from '../types.js'
 
 export type SyncCallErrorOptions = {
   abi?: ErrorsAbi | undefined
@@ -8,6 +8,7 @@ export type SyncCallErrorOptions = {
   hints?: readonly string[] | undefined
   functionName?: string | undefined
   trace?: CallFrame[] | undefined
+  budget?: Budget | undefined
 }
 
 /**
@@ -23,8 +24,10 @@ export class SyncCallError extends BaseError {
   readonly remote: DecodedError
   /** The calls up to the failure, with the option `trace`. */
   readonly trace: CallFrame[] | undefined
+  /** What a simulated intent had used of the limits on remote calls. */
+  readonly budget: Budget | undefined
 
-  constructor(failure: BundleFailure, { abi, functionName = 'intent', trace, hints = [] }: SyncCallErrorOptions = {}) {
+  constructor(failure: BundleFailure, { abi, functionName = 'intent', trace, budget, hints = [] }: SyncCallErrorOptions = {}) {
     const { reason, cause, remote, metaMessages = [] } = decodeFailure(failure, abi, functionName)
     const where = failure.chainId === undefined ? '' : ` on chain ${failure.chainId}`
     super(`The synchronous call fails${where}: ${reason}`, { cause, metaMessages: [...metaMessages, ...hints] })
@@ -32,6 +35,15 @@ export class SyncCallError extends BaseError {
     this.data = cause?.data
     this.remote = remote
     this.trace = trace
+    this.budget = budget
+  }
+}
+
+/** The gateway reports no budget of a transaction or a call, mostly because it stays on its chain. */
+export class NoBudgetError extends BaseError {
+  override name = 'NoBudgetError'
+  constructor(what: string, why: string) {
+    super(`${what} has no budget: ${why}.`)
   }
 }
 

@@ -1,3 +1,4 @@
+export { getBudget, type SimulateBudgetParameters, simulateBudget } from './budget.js'
 export {
   type IntentOptions,
   prepareIntent,

@@ -2,8 +2,8 @@
 import { type Address, type Client, formatLog, type Hex, type Log } from 'viem'
 import type { SendBundleReturnType } from '../actions.js'
 import { checkCallOptions } from '../input.js'
-import { fromRpcFailure, fromRpcFrame, quantity, request, toRpcIntent } from '../rpc.js'
-import type { BundleFailure, CallFrame, Intent, SimulateOptions } from '../types.js'
+import { fromRpcBudget, fromRpcFailure, fromRpcFrame, quantity, request, toRpcIntent } from '../rpc.js'
+import type { Budget, BundleFailure, CallFrame, Intent, SimulateOptions } from '../types.js'
 
 /** What an intent would do, and what it needs. */
 export type IntentSimulation = {
@@ -15,6 +15,8 @@ export type IntentSimulation = {
   trace?: CallFrame[] | undefined
   /** What may not do what it seems to, such as a call to a proxy that is not deployed. Absent if there is nothing. */
   warnings?: string[] | undefined
+  /** What it uses of the limits on remote calls. Without `gas`, the limits are the highest. Operators of earlier releases leave it out. */
+  budget?: Budget | undefined
 } & (
   | {
       success: true
@@ -44,6 +46,7 @@ export async function simulateIntent(
     chains: s.chains.map(Number),
     ...(s.trace && { trace: s.trace.map(fromRpcFrame) }),
     ...(s.warnings && { warnings: s.warnings }),
+    ...(s.budget && { budget: fromRpcBudget(s.budget) }),
   }
   const failure = fromRpcFailure(s.failure)
   if (failure) return { ...always, success: false, failure }
