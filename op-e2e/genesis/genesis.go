@@ -21,10 +21,11 @@ import (
 	"github.com/ethereum/go-ethereum/core"
 
 	devalloc "github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/alloc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/legacybridge"
 )
 
 // SuperchainTokenBridgeAddr is the predeploy that upstream had here up to v1.16 and specifies for interop.
-var SuperchainTokenBridgeAddr = devalloc.SuperchainTokenBridgeAddr
+var SuperchainTokenBridgeAddr = legacybridge.Address
 
 // Output is a complete starting point. Maps are by chain ID and have the same keys.
 type Output struct {
@@ -82,7 +83,7 @@ func render(cfg *Config, st *state.State) (*Output, error) {
 			return nil, fmt.Errorf("genesis: chain %d: %w", id, err)
 		}
 		if cfg.NoLegacyBridge {
-			devalloc.RemoveLegacyBridge(out.L2[id].Alloc)
+			out.L2[id].Alloc = legacybridge.Without(out.L2[id].Alloc)
 		}
 		if cfg.Lean {
 			maps.DeleteFunc(out.L2[id].Alloc, devalloc.SpareProxy)

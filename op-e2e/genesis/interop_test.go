@@ -25,6 +25,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	devalloc "github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/alloc"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/legacybridge"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
@@ -145,7 +146,7 @@ func TestInteropContracts(t *testing.T) {
 	lagoon := buildShared(t, cfg)
 	for _, l2 := range lagoon.L2 {
 		require.Equal(t, l2.Alloc[common.HexToAddress("0x420000000000000000000000000000000000007f")], l2.Alloc[SuperchainTokenBridgeAddr], "an unused proxy")
-		require.NotContains(t, l2.Alloc, devalloc.TokenBridgeImpl)
+		require.NotContains(t, l2.Alloc, legacybridge.Implementation)
 		delete(l2.Alloc, intent.RouterV2) // messages do not need it
 	}
 	t.Run("TokenBridge", func(t *testing.T) { bridges(t, lagoon, intent.TokenBridge, lagoon.TestTokenV2) })
@@ -226,7 +227,7 @@ func TestInstallRefuses(t *testing.T) {
 	}
 	alloc[SuperchainTokenBridgeAddr] = proxy
 	require.ErrorContains(t, e.Install(alloc), "is in use")
-	delete(alloc, devalloc.TokenBridgeImpl)
+	delete(alloc, legacybridge.Implementation)
 	legacy, v2 := e.Tokens()
 	for _, token := range []common.Address{legacy, v2} {
 		require.ErrorContains(t, e.Install(alloc), token.String())

@@ -14,17 +14,12 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/ethereum/go-ethereum/crypto"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/legacybridge"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/syncrouter"
 )
 
-// SuperchainTokenBridgeAddr is the predeploy that upstream had here up to v1.16 and specifies for interop.
-var SuperchainTokenBridgeAddr = common.HexToAddress("0x4200000000000000000000000000000000000028")
-
-// TokenBridgeImpl is where upstream's L2Genesis script puts the implementation of a proxied predeploy: the code namespace.
-var TokenBridgeImpl = common.HexToAddress("0xc0D3C0d3C0d3C0D3c0d3C0d3c0D3C0d3c0d30028")
-
-// CodeNamespace is what the addresses of all these implementations begin with.
-var CodeNamespace = TokenBridgeImpl[:18]
+// CodeNamespace is what the addresses of all predeploys' implementations begin with.
+var CodeNamespace = legacybridge.Implementation[:18]
 
 // Extras are the contracts that are in every L2 genesis beside upstream's.
 type Extras struct {
@@ -96,21 +91,21 @@ func ReadArtifact(dir, contract string) (*foundry.Artifact, error) {
 // its predeploys: code and EIP-1967 admin at the code namespace address, implementation slot in the proxy, whose admin
 // stays. The test tokens are put to their addresses without a proxy. They have no state: anyone can mint.
 func (e *Extras) Install(alloc types.GenesisAlloc) error {
-	proxy, ok := alloc[SuperchainTokenBridgeAddr]
+	proxy, ok := alloc[legacybridge.Address]
 	admin := common.BytesToHash(predeploys.ProxyAdminAddr[:])
 	if !ok || len(proxy.Code) == 0 || proxy.Storage[opgenesis.AdminSlot] != admin {
-		return fmt.Errorf("%s is not a predeploy proxy in upstream's genesis", SuperchainTokenBridgeAddr)
+		return fmt.Errorf("%s is not a predeploy proxy in upstream's genesis", legacybridge.Address)
 	}
 	if proxy.Storage[opgenesis.ImplementationSlot] != (common.Hash{}) {
 		return errors.New("upstream's genesis has a SuperchainTokenBridge of its own: do not install another")
 	}
-	for _, addr := range []common.Address{TokenBridgeImpl, e.token.addr, e.tokenV2.addr} {
+	for _, addr := range []common.Address{legacybridge.Implementation, e.token.addr, e.tokenV2.addr} {
 		if _, ok := alloc[addr]; ok {
 			return fmt.Errorf("%s is in use in upstream's genesis", addr)
 		}
 	}
-	proxy.Storage[opgenesis.ImplementationSlot] = common.BytesToHash(TokenBridgeImpl[:])
-	alloc[TokenBridgeImpl] = types.Account{
+	proxy.Storage[opgenesis.ImplementationSlot] = common.BytesToHash(legacybridge.Implementation[:])
+	alloc[legacybridge.Implementation] = types.Account{
 		Code:    e.tokenBridge,
 		Balance: common.Big0,
 		Storage: map[common.Hash]common.Hash{opgenesis.AdminSlot: admin},
@@ -119,12 +114,6 @@ func (e *Extras) Install(alloc types.GenesisAlloc) error {
 		alloc[token.addr] = types.Account{Code: token.code, Balance: common.Big0, Nonce: 1}
 	}
 	return nil
-}
-
-// RemoveLegacyBridge gives the predeploys back the state that they had before Install.
-func RemoveLegacyBridge(alloc types.GenesisAlloc) {
-	delete(alloc[SuperchainTokenBridgeAddr].Storage, opgenesis.ImplementationSlot)
-	delete(alloc, TokenBridgeImpl)
 }
 
 // SpareProxy says whether an account is a predeploy's proxy without an implementation. The first 128 are not spare:

@@ -1,12 +1,17 @@
 package command
 
 import (
+	"encoding/json"
 	"fmt"
 	mrand "math/rand/v2"
+	"net/http"
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/ethereum/go-ethereum/common"
@@ -40,7 +45,10 @@ func foundryTool(t testing.TB, name string, args ...string) *exec.Cmd {
 }
 
 func startAnvil(t testing.TB, args ...string) (*devtest.Client, *exec.Cmd) {
-	cmd := foundryTool(t, "anvil", append(args, "--port=0", "--chain-id=901")...)
+	if !slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--chain-id") }) {
+		args = append(args, "--chain-id=901")
+	}
+	cmd := foundryTool(t, "anvil", append(args, "--port=0")...)
 	return devtest.Dial(t, "http://"+devtest.Start(t, cmd, `Listening on (\S+)`)), cmd
 }
 
@@ -66,6 +74,7 @@ type pair struct {
 	users        []common.Address // the first two are unlocked
 	snapshots    []any
 	time         uint64
+	repeats      int
 }
 
 // both returns the answer, which is an error's code and data, or else the result as far as T has its fields.
@@ -81,6 +90,10 @@ func both[T any](p *pair, method string, args ...any) (result T, refused bool) {
 	}
 	want, expected := ask(p.theirs)
 	result, failure := ask(p.ours)
+	for failure != nil && failure[0] == codeUnavailable { // an origin has failed, and that has to leave no trace
+		p.repeats++
+		result, failure = ask(p.ours)
+	}
 	require.Equal(p, expected, failure, "%s %v", method, args)
 	require.Equal(p, want, result, "%s %v", method, args)
 	return result, failure != nil
@@ -103,9 +116,15 @@ func (p *pair) prepareBlock() {
 	p.do(p.under("setNextBlockBaseFeePerGas"), oneOf[hexutil.Uint64](p, 0, 7, params.GWei, 3*params.GWei))
 }
 
+// key is one of store, which has half of them at an origin.
+func (p *pair) key() uint64 { return p.Uint64N(2 * originKeys) }
+
 func (p *pair) transaction() devtest.Tx {
-	callee := oneOf(p, devtest.Counter.Address, devtest.Fail.Address, oneOf(p, p.users...))
+	callee := oneOf(p, devtest.Counter.Address, devtest.Fail.Address, oneOf(p, p.users...), store.Address, store.Address)
 	data := oneOf(p, nil, calltree.ErrorData("no"), []byte{1, 2, 3, 4})
+	if callee == store.Address {
+		data = oneOf(p, words(p.key()), words(p.key(), p.Uint64N(3)))
+	}
 	creation := devtest.Tx{"data": hexutil.Bytes(program.New().ReturnViaCodeCopy(devtest.Counter.Code).Bytes())}
 	return oneOf(p, devtest.Call(callee, data), through(devtest.Forward, callee, data), through(devtest.Catch, callee, data), through(devtest.Late, callee, data), creation)
 }
@@ -136,7 +155,7 @@ func (p *pair) sendByHand() {
 		p.do("eth_getTransactionCount", p.users[i], "pending")
 	}
 	if p.IntN(2) == 0 {
-		p.do(p.under("dropTransaction"), hashes[0])
+		p.do("anvil_dropTransaction", hashes[0])
 	}
 	p.do(p.under("getAutomine"))
 	p.do("evm_mine")
@@ -157,6 +176,7 @@ func (p *pair) set() {
 		},
 		func() { p.do(p.under("setStorageAt"), devtest.Counter.Address, "0x0", word(p.Uint64N(3))) },
 		func() { p.do(p.under("setStorageAt"), devtest.Late.Address, "0x0", word(p.time+100)) },
+		func() { p.do(p.under("setStorageAt"), store.Address, word(p.key()), word(p.Uint64N(3))) },
 		func() { p.do(p.under("impersonateAccount"), stranger) },
 		func() { p.do(p.under(oneOf(p, "impersonateAccount", "stopImpersonatingAccount")), stranger) },
 	)()
@@ -211,6 +231,9 @@ func (p *pair) read() {
 	}
 	p.do("eth_getStorageAt", account, "0x0", "latest")
 	p.do("eth_call", p.transaction(), "latest")
+	if p.IntN(4) == 0 { // most slots are first read by a transaction
+		p.do("eth_getStorageAt", store.Address, word(p.key()), "latest")
+	}
 }
 
 // Stage: all
@@ -222,16 +245,58 @@ func TestSameAnswersAsAnvil(t *testing.T) {
 			p.theirs, _ = startAnvil(t, "--timestamp=2000000000")
 			p.users = []common.Address{r.Accounts[0].Address, r.Accounts[1].Address, {0xa1}, {0xa2}}
 			p.do("eth_accounts")
-			for _, c := range devtest.Contracts {
+			for _, c := range append([]devtest.Contract{store}, devtest.Contracts...) {
 				p.do("anvil_setCode", c.Address, hexutil.Bytes(c.Code))
 			}
-			p.snapshot()
-			for range 250 {
-				r.failures.take()
-				p.read()
-				oneOf(p, p.send, p.send, p.send, p.sendByHand, p.set, p.set, p.set, p.mine, p.jump, p.snapshot, p.revert, p.sign)()
-			}
+			p.wander(r)
 		})
+	}
+}
+
+func (p *pair) wander(r *running) {
+	p.snapshot()
+	for range 250 {
+		r.failures.take()
+		p.read()
+		oneOf(p, p.send, p.send, p.send, p.sendByHand, p.set, p.set, p.set, p.mine, p.jump, p.snapshot, p.revert, p.sign)()
+	}
+}
+
+// Only our fork's origin fails, at drawn requests.
+//
+// Stage: all
+func TestSameAnswersAsAForkedAnvil(t *testing.T) {
+	o := newOrigin(t, anvilChain(t, 901, 1_000_000, 2_000_000_000))
+	for seed := range uint64(8) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			r := forked(t, "--fork", o.at(o.pinned.Number))
+			p := &pair{T: t, Rand: mrand.New(mrand.NewPCG(seed, 0)), ours: r.a}
+			p.theirs, _ = startAnvil(t, "--fork-url="+o.URL, fmt.Sprint("--fork-block-number=", uint64(o.pinned.Number)), "--no-storage-caching")
+			p.theirs.Do("evm_mine", o.pinned.Timestamp+1) // a fork of ours begins with an empty block
+			p.users = []common.Address{r.Accounts[1].Address, r.Accounts[2].Address, whale, victim}
+
+			var asked atomic.Uint64
+			o.fail(func(w http.ResponseWriter, id json.RawMessage) bool {
+				return mrand.New(mrand.NewPCG(seed, asked.Add(1))).IntN(4) == 0 && pruned(w, id)
+			})
+			defer o.fail(nil)
+			p.wander(r)
+			require.Greater(t, p.repeats, 5)
+		})
+	}
+}
+
+// Stage: all
+func TestDumpOfAForkedAnvilLoads(t *testing.T) {
+	o := newOrigin(t, anvilChain(t, 901, 130_000_000, 2_000_000_000))
+	theirs, _ := startAnvil(t, "--fork-url="+o.URL, "--no-storage-caching")
+	theirs.Do("eth_sendTransactionSync", storing(3, 7).With("from", firstUser))
+	dumped := theirs.Do("anvil_dumpState")
+	for _, r := range []*running{start(t), forked(t, "--fork", o.url)} {
+		r.a.Do("anvil_loadState", dumped)
+		require.Equal(t, blockAt(theirs, "latest").Number, blockAt(r.a, "latest").Number)
+		require.EqualValues(t, 7, slot(r.a, 3))
+		r.a.Write(storing(3, 8))
 	}
 }
 

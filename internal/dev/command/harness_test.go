@@ -113,7 +113,9 @@ func (r *running) sendBundle(onA, onB devtest.Tx) common.Hash {
 	signed := func(c *devtest.Client, tx devtest.Tx) []byte {
 		return devtest.Ask[hexutil.Bytes](c, "eth_signTransaction", tx.With("from", r.Accounts[5].Address).With("gas", 500_000))
 	}
-	args := client.BundleArgs{Items: []client.ItemArgs{client.Transaction(901, signed(r.a, onA)), client.Transaction(902, signed(r.b, onB))}}
+	args := client.BundleArgs{Items: []client.ItemArgs{
+		client.Transaction(r.Chains[0].ID, signed(r.a, onA)), client.Transaction(r.Chains[len(r.Chains)-1].ID, signed(r.b, onB)),
+	}}
 	return devtest.Ask[client.SendResult](r.sequencer, "sharedseq_sendBundle", args).BundleHash
 }
 

@@ -16,8 +16,8 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/signers/keys"
 )
 
-// implementationSlot is where a predeploy's proxy keeps its implementation (EIP-1967).
-var implementationSlot = common.HexToHash("0x360894a13ba1a3210667c828492db98dca3e2076cc3735a920a3ca505d382bbc")
+// ImplementationSlot is where a predeploy's proxy keeps its implementation (EIP-1967).
+var ImplementationSlot = common.HexToHash("0x360894a13ba1a3210667c828492db98dca3e2076cc3735a920a3ca505d382bbc")
 
 var errNoProxy = fmt.Errorf("it lacks the deterministic deployment proxy at %s, which OP Stack chains have from genesis: deploy that first", predeploys.DeterministicDeploymentProxyAddr)
 
@@ -114,7 +114,7 @@ func checkChain(ctx context.Context, chain *ethclient.Client) error {
 		address common.Address
 	}{{"CrossL2Inbox", predeploys.CrossL2InboxAddr}, {"L2ToL2CrossDomainMessenger", predeploys.L2toL2CrossDomainMessengerAddr}} {
 		// Every predeploy's address has a proxy, also before the upgrade that gives it an implementation.
-		implementation, err := chain.StorageAt(ctx, p.address, implementationSlot, nil)
+		implementation, err := chain.StorageAt(ctx, p.address, ImplementationSlot, nil)
 		if err != nil {
 			return fmt.Errorf("eth_getStorageAt: %w", err)
 		}

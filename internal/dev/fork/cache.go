@@ -1,0 +1,134 @@
+package fork
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/crypto"
+	gethrpc "github.com/ethereum/go-ethereum/rpc"
+)
+
+// largestKept bounds an answer in the cache. Any code is smaller, but a search for logs or a trace may not be.
+const largestKept = 1 << 20
+
+// answer is an origin's to a question about the past, which never changes. As JSON it is a line of the cache's file.
+type answer struct {
+	Question common.Hash        `json:"question"`
+	Result   json.RawMessage    `json:"result,omitempty"`
+	Revert   *gethrpc.JsonError `json:"revert,omitempty"`
+}
+
+func questionOf(method string, args []any) (common.Hash, error) {
+	text, err := json.Marshal([]any{method, args})
+	return crypto.Keccak256Hash(text), err
+}
+
+// CacheFolder returns that of this user, or "" if there is none.
+func CacheFolder() string {
+	root := os.Getenv("XDG_CACHE_HOME") // Go heeds it only on some systems
+	if !filepath.IsAbs(root) {
+		root, _ = os.UserCacheDir() // "" without a home
+	}
+	if root == "" {
+		return ""
+	}
+	return filepath.Join(root, "sharedseq-dev", "forks")
+}
+
+// cache has the answers of one origin at one block.
+//
+// Its file is only appended to, with one write for each answer, so the workers of a test suite can share it.
+type cache struct {
+	warnings io.Writer
+
+	mu      sync.Mutex
+	answers map[common.Hash]answer
+	file    *os.File // nil: they last only as long as the process
+}
+
+// useFile reads what earlier runs have stored, and stores further answers.
+func (c *cache) useFile(path string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err := c.open(path); err != nil {
+		c.giveUpFile(err)
+	}
+}
+
+func (c *cache) open(path string) (err error) {
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	c.file, err = os.OpenFile(path, os.O_RDWR|os.O_APPEND|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	for lines := bufio.NewReader(c.file); ; {
+		line, err := lines.ReadBytes('\n')
+		var a answer
+		if json.Unmarshal(line, &a) == nil && (a.Result != nil || a.Revert != nil) { // a crash may have left half a line
+			c.answers[a.Question] = a
+		}
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (c *cache) giveUpFile(cause error) {
+	fmt.Fprintf(c.warnings, "warning: a fork's reads are not cached: %v: set XDG_CACHE_HOME to a folder that can be written\n", cause)
+	c.closeFile()
+}
+
+func (c *cache) closeFile() {
+	if c.file != nil {
+		c.file.Close()
+	}
+	c.file = nil
+}
+
+func (c *cache) close() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.closeFile()
+}
+
+func (c *cache) get(question common.Hash) (answer, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	a, known := c.answers[question]
+	return a, known
+}
+
+// put leaves out null, which a provider also says of what it has yet to get.
+func (c *cache) put(a answer) {
+	if isNull(a.Result) || len(a.Result) > largestKept {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.answers[a.Question] = a
+	if c.file == nil {
+		return
+	}
+	line, err := json.Marshal(a)
+	if err == nil {
+		_, err = c.file.Write(append([]byte{'\n'}, line...)) // the newline comes first, in case the last write was cut short
+	}
+	if err != nil {
+		c.giveUpFile(err)
+	}
+}
+
+func isNull(result json.RawMessage) bool { return bytes.Equal(result, []byte("null")) }
