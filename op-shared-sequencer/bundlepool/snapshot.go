@@ -116,8 +116,12 @@ func (f *storedFailure) failure() *Failure {
 }
 
 // Snapshot encodes what must outlive a restart: the bundles, and which blocks are settled.
-func (p *Pool) Snapshot() []byte {
+func (p *Pool) Snapshot() []byte { return p.LazySnapshot()() }
+
+// LazySnapshot leaves the encoding, which is nearly all of a snapshot's cost, to the function that it returns.
+func (p *Pool) LazySnapshot() (encode func() []byte) {
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	p.pageIn(p.archive.unreadable...)
 	c := p.copyStored()
 	for _, pg := range p.archive.pages {
@@ -130,8 +134,7 @@ func (p *Pool) Snapshot() []byte {
 			c.records = append(c.records, *r)
 		}
 	}
-	p.mu.Unlock()
-	return c.encode()
+	return c.encode
 }
 
 // storedCopy is a copy of what a snapshot holds, so that nobody waits for its encoding.

@@ -1,7 +1,9 @@
 package command
 
 import (
+	"encoding/json"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/dev/devtest"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/intent"
 )
 
 // median returns that of some runs, in milliseconds. Each is prepared outside its time.
@@ -101,4 +104,43 @@ func BenchmarkBesideAnvil(b *testing.B) {
 	deploy(there)
 	fmt.Printf("%-24s %8.2f\n", "remote write", median(100, func() func() { return func() { write(b, home, countOnB) } }))
 	require.Equal(b, 100, there.Count())
+}
+
+// BenchmarkForkBesideAnvil measures bin/sharedseq-dev with two forks, whose origins are 50 ms away, and anvil with one.
+func BenchmarkForkBesideAnvil(b *testing.B) {
+	const remoteWrites = 2000
+	var flags []string
+	var origins []*origin
+	for _, id := range []uint64{901, 902} {
+		o := newOrigin(b, anvilChain(b, id, 1_000_000, 1_750_000_000))
+		o.fail(func(http.ResponseWriter, json.RawMessage) bool {
+			time.Sleep(50 * time.Millisecond)
+			return false
+		})
+		origins, flags = append(origins, o), append(flags, "--fork="+o.at(o.pinned.Number))
+	}
+	var home *devtest.Client
+	ours := median(5, func() func() {
+		cmd := exec.Command(root+"/bin/sharedseq-dev", append(flags, "--json", "--port=0")...)
+		cmd.Env = append(os.Environ(), "XDG_CACHE_HOME="+b.TempDir())
+		return func() { home = devtest.Dial(b, devtest.Start(b, cmd, devtest.ReadyURL)+"/eth/901") }
+	})
+	theirs := median(5, func() func() {
+		return func() {
+			startAnvil(b, "--fork-url="+origins[0].url, fmt.Sprint("--fork-block-number=", uint64(origins[0].pinned.Number)))
+		}
+	})
+	fmt.Printf("%-32s %8s %8s %6s\n", "ms, medians", "ours", "anvil", "ratio")
+	fmt.Printf("%-32s %8.2f %8.2f %6.1f\n", "until a fork is ready", ours, theirs, ours/theirs)
+
+	home.Write(devtest.Call(intent.RouterV2, devtest.Encode("makeProxy(uint256,address)", 902, devtest.Counter.Address)))
+	writes := func(tx devtest.Tx) float64 { return median(100, func() func() { return func() { write(b, home, tx) } }) }
+	local, remote := writes(countHere), writes(countOnB)
+	for range remoteWrites - 100 {
+		write(b, home, countOnB)
+	}
+	laterLocal, laterRemote := writes(countHere), writes(countOnB)
+	fmt.Printf("%-32s %8s %8s %6s\n", fmt.Sprintf("after %d remote writes", remoteWrites), "then", "at first", "ratio")
+	fmt.Printf("%-32s %8.2f %8.2f %6.1f\n", "local write", laterLocal, local, laterLocal/local)
+	fmt.Printf("%-32s %8.2f %8.2f %6.1f\n", "remote write", laterRemote, remote, laterRemote/remote)
 }

@@ -47,7 +47,7 @@ func TestSecondRunAsksOnlyForTheChainAndTheBlock(t *testing.T) {
 		require.ErrorContains(t, fork.Try("eth_call", devtest.Call(devtest.Fail.Address, nil), o.pinned.Number), "execution reverted")
 		return r
 	}
-	suite(o.url)
+	suite(o.url + "?features=a,b")
 	require.Empty(t, filesIn(t, folder), "the head is not cached")
 
 	named := o.at(o.pinned.Number)
@@ -91,6 +91,7 @@ func TestForkRefusals(t *testing.T) {
 	refused("expected a URL that begins with", "--fork", strings.TrimPrefix(o.url, "http://"))
 	refused("URL 2 of 2: expected a URL", "--fork", o.url, "--fork", "https://a b/"+secret)
 	refused("expected --fork before each URL", "--fork", o.url, o.url)
+	refused("expected --fork before each URL", "--fork", o.url+","+o.url)
 	refused("has no block 99999", "--fork", o.at(99_999))
 	refused("expected a block's number", "--fork", o.url+"@"+o.pinned.Hash.Hex())
 	refused("two origins are of chain 10", "--fork", o.url, "--fork", " "+o.url+"@latest ")
