@@ -4,7 +4,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
-import { type DevOptions, startDev } from '@op-shared-sequencer/sdk/dev'
+import { inspect } from 'node:util'
+import { DevNetworkError, type DevOptions, startDev } from '@op-shared-sequencer/sdk/dev'
 
 const folder = mkdtempSync(join(tmpdir(), 'dev-'))
 after(() => rmSync(folder, { recursive: true }))
@@ -25,6 +26,8 @@ test('options become flags, and later lines are passed on', async () => {
     program: script(`${ready}; echo "$@"; echo reverted >&2; cat`),
     onOutput: (line, stream) => lines.push(`${stream}: ${line}`),
     chains: [1, 2],
+    fork: ['https://a.example/key', 'wss://b.example@7'],
+    legacyBridge: false,
     mining: false,
     blockTime: 2,
     relay: false,
@@ -36,7 +39,7 @@ test('options become flags, and later lines are passed on', async () => {
   await dev.stop()
   assert.deepEqual(lines.sort(), [
     'stderr: reverted',
-    'stdout: --json --exit-with-stdin --port=0 --chains=1,2 --no-mining --block-time=2 --no-relay --timestamp=5 --load-state=state --abi=a --abi=b',
+    'stdout: --json --exit-with-stdin --port=0 --chains=1,2 --fork=https://a.example/key --fork=wss://b.example@7 --no-legacy-bridge --no-mining --block-time=2 --no-relay --timestamp=5 --load-state=state --abi=a --abi=b',
   ])
 })
 
@@ -48,10 +51,22 @@ const failures: Record<string, [DevOptions, RegExp]> = {
   'a silent program': [{ program: script('exec cat'), timeout: 1 }, /not ready after 1 ms/],
   'an unknown option': [{ forkUrl: '' } as never, /no option forkUrl/],
   'a number of chains': [{ chains: 3 } as never, /chains is 3: expected an array/],
+  'an origin outside a list': [{ fork: 'https://a.example/key' } as never, /^fork is not an array/],
+  'an unset origin': [{ fork: ['https://a.example', 'undefined@7'] }, /^fork\[1\] is not a URL/],
 }
 for (const [what, [options, message]] of Object.entries(failures)) {
   test(`the start fails with ${what}`, () => assert.rejects(startDev({ ...options, onOutput: quiet }), { name: 'DevNetworkError', message }))
 }
+
+test("no error holds an origin's URL", async () => {
+  const url = 'https://a.example/SECRET'
+  const mistakes = [{ fork: url }, { fork: [[url]] }, { fork: [`${url}\0`] }, { forkUrl: url }, { fork: [url], program: join(folder, 'absent') }]
+  for (const options of mistakes) {
+    const error = await startDev({ program: script('exit 1'), ...options } as DevOptions).catch((error: unknown) => error)
+    assert.ok(error instanceof DevNetworkError)
+    assert.doesNotMatch(inspect(error, { depth: null }), /SECRET/)
+  }
+})
 
 test('stop reports a crash', async () => {
   const dev = await startDev({ program: script(`${ready}; echo panic >&2; exit 2`), onOutput: quiet })

@@ -21,7 +21,7 @@ export type ProgramOptions = {
 /** The first line that the program prints with --json. */
 export type Endpoints = {
   url: string
-  chains: { id: number; url: string }[]
+  chains: { id: number; url: string; forkBlock?: number }[]
   accounts: { address: Address; privateKey: Hex }[]
   testToken: Address
   testTokenV2: Address
