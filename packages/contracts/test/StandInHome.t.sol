@@ -26,6 +26,7 @@ contract Clerk {
     function add() external {
         Tally(Sync.at(902, address(tally))).add();
         Tokens.bringEtherHome(address(0xa11ce), 0, 902);
+        try Tokens.BRIDGE.transferERC20(address(0), address(0), 0, 902) { } catch { }
     }
 }
 

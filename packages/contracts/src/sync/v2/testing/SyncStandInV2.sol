@@ -5,6 +5,7 @@ pragma solidity ^0.8.24;
 import { bubble, etchUnfuzzed, standIn } from "../../testing/StandInProxies.sol";
 import { StandInRules } from "../../testing/StandInRules.sol";
 import { Request, StandInProxyV2, StandInRouterV2 } from "./StandInRouterV2.sol";
+import { StandInTokenBridge } from "./StandInTokenBridge.sol";
 
 // Libraries
 import { CHEATS, Notes } from "../../testing/Cheats.sol";
@@ -14,7 +15,7 @@ import { IValueMulticall, Tokens } from "../Tokens.sol";
 // Interfaces
 import { ISyncRouterV2 } from "../ISyncRouterV2.sol";
 
-/// @notice Puts the stand-in at the router's address. Call it in setUp, before you deploy your contracts.
+/// @notice Puts the stand-in at the router's address, and adds TokenBridge. Call it in setUp, before you deploy your contracts.
 /// @param _home The chain on which the test runs from now on. Sync.sender() names it on the other chains.
 function installSyncStandIn(uint256 _home) view returns (SyncStandInV2) {
     require(_home > 0 && _home < type(uint64).max, "SyncStandIn: expected a chain ID from 1 to 2^64 - 2");
@@ -26,6 +27,7 @@ function installSyncStandIn(uint256 _home) view returns (SyncStandInV2) {
 function installSyncStandIn() view returns (SyncStandInV2) {
     standIn(address(Sync.ROUTER), type(SyncStandInV2).runtimeCode, type(StandInProxyV2).runtimeCode);
     if (Tokens.MULTICALL.code.length == 0) etchUnfuzzed(Tokens.MULTICALL, type(StandInMulticall).runtimeCode);
+    if (address(Tokens.BRIDGE).code.length == 0) etchUnfuzzed(address(Tokens.BRIDGE), type(StandInTokenBridge).runtimeCode);
     return SyncStandInV2(address(Sync.ROUTER));
 }
 
