@@ -153,7 +153,7 @@ test-all: bin/testrun ## both, and packages, containers, browsers, earlier relea
 bin/testrun: upstream
 	@$(GO) build -o $@ ./ops/testrun
 
-STAGES := $(addprefix test-,contracts unit alerts op-geth sdk dev gateway apps clients system statuspage site compose install)
+STAGES := $(addprefix test-,contracts unit alerts op-geth sdk dev tokens forks gateway apps clients system statuspage site compose install)
 .PHONY: $(STAGES) test-mixed test-mutations test-reth test-upstream fuzz-smoke
 $(STAGES): test-%: bin/testrun
 	@bin/testrun $(ARGS) $*
@@ -163,6 +163,8 @@ test-alerts: ## test the alerts with promtool
 test-op-geth: ## our tests of the patched op-geth, those taken from go-ethereum, and upstream's of tries, pathdb and the log index
 test-sdk: ## tests of the TypeScript SDK, with a real devnet
 test-dev: ## Hardhat and Vitest suites outside of the checkout, on the network for tests from its npm packages
+test-tokens: ## forge tests and invariants of the SDK's wrapper for existing tokens
+test-forks: ## the manual's swap on Uniswap, between forks of a devnet and an anvil
 test-gateway: ## cast, forge, ethers, viem in Chromium, a Safe and an EntryPoint call another rollup
 test-apps: ## Alto, Uniswap's V4Quoter, wagmi, Ponder and Subsquid use another rollup, and a developer debugs
 test-clients: ## Go and TypeScript programs outside of the checkout, also of earlier releases, install and send bundles

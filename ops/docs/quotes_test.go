@@ -14,9 +14,12 @@ import (
 // app has the suites that `make test-dev` runs.
 const app = "packages/dev-e2e/app/"
 
+// apps are the folders that pages quote, by the prefix of a file's name in a quote.
+var apps = map[string]string{"": app, "tokens:": "packages/tokens-e2e/"}
+
 var (
 	// quote captures its first line, a file of the app, and perhaps a region of that file.
-	quote  = regexp.MustCompile(`(?s)(<!-- make docs quotes ([\w./]+)(?:#([\w-]+))? -->\n).*?` + endOfQuote)
+	quote  = regexp.MustCompile(`(?s)(<!-- make docs quotes ([\w./:]+)(?:#([\w-]+))? -->\n).*?` + endOfQuote)
 	region = regexp.MustCompile(`(?ms)^( *)// #region ([\w-]+)\n(.*?)^ *// #endregion\n`)
 )
 
@@ -39,9 +42,11 @@ func TestGeneratedQuotes(t *testing.T) {
 	}
 	require.NotEmpty(t, quoted)
 	for _, file := range tree(t) {
-		if name, ok := strings.CutPrefix(file, app); ok {
-			for _, m := range region.FindAllStringSubmatch(readApp(t, name), -1) {
-				assert(t, quoted[name+"#"+m[2]], "no page quotes the region %s of %s", m[2], file)
+		for prefix, folder := range apps {
+			if name, ok := strings.CutPrefix(file, folder); ok {
+				for _, m := range region.FindAllStringSubmatch(readApp(t, prefix+name), -1) {
+					assert(t, quoted[prefix+name+"#"+m[2]], "no page quotes the region %s of %s", m[2], file)
+				}
 			}
 		}
 	}
@@ -61,11 +66,12 @@ func TestExamplesAreQuotes(t *testing.T) {
 // quoteOf returns the Markdown for a region of a file, or for the whole file if name is empty.
 func quoteOf(t *testing.T, file, name string) string {
 	block := func(code string) string {
-		language := map[string]string{".sol": "solidity", ".ts": "ts"}[path.Ext(file)]
+		language := map[string]string{".sol": "solidity", ".ts": "ts", ".mjs": "js"}[path.Ext(file)]
 		return "```" + language + "\n" + code + "```\n"
 	}
 	if name == "" {
-		return fmt.Sprintf("Save this as **%s**:\n\n%s", file, block(readApp(t, file)))
+		_, inApp := locate(file)
+		return fmt.Sprintf("Save this as **%s**:\n\n%s", inApp, block(readApp(t, file)))
 	}
 	for _, m := range region.FindAllStringSubmatch(readApp(t, file), -1) {
 		if m[2] == name {
@@ -73,12 +79,19 @@ func quoteOf(t *testing.T, file, name string) string {
 			return block(indentation.ReplaceAllString(m[3], ""))
 		}
 	}
-	t.Fatalf("%s has no region %s", app+file, name)
+	t.Fatalf("%s has no region %s", file, name)
 	return ""
 }
 
 func readApp(t *testing.T, file string) string {
-	code, err := os.ReadFile(path.Join(root, app, file))
+	folder, inApp := locate(file)
+	code, err := os.ReadFile(path.Join(root, folder, inApp))
 	require.NoError(t, err)
 	return string(code)
+}
+
+// locate splits a file's name in a quote into its app's folder, and its path there.
+func locate(file string) (folder, inApp string) {
+	end := strings.Index(file, ":") + 1
+	return apps[file[:end]], file[end:]
 }

@@ -26,6 +26,7 @@ var subjects = map[string]string{
 	"clients/documented": "op-shared-sequencer/rpc internal/market",
 	"compose":            "ops/docker op-e2e/compose",
 	"demo/4":             "op-e2e/cmd/devnet",
+	"forks":              "packages/tokens-e2e packages/contracts/src/sync/v2 packages/sdk/src/dev internal/dev",
 	"gateway":            "packages/gateway-e2e internal/remote",
 	"install":            "ops/install docs/install.md op-shared-sequencer/cli",
 	"mutations":          "ops/mutations internal/market/walletqueue",

@@ -43,6 +43,7 @@ func requiredStages(s suites) []stage {
 		{name: "unit/plain", needs: "build/contracts", after: "build/go", command: allBut(goTest(), s.plain, s.extra)},
 		{name: "unit/race", tier: more, needs: "build/contracts", after: "build/race", command: allBut(withRace(goTest()), s.core, s.sequential, s.extra)},
 		{name: "sdk", needs: "build/devnet", after: "types", command: "ops/scripts/sdk.sh"},
+		{name: "tokens", tier: more, command: "ops/scripts/tokens.sh unit"},
 		{name: "dev", tier: more, needs: "build/dev", after: "types", command: "ops/scripts/dev.sh"},
 	}
 	for _, t := range s.system {
@@ -81,6 +82,7 @@ func extraStages(s suites) []stage {
 		{name: "alerts", needs: "tools", command: "ops/scripts/alerts.sh"},
 		{name: "gateway", needs: "build/devnet tools", after: "sdk", command: "ops/scripts/gateway.sh"}, // both install its npm packages
 		{name: "apps", needs: "build/devnet tools", command: "ops/scripts/apps.sh"},
+		{name: "forks", needs: "build/devnet build/dev", after: "tokens", command: "ops/scripts/tokens.sh forks"}, // both install its npm packages
 		{name: "unit/long", needs: "build/contracts tools", after: "build/programs gateway", watches: files(s.long, s.extra), command: goTest() + "-p 1 -run " + names(s.long, s.extra) + imports(s.long, s.extra)},
 		{name: "mutations", needs: "build/contracts", after: "unit/long", command: "go run ./ops/mutations"},
 		{name: "statuspage", needs: "build/devnet tools", command: "ops/scripts/statuspage.sh"},

@@ -192,7 +192,8 @@ func offlineConfig(config string) (string, error) {
 	return config, nil
 }
 
-// ownConfig has the compiler settings of upstream's foundry.toml.
+// ownConfig has the compiler settings of upstream's foundry.toml. It skips the SDK's wrapper, which apps compile with a
+// newer OpenZeppelin than upstream's, as packages/tokens-e2e does.
 const ownConfig = `[profile.default]
 src = 'token'
 out = 'forge-artifacts'
@@ -203,6 +204,7 @@ extra_output = ['metadata', 'storageLayout']
 bytecode_hash = 'none'
 evm_version = 'cancun'
 offline = true
+skip = ['WrappedToken.sol']
 remappings = [
   '@optimism/src/=src/',
   '@shared-sequencer/src/=token/',
