@@ -13,5 +13,6 @@ cd "$work/app"
 npm install --ignore-scripts --prefer-offline --save-optional ../op-shared-sequencer-*.tgz
 export HARDHAT_DISABLE_TELEMETRY=true CI=true NO_COLOR=1 # outside of CI, Hardhat downloads a banner
 npx --no -- hardhat test
+npx --no -- hardhat --config tools/hardhat.config.ts test
 npx --no -- vitest run --dir vitest --no-file-parallelism --testTimeout 300000 --hookTimeout 300000
 npx --no -- tsc
