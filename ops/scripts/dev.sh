@@ -13,6 +13,7 @@ cd "$work/app"
 npm install --ignore-scripts --prefer-offline --save-optional ../op-shared-sequencer-*.tgz
 export HARDHAT_DISABLE_TELEMETRY=true CI=true NO_COLOR=1 # outside of CI, Hardhat downloads a banner
 npx --no -- hardhat test
-npx --no -- hardhat --config tools/hardhat.config.ts test
+# Hardhat would run these files in one process, where one file's plugins for chai reach the others.
+for file in tools/test/*.ts; do npx --no -- hardhat --config tools/hardhat.config.ts test nodejs "$file"; done
 npx --no -- vitest run --dir vitest --no-file-parallelism --testTimeout 300000 --hookTimeout 300000
 npx --no -- tsc

@@ -1,4 +1,4 @@
-// The errors that docs/tools.md quotes. Each test file has a process of its own, so this one has Hardhat's matchers.
+// The errors that docs/tools.md quotes. Run this file alone, so that it has Hardhat's own matchers.
 import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { startDev } from '@op-shared-sequencer/sdk/dev'
