@@ -18,6 +18,7 @@ export function guideIn(page: string, text: string): string {
 /** Gas depends on the compiler, and a transaction's hash on its fees. Whether a bundle is safe yet depends on the network. */
 const comparable = (output: string) =>
   output
+    .replace(/\d+ (?=of \d+ on chain)/g, '')
     .replace(/\bgas:? \d+/g, 'gas')
     .replace(/transaction 0x\w{64}/g, 'transaction')
     .replaceAll(': safe', ': executed')
