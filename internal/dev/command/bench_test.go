@@ -134,7 +134,9 @@ func BenchmarkForkBesideAnvil(b *testing.B) {
 	fmt.Printf("%-32s %8.2f %8.2f %6.1f\n", "until a fork is ready", ours, theirs, ours/theirs)
 
 	home.Write(devtest.Call(intent.RouterV2, devtest.Encode("makeProxy(uint256,address)", 902, devtest.Counter.Address)))
-	writes := func(tx devtest.Tx) float64 { return median(100, func() func() { return func() { write(b, home, tx) } }) }
+	writes := func(tx devtest.Tx) float64 {
+		return median(100, func() func() { return func() { write(b, home, tx) } })
+	}
 	local, remote := writes(countHere), writes(countOnB)
 	for range remoteWrites - 100 {
 		write(b, home, countOnB)
