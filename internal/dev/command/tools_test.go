@@ -56,9 +56,9 @@ func TestLegacyBridge(t *testing.T) {
 		r.a.Write(devtest.Call(r.TestToken, devtest.Encode("mint(address,uint256)", firstUser, 5)))
 		return devtest.Call(legacybridge.Address, devtest.Encode("sendERC20(address,address,uint256,uint256)", r.TestToken, whale, 5, 902))
 	}
-	real := start(t, "--no-legacy-bridge")
-	require.ErrorContains(t, real.b.Try("eth_call", version), "implementation not initialized")
-	require.ErrorContains(t, real.a.Try("eth_call", bridge(real).With("from", firstUser)), "implementation not initialized")
+	without := start(t, "--no-legacy-bridge")
+	require.ErrorContains(t, without.b.Try("eth_call", version), "implementation not initialized")
+	require.ErrorContains(t, without.a.Try("eth_call", bridge(without).With("from", firstUser)), "implementation not initialized")
 
 	usual := start(t)
 	usual.b.Do("eth_call", version)
