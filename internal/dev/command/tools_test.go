@@ -69,4 +69,10 @@ func TestLegacyBridge(t *testing.T) {
 	printed := usual.failures.take()
 	require.Contains(t, printed, "warning: a transaction on chain 901 has used SuperchainTokenBridge")
 	require.Equal(t, 1, strings.Count(printed, "\n"))
+
+	dumped := usual.a.Do("anvil_dumpState")
+	without.a.Do("anvil_loadState", dumped)
+	require.ErrorContains(t, without.b.Try("eth_call", version), "implementation not initialized", "a dump does not bring it")
+	usual.a.Do("anvil_loadState", dumped)
+	usual.b.Do("eth_call", version)
 }

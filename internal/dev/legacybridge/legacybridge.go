@@ -17,6 +17,11 @@ var (
 	Implementation = common.HexToAddress("0xc0D3C0d3C0d3C0D3c0d3C0d3c0D3C0d3c0d30028")
 )
 
+// IsIn says whether some accounts have both the bridge's proxy and its code.
+func IsIn(accounts types.GenesisAlloc) bool {
+	return len(accounts[Address].Code) > 0 && len(accounts[Implementation].Code) > 0
+}
+
 // Without returns a copy of a genesis, in which the bridge's proxy has no implementation.
 func Without(genesis types.GenesisAlloc) types.GenesisAlloc {
 	proxy := genesis[Address]
