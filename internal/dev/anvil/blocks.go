@@ -12,8 +12,11 @@ var blockParams = map[string]int{
 	"eth_getBlockByNumber": 0, "eth_getBlockByHash": 0, "eth_getHeaderByNumber": 0, "eth_getHeaderByHash": 0, "eth_getBlockReceipts": 0,
 	"eth_getBlockTransactionCountByNumber": 0, "eth_getBlockTransactionCountByHash": 0,
 	"eth_getTransactionByBlockNumberAndIndex": 0, "eth_getTransactionByBlockHashAndIndex": 0,
+	"eth_getRawTransactionByBlockNumberAndIndex": 0, "eth_getRawTransactionByBlockHashAndIndex": 0,
+	"eth_getUncleCountByBlockNumber": 0, "eth_getUncleCountByBlockHash": 0, "eth_getUncleByBlockNumberAndIndex": 0, "eth_getUncleByBlockHashAndIndex": 0,
 	"debug_traceBlockByNumber": 0, "debug_traceBlockByHash": 0, "debug_getRawBlock": 0, "debug_getRawHeader": 0, "debug_getRawReceipts": 0,
 	"eth_getBalance": 1, "eth_getCode": 1, "eth_getTransactionCount": 1, "eth_feeHistory": 1,
+	"eth_getStorageValues": 1, "eth_getAccount": 1, "eth_getAccountInfo": 1,
 	"eth_call": 1, "eth_estimateGas": 1, "eth_createAccessList": 1, "eth_simulateV1": 1, "debug_traceCall": 1,
 	"eth_getStorageAt": 2, "eth_getProof": 2,
 }

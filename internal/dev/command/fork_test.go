@@ -167,6 +167,9 @@ func (f *forks) past() {
 	require.Equal(f, hex(old, 0), devtest.Ask[block](f.a, "eth_getBlockByHash", old.BlockHash, false).Number)
 	require.Equal(f, old, f.a.Receipt(old.TxHash))
 	require.Zero(f, slotAt(f.a, 77, hex(old, -1)))
+	const rawAt = "eth_getRawTransactionByBlockNumberAndIndex"
+	require.Equal(f, f.A.Do(rawAt, hex(old, 0), "0x0"), f.a.Do(rawAt, hex(old, 0), "0x0"))
+	require.Equal(f, "0x0", f.a.Do("eth_getUncleCountByBlockHash", old.BlockHash))
 	require.Nil(f, f.a.Receipt(f.later.TxHash))
 	require.Nil(f, f.a.Do("eth_getBlockByHash", f.later.BlockHash, false))
 	require.ErrorContains(f, f.a.Try("eth_call", devtest.Call(devtest.Fail.Address, nil), n), "execution reverted")
@@ -228,6 +231,14 @@ func (f *forks) kindsOfFailure() {
 	for cause, fault := range faults {
 		f.A.fail(fault)
 		requireBlames(f, f.A, cause, f.a.Try("eth_call", devtest.Call(store.Address, words(10)), "latest"))
+	}
+	f.A.fail(answering(`"result":null`))
+	requireBlames(f, f.A, "answered null", f.a.Try("eth_getLogs", devtest.Tx{"fromBlock": f.A.pinned.Number}))
+	f.A.fail(answering(`"error":{"code":-32000,"message":"the plan of ` + secret + ` has reverted"}`))
+	for _, method := range []string{"eth_getStorageAt", "eth_call"} {
+		args := map[string][]any{"eth_getStorageAt": {store.Address, "0xa", "latest"}, "eth_call": {countHere, f.A.pinned.Number}}[method]
+		err := f.a.Try(method, args...)
+		require.ErrorContains(f, err, "the plan of … has reverted")
 	}
 	var refused atomic.Int64
 	f.A.fail(func(w http.ResponseWriter, id json.RawMessage) bool {
@@ -298,6 +309,8 @@ func (f *forks) waitingWork() {
 
 	f.B.fail(pruned)
 	requireBlames(f, f.B, "missing trie node", f.a.Try("evm_mine"))
+	requireBlames(f, f.B, "missing trie node", f.a.Try("evm_setAutomine", true))
+	require.Equal(f, false, f.a.Do("anvil_getAutomine"))
 	f.B.fail(nil)
 	f.a.Do("evm_mine")
 	require.Equal(f, []uint64{1, 1}, []uint64{slot(f.b, 14), slot(f.b, 15)})

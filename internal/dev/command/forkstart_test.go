@@ -115,3 +115,12 @@ func TestForkOverWebSocket(t *testing.T) {
 	require.Len(t, r.Chains, 1)
 	require.EqualValues(t, 1003, slot(r.a, 3))
 }
+
+func TestForksKeepTheOrderOfTheirFlags(t *testing.T) {
+	A, B := smallOrigin(t), newOrigin(t, ourChain(t, 8453, 1000, 1_750_000_000))
+	var ids []uint64
+	for _, c := range forked(t, "--chains=10,8453,901", "--fork", B.url, "--fork", A.url).Chains {
+		ids = append(ids, c.ID)
+	}
+	require.Equal(t, []uint64{901, 8453, 10}, ids)
+}

@@ -290,6 +290,7 @@ func TestSameAnswersAsAForkedAnvil(t *testing.T) {
 func TestDumpOfAForkedAnvilLoads(t *testing.T) {
 	o := newOrigin(t, anvilChain(t, 901, 130_000_000, 2_000_000_000))
 	theirs, _ := startAnvil(t, "--fork-url="+o.URL, "--no-storage-caching")
+	theirs.Do("evm_setNextBlockTimestamp", o.pinned.Timestamp+1) // for a later time, our fork would need another block
 	theirs.Do("eth_sendTransactionSync", storing(3, 7).With("from", firstUser))
 	dumped := theirs.Do("anvil_dumpState")
 	for _, r := range []*running{start(t), forked(t, "--fork", o.url)} {
