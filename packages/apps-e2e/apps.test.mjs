@@ -215,7 +215,9 @@ test('a developer debugs', async (t) => {
     const run = async (hash) => (await promisify(execFile)('./sharedseq', ['trace', '--rpc', devnet.endpoints.sharedSequencer, hash], { cwd: 'dist' })).stdout
     // On a slow machine, the client's trace may run out of time.
     const trace = (hash) => until(async () => (await run(hash)).match(/.*^all calls.*/ms)?.[0].replace(/ 0x\w{40}\b| {2}gas \d+/g, ''))
-    assert.equal((await trace(passed)).split('all calls')[1], `
+    const [, calls, budget] = (await trace(passed)).split(/all calls|^ {2}budget: /m)
+    assert.match(budget, /^1 of 16 calls, 2 of 4 chains, /)
+    assert.equal(calls, `
   └─ chain 901: CALL add(77, 0)  returns 77
      ├─ emit Added(77)
      ├─ chain 902: CALL add(77)  returns 77
