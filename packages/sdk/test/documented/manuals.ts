@@ -17,7 +17,7 @@ export type Example = {
 const sends: Record<string, RegExp> = {
   ts: /\b(send|write|void)[A-Z]\w*\(/,
   go: /\.Send\w+\(/,
-  sh: /\b(cast|bundle|intent) send\b|sharedseq_send/,
+  sh: /\b(cast|bundle|intent) send\b(?! \$SYSTEM_CONFIG)|sharedseq_send/, // an owner's setting on L1 uses none of our programs
 }
 
 /** Their examples need more than a devnet, and other tests cover them. */
@@ -28,6 +28,8 @@ const otherPages = [
   'docs/testing-apps.md', // the network for tests: ops/scripts/dev.sh
   'docs/outcomes.md', // the same suites
   'docs/dev.md', // the same network
+  'docs/tools.md', // the same suites
+  'docs/testing-forks.md', // forks in that network: ops/scripts/tokens.sh
   'docs/testing.md', // the harness of the system tests
   'docs/fault-proofs.md', // the rehearsal's own L1 and stock chains: the system tests of the migration
 ]
