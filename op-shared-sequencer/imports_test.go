@@ -55,7 +55,7 @@ var layers = []struct{ name, folders string }{
 		internal/market internal/l1 internal/messages/external internal/messages/verifiers internal/consensus/tape`},
 	{"making a slot", `
 		sequencer slots builder chains lane doubt dryrun
-		internal/market/outlay internal/messages/backlog internal/messages/relays internal/remote/synccall`},
+		internal/sequencing internal/market/outlay internal/messages/backlog internal/messages/relays internal/remote/synccall`},
 	{"consensus and serving", `
 		rotation/cometbft rotation/solo rpc wallet stream statuspage metrics tracing
 		internal/consensus internal/remote internal/proofs internal/market/bundlegossip

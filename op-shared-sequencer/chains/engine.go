@@ -109,7 +109,7 @@ func (c *Chain) mendEngine() {
 	if !mend {
 		return
 	}
-	c.env.Go(func() { // without the lock: it may run here and now
+	c.request(func() { // without the lock: it may run here and now
 		err := c.refill(c.env.Ctx)
 		if err == nil {
 			c.env.Log.Info("Engine is back", "chain", c.ID)
@@ -151,7 +151,7 @@ func (c *Chain) probe() {
 	if c.engineError() != nil || !c.probing.CompareAndSwap(false, true) {
 		return
 	}
-	c.env.Go(func() {
+	c.request(func() {
 		defer c.probing.Store(false)
 		if _, err := c.Engine.Head(Awaited(c.env.Ctx)); err != nil && c.env.Ctx.Err() == nil {
 			c.EngineFailed(err)

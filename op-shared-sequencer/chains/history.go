@@ -15,7 +15,7 @@ func (c *Chain) syncHistory(at Position) {
 	if !c.syncing.CompareAndSwap(false, true) {
 		return
 	}
-	c.env.Go(func() {
+	c.request(func() {
 		defer c.syncing.Store(false)
 		if err := c.env.History.Sync(c.env.Ctx, c.ID, historySource{&at}); err != nil && c.env.Ctx.Err() == nil {
 			c.env.Metrics.HistorySyncFailed(c.ID)

@@ -72,7 +72,7 @@ type sideline struct {
 type sidelines struct {
 	env        *slots.Env
 	attendance *attendance
-	spawn      func(f func())
+	spawn      func(chain sequence.ChainID, f func())
 	polls      bool // otherwise Reconcile tends the chains, and nothing changes while a job waits
 
 	mu        sync.Mutex
@@ -89,7 +89,7 @@ func (b *sidelines) add(c *chains.Chain) {
 	if !b.polls {
 		return
 	}
-	b.spawn(func() {
+	b.spawn(c.ID, func() {
 		for b.env.Clock.SleepCtx(l.ctx, pollBeside) == nil {
 			b.tend(l)
 		}
@@ -147,7 +147,7 @@ func (b *sidelines) begin(l *sideline, content common.Hash, work func(ctx contex
 	ctx, cancel := context.WithCancel(l.ctx)
 	j := &job{own: content == (common.Hash{}), cancel: cancel, done: make(chan struct{}), content: content}
 	l.job = j
-	b.spawn(func() {
+	b.spawn(l.chain.ID, func() {
 		defer close(j.done)
 		defer cancel()
 		if before != nil {

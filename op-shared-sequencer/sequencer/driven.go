@@ -3,9 +3,11 @@ package sequencer
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/worker"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/lineup"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -26,6 +28,12 @@ type driven struct {
 
 func (d driven) Verify(ctx context.Context, p rotation.Proposed) error  { return d.verify(ctx, p) }
 func (d driven) Commit(ctx context.Context, c rotation.Committed) error { return d.commit(ctx, c) }
+
+// RunOn replaces Go's runtime. It is called before Start.
+func (d driven) RunOn(h worker.Host) { d.host = h }
+
+// Tick takes the place of watchPace in a sequencer without reconcilers.
+func (d driven) Tick() (rest time.Duration) { return d.tick() }
 
 func (d driven) Close(sub *sequence.Subblock) { d.lane.Postpone(sub) }
 

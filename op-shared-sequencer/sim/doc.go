@@ -28,6 +28,8 @@
 // for (money.go), and wallets' transactions meet reorgs (wallets.go). Between restarts, honest leaders must keep to the budget, and
 // what was called dropped must never run. After a reorg every operator must know where a bundle has run (executed.go).
 //
+// Slow clients take time for their calls, and each sequencer judges that as a node does (slow.go).
+//
 // In half of the seeds, voters run forecasts ahead of the proposals. Liars stream one thing and propose another (forecasts.go).
 //
 // Sequencers have the product's defaults. Some seeds draw other timings, uneven powers, other block times or batchers

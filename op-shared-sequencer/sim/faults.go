@@ -218,7 +218,7 @@ func (s *sim) breakEngine() {
 		call := pick(s, "open", "execute", "savepoint", "rollback", "release", "result", "fill", "seal", "insert", "import", "setHead", "block", "blockByHash", "receipts", "head", "payload", "discard")
 		left := 1 + s.rng.Intn(3)
 		s.trace(o, "engine of chain %s fails the next %d calls of %s", id, left, call)
-		e.SetHook(func(_ context.Context, name string) error {
+		o.setHook(id, func(_ context.Context, name string) error {
 			if name != call || left == 0 {
 				return nil
 			}
@@ -318,7 +318,7 @@ func (s *sim) calmDown() {
 	for _, o := range s.ops {
 		o.clock.waits, o.dieAt = nil, nowhere
 		for _, id := range s.ids {
-			o.engines[id].SetHook(nil)
+			o.setHook(id, nil)
 			o.engines[id].SetDown(false)
 		}
 		o.view.branch = len(s.l1.branches) - 1

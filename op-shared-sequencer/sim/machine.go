@@ -36,21 +36,27 @@ func (o *operator) within(ctx context.Context, left time.Duration) (context.Cont
 // Lead builds the draft at once, and notes when it would be ready.
 func (m machine) Lead(ready []sequence.ChainID) {
 	o := m.o
-	if !o.s.chance(70) { // production does not always come to it in time
+	// A node does not always come to its draft in time. But it knows that it leads, which the tries of chains depend on.
+	if !o.s.chance(70) && o.s.plan.discord.until == 0 {
 		return
 	}
 	before := o.clock.ahead
-	m.Driven.Lead(ready)
+	m.timed(func() { m.Driven.Lead(ready) })
 	o.drafted = o.s.now + o.clock.ahead
 	o.clock.ahead = before
 }
 
-func (m machine) Propose(ctx context.Context, ready []sequence.ChainID) (*sequence.Subblock, error) {
-	sub, err := m.Driven.Propose(ctx, ready)
+func (m machine) Propose(ctx context.Context, ready []sequence.ChainID) (sub *sequence.Subblock, err error) {
+	m.timed(func() { sub, err = m.Driven.Propose(ctx, ready) })
 	if err == nil {
 		m.o.clock.ahead = max(m.o.clock.ahead, m.o.drafted-m.o.s.now)
 	}
 	return sub, err
+}
+
+func (m machine) Verify(ctx context.Context, p rotation.Proposed) (err error) {
+	m.timed(func() { err = m.Driven.Verify(ctx, p) })
+	return err
 }
 
 func (m machine) Hear(reports []lineup.Report) { m.Driven.(lineup.Listener).Hear(reports) }

@@ -49,20 +49,21 @@ type operator struct {
 	disk    disk
 
 	// The process.
-	up      bool
-	life    int           // counts the starts and the ends of the process
-	busy    time.Duration // when its last call ends
-	seq     *sequencer.Sequencer
-	pool    *bundlepool.Pool
-	lane    *lane.Lane
-	log     *ledger.Ledger
-	view    *l1View
-	drivers map[sequence.ChainID]*driver
-	part    *participant.Participant
-	c       *consensus
-	drafted time.Duration // when the draft is ready
-	jobs    []func()      // that wait for a slow client
-	dieAt   crashPoint    // at which it dies next
+	up         bool
+	life       int           // counts the starts and the ends of the process
+	busy       time.Duration // when its last call ends
+	seq        *sequencer.Sequencer
+	pool       *bundlepool.Pool
+	lane       *lane.Lane
+	log        *ledger.Ledger
+	view       *l1View
+	drivers    map[sequence.ChainID]*driver
+	part       *participant.Participant
+	c          *consensus
+	drafted    time.Duration  // when the draft is ready
+	blocksDone time.Duration  // when the blocks that run in the background are done
+	waited     *time.Duration // for a slow client, in the call of the core in progress; nil: no slot waits
+	dieAt      crashPoint     // at which it dies next
 }
 
 // crashPoint is a point in a call of the core at which the process may die.
@@ -129,7 +130,7 @@ func (o *operator) start() {
 	o.life++
 	o.busy = 0
 	o.drafted = 0
-	o.jobs = nil
+	o.blocksDone = 0
 	if o.s.plan.faults.crashes {
 		if len(o.disk.decided) > 0 && o.s.chance(5) { // it was corrupt, and was deleted
 			o.s.count["ledgers lost"]++
@@ -207,6 +208,8 @@ func (o *operator) boot() {
 		Go:    func(f func()) { f() }, NoReconcilers: true, Limits: limits, EndHeight: agreed.EndHeight, Sets: exec.Sets(),
 	})
 	fail("sequencer", err)
+	core := rotation.Adapt(o.seq).(stepped)
+	core.RunOn(host{o})
 	o.part = participant.New(participant.Config{
 		Machine: newMachine(o), Lane: o.lane, Governance: noGovernance{}, Self: s.voters[o.index], Log: s.logOf(o),
 		Gone:     func(a common.Address) bool { return s.without.lateVotes || !s.ops[slices.Index(addresses(), a)].up },
@@ -222,6 +225,7 @@ func (o *operator) boot() {
 		o.startDriver(id)
 	}
 	o.c.resume()
+	o.tick(core)
 	o.every(s.between(40, 60), func() { o.seq.Reconcile(context.Background()) })
 	o.every(s.between(200, 260), o.c.beat)
 	for _, id := range s.ids {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequencer"
 )
@@ -35,6 +34,7 @@ const (
 type discord struct {
 	from, until time.Duration
 	slowBlock   time.Duration    // how long a slow client takes for a block
+	slowFrom    time.Duration    // until when a client opens no block, before it turns slow; 0: it is slow at once
 	batcherAway sequence.ChainID // 0: none is
 }
 
@@ -65,6 +65,13 @@ func (s *sim) drawDiscord(v variety) {
 		c, n := pick(s, recovering, recovering, stopped, deadEngine, deadEngine, lowSafeLag, otherConfig), pick(s, 0, 0, 1, 1, 2, 2, 3)
 		if v.slow && id == s.ids[0] {
 			c, n, p.discord.slowBlock = slowClient, 1+v.rng.Intn(len(s.ops)), v.millis(300, 3000)
+			if v.rng.Intn(2) == 0 { // for so long that each leader has failed, and the other chains keep time again
+				s.count["lasting: slow after a failure"]++
+				n, p.discord.slowFrom = len(s.ops), p.storm+v.millis(8000, 12000)
+				p.discord.until += 10 * time.Second
+				p.calm += 10 * time.Second
+			}
+			s.schedule(p.discord.until-21*time.Second, nil, func() { s.checkSlowChain(id) })
 		}
 		if c == otherConfig {
 			n = min(n, 2)
@@ -80,6 +87,7 @@ func (s *sim) drawDiscord(v variety) {
 			s.count["lasting: "+string(c)]++
 			s.trace(s.ops[i], "will have chain %s with: %s", id, c)
 			s.ops[i].settings.chains[id] = c
+			s.ops[i].setHook(id, nil)
 		}
 	}
 	if s.chance(50) {
@@ -125,8 +133,6 @@ func (d *driver) applyCondition() {
 	}
 	_ = d.node.SetMaxSafeLag(bg, lag) // it cannot fail
 	switch {
-	case drawn == slowClient:
-		rotation.Adapt(d.o.seq).(pacedByHand).SetAside(d.id, now == slowClient, d.o.slowly)
 	case drawn == deadEngine:
 		d.engine.SetDown(now == deadEngine)
 	case now == stopped:
@@ -134,22 +140,6 @@ func (d *driver) applyCondition() {
 	case drawn == stopped:
 		d.switchOn()
 	}
-}
-
-// pacedByHand is a sequencer that is told which chains are slow. It cannot measure that here, where no calls overlap.
-type pacedByHand interface {
-	SetAside(id sequence.ChainID, aside bool, run func(f func()))
-}
-
-// slowly runs a slow client's block in the background: late, and without keeping the operator busy.
-func (o *operator) slowly(job func()) {
-	o.jobs = append(o.jobs, job)
-	o.after(o.s.plan.discord.slowBlock, func() {
-		first := o.jobs[0]
-		o.jobs = o.jobs[1:]
-		first()
-		o.clock.ahead = 0
-	})
 }
 
 // quorumWith returns the honest operators that have a chain in a condition, if they are more than two thirds.

@@ -1,0 +1,2 @@
+// Package worker does the work of a sequencer that waits for execution clients.
+package worker
