@@ -228,14 +228,14 @@ func TestStruckChainIsReportedAfterALostTry(t *testing.T) {
 		w.run(time.Second)
 		a := w.seq.attendance
 		reported := func() bool {
-			a.choose(true)
+			a.Next(true)
 			return w.seq.Status()[1].LeftOut
 		}
 		a.Hear([]lineup.Report{{Voter: lineup.Voter{1}, Power: 1, Self: true}, {Voter: lineup.Voter{2}, Power: 1}})
 		lost := lineup.Round{Own: true, Lost: &sequence.Subblock{Results: []sequence.Result{{Chain: chainB}}}}
 		a.Ended(lost)
 		w.run(w.cfg.Grace)
-		require.True(t, a.standing(chainB).LeftOut)
+		require.True(t, a.Standing(chainB).LeftOut)
 		require.False(t, reported())
 		a.Ended(lost)
 		require.True(t, reported())

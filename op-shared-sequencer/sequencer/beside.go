@@ -9,6 +9,9 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/attendance"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/turn"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/limits"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/plan"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -20,14 +23,10 @@ import (
 // result only in that time. If it needs longer, the round is lost, and a later leader offers the same block again.
 
 const (
-	// pollBeside is how often a chain that is set aside is looked at. It adds to the time of each of its blocks.
-	pollBeside = plan.Poll / 4
 	// owedFor is how soon after a slot of the other chains a block is offered even if they leave no time, and overdueAfter
 	// how long it waits for such a turn before it takes any.
 	owedFor      = 100 * time.Millisecond
 	overdueAfter = 3 * time.Second
-	// maxOffers is how often this operator offers one block before it makes another.
-	maxOffers = 4
 )
 
 // job is the work on the next block of a chain that is set aside.
@@ -71,7 +70,7 @@ type sideline struct {
 // sidelines does the work of all chains that are set aside.
 type sidelines struct {
 	env        *slots.Env
-	attendance *attendance
+	attendance *attendance.Attendance
 	spawn      func(chain sequence.ChainID, f func())
 	polls      bool // otherwise Reconcile tends the chains, and nothing changes while a job waits
 
@@ -90,7 +89,7 @@ func (b *sidelines) add(c *chains.Chain) {
 		return
 	}
 	b.spawn(c.ID, func() {
-		for b.env.Clock.SleepCtx(l.ctx, pollBeside) == nil {
+		for b.env.Clock.SleepCtx(l.ctx, limits.PollAside) == nil {
 			b.tend(l)
 		}
 	})
@@ -135,7 +134,7 @@ func (b *sidelines) tend(l *sideline) {
 	if !why.Buildable() || b.env.Clock.Now().Before(time.Unix(int64(at.Head.Time), 0)) {
 		return
 	}
-	if standing := b.attendance.standing(at.ID); standing.Resting || !standing.LeftOut {
+	if standing := b.attendance.Standing(at.ID); standing.Resting || !standing.LeftOut {
 		return
 	}
 	b.begin(l, common.Hash{}, func(ctx context.Context) (*slots.Candidate, error) { return slots.LeadBeside(ctx, l.env, at) })
@@ -206,7 +205,7 @@ func (b *sidelines) offer(ctx context.Context, parent common.Hash, spare bool) *
 	b.mu.Unlock()
 
 	placed, err := j.made.Offer(ctx, parent)
-	if err == nil && j.offers <= maxOffers {
+	if err == nil && j.offers <= limits.MaxOffers {
 		return placed
 	}
 	b.env.Log.Debug("Block of a chain that is set aside is given up", "chain", l.chain.ID, "offers", j.offers, "err", err)
@@ -283,7 +282,7 @@ func (b *sidelines) jobFor(content *sequence.Subblock) *job {
 			if _, why := l.chain.Readiness(nil); !b.polls || why.Cause != chains.CatchingUp && l.chain.LeasedFor() == 0 {
 				return slots.Check(ctx, l.env, nil, content, hash)
 			}
-			if err := b.env.Clock.SleepCtx(ctx, pollBeside); err != nil {
+			if err := b.env.Clock.SleepCtx(ctx, limits.PollAside); err != nil {
 				return nil, err
 			}
 		}
@@ -317,11 +316,11 @@ func (b *sidelines) eager() bool {
 // spareUntil is when the chains that build together need the rotation again. The leader after a lost round has no draft,
 // and needs the time of a fill.
 func (s *Sequencer) spareUntil() time.Time {
-	next := s.attendance.choose(false)
-	if next.Slot == 0 || next.newest == 0 { // none is due, or none is ready
+	next := s.attendance.Next(false)
+	if next.Slot == 0 || next.Newest == 0 { // none is due, or none is ready
 		return s.clock.Now().Add(plan.Poll)
 	}
-	due := s.plan().Cut(next.Slot, next.Interval, 0)
+	due := next.Due
 	if s.alone() {
 		return due
 	}
@@ -329,11 +328,7 @@ func (s *Sequencer) spareUntil() time.Time {
 }
 
 // alone says whether the last subblock needed no votes.
-func (s *Sequencer) alone() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return !s.voted
-}
+func (s *Sequencer) alone() bool { return !s.view().Voted }
 
 // hasOffer says whether Propose would return a block of a chain that is set aside.
 func (s *Sequencer) hasOffer() bool {
@@ -348,24 +343,15 @@ func (s *Sequencer) hasOffer() bool {
 
 // offer makes a finished block of a chain that is set aside the candidate, if it is its turn. A draft goes on.
 func (s *Sequencer) offer(ctx context.Context) *sequence.Subblock {
-	s.mu.Lock()
-	last, open, other := s.lastCommitted, s.current != nil, s.candidate != nil && !s.candidate.Beside()
-	s.mu.Unlock()
-	if open || !s.beside.any() {
+	t := s.view()
+	if t.Open.Slot != nil || !s.beside.any() {
 		return nil
 	}
-	c := s.beside.offer(ctx, last, s.clock.Now().Before(s.spareUntil()))
+	c := s.beside.offer(ctx, t.Agreed, s.clock.Now().Before(s.spareUntil()))
 	if c == nil {
 		return nil
 	}
-	if other {
-		s.lockBuild()
-		s.dropCandidate()
-		s.buildMu.Unlock()
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.candidate = c
+	s.step(func(t *turn.Turn) turn.Order { return t.Offered(turn.CandidateOf(c)) }).Do(ctx, func() {})
 	return c.Subblock
 }
 
@@ -379,19 +365,16 @@ func (s *Sequencer) offerDuringDraft(ctx context.Context) *sequence.Subblock {
 	if !soloWithSidelines || !s.reconcilers {
 		return nil
 	}
-	s.beginDraft()
-	s.mu.Lock()
-	d, last := s.draft, s.lastCommitted
-	s.mu.Unlock()
-	if d == nil || d.follows != nil || d.base != last {
+	s.step((*turn.Turn).Draft).Begin()
+	job := s.step((*turn.Turn).Ask)
+	if job.Work != turn.AwaitDraft {
 		return nil
 	}
-	d.ask()
-	ticker := s.clock.NewTicker(pollBeside)
+	ticker := s.clock.NewTicker(limits.PollAside)
 	defer ticker.Stop()
 	for {
 		select {
-		case <-d.done:
+		case <-job.Drafted():
 			return nil
 		case <-ctx.Done():
 			return nil

@@ -72,7 +72,7 @@ func TestBundleKeepsItsCertificate(t *testing.T) {
 		s.slot(0)
 		late := s.ops[1]
 		var leases []*chains.Lease
-		for _, c := range late.seq.attendance.chains {
+		for _, c := range late.seq.attendance.Chains() {
 			l, ok := c.Lease(nil) // its reconciler finds it in use
 			require.True(t, ok)
 			leases = append(leases, l)

@@ -6,100 +6,13 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ethereum/go-ethereum/common"
-
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/turn"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/lane"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/ledger"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
 )
-
-// verify runs a subblock that another operator proposed.
-func (s *Sequencer) verify(ctx context.Context, p rotation.Proposed) error {
-	sub, hash := p.Subblock, s.hashOf(p)
-	s.mu.Lock()
-	known := s.candidate != nil && s.candidate.Hash == hash
-	s.forecasts.followed = s.forecasts.followed || !known // a stream that comes after its proposal is of no use
-	s.mu.Unlock()
-	if known {
-		return nil
-	}
-	headStart := s.lockForProposal(ctx, sub)
-	defer s.buildMu.Unlock()
-	s.dropCandidate()
-	c, err := s.check(ctx, sub, hash, headStart)
-	headStart.Undo() // if the subblock was refused before it ran
-	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		err = fmt.Errorf("%w: the round has ended before the check: %w", slots.ErrNotReady, ctx.Err())
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.refused, s.refusal = hash, err
-	if err != nil {
-		s.countRefusal(err)
-		return fmt.Errorf("subblock %d of slot %d: %w", sub.Index, sub.Slot, err)
-	}
-	s.candidate = c
-	return nil
-}
-
-// hashOf is a subblock's hash: known, when it is the one that was run last, or the rotation has told it.
-func (s *Sequencer) hashOf(p rotation.Proposed) common.Hash {
-	if known := s.known(p.Subblock); known != (common.Hash{}) {
-		return known
-	}
-	if p.Hash != (common.Hash{}) {
-		return p.Hash
-	}
-	return p.Subblock.Hash()
-}
-
-// known returns the hash of the subblock that was run last, and zero for any other.
-func (s *Sequencer) known(sub *sequence.Subblock) common.Hash {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if c := s.candidate; c != nil && c.Subblock == sub {
-		return c.Hash
-	}
-	return common.Hash{}
-}
-
-// check checks that a subblock follows what is agreed, and has it run. headStart may be nil.
-func (s *Sequencer) check(ctx context.Context, sub *sequence.Subblock, hash common.Hash, headStart *slots.HeadStart) (*slots.Candidate, error) {
-	if err := sub.Check(); err != nil {
-		return nil, err
-	}
-	s.mu.Lock()
-	current, last := s.current, s.lastCommitted
-	s.mu.Unlock()
-	if sub.Parent != last {
-		return nil, fmt.Errorf("%w: it follows %s, agreed is %s", slots.ErrOutOfPlace, sub.Parent, last)
-	}
-	// A seal is taken at any index: operators with a higher setting may have agreed on more subblocks.
-	if most := s.Rules().Subblocks; sub.Index >= uint64(most-1) && !sub.Last() {
-		return nil, fmt.Errorf("%w: a slot has at most %d subblocks and the last one seals it: operators need the same subblocks-per-slot", slots.ErrOutOfPlace, most)
-	}
-	if sub.Index > 0 {
-		if err := continues(current, sub); err != nil {
-			return nil, err
-		}
-	} else if current != nil && current.Void(ctx) == "" {
-		return nil, fmt.Errorf("%w: slot %d is not sealed yet", slots.ErrOutOfPlace, current.Time)
-	}
-	if s.beside.takes(sub) {
-		return s.beside.check(ctx, sub, hash, s.spareUntil())
-	}
-	return headStart.Check(ctx, s.slots, current, sub, hash)
-}
-
-// continues says whether a subblock is the next one of the slot under construction.
-func continues(current *slots.Slot, sub *sequence.Subblock) error {
-	if current == nil || current.Time != sub.Slot || current.Next() != sub.Index {
-		return fmt.Errorf("%w: no slot %d with %d subblocks is under construction", slots.ErrOutOfPlace, sub.Slot, sub.Index)
-	}
-	return nil
-}
 
 // Agreed is the agreement of the newest durable slot.
 func (s *Sequencer) Agreed() []byte {
@@ -111,108 +24,68 @@ func (s *Sequencer) Agreed() []byte {
 }
 
 // commit takes an agreed subblock.
-func (s *Sequencer) commit(ctx context.Context, in rotation.Committed) error {
-	sub, hash, began := in.Subblock, s.hashOf(in.Proposed), s.clock.Now()
-	if err := s.commitEndings(sub, hash, in.How); err != nil {
-		return fmt.Errorf("committing subblock %d of slot %d: %w", sub.Index, sub.Slot, err)
+func (s *Sequencer) commit(ctx context.Context, in rotation.Committed) (err error) {
+	sub, began := in.Subblock, s.clock.Now()
+	in.Hash = s.hashOf(in.Proposed)
+	before := s.view()
+	verified := before.Has(in.Hash)
+	if err := s.commitEndings(in, verified, before.Open.Slot); err != nil {
+		return commitError(sub, err)
 	}
-	if err := s.commitLane(sub, hash); err != nil {
-		return fmt.Errorf("committing subblock %d of slot %d: %w", sub.Index, sub.Slot, err)
+	if err := s.commitLane(in, verified); err != nil {
+		return commitError(sub, err)
 	}
-	idle := s.lane.Idle(sub)
-	s.mu.Lock()
-	s.voted, s.leads = in.How.Height > 0, false
-	s.forecasts.followed = s.forecasts.followed || s.forecasts.base != hash
-	c, d, refusal := s.candidate, s.draft, s.refusal
-	if s.refused != hash {
-		refusal = nil
-	}
-	var replaced *slots.Slot // that the subblock takes the place of
-	if sub.Index == 0 {
-		replaced = s.current
-	}
-	verified := c != nil && c.Hash == hash
-	drafts := false // whether the draft goes on
-	if verified && replaced == nil && d != nil {
-		builtOnIt := d.base == hash && !sub.Last()
-		soloAndApart := c.Beside() && !s.voted && idle
-		drafts = builtOnIt || soloAndApart
-	}
-	s.mu.Unlock()
-	if !drafts {
-		s.lockBuild()
-		defer s.buildMu.Unlock()
-	}
-	if replaced != nil {
+	job := s.step(func(t *turn.Turn) turn.Order { return t.Commit(sub, in.Hash, in.How.Height > 0) })
+	if job.Abandon != nil {
 		s.metrics.SlotAbandoned()
-		replaced.Abandon(ctx)
 	}
-	if !verified {
-		s.metrics.SubblockUnverified()
-		var err error
-		if c, err = s.unverified(sub, hash); err != nil {
-			return fmt.Errorf("committing subblock %d of slot %d: %w", sub.Index, sub.Slot, err)
-		}
-	}
-	defer s.beside.committed(sub, c.Beside())
-	s.committed(c, in.How, began)
-	if !sub.Last() {
-		c.Announce()
-	} else if err := s.finish(ctx, c, in.Agreement); err != nil {
-		return err
-	}
-	s.attendance.agreed(sub, refusal)
-	return nil
+	s.answer(ctx, job, func() { err = s.takeIn(ctx, in, before, began) })
+	return err
 }
 
-// commitLane gives an agreed subblock to the lane.
-func (s *Sequencer) commitLane(sub *sequence.Subblock, hash common.Hash) error {
+func commitError(sub *sequence.Subblock, err error) error {
+	return fmt.Errorf("committing subblock %d of slot %d: %w", sub.Index, sub.Slot, err)
+}
+
+// commitLane gives an agreed subblock to the lane. verified is nil if this operator has not run it.
+func (s *Sequencer) commitLane(in rotation.Committed, verified *slots.Candidate) error {
 	var why lane.Failures
-	s.mu.Lock()
-	if c := s.candidate; c != nil && c.Hash == hash {
-		why = c.Failures
+	if verified != nil {
+		why = verified.Failures
 	}
-	s.mu.Unlock()
-	if err := s.lane.Commit(sub, hash, why); err != nil {
+	if err := s.lane.Commit(in.Subblock, in.Hash, why); err != nil {
 		return err
 	}
-	if after := s.lane.State(); sub.Lane != nil || after != nil && after.Run != nil {
+	if after := s.lane.State(); in.Subblock.Lane != nil || after != nil && after.Run != nil {
 		s.run(func() { s.lane.Vote() }) // its shares are ready then, when the next vote needs them
 	}
 	return nil
 }
 
-// unverified makes a candidate of a subblock that was agreed without this operator, or against
-// its vote.
-func (s *Sequencer) unverified(sub *sequence.Subblock, hash common.Hash) (*slots.Candidate, error) {
-	s.dropCandidate()
-	s.mu.Lock()
-	current := s.current
-	s.mu.Unlock()
-	if sub.Index > 0 {
-		if err := continues(current, sub); err != nil {
-			return nil, err
+// takeIn makes a subblock the newest of what is agreed, and stores the slot that it seals. before is the turn as it was when the
+// rotation decided.
+func (s *Sequencer) takeIn(ctx context.Context, in rotation.Committed, before *turn.Turn, decided time.Time) error {
+	sub := in.Subblock
+	c := before.Has(in.Hash)
+	if c == nil { // it was agreed without this operator, or against its vote
+		s.metrics.SubblockUnverified()
+		if sub.Index > 0 {
+			if err := continues(before.Open.Slot, sub); err != nil {
+				return commitError(sub, err)
+			}
 		}
+		c = slots.Unverified(s.slots, before.Open.Slot, sub, in.Hash)
 	}
-	return slots.Unverified(s.slots, current, sub, hash), nil
-}
-
-// committed makes the candidate the newest of what is agreed.
-func (s *Sequencer) committed(c *slots.Candidate, how rotation.Agreed, at time.Time) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	c.Commit(how, at)
-	if d := s.draft; d != nil && c.Beside() && d.base == s.lastCommitted {
-		d.base = c.Hash
+	defer s.beside.committed(sub, c.Beside())
+	c.Commit(in.How, decided)
+	s.note(func(t *turn.Turn) { t.Committed(turn.CandidateOf(c), c.Slot().Due()) })
+	if !sub.Last() {
+		c.Announce()
+	} else if err := s.finish(ctx, c, in.Agreement); err != nil {
+		return err
 	}
-	s.candidate, s.lastCommitted = nil, c.Hash
-	if s.advance == c.Hash {
-		s.advance = common.Hash{}
-	}
-	s.current = c.Slot()
-	if c.Subblock.Last() {
-		s.current = nil
-	}
+	s.attendance.Agreed(sub, before.Refusal(in.Hash))
+	return nil
 }
 
 // lost takes back what was noted of a slot that could not be made durable.
@@ -220,9 +93,7 @@ func (s *Sequencer) lost(sl *slots.Slot, err error) {
 	if errors.Is(err, ledger.ErrBroken) {
 		s.fatal(err) // whether the slot is in it shows when it is opened again
 	}
-	s.mu.Lock()
-	s.lastCommitted = sl.Base()
-	s.mu.Unlock()
+	s.note(func(t *turn.Turn) { t.NotStored(sl.Base()) })
 	s.lane.Lost(sl.Base())
 	if s.observer != nil {
 		s.observer.SlotFailed(sl.Time, err)
@@ -246,7 +117,7 @@ func (s *Sequencer) finish(ctx context.Context, c *slots.Candidate, agreement []
 	if n := sl.Height(); n%finalEvery == 0 {
 		prune := n%pruneEvery == 0
 		s.run(func() { // the next slot does not wait for it
-			for _, c := range s.attendance.chains {
+			for _, c := range s.attendance.Chains() {
 				c.Tidy(prune, s.cfg.Retention)
 			}
 		})

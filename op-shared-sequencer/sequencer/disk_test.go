@@ -59,10 +59,10 @@ func TestDiskIsFull(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.start()
 		w.run(3 * time.Second)
-		require.Empty(t, w.seq.troubles.Now())
+		require.Empty(t, w.troubles.Now())
 		w.set(func() { w.appendErr = fmt.Errorf("write segment: %w", syscall.ENOSPC) })
 		w.run(5 * time.Second)
-		now := w.seq.troubles.Now()
+		now := w.troubles.Now()
 		require.Len(t, now, 1)
 		require.Equal(t, trouble.Disk, now[0].Kind)
 		require.Equal(t, "ledger", now[0].What)
@@ -70,7 +70,7 @@ func TestDiskIsFull(t *testing.T) {
 		require.Greater(t, now[0].Times, uint64(3))
 		w.set(func() { w.appendErr = nil })
 		w.run(5 * time.Second)
-		require.Empty(t, w.seq.troubles.Now())
+		require.Empty(t, w.troubles.Now())
 		w.lockstep()
 	})
 }

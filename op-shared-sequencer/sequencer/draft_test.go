@@ -5,6 +5,8 @@ import (
 	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/turn"
 )
 
 // A call ends the draft, whose engine takes its time. Meanwhile the operator hears again that it may lead, as the
@@ -20,12 +22,10 @@ func TestNoDraftBeforeACall(t *testing.T) {
 		go func() { verified <- w.seq.Verify(bg, sub) }()
 		synctest.Wait()
 		w.seq.Lead(nil)
-		w.seq.mu.Lock()
-		another := w.seq.draft
-		w.seq.mu.Unlock()
+		phase := w.seq.view().Phase
 		h.free()
 		require.NoError(t, <-verified)
-		require.Nil(t, another)
+		require.Equal(t, turn.Checking, phase)
 	})
 }
 

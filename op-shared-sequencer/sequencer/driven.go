@@ -7,8 +7,11 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/forecast"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/turn"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/worker"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/lineup"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/turns"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -30,10 +33,33 @@ func (d driven) Verify(ctx context.Context, p rotation.Proposed) error  { return
 func (d driven) Commit(ctx context.Context, c rotation.Committed) error { return d.commit(ctx, c) }
 
 // RunOn replaces Go's runtime. It is called before Start.
-func (d driven) RunOn(h worker.Host) { d.host = h }
+func (d driven) RunOn(h worker.Host) { d.worker.Host = h }
 
 // Tick takes the place of watchPace in a sequencer without reconcilers.
 func (d driven) Tick() (rest time.Duration) { return d.tick() }
+
+var (
+	_ turns.Paced      = driven{}
+	_ forecast.Machine = driven{}
+)
+
+func (d driven) Pace() turns.Pace { return d.attendance.Pace() }
+
+func (d driven) StreamTo(send func(forecast.Fragment)) { d.slots.Forecasts = send }
+
+func (d driven) Foresee(from common.Address, f forecast.Fragment) {
+	d.worker.Inbox.Take(from, f)
+	d.step(d.streamed).Begin()
+}
+
+func (d driven) Expect(leader common.Address) {
+	d.note(func(t *turn.Turn) { t.Expect(leader) })
+	d.step(d.streamed).Begin()
+}
+
+func (d driven) streamed(t *turn.Turn) turn.Order {
+	return t.Streamed(d.worker.Inbox.Stream(t.Expected()) != nil)
+}
 
 func (d driven) Close(sub *sequence.Subblock) { d.lane.Postpone(sub) }
 

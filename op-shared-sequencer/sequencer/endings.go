@@ -3,12 +3,11 @@ package sequencer
 import (
 	"fmt"
 
-	"github.com/ethereum/go-ethereum/common"
-
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
 )
 
 // endings is a pool whose bundles end by agreement; *bundlepool.Pool is one.
@@ -28,19 +27,18 @@ type heightRecaller interface {
 var _ heightRecaller = (*bundlepool.Pool)(nil)
 
 // commitEndings gives an agreed subblock to the pool. The ledger does not keep a slot that is given up, so the pool's file
-// has to keep what that slot has ended or executed.
-func (s *Sequencer) commitEndings(sub *sequence.Subblock, hash common.Hash, how rotation.Agreed) error {
+// has to keep what that slot has ended or executed. verified and open may be nil.
+func (s *Sequencer) commitEndings(in rotation.Committed, verified *slots.Candidate, open *slots.Slot) error {
+	sub, how := in.Subblock, in.How
 	if s.endings == nil || sub.Protocol() < protocol.V2 {
 		return nil
 	}
-	s.mu.Lock()
 	by := bundlepool.Turn{Height: how.Height, Leader: how.Leader, Power: how.Power, Total: how.Total}
-	if c := s.candidate; c != nil && c.Hash == hash && c.Led() {
+	if verified != nil && verified.Led() {
 		by.Own = true
-		by.Failed = c.FailedBundles()
+		by.Failed = verified.FailedBundles()
 	}
-	givesUp := sub.Index == 0 && s.current != nil
-	s.mu.Unlock()
+	givesUp := sub.Index == 0 && open != nil
 	if !s.endings.Count(sub, by) && !givesUp {
 		return nil
 	}

@@ -66,7 +66,7 @@ func silent(w *world, next bool) {
 	}
 	w.lockstep()
 	require.GreaterOrEqual(t, w.a().head().Number, before.Number+19)
-	now := w.seq.troubles.Now()
+	now := w.troubles.Now()
 	require.Len(t, now, 1)
 	require.Equal(t, trouble.L1, now[0].Kind)
 	require.Equal(t, "l1.example:8545", now[0].What)
@@ -75,7 +75,7 @@ func silent(w *world, next bool) {
 	}
 	speak()
 	w.run(10 * time.Second)
-	require.Empty(t, w.seq.troubles.Now())
+	require.Empty(t, w.troubles.Now())
 	require.GreaterOrEqual(t, w.a().head().L1Origin.Number, w.a().view.head()-1, "the chains follow L1 again")
 	w.lockstep()
 }

@@ -72,7 +72,7 @@ func TestNoForecastOutlastsTheGrace(t *testing.T) {
 				bad.Results[1] = first.Result(chainB)
 				require.ErrorIs(t, s.ops[1].seq.Verify(bg, bad), slots.ErrOmission, "without a forecast")
 
-				round := s.ops[2].seq.pace().Round(proposeTimeout, 0)
+				round := s.ops[2].seq.attendance.Pace().Round(proposeTimeout, 0)
 				voter := listen(s.ops[2], map[string]time.Duration{"execute": round / 2})
 				voter.teller(0, bad).End(bad.Steps, forecast.End{Seals: true})
 				voter.run(time.Until(voter.seq.Due(nil).Add(round)))
@@ -111,8 +111,8 @@ func TestCheckPastTheDeadlineBlamesNobody(t *testing.T) {
 func TestPaceIsThatOfTheSetsChains(t *testing.T) {
 	inSet(t, 2, 1, func(t *testing.T, s *set) {
 		seq := s.ops[0].seq
-		require.Equal(t, time.Second, seq.pace().Block)
+		require.Equal(t, time.Second, seq.attendance.Pace().Block)
 		require.NoError(t, rotation.Adapt(seq).Follow(rotation.Terms{Chains: []sequence.ChainID{chainB}}))
-		require.Equal(t, 2*time.Second, seq.pace().Block)
+		require.Equal(t, 2*time.Second, seq.attendance.Pace().Block)
 	}, func(w *world) { w.b().rollup.BlockTime = 2 })
 }

@@ -6,6 +6,7 @@ import (
 	"math/big"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/budget"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/worker"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
@@ -101,7 +102,7 @@ func FailureReason(err error) string {
 		return "engine"
 	}
 	return named(err, []word{
-		{engine.ErrDiffers, "differs"}, {chains.ErrAborted, "aborted"}, {errOvertaken, "overtaken"}, {context.DeadlineExceeded, "time"}, {context.Canceled, "aborted"},
+		{engine.ErrDiffers, "differs"}, {chains.ErrAborted, "aborted"}, {worker.ErrOvertaken, "overtaken"}, {context.DeadlineExceeded, "time"}, {context.Canceled, "aborted"},
 		{engine.ErrInvalidAttributes, "attributes"}, {budget.ErrExceeded, "size"}, {ledger.ErrBroken, "ledger"}, {slots.ErrTransaction, "transaction"},
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/turn"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/refund"
@@ -105,14 +106,11 @@ func TestRefundsInDraft(t *testing.T) {
 		hash, _ := w.rebateBundle()
 		w.seq.Lead(nil)
 		w.run(time.Until(w.seq.Due(nil)))
-		draft := w.seq.draft
-		require.NotNil(t, draft)
-		close(draft.asked)
-		<-draft.done
-		require.NoError(t, draft.err)
-		require.Equal(t, hash, draft.candidate.Subblock.Steps[0].Bundle)
+		draft, err := w.seq.step((*turn.Turn).Ask).AwaitDraft(bg)
+		require.NoError(t, err)
+		require.Equal(t, hash, draft.Subblock.Steps[0].Bundle)
 		require.NoError(t, w.seq.Verify(bg, sub))
-		_, err := w.seq.slots.Refunds.Rebate(&sequence.Terms{Rebate: 1})
+		_, err = w.seq.slots.Refunds.Rebate(&sequence.Terms{Rebate: 1})
 		require.NoError(t, err)
 	})
 }

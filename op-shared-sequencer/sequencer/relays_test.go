@@ -85,7 +85,7 @@ func (c *testChain) arrived(from *testChain) int {
 
 // trouble is the text of the troubles of a kind, "" if there are none.
 func (w *world) trouble(kind trouble.Kind) (text string) {
-	for _, t := range w.seq.troubles.Now() {
+	for _, t := range w.troubles.Now() {
 		if t.Kind == kind {
 			text += t.Text()
 		}

@@ -212,7 +212,7 @@ func TestAgreedAnewBeforeReconciled(t *testing.T) {
 		}
 		w := s.ops[1]
 		var leases []*chains.Lease
-		for _, c := range w.seq.attendance.chains {
+		for _, c := range w.seq.attendance.Chains() {
 			l, ok := c.Lease(nil) // its reconciler finds it in use
 			require.True(t, ok)
 			leases = append(leases, l)

@@ -20,7 +20,7 @@ const restoreUnsaved = 8192
 // restoreBundles brings the bundle pool, which was saved some slots ago, in line with the
 // ledger: what was executed since must not run again, and what was taken back must.
 func (s *Sequencer) restoreBundles(ctx context.Context) error {
-	for _, c := range s.attendance.chains {
+	for _, c := range s.attendance.Chains() {
 		if head, _, ok := s.ledger.Head(c.ID); ok {
 			s.bundles.Replaced(c.ID, head.Number+1)
 		}
@@ -63,7 +63,7 @@ func (s *Sequencer) restoreFrom() sequence.Slot {
 		return saved - min(saved, restoreSlots)
 	}
 	final, _, _ := s.ledger.Last()
-	for _, c := range s.attendance.chains {
+	for _, c := range s.attendance.Chains() {
 		if _, _, ok := s.ledger.Head(c.ID); ok {
 			final = min(final, s.finalSlot(c.ID))
 		}
@@ -92,5 +92,5 @@ func (s *Sequencer) restoreLane() error {
 	if err != nil {
 		return err
 	}
-	return s.lane.Restore(stored, s.lastCommitted)
+	return s.lane.Restore(stored, s.view().Agreed)
 }

@@ -4,6 +4,7 @@ import (
 	"math/big"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/budget"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/turn"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/plan"
@@ -34,14 +35,13 @@ func (s *Sequencer) SetParams(p protocol.Params) error {
 	if s.endings != nil && p.Agreed() {
 		s.endings.ShareEndings()
 	}
-	s.lockBuild() // ends a draft that has begun with the old rules
-	defer s.buildMu.Unlock()
+	s.step((*turn.Turn).Clear).Do(s.rootCtx, func() {}) // ends a draft that has begun with the old rules
 	return nil
 }
 
 // SealAtOnce says whether this operator seals the slot with its next subblock, because something waits for the end of a slot
 // that it leads. Otherwise another operator may seal them all.
-func (s *Sequencer) SealAtOnce(seal bool) { s.sealAtOnce.Store(seal) }
+func (s *Sequencer) SealAtOnce(seal bool) { s.worker.SealAtOnce.Store(seal) }
 
 // Rules returns those of the next slot, which are also those of the slot under construction. Any goroutine may ask.
 func (s *Sequencer) Rules() slots.Rules { return *s.next.Load() }
@@ -60,8 +60,8 @@ func (r refundsInForce) Settle(rebate uint64, paid *big.Int) error {
 }
 
 // plan has the times of the next slot.
-func (s *Sequencer) plan() *plan.Config {
+func (s *Sequencer) plan() plan.Config {
 	c := s.slots.Plan
 	c.Subblocks = s.Rules().Subblocks
-	return &c
+	return c
 }

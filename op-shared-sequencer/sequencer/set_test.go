@@ -60,7 +60,7 @@ func inSet(t *testing.T, n, subblocks int, test func(t *testing.T, s *set), chan
 		for _, w := range s.ops {
 			w.start()
 		}
-		s.ops[0].run(max(3*time.Second, s.ops[0].seq.pace().Block)) // a driver rests for a block time after its start
+		s.ops[0].run(max(3*time.Second, s.ops[0].seq.attendance.Pace().Block)) // a driver rests for a block time after its start
 		for s.ops[0].seq.Due(nil).Before(time.Now()) {
 			s.slot(0) // those that were missed
 		}

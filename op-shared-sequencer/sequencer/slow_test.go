@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/slowness"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/limits"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/chains"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
@@ -77,7 +77,7 @@ func (c *testChain) worstDelay(f func()) (worst time.Duration) {
 func (w *world) aside(c *testChain) bool { return w.seq.attendance.Chain(c.id).Aside() }
 
 func (w *world) slowChains() (out []string) {
-	for _, t := range w.seq.troubles.Now() {
+	for _, t := range w.troubles.Now() {
 		if t.Kind == trouble.SlowChain {
 			out = append(out, t.What)
 		}
@@ -213,7 +213,7 @@ func TestSlowChainReturnsLaterAfterRelapse(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		w.start()
 		w.run(5 * time.Second)
-		for _, hold := range []time.Duration{slowness.FirstHold, 2 * slowness.FirstHold, 4 * slowness.FirstHold} {
+		for _, hold := range []time.Duration{limits.FirstHold, 2 * limits.FirstHold, 4 * limits.FirstHold} {
 			w.a().suffer(stalls)
 			w.run(20 * time.Second)
 			w.a().suffer(nil)
@@ -369,7 +369,7 @@ func TestJunkSetsNoChainAside(t *testing.T) {
 			}
 		})
 		require.False(t, aside)
-		require.Greater(t, late, lateBy)
+		require.Greater(t, late, limits.OverdueAfter)
 		a.suffer(nil)
 		w.run(10 * time.Second)
 	})

@@ -47,6 +47,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/testflags"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/trouble"
 )
 
 type chainID = sequence.ChainID
@@ -92,13 +93,14 @@ type world struct {
 	external []executor.ChainConfig
 
 	// Of the process; anew after a restart.
-	ledger  *checkedLedger
-	journal *contradiction.Journal
-	history *history.History
-	pool    *bundlepool.Pool
-	exec    *executor.Executor
-	seq     *Sequencer
-	lane    *lane.Lane
+	ledger   *checkedLedger
+	journal  *contradiction.Journal
+	history  *history.History
+	pool     *bundlepool.Pool
+	exec     *executor.Executor
+	seq      *Sequencer
+	troubles *trouble.Book
+	lane     *lane.Lane
 
 	operator, operators int // for encrypted bundles, which are off without operators
 
@@ -257,8 +259,9 @@ func (w *world) startSequencer() {
 		members = append(members, keygen.Member{Address: a, Power: 1})
 	}
 	w.lane.SetOperators(members)
+	w.troubles = trouble.NewBook(time.Now)
 	w.seq, err = New(w.cfg, Deps{
-		Lane: w.lane, LaneRelayer: laneRelayer,
+		Troubles: w.troubles, Lane: w.lane, LaneRelayer: laneRelayer,
 		Relays: w.relays, RelayDir: filepath.Join(w.dir, "relays"), MessageExpiry: w.deps.MessageExpiryWindow(),
 		Log: logger, Clock: clock.SystemClock, Chains: configs, Executor: w.exec, Dependencies: w.exec, History: w.history, Ledger: w.ledger,
 		Bundles: w.pool, Relayer: relayer, Observer: w, Listener: w, Balances: w.balances, Metrics: w.metrics, SaveBundles: w.saveBundles, L1: "l1.example:8545",

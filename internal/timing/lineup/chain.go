@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/limits"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/turns"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -54,18 +55,13 @@ type failure struct {
 type tries struct {
 	ownLost time.Time // when this operator last built or proposed it in vain
 	anyLost time.Time // when any leader last proposed it in vain
-	// rest is how long this operator waits before its next try. Lost ones double it up to longestRest; an agreed block ends it.
+	// rest is how long this operator waits before its next try. Lost ones double it up to limits.LongestRest; an agreed block ends it.
 	rest time.Duration
 }
 
-const (
-	firstRest   = time.Second
-	longestRest = 16 * time.Second
-)
-
 func (tr *tries) backOff(now time.Time) {
 	tr.ownLost = now
-	tr.rest = min(max(2*tr.rest, firstRest), longestRest)
+	tr.rest = min(max(2*tr.rest, limits.FirstRest), limits.LongestRest)
 }
 
 // next is the timestamp of the chain's next block.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/limits"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -92,11 +93,8 @@ func (t *Table) Stalled() bool {
 	return idle >= t.grace && slices.ContainsFunc(t.chains, func(c *chain) bool { return idle >= c.pace().Stall() })
 }
 
-// lateBy is how many seconds a chain's next block is behind another's head when that one stops waiting for it.
-const lateBy = 2
-
 func (t *Table) lateBeside(c, other *chain) bool {
-	return c.next()+lateBy <= other.Head && !t.ahead(other)
+	return c.next()+limits.LateAfter <= other.Head && !t.ahead(other)
 }
 
 // schedule sorts the chains that are alive. upcoming are the punctual ones whose next block is oldest; they need not fit together.

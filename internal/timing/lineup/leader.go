@@ -5,14 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/limits"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
-)
-
-const (
-	// starvedAfter is how long a try waits for spare time before it takes a turn anyway.
-	starvedAfter = 3 * time.Second
-	// retryAfter is how often some leader spends spare time on a try: nothing else shows that operators agree again.
-	retryAfter = 2500 * time.Millisecond
 )
 
 // Choice is a slot.
@@ -139,13 +133,13 @@ func (t *Table) tryIsDue(c *chain, upcoming []*chain) bool {
 	sinceAny := t.now.Sub(c.lastChance())
 	switch {
 	case len(upcoming) == 0: // a lost round delays nobody
-		return sinceOwn >= min(c.tries.rest, firstRest)
+		return sinceOwn >= min(c.tries.rest, limits.FirstRest)
 	case t.turnSpentOnTry: // the set's state counts every lost round, and shortens the turns of a leader that keeps losing
 		return false
 	case t.hasSpareTime(upcoming): // each leader has a rest of its own, or a liar could keep the chain out by losing tries
-		return sinceOwn >= c.tries.rest || sinceAny >= retryAfter
+		return sinceOwn >= c.tries.rest || sinceAny >= limits.RetryAfter
 	}
-	return c.next() <= upcoming[0].next() && sinceAny >= c.tries.rest+starvedAfter
+	return c.next() <= upcoming[0].next() && sinceAny >= c.tries.rest+limits.StarvedAfter
 }
 
 // try has a chain alone, so that the votes say who lacks it. Untested chains are tried together.

@@ -1,6 +1,10 @@
 package lineup
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/limits"
+)
 
 // Hear implements Listener.
 func (t *Table) Hear(reports []Report) {
@@ -39,7 +43,7 @@ func (t *Table) compareList(r *row, report *Report) {
 		switch {
 		case wasUnlisted && isListed:
 			delete(r.unlisted, c.ID)
-			c.tries.rest = min(c.tries.rest, firstRest)
+			c.tries.rest = min(c.tries.rest, limits.FirstRest)
 		case !wasUnlisted && !isListed:
 			t.unlist(r, c)
 		}

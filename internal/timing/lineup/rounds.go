@@ -3,6 +3,7 @@ package lineup
 import (
 	"slices"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/limits"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -111,7 +112,7 @@ func (t *Table) Failed(id sequence.ChainID, certain bool) {
 			c.failure.loss = t.newLoss(c)
 		}
 		c.tries.ownLost = t.now
-		c.tries.rest = firstRest
+		c.tries.rest = limits.FirstRest
 	}
 }
 

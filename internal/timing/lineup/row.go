@@ -3,6 +3,7 @@ package lineup
 import (
 	"time"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/limits"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -56,13 +57,10 @@ type leaderRecord struct {
 	divergent mark
 }
 
-// memory is how long a mark holds.
-const memory = time.Minute
-
 // A mark is a flag that expires. The zero value does not hold.
 type mark struct{ until time.Time }
 
-func (t *Table) newMark() mark { return mark{t.now.Add(memory)} }
+func (t *Table) newMark() mark { return mark{t.now.Add(limits.MarkHolds)} }
 
 func (t *Table) holds(m mark) bool { return t.now.Before(m.until) }
 

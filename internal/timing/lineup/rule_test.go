@@ -8,6 +8,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/stretchr/testify/require"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/limits"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -182,7 +183,7 @@ func TestLiarVotesForSingleChains(t *testing.T) {
 	s.flip(6)
 	require.False(t, s.Together(all))
 	require.True(t, s.Together(group{1, 3}))
-	s.wait(memory)
+	s.wait(limits.MarkHolds)
 	require.True(t, s.Together(all))
 }
 

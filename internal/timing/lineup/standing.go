@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/limits"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -11,7 +12,7 @@ import (
 type Standing struct {
 	LeftOut bool // the others go on without it
 	Few     bool // no quorum lists it
-	Behind  bool // its next block is over lateBy seconds overdue
+	Behind  bool // its next block is over limits.LateAfter seconds overdue
 	Resting bool // it has failed a moment ago
 	// Bare says that its block takes no transactions from the pools: they may be why it fails, and do not expire meanwhile.
 	Bare bool
@@ -27,7 +28,7 @@ func (t *Table) Standing(id sequence.ChainID) Standing {
 	return Standing{
 		LeftOut: out,
 		Few:     !t.fits(listed, c),
-		Behind:  t.now.After(timeOf(c.next() + lateBy)),
+		Behind:  t.now.After(timeOf(c.next() + limits.LateAfter)),
 		Resting: t.now.Before(c.tries.ownLost.Add(c.tries.rest)),
 		Bare:    c.failure.count > 1 || out && c.Ready,
 	}

@@ -5,23 +5,8 @@ package slowness
 import (
 	"slices"
 	"time"
-)
 
-const (
-	// Allowance is how long a client may take for a call before the wait counts against its chain.
-	Allowance = 80 * time.Millisecond
-	// Tick is how often the chains are sampled. A longer gap is a pause of this process, and no chain's fault.
-	Tick = 50 * time.Millisecond
-	// Budget is the delay that a chain may have cost recently.
-	Budget = 750 * time.Millisecond
-	// forgiven is the share of the time, one of this many, by which a chain's delay shrinks.
-	forgiven = 10
-
-	// FirstHold is how long a chain has to keep time before it returns. Each relapse doubles that, up to MaxHold.
-	FirstHold = 5 * time.Second
-	MaxHold   = 64 * FirstHold
-	// Memory is for how long after its return a chain that is set aside again counts as a relapse.
-	Memory = 10 * time.Minute
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/limits"
 )
 
 // Sample is how a chain is doing at one moment.
@@ -30,7 +15,7 @@ type Sample struct {
 	Working bool
 	// Late: its next block is overdue.
 	Late bool
-	// Waiting: a call to its client has taken longer than Allowance, and is not answered.
+	// Waiting: a call to its client has taken longer than limits.Allowance, and is not answered.
 	Waiting bool
 	// Tried: its slots have failed, so leaders only try it in the time that the others leave. A slow client then makes no other
 	// chain late, but finishes no block either.
@@ -78,22 +63,22 @@ func (j *Judge) Counts(chain int, samples []Sample) bool {
 func (j *Judge) Pass(elapsed time.Duration) {
 	for i := range j.chains {
 		r := &j.chains[i]
-		r.delay = max(r.delay-elapsed/forgiven, 0)
+		r.delay = max(r.delay-elapsed/limits.Forgiven, 0)
 		r.calm += elapsed
 	}
 }
 
 // Observe takes a sample of all chains, some time after the last.
 func (j *Judge) Observe(elapsed time.Duration, samples []Sample) {
-	elapsed = min(elapsed, 2*Tick)
+	elapsed = min(elapsed, 2*limits.SampleEvery)
 	j.Pass(elapsed)
 	for i, s := range samples {
 		r := &j.chains[i]
 		if !s.Waiting || !j.Counts(i, samples) {
 			continue
 		}
-		r.delay = min(r.delay+elapsed, 2*Budget)
-		if r.aside && r.delay > Budget/4 {
+		r.delay = min(r.delay+elapsed, 2*limits.DelayBudget)
+		if r.aside && r.delay > limits.CalmBelow {
 			r.calm = 0
 		}
 	}
@@ -113,20 +98,20 @@ func (r *record) decide(joint []time.Duration) {
 	switch {
 	case r.aside && r.calm >= r.hold:
 		*r = record{hold: r.hold}
-	case r.aside && len(joint) > 0 && slices.Min(joint) > Budget:
+	case r.aside && len(joint) > 0 && slices.Min(joint) > limits.DelayBudget:
 		r.aside = false
 		r.calm = 0
 	case !r.aside && r.isOutlier(joint):
-		if r.calm > Memory {
+		if r.calm > limits.RelapseWithin {
 			r.hold = 0
 		}
 		r.aside = true
 		r.calm = 0
-		r.hold = min(max(2*r.hold, FirstHold), MaxHold)
+		r.hold = min(max(2*r.hold, limits.FirstHold), limits.MaxHold)
 	}
 }
 
 // isOutlier says whether a chain is over the budget, and far slower than the fastest of those that build together.
 func (r *record) isOutlier(joint []time.Duration) bool {
-	return r.delay > Budget && len(joint) > 0 && slices.Min(joint) < r.delay/4
+	return r.delay > limits.DelayBudget && len(joint) > 0 && slices.Min(joint) < r.delay/limits.OutlierFactor
 }

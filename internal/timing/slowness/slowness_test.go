@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/limits"
 )
 
 var (
@@ -16,8 +18,8 @@ var (
 )
 
 func run(j *Judge, d time.Duration, samples ...Sample) (aside []bool) {
-	for range d / Tick {
-		j.Observe(Tick, samples)
+	for range d / limits.SampleEvery {
+		j.Observe(limits.SampleEvery, samples)
 	}
 	for i := range samples {
 		aside = append(aside, j.Aside(i))
@@ -46,9 +48,9 @@ func TestBudget(t *testing.T) {
 	j := New(2)
 	j.Observe(time.Hour, []Sample{waiting, late})
 	require.False(t, j.Aside(0), "a pause of this process is no chain's fault")
-	require.Equal(t, []bool{false, false}, run(New(2), Budget, waiting, late))
-	require.Equal(t, []bool{true, false}, run(j, Budget+2*Tick, waiting, late))
-	require.Equal(t, []bool{false, false}, run(j, 2*Budget, waiting, waiting), "now all are slow")
+	require.Equal(t, []bool{false, false}, run(New(2), limits.DelayBudget, waiting, late))
+	require.Equal(t, []bool{true, false}, run(j, limits.DelayBudget+2*limits.SampleEvery, waiting, late))
+	require.Equal(t, []bool{false, false}, run(j, 2*limits.DelayBudget, waiting, waiting), "now all are slow")
 }
 
 func TestRelapses(t *testing.T) {
@@ -56,15 +58,15 @@ func TestRelapses(t *testing.T) {
 	relapse := func(hold time.Duration) {
 		t.Helper()
 		require.True(t, run(j, time.Second, waiting, late)[0])
-		require.True(t, run(j, hold-Tick, onTime, onTime)[0])
-		require.False(t, run(j, Tick, onTime, onTime)[0])
+		require.True(t, run(j, hold-limits.SampleEvery, onTime, onTime)[0])
+		require.False(t, run(j, limits.SampleEvery, onTime, onTime)[0])
 	}
-	for hold := FirstHold; hold <= MaxHold; hold *= 2 {
+	for hold := limits.FirstHold; hold <= limits.MaxHold; hold *= 2 {
 		relapse(hold)
 	}
-	relapse(MaxHold)
-	run(j, Memory, onTime, onTime)
-	relapse(FirstHold)
+	relapse(limits.MaxHold)
+	run(j, limits.RelapseWithin, onTime, onTime)
+	relapse(limits.FirstHold)
 }
 
 // Whatever the clients do, some chain is not set aside, and one whose client is quick never is.
@@ -78,7 +80,7 @@ func TestRandomClients(t *testing.T) {
 			for i := range samples {
 				samples[i] = Sample{Working: true, Late: rng.IntN(4) > 0, Waiting: rng.IntN(2) == 0 && (i > 0 || !quick), Tried: rng.IntN(4) == 0}
 			}
-			aside := run(j, time.Duration(rng.IntN(60))*Tick, samples...)
+			aside := run(j, time.Duration(rng.IntN(60))*limits.SampleEvery, samples...)
 			require.Contains(t, aside, false, "seed %d", seed)
 			require.False(t, quick && aside[0], "seed %d", seed)
 		}

@@ -4,10 +4,9 @@ import (
 	"maps"
 	"sync"
 	"time"
-)
 
-// mostOwed is how many block times a leader can owe. An outage of the set is charged to whoever leads.
-const mostOwed = 4
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/limits"
+)
 
 // Outcome says how a turn has ended.
 type Outcome int
@@ -74,7 +73,7 @@ func (a *Accounts[Leader]) End(t Turn[Leader], o Outcome, now time.Time, p Pace)
 	if a.debts == nil {
 		a.debts = map[Leader]time.Duration{}
 	}
-	a.debts[t.Leader] = min(a.debts[t.Leader]+took-share, mostOwed*p.Block)
+	a.debts[t.Leader] = min(a.debts[t.Leader]+took-share, limits.MostOwed*p.Block)
 	maps.DeleteFunc(a.debts, func(_ Leader, debt time.Duration) bool { return debt <= 0 })
 	a.ended = now
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/limits"
 )
 
 var pace = Pace{Block: time.Second, Subblocks: 1}
@@ -32,7 +34,7 @@ func TestLeaderGetsItsShare(t *testing.T) {
 			now = now.Add(took)
 			a.End(first(0), outcome, now, pace)
 		}
-		require.LessOrEqual(t, now.Sub(began), (turns+mostOwed)*pace.Block)
+		require.LessOrEqual(t, now.Sub(began), (turns+limits.MostOwed)*pace.Block)
 	}
 }
 
@@ -42,7 +44,7 @@ func TestOutageIsSoonForgotten(t *testing.T) {
 	a.End(first(0), Sealed, now, pace)
 	require.False(t, a.Skips(Turn[int]{Round: 2, Operators: 4}, pace), "in a later round")
 	require.False(t, a.Skips(Turn[int]{Operators: 1}, pace), "alone")
-	for range mostOwed - 1 {
+	for range limits.MostOwed - 1 {
 		require.True(t, a.Skips(first(0), pace))
 		a.End(first(0), Lost, now, pace)
 	}
@@ -55,7 +57,7 @@ func TestSkippedTurnsAlwaysRepay(t *testing.T) {
 	a, now := started()
 	now = now.Add(time.Hour)
 	a.End(first(0), Lost, now, pace)
-	for range 2 * pace.Subblocks * (mostOwed - 1) {
+	for range 2 * pace.Subblocks * (limits.MostOwed - 1) {
 		require.True(t, a.Skips(first(0), pace))
 		now = now.Add(300 * time.Millisecond)
 		a.End(first(0), Lost, now, pace)
@@ -67,7 +69,7 @@ func TestSkippedTurnsAlwaysRepay(t *testing.T) {
 func TestDebtThatNobodyElseSeesIsRepaid(t *testing.T) {
 	a, now := started()
 	now = now.Add(time.Minute)
-	for range 1 + 2*(mostOwed-1) {
+	for range 1 + 2*(limits.MostOwed-1) {
 		a.End(first(0), Sealed, now, pace)
 		now = now.Add(pace.Block)
 	}

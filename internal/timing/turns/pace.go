@@ -7,13 +7,10 @@
 // All this only ever makes an operator vote for no block. So it needs no protocol version, and operators need not agree on it.
 package turns
 
-import "time"
+import (
+	"time"
 
-// Rounds grow by a quarter each, so that a set which is slow for a while comes to an agreement. The growth ends: when leaders
-// have nothing to propose for minutes, thousands of rounds go by, and the set must go on at once afterwards.
-const (
-	timeoutGrowsFor   = 40 // rounds
-	blockTimeGrowsFor = 8  // rounds, up to three block times
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/limits"
 )
 
 // Pace is that of the set. The zero value gives a round no more than its configured timeout, and a leader no debt.
@@ -28,12 +25,12 @@ type Paced interface{ Pace() Pace }
 // Round is how long a round has for its proposal and the check of that together. timeout is enough for a light subblock.
 // No forecast or backlog changes it, as a leader can make those up.
 func (p Pace) Round(timeout time.Duration, round int) time.Duration {
-	return Extended(timeout, round) + Extended(p.Block, min(round, blockTimeGrowsFor))
+	return Extended(timeout, round) + Extended(p.Block, min(round, limits.BlockTimeGrowsFor))
 }
 
 // Extended returns what a first round's timeout is in another round.
 func Extended(timeout time.Duration, round int) time.Duration {
-	return timeout + time.Duration(min(max(round, 0), timeoutGrowsFor))*timeout/4
+	return timeout + time.Duration(min(max(round, 0), limits.TimeoutGrowsFor))*timeout/4
 }
 
 // Follow is for how long a voter's clients work on one forecast: the longest fill, and then the first round. It ends before

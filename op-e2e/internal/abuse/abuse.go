@@ -21,7 +21,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/client"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/remote/gateway"
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/slowness"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/limits"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/devnet"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/genesis"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-e2e/internal/chaos/cluster"
@@ -354,7 +354,7 @@ func (b *bench) measure(ctx context.Context, r row) (Row, error) {
 
 // watchSlowChains notes whether an operator sets a chain aside. That lasts for longer than it takes to ask all.
 func (b *bench) watchSlowChains(setAside *bool) generator.Flow {
-	every := slowness.FirstHold / time.Duration(len(b.operators)+1)
+	every := limits.FirstHold / time.Duration(len(b.operators)+1)
 	return generator.Flow{Every: every, Count: len(b.operators) + int(b.Each/every), Send: func(ctx context.Context, i int) error {
 		status, err := must.Get(client.Dial(ctx, b.nodes[i%len(b.nodes)].Sequencer)).Status(ctx)
 		if err != nil {

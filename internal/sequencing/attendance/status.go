@@ -1,4 +1,4 @@
-package sequencer
+package attendance
 
 import (
 	"fmt"
@@ -11,8 +11,7 @@ import (
 )
 
 // Status says how each chain is doing, ascending by chain. It waits for nothing.
-func (s *Sequencer) Status() (out []chains.Status) {
-	a := s.attendance
+func (a *Attendance) Status() (out []chains.Status) {
 	defer a.look()()
 	for _, c := range a.chains {
 		status, standing := c.Status(a.reason(c)), a.table.Standing(c.ID)
@@ -27,9 +26,9 @@ func (s *Sequencer) Status() (out []chains.Status) {
 
 // reason is why a chain is not built on. That its last block is being delivered is none, as long as the others wait for it.
 // The caller has called look, as for the next ones.
-func (a *attendance) reason(c *chains.Chain) chains.Reason {
-	switch why, standing := a.why[c.ID], a.table.Standing(c.ID); {
-	case why == chains.Reason{Cause: chains.CatchingUp} && c.LeasedFor() < slots.PatienceWith(c, a.clock.Now()):
+func (a *Attendance) reason(c *chains.Chain) chains.Reason {
+	switch why, standing := a.seen.why[c.ID], a.table.Standing(c.ID); {
+	case why == chains.Reason{Cause: chains.CatchingUp} && c.LeasedFor() < slots.PatienceWith(c, a.cfg.Clock.Now()):
 	case !why.Ready():
 		return why
 	case standing.Few:
@@ -41,7 +40,7 @@ func (a *attendance) reason(c *chains.Chain) chains.Reason {
 }
 
 // reportLeftOut logs and counts what has changed, and returns why chains are not built on.
-func (a *attendance) reportLeftOut() string {
+func (a *Attendance) reportLeftOut() string {
 	var reasons []string
 	for _, c := range a.chains {
 		why := a.reason(c)
@@ -62,36 +61,36 @@ func (a *attendance) reportLeftOut() string {
 		if alreadyReported || pausedOnPurpose {
 			continue
 		}
-		a.metrics.ChainLeftOut(c.ID, string(why.Cause))
+		a.cfg.Metrics.ChainLeftOut(c.ID, string(why.Cause))
 		if who := a.table.Lacking(c.ID, ""); why.Cause == chains.FailedSlots && who != "" {
-			a.log.Warn("Operators do not agree on a chain, the others go on: compare its settings and recover mode at all operators", "chain", c.ID, "operators", who)
+			a.cfg.Log.Warn("Operators do not agree on a chain, the others go on: compare its settings and recover mode at all operators", "chain", c.ID, "operators", who)
 		} else {
-			a.log.Warn("Going on without a chain that is not ready; it catches up when it is", "chain", c.ID, "why", why, "operators", who)
+			a.cfg.Log.Warn("Going on without a chain that is not ready; it catches up when it is", "chain", c.ID, "why", why, "operators", who)
 		}
 	}
-	was := a.waitFor
-	a.waitFor = strings.Join(reasons, "; ")
-	switch a.waitFor {
+	was := a.notReady
+	a.notReady = strings.Join(reasons, "; ")
+	switch a.notReady {
 	case was:
 	case "":
-		a.log.Info("All chains are ready")
+		a.cfg.Log.Info("All chains are ready")
 	default:
-		a.log.Info("Chains are not ready", "why", a.waitFor)
+		a.cfg.Log.Info("Chains are not ready", "why", a.notReady)
 	}
-	return a.waitFor
+	return a.notReady
 }
 
 // reportApart warns once of a chain that goes on, and that an agreed slot omits.
-func (a *attendance) reportApart(sub *sequence.Subblock) {
+func (a *Attendance) reportApart(sub *sequence.Subblock) {
 	omitted := func(c *chains.Chain) bool {
 		return c.Member.Load() && sub.Result(c.ID).Chain != c.ID && !a.table.Standing(c.ID).LeftOut
 	}
 	whole := !slices.ContainsFunc(a.chains, omitted)
-	for _, p := range a.ready {
+	for _, p := range a.seen.ready {
 		if whole {
 			p.Apart.Store(false)
 		} else if p.Next() == sub.Slot && omitted(p.Chain) && !p.Apart.Swap(true) {
-			a.log.Warn("Chain is built apart from others: bundles over them wait until a quorum can build them together",
+			a.cfg.Log.Warn("Chain is built apart from others: bundles over them wait until a quorum can build them together",
 				"chain", p.ID, "operators", a.table.Lacking(p.ID, ""))
 		}
 	}
