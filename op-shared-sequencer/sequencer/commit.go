@@ -76,7 +76,7 @@ func (s *Sequencer) takeIn(ctx context.Context, in rotation.Committed, before *t
 		}
 		c = slots.Unverified(s.slots, before.Open.Slot, sub, in.Hash)
 	}
-	defer s.beside.committed(sub, c.Beside())
+	defer s.sidelines.Committed(sub)
 	c.Commit(in.How, decided)
 	s.note(func(t *turn.Turn) { t.Committed(turn.CandidateOf(c), c.Slot().Due()) })
 	if !sub.Last() {
@@ -93,7 +93,7 @@ func (s *Sequencer) lost(sl *slots.Slot, err error) {
 	if errors.Is(err, ledger.ErrBroken) {
 		s.fatal(err) // whether the slot is in it shows when it is opened again
 	}
-	s.note(func(t *turn.Turn) { t.NotStored(sl.Base()) })
+	s.note(func(t *turn.Turn) { t.ResetTo(sl.Base()) })
 	s.lane.Lost(sl.Base())
 	if s.observer != nil {
 		s.observer.SlotFailed(sl.Time, err)

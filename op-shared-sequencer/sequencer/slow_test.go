@@ -378,21 +378,21 @@ func TestJunkSetsNoChainAside(t *testing.T) {
 // The others' slot is overdue while the set waits for them, but they have no use for the time.
 func TestAllTimeIsSpareWhileNoChainIsReady(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
+		const call = 150 * time.Millisecond
 		w.start()
 		w.run(5 * time.Second)
 		w.b().suffer(answersAfter(600 * time.Millisecond))
 		w.run(30 * time.Second)
 		require.True(t, w.aside(w.b()))
-		w.runTo(100 * time.Millisecond)
-		require.Equal(t, time.Unix(int64(w.now())+1, 0).Add(-w.cfg.SealLead), w.seq.spareUntil(), "until the ready chain's cut")
 
+		w.b().suffer(answersAfter(call))
 		w.a().engine.SetDown(true)
-		w.run(2 * time.Second)
+		w.run(3 * time.Second)
 		require.False(t, w.seq.Status()[0].Reason.Ready())
-		for waited := time.Duration(0); waited < 2*w.cfg.Grace; waited += 100 * time.Millisecond {
-			require.True(t, w.seq.spareUntil().After(time.Now()), "after %s", waited)
-			w.run(100 * time.Millisecond)
-		}
+		before := w.b().head().Number
+		w.run(12 * 5 * call)
+		require.GreaterOrEqual(t, w.b().head().Number-before, uint64(11))
+
 		w.b().suffer(nil)
 		w.a().engine.SetDown(false)
 		w.run(time.Minute)

@@ -80,8 +80,8 @@ func (s *Sequencer) check(ctx context.Context, job *worker.Job, sub *sequence.Su
 	} else if current != nil && current.Void(ctx) == "" {
 		return nil, fmt.Errorf("%w: slot %d is not sealed yet", slots.ErrOutOfPlace, current.Time)
 	}
-	if s.beside.takes(sub) {
-		return s.beside.check(ctx, sub, hash, s.spareUntil())
+	if s.sidelines.Takes(sub) {
+		return s.sidelines.Check(ctx, sub, hash)
 	}
 	return job.HeadStart.Check(ctx, s.slots, current, sub, hash)
 }

@@ -49,21 +49,20 @@ type operator struct {
 	disk    disk
 
 	// The process.
-	up         bool
-	life       int           // counts the starts and the ends of the process
-	busy       time.Duration // when its last call ends
-	seq        *sequencer.Sequencer
-	pool       *bundlepool.Pool
-	lane       *lane.Lane
-	log        *ledger.Ledger
-	view       *l1View
-	drivers    map[sequence.ChainID]*driver
-	part       *participant.Participant
-	c          *consensus
-	drafted    time.Duration  // when the draft is ready
-	blocksDone time.Duration  // when the blocks that run in the background are done
-	waited     *time.Duration // for a slow client, in the call of the core in progress; nil: no slot waits
-	dieAt      crashPoint     // at which it dies next
+	up      bool
+	life    int           // counts the starts and the ends of the process
+	busy    time.Duration // when its last call ends
+	seq     *sequencer.Sequencer
+	pool    *bundlepool.Pool
+	lane    *lane.Lane
+	log     *ledger.Ledger
+	view    *l1View
+	drivers map[sequence.ChainID]*driver
+	part    *participant.Participant
+	c       *consensus
+	drafted time.Duration  // when the draft is ready
+	waited  *time.Duration // for a slow client, in the call of the core in progress; nil: no slot waits
+	dieAt   crashPoint     // at which it dies next
 }
 
 // crashPoint is a point in a call of the core at which the process may die.
@@ -130,7 +129,6 @@ func (o *operator) start() {
 	o.life++
 	o.busy = 0
 	o.drafted = 0
-	o.blocksDone = 0
 	if o.s.plan.faults.crashes {
 		if len(o.disk.decided) > 0 && o.s.chance(5) { // it was corrupt, and was deleted
 			o.s.count["ledgers lost"]++

@@ -55,18 +55,19 @@ func (o *operator) callTime(id sequence.ChainID) time.Duration {
 // host is an operator's worker.Host.
 type host struct{ o *operator }
 
-func (h host) Request(id sequence.ChainID, f func()) {
-	if d := h.o.callTime(id); d > 0 {
-		h.o.beside(d, f)
-		return
-	}
-	f()
-}
+func (h host) Request(id sequence.ChainID, f func()) { h.after(h.o.callTime(id), f) }
 
 func (h host) Block(id sequence.ChainID, f func()) {
 	h.o.s.count["blocks run in the background"]++
-	h.o.blocksDone = max(h.o.blocksDone, h.o.s.now+h.o.clock.ahead+callsForABlock*h.o.callTime(id))
-	h.o.beside(h.o.blocksDone-h.o.s.now-h.o.clock.ahead, f)
+	h.after(callsForABlock*h.o.callTime(id), f)
+}
+
+func (h host) after(d time.Duration, f func()) {
+	if d == 0 {
+		f()
+		return
+	}
+	h.o.beside(d, f)
 }
 
 type deadlineKey struct{}

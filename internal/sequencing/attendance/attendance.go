@@ -32,8 +32,10 @@ type Config struct {
 	Chains []*chains.Chain
 	Grace  time.Duration
 	// Times returns those of the next slot.
-	Times  func() plan.Config
-	Ledger interface {
+	Times func() plan.Config
+	// Finished returns the timestamp of a block that a chain which is set aside can offer, 0 if it has none.
+	Finished func(sequence.ChainID) sequence.Slot
+	Ledger   interface {
 		Head(chain sequence.ChainID) (head eth.BlockID, time uint64, ok bool)
 	}
 	Metrics interface {
@@ -120,6 +122,7 @@ func (a *Attendance) sight() sighting {
 			}
 			m.Off = c.Aside() || slices.Contains(lasting, why.Cause)
 			m.EngineDown = !c.EngineReason().Ready()
+			m.Finished = uint64(a.cfg.Finished(c.ID))
 			m.Busy = why == chains.Reason{Cause: chains.CatchingUp}
 		}
 		seen.members = append(seen.members, m)
@@ -238,6 +241,12 @@ func (*Attendance) Stored(sl *slots.Slot) {
 	for _, c := range sl.Chains() {
 		c.Succeeded()
 	}
+}
+
+// Offered notes that a chain which is set aside has had a turn.
+func (a *Attendance) Offered(id sequence.ChainID) {
+	defer a.look()()
+	a.table.Offered(id)
 }
 
 // Standing says how a chain is doing in the set.

@@ -142,8 +142,8 @@ func (t *Turn) Committed(c *Candidate, due time.Time) {
 	}
 }
 
-// NotStored takes back a slot that could not be written to the disk. base is the subblock before it.
-func (t *Turn) NotStored(base common.Hash) { t.Agreed = base }
+// ResetTo makes the ledger's newest subblock the agreed one: at the start, and when a slot could not be written.
+func (t *Turn) ResetTo(stored common.Hash) { t.Agreed = stored }
 
 // Answered ends a call, and begins the work ahead that was asked for meanwhile.
 func (t *Turn) Answered() Order {

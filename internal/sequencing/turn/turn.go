@@ -94,10 +94,10 @@ type refusal struct {
 	why  error
 }
 
-// New returns the state of an operator that starts after an agreed subblock. laneIsIdle says whether the subblock after a
+// New returns the state of an operator that has just started. laneIsIdle says whether the subblock after a
 // candidate can be built without the votes for it, which bring the keys of encrypted bundles. It must wait for nothing.
-func New(agreed common.Hash, laneIsIdle func(candidate *sequence.Subblock) bool) Turn {
-	return Turn{Agreed: agreed, laneIsIdle: laneIsIdle}
+func New(laneIsIdle func(candidate *sequence.Subblock) bool) Turn {
+	return Turn{laneIsIdle: laneIsIdle}
 }
 
 // Has returns the candidate if it has that hash, and otherwise nil.

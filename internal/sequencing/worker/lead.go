@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/attendance"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/turn"
@@ -54,8 +55,19 @@ func (j *Job) runDraft() {
 	}
 }
 
-// Drafted is closed when the draft that a job awaits is done.
-func (j *Job) Drafted() <-chan struct{} { return j.draft.done }
+// DraftEndsWithin waits for the draft that a job awaits, but only for some time. It is also true if ctx ends.
+func (j *Job) DraftEndsWithin(ctx context.Context, d time.Duration) bool {
+	timer := j.worker.Env.Clock.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-j.draft.done:
+		return true
+	case <-ctx.Done():
+		return true
+	case <-timer.Ch():
+		return false
+	}
+}
 
 // AwaitDraft returns the draft. If ctx ends first, the draft is cancelled.
 func (j *Job) AwaitDraft(ctx context.Context) (*slots.Candidate, error) {

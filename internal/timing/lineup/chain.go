@@ -14,6 +14,7 @@ type Chain struct {
 	ID              sequence.ChainID
 	Head, BlockTime uint64 // in seconds: Head is a timestamp. It may be outdated unless the chain is Ready or Deriving
 	Agreed          uint64 // the timestamp of its newest agreed block, 0 if that is not known
+	Finished        uint64 // the timestamp of a block that was made in the background, as it is set aside; 0 if there is none
 	Ready           bool   // this operator can build its next block
 	Off             bool   // it is not ready, and waiting would not help
 	Busy            bool   // it is not ready only because it takes its last block
@@ -54,7 +55,7 @@ type failure struct {
 // tries spaces out the proposals of a chain that is left out, since each lost one costs the other chains a round.
 type tries struct {
 	ownLost time.Time // when this operator last built or proposed it in vain
-	anyLost time.Time // when any leader last proposed it in vain
+	anyLost time.Time // when any leader last proposed it in vain, or offered its finished block
 	// rest is how long this operator waits before its next try. Lost ones double it up to limits.LongestRest; an agreed block ends it.
 	rest time.Duration
 }
@@ -98,6 +99,7 @@ func (c *chain) observe(seen Chain, now time.Time) {
 	}
 	c.Ready, c.Off, c.Busy = seen.Ready, seen.Off, seen.Busy
 	c.EngineDown = seen.EngineDown
+	c.Finished = seen.Finished
 	c.headKnown = c.headKnown || seen.Ready
 }
 

@@ -119,6 +119,10 @@ func (t *Table) schedule() (upcoming, late []*chain) {
 // fillTime is from when a chain's next block needs the operators.
 func (t *Table) fillTime(c *chain) time.Time { return timeOf(c.next()).Add(-t.fill) }
 
-func (t *Table) hasSpareTime(upcoming []*chain) bool {
-	return len(upcoming) == 0 || t.now.Before(t.fillTime(upcoming[0]))
+// slotIsDue says whether the punctual chains' next slot needs the operators.
+func (t *Table) slotIsDue(upcoming []*chain) bool {
+	return len(upcoming) > 0 && !t.now.Before(t.fillTime(upcoming[0]))
 }
+
+// hasSpareTime says whether a turn for another chain delays none. While no chain is ready, the set has no use for its time.
+func (t *Table) hasSpareTime(upcoming []*chain) bool { return !t.slotIsDue(upcoming) || !t.anyWaits() }

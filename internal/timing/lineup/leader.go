@@ -18,6 +18,8 @@ type Choice struct {
 	// Try says that no quorum is known for the chain. The others need the time from Until on, unless that is zero.
 	Try   bool
 	Until time.Time
+	// Offer is a chain that is set aside, and whose finished block goes before the slot. 0: none does.
+	Offer sequence.ChainID
 }
 
 // choice is the slot of the due chains, of which this operator would propose a group.
@@ -40,23 +42,31 @@ func wait(due []*chain) Choice {
 	return c
 }
 
-// Choose returns the next slot. Unless this operator leads, it has no tries, and no catching up in spare time: a voter that
+// Choose returns the next slot. Unless this operator leads, it has no tries, no offers, and no catching up in spare time: a voter that
 // begins a height too early votes against it, while one that is late follows the proposal.
 func (t *Table) Choose(leads bool) Choice {
 	upcoming, late := t.schedule()
-	if slices.ContainsFunc(t.chains, t.holdsUpAll) {
-		return wait(upcoming)
-	}
-	switch c := t.outOfTurn(upcoming, late, leads); {
-	case slices.Contains(late, c):
-		return t.catchUp(c, late)
-	case c != nil:
-		return t.try(c, upcoming)
-	case leads && len(late) > 0 && t.hasSpareTime(upcoming):
+	waiting := t.outOfTurn(upcoming, late, leads)
+	toBuild := filter(waiting, func(c *chain) bool { return !t.offerable(c) })
+	var next Choice
+	switch {
+	case slices.ContainsFunc(t.chains, t.holdsUpAll):
+		next = wait(upcoming)
+		waiting = filter(waiting, t.offerable) // those need no other chain
+	case len(toBuild) > 0 && slices.Contains(late, toBuild[0]):
+		next = t.catchUp(toBuild[0], late)
+	case len(toBuild) > 0:
+		next = t.try(toBuild[0], upcoming)
+	case leads && len(late) > 0 && !t.slotIsDue(upcoming):
 		// This leader cannot build the late chains. It passes, or the spare time might always fall to it.
-		return pass(late[:1])
+		next = pass(late[:1])
+	default:
+		next = t.regular(upcoming)
 	}
-	return t.regular(upcoming)
+	if len(waiting) > 0 && t.offerable(waiting[0]) {
+		next.Offer = waiting[0].ID
+	}
+	return next
 }
 
 // holdsUpAll says that a chain is waited for, whatever its head is: after a start or an L1 reorg that is not known.
@@ -90,23 +100,28 @@ func (t *Table) grow(group, among []*chain) []*chain {
 	return group
 }
 
-// outOfTurn returns the late chain or the try that goes before the upcoming chains, nil if none does.
-func (t *Table) outOfTurn(upcoming, late []*chain, leads bool) *chain {
-	candidates := t.where(func(c *chain) bool {
-		if slices.Contains(late, c) && t.canLead(c) {
-			return t.catchUpIsDue(c, upcoming)
+// outOfTurn returns the chains that go before the upcoming ones: late chains, finished blocks and tries. The one that has waited
+// longest comes first.
+func (t *Table) outOfTurn(upcoming, late []*chain, leads bool) []*chain {
+	waiting := t.where(func(c *chain) bool {
+		switch {
+		case slices.Contains(late, c) && t.canLead(c):
+			return t.getsATurn(c, upcoming)
+		case !leads:
+			return false
+		case t.offerable(c):
+			return t.getsATurn(c, upcoming) || t.starved(c)
 		}
-		return leads && t.triable(c) && t.tryIsDue(c, upcoming)
+		return t.triable(c) && t.tryIsDue(c, upcoming)
 	})
-	if len(candidates) == 0 {
-		return nil
-	}
-	return slices.MinFunc(candidates, func(a, b *chain) int {
+	slices.SortStableFunc(waiting, func(a, b *chain) int {
 		return cmp.Or(a.lastOwnChance().Compare(b.lastOwnChance()), a.tries.anyLost.Compare(b.tries.anyLost))
 	})
+	return waiting
 }
 
-func (t *Table) catchUpIsDue(c *chain, upcoming []*chain) bool {
+// getsATurn is the rule for a chain that goes on apart from the punctual ones, because it is late or set aside.
+func (t *Table) getsATurn(c *chain, upcoming []*chain) bool {
 	if t.hasSpareTime(upcoming) {
 		return true
 	}
@@ -114,6 +129,20 @@ func (t *Table) catchUpIsDue(c *chain, upcoming []*chain) bool {
 	waitedABlock := t.now.Sub(c.lastChance()) >= time.Duration(c.BlockTime)*time.Second
 	othersWentLast := upcoming[0].lastBuilt.After(c.lastBuilt)
 	return waitedABlock && othersWentLast
+}
+
+// starved says that a chain which is left out has waited for spare time long enough.
+func (t *Table) starved(c *chain) bool {
+	return t.now.Sub(c.lastChance()) >= c.tries.rest+limits.StarvedAfter
+}
+
+// offerable says that a chain has a finished block, and that voters would accept it alone.
+func (t *Table) offerable(c *chain) bool {
+	if c.Finished == 0 {
+		return false
+	}
+	_, omits := t.Omitted(sequence.Slot(c.Finished), []sequence.ChainID{c.ID})
+	return !omits
 }
 
 func (t *Table) catchUp(c *chain, late []*chain) Choice {
@@ -139,7 +168,7 @@ func (t *Table) tryIsDue(c *chain, upcoming []*chain) bool {
 	case t.hasSpareTime(upcoming): // each leader has a rest of its own, or a liar could keep the chain out by losing tries
 		return sinceOwn >= c.tries.rest || sinceAny >= limits.RetryAfter
 	}
-	return c.next() <= upcoming[0].next() && sinceAny >= c.tries.rest+limits.StarvedAfter
+	return c.next() <= upcoming[0].next() && t.starved(c)
 }
 
 // try has a chain alone, so that the votes say who lacks it. Untested chains are tried together.

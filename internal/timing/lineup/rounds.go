@@ -12,7 +12,7 @@ func (t *Table) Ended(round Round) (excused bool) {
 	t.lastRound = round
 	upcoming, late := t.schedule()
 	excused = !round.Agreed && (t.roundIsEarly || t.wasTry(round.Lost, late))
-	t.roundIsEarly = excused && t.hasSpareTime(upcoming)
+	t.roundIsEarly = excused && !t.slotIsDue(upcoming)
 	led := slices.ContainsFunc(t.rows, func(r *row) bool { return r.Self && r.Voter == round.Leader })
 	if led && len(t.rows) > 1 {
 		t.turnSpentOnTry = excused
@@ -20,7 +20,7 @@ func (t *Table) Ended(round Round) (excused bool) {
 	if round.Agreed {
 		return false
 	}
-	if !t.hasSpareTime(upcoming) {
+	if t.slotIsDue(upcoming) {
 		t.noteLostTurn(round.Leader)
 	}
 	if round.Lost != nil {
@@ -113,6 +113,13 @@ func (t *Table) Failed(id sequence.ChainID, certain bool) {
 		}
 		c.tries.ownLost = t.now
 		c.tries.rest = limits.FirstRest
+	}
+}
+
+// Offered notes that a leader has proposed the finished block of a chain that is set aside.
+func (t *Table) Offered(id sequence.ChainID) {
+	if c := t.chain(id); c != nil {
+		c.tries.anyLost = t.now
 	}
 }
 
