@@ -35,7 +35,7 @@ func (d driven) Commit(ctx context.Context, c rotation.Committed) error { return
 // RunOn replaces Go's runtime. It is called before Start.
 func (d driven) RunOn(h worker.Host) { d.worker.Host = h }
 
-// Tick takes the place of watchPace in a sequencer without reconcilers.
+// Tick takes the place of keepTime in a sequencer without reconcilers.
 func (d driven) Tick() (rest time.Duration) { return d.tick() }
 
 var (

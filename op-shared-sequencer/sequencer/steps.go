@@ -37,9 +37,9 @@ func (s *Sequencer) answer(ctx context.Context, job *worker.Job, work func()) {
 
 // failed takes in the end of work ahead.
 func (s *Sequencer) failed(job uint64, err error) {
-	waits := errors.Is(err, worker.ErrTooEarly) && s.reconcilers
+	waits := errors.Is(err, worker.ErrTooEarly)
 	s.note(func(t *turn.Turn) { t.Failed(job, waits) })
 	if waits {
-		s.run(s.awaitSlot)
+		s.wake()
 	}
 }

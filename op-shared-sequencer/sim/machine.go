@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/forecast"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/worker"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/lineup"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/turns"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
@@ -16,12 +17,19 @@ type machine struct {
 	rotation.Driven
 	forecast.Machine
 	turns.Paced
+	stepped
 	o *operator
+}
+
+// stepped is a sequencer whose background work the simulation runs.
+type stepped interface {
+	RunOn(worker.Host)
+	Tick() (rest time.Duration)
 }
 
 func newMachine(o *operator) machine {
 	driven := rotation.Adapt(o.seq)
-	return machine{driven, driven.(forecast.Machine), driven.(turns.Paced), o}
+	return machine{driven, driven.(forecast.Machine), driven.(turns.Paced), driven.(stepped), o}
 }
 
 // within is context.WithTimeout for a call that takes no simulated time.
@@ -33,16 +41,39 @@ func (o *operator) within(ctx context.Context, left time.Duration) (context.Cont
 	return context.WithTimeout(ctx, 0)
 }
 
-// Lead builds the draft at once, and notes when it would be ready.
+// Lead begins the draft, now or with the tick at which its slot can begin.
 func (m machine) Lead(ready []sequence.ChainID) {
 	o := m.o
 	// A node does not always come to its draft in time. But it knows that it leads, which the tries of chains depend on.
 	if !o.s.chance(70) && o.s.plan.discord.until == 0 {
 		return
 	}
+	m.drafting(func() { m.Driven.Lead(ready) })
+	m.tick() // a node wakes its timer
+}
+
+// tick lets the sequencer do what is due, now and whenever it asks to.
+func (m machine) tick() {
+	o := m.o
+	o.ticks++
+	var rest time.Duration
+	m.drafting(func() { rest = m.Tick() })
+	this := o.ticks
+	o.beside(rest, func() {
+		if o.ticks == this {
+			m.tick()
+		}
+	})
+}
+
+// drafting makes a call that may begin a draft. That is built at once, and the operator notes when it would be ready.
+func (m machine) drafting(call func()) {
+	o := m.o
 	before := o.clock.ahead
-	m.timed(func() { m.Driven.Lead(ready) })
-	o.drafted = o.s.now + o.clock.ahead
+	m.timed(call)
+	if o.clock.ahead > before {
+		o.drafted = o.s.now + o.clock.ahead
+	}
 	o.clock.ahead = before
 }
 

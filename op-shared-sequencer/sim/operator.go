@@ -61,6 +61,7 @@ type operator struct {
 	part    *participant.Participant
 	c       *consensus
 	drafted time.Duration  // when the draft is ready
+	ticks   int            // counts them, as only the newest schedules the next
 	waited  *time.Duration // for a slow client, in the call of the core in progress; nil: no slot waits
 	dieAt   crashPoint     // at which it dies next
 }
@@ -206,10 +207,10 @@ func (o *operator) boot() {
 		Go:    func(f func()) { f() }, NoReconcilers: true, Limits: limits, EndHeight: agreed.EndHeight, Sets: exec.Sets(),
 	})
 	fail("sequencer", err)
-	core := rotation.Adapt(o.seq).(stepped)
+	core := newMachine(o)
 	core.RunOn(host{o})
 	o.part = participant.New(participant.Config{
-		Machine: newMachine(o), Lane: o.lane, Governance: noGovernance{}, Self: s.voters[o.index], Log: s.logOf(o),
+		Machine: core, Lane: o.lane, Governance: noGovernance{}, Self: s.voters[o.index], Log: s.logOf(o),
 		Gone:     func(a common.Address) bool { return s.without.lateVotes || !s.ops[slices.Index(addresses(), a)].up },
 		Followed: func(rotation.Terms) {},
 		Timeout:  proposeTimeout, Now: o.clock.Now, Within: o.within,
@@ -223,7 +224,7 @@ func (o *operator) boot() {
 		o.startDriver(id)
 	}
 	o.c.resume()
-	o.tick(core)
+	core.tick()
 	o.every(s.between(40, 60), func() { o.seq.Reconcile(context.Background()) })
 	o.every(s.between(200, 260), o.c.beat)
 	for _, id := range s.ids {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/worker"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/engine/enginefake"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -17,18 +16,6 @@ import (
 
 // callsForABlock are those that a chain needs which is set aside.
 const callsForABlock = 5
-
-// stepped is a sequencer whose background work the simulation runs.
-type stepped interface {
-	RunOn(worker.Host)
-	Tick() (rest time.Duration)
-}
-
-// tick has the sequencer look at its chains whenever it asks to.
-func (o *operator) tick(core stepped) {
-	rest := core.Tick()
-	o.beside(rest, func() { o.tick(core) })
-}
 
 // beside is after for what has a goroutine of its own in a node: it does not wait for a call of the core, and delays none.
 func (o *operator) beside(d time.Duration, f func()) {

@@ -14,31 +14,58 @@ type waitingPool interface {
 	SetWaiting(chain sequence.ChainID, why string)
 }
 
-// watchPace calls tick until the process ends.
-func (s *Sequencer) watchPace() {
-	for rest := limits.SampleEvery; s.clock.SleepCtx(s.rootCtx, rest) == nil; {
-		rest = s.tick()
+// keepTime calls tick until the process ends.
+func (s *Sequencer) keepTime() {
+	for s.rootCtx.Err() == nil {
+		timer := s.clock.NewTimer(s.tick())
+		select {
+		case <-timer.Ch():
+		case <-s.woken:
+		case <-s.rootCtx.Done():
+		}
+		timer.Stop()
 	}
 }
 
-// tick looks after slow chains, and returns when to call it again.
-func (s *Sequencer) tick() time.Duration {
-	if s.patient.Load() {
-		return time.Second
+// wake has keepTime call tick at once.
+func (s *Sequencer) wake() {
+	select {
+	case s.woken <- struct{}{}:
+	default:
 	}
+}
+
+// tick does all that time alone makes due, and returns when to call it again. Calls must not overlap.
+func (s *Sequencer) tick() (rest time.Duration) {
 	if !s.clock.Now().Before(s.nextSample) {
 		s.judge()
 	}
-	rest := s.nextSample.Sub(s.clock.Now())
+	rest = s.nextSample.Sub(s.clock.Now())
 	if s.sidelines.Any() {
 		s.sidelines.Tend()
 		rest = min(rest, limits.PollAside)
 	}
+	if s.view().Phase == turn.Waiting {
+		rest = min(rest, s.resume())
+	}
 	return rest
+}
+
+// resume begins the draft of a leader that waits, if its slot can begin. It returns when to look again.
+func (s *Sequencer) resume() time.Duration {
+	if pause := s.attendance.Next(true).Pause; pause > 0 {
+		return min(pause, limits.PollToLead)
+	}
+	s.step((*turn.Turn).Resume).Begin()
+	return limits.PollToLead
 }
 
 // judge gives the chains that are set aside their own workers, and tells senders why bundles wait for them.
 func (s *Sequencer) judge() {
+	if len(s.attendance.Chains()) == 1 || s.patient.Load() { // one chain delays no other
+		s.nextSample = s.clock.Now().Add(limits.LongestQuiet)
+		return
+	}
 	changed, next := s.attendance.Judge()
 	s.nextSample = next
 	for _, c := range changed {
@@ -51,20 +78,6 @@ func (s *Sequencer) judge() {
 		}
 		if pool, ok := s.bundles.(waitingPool); ok {
 			pool.SetWaiting(c.ID, why)
-		}
-	}
-}
-
-// awaitSlot begins the draft of a leader that waits, once its slot can begin.
-func (s *Sequencer) awaitSlot() {
-	for s.view().Phase == turn.Waiting {
-		pause := s.attendance.Next(true).Pause
-		if pause == 0 {
-			s.step((*turn.Turn).Resume).Begin()
-			return
-		}
-		if s.clock.SleepCtx(s.rootCtx, min(pause, limits.PollToLead)) != nil {
-			return
 		}
 	}
 }
