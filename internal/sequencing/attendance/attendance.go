@@ -255,10 +255,13 @@ func (a *Attendance) Standing(id sequence.ChainID) lineup.Standing {
 	return a.table.Standing(id)
 }
 
-// Continue returns the chains that go on while a slot is open, and whether its next subblock has to seal it.
-func (a *Attendance) Continue(sl *slots.Slot) (going []sequence.ChainID, seal bool) {
+// Continue returns the chains that go on while a slot is open, and whether the subblock with an index has to seal it.
+func (a *Attendance) Continue(sl *slots.Slot, index uint64) (going []sequence.ChainID, seal bool) {
 	defer a.look()()
 	going, seal = a.table.Continue(sl.IDs())
+	if secondToLast := int(index)+2 == a.cfg.Times().Subblocks; secondToLast && a.table.EndsEarly(sl.IDs()) {
+		seal = true
+	}
 	return append([]sequence.ChainID{}, going...), seal // nil would stand for all
 }
 

@@ -107,7 +107,11 @@ func (w *Worker) lead(ctx context.Context, start turn.Start, nextSlot func(conte
 		sl = slots.New(w.Env, next.At)
 		from.Seal = from.Seal || next.Try
 	}
-	going, seal := w.Attendance.Continue(sl)
+	var index uint64
+	if from.Before != nil {
+		index = from.Before.Index + 1
+	}
+	going, seal := w.Attendance.Continue(sl, index)
 	from.Ready, from.Seal = going, from.Seal || seal
 	c, err := sl.Lead(ctx, from)
 	failed := err != nil && !errors.Is(err, rotation.ErrPass)

@@ -33,6 +33,10 @@ const (
 	FirstRest   = time.Second
 	LongestRest = 16 * time.Second
 
+	// EndEarlyEvery so many slots, one has a subblock less while a chain lacks a quorum, so that other operators get to open slots.
+	// That costs the other chains one confirmation.
+	EndEarlyEvery = 3
+
 	// MarkHolds is how long an operator counts as a suspect, or as a leader with another table. It outlasts several graces, so
 	// that a liar cannot wait it out between two stalls.
 	MarkHolds = time.Minute

@@ -200,3 +200,19 @@ func (t *Table) Continue(open []sequence.ChainID) (going []sequence.ChainID, sea
 	_, late := t.schedule()
 	return ids(slices.Concat(stillFit, t.where(aliveOutside))), slices.ContainsFunc(late, aliveOutside)
 }
+
+// EndsEarly says whether an open slot is to have one subblock less than usual.
+//
+// A chain that no quorum lists may be set aside at some operators, and only such an operator can offer its block, when it opens
+// a slot. Leaders follow each other in a fixed order, so with four operators and two subblocks the same two would open all
+// slots. A shorter slot now and then passes that on.
+func (t *Table) EndsEarly(open []sequence.ChainID) bool {
+	group := t.group(open)
+	if len(group) == 0 || group[0].next()/group[0].BlockTime%limits.EndEarlyEvery != 0 {
+		return false
+	}
+	return slices.ContainsFunc(t.chains, func(c *chain) bool {
+		buildable := c.Ready || c.Finished != 0
+		return buildable && !t.alive(c) && !t.fits(listed, c)
+	})
+}
