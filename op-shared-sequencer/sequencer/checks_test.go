@@ -104,6 +104,9 @@ func (l *checkedLedger) Slots(from sequence.Slot) iter.Seq2[*ledger.Record, erro
 }
 
 func (l *checkedLedger) Append(ctx context.Context, r *ledger.Record) error {
+	if l.w.onDisk != nil {
+		l.w.onDisk("ledger")
+	}
 	if l.w.unchecked {
 		return l.Ledger.Append(ctx, r)
 	}

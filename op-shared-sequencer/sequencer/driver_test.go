@@ -247,6 +247,7 @@ type authority struct {
 	mu     sync.Mutex
 	denied map[eth.BlockID]bool
 	asked  int // MaxDeniedHeight
+	onDisk func(what string)
 }
 
 func (a *authority) deny(id eth.BlockID) {
@@ -270,6 +271,9 @@ func (a *authority) IsDenied(number uint64, hash common.Hash) (bool, error) {
 }
 
 func (a *authority) MaxDeniedHeight() (height uint64, found bool, err error) {
+	if a.onDisk != nil {
+		a.onDisk("deny list")
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.asked++

@@ -115,7 +115,8 @@ type world struct {
 	failed    []error
 	committed []slots.Committed // as the listener received them
 	agreed    []*ledger.Record
-	onSeal    func() // after each slot
+	onDisk    func(what string) // before each write; set before the start
+	onSeal    func()            // after each slot
 	fatal     []error
 	observer  slots.Observer // receives the reports too, if it is not nil
 	metrics   Metrics
@@ -342,6 +343,9 @@ func (w *world) set(f func()) {
 }
 
 func (w *world) saveBundles() error {
+	if w.onDisk != nil {
+		w.onDisk("bundles")
+	}
 	w.mu.Lock()
 	err := w.saveErr
 	w.mu.Unlock()
