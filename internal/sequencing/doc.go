@@ -1,4 +1,6 @@
 // Package sequencing has the parts of package sequencer. The code is in the packages below it:
 //
+//   - turn: what an operator is doing for the next subblock, and what it does after each event. No I/O.
+//   - attendance: shows the chains to the rules of internal/timing/pace, and reports what those decide.
 //   - worker: the work that waits for execution clients.
 package sequencing

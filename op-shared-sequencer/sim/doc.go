@@ -9,6 +9,7 @@
 // Only the event loop moves the clock. A call of the core that waits does not wait: its operator's clock goes ahead, and
 // the operator takes in nothing else until the others have come to that time (clock.go). So calls do not interleave
 // within one operator, except where the clock lets something happen on purpose. Races are found by go test -race.
+// A node's timer is an event here, which calls the same tick of the sequencer (machine.go). A draft is built at once when it begins.
 //
 // # What is simulated
 //

@@ -53,8 +53,8 @@ var subjects = map[string]string{
 		"op-shared-sequencer/protocol op-shared-sequencer/rotation op-shared-sequencer/sequence",
 	"system/TestChaosOfRequests": "op-e2e/internal/excess internal/market/intake internal/remote/gateway internal/remote/ration " +
 		"op-shared-sequencer/rpc op-shared-sequencer/wallet",
-	"system/TestChaosOfAFaultyLeader": "op-e2e/cmd/faulty-leader internal/consensus/forecast internal/consensus/participant internal/timing/slowness internal/timing/turns",
-	"system/TestChaos": "op-e2e/internal/chaos internal/consensus internal/timing op-shared-sequencer/builder op-shared-sequencer/chains " +
+	"system/TestChaosOfAFaultyLeader": "op-e2e/cmd/faulty-leader internal/consensus/forecast internal/consensus/participant internal/timing/limits internal/timing/slowness internal/timing/turns",
+	"system/TestChaos": "op-e2e/internal/chaos internal/consensus internal/sequencing internal/timing op-shared-sequencer/builder op-shared-sequencer/chains " +
 		"op-shared-sequencer/engine op-shared-sequencer/rotation op-shared-sequencer/sequencer op-shared-sequencer/slots",
 }
 

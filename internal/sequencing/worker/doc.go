@@ -5,6 +5,8 @@
 // after the other, so a session needs no lock. A job that works ahead has a goroutine of its own. One that answers a call of
 // the rotation runs in the caller's: it first cancels the work ahead, waits for its end, and takes it back.
 //
+// Each chain that is set aside has a worker of its own, among the Sidelines.
+//
 // While a job works on a chain it also holds a lease (chains.Lease). That keeps the chain's reconciler out, and is interrupted
 // when the chain's driver stops or resets.
 package worker

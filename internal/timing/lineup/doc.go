@@ -41,7 +41,7 @@
 // lasts until its operator votes for the chain, or admits to lacking a struck one. And no lists arrive in a stall. So leaders
 // make "tries": they propose a chain that does not fit. A chain that has come back is "late", and catches up in slots of its
 // own. Both use "spare time", in which the punctual chains' next slot does not need the operators yet. Without spare time they
-// still get a turn now and then.
+// still get a turn now and then. The same rule gives turns to the blocks that a chain makes in the background while it is set aside.
 //
 // # What a liar can do
 //
