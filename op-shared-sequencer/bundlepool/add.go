@@ -35,9 +35,9 @@ func (p *Pool) add(b *sequence.Bundle, height *uint64) (common.Hash, error) {
 		return e.Hash, nil
 	}
 	p.takeMeasure(e)
-	cheap, never := p.askChains(e)
+	cheap, never := p.admission.askChains(e)
 	e.runnable = e.next && len(cheap) == 0
-	outbid := p.outbidInMempool(e)
+	outbid := p.admission.outbidInMempool(e)
 
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -248,7 +248,7 @@ func (p *Pool) decodeSteps(executed *executedBundle, depth checks) *Entry {
 	if b.Hash() != executed.hash {
 		return nil
 	}
-	e, err := p.decode(b, len(b.Encode()), depth)
+	e, err := p.admission.decode(b, len(b.Encode()), depth)
 	if err != nil {
 		p.log.Warn("Agreed bundle is not one that would be taken in", "bundle", executed.hash, "err", err)
 		return nil

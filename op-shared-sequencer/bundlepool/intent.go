@@ -26,28 +26,6 @@ type Estimate struct {
 	Needs sequence.ChainID
 }
 
-// SetSyncChains says which chains have opted in to synchronous calls.
-func (p *Pool) SetSyncChains(chains []sequence.ChainID) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.syncChains = slices.Clone(chains)
-}
-
-// checkOptedIn refuses an intent on a chain that takes none.
-func (p *Pool) checkOptedIn(b *sequence.Bundle) error {
-	if b.Intent() == nil {
-		return nil
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for i, it := range b.Items {
-		if !slices.Contains(p.syncChains, it.Chain) {
-			return &InvalidError{Item: i, Chain: it.Chain, Kind: ErrUnknownChain, Detail: "it has not opted in to synchronous calls: see the parameter sync-chains"}
-		}
-	}
-	return nil
-}
-
 // enterIntent completes the entry of a well-formed intent.
 func (e *Entry) enterIntent(in *intent.Intent) {
 	e.Bid.Set(cmp.Or(in.Fee, common.Big0))
@@ -94,13 +72,13 @@ func (e *Entry) signed(item int) bool {
 }
 
 // askRouter is askChains for an intent. Contracts are asked for their signatures only if the payer has a deposit.
-func (p *Pool) askRouter(e *Entry, in *intent.Intent) (cheap []uint64, never *InvalidError) {
-	if p.cfg.Storage == nil {
+func (a *admission) askRouter(e *Entry, in *intent.Intent) (cheap []uint64, never *InvalidError) {
+	if a.cfg.Storage == nil {
 		return nil, nil
 	}
 	home := sequence.ChainID(in.Chains[0])
 	nonces, bit := intent.NonceSlot(in.User, in.Nonce)
-	values := p.cfg.Storage(home, in.Verifier(), []common.Hash{nonces, intent.DepositSlot(in.Payer)})
+	values := a.cfg.Storage(home, in.Verifier(), []common.Hash{nonces, intent.DepositSlot(in.Payer)})
 	if values == nil {
 		return nil, nil
 	}
@@ -111,8 +89,8 @@ func (p *Pool) askRouter(e *Entry, in *intent.Intent) (cheap []uint64, never *In
 	if deposit := values[1].Big(); deposit.Sign() == 0 || deposit.Cmp(cmp.Or(in.Fee, common.Big0)) < 0 {
 		return []uint64{0}, nil
 	}
-	if !e.signed(0) && p.cfg.Signed != nil {
-		e.attribute(in, p.cfg.Signed)
+	if !e.signed(0) && a.cfg.Signed != nil {
+		e.attribute(in, a.cfg.Signed)
 	}
 	return nil, nil
 }

@@ -58,8 +58,8 @@ func (e *Entry) outline() []byte {
 }
 
 // admitMarks refuses marks that bind nobody yet, so that no sender relies on them, and those of another bundle.
-func (p *Pool) admitMarks(e *Entry) error {
-	if p.protocolVersion() < protocol.V3 && len(e.Marked()) > 0 {
+func (a *admission) admitMarks(e *Entry) error {
+	if a.protocolVersion() < protocol.V3 && len(e.Marked()) > 0 {
 		return invalid(ErrVersion, "marks need protocol version %d, which this set has not activated: sign the bundle without them", protocol.V3)
 	}
 	return e.CheckMarks(common.Address{})

@@ -75,22 +75,22 @@ func (e *Entry) neverRuns(item int, k Known) *InvalidError {
 
 // askChains finds out which transactions of a bundle that arrives are public, or cannot be paid for by their senders, by
 // item; and why it can never run. It is called without the lock, as it takes a moment.
-func (p *Pool) askChains(e *Entry) (cheap []uint64, never *InvalidError) {
+func (a *admission) askChains(e *Entry) (cheap []uint64, never *InvalidError) {
 	if in := e.Bundle.Intent(); in != nil {
-		return p.askRouter(e, in)
+		return a.askRouter(e, in)
 	}
-	if p.cfg.Known == nil {
+	if a.cfg.Known == nil {
 		return nil, nil
 	}
 	txs, items := e.questions()
-	known := p.cfg.Known(txs)
+	known := a.cfg.Known(txs)
 	cost := map[chainAccount]*big.Int{}
 	for i, tx := range txs {
-		a := chainAccount{tx.Chain, tx.Sender}
-		if cost[a] == nil {
-			cost[a] = new(big.Int)
+		account := chainAccount{tx.Chain, tx.Sender}
+		if cost[account] == nil {
+			cost[account] = new(big.Int)
 		}
-		cost[a].Add(cost[a], e.Transactions[items[i]].Cost())
+		cost[account].Add(cost[account], e.Transactions[items[i]].Cost())
 	}
 	for i, k := range known {
 		e.next = k.Balance != nil && k.Nonce == e.Transactions[items[i]].Nonce()

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/ethereum/go-ethereum/common"
-
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -19,9 +17,7 @@ func (p *Pool) Pending(slot sequence.Slot) []*Entry {
 	defer p.mu.Unlock()
 	candidates := make([]*record, 0, len(p.waiting.byArrival))
 	for _, r := range p.waiting.byArrival {
-		known := p.followers.Load() || r.entry.Bundle.Terms.Followed() == common.Hash{} // it may have waited since before a restart
-		known = known && r.entry.Bundle.Version() <= p.protocolVersion()
-		if known && r.entry.Bundle.First() <= slot && p.lastSlot(r) >= slot {
+		if p.admission.stillAllows(r.entry.Bundle) && r.entry.Bundle.First() <= slot && p.lastSlot(r) >= slot {
 			candidates = append(candidates, r)
 		}
 	}

@@ -196,7 +196,7 @@ func (a *archivedRecord) decode(s *stub) (*record, error) {
 	return r, nil
 }
 
-// entry is Pool.decode without the checks, which the bundle passed before it was archived.
+// entry is admission.decode without the checks, which the bundle passed before it was archived.
 func (a *archivedRecord) entry() (*Entry, error) {
 	b, err := sequence.DecodeBundle(a.Record.Bundle)
 	if err != nil {

@@ -47,7 +47,7 @@ func (p *Pool) loadArchive(ctx context.Context, dir string) error {
 }
 
 func (p *Pool) isOnDepartedChain(s stub) bool {
-	return slices.ContainsFunc(s.Blocks, func(b settledRecord) bool { return p.chains[b.Chain] == nil })
+	return slices.ContainsFunc(s.Blocks, func(b settledRecord) bool { return p.admission.chains[b.Chain] == nil })
 }
 
 // pageIn brings the bundles of pages back into memory, where they can change.

@@ -3,7 +3,6 @@ package bundlepool
 import (
 	"math"
 	"sync"
-	"sync/atomic"
 
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/common/lru"
@@ -19,9 +18,7 @@ import (
 type Pool struct {
 	cfg       Config
 	log       log.Logger
-	chains    map[sequence.ChainID]*rules
-	followers atomic.Bool
-	protocol  atomic.Uint64
+	admission *admission
 
 	saveMu       sync.Mutex // held over a Save, and taken before mu
 	savedVersion uint64     // version that is on the disk
@@ -35,9 +32,8 @@ type Pool struct {
 	changed chan struct{}               // closed when a bundle becomes pending, then made anew
 	shared  bool                        // see ShareEndings
 
-	measures   *lru.Cache[common.Hash, *fees.Measure] // of bundles that are about to arrive
-	syncChains []sequence.ChainID                     // see SetSyncChains
-	held       map[sequence.ChainID]string            // see SetWaiting
+	measures *lru.Cache[common.Hash, *fees.Measure] // of bundles that are about to arrive
+	held     map[sequence.ChainID]string            // see SetWaiting
 }
 
 // contents are the bundles and what they are found by. Restore replaces them as a whole.
@@ -98,26 +94,15 @@ func newContents() contents {
 // New makes an empty pool at slot 0: Advance before the first Add.
 func New(cfg Config, logger log.Logger) *Pool {
 	p := &Pool{
-		cfg: cfg.withDefaults(), log: logger, chains: map[sequence.ChainID]*rules{},
+		cfg: cfg.withDefaults(), log: logger,
 		contents: newContents(), heads: map[sequence.ChainID]uint64{}, changed: make(chan struct{}),
 		measures:     lru.NewCache[common.Hash, *fees.Measure](maxMeasures),
 		savedVersion: math.MaxUint64, // so that the first Save writes
 	}
-	for _, c := range cfg.Chains {
-		p.chains[c] = newRules(c)
-	}
+	p.admission = newAdmission(&p.cfg)
 	p.tally.Set = cfg.Set
-	p.SetFollowers(cfg.Followers)
 	return p
 }
-
-// SetFollowers replaces Config.Followers.
-func (p *Pool) SetFollowers(allowed bool) { p.followers.Store(allowed) }
-
-// SetProtocol says which protocol version the set has. Until then it is 1.
-func (p *Pool) SetProtocol(version uint64) { p.protocol.Store(version) }
-
-func (p *Pool) protocolVersion() uint64 { return max(p.protocol.Load(), 1) }
 
 // find returns a bundle that is in memory, nil if it is unknown or archived.
 func (p *Pool) find(hash common.Hash) *record {

@@ -28,7 +28,7 @@ func (r recoveries) Equal(types.Signer) bool { return true }
 
 func countRecoveries(p *Pool) func() int64 {
 	count := new(atomic.Int64)
-	for _, chain := range p.chains {
+	for _, chain := range p.admission.chains {
 		chain.signer = recoveries{chain.signer, count}
 	}
 	return count.Load

@@ -412,7 +412,7 @@ func (p *Pool) decodeRecord(t *storedRecord) (*record, error) {
 	if State(t.State) == Pending {
 		depth = withoutLimits
 	}
-	e, err := p.decode(b, len(t.Bundle), depth)
+	e, err := p.admission.decode(b, len(t.Bundle), depth)
 	if errors.Is(err, ErrUnknownChain) {
 		p.log.Warn("Dropping a stored bundle", "bundle", b.Hash(), "state", t.State, "reason", err)
 		return nil, nil

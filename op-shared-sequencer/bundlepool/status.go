@@ -86,7 +86,7 @@ func (p *Pool) Status(hash common.Hash) (Status, error) {
 		Slot: r.slot, Items: slices.Clone(r.items), Failure: r.failure.Shortened(), ReplacedBy: r.replacedBy,
 		Latest: p.isLatest(r), Final: r.standing == agreed, ReplacedOn: slices.Concat(r.replacedOn),
 	}
-	if p.protocolVersion() >= protocol.V3 {
+	if p.admission.protocolVersion() >= protocol.V3 {
 		st.Marked = r.entry.Marked()
 	}
 	if r.state == Pending {

@@ -10,7 +10,6 @@ import (
 	"github.com/ethereum/go-ethereum/core/types"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/protocol"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -75,13 +74,6 @@ func (p *Pool) indexWalletTx(e *Entry, known bool) {
 		p.walletTxByNonce.set(at, e.Hash, known)
 		p.walletTxByHash.set(e.chainTx(0), e.Hash, known)
 	}
-}
-
-// Brackets says whether a chain's transactions can call other chains.
-func (p *Pool) Brackets(chain sequence.ChainID) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.protocolVersion() >= protocol.V3 && slices.Contains(p.syncChains, chain)
 }
 
 // WalletTxByHash returns a wallet transaction, nil if it is not known.
@@ -265,9 +257,9 @@ func (p *Pool) takePlace(e *Entry, repeated []uint64) error {
 }
 
 // outbidInMempool returns the transaction there that a wallet transaction replaces, or zero. It is called without the lock.
-func (p *Pool) outbidInMempool(e *Entry) *common.Hash {
-	if at, ok := e.walletNonce(); ok && p.cfg.Pooled != nil {
-		if old := p.cfg.Pooled(at.chain, at.address, at.nonce); old != nil && Outbids(e.Transactions[0], old) {
+func (a *admission) outbidInMempool(e *Entry) *common.Hash {
+	if at, ok := e.walletNonce(); ok && a.cfg.Pooled != nil {
+		if old := a.cfg.Pooled(at.chain, at.address, at.nonce); old != nil && Outbids(e.Transactions[0], old) {
 			return new(old.Hash())
 		}
 	}
@@ -285,7 +277,7 @@ func (p *Pool) recallOutbid() {
 	}
 	p.mu.Unlock()
 	for r, e := range unasked {
-		outbid := p.outbidInMempool(e)
+		outbid := p.admission.outbidInMempool(e)
 		p.mu.Lock()
 		r.outbid = outbid
 		p.mu.Unlock()
