@@ -99,7 +99,7 @@ const minRaise = 10
 // replace ends the pending bundle whose place another takes, if there is one. Of bundles with the same
 // replacement ID, signed by the same account, one waits at a time. The place becomes free even if
 // there is no room for the new bundle: its sender no longer wants the old one.
-func (p *Pool) replace(e *Entry) error {
+func (m *memory) replace(e *Entry) error {
 	n, ok := e.Name()
 	if !ok {
 		return nil
@@ -107,10 +107,10 @@ func (p *Pool) replace(e *Entry) error {
 	executed := func(hash common.Hash, slot sequence.Slot) error {
 		return fmt.Errorf("%w: %s was executed in slot %d under the replacement ID %s", ErrUnderpriced, hash, slot, n.ID)
 	}
-	if s := p.archive.executedWith(nameKey(n)); s != nil {
+	if s := m.archive.executedWith(nameKey(n)); s != nil {
 		return executed(s.Hash, s.Slot)
 	}
-	old := p.named[n]
+	old := m.named[n]
 	if old == nil {
 		return nil
 	}
@@ -122,7 +122,7 @@ func (p *Pool) replace(e *Entry) error {
 			ErrUnderpriced, e.Bid, old.entry.Hash, n.ID, old.entry.Bid, minRaise)
 	}
 	old.replacedBy = e.Hash
-	p.setState(old, Replaced)
-	p.log.Debug("Bundle replaced", "bundle", old.entry.Hash, "by", e.Hash)
+	m.setState(old, Replaced)
+	m.log.Debug("Bundle replaced", "bundle", old.entry.Hash, "by", e.Hash)
 	return nil
 }

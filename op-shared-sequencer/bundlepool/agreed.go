@@ -66,7 +66,7 @@ func (p *Pool) Results(ran map[common.Hash]Ran) {
 	for tx := range ran {
 		for _, s := range p.archive.with(resultKey(tx)) {
 			if !s.safe {
-				p.findToChange(s.Hash)
+				p.store.findToChange(s.Hash)
 			}
 		}
 	}
@@ -77,7 +77,7 @@ func (p *Pool) Results(ran map[common.Hash]Ran) {
 	p.fillResults(maps.Values(p.active), ran)
 }
 
-func (p *Pool) fillResults(records iter.Seq[*record], ran map[common.Hash]Ran) {
+func (m *memory) fillResults(records iter.Seq[*record], ran map[common.Hash]Ran) {
 	for r := range records {
 		if r.state != Executed {
 			continue
@@ -88,7 +88,7 @@ func (p *Pool) fillResults(records iter.Seq[*record], ran map[common.Hash]Ran) {
 				r.items[i].GasUsed = result.GasUsed
 				r.items[i].Status = result.Status
 				r.explain(&r.items[i])
-				p.touch(r)
+				m.touch(r)
 			}
 		}
 	}
@@ -139,7 +139,7 @@ func (p *Pool) recordAgreed(b *executedBundle) bool {
 	if s := p.archive.find(b.hash); s != nil && s.Slot == b.slot && s.page.unreadable == nil && p.archiveHas(b) {
 		return false
 	}
-	r, unreadable := p.findToChange(b.hash)
+	r, unreadable := p.store.findToChange(b.hash)
 	if unreadable != nil {
 		unreadable.postpone(func(r *record) { p.recordSteps(r, b) })
 		return false
@@ -160,8 +160,8 @@ func (p *Pool) archiveHas(b *executedBundle) bool {
 	if !slices.ContainsFunc(b.steps, func(st sequence.Step) bool { return st.Relay }) {
 		return true
 	}
-	r, err := p.findToRead(b.hash)
-	p.logUnreadable(err)
+	r, err := p.store.findToRead(b.hash)
+	p.store.logUnreadable(err)
 	return r != nil && r.has(b)
 }
 
@@ -174,7 +174,7 @@ func (r *record) has(b *executedBundle) bool {
 }
 
 // recordSteps is recordAgreed for a bundle that has a record.
-func (p *Pool) recordSteps(r *record, b *executedBundle) bool {
+func (m *memory) recordSteps(r *record, b *executedBundle) bool {
 	// One that was saved as executed may have been undone since, and agreed on again.
 	if r.has(b) {
 		return false
@@ -186,8 +186,8 @@ func (p *Pool) recordSteps(r *record, b *executedBundle) bool {
 	for i := range b.txs {
 		r.explain(&b.txs[i])
 	}
-	if err := p.recordExecution(r, &BundleResult{Slot: b.slot, Items: r.assignItems(b.txs, bracketed(b.steps))}); err != nil {
-		p.log.Error("Agreed bundle is not what its hash says", "bundle", b.hash, "slot", b.slot, "err", err)
+	if err := m.recordExecution(r, &BundleResult{Slot: b.slot, Items: r.assignItems(b.txs, bracketed(b.steps))}); err != nil {
+		m.log.Error("Agreed bundle is not what its hash says", "bundle", b.hash, "slot", b.slot, "err", err)
 		return false
 	}
 	return true
@@ -257,13 +257,13 @@ func (p *Pool) decodeSteps(executed *executedBundle, depth checks) *Entry {
 }
 
 // learn makes the record of a bundle that is only known from the steps that executed it, or returns nil.
-func (p *Pool) learn(executed *executedBundle) *record {
+func (m *memory) learn(executed *executedBundle) *record {
 	e := executed.entry()
 	if e == nil {
 		return nil
 	}
-	p.arrivals++
-	e.Arrival = p.arrivals
+	m.arrivals++
+	e.Arrival = m.arrivals
 	return &record{entry: e}
 }
 

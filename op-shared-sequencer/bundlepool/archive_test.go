@@ -150,7 +150,7 @@ func (w *twins) act() {
 		w.same("a restart", func(p *savedPool) []any { p.save(); p.start(p.cfg); return nil })
 	case 10: // the file is written, and outdated pages are still there
 		w.same("a crash", func(p *savedPool) []any {
-			err := p.write(p.file, false, 0)
+			err := p.store.write(p.file, false, 0)
 			p.start(p.cfg)
 			return results(err)
 		})

@@ -78,13 +78,13 @@ func (p *Pool) Settled(chain sequence.ChainID, number uint64) {
 }
 
 // settle makes an executed bundle safe if its blocks are.
-func (p *Pool) settle(r *record) {
+func (m *memory) settle(r *record) {
 	for _, it := range r.items {
-		if n, ok := p.settled[it.Chain]; !ok || n < it.BlockNumber {
+		if n, ok := m.settled[it.Chain]; !ok || n < it.BlockNumber {
 			return
 		}
 	}
-	p.setState(r, Safe)
+	m.setState(r, Safe)
 }
 
 // Replaced says that the chain's blocks from number on are no longer its own. Every
@@ -97,7 +97,7 @@ func (p *Pool) settle(r *record) {
 func (p *Pool) Replaced(chain sequence.ChainID, number uint64) (again, undone []common.Hash) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.pageIn(p.archive.pagesOn(chain, func(on *span) bool { return on.last >= number })...)
+	p.store.pageIn(p.archive.pagesOn(chain, func(on *span) bool { return on.last >= number })...)
 	p.postponeUndo(chain, number, func(*record) bool { return true })
 	p.dropBlocks(chain, number)
 	p.beforeReorg = p.arrivals
@@ -163,11 +163,11 @@ func (p *Pool) ConfirmedIn(chain sequence.ChainID, head eth.BlockID) {
 }
 
 // unconfirm is for a new execution. If its blocks have numbers that are confirmed already, it is on another branch.
-func (p *Pool) unconfirm(items []ItemResult) {
+func (m *memory) unconfirm(items []ItemResult) {
 	for _, it := range items {
-		delete(p.confirmedAhead, chainBlock{it.Chain, it.BlockNumber})
-		if it.BlockNumber <= p.confirmedIn[it.Chain].Number {
-			delete(p.confirmedIn, it.Chain)
+		delete(m.confirmedAhead, chainBlock{it.Chain, it.BlockNumber})
+		if it.BlockNumber <= m.confirmedIn[it.Chain].Number {
+			delete(m.confirmedIn, it.Chain)
 		}
 	}
 }
@@ -188,7 +188,7 @@ func (p *Pool) Confirm(chain sequence.ChainID, number uint64, statuses map[commo
 			return !ok || (status != types.ReceiptStatusSuccessful && !r.entry.Bundle.Items[it.Item].MayRevert)
 		})
 	}
-	p.pageInContradicted(chain, number, contradicted)
+	p.store.pageInContradicted(chain, number, contradicted)
 	p.postponeUndo(chain, number, func(r *record) bool { return r.state != Safe && contradicted(r) })
 	p.confirmedAhead[chainBlock{chain, number}] = true
 	var hit, found []*record
@@ -209,7 +209,7 @@ func (p *Pool) Confirm(chain sequence.ChainID, number uint64, statuses map[commo
 
 // regainBlock notes that a chain has its part of a bundle's last execution, which may have counted as replaced. Only
 // all parts together count: a leader could put an unmarked one back alone, to run the marked ones as the rest of a half.
-func (p *Pool) regainBlock(r *record, chain sequence.ChainID) {
+func (m *memory) regainBlock(r *record, chain sequence.ChainID) {
 	if !slices.Contains(r.replacedOn, chain) || slices.Contains(r.foundOn, chain) {
 		return
 	}
@@ -219,64 +219,64 @@ func (p *Pool) regainBlock(r *record, chain sequence.ChainID) {
 	}
 	r.replacedOn, r.foundOn = nil, nil
 	r.failure, r.undoneAt, r.replacedBy = nil, 0, common.Hash{}
-	p.setState(r, Executed)
-	p.settle(r)
+	m.setState(r, Executed)
+	m.settle(r)
 }
 
 // postponeUndo has some bundles of the unreadable pages lose a chain's blocks from a number on.
-func (p *Pool) postponeUndo(chain sequence.ChainID, number uint64, concerns func(*record) bool) {
-	p.archive.postpone(func(records []*record) {
+func (m *memory) postponeUndo(chain sequence.ChainID, number uint64, concerns func(*record) bool) {
+	m.archive.postpone(func(records []*record) {
 		var hit []*record
 		for _, r := range records {
 			if concerns(r) && r.loseBlocks(chain, number) {
 				hit = append(hit, r)
 			}
 		}
-		p.undo(hit, chain, number)
+		m.undo(hit, chain, number)
 	})
 }
 
 // undo takes back the executions of bundles that have lost a block of the chain.
-func (p *Pool) undo(hit []*record, chain sequence.ChainID, number uint64) (again, undone []common.Hash) {
+func (m *memory) undo(hit []*record, chain sequence.ChainID, number uint64) (again, undone []common.Hash) {
 	slices.SortFunc(hit, func(a, b *record) int { return cmp.Compare(a.entry.Arrival, b.entry.Arrival) })
-	p.recoverSenders(hit)
+	m.recoverSenders(hit)
 	for _, r := range hit {
-		p.touch(r)
+		m.touch(r)
 		if r.inBlocks() {
 			r.keepRelays()
 			r.undone++
-			r.undoneAt = p.slot
+			r.undoneAt = m.slot
 		}
 		switch {
 		case r.state == Undone:
-		case p.lastSlot(r) < p.slot, p.outlived(r):
+		case m.lastSlot(r) < m.slot, m.outlived(r):
 			r.failure = &Failure{Item: -1, Chain: chain, Reason: fmt.Sprintf(
 				"block %d of chain %s was replaced after the last slot %d had passed", number, chain, r.entry.Bundle.Expiry)}
-			p.end(r, Undone)
+			m.end(r, Undone)
 			undone = append(undone, r.entry.Hash)
 		case r.state != Pending:
-			p.setState(r, Pending)
+			m.setState(r, Pending)
 			again = append(again, r.entry.Hash)
 		}
 	}
 	if len(again)+len(undone) > 0 {
-		p.log.Warn("Blocks with bundles were replaced", "chain", chain, "from", number, "again", len(again), "undone", len(undone))
+		m.log.Warn("Blocks with bundles were replaced", "chain", chain, "from", number, "again", len(again), "undone", len(undone))
 	}
 	return again, undone
 }
 
 // dropBlocks forgets that a chain's blocks from a number on were settled, and that its engine has them.
-func (p *Pool) dropBlocks(chain sequence.ChainID, from uint64) {
-	maps.DeleteFunc(p.confirmedAhead, func(b chainBlock, _ bool) bool { return b.chain == chain && b.number >= from })
-	if have, ok := p.settled[chain]; ok && have >= from {
+func (m *memory) dropBlocks(chain sequence.ChainID, from uint64) {
+	maps.DeleteFunc(m.confirmedAhead, func(b chainBlock, _ bool) bool { return b.chain == chain && b.number >= from })
+	if have, ok := m.settled[chain]; ok && have >= from {
 		if from == 0 {
-			delete(p.settled, chain)
+			delete(m.settled, chain)
 		} else {
-			p.settled[chain] = from - 1
+			m.settled[chain] = from - 1
 		}
-		p.version++
+		m.version++
 	}
-	if head, ok := p.heads[chain]; ok && head >= from {
-		p.heads[chain] = max(from, 1) - 1
+	if head, ok := m.heads[chain]; ok && head >= from {
+		m.heads[chain] = max(from, 1) - 1
 	}
 }

@@ -25,7 +25,7 @@ func (p *Pool) Cancel(hash common.Hash, signature []byte) error {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	r, err := p.findToRead(hash)
+	r, err := p.store.findToRead(hash)
 	switch {
 	case err != nil:
 		return err

@@ -30,14 +30,14 @@ func TestSavesGoOnDuringCompaction(t *testing.T) {
 		}
 		for range 4 {
 			work()
-			require.Nil(t, p.beginCompaction(p.file), "the changes are short")
-			p.disk.snapshotSize -= minCompact * 3 / 4
-			c := p.beginCompaction(p.file)
+			require.Nil(t, p.store.beginCompaction(p.file), "the changes are short")
+			p.store.disk.snapshotSize -= minCompact * 3 / 4
+			c := p.store.beginCompaction(p.file)
 			work()
 			next, err := newDisk(p.file+compactSuffix, c)
 			require.NoError(t, err)
 			work()
-			require.NoError(t, p.finishCompaction(p.file, next))
+			require.NoError(t, p.store.finishCompaction(p.file, next))
 			stored()
 		}
 	}
@@ -48,11 +48,11 @@ func TestCompactionSparesSave(t *testing.T) {
 	p, compactions := newSavedPool(t, Config{}), 0
 	p.save()
 	for range 80 {
-		before := p.disk
+		before := p.store.disk
 		p.execute(1, 50)
-		require.Same(t, before, p.disk, "Save only appends")
+		require.Same(t, before, p.store.disk, "Save only appends")
 		require.NoError(t, p.Compact(p.file))
-		if p.disk != before {
+		if p.store.disk != before {
 			compactions++
 		}
 	}

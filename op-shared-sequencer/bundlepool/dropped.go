@@ -15,17 +15,17 @@ func (r *record) isDropped() bool { return r.state == Undone && IsWalletTx(r.ent
 
 // outlived says that no leader runs a wallet's transaction again that has lost its blocks: the set has passed its expiry. The
 // pool's own slot does not tell, as each operator takes that back at another moment of a reorg.
-func (p *Pool) outlived(r *record) bool {
+func (m *memory) outlived(r *record) bool {
 	if r.undone == 0 || r.half() {
 		return false
 	}
-	return IsWalletTx(r.entry.Bundle) && r.entry.Bundle.Expiry < p.tally.Highest
+	return IsWalletTx(r.entry.Bundle) && r.entry.Bundle.Expiry < m.tally.Highest
 }
 
 // othersMayRun says that a wallet's transaction is undone here, and another leader may still run it.
-func (p *Pool) othersMayRun(r *record) bool {
+func (m *memory) othersMayRun(r *record) bool {
 	outbid := r.replacedBy != common.Hash{}
-	return p.shared && r.isDropped() && !outbid && r.entry.Bundle.Expiry >= p.tally.Highest
+	return m.shared && r.isDropped() && !outbid && r.entry.Bundle.Expiry >= m.tally.Highest
 }
 
 // Dropped lists a chain's wallet transactions that are undone, in the order of their hashes. They are among those of Reserved, and
@@ -42,7 +42,7 @@ func (p *Pool) Dropped(chain sequence.ChainID) (out []common.Hash) {
 	return out
 }
 
-func (p *Pool) pastRetention(r *record) bool { return r.endedAt+p.cfg.UndoneRetention < p.slot }
+func (m *memory) pastRetention(r *record) bool { return r.endedAt+m.cfg.UndoneRetention < m.slot }
 
 // reviewDropped forgets the dropped transactions whose retention is over and whose nonces are used, and keeps the others for
 // another retention. Beyond MaxFinished or MaxFinishedSize it also forgets those that this node's mempool lacks. It takes the lock.
@@ -83,14 +83,14 @@ func (p *Pool) reviewDropped() {
 }
 
 // dueForReview also counts all dropped transactions, and their bytes.
-func (p *Pool) dueForReview() (due []*Entry, all, bytes int) {
-	for _, r := range p.reserved.replaced {
+func (m *memory) dueForReview() (due []*Entry, all, bytes int) {
+	for _, r := range m.reserved.replaced {
 		if !r.isDropped() {
 			continue
 		}
 		all++
 		bytes += r.entry.Size
-		if p.pastRetention(r) && len(due) < maxWeeded {
+		if m.pastRetention(r) && len(due) < maxWeeded {
 			due = append(due, r.entry)
 		}
 	}

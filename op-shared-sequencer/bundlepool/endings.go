@@ -30,9 +30,9 @@ func (s standing) awaited() bool { return s == aside || s == proposed }
 var endingKinds = map[State]sequence.EndingKind{Failed: sequence.EndFailed, Cancelled: sequence.EndCancelled, Replaced: sequence.EndReplaced}
 
 // standingOf is that of a bundle that comes to a state by this operator's own judgement.
-func (p *Pool) standingOf(s State) standing {
+func (m *memory) standingOf(s State) standing {
 	switch {
-	case !p.shared:
+	case !m.shared:
 	case s == Expired:
 		return aside
 	case endingKinds[s] != 0:
@@ -42,9 +42,9 @@ func (p *Pool) standingOf(s State) standing {
 }
 
 // setAside takes a pending bundle out of this pool alone.
-func (p *Pool) setAside(r *record, reason string) {
+func (m *memory) setAside(r *record, reason string) {
 	r.failure = &Failure{Item: -1, Reason: reason}
-	p.end(r, Failed)
+	m.end(r, Failed)
 	if r.standing == proposed {
 		r.standing = aside
 	}
@@ -142,18 +142,18 @@ func (p *Pool) Count(sub *sequence.Subblock, by Turn) (save bool) {
 	return len(sub.Endings) > 0 || len(p.unannounced) > 0
 }
 
-func (p *Pool) countEndings(endings []sequence.Ending, by Turn) {
-	p.version++
+func (m *memory) countEndings(endings []sequence.Ending, by Turn) {
+	m.version++
 	l := &list{Height: by.Height, Leader: by.Leader, Power: by.Power}
 	for _, e := range endings {
-		if _, known := p.tags[e.Tag]; !known {
+		if _, known := m.tags[e.Tag]; !known {
 			e.Why = nil
 		}
-		l.Entries = append(l.Entries, listed{e, p.tally.suffices(e.Tag, by)})
+		l.Entries = append(l.Entries, listed{e, m.tally.suffices(e.Tag, by)})
 	}
-	p.tally.add(l)
+	m.tally.add(l)
 	for _, e := range l.Entries {
-		r := p.find(p.tags[e.Ending.Tag])
+		r := m.find(m.tags[e.Ending.Tag])
 		if r == nil || r.since >= by.Height || !r.mayEndByList() {
 			continue
 		}
@@ -161,9 +161,9 @@ func (p *Pool) countEndings(endings []sequence.Ending, by Turn) {
 			r.listedAt = by.Height
 		}
 		if e.Final {
-			p.endAsListed(r, by.Failed[r.entry.Hash])
-		} else if r.state == Pending && p.tally.incomplete() {
-			p.setAside(r, skipped)
+			m.endAsListed(r, by.Failed[r.entry.Hash])
+		} else if r.state == Pending && m.tally.incomplete() {
+			m.setAside(r, skipped)
 		}
 	}
 }
@@ -177,69 +177,69 @@ const skipped = "this operator has skipped subblocks that may have ended it, and
 
 // endAsListed ends a bundle that enough leaders have listed. What this operator has found itself counts more than their word.
 // own is the failure of its attempt in the subblock, if there was one.
-func (p *Pool) endAsListed(r *record, own *Failure) {
+func (m *memory) endAsListed(r *record, own *Failure) {
 	if r.standing == proposed {
-		p.conclude(r, r.state)
+		m.conclude(r, r.state)
 		return
 	}
 	failure := own.Shortened()
 	var replacedBy common.Hash
-	for _, l := range slices.Backward(p.tally.byTag[r.entry.tag]) {
+	for _, l := range slices.Backward(m.tally.byTag[r.entry.tag]) {
 		f, by := openWhy(r.entry, l.Ending.Why)
 		failure = cmp.Or(failure, f)
 		replacedBy = cmp.Or(replacedBy, by)
 	}
 	r.failure = failure
-	switch p.tally.kind(r.entry.tag) {
+	switch m.tally.kind(r.entry.tag) {
 	case sequence.EndCancelled:
-		p.conclude(r, Cancelled)
+		m.conclude(r, Cancelled)
 	case sequence.EndReplaced:
 		r.replacedBy = replacedBy
-		p.conclude(r, Replaced)
+		m.conclude(r, Replaced)
 	default:
 		r.attempts++
 		r.failure = cmp.Or(failure, &Failure{Item: -1, Reason: "other operators have ended it, and have the reason"})
-		p.conclude(r, Failed)
+		m.conclude(r, Failed)
 	}
 }
 
 // expireAgreed ends the bundles whose last slot is below an agreed one. An L1 reorg may bring that slot back, but not them.
-func (p *Pool) expireAgreed() {
-	passed := func(r *record) bool { return r.undone == 0 && r.entry.Bundle.Expiry < p.tally.Highest }
+func (m *memory) expireAgreed() {
+	passed := func(r *record) bool { return r.undone == 0 && r.entry.Bundle.Expiry < m.tally.Highest }
 	var due []*record
-	for _, r := range slices.AppendSeq(slices.Clone(p.waiting.byArrival), maps.Values(p.awaited)) {
+	for _, r := range slices.AppendSeq(slices.Clone(m.waiting.byArrival), maps.Values(m.awaited)) {
 		if passed(r) {
 			due = append(due, r)
-		} else if r.state == Pending && p.outlived(r) {
-			p.expire(r)
+		} else if r.state == Pending && m.outlived(r) {
+			m.expire(r)
 		}
 	}
 	slices.SortFunc(due, func(a, b *record) int { return cmp.Compare(a.entry.Arrival, b.entry.Arrival) })
 	for _, r := range due {
 		if r.state == Pending {
-			p.expire(r)
+			m.expire(r)
 		}
 		state := r.state
 		if r.standing == aside {
 			state = Expired
 		}
-		p.conclude(r, state)
+		m.conclude(r, state)
 	}
 }
 
 // conclude records an agreed ending.
-func (p *Pool) conclude(r *record, s State) {
-	if p.find(r.entry.Hash) != r { // forgotten, to make room for another that has ended
+func (m *memory) conclude(r *record, s State) {
+	if m.find(r.entry.Hash) != r { // forgotten, to make room for another that has ended
 		return
 	}
 	if r.state != s {
-		p.cfg.Metrics.BundleBecame(s)
+		m.cfg.Metrics.BundleBecame(s)
 	}
-	p.leave(r)
+	m.leave(r)
 	r.standing = agreed
-	r.since = p.tally.Height
-	p.unannounced[r.entry.Hash] = true
-	p.enter(r, s)
+	r.since = m.tally.Height
+	m.unannounced[r.entry.Hash] = true
+	m.enter(r, s)
 }
 
 // Announce lets senders see the endings that Count has found. They are on disk by now, so that no restart takes them back.
@@ -290,9 +290,9 @@ func (p *Pool) Earliest() sequence.Slot {
 	return p.earliest()
 }
 
-func (p *Pool) earliest() sequence.Slot { return max(p.slot, p.tally.Highest) }
+func (m *memory) earliest() sequence.Slot { return max(m.slot, m.tally.Highest) }
 
 // undecided says whether a bundle has ended here, and is still pending for its sender.
-func (p *Pool) undecided(r *record) bool {
-	return p.shared && (r.standing.awaited() || p.unannounced[r.entry.Hash])
+func (m *memory) undecided(r *record) bool {
+	return m.shared && (r.standing.awaited() || m.unannounced[r.entry.Hash])
 }

@@ -45,8 +45,8 @@ func (e *Entry) attribute(in *intent.Intent, byContract func(*intent.Intent, com
 }
 
 // noteCopy needs the lock. One signature of a payer answers for one submission, as a user can sign the same intent without end.
-func (p *Pool) noteCopy(e *Entry) {
-	e.copy = e.Bundle.Intent() != nil && p.hasSeen(e.chainTx(0))
+func (m *memory) noteCopy(e *Entry) {
+	e.copy = e.Bundle.Intent() != nil && m.hasSeen(e.chainTx(0))
 }
 
 // Digest is that of the bundle's intent, zero without one.

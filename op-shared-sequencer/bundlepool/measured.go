@@ -50,12 +50,12 @@ func (p *Pool) takeMeasure(e *Entry) {
 
 // rankWithPredecessor lets a wallet transaction without a measure into the quarter behind one that is in it. No gateway can measure
 // it before that one's remote calls have run.
-func (p *Pool) rankWithPredecessor(e *Entry, at accountNonce) {
+func (m *memory) rankWithPredecessor(e *Entry, at accountNonce) {
 	if e.measure != nil || at.nonce == 0 {
 		return
 	}
-	for _, hash := range p.walletTxByNonce[accountNonce{at.chainAccount, at.nonce - 1}] {
-		if r := p.find(hash); r != nil && r.state == Pending && r.entry.inQuarter() {
+	for _, hash := range m.walletTxByNonce[accountNonce{at.chainAccount, at.nonce - 1}] {
+		if r := m.find(hash); r != nil && r.state == Pending && r.entry.inQuarter() {
 			e.rank = slices.MinFunc([]*big.Int{e.tip(), r.entry.tip()}, (*big.Int).Cmp)
 		}
 	}
@@ -66,7 +66,7 @@ func (e *Entry) inQuarter() bool { return e.measure != nil || e.rank != nil }
 // tip is that by which it holds its place in the quarter.
 func (e *Entry) tip() *big.Int { return cmp.Or(e.rank, e.Transactions[0].GasTipCap()) }
 
-func (p *Pool) stale(r *record) bool { return r.arrivedIn+staleAfter < p.slot }
+func (m *memory) stale(r *record) bool { return r.arrivedIn+staleAfter < m.slot }
 
 // quarter is what measured transactions leave of theirs.
 type quarter struct {
@@ -76,14 +76,14 @@ type quarter struct {
 
 func (q quarter) holds(bundles, bytes int) bool { return bundles <= q.bundles && bytes <= q.bytes }
 
-func (p *Pool) quarterOf(waiting []*record) quarter {
-	q := quarter{bundles: p.cfg.MaxBundles / 4, bytes: p.cfg.MaxBytes / 4}
+func (m *memory) quarterOf(waiting []*record) quarter {
+	q := quarter{bundles: m.cfg.MaxBundles / 4, bytes: m.cfg.MaxBytes / 4}
 	for _, r := range waiting {
 		if !r.entry.inQuarter() || r.undone > 0 {
 			continue
 		}
 		q.bundles, q.bytes = q.bundles-1, q.bytes-r.entry.Size
-		if q.weakest == nil || p.givesWayBefore(r, q.weakest) {
+		if q.weakest == nil || m.givesWayBefore(r, q.weakest) {
 			q.weakest = r
 		}
 	}
@@ -91,9 +91,9 @@ func (p *Pool) quarterOf(waiting []*record) quarter {
 }
 
 // givesWayBefore orders measured transactions for eviction: stale ones first, then by their tips. In a tie, r gives way.
-func (p *Pool) givesWayBefore(r, other *record) bool {
-	if p.stale(r) != p.stale(other) {
-		return p.stale(r)
+func (m *memory) givesWayBefore(r, other *record) bool {
+	if m.stale(r) != m.stale(other) {
+		return m.stale(r)
 	}
 	return r.entry.tip().Cmp(other.entry.tip()) <= 0
 }

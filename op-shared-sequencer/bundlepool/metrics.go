@@ -22,16 +22,16 @@ type settledWatcher interface {
 	BundlesSettled(hashes []common.Hash)
 }
 
-func (p *Pool) reportSettled(hashes []common.Hash) {
-	watcher, takesAll := p.cfg.Watcher.(settledWatcher)
+func (m *memory) reportSettled(hashes []common.Hash) {
+	watcher, takesAll := m.cfg.Watcher.(settledWatcher)
 	if !takesAll {
 		for _, hash := range hashes {
-			p.report(hash, Safe)
+			m.report(hash, Safe)
 		}
 		return
 	}
 	for range hashes {
-		p.cfg.Metrics.BundleBecame(Safe)
+		m.cfg.Metrics.BundleBecame(Safe)
 	}
 	watcher.BundlesSettled(hashes)
 }

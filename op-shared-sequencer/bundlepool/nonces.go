@@ -150,14 +150,14 @@ type entryItem struct {
 }
 
 // nextToWeed lists transactions of the bundles that come after those of the last call.
-func (p *Pool) nextToWeed() (txs []Sent, asked []entryItem) {
-	from, _ := slices.BinarySearchFunc(p.waiting.byArrival, p.weeded+1, compareArrival)
-	for _, r := range p.waiting.byArrival[from:] {
+func (m *memory) nextToWeed() (txs []Sent, asked []entryItem) {
+	from, _ := slices.BinarySearchFunc(m.waiting.byArrival, m.weeded+1, compareArrival)
+	for _, r := range m.waiting.byArrival[from:] {
 		// The chains were asked about those that arrived since the last call when they arrived.
-		if r.entry.Arrival > p.weedable || len(txs) >= maxWeeded {
+		if r.entry.Arrival > m.weedable || len(txs) >= maxWeeded {
 			break
 		}
-		p.weeded = r.entry.Arrival
+		m.weeded = r.entry.Arrival
 		if r.undone > 0 { // its own blocks may have used them
 			continue
 		}
@@ -168,8 +168,8 @@ func (p *Pool) nextToWeed() (txs []Sent, asked []entryItem) {
 		}
 	}
 	if len(txs) < maxWeeded {
-		p.weeded = 0 // from the beginning
+		m.weeded = 0 // from the beginning
 	}
-	p.weedable = p.arrivals
+	m.weedable = m.arrivals
 	return txs, asked
 }

@@ -26,11 +26,11 @@ func (p *Pool) Pending(slot sequence.Slot) []*Entry {
 }
 
 // lastSlot is the last one in which a pending bundle may be executed.
-func (p *Pool) lastSlot(r *record) sequence.Slot {
+func (m *memory) lastSlot(r *record) sequence.Slot {
 	if !r.half() {
 		return r.entry.Bundle.Expiry
 	}
-	return max(r.entry.Bundle.Expiry, r.undoneAt+p.cfg.UndoneRetention)
+	return max(r.entry.Bundle.Expiry, r.undoneAt+m.cfg.UndoneRetention)
 }
 
 // Changed is closed when a bundle becomes pending. Take it before Pending, so that none is missed.

@@ -96,7 +96,7 @@ const maxTimeouts = 3
 func (p *Pool) Done(hash common.Hash, o Outcome) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	r, unreadable := p.findToChange(hash)
+	r, unreadable := p.store.findToChange(hash)
 	if unreadable != nil {
 		unreadable.postpone(func(r *record) {
 			if err := p.recordOutcome(r, o); err != nil {
@@ -111,19 +111,19 @@ func (p *Pool) Done(hash common.Hash, o Outcome) error {
 	return p.recordOutcome(r, o)
 }
 
-func (p *Pool) recordOutcome(r *record, o Outcome) error {
+func (m *memory) recordOutcome(r *record, o Outcome) error {
 	switch o.Kind {
 	case Execute:
-		return p.recordExecution(r, &o.Result)
+		return m.recordExecution(r, &o.Result)
 	case Fail, Retry, Wait:
-		return p.recordFailure(r, o)
+		return m.recordFailure(r, o)
 	default:
 		return fmt.Errorf("%w %s: kind %d", ErrBadOutcome, r.entry.Hash, o.Kind)
 	}
 }
 
 // recordExecution makes a bundle executed, and safe if its blocks are settled already.
-func (p *Pool) recordExecution(r *record, res *BundleResult) error {
+func (m *memory) recordExecution(r *record, res *BundleResult) error {
 	hash := r.entry.Hash
 	if err := checkExecuted(r.entry, res); err != nil {
 		return err
@@ -132,31 +132,31 @@ func (p *Pool) recordExecution(r *record, res *BundleResult) error {
 		if r.slot == res.Slot && sameTransactions(r.items, res.Items) {
 			return nil
 		}
-		p.log.Warn("Bundle executed again before its blocks were reported as replaced", "bundle", hash, "slot", r.slot, "newSlot", res.Slot)
+		m.log.Warn("Bundle executed again before its blocks were reported as replaced", "bundle", hash, "slot", r.slot, "newSlot", res.Slot)
 		r.keepRelays()
 	}
-	p.reserved.remove(r) // it is found there by its slot
-	p.byBlock.remove(r)  // and there by its items
-	p.unconfirm(res.Items)
+	m.reserved.remove(r) // it is found there by its slot
+	m.byBlock.remove(r)  // and there by its items
+	m.unconfirm(res.Items)
 	r.attempts++
 	r.slot, r.items, r.failure = res.Slot, withoutData(res.Items), nil
 	r.foundOn = nil
 	r.putOff, r.timeouts, r.replacedOn, r.undoneAt, r.replacedBy = 0, 0, nil, 0, common.Hash{}
 	if n, ok := r.entry.Name(); ok {
 		// The leader may not know the bundle that waits here under the same replacement ID.
-		if other := p.named[n]; other != nil && other != r && other.awaitsFirstExecution() {
+		if other := m.named[n]; other != nil && other != r && other.awaitsFirstExecution() {
 			other.failure = &Failure{Item: -1, Reason: fmt.Sprintf("%s was executed in slot %d under the same replacement ID", hash, r.slot)}
-			p.end(other, Failed)
+			m.end(other, Failed)
 		}
 	}
-	p.setState(r, Executed)
-	p.settle(r)
-	p.log.Debug("Bundle executed", "bundle", hash, "slot", r.slot, "attempts", r.attempts)
+	m.setState(r, Executed)
+	m.settle(r)
+	m.log.Debug("Bundle executed", "bundle", hash, "slot", r.slot, "attempts", r.attempts)
 	return nil
 }
 
 // recordFailure ends a pending bundle, or puts it off.
-func (p *Pool) recordFailure(r *record, o Outcome) error {
+func (m *memory) recordFailure(r *record, o Outcome) error {
 	hash := r.entry.Hash
 	if r.state != Pending {
 		return fmt.Errorf("%w: %s is %s", ErrNotPending, hash, r.state)
@@ -166,12 +166,12 @@ func (p *Pool) recordFailure(r *record, o Outcome) error {
 	}
 	if o.Kind == Wait {
 		if r.failure == nil || r.failure.Reason != o.Result.Failed.Reason {
-			p.touch(r)
+			m.touch(r)
 			r.failure = o.Result.Failed.Shortened()
 		}
 		return nil
 	}
-	p.touch(r)
+	m.touch(r)
 	r.attempts++
 	r.failure = o.Result.Failed.Shortened()
 	if o.Kind == Retry {
@@ -186,8 +186,8 @@ func (p *Pool) recordFailure(r *record, o Outcome) error {
 		}
 		r.failure.Reason += fmt.Sprintf(" (%d attempts ran out of time, there are no more; split its work)", r.timeouts)
 	}
-	p.end(r, Failed)
-	p.log.Debug("Bundle failed", "bundle", hash, "slot", o.Result.Slot, "item", r.failure.Item, "chain", r.failure.Chain, "reason", r.failure.Reason)
+	m.end(r, Failed)
+	m.log.Debug("Bundle failed", "bundle", hash, "slot", o.Result.Slot, "item", r.failure.Item, "chain", r.failure.Chain, "reason", r.failure.Reason)
 	return nil
 }
 

@@ -74,7 +74,7 @@ func pageNumbers(dir string) (numbers []uint64, _ error) {
 	return numbers, nil
 }
 
-// write fills a new page and makes it durable. confirmed is Pool.confirmedIn, as of the records.
+// write fills a new page and makes it durable. confirmed is contents.confirmedIn, as of the records.
 func (pg *page) write(records []record, confirmed map[sequence.ChainID]eth.BlockID) error {
 	var index pageIndex
 	var frames []byte

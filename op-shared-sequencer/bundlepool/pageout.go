@@ -14,7 +14,8 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// This file moves bundles from memory to the archive. Its functions are called with saveMu, and take mu themselves.
+// This file moves bundles from memory to the archive. The store's methods here are called with store.writing held, and take
+// memory.mu themselves.
 
 // recentSlots is how many of the newest slots with bundles stay in memory, however many bundles they have. Builders
 // and voters still ask about those.
@@ -25,13 +26,13 @@ func (c *Config) pageSize() int { return max(c.MaxRecent/4, 1) }
 
 // archiveIn binds the archive to a directory, and retries its unreadable pages. It returns the paths of its pages
 // if other files may be there, else nil.
-func (p *Pool) archiveIn(dir string) (keep map[string]bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	a := &p.archive
-	p.pageIn(a.unreadable...)
+func (s *store) archiveIn(dir string) (keep map[string]bool) {
+	s.mem.mu.Lock()
+	defer s.mem.mu.Unlock()
+	a := &s.mem.archive
+	s.pageIn(a.unreadable...)
 	if a.dir != dir {
-		p.pageIn(a.pages...)
+		s.pageIn(a.pages...)
 		a.dir, a.strayFiles = dir, true
 	}
 	if !a.strayFiles {
@@ -66,8 +67,10 @@ func removeOthers(dir string, keep map[string]bool) error {
 }
 
 // pageOut archives the bundles in blocks, but for the newest.
-func (p *Pool) pageOut(dir string) error {
-	due := p.dueForArchive()
+func (s *store) pageOut(dir string) error {
+	s.mem.mu.Lock()
+	due := s.mem.dueForArchive()
+	s.mem.mu.Unlock()
 	if len(due) == 0 {
 		return nil
 	}
@@ -78,11 +81,11 @@ func (p *Pool) pageOut(dir string) error {
 	if err != nil && !errors.Is(err, os.ErrExist) {
 		return err
 	}
-	if p.disk != nil && 2*len(due) > len(p.disk.entries) {
-		p.disk = nil // a new snapshot is less than half as long
+	if s.disk != nil && 2*len(due) > len(s.disk.entries) {
+		s.disk = nil // a new snapshot is less than half as long
 	}
-	for records := range slices.Chunk(due, p.cfg.pageSize()) {
-		if err := p.writePage(dir, records); err != nil {
+	for records := range slices.Chunk(due, s.mem.cfg.pageSize()) {
+		if err := s.writePage(dir, records); err != nil {
 			return err
 		}
 	}
@@ -90,54 +93,52 @@ func (p *Pool) pageOut(dir string) error {
 }
 
 // dueForArchive returns whole pages of bundles, in the order of their slots.
-func (p *Pool) dueForArchive() (due []*record) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if len(p.archivable) < p.cfg.MaxRecent+p.cfg.pageSize() {
+func (m *memory) dueForArchive() (due []*record) {
+	if len(m.archivable) < m.cfg.MaxRecent+m.cfg.pageSize() {
 		return nil
 	}
-	due = slices.SortedFunc(maps.Values(p.archivable), func(a, b *record) int {
+	due = slices.SortedFunc(maps.Values(m.archivable), func(a, b *record) int {
 		return cmp.Or(cmp.Compare(a.slot, b.slot), cmp.Compare(a.entry.Arrival, b.entry.Arrival))
 	})
 	newest := due[len(due)-1].slot
 	old, _ := slices.BinarySearchFunc(due, newest+1, func(r *record, slot sequence.Slot) int { return cmp.Compare(r.slot+recentSlots, slot) })
-	n := min(old, len(due)-p.cfg.MaxRecent)
-	return due[:n-n%p.cfg.pageSize()]
+	n := min(old, len(due)-m.cfg.MaxRecent)
+	return due[:n-n%m.cfg.pageSize()]
 }
 
 // writePage archives bundles, unless one of them changes meanwhile.
-func (p *Pool) writePage(dir string, records []*record) error {
-	changed := func(r *record) bool { return p.touched[r.entry.Hash] || p.archivable[r.entry.Hash] != r }
-	p.mu.Lock()
+func (s *store) writePage(dir string, records []*record) error {
+	changed := func(r *record) bool { return s.mem.touched[r.entry.Hash] || s.mem.archivable[r.entry.Hash] != r }
+	s.mem.mu.Lock()
 	// A stray file may have the same bundles, and a crash must not leave both.
-	if p.archive.strayFiles || slices.ContainsFunc(records, changed) {
-		p.mu.Unlock()
+	if s.mem.archive.strayFiles || slices.ContainsFunc(records, changed) {
+		s.mem.mu.Unlock()
 		return nil
 	}
 	copies := make([]record, len(records))
 	for i, r := range records {
 		copies[i] = *r
 	}
-	p.archive.lastPage++
-	pg, confirmed := newPage(dir, p.archive.lastPage), maps.Clone(p.confirmedIn)
-	p.mu.Unlock()
+	s.mem.archive.lastPage++
+	pg, confirmed := newPage(dir, s.mem.archive.lastPage), maps.Clone(s.mem.confirmedIn)
+	s.mem.mu.Unlock()
 
 	if err := pg.write(copies, confirmed); err != nil {
 		return err
 	}
 
-	p.mu.Lock()
-	defer p.mu.Unlock()
+	s.mem.mu.Lock()
+	defer s.mem.mu.Unlock()
 	if slices.ContainsFunc(records, changed) {
-		p.archive.strayFiles = true
+		s.mem.archive.strayFiles = true
 		return nil
 	}
 	for _, r := range records {
-		p.leave(r)
-		p.forget(r.entry)
+		s.mem.leave(r)
+		s.mem.forget(r.entry)
 	}
-	p.archive.add(pg)
-	p.archive.settle(pg, p.settled, p.slot)
+	s.mem.archive.add(pg)
+	s.mem.archive.settle(pg, s.mem.settled, s.mem.slot)
 	return nil
 }
 

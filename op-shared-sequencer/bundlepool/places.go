@@ -112,13 +112,13 @@ func (e *Entry) worth(repeated []uint64) *big.Int {
 
 // repeatedItems lists the items of a bundle that arrives which take nobody's place: the cheap ones, and those that are
 // not new. Its replacement ID counts as one more item. resent: the bundle itself was here before.
-func (p *Pool) repeatedItems(e *Entry, cheap []uint64, resent bool) []uint64 {
+func (m *memory) repeatedItems(e *Entry, cheap []uint64, resent bool) []uint64 {
 	var out []uint64
 	for i := range e.Transactions {
 		if !e.signed(i) {
 			continue
 		}
-		isNew := !resent && !p.hasSeen(e.chainTx(i))
+		isNew := !resent && !m.hasSeen(e.chainTx(i))
 		if !isNew || slices.Contains(cheap, uint64(i)) {
 			out = append(out, uint64(i))
 		}
@@ -138,69 +138,69 @@ func (e *Entry) chainTx(item int) chainTx {
 }
 
 // remember counts the transactions of a bundle that the pool begins to know as seen.
-func (p *Pool) remember(e *Entry) {
-	p.countSeen(e, 1)
-	p.indexWalletTx(e, true)
-	p.tags[e.tag] = e.Hash
+func (m *memory) remember(e *Entry) {
+	m.countSeen(e, 1)
+	m.indexWalletTx(e, true)
+	m.tags[e.tag] = e.Hash
 }
 
 // forget is for a bundle that the pool knows no longer.
-func (p *Pool) forget(e *Entry) {
-	p.outdate(e.Hash)
-	p.countSeen(e, -1)
-	p.indexWalletTx(e, false)
-	delete(p.tags, e.tag)
-	delete(p.awaited, e.Hash)
-	delete(p.archivable, e.Hash)
+func (m *memory) forget(e *Entry) {
+	m.outdate(e.Hash)
+	m.countSeen(e, -1)
+	m.indexWalletTx(e, false)
+	delete(m.tags, e.tag)
+	delete(m.awaited, e.Hash)
+	delete(m.archivable, e.Hash)
 }
 
 // hasSeen says whether a known bundle has a transaction.
-func (p *Pool) hasSeen(tx chainTx) bool {
-	return p.seen[tx] > 0 || len(p.archive.with(transactionKey(tx))) > 0
+func (m *memory) hasSeen(tx chainTx) bool {
+	return m.seen[tx] > 0 || len(m.archive.with(transactionKey(tx))) > 0
 }
 
-func (p *Pool) countSeen(e *Entry, by int) {
+func (m *memory) countSeen(e *Entry, by int) {
 	for i := range e.Transactions {
 		if !e.signed(i) {
 			continue
 		}
 		id := e.chainTx(i)
-		p.seen[id] += by
-		if p.seen[id] == 0 {
-			delete(p.seen, id)
+		m.seen[id] += by
+		if m.seen[id] == 0 {
+			delete(m.seen, id)
 		}
 	}
 }
 
 // makeRoom makes room for a bundle, or says why there is none. Then no other has given way.
-func (p *Pool) makeRoom(e *Entry, repeated []uint64) error {
+func (m *memory) makeRoom(e *Entry, repeated []uint64) error {
 	accounts := e.newSigners(repeated)
 	for _, a := range accounts {
-		if p.waiting.places[a] >= p.placesFor(e) {
-			return fmt.Errorf("%w: %s has %d, at most %d may wait; send it again later", ErrSenderLimit, a, p.waiting.places[a], p.cfg.MaxPerSender)
+		if m.waiting.places[a] >= m.placesFor(e) {
+			return fmt.Errorf("%w: %s has %d, at most %d may wait; send it again later", ErrSenderLimit, a, m.waiting.places[a], m.cfg.MaxPerSender)
 		}
 	}
-	e.risk = p.risk(e)
-	left := remaining{bundles: p.waiting.byArrival, bytes: p.waiting.bytes}
+	e.risk = m.risk(e)
+	left := remaining{bundles: m.waiting.byArrival, bytes: m.waiting.bytes}
 	if len(accounts) == 0 {
-		if err := p.roomForRepeat(e, &left); err != nil {
+		if err := m.roomForRepeat(e, &left); err != nil {
 			return err
 		}
 	}
-	for len(left.bundles) >= p.cfg.MaxBundles || left.bytes+e.Size > p.cfg.MaxBytes {
-		if repeats := p.repeats(left.bundles); repeats.last != nil && len(accounts) > 0 {
+	for len(left.bundles) >= m.cfg.MaxBundles || left.bytes+e.Size > m.cfg.MaxBytes {
+		if repeats := m.repeats(left.bundles); repeats.last != nil && len(accounts) > 0 {
 			left.without(repeats.last, repeatGaveWay)
 			continue
 		}
-		least, advice := p.givesWay(e, e.worth(repeated), left.bundles)
+		least, advice := m.givesWay(e, e.worth(repeated), left.bundles)
 		if least == nil || len(accounts) == 0 {
 			return fmt.Errorf("%w: %d bundles with %d bytes wait, at most %d with %d bytes may; %s", ErrPoolFull,
-				len(p.waiting.byArrival), p.waiting.bytes, p.cfg.MaxBundles, p.cfg.MaxBytes, advice)
+				len(m.waiting.byArrival), m.waiting.bytes, m.cfg.MaxBundles, m.cfg.MaxBytes, advice)
 		}
 		left.without(least, "it gave way to another bundle, as the pool is full: raise the priority fees, or send it again later")
 	}
 	for _, g := range left.gaveWay {
-		p.evict(g.record, g.reason)
+		m.evict(g.record, g.reason)
 	}
 	return nil
 }
@@ -225,8 +225,8 @@ func (l *remaining) without(r *record, reason string) {
 }
 
 // givesWay returns the bundle that makes room for another in a full pool, or nil and what its sender can do.
-func (p *Pool) givesWay(e *Entry, worth *big.Int, waiting []*record) (_ *record, advice string) {
-	q := p.quarterOf(waiting)
+func (m *memory) givesWay(e *Entry, worth *big.Int, waiting []*record) (_ *record, advice string) {
+	q := m.quarterOf(waiting)
 	least := leastWorth(waiting, func(r *record) bool { return !r.entry.inQuarter() || r == q.weakest && !q.holds(0, 0) })
 	advice = howToGetIn(e, least)
 	outbids := least != nil && ranksAtLeast(e.risk, worth, least.entry.risk, raised(least.worth))
@@ -235,7 +235,7 @@ func (p *Pool) givesWay(e *Entry, worth *big.Int, waiting []*record) (_ *record,
 		return least, advice
 	case !e.inQuarter() || q.weakest == nil:
 		return nil, advice
-	case p.stale(q.weakest) || e.tip().Cmp(raised(q.weakest.entry.tip())) >= 0:
+	case m.stale(q.weakest) || e.tip().Cmp(raised(q.weakest.entry.tip())) >= 0:
 		return q.weakest, advice
 	}
 	return nil, fmt.Sprintf("tip %d wei per gas or more, or send it again later", raised(q.weakest.entry.tip()))
@@ -281,13 +281,13 @@ func raised(wei *big.Int) *big.Int {
 }
 
 // roomForRepeat makes room among the other repeats.
-func (p *Pool) roomForRepeat(e *Entry, left *remaining) error {
+func (m *memory) roomForRepeat(e *Entry, left *remaining) error {
 	for {
-		repeats := p.repeats(left.bundles)
-		if repeats.count < p.cfg.MaxRepeats && (repeats.count == 0 || repeats.bytes+e.Size <= p.cfg.MaxBytes/repeatBytes) {
+		repeats := m.repeats(left.bundles)
+		if repeats.count < m.cfg.MaxRepeats && (repeats.count == 0 || repeats.bytes+e.Size <= m.cfg.MaxBytes/repeatBytes) {
 			return nil
 		}
-		if p.firstSlot(repeats.last.entry) < p.firstSlot(e) {
+		if m.firstSlot(repeats.last.entry) < m.firstSlot(e) {
 			return fmt.Errorf("%w: its transactions were seen before, or their senders cannot pay for them, and %d such bundles wait that may begin earlier; "+
 				"sign a transaction or a replacement ID for it, or send it again later", ErrPoolFull, repeats.count)
 		}
@@ -300,14 +300,14 @@ type repeatStats struct {
 	last         *record // begins last; of several, the one that arrived first
 }
 
-func (p *Pool) repeats(waiting []*record) (s repeatStats) {
+func (m *memory) repeats(waiting []*record) (s repeatStats) {
 	for _, r := range waiting {
 		if !r.isRepeat() {
 			continue
 		}
 		s.count++
 		s.bytes += r.entry.Size
-		if s.last == nil || p.firstSlot(r.entry) > p.firstSlot(s.last.entry) {
+		if s.last == nil || m.firstSlot(r.entry) > m.firstSlot(s.last.entry) {
 			s.last = r
 		}
 	}
@@ -315,13 +315,13 @@ func (p *Pool) repeats(waiting []*record) (s repeatStats) {
 }
 
 // firstSlot is the first one in which a bundle may be executed from now on.
-func (p *Pool) firstSlot(e *Entry) sequence.Slot { return max(e.Bundle.First(), p.slot) }
+func (m *memory) firstSlot(e *Entry) sequence.Slot { return max(e.Bundle.First(), m.slot) }
 
 const repeatGaveWay = "it gave way to another bundle: its transactions were seen before, or their senders could not pay for them; " +
 	"sign a transaction or a replacement ID for it, or send it again"
 
 // evict drops a bundle that makes room for another. Other operators may still run it.
-func (p *Pool) evict(r *record, reason string) {
-	p.setAside(r, reason)
-	p.log.Debug("Bundle gave way to another", "bundle", r.entry.Hash)
+func (m *memory) evict(r *record, reason string) {
+	m.setAside(r, reason)
+	m.log.Debug("Bundle gave way to another", "bundle", r.entry.Hash)
 }

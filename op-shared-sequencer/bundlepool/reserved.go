@@ -47,7 +47,7 @@ func (v *reservations) remove(r *record) {
 func (p *Pool) Reserved(chain sequence.ChainID, slot sequence.Slot) []common.Hash {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.pageIn(p.archive.pagesOn(chain, func(on *span) bool { return on.lastSlot >= slot })...)
+	p.store.pageIn(p.archive.pagesOn(chain, func(on *span) bool { return on.lastSlot >= slot })...)
 	out := p.outbid(chain)
 	for at, inSlot := range p.reserved.executed {
 		if at >= slot {

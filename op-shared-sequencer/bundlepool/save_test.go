@@ -137,7 +137,7 @@ func TestLoadErrors(t *testing.T) {
 	require.NoError(t, p.Save(path))
 	good, err := os.ReadFile(path)
 	require.NoError(t, err)
-	key := p.disk.key
+	key := p.store.disk.key
 	next := key.frame(&change{})
 	for name, data := range map[string][]byte{
 		"empty":     {},
@@ -209,7 +209,7 @@ func TestTornWithAFrameInIt(t *testing.T) {
 	file, err := os.ReadFile(path)
 	require.NoError(t, err)
 	foreign := frameKey(nil).frame(&change{})
-	next := p.disk.key.frame([]any{foreign, bytes.Repeat([]byte{1}, 100)})
+	next := p.store.disk.key.frame([]any{foreign, bytes.Repeat([]byte{1}, 100)})
 	require.NoError(t, os.WriteFile(path, append(file, next[:len(next)-1]...), 0o600))
 	q := newPool(Config{})
 	require.NoError(t, q.Load(path))
@@ -312,9 +312,9 @@ func TestSaveChanges(t *testing.T) {
 				continue
 			}
 			if rng.IntN(40) == 0 {
-				p.disk = nil // written anew, as when the changes have become long
+				p.store.disk = nil // written anew, as when the changes have become long
 			}
-			if p.version == p.savedVersion {
+			if p.version == p.store.savedVersion {
 				continue // slots alone are not saved
 			}
 			require.NoError(t, p.Save(path))
@@ -372,7 +372,7 @@ func TestForgottenLeavesTheFile(t *testing.T) {
 		require.Len(t, file.Bundles, 1, name)
 		require.Equal(t, cancelled.Arrival, file.Bundles[0].Arrival, name)
 		require.Empty(t, p.touched, name)
-		require.Len(t, p.disk.entries, 1, name)
+		require.Len(t, p.store.disk.entries, 1, name)
 	}
 }
 
@@ -421,19 +421,19 @@ func TestSaveIsBounded(t *testing.T) {
 	least, most := int64(math.MaxInt64), int64(0)
 	for i := range 20_000 {
 		require.NoError(t, p.Done(e.Hash, failed(Retry, fmt.Sprint(i))))
-		p.saveMu.Lock() // a Save of every one would take a sync each
-		if p.disk != nil && i%100 != 0 {
-			p.disk.size += 300
+		p.store.writing.Lock() // a Save of every one would take a sync each
+		if p.store.disk != nil && i%100 != 0 {
+			p.store.disk.size += 300
 			st, err := os.Stat(path)
 			require.NoError(t, err)
 			require.NoError(t, os.Truncate(path, st.Size()+300))
 		}
-		p.saveMu.Unlock()
+		p.store.writing.Unlock()
 		if i%100 != 0 {
 			continue
 		}
 		require.NoError(t, p.Save(path))
-		least, most = min(least, p.disk.size), max(most, p.disk.size)
+		least, most = min(least, p.store.disk.size), max(most, p.store.disk.size)
 	}
 	require.Less(t, most, int64(2*minCompact))
 	require.Less(t, least, int64(10_000))
@@ -463,7 +463,7 @@ func TestSaveAfterAnError(t *testing.T) {
 	}
 	add(t, p, bundle(now+9, transfer("bob", chainA, 0)))
 	require.Error(t, p.Save(filepath.Join(t.TempDir(), "absent", "bundles")))
-	require.Nil(t, p.disk)
+	require.Nil(t, p.store.disk)
 	save()
 }
 

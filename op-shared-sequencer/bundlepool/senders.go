@@ -33,10 +33,10 @@ func (e *Entry) withSenders() *Entry {
 }
 
 // recoverSenders shortens the wait for the lock when a reorg makes many bundles pending. Their transactions cache the result.
-func (p *Pool) recoverSenders(hit []*record) {
+func (m *memory) recoverSenders(hit []*record) {
 	var entries []*Entry
 	for _, r := range hit {
-		mayRunAgain := r.half() || r.entry.Bundle.Expiry >= p.slot
+		mayRunAgain := r.half() || r.entry.Bundle.Expiry >= m.slot
 		if mayRunAgain && r.entry.sendersDeferred {
 			entries = append(entries, r.entry)
 		}

@@ -49,21 +49,21 @@ func (p *Pool) Advance(slot sequence.Slot) {
 }
 
 // expire ends a bundle whose last slot has passed. If its attempts failed, their reason says more.
-func (p *Pool) expire(r *record) {
+func (m *memory) expire(r *record) {
 	if r.failure == nil {
 		missed := "executed"
 		if r.half() {
 			missed = "completed; some of its blocks were replaced"
 		} else if r.undone > 0 {
 			missed = "executed again; its blocks were replaced"
-		} else if why := p.waitsFor(r); why != "" {
+		} else if why := m.waitsFor(r); why != "" {
 			missed = "executed: " + why
 		} else if hash := r.entry.Bundle.Terms.Followed(); hash != (common.Hash{}) {
 			missed = fmt.Sprintf("executed: transaction %s, which it follows, did not come", hash)
 		}
-		r.failure = &Failure{Item: -1, Reason: fmt.Sprintf("last slot %d passed before it was %s", p.lastSlot(r), missed)}
+		r.failure = &Failure{Item: -1, Reason: fmt.Sprintf("last slot %d passed before it was %s", m.lastSlot(r), missed)}
 	}
-	p.end(r, Expired)
+	m.end(r, Expired)
 }
 
 // finishedBundles are those that are neither active nor forgotten: failed, expired, cancelled,
@@ -106,19 +106,19 @@ func (f *finishedBundles) ended(e ending) *record {
 }
 
 // forgetFinished drops finished bundles that are too old or too many.
-func (p *Pool) forgetFinished() {
-	p.forgetOf(&p.finished, p.cfg.MaxFinished, p.cfg.MaxFinishedSize)
-	p.forgetOf(&p.endedRepeats, max(p.cfg.MaxFinished/8, 1), p.cfg.MaxFinishedSize/8)
+func (m *memory) forgetFinished() {
+	m.forgetOf(&m.finished, m.cfg.MaxFinished, m.cfg.MaxFinishedSize)
+	m.forgetOf(&m.endedRepeats, max(m.cfg.MaxFinished/8, 1), m.cfg.MaxFinishedSize/8)
 }
 
-func (p *Pool) forgetOf(f *finishedBundles, most, mostBytes int) {
+func (m *memory) forgetOf(f *finishedBundles, most, mostBytes int) {
 	for len(f.queue) > 0 {
 		if r := f.ended(f.queue[0]); r != nil {
-			if len(f.byHash) <= most && f.bytes <= mostBytes && r.endedAt+p.cfg.Retention >= p.slot {
+			if len(f.byHash) <= most && f.bytes <= mostBytes && r.endedAt+m.cfg.Retention >= m.slot {
 				break
 			}
 			f.remove(r)
-			p.forget(r.entry)
+			m.forget(r.entry)
 		}
 		f.queue = f.queue[1:]
 	}

@@ -3,7 +3,6 @@ package bundlepool
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -13,7 +12,6 @@ import (
 	"github.com/ethereum/go-ethereum/crypto"
 	"github.com/ethereum/go-ethereum/rlp"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/longtask"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -113,68 +111,6 @@ func (f *Failure) stored() []storedFailure {
 
 func (f *storedFailure) failure() *Failure {
 	return &Failure{Item: int(f.Item) - 1, Chain: f.Chain, TxHash: f.TxHash, Reason: f.Reason, ReturnData: f.ReturnData, Timeout: f.Timeout}
-}
-
-// Snapshot encodes what must outlive a restart: the bundles, and which blocks are settled.
-func (p *Pool) Snapshot() []byte { return p.LazySnapshot()() }
-
-// LazySnapshot leaves the encoding, which is nearly all of a snapshot's cost, to the function that it returns.
-func (p *Pool) LazySnapshot() (encode func() []byte) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.pageIn(p.archive.unreadable...)
-	c := p.copyStored()
-	for _, pg := range p.archive.pages {
-		records, err := pg.read(pg.stubs...)
-		p.logUnreadable(err)
-		for _, r := range records {
-			if r.state == Safe {
-				r.endedAt = cmp.Or(pg.safeAt, p.slot)
-			}
-			c.records = append(c.records, *r)
-		}
-	}
-	return c.encode
-}
-
-// storedCopy is a copy of what a snapshot holds, so that nobody waits for its encoding.
-type storedCopy struct {
-	slot      sequence.Slot
-	arrivals  uint64
-	settled   []settledRecord
-	records   []record
-	withdrawn map[common.Hash]sequence.Slot
-	tally     *tally
-}
-
-// copyHead copies all but the bundles.
-func (p *Pool) copyHead() *storedCopy {
-	c := &storedCopy{slot: p.slot, arrivals: p.arrivals, withdrawn: map[common.Hash]sequence.Slot{}, tally: p.tally.stored(0)}
-	for chain, n := range p.settled {
-		c.settled = append(c.settled, settledRecord{chain, n})
-	}
-	return c
-}
-
-// copyStored copies records, but not what they point to: that is never changed in place.
-func (p *Pool) copyStored() *storedCopy {
-	c := p.copyHead()
-	c.records = make([]record, 0, len(p.active)+len(p.finished.byHash)+len(p.endedRepeats.byHash))
-	maps.Copy(c.withdrawn, p.withdrawn)
-	for _, known := range []map[common.Hash]*record{p.active, p.finished.byHash, p.endedRepeats.byHash} {
-		for _, r := range known {
-			c.records = append(c.records, *r)
-		}
-	}
-	return c
-}
-
-func (c *storedCopy) byHash() map[common.Hash]*record {
-	out := make(map[common.Hash]*record, len(c.records))
-	for i := range c.records {
-		out[c.records[i].entry.Hash] = &c.records[i]
-	}
-	return out
 }
 
 func (c *storedCopy) encode() []byte {
@@ -303,123 +239,6 @@ func (s *snapshot) applyAll(data []byte, key frameKey) (cut bool, err error) {
 	s.Bundles = slices.SortedFunc(maps.Values(bundles), func(a, b storedRecord) int { return cmp.Compare(a.Arrival, b.Arrival) })
 	s.Withdrawn = withdrawnRecords(withdrawn)
 	return cut, nil
-}
-
-// Restore replaces what the pool holds by a snapshot, and leaves it as it is on error.
-// Limits are not applied to it. Call Advance afterwards: it ends what expired meanwhile.
-// Error: ErrDamaged.
-func (p *Pool) Restore(data []byte) error { return p.restoreFrom(context.Background(), data) }
-
-func (p *Pool) restoreFrom(ctx context.Context, data []byte) error {
-	s, cut, err := parse(data)
-	if err == nil {
-		err = p.restore(ctx, s)
-	}
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrDamaged, err)
-	}
-	if cut {
-		p.log.Warn("Last change of the bundle pool was not stored to its end and is left out", "bundles", len(s.Bundles))
-	}
-	return nil
-}
-
-// restore takes the lock after all records were checked.
-func (p *Pool) restore(ctx context.Context, s *snapshot) error {
-	decoded, err := p.decodeRecords(ctx, s.Bundles)
-	if err != nil {
-		return err
-	}
-	records := make([]*record, 0, len(decoded))
-	hashes, arrivals := map[common.Hash]bool{}, map[uint64]bool{}
-	for i, r := range decoded {
-		if r == nil {
-			continue
-		}
-		if hashes[r.entry.Hash] || arrivals[r.entry.Arrival] {
-			return fmt.Errorf("bundle %d is there twice", i)
-		}
-		hashes[r.entry.Hash], arrivals[r.entry.Arrival] = true, true
-		records = append(records, r)
-	}
-	// The oldest endings are forgotten first.
-	slices.SortStableFunc(records, func(a, b *record) int { return cmp.Compare(a.endedAt, b.endedAt) })
-
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.version++
-	p.contents = newContents()
-	p.slot, p.arrivals = s.Slot, s.Arrivals
-	p.tally = s.Tally.restored(p.cfg.Set)
-	p.loaded = p.tally.Highest
-	for _, c := range s.Settled {
-		p.settled[c.Chain] = c.Number
-	}
-	for _, r := range records {
-		if len(r.repeated) == 0 { // an older version may have stored it, which did not note them
-			r.repeated = p.repeatedItems(r.entry, nil, false)
-		}
-		if p.tally.Height == 0 { // the heights were another set's
-			r.since = 0
-		}
-		p.remember(r.entry)
-		endedAt := r.endedAt
-		p.enter(r, r.state)
-		r.endedAt = endedAt
-	}
-	clear(p.withdrawn) // those that have expired were forgotten
-	for _, w := range s.Withdrawn {
-		p.withdrawn[w.Hash] = w.Expiry
-	}
-	return nil
-}
-
-// decodeChunk is how many records are decoded between two reports of progress.
-const decodeChunk = 256
-
-// decodeRecords is decodeRecord for all of a file.
-func (p *Pool) decodeRecords(ctx context.Context, stored []storedRecord) (records []*record, _ error) {
-	type result struct {
-		record *record
-		err    error
-	}
-	decode := func(t storedRecord) result {
-		r, err := p.decodeRecord(&t)
-		return result{r, err}
-	}
-	step := longtask.Begin(ctx, p.log, "Reading stored bundles")
-	for some := range slices.Chunk(stored, decodeChunk) {
-		if err := step(len(records), len(stored)); err != nil {
-			return nil, err
-		}
-		for _, res := range mapOnAllCores(some, decode) {
-			if res.err != nil {
-				return nil, fmt.Errorf("bundle %d: %w", len(records), res.err)
-			}
-			records = append(records, res.record)
-		}
-	}
-	return records, nil
-}
-
-// decodeRecord needs no lock. The record is nil for a bundle on a chain that is no longer in the set.
-func (p *Pool) decodeRecord(t *storedRecord) (*record, error) {
-	b, err := sequence.DecodeBundle(t.Bundle)
-	if err != nil {
-		return nil, err
-	}
-	depth := withoutSenders
-	if State(t.State) == Pending {
-		depth = withoutLimits
-	}
-	e, err := p.admission.decode(b, len(t.Bundle), depth)
-	if errors.Is(err, ErrUnknownChain) {
-		p.log.Warn("Dropping a stored bundle", "bundle", b.Hash(), "state", t.State, "reason", err)
-		return nil, nil
-	} else if err != nil {
-		return nil, err
-	}
-	return t.record(e)
 }
 
 // record decodes all but the bundle, whose entry it is given.

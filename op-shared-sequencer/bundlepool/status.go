@@ -73,9 +73,9 @@ type Encrypted struct {
 func (p *Pool) Status(hash common.Hash) (Status, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	r, err := p.findToRead(hash)
+	r, err := p.store.findToRead(hash)
 	if err != nil {
-		p.logUnreadable(err)
+		p.store.logUnreadable(err)
 		return Status{}, fmt.Errorf("this operator cannot read bundle %s from its disk: ask another one", hash)
 	}
 	if r == nil {
@@ -113,9 +113,9 @@ func (p *Pool) SetWaiting(chain sequence.ChainID, why string) {
 }
 
 // waitsFor is why a bundle is not tried, "" if none of its chains holds it back.
-func (p *Pool) waitsFor(r *record) string {
+func (m *memory) waitsFor(r *record) string {
 	for _, chain := range r.entry.Bundle.Chains() {
-		if why := p.held[chain]; why != "" {
+		if why := m.held[chain]; why != "" {
 			return why
 		}
 	}
@@ -123,12 +123,12 @@ func (p *Pool) waitsFor(r *record) string {
 }
 
 // isLatest says whether the engines have all blocks of a bundle's execution.
-func (p *Pool) isLatest(r *record) bool {
+func (m *memory) isLatest(r *record) bool {
 	for _, it := range r.items {
-		if p.confirmedAhead[chainBlock{it.Chain, it.BlockNumber}] {
+		if m.confirmedAhead[chainBlock{it.Chain, it.BlockNumber}] {
 			continue
 		}
-		if head, ok := p.heads[it.Chain]; !ok || head < it.BlockNumber {
+		if head, ok := m.heads[it.Chain]; !ok || head < it.BlockNumber {
 			return r.state == Safe // it is far below
 		}
 	}
@@ -138,7 +138,7 @@ func (p *Pool) isLatest(r *record) bool {
 // Get returns a bundle the pool knows, in whatever state.
 func (p *Pool) Get(hash common.Hash) (*Entry, bool) {
 	e, err := p.entryOf(hash)
-	p.logUnreadable(err)
+	p.store.logUnreadable(err)
 	if e == nil {
 		return nil, false
 	}
@@ -149,7 +149,7 @@ func (p *Pool) Get(hash common.Hash) (*Entry, bool) {
 func (p *Pool) entryOf(hash common.Hash) (*Entry, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	r, err := p.findToRead(hash)
+	r, err := p.store.findToRead(hash)
 	if r == nil {
 		return nil, err
 	}

@@ -56,18 +56,18 @@ func (p *Pool) Take(s sequence.Submission) error {
 }
 
 // isNews says whether another operator's submission is to be taken in. A bundle that waits already takes on its height.
-func (p *Pool) isNews(hash common.Hash, height uint64) bool {
-	r := p.find(hash)
+func (m *memory) isNews(hash common.Hash, height uint64) bool {
+	r := m.find(hash)
 	switch {
-	case p.archive.find(hash) != nil:
+	case m.archive.find(hash) != nil:
 		return false
-	case !p.shared: // if a bundle that has failed here was sent again to another operator, that one executes it
+	case !m.shared: // if a bundle that has failed here was sent again to another operator, that one executes it
 		return r == nil
-	case r != nil && r.state == Pending && height > max(r.since, p.tally.Height):
+	case r != nil && r.state == Pending && height > max(r.since, m.tally.Height):
 		r.since = height
-		p.touch(r)
+		m.touch(r)
 		return false
-	case p.tally.endedAfter(sequence.TagOf(hash), height):
+	case m.tally.endedAfter(sequence.TagOf(hash), height):
 		return false
 	case r == nil:
 		return true
@@ -77,5 +77,5 @@ func (p *Pool) isNews(hash common.Hash, height uint64) bool {
 		return height >= r.since
 	}
 	// The other operator is ahead, and may have seen it end and be sent again.
-	return r.standing.awaited() && height > max(r.since, p.tally.Height)
+	return r.standing.awaited() && height > max(r.since, m.tally.Height)
 }

@@ -16,10 +16,10 @@ type unreadablePage struct {
 type missedChange func(records []*record)
 
 // markUnreadable has the page read again later.
-func (p *Pool) markUnreadable(pg *page, err error) {
-	a := &p.archive
+func (m *memory) markUnreadable(pg *page, err error) {
+	a := &m.archive
 	if pg.unreadable == nil {
-		p.log.Error("Executed bundles cannot be read, and the pool is not saved until they can", "err", err)
+		m.log.Error("Executed bundles cannot be read, and the pool is not saved until they can", "err", err)
 		pg.unreadable = new(unreadablePage)
 		a.unreadable = append(a.unreadable, pg)
 		// A reorg may have reached its safe bundles, so they must not be forgotten.
@@ -56,19 +56,19 @@ func (s *stub) postpone(change func(*record)) {
 }
 
 // catchUp applies what a page has missed to its bundles, which are back in memory.
-func (p *Pool) catchUp(pg *page, records []*record) {
-	p.log.Info("Executed bundles can be read again", "file", pg.path)
-	forgotten := func(r *record) bool { return p.find(r.entry.Hash) != r }
-	settled := p.settled
-	p.settled = nil // a missed execution must not become safe before the missed reorg that follows it
+func (m *memory) catchUp(pg *page, records []*record) {
+	m.log.Info("Executed bundles can be read again", "file", pg.path)
+	forgotten := func(r *record) bool { return m.find(r.entry.Hash) != r }
+	settled := m.settled
+	m.settled = nil // a missed execution must not become safe before the missed reorg that follows it
 	for _, change := range pg.unreadable.missed {
 		change(records)
 		records = slices.DeleteFunc(records, forgotten)
 	}
-	p.settled = settled
+	m.settled = settled
 	for _, r := range records {
 		if r.state == Executed {
-			p.settle(r)
+			m.settle(r)
 		}
 	}
 }

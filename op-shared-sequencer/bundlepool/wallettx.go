@@ -69,10 +69,10 @@ func (m bundlesBy[K]) set(key K, bundle common.Hash, known bool) {
 	}
 }
 
-func (p *Pool) indexWalletTx(e *Entry, known bool) {
+func (m *memory) indexWalletTx(e *Entry, known bool) {
 	if at, ok := e.walletNonce(); ok {
-		p.walletTxByNonce.set(at, e.Hash, known)
-		p.walletTxByHash.set(e.chainTx(0), e.Hash, known)
+		m.walletTxByNonce.set(at, e.Hash, known)
+		m.walletTxByHash.set(e.chainTx(0), e.Hash, known)
 	}
 }
 
@@ -104,8 +104,8 @@ func (p *Pool) WalletTxByNonce(chain sequence.ChainID, from common.Address, nonc
 
 // archivedWalletTx returns a wallet transaction from the archive, or nil. None in memory has come further. It may release the lock.
 func (p *Pool) archivedWalletTx(key lookupKey, matches func(*Entry) bool) *WalletTx {
-	records, err := p.readArchived(key)
-	p.logUnreadable(err)
+	records, err := p.store.readArchived(key)
+	p.store.logUnreadable(err)
 	for _, r := range records {
 		if IsWalletTx(r.entry.Bundle) && matches(r.entry) {
 			return p.walletTxOf(r)
@@ -142,16 +142,16 @@ func (p *Pool) Reorged(e *Entry) bool {
 }
 
 // placesFor is how many places a bundle's senders may have. What waits behind a gap must not lock out what fills it.
-func (p *Pool) placesFor(e *Entry) int {
+func (m *memory) placesFor(e *Entry) int {
 	at, ok := e.walletNonce()
-	switch waiting := p.waiting.nonces[at.chainAccount]; {
+	switch waiting := m.waiting.nonces[at.chainAccount]; {
 	case !ok || slices.Contains(waiting, at.nonce):
 	case e.next:
 		return math.MaxInt
 	case len(waiting) > 0 && at.nonce < slices.Max(waiting):
-		return 2 * p.cfg.MaxPerSender
+		return 2 * m.cfg.MaxPerSender
 	}
-	return p.cfg.MaxPerSender
+	return m.cfg.MaxPerSender
 }
 
 // inNonceOrder moves each wallet transaction behind that with its sender's nonce before. None moves forward.
@@ -183,10 +183,10 @@ func inNonceOrder(offered []*record) []*Entry {
 var progress = map[State]int{Undone: 1, Pending: 2, Executed: 3, Safe: 3}
 
 // furthest picks among bundles, as anybody can put a transaction that he has seen into another. Of equals it is the last.
-func (p *Pool) furthest(bundles []common.Hash) (best *WalletTx) {
+func (m *memory) furthest(bundles []common.Hash) (best *WalletTx) {
 	for _, hash := range bundles {
-		if r := p.find(hash); r != nil {
-			if w := p.walletTxOf(r); best == nil || progress[w.State] >= progress[best.State] {
+		if r := m.find(hash); r != nil {
+			if w := m.walletTxOf(r); best == nil || progress[w.State] >= progress[best.State] {
 				best = w
 			}
 		}
@@ -194,13 +194,13 @@ func (p *Pool) furthest(bundles []common.Hash) (best *WalletTx) {
 	return best
 }
 
-func (p *Pool) walletTxOf(r *record) *WalletTx {
+func (m *memory) walletTxOf(r *record) *WalletTx {
 	w := &WalletTx{
 		Tx: r.entry.Transactions[0], From: r.entry.Senders[0], State: r.state, Slot: r.slot, Measure: r.entry.measure,
 		PutOff: r.state == Pending && r.failure != nil, Reason: "it was " + string(r.state),
 		Untried: r.isUnexplained(),
 	}
-	if p.undecided(r) && r.state != Replaced || p.othersMayRun(r) {
+	if m.undecided(r) && r.state != Replaced || m.othersMayRun(r) {
 		w.State = Pending
 	}
 	if r.failure != nil && r.state != Replaced && r.state != Cancelled {
@@ -224,15 +224,15 @@ func Outbids(tx, old *types.Transaction) bool {
 
 // takePlace makes room for a bundle, and ends the wallet transactions that it outbids. A repeat displaces none and keeps none out:
 // a stranger may have sent it, after its sender gave it up.
-func (p *Pool) takePlace(e *Entry, repeated []uint64) error {
+func (m *memory) takePlace(e *Entry, repeated []uint64) error {
 	at, ok := e.walletNonce()
 	if !ok {
-		return p.makeRoom(e, repeated)
+		return m.makeRoom(e, repeated)
 	}
-	p.rankWithPredecessor(e, at)
+	m.rankWithPredecessor(e, at)
 	var outbid []*record
-	for _, hash := range p.walletTxByNonce[at] {
-		r := p.find(hash)
+	for _, hash := range m.walletTxByNonce[at] {
+		r := m.find(hash)
 		if r == nil || r.state != Pending {
 			continue
 		}
@@ -244,13 +244,13 @@ func (p *Pool) takePlace(e *Entry, repeated []uint64) error {
 		}
 	}
 	for _, r := range outbid { // it may have their room, but they stay if that is not enough
-		p.waiting.remove(r)
+		m.waiting.remove(r)
 	}
-	err := p.makeRoom(e, repeated)
+	err := m.makeRoom(e, repeated)
 	for _, r := range outbid {
-		if p.waiting.add(r); err == nil {
+		if m.waiting.add(r); err == nil {
 			r.replacedBy = e.Hash
-			p.end(r, Replaced)
+			m.end(r, Replaced)
 		}
 	}
 	return err
@@ -285,8 +285,8 @@ func (p *Pool) recallOutbid() {
 }
 
 // outbid lists the transactions of a chain's mempool whose replacements wait here.
-func (p *Pool) outbid(chain sequence.ChainID) (out []common.Hash) {
-	for _, r := range p.waiting.byArrival {
+func (m *memory) outbid(chain sequence.ChainID) (out []common.Hash) {
+	for _, r := range m.waiting.byArrival {
 		replacesPlain := r.outbid != nil && *r.outbid != (common.Hash{})
 		if replacesPlain && !r.isRepeat() && r.entry.Bundle.Items[0].Chain == chain {
 			out = append(out, *r.outbid)

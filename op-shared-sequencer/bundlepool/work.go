@@ -69,10 +69,10 @@ func (e *Entry) own(it *ItemResult) bool {
 }
 
 // risk is the order of magnitude of the gas that credit leaves uncovered, if the senders' waiting bundles are all like this one.
-func (p *Pool) risk(e *Entry) int {
+func (m *memory) risk(e *Entry) int {
 	w := e.Declared()
 	for account := range w {
-		w[account] *= uint64(p.waiting.places[account] + 1)
+		w[account] *= uint64(m.waiting.places[account] + 1)
 	}
-	return bits.Len64(p.cfg.Credit.Uncovered(credit.Attempts, w))
+	return bits.Len64(m.cfg.Credit.Uncovered(credit.Attempts, w))
 }
