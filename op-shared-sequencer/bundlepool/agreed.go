@@ -63,13 +63,7 @@ func (p *Pool) Agreed(subblocks []*sequence.Subblock, ran map[common.Hash]Ran) [
 func (p *Pool) Results(ran map[common.Hash]Ran) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for tx := range ran {
-		for _, s := range p.archive.with(resultKey(tx)) {
-			if !s.safe {
-				p.store.findToChange(s.Hash)
-			}
-		}
-	}
+	p.store.pageIn(awaitBusy, func() []*page { return p.archive.pagesAwaiting(ran) })
 	if p.archive.broken() != nil {
 		kept := maps.Clone(ran) // the slot goes on adding to its own
 		p.archive.postpone(func(records []*record) { p.fillResults(slices.Values(records), kept) })

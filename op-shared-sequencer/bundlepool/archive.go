@@ -31,6 +31,15 @@ type archive struct {
 	strayFiles bool
 	// unreadable are the pages that could not be read when their bundles had to change.
 	unreadable []*page
+	// reads has the pages that are being read, to come back into memory.
+	reads map[*page]*pageRead
+}
+
+func newArchive() archive {
+	return archive{
+		bounds: map[sequence.ChainID]span{}, byKey: map[lookupKey]*stub{}, sameKey: map[lookupKey][]*stub{},
+		reads: map[*page]*pageRead{},
+	}
 }
 
 // page is a file of archived bundles. It is written once.
@@ -44,6 +53,11 @@ type page struct {
 	safeAt    sequence.Slot // when the last one became safe
 
 	unreadable *unreadablePage // nil unless it is in archive.unreadable
+
+	// hasOperatorKeys is false for a page from before the start, as those keys are not stored.
+	hasOperatorKeys bool
+	// omittedFrom has, by chain, the oldest slot for which Reserved has answered without the page.
+	omittedFrom map[sequence.ChainID]sequence.Slot
 }
 
 // span bounds a page's bundles on one chain, so that most questions need no look at them.
@@ -67,6 +81,13 @@ type stub struct {
 	safe bool
 }
 
+func (s *stub) state() State {
+	if s.safe {
+		return Safe
+	}
+	return Executed
+}
+
 func (s *stub) blockOn(chain sequence.ChainID) (number uint64, ok bool) {
 	for _, b := range s.Blocks {
 		if b.Chain == chain {
@@ -76,7 +97,7 @@ func (s *stub) blockOn(chain sequence.ChainID) (number uint64, ok bool) {
 	return 0, false
 }
 
-// lookupKey is 64 bits of a hash of something that bundles are found by. Keys are stored.
+// lookupKey is 64 bits of a hash of something that bundles are found by. All but operatorKey are stored.
 type lookupKey uint64
 
 func bundleKey(hash common.Hash) lookupKey { return lookupKey(binary.BigEndian.Uint64(hash[:])) }
@@ -85,6 +106,11 @@ func transactionKey(tx chainTx) lookupKey { return bundleKey(tx.Tx) + lookupKey(
 
 // resultKey is that of a transaction whose result is not known yet.
 func resultKey(tx common.Hash) lookupKey { return ^bundleKey(tx) }
+
+// operatorKey is that of a relay or a carrier, which an operator has signed for a bundle.
+func operatorKey(tx chainTx) lookupKey {
+	return lookupKey(binary.BigEndian.Uint64(tx.Tx[8:])) + lookupKey(tx.Chain)
+}
 
 func nameKey(n Name) lookupKey { return bundleKey(crypto.Keccak256Hash(n.Owner[:], n.ID[:])) }
 
@@ -140,11 +166,25 @@ func (pg *page) setStubs(stubs []stub) {
 	}
 }
 
-func (a *archive) add(pg *page) {
-	if a.byKey == nil {
-		a.byKey, a.sameKey = map[lookupKey]*stub{}, map[lookupKey][]*stub{}
-		a.bounds = map[sequence.ChainID]span{}
+// addOperatorKeys follows setStubs, and takes the records of the stubs.
+func (pg *page) addOperatorKeys(records []record) {
+	pg.hasOperatorKeys = true
+	for i := range records {
+		r := &records[i]
+		var keys []lookupKey
+		for _, it := range r.items {
+			if !r.entry.own(&it) {
+				keys = append(keys, operatorKey(chainTx{it.Chain, it.TxHash}))
+			}
+		}
+		for _, relay := range r.formerRelays {
+			keys = append(keys, operatorKey(relay))
+		}
+		pg.stubs[i].Keys = slices.Concat(pg.stubs[i].Keys, keys)
 	}
+}
+
+func (a *archive) add(pg *page) {
 	for chain, on := range pg.spans {
 		all := a.bounds[chain]
 		a.bounds[chain] = span{last: max(all.last, on.last), lastSlot: max(all.lastSlot, on.lastSlot)}
@@ -214,7 +254,7 @@ func (a *archive) find(hash common.Hash) *stub {
 	return nil
 }
 
-// pagesOn returns the pages whose span on a chain matches. What matches a span must also match a wider, unconfirmed one.
+// pagesOn returns the pages whose span on a chain matches. What matches a span must also match a wider one.
 func (a *archive) pagesOn(chain sequence.ChainID, matches func(*span) bool) (out []*page) {
 	if all := a.bounds[chain]; !matches(&all) {
 		return nil
@@ -222,6 +262,18 @@ func (a *archive) pagesOn(chain sequence.ChainID, matches func(*span) bool) (out
 	for _, pg := range a.pages {
 		if on := pg.spans[chain]; on != nil && matches(on) {
 			out = append(out, pg)
+		}
+	}
+	return out
+}
+
+// pagesAwaiting returns the pages with executed bundles that lack one of some results. A page may be there twice.
+func (a *archive) pagesAwaiting(ran map[common.Hash]Ran) (out []*page) {
+	for tx := range ran {
+		for _, s := range a.with(resultKey(tx)) {
+			if !s.safe {
+				out = append(out, s.page)
+			}
 		}
 	}
 	return out
@@ -263,6 +315,9 @@ func (a *archive) forgetSafe(cfg *Config, now sequence.Slot) {
 	// A batch of hours makes all pages due together, and a slot waits for this.
 	for forgotten := 0; len(a.safePages) > 0 && forgotten < maxForgotten; forgotten += cfg.pageSize() {
 		oldest := a.safePages[0]
+		if a.reads[oldest] != nil { // a reorg may have reached it
+			return
+		}
 		newer := (len(a.safePages) - 1) * cfg.pageSize()
 		crowdedOut := newer >= cfg.MaxFinished && oldest.safeAt+safeGrace < now
 		if !crowdedOut && oldest.safeAt+cfg.Retention >= now {

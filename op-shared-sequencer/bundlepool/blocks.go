@@ -41,6 +41,22 @@ func (x blockIndex) remove(r *record) {
 	}
 }
 
+// numbers lists a chain's blocks above a number that have a wanted bundle.
+func (x blockIndex) numbers(chain sequence.ChainID, above uint64, wanted func(*record) bool) (out []uint64) {
+	for b, records := range x {
+		if b.chain != chain || b.number <= above {
+			continue
+		}
+		for r := range records {
+			if wanted(r) {
+				out = append(out, b.number)
+				break
+			}
+		}
+	}
+	return out
+}
+
 // Latest says that the chain's engine has a block as its head. A block gets there a moment after it
 // was agreed on, and when the slot is over if that has several subblocks.
 func (p *Pool) Latest(chain sequence.ChainID, number uint64) {
@@ -97,7 +113,9 @@ func (m *memory) settle(r *record) {
 func (p *Pool) Replaced(chain sequence.ChainID, number uint64) (again, undone []common.Hash) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.store.pageIn(p.archive.pagesOn(chain, func(on *span) bool { return on.last >= number })...)
+	p.store.pageIn(awaitBusy, func() []*page {
+		return p.archive.pagesOn(chain, func(on *span) bool { return on.last >= number })
+	})
 	p.postponeUndo(chain, number, func(*record) bool { return true })
 	p.dropBlocks(chain, number)
 	p.beforeReorg = p.arrivals
@@ -124,30 +142,22 @@ func (p *Pool) Unconfirmed(chain sequence.ChainID, above uint64, canonical func(
 	return p.blocksWith(chain, above, canonical, func(*record) bool { return true })
 }
 
-// blocksWith takes the lock.
+// blocksWith takes the lock. It calls canonical without it, as the answer may have to wait for the ledger's disk.
 func (p *Pool) blocksWith(chain sequence.ChainID, above uint64, canonical func(eth.BlockID) bool, wanted func(*record) bool) []uint64 {
 	p.mu.Lock()
-	defer p.mu.Unlock()
 	above = max(above, p.settled[chain])
-	unconfirmed := func(on *span) bool {
-		return on.last > above && (on.confirmedIn == eth.BlockID{} || !canonical(on.confirmedIn))
-	}
-	var out []uint64
-	for _, pg := range p.archive.pagesOn(chain, unconfirmed) {
-		for _, n := range pg.spans[chain].blocks {
-			if n > above {
-				out = append(out, n)
-			}
-		}
-	}
-	for b, records := range p.byBlock {
-		if b.chain != chain || b.number <= above {
+	pages := p.archive.pagesOn(chain, func(on *span) bool { return on.last > above })
+	out := p.byBlock.numbers(chain, above, wanted)
+	p.mu.Unlock()
+
+	for _, pg := range pages {
+		on := pg.spans[chain] // spans never change
+		if on.confirmedIn != (eth.BlockID{}) && canonical(on.confirmedIn) {
 			continue
 		}
-		for r := range records {
-			if wanted(r) {
-				out = append(out, b.number)
-				break
+		for _, n := range on.blocks {
+			if n > above {
+				out = append(out, n)
 			}
 		}
 	}

@@ -16,6 +16,8 @@ import (
 
 // load reads the pool's file, and then the index of each page.
 func (s *store) load(ctx context.Context, path string) error {
+	s.writing.Lock() // Save would delete the pages that are still to be read
+	defer s.writing.Unlock()
 	data, err := os.ReadFile(path)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
@@ -32,38 +34,48 @@ func (s *store) load(ctx context.Context, path string) error {
 	return s.loadArchive(ctx, path+archiveSuffix)
 }
 
-// loadArchive follows Restore. It takes the lock.
+// loadArchive follows restoreFrom. It takes memory.mu.
 func (s *store) loadArchive(ctx context.Context, dir string) error {
 	numbers, err := pageNumbers(dir)
 	if err != nil {
 		return err
 	}
+	pages, err := s.readIndexes(ctx, dir, numbers)
+
 	s.mem.mu.Lock()
 	defer s.mem.mu.Unlock()
 	a := &s.mem.archive
 	a.dir, a.strayFiles = dir, true
 	// After a crash the pool's file can have a bundle too, and is newer.
 	outdated := func(st stub) bool { return s.mem.find(st.Hash) != nil }
-	step := longtask.Begin(ctx, s.log, "Reading the pages of executed bundles")
-	for i, number := range numbers {
-		if err := step(i, len(numbers)); err != nil {
-			return err
-		}
-		pg := newPage(dir, number)
-		if err := pg.readIndex(s.isOnDepartedChain); err != nil {
-			return pg.failed(err)
-		}
-		a.lastPage = number
+	for _, pg := range pages {
+		a.lastPage = pg.number
 		if len(pg.stubs) == 0 {
 			continue
 		}
 		a.add(pg)
 		a.settle(pg, s.mem.settled, s.mem.slot)
 		if slices.ContainsFunc(pg.stubs, outdated) {
-			s.pageIn(pg)
+			s.pageIn(awaitBusy, func() []*page { return []*page{pg} })
 		}
 	}
-	return a.broken()
+	return cmp.Or(err, a.broken())
+}
+
+// readIndexes returns the pages with some numbers. With an error, it returns those before it.
+func (s *store) readIndexes(ctx context.Context, dir string, numbers []uint64) (pages []*page, _ error) {
+	step := longtask.Begin(ctx, s.log, "Reading the pages of executed bundles")
+	for i, number := range numbers {
+		if err := step(i, len(numbers)); err != nil {
+			return pages, err
+		}
+		pg := newPage(dir, number)
+		if err := s.readIndex(pg); err != nil {
+			return pages, pg.failed(err)
+		}
+		pages = append(pages, pg)
+	}
+	return pages, nil
 }
 
 func (s *store) isOnDepartedChain(st stub) bool {

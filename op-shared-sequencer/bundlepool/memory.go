@@ -60,6 +60,7 @@ type contents struct {
 
 	archive    archive
 	archivable archivableBundles
+	omitted    map[chainTx]omission // see withheld.go
 	// confirmedIn has the block that ConfirmedIn last named, while no bundle was executed at or below its number since.
 	confirmedIn map[sequence.ChainID]eth.BlockID
 	// confirmedAhead are the blocks above memory.heads that Confirm has taken.
@@ -77,6 +78,7 @@ func newContents() contents {
 		reserved: newReservations(), named: map[Name]*record{}, withdrawn: map[common.Hash]sequence.Slot{}, seen: map[chainTx]int{},
 		tags: map[sequence.Tag]common.Hash{}, awaited: map[common.Hash]*record{}, unannounced: map[common.Hash]bool{},
 		walletTxByHash: bundlesBy[chainTx]{}, walletTxByNonce: bundlesBy[accountNonce]{}, byBlock: blockIndex{},
+		archive: newArchive(), omitted: map[chainTx]omission{},
 		archivable: archivableBundles{}, confirmedIn: map[sequence.ChainID]eth.BlockID{}, confirmedAhead: map[chainBlock]bool{},
 	}
 }

@@ -22,8 +22,8 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// A page's file has pageMagic, a frame with its pageIndex, and a frame for each archivedRecord. Nothing here needs the
-// pool's lock.
+// A page's file has pageMagic, a frame with its pageIndex, and a frame for each archivedRecord. All here is called without
+// memory.mu.
 var pageMagic = []byte("op-shared-sequencer/bundlepage/1\n")
 
 // archiveSuffix follows the name of the pool's file in that of the directory with its pages.
@@ -90,6 +90,7 @@ func (pg *page) write(records []record, confirmed map[sequence.ChainID]eth.Block
 		frames = append(frames, frame...)
 	}
 	pg.setStubs(index.Stubs)
+	pg.addOperatorKeys(records)
 	for chain, on := range pg.spans {
 		if head, ok := confirmed[chain]; ok && head.Number >= on.last {
 			on.confirmedIn = head
@@ -101,9 +102,9 @@ func (pg *page) write(records []record, confirmed map[sequence.ChainID]eth.Block
 	return durable.Replace(durable.OS{}, pg.path, append(front, frames...))
 }
 
-// readIndex fills a new page from its file, without some bundles.
-func (pg *page) readIndex(without func(stub) bool) error {
-	f, err := os.Open(pg.path)
+// readIndex fills a new page from its file, without the bundles of chains that have left the set.
+func (s *store) readIndex(pg *page) error {
+	f, err := s.openPage(pg.path)
 	if err != nil {
 		return err
 	}
@@ -124,7 +125,7 @@ func (pg *page) readIndex(without func(stub) bool) error {
 	if err := readFrame(f, int64(len(pageMagic)), int(pg.recordsAt)-len(pageMagic), &index); err != nil {
 		return err
 	}
-	pg.setStubs(slices.DeleteFunc(index.Stubs, without))
+	pg.setStubs(slices.DeleteFunc(index.Stubs, s.isOnDepartedChain))
 	for _, c := range index.Confirmed {
 		if on := pg.spans[c.Chain]; on != nil {
 			on.confirmedIn = c.Block
@@ -151,23 +152,23 @@ func (pg *page) failed(err error) error {
 	return fmt.Errorf("reading executed bundles from %s (check the disk; move the file away to start without its bundles): %w", pg.path, err)
 }
 
-// read returns the records of some of the page's bundles.
-func (pg *page) read(stubs ...stub) ([]*record, error) {
-	f, err := os.Open(pg.path)
+// read returns the records of some of a page's bundles.
+func (s *store) read(pg *page, stubs ...stub) ([]*record, error) {
+	f, err := s.openPage(pg.path)
 	if err != nil {
 		return nil, pg.failed(err)
 	}
 	defer f.Close()
 	records := make([]*record, len(stubs))
 	for i := range stubs {
-		s := &stubs[i]
+		st := &stubs[i]
 		var stored archivedRecord
-		if err := readFrame(f, pg.recordsAt+int64(s.Offset), int(s.Size), &stored); err != nil {
+		if err := readFrame(f, pg.recordsAt+int64(st.Offset), int(st.Size), &stored); err != nil {
 			return nil, pg.failed(err)
 		}
-		records[i], err = stored.decode(s)
+		records[i], err = stored.decode(st)
 		if err != nil {
-			return nil, pg.failed(fmt.Errorf("%w: bundle %s: %w", ErrDamaged, s.Hash, err))
+			return nil, pg.failed(fmt.Errorf("%w: bundle %s: %w", ErrDamaged, st.Hash, err))
 		}
 	}
 	return records, nil
@@ -185,10 +186,7 @@ func (a *archivedRecord) decode(s *stub) (*record, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.state = Executed
-	if s.safe {
-		r.state = Safe
-	}
+	r.state = s.state()
 	r.aborts = map[common.Hash]string{}
 	for _, abort := range a.Aborts {
 		r.aborts[abort.Tx] = abort.Reason

@@ -30,9 +30,9 @@ func (s *store) archiveIn(dir string) (keep map[string]bool) {
 	s.mem.mu.Lock()
 	defer s.mem.mu.Unlock()
 	a := &s.mem.archive
-	s.pageIn(a.unreadable...)
+	s.retryUnreadable()
 	if a.dir != dir {
-		s.pageIn(a.pages...)
+		s.pageIn(awaitBusy, func() []*page { return a.pages })
 		a.dir, a.strayFiles = dir, true
 	}
 	if !a.strayFiles {

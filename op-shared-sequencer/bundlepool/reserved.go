@@ -43,11 +43,15 @@ func (v *reservations) remove(r *record) {
 
 // Reserved lists the transactions that a fill of the chain's block in a slot has to leave out,
 // in the order of their hashes: those of bundles that were executed and may not be in the blocks
-// below. See the package comment.
+// below. See the package comment. It does not wait for a page that another call is reading, so ask Withholds about
+// what the fill has taken.
 func (p *Pool) Reserved(chain sequence.ChainID, slot sequence.Slot) []common.Hash {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.store.pageIn(p.archive.pagesOn(chain, func(on *span) bool { return on.lastSlot >= slot })...)
+	p.store.pageIn(skipBusy, func() []*page {
+		return p.archive.pagesOn(chain, func(on *span) bool { return on.lastSlot >= slot })
+	})
+	p.archive.noteOmitted(chain, slot)
 	out := p.outbid(chain)
 	for at, inSlot := range p.reserved.executed {
 		if at >= slot {
@@ -61,16 +65,4 @@ func (p *Pool) Reserved(chain sequence.ChainID, slot sequence.Slot) []common.Has
 	}
 	slices.SortFunc(out, common.Hash.Cmp)
 	return slices.Compact(out)
-}
-
-// Withholds says whether a transaction may be missing from Reserved, because the page with its bundle cannot be read. It must
-// not run alone either.
-func (p *Pool) Withholds(chain sequence.ChainID, tx common.Hash) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if len(p.archive.unreadable) == 0 {
-		return false
-	}
-	key := transactionKey(chainTx{Chain: chain, Tx: tx})
-	return slices.ContainsFunc(p.archive.with(key), func(s *stub) bool { return s.page.unreadable != nil })
 }

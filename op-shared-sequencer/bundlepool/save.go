@@ -3,8 +3,11 @@ package bundlepool
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/ethereum/go-ethereum/common"
+
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
 // save writes the file, deletes the pages that it has replaced, and archives what is due.
@@ -85,19 +88,34 @@ const minCompact = 1 << 20
 
 // copyAll copies what is in memory, and adds the archived bundles.
 func (s *store) copyAll() *storedCopy {
+	s.writing.Lock() // Save deletes the files of pages that come back meanwhile
+	defer s.writing.Unlock()
+
 	s.mem.mu.Lock()
-	defer s.mem.mu.Unlock()
-	s.pageIn(s.mem.archive.unreadable...)
+	s.retryUnreadable()
 	c := s.mem.copyStored()
-	for _, pg := range s.mem.archive.pages {
-		records, err := pg.read(pg.stubs...)
+	archived := make([]pageCopy, len(s.mem.archive.pages))
+	for i, pg := range s.mem.archive.pages {
+		archived[i] = pageCopy{page: pg, stubs: slices.Clone(pg.stubs), safeAt: cmp.Or(pg.safeAt, s.mem.slot)}
+	}
+	s.mem.mu.Unlock()
+
+	for _, pg := range archived {
+		records, err := s.read(pg.page, pg.stubs...)
 		s.logUnreadable(err)
 		for _, r := range records {
 			if r.state == Safe {
-				r.endedAt = cmp.Or(pg.safeAt, s.mem.slot)
+				r.endedAt = pg.safeAt
 			}
 			c.records = append(c.records, *r)
 		}
 	}
 	return c
+}
+
+// pageCopy is a page, with a copy of what memory.mu guards of it.
+type pageCopy struct {
+	page   *page
+	stubs  []stub
+	safeAt sequence.Slot
 }

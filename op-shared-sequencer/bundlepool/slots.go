@@ -46,6 +46,7 @@ func (p *Pool) Advance(slot sequence.Slot) {
 	}
 	p.forgetFinished()
 	p.archive.forgetSafe(&p.cfg, slot)
+	p.forgetOmitted()
 }
 
 // expire ends a bundle whose last slot has passed. If its attempts failed, their reason says more.

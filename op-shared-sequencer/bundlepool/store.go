@@ -3,6 +3,7 @@ package bundlepool
 import (
 	"context"
 	"math"
+	"os"
 	"sync"
 
 	"github.com/ethereum/go-ethereum/log"
@@ -13,6 +14,7 @@ type store struct {
 	mem       *memory
 	admission *admission // decodes stored bundles
 	log       log.Logger
+	openPage  func(path string) (*os.File, error) // os.Open, but for tests
 
 	// writing orders the writes, and guards the fields below. It is taken before memory.mu.
 	writing      sync.Mutex
@@ -22,7 +24,14 @@ type store struct {
 
 func newStore(mem *memory, admission *admission, logger log.Logger) *store {
 	const neverSaved = math.MaxUint64 // so that the first Save writes
-	return &store{mem: mem, admission: admission, log: logger, savedVersion: neverSaved}
+	return &store{mem: mem, admission: admission, log: logger, openPage: os.Open, savedVersion: neverSaved}
+}
+
+// unlocked runs I/O for a caller that holds memory.mu, and releases that lock meanwhile.
+func (s *store) unlocked(io func()) {
+	s.mem.mu.Unlock()
+	defer s.mem.mu.Lock()
+	io()
 }
 
 // Save makes what the pool holds durable in the file. It adds what has changed since the last
