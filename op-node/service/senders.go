@@ -6,6 +6,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/bundlegossip"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rpc"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
@@ -16,8 +17,14 @@ const gossipTime = 500 * time.Millisecond
 
 // sendersPool is the pool as the RPC has it. What it accepts is on disk before the sender learns so.
 type sendersPool struct {
-	rpc.Pool
+	measuringPool
 	store *bundleStore
+}
+
+// measuringPool is what the RPC needs of a pool to pass on the gateway's measures.
+type measuringPool interface {
+	rpc.Pool
+	AddMeasured(*sequence.Bundle, *fees.Measure) (common.Hash, error)
 }
 
 func (b *bundleStore) sendersPool(comet *cometbft.Rotation) rpc.Pool {
@@ -30,8 +37,10 @@ func (b *bundleStore) sendersPool(comet *cometbft.Rotation) rpc.Pool {
 // Slot is what an expiry is counted from.
 func (p sendersPool) Slot() sequence.Slot { return p.store.pool.Earliest() }
 
-func (p sendersPool) Add(b *sequence.Bundle) (common.Hash, error) {
-	hash, err := p.Pool.Add(b)
+func (p sendersPool) Add(b *sequence.Bundle) (common.Hash, error) { return p.AddMeasured(b, nil) }
+
+func (p sendersPool) AddMeasured(b *sequence.Bundle, measure *fees.Measure) (common.Hash, error) {
+	hash, err := p.measuringPool.AddMeasured(b, measure)
 	if err == nil {
 		p.sync()
 	}
@@ -39,7 +48,7 @@ func (p sendersPool) Add(b *sequence.Bundle) (common.Hash, error) {
 }
 
 func (p sendersPool) Cancel(hash common.Hash, signature []byte) error {
-	err := p.Pool.Cancel(hash, signature)
+	err := p.measuringPool.Cancel(hash, signature)
 	if err == nil {
 		p.sync()
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -14,7 +15,12 @@ import (
 // Errors: *InvalidError, ErrPoolFull, ErrSenderLimit, ErrCancelled, ErrUnderpriced. The bundle
 // is not to be changed afterwards.
 func (p *Pool) Add(b *sequence.Bundle) (common.Hash, error) {
-	hash, err := p.add(b, nil)
+	return p.AddMeasured(b, p.promised.of(b))
+}
+
+// AddMeasured is Add with the measure of a wallet transaction, or nil. A bundle that has a measure already keeps that one.
+func (p *Pool) AddMeasured(b *sequence.Bundle, measure *fees.Measure) (common.Hash, error) {
+	hash, err := p.add(b, measure, nil)
 	if err != nil {
 		p.cfg.Metrics.BundleRefused(Reason(err))
 	}
@@ -23,18 +29,22 @@ func (p *Pool) Add(b *sequence.Bundle) (common.Hash, error) {
 
 // add is called without the lock, and takes it only after what takes long: recovering signatures, and
 // asking the chains. height is that of another operator's submission, nil for a sender's.
-func (p *Pool) add(b *sequence.Bundle, height *uint64) (common.Hash, error) {
+func (p *Pool) add(b *sequence.Bundle, measure *fees.Measure, height *uint64) (common.Hash, error) {
 	e, err := p.Check(b)
 	if err != nil {
 		return common.Hash{}, err
 	}
 	p.mu.Lock()
-	accepted := p.find(e.Hash).accepted() || p.archive.find(e.Hash) != nil
+	accepted := p.isAccepted(e.Hash)
+	if former := p.find(e.Hash); former != nil {
+		e.measure = former.entry.measure
+	}
 	p.mu.Unlock()
 	if accepted {
+		p.AttachMeasure(e.Hash, measure)
 		return e.Hash, nil
 	}
-	p.takeMeasure(e)
+	e.setMeasure(measure)
 	cheap, never := p.admission.askChains(e)
 	e.runnable = e.next && len(cheap) == 0
 	outbid := p.admission.outbidInMempool(e)
@@ -51,10 +61,11 @@ func (p *Pool) add(b *sequence.Bundle, height *uint64) (common.Hash, error) {
 		}
 		since = max(since, *height)
 	}
-	r := p.find(e.Hash)
-	if r.accepted() || p.archive.find(e.Hash) != nil {
+	if p.isAccepted(e.Hash) { // another call was faster
+		p.attachMeasure(e.Hash, measure)
 		return e.Hash, nil
 	}
+	r := p.find(e.Hash)
 	if _, ok := p.withdrawn[e.Hash]; ok || p.tally.withdrew(e.tag) {
 		return common.Hash{}, fmt.Errorf("%w: %s", ErrCancelled, e.Hash)
 	}
@@ -90,6 +101,11 @@ func (p *Pool) add(b *sequence.Bundle, height *uint64) (common.Hash, error) {
 	}
 	p.log.Debug("Bundle added", "bundle", e.Hash, "items", len(b.Items), "expiry", b.Expiry, "pending", len(p.waiting.byArrival))
 	return e.Hash, nil
+}
+
+// isAccepted says whether a bundle need not be sent again.
+func (m *memory) isAccepted(hash common.Hash) bool {
+	return m.find(hash).accepted() || m.archive.find(hash) != nil
 }
 
 // minRaise is by how much more, in percent, a bundle must bid than the one it replaces: what

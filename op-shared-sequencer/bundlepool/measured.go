@@ -13,12 +13,9 @@ import (
 // A wallet transaction that a gateway has measured can bind (package walletqueue), and then pays. So such transactions have a
 // quarter of a full pool, whatever their senders' credit.
 
-const (
-	maxMeasures = 4096
-	// staleAfter is how many seconds a measured transaction holds its place by its tip. If it still waits then, it is outbid, or
-	// its needs cannot be met, and then any tip is free.
-	staleAfter = 6
-)
+// staleAfter is how many seconds a measured transaction holds its place by its tip. If it still waits then, it is outbid, or
+// its needs cannot be met, and then any tip is free.
+const staleAfter = 6
 
 // Measure is what a gateway has found that a wallet transaction needs, or nil.
 func (e *Entry) Measure() *fees.Measure { return e.measure }
@@ -26,25 +23,31 @@ func (e *Entry) Measure() *fees.Measure { return e.measure }
 // Runnable says that a wallet transaction had its sender's next nonce and the funds when it arrived.
 func (e *Entry) Runnable() bool { return e.runnable }
 
-// Measured takes the measure of a bundle that is about to arrive, or waits without one, and says whether it is news.
-func (p *Pool) Measured(bundle common.Hash, m *fees.Measure) bool {
-	if p.measures.Contains(bundle) {
-		return false
-	}
-	p.measures.Add(bundle, m)
+// AttachMeasure gives a measure to a wallet transaction that came without one, or lost it in a restart. It reports whether the
+// bundle had one already, which it then keeps. The pool keeps no measure of a bundle that it does not have.
+func (p *Pool) AttachMeasure(bundle common.Hash, measure *fees.Measure) (had bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if r := p.active[bundle]; r != nil && r.entry.measure == nil { // as after a restart
-		r.entry = new(*r.entry)
-		p.takeMeasure(r.entry)
-	}
-	return true
+	return p.attachMeasure(bundle, measure)
 }
 
-// takeMeasure needs no lock.
-func (p *Pool) takeMeasure(e *Entry) {
-	if m, ok := p.measures.Peek(e.Hash); ok && IsWalletTx(e.Bundle) {
-		e.measure = m.Of(e.Bundle.Items[0].Chain, e.Transactions[0])
+func (m *memory) attachMeasure(bundle common.Hash, measure *fees.Measure) (had bool) {
+	r := m.active[bundle]
+	if r == nil {
+		return false
+	}
+	had = r.entry.measure != nil
+	if !had && measure != nil {
+		r.entry = new(*r.entry) // a builder may be reading the old one
+		r.entry.setMeasure(measure)
+	}
+	return had
+}
+
+// setMeasure is for an entry that is not shared yet. It does nothing unless that is a wallet transaction without a measure.
+func (e *Entry) setMeasure(measure *fees.Measure) {
+	if measure != nil && e.measure == nil && IsWalletTx(e.Bundle) {
+		e.measure = measure.Of(e.Bundle.Items[0].Chain, e.Transactions[0])
 	}
 }
 

@@ -1,11 +1,8 @@
 package bundlepool
 
 import (
-	"github.com/ethereum/go-ethereum/common"
-	"github.com/ethereum/go-ethereum/common/lru"
 	"github.com/ethereum/go-ethereum/log"
 
-	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -15,7 +12,7 @@ type Pool struct {
 	admission *admission
 	store     *store
 
-	measures *lru.Cache[common.Hash, *fees.Measure] // of bundles that are about to arrive
+	promised promisedMeasures // only the deprecated Measured fills it
 }
 
 // New makes an empty pool at slot 0: Advance before the first Add.
@@ -25,7 +22,7 @@ func New(cfg Config, logger log.Logger) *Pool {
 			cfg: cfg.withDefaults(), log: logger,
 			contents: newContents(), heads: map[sequence.ChainID]uint64{}, changed: make(chan struct{}),
 		},
-		measures: lru.NewCache[common.Hash, *fees.Measure](maxMeasures),
+		promised: newPromisedMeasures(),
 	}
 	p.tally.Set = cfg.Set
 	p.admission = newAdmission(&p.cfg)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ethereum/go-ethereum/common"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -41,6 +42,11 @@ func (p *Pool) Submissions(hashes ...common.Hash) (out []sequence.Submission, sh
 
 // Take is Add for a bundle from another operator. Errors: ErrNoNews, and those of Add.
 func (p *Pool) Take(s sequence.Submission) error {
+	return p.TakeMeasured(s, p.promised.of(s.Bundle))
+}
+
+// TakeMeasured is Take with the measure of a wallet transaction, or nil.
+func (p *Pool) TakeMeasured(s sequence.Submission, measure *fees.Measure) error {
 	hash := s.Bundle.Hash()
 	p.mu.Lock()
 	news := p.isNews(hash, s.Height)
@@ -48,7 +54,7 @@ func (p *Pool) Take(s sequence.Submission) error {
 	if !news { // before the signatures are recovered
 		return ErrNoNews
 	}
-	_, err := p.add(s.Bundle, &s.Height)
+	_, err := p.add(s.Bundle, measure, &s.Height)
 	if err != nil && !errors.Is(err, ErrNoNews) {
 		p.cfg.Metrics.BundleRefused(Reason(err))
 	}

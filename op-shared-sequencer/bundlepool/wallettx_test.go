@@ -112,10 +112,8 @@ func TestWhatFillsAGapHasAPlace(t *testing.T) {
 
 func TestMeasuredTransactionsHaveAQuarterOfThePool(t *testing.T) {
 	p := walletTxPool(Config{MaxBundles: 8})
-	measured := func(name string, tip int64) *sequence.Bundle {
-		b := walletTxBy(name, tip, tip, now+100)
-		p.Measured(b.Hash(), fees.Alone(fees.Measured{}))
-		return b
+	addMeasured := func(name string, tip int64) (common.Hash, error) {
+		return p.AddMeasured(walletTxBy(name, tip, tip, now+100), fees.Alone(fees.Measured{}))
 	}
 	flood := func(tip int64) {
 		for i := range 8 {
@@ -123,16 +121,16 @@ func TestMeasuredTransactionsHaveAQuarterOfThePool(t *testing.T) {
 		}
 	}
 	flood(1e6)
-	high, low := add(t, p, measured("a", 1000)), add(t, p, measured("b", 100))
+	high, low := must(addMeasured("a", 1000)), must(addMeasured("b", 100))
 	flood(1e9)
-	_, err := p.Add(measured("c", 109))
+	_, err := addMeasured("c", 109)
 	require.ErrorContains(t, err, "tip 110 wei per gas or more")
 	p.Advance(now + staleAfter)
-	add(t, p, measured("c", 110))
-	require.Equal(t, []State{Pending, Failed}, []State{state(t, p, high.Hash), state(t, p, low.Hash)})
+	must(addMeasured("c", 110))
+	require.Equal(t, []State{Pending, Failed}, []State{state(t, p, high), state(t, p, low)})
 	p.Advance(now + staleAfter + 1)
-	add(t, p, measured("d", 1))
-	require.Equal(t, Failed, state(t, p, high.Hash), "a tip that is never paid holds no place")
+	must(addMeasured("d", 1))
+	require.Equal(t, Failed, state(t, p, high), "a tip that is never paid holds no place")
 }
 
 func TestAnUnmeasuredTransactionRanksWithItsPredecessor(t *testing.T) {
@@ -146,8 +144,7 @@ func TestAnUnmeasuredTransactionRanksWithItsPredecessor(t *testing.T) {
 		return WalletTxBundle(chainA, sign("alice", chainA, &types.DynamicFeeTx{Nonce: nonce, To: &common.Address{1}, Gas: 21000, GasTipCap: common.Big1, GasFeeCap: common.Big1}), now+100)
 	}
 	flood(1e6)
-	p.Measured(withNonce(0).Hash(), fees.Alone(fees.Measured{}))
-	add(t, p, withNonce(0))
+	must(p.AddMeasured(withNonce(0), fees.Alone(fees.Measured{})))
 	_, err := p.Add(withNonce(2))
 	require.ErrorIs(t, err, ErrPoolFull, "behind a gap")
 	second := add(t, p, withNonce(1))

@@ -125,7 +125,7 @@ func DefaultConfig() Config {
 // API serves the sharedseq_* namespace. The Code… constants are its error codes.
 type API struct {
 	cfg         Config
-	pool        Pool
+	pool        measuringPool
 	simulator   Simulator
 	status      StatusSource
 	agreement   Agreement
@@ -170,7 +170,7 @@ func NewAPI(cfg Config, pool Pool, simulator Simulator, status StatusSource, agr
 		cfg.Intake = intake.NewBundles(cfg.Credit, cfg.Now)
 	}
 	a := &API{
-		cfg: cfg, pool: pool, simulator: simulator, status: status, agreement: agreement, feed: feed, slotReads: make(chan struct{}, maxSlotReads),
+		cfg: cfg, pool: measuring(pool), simulator: simulator, status: status, agreement: agreement, feed: feed, slotReads: make(chan struct{}, maxSlotReads),
 		limits: newLimits(cfg.Rate, cfg.Burst), unpaid: credit.NewShared(cfg.Now),
 		simulations: credit.NewQueue(cfg.MaxSimulations, waitingSimulations*cfg.MaxSimulations),
 		encoding:    ration.NewAnswers(ration.MaxHeld, ration.Terms{Proxied: cfg.Rate <= 0}),
@@ -220,8 +220,11 @@ func (m *methods) SendBundle(ctx context.Context, args BundleArgs) (*SendResult,
 }
 
 // Send adds a bundle whose request was admitted.
-func (a *API) Send(b *sequence.Bundle) (*SendResult, error) {
-	hash, err := a.takeIn(b)
+func (a *API) Send(b *sequence.Bundle) (*SendResult, error) { return a.SendMeasured(b, nil) }
+
+// SendMeasured is Send with the measure of a wallet transaction, or nil. Only a pool with the method AddMeasured gets the measure.
+func (a *API) SendMeasured(b *sequence.Bundle, measure *fees.Measure) (*SendResult, error) {
+	hash, err := a.takeIn(b, measure)
 	if err != nil {
 		return nil, toRPC(err)
 	}

@@ -86,25 +86,80 @@ func (n *network) BroadcastCancel(data []byte) error { return n.Broadcast(data) 
 
 func (n *network) BroadcastMeasure(data []byte) error { return n.Broadcast(data) }
 
-func TestMeasuresGoAheadOfTheirBundles(t *testing.T) {
-	a, b := testPool(901), testPool(901)
-	for _, p := range []*bundlepool.Pool{a, b} {
-		p.SetProtocol(protocol.V3)
-		p.ShareEndings()
-	}
-	var sent [][]byte
-	peer, walletTx := Receiver{Pool: b, MaxBytes: 1 << 20, Refunds: refund.Off{}}, bundlepool.WalletTxBundle(901, testBundle(0, 0).Items[0].Transaction, testSlot)
+func sharingPool() *bundlepool.Pool {
+	p := testPool(901)
+	p.SetProtocol(protocol.V3)
+	p.ShareEndings()
+	return p
+}
+
+// attached returns the calls by which a rotation reaches a pool.
+func attached(pool ReceiverPool) (peer cometbft.Config) {
+	Receiver{Pool: pool, MaxBytes: 1 << 20, Refunds: refund.Off{}}.Attach(&peer)
+	return peer
+}
+
+// sendMeasured returns a wallet transaction, the pool that has taken it with a measure, and that operator's messages.
+func sendMeasured(t *testing.T) (walletTx *sequence.Bundle, from *bundlepool.Pool, measure, submission []byte) {
+	walletTx = bundlepool.WalletTxBundle(901, testBundle(0, 0).Items[0].Transaction, testSlot)
+	from = sharingPool()
 	m := fees.Alone(fees.Measured{Chain: 902, Gas: 1 << 30})
 	m.Search = 7
-	a.Measured(walletTx.Hash(), m)
-	_, err := (&Sender{Pool: a, Others: &network{&sent, nil}}).Add(walletTx)
-	require.NoError(t, errors.Join(err, peer.takeMeasure(sent[0]), peer.takeSubmission(sent[1])))
-	got := b.Pending(testSlot)[0].Measure()
+	var sent [][]byte
+	_, err := (&Sender{Pool: from, Others: &network{&sent, nil}}).AddMeasured(walletTx, m)
+	require.NoError(t, err)
+	return walletTx, from, sent[0], sent[1]
+}
+
+// takingPool calls a function before it takes a submission.
+type takingPool struct {
+	*bundlepool.Pool
+	before func(*fees.Measure)
+}
+
+func (p *takingPool) TakeMeasured(s sequence.Submission, m *fees.Measure) error {
+	p.before(m)
+	return p.Pool.TakeMeasured(s, m)
+}
+
+func TestMeasuresGoAheadOfTheirBundles(t *testing.T) {
+	_, from, measure, submission := sendMeasured(t)
+	pool := &takingPool{sharingPool(), func(m *fees.Measure) { require.NotNil(t, m, "a full pool needs it for admission") }}
+	peer := attached(pool)
+	require.NoError(t, peer.OnMeasure(measure))
+	require.ErrorIs(t, peer.OnMeasure(measure), cometbft.ErrKnown)
+	require.NoError(t, peer.OnSubmission(submission))
+	got := pool.Pending(testSlot)[0].Measure()
 	require.EqualValues(t, 7, got.Search)
 	require.EqualValues(t, 21_000, got.On(901).Size[0], "what the transaction itself tells is not taken on trust")
-	require.Equal(t, sent[:1], measures(b))
-	require.ErrorIs(t, peer.takeMeasure(sent[0]), cometbft.ErrKnown)
-	require.ErrorIs(t, peer.takeMeasure(sent[1]), cometbft.ErrGarbage)
+	require.Equal(t, [][]byte{measure}, peer.Measures())
+	require.ErrorIs(t, attached(from).OnMeasure(measure), cometbft.ErrKnown, "its own")
+	require.ErrorIs(t, peer.OnMeasure(submission), cometbft.ErrGarbage)
+}
+
+func TestLateMeasuresReachTheirBundles(t *testing.T) {
+	walletTx, _, measure, submission := sendMeasured(t)
+	for name, receive := range map[string]func(*takingPool, cometbft.Config){
+		"after the submission": func(_ *takingPool, peer cometbft.Config) {
+			require.NoError(t, peer.OnSubmission(submission))
+			require.NoError(t, peer.OnMeasure(measure))
+		},
+		"while the pool checks the submission": func(pool *takingPool, peer cometbft.Config) {
+			pool.before = func(*fees.Measure) { require.NoError(t, peer.OnMeasure(measure)) }
+			require.NoError(t, peer.OnSubmission(submission))
+		},
+		"a sender is faster than the submission": func(pool *takingPool, peer cometbft.Config) {
+			require.NoError(t, peer.OnMeasure(measure))
+			_, err := pool.Add(walletTx)
+			require.NoError(t, err)
+			require.ErrorIs(t, peer.OnSubmission(submission), cometbft.ErrKnown)
+		},
+	} {
+		pool := &takingPool{sharingPool(), func(*fees.Measure) {}}
+		peer := attached(pool)
+		receive(pool, peer)
+		require.Equal(t, [][]byte{measure}, peer.Measures(), name)
+	}
 }
 
 // Whatever measure is taken can be priced.
@@ -114,7 +169,7 @@ func FuzzMeasure(f *testing.F) {
 		f.Add(data)
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if m := new(measured); (Receiver{Pool: testPool(901)}).takeMeasure(data) == nil {
+		if m := new(measured); attached(testPool(901)).OnMeasure(data) == nil {
 			require.NoError(t, rlp.DecodeBytes(data, m))
 			work := m.Measure.Work(common.Big1, func(sequence.ChainID) (fees.Prices, *big.Int) { return fees.Prices{BaseFee: common.Big1}, common.Big1 })
 			require.Len(t, fees.Price(work, nil).Parts, len(m.Measure.Chains()))

@@ -9,7 +9,11 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation/cometbft"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
+
+// maxReceived is how many measures a Receiver remembers.
+const maxReceived = 4096
 
 // measured is a message of its own, which earlier releases drop.
 type measured struct {
@@ -30,10 +34,29 @@ func (g Receiver) takeMeasure(data []byte) error {
 	if err := m.Measure.Check(); err != nil {
 		return fmt.Errorf("%w: %w", cometbft.ErrNotNow, err)
 	}
-	if !g.Pool.Measured(m.Bundle, &m.Measure) {
+	if g.received.Contains(m.Bundle) {
+		return cometbft.ErrKnown
+	}
+	g.received.Add(m.Bundle, &m.Measure) // before the pool is asked, so that a concurrent submit cannot miss it
+	if had := g.Pool.AttachMeasure(m.Bundle, &m.Measure); had {
 		return cometbft.ErrKnown
 	}
 	return nil
+}
+
+// submit gives the pool a submission, with its measure if that has come.
+func (g Receiver) submit(s sequence.Submission) error {
+	if !bundlepool.IsWalletTx(s.Bundle) {
+		return g.Pool.TakeMeasured(s, nil)
+	}
+	hash := s.Bundle.Hash()
+	ahead, _ := g.received.Peek(hash)
+	err := g.Pool.TakeMeasured(s, ahead)
+	// The measure may have come while the pool checked the bundle. Or a sender was faster than the submission, and had none.
+	if measure, ok := g.received.Peek(hash); ok {
+		g.Pool.AttachMeasure(hash, measure)
+	}
+	return err
 }
 
 // measures returns those for a peer that connects. With its submissions they stay within what it takes in a second.

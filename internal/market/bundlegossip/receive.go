@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/ethereum/go-ethereum/common"
+	"github.com/ethereum/go-ethereum/common/lru"
 	"github.com/ethereum/go-ethereum/crypto"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
@@ -29,8 +30,8 @@ type WaitingBundles interface {
 type ReceiverPool interface {
 	WaitingBundles
 	Check(*sequence.Bundle) (*bundlepool.Entry, error)
-	Take(sequence.Submission) error
-	Measured(bundle common.Hash, m *fees.Measure) bool
+	TakeMeasured(sequence.Submission, *fees.Measure) error
+	AttachMeasure(bundle common.Hash, measure *fees.Measure) (had bool)
 	Cancel(bundle common.Hash, signature []byte) error
 	Withdrawn(bundle common.Hash) bool
 }
@@ -42,6 +43,9 @@ type Receiver struct {
 	Refunds  refund.Policy
 	Intake   *intake.Bundles
 	Lane     *lane.Lane
+
+	// received has the newest measures, as each is a message of its own and may be ahead of its submission. Attach makes it.
+	received *lru.Cache[common.Hash, *fees.Measure]
 }
 
 // messageOverhead is more than a message between operators adds to its bundle.
@@ -49,6 +53,7 @@ const messageOverhead = 1 << 10
 
 // Attach has a rotation hand over what peers send, and ask for what a peer gets when it connects.
 func (g Receiver) Attach(cfg *cometbft.Config) {
+	g.received = lru.NewCache[common.Hash, *fees.Measure](maxReceived)
 	cfg.OnBundle, cfg.OnSubmission, cfg.OnCancel, cfg.OnEnvelope = g.take, g.takeSubmission, g.cancel, g.takeEnvelope
 	cfg.OnMeasure, cfg.Measures = g.takeMeasure, func() [][]byte { return measures(g.Pool) }
 	cfg.Bundles = func() [][]byte { return waiting(g.Pool) }
@@ -93,7 +98,7 @@ func (g Receiver) takeAt(height uint64, data []byte) error {
 	if _, err := g.Refunds.Rebate(b.Terms); err != nil {
 		return fmt.Errorf("%w: %w", cometbft.ErrNotNow, err)
 	}
-	err = g.Pool.Take(sequence.Submission{Height: height, Bundle: b})
+	err = g.submit(sequence.Submission{Height: height, Bundle: b})
 	if errors.Is(err, bundlepool.ErrNoNews) {
 		return cometbft.ErrKnown
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 	"github.com/ethereum/go-ethereum/log"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fees"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
@@ -14,7 +15,7 @@ import (
 type Pool interface {
 	Slot() sequence.Slot
 	Check(*sequence.Bundle) (*bundlepool.Entry, error)
-	Add(*sequence.Bundle) (common.Hash, error)
+	AddMeasured(*sequence.Bundle, *fees.Measure) (common.Hash, error)
 	Cancel(bundle common.Hash, signature []byte) error
 	Get(common.Hash) (*bundlepool.Entry, bool)
 	Status(common.Hash) (bundlepool.Status, error)
@@ -34,10 +35,13 @@ type Sender struct {
 	}
 }
 
-// Add accepts a bundle. It does not fail if the bundle cannot be sent to the others, because this
+// Add is AddMeasured without a measure.
+func (p *Sender) Add(b *sequence.Bundle) (common.Hash, error) { return p.AddMeasured(b, nil) }
+
+// AddMeasured accepts a bundle. It does not fail if the bundle cannot be sent to the others, because this
 // operator can still execute it when it leads.
-func (p *Sender) Add(b *sequence.Bundle) (common.Hash, error) {
-	hash, err := p.Pool.Add(b)
+func (p *Sender) AddMeasured(b *sequence.Bundle, measure *fees.Measure) (common.Hash, error) {
+	hash, err := p.Pool.AddMeasured(b, measure)
 	if err != nil {
 		return hash, err
 	}

@@ -136,7 +136,7 @@ func (s *server) measureAgain(u *unmeasured) bool {
 	if m.certain == nil {
 		return refusal != nil
 	}
-	s.Pool.Measured(u.bundle.Hash(), m.certain)
-	_, _ = s.Sequencer.Send(u.bundle) // which passes the measure on
+	s.Pool.AttachMeasure(u.bundle.Hash(), m.certain)     // even if a large bundle may not be sent again now
+	_, _ = s.Sequencer.SendMeasured(u.bundle, m.certain) // which passes the measure on
 	return true
 }

@@ -123,10 +123,7 @@ func (s *server) enqueue(ctx context.Context, tx *signed, needs *fees.Measure, t
 	var b *sequence.Bundle
 	await(ctx, holdTime, func() bool {
 		b = bundlepool.WalletTxBundle(s.chain.ID, tx.raw, s.Pool.Earliest()+lifetime)
-		if needs != nil {
-			s.Pool.Measured(b.Hash(), needs)
-		}
-		_, err = s.Sequencer.Send(b)
+		_, err = s.Sequencer.SendMeasured(b, needs)
 		return client.ErrorCode(err) != client.CodeSenderLimit || to != toSequencer
 	})
 	if err == nil && needs == nil {

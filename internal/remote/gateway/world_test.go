@@ -222,8 +222,8 @@ func (w *world) Query(context.Context, synccall.Query) (a *synccall.Answer, _ er
 	return a, nil
 }
 
-func (w *world) Send(b *sequence.Bundle) (*client.SendResult, error) {
-	hash, err := w.pool.Add(b)
+func (w *world) SendMeasured(b *sequence.Bundle, measure *fees.Measure) (*client.SendResult, error) {
+	hash, err := w.pool.AddMeasured(b, measure)
 	if err != nil {
 		return nil, err
 	}

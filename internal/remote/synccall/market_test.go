@@ -227,10 +227,7 @@ func (m *market) install(chain uint64, p *program.Program) common.Address {
 func (m *market) around(chain uint64, o order, measure *fees.Measure, slots sequence.Slot) *types.Transaction {
 	tx := o.signed(chain)
 	b := bundlepool.WalletTxBundle(sequence.ChainID(chain), must(tx.MarshalBinary()), m.slot+slots)
-	if measure != nil {
-		m.pool.Measured(b.Hash(), measure)
-	}
-	must(m.pool.Add(b))
+	must(m.pool.AddMeasured(b, measure))
 	return tx
 }
 
