@@ -12,5 +12,6 @@
 //   - intake: the allowances for large requests and bundles.
 //   - throttle: the batcher's limits, from followers to leaders.
 //   - bundlegossip: how operators pass bundles on.
+//   - fullpool: all that the makers of slots need of the bundle pool, and the adapter for another program's pool.
 //   - mark: how transactions commit to their bundle.
 package market

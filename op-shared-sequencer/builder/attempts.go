@@ -36,7 +36,7 @@ func newAttempts(d *draft, relayGas *outcome.Budget) *attempts {
 	}
 	for _, hash := range d.Ahead {
 		a.inBlocks[hash] = true
-		if e, ok := d.Bundles.Get(hash); ok {
+		if e, ok := d.pool.Get(hash); ok {
 			a.takeName(e)
 		}
 	}
@@ -72,8 +72,8 @@ func (a *attempts) begin(e *bundlepool.Entry, kept []Kept, at Attempt) *executio
 	at.Relayer, at.Refunds = a.draft.Relayer, a.draft.Refunds
 	x := at.begin(e.Bundle, kept)
 	x.work.CapsCarriers, x.measure = a.draft.Relays.CapsCarriers, e.Measure()
-	if pool, ok := a.draft.Bundles.(interface{ Reorged(*bundlepool.Entry) bool }); ok && bundlepool.IsWalletTx(e.Bundle) {
-		x.reorged = pool.Reorged(e)
+	if bundlepool.IsWalletTx(e.Bundle) {
+		x.reorged = a.draft.pool.Reorged(e)
 	}
 	if e.Bundle.Syncs() && a.draft.Failsafe() {
 		x.hindrance = failsafeIsOn()

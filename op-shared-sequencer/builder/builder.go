@@ -5,6 +5,7 @@ import (
 	"math/big"
 	"slices"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fullpool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/outcome"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/room"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/backlog"
@@ -28,6 +29,14 @@ func New(cfg Config) *Builder {
 	return &Builder{Config: cfg}
 }
 
+// setup is the Config with all of the pool. Config.Bundles names only what every pool has.
+type setup struct {
+	*Config
+	pool fullpool.Builder
+}
+
+func (b *Builder) setup() setup { return setup{&b.Config, fullpool.ForBuilder(b.Bundles)} }
+
 // Build puts transactions into the open blocks until the cut, and returns their order. Bundles run as they
 // arrive. At the fill time, all blocks take plain transactions in parallel, so that no chain's plain traffic
 // waits for bundles. After an error the slot cannot be built on these blocks. A *ChainError names the chain to
@@ -36,7 +45,7 @@ func (b *Builder) Build(ctx context.Context, task Task) (*Order, error) {
 	if b.slot == nil || b.slot.Time != task.Slot {
 		b.slot = &relays.Slot{Time: task.Slot, RelayGas: outcome.NewBudget(b.Relays.SlotGas, b.Relays.SenderGas)}
 	}
-	d := newDraft(&b.Config, task)
+	d := newDraft(b.setup(), task)
 	if b.Relayer != nil && b.Relays.Plain() {
 		d.relayPlain(b.slot)
 	}
@@ -63,7 +72,7 @@ func (b *Builder) GoingTip(home sequence.ChainID) *big.Int {
 
 // Room reads the room of an open block, which has the task's earlier steps and then some more.
 func (b *Builder) Room(ctx context.Context, t *Task, block *Block, more []sequence.Step) (*room.Book, error) {
-	return b.room(ctx, t, block, more)
+	return b.setup().room(ctx, t, block, more)
 }
 
 // ShareUnder returns the share that holds under an agreed ordering, or without one.

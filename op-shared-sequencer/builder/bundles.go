@@ -47,7 +47,7 @@ func newBundling(a *attempts, m *memory, turn time.Duration) *bundling {
 	d, earlier := a.draft, m.waits
 	m.waits = map[common.Hash]wait{}
 	if len(earlier) > 0 { // only bundles that still wait are remembered
-		for _, e := range d.Bundles.Pending(d.Slot) {
+		for _, e := range d.pool.Pending(d.Slot) {
 			if w, ok := earlier[e.Hash]; ok {
 				m.waits[e.Hash] = w
 			}

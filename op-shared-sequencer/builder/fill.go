@@ -249,7 +249,7 @@ func (d *draft) dropBundled(ctx context.Context, f *filled) error {
 		switch tx := &f.txs[i]; {
 		case marked(tx.Raw):
 			f.opts.Reject = append(f.opts.Reject, tx.Hash)
-		case Withholds(d.Bundles, f.Chain, tx.Hash):
+		case d.pool.Withholds(f.Chain, tx.Hash):
 			f.opts.Skip = append(f.opts.Skip, tx.Hash)
 		}
 	}
@@ -257,6 +257,6 @@ func (d *draft) dropBundled(ctx context.Context, f *filled) error {
 		return nil
 	}
 	return d.refill(ctx, f, func(raw []byte) bool { // another may have come meanwhile
-		return marked(raw) || Withholds(d.Bundles, f.Chain, crypto.Keccak256Hash(raw))
+		return marked(raw) || d.pool.Withholds(f.Chain, crypto.Keccak256Hash(raw))
 	})
 }

@@ -96,7 +96,7 @@ func (t *targets) waits(b *sequence.Bundle) bool {
 
 // keptBack says whether the transaction may not be taken from the pool now.
 func (t *targets) keptBack(f followed) bool {
-	reserved := slices.Contains(t.Bundles.Reserved(f.chain, t.Slot), f.hash) || Withholds(t.Bundles, f.chain, f.hash)
+	reserved := slices.Contains(t.pool.Reserved(f.chain, t.Slot), f.hash) || t.pool.Withholds(f.chain, f.hash)
 	if slices.Contains(t.Skip, f.hash) || reserved || mark.In(t.found[f].Raw) {
 		return true
 	}

@@ -57,7 +57,7 @@ func (p *passes) run(ctx context.Context) error {
 // wait already. If none waits, it ends so much ahead of it.
 func (p *passes) runUntil(ctx context.Context, until time.Time, ahead time.Duration) error {
 	for ctx.Err() == nil {
-		changed := p.Bundles.Changed()
+		changed := p.pool.Changed()
 		if err := p.runPending(ctx, until); err != nil {
 			return err
 		}
@@ -80,7 +80,7 @@ func (p *passes) runUntil(ctx context.Context, until time.Time, ahead time.Durat
 func (p *passes) runPending(ctx context.Context, until time.Time) (err error) {
 	start, begun := p.Clock.Now(), p.attempts.begun
 	var bundles, ofWallets []*bundlepool.Entry
-	for _, e := range p.Bundles.Pending(p.Slot) {
+	for _, e := range p.pool.Pending(p.Slot) {
 		if isUnmarkedWalletTx(e) {
 			ofWallets = append(ofWallets, e)
 		} else {

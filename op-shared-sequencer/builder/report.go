@@ -8,6 +8,7 @@ import (
 	"github.com/ethereum/go-ethereum/log"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fullpool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/outlay"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/subsidy"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
@@ -81,12 +82,10 @@ func (a *Agreed) reportBundles(counts *Counts) {
 
 // reportCarried tells the pool of all intents that were executed, whoever has carried them.
 func (a *Agreed) reportCarried() {
-	pool, ok := a.Bundles.(interface {
-		Carried(slot sequence.Slot, by map[common.Hash]bundlepool.ItemResult)
-	})
 	carried := map[common.Hash]bundlepool.ItemResult{}
-	if noteCarried(carried, a.Subblock.Steps, a.Results); ok && len(carried) > 0 {
-		pool.Carried(a.Subblock.Slot, carried)
+	noteCarried(carried, a.Subblock.Steps, a.Results)
+	if len(carried) > 0 {
+		fullpool.ForOutcomes(a.Bundles).Carried(a.Subblock.Slot, carried)
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/consensus/forecast"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/budget"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/credit"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fullpool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/subsidy"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/messages/backlog"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
@@ -47,10 +48,7 @@ type Bundles interface {
 // Withholds says whether a pool keeps a transaction for its bundle, although it cannot list it as reserved. *bundlepool.Pool
 // explains when.
 func Withholds(pool Bundles, chain sequence.ChainID, tx common.Hash) bool {
-	w, ok := pool.(interface {
-		Withholds(sequence.ChainID, common.Hash) bool
-	})
-	return ok && w.Withholds(chain, tx)
+	return fullpool.ForBuilder(pool).Withholds(chain, tx)
 }
 
 // Config has what a builder works with.

@@ -10,15 +10,9 @@ import (
 
 	"github.com/ethereum-optimism/optimism/op-service/eth"
 
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fullpool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
-
-// confirmer is a bundle pool that can be compared with a chain's blocks; *bundlepool.Pool is one.
-type confirmer interface {
-	Unconfirmed(chain sequence.ChainID, above uint64, canonical func(eth.BlockID) bool) []uint64
-	ConfirmedIn(chain sequence.ChainID, head eth.BlockID)
-	Confirm(chain sequence.ChainID, number uint64, statuses map[common.Hash]uint64)
-}
 
 // confirmation says how far the pool's executed bundles were found in the chain that ends in head.
 type confirmation struct {
@@ -68,10 +62,7 @@ func (p *Position) Confirm(ctx context.Context, block *eth.ExecutionPayload) (la
 // confirmBundles goes on to compare the pool with the chain, and returns up to which block nothing is left.
 func (p *Position) confirmBundles(ctx context.Context, block *eth.ExecutionPayload) uint64 {
 	head, state := uint64(block.BlockNumber), &p.confirmed
-	pool, ok := p.env.Bundles.(confirmer)
-	if !ok {
-		return head
-	}
+	pool := fullpool.ForChains(p.env.Bundles)
 	left := pool.Unconfirmed(p.ID, state.upTo, func(id eth.BlockID) bool { return p.descends(block.ID(), id) })
 	if slices.Contains(left, head) && !p.confirmDelivered(ctx, pool, block) {
 		state.from = head + 1
@@ -107,7 +98,7 @@ func (p *Position) descends(block, ancestor eth.BlockID) bool {
 }
 
 // confirmDelivered is confirmStored for the block of this slot.
-func (p *Position) confirmDelivered(ctx context.Context, pool confirmer, block *eth.ExecutionPayload) bool {
+func (p *Position) confirmDelivered(ctx context.Context, pool fullpool.Chains, block *eth.ExecutionPayload) bool {
 	number := uint64(block.BlockNumber)
 	if number == p.overruled.Load() {
 		return p.confirmStored(ctx, pool, number)
@@ -121,7 +112,7 @@ func (p *Position) confirmDelivered(ctx context.Context, pool confirmer, block *
 }
 
 // confirmStored compares the pool with a block of the engine, and says whether it could.
-func (p *Position) confirmStored(ctx context.Context, pool confirmer, number uint64) bool {
+func (p *Position) confirmStored(ctx context.Context, pool fullpool.Chains, number uint64) bool {
 	statuses, err := p.statusesAt(ctx, number)
 	if err != nil {
 		p.env.Log.Warn("Bundles cannot be compared with their block, and do not become safe yet", "chain", p.ID, "block", number, "err", err)

@@ -9,6 +9,7 @@ import (
 	"github.com/ethereum/go-ethereum/common"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/budget"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/market/fullpool"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/planner"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/builder"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/bundlepool"
@@ -33,7 +34,7 @@ func (e *Env) Beside() *Env {
 	beside.Pacer = budget.NewPacer(e.rules().Limits, 1)
 	beside.DryRuns = dryrun.NewRunner(e.Executor, nil, e.Refunds.Policy)
 	beside.Lane = lane.New(lane.Config{Log: e.Log})
-	beside.Bundles = timeless{e.Bundles}
+	beside.Bundles = timeless{e.pool()}
 	beside.Endings = nil
 	beside.Balances = false
 	beside.Rules = func() Rules {
@@ -43,34 +44,25 @@ func (e *Env) Beside() *Env {
 	}
 	cfg := e.Builder.Config
 	beside.Builder = builder.New(builder.Config{
-		Bundles: nonePending{cfg.Bundles}, Refunds: cfg.Refunds, Fills: cfg.Fills, Credit: cfg.Credit, Failsafe: cfg.Failsafe,
+		Bundles: nonePending{fullpool.ForBuilder(cfg.Bundles)}, Refunds: cfg.Refunds, Fills: cfg.Fills, Credit: cfg.Credit, Failsafe: cfg.Failsafe,
 		Clock: cfg.Clock, Metrics: cfg.Metrics, Log: cfg.Log,
 	})
 	return &beside
 }
 
 // timeless is a bundle pool that a chain which is behind does not take back in time.
-type timeless struct{ Bundles }
+type timeless struct{ fullpool.Slots }
 
 func (timeless) Advance(sequence.Slot) {}
 
+// Such a chain's slots have no bundles, and the pool learns no results from them.
+func (timeless) Results(map[common.Hash]bundlepool.Ran)                       {}
+func (timeless) Carried(sequence.Slot, map[common.Hash]bundlepool.ItemResult) {}
+
 // nonePending is a bundle pool whose bundles all wait.
-type nonePending struct{ builder.Bundles }
+type nonePending struct{ fullpool.Builder }
 
 func (nonePending) Pending(sequence.Slot) []*bundlepool.Entry { return nil }
-
-func (p nonePending) Withholds(chain sequence.ChainID, tx common.Hash) bool {
-	return builder.Withholds(p.Bundles, chain, tx)
-}
-
-func (p nonePending) Dropped(chain sequence.ChainID) []common.Hash {
-	if pool, ok := p.Bundles.(interface {
-		Dropped(sequence.ChainID) []common.Hash
-	}); ok {
-		return pool.Dropped(chain)
-	}
-	return nil
-}
 
 // Beside says whether the slot is made beside those of the other chains.
 func (sl *Slot) Beside() bool { return sl.env.main != nil }

@@ -252,14 +252,9 @@ func (e *Env) Replay(ctx context.Context, at chains.Position, r *ledger.Record) 
 
 // passResults tells the pool how the transactions ended that were committed before they had run here.
 func (a announcing) passResults(sl *Slot) {
-	if pool, ok := a.bundles.(resultTaker); ok && len(sl.ran) > 0 {
-		pool.Results(sl.ran)
+	if len(sl.ran) > 0 {
+		a.bundles.Results(sl.ran)
 	}
-}
-
-// resultTaker is a pool that learns late how agreed transactions ended; *bundlepool.Pool is one.
-type resultTaker interface {
-	Results(ran map[common.Hash]bundlepool.Ran)
 }
 
 // publishTime bounds telling the engines: later, something newer is agreed on.
