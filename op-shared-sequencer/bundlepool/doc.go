@@ -33,6 +33,7 @@
 // The files follow this life:
 //
 //	check.go     what a bundle must be like
+//	admission.go  the settings that decide whether it may come in
 //	marks.go     whether its transactions are marked for it
 //	add.go       Add, and replacement by a bundle with the same replacement ID
 //	wallettx.go  wallets' transactions: lookup and replacement by sender and nonce
@@ -48,10 +49,12 @@
 //	submission.go  bundles from other operators
 //	nonces.go    bundles that can never run because a nonce of theirs is used
 //	reserved.go  transactions that must not run without their bundle
+//	withheld.go  those of them that are in a page which has yet to be read
 //	dropped.go   wallets' transactions that were undone, and must never run
-//	snapshot.go, frame.go, save.go, compact.go  what is stored, and how
+//	snapshot.go, frame.go, file.go  what is stored
+//	store.go, copy.go, save.go, compact.go, load.go  how it is written and read
 //	senders.go   which senders a start does not recover
-//	archive.go, page.go, pageout.go, pagein.go  executed bundles that are only on the disk
+//	archive.go, page.go, pageout.go, pagein.go, lookup.go  executed bundles that are only on the disk
 //	unreadable.go  what happens while their pages cannot be read
 //
 // # The archive
@@ -106,14 +109,21 @@
 // one. The first that is executed wins; the other then fails with the engine's reason. Limits per
 // sender keep such competition small.
 //
-// # Locks, clock and I/O
+// # Parts, locks and I/O
 //
-// Pool.mu guards everything that the pool knows of bundles and chains. It is held over I/O only to read pages
-// whose bundles may have to change.
-// Pool.saveMu orders the writes of the pool's file, and is taken first.
+// A Pool joins three parts:
+//
+//   - memory has all that the pool knows of bundles and chains, and does no I/O. Its lock, memory.mu, is the only one that
+//     builders and Status need. Nobody holds it over a call to the disk or to a chain.
+//   - store does all I/O on files. store.writing orders its writes, and is taken before memory.mu.
+//   - admission has the settings for bundles that arrive, and asks the chains about them. It has no lock.
+//
+// A call that has to change archived bundles, such as Replaced after a reorg, first reads their pages without memory.mu. It takes
+// effect when the last read has ended. Meanwhile other calls go on, and those that need the same page share the read. Only
+// Reserved does not wait for another call's read: Withholds keeps that page's transactions out of fills instead.
 //
 // The pool reads no clock: the caller says which slot it is with Advance. After an L1 reorg slots are
-// built again, so slots may go back. The only I/O is that of Save, Sync, Load, the archive and Config.Known.
+// built again, so slots may go back.
 //
 // # How the set ends a bundle
 //

@@ -177,7 +177,7 @@ func TestChangesDuringARead(t *testing.T) {
 		settle(p)
 		finish := p.blockDisk(func() { p.Replaced(chainA, 1) })
 		p.Advance(now + 2*p.cfg.Retention)
-		require.Equal(t, len(p.archive.reads), len(p.archive.pages))
+		require.Len(t, p.archive.pages, len(p.archive.reads), "none is forgotten")
 		finish()
 		require.Equal(t, Pending, state(t, p.Pool, p.entry.Hash))
 	})
