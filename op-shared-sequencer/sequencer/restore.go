@@ -47,10 +47,10 @@ func (s *Sequencer) restoreBundles(ctx context.Context) error {
 		if s.isValid(r) {
 			unsaved += len(s.bundles.Agreed(r.Subblocks, nil))
 		}
-		if pool, ok := s.endings.(heightRecaller); ok && s.endHeight != nil {
-			pool.RecallAt(s.endHeight(r.Agreement), r.Subblocks)
-		} else if s.endings != nil {
-			s.endings.Recall(r.Subblocks)
+		if s.endHeight != nil {
+			s.bundles.RecallAt(s.endHeight(r.Agreement), r.Subblocks)
+		} else {
+			s.bundles.Recall(r.Subblocks)
 		}
 	}
 	return nil

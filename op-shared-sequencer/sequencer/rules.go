@@ -32,8 +32,8 @@ func (s *Sequencer) SetParams(p protocol.Params) error {
 	}
 	s.next.Store(rules)
 	s.lane.SetParams(p)
-	if s.endings != nil && p.Agreed() {
-		s.endings.ShareEndings()
+	if p.Agreed() {
+		s.bundles.ShareEndings()
 	}
 	s.step((*turn.Turn).Clear).Do(s.rootCtx, func() {}) // ends a draft that has begun with the old rules
 	return nil

@@ -6,13 +6,7 @@ import (
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/turn"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/limits"
-	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
-
-// waitingPool is a bundle pool that tells senders why their bundles wait; *bundlepool.Pool is one.
-type waitingPool interface {
-	SetWaiting(chain sequence.ChainID, why string)
-}
 
 // keepTime calls tick until the process ends.
 func (s *Sequencer) keepTime() {
@@ -76,8 +70,6 @@ func (s *Sequencer) judge() {
 		} else {
 			s.sidelines.Remove(c)
 		}
-		if pool, ok := s.bundles.(waitingPool); ok {
-			pool.SetWaiting(c.ID, why)
-		}
+		s.bundles.SetWaiting(c.ID, why)
 	}
 }
