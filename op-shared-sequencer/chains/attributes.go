@@ -23,9 +23,16 @@ import (
 // attributesTimeout is upstream's bound for preparing payload attributes.
 const attributesTimeout = 20 * time.Second
 
-// halfL1Slot is in seconds. The selector fetches the next origin only when the driver tells it of a new head, which may be too
-// late for the next block. Origins then advance in every other block, so a chain with longer blocks has to tell it first.
+// halfL1Slot is in seconds.
 const halfL1Slot = 6
+
+// needsEveryOrigin says whether the selector must hear of the head before it is asked. It fetches the next origin only when the
+// driver tells it of a new head, which may be too late for the next block. Origins then advance in every other block. That is too
+// slow for long blocks, and for a chain that catches up with L1: the others would hold their deposits for it (see GainsOnL1).
+func (p *Position) needsEveryOrigin() bool {
+	mayCatchUp := p.Head.SequenceNumber == 0
+	return p.Rollup.BlockTime > halfL1Slot || mayCatchUp
+}
 
 // SelectOrigin asks the driver's own selector for the next block's L1 origin, and tells the driver what
 // upstream's sequencer would tell it when there is none.
@@ -36,7 +43,7 @@ func (p *Position) SelectOrigin(ctx context.Context) (eth.L1BlockRef, error) {
 		_, _ = d.L1.At(ctx, p.Head.L1Origin.Number)
 	}
 	origin, err := l1.Ask(ctx, d.L1.Watch, p.Rollup.BlockTime, func(ctx context.Context) (eth.L1BlockRef, error) {
-		if selector, ok := d.parts.Origins.(event.Deriver); ok && p.Rollup.BlockTime > halfL1Slot {
+		if selector, ok := d.parts.Origins.(event.Deriver); ok && p.needsEveryOrigin() {
 			selector.OnEvent(ctx, opengine.ForkchoiceUpdateEvent{UnsafeL2Head: p.Head})
 		}
 		return d.parts.Origins.FindL1Origin(ctx, p.Head)

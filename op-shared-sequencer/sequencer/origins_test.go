@@ -318,3 +318,19 @@ func TestOldOriginDelaysNoDeposits(t *testing.T) {
 		require.Equal(t, w.a().head().L1Origin, w.b().head().L1Origin)
 	})
 }
+
+// A leader can open a slot before its selector has heard of the last block. The chain that is behind still takes a new origin in
+// each block, or the other one would wait for it all the way.
+func TestOldOriginDelaysNoDepositsWithALateSelector(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		w.originsApart(12, 125, w.b())
+		w.start()
+		w.run(3 * time.Second)
+		b := w.b()
+		b.node.do(func() { b.node.sys.Unregister("origin-selector") })
+		for range 60 {
+			w.run(time.Second)
+			require.LessOrEqual(t, uint64(w.now()), w.l1.time(w.a().head().L1Origin.Number+1)+4)
+		}
+	})
+}
