@@ -101,7 +101,7 @@ func (c *consensus) Wait(t voting.Timeout) {
 			c.o.part.Enter(c.enterRound())
 		}
 		c.o.s.mix(uint64(c.o.index), c.height, uint64(t.Round))
-		d = proposeTimeout + time.Duration(t.Round)*40*time.Millisecond
+		d = c.waitForLeader(t.Round)
 	default:
 		d = voteTimeout + time.Duration(t.Round)*20*time.Millisecond
 	}
@@ -111,6 +111,17 @@ func (c *consensus) Wait(t voting.Timeout) {
 			c.take(t, nil)
 		}
 	})
+}
+
+// waitForLeader is shorter than a node's wait, which has a block time more. But a round after a lost try may begin long before its
+// subblock is due. A node waits for that, so the rounds of the next leaders are not lost too.
+func (c *consensus) waitForLeader(round int) time.Duration {
+	d := proposeTimeout + time.Duration(round)*40*time.Millisecond
+	if round == 0 {
+		return d
+	}
+	early := c.o.seq.Due(nil).Sub(c.o.clock.Now()) - lead
+	return d + min(max(early, 0), c.o.part.Pace().Block)
 }
 
 func (c *consensus) Leads(round int) bool { return c.proposer(round) == c.o.index }
