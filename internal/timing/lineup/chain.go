@@ -32,6 +32,8 @@ type chain struct {
 	due time.Time
 	// lastBuilt is when a subblock with it was last agreed, or else when it entered the table.
 	lastBuilt time.Time
+	// nextTurn is from when it may take a height from the punctual chains, if it is late or set aside.
+	nextTurn time.Time
 
 	absence absence
 	failure failure
@@ -78,6 +80,13 @@ func (c *chain) lastOwnChance() time.Time { return later(c.lastBuilt, c.tries.ow
 
 // lastChance is when the chain was last built, or tried by anybody.
 func (c *chain) lastChance() time.Time { return later(c.lastOwnChance(), c.tries.anyLost) }
+
+// spendTurn notes an agreed block. The next turn counts from the last one, not from now: the time of the heights themselves would
+// leave the chain further behind with each block. No turns are saved up or owed.
+func (c *chain) spendTurn(now time.Time) {
+	blockTime := c.pace().Block
+	c.nextTurn = now.Add(min(max(c.nextTurn.Add(blockTime).Sub(now), 0), blockTime))
+}
 
 // moveHead moves due along, so that a chain keeps the delay that it has.
 func (c *chain) moveHead(head uint64, now time.Time) {

@@ -126,9 +126,9 @@ func (t *Table) getsATurn(c *chain, upcoming []*chain) bool {
 		return true
 	}
 	// It does not catch up then, but takes turns with the others so as to fall no further behind.
-	waitedABlock := t.now.Sub(c.lastChance()) >= time.Duration(c.BlockTime)*time.Second
+	rested := t.now.Sub(later(c.tries.ownLost, c.tries.anyLost)) >= c.pace().Block
 	othersWentLast := upcoming[0].lastBuilt.After(c.lastBuilt)
-	return waitedABlock && othersWentLast
+	return rested && othersWentLast && !t.now.Before(c.nextTurn)
 }
 
 // starved says that a chain which is left out has waited for spare time long enough.

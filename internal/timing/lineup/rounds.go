@@ -192,6 +192,7 @@ func (t *Table) noteBuilt(sub *sequence.Subblock) {
 		if sub.Last() {
 			c.failure = failure{}
 			c.tries.rest = 0
+			c.spendTurn(t.now)
 		}
 	}
 }

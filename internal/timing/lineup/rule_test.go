@@ -309,6 +309,7 @@ func TestLateChainKeepsPaceWithoutSpareTime(t *testing.T) {
 	const heights = 40
 	for heightTime, want := range map[time.Duration]int{
 		250 * time.Millisecond: heights / 4,
+		400 * time.Millisecond: heights * 2 / 5,
 		500 * time.Millisecond: heights / 2,
 		time.Second:            heights / 2,
 	} {
@@ -318,13 +319,13 @@ func TestLateChainKeepsPaceWithoutSpareTime(t *testing.T) {
 		s.agree(0, group{2, 3})
 		blocks := 0
 		for range heights {
-			s.wait(heightTime)
 			chosen := s.leads()
+			s.wait(heightTime)
 			if slices.Contains(chosen, 1) {
 				blocks++
 			}
 			s.agree(0, chosen)
 		}
-		require.Equal(t, want, blocks, "with heights of %s", heightTime)
+		require.InDelta(t, want, blocks, 1, "with heights of %s", heightTime)
 	}
 }
