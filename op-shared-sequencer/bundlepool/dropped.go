@@ -75,6 +75,10 @@ func (p *Pool) reviewDropped() {
 			p.touch(r)
 			continue
 		}
+		// After a reorg an engine keeps its old head until it gets another block. That head may have the transaction itself.
+		if k.At <= r.endedAt+p.cfg.UndoneRetention {
+			continue
+		}
 		kept--
 		keptBytes -= r.entry.Size
 		p.leave(r)

@@ -13,9 +13,12 @@ import (
 func TestDroppedIsKeptWhileItsNonceIsFree(t *testing.T) {
 	t.Parallel()
 	chain := map[common.Address]Known{}
-	p := walletTxPool(Config{MaxFinished: 2, Known: func(txs []Sent) (out []Known) {
+	var p *Pool
+	p = walletTxPool(Config{MaxFinished: 2, Known: func(txs []Sent) (out []Known) {
 		for _, tx := range txs {
-			out = append(out, chain[tx.Sender])
+			k := chain[tx.Sender]
+			k.At = p.Slot()
+			out = append(out, k)
 		}
 		return out
 	}})
@@ -52,6 +55,25 @@ func TestDroppedIsKeptWhileItsNonceIsFree(t *testing.T) {
 	afterADay("unanswered", "pooled")
 	p.cfg.MaxFinishedSize = entries["pooled"].Size
 	afterADay("unanswered") // they were too large
+}
+
+// After a reorg an engine keeps its old head until it gets another block. There the transaction itself has used the nonce.
+func TestDroppedOutlastsAnEngineOnTheOldBranch(t *testing.T) {
+	t.Parallel()
+	var head Known
+	p := walletTxPool(Config{Known: func([]Sent) []Known { return []Known{head} }})
+	e := add(t, p, walletTxBy("alice", 1, 1, now))
+	require.NoError(t, p.Done(e.Hash, executed(e, now, 1, "")))
+	head = Known{Nonce: 1, At: now + 2, Balance: big.NewInt(1)}
+	p.Advance(now + 1)
+	p.Replaced(chainA, 1)
+	p.Advance(p.Slot() + p.cfg.UndoneRetention + 1)
+	p.Weed(p.Slot())
+	require.Equal(t, []common.Hash{e.Transactions[0].Hash()}, p.Dropped(chainA))
+
+	head.At = p.Slot() // another transaction has used it
+	p.Weed(p.Slot())
+	require.Empty(t, p.Dropped(chainA))
 }
 
 // Operators notice a reorg at different moments, and only one of them may find that a transaction fails now.
