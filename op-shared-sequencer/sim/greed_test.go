@@ -98,7 +98,7 @@ func briefHolds(s *sim, a, b sequence.ChainID) (func(int, *lane.State) *sequence
 	}
 	draw := func(user int, now *lane.State) *sequence.Bundle {
 		items := []sequence.BundleItem{{Chain: a, Transaction: transaction(user, a, 0, enginefake.Send(b))}, {Chain: b}}
-		return &sequence.Bundle{Expiry: now.Now + 3*now.Pace, Items: items}
+		return &sequence.Bundle{Expiry: now.Now + pick[sequence.Slot](s, 3, 4)*now.Pace, Items: items}
 	}
 	return draw, func() error {
 		for _, chain := range []sequence.ChainID{a, b} {
