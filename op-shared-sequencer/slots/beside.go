@@ -55,10 +55,6 @@ type timeless struct{ fullpool.Slots }
 
 func (timeless) Advance(sequence.Slot) {}
 
-// Such a chain's slots have no bundles, and the pool learns no results from them.
-func (timeless) Results(map[common.Hash]bundlepool.Ran)                       {}
-func (timeless) Carried(sequence.Slot, map[common.Hash]bundlepool.ItemResult) {}
-
 // nonePending is a bundle pool whose bundles all wait.
 type nonePending struct{ fullpool.Builder }
 
