@@ -2,9 +2,12 @@ package sequencer
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/turn"
+	"github.com/op-shared-sequencer/op-shared-sequencer/internal/sequencing/worker"
 	"github.com/op-shared-sequencer/op-shared-sequencer/internal/timing/limits"
+	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/rotation"
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
@@ -27,20 +30,23 @@ func (s *Sequencer) offer(ctx context.Context) *sequence.Subblock {
 }
 
 // offerFirst is offer. A solo operator also waits for such a block while its draft waits for the cut, since it needs no round
-// for it. The result is nil when the draft is done, or cannot begin.
-func (s *Sequencer) offerFirst(ctx context.Context) *sequence.Subblock {
+// for it. Both results are nil when the draft is done.
+func (s *Sequencer) offerFirst(ctx context.Context) (*sequence.Subblock, error) {
 	if !s.sidelines.Any() {
-		return nil
+		return nil, nil
 	}
 	if sub := s.offer(ctx); sub != nil || s.view().Voted {
-		return sub
+		return sub, nil
 	}
 	s.step((*turn.Turn).Draft).Begin()
 	job := s.step((*turn.Turn).Ask)
 	for job.Work == turn.AwaitDraft && !job.DraftEndsWithin(ctx, limits.PollAside) {
 		if sub := s.offer(ctx); sub != nil {
-			return sub
+			return sub, nil
 		}
 	}
-	return nil
+	if s.view().Phase == turn.Waiting { // to build the slot now would keep offers out until its cut
+		return nil, fmt.Errorf("%w: %w", rotation.ErrPass, worker.ErrTooEarly)
+	}
+	return nil, nil
 }

@@ -86,6 +86,8 @@ func (c *Candidate) Stale() bool {
 }
 
 // Omits says whether a slot of the candidate's chain alone would pass over chains that have a block at its timestamp.
+//
+// Deprecated: the choice of an offer applies that rule itself.
 func (c *Candidate) Omits() bool { return c.slot.checkOmissions(c.slot.env.lineup()) != nil }
 
 // Offer gives a candidate that was made beside its place after an agreed subblock, with this operator as its leader.

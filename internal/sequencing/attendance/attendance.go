@@ -54,7 +54,7 @@ type Attendance struct {
 	watch  *pace.Watch // only Judge uses it
 	looks  atomic.Uint64
 
-	// mu is held only over the rules, which are pure. The chains are looked at without it, as that reads deny lists from the disk.
+	// mu is held over the rules and the reports. The chains are looked at without it, as that reads deny lists from the disk.
 	mu       sync.Mutex
 	table    *lineup.Table
 	seen     sighting // the newest that the table has taken in
@@ -95,6 +95,7 @@ func (a *Attendance) look() (unlock func()) {
 	a.mu.Lock()
 	if seen.number > a.seen.number { // else a look that began later has come first
 		a.seen = seen
+		a.table.SetSubblocks(a.cfg.Times().Subblocks)
 		a.table.Observe(a.cfg.Clock.Now(), seen.members)
 	}
 	return a.mu.Unlock

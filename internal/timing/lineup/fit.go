@@ -126,3 +126,14 @@ func (t *Table) slotIsDue(upcoming []*chain) bool {
 
 // hasSpareTime says whether a turn for another chain delays none. While no chain is ready, the set has no use for its time.
 func (t *Table) hasSpareTime(upcoming []*chain) bool { return !t.slotIsDue(upcoming) || !t.anyWaits() }
+
+// hasTimeForOffer is hasSpareTime, but that ends with the fill of the next slot's first subblock. Unlike a late chain, one that is
+// set aside would take the time of the others' early subblocks for as long as it is slow.
+func (t *Table) hasTimeForOffer(upcoming []*chain) bool {
+	if len(upcoming) == 0 || !t.anyWaits() {
+		return true
+	}
+	interval := choice(upcoming, nil).Interval
+	earlySubblocks := interval - interval/time.Duration(t.subblocks)
+	return t.now.Before(t.fillTime(upcoming[0]).Add(-earlySubblocks))
+}

@@ -106,29 +106,35 @@ func (t *Table) outOfTurn(upcoming, late []*chain, leads bool) []*chain {
 	waiting := t.where(func(c *chain) bool {
 		switch {
 		case slices.Contains(late, c) && t.canLead(c):
-			return t.getsATurn(c, upcoming)
+			return t.hasSpareTime(upcoming) || c.takesItsTurn(t.now, upcoming)
 		case !leads:
 			return false
 		case t.offerable(c):
-			return t.getsATurn(c, upcoming) || t.starved(c)
+			return t.hasTimeForOffer(upcoming) || c.takesItsTurn(t.now, upcoming) || t.starved(c)
 		}
 		return t.triable(c) && t.tryIsDue(c, upcoming)
 	})
 	slices.SortStableFunc(waiting, func(a, b *chain) int {
-		return cmp.Or(a.lastOwnChance().Compare(b.lastOwnChance()), a.tries.anyLost.Compare(b.tries.anyLost))
+		return cmp.Or(a.waitsSince().Compare(b.waitsSince()), a.tries.anyLost.Compare(b.tries.anyLost))
 	})
 	return waiting
 }
 
-// getsATurn is the rule for a chain that goes on apart from the punctual ones, because it is late or set aside.
-func (t *Table) getsATurn(c *chain, upcoming []*chain) bool {
-	if t.hasSpareTime(upcoming) {
-		return true
-	}
-	// It does not catch up then, but takes turns with the others so as to fall no further behind.
-	rested := t.now.Sub(later(c.tries.ownLost, c.tries.anyLost)) >= c.pace().Block
+// takesItsTurn is the rule for a chain that is late or set aside, when there is no spare time. It does not catch up then, but takes
+// turns with the others so as to fall no further behind.
+func (c *chain) takesItsTurn(now time.Time, upcoming []*chain) bool {
+	rested := now.Sub(later(c.tries.ownLost, c.tries.anyLost)) >= c.pace().Block
 	othersWentLast := upcoming[0].lastBuilt.After(c.lastBuilt)
-	return rested && othersWentLast && !t.now.Before(c.nextTurn)
+	return rested && othersWentLast && !now.Before(c.nextTurn)
+}
+
+// waitsSince orders the chains that wait for a turn. Another leader's lost try does not count, or a liar could keep a chain out.
+// But any leader offers the same finished block.
+func (c *chain) waitsSince() time.Time {
+	if c.Finished != 0 {
+		return c.lastChance()
+	}
+	return c.lastOwnChance()
 }
 
 // starved says that a chain which is left out has waited for spare time long enough.
@@ -208,7 +214,7 @@ func (t *Table) Continue(open []sequence.ChainID) (going []sequence.ChainID, sea
 // slots. A shorter slot now and then passes that on.
 func (t *Table) EndsEarly(open []sequence.ChainID) bool {
 	group := t.group(open)
-	if len(group) == 0 || group[0].next()/group[0].BlockTime%limits.EndEarlyEvery != 0 {
+	if len(t.rows) == 1 || len(group) == 0 || group[0].next()/group[0].BlockTime%limits.EndEarlyEvery != 0 {
 		return false
 	}
 	return slices.ContainsFunc(t.chains, func(c *chain) bool {

@@ -9,9 +9,10 @@ import (
 
 // Table is all that an operator remembers for the rule. Its methods go by the last Observe, and must not overlap.
 type Table struct {
-	grace time.Duration // for which all chains wait for one
-	fill  time.Duration // how long before its timestamp a slot needs the operators
-	now   time.Time     // of the last Observe
+	grace     time.Duration // for which all chains wait for one
+	fill      time.Duration // how long before its timestamp a slot needs the operators
+	now       time.Time     // of the last Observe
+	subblocks int           // of a slot
 
 	chains []*chain // ascending
 	rows   []*row
@@ -31,10 +32,13 @@ type Table struct {
 // New makes the table of an operator that is alone until it hears of others. fill is how long before its timestamp a slot needs
 // the operators.
 func New(now time.Time, grace, fill time.Duration) *Table {
-	t := &Table{grace: grace, fill: fill, now: now, lastCommit: now}
+	t := &Table{grace: grace, fill: fill, subblocks: 1, now: now, lastCommit: now}
 	t.Hear([]Report{{Self: true, Power: 1}})
 	return t
 }
+
+// SetSubblocks says how many a slot has.
+func (t *Table) SetSubblocks(n int) { t.subblocks = n }
 
 // Observe takes in the time, and the chains of the set, ascending.
 func (t *Table) Observe(now time.Time, members []Chain) {
