@@ -12,5 +12,5 @@
 // A subblock's stages, from opening blocks to delivering them, are in package slots.
 //
 // The rotation makes one call of Propose, Verify or Commit at a time. All other calls may come at any time. Due, Ready, Lead and
-// Status wait for no engine and no job: locks are held only over the pure steps of turn and pace.
+// Status wait for no engine and no job, and no lock that they need is held over an engine or a disk.
 package sequencer

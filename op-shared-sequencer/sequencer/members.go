@@ -10,7 +10,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/sequence"
 )
 
-// Status says how each chain is doing, ascending by chain. It waits for nothing.
+// Status says how each chain is doing, ascending by chain. It waits for no client.
 func (s *Sequencer) Status() []chains.Status { return s.attendance.Status() }
 
 // Ready names the chains that can be built on here.

@@ -13,8 +13,8 @@ import (
 // Judge samples the chains, sets slow ones aside and brings them back. It returns those that have changed, and when to call it
 // again. Calls must not overlap.
 //
-// It goes by pings, and by a slot's calls only if the slot before has left the set behind. So no single leader can make it set a
-// chain aside.
+// It goes by pings, and by a slot's calls only if the set is further behind than one turn can leave it. So no single leader
+// can make it set a chain aside.
 func (a *Attendance) Judge() (changed []*chains.Chain, next time.Time) {
 	now := a.cfg.Clock.Now()
 	for i, verdict := range a.watch.Sample(now, a.sample(now)) {

@@ -10,7 +10,7 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/slots"
 )
 
-// Status says how each chain is doing, ascending by chain. It waits for nothing.
+// Status says how each chain is doing, ascending by chain. It waits for no client.
 func (a *Attendance) Status() (out []chains.Status) {
 	defer a.look()()
 	for _, c := range a.chains {

@@ -1,5 +1,6 @@
 // Package turn says what an operator is doing for the next subblock, and what it does after each event. It does no I/O and
-// reads no clock. Each method of *Turn is one step: it changes the state, and may return an Order for package worker.
+// reads no clock. An event is a method in ahead.go or calls.go: one step, which changes the state and may return an Order
+// for package worker.
 //
 // # What is built on what
 //
@@ -31,14 +32,18 @@
 //	Checking     runs another leader's subblock           Accepted or Refused, Answered   Idle, with a candidate or none
 //	Committing   takes in an agreed subblock              Committed, Answered             Idle, with a new Agreed
 //
+// The rotation's Propose is Ask, and then Adopt or Dismiss if there is a draft. Otherwise it is Build, which may fail and leave no
+// candidate. Its Verify is Check. The sequencer's timer sends Resume. Clear and Stop lead from the first five phases to Idle.
+//
 // The events Build, Check and Commit lead from any of the first five phases to one of the last three. They end the work ahead
 // and take it back. Build and Check take back the candidate too, as does the Commit of another subblock. There are three
 // exceptions:
 //
 //   - Check keeps the work on a forecast if the proposal continues it. To check the candidate again does nothing.
-//   - Work ahead goes on through the Commit of the candidate that it builds on. The phase does not change.
+//   - Work ahead goes on through the Commit of the candidate that it builds on, unless that replaces an open slot. The phase
+//     does not change.
 //   - The block of a chain that is set aside is made by that chain's own worker. Offered makes it the candidate without ending
-//     the draft, and a solo operator's draft also goes on through its Commit.
+//     a draft that builds on Agreed, and a solo operator's draft also goes on through its Commit.
 //
 // Lead or Streamed during a call takes effect with Answered, unless the call has changed what the work would build on.
 //

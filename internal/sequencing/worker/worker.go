@@ -55,7 +55,7 @@ type Job struct {
 	follower *follower
 }
 
-// Accept gives an order its place, and waits for nothing. Calls must not overlap. The caller then has to Start or Do the job,
+// Accept gives an order its place, and waits for nothing. Calls must not overlap. The caller then has to Begin or Do the job,
 // or no later one runs.
 func (w *Worker) Accept(order turn.Order) *Job {
 	j := &Job{Order: order, worker: w}

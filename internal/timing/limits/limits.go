@@ -1,5 +1,6 @@
 // Package limits has the constants of a slot's time, each with its reason. Package pace says how they work together. What an
-// operator can set is in sequencer.Config, and how long fills take in package planner.
+// operator can set is in sequencer.Config, and how long fills take in package planner. Limits that follow from the block time are
+// functions: turns.Pace, slowness.Patience and slowness.Hopeless.
 package limits
 
 import "time"
@@ -42,7 +43,7 @@ const (
 	MarkHolds = time.Minute
 )
 
-// Slow chains. Packages slowness and pace apply these.
+// Slow chains.
 const (
 	// OverdueAfter is how long after its timestamp a block is late. Only while one is does a client's time count against it.
 	OverdueAfter = 250 * time.Millisecond
