@@ -55,12 +55,14 @@ func (a *Agreed) reportBundles(counts *Counts) {
 	if a.Order != nil && a.Order.agreed != nil {
 		a.Order.agreed.Store(true)
 	}
+	untold := false // the pool has refused the result of a bundle that has run all the same
 	for _, t := range tried {
 		err := a.Bundles.Done(t.Hash, *t.Outcome)
 		if errors.Is(err, bundlepool.ErrNotPending) { // it was cancelled, or could not run any more
 			a.Log.Debug("Bundle ended while it was tried", "bundle", t.Hash, "slot", a.Subblock.Slot, "err", err)
 		} else if err != nil {
 			a.Log.Warn("Outcome of a bundle was not taken", "bundle", t.Hash, "slot", a.Subblock.Slot, "err", err)
+			untold = untold || t.Outcome.Kind == bundlepool.Execute
 		}
 		switch t.Outcome.Kind {
 		case bundlepool.Execute:
@@ -71,7 +73,7 @@ func (a *Agreed) reportBundles(counts *Counts) {
 			counts.Failed++
 		}
 	}
-	if executed := len(slices.Collect((&sequence.Subblock{Steps: others}).Bundles())); executed > 0 {
+	if executed := len(slices.Collect((&sequence.Subblock{Steps: others}).Bundles())); executed > 0 || untold {
 		a.Bundles.Agreed(a.Slot, a.Ran())
 		counts.Executed += executed
 	}
