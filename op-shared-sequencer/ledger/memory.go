@@ -94,6 +94,9 @@ type memoryFile struct {
 }
 
 func (f *memoryFile) ReadAt(p []byte, off int64) (int, error) {
+	if len(p) == 0 { // as a file does, also at its end
+		return 0, nil
+	}
 	if off >= int64(len(f.data)) {
 		return 0, io.EOF
 	}
