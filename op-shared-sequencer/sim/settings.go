@@ -50,13 +50,15 @@ func (s *sim) drawDiscord(v variety) {
 		p.faults.lies = (p.operators - 1) / 3
 	}
 	p.lane.on = v.envelopes
+	var longer time.Duration // the storm, whose delay the chains then have to make up for
 	if p.lane.on {
 		s.count["lasting differences with envelopes"]++
-		p.storm += 15 * time.Second / time.Duration(p.subblocks)
+		longer = 15 * time.Second / time.Duration(p.subblocks)
+		p.storm += longer
 	}
 	p.faults.joins = false // a chain joins again at a slot that the others may never reach
-	p.discord = discord{from: s.between(1000, 6000), until: p.storm + 25*time.Second}
-	p.calm = 45 * time.Second
+	p.discord = discord{from: s.between(1000, 6000), until: p.storm + 25*time.Second + longer}
+	p.calm = 45*time.Second + 2*longer
 	if p.l1Interval == 2 && s.chance(30) {
 		s.count["lasting: batcher away"]++
 		p.discord.batcherAway = pick(s, s.ids...)
@@ -69,7 +71,7 @@ func (s *sim) drawDiscord(v variety) {
 				s.count["lasting: slow after a failure"]++
 				n, p.discord.slowFrom = len(s.ops), p.storm+v.millis(8000, 12000)
 				p.discord.until += 10 * time.Second
-				p.calm += 10 * time.Second
+				p.calm += 15 * time.Second // more blocks are to be caught up
 			}
 			s.schedule(p.discord.until-21*time.Second, nil, func() { s.checkSlowChain(id) })
 		}
