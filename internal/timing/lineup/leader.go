@@ -174,7 +174,9 @@ func (t *Table) tryIsDue(c *chain, upcoming []*chain) bool {
 	case t.hasSpareTime(upcoming): // each leader has a rest of its own, or a liar could keep the chain out by losing tries
 		return sinceOwn >= c.tries.rest || sinceAny >= limits.RetryAfter
 	}
-	return c.next() <= upcoming[0].next() && t.starved(c)
+	// While the others catch up there is no spare time for long, and a lost round makes no punctual block late.
+	othersCatchUp := t.now.Sub(timeOf(upcoming[0].next())) > t.grace
+	return c.next() <= upcoming[0].next() && (t.starved(c) || othersCatchUp && sinceAny >= limits.StarvedAfter)
 }
 
 // try has a chain alone, so that the votes say who lacks it. Untested chains are tried together.

@@ -329,3 +329,18 @@ func TestLateChainKeepsPaceWithoutSpareTime(t *testing.T) {
 		require.InDelta(t, want, blocks, 1, "with heights of %s", heightTime)
 	}
 }
+
+// The set has stalled for a minute, and a leader's rest has grown to the longest.
+func TestChainIsTriedWhileTheOthersCatchUp(t *testing.T) {
+	s := newScript(4)
+	for range 6 {
+		s.loses(group{1}, 1, 2)
+		s.wait(10 * time.Second)
+	}
+	s.loses(group{1}, 1, 2)
+	s.agree(0, group{2, 3})
+	require.Equal(t, group{2, 3}, s.leads())
+	s.wait(limits.StarvedAfter)
+	s.agree(0, group{2, 3})
+	require.Equal(t, group{1}, s.leads())
+}
