@@ -5,6 +5,7 @@ import (
 	"crypto/ecdsa"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net"
 	"reflect"
 	"slices"
@@ -79,15 +80,34 @@ func (r *run) addMember() error {
 }
 
 func (r *run) enode(i int, c Chain, key *ecdsa.PrivateKey) string {
-	return fmt.Sprintf("enode://%x@%s", crypto.FromECDSAPub(&key.PublicKey)[1:], net.JoinHostPort(cmp.Or(r.Set.Host, loopback), r.poolPort(i, c)))
+	host := loopback
+	if r.Set != nil {
+		host = cmp.Or(r.Set.Host, host)
+	}
+	return fmt.Sprintf("enode://%x@%s", crypto.FromECDSAPub(&key.PublicKey)[1:], net.JoinHostPort(host, r.poolPort(i, c)))
 }
 
-// addEnodes gives the clients their keys for devp2p, and the card their addresses.
-func (r *run) addEnodes() error {
-	if !r.hasPeers() {
-		return nil
+// addEnodes puts the clients' addresses for devp2p on the card.
+func (r *run) addEnodes() (err error) {
+	r.card.Enodes, err = r.addClientKeys()
+	return err
+}
+
+// noteEnodes tells them to a solo operator, who has no card.
+func (r *run) noteEnodes() error {
+	enodes, err := r.addClientKeys()
+	for _, id := range slices.Sorted(maps.Keys(enodes)) {
+		r.note("chain %d: make %s, with this machine's address, a static peer of your replicas' clients", id, enodes[id])
 	}
-	r.card.Enodes = map[uint64]string{}
+	return err
+}
+
+// addClientKeys gives the clients their keys for devp2p, if they take part in it, and returns their enodes by chain.
+func (r *run) addClientKeys() (map[uint64]string, error) {
+	if !r.hasPeers() {
+		return nil, nil
+	}
+	enodes := map[uint64]string{}
 	for i, c := range r.ownEngines() {
 		name := c.name(gethKeyFile)
 		if r.Reth != "" {
@@ -95,17 +115,17 @@ func (r *run) addEnodes() error {
 		}
 		key, err := r.addKey(name)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if r.Reth != "" { // op-reth refuses a prefix, and a newline
 			r.files[name] = file{data: fmt.Appendf(nil, "%x", crypto.FromECDSA(key)), secret: true}
 		}
 		if err := r.put(r.config(name), r.files[name]); err != nil {
-			return err
+			return nil, err
 		}
-		r.card.Enodes[c.ID] = r.enode(i, c, key)
+		enodes[c.ID] = r.enode(i, c, key)
 	}
-	return nil
+	return enodes, nil
 }
 
 func (r *run) consensusPort() string {

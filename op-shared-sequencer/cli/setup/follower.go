@@ -20,9 +20,9 @@ func (p *Plan) follows() bool { return p.Set != nil && p.Set.Follower }
 // sharesPools says whether the clients exchange transactions with those of operators. A follower's do not.
 func (p *Plan) sharesPools() bool { return p.Set != nil && !p.Set.Follower }
 
-// hasPeers says whether the clients take part in devp2p. A follower's do so on request, to give replicas the blocks that gossip no longer has.
+// hasPeers says whether the clients take part in devp2p. A follower's and a solo operator's do so on request, to give replicas the blocks that gossip no longer has.
 func (p *Plan) hasPeers() bool {
-	return p.sharesPools() || p.follows() && slices.ContainsFunc(p.Listen, func(given string) bool { return strings.HasPrefix(input.Unquote(given), gethPool) })
+	return p.sharesPools() || slices.ContainsFunc(p.Listen, func(given string) bool { return strings.HasPrefix(input.Unquote(given), gethPool) })
 }
 
 // maxReplicas is op-geth's default number of peers.

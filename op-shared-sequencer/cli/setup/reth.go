@@ -37,7 +37,7 @@ func (r *run) rethScript(i int, c Chain) string {
 		Forward: r.forward[c.ID], Proofs: r.KeepProofs,
 	}
 	if r.hasPeers() {
-		node.Network = &reth.Network{Listen: r.at[gethPool].of(i).addrPort(), KeyFile: r.config(c.name(rethKeyFile)), Peers: r.enodes(c), BlocksOnly: r.follows()}
+		node.Network = &reth.Network{Listen: r.at[gethPool].of(i).addrPort(), KeyFile: r.config(c.name(rethKeyFile)), Peers: r.enodes(c), BlocksOnly: !r.sharesPools()}
 	}
 	var text strings.Builder
 	text.WriteString("# Made by op-shared-sequencer init, and yours to change. Move ports with init --listen, so that op-node follows.\n")

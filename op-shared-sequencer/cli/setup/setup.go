@@ -138,7 +138,7 @@ func (r *run) addRole() error {
 	if dir := r.keysInUse().dir; !r.Force && exists(cometbft.VoteKeyPath(config.ConsensusDir(dir))) {
 		return fmt.Errorf("%s has the keys of an operator among several, who would leave their chains by sequencing alone: expected --host, or --force", dir)
 	}
-	return r.addEngines()
+	return inOrder(r.addEngines, r.noteEnodes)
 }
 
 func inOrder(steps ...func() error) error {
