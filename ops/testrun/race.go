@@ -61,11 +61,13 @@ func withRace(command string) string {
 
 // sequential says whether a test computes for long in one goroutine. The race detector finds nothing there, and makes it
 // several times slower. The tests of upstream's downloader begin with such work, whichever of them runs.
+// It also lists the test that makes that downloader sync, whose goroutines have races of their own.
 func sequential(t test) bool {
 	tests := []string{
 		"TestAgainstModel", "TestDifferential", "TestModel", "TestSaveChanges",
 		"TestSameSeedSameRun", "TestSeedsFindEvidence", "TestSeedsFindHalts", "TestSeedsFindLockHalt", "TestSim",
 		"TestDrawnBacklogs", "TestLateAnswersLoseNoRound", "TestChoresCauseNoSwings", "TestStallEmptiesNoBlock", // their goroutines are those of TestSetUnderBacklog, which is watched
+		"TestUnknownHeadWithPeers",
 	}
 	packages := []string{geth + "/core/state", geth + "/core/types", geth + "/core/vm", geth + "/eth/downloader"}
 	return slices.Contains(tests, t.name) || slices.Contains(packages, t.pkg)

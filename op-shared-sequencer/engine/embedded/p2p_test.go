@@ -197,7 +197,11 @@ func TestUnknownHeadWithPeers(t *testing.T) {
 		require.NoError(t, err)
 		return h.Hash
 	}
-	require.Equal(t, head.BlockHash, at(follower))
+	// A block that op-geth fetches is canonical a moment before it is the head, and a forkchoice in between is valid too.
+	reaches := func(want common.Hash) {
+		wait.Until(t, func() bool { return at(follower) == want }, "op-geth fetches what it was sent to")
+	}
+	reaches(head.BlockHash)
 	for range 3 {
 		want := o.build(0)
 		require.Equal(t, want, o.build(1))
@@ -208,6 +212,6 @@ func TestUnknownHeadWithPeers(t *testing.T) {
 	ahead := o.build(0)
 	require.Error(t, follower.SetHead(o.ctx, ahead, common.Hash{}, common.Hash{}))
 	o.insist(func() error { return follower.SetHead(o.ctx, ahead, common.Hash{}, common.Hash{}) })
-	require.Equal(t, ahead, at(follower), "op-geth fetches what it was sent to")
+	reaches(ahead)
 	require.Equal(t, o.build(0), o.build(1))
 }
