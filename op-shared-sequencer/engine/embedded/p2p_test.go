@@ -104,7 +104,10 @@ func (o *operators) build(i int) common.Hash {
 	sealed, err := s.Seal(o.ctx)
 	require.NoError(o.t, err)
 	hash := sealed.ExecutionPayload.BlockHash
-	o.insist(func() error { return e.Insert(o.ctx, hash) })
+	if err := e.Insert(o.ctx, hash); err != nil { // which uses the sealed block up
+		require.NotErrorIs(o.t, err, engine.ErrInvalidBlock)
+		o.insist(func() error { return e.Import(o.ctx, sealed) })
+	}
 	require.NoError(o.t, e.SetHead(o.ctx, hash, common.Hash{}, common.Hash{}))
 	return hash
 }
