@@ -7,6 +7,7 @@
 //   - tape: an engine's session that has run a forecast, and repeats its answers for the proposal.
 //   - signing: keys, their records, certificates and evidence.
 //   - governance: what waits to change the set.
+//   - handover: how a new set takes running chains over from a solo operator.
 //   - snapshot: serving and fetching snapshots.
 //   - certify: statements, their signatures and storage; proofs of receipts. Package client verifies them.
 //   - stamp: the time in statements.

@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"strings"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/ethereum/go-ethereum/log"
 	"github.com/ethereum/go-ethereum/miner"
@@ -29,15 +31,31 @@ import (
 	"github.com/op-shared-sequencer/op-shared-sequencer/op-shared-sequencer/version"
 )
 
+// The main goroutine keeps the first thread: the signal that a supervisor's death sends outlasts an exec only there.
+func init() { runtime.LockOSThread() }
+
 func main() {
 	oplog.SetupDefaults()
 	service.KeepConnections()
 	go miner.PaceCollector(256 << 20)
 	ctx := ctxinterrupt.WithSignalWaiterMain(context.Background())
-	if err := run(ctx, os.Args); err != nil {
+	err := run(ctx, os.Args)
+	if errors.Is(err, errTakenOver) {
+		err = runAgain()
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "op-node:", redact.URLs(oneLine(err)))
 		os.Exit(1)
 	}
+}
+
+// runAgain replaces the process, because upstream's configuration holds databases that it never closes. It returns only if it fails.
+func runAgain() error {
+	program, err := os.Executable()
+	if err == nil {
+		err = syscall.Exec(program, os.Args, os.Environ())
+	}
+	return fmt.Errorf("start op-node again, to join the set: %w", err)
 }
 
 // run runs op-node with the given arguments until it is interrupted or fails.
@@ -100,10 +118,10 @@ func docCommand() *cli.Command {
 
 func start(_ *cli.Context, cfg *config.Config, l log.Logger, stop context.CancelCauseFunc) (cliapp.Lifecycle, error) {
 	p := &process{log: l}
-	s, err := service.New(l, cfg, service.Options{Version: version.String(), Commit: version.Commit(), RequestStop: func(err error) {
+	s, err := newNode(l, cfg, service.Options{Version: version.String(), Commit: version.Commit(), RequestStop: func(err error) {
 		p.failure.CompareAndSwap(nil, &err)
 		stop(err)
-	}})
+	}}, stop)
 	p.Lifecycle = s
 	return p, err
 }

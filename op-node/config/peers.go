@@ -72,6 +72,11 @@ func readPeers(path string) (peerSet, error) {
 	return peers, nil
 }
 
+func isNodeID(id string) bool {
+	raw, err := hex.DecodeString(id)
+	return err == nil && len(raw) == nodeIDBytes && strings.ToLower(id) == id
+}
+
 // peerSet has peers by their node IDs.
 type peerSet map[string]string
 
@@ -82,7 +87,7 @@ func (s peerSet) add(peer string) error {
 	if !dials {
 		form += "@<host>:<port>"
 	}
-	if raw, err := hex.DecodeString(id); dialed == dials || err != nil || len(raw) != nodeIDBytes || strings.ToLower(id) != id {
+	if dialed == dials || !isNodeID(id) {
 		return fmt.Errorf("%q: expected %s, with a node ID of %d hex digits in lower case", peer, form, 2*nodeIDBytes)
 	}
 	if err := checkAddress(addr, false); dialed && err != nil {

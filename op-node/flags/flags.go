@@ -369,6 +369,12 @@ var (
 		EnvVars:  env("LEAVE_SET"),
 		Category: Category,
 	}
+	TakeOverFrom = &cli.StringFlag{
+		Name:     "shared-sequencer.take-over-from",
+		Usage:    "Node ID of the solo operator whose running chains this new set takes over. Until op-shared-sequencer take-over, that operator goes on alone, and the other nodes are replicas.",
+		EnvVars:  env("TAKE_OVER_FROM"),
+		Category: Category,
+	}
 	SoloVersion = &cli.Uint64Flag{
 		Name:     "shared-sequencer.protocol-version",
 		Usage:    "Raise a solo operator's protocol version. By default it keeps that of its ledger, and a new one starts at the newest. Earlier releases cannot read later versions.",
@@ -517,7 +523,7 @@ var SharedSequencer = []cli.Flag{
 	Enabled, Chains, DataDir, RPCAddr, RPCPort, RPCRate, RPCTrusted, StopDelay, AdminAddr, AdminPort, AdminJWT, StatusAddr, StatusPort, SubblocksAddr, SubblocksPort, Gateway, GatewayFeeCap, GatewaySignalRetries, Wallets, Engines, EngineJWTs, EnginesPublic, SecondEngines, SecondEngineJWTs, SecondClient, Registry, LagoonBundle, GossipKeyFile, RelayerKey, RelayerKeyFile,
 	SameSlotMessages, MaxBatchDelay, ExternalMessages, RelayPolicy, RelayAllow, RelayGas, RelaySlotGas, RelaySenderGas, RelayBudget,
 	ChainGrace, FillLead, SealLead, Subblocks, Order, Refunds, SyncChains, Arrivals,
-	Rotation, LeaveSet, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ProverKeyFile, EncryptionKeyFile, Follower, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
+	Rotation, LeaveSet, TakeOverFrom, SoloVersion, Operators, OperatorKey, OperatorKeyFile, OperatorPasswordFile, ProverKeyFile, EncryptionKeyFile, Follower, ConsensusListen, ConsensusPeers, ConsensusPeersFile, TimeoutPropose, TimeoutVote,
 	BundleOrder, BundleShare, BundleFollowers, BundleEncrypted, BundleMaxItems, BundleMaxBytes, BundleMaxPending, BundleMaxPerSender,
 	TracingEndpoint, TracingSampleRatio,
 	ProofsStrict, NoChallenger, withdrawalsRPC, konaRPC,
